@@ -14,6 +14,18 @@ bool mend_wanted(const struct cluster *cluster)
 	return !cluster_alone(cluster) && (log_damage(cluster->log, &damage) > 0 || cluster->machine_broken);
 }
 
+bool mend_damaged(const struct cluster *cluster)
+{
+	const struct log_damage *damage;
+	return log_damage(cluster->log, &damage) > 0 || cluster->machine_broken || cluster->served.lost ||
+	       cluster->refill.lacks;
+}
+
+bool mend_refuses_appends(const struct cluster *cluster)
+{
+	return cluster_leads(cluster) && catalog_active(&cluster->machine.logs) && cluster->machine.logs.lost;
+}
+
 void mend_suspect(struct cluster *cluster, uint64_t entry)
 {
 	const struct log_damage *damage;

@@ -439,6 +439,10 @@ void presence_look(struct cluster *cluster, uint64_t now_ms);
 void mend_suspect(struct cluster *cluster, uint64_t entry);
 /* Whether this member has lost what it should have: then it does not stand for election. */
 bool mend_wanted(const struct cluster *cluster);
+/* Whether it knows of damage to live records or to files that it needs, which is neither repaired nor trimmed away. */
+bool mend_damaged(const struct cluster *cluster);
+/* Whether it leads, and refuses all appends because damage hides where the logs end. */
+bool mend_refuses_appends(const struct cluster *cluster);
 /* The next member in turn that has the log; one that is not there does not answer. 0 when there is none. */
 uint64_t mend_next_peer(const struct cluster *cluster, size_t *turn);
 void mend_look(struct cluster *cluster, uint64_t now_ms);

@@ -52,6 +52,7 @@ struct reclaim {
 struct refill {
 	bool doubt;  /* the archive may lack live records */
 	bool unsure; /* and those may have been trimmed by entries that are not here yet */
+	bool lacks;  /* it does, as of the last look */
 	bool missed; /* a read has failed since the last look, and knew no entry */
 	uint64_t tell_ms;
 	/* The question that is out. */

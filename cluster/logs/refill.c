@@ -84,6 +84,8 @@ bool refill_ask(struct cluster *cluster, const struct spans *spans)
 		send_question(cluster, installs ? refill->install.from : mend_next_peer(cluster, &refill->turn),
 		              &lacking);
 	}
+	if (spans == &cluster->reclaim.base)
+		refill->lacks = lacks && (!refill->unsure || cluster_leads(cluster));
 	collect_free(&lacking);
 	return lacks;
 }
