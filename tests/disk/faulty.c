@@ -155,6 +155,14 @@ static int faulty_lock(struct log_disk *door, int handle)
 	return rc != 0 ? rc : inner_of(door)->lock(inner_of(door), handle);
 }
 
+static int faulty_space(struct log_disk *door, const char *path, uint64_t *size)
+{
+	struct log_disk *inner = inner_of(door);
+
+	*size = UINT64_MAX / 2;
+	return inner->space == NULL ? 0 : inner->space(inner, path, size);
+}
+
 static int faulty_birth(struct log_disk *door, int handle, uint64_t *birth)
 {
 	return inner_of(door)->birth(inner_of(door), handle, birth);
@@ -175,6 +183,7 @@ struct faulty_disk *faulty_disk_create(struct log_disk *inner)
 		.sync_folder = faulty_sync_folder,
 		.list = faulty_list,
 		.lock = faulty_lock,
+		.space = faulty_space,
 		.birth = faulty_birth,
 	};
 	struct faulty_disk *disk = calloc(1, sizeof *disk);

@@ -148,19 +148,33 @@ static struct memory_disk *begin_change(struct log_disk *door, enum memory_call 
 	return disk;
 }
 
+/* Bytes that can still be written under a limit. */
+static uint64_t left_of(const struct memory_disk *disk, uint64_t limit)
+{
+	if (limit == UINT64_MAX)
+		return UINT64_MAX / 2;
+	const uint64_t used = memory_disk_used(disk);
+	return limit > used ? limit - used : 0;
+}
+
+static int memory_space(struct log_disk *door, const char *path, uint64_t *size)
+{
+	struct memory_disk *disk = memory_look(door);
+
+	*size = left_of(disk, disk->capacity);
+	return memory_end(disk, 0);
+}
+
 static int memory_write(struct log_disk *door, int handle, const void *data, size_t size, uint64_t position)
 {
 	struct memory_handle *open;
 	struct memory_disk *disk = begin_change(door, MEMORY_WRITE, handle, &open);
-	uint64_t used = 0;
-	size_t i;
 
 	if (open == NULL || !open->writable)
 		return memory_end(disk, -EBADF);
-	for (i = 0; i < disk->file_count; i++)
-		used += disk->files[i] == NULL || (int)i == open->file ? 0 : disk->files[i]->size;
-	if (disk->room != UINT64_MAX && used + position + size > disk->room &&
-	    position + size > disk->files[open->file]->size)
+	const uint64_t had = disk->files[open->file]->size;
+	if (position + size > had &&
+	    position + size - had > left_of(disk, disk->room < disk->capacity ? disk->room : disk->capacity))
 		return memory_end(disk, -ENOSPC);
 	memory_file_write(disk->files[open->file], data, size, position);
 	return memory_end(disk, 0);
@@ -240,6 +254,7 @@ struct memory_disk *memory_disk_create(void)
 		.sync_folder = memory_sync_folder,
 		.list = memory_list,
 		.lock = memory_lock,
+		.space = memory_space,
 		.birth = memory_birth,
 	};
 	struct memory_disk *disk = memory_allocate(NULL, sizeof *disk);
@@ -248,7 +263,7 @@ struct memory_disk *memory_disk_create(void)
 	disk->door = calls;
 	disk->resident = SIZE_MAX;
 	disk->resident_reads = UINT32_MAX;
-	disk->room = UINT64_MAX;
+	disk->room = disk->capacity = UINT64_MAX;
 	pthread_mutex_init(&disk->mutex, NULL);
 	return disk;
 }

@@ -84,7 +84,12 @@ void memory_disk_watch(struct memory_disk *disk, memory_watch_cb cb, void *arg);
 void memory_disk_ignore_sync(struct memory_disk *disk, const char *ending);
 /* From now on reads that may not wait find at most size bytes a read (0: -EAGAIN), and after so many reads nothing. */
 void memory_disk_set_resident(struct memory_disk *disk, size_t size, unsigned reads);
-/* No byte past the first `size` of all that is ever written can be: -ENOSPC. */
+/* Bytes in all files that have a name or are open. */
+uint64_t memory_disk_used(const struct memory_disk *disk);
+/* The files may take so many bytes: the disk's `space` tells what is left, and a write that needs more fails with -ENOSPC.
+ * Lower it to let somebody else fill the disk, also below what is used. UINT64_MAX, as at first: no limit. */
+void memory_disk_set_capacity(struct memory_disk *disk, uint64_t size);
+/* A second limit of that kind, of which `space` knows nothing: a quota, or somebody who is quicker. */
 void memory_disk_set_room(struct memory_disk *disk, uint64_t size);
 /* Handles that are open now; and the most that were at once. */
 unsigned memory_disk_handles(const struct memory_disk *disk);

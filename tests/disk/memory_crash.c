@@ -42,6 +42,7 @@ struct memory_disk *memory_disk_clone(const struct memory_disk *disk)
 	if (disk->change_count > 0)
 		memcpy(copy->changes, disk->changes, disk->change_count * sizeof *disk->changes);
 	copy->room = disk->room;
+	copy->capacity = disk->capacity;
 	copy->births = disk->births;
 	return copy;
 }

@@ -31,6 +31,27 @@ void memory_disk_set_resident(struct memory_disk *disk, size_t size, unsigned re
 	disk->resident_reads = reads;
 }
 
+uint64_t memory_disk_used(const struct memory_disk *disk)
+{
+	uint64_t used = 0;
+
+	for (size_t i = 0; i < disk->file_count; i++) {
+		bool kept = false;
+
+		for (size_t k = 0; k < disk->names.count && !kept; k++)
+			kept = disk->names.items[k].file == (int)i;
+		for (size_t k = 0; k < disk->handle_count && !kept; k++)
+			kept = disk->handles[k].open && disk->handles[k].file == (int)i;
+		used += kept ? disk->files[i]->size : 0;
+	}
+	return used;
+}
+
+void memory_disk_set_capacity(struct memory_disk *disk, uint64_t size)
+{
+	disk->capacity = size;
+}
+
 void memory_disk_set_room(struct memory_disk *disk, uint64_t size)
 {
 	disk->room = size;

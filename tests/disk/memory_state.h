@@ -58,7 +58,7 @@ struct memory_disk {
 	const char *ignored_sync;
 	size_t resident;
 	unsigned resident_reads;
-	uint64_t room;
+	uint64_t room, capacity;
 	uint64_t births; /* files made so far */
 };
 

@@ -371,6 +371,34 @@ static void a_full_disk_answers_enospc_and_still_takes_what_is_there(void **stat
 	memory_disk_destroy(bench.memory);
 }
 
+static uint64_t space_of(const struct bench *bench)
+{
+	uint64_t size;
+
+	assert_int_equal(bench->disk->space(bench->disk, ".", &size), 0);
+	return size;
+}
+
+static void space_returns_when_a_file_is_removed_and_closed(void **state)
+{
+	struct bench bench = bench_make();
+	int first = make_file(&bench, "f"), second = make_file(&bench, "g");
+
+	memory_disk_set_capacity(bench.memory, 30);
+	write_all(&bench, first, 'a', 20, 0);
+	assert_int_equal(space_of(&bench), 10);
+	write_all(&bench, second, 'b', 10, 0);
+	assert_int_equal(bench.disk->write(bench.disk, second, "b", 1, 10), -ENOSPC);
+	assert_int_equal(bench.disk->remove(bench.disk, "f"), 0);
+	assert_int_equal(space_of(&bench), 0);
+	bench.disk->close(bench.disk, first);
+	assert_int_equal(memory_disk_used(bench.memory), 10);
+	write_all(&bench, second, 'b', 20, 10);
+	memory_disk_set_capacity(bench.memory, 5);
+	assert_int_equal(space_of(&bench), 0);
+	memory_disk_destroy(bench.memory);
+}
+
 static void bytes_put_and_poked_are_durable(void **state)
 {
 	struct bench bench = bench_make();
@@ -433,6 +461,7 @@ int main(void)
 		cmocka_unit_test(a_failed_sync_leaves_what_only_a_new_write_gets_to_the_disk),
 		cmocka_unit_test(reads_that_may_not_wait_find_only_what_is_resident),
 		cmocka_unit_test(a_full_disk_answers_enospc_and_still_takes_what_is_there),
+		cmocka_unit_test(space_returns_when_a_file_is_removed_and_closed),
 		cmocka_unit_test(bytes_put_and_poked_are_durable),
 		cmocka_unit_test(the_watcher_sees_every_change_before_it_is_done),
 	};
