@@ -234,7 +234,7 @@ int access_permits(struct auth_access *access, const struct auth_principal *prin
 	bool permitted = false;
 	if (kind == AUTH_NOBODY || (kind != AUTH_USER && principal->name == NULL) || is_over(principal->until_s))
 		return -EACCES;
-	if (access == NULL || (kind == AUTH_USER && !access->known))
+	if (access == NULL)
 		return kind == AUTH_USER || kind == AUTH_CERTIFICATE ? 0 : -EACCES;
 	if (!access->known)
 		return -EAGAIN;

@@ -162,7 +162,7 @@ static void what_a_list_permits_to_all_a_token_is_not_granted_and_a_user_s_mode_
 	assert_may(&root, all);
 }
 
-static void while_it_is_not_known_users_go_by_their_mode_and_all_others_wait(void **state)
+static void while_it_is_not_known_only_root_and_the_owner_get_in(void **state)
 {
 	(void)state;
 	const struct auth_principal early = {.kind = AUTH_TOKEN, .name = "ci", .serial = 1};
@@ -171,7 +171,7 @@ static void while_it_is_not_known_users_go_by_their_mode_and_all_others_wait(voi
 	for (unsigned i = 0; i < 2; i++) {
 		assert_may(&root, all);
 		assert_may(&owner, all);
-		assert_may(&stranger, all_but_admin);
+		assert_may(&stranger, (const int[]){WAIT, WAIT, WAIT, NO});
 		assert_may(&alice, waits);
 		assert_may(&bob, waits);
 		assert_may(&early, waits);
@@ -378,7 +378,7 @@ int main(void)
 		TEST(without_a_list_certificates_do_all_users_by_their_mode_and_jwts_nothing),
 		TEST(with_a_list_each_does_what_it_says_and_a_token_what_it_was_granted),
 		TEST(what_a_list_permits_to_all_a_token_is_not_granted_and_a_user_s_mode_keeps),
-		TEST(while_it_is_not_known_users_go_by_their_mode_and_all_others_wait),
+		TEST(while_it_is_not_known_only_root_and_the_owner_get_in),
 		TEST(without_an_access_at_all_there_are_no_tokens),
 		TEST(a_list_that_cannot_be_read_permits_nothing_and_is_told),
 		TEST(a_token_that_cannot_be_read_is_none_and_is_told),
