@@ -24,6 +24,9 @@ struct http_consumer {
 	uint64_t since_ms;          /* when its request began to wait */
 	uint64_t until_ms;          /* without a request: when its lease ends */
 	bool stay;                  /* the client may go on under this token */
+	/* Whose lease it is, and on which log: it outlives the request. */
+	struct auth_principal principal;
+	char principal_name[AUTH_NAME_SIZE], log[SERVICE_NAME_SIZE];
 };
 
 static void destroy(struct http_consumer *consumer)
@@ -128,7 +131,8 @@ static bool is_over(const struct http_consumer *consumer)
 {
 	const struct service_hold *hold = &consumer->hold;
 	return consumer->grant == 0 || consumer->grant != hold->grant || consumer->offset != hold->offset ||
-	       hold->status != 0 || consumer->http->stopping || uv_now(consumer->http->loop) >= consumer->until_ms;
+	       hold->status != 0 || consumer->http->stopping || uv_now(consumer->http->loop) >= consumer->until_ms ||
+	       auth_authorize(consumer->http->auth, &consumer->principal, AUTH_CONSUME, consumer->log) != 0;
 }
 
 static void advance(void *arg)
@@ -209,6 +213,12 @@ void http_consumer_detach(struct http_request *request)
 	struct http_consumer *consumer = request->consumer;
 	service_unwatch(request->http->service, &consumer->watch);
 	consumer->until_ms = uv_now(request->http->loop) + 1000 * request->target.lease_s;
+	consumer->principal = request->principal;
+	if (request->principal.name != NULL) {
+		snprintf(consumer->principal_name, sizeof consumer->principal_name, "%s", request->principal.name);
+		consumer->principal.name = consumer->principal_name;
+	}
+	snprintf(consumer->log, sizeof consumer->log, "%s", http_request_log(request));
 	consumer->request = NULL;
 	request->consumer = NULL;
 	advance(consumer);
