@@ -80,7 +80,8 @@ int access_named(const struct fs *fs, struct auth_principal principal, enum auth
 	const int rc = auth_authorize(fs->auth, &principal, action, log);
 	if (rc != 0)
 		observe_denied("mount", auth_text(&principal, text), auth_action_name(action), log, NULL);
-	return rc;
+	/* Also while the list is not known: EAGAIN would tell a program to poll and try again. */
+	return rc != 0 ? -EACCES : 0;
 }
 
 bool access_any(const struct fs *fs, struct auth_principal principal, const char *log)
@@ -109,6 +110,13 @@ int access_ask(const struct fs *fs, struct auth_principal principal, uint64_t no
 	if (!change && node_kind(node) == NODE_ROOT && uses_another_log(fs, principal))
 		return 0;
 	return access_named(fs, principal, change ? type->change : type->action, log.name);
+}
+
+bool access_is_revoked(const struct handle *handle)
+{
+	struct service_log log;
+	return logs_of(handle->fs, handle->kept->node, &log) == 0 &&
+	       auth_authorize(handle->fs->auth, &handle->opener, AUTH_CONSUME, log.name) != 0;
 }
 
 mode_t access_mode(const struct fs *fs, enum node_kind kind)

@@ -18,6 +18,10 @@
 
 #define MOUNT_OPTIONS "fsname=clog,subtype=clog,nosuid,nodev,default_permissions,max_read=1048576"
 
+/* Pages that a request may have, whatever their size. Each buffer of a writev takes at least one, and so does the unaligned
+ * beginning of a write. */
+#define PIECE_PAGES 256u
+
 /* Since Linux 6.9 the kernel sends again, when it is asked to, what it has had no answer to. Older headers lack both. */
 #define NOTIFY_RESEND 7
 #define RESENT (UINT64_C(1) << 63) /* in the number of such a request */
@@ -63,10 +67,10 @@ static unsigned kernel_setting(const char *path)
 static int check_limit(struct clog_error *err)
 {
 	static const char path[] = "/proc/sys/fs/fuse/max_pages_limit";
-	unsigned pages = kernel_setting(path), needed = FS_PIECE_SIZE / (unsigned)getpagesize();
-	if (pages != 0 && pages < needed)
+	unsigned pages = kernel_setting(path);
+	if (pages != 0 && pages < PIECE_PAGES)
 		return clog_error_set(err, -EINVAL, "%s is %u, so that writes would be cut: at least %u is needed",
-		                      path, pages, needed);
+		                      path, pages, PIECE_PAGES);
 	return 0;
 }
 
@@ -115,14 +119,28 @@ static ssize_t send_answer(int fd, struct iovec *pieces, int count, void *userda
 	return (ssize_t)size;
 }
 
-/* Gives libfuse the first request, and its answer in *answer. */
+/* libfuse asks for as many pages as make FS_PIECE_SIZE bytes: only 16 of 64 KiB. Returns false if the answer lets the kernel
+ * cut records all the same, as one before Linux 4.20 does. */
+static bool raise_pages(char answer[static KEEP_REQUEST_SIZE], uint32_t size)
+{
+	char *const place = answer + sizeof(struct fuse_out_header);
+	struct fuse_init_out init;
+	if (size < sizeof(struct fuse_out_header) + sizeof init)
+		return false;
+	memcpy(&init, place, sizeof init);
+	init.max_pages = PIECE_PAGES;
+	memcpy(place, &init, sizeof init);
+	return (init.flags & FUSE_MAX_PAGES) != 0 && init.max_write == FS_PIECE_SIZE;
+}
+
+/* Gives libfuse the first request, and its answer in *answer. Returns the answer's size, or 0 if it is of no use. */
 static uint32_t answer_first(struct fs *fs, const struct fuse_buf *request, char answer[static KEEP_REQUEST_SIZE])
 {
 	fs->first_answer = answer;
 	fs->first_answer_size = 0;
 	fuse_session_process_buf(fs->session, request);
 	fs->first_answer = NULL;
-	return fs->first_answer_size;
+	return raise_pages(answer, fs->first_answer_size) ? fs->first_answer_size : 0;
 }
 
 static int begin(struct fs *fs, struct clog_error *err)
@@ -138,6 +156,8 @@ static int begin(struct fs *fs, struct clog_error *err)
 	head->init_size = (uint32_t)size;
 	head->answer_size = answer_first(fs, &(struct fuse_buf){.mem = fs->request.mem, .size = (size_t)size},
 	                                 head->answer);
+	if (head->answer_size == 0)
+		return clog_error_set(err, -EINVAL, "/dev/fuse: this kernel would cut writes below 1 MiB");
 	if (write(fuse_session_fd(fs->session), head->answer, head->answer_size) != (ssize_t)head->answer_size)
 		return clog_error_set(err, -EPROTO,
 		                      "/dev/fuse: the kernel does not take the answer to its first request");
@@ -254,6 +274,7 @@ static int take_session(struct fs *fs, const struct fs_options *options)
 		return rc;
 	memcpy(request, head->init, head->init_size);
 	const uint32_t size = answer_first(fs, &(struct fuse_buf){.mem = request, .size = head->init_size}, answer);
+	/* What the kernel was told holds for the life of the mount: one with fewer pages is not continued. */
 	return size == head->answer_size && memcmp(answer, head->answer, size) == 0 ? 0 : -EPROTO;
 }
 
@@ -318,6 +339,7 @@ void connection_resume(struct fs *fs)
 			connection_process(fs, &(struct fuse_buf){.mem = requests + i, .size = FOLLOW_REQUEST_SIZE});
 	free(requests);
 	keep_clear(&fs->keep);
+	follow_resume(fs);
 }
 
 int connection_save(struct fs *fs, struct fs_left *left)
@@ -347,6 +369,22 @@ void connection_process(struct fs *fs, const struct fuse_buf *request)
 uint64_t connection_request(const struct fs *fs)
 {
 	return ((const struct fuse_in_header *)fs->at_hand)->unique | RESENT;
+}
+
+uint64_t connection_poller(const struct fs *fs)
+{
+	struct fuse_poll_in poll;
+	memcpy(&poll, (const char *)fs->at_hand + sizeof(struct fuse_in_header), sizeof poll);
+	return poll.flags & FUSE_POLL_SCHEDULE_NOTIFY ? poll.kh : 0;
+}
+
+bool connection_wake(const struct fs *fs, uint64_t poller)
+{
+	const struct {
+		struct fuse_out_header header;
+		struct fuse_notify_poll_wakeup_out wakeup;
+	} notice = {.header = {.len = sizeof notice, .error = FUSE_NOTIFY_POLL}, .wakeup = {.kh = poller}};
+	return write(fuse_session_fd(fs->session), &notice, sizeof notice) == (ssize_t)sizeof notice;
 }
 
 bool connection_resent(const struct fs *fs)

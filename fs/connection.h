@@ -23,5 +23,10 @@ void connection_process(struct fs *fs, const struct fuse_buf *request);
 bool connection_resent(const struct fs *fs);
 /* The number of the request at hand: never 0, and the same when it is sent again. */
 uint64_t connection_request(const struct fs *fs);
+/* Of the poll at hand: the kernel's number for the open file if somebody waits on it, else 0. Unlike libfuse's handle, it is
+ * valid in the next process, too. */
+uint64_t connection_poller(const struct fs *fs);
+/* Makes those who wait on that file poll again. Returns whether the kernel took the notice. */
+bool connection_wake(const struct fs *fs, uint64_t poller);
 
 #endif

@@ -55,7 +55,6 @@ void cursor_init(struct cursor *cursor, struct handle *handle, void (*changed)(v
 	struct keep_reader *place = place_of(cursor);
 	while (place->token == 0)
 		arc4random_buf(&place->token, sizeof place->token);
-	ask(cursor);
 }
 
 void cursor_finish(struct cursor *cursor)

@@ -15,12 +15,14 @@ struct cursor {
 	uint32_t range_size, range_position;
 };
 
-/* Asks for the reader. changed(handle) is called when cursor_ready may have become true. */
+/* changed(handle) is called when cursor_ready may have become true. */
 void cursor_init(struct cursor *cursor, struct handle *handle, void (*changed)(void *handle));
+/* Gives up the reader, until the next cursor_ready. */
 void cursor_finish(struct cursor *cursor);
 /* A read has arrived: all records that were handed out whole are handled. */
 void cursor_acknowledge(struct cursor *cursor, uint64_t request);
-/* Catches up with the hold and the log. Returns whether there are records or an error to answer a read with. */
+/* Asks for the reader if need be, and catches up with the hold and the log. Returns whether there are records or an error to
+ * answer a read with. */
 bool cursor_ready(struct cursor *cursor);
 /* Once it is ready, for a read of size bytes: whether records must be fetched first, by the read that is given. */
 bool cursor_needs(const struct cursor *cursor, uint32_t size, struct service_read *read);

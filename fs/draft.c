@@ -10,15 +10,13 @@
 #include "fs/private.h"
 
 #include "error/error.h"
+#include "fs/process.h"
 #include "observe/observe.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <signal.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #define RECREATE_MS                                                                                                    \
 	10000u /* how long a file is gone for a process that has deleted it, and it is known who has read it */
@@ -30,7 +28,7 @@ struct draft {
 	size_t shown_size;
 	char *text; /* what was written since */
 	size_t size;
-	pid_t opener, writer; /* the thread that opened it, and the last that wrote */
+	pid_t opener, writer; /* the process that opened it, and the last that wrote */
 	bool spoiled;         /* a write was refused: what is there is not the whole text */
 	bool lost;            /* likewise, and nobody was told: the text went with the process that had it */
 };
@@ -42,60 +40,33 @@ static pid_t caller(fuse_req_t req)
 	return fuse_req_ctx(req)->pid; /* 0: of another namespace */
 }
 
-static bool is_same_process(pid_t one, pid_t other)
-{
-	char path[64];
-	if (one == other)
-		return true;
-	snprintf(path, sizeof path, "/proc/%d/task/%d", (int)one, (int)other);
-	return access(path, F_OK) == 0;
-}
-
-static bool is_running(pid_t pid)
-{
-	return kill(pid, 0) == 0 || errno != ESRCH;
-}
-
-/* Reads a file of /proc. Returns its size, at most that of text less the NUL that is put after it. */
-static size_t read_process(pid_t pid, const char *name, char *text, size_t size)
-{
-	char path[64];
-	snprintf(path, sizeof path, "/proc/%d/%s", (int)pid, name);
-	const int fd = open(path, O_RDONLY | O_CLOEXEC);
-	const ssize_t got = fd < 0 ? 0 : read(fd, text, size - 1);
-	if (fd >= 0)
-		close(fd);
-	text[got > 0 ? got : 0] = '\0';
-	return got > 0 ? (size_t)got : 0;
-}
-
-/* Whether a signal has ended the process that closes its files just now: its exit status has it, the last field. */
-static bool was_killed(pid_t pid)
-{
-	char text[2048];
-	const char *const last = read_process(pid, "stat", text, sizeof text) > 0 ? strrchr(text, ' ') : NULL;
-	return last != NULL && (strtol(last, NULL, 10) & 0x7f) != 0;
-}
-
-static const char *base_name(const char *path)
-{
-	const char *const slash = strrchr(path, '/');
-	return slash != NULL ? slash + 1 : path;
-}
-
-/* Whether the process is one of the programs that delete a file in order to create it again. */
+/* Whether the caller is one of the programs that delete a file in order to create it again. */
 static bool recreates(pid_t pid)
 {
-	static const char *const programs[] = {"mv", "install", "cp", "tar"};
-	char text[256];
-	const size_t size = read_process(pid, "cmdline", text, sizeof text);
-	const char *name = base_name(text);
-	if (strcmp(name, "busybox") == 0 && strlen(text) + 1 < size)
-		name = text + strlen(text) + 1;
-	for (size_t i = 0; i < sizeof programs / sizeof programs[0]; i++)
-		if (strcmp(name, programs[i]) == 0)
-			return true;
-	return false;
+	static const char *const programs[] = {"mv", "install", "cp", "tar", NULL};
+	return process_runs(pid, programs);
+}
+
+static const char *name_of(const struct fs *fs, uint64_t node, char path[static FS_PATH_SIZE])
+{
+	if (node_kind(node) == NODE_ACL)
+		return AUTH_ACL_KEY;
+	logs_path(fs, node, path);
+	return path;
+}
+
+/* Refuses a caller that /proc hides: nothing would show that it was killed halfway, or that it deletes the file only to create
+ * it again. */
+static bool refuses_hidden(const struct fs *fs, fuse_req_t req, uint64_t node, size_t size)
+{
+	char path[FS_PATH_SIZE];
+	if (!process_is_hidden(caller(req)))
+		return false;
+	observe_event(OBSERVE_WARNING, "admin_refused", OBSERVE_TEXT("file", name_of(fs, node, path)),
+	              OBSERVE_NUMBER("size", size), OBSERVE_NUMBER("uid", fuse_req_ctx(req)->uid),
+	              OBSERVE_TEXT("reason", "/proc hides the program from clogd (hidepid)"));
+	reply_error(req, -EPERM);
+	return true;
 }
 
 /* ---- Deleting and creating ---- */
@@ -116,6 +87,8 @@ bool draft_delete(struct fs *fs, fuse_req_t req, uint64_t node)
 	struct replacement *const replacement = &fs->replacement;
 	const pid_t pid = caller(req);
 	const uint64_t now_ms = uv_now(fs->poll.loop);
+	if (refuses_hidden(fs, req, node, 0))
+		return true;
 	/* mv that has read the file moves it elsewhere. */
 	const bool has_read = pid == replacement->reader && now_ms < replacement->read_ms + RECREATE_MS;
 	const bool only_recreates = pid != 0 && !has_read && recreates(pid);
@@ -125,6 +98,8 @@ bool draft_delete(struct fs *fs, fuse_req_t req, uint64_t node)
 	replacement->pid = pid;
 	replacement->node = node;
 	replacement->until_ms = now_ms + (only_recreates ? RECREATE_MS : FOREIGN_MS);
+	if (only_recreates)
+		reply_error(req, 0);
 	return only_recreates;
 }
 
@@ -192,8 +167,8 @@ static int load(struct handle *handle, const char *bytes, size_t size)
 	size -= sizeof saved;
 	if (saved.shown_size > size)
 		return -EPROTO;
-	draft->opener = saved.opener;
-	draft->writer = saved.writer;
+	draft->opener = process_of(saved.opener); /* an earlier version saves threads */
+	draft->writer = process_of(saved.writer);
 	draft->spoiled = saved.spoiled != 0;
 	const int rc = copy(&draft->shown, &draft->shown_size, bytes + sizeof saved, saved.shown_size);
 	return rc != 0 ? rc
@@ -230,7 +205,7 @@ static struct draft *create(struct fs *fs, fuse_req_t req, uint64_t node, struct
 		reply_error(req, rc);
 		return NULL;
 	}
-	draft->opener = caller(req);
+	draft->opener = process_of(caller(req));
 	file->fh = handle_number(&draft->handle);
 	file->direct_io = 1;
 	return draft;
@@ -277,22 +252,15 @@ static int add(struct draft *draft, const struct write *write, size_t size_max)
 	memcpy(text + before, write->data, write->size);
 	draft->text = text;
 	draft->size = before + write->size;
-	draft->writer = caller(write->req);
+	draft->writer = process_of(caller(write->req));
 	return 0;
-}
-
-static const char *name_of(const struct draft *draft, char path[static FS_PATH_SIZE])
-{
-	if (node_kind(draft->handle.kept->node) == NODE_ACL)
-		return AUTH_ACL_KEY;
-	logs_path(draft->handle.fs, draft->handle.kept->node, path);
-	return path;
 }
 
 static void refuse(const struct draft *draft, size_t size, const char *reason)
 {
 	char path[FS_PATH_SIZE];
-	observe_event(OBSERVE_WARNING, "admin_refused", OBSERVE_TEXT("file", name_of(draft, path)),
+	observe_event(OBSERVE_WARNING, "admin_refused",
+	              OBSERVE_TEXT("file", name_of(draft->handle.fs, draft->handle.kept->node, path)),
 	              OBSERVE_NUMBER("size", size), OBSERVE_NUMBER("uid", draft->handle.opener.uid),
 	              OBSERVE_TEXT("reason", reason));
 }
@@ -328,11 +296,13 @@ struct writing {
 static void take_trim(struct command *command, fuse_req_t req, int status)
 {
 	struct writing *const writing = (struct writing *)command;
+	const struct handle *const handle = &writing->draft->handle;
 	char path[FS_PATH_SIZE];
 	if (status == 0) {
 		reply_written(req, writing->size);
 	} else {
-		observe_event(OBSERVE_WARNING, "admin_failed", OBSERVE_TEXT("file", name_of(writing->draft, path)),
+		observe_event(OBSERVE_WARNING, "admin_failed",
+		              OBSERVE_TEXT("file", name_of(handle->fs, handle->kept->node, path)),
 		              OBSERVE_NUMBER("size", writing->size),
 		              OBSERVE_NUMBER("uid", writing->draft->handle.opener.uid),
 		              OBSERVE_TEXT("error", strerror(reply_errno(status))));
@@ -394,7 +364,11 @@ void draft_write(struct fs *fs, const struct write *write)
 	struct draft *const draft = draft_of(fs, &write->file);
 	fs->replacement.writer = caller(write->req);
 	fs->replacement.written = true;
-	if (node_kind(write->node) == NODE_ACL)
+	const bool is_list = node_kind(write->node) == NODE_ACL;
+	const bool awaits_close = is_list || write->data[write->size - 1] != '\n';
+	if (awaits_close && refuses_hidden(fs, write->req, write->node, write->size))
+		draft->spoiled = true;
+	else if (is_list)
 		write_list(fs, draft, write);
 	else
 		write_retention(fs, draft, write);
@@ -405,8 +379,9 @@ void draft_write(struct fs *fs, const struct write *write)
 /* Whether what was written, and is not in force, is the whole text now. */
 static bool is_whole(struct draft *draft, pid_t pid, enum draft_end end)
 {
-	const bool opened = is_same_process(draft->opener, pid), wrote = is_same_process(draft->writer, pid);
-	if (end == DRAFT_CLOSED && !draft->spoiled && (opened || wrote) && was_killed(pid)) {
+	const pid_t process = process_of(pid);
+	const bool opened = process == draft->opener, wrote = process == draft->writer;
+	if (end == DRAFT_CLOSED && !draft->spoiled && (opened || wrote) && process_was_killed(pid)) {
 		draft->spoiled = true;
 		if (draft->handle.kept->dirty)
 			refuse(draft, draft->size,
@@ -415,7 +390,7 @@ static bool is_whole(struct draft *draft, pid_t pid, enum draft_end end)
 	if (!draft->handle.kept->dirty || draft->spoiled)
 		return false;
 	/* A shell's child closes what the shell goes on writing to, and a parent what its child does. */
-	return end != DRAFT_CLOSED || (opened && (wrote || !is_running(draft->writer)));
+	return end != DRAFT_CLOSED || (opened && (wrote || !process_is_running(draft->writer)));
 }
 
 void draft_end(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file, enum draft_end end)

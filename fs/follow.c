@@ -24,7 +24,6 @@ struct follow_handle {
 	struct cursor cursor;                /* of a named reader */
 	struct follow_read *reads;           /* that wait, the first one first */
 	struct follow_read *asked;           /* the one that the service is reading for; NULL for none */
-	struct fuse_pollhandle *poll;        /* of who waits by poll; NULL for nobody */
 	struct follow_handle *next, **place; /* in fs->follows */
 };
 
@@ -44,10 +43,16 @@ static bool is_named(const struct follow_handle *handle)
 	return handle->handle.type == &handle_reader;
 }
 
-/* Whether a read would be answered now: with bytes, or with the news that the log was removed. */
+/* Whether a read would be answered now: with bytes, or with the news that the log was removed or the right revoked. Without
+ * the right it gives up its named reader; it asks for it again once the right is back. */
 static bool has_more(struct follow_handle *handle)
 {
 	struct service_log log;
+	if (access_is_revoked(&handle->handle)) {
+		if (is_named(handle))
+			cursor_finish(&handle->cursor);
+		return true;
+	}
 	if (is_named(handle))
 		return cursor_ready(&handle->cursor);
 	if (logs_of(handle->handle.fs, handle->handle.kept->node, &log) != 0)
@@ -67,8 +72,10 @@ static void begin(struct follow_handle *handle)
 		handle->next->place = &handle->next;
 	fs->follows = handle;
 	service_watch_log(fs->service, &handle->watch, node_log(&fs->keep, handle->handle.kept->node), changed, handle);
-	if (is_named(handle))
+	if (is_named(handle)) {
 		cursor_init(&handle->cursor, &handle->handle, changed);
+		has_more(handle); /* asks for the reader */
+	}
 }
 
 static int load(struct handle *handle, const char *bytes, size_t size)
@@ -84,8 +91,6 @@ static void finish(struct handle *any)
 	service_unwatch(any->fs->service, &handle->watch);
 	if (is_named(handle))
 		cursor_finish(&handle->cursor);
-	if (handle->poll != NULL)
-		fuse_pollhandle_destroy(handle->poll);
 	*handle->place = handle->next;
 	if (handle->next != NULL)
 		handle->next->place = handle->place;
@@ -266,23 +271,25 @@ void follow_read(struct fs *fs, fuse_req_t req, size_t size, const struct fuse_f
 	handle_destroy(&handle->handle);
 }
 
-void follow_poll(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file, struct fuse_pollhandle *poll)
+void follow_poll(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file)
 {
 	struct follow_handle *handle = handle_of(fs, file);
-	if (poll != NULL && handle->poll != NULL)
-		fuse_pollhandle_destroy(handle->poll);
-	if (poll != NULL)
-		handle->poll = poll; /* the handle's from here on */
+	if (connection_poller(fs) != 0)
+		handle->handle.kept->poller = connection_poller(fs);
 	reply_poll(req, has_more(handle) || handle->handle.fs->draining ? POLLIN | POLLRDNORM : 0);
 }
 
 static void wake(struct follow_handle *handle)
 {
-	if (handle->poll == NULL)
-		return;
-	fuse_lowlevel_notify_poll(handle->poll);
-	fuse_pollhandle_destroy(handle->poll);
-	handle->poll = NULL;
+	struct keep_file *kept = handle->handle.kept;
+	if (kept->poller != 0 && connection_wake(handle->handle.fs, kept->poller))
+		kept->poller = 0;
+}
+
+void follow_resume(struct fs *fs)
+{
+	for (struct follow_handle *handle = fs->follows; handle != NULL; handle = handle->next)
+		wake(handle);
 }
 
 static void changed(void *arg)

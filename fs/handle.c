@@ -155,7 +155,8 @@ static int load(struct fs *fs, uint32_t number)
 	if (rc == 0 && type->load != NULL)
 		rc = type->load(handle, bytes, kept->rest_size);
 	free(bytes);
-	kept->rest = kept->rest_size = 0;
+	if (type != NULL && type->save != NULL)
+		kept->rest = kept->rest_size = 0;
 	return rc;
 }
 

@@ -49,7 +49,11 @@ struct keep_file {
 	uint64_t node;
 	uint64_t opener;          /* access_pack */
 	uint64_t value;           /* follow: the position in the joined stream; claim: the offset */
-	uint64_t rest, rest_size; /* where the bytes are that a process has added at its end */
+	union {
+		uint64_t rest;   /* where the bytes are that a process has added at its end */
+		uint64_t poller; /* follow, which adds none: connection_poller while somebody waits by poll */
+	};
+	uint64_t rest_size;
 	union {
 		struct acknowledgement acknowledgement;
 		struct keep_reader reader;

@@ -9,7 +9,6 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 struct carry {
 	char *bytes;
@@ -198,7 +197,7 @@ static void answered(struct submit *submit, fuse_req_t req, int status)
 	if (status == 0) {
 		acknowledgement_set(&handle->handle, "%" PRIu64 " %" PRIu32 "\n", submit->append.first_offset,
 		                    submit->append.count);
-		handle->goes_on = request->size > FS_PIECE_SIZE - (size_t)getpagesize();
+		handle->goes_on = request->size > SERVICE_RECORD_SIZE_MAX;
 	} else {
 		take_back(handle, request, status);
 	}

@@ -239,11 +239,9 @@ static void on_unlink(fuse_req_t req, fuse_ino_t folder, const char *name)
 		refuse_unlink(req, folder, name);
 		return;
 	}
-	if (!caller_may_change(req, node))
+	if (!caller_may_change(req, node) || draft_delete(fs_of(req), req, node))
 		return;
-	if (draft_delete(fs_of(req), req, node))
-		reply_error(req, 0);
-	else if (node_kind(node) == NODE_ACL)
+	if (node_kind(node) == NODE_ACL)
 		admin_remove_list(fs_of(req), req);
 	else
 		refuse_unlink(req, folder, name);
@@ -310,13 +308,12 @@ static void on_write(fuse_req_t req, fuse_ino_t node, const char *data, size_t s
 
 static void on_poll(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *file, struct fuse_pollhandle *poll)
 {
-	if (node_is_follow(node) && handle_of(fs_of(req), file) != NULL) {
-		follow_poll(fs_of(req), req, file, poll);
-		return;
-	}
 	if (poll != NULL)
 		fuse_pollhandle_destroy(poll);
-	reply_poll(req, POLLIN | POLLRDNORM | POLLOUT | POLLWRNORM); /* all others are always ready */
+	if (node_is_follow(node) && handle_of(fs_of(req), file) != NULL)
+		follow_poll(fs_of(req), req, file);
+	else
+		reply_poll(req, POLLIN | POLLRDNORM | POLLOUT | POLLWRNORM); /* all others are always ready */
 }
 
 /* Whether lines was open on a log that is gone, and holds no unfinished line: then its close loses nothing. */

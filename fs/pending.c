@@ -4,29 +4,9 @@
  * SIGKILL ends it. So who is to die is answered at once, and who has had another signal is looked at again and again. */
 #include "fs/private.h"
 
+#include "fs/process.h"
+
 #include <errno.h>
-#include <fcntl.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#include <unistd.h>
-
-/* In the kernel a signal that ends a process is SIGKILL, which waits for each of its threads. */
-#define DEADLY (UINT64_C(1) << 8)
-
-static bool is_dying(pid_t pid)
-{
-	char path[32], text[4096];
-	snprintf(path, sizeof path, "/proc/%d/status", (int)pid);
-	int fd = open(path, O_RDONLY | O_CLOEXEC);
-	if (fd < 0)
-		return false; /* of another namespace, or hidden: what cannot be known */
-	ssize_t size = read(fd, text, sizeof text - 1);
-	close(fd);
-	text[size > 0 ? size : 0] = '\0';
-	const char *line = strstr(text, "\nSigPnd:\t");
-	return line != NULL && (strtoull(line + 9, NULL, 16) & DEADLY) != 0;
-}
 
 static void leave_list(struct pending *pending)
 {
@@ -52,7 +32,7 @@ void pending_look(struct fs *fs)
 {
 	for (struct pending *pending = fs->signalled, *next; pending != NULL; pending = next) {
 		next = pending->next;
-		if (is_dying(pending->pid))
+		if (process_is_dying(pending->pid))
 			give_up(pending);
 	}
 }
@@ -60,7 +40,7 @@ void pending_look(struct fs *fs)
 static void take_signal(struct pending *pending)
 {
 	struct fs *fs = pending->fs;
-	if (pending->any_signal || is_dying(pending->pid)) {
+	if (pending->any_signal || process_is_dying(pending->pid)) {
 		give_up(pending);
 		return;
 	}

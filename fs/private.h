@@ -72,6 +72,7 @@ struct fs {
 	struct folder folder;
 	struct access_known known[ACCESS_KNOWN_COUNT];           /* by the process's id */
 	struct write_unlimited unlimited[WRITE_UNLIMITED_COUNT]; /* likewise */
+	bool told_hidden;                                        /* an event has said that /proc hides a writer */
 	struct replacement replacement;
 	struct aliases aliases;
 	void (*ended)(void *arg);
@@ -160,6 +161,8 @@ int access_ask(const struct fs *fs, struct auth_principal principal, uint64_t no
 int access_named(const struct fs *fs, struct auth_principal principal, enum auth_action action, const char *log);
 /* Whether the principal may produce, consume or observe on that log (NULL: any). No event tells of a refusal. */
 bool access_any(const struct fs *fs, struct auth_principal principal, const char *log);
+/* Whether the opener of a file has lost the right to consume its log. No event tells of it. */
+bool access_is_revoked(const struct handle *handle);
 /* The st_mode of nodes of that kind: what access_ask lets each class of users do. */
 mode_t access_mode(const struct fs *fs, enum node_kind kind);
 
@@ -307,8 +310,8 @@ enum draft_end { DRAFT_CLOSED, DRAFT_SYNCED, DRAFT_RELEASED };
 void draft_end(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file, enum draft_end end);
 /* The caller opens such a file to read. */
 void draft_read_by(struct fs *fs, fuse_req_t req);
-/* Whether the caller deletes the file only to create it again: then it is gone for that process, and nothing else has
- * changed. */
+/* Answers and returns true where the text stays: a caller that deletes the file only to create it again finds it gone, and
+ * one that /proc hides is refused. */
 bool draft_delete(struct fs *fs, fuse_req_t req, uint64_t node);
 /* Whether the caller was the last to write to such a file. */
 bool draft_is_written_by(const struct fs *fs, fuse_req_t req);
@@ -427,8 +430,9 @@ void since_lookup(struct fs *fs, fuse_req_t req, uint64_t folder, const char *na
 
 void follow_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file);
 void follow_read(struct fs *fs, fuse_req_t req, size_t size, const struct fuse_file_info *file);
-/* poll, which may be NULL, is the handle's from here on. */
-void follow_poll(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file, struct fuse_pollhandle *poll);
+void follow_poll(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file);
+/* Wakes those who waited by poll when the process before this one crashed. */
+void follow_resume(struct fs *fs);
 /* Ends reads that have waited for as long as the kernel lets them. */
 void follow_expire(struct fs *fs, uint64_t now_ms);
 /* Refuses those who wait. */

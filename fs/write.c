@@ -1,11 +1,11 @@
 /* write: what writes and the ends of lines go by, to the file of their kind or to wait for room. */
 #include "fs/private.h"
 
+#include "fs/process.h"
 #include "observe/observe.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <sys/resource.h>
 
 /* Asking the kernel takes a tenth of clogd's time for a write. So a process without a limit is believed for a moment; only
  * a shell may set one between two writes, which is a multiple of SHELL_LIMIT then. */
@@ -15,17 +15,25 @@
 bool write_is_cut(const struct write *write)
 {
 	struct fs *fs = fuse_req_userdata(write->req);
-	struct rlimit limit;
+	rlim_t limit;
 	const rlim_t end = (rlim_t)write->position + write->size;
 	const pid_t pid = fuse_req_ctx(write->req)->pid; /* 0: of another namespace */
 	struct write_unlimited *known = &fs->unlimited[(size_t)pid % WRITE_UNLIMITED_COUNT];
 	const uint64_t now_ms = uv_now(fs->poll.loop);
 	const bool believed = known->pid == pid && now_ms < known->until_ms && end % SHELL_LIMIT != 0;
-	if (pid == 0 || believed || prlimit(pid, RLIMIT_FSIZE, NULL, &limit) != 0)
+	if (pid == 0 || believed)
 		return false;
-	if (limit.rlim_cur == RLIM_INFINITY)
+	if (!process_file_limit(pid, &limit)) {
+		if (!fs->told_hidden && process_is_running(pid)) {
+			fs->told_hidden = true;
+			observe_event(OBSERVE_WARNING, "process_hidden", OBSERVE_NUMBER("pid", (uint64_t)pid),
+			              OBSERVE_TEXT("effect", "a write that ulimit -f has cut goes unnoticed"));
+		}
+		limit = RLIM_INFINITY;
+	}
+	if (limit == RLIM_INFINITY)
 		*known = (struct write_unlimited){.pid = pid, .until_ms = now_ms + UNLIMITED_MS};
-	return end == limit.rlim_cur;
+	return end == limit;
 }
 
 int write_try(struct fs *fs, const struct write *write)
