@@ -115,7 +115,7 @@ void auth_access_destroy(struct auth_access *access);
  * with a sentence. -ENOMEM (nothing has changed). */
 int auth_access_load(struct auth_access *access, const struct auth_setting *settings, size_t count,
                      struct clog_error *err);
-/* The settings are not known: users are judged by the mode, and all others not at all. */
+/* The settings are not known: only root and the owner may do anything. */
 void auth_access_forget(struct auth_access *access);
 
 /* What JSON Web Tokens are checked by. */

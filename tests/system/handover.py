@@ -5,10 +5,13 @@ import contextlib
 import errno
 import os
 import platform
+import select
 import shutil
 import signal
 import subprocess
+import sys
 import threading
+import unittest
 
 import member
 from keeper import KeptMember
@@ -49,6 +52,16 @@ WRITERS = {
     "python": None,
     "container": "echo container $i >> mnt/append || exit 1",
 }
+# Copies a follow to stderr, and says on stdout when it is about to wait.
+WAITER = """
+import os, select, sys
+file, waiter = os.open(sys.argv[1], os.O_RDONLY | os.O_NONBLOCK), getattr(select, sys.argv[2])()
+waiter.register(file, select.POLLIN)
+while True:
+    print("waits")
+    waiter.poll()
+    os.write(2, os.read(file, 100))
+"""
 
 
 def has_open(process, name):
@@ -282,6 +295,24 @@ class Crash(member.MemberTest):
         else:
             self.assertEqual(self.member.told().count("event=mount_not_continued"), CRASHES)
         print(f"{CRASHES} crashes, {len(written)} records acknowledged, {len(unknown)} unknown", flush=True)
+
+    @unittest.skipUnless(RESENDS, "the mount does not outlive a crash")
+    def test_waiters_in_poll_and_epoll_wake_for_the_next_record(self):
+        os.mkdir(self.member.path("log/readers/billing"))
+        waiters = [self.spawn([sys.executable, "-u", "-c", WAITER, path, kind], stdout=subprocess.PIPE,
+                              stderr=subprocess.PIPE)
+                   for path, kind in (("mnt/log/follow", "poll"), ("mnt/log/follow", "epoll"),
+                                      ("mnt/log/readers/billing/follow", "epoll"))]
+        for record, restarts in ((b"a\n", [self.crash]), (b"b\n", [self.crash, self.member.hand_over, self.crash])):
+            for waiter in waiters:
+                self.assertEqual(waiter.stdout.readline(), b"waits\n")
+                until(lambda w=waiter: b"poll" in member.read(f"/proc/{w.pid}/wchan"), what="it sleeps in poll")
+            for restart in restarts:
+                restart()
+            self.shell("cat >> mnt/append", feed=record)
+            for waiter in waiters:
+                self.assertTrue(select.select([waiter.stderr], [], [], 20)[0], f"{waiter.args[-2:]} wakes")
+                self.assertEqual(waiter.stderr.read1(), record)
 
     def test_a_failed_start_leaves_no_dead_mount_to_the_next(self):
         until(lambda: len(self.member.keeper.kept) == 3, what="the mount is stored")

@@ -5,6 +5,7 @@ clogd said is printed. A call into the mount cannot be interrupted while clogd o
 its time has its clogd killed: then the kernel answers, and the test fails.
 
 With CLOG_TEST_LOG=NAME a log of that name is created and its folder bound over log/, so that a test of the mount runs on it.
+With CLOG_TEST_UNIT=1 clogd has the user and the capabilities of its systemd unit, and its mount belongs to root.
 """
 
 import contextlib
@@ -19,10 +20,12 @@ import tempfile
 import threading
 import unittest
 
+import unit_user
 from wait import until
 
 LOG = os.environ.get("CLOG_TEST_LOG", "log")
 default_only = unittest.skipIf(LOG != "log", "it would notice the bind mount of CLOG_TEST_LOG")
+root_only = unittest.skipIf(unit_user.WANTED, "it would notice the user or the options of CLOG_TEST_UNIT")
 
 
 def soak():
@@ -64,6 +67,13 @@ class Member:
         self.switched = LOG == "log"
         self.switching = threading.Lock()
 
+    def install(self, path):
+        """Gives the path by which clogd's user can read a file of the build."""
+        if not unit_user.WANTED:
+            return path
+        copy = os.path.join(self.folder, os.path.basename(path))
+        return copy if os.path.exists(copy) else shutil.copy(path, copy)
+
     def path(self, *names):
         """A path in the mount."""
         path = os.path.join(self.mount, *names)
@@ -83,8 +93,17 @@ class Member:
 
     def command(self):
         """What starts it."""
-        return [os.environ["CLOGD"], "--data", self.data, "--mount", self.mount, "--name", self.name,
+        return [self.install(os.environ["CLOGD"]), "--data", self.data, "--mount", self.mount, "--name", self.name,
                 *self.options]
+
+    def as_unit(self, command):
+        """Makes the command run as the unit's user, and gives that user the member's files."""
+        unit_user.give(self.folder, self.mount)
+        if "--tls" in command and os.path.isdir(certificates := command[command.index("--tls") + 1]):
+            os.chmod(os.path.dirname(certificates), 0o755)
+            unit_user.give(certificates)
+        return [*unit_user.command(), *command, *([] if "--allow-other" in command else ["--allow-other"]),
+                *([] if "--owner" in command else ["--owner", "0:0"])]
 
     def inherited(self):
         """Descriptors that the process gets besides the usual ones."""
@@ -94,8 +113,9 @@ class Member:
         """Starts the process, without waiting for anything."""
         self.switched = LOG == "log"
         environment = {key: value for key, value in os.environ.items() if not key.startswith("CLOG_")}
+        command = self.as_unit(self.command()) if unit_user.WANTED else self.command()
         with open(self.said_path, "ab") as said:
-            self.process = subprocess.Popen(self.command(), stdin=subprocess.DEVNULL, stdout=said, stderr=said,
+            self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=said, stderr=said,
                                             env=environment, pass_fds=self.inherited())
 
     def start(self):
@@ -307,4 +327,6 @@ def main():
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("ended from outside"))
     if os.geteuid() == 0:
         enter_own_network()
+    if unit_user.WANTED:
+        unit_user.open_device()
     unittest.main(verbosity=2)

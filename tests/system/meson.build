@@ -1,6 +1,7 @@
 # Real members, mounts and programs. They run side by side: each has folders and a network of its own (member.py). A test that
 # hangs is ended by its own watchdog, which comes before these timeouts and cleans up.
 python = find_program('/usr/bin/python3')
+page_size = shared_module('page_size', 'page_size.c', override_options: ['b_sanitize=none', 'b_coverage=false'])
 timeouts = {
   'first_use': 120,
   'real_text': 120,
@@ -16,6 +17,9 @@ timeouts = {
   'odd_writes': 120,
   'odd_calls': 120,
   'sending': 120,
+  'callers': 120,
+  'large_pages': 120,
+  'revoked': 120,
   'handles': 120,
   'handover': 120,
   'following': 120,
@@ -80,10 +84,14 @@ timeouts = {
   'tracing': 120,
 }
 foreach name, timeout_s : timeouts
-  test(name, python, args: ['-B', files(name + '.py'), clogd], suite: 'system', depends: [clog, expired, client_drive, libclog],
+  test(name, python, args: ['-B', files(name + '.py'), clogd], suite: 'system', depends: [clog, expired, client_drive, libclog, page_size],
     timeout: 2 * timeout_s, priority: name == 'kill_under_load' ? 1 : 0) # the longest, so it begins early
 endforeach
 foreach name : ['first_use', 'mount_parts', 'odd_calls', 'undecided']
   test(name + '_other_log', python, args: ['-B', files(name + '.py'), clogd], env: {'CLOG_TEST_LOG': 'orders'},
+    suite: 'system', depends: clog, timeout: 2 * timeouts[name])
+endforeach
+foreach name : ['callers', 'first_use', 'handles', 'permissions']
+  test(name + '_unit_user', python, args: ['-B', files(name + '.py'), clogd], env: {'CLOG_TEST_UNIT': '1'},
     suite: 'system', depends: clog, timeout: 2 * timeouts[name])
 endforeach

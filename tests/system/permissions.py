@@ -146,6 +146,7 @@ class Permissions(member.MemberTest):
             self.assert_all((OWNING,), 0, call, self.member.path("log/append"), *more)
         self.assert_modes(log_append=0o644, log_first=0o644)
 
+    @member.root_only
     def test_without_allow_other_nobody_else_gets_in(self):
         os.chmod(self.member.folder, 0o755)
         self.member.options = ("--mode", "666")

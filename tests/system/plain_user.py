@@ -6,25 +6,13 @@ kept out of such a mount, so that all looks into it are the user's.
 
 import os
 import shutil
-import stat
 import subprocess
-import sys
 
 import member
+import unit_user
 
 USER = "nobody"
 AS_USER = ["setpriv", "--reuid", USER, "--regid", "nogroup", "--clear-groups"]
-
-
-def open_device():
-    """Lets all users open /dev/fuse, in this namespace."""
-    device, here = os.stat("/dev/fuse"), f"/tmp/clog-fuse.{os.getpid()}"
-    os.mknod(here, stat.S_IFCHR | 0o600, device.st_rdev)
-    try:
-        os.chmod(here, 0o666)
-        subprocess.run(["mount", "--bind", here, "/dev/fuse"], check=True, timeout=20)
-    finally:
-        os.unlink(here)
 
 
 class Plain(member.Member):
@@ -96,8 +84,5 @@ class PlainUser(member.MemberTest):
 
 
 if __name__ == "__main__":
-    if os.environ.get("CLOG_APART") != "1":
-        os.execvpe("unshare", ["unshare", "--mount", "--propagation", "private", sys.executable, "-B", *sys.argv],
-                   os.environ | {"CLOG_APART": "1"})
-    open_device()
+    unit_user.open_device()
     member.main()
