@@ -36,6 +36,11 @@ static bool is_of_use(const json_t *jwk)
 	return json_object_get(jwk, "alg") == NULL || is(text_of(jwk, "alg"), rsa ? "RS256" : "ES256");
 }
 
+static bool is_private(const json_t *jwk)
+{
+	return json_object_get(jwk, "d") != NULL;
+}
+
 /* ---- Decoding ---- */
 
 /* Decodes a member into memory that the caller frees. NULL where it is none, or there is no memory. */
@@ -113,36 +118,56 @@ static EVP_PKEY *make(const json_t *jwk)
 static int take_key(const json_t *jwk, const char *path, key_set_take_cb take, void *arg, struct clog_error *err)
 {
 	const char *const kid = text_of(jwk, "kid");
+	if (is_private(jwk))
+		return clog_error_set(err, -EINVAL, "%s: a private key, which belongs to the issuer alone", path);
+	errno = 0;
 	EVP_PKEY *const pkey = make(jwk);
+	if (pkey == NULL && errno == ENOMEM)
+		return clog_error_set(err, -ENOMEM, "out of memory");
 	if (pkey == NULL)
 		return clog_error_set(err, -EBADMSG, "%s: the key '%s' is damaged", path, kid != NULL ? kid : "");
 	return take(arg, kid != NULL ? kid : "", pkey, err);
 }
 
+static int take_list(const json_t *list, const char *path, key_set_take_cb take, void *arg,
+                     void (*skipped)(const char *sentence), struct clog_error *err)
+{
+	struct clog_error first = {0};
+	bool taken = false;
+	for (size_t i = 0; i < json_array_size(list); i++) {
+		const json_t *const jwk = json_array_get(list, i);
+		struct clog_error reason = {0};
+		if (!is_private(jwk) && !is_of_use(jwk))
+			continue;
+		const int status = take_key(jwk, path, take, arg, &reason);
+		if (status == -ENOMEM)
+			return clog_error_set(err, status, "out of memory");
+		taken = taken || status == 0;
+		if (status < 0 && first.code == 0)
+			first = reason;
+		if (status < 0 && skipped != NULL)
+			skipped(reason.text);
+	}
+	if (taken)
+		return 0;
+	if (first.code != 0)
+		return clog_error_set(err, first.code, "%s", first.text);
+	return clog_error_set(err, -EINVAL, "%s: there is no key for RS256 or ES256 in the set", path);
+}
+
 int key_set_read(const char *text, size_t size, const char *path, key_set_take_cb take, void *arg,
-                 struct clog_error *err)
+                 void (*skipped)(const char *sentence), struct clog_error *err)
 {
 	json_error_t reason;
 	json_t *const set = json_loadb(text, size, JSON_REJECT_DUPLICATES, &reason);
 	const json_t *const list = json_object_get(set, "keys");
-	size_t taken = 0;
-	int status = 0;
+	int status;
 	if (set == NULL)
 		status = clog_error_set(err, -EBADMSG, "%s, line %d: not JSON: %s", path, reason.line, reason.text);
 	else if (!json_is_array(list))
 		status = clog_error_set(err, -EBADMSG, "%s: no set of keys: it has no list \"keys\"", path);
-	for (size_t i = 0; i < json_array_size(list) && status == 0; i++) {
-		const json_t *const jwk = json_array_get(list, i);
-		if (json_object_get(jwk, "d") != NULL) {
-			status = clog_error_set(err, -EINVAL, "%s: a private key, which belongs to the issuer alone",
-			                        path);
-		} else if (is_of_use(jwk)) {
-			status = take_key(jwk, path, take, arg, err);
-			taken += status == 0;
-		}
-	}
+	else
+		status = take_list(list, path, take, arg, skipped, err);
 	json_decref(set);
-	if (status == 0 && taken == 0)
-		status = clog_error_set(err, -EINVAL, "%s: there is no key for RS256 or ES256 in the set", path);
 	return status;
 }

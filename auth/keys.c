@@ -62,6 +62,7 @@ static int judge(struct key *key, EVP_PKEY *pkey, const char *path, struct clog_
 struct reading {
 	struct keys *keys;
 	const char *folder, *path; /* for sentences */
+	void (*skipped)(const char *sentence);
 };
 
 /* Takes the key, also where that fails. The same key may be there twice, as while one way to bring it replaces another. */
@@ -152,16 +153,17 @@ static int take_text(struct reading *reading, const char *name, char *text, ssiz
 	if (size < 0)
 		return (int)size;
 	if (ends_with(name, SET_SUFFIX))
-		return key_set_read(text, (size_t)size, reading->path, add, reading, err);
+		return key_set_read(text, (size_t)size, reading->path, add, reading, reading->skipped, err);
 	memcpy(kid, name, strlen(name) - strlen(KEY_SUFFIX));
 	return take_key(reading, kid, text, (size_t)size, err);
 }
 
-static int take_file(struct keys *keys, int folder, const char *path, const char *name, struct clog_error *err)
+static int take_file(struct keys *keys, int folder, const struct auth_issuer *issuer, const char *name,
+                     struct clog_error *err)
 {
 	char file[4096];
-	struct reading reading = {.keys = keys, .folder = path, .path = file};
-	snprintf(file, sizeof file, "%s/%s", path, name);
+	struct reading reading = {.keys = keys, .folder = issuer->folder, .path = file, .skipped = issuer->skipped};
+	snprintf(file, sizeof file, "%s/%s", issuer->folder, name);
 	char *const text = malloc(KEYS_FILE_SIZE_MAX + 1);
 	if (text == NULL)
 		return clog_error_set(err, -ENOMEM, "out of memory");
@@ -170,19 +172,27 @@ static int take_file(struct keys *keys, int folder, const char *path, const char
 	return status;
 }
 
-static int take_folder(struct keys *keys, const char *path, struct clog_error *err)
+/* Single keys before sets, then by name: of two keys with one id, every member uses the same. */
+static int compare_files(const struct dirent **one, const struct dirent **other)
 {
-	DIR *const directory = opendir(path);
-	if (directory == NULL)
-		return clog_error_set(err, -errno, "%s: %s", path, strerror(errno));
-	const struct dirent *entry;
-	int status = 0;
-	while (status == 0 && (errno = 0, (entry = readdir(directory)) != NULL))
-		if (has_keys(entry->d_name))
-			status = take_file(keys, dirfd(directory), path, entry->d_name, err);
-	if (status == 0 && errno != 0)
-		status = clog_error_set(err, -errno, "%s: %s", path, strerror(errno));
-	closedir(directory);
+	const int order = ends_with((*one)->d_name, SET_SUFFIX) - ends_with((*other)->d_name, SET_SUFFIX);
+	return order != 0 ? order : strcmp((*one)->d_name, (*other)->d_name);
+}
+
+static int take_folder(struct keys *keys, const struct auth_issuer *issuer, struct clog_error *err)
+{
+	struct dirent **entries = NULL;
+	const int folder = open(issuer->folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	const int count = folder < 0 ? -1 : scandirat(folder, ".", &entries, NULL, compare_files);
+	int status = count < 0 ? clog_error_set(err, -errno, "%s: %s", issuer->folder, strerror(errno)) : 0;
+	for (int i = 0; i < count; i++) {
+		if (status == 0 && has_keys(entries[i]->d_name))
+			status = take_file(keys, folder, issuer, entries[i]->d_name, err);
+		free(entries[i]);
+	}
+	free(entries);
+	if (folder >= 0)
+		close(folder);
 	return status;
 }
 
@@ -198,7 +208,7 @@ int keys_create(struct keys **out, const struct auth_issuer *issuer, struct clog
 	if (keys->audience == NULL || (keys->issuer == NULL && issuer->name != NULL))
 		status = clog_error_set(err, -ENOMEM, "out of memory");
 	if (status == 0)
-		status = take_folder(keys, issuer->folder, err);
+		status = take_folder(keys, issuer, err);
 	ERR_clear_error();
 	if (status < 0)
 		keys_destroy(keys);

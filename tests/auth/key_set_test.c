@@ -53,10 +53,20 @@ static int leave(void **state)
 	return 0;
 }
 
+static struct clog_error warning;
+static size_t warnings;
+
+static void warn(const char *sentence)
+{
+	clog_error_set(&warning, -EINVAL, "%s", sentence);
+	warnings++;
+}
+
 /* Puts a text into idp.jwks, and loads the folder. */
 static int load(const char *text)
 {
-	const struct auth_issuer issuer = {.folder = ".", .audience = "clog"};
+	const struct auth_issuer issuer = {.folder = ".", .audience = "clog", .skipped = warn};
+	warnings = 0;
 	keys_destroy(keys);
 	keys = NULL;
 	issuer_write(".", "idp.jwks", text, strlen(text));
@@ -167,6 +177,43 @@ static void an_id_has_a_bound(void **state)
 	assert_string_equal(err.text, "./idp.jwks: a key's id is longer than 255 bytes");
 }
 
+static void an_unusable_key_is_reported_and_the_others_are_used(void **state)
+{
+	(void)state;
+	char kid[KEYS_KID_SIZE + 1] = "", secret[ISSUER_JWK_SIZE], long_id[ISSUER_JWK_SIZE];
+	memset(kid, 'k', KEYS_KID_SIZE);
+	const struct {
+		const char *jwk, *sentence;
+	} cases[] = {
+		{"{\"kty\":\"RSA\",\"n\":\"?\",\"e\":\"AQAB\",\"kid\":\"k\"}", "./idp.jwks: the key 'k' is damaged"},
+		{"{\"kty\":\"RSA\",\"n\":\"AQ\",\"e\":\"AQAB\",\"kid\":\"k\"}", "an RSA key of 1 bits"},
+		{"{\"kty\":\"EC\",\"crv\":\"P-256\",\"x\":\"AQ\",\"y\":\"AQ\",\"kid\":\"k\"}", "'k' is damaged"},
+		{issuer_jwk(rsa, "k", ",\"d\":\"AAAA\"", secret), "a private key"},
+		{issuer_jwk(rsa, kid, "", long_id), "a key's id is longer"},
+	};
+	issuer_jwk(ec, "e", "", jwk);
+	for (size_t i = 0; i < 2 * (sizeof cases / sizeof cases[0]); i++) {
+		assert_int_equal(i % 2 == 0 ? load_keys(cases[i / 2].jwk, jwk) : load_keys(jwk, cases[i / 2].jwk), 0);
+		assert_int_equal(keys->count, 1);
+		assert_int_equal(EVP_PKEY_eq(keys_find(keys, "e")->pkey, ec), 1);
+		assert_int_equal(warnings, 1);
+		assert_non_null(strstr(warning.text, cases[i / 2].sentence));
+	}
+}
+
+static void of_two_keys_with_one_id_the_single_one_or_else_the_first_is_used(void **state)
+{
+	(void)state;
+	assert_int_equal(load_keys(issuer_jwk(rsa, "z", "", jwk), issuer_jwk(ec, "z", "", other_jwk)), 0);
+	assert_int_equal(EVP_PKEY_eq(keys_find(keys, "z")->pkey, rsa), 1);
+	assert_string_equal(warning.text, "./idp.jwks: another key has the id 'z', too");
+	issuer_publish(ec, ".", "z.pem");
+	assert_int_equal(load_keys(jwk, issuer_jwk(rsa, "r", "", other_jwk)), 0);
+	assert_int_equal(keys->count, 2);
+	assert_int_equal(EVP_PKEY_eq(keys_find(keys, "z")->pkey, ec), 1);
+	assert_int_equal(warnings, 1);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, enter, leave)
@@ -178,6 +225,8 @@ int main(void)
 		TEST(a_private_key_is_refused),
 		TEST(a_key_may_be_there_twice_but_an_id_is_one_keys),
 		TEST(an_id_has_a_bound),
+		TEST(an_unusable_key_is_reported_and_the_others_are_used),
+		TEST(of_two_keys_with_one_id_the_single_one_or_else_the_first_is_used),
 	};
 	return cmocka_run_group_tests(tests, begin, end);
 }

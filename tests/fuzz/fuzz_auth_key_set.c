@@ -33,7 +33,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (size > 0)
 		memcpy(text, data, size);
 	const ssize_t kept = clog_error_clean(text, size, "set", &err);
-	const int rc = kept < 0 ? (int)kept : key_set_read(text, (size_t)kept, "set", take, &count, &err);
+	const int rc = kept < 0 ? (int)kept : key_set_read(text, (size_t)kept, "set", take, &count, NULL, &err);
 	assert((rc == 0 && count > 0) || rc == -EBADMSG || rc == -EINVAL);
 	assert(rc == 0 || (err.code == rc && strncmp(err.text, "set", 3) == 0));
 	ERR_clear_error();

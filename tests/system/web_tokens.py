@@ -92,6 +92,13 @@ class WebTokens(member.MemberTest):
         until(lambda: self.status(new) == 200, 20, "the new key is taken")
         self.assertEqual(self.status(old), 401)
 
+    def test_an_unusable_key_costs_only_itself(self):
+        self.provider.publish({"kty": "RSA", "kid": "weak", "n": "AQ", "e": "AQAB"}, self.keys[1].jwk("b"))
+        self.assertEqual(self.fetch(), 0)
+        self.member.hand_over()
+        self.assert_told(self.member, "event=jwt_key_ignored")
+        self.assertEqual(self.status(self.keys[1].sign("b", self.claims)), 200)
+
     def test_a_provider_in_trouble_changes_nothing(self):
         token = self.keys[0].sign("a", self.claims)
         before = os.stat(self.folder + "/idp.jwks")
