@@ -1,7 +1,9 @@
-/* settings: the OTEL_* variables, as OpenTelemetry's specification has them. */
+/* settings: the OTEL_* variables, as OpenTelemetry's specification has them: a value that is not supported causes a warning,
+ * and the variable counts as unset. A wrong option is an error. */
 #include "trace/private.h"
 
 #include "error/error.h"
+#include "observe/observe.h"
 
 #include <errno.h>
 #include <locale.h>
@@ -12,32 +14,45 @@
 #include <strings.h>
 
 #define ALL_TRACES (UINT64_C(1) << 63)
+#define TRACES_PATH "/v1/traces"
 #define VARIABLE_SIZE 64 /* bytes of a variable's name, its NUL included */
 
 struct environment {
 	trace_lookup_cb lookup;
 	void *arg;
-	char name[VARIABLE_SIZE]; /* of what was looked up last */
 };
 
 /* An empty one is as good as none. */
 static const char *look_up(struct environment *environment, const char *name)
 {
-	snprintf(environment->name, sizeof environment->name, "%s", name);
 	const char *const value = environment->lookup(name, environment->arg);
 	return value != NULL && value[0] != '\0' ? value : NULL;
 }
 
-/* A variable of the exporter: the one for traces counts for more than that for all signals. */
-static const char *look_up_exporter(struct environment *environment, const char *what)
+/* Puts the text of a variable into what to points at. After an error that is as it was. */
+typedef int (*parse_cb)(void *to, const char *name, const char *text, struct clog_error *err);
+
+/* Returns whether the variable has a supported value. */
+static bool take(struct environment *environment, const char *name, parse_cb parse, void *to)
 {
-	char name[VARIABLE_SIZE];
-	snprintf(name, sizeof name, "OTEL_EXPORTER_OTLP_TRACES_%s", what);
-	const char *const value = look_up(environment, name);
-	if (value != NULL)
-		return value;
-	snprintf(name, sizeof name, "OTEL_EXPORTER_OTLP_%s", what);
-	return look_up(environment, name);
+	struct clog_error err = {0};
+	const char *const text = look_up(environment, name);
+	if (text == NULL)
+		return false;
+	if (parse(to, name, text, &err) == 0)
+		return true;
+	observe_event(OBSERVE_WARNING, "trace_setting_ignored", OBSERVE_TEXT("reason", err.text));
+	return false;
+}
+
+/* A variable of the exporter: the one for traces overrides that for all signals. */
+static void take_exporter(struct environment *environment, const char *what, parse_cb parse, void *to)
+{
+	char own[VARIABLE_SIZE], common[VARIABLE_SIZE];
+	snprintf(own, sizeof own, "OTEL_EXPORTER_OTLP_TRACES_%s", what);
+	snprintf(common, sizeof common, "OTEL_EXPORTER_OTLP_%s", what);
+	if (!take(environment, own, parse, to))
+		take(environment, common, parse, to);
 }
 
 /* ---- Where to ---- */
@@ -48,12 +63,12 @@ static int take_url(struct trace_settings *settings, const char *name, const cha
 {
 	const size_t scheme = strncasecmp(text, "http://", 7) == 0 ? 7 : strncasecmp(text, "https://", 8) == 0 ? 8 : 0;
 	const size_t host = strcspn(text + scheme, "/?#");
-	if (scheme == 0 || host == 0 || text[strcspn(text, " \t\r\n\"?#")] != '\0')
-		return clog_error_set(err, -EINVAL, "%s: '%s' is no URL such as http://127.0.0.1:4318", name, text);
 	/* It is shown in events and in the mount. */
-	if (memchr(text + scheme, '@', host) != NULL)
+	if (memchr(text + scheme, '@', scheme == 0 ? strlen(text) : host) != NULL)
 		return clog_error_set(err, -EINVAL,
 		                      "%s: a URL is no place for a password; OTEL_EXPORTER_OTLP_HEADERS is", name);
+	if (scheme == 0 || host == 0 || text[strcspn(text, " \t\r\n\"?#")] != '\0')
+		return clog_error_set(err, -EINVAL, "%s: '%s' is no URL such as http://127.0.0.1:4318", name, text);
 	size_t size = strlen(text);
 	const bool bare = text[scheme + host] == '\0' || text[scheme + host + 1] == '\0';
 	const bool extended = bare || always;
@@ -61,22 +76,16 @@ static int take_url(struct trace_settings *settings, const char *name, const cha
 		size--;
 	const int length = snprintf(settings->url, sizeof settings->url, "%.*s%s", (int)size, text,
 	                            extended ? path : "");
-	if (length >= (int)sizeof settings->url)
-		return clog_error_set(err, -EINVAL, "%s is longer than %u bytes", name, TRACE_URL_SIZE - 1);
-	return 0;
+	if (length < (int)sizeof settings->url)
+		return 0;
+	settings->url[0] = '\0';
+	return clog_error_set(err, -EINVAL, "%s is longer than %u bytes", name, TRACE_URL_SIZE - 1);
 }
 
-static int find_url(struct trace_settings *settings, const struct trace_told *told, struct environment *environment,
-                    struct clog_error *err)
+static int parse_endpoint(void *settings, const char *name, const char *text, struct clog_error *err)
 {
-	static const char traces[] = "/v1/traces";
-	if (told->url != NULL)
-		return take_url(settings, "trace", told->url, traces, false, err);
-	const char *text = look_up(environment, "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT");
-	if (text != NULL)
-		return take_url(settings, environment->name, text, "/", false, err);
-	text = look_up(environment, "OTEL_EXPORTER_OTLP_ENDPOINT");
-	return text == NULL ? 0 : take_url(settings, environment->name, text, traces, true, err);
+	const bool own = strstr(name, "_TRACES_") != NULL;
+	return take_url(settings, name, text, own ? "/" : TRACES_PATH, !own, err);
 }
 
 /* ---- Lists of names and values ---- */
@@ -124,8 +133,6 @@ static bool is_utf8(const char *text)
 static int take_values(struct trace_values *values, const char *name, const char *text, struct clog_error *err)
 {
 	char *to = values->text;
-	if (text == NULL)
-		return 0;
 	if (strlen(text) + 2 * (size_t)TRACE_VALUES_MAX > sizeof values->text)
 		return clog_error_set(err, -EINVAL, "%s is longer than %zu bytes", name,
 		                      sizeof values->text - 2 * (size_t)TRACE_VALUES_MAX);
@@ -149,61 +156,78 @@ static int take_values(struct trace_values *values, const char *name, const char
 	}
 }
 
-/* What is told of this process. */
-static int take_resource(struct trace_settings *settings, struct environment *environment, struct clog_error *err)
+/* One wrong element discards the whole list. */
+static int parse_values(void *to, const char *name, const char *text, struct clog_error *err)
 {
-	const char *text = look_up(environment, "OTEL_RESOURCE_ATTRIBUTES");
-	int rc = take_values(&settings->resource, environment->name, text, err);
+	struct trace_values *const values = to;
+	const int rc = take_values(values, name, text, err);
 	if (rc != 0)
-		return rc;
+		values->count = 0;
+	return rc;
+}
+
+static int parse_service(void *to, const char *name, const char *text, struct clog_error *err)
+{
+	struct trace_settings *const settings = to;
+	if (strlen(text) >= sizeof settings->service || !is_utf8(text))
+		return clog_error_set(err, -EINVAL, "%s is longer than %zu bytes, or no UTF-8", name,
+		                      sizeof settings->service - 1);
+	memcpy(settings->service, text, strlen(text) + 1);
+	return 0;
+}
+
+/* What is told of this process. */
+static void take_resource(struct trace_settings *settings, struct environment *environment)
+{
 	const char *service = "clogd";
+	take(environment, "OTEL_RESOURCE_ATTRIBUTES", parse_values, &settings->resource);
 	for (size_t i = 0; i < settings->resource.count; i++)
 		if (strcmp(settings->resource.all[i].name, "service.name") == 0)
 			service = settings->resource.all[i].value;
-	text = look_up(environment, "OTEL_SERVICE_NAME");
-	if (text != NULL && (strlen(text) >= sizeof settings->service || !is_utf8(text)))
-		return clog_error_set(err, -EINVAL, "OTEL_SERVICE_NAME is longer than %zu bytes, or no UTF-8",
-		                      sizeof settings->service - 1);
-	snprintf(settings->service, sizeof settings->service, "%s", text != NULL ? text : service);
-	return 0;
+	snprintf(settings->service, sizeof settings->service, "%s", service);
+	take(environment, "OTEL_SERVICE_NAME", parse_service, settings);
 }
 
 /* ---- Which ---- */
 
-static int take_share(struct trace_settings *settings, const char *name, const char *text, struct clog_error *err)
+static int parse_share(void *to, const char *name, const char *text, struct clog_error *err)
 {
 	char *end;
 	const double share = strtod(text, &end);
 	if (end == text || *end != '\0' || !(share >= 0 && share <= 1))
 		return clog_error_set(err, -EINVAL, "%s: '%s' is no share from 0 to 1, such as 0.01", name, text);
-	settings->share = (uint64_t)(share * (double)ALL_TRACES);
+	*(uint64_t *)to = (uint64_t)(share * (double)ALL_TRACES);
 	return 0;
 }
 
-static int take_sampler(struct trace_settings *settings, const struct trace_told *told, struct environment *environment,
-                        struct clog_error *err)
+struct sampling {
+	bool parent_based, off, ratio;
+};
+
+static int parse_sampler(void *to, const char *name, const char *text, struct clog_error *err)
 {
-	static const char prefix[] = "parentbased_", name[] = "OTEL_TRACES_SAMPLER";
-	settings->parent_based = true;
-	settings->share = ALL_TRACES;
-	if (told->sample != NULL)
-		return take_share(settings, "trace-sample", told->sample, err);
-	const char *const text = look_up(environment, name);
-	if (text == NULL)
-		return 0;
-	settings->parent_based = strncmp(text, prefix, sizeof prefix - 1) == 0;
-	const char *const kind = settings->parent_based ? text + sizeof prefix - 1 : text;
-	if (strcmp(kind, "always_off") == 0)
-		settings->share = 0;
-	if (strcmp(kind, "always_on") == 0 || strcmp(kind, "always_off") == 0)
-		return 0;
-	if (strcmp(kind, "traceidratio") != 0)
+	static const char prefix[] = "parentbased_";
+	const bool parent_based = strncasecmp(text, prefix, sizeof prefix - 1) == 0;
+	const char *const kind = parent_based ? text + sizeof prefix - 1 : text;
+	const struct sampling found = {parent_based, strcasecmp(kind, "always_off") == 0,
+	                               strcasecmp(kind, "traceidratio") == 0};
+	if (!found.off && !found.ratio && strcasecmp(kind, "always_on") != 0)
 		return clog_error_set(err, -EINVAL,
 		                      "%s: '%s' is not known here: always_on, always_off and traceidratio are, and "
 		                      "these with parentbased_ before them",
 		                      name, text);
-	const char *const share = look_up(environment, "OTEL_TRACES_SAMPLER_ARG");
-	return share == NULL ? 0 : take_share(settings, environment->name, share, err);
+	*(struct sampling *)to = found;
+	return 0;
+}
+
+static void take_sampler(struct trace_settings *settings, struct environment *environment)
+{
+	struct sampling sampling = {.parent_based = true};
+	take(environment, "OTEL_TRACES_SAMPLER", parse_sampler, &sampling);
+	settings->parent_based = sampling.parent_based;
+	settings->share = sampling.off ? 0 : ALL_TRACES;
+	if (sampling.ratio)
+		take(environment, "OTEL_TRACES_SAMPLER_ARG", parse_share, &settings->share);
 }
 
 /* ---- How ---- */
@@ -211,8 +235,6 @@ static int take_sampler(struct trace_settings *settings, const struct trace_told
 static int take_number(uint32_t *number, const char *name, const char *text, uint32_t most, struct clog_error *err)
 {
 	char *end;
-	if (text == NULL)
-		return 0;
 	errno = 0;
 	const unsigned long long value = strtoull(text, &end, 10);
 	if (text[0] < '0' || text[0] > '9' || *end != '\0' || errno != 0 || value == 0 || value > most)
@@ -221,89 +243,109 @@ static int take_number(uint32_t *number, const char *name, const char *text, uin
 	return 0;
 }
 
-static int take_numbers(struct trace_settings *settings, struct environment *environment, struct clog_error *err)
+static int parse_count(void *to, const char *name, const char *text, struct clog_error *err)
 {
-	const struct {
-		const char *name;
-		uint32_t *number, most;
-	} numbers[] = {{"OTEL_BSP_SCHEDULE_DELAY", &settings->delay_ms, TRACE_TIME_MAX_MS},
-	               {"OTEL_BSP_EXPORT_TIMEOUT", &settings->export_ms, TRACE_TIME_MAX_MS},
-	               {"OTEL_BSP_MAX_QUEUE_SIZE", &settings->queue_max, TRACE_QUEUE_MAX},
-	               {"OTEL_BSP_MAX_EXPORT_BATCH_SIZE", &settings->batch_max, TRACE_QUEUE_MAX}};
-	const char *const timeout = look_up_exporter(environment, "TIMEOUT");
-	int rc = take_number(&settings->timeout_ms, environment->name, timeout, TRACE_TIME_MAX_MS, err);
-	for (size_t i = 0; rc == 0 && i < sizeof numbers / sizeof numbers[0]; i++)
-		rc = take_number(numbers[i].number, numbers[i].name, look_up(environment, numbers[i].name),
-		                 numbers[i].most, err);
+	return take_number(to, name, text, TRACE_QUEUE_MAX, err);
+}
+
+static int parse_time(void *to, const char *name, const char *text, struct clog_error *err)
+{
+	return take_number(to, name, text, TRACE_TIME_MAX_MS, err);
+}
+
+/* 0 means no limit, for which the longest time stands here. */
+static int parse_timeout(void *to, const char *name, const char *text, struct clog_error *err)
+{
+	if (strcmp(text, "0") != 0)
+		return parse_time(to, name, text, err);
+	*(uint32_t *)to = TRACE_TIME_MAX_MS;
+	return 0;
+}
+
+static void take_numbers(struct trace_settings *settings, struct environment *environment)
+{
+	take_exporter(environment, "TIMEOUT", parse_timeout, &settings->timeout_ms);
+	take(environment, "OTEL_BSP_EXPORT_TIMEOUT", parse_timeout, &settings->export_ms);
+	take(environment, "OTEL_BSP_SCHEDULE_DELAY", parse_time, &settings->delay_ms);
+	take(environment, "OTEL_BSP_MAX_QUEUE_SIZE", parse_count, &settings->queue_max);
+	take(environment, "OTEL_BSP_MAX_EXPORT_BATCH_SIZE", parse_count, &settings->batch_max);
 	if (settings->batch_max > settings->queue_max)
 		settings->batch_max = settings->queue_max;
-	return rc;
 }
 
-static int take_files(struct trace_settings *settings, struct environment *environment, struct clog_error *err)
+static int parse_path(void *to, const char *name, const char *text, struct clog_error *err)
 {
-	const struct {
-		const char *what;
-		char *path;
-	} files[] = {{"CERTIFICATE", settings->certificate},
-	             {"CLIENT_CERTIFICATE", settings->client_certificate},
-	             {"CLIENT_KEY", settings->client_key}};
-	for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {
-		const char *const path = look_up_exporter(environment, files[i].what);
-		if (path != NULL && strlen(path) >= TRACE_PATH_SIZE)
-			return clog_error_set(err, -EINVAL, "%s is longer than %u bytes", environment->name,
-			                      TRACE_PATH_SIZE - 1);
-		if (path != NULL)
-			memcpy(files[i].path, path, strlen(path) + 1);
-	}
+	if (strlen(text) >= TRACE_PATH_SIZE)
+		return clog_error_set(err, -EINVAL, "%s is longer than %u bytes", name, TRACE_PATH_SIZE - 1);
+	memcpy(to, text, strlen(text) + 1);
 	return 0;
 }
 
-/* Whether the environment turns tracing off. */
-static bool is_off(struct environment *environment)
+/* For a setting of which one value is supported: to points at that word. */
+static int parse_only(void *to, const char *name, const char *text, struct clog_error *err)
 {
-	const char *const disabled = look_up(environment, "OTEL_SDK_DISABLED");
-	const char *const exporter = look_up(environment, "OTEL_TRACES_EXPORTER");
-	return (disabled != NULL && strcasecmp(disabled, "true") == 0) ||
-	       (exporter != NULL && strcmp(exporter, "none") == 0);
+	const char *const only = to;
+	return strcasecmp(text, only) == 0
+	               ? 0
+	               : clog_error_set(err, -EINVAL, "%s: '%s' is not known here; %s is", name, text, only);
 }
 
-/* It may ask for a way of sending that there is not here. */
-static int check_way(struct environment *environment, struct clog_error *err)
+static int parse_disabled(void *off, const char *name, const char *text, struct clog_error *err)
 {
-	const char *text = look_up(environment, "OTEL_TRACES_EXPORTER");
-	if (text != NULL && strcmp(text, "otlp") != 0)
-		return clog_error_set(err, -EINVAL, "%s: '%s' is not known here; otlp and none are", environment->name,
-		                      text);
-	text = look_up_exporter(environment, "PROTOCOL");
-	if (text != NULL && strcmp(text, "http/protobuf") != 0)
-		return clog_error_set(err, -EINVAL, "%s: '%s' is not known here; http/protobuf is", environment->name,
-		                      text);
+	if (strcasecmp(text, "true") == 0)
+		*(bool *)off = true;
+	else if (strcasecmp(text, "false") != 0)
+		return clog_error_set(err, -EINVAL, "%s: '%s' is neither true nor false", name, text);
 	return 0;
+}
+
+/* It may be a list. With otlp in it or without, spans then go by OTLP, which is the default. */
+static int parse_exporter(void *off, const char *name, const char *text, struct clog_error *err)
+{
+	if (strcasecmp(text, "none") == 0)
+		*(bool *)off = true;
+	else if (strcasecmp(text, "otlp") != 0)
+		return clog_error_set(err, -EINVAL, "%s: '%s' is not known here; otlp and none are", name, text);
+	return 0;
+}
+
+static void take_way(struct trace_settings *settings, struct environment *environment)
+{
+	char protocol[] = "http/protobuf", compression[] = "none";
+	take_exporter(environment, "PROTOCOL", parse_only, protocol);
+	take_exporter(environment, "COMPRESSION", parse_only, compression);
+	take_exporter(environment, "HEADERS", parse_values, &settings->headers);
+	take_exporter(environment, "CERTIFICATE", parse_path, settings->certificate);
+	take_exporter(environment, "CLIENT_CERTIFICATE", parse_path, settings->client_certificate);
+	take_exporter(environment, "CLIENT_KEY", parse_path, settings->client_key);
 }
 
 int trace_settings_read(struct trace_settings *settings, const struct trace_told *told, trace_lookup_cb lookup,
                         void *arg, struct clog_error *err)
 {
 	struct environment environment = {.lookup = lookup, .arg = arg};
-	*settings = (struct trace_settings){
-		.timeout_ms = 10000, .export_ms = 30000, .delay_ms = 5000, .queue_max = 2048, .batch_max = 512};
-	if (is_off(&environment))
+	bool off = false;
+	*settings = (struct trace_settings){.parent_based = true,
+	                                    .timeout_ms = 10000,
+	                                    .export_ms = 30000,
+	                                    .delay_ms = 5000,
+	                                    .queue_max = 2048,
+	                                    .batch_max = 512};
+	take(&environment, "OTEL_SDK_DISABLED", parse_disabled, &off);
+	take(&environment, "OTEL_TRACES_EXPORTER", parse_exporter, &off);
+	if (off)
 		return 0;
-	int rc = find_url(settings, told, &environment, err);
-	/* Without a collector the rest does not matter: variables that are there for others stop nobody. */
+	if (told->url == NULL)
+		take_exporter(&environment, "ENDPOINT", parse_endpoint, settings);
+	const int rc = told->url == NULL ? 0 : take_url(settings, "trace", told->url, TRACES_PATH, false, err);
+	/* Without a collector the rest does not matter: it may be meant for other programs. */
 	if (rc != 0 || settings->url[0] == '\0')
 		return rc;
-	rc = check_way(&environment, err);
-	if (rc == 0) {
-		const char *const headers = look_up_exporter(&environment, "HEADERS");
-		rc = take_values(&settings->headers, environment.name, headers, err);
-	}
-	if (rc == 0)
-		rc = take_resource(settings, &environment, err);
-	if (rc == 0)
-		rc = take_sampler(settings, told, &environment, err);
-	if (rc == 0)
-		rc = take_numbers(settings, &environment, err);
-	return rc == 0 ? take_files(settings, &environment, err) : rc;
+	take_way(settings, &environment);
+	take_resource(settings, &environment);
+	take_numbers(settings, &environment);
+	if (told->sample != NULL)
+		return parse_share(&settings->share, "trace-sample", told->sample, err);
+	take_sampler(settings, &environment);
+	return 0;
 }

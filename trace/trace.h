@@ -125,8 +125,8 @@ struct trace_told {
 };
 /* Gives the value of a variable of the environment, or NULL. */
 typedef const char *(*trace_lookup_cb)(const char *variable, void *arg);
-/* Reads the OTEL_* variables (docs/tracing.md), and the options. -EINVAL with a sentence that names what is
- * wrong. */
+/* Reads the OTEL_* variables (docs/tracing.md), and the options. A variable with an unsupported value counts as unset,
+ * and the event trace_setting_ignored names it. -EINVAL, with a sentence, for a wrong option. */
 int trace_settings_read(struct trace_settings *settings, const struct trace_told *told, trace_lookup_cb lookup,
                         void *arg, struct clog_error *err);
 

@@ -1,4 +1,5 @@
 #include "error/error.h"
+#include "observe/observe.h"
 #include "trace/trace.h"
 
 #include <errno.h>
@@ -7,6 +8,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <string.h>
 
 #include <cmocka.h>
@@ -15,6 +17,7 @@
 
 static struct trace_settings settings;
 static struct clog_error err;
+static char events[8192];
 
 /* The environment is a list of names and values, which ends with NULL. */
 static const char *look_up(const char *variable, void *arg)
@@ -29,7 +32,13 @@ static int take(const char *url, const char *sample, const char **environment)
 {
 	const struct trace_told told = {url, sample};
 	err = (struct clog_error){0};
-	return trace_settings_read(&settings, &told, look_up, environment, &err);
+	memset(events, 0, sizeof events);
+	FILE *const stream = fmemopen(events, sizeof events - 1, "w");
+	observe_output(stream, OBSERVE_INFO);
+	const int rc = trace_settings_read(&settings, &told, look_up, environment, &err);
+	observe_output(stderr, OBSERVE_INFO);
+	fclose(stream);
+	return rc;
 }
 #define WITH(...) ((const char *[]){__VA_ARGS__, NULL})
 
@@ -45,6 +54,30 @@ static void refuse(const char *url, const char *sample, const char **environment
 {
 	assert_int_equal(take(url, sample, environment), -EINVAL);
 	assert_non_null(strstr(err.text, sentence));
+}
+
+/* The last variable causes one warning, and the settings are those without it. */
+static void ignore(const char **environment, const char *sentence)
+{
+	static struct trace_settings with;
+	assert_int_equal(take(NULL, NULL, environment), 0);
+	assert_non_null(strstr(events, "level=warning event=trace_setting_ignored"));
+	assert_non_null(strstr(events, sentence));
+	assert_ptr_equal(strchr(events, '\n'), strrchr(events, '\n'));
+	with = settings;
+	size_t count = 0;
+	while (environment[count] != NULL)
+		count++;
+	environment[count - 2] = NULL;
+	assert_int_equal(take(NULL, NULL, environment), 0);
+	assert_string_equal(events, "");
+	assert_string_equal(with.url, settings.url);
+	assert_string_equal(with.service, settings.service);
+	assert_string_equal(with.certificate, settings.certificate);
+	assert_int_equal(with.headers.count, settings.headers.count);
+	assert_int_equal(with.resource.count, settings.resource.count);
+	assert_true(with.parent_based == settings.parent_based && with.share == settings.share);
+	assert_true(with.timeout_ms == settings.timeout_ms && with.queue_max == settings.queue_max);
 }
 
 static void tracing_is_off_unless_a_collector_is_named(void **state)
@@ -102,10 +135,10 @@ static void lists_are_decoded(void **state)
 	assert_int_equal(take(NULL, NULL, WITH(COLLECTOR, "OTEL_SERVICE_NAME", "own")), 0);
 	assert_string_equal(settings.service, "own");
 	/* A header cannot bring another one, and no text spoils those of others. */
-	refuse(NULL, NULL, WITH(COLLECTOR, "OTEL_EXPORTER_OTLP_HEADERS", "a=b%0d%0ac:d"), "OTLP_HEADERS is no list");
-	refuse(NULL, NULL, WITH(COLLECTOR, "OTEL_RESOURCE_ATTRIBUTES", "a=%ff"), "OTEL_RESOURCE_ATTRIBUTES is no list");
-	refuse(NULL, NULL, WITH(COLLECTOR, "OTEL_RESOURCE_ATTRIBUTES", "a"), "OTEL_RESOURCE_ATTRIBUTES is no list");
-	refuse(NULL, NULL, WITH(COLLECTOR, "OTEL_RESOURCE_ATTRIBUTES", "=a"), "OTEL_RESOURCE_ATTRIBUTES is no list");
+	ignore(WITH(COLLECTOR, "OTEL_EXPORTER_OTLP_HEADERS", "a=b%0d%0ac:d"), "OTLP_HEADERS is no list");
+	ignore(WITH(COLLECTOR, "OTEL_RESOURCE_ATTRIBUTES", "a=%ff"), "OTEL_RESOURCE_ATTRIBUTES is no list");
+	ignore(WITH(COLLECTOR, "OTEL_RESOURCE_ATTRIBUTES", "a"), "OTEL_RESOURCE_ATTRIBUTES is no list");
+	ignore(WITH(COLLECTOR, "OTEL_RESOURCE_ATTRIBUTES", "=a"), "OTEL_RESOURCE_ATTRIBUTES is no list");
 }
 
 static void lists_have_a_most(void **state)
@@ -117,9 +150,9 @@ static void lists_have_a_most(void **state)
 	assert_int_equal(take(NULL, NULL, WITH(COLLECTOR, "OTEL_RESOURCE_ATTRIBUTES", text)), 0);
 	assert_int_equal(settings.resource.count, TRACE_VALUES_MAX);
 	memcpy(text + 4 * (size_t)TRACE_VALUES_MAX, "a=b", 3);
-	refuse(NULL, NULL, WITH(COLLECTOR, "OTEL_RESOURCE_ATTRIBUTES", text), "has more than 32 values");
+	ignore(WITH(COLLECTOR, "OTEL_RESOURCE_ATTRIBUTES", text), "has more than 32 values");
 	memset(text, 'a', sizeof text - 1);
-	refuse(NULL, NULL, WITH(COLLECTOR, "OTEL_RESOURCE_ATTRIBUTES", text), "is longer than");
+	ignore(WITH(COLLECTOR, "OTEL_RESOURCE_ATTRIBUTES", text), "is longer than");
 }
 
 static void samplers_are_those_of_the_specification(void **state)
@@ -152,20 +185,19 @@ static void samplers_are_those_of_the_specification(void **state)
 	refuse(NULL, "2", WITH(COLLECTOR), "trace-sample: '2' is no share from 0 to 1");
 	refuse(NULL, "1%", WITH(COLLECTOR), "is no share");
 	refuse(NULL, "nan", WITH(COLLECTOR), "is no share");
-	refuse(NULL, NULL, WITH(COLLECTOR, "OTEL_TRACES_SAMPLER", "jaeger_remote"),
-	       "'jaeger_remote' is not known here");
+	ignore(WITH(COLLECTOR, "OTEL_TRACES_SAMPLER", "jaeger_remote"), "'jaeger_remote' is not known here");
 }
 
-static void other_ways_are_refused(void **state)
+static void other_ways_are_ignored(void **state)
 {
 	(void)state;
-	refuse(NULL, NULL, WITH(COLLECTOR, "OTEL_EXPORTER_OTLP_PROTOCOL", "grpc"),
+	ignore(WITH(COLLECTOR, "OTEL_EXPORTER_OTLP_PROTOCOL", "grpc"),
 	       "OTEL_EXPORTER_OTLP_PROTOCOL: 'grpc' is not known here; http/protobuf is");
 	assert_int_equal(take(NULL, NULL,
 	                      WITH(COLLECTOR, "OTEL_EXPORTER_OTLP_PROTOCOL", "grpc",
 	                           "OTEL_EXPORTER_OTLP_TRACES_PROTOCOL", "http/protobuf")),
 	                 0);
-	refuse(NULL, NULL, WITH(COLLECTOR, "OTEL_TRACES_EXPORTER", "zipkin"), "'zipkin' is not known here");
+	ignore(WITH(COLLECTOR, "OTEL_TRACES_EXPORTER", "zipkin"), "'zipkin' is not known here");
 }
 
 static void numbers_have_bounds(void **state)
@@ -180,8 +212,7 @@ static void numbers_have_bounds(void **state)
 	assert_int_equal(settings.batch_max, 100);
 	static const char *const wrong[] = {"0", "-1", "1s", "65537", "99999999999999999999"};
 	for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++)
-		refuse(NULL, NULL, WITH(COLLECTOR, "OTEL_BSP_MAX_QUEUE_SIZE", wrong[i]),
-		       "is no number from 1 to 65536");
+		ignore(WITH(COLLECTOR, "OTEL_BSP_MAX_QUEUE_SIZE", wrong[i]), "is no number from 1 to 65536");
 }
 
 static void files_may_be_those_for_traces_alone(void **state)
@@ -197,7 +228,47 @@ static void files_may_be_those_for_traces_alone(void **state)
 	assert_string_equal(settings.client_key, "/own");
 	char path[TRACE_PATH_SIZE + 1] = "";
 	memset(path, 'a', TRACE_PATH_SIZE);
-	refuse(NULL, NULL, WITH(COLLECTOR, "OTEL_EXPORTER_OTLP_CERTIFICATE", path), "CERTIFICATE is longer than 4095");
+	ignore(WITH(COLLECTOR, "OTEL_EXPORTER_OTLP_CERTIFICATE", path), "CERTIFICATE is longer than 4095");
+}
+
+static void an_unsupported_value_counts_as_unset(void **state)
+{
+	(void)state;
+	ignore(WITH("OTEL_EXPORTER_OTLP_ENDPOINT", "c:4317"), "'c:4317' is no URL");
+	ignore(WITH(COLLECTOR, "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", "unix:///c"), "TRACES_ENDPOINT: 'unix:///c'");
+	ignore(WITH(COLLECTOR, "OTEL_EXPORTER_OTLP_TIMEOUT", "7", "OTEL_EXPORTER_OTLP_TRACES_TIMEOUT", "7s"), "'7s'");
+	ignore(WITH(COLLECTOR, "OTEL_EXPORTER_OTLP_COMPRESSION", "gzip"), "'gzip' is not known here");
+	ignore(WITH(COLLECTOR, "OTEL_EXPORTER_OTLP_HEADERS", "a=b,c"), "OTLP_HEADERS is no list");
+	ignore(WITH(COLLECTOR, "OTEL_SDK_DISABLED", "1"), "'1' is neither true nor false");
+	ignore(WITH(COLLECTOR, "OTEL_SERVICE_NAME", "\xff"), "OTEL_SERVICE_NAME");
+	ignore(WITH(COLLECTOR, "OTEL_TRACES_EXPORTER", "otlp,console"), "'otlp,console'");
+	ignore(WITH(COLLECTOR, "OTEL_TRACES_SAMPLER", "traceidratio", "OTEL_TRACES_SAMPLER_ARG", "5%"), "is no share");
+	assert_int_equal(take(NULL, NULL, WITH("OTEL_EXPORTER_OTLP_ENDPOINT", "grpc://user:secret@c")), 0);
+	assert_non_null(strstr(events, "no place for a password"));
+	assert_null(strstr(events, "secret"));
+}
+
+static void words_count_in_any_letter_case(void **state)
+{
+	(void)state;
+	accept_url(NULL, WITH(COLLECTOR, "OTEL_TRACES_EXPORTER", "None"), "");
+	accept_url(NULL, WITH(COLLECTOR, "OTEL_SDK_DISABLED", "TRUE"), "");
+	accept_url(NULL,
+	           WITH(COLLECTOR, "OTEL_SDK_DISABLED", "False", "OTEL_TRACES_EXPORTER", "OTLP",
+	                "OTEL_EXPORTER_OTLP_PROTOCOL", "HTTP/Protobuf", "OTEL_EXPORTER_OTLP_COMPRESSION", "NONE",
+	                "OTEL_TRACES_SAMPLER", "ParentBased_TraceIdRatio", "OTEL_TRACES_SAMPLER_ARG", "0.5"),
+	           "http://c:4318/v1/traces");
+	assert_string_equal(events, "");
+	assert_true(settings.parent_based && settings.share == ALL / 2);
+	assert_int_equal(take(NULL, NULL, WITH(COLLECTOR, "OTEL_TRACES_SAMPLER", "ALWAYS_OFF")), 0);
+	assert_true(!settings.parent_based && settings.share == 0);
+}
+
+static void a_timeout_of_zero_is_the_longest(void **state)
+{
+	(void)state;
+	assert_int_equal(take(NULL, NULL, WITH(COLLECTOR, "OTEL_EXPORTER_OTLP_TIMEOUT", "0")), 0);
+	assert_int_equal(settings.timeout_ms, TRACE_TIME_MAX_MS);
 }
 
 int main(void)
@@ -209,9 +280,12 @@ int main(void)
 		cmocka_unit_test(lists_are_decoded),
 		cmocka_unit_test(lists_have_a_most),
 		cmocka_unit_test(samplers_are_those_of_the_specification),
-		cmocka_unit_test(other_ways_are_refused),
+		cmocka_unit_test(other_ways_are_ignored),
 		cmocka_unit_test(numbers_have_bounds),
 		cmocka_unit_test(files_may_be_those_for_traces_alone),
+		cmocka_unit_test(an_unsupported_value_counts_as_unset),
+		cmocka_unit_test(words_count_in_any_letter_case),
+		cmocka_unit_test(a_timeout_of_zero_is_the_longest),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
