@@ -125,6 +125,8 @@ struct auth_issuer {
 	const char *name; /* that the tokens must have as their issuer; NULL: any */
 	const char *audience; /* that they must name, */
 	bool any_audience;    /* unless they name none */
+	/* Gets the reason for each unusable key of a set; the set's other keys are used. NULL is allowed. */
+	void (*skipped)(const char *sentence);
 };
 /* Takes the keys in place of those before: RSA of 2048 bits and up for RS256, P-256 for ES256. Other keys in an
  * issuer's set are ignored. -EINVAL, -EBADMSG or the file system's error, with a sentence that names the file; then nothing

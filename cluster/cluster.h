@@ -82,6 +82,9 @@ struct cluster_host {
 	/* A random number. */
 	uint64_t (*random)(struct cluster_host *host);
 	uint64_t clock_steady_ms; /* 0: CLUSTER_CLOCK_STEADY_MS; tests have less time */
+	/* A word of memory that outlives the process, at first 0; NULL: there is none. The member notes there what it has
+	 * applied, and the next process starts from there instead of waiting for a leader's word. */
+	_Atomic uint64_t *applied;
 	struct cluster *cluster;  /* set by cluster_open: whom to call back */
 };
 

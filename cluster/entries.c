@@ -123,7 +123,7 @@ int entries_load_steps(struct cluster *cluster, struct clog_error *err)
 	struct log_frame *frame;
 	log_base(cluster->log, &base);
 	log_tail(cluster->log, &tail);
-	uint64_t commit = known_commit(cluster, &base, &tail);
+	uint64_t commit = served_resume(cluster, known_commit(cluster, &base, &tail), &tail);
 	/* Damage there: what is committed is known from further back. */
 	while (commit > base.entry && log_read_frame(cluster->log, commit, &frame, NULL) != 0)
 		commit--;

@@ -306,6 +306,11 @@ static int serve_http(struct clogd *clogd, struct clog_error *err)
 	               : http_open(&clogd->http, &clogd->loop, cluster_service(clogd->cluster), &options, err);
 }
 
+static void warn_of_key(const char *sentence)
+{
+	observe_event(OBSERVE_WARNING, "jwt_key_ignored", OBSERVE_TEXT("reason", sentence));
+}
+
 /* Who may do what. */
 static int take_rules(struct clogd *clogd, struct clog_error *err)
 {
@@ -313,7 +318,8 @@ static int take_rules(struct clogd *clogd, struct clog_error *err)
 	const char *audience = told->jwt_audience;
 	if (audience == NULL)
 		audience = clogd->tls != NULL ? tls_context_identity(clogd->tls)->cluster : "clog";
-	const struct auth_issuer issuer = {told->jwt_keys, told->jwt_issuer, audience, told->jwt_any_audience};
+	const struct auth_issuer issuer = {told->jwt_keys, told->jwt_issuer, audience, told->jwt_any_audience,
+	                                   warn_of_key};
 	const int status = access_init(&clogd->access, cluster_service(clogd->cluster), &issuer, err);
 	clogd->auth = (struct auth_policy){.owner = told->uid,
 	                                   .group = told->gid,
@@ -340,6 +346,15 @@ static void look_at_files(uv_timer_t *timer)
 	                         observe_certificate_due() != NULL ? (uint64_t)expiry->end_s : 0);
 }
 
+static int open_member(struct clogd *clogd, struct clog_error *err)
+{
+	struct cluster_host *const host = cluster_loop_host(clogd->host);
+	host->applied = handover_applied(&clogd->places.handover);
+	if (host->applied == NULL)
+		return clog_error_set(err, -errno, "no memory to share with the next clogd: %s", strerror(errno));
+	return member_open(&clogd->cluster, &clogd->options, clogd->tls, host, err);
+}
+
 static int start(struct clogd *clogd, struct clog_error *err)
 {
 	int status = signals_open(&clogd->signals, &clogd->loop, take_signal, clogd, err);
@@ -350,7 +365,7 @@ static int start(struct clogd *clogd, struct clog_error *err)
 		status = tls_context_load(&clogd->tls, clogd->options.tls, err);
 	}
 	if (status == 0)
-		status = member_open(&clogd->cluster, &clogd->options, clogd->tls, cluster_loop_host(clogd->host), err);
+		status = open_member(clogd, err);
 	if (status == 0)
 		status = cluster_start(clogd->cluster, err);
 	if (status < 0)
@@ -464,6 +479,6 @@ int main(int argc, char *argv[])
 		observe_say("clogd", err.text);
 		status = EXIT_FAILURE;
 	}
-	handover_drop(&clogd.places.handover, 0);
+	handover_end(&clogd.places.handover);
 	return status;
 }

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -19,6 +20,7 @@
 /* The names of a mount's descriptors are these words and its number. */
 static const char *const words[] = {"device", "kept", "folder"};
 #define WORD_COUNT (sizeof words / sizeof words[0])
+#define APPLIED "applied" /* the name of the shared word's descriptor */
 #define NAME_SIZE 32u
 #define STEP_MS (HANDOVER_ASK_MS / 4) /* for getting in, and for each of three questions */
 
@@ -31,6 +33,10 @@ static int *place_of(struct fs_left *left, size_t word)
 /* Puts a descriptor where its name says; false when it says nothing. */
 static bool place(struct handover *handover, const char *name, int fd)
 {
+	if (strcmp(name, APPLIED) == 0 && handover->applied < 0) {
+		handover->applied = fd;
+		return true;
+	}
 	for (size_t mount = 0; mount < CONFIG_MOUNTS_MAX; mount++)
 		for (size_t word = 0; word < WORD_COUNT; word++) {
 			char expected[NAME_SIZE];
@@ -57,6 +63,7 @@ void handover_begin(struct handover *handover, char **arguments)
 	char path[CONFIG_PATH_SIZE];
 	const ssize_t size = readlink("/proc/self/exe", path, sizeof path - 1);
 	*handover = (struct handover){.arguments = arguments, .program = size > 0 ? strndup(path, (size_t)size) : NULL};
+	handover->applied = -1;
 	for (size_t i = 0; i < CONFIG_MOUNTS_MAX; i++)
 		handover->mounts[i] = FS_LEFT_NONE;
 	const int count = sd_listen_fds_with_names(true, &names);
@@ -85,6 +92,28 @@ void handover_drop(struct handover *handover, size_t stored)
 	for (size_t i = 0; i < handover->count; i++)
 		fs_left_drop(&handover->mounts[i]);
 	handover->count = 0;
+}
+
+static void forget_applied(void)
+{
+	notify_send("FDSTOREREMOVE=1\nFDNAME=" APPLIED, -1, MSG_DONTWAIT);
+}
+
+void handover_end(struct handover *handover)
+{
+	handover_drop(handover, 0);
+	if (handover->applied >= 0)
+		forget_applied();
+}
+
+_Atomic uint64_t *handover_applied(struct handover *handover)
+{
+	if (handover->applied < 0)
+		handover->applied = memfd_create("clog-applied", MFD_CLOEXEC);
+	if (handover->applied < 0 || ftruncate(handover->applied, sizeof(uint64_t)) != 0)
+		return NULL;
+	void *const word = mmap(NULL, sizeof(uint64_t), PROT_READ | PROT_WRITE, MAP_SHARED, handover->applied, 0);
+	return word == MAP_FAILED ? NULL : word;
 }
 
 /* ---- To the next ---- */
@@ -166,6 +195,14 @@ void handover_store(size_t number, const struct fs_left *descriptors)
 		tell("FDSTORE", word, number, *place_of(&left, word));
 }
 
+void handover_store_applied(const struct handover *handover)
+{
+	if (handover->applied < 0)
+		return;
+	forget_applied();
+	notify_send("FDSTORE=1\nFDNAME=" APPLIED, handover->applied, 0);
+}
+
 /* Gives the type of the job that systemd has for a unit, which the caller frees. NULL: there is none, it keeps no descriptors, or
  * that cannot be known. */
 static char *job_of(sd_bus *bus, const char *unit)
@@ -225,26 +262,27 @@ void handover_add(struct handover *handover, const struct fs_left *left)
 /* Puts the descriptors where the next process looks for them, from 3 on, and names them in the environment. */
 static int lay_out(struct handover *handover)
 {
-	char names[CONFIG_MOUNTS_MAX * WORD_COUNT * NAME_SIZE] = "", number[NAME_SIZE];
-	const int total = (int)(handover->count * WORD_COUNT);
-	int fds[CONFIG_MOUNTS_MAX * WORD_COUNT];
+	char names[(CONFIG_MOUNTS_MAX * WORD_COUNT + 1) * NAME_SIZE] = "", number[NAME_SIZE];
+	int *fds[CONFIG_MOUNTS_MAX * WORD_COUNT + 1], total = 0;
 	size_t size = 0;
+	for (size_t i = 0; i < handover->count * WORD_COUNT; i++) {
+		fds[total++] = place_of(&handover->mounts[i / WORD_COUNT], i % WORD_COUNT);
+		size += (size_t)snprintf(names + size, sizeof names - size, "%s-%zu:", words[i % WORD_COUNT],
+		                         i / WORD_COUNT);
+	}
+	fds[total++] = &handover->applied;
+	snprintf(names + size, sizeof names - size, APPLIED);
 	/* Out of the way of one another first. */
 	for (int i = 0; i < total; i++) {
-		fds[i] = fcntl(*place_of(&handover->mounts[(size_t)i / WORD_COUNT], (size_t)i % WORD_COUNT),
-		               F_DUPFD_CLOEXEC, SD_LISTEN_FDS_START + total);
-		if (fds[i] < 0)
+		const int fd = fcntl(*fds[i], F_DUPFD_CLOEXEC, SD_LISTEN_FDS_START + total);
+		if (fd < 0)
 			return -errno;
-		int *const there = place_of(&handover->mounts[(size_t)i / WORD_COUNT], (size_t)i % WORD_COUNT);
-		close(*there);
-		*there = fds[i];
+		close(*fds[i]);
+		*fds[i] = fd;
 	}
-	for (int i = 0; i < total; i++) {
-		if (dup2(fds[i], SD_LISTEN_FDS_START + i) < 0)
+	for (int i = 0; i < total; i++)
+		if (dup2(*fds[i], SD_LISTEN_FDS_START + i) < 0)
 			return -errno;
-		size += (size_t)snprintf(names + size, sizeof names - size, "%s%s-%zu", i == 0 ? "" : ":",
-		                         words[(size_t)i % WORD_COUNT], (size_t)i / WORD_COUNT);
-	}
 	snprintf(number, sizeof number, "%d", total);
 	int rc = setenv("LISTEN_FDS", number, 1);
 	snprintf(number, sizeof number, "%d", (int)getpid());

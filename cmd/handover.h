@@ -2,7 +2,8 @@
  *
  * On SIGUSR2 clogd asks the program that is at its path now whether it can go on with the same options, ends as on SIGTERM but for
  * the mounts, and becomes that program. The mounts' descriptors go the way that systemd has for them (sd_listen_fds(3)), so it
- * makes no difference who passes them on. */
+ * makes no difference who passes them on. With them goes a word of shared memory that says which entries the member has applied
+ * (cluster_host.applied), so that nothing that it has shown goes back. */
 #ifndef CLOG_CMD_HANDOVER_H
 #define CLOG_CMD_HANDOVER_H
 
@@ -11,6 +12,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 struct clog_error;
 struct uv_loop_s;
@@ -20,6 +22,7 @@ struct handover {
 	char **arguments;
 	struct fs_left mounts[CONFIG_MOUNTS_MAX];
 	size_t count; /* of mounts */
+	int applied;  /* a file in memory; -1: none */
 };
 
 /* Takes the mounts that another process has left to this one, and notes how this program was started. arguments are borrowed, and
@@ -30,6 +33,10 @@ struct fs_left *handover_at(struct handover *handover, const char *folder);
 /* Takes off the mounts that nobody has gone on with, and removes them from systemd's store. The numbers below stored are
  * in use there for this process's mounts, and stay. */
 void handover_drop(struct handover *handover, size_t stored);
+/* The same for all mounts and the shared word: no process follows this one. */
+void handover_end(struct handover *handover);
+/* Maps the word that the previous process has left, or a new one of 0, for the rest of this process's life. NULL: no memory. */
+_Atomic uint64_t *handover_applied(struct handover *handover);
 
 /* Has the program at this one's path check the options. checked(arg, right) is called, on the loop, once; what is wrong is on stderr.
  * An error: it cannot be started. */
@@ -39,13 +46,15 @@ int handover_check(struct handover *handover, struct uv_loop_s *loop, void (*che
  * Without effect where systemd has not started this one. */
 void handover_store(size_t number, const struct fs_left *descriptors);
 void handover_forget(size_t number);
+/* The same for the shared word. */
+void handover_store_applied(const struct handover *handover);
 /* Whether systemd stops this process only to start it again: then it keeps what is stored. Asks over D-Bus, and blocks for at most
  * HANDOVER_ASK_MS. False where that cannot be known. */
 bool handover_is_restart(void);
 #define HANDOVER_ASK_MS 2000
 /* Keeps a mount for the next process. */
 void handover_add(struct handover *handover, const struct fs_left *left);
-/* Becomes that program. Returns only when that fails, with the error. */
+/* Becomes that program; only after handover_applied. Returns only when that fails, with the error. */
 int handover_become(struct handover *handover);
 
 #endif

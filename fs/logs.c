@@ -73,9 +73,7 @@ static void found(struct command *command, fuse_req_t req, int status)
 
 static int ask_leader(struct fs *fs, fuse_req_t req, const char *name)
 {
-	struct service_state state;
-	service_state(fs->service, &state);
-	if (state.leader == 0 && state.settled)
+	if (settle_leaderless(fs))
 		return -ENOENT;
 	struct finding *finding = calloc(1, sizeof *finding);
 	if (finding == NULL)

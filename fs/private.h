@@ -92,6 +92,7 @@ struct fs {
 	bool taken;           /* another process has mounted it */
 	uv_poll_t poll;
 	uv_timer_t timer;     /* runs while there are signalled or deferred requests */
+	uint64_t mounted_ms;  /* when this process began to serve it */
 	uint64_t patience_ms; /* that a request may wait before the kernel cuts the mount off; 0: it never does */
 	bool draining;        /* fs_unmount was called: what needs the service is refused */
 	bool leaving;         /* fs_leave was called: nothing is taken from the kernel */
@@ -404,6 +405,8 @@ void records_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off
 
 /* Whether that is known. */
 bool settle_done(const struct fs *fs);
+/* Whether there is no leader to ask, nor one to expect: a member that has just started has not heard of it yet. */
+bool settle_leaderless(const struct fs *fs);
 /* What is asked, to ask it again. */
 struct settle {
 	void (*again)(struct fs *fs, fuse_req_t req, const struct settle *settle);

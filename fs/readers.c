@@ -60,11 +60,9 @@ void readers_reply_entry(fuse_req_t req, uint32_t log, uint32_t reader)
 
 static void start(struct fs *fs, fuse_req_t req, struct refresh *question)
 {
-	struct service_state state;
-	service_state(fs->service, &state);
 	question->command.command.kind = SERVICE_FIND_READERS;
 	question->command.command.log = node_log(&fs->keep, question->node);
-	if (state.leader == 0 && state.settled) {
+	if (settle_leaderless(fs)) {
 		question->command.answered(&question->command, req, 0);
 		return;
 	}

@@ -217,6 +217,8 @@ int fs_mount(struct fs **fs_out, struct uv_loop_s *loop, struct service *service
 	if (fs == NULL)
 		return clog_error_set(err, -ENOMEM, "out of memory");
 	fs->service = service;
+	uv_update_time(loop);
+	fs->mounted_ms = uv_now(loop);
 	fs->auth = options->auth;
 	fs->config = options->config;
 	fs->ended = ended;

@@ -7,6 +7,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#define FIRST_CONTACT_MS 2000u /* after a start, until the leader has found the member */
+
 struct settling {
 	struct service_read read;
 	struct pending pending;
@@ -38,6 +40,14 @@ bool settle_done(const struct fs *fs)
 	struct service_state state;
 	service_state(fs->service, &state);
 	return state.settled;
+}
+
+bool settle_leaderless(const struct fs *fs)
+{
+	struct service_state state;
+	service_state(fs->service, &state);
+	return state.leader == 0 && state.settled &&
+	       (!fs->taken || uv_now(fs->poll.loop) - fs->mounted_ms >= FIRST_CONTACT_MS);
 }
 
 bool settle_first(struct fs *fs, fuse_req_t req, const struct settle *settle)

@@ -34,6 +34,9 @@ bool served_by_views(const struct cluster *cluster);
 int served_load(struct cluster *cluster);
 /* Keeps an entry's change in its step, if it has one; NULL: the entry is lost. -ENOMEM. */
 int served_note(struct cluster *cluster, uint64_t entry, const struct catalog_change *change);
+/* The entry that a start applies up to: commit, or a later one of this log that the previous process had applied
+ * (cluster_host.applied). Blocks. */
+uint64_t served_resume(struct cluster *cluster, uint64_t commit, const struct log_tail *tail);
 /* An entry is applied. -ENOMEM. */
 int served_apply(struct cluster *cluster, struct step *step);
 /* Drops, also from the archive, what is dead by a table of committed entries: this member's, or one that is further on. */

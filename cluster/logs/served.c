@@ -149,8 +149,31 @@ static void follow_command(struct cluster *cluster, const struct control *contro
 	reclaim_soon(cluster, CHECK_MS);
 }
 
+/* The low half of an entry's number, and the checksum that tells it from any other entry of that number. It is one word
+ * because the process may be killed between two stores. */
+static uint64_t mark_of(uint64_t entry, uint32_t chain)
+{
+	return entry << 32 | chain;
+}
+
+uint64_t served_resume(struct cluster *cluster, uint64_t commit, const struct log_tail *tail)
+{
+	struct log_frame *frame;
+	if (cluster->host->applied == NULL)
+		return commit;
+	const uint64_t mark = *cluster->host->applied;
+	const uint32_t behind = (uint32_t)(tail->entry - (mark >> 32));
+	if (behind >= tail->entry - commit || log_read_frame(cluster->log, tail->entry - behind, &frame, NULL) != 0)
+		return commit;
+	const bool same = mark == mark_of(tail->entry - behind, log_frame_header(frame)->chain);
+	log_frame_unref(frame);
+	return same ? tail->entry - behind : commit;
+}
+
 int served_apply(struct cluster *cluster, struct step *step)
 {
+	if (cluster->host->applied != NULL)
+		*cluster->host->applied = mark_of(step->after.entry, step->after.chain);
 	struct catalog_change *change = step->change;
 	struct control control;
 	const int rc = change == NULL ? 0 : catalog_apply(&cluster->served, change);

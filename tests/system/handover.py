@@ -315,7 +315,7 @@ class Crash(member.MemberTest):
                 self.assertEqual(waiter.stderr.read1(), record)
 
     def test_a_failed_start_leaves_no_dead_mount_to_the_next(self):
-        until(lambda: len(self.member.keeper.kept) == 3, what="the mount is stored")
+        until(lambda: len(self.member.keeper.kept) == 4, what="the mount is stored")
         self.member.kill()
         failed = subprocess.run([*self.member.command(), "--tls", self.member.folder + "/none"],
                                 pass_fds=self.member.inherited(), capture_output=True, timeout=60, check=False)

@@ -22,6 +22,7 @@ timeouts = {
   'revoked': 120,
   'handles': 120,
   'handover': 120,
+  'handover_state': 120,
   'following': 120,
   'interrupts': 180,
   'kill_under_load': 180,
