@@ -217,8 +217,8 @@ int batches_append(struct service *service, struct service_append *append, const
 	struct service_log log;
 	const bool named = append->log != SERVICE_DEFAULT_LOG;
 	size_t size = 0, message_size = named ? CLIENT_LOG_SIZE : 0;
-	if (client->closing)
-		return -ESHUTDOWN;
+	if (client_refusal(client) != 0)
+		return client_refusal(client);
 	if (append->session != 0)
 		return -EINVAL;
 	if (named && service_log(service, append->log, &log) != 0)

@@ -122,8 +122,8 @@ int claims_hold(struct service *service, struct service_hold *hold)
 	struct client *client = client_of(service);
 	struct claims *claims = &client->claims;
 	const struct service_reader *reader = known_reader(service, hold->reader);
-	if (client->closing)
-		return -ESHUTDOWN;
+	if (client_refusal(client) != 0)
+		return client_refusal(client);
 	if (reader == NULL)
 		return -EIDRM;
 	if (claims->count >= CLIENT_HOLDS_MAX)

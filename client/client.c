@@ -19,6 +19,11 @@ uint64_t client_now(const struct client *client)
 	return uv_now(client->loop);
 }
 
+int client_refusal(const struct client *client)
+{
+	return client->closing ? -ESHUTDOWN : client->binding.replaced ? -EREMCHG : 0;
+}
+
 void client_say(struct client *client, const struct server *server, const char *sentence)
 {
 	if (server != NULL)
@@ -88,6 +93,10 @@ static void turn(struct client *client)
 {
 	set_tick(client);
 	exchanges_settle(client);
+	if (client->binding.replaced) {
+		tasks_end(client);
+		batches_refuse(client, -EREMCHG);
+	}
 	view_turn(client);
 	batches_turn(client);
 	tasks_turn(client);
@@ -149,6 +158,8 @@ static void state_op(struct service *service, struct service_state *state)
 	state->logs_entry = client_of(service)->table.version;
 	if (view_lost(client_of(service)))
 		state->leader = 0;
+	if (client_of(service)->binding.replaced)
+		state->failure = -EREMCHG;
 	if (view->least_offset > state->next_offset)
 		state->next_offset = view->least_offset;
 	if (view->stream_end > state->stream_end)
@@ -290,7 +301,7 @@ struct service *client_service(struct client *client)
 
 const char *client_sentence(const struct client *client)
 {
-	return client->sentence;
+	return client->binding.replaced ? CLIENT_REPLACED_SENTENCE : client->sentence;
 }
 
 static void finish_one(struct client *client)

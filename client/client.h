@@ -26,6 +26,10 @@ struct uv_loop_s;
 #define CLIENT_SERVERS_MAX 16u    /* addresses in options, and members */
 #define CLIENT_DEADLINE_MS 10000u /* default */
 
+/* What -EREMCHG means. */
+#define CLIENT_REPLACED_SENTENCE                                                                                       \
+	"the cluster was replaced, as by a restore or a recovery, and its offsets may now name other records"
+
 /* How soon the client learns of others' appends; as WatchRequest.Pace. */
 enum client_pace {
 	CLIENT_EAGER,     /* at once */
@@ -60,6 +64,8 @@ void client_ready(struct client *client, void (*cb)(void *arg, int status, const
  *   SERVICE_CREATE_LOG or client_logs has given it, and as of the last command about it;
  * - readers are known as of the last command about them. A hold goes on at another server when one fails, is suspended a
  *   second after its last renewal, and may also end with -EACCES or -EPROTO. client_close waits up to a second for releases;
+ * - -EREMCHG, refused: another cluster has taken the place of the one that the client first reached. That is final: it is also
+ *   the state's failure, watches are called, and holds end with it. Open a new client;
  * - -EPROTONOSUPPORT, refused: the servers run a version that has only the default log. No member's id comes with it. */
 struct service *client_service(struct client *client);
 /* Asks for the settings (service/service.h) as of the state's settings_entry; only an administrator gets them. After 0
@@ -75,6 +81,8 @@ int client_logs(struct client *client, uint32_t page, client_logs_cb cb, void *a
 bool client_follow(struct client *client);
 /* Whether that round trip is still under way. Watches are called when it ends. */
 bool client_behind(const struct client *client);
+/* Whether calls fail with -EREMCHG. */
+bool client_replaced(const struct client *client);
 /* Until when its certificates are good (tls/tls.h); NULL without TLS. Borrowed until the loop goes on. */
 const struct tls_expiry *client_expiry(const struct client *client);
 /* What the last error of a call was about, in a sentence for a person: which server, and what it said. Borrowed until the

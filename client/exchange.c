@@ -86,6 +86,8 @@ void exchanges_settle(struct client *client)
 		if (!exchange->closed)
 			continue;
 		exchange->closed = false;
+		if (exchange->outcome.error == -EREMCHG)
+			binding_refused(client);
 		exchange->kind->ended(exchange);
 	}
 }

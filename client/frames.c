@@ -121,6 +121,7 @@ int frames_submit(struct exchange *exchange, uint64_t timeout_ms)
 	struct server *server = exchange->server;
 	const struct credentials *credentials = &server->client->credentials;
 	char timeout[24];
+	const char *const cluster = server->client->binding.cluster;
 	nghttp2_nv fields[10];
 	size_t count = 0;
 	fields[count++] = field(":method", "POST", 0);
@@ -134,6 +135,8 @@ int frames_submit(struct exchange *exchange, uint64_t timeout_ms)
 		         (unsigned long long)(timeout_ms < 99999999 ? timeout_ms : 99999999));
 		fields[count++] = field("grpc-timeout", timeout, NGHTTP2_NV_FLAG_NO_INDEX);
 	}
+	if (cluster[0] != '\0')
+		fields[count++] = field("clog-cluster", cluster, 0);
 	if (credentials->token[0] != '\0')
 		fields[count++] = field("authorization", credentials->token, NGHTTP2_NV_FLAG_NO_INDEX);
 	if (server->client->traceparent[0] != '\0')

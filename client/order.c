@@ -251,8 +251,8 @@ static size_t lay_out(struct order *order, const struct service_command *command
 int order_command(struct service *service, struct service_command *command)
 {
 	struct client *client = client_of(service);
-	if (client->closing)
-		return -ESHUTDOWN;
+	if (client_refusal(client) != 0)
+		return client_refusal(client);
 	if (client->task_count >= CLIENT_TASKS_MAX)
 		return -EAGAIN;
 	struct service_log log = {0};
@@ -316,8 +316,8 @@ int client_settings(struct client *client, client_settings_cb cb, void *arg)
 	                                      .leader = true,
 	                                      .reads = true,
 	                                      .done = on_settings};
-	if (client->closing)
-		return -ESHUTDOWN;
+	if (client_refusal(client) != 0)
+		return client_refusal(client);
 	if (client->task_count >= CLIENT_TASKS_MAX)
 		return -EAGAIN;
 	struct order *order = create(CLIENT_HEAD_SIZE);
@@ -376,8 +376,8 @@ int client_logs(struct client *client, uint32_t page, client_logs_cb cb, void *a
 	                                      .reads = true,
 	                                      .done = on_logs};
 	Clog__V1__ListLogsRequest request = CLOG__V1__LIST_LOGS_REQUEST__INIT;
-	if (client->closing)
-		return -ESHUTDOWN;
+	if (client_refusal(client) != 0)
+		return client_refusal(client);
 	if (client->task_count >= CLIENT_TASKS_MAX)
 		return -EAGAIN;
 	struct order *order = create(CLIENT_HEAD_SIZE + REQUEST_SIZE);

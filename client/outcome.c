@@ -31,6 +31,7 @@ static const struct {
 	{"EMLINK", -EMLINK},
 	{"EPROTONOSUPPORT", -EPROTONOSUPPORT},
 	{"EUCLEAN", -EUCLEAN},
+	{"EREMCHG", -EREMCHG},
 };
 
 /* gRPC's codes, where there is no errno. */

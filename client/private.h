@@ -30,6 +30,7 @@
 #define CLIENT_IDLE_PING_MS 20000u  /* and one that owes none after so long. */
 #define CLIENT_PONG_MS 2000u        /* If it says nothing for that long then, it is given up */
 #define CLIENT_TRY_MS 3000u         /* so long one server is waited for before another is asked */
+#define CLIENT_REPLACED_MS 3000u    /* see binding.c */
 #define CLIENT_BACKOFF_MIN_MS 50u   /* before a server is connected to again, a random part more or less, */
 #define CLIENT_BACKOFF_MAX_MS 2000u /* doubled with each failure up to this */
 #define CLIENT_AGAIN_MIN_MS 10u     /* the same before a call is made again */
@@ -191,6 +192,8 @@ void roster_finish(struct client *client);
 void roster_members(struct client *client);
 /* A server to ask, where it can be another than the one with that serial: the leader, or one in turn. NULL: none is open. */
 struct server *roster_pick(struct client *client, bool leader, uint64_t avoid);
+/* The next open server after the one with that serial, whatever its role. NULL: none is open. */
+struct server *roster_next(struct client *client, uint64_t serial);
 /* Whether the leader is open. */
 bool roster_leads(const struct client *client);
 void roster_tick(struct client *client, uint64_t now_ms);
@@ -236,7 +239,7 @@ void task_cancel(struct task *task);
 /* Starts those that can be started. */
 void tasks_turn(struct client *client);
 void tasks_tick(struct client *client, uint64_t now_ms);
-/* Ends all, because the client closes. */
+/* Ends all, once there is a client_refusal. */
 void tasks_end(struct client *client);
 
 /* ---- numbers.c: the session that appends go under, and their numbers ---- */
@@ -391,6 +394,22 @@ void view_appended(struct client *client, uint32_t log, uint64_t first_offset, u
 /* Tells those who watch, if there is something to tell. */
 void view_tell(struct client *client);
 
+/* ---- binding.c: the one cluster that a client talks to ---- */
+
+/* All zero at first. */
+struct binding {
+	char cluster[sizeof "18446744073709551615"]; /* its id, as it is sent; empty: no server has told it */
+	uint64_t doubt_ms; /* since when members of another cluster answer, and no leader of this one; 0: they do not */
+	bool replaced;     /* for good */
+};
+
+/* A server has told the state. */
+void binding_told(struct client *client, uint64_t cluster);
+/* Whether the cluster has no leader, so that every server is worth asking: one of them may have been recovered. */
+bool binding_searches(const struct client *client);
+/* A member of another cluster has refused a call. */
+void binding_refused(struct client *client);
+
 /* ---- client.c ---- */
 
 struct client {
@@ -412,6 +431,7 @@ struct client {
 	struct numbers numbers;
 	struct batches batches;
 	struct view view;
+	struct binding binding;
 	struct table table;
 	struct known_readers readers;
 	struct claims claims;
@@ -431,6 +451,8 @@ struct client {
 
 struct client *client_of(struct service *service);
 uint64_t client_now(const struct client *client);
+/* The error with which every new call is refused: -ESHUTDOWN, -EREMCHG; or 0. */
+int client_refusal(const struct client *client);
 /* Has tasks and the like looked at, once the loop goes round. */
 void client_soon(struct client *client);
 /* What went wrong, at a server or, with NULL, here. */

@@ -113,8 +113,8 @@ static void done(struct task *task, int status)
 int reading_read(struct service *service, struct service_read *read)
 {
 	struct client *client = client_of(service);
-	if (client->closing)
-		return -ESHUTDOWN;
+	if (client_refusal(client) != 0)
+		return client_refusal(client);
 	if (client->task_count >= CLIENT_TASKS_MAX)
 		return -EAGAIN;
 	struct service_log log;

@@ -158,6 +158,19 @@ struct server *roster_pick(struct client *client, bool leader, uint64_t avoid)
 	return best;
 }
 
+struct server *roster_next(struct client *client, uint64_t serial)
+{
+	struct server *first = NULL;
+	for (size_t i = 0; i < client->roster.count; i++) { /* they are in the order of their serials */
+		struct server *server = client->roster.servers[i];
+		if (server_open(server) && server->serial > serial)
+			return server;
+		if (server_open(server) && first == NULL)
+			first = server;
+	}
+	return first;
+}
+
 bool roster_leads(const struct client *client)
 {
 	for (size_t i = 0; i < client->roster.count; i++)
@@ -177,7 +190,7 @@ void roster_tick(struct client *client, uint64_t now_ms)
 	}
 	/* Where the members can be reached, those that were named only to find them need not be. */
 	for (size_t i = 0; i < roster->count; i++)
-		if (roster->servers[i]->member != 0 || !member_open)
+		if (roster->servers[i]->member != 0 || !member_open || binding_searches(client))
 			server_connect(roster->servers[i]);
 }
 

@@ -75,7 +75,7 @@ static void give_up(struct task *task)
 static bool may_pass(int error)
 {
 	return error == -EHOSTUNREACH || error == -ESHUTDOWN || error == -EAGAIN || error == -ENOMEM ||
-	       error == -ETIMEDOUT || error == -ECONNABORTED;
+	       error == -ETIMEDOUT || error == -ECONNABORTED || error == -EREMCHG;
 }
 
 /* Whether it may have been done, all the same. */
@@ -224,6 +224,6 @@ void tasks_end(struct client *client)
 		const bool sent = task->doubtful ||
 		                  (exchange_active(&task->exchange) && exchange_sent(&task->exchange));
 		exchange_cancel(&task->exchange);
-		finish(task, sent ? -ECONNABORTED : -ESHUTDOWN);
+		finish(task, !sent || (task->kind->reads && !client->closing) ? client_refusal(client) : -ECONNABORTED);
 	}
 }

@@ -114,6 +114,7 @@ static void message(struct exchange *exchange, const void *data, size_t size)
 	}
 	const bool members = told->n_members > 0;
 	take(view, told);
+	binding_told(client, told->cluster);
 	clog__v1__state__free_unpacked(told, NULL);
 	view->wait_ms = view->lost_ms = 0;
 	if (view->behind && view->asked_pace == view->pace) {
@@ -213,7 +214,7 @@ static void move(struct client *client)
 	if (view->exchange.server == NULL || client_now(client) < view->moved_ms + MOVE_MS)
 		return;
 	view->moved_ms = client_now(client);
-	if (view->exchange.server->member == view->state.leader || !roster_leads(client))
+	if (!binding_searches(client) && (view->exchange.server->member == view->state.leader || !roster_leads(client)))
 		return;
 	exchange_cancel(&view->exchange);
 	view->wait_ms = 0;
@@ -267,12 +268,14 @@ void view_turn(struct client *client)
 {
 	struct view *view = &client->view;
 	const enum client_pace pace = choose_pace(client);
-	if (pace != view->asked_pace && view->exchange.server != NULL)
+	if ((pace != view->asked_pace || client->binding.replaced) && view->exchange.server != NULL)
 		exchange_cancel(&view->exchange);
 	move(client);
-	if (client->closing || exchange_active(&view->exchange) || client_now(client) < view->again_ms)
+	if (client_refusal(client) != 0 || exchange_active(&view->exchange) || client_now(client) < view->again_ms)
 		return;
-	struct server *server = roster_pick(client, true, view->wait_ms > 0 ? view->asked : 0);
+	struct server *server = binding_searches(client)
+	                                ? roster_next(client, view->asked)
+	                                : roster_pick(client, true, view->wait_ms > 0 ? view->asked : 0);
 	if (server == NULL)
 		return;
 	view->asked = server->serial;

@@ -17,6 +17,8 @@ void state_op(struct service *service, struct service_state *state)
 {
 	const struct cluster *cluster = (const struct cluster *)service;
 	struct service_log log;
+	/* Until it is a member, it may be copying the log from before a recovery. */
+	const bool joined = cluster->removed || machine_members_has(&cluster->machine.members, cluster->identity.id);
 	served_log(cluster, SERVICE_DEFAULT_LOG, &log);
 	*state = (struct service_state){.first_offset = log.first_offset,
 	                                .next_offset = log.next_offset,
@@ -29,6 +31,7 @@ void state_op(struct service *service, struct service_state *state)
 	                                .start_ns = cluster->start_ns,
 	                                .term = cluster->started ? core_term(cluster->core) : cluster->vote.term,
 	                                .commit = cluster->commit,
+	                                .cluster = joined ? cluster->machine.cluster : 0,
 	                                .self = cluster->identity.id,
 	                                .leader = cluster->started ? cluster->leader : 0,
 	                                .retain_bytes = log.retain_bytes,

@@ -30,7 +30,7 @@ static const struct option long_options[] = {
 
 static const int signal_numbers[] = {SIGTERM, SIGINT};
 #define SIGNAL_COUNT (sizeof signal_numbers / sizeof signal_numbers[0])
-#define CERTIFICATE_LOOK_MS 2000u
+#define LOOK_MS 2000u
 
 struct mounted {
 	struct remote remote;
@@ -38,8 +38,9 @@ struct mounted {
 	struct fs_options options;
 	struct fs *fs;
 	uv_signal_t signals[SIGNAL_COUNT];
-	uv_timer_t certificate; /* to look at it */
-	bool stopping, unmounted;
+	uv_timer_t timer; /* to look at the client */
+	bool stopping;    /* for good */
+	bool ending, unmounted;
 };
 
 static int take_option(struct mounted *mounted, int found, char *const argv[], struct clog_error *err)
@@ -88,13 +89,13 @@ static void take_signal(uv_signal_t *handle, int number)
 {
 	struct mounted *const mounted = handle->data;
 	(void)number;
-	mounted->stopping = true;
+	mounted->stopping = mounted->ending = true;
 }
 
 static void take_end(void *arg)
 {
 	struct mounted *const mounted = arg;
-	mounted->stopping = true;
+	mounted->stopping = mounted->ending = true;
 }
 
 static void take_unmounted(void *arg)
@@ -113,34 +114,38 @@ static void take_signals(struct mounted *mounted)
 	}
 }
 
-/* The client takes renewed ones by itself. */
-static void look_at_certificate(uv_timer_t *timer)
+/* The client takes renewed certificates by itself. */
+static void look(uv_timer_t *timer)
 {
-	const struct mounted *const mounted = timer->data;
+	struct mounted *const mounted = timer->data;
 	const struct tls_expiry *const expiry = client_expiry(mounted->remote.clients[0]);
 	if (expiry != NULL)
 		observe_certificate(expiry->file, expiry->begin_s, expiry->end_s);
+	if (remote_replaced(&mounted->remote) && !mounted->ending) {
+		observe_event(OBSERVE_WARNING, "cluster_replaced", OBSERVE_TEXT("folder", mounted->options.folder));
+		mounted->ending = true;
+		uv_stop(timer->loop);
+	}
 }
 
 static int run(struct mounted *mounted, struct clog_error *err)
 {
 	struct remote *const remote = &mounted->remote;
-	observe_start(); /* for whoever uses the mount must not wait for a reader of events */
+	mounted->ending = mounted->unmounted = false;
 	take_signals(mounted);
-	uv_timer_init(&remote->loop, &mounted->certificate);
-	mounted->certificate.data = mounted;
-	uv_timer_start(&mounted->certificate, look_at_certificate, 0, CERTIFICATE_LOOK_MS);
+	uv_timer_init(&remote->loop, &mounted->timer);
+	mounted->timer.data = mounted;
+	uv_timer_start(&mounted->timer, look, 0, LOOK_MS);
 	const int rc = fs_mount(&mounted->fs, &remote->loop, remote->service, &mounted->options, take_end, mounted,
 	                        err);
 	if (rc == 0) {
-		remote_wait(remote, &mounted->stopping);
+		remote_wait(remote, &mounted->ending);
 		fs_unmount(mounted->fs, take_unmounted, mounted);
 		remote_wait(remote, &mounted->unmounted);
 	}
 	for (size_t i = 0; i < SIGNAL_COUNT; i++)
 		uv_close((uv_handle_t *)&mounted->signals[i], NULL);
-	uv_close((uv_handle_t *)&mounted->certificate, NULL);
-	observe_finish();
+	uv_close((uv_handle_t *)&mounted->timer, NULL);
 	return rc == 0 ? CLOG_OK : CLOG_FAILED;
 }
 
@@ -171,11 +176,14 @@ int clog_mount(const struct target *target, int argc, char *argv[], struct clog_
 	struct target whole = *target;
 	whole.all_logs = true;
 	whole.pace = CLIENT_ADAPTIVE;
-	status = remote_open(&mounted.remote, &whole, 1, err);
-	if (status == CLOG_OK) {
+	observe_start(); /* for whoever uses the mount must not wait for a reader of events */
+	/* A new cluster gets a new mount: open files and the kernel's cache hold the old one's records. */
+	while (status == CLOG_OK && !mounted.stopping &&
+	       (status = remote_open(&mounted.remote, &whole, 1, err)) == CLOG_OK) {
 		status = run(&mounted, err);
 		remote_close(&mounted.remote);
 	}
+	observe_finish();
 	free(config);
 	return status;
 }

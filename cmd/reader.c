@@ -93,7 +93,7 @@ static void fail(struct reader *reader, int status)
 {
 	explain(reader, status);
 	if (!follows(reader) || status == -EACCES || status == -EIO || status == -EBADMSG || status == -EPROTO ||
-	    status == -EIDRM) {
+	    status == -EIDRM || status == -EREMCHG) {
 		stop(reader, CLOG_FAILED);
 		return;
 	}
@@ -156,6 +156,8 @@ static bool fill(struct reader *reader)
 	const struct service_log log = remote_log(reader->remote);
 	if (follows(reader) && log.id != reader->remote->log)
 		fail(reader, -EIDRM);
+	else if (follows(reader) && remote_replaced(reader->remote))
+		fail(reader, -EREMCHG);
 	const uint64_t end = follows(reader) ? log.next_offset : reader->end;
 	const uint64_t before = reader->asked;
 	while (reader->asked < end && reader->asked - reader->offset < (reader->singly ? READER_WINDOW : 1))

@@ -55,7 +55,7 @@ struct reader {
 /* Gives the records from offset to end, and returns CLOG_OK, or a status with a sentence. A record that is not there (yet, or
  * any more) ends it; but not who follows (READER_END): that one waits, is told on stderr of what was trimmed before it was
  * read, and of servers that cannot be reached, and goes on until a call gives a status, the server does not permit it, a
- * record is damaged, or the log is removed. */
+ * record is damaged, the log is removed, or the cluster is replaced. */
 int reader_run(struct reader *reader, struct remote *remote);
 
 #endif

@@ -133,6 +133,11 @@ struct service_log remote_log(const struct remote *remote)
 	return service_log(remote->service, remote->log, &log) == 0 ? log : (struct service_log){0};
 }
 
+bool remote_replaced(const struct remote *remote)
+{
+	return client_replaced(remote->clients[0]);
+}
+
 struct listing {
 	struct remote *remote;
 	uint32_t page;
@@ -234,6 +239,8 @@ const char *remote_meaning(int status)
 		return "the session has ended";
 	case -EIDRM:
 		return "the log was removed";
+	case -EREMCHG:
+		return CLIENT_REPLACED_SENTENCE;
 	case -EIO:
 		return "its bytes fail their checksum there";
 	default:
@@ -243,7 +250,7 @@ const char *remote_meaning(int status)
 
 int remote_fail(const struct remote *remote, int status, const char *what, struct clog_error *err)
 {
-	const char *const sentence = status == -EIDRM ? "" : client_sentence(remote->clients[0]);
+	const char *const sentence = status == -EIDRM || status == -EREMCHG ? "" : client_sentence(remote->clients[0]);
 	clog_error_set(err, status, "%s: %s%s%s", what, remote_meaning(status), sentence[0] != '\0' ? ": " : "",
 	               sentence);
 	return CLOG_FAILED;

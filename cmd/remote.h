@@ -43,6 +43,8 @@ int remote_command(struct remote *remote, struct service_command *command);
 
 /* The target's log as the first client knows it; all zero once it is removed. */
 struct service_log remote_log(const struct remote *remote);
+/* Whether another cluster has taken the place of the one that was opened. */
+bool remote_replaced(const struct remote *remote);
 /* Fetches the logs on which the caller has some right, no older than the call: service_log_next lists them then, and the
  * default log in any case. Returns CLOG_OK, or CLOG_FAILED with a sentence. */
 int remote_list(struct remote *remote, struct clog_error *err);

@@ -6,7 +6,10 @@
  *
  * Calls return 0 or a negative errno, as docs/errors.md has them. Of an append it is either refused, and nothing was
  * appended, or unknown (clog_unknown): then it may yet be found in the log, and is not to be sent again blindly. What breaks
- * on the way is tried again by the library itself, and is appended once. */
+ * on the way is tried again by the library itself, and is appended once.
+ *
+ * A handle belongs to the cluster that it was opened on. Once a restore or a recovery has replaced that, every call fails with
+ * -EREMCHG (refused): close the handle, open a new one, and check the offsets that you remember. */
 #ifndef CLOG_LIB_CLOG_H
 #define CLOG_LIB_CLOG_H
 

@@ -355,6 +355,12 @@ static void take_more(void *arg)
 	uv_stop(&log->loop);
 }
 
+/* Gives the log, unless no more records can come. */
+static int look(struct clog_log *log, struct service_log *found)
+{
+	return client_replaced(log->client) ? -EREMCHG : service_log(log->service, log->id, found);
+}
+
 /* Waits until the state says that the record is there. */
 static int await(struct clog_log *log, uint64_t offset, int timeout_ms)
 {
@@ -368,8 +374,7 @@ static int await(struct clog_log *log, uint64_t offset, int timeout_ms)
 	if (timeout_ms >= 0)
 		uv_timer_start(&log->timer, take_time, (uint64_t)timeout_ms, 0);
 	service_watch(log->service, &watch, take_more, log);
-	while ((status = service_log(log->service, log->id, &state)) == 0 && state.next_offset <= offset &&
-	       !log->late) {
+	while ((status = look(log, &state)) == 0 && state.next_offset <= offset && !log->late) {
 		if (extended && !client_behind(log->client)) {
 			const uint64_t now_ms = uv_now(&log->loop);
 			uv_timer_start(&log->timer, take_time, end_ms > now_ms ? end_ms - now_ms : 0, 0);

@@ -311,6 +311,21 @@ static void refuse_http(struct call *call, const char *status)
 	connection_soon(call->connection);
 }
 
+/* Whether the call is meant for this cluster; if not, it is finished. */
+static bool is_ours(struct call *call)
+{
+	struct service_state state = {0};
+	if (call->request.cluster != 0)
+		service_state(call->rpc->service, &state);
+	if (call->request.bad_cluster)
+		call_refuse(call, -EINVAL, "clog-cluster must be a cluster's id, in decimal");
+	else if (state.cluster != call->request.cluster && state.cluster == 0)
+		call_refuse(call, -EHOSTUNREACH, "this member has not joined a cluster yet");
+	else if (state.cluster != call->request.cluster)
+		call_fail(call, -EREMCHG);
+	return !call->done;
+}
+
 void call_begin(struct call *call)
 {
 	const struct request *request = &call->request;
@@ -329,7 +344,7 @@ void call_begin(struct call *call)
 		call_refuse(call, -EINVAL, "the grpc-timeout is malformed");
 	} else if (rpc_stopping(call->rpc)) {
 		call_fail(call, -ESHUTDOWN);
-	} else {
+	} else if (is_ours(call)) {
 		call->method = method;
 		if (!allow_call(call))
 			return;

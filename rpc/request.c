@@ -50,6 +50,17 @@ int request_timeout(const char *text, size_t size, uint64_t *timeout_ms)
 	return -EINVAL;
 }
 
+/* A decimal id; 0 if it is malformed. */
+static uint64_t parse_cluster(const char *text, size_t size)
+{
+	uint64_t id = 0;
+	for (size_t i = 0; i < size; i++)
+		if (text[i] < '0' || text[i] > '9' || __builtin_mul_overflow(id, 10, &id) ||
+		    __builtin_add_overflow(id, text[i] - '0', &id))
+			return 0;
+	return id;
+}
+
 void request_header(struct request *request, const void *name, size_t name_size, const void *value, size_t value_size)
 {
 	request->size += name_size + value_size + 32;
@@ -66,6 +77,9 @@ void request_header(struct request *request, const void *name, size_t name_size,
 	} else if (is(name, name_size, "grpc-timeout")) {
 		request->timed = request_timeout(value, value_size, &request->timeout_ms) == 0;
 		request->mistimed = !request->timed;
+	} else if (is(name, name_size, "clog-cluster")) {
+		request->cluster = parse_cluster(value, value_size);
+		request->bad_cluster = request->cluster == 0;
 	} else if (is(name, name_size, "traceparent")) {
 		if (request->traced || trace_parse((const char *)value, value_size, &request->trace) != 0)
 			request->trace = (struct trace_context){0};

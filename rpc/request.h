@@ -21,6 +21,8 @@ struct request {
 	uint64_t timeout_ms;
 	struct trace_context trace; /* of the client's span; all 0: it names none, or more than one */
 	bool traced;                /* it names one, right or wrong */
+	uint64_t cluster;           /* the id of the only cluster that may serve it; 0: any */
+	bool bad_cluster;           /* its clog-cluster is no id */
 	size_t size;
 };
 

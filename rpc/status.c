@@ -21,6 +21,7 @@ static const struct {
 	{-ENOTEMPTY, STATUS_FAILED_PRECONDITION, "the log still has records"},
 	{-EMLINK, STATUS_RESOURCE_EXHAUSTED, "there are too many logs"},
 	{-EPROTONOSUPPORT, STATUS_FAILED_PRECONDITION, "a member runs an older version"},
+	{-EREMCHG, STATUS_FAILED_PRECONDITION, "this member belongs to another cluster"},
 	{-EUCLEAN, STATUS_DATA_LOSS, "damage on the member's disk hides where the logs end"},
 	{-EIO, STATUS_DATA_LOSS, "the record fails its checksum here"},
 	{-EBADMSG, STATUS_DATA_LOSS, "the record fails its checksum here"},

@@ -40,7 +40,7 @@ static bool same_state(const struct service_state *a, const struct service_state
 	       a->settings_entry == b->settings_entry && a->failure == b->failure &&
 	       a->clock_ahead_s == b->clock_ahead_s && a->settled == b->settled && a->probation == b->probation &&
 	       has_duplicate(a) == has_duplicate(b) && a->full == b->full && a->whole_parts == b->whole_parts &&
-	       a->certificate_until_s == b->certificate_until_s;
+	       a->certificate_until_s == b->certificate_until_s && a->cluster == b->cluster;
 }
 
 static bool same_member(const struct service_member *a, const struct service_member *b)
@@ -113,6 +113,7 @@ static void put_state(const struct service_state *state, Clog__V1__State *told)
 	told->start_ns = state->start_ns;
 	told->term = state->term;
 	told->commit = state->commit;
+	told->cluster = state->cluster;
 	told->self = state->self;
 	told->leader = state->leader;
 	told->retain_bytes = state->retain_bytes;

@@ -232,6 +232,7 @@ struct service_state {
 	uint64_t start_ns;     /* when this service was started */
 	uint64_t term;
 	uint64_t commit;                  /* entry */
+	uint64_t cluster;                 /* its id, which a restore or a recovery changes; 0: not known yet */
 	uint64_t self;                    /* this member's id */
 	uint64_t leader;                  /* its id, 0 while there is none */
 	uint64_t retain_bytes, retain_ns; /* what is kept at most, by what the log says here; 0: all, for ever */

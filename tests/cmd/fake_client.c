@@ -327,6 +327,11 @@ void client_close(struct client *client, void (*done)(void *arg), void *arg)
 	uv_close((uv_handle_t *)&client->alive, take_closed);
 }
 
+bool client_replaced(const struct client *client)
+{
+	return false;
+}
+
 bool client_behind(const struct client *client)
 {
 	return false;

@@ -1,6 +1,7 @@
 """libclog as a program finds it: installed, by its header, its pkg-config file and its symbols."""
 
 import ctypes
+import errno
 import os
 import re
 import shutil
@@ -114,6 +115,35 @@ class Installed(unittest.TestCase):
             server.kill()
             server.wait(30)
             server = self.start("outlived", address)
+
+    def test_a_handle_does_not_outlive_its_cluster(self):
+        library = ctypes.CDLL(self.find("libclog.so.0.1.0"))
+        library.clog_sentence.restype = ctypes.c_char_p
+        address = free_address()
+        options = Options(servers=address.encode(), deadline_ms=30000)
+        offset, record = ctypes.c_uint64(), ctypes.create_string_buffer(64)
+
+        def open_log():
+            log = ctypes.c_void_p()
+            self.assertEqual(library.clog_open(ctypes.byref(log), ctypes.byref(options), None), 0)
+            self.addCleanup(library.clog_close, log)
+            return log
+
+        server = self.start("old", address)
+        log = open_log()
+        self.assertEqual(library.clog_append(log, b"old", ctypes.c_size_t(3), None), 0)
+        server.kill()
+        server.wait(30)
+        self.start("new", address)
+        fresh = open_log()
+        # It may have been sent on the old connection first.
+        self.assertIn(library.clog_append(log, b"old", ctypes.c_size_t(3), None), (-errno.EREMCHG, -errno.ECONNABORTED))
+        self.assertEqual(library.clog_append_at(fresh, offset, b"new", ctypes.c_size_t(3)), 0)
+        self.assertEqual(library.clog_append(log, b"old", ctypes.c_size_t(3), None), -errno.EREMCHG)
+        self.assertEqual(library.clog_read(log, offset, record), -errno.EREMCHG)
+        self.assertEqual(library.clog_trim(log, ctypes.c_uint64(1)), -errno.EREMCHG)
+        self.assertEqual(library.clog_next(log, ctypes.byref(ctypes.c_uint64(1)), -1, record), -errno.EREMCHG)
+        self.assertIn(b"the cluster was replaced", library.clog_sentence(log))
 
     @staticmethod
     def example(program, address, environment):

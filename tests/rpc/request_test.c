@@ -79,12 +79,22 @@ static void what_else_is_said_is_taken(void **state)
 	assert_int_equal(header("a", "bc").size, 35);
 }
 
+static void a_cluster_is_a_decimal_id(void **state)
+{
+	static const char *const wrong[] = {"", "0", "-1", "1 ", "0x1", "18446744073709551617", "99999999999999999999"};
+	assert_int_equal(header("clog-cluster", "18446744073709551615").cluster, UINT64_MAX);
+	assert_false(header("clog-cluster", "1").bad_cluster);
+	for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++)
+		assert_true(header("clog-cluster", wrong[i]).bad_cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_timeout_is_digits_and_a_unit),
 		cmocka_unit_test(the_content_is_that_of_grpc_with_protobuf),
 		cmocka_unit_test(too_long_a_path_is_cut),
+		cmocka_unit_test(a_cluster_is_a_decimal_id),
 		cmocka_unit_test(what_else_is_said_is_taken),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -63,6 +63,7 @@ timeouts = {
   'recovery': 120,
   'backup': 180,
   'backup_logs': 180,
+  'replaced': 120,
   'permissions': 120,
   'hostile_peers': 180,
   'grpc_alone': 120,

@@ -1,0 +1,96 @@
+"""Clients that keep running while a restore or a recovery replaces their cluster."""
+
+import os
+import shutil
+
+import cluster
+from backup import BackupTest
+from member import main, mounts, read
+from wait import until
+
+
+class ReplacedTest(BackupTest):
+    """Runs clients in the background."""
+
+    def client(self, name, *words, servers=(1,)):
+        """Starts clog, which writes to the files NAME.out and NAME.err."""
+        addresses = ",".join(f"{self.net}.{number}:8400" for number in servers)
+        return self.job(name, [cluster.clog(), "--server", addresses, *words])
+
+    def job(self, name, command):
+        """The same for any program."""
+        with open(f"{self.member.folder}/{name}.out", "wb") as out, open(f"{self.member.folder}/{name}.err", "wb") as err:
+            return self.spawn(command, stdout=out, stderr=err)
+
+    def file(self, name):
+        """A file beside the first member's mount; None while it cannot be read."""
+        try:
+            return read(f"{self.member.folder}/{name}")
+        except OSError:
+            return None
+
+    def assert_gives_up(self, name, child, printed):
+        self.assertEqual(child.wait(30), 1)
+        self.assertIn(b"the cluster was replaced", self.file(name + ".err"))
+        self.assertEqual(self.file(name + ".out"), printed)
+
+
+class Restored(ReplacedTest):
+    """A cluster of one."""
+
+    count = 1
+
+    def test_followers_fail_and_a_mount_starts_afresh(self):
+        backup, remote = self.member.folder + "/backup", self.member.folder + "/remote"
+        self.shell("mkdir mnt/early && echo saved >> mnt/append")
+        self.clog("reader", "create", "billing")
+        self.clog("backup", backup)
+        self.shell("mkdir mnt/lost && echo lost >> mnt/append")
+        mount = self.client("mount", "mount", remote)
+        until(lambda: self.file("remote/log/records/1") == b"lost\n", what="the mount has cached the record")
+        tail = self.client("tail", "tail", "-f")
+        reader = self.client("reader", "read", "--reader", "billing", "--follow")
+        until(lambda: self.file("tail.out") == self.file("reader.out") == b"saved\nlost\n", what="they follow")
+        with open(remote + "/log/append", "ab", buffering=0) as stale:
+            self.assertEqual(self.member.stop(), 0)
+            shutil.rmtree(self.member.data)
+            self.clog("restore", backup, self.member.data, "--name", "n1")
+            self.member.start()
+            self.shell("mkdir mnt/fresh && seq 3 > mnt/log/lines")
+            self.assertRaises(OSError, stale.write, b"for the old cluster")
+
+        self.assert_gives_up("tail", tail, b"saved\nlost\n")
+        self.assert_gives_up("reader", reader, b"saved\nlost\n")
+        self.assertEqual(self.clog("read", "--reader", "billing"), b"saved\n1\n2\n3\n")
+        until(lambda: self.file("remote/log/records/1") == b"1\n", what="the mount shows the new cluster")
+        self.assertEqual({"early", "lost", "fresh"} & set(os.listdir(remote)), {"early", "fresh"})
+        self.assertIn(b"event=cluster_replaced", self.file("mount.err"))
+        mount.terminate()
+        self.assertEqual(mount.wait(30), 0)
+        self.assertFalse(mounts(remote))
+
+
+class Recovered(ReplacedTest):
+    """Three members, of which one becomes a cluster of its own."""
+
+    def test_a_stray_is_skipped_until_the_old_cluster_has_no_leader(self):
+        self.clog("append", feed=b"before\n")
+        self.wait_for_equal_logs()
+        tail = self.client("tail", "tail", "-f", servers=(1, 2, 3))
+        until(lambda: self.file("tail.out"), what="it follows")
+        stray = self.members[2]
+        self.assertEqual(stray.stop(), 0)
+        self.clog("recover", stray.data, "--yes", "--force")
+        stray.start()
+        printed = b"before\n"
+        for number in range(10):  # reads go to all servers in turn
+            self.clog("append", feed=b"stray\n", number=3)
+            self.clog("append", feed=b"%d\n" % number)
+            printed += b"%d\n" % number
+            until(lambda: len(self.file("tail.out")) >= len(printed), what="it goes on")
+        self.assertEqual(self.members[1].stop(), 0)  # the first member runs on, without a majority
+        self.assert_gives_up("tail", tail, printed)
+
+
+if __name__ == "__main__":
+    main()
