@@ -56,7 +56,7 @@ static struct check_append *add(struct sim *sim, struct node *node, uint32_t log
 	                                .floor = check->logs[log].acknowledged,
 	                                .sure = sim->schedule.mild && check_has_log(node),
 	                                .sent_us = world->now_us,
-	                                .deadline_us = world->now_us + sim->deadline_ms * (uint64_t)WORLD_MS -
+	                                .deadline_us = node_now_us(node) + sim->deadline_ms * (uint64_t)WORLD_MS -
 	                                               node->paused_us};
 	check->appends[check->append_count++] = append;
 	append->of = append;
@@ -154,6 +154,7 @@ static void place(struct sim *sim, struct check_append *append)
 		world_break(world,
 		            "append %" PRIu64 " is committed at %" PRIu64 ", and was to be at %" PRIu64 " or nowhere",
 		            append->number, offset, append->expected);
+	append->node->committed_us = world->now_us;
 	append->placed = true;
 	append->place = offset;
 }
@@ -283,10 +284,12 @@ bool check_entry(struct node *node, uint64_t entry)
 		return true;
 	}
 	struct clog_error err;
+	waits_leave_loop(node);
 	int rc = log_read_frame(log, entry, &frame, &err);
 	/* The call that the disk was to fail may have been this one. */
 	if (rc == -EIO && node->troubled)
 		rc = log_read_frame(log, entry, &frame, &err);
+	waits_enter_loop(node);
 	if (rc == 0) {
 		compare(node, entry, frame);
 		log_frame_unref(frame);

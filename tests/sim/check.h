@@ -10,6 +10,8 @@
 #include "log/log.h"
 #include "service/service.h"
 
+struct control;
+struct holder;
 struct node;
 struct sim;
 
@@ -17,6 +19,7 @@ struct sim;
 #define CHECK_RECORD_SIZE_MIN 16u /* bytes: a record's number is in them */
 #define CHECK_RECORD_SIZE_MAX 9000u
 #define CHECK_LOGS_MAX 64u /* ids in a life, removed logs included */
+#define CHECK_READERS_MAX 64u /* the same */
 
 enum check_fate { CHECK_PENDING, CHECK_DONE, CHECK_REFUSED, CHECK_UNKNOWN };
 
@@ -77,6 +80,15 @@ struct check_log {
 	uint64_t least_kept;   /* bytes that any retention asked for left; UINT64_MAX while there was none */
 };
 
+/* A named reader, as far as it is committed. */
+struct check_reader {
+	uint32_t log;
+	uint64_t placed; /* the entry that created or last moved it; 0: it never existed */
+	bool removed, keep;
+	uint64_t offset, holder;
+	uint64_t handled; /* since then processes have handled every record below, or it was trimmed */
+};
+
 struct check_leader {
 	uint64_t term, member;
 };
@@ -86,6 +98,8 @@ struct check {
 	uint64_t last, entry_capacity;
 	struct check_log logs[CHECK_LOGS_MAX]; /* by id */
 	uint32_t log_count;
+	struct check_reader readers[CHECK_READERS_MAX]; /* by id */
+	uint32_t readers_asked;
 	uint64_t applied;                  /* the last entry that any member has */
 	uint64_t next_serial, stream_size; /* of the records of all logs, void ones included */
 	uint64_t last_sent_us;             /* when the last of them was sent */
@@ -154,6 +168,8 @@ void check_end_answer(struct node *node, uint32_t id, uint64_t value, uint64_t f
 
 /* Where a record, or the next one, begins in its log's stream. */
 uint64_t check_position(const struct check_log *log, uint64_t offset);
+/* The log's next offset after an entry. */
+uint64_t check_end_at(const struct check_log *log, uint64_t entry);
 /* Whether rot hides entries from the checker that some member holds for committed. */
 bool check_lags(const struct sim *sim);
 /* Takes a committed command into the truth's logs. */
@@ -168,6 +184,21 @@ void check_logs_answer(struct node *node, const struct service_command *command,
 bool check_reclaimed(const struct node *node);
 /* Finds a live record that the member shows and cannot read, without letting it notice. False when there is none. */
 bool check_unreadable(struct node *node, struct service_read *found);
+
+/* ---- check_readers.c ---- */
+
+bool check_reader_exists(const struct sim *sim, uint32_t id);
+/* The lowest place of the log's readers with `keep`; UINT64_MAX when it has none. */
+uint64_t check_kept(const struct sim *sim, uint32_t log);
+/* Takes a committed command into the truth's readers. */
+void check_readers_take(struct sim *sim, const struct control *control);
+/* The process was told something; it has handled the records from `first` up to its offset. */
+void check_hold(const struct holder *holder);
+void check_handled(const struct holder *holder, uint64_t first);
+/* Whether the member shows the readers as they are. */
+bool check_readers_shown(const struct node *node);
+/* Whether each reader that a process at these nodes (bits 1 << index) asks for is past the records up to an entry. */
+bool check_readers_reached(const struct sim *sim, unsigned nodes, uint64_t entry);
 
 /* ---- check_settings.c ---- */
 

@@ -220,6 +220,7 @@ void check_answer(struct check_append *append, int status)
 	            append->append.first_offset);
 	world_mix(&sim->world, append->number * 3 + (uint64_t)(status == 0));
 	if (status == 0) {
+		append->node->acknowledged_us = sim->world.now_us;
 		acknowledged(append);
 	} else if (append->sure && append->expected == SERVICE_ANYWHERE && status != -EIDRM) {
 		world_break(&sim->world, "append %" PRIu64 " is answered with %d, and hardly a message was lost",

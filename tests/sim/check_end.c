@@ -41,6 +41,9 @@ static bool logs_settled(struct node *node, const char **why)
 		if (shown.first_offset < log->trimmed)
 			return false;
 	}
+	*why = "a member does not show the readers as they are";
+	if (!check_readers_shown(node))
+		return false;
 	/* A member finds rot when somebody reads there. */
 	struct service_read read;
 	*why = "a live record is not repaired";
@@ -50,6 +53,15 @@ static bool logs_settled(struct node *node, const char **why)
 	}
 	*why = "a member keeps dead records";
 	return check_reclaimed(node);
+}
+
+/* Clocks stay as they were set, and some damage cannot be repaired. */
+static bool is_well(const struct node *node)
+{
+	const char *health = trial_health(node);
+	if (strcmp(health, "clock_far") == 0)
+		return node->sim->counts.faults[FAULT_CLOCK] > 0;
+	return strcmp(health, "ok") == 0 || (strcmp(health, "damaged") == 0 && look_damaged(node->cluster));
 }
 
 static bool member_settled(struct sim *sim, const struct service_member *member, const char **why)
@@ -100,6 +112,13 @@ bool check_settled(struct sim *sim, const char **why)
 	for (size_t i = 0; i < members->count; i++)
 		if (!member_settled(sim, &members->members[i], why))
 			return false;
+	*why = "a reader does not get to the end of its log";
+	if (!check_readers_reached(sim, UINT32_MAX, sim->check.last))
+		return false;
+	*why = "a member does not say ok";
+	for (size_t i = 0; i < members->count && sim_checks(sim, SIM_CHECK_HEALTH); i++)
+		if (!is_well(check_find(sim, members->members[i].id)))
+			return false;
 	return true;
 }
 
@@ -120,7 +139,7 @@ static uint64_t read_once(struct node *node, struct service_read read, uint64_t 
 	uint64_t got = 0;
 	int rc = service_read(node->service, &read, on_read, &answered);
 	if (rc == SERVICE_PENDING)
-		host_drain(node);
+		host_drain_reads(node);
 	if (answered != (rc == SERVICE_PENDING)) {
 		world_break(&node->sim->world, "%s does not answer a read once", node->name);
 		look_fail(node->cluster);

@@ -12,8 +12,7 @@ uint64_t check_position(const struct check_log *log, uint64_t offset)
 	return offset < log->next_offset ? log->records[offset].position : log->stream_size;
 }
 
-/* The log's next offset after an entry. */
-static uint64_t end_at(const struct check_log *log, uint64_t entry)
+uint64_t check_end_at(const struct check_log *log, uint64_t entry)
 {
 	uint64_t offset = log->next_offset;
 	while (offset > 0 && log->records[offset - 1].entry > entry)
@@ -71,6 +70,10 @@ static void take_trim(struct sim *sim, const struct control *control)
 		if (log->stream_size - position < log->least_kept)
 			world_break(&sim->world, "log %u is trimmed to %" PRIu64 " without reason", control->log,
 			            control->offset);
+		if (control->offset > check_kept(sim, control->log))
+			world_break(&sim->world, "retention trims log %u to %" PRIu64 ", past a reader with keep",
+			            control->log, control->offset);
+		sim->counts.events[SIM_KEPT] += control->offset == check_kept(sim, control->log);
 	}
 	if (control->offset > log->first_offset)
 		log->first_offset = control->offset;
@@ -103,6 +106,10 @@ void check_logs_take(struct sim *sim, const struct log_frame *frame)
 		take_remove(sim, control.log);
 	else if (control.type == CONTROL_TRIM || control.type == CONTROL_TRIM_LOG || control.type == CONTROL_LEVEL)
 		take_trim(sim, &control);
+	else if (control.type == CONTROL_SETTING)
+		sim->trial.command_entries += control.key_size == strlen(TRIAL_KEY);
+	else
+		check_readers_take(sim, &control);
 }
 
 /* ---- A member ---- */
@@ -115,7 +122,7 @@ static void check_shown(struct node *node, uint32_t id, uint64_t applied)
 	bool right = shows == (log->created <= applied && outlives(log, applied));
 	if (right && shows)
 		right = strcmp(shown.name, log->name) == 0 && shown.first_offset <= log->first_offset &&
-		        shown.next_offset == end_at(log, applied) &&
+		        shown.next_offset == check_end_at(log, applied) &&
 		        shown.stream_begin == check_position(log, shown.first_offset) &&
 		        shown.stream_end == check_position(log, shown.next_offset);
 	if (!right)
@@ -123,13 +130,13 @@ static void check_shown(struct node *node, uint32_t id, uint64_t applied)
 		            "at entry %" PRIu64 " %s shows log %u wrongly: \"%s\" from %" PRIu64 " to %" PRIu64
 		            "; it is alive from %" PRIu64 " to %" PRIu64,
 		            applied, node->name, id, shown.name, shown.first_offset, shown.next_offset,
-		            log->first_offset, end_at(log, applied));
+		            log->first_offset, check_end_at(log, applied));
 }
 
 static void check_archived(struct node *node, uint32_t id, uint64_t base)
 {
 	const struct check_log *log = &node->sim->check.logs[id];
-	struct log_span span = {.log = id, .offset = log->first_offset, .next_offset = end_at(log, base)};
+	struct log_span span = {.log = id, .offset = log->first_offset, .next_offset = check_end_at(log, base)};
 	if (log_archive_lacks(look_log(node->cluster), &span))
 		world_break(&node->sim->world,
 		            "%s begins after entry %" PRIu64 ", and its archive lacks %" PRIu64 " to %" PRIu64
@@ -163,7 +170,7 @@ bool check_reclaimed(const struct node *node)
 	struct log_tail base;
 	struct log_span span;
 	uint64_t alive = 0;
-	if (!catalog_active(&check->machine.logs))
+	if (!catalog_active(&check->machine.logs) && look_damaged(node->cluster))
 		return true;
 	for (uint32_t id = 0; id < check->log_count; id++) {
 		const struct check_log *log = &check->logs[id];
@@ -197,6 +204,7 @@ bool check_unreadable(struct node *node, struct service_read *found)
 	const struct check *check = &node->sim->check;
 	struct log_read read = {.kind = LOG_READ_RANGE, .viewed = true, .size = LOG_READ_SIZE_MAX};
 	bool good = true;
+	waits_leave_loop(node);
 	for (uint32_t id = 0; good && catalog_active(&check->machine.logs) && id < check->log_count; id++) {
 		const struct service_log shown = client_sees(node, id);
 		read.log = id;
@@ -206,6 +214,7 @@ bool check_unreadable(struct node *node, struct service_read *found)
 	}
 	*found = (struct service_read){.kind = SERVICE_RANGE, .log = read.log, .offset = read.offset};
 	log_read_finish(&read);
+	waits_enter_loop(node);
 	return !good;
 }
 
@@ -222,6 +231,8 @@ static bool is_right(const struct node *node, const struct service_command *comm
 {
 	const struct check *check = &node->sim->check;
 	const struct check_log *log = &check->logs[command->log];
+	if (status == -EIDRM && command->reader != 0 && !check_reader_exists(node->sim, command->reader))
+		return true;
 	if (status == -EIDRM || status == -EUCLEAN)
 		return check_absence(node, command->log, status);
 	if (command->kind == SERVICE_REMOVE_LOG)

@@ -16,7 +16,8 @@ const char *fault_name(enum fault fault)
 		[FAULT_TRANSFER] = "transfer", [FAULT_TRIM] = "trim",
 		[FAULT_RETAIN] = "retain",     [FAULT_ALIEN] = "alien",
 		[FAULT_AWAY] = "away",         [FAULT_RESTORE] = "restore",
-		[FAULT_MOVE] = "move",
+		[FAULT_MOVE] = "move",         [FAULT_HANG] = "hang",
+		[FAULT_CRAWL] = "crawl",       [FAULT_ONE_WAY] = "one_way",
 	};
 	return names[fault];
 }

@@ -2,6 +2,8 @@
 #ifndef CLOG_TESTS_SIM_FAULTS_H
 #define CLOG_TESTS_SIM_FAULTS_H
 
+#include <stdint.h>
+
 enum fault {
 	FAULT_LOSS,      /* messages are lost */
 	FAULT_DUPLICATE, /* messages come twice */
@@ -30,11 +32,15 @@ enum fault {
 	FAULT_AWAY,      /* a minority of the voters stays away when all other trouble is over */
 	FAULT_RESTORE,   /* a disk is put back from an old copy */
 	FAULT_MOVE,      /* what is on the disks of one member, or of all, moves to new ones */
+	FAULT_HANG,      /* calls of a disk do not return until it comes back */
+	FAULT_CRAWL,     /* each sync takes seconds, on one disk or on all */
+	FAULT_ONE_WAY,   /* for long a member hears nobody, or nobody hears it */
 	FAULT_COUNT
 };
 
 /* "loss", "duplicate" and so on. Static. */
 const char *fault_name(enum fault fault);
-#define FAULTS_ALL ((1u << FAULT_COUNT) - 1)
+#define FAULT_BIT(fault) (UINT64_C(1) << (fault))
+#define FAULTS_ALL (FAULT_BIT(FAULT_COUNT) - 1)
 
 #endif

@@ -6,6 +6,7 @@
 #include "tests/sim/sim.h"
 
 #define START_NS 1700000000000000000u
+#define HUNG_LOOK_US (500 * (uint64_t)WORLD_MS) /* between two looks whether a disk is back */
 
 static struct node *of(struct cluster_host *door)
 {
@@ -17,22 +18,22 @@ static struct node *of(struct cluster_host *door)
 static uint64_t host_now_ms(struct cluster_host *door)
 {
 	const struct node *node = of(door);
-	return node->base_ms + node->sim->world.now_us / WORLD_MS;
+	return node->base_ms + node_now_us(node) / WORLD_MS;
 }
 
 static uint64_t host_time_ns(struct cluster_host *door)
 {
 	const struct node *node = of(door);
-	return START_NS + node->time_shift_ns + node->sim->world.now_us * 1000u;
+	return START_NS + node->time_shift_ns + node_now_us(node) * 1000u;
 }
 
 /* A process that gets no time now is called later. True when it is so. */
 static bool paused(struct node *node, world_cb cb, uint64_t token)
 {
 	struct world *world = &node->sim->world;
-	if (node->paused_until_us <= world->now_us)
+	if (!node_asleep(node))
 		return false;
-	world_after(world, node->paused_until_us - world->now_us, cb, node, token);
+	world_after(world, node_wakes_us(node) - world->now_us, cb, node, token);
 	return true;
 }
 
@@ -90,10 +91,35 @@ static uint64_t disk_us(struct node *node)
 	return world_between(world, 20, 2 * WORLD_MS);
 }
 
+/* The same for a thread, which also waits while the disk hangs. */
+static bool held_up(struct node *node, world_cb cb, uint64_t token)
+{
+	if (!waits_hangs(node))
+		return paused(node, cb, token);
+	world_after(&node->sim->world, HUNG_LOOK_US, cb, node, token);
+	return true;
+}
+
+/* Returns how long the job's syncs take on a disk that crawls. */
+static uint64_t run_job(struct node *node, struct log_job *job)
+{
+	waits_leave_loop(node);
+	log_job_run(job);
+	return waits_enter_loop(node);
+}
+
+static void run_read(struct node *node, struct log_read *read)
+{
+	waits_leave_loop(node);
+	log_read_run(read, true);
+	waits_enter_loop(node);
+	cluster_read_done(node->cluster, read);
+}
+
 static void fire_write_done(void *arg, uint64_t token)
 {
 	struct node *node = arg;
-	if (!node_up(node) || node->life != token || paused(node, fire_write_done, token))
+	if (!node_up(node) || node->life != token || held_up(node, fire_write_done, token))
 		return;
 	struct log_job *job = node->write;
 	node->write = NULL;
@@ -101,25 +127,25 @@ static void fire_write_done(void *arg, uint64_t token)
 	node_after(node);
 }
 
-static void run_write(struct node *node)
+static uint64_t run_write(struct node *node)
 {
 	const struct sim_options *options = &node->sim->options;
 	bool cuts = node->write->kind == JOB_TRUNCATE;
 	if (cuts && options->cut == SIM_CUT_NOT_SYNCED)
 		memory_disk_ignore_sync(node->memory, "");
-	if (!cuts || options->cut != SIM_CUT_NOT_DONE)
-		log_job_run(node->write);
+	const uint64_t us = cuts && options->cut == SIM_CUT_NOT_DONE ? 0 : run_job(node, node->write);
 	memory_disk_ignore_sync(node->memory, options->ignored_sync);
+	return us;
 }
 
 static void fire_write(void *arg, uint64_t token)
 {
 	struct node *node = arg;
-	if (!node_up(node) || node->life != token || paused(node, fire_write, token))
+	if (!node_up(node) || node->life != token || held_up(node, fire_write, token))
 		return;
-	run_write(node);
+	const uint64_t us = run_write(node);
 	node->write_ran = true;
-	world_after(&node->sim->world, disk_us(node) / 2, fire_write_done, node, token);
+	world_after(&node->sim->world, us + disk_us(node) / 2, fire_write_done, node, token);
 	node_after(node);
 }
 
@@ -139,7 +165,7 @@ static void host_run_write(struct cluster_host *door, struct log_job *job)
 static void fire_chore_done(void *arg, uint64_t token)
 {
 	struct node *node = arg;
-	if (!node_up(node) || node->life != token || paused(node, fire_chore_done, token))
+	if (!node_up(node) || node->life != token || held_up(node, fire_chore_done, token))
 		return;
 	struct log_job *job = node->chore;
 	node->chore = NULL;
@@ -150,11 +176,11 @@ static void fire_chore_done(void *arg, uint64_t token)
 static void fire_chore(void *arg, uint64_t token)
 {
 	struct node *node = arg;
-	if (!node_up(node) || node->life != token || paused(node, fire_chore, token))
+	if (!node_up(node) || node->life != token || held_up(node, fire_chore, token))
 		return;
-	log_job_run(node->chore);
+	const uint64_t us = run_job(node, node->chore);
 	node->chore_ran = true;
-	world_after(&node->sim->world, disk_us(node) / 2, fire_chore_done, node, token);
+	world_after(&node->sim->world, us + disk_us(node) / 2, fire_chore_done, node, token);
 	node_after(node);
 }
 
@@ -172,14 +198,16 @@ static void host_run_chore(struct cluster_host *door, struct log_job *job)
 static void fire_read(void *arg, uint64_t token)
 {
 	struct node *node = arg;
-	if (!node_up(node) || node->life != token || paused(node, fire_read, token))
+	if (!node_up(node) || node->life != token ||
+	    (node->waits.cold ? held_up(node, fire_read, token) : paused(node, fire_read, token)))
+		return;
+	if (node->read_count == 0)
 		return;
 	/* Which one comes back first is open. */
 	size_t i = (size_t)dice_below(&node->sim->world.dice, node->read_count);
 	struct log_read *read = node->reads[i];
 	node->reads[i] = node->reads[--node->read_count];
-	log_read_run(read, true);
-	cluster_read_done(node->cluster, read);
+	run_read(node, read);
 	node_after(node);
 }
 
@@ -194,15 +222,19 @@ static void host_run_read(struct cluster_host *door, struct log_read *read)
 	world_after(&node->sim->world, disk_us(node), fire_read, node, node->life);
 }
 
+void host_drain_reads(struct node *node)
+{
+	while (node->read_count > 0)
+		run_read(node, node->reads[--node->read_count]);
+}
+
 void host_drain(struct node *node)
 {
 	while (node->write != NULL || node->chore != NULL || node->read_count > 0) {
 		struct log_job *job = node->write != NULL ? node->write : node->chore;
 		bool ran = node->write != NULL ? node->write_ran : node->chore_ran;
 		if (job == NULL) {
-			struct log_read *read = node->reads[--node->read_count];
-			log_read_run(read, true);
-			cluster_read_done(node->cluster, read);
+			host_drain_reads(node);
 			continue;
 		}
 		if (node->write != NULL)
@@ -210,7 +242,7 @@ void host_drain(struct node *node)
 		else
 			node->chore = NULL;
 		if (!ran)
-			log_job_run(job);
+			run_job(node, job);
 		cluster_job_done(node->cluster, job);
 	}
 }

@@ -8,6 +8,11 @@ void sim_count(struct sim *sim, enum fault fault)
 	sim->counts.faults[fault]++;
 }
 
+bool sim_checks(const struct sim *sim, enum sim_check check)
+{
+	return !(sim->options.skipped & 1u << check);
+}
+
 struct node *sim_any_up(struct sim *sim)
 {
 	unsigned first = (unsigned)world_between(&sim->world, 0, sim->node_count - 1);
@@ -46,8 +51,12 @@ void sim_add(struct sim_counts *total, const struct sim_counts *counts)
 	total->reads += counts->reads;
 	total->lives += counts->lives;
 	total->failures += counts->failures;
-	for (unsigned i = 0; i < FAULT_COUNT; i++)
+	for (unsigned i = 0; i < FAULT_COUNT; i++) {
 		total->faults[i] += counts->faults[i];
+		total->trials[i] += counts->trials[i];
+	}
+	for (unsigned i = 0; i < WAITS_CALLERS_MAX; i++)
+		total->waits[i] += counts->waits[i];
 	for (unsigned i = 0; i < SIM_EVENT_COUNT; i++)
 		total->events[i] += counts->events[i];
 }
@@ -63,6 +72,7 @@ static void begin(struct sim *sim)
 	schedule_start(sim);
 	schedule_logs_start(sim);
 	client_start(sim);
+	holder_start(sim);
 }
 
 static void end(struct sim *sim)

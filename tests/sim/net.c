@@ -86,8 +86,8 @@ static void arrive(void *arg, uint64_t token)
 	struct net_letter *letter = arg;
 	struct sim *sim = letter->sim;
 	struct node *to = &sim->nodes[letter->to];
-	if (to->paused_until_us > sim->world.now_us) {
-		world_after(&sim->world, to->paused_until_us - sim->world.now_us, arrive, letter, token);
+	if (node_asleep(to)) {
+		world_after(&sim->world, node_wakes_us(to) - sim->world.now_us, arrive, letter, token);
 		return;
 	}
 	world_mix(&sim->world, letter->message.type + letter->message.size);
@@ -105,7 +105,7 @@ static void post(struct sim *sim, struct net_letter *letter)
 	struct net_link *link = &net->links[letter->from][letter->to];
 	uint64_t way_us = net->latency_us + letter->message.size * 1000 / net->bytes_per_ms +
 	                  world_between(world, 0, net->latency_us);
-	uint64_t at_us = world->now_us + way_us + link->slow_us;
+	uint64_t at_us = node_now_us(&sim->nodes[letter->from]) + way_us + link->slow_us;
 	if (world_chance(world, net->disorder)) {
 		sim_count(sim, FAULT_DISORDER);
 		at_us += world_between(world, 0, (world_chance(world, 250) ? 3000 : 100) * WORLD_MS);

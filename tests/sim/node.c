@@ -10,16 +10,20 @@
 #include "tests/sim/look.h"
 #include "tests/sim/sim.h"
 
-/* The simulation that runs now, for the one call of a disk that does not say whose it is. */
+/* The simulation that runs now, for the calls of a disk, which do not say whose it is. */
 static struct sim *running;
+
+struct node *node_of_disk(const struct log_disk *disk)
+{
+	struct node *node = running->nodes;
+	while (node->door.disk != disk)
+		node++;
+	return node;
+}
 
 static int node_space(struct log_disk *disk, const char *path, uint64_t *size)
 {
-	for (unsigned i = 0; i < NET_NODES_MAX; i++) {
-		const struct node *node = &running->nodes[i];
-		if (node->faulty != NULL && faulty_disk_door(node->faulty) == disk)
-			*size = node->full ? 0 : UINT64_MAX / 2;
-	}
+	*size = node_of_disk(disk)->full ? 0 : UINT64_MAX / 2;
 	return 0;
 }
 
@@ -30,6 +34,7 @@ static void new_disk(struct node *node, struct memory_disk *memory)
 	node->faulty = faulty_disk_create(memory_disk_door(node->memory));
 	node->door.disk = faulty_disk_door(node->faulty);
 	node->door.disk->space = node_space;
+	waits_watch(node);
 }
 
 void node_init(struct node *node, struct sim *sim, unsigned index)
@@ -57,11 +62,29 @@ void node_finish(struct node *node)
 	free(node->durable_terms);
 	free(node->opened_terms);
 	node->faulty = NULL;
+	node->door.disk = NULL;
 }
 
 bool node_up(const struct node *node)
 {
 	return node->cluster != NULL;
+}
+
+uint64_t node_wakes_us(const struct node *node)
+{
+	const uint64_t blocked_us = node->waits.blocked_until_us;
+	return node->paused_until_us > blocked_us ? node->paused_until_us : blocked_us;
+}
+
+bool node_asleep(const struct node *node)
+{
+	return node_wakes_us(node) > node->sim->world.now_us;
+}
+
+uint64_t node_now_us(const struct node *node)
+{
+	const uint64_t now_us = node->sim->world.now_us;
+	return node->waits.blocked_until_us > now_us ? node->waits.blocked_until_us : now_us;
 }
 
 bool node_mute(const struct node *node)
@@ -112,7 +135,7 @@ static void close_member(struct node *node, enum node_death death)
 	node->stopping = node->stopped = false;
 	node->life++;
 	node->wake++;
-	node->paused_until_us = 0;
+	node->paused_until_us = node->waits.blocked_until_us = 0;
 	node->failure = (struct clog_error){0};
 	leave_disk(node, death);
 	node->dying = false;
@@ -155,7 +178,11 @@ void node_stop(struct node *node)
 static void fire_open(void *arg, uint64_t token)
 {
 	struct node *node = arg;
-	if (node->wanted && !node->away && node->life == token)
+	if (!node->wanted || node->away || node->life != token)
+		return;
+	if (waits_hangs(node))
+		node_open_later(node, 500 * (uint64_t)WORLD_MS);
+	else
 		node_open(node);
 }
 
@@ -223,7 +250,9 @@ void node_open(struct node *node)
 	node->life++;
 	node->turn_wanted = false;
 	schedule_opens(node);
+	waits_leave_loop(node);
 	int rc = open_member(node, &err);
+	waits_enter_loop(node);
 	if (rc != 0) {
 		stay_closed(node, &err);
 		return;

@@ -12,6 +12,7 @@
 #include "service/service.h"
 #include "tests/disk/faulty.h"
 #include "tests/disk/memory.h"
+#include "tests/sim/waits.h"
 
 struct sim;
 
@@ -32,6 +33,7 @@ struct node {
 	struct faulty_disk *faulty;
 	bool full;              /* the disk has no room */
 	uint64_t slow_until_us; /* the disk is slow */
+	struct waits waits;
 
 	struct cluster *cluster; /* NULL while it is down */
 	struct service *service;
@@ -70,6 +72,7 @@ struct node {
 	size_t opened_term_count;
 	uint64_t logs_checked, base_checked; /* its applied entry and its base when its logs were last looked at */
 	uint64_t next_offset;                /* of the default log */
+	uint64_t acknowledged_us, committed_us; /* when an append that was given to it last was */
 	uint64_t durable; /* when it went down */
 	bool rotted;      /* its disk has, once: nothing may have looked at that place since */
 	/* Its configuration when it died, and what it knew committed by it. */
@@ -101,6 +104,12 @@ void node_disarm(struct node *node);
 /* Whether what it says is heard no more. */
 bool node_mute(const struct node *node);
 bool node_up(const struct node *node);
+/* Until when its process gets no time, or its event loop is blocked; and whether that is yet to come. */
+uint64_t node_wakes_us(const struct node *node);
+bool node_asleep(const struct node *node);
+/* The time as the member has it: later than the world's when its event loop has been blocked in this step. */
+uint64_t node_now_us(const struct node *node);
+struct node *node_of_disk(const struct log_disk *disk);
 /* Has a call into the member ended: looks what has become of it. */
 void node_after(struct node *node);
 
@@ -108,8 +117,9 @@ void node_after(struct node *node);
 
 /* Fills the door. */
 void host_init(struct node *node);
-/* Brings back all that is out with other threads. */
+/* Brings back all that is out with other threads; or only the reads. */
 void host_drain(struct node *node);
+void host_drain_reads(struct node *node);
 /* A message has come; it is borrowed. */
 void host_receive(struct node *node, const struct message *message);
 /* Tells the member that more can be sent. */

@@ -30,7 +30,7 @@ static void note(struct runner_result *result, uint64_t seed, const char *senten
 	snprintf(result->sentence, sizeof result->sentence, "%s", sentence);
 }
 
-static bool fails_with(struct sim_options options, unsigned faults)
+static bool fails_with(struct sim_options options, uint64_t faults)
 {
 	struct sim_counts counts = {0};
 	struct clog_error broken;
@@ -50,12 +50,12 @@ static bool fails_without(const struct sim_options *options, const struct mutant
 }
 
 /* Which kinds of faults the failure needs: tries without each. */
-static unsigned shrink(const struct sim_options *options)
+static uint64_t shrink(const struct sim_options *options)
 {
-	unsigned faults = options->faults;
+	uint64_t faults = options->faults;
 	for (unsigned i = 0; i < FAULT_COUNT; i++)
-		if ((faults & (1u << i)) && fails_with(*options, faults & ~(1u << i)))
-			faults &= ~(1u << i);
+		if ((faults & FAULT_BIT(i)) && fails_with(*options, faults & ~FAULT_BIT(i)))
+			faults &= ~FAULT_BIT(i);
 	return faults;
 }
 
@@ -70,9 +70,9 @@ static void tell(const struct sim_options *options, const struct clog_error *bro
 {
 	char names[512] = "";
 	size_t size = 0;
-	unsigned faults = shrink(options);
+	uint64_t faults = shrink(options);
 	for (unsigned i = 0; i < FAULT_COUNT; i++)
-		if (faults & (1u << i))
+		if (faults & FAULT_BIT(i))
 			size += (size_t)snprintf(names + size, sizeof names - size, "%s%s", size > 0 ? "," : "",
 			                         fault_name((enum fault)i));
 	printf("seed %" PRIu64 " fails at %" PRIu64 ".%06" PRIu64 " s: %s\n"
@@ -80,7 +80,6 @@ static void tell(const struct sim_options *options, const struct clog_error *bro
 	       "  it fails already with --faults %s\n",
 	       options->seed, us / WORLD_SECOND, us % WORLD_SECOND, broken->text, logs_option(options), options->seed,
 	       faults == 0 ? "none" : names);
-	fflush(stdout);
 }
 
 static void live(struct worker *worker, const struct runner_options *options)
@@ -103,7 +102,11 @@ static void live(struct worker *worker, const struct runner_options *options)
 	if (options->quiet)
 		return;
 	alarm(FAULT_COUNT * SEED_S_MAX);
-	tell(&sim, &broken, us);
+	if (options->brief)
+		printf("seed %" PRIu64 " fails: %s\n", sim.seed, broken.text);
+	else
+		tell(&sim, &broken, us);
+	fflush(stdout);
 }
 
 static void work(struct worker *worker, const struct runner_options *options)

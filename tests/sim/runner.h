@@ -12,6 +12,7 @@ struct runner_options {
 	unsigned processes;
 	bool stops; /* at the first failure */
 	bool quiet; /* tells nothing of failures */
+	bool brief; /* does not search for the kinds of faults that they need */
 	bool twice; /* each seed is lived through twice, and must give the same both times */
 	/* Only what fails with it and not without counts; NULL: none. */
 	const struct mutant *mutant;

@@ -5,9 +5,19 @@
 #include "tests/sim/look.h"
 #include "tests/sim/sim.h"
 
+#define LASTING_US (15 * (uint64_t)WORLD_SECOND) /* between two faults that last long */
+
 bool schedule_happens(const struct sim *sim, enum fault fault)
 {
-	return sim->schedule.faults & (1u << fault);
+	return sim->schedule.faults & FAULT_BIT(fault);
+}
+
+bool schedule_may_last(struct sim *sim)
+{
+	if (sim->world.now_us < sim->schedule.lasting_us)
+		return false;
+	sim->schedule.lasting_us = sim->world.now_us + LASTING_US;
+	return true;
 }
 
 /* ---- Links ---- */
@@ -16,6 +26,8 @@ static void fire_mend_link(void *arg, uint64_t token)
 {
 	struct sim *sim = arg;
 	struct net_link *link = &sim->net.links[token / NET_NODES_MAX][token % NET_NODES_MAX];
+	if (sim->schedule.calm)
+		return;
 	link->cut = false;
 	link->slow_us = 0;
 }
@@ -85,6 +97,20 @@ static void cut(struct sim *sim)
 	trouble_link(sim, from, to, 0, world_between(world, 100 * WORLD_MS, 5 * WORLD_SECOND));
 	sim_count(sim, FAULT_CUT);
 	trim_later(sim);
+}
+
+static void cut_one_way(struct sim *sim)
+{
+	struct world *world = &sim->world;
+	const unsigned index = (unsigned)world_between(world, 0, sim->node_count - 1);
+	const uint64_t us = world_between(world, 3, 15) * WORLD_SECOND;
+	const bool inward = world_chance(world, 500);
+	if (!schedule_may_last(sim))
+		return;
+	world_trace(world, "n%u %s", index, inward ? "hears nobody" : "is heard by nobody");
+	for (unsigned i = 0; i < sim->node_count; i++)
+		trouble_link(sim, inward ? i : index, inward ? index : i, 0, us);
+	sim_count(sim, FAULT_ONE_WAY);
 }
 
 static void divide(struct sim *sim)
@@ -315,6 +341,9 @@ static void (*const troubles[FAULT_COUNT])(struct sim *sim) = {
 	[FAULT_ALIEN] = send_alien,
 	[FAULT_RESTORE] = schedule_restore,
 	[FAULT_MOVE] = schedule_move,
+	[FAULT_HANG] = schedule_hang,
+	[FAULT_CRAWL] = schedule_crawl,
+	[FAULT_ONE_WAY] = cut_one_way,
 };
 
 /* Which kind is next: those that are turned off have their turns, too, so that the others keep theirs. */
@@ -323,7 +352,7 @@ static enum fault draw_trouble(struct schedule *schedule)
 	unsigned first = (unsigned)dice_below(&schedule->dice, FAULT_COUNT);
 	for (unsigned i = 0; i < FAULT_COUNT; i++) {
 		enum fault fault = (enum fault)((first + i) % FAULT_COUNT);
-		if ((schedule->drawn & (1u << fault)) && troubles[fault] != NULL)
+		if ((schedule->drawn & FAULT_BIT(fault)) && troubles[fault] != NULL)
 			return fault;
 	}
 	return FAULT_COUNT;
@@ -348,15 +377,12 @@ static void fire_trouble(void *arg, uint64_t token)
 	world_after(world, pause_us, fire_trouble, sim, token);
 }
 
-static void fire_calm(void *arg, uint64_t token)
+void schedule_heal(struct sim *sim)
 {
-	struct sim *sim = arg;
-	world_trace(&sim->world, "the trouble is over");
-	sim->schedule.calm = true;
 	net_heal(sim);
 	for (unsigned i = 0; i < sim->node_count; i++) {
 		struct node *node = &sim->nodes[i];
-		node->paused_until_us = 0;
+		waits_end(node);
 		node->slow_until_us = 0;
 		node->full = false;
 		memory_disk_set_room(node->memory, UINT64_MAX);
@@ -364,6 +390,14 @@ static void fire_calm(void *arg, uint64_t token)
 		if (!faulty_disk_fired(node->faulty))
 			node_disarm(node);
 	}
+}
+
+static void fire_calm(void *arg, uint64_t token)
+{
+	struct sim *sim = arg;
+	world_trace(&sim->world, "the trouble is over");
+	sim->schedule.calm = true;
+	schedule_heal(sim);
 	settle_start(sim);
 }
 
@@ -410,10 +444,12 @@ static void draw_faults(struct sim *sim)
 	struct schedule *schedule = &sim->schedule;
 	unsigned of_1000 = (unsigned)world_between(&sim->world, 100, 900);
 	for (unsigned i = 0; i < FAULT_COUNT; i++)
-		schedule->drawn |= world_chance(&sim->world, of_1000) ? 1u << i : 0;
+		schedule->drawn |= world_chance(&sim->world, of_1000) ? FAULT_BIT(i) : 0;
 	schedule->mild = world_chance(&sim->world, 30);
 	if (schedule->mild)
-		schedule->drawn = 1u << FAULT_LOSS;
+		schedule->drawn = FAULT_BIT(FAULT_LOSS);
+	else
+		schedule->drawn |= sim->options.forced;
 	schedule->faults = schedule->drawn & sim->options.faults;
 	schedule_clocks_start(sim);
 }

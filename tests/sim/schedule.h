@@ -14,8 +14,8 @@ struct sim;
 
 struct schedule {
 	struct dice dice;  /* its own: the others are not moved by what it draws, nor it by them */
-	unsigned drawn;    /* the kinds of this life, bits 1 << enum fault */
-	unsigned faults;   /* those of them that are not turned off */
+	uint64_t drawn;    /* the kinds of this life, as FAULT_BIT */
+	uint64_t faults;   /* those of them that are not turned off */
 	uint64_t pause_us; /* between two of them, on average */
 	uint64_t end_us;   /* when the trouble stops */
 	bool calm;         /* it has */
@@ -31,12 +31,15 @@ struct schedule {
 	uint64_t steady_ms; /* for so long a clock must be steady to count; 0: for longer than a life lasts */
 	unsigned busy_log;  /* the number of the name that gets most records */
 	bool hushed;        /* users have stopped before the trouble does */
+	uint64_t lasting_us; /* no fault that lasts long begins before */
 	unsigned quiet;     /* of 1000: what goes to any log instead */
 };
 
 void schedule_start(struct sim *sim);
 /* Whether that kind of trouble is one of this life. */
 bool schedule_happens(const struct sim *sim, enum fault fault);
+/* Whether a fault that lasts long may begin now. They are rare, or the cluster would get little done. */
+bool schedule_may_last(struct sim *sim);
 /* Whether what was durable on the node's disk may be unreadable in places, or gone. */
 bool schedule_damaged(const struct node *node);
 /* The node is opened next: its disk may have trouble in store. */
@@ -45,6 +48,8 @@ void schedule_opens(struct node *node);
 void schedule_cuts(struct node *node);
 /* A node hears nobody for a while, nor is it heard. */
 void schedule_isolate(struct sim *sim, unsigned index, uint64_t us);
+/* All links and disks work again. */
+void schedule_heal(struct sim *sim);
 /* A change of the members was answered. */
 void schedule_answered(struct sim *sim);
 
@@ -65,8 +70,12 @@ void schedule_clock(struct sim *sim);
 
 /* The trouble that befalls a disk, and that takes a node out of the cluster. */
 void schedule_full(struct sim *sim);
+void schedule_hang(struct sim *sim);
+void schedule_crawl(struct sim *sim);
 void schedule_rot(struct sim *sim);
 void schedule_replace(struct sim *sim);
+/* The node's disk is full until it is healed. */
+void schedule_fill(struct node *node);
 /* Whether the node's disk may be damaged now: a majority still has everything afterwards. */
 bool schedule_may_harm(const struct node *victim);
 /* Any such node; NULL when the one that was drawn is none. */

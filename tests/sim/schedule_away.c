@@ -117,8 +117,8 @@ bool schedule_send_away(struct sim *sim)
 	struct world *world = &sim->world;
 	unsigned voters = voters_of(sim), sent = 0;
 	/* Nobody may be on the way out: the majority would be another one. */
-	if (!schedule_happens(sim, FAULT_AWAY) || sim->schedule.shrinks || sim->schedule.damaged != 0 || voters < 3 ||
-	    any_copied(sim))
+	if (sim->trial.begun || !schedule_happens(sim, FAULT_AWAY) || sim->schedule.shrinks ||
+	    sim->schedule.damaged != 0 || voters < 3 || any_copied(sim))
 		return false;
 	if (world_chance(world, 400))
 		return ambush(sim);
@@ -138,7 +138,7 @@ void schedule_call_back(struct sim *sim)
 {
 	for (unsigned i = 0; i < sim->node_count; i++) {
 		struct node *node = &sim->nodes[i];
-		if (node->away)
+		if (node->away && !node_up(node))
 			node_open_later(node, world_between(&sim->world, 1, 1000) * WORLD_MS);
 		node->away = false;
 	}

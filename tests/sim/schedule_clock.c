@@ -22,8 +22,8 @@ void schedule_clocks_start(struct sim *sim)
 		return;
 	if (dice_below(&dice, 2) == 0) {
 		schedule->keep_ns = (2 + dice_below(&dice, 8)) * SECOND_NS;
-		schedule->drawn |= 1u << FAULT_RETAIN;
-		schedule->drawn &= ~(1u << FAULT_TRIM);
+		schedule->drawn |= FAULT_BIT(FAULT_RETAIN);
+		schedule->drawn &= ~FAULT_BIT(FAULT_TRIM);
 		schedule->faults = schedule->drawn & sim->options.faults;
 		return;
 	}
@@ -75,7 +75,8 @@ static void check_time(struct sim *sim, const struct log_header *header)
 {
 	const struct check *check = &sim->check;
 	const struct node *node = leader_of(sim, header->term);
-	if (sim->schedule.steady_ms == 0 || sim->schedule.damaged != 0 || node == NULL || !node_up(node))
+	if (sim->schedule.steady_ms == 0 || sim->schedule.damaged != 0 || node == NULL || !node_up(node) ||
+	    node_now_us(node) > sim->world.now_us)
 		return;
 	uint64_t sent_us = check->last_sent_us;
 	uint64_t since_us = (look_clock_steady_ms(node->cluster) - node->base_ms) * WORLD_MS;

@@ -16,8 +16,21 @@
 static void fire_room(void *arg, uint64_t token)
 {
 	struct node *node = arg;
+	if (node->sim->schedule.calm)
+		return;
 	node->full = false;
 	memory_disk_set_room(node->memory, UINT64_MAX);
+}
+
+void schedule_fill(struct node *node)
+{
+	struct world *world = &node->sim->world;
+	sim_count(node->sim, FAULT_FULL);
+	world_trace(world, "%s has a full disk", node->name);
+	node->full = true;
+	/* Mostly the reserve is met in time; sometimes somebody else takes the last byte. */
+	if (world_chance(world, 200))
+		memory_disk_set_room(node->memory, 0);
 }
 
 void schedule_full(struct sim *sim)
@@ -26,13 +39,31 @@ void schedule_full(struct sim *sim)
 	struct node *node = &sim->nodes[world_between(world, 0, sim->node_count - 1)];
 	if (node->full)
 		return;
-	sim_count(sim, FAULT_FULL);
-	world_trace(world, "%s has a full disk", node->name);
-	node->full = true;
-	/* Mostly the reserve is met in time; sometimes somebody else takes the last byte. */
-	if (world_chance(world, 200))
-		memory_disk_set_room(node->memory, 0);
+	schedule_fill(node);
 	world_after(world, world_between(world, 500 * WORLD_MS, 5 * WORLD_SECOND), fire_room, node, 0);
+}
+
+/* ---- Hung and crawling disks ---- */
+
+void schedule_hang(struct sim *sim)
+{
+	struct node *node = sim_any_up(sim);
+	if (node != NULL && schedule_may_last(sim))
+		waits_hang(node, world_between(&sim->world, 1, 12) * WORLD_SECOND);
+}
+
+void schedule_crawl(struct sim *sim)
+{
+	struct world *world = &sim->world;
+	const uint64_t only = world_between(world, 0, sim->node_count - 1);
+	const uint64_t sync_us = world_between(world, 300, 2500) * WORLD_MS;
+	const uint64_t us = world_between(world, 2, 8) * WORLD_SECOND;
+	const bool all = world_chance(world, 300);
+	if (!schedule_may_last(sim))
+		return;
+	for (unsigned i = 0; i < sim->node_count; i++)
+		if (all || i == only)
+			waits_crawl(&sim->nodes[i], sync_us, us);
 }
 
 /* ---- Damage ---- */

@@ -126,7 +126,7 @@ void schedule_logs_start(struct sim *sim)
 	sim->schedule.busy_log = (unsigned)world_between(world, 0, 2);
 	sim->schedule.quiet = (unsigned)world_between(world, 30, 500);
 	if (!sim->schedule.mild && world_chance(world, 500))
-		sim->schedule.faults |= sim->options.faults & 1u << FAULT_ROT;
+		sim->schedule.faults |= sim->options.faults & FAULT_BIT(FAULT_ROT);
 	const uint64_t latest_us = world_chance(world, 500) ? 3 * (uint64_t)WORLD_SECOND : sim->schedule.end_us / 2;
 	world_after(world, world_between(world, 0, latest_us), fire, sim, 0);
 	if (!schedule_happens(sim, FAULT_AWAY) || sim->schedule.shrinks || world_chance(world, 300))

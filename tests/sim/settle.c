@@ -33,8 +33,7 @@ static void trace_damage(struct sim *sim, const struct node *node)
 		            broken ? ", its machine lacks entries" : "", suspect);
 }
 
-/* For who replays: where each member stands. */
-static void trace_all(struct sim *sim)
+void settle_trace(struct sim *sim)
 {
 	const struct machine_members *members = &sim->check.machine.members;
 	for (size_t i = 0; i < members->count; i++)
@@ -56,6 +55,7 @@ static void trace_all(struct sim *sim)
 		            node->name, node->id, look_term(node->cluster), look_leads(node->cluster) ? ", leads" : "",
 		            tail.entry, tail.term, log_durable(look_log(node->cluster)), look_commit(node->cluster),
 		            node->next_offset);
+		world_trace(&sim->world, "  its health is %s", trial_health(node));
 		trace_damage(sim, node);
 		trace_members(sim, node);
 	}
@@ -75,14 +75,14 @@ static void fire(void *arg, uint64_t token)
 	const char *why;
 	bool settled = check_settled(sim, &why);
 	if (sim->world.now_us > sim->settle_by_us)
-		trace_all(sim);
+		settle_trace(sim);
 	if (!settled && sim->world.now_us > sim->settle_by_us) {
 		world_break(&sim->world, "long after the trouble is over: %s", why);
 		return;
 	}
 	if (settled && sim->stage == PROBE && probes_succeeded(sim)) {
 		check_finally(sim);
-		sim->over = true;
+		sim->over = !trial_start(sim);
 		return;
 	}
 	if (settled && sim->stage == PROBE && sim->world.now_us > sim->settle_by_us) {
@@ -109,7 +109,7 @@ static void fire_away(void *arg, uint64_t token)
 		return;
 	}
 	if (sim->world.now_us > sim->settle_by_us) {
-		trace_all(sim);
+		settle_trace(sim);
 		world_break(&sim->world, "a minority is away, and the others get nothing done");
 		return;
 	}

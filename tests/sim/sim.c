@@ -20,7 +20,11 @@ static const char usage[] =
 	"  --logs one|many  else odd seeds have many logs\n"
 	"  --coverage       fails unless all that is counted of many logs has happened\n"
 	"  --faults A,B...  only these kinds of faults, or none\n"
+	"  --without A,B... all kinds but these\n"
+	"  --force A,B...   these kinds in every life; else the seed says\n"
+	"  --skip A,B...    without the checks of readers, progress, health or loop\n"
 	"  --processes N    at once; else as many as there are processors\n"
+	"  --brief          does not search for the kinds of faults that a failure needs\n"
 	"  --twice          each seed is lived through twice, and must give the same both times\n"
 	"  --mutant NAME    with one thing wrong in the cluster\n"
 	"  --mutants        each mutant until it is caught, or its bound is reached\n"
@@ -48,21 +52,35 @@ static uint64_t number(const char *text)
 	return value;
 }
 
-static unsigned faults_of(const char *text)
+static const char *fault_at(unsigned i)
 {
-	unsigned faults = 0;
-	while (*text != '\0') {
+	return i < FAULT_COUNT ? fault_name((enum fault)i) : NULL;
+}
+
+static const char *check_at(unsigned i)
+{
+	static const char *const names[SIM_CHECK_COUNT + 1] = {[SIM_CHECK_READERS] = "readers",
+	                                                       [SIM_CHECK_PROGRESS] = "progress",
+	                                                       [SIM_CHECK_HEALTH] = "health",
+	                                                       [SIM_CHECK_LOOP] = "loop"};
+	return names[i];
+}
+
+/* Reads names between commas, as bits by their numbers. */
+static uint64_t set_of(const char *text, const char *(*name_at)(unsigned i))
+{
+	uint64_t set = 0;
+	while (*text != '\0' && strcmp(text, "none") != 0) {
 		size_t size = strcspn(text, ",");
 		unsigned i = 0;
-		while (i < FAULT_COUNT && (strlen(fault_name((enum fault)i)) != size ||
-		                           strncmp(fault_name((enum fault)i), text, size) != 0))
+		while (name_at(i) != NULL && (strlen(name_at(i)) != size || strncmp(name_at(i), text, size) != 0))
 			i++;
-		if (i == FAULT_COUNT && strcmp(text, "none") != 0)
-			refuse("no kind of fault: ", text);
-		faults |= i < FAULT_COUNT ? 1u << i : 0;
+		if (name_at(i) == NULL)
+			refuse("unknown name: ", text);
+		set |= UINT64_C(1) << i;
 		text += text[size] == ',' ? size + 1 : size;
 	}
-	return faults;
+	return set;
 }
 
 static enum sim_logs logs_of(const char *text)
@@ -84,6 +102,7 @@ static void parse(struct arguments *arguments, int argc, char **argv)
 	struct runner_options *runner = &arguments->runner;
 	unsigned numbers = 0;
 	runner->sim.faults = FAULTS_ALL;
+	runner->sim.skipped = 1u << SIM_CHECK_PROGRESS | 1u << SIM_CHECK_HEALTH;
 	runner->processes = (unsigned)sysconf(_SC_NPROCESSORS_ONLN);
 	for (int i = 1; i < argc; i++) {
 		if (strcmp(argv[i], "--members") == 0)
@@ -93,9 +112,17 @@ static void parse(struct arguments *arguments, int argc, char **argv)
 		else if (strcmp(argv[i], "--coverage") == 0)
 			arguments->coverage = true;
 		else if (strcmp(argv[i], "--faults") == 0)
-			runner->sim.faults = faults_of(value_of(argc, argv, &i));
+			runner->sim.faults = set_of(value_of(argc, argv, &i), fault_at);
+		else if (strcmp(argv[i], "--without") == 0)
+			runner->sim.faults &= ~set_of(value_of(argc, argv, &i), fault_at);
+		else if (strcmp(argv[i], "--force") == 0)
+			runner->sim.forced = set_of(value_of(argc, argv, &i), fault_at);
+		else if (strcmp(argv[i], "--skip") == 0)
+			runner->sim.skipped = set_of(value_of(argc, argv, &i), check_at);
 		else if (strcmp(argv[i], "--processes") == 0)
 			runner->processes = (unsigned)number(value_of(argc, argv, &i));
+		else if (strcmp(argv[i], "--brief") == 0)
+			runner->brief = true;
 		else if (strcmp(argv[i], "--twice") == 0)
 			runner->twice = true;
 		else if (strcmp(argv[i], "--mutants") == 0)
@@ -132,7 +159,8 @@ static const char *const event_names[SIM_EVENT_COUNT] = {
 	[SIM_RAISED] = "raised",       [SIM_CREATED] = "created",   [SIM_REMOVED] = "removed",
 	[SIM_VOID] = "void",           [SIM_EXPIRED] = "expired",   [SIM_ARCHIVED] = "archived",
 	[SIM_MERGED] = "merged",       [SIM_REPAIRED] = "repaired", [SIM_FETCHED] = "fetched",
-	[SIM_INSTALLED] = "installed", [SIM_PACK_ROT] = "pack_rot"};
+	[SIM_INSTALLED] = "installed", [SIM_PACK_ROT] = "pack_rot", [SIM_GRANTED] = "granted",
+	[SIM_LAPSED] = "lapsed",       [SIM_ADVANCED] = "advanced", [SIM_KEPT] = "kept"};
 
 static void check_coverage(struct runner_result *result)
 {
@@ -156,6 +184,13 @@ static void report(const struct runner_result *result, double took)
 	printf("\nmany logs:");
 	for (unsigned i = 0; i < SIM_EVENT_COUNT; i++)
 		printf(" %s %" PRIu64, event_names[i], counts->events[i]);
+	printf("\ntrials:");
+	for (unsigned i = 0; i < FAULT_COUNT; i++)
+		if (counts->trials[i] > 0)
+			printf(" %s %" PRIu64, fault_name((enum fault)i), counts->trials[i]);
+	printf("\nwaits on the event loop:");
+	for (unsigned i = 0; waits_caller(i) != NULL; i++)
+		printf(" %s %" PRIu64, waits_caller(i), counts->waits[i]);
 	printf("\nlives of members: %" PRIu64 "\n", counts->lives);
 	printf("commits: %" PRIu64 " entries, %" PRIu64 " records\n", counts->commits, counts->records);
 	printf("appends: %" PRIu64 " acknowledged, %" PRIu64 " refused, %" PRIu64 " unknown\n", counts->acknowledged,

@@ -1,16 +1,18 @@
 /* sim: a simulation: some members, the links between them, their clients, a schedule of faults, and the checker.
  *
  * A life of it is: members join one another; clients append and read while the schedule makes trouble; the trouble
- * stops; all members must come to the same end. One seed says it all. */
+ * stops; all members must come to the same end; a trial (trial.h) checks their progress under one lasting fault. One seed says it all. */
 #ifndef CLOG_TESTS_SIM_SIM_H
 #define CLOG_TESTS_SIM_SIM_H
 
 #include "tests/sim/check.h"
 #include "tests/sim/client.h"
 #include "tests/sim/faults.h"
+#include "tests/sim/holder.h"
 #include "tests/sim/net.h"
 #include "tests/sim/node.h"
 #include "tests/sim/schedule.h"
+#include "tests/sim/trial.h"
 #include "tests/sim/world.h"
 
 #define SIM_CLIENTS_MAX 6
@@ -28,6 +30,10 @@ enum sim_event {
 	SIM_FETCHED,   /* of the leader's, for its base */
 	SIM_INSTALLED, /* a base with an archive */
 	SIM_PACK_ROT,
+	SIM_GRANTED,  /* a reader, to a process */
+	SIM_LAPSED,   /* a lease, and another process got the reader */
+	SIM_ADVANCED, /* a reader's place */
+	SIM_KEPT,     /* retention stopped at a reader's place */
 	SIM_EVENT_COUNT
 };
 
@@ -37,6 +43,8 @@ struct sim_counts {
 		failures;
 	uint64_t faults[FAULT_COUNT];
 	uint64_t events[SIM_EVENT_COUNT];
+	uint64_t trials[FAULT_COUNT];      /* that were passed */
+	uint64_t waits[WAITS_CALLERS_MAX]; /* for the disk on the event loop, by caller */
 };
 
 /* How a log is cut on the disk. */
@@ -44,9 +52,20 @@ enum sim_cut { SIM_CUT, SIM_CUT_NOT_SYNCED, SIM_CUT_NOT_DONE };
 
 enum sim_logs { SIM_BY_SEED, SIM_ONE_LOG, SIM_MANY_LOGS };
 
+/* Groups of checks that can be skipped. */
+enum sim_check {
+	SIM_CHECK_READERS,  /* there are none then */
+	SIM_CHECK_PROGRESS, /* there is no trial then */
+	SIM_CHECK_HEALTH,
+	SIM_CHECK_LOOP, /* the event loop does not wait for the disk */
+	SIM_CHECK_COUNT
+};
+
 struct sim_options {
 	uint64_t seed;
-	unsigned faults;  /* bits 1 << enum fault: the kinds that may happen */
+	uint64_t faults;  /* the kinds that may happen, as FAULT_BIT */
+	uint64_t forced;  /* those that every life has, whatever its seed draws */
+	uint64_t skipped; /* bits 1 << enum sim_check */
 	unsigned members; /* 0: the seed says */
 	enum sim_logs logs;
 	bool traced;
@@ -66,7 +85,10 @@ struct sim {
 	bool many; /* logs are created in this life */
 	struct client clients[SIM_CLIENTS_MAX];
 	unsigned client_count;
+	struct holder holders[HOLDERS_MAX];
+	unsigned holder_count;
 	struct schedule schedule;
+	struct trial trial;
 	struct check check;
 	unsigned stage; /* of settling */
 	uint64_t settle_by_us;
@@ -84,11 +106,14 @@ void sim_add(struct sim_counts *total, const struct sim_counts *counts);
 /* The trouble has stopped: waits until all have come to the same end, appends once more everywhere, waits again, and
  * checks. */
 void settle_start(struct sim *sim);
+/* For a replay: where each member stands. */
+void settle_trace(struct sim *sim);
 
 /* ---- life.c ---- */
 
 /* A fault has happened. */
 void sim_count(struct sim *sim, enum fault fault);
+bool sim_checks(const struct sim *sim, enum sim_check check);
 /* A node that is up, by the dice; NULL when there is none. */
 struct node *sim_any_up(struct sim *sim);
 

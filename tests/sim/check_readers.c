@@ -1,0 +1,140 @@
+/* Named readers by the checker's own account: no record is skipped, a place never goes back, one process holds a reader at a
+ * time, and retention spares what a reader with `keep` has not handled. */
+#include <inttypes.h>
+
+#include "cluster/control.h"
+#include "tests/sim/sim.h"
+
+/* A member that was asleep needs so long to notice that a lease has run out. */
+#define WAKING_US (300 * (uint64_t)WORLD_MS)
+
+bool check_reader_exists(const struct sim *sim, uint32_t id)
+{
+	const struct check_reader *reader = &sim->check.readers[id];
+	return reader->placed != 0 && !reader->removed && sim->check.logs[reader->log].removed == 0;
+}
+
+uint64_t check_kept(const struct sim *sim, uint32_t log)
+{
+	uint64_t least = UINT64_MAX;
+	for (uint32_t id = 1; id < CHECK_READERS_MAX; id++) {
+		const struct check_reader *reader = &sim->check.readers[id];
+		if (check_reader_exists(sim, id) && reader->log == log && reader->keep && reader->offset < least)
+			least = reader->offset;
+	}
+	return least;
+}
+
+/* ---- The truth ---- */
+
+static void take_place(struct sim *sim, struct readers_place place)
+{
+	struct check_reader *reader = &sim->check.readers[place.reader];
+	world_trace(&sim->world, "  reader %u is at %" PRIu64 ", held by %" PRIx64, place.reader, place.offset,
+	            place.holder);
+	if (place.offset < reader->offset)
+		world_break(&sim->world, "the place of reader %u goes back from %" PRIu64 " to %" PRIu64, place.reader,
+		            reader->offset, place.offset);
+	if (place.offset > reader->handled)
+		world_break(&sim->world, "reader %u skips the records from %" PRIu64 " to %" PRIu64, place.reader,
+		            reader->handled, place.offset);
+	sim->counts.events[SIM_ADVANCED] += place.offset > reader->offset;
+	sim->counts.events[SIM_LAPSED] += reader->holder != 0 && place.holder != 0 && place.holder != reader->holder;
+	reader->offset = place.offset;
+	reader->holder = place.holder;
+}
+
+void check_readers_take(struct sim *sim, const struct control *control)
+{
+	if (control->reader >= CHECK_READERS_MAX) {
+		world_break(&sim->world, "a command names reader %u, and not so many were asked for", control->reader);
+		return;
+	}
+	struct check_reader *reader = &sim->check.readers[control->reader];
+	switch (control->type) {
+	case CONTROL_CREATE_READER:
+	case CONTROL_MOVE_READER:
+		reader->log = control->log;
+		reader->offset = reader->handled = control->offset;
+		reader->placed = sim->check.last;
+		break;
+	case CONTROL_REMOVE_READER:
+		reader->removed = true;
+		break;
+	case CONTROL_KEEP_READER:
+		reader->keep = control->on;
+		break;
+	case CONTROL_PLACES:
+		for (size_t i = 0; i < control->value_size / CONTROL_PLACE_SIZE; i++)
+			take_place(sim, readers_place_of(control, i));
+		break;
+	default:
+		break;
+	}
+}
+
+/* ---- The processes ---- */
+
+void check_handled(const struct holder *holder, uint64_t first)
+{
+	struct sim *sim = holder->sim;
+	struct check_reader *reader = &sim->check.readers[holder->hold.reader];
+	/* A grant is an entry's number. This process has not heard yet that the reader was moved. */
+	if (holder->grant < reader->placed)
+		return;
+	if (first > reader->handled && first > sim->check.logs[reader->log].first_offset)
+		world_break(&sim->world, "reader %u is handed out from %" PRIu64 ", and was handled up to %" PRIu64,
+		            holder->hold.reader, first, reader->handled);
+	if (holder->offset > reader->handled)
+		reader->handled = holder->offset;
+}
+
+static bool is_served(const struct holder *holder)
+{
+	return holder_asks(holder) && holder->hold.held && !node_mute(holder->node) &&
+	       node_wakes_us(holder->node) + WAKING_US < holder->sim->world.now_us;
+}
+
+void check_hold(const struct holder *holder)
+{
+	struct sim *sim = holder->sim;
+	const struct service_hold *hold = &holder->hold;
+	if (hold->offset < holder->place)
+		world_break(&sim->world, "%s tells the place %" PRIu64 " of reader %u, after %" PRIu64,
+		            holder->node->name, hold->offset, hold->reader, holder->place);
+	for (unsigned i = 0; i < sim->holder_count && is_served(holder); i++) {
+		const struct holder *other = &sim->holders[i];
+		if (is_served(other) && other->hold.reader == hold->reader && other->hold.token != hold->token)
+			world_break(&sim->world, "two processes hold reader %u, at %s and at %s", hold->reader,
+			            holder->node->name, other->node->name);
+	}
+}
+
+/* ---- The members ---- */
+
+bool check_readers_shown(const struct node *node)
+{
+	for (uint32_t id = 1; id < CHECK_READERS_MAX; id++) {
+		const struct check_reader *reader = &node->sim->check.readers[id];
+		struct service_reader shown;
+		const bool shows = service_reader(node->service, id, &shown) == 0;
+		if (shows != check_reader_exists(node->sim, id))
+			return false;
+		if (shows && (shown.log != reader->log || shown.offset != reader->offset || shown.keep != reader->keep))
+			return false;
+	}
+	return true;
+}
+
+bool check_readers_reached(const struct sim *sim, unsigned nodes, uint64_t entry)
+{
+	for (unsigned i = 0; i < sim->holder_count; i++) {
+		const struct holder *holder = &sim->holders[i];
+		const struct check_reader *reader = &sim->check.readers[holder->hold.reader];
+		if (holder_asks(holder) && (nodes & 1u << holder->node->index) &&
+		    check_reader_exists(sim, holder->hold.reader) &&
+		    reader->offset < check_end_at(&sim->check.logs[reader->log], entry))
+			return false;
+	}
+	return true;
+}

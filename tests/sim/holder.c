@@ -1,0 +1,162 @@
+#include "tests/sim/holder.h"
+
+#include <inttypes.h>
+
+#include "tests/sim/sim.h"
+
+bool holder_asks(const struct holder *holder)
+{
+	return holder->node != NULL && node_up(holder->node) && holder->node->life == holder->life;
+}
+
+/* ---- Asking for a reader ---- */
+
+static void on_hold(struct service_hold *hold, void *arg)
+{
+	struct holder *holder = arg;
+	if (node_mute(holder->node))
+		return;
+	world_trace(&holder->sim->world, "%s tells %" PRIx64 " of reader %u: %s, grant %" PRIu64 ", at %" PRIu64 ", %d",
+	            holder->node->name, hold->token, hold->reader, hold->held ? "held" : "not held", hold->grant,
+	            hold->offset, hold->status);
+	if (hold->grant != holder->grant) {
+		holder->grant = hold->grant;
+		holder->offset = holder->place = hold->offset;
+		holder->sim->counts.events[SIM_GRANTED]++;
+	}
+	check_hold(holder);
+	holder->place = hold->offset;
+}
+
+/* With stay the process goes on elsewhere, under the same token. */
+static void release(struct holder *holder, bool stay)
+{
+	struct node *node = holder_asks(holder) ? holder->node : NULL;
+	holder->node = NULL;
+	if (!stay)
+		holder->hold.token = 0;
+	if (node == NULL)
+		return;
+	service_release(node->service, &holder->hold, stay);
+	node_after(node);
+}
+
+static void ask(struct holder *holder, struct node *node, uint32_t id)
+{
+	struct service_reader reader;
+	if (!node_up(node) || service_reader(node->service, id, &reader) != 0)
+		return;
+	if (holder->hold.token == 0 || holder->hold.reader != id)
+		holder->hold.token = dice_next(&holder->sim->world.dice) | 1;
+	holder->hold = (struct service_hold){.reader = id, .token = holder->hold.token};
+	holder->grant = holder->place = 0;
+	holder->log = reader.log;
+	holder->life = node->life;
+	if (service_hold(node->service, &holder->hold, on_hold, holder) == 0)
+		holder->node = node;
+	node_after(node);
+}
+
+void holder_move(struct holder *holder, struct node *node)
+{
+	release(holder, false);
+	ask(holder, node, holder->hold.reader);
+}
+
+/* Mostly the first one that exists, so that processes compete for it. 0: there is none. */
+static uint32_t any_reader(struct sim *sim)
+{
+	uint32_t found = 0;
+	for (uint32_t id = 1; id < CHECK_READERS_MAX && (found == 0 || world_chance(&sim->world, 500)); id++)
+		if (check_reader_exists(sim, id))
+			found = id;
+	return found;
+}
+
+/* ---- Their turns ---- */
+
+static void handle(struct holder *holder)
+{
+	struct sim *sim = holder->sim;
+	struct node *node = holder->node;
+	const struct service_log log = client_sees(node, holder->log);
+	const uint64_t first = holder->offset > log.first_offset ? holder->offset : log.first_offset;
+	if (log.next_offset <= holder->offset || check_lags(sim))
+		return;
+	const bool all = sim->schedule.calm || world_chance(&sim->world, 500);
+	holder->offset = all ? log.next_offset : world_between(&sim->world, first, log.next_offset);
+	check_handled(holder, first);
+	service_acknowledge(node->service, &holder->hold, holder->offset);
+	node_after(node);
+}
+
+static void fire(void *arg, uint64_t token)
+{
+	struct holder *holder = arg;
+	struct sim *sim = holder->sim;
+	struct world *world = &sim->world;
+	const bool quiet = sim->schedule.hushed && !sim->schedule.calm;
+	world_after(world, world_between(world, 1, 2 * holder->pause_us), fire, holder, token);
+	if (quiet || (holder_asks(holder) && node_asleep(holder->node)))
+		return;
+	if (!holder_asks(holder) || holder->hold.status != 0 || (!sim->schedule.calm && world_chance(world, 40))) {
+		release(holder, world_chance(world, 500));
+		struct node *node = sim_any_up(sim);
+		if (node != NULL && !node_asleep(node))
+			ask(holder, node, any_reader(sim));
+	} else if (holder->hold.held) {
+		handle(holder);
+	}
+}
+
+/* ---- What users do with readers ---- */
+
+static void command(struct node *node)
+{
+	static const char *const names[] = {"r", "s"};
+	struct sim *sim = node->sim;
+	struct world *world = &sim->world;
+	const uint32_t id = any_reader(sim);
+	const uint64_t dice = id == 0 ? 0 : world_between(world, 0, 99);
+	struct service_command asked = {.log = sim->check.readers[id].log, .reader = id};
+	if (dice < 15 && sim->check.readers_asked < CHECK_READERS_MAX / 2) {
+		sim->check.readers_asked++;
+		asked = (struct service_command){.kind = SERVICE_CREATE_READER,
+		                                 .log = schedule_log(node),
+		                                 .name = names[world_between(world, 0, 1)]};
+	} else if (dice < 20) {
+		asked.kind = SERVICE_REMOVE_READER;
+	} else if (dice < 40) {
+		asked.kind = SERVICE_MOVE_READER;
+		asked.offset = world_between(world, 0, client_sees(node, asked.log).next_offset);
+	} else {
+		asked.kind = SERVICE_KEEP_READER;
+		asked.on = world_chance(world, 700);
+	}
+	if (id != 0 || asked.kind == SERVICE_CREATE_READER)
+		client_command(node, &asked);
+}
+
+static void fire_command(void *arg, uint64_t token)
+{
+	struct sim *sim = arg;
+	if (sim->schedule.calm || sim->schedule.hushed)
+		return;
+	struct node *node = sim_any_up(sim);
+	if (node != NULL)
+		command(node);
+	world_after(&sim->world, world_between(&sim->world, 1, 3 * WORLD_SECOND), fire_command, sim, token);
+}
+
+void holder_start(struct sim *sim)
+{
+	struct world *world = &sim->world;
+	if (!sim->many || !sim_checks(sim, SIM_CHECK_READERS) || !world_chance(world, 700))
+		return;
+	sim->holder_count = (unsigned)world_between(world, 2, HOLDERS_MAX);
+	for (unsigned i = 0; i < sim->holder_count; i++) {
+		sim->holders[i] = (struct holder){.sim = sim, .pause_us = world_between(world, 100, 500) * WORLD_MS};
+		world_after(world, world_between(world, 0, WORLD_SECOND), fire, &sim->holders[i], 0);
+	}
+	world_after(world, world_between(world, 0, 5 * WORLD_SECOND), fire_command, sim, 0);
+}

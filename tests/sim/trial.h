@@ -1,0 +1,35 @@
+/* trial: liveness. Once a cluster has settled, one fault begins and lasts, while users keep every member busy. The healthy
+ * majority must make progress within a bound, and each member's health must agree with what its users get. Then the fault ends,
+ * and the cluster has to settle again. */
+#ifndef CLOG_TESTS_SIM_TRIAL_H
+#define CLOG_TESTS_SIM_TRIAL_H
+
+#include "tests/sim/faults.h"
+#include "tests/sim/net.h"
+
+struct node;
+struct sim;
+
+#define TRIAL_KEY "trial" /* of the setting that its commands change */
+
+struct trial {
+	bool begun;
+	enum fault fault;
+	unsigned healthy;            /* nodes that have the log and no fault, bits 1 << index */
+	uint64_t since_us, least_us; /* when the fault began, and until when it lasts at least */
+	uint64_t bound_us;           /* a healthy member goes no longer without an append */
+	uint64_t entry, elections;   /* the counts at that time */
+	uint64_t ticks;
+	uint64_t ok_since_us[NET_NODES_MAX]; /* 0: it does not say ok */
+	bool stops;                          /* a voter is stopped as soon as all say ok */
+	unsigned commands, command_entries;
+	uint64_t read_entry; /* readers must get past it; 0: it is not chosen yet */
+	bool reached;        /* commands, readers and reclaim have made their progress */
+};
+
+/* The cluster has settled. Begins a trial, if this life has one and has not had it; settle_start is called at its end. */
+bool trial_start(struct sim *sim);
+/* What the member says of its health, such as "ok". Static. */
+const char *trial_health(const struct node *node);
+
+#endif
