@@ -34,6 +34,7 @@ static void take_members(struct view *view, const Clog__V1__State *told)
 			.pinned = from->pinned,
 			.state = from->state <= SERVICE_UNREACHABLE ? (enum service_member_state)from->state
 		                                                    : SERVICE_UNREACHABLE,
+			.condition = service_condition_of(from->condition),
 			.match = from->match,
 			.lag = from->lag};
 		snprintf(member->name, sizeof member->name, "%s", from->name);
@@ -94,6 +95,7 @@ static void take(struct view *view, const Clog__V1__State *told)
 	snprintf(view->duplicate, sizeof view->duplicate, "%s", told->duplicate);
 	state->duplicate = view->duplicate;
 	state->full = told->full;
+	state->condition = service_condition_of(told->condition);
 	state->certificate_until_s = told->certificate_until_s;
 	view->known = true;
 	take_end(view);

@@ -1,74 +1,175 @@
 #include "cluster/birth.h"
 
+#include "cluster/identity.h"
 #include "error/error.h"
 #include "log/log.h"
 
 #include <endian.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
 
-static int path_of(char path[PATH_MAX], const char *data, const char *name, struct clog_error *err)
+#define WRITE_NS UINT64_C(1000000000)  /* the two times of one write differ by less on any filesystem */
+#define SWEEP_NS UINT64_C(60000000000) /* chown -R gets from one file to another in less */
+#define NEVER_BORN 1u                  /* noted of the witness, it matches none */
+
+/* The value of the cell "stamps": how things were at the last start. */
+struct note {
+	uint64_t witness_born_ns, lock_changed_ns, store_changed_ns, vote_generation;
+};
+
+struct folder {
+	struct log_disk *disk;
+	const char *data;
+	struct clog_error *err;
+	char store[NAME_MAX + sizeof "log/"]; /* the last one; empty: there is none */
+	struct log_stamps vote, witness, lock, last_store;
+};
+
+static int path_of(char path[PATH_MAX], const struct folder *folder, const char *name)
 {
-	if (snprintf(path, PATH_MAX, "%s/%s", data, name) < PATH_MAX)
+	if (snprintf(path, PATH_MAX, "%s/%s", folder->data, name) < PATH_MAX)
 		return 0;
-	return clog_error_set(err, -ENAMETOOLONG, "%s: the path is too long", data);
+	return clog_error_set(folder->err, -ENAMETOOLONG, "%s: the path is too long", folder->data);
 }
 
-/* When the file "vote" was made; 0: not known. */
-static int look(struct log_disk *disk, const char *data, uint64_t *birth, struct clog_error *err)
+/* ---- The files' times ---- */
+
+/* Leaves zeros for a file that is not there. */
+static int stamps_of(const struct folder *folder, const char *name, struct log_stamps *stamps)
 {
 	char path[PATH_MAX];
-	*birth = 0;
-	int rc = path_of(path, data, "vote", err);
-	if (rc != 0 || disk->birth == NULL)
+	int rc = path_of(path, folder, name);
+	if (rc != 0)
 		return rc;
-	int handle = disk->open(disk, path, O_RDONLY);
-	if (handle < 0)
-		return clog_error_set(err, handle, "%s: %s", path, strerror(-handle));
-	rc = disk->birth(disk, handle, birth);
-	disk->close(disk, handle);
-	return rc == 0 ? 0 : clog_error_set(err, rc, "%s: %s", path, strerror(-rc));
+	rc = folder->disk->stamps(folder->disk, path, stamps);
+	return rc == 0 || rc == -ENOENT ? 0 : clog_error_set(folder->err, rc, "%s: %s", path, strerror(-rc));
 }
 
-static int load(struct log_disk *disk, const char *data, struct log_cell *cell, uint64_t *birth, struct clog_error *err)
+static int keep_last_store(const char *name, void *arg)
+{
+	struct folder *folder = arg;
+	const size_t digits = strspn(name, "0123456789");
+	if (digits > 0 && strcmp(name + digits, ".store") == 0 && strcmp(name, folder->store + strlen("log/")) > 0)
+		snprintf(folder->store, sizeof folder->store, "log/%s", name);
+	return 0;
+}
+
+static int look(struct folder *folder)
 {
 	char path[PATH_MAX];
-	int rc = path_of(path, data, "birth", err);
+	int rc = path_of(path, folder, "log");
+	/* What is wrong with that folder is for log_open to say. */
 	if (rc == 0)
-		rc = log_cell_load(disk, path, cell, birth, sizeof *birth, err);
-	*birth = le64toh(*birth);
+		folder->disk->list(folder->disk, path, keep_last_store, folder);
+	if (rc == 0 && folder->store[0] != '\0')
+		rc = stamps_of(folder, folder->store, &folder->last_store);
+	if (rc == 0)
+		rc = stamps_of(folder, "vote", &folder->vote);
+	if (rc == 0)
+		rc = stamps_of(folder, "witness", &folder->witness);
+	return rc == 0 ? stamps_of(folder, "lock", &folder->lock) : rc;
+}
+
+/* ---- The notes ---- */
+
+/* Reads a cell of 64-bit numbers. */
+static int load(const struct folder *folder, const char *name, struct log_cell *cell, void *value, size_t size)
+{
+	char path[PATH_MAX];
+	uint64_t *numbers = value;
+	int rc = path_of(path, folder, name);
+	if (rc == 0)
+		rc = log_cell_load(folder->disk, path, cell, value, size, folder->err);
+	for (size_t i = 0; i < size / sizeof *numbers; i++)
+		numbers[i] = le64toh(numbers[i]);
 	return rc;
+}
+
+/* Saves such a cell, unless it has that value. */
+static int update(const struct folder *folder, const char *name, const void *value, size_t size)
+{
+	char path[PATH_MAX];
+	struct log_cell cell = {0};
+	uint64_t numbers[sizeof(struct note) / sizeof(uint64_t)] = {0};
+	int rc = load(folder, name, &cell, numbers, size);
+	if (rc != 0 && rc != -ENOENT && rc != -EBADMSG)
+		return rc;
+	if (rc == 0 && memcmp(numbers, value, size) == 0)
+		return 0;
+	const bool first = rc == -ENOENT;
+	memcpy(numbers, value, size);
+	for (size_t i = 0; i < size / sizeof *numbers; i++)
+		numbers[i] = htole64(numbers[i]);
+	rc = path_of(path, folder, name);
+	if (rc == 0)
+		rc = log_cell_save(folder->disk, folder->data, path, &cell, numbers, size, folder->err);
+	return first && (rc == -ENOSPC || rc == -EDQUOT) ? 0 : rc;
+}
+
+/* ---- Judging ---- */
+
+static bool is_reborn(uint64_t noted_ns, const struct log_stamps *file)
+{
+	return noted_ns == NEVER_BORN || (noted_ns != 0 && file->born_ns != 0 && noted_ns != file->born_ns);
+}
+
+/* Whether somebody has written the file, and then given it an earlier time. */
+static bool is_backdated(const struct folder *folder, const struct note *note, const struct log_stamps *file)
+{
+	const uint64_t lock_ns = folder->lock.changed_ns;
+	const bool swept = lock_ns != note->lock_changed_ns && lock_ns < file->changed_ns + SWEEP_NS &&
+	                   file->changed_ns < lock_ns + SWEEP_NS;
+	return (swept ? file->born_ns : file->changed_ns) > file->written_ns + WRITE_NS;
+}
+
+static bool is_overwritten(const struct folder *folder, const struct note *note)
+{
+	struct vote vote = {0};
+	/* If the newer slot has rotted, the generation is one lower. */
+	if (vote_peek(&vote, folder->disk, folder->data) == 0 && vote.cell.generation + 1 < note->vote_generation)
+		return true;
+	return is_reborn(note->witness_born_ns, &folder->witness) || is_backdated(folder, note, &folder->vote) ||
+	       (folder->last_store.changed_ns != note->store_changed_ns &&
+	        is_backdated(folder, note, &folder->last_store));
 }
 
 int birth_check(struct log_disk *disk, const char *data, bool *copied, struct clog_error *err)
 {
+	struct folder folder = {.disk = disk, .data = data, .err = err};
 	struct log_cell cell = {0};
-	uint64_t noted = 0, birth;
+	struct note note = {0};
+	uint64_t born_ns = 0;
 	*copied = false;
-	int rc = load(disk, data, &cell, &noted, err);
-	if (rc == -ENOENT)
-		return 0;
+	int rc = disk->stamps == NULL ? -ENOENT : look(&folder);
 	if (rc == 0)
-		rc = look(disk, data, &birth, err);
+		rc = load(&folder, "birth", &cell, &born_ns, sizeof born_ns);
 	if (rc == 0)
-		*copied = noted != 0 && birth != 0 && noted != birth;
-	return rc;
+		rc = is_reborn(born_ns, &folder.vote) ? -EBADMSG : load(&folder, "stamps", &cell, &note, sizeof note);
+	*copied = rc == -EBADMSG || (rc == 0 && is_overwritten(&folder, &note));
+	if (rc != 0 || !*copied)
+		return rc == -ENOENT || rc == -EBADMSG ? 0 : rc;
+	/* Opening writes to the very files whose times have told. */
+	note.witness_born_ns = NEVER_BORN;
+	return update(&folder, "stamps", &note, sizeof note);
 }
 
-int birth_note(struct log_disk *disk, const char *data, struct clog_error *err)
+int birth_note(struct log_disk *disk, const char *data, uint64_t generation, struct clog_error *err)
 {
+	struct folder folder = {.disk = disk, .data = data, .err = err};
 	char path[PATH_MAX];
-	struct log_cell cell = {0};
-	uint64_t noted = 0, birth;
-	int rc = load(disk, data, &cell, &noted, err);
-	if (rc == 0 || rc == -ENOENT)
-		rc = look(disk, data, &birth, err);
-	if (rc != 0 || noted == birth)
-		return rc;
-	birth = htole64(birth);
-	rc = path_of(path, data, "birth", err);
-	return rc == 0 ? log_cell_save(disk, data, path, &cell, &birth, sizeof birth, err) : rc;
+	if (disk->stamps == NULL)
+		return 0;
+	int rc = path_of(path, &folder, "witness");
+	/* Without one, the other signs remain. */
+	if (rc == 0 && disk->make_link != NULL && disk->make_link(disk, "identity", path) == 0)
+		disk->sync_folder(disk, data);
+	if (rc == 0)
+		rc = look(&folder);
+	if (rc == 0)
+		rc = update(&folder, "birth", &folder.vote.born_ns, sizeof folder.vote.born_ns);
+	const struct note note = {folder.witness.born_ns, folder.lock.changed_ns, folder.last_store.changed_ns,
+	                          generation};
+	return rc == 0 ? update(&folder, "stamps", &note, sizeof note) : rc;
 }

@@ -1,5 +1,6 @@
 #include "cluster/state.h"
 
+#include "cluster/birth.h"
 #include "observe/observe.h"
 
 #include <errno.h>
@@ -7,17 +8,21 @@
 
 /* ---- What the core decides ---- */
 
+/* Blocks. */
+static int save_vote(struct cluster *cluster, struct clog_error *err)
+{
+	const int rc = vote_save(&cluster->vote, cluster->host->disk, cluster->data, err);
+	cluster->writer.saved = cluster->vote;
+	return rc;
+}
+
 static int on_vote(void *arg, uint64_t term, uint64_t vote)
 {
 	struct cluster *cluster = arg;
-	struct clog_error err;
 	cluster->vote.term = term;
 	cluster->vote.vote = vote;
-	int rc = MUTANT(VOTE_NOT_SAVED) ? 0 : vote_save(&cluster->vote, cluster->host->disk, cluster->data, &err);
-	/* Here, where the sentence is known; before the start the caller tells. */
-	if (rc != 0 && cluster->started)
-		cluster_fail(cluster, rc, err.text);
-	return rc;
+	/* Later the writer saves it, at the next turn. */
+	return cluster->started ? 0 : save_vote(cluster, NULL);
 }
 
 static void on_commit(void *arg, uint64_t entry)
@@ -38,7 +43,7 @@ static const struct core_ops core_ops = {.vote = on_vote,
 
 bool cluster_log_busy(const struct cluster *cluster)
 {
-	return cluster->write_out || cluster->chore_out;
+	return writer_busy(cluster) || cluster->chore_out;
 }
 
 bool cluster_leads(const struct cluster *cluster)
@@ -118,31 +123,13 @@ static void wake_when_due(struct cluster *cluster)
 	cluster->host->wake_at(cluster->host, at);
 }
 
-static void start_write(struct cluster *cluster, bool idle)
-{
-	struct log_job *job;
-	int rc = log_write_begin(cluster->log, idle, &job);
-	if (rc != 0 && rc != -ENOMEM)
-		cluster_fail(cluster, rc, "the log cannot be written");
-	if (rc == -ENOMEM)
-		cluster->host->wake_soon(cluster->host);
-	if (rc == 0 && job != NULL) {
-		cluster->write_out = true;
-		cluster->host->run_write(cluster->host, job);
-		if (cluster_leads(cluster) ? MUTANT(LEADER_COUNTS_EARLY) : MUTANT(FOLLOWER_ANSWERS_EARLY))
-			core_persisted(cluster->core, cluster_now(cluster), cluster->machine.entry);
-	}
-}
-
 /* Gives the disk something to do, if there is something and it is idle. A message that waits for it to be idle goes
  * first. */
 static void start_jobs(struct cluster *cluster, bool idle)
 {
-	if (cluster->held.message.type != 0)
-		return;
-	if (!cluster->write_out)
-		start_write(cluster, idle);
-	chore_start(cluster);
+	writer_start(cluster, idle);
+	if (cluster->held.message.type == 0)
+		chore_start(cluster);
 }
 
 static void tell_ready(struct cluster *cluster)
@@ -158,12 +145,12 @@ static void finish_stop(struct cluster *cluster)
 	if (cluster->stopping)
 		reads_stop(cluster);
 	bool idle = append_idle(cluster) && request_idle(cluster);
-	if (!cluster->stopping || cluster->stopped || cluster->write_out || cluster->chore_out ||
+	if (!cluster->stopping || cluster->stopped || writer_busy(cluster) || cluster->chore_out ||
 	    cluster->reads_out > 0 || !idle)
 		return;
 	if (cluster->started && cluster->failure == 0)
 		start_jobs(cluster, true);
-	if (cluster->write_out)
+	if (writer_busy(cluster))
 		return;
 	cluster->stopped = true;
 	cluster->stop_cb(cluster->stop_arg);
@@ -243,7 +230,7 @@ static void give_on(struct cluster *cluster)
 		return;
 	if (!cluster_leads(cluster)) {
 		forward_send(cluster);
-	} else if (!cluster->write_out) {
+	} else if (!writer_busy(cluster)) {
 		int rc = append_propose(cluster, &err);
 		if (rc != 0)
 			cluster_fail(cluster, rc, err.text);
@@ -257,7 +244,8 @@ static bool has_checks(const struct cluster *cluster)
 {
 	return cluster->join_at != 0 || !cluster_alone(cluster) || !append_idle(cluster) || !request_idle(cluster) ||
 	       retain_wanted(cluster) || chore_lacks_room(cluster) || probation_on(cluster) ||
-	       cluster->reclaim.due_ms != 0 || cluster->holds.count > 0;
+	       cluster->reclaim.due_ms != 0 || cluster->holds.count > 0 || !progress_keeps_up(cluster) ||
+	       cluster->writer.since_ms != 0;
 }
 
 void cluster_advance(struct cluster *cluster)
@@ -268,6 +256,9 @@ void cluster_advance(struct cluster *cluster)
 	look_at_members(cluster);
 	look_at_core(cluster);
 	entries_apply(cluster);
+	/* The end of a delay shows at once; its beginning, at the next look. */
+	if (!progress_keeps_up(cluster))
+		progress_measure(cluster);
 	append_apply(cluster, &done);
 	give_on(cluster);
 	append_answer(cluster, &done, 0);
@@ -316,6 +307,7 @@ static void check(struct cluster *cluster, uint64_t now_ms)
 	join_look(cluster, now_ms);
 	probation_look(cluster);
 	members_look(cluster);
+	progress_look(cluster, now_ms >= cluster->repeat_at);
 	presence_look(cluster, now_ms);
 	clock_look(cluster);
 	clock_compare(cluster);
@@ -332,7 +324,6 @@ static void check(struct cluster *cluster, uint64_t now_ms)
 		forward_repeat(cluster);
 		echo_repeat(cluster);
 		members_tell_spares(cluster);
-		join_tell_alive(cluster);
 	}
 }
 
@@ -345,7 +336,7 @@ void cluster_timeout(struct cluster *cluster)
 	if (now_ms >= core_timeout_at(cluster->core)) {
 		bool damaged = mend_wanted(cluster) && !MUTANT(DAMAGED_STANDS);
 		bool waits = damaged || cluster->removed || cluster->spare || probation_waits(cluster) ||
-		             clock_yields(cluster);
+		             clock_yields(cluster) || progress_defers_election(cluster);
 		if (waits && !cluster_leads(cluster))
 			core_defer(cluster->core, now_ms);
 		else if (cluster_check(cluster, core_timeout(cluster->core, now_ms), "Raft cannot go on") != 0)
@@ -362,46 +353,10 @@ void cluster_timeout(struct cluster *cluster)
 	finish_stop(cluster);
 }
 
-/* Before the first answer that speaks of entries here: a member that has none left later was robbed of them. */
-static int note_log(struct cluster *cluster, struct clog_error *err)
-{
-	if (cluster->vote.has_log)
-		return 0;
-	cluster->vote.has_log = true;
-	return vote_save(&cluster->vote, cluster->host->disk, cluster->data, err);
-}
-
-static void write_done(struct cluster *cluster, struct log_job *job)
-{
-	struct clog_error err;
-	uint64_t durable = log_durable(cluster->log);
-	cluster->write_out = false;
-	int rc = log_job_end(cluster->log, job, &err);
-	if (rc == 0 && log_durable(cluster->log) > 0)
-		rc = note_log(cluster, &err);
-	if (rc != 0) {
-		cluster_fail(cluster, rc, err.text);
-		return;
-	}
-	observe_add(OBSERVE_ROUNDS, 1);
-	append_written(cluster);
-	/* It may have failed meanwhile, by a term that is not durable: nothing may be said in that term. */
-	if (cluster->failure != 0)
-		return;
-	uint64_t now_ms = cluster_now(cluster);
-	rc = core_installing(cluster->core) ? core_installed(cluster->core, now_ms)
-	                                    : core_persisted(cluster->core, now_ms, log_durable(cluster->log));
-	if (cluster_check(cluster, rc, "Raft cannot go on") != 0)
-		return;
-	/* A round that made nothing durable was the mark's own. */
-	if (log_durable(cluster->log) > durable)
-		cluster->idle_at = now_ms + CLUSTER_IDLE_MS;
-}
-
 void cluster_job_done(struct cluster *cluster, struct log_job *job)
 {
 	if (log_job_writes(job)) {
-		write_done(cluster, job);
+		writer_done(cluster, job);
 	} else {
 		chore_done(cluster, job);
 		if (cluster->failure == 0)
@@ -467,7 +422,9 @@ int cluster_start_core(struct cluster *cluster, struct clog_error *err)
 int cluster_start(struct cluster *cluster, struct clog_error *err)
 {
 	/* With each start the vote's cell has a higher generation: a number for the messages of this life. */
-	int rc = vote_save(&cluster->vote, cluster->host->disk, cluster->data, err);
+	int rc = save_vote(cluster, err);
+	if (rc == 0)
+		rc = birth_note(cluster->host->disk, cluster->data, cluster->vote.cell.generation, err);
 	if (rc != 0)
 		return rc;
 	cluster->start = MUTANT(START_REUSED) ? 1 : cluster->vote.cell.generation;

@@ -186,10 +186,8 @@ static int cut(struct cluster *cluster, uint64_t first)
 	if (rc != 0)
 		return rc;
 	observe_event(OBSERVE_INFO, "log_cut", OBSERVE_NUMBER("entry", first));
-	if (job != NULL) {
-		cluster->write_out = true;
-		cluster->host->run_write(cluster->host, job);
-	}
+	if (job != NULL)
+		writer_run(cluster, job);
 	cut_steps(cluster, first);
 	reads_cut(cluster);
 	append_cut(cluster, first);
@@ -298,8 +296,7 @@ int entries_install(void *arg)
 	force_end(cluster);
 	cluster->commit = message->install.base.entry;
 	observe_event(OBSERVE_INFO, "log_installed", OBSERVE_NUMBER("entry", message->install.base.entry));
-	cluster->write_out = true;
-	cluster->host->run_write(cluster->host, job);
+	writer_run(cluster, job);
 	return rc == 0 ? served_load(cluster) : rc;
 }
 

@@ -155,7 +155,8 @@ void forward_send(struct cluster *cluster)
 {
 	struct sending sending;
 	struct batch_list left;
-	if (cluster->leader == 0 || cluster->leader == cluster->identity.id || cluster->waiting.first == NULL)
+	if (cluster->leader == 0 || cluster->leader == cluster->identity.id || cluster->waiting.first == NULL ||
+	    !writer_vote_saved(cluster))
 		return;
 	count_sent(cluster, &sending);
 	list_init(&left);

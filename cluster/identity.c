@@ -68,13 +68,13 @@ int identity_save(const struct identity *identity, struct log_disk *disk, const 
 	return rc == 0 ? log_cell_save(disk, data, path, &cell, &value, sizeof value, err) : rc;
 }
 
-int vote_load(struct vote *vote, struct log_disk *disk, const char *data, struct clog_error *err)
+static int read_vote(struct vote *vote, struct log_disk *disk, const char *data, bool durably, struct clog_error *err)
 {
 	char path[PATH_MAX];
 	struct vote_value value;
 	int rc = path_of(path, data, "vote", err);
 	if (rc == 0)
-		rc = log_cell_load(disk, path, &vote->cell, &value, sizeof value, err);
+		rc = (durably ? log_cell_load : log_cell_peek)(disk, path, &vote->cell, &value, sizeof value, err);
 	if (rc != 0)
 		return rc;
 	vote->term = le64toh(value.term);
@@ -84,12 +84,32 @@ int vote_load(struct vote *vote, struct log_disk *disk, const char *data, struct
 	return 0;
 }
 
+int vote_load(struct vote *vote, struct log_disk *disk, const char *data, struct clog_error *err)
+{
+	return read_vote(vote, disk, data, true, err);
+}
+
+int vote_peek(struct vote *vote, struct log_disk *disk, const char *data)
+{
+	return read_vote(vote, disk, data, false, NULL);
+}
+
+static struct vote_value encode_vote(const struct vote *vote)
+{
+	const uint64_t flags = (vote->has_log ? HAS_LOG : 0) | (vote->probation ? ON_PROBATION : 0);
+	return (struct vote_value){.term = htole64(vote->term), .vote = htole64(vote->vote), .flags = htole64(flags)};
+}
+
 int vote_save(struct vote *vote, struct log_disk *disk, const char *data, struct clog_error *err)
 {
 	char path[PATH_MAX];
-	uint64_t flags = (vote->has_log ? HAS_LOG : 0) | (vote->probation ? ON_PROBATION : 0);
-	struct vote_value value = {
-		.term = htole64(vote->term), .vote = htole64(vote->vote), .flags = htole64(flags)};
+	const struct vote_value value = encode_vote(vote);
 	int rc = path_of(path, data, "vote", err);
 	return rc == 0 ? log_cell_save(disk, data, path, &vote->cell, &value, sizeof value, err) : rc;
+}
+
+int vote_save_begin(struct vote *vote, struct log_disk *disk, const char *data, struct log_job **job)
+{
+	const struct vote_value value = encode_vote(vote);
+	return log_cell_begin(disk, data, "vote", &vote->cell, &value, sizeof value, job);
 }

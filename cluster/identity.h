@@ -30,7 +30,11 @@ struct vote {
 
 /* Reads the file "vote" of a data folder. Errors as above. */
 int vote_load(struct vote *vote, struct log_disk *disk, const char *data, struct clog_error *err);
+/* The same without writing anything: the value may not be durable. */
+int vote_peek(struct vote *vote, struct log_disk *disk, const char *data);
 /* Makes term and vote durable. A failure is final. */
 int vote_save(struct vote *vote, struct log_disk *disk, const char *data, struct clog_error *err);
+/* Takes a job that does the same for a vote that was saved or loaded before, as log_cell_begin. */
+int vote_save_begin(struct vote *vote, struct log_disk *disk, const char *data, struct log_job **job);
 
 #endif

@@ -190,23 +190,3 @@ void join_look(struct cluster *cluster, uint64_t now_ms)
 	    !machine_members_has(members, cluster->identity.id))
 		leave(cluster);
 }
-
-void join_tell_alive(struct cluster *cluster)
-{
-	const struct machine_members *members = &cluster->machine.members;
-	struct message message = {.type = MESSAGE_ALIVE,
-	                          .term = core_term(cluster->core),
-	                          .alive = {.match = log_durable(cluster->log),
-	                                    .candidate = core_role(cluster->core) == CORE_CANDIDATE,
-	                                    .time_ns = cluster->host->time_ns(cluster->host)}};
-	for (size_t i = 0; i < members->count; i++) {
-		uint64_t id = members->members[i].id;
-		const struct peer *peer = peer_find(cluster, id, false);
-		message.alive.your_start = peer == NULL ? 0 : peer->order.start;
-		message.alive.your_match = core_match(cluster->core, id);
-		message.data = cluster->host->twin == NULL ? NULL : cluster->host->twin(cluster->host, id);
-		message.size = message.data == NULL ? 0 : strlen(message.data);
-		if (id != cluster->identity.id)
-			peer_send(cluster, id, &message);
-	}
-}

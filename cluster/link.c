@@ -251,7 +251,7 @@ struct link *link_find(struct transport *transport, uint64_t member, const char 
 		destroy(link);
 		link = NULL;
 	}
-	if (link == NULL)
+	if (link == NULL && !transport->withdrawn)
 		link = create(transport, member, address);
 	if (link == NULL)
 		return NULL;

@@ -272,7 +272,9 @@ static size_t say_members(void *arg, struct service_member *members, size_t capa
 static void on_twin(void *arg, const char *address)
 {
 	struct cluster_loop *loop = arg;
-	twin_told(loop->host.cluster, address, strlen(address));
+	twin_refused(loop->host.cluster, address);
+	if (loop->host.cluster->twin.shut_out)
+		transport_withdraw(loop->transport);
 }
 
 static const struct transport_ops transport_ops = {

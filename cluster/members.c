@@ -38,6 +38,7 @@ void state_op(struct service *service, struct service_state *state)
 	                                .retain_ns = log.retain_ns,
 	                                .settled = reads_settled(cluster),
 	                                .probation = probation_on(cluster),
+	                                .condition = progress_condition(cluster),
 	                                .duplicate = twin_address(cluster),
 	                                .full = log_room(cluster->log, LARGEST_SIZE + command_reserve(cluster)) ==
 	                                                -ENOSPC ||
@@ -49,21 +50,13 @@ void state_op(struct service *service, struct service_state *state)
 	                                .clock_ahead_s = cluster->clock.ahead_s};
 }
 
-static const struct peer *find_peer(const struct cluster *cluster, uint64_t id)
-{
-	for (size_t i = 0; i < cluster->peer_count; i++)
-		if (cluster->peers[i].id == id)
-			return &cluster->peers[i];
-	return NULL;
-}
-
 /* A follower is behind what its leader has. Before it has heard how much that is, it may lack as much as it has; and
  * without a leader it does not have all. */
 static uint64_t own_lag(const struct cluster *cluster, const struct log_tail *tail, uint64_t match)
 {
 	if (!cluster->started || cluster_leads(cluster))
 		return tail->entry - match;
-	const struct peer *leader = find_peer(cluster, cluster->leader);
+	const struct peer *leader = peer_known(cluster, cluster->leader);
 	if (leader == NULL)
 		return tail->entry > match ? tail->entry - match : 1;
 	if (leader->alive.match == 0)
@@ -81,15 +74,17 @@ static void tell_self(const struct cluster *cluster, const struct log_tail *tail
 		member->role = SERVICE_SPARE;
 	member->match = log_durable(cluster->log);
 	member->lag = own_lag(cluster, tail, member->match);
+	member->condition = SERVICE_WELL;
 }
 
 /* Of another one: what it tells of itself, and what a leader knows of it. */
 static void tell_other(const struct cluster *cluster, const struct log_tail *tail, struct service_member *member)
 {
-	const struct peer *peer = find_peer(cluster, member->id);
+	const struct peer *peer = peer_known(cluster, member->id);
 	member->state = SERVICE_UNREACHABLE;
 	if (!cluster->started)
 		return;
+	member->condition = progress_condition_of(cluster, member, peer);
 	member->silent_ms = 1 + cluster_now(cluster) -
 	                    (peer != NULL && peer->heard_ms != 0 ? peer->heard_ms : cluster->start_ms);
 	/* Of one that is away what was last known: it is not up to date because nothing is heard of it. */
@@ -157,17 +152,17 @@ bool members_full(const struct cluster *cluster)
 	return full > 0 && full >= voters - voters / 2;
 }
 
-/* The voter that is there, has room on its disk, and has most of the log; 0 when there is none. */
-static uint64_t find_heir(struct cluster *cluster)
+/* It is there, has room on its disk, could lead, and has most of the log. */
+uint64_t members_heir(const struct cluster *cluster)
 {
 	const struct machine_members *members = &cluster->machine.members;
 	uint64_t heir = 0, most = 0;
 	for (size_t i = 0; i < members->count; i++) {
 		const struct service_member *member = &members->members[i];
-		const struct peer *peer = peer_find(cluster, member->id, false);
+		const struct peer *peer = peer_known(cluster, member->id);
 		uint64_t match = core_match(cluster->core, member->id);
 		if (member->role == SERVICE_VOTER && peer != NULL && !peer->full && peer_heard(cluster, member->id) &&
-		    match >= most) {
+		    peer->alive.condition != SERVICE_DISK_HUNG && match >= most) {
 			heir = member->id;
 			most = match;
 		}
@@ -177,7 +172,7 @@ static uint64_t find_heir(struct cluster *cluster)
 
 void members_hand_over(struct cluster *cluster)
 {
-	uint64_t heir = find_heir(cluster);
+	uint64_t heir = members_heir(cluster);
 	/* What keeps it from being done now may not the next time. */
 	if (heir != 0)
 		core_transfer(cluster->core, cluster_now(cluster), heir);
@@ -221,7 +216,7 @@ static int propose(struct cluster *cluster, const struct machine_members *member
  * could neither be elected nor let others be. */
 static int step_aside(struct cluster *cluster)
 {
-	uint64_t heir = find_heir(cluster);
+	uint64_t heir = members_heir(cluster);
 	int rc = heir == 0 ? -EBUSY : core_transfer(cluster->core, cluster_now(cluster), heir);
 	return rc == 0 || rc == -EBUSY ? -EHOSTUNREACH : rc;
 }

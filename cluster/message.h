@@ -113,6 +113,12 @@ struct message_alive {
 	/* What the sender knows of the receiver: its latest start; as leader, the last entry that is durable there. */
 	uint64_t your_start, your_match;
 	uint64_t time_ns; /* the sender's time of day, in ns since 1970; 0: it does not tell */
+	/* What progress.h goes by; all 0 from version 0.2.0 and before. */
+	uint32_t condition; /* an enum service_condition */
+	uint64_t disk_ms;   /* that its last write took, or that the one under way has taken, if that is longer */
+	bool saves_vote;    /* it cannot answer until its vote is durable; disk_ms is of that */
+	bool deaf;          /* it does not hear the receiver */
+	uint32_t voters;    /* how many it wants when it leads */
 };
 
 struct message {

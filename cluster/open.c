@@ -1,3 +1,4 @@
+#include "cluster/birth.h"
 #include "cluster/configuration.h"
 #include "cluster/state.h"
 
@@ -294,6 +295,7 @@ int open_founded(struct cluster *cluster, struct clog_error *err)
 	int rc = vote_save(&cluster->vote, cluster->host->disk, cluster->data, err);
 	if (rc == 0)
 		rc = found(cluster, err);
+	cluster->writer.saved = cluster->vote;
 	return rc == 0 ? open_machine(cluster, err) : rc;
 }
 
@@ -347,11 +349,14 @@ static int copy_addresses(struct cluster *cluster, const struct cluster_options 
 static int open_parts(struct cluster *cluster, const struct cluster_options *options, struct clog_error *err)
 {
 	char path[PATH_MAX];
+	bool copied = false;
 	int rc = lock_folder(cluster, err);
 	if (rc == 0)
 		rc = sync_names(cluster, err);
 	if (rc == 0)
 		rc = open_identity(cluster, options, err);
+	if (rc == 0)
+		rc = birth_check(cluster->host->disk, cluster->data, &copied, err);
 	if (rc == 0)
 		rc = path_of(path, cluster, "log", err);
 	if (rc != 0)
@@ -371,7 +376,7 @@ static int open_parts(struct cluster *cluster, const struct cluster_options *opt
 		rc = cluster->seed_count > 0 ? begin_empty(cluster, err) : found(cluster, err);
 	if (rc == 0)
 		rc = open_machine(cluster, err);
-	return rc == 0 ? probation_open(cluster, err) : rc;
+	return rc == 0 ? probation_open(cluster, copied, err) : rc;
 }
 
 int cluster_open(struct cluster **cluster, const struct cluster_options *options, struct cluster_host *host,

@@ -86,14 +86,35 @@ struct peer *peer_find(struct cluster *cluster, uint64_t id, bool add)
 	return peer;
 }
 
-bool peer_heard(const struct cluster *cluster, uint64_t id)
+const struct peer *peer_known(const struct cluster *cluster, uint64_t id)
 {
-	uint64_t now_ms = cluster_now(cluster);
 	for (size_t i = 0; i < cluster->peer_count; i++)
 		if (cluster->peers[i].id == id)
-			return cluster->peers[i].heard_ms != 0 &&
-			       now_ms - cluster->peers[i].heard_ms < (uint64_t)2 * cluster->election_ms;
-	return false;
+			return &cluster->peers[i];
+	return NULL;
+}
+
+bool peer_heard(const struct cluster *cluster, uint64_t id)
+{
+	const struct peer *peer = peer_known(cluster, id);
+	return peer != NULL && peer->heard_ms != 0 &&
+	       cluster_now(cluster) - peer->heard_ms < (uint64_t)2 * cluster->election_ms;
+}
+
+void peer_keep_answer(struct cluster *cluster, uint64_t id, const struct message_result *result)
+{
+	struct peer *peer = peer_find(cluster, id, false);
+	if (peer != NULL)
+		peer->answers[peer->answer_count++ % PEER_ANSWERS_MAX] = *result;
+}
+
+const struct message_result *peer_kept_answer(const struct cluster *cluster, uint64_t id, uint64_t number)
+{
+	const struct peer *peer = peer_known(cluster, id);
+	for (size_t i = 0; peer != NULL && number != 0 && i < PEER_ANSWERS_MAX; i++)
+		if (peer->answers[i].number == number)
+			return &peer->answers[i];
+	return NULL;
 }
 
 void peers_finish(struct cluster *cluster)
@@ -109,6 +130,8 @@ void peers_finish(struct cluster *cluster)
 
 void peer_send_now(struct cluster *cluster, uint64_t id, const char *address, struct message *message)
 {
+	if (cluster->twin.shut_out || (message->type != MESSAGE_ALIVE && !writer_vote_saved(cluster)))
+		return;
 	message->from = cluster->identity.id;
 	message->cluster = cluster->machine.cluster;
 	message->level = CATALOG_LEVEL;
@@ -257,6 +280,8 @@ static bool send_first(struct cluster *cluster, struct peer *peer)
 
 void peer_pump(struct cluster *cluster, struct peer *peer)
 {
+	if (!writer_vote_saved(cluster))
+		return;
 	while (peer->first != NULL && peer->load == NULL && !cluster_drains(cluster))
 		if (!send_first(cluster, peer))
 			break;

@@ -12,6 +12,7 @@ struct cluster;
 #define PEERS_MAX 32u                 /* whom a member talks to; a stranger past it goes first */
 #define OUTGOING_MAX 256u             /* messages that wait for one peer; past it they are dropped */
 #define OUTGOING_SIZE_MAX (64u << 20) /* and bytes of data in them */
+#define PEER_ANSWERS_MAX 64u          /* answers that are given again if their question is repeated */
 
 #define FLOW_WINDOW_SIZE (16u << 20) /* bytes of the log sent to a member that it has not on disk, as far as is known */
 #define FLOW_PIECES_MAX 64u          /* pieces in them that are told apart */
@@ -64,6 +65,8 @@ struct peer {
 	bool lost;                      /* it was told that it cannot be reached */
 	uint64_t dropped, told_ms;      /* messages of it that cannot be true, and when that was last told */
 	struct message_alive alive;     /* what it last told of itself */
+	uint64_t alive_start;           /* its start when it did */
+	struct message_alive told;      /* what it was last sent of this member */
 	uint64_t clock_ns;              /* its time of day less this member's now_ms; 0: not known */
 	struct outgoing *first, **last; /* what waits to be sent, in order */
 	size_t outgoing_count, outgoing_size;
@@ -71,15 +74,20 @@ struct peer {
 	unsigned char *bytes;   /* for frames that go together */
 	size_t bytes_size;
 	struct flow flow;
+	struct message_result answers[PEER_ANSWERS_MAX]; /* a ring: the last ones to its commands */
+	unsigned answer_count;
 };
 
 /* ---- peer.c ---- */
 
 /* The peer with that id; made if there is none and add is true; else NULL. NULL also for this member's own id. */
 struct peer *peer_find(struct cluster *cluster, uint64_t id, bool add);
+/* The same without adding, to look at. */
+const struct peer *peer_known(const struct cluster *cluster, uint64_t id);
 /* Sends to a member; fills in who from and in what order. Copies data. Drops what there is no room for. */
 void peer_send(struct cluster *cluster, uint64_t id, const struct message *message);
-/* Sends it at once, before all that waits. Changes who it is from, and its number. */
+/* Sends it at once, before all that waits. Changes who it is from, and its number. While the vote is not durable only
+ * a MESSAGE_ALIVE goes out, and anything else is lost. */
 void peer_send_now(struct cluster *cluster, uint64_t id, const char *address, struct message *message);
 /* Where it is, as far as the members tell; else empty. */
 const char *peer_address(const struct cluster *cluster, uint64_t id);
@@ -92,6 +100,9 @@ void peer_pump(struct cluster *cluster, struct peer *peer);
 /* A read that a peer waited for is back. True if it was one of these. */
 bool peer_load_done(struct cluster *cluster, struct log_read *read);
 bool peer_heard(const struct cluster *cluster, uint64_t id);
+/* Remembers an answer to a member's command; and gives it back by its number, or NULL once PEER_ANSWERS_MAX have followed. */
+void peer_keep_answer(struct cluster *cluster, uint64_t id, const struct message_result *result);
+const struct message_result *peer_kept_answer(const struct cluster *cluster, uint64_t id, uint64_t number);
 void peers_finish(struct cluster *cluster);
 
 /* ---- piece.c ---- */

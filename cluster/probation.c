@@ -1,6 +1,5 @@
 #include "cluster/state.h"
 
-#include "cluster/birth.h"
 #include "observe/observe.h"
 
 #include <errno.h>
@@ -33,43 +32,31 @@ static bool votes_alone(const struct cluster *cluster)
 	return self;
 }
 
-int probation_open(struct cluster *cluster, struct clog_error *err)
+int probation_open(struct cluster *cluster, bool copied, struct clog_error *err)
 {
-	struct log_disk *disk = cluster->host->disk;
 	struct vote *vote = &cluster->vote;
-	bool copied;
-	int rc = birth_check(disk, cluster->data, &copied, err);
-	if (rc != 0)
-		return rc;
 	if (MUTANT(PROBATION_FORGOTTEN))
 		vote->probation = false;
-	if (copied && vote->has_log && !MUTANT(NO_PROBATION)) {
-		tell(cluster, "the data folder is a copy, and may be an old one");
-		vote->cell.generation += PROBATION_STARTS;
-		vote->probation = true;
-		rc = vote_save(vote, disk, cluster->data, err);
-	}
-	/* Last: what a crash keeps from being noted is found out again. */
-	return rc == 0 ? birth_note(disk, cluster->data, err) : rc;
+	if (!copied || !vote->has_log || MUTANT(NO_PROBATION))
+		return 0;
+	tell(cluster, "the data folder is a copy, and may be an old one");
+	vote->cell.generation += PROBATION_STARTS;
+	vote->probation = true;
+	return vote_save(vote, cluster->host->disk, cluster->data, err);
 }
 
 /* It was started when others knew more of it than it does: what it was about is over. */
 static void begin(struct cluster *cluster, uint64_t start)
 {
 	struct vote *vote = &cluster->vote;
-	struct clog_error err;
 	if (start > vote->cell.generation)
 		vote->cell.generation = start;
 	vote->probation = true;
 	cluster->probation = (struct probation){0};
-	int rc = vote_save(vote, cluster->host->disk, cluster->data, &err);
-	if (rc != 0) {
-		cluster_fail(cluster, rc, err.text);
-		return;
-	}
-	cluster->start = vote->cell.generation;
+	/* The generation that the writer is about to save. */
+	cluster->start = vote->cell.generation + LOG_CELL_SAVE_GENERATIONS;
 	cluster->number = cluster->start << 32;
-	rc = core_raise(cluster->core, cluster_now(cluster), core_term(cluster->core) + 2);
+	const int rc = core_raise(cluster->core, cluster_now(cluster), core_term(cluster->core) + 2);
 	cluster_check(cluster, rc, "Raft cannot go on");
 }
 
@@ -79,7 +66,7 @@ void probation_told(struct cluster *cluster, const struct message *alive)
 	bool later = told->your_start > cluster->start && told->your_start <= STARTS_MAX;
 	/* While this member has a leader's term, or an earlier one, nothing that the leader knows it to have is ever cut. */
 	bool longer = alive->term >= core_term(cluster->core) && told->your_match > log_durable(cluster->log) &&
-	              !core_installing(cluster->core) && !cluster->write_out;
+	              !core_installing(cluster->core) && !writer_busy(cluster);
 	if ((!later && !longer) || (probation_on(cluster) && !later) || votes_alone(cluster) || MUTANT(NO_PROBATION))
 		return;
 	if (!probation_on(cluster))
@@ -188,7 +175,6 @@ void probation_leads(struct cluster *cluster)
 
 void probation_look(struct cluster *cluster)
 {
-	struct clog_error err;
 	uint64_t after = cluster->probation.after;
 	if (!probation_on(cluster))
 		return;
@@ -201,9 +187,5 @@ void probation_look(struct cluster *cluster)
 		return;
 	cluster->vote.probation = false;
 	cluster->probation = (struct probation){0};
-	int rc = vote_save(&cluster->vote, cluster->host->disk, cluster->data, &err);
-	if (rc != 0)
-		cluster_fail(cluster, rc, err.text);
-	else
-		observe_event(OBSERVE_INFO, "probation_over", OBSERVE_TEXT("name", cluster->identity.name));
+	observe_event(OBSERVE_INFO, "probation_over", OBSERVE_TEXT("name", cluster->identity.name));
 }

@@ -53,8 +53,8 @@ struct ballot {
 
 /* ---- probation.c ---- */
 
-/* Begins it if the data folder is a copy. After the log was opened, before the member starts. Blocks. */
-int probation_open(struct cluster *cluster, struct clog_error *err);
+/* Begins it if the data folder is a copy (birth.h). After the log was opened, before the member starts. Blocks. */
+int probation_open(struct cluster *cluster, bool copied, struct clog_error *err);
 bool probation_on(const struct cluster *cluster);
 /* Another member has told what it knows of this one: it may be more than this one knows itself. */
 void probation_told(struct cluster *cluster, const struct message *alive);

@@ -352,6 +352,11 @@ int core_raise(struct core *core, uint64_t now_ms, uint64_t term)
 	return core->ops->vote(core->arg, raft->current_term, raft->voted_for);
 }
 
+int core_resign(struct core *core, uint64_t now_ms)
+{
+	return step_down(core, now_ms, core_term(core) + 1);
+}
+
 int core_timeout(struct core *core, uint64_t now_ms)
 {
 	struct raft_event event = {.type = RAFT_TIMEOUT};

@@ -16,7 +16,7 @@ struct message;
 
 /* What the core decides. Called inside of the core_* calls, in this order. Errors are final for the member. */
 struct core_ops {
-	/* Term and vote must be durable on return. */
+	/* Term and vote must be durable before anything that follows is written or sent. */
 	int (*vote)(void *arg, uint64_t term, uint64_t vote);
 	/* These frames, of those that were received or submitted, are the entries from the first one's on. If the log
 	 * has that one, it is cut there first. -EPROTO for a received one that cannot be: it is not in the log then. */
@@ -107,6 +107,8 @@ uint64_t core_base(const struct core *core);
 void core_defer(struct core *core, uint64_t now_ms);
 /* Lives in that term from now on, or in a later one, as a follower that has not voted in it. */
 int core_raise(struct core *core, uint64_t now_ms, uint64_t term);
+/* Leader only: becomes a follower in the next term. */
+int core_resign(struct core *core, uint64_t now_ms);
 /* Whether a base is being installed. */
 bool core_installing(const struct core *core);
 /* Whether the configuration in force is committed. */

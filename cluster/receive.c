@@ -236,7 +236,8 @@ static void receive_raft(struct cluster *cluster, const struct message *message,
 		flow_result(cluster, peer, message);
 	}
 	/* Who must not stand for election does not either when it is asked to. */
-	if (message->type == MESSAGE_TIMEOUT_NOW && (mend_wanted(cluster) || cluster_detached(cluster)))
+	if (message->type == MESSAGE_TIMEOUT_NOW &&
+	    (mend_wanted(cluster) || cluster_detached(cluster) || cluster->progress.hung))
 		return;
 	if (!probation_hears(cluster, message))
 		return;
@@ -245,6 +246,7 @@ static void receive_raft(struct cluster *cluster, const struct message *message,
 		receive_held(cluster);
 	} else if (message->type == MESSAGE_APPEND && !behind) {
 		receive_append(cluster, message);
+		progress_heard(cluster, peer, message);
 	} else if (message->type == MESSAGE_VOTE_RESULT) {
 		ballot_take(cluster, message);
 	} else if (message->type != MESSAGE_APPEND) {
@@ -325,7 +327,7 @@ static void dispatch(struct cluster *cluster, const struct message *message, str
 		join_removed(cluster, message);
 		break;
 	case MESSAGE_ALIVE:
-		peer->alive = message->alive;
+		progress_heard(cluster, peer, message);
 		probation_told(cluster, message);
 		twin_told(cluster, message->data, message->size);
 		clock_heard(cluster, peer);
@@ -335,7 +337,7 @@ static void dispatch(struct cluster *cluster, const struct message *message, str
 
 void cluster_receive(struct cluster *cluster, const struct message *message)
 {
-	if (!cluster->started || cluster_drains(cluster) || cluster->failure != 0 ||
+	if (!cluster->started || cluster_drains(cluster) || cluster->failure != 0 || cluster->twin.shut_out ||
 	    message->from == cluster->identity.id)
 		return;
 	if (is_alien(cluster, message)) {

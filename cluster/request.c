@@ -1,6 +1,6 @@
 /* What is asked of the leader besides appends: the end of the log, control commands, changes of the members. A member
  * keeps its users' commands until they are answered, and asks the leader, and the next leader, again: all but handing
- * leadership over may be done twice without harm. */
+ * leadership over may be done twice without harm. A command keeps its number, by which one leader carries it out only once. */
 #include "cluster/state.h"
 
 #include <errno.h>
@@ -64,9 +64,10 @@ static bool decide_command(struct cluster *cluster, const struct message_result 
 {
 	for (struct service_command **at = &cluster->commands; *at != NULL; at = &(*at)->next) {
 		struct service_command *command = *at;
-		if (command->number != result->number || !command->sent)
+		if (command->number != result->number || command->number == 0 || command->entry != 0)
 			continue;
 		if (result->entry > cluster->applied.entry && !cluster_detached(cluster)) {
+			command->sent = true;
 			command->entry = result->entry;
 			command->status = result->status;
 			command->value = result->value;
@@ -157,6 +158,7 @@ void request_send_result(struct cluster *cluster, uint64_t member, const struct 
 
 void request_answer(struct cluster *cluster, uint64_t origin, const struct message_result *result)
 {
+	peer_keep_answer(cluster, origin, result);
 	if (origin == 0)
 		request_result(cluster, result);
 	else
@@ -267,7 +269,11 @@ static void take(struct cluster *cluster, uint64_t origin, const struct message 
 
 void request_receive(struct cluster *cluster, const struct message *message)
 {
-	if (cluster_ready(cluster) && !cluster->stopping)
+	/* A question that has crossed its answer, or whose answer was lost, gets the same one. */
+	const struct message_result *known = peer_kept_answer(cluster, message->from, message->request.number);
+	if (known != NULL)
+		request_send_result(cluster, message->from, known, NULL, 0);
+	else if (cluster_ready(cluster) && !cluster->stopping)
 		take(cluster, message->from, message);
 }
 
@@ -376,7 +382,7 @@ static void send_commands(struct cluster *cluster)
 	unsigned char code[CONTROL_SIZE_MAX];
 	struct message message;
 	bool here = cluster_ready(cluster);
-	if (!here && (cluster->leader == 0 || cluster->leader == cluster->identity.id))
+	if (!here && (cluster->leader == 0 || cluster->leader == cluster->identity.id || !writer_vote_saved(cluster)))
 		return;
 	for (struct service_command *command = cluster->commands; command != NULL; command = command->next) {
 		if (command->sent)
@@ -384,7 +390,8 @@ static void send_commands(struct cluster *cluster)
 		command->sent = true;
 		command->again = cluster_now(cluster) + command->wait;
 		command->wait = (uint64_t)2 * cluster->election_ms;
-		command->number = ++cluster->number;
+		if (command->number == 0)
+			command->number = ++cluster->number;
 		make_message(cluster, command, &message, code);
 		if (!here) {
 			peer_send(cluster, cluster->leader, &message);

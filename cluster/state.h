@@ -13,6 +13,7 @@
  *   members.c    who is in the cluster, and with what role
  *   bootstrap.c  how members that start together found the cluster
  *   join.c       how this member comes in, and goes
+ *   writer.c     the thread that writes       progress.c   who makes progress, and who steps aside
  *   probation.c  what a member whose memory went back in time may do
  *   retain.c     trimming what is past the limit       reads.c   reads
  *   clock.c, clock_others.c   the time of day
@@ -33,9 +34,12 @@
 #include "cluster/mutant.h"
 #include "cluster/peers.h"
 #include "cluster/probation.h"
+#include "cluster/progress.h"
 #include "cluster/raft.h"
 #include "cluster/retain.h"
 #include "cluster/shim.h"
+#include "cluster/twin.h"
+#include "cluster/writer.h"
 #include "error/error.h"
 #include "log/log.h"
 #include "service/service.h"
@@ -112,11 +116,6 @@ struct mend {
 	uint64_t suspect; /* an entry that could not be read: its segment is to be looked through; 0: none */
 	bool out;         /* the job is */
 	const struct log_job *job;
-};
-
-struct twin_seen {
-	uint64_t heard_ms, told_ms;
-	char address[SERVICE_ADDRESS_SIZE];
 };
 
 struct presence {
@@ -209,7 +208,9 @@ struct cluster {
 	struct record_read *waiting_reads; /* for what is committed of the log that the member had when it started: */
 	struct log_tail opened;            /* that log's end; lower once that is cut off */
 	unsigned reads_out; /* with the host */
-	bool write_out, chore_out;
+	bool chore_out;
+	struct writer writer;
+	struct progress progress;
 	struct chores chores;
 	uint64_t woken_at; /* what the host was last asked for, 0 for nothing */
 	uint64_t idle_at;  /* when the durable mark is due, 0 when it is not */
@@ -375,6 +376,8 @@ size_t member_index(const struct cluster *cluster, uint64_t id);
 /* As leader: asked to join, or to change a member. Gives what request_promise wants, or an error. */
 int member_join(struct cluster *cluster, const struct message *message, uint64_t *entry);
 int member_change(struct cluster *cluster, uint64_t id, enum message_change change, uint64_t *entry);
+/* As leader: the voter that is best able to take over; 0 when there is none. */
+uint64_t members_heir(const struct cluster *cluster);
 /* As leader whose own disk is full: hands over to a voter whose disk is not, if there is one. */
 void members_hand_over(struct cluster *cluster);
 /* Whether a majority of the voters has no room on its disk. */
@@ -414,15 +417,6 @@ void join_pointed(struct cluster *cluster, const struct message *message);
 void join_removed(struct cluster *cluster, const struct message *message);
 /* Refuses what is asked of a removed member, and tells why. */
 int join_refuse(struct cluster *cluster);
-/* Tells the others that it is here, and how far it is. */
-void join_tell_alive(struct cluster *cluster);
-
-/* ---- twin.c ---- */
-
-/* Another process listens there, and is or would be connected to others as this member. */
-void twin_told(struct cluster *cluster, const char *address, size_t size);
-/* Where it listens; empty when none was heard of lately. */
-const char *twin_address(const struct cluster *cluster);
 
 /* ---- presence.c ---- */
 

@@ -167,6 +167,11 @@ static void on_tick(uv_timer_t *timer)
 	uint64_t now_ms = transport_now(transport);
 	if (transport->accept_again)
 		guests_accept((uv_stream_t *)&transport->listener, 0);
+	if (transport->withdrawn) {
+		links_close(transport);
+		guests_close(transport);
+		return;
+	}
 	listen_tick(transport, now_ms);
 	links_tick(transport, now_ms);
 	guests_tick(transport, now_ms);
@@ -181,6 +186,11 @@ static void on_tick(uv_timer_t *timer)
 }
 
 /* ---- Its life ---- */
+
+void transport_withdraw(struct transport *transport)
+{
+	transport->withdrawn = true;
+}
 
 static void finish_closing(struct transport *transport)
 {

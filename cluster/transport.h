@@ -81,6 +81,9 @@ const char *transport_twin(const struct transport *transport, uint64_t member);
 void transport_send(struct transport *transport, uint64_t member, const char *address, const struct message *message);
 enum cluster_way transport_way(struct transport *transport, uint64_t member, const char *address);
 
+/* Closes all connections soon, and makes or keeps none from then on. May be called from ops. */
+void transport_withdraw(struct transport *transport);
+
 /* Takes the certificates from their files anew, for connections to come; the ones there are stay. What is wrong with
  * them is told by an event, and the old ones are kept. */
 void transport_reload(struct transport *transport);

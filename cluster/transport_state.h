@@ -83,6 +83,7 @@ struct transport {
 	bool advertised;                   /* the address was given apart */
 	bool nameless;                     /* nobody knows the name to listen at yet; */
 	uint64_t listen_ms;                /* when to ask for it again */
+	bool withdrawn;
 	bool accept_again; /* there was no memory for one that came */
 	uv_timer_t timer;
 	struct link *links;

@@ -1,5 +1,3 @@
-/* Another process that would be this member, too, since it runs on a copy of the data folder. Others keep it out, or this one,
- * and say so (greet.c). */
 #include "cluster/state.h"
 
 #include "observe/observe.h"
@@ -8,6 +6,11 @@
 
 #define TWIN_MS 5000u        /* after which it is taken to be gone */
 #define TWIN_AGAIN_MS 60000u /* after which it is told of again */
+
+static bool is_recent(const struct cluster *cluster, uint64_t at_ms)
+{
+	return at_ms != 0 && cluster_now(cluster) - at_ms < TWIN_MS;
+}
 
 void twin_told(struct cluster *cluster, const char *address, size_t size)
 {
@@ -29,8 +32,24 @@ void twin_told(struct cluster *cluster, const char *address, size_t size)
 	              OBSERVE_TEXT("address", twin->address));
 }
 
+void twin_refused(struct cluster *cluster, const char *address)
+{
+	struct twin_seen *twin = &cluster->twin;
+	const uint64_t now_ms = cluster_now(cluster);
+	twin_told(cluster, address, strlen(address));
+	if (!is_recent(cluster, twin->refused_ms))
+		twin->first_refused_ms = now_ms;
+	twin->refused_ms = now_ms;
+	const bool copy = probation_on(cluster) && strcmp(address, cluster_address(cluster)) != 0;
+	if (twin->shut_out || (!copy && now_ms - twin->first_refused_ms < TWIN_OUTLIVED_MS))
+		return;
+	twin->shut_out = true;
+	observe_event(OBSERVE_ERROR, "duplicate_shut_out", OBSERVE_TEXT("name", cluster->identity.name),
+	              OBSERVE_TEXT("address", twin->address));
+}
+
 const char *twin_address(const struct cluster *cluster)
 {
 	const struct twin_seen *twin = &cluster->twin;
-	return twin->heard_ms != 0 && cluster_now(cluster) - twin->heard_ms < TWIN_MS ? twin->address : "";
+	return twin->shut_out || is_recent(cluster, twin->heard_ms) ? twin->address : "";
 }

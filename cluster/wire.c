@@ -276,7 +276,12 @@ static void fill_body(const struct message *message, Peer__Header *header, union
 		                            message->alive.candidate,
 		                            message->alive.your_start,
 		                            message->alive.your_match,
-		                            message->alive.time_ns};
+		                            message->alive.time_ns,
+		                            message->alive.condition,
+		                            message->alive.disk_ms,
+		                            message->alive.saves_vote,
+		                            message->alive.deaf,
+		                            message->alive.voters};
 		header->alive = &body->alive;
 		break;
 	default:
@@ -386,9 +391,11 @@ static int take_body(const Peer__Header *header, struct message *message)
 		                                        header->fetch->count};
 		return 0;
 	case PEER__HEADER__BODY_ALIVE:
-		message->alive = (struct message_alive){header->alive->match, header->alive->candidate,
-		                                        header->alive->your_start, header->alive->your_match,
-		                                        header->alive->time_ns};
+		message->alive = (struct message_alive){
+			header->alive->match,      header->alive->candidate,  header->alive->your_start,
+			header->alive->your_match, header->alive->time_ns,    header->alive->condition,
+			header->alive->disk_ms,    header->alive->saves_vote, header->alive->deaf,
+			header->alive->voters};
 		return 0;
 	default:
 		take_raft_body(header, message);

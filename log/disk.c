@@ -99,7 +99,11 @@ static int disk_size(struct log_disk *disk, int handle, uint64_t *size)
 
 static int disk_rename(struct log_disk *disk, const char *from, const char *to)
 {
-	return rename(from, to) == 0 ? 0 : -errno;
+	if (rename(from, to) != 0)
+		return -errno;
+	/* See struct log_stamps. */
+	utimensat(AT_FDCWD, to, NULL, AT_SYMLINK_NOFOLLOW);
+	return 0;
 }
 
 static int disk_remove(struct log_disk *disk, const char *path)
@@ -174,15 +178,26 @@ static int disk_largest(struct log_disk *disk, uint64_t *size)
 	return 0;
 }
 
-/* Inode numbers would do as well where they outlive a remount; not every overlay or network filesystem's do. */
-static int disk_birth(struct log_disk *disk, int handle, uint64_t *birth)
+static uint64_t ns_of(const struct statx *stat, unsigned bit, const struct statx_timestamp *time)
+{
+	return (stat->stx_mask & bit) != 0 ? (uint64_t)time->tv_sec * 1000000000u + time->tv_nsec : 0;
+}
+
+/* Inode numbers would tell a copy as well where they outlive a remount; not every overlay or network filesystem's do. */
+static int disk_stamps(struct log_disk *disk, const char *path, struct log_stamps *stamps)
 {
 	struct statx stat;
-	if (statx(handle, "", AT_EMPTY_PATH, STATX_BTIME, &stat) != 0)
+	if (statx(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, STATX_BTIME | STATX_MTIME | STATX_CTIME, &stat) != 0)
 		return -errno;
-	bool kept = (stat.stx_mask & STATX_BTIME) != 0;
-	*birth = kept ? (uint64_t)stat.stx_btime.tv_sec * 1000000000u + stat.stx_btime.tv_nsec : 0;
+	*stamps = (struct log_stamps){.born_ns = ns_of(&stat, STATX_BTIME, &stat.stx_btime),
+	                              .written_ns = ns_of(&stat, STATX_MTIME, &stat.stx_mtime),
+	                              .changed_ns = ns_of(&stat, STATX_CTIME, &stat.stx_ctime)};
 	return 0;
+}
+
+static int disk_make_link(struct log_disk *disk, const char *target, const char *path)
+{
+	return symlink(target, path) == 0 ? 0 : -errno;
 }
 
 static void *disk_map(struct log_disk *disk, int handle, size_t size)
@@ -243,7 +258,8 @@ struct log_disk *log_disk_posix(void)
 		.lock = disk_lock,
 		.space = disk_space,
 		.largest = disk_largest,
-		.birth = disk_birth,
+		.stamps = disk_stamps,
+		.make_link = disk_make_link,
 		.map = disk_map,
 		.unmap = disk_unmap,
 		.gather = disk_gather,

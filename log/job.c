@@ -225,7 +225,7 @@ void log_chore_retry(struct log *log)
 
 bool log_job_writes(const struct log_job *job)
 {
-	return job->kind == JOB_WRITE || job->kind == JOB_TRUNCATE || job->kind == JOB_INSTALL;
+	return job->kind == JOB_WRITE || job->kind == JOB_TRUNCATE || job->kind == JOB_INSTALL || job->kind == JOB_CELL;
 }
 
 void log_job_run(struct log_job *job)
@@ -234,7 +234,7 @@ void log_job_run(struct log_job *job)
 		[JOB_WRITE] = job_run_write,     [JOB_TRUNCATE] = job_run_truncate, [JOB_PREPARE] = job_run_prepare,
 		[JOB_SEAL] = job_run_seal,       [JOB_TRIM] = job_run_trim,         [JOB_VERIFY] = job_run_verify,
 		[JOB_INSTALL] = job_run_install, [JOB_MEND] = job_run_mend,         [JOB_ARCHIVE] = job_run_archive,
-		[JOB_SWEEP] = job_run_sweep};
+		[JOB_SWEEP] = job_run_sweep,     [JOB_CELL] = job_run_cell};
 	run[job->kind](job);
 }
 
@@ -330,6 +330,12 @@ int log_job_end(struct log *log, struct log_job *job, struct clog_error *err)
 		clog_error_set(err, code, "%s", job->error.text);
 	job_destroy(job);
 	return code;
+}
+
+void log_job_cancel(struct log *log, struct log_job *job)
+{
+	clog_error_set(&job->error, -ECANCELED, "%s: a change was given up", log->path);
+	log_job_end(log, job, NULL);
 }
 
 int log_sync(struct log *log, struct clog_error *err)

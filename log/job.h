@@ -16,6 +16,7 @@ enum job_kind {
 	JOB_MEND,
 	JOB_ARCHIVE,
 	JOB_SWEEP,
+	JOB_CELL, /* belongs to no log; has cell, and in data the value and the file's name */
 };
 
 /* Bytes to write at a position of a store. */
@@ -129,6 +130,7 @@ int job_run_install(struct log_job *job);
 int job_run_mend(struct log_job *job);
 int job_run_archive(struct log_job *job);
 int job_run_sweep(struct log_job *job);
+int job_run_cell(struct log_job *job);
 
 /* The ends of those that are not in job.c. */
 void job_end_truncate(struct log *log, struct log_job *job);

@@ -16,13 +16,13 @@
 #ifndef CLOG_LOG_LOG_H
 #define CLOG_LOG_LOG_H
 
+#include "log/disk.h"
+
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
-#include <sys/types.h>
 
 struct clog_error;
-struct iovec;
 
 /* ---- Limits -------------------------------------------------------------------------------------------------- */
 
@@ -38,86 +38,6 @@ struct iovec;
 /* Descriptors that a log uses at most, besides two for each read under way: the stores above, the one that is written, and
  * the files and folders of one job of each kind. */
 #define LOG_FILES_MAX (LOG_STORES_OPEN_MAX + 16u)
-
-/* ---- Disk ---------------------------------------------------------------------------------------------------- */
-
-/* The files under a log. log_disk_posix() is the operating system's; tests bring disks in memory that crash and fail.
- * Paths are absolute or relative to the working folder; handles are small numbers from 0. Each call returns 0 (or what
- * it says) or a negative errno. Any thread may call, each handle's writes come from one thread at a time. */
-struct log_disk {
-	/* Returns a handle. flags: O_RDONLY or O_RDWR, with O_CREAT, O_EXCL as in open(2). */
-	int (*open)(struct log_disk *disk, const char *path, int flags);
-	void (*close)(struct log_disk *disk, int handle);
-	/* Reads up to size bytes; fewer only at the end of the file or, with !wait, where the rest is not in memory;
-	 * with !wait and nothing of it in memory -EAGAIN. Returns the count. */
-	ssize_t (*read)(struct log_disk *disk, int handle, void *data, size_t size, uint64_t position, bool wait);
-	/* Writes all of size bytes, or fails. */
-	int (*write)(struct log_disk *disk, int handle, const void *data, size_t size, uint64_t position);
-	/* Returns when the file's data, and what is needed to read it, is on stable storage. */
-	int (*sync)(struct log_disk *disk, int handle);
-	/* Gives the file's size in bytes. */
-	int (*size)(struct log_disk *disk, int handle, uint64_t *size);
-	int (*rename)(struct log_disk *disk, const char *from, const char *to);
-	int (*remove)(struct log_disk *disk, const char *path);
-	/* Makes the folder unless it is there. */
-	int (*make_folder)(struct log_disk *disk, const char *path);
-	/* Makes the folder's names durable. */
-	int (*sync_folder)(struct log_disk *disk, const char *path);
-	/* Calls cb with each name in the folder but "." and "..", in no order, until cb returns non-zero, which is then
-	 * returned. */
-	int (*list)(struct log_disk *disk, const char *path, int (*cb)(const char *name, void *arg), void *arg);
-	/* Takes the file's exclusive lock until close; -EBUSY when another has it. */
-	int (*lock)(struct log_disk *disk, int handle);
-	/* Gives the bytes that can still be written in the folder. NULL: it never fills. */
-	int (*space)(struct log_disk *disk, const char *path, uint64_t *size);
-	/* Gives the bytes that a file may have for this process. NULL: any number. */
-	int (*largest)(struct log_disk *disk, uint64_t *size);
-	/* Gives a number that tells the file from every copy of it, for as long as it exists: when it was made. 0 where
-	 * the filesystem does not keep that. NULL: none does. */
-	int (*birth)(struct log_disk *disk, int handle, uint64_t *birth);
-	/* Maps the file's first size bytes, for gather alone; NULL on failure. A disk has all three calls or none. */
-	void *(*map)(struct log_disk *disk, int handle, size_t size);
-	void (*unmap)(struct log_disk *disk, void *map, size_t size);
-	/* Copies ascending pieces of one map, size bytes in all. False unless they are all in memory and readable. */
-	bool (*gather)(struct log_disk *disk, void *data, size_t size, const struct iovec *pieces, size_t count);
-};
-
-/* The operating system's files. It is static and never freed. */
-struct log_disk *log_disk_posix(void);
-
-/* ---- Cells: small values that are replaced whole ------------------------------------------------------------- */
-
-/* A cell holds one value of at most LOG_CELL_VALUE_SIZE_MAX bytes in two checksummed slots of a file, written in
- * turn: a torn write leaves the value before it. The durable mark of a store is a cell; so are a member's term and
- * vote, and its identity. */
-#define LOG_CELL_SLOT_SIZE 512u
-#define LOG_CELL_SIZE (2 * LOG_CELL_SLOT_SIZE)
-#define LOG_CELL_VALUE_SIZE_MAX 472u
-
-struct log_cell {
-	uint64_t generation; /* of the value last read or written; 0 before the first */
-};
-
-/* Reads the newer valid slot of the cell at the position: the value, which must be size bytes. Returns -ENODATA when
- * both slots are zeros, -EBADMSG when neither is valid, or the disk's error. */
-int log_cell_read(struct log_cell *cell, struct log_disk *disk, int handle, uint64_t position, void *value,
-                  size_t size);
-/* Writes the value over the older slot; it is durable after the file's next sync. */
-int log_cell_write(struct log_cell *cell, struct log_disk *disk, int handle, uint64_t position, const void *value,
-                   size_t size);
-
-/* Reads the value of the cell file at path (a file of one cell), and makes it durable by writing it again: its writer may
- * have died before its sync, or of it. -ENOENT when there is none; other errors as above. */
-int log_cell_load(struct log_disk *disk, const char *path, struct log_cell *cell, void *value, size_t size,
-                  struct clog_error *err);
-/* The same, but writes nothing: the value may not be durable, and nothing may rely on it. */
-int log_cell_peek(struct log_disk *disk, const char *path, struct log_cell *cell, void *value, size_t size,
-                  struct clog_error *err);
-/* Makes the value durable in the cell file at path in folder: creates it under another name and renames it when the
- * cell is new (generation 0), else writes the older slot and syncs. A failure is final: nothing may rely on either
- * value. */
-int log_cell_save(struct log_disk *disk, const char *folder, const char *path, struct log_cell *cell, const void *value,
-                  size_t size, struct clog_error *err);
 
 /* ---- Frames -------------------------------------------------------------------------------------------------- */
 
@@ -274,7 +194,8 @@ void log_chore_retry(struct log *log);
  * the disk is full (-ENOSPC, -EDQUOT), files may not be so large (-EFBIG), or too many are open (-EMFILE, -ENFILE). That
  * is no failure: the frames wait in memory until log_chore_retry, and log_room says -ENOSPC. */
 int log_waits(const struct log *log, struct clog_error *err);
-/* True for a job of log_write_begin, log_truncate_begin or log_install_begin: it belongs on the thread that writes. */
+/* True for a job of log_write_begin, log_truncate_begin, log_install_begin or log_cell_begin: it belongs on the thread that
+ * writes. */
 bool log_job_writes(const struct log_job *job);
 /* Does the job's work. Blocks; any thread. */
 void log_job_run(struct log_job *job);
@@ -283,6 +204,8 @@ void log_job_run(struct log_job *job);
  * job's error, with its sentence in err. Of a job that writes, and of a chore that deletes what was trimmed, it is
  * final (see the top); of other chores it is not: the log works on without. */
 int log_job_end(struct log *log, struct log_job *job, struct clog_error *err);
+/* Ends a job of log_truncate_begin or log_install_begin that has not run, as one that failed with -ECANCELED. */
+void log_job_cancel(struct log *log, struct log_job *job);
 /* Writes and syncs all that was appended, in the calling thread: begin, run and end until nothing is left. -EBUSY while a
  * job that writes is out; other errors as those of log_job_end and log_waits. */
 int log_sync(struct log *log, struct clog_error *err);

@@ -40,13 +40,14 @@ static bool same_state(const struct service_state *a, const struct service_state
 	       a->settings_entry == b->settings_entry && a->failure == b->failure &&
 	       a->clock_ahead_s == b->clock_ahead_s && a->settled == b->settled && a->probation == b->probation &&
 	       has_duplicate(a) == has_duplicate(b) && a->full == b->full && a->whole_parts == b->whole_parts &&
-	       a->certificate_until_s == b->certificate_until_s && a->cluster == b->cluster;
+	       a->certificate_until_s == b->certificate_until_s && a->cluster == b->cluster &&
+	       a->condition == b->condition;
 }
 
 static bool same_member(const struct service_member *a, const struct service_member *b)
 {
 	return a->id == b->id && strcmp(a->name, b->name) == 0 && strcmp(a->address, b->address) == 0 &&
-	       a->role == b->role && a->pinned == b->pinned && a->state == b->state;
+	       a->role == b->role && a->pinned == b->pinned && a->state == b->state && a->condition == b->condition;
 }
 
 /* Looks whether the members have changed. */
@@ -96,6 +97,7 @@ static void put_members(struct call *call, Clog__V1__State *told, Clog__V1__Memb
 			members[i].pinned = from->pinned;
 			members[i].match = from->match;
 			members[i].lag = from->lag;
+			members[i].condition = from->condition;
 		}
 		places[i] = &members[i];
 	}
@@ -126,6 +128,7 @@ static void put_state(const struct service_state *state, Clog__V1__State *told)
 	told->probation = state->probation;
 	told->duplicate = (char *)(state->duplicate != NULL ? state->duplicate : "");
 	told->full = state->full;
+	told->condition = state->condition;
 	told->whole_parts = state->whole_parts;
 	told->certificate_until_s = state->certificate_until_s;
 }

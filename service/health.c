@@ -7,6 +7,37 @@
 #include <string.h>
 #include <time.h>
 
+#define SPARING_VOTERS 3u /* so many can do without one */
+
+/* What a condition means at the member itself, and how other members put it. */
+static const struct {
+	const char *name;
+	bool ready;
+	const char *own, *other;
+} conditions[SERVICE_CONDITIONS] = {
+	[SERVICE_WELL] = {"ok", true, "ok", ""},
+	[SERVICE_CATCHING_UP] = {"catching_up", false, "this member is copying entries from the leader: appends here wait",
+	                         "is catching up"},
+	[SERVICE_JOINING] = {"catching_up", true, "this member does not vote yet", "has joined, and does not vote yet"},
+	[SERVICE_STALLED] = {"stalled", false, "this member has entries to apply, and makes no progress: appends here wait",
+	                     "makes no progress"},
+	[SERVICE_DISK_HUNG] = {"stalled", false, "a write to this member's disk does not return: appends here wait",
+	                       "has a disk that hangs"},
+	[SERVICE_CUT_OFF] = {"stalled", false, "the leader does not hear this member: appends here wait",
+	                     "does not hear this member or the leader, or the leader does not hear it"},
+	[SERVICE_DISK_FULL] = {"full", true, "a disk is full, here or at a majority: appends may be refused until there is room",
+	                       "has a full disk"},
+	[SERVICE_ON_PROBATION] = {"probation", true,
+	                          "the data folder is a copy, and may be an old one: this member does not count towards a "
+	                          "majority until a leader has brought it up to date",
+	                          "is on probation"},
+	[SERVICE_DAMAGED] = {"damaged", true, "this member has damage on its disk that is not repaired yet",
+	                     "has damage that is not repaired yet"},
+	[SERVICE_DISABLED] = {"damaged", false, "damage on this member's disk hides where the logs end: appends are refused",
+	                      "has damage that is not repaired yet"},
+	[SERVICE_SILENT] = {"stalled", false, "this member does not say how it is", "has not said how it is yet"},
+};
+
 __attribute__((format(printf, 3, 4))) static void say(struct service_health *health, const char *name,
                                                       const char *format, ...)
 {
@@ -15,6 +46,11 @@ __attribute__((format(printf, 3, 4))) static void say(struct service_health *hea
 	health->name = name;
 	vsnprintf(health->text, sizeof health->text, format, args);
 	va_end(args);
+}
+
+static void say_condition(struct service_health *health, enum service_condition condition)
+{
+	say(health, conditions[condition].name, "%s", conditions[condition].own);
 }
 
 static void say_clock(struct service_health *health, int64_t ahead_s)
@@ -46,6 +82,19 @@ static void say_away(struct service_health *health, const struct service_state *
 		    state->away, there - majority + 1, there == majority ? "is" : "are");
 }
 
+/* A standby matters only while the voters are too few without it. */
+static void find_weak(struct service *service, const struct service_member *members, size_t count)
+{
+	service->weak_condition = SERVICE_WELL;
+	for (size_t i = 0; i < count && service->weak_condition == SERVICE_WELL; i++) {
+		if (members[i].role == SERVICE_VOTER ||
+		    (members[i].condition == SERVICE_JOINING && service->voters < SPARING_VOTERS)) {
+			service->weak_condition = members[i].condition;
+			memcpy(service->weak, members[i].name, sizeof service->weak);
+		}
+	}
+}
+
 void service_tell_members(struct service *service)
 {
 	struct service_member members[SERVICE_MEMBERS_MAX];
@@ -66,11 +115,18 @@ void service_tell_members(struct service *service)
 			size += (size_t)snprintf(service->away + size, left, "%s%s", size > 0 ? ", " : "",
 			                         members[i].name);
 	}
+	find_weak(service, members, told < SERVICE_MEMBERS_MAX ? told : SERVICE_MEMBERS_MAX);
+}
+
+enum service_condition service_condition_of(uint32_t number)
+{
+	return number < SERVICE_CONDITIONS ? (enum service_condition)number : SERVICE_STALLED;
 }
 
 void service_health(const struct service_state *state, struct service_health *health)
 {
-	health->ready = state->failure == 0 && !state->removed && state->leader != 0;
+	health->ready = state->failure == 0 && !state->removed && state->leader != 0 &&
+	                conditions[state->condition].ready;
 	if (state->failure != 0)
 		say(health, "failed", "appends are refused here since a failure: %s", strerror(-state->failure));
 	else if (state->removed)
@@ -79,18 +135,21 @@ void service_health(const struct service_state *state, struct service_health *he
 		say(health, "duplicate",
 		    "another clogd runs as this member, at %s, on a copy of its data folder: stop one of them",
 		    state->duplicate);
+	else if (state->condition == SERVICE_DISK_HUNG || state->condition == SERVICE_DISABLED)
+		say_condition(health, state->condition);
 	else if (state->probation)
-		say(health, "probation",
-		    "the data folder is a copy, and may be an old one: this member does not count towards a majority "
-		    "until "
-		    "a leader has brought it up to date");
+		say_condition(health, SERVICE_ON_PROBATION);
 	else if (state->leader == 0)
 		say(health, "no_leader", "there is no leader: appends wait for one");
 	else if (state->full)
-		say(health, "full",
-		    "a disk is full, here or at a majority: appends may be refused until there is room");
+		say_condition(health, SERVICE_DISK_FULL);
+	else if (state->condition != SERVICE_WELL)
+		say_condition(health, state->condition);
 	else if (state->voters_away > 0)
 		say_away(health, state);
+	else if (state->weak_condition != SERVICE_WELL)
+		say(health, "voter_behind", "the member %s %s: do not stop another one", state->weak,
+		    conditions[state->weak_condition].other);
 	else if (state->clock_ahead_s != 0)
 		say_clock(health, state->clock_ahead_s);
 	else if (state->certificate_until_s != 0)

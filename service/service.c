@@ -263,6 +263,8 @@ void service_state(struct service *service, struct service_state *state)
 		state->certificate_until_s = service->certificate_until_s;
 	state->voters = service->voters;
 	state->voters_away = service->voters_away;
+	state->weak = service->weak;
+	state->weak_condition = service->weak_condition;
 	state->away = service->away;
 }
 

@@ -9,6 +9,7 @@
 #ifndef CLOG_SERVICE_SERVICE_H
 #define CLOG_SERVICE_SERVICE_H
 
+#include "service/health.h"
 #include "trace/trace.h"
 
 #include <stdbool.h>
@@ -22,7 +23,6 @@ struct clog_error;
 #define SERVICE_READ_SIZE_MAX (1u << 20)   /* bytes of the stream in one read */
 #define SERVICE_NAME_SIZE 64               /* bytes of a member's or cluster's name, its NUL included */
 #define SERVICE_ADDRESS_SIZE 264           /* bytes of HOST:PORT, its NUL included */
-#define SERVICE_HEALTH_SIZE 512u           /* bytes of a sentence about a member's health, its NUL included */
 #define SERVICE_MEMBERS_MAX 16             /* members of a cluster, whatever their role */
 #define SERVICE_AWAY_SIZE 256u             /* bytes of the names of voters that cannot be reached, the NUL included */
 
@@ -260,16 +260,12 @@ struct service_state {
 	 * Borrowed until the loop goes on; NULL: nobody has told of members. */
 	unsigned voters, voters_away;
 	const char *away;
+	enum service_condition condition; /* this member's */
+	/* Another member, by its name, because of whose condition no further one may be stopped; borrowed likewise. */
+	const char *weak;
+	enum service_condition weak_condition; /* SERVICE_WELL: there is none */
 };
 void service_state(struct service *service, struct service_state *state);
-
-/* What a state means: all who tell or judge a member's health ask this. */
-struct service_health {
-	const char *name; /* static: "ok", or a word for the worst that is wrong, as docs/http.md lists them */
-	bool ready;       /* appends can be sent to the member */
-	char text[SERVICE_HEALTH_SIZE]; /* "ok", or a sentence that says what is wrong */
-};
-void service_health(const struct service_state *state, struct service_health *health);
 
 /* What a member is to the cluster: it votes; it has the log and does not vote; it has neither. */
 enum service_role { SERVICE_VOTER, SERVICE_STANDBY, SERVICE_SPARE };
@@ -283,6 +279,7 @@ struct service_member {
 	enum service_role role;
 	bool pinned; /* the role was given by hand: the leader does not change it */
 	enum service_member_state state;
+	enum service_condition condition; /* as it has told the member that lists it, which lists itself as well */
 	uint64_t match;     /* the last entry known to be durable there */
 	uint64_t lag;       /* entries that it is behind the leader's last; of one that cannot be reached 1 at least */
 	uint64_t silent_ms; /* since it was last heard, 1 at least; 0: not known, or it is the one that tells */
@@ -469,6 +466,8 @@ struct service {
 	uint64_t certificate_until_s;
 	unsigned voters, voters_away;
 	char away[SERVICE_AWAY_SIZE];
+	char weak[SERVICE_NAME_SIZE];
+	enum service_condition weak_condition;
 };
 
 /* From now on service_state gives this certificate_until_s. */

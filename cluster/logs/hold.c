@@ -202,7 +202,8 @@ void hold_advance(struct cluster *cluster)
 	for (struct hold_claim *claim = holds->first; claim != NULL; claim = claim->next)
 		tell(cluster, claim, now_ms);
 	holds->due = false;
-	if (holds->out || holds->paused || cluster->stopped || cluster->failure != 0)
+	/* A member that gets no records lets its leases lapse, so that a process elsewhere can take over. */
+	if (holds->out || holds->paused || cluster->stopped || cluster->failure != 0 || !progress_keeps_up(cluster))
 		return;
 	const size_t count = gather(cluster, now_ms);
 	if (count == 0)

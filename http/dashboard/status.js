@@ -2,7 +2,7 @@
 const heard = new Map();  // when the page last saw a member reachable, by its name
 
 // Words of a health that is a warning: appends work.
-const FAIR = ['voter_unreachable', 'clock_far', 'certificate'];
+const FAIR = ['voter_unreachable', 'voter_behind', 'clock_far', 'certificate'];
 
 // The word for the state, its kind, and a sentence. While a voter is away, a member that is fine is not enough.
 function judge(status, members) {

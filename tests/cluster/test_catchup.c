@@ -307,10 +307,16 @@ static void a_cut_waits_until_the_log_is_at_rest(void **state)
 	several_settle(&several);
 	several_append(&several, 1, "instead");
 	several_isolate(&several, 0, false);
-	several_pass(&several, 1000);
 	struct cluster *old = several_cluster(&several, 0);
+	/* It cannot answer in a term that its disk does not have. */
+	const size_t leader = cluster_leads(several_cluster(&several, 1)) ? 1 : 2;
+	const struct message answer = {.type = MESSAGE_APPEND_RESULT,
+	                               .term = core_term(several_cluster(&several, leader)->core),
+	                               .append_result = {.last_entry = log_durable(old->log)}};
+	several_forge(&several, 0, leader, &answer);
+	several_pass(&several, 1000);
 	assert_int_equal(old->held.message.type, MESSAGE_APPEND);
-	assert_true(old->write_out);
+	assert_true(writer_busy(old));
 	several_append(&several, 2, "and more");
 	several.stalled[0] = false;
 	assert_int_equal(several_answer(&several, &sent), 0);

@@ -271,8 +271,8 @@ static void the_answer_to_a_wish_for_a_session_may_be_lost(void **state)
 	several_lose(&several, 0, MESSAGE_RESULT, 1);
 	assert_int_equal(several_append(&several, 1, "x"), 0);
 	assert_int_equal(several.lost_count, 0);
-	/* The first one was opened too, and is never used. */
-	assert_int_equal(several_cluster(&several, 0)->machine.session_count, 2);
+	/* The repeated wish got the first one's answer. */
+	assert_int_equal(several_cluster(&several, 0)->machine.session_count, 1);
 }
 
 static void a_member_alone_needs_no_session(void **state)

@@ -163,9 +163,9 @@ static int faulty_space(struct log_disk *door, const char *path, uint64_t *size)
 	return inner->space == NULL ? 0 : inner->space(inner, path, size);
 }
 
-static int faulty_birth(struct log_disk *door, int handle, uint64_t *birth)
+static int faulty_stamps(struct log_disk *door, const char *path, struct log_stamps *stamps)
 {
-	return inner_of(door)->birth(inner_of(door), handle, birth);
+	return inner_of(door)->stamps(inner_of(door), path, stamps);
 }
 
 struct faulty_disk *faulty_disk_create(struct log_disk *inner)
@@ -184,7 +184,7 @@ struct faulty_disk *faulty_disk_create(struct log_disk *inner)
 		.list = faulty_list,
 		.lock = faulty_lock,
 		.space = faulty_space,
-		.birth = faulty_birth,
+		.stamps = faulty_stamps,
 	};
 	struct faulty_disk *disk = calloc(1, sizeof *disk);
 

@@ -213,14 +213,14 @@ static int memory_size(struct log_disk *door, int handle, uint64_t *size)
 	return memory_end(disk, 0);
 }
 
-static int memory_birth(struct log_disk *door, int handle, uint64_t *birth)
+static int memory_stamps(struct log_disk *door, const char *path, struct log_stamps *stamps)
 {
 	struct memory_disk *disk = memory_look(door);
-	struct memory_handle *open = handle_of(disk, handle);
+	const struct memory_name *name = memory_names_find(&disk->names, path);
 
-	if (open == NULL)
-		return memory_end(disk, -EBADF);
-	*birth = disk->files[open->file]->birth;
+	if (name == NULL || name->file == MEMORY_FOLDER)
+		return memory_end(disk, -ENOENT);
+	*stamps = (struct log_stamps){.born_ns = disk->files[name->file]->birth + 1};
 	return memory_end(disk, 0);
 }
 
@@ -255,7 +255,7 @@ struct memory_disk *memory_disk_create(void)
 		.list = memory_list,
 		.lock = memory_lock,
 		.space = memory_space,
-		.birth = memory_birth,
+		.stamps = memory_stamps,
 	};
 	struct memory_disk *disk = memory_allocate(NULL, sizeof *disk);
 

@@ -58,12 +58,9 @@ static void bytes_are_read_as_they_were_written(void **state)
 
 static uint64_t birth_of(const char *path)
 {
-	uint64_t birth;
-	int handle = disk->open(disk, path, O_RDWR);
-	assert_true(handle >= 0);
-	assert_int_equal(disk->birth(disk, handle, &birth), 0);
-	disk->close(disk, handle);
-	return birth;
+	struct log_stamps stamps;
+	assert_int_equal(disk->stamps(disk, path, &stamps), 0);
+	return stamps.born_ns;
 }
 
 /* Where the filesystem does not keep when a file was made, all are 0. */

@@ -15,7 +15,7 @@
 
 /* The functions below which the event loop still waits for the disk. They must have external linkage. */
 static const char *const callers[] = {
-	"vote_save", /* term and vote are durable before any other effect of a step */
+	"open_founded",
 	"entries_machine_at", "entries_load_machine", "validate_frames",    "clock_of_record",
 	"command_trim",       "entries_replay",       "log_truncate_begin", "place_recall",
 	"peer_pump",          "mend_receive",         "entries_trim",

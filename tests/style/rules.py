@@ -29,7 +29,8 @@ ROOMS = {
     "tests": None,
 }
 # Public headers that continue another one.
-SECOND_DOORS = {"log/views.h": "log/log.h", "service/readers.h": "service/service.h"}
+SECOND_DOORS = {"log/disk.h": "log/log.h", "log/views.h": "log/log.h", "service/health.h": "service/service.h",
+                "service/readers.h": "service/service.h"}
 OUTSIDE = {"lib", "cmd", "bench", "docs", "tests"}  # no room includes these
 MAY_INCLUDE_RAFT = {"cluster/raft_core.h"}
 GENERATED = re.compile(r"proto/\w+\.pb-c\.h")  # proto/ has no door: what it gives is made from its .proto files
@@ -83,7 +84,7 @@ def _room_include(path, target):
     """Why the file may not include the header of a room, or None."""
     room, other = room_of(path), room_of(target)
     if other == room:
-        if is_door(path) and SECOND_DOORS.get(path) != target:
+        if is_door(path) and not is_door(target):
             return f"a door includes no private header of its room, and {target} is one"
         return None
     if room == "tests":

@@ -1,0 +1,256 @@
+#include "cluster/state.h"
+
+#include "observe/observe.h"
+
+#include <string.h>
+
+static uint64_t larger(uint64_t a, uint64_t b)
+{
+	return a > b ? a : b;
+}
+
+/* ---- Disks ---- */
+
+static uint64_t own_disk_ms(const struct cluster *cluster)
+{
+	return larger(cluster->writer.took_ms, writer_waited_ms(cluster));
+}
+
+/* The time in which a majority of the voters writes, by what they have said; UINT64_MAX if no majority is heard. */
+static uint64_t majority_disk_ms(const struct cluster *cluster)
+{
+	const struct machine_members *members = &cluster->machine.members;
+	uint64_t times[SERVICE_MEMBERS_MAX] = {UINT64_MAX};
+	size_t count = 0;
+	for (size_t i = 0; i < members->count; i++) {
+		const uint64_t id = members->members[i].id;
+		if (members->members[i].role != SERVICE_VOTER)
+			continue;
+		const struct peer *peer = peer_known(cluster, id);
+		const bool counts = peer_heard(cluster, id) && peer->alive.condition != SERVICE_ON_PROBATION;
+		const uint64_t ms = id == cluster->identity.id ? own_disk_ms(cluster)
+		                    : counts                   ? peer->alive.disk_ms
+		                                               : UINT64_MAX;
+		size_t at = count++;
+		for (; at > 0 && times[at - 1] > ms; at--)
+			times[at] = times[at - 1];
+		times[at] = ms;
+	}
+	return times[count / 2];
+}
+
+static bool is_outpaced(const struct cluster *cluster, uint64_t waited_ms)
+{
+	return waited_ms > (uint64_t)PROGRESS_STALL * cluster->election_ms &&
+	       waited_ms / PROGRESS_SLOWER > majority_disk_ms(cluster);
+}
+
+/* So many election timeouts, or longer where writes take long; never longer than an append waits. */
+static uint64_t patience_ms(const struct cluster *cluster, unsigned elections, uint64_t disk_ms)
+{
+	const uint64_t slow_ms = disk_ms < cluster->deadline_ms / PROGRESS_SLOWER ? PROGRESS_SLOWER * disk_ms
+	                                                                          : cluster->deadline_ms;
+	return larger((uint64_t)elections * cluster->election_ms, slow_ms);
+}
+
+bool progress_defers_election(const struct cluster *cluster)
+{
+	const struct machine_members *members = &cluster->machine.members;
+	if (!writer_vote_saved(cluster) || (writer_busy(cluster) && writer_waited_ms(cluster) >= CHECK_MS))
+		return true;
+	for (size_t i = 0; i < members->count; i++) {
+		const struct service_member *member = &members->members[i];
+		if (member->role != SERVICE_VOTER || !peer_heard(cluster, member->id))
+			continue;
+		const struct message_alive *alive = &peer_known(cluster, member->id)->alive;
+		if (alive->saves_vote && !is_outpaced(cluster, alive->disk_ms))
+			return true;
+	}
+	return false;
+}
+
+/* ---- Entries ---- */
+
+/* What an earlier leader had may be cut. */
+static void follow_leader(struct cluster *cluster)
+{
+	struct progress *progress = &cluster->progress;
+	if (progress->term == core_term(cluster->core) && progress->leader == core_leader(cluster->core))
+		return;
+	progress->term = core_term(cluster->core);
+	progress->leader = core_leader(cluster->core);
+	progress->target = progress->goal = 0;
+}
+
+void progress_heard(struct cluster *cluster, struct peer *peer, const struct message *message)
+{
+	struct progress *progress = &cluster->progress;
+	const bool alive = message->type == MESSAGE_ALIVE;
+	if (alive) {
+		peer->alive = message->alive;
+		peer->alive_start = message->start;
+		service_tell_members(&cluster->service);
+	}
+	/* The commit in an append with entries ends with these. */
+	if (!alive && message->append.count > 0)
+		return;
+	follow_leader(cluster);
+	if (message->from == progress->leader && message->term == progress->term)
+		progress->target = larger(progress->target, alive ? message->alive.match : message->append.commit);
+}
+
+/* Whether what the leader had at some moment was applied soon after. */
+static void measure_lag(struct cluster *cluster, uint64_t now_ms, uint64_t limit_ms)
+{
+	struct progress *progress = &cluster->progress;
+	if (progress->goal != 0 && now_ms - progress->goal_ms > limit_ms)
+		progress->caught_up = false;
+	else if (progress->goal != 0 && cluster->applied.entry >= progress->goal)
+		progress->caught_up = true;
+	if (cluster->applied.entry >= progress->target || cluster_leads(cluster))
+		progress->caught_up = true;
+	if (cluster->applied.entry < progress->goal)
+		return;
+	progress->goal = cluster->applied.entry < progress->target ? progress->target : 0;
+	progress->goal_ms = now_ms;
+}
+
+void progress_measure(struct cluster *cluster)
+{
+	struct progress *progress = &cluster->progress;
+	const uint64_t now_ms = cluster_now(cluster), took_ms = cluster->writer.took_ms;
+	const uint64_t waited_ms = writer_waited_ms(cluster), majority_ms = majority_disk_ms(cluster);
+	const uint64_t disk_ms = majority_ms == UINT64_MAX || cluster_alone(cluster) ? took_ms
+	                                                                             : larger(took_ms, majority_ms);
+	struct log_archive_stat archive;
+	follow_leader(cluster);
+	if (cluster_leads(cluster))
+		progress->target = cluster->machine.entry;
+	if (progress->target != 0)
+		measure_lag(cluster, now_ms, patience_ms(cluster, PROGRESS_BEHIND, disk_ms));
+	/* A member that is far behind fetches packs before it applies anything. */
+	log_archive_stat(cluster->log, &archive);
+	const uint64_t work = cluster->applied.entry + (progress->caught_up ? 0 : archive.bytes);
+	if (work != progress->work || cluster->applied.entry >= progress->target)
+		progress->moved_ms = now_ms;
+	progress->work = work;
+	progress->stalled = now_ms - progress->moved_ms > patience_ms(cluster, PROGRESS_STALL, disk_ms);
+	progress->hung = writer_busy(cluster) &&
+	                 (waited_ms > patience_ms(cluster, PROGRESS_STALL, took_ms) || is_outpaced(cluster, waited_ms));
+}
+
+bool progress_keeps_up(const struct cluster *cluster)
+{
+	const struct progress *progress = &cluster->progress;
+	return !progress->hung && !progress->stalled && (progress->caught_up || cluster_leads(cluster));
+}
+
+/* ---- Conditions ---- */
+
+static size_t count_voters(const struct machine_members *members)
+{
+	size_t voters = 0;
+	for (size_t i = 0; i < members->count; i++)
+		voters += members->members[i].role == SERVICE_VOTER;
+	return voters;
+}
+
+/* Whether the leader is going to make the member a voter. */
+static bool awaits_promotion(const struct cluster *cluster, const struct service_member *member)
+{
+	const struct peer *leader = peer_known(cluster, cluster->leader);
+	const uint32_t wanted = leader != NULL && leader->alive.voters != 0 ? leader->alive.voters : cluster->voters;
+	return member->role == SERVICE_STANDBY && !member->pinned && count_voters(&cluster->machine.members) < wanted;
+}
+
+enum service_condition progress_condition(const struct cluster *cluster)
+{
+	const struct machine_members *members = &cluster->machine.members;
+	const struct peer *leader = peer_known(cluster, cluster->leader);
+	const size_t self = member_index(cluster, cluster->identity.id);
+	if (!cluster->started || cluster_detached(cluster))
+		return SERVICE_WELL;
+	if (cluster->progress.hung)
+		return SERVICE_DISK_HUNG;
+	if (mend_refuses_appends(cluster))
+		return SERVICE_DISABLED;
+	if (probation_on(cluster))
+		return SERVICE_ON_PROBATION;
+	if (cluster->leader == 0 || (leader != NULL && leader->alive.deaf))
+		return SERVICE_CUT_OFF;
+	if (cluster->progress.stalled)
+		return SERVICE_STALLED;
+	if (!progress_keeps_up(cluster) || self == members->count)
+		return SERVICE_CATCHING_UP;
+	if (awaits_promotion(cluster, &members->members[self]))
+		return SERVICE_JOINING;
+	if (cluster->full && !cluster_leads(cluster))
+		return SERVICE_DISK_FULL;
+	return mend_damaged(cluster) ? SERVICE_DAMAGED : SERVICE_WELL;
+}
+
+enum service_condition progress_condition_of(const struct cluster *cluster, const struct service_member *member,
+                                             const struct peer *peer)
+{
+	if (awaits_promotion(cluster, member))
+		return SERVICE_JOINING;
+	if (peer == NULL || peer->alive_start != peer->order.start || peer->heard_ms == 0)
+		return SERVICE_SILENT;
+	if (peer->alive.condition != SERVICE_WELL)
+		return service_condition_of(peer->alive.condition);
+	return peer->alive.deaf ? SERVICE_CUT_OFF : SERVICE_WELL;
+}
+
+/* ---- Telling and acting ---- */
+
+static bool is_news(const struct message_alive *told, const struct message_alive *now)
+{
+	return told->condition != now->condition || told->saves_vote != now->saves_vote || told->deaf != now->deaf ||
+	       told->your_start != now->your_start;
+}
+
+/* It passes what waits for the vote, and so has the term that is durable. */
+static void tell_alive(struct cluster *cluster, bool all)
+{
+	const struct machine_members *members = &cluster->machine.members;
+	const bool saves = !writer_vote_saved(cluster) && writer_waited_ms(cluster) >= CHECK_MS;
+	struct message message = {.type = MESSAGE_ALIVE,
+	                          .term = cluster->writer.saved.term,
+	                          .alive = {.match = log_durable(cluster->log),
+	                                    .candidate = core_role(cluster->core) == CORE_CANDIDATE,
+	                                    .time_ns = cluster->host->time_ns(cluster->host),
+	                                    .condition = progress_condition(cluster),
+	                                    .disk_ms = saves ? writer_waited_ms(cluster) : own_disk_ms(cluster),
+	                                    .saves_vote = saves,
+	                                    .voters = cluster->voters}};
+	if (cluster->writer.saved.cell.generation < cluster->start)
+		return;
+	for (size_t i = 0; i < members->count; i++) {
+		const uint64_t id = members->members[i].id;
+		struct peer *peer = peer_find(cluster, id, true);
+		if (peer == NULL)
+			continue;
+		message.alive.your_start = peer->order.start;
+		message.alive.your_match = core_match(cluster->core, id);
+		message.alive.deaf = !presence_has(cluster, peer);
+		if (!all && !is_news(&peer->told, &message.alive))
+			continue;
+		peer->told = message.alive;
+		message.data = cluster->host->twin == NULL ? NULL : cluster->host->twin(cluster->host, id);
+		message.size = message.data == NULL ? 0 : strlen(message.data);
+		peer_send_now(cluster, id, peer_address(cluster, id), &message);
+	}
+}
+
+void progress_look(struct cluster *cluster, bool all)
+{
+	const uint64_t waited_ms = writer_waited_ms(cluster);
+	progress_measure(cluster);
+	if (cluster_leads(cluster) && is_outpaced(cluster, waited_ms) && members_heir(cluster) != 0) {
+		observe_event(OBSERVE_WARNING, "leader_resigns", OBSERVE_NUMBER("term", cluster->term),
+		              OBSERVE_NUMBER("waited_ms", waited_ms));
+		cluster_check(cluster, core_resign(cluster->core, cluster_now(cluster)), "Raft cannot go on");
+	}
+	if (cluster->failure == 0 && !cluster_drains(cluster))
+		tell_alive(cluster, all);
+}

@@ -1,0 +1,144 @@
+#include "cluster/state.h"
+
+#include "observe/observe.h"
+
+#include <errno.h>
+
+bool writer_busy(const struct cluster *cluster)
+{
+	return cluster->writer.job != NULL;
+}
+
+bool writer_vote_saved(const struct cluster *cluster)
+{
+	const struct vote *vote = &cluster->vote, *saved = &cluster->writer.saved;
+	return MUTANT(VOTE_NOT_SAVED) || (saved->term == vote->term && saved->vote == vote->vote &&
+	                                  saved->has_log == vote->has_log && saved->cell.generation >= cluster->start);
+}
+
+uint64_t writer_waited_ms(const struct cluster *cluster)
+{
+	return cluster->writer.since_ms == 0 ? 0 : cluster_now(cluster) - cluster->writer.since_ms;
+}
+
+/* ---- Beginning ---- */
+
+static void give(struct cluster *cluster, struct log_job *job)
+{
+	struct writer *writer = &cluster->writer;
+	writer->job = job;
+	if (writer->since_ms == 0)
+		writer->since_ms = cluster_now(cluster);
+	cluster->host->run_write(cluster->host, job);
+}
+
+/* True if the vote has to be saved before anything else is written. */
+static bool save_vote(struct cluster *cluster)
+{
+	struct writer *writer = &cluster->writer;
+	struct log_job *job;
+	if (writer_vote_saved(cluster) && writer->saved.probation == cluster->vote.probation)
+		return false;
+	if (vote_save_begin(&cluster->vote, cluster->host->disk, cluster->data, &job) != 0) {
+		cluster_fail(cluster, -ENOMEM, "there is no memory to save the vote");
+		return true;
+	}
+	writer->saving = cluster->vote;
+	writer->job_saves_vote = true;
+	give(cluster, job);
+	return true;
+}
+
+void writer_start(struct cluster *cluster, bool idle)
+{
+	struct log_job *job;
+	/* A message that waits for the log to be idle goes before more entries. */
+	if (writer_busy(cluster) || save_vote(cluster) || cluster->held.message.type != 0)
+		return;
+	const int rc = log_write_begin(cluster->log, idle, &job);
+	if (rc == -ENOMEM)
+		cluster->host->wake_soon(cluster->host);
+	else if (rc != 0)
+		cluster_fail(cluster, rc, "the log cannot be written");
+	if (rc != 0 || job == NULL)
+		return;
+	give(cluster, job);
+	if (cluster_leads(cluster) ? MUTANT(LEADER_COUNTS_EARLY) : MUTANT(FOLLOWER_ANSWERS_EARLY))
+		core_persisted(cluster->core, cluster_now(cluster), cluster->machine.entry);
+}
+
+void writer_run(struct cluster *cluster, struct log_job *job)
+{
+	/* A log with entries of a later term than the vote's would not open. */
+	if (cluster->failure == 0 && !save_vote(cluster))
+		give(cluster, job);
+	else if (writer_busy(cluster))
+		cluster->writer.next = job;
+	else
+		log_job_cancel(cluster->log, job);
+}
+
+/* ---- Ending ---- */
+
+static void end_wait(struct cluster *cluster)
+{
+	cluster->writer.took_ms = writer_waited_ms(cluster);
+	cluster->writer.since_ms = 0;
+}
+
+static void vote_done(struct cluster *cluster, struct log_job *job)
+{
+	struct writer *writer = &cluster->writer;
+	struct log_job *next = writer->next;
+	struct clog_error err;
+	writer->job_saves_vote = false;
+	writer->next = NULL;
+	end_wait(cluster);
+	const int rc = log_cell_end(job, &err);
+	if (rc != 0)
+		cluster_fail(cluster, rc, err.text);
+	else
+		writer->saved = writer->saving;
+	if (next != NULL)
+		writer_run(cluster, next);
+	if (cluster->failure != 0)
+		return;
+	/* The election's time begins now that the others can hear of the vote. */
+	if (!cluster_leads(cluster) && writer->took_ms >= cluster->heartbeat_ms)
+		core_defer(cluster->core, cluster_now(cluster));
+	for (size_t i = 0; i < cluster->peer_count; i++)
+		peer_pump(cluster, &cluster->peers[i]);
+}
+
+static void log_done(struct cluster *cluster, struct log_job *job)
+{
+	struct clog_error err;
+	const uint64_t durable = log_durable(cluster->log), now_ms = cluster_now(cluster);
+	int rc = log_job_end(cluster->log, job, &err);
+	if (rc != 0) {
+		cluster_fail(cluster, rc, err.text);
+		return;
+	}
+	if (log_waits(cluster->log, NULL) == 0)
+		end_wait(cluster);
+	/* Before the first answer that speaks of entries here: a member that has none later has lost them. */
+	cluster->vote.has_log = cluster->vote.has_log || log_durable(cluster->log) > 0;
+	observe_add(OBSERVE_ROUNDS, 1);
+	append_written(cluster);
+	if (cluster->failure != 0)
+		return;
+	rc = core_installing(cluster->core) ? core_installed(cluster->core, now_ms)
+	                                    : core_persisted(cluster->core, now_ms, log_durable(cluster->log));
+	/* A round that made nothing durable was the mark's own. */
+	if (cluster_check(cluster, rc, "Raft cannot go on") == 0 && log_durable(cluster->log) > durable)
+		cluster->idle_at = now_ms + CLUSTER_IDLE_MS;
+}
+
+void writer_done(struct cluster *cluster, struct log_job *job)
+{
+	cluster->writer.job = NULL;
+	if (cluster->writer.job_saves_vote)
+		vote_done(cluster, job);
+	else
+		log_done(cluster, job);
+}
