@@ -1,4 +1,4 @@
-"""Guards that look at the calling process hold for callers of any user, also when clogd is not root (CLOG_TEST_UNIT)."""
+"""Guards that look at the calling process hold for all users, also when clogd is not root (CLOG_TEST_UNIT)."""
 
 import errno
 import os
@@ -81,8 +81,8 @@ class Guards(CallersTest):
                 self.run_program([*user, "bash", "-c", f"ulimit -f 1; printf %3000s >> mnt/{name}"], status=1)
                 self.assertIn("File too large", self.complaint)
             self.run_program([*user, "bash", "-c", "ulimit -f 1; printf %1023s >> mnt/append"])
-            self.run_program([*user, "bash", "-c", "printf %1024s >> mnt/append; ulimit -f 1; printf %3000s >> mnt/append"],
-                             status=1)
+            lowers_it = "printf %1024s >> mnt/append; ulimit -f 1; printf %3000s >> mnt/append"
+            self.run_program([*user, "bash", "-c", lowers_it], status=1)
         self.assert_log([b" " * 1023, b" " * 1024] * 2)
 
 
@@ -92,7 +92,7 @@ class Hidden(CallersTest):
 
     def test_what_depends_on_the_process_is_refused_or_reported(self):
         write(self.member.path("acl"), OLD)
-        subprocess.run(["mount", "-t", "proc", "-o", f"hidepid=2,gid={STRANGER}", "proc", "/proc"], check=True, timeout=20)
+        self.shell(f"mount -t proc -o hidepid=2,gid={STRANGER} proc /proc")
         self.addCleanup(subprocess.run, ["umount", "-l", "/proc"], check=True, timeout=20)
         self.assertEqual(outcome(write, self.member.path("acl"), NEW), errno.EPERM)
         self.assertEqual(outcome(os.unlink, self.member.path("acl")), errno.EPERM)

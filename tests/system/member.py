@@ -98,7 +98,7 @@ class Member:
 
     def as_unit(self, command):
         """Makes the command run as the unit's user, and gives that user the member's files."""
-        unit_user.give(self.folder, self.mount)
+        unit_user.give(self.folder, *(path for option, path in zip(command, command[1:]) if option == "--mount"))
         if "--tls" in command and os.path.isdir(certificates := command[command.index("--tls") + 1]):
             os.chmod(os.path.dirname(certificates), 0o755)
             unit_user.give(certificates)

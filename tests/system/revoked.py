@@ -1,5 +1,5 @@
-"""Access fails closed: a member without the list lets in only root and the owner, and whoever loses the right to consume
-loses the named reader, too."""
+"""Access fails closed: a member without the list lets in only root and the owner, and whoever loses the right to
+consume loses the named reader, too."""
 
 import errno
 import os
@@ -10,6 +10,7 @@ import grpc
 
 import member
 import users
+from callers import AS_STRANGER
 from cluster import ClusterTest, clog
 from grpc_readers import Subscription, code
 from http_client import Door, client_context
@@ -104,8 +105,8 @@ class Holds(ServedTest):
             self.assertEqual(follow.read(10), b"a\n")
 
     def stranger(self, script):
-        child = self.spawn(["setpriv", f"--reuid={STRANGER}", f"--regid={STRANGER}", "--clear-groups", "bash", "-c", script],
-                           stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        child = self.spawn([*AS_STRANGER, "bash", "-c", script], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                           stderr=subprocess.STDOUT)
         self.addCleanup(child.stdin.close)
         self.addCleanup(child.stdout.close)
         return child
