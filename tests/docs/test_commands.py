@@ -12,7 +12,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 
 import member  # noqa: E402
 from pages import PAGES, ROOT, at_a_member, on_machines  # noqa: E402
-from plain_user import open_device  # noqa: E402
+from unit_user import open_device  # noqa: E402
 from wait import until  # noqa: E402
 
 INSIDE = "CLOG_TEST_INSIDE"

@@ -56,7 +56,7 @@ class PagesOf16KiB(member.MemberTest):
     def test_a_mount_that_was_made_with_too_few_pages_is_replaced(self):
         """The kept answer to the kernel is made to look as libfuse alone would have given it."""
         folder = f"/proc/{self.member.process.pid}/fd/"
-        kept = next(folder + fd for fd in os.listdir(folder) if os.path.realpath(folder + fd).startswith("/memfd:clog"))
+        kept = next(folder + fd for fd in os.listdir(folder) if "memfd:clog " in os.path.realpath(folder + fd))
         with open(kept, "r+b", buffering=0) as file:
             max_write_to_max_pages = struct.pack("=IIH", 1 << 20, 1, 256)
             file.seek(file.read(1024).index(max_write_to_max_pages) + 8)

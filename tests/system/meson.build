@@ -93,7 +93,7 @@ foreach name : ['first_use', 'mount_parts', 'odd_calls', 'undecided']
   test(name + '_other_log', python, args: ['-B', files(name + '.py'), clogd], env: {'CLOG_TEST_LOG': 'orders'},
     suite: 'system', depends: clog, timeout: 2 * timeouts[name])
 endforeach
-foreach name : ['callers', 'first_use', 'handles', 'permissions']
+foreach name : ['callers', 'first_use', 'handles', 'interrupts', 'permissions']
   test(name + '_unit_user', python, args: ['-B', files(name + '.py'), clogd], env: {'CLOG_TEST_UNIT': '1'},
     suite: 'system', depends: clog, timeout: 2 * timeouts[name])
 endforeach
