@@ -184,6 +184,19 @@ bool channel_widen(const char *listen, struct sockaddr_storage *address)
 	return true;
 }
 
+int channel_admit(const char *service, const char *listen, bool tls, struct sockaddr_storage *address,
+                  struct clog_error *err)
+{
+	if (tls)
+		return channel_widen(listen, address);
+	if (channel_is_loopback((struct sockaddr *)address))
+		return 0;
+	return clog_error_set(err, -EACCES,
+	                      "%s can be reached from other machines: without certificates (--tls DIR) %s is served on "
+	                      "127.0.0.1 or [::1] only",
+	                      listen, service);
+}
+
 void channel_address_text(const struct sockaddr *address, char text[CHANNEL_ADDRESS_SIZE])
 {
 	char host[INET6_ADDRSTRLEN] = "?";

@@ -114,7 +114,11 @@ int channel_look_up(const char *listen, struct sockaddr_storage *address, struct
  * the address 127.0.1.1), although the machine has other addresses, the address becomes all of them. Names of the kind of
  * localhost stay. Returns whether it has changed the address. */
 bool channel_widen(const char *listen, struct sockaddr_storage *address);
-/* Why it did. */
+/* Applies the rules of all listeners to an address that listen was looked up to: with tls it is widened, without it must be
+ * loopback. Returns 1 if it was widened, else 0; or -EACCES with a sentence that names the service. */
+int channel_admit(const char *service, const char *listen, bool tls, struct sockaddr_storage *address,
+                  struct clog_error *err);
+/* Why it was widened. */
 #define CHANNEL_WIDENED "this machine has the name for itself alone, where no other reaches it"
 
 /* ---- Names ----

@@ -273,6 +273,12 @@ struct cluster_network {
  * for an address that is none, -EACCES where others could reach it without certificates, or where these are for another
  * member or cluster; each with a sentence. Blocks: the name to listen at is looked up. */
 int cluster_loop_connect(struct cluster_loop *host, const struct cluster_network *network, struct clog_error *err);
+struct sockaddr_storage;
+/* Tells whether cluster_open and cluster_loop_connect would accept these options, with their errors, and changes nothing: the
+ * member may be running. The lock and the port are not tried. with_log: reads the log's last segment for what it says of the
+ * members. network->listen NULL: where the cluster knows the member. *listener is set if it listens at a known address. Blocks. */
+int cluster_inspect(const struct cluster_options *options, const struct cluster_network *network, struct log_disk *disk,
+                    bool with_log, struct sockaddr_storage *listener, struct clog_error *err);
 /* The certificates that are used on new connections to members; NULL: there are none, or it is not connected. Borrowed until
  * the loop goes on. */
 struct tls_context *cluster_loop_tls(const struct cluster_loop *host);

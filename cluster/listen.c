@@ -25,12 +25,6 @@ static int take_address(struct transport *transport, const struct sockaddr_stora
 	char host[CHANNEL_HOST_SIZE], port[CHANNEL_PORT_SIZE], text[CHANNEL_ADDRESS_SIZE];
 	if (transport->advertised)
 		return 0;
-	if (!widened && is_any((const struct sockaddr *)address))
-		return clog_error_set(
-			err, -EINVAL,
-			"%s is every address that this machine has: by which of them, or by which name, the "
-			"others reach it, is to be said (--advertise HOST:PORT)",
-			transport->listen);
 	channel_address_text((const struct sockaddr *)address, text);
 	const int rc = channel_split(transport->listen, host, port, err);
 	if (rc == 0 && widened)
@@ -40,19 +34,29 @@ static int take_address(struct transport *transport, const struct sockaddr_stora
 	return rc;
 }
 
+/* As channel_admit. */
+static int admit(const char *listen, bool advertised, bool tls, struct sockaddr_storage *address,
+                 struct clog_error *err)
+{
+	const int widened = channel_admit("the protocol between members", listen, tls, address, err);
+	if (widened == 0 && !advertised && is_any((const struct sockaddr *)address))
+		return clog_error_set(
+			err, -EINVAL,
+			"%s is every address that this machine has: by which of them, or by which name, the "
+			"others reach it, is to be said (--advertise HOST:PORT)",
+			listen);
+	return widened;
+}
+
 static int bind_at(struct transport *transport, struct sockaddr_storage address, struct clog_error *err)
 {
 	int size = sizeof address;
-	const bool widened = transport->tls != NULL && channel_widen(transport->listen, &address);
+	const int widened = admit(transport->listen, transport->advertised, transport->tls != NULL, &address, err);
+	if (widened < 0)
+		return widened;
 	if (widened)
 		observe_event(OBSERVE_INFO, "listening_everywhere", OBSERVE_TEXT("peer", transport->listen),
 		              OBSERVE_TEXT("reason", CHANNEL_WIDENED));
-	if (transport->tls == NULL && !channel_is_loopback((struct sockaddr *)&address))
-		return clog_error_set(
-			err, -EACCES,
-			"%s can be reached from other machines: without certificates (--tls DIR) a member "
-			"listens on 127.0.0.1 or [::1] only",
-			transport->listen);
 	int rc = uv_tcp_bind(&transport->listener, (struct sockaddr *)&address, 0);
 	if (rc == 0)
 		rc = uv_tcp_getsockname(&transport->listener, (struct sockaddr *)&address, &size);
@@ -70,13 +74,25 @@ static void complain(struct transport *transport, const char *sentence)
 		              OBSERVE_TEXT("reason", sentence), OBSERVE_NUMBER("count", count));
 }
 
+static int check_form(const struct transport_options *options, struct clog_error *err)
+{
+	char host[CHANNEL_HOST_SIZE], port[CHANNEL_PORT_SIZE];
+	const int rc = channel_split(options->listen, host, port, err);
+	return rc == 0 && options->address != NULL ? channel_split(options->address, host, port, err) : rc;
+}
+
+int transport_check(const struct transport_options *options, struct sockaddr_storage *address, struct clog_error *err)
+{
+	int rc = check_form(options, err);
+	if (rc == 0 && channel_look_up(options->listen, address, NULL) == 0)
+		rc = admit(options->listen, options->address != NULL, options->tls != NULL, address, err);
+	return rc < 0 ? rc : 0;
+}
+
 int listen_bind(struct transport *transport, const struct transport_options *options, struct clog_error *err)
 {
 	struct sockaddr_storage address;
-	char host[CHANNEL_HOST_SIZE], port[CHANNEL_PORT_SIZE];
-	int rc = channel_split(options->listen, host, port, err);
-	if (rc == 0 && options->address != NULL)
-		rc = channel_split(options->address, host, port, err);
+	const int rc = check_form(options, err);
 	if (rc != 0)
 		return rc;
 	transport->advertised = options->address != NULL;

@@ -1,5 +1,6 @@
 /* The host of a member on a libuv loop: a timer, a thread that writes, and the loop's pool for what else blocks. */
 #include "cluster/heard.h"
+#include "cluster/inspect.h"
 #include "cluster/state.h"
 #include "cluster/transport.h"
 #include "observe/observe.h"
@@ -288,10 +289,8 @@ static bool hears_leader(void *arg)
 }
 
 /* The certificates are for this member. */
-static int check_certificates(const struct cluster_loop *loop, const struct cluster_network *network,
-                              struct clog_error *err)
+int loop_check_certificates(const struct identity *own, const struct cluster_network *network, struct clog_error *err)
 {
-	const struct identity *own = &loop->host.cluster->identity;
 	const struct tls_identity *identity = network->tls == NULL ? NULL : tls_context_identity(network->tls);
 	if (identity == NULL || (identity->kind == TLS_MEMBER && strcmp(identity->name, own->name) == 0 &&
 	                         strcmp(identity->cluster, own->cluster) == 0))
@@ -309,7 +308,7 @@ int cluster_loop_connect(struct cluster_loop *loop, const struct cluster_network
 	                                          .rpc_address = network->rpc_address,
 	                                          .tls_folder = network->tls_folder,
 	                                          .tls = network->tls};
-	int rc = check_certificates(loop, network, err);
+	int rc = loop_check_certificates(&loop->host.cluster->identity, network, err);
 	if (rc == 0)
 		rc = transport_create(&loop->transport, loop->loop, &options, &transport_ops, loop, err);
 	if (rc != 0)

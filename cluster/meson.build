@@ -9,7 +9,7 @@ endif
 
 # Built once more for the simulator, with what may be wrong in it (mutant.h).
 cluster_sources = files('age.c', 'answer.c', 'append.c', 'ballot.c', 'birth.c', 'bootstrap.c', 'chore.c', 'clock.c', 'clock_others.c', 'cluster.c', 'configuration.c', 'control.c', 'echo.c', 'entries.c', 'force.c', 'forward.c', 'greet.c', 'heard.c',
-  'identity.c', 'join.c', 'link.c', 'listen.c', 'loop.c', 'machine.c', 'machine_code.c', 'members.c', 'mend.c', 'notice.c', 'open.c', 'origin.c', 'peer.c', 'presence.c', 'probation.c', 'raft.c',
+  'identity.c', 'inspect.c', 'join.c', 'link.c', 'listen.c', 'loop.c', 'machine.c', 'machine_code.c', 'members.c', 'mend.c', 'notice.c', 'open.c', 'origin.c', 'peer.c', 'presence.c', 'probation.c', 'raft.c',
   'raft_receive.c', 'raft_start.c', 'reads.c', 'receive.c', 'recover.c', 'request.c', 'restore.c', 'retain.c', 'sender.c', 'settings.c', 'shim.c', 'spans.c', 'transport.c', 'twin.c',
   'flow.c', 'piece.c', 'validate.c', 'wire.c', 'wire_reader.c', 'pace.c', 'replay.c',
   'progress.c', 'writer.c',

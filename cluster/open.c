@@ -1,5 +1,6 @@
 #include "cluster/birth.h"
 #include "cluster/configuration.h"
+#include "cluster/inspect.h"
 #include "cluster/state.h"
 
 #include "observe/observe.h"
@@ -54,7 +55,7 @@ static int look_at(const char *name, void *arg)
 }
 
 /* Refuses a folder that has something else in it, before anything is changed there. */
-static int check_folder(const struct cluster *cluster, struct clog_error *err)
+int open_check_folder(const struct cluster *cluster, struct clog_error *err)
 {
 	struct log_disk *disk = cluster->host->disk;
 	struct contents contents = {0};
@@ -74,7 +75,7 @@ static int lock_folder(struct cluster *cluster, struct clog_error *err)
 	int rc = disk->make_folder(disk, cluster->data);
 	if (rc != 0)
 		return clog_error_set(err, rc, "%s: the data folder cannot be made: %s", cluster->data, strerror(-rc));
-	rc = check_folder(cluster, err);
+	rc = open_check_folder(cluster, err);
 	if (rc == 0)
 		rc = path_of(path, cluster, "lock", err);
 	if (rc != 0)
@@ -117,7 +118,7 @@ static int sync_parent(struct cluster *cluster, struct clog_error *err)
 	return clog_error_set(err, rc, "%s: fsync of the folder: %s", parent, strerror(-rc));
 }
 
-static int make_identity(struct cluster *cluster, const struct cluster_options *options, struct clog_error *err)
+int open_new_identity(struct cluster *cluster, const struct cluster_options *options, struct clog_error *err)
 {
 	if (options->name == NULL)
 		return clog_error_set(err, -ENODATA, "%s: a new member needs a name", cluster->data);
@@ -126,6 +127,12 @@ static int make_identity(struct cluster *cluster, const struct cluster_options *
 	snprintf(identity->name, sizeof identity->name, "%s", options->name);
 	snprintf(identity->cluster, sizeof identity->cluster, "%s",
 	         options->cluster == NULL ? "clog" : options->cluster);
+	return 0;
+}
+
+static int save_identity(struct cluster *cluster, struct clog_error *err)
+{
+	struct identity *identity = &cluster->identity;
 	while (identity->id == 0)
 		identity->id = cluster->host->random(cluster->host) >> 16;
 	int rc = sync_parent(cluster, err);
@@ -144,20 +151,27 @@ static int check_names(const struct cluster_options *options, struct clog_error 
 	return 0;
 }
 
-static int open_identity(struct cluster *cluster, const struct cluster_options *options, struct clog_error *err)
+int open_known_identity(struct cluster *cluster, const struct cluster_options *options, struct clog_error *err)
 {
 	int rc = check_names(options, err);
 	if (rc != 0)
 		return rc;
 	rc = identity_load(&cluster->identity, cluster->host->disk, cluster->data, err);
-	if (rc == -ENOENT)
-		return make_identity(cluster, options, err);
 	if (rc != 0)
 		return rc;
 	if (options->name != NULL && strcmp(options->name, cluster->identity.name) != 0)
 		return clog_error_set(err, -EINVAL, "%s: the data folder is of the member \"%s\", not \"%s\"",
 		                      cluster->data, cluster->identity.name, options->name);
 	return 0;
+}
+
+static int open_identity(struct cluster *cluster, const struct cluster_options *options, struct clog_error *err)
+{
+	int rc = open_known_identity(cluster, options, err);
+	if (rc != -ENOENT)
+		return rc;
+	rc = open_new_identity(cluster, options, err);
+	return rc == 0 ? save_identity(cluster, err) : rc;
 }
 
 /* The first entry of a new cluster: its one member. */
@@ -252,7 +266,7 @@ static int load_time(struct cluster *cluster, struct clog_error *err)
 
 /* Who founded a cluster is not to be told to join another. A member that is not in its log's configuration has either not
  * got as far as the entry that takes it in, and will be sent the rest by whoever leads; or it was removed, and will be told. */
-static int check_membership(const struct cluster *cluster, struct clog_error *err)
+int open_check_membership(const struct cluster *cluster, struct clog_error *err)
 {
 	const struct machine *machine = &cluster->machine;
 	uint64_t id = cluster->identity.id;
@@ -284,7 +298,7 @@ static int open_machine(struct cluster *cluster, struct clog_error *err)
 	if (rc == 0 && tail.entry > 0 && cluster->machine.members.count == 0)
 		rc = clog_error_set(err, -EBADMSG, "%s/log: corrupt: it has no configuration", cluster->data);
 	if (rc == 0)
-		rc = check_membership(cluster, err);
+		rc = open_check_membership(cluster, err);
 	return rc == 0 ? load_time(cluster, err) : rc;
 }
 
@@ -379,8 +393,8 @@ static int open_parts(struct cluster *cluster, const struct cluster_options *opt
 	return rc == 0 ? probation_open(cluster, copied, err) : rc;
 }
 
-int cluster_open(struct cluster **cluster, const struct cluster_options *options, struct cluster_host *host,
-                 struct clog_error *err)
+int open_create(struct cluster **cluster, const struct cluster_options *options, struct cluster_host *host,
+                struct clog_error *err)
 {
 	struct cluster *made = calloc(1, sizeof *made);
 	if (made != NULL)
@@ -400,7 +414,15 @@ int cluster_open(struct cluster **cluster, const struct cluster_options *options
 	made->bootstrap = options->bootstrap;
 	made->reclaim.segment_size = options->segment_size == 0 ? LOG_SEGMENT_SIZE_DEFAULT : options->segment_size;
 	append_init(made);
-	int rc = copy_addresses(made, options, err);
+	*cluster = made;
+	return copy_addresses(made, options, err);
+}
+
+int cluster_open(struct cluster **cluster, const struct cluster_options *options, struct cluster_host *host,
+                 struct clog_error *err)
+{
+	struct cluster *made = NULL;
+	int rc = open_create(&made, options, host, err);
 	if (rc == 0)
 		rc = open_parts(made, options, err);
 	if (rc != 0) {

@@ -54,6 +54,9 @@ struct transport_options {
 	const char *servers; /* of names, for tests; NULL: the system's */
 };
 
+struct sockaddr_storage;
+/* Checks the addresses as transport_create does, without listening. *address is set if the name is known. Blocks. */
+int transport_check(const struct transport_options *options, struct sockaddr_storage *address, struct clog_error *err);
 /* Listens; at a name that is not known yet once it is. -EADDRINUSE and the like, -EINVAL for an address that is none, -EACCES without certificates where others
  * could reach it; each with a sentence. Blocks: names are looked up. Copies what it needs of the options. */
 int transport_create(struct transport **transport, struct uv_loop_s *loop, const struct transport_options *options,

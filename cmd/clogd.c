@@ -7,6 +7,7 @@
 #include "channel/channel.h"
 #include "cluster/cluster.h"
 #include "cmd/access.h"
+#include "cmd/check.h"
 #include "cmd/disk.h"
 #include "cmd/leave.h"
 #include "cmd/member.h"
@@ -15,6 +16,7 @@
 #include "cmd/open_files.h"
 #include "cmd/options.h"
 #include "cmd/places.h"
+#include "cmd/preflight.h"
 #include "cmd/process.h"
 #include "cmd/renew.h"
 #include "cmd/signals.h"
@@ -38,8 +40,6 @@
 #include <unistd.h>
 
 #include <uv.h>
-
-enum { EXIT_OPTIONS = 2 }; /* besides EXIT_SUCCESS and EXIT_FAILURE */
 
 #define FILES_LOOK_MS 2000u
 
@@ -306,20 +306,11 @@ static int serve_http(struct clogd *clogd, struct clog_error *err)
 	               : http_open(&clogd->http, &clogd->loop, cluster_service(clogd->cluster), &options, err);
 }
 
-static void warn_of_key(const char *sentence)
-{
-	observe_event(OBSERVE_WARNING, "jwt_key_ignored", OBSERVE_TEXT("reason", sentence));
-}
-
 /* Who may do what. */
 static int take_rules(struct clogd *clogd, struct clog_error *err)
 {
 	const struct options *const told = &clogd->options;
-	const char *audience = told->jwt_audience;
-	if (audience == NULL)
-		audience = clogd->tls != NULL ? tls_context_identity(clogd->tls)->cluster : "clog";
-	const struct auth_issuer issuer = {told->jwt_keys, told->jwt_issuer, audience, told->jwt_any_audience,
-	                                   warn_of_key};
+	const struct auth_issuer issuer = preflight_issuer(told, clogd->tls);
 	const int status = access_init(&clogd->access, cluster_service(clogd->cluster), &issuer, err);
 	clogd->auth = (struct auth_policy){.owner = told->uid,
 	                                   .group = told->gid,
@@ -360,10 +351,10 @@ static int start(struct clogd *clogd, struct clog_error *err)
 	int status = signals_open(&clogd->signals, &clogd->loop, take_signal, clogd, err);
 	if (status == 0)
 		status = cluster_loop_create(&clogd->host, &clogd->loop, take_failure, clogd, err);
-	if (status == 0 && clogd->options.tls != NULL) {
+	if (clogd->options.tls != NULL)
 		clogd->tls_stamp = tls_folder_stamp(clogd->options.tls);
-		status = tls_context_load(&clogd->tls, clogd->options.tls, err);
-	}
+	if (status == 0)
+		status = preflight_run(&clogd->options, &clogd->places.handover, 0, &clogd->tls, err);
 	if (status == 0)
 		status = open_member(clogd, err);
 	if (status == 0)
@@ -424,23 +415,9 @@ static int run(struct clogd *clogd)
 	return clogd->status;
 }
 
-static const char *look_up(const char *variable, void *arg)
-{
-	(void)arg;
-	return getenv(variable);
-}
-
 static int print(const char *text)
 {
 	return fputs(text, stdout) >= 0 && fflush(stdout) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
-}
-
-static int check_certificates(const char *folder, struct clog_error *err)
-{
-	struct tls_context *tls = NULL;
-	const int status = folder == NULL ? 0 : tls_context_load(&tls, folder, err);
-	tls_context_unref(tls);
-	return status;
 }
 
 int main(int argc, char *argv[])
@@ -451,21 +428,17 @@ int main(int argc, char *argv[])
 	process_keep_buffers();
 	observe_start();
 	handover_begin(&clogd.places.handover, argv);
-	int status = options_read(&clogd.options, argc, argv, look_up, NULL, &err);
+	int status = options_read(&clogd.options, argc, argv, options_environment, NULL, &err);
 	if (status == 0 && clogd.options.action == OPTIONS_HELP)
 		return print(options_help);
 	if (status == 0 && clogd.options.action == OPTIONS_VERSION)
 		return print("clogd " CLOG_VERSION "\n");
+	if (status == 0 && clogd.options.action != OPTIONS_RUN)
+		return check_run(&clogd.options, &clogd.places, argv);
 	if (status == 0)
-		status = tracing_read(&clogd.options, &err);
-	if (status == 0)
-		status = places_check(&clogd.places, &clogd.options, &err);
-	if (status == 0 && clogd.options.action == OPTIONS_CHECK)
-		status = check_certificates(clogd.options.tls, &err);
+		status = preflight_read(&clogd.options, &clogd.places, &err);
 	if (status < 0)
 		observe_say("clogd", err.text);
-	if (status == 0 && clogd.options.action == OPTIONS_CHECK)
-		return EXIT_SUCCESS;
 	umask(077); /* what the member keeps is its owner's alone */
 	/* The pool's threads load indexes of megabytes. With an arena each, what they free stays with them. */
 	mallopt(M_ARENA_MAX, 1);

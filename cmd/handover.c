@@ -85,6 +85,19 @@ struct fs_left *handover_at(struct handover *handover, const char *folder)
 	return NULL;
 }
 
+void handover_select(struct handover *handover, const char *const *folders, size_t count)
+{
+	for (size_t i = 0; i < handover->count; i++) {
+		bool wanted = false;
+		for (size_t folder = 0; folder < count; folder++)
+			wanted = wanted || handover_at(handover, folders[folder]) == &handover->mounts[i];
+		if (!wanted) {
+			handover_forget(i);
+			fs_left_drop(&handover->mounts[i]);
+		}
+	}
+}
+
 void handover_drop(struct handover *handover, size_t stored)
 {
 	for (size_t i = stored; i < handover->count; i++)

@@ -30,6 +30,9 @@ struct handover {
 void handover_begin(struct handover *handover, char **arguments);
 /* The mount that is left at a folder, as options name it, or NULL. */
 struct fs_left *handover_at(struct handover *handover, const char *folder);
+/* Takes off the mounts that are at none of these folders. Nobody serves them, so a path through one would wait
+ * for ever. */
+void handover_select(struct handover *handover, const char *const *folders, size_t count);
 /* Takes off the mounts that nobody has gone on with, and removes them from systemd's store. The numbers below stored are
  * in use there for this process's mounts, and stay. */
 void handover_drop(struct handover *handover, size_t stored);

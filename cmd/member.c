@@ -3,18 +3,25 @@
 #include "cluster/cluster.h"
 #include "cmd/options.h"
 #include "error/error.h"
+#include "log/log.h"
 #include "tls/tls.h"
 
 #include <errno.h>
+#include <libgen.h>
+#include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+/* What is done with the member's options: it is opened, or only inspected. */
+typedef int (*step_cb)(const struct cluster_options *options, void *arg, struct clog_error *err);
+
 /* Without --name a member keeps the name that its data folder has, and a new one takes the host's. */
-static int open_named(struct cluster **cluster, struct cluster_options *options, struct cluster_host *host,
-                      struct clog_error *err)
+static int run_named(struct cluster_options options, step_cb step, void *arg, struct clog_error *err)
 {
-	int status = cluster_open(cluster, options, host, err);
+	int status = step(&options, arg, err);
 	if (status != -ENODATA)
 		return status;
 	char host_name[256] = "";
@@ -23,8 +30,8 @@ static int open_named(struct cluster **cluster, struct cluster_options *options,
 	status = options_host_name(host_name, name, err);
 	if (status < 0)
 		return status;
-	options->name = name;
-	return cluster_open(cluster, options, host, err);
+	options.name = name;
+	return step(&options, arg, err);
 }
 
 /* Its name, and the cluster's, are those of its certificate, where it has one. */
@@ -43,8 +50,8 @@ static int take_certificate(const struct tls_context *tls, const char *folder, s
 	return 0;
 }
 
-int member_open(struct cluster **cluster, const struct options *told, const struct tls_context *tls,
-                struct cluster_host *host, struct clog_error *err)
+static int run(const struct options *told, const struct tls_context *tls, step_cb step, void *arg,
+               struct clog_error *err)
 {
 	const char *seeds[OPTIONS_JOIN_MAX];
 	char *const list = strdup(told->join != NULL ? told->join : "");
@@ -59,7 +66,65 @@ int member_open(struct cluster **cluster, const struct options *told, const stru
 		seeds[options.seed_count++] = seed;
 	int status = tls == NULL ? 0 : take_certificate(tls, told->tls, &options, err);
 	if (status == 0)
-		status = open_named(cluster, &options, host, err);
+		status = run_named(options, step, arg, err);
 	free(list);
 	return status;
+}
+
+static int open_step(const struct cluster_options *options, void *host, struct clog_error *err)
+{
+	struct cluster *cluster;
+	return cluster_open(&cluster, options, host, err);
+}
+
+int member_open(struct cluster **cluster, const struct options *told, const struct tls_context *tls,
+                struct cluster_host *host, struct clog_error *err)
+{
+	const int status = run(told, tls, open_step, host, err);
+	*cluster = host->cluster;
+	return status;
+}
+
+/* ---- Checking ---- */
+
+/* What a start writes to first. */
+static int check_rights(const char *data, struct clog_error *err)
+{
+	static const char *const names[] = {"", "/lock", "/vote", "/log"};
+	char path[PATH_MAX];
+	struct stat attr;
+	for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+		snprintf(path, sizeof path, "%s%s", data, names[i]);
+		if (eaccess(path, R_OK | W_OK) != 0 && (errno != ENOENT || lstat(path, &attr) == 0))
+			return clog_error_set(err, -errno, "%s: %s", path, strerror(errno));
+	}
+	snprintf(path, sizeof path, "%s", data);
+	if (eaccess(data, F_OK) != 0 && eaccess(dirname(path), W_OK | X_OK) != 0)
+		return clog_error_set(err, -errno, "%s: the data folder cannot be made: %s", data, strerror(errno));
+	return 0;
+}
+
+struct inspection {
+	struct cluster_network network;
+	bool with_log;
+	struct sockaddr_storage *listener;
+};
+
+static int inspect_step(const struct cluster_options *options, void *arg, struct clog_error *err)
+{
+	const struct inspection *const inspection = arg;
+	return cluster_inspect(options, &inspection->network, log_disk_posix(), inspection->with_log,
+	                       inspection->listener, err);
+}
+
+int member_check(const struct options *told, struct tls_context *tls, struct sockaddr_storage *listener,
+                 struct clog_error *err)
+{
+	/* A start is about to read the log anyway, and applies the same rules then. */
+	struct inspection inspection = {
+		.network = {.listen = told->peer, .address = told->advertise, .tls_folder = told->tls, .tls = tls},
+		.with_log = told->action == OPTIONS_CHECK,
+		.listener = listener};
+	const int status = check_rights(told->data, err);
+	return status == 0 ? run(told, tls, inspect_step, &inspection, err) : status;
 }

@@ -10,7 +10,7 @@ access_lib = static_library('access', 'access.c', include_directories: root, imp
 access_dep = declare_dependency(link_with: access_lib, dependencies: [service_dep, auth_dep, observe_dep, error_dep])
 
 clogd = executable('clogd', 'clogd.c', 'disk.c', 'handover.c', 'leave.c', 'member.c', 'memory.c', 'notify.c', 'open_files.c', 'places.c',
-  'process.c', 'renew.c', 'signals.c', 'tracing.c', include_directories: root,
+  'check.c', 'fusermount.c', 'ports.c', 'preflight.c', 'process.c', 'reload.c', 'renew.c', 'running.c', 'signals.c', 'tracing.c', include_directories: root,
   implicit_include_directories: false, install: true,
   dependencies: [options_dep, access_dep, channel_dep, cluster_dep, fs_dep, http_dep, rpc_dep, service_dep, auth_dep, observe_dep,
     tls_dep, trace_send_dep, error_dep, uv_dep, dependency('libsystemd')])

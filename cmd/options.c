@@ -6,6 +6,7 @@
 #include <ctype.h>
 #include <errno.h>
 #include <getopt.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,7 +16,7 @@
 enum key { DATA, MOUNT, NAME, PEER, ADVERTISE, JOIN, TLS, TLS_MIN, GRPC, HTTP, HTTP_NAME, JWT_KEYS, JWT_ISSUER, JWT_AUDIENCE,
 	JWT_ANY_AUDIENCE, TRACE, TRACE_SAMPLE, BOOTSTRAP, GUARD, ALLOW_OTHER, OWNER, MODE, CONFIG, KEY_COUNT };
 /* clang-format on */
-enum { HELP = KEY_COUNT, VERSION, CHECK };
+enum { HELP = KEY_COUNT, VERSION, CHECK, RELOAD };
 
 /* What getopt_long gives for an option is past all characters, so that it can be told from a short option. */
 #define LONG 256
@@ -48,6 +49,7 @@ static const struct option long_options[] = {
 	{"help", no_argument, NULL, LONG + HELP},
 	{"version", no_argument, NULL, LONG + VERSION},
 	{"check", no_argument, NULL, LONG + CHECK},
+	{"reload", required_argument, NULL, LONG + RELOAD},
 	{NULL, 0, NULL, 0},
 };
 
@@ -179,9 +181,21 @@ static int refuse_argument(int found, char *argv[], struct clog_error *err)
 	return clog_error_set(err, -EINVAL, "unknown option '%s'; clogd --help lists all", argv[optind - 1]);
 }
 
-static int take_arguments(struct source *source, enum options_action *action, int argc, char *argv[],
+static int take_reload(struct options *options, const char *text, struct clog_error *err)
+{
+	char *end;
+	const long pid = strtol(text, &end, 10);
+	if (*end != '\0' || pid <= 0 || pid > INT_MAX)
+		return clog_error_set(err, -EINVAL, "--reload: '%s' is not a process id", text);
+	options->action = OPTIONS_RELOAD;
+	options->reload = (pid_t)pid;
+	return 0;
+}
+
+static int take_arguments(struct source *source, struct options *options, int argc, char *argv[],
                           struct clog_error *err)
 {
+	enum options_action *const action = &options->action;
 	*action = OPTIONS_RUN;
 	opterr = 0;
 	optind = 0; /* from the beginning, for a second call */
@@ -193,6 +207,8 @@ static int take_arguments(struct source *source, enum options_action *action, in
 			*action = option == HELP ? OPTIONS_HELP : OPTIONS_VERSION;
 			return 0;
 		}
+		if (option == RELOAD)
+			return take_reload(options, optarg, err);
 		if (option == CHECK) {
 			*action = OPTIONS_CHECK;
 			continue;
@@ -218,6 +234,11 @@ static const char *name_variable(enum key key, char variable[static VARIABLE_SIZ
 	for (char *byte = variable; *byte != '\0'; byte++)
 		*byte = (char)(*byte == '-' ? '_' : toupper((unsigned char)*byte));
 	return variable;
+}
+
+const char *options_environment(const char *variable, void *arg)
+{
+	return getenv(variable);
 }
 
 static int take_environment(struct source *source, options_lookup_cb lookup, void *arg, struct clog_error *err)
@@ -324,7 +345,7 @@ int options_read(struct options *options, int argc, char *argv[], options_lookup
 	*options = (struct options){0};
 	enum { ARGUMENTS, ENVIRONMENT, CONFIG_FILE, SOURCE_COUNT }; /* falling precedence */
 	struct source sources[SOURCE_COUNT] = {0};
-	int status = take_arguments(&sources[ARGUMENTS], &options->action, argc, argv, err);
+	int status = take_arguments(&sources[ARGUMENTS], options, argc, argv, err);
 	if (status < 0 || options->action > OPTIONS_CHECK)
 		return status;
 	status = take_environment(&sources[ENVIRONMENT], lookup, arg, err);

@@ -12,11 +12,14 @@ struct clog_error;
 
 #define OPTIONS_JOIN_MAX 16u /* addresses to join at */
 
-enum options_action { OPTIONS_RUN, OPTIONS_CHECK, OPTIONS_HELP, OPTIONS_VERSION };
+enum { EXIT_OPTIONS = 2 }; /* besides EXIT_SUCCESS and EXIT_FAILURE */
+
+enum options_action { OPTIONS_RUN, OPTIONS_CHECK, OPTIONS_HELP, OPTIONS_VERSION, OPTIONS_RELOAD };
 
 /* The strings point into the command line, the environment, or file; so it is not copied. */
 struct options {
 	enum options_action action; /* HELP, VERSION: nothing else is set */
+	pid_t reload;               /* RELOAD: the process, and nothing else */
 	const char *data;
 	const char *mounts[CONFIG_MOUNTS_MAX];
 	size_t mount_count;
@@ -48,6 +51,8 @@ struct options {
 
 /* Gives the value of a variable of the environment, or NULL. */
 typedef const char *(*options_lookup_cb)(const char *variable, void *arg);
+/* The one for this process's environment. */
+const char *options_environment(const char *variable, void *arg);
 
 /* Merges, for each option, in falling precedence: the command line, the environment, the configuration file, the
  * default. An empty variable is as good as none. The mounts of one source are not added to another's. Returns -EINVAL with a sentence that names what is wrong and where it

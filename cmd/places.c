@@ -68,6 +68,7 @@ int places_check(struct places *places, const struct options *options, struct cl
 {
 	const char *folders[CONFIG_MOUNTS_MAX];
 	size_t count = 0;
+	handover_select(&places->handover, options->mounts, options->mount_count);
 	for (size_t i = 0; i < options->mount_count; i++)
 		if (handover_at(&places->handover, options->mounts[i]) == NULL)
 			folders[count++] = options->mounts[i];

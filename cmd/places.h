@@ -32,7 +32,7 @@ struct places {
 };
 
 /* Whether the folders may be mounted on, as folders_check_all. Of mounts that are left there it was found out before, and they are
- * not touched: nobody serves them. */
+ * not touched: nobody serves them. Those that are left elsewhere are taken off first. */
 int places_check(struct places *places, const struct options *options, struct clog_error *err);
 /* Mounts the log at all folders of the options, or goes on with the mounts that were left there. Errors, with a sentence, as
  * fs_mount's; what is mounted then stays so. auth must outlive the mounts. Blocks. */

@@ -4,20 +4,19 @@
 #include "observe/observe.h"
 #include "trace/trace.h"
 
-#include <stdlib.h>
+#include <stddef.h>
 
 static struct trace_settings settings;
-
-static const char *look_up(const char *variable, void *arg)
-{
-	(void)arg;
-	return getenv(variable);
-}
 
 int tracing_read(const struct options *options, struct clog_error *err)
 {
 	const struct trace_told told = {.url = options->trace, .sample = options->trace_sample};
-	return trace_settings_read(&settings, &told, look_up, NULL, err);
+	return trace_settings_read(&settings, &told, options_environment, NULL, err);
+}
+
+int tracing_check(struct clog_error *err)
+{
+	return trace_check(&settings, err);
 }
 
 int tracing_start(struct uv_loop_s *loop, const char *name, struct clog_error *err)

@@ -217,6 +217,14 @@ static int note_mount(struct fs *fs, const struct fs_options *options)
 	return 0;
 }
 
+int fs_check(const char *folder, bool served, struct clog_error *err)
+{
+	int rc = check_device(err);
+	if (rc == 0)
+		rc = check_limit(err);
+	return rc == 0 ? folder_check(folder, served, err) : rc;
+}
+
 int connection_make(struct fs *fs, const struct fs_options *options, struct clog_error *err)
 {
 	int rc = check_device(err);

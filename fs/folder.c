@@ -8,6 +8,8 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
+#include <limits.h>
 #include <linux/fs.h>
 #include <pthread.h>
 #include <sched.h>
@@ -27,6 +29,11 @@ static bool ours(const struct mount *mount)
 	return strcmp(mount->type, "fuse.clog") == 0;
 }
 
+static int refuse_mounted(const char *path, const struct mount *mount, struct clog_error *err)
+{
+	return clog_error_set(err, -EBUSY, "%s: %s (%s) is mounted there", path, mount->source, mount->type);
+}
+
 /* Takes off the dead mounts that an earlier clogd left. Anything else that is mounted there stays: -EBUSY. */
 static int clear(const char *path, struct clog_error *err)
 {
@@ -39,8 +46,7 @@ static int clear(const char *path, struct clog_error *err)
 			return clog_error_set(err, rc, "/proc/self/mountinfo: %s", strerror(-rc));
 		/* Only ours is asked whether it lives: another's might not answer for long. */
 		if (!ours(&mount) || !mounts_dead(path))
-			return clog_error_set(err, -EBUSY, "%s: %s (%s) is mounted there", path, mount.source,
-			                      mount.type);
+			return refuse_mounted(path, &mount, err);
 		rc = mounts_take_off(path);
 		if (rc != 0)
 			return clog_error_set(err, rc, "%s: the dead mount of an earlier clogd cannot be taken off: %s",
@@ -165,6 +171,47 @@ int folder_prepare(struct folder *folder, const char *path, enum fs_guard guard,
 	if (rc != 0)
 		folder_abandon(folder);
 	return rc;
+}
+
+/* Whether a true path is in a mount of clog, or is one. Cuts the path. */
+static bool is_in_ours(char *path)
+{
+	struct mount mount;
+	for (; strcmp(path, "/") != 0; path = dirname(path))
+		if (mounts_find(path, &mount) == 0)
+			return ours(&mount);
+	return false;
+}
+
+/* Checks the folder that a path is in; makes: the path is to be made there. */
+static int check_parent(const char *path, bool makes, struct clog_error *err)
+{
+	char copy[PATH_MAX], parent[PATH_MAX];
+	snprintf(copy, sizeof copy, "%s", path);
+	if (realpath(dirname(copy), parent) == NULL || (makes && eaccess(parent, W_OK | X_OK) != 0))
+		return clog_error_set(err, -errno, "%s: the folder cannot be made: %s", path, strerror(errno));
+	return is_in_ours(parent) ? clog_error_set(err, -EBUSY, "%s: the folder is in a mount of clog", path) : 0;
+}
+
+int folder_check(const char *path, bool served, struct clog_error *err)
+{
+	char true_path[PATH_MAX];
+	struct mount mount;
+	struct stat attr;
+	if (realpath(path, true_path) == NULL) {
+		const int error = errno;
+		return error == ENOENT && lstat(path, &attr) != 0
+		               ? check_parent(path, true, err)
+		               : clog_error_set(err, -error, "%s: %s", path, strerror(error));
+	}
+	if (mounts_find(true_path, &mount) == 0)
+		return ours(&mount) && (served || mounts_dead(true_path)) ? 0 : refuse_mounted(true_path, &mount, err);
+	DIR *directory = opendir(true_path);
+	if (directory == NULL)
+		return clog_error_set(err, -errno, "%s: %s", true_path, strerror(errno));
+	const int rc = check_empty(true_path, directory, err);
+	closedir(directory);
+	return rc == 0 ? check_parent(true_path, false, err) : rc;
 }
 
 /* Removes a folder that was made, which is not mounted over in this thread's namespace. */

@@ -21,6 +21,8 @@ struct folder {
  * that it is empty, and guards it. Errors, with a sentence, as fs_mount's; then nothing is changed but for the dead
  * mounts. Blocks. */
 int folder_prepare(struct folder *folder, const char *path, enum fs_guard guard, struct clog_error *err);
+/* What folder_prepare would refuse, as fs_check; and a folder in a mount of clog, which may go away with this start. */
+int folder_check(const char *path, bool served, struct clog_error *err);
 /* Goes on with a folder that another process has prepared, at a true path. fd is the folder's from here on, unless that fails: -ENOMEM. */
 int folder_take(struct folder *folder, const char *path, int fd, enum fs_guard guard);
 /* Forgets it, and leaves all as it is, for another process to go on with. */

@@ -51,6 +51,10 @@ struct fs_options {
 int fs_mount(struct fs **fs, struct uv_loop_s *loop, struct service *service, const struct fs_options *options,
              void (*ended)(void *arg), void *arg, struct clog_error *err);
 
+/* Tells whether fs_mount would accept a folder, with its errors, and changes nothing. The right to mount is not tried. served:
+ * a mount of clog there is that of the process that the caller replaces. Blocks. */
+int fs_check(const char *folder, bool served, struct clog_error *err);
+
 /* Unmounts: from now on what needs the service is refused (EHOSTUNREACH); when all that the service has under way is
  * answered, the mount is taken off, and done(arg) called, on the loop, later; fs is freed by then. The folder is
  * removed if fs_mount made it, else it stays guarded. Once; ended() is not called after it. The service must go on

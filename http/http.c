@@ -62,7 +62,7 @@ static void look(uv_timer_t *timer)
 
 static int open_all(struct http *http, struct clog_error *err)
 {
-	int rc = http->names != NULL ? http_origin_names(http->names, err) : 0;
+	int rc = http_check_names(http->names, err);
 	if (rc == 0)
 		rc = take_certificates(http, err);
 	if (rc == 0)

@@ -24,6 +24,8 @@ struct http_options {
  * this machine could reach it without TLS, -ENOMEM; each with a sentence. Blocks: the name to listen at is looked up. */
 int http_open(struct http **http, struct uv_loop_s *loop, struct service *service, const struct http_options *options,
               struct clog_error *err);
+/* Checks http_options.names as http_open does. -EINVAL with a sentence. */
+int http_check_names(const char *names, struct clog_error *err);
 /* Takes the certificates from their files anew, for the connections to come; if they are wrong, the old ones are kept, and
  * an event says why. */
 void http_reload(struct http *http);

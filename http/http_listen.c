@@ -2,9 +2,8 @@
 #include "http/private.h"
 
 #include "error/error.h"
+#include "http/http_origin.h"
 #include "observe/observe.h"
-
-#include <errno.h>
 
 #define BACKLOG 1024
 
@@ -22,20 +21,22 @@ void http_listen_turn(struct http *http)
 		http_wire_accept(http);
 }
 
+int http_check_names(const char *names, struct clog_error *err)
+{
+	return names == NULL ? 0 : http_origin_names(names, err);
+}
+
 int http_listen_open(struct http *http, struct clog_error *err)
 {
 	struct sockaddr_storage address;
 	int rc = channel_look_up(http->listen, &address, err);
-	if (rc != 0)
+	if (rc == 0)
+		rc = channel_admit("HTTP", http->listen, http->tls != NULL, &address, err);
+	if (rc < 0)
 		return rc;
-	if (http->tls != NULL && channel_widen(http->listen, &address))
+	if (rc == 1)
 		observe_event(OBSERVE_INFO, "listening_everywhere", OBSERVE_TEXT("http", http->listen),
 		              OBSERVE_TEXT("reason", CHANNEL_WIDENED));
-	if (http->tls == NULL && !channel_is_loopback((struct sockaddr *)&address))
-		return clog_error_set(err, -EACCES,
-		                      "HTTP: without --tls, %s would let in whoever reaches it: listen at 127.0.0.1 or "
-		                      "[::1], or give certificates",
-		                      http->listen);
 	rc = uv_tcp_bind(&http->listener, (struct sockaddr *)&address, 0);
 	if (rc == 0)
 		rc = uv_listen((uv_stream_t *)&http->listener, BACKLOG, on_connection);

@@ -129,17 +129,14 @@ static int listen_at(struct rpc *rpc, const struct rpc_options *options, struct 
 	struct sockaddr_storage address;
 	int size = sizeof address;
 	int rc = channel_look_up(options->listen, &address, err);
-	if (rc != 0)
+	if (rc == 0)
+		rc = channel_admit("gRPC", options->listen, rpc->tls != NULL, &address, err);
+	if (rc < 0)
 		return rc;
-	const bool widened = rpc->tls != NULL && channel_widen(options->listen, &address);
+	const bool widened = rc == 1;
 	if (widened)
 		observe_event(OBSERVE_INFO, "listening_everywhere", OBSERVE_TEXT("grpc", options->listen),
 		              OBSERVE_TEXT("reason", CHANNEL_WIDENED));
-	if (rpc->tls == NULL && !channel_is_loopback((struct sockaddr *)&address))
-		return clog_error_set(err, -EACCES,
-		                      "%s can be reached from other machines: without certificates (--tls DIR) gRPC is "
-		                      "served on 127.0.0.1 or [::1] only",
-		                      options->listen);
 	rc = uv_tcp_bind(&rpc->listener, (struct sockaddr *)&address, 0);
 	if (rc == 0)
 		rc = uv_listen((uv_stream_t *)&rpc->listener, LISTEN_BACKLOG, on_connection);

@@ -346,7 +346,7 @@ static bool set_options(const struct trace_settings *settings)
 	return right;
 }
 
-static int check_files(const struct trace_settings *settings, struct clog_error *err)
+int trace_check(const struct trace_settings *settings, struct clog_error *err)
 {
 	const char *const paths[] = {settings->certificate, settings->client_certificate, settings->client_key};
 	for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++)
@@ -359,7 +359,7 @@ static int check_files(const struct trace_settings *settings, struct clog_error 
 int trace_start(struct uv_loop_s *loop, const struct trace_settings *settings, const char *instance,
                 struct clog_error *err)
 {
-	int rc = check_files(settings, err);
+	int rc = trace_check(settings, err);
 	if (rc != 0)
 		return rc;
 	rc = queue_open(settings->queue_max, settings->batch_max, on_queue, NULL);

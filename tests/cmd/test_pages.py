@@ -53,7 +53,7 @@ class Example(unittest.TestCase):
 
     def test_it_has_a_key_for_every_option(self):
         keys = re.findall(r"^#?([a-z][a-z0-9-]*):", self.example, re.M)
-        known = listed(CLOGD) - {"--check", "--config", "--help", "--version"}
+        known = listed(CLOGD) - {"--check", "--config", "--help", "--reload", "--version"}
         self.assertEqual(sorted("--" + key for key in keys), sorted(known))
 
     def test_clogd_takes_all_of_it(self):

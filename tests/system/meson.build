@@ -28,6 +28,7 @@ timeouts = {
   'kill_under_load': 180,
   'restart': 180,
   'refused': 120,
+  'reload': 120,
   'sync_before_reply': 120,
   'failed_sync': 120,
   'replacing': 120,

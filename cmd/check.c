@@ -1,0 +1,65 @@
+#include "cmd/check.h"
+
+#include "cmd/options.h"
+#include "cmd/places.h"
+#include "cmd/preflight.h"
+#include "cmd/reload.h"
+#include "cmd/running.h"
+#include "error/error.h"
+#include "observe/observe.h"
+#include "tls/tls.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+static void give_up(int number)
+{
+	static const char sentence[] = "clogd: the check takes too long: a disk or a name server does not answer\n";
+	(void)!write(STDERR_FILENO, sentence, sizeof sentence - 1);
+	_exit(EXIT_OPTIONS);
+}
+
+static int check(const struct options *options, struct places *places, pid_t asker, struct clog_error *err)
+{
+	struct tls_context *tls = NULL;
+	int status = preflight_read(options, places, err);
+	if (status == 0)
+		status = preflight_run(options, &places->handover, asker, &tls, err);
+	tls_context_unref(tls);
+	return status;
+}
+
+/* Reads the options as the next program of that process will. */
+static int read_options_of(pid_t pid, struct options *options, struct clog_error *err)
+{
+	int argc = 0;
+	char **argv = NULL;
+	int status = reload_imitate(pid, &argc, &argv, err);
+	if (status == 0)
+		status = options_read(options, argc, argv, options_environment, NULL, err);
+	if (status == 0 && options->action != OPTIONS_RUN)
+		return clog_error_set(err, -EINVAL, "process %d is not a member", (int)pid);
+	options->action = OPTIONS_CHECK;
+	return status;
+}
+
+int check_run(struct options *options, struct places *places, char **arguments)
+{
+	struct clog_error err = {0};
+	const pid_t replaced = options->reload;
+	signal(SIGALRM, give_up);
+	alarm(CHECK_LIMIT_S);
+	int status = replaced == 0 ? 0 : read_options_of(replaced, options, &err);
+	if (status == 0)
+		status = check(options, places, replaced != 0 ? replaced : running_asker(arguments), &err);
+	alarm(0);
+	const int failure = status < 0 ? EXIT_OPTIONS : EXIT_FAILURE;
+	if (status == 0 && replaced != 0)
+		status = reload_replace(replaced, &err);
+	if (status < 0)
+		observe_say("clogd", err.text);
+	observe_finish();
+	return status < 0 ? failure : EXIT_SUCCESS;
+}

@@ -1,0 +1,20 @@
+/* ports: whether a clogd will be able to listen at its addresses. */
+#ifndef CLOG_CMD_PORTS_H
+#define CLOG_CMD_PORTS_H
+
+#include <stddef.h>
+#include <sys/socket.h>
+#include <sys/types.h>
+
+struct clog_error;
+
+struct port {
+	const char *option;              /* for sentences, such as "--grpc" */
+	struct sockaddr_storage address; /* AF_UNSPEC: there is no such listener */
+};
+
+/* Checks that no two of them collide, and that each can be bound once the process running (0: none) has closed its
+ * listeners. Takes no connection. Errors are bind's, with a sentence. Blocks. */
+int ports_check(const struct port *ports, size_t count, pid_t running, struct clog_error *err);
+
+#endif

@@ -1,0 +1,126 @@
+#include "cmd/preflight.h"
+
+#include "channel/channel.h"
+#include "cmd/fusermount.h"
+#include "cmd/handover.h"
+#include "cmd/member.h"
+#include "cmd/options.h"
+#include "cmd/places.h"
+#include "cmd/ports.h"
+#include "cmd/running.h"
+#include "cmd/tracing.h"
+#include "error/error.h"
+#include "fs/fs.h"
+#include "http/http.h"
+#include "observe/observe.h"
+#include "tls/tls.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+enum { PEER, GRPC, HTTP, PORT_COUNT };
+
+static void warn_of_key(const char *sentence)
+{
+	observe_event(OBSERVE_WARNING, "jwt_key_ignored", OBSERVE_TEXT("reason", sentence));
+}
+
+struct auth_issuer preflight_issuer(const struct options *options, const struct tls_context *tls)
+{
+	const char *audience = options->jwt_audience;
+	if (audience == NULL)
+		audience = tls != NULL ? tls_context_identity(tls)->cluster : "clog";
+	return (struct auth_issuer){.folder = options->jwt_keys,
+	                            .name = options->jwt_issuer,
+	                            .audience = audience,
+	                            .any_audience = options->jwt_any_audience,
+	                            .skipped = warn_of_key};
+}
+
+static int check_keys(const struct options *options, const struct tls_context *tls, struct clog_error *err)
+{
+	struct auth_issuer issuer = preflight_issuer(options, tls);
+	struct auth_access *access;
+	if (issuer.folder == NULL)
+		return 0;
+	if (options->action != OPTIONS_CHECK)
+		issuer.skipped = NULL; /* a start warns when it takes the keys */
+	if (auth_access_create(&access) < 0)
+		return clog_error_set(err, -ENOMEM, "out of memory");
+	const int status = auth_access_keys(access, &issuer, err);
+	auth_access_destroy(access);
+	return status;
+}
+
+static int check_listener(const char *service, const char *listen, bool tls, struct port *port, struct clog_error *err)
+{
+	if (listen == NULL)
+		return 0;
+	int status = channel_look_up(listen, &port->address, err);
+	if (status == 0)
+		status = channel_admit(service, listen, tls, &port->address, err);
+	return status < 0 ? status : 0;
+}
+
+static int check_mount(const struct options *options, const char *folder, pid_t running, struct clog_error *err)
+{
+	char *const path = realpath(folder, NULL);
+	const bool served = path != NULL && running_has_open(running, path); /* the folder under its mount */
+	free(path);
+	const int status = fs_check(folder, served, err);
+	/* A start finds out by mounting. */
+	if (status < 0 || options->action != OPTIONS_CHECK)
+		return status;
+	return fusermount_check(folder, served, options->allow_other, err);
+}
+
+/* A start would accept these, but the member that runs would be lost by them. */
+static int check_successor(const struct options *options, pid_t asker, pid_t running, const struct port *peer,
+                           struct clog_error *err)
+{
+	struct sockaddr_storage address;
+	if (asker != 0 && asker != running)
+		return clog_error_set(
+			err, -EINVAL,
+			"%s is not the data folder of the running clogd (process %d): a reload cannot change "
+			"it, a restart can",
+			options->data, (int)asker);
+	if (asker != 0 && options->peer != NULL && peer->address.ss_family == AF_UNSPEC)
+		return channel_look_up(options->peer, &address, err);
+	return 0;
+}
+
+int preflight_read(const struct options *options, struct places *places, struct clog_error *err)
+{
+	const int status = tracing_read(options, err);
+	return status == 0 ? places_check(places, options, err) : status;
+}
+
+int preflight_run(const struct options *options, struct handover *handover, pid_t asker, struct tls_context **tls,
+                  struct clog_error *err)
+{
+	struct port ports[PORT_COUNT] = {[PEER] = {"--peer"}, [GRPC] = {"--grpc"}, [HTTP] = {"--http"}};
+	const pid_t running = running_holder(options->data);
+	int status = options->tls == NULL ? 0 : tls_context_load(tls, options->tls, err);
+	if (status == 0)
+		status = member_check(options, *tls, &ports[PEER].address, err);
+	if (status == 0)
+		status = check_keys(options, *tls, err);
+	if (status == 0)
+		status = tracing_check(err);
+	if (status == 0)
+		status = check_listener("gRPC", options->grpc, *tls != NULL, &ports[GRPC], err);
+	if (status == 0)
+		status = check_listener("HTTP", options->http, *tls != NULL, &ports[HTTP], err);
+	if (status == 0)
+		status = http_check_names(options->http_name, err);
+	if (status == 0)
+		status = check_successor(options, asker, running, &ports[PEER], err);
+	if (status == 0)
+		status = ports_check(ports, PORT_COUNT, running, err);
+	/* A mount that was left to this process must not be touched: nobody serves it. */
+	for (size_t i = 0; i < options->mount_count && status == 0; i++)
+		if (handover_at(handover, options->mounts[i]) == NULL)
+			status = check_mount(options, options->mounts[i], running, err);
+	return status;
+}

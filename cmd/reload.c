@@ -1,0 +1,86 @@
+#include "cmd/reload.h"
+
+#include "cmd/running.h"
+#include "error/error.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define PROC_PATH_SIZE 64u
+#define LOOK_MS 10
+
+static int refuse(pid_t pid, struct clog_error *err)
+{
+	const int error = errno == ENOENT ? ESRCH : errno;
+	return clog_error_set(err, -error, "process %d: %s", (int)pid, strerror(error));
+}
+
+int reload_imitate(pid_t pid, int *argc, char ***argv, struct clog_error *err)
+{
+	static char **arguments, **environment;
+	char path[PROC_PATH_SIZE];
+	struct stat attr;
+	snprintf(path, sizeof path, "/proc/%d", (int)pid);
+	if (stat(path, &attr) != 0)
+		return refuse(pid, err);
+	/* Another user would be checked for other rights, and must not go by that process's environment. */
+	if (attr.st_uid != geteuid())
+		return clog_error_set(err, -EPERM, "process %d belongs to user %u: run --reload as that user", (int)pid,
+		                      (unsigned)attr.st_uid);
+	snprintf(path, sizeof path, "/proc/%d/cwd", (int)pid);
+	if ((arguments = running_words(pid, "cmdline")) == NULL ||
+	    (environment = running_words(pid, "environ")) == NULL || chdir(path) != 0)
+		return refuse(pid, err);
+	environ = environment;
+	*argv = arguments;
+	*argc = 0;
+	while (arguments[*argc] != NULL)
+		++*argc;
+	return 0;
+}
+
+/* The file stays with the memory that the process had when it was opened, and is empty after an exec or an exit. */
+static int open_maps(pid_t pid)
+{
+	char path[PROC_PATH_SIZE];
+	snprintf(path, sizeof path, "/proc/%d/maps", (int)pid);
+	return open(path, O_RDONLY | O_CLOEXEC);
+}
+
+static bool has_memory(int maps)
+{
+	char byte;
+	return pread(maps, &byte, 1, 0) == 1;
+}
+
+static int await_next(pid_t pid, int maps, struct clog_error *err)
+{
+	for (int waited_ms = 0; has_memory(maps); waited_ms += LOOK_MS) {
+		if (waited_ms >= RELOAD_WAIT_S * 1000)
+			return clog_error_set(err, -ETIMEDOUT,
+			                      "process %d was not replaced within %d s: its events say why", (int)pid,
+			                      RELOAD_WAIT_S);
+		poll(NULL, 0, LOOK_MS);
+	}
+	const int next = open_maps(pid);
+	const bool alive = next >= 0 && has_memory(next);
+	if (next >= 0)
+		close(next);
+	return alive ? 0 : clog_error_set(err, -ESRCH, "process %d has ended: its events say why", (int)pid);
+}
+
+int reload_replace(pid_t pid, struct clog_error *err)
+{
+	const int maps = open_maps(pid);
+	if (maps < 0)
+		return refuse(pid, err);
+	const int status = kill(pid, SIGUSR2) == 0 ? await_next(pid, maps, err) : refuse(pid, err);
+	close(maps);
+	return status;
+}

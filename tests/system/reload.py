@@ -1,0 +1,203 @@
+"""--check and a start agree on each kind of mistake, and a reload with one is refused while the member serves on.
+
+clogd runs with the user and capabilities of the shipped unit, in a mount namespace where that user may open /dev/fuse.
+"""
+
+import os
+import shutil
+import signal
+import socket
+import subprocess
+import sys
+
+import member
+from cluster import clog, expired
+from plain_user import AS_USER, USER, open_device
+from wait import until
+
+CAPABILITIES = "+sys_admin,+linux_immutable"
+AS_SERVICE = [*AS_USER, "--inh-caps", CAPABILITIES, "--ambient-caps", CAPABILITIES, "--no-new-privs"]
+RIGHT = {"data": "data", "mount": "mnt", "allow-other": "yes", "name": "n1", "peer": "127.0.0.1:7400",
+         "grpc": "127.0.0.1:8400", "http": "127.0.0.1:8080"}
+TAKEN = ("127.0.0.2", 8080)  # by the test
+
+# Keys that differ from RIGHT (None: left out), and words of the refusal.
+MISTAKES = (
+    ({"port": "80"}, "'port'"),
+    ({"http": "0.0.0.0:8080"}, "HTTP is served on 127.0.0.1"),
+    ({"grpc": "0.0.0.0:8400"}, "gRPC is served on 127.0.0.1"),
+    ({"peer": "0.0.0.0:7400"}, "can be reached from other machines"),
+    ({"peer": "0.0.0.0:7400", "tls": "n1"}, "--advertise"),
+    ({"advertise": "300.0.0.1:7400"}, "no IPv4 address"),
+    ({"grpc": "a..b:8400"}, "empty label"),
+    ({"grpc": "192.0.2.1:8400", "tls": "n1"}, "Cannot assign requested address"),
+    ({"http": "127.0.0.1:80"}, "Permission denied"),
+    ({"http": "127.0.0.2:8080"}, "already in use"),
+    ({"http": "0.0.0.0:8080", "tls": "n1"}, "already in use"),
+    ({"peer": "127.0.0.2:8080"}, "already in use"),
+    ({"http": "127.0.0.1:8400"}, "already in use by --grpc"),
+    ({"http-name": "a,,b"}, "no NAME or NAME:PORT"),
+    ({"name": "n2"}, 'of the member "n1", not "n2"'),
+    ({"join": "127.0.0.1:7401"}, "founded here"),
+    ({"tls": "none"}, "none/"),
+    ({"tls": "n2"}, "the member n2's"),
+    ({"tls": "n2", "name": None}, 'of the member "n1", not "n2"'),
+    ({"tls": "client"}, "a member needs its own"),
+    ({"tls": "foreign"}, "of the cluster other"),
+    ({"tls": "foreign", "peer": None}, "of the cluster other"),
+    ({"tls": "expired"}, "expired"),
+    ({"jwt-keys": "none"}, "none: No such file"),
+    ({"jwt-keys": "n1"}, "n1/ca.pem: no public key"),
+    ({"trace": "collector"}, "is no URL"),
+    ({"trace": "https://127.0.0.1:4318"}, "the file for the collector cannot be read"),
+    ({"data": "none/data"}, "cannot be made"),
+    ({"data": "roots/data"}, "Permission denied"),
+    ({"data": "roots"}, "Permission denied"),
+    ({"data": "n1"}, "not empty"),
+    ({"data": "n1/ca.pem"}, "Not a directory"),
+    ({"data": "rotten"}, "rotten/identity"),
+    ({"mount": "none/mnt"}, "cannot be made"),
+    ({"mount": "roots/mnt"}, "Permission denied"),
+    ({"mount": "n1"}, "not empty"),
+    ({"mount": "n1/ca.pem"}, "Not a directory"),
+    ({"mount": "data/mnt"}, "cannot be in the data folder"),
+    ({"mount": "busy"}, "is mounted there"),
+)
+# A start accepts these, but the running member would be lost by them.
+NOT_BY_RELOAD = (
+    ({"data": "new"}, "a reload cannot change it"),
+    ({"mount": "mnt/log/readers"}, "in a mount of clog"),
+)
+# Each follows the one before. They reuse the running member's ports and folders.
+CHANGES = (
+    {},
+    {"http": "127.0.0.1:8400", "grpc": "127.0.0.1:8080"},
+    {"tls": "n1", "grpc": "0.0.0.0:8400", "peer": None},
+    {"tls": "n1", "grpc": "127.0.0.1:8400", "mount": "[mnt, second]"},
+    {"mount": "./mnt/"},
+)
+
+
+class Service(member.Member):
+    """A member with a configuration file, whose paths start at its folder."""
+
+    def __init__(self, name="one", *options):
+        super().__init__(name, *options)
+        shutil.chown(self.folder, USER, "nogroup")
+        shutil.copy(os.environ["CLOGD"], self.folder)  # that user may not get to where it was built
+        self.configure({})
+
+    def configure(self, changes):
+        """Writes the file: RIGHT with these changes."""
+        with open(self.folder + "/clogd.yaml", "w", encoding="ascii") as file:
+            file.writelines(f"{key}: {value}\n" for key, value in (RIGHT | changes).items() if value is not None)
+
+    def command(self):
+        return [*AS_SERVICE, "env", "-C", self.folder, f"GCOV_PREFIX={self.folder}", "OTEL_EXPORTER_OTLP_CERTIFICATE=none",
+                self.folder + "/clogd", "--config", "clogd.yaml"]
+
+    def ask(self, command):
+        """Runs a clogd that ends by itself, and gives its exit status and what it said."""
+        done = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False, cwd="/")
+        return done.returncode, done.stderr
+
+    def check(self):
+        """What --check says."""
+        return self.ask([*self.command(), "--check"])
+
+    def reload(self, user=tuple(AS_SERVICE)):
+        """What the unit's ExecReload= says."""
+        return self.ask([*user, "env", f"GCOV_PREFIX={self.folder}", self.folder + "/clogd", "--reload",
+                         str(self.process.pid)])
+
+
+class Reload(member.MemberTest):
+    """One member that runs, and the files for the mistakes."""
+
+    def new_member(self, name="one", *options):
+        self.members.append(Service(name, *options))
+        return self.members[-1]
+
+    def setUp(self):
+        super().setUp()
+        self.addCleanup(socket.create_server(TAKEN).close)
+        self.shell(f"""set -e; exec >/dev/null
+            {clog()} cert init ca --cluster clog; {clog()} cert init other --cluster other
+            for name in n1 n2; do {clog()} cert member ca $name --host 127.0.0.1 --out $name; done
+            {clog()} cert member other n1 --host 127.0.0.1 --out foreign; {clog()} cert client ca alice --out client
+            mkdir -m 755 roots busy rotten; mount -t tmpfs none busy; echo rot > rotten/identity; echo first >> mnt/append""")
+        expired(self.member.folder + "/ca", "clog", "n1", self.member.folder + "/expired")
+        self.shell(f"chown -R {USER} n1 n2 foreign client expired rotten")
+
+    def assert_refused(self, outcome, words):
+        """A check has failed with one sentence."""
+        self.assertEqual(outcome[0], 2, outcome[1])
+        self.assertRegex(outcome[1], rf"\Aclogd: [^\n]*({words})[^\n]*\n\Z")
+
+    def test_a_check_and_a_start_refuse_the_same_with_the_same_sentence(self):
+        self.assertEqual(self.member.stop(), 0)
+        names = sorted(os.listdir(self.member.folder))
+        for changes, words in MISTAKES:
+            with self.subTest(changes=changes):
+                self.member.configure(changes)
+                checked = self.member.check()
+                self.assert_refused(checked, words)
+                status, said = self.member.ask(self.member.command())
+                self.assertIn(status, (1, 2))
+                self.assertEqual([line for line in said.splitlines(True) if line.startswith("clogd: ")], [checked[1]])
+                self.assertEqual(sorted(os.listdir(self.member.folder)), names)
+        self.member.configure({})
+        self.assertEqual(self.member.check(), (0, ""))
+        self.member.start()
+
+    def test_a_reload_with_a_mistake_is_refused_and_the_member_serves_on(self):
+        with open(self.member.path("append"), "ab", buffering=0) as append:
+            for count, (changes, words) in enumerate(MISTAKES + NOT_BY_RELOAD, 1):
+                self.member.configure(changes)
+                refusal = self.member.reload()
+                self.assert_refused(refusal, words)
+                self.member.process.send_signal(signal.SIGUSR2)
+                self.assert_told(self.member, "event=handover_refused", count)
+                self.assertIn(refusal[1], self.member.told())
+                append.write(b"on\n")
+        self.assertEqual(self.member.told().count("event=started"), 1)
+
+    def test_what_the_running_member_holds_is_no_obstacle(self):
+        for count, changes in enumerate(CHANGES, 2):
+            self.member.configure(changes)
+            self.assertEqual(self.member.check(), (0, ""), changes)
+            self.assertEqual(self.member.reload(), (0, ""), changes)
+            self.assertEqual(self.member.told().count("event=stopped"), count - 1)
+            self.assert_told(self.member, "event=started", count)
+            self.assert_log([b"first\n"])
+
+    def test_the_folders_of_another_member_are_refused(self):
+        other = self.new_member("two")
+        other.configure({"peer": None, "grpc": None, "http": None})
+        other.start()
+        for changes, words in (({"mount": other.mount}, "is mounted there"), ({"data": other.data, "mount": None}, "cannot change")):
+            self.member.configure(changes)
+            self.assert_refused(self.member.reload(), words)
+
+    def test_a_mount_needs_the_right_to_mount(self):
+        self.assertEqual(self.member.stop(), 0)
+        command = [*AS_USER, "--no-new-privs", *self.member.command()[len(AS_SERVICE):]]
+        self.assert_refused(self.member.ask([*command, "--check"]), "mounting is not permitted")
+        self.assertEqual(self.member.ask(command)[0], 1)
+
+    def test_only_a_member_of_the_same_user_is_signalled(self):
+        self.assert_refused(self.member.reload(user=()), "run --reload as that user")
+        stranger = self.spawn([*AS_SERVICE, "cat"], stdin=subprocess.PIPE)
+        until(lambda: member.read(f"/proc/{stranger.pid}/cmdline") == b"cat\0", what="it runs")
+        for pid, words in ((stranger.pid, "--data"), (2**30, "No such process"), ("0", "not a process id")):
+            self.assert_refused(self.member.ask([*AS_SERVICE, self.member.folder + "/clogd", "--reload", str(pid)]), words)
+        stranger.communicate(timeout=20)
+        self.assertEqual(stranger.returncode, 0)
+
+
+if __name__ == "__main__":
+    if os.environ.get("CLOG_APART") != "1":
+        os.execvpe("unshare", ["unshare", "--mount", "--propagation", "private", sys.executable, "-B", *sys.argv],
+                   os.environ | {"CLOG_APART": "1"})
+    open_device()
+    member.main()
