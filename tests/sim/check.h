@@ -77,6 +77,7 @@ struct check_log {
 	uint64_t trim_asked;   /* the highest offset that any trim asked for */
 	uint64_t acknowledged; /* the offset after the highest one that was acknowledged */
 	uint64_t trimmed;      /* an acknowledged trim asked for that */
+	uint64_t retain_bytes, retain_ns;
 	uint64_t least_kept;   /* bytes that any retention asked for left; UINT64_MAX while there was none */
 };
 

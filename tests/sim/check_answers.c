@@ -179,7 +179,7 @@ static bool well_refused(const struct check_append *append, int status)
 	case -EUCLEAN:
 		return check_absence(append->node, append->log, status);
 	case -ENOSPC:
-		return sim->counts.faults[FAULT_FULL] > 0;
+		return schedule_was_full(sim);
 	case -EHOSTUNREACH:
 	case -ESHUTDOWN:
 	case -EAGAIN:

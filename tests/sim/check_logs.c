@@ -88,6 +88,12 @@ static void take_remove(struct sim *sim, uint32_t id)
 	sim->counts.events[SIM_REMOVED]++;
 }
 
+static void take_retention(struct check_log *log, const struct control *control)
+{
+	log->retain_bytes = control->retain_bytes;
+	log->retain_ns = control->retain_ns;
+}
+
 void check_logs_take(struct sim *sim, const struct log_frame *frame)
 {
 	struct catalog_change change;
@@ -106,6 +112,8 @@ void check_logs_take(struct sim *sim, const struct log_frame *frame)
 		take_remove(sim, control.log);
 	else if (control.type == CONTROL_TRIM || control.type == CONTROL_TRIM_LOG || control.type == CONTROL_LEVEL)
 		take_trim(sim, &control);
+	else if (control.type == CONTROL_RETAIN || control.type == CONTROL_RETAIN_LOG)
+		take_retention(&sim->check.logs[control.log], &control);
 	else if (control.type == CONTROL_SETTING)
 		sim->trial.command_entries += control.key_size == strlen(TRIAL_KEY);
 	else

@@ -35,6 +35,7 @@ enum fault {
 	FAULT_HANG,      /* calls of a disk do not return until it comes back */
 	FAULT_CRAWL,     /* each sync takes seconds, on one disk or on all */
 	FAULT_ONE_WAY,   /* for long a member hears nobody, or nobody hears it */
+	FAULT_TIGHT,     /* disks have a limited size, and somebody else may fill them */
 	FAULT_COUNT
 };
 

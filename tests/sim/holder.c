@@ -57,18 +57,19 @@ static void ask(struct holder *holder, struct node *node, uint32_t id)
 	node_after(node);
 }
 
-void holder_move(struct holder *holder, struct node *node)
+void holder_move(struct holder *holder, struct node *node, uint32_t reader)
 {
 	release(holder, false);
-	ask(holder, node, holder->hold.reader);
+	ask(holder, node, reader);
 }
 
-/* Mostly the first one that exists, so that processes compete for it. 0: there is none. */
+/* Mostly the first one that exists, so that processes compete for it; not the one with which a trial fills the disks. 0: there is none. */
 static uint32_t any_reader(struct sim *sim)
 {
 	uint32_t found = 0;
 	for (uint32_t id = 1; id < CHECK_READERS_MAX && (found == 0 || world_chance(&sim->world, 500)); id++)
-		if (check_reader_exists(sim, id))
+		if (check_reader_exists(sim, id) &&
+		    !(sim->trial.space.filling && sim->check.readers[id].log == sim->trial.space.log))
 			found = id;
 	return found;
 }

@@ -26,7 +26,7 @@ struct holder {
 void holder_start(struct sim *sim);
 /* Whether it holds its reader or waits for it, at a member that runs. */
 bool holder_asks(const struct holder *holder);
-/* It ends, and another process asks for the same reader at the node. */
-void holder_move(struct holder *holder, struct node *node);
+/* It ends, and another process asks for a reader at the node. */
+void holder_move(struct holder *holder, struct node *node, uint32_t reader);
 
 #endif

@@ -21,10 +21,14 @@ struct node *node_of_disk(const struct log_disk *disk)
 	return node;
 }
 
+/* The reserve is one segment, as it is by default; segments are much smaller here. */
 static int node_space(struct log_disk *disk, const char *path, uint64_t *size)
 {
-	*size = node_of_disk(disk)->full ? 0 : UINT64_MAX / 2;
-	return 0;
+	const struct node *node = node_of_disk(disk);
+	struct log_disk *memory = memory_disk_door(node->memory);
+	const int rc = memory->space(memory, path, size);
+	*size = node->full ? 0 : *size + CLUSTER_RESERVE_SIZE - node->sim->segment_size;
+	return rc;
 }
 
 static void new_disk(struct node *node, struct memory_disk *memory)
@@ -202,7 +206,7 @@ static void stay_closed(struct node *node, const struct clog_error *err)
 	node->wake++;
 	node->failure = (struct clog_error){0};
 	leave_disk(node, fired && world_chance(&sim->world, 700) ? NODE_POWER : NODE_KILLED);
-	if (!fired && (err->code != -ENOSPC || sim->counts.faults[FAULT_FULL] == 0)) {
+	if (!fired && (err->code != -ENOSPC || !schedule_was_full(sim))) {
 		if (schedule_damaged(node) && !node->copied)
 			node_wipe(node);
 		else
@@ -300,7 +304,7 @@ static void fails(struct node *node)
 {
 	struct sim *sim = node->sim;
 	world_trace(&sim->world, "%s fails: %s", node->name, node->failure.text);
-	bool full = node->failure.code == -ENOSPC && sim->counts.faults[FAULT_FULL] > 0;
+	bool full = node->failure.code == -ENOSPC && schedule_was_full(sim);
 	if (!faulty_disk_fired(node->faulty) && !full && (!schedule_damaged(node) || node->copied) &&
 	    check_is_member(node))
 		world_break(&sim->world, "%s fails, and nothing was wrong: %d, %s", node->name, node->failure.code,

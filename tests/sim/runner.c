@@ -193,18 +193,19 @@ void runner_run(const struct runner_options *options, struct runner_result *resu
 	munmap(workers, size);
 }
 
-bool runner_trace(const struct sim_options *options)
+bool runner_trace(const struct runner_options *options)
 {
-	struct sim_options sim = *options;
+	struct sim_options sim = options->sim;
 	struct sim_counts counts = {0};
 	struct clog_error broken;
 	uint64_t us, hash;
+	sim.seed = options->first;
 	sim.traced = true;
 	/* What members complain of stands where it happened. */
 	observe_output(stdout, OBSERVE_DEBUG);
 	bool kept = sim_live(&sim, &counts, &broken, &us, &hash);
-	FILE *nowhere = fopen("/dev/null", "w");
-	if (kept || nowhere == NULL)
+	FILE *nowhere = kept || options->brief ? NULL : fopen("/dev/null", "w");
+	if (nowhere == NULL)
 		return kept;
 	observe_output(nowhere, OBSERVE_ERROR);
 	sim.traced = false;

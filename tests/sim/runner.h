@@ -26,7 +26,7 @@ struct runner_result {
 };
 
 void runner_run(const struct runner_options *options, struct runner_result *result);
-/* Lives through one seed in this process, telling what happens. Returns whether every promise was kept. */
-bool runner_trace(const struct sim_options *options);
+/* Lives through the first seed in this process, telling what happens. Returns whether every promise was kept. */
+bool runner_trace(const struct runner_options *options);
 
 #endif

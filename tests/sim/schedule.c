@@ -5,6 +5,7 @@
 #include "tests/sim/look.h"
 #include "tests/sim/sim.h"
 
+#define FILLED_SEGMENT_SIZE (128u << 10)
 #define LASTING_US (15 * (uint64_t)WORLD_SECOND) /* between two faults that last long */
 
 bool schedule_happens(const struct sim *sim, enum fault fault)
@@ -341,6 +342,7 @@ static void (*const troubles[FAULT_COUNT])(struct sim *sim) = {
 	[FAULT_ALIEN] = send_alien,
 	[FAULT_RESTORE] = schedule_restore,
 	[FAULT_MOVE] = schedule_move,
+	[FAULT_TIGHT] = schedule_tight,
 	[FAULT_HANG] = schedule_hang,
 	[FAULT_CRAWL] = schedule_crawl,
 	[FAULT_ONE_WAY] = cut_one_way,
@@ -386,6 +388,7 @@ void schedule_heal(struct sim *sim)
 		node->slow_until_us = 0;
 		node->full = false;
 		memory_disk_set_room(node->memory, UINT64_MAX);
+		memory_disk_set_capacity(node->memory, UINT64_MAX);
 		memory_disk_set_resident(node->memory, SIZE_MAX, UINT32_MAX);
 		if (!faulty_disk_fired(node->faulty))
 			node_disarm(node);
@@ -461,6 +464,9 @@ void schedule_start(struct sim *sim)
 	draw_faults(sim);
 	dice_init(&schedule->dice, dice_next(&world->dice));
 	schedule->shrinks = world_chance(world, 500);
+	schedule->fills = world_chance(world, 250) && schedule_happens(sim, FAULT_TIGHT) && schedule->keep_ns == 0;
+	if (schedule->fills)
+		sim->segment_size = FILLED_SEGMENT_SIZE;
 	schedule->pause_us = world_between(world, 100, 2000) * WORLD_MS;
 	schedule->end_us = world_between(world, 10, 40) * WORLD_SECOND;
 	sim->deadline_ms += schedule->mild ? 4000 : 0;

@@ -23,6 +23,7 @@ struct schedule {
 	uint64_t deaf_until_us;
 	uint64_t ambush_us;                   /* until then one that stands for election is waited for */
 	bool mild;                            /* now and then a message is lost, and that is all */
+	bool fills; /* the trial fills the disks; segments are large enough to keep room for commands */
 	bool shrinks;                         /* members are removed in this life; in others disks are lost */
 	unsigned damaged;                     /* nodes that have lost something durable, bits 1 << index */
 	uint64_t damaged_last[NET_NODES_MAX]; /* what was committed or durable when that happened */
@@ -70,12 +71,17 @@ void schedule_clock(struct sim *sim);
 
 /* The trouble that befalls a disk, and that takes a node out of the cluster. */
 void schedule_full(struct sim *sim);
+void schedule_tight(struct sim *sim);
 void schedule_hang(struct sim *sim);
 void schedule_crawl(struct sim *sim);
 void schedule_rot(struct sim *sim);
 void schedule_replace(struct sim *sim);
 /* The node's disk is full until it is healed. */
 void schedule_fill(struct node *node);
+/* Until then it has room for so many more bytes. */
+void schedule_limit(struct node *node, uint64_t size);
+/* Whether any disk has lacked room in this life. */
+bool schedule_was_full(const struct sim *sim);
 /* Whether the node's disk may be damaged now: a majority still has everything afterwards. */
 bool schedule_may_harm(const struct node *victim);
 /* Any such node; NULL when the one that was drawn is none. */

@@ -1,5 +1,6 @@
 #include <endian.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -41,6 +42,40 @@ void schedule_full(struct sim *sim)
 		return;
 	schedule_fill(node);
 	world_after(world, world_between(world, 500 * WORLD_MS, 5 * WORLD_SECOND), fire_room, node, 0);
+}
+
+void schedule_limit(struct node *node, uint64_t size)
+{
+	sim_count(node->sim, FAULT_TIGHT);
+	world_trace(&node->sim->world, "%s's disk has %" PRIu64 " bytes left", node->name, size);
+	memory_disk_set_capacity(node->memory, memory_disk_used(node->memory) + size);
+}
+
+static void fire_unlimit(void *arg, uint64_t token)
+{
+	struct node *node = arg;
+	if (!node->sim->schedule.calm)
+		memory_disk_set_capacity(node->memory, UINT64_MAX);
+}
+
+void schedule_tight(struct sim *sim)
+{
+	struct world *world = &sim->world;
+	const uint64_t only = world_between(world, 0, sim->node_count - 1);
+	const uint64_t us = world_between(world, 1, 10) * WORLD_SECOND;
+	const bool all = world_chance(world, 300);
+	for (unsigned i = 0; i < sim->node_count; i++) {
+		if (!all && i != only)
+			continue;
+		schedule_limit(&sim->nodes[i],
+		               world_chance(world, 300) ? 0 : world_between(world, 0, 4 * (uint64_t)sim->segment_size));
+		world_after(world, us, fire_unlimit, &sim->nodes[i], 0);
+	}
+}
+
+bool schedule_was_full(const struct sim *sim)
+{
+	return sim->counts.faults[FAULT_FULL] > 0 || sim->counts.faults[FAULT_TIGHT] > 0;
 }
 
 /* ---- Hung and crawling disks ---- */

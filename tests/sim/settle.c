@@ -33,6 +33,17 @@ static void trace_damage(struct sim *sim, const struct node *node)
 		            broken ? ", its machine lacks entries" : "", suspect);
 }
 
+static void trace_state(struct sim *sim, const struct node *node)
+{
+	struct log_stat stat;
+	log_stat(look_log(node->cluster), &stat);
+	world_trace(&sim->world,
+	            "  its health is %s; %u segments from entry %" PRIu64 ", offset %" PRIu64 "; %" PRIu64
+	            " bytes on disk%s",
+	            trial_health(node), stat.segments, stat.first_entry, stat.first_offset,
+	            memory_disk_used(node->memory), check_reclaimed(node) ? "" : ", too many of them dead");
+}
+
 void settle_trace(struct sim *sim)
 {
 	const struct machine_members *members = &sim->check.machine.members;
@@ -55,7 +66,7 @@ void settle_trace(struct sim *sim)
 		            node->name, node->id, look_term(node->cluster), look_leads(node->cluster) ? ", leads" : "",
 		            tail.entry, tail.term, log_durable(look_log(node->cluster)), look_commit(node->cluster),
 		            node->next_offset);
-		world_trace(&sim->world, "  its health is %s", trial_health(node));
+		trace_state(sim, node);
 		trace_damage(sim, node);
 		trace_members(sim, node);
 	}

@@ -218,10 +218,8 @@ int main(int argc, char **argv)
 		return hunt_again(&arguments.runner) > 0;
 	if (arguments.mutant != NULL)
 		mutant_switch_on(arguments.mutant, &arguments.runner.sim);
-	if (traced) {
-		arguments.runner.sim.seed = arguments.runner.first;
-		return !runner_trace(&arguments.runner.sim);
-	}
+	if (traced)
+		return !runner_trace(&arguments.runner);
 	double begun = seconds();
 	runner_run(&arguments.runner, &result);
 	if (arguments.coverage)

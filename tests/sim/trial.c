@@ -56,6 +56,21 @@ static struct node *any_healthy(struct sim *sim, bool voter)
 	return found;
 }
 
+struct node *trial_any_member(struct sim *sim)
+{
+	struct node *node = sim_any_up(sim);
+	return node != NULL && check_has_log(node) ? node : NULL;
+}
+
+/* From now on all members have to make progress. */
+static void count_all_healthy(struct sim *sim)
+{
+	struct trial *trial = &sim->trial;
+	trial->healthy = (1u << sim->node_count) - 1;
+	trial->since_us = sim->world.now_us;
+	trial->least_us = trial->since_us + SECONDS(2);
+}
+
 /* ---- The faults ---- */
 
 /* Messages are lost in one direction: on all links of the node, or, of a follower, only on that with the leader. */
@@ -156,7 +171,9 @@ static void append(struct node *node)
 static bool trim(struct sim *sim, struct node *node)
 {
 	bool done = true;
-	for (uint32_t id = 0; id < sim->check.log_count && sim->schedule.keep_ns == 0; id++) {
+	if (sim->schedule.keep_ns != 0 || sim->trial.fault == FAULT_TIGHT)
+		return true;
+	for (uint32_t id = 0; id < sim->check.log_count; id++) {
 		const struct check_log *log = &sim->check.logs[id];
 		const struct service_command command = {
 			.kind = SERVICE_TRIM, .log = id, .offset = check_end_at(log, sim->trial.entry)};
@@ -244,9 +261,7 @@ static void stop_if_all_ok(struct sim *sim)
 		if (!says_ok(&sim->nodes[i]))
 			return;
 	trial->stops = false;
-	trial->healthy = (1u << sim->node_count) - 1;
-	trial->since_us = sim->world.now_us;
-	trial->least_us = trial->since_us + SECONDS(2);
+	count_all_healthy(sim);
 	trial->elections++;
 	if (sim_checks(sim, SIM_CHECK_HEALTH))
 		stop(any_healthy(sim, true));
@@ -256,6 +271,8 @@ static void stop_if_all_ok(struct sim *sim)
 static const char *missing(struct sim *sim)
 {
 	struct trial *trial = &sim->trial;
+	if (trial->space.filling)
+		return "the space is not freed";
 	if (trial->stops)
 		return "not all members say ok";
 	if (trial->command_entries == 0 || !trim(sim, NULL))
@@ -291,9 +308,12 @@ static void fire(void *arg, uint64_t token)
 	check_waste(sim);
 	if (trial->stops)
 		stop_if_all_ok(sim);
+	if (trial->space.filling && trial_space_tick(sim))
+		count_all_healthy(sim);
 	const char *why = trial->reached ? NULL : missing(sim);
 	trial->reached = why == NULL;
-	if (why != NULL && sim->world.now_us > trial->since_us + GOALS_BOUNDS * trial->bound_us)
+	if (why != NULL && !trial->space.filling &&
+	    sim->world.now_us > trial->since_us + GOALS_BOUNDS * trial->bound_us)
 		world_break(&sim->world, "trial %s: after %" PRIu64 " s %s", fault_name(trial->fault),
 		            GOALS_BOUNDS * trial->bound_us / WORLD_SECOND, why);
 	if (world_broken(&sim->world))
@@ -315,6 +335,8 @@ static enum fault draw(struct sim *sim)
 	                                   FAULT_REPLACE, FAULT_STOP, FAULT_CRAWL};
 	enum fault drawn = FAULT_COUNT;
 	uint64_t count = 0;
+	if (sim->schedule.fills)
+		return FAULT_TIGHT;
 	for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++)
 		if (schedule_happens(sim, kinds[i]) && (kinds[i] == FAULT_CRAWL || count_voters(sim) >= 3) &&
 		    world_between(&sim->world, 0, count++) == 0)
@@ -330,7 +352,7 @@ static bool all_well(const struct sim *sim)
 		    schedule_damaged(node) || look_damaged(node->cluster))
 			return false;
 	}
-	return true;
+	return sim->schedule.commands == 0;
 }
 
 bool trial_start(struct sim *sim)
@@ -352,12 +374,14 @@ bool trial_start(struct sim *sim)
 	world_trace(world, "the trial %s begins", fault_name(trial->fault));
 	if (trial->fault == FAULT_CRAWL)
 		crawl(sim);
+	else if (trial->fault == FAULT_TIGHT)
+		trial_space_start(sim);
 	else
 		impair_minority(sim);
 	/* Those who wait for a reader do so at healthy members. */
 	for (unsigned i = 0; i < sim->holder_count; i++)
-		if (holder_asks(&sim->holders[i]) && !sim->holders[i].hold.held)
-			holder_move(&sim->holders[i], any_healthy(sim, false));
+		if (holder_asks(&sim->holders[i]) && !sim->holders[i].hold.held && trial->healthy != 0)
+			holder_move(&sim->holders[i], any_healthy(sim, false), sim->holders[i].hold.reader);
 	world_after(world, 0, fire, sim, 0);
 	return true;
 }

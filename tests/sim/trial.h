@@ -7,10 +7,23 @@
 #include "tests/sim/faults.h"
 #include "tests/sim/net.h"
 
+struct check_append;
 struct node;
 struct sim;
 
 #define TRIAL_KEY "trial" /* of the setting that its commands change */
+
+/* How the space of a full disk is freed. */
+enum trial_way { TRIAL_BY_TRIM, TRIAL_BY_RETENTION, TRIAL_BY_READER };
+
+struct trial_space {
+	bool filling;
+	enum trial_way way;
+	unsigned stage, ticks, full_ticks;
+	uint32_t log, reader;        /* that fills the disks; that holds its retention back, or 0 */
+	struct check_append *append; /* the last one to it */
+	unsigned refusals;
+};
 
 struct trial {
 	bool begun;
@@ -25,11 +38,20 @@ struct trial {
 	unsigned commands, command_entries;
 	uint64_t read_entry; /* readers must get past it; 0: it is not chosen yet */
 	bool reached;        /* commands, readers and reclaim have made their progress */
+	struct trial_space space;
 };
 
 /* The cluster has settled. Begins a trial, if this life has one and has not had it; settle_start is called at its end. */
 bool trial_start(struct sim *sim);
 /* What the member says of its health, such as "ok". Static. */
 const char *trial_health(const struct node *node);
+/* A member that runs and has the log, by the dice; NULL when the one that was drawn is none. */
+struct node *trial_any_member(struct sim *sim);
+
+/* ---- trial_space.c ---- */
+
+void trial_space_start(struct sim *sim);
+/* Goes on filling the disks and freeing their space. True once that is committed. */
+bool trial_space_tick(struct sim *sim);
 
 #endif

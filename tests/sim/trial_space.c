@@ -1,0 +1,158 @@
+/* The first half of the trial `tight`: one log fills all disks, among the records of a quiet one. Somebody else may take the last
+ * bytes. Then users free the space in one of the ways that there are, which must succeed. trial.c sees to it that appends go on. */
+#include <errno.h>
+#include <inttypes.h>
+#include <string.h>
+
+#include "tests/sim/sim.h"
+
+#define FILLER "filler"     /* the name of the log, and of its reader */
+#define KEPT_SIZE 20000u    /* bytes, by the retention that frees the space */
+#define REFUSALS 5u         /* in a row: the disks are full */
+#define AGAIN_TICKS 10u     /* until a command is given again */
+#define STAGE_TICKS_MAX 300 /* 30 s */
+
+/* Gives the command, now and then, unless it is done. Returns `done`. */
+static bool until(struct sim *sim, bool done, struct service_command command)
+{
+	struct node *node = done || sim->trial.space.ticks % AGAIN_TICKS != 0 ? NULL : trial_any_member(sim);
+	command.log = sim->trial.space.log;
+	if (node != NULL)
+		client_command(node, &command);
+	return done;
+}
+
+static bool retain(struct sim *sim, uint64_t bytes)
+{
+	const struct check_log *log = &sim->check.logs[sim->trial.space.log];
+	return until(sim, log->retain_bytes == bytes && log->retain_ns == 0,
+	             (struct service_command){.kind = SERVICE_RETAIN, .bytes = bytes});
+}
+
+/* ---- The stages; each returns whether it is over ---- */
+
+static bool create_log(struct sim *sim)
+{
+	for (uint32_t id = 0; id < sim->check.log_count; id++)
+		if (strcmp(sim->check.logs[id].name, FILLER) == 0)
+			sim->trial.space.log = id;
+	return until(sim, !sim->many || sim->trial.space.log != SERVICE_DEFAULT_LOG,
+	             (struct service_command){.kind = SERVICE_CREATE_LOG, .name = FILLER});
+}
+
+static bool create_reader(struct sim *sim)
+{
+	struct trial_space *space = &sim->trial.space;
+	for (uint32_t id = 1; id < CHECK_READERS_MAX; id++)
+		if (check_reader_exists(sim, id) && sim->check.readers[id].log == space->log)
+			space->reader = id;
+	return until(sim, space->way != TRIAL_BY_READER || space->reader != 0,
+	             (struct service_command){.kind = SERVICE_CREATE_READER, .name = FILLER});
+}
+
+static bool keep(struct sim *sim)
+{
+	const uint32_t id = sim->trial.space.reader;
+	return until(sim, id == 0 || sim->check.readers[id].keep,
+	             (struct service_command){.kind = SERVICE_KEEP_READER, .reader = id, .on = true});
+}
+
+static bool set_retention(struct sim *sim)
+{
+	return retain(sim, sim->trial.space.way == TRIAL_BY_READER ? KEPT_SIZE : 0);
+}
+
+static bool limit(struct sim *sim)
+{
+	const uint64_t size = world_between(&sim->world, 5 * (uint64_t)sim->segment_size,
+	                                    7 * (uint64_t)sim->segment_size);
+	for (unsigned i = 0; i < sim->node_count; i++)
+		schedule_limit(&sim->nodes[i], size);
+	return true;
+}
+
+static bool fill(struct sim *sim)
+{
+	struct trial_space *space = &sim->trial.space;
+	struct node *node = trial_any_member(sim);
+	if (node == NULL || (space->append != NULL && space->append->fate == CHECK_PENDING))
+		return false;
+	if (space->append != NULL)
+		space->refusals = space->append->status == -ENOSPC ? space->refusals + 1 : 0;
+	space->append = check_new_append(sim, node, space->log, SERVICE_ANYWHERE);
+	space->append->count = 3;
+	for (uint32_t i = 0; i < space->append->count; i++)
+		space->append->sizes[i] = (uint32_t)world_between(&sim->world, 5000, CHECK_RECORD_SIZE_MAX);
+	client_give(node, NULL, space->append);
+	node_after(node);
+	return space->refusals == REFUSALS;
+}
+
+static bool take_the_rest(struct sim *sim)
+{
+	const bool takes = world_chance(&sim->world, 500);
+	for (unsigned i = 0; takes && i < sim->node_count; i++)
+		schedule_limit(&sim->nodes[i], 0);
+	return true;
+}
+
+/* Retention and readers of other logs go on making entries, and health has to notice. */
+static bool stay_full(struct sim *sim)
+{
+	return sim->trial.space.ticks >= sim->trial.space.full_ticks;
+}
+
+static bool free_space(struct sim *sim)
+{
+	const struct trial_space *space = &sim->trial.space;
+	const struct check_log *log = &sim->check.logs[space->log];
+	const bool freed = log->stream_size - check_position(log, log->first_offset) < sim->segment_size;
+	struct node *node = trial_any_member(sim);
+	if (space->way == TRIAL_BY_RETENTION)
+		return retain(sim, KEPT_SIZE) && (freed || !sim->many);
+	if (space->way != TRIAL_BY_READER)
+		return until(sim, freed, (struct service_command){.kind = SERVICE_TRIM, .offset = log->next_offset});
+	if (node != NULL && (!holder_asks(&sim->holders[0]) || sim->holders[0].hold.reader != space->reader))
+		holder_move(&sim->holders[0], node, space->reader);
+	return freed;
+}
+
+static const struct {
+	bool (*run)(struct sim *sim);
+	const char *failure;
+} stages[] = {
+	{create_log, "no log is created"},
+	{create_reader, "no reader is created"},
+	{keep, "keep is not set"},
+	{set_retention, "no retention is set"},
+	{limit, ""},
+	{fill, "appends to full disks are not refused"},
+	{take_the_rest, ""},
+	{stay_full, ""},
+	{free_space, "what frees space on full disks does not succeed"},
+};
+
+void trial_space_start(struct sim *sim)
+{
+	struct world *world = &sim->world;
+	const enum trial_way last = sim->holder_count > 0 ? TRIAL_BY_READER : TRIAL_BY_RETENTION;
+	sim->trial.healthy = 0;
+	sim->trial.space = (struct trial_space){.filling = true,
+	                                        .way = (enum trial_way)world_between(world, 0, last),
+	                                        .full_ticks = world_chance(world, 300) ? 120 : 10};
+}
+
+bool trial_space_tick(struct sim *sim)
+{
+	struct trial_space *space = &sim->trial.space;
+	if (stages[space->stage].run(sim)) {
+		world_trace(&sim->world, "stage %u of filling and freeing is over, by way %d", space->stage,
+		            space->way);
+		space->stage++;
+		space->ticks = 0;
+	} else if (++space->ticks > STAGE_TICKS_MAX) {
+		world_break(&sim->world, "trial tight: %s (way %d)", stages[space->stage].failure, space->way);
+	}
+	space->filling = space->stage < sizeof stages / sizeof stages[0];
+	return !space->filling;
+}
