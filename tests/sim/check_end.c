@@ -76,6 +76,9 @@ static bool member_settled(struct sim *sim, const struct service_member *member,
 	*why = "a member is on probation";
 	if (look_probation(node->cluster))
 		return false;
+	*why = "a flawed file is not repaired";
+	if (schedule_flawed(node))
+		return false;
 	*why = "damage is not mended";
 	if ((catalog_active(&sim->check.machine.logs) || others_have_it(sim, node)) && look_damaged(node->cluster))
 		return false;

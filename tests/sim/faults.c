@@ -18,7 +18,7 @@ const char *fault_name(enum fault fault)
 		[FAULT_AWAY] = "away",         [FAULT_RESTORE] = "restore",
 		[FAULT_MOVE] = "move",         [FAULT_HANG] = "hang",
 		[FAULT_CRAWL] = "crawl",       [FAULT_ONE_WAY] = "one_way",
-		[FAULT_TIGHT] = "tight",
+		[FAULT_TIGHT] = "tight",       [FAULT_FLAW] = "flaw",
 	};
 	return names[fault];
 }

@@ -36,6 +36,7 @@ enum fault {
 	FAULT_CRAWL,     /* each sync takes seconds, on one disk or on all */
 	FAULT_ONE_WAY,   /* for long a member hears nobody, or nobody hears it */
 	FAULT_TIGHT,     /* disks have a limited size, and somebody else may fill them */
+	FAULT_FLAW,      /* a byte changes in an index, a state, the head of a store, or another file without records */
 	FAULT_COUNT
 };
 

@@ -5,7 +5,7 @@ cluster_mutants_lib = static_library('cluster_mutants', cluster_sources, include
   dependencies: cluster_needs)
 sim = executable('sim', 'check.c', 'check_answers.c', 'check_end.c', 'check_settings.c', 'client.c', 'client_under.c', 'faults.c', 'host.c', 'hunt.c', 'life.c',
   'look.c', 'mutants.c', 'net.c', 'node.c', 'runner.c', 'schedule.c', 'schedule_away.c', 'schedule_clock.c', 'schedule_copy.c', 'schedule_disk.c', 'settle.c', 'sim.c', 'world.c',
-  'check_logs.c', 'check_readers.c', 'holder.c', 'schedule_logs.c', 'trial.c', 'waits.c', '../cluster/crashes.c',
+  'check_logs.c', 'check_readers.c', 'holder.c', 'schedule_logs.c', 'schedule_rot.c', 'trial.c', 'trial_space.c', 'waits.c', '../cluster/crashes.c',
   include_directories: root, link_with: cluster_mutants_lib, export_dynamic: true,
   dependencies: [raft_dep, uv_dep, log_dep, service_dep, observe_dep, test_disk_dep], c_args: '-DCLOG_MUTANTS')
 

@@ -23,6 +23,13 @@ struct sim;
 /* How a life ends. */
 enum node_death { NODE_KILLED, NODE_POWER };
 
+/* A file in which a byte has rotted that the member can restore by itself. */
+struct node_flaw {
+	char path[MEMORY_PATH_SIZE]; /* empty: there was none */
+	size_t size, checked;
+	uint32_t checksum; /* of so many first bytes, with the rot */
+};
+
 struct node {
 	struct cluster_host door; /* first: the member gives its address back */
 	struct sim *sim;
@@ -34,6 +41,7 @@ struct node {
 	bool full;              /* the disk has no room */
 	uint64_t slow_until_us; /* the disk is slow */
 	struct waits waits;
+	struct node_flaw flaw;
 
 	struct cluster *cluster; /* NULL while it is down */
 	struct service *service;

@@ -343,6 +343,7 @@ static void (*const troubles[FAULT_COUNT])(struct sim *sim) = {
 	[FAULT_RESTORE] = schedule_restore,
 	[FAULT_MOVE] = schedule_move,
 	[FAULT_TIGHT] = schedule_tight,
+	[FAULT_FLAW] = schedule_flaw,
 	[FAULT_HANG] = schedule_hang,
 	[FAULT_CRAWL] = schedule_crawl,
 	[FAULT_ONE_WAY] = cut_one_way,

@@ -74,7 +74,6 @@ void schedule_full(struct sim *sim);
 void schedule_tight(struct sim *sim);
 void schedule_hang(struct sim *sim);
 void schedule_crawl(struct sim *sim);
-void schedule_rot(struct sim *sim);
 void schedule_replace(struct sim *sim);
 /* The node's disk is full until it is healed. */
 void schedule_fill(struct node *node);
@@ -90,6 +89,13 @@ struct node *schedule_victim(struct sim *sim);
 void schedule_mark_damaged(struct node *node, uint64_t durable);
 /* Looks after what was damaged and who was removed. */
 void schedule_look_after(struct sim *sim);
+
+/* ---- schedule_rot.c ---- */
+
+void schedule_rot(struct sim *sim);
+void schedule_flaw(struct sim *sim);
+/* Whether the node's last flaw is still on its disk. */
+bool schedule_flawed(const struct node *node);
 
 /* ---- schedule_logs.c ---- */
 
