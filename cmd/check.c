@@ -57,7 +57,7 @@ int check_run(struct options *options, struct places *places, char **arguments)
 	alarm(0);
 	const int failure = status < 0 ? EXIT_OPTIONS : EXIT_FAILURE;
 	if (status == 0 && replaced != 0)
-		status = reload_replace(replaced, &err);
+		status = reload_replace(replaced, options->data, &err);
 	if (status < 0)
 		observe_say("clogd", err.text);
 	observe_finish();

@@ -10,7 +10,10 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
+
+#include <uv.h>
 
 #define PROC_PATH_SIZE 64u
 #define LOOK_MS 10
@@ -59,28 +62,30 @@ static bool has_memory(int maps)
 	return pread(maps, &byte, 1, 0) == 1;
 }
 
-static int await_next(pid_t pid, int maps, struct clog_error *err)
+static int await_next(pid_t pid, int process, int maps, const char *data, struct clog_error *err)
 {
-	for (int waited_ms = 0; has_memory(maps); waited_ms += LOOK_MS) {
-		if (waited_ms >= RELOAD_WAIT_S * 1000)
+	const uint64_t end_ns = uv_hrtime() + RELOAD_WAIT_S * UINT64_C(1000000000);
+	while (has_memory(maps) || running_holder(data) != pid) {
+		if (poll(&(struct pollfd){.fd = process, .events = POLLIN}, 1, LOOK_MS) > 0)
+			return clog_error_set(err, -ESRCH, "process %d has ended: its events say why", (int)pid);
+		if (uv_hrtime() >= end_ns)
 			return clog_error_set(err, -ETIMEDOUT,
 			                      "process %d was not replaced within %d s: its events say why", (int)pid,
 			                      RELOAD_WAIT_S);
-		poll(NULL, 0, LOOK_MS);
 	}
-	const int next = open_maps(pid);
-	const bool alive = next >= 0 && has_memory(next);
-	if (next >= 0)
-		close(next);
-	return alive ? 0 : clog_error_set(err, -ESRCH, "process %d has ended: its events say why", (int)pid);
+	return 0;
 }
 
-int reload_replace(pid_t pid, struct clog_error *err)
+int reload_replace(pid_t pid, const char *data, struct clog_error *err)
 {
-	const int maps = open_maps(pid);
-	if (maps < 0)
+	const int process = (int)syscall(SYS_pidfd_open, pid, 0); /* readable once it has ended */
+	if (process < 0)
 		return refuse(pid, err);
-	const int status = kill(pid, SIGUSR2) == 0 ? await_next(pid, maps, err) : refuse(pid, err);
-	close(maps);
+	const int maps = open_maps(pid);
+	const int status = maps >= 0 && kill(pid, SIGUSR2) == 0 ? await_next(pid, process, maps, data, err)
+	                                                        : refuse(pid, err);
+	if (maps >= 0)
+		close(maps);
+	close(process);
 	return status;
 }

@@ -12,8 +12,8 @@ struct clog_error;
 /* Takes on the environment and the working directory of a process of the same user, and gives its arguments, which stay for
  * the rest of this process's life. An error comes with its sentence. */
 int reload_imitate(pid_t pid, int *argc, char ***argv, struct clog_error *err);
-/* Sends SIGUSR2, and waits until the process has become the next program. -ESRCH: it has ended instead; -ETIMEDOUT: it has
- * not done so after RELOAD_WAIT_S; each with a sentence. */
-int reload_replace(pid_t pid, struct clog_error *err);
+/* Sends SIGUSR2, and waits until the process has become the next program, and that has passed its checks and locked the data
+ * folder. -ESRCH: it has ended instead; -ETIMEDOUT: not after RELOAD_WAIT_S; each with a sentence. */
+int reload_replace(pid_t pid, const char *data, struct clog_error *err);
 
 #endif

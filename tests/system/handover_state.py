@@ -2,6 +2,8 @@
 
 import os
 import signal
+import struct
+import subprocess
 
 import member
 from cluster import ClusterTest
@@ -60,6 +62,20 @@ class State(ClusterTest):
         one.hand_over()
         until(lambda: one.told().count("event=health") and self.leader(one) is None, what="it misses the leader")
         self.assertEqual(member.read(one.path("log/readers/r/offset")), b"2\n")
+
+    def test_a_note_that_does_not_fit_the_log_commits_nothing(self):
+        leader, other = self.members
+        self.shell("echo first >> append", cwd=leader.mount)
+        applied = int(member.read(leader.path("status/commit")))
+        other.kill()
+        writer = self.spawn(["sh", "-c", "echo second >> append"], cwd=leader.mount, stderr=subprocess.DEVNULL)
+        until(lambda: writer.poll() is not None or int(member.read(leader.path("self/match"))) > applied,
+              what="the entry is on the leader's disk alone, or it leads no more")
+        # The next entry with this one's checksum: as if the note were about another log.
+        note = leader.keeper.kept["applied"]
+        os.pwrite(note, struct.pack("Q", struct.unpack("Q", os.pread(note, 8, 0))[0] + (1 << 32)), 0)
+        self.crash(leader)
+        self.assertLessEqual(int(member.read(leader.path("status/commit"))), applied)
 
     def test_a_log_that_was_created_during_the_change_is_found(self):
         third = self.add_member(3)

@@ -171,6 +171,17 @@ class Reload(member.MemberTest):
             self.assert_told(self.member, "event=started", count)
             self.assert_log([b"first\n"])
 
+    def test_reloads_may_follow_each_other_at_once(self):
+        self.assertEqual([self.member.reload() for _ in range(5)], [(0, "")] * 5)
+        self.assert_told(self.member, "event=started", 6)
+
+    def test_a_reload_fails_if_the_next_program_ends(self):
+        self.shell("""mv clogd real; printf '%s\\n' '#!/bin/sh' 'case "$*" in *--check|--reload*) exec "${0%/*}/real" "$@"; esac' > clogd
+            chmod 755 clogd""")
+        status, said = self.member.reload()
+        self.assertEqual((status, said.split(":")[1]), (1, f" process {self.member.process.pid} has ended"))
+        self.member.ended()
+
     def test_the_folders_of_another_member_are_refused(self):
         other = self.new_member("two")
         other.configure({"peer": None, "grpc": None, "http": None})
