@@ -8,15 +8,13 @@ import shutil
 import signal
 import socket
 import subprocess
-import sys
 
 import member
+import unit_user
 from cluster import clog, expired
-from plain_user import AS_USER, USER, open_device
 from wait import until
 
-CAPABILITIES = "+sys_admin,+linux_immutable"
-AS_SERVICE = [*AS_USER, "--inh-caps", CAPABILITIES, "--ambient-caps", CAPABILITIES, "--no-new-privs"]
+AS_SERVICE = unit_user.command()
 RIGHT = {"data": "data", "mount": "mnt", "allow-other": "yes", "name": "n1", "peer": "127.0.0.1:7400",
          "grpc": "127.0.0.1:8400", "http": "127.0.0.1:8080"}
 TAKEN = ("127.0.0.2", 8080)  # by the test
@@ -83,7 +81,7 @@ class Service(member.Member):
 
     def __init__(self, name="one", *options):
         super().__init__(name, *options)
-        shutil.chown(self.folder, USER, "nogroup")
+        unit_user.give(self.folder)
         shutil.copy(os.environ["CLOGD"], self.folder)  # that user may not get to where it was built
         self.configure({})
 
@@ -93,8 +91,8 @@ class Service(member.Member):
             file.writelines(f"{key}: {value}\n" for key, value in (RIGHT | changes).items() if value is not None)
 
     def command(self):
-        return [*AS_SERVICE, "env", "-C", self.folder, f"GCOV_PREFIX={self.folder}", "OTEL_EXPORTER_OTLP_CERTIFICATE=none",
-                self.folder + "/clogd", "--config", "clogd.yaml"]
+        return [*AS_SERVICE, "env", "-C", self.folder, f"GCOV_PREFIX={self.folder}",
+                "OTEL_EXPORTER_OTLP_CERTIFICATE=none", self.folder + "/clogd", "--config", "clogd.yaml"]
 
     def ask(self, command):
         """Runs a clogd that ends by itself, and gives its exit status and what it said."""
@@ -125,9 +123,10 @@ class Reload(member.MemberTest):
             {clog()} cert init ca --cluster clog; {clog()} cert init other --cluster other
             for name in n1 n2; do {clog()} cert member ca $name --host 127.0.0.1 --out $name; done
             {clog()} cert member other n1 --host 127.0.0.1 --out foreign; {clog()} cert client ca alice --out client
-            mkdir -m 755 roots busy rotten; mount -t tmpfs none busy; echo rot > rotten/identity; echo first >> mnt/append""")
+            mkdir -m 755 roots busy rotten; mount -t tmpfs none busy; echo rot > rotten/identity
+            echo first >> mnt/append""")
         expired(self.member.folder + "/ca", "clog", "n1", self.member.folder + "/expired")
-        self.shell(f"chown -R {USER} n1 n2 foreign client expired rotten")
+        self.shell(f"chown -R {unit_user.UID} n1 n2 foreign client expired rotten")
 
     def assert_refused(self, outcome, words):
         """A check has failed with one sentence."""
@@ -176,8 +175,11 @@ class Reload(member.MemberTest):
         self.assert_told(self.member, "event=started", 6)
 
     def test_a_reload_fails_if_the_next_program_ends(self):
-        self.shell("""mv clogd real; printf '%s\\n' '#!/bin/sh' 'case "$*" in *--check|--reload*) exec "${0%/*}/real" "$@"; esac' > clogd
-            chmod 755 clogd""")
+        program = self.member.folder + "/clogd"
+        os.rename(program, program + ".real")
+        with open(program, "w", encoding="ascii") as script:
+            script.write('#!/bin/sh\ncase "$*" in *--check|--reload*) exec "$0.real" "$@"; esac\n')
+        os.chmod(program, 0o755)
         status, said = self.member.reload()
         self.assertEqual((status, said.split(":")[1]), (1, f" process {self.member.process.pid} has ended"))
         self.member.ended()
@@ -186,13 +188,14 @@ class Reload(member.MemberTest):
         other = self.new_member("two")
         other.configure({"peer": None, "grpc": None, "http": None})
         other.start()
-        for changes, words in (({"mount": other.mount}, "is mounted there"), ({"data": other.data, "mount": None}, "cannot change")):
+        for changes, words in (({"mount": other.mount}, "is mounted there"),
+                               ({"data": other.data, "mount": None}, "cannot change")):
             self.member.configure(changes)
             self.assert_refused(self.member.reload(), words)
 
     def test_a_mount_needs_the_right_to_mount(self):
         self.assertEqual(self.member.stop(), 0)
-        command = [*AS_USER, "--no-new-privs", *self.member.command()[len(AS_SERVICE):]]
+        command = [word for word in self.member.command() if not word.startswith("--ambient-caps")]
         self.assert_refused(self.member.ask([*command, "--check"]), "mounting is not permitted")
         self.assertEqual(self.member.ask(command)[0], 1)
 
@@ -201,14 +204,12 @@ class Reload(member.MemberTest):
         stranger = self.spawn([*AS_SERVICE, "cat"], stdin=subprocess.PIPE)
         until(lambda: member.read(f"/proc/{stranger.pid}/cmdline") == b"cat\0", what="it runs")
         for pid, words in ((stranger.pid, "--data"), (2**30, "No such process"), ("0", "not a process id")):
-            self.assert_refused(self.member.ask([*AS_SERVICE, self.member.folder + "/clogd", "--reload", str(pid)]), words)
+            command = [*AS_SERVICE, self.member.folder + "/clogd", "--reload", str(pid)]
+            self.assert_refused(self.member.ask(command), words)
         stranger.communicate(timeout=20)
         self.assertEqual(stranger.returncode, 0)
 
 
 if __name__ == "__main__":
-    if os.environ.get("CLOG_APART") != "1":
-        os.execvpe("unshare", ["unshare", "--mount", "--propagation", "private", sys.executable, "-B", *sys.argv],
-                   os.environ | {"CLOG_APART": "1"})
-    open_device()
+    unit_user.open_device()
     member.main()
