@@ -219,6 +219,8 @@ int cluster_restore_begin(struct cluster_restore *restore, const struct log_tail
                           bool many, struct clog_error *err)
 {
 	struct log_job *job;
+	machine_finish(&restore->machine); /* it may begin anew, at a higher base */
+	machine_init(&restore->machine);
 	int rc = decode_saved(&restore->machine, state, size);
 	if (rc != 0 || base->entry == 0 || !catalog_active(&restore->machine.logs))
 		return clog_error_set(err, rc != 0 ? rc : -EBADMSG, "the backup's state cannot be read");

@@ -70,7 +70,9 @@ static int check_complete(const struct backup *backup, struct clog_error *err)
 {
 	for (uint32_t slot = 0; slot < SERVICE_LOG_SLOTS; slot++) {
 		const struct service_log *const log = &backup->state.logs[slot];
-		struct log_span span = {.log = log->id, .offset = log->first_offset, .next_offset = log->next_offset};
+		struct log_span span = {.log = backup_origin(&backup->state, log),
+		                        .offset = log->first_offset,
+		                        .next_offset = log->next_offset};
 		if (log_archive_lacks(backup->fill.log, &span))
 			return clog_error_set(err, -EBADMSG,
 			                      "%s has lost record %" PRIu64 " of %s: begin in an empty folder",
@@ -112,7 +114,17 @@ void backup_close(struct backup *backup)
 
 /* ---- The state ---- */
 
-static int write_state(const struct backup *backup, const struct backup_head *head, struct clog_error *err)
+static int write_chunk(int handle, const struct backup_chunk *chunk, uint64_t position)
+{
+	struct log_disk *const disk = log_disk_posix();
+	const struct backup_head head = backup_head_of(chunk);
+	const int rc = disk->write(disk, handle, &head, sizeof head, position);
+	return rc == 0 ? disk->write(disk, handle, chunk->data, chunk->size, position + sizeof head) : rc;
+}
+
+/* The second chunk may be NULL. */
+static int write_state(const struct backup *backup, const struct backup_chunk *first, const struct backup_chunk *second,
+                       struct clog_error *err)
 {
 	struct log_disk *const disk = log_disk_posix();
 	char path[PATH_MAX], fresh[PATH_MAX];
@@ -123,9 +135,9 @@ static int write_state(const struct backup *backup, const struct backup_head *he
 		return rc;
 	rc = disk->remove(disk, fresh);
 	const int handle = rc == 0 || rc == -ENOENT ? disk->open(disk, fresh, O_RDWR | O_CREAT | O_EXCL) : rc;
-	rc = handle < 0 ? handle : disk->write(disk, handle, head, sizeof *head, 0);
-	if (rc == 0)
-		rc = disk->write(disk, handle, backup->state.data, backup->state.size, sizeof *head);
+	rc = handle < 0 ? handle : write_chunk(handle, first, 0);
+	if (rc == 0 && second != NULL)
+		rc = write_chunk(handle, second, sizeof(struct backup_head) + first->size);
 	if (rc == 0)
 		rc = disk->sync(disk, handle);
 	if (handle >= 0)
@@ -137,36 +149,50 @@ static int write_state(const struct backup *backup, const struct backup_head *he
 	return rc == 0 ? 0 : clog_error_set(err, rc, "%s: cannot be written: %s", path, strerror(-rc));
 }
 
-static int put(const struct backup *backup, const struct backup_chunk *chunk, struct clog_error *err)
+/* To a stream. */
+static int put(const struct backup_chunk *chunk, struct clog_error *err)
 {
 	const struct backup_head head = backup_head_of(chunk);
-	if (!backup->streams)
-		return chunk->kind == BACKUP_END ? write_state(backup, &head, err) : 0;
 	return output_write(&head, sizeof head, err) == 0 && output_write(chunk->data, chunk->size, err) == 0 ? 0
 	                                                                                                      : -EIO;
 }
 
-static int put_state(struct backup *backup, enum backup_kind kind, const struct cluster_saved *saved,
-                     struct clog_error *err)
+static int encode_state(struct backup_state *state, const struct cluster_saved *saved, struct backup_chunk *chunk,
+                        struct clog_error *err)
 {
-	struct backup_state *const state = &backup->state;
 	const int rc = backup_state_encode(state, saved);
-	if (rc != 0)
-		return clog_error_set(err, rc, "the logs and settings cannot be kept: %s", strerror(-rc));
-	return put(backup, &(struct backup_chunk){kind, state->term, state->data, state->size}, err);
+	*chunk = (struct backup_chunk){chunk->kind, state->term, state->data, state->size};
+	return rc == 0 ? 0 : clog_error_set(err, rc, "the logs and settings cannot be kept: %s", strerror(-rc));
 }
 
 int backup_begin(struct backup *backup, const struct cluster_saved *saved, struct clog_error *err)
 {
-	return put_state(backup, BACKUP_PLAN, saved, err);
+	struct backup_chunk plan = {.kind = BACKUP_PLAN};
+	const int rc = encode_state(&backup->state, saved, &plan, err);
+	return rc == 0 && backup->streams ? put(&plan, err) : rc;
+}
+
+/* Older versions read a folder's first chunk only. They would delete fragments, so these come first, and stop them. */
+static int put_end(struct backup *backup, struct clog_error *err)
+{
+	struct backup_chunk end = {.kind = BACKUP_END}, origins = {.data = backup->chunk};
+	const bool fragments = backup_origins_encode(&backup->state, &origins);
+	int rc = encode_state(&backup->state, NULL, &end, err);
+	if (rc == 0 && fragments && backup->streams)
+		rc = put(&origins, err);
+	if (rc != 0 || backup->streams)
+		return rc == 0 ? put(&end, err) : rc;
+	return fragments ? write_state(backup, &origins, &end, err)
+	                 : write_state(backup, &end, backup->state.ids[0] != 0 ? &origins : NULL, err);
 }
 
 /* ---- Records ---- */
 
-static int walk(const struct backup *backup, const struct log_span *span, backup_cb cb, void *arg,
+static int walk(const struct backup *backup, const struct log_span *span, uint32_t id, backup_cb cb, void *arg,
                 struct clog_error *err)
 {
-	return backup_walk(&(struct backup_reader){backup->path, backup->state, backup->fill.log}, span, cb, arg, err);
+	return backup_walk(&(struct backup_reader){backup->path, backup->state, backup->fill.log}, span, id, cb, arg,
+	                   err);
 }
 
 static int copy_item(void *arg, const struct fill_record *item, struct clog_error *err)
@@ -179,8 +205,9 @@ static int copy_item(void *arg, const struct fill_record *item, struct clog_erro
 int backup_record(struct backup *backup, const struct service_log *log, uint64_t offset, struct fill_record *item,
                   struct clog_error *err)
 {
-	return walk(backup, &(struct log_span){.log = log->id, .offset = offset, .next_offset = offset + 1}, copy_item,
-	            item, err);
+	const struct log_span span = {
+		.log = backup_origin(&backup->state, log), .offset = offset, .next_offset = offset + 1};
+	return walk(backup, &span, log->id, copy_item, item, err);
 }
 
 uint64_t backup_reach(const struct backup *backup, const struct service_log *log)
@@ -206,14 +233,26 @@ static int end_chunk(struct backup *backup, struct clog_error *err)
 {
 	const struct backup_chunk chunk = {.kind = BACKUP_RECORDS, .data = backup->chunk, .size = backup->chunk_size};
 	backup->chunk_size = 0;
-	return chunk.size == 0 ? 0 : put(backup, &chunk, err);
+	return chunk.size == 0 ? 0 : put(&chunk, err);
+}
+
+int backup_break(struct backup *backup, struct clog_error *err)
+{
+	struct backup_chunk origins = {.data = backup->chunk};
+	/* The stream of a single log is restored as frames, which leave no room for a gap. */
+	if (!backup->streams || backup->state.many || backup->last.record.entry == 0)
+		return 0;
+	backup->state.many = true;
+	const int rc = end_chunk(backup, err);
+	backup_origins_encode(&backup->state, &origins);
+	return rc == 0 ? put(&origins, err) : rc;
 }
 
 int backup_add(struct backup *backup, uint32_t id, const struct service_record *record, const void *data,
                struct clog_error *err)
 {
 	const struct service_log *const log = backup_log(&backup->state, id);
-	const struct fill_record item = {
+	struct fill_record item = {
 		.log = id,
 		.position = log->stream_end,
 		.record = {record->offset, record->entry, record->term, record->time_ns, record->size, record->crc32c},
@@ -225,8 +264,10 @@ int backup_add(struct backup *backup, uint32_t id, const struct service_record *
 		return clog_error_set(err, -EBADMSG, "record %" PRIu64 " of %s fails its checksum", record->offset,
 		                      log->name);
 	backup_extend(backup, &item);
-	if (!backup->streams)
+	if (!backup->streams) {
+		item.log = backup_origin(&backup->state, log);
 		return fill_archive(&backup->fill, &item, err);
+	}
 	backup->chunk_size += backup_record_encode(&item, backup->chunk_size > 0 ? &backup->last : NULL,
 	                                           backup->chunk + backup->chunk_size);
 	backup->last = item;
@@ -240,15 +281,39 @@ static int archive_item(void *arg, const struct fill_record *item, struct clog_e
 	return fill_archive(arg, item, err);
 }
 
+/* The slots that have fragments. */
+struct fragments {
+	uint16_t slots[SERVICE_LOG_SLOTS];
+	size_t count;
+};
+
+/* What the state names of a log in the packs, from the first record to the last. Nothing begins at UINT64_MAX. */
+static struct log_span extent(const struct backup_state *state, const struct fragments *fragments, uint32_t id)
+{
+	struct log_span span = {.log = id, .offset = UINT64_MAX};
+	for (size_t i = 0; i <= fragments->count; i++) {
+		const struct service_log *const log = backup_log(state,
+		                                                 i < fragments->count ? fragments->slots[i] : id);
+		if (backup_origin(state, log) != id || log->name[0] == '\0')
+			continue;
+		if (log->first_offset < span.offset) {
+			span.offset = log->first_offset;
+			span.position = log->stream_begin;
+		}
+		span.next_offset = log->next_offset > span.next_offset ? log->next_offset : span.next_offset;
+	}
+	return span;
+}
+
 /* Deletes dead packs, and merges some that are small or mostly dead. */
-static int merge(struct backup *backup, struct clog_error *err)
+static int merge(struct backup *backup, const struct fragments *fragments, struct clog_error *err)
 {
 	struct log_span *spans;
 	const int count = log_archive_sparse(backup->fill.log, FILL_PACK_SIZE, &spans);
 	int rc = count < 0 ? backup_fail(backup->path, count, err) : 0;
 	for (int i = 0; rc == 0 && i < count; i++)
-		if (spans[i].next_offset <= backup_log(&backup->state, spans[i].log)->next_offset)
-			rc = walk(backup, &spans[i], archive_item, &backup->fill, err);
+		if (spans[i].next_offset <= extent(&backup->state, fragments, spans[i].log).next_offset)
+			rc = walk(backup, &spans[i], spans[i].log, archive_item, &backup->fill, err);
 	free(spans);
 	return rc == 0 ? fill_finish(&backup->fill, err) : rc;
 }
@@ -257,16 +322,19 @@ static int free_space(struct backup *backup, struct clog_error *err)
 {
 	struct log *const packs = backup->fill.log;
 	struct log_archive_stat before, after;
+	struct fragments fragments = {0};
 	struct log_span span;
 	int rc;
+	for (uint16_t slot = 0; slot < SERVICE_LOG_SLOTS; slot++)
+		if (backup_is_fragment(&backup->state, &backup->state.logs[slot]))
+			fragments.slots[fragments.count++] = slot;
 	for (uint64_t id = 0; id <= UINT32_MAX && log_archive_first(packs, (uint32_t)id, &span); id = span.log + 1ull) {
-		const struct service_log *const log = backup_log(&backup->state, span.log);
-		log_archive_trim(packs, span.log, log->id == span.log ? log->first_offset : UINT64_MAX,
-		                 log->stream_begin);
+		const struct log_span kept = extent(&backup->state, &fragments, span.log);
+		log_archive_trim(packs, span.log, kept.offset, kept.position);
 	}
 	do {
 		log_archive_stat(packs, &before);
-		rc = merge(backup, err);
+		rc = merge(backup, &fragments, err);
 		log_archive_stat(packs, &after);
 	} while (rc == 0 && after.bytes < before.bytes);
 	return rc;
@@ -276,7 +344,7 @@ int backup_finish(struct backup *backup, struct clog_error *err)
 {
 	int rc = backup->streams ? end_chunk(backup, err) : fill_finish(&backup->fill, err);
 	if (rc == 0)
-		rc = put_state(backup, BACKUP_END, NULL, err);
+		rc = put_end(backup, err);
 	if (rc != 0)
 		return rc;
 	if (backup->streams)

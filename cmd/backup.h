@@ -8,6 +8,8 @@
 #include "cmd/fill.h"
 #include "service/readers.h"
 
+#include <stdio.h>
+
 struct cluster_saved;
 
 #define BACKUP_LOG "log"     /* in the folder: the records, as packs */
@@ -16,7 +18,18 @@ struct cluster_saved;
 
 /* ---- The state ---- */
 
+#define BACKUP_IDS (1u + SERVICE_MEMBERS_MAX)
+
+/* A log has no holes. So records from before a gap, and those of a removed log whose name or slot is needed, are a *fragment*: a
+ * log of its own in the state, with a new id and name, and the old offsets. In a folder they stay in the packs of their origin. */
+struct backup_fragment {
+	uint32_t id;     /* 0: the slot has no fragment */
+	uint32_t origin; /* the id of the log that the records are from */
+};
+
 struct backup_state {
+	uint64_t ids[BACKUP_IDS];             /* of the cluster and its members, as far as they are known; then 0 */
+	struct backup_fragment *fragments;    /* by slot, as the logs */
 	uint64_t entry, term;                 /* no record has a higher one */
 	struct service_log *logs;             /* SERVICE_LOG_SLOTS of them, by slot; a vacant one has no name */
 	const struct service_reader *readers; /* to be written; borrowed */
@@ -31,6 +44,23 @@ static inline struct service_log *backup_log(const struct backup_state *state, u
 	return &state->logs[id % SERVICE_LOG_SLOTS];
 }
 
+static inline bool backup_is_fragment(const struct backup_state *state, const struct service_log *log)
+{
+	return log->id != SERVICE_DEFAULT_LOG && state->fragments[log->id % SERVICE_LOG_SLOTS].id == log->id;
+}
+
+/* The id of the cluster's log that a log of the state has its records from. */
+static inline uint32_t backup_origin(const struct backup_state *state, const struct service_log *log)
+{
+	return backup_is_fragment(state, log) ? state->fragments[log->id % SERVICE_LOG_SLOTS].origin : log->id;
+}
+
+/* Says what each fragment holds, in a line that begins with the prefix. */
+void backup_print_fragments(const struct backup_state *state, const char *prefix, FILE *file);
+/* Makes an id for a cluster that is restored from this backup: random, but backup_knows it. */
+uint64_t backup_new_id(const struct backup_state *state, uint64_t random);
+/* Whether a cluster or a member with this id is that of the backup, or was restored from it. */
+bool backup_knows(const struct backup_state *state, uint64_t id);
 /* Counts the logs, and their records. */
 uint32_t backup_count(const struct backup_state *state, uint64_t *records);
 
@@ -64,6 +94,8 @@ void backup_extend(struct backup *backup, const struct fill_record *item);
 /* Adds a log's next record. -EBADMSG where its bytes fail its checksum, or it does not follow. */
 int backup_add(struct backup *backup, uint32_t id, const struct service_record *record, const void *data,
                struct clog_error *err);
+/* Announces that a log will go on at a higher offset. In a stream, the records of a fragment have to be added again. */
+int backup_break(struct backup *backup, struct clog_error *err);
 /* Makes the records durable, then the state, and frees the space of records that it no longer names. */
 int backup_finish(struct backup *backup, struct clog_error *err);
 /* Frees it, also after an error of backup_open. */
@@ -86,7 +118,7 @@ bool backup_reader_finds(const char *path);
 /* Opens a backup, "-" for stdin, of which nothing is changed. Also -ENOENT where there is none. */
 int backup_reader_open(struct backup_reader *reader, const char *path, struct clog_error *err);
 /* Gives all records, every byte checked, each log's in order. With many logs a stream may have some that its final state no
- * longer names. -EBADMSG also where one is missing. */
+ * longer names; if its state.many becomes true on the way, that holds for all so far. -EBADMSG also where one is missing. */
 int backup_reader_run(struct backup_reader *reader, backup_cb cb, void *arg, struct clog_error *err);
 /* Frees it, also after an error. */
 void backup_reader_close(struct backup_reader *reader);

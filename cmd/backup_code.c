@@ -12,7 +12,6 @@
 #include <isa-l/crc.h>
 
 #define MAGIC "CLOGBACK"
-#define VERSION 1u
 #define STAMPED (1u << 31) /* in a record's size: a stamp follows; else it continues the record before */
 
 struct stamp {
@@ -35,9 +34,15 @@ int backup_fail(const char *path, int rc, struct clog_error *err)
 
 /* ---- Chunks ---- */
 
+/* The version that introduced a kind. */
+static uint16_t version_of(enum backup_kind kind)
+{
+	return kind == BACKUP_ORIGINS ? 2 : 1;
+}
+
 struct backup_head backup_head_of(const struct backup_chunk *chunk)
 {
-	struct backup_head head = {.version = htole16(VERSION),
+	struct backup_head head = {.version = htole16(version_of(chunk->kind)),
 	                           .kind = htole16((uint16_t)chunk->kind),
 	                           .size = htole32((uint32_t)chunk->size),
 	                           .term = htole64(chunk->term),
@@ -61,9 +66,9 @@ int backup_chunk_read(struct backup_chunk *chunk, FILE *file)
 	if (memcmp(head.magic, MAGIC, sizeof head.magic) != 0 ||
 	    le32toh(head.head_checksum) != backup_checksum(&head, offsetof(struct backup_head, head_checksum)))
 		return -EBADMSG;
-	if (le16toh(head.version) != VERSION)
-		return -EPROTONOSUPPORT;
 	chunk->kind = le16toh(head.kind);
+	if (le16toh(head.version) != version_of(chunk->kind))
+		return -EPROTONOSUPPORT;
 	chunk->term = le64toh(head.term);
 	chunk->size = le32toh(head.size);
 	rc = chunk->size > BACKUP_CHUNK_SIZE_MAX ? -EBADMSG : read_all(file, chunk->data, chunk->size);
@@ -132,13 +137,15 @@ int backup_state_init(struct backup_state *state)
 {
 	*state = (struct backup_state){.entry = 1,
 	                               .term = 1,
+	                               .fragments = calloc(SERVICE_LOG_SLOTS, sizeof *state->fragments),
 	                               .logs = calloc(SERVICE_LOG_SLOTS, sizeof *state->logs),
 	                               .data = malloc(BACKUP_CHUNK_SIZE_MAX)};
-	return state->logs == NULL || state->data == NULL ? -ENOMEM : 0;
+	return state->fragments == NULL || state->logs == NULL || state->data == NULL ? -ENOMEM : 0;
 }
 
 void backup_state_finish(struct backup_state *state)
 {
+	free(state->fragments);
 	free(state->logs);
 	free(state->data);
 }
@@ -186,7 +193,7 @@ static int take_logs(void *arg, const struct cluster_saved *saved)
 	for (size_t i = 0; i < saved->log_count; i++)
 		*backup_log(state, saved->logs[i].id) = saved->logs[i];
 	state->entry = saved->entry;
-	state->many = saved->log_count > 1 || saved->reader_count > 0 || state->logs->whole_parts;
+	state->many = state->many || saved->log_count > 1 || saved->reader_count > 0 || state->logs->whole_parts;
 	return saved->log_count > 0 ? 0 : -EBADMSG;
 }
 
@@ -197,18 +204,38 @@ int backup_state_decode(struct backup_state *state, const struct backup_chunk *c
 	return cluster_saved_decode(state->data, state->size, take_logs, state);
 }
 
+static int read_state(struct backup_state *state, struct backup_chunk *chunk, FILE *file)
+{
+	unsigned seen = 0; /* kinds, as bits */
+	for (int next; (next = getc(file)) != EOF;) {
+		ungetc(next, file);
+		int rc = backup_chunk_read(chunk, file);
+		if (rc != 0)
+			return rc;
+		if ((chunk->kind != BACKUP_END && chunk->kind != BACKUP_ORIGINS) || (seen & 1u << chunk->kind) != 0)
+			return -EBADMSG;
+		seen |= 1u << chunk->kind;
+		if (chunk->kind == BACKUP_END)
+			memcpy(state->data, chunk->data, chunk->size);
+		rc = chunk->kind == BACKUP_END ? backup_state_decode(state, chunk)
+		                               : backup_origins_decode(state, chunk);
+		if (rc != 0)
+			return rc;
+	}
+	return ferror(file) ? -errno : (seen & 1u << BACKUP_END) != 0 ? 0 : -EBADMSG;
+}
+
 int backup_state_load(struct backup_state *state, const char *folder, struct clog_error *err)
 {
 	char path[PATH_MAX];
-	struct backup_chunk chunk = {.data = state->data};
 	if (snprintf(path, sizeof path, "%s/" BACKUP_STATE, folder) >= (int)sizeof path)
 		return backup_fail(folder, -ENAMETOOLONG, err);
 	FILE *const file = fopen(path, "re");
 	if (file == NULL)
 		return backup_fail(path, -errno, err);
-	int rc = backup_chunk_read(&chunk, file);
+	struct backup_chunk chunk = {.data = malloc(BACKUP_CHUNK_SIZE_MAX)};
+	const int rc = chunk.data == NULL ? -ENOMEM : read_state(state, &chunk, file);
+	free(chunk.data);
 	fclose(file);
-	if (rc == 0)
-		rc = chunk.kind == BACKUP_END ? backup_state_decode(state, &chunk) : -EBADMSG;
 	return rc == 0 ? 0 : backup_fail(path, rc, err);
 }

@@ -9,7 +9,7 @@
 
 #define BACKUP_CHUNK_SIZE_MAX CLUSTER_SAVED_SIZE_MAX /* bytes after the head */
 
-enum backup_kind { BACKUP_PLAN = 1, BACKUP_RECORDS, BACKUP_END };
+enum backup_kind { BACKUP_PLAN = 1, BACKUP_RECORDS, BACKUP_END, BACKUP_ORIGINS };
 
 /* The head of a chunk, as it is written: little-endian. */
 struct backup_head {
@@ -47,11 +47,15 @@ void backup_state_finish(struct backup_state *state);
 int backup_state_encode(struct backup_state *state, const struct cluster_saved *saved);
 /* Replaces the state by that of a chunk, which was read into state->data. -EBADMSG, -EPROTONOSUPPORT, -ENOMEM. */
 int backup_state_decode(struct backup_state *state, const struct backup_chunk *chunk);
-/* Reads a folder's. Also -ENOENT; with a sentence. */
+/* Encodes the ids and the fragments as a chunk, into chunk->data. Returns whether there are fragments. */
+bool backup_origins_encode(const struct backup_state *state, struct backup_chunk *chunk);
+/* Replaces them by those of a chunk. -EBADMSG. */
+int backup_origins_decode(struct backup_state *state, const struct backup_chunk *chunk);
+/* Reads a folder's state. Also -ENOENT; with a sentence. */
 int backup_state_load(struct backup_state *state, const char *folder, struct clog_error *err);
 
-/* Gives a span's records from a folder's packs (backup_reader.c). */
-int backup_walk(const struct backup_reader *reader, const struct log_span *span, backup_cb cb, void *arg,
+/* Gives a span's records from a folder's packs, as those of the log with the id (backup_reader.c). */
+int backup_walk(const struct backup_reader *reader, const struct log_span *span, uint32_t id, backup_cb cb, void *arg,
                 struct clog_error *err);
 
 #endif

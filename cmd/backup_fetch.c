@@ -8,6 +8,7 @@
 #include <errno.h>
 
 #define RANGE_SIZE (256u << 10) /* asked for at once: more would keep a member from its appends for longer */
+#define PROBES_MAX 32u          /* records that are tried at once behind a damaged one */
 #define FAILURES_MAX 6u         /* one after the other, each of which takes a client 10 s at most */
 
 /* ---- One question ---- */
@@ -25,9 +26,9 @@ static void take_answer(struct service_read *read, void *arg)
 }
 
 static void ask(struct backup_fetch *fetch, struct question *question, enum service_read_kind kind, uint32_t log,
-                uint64_t offset)
+                uint64_t offset, uint32_t size)
 {
-	*question = (struct question){.read = {.kind = kind, .log = log, .offset = offset, .size = RANGE_SIZE}};
+	*question = (struct question){.read = {.kind = kind, .log = log, .offset = offset, .size = size}};
 	uv_update_time(&fetch->remote->loop);
 	question->status = service_read(fetch->remote->service, &question->read, take_answer, question);
 	question->done = question->status != SERVICE_PENDING;
@@ -52,7 +53,9 @@ static void forget(struct backup_fetch *fetch, struct question *question)
 int backup_fetch_compare(struct backup_fetch *fetch, const struct fill_record *item)
 {
 	struct question question;
-	ask(fetch, &question, SERVICE_RECORD, item->log, item->record.offset);
+	const struct backup_state *const state = &fetch->backup.state;
+	ask(fetch, &question, SERVICE_RECORD, backup_origin(state, backup_log(state, item->log)), item->record.offset,
+	    0);
 	const int status = await(fetch, &question);
 	const struct service_record theirs = question.read.record;
 	const struct log_record ours = item->record;
@@ -65,14 +68,14 @@ int backup_fetch_compare(struct backup_fetch *fetch, const struct fill_record *i
 /* ---- Records ---- */
 
 /* Lowers *end where the records of later entries begin. */
-static int add_range(struct backup_fetch *fetch, const struct service_read *read, uint64_t *end)
+static int add_range(struct backup_fetch *fetch, uint32_t id, const struct service_read *read, uint64_t *end)
 {
 	struct service_record record;
 	const void *data;
 	for (uint32_t position = 0; service_read_next(read, &position, &record, &data) && record.offset < *end;) {
 		if (record.entry > fetch->last_entry)
 			*end = record.offset;
-		else if (backup_add(&fetch->backup, read->log, &record, data, fetch->err) == 0)
+		else if (backup_add(&fetch->backup, id, &record, data, fetch->err) == 0)
 			fetch->count++;
 		else
 			return CLOG_FAILED;
@@ -80,12 +83,18 @@ static int add_range(struct backup_fetch *fetch, const struct service_read *read
 	return CLOG_OK;
 }
 
+struct singly {
+	struct backup_fetch *fetch;
+	uint32_t id;
+	bool unwritten; /* the backup has failed, not a read */
+};
+
 static int add_one(struct reader *reader, const struct service_read *read)
 {
-	struct backup_fetch *const fetch = reader->arg;
-	fetch->count++;
-	return backup_add(&fetch->backup, read->log, &read->record, read->data, fetch->err) == 0 ? CLOG_OK
-	                                                                                         : CLOG_FAILED;
+	struct singly *const to = reader->arg;
+	to->fetch->count++;
+	to->unwritten = backup_add(&to->fetch->backup, to->id, &read->record, read->data, to->fetch->err) != 0;
+	return to->unwritten ? CLOG_FAILED : CLOG_OK;
 }
 
 static int go_on(struct reader *reader)
@@ -95,12 +104,17 @@ static int go_on(struct reader *reader)
 }
 
 /* From members of the first version, which know no ranges. */
-static int copy_singly(struct backup_fetch *fetch, uint64_t next, uint64_t end)
+static int copy_singly(struct backup_fetch *fetch, uint32_t id, uint64_t next, uint64_t end)
 {
+	struct singly to = {.fetch = fetch, .id = id};
 	struct reader reader = {
-		.offset = next, .end = end, .give = add_one, .pause = go_on, .arg = fetch, .err = fetch->err};
+		.offset = next, .end = end, .give = add_one, .pause = go_on, .arg = &to, .err = fetch->err};
 	const int status = reader_run(&reader, fetch->remote);
-	return fetch->err->code == -ESTALE ? -ESTALE : status;
+	if (status == CLOG_OK || to.unwritten)
+		return status;
+	const int rc = fetch->err->code;
+	*fetch->err = (struct clog_error){0};
+	return rc;
 }
 
 static uint64_t after(const struct service_read *read)
@@ -118,33 +132,37 @@ static bool passes(int status)
 	return status == -EHOSTUNREACH || status == -ESHUTDOWN || status == -EAGAIN || remote_unknown(status);
 }
 
-/* One range is asked for while the one before it is written. */
+/* One range is asked for while the one before it is written. Damage fails a whole range: then they grow again from one record. */
 int backup_fetch_records(struct backup_fetch *fetch, const struct service_log *log, uint64_t end)
 {
 	struct question questions[2] = {{.status = -ECANCELED}, {.status = -ECANCELED}};
+	const uint32_t origin = backup_origin(&fetch->backup.state, log);
 	uint64_t next = log->next_offset;
+	uint32_t size = RANGE_SIZE;
 	unsigned turn = 0, failures = 0;
 	int status = CLOG_OK;
 	if (next < end)
-		ask(fetch, &questions[turn], SERVICE_RANGE, log->id, next);
+		ask(fetch, &questions[turn], SERVICE_RANGE, origin, next, size);
 	while (status == CLOG_OK && next < end) {
 		struct question *const question = &questions[turn];
 		const int rc = await(fetch, question);
-		if (rc == -EINVAL && log->id == SERVICE_DEFAULT_LOG) {
+		if (rc == -EINVAL && origin == SERVICE_DEFAULT_LOG) {
 			forget(fetch, question);
-			return copy_singly(fetch, next, end);
+			return copy_singly(fetch, log->id, next, end);
 		}
 		if (rc == 0) {
 			failures = 0;
+			size = size < RANGE_SIZE ? 2 * size : size;
 			next = after(&question->read);
 			turn = !turn;
 			if (next < end)
-				ask(fetch, &questions[turn], SERVICE_RANGE, log->id, next);
-			status = add_range(fetch, &question->read, &end);
+				ask(fetch, &questions[turn], SERVICE_RANGE, origin, next, size);
+			status = add_range(fetch, log->id, &question->read, &end);
 			forget(fetch, question);
-		} else if (passes(rc) && ++failures < FAILURES_MAX) {
+		} else if (rc == -EIO ? size > 1 : passes(rc) && ++failures < FAILURES_MAX) {
+			size = rc == -EIO ? 1 : size;
 			forget(fetch, question);
-			ask(fetch, question, SERVICE_RANGE, log->id, next);
+			ask(fetch, question, SERVICE_RANGE, origin, next, size);
 		} else {
 			status = rc;
 		}
@@ -154,4 +172,42 @@ int backup_fetch_records(struct backup_fetch *fetch, const struct service_log *l
 		forget(fetch, &questions[i]);
 	}
 	return status;
+}
+
+/* ---- Damage ---- */
+
+/* Moves *offset past those of the next few records that are damaged. Returns the status of the first other one, or -EIO. */
+static int probe(struct backup_fetch *fetch, uint32_t log, uint64_t *offset, uint64_t end)
+{
+	struct question questions[PROBES_MAX];
+	const size_t count = end - *offset < PROBES_MAX ? (size_t)(end - *offset) : PROBES_MAX;
+	int status = -EIO;
+	for (size_t i = 0; i < count; i++)
+		ask(fetch, &questions[i], SERVICE_RECORD, log, *offset + i, 0);
+	for (size_t i = 0; i < count; i++) {
+		const int rc = await(fetch, &questions[i]);
+		forget(fetch, &questions[i]);
+		status = status == -EIO ? rc : status;
+		*offset += status == -EIO;
+	}
+	return status;
+}
+
+int backup_fetch_damage(struct backup_fetch *fetch, struct log_span *span)
+{
+	struct question question;
+	for (uint64_t offset = span->offset + 1; offset < span->next_offset;) {
+		int rc = probe(fetch, span->log, &offset, span->next_offset);
+		if (rc == -EIO)
+			continue;
+		if (rc != 0)
+			return rc;
+		ask(fetch, &question, SERVICE_POSITION, span->log, offset, 0);
+		rc = await(fetch, &question);
+		forget(fetch, &question);
+		span->next_offset = offset;
+		span->next_position = question.read.record_position;
+		return rc;
+	}
+	return 0;
 }

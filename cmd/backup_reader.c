@@ -67,12 +67,16 @@ static int run_stream(struct backup_reader *reader, backup_cb cb, void *arg, str
 	struct log_span *const seen = calloc(SERVICE_LOG_SLOTS, sizeof *seen);
 	struct backup_chunk chunk = {.kind = BACKUP_RECORDS, .data = malloc(BACKUP_CHUNK_SIZE_MAX)};
 	int rc = 0;
-	while (rc == 0 && chunk.kind == BACKUP_RECORDS) {
+	while (rc == 0 && chunk.kind != BACKUP_END) {
 		rc = seen == NULL || chunk.data == NULL ? -ENOMEM : backup_chunk_read(&chunk, stdin);
+		if (rc == 0 && chunk.kind == BACKUP_ORIGINS)
+			rc = backup_origins_decode(&reader->state, &chunk);
 		if (rc != 0)
 			backup_fail(reader->path, rc, err);
 		else if (chunk.kind == BACKUP_RECORDS)
 			rc = give_chunk(&chunk, seen, cb, arg, err);
+		else if (chunk.kind == BACKUP_ORIGINS)
+			reader->state.many = true;
 		else
 			rc = end_stream(reader, &chunk, seen, err);
 	}
@@ -97,7 +101,7 @@ static int open_folder(struct backup_reader *reader, struct clog_error *err)
 	return rc == 0 ? log_open(&reader->log, &options, err) : rc;
 }
 
-int backup_walk(const struct backup_reader *reader, const struct log_span *span, backup_cb cb, void *arg,
+int backup_walk(const struct backup_reader *reader, const struct log_span *span, uint32_t id, backup_cb cb, void *arg,
                 struct clog_error *err)
 {
 	struct log_read read = {.kind = LOG_READ_RANGE,
@@ -114,11 +118,11 @@ int backup_walk(const struct backup_reader *reader, const struct log_span *span,
 		}
 		if (rc != 0)
 			rc = clog_error_set(err, rc == -ENOENT ? -EBADMSG : rc, "%s: record %" PRIu64 " of %s: %s",
-			                    reader->path, read.offset, backup_log(&reader->state, span->log)->name,
+			                    reader->path, read.offset, backup_log(&reader->state, id)->name,
 			                    rc == -ENOENT    ? "it is missing"
 			                    : rc == -EBADMSG ? "it is damaged"
 			                                     : strerror(-rc));
-		struct fill_record item = {.log = span->log, .position = read.record_stream};
+		struct fill_record item = {.log = id, .position = read.record_stream};
 		uint32_t at = 0;
 		while (rc == 0 && read.offset < span->next_offset &&
 		       log_read_next(&read, &at, &item.record, &item.data)) {
@@ -160,9 +164,10 @@ int backup_reader_run(struct backup_reader *reader, backup_cb cb, void *arg, str
 		return run_stream(reader, cb, arg, err);
 	for (uint32_t slot = 0; rc == 0 && slot < SERVICE_LOG_SLOTS; slot++) {
 		const struct service_log *const log = &reader->state.logs[slot];
-		const struct log_span span = {
-			.log = log->id, .offset = log->first_offset, .next_offset = log->next_offset};
-		rc = backup_walk(reader, &span, cb, arg, err);
+		const struct log_span span = {.log = backup_origin(&reader->state, log),
+		                              .offset = log->first_offset,
+		                              .next_offset = log->next_offset};
+		rc = backup_walk(reader, &span, log->id, cb, arg, err);
 	}
 	return rc;
 }

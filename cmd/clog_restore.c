@@ -60,17 +60,28 @@ static int begin(struct restoring *to, const struct log_tail *base, struct clog_
 	return cluster_restore_begin(to->restore, base, to->state->data, to->state->size, to->many, err);
 }
 
+/* A stream of a single log has met a gap: the frames so far give way to a new base at the end. */
+static int follow_state(struct restoring *to, struct clog_error *err)
+{
+	if (to->many == to->state->many)
+		return 0;
+	to->many = true;
+	to->begun = false;
+	return fill_finish(&to->fill, err);
+}
+
 static int take_record(void *arg, const struct fill_record *item, struct clog_error *err)
 {
 	struct restoring *const to = arg;
-	if (to->many)
-		return fill_archive(&to->fill, item, err);
+	int rc = follow_state(to, err);
+	if (rc != 0 || to->many)
+		return rc == 0 ? fill_archive(&to->fill, item, err) : rc;
 	const struct log_tail base = {.entry = item->record.entry - 1,
 	                              .term = item->record.term,
 	                              .next_offset = item->record.offset,
 	                              .stream_size = item->position,
 	                              .time_ns = item->record.time_ns};
-	const int rc = to->begun ? 0 : begin(to, &base, err);
+	rc = to->begun ? 0 : begin(to, &base, err);
 	return rc == 0 ? fill_append(&to->fill, item, err) : rc;
 }
 
@@ -93,6 +104,8 @@ static int fill(struct backup_reader *reader, struct cluster_restore *restore, s
 	                       .fill.log = cluster_restore_log(restore),
 	                       .many = reader->state.many};
 	int rc = backup_reader_run(reader, take_record, &to, err);
+	if (rc == 0)
+		rc = follow_state(&to, err);
 	if (rc == 0)
 		rc = fill_finish(&to.fill, err);
 	if (rc == 0 && !to.begun)
@@ -122,6 +135,7 @@ static int tell(const struct backup_state *state, const struct words *words, str
 		snprintf(where, sizeof where, "in %" PRIu32 " logs", logs);
 	else
 		snprintf(where, sizeof where, "from offset %" PRIu64 " on", state->logs->first_offset);
+	backup_print_fragments(state, "clog", stderr);
 	const int status = output_print(
 		err,
 		"%" PRIu64 " records restored, %s. %s is the data folder of %s, the only member of a "
@@ -142,6 +156,7 @@ static int restore(struct backup_reader *reader, const struct words *words, stru
 		clog_error_set(err, -EIO, "the kernel gives no random numbers");
 		return CLOG_FAILED;
 	}
+	options.random = backup_new_id(&reader->state, options.random) << 16; /* the upper 48 bits are the id */
 	if (cluster_restore_open(&restore, &options, err) != 0)
 		return CLOG_FAILED;
 	int rc = fill(reader, restore, err);

@@ -88,7 +88,14 @@ static void on_answered(struct service_command *asked, void *arg)
 {
 	struct call *call = arg;
 	struct command *command = call->state;
+	struct service_log log;
 	command->waits = false;
+	/* The readers that damage has left are worth a backup. */
+	if (asked->kind == SERVICE_FIND_READERS && asked->status == -EUCLEAN &&
+	    service_log(call->rpc->service, asked->log, &log) == 0) {
+		asked->status = 0;
+		asked->value = log.next_offset;
+	}
 	if (!call->done && asked->status != 0 && !(asked->status == -EEXIST && command->exist_ok))
 		fail(call, asked->status);
 	else if (!call->done)

@@ -1,4 +1,4 @@
-/* Any bytes as a chunk of a backup, and as the contents of one: records, or a state.
+/* Any bytes as a chunk of a backup, and as the contents of one: records, a state, or origins.
  *
  * The input: the bytes. */
 #include <assert.h>
@@ -33,6 +33,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct backup_chunk chunk = {BACKUP_END, 1, memcpy(state.data, data, size), size};
 	int rc = backup_state_decode(&state, &chunk);
 	assert(rc == 0 || rc == -EBADMSG || rc == -EPROTONOSUPPORT);
+	rc = backup_origins_decode(&state, &(struct backup_chunk){BACKUP_ORIGINS, 0, copy, size});
+	assert(rc == 0 || rc == -EBADMSG);
 	FILE *file = fmemopen(copy, size, "r");
 	assert(file != NULL);
 	rc = backup_chunk_read(&chunk, file);

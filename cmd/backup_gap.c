@@ -1,0 +1,267 @@
+/* Copies a log around its gaps. The log goes on behind each one, at its true offsets; what it had until then becomes a fragment. */
+#include "cmd/backup_copy.h"
+
+#include "cmd/clog.h"
+#include "cmd/remote.h"
+#include "error/error.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdarg.h>
+#include <string.h>
+
+#define IDS_AHEAD (SERVICE_LOG_SLOTS / 2) /* of the cluster's, so that it rarely needs a fragment's id or slot */
+#define STEM_SIZE_MAX ((int)(SERVICE_NAME_SIZE - sizeof ".old-4294967295"))
+
+void backup_gap_report(struct copy *copy, const char *format, ...)
+{
+	char text[CLOG_ERROR_TEXT_SIZE];
+	va_list arguments;
+	va_start(arguments, format);
+	vsnprintf(text, sizeof text, format, arguments);
+	va_end(arguments);
+	fprintf(stderr, "clog: %s\n", text);
+	copy->reports++;
+}
+
+/* ---- Fragments ---- */
+
+void backup_gap_drop(struct copy *copy, struct service_log *kept)
+{
+	copy->fetch.backup.state.fragments[kept->id % SERVICE_LOG_SLOTS] = (struct backup_fragment){0};
+	*kept = (struct service_log){0};
+	copy->log_count--;
+}
+
+static bool has_name(const struct copy *copy, const char *name)
+{
+	for (size_t i = 0; i < SERVICE_LOG_SLOTS; i++)
+		if (strcmp(copy->fetch.backup.state.logs[i].name, name) == 0 ||
+		    strcmp(copy->sources[i].log.name, name) == 0)
+			return true;
+	return false;
+}
+
+/* Adds a fragment with a log's ends, and without a retention, which would trim it after a restore. NULL: no slot is free. */
+static struct service_log *add(struct copy *copy, const struct service_log *like, bool rename)
+{
+	struct backup_state *const state = &copy->fetch.backup.state;
+	struct service_log made = *like;
+	uint32_t last = 0;
+	for (size_t i = 0; i < SERVICE_LOG_SLOTS; i++)
+		last = copy->sources[i].log.id > last ? copy->sources[i].log.id : last;
+	made.retain_bytes = made.retain_ns = 0;
+	made.whole_parts = false;
+	for (uint32_t i = 0; i < SERVICE_LOG_SLOTS; i++) {
+		made.id = (last + IDS_AHEAD + i) % UINT32_MAX;
+		const uint32_t slot = made.id % SERVICE_LOG_SLOTS;
+		if (state->logs[slot].name[0] != '\0' || copy->sources[slot].log.name[0] != '\0')
+			continue;
+		if (rename)
+			snprintf(made.name, sizeof made.name, "%.*s.old-%" PRIu32, STEM_SIZE_MAX, like->name, made.id);
+		if (rename && has_name(copy, made.name))
+			continue;
+		state->fragments[slot] = (struct backup_fragment){made.id, backup_origin(state, like)};
+		state->logs[slot] = made;
+		copy->log_count++;
+		return &state->logs[slot];
+	}
+	return NULL;
+}
+
+struct service_log *backup_gap_move(struct copy *copy, struct service_log *kept, bool rename)
+{
+	struct service_log *const moved = add(copy, kept, rename);
+	if (moved != NULL)
+		backup_gap_drop(copy, kept);
+	return moved;
+}
+
+/* The same for one log more. */
+static struct service_log *add_more(struct copy *copy, const struct service_log *like)
+{
+	struct service_log *const made = copy->log_count <= SERVICE_LOGS_MAX ? add(copy, like, true) : NULL;
+	if (made == NULL)
+		backup_gap_report(copy,
+		                  "%s was not copied past a gap: with its history the backup has no room for more "
+		                  "logs. Begin in an empty folder, or use --trim",
+		                  like->name);
+	return made;
+}
+
+static void begin_at(struct service_log *log, uint64_t offset, uint64_t position)
+{
+	log->first_offset = log->next_offset = offset;
+	log->stream_begin = log->stream_end = position;
+}
+
+/* A stream has the records of a new fragment under their log's id: it needs them once more. */
+static int repeat(struct copy *copy, struct service_log *fragment)
+{
+	struct backup_fetch *const fetch = &copy->fetch;
+	const uint64_t end = fragment->next_offset, count = fetch->count;
+	begin_at(fragment, fragment->first_offset, fragment->stream_begin);
+	const int rc = backup_fetch_records(fetch, fragment, end);
+	fetch->count = count;
+	if (rc >= 0)
+		return rc;
+	backup_gap_report(copy, "records %" PRIu64 " to %" PRIu64 " of %s cannot be read: %s", fragment->next_offset,
+	                  end - 1, fragment->name, remote_meaning(rc));
+	if (fragment->first_offset == fragment->next_offset)
+		backup_gap_drop(copy, fragment);
+	return CLOG_OK;
+}
+
+/* Goes on at a higher offset, in *kept: the cluster's log stays that, and a fragment is followed by another. -EMLINK, reported. */
+static int skip(struct copy *copy, const struct source *source, struct service_log **kept, uint64_t offset,
+                uint64_t position)
+{
+	struct backup *const backup = &copy->fetch.backup;
+	const bool fragment = backup_is_fragment(&backup->state, *kept);
+	if (backup_break(backup, copy->fetch.err) != 0)
+		return CLOG_FAILED;
+	if ((*kept)->first_offset < (*kept)->next_offset) {
+		struct service_log *const made = add_more(copy, fragment ? &source->log : *kept);
+		if (made == NULL)
+			return -EMLINK;
+		if (backup->streams && repeat(copy, made) != CLOG_OK)
+			return CLOG_FAILED;
+		*kept = fragment ? made : *kept;
+	}
+	begin_at(*kept, offset, position);
+	return CLOG_OK;
+}
+
+/* ---- Trimmed records ---- */
+
+int backup_gap_trimmed(struct copy *copy, struct source *source, struct service_log *kept)
+{
+	const struct service_log *const log = &source->log;
+	if (source->continues && !copy->trim)
+		backup_gap_report(copy,
+		                  "the cluster has trimmed records %" PRIu64 " to %" PRIu64
+		                  " of %s, which the backup lacks",
+		                  kept->next_offset, log->first_offset - 1, kept->name);
+	else /* no history is asked for: the backup is that of a later moment */
+		begin_at(kept, kept->next_offset, kept->stream_end);
+	const int rc = skip(copy, source, &kept, log->first_offset, log->stream_begin);
+	if (rc == -EMLINK)
+		source->log.name[0] = '\0';
+	else
+		kept->time_ns = log->time_ns;
+	return rc == -EMLINK ? CLOG_OK : rc;
+}
+
+/* ---- Damaged records ---- */
+
+/* As backup_fetch_records, but skips damage, at most to the end of the limit, and goes on as skip does. -EMLINK and -EIO: it could
+ * not, and has reported that. */
+static int copy_around(struct copy *copy, const struct source *source, struct service_log **kept, uint64_t end,
+                       const struct log_span *limit)
+{
+	int rc;
+	while ((rc = backup_fetch_records(&copy->fetch, *kept, end)) == -EIO) {
+		struct log_span lost = *limit;
+		char more[64] = "";
+		lost.offset = (*kept)->next_offset;
+		rc = backup_fetch_damage(&copy->fetch, &lost);
+		if (rc != 0 && rc != -EPROTONOSUPPORT && rc != -EIO)
+			return rc;
+		if (rc != 0)
+			snprintf(more, sizeof more, ", and the log's backup ends there");
+		else if (lost.next_offset > lost.offset + 1)
+			snprintf(more, sizeof more, ", nor those up to %" PRIu64, lost.next_offset - 1);
+		backup_gap_report(copy, "record %" PRIu64 " of %s cannot be read%s: no member has an undamaged copy",
+		                  lost.offset, source->log.name, more);
+		rc = rc != 0 ? -EIO : skip(copy, source, kept, lost.next_offset, lost.next_position);
+		if (rc != CLOG_OK)
+			return rc;
+	}
+	return rc;
+}
+
+/* Finds what the backup has of a log around an offset: what reaches it, or NULL, and what begins next above it. */
+static struct service_log *find_around(const struct backup_state *state, uint32_t id, uint64_t offset,
+                                       struct service_log **above)
+{
+	struct service_log *below = NULL;
+	*above = backup_log(state, id);
+	for (struct service_log *log = state->logs; log < state->logs + SERVICE_LOG_SLOTS; log++) {
+		if (!backup_is_fragment(state, log) || backup_origin(state, log) != id)
+			continue;
+		if (log->first_offset > offset && log->first_offset < (*above)->first_offset)
+			*above = log;
+		if (log->first_offset <= offset && log->next_offset >= offset &&
+		    (below == NULL || log->next_offset > below->next_offset))
+			below = log;
+	}
+	return below;
+}
+
+int backup_gap_retry(struct copy *copy, struct source *source, struct service_log *kept)
+{
+	struct service_log start = source->log, *above;
+	int rc = CLOG_OK;
+	begin_at(&start, start.first_offset, start.stream_begin);
+	/* An unclean member may know of fewer records than the backup has. */
+	while (rc == CLOG_OK && start.name[0] != '\0' && start.first_offset < kept->first_offset &&
+	       kept->first_offset <= source->log.next_offset) {
+		struct service_log *below = find_around(&copy->fetch.backup.state, kept->id, start.first_offset,
+		                                        &above);
+		below = below != NULL ? below : add_more(copy, &start);
+		if (below == NULL)
+			break;
+		const struct log_span limit = {
+			.log = kept->id, .next_offset = above->first_offset, .next_position = above->stream_begin};
+		rc = copy_around(copy, source, &below, limit.next_offset, &limit);
+		if (rc == CLOG_OK) { /* the two have met */
+			above->time_ns = above->first_offset < above->next_offset ? above->time_ns : below->time_ns;
+			above->first_offset = below->first_offset;
+			above->stream_begin = below->stream_begin;
+		}
+		if (rc == CLOG_OK || below->first_offset == below->next_offset)
+			backup_gap_drop(copy, below);
+		begin_at(&start, above->next_offset, above->stream_end);
+	}
+	if (rc < 0 && rc != -EIO && rc != -EMLINK)
+		backup_gap_report(copy, "a gap in %s stays: %s", kept->name, remote_meaning(rc));
+	return rc == CLOG_FAILED ? rc : CLOG_OK;
+}
+
+/* ---- New records ---- */
+
+/* Retention was faster than the copy. Returns as backup_fetch_records does. */
+static int overtaken(struct copy *copy, struct source *source, struct service_log *kept)
+{
+	const int rc = backup_list_again(copy, source);
+	if (rc != 0)
+		return rc;
+	return source->log.first_offset > kept->next_offset ? backup_gap_trimmed(copy, source, kept) : -ESTALE;
+}
+
+int backup_gap_copy(struct copy *copy, struct source *source, struct service_log *kept)
+{
+	struct backup_fetch *const fetch = &copy->fetch;
+	const uint64_t end = fetch->last_entry == UINT64_MAX ? source->early_end : source->log.next_offset;
+	char what[2 * SERVICE_NAME_SIZE];
+	int rc;
+	do {
+		const struct log_span limit = {.log = kept->id,
+		                               .next_offset = source->log.next_offset,
+		                               .next_position = source->log.stream_end};
+		rc = source->log.name[0] == '\0' ? CLOG_OK : copy_around(copy, source, &kept, end, &limit);
+	} while (rc == -ESTALE && (rc = overtaken(copy, source, kept)) == CLOG_OK);
+	if (rc >= 0)
+		return rc;
+	source->log.name[0] = '\0';
+	if (rc == -EIDRM && (!source->continues || copy->trim))
+		backup_gap_drop(copy, kept);
+	if (rc == -EIDRM || rc == -EIO || rc == -EMLINK)
+		return CLOG_OK;
+	snprintf(what, sizeof what, "record %" PRIu64 " of %s cannot be read", kept->next_offset, kept->name);
+	if (rc != -ESTALE && rc != -EUCLEAN)
+		return remote_fail(fetch->remote, rc, what, fetch->err);
+	backup_gap_report(copy, "%s, and the log's backup ends there: %s", what,
+	                  rc == -ESTALE ? "it was trimmed" : "damage hides the log");
+	return CLOG_OK;
+}

@@ -1,0 +1,130 @@
+/* What the cluster has for a backup: its logs and their readers. */
+#include "cmd/backup_copy.h"
+
+#include "cluster/cluster.h"
+#include "cmd/clog.h"
+#include "cmd/remote.h"
+#include "error/error.h"
+
+#include <errno.h>
+
+#define ANY_LOG "any-log-at-all.clog-backup" /* a name that only rules for all logs cover */
+
+int backup_each(struct copy *copy, backup_step step)
+{
+	int status = CLOG_OK;
+	for (size_t i = 0; status == CLOG_OK && i < SERVICE_LOG_SLOTS; i++)
+		status = step(copy, &copy->sources[i], &copy->fetch.backup.state.logs[i]);
+	return status;
+}
+
+/* ---- Logs ---- */
+
+/* A listing leaves out, without a sign, the logs on which the caller has no right. */
+static int check_rights(struct copy *copy)
+{
+	struct service_command command = {.kind = SERVICE_FIND_LOG, .name = ANY_LOG};
+	const int rc = copy->permitted_only ? 0 : remote_command(copy->fetch.remote, &command);
+	if (rc == 0 || rc == -ENOENT || rc == -EUCLEAN)
+		return CLOG_OK;
+	if (rc != -EACCES)
+		return remote_fail(copy->fetch.remote, rc, "the logs cannot be listed", copy->fetch.err);
+	clog_error_set(copy->fetch.err, rc,
+	               "logs may be hidden from this client, and nothing was copied: let it consume all logs (*) in "
+	               "the access list, or use --permitted-only");
+	return CLOG_FAILED;
+}
+
+/* Lists the logs, and gives the default one. Members of the first version tell only its end by the leader's word. */
+static int list_default(struct copy *copy, struct service_log *log)
+{
+	struct backup_fetch *const fetch = &copy->fetch;
+	struct service_command command = {.kind = SERVICE_END};
+	if (copy->unclean)
+		return service_log(fetch->remote->service, SERVICE_DEFAULT_LOG, log);
+	const int rc = remote_command(fetch->remote, &command);
+	if (rc != 0)
+		return remote_fail(fetch->remote, rc, "the log's end is not known", fetch->err);
+	const int status = remote_list(fetch->remote, fetch->err);
+	*log = fetch->remote->listed;
+	return status;
+}
+
+static int list_logs(struct copy *copy)
+{
+	struct service_log log = {0};
+	uint32_t slot = 1;
+	if (list_default(copy, &log) != CLOG_OK)
+		return CLOG_FAILED;
+	for (size_t i = 0; i < SERVICE_LOG_SLOTS; i++)
+		copy->sources[i].log.name[0] = '\0';
+	do {
+		struct source *const source = &copy->sources[log.id % SERVICE_LOG_SLOTS];
+		source->early_end = source->log.id == log.id ? source->log.next_offset : 0;
+		source->log = log;
+	} while (service_log_next(copy->fetch.remote->service, &slot, &log));
+	return CLOG_OK;
+}
+
+int backup_list_again(struct copy *copy, struct source *source)
+{
+	struct service_command command = {.kind = SERVICE_END, .log = source->log.id};
+	if (command.log == SERVICE_DEFAULT_LOG)
+		return list_default(copy, &source->log);
+	const int rc = remote_command(copy->fetch.remote, &command);
+	return rc == 0 ? service_log(copy->fetch.remote->service, command.log, &source->log) : rc;
+}
+
+/* ---- Readers ---- */
+
+/* Before the logs' ends are taken: what a reader's process has written for the records below its place is then in the backup. */
+static int list_readers(struct copy *copy, struct source *source, struct service_log *kept)
+{
+	struct remote *const remote = copy->fetch.remote;
+	struct backup_state *const state = &copy->fetch.backup.state;
+	struct service_command command = {.kind = SERVICE_FIND_READERS, .log = source->log.id};
+	struct service_reader reader = {0};
+	char what[2 * SERVICE_NAME_SIZE];
+	int rc = source->log.name[0] == '\0' ? -EIDRM : remote_command(remote, &command);
+	source->has_readers = rc == 0;
+	while (rc == 0 && service_reader_next(remote->service, command.log, reader.name, &reader)) {
+		if (state->reader_count == SERVICE_READERS_MAX)
+			rc = -EAGAIN; /* some were replaced meanwhile */
+		else
+			copy->readers[state->reader_count++] = reader;
+	}
+	if (rc == 0 || rc == -EIDRM || rc == -EUCLEAN)
+		return CLOG_OK;
+	snprintf(what, sizeof what, "the readers of %s cannot be listed", source->log.name);
+	return remote_fail(remote, rc, what, copy->fetch.err);
+}
+
+/* The readers of logs that the cluster does not show stay as the folder has them, as far as there is room. */
+static int keep_readers(void *arg, const struct cluster_saved *saved)
+{
+	struct copy *const copy = arg;
+	size_t *const count = &copy->fetch.backup.state.reader_count;
+	bool taken[SERVICE_READER_SLOTS] = {0};
+	for (size_t i = 0; i < *count; i++)
+		taken[copy->readers[i].id % SERVICE_READER_SLOTS] = true;
+	for (size_t i = 0; i < saved->reader_count && *count < SERVICE_READERS_MAX; i++) {
+		const struct service_reader *const reader = &saved->readers[i];
+		if (!copy->sources[reader->log % SERVICE_LOG_SLOTS].has_readers &&
+		    !taken[reader->id % SERVICE_READER_SLOTS])
+			copy->readers[(*count)++] = *reader;
+	}
+	return 0;
+}
+
+int backup_list(struct copy *copy)
+{
+	struct backup_state *const state = &copy->fetch.backup.state;
+	state->readers = copy->readers;
+	if (list_logs(copy) != CLOG_OK || check_rights(copy) != CLOG_OK || backup_each(copy, list_readers) != CLOG_OK)
+		return CLOG_FAILED;
+	if (state->size > 0 && cluster_saved_decode(state->data, state->size, keep_readers, copy) != 0) {
+		clog_error_set(copy->fetch.err, -ENOMEM, "no memory");
+		return CLOG_FAILED;
+	}
+	return list_logs(copy) == CLOG_OK ? list_logs(copy) : CLOG_FAILED;
+}

@@ -1,0 +1,230 @@
+/* Lines up what a folder has with the cluster's logs. Nothing is written yet, so a refusal leaves the folder as it was. */
+#include "cmd/backup_copy.h"
+
+#include "cmd/clog.h"
+#include "cmd/remote.h"
+#include "error/error.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <string.h>
+
+static bool is_empty(const struct service_log *log)
+{
+	return log->first_offset == log->next_offset;
+}
+
+/* The cluster's log that a log of the backup has its records from. NULL: it shows none. */
+static struct source *source_of(struct copy *copy, const struct service_log *kept)
+{
+	const uint32_t id = backup_origin(&copy->fetch.backup.state, kept);
+	struct source *const source = &copy->sources[id % SERVICE_LOG_SLOTS];
+	return kept->name[0] != '\0' && source->log.name[0] != '\0' && source->log.id == id ? source : NULL;
+}
+
+/* ---- Whether it is the same cluster ---- */
+
+static int refuse_record(const struct copy *copy, const struct service_log *kept)
+{
+	clog_error_set(
+		copy->fetch.err, -EINVAL,
+		"%s is the backup of another cluster, or a restore or recovery has lost records that it has: this "
+		"cluster does not have record %" PRIu64 " of %s. Nothing was changed; take another folder",
+		copy->fetch.backup.path, kept->next_offset - 1, kept->name);
+	return CLOG_FAILED;
+}
+
+/* The cluster must have the log's last record as the folder has it, unless that is trimmed, removed or damaged. */
+static int check_log(struct copy *copy, struct source *source, struct service_log *kept)
+{
+	struct backup_fetch *const fetch = &copy->fetch;
+	const bool fragment = backup_is_fragment(&fetch->backup.state, kept);
+	struct fill_record last;
+	if (!is_empty(kept) && backup_record(&fetch->backup, kept, kept->next_offset - 1, &last, fetch->err) != 0)
+		return CLOG_FAILED;
+	if (!is_empty(kept))
+		backup_extend(&fetch->backup, &last);
+	source = source_of(copy, kept);
+	if (source == NULL)
+		return CLOG_OK;
+	const struct service_log *const log = &source->log;
+	const bool named = fragment || strcmp(log->name, kept->name) == 0;
+	if (!named || (log->next_offset < kept->next_offset && !copy->unclean))
+		return is_empty(kept) ? CLOG_OK : refuse_record(copy, kept);
+	source->continues = source->continues || !fragment;
+	if (log->next_offset == kept->next_offset && log->time_ns == kept->time_ns && log->time_ns != 0)
+		copy->recognized = true;
+	if (is_empty(kept))
+		return CLOG_OK;
+	if (log->first_offset == kept->next_offset && log->stream_begin == kept->stream_end)
+		copy->adjoins = true;
+	const int rc = backup_fetch_compare(fetch, &last);
+	copy->recognized = copy->recognized || rc == 0;
+	if (rc == 0 || rc == -ESTALE || rc == -EIDRM || rc == -EIO || rc == -EUCLEAN)
+		return CLOG_OK;
+	if (rc == -EEXIST)
+		return refuse_record(copy, kept);
+	return remote_fail(fetch->remote, rc, "the last record of the backup cannot be compared", fetch->err);
+}
+
+/* That nothing contradicts the folder is not enough: a cluster that has trimmed its logs contradicts nothing. */
+static int check_cluster(struct copy *copy)
+{
+	struct backup_state *const state = &copy->fetch.backup.state;
+	struct service_member members[SERVICE_MEMBERS_MAX];
+	struct service_state told;
+	uint64_t ids[BACKUP_IDS] = {0}, records;
+	service_state(copy->fetch.remote->service, &told);
+	size_t count = told.cluster != 0;
+	ids[0] = told.cluster;
+	const size_t member_count = service_members(copy->fetch.remote->service, members, SERVICE_MEMBERS_MAX);
+	for (size_t i = 0; i < member_count; i++)
+		ids[count++] = members[i].id;
+	copy->log_count = backup_count(state, &records);
+	/* Folders of older versions have no ids. */
+	bool same = copy->same_cluster || copy->recognized || (state->ids[0] == 0 && (records == 0 || copy->adjoins));
+	for (size_t i = 0; i < count; i++)
+		same = same || backup_knows(state, ids[i]);
+	memcpy(state->ids, ids, sizeof ids);
+	if (same)
+		return CLOG_OK;
+	clog_error_set(
+		copy->fetch.err, -EINVAL,
+		"%s looks like the backup of another cluster: it has no member and no record in common with this "
+		"one. Nothing was changed; take another folder, or use --same-cluster if you are sure",
+		copy->fetch.backup.path);
+	return CLOG_FAILED;
+}
+
+/* ---- What the cluster no longer has ---- */
+
+/* Only the leader's word counts: the client may lack the right to see a log, and damage may hide it. */
+static bool is_removed(struct copy *copy, const struct service_log *kept)
+{
+	struct service_command command = {.kind = SERVICE_FIND_LOG, .name = kept->name};
+	const int rc = remote_command(copy->fetch.remote, &command);
+	return rc == -ENOENT || (rc == 0 && command.value != kept->id);
+}
+
+/* A log that the cluster has removed stays, as trimmed records do. */
+static int drop_removed(struct copy *copy, struct source *source, struct service_log *kept)
+{
+	if (kept->name[0] == '\0' || source->continues || backup_is_fragment(&copy->fetch.backup.state, kept))
+		return CLOG_OK;
+	/* With a source it is an empty log that a recovery has undone. */
+	if (source_of(copy, kept) != NULL || ((copy->trim || is_empty(kept)) && is_removed(copy, kept)))
+		backup_gap_drop(copy, kept);
+	return CLOG_OK;
+}
+
+static void trim_to(struct service_log *kept, const struct service_log *log)
+{
+	if (log->first_offset <= kept->first_offset)
+		return;
+	kept->first_offset = log->first_offset;
+	kept->stream_begin = log->stream_begin;
+}
+
+static int trim_fragment(struct copy *copy, struct source *source, struct service_log *kept)
+{
+	const struct backup_state *const state = &copy->fetch.backup.state;
+	const uint32_t id = backup_origin(state, kept);
+	if (!copy->trim || !backup_is_fragment(state, kept))
+		return CLOG_OK;
+	source = source_of(copy, kept);
+	if (source != NULL ? source->log.first_offset >= kept->next_offset : backup_log(state, id)->id != id)
+		backup_gap_drop(copy, kept);
+	else if (source != NULL)
+		trim_to(kept, &source->log);
+	return CLOG_OK;
+}
+
+/* ---- What it has now ---- */
+
+static void leave_out(struct copy *copy, struct source *source)
+{
+	backup_gap_report(copy,
+	                  "%s was not copied: with its history the backup has no room for more logs. Begin in an "
+	                  "empty folder, or use --trim",
+	                  source->log.name);
+	source->log.name[0] = '\0';
+}
+
+/* Moves a log that only the backup has, if one of the cluster's needs its name or its slot. */
+static int make_way(struct copy *copy, struct source *source, struct service_log *kept)
+{
+	const struct service_log was = *kept;
+	struct service_log namesake;
+	if (kept->name[0] == '\0' || source->continues)
+		return CLOG_OK;
+	const bool renames = service_log_find(copy->fetch.remote->service, kept->name, &namesake) == 0;
+	if (renames && namesake.id == kept->id && namesake.next_offset == kept->next_offset) {
+		source->log.name[0] = '\0'; /* a restore made it of this very fragment */
+		return CLOG_OK;
+	}
+	if (!renames && source->log.name[0] == '\0')
+		return CLOG_OK;
+	const struct service_log *const moved = backup_gap_move(copy, kept, renames);
+	if (moved != NULL && renames)
+		backup_gap_report(
+			copy, "%s was removed, and a new log has taken its place; the backup keeps the old one as %s",
+			was.name, moved->name);
+	if (moved == NULL && source->log.name[0] != '\0')
+		leave_out(copy, source);
+	if (moved == NULL && renames && copy->sources[namesake.id % SERVICE_LOG_SLOTS].log.name[0] != '\0')
+		leave_out(copy, &copy->sources[namesake.id % SERVICE_LOG_SLOTS]);
+	return CLOG_OK;
+}
+
+/* Takes over what an interrupted run has copied, if that was from this cluster. */
+static void resume(struct copy *copy, const struct source *source, const struct service_log *kept)
+{
+	struct backup *const backup = &copy->fetch.backup;
+	const uint64_t reach = backup_reach(backup, kept);
+	struct fill_record last;
+	if (reach > kept->next_offset && reach <= source->early_end &&
+	    backup_record(backup, kept, reach - 1, &last, NULL) == 0 && backup_fetch_compare(&copy->fetch, &last) == 0)
+		backup_extend(backup, &last);
+}
+
+static int prepare(struct copy *copy, struct source *source, struct service_log *kept)
+{
+	const struct service_log *const log = &source->log;
+	if (log->name[0] != '\0' && !source->continues && copy->log_count > SERVICE_LOGS_MAX)
+		leave_out(copy, source);
+	if (log->name[0] == '\0')
+		return CLOG_OK;
+	if (!source->continues) {
+		*kept = *log;
+		kept->next_offset = kept->first_offset;
+		kept->stream_end = kept->stream_begin;
+		copy->log_count++;
+	}
+	kept->retain_bytes = log->retain_bytes;
+	kept->retain_ns = log->retain_ns;
+	kept->whole_parts = log->whole_parts;
+	resume(copy, source, kept);
+	if (log->first_offset > kept->next_offset) {
+		if (backup_gap_trimmed(copy, source, kept) != CLOG_OK)
+			return CLOG_FAILED;
+		resume(copy, source, kept);
+	}
+	if (copy->trim)
+		trim_to(kept, log);
+	return CLOG_OK;
+}
+
+int backup_match(struct copy *copy)
+{
+	static const backup_step steps[] = {drop_removed, trim_fragment, make_way, prepare};
+	if (backup_each(copy, check_log) != CLOG_OK || check_cluster(copy) != CLOG_OK)
+		return CLOG_FAILED;
+	if (copy->unclean)
+		backup_gap_report(copy,
+		                  "damage on the only member's disk hides where its logs end: the backup may lack "
+		                  "records, logs and readers");
+	for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++)
+		if (backup_each(copy, steps[i]) != CLOG_OK)
+			return CLOG_FAILED;
+	return CLOG_OK;
+}

@@ -1,0 +1,77 @@
+/* Where a backup's records are from: which cluster, and for each fragment which log. */
+#include "cmd/backup_code.h"
+
+#include <endian.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <string.h>
+
+#define HALF_BITS 24 /* of a member's id */
+#define HALF_MASK 0xffffffu
+
+/* ---- The cluster ---- */
+
+uint64_t backup_new_id(const struct backup_state *state, uint64_t random)
+{
+	const uint64_t upper = random >> HALF_BITS & HALF_MASK;
+	const uint64_t words[] = {htole64(state->ids[0]), htole64(upper)};
+	const uint64_t lower = state->ids[0] != 0 ? backup_checksum(words, sizeof words) : random;
+	return upper << HALF_BITS | (lower & HALF_MASK);
+}
+
+bool backup_knows(const struct backup_state *state, uint64_t id)
+{
+	for (size_t i = 0; i < BACKUP_IDS && state->ids[i] != 0; i++)
+		if (state->ids[i] == id)
+			return true;
+	return state->ids[0] != 0 && backup_new_id(state, id) == id;
+}
+
+/* ---- Fragments ---- */
+
+void backup_print_fragments(const struct backup_state *state, const char *prefix, FILE *file)
+{
+	for (const struct service_log *log = state->logs; log < state->logs + SERVICE_LOG_SLOTS; log++) {
+		if (!backup_is_fragment(state, log))
+			continue;
+		const uint32_t id = backup_origin(state, log);
+		const struct service_log *const origin = backup_log(state, id);
+		const bool exists = origin->id == id && !backup_is_fragment(state, origin);
+		fprintf(file, "%s: the log %s has the records %" PRIu64 " to %" PRIu64 " of %s%s\n", prefix, log->name,
+		        log->first_offset, log->next_offset - 1, exists ? origin->name : "a log that was removed",
+		        exists ? ", from before a gap" : "");
+	}
+}
+
+/* ---- The chunk ---- */
+
+bool backup_origins_encode(const struct backup_state *state, struct backup_chunk *chunk)
+{
+	unsigned char *at = chunk->data;
+	for (size_t i = 0; i < BACKUP_IDS; i++)
+		at = mempcpy(at, &(uint64_t){htole64(state->ids[i])}, sizeof(uint64_t));
+	for (const struct service_log *log = state->logs; log < state->logs + SERVICE_LOG_SLOTS; log++) {
+		const struct backup_fragment fragment = {htole32(log->id), htole32(backup_origin(state, log))};
+		if (backup_is_fragment(state, log))
+			at = mempcpy(at, &fragment, sizeof fragment);
+	}
+	*chunk = (struct backup_chunk){.kind = BACKUP_ORIGINS, .data = chunk->data, .size = (size_t)(at - chunk->data)};
+	return chunk->size > sizeof state->ids;
+}
+
+int backup_origins_decode(struct backup_state *state, const struct backup_chunk *chunk)
+{
+	struct backup_fragment fragment;
+	if (chunk->size < sizeof state->ids || chunk->size % sizeof fragment != 0)
+		return -EBADMSG;
+	memcpy(state->ids, chunk->data, sizeof state->ids);
+	for (size_t i = 0; i < BACKUP_IDS; i++)
+		state->ids[i] = le64toh(state->ids[i]);
+	memset(state->fragments, 0, SERVICE_LOG_SLOTS * sizeof fragment);
+	for (size_t at = sizeof state->ids; at < chunk->size; at += sizeof fragment) {
+		memcpy(&fragment, chunk->data + at, sizeof fragment);
+		fragment = (struct backup_fragment){le32toh(fragment.id), le32toh(fragment.origin)};
+		state->fragments[fragment.id % SERVICE_LOG_SLOTS] = fragment;
+	}
+	return 0;
+}
