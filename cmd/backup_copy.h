@@ -30,11 +30,11 @@ struct copy {
 };
 
 /* What is done for a slot, with the cluster's log and the backup's there. Either may be vacant. */
-typedef int (*backup_step)(struct copy *copy, struct source *source, struct service_log *kept);
+typedef int (*backup_step_cb)(struct copy *copy, struct source *source, struct service_log *kept);
 
 /* ---- backup_list.c ---- */
 
-int backup_each(struct copy *copy, backup_step step);
+int backup_each(struct copy *copy, backup_step_cb step);
 /* Fills in the sources and the readers. */
 int backup_list(struct copy *copy);
 /* Brings one source up to date. Also the negative status of a command. */

@@ -10,7 +10,7 @@
 
 #define ANY_LOG "any-log-at-all.clog-backup" /* a name that only rules for all logs cover */
 
-int backup_each(struct copy *copy, backup_step step)
+int backup_each(struct copy *copy, backup_step_cb step)
 {
 	int status = CLOG_OK;
 	for (size_t i = 0; status == CLOG_OK && i < SERVICE_LOG_SLOTS; i++)

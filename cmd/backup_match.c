@@ -216,7 +216,7 @@ static int prepare(struct copy *copy, struct source *source, struct service_log 
 
 int backup_match(struct copy *copy)
 {
-	static const backup_step steps[] = {drop_removed, trim_fragment, make_way, prepare};
+	static const backup_step_cb steps[] = {drop_removed, trim_fragment, make_way, prepare};
 	if (backup_each(copy, check_log) != CLOG_OK || check_cluster(copy) != CLOG_OK)
 		return CLOG_FAILED;
 	if (copy->unclean)

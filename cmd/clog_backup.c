@@ -36,6 +36,14 @@ static int begin(struct copy *copy)
 	if (copy->records_only)
 		return backup_begin(&fetch->backup, NULL, fetch->err) == 0 ? CLOG_OK : CLOG_FAILED;
 	const int status = settings_read(fetch->remote, save, copy, fetch->err);
+	/* Older members do not say that it is damage. */
+	if (fetch->err->code == -EUCLEAN || (fetch->err->code == -EHOSTUNREACH && copy->unclean)) {
+		backup_gap_report(copy,
+		                  "damage hides the access list and the tokens: the backup has those of an earlier "
+		                  "run, or none. Set them again after a restore");
+		*fetch->err = (struct clog_error){0};
+		return backup_begin(&fetch->backup, NULL, fetch->err) == 0 ? CLOG_OK : CLOG_FAILED;
+	}
 	if (fetch->err->code == -EACCES)
 		clog_error_set(fetch->err, -EACCES,
 		               "the access list and the tokens are for those who may admin, and nothing was copied: "
@@ -86,12 +94,16 @@ static int open_remote(struct copy *copy, const struct target *target)
 {
 	struct remote *const remote = copy->fetch.remote;
 	struct target watching = *target;
-	const int status = remote_open(remote, target, 1, copy->fetch.err);
-	if (status != CLOG_OK || remote_command(remote, &(struct service_command){.kind = SERVICE_END}) != -EUCLEAN)
+	struct clog_error *const err = copy->fetch.err;
+	const int status = remote_open(remote, target, 1, err);
+	if (status != CLOG_OK || remote_list(remote, err) == CLOG_OK)
 		return status;
 	remote_close(remote);
+	if (err->code != -EUCLEAN)
+		return CLOG_FAILED;
+	*err = (struct clog_error){0};
 	copy->unclean = watching.all_logs = true;
-	return remote_open(remote, &watching, 1, copy->fetch.err);
+	return remote_open(remote, &watching, 1, err);
 }
 
 int clog_backup(const struct target *target, int argc, char *argv[], struct clog_error *err)

@@ -36,6 +36,8 @@ static bool message(struct call *call, const void *data, size_t size)
 	service_state(call->rpc->service, &state);
 	if (arena_unpack(&call->rpc->arena, &clog__v1__get_settings_request__descriptor, data, size) == NULL) {
 		call_refuse(call, -EINVAL, "this is no GetSettingsRequest");
+	} else if (!state.settings_known && state.settled && state.leader == state.self && state.voters == 1) {
+		call_refuse(call, -EUCLEAN, "damage on the only member's disk hides the settings");
 	} else if (!state.settings_known) {
 		call->error = -EAGAIN;
 		call_finish(call, STATUS_UNAVAILABLE, "this member does not know the settings");

@@ -97,7 +97,7 @@ class Logs(BackupTest):
             self.shell(script)
             self.clog("backup", self.folder, status=1)
             self.assertIn(sentence, self.complaint)
-        self.assertIn(b"5014 records in 4 logs, all whole", self.clog("verify", self.folder))
+        self.assertIn(b"5014 records in 6 logs, all whole", self.clog("verify", self.folder))
         self.clog("backup", "--trim", self.folder)
         self.assertIn(b"4991 records in 4 logs, all whole", self.clog("verify", self.folder))
         self.assertLess(sum(map(os.path.getsize, glob.glob(self.folder + "/log/*"))), 8 << 20)
