@@ -158,6 +158,7 @@ static int check_stream(struct clog_error *err)
 	                   backup_reader_run(&reader, pass_over, NULL, err) == 0;
 	if (whole) {
 		const uint32_t logs = backup_count(&reader.state, &records);
+		backup_print_fragments(&reader.state, reader.path, stderr);
 		tell_whole(reader.path, records, logs, reader.state.logs->first_offset);
 	}
 	backup_reader_close(&reader);

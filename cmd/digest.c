@@ -41,9 +41,19 @@ static int fetch(struct log *log, struct log_read *read)
 	return log_read_end(log, read);
 }
 
+/* The id under which the packs have a log's records. */
+static uint32_t stored_id(const struct digest *digest, uint32_t id)
+{
+	const struct backup_fragment *const fragments = digest->fragments;
+	return fragments != NULL && fragments[id % SERVICE_LOG_SLOTS].id == id
+	               ? fragments[id % SERVICE_LOG_SLOTS].origin
+	               : id;
+}
+
 int digest_record(const struct digest *digest, uint32_t log, uint64_t offset, uint32_t *checksum)
 {
-	struct log_read read = {.kind = LOG_READ_RECORD, .viewed = digest->viewed, .log = log, .offset = offset};
+	struct log_read read = {
+		.kind = LOG_READ_RECORD, .viewed = digest->viewed, .log = stored_id(digest, log), .offset = offset};
 	const int status = fetch(digest->log, &read);
 	if (status == 0)
 		*checksum = add_record(0, &read.record);
@@ -137,7 +147,7 @@ static int read_some(struct digest *digest, struct digest_log *log, uint64_t end
 	int status = fetch(digest->log, read);
 	if (status == -EBADMSG) { /* one of them is damaged: the first is taken alone */
 		struct log_read one = {
-			.kind = LOG_READ_RECORD, .viewed = read->viewed, .log = log->id, .offset = read->offset};
+			.kind = LOG_READ_RECORD, .viewed = read->viewed, .log = read->log, .offset = read->offset};
 		status = fetch(digest->log, &one);
 		if (status == -EBADMSG && digest->viewed && digest->damage == 0)
 			digest->damage = 1;
@@ -165,7 +175,7 @@ static int read_log(struct digest *digest, struct digest_log *log)
 	const uint64_t end = log->next;
 	struct log_read read = {.kind = LOG_READ_RANGE,
 	                        .viewed = digest->viewed,
-	                        .log = log->id,
+	                        .log = stored_id(digest, log->id),
 	                        .offset = log->first,
 	                        .size = LOG_READ_SIZE_MAX};
 	int status = 0;
@@ -232,6 +242,10 @@ static int open_backup(struct digest *digest, const char *source, struct clog_er
 	int status = backup_reader_open(&reader, source, err);
 	if (status == 0 && cluster_saved_decode(reader.state.data, reader.state.size, take_logs, digest) != 0)
 		status = unreadable(source, -ENOMEM, err);
+	if (status == 0)
+		backup_print_fragments(&reader.state, source, stderr);
+	digest->fragments = reader.state.fragments;
+	reader.state.fragments = NULL;
 	digest->log = reader.log;
 	reader.log = NULL;
 	backup_reader_close(&reader);
@@ -272,5 +286,6 @@ void digest_close(struct digest *digest)
 	for (size_t i = 0; i < digest->count; i++)
 		free(digest->logs[i].ranges);
 	free(digest->logs);
+	free(digest->fragments);
 	*digest = (struct digest){0};
 }

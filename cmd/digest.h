@@ -35,6 +35,7 @@ struct digest {
 	uint64_t damage;         /* stretches and packs that fail their checksums, or are missing */
 	struct digest_log *logs; /* by id: the default one is first */
 	size_t count;
+	struct backup_fragment *fragments; /* of a backup, by slot; else NULL */
 	bool viewed;     /* records are read by log and offset */
 	struct log *log; /* of a folder: open, read-only; NULL of a file */
 };

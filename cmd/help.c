@@ -50,7 +50,7 @@ const char *const clog_help[] = {
 	"  clog acl show\n"
 	"  clog acl set FILE|-     sets the access list: who may do what\n"
 	"  clog acl unset          both with --force also where you could not admin any more\n"
-	"  clog backup DIR|- [--records-only] [--permitted-only] [--trim]\n"
+	"  clog backup DIR|- [--records-only] [--permitted-only] [--trim] [--same-cluster]\n"
 	"                          copies all logs and the settings into a folder, the next time only new records,\n"
 	"                          or to stdout; with --trim drops there what the cluster has trimmed or removed\n"
 	"\n"

@@ -25,12 +25,13 @@ clog_commands_lib = static_library('clog_commands', 'append_lines.c', 'clog_acl.
 clog_commands_dep = declare_dependency(link_with: clog_commands_lib,
   dependencies: [options_dep, fs_dep, service_dep, auth_dep, error_dep, uv_dep])
 
-backup_lib = static_library('backup', 'backup.c', 'backup_code.c', 'backup_reader.c', 'fill.c', include_directories: root,
-  implicit_include_directories: false,
+backup_lib = static_library('backup', 'backup.c', 'backup_code.c', 'backup_origin.c', 'backup_reader.c', 'fill.c',
+  include_directories: root, implicit_include_directories: false,
   dependencies: [clog_commands_dep, cluster_dep, log_dep, error_dep, isal_dep, dependency('threads')])
 backup_dep = declare_dependency(link_with: backup_lib, dependencies: [clog_commands_dep, cluster_dep, log_dep, error_dep])
 
-clog = executable('clog', 'backup_fetch.c', 'clog.c', 'clog_backup.c', 'clog_cert.c', 'clog_member.c',
+clog = executable('clog', 'backup_fetch.c', 'backup_gap.c', 'backup_list.c', 'backup_match.c',
+  'clog.c', 'clog_backup.c', 'clog_cert.c', 'clog_member.c',
   'clog_recover.c', 'clog_restore.c', 'clog_verify.c', 'digest.c', 'digest_text.c', 'help.c', 'process.c',
   include_directories: root, implicit_include_directories: false, install: true,
   dependencies: [backup_dep, clog_commands_dep, client_dep, cluster_dep, tls_dep, log_dep, error_dep, isal_dep])

@@ -17,7 +17,7 @@ _clog_words() {
     token) [ -n "$second" ] && echo --grant --ttl --out || echo create list revoke ;;
     acl) [ -n "$second" ] && echo --force || echo show set unset ;;
     cert) [ -n "$second" ] && echo --cluster --host --out --days || echo init member client ;;
-    backup) echo --records-only --permitted-only --trim ;;
+    backup) echo --records-only --permitted-only --trim --same-cluster ;;
     restore) echo --name --cluster ;;
     verify) echo --digest --any-cluster ;;
     recover) echo --yes --force ;;

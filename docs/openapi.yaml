@@ -45,6 +45,7 @@ paths:
           headers:
             Clog-First-Offset: {schema: {$ref: "#/components/schemas/Number"}}
             Clog-Log-Id: {schema: {$ref: "#/components/schemas/Number"}}
+            Clog-Cluster: {schema: {$ref: "#/components/schemas/Number"}, description: 'With ?cluster=N another cluster answers any request with 410.'}
             Clog-Next-Offset: {schema: {$ref: "#/components/schemas/Number"}}
           content:
             application/x-ndjson: {schema: {$ref: "#/components/schemas/Record"}}

@@ -175,6 +175,17 @@ static int take_upgrade(struct http_request *request, const struct http_lines *l
 	return 0;
 }
 
+static int check_cluster(const struct http_request *request, struct clog_error *err)
+{
+	struct service_state state;
+	service_state(request->http->service, &state);
+	if (state.cluster == 0)
+		return clog_error_set(err, -EHOSTUNREACH, "this member has not joined a cluster yet");
+	return state.cluster == request->target.cluster
+	               ? 0
+	               : clog_error_set(err, -EREMCHG, "this member belongs to another cluster");
+}
+
 static int take_lines(struct http_request *request, struct http_lines *lines, struct clog_error *err)
 {
 	int rc = check_origin(request, lines, err);
@@ -186,6 +197,8 @@ static int take_lines(struct http_request *request, struct http_lines *lines, st
 		rc = take_query(request, lines->query, err);
 	if (rc == 0)
 		rc = take_words(request, lines, err);
+	if (rc == 0 && request->target.has_cluster)
+		rc = check_cluster(request, err);
 	return rc == 0 ? take_upgrade(request, lines, err) : rc;
 }
 

@@ -39,11 +39,13 @@ static void more(struct http_request *request)
 void http_range_send(struct http_request *request, const char *more_headers)
 {
 	char headers[320];
+	struct service_state state;
+	service_state(request->http->service, &state);
 	const bool joined = http_answer_wanted(request, "application/octet-stream");
 	snprintf(headers, sizeof headers,
 	         "Vary: Accept, Authorization\r\nClog-First-Offset: %" PRIu64 "\r\nClog-Next-Offset: %" PRIu64
-	         "\r\nClog-Log-Id: %" PRIu32 "\r\n%s",
-	         request->next, request->end, request->log, more_headers);
+	         "\r\nClog-Log-Id: %" PRIu32 "\r\nClog-Cluster: %" PRIu64 "\r\n%s",
+	         request->next, request->end, request->log, state.cluster, more_headers);
 	request->put = joined ? put_bytes : put_line;
 	request->failed = failed;
 	http_answer_begin(request, 200, joined ? "application/octet-stream" : "application/x-ndjson", headers, more);

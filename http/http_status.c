@@ -39,6 +39,8 @@ static const struct http_meaning statuses[] = {
 	{-EBUSY, "EBUSY", 409, false, "another change is under way", "ask again in a moment"},
 	{-EIDRM, "EIDRM", 410, false, "the log was removed",
          "look its name up again: a new log of that name has another id, and begins at offset 0"},
+	{-EREMCHG, "EREMCHG", 410, false, "this member belongs to another cluster",
+         "after a restore or a recovery, offsets may name other records: check the ones that you remember"},
 	{-ENOTEMPTY, "ENOTEMPTY", 409, false, "the log still has records",
          "DELETE its records below its next_offset, and ask again"},
 	{-EMLINK, "EMLINK", 507, false, "there are too many logs", "remove a log, and ask again"},

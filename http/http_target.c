@@ -272,6 +272,8 @@ int http_target_parameter(struct http_target *target, enum http_method method, c
 		rc = take_seconds(target, parameter, err);
 	if (rc == 0 && pins)
 		rc = take_number(parameter, "id", 0, &target->has_id, &target->id, err);
+	if (rc == 0)
+		rc = take_number(parameter, "cluster", 1, &target->has_cluster, &target->cluster, err);
 	if (rc == 0 && lists)
 		rc = take_prefix(target, parameter, err);
 	if (rc == 0 && (ranges || lists || consumes))

@@ -49,6 +49,8 @@ struct http_target {
 	uint64_t offset; /* RECORD */
 	char log[SERVICE_NAME_SIZE]; /* a valid name; empty where the path has none */
 	/* What the query says. */
+	uint64_t cluster; /* the id of the only cluster that may answer */
+	bool has_cluster;
 	bool has_from, has_limit, has_id, has_prefix, has_since, has_ack, has_wait, has_lease;
 	uint64_t since_ns, wait_s, lease_s;
 	struct http_receipt receipt; /* all 0: none */

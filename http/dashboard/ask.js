@@ -39,7 +39,7 @@ async function ask(path, signal, {method = 'GET', accept = '*/*'} = {}) {
 async function ends(signal) {
   const {headers} = await ask(logPath('/records'), signal, {method: 'HEAD'});
   return {first: Number(headers.get('Clog-First-Offset')), next: Number(headers.get('Clog-Next-Offset')),
-    id: headers.get('Clog-Log-Id')};
+    id: headers.get('Clog-Log-Id'), cluster: headers.get('Clog-Cluster')};
 }
 
 // Waits for a time, or until the page is looked at again or the network is back: what it shows may be old then.

@@ -92,9 +92,10 @@ function forget(place) {
 }
 
 async function findPlace(signal, place) {
-  const {first, next, id} = await ends(signal);
+  const {first, next, id, cluster} = await ends(signal);
   announce('log-state', '');
-  if (Number(id) !== place.id) forget(place);
+  if (Number(id) !== place.id || cluster !== place.cluster) forget(place);
+  place.cluster = cluster;
   place.id = Number(id);
   if (place.next >= 0 && next - place.next <= BEHIND) return;
   const start = Math.max(first, next - SHOWN);

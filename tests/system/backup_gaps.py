@@ -97,6 +97,27 @@ class History(GapTest):
         self.assertEqual(self.logs(), [("log", 58, large(58) + large(59))])
 
 
+class Crowded(GapTest):
+    """As many logs as a cluster can have, which HTTP creates fastest."""
+
+    def add_member(self, number, *more):
+        return super().add_member(number, "--http", f"{self.net}.{number}:8080", *more)
+
+    def test_a_backup_at_the_limit_of_logs_goes_on_with_those_that_fit(self):
+        self.shell("cd mnt && mkdir gone && echo a | tee gone/lines log/lines")
+        self.backup()
+        self.shell("cd mnt && echo 1 > gone/first && rmdir gone && "
+                   "curl -fZ --no-progress-meter --parallel-max 100 --noproxy '*' -X PUT "
+                   f"'{self.net}.1:8080/v1/logs/[1-10000]' > /dev/null && "
+                   "echo b > 1/lines && seq 2 > log/lines && echo 2 > log/first")
+        self.assertRegex(self.backup(status=1), b"^2 records copied; the backup has 4 records in 10001 logs")
+        self.assertEqual(self.complaint.count("no room for more logs"), 2)
+        self.shell("cd mnt && echo c > 1/lines && seq 2 > log/lines && echo 4 > log/first")
+        self.assertRegex(self.backup(status=1), b"^1 records copied; the backup has 5 records in 10001 logs")
+        self.assertIn("log was not copied past a gap", self.complaint)
+        self.assertIn(b"3 records in 10001 logs", self.backup("--trim"))
+
+
 class Damage(GapTest):
     """Records that the only member cannot read."""
 
@@ -111,16 +132,16 @@ class Damage(GapTest):
         self.damage("orders", 0, 3, 4, 7)
         for copied in b"5 records", b"0 records":
             self.assertRegex(self.backup(status=1), b"^" + copied + b" copied; the backup has 5 records in 4 logs")
-            self.assertEqual(re.findall(r"record (\d) of orders cannot be read(?:, nor those up to (\d))?", self.complaint),
-                             [("0", ""), ("3", "4"), ("7", "")])
+            gaps = re.findall(r"record (\d) of orders cannot be read(?:, nor those up to (\d))?", self.complaint)
+            self.assertEqual(gaps, [("0", ""), ("3", "4"), ("7", "")])
         shutil.copytree(self.folder, self.folder + "-damaged")
         for number in 0, 3, 4, 7:
             self.flip(b"<%d>" % number, SIZE // 2)
         self.assertRegex(self.backup(), b"^4 records copied; the backup has 9 records in 2 logs")
         self.assertIn(b"compared, the same", self.clog("verify", self.folder, self.member.data))
         self.replace(self.folder + "-damaged")
-        self.assertEqual(self.logs(), [("log", 0, b"whole\n"), ("orders", 8, b""), ("orders.old", 1, large(1) + large(2)),
-                                       ("orders.old", 5, large(5) + large(6))])
+        self.assertEqual(self.logs(), [("log", 0, b"whole\n"), ("orders", 8, b""),
+                                       ("orders.old", 1, large(1) + large(2)), ("orders.old", 5, large(5) + large(6))])
 
     def test_a_damaged_last_record_does_not_block_the_next_backup(self):
         self.damage("log")
@@ -207,7 +228,8 @@ class Rights(GapTest):
         self.clog("--tls", tls, "--log", "hidden", "reader", "create", "billing")
         self.clog("--tls", tls, "backup", self.folder)
         self.shell("cd mnt && echo 1 > gone/first && rmdir gone && printf 'p, ops, log, *\\np, ops, gone, *\\n' > acl")
-        self.assertIn(b"1 records in 2 logs", self.clog("--tls", tls, "backup", self.folder, "--permitted-only", "--trim"))
+        said = self.clog("--tls", tls, "backup", self.folder, "--permitted-only", "--trim")
+        self.assertIn(b"1 records in 2 logs", said)
         self.assertIn(b"billing", read(self.folder + "/state"))
 
 

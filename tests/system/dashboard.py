@@ -5,6 +5,7 @@ CLOG_PICTURES names a folder for pictures of it.
 
 import itertools
 import os
+import shutil
 import signal
 
 import member
@@ -147,6 +148,16 @@ class Alone(DashboardTest):
     def append(self, *records):
         for record in records:
             self.assertEqual(self.door(self.member).post("/v1/records", record).status, 201)
+
+    def test_the_tail_starts_afresh_in_a_new_cluster(self):
+        self.append(b"lost", b"lost")
+        self.open(self.member)
+        self.shows("#records", "lost")
+        self.assertEqual(self.member.stop(), 0)
+        shutil.rmtree(self.member.data)
+        self.member.start()
+        self.append(b"fresh")
+        self.assertNotIn("lost", self.shows("#records", "fresh"))
 
     def search(self, offset):
         self.browser.run("document.querySelector('#offset').value = ''")

@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import shutil
 import signal
 import struct
 
@@ -24,6 +25,17 @@ class Logs(HttpTest):
     def setUp(self):
         super().setUp()
         self.first_id = self.door.create_log("orders")
+
+    def test_a_request_may_insist_on_its_cluster(self):
+        pin = "?cluster=" + self.door.get("/v1/records").headers["Clog-Cluster"]
+        self.assertEqual(self.door.post("/v1/records" + pin, b"old").status, 201)
+        self.refuse(self.door.get("/v1/records?cluster=x"), 400, "EINVAL")
+        self.assertEqual(self.member.stop(), 0)
+        shutil.rmtree(self.member.data)
+        self.member.start()
+        self.refuse(self.door.post("/v1/records" + pin, b"old"), 410, "EREMCHG")
+        self.refuse(self.door.get("/v1/tail" + pin, Last_Event_ID="0"), 410, "EREMCHG")
+        self.assertEqual(self.door.get("/v1/records").body, b"")
 
     def test_a_log_has_its_own_records_and_bounds(self):
         door = self.door

@@ -64,6 +64,7 @@ timeouts = {
   'recovery': 120,
   'backup': 180,
   'backup_logs': 180,
+  'backup_gaps': 180,
   'replaced': 120,
   'permissions': 120,
   'hostile_peers': 180,

@@ -15,12 +15,9 @@ class ReplacedTest(BackupTest):
     def client(self, name, *words, servers=(1,)):
         """Starts clog, which writes to the files NAME.out and NAME.err."""
         addresses = ",".join(f"{self.net}.{number}:8400" for number in servers)
-        return self.job(name, [cluster.clog(), "--server", addresses, *words])
-
-    def job(self, name, command):
-        """The same for any program."""
-        with open(f"{self.member.folder}/{name}.out", "wb") as out, open(f"{self.member.folder}/{name}.err", "wb") as err:
-            return self.spawn(command, stdout=out, stderr=err)
+        path = f"{self.member.folder}/{name}"
+        with open(path + ".out", "wb") as out, open(path + ".err", "wb") as err:
+            return self.spawn([cluster.clog(), "--server", addresses, *words], stdout=out, stderr=err)
 
     def file(self, name):
         """A file beside the first member's mount; None while it cannot be read."""
