@@ -196,7 +196,7 @@ void append_ready_op(struct service *service)
 /* What the disk has no room for is refused, before it becomes an entry. */
 static bool has_room(struct cluster *cluster, uint32_t size)
 {
-	if (log_room(cluster->log, size) != -ENOSPC)
+	if (room_for_records(cluster, size))
 		return !members_full(cluster);
 	/* There may be room again by the next time; or another voter has some, and may lead. */
 	chore_retry(cluster);
@@ -415,7 +415,7 @@ static int propose(struct cluster *cluster, struct gathering *gathering)
 		settle_all(cluster, &gathering->batches, -EMSGSIZE);
 		return 0;
 	}
-	if (rc == 0 && !has_room(cluster, log_frame_size(frame) + command_reserve(cluster) + SETTINGS_SIZE)) {
+	if (rc == 0 && !has_room(cluster, log_frame_size(frame))) {
 		log_frame_unref(frame);
 		settle_all(cluster, &gathering->batches, -ENOSPC);
 		return 0;

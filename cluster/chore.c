@@ -50,8 +50,8 @@ static void tell_failed(struct cluster *cluster, const struct clog_error *err)
 
 bool chore_lacks_room(const struct cluster *cluster)
 {
-	/* The largest frame takes a segment of its own. */
-	return log_room(cluster->log, LOG_FRAME_SIZE_MAX) == -ENOSPC;
+	/* So much would take a segment of its own. */
+	return log_room(cluster->log, LOG_SEGMENT_SIZE_MAX) == -ENOSPC;
 }
 
 void chore_look(struct cluster *cluster)
@@ -62,6 +62,7 @@ void chore_look(struct cluster *cluster)
 	if (log_waits(cluster->log, &err) != 0)
 		tell_failed(cluster, &err);
 	chore_retry(cluster);
+	room_look(cluster);
 }
 
 /* True once, when a state from another member is sealed: the machine needs the damaged entries before it no more. */

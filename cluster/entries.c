@@ -2,6 +2,7 @@
 #include "cluster/state.h"
 
 #include "cluster/configuration.h"
+#include "log/space.h"
 #include "observe/observe.h"
 
 #include <assert.h>
@@ -248,7 +249,7 @@ int entries_propose(struct cluster *cluster, enum log_type type, const void *dat
 	if (rc != 0)
 		return rc;
 	/* What the disk has no room for is refused before it becomes an entry. */
-	if (log_room(cluster->log, log_frame_size(frame)) == -ENOSPC) {
+	if (log_room_with_overflow(cluster->log, log_frame_size(frame)) == -ENOSPC) {
 		chore_retry(cluster);
 		log_frame_unref(frame);
 		return -ENOSPC;

@@ -10,7 +10,7 @@
 #include <string.h>
 
 /* Of a frame as large as appends make one, with what records leave to settings: a member without room for it can be stuck. */
-#define LARGEST_SIZE (CLUSTER_BATCH_SIZE + SERVICE_RECORD_SIZE_MAX + SETTINGS_SIZE)
+#define LARGEST_SIZE (CLUSTER_BATCH_SIZE + SERVICE_RECORD_SIZE_MAX)
 #define TRANSFER_LAG_MAX 64u /* entries that a member may lack when it is to lead: it gets them in an election's time */
 
 void state_op(struct service *service, struct service_state *state)
@@ -40,9 +40,7 @@ void state_op(struct service *service, struct service_state *state)
 	                                .probation = probation_on(cluster),
 	                                .condition = progress_condition(cluster),
 	                                .duplicate = twin_address(cluster),
-	                                .full = log_room(cluster->log, LARGEST_SIZE + command_reserve(cluster)) ==
-	                                                -ENOSPC ||
-	                                        members_full(cluster),
+	                                .full = !room_for_records(cluster, LARGEST_SIZE) || members_full(cluster),
 	                                .removed = cluster->removed,
 	                                .settings_known = force_known(cluster),
 	                                .settings_entry = settings_entry(cluster->settings),
@@ -143,13 +141,17 @@ static size_t voters_of(const struct machine_members *members)
 bool members_full(const struct cluster *cluster)
 {
 	const struct machine_members *members = &cluster->machine.members;
-	size_t full = 0;
+	size_t full = 0, away = 0;
 	for (size_t i = 0; i < cluster->peer_count; i++) {
-		size_t k = member_index(cluster, cluster->peers[i].id);
-		full += cluster->peers[i].full && k < members->count && members->members[k].role == SERVICE_VOTER;
+		const struct peer *peer = &cluster->peers[i];
+		size_t k = member_index(cluster, peer->id);
+		if (k == members->count || members->members[k].role != SERVICE_VOTER || peer->id == cluster->identity.id)
+			continue;
+		full += peer->full;
+		away += !peer->full && !presence_has(cluster, peer);
 	}
 	size_t voters = voters_of(members);
-	return full > 0 && full >= voters - voters / 2;
+	return full > 0 && full + away >= voters - voters / 2;
 }
 
 /* It is there, has room on its disk, could lead, and has most of the log. */

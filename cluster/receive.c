@@ -75,26 +75,6 @@ static bool is_damaged(const struct cluster *cluster, uint64_t entry)
 	return false;
 }
 
-/* How many of the frames the disk has room for, as far as can be told before. */
-static size_t fitting(struct cluster *cluster, const struct frames *frames)
-{
-	size_t size = 0, i = 0;
-	for (; i < frames->count; i++) {
-		size += log_frame_header(frames->frames[i])->size;
-		bool records = log_frame_header(frames->frames[i])->type == LOG_RECORDS;
-		if (size > UINT32_MAX ||
-		    log_room(cluster->log, (uint32_t)size + (records ? command_reserve(cluster) + SETTINGS_SIZE : 0)) ==
-		            -ENOSPC)
-			break;
-	}
-	/* There may be room by the time the next one comes; a heartbeat has none, and only looks. */
-	cluster->full = i < frames->count ||
-	                log_room(cluster->log, PROBE_SIZE - COMMANDS_SIZE + command_reserve(cluster)) == -ENOSPC;
-	if (cluster->full)
-		chore_retry(cluster);
-	return i;
-}
-
 /* ---- Raft's messages ---- */
 
 /* A message that cannot be true is as good as lost. Its sender may say it again and again: it is told now and then. */
@@ -171,7 +151,8 @@ static void receive_append(struct cluster *cluster, const struct message *messag
 	} else if (rc == 0) {
 		/* Behind damage nothing is cut: what is before is taken, so that it is known to be committed and mended,
 		 * and the rest comes again. */
-		size_t count = damaged ? (size_t)(cut - 1 - append.append.entry) : fitting(cluster, &frames);
+		size_t count = damaged ? (size_t)(cut - 1 - append.append.entry)
+		                       : room_take(cluster, message, frames.frames, frames.count);
 		append.append.count = (uint32_t)count;
 		if (append.append.commit > append.append.entry + count)
 			append.append.commit = append.append.entry + count;

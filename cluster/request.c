@@ -199,7 +199,7 @@ static int admit_setting(struct cluster *cluster, const struct message *message,
 		return rc;
 	if (message->term != core_term(cluster->core) || force_under_way(cluster) >= SETTINGS_MAX)
 		return -EHOSTUNREACH;
-	return command_admit(cluster, (uint32_t)message->size);
+	return room_admit_setting(cluster, (uint32_t)message->size);
 }
 
 static int take_control(struct cluster *cluster, const struct message *message, struct request *promised)
@@ -215,6 +215,8 @@ static int take_control(struct cluster *cluster, const struct message *message, 
 	if (control.type == CONTROL_TRIM && control.offset > tail.next_offset)
 		return -EINVAL;
 	int rc = control.type == CONTROL_SETTING ? admit_setting(cluster, message, &control) : 0;
+	if (control.type == CONTROL_SESSION)
+		rc = room_admit(cluster, CONTROL_SIZE);
 	if (rc == 0)
 		rc = entries_propose(cluster, LOG_CONTROL, message->data, message->size);
 	if (rc == 0)

@@ -37,6 +37,7 @@
 #include "cluster/progress.h"
 #include "cluster/raft.h"
 #include "cluster/retain.h"
+#include "cluster/room.h"
 #include "cluster/shim.h"
 #include "cluster/twin.h"
 #include "cluster/writer.h"
@@ -49,9 +50,6 @@
 #define REQUESTS_MAX 4096u /* requests of members that a leader has taken; past it they are dropped */
 #define MEND_SIZE_MAX (64u << 20)     /* bytes of one damaged stretch that can be fetched */
 #define FETCH_MS 1000u                /* after that long without an answer another peer is asked */
-#define PROBE_SIZE (64u << 10)        /* of a frame that ought to find room: a disk without is told to be full */
-#define COMMANDS_SIZE 6144u /* bytes of a segment that all else leaves to commands: what trims a full disk finds room */
-#define SETTINGS_SIZE 40960u /* and records leave these to settings: one finds room on a full disk, too */
 #define SETTINGS_MAX 16u     /* changes of settings that a leader has proposed and not applied; past it they wait */
 #define JOIN_MS 500u         /* between two tries to join */
 #define FIRST_TERM 1u        /* of a cluster's first entry */
@@ -162,7 +160,7 @@ struct cluster {
 	struct settings *settings; /* in force */
 	struct catalog served;     /* the logs */
 	bool applied_member;       /* by what is applied, this is a member */
-	size_t full_size;          /* bytes of settings proposed while a majority has no room for records */
+	size_t full_size;          /* bytes of settings proposed while there is no room for records */
 	uint64_t commit;
 
 	/* What it last saw of the core. */
@@ -380,7 +378,7 @@ int member_change(struct cluster *cluster, uint64_t id, enum message_change chan
 uint64_t members_heir(const struct cluster *cluster);
 /* As leader whose own disk is full: hands over to a voter whose disk is not, if there is one. */
 void members_hand_over(struct cluster *cluster);
-/* Whether a majority of the voters has no room on its disk. */
+/* Whether other voters have no room on their disks, and those that have and are there are no majority. */
 bool members_full(const struct cluster *cluster);
 /* Promotes who has caught up. */
 void members_look(struct cluster *cluster);

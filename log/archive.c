@@ -7,6 +7,7 @@
 #include <string.h>
 
 #define SMALL_SHARE 16u /* a pack is small when so many fit into one */
+#define FULL_DEAD_MIN 4u /* packs' worth of dead bytes, from which on a full disk merges whatever has some */
 #define SMALL_MAX 32u   /* small packs, from which on the smallest ones are merged */
 
 /* ---- Pieces ---- */
@@ -324,8 +325,9 @@ static int by_size(const void *left, const void *right)
 	return order(a->directory.size, b->directory.size, a, b);
 }
 
-/* Waits until the archive as a whole is sparse: by then most packs have died by themselves, and the sparsest have little to copy. */
-static bool choose(struct archive *archive, size_t pack_size)
+/* Waits until the archive as a whole is sparse: by then most packs have died by themselves, and the sparsest have little to copy.
+ * A full disk cannot wait. */
+static bool choose(struct archive *archive, size_t pack_size, bool full)
 {
 	uint64_t capacity = 0, alive = 0, chosen_size = 0;
 	size_t small = 0, chosen = 0;
@@ -338,7 +340,8 @@ static bool choose(struct archive *archive, size_t pack_size)
 		alive += file->alive;
 		small += capacity_of(file) < pack_size / SMALL_SHARE;
 	}
-	const bool sparse = is_sparse(capacity, alive + pack_size);
+	const bool eager = full && capacity >= alive + FULL_DEAD_MIN * pack_size;
+	const bool sparse = eager || is_sparse(capacity, alive + pack_size);
 	if (!sparse && small < SMALL_MAX)
 		return false;
 	qsort(archive->files, archive->file_count, sizeof *archive->files, sparse ? by_density : by_size);
@@ -347,7 +350,8 @@ static bool choose(struct archive *archive, size_t pack_size)
 		if (!is_candidate(file))
 			continue;
 		chosen_size += file->alive;
-		if ((chosen > 0 && chosen_size > pack_size) || (sparse && !is_sparse(capacity_of(file), file->alive)))
+		const bool gains = eager ? capacity_of(file) > file->alive : is_sparse(capacity_of(file), file->alive);
+		if ((chosen > 0 && chosen_size > pack_size) || (sparse && !gains))
 			break;
 		file->chosen = true;
 		chosen++;
@@ -361,7 +365,8 @@ int log_archive_sparse(struct log *log, size_t pack_size, struct log_span **span
 	size_t count = 0, capacity = 0;
 	*spans = NULL;
 	/* A merge would make provisional records permanent. */
-	if (log_archive_provisional(log) != 0 || !choose(archive, pack_size))
+	if (log_archive_provisional(log) != 0 ||
+	    !choose(archive, pack_size, log_room(log, LOG_SEGMENT_SIZE_MAX) == -ENOSPC))
 		return 0;
 	for (size_t i = 0; i < archive->log_count; i++) {
 		for (size_t k = 0; k < archive->logs[i].count; k++) {

@@ -169,6 +169,21 @@ static int disk_space(struct log_disk *disk, const char *path, uint64_t *size)
 	return 0;
 }
 
+static int disk_resize(struct log_disk *disk, int handle, uint64_t size)
+{
+	struct stat stat;
+	if (fstat(handle, &stat) != 0)
+		return -errno;
+	if (size < (uint64_t)stat.st_size)
+		return ftruncate(handle, (off_t)size) == 0 ? 0 : -errno;
+	const bool holes = stat.st_blocks * S_BLKSIZE < stat.st_size;
+	const off_t from = holes ? 0 : stat.st_size;
+	int rc = 0;
+	while (from < (off_t)size && (rc = posix_fallocate(handle, from, (off_t)size - from)) == EINTR)
+		continue;
+	return -rc;
+}
+
 static int disk_largest(struct log_disk *disk, uint64_t *size)
 {
 	struct rlimit limit;
@@ -257,6 +272,7 @@ struct log_disk *log_disk_posix(void)
 		.list = disk_list,
 		.lock = disk_lock,
 		.space = disk_space,
+		.resize = disk_resize,
 		.largest = disk_largest,
 		.stamps = disk_stamps,
 		.make_link = disk_make_link,

@@ -15,7 +15,8 @@ struct log_job *job_create(struct log *log, enum job_kind kind)
 	job->disk = log->disk;
 	job->folder = log->path;
 	job->segment_size = log->segment_size;
-	job->reserve_size = log->reserve_size;
+	reserve_init(log, &job->reserve);
+	job->draws = kind == JOB_TRIM || kind == JOB_ARCHIVE || kind == JOB_INSTALL || kind == JOB_MEND;
 	job->bulk = log->bulk;
 	job->handle = -1;
 	return job;
@@ -60,7 +61,9 @@ static int plan_step(struct log *log, struct log_job *job, struct log_segment *s
 	                          .create = !segment->created,
 	                          .there = segment->there,
 	                          .cell = segment->mark};
-	if (step->create) {
+	if (step->create && segment->overflow) {
+		step->overflow = true;
+	} else if (step->create) {
 		step->prepared = log->prepared;
 		job->takes_prepared = job->takes_prepared || log->prepared;
 		log->prepared = false;
@@ -141,13 +144,13 @@ int job_plan_footer(const struct job_notes *notes, const struct log_segment *seg
 	return 0;
 }
 
-/* The last segment that is full and durable, but not sealed. */
+/* The last segment that is full and durable, but not sealed; on a full disk the first one, which is the next to go. */
 static struct log_segment *unsealed(const struct log *log)
 {
 	if (log->unsealed_count == 0)
 		return NULL;
 	for (size_t i = log->segment_count - 1; i > 0; i--) {
-		struct log_segment *segment = log->segments[i - 1];
+		struct log_segment *segment = log->segments[log->no_space ? log->segment_count - 1 - i : i - 1];
 		/* The index of one that is being mended is about to change. */
 		bool mending = log->mend != NULL && log->mend->segment == segment;
 		if (!segment->sealed && !mending && segment->end.entry <= log->durable.entry)
@@ -171,6 +174,7 @@ static int plan_seal(struct log *log, struct log_segment *segment, struct log_jo
 	made->footer.state_size = segment->state_size;
 	segment->pins++;
 	made->segment = segment;
+	made->draws = job_trim_awaits_seal(log);
 	*job = made;
 	return 0;
 }
@@ -188,14 +192,26 @@ static int plan_prepare(struct log *log, struct log_job **job)
 	return 0;
 }
 
-int log_chore_begin(struct log *log, struct log_job **job)
+static int plan_close(struct log *log, struct log_job **job)
 {
-	*job = NULL;
-	if (log->chore != NULL || log->chore_failed || log->failure.code != 0 || log->read_only)
-		return 0;
-	/* Files of what is cut or thrown away are still to be deleted, by names that a chore might write anew. */
-	if (log->write != NULL && log->write->kind != JOB_WRITE)
-		return 0;
+	*job = job_create(log, JOB_CLOSE);
+	if (*job == NULL)
+		return -ENOMEM;
+	reserve_plan(log, &(*job)->reserve);
+	(*job)->segment = log->dropped;
+	log->dropped = NULL;
+	return 0;
+}
+
+static int run_close(struct log_job *job)
+{
+	log_destroy_dropped(job->disk, job->segment);
+	reserve_restore(&job->reserve);
+	return 0;
+}
+
+static int plan_chore(struct log *log, struct log_job **job)
+{
 	struct log_segment *segment = unsealed(log);
 	/* Sealing needs room, and trimming makes some. */
 	int rc = segment == NULL || log->no_space ? job_plan_trim(log, job) : 0;
@@ -203,6 +219,22 @@ int log_chore_begin(struct log *log, struct log_job **job)
 		rc = job_plan_sweep(log, job);
 	if (rc == 0 && *job == NULL)
 		rc = segment != NULL ? plan_seal(log, segment, job) : plan_prepare(log, job);
+	if (rc == 0 && *job != NULL)
+		reserve_plan(log, &(*job)->reserve);
+	return rc;
+}
+
+int log_chore_begin(struct log *log, struct log_job **job)
+{
+	*job = NULL;
+	if (log->chore != NULL || log->failure.code != 0 || log->read_only)
+		return 0;
+	/* Files of what is cut or thrown away are still to be deleted, by names that a chore might write anew. */
+	if (log->write != NULL && log->write->kind != JOB_WRITE)
+		return 0;
+	int rc = log->dropped != NULL ? plan_close(log, job) : reserve_begin(log, job);
+	if (rc == 0 && *job == NULL && !log->chore_failed)
+		rc = plan_chore(log, job);
 	if (rc == 0)
 		log->chore = *job;
 	return rc;
@@ -218,8 +250,10 @@ int log_waits(const struct log *log, struct clog_error *err)
 void log_chore_retry(struct log *log)
 {
 	/* A write that failed for another reason is not tried again. */
-	if (log->no_space)
+	if (log->no_space) {
 		log->chore_failed = false;
+		log->reserve.due = log->reserve.due || !log->reserve.overflow;
+	}
 	log->write_again = true;
 }
 
@@ -234,8 +268,16 @@ void log_job_run(struct log_job *job)
 		[JOB_WRITE] = job_run_write,     [JOB_TRUNCATE] = job_run_truncate, [JOB_PREPARE] = job_run_prepare,
 		[JOB_SEAL] = job_run_seal,       [JOB_TRIM] = job_run_trim,         [JOB_VERIFY] = job_run_verify,
 		[JOB_INSTALL] = job_run_install, [JOB_MEND] = job_run_mend,         [JOB_ARCHIVE] = job_run_archive,
-		[JOB_SWEEP] = job_run_sweep,     [JOB_CELL] = job_run_cell};
+		[JOB_SWEEP] = job_run_sweep,     [JOB_CELL] = job_run_cell,         [JOB_RESERVE] = reserve_run,
+		[JOB_CLOSE] = run_close};
+	struct log_disk *disk = job->disk;
+	/* A provisional pack brings records, and replaces no segment. */
+	if (job->draws && (job->kind != JOB_ARCHIVE || job->base.entry == 0))
+		job->disk = reserve_disk(&job->reserve);
 	run[job->kind](job);
+	job->disk = disk;
+	if (job->error.code == 0 && (job->kind == JOB_SWEEP || (job->kind == JOB_TRIM && job->segment != NULL)))
+		reserve_restore(&job->reserve);
 }
 
 static void end_step(struct log *log, const struct job_step *step)
@@ -321,10 +363,14 @@ int log_job_end(struct log *log, struct log_job *job, struct clog_error *err)
 		job_end_verify(log, job);
 	else if (job->kind == JOB_ARCHIVE)
 		job_end_archive(log, job);
-	else if (job->kind == JOB_SWEEP)
+	else if (job->kind == JOB_SWEEP || job->kind == JOB_CLOSE)
 		log->chore = NULL;
+	else if (job->kind == JOB_RESERVE)
+		reserve_end(log, job);
 	else
 		end_chore(log, job);
+	log->reserve.copied = log->reserve.copied || job->kind == JOB_ARCHIVE;
+	log->no_space = log->no_space || (job->reserve.drawn && job->kind != JOB_PREPARE);
 	int code = job->error.code;
 	if (code != 0)
 		clog_error_set(err, code, "%s", job->error.text);

@@ -17,6 +17,8 @@ enum job_kind {
 	JOB_ARCHIVE,
 	JOB_SWEEP,
 	JOB_CELL, /* belongs to no log; has cell, and in data the value and the file's name */
+	JOB_RESERVE,
+	JOB_CLOSE,
 };
 
 /* Bytes to write at a position of a store. */
@@ -33,6 +35,7 @@ struct job_step {
 	int handle; /* -1: the store has to be made */
 	bool create;
 	bool prepared;  /* made from the prepared file */
+	bool overflow;  /* or from the overflow store */
 	bool marks;     /* the durable mark is written too */
 	uint64_t there; /* of the segment */
 	struct log_cell cell;
@@ -45,7 +48,8 @@ struct log_job {
 	struct log_disk *disk;
 	const char *folder;
 	uint32_t segment_size;
-	uint64_t reserve_size;
+	struct reserve_use reserve;
+	bool draws; /* all its work may draw on the reserve */
 	bool bulk;
 	struct clog_error error; /* the result; code 0 is success */
 
@@ -59,7 +63,7 @@ struct log_job {
 	size_t piece_count, piece_capacity;
 
 	/* JOB_SEAL: a complete segment, whose index does not change. JOB_TRUNCATE: the one that is cut. JOB_TRIM: the
-	 * one that goes, or NULL. JOB_VERIFY: the one that is read. Pinned. */
+	 * one that goes, or NULL. JOB_VERIFY: the one that is read. Pinned. JOB_CLOSE: the list of dropped ones. */
 	struct log_segment *segment;
 	struct index_footer footer; /* JOB_SEAL; JOB_VERIFY: its state, when the index is made anew */
 
@@ -81,6 +85,7 @@ struct log_job {
 	uint64_t first_offset, first_stream;
 	uint64_t
 		stale_index; /* first entry of the segment before the one that goes, whose index goes now; 0 for none */
+	bool unread;         /* no read has the segment: the job closes its files */
 	bool recycle;        /* the store becomes the prepared file */
 
 	/* JOB_VERIFY, JOB_MEND */
@@ -145,7 +150,9 @@ void job_end_archive(struct log *log, struct log_job *job);
 int job_plan_footer(const struct job_notes *notes, const struct log_segment *segment, struct index_footer *footer);
 /* A chore that deletes what was trimmed, or NULL in *job. -ENOMEM. */
 int job_plan_trim(struct log *log, struct log_job **job);
-/* The same for a pack. */
+/* Whether nothing can be deleted before another segment is sealed. */
+bool job_trim_awaits_seal(const struct log *log);
+/* A chore that deletes a pack, or NULL in *job. -ENOMEM. */
 int job_plan_sweep(struct log *log, struct log_job **job);
 
 /* Sets job->error: the file, what failed with it, and why. Returns the error. */

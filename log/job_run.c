@@ -27,26 +27,37 @@ static int write_zeros(struct log_disk *disk, int handle, uint64_t from, uint64_
 	return rc;
 }
 
+/* Grows a store that is to hold frames up to an end, to a size or the next step above it. */
+static int grow(const struct log_job *job, struct log_disk *disk, struct job_step *step, uint64_t end, uint64_t least)
+{
+	uint64_t wanted = (least + GROW_SIZE - 1) / GROW_SIZE * GROW_SIZE;
+	if (wanted > job->segment_size)
+		wanted = end > job->segment_size ? end : job->segment_size;
+	if (step->there >= wanted)
+		return 0;
+	/* The frames of a new store are about to be written, and synced, with the rest. */
+	int rc = write_zeros(disk, step->handle, step->create && step->there < end ? end : step->there, wanted);
+	if (rc == 0 && !step->create)
+		rc = disk->sync(disk, step->handle);
+	if (rc == 0)
+		step->there = wanted;
+	return rc;
+}
+
 /* Sees to it that the disk has room for all of a store up to an end, and some more, before anything counts on it: a write
  * into the store then finds its place. */
 static int make_room(struct log_job *job, struct job_step *step, uint64_t end, const char *path)
 {
-	struct log_disk *disk = job->disk;
 	if (end <= step->there || job->bulk)
 		return 0;
 	/* Each time as much again: a log that is never prepared does not pay for it with every round. */
-	uint64_t least = end > 2 * step->there ? end : 2 * step->there;
-	uint64_t wanted = (least + GROW_SIZE - 1) / GROW_SIZE * GROW_SIZE;
-	if (wanted > job->segment_size)
-		wanted = end > job->segment_size ? end : job->segment_size;
-	int rc = disk->size(disk, step->handle, &step->there);
-	if (rc == 0 && step->there < wanted) {
-		/* The frames of a new store are about to be written, and synced, with the rest. */
-		rc = write_zeros(disk, step->handle, step->create && step->there < end ? end : step->there, wanted);
-		if (rc == 0 && !step->create)
-			rc = disk->sync(disk, step->handle);
-		step->there = rc == 0 ? wanted : 0;
-	}
+	const uint64_t least = end > 2 * step->there ? end : 2 * step->there;
+	int rc = job->disk->size(job->disk, step->handle, &step->there);
+	if (rc == 0)
+		rc = grow(job, job->disk, step, end, least);
+	/* These frames cannot be refused any more, and every command waits behind them. */
+	if (log_lacks(rc) && job->reserve.kept)
+		rc = grow(job, reserve_disk(&job->reserve), step, end, end);
 	return rc == 0 ? 0 : job_fail(job, path, "making room", rc);
 }
 
@@ -54,22 +65,24 @@ static int make_room(struct log_job *job, struct job_step *step, uint64_t end, c
  * store's. */
 static int open_source(struct log_job *job, struct job_step *step, char source[PATH_MAX])
 {
-	if (step->prepared)
-		log_file_path(source, job->folder, LOG_PREPARED);
+	struct log_disk *disk = reserve_disk(&job->reserve);
+	if (step->prepared || step->overflow)
+		log_file_path(source, job->folder, step->prepared ? LOG_PREPARED : LOG_OVERFLOW);
 	else
 		segment_path(source, job->folder, step->base.entry + 1, LOG_SUFFIX_STORE LOG_SUFFIX_NEW);
-	step->handle = job->disk->open(job->disk, source, step->prepared ? O_RDWR : O_RDWR | O_CREAT);
+	step->handle = disk->open(disk, source, step->prepared ? O_RDWR : O_RDWR | O_CREAT);
 	if (step->handle < 0)
 		return job_fail(job, source, "open", step->handle);
 	unsigned char page[STORE_FRAMES];
 	store_encode_page(page, &step->base, &step->cell);
-	int rc = job->disk->write(job->disk, step->handle, page, sizeof page, 0);
+	int rc = disk->write(disk, step->handle, page, sizeof page, 0);
 	return rc == 0 ? 0 : job_fail(job, source, "write", rc);
 }
 
 static int write_frames(struct log_job *job, struct job_step *step, const struct job_piece *pieces, const char *path)
 {
-	struct log_disk *disk = job->disk;
+	/* Into a store that has its name, a failed write is final. */
+	struct log_disk *disk = step->create ? reserve_disk(&job->reserve) : job->disk;
 	int rc = 0;
 	for (size_t i = 0; rc == 0 && i < step->piece_count; i++)
 		rc = disk->write(disk, step->handle, pieces[i].bytes, pieces[i].size, pieces[i].position);
@@ -87,13 +100,13 @@ static void drop_source(struct log_job *job, struct job_step *step, const char *
 	if (step->handle >= 0)
 		job->disk->close(job->disk, step->handle);
 	step->handle = -1;
-	if (!step->prepared)
+	if (!step->prepared && !step->overflow)
 		job->disk->remove(job->disk, source);
 }
 
 static int write_step(struct log_job *job, struct job_step *step, const struct job_piece *pieces)
 {
-	struct log_disk *disk = job->disk;
+	struct log_disk *disk = reserve_disk(&job->reserve);
 	char path[PATH_MAX], source[PATH_MAX];
 	const struct job_piece *last = step->piece_count > 0 ? &pieces[step->piece_count - 1] : NULL;
 	uint64_t end = last != NULL ? (uint64_t)last->position + last->size : 0;
@@ -160,15 +173,13 @@ static int make_base(struct log_job *job)
 
 int job_run_prepare(struct log_job *job)
 {
+	if (job->reserve.small)
+		job->disk = reserve_disk(&job->reserve);
 	struct log_disk *disk = job->disk;
 	char path[PATH_MAX], fresh[PATH_MAX];
-	uint64_t space;
 	log_file_path(path, job->folder, LOG_PREPARED);
 	log_file_path(fresh, job->folder, LOG_PREPARED LOG_SUFFIX_NEW);
-	int rc = disk->space == NULL ? 0 : disk->space(disk, job->folder, &space);
-	if (rc == 0 && disk->space != NULL &&
-	    (space < job->segment_size || space - job->segment_size < job->reserve_size))
-		rc = -ENOSPC;
+	int rc = reserve_allows_segment(&job->reserve);
 	if (rc != 0)
 		return job_fail(job, path, "preparing", rc);
 	rc = make_base(job);
@@ -196,5 +207,12 @@ int job_run_seal(struct log_job *job)
 	char path[PATH_MAX];
 	segment_path(path, job->folder, job->segment->base.entry + 1, LOG_SUFFIX_INDEX);
 	int rc = index_save(job->segment->index, &job->footer, job->disk, job->folder, path);
-	return rc == 0 ? 0 : job_fail(job, path, "writing the index", rc);
+	if (rc == 0)
+		return 0;
+	job_fail(job, path, "writing the index", rc);
+	/* Half an index must not take the room that is left. */
+	segment_path(path, job->folder, job->segment->base.entry + 1, LOG_SUFFIX_INDEX LOG_SUFFIX_NEW);
+	if (log_lacks(rc))
+		job->disk->remove(job->disk, path);
+	return rc;
 }

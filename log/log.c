@@ -97,8 +97,23 @@ int log_note_damage(struct log *log, const struct log_damage *damage)
 void log_drop_segment(struct log *log, struct log_segment *segment)
 {
 	segment->gone = true;
-	if (segment->pins == 0)
+	if (segment->pins > 0)
+		return;
+	if (segment->handle < 0 && segment->index_handle < 0) {
 		segment_destroy(segment, log->disk);
+		return;
+	}
+	segment->next_dropped = log->dropped;
+	log->dropped = segment;
+}
+
+void log_destroy_dropped(struct log_disk *disk, struct log_segment *first)
+{
+	while (first != NULL) {
+		struct log_segment *segment = first;
+		first = segment->next_dropped;
+		segment_destroy(segment, disk);
+	}
 }
 
 struct log_segment *log_segment_of(const struct log *log, uint64_t entry)
@@ -126,11 +141,28 @@ bool log_lacks(int rc)
 	return rc == -ENOSPC || rc == -EDQUOT || rc == -EFBIG || rc == -EMFILE || rc == -ENFILE;
 }
 
-/* Whether a frame goes into the last segment. One that is empty takes any. */
+bool log_in_overflow(const struct log *log)
+{
+	const struct log_segment *last = log_last_segment(log);
+	/* By its size, which a start knows too. A log's first store begins small. */
+	return reserve_kept(log) && last != NULL && last->base.entry > 0 && (last->created || last->overflow) &&
+	       last->there < log->segment_size;
+}
+
+/* Whether the last store has its place on the disk for a frame, or is still to be made. */
+static bool is_there(const struct log_segment *last, uint32_t size)
+{
+	return (!last->created && !last->overflow) || (uint64_t)last->position + size <= last->there;
+}
+
+/* Whether a frame goes into the last segment. One that is empty takes any. On a full disk a store does not grow. */
 static bool fits_last(const struct log *log, uint32_t size)
 {
 	const struct log_segment *last = log_last_segment(log);
-	return last != NULL && (last->position == STORE_FRAMES || (uint64_t)last->position + size <= log->segment_size);
+	if (last == NULL || last->position == STORE_FRAMES)
+		return last != NULL;
+	return (uint64_t)last->position + size <= log->segment_size &&
+	       (!log->no_space || !reserve_kept(log) || is_there(last, size));
 }
 
 int log_room(const struct log *log, uint32_t frame_size)
@@ -143,11 +175,23 @@ int log_room(const struct log *log, uint32_t frame_size)
 		return -ENOSPC;
 	if (!log->no_space)
 		return 0;
-	if (!fits_last(log, frame_size))
+	if (!fits_last(log, frame_size) || log_in_overflow(log))
 		return log->prepared ? 0 : -ENOSPC;
-	/* A store that was not prepared grows. */
-	const struct log_segment *last = log_last_segment(log);
-	return !last->created || last->position + (uint64_t)frame_size <= last->there ? 0 : -ENOSPC;
+	return is_there(log_last_segment(log), frame_size) ? 0 : -ENOSPC;
+}
+
+/* Bytes of frames that the overflow store takes; 0 when there is none. */
+static uint32_t overflow_room(const struct log *log)
+{
+	return log->reserve.overflow ? reserve_overflow_size(log->segment_size) - STORE_FRAMES : 0;
+}
+
+int log_room_with_overflow(const struct log *log, uint32_t size)
+{
+	const int rc = log_room(log, size);
+	if (rc != -ENOSPC || log->waits.code != 0 || !reserve_kept(log))
+		return rc;
+	return fits_last(log, size) || size <= overflow_room(log) ? 0 : -ENOSPC;
 }
 
 /* Asks the log's user for its state, for the footer of a segment that is full now. */
@@ -207,12 +251,26 @@ int log_set_state(struct log *log, uint64_t entry, const void *data, size_t size
 	return 0;
 }
 
-/* The segment that takes a frame of that size: the last one, or a new one after it. */
-static int segment_for(struct log *log, uint32_t size, struct log_segment **segment)
+/* Whether the next segment is made from the overflow store. */
+static bool overflows(const struct log *log)
+{
+	return log->no_space && !log->prepared && log->reserve.overflow;
+}
+
+/* A command ends a segment that is nearly full when no other can follow: it may be a trim, and the last segment cannot go. */
+static bool ends_last(const struct log *log, const struct log_header *header)
+{
+	const struct log_segment *last = log_last_segment(log);
+	return header->type == LOG_CONTROL && overflows(log) && last->position > STORE_FRAMES &&
+	       last->position + overflow_room(log) > log->segment_size;
+}
+
+/* The segment that takes a frame: the last one, or a new one after it. */
+static int segment_for(struct log *log, const struct log_header *header, struct log_segment **segment)
 {
 	struct log_segment *last = log_last_segment(log);
 	*segment = last;
-	if (fits_last(log, size))
+	if (fits_last(log, header->size) && !ends_last(log, header))
 		return 0;
 	int rc = last == NULL ? 0 : take_state(log, last);
 	struct log_segment *fresh = rc == 0 ? segment_create(&log->tail) : NULL;
@@ -225,6 +283,12 @@ static int segment_for(struct log *log, uint32_t size, struct log_segment **segm
 	}
 	if (last != NULL)
 		log->unsealed_count++;
+	if (overflows(log)) {
+		fresh->overflow = true;
+		fresh->there = reserve_overflow_size(log->segment_size);
+		log->reserve.overflow = false;
+		log->reserve.due = true;
+	}
 	log->chore_failed = false;
 	*segment = fresh;
 	return 0;
@@ -256,7 +320,8 @@ int log_append(struct log *log, struct log_frame *frame, struct clog_error *err)
 	const struct frame_header *header = frame_header(frame);
 	if (log->failure.code != 0)
 		return log_failure(log, err);
-	int rc = log_room(log, header->shown.size);
+	/* A check that was made before a truncation may not hold after it. The reserve makes up for that. */
+	int rc = reserve_kept(log) && log->waits.code == 0 ? 0 : log_room(log, header->shown.size);
 	if (rc != 0)
 		return clog_error_set(err, rc, "%s: %s", log->path, strerror(-rc));
 	if (!frame_follows(header, &log->tail))
@@ -265,7 +330,7 @@ int log_append(struct log *log, struct log_frame *frame, struct clog_error *err)
 	struct log_segment *segment;
 	rc = pending_reserve(log);
 	if (rc == 0)
-		rc = segment_for(log, header->shown.size, &segment);
+		rc = segment_for(log, &header->shown, &segment);
 	if (rc == 0)
 		rc = log_note_reserve(log);
 	if (rc == 0)

@@ -134,7 +134,7 @@ struct log_options {
 	const char *path;      /* the folder, a path of up to 4,064 bytes; made when it is not there; copied */
 	uint32_t segment_size; /* bytes, LOG_SEGMENT_SIZE_MIN to _MAX; 0 means LOG_SEGMENT_SIZE_DEFAULT */
 	/* Bytes of the disk to leave free: with less, no segment is prepared and none begun, and appends that need one
-	 * are refused with -ENOSPC. Reading and trimming go on. */
+	 * are refused with -ENOSPC. Reading and trimming go on: see space.h. */
 	uint64_t reserve_size;
 	/* For a log that is filled at once, such as a backup's: no segment is prepared, and no store filled with zeros before it is
 	 * written. That halves what is written; a sync takes longer, and a full disk is a failure. */

@@ -466,6 +466,7 @@ int log_open(struct log **log, const struct log_options *options, struct clog_er
 		log_close(made);
 		return rc;
 	}
+	reserve_open(made);
 	*log = made;
 	return 0;
 }
@@ -478,6 +479,7 @@ void log_close(struct log *log)
 		log_frame_unref(log->pending[log->pending_first].frame);
 	for (size_t i = 0; i < log->segment_count; i++)
 		segment_destroy(log->segments[i], log->disk);
+	log_destroy_dropped(log->disk, log->dropped);
 	archive_finish(&log->archive);
 	free(log->segments);
 	free(log->pending);

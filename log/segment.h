@@ -14,6 +14,7 @@ struct log_segment {
 	struct log_tail end;     /* and after its last frame; of the last segment, appended frames included */
 	uint32_t position;       /* in the store, after the last frame */
 	bool created;            /* its store is on the disk, under its name */
+	bool overflow;           /* it is made from the overflow store */
 	uint64_t there;          /* bytes of the store that are known to have their place on the disk */
 	bool sealed;             /* its index is on the disk, with a footer */
 	struct log_index *index; /* NULL when sealed and not in memory */
@@ -27,6 +28,7 @@ struct log_segment {
 	struct log_cell mark;    /* the cell, while the store is written */
 	uint64_t marked;         /* the entry that the mark names */
 	uint64_t mends;          /* counts them: who read it before has seen what is not there any more */
+	struct log_segment *next_dropped;
 	unsigned pins;           /* reads and jobs under way */
 	bool gone;               /* not in the log any more: freed with its last pin */
 	void *state;             /* of the log's user at its end; NULL: not known, or in the footer */

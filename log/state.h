@@ -5,6 +5,7 @@
 
 #include "error/error.h"
 #include "log/archive.h"
+#include "log/reserve.h"
 #include "log/segment.h"
 
 struct settle;
@@ -55,6 +56,7 @@ struct log {
 	struct log_segment **segments; /* lowest first; the last one is written */
 	size_t segment_count, segment_capacity;
 	size_t unsealed_count; /* of those before the last one */
+	struct log_segment *dropped; /* a list: gone, with files that a chore is to close */
 
 	uint64_t first_offset;      /* lowest that is shown; what is below it was trimmed */
 	uint64_t first_stream;      /* where it begins in the joined stream */
@@ -78,6 +80,7 @@ struct log {
 	size_t damage_count, damage_capacity;
 
 	struct archive archive;
+	struct reserve reserve;
 	struct settle *settle; /* while the last store is read at a start */
 
 	struct log_job *write; /* under way, or NULL */
@@ -104,6 +107,8 @@ int log_file_save(struct log_disk *disk, const char *folder, const char *path, c
 int log_file_read(struct log_disk *disk, int handle, void *to, size_t size, uint64_t position);
 /* The segment that is written, or NULL in an empty log. */
 struct log_segment *log_last_segment(const struct log *log);
+/* Whether that one is an overflow store (space.h), or otherwise ends before its full size. */
+bool log_in_overflow(const struct log *log);
 /* Adds a segment at the end; takes it on success. -ENOMEM. */
 int log_add_segment(struct log *log, struct log_segment *segment);
 /* Notes what the runs of terms and the list of configurations must know of an entry; log_note_reserve made room for it
@@ -114,8 +119,11 @@ void log_note_entry(struct log *log, uint64_t entry, uint64_t term, enum log_typ
 void log_forget_entries(struct log *log, uint64_t last);
 /* Notes damage. -ENOMEM. */
 int log_note_damage(struct log *log, const struct log_damage *damage);
-/* Frees a segment that is not in the log any more, now, or when its last read has ended. */
+/* Frees a segment that is not in the log any more, when its last read has ended. Closing a deleted file frees its blocks, and may
+ * wait for the disk: so one with open files is left to a chore. */
 void log_drop_segment(struct log *log, struct log_segment *segment);
+/* Frees a list of such segments. Blocks. */
+void log_destroy_dropped(struct log_disk *disk, struct log_segment *first);
 /* The index of a segment, brought into memory; the segment must be pinned. -ENOMEM, -EBADMSG, or the disk's error. */
 int log_load_index(struct log *log, struct log_segment *segment);
 /* Makes room for one more element in an array. -ENOMEM. */

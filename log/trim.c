@@ -76,10 +76,11 @@ void log_keep_after(struct log *log, uint64_t entry)
 }
 
 /* Whether everything in a segment is below the lowest offset that is shown. One without records is, only when it is
- * strictly below: what was not asked to go stays. */
+ * strictly below: what was not asked to go stays. But on a full disk commands would have no other way to go. */
 static bool is_trimmed(const struct log *log, const struct log_segment *segment)
 {
-	return segment->end.entry <= log->final_entry && segment->base.next_offset < log->first_offset &&
+	return segment->end.entry <= log->final_entry &&
+	       (segment->base.next_offset < log->first_offset || (log->no_space && reserve_kept(log))) &&
 	       segment->end.next_offset <= log->first_offset;
 }
 
@@ -90,6 +91,11 @@ static const struct log_segment *first_with_state(const struct log *log)
 		if (log->segments[i]->has_state || log->state_cb == NULL)
 			return log->segments[i];
 	return NULL;
+}
+
+bool job_trim_awaits_seal(const struct log *log)
+{
+	return first_with_state(log) == NULL;
 }
 
 int job_plan_trim(struct log *log, struct log_job **job)
@@ -111,7 +117,8 @@ int job_plan_trim(struct log *log, struct log_job **job)
 	if (goes) {
 		bool taken = log->write != NULL && log->write->takes_prepared;
 		made->segment = first;
-		made->recycle = !log->prepared && !taken && first->pins == 0;
+		made->unread = first->pins == 0;
+		made->recycle = !log->prepared && !taken && made->unread;
 		made->stale_index = log->stale_index;
 		first->pins++;
 		memmove(log->segments, log->segments + 1, --log->segment_count * sizeof *log->segments);
@@ -126,6 +133,10 @@ static int remove_store(struct log_job *job)
 	char path[PATH_MAX], prepared[PATH_MAX];
 	segment_path(path, job->folder, job->segment->base.entry + 1, LOG_SUFFIX_STORE);
 	log_file_path(prepared, job->folder, LOG_PREPARED);
+	/* The space of an open file does not return. */
+	if (job->unread)
+		segment_close(job->segment, job->reserve.disk);
+	job->recycle = job->recycle && reserve_allows_reuse(&job->reserve, path);
 	int rc = job->recycle ? job->disk->rename(job->disk, path, prepared) : job->disk->remove(job->disk, path);
 	/* Of a store that is gone already nothing is made. */
 	if (rc != 0)
@@ -176,6 +187,8 @@ void job_end_trim(struct log *log, struct log_job *job)
 	struct log_segment *segment = job->segment;
 	if (segment != NULL) {
 		log->stale_index = segment->base.entry + 1;
+		log->reserve.copied = false;
+		log->reserve.due = log->reserve.due || !log->reserve.overflow;
 		segment->pins--;
 		forget_damage(log, segment);
 		log_drop_segment(log, segment);
@@ -188,6 +201,7 @@ void job_end_trim(struct log *log, struct log_job *job)
 		return;
 	}
 	log->kept_first_offset = job->first_offset;
-	log->no_space = false;
+	/* What was freed may have gone to the reserve: the next segment that is prepared tells. */
+	log->no_space = log->no_space && reserve_kept(log);
 	log->prepared = log->prepared || job->recycle;
 }

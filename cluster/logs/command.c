@@ -7,9 +7,6 @@
 #include <errno.h>
 #include <string.h>
 
-#define TRIM_FRAME_SIZE 160u /* bytes at most */
-#define FRAME_OVERHEAD 128u  /* bytes of a frame besides its one item */
-
 /* ---- The member that is asked ---- */
 
 bool command_control(const struct service_command *command, struct control *control)
@@ -83,27 +80,6 @@ void command_finish(const struct cluster *cluster, struct service_command *comma
 }
 
 /* ---- The leader ---- */
-
-uint32_t command_reserve(const struct cluster *cluster)
-{
-	return COMMANDS_SIZE + cluster->machine.logs.count * TRIM_FRAME_SIZE;
-}
-
-int command_admit(struct cluster *cluster, uint32_t size)
-{
-	size += FRAME_OVERHEAD;
-	/* What trims must find room behind it: here, and where records find none any more. */
-	if (!members_full(cluster))
-		cluster->full_size = 0;
-	else if (cluster->full_size + size > SETTINGS_SIZE)
-		return -ENOSPC;
-	else
-		cluster->full_size += size;
-	if (log_room(cluster->log, size + command_reserve(cluster)) != -ENOSPC)
-		return 0;
-	chore_retry(cluster);
-	return -ENOSPC;
-}
 
 bool command_concerns(const struct cluster *cluster, const struct control *control)
 {
@@ -224,7 +200,7 @@ static int raise_level(struct cluster *cluster)
 /* Sees to it that there is a catalog, and room for more in it. */
 static int prepare(struct cluster *cluster, uint64_t *member)
 {
-	if (members_full(cluster) || log_room(cluster->log, command_reserve(cluster) + SETTINGS_SIZE) == -ENOSPC)
+	if (room_is_short(cluster))
 		return -ENOSPC;
 	if (catalog_active(&cluster->machine.logs))
 		return 0;
@@ -286,7 +262,7 @@ static int change_reader(struct cluster *cluster, const struct control *control,
 	if (control->offset > log->next_offset)
 		return -ERANGE;
 	/* Any consumer may move a reader, and must not use up the room of trims. */
-	const int rc = control->type == CONTROL_MOVE_READER ? command_admit(cluster, CONTROL_SIZE) : 0;
+	const int rc = control->type == CONTROL_MOVE_READER ? room_admit(cluster, CONTROL_SIZE) : 0;
 	return rc == 0 ? command_propose(cluster, control) : rc;
 }
 

@@ -86,7 +86,9 @@ static void propose(struct cluster *cluster)
 	const bool found = expiry->trim.offset <= kept;
 	if (!found)
 		expiry->trim.offset = kept;
-	const int rc = command_trim(cluster, &expiry->trim, &row->log, found);
+	int rc = room_admit(cluster, CONTROL_SIZE);
+	if (rc == 0)
+		rc = command_trim(cluster, &expiry->trim, &row->log, found);
 	/* What cannot be proposed now is looked at again. */
 	if (rc == -ENOMEM || rc == -ENOTRECOVERABLE)
 		cluster_check(cluster, rc, "a trim could not be proposed");

@@ -2,7 +2,7 @@
 
 #include <errno.h>
 
-#define FULL_MS 2000u /* between two entries on a full disk, where they use the room that is kept for settings */
+#define FULL_MS 2000u /* between two entries on a full disk, where they use the reserve */
 
 static bool has_lapsed(const struct cluster *cluster, const struct readers_row *row)
 {
@@ -35,13 +35,12 @@ static bool fulfil(struct cluster *cluster, struct readers_row *row, const struc
 /* A reader that retention waits for must get on when the disk is full. */
 static int admit(struct cluster *cluster, uint32_t size)
 {
-	if (!members_full(cluster) &&
-	    log_room(cluster->log, command_reserve(cluster) + SETTINGS_SIZE + size) != -ENOSPC)
+	if (!room_is_short(cluster))
 		return 0;
 	if (cluster_now(cluster) < cluster->lease.full_ms)
 		return -ENOSPC;
 	cluster->lease.full_ms = cluster_now(cluster) + FULL_MS;
-	return command_admit(cluster, size);
+	return room_admit(cluster, size);
 }
 
 int lease_take(struct cluster *cluster, const struct control *wishes)

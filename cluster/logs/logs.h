@@ -80,14 +80,10 @@ int command_propose(struct cluster *cluster, const struct control *control);
 /* Proposes to trim a log to the control's offset, or as near to it as whole parts allow. found: the control has the position.
  * -EIO where that cannot be read; else as entries_propose. May block. */
 int command_trim(struct cluster *cluster, struct control *control, const struct service_log *log, bool found);
-/* Whether a command of so many bytes leaves room for trims: 0, or -ENOSPC. */
-int command_admit(struct cluster *cluster, uint32_t size);
 /* Whether a command changes nothing, and only waits for the log's end. */
 bool command_only_asks(const struct service_command *command);
 /* Completes the leader's answer with what is applied here. */
 void command_finish(const struct cluster *cluster, struct service_command *command);
-/* Bytes of a segment that records leave free, so that on a full disk every log can still be trimmed. */
-uint32_t command_reserve(const struct cluster *cluster);
 
 /* ---- seek.c ---- */
 

@@ -1,6 +1,7 @@
 /* Deciding when the first segment goes and when packs are merged, and doing it. */
 #include "cluster/state.h"
 
+#include "log/space.h"
 #include "observe/observe.h"
 
 #include <errno.h>
@@ -138,7 +139,9 @@ static double alive_in(const struct catalog *table, const struct spans *spans)
 }
 
 /* Whether to copy the live records of the first segment. Not while less than two segments are dead: the logs that fill it may just
- * be losing it by their retention. Then at once if it has few; else when that frees nearly as much as is copied. */
+ * be losing it by their retention. Then at once if it has few; else when that frees nearly as much as is copied. A
+ * full disk copies whatever lies before its dead records, or before the commands that have used up its overflow stores; and it
+ * goes on after the first segment is free, or appends would meet the full disk again and again. */
 static bool is_worth_it(const struct cluster *cluster, const struct log_tail *base, const struct log_tail *head)
 {
 	const struct reclaim *reclaim = &cluster->reclaim;
@@ -154,8 +157,8 @@ static bool is_worth_it(const struct cluster *cluster, const struct log_tail *ba
 	const double all = weight(end->next_offset - base->next_offset, end->stream_size - base->stream_size);
 	const double first = weight(head->next_offset - base->next_offset, head->stream_size - base->stream_size);
 	const double dead = all - alive, dead_segments = dead / all * (double)stat.bytes / reclaim->segment_size;
-	if (chore_lacks_room(cluster))
-		return dead_segments >= 0.5;
+	if (base->entry < reclaim->full_entry && (dead_segments >= 0.5 || log_overflow_spent(cluster->log)))
+		return true;
 	return dead_segments >= 2 && (4 * alive_in(table, &reclaim->head) < first || 4 * dead > 3 * alive);
 }
 
@@ -270,6 +273,8 @@ static void look(struct cluster *cluster)
 	struct refill *refill = &cluster->refill;
 	struct log_tail base;
 	log_base(cluster->log, &base);
+	if (chore_lacks_room(cluster))
+		cluster->reclaim.full_entry = cluster->applied.entry;
 	if (refill->install.type != 0) {
 		prepare_install(cluster, &base);
 		return;

@@ -42,6 +42,7 @@ struct reclaim {
 	uint64_t given_up;  /* damage up to this entry cannot be mended: another member has deleted those frames */
 	uint64_t adopted;   /* the entry of a state from that member, until the machine is made of it; 0: none */
 	uint64_t scan_entry; /* of the segment to verify next; 0: there was no reason, UINT64_MAX: all are verified */
+	uint64_t full_entry; /* the last one that was applied while the disk was full */
 	struct spans base; /* the records from before the Raft log */
 	struct spans head; /* and those of its first segment */
 	struct collector own;
@@ -108,6 +109,8 @@ void refill_loaded(struct cluster *cluster);
 void refill_suspect(struct cluster *cluster);
 /* Asks another member for what the archive lacks of the spans, unless a question is out. False when it lacks nothing. */
 bool refill_ask(struct cluster *cluster, const struct spans *spans);
+/* Asks a member what is trimmed by now, and drops that; at most once in RECLAIM_AGAIN_MS. */
+void refill_ask_trims(struct cluster *cluster, uint64_t member);
 /* Writes the answer, if one has come. */
 bool refill_write(struct cluster *cluster);
 /* Whether an INSTALL, with that machine, may go to the core. If not, it is kept until the archive has its records. */

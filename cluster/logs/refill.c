@@ -90,6 +90,15 @@ bool refill_ask(struct cluster *cluster, const struct spans *spans)
 	return lacks;
 }
 
+void refill_ask_trims(struct cluster *cluster, uint64_t member)
+{
+	struct refill *refill = &cluster->refill;
+	if (refill->install.type != 0 || cluster_now(cluster) < refill->asked_ms + RECLAIM_AGAIN_MS)
+		return;
+	refill->asked_ms = cluster_now(cluster);
+	send_question(cluster, member, &(struct spans){0});
+}
+
 static void take_answer(struct cluster *cluster, const struct message *message)
 {
 	struct refill *refill = &cluster->refill;
@@ -150,6 +159,18 @@ static bool is_carried_out(struct cluster *cluster, const struct service_log *lo
 	return rc == -ENOENT;
 }
 
+/* A cluster with one log has no table: a member that asks what is trimmed gets one of that log. */
+static size_t encode_only_log(struct cluster *cluster)
+{
+	struct catalog table = {0};
+	struct catalog_row row = {0};
+	served_log(cluster, SERVICE_DEFAULT_LOG, &row.log);
+	memcpy(row.log.name, SERVICE_DEFAULT_LOG_NAME, sizeof SERVICE_DEFAULT_LOG_NAME);
+	const size_t size = catalog_add(&table, &row) == 0 ? catalog_encode(&table, cluster->machine_code) : 0;
+	catalog_finish(&table);
+	return size;
+}
+
 /* Encodes the served table into machine_code. Returns the size; 0 when there is none.
  *
  * A leader that has restarted may have acted on entries that it no longer knows to be committed, and may need the asker to commit
@@ -185,7 +206,8 @@ void refill_serve(struct cluster *cluster)
 	const struct log_pack *pack = refill->serving.pack;
 	if (pack == NULL || refill->serving.out)
 		return;
-	const uint64_t size = encode_floors(cluster), code = htole64(size);
+	const uint64_t size = served_by_views(cluster) ? encode_floors(cluster) : encode_only_log(cluster);
+	const uint64_t code = htole64(size);
 	struct message answer = {.type = MESSAGE_REFILL_RESULT,
 	                         .term = core_term(cluster->core),
 	                         .round = refill->asker_number,
@@ -207,7 +229,7 @@ static void take_question(struct cluster *cluster, const struct message *message
 	struct refill *refill = &cluster->refill;
 	const struct peer *peer = peer_find(cluster, message->from, false);
 	struct spans wanted = {.count = message->size / sizeof(struct row)};
-	if (refill->serving.pack != NULL || !served_by_views(cluster) || peer == NULL ||
+	if (refill->serving.pack != NULL || (!served_by_views(cluster) && wanted.count > 0) || peer == NULL ||
 	    peer->outgoing_size >= reclaim_pack_size(cluster) || wanted.count > SERVICE_LOGS_MAX + 1)
 		return;
 	wanted.all = calloc(wanted.count + 1, sizeof *wanted.all);

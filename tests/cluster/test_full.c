@@ -103,13 +103,13 @@ static void a_majority_of_full_disks_refuses_appends_and_reads_go_on(void **stat
 	several_expect_equal(&several);
 }
 
-static void a_member_alone_without_room_refuses_appends_and_commands(void **state)
+static void a_member_alone_without_room_refuses_appends_and_takes_a_trim(void **state)
 {
 	struct told told = {.command = {.kind = SERVICE_TRIM}};
 	several_found_warm(&several, 1);
 	set_room(0, 10 << 20);
 	assert_int_equal(fill_up(0), -ENOSPC);
-	assert_int_equal(several_command(&several, 0, &told), -ENOSPC);
+	assert_int_equal(several_command(&several, 0, &told), 0);
 	assert_int_equal(several_cluster(&several, 0)->failure, 0);
 	member_expect_text(several_member(&several, 0), 0, "warm");
 	set_room(0, UINT64_MAX);
@@ -236,7 +236,7 @@ int main(void)
 		several_test(one_full_disk_of_three_keeps_nobody_from_appending),
 		several_test(a_member_that_is_stuck_for_want_of_room_says_so),
 		several_test(a_majority_of_full_disks_refuses_appends_and_reads_go_on),
-		several_test(a_member_alone_without_room_refuses_appends_and_commands),
+		several_test(a_member_alone_without_room_refuses_appends_and_takes_a_trim),
 		several_test(a_full_disk_takes_a_setting_of_any_size_and_then_trims),
 		several_test(a_majority_of_full_disks_takes_so_many_bytes_of_settings),
 		several_test(a_disk_that_stays_full_is_told_of_once_in_a_while),

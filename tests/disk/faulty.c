@@ -163,6 +163,11 @@ static int faulty_space(struct log_disk *door, const char *path, uint64_t *size)
 	return inner->space == NULL ? 0 : inner->space(inner, path, size);
 }
 
+static int faulty_resize(struct log_disk *door, int handle, uint64_t size)
+{
+	return inner_of(door)->resize(inner_of(door), handle, size);
+}
+
 static int faulty_stamps(struct log_disk *door, const char *path, struct log_stamps *stamps)
 {
 	return inner_of(door)->stamps(inner_of(door), path, stamps);
@@ -191,6 +196,7 @@ struct faulty_disk *faulty_disk_create(struct log_disk *inner)
 	if (disk == NULL)
 		abort();
 	disk->door = calls;
+	disk->door.resize = inner->resize != NULL ? faulty_resize : NULL;
 	disk->inner = inner;
 	pthread_mutex_init(&disk->mutex, NULL);
 	return disk;

@@ -180,6 +180,21 @@ static int memory_write(struct log_disk *door, int handle, const void *data, siz
 	return memory_end(disk, 0);
 }
 
+/* The size is durable at once, as if the filesystem had just written its journal. */
+static int memory_resize(struct log_disk *door, int handle, uint64_t size)
+{
+	struct memory_handle *open;
+	struct memory_disk *disk = begin_change(door, MEMORY_WRITE, handle, &open);
+
+	if (open == NULL || !open->writable)
+		return memory_end(disk, -EBADF);
+	const uint64_t had = disk->files[open->file]->size;
+	if (size > had && size - had > left_of(disk, disk->room < disk->capacity ? disk->room : disk->capacity))
+		return memory_end(disk, -ENOSPC);
+	memory_file_resize(disk->files[open->file], (size_t)size);
+	return memory_end(disk, 0);
+}
+
 static int memory_sync(struct log_disk *door, int handle)
 {
 	struct memory_handle *open;
@@ -255,6 +270,7 @@ struct memory_disk *memory_disk_create(void)
 		.list = memory_list,
 		.lock = memory_lock,
 		.space = memory_space,
+		.resize = memory_resize,
 		.stamps = memory_stamps,
 	};
 	struct memory_disk *disk = memory_allocate(NULL, sizeof *disk);

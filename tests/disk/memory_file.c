@@ -76,6 +76,19 @@ void memory_file_write(struct memory_file *file, const void *data, size_t size, 
 		file->size = end;
 }
 
+void memory_file_resize(struct memory_file *file, size_t size)
+{
+	const size_t sectors = (size + MEMORY_SECTOR_SIZE - 1) / MEMORY_SECTOR_SIZE;
+
+	grow(file, sectors);
+	if (size < file->size) {
+		memset(file->data + size, 0, file->size - size);
+		memset(file->durable + size, 0, file->size - size);
+		memset(file->dirty + sectors, 0, (file->sectors - sectors) * sizeof *file->dirty);
+	}
+	file->durable_size = file->size = size;
+}
+
 void memory_file_sync(struct memory_file *file)
 {
 	size_t sector;

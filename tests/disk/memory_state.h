@@ -70,6 +70,7 @@ struct memory_file *memory_file_create(void);
 void memory_file_destroy(struct memory_file *file);
 struct memory_file *memory_file_clone(const struct memory_file *file);
 void memory_file_write(struct memory_file *file, const void *data, size_t size, uint64_t position);
+void memory_file_resize(struct memory_file *file, size_t size);
 void memory_file_sync(struct memory_file *file);
 size_t memory_file_dirty_sectors(const struct memory_file *file);
 /* What was not synced counts as if it had been, and was not. */

@@ -1,0 +1,137 @@
+/* The log's disk as a job sees it that may use the reserve: a call that finds no room takes some from there, and is made again.
+ * Only calls that can be repeated are: a sync never is. */
+#include "log/state.h"
+
+#include <errno.h>
+#include <fcntl.h>
+
+#define DRAWS_MAX 4u     /* for one call: beyond that somebody else takes what is freed */
+#define SLACK_SHARE 256u /* of a segment: drawn besides the bytes themselves, for the filesystem's own blocks */
+
+static struct log_disk *inner(struct log_disk *disk)
+{
+	return ((struct reserve_use *)disk)->disk;
+}
+
+/* Whether a call that needs so many bytes, and has ended with rc, is to be made again. It counts the draws. */
+static bool draw(struct log_disk *drawing, int rc, uint64_t size, unsigned *draws)
+{
+	struct reserve_use *use = (struct reserve_use *)drawing;
+	struct log_disk *disk = use->disk;
+	char path[PATH_MAX];
+	uint64_t held;
+	if ((rc != -ENOSPC && rc != -EDQUOT) || *draws == DRAWS_MAX)
+		return false;
+	size += (uint64_t)(use->segment_size / SLACK_SHARE) << (*draws)++;
+	log_file_path(path, use->folder, LOG_RESERVE);
+	const int handle = disk->open(disk, path, O_RDWR);
+	if (handle < 0)
+		return false;
+	/* A journaling filesystem gives freed blocks out only after a sync. */
+	const bool drawn = disk->size(disk, handle, &held) == 0 && held > 0 &&
+	                   disk->resize(disk, handle, held > size ? held - size : 0) == 0 &&
+	                   disk->sync(disk, handle) == 0;
+	disk->close(disk, handle);
+	use->drawn = use->drawn || drawn;
+	return drawn;
+}
+
+static int drawing_open(struct log_disk *disk, const char *path, int flags)
+{
+	unsigned draws = 0;
+	int rc;
+	do
+		rc = inner(disk)->open(inner(disk), path, flags);
+	while (draw(disk, rc, 0, &draws));
+	return rc;
+}
+
+/* Bytes that a file lacks up to an end, if a call has failed: it may have got some of them. */
+static uint64_t lacking(struct log_disk *disk, int handle, int rc, uint64_t end)
+{
+	uint64_t size;
+	return rc != 0 && inner(disk)->size(inner(disk), handle, &size) == 0 && size < end ? end - size : 0;
+}
+
+static int drawing_write(struct log_disk *disk, int handle, const void *data, size_t size, uint64_t position)
+{
+	unsigned draws = 0;
+	int rc;
+	do
+		rc = inner(disk)->write(inner(disk), handle, data, size, position);
+	while (draw(disk, rc, lacking(disk, handle, rc, position + size), &draws));
+	return rc;
+}
+
+static int drawing_resize(struct log_disk *disk, int handle, uint64_t size)
+{
+	unsigned draws = 0;
+	int rc;
+	do
+		rc = inner(disk)->resize(inner(disk), handle, size);
+	while (draw(disk, rc, lacking(disk, handle, rc, size), &draws));
+	return rc;
+}
+
+static int drawing_rename(struct log_disk *disk, const char *from, const char *to)
+{
+	unsigned draws = 0;
+	int rc;
+	do
+		rc = inner(disk)->rename(inner(disk), from, to);
+	while (draw(disk, rc, 0, &draws));
+	return rc;
+}
+
+static void pass_close(struct log_disk *disk, int handle)
+{
+	inner(disk)->close(inner(disk), handle);
+}
+
+static ssize_t pass_read(struct log_disk *disk, int handle, void *data, size_t size, uint64_t position, bool wait)
+{
+	return inner(disk)->read(inner(disk), handle, data, size, position, wait);
+}
+
+static int pass_sync(struct log_disk *disk, int handle)
+{
+	return inner(disk)->sync(inner(disk), handle);
+}
+
+static int pass_size(struct log_disk *disk, int handle, uint64_t *size)
+{
+	return inner(disk)->size(inner(disk), handle, size);
+}
+
+static int pass_remove(struct log_disk *disk, const char *path)
+{
+	return inner(disk)->remove(inner(disk), path);
+}
+
+static int pass_sync_folder(struct log_disk *disk, const char *path)
+{
+	return inner(disk)->sync_folder(inner(disk), path);
+}
+
+void reserve_init(const struct log *log, struct reserve_use *use)
+{
+	*use = (struct reserve_use){.drawing = {.open = drawing_open,
+	                                        .close = pass_close,
+	                                        .read = pass_read,
+	                                        .write = drawing_write,
+	                                        .sync = pass_sync,
+	                                        .size = pass_size,
+	                                        .rename = drawing_rename,
+	                                        .remove = pass_remove,
+	                                        .sync_folder = pass_sync_folder,
+	                                        .resize = drawing_resize},
+	                            .disk = log->disk,
+	                            .folder = log->path,
+	                            .segment_size = log->segment_size,
+	                            .kept = reserve_kept(log)};
+}
+
+struct log_disk *reserve_disk(struct reserve_use *use)
+{
+	return use->kept ? &use->drawing : use->disk;
+}

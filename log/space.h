@@ -1,0 +1,37 @@
+/* Full disks: the third part of the library's manual, after log.h and views.h.
+ *
+ * Freeing space takes space: an entry that says what goes, the index of the segment that goes, packs for its live records. A log
+ * with a reserve_size, on a disk with `space` and `resize`, therefore keeps a *reserve*, in two files that no other program can
+ * take:
+ *
+ *   overflow   an eighth of a segment. It becomes the next store when a command finds no room, and takes no new records.
+ *   reserve    working room. A job that finds the disk full shrinks this file by what it lacks and tries again. A job that
+ *              deletes a file gives the space back to it first.
+ *
+ * Why the log cannot get stuck, if its user archives the first segment whenever log_overflow_spent says so:
+ *
+ * 1. New records never use the reserve: a segment is prepared, or a trimmed one reused, only while the reserve is whole.
+ * 2. Commands never use the part of it that moving segments needs: a further overflow store is made only above that floor.
+ * 3. So the first segment can always be sealed and archived. Deleting it returns what that took, for packs and index together
+ *    are smaller than the store and index that they replace. (Packs of large records can be 0.15% larger, so the reserve grows
+ *    by 1/256 of the stores.) The same holds for merging packs.
+ * 4. Packs hold no commands. So once the segments before an overflow store have gone, it goes too, and all that commands took is
+ *    back. By 3 this point is always reached, and the next command fits.
+ *
+ * A user that never archives has no step 4 while it keeps old records; cluster/room.h tells what it has instead.
+ *
+ * A disk that is too small for two segments and the reserve gets the two segments, and as much of the reserve as is left. The
+ * reserve's space is free for a moment before a job uses it. A program that takes it in that moment, again and again, can empty
+ * the reserve; then only the overflow store, and deleting segments without live records, still work. */
+#ifndef CLOG_LOG_SPACE_H
+#define CLOG_LOG_SPACE_H
+
+#include "log/log.h"
+
+/* As log_room, for what may use the overflow store: commands, and records that cannot be refused any more. A log with a reserve
+ * leaves this check to its user: there log_append does not return -ENOSPC unless log_waits does. */
+int log_room_with_overflow(const struct log *log, uint32_t size);
+/* Whether the disk is full, and the overflow store is in use and cannot be replaced until segments have gone. */
+bool log_overflow_spent(const struct log *log);
+
+#endif
