@@ -128,7 +128,7 @@ static bool is_overwritten(const struct folder *folder, const struct note *note)
 {
 	struct vote vote = {0};
 	/* If the newer slot has rotted, the generation is one lower. */
-	if (vote_peek(&vote, folder->disk, folder->data) == 0 && vote.cell.generation + 1 < note->vote_generation)
+	if (vote_peek(&vote, folder->disk, folder->data, NULL) == 0 && vote.cell.generation + 1 < note->vote_generation)
 		return true;
 	return is_reborn(note->witness_born_ns, &folder->witness) || is_backdated(folder, note, &folder->vote) ||
 	       (folder->last_store.changed_ns != note->store_changed_ns &&

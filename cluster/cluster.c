@@ -117,6 +117,7 @@ static void wake_when_due(struct cluster *cluster)
 	uint64_t at = core_timeout_at(cluster->core);
 	note_time(&at, cluster->idle_at);
 	note_time(&at, cluster->check_at);
+	note_time(&at, cluster->scrub.due_ms > cluster_now(cluster) ? cluster->scrub.due_ms : 0);
 	if (at == cluster->woken_at)
 		return;
 	cluster->woken_at = at;
@@ -150,7 +151,7 @@ static void finish_stop(struct cluster *cluster)
 		return;
 	if (cluster->started && cluster->failure == 0)
 		start_jobs(cluster, true);
-	if (writer_busy(cluster))
+	if (writer_busy(cluster) || (cluster->started && scrub_stop(cluster)))
 		return;
 	cluster->stopped = true;
 	cluster->stop_cb(cluster->stop_arg);
@@ -378,12 +379,13 @@ static int load_base(struct cluster *cluster, struct machine *machine, struct co
 	if (base.entry == 0)
 		return 0;
 	int rc = entries_machine_at(cluster, base.entry, machine);
-	if (rc != 0)
+	if (rc != 0 && rc != -ENOENT)
 		return clog_error_set(err, rc, "%s/log: the state at entry %llu, where it begins, cannot be read",
 		                      cluster->data, (unsigned long long)base.entry);
 	state->base_entry = base.entry;
 	state->base_term = base.term;
-	state->base = &machine->members;
+	/* If that state is lost, the last two configurations are all that the core needs. */
+	state->base = rc == 0 ? &machine->members : state->last->entry > base.entry ? state->before : state->last;
 	return 0;
 }
 

@@ -85,6 +85,7 @@ struct cluster_host {
 	/* A word of memory that outlives the process, at first 0; NULL: there is none. The member notes there what it has
 	 * applied, and the next process starts from there instead of waiting for a leader's word. */
 	_Atomic uint64_t *applied;
+	uint64_t scrub_ms;        /* from one pass of the scrub to the next; 0: a day */
 	struct cluster *cluster;  /* set by cluster_open: whom to call back */
 };
 
@@ -151,8 +152,20 @@ struct cluster_contents {
 /* Reads that from a log, which may be open read-only. -EBADMSG when damage hides it, -ENOMEM, or the disk's error; with a
  * sentence. Blocks. */
 int cluster_of_log(struct log *log, struct cluster_contents *contents, struct clog_error *err);
-/* Checks every byte of the packs in a log's folder. Returns how many are damaged, or an error. Blocks. */
-int cluster_check_packs(struct log_disk *disk, const char *folder);
+
+/* What is wrong with a folder, besides the stretches of log_damage. The caller sets the callbacks, which may be NULL. */
+struct cluster_findings {
+	void (*file_cb)(void *arg, const char *path, bool repairable); /* a file is damaged; repairable without others */
+	void (*refusal_cb)(void *arg, const char *sentence);           /* why clogd would not start */
+	void *arg;
+	uint32_t files; /* that are damaged, but for stores with damaged entries */
+	uint32_t packs; /* of these: packs with damage to live records */
+	bool refused;
+};
+/* Checks every byte of a log, and of the member's data folder that it is in (NULL: of a backup), and all that a start needs. It
+ * writes nothing, and drops trimmed records from the archive in memory. Damage is no error. Blocks. */
+int cluster_audit(struct log *log, struct log_disk *disk, const char *data, struct cluster_findings *findings,
+                    struct clog_error *err);
 
 /* ---- Recovering, once a majority of the voters is gone for good ---- */
 

@@ -134,7 +134,10 @@ int entries_load_steps(struct cluster *cluster, struct clog_error *err)
 	} else {
 		cluster->applied = base;
 	}
-	cluster->commit = commit;
+	struct log_tail checkpoint;
+	if (entries_checkpoint(cluster, commit, &checkpoint))
+		cluster->applied = checkpoint;
+	cluster->commit = commit = cluster->applied.entry;
 	struct log_tail at = cluster->applied;
 	int rc = 0;
 	for (uint64_t entry = commit + 1; rc == 0 && entry <= tail.entry; entry++) {

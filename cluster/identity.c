@@ -37,14 +37,15 @@ static int path_of(char path[PATH_MAX], const char *data, const char *name, stru
 	return clog_error_set(err, -ENAMETOOLONG, "%s: the path is too long", data);
 }
 
-int identity_load(struct identity *identity, struct log_disk *disk, const char *data, struct clog_error *err)
+static int read_identity(struct identity *identity, struct log_disk *disk, const char *data, bool durably,
+                         struct clog_error *err)
 {
 	char path[PATH_MAX];
 	struct log_cell cell = {0};
 	struct identity_value value;
 	int rc = path_of(path, data, "identity", err);
 	if (rc == 0)
-		rc = log_cell_load(disk, path, &cell, &value, sizeof value, err);
+		rc = (durably ? log_cell_load : log_cell_peek)(disk, path, &cell, &value, sizeof value, err);
 	if (rc != 0)
 		return rc;
 	identity->id = le64toh(value.id);
@@ -57,15 +58,33 @@ int identity_load(struct identity *identity, struct log_disk *disk, const char *
 	return 0;
 }
 
+int identity_load(struct identity *identity, struct log_disk *disk, const char *data, struct clog_error *err)
+{
+	return read_identity(identity, disk, data, true, err);
+}
+
+int identity_peek(struct identity *identity, struct log_disk *disk, const char *data, struct clog_error *err)
+{
+	return read_identity(identity, disk, data, false, err);
+}
+
+void identity_encode(const struct identity *identity, unsigned char bytes[IDENTITY_SIZE])
+{
+	struct identity_value value = {.id = htole64(identity->id)};
+	_Static_assert(sizeof value == IDENTITY_SIZE, "it has no gaps");
+	memcpy(value.name, identity->name, sizeof value.name);
+	memcpy(value.cluster, identity->cluster, sizeof value.cluster);
+	memcpy(bytes, &value, sizeof value);
+}
+
 int identity_save(const struct identity *identity, struct log_disk *disk, const char *data, struct clog_error *err)
 {
 	char path[PATH_MAX];
 	struct log_cell cell = {0};
-	struct identity_value value = {.id = htole64(identity->id)};
-	memcpy(value.name, identity->name, sizeof value.name);
-	memcpy(value.cluster, identity->cluster, sizeof value.cluster);
+	unsigned char value[IDENTITY_SIZE];
+	identity_encode(identity, value);
 	int rc = path_of(path, data, "identity", err);
-	return rc == 0 ? log_cell_save(disk, data, path, &cell, &value, sizeof value, err) : rc;
+	return rc == 0 ? log_cell_save(disk, data, path, &cell, value, sizeof value, err) : rc;
 }
 
 static int read_vote(struct vote *vote, struct log_disk *disk, const char *data, bool durably, struct clog_error *err)
@@ -89,9 +108,9 @@ int vote_load(struct vote *vote, struct log_disk *disk, const char *data, struct
 	return read_vote(vote, disk, data, true, err);
 }
 
-int vote_peek(struct vote *vote, struct log_disk *disk, const char *data)
+int vote_peek(struct vote *vote, struct log_disk *disk, const char *data, struct clog_error *err)
 {
-	return read_vote(vote, disk, data, false, NULL);
+	return read_vote(vote, disk, data, false, err);
 }
 
 static struct vote_value encode_vote(const struct vote *vote)

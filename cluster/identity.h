@@ -16,6 +16,11 @@ bool identity_name_ok(const char *name);
 
 /* Reads the file "identity" of a data folder. -ENOENT when there is none, -EBADMSG when it is corrupt. */
 int identity_load(struct identity *identity, struct log_disk *disk, const char *data, struct clog_error *err);
+/* The same, but writes nothing. */
+int identity_peek(struct identity *identity, struct log_disk *disk, const char *data, struct clog_error *err);
+/* The value of its cell. */
+#define IDENTITY_SIZE (8 + 2 * SERVICE_NAME_SIZE)
+void identity_encode(const struct identity *identity, unsigned char bytes[IDENTITY_SIZE]);
 /* Makes it, durably. */
 int identity_save(const struct identity *identity, struct log_disk *disk, const char *data, struct clog_error *err);
 
@@ -31,7 +36,7 @@ struct vote {
 /* Reads the file "vote" of a data folder. Errors as above. */
 int vote_load(struct vote *vote, struct log_disk *disk, const char *data, struct clog_error *err);
 /* The same without writing anything: the value may not be durable. */
-int vote_peek(struct vote *vote, struct log_disk *disk, const char *data);
+int vote_peek(struct vote *vote, struct log_disk *disk, const char *data, struct clog_error *err);
 /* Makes term and vote durable. A failure is final. */
 int vote_save(struct vote *vote, struct log_disk *disk, const char *data, struct clog_error *err);
 /* Takes a job that does the same for a vote that was saved or loaded before, as log_cell_begin. */

@@ -32,7 +32,7 @@ static int read_machine(struct cluster *cluster, struct clog_error *err)
 
 static int inspect_log(struct cluster *cluster, struct clog_error *err)
 {
-	const int voted = vote_load(&cluster->vote, cluster->host->disk, cluster->data, err);
+	const int voted = vote_peek(&cluster->vote, cluster->host->disk, cluster->data, err);
 	if (voted != 0 && voted != -ENOENT)
 		return voted;
 	int rc = read_machine(cluster, err);
@@ -42,7 +42,7 @@ static int inspect_log(struct cluster *cluster, struct clog_error *err)
 	if (rc == -ENOENT && !cluster->vote.has_log)
 		return 0;
 	if (rc == 0 && voted != 0 && cluster->machine.entry > 1)
-		return vote_load(&cluster->vote, cluster->host->disk, cluster->data, err);
+		return vote_peek(&cluster->vote, cluster->host->disk, cluster->data, err);
 	return rc == 0 ? open_check_membership(cluster, err) : rc;
 }
 

@@ -11,14 +11,15 @@
 bool mend_wanted(const struct cluster *cluster)
 {
 	const struct log_damage *damage;
-	return !cluster_alone(cluster) && (log_damage(cluster->log, &damage) > 0 || cluster->machine_broken);
+	const bool repairable = log_damage(cluster->log, &damage) > 0 && cluster->mend.vain < MEND_VAIN;
+	return !cluster_alone(cluster) && (repairable || cluster->machine_broken);
 }
 
 bool mend_damaged(const struct cluster *cluster)
 {
 	const struct log_damage *damage;
 	return log_damage(cluster->log, &damage) > 0 || cluster->machine_broken || cluster->served.lost ||
-	       cluster->refill.lacks;
+	       cluster->refill.lacks || log_base_lost(cluster->log);
 }
 
 bool mend_refuses_appends(const struct cluster *cluster)
@@ -26,21 +27,53 @@ bool mend_refuses_appends(const struct cluster *cluster)
 	return cluster_leads(cluster) && catalog_active(&cluster->machine.logs) && cluster->machine.logs.lost;
 }
 
-void mend_suspect(struct cluster *cluster, uint64_t entry)
+bool mend_knows(const struct cluster *cluster, uint64_t entry)
 {
 	const struct log_damage *damage;
 	size_t count = log_damage(cluster->log, &damage);
 	for (size_t i = 0; i < count; i++)
 		if (entry >= damage[i].first_entry && entry <= damage[i].last_entry)
-			return;
+			return true;
+	return false;
+}
+
+void mend_suspect(struct cluster *cluster, uint64_t entry)
+{
+	if (mend_knows(cluster, entry))
+		return;
 	cluster->mend.suspect = entry;
 	cluster->host->wake_soon(cluster->host);
+}
+
+void mend_needed(struct cluster *cluster, uint64_t entry)
+{
+	struct log_tail base;
+	log_base(cluster->log, &base);
+	const bool lost = cluster->mend.tries >= MEND_TRIES || (entry == base.entry + 1 && log_base_lost(cluster->log));
+	if (!lost || !cluster_ready(cluster) || cluster->machine_broken || entry > cluster->applied.entry + 1)
+		return;
+	cluster->mend.needed = entry;
+}
+
+/* Only among many logs is there an archive. The segment must be sealed, which takes another entry. */
+static void abandon(struct cluster *cluster, uint64_t entry)
+{
+	uint64_t member;
+	if (!cluster_ready(cluster) || command_prepare(cluster, &member) != 0)
+		return;
+	if (cluster->reclaim.given_up < entry) {
+		observe_event(OBSERVE_WARNING, "mend_abandoned", OBSERVE_NUMBER("entry", entry));
+		cluster->reclaim.given_up = entry;
+	}
+	reclaim_soon(cluster, 0);
+	if (log_roll(cluster->log, entry) && entries_propose(cluster, LOG_BARRIER, NULL, 0) == -ENOTRECOVERABLE)
+		cluster_check(cluster, -ENOTRECOVERABLE, "a barrier could not be proposed");
 }
 
 static void forget(struct mend *mend)
 {
 	free(mend->data);
-	*mend = (struct mend){.turn = mend->turn, .suspect = mend->suspect};
+	*mend = (struct mend){.turn = mend->turn, .suspect = mend->suspect, .tries = mend->tries, .vain = mend->vain};
 }
 
 void mend_finish(struct cluster *cluster)
@@ -59,6 +92,18 @@ uint64_t mend_next_peer(const struct cluster *cluster, size_t *turn)
 	return 0;
 }
 
+static bool are_all_there(struct cluster *cluster)
+{
+	const struct machine_members *members = &cluster->machine.members;
+	for (size_t i = 0; i < members->count; i++) {
+		const struct service_member *member = &members->members[i];
+		if (member->id != cluster->identity.id && member->role != SERVICE_SPARE &&
+		    !presence_has(cluster, peer_find(cluster, member->id, false)))
+			return false;
+	}
+	return true;
+}
+
 static void ask(struct cluster *cluster, uint64_t now_ms)
 {
 	struct mend *mend = &cluster->mend;
@@ -67,6 +112,8 @@ static void ask(struct cluster *cluster, uint64_t now_ms)
 	                                .fetch = {.first_entry = mend->next_entry, .last_entry = mend->last_entry}};
 	uint64_t id = mend_next_peer(cluster, &mend->turn);
 	mend->asked_ms = now_ms;
+	mend->tries++;
+	mend->vain += are_all_there(cluster);
 	if (id != 0)
 		peer_send(cluster, id, &message);
 }
@@ -75,9 +122,17 @@ void mend_look(struct cluster *cluster, uint64_t now_ms)
 {
 	struct mend *mend = &cluster->mend;
 	const struct log_damage *damage;
-	if (cluster_alone(cluster) || log_damage(cluster->log, &damage) == 0 || mend->out ||
-	    now_ms < mend->asked_ms + FETCH_MS)
+	if (mend->needed != 0)
+		abandon(cluster, mend->needed);
+	mend->needed = 0;
+	const size_t count = log_damage(cluster->log, &damage);
+	if (count == 0)
+		mend->tries = mend->vain = 0;
+	if (cluster_alone(cluster) || count == 0 || mend->out || now_ms < mend->asked_ms + FETCH_MS ||
+	    cluster->failure != 0)
 		return;
+	/* A stretch that nobody has must not keep the others from being repaired. */
+	damage += mend->tries / MEND_TRIES % count;
 	if (mend->first_entry != damage->first_entry || mend->last_entry != damage->last_entry) {
 		forget(mend);
 		mend->first_entry = mend->next_entry = damage->first_entry;
@@ -145,26 +200,10 @@ static int keep(struct mend *mend, const struct message *message)
 	return 0;
 }
 
-static void verify(struct cluster *cluster)
-{
-	struct log_job *job = NULL;
-	uint64_t next;
-	if (log_verify_begin(cluster->log, cluster->mend.suspect, &job, &next) != 0)
-		return;
-	cluster->mend.suspect = 0;
-	if (job == NULL)
-		return;
-	cluster->chore_out = true;
-	cluster->host->run_chore(cluster->host, job);
-}
-
-/* One chore at a time: it begins when the one under way has ended. */
-void mend_start(struct cluster *cluster)
+static void start_repair(struct cluster *cluster)
 {
 	struct mend *mend = &cluster->mend;
-	if (mend->suspect != 0 && !cluster->chore_out)
-		verify(cluster);
-	if (mend->size == 0 || mend->next_entry <= mend->last_entry || mend->out || cluster->chore_out)
+	if (mend->size == 0 || mend->next_entry <= mend->last_entry || mend->out)
 		return;
 	const struct log_damage *damage;
 	struct log_job *job = NULL;
@@ -186,6 +225,23 @@ void mend_start(struct cluster *cluster)
 	cluster->host->run_chore(cluster->host, job);
 }
 
+/* One chore at a time: it begins when the one under way has ended. */
+void mend_start(struct cluster *cluster)
+{
+	struct mend *mend = &cluster->mend;
+	if (cluster->chore_out)
+		return;
+	scrub_look(cluster);
+	if (cluster->failure != 0)
+		return;
+	if (mend->suspect != 0 && scrub_segment(cluster, mend->suspect))
+		mend->suspect = 0;
+	if (!cluster->chore_out)
+		start_repair(cluster);
+	if (!cluster->chore_out)
+		scrub_start(cluster);
+}
+
 static void take(struct cluster *cluster, const struct message *message)
 {
 	struct mend *mend = &cluster->mend;
@@ -201,6 +257,8 @@ static void take(struct cluster *cluster, const struct message *message)
 		return;
 	}
 	mend->next_entry += message->fetch.count;
+	mend->tries -= mend->tries % MEND_TRIES;
+	mend->vain = 0;
 	mend->asked_ms = cluster_now(cluster);
 	if (mend->next_entry > mend->last_entry)
 		mend_start(cluster);
@@ -237,6 +295,9 @@ bool mend_done(struct cluster *cluster, const struct log_job *job)
 	struct mend *mend = &cluster->mend;
 	if (!mend->out || mend->job != job)
 		return false;
+	/* The job has read the page cache, which may hide other damage on the disk. */
+	if (mend->suspect == 0)
+		mend->suspect = mend->first_entry;
 	forget(mend);
 	return true;
 }

@@ -228,21 +228,20 @@ static int found(struct cluster *cluster, struct clog_error *err)
 	return rc == 0 ? vote_save(&cluster->vote, cluster->host->disk, cluster->data, err) : rc;
 }
 
-/* What the log must be beside the vote. */
-static int check_log(const struct cluster *cluster, struct clog_error *err)
+int open_check_log(const struct log *log, const struct vote *vote, const char *data, struct clog_error *err)
 {
 	struct log_tail tail;
-	log_tail(cluster->log, &tail);
-	if (tail.entry == 0 && cluster->vote.has_log)
+	log_tail(log, &tail);
+	if (tail.entry == 0 && vote->has_log)
 		return clog_error_set(err, -EBADMSG,
 		                      "%s/log: empty, but the member has voted in term %llu: its log is lost",
-		                      cluster->data, (unsigned long long)cluster->vote.term);
-	if (tail.term > cluster->vote.term)
+		                      data, (unsigned long long)vote->term);
+	if (tail.term > vote->term)
 		return clog_error_set(
 			err, -EBADMSG,
 			"%s/vote: of term %llu, and the log has entries of term %llu; if clog recover was interrupted "
 			"here, it must be run again",
-			cluster->data, (unsigned long long)cluster->vote.term, (unsigned long long)tail.term);
+			data, (unsigned long long)vote->term, (unsigned long long)tail.term);
 	return 0;
 }
 
@@ -286,7 +285,7 @@ static int open_machine(struct cluster *cluster, struct clog_error *err)
 {
 	struct log_tail tail;
 	log_tail(cluster->log, &tail);
-	int rc = check_log(cluster, err);
+	int rc = open_check_log(cluster->log, &cluster->vote, cluster->data, err);
 	if (rc == 0)
 		rc = entries_load_steps(cluster, err);
 	if (rc == 0)
@@ -311,23 +310,6 @@ int open_founded(struct cluster *cluster, struct clog_error *err)
 		rc = found(cluster, err);
 	cluster->writer.saved = cluster->vote;
 	return rc == 0 ? open_machine(cluster, err) : rc;
-}
-
-static void tell_damage(const struct cluster *cluster)
-{
-	const struct log_damage *damage;
-	size_t count = log_damage(cluster->log, &damage);
-	for (size_t i = 0; i < count; i++)
-		observe_event(OBSERVE_ERROR, "log_damaged", OBSERVE_NUMBER("segment", damage[i].segment),
-		              OBSERVE_NUMBER("position", damage[i].position), OBSERVE_NUMBER("size", damage[i].size),
-		              OBSERVE_NUMBER("first_entry", damage[i].first_entry),
-		              OBSERVE_NUMBER("last_entry", damage[i].last_entry),
-		              OBSERVE_NUMBER("first_offset", damage[i].first_offset),
-		              OBSERVE_NUMBER("next_offset", damage[i].next_offset));
-	struct log_archive_stat archive;
-	log_archive_stat(cluster->log, &archive);
-	if (archive.unreadable > 0)
-		observe_event(OBSERVE_ERROR, "pack_unreadable", OBSERVE_NUMBER("count", archive.unreadable));
 }
 
 /* A new member that joins a cluster has nothing, and has promised nothing. */
@@ -384,7 +366,7 @@ static int open_parts(struct cluster *cluster, const struct cluster_options *opt
 	rc = log_open(&cluster->log, &log_options, err);
 	if (rc != 0)
 		return rc;
-	tell_damage(cluster);
+	scrub_open(cluster);
 	rc = vote_load(&cluster->vote, cluster->host->disk, cluster->data, err);
 	if (rc == -ENOENT)
 		rc = cluster->seed_count > 0 ? begin_empty(cluster, err) : found(cluster, err);

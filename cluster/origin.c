@@ -2,11 +2,9 @@
 
 #include "cluster/cluster.h"
 #include "error/error.h"
+#include "log/scrub.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <limits.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -46,6 +44,24 @@ bool origin_agrees(struct origin_side self, struct origin_side other)
 
 /* ---- Of a log ---- */
 
+bool origin_checkpoint(struct log *log, uint64_t last, struct machine *machine)
+{
+	struct machine later;
+	struct log_tail end;
+	void *data;
+	size_t size;
+	if (log_checkpoint(log, &end, &data, &size) != 0)
+		return false;
+	machine_init(&later);
+	const bool fits = end.entry > machine->entry && end.entry <= last && machine_decode(&later, data, size) == 0 &&
+	                  later.entry == end.entry;
+	free(data);
+	machine_finish(fits ? machine : &later);
+	if (fits)
+		*machine = later;
+	return fits;
+}
+
 static int load_state(struct log *log, struct machine *machine, struct clog_error *err)
 {
 	struct log_tail base, tail;
@@ -55,7 +71,7 @@ static int load_state(struct log *log, struct machine *machine, struct clog_erro
 	log_base(log, &base);
 	log_tail(log, &tail);
 	int rc = log_state(log, tail.entry, &entry, &data, &size);
-	if (rc == -ENOENT && base.entry == 0)
+	if (rc == -ENOENT && (base.entry == 0 || origin_checkpoint(log, tail.entry, machine)))
 		return 0;
 	if (rc == 0) {
 		rc = machine_decode(machine, data, size);
@@ -76,12 +92,14 @@ int origin_machine(struct log *log, struct machine *machine, bool *damaged, stru
 		struct log_frame *frame;
 		struct clog_error unread = {0};
 		const uint64_t entry = machine->entry + 1;
-		rc = log_read_frame(log, entry, &frame, &unread);
+		rc = log_read_rows(log, entry, &frame, &unread);
 		if (rc == 0) {
 			rc = machine_apply(machine, frame);
 			log_frame_unref(frame);
 		}
-		if (rc == -EBADMSG) { /* what is behind it may still be right */
+		if (rc == -EBADMSG && !*damaged && origin_checkpoint(log, tail.entry, machine)) {
+			rc = 0;
+		} else if (rc == -EBADMSG) { /* what is behind it may still be right */
 			*damaged = machine->logs.lost = true;
 			machine->entry = entry;
 			rc = 0;
@@ -122,41 +140,4 @@ int cluster_of_log(struct log *log, struct cluster_contents *contents, struct cl
 		rc = clog_error_set(err, -ENOMEM, "no memory");
 	machine_finish(&machine);
 	return rc;
-}
-
-/* ---- Its packs ---- */
-
-struct packs {
-	struct log_disk *disk;
-	const char *folder;
-	void *data;
-	int damaged;
-};
-
-static int check_pack(const char *name, void *arg)
-{
-	struct packs *const packs = arg;
-	struct log_disk *const disk = packs->disk;
-	const char *const suffix = strchr(name, '.');
-	char path[PATH_MAX];
-	if (suffix == NULL || strcmp(suffix, ".pack") != 0)
-		return 0;
-	if (snprintf(path, sizeof path, "%s/%s", packs->folder, name) >= (int)sizeof path)
-		return -ENAMETOOLONG;
-	const int handle = disk->open(disk, path, O_RDONLY);
-	if (handle < 0)
-		return handle == -ENOENT ? 0 : handle; /* a running member has just deleted it */
-	const ssize_t size = disk->read(disk, handle, packs->data, LOG_PACK_SIZE_MAX + 1, 0, true);
-	disk->close(disk, handle);
-	const int rc = size < 0 ? (int)size : log_pack_check(packs->data, (size_t)size);
-	packs->damaged += rc == -EBADMSG;
-	return rc == -EBADMSG ? 0 : rc;
-}
-
-int cluster_check_packs(struct log_disk *disk, const char *folder)
-{
-	struct packs packs = {.disk = disk, .folder = folder, .data = malloc(LOG_PACK_SIZE_MAX + 1)};
-	const int rc = packs.data == NULL ? -ENOMEM : disk->list(disk, folder, check_pack, &packs);
-	free(packs.data);
-	return rc == 0 ? packs.damaged : rc;
 }

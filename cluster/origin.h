@@ -29,6 +29,8 @@ bool origin_agrees(struct origin_side self, struct origin_side other);
  * some entries could not be read, and the machine lacks them. The machine was made by machine_init, and is the caller's to
  * finish, also after an error: -EBADMSG, -ENOMEM, or the disk's error. Blocks. */
 int origin_machine(struct log *log, struct machine *machine, bool *damaged, struct clog_error *err);
+/* Replaces a machine with the log's checkpoint, if that is ahead of it, and not past the last entry. Blocks. */
+bool origin_checkpoint(struct log *log, uint64_t last, struct machine *machine);
 /* Copies a table's logs, by id, for the caller to free. NULL: no memory. */
 struct service_log *origin_logs(const struct catalog *table);
 

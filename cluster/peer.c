@@ -194,6 +194,8 @@ static void send_base(struct cluster *cluster, struct peer *peer)
 	    entry == message.install.base.entry) {
 		message.data = data;
 		peer_send_now(cluster, peer->id, peer_address(cluster, peer->id), &message);
+	} else if (log_base_lost(cluster->log)) {
+		mend_needed(cluster, message.install.base.entry + 1);
 	}
 	free(data);
 	take_first(peer);

@@ -82,6 +82,7 @@ int piece_take(struct cluster *cluster, struct peer_load *load, uint32_t count, 
 	if (rc == -EBADMSG) {
 		observe_event(OBSERVE_ERROR, "entry_damaged", OBSERVE_NUMBER("entry", load->read.entry));
 		mend_suspect(cluster, load->read.entry);
+		mend_needed(cluster, load->read.entry);
 	}
 	*piece = (struct piece){.load = load};
 	if (rc == 0)

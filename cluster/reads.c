@@ -121,7 +121,7 @@ static uint64_t cut_range(struct service_read *asked, uint64_t next_offset)
 void reads_failed(struct cluster *cluster, const struct log_read *read, int status)
 {
 	/* A read of the archive that fails knows no entry. */
-	if (status == -EBADMSG && read->record.entry != 0)
+	if ((status == -EBADMSG || status == -EIO) && read->record.entry != 0)
 		mend_suspect(cluster, read->record.entry);
 	else if (read->viewed)
 		refill_suspect(cluster);

@@ -64,17 +64,6 @@ static uint64_t would_cut(const struct cluster *cluster, const struct frames *fr
 	return 0;
 }
 
-/* The log cannot be cut behind an entry that is damaged: where it ends is not known. */
-static bool is_damaged(const struct cluster *cluster, uint64_t entry)
-{
-	const struct log_damage *damage;
-	size_t count = log_damage(cluster->log, &damage);
-	for (size_t i = 0; i < count; i++)
-		if (entry >= damage[i].first_entry && entry <= damage[i].last_entry)
-			return true;
-	return false;
-}
-
 /* ---- Raft's messages ---- */
 
 /* A message that cannot be true is as good as lost. Its sender may say it again and again: it is told now and then. */
@@ -143,7 +132,8 @@ static void receive_append(struct cluster *cluster, const struct message *messag
 	int rc = frames_make(&frames, message, message->append.entry, message->append.count);
 	const char *flaw = rc == 0 ? validate_frames(cluster, message, frames.frames, frames.count) : NULL;
 	uint64_t cut = rc == 0 && flaw == NULL ? would_cut(cluster, &frames) : 0;
-	bool damaged = cut != 0 && is_damaged(cluster, cut - 1);
+	/* The log cannot be cut behind an entry that is damaged: where it ends is not known. */
+	bool damaged = cut != 0 && mend_knows(cluster, cut - 1);
 	if (flaw != NULL) {
 		complain(cluster, message, flaw);
 	} else if (cut != 0 && !damaged && cluster_log_busy(cluster)) {

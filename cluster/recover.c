@@ -236,42 +236,20 @@ static bool lacks_records(struct log *log, const struct service_log *kept)
 	return rc == -ENOENT;
 }
 
-static int check_archive(struct cluster_recovery *recovery, struct clog_error *err)
+int cluster_recovery_check(struct cluster_recovery *recovery, struct clog_error *err)
 {
 	const struct catalog *const table = &recovery->machine.logs;
 	struct cluster_remains *const remains = &recovery->remains;
-	char path[PATH_MAX];
-	int rc = path_of(path, recovery->data, "log", err);
-	if (rc == 0)
-		rc = cluster_check_packs(recovery->disk, path);
-	if (rc < 0)
-		return clog_error_set(err, rc, "%s: the packs cannot be read: %s", path, strerror(-rc));
-	remains->damaged_packs = (uint32_t)rc;
+	struct cluster_findings findings = {0};
+	const int rc = cluster_audit(recovery->log, recovery->disk, recovery->data, &findings, err);
+	if (rc != 0)
+		return rc;
+	remains->damaged_packs = findings.packs;
 	remains->lacking = 0;
 	for (uint32_t i = 0; i < table->count; i++)
 		if (lacks_records(recovery->log, &table->rows[i]->log) && remains->lacking++ == 0)
 			remains->lacking_name = table->rows[i]->log.name;
 	return 0;
-}
-
-int cluster_recovery_check(struct cluster_recovery *recovery, struct clog_error *err)
-{
-	struct log_stat stat;
-	log_stat(recovery->log, &stat);
-	for (uint64_t entry = stat.first_entry; entry != 0;) {
-		struct log_job *job = NULL;
-		uint64_t next = 0;
-		int rc = log_verify_begin(recovery->log, entry, &job, &next);
-		if (rc == 0 && job != NULL) {
-			log_job_run(job);
-			rc = log_job_end(recovery->log, job, err);
-		}
-		if (rc != 0)
-			return clog_error_set(err, rc, "%s/log: the segment with entry %llu cannot be read: %s",
-			                      recovery->data, (unsigned long long)entry, strerror(-rc));
-		entry = next;
-	}
-	return check_archive(recovery, err);
 }
 
 /* ---- Recovering ---- */

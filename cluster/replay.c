@@ -1,4 +1,5 @@
 /* Making the machine anew: of the newest state that the log has kept, and the entries after it. */
+#include "cluster/origin.h"
 #include "cluster/state.h"
 
 #include <errno.h>
@@ -18,6 +19,33 @@ int entries_machine_at(struct cluster *cluster, uint64_t entry, struct machine *
 	return rc;
 }
 
+bool entries_checkpoint(struct cluster *cluster, uint64_t commit, struct log_tail *end)
+{
+	const struct log_damage *damage;
+	struct log_tail base;
+	uint64_t entry;
+	void *data = NULL;
+	size_t size;
+	log_base(cluster->log, &base);
+	const bool whole = log_damage(cluster->log, &damage) == 0 &&
+	                   (base.entry == 0 || log_state(cluster->log, commit, &entry, &data, &size) != -ENOENT);
+	free(data);
+	if (whole || log_checkpoint(cluster->log, end, &data, &size) != 0)
+		return false;
+	free(data);
+	return end->entry >= commit;
+}
+
+/* Takes the machine past what cannot be read, but not past an entry, nor past what is applied: later entries have steps. */
+static bool take_checkpoint(struct cluster *cluster, uint64_t entry)
+{
+	const uint64_t last = entry < cluster->applied.entry ? entry : cluster->applied.entry;
+	if (!origin_checkpoint(cluster->log, last, &cluster->machine))
+		return false;
+	force_note(cluster);
+	return true;
+}
+
 static int load_state(struct cluster *cluster, uint64_t entry, uint64_t *state_entry, struct clog_error *err)
 {
 	void *data;
@@ -29,6 +57,8 @@ static int load_state(struct cluster *cluster, uint64_t entry, uint64_t *state_e
 		*state_entry = 0;
 		return 0;
 	}
+	if (rc == -ENOENT && take_checkpoint(cluster, entry))
+		return 0;
 	if (rc != 0)
 		return clog_error_set(err, rc, "%s/log: the state at entry %llu cannot be read", cluster->data,
 		                      (unsigned long long)entry);
@@ -54,9 +84,12 @@ static int pass_over(struct cluster *cluster, uint64_t entry, const struct catal
 	return served_note(cluster, entry, change);
 }
 
-/* Mostly only a record is damaged, and the runs still tell where the logs end. */
-static int pass_over_damaged(struct cluster *cluster, uint64_t entry)
+/* A configuration, say, leaves the table of logs as it is. */
+static int pass_over_damaged(struct cluster *cluster, uint64_t entry, uint64_t last)
 {
+	mend_suspect(cluster, entry);
+	if (!cluster->machine_broken && take_checkpoint(cluster, last))
+		return 0;
 	struct catalog_change change = {0};
 	struct log_run *runs;
 	const int count = log_read_runs(cluster->log, entry, &change.header, &runs);
@@ -65,7 +98,6 @@ static int pass_over_damaged(struct cluster *cluster, uint64_t entry)
 	const bool known = count >= 0 && change.header.type != LOG_CONTROL;
 	const int rc = pass_over(cluster, entry, known ? &change : NULL);
 	free(runs);
-	mend_suspect(cluster, entry);
 	return rc;
 }
 
@@ -87,10 +119,10 @@ static int extend(struct cluster *cluster, uint64_t entry, struct clog_error *er
 	while (cluster->machine.entry < entry) {
 		struct log_frame *frame = NULL;
 		const uint64_t at = cluster->machine.entry + 1;
-		int rc = log_read_frame(cluster->log, at, &frame, err);
+		int rc = log_read_rows(cluster->log, at, &frame, err);
 		if (rc != 0 && rc != -EBADMSG)
 			return rc;
-		rc = rc == 0 ? entries_take(cluster, frame) : pass_over_damaged(cluster, at);
+		rc = rc == 0 ? entries_take(cluster, frame) : pass_over_damaged(cluster, at, entry);
 		log_frame_unref(frame);
 		if (rc != 0)
 			return clog_error_set(err, rc, "%s/log: entry %llu %s", cluster->data, (unsigned long long)at,
@@ -115,8 +147,9 @@ static int fill_states(struct cluster *cluster, struct clog_error *err)
 	int rc = 0;
 	while (rc == 0 && entry != 0) {
 		rc = entries_load_machine(cluster, entry, err);
-		/* No state lies before it: it is one of several segments that are being deleted together. */
-		if (rc == -ENOENT && cluster->started)
+		/* No state lies before it: it is one of several segments that are being deleted together, or the
+		 * state at the base is lost. */
+		if (rc == -ENOENT)
 			return 0;
 		/* What damage keeps from being known is found out when it is mended. */
 		if (rc != 0 || cluster->machine_broken)

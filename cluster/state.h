@@ -30,6 +30,7 @@
 #include "cluster/logs/logs.h"
 #include "cluster/logs/reclaim.h"
 #include "cluster/machine.h"
+#include "cluster/mend.h"
 #include "cluster/message.h"
 #include "cluster/mutant.h"
 #include "cluster/peers.h"
@@ -38,6 +39,7 @@
 #include "cluster/raft.h"
 #include "cluster/retain.h"
 #include "cluster/room.h"
+#include "cluster/scrub.h"
 #include "cluster/shim.h"
 #include "cluster/twin.h"
 #include "cluster/writer.h"
@@ -48,8 +50,6 @@
 #define CHECK_MS 100u      /* how often deadlines, members and damage are looked at, while there is a reason */
 #define COMMANDS_MAX 1024u /* commands of this member's users under way; past it -EAGAIN */
 #define REQUESTS_MAX 4096u /* requests of members that a leader has taken; past it they are dropped */
-#define MEND_SIZE_MAX (64u << 20)     /* bytes of one damaged stretch that can be fetched */
-#define FETCH_MS 1000u                /* after that long without an answer another peer is asked */
 #define SETTINGS_MAX 16u     /* changes of settings that a leader has proposed and not applied; past it they wait */
 #define JOIN_MS 500u         /* between two tries to join */
 #define FIRST_TERM 1u        /* of a cluster's first entry */
@@ -102,18 +102,6 @@ struct chores {
 	uint64_t again_at; /* one that failed is not tried again before */
 	uint64_t tell_at;  /* what is in told is not told again before */
 	char told[CLOG_ERROR_TEXT_SIZE];
-};
-
-struct mend {
-	uint64_t first_entry, last_entry; /* that are being fetched; 0: none are */
-	uint64_t next_entry;              /* that comes next */
-	unsigned char *data;
-	size_t size, capacity;
-	uint64_t asked_ms;
-	size_t turn;      /* whose turn it is to be asked */
-	uint64_t suspect; /* an entry that could not be read: its segment is to be looked through; 0: none */
-	bool out;         /* the job is */
-	const struct log_job *job;
 };
 
 struct presence {
@@ -201,6 +189,7 @@ struct cluster {
 	struct pace pace;
 	struct held held;
 	struct mend mend;
+	struct scrub scrub;
 
 	struct record_read *free_reads;
 	struct record_read *waiting_reads; /* for what is committed of the log that the member had when it started: */
@@ -273,6 +262,8 @@ int entries_machine_at(struct cluster *cluster, uint64_t entry, struct machine *
 /* Takes the next entry into the machine, and notes in its step what that has changed. As machine_apply, but a machine that lacks
  * damaged entries passes over one that does not fit. */
 int entries_take(struct cluster *cluster, const struct log_frame *frame);
+/* Gives the end of the checkpoint, if damage may make the machine need it. It is committed. Blocks. */
+bool entries_checkpoint(struct cluster *cluster, uint64_t commit, struct log_tail *end);
 /* Makes the states, the served table and the machine anew, which then stands at the log's end. Blocks. */
 int entries_replay(struct cluster *cluster, struct clog_error *err);
 /* Makes the machine anew, as it is after an entry. Blocks. */
@@ -393,6 +384,8 @@ void members_tell_spares(struct cluster *cluster);
 
 /* Makes a member without a log, which runs, the only one of a new cluster. Its core is still to be started. Blocks. */
 int open_founded(struct cluster *cluster, struct clog_error *err);
+/* What the log must be beside the vote. -EBADMSG, with a sentence. */
+int open_check_log(const struct log *log, const struct vote *vote, const char *data, struct clog_error *err);
 
 /* ---- bootstrap.c ---- */
 
@@ -424,26 +417,6 @@ void presence_start(struct cluster *cluster);
 bool presence_has(const struct cluster *cluster, const struct peer *peer);
 /* Tells of members that are lost or back, and of this one's health when it has changed. */
 void presence_look(struct cluster *cluster, uint64_t now_ms);
-
-/* ---- mend.c ---- */
-
-/* The entry could not be read: all damage around it is found out. */
-void mend_suspect(struct cluster *cluster, uint64_t entry);
-/* Whether this member has lost what it should have: then it does not stand for election. */
-bool mend_wanted(const struct cluster *cluster);
-/* Whether it knows of damage to live records or to files that it needs, which is neither repaired nor trimmed away. */
-bool mend_damaged(const struct cluster *cluster);
-/* Whether it leads, and refuses all appends because damage hides where the logs end. */
-bool mend_refuses_appends(const struct cluster *cluster);
-/* The next member in turn that has the log; one that is not there does not answer. 0 when there is none. */
-uint64_t mend_next_peer(const struct cluster *cluster, size_t *turn);
-void mend_look(struct cluster *cluster, uint64_t now_ms);
-void mend_receive(struct cluster *cluster, const struct message *message);
-/* Begins the job, if all has come and no other chore is under way. */
-void mend_start(struct cluster *cluster);
-/* The job is done. True if it was one of these. */
-bool mend_done(struct cluster *cluster, const struct log_job *job);
-void mend_finish(struct cluster *cluster);
 
 /* ---- reads.c ---- */
 

@@ -37,7 +37,7 @@ static bool save_vote(struct cluster *cluster)
 {
 	struct writer *writer = &cluster->writer;
 	struct log_job *job;
-	if (writer_vote_saved(cluster) && writer->saved.probation == cluster->vote.probation)
+	if (writer_vote_saved(cluster) && writer->saved.probation == cluster->vote.probation && !writer->vote_damaged)
 		return false;
 	if (vote_save_begin(&cluster->vote, cluster->host->disk, cluster->data, &job) != 0) {
 		cluster_fail(cluster, -ENOMEM, "there is no memory to save the vote");
@@ -45,6 +45,7 @@ static bool save_vote(struct cluster *cluster)
 	}
 	writer->saving = cluster->vote;
 	writer->job_saves_vote = true;
+	writer->vote_damaged = false;
 	give(cluster, job);
 	return true;
 }

@@ -13,6 +13,7 @@ struct writer {
 	struct log_job *job;  /* with the host; NULL: none is */
 	struct log_job *next; /* a cut or an install that waits for the vote */
 	bool job_saves_vote;
+	bool vote_damaged; /* on the disk: it is saved again */
 	struct vote saving, saved; /* what that job writes, and what is durable */
 	uint64_t since_ms;         /* since when something waits for the disk; 0: nothing does */
 	uint64_t took_ms;          /* how long the last wait was */

@@ -69,7 +69,7 @@ static void find_doubts(const struct cluster_remains *remains, struct doubts *do
 	if (remains->lacking > 0)
 		snprintf(next_doubt(doubts), DOUBT_SIZE,
 		         "records are missing from %" PRIu32
-		         " logs, first from %s: others cannot join until they are trimmed",
+		         " logs, first from %s: no member will be left to fetch them from",
 		         remains->lacking, remains->lacking_name);
 	if (remains->damage > 0 && remains->log_count > 0)
 		snprintf(next_doubt(doubts), DOUBT_SIZE,
@@ -79,8 +79,7 @@ static void find_doubts(const struct cluster_remains *remains, struct doubts *do
 	else if (remains->damage > 0)
 		snprintf(next_doubt(doubts), DOUBT_SIZE,
 		         "the log is damaged between offsets %" PRIu64 " and %" PRIu64
-		         ": no member will be left to repair it from, and others cannot join until its segment is "
-		         "trimmed",
+		         ": no member will be left to repair it from",
 		         remains->damage_first_offset, remains->damage_next_offset);
 	if (remains->probation)
 		snprintf(next_doubt(doubts), DOUBT_SIZE,

@@ -140,6 +140,8 @@ static void tell_whole(const char *name, uint64_t records, size_t logs, uint64_t
 static uint64_t count_records(const struct digest *digest)
 {
 	uint64_t count = 0;
+	if (digest->log != NULL)
+		return digest->records;
 	for (size_t i = 0; i < digest->count; i++)
 		count += digest->logs[i].next - digest->logs[i].first;
 	return count;
@@ -171,7 +173,7 @@ static int compare_all(struct source *sources, int count, bool any_cluster, stru
 	if (count == 1 && strcmp(sources->name, "-") == 0)
 		return check_stream(err);
 	for (int i = 0; i < count; i++) {
-		if (digest_open(&sources[i].digest, sources[i].name, err) < 0)
+		if (digest_open(&sources[i].digest, sources[i].name, stdout, err) < 0)
 			return CLOG_FAILED;
 		if (tell_damage(&sources[i]))
 			same = false;
@@ -187,7 +189,7 @@ static int compare_all(struct source *sources, int count, bool any_cluster, stru
 
 static int print_digest(struct source *source, struct clog_error *err)
 {
-	if (digest_open(&source->digest, source->name, err) < 0)
+	if (digest_open(&source->digest, source->name, stderr, err) < 0)
 		return CLOG_FAILED;
 	digest_print(&source->digest, stdout);
 	return source->digest.damage == 0 ? CLOG_OK : CLOG_FAILED;

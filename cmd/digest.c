@@ -3,7 +3,7 @@
 #include "cluster/cluster.h"
 #include "cmd/backup.h"
 #include "error/error.h"
-#include "log/log.h"
+#include "log/scrub.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -63,24 +63,39 @@ int digest_record(const struct digest *digest, uint32_t log, uint64_t offset, ui
 
 /* ---- Of a log ---- */
 
-/* Checks every byte of every segment. */
-static int scrub(struct digest *digest, uint64_t first_entry)
+static void tell_file(void *arg, const char *path, bool repairable)
 {
-	for (uint64_t entry = first_entry; entry != 0;) {
-		struct log_job *job = NULL;
-		uint64_t next = 0;
-		int status = log_verify_begin(digest->log, entry, &job, &next);
-		if (status == 0 && job != NULL) {
-			log_job_run(job);
-			status = log_job_end(digest->log, job, NULL);
-		}
-		if (status < 0)
-			return status;
-		entry = next;
-	}
+	const struct digest *digest = arg;
+	(void)fprintf(digest->report, "%s is damaged%s\n", path,
+	              repairable ? "; a member's scrub repairs that without loss" : "");
+}
+
+static void tell_refusal(void *arg, const char *sentence)
+{
+	const struct digest *digest = arg;
+	(void)fprintf(digest->report, "clogd would not start: %s\n", sentence);
+}
+
+/* Checks every byte of every file; and what a start needs, if it is a member's folder. */
+static int audit(struct digest *digest, const char *data, struct clog_error *err)
+{
+	struct cluster_findings findings = {.file_cb = tell_file, .refusal_cb = tell_refusal, .arg = digest};
 	const struct log_damage *damage;
-	digest->damage = log_damage(digest->log, &damage);
-	return 0;
+	const int status = cluster_audit(digest->log, log_disk_posix(), data, &findings, err);
+	digest->damage = log_damage(digest->log, &damage) + findings.files + (findings.refused && findings.files == 0);
+	return status;
+}
+
+/* A member that was stopped has a checkpoint at the last entry, if that is committed. */
+static void find_checkpoint(struct digest *digest)
+{
+	struct log_tail end;
+	void *data;
+	size_t size;
+	if (log_checkpoint(digest->log, &end, &data, &size) != 0)
+		return;
+	free(data);
+	digest->entry = end.entry > digest->entry ? end.entry : digest->entry;
 }
 
 /* Finds the last entry that a frame says was committed, and the offset after its records. Frames that cannot be read are
@@ -179,6 +194,7 @@ static int read_log(struct digest *digest, struct digest_log *log)
 	                        .offset = log->first,
 	                        .size = LOG_READ_SIZE_MAX};
 	int status = 0;
+	digest->records += end - log->first;
 	log->next = log->first;
 	for (bool more = true; status == 0 && more && read.offset < end;)
 		status = read_some(digest, log, end, &read, &more);
@@ -230,9 +246,8 @@ static int open_member(struct digest *digest, const char *path, struct clog_erro
 		take_logs(digest, &base);
 	free(contents.logs);
 	if (status == 0 || status == -EBADMSG) /* damage is found here, and told of later */
-		status = scrub(digest, stat.first_entry);
-	if (status == 0)
 		status = find_commit(digest, stat.first_entry);
+	find_checkpoint(digest);
 	return status == 0 ? 0 : unreadable(path, status, err);
 }
 
@@ -260,20 +275,21 @@ static int open_folder(struct digest *digest, const char *source, struct clog_er
 		return clog_error_set(err, -ENAMETOOLONG, "%s: the path is too long", source);
 	if (stat(path, &log_) < 0)
 		return clog_error_set(err, -errno, "%s is no member's data folder: %s", source, strerror(errno));
-	int status = backup_reader_finds(source) ? open_backup(digest, source, err) : open_member(digest, path, err);
+	const bool backup = backup_reader_finds(source);
+	int status = backup ? open_backup(digest, source, err) : open_member(digest, path, err);
+	if (status == 0)
+		status = audit(digest, backup ? NULL : source, err);
 	if (status < 0)
 		return status;
-	status = cluster_check_packs(log_disk_posix(), path);
-	digest->damage += status > 0 ? (uint64_t)status : 0;
 	for (size_t i = 0; status >= 0 && i < digest->count; i++)
 		status = read_log(digest, &digest->logs[i]);
 	return status >= 0 ? 0 : unreadable(source, status, err);
 }
 
-int digest_open(struct digest *digest, const char *source, struct clog_error *err)
+int digest_open(struct digest *digest, const char *source, FILE *report, struct clog_error *err)
 {
 	struct stat stat_;
-	*digest = (struct digest){.logs = calloc(SERVICE_LOGS_MAX + 1, sizeof *digest->logs)};
+	*digest = (struct digest){.report = report, .logs = calloc(SERVICE_LOGS_MAX + 1, sizeof *digest->logs)};
 	if (digest->logs == NULL || stat(source, &stat_) < 0)
 		return clog_error_set(err, -errno, "%s: %s", source, strerror(errno));
 	digest->logs[digest->count++] = (struct digest_log){.name = SERVICE_DEFAULT_LOG_NAME};

@@ -32,7 +32,9 @@ struct digest_log {
 struct digest {
 	uint64_t cluster;        /* its id; 0: not known, of a backup, or a log that is empty or damaged */
 	uint64_t entry;          /* the last one known to be committed */
-	uint64_t damage;         /* stretches and packs that fail their checksums, or are missing */
+	uint64_t damage;         /* stretches and files that fail their checksums, or are missing */
+	uint64_t records;        /* of a folder: all that it keeps, also those not known to be committed */
+	FILE *report;
 	struct digest_log *logs; /* by id: the default one is first */
 	size_t count;
 	struct backup_fragment *fragments; /* of a backup, by slot; else NULL */
@@ -41,8 +43,9 @@ struct digest {
 };
 
 /* Reads a member's data folder, which a clogd may be using, or a backup's, and checks every byte of it on the way; or a
- * digest's file. The sentence of an error names the source. Blocks. */
-int digest_open(struct digest *digest, const char *source, struct clog_error *err);
+ * digest's file. Damaged files, and why a member would not start, are printed to report. The sentence of an error
+ * names the source. Blocks. */
+int digest_open(struct digest *digest, const char *source, FILE *report, struct clog_error *err);
 /* Frees it. */
 void digest_close(struct digest *digest);
 /* Writes it as text, which digest_open reads. */

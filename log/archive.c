@@ -246,6 +246,14 @@ struct archive_piece *archive_find(const struct archive *archive, const struct l
 	return i < log->count && view_compare(read, &log->pieces[i].span) == 0 ? &log->pieces[i] : NULL;
 }
 
+struct archive_piece *archive_pieces_from(const struct archive *archive, uint32_t id, uint64_t offset, size_t *count)
+{
+	const struct archive_log *log = log_of(archive, id);
+	const size_t i = log == NULL ? 0 : piece_after(log, offset, false);
+	*count = log == NULL ? 0 : log->count - i;
+	return log == NULL ? NULL : log->pieces + i;
+}
+
 bool log_archive_first(const struct log *log, uint32_t id, struct log_span *span)
 {
 	const size_t place = place_of(&log->archive, id);

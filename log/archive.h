@@ -52,6 +52,8 @@ struct archive {
 int archive_add(struct archive *archive, uint64_t number, struct pack_directory *directory, bool provisional);
 /* The piece that has what a read asks for, or NULL. */
 struct archive_piece *archive_find(const struct archive *archive, const struct log_read *read);
+/* The pieces of a log from the first one that ends above an offset on, and their count. */
+struct archive_piece *archive_pieces_from(const struct archive *archive, uint32_t id, uint64_t offset, size_t *count);
 void archive_finish(struct archive *archive);
 
 /* ---- archive_file.c ---- */
@@ -61,6 +63,6 @@ int archive_open(struct log *log, struct listing *listing, struct clog_error *er
 /* As log_read_begin, log_read_run and log_read_end. */
 void archive_read_begin(struct log_read *read, const struct archive_piece *piece);
 int archive_read_run(struct log_read *read, bool wait);
-void archive_read_end(struct archive *archive, struct log_read *read);
+void archive_read_end(struct log *log, struct log_read *read);
 
 #endif

@@ -204,13 +204,16 @@ int archive_read_run(struct log_read *read, bool wait)
 	return read->kind == LOG_READ_RECORD || read->kind == LOG_READ_RANGE ? take_records(read, &cursor) : 0;
 }
 
-void archive_read_end(struct archive *archive, struct log_read *read)
+void archive_read_end(struct log *log, struct log_read *read)
 {
+	struct archive *archive = &log->archive;
 	struct log_pack_file *file = read->pack;
 	const bool damaged = read->status == -EBADMSG || read->status == -EIO;
 	/* A read checks its whole block, so one that succeeds shows that the error has passed. */
 	struct archive_piece *piece = damaged || read->status == 0 ? archive_find(archive, read) : NULL;
 	if (piece != NULL && piece->file == file) {
+		if (damaged && !piece->damaged)
+			log->scrubbed.suspect_pack = file->number;
 		file->damaged = file->damaged - piece->damaged + damaged;
 		piece->damaged = damaged;
 	}

@@ -5,6 +5,7 @@
 #include "error/error.h"
 #include "log/bytes.h"
 #include "log/crc.h"
+#include "log/scrub_job.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -155,4 +156,38 @@ int log_cell_save(struct log_disk *disk, const char *folder, const char *path, s
 {
 	int rc = save(disk, folder, path, cell, value, size);
 	return rc == 0 ? 0 : clog_error_set(err, rc, "%s: cannot be written: %s", path, strerror(-rc));
+}
+
+/* Gives the other slot the value of a valid one, under the generation before. */
+static int copy_slot(struct log_disk *disk, const char *path, const unsigned char *slot)
+{
+	const uint64_t generation = take_u64(slot + 8);
+	struct log_cell cell = {.generation = generation < 2 ? generation : generation - 2};
+	const int handle = disk->open(disk, path, O_RDWR);
+	if (handle < 0)
+		return handle;
+	int rc = log_cell_write(&cell, disk, handle, 0, slot + SLOT_VALUE, take_u32(slot + 4));
+	if (rc == 0)
+		rc = disk->sync(disk, handle);
+	disk->close(disk, handle);
+	return rc;
+}
+
+int cell_scrub(struct log_disk *reader, struct log_disk *writer, const char *path)
+{
+	unsigned char slots[2][LOG_CELL_SLOT_SIZE] = {0};
+	bool valid[2];
+	const int handle = reader->open(reader, path, O_RDONLY);
+	if (handle < 0)
+		return handle;
+	const ssize_t count = reader->read(reader, handle, slots, sizeof slots, 0, true);
+	reader->close(reader, handle);
+	if (count < 0)
+		return (int)count;
+	for (unsigned i = 0; i < 2; i++) {
+		const uint32_t size = take_u32(slots[i] + 4);
+		valid[i] = size <= LOG_CELL_VALUE_SIZE_MAX && slot_generation(slots[i], i, size) != 0;
+	}
+	const int rc = writer != NULL && valid[0] != valid[1] ? copy_slot(writer, path, slots[valid[1]]) : 0;
+	return rc != 0 ? rc : valid[0] + valid[1];
 }

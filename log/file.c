@@ -28,6 +28,13 @@ int log_file_save(struct log_disk *disk, const char *folder, const char *path, c
 	return rc;
 }
 
+void log_file_abandon(struct log_disk *disk, const char *path)
+{
+	char fresh[PATH_MAX];
+	if (snprintf(fresh, sizeof fresh, "%s.new", path) < PATH_MAX)
+		disk->remove(disk, fresh);
+}
+
 int log_file_read(struct log_disk *disk, int handle, void *to, size_t size, uint64_t position)
 {
 	ssize_t count = disk->read(disk, handle, to, size, position, true);

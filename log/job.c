@@ -269,7 +269,7 @@ void log_job_run(struct log_job *job)
 		[JOB_SEAL] = job_run_seal,       [JOB_TRIM] = job_run_trim,         [JOB_VERIFY] = job_run_verify,
 		[JOB_INSTALL] = job_run_install, [JOB_MEND] = job_run_mend,         [JOB_ARCHIVE] = job_run_archive,
 		[JOB_SWEEP] = job_run_sweep,     [JOB_CELL] = job_run_cell,         [JOB_RESERVE] = reserve_run,
-		[JOB_CLOSE] = run_close};
+		[JOB_CLOSE] = run_close,         [JOB_SCRUB] = job_run_scrub};
 	struct log_disk *disk = job->disk;
 	/* A provisional pack brings records, and replaces no segment. */
 	if (job->draws && (job->kind != JOB_ARCHIVE || job->base.entry == 0))
@@ -361,6 +361,8 @@ int log_job_end(struct log *log, struct log_job *job, struct clog_error *err)
 		job_end_mend(log, job);
 	else if (job->kind == JOB_VERIFY)
 		job_end_verify(log, job);
+	else if (job->kind == JOB_SCRUB)
+		job_end_scrub(log, job);
 	else if (job->kind == JOB_ARCHIVE)
 		job_end_archive(log, job);
 	else if (job->kind == JOB_SWEEP || job->kind == JOB_CLOSE)

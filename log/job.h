@@ -12,6 +12,7 @@ enum job_kind {
 	JOB_SEAL,
 	JOB_TRIM,
 	JOB_VERIFY,
+	JOB_SCRUB,
 	JOB_INSTALL,
 	JOB_MEND,
 	JOB_ARCHIVE,
@@ -131,6 +132,7 @@ int job_run_seal(struct log_job *job);
 int job_run_truncate(struct log_job *job);
 int job_run_trim(struct log_job *job);
 int job_run_verify(struct log_job *job);
+int job_run_scrub(struct log_job *job);
 int job_run_install(struct log_job *job);
 int job_run_mend(struct log_job *job);
 int job_run_archive(struct log_job *job);
@@ -141,6 +143,7 @@ int job_run_cell(struct log_job *job);
 void job_end_truncate(struct log *log, struct log_job *job);
 void job_end_trim(struct log *log, struct log_job *job);
 void job_end_verify(struct log *log, struct log_job *job);
+void job_end_scrub(struct log *log, struct log_job *job);
 void job_end_install(struct log *log, struct log_job *job);
 void job_end_mend(struct log *log, struct log_job *job);
 void job_end_archive(struct log *log, struct log_job *job);

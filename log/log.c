@@ -161,6 +161,8 @@ static bool fits_last(const struct log *log, uint32_t size)
 	const struct log_segment *last = log_last_segment(log);
 	if (last == NULL || last->position == STORE_FRAMES)
 		return last != NULL;
+	if (last->rolled && log->prepared)
+		return false;
 	return (uint64_t)last->position + size <= log->segment_size &&
 	       (!log->no_space || !reserve_kept(log) || is_there(last, size));
 }

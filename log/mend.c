@@ -1,6 +1,7 @@
 /* Mending, on the owner's thread: what comes is checked as far as memory tells; what it changes is taken in. mend_run.c
  * does the rest. */
 #include "log/job.h"
+#include "log/scrub.h"
 #include "log/tail.h"
 
 #include <assert.h>
@@ -293,4 +294,12 @@ void job_end_mend(struct log *log, struct log_job *job)
 	}
 	if (job->error.code == 0 && take_mended(log, job) != 0)
 		clog_error_set(&job->error, -ENOMEM, "no memory for what was mended");
+}
+
+bool log_roll(struct log *log, uint64_t entry)
+{
+	if (!log->prepared || log->segment_count == 0 || entry <= log_last_segment(log)->base.entry)
+		return false;
+	log_last_segment(log)->rolled = true;
+	return true;
 }

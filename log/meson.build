@@ -6,5 +6,6 @@ log_lib = static_library('log',
   'job_run.c', 'join.c', 'listing.c', 'log.c', 'mend.c', 'mend_run.c', 'open.c', 'read.c', 'read_run.c', 'recover.c',
   'reserve.c', 'reserve_disk.c',
   'salvage.c', 'segment.c', 'settle.c', 'store.c', 'tail.c', 'trim.c', 'truncate.c', 'verify.c', 'window.c',
+  'scrub.c', 'scrub_pack.c', 'states.c', 'uncached.c',
   include_directories: root, dependencies: [error_dep, isal_dep])
 log_dep = declare_dependency(link_with: log_lib, dependencies: error_dep)

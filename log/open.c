@@ -89,7 +89,8 @@ static int drop_trimmed(struct log *log, struct listing *listing, const struct l
 }
 
 /* Adds the segment whose store has that name. Only the last one's handle stays open. */
-static int add_store(struct log *log, uint64_t first_entry, bool last, struct clog_error *err)
+static int add_store(struct log *log, const struct log_tail *begin, uint64_t first_entry, bool last,
+                     struct clog_error *err)
 {
 	char path[PATH_MAX];
 	segment_path(path, log->path, first_entry, LOG_SUFFIX_STORE);
@@ -98,6 +99,8 @@ static int add_store(struct log *log, uint64_t first_entry, bool last, struct cl
 		return failed(err, path, handle);
 	struct log_tail base;
 	int rc = store_read_head(log->disk, handle, &base);
+	if (rc == -EBADMSG && recover_head(log, begin, first_entry, &base))
+		rc = 0;
 	if (rc == -EBADMSG)
 		corrupt(err, path, "its head is not valid");
 	else if (rc != 0)
@@ -336,12 +339,13 @@ static int sync_parent(struct log *log, struct clog_error *err)
 	return rc == 0 ? 0 : failed(err, parent, rc);
 }
 
-static int add_stores(struct log *log, const struct listing *listing, struct clog_error *err)
+static int add_stores(struct log *log, const struct listing *listing, const struct log_tail *base,
+                      struct clog_error *err)
 {
 	listing_sort(listing->first_entries, listing->count);
 	int rc = 0;
 	for (size_t i = 0; rc == 0 && i < listing->count; i++)
-		rc = add_store(log, listing->first_entries[i], i + 1 == listing->count, err);
+		rc = add_store(log, base, listing->first_entries[i], i + 1 == listing->count, err);
 	return rc;
 }
 
@@ -405,7 +409,7 @@ static int open_folder(struct log *log, struct clog_error *err)
 		rc = drop_trimmed(log, &listing, &base, err);
 	log->prepared = listing.prepared;
 	if (rc == 0)
-		rc = add_stores(log, &listing, err);
+		rc = add_stores(log, &listing, &base, err);
 	if (rc == 0)
 		rc = open_segments(log, &base, installing, err);
 	if (rc == 0 && !log->read_only)

@@ -114,30 +114,57 @@ void pack_set_base(unsigned char *bytes, size_t size, uint64_t base)
 	memcpy(bytes + size - PACK_HEAD_SIZE, bytes, PACK_HEAD_SIZE);
 }
 
-void log_pack_encode(const struct log_pack *pack, void *data)
+static void encode_row(unsigned char *at, const struct log_block *block, uint32_t checksum)
 {
-	unsigned char *head = data, *rows = head + PACK_HEAD_SIZE, *at = rows;
-	const size_t rows_size = pack->block_count * PACK_ROW_SIZE;
-	if (pack->block_count == 0)
-		return;
-	for (size_t i = 0; i < pack->block_count; i++, at += PACK_ROW_SIZE) {
-		const struct log_block *block = &pack->blocks[i];
-		put_u32(at, block->log);
-		put_u32(at + 4, block->count);
-		put_u64(at + 8, block->offset);
-		put_u64(at + 16, block->position);
-		put_u32(at + 24, block->stream_size);
-		put_u32(at + 28, block->size);
-		put_u32(at + 32, crc32c(pack->data + block->place, block->size));
-	}
-	memcpy(mempcpy(at, pack->data, pack->size), rows, rows_size);
+	put_u32(at, block->log);
+	put_u32(at + 4, block->count);
+	put_u64(at + 8, block->offset);
+	put_u64(at + 16, block->position);
+	put_u32(at + 24, block->stream_size);
+	put_u32(at + 28, block->size);
+	put_u32(at + 32, checksum);
+}
+
+/* Writes the rest of both edges of a pack whose first directory is written. */
+static void finish_edges(unsigned char *head, size_t block_count, size_t size, uint64_t base)
+{
+	const size_t rows_size = block_count * PACK_ROW_SIZE;
+	memcpy(head + size - margin(block_count), head + PACK_HEAD_SIZE, rows_size);
 	memset(head, 0, PACK_HEAD_SIZE);
 	put_u64(head, PACK_MAGIC);
 	put_u32(head + 8, PACK_VERSION);
-	put_u32(head + 12, (uint32_t)pack->block_count);
-	put_u32(head + 16, (uint32_t)log_pack_size(pack));
-	put_u32(head + 20, crc32c(rows, rows_size));
-	pack_set_base(head, log_pack_size(pack), 0);
+	put_u32(head + 12, (uint32_t)block_count);
+	put_u32(head + 16, (uint32_t)size);
+	put_u32(head + 20, crc32c(head + PACK_HEAD_SIZE, rows_size));
+	pack_set_base(head, size, base);
+}
+
+void log_pack_encode(const struct log_pack *pack, void *data)
+{
+	if (pack->block_count == 0)
+		return;
+	unsigned char *at = (unsigned char *)data + PACK_HEAD_SIZE;
+	for (size_t i = 0; i < pack->block_count; i++, at += PACK_ROW_SIZE) {
+		const struct log_block *block = &pack->blocks[i];
+		encode_row(at, block, crc32c(pack->data + block->place, block->size));
+	}
+	memcpy(at, pack->data, pack->size);
+	finish_edges(data, pack->block_count, log_pack_size(pack), 0);
+}
+
+static uint64_t edges_sum(const struct pack_directory *directory, const unsigned char *bytes)
+{
+	const size_t edge = margin(directory->count);
+	return (uint64_t)crc32c(bytes, edge) << 32 | crc32c(bytes + directory->size - edge, edge);
+}
+
+bool pack_restore_edges(const struct pack_directory *directory, unsigned char *bytes)
+{
+	const uint64_t before = edges_sum(directory, bytes);
+	for (size_t i = 0; i < directory->count; i++)
+		encode_row(bytes + margin(i), &directory->blocks[i], directory->blocks[i].checksum);
+	finish_edges(bytes, directory->count, directory->size, directory->base);
+	return edges_sum(directory, bytes) != before;
 }
 
 /* ---- Blocks ---- */

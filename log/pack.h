@@ -31,6 +31,8 @@ int pack_load(struct pack_directory *directory, struct log_disk *disk, const cha
 int pack_parse(struct pack_directory *directory, const unsigned char *bytes, size_t size);
 /* Writes another base into a pack that was parsed. */
 void pack_set_base(unsigned char *bytes, size_t size, uint64_t base);
+/* Writes both heads and directories into the bytes of a pack. Returns whether they were damaged. */
+bool pack_restore_edges(const struct pack_directory *directory, unsigned char *bytes);
 
 /* A pass over the records of a block. */
 struct pack_cursor {

@@ -1,6 +1,6 @@
 #include "log/read.h"
-#include "log/install.h"
 #include "log/recover.h"
+#include "log/scrub.h"
 #include "log/view.h"
 
 #include <assert.h>
@@ -299,7 +299,7 @@ int log_read_end(struct log *log, struct log_read *read)
 {
 	struct log_segment *segment = read->segment;
 	if (read->pack != NULL) {
-		archive_read_end(&log->archive, read);
+		archive_read_end(log, read);
 		return read->status;
 	}
 	lazy_charge(read);
@@ -361,6 +361,16 @@ static int read_stored(struct log *log, struct log_segment *segment, uint64_t en
 	return rc == -ENODATA ? -EBADMSG : rc;
 }
 
+int read_frame_header(struct log *log, uint64_t entry, struct frame_header *header)
+{
+	struct log_segment *segment = entry <= log->durable.entry ? log_segment_of(log, entry) : NULL;
+	struct stored stored = {0};
+	const int rc = segment == NULL ? -ENOENT : read_stored(log, segment, entry, &stored);
+	free(stored.buffer);
+	*header = stored.header;
+	return rc;
+}
+
 int log_read_runs(struct log *log, uint64_t entry, struct log_header *header, struct log_run **runs)
 {
 	struct log_segment *segment = entry <= log->durable.entry ? log_segment_of(log, entry) : NULL;
@@ -392,7 +402,7 @@ int log_load_index(struct log *log, struct log_segment *segment)
 	return rc;
 }
 
-int log_read_frame(struct log *log, uint64_t entry, struct log_frame **frame, struct clog_error *err)
+static int read_frame(struct log *log, uint64_t entry, bool whole, struct log_frame **frame, struct clog_error *err)
 {
 	if (entry > log->durable.entry && entry <= log->tail.entry) {
 		*frame = log_frame_ref(log->pending[log->pending_first + (entry - log->durable.entry - 1)].frame);
@@ -403,8 +413,9 @@ int log_read_frame(struct log *log, uint64_t entry, struct log_frame **frame, st
 		return clog_error_set(err, -ENOENT, "%s: there is no entry %llu", log->path, (unsigned long long)entry);
 	struct stored stored = {0};
 	int rc = read_stored(log, segment, entry, &stored);
+	whole = whole || stored.header.shown.type != LOG_RECORDS;
 	if (rc == 0)
-		rc = frame_check_body(stored.bytes, &stored.header);
+		rc = (whole ? frame_check_body : frame_check_rows)(stored.bytes, &stored.header);
 	if (rc == 0)
 		rc = frame_copy(frame, stored.bytes, &stored.header);
 	free(stored.buffer);
@@ -414,32 +425,12 @@ int log_read_frame(struct log *log, uint64_t entry, struct log_frame **frame, st
 	return 0;
 }
 
-int log_state(struct log *log, uint64_t entry, uint64_t *state_entry, void **data, size_t *size)
+int log_read_frame(struct log *log, uint64_t entry, struct log_frame **frame, struct clog_error *err)
 {
-	char path[PATH_MAX];
-	int rc = install_state(log, entry, state_entry, data, size);
-	if (rc != -ENOENT)
-		return rc;
-	for (size_t i = log->segment_count + 1; i > 0; i--) {
-		/* The last place is that of the segment before the first: its index outlives it. */
-		uint64_t first_entry = i > 1 ? log->segments[i - 2]->base.entry + 1 : log->stale_index;
-		struct index_footer footer = {0};
-		if (first_entry == 0 ||
-		    (i > 1 && (!log->segments[i - 2]->sealed || log->segments[i - 2]->end.entry > entry)))
-			continue;
-		segment_path(path, log->path, first_entry, LOG_SUFFIX_INDEX);
-		rc = index_load_footer(&footer, log->disk, path);
-		if (rc == 0 && footer.end.entry <= entry && footer.state_size > 0) {
-			*state_entry = footer.end.entry;
-			*data = footer.state;
-			*size = footer.state_size;
-			footer.state = NULL;
-			index_footer_finish(&footer);
-			return 0;
-		}
-		index_footer_finish(&footer);
-		if (rc != 0 && rc != -EBADMSG && rc != -ENOENT)
-			return rc;
-	}
-	return -ENOENT;
+	return read_frame(log, entry, true, frame, err);
+}
+
+int log_read_rows(struct log *log, uint64_t entry, struct log_frame **frame, struct clog_error *err)
+{
+	return read_frame(log, entry, false, frame, err);
 }

@@ -13,6 +13,8 @@ void read_place(struct log_read *read, const struct log_index *index);
 int read_open_store(struct log_read *read, bool wait);
 /* Brings the index of a sealed segment into memory, from its file, or, when that is damaged, from the store. */
 int read_load_index(struct log_read *read);
+/* Reads the header of a durable entry. -ENOENT, -EBADMSG, -ENOMEM or the disk's error. Blocks. */
+int read_frame_header(struct log *log, uint64_t entry, struct frame_header *header);
 /* Opens a window on the read's file, in its buffer. */
 void read_open_window(struct log_read *read, struct window *window, uint32_t piece, bool wait);
 /* Makes room for an answer of that size. -ENOMEM. */

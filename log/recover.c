@@ -1,5 +1,6 @@
 #include "log/recover.h"
 
+#include "log/state.h"
 #include "log/tail.h"
 
 #include <errno.h>
@@ -204,4 +205,19 @@ int recover(struct recovery *recovery)
 	index_destroy(recovery->index);
 	recovery->index = NULL;
 	return rc;
+}
+
+bool recover_head(const struct log *log, const struct log_tail *begin, uint64_t first_entry, struct log_tail *base)
+{
+	const struct log_segment *before = log_last_segment(log);
+	struct index_footer footer = {0};
+	char path[PATH_MAX];
+	*base = *begin;
+	if (before != NULL) {
+		segment_path(path, log->path, before->base.entry + 1, LOG_SUFFIX_INDEX);
+		if (index_skim_footer(&footer, log->disk, path) == 0)
+			*base = footer.end;
+		index_footer_finish(&footer);
+	}
+	return base->entry + 1 == first_entry;
 }

@@ -43,6 +43,14 @@ struct pending {
 	struct log_tail after; /* the log's end just after it */
 };
 
+/* What the scrub's jobs have left in memory. */
+struct scrubbed {
+	struct log_cell note;            /* of the file with its place */
+	uint64_t base_entry, head_entry; /* of the states that were last copied */
+	bool base_lost;
+	uint64_t suspect_pack; /* in which a read has found damage; 0: none */
+};
+
 struct log {
 	struct log_disk *disk;
 	char *path;
@@ -81,6 +89,7 @@ struct log {
 
 	struct archive archive;
 	struct reserve reserve;
+	struct scrubbed scrubbed;
 	struct settle *settle; /* while the last store is read at a start */
 
 	struct log_job *write; /* under way, or NULL */
@@ -103,6 +112,8 @@ struct log {
 void log_file_path(char path[PATH_MAX], const char *folder, const char *name);
 /* Writes a whole file by way of another name, and makes it durable. */
 int log_file_save(struct log_disk *disk, const char *folder, const char *path, const unsigned char *bytes, size_t size);
+/* Deletes what a log_file_save that failed may have left under the other name. */
+void log_file_abandon(struct log_disk *disk, const char *path);
 /* Reads exactly size bytes. -EBADMSG when the file ends before. */
 int log_file_read(struct log_disk *disk, int handle, void *to, size_t size, uint64_t position);
 /* The segment that is written, or NULL in an empty log. */

@@ -1,6 +1,6 @@
 /* Verifying: a segment is read from its beginning, as if its index had to be made anew. */
-#include "log/job.h"
 #include "log/recover.h"
+#include "log/scrub_job.h"
 #include "log/tail.h"
 
 #include <errno.h>
@@ -8,30 +8,38 @@
 #include <limits.h>
 #include <stdlib.h>
 
+bool verify_plan(struct log *log, uint64_t entry, struct log_job *job, uint64_t *next)
+{
+	size_t i = log->segment_count;
+	while (i > 1 && log->segments[i - 1]->base.entry >= entry)
+		i--;
+	if (i == 0 || !log->segments[i - 1]->created)
+		return false;
+	struct log_segment *segment = log->segments[i - 1];
+	bool whole = segment->end.entry <= log->durable.entry;
+	job->goal = whole ? segment->end : log->durable;
+	job->goal_position = i < log->segment_count ? 0 : log_durable_position(log, segment);
+	job->sealed = segment->sealed;
+	job->segment = segment;
+	job->mends = segment->mends;
+	segment->pins++;
+	*next = i < log->segment_count ? log->segments[i]->base.entry + 1 : 0;
+	return true;
+}
+
 int log_verify_begin(struct log *log, uint64_t entry, struct log_job **job, uint64_t *next)
 {
 	*job = NULL;
 	*next = 0;
 	if (log->verify != NULL || log->segment_count == 0)
 		return 0;
-	size_t i = log->segment_count;
-	while (i > 1 && log->segments[i - 1]->base.entry >= entry)
-		i--;
-	struct log_segment *segment = log->segments[i - 1];
-	if (!segment->created)
-		return 0;
 	struct log_job *made = job_create(log, JOB_VERIFY);
 	if (made == NULL)
 		return -ENOMEM;
-	bool whole = segment->end.entry <= log->durable.entry;
-	made->goal = whole ? segment->end : log->durable;
-	made->goal_position = i < log->segment_count ? 0 : log_durable_position(log, segment);
-	made->sealed = segment->sealed;
-	made->segment = segment;
-	made->mends = segment->mends;
-	segment->pins++;
-	*next = i < log->segment_count ? log->segments[i]->base.entry + 1 : 0;
-	*job = log->verify = made;
+	if (verify_plan(log, entry, made, next))
+		*job = log->verify = made;
+	else
+		job_destroy(made);
 	return 0;
 }
 
@@ -59,16 +67,16 @@ static int note_whole(struct log_job *job)
 
 /* Checks the index on the disk, whose state outlives the rest of it. -EBADMSG when it has to be made anew; what only
  * keeps it from being read is another error: the state in it must not be lost for that. */
-static int check_index(struct log_job *job)
+static int check_index(struct log_job *job, struct log_disk *reader)
 {
 	char path[PATH_MAX];
 	struct index_footer footer = {0};
 	struct log_index *index;
 	segment_path(path, job->folder, job->segment->base.entry + 1, LOG_SUFFIX_INDEX);
-	int rc = index_load_footer(&footer, job->disk, path);
+	int rc = index_load_footer(&footer, reader, path);
 	bool fits = rc == 0 && tail_same(&footer.base, &job->segment->base) && tail_same(&footer.end, &job->goal);
 	if (rc == 0)
-		rc = fits ? index_load(&index, job->disk, path) : -EBADMSG;
+		rc = fits ? index_load(&index, reader, path) : -EBADMSG;
 	if (rc == 0)
 		index_destroy(index);
 	if (fits && rc == -EBADMSG && footer.state_size > 0)
@@ -78,32 +86,21 @@ static int check_index(struct log_job *job)
 	return rc == -ENOENT ? -EBADMSG : rc;
 }
 
-int job_run_verify(struct log_job *job)
+int verify_frames(struct log_job *job, struct log_disk *reader, int handle, const char *path)
 {
-	char path[PATH_MAX];
-	struct log_tail head;
-	const struct log_segment *segment = job->segment;
-	segment_path(path, job->folder, segment->base.entry + 1, LOG_SUFFIX_STORE);
-	int handle = job->disk->open(job->disk, path, O_RDONLY);
-	if (handle < 0)
-		return job_fail(job, path, "open", handle);
-	struct recovery recovery = {.disk = job->disk,
+	struct recovery recovery = {.disk = reader,
 	                            .handle = handle,
-	                            .base = segment->base,
+	                            .base = job->segment->base,
 	                            .goal = job->goal,
 	                            .goal_position = job->goal_position,
 	                            .damage_cb = note,
 	                            .arg = job};
-	int rc = store_read_head(job->disk, handle, &head);
-	if (rc == 0 && !tail_same(&head, &segment->base))
-		rc = -EBADMSG;
-	if (rc == 0)
-		rc = recover(&recovery);
-	job->disk->close(job->disk, handle);
+	int rc = recover(&recovery);
+	reader->close(reader, handle);
 	if (rc == -EBADMSG) {
 		rc = note_whole(job);
 	} else if (rc == 0 && job->sealed) {
-		rc = check_index(job);
+		rc = check_index(job, reader);
 		if (rc == -EBADMSG) {
 			job->index = recovery.index;
 			recovery.index = NULL;
@@ -111,6 +108,23 @@ int job_run_verify(struct log_job *job)
 		}
 	}
 	index_destroy(recovery.index);
+	return rc == 0 ? 0 : job_fail(job, path, "verifying", rc);
+}
+
+int job_run_verify(struct log_job *job)
+{
+	char path[PATH_MAX];
+	struct log_tail head;
+	segment_path(path, job->folder, job->segment->base.entry + 1, LOG_SUFFIX_STORE);
+	int handle = job->disk->open(job->disk, path, O_RDONLY);
+	if (handle < 0)
+		return job_fail(job, path, "open", handle);
+	int rc = store_read_head(job->disk, handle, &head);
+	if (rc == 0 && tail_same(&head, &job->segment->base))
+		return verify_frames(job, job->disk, handle, path);
+	job->disk->close(job->disk, handle);
+	if (rc == 0 || rc == -EBADMSG)
+		rc = note_whole(job);
 	return rc == 0 ? 0 : job_fail(job, path, "verifying", rc);
 }
 
@@ -140,6 +154,7 @@ void job_end_verify(struct log *log, struct log_job *job)
 		segment->position = job->index->end;
 		segment->sealed = false;
 		log->unsealed_count++;
+		log->chore_failed = false;
 		job->index = NULL;
 	}
 	for (size_t i = 0; i < job->damage_count && job->error.code == 0; i++)

@@ -2,6 +2,7 @@
 
 #include "log/join.h"
 #include "log/read.h"
+#include "log/scrub.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -201,6 +202,42 @@ int view_plan(struct log_read *read, const struct log_index *index)
 uint32_t view_first_record(const struct log_read *read)
 {
 	return read->extents[0].record;
+}
+
+/* ---- Passing over damage ---- */
+
+/* The lowest offset from one on that a segment's span has, and its index does not know to be lost; UINT64_MAX for none. */
+static uint64_t first_kept(const struct log_segment *segment, const struct log_span *span, uint64_t from)
+{
+	const struct log_index *index = segment->index;
+	from = from > span->offset ? from : span->offset;
+	if (index == NULL)
+		return from;
+	const struct index_run all = {.count = index->record_count};
+	const struct view *view = index->runs == NULL ? NULL : runs_view(index->runs, span->log);
+	const struct index_run *run = view == NULL ? &all : view->runs;
+	for (uint32_t left = view == NULL ? 1 : view->count; left > 0; left--, run++) {
+		const uint64_t first = span->offset + run->offset;
+		for (uint64_t i = from > first ? from - first : 0; i < run->count; i++)
+			if (!index_is_lost(index, run->record + (uint32_t)i))
+				return first + i;
+	}
+	return UINT64_MAX;
+}
+
+uint64_t log_readable_after(const struct log *log, uint32_t id, uint64_t offset)
+{
+	struct log_span span = {.log = id, .offset = offset + 1, .next_offset = UINT64_MAX};
+	if (!log_archive_lacks(log, &span) || span.offset > offset + 1)
+		return offset + 1;
+	uint64_t lowest = span.next_offset;
+	for (size_t i = 0; i < log->segment_count; i++) {
+		if (!span_of(log->segments[i], id, &span) || span.next_offset <= offset + 1 || span.offset >= lowest)
+			continue;
+		const uint64_t kept = first_kept(log->segments[i], &span, offset + 1);
+		lowest = kept < lowest ? kept : lowest;
+	}
+	return lowest;
 }
 
 /* ---- Reading ---- */

@@ -46,11 +46,27 @@ int collect_spans(struct spans *spans, const struct machine *machine, const stru
 	return 0;
 }
 
+/* Adds the stretches of a span that the archive lacks. */
+static int add_lacking(const struct cluster *cluster, struct log_span span, struct spans *lacking, size_t *capacity)
+{
+	for (const uint64_t end = span.next_offset; log_archive_lacks(cluster->log, &span); span.next_offset = end) {
+		if (lacking->count == *capacity) {
+			*capacity = 2 * *capacity + 16;
+			struct log_span *all = realloc(lacking->all, *capacity * sizeof *all);
+			if (all == NULL)
+				return -ENOMEM;
+			lacking->all = all;
+		}
+		lacking->all[lacking->count++] = span;
+		span.offset = span.next_offset;
+	}
+	return 0;
+}
+
 int collect_lacking(const struct cluster *cluster, const struct spans *spans, struct spans *lacking)
 {
-	*lacking = (struct spans){.all = malloc((spans->count + 1) * sizeof *spans->all)};
-	if (lacking->all == NULL)
-		return -ENOMEM;
+	size_t capacity = 0;
+	*lacking = (struct spans){.entry = spans->entry};
 	for (size_t i = 0; i < spans->count; i++) {
 		struct log_span span = spans->all[i];
 		uint64_t position;
@@ -58,19 +74,29 @@ int collect_lacking(const struct cluster *cluster, const struct spans *spans, st
 		const uint64_t other = catalog_floor(&cluster->refill.floors, span.log, &position);
 		span.offset = own > span.offset ? own : span.offset;
 		span.offset = other > span.offset ? other : span.offset;
-		if (log_archive_lacks(cluster->log, &span))
-			lacking->all[lacking->count++] = span;
+		if (add_lacking(cluster, span, lacking, &capacity) != 0) {
+			collect_free(lacking);
+			return -ENOMEM;
+		}
 	}
 	return 0;
 }
 
 /* ---- Reading ---- */
 
-/* The rest of the span is left out. */
+/* Damaged records are left out. After any other error so is the rest of the span. */
 static void miss(struct cluster *cluster, struct collector *collector, int status)
 {
-	reads_failed(cluster, &collector->read, status);
+	struct log_span *span = &collector->wanted.all[collector->turn];
+	const struct log_read *read = &collector->read;
+	reads_failed(cluster, read, status);
 	collector->missed = true;
+	/* EIO is damage in a pack, and in a store once the scrub has met it, too. */
+	if (status == -EBADMSG || (status == -EIO && (read->record.entry == 0 || mend_knows(cluster, read->record.entry)))) {
+		span->offset = log_readable_after(cluster->log, span->log, span->offset);
+		return;
+	}
+	collector->failed = true;
 	collector->turn++;
 }
 
@@ -99,8 +125,10 @@ static void read_next(struct cluster *cluster, struct collector *collector)
 			cluster->host->run_read(cluster->host, read);
 			return;
 		}
-		miss(cluster, collector, rc);
+		read->record.entry = 0;
+		miss(cluster, collector, rc == -ENOENT ? -EBADMSG : rc);
 	}
+	collector->failed = collector->failed || cluster->stopping || cluster->failure != 0;
 }
 
 void collect_start(struct cluster *cluster, struct collector *collector, struct spans *wanted)

@@ -197,8 +197,7 @@ static int raise_level(struct cluster *cluster)
 
 /* Each of these returns 0, a refusal, or an error of proposing. */
 
-/* Sees to it that there is a catalog, and room for more in it. */
-static int prepare(struct cluster *cluster, uint64_t *member)
+int command_prepare(struct cluster *cluster, uint64_t *member)
 {
 	if (room_is_short(cluster))
 		return -ENOSPC;
@@ -216,7 +215,7 @@ static int create(struct cluster *cluster, struct control *control, uint64_t *va
 		*value = row->log.id;
 		return row->token == control->token ? 0 : -EEXIST;
 	}
-	int rc = prepare(cluster, value);
+	int rc = command_prepare(cluster, value);
 	if (rc != 0)
 		return rc;
 	*value = control->log = catalog_free_id(table);
@@ -274,7 +273,7 @@ static int decide(struct cluster *cluster, struct control *control, uint64_t *va
 		return 0;
 	const bool adds = control->type == CONTROL_CREATE_READER ||
 	                  (control->type == CONTROL_WHOLE_PARTS && control->on);
-	const int rc = adds ? prepare(cluster, value) : 0;
+	const int rc = adds ? command_prepare(cluster, value) : 0;
 	const struct catalog_row *row = catalog_row(&cluster->machine.logs, control->log);
 	if (rc != 0)
 		return rc;

@@ -77,6 +77,8 @@ int command_take(struct cluster *cluster, const struct message *message, struct 
                  struct request *promise);
 /* Proposes a control that fits the machine. As entries_propose. */
 int command_propose(struct cluster *cluster, const struct control *control);
+/* As leader: sees to it that there is a catalog, and room for more in it. With -EPROTONOSUPPORT, *member is too old or away. */
+int command_prepare(struct cluster *cluster, uint64_t *member);
 /* Proposes to trim a log to the control's offset, or as near to it as whole parts allow. found: the control has the position.
  * -EIO where that cannot be read; else as entries_propose. May block. */
 int command_trim(struct cluster *cluster, struct control *control, const struct service_log *log, bool found);

@@ -55,6 +55,8 @@ static void write_collected(struct cluster *cluster)
 	if (data != NULL)
 		log_pack_encode(reclaim->own.pack, data);
 	collect_finish(&reclaim->own);
+	if (!reclaim->merging)
+		reclaim->vain = size == 0 && reclaim->own.missed && !reclaim->own.failed ? reclaim->vain + 1 : 0;
 	if (size > 0) {
 		reclaim_write(cluster, data, size, 0);
 		return;
@@ -108,6 +110,15 @@ static bool load_spans(struct cluster *cluster, struct spans *spans, const struc
 	if (spans->entry == end->entry)
 		return true;
 	int rc = entries_machine_at(cluster, end->entry, &machine);
+	cluster->reclaim.vain = 0;
+	/* The segment may have gone without some of its records. */
+	cluster->refill.doubt = cluster->refill.doubt || before == NULL;
+	/* Without the state at the base, the first segment's spans begin where their logs do. */
+	if (rc == -ENOENT && before == NULL && log_base_lost(cluster->log)) {
+		collect_free(spans);
+		spans->entry = end->entry;
+		return true;
+	}
 	if (rc == 0)
 		rc = collect_spans(spans, &machine, end, before);
 	machine_finish(&machine);
@@ -212,7 +223,9 @@ static bool reclaim_head(struct cluster *cluster, const struct log_tail *base)
 	const bool wanted = lacking.count > 0 && (installs || base->entry < reclaim->given_up ||
 	                                          has_holes(cluster, &lacking) || is_worth_it(cluster, base, &head));
 	bool done = false;
-	if (lacking.count == 0 || (wanted && MUTANT(HEAD_NOT_ARCHIVED))) {
+	if (lacking.count == 0 || reclaim->vain >= RECLAIM_TRIES || (wanted && MUTANT(HEAD_NOT_ARCHIVED))) {
+		if (lacking.count > 0 && reclaim->vain >= RECLAIM_TRIES)
+			observe_event(OBSERVE_ERROR, "records_abandoned", OBSERVE_NUMBER("entry", head.entry));
 		done = log_trim(cluster->log, head.next_offset, NULL) == 0;
 		reclaim_soon(cluster, CHECK_MS);
 	} else if (wanted && cluster_now(cluster) >= reclaim->stuck_ms) {
@@ -252,22 +265,6 @@ static void prepare_install(struct cluster *cluster, const struct log_tail *base
 		refill_ask(cluster, &cluster->refill.wanted);
 }
 
-/* A read has missed a record that the archive need not have. An index that was made of a damaged store before the start lacks the
- * runs that were lost there, and nothing tells which one it is: so all segments are verified, once. True when it began with one. */
-static bool scan(struct cluster *cluster)
-{
-	struct reclaim *reclaim = &cluster->reclaim;
-	struct log_job *job;
-	uint64_t next;
-	if (reclaim->scan_entry == 0 || reclaim->scan_entry == UINT64_MAX ||
-	    log_verify_begin(cluster->log, reclaim->scan_entry, &job, &next) != 0 || job == NULL)
-		return false;
-	reclaim->scan_entry = next != 0 ? next : UINT64_MAX;
-	cluster->chore_out = true;
-	cluster->host->run_chore(cluster->host, job);
-	return true;
-}
-
 static void look(struct cluster *cluster)
 {
 	struct refill *refill = &cluster->refill;
@@ -291,10 +288,12 @@ static void look(struct cluster *cluster)
 		return;
 	refill->doubt = refill->doubt && !MUTANT(NO_REFILL) && refill_ask(cluster, &cluster->reclaim.base);
 	refill->unsure = refill->unsure && refill->doubt;
-	if (refill->missed && !refill->doubt && cluster->reclaim.scan_entry == 0)
-		cluster->reclaim.scan_entry = base.entry + 1;
+	/* The archive need not have what a read has missed. An index that was made of a damaged store before the start lacks the
+	 * runs that were lost there, and nothing tells which one it is. */
+	if (refill->missed && !refill->doubt)
+		scrub_hurry(cluster);
 	refill->missed = false;
-	if (!reclaim_head(cluster, &base) && !scan(cluster))
+	if (!reclaim_head(cluster, &base))
 		merge(cluster);
 }
 

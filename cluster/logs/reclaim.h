@@ -3,7 +3,10 @@
  * The rule: **a member has in its archive every live record from before the beginning of its Raft log.** So it archives the
  * live records of its first segment before it deletes that (reclaim.c), and those below a leader's base before it installs that
  * (refill.c). Records that it cannot read itself it asks another member for, by log and offset: members archive independently,
- * and no entry tells of it. */
+ * and no entry tells of it.
+ *
+ * Records that cannot be read, here or at the leader, hold up neither step for long. The archive then has a hole, which reads as
+ * EIO, and the member keeps asking all others for these records until they are trimmed. */
 #ifndef CLOG_CLUSTER_LOGS_RECLAIM_H
 #define CLOG_CLUSTER_LOGS_RECLAIM_H
 
@@ -15,6 +18,7 @@ struct machine;
 
 #define RECLAIM_PACK_SIZE (8u << 20) /* bytes at which a pack is full, or an eighth of a segment if that is less */
 #define RECLAIM_AGAIN_MS 1000u       /* after a failure, or without an answer */
+#define RECLAIM_TRIES 5u             /* in vain, after which a member goes on without the records */
 
 /* Stretches of logs. */
 struct spans {
@@ -31,6 +35,7 @@ struct collector {
 	struct log_pack *pack; /* NULL while it is idle */
 	bool out;              /* the read is */
 	bool missed;           /* some record could not be read */
+	bool failed;           /* for another reason than damage */
 };
 
 struct reclaim {
@@ -41,8 +46,8 @@ struct reclaim {
 	uint64_t recall_ms; /* until then another member may ask again for the offsets of a batch with several runs */
 	uint64_t given_up;  /* damage up to this entry cannot be mended: another member has deleted those frames */
 	uint64_t adopted;   /* the entry of a state from that member, until the machine is made of it; 0: none */
-	uint64_t scan_entry; /* of the segment to verify next; 0: there was no reason, UINT64_MAX: all are verified */
 	uint64_t full_entry; /* the last one that was applied while the disk was full */
+	unsigned vain;      /* tries to archive the first segment that found only damage */
 	struct spans base; /* the records from before the Raft log */
 	struct spans head; /* and those of its first segment */
 	struct collector own;
@@ -61,6 +66,12 @@ struct refill {
 	size_t turn;
 	void *pack; /* its answer, until it is written */
 	size_t pack_size;
+	size_t first_row; /* of the stretches that it lacks, where they do not fit into one question */
+	/* What the question was about, as the base and the count of records; and the same of the last one that brought none. */
+	struct refill_lack {
+		uint64_t entry, records;
+	} asked, refused;
+	unsigned vain; /* questions for an INSTALL that brought no record */
 	/* An INSTALL that waits for its records; type 0: none. */
 	struct message install;
 	struct spans wanted;
@@ -77,10 +88,10 @@ struct refill {
  * allowed). -ENOMEM. */
 int collect_spans(struct spans *spans, const struct machine *machine, const struct log_tail *end,
                   const struct spans *before);
-/* Gives the first stretch of each span that is alive and that the archive lacks. -ENOMEM. */
+/* Gives the stretches of the spans that are alive and that the archive lacks. -ENOMEM. */
 int collect_lacking(const struct cluster *cluster, const struct spans *spans, struct spans *lacking);
 void collect_free(struct spans *spans);
-/* Takes the spans, and begins to read their live records, until the pack is full. It is done when the read is not out. */
+/* Takes the spans, and begins to read their live records, passing over damage, until the pack is full. It is done when the read is not out. */
 void collect_start(struct cluster *cluster, struct collector *collector, struct spans *wanted);
 /* Its read is back. */
 void collect_resume(struct cluster *cluster, struct collector *collector);

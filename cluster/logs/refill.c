@@ -12,6 +12,7 @@
 #include <string.h>
 
 #define TELL_MS 60000u /* between events about the same lack */
+#define ROWS_MAX (SERVICE_LOGS_MAX + 1) /* in a question */
 
 struct row {
 	uint64_t log, offset, next_offset;
@@ -31,6 +32,7 @@ void refill_loaded(struct cluster *cluster)
 	if (refill->install.type == 0 && catalog_active(&cluster->served))
 		catalog_finish(&refill->floors);
 	refill->doubt = refill->unsure = true;
+	refill->vain = 0;
 	reclaim_soon(cluster, 0);
 }
 
@@ -46,24 +48,37 @@ static void tell_lack(struct cluster *cluster, const struct log_span *span)
 	              OBSERVE_NUMBER("first_offset", span->offset), OBSERVE_NUMBER("next_offset", span->next_offset));
 }
 
+static struct refill_lack lack_of(const struct spans *lacking)
+{
+	struct refill_lack lack = {.entry = lacking->entry};
+	for (size_t i = 0; i < lacking->count; i++)
+		lack.records += lacking->all[i].next_offset - lacking->all[i].offset;
+	return lack;
+}
+
 static void send_question(struct cluster *cluster, uint64_t member, const struct spans *lacking)
 {
 	struct refill *refill = &cluster->refill;
-	struct row *rows = malloc((lacking->count + 1) * sizeof *rows);
+	if (refill->first_row >= lacking->count)
+		refill->first_row = 0;
+	const size_t left = lacking->count - refill->first_row, count = left < ROWS_MAX ? left : ROWS_MAX;
+	struct row *rows = malloc((count + 1) * sizeof *rows);
 	if (rows == NULL)
 		return;
-	for (size_t i = 0; i < lacking->count; i++) {
-		const struct log_span *span = &lacking->all[i];
+	for (size_t i = 0; i < count; i++) {
+		const struct log_span *span = &lacking->all[refill->first_row + i];
 		rows[i] = (struct row){htole64(span->log), htole64(span->offset), htole64(span->next_offset)};
 	}
 	/* Asked again it keeps its number: a slow answer is as good. */
-	if (refill->number == 0)
+	if (refill->number == 0) {
 		refill->number = ++cluster->number;
+		refill->asked = count == left ? lack_of(lacking) : (struct refill_lack){0};
+	}
 	const struct message message = {.type = MESSAGE_REFILL,
 	                                .term = core_term(cluster->core),
 	                                .round = refill->number,
 	                                .data = rows,
-	                                .size = lacking->count * sizeof *rows};
+	                                .size = count * sizeof *rows};
 	peer_send(cluster, member, &message);
 	free(rows);
 }
@@ -121,6 +136,9 @@ static void take_answer(struct cluster *cluster, const struct message *message)
 	refill->pack = refill->pack_size == 0 ? NULL : malloc(refill->pack_size);
 	if (refill->pack != NULL)
 		memcpy(refill->pack, data + sizeof size + size, refill->pack_size);
+	refill->first_row = refill->pack_size == 0 ? refill->first_row + ROWS_MAX : 0;
+	refill->refused = refill->pack_size == 0 && installs ? refill->asked : (struct refill_lack){0};
+	refill->vain += refill->refused.records > 0;
 	/* After an answer that helped, the same member is asked for more at once. */
 	if (refill->pack != NULL || (installs && !catalog_active(&refill->floors))) {
 		refill->asked_ms = 0;
@@ -212,8 +230,9 @@ void refill_serve(struct cluster *cluster)
 	                         .term = core_term(cluster->core),
 	                         .round = refill->asker_number,
 	                         .size = sizeof code + size + log_pack_size(pack)};
-	/* A table that lacks a log would say that it was removed. */
-	void *data = cluster->served.lost || cluster->failure != 0 ? NULL : malloc(answer.size);
+	/* A table that lacks a log would say that it was removed; an answer without records, that they are lost here. */
+	const bool misleads = cluster->served.lost || (refill->serving.failed && log_pack_size(pack) == 0);
+	void *data = misleads || cluster->failure != 0 ? NULL : malloc(answer.size);
 	if (data != NULL) {
 		log_pack_encode(pack, mempcpy(mempcpy(data, &code, sizeof code), cluster->machine_code, size));
 		answer.data = data;
@@ -230,7 +249,7 @@ static void take_question(struct cluster *cluster, const struct message *message
 	const struct peer *peer = peer_find(cluster, message->from, false);
 	struct spans wanted = {.count = message->size / sizeof(struct row)};
 	if (refill->serving.pack != NULL || (!served_by_views(cluster) && wanted.count > 0) || peer == NULL ||
-	    peer->outgoing_size >= reclaim_pack_size(cluster) || wanted.count > SERVICE_LOGS_MAX + 1)
+	    peer->outgoing_size >= reclaim_pack_size(cluster) || wanted.count > ROWS_MAX)
 		return;
 	wanted.all = calloc(wanted.count + 1, sizeof *wanted.all);
 	if (wanted.all == NULL)
@@ -277,12 +296,17 @@ static bool would_install(const struct cluster *cluster, const struct message *i
 	       core_term_of(cluster->core, base->entry) != base->term;
 }
 
+/* Whether the archive has all that is wanted, but for records that the leader, asked again and again, cannot give. */
 static bool has_all(const struct cluster *cluster)
 {
+	const struct refill *refill = &cluster->refill;
 	struct spans lacking;
-	const bool all = collect_lacking(cluster, &cluster->refill.wanted, &lacking) == 0 && lacking.count == 0;
+	if (collect_lacking(cluster, &refill->wanted, &lacking) != 0)
+		return false;
+	const struct refill_lack lack = lack_of(&lacking);
 	collect_free(&lacking);
-	return all;
+	return lack.records == 0 || (refill->vain >= RECLAIM_TRIES && lack.entry == refill->refused.entry &&
+	                             lack.records <= refill->refused.records);
 }
 
 bool refill_admits(struct cluster *cluster, const struct message *install, const struct machine *machine)

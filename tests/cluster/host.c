@@ -123,8 +123,9 @@ static bool run_job(struct host_job *place)
 {
 	if (place->job == NULL || place->ran)
 		return false;
-	log_job_run(place->job);
+	/* First: a disk's watcher may ask for the job again while it runs. */
 	place->ran = true;
+	log_job_run(place->job);
 	return true;
 }
 

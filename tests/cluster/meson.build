@@ -21,7 +21,7 @@ foreach name, more : {'several_allocation': [test_allocation_dep], 'join': [], '
     'probation': [],
     'recover': [],
     'bootstrap': [],
-    'logs': [], 'reclaim': [], 'space': [], 'readers': [],
+    'logs': [], 'damage': [], 'reclaim': [], 'space': [], 'readers': [],
     'undecided': []}
   test('cluster_' + name, executable('cluster_test_' + name, 'test_' + name + '.c', '../log/folder.c', include_directories: root,
     link_with: several_lib, dependencies: [cluster_host_dep] + more), suite: 'cluster')

@@ -232,7 +232,8 @@ static int append_after_damage(size_t distance, struct sent *sent)
 	append(0, orders, "rotten", 1);
 	several_fill(&several, 0, 3, 10);
 	many_rot(0, ".store", "rotten", distance);
-	several_close(&several, 0);
+	several_pass(&several, 2 * CLUSTER_IDLE_MS);
+	several_kill(&several, 0); /* without a checkpoint */
 	several_open(&several, 0);
 	several_lead(&several);
 	many_expect_text(0, orders, 0, "whole");

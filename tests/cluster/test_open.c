@@ -406,6 +406,7 @@ static void a_log_without_its_configuration_is_refused(void **state)
 {
 	struct member member;
 	closed_member(&member, 3);
+	assert_int_equal(member.host.door.disk->remove(member.host.door.disk, MEMBER_DATA "/log/checkpoint"), 0);
 	/* In the first frame's header, which the durable mark covers. */
 	memory_disk_poke(member.memory, MEMBER_DATA "/log/00000000000000000001.store", 4096 + 20, "~", 1);
 	expect_no_start(&member, -EBADMSG, MEMBER_DATA "/log: corrupt: it has no configuration");

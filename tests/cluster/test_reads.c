@@ -457,6 +457,7 @@ static void a_disk_error_of_a_read_is_that_reads_alone(void **state)
 		faulty_disk_fail(member.faulty, FAULTY_READ, cold + 1, -EIO, FAULTY_ONCE);
 		assert_int_equal(member_read(&member, &asked, SERVICE_RECORD, 2, 0), -EIO);
 		member_end(&member, &asked);
+		host_settle(&member.host); /* the segment is scrubbed */
 		assert_int_equal(member_read(&member, &asked, SERVICE_RECORD, 2, 0), 0);
 		member_end(&member, &asked);
 	}

@@ -217,8 +217,8 @@ static void every_byte_of_the_last_store_may_flip(void **state)
 	struct tally tally = {0};
 	flip_all(last_store, model.frame_count - 2, model.frame_count, &tally);
 	tell("last store flipped", &tally);
-	/* The head is refused, the frames are passed over; the rest of the store is empty. */
-	assert_true(tally.refused >= 512 && tally.reported > 512);
+	/* The index before has what the head says, the frames are passed over; the rest of the store is empty. */
+	assert_true(tally.refused == 0 && tally.reported > 512);
 }
 
 /* The index can be made again from the store: nothing is lost with it. */

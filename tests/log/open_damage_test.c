@@ -76,13 +76,17 @@ static void a_newer_format_is_refused(void **state)
 	opening_expect_whole();
 }
 
-static void a_broken_head_is_reported(void **state)
+static void a_broken_head_is_reported_if_nothing_else_has_its_base(void **state)
 {
+	struct log_disk *door = memory_disk_door(disk);
+	char second[64];
 	opening_make(3);
+	store_of(second, 2);
 	damage_flip(disk, FIRST_STORE, 100);
-	opening_expect_refused(-EBADMSG, FIRST_STORE);
-	damage_flip(disk, FIRST_STORE, 100);
+	damage_flip(disk, second, 100);
 	opening_expect_whole();
+	assert_int_equal(door->remove(door, FIRST_INDEX), 0);
+	opening_expect_refused(-EBADMSG, second);
 }
 
 static void a_store_under_anothers_name_is_reported(void **state)
@@ -248,7 +252,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(a_newer_format_is_refused, set_up, subject_end),
-		cmocka_unit_test_setup_teardown(a_broken_head_is_reported, set_up, subject_end),
+		cmocka_unit_test_setup_teardown(a_broken_head_is_reported_if_nothing_else_has_its_base, set_up,
+		                                subject_end),
 		cmocka_unit_test_setup_teardown(a_store_under_anothers_name_is_reported, set_up, subject_end),
 		cmocka_unit_test_setup_teardown(a_gap_between_segments_is_reported, set_up, subject_end),
 		cmocka_unit_test_setup_teardown(a_mark_without_a_valid_slot_is_reported, set_up, subject_end),

@@ -30,7 +30,7 @@ ROOMS = {
 }
 # Public headers that continue another one.
 SECOND_DOORS = {"log/disk.h": "log/log.h", "log/views.h": "log/log.h", "service/health.h": "service/service.h",
-                "service/readers.h": "service/service.h", "log/space.h": "log/log.h"}
+                "log/scrub.h": "log/log.h", "log/space.h": "log/log.h", "service/readers.h": "service/service.h"}
 OUTSIDE = {"lib", "cmd", "bench", "docs", "tests"}  # no room includes these
 MAY_INCLUDE_RAFT = {"cluster/raft_core.h"}
 GENERATED = re.compile(r"proto/\w+\.pb-c\.h")  # proto/ has no door: what it gives is made from its .proto files

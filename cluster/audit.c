@@ -1,0 +1,94 @@
+/* Checking a data folder from outside: every file, and what a start would refuse. Nothing is written. */
+#include "cluster/origin.h"
+#include "cluster/state.h"
+
+#include <errno.h>
+#include <string.h>
+
+/* ---- The cells ---- */
+
+static int check_cells(struct log *log, struct log_disk *disk, const char *data, struct clog_error *err)
+{
+	struct identity identity;
+	struct vote vote = {0};
+	struct log_stat stat;
+	struct log_tail tail;
+	log_stat(log, &stat);
+	log_tail(log, &tail);
+	int rc = identity_peek(&identity, disk, data, err);
+	if (rc != 0)
+		return rc;
+	rc = vote_peek(&vote, disk, data, err);
+	/* A new member has none yet. */
+	if (rc == -ENOENT && tail.entry <= 1)
+		return 0;
+	/* Read-only, a log lacks the entries past its mark. */
+	vote.has_log = vote.has_log && stat.segments == 0;
+	return rc == 0 ? open_check_log(log, &vote, data, err) : rc;
+}
+
+/* ---- The machine ---- */
+
+/* Also drops the dead records from the archive: damage to them does not count. */
+static int check_machine(struct log *log, const char *data, struct clog_error *err)
+{
+	struct machine machine;
+	struct log_span span;
+	bool damaged;
+	machine_init(&machine);
+	int rc = origin_machine(log, &machine, &damaged, err);
+	if (rc == 0 && machine.entry > 0 && machine.members.count == 0)
+		rc = clog_error_set(err, -EBADMSG, "%s/log: corrupt: it has no configuration", data);
+	for (uint64_t id = 0; rc == 0 && id <= UINT32_MAX && log_archive_first(log, (uint32_t)id, &span);
+	     id = span.log + 1ull) {
+		uint64_t position;
+		const uint64_t offset = catalog_floor(&machine.logs, span.log, &position);
+		log_archive_trim(log, span.log, offset, position);
+	}
+	machine_finish(&machine);
+	return rc;
+}
+
+/* ---- All ---- */
+
+static void count(struct cluster_findings *findings, const struct log_scrub *scrub, enum log_scrub_stage stage)
+{
+	const bool damaged = scrub->finding == LOG_SCRUB_DAMAGED;
+	if (scrub->finding == LOG_SCRUB_WHOLE)
+		return;
+	findings->packs += damaged && stage == LOG_SCRUB_PACKS;
+	findings->files += !damaged || stage != LOG_SCRUB_SEGMENTS;
+	if (findings->file_cb != NULL)
+		findings->file_cb(findings->arg, scrub->path, !damaged);
+}
+
+int cluster_audit(struct log *log, struct log_disk *disk, const char *data, struct cluster_findings *findings,
+                    struct clog_error *err)
+{
+	struct log_scrub scrub;
+	struct clog_error refusal = {0};
+	if (data != NULL && check_machine(log, data, &refusal) == 0 && check_cells(log, disk, data, &refusal) == 0)
+		refusal.code = 0;
+	if (refusal.code != 0 && refusal.code != -EBADMSG && refusal.code != -ENOENT)
+		return clog_error_set(err, refusal.code, "%s", refusal.text);
+	if (refusal.code != 0 && findings->refusal_cb != NULL)
+		findings->refusal_cb(findings->arg, refusal.text);
+	findings->refused = refusal.code != 0;
+	scrub_init(&scrub, data, false);
+	while (scrub.place.stage != LOG_SCRUB_DONE) {
+		const enum log_scrub_stage stage = scrub.place.stage;
+		struct log_job *job;
+		int rc = log_scrub_begin(log, &scrub, &job);
+		if (rc != 0 || job == NULL)
+			return clog_error_set(err, rc != 0 ? rc : -EBUSY, "the log cannot be checked: %s",
+			                      strerror(rc != 0 ? -rc : EBUSY));
+		log_job_run(job);
+		rc = log_job_end(log, job, err);
+		if (rc != 0)
+			return rc;
+		/* A backup keeps its state in a way of its own. */
+		if (data != NULL || stage != LOG_SCRUB_STATES)
+			count(findings, &scrub, stage);
+	}
+	return 0;
+}

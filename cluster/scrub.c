@@ -1,0 +1,201 @@
+#include "cluster/state.h"
+
+#include "observe/observe.h"
+
+#include <string.h>
+
+#define NS_A_MS 1000000u
+
+enum { CELL_IDENTITY, CELL_VOTE };
+static const struct log_scrub_cell cells[SCRUB_CELLS] = {
+	[CELL_IDENTITY] = {"identity"}, [CELL_VOTE] = {"vote", .busy = true}, {"birth"}, {"stamps"}};
+
+void scrub_init(struct log_scrub *scrub, const char *data, bool repairs)
+{
+	*scrub = (struct log_scrub){
+		.repairs = repairs, .folder = data, .cells = cells, .cell_count = data == NULL ? 0 : SCRUB_CELLS};
+}
+
+/* The period, or a time that is shorter. */
+static uint64_t at_most(const struct cluster *cluster, uint64_t time_ms)
+{
+	const uint64_t period_ms = cluster->host->scrub_ms == 0 ? SCRUB_PERIOD_MS : cluster->host->scrub_ms;
+	return time_ms < period_ms ? time_ms : period_ms;
+}
+
+/* ---- Telling ---- */
+
+/* Damage that is new is at the end of the log's list. */
+static void tell_damage(struct cluster *cluster)
+{
+	const struct log_damage *damage;
+	const size_t count = log_damage(cluster->log, &damage);
+	for (size_t i = cluster->scrub.told_damage; i < count; i++)
+		observe_event(OBSERVE_ERROR, "log_damaged", OBSERVE_NUMBER("segment", damage[i].segment),
+		              OBSERVE_NUMBER("position", damage[i].position), OBSERVE_NUMBER("size", damage[i].size),
+		              OBSERVE_NUMBER("first_entry", damage[i].first_entry),
+		              OBSERVE_NUMBER("last_entry", damage[i].last_entry),
+		              OBSERVE_NUMBER("first_offset", damage[i].first_offset),
+		              OBSERVE_NUMBER("next_offset", damage[i].next_offset));
+}
+
+static void tell_passed(const struct scrub *scrub)
+{
+	observe_set(OBSERVE_SCRUB_SECONDS, (int64_t)(scrub->pass.place.passed_ns / NS_A_MS / 1000));
+}
+
+void scrub_open(struct cluster *cluster)
+{
+	struct scrub *scrub = &cluster->scrub;
+	struct log_archive_stat archive;
+	tell_damage(cluster);
+	log_archive_stat(cluster->log, &archive);
+	if (archive.unreadable > 0)
+		observe_event(OBSERVE_ERROR, "pack_unreadable", OBSERVE_NUMBER("count", archive.unreadable));
+	scrub_init(&scrub->step, cluster->data, true);
+	scrub_init(&scrub->pass, cluster->data, true);
+	scrub->pass.resumes = true;
+	scrub->pass.cells = memcpy(scrub->cells, cells, sizeof cells);
+	identity_encode(&cluster->identity, scrub->identity);
+	scrub->cells[CELL_IDENTITY].value = scrub->identity;
+	scrub->cells[CELL_IDENTITY].size = sizeof scrub->identity;
+	log_scrub_resume(cluster->log, &scrub->pass.place);
+	tell_passed(scrub);
+	/* A pass that seems to have ended in the future is as good as none. */
+	const uint64_t idle_ms = (cluster->host->time_ns(cluster->host) - scrub->pass.place.ended_ns) / NS_A_MS;
+	const uint64_t left_ms = at_most(cluster, UINT64_MAX) - at_most(cluster, idle_ms);
+	const bool rests = scrub->pass.place.stage == LOG_SCRUB_DONE && left_ms > SCRUB_DELAY_MS;
+	scrub->due_ms = cluster_now(cluster) + (rests ? left_ms : at_most(cluster, SCRUB_DELAY_MS));
+	scrub->checkpoint_ms = cluster_now(cluster) + at_most(cluster, SCRUB_DELAY_MS);
+}
+
+/* ---- Answers ---- */
+
+static void take_finding(struct cluster *cluster, const struct log_scrub *done)
+{
+	struct scrub *scrub = &cluster->scrub;
+	if (done->finding == LOG_SCRUB_WHOLE)
+		return;
+	const bool vote = scrub->at.stage == LOG_SCRUB_CELLS && scrub->at.number == CELL_VOTE;
+	const bool repaired = vote || (done->finding == LOG_SCRUB_FLAWED && !done->failed);
+	if (vote) {
+		cluster->writer.vote_damaged = true;
+		cluster->host->wake_soon(cluster->host);
+	}
+	/* The states are looked at with each checkpoint. */
+	if (scrub->at.stage == LOG_SCRUB_STATES && !repaired && scrub->told_base)
+		return;
+	scrub->told_base = scrub->told_base || (scrub->at.stage == LOG_SCRUB_STATES && !repaired);
+	observe_event(repaired ? OBSERVE_WARNING : OBSERVE_ERROR, repaired ? "file_repaired" : "file_damaged",
+	              OBSERVE_TEXT("path", done->path));
+	if (scrub->at.stage == LOG_SCRUB_SEGMENTS)
+		tell_damage(cluster);
+	if (scrub->at.stage == LOG_SCRUB_PACKS) {
+		cluster->refill.doubt = true;
+		reclaim_soon(cluster, 0);
+	}
+}
+
+void scrub_look(struct cluster *cluster)
+{
+	struct scrub *scrub = &cluster->scrub;
+	const struct log_scrub *done = scrub->out;
+	if (done == NULL)
+		return;
+	scrub->out = NULL;
+	observe_add(OBSERVE_SCRUBBED_BYTES, done->bytes);
+	take_finding(cluster, done);
+	scrub->told_base = scrub->told_base && log_base_lost(cluster->log);
+	if (done != &scrub->pass)
+		return;
+	uint64_t pause_ms = scrub->hurries ? 0 : SCRUB_PAUSE_MS + done->bytes * 1000 / SCRUB_BYTES_A_SECOND;
+	if (done->place.stage == LOG_SCRUB_DONE) {
+		pause_ms = at_most(cluster, done->place.incomplete ? SCRUB_AGAIN_MS : UINT64_MAX);
+		scrub->hurries = false;
+		tell_passed(scrub);
+	}
+	scrub->due_ms = cluster_now(cluster) + pause_ms;
+}
+
+/* ---- Jobs ---- */
+
+static bool begin(struct cluster *cluster, struct log_scrub *which)
+{
+	struct scrub *scrub = &cluster->scrub;
+	const struct log_damage *damage;
+	struct log_job *job;
+	which->time_ns = cluster->host->time_ns(cluster->host);
+	if (log_scrub_begin(cluster->log, which, &job) != 0 || job == NULL)
+		return false;
+	scrub->out = which;
+	scrub->at = which->place;
+	scrub->told_damage = log_damage(cluster->log, &damage);
+	cluster->chore_out = true;
+	cluster->host->run_chore(cluster->host, job);
+	return true;
+}
+
+bool scrub_segment(struct cluster *cluster, uint64_t entry)
+{
+	cluster->scrub.step.place = (struct log_scrub_place){.stage = LOG_SCRUB_SEGMENTS, .number = entry};
+	return begin(cluster, &cluster->scrub.step);
+}
+
+/* Only while all entries are applied, so that the checkpoint is final. A member that never gets there fills segments fast, and
+ * these have their states. */
+static bool begin_checkpoint(struct cluster *cluster)
+{
+	struct scrub *scrub = &cluster->scrub;
+	const struct machine *machine = &cluster->machine;
+	if (machine->entry == scrub->checkpoint_entry || machine->entry != cluster->applied.entry ||
+	    machine->entry != log_durable(cluster->log) || cluster->machine_broken)
+		return false;
+	scrub->step.place = (struct log_scrub_place){.stage = LOG_SCRUB_STATES};
+	scrub->step.checkpoint = cluster->machine_code;
+	scrub->step.checkpoint_size = (uint32_t)machine_encode(machine, cluster->machine_code);
+	const bool begun = begin(cluster, &scrub->step);
+	scrub->step.checkpoint_size = 0;
+	if (begun) {
+		scrub->checkpoint_entry = machine->entry;
+		scrub->checkpoint_ms = cluster_now(cluster) + at_most(cluster, SCRUB_CHECKPOINT_MS);
+	}
+	return begun;
+}
+
+static void begin_pass(struct scrub *scrub)
+{
+	const struct log_scrub_place *last = &scrub->pass.place;
+	scrub->pass.place = (struct log_scrub_place){.ended_ns = last->ended_ns, .passed_ns = last->passed_ns};
+	scrub->checkpoint_entry = 0; /* it is written again instead of being checked */
+}
+
+void scrub_start(struct cluster *cluster)
+{
+	struct scrub *scrub = &cluster->scrub;
+	if (log_scrub_urgent(cluster->log, &scrub->step.place)) {
+		begin(cluster, &scrub->step);
+		return;
+	}
+	const uint64_t now_ms = cluster_now(cluster);
+	if ((now_ms >= scrub->checkpoint_ms && begin_checkpoint(cluster)) || now_ms < scrub->due_ms)
+		return;
+	if (scrub->pass.place.stage == LOG_SCRUB_DONE)
+		begin_pass(scrub);
+	begin(cluster, &scrub->pass);
+}
+
+void scrub_hurry(struct cluster *cluster)
+{
+	struct scrub *scrub = &cluster->scrub;
+	if (scrub->hurried || scrub->out != NULL)
+		return;
+	scrub->hurries = scrub->hurried = true;
+	scrub->due_ms = 0;
+	begin_pass(scrub);
+}
+
+bool scrub_stop(struct cluster *cluster)
+{
+	scrub_look(cluster);
+	return cluster->failure == 0 && begin_checkpoint(cluster);
+}

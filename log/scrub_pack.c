@@ -1,0 +1,111 @@
+/* Scrubbing a pack: its file is compared with the directory that the archive has in memory. */
+#include "log/crc.h"
+#include "log/scrub_job.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* The pack with live records that has the lowest number at or above this one, or NULL. */
+static struct log_pack_file *pack_from(const struct archive *archive, uint64_t number)
+{
+	struct log_pack_file *lowest = NULL;
+	for (size_t i = 0; i < archive->file_count; i++) {
+		struct log_pack_file *file = archive->files[i];
+		if (file->alive > 0 && file->number >= number && (lowest == NULL || file->number < lowest->number))
+			lowest = file;
+	}
+	return lowest;
+}
+
+int scrub_pack_plan(struct log *log, struct scrub_job *step)
+{
+	const uint64_t number = step->scrub->place.number;
+	if (log->scrubbed.suspect_pack == number)
+		log->scrubbed.suspect_pack = 0;
+	struct log_pack_file *file = pack_from(&log->archive, number);
+	if (file == NULL)
+		return 0;
+	step->job.data = calloc(file->directory.count, 1);
+	if (step->job.data == NULL)
+		return -ENOMEM;
+	step->pack = file;
+	file->pins++;
+	step->next.number = file->number < step->next.last_pack ? file->number + 1 : 0;
+	return 0;
+}
+
+/* What a short or missing file lacks stays as it is in bytes. */
+static int load(struct log_disk *disk, const char *path, unsigned char *bytes, size_t size)
+{
+	const int handle = disk->open(disk, path, O_RDONLY);
+	if (handle < 0)
+		return handle;
+	const ssize_t count = disk->read(disk, handle, bytes, size, 0, true);
+	disk->close(disk, handle);
+	return count < 0 ? (int)count : 0;
+}
+
+static int check(struct scrub_job *step, const char *path, unsigned char *bytes)
+{
+	struct log_job *job = &step->job;
+	const struct pack_directory *directory = &step->pack->directory;
+	const int rc = load(step->reader, path, bytes, directory->size);
+	/* The owner of a log that is only read may have deleted it just now. */
+	if (rc != 0 && (rc != -ENOENT || step->read_only))
+		return rc == -ENOENT ? 0 : rc;
+	for (uint32_t i = 0; i < directory->count; i++) {
+		const struct log_block *block = &directory->blocks[i];
+		job->data[i] = crc32c(bytes + block->place, block->size) != block->checksum;
+	}
+	job->data_size = directory->count;
+	if (rc != 0 || !pack_restore_edges(directory, bytes))
+		return 0;
+	scrub_found(step, LOG_SCRUB_FLAWED, path);
+	const int saved = step->repairs ? log_file_save(job->disk, job->folder, path, bytes, directory->size) : 0;
+	if (saved != 0)
+		log_file_abandon(job->disk, path);
+	return saved;
+}
+
+int scrub_pack_run(struct scrub_job *step)
+{
+	char path[PATH_MAX];
+	if (step->pack == NULL)
+		return 0;
+	segment_path(path, step->job.folder, step->pack->number, LOG_SUFFIX_PACK);
+	unsigned char *bytes = calloc(step->pack->directory.size, 1);
+	const int rc = bytes == NULL ? -ENOMEM : check(step, path, bytes);
+	free(bytes);
+	return rc == 0 ? 0 : job_fail(&step->job, path, "scrubbing", rc);
+}
+
+/* Marks the pieces of a block. */
+static void mark(struct archive *archive, struct log_pack_file *file, uint32_t number, bool damaged)
+{
+	const struct log_block *block = &file->directory.blocks[number];
+	size_t count;
+	struct archive_piece *piece = archive_pieces_from(archive, block->log, block->offset, &count);
+	for (; count > 0 && piece->span.offset < block->offset + block->count; piece++, count--) {
+		if (piece->file != file || piece->block != number)
+			continue;
+		file->damaged = file->damaged - piece->damaged + damaged;
+		piece->damaged = damaged;
+	}
+}
+
+void scrub_pack_end(struct log *log, struct scrub_job *step)
+{
+	struct log_pack_file *file = step->pack;
+	char path[PATH_MAX];
+	if (file == NULL)
+		return;
+	for (uint32_t i = 0; i < step->job.data_size; i++)
+		mark(&log->archive, file, i, step->job.data[i] != 0);
+	segment_path(path, log->path, file->number, LOG_SUFFIX_PACK);
+	if (file->damaged > 0)
+		scrub_found(step, LOG_SCRUB_DAMAGED, path);
+	file->pins--;
+	log->archive.sweep = log->archive.sweep || file->alive == 0;
+}
