@@ -37,6 +37,7 @@ void state_op(struct service *service, struct service_state *state)
 	                                .retain_bytes = log.retain_bytes,
 	                                .retain_ns = log.retain_ns,
 	                                .settled = reads_settled(cluster),
+	                                .spare = cluster->spare,
 	                                .probation = probation_on(cluster),
 	                                .condition = progress_condition(cluster),
 	                                .duplicate = twin_address(cluster),
@@ -305,9 +306,14 @@ static int transfer(struct cluster *cluster, const struct service_member *member
 	return core_transfer(cluster->core, cluster_now(cluster), member->id);
 }
 
+/* While appends go on, a member that is slower than the majority never has the very last commit: it is enough that it keeps up. */
 static bool has_caught_up(const struct cluster *cluster, uint64_t id)
 {
-	return peer_heard(cluster, id) && (core_match(cluster->core, id) >= cluster->commit || MUTANT(PROMOTED_BEHIND));
+	const uint64_t match = core_match(cluster->core, id);
+	if (!peer_heard(cluster, id))
+		return false;
+	return match >= cluster->commit || MUTANT(PROMOTED_BEHIND) ||
+	       (match >= cluster->machine.members.entry && peer_known(cluster, id)->alive.condition == SERVICE_JOINING);
 }
 
 static int set_role(struct cluster *cluster, size_t i, enum service_role role, bool pinned, uint64_t *entry)

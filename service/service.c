@@ -262,9 +262,9 @@ void service_state(struct service *service, struct service_state *state)
 	if (service->certificate_until_s != 0)
 		state->certificate_until_s = service->certificate_until_s;
 	state->voters = service->voters;
-	state->voters_away = service->voters_away;
+	state->voters_away = state->spare ? 0 : service->voters_away;
 	state->weak = service->weak;
-	state->weak_condition = service->weak_condition;
+	state->weak_condition = state->spare ? SERVICE_WELL : service->weak_condition;
 	state->away = service->away;
 }
 

@@ -246,6 +246,7 @@ struct service_state {
 	const char *duplicate;
 	bool full;                        /* records find no room on the disk: here, or at a majority */
 	bool removed;                     /* this member is in the cluster no more */
+	bool spare;                       /* it gets no entries, so its list of members may be an old one */
 	bool settings_known;              /* see service_settings */
 	uint64_t settings_entry;          /* that last changed the settings; 0: none has */
 	bool whole_parts;

@@ -1,5 +1,6 @@
 #include "tests/disk/faulty.h"
 
+#include <errno.h>
 #include <pthread.h>
 #include <stdlib.h>
 
@@ -173,6 +174,13 @@ static int faulty_stamps(struct log_disk *door, const char *path, struct log_sta
 	return inner_of(door)->stamps(inner_of(door), path, stamps);
 }
 
+static int faulty_make_link(struct log_disk *door, const char *target, const char *path)
+{
+	struct log_disk *inner = inner_of(door);
+
+	return inner->make_link == NULL ? -EPERM : inner->make_link(inner, target, path);
+}
+
 struct faulty_disk *faulty_disk_create(struct log_disk *inner)
 {
 	static const struct log_disk calls = {
@@ -190,6 +198,7 @@ struct faulty_disk *faulty_disk_create(struct log_disk *inner)
 		.lock = faulty_lock,
 		.space = faulty_space,
 		.stamps = faulty_stamps,
+		.make_link = faulty_make_link,
 	};
 	struct faulty_disk *disk = calloc(1, sizeof *disk);
 

@@ -36,7 +36,7 @@ static int new_file(struct memory_disk *disk)
 	if (i == disk->file_count)
 		disk->files = memory_allocate(disk->files, ++disk->file_count * sizeof(struct memory_file *));
 	disk->files[i] = memory_file_create();
-	disk->files[i]->birth = ++disk->births;
+	memory_times_born(disk, disk->files[i]);
 	return (int)i;
 }
 
@@ -177,6 +177,7 @@ static int memory_write(struct log_disk *door, int handle, const void *data, siz
 	    position + size - had > left_of(disk, disk->room < disk->capacity ? disk->room : disk->capacity))
 		return memory_end(disk, -ENOSPC);
 	memory_file_write(disk->files[open->file], data, size, position);
+	memory_times_written(disk, disk->files[open->file]);
 	return memory_end(disk, 0);
 }
 
@@ -225,17 +226,6 @@ static int memory_size(struct log_disk *door, int handle, uint64_t *size)
 	if (open == NULL)
 		return memory_end(disk, -EBADF);
 	*size = disk->files[open->file]->size;
-	return memory_end(disk, 0);
-}
-
-static int memory_stamps(struct log_disk *door, const char *path, struct log_stamps *stamps)
-{
-	struct memory_disk *disk = memory_look(door);
-	const struct memory_name *name = memory_names_find(&disk->names, path);
-
-	if (name == NULL || name->file == MEMORY_FOLDER)
-		return memory_end(disk, -ENOENT);
-	*stamps = (struct log_stamps){.born_ns = disk->files[name->file]->birth + 1};
 	return memory_end(disk, 0);
 }
 

@@ -27,8 +27,26 @@ void memory_disk_destroy(struct memory_disk *disk);
 struct log_disk *memory_disk_door(struct memory_disk *disk);
 /* A copy with all that is at stake, but without handles, locks and watcher. */
 struct memory_disk *memory_disk_clone(const struct memory_disk *disk);
-/* Its files are copies from now on, made by a program as cp is one, and not those that they were: each has another birth. */
+
+/* ---- Times and copies ---------------------------------------------------------------------------------------- */
+
+/* From now on files have the times of this clock, and the disk has symbolic links. Without one, which a clone also is, files
+ * differ only in when they were created. */
+void memory_disk_set_clock(struct memory_disk *disk, uint64_t (*time_ns)(void *arg), void *arg);
+/* Its files are copies from now on, as `cp -a` makes them, and not those that they were: each has another birth. */
 void memory_disk_recreate_files(struct memory_disk *disk);
+/* As `chown -R`: every file has changed, and none was written. */
+void memory_disk_chown(struct memory_disk *disk);
+
+/* Programs that put a copy back over a folder, keeping the times of writing. */
+enum memory_copier {
+	MEMORY_CP,           /* cp -a: writes over every file, and makes links anew */
+	MEMORY_RSYNC,        /* rsync -a: replaces the files whose size or time differs */
+	MEMORY_RSYNC_INPLACE /* writes over those */
+};
+/* Puts the files of an old clone back, durably. With `deletes` the others go. Nothing may be open. */
+void memory_disk_put_back(struct memory_disk *disk, const struct memory_disk *old, enum memory_copier copier,
+                          bool deletes);
 
 /* ---- Crashing ------------------------------------------------------------------------------------------------ */
 

@@ -56,7 +56,8 @@ struct memory_file *memory_file_clone(const struct memory_file *file)
 	}
 	copy->size = file->size;
 	copy->durable_size = file->durable_size;
-	copy->birth = file->birth;
+	copy->stamps = file->stamps;
+	copy->link = file->link;
 	return copy;
 }
 

@@ -92,6 +92,7 @@ int memory_rename(struct log_disk *door, const char *from, const char *to)
 	if (strlen(to) >= MEMORY_PATH_SIZE)
 		return memory_end(disk, -ENAMETOOLONG);
 	assert(name->file != MEMORY_FOLDER && "folders are not renamed");
+	memory_times_written(disk, disk->files[name->file]);
 	memory_change(disk, MEMORY_RENAME, from, to, name->file);
 	memory_sweep(disk);
 	return memory_end(disk, 0);

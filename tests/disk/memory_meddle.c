@@ -67,7 +67,7 @@ unsigned memory_disk_handles_most(const struct memory_disk *disk)
 	return disk->most_handles;
 }
 
-static struct memory_file *file_at(const struct memory_disk *disk, const char *path)
+struct memory_file *memory_file_at(const struct memory_disk *disk, const char *path)
 {
 	const struct memory_name *name = memory_names_find(&disk->names, path);
 
@@ -76,7 +76,7 @@ static struct memory_file *file_at(const struct memory_disk *disk, const char *p
 
 const unsigned char *memory_disk_bytes(const struct memory_disk *disk, const char *path, size_t *size)
 {
-	const struct memory_file *file = file_at(disk, path);
+	const struct memory_file *file = memory_file_at(disk, path);
 
 	*size = file == NULL ? 0 : file->size;
 	if (file == NULL)
@@ -86,7 +86,7 @@ const unsigned char *memory_disk_bytes(const struct memory_disk *disk, const cha
 
 void memory_disk_poke(struct memory_disk *disk, const char *path, size_t position, const void *data, size_t size)
 {
-	struct memory_file *file = file_at(disk, path);
+	struct memory_file *file = memory_file_at(disk, path);
 
 	assert(file != NULL && position + size <= file->size);
 	memcpy(file->data + position, data, size);
@@ -96,14 +96,14 @@ void memory_disk_poke(struct memory_disk *disk, const char *path, size_t positio
 void memory_disk_put(struct memory_disk *disk, const char *path, const void *data, size_t size)
 {
 	struct log_disk *door = memory_disk_door(disk);
-	struct memory_file *file = file_at(disk, path);
+	struct memory_file *file = memory_file_at(disk, path);
 	int handle;
 
 	if (file == NULL) {
 		handle = door->open(door, path, O_RDWR | O_CREAT);
 		assert(handle >= 0);
 		door->close(door, handle);
-		file = file_at(disk, path);
+		file = memory_file_at(disk, path);
 		assert(file != NULL);
 	}
 	if (file->sectors > 0) {
@@ -114,13 +114,4 @@ void memory_disk_put(struct memory_disk *disk, const char *path, const void *dat
 	if (size > 0)
 		memory_file_write(file, data, size, 0);
 	memory_disk_settle(disk);
-}
-
-void memory_disk_recreate_files(struct memory_disk *disk)
-{
-	/* Further on than any disk counts by itself: no file of the original has had one of these. */
-	disk->births += 1u << 20;
-	for (size_t i = 0; i < disk->file_count; i++)
-		if (disk->files[i] != NULL)
-			disk->files[i]->birth = ++disk->births;
 }

@@ -14,7 +14,8 @@ struct memory_file {
 	size_t size, durable_size;
 	size_t sectors;
 	int locked_by; /* a handle, -1 */
-	uint64_t birth;
+	struct log_stamps stamps;
+	bool link; /* it is a symbolic one, and has no bytes */
 };
 
 struct memory_name {
@@ -60,6 +61,8 @@ struct memory_disk {
 	unsigned resident_reads;
 	uint64_t room, capacity;
 	uint64_t births; /* files made so far */
+	uint64_t (*time_ns)(void *arg); /* NULL: it has no clock */
+	void *time_arg;
 };
 
 /* realloc that ends the process instead of failing. */
@@ -110,7 +113,15 @@ int memory_make_folder(struct log_disk *door, const char *path);
 int memory_sync_folder(struct log_disk *door, const char *path);
 int memory_list(struct log_disk *door, const char *path, int (*cb)(const char *name, void *arg), void *arg);
 
+/* memory_times.c */
+/* Gives a file that was just made its times; and one that was just written. */
+void memory_times_born(struct memory_disk *disk, struct memory_file *file);
+void memory_times_written(const struct memory_disk *disk, struct memory_file *file);
+int memory_stamps(struct log_disk *door, const char *path, struct log_stamps *stamps);
+
 /* memory_meddle.c */
+/* NULL when there is none. */
+struct memory_file *memory_file_at(const struct memory_disk *disk, const char *path);
 /* Whether a sync of the path is to be forgotten. */
 bool memory_sync_is_ignored(const struct memory_disk *disk, const char *path);
 

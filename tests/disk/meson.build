@@ -1,7 +1,7 @@
 # Disks for tests: one in memory that crashes, one that fails; memory that runs out; seeded dice.
 test_disk_lib = static_library('test_disk',
   'dice.c', 'faulty.c', 'memory.c', 'memory_crash.c', 'memory_file.c', 'memory_folder.c', 'memory_meddle.c',
-  'memory_names.c',
+  'memory_names.c', 'memory_times.c',
   include_directories: root, dependencies: [dependency('threads')])
 test_disk_dep = declare_dependency(link_with: test_disk_lib, dependencies: [log_dep, dependency('threads')])
 

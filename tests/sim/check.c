@@ -369,6 +369,10 @@ void check_opened(struct node *node)
 	log_tail(look_log(node->cluster), &tail);
 	node->opened_term_count = copy_terms(node, &node->opened_terms);
 	node->opened_entry = tail.entry;
+	/* After a chown, files that were written before they were created look like copies. */
+	const bool misled = node->chowned && node->clock_set_us != 0;
+	if (look_probation(node->cluster) && !node->copied && !node->was_on_probation && !misled)
+		world_break(&node->sim->world, "%s starts on probation, and its data folder is no copy", node->name);
 	node->checked = node->logs_checked = node->base_checked = 0;
 	node->next_offset = 0;
 }
@@ -379,6 +383,7 @@ void check_dies(struct node *node)
 	node->durable_term_count = copy_terms(node, &node->durable_terms);
 	node->last_count = service_members(node->service, node->last_members, SERVICE_MEMBERS_MAX);
 	node->last_commit = look_commit(node->cluster);
+	node->was_on_probation = look_probation_saved(node->cluster);
 }
 
 bool check_whole(struct node *node)

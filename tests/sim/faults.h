@@ -37,6 +37,8 @@ enum fault {
 	FAULT_ONE_WAY,   /* for long a member hears nobody, or nobody hears it */
 	FAULT_TIGHT,     /* disks have a limited size, and somebody else may fill them */
 	FAULT_FLAW,      /* a byte changes in an index, a state, the head of a store, or another file without records */
+	FAULT_OVERWRITE, /* an old copy is put back over the files of a data folder */
+	FAULT_CHOWN,     /* all of them get another owner, which must cost nothing */
 	FAULT_COUNT
 };
 

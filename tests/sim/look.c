@@ -25,6 +25,11 @@ bool look_probation(const struct cluster *cluster)
 	return cluster->vote.probation;
 }
 
+bool look_probation_saved(const struct cluster *cluster)
+{
+	return cluster->vote.probation || cluster->writer.saved.probation || cluster->writer.saving.probation;
+}
+
 uint64_t look_term(const struct cluster *cluster)
 {
 	return cluster->started ? core_term(cluster->core) : cluster->vote.term;

@@ -16,6 +16,8 @@ bool look_leads(const struct cluster *cluster);
 bool look_stands(const struct cluster *cluster);
 /* Whether it may have forgotten what it had. */
 bool look_probation(const struct cluster *cluster);
+/* Whether it is so, or its disk may still say so. */
+bool look_probation_saved(const struct cluster *cluster);
 uint64_t look_term(const struct cluster *cluster);
 /* The last entry that it holds for committed. */
 uint64_t look_commit(const struct cluster *cluster);

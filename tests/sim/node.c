@@ -31,9 +31,16 @@ static int node_space(struct log_disk *disk, const char *path, uint64_t *size)
 	return rc;
 }
 
+static uint64_t disk_time_ns(void *arg)
+{
+	struct node *node = arg;
+	return node->door.time_ns(&node->door);
+}
+
 static void new_disk(struct node *node, struct memory_disk *memory)
 {
 	node->memory = memory;
+	memory_disk_set_clock(memory, disk_time_ns, node);
 	memory_disk_ignore_sync(node->memory, node->sim->options.ignored_sync);
 	node->faulty = faulty_disk_create(memory_disk_door(node->memory));
 	node->door.disk = faulty_disk_door(node->faulty);
@@ -207,7 +214,7 @@ static void stay_closed(struct node *node, const struct clog_error *err)
 	node->failure = (struct clog_error){0};
 	leave_disk(node, fired && world_chance(&sim->world, 700) ? NODE_POWER : NODE_KILLED);
 	if (!fired && (err->code != -ENOSPC || !schedule_was_full(sim))) {
-		if (schedule_damaged(node) && !node->copied)
+		if (schedule_damaged(node) && (!node->copied || node->mixed))
 			node_wipe(node);
 		else
 			world_break(&sim->world, "%s cannot be opened: %d, %s", node->name, err->code, err->text);
@@ -276,7 +283,7 @@ void node_change_disk(struct node *node, struct memory_disk *memory)
 	memory_disk_destroy(node->memory);
 	new_disk(node, memory);
 	node->full = false;
-	node->rotted = false;
+	node->rotted = node->mixed = false;
 	node->durable = 0;
 	node->durable_term_count = 0;
 	node->last_count = 0;

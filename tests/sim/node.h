@@ -57,6 +57,8 @@ struct node {
 	bool doomed;             /* the call that the disk fails is where power is lost */
 	bool troubled;           /* the disk was given cause to fail it */
 	bool copied;             /* its disk has been, and it is on probation, or will be */
+	bool mixed;              /* files that came after the copy are still among those of the copy */
+	bool chowned;
 	struct memory_disk *old; /* a copy of its disk; NULL: none was made of this member's */
 	struct node *original;   /* it runs on a copy of that one's disk, and nobody hears it; NULL: it is a member */
 	struct clog_error failure;
@@ -87,6 +89,7 @@ struct node {
 	struct service_member last_members[SERVICE_MEMBERS_MAX];
 	size_t last_count;
 	uint64_t last_commit;
+	bool was_on_probation;
 	struct log_term *durable_terms;
 	size_t durable_term_count;
 };

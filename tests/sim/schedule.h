@@ -108,8 +108,10 @@ void schedule_installs(struct node *node);
 
 /* ---- schedule_copy.c ---- */
 
-/* Copies a disk, or puts one back from such a copy. */
+/* Copies a disk, and later puts the copy in its place, or over its files. */
 void schedule_restore(struct sim *sim);
+void schedule_overwrite(struct sim *sim);
+void schedule_chown(struct sim *sim);
 void schedule_move(struct sim *sim);
 
 #endif

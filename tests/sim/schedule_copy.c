@@ -6,6 +6,8 @@
 #include "tests/sim/schedule.h"
 #include "tests/sim/sim.h"
 
+#define OPERATOR_NS UINT64_C(2000000000)
+
 /* As a snapshot of a disk in use has it. */
 static void copy(struct node *node)
 {
@@ -58,21 +60,50 @@ static void restore(struct node *node)
 	sim_count(node->sim, FAULT_RESTORE);
 }
 
-/* What the copy lacks is on the leader alone, which goes away just when the copy comes back. */
-static void fire_restore(void *arg, uint64_t token)
+/* cluster/birth.h has what tells each way from a chown, and what cannot. */
+static void overwrite(struct node *node)
 {
-	struct sim *sim = arg;
-	struct node *node = &sim->nodes[token];
+	struct world *world = &node->sim->world;
+	const enum memory_copier last = node->clock_set_us != 0 ? MEMORY_CP
+	                                : node->chowned         ? MEMORY_RSYNC
+	                                                        : MEMORY_RSYNC_INPLACE;
+	const enum memory_copier copier = (enum memory_copier)world_between(world, MEMORY_CP, last);
+	const bool deletes = world_chance(world, 500);
+	node_die(node, world_chance(world, 500) ? NODE_POWER : NODE_KILLED);
+	world_trace(world, "an old copy is put back over %s's files, by copier %d%s", node->name, copier,
+	            deletes ? ", deleting others" : "");
+	struct memory_disk *memory = memory_disk_clone(node->memory);
+	node_change_disk(node, memory);
+	/* An operator takes a moment for that. */
+	node->time_shift_ns += OPERATOR_NS;
+	memory_disk_put_back(memory, node->old, copier, deletes);
+	node->time_shift_ns -= OPERATOR_NS;
+	memory_disk_destroy(node->old);
+	node->old = NULL;
+	node->copied = true;
+	node->mixed = !deletes;
+	schedule_mark_damaged(node, 0);
+	sim_count(node->sim, FAULT_OVERWRITE);
+}
+
+/* What the copy lacks is on the leader alone, which goes away just when the copy comes back. */
+static void fire_restore(void *arg, uint64_t in_place)
+{
+	struct node *node = arg;
+	struct sim *sim = node->sim;
 	end_copy(node);
 	if (sim->schedule.calm || node->old == NULL || !schedule_may_harm(node))
 		return;
-	restore(node);
+	if (in_place)
+		overwrite(node);
+	else
+		restore(node);
 	for (unsigned i = 0; i < sim->node_count; i++)
 		if (node_up(&sim->nodes[i]) && look_leads(sim->nodes[i].cluster))
 			node_die(&sim->nodes[i], NODE_KILLED);
 }
 
-void schedule_restore(struct sim *sim)
+static void copy_and_put_back(struct sim *sim, bool in_place)
 {
 	struct world *world = &sim->world;
 	struct node *node = schedule_victim(sim);
@@ -89,8 +120,32 @@ void schedule_restore(struct sim *sim)
 		away--;
 	}
 	copy(node);
-	run_copy(node);
-	world_after(world, us, fire_restore, sim, node->index);
+	if (!in_place)
+		run_copy(node);
+	world_after(world, us, fire_restore, node, in_place);
+}
+
+void schedule_restore(struct sim *sim)
+{
+	copy_and_put_back(sim, false);
+}
+
+void schedule_overwrite(struct sim *sim)
+{
+	copy_and_put_back(sim, true);
+}
+
+void schedule_chown(struct sim *sim)
+{
+	struct node *node = &sim->nodes[world_between(&sim->world, 0, sim->node_count - 1)];
+	if (node->copied)
+		return;
+	sim_count(sim, FAULT_CHOWN);
+	world_trace(&sim->world, "%s's files get another owner", node->name);
+	node->chowned = true;
+	memory_disk_chown(node->memory);
+	if (world_chance(&sim->world, 500))
+		node_stop(node);
 }
 
 static void move(struct node *node)
