@@ -15,11 +15,22 @@ bool mend_wanted(const struct cluster *cluster)
 	return !cluster_alone(cluster) && (repairable || cluster->machine_broken);
 }
 
-bool mend_damaged(const struct cluster *cluster)
+/* Others may need any entry. Among many logs, the damage does not tell whose records it has. */
+static bool has_live_damage(const struct cluster *cluster)
 {
 	const struct log_damage *damage;
-	return log_damage(cluster->log, &damage) > 0 || cluster->machine_broken || cluster->served.lost ||
-	       cluster->refill.lacks || log_base_lost(cluster->log);
+	uint64_t first_offset, stream_begin;
+	log_begin(cluster->log, &first_offset, &stream_begin);
+	for (size_t count = log_damage(cluster->log, &damage); count > 0; count--, damage++)
+		if (damage->next_offset > first_offset || !cluster_alone(cluster))
+			return true;
+	return false;
+}
+
+bool mend_damaged(const struct cluster *cluster)
+{
+	return has_live_damage(cluster) || cluster->machine_broken || cluster->served.lost || cluster->refill.lacks ||
+	       log_base_lost(cluster->log);
 }
 
 bool mend_refuses_appends(const struct cluster *cluster)

@@ -91,9 +91,17 @@ static int bound(const struct cluster *cluster, struct record_read *whole)
 	return 0;
 }
 
-static void report_corruption(const struct service_read *asked, const struct log_read *read)
+static void report_corruption(struct cluster *cluster, const struct service_read *asked, const struct log_read *read)
 {
+	struct scrub *scrub = &cluster->scrub;
 	observe_add(OBSERVE_CORRUPT_READS, 1);
+	if (cluster_now(cluster) >= scrub->reads_ms) {
+		scrub->reads_ms = cluster_now(cluster) + SCRUB_TELL_MS;
+		scrub->told_reads = 0;
+	}
+	if (scrub->told_reads == SCRUB_READS_TOLD_MAX)
+		return;
+	scrub->told_reads++;
 	observe_event(OBSERVE_ERROR, "corrupt_read",
 	              OBSERVE_NUMBER(asked->kind == SERVICE_STREAM ? "position" : "offset",
 	                             asked->kind == SERVICE_STREAM ? asked->position : asked->offset),
@@ -145,7 +153,7 @@ static void finish(struct cluster *cluster, struct record_read *read, int status
 	asked->data = read->log.data;
 	asked->data_size = read->log.data_size;
 	if (asked->status == -EBADMSG) {
-		report_corruption(asked, &read->log);
+		report_corruption(cluster, asked, &read->log);
 		asked->status = -EIO;
 	}
 	if (asked->status == 0) {

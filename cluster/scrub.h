@@ -17,7 +17,9 @@ struct cluster;
 #define SCRUB_BYTES_A_SECOND (8u << 20) /* and as long as its bytes take at this rate */
 #define SCRUB_CHECKPOINT_MS 60000u      /* between two checkpoints, or the period if that is shorter */
 
-#define SCRUB_CELLS 4u /* cell files beside the log */
+#define SCRUB_READS_TOLD_MAX 10u /* events about corrupt reads */
+#define SCRUB_TELL_MS 10000u     /* in so long */
+#define SCRUB_CELLS 4u           /* cell files beside the log */
 
 struct scrub {
 	struct log_scrub_cell cells[SCRUB_CELLS];
@@ -30,6 +32,8 @@ struct scrub {
 	bool hurries, hurried;     /* this pass makes no pauses; one has since the start */
 	size_t told_damage;        /* stretches of log_damage that events have told of */
 	bool told_base;            /* and that the state at the base is lost */
+	unsigned told_reads;       /* corrupt ones, in the time that ends at reads_ms */
+	uint64_t reads_ms;
 	uint64_t checkpoint_ms;    /* the next one is not written before */
 	uint64_t checkpoint_entry; /* of the last one */
 };

@@ -131,11 +131,25 @@ static int write_frames(struct log_job *job, const char *path)
 	return rc == 0 ? 0 : job_fail(job, path, "mending", rc);
 }
 
+/* A sealed store that somebody has deleted is made again. */
+static int open_store(struct log_job *job, const char *path)
+{
+	struct log_disk *disk = job->disk;
+	int handle = disk->open(disk, path, O_RDWR);
+	if (handle != -ENOENT || !job->sealed)
+		return handle;
+	handle = disk->open(disk, path, O_RDWR | O_CREAT);
+	const int rc = handle < 0 ? handle : disk->sync_folder(disk, job->folder);
+	if (rc != 0 && handle >= 0)
+		disk->close(disk, handle);
+	return rc == 0 ? handle : rc;
+}
+
 int job_run_mend(struct log_job *job)
 {
 	char path[PATH_MAX];
 	segment_path(path, job->folder, job->segment->base.entry + 1, LOG_SUFFIX_STORE);
-	job->handle = job->disk->open(job->disk, path, O_RDWR);
+	job->handle = open_store(job, path);
 	if (job->handle < 0)
 		return job_fail(job, path, "open", job->handle);
 	int rc = read_mended(job, path);

@@ -144,6 +144,10 @@ static int run_segment(struct scrub_job *step)
 	segment_path(path, job->folder, job->segment->base.entry + 1, LOG_SUFFIX_STORE);
 	segment_path(index, job->folder, job->segment->base.entry + 1, LOG_SUFFIX_INDEX);
 	const int handle = step->reader->open(step->reader, path, O_RDONLY);
+	if (handle == -ENOENT && !step->read_only && verify_note_whole(job) == 0) {
+		scrub_found(step, LOG_SCRUB_DAMAGED, path);
+		return 0;
+	}
 	if (handle < 0)
 		return job_fail(job, path, "open", handle);
 	const int rc = check_page(step, handle, path);

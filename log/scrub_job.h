@@ -47,6 +47,8 @@ bool states_due(const struct log *log);
 bool verify_plan(struct log *log, uint64_t entry, struct log_job *job, uint64_t *next);
 /* Checks the frames of the open store and the index, reading through that disk. Closes the store. */
 int verify_frames(struct log_job *job, struct log_disk *reader, int handle, const char *path);
+/* Notes that all of the store is damaged. -ENOMEM. */
+int verify_note_whole(struct log_job *job);
 
 /* ---- cell.c ---- */
 

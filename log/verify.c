@@ -53,7 +53,7 @@ static int note(const struct log_damage *damage, void *arg)
 }
 
 /* A store whose damage cannot be told apart is damaged as a whole. */
-static int note_whole(struct log_job *job)
+int verify_note_whole(struct log_job *job)
 {
 	const struct log_tail *base = &job->segment->base;
 	return note(&(struct log_damage){.segment = base->entry + 1,
@@ -98,7 +98,7 @@ int verify_frames(struct log_job *job, struct log_disk *reader, int handle, cons
 	int rc = recover(&recovery);
 	reader->close(reader, handle);
 	if (rc == -EBADMSG) {
-		rc = note_whole(job);
+		rc = verify_note_whole(job);
 	} else if (rc == 0 && job->sealed) {
 		rc = check_index(job, reader);
 		if (rc == -EBADMSG) {
@@ -124,7 +124,7 @@ int job_run_verify(struct log_job *job)
 		return verify_frames(job, job->disk, handle, path);
 	job->disk->close(job->disk, handle);
 	if (rc == 0 || rc == -EBADMSG)
-		rc = note_whole(job);
+		rc = verify_note_whole(job);
 	return rc == 0 ? 0 : job_fail(job, path, "verifying", rc);
 }
 

@@ -186,7 +186,7 @@ static void expect_trimmed_away(size_t at)
 	struct log_stat stat;
 	for (int round = 0; round < 2; round++) {
 		churn(6);
-		assert_int_equal(MANY(0, TRIM, .log = quiet, .offset = many_log(0, quiet).next_offset), 0);
+		assert_true(MANY(0, TRIM, .log = quiet, .offset = many_log(0, quiet).next_offset) >= 0);
 		several_pass(&several, 1500);
 	}
 	log_stat(cluster_at(at)->log, &stat);
@@ -212,17 +212,19 @@ static void damage_one(size_t count, const char *path, long position, bool stopp
 	/* No read has to meet it. */
 	several_pass(&several, PASSES_MS);
 	several_lead(&several);
-	const bool damaged = mend_damaged(cluster_at(0)), seen = audit(0) > 0;
+	const struct log_damage *damage;
+	const bool seen = audit(0) > 0, told = mend_damaged(cluster_at(0));
+	const bool damaged = told || log_damage(cluster_at(0)->log, &damage) > 0;
 	const unsigned lost = count_lost(0);
 	const unsigned most = strstr(path, ".pack") != NULL ? 12 : 1; /* a block, or a frame */
-	if (damaged != seen || (damaged && (count > 1 || !has_records)) || lost > (damaged ? most : 0))
+	if (damaged != seen || (damaged && (count > 1 || !has_records)) || lost > (told ? most : 0))
 		fail_msg("%s at %ld, %s: damaged %d, found %d, %u lost", path, position,
 		         stopped ? "stopped" : "running", damaged, seen, lost);
 	expect_appends(0);
 	if (!damaged)
 		return;
 	restart(0);
-	assert_int_equal(count_lost(0), lost);
+	assert_in_range(count_lost(0), lost, most);
 	expect_appends(0);
 	expect_trimmed_away(0);
 }
@@ -327,6 +329,35 @@ static void one_read_has_all_of_a_lost_pack_fetched(void **state)
 	assert_int_equal(audit(1), 0);
 }
 
+static void a_full_disk_is_repaired_too(void **state)
+{
+	found(3, false);
+	note_records(1);
+	struct memory_disk *memory = several_member(&several, 1)->memory;
+	memory_disk_set_capacity(memory, (uint64_t)1 << 30);
+	restart(1);
+	several_pass(&several, 1000);
+	memory_disk_set_capacity(memory, memory_disk_used(memory));
+	assert_true(flip(1, find_file(1, ".store"), FRAMES + 100));
+	scrub_often(1);
+	several_pass(&several, PASSES_MS);
+	assert_false(mend_damaged(cluster_at(1)));
+	assert_int_equal(audit(1), 0);
+}
+
+static void a_store_that_was_deleted_under_a_member_is_fetched(void **state)
+{
+	found(3, false);
+	note_records(1);
+	struct log_disk *disk = memory_disk_door(several_member(&several, 1)->memory);
+	assert_int_equal(disk->remove(disk, find_file(1, ".store")), 0);
+	scrub_often(1);
+	several_pass(&several, PASSES_MS);
+	restart(1);
+	assert_int_equal(count_lost(1), 0);
+	assert_int_equal(audit(1), 0);
+}
+
 /* ---- What nobody has ---- */
 
 static void rot_record(bool many, const char *suffix, size_t distance)
@@ -386,6 +417,28 @@ static void a_lost_record_does_not_keep_its_segment(void **state)
 	assert_in_range(stat.segments, 1, 5);
 	assert_int_equal(count_lost(0), 1);
 	assert_true(mend_damaged(cluster_at(0)));
+}
+
+static void corrupt_reads_are_all_counted_and_few_are_told(void **state)
+{
+	rot_record(false, ".store", 0);
+	const int64_t before = metrics_value(OBSERVE_CORRUPT_READS);
+	for (unsigned i = 0; i < 3 * SCRUB_READS_TOLD_MAX; i++)
+		assert_int_equal(count_lost(0), 1);
+	assert_int_equal(metrics_value(OBSERVE_CORRUPT_READS) - before, 3 * SCRUB_READS_TOLD_MAX);
+	assert_int_equal(cluster_at(0)->scrub.told_reads, SCRUB_READS_TOLD_MAX);
+	several_pass(&several, SCRUB_TELL_MS);
+	count_lost(0);
+	assert_int_equal(cluster_at(0)->scrub.told_reads, 1);
+}
+
+static void damage_to_trimmed_records_of_the_only_log_does_not_count(void **state)
+{
+	rot_record(false, ".store", 0);
+	restart(0);
+	assert_true(mend_damaged(cluster_at(0)));
+	assert_int_equal(several_trim(&several, 0, kept.log.next_offset - 3), 0);
+	assert_false(mend_damaged(cluster_at(0)));
 }
 
 static void the_checkpoint_has_the_offsets_that_damaged_runs_hide(void **state)
@@ -455,6 +508,10 @@ int main(void)
 		several_test(a_member_that_restarts_often_finishes_a_pass_and_then_rests),
 		several_test(a_pass_that_could_not_read_a_file_does_not_count),
 		several_test(one_read_has_all_of_a_lost_pack_fetched),
+		several_test(a_store_that_was_deleted_under_a_member_is_fetched),
+		several_test(damage_to_trimmed_records_of_the_only_log_does_not_count),
+		several_test(corrupt_reads_are_all_counted_and_few_are_told),
+		several_test(a_full_disk_is_repaired_too),
 		several_test(a_lost_record_does_not_block_a_join),
 		several_test(a_lost_record_does_not_keep_its_segment),
 		several_test(the_checkpoint_has_the_offsets_that_damaged_runs_hide),

@@ -1,6 +1,7 @@
 """clog verify: members' logs that are the same, that differ, and that are damaged."""
 
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -8,6 +9,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "system"))
 
 import member  # noqa: E402
+from wait import until  # noqa: E402
 
 
 class Verify(member.MemberTest):
@@ -103,6 +105,43 @@ class Verify(member.MemberTest):
         status, said = self.verify(self.copy)
         self.assertEqual(status, 1, said)
         self.assertNotIn("whole", said)
+
+    def test_all_records_are_counted(self):
+        one = self.new_member("short")
+        one.start()
+        with open(one.path("log/lines"), "ab", buffering=0) as lines:
+            lines.write(b"".join(b"%d\n" % i for i in range(100)))
+        self.assertEqual(one.stop(), 0)
+        self.assertEqual(self.verify(one.data), (0, f"{one.data}: 100 records from offset 0 on, all whole\n"))
+        self.assertIn(": 100 records compared, the same\n", self.verify(one.data, one.data)[1])
+        os.remove(one.data + "/log/checkpoint")  # as after a crash
+        self.assertIn(": 100 records from", self.verify(one.data)[1])
+
+    def test_what_a_start_needs_is_checked(self):
+        for name in "identity", "vote":
+            path = f"{self.copy}/{name}"
+            whole = member.read(path)
+            for text, sentence in ((b"X" + whole[1:], f"{path} is damaged; a member's scrub repairs that"),
+                                   (bytes(len(whole)), f"clogd would not start: {path}: corrupt"),
+                                   (None, f"clogd would not start: {path}: No such file")):
+                os.remove(path)
+                if text is not None:
+                    with open(path, "wb") as file:
+                        file.write(text)
+                status, said = self.verify(self.copy)
+                self.assertEqual(status, 1, said)
+                self.assertIn(sentence, said)
+            shutil.copy(f"{self.member.data}/{name}", path)
+        self.assertEqual(self.verify(self.copy)[0], 0)
+
+    def test_the_scrub_finds_what_no_read_has_met(self):
+        self.member.start()
+        self.spoil(self.member.data, b"record 5000\n")
+        self.spoil(self.member.data, b"CLOGSTOR")
+        metrics = self.member.path("status/metrics")
+        until(lambda: re.search(rb"\nclog_scrub_timestamp_seconds [1-9]", member.read(metrics)), what="a pass has ended")
+        self.assertIn(b"damage", member.read(self.member.path("status/health")))
+        self.assertTrue(member.read(self.member.data + "/log/00000000000000000001.store").startswith(b"CLOGSTOR"))
 
     def test_damage_is_named(self):
         self.spoil(self.copy, b"record 5000\n")
