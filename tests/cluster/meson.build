@@ -11,7 +11,7 @@ foreach name : ['configuration', 'identity', 'wire', 'append', 'queue', 'failure
 endforeach
 
 # Several members, with the links between them in the test's hands.
-several_lib = static_library('several', 'several.c', 'several_ask.c', 'several_fixture.c', 'several_look.c', 'many.c',
+several_lib = static_library('several', 'several.c', 'several_ask.c', 'several_fixture.c', 'several_look.c', 'many.c', 'harm.c',
   include_directories: root, dependencies: cluster_host_dep)
 foreach name, more : {'several_allocation': [test_allocation_dep], 'join': [], 'several_failure': [], 'awaited': [],
     'sender': [], 'deadline': [], 'commands': [], 'settings': [], 'under': [], 'malformed': [], 'limits': [], 'mend': [],
@@ -21,7 +21,7 @@ foreach name, more : {'several_allocation': [test_allocation_dep], 'join': [], '
     'probation': [],
     'recover': [],
     'bootstrap': [],
-    'logs': [], 'damage': [], 'reclaim': [], 'space': [], 'readers': [],
+    'logs': [], 'damage': [], 'lost': [], 'reclaim': [], 'space': [], 'readers': [],
     'undecided': []}
   test('cluster_' + name, executable('cluster_test_' + name, 'test_' + name + '.c', '../log/folder.c', include_directories: root,
     link_with: several_lib, dependencies: [cluster_host_dep] + more), suite: 'cluster')

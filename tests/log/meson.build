@@ -8,7 +8,7 @@ test_log_dep = declare_dependency(link_with: test_log_lib, dependencies: [test_d
 
 foreach name : ['append', 'cell', 'crash', 'crc', 'damage', 'disk', 'failed_sync', 'fault', 'flip', 'frame', 'full', 'frame_session', 'install',
                 'install_crash', 'jobs', 'join', 'mend', 'mend_crash', 'open', 'open_damage', 'query', 'random', 'range',
-                'read', 'read_damage', 'read_wait', 'reserve', 'salvage', 'state', 'stream', 'trim', 'trim_fault',
+                'read', 'read_damage', 'read_wait', 'reserve', 'salvage', 'scrub', 'state', 'stream', 'trim', 'trim_fault',
                 'truncate', 'truncate_crash', 'truncate_fault', 'verify', 'verify_fault', 'archive', 'gather', 'lazy', 'views', 'views_damage']
   test('log_' + name, executable('log_' + name + '_test', name + '_test.c', dependencies: test_log_dep),
     suite: 'log', timeout: 600, priority: name == 'crash' ? 1 : 0) # the longest, so it begins early

@@ -1,0 +1,158 @@
+/* What nobody can repair costs only the damaged records. */
+#include "observe/metrics.h"
+#include "tests/cluster/harm.h"
+
+static void rot_record(bool many, const char *suffix, size_t distance)
+{
+	struct sent sent;
+	harm_found(1, many);
+	many_send_text(0, &sent, harm_quiet, "precious");
+	assert_int_equal(several_answer(&several, &sent), 0);
+	if (strcmp(suffix, ".pack") == 0)
+		harm_churn(30);
+	many_fill(0, harm_quiet, 3, 20);
+	harm_note_records(0);
+	many_rot(0, suffix, "precious", distance);
+}
+
+static bool is_voter(struct several *all, void *arg)
+{
+	return several_role(all, 0, 1) == SERVICE_VOTER;
+}
+
+/* The new member gets all that the first one can read, and knows whether it lacks something. */
+static void expect_join(void)
+{
+	const unsigned lost = harm_count_lost(0);
+	several_open_at(&several, 1, 0);
+	for (int i = 0; i < 30 && !is_voter(&several, NULL); i++)
+		several_pass(&several, 1000);
+	several_await_role(&several, 0, 1, SERVICE_VOTER);
+	several_pass(&several, 3000);
+	for (size_t at = 0; at < 2; at++) {
+		assert_int_equal(harm_count_lost(at), lost);
+		assert_int_equal(mend_damaged(harm_cluster(at)), lost > 0);
+	}
+	harm_expect_appends(1);
+	harm_expect_trimmed_away(1);
+	harm_start_again();
+}
+
+static void a_lost_record_does_not_block_a_join(void **state)
+{
+	for (int many = 0; many < 2; many++) {
+		rot_record(many, ".store", 0);
+		assert_int_equal(harm_count_lost(0), 1);
+		expect_join();
+	}
+	rot_record(true, ".pack", 0);
+	assert_in_range(harm_count_lost(0), 1, 20);
+	expect_join();
+}
+
+static void a_lost_record_does_not_keep_its_segment(void **state)
+{
+	struct log_stat stat;
+	rot_record(true, ".store", 0);
+	harm_churn(80);
+	log_stat(harm_cluster(0)->log, &stat);
+	assert_in_range(stat.segments, 1, 5);
+	assert_int_equal(harm_count_lost(0), 1);
+	assert_true(mend_damaged(harm_cluster(0)));
+}
+
+static void corrupt_reads_are_all_counted_and_few_are_told(void **state)
+{
+	rot_record(false, ".store", 0);
+	const int64_t before = metrics_value(OBSERVE_CORRUPT_READS);
+	for (unsigned i = 0; i < 3 * SCRUB_READS_TOLD_MAX; i++)
+		assert_int_equal(harm_count_lost(0), 1);
+	assert_int_equal(metrics_value(OBSERVE_CORRUPT_READS) - before, 3 * SCRUB_READS_TOLD_MAX);
+	assert_int_equal(harm_cluster(0)->scrub.told_reads, SCRUB_READS_TOLD_MAX);
+	several_pass(&several, SCRUB_TELL_MS);
+	harm_count_lost(0);
+	assert_int_equal(harm_cluster(0)->scrub.told_reads, 1);
+}
+
+static void damage_to_trimmed_records_of_the_only_log_does_not_count(void **state)
+{
+	rot_record(false, ".store", 0);
+	harm_restart(0);
+	assert_true(mend_damaged(harm_cluster(0)));
+	assert_int_equal(several_trim(&several, 0, many_log(0, 0).next_offset - 3), 0);
+	assert_false(mend_damaged(harm_cluster(0)));
+}
+
+static void the_checkpoint_has_the_offsets_that_damaged_runs_hide(void **state)
+{
+	rot_record(true, ".store", strlen("precious"));
+	harm_restart(0);
+	assert_int_equal(harm_count_lost(0), 1);
+	assert_false(mend_refuses_appends(harm_cluster(0)));
+	harm_expect_appends(0);
+	expect_join();
+}
+
+static void without_it_a_lone_member_says_that_it_refuses_appends(void **state)
+{
+	rot_record(true, ".store", strlen("precious"));
+	several_pass(&several, 2 * CLUSTER_IDLE_MS);
+	several_kill(&several, 0);
+	several_open(&several, 0);
+	several_lead(&several);
+	assert_true(mend_refuses_appends(harm_cluster(0)) && mend_damaged(harm_cluster(0)));
+}
+
+static void a_member_without_the_state_at_its_base_starts_and_can_be_joined(void **state)
+{
+	for (int many = 0; many < 2; many++) {
+		harm_found(1, many);
+		harm_note_records(0);
+		char index[HARM_PATH_SIZE], copy[HARM_PATH_SIZE];
+		(void)snprintf(index, sizeof index, "%s", harm_find(0, ".index"));
+		(void)snprintf(copy, sizeof copy, "%s", harm_find(0, ".state"));
+		several_close(&several, 0);
+		assert_true(harm_flip(0, index, -170) && harm_flip(0, copy, -170));
+		several_open(&several, 0);
+		several_pass(&several, 500);
+		assert_true(mend_damaged(harm_cluster(0)));
+		assert_int_equal(harm_audit(0), 1);
+		expect_join();
+	}
+}
+
+static void voters_that_have_all_lost_an_entry_elect_a_leader(void **state)
+{
+	struct sent sent;
+	harm_found(3, true);
+	many_send_text(0, &sent, harm_quiet, "precious");
+	assert_int_equal(several_answer(&several, &sent), 0);
+	harm_churn(1);
+	harm_note_records(0);
+	for (size_t at = 0; at < 3; at++) {
+		many_rot(at, ".store", "precious", 0);
+		assert_int_equal(harm_count_lost(at), 1);
+	}
+	for (size_t at = 0; at < 3; at++)
+		several_close(&several, at);
+	for (size_t at = 0; at < 3; at++)
+		several_open(&several, at);
+	several_pass(&several, (MEND_VAIN + 5) * FETCH_MS);
+	harm_expect_appends(several_lead(&several));
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		several_test(damage_to_trimmed_records_of_the_only_log_does_not_count),
+		several_test(corrupt_reads_are_all_counted_and_few_are_told),
+		several_test(a_lost_record_does_not_block_a_join),
+		several_test(a_lost_record_does_not_keep_its_segment),
+		several_test(the_checkpoint_has_the_offsets_that_damaged_runs_hide),
+		several_test(without_it_a_lone_member_says_that_it_refuses_appends),
+		several_test(a_member_without_the_state_at_its_base_starts_and_can_be_joined),
+		several_test(voters_that_have_all_lost_an_entry_elect_a_leader),
+	};
+	member_hush();
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
