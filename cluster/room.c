@@ -6,6 +6,7 @@
 
 #define TRIM_FRAME_SIZE 160u /* bytes at most */
 #define FRAME_OVERHEAD 128u  /* bytes of a frame besides its one item */
+#define ITEM_OVERHEAD 8u     /* and of a record besides its own */
 #define PROBE_SIZE 18432u    /* bytes of records that a follower has room for at least, unless it reports a full disk */
 
 static uint32_t margin_size(const struct cluster *cluster)
@@ -28,6 +29,17 @@ static bool has_room_above_margin(const struct cluster *cluster, uint32_t size)
 bool room_is_short(const struct cluster *cluster)
 {
 	return members_full(cluster) || !room_for_records(cluster, 0);
+}
+
+bool room_is_far_ahead(const struct cluster *cluster)
+{
+	const struct log_tail *applied = &cluster->applied;
+	struct log_tail tail;
+	log_tail(cluster->log, &tail);
+	const uint64_t size = tail.stream_size - applied->stream_size +
+	                      (tail.next_offset - applied->next_offset) * ITEM_OVERHEAD +
+	                      (tail.entry - applied->entry) * FRAME_OVERHEAD;
+	return size >= ROOM_AHEAD_SIZE_MAX && !cluster_alone(cluster);
 }
 
 int room_admit(struct cluster *cluster, uint32_t size)

@@ -11,8 +11,8 @@
  * records before them. They hold over 100,000 commands, and a trim that frees a segment renews them.
  *
  * **In a cluster** a command commits only after the records before it. So a leader must not get further ahead than the followers
- * can store. A follower reports a full disk while it still has half a segment, and the leader refuses records when the voters that
- * have room are no majority. Records that were on their way even so go into the overflow stores, once it is clear that they cannot
+ * can store. A follower reports a full disk while it still has half a segment, a leader has no more than that uncommitted, and it
+ * refuses records when the voters that have room are no majority. Records that were on their way even so go into the overflow stores, once it is clear that they cannot
  * commit without this follower. A full follower that the others can do without falls behind and keeps its reserve. It does not get
  * the trims, so it asks the leader what is trimmed, frees that, and catches up. */
 #ifndef CLOG_CLUSTER_ROOM_H
@@ -28,11 +28,14 @@ struct message;
 
 #define COMMANDS_SIZE 6144u  /* bytes that the other rows leave to the last one, besides a trim for each log */
 #define SETTINGS_SIZE 40960u /* and records leave these to settings */
+#define ROOM_AHEAD_SIZE_MAX (LOG_SEGMENT_SIZE_DEFAULT / 2) /* uncommitted bytes, from which on records wait */
 
 /* Whether this member's disk takes a frame of records of that size. */
 bool room_for_records(const struct cluster *cluster, uint32_t size);
 /* As leader: whether this member, or so many others that records cannot commit, have no room for records. */
 bool room_is_short(const struct cluster *cluster);
+/* As leader: whether records have to wait until earlier ones are committed. */
+bool room_is_far_ahead(const struct cluster *cluster);
 /* As leader: whether a command of the third row, or a setting, of so many bytes may be proposed: 0, or -ENOSPC. */
 int room_admit(struct cluster *cluster, uint32_t size);
 int room_admit_setting(struct cluster *cluster, uint32_t size);

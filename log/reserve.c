@@ -164,11 +164,13 @@ static bool is_whole(const struct reserve_use *use, uint64_t more)
 
 static bool make_overflow(struct reserve_use *use)
 {
-	struct log_disk *disk = reserve_disk(use);
 	const uint64_t size = reserve_overflow_size(use->segment_size), had = size_of(use, LOG_OVERFLOW);
+	const uint64_t held = size_of(use, LOG_RESERVE) + had, needed = use->floor_size + size;
 	char path[PATH_MAX];
-	if (had < size && free_size(use) + size_of(use, LOG_RESERVE) + had < use->floor_size + size)
+	if (had < size && held + free_size(use) < needed)
 		return false;
+	/* Under a quota the free space may not be there. */
+	struct log_disk *disk = held >= needed ? reserve_disk(use) : use->disk;
 	log_file_path(path, use->folder, LOG_OVERFLOW);
 	const int handle = disk->open(disk, path, O_RDWR | O_CREAT);
 	if (handle < 0)

@@ -223,8 +223,7 @@ static void command_without_end(void)
 {
 	fill_disks();
 	for (unsigned i = 0; i < 4 * SEGMENT_SIZE / 128; i++) {
-		while (AT_LEADER(RETAIN, .log = kept, .bytes = UINT32_MAX + (uint64_t)i) == -ENOSPC)
-			several_pass(&several, 300);
+		assert_int_equal(AT_LEADER(RETAIN, .log = kept, .bytes = UINT32_MAX), 0);
 		several_pass(&several, i % 32 == 0 ? 300 : 0);
 	}
 	assert_int_equal(AT_LEADER(TRIM, .log = flood, .offset = end_of(flood)), 0);
@@ -235,7 +234,95 @@ static void the_room_that_commands_take_returns(void **state)
 	in_scenes(command_without_end, false);
 }
 
-/* Of these the cluster cannot get rid while it keeps the records before them. */
+static void it_also_returns_under_a_quota(void **state)
+{
+	found((struct scene){1});
+	memory_disk_set_room(disk_of(0), 16 * SEGMENT_SIZE);
+	command_without_end();
+	expect_room();
+}
+
+/* On a disk that can hold no reserve, as when another program has taken it. */
+static void retention_leaves_room_for_a_trim(void **state)
+{
+	uint32_t logs[40];
+	found((struct scene){1, 1});
+	for (size_t i = 0; i < 40; i++) {
+		const char name[] = {(char)('a' + i / 10), (char)('0' + i % 10), '\0'};
+		logs[i] = many_create(0, name);
+		assert_int_equal(MANY(0, RETAIN, .log = logs[i], .time_ns = 40000000000u), 0);
+	}
+	several_kill(&several, 0);
+	several_member(&several, 0)->host.door.disk->resize = NULL;
+	several_open(&several, 0);
+	many_fill(0, flood, 100, RECORD_SIZE);
+	for (unsigned i = 0; i < 14 * 40; i++) {
+		many_fill(0, logs[i % 40], 1, 1);
+		several_pass(&several, i % 40 == 0 ? 2500 : 0);
+	}
+	while (append(flood, RECORD_SIZE) == 0)
+		assert_true(end_of(flood) < 1000);
+	several_pass(&several, 60000);
+	assert_true(many_log(0, logs[39]).first_offset < end_of(logs[39]));
+	assert_int_equal(MANY(0, TRIM, .log = flood, .offset = end_of(flood)), 0);
+	expect_room();
+	assert_int_equal(many_log(0, logs[39]).first_offset, end_of(logs[39]));
+}
+
+static void count_answer(struct service_append *append, void *arg)
+{
+	++*(unsigned *)arg;
+}
+
+/* The worst case: indexes as large as their stores are still to be written, and all their records stay. */
+static void the_reserve_suffices_for_segments_of_tiny_records(void **state)
+{
+	static const unsigned char bytes[1000];
+	uint32_t sizes[1000];
+	struct sent sent;
+	found((struct scene){1, 1, .foreign = true});
+	many_fill(0, kept, 30, RECORD_SIZE);
+	many_fill(0, flood, 150, RECORD_SIZE);
+	const uint32_t tiny = many_create(0, "tiny");
+	several_pass(&several, 200);
+	take_the_rest();
+	for (size_t i = 0; i < 1000; i++)
+		sizes[i] = 1;
+	do {
+		sent = (struct sent){0};
+		service_append_to(many_service(0), &sent.append, &(struct service_target){tiny, SERVICE_ANYWHERE},
+		                  bytes, sizes, 1000, count_answer, &sent.answers);
+	} while (several_answer(&several, &sent) == 0 && end_of(tiny) < 1000000);
+	assert_in_range(end_of(tiny), SEGMENT_SIZE / 10, 3 * SEGMENT_SIZE / 9);
+	for (unsigned i = 0; i < 4 * SEGMENT_SIZE / 128; i++) {
+		assert_int_equal(MANY(0, RETAIN, .log = kept, .bytes = UINT32_MAX), 0);
+		several_pass(&several, i % 32 == 0 ? 300 : 0);
+	}
+	struct log_span span = {tiny, 0, end_of(tiny)};
+	assert_false(log_archive_lacks(several_cluster(&several, 0)->log, &span));
+	assert_int_equal(MANY(0, TRIM, .log = flood, .offset = end_of(flood)), 0);
+	expect_room();
+}
+
+static void a_leader_runs_no_further_ahead_than_a_full_follower_can_follow(void **state)
+{
+	static const unsigned char bytes[1000000];
+	static struct sent sent[40];
+	struct log_tail tail;
+	found((struct scene){3});
+	several_append(&several, 0, "opens the session");
+	several.stalled[1] = several.stalled[2] = true;
+	for (size_t i = 0; i < 40; i++) {
+		many_send(0, &sent[i], (struct service_target){flood, SERVICE_ANYWHERE}, bytes, sizeof bytes);
+		several_settle(&several);
+	}
+	log_tail(several_cluster(&several, 0)->log, &tail);
+	assert_in_range(tail.stream_size, ROOM_AHEAD_SIZE_MAX, ROOM_AHEAD_SIZE_MAX + sizeof bytes);
+	several.stalled[1] = several.stalled[2] = false;
+	assert_int_equal(several_answer(&several, &sent[39]), 0);
+}
+
+/* Their entries cannot go while the records before them stay. */
 static void sessions_leave_room_for_a_trim_of_the_only_log(void **state)
 {
 	unsigned sessions = 0;
@@ -371,6 +458,10 @@ int main(void)
 		several_test(removing_or_moving_a_keep_reader_frees_a_full_disk),
 		several_test(a_keep_reader_frees_a_full_disk_by_reading_however_slowly),
 		several_test(the_room_that_commands_take_returns),
+		several_test(it_also_returns_under_a_quota),
+		several_test(retention_leaves_room_for_a_trim),
+		several_test(the_reserve_suffices_for_segments_of_tiny_records),
+		several_test(a_leader_runs_no_further_ahead_than_a_full_follower_can_follow),
 		several_test(sessions_leave_room_for_a_trim_of_the_only_log),
 		several_test(dead_records_in_packs_return_though_most_are_alive),
 		several_test(a_full_member_that_the_others_do_without_learns_of_trims_and_catches_up),
