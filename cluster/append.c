@@ -432,7 +432,7 @@ static int propose(struct cluster *cluster, struct gathering *gathering)
 int append_propose(struct cluster *cluster, struct clog_error *err)
 {
 	int rc = 0;
-	while (rc == 0 && cluster->waiting.first != NULL && cluster_ready(cluster)) {
+	while (rc == 0 && cluster->waiting.first != NULL && cluster_ready(cluster) && !room_is_far_ahead(cluster)) {
 		struct gathering gathering;
 		gather(cluster, &gathering);
 		place_undo(cluster, &gathering.batches);

@@ -1,4 +1,4 @@
-"""A member on a small filesystem that another program has filled to the last byte: commands fit, and dead space returns."""
+"""A small filesystem that another program has filled to the last byte: commands fit, and dead space returns."""
 
 import errno
 import os
@@ -72,7 +72,8 @@ class FullDisk(MemberTest):
 
         self.set("flood/first", read(member.path("flood/next")))
         os.rmdir(member.path("flood"))
-        until(lambda: self.free() > 128 * MIB and read(member.path("status/health")) == b"ok\n", 30, "the space returns")
+        until(lambda: self.free() > 128 * MIB and read(member.path("status/health")) == b"ok\n", 30,
+              "the space returns")
         for record in kept:
             write(member.path("kept/append"), record)
         self.assertTrue(read(member.path("kept/stream")) == 2 * b"".join(kept), "the kept records are whole")

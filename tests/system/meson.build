@@ -31,6 +31,7 @@ timeouts = {
   'reload': 120,
   'sync_before_reply': 120,
   'failed_sync': 120,
+  'full_disk': 120,
   'replacing': 120,
   'rolling': 180,
   'plain_user': 120,
