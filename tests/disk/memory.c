@@ -193,6 +193,7 @@ static int memory_resize(struct log_disk *door, int handle, uint64_t size)
 	if (size > had && size - had > left_of(disk, disk->room < disk->capacity ? disk->room : disk->capacity))
 		return memory_end(disk, -ENOSPC);
 	memory_file_resize(disk->files[open->file], (size_t)size);
+	memory_times_written(disk, disk->files[open->file]);
 	return memory_end(disk, 0);
 }
 

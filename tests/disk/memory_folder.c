@@ -80,6 +80,7 @@ void memory_change(struct memory_disk *disk, enum memory_call call, const char *
 	snprintf(change->from, sizeof change->from, "%s", from);
 	snprintf(change->to, sizeof change->to, "%s", to);
 	memory_names_apply(&disk->names, change);
+	memory_times_named(disk, from);
 }
 
 int memory_rename(struct log_disk *door, const char *from, const char *to)

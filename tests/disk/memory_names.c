@@ -22,6 +22,7 @@ void memory_names_put(struct memory_names *names, const char *path, int file)
 	if (name == NULL) {
 		names->items = memory_allocate(names->items, (names->count + 1) * sizeof *names->items);
 		name = &names->items[names->count++];
+		name->stamps = (struct log_stamps){0};
 		snprintf(name->path, sizeof name->path, "%s", path);
 	}
 	name->file = file;

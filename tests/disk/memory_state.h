@@ -21,6 +21,7 @@ struct memory_file {
 struct memory_name {
 	char path[MEMORY_PATH_SIZE];
 	int file; /* its place in the disk's files; MEMORY_FOLDER for a folder */
+	struct log_stamps stamps; /* of a folder */
 };
 #define MEMORY_FOLDER (-1)
 
@@ -117,6 +118,8 @@ int memory_list(struct log_disk *door, const char *path, int (*cb)(const char *n
 /* Gives a file that was just made its times; and one that was just written. */
 void memory_times_born(struct memory_disk *disk, struct memory_file *file);
 void memory_times_written(const struct memory_disk *disk, struct memory_file *file);
+/* The name was made or removed in its folder. */
+void memory_times_named(struct memory_disk *disk, const char *path);
 int memory_stamps(struct log_disk *door, const char *path, struct log_stamps *stamps);
 
 /* memory_meddle.c */

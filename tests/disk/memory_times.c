@@ -20,14 +20,33 @@ void memory_times_born(struct memory_disk *disk, struct memory_file *file)
 	file->stamps.born_ns = now_ns(disk) + ++disk->births;
 }
 
+/* A folder's times are durable at once. */
+static void stamp_folder(struct memory_disk *disk, const char *path, uint64_t written_ns)
+{
+	struct memory_name *const names[] = {memory_names_find(&disk->names, path),
+	                                     memory_names_find(&disk->durable_names, path)};
+
+	for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+		if (names[i] != NULL)
+			names[i]->stamps = (struct log_stamps){.written_ns = written_ns, .changed_ns = now_ns(disk)};
+}
+
+void memory_times_named(struct memory_disk *disk, const char *path)
+{
+	char folder[MEMORY_PATH_SIZE];
+
+	memory_folder_of(path, folder);
+	stamp_folder(disk, folder, now_ns(disk));
+}
+
 int memory_stamps(struct log_disk *door, const char *path, struct log_stamps *stamps)
 {
 	struct memory_disk *disk = memory_look(door);
 	const struct memory_name *name = memory_names_find(&disk->names, path);
 
-	if (name == NULL || name->file == MEMORY_FOLDER)
+	if (name == NULL)
 		return memory_end(disk, -ENOENT);
-	*stamps = disk->files[name->file]->stamps;
+	*stamps = name->file == MEMORY_FOLDER ? name->stamps : disk->files[name->file]->stamps;
 	return memory_end(disk, 0);
 }
 
@@ -55,6 +74,9 @@ void memory_disk_chown(struct memory_disk *disk)
 	for (size_t i = 0; i < disk->file_count; i++)
 		if (disk->files[i] != NULL)
 			disk->files[i]->stamps.changed_ns = now_ns(disk);
+	for (size_t i = 0; i < disk->names.count; i++)
+		if (disk->names.items[i].file == MEMORY_FOLDER)
+			stamp_folder(disk, disk->names.items[i].path, disk->names.items[i].stamps.written_ns);
 }
 
 void memory_disk_recreate_files(struct memory_disk *disk)
@@ -98,6 +120,13 @@ void memory_disk_put_back(struct memory_disk *disk, const struct memory_disk *ol
 			memory_names_put(&disk->names, name->path, MEMORY_FOLDER);
 		else
 			put_back(disk, name->path, old->files[name->file], copier);
+	}
+	for (size_t i = 0; i < old->names.count; i++) {
+		const struct memory_name *name = &old->names.items[i],
+					 *now = memory_names_find(&disk->names, name->path);
+
+		if (name->file == MEMORY_FOLDER && now != NULL && now->stamps.written_ns != name->stamps.written_ns)
+			stamp_folder(disk, name->path, name->stamps.written_ns);
 	}
 	memory_disk_settle(disk);
 }

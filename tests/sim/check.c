@@ -369,9 +369,10 @@ void check_opened(struct node *node)
 	log_tail(look_log(node->cluster), &tail);
 	node->opened_term_count = copy_terms(node, &node->opened_terms);
 	node->opened_entry = tail.entry;
-	/* After a chown, files that were written before they were created look like copies. */
-	const bool misled = node->chowned && node->clock_set_us != 0;
-	if (look_probation(node->cluster) && !node->copied && !node->was_on_probation && !misled)
+	if (tail.entry > 0 && tail.entry < node->overwritten && !look_probation(node->cluster))
+		world_break(&node->sim->world, "%s does not notice the old copy over its files", node->name);
+	node->overwritten = 0;
+	if (look_probation(node->cluster) && !node->copied && !node->was_on_probation)
 		world_break(&node->sim->world, "%s starts on probation, and its data folder is no copy", node->name);
 	node->checked = node->logs_checked = node->base_checked = 0;
 	node->next_offset = 0;

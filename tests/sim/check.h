@@ -213,6 +213,8 @@ void check_settings_finish(struct check *check);
 
 /* ---- check_end.c ---- */
 
+/* Whether the member says ok, or what must stay wrong: clocks are as they were set, and some damage cannot be repaired. */
+bool check_is_well(const struct node *node);
 /* Whether every append is answered. */
 bool check_answered(struct sim *sim);
 /* Whether all members of the configuration have come to the same end and every append is answered; else *why says what

@@ -55,8 +55,7 @@ static bool logs_settled(struct node *node, const char **why)
 	return check_reclaimed(node);
 }
 
-/* Clocks stay as they were set, and some damage cannot be repaired. */
-static bool is_well(const struct node *node)
+bool check_is_well(const struct node *node)
 {
 	const char *health = trial_health(node);
 	if (strcmp(health, "clock_far") == 0)
@@ -120,7 +119,7 @@ bool check_settled(struct sim *sim, const char **why)
 		return false;
 	*why = "a member does not say ok";
 	for (size_t i = 0; i < members->count && sim_checks(sim, SIM_CHECK_HEALTH); i++)
-		if (!is_well(check_find(sim, members->members[i].id)))
+		if (!check_is_well(check_find(sim, members->members[i].id)))
 			return false;
 	return true;
 }

@@ -21,13 +21,12 @@ struct node *node_of_disk(const struct log_disk *disk)
 	return node;
 }
 
-/* The reserve is one segment, as it is by default; segments are much smaller here. */
 static int node_space(struct log_disk *disk, const char *path, uint64_t *size)
 {
 	const struct node *node = node_of_disk(disk);
 	struct log_disk *memory = memory_disk_door(node->memory);
 	const int rc = memory->space(memory, path, size);
-	*size = node->full ? 0 : *size + CLUSTER_RESERVE_SIZE - node->sim->segment_size;
+	*size = node->full ? 0 : *size;
 	return rc;
 }
 
@@ -229,6 +228,7 @@ static int open_member(struct node *node, struct clog_error *err)
 	struct cluster_options options = {.data = NODE_DATA,
 	                                  .name = node->name,
 	                                  .segment_size = sim->segment_size,
+	                                  .reserve_size = sim->segment_size,
 	                                  .deadline_ms = sim->deadline_ms,
 	                                  .voters = sim->voters,
 	                                  .address = node->address,

@@ -73,7 +73,9 @@ static void overwrite(struct node *node)
 	world_trace(world, "an old copy is put back over %s's files, by copier %d%s", node->name, copier,
 	            deletes ? ", deleting others" : "");
 	struct memory_disk *memory = memory_disk_clone(node->memory);
+	const uint64_t durable = node->durable;
 	node_change_disk(node, memory);
+	node->overwritten = durable;
 	/* An operator takes a moment for that. */
 	node->time_shift_ns += OPERATOR_NS;
 	memory_disk_put_back(memory, node->old, copier, deletes);
@@ -138,7 +140,8 @@ void schedule_overwrite(struct sim *sim)
 void schedule_chown(struct sim *sim)
 {
 	struct node *node = &sim->nodes[world_between(&sim->world, 0, sim->node_count - 1)];
-	if (node->copied)
+	/* After a chown, a file looks like a copy if the clock was set back between its creation and its last write. */
+	if (node->copied || schedule_happens(sim, FAULT_CLOCK))
 		return;
 	sim_count(sim, FAULT_CHOWN);
 	world_trace(&sim->world, "%s's files get another owner", node->name);

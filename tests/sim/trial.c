@@ -258,7 +258,7 @@ static void stop_if_all_ok(struct sim *sim)
 {
 	struct trial *trial = &sim->trial;
 	for (unsigned i = 0; i < sim->node_count; i++)
-		if (!says_ok(&sim->nodes[i]))
+		if (!node_up(&sim->nodes[i]) || !check_is_well(&sim->nodes[i]))
 			return;
 	trial->stops = false;
 	count_all_healthy(sim);

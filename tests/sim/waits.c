@@ -127,6 +127,12 @@ static int on_open(struct log_disk *disk, const char *path, int flags)
 	return inner.open(disk, path, flags);
 }
 
+static int on_resize(struct log_disk *disk, int handle, uint64_t size)
+{
+	wait_for(disk, CHANGES, "resize");
+	return inner.resize(disk, handle, size);
+}
+
 static int on_rename(struct log_disk *disk, const char *from, const char *to)
 {
 	wait_for(disk, CHANGES, "rename");
@@ -153,6 +159,7 @@ void waits_watch(struct node *node)
 	disk->read = on_read;
 	disk->write = on_write;
 	disk->sync = on_sync;
+	disk->resize = on_resize;
 	disk->rename = on_rename;
 	disk->remove = on_remove;
 	disk->sync_folder = on_sync_folder;
