@@ -166,7 +166,7 @@ static bool archive_is_whole(const struct node *node)
 static void look_after(struct node *node)
 {
 	struct sim *sim = node->sim;
-	if (node->copied && node_up(node) && !look_probation(node->cluster))
+	if (node->copied && node_up(node) && !look_probation_saved(node->cluster))
 		node->copied = false;
 	/* What was lost is there again: the next damage may come. */
 	if (schedule_damaged(node) && !node->copied && node_up(node) && check_votes(node) &&

@@ -75,7 +75,8 @@ static bool fill(struct sim *sim)
 {
 	struct trial_space *space = &sim->trial.space;
 	struct node *node = trial_any_member(sim);
-	if (node == NULL || (space->append != NULL && space->append->fate == CHECK_PENDING))
+	/* A command from the time of trouble may come late. */
+	if (!set_retention(sim) || node == NULL || (space->append != NULL && space->append->fate == CHECK_PENDING))
 		return false;
 	if (space->append != NULL)
 		space->refusals = space->append->status == -ENOSPC ? space->refusals + 1 : 0;
