@@ -16,7 +16,7 @@
 
 /* The value of the cell "stamps": how things were at the last start. */
 struct note {
-	uint64_t witness_born_ns, lock_changed_ns, store_changed_ns, vote_generation;
+	uint64_t witness_born_ns, lock_changed_ns, store_changed_ns, vote_generation, log_changed_ns;
 };
 
 struct folder {
@@ -24,7 +24,7 @@ struct folder {
 	const char *data;
 	struct clog_error *err;
 	char store[NAME_MAX + sizeof "log/"]; /* the last one; empty: there is none */
-	struct log_stamps vote, witness, lock, last_store;
+	struct log_stamps vote, witness, lock, last_store, log;
 };
 
 static int path_of(char path[PATH_MAX], const struct folder *folder, const char *name)
@@ -65,6 +65,8 @@ static int look(struct folder *folder)
 		folder->disk->list(folder->disk, path, keep_last_store, folder);
 	if (rc == 0 && folder->store[0] != '\0')
 		rc = stamps_of(folder, folder->store, &folder->last_store);
+	if (rc == 0)
+		rc = stamps_of(folder, "log", &folder->log);
 	if (rc == 0)
 		rc = stamps_of(folder, "vote", &folder->vote);
 	if (rc == 0)
@@ -130,6 +132,9 @@ static bool is_overwritten(const struct folder *folder, const struct note *note)
 	/* If the newer slot has rotted, the generation is one lower. */
 	if (vote_peek(&vote, folder->disk, folder->data, NULL) == 0 && vote.cell.generation + 1 < note->vote_generation)
 		return true;
+	/* rsync --delete may have had nothing else to do than to delete later stores. */
+	if (folder->log.changed_ns != note->log_changed_ns && is_backdated(folder, note, &folder->log))
+		return true;
 	return is_reborn(note->witness_born_ns, &folder->witness) || is_backdated(folder, note, &folder->vote) ||
 	       (folder->last_store.changed_ns != note->store_changed_ns &&
 	        is_backdated(folder, note, &folder->last_store));
@@ -170,6 +175,6 @@ int birth_note(struct log_disk *disk, const char *data, uint64_t generation, str
 	if (rc == 0)
 		rc = update(&folder, "birth", &folder.vote.born_ns, sizeof folder.vote.born_ns);
 	const struct note note = {folder.witness.born_ns, folder.lock.changed_ns, folder.last_store.changed_ns,
-	                          generation};
+	                          generation, folder.log.changed_ns};
 	return rc == 0 ? update(&folder, "stamps", &note, sizeof note) : rc;
 }

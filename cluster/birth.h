@@ -4,8 +4,8 @@
  *   a copy into a new folder   `vote` was created at another time than the cell `birth` says
  *   cp or tar over the folder  the symbolic link `witness`, which cannot be overwritten in place, was created at another time than
  *                              the cell `stamps` says; or `vote` is older than at the last start
- *   rsync over the folder      `vote` or the last store has changed later than it was written. chown -R and chmod -R leave that
- *                              trace too, but also on `lock`, which rsync has no reason to touch */
+ *   rsync over the folder      `vote`, `log` or the last store has changed later than it was written. chown -R and chmod -R leave
+ *                              that trace too, but also on `lock`, which rsync has no reason to touch */
 #ifndef CLOG_CLUSTER_BIRTH_H
 #define CLOG_CLUSTER_BIRTH_H
 

@@ -95,6 +95,7 @@ struct cluster_options {
 		*name; /* of a new member: [A-Za-z0-9._-], not starting with a dot, at most 63; NULL: the one it has */
 	const char *cluster;   /* of a new cluster; NULL means "clog" */
 	uint32_t segment_size; /* bytes; 0 means the log's default */
+	uint32_t reserve_size; /* bytes; 0 means CLUSTER_RESERVE_SIZE */
 	uint32_t heartbeat_ms; /* 0 means CLUSTER_HEARTBEAT_MS */
 	uint32_t election_ms;  /* 0 means CLUSTER_ELECTION_MS */
 	uint32_t deadline_ms;  /* 0 means CLUSTER_DEADLINE_MS */

@@ -41,7 +41,8 @@ void state_op(struct service *service, struct service_state *state)
 	                                .probation = probation_on(cluster),
 	                                .condition = progress_condition(cluster),
 	                                .duplicate = twin_address(cluster),
-	                                .full = !room_for_records(cluster, LARGEST_SIZE) || members_full(cluster),
+	                                .full = !room_for_records(cluster, LARGEST_SIZE) ||
+	                                        (cluster->role == CORE_LEADER && members_full(cluster)),
 	                                .removed = cluster->removed,
 	                                .settings_known = force_known(cluster),
 	                                .settings_entry = settings_entry(cluster->settings),

@@ -360,7 +360,8 @@ static int open_parts(struct cluster *cluster, const struct cluster_options *opt
 	struct log_options log_options = {.disk = cluster->host->disk,
 	                                  .path = path,
 	                                  .segment_size = options->segment_size,
-	                                  .reserve_size = CLUSTER_RESERVE_SIZE,
+	                                  .reserve_size = options->reserve_size != 0 ? options->reserve_size
+	                                                                             : CLUSTER_RESERVE_SIZE,
 	                                  .state_cb = entries_state,
 	                                  .arg = cluster};
 	rc = log_open(&cluster->log, &log_options, err);

@@ -44,11 +44,12 @@ static bool logs_settled(struct node *node, const char **why)
 	*why = "a member does not show the readers as they are";
 	if (!check_readers_shown(node))
 		return false;
-	/* A member finds rot when somebody reads there. */
+	/* A member finds rot when it scrubs, or when somebody reads there. */
 	struct service_read read;
 	*why = "a live record is not repaired";
 	if (schedule_damaged(node) && check_unreadable(node, &read)) {
-		client_read(node, &read);
+		if (node->door.scrub_ms == 0)
+			client_read(node, &read);
 		return false;
 	}
 	*why = "a member keeps dead records";
@@ -77,6 +78,9 @@ static bool member_settled(struct sim *sim, const struct service_member *member,
 		return false;
 	*why = "a flawed file is not repaired";
 	if (schedule_flawed(node))
+		return false;
+	*why = "the scrub does not find damage";
+	if (node->door.scrub_ms != 0 && schedule_damaged(node) && !look_damaged(node->cluster) && !check_whole(node))
 		return false;
 	*why = "damage is not mended";
 	if ((catalog_active(&sim->check.machine.logs) || others_have_it(sim, node)) && look_damaged(node->cluster))

@@ -108,6 +108,13 @@ bool look_merges(const struct cluster *cluster)
 	return cluster->reclaim.merging;
 }
 
+bool look_sealed(const struct cluster *cluster)
+{
+	struct log_scrub_place place;
+	return cluster->log->unsealed_count == 0 && !cluster->chore_out && !core_installing(cluster->core) &&
+	       !log_scrub_urgent(cluster->log, &place);
+}
+
 void look_fail(struct cluster *cluster)
 {
 	cluster_fail(cluster, -EIO, "killed");

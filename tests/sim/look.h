@@ -42,6 +42,8 @@ bool look_logs_lost(const struct cluster *cluster);
 /* Whether the pack that it begins to write came from another member; if not, whether it is made of other packs. */
 bool look_refills(const struct cluster *cluster);
 bool look_merges(const struct cluster *cluster);
+/* Whether no index and no copy of a state is still to be written. Until then some bytes exist only once. */
+bool look_sealed(const struct cluster *cluster);
 /* Has it fail, as by its disk: every append is answered, and it may be closed once nothing is out. */
 void look_fail(struct cluster *cluster);
 

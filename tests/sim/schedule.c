@@ -458,6 +458,7 @@ static void draw_faults(struct sim *sim)
 		schedule->drawn |= sim->options.forced;
 	schedule->faults = schedule->drawn & sim->options.faults;
 	schedule_clocks_start(sim);
+	schedule_scrubs_start(sim);
 }
 
 void schedule_start(struct sim *sim)

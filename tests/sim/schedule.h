@@ -92,6 +92,8 @@ void schedule_look_after(struct sim *sim);
 
 /* ---- schedule_rot.c ---- */
 
+/* Lets the members scrub every few seconds in some lives, and in all that have flaws. */
+void schedule_scrubs_start(struct sim *sim);
 void schedule_rot(struct sim *sim);
 void schedule_flaw(struct sim *sim);
 /* Whether the node's last flaw is still on its disk. */

@@ -6,12 +6,22 @@
 #include <string.h>
 
 #include "log/crc.h"
+#include "log/index.h"
 #include "log/store.h"
 #include "tests/sim/look.h"
 #include "tests/sim/schedule.h"
 #include "tests/sim/sim.h"
 
 #define TAIL_SIZE 1500u /* bytes: some frames */
+
+void schedule_scrubs_start(struct sim *sim)
+{
+	const uint64_t period_ms = world_between(&sim->world, 2000, 8000);
+	if (!world_chance(&sim->world, 100) && !(sim->schedule.drawn & FAULT_BIT(FAULT_FLAW)))
+		return;
+	for (unsigned i = 0; i < sim->node_count; i++)
+		sim->nodes[i].door.scrub_ms = period_ms;
+}
 
 /* ---- Records ---- */
 
@@ -206,8 +216,7 @@ static bool is_cell(const unsigned char *bytes, size_t size)
 /* How many of the file's first bytes may rot. A cell bears the loss of one slot only while the other is not being written. */
 static size_t may_rot(const struct node *node, const char *path, bool *repaired)
 {
-	char index[MEMORY_PATH_SIZE];
-	size_t size, index_size;
+	size_t size;
 	const unsigned char *bytes = memory_disk_bytes(node->memory, path, &size);
 	*repaired = true;
 	if (bytes == NULL || ends_with(path, ".index") || ends_with(path, ".state"))
@@ -216,11 +225,22 @@ static size_t may_rot(const struct node *node, const char *path, bool *repaired)
 		return ends_with(path, "/identity") && slot_ok(bytes) && slot_ok(bytes + LOG_CELL_SLOT_SIZE) ? size : 0;
 	/* Nothing depends on the bytes of the others. */
 	*repaired = ends_with(path, ".store") && !ends_with(path, "/prepared.store");
-	if (!*repaired)
-		return size;
-	snprintf(index, sizeof index, "%.*s.index", (int)(strlen(path) - strlen(".store")), path);
-	const bool sealed = memory_disk_bytes(node->memory, index, &index_size) != NULL;
-	return sealed ? STORE_MARK + LOG_CELL_SIZE : STORE_MARK;
+	return *repaired ? STORE_MARK : size;
+}
+
+/* Of an index whose store is gone only the footer counts. */
+static bool is_unused(const struct node *node, const char *path)
+{
+	char store[MEMORY_PATH_SIZE];
+	struct index_footer footer = {0};
+	size_t size;
+	if (!ends_with(path, ".index"))
+		return false;
+	snprintf(store, sizeof store, "%.*s.store", (int)(strlen(path) - strlen(".index")), path);
+	const bool unused = memory_disk_bytes(node->memory, store, &size) == NULL &&
+	                    index_load_footer(&footer, memory_disk_door(node->memory), path) == 0;
+	index_footer_finish(&footer);
+	return unused;
 }
 
 bool schedule_flawed(const struct node *node)
@@ -228,7 +248,8 @@ bool schedule_flawed(const struct node *node)
 	const struct node_flaw *flaw = &node->flaw;
 	size_t size;
 	const unsigned char *bytes = flaw->path[0] == '\0' ? NULL : memory_disk_bytes(node->memory, flaw->path, &size);
-	return bytes != NULL && size == flaw->size && crc32c(bytes, flaw->checked) == flaw->checksum;
+	return bytes != NULL && size == flaw->size && crc32c(bytes, flaw->checked) == flaw->checksum &&
+	       !is_unused(node, flaw->path);
 }
 
 void schedule_flaw(struct sim *sim)
@@ -238,7 +259,7 @@ void schedule_flaw(struct sim *sim)
 	struct log_disk *disk = memory_disk_door(node->memory);
 	struct files files = {.world = world, .folder = world_chance(world, 100) ? NODE_DATA : NODE_DATA "/log"};
 	bool repaired;
-	if (node->id == 0 || schedule_damaged(node) || schedule_flawed(node) ||
+	if (!node_up(node) || !look_sealed(node->cluster) || schedule_damaged(node) || schedule_flawed(node) ||
 	    disk->list(disk, files.folder, look_at_file, &files) != 0 || files.count == 0)
 		return;
 	const char *path = files.oldest[0] != '\0' && world_chance(world, 400) ? files.oldest : files.path;

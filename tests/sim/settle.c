@@ -68,6 +68,8 @@ void settle_trace(struct sim *sim)
 		            node->next_offset);
 		trace_state(sim, node);
 		trace_damage(sim, node);
+		if (schedule_flawed(node))
+			world_trace(&sim->world, "  %s is flawed", node->flaw.path);
 		trace_members(sim, node);
 	}
 }

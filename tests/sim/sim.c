@@ -101,7 +101,7 @@ static void parse(struct arguments *arguments, int argc, char **argv)
 {
 	struct runner_options *runner = &arguments->runner;
 	unsigned numbers = 0;
-	runner->sim.faults = FAULTS_ALL & ~FAULT_BIT(FAULT_FLAW);
+	runner->sim.faults = FAULTS_ALL;
 	runner->processes = (unsigned)sysconf(_SC_NPROCESSORS_ONLN);
 	for (int i = 1; i < argc; i++) {
 		if (strcmp(argv[i], "--members") == 0)

@@ -277,13 +277,16 @@ static const char *missing(struct sim *sim)
 		return "not all members say ok";
 	if (trial->command_entries == 0 || !trim(sim, NULL))
 		return "a command is not committed";
+	/* Where a commit takes longer than a lease lasts, nobody holds a reader. And packs are tiny here and take two syncs
+	 * each, so that reclaim falls behind. Both must recover when the trial is over. */
+	if (trial->fault == FAULT_CRAWL)
+		return NULL;
 	if (trial->read_entry == 0)
 		trial->read_entry = sim->check.last;
 	if (!check_readers_reached(sim, trial->healthy, trial->read_entry))
 		return "a reader makes no progress";
-	/* Packs are tiny here, and each takes two syncs: on crawling disks reclaim does not keep up with the appends. */
 	for (unsigned i = 0; i < sim->node_count; i++)
-		if (is_healthy(&sim->nodes[i]) && trial->fault != FAULT_CRAWL && !check_reclaimed(&sim->nodes[i]))
+		if (is_healthy(&sim->nodes[i]) && !check_reclaimed(&sim->nodes[i]))
 			return "a healthy member keeps dead records";
 	return NULL;
 }
