@@ -39,7 +39,10 @@ static int check_machine(struct log *log, const char *data, struct clog_error *e
 	int rc = origin_machine(log, &machine, &damaged, err);
 	if (rc == 0 && machine.entry > 0 && machine.members.count == 0)
 		rc = clog_error_set(err, -EBADMSG, "%s/log: corrupt: it has no configuration", data);
-	for (uint64_t id = 0; rc == 0 && id <= UINT32_MAX && log_archive_first(log, (uint32_t)id, &span);
+	const bool known = rc == 0;
+	if (known)
+		rc = log_check_end(log, err);
+	for (uint64_t id = 0; known && id <= UINT32_MAX && log_archive_first(log, (uint32_t)id, &span);
 	     id = span.log + 1ull) {
 		uint64_t position;
 		const uint64_t offset = catalog_floor(&machine.logs, span.log, &position);

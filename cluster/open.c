@@ -342,6 +342,21 @@ static int copy_addresses(struct cluster *cluster, const struct cluster_options 
 	return cluster->machine_code == NULL ? clog_error_set(err, -ENOMEM, "no memory") : 0;
 }
 
+/* A member that has lost the end of its log is like an old copy. Alone it would give offsets twice, so it goes on only if an
+ * operator has put that copy there. */
+static int check_end(struct cluster *cluster, bool copied, struct clog_error *err)
+{
+	struct clog_error lost;
+	const bool whole = log_check_end(cluster->log, &lost) == 0;
+	if (!whole && !copied && cluster_alone(cluster))
+		return clog_error_set(err, lost.code, "%s", lost.text);
+	const int rc = probation_open(cluster, copied || !whole, err);
+	/* If that fails, the next start comes here again. */
+	if (rc == 0 && !whole)
+		log_accept_end(cluster->log);
+	return rc;
+}
+
 static int open_parts(struct cluster *cluster, const struct cluster_options *options, struct clog_error *err)
 {
 	char path[PATH_MAX];
@@ -373,7 +388,7 @@ static int open_parts(struct cluster *cluster, const struct cluster_options *opt
 		rc = cluster->seed_count > 0 ? begin_empty(cluster, err) : found(cluster, err);
 	if (rc == 0)
 		rc = open_machine(cluster, err);
-	return rc == 0 ? probation_open(cluster, copied, err) : rc;
+	return rc == 0 ? check_end(cluster, copied, err) : rc;
 }
 
 int open_create(struct cluster **cluster, const struct cluster_options *options, struct cluster_host *host,

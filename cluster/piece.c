@@ -80,7 +80,9 @@ int piece_take(struct cluster *cluster, struct peer_load *load, uint32_t count, 
 {
 	int rc = log_read_end(cluster->log, &load->read);
 	if (rc == -EBADMSG) {
-		observe_event(OBSERVE_ERROR, "entry_damaged", OBSERVE_NUMBER("entry", load->read.entry));
+		/* It is asked for again with each heartbeat. */
+		if (!mend_knows(cluster, load->read.entry))
+			observe_event(OBSERVE_ERROR, "entry_damaged", OBSERVE_NUMBER("entry", load->read.entry));
 		mend_suspect(cluster, load->read.entry);
 		mend_needed(cluster, load->read.entry);
 	}

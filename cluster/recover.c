@@ -12,6 +12,7 @@
 #include "cluster/identity.h"
 #include "cluster/origin.h"
 #include "error/error.h"
+#include "log/scrub.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -166,7 +167,8 @@ static void look(struct cluster_recovery *recovery)
 	                                    .time_ns = last_time(recovery->log, tail.next_offset),
 	                                    .heard_s = heard_load(recovery->disk, recovery->data),
 	                                    .unfinished = tail.term > recovery->vote.term,
-	                                    .probation = recovery->vote.probation};
+	                                    .probation = recovery->vote.probation ||
+	                                                 log_check_end(recovery->log, NULL) != 0};
 	for (size_t i = 0; i < members->count; i++)
 		if (members->members[i].id == recovery->identity.id)
 			remains->self = i;
@@ -309,7 +311,10 @@ int cluster_recovery_finish(struct cluster_recovery *recovery, uint64_t time_ns,
 		                      recovery->data);
 	const uint64_t term = vote->term > remains->last_term ? vote->term : remains->last_term;
 	const struct log_header header = {.term = term + TERMS_APART, .commit = remains->commit, .time_ns = time_ns};
-	int rc = append_configuration(recovery, header, err);
+	int rc = log_check_end(recovery->log, NULL) == 0 ? 0 : log_accept_end(recovery->log);
+	if (rc != 0)
+		return clog_error_set(err, rc, "%s/log/checkpoint: %s", recovery->data, strerror(-rc));
+	rc = append_configuration(recovery, header, err);
 	if (rc == 0)
 		rc = append_cluster(recovery, header, cluster, err);
 	if (rc == 0)

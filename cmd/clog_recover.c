@@ -83,7 +83,7 @@ static void find_doubts(const struct cluster_remains *remains, struct doubts *do
 		         remains->damage_first_offset, remains->damage_next_offset);
 	if (remains->probation)
 		snprintf(next_doubt(doubts), DOUBT_SIZE,
-		         "the data folder was put back from a copy: records that %s acknowledged later may be missing",
+		         "the data folder was put back from a copy, or has lost its end: records that %s acknowledged later may be missing",
 		         remains->name);
 	if (remains->self == remains->member_count)
 		snprintf(next_doubt(doubts), DOUBT_SIZE,

@@ -84,6 +84,11 @@ bool log_base_lost(const struct log *log);
 /* Reads the checkpoint: the end of the log that it was made at, and the state, which the caller frees. -ENOENT unless there is a
  * whole one, of a durable entry that the log has. Blocks. */
 int log_checkpoint(struct log *log, struct log_tail *end, void **data, size_t *size);
+/* Checks that the log reaches its checkpoint. -EBADMSG, with a sentence, when it has lost entries at its end: its last store was
+ * deleted, say. Blocks. */
+int log_check_end(struct log *log, struct clog_error *err);
+/* Deletes the checkpoint, durably, and so accepts such a loss. Returns the disk's error. Blocks. */
+int log_accept_end(struct log *log);
 /* As log_read_frame, but also gives a frame of records of which only items are damaged. Only its header, sessions and runs
  * may be used. */
 int log_read_rows(struct log *log, uint64_t entry, struct log_frame **frame, struct clog_error *err);

@@ -141,6 +141,46 @@ static void voters_that_have_all_lost_an_entry_elect_a_leader(void **state)
 	harm_expect_appends(several_lead(&several));
 }
 
+static void delete_last_store(size_t at)
+{
+	struct log_disk *disk = memory_disk_door(several_member(&several, at)->memory);
+	struct harm_files files;
+	size_t last = 0;
+	harm_list(at, &files);
+	for (size_t i = 0; i < files.count; i++)
+		last = strstr(files.paths[i], ".store") != NULL && strstr(files.paths[i], "/0") != NULL ? i : last;
+	several_close(&several, at);
+	assert_int_equal(disk->remove(disk, files.paths[last]), 0);
+}
+
+static void a_lone_member_without_its_last_store_starts_only_when_told_to(void **state)
+{
+	char path[HARM_PATH_SIZE];
+	struct clog_error err;
+	harm_found(1, false);
+	(void)snprintf(path, sizeof path, "%s/log/checkpoint", harm_cluster(0)->data);
+	delete_last_store(0);
+	for (int i = 0; i < 2; i++) {
+		assert_int_equal(several_try_open(&several, 0, SEVERAL_NONE, &err), -EBADMSG);
+		assert_non_null(strstr(err.text, "put its last store back"));
+	}
+	struct log_disk *disk = memory_disk_door(several_member(&several, 0)->memory);
+	assert_int_equal(disk->remove(disk, path), 0);
+	several_open(&several, 0);
+}
+
+static void among_others_it_is_on_probation_and_catches_up(void **state)
+{
+	harm_found(3, false);
+	harm_note_records(1);
+	delete_last_store(1);
+	several_open(&several, 1);
+	assert_true(harm_cluster(1)->vote.probation);
+	several_pass(&several, SEVERAL_LONG_MS);
+	several_agree(&several);
+	assert_int_equal(harm_count_lost(1), 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -152,6 +192,8 @@ int main(void)
 		several_test(without_it_a_lone_member_says_that_it_refuses_appends),
 		several_test(a_member_without_the_state_at_its_base_starts_and_can_be_joined),
 		several_test(voters_that_have_all_lost_an_entry_elect_a_leader),
+		several_test(a_lone_member_without_its_last_store_starts_only_when_told_to),
+		several_test(among_others_it_is_on_probation_and_catches_up),
 	};
 	member_hush();
 	return cmocka_run_group_tests(tests, NULL, NULL);
