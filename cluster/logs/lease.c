@@ -2,7 +2,7 @@
 
 #include <errno.h>
 
-#define FULL_MS 2000u /* between two entries on a full disk, where they use the reserve */
+#define FULL_MS 2000u /* between two entries for a reader on a full disk, where they use the reserve */
 
 static bool has_lapsed(const struct cluster *cluster, const struct readers_row *row)
 {
@@ -32,15 +32,19 @@ static bool fulfil(struct cluster *cluster, struct readers_row *row, const struc
 	return place->holder != before.holder || place->grant != before.grant || place->offset != before.offset;
 }
 
-/* A reader that retention waits for must get on when the disk is full. */
-static int admit(struct cluster *cluster, uint32_t size)
+/* A reader that retention waits for must get on when the disk is full, however busy the others are. */
+static int admit(struct cluster *cluster, const struct readers_place *places, uint32_t count)
 {
+	const struct readers *readers = &cluster->machine.logs.readers;
+	const uint64_t now_ms = cluster_now(cluster);
+	bool due = false;
 	if (!room_is_short(cluster))
 		return 0;
-	if (cluster_now(cluster) < cluster->lease.full_ms)
-		return -ENOSPC;
-	cluster->lease.full_ms = cluster_now(cluster) + FULL_MS;
-	return room_admit(cluster, size);
+	for (uint32_t i = 0; i < count; i++)
+		due = due || now_ms >= readers_row(readers, places[i].reader)->full_ms;
+	for (uint32_t i = 0; due && i < count; i++)
+		readers_row(readers, places[i].reader)->full_ms = now_ms + FULL_MS;
+	return due ? room_admit(cluster, CONTROL_SIZE + count * CONTROL_PLACE_SIZE) : -ENOSPC;
 }
 
 int lease_take(struct cluster *cluster, const struct control *wishes)
@@ -61,14 +65,14 @@ int lease_take(struct cluster *cluster, const struct control *wishes)
 		    row->planned == 0)
 			row->planned = ++count;
 	}
+	if (count == 0)
+		return 0;
+	const int rc = admit(cluster, places, count);
 	for (uint32_t i = 0; i < count; i++) {
 		readers_row(readers, places[i].reader)->planned = 0;
 		places[i] = readers_swap(places[i]);
 	}
 	const struct control control = {
 		.type = CONTROL_PLACES, .value = places, .value_size = count * sizeof places[0]};
-	if (count == 0)
-		return 0;
-	const int rc = admit(cluster, CONTROL_SIZE + (uint32_t)control.value_size);
 	return rc == 0 ? command_propose(cluster, &control) : rc;
 }

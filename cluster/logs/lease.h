@@ -17,7 +17,6 @@ struct cluster;
 
 struct lease {
 	uint64_t term, since_ms; /* when this leader began to count */
-	uint64_t full_ms;        /* on a full disk: no entry before */
 };
 
 struct holds {

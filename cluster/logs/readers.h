@@ -15,6 +15,7 @@ struct readers_row {
 	/* A leader's own, and not encoded: when it last heard of the holder; 1 + its row in the entry that is being made. */
 	uint64_t heard_ms;
 	uint32_t planned;
+	uint64_t full_ms; /* also its own: on a full disk this reader causes no entry before */
 };
 
 struct readers {

@@ -103,6 +103,21 @@ static void a_majority_of_full_disks_refuses_appends_and_reads_go_on(void **stat
 	several_expect_equal(&several);
 }
 
+static void a_former_leader_does_not_go_on_reporting_the_disks_of_others(void **state)
+{
+	several_found_warm(&several, 3);
+	set_room(1, 10 << 20);
+	set_room(2, 10 << 20);
+	assert_int_equal(fill_up(0), -ENOSPC);
+	assert_true(is_full(0));
+	several_elect(&several, 1);
+	set_room(1, UINT64_MAX);
+	set_room(2, UINT64_MAX);
+	several_pass(&several, 3000);
+	assert_int_not_equal(several_lead(&several), 0);
+	assert_false(is_full(0));
+}
+
 static void a_member_alone_without_room_refuses_appends_and_takes_a_trim(void **state)
 {
 	struct told told = {.command = {.kind = SERVICE_TRIM}};
@@ -236,6 +251,7 @@ int main(void)
 		several_test(one_full_disk_of_three_keeps_nobody_from_appending),
 		several_test(a_member_that_is_stuck_for_want_of_room_says_so),
 		several_test(a_majority_of_full_disks_refuses_appends_and_reads_go_on),
+		several_test(a_former_leader_does_not_go_on_reporting_the_disks_of_others),
 		several_test(a_member_alone_without_room_refuses_appends_and_takes_a_trim),
 		several_test(a_full_disk_takes_a_setting_of_any_size_and_then_trims),
 		several_test(a_majority_of_full_disks_takes_so_many_bytes_of_settings),

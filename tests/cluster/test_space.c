@@ -218,6 +218,29 @@ static void a_keep_reader_frees_a_full_disk_by_reading_however_slowly(void **sta
 	in_scenes(read_slowly, false);
 }
 
+static void a_busy_reader_does_not_keep_another_from_saving_its_place(void **state)
+{
+	static struct service_hold busy, slow;
+	found((struct scene){3, ALL});
+	many_fill(0, kept, 400, 1);
+	busy = (struct service_hold){.token = 1,
+	                             .reader = (uint32_t)MANY(0, CREATE_READER, .log = kept, .name = "busy")};
+	slow = (struct service_hold){.token = 2, .reader = fill_behind_a_reader()};
+	const size_t leader = several_lead(&several), other = (leader + 1) % 3;
+	assert_int_equal(service_hold(many_service(leader), &busy, ignore, NULL), 0);
+	assert_int_equal(service_hold(many_service(other), &slow, ignore, NULL), 0);
+	for (uint64_t offset = 1; offset <= 400; offset++) {
+		if (busy.held)
+			service_acknowledge(many_service(leader), &busy, offset);
+		if (slow.held)
+			service_acknowledge(many_service(other), &slow, end_of(flood));
+		several_pass(&several, 8);
+	}
+	assert_true(busy.offset > 0);
+	assert_int_equal(slow.offset, end_of(flood));
+	expect_room();
+}
+
 /* They take more than the reserve has, and nothing is dead. */
 static void command_without_end(void)
 {
@@ -457,6 +480,7 @@ int main(void)
 		several_test(a_new_retention_frees_a_full_disk),
 		several_test(removing_or_moving_a_keep_reader_frees_a_full_disk),
 		several_test(a_keep_reader_frees_a_full_disk_by_reading_however_slowly),
+		several_test(a_busy_reader_does_not_keep_another_from_saving_its_place),
 		several_test(the_room_that_commands_take_returns),
 		several_test(it_also_returns_under_a_quota),
 		several_test(retention_leaves_room_for_a_trim),

@@ -113,7 +113,9 @@ static bool free_space(struct sim *sim)
 		return retain(sim, KEPT_SIZE) && (freed || !sim->many);
 	if (space->way != TRIAL_BY_READER)
 		return until(sim, freed, (struct service_command){.kind = SERVICE_TRIM, .offset = log->next_offset});
-	if (node != NULL && (!holder_asks(&sim->holders[0]) || sim->holders[0].hold.reader != space->reader))
+	/* A full member that has fallen behind gets no reader: the process tries another. */
+	if (node != NULL && (!holder_asks(&sim->holders[0]) || sim->holders[0].hold.reader != space->reader ||
+	                     (!sim->holders[0].hold.held && space->ticks % 50 == 49)))
 		holder_move(&sim->holders[0], node, space->reader);
 	return freed;
 }
