@@ -1,6 +1,7 @@
 #include "cluster/birth.h"
 
 #include "cluster/identity.h"
+#include "cluster/mutant.h"
 #include "error/error.h"
 #include "log/log.h"
 
@@ -123,7 +124,7 @@ static bool is_backdated(const struct folder *folder, const struct note *note, c
 	const uint64_t lock_ns = folder->lock.changed_ns;
 	const bool swept = lock_ns != note->lock_changed_ns && lock_ns < file->changed_ns + SWEEP_NS &&
 	                   file->changed_ns < lock_ns + SWEEP_NS;
-	return (swept ? file->born_ns : file->changed_ns) > file->written_ns + WRITE_NS;
+	return (swept && !MUTANT(CHOWN_IS_COPY) ? file->born_ns : file->changed_ns) > file->written_ns + WRITE_NS;
 }
 
 static bool is_overwritten(const struct folder *folder, const struct note *note)
@@ -152,7 +153,7 @@ int birth_check(struct log_disk *disk, const char *data, bool *copied, struct cl
 		rc = load(&folder, "birth", &cell, &born_ns, sizeof born_ns);
 	if (rc == 0)
 		rc = is_reborn(born_ns, &folder.vote) ? -EBADMSG : load(&folder, "stamps", &cell, &note, sizeof note);
-	*copied = rc == -EBADMSG || (rc == 0 && is_overwritten(&folder, &note));
+	*copied = rc == -EBADMSG || (rc == 0 && is_overwritten(&folder, &note) && !MUTANT(OVERWRITE_UNNOTICED));
 	if (rc != 0 || !*copied)
 		return rc == -ENOENT || rc == -EBADMSG ? 0 : rc;
 	/* Opening writes to the very files whose times have told. */

@@ -337,7 +337,7 @@ void cluster_timeout(struct cluster *cluster)
 	if (now_ms >= core_timeout_at(cluster->core)) {
 		bool damaged = mend_wanted(cluster) && !MUTANT(DAMAGED_STANDS);
 		bool waits = damaged || cluster->removed || cluster->spare || probation_waits(cluster) ||
-		             clock_yields(cluster) || progress_defers_election(cluster);
+		             clock_yields(cluster) || (progress_defers_election(cluster) && !MUTANT(ELECTION_HURRIED));
 		if (waits && !cluster_leads(cluster))
 			core_defer(cluster->core, now_ms);
 		else if (cluster_check(cluster, core_timeout(cluster->core, now_ms), "Raft cannot go on") != 0)

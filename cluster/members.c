@@ -314,7 +314,8 @@ static bool has_caught_up(const struct cluster *cluster, uint64_t id)
 	if (!peer_heard(cluster, id))
 		return false;
 	return match >= cluster->commit || MUTANT(PROMOTED_BEHIND) ||
-	       (match >= cluster->machine.members.entry && peer_known(cluster, id)->alive.condition == SERVICE_JOINING);
+	       (match >= cluster->machine.members.entry &&
+	        peer_known(cluster, id)->alive.condition == SERVICE_JOINING && !MUTANT(SLOW_NOT_PROMOTED));
 }
 
 static int set_role(struct cluster *cluster, size_t i, enum service_role role, bool pinned, uint64_t *entry)

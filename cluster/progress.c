@@ -42,7 +42,7 @@ static uint64_t majority_disk_ms(const struct cluster *cluster)
 static bool is_outpaced(const struct cluster *cluster, uint64_t waited_ms)
 {
 	return waited_ms > (uint64_t)PROGRESS_STALL * cluster->election_ms &&
-	       waited_ms / PROGRESS_SLOWER > majority_disk_ms(cluster);
+	       (waited_ms / PROGRESS_SLOWER > majority_disk_ms(cluster) || MUTANT(SLOW_IS_HUNG));
 }
 
 /* So many election timeouts, or longer where writes take long; never longer than an append waits. */
@@ -168,7 +168,7 @@ enum service_condition progress_condition(const struct cluster *cluster)
 	const struct machine_members *members = &cluster->machine.members;
 	const struct peer *leader = peer_known(cluster, cluster->leader);
 	const size_t self = member_index(cluster, cluster->identity.id);
-	if (!cluster->started || cluster_detached(cluster))
+	if (!cluster->started || cluster_detached(cluster) || (MUTANT(BEHIND_IS_OK) && cluster->leader != 0))
 		return SERVICE_WELL;
 	if (cluster->progress.hung)
 		return SERVICE_DISK_HUNG;
@@ -184,7 +184,7 @@ enum service_condition progress_condition(const struct cluster *cluster)
 		return SERVICE_CATCHING_UP;
 	if (awaits_promotion(cluster, &members->members[self]))
 		return SERVICE_JOINING;
-	if (cluster->full && !cluster_leads(cluster))
+	if (cluster_leads(cluster) ? chore_lacks_room(cluster) : cluster->full)
 		return SERVICE_DISK_FULL;
 	return mend_damaged(cluster) ? SERVICE_DAMAGED : SERVICE_WELL;
 }
@@ -232,7 +232,7 @@ static void tell_alive(struct cluster *cluster, bool all)
 			continue;
 		message.alive.your_start = peer->order.start;
 		message.alive.your_match = core_match(cluster->core, id);
-		message.alive.deaf = !presence_has(cluster, peer);
+		message.alive.deaf = !presence_has(cluster, peer) && !MUTANT(UNHEARD_IS_OK);
 		if (!all && !is_news(&peer->told, &message.alive))
 			continue;
 		peer->told = message.alive;
@@ -246,7 +246,8 @@ void progress_look(struct cluster *cluster, bool all)
 {
 	const uint64_t waited_ms = writer_waited_ms(cluster);
 	progress_measure(cluster);
-	if (cluster_leads(cluster) && is_outpaced(cluster, waited_ms) && members_heir(cluster) != 0) {
+	if (cluster_leads(cluster) && is_outpaced(cluster, waited_ms) && members_heir(cluster) != 0 &&
+	    !MUTANT(NO_RESIGN)) {
 		observe_event(OBSERVE_WARNING, "leader_resigns", OBSERVE_NUMBER("term", cluster->term),
 		              OBSERVE_NUMBER("waited_ms", waited_ms));
 		cluster_check(cluster, core_resign(cluster->core, cluster_now(cluster)), "Raft cannot go on");

@@ -392,7 +392,7 @@ static void send_commands(struct cluster *cluster)
 		command->sent = true;
 		command->again = cluster_now(cluster) + command->wait;
 		command->wait = (uint64_t)2 * cluster->election_ms;
-		if (command->number == 0)
+		if (command->number == 0 || MUTANT(COMMAND_RENUMBERED))
 			command->number = ++cluster->number;
 		make_message(cluster, command, &message, code);
 		if (!here) {

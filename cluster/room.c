@@ -101,6 +101,7 @@ void room_look(struct cluster *cluster)
 	const struct peer *leader = peer_find(cluster, cluster->leader, false);
 	struct log_tail tail;
 	log_tail(cluster->log, &tail);
-	if (cluster->full && !cluster_leads(cluster) && leader != NULL && leader->alive.match > tail.entry)
+	if (!MUTANT(TRIMS_NOT_ASKED) && cluster->full && !cluster_leads(cluster) && leader != NULL &&
+	    leader->alive.match > tail.entry)
 		refill_ask_trims(cluster, leader->id);
 }

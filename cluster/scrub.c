@@ -177,7 +177,7 @@ void scrub_start(struct cluster *cluster)
 		return;
 	}
 	const uint64_t now_ms = cluster_now(cluster);
-	if ((now_ms >= scrub->checkpoint_ms && begin_checkpoint(cluster)) || now_ms < scrub->due_ms)
+	if ((now_ms >= scrub->checkpoint_ms && begin_checkpoint(cluster)) || now_ms < scrub->due_ms || MUTANT(NO_SCRUB))
 		return;
 	if (scrub->pass.place.stage == LOG_SCRUB_DONE)
 		begin_pass(scrub);

@@ -82,7 +82,8 @@ static void propose(struct cluster *cluster)
 		return;
 	if (expiry->read.kind == LOG_READ_LOCATE && expiry->trim.offset <= served->log.first_offset)
 		served->sized_end = expiry->log.stream_end;
-	const uint64_t kept = readers_kept(&cluster->machine.logs.readers, row->log.id);
+	const uint64_t kept = MUTANT(KEEP_IGNORED) ? UINT64_MAX
+	                                           : readers_kept(&cluster->machine.logs.readers, row->log.id);
 	const bool found = expiry->trim.offset <= kept;
 	if (!found)
 		expiry->trim.offset = kept;

@@ -109,7 +109,8 @@ static void tell(struct cluster *cluster, struct hold_claim *claim, uint64_t now
 	hold->status = status_of(cluster, claim->reader);
 	hold->held = hold->status == 0 && row != NULL && row->holder == claim->token && row->grant != 0 &&
 	             claim->renewed_ms != 0 &&
-	             now_ms < claim->renewed_ms + (uint64_t)LEASE_AT_MEMBER * cluster->election_ms;
+	             (now_ms < claim->renewed_ms + (uint64_t)LEASE_AT_MEMBER * cluster->election_ms ||
+	              MUTANT(LEASE_KEPT));
 	if (hold->held && row->grant != claim->grant) {
 		hold->grant = claim->grant = row->grant;
 		claim->acknowledged = 0;
@@ -203,7 +204,8 @@ void hold_advance(struct cluster *cluster)
 		tell(cluster, claim, now_ms);
 	holds->due = false;
 	/* A member that gets no records lets its leases lapse, so that a process elsewhere can take over. */
-	if (holds->out || holds->paused || cluster->stopped || cluster->failure != 0 || !progress_keeps_up(cluster))
+	if (holds->out || holds->paused || cluster->stopped || cluster->failure != 0 ||
+	    (!progress_keeps_up(cluster) && !MUTANT(STALLED_RENEWS)))
 		return;
 	const size_t count = gather(cluster, now_ms);
 	if (count == 0)

@@ -7,7 +7,8 @@
 static bool has_lapsed(const struct cluster *cluster, const struct readers_row *row)
 {
 	const uint64_t heard_ms = row->heard_ms > cluster->lease.since_ms ? row->heard_ms : cluster->lease.since_ms;
-	return cluster_now(cluster) >= heard_ms + (uint64_t)LEASE_AT_LEADER * cluster->election_ms;
+	return MUTANT(LEASE_IGNORED) ||
+	       cluster_now(cluster) >= heard_ms + (uint64_t)LEASE_AT_LEADER * cluster->election_ms;
 }
 
 /* Changes a reader's place by a wish. True when it did. */
@@ -24,7 +25,8 @@ static bool fulfil(struct cluster *cluster, struct readers_row *row, const struc
 	if (!own || place->grant == 0) {
 		place->holder = wish->holder;
 		place->grant = cluster->machine.entry + 1;
-	} else if (wish->grant == place->grant && wish->offset > place->offset) {
+	} else if ((wish->grant == place->grant || MUTANT(OLD_GRANT_COUNTS)) &&
+	           (wish->offset > place->offset || MUTANT(PLACE_GOES_BACK))) {
 		place->offset = wish->offset < log->log.next_offset ? wish->offset : log->log.next_offset;
 	}
 	if (wish->wish == READERS_DROP)

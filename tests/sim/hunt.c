@@ -30,11 +30,11 @@ static bool hunt(const struct runner_options *options, const struct mutant *muta
 	return result.failures > 0;
 }
 
-unsigned hunt_all(const struct runner_options *runner)
+unsigned hunt_all(const struct runner_options *runner, const struct mutant *only)
 {
 	unsigned hunted = 0, missed = 0;
 	for (size_t i = 0; i < mutant_count; i++) {
-		if (mutants[i].bound == 0)
+		if (mutants[i].bound == 0 || (only != NULL && only != &mutants[i]))
 			continue;
 		hunted++;
 		missed += !hunt(runner, &mutants[i]);

@@ -4,9 +4,9 @@
 
 #include "tests/sim/runner.h"
 
-/* Looks for the first seed that catches each mutant, as far as its bound, and runner.count seeds, go. Tells, and returns
- * how many were not caught. */
-unsigned hunt_all(const struct runner_options *runner);
+/* Looks for the first seed that catches each mutant, or only that one, as far as its bound, and runner.count seeds,
+ * go. Tells, and returns how many were not caught. */
+unsigned hunt_all(const struct runner_options *runner, const struct mutant *only);
 /* Lives through the seed that is known to catch each mutant, with it and without. A change of the code may have moved
  * what the seed brings: then looks for another one, as hunt_all does. Returns how many were not caught. */
 unsigned hunt_again(const struct runner_options *runner);

@@ -13,7 +13,10 @@ struct mutant {
 	enum mutation mutation;   /* in the cluster's code */
 	unsigned shims_off;       /* of cluster/shim.h */
 	const char *ignored_sync; /* the disk forgets the syncs of what ends so */
+	const char *lost_ending;  /* it loses the files that end so */
+	bool no_resize;           /* it lacks that call */
 	enum sim_cut cut;
+	uint64_t needs; /* the kinds of faults that every life has in its hunt */
 	bool many; /* it is hunted in lives with many logs; else in those with one */
 };
 

@@ -45,6 +45,8 @@ static void new_disk(struct node *node, struct memory_disk *memory)
 	node->door.disk = faulty_disk_door(node->faulty);
 	node->door.disk->space = node_space;
 	waits_watch(node);
+	if (node->sim->options.no_resize)
+		node->door.disk->resize = NULL;
 }
 
 void node_init(struct node *node, struct sim *sim, unsigned index)

@@ -27,7 +27,7 @@ static const char usage[] =
 	"  --brief          does not search for the kinds of faults that a failure needs\n"
 	"  --twice          each seed is lived through twice, and must give the same both times\n"
 	"  --mutant NAME    with one thing wrong in the cluster\n"
-	"  --mutants        each mutant until it is caught, or its bound is reached\n"
+	"  --mutants        each mutant, or the one of --mutant, until it is caught or its bound is reached\n"
 	"  --recorded       each mutant with the seed that is known to catch it, or else until it is\n"
 	"SEEDS is not needed for mutants; it bounds them further.\n";
 
@@ -212,7 +212,7 @@ int main(int argc, char **argv)
 	if (!traced && nowhere != NULL)
 		observe_output(nowhere, OBSERVE_ERROR);
 	if (arguments.mutants)
-		return hunt_all(&arguments.runner) > 0;
+		return hunt_all(&arguments.runner, arguments.mutant) > 0;
 	if (arguments.recorded)
 		return hunt_again(&arguments.runner) > 0;
 	if (arguments.mutant != NULL)

@@ -70,6 +70,8 @@ struct sim_options {
 	enum sim_logs logs;
 	bool traced;
 	const char *ignored_sync; /* of the disks: see memory_disk_ignore_sync */
+	const char *lost_ending;  /* a file that gets such a name is deleted */
+	bool no_resize;           /* the disks lack that call */
 	enum sim_cut cut;
 };
 

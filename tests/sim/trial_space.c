@@ -62,12 +62,13 @@ static bool set_retention(struct sim *sim)
 	return retain(sim, sim->trial.space.way == TRIAL_BY_READER ? KEPT_SIZE : 0);
 }
 
+/* Often one disk is smaller than the others. */
 static bool limit(struct sim *sim)
 {
-	const uint64_t size = world_between(&sim->world, 5 * (uint64_t)sim->segment_size,
-	                                    7 * (uint64_t)sim->segment_size);
+	const uint64_t segment = sim->segment_size, size = world_between(&sim->world, 5 * segment, 7 * segment);
+	const uint64_t smaller = world_between(&sim->world, 0, 2 * (uint64_t)sim->node_count);
 	for (unsigned i = 0; i < sim->node_count; i++)
-		schedule_limit(&sim->nodes[i], size);
+		schedule_limit(&sim->nodes[i], i == smaller ? size - 2 * segment : size);
 	return true;
 }
 
@@ -109,14 +110,15 @@ static bool free_space(struct sim *sim)
 	const struct check_log *log = &sim->check.logs[space->log];
 	const bool freed = log->stream_size - check_position(log, log->first_offset) < sim->segment_size;
 	struct node *node = trial_any_member(sim);
+	struct holder *holder = &sim->holders[0];
 	if (space->way == TRIAL_BY_RETENTION)
 		return retain(sim, KEPT_SIZE) && (freed || !sim->many);
 	if (space->way != TRIAL_BY_READER)
 		return until(sim, freed, (struct service_command){.kind = SERVICE_TRIM, .offset = log->next_offset});
-	/* A full member that has fallen behind gets no reader: the process tries another. */
-	if (node != NULL && (!holder_asks(&sim->holders[0]) || sim->holders[0].hold.reader != space->reader ||
-	                     (!sim->holders[0].hold.held && space->ticks % 50 == 49)))
-		holder_move(&sim->holders[0], node, space->reader);
+	/* A full member may have fallen behind: the process tries another one. */
+	if (node != NULL && space->ticks % (5 * AGAIN_TICKS) == 0 &&
+	    !(holder->hold.reader == space->reader && holder->hold.held))
+		holder_move(holder, node, space->reader);
 	return freed;
 }
 
