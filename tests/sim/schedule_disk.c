@@ -1,4 +1,5 @@
 #include <inttypes.h>
+#include <string.h>
 
 #include "tests/sim/look.h"
 #include "tests/sim/schedule.h"
@@ -168,6 +169,10 @@ static void look_after(struct node *node)
 	struct sim *sim = node->sim;
 	if (node->copied && node_up(node) && !look_probation_saved(node->cluster))
 		node->copied = false;
+	/* A full member writes nothing that would end it, so it outlives the failure of its disk: an operator restarts it. */
+	if (sim->schedule.calm && node_up(node) && faulty_disk_fired(node->faulty) &&
+	    strcmp(trial_health(node), "full") == 0)
+		node_die(node, NODE_KILLED);
 	/* What was lost is there again: the next damage may come. */
 	if (schedule_damaged(node) && !node->copied && node_up(node) && check_votes(node) &&
 	    node->checked >= sim->schedule.damaged_last[node->index] && check_whole(node) && archive_is_whole(node)) {

@@ -18,7 +18,7 @@ static const char usage[] =
 	"usage: sim [OPTIONS] SEEDS [FIRST]\n"
 	"  --members N      clusters of N members; else the seed says\n"
 	"  --logs one|many  else odd seeds have many logs\n"
-	"  --coverage       fails unless all that is counted of many logs has happened\n"
+	"  --coverage       fails unless each trial, and all that is counted of many logs, has happened\n"
 	"  --faults A,B...  only these kinds of faults, or none\n"
 	"  --without A,B... all kinds but these\n"
 	"  --force A,B...   these kinds in every life; else the seed says\n"
@@ -167,6 +167,12 @@ static void check_coverage(struct runner_result *result)
 		if (result->counts.events[i] > 0)
 			continue;
 		printf("never happened: %s\n", event_names[i]);
+		result->failures++;
+	}
+	for (size_t i = 0; i < trial_kind_count; i++) {
+		if (result->counts.trials[trial_kinds[i]] > 0)
+			continue;
+		printf("never happened: the trial %s\n", fault_name(trial_kinds[i]));
 		result->failures++;
 	}
 }

@@ -12,7 +12,12 @@
 #define GOALS_BOUNDS 3u       /* commands, readers and reclaim have that many times as long */
 #define CRAWL_SYNCS 15u       /* on crawling disks the time of so many syncs is added */
 #define ELECTIONS_MAX 3u      /* in a trial, besides one for each impaired member */
+#define LAG_MAX 5u            /* entries */
 #define HANG_US SECONDS(60)   /* longer than any trial of a hung disk */
+
+const enum fault trial_kinds[] = {FAULT_HANG, FAULT_FULL,  FAULT_ONE_WAY, FAULT_REPLACE,
+                                  FAULT_STOP, FAULT_CRAWL, FAULT_TIGHT};
+const size_t trial_kind_count = sizeof trial_kinds / sizeof trial_kinds[0];
 
 const char *trial_health(const struct node *node)
 {
@@ -59,7 +64,7 @@ static struct node *any_healthy(struct sim *sim, bool voter)
 struct node *trial_any_member(struct sim *sim)
 {
 	struct node *node = sim_any_up(sim);
-	return node != NULL && check_has_log(node) ? node : NULL;
+	return node != NULL && check_has_log(node) && node->checked + LAG_MAX >= sim->check.last ? node : NULL;
 }
 
 /* From now on all members have to make progress. */
@@ -95,14 +100,14 @@ static void stop(struct node *node)
 	node_stop(node);
 }
 
-/* The new member on its machine takes some seconds to catch up. */
+/* The new member on its machine is slower than the others, but installs a base before retention has overtaken it. */
 static void replace(struct node *node)
 {
 	struct world *world = &node->sim->world;
 	sim_count(node->sim, FAULT_REPLACE);
 	node_wipe(node);
 	schedule_mark_damaged(node, 0);
-	waits_crawl(node, world_between(world, 1, 200) * WORLD_MS, HANG_US);
+	waits_crawl(node, world_between(world, 1, 80) * WORLD_MS, HANG_US);
 	node->sim->trial.stops = true;
 }
 
@@ -332,19 +337,26 @@ static void fire(void *arg, uint64_t token)
 
 /* ---- Beginning ---- */
 
-/* One of this life's kinds of faults that the cluster is large enough for; FAULT_COUNT: none. */
+/* Two voters cannot spare one; and a new member votes only if the cluster wants so many voters. */
+static bool bears(const struct sim *sim, enum fault fault)
+{
+	return fault == FAULT_CRAWL || (count_voters(sim) >= 3 && (fault != FAULT_REPLACE || sim->voters >= 3));
+}
+
+/* One of this life's kinds of faults that the cluster bears; FAULT_COUNT: none. */
 static enum fault draw(struct sim *sim)
 {
-	static const enum fault kinds[] = {FAULT_HANG,    FAULT_HANG, FAULT_FULL, FAULT_ONE_WAY,
-	                                   FAULT_REPLACE, FAULT_STOP, FAULT_CRAWL};
 	enum fault drawn = FAULT_COUNT;
 	uint64_t count = 0;
 	if (sim->schedule.fills)
 		return FAULT_TIGHT;
-	for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++)
-		if (schedule_happens(sim, kinds[i]) && (kinds[i] == FAULT_CRAWL || count_voters(sim) >= 3) &&
+	for (size_t i = 0; i < trial_kind_count; i++) {
+		const enum fault kind = trial_kinds[i];
+		if (kind != FAULT_TIGHT && schedule_happens(sim, kind) && bears(sim, kind) &&
 		    world_between(&sim->world, 0, count++) == 0)
-			drawn = kinds[i];
+			drawn = kind;
+	}
+	/* Small clusters have no other trial, and this one is the longest. */
 	return drawn == FAULT_CRAWL && count == 1 && world_chance(&sim->world, 600) ? FAULT_COUNT : drawn;
 }
 

@@ -41,11 +41,15 @@ struct trial {
 	struct trial_space space;
 };
 
+/* The faults that there are trials of. */
+extern const enum fault trial_kinds[];
+extern const size_t trial_kind_count;
+
 /* The cluster has settled. Begins a trial, if this life has one and has not had it; settle_start is called at its end. */
 bool trial_start(struct sim *sim);
 /* What the member says of its health, such as "ok". Static. */
 const char *trial_health(const struct node *node);
-/* A member that runs and has the log, by the dice; NULL when the one that was drawn is none. */
+/* A member that runs and is not far behind, by the dice; NULL when the one that was drawn is none. */
 struct node *trial_any_member(struct sim *sim);
 
 /* ---- trial_space.c ---- */

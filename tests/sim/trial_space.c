@@ -115,9 +115,10 @@ static bool free_space(struct sim *sim)
 		return retain(sim, KEPT_SIZE) && (freed || !sim->many);
 	if (space->way != TRIAL_BY_READER)
 		return until(sim, freed, (struct service_command){.kind = SERVICE_TRIM, .offset = log->next_offset});
-	/* A full member may have fallen behind: the process tries another one. */
-	if (node != NULL && space->ticks % (5 * AGAIN_TICKS) == 0 &&
-	    !(holder->hold.reader == space->reader && holder->hold.held))
+	/* A full member may have fallen behind: the process goes to one that has not. */
+	const bool asks = holder_asks(holder) && holder->hold.reader == space->reader;
+	if (node != NULL && node->checked == sim->check.last &&
+	    (!asks || (space->ticks % AGAIN_TICKS == 0 && holder->node->checked < node->checked)))
 		holder_move(holder, node, space->reader);
 	return freed;
 }
