@@ -473,7 +473,10 @@ components:
       additionalProperties: false
       properties:
         version: {type: string}
-        health: {type: string, enum: [ok, voter_unreachable, no_leader, full, clock_far, probation, duplicate, removed, certificate, failed]}
+        health:
+          type: string
+          enum: [ok, voter_unreachable, voter_behind, no_leader, catching_up, stalled, damaged, full, clock_far, probation,
+                 duplicate, removed, certificate, failed]
         name: {type: string, nullable: true}
         id: {$ref: "#/components/schemas/Number"}
         role: {type: string, nullable: true}

@@ -128,6 +128,33 @@ groups:
             twice should be replaced.
           manual: docs/operating.md#failed-disk
 
+      - alert: ClogDamaged
+        expr: clog_health{state="damaged"} == 1
+        for: 1m # a repair from another member takes seconds
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot repair its damage"
+          description: "No other member has given it the data. The damaged records answer with an I/O error there."
+          manual: docs/operating.md#failed-disk
+
+      - alert: ClogStalled
+        expr: clog_health{state="stalled"} == 1
+        for: 10s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} makes no progress"
+          description: "Its disk hangs, or entries do not reach it. Appends through it fail; `status/health` there names the cause."
+          manual: docs/operating.md#hung-or-slow-disk
+
+      - alert: ClogCatchingUp
+        expr: clog_health{state="catching_up"} == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has been catching up for 10 minutes"
+          description: "Until it is done, appends through it wait, and no other member may be stopped."
+          manual: docs/operating.md#health
+
       - alert: ClogClockFar
         expr: clog_clock_ahead_seconds != 0
         for: 10s
@@ -156,13 +183,13 @@ groups:
           manual: docs/access.md#tokens
 
       - alert: ClogUnhealthy
-        expr: clog_health{state!~"ok|no_leader|full|clock_far|certificate"} == 1
+        expr: clog_health{state!~"ok|no_leader|full|clock_far|certificate|damaged|stalled|catching_up|voter_behind"} == 1
         for: 10s
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is not well: {{ $labels.state }}"
           description: "`status/health` in its mount, or /readyz, has a sentence that says more."
-          manual: docs/operating.md#trouble
+          manual: docs/operating.md#health
 
       - alert: ClogConnectionsRefused
         expr: sum by (cluster, instance, interface, reason) (rate(clog_refused_connections_total[5m])) > 1

@@ -262,6 +262,25 @@ tests:
               reason="untrusted", severity="warning"}
             value: 1
 
+  - name: a member stalls, one cannot repair itself, one copies for long, and a fourth sees that
+    interval: 10s
+    input_series:
+      - {series: 'clog_health{cluster="c", instance="n1", state="stalled"}', values: 1x70}
+      - {series: 'clog_health{cluster="c", instance="n2", state="damaged"}', values: 1x70}
+      - {series: 'clog_health{cluster="c", instance="n3", state="catching_up"}', values: 1x70}
+      - {series: 'clog_health{cluster="c", instance="n4", state="voter_behind"}', values: 1x70}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 30s
+        exp_samples:
+          - {labels: '{alertname="ClogStalled", instance="n1"}', value: 1}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 11m
+        exp_samples:
+          - {labels: '{alertname="ClogStalled", instance="n1"}', value: 1}
+          - {labels: '{alertname="ClogDamaged", instance="n2"}', value: 1}
+          - {labels: '{alertname="ClogCatchingUp", instance="n3"}', value: 1}
+
   - name: nobody reads a member's events
     interval: 10s
     input_series:

@@ -18,7 +18,7 @@ foreach name, more : {'several_allocation': [test_allocation_dep], 'join': [], '
     'full': [], 'catchup': [], 'conditional': [], 'forward': [], 'roles': [],
     'clock_others': [],
     'validate': [], 'flow': [], 'transfer': [], 'presence': [],
-    'probation': [],
+    'probation': [], 'progress': [], 'birth': [],
     'recover': [],
     'bootstrap': [],
     'logs': [], 'damage': [], 'lost': [], 'reclaim': [], 'space': [], 'readers': [],

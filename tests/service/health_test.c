@@ -55,6 +55,23 @@ static void the_worst_is_named_and_only_some_of_it_keeps_appends_away(void **unu
 	assert_string_equal(health.text, "appends are refused here since a failure: Input/output error");
 }
 
+static void every_condition_has_a_name_and_keeps_health_from_ok(void **unused)
+{
+	(void)unused;
+	for (uint32_t i = SERVICE_WELL + 1; i <= SERVICE_CONDITIONS; i++) {
+		const struct service_state own = {.leader = 1, .condition = service_condition_of(i)};
+		const struct service_state other = {.leader = 1, .weak = "n3", .weak_condition = own.condition};
+		service_health(&own, &health);
+		assert_string_not_equal(health.name, "ok");
+		judge(&other, "voter_behind", true);
+		assert_non_null(strstr(health.text, "the member n3 "));
+	}
+	judge(&(struct service_state){.leader = 1, .condition = SERVICE_DAMAGED}, "damaged", true);
+	judge(&(struct service_state){.leader = 1, .condition = SERVICE_DISABLED}, "damaged", false);
+	judge(&(struct service_state){.leader = 1, .condition = SERVICE_STALLED, .full = true}, "full", false);
+	judge(&(struct service_state){.condition = SERVICE_DISK_HUNG}, "stalled", false);
+}
+
 static void a_certificate_is_told_with_its_day(void **unused)
 {
 	(void)unused;
@@ -139,6 +156,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(the_worst_is_named_and_only_some_of_it_keeps_appends_away),
+		cmocka_unit_test(every_condition_has_a_name_and_keeps_health_from_ok),
 		cmocka_unit_test(a_certificate_is_told_with_its_day),
 		cmocka_unit_test(voters_that_cannot_be_reached_are_told_with_what_may_yet_be_lost),
 		cmocka_unit_test(names_of_any_length_find_room),

@@ -82,6 +82,14 @@ class CopiedDisk(ClusterTest):
             until(lambda m=one, a=other: "another clogd runs as this member" in health(m) and a in health(m), 30,
                   "health names the other one")
         self.append(original, b"4\n")
+        self.assert_told(twin, "event=duplicate_shut_out", 1)
+        # The copy does not take the original's place.
+        self.assertEqual(original.stop(), 0)
+        until(lambda: "n2 cannot be reached" in health(self.members[0]), 30, "the others miss the original")
+        original.launch()
+        self.wait_for_voters(3)
+        self.assertIn("another clogd runs as this member", health(twin))
+        self.assertNotIn("event=probation", original.told())
         self.assertEqual(twin.stop(), 0)
         until(lambda: health(original) == "ok\n", 30, "it is over")
         self.append(original, b"5\n")

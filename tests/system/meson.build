@@ -42,6 +42,8 @@ timeouts = {
   'own_name': 120,
   'undecided': 120,
   'copied_disk': 120,
+  'put_back': 120,
+  'hung_disk': 120,
   'exactly_once': 120,
   'moved': 120,
   'http_calls': 180,
