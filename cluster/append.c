@@ -215,6 +215,14 @@ static enum machine_answer find(const struct cluster *cluster, const struct batc
 	                    log_frame_count(batch->frame), result);
 }
 
+/* Whether it is in the log already, and its offsets are being read from there. */
+static bool awaits_recall(struct cluster *cluster, struct batch *batch)
+{
+	struct machine_result result;
+	return batch->session != 0 && batch->run_count > 1 && find(cluster, batch, &result) == MACHINE_KNOWN &&
+	       place_recall(cluster, batch, result.entry) == -EAGAIN;
+}
+
 /* Its session is not in the machine. Ended: told once what has ended it is committed, since a tail that is cut has ended
  * nothing. Opened behind this log: told once it is sure that this log is the newest. */
 static void decide_ended(struct cluster *cluster, struct batch *batch)
@@ -236,8 +244,8 @@ static bool decide_known(struct cluster *cluster, struct batch *batch)
 	case MACHINE_KNOWN:
 		/* By that entry it may be known to later leaders, too. */
 		batch->sent = true;
-		append_settle(cluster, batch, place_recall(cluster, batch, result.entry) ? 0 : -ETIMEDOUT, result.entry,
-		              result.offset);
+		append_settle(cluster, batch, place_recall(cluster, batch, result.entry) == 0 ? 0 : -ETIMEDOUT,
+		              result.entry, result.offset);
 		return true;
 	case MACHINE_ENDED:
 		forward_session_ended(cluster, batch->session);
@@ -334,7 +342,7 @@ static void gather(struct cluster *cluster, struct gathering *gathering)
 		/* Its offset may be taken by a record that is only being gathered: that one must be an entry first. */
 		if (batch->expected < next_offset && next_offset - batch->expected <= gathering->count)
 			return;
-		if (!forward_prepare(cluster, batch) || !fits(gathering, batch))
+		if (!forward_prepare(cluster, batch) || !fits(gathering, batch) || awaits_recall(cluster, batch))
 			return;
 		bool twin = overlaps(gathering, batch);
 		/* That one must be an entry first, and is found then. */
@@ -432,7 +440,8 @@ static int propose(struct cluster *cluster, struct gathering *gathering)
 int append_propose(struct cluster *cluster, struct clog_error *err)
 {
 	int rc = 0;
-	while (rc == 0 && cluster->waiting.first != NULL && cluster_ready(cluster) && !room_is_far_ahead(cluster)) {
+	while (rc == 0 && cluster->waiting.first != NULL && !clock_waits(cluster) &&
+	       cluster_ready(cluster) && !room_is_far_ahead(cluster)) {
 		struct gathering gathering;
 		gather(cluster, &gathering);
 		place_undo(cluster, &gathering.batches);

@@ -3,6 +3,8 @@
 #include "cluster/state.h"
 #include "observe/observe.h"
 
+#include <errno.h>
+
 #define DOUBT_MS 60000u /* a clock that the log has spoken against is not held against it again before */
 
 static uint64_t steady_ms(const struct cluster *cluster)
@@ -35,21 +37,17 @@ bool clock_steady(const struct cluster *cluster)
 	return cluster_now(cluster) - cluster->clock.steady_ms >= steady_ms(cluster);
 }
 
-bool clock_of_record(struct cluster *cluster, uint64_t offset, uint64_t *time_ns)
+int clock_of_record(struct cluster *cluster, uint64_t offset, uint64_t *time_ns)
 {
-	struct log_read read = {.kind = LOG_READ_STAT, .offset = offset};
-	int rc = log_read_begin(cluster->log, &read);
-	if (rc == 0) {
-		log_read_run(&read, true);
-		rc = log_read_end(cluster->log, &read);
-	}
-	*time_ns = read.record.time_ns;
-	log_read_finish(&read);
-	return rc == 0;
+	struct lookup_answer found;
+	const int rc = lookup(cluster, (struct lookup_question){.kind = LOG_READ_STAT, .number = offset}, &found);
+	*time_ns = found.record.time_ns;
+	return rc;
 }
 
 /* Whether all that bears a later time can have been appended since the last record that does not. In a log that has none
- * of these, whether it took no longer than a clock needs to be steady: it was founded by a wrong one just now. */
+ * of these, whether it took no longer than a clock needs to be steady: it was founded by a wrong one just now. False also
+ * while the search waits for the disk: then `searches` is set. */
 static bool log_allows(struct cluster *cluster, uint64_t now_ns, const struct log_tail *tail)
 {
 	uint64_t low, stream, since_ns = now_ns - steady_ms(cluster) * 1000000u, later_ns = tail->time_ns, time_ns;
@@ -57,7 +55,9 @@ static bool log_allows(struct cluster *cluster, uint64_t now_ns, const struct lo
 	uint64_t high = cluster->applied.next_offset;
 	while (low < high) {
 		uint64_t middle = low + (high - low) / 2;
-		if (!clock_of_record(cluster, middle, &time_ns))
+		const int rc = clock_of_record(cluster, middle, &time_ns);
+		cluster->clock.searches = rc == -EAGAIN;
+		if (rc != 0)
 			return false;
 		if (time_ns > now_ns) {
 			high = middle;
@@ -75,6 +75,7 @@ static bool is_followed(struct cluster *cluster, uint64_t now_ns, const struct l
 	struct clock *clock = &cluster->clock;
 	uint64_t now_ms = cluster_now(cluster);
 	clock_look(cluster);
+	clock->searches = false;
 	if (now_ns < CLOCK_SET_NS)
 		return false;
 	if (clock_steady(cluster))
@@ -83,10 +84,20 @@ static bool is_followed(struct cluster *cluster, uint64_t now_ns, const struct l
 		return false;
 	if (log_allows(cluster, now_ns, tail))
 		return true;
+	if (clock->searches)
+		return false;
 	clock->doubted_ms = now_ms;
 	observe_event(OBSERVE_WARNING, "clock_behind_log",
 	              OBSERVE_NUMBER("seconds", (tail->time_ns - now_ns) / 1000000000u));
 	return false;
+}
+
+bool clock_waits(struct cluster *cluster)
+{
+	const uint64_t now_ns = cluster->host->time_ns(cluster->host);
+	struct log_tail tail;
+	log_tail(cluster->log, &tail);
+	return tail.time_ns > now_ns + CLOCK_HOLD_NS && !is_followed(cluster, now_ns, &tail) && cluster->clock.searches;
 }
 
 uint64_t clock_stamp(struct cluster *cluster, const struct log_tail *tail)

@@ -43,6 +43,7 @@ struct clock {
 	uint64_t now_ms, time_ns; /* both clocks when they were last looked at */
 	uint64_t steady_ms;       /* since then they have gone on alike */
 	uint64_t doubted_ms;      /* when the log last spoke against the clock; 0: it has not since the last leap */
+	bool searches;            /* the last search of the log for that has met a record that is being looked up */
 	uint64_t far_ms;          /* since when it is far from the others'; 0: it is not */
 	bool far;                 /* it has been for long enough */
 	int64_t ahead_s;          /* of the others', while it is far */
@@ -56,10 +57,12 @@ struct clock {
 void clock_look(struct cluster *cluster);
 /* Whether it has been steady for as long as the time of day needs to count (CLUSTER_CLOCK_STEADY_MS). */
 bool clock_steady(const struct cluster *cluster);
-/* The time for the entry after tail. May read from the disk, when the clock is far behind. */
+/* The time for the entry after tail. While clock_waits, times stand still. */
 uint64_t clock_stamp(struct cluster *cluster, const struct log_tail *tail);
-/* The time of a record, by its entry. False when it cannot be read. Blocks. */
-bool clock_of_record(struct cluster *cluster, uint64_t offset, uint64_t *time_ns);
+/* Whether the clock is far behind, and the log is being searched to tell which of the two is right: records wait for that. */
+bool clock_waits(struct cluster *cluster);
+/* Gives the time of a record, by its entry. Returns as lookup does. */
+int clock_of_record(struct cluster *cluster, uint64_t offset, uint64_t *time_ns);
 
 /* ---- clock_others.c ---- */
 

@@ -289,7 +289,7 @@ static void tell_trimmed(struct cluster *cluster)
 	if (cluster->chore_out)
 		return;
 	int rc = entries_trimmed(cluster);
-	if (rc != 0)
+	if (rc != 0 && rc != -EAGAIN)
 		observe_event(OBSERVE_WARNING, "trim_not_told", OBSERVE_NUMBER("error", (uint64_t)-rc));
 }
 
@@ -297,6 +297,7 @@ static void tell_trimmed(struct cluster *cluster)
 static void check(struct cluster *cluster, uint64_t now_ms)
 {
 	cluster->check_at = 0;
+	lookup_expire(cluster, now_ms);
 	append_expire(cluster, now_ms);
 	request_expire(cluster, now_ms);
 	if (cluster->failure != 0)
@@ -326,6 +327,19 @@ static void check(struct cluster *cluster, uint64_t now_ms)
 		echo_repeat(cluster);
 		members_tell_spares(cluster);
 	}
+}
+
+void cluster_resume(struct cluster *cluster)
+{
+	if (cluster->failure != 0 || cluster->stopped)
+		return;
+	promise_resume(cluster);
+	for (size_t i = 0; i < cluster->peer_count; i++)
+		peer_pump(cluster, &cluster->peers[i]);
+	tell_trimmed(cluster);
+	retain_look(cluster);
+	if (cluster->reclaim.due_ms != 0)
+		reclaim_soon(cluster, 0);
 }
 
 void cluster_timeout(struct cluster *cluster)

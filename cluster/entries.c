@@ -193,6 +193,7 @@ static int cut(struct cluster *cluster, uint64_t first)
 	if (job != NULL)
 		writer_run(cluster, job);
 	cut_steps(cluster, first);
+	lookup_expire(cluster, UINT64_MAX);
 	reads_cut(cluster);
 	append_cut(cluster, first);
 	if (MUTANT(MACHINE_NOT_CUT)) {
@@ -295,6 +296,7 @@ int entries_install(void *arg)
 	cut_steps(cluster, 0);
 	cluster->step_first = cluster->step_end = 0;
 	cluster->applied = message->install.base;
+	lookup_expire(cluster, UINT64_MAX);
 	reads_cut(cluster);
 	log_keep_after(cluster->log, cluster->applied.entry);
 	force_end(cluster);
@@ -320,6 +322,22 @@ void entries_trim(struct cluster *cluster, uint64_t offset)
 		log_archive_trim(cluster->log, SERVICE_DEFAULT_LOG, first_offset, stream_begin);
 }
 
+/* Hides the records of a trim that is about to be applied. False while a lookup finds out where the first kept one begins. */
+static bool hide_trimmed(struct cluster *cluster, const struct step *step)
+{
+	const struct lookup_question question = {.kind = LOG_READ_STAT, .viewed = true, .number = step->offset};
+	struct lookup_answer first = {.position = step->after.stream_size};
+	uint64_t first_offset, stream_begin;
+	log_begin(cluster->log, &first_offset, &stream_begin);
+	if (step->offset <= first_offset || step->offset > step->after.next_offset)
+		return true;
+	const int rc = step->offset == step->after.next_offset ? 0 : lookup(cluster, question, &first);
+	/* Where the record is damaged, entries_trim goes by the index, which that read has brought into memory. */
+	if (rc == 0)
+		log_trim_at(cluster->log, step->offset, first.position, NULL);
+	return rc != -EAGAIN;
+}
+
 void entries_apply(struct cluster *cluster)
 {
 	uint64_t durable = log_durable(cluster->log);
@@ -332,7 +350,10 @@ void entries_apply(struct cluster *cluster)
 		if (cluster->steps[i].trim)
 			entries_trim(cluster, cluster->steps[i].offset);
 	while (cluster->step_first < cluster->step_end && cluster->steps[cluster->step_first].after.entry <= last) {
-		struct step *step = &cluster->steps[cluster->step_first++];
+		struct step *step = &cluster->steps[cluster->step_first];
+		if (step->trim && !hide_trimmed(cluster, step))
+			break;
+		cluster->step_first++;
 		uint64_t time_ns = step->records ? step->after.time_ns : cluster->applied.time_ns;
 		cluster->applied = step->after;
 		cluster->applied.time_ns = time_ns;
@@ -353,7 +374,7 @@ int entries_trimmed(struct cluster *cluster)
 	/* The core may learn of a commit later than this member did. */
 	if (base.entry <= core_base(cluster->core) || base.entry > core_commit(cluster->core))
 		return 0;
-	int rc = entries_machine_at(cluster, base.entry, &machine);
+	int rc = lookup_machine(cluster, base.entry, &machine);
 	if (rc == 0)
 		rc = core_trimmed(cluster->core, cluster_now(cluster), base.entry, base.term, &machine.members);
 	machine_finish(&machine);

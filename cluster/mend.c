@@ -164,15 +164,15 @@ void mend_look(struct cluster *cluster, uint64_t now_ms)
 static void give_state(struct cluster *cluster, uint64_t member, struct message answer)
 {
 	struct log_tail base;
-	uint64_t entry;
-	void *data;
+	struct lookup_answer state;
 	log_base(cluster->log, &base);
-	if (log_state(cluster->log, base.entry, &entry, &data, &answer.size) != 0)
+	/* The member asks again. */
+	if (lookup(cluster, (struct lookup_question){.kind = LOG_READ_STATE, .number = base.entry}, &state) != 0)
 		return;
 	answer.fetch.last_entry = answer.fetch.count = 0;
-	answer.data = data;
+	answer.data = state.data;
+	answer.size = state.size;
 	peer_send(cluster, member, &answer);
-	free(data);
 }
 
 static void give(struct cluster *cluster, const struct message *message)

@@ -12,7 +12,7 @@ cluster_sources = files('age.c', 'answer.c', 'append.c', 'ballot.c', 'birth.c', 
   'identity.c', 'inspect.c', 'join.c', 'link.c', 'listen.c', 'loop.c', 'machine.c', 'machine_code.c', 'members.c', 'mend.c', 'notice.c', 'open.c', 'origin.c', 'peer.c', 'presence.c', 'probation.c', 'raft.c',
   'raft_receive.c', 'raft_start.c', 'reads.c', 'receive.c', 'recover.c', 'request.c', 'restore.c', 'retain.c', 'sender.c', 'settings.c', 'shim.c', 'spans.c', 'transport.c', 'twin.c',
   'flow.c', 'piece.c', 'validate.c', 'wire.c', 'wire_reader.c', 'pace.c', 'replay.c',
-  'audit.c', 'progress.c', 'room.c', 'scrub.c', 'writer.c',
+  'audit.c', 'lookup.c', 'promise.c', 'progress.c', 'room.c', 'scrub.c', 'writer.c',
   'logs/collect.c', 'logs/command.c', 'logs/expiry.c', 'logs/place.c', 'logs/reclaim.c', 'logs/refill.c', 'logs/served.c',
   'logs/hold.c', 'logs/lease.c', 'logs/readers.c', 'logs/seek.c', 'logs/catalog.c', 'logs/catalog_code.c')
 cluster_needs = [error_dep, log_dep, service_dep, observe_dep, trace_dep, proto_dep, tls_dep, channel_dep, raft_dep, uv_dep]

@@ -156,7 +156,7 @@ int open_known_identity(struct cluster *cluster, const struct cluster_options *o
 	int rc = check_names(options, err);
 	if (rc != 0)
 		return rc;
-	rc = identity_load(&cluster->identity, cluster->host->disk, cluster->data, err);
+	rc = identity_peek(&cluster->identity, cluster->host->disk, cluster->data, err);
 	if (rc != 0)
 		return rc;
 	if (options->name != NULL && strcmp(options->name, cluster->identity.name) != 0)
@@ -168,6 +168,8 @@ int open_known_identity(struct cluster *cluster, const struct cluster_options *o
 static int open_identity(struct cluster *cluster, const struct cluster_options *options, struct clog_error *err)
 {
 	int rc = open_known_identity(cluster, options, err);
+	if (rc == 0)
+		return identity_load(&cluster->identity, cluster->host->disk, cluster->data, err);
 	if (rc != -ENOENT)
 		return rc;
 	rc = open_new_identity(cluster, options, err);
@@ -438,11 +440,12 @@ void cluster_close(struct cluster *cluster)
 		return;
 	core_destroy(cluster->core);
 	append_finish(cluster);
-	request_finish(cluster);
+	promise_finish(cluster);
 	peers_finish(cluster);
 	mend_finish(cluster);
 	reclaim_finish(cluster);
 	hold_finish(cluster);
+	lookup_finish(cluster);
 	log_read_finish(&cluster->expiry.read);
 	free(cluster->held.data);
 	log_close(cluster->log);

@@ -176,29 +176,33 @@ static uint32_t frames_wanted(const struct peer *peer)
 }
 
 /* The base as it is now, with the machine there. It may be past the one that the core knows, which learns of a commit, and
- * so of a trim, later than the log does: a new leader perhaps only once the peer has what it needs. */
-static void send_base(struct cluster *cluster, struct peer *peer)
+ * so of a trim, later than the log does: a new leader perhaps only once the peer has what it needs. Returns false while
+ * the state is looked up. */
+static bool send_base(struct cluster *cluster, struct peer *peer)
 {
 	struct message message = peer->first->message;
 	struct log_stat stat;
-	uint64_t entry;
-	void *data = NULL;
+	struct lookup_answer state;
 	log_stat(cluster->log, &stat);
 	log_base(cluster->log, &message.install.base);
 	/* Among many logs, records are hidden here because they are archived here: the peer must keep them. */
 	message.install.archived = served_by_views(cluster);
 	message.install.first_offset = message.install.archived ? message.install.base.next_offset : stat.first_offset;
 	message.install.first_stream = message.install.archived ? message.install.base.stream_size : stat.stream_begin;
-	if (message.install.base.entry >= peer->first->message.install.base.entry &&
-	    log_state(cluster->log, message.install.base.entry, &entry, &data, &message.size) == 0 &&
-	    entry == message.install.base.entry) {
-		message.data = data;
+	const struct lookup_question question = {.kind = LOG_READ_STATE, .number = message.install.base.entry};
+	const int rc = question.number >= peer->first->message.install.base.entry ? lookup(cluster, question, &state)
+	                                                                          : -ESTALE;
+	if (rc == -EAGAIN)
+		return false;
+	if (rc == 0) {
+		message.data = state.data;
+		message.size = state.size;
 		peer_send_now(cluster, peer->id, peer_address(cluster, peer->id), &message);
 	} else if (log_base_lost(cluster->log)) {
 		mend_needed(cluster, message.install.base.entry + 1);
 	}
-	free(data);
 	take_first(peer);
+	return true;
 }
 
 /* Returns false when it must be waited for. What cannot be read here is lost on the way. */
@@ -270,10 +274,8 @@ static bool send_first(struct cluster *cluster, struct peer *peer)
 	}
 	if (frames)
 		return send_frames(cluster, peer);
-	if (message->type == MESSAGE_INSTALL) {
-		send_base(cluster, peer);
-		return true;
-	}
+	if (message->type == MESSAGE_INSTALL)
+		return send_base(cluster, peer);
 	message->data = peer->first->data;
 	peer_send_now(cluster, peer->id, peer_address(cluster, peer->id), message);
 	take_first(peer);

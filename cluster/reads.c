@@ -319,7 +319,8 @@ void cluster_read_done(struct cluster *cluster, struct log_read *log_read)
 		return;
 	}
 	cluster->reads_out--;
-	if (reclaim_read_done(cluster, log_read) || expiry_read_done(cluster, log_read)) {
+	if (lookup_read_done(cluster, log_read) || reclaim_read_done(cluster, log_read) ||
+	    expiry_read_done(cluster, log_read)) {
 		cluster->host->wake_soon(cluster->host);
 		return;
 	}

@@ -4,10 +4,7 @@
 #include "cluster/state.h"
 
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
-
-#define AT_THE_END UINT64_MAX /* a promised value: where the log ends when it is told */
 
 static struct cluster *of(struct service *service)
 {
@@ -141,181 +138,7 @@ static void make_message(struct cluster *cluster, const struct service_command *
 	message->data = code;
 }
 
-/* ---- The leader ---- */
-
-void request_send_result(struct cluster *cluster, uint64_t member, const struct message_result *result,
-                         const void *data, size_t size)
-{
-	struct message message = {.type = MESSAGE_RESULT,
-	                          .term = core_term(cluster->core),
-	                          .result = *result,
-	                          .data = data,
-	                          .size = size};
-	if (result->status == 0)
-		message.result.entry_term = log_term(cluster->log, result->entry);
-	peer_send(cluster, member, &message);
-}
-
-void request_answer(struct cluster *cluster, uint64_t origin, const struct message_result *result)
-{
-	peer_keep_answer(cluster, origin, result);
-	if (origin == 0)
-		request_result(cluster, result);
-	else
-		request_send_result(cluster, origin, result, NULL, 0);
-}
-
-static void refuse(struct cluster *cluster, uint64_t origin, uint64_t number, int status)
-{
-	const struct message_result result = {.number = number, .status = status};
-	request_answer(cluster, origin, &result);
-}
-
-static void promise(struct cluster *cluster, const struct request *promised)
-{
-	struct request *request = cluster->request_count < REQUESTS_MAX ? malloc(sizeof *request) : NULL;
-	/* What is forgotten is asked again. */
-	if (request == NULL)
-		return;
-	*request = *promised;
-	request->next = cluster->requests;
-	cluster->requests = request;
-	cluster->request_count++;
-	cluster->host->wake_soon(cluster->host);
-}
-
-void request_promise(struct cluster *cluster, uint64_t origin, uint64_t number, uint64_t value, uint64_t entry)
-{
-	const struct request request = {.origin = origin, .number = number, .value = value, .entry = entry};
-	promise(cluster, &request);
-}
-
-/* Whether a change of the settings can be proposed. One that waited in a queue could undo what came after it was given
- * again: only those of this term are taken, and those are in order. */
-static int admit_setting(struct cluster *cluster, const struct message *message, const struct control *control)
-{
-	int rc = settings_fit(cluster->machine.settings, control);
-	if (rc != 0)
-		return rc;
-	if (message->term != core_term(cluster->core) || force_under_way(cluster) >= SETTINGS_MAX)
-		return -EHOSTUNREACH;
-	return room_admit_setting(cluster, (uint32_t)message->size);
-}
-
-static int take_control(struct cluster *cluster, const struct message *message, struct request *promised)
-{
-	struct control control;
-	struct log_tail tail;
-	/* A recovery is appended while the member is stopped, and never asked for. */
-	if (control_decode(message->data, message->size, &control) != 0 || control.type == CONTROL_RECOVER)
-		return -EINVAL;
-	if (command_concerns(cluster, &control))
-		return command_take(cluster, message, &control, promised);
-	log_tail(cluster->log, &tail);
-	if (control.type == CONTROL_TRIM && control.offset > tail.next_offset)
-		return -EINVAL;
-	int rc = control.type == CONTROL_SETTING ? admit_setting(cluster, message, &control) : 0;
-	if (control.type == CONTROL_SESSION)
-		rc = room_admit(cluster, CONTROL_SIZE);
-	if (rc == 0)
-		rc = entries_propose(cluster, LOG_CONTROL, message->data, message->size);
-	if (rc == 0)
-		promised->value = promised->entry = tail.entry + 1;
-	return rc;
-}
-
-/* Whether it was asked already, and is answered once its entry is applied. */
-static bool is_promised(const struct cluster *cluster, uint64_t origin, uint64_t number)
-{
-	for (const struct request *request = cluster->requests; request != NULL; request = request->next)
-		if (request->origin == origin && request->number == number)
-			return true;
-	return false;
-}
-
-/* Does what is asked, as the leader. origin: 0 for this member's own. */
-static void take(struct cluster *cluster, uint64_t origin, const struct message *message)
-{
-	uint64_t number = message->request.number;
-	struct request promised = {.origin = origin, .number = number};
-	int rc;
-	if (is_promised(cluster, origin, number))
-		return;
-	switch (message->type) {
-	case MESSAGE_END:
-		echo_ask(cluster, origin, number);
-		return;
-	case MESSAGE_CONTROL:
-		rc = take_control(cluster, message, &promised);
-		break;
-	case MESSAGE_JOIN:
-		rc = member_join(cluster, message, &promised.entry);
-		break;
-	default:
-		rc = member_change(cluster, message->request.member, message->request.change, &promised.entry);
-		break;
-	}
-	/* It leads no more, or not for long: the next leader is asked. */
-	if (rc == -EHOSTUNREACH)
-		return;
-	/* The member that it is about is not there. */
-	if (rc == -EHOSTDOWN)
-		rc = -EHOSTUNREACH;
-	if (rc == -ENOMEM || rc == -ENOTRECOVERABLE)
-		cluster_check(cluster, rc, "an entry could not be proposed");
-	else if (rc != 0)
-		refuse(cluster, origin, number, rc);
-	else
-		promise(cluster, &promised);
-}
-
-void request_receive(struct cluster *cluster, const struct message *message)
-{
-	/* A question that has crossed its answer, or whose answer was lost, gets the same one. */
-	const struct message_result *known = peer_kept_answer(cluster, message->from, message->request.number);
-	if (known != NULL)
-		request_send_result(cluster, message->from, known, NULL, 0);
-	else if (cluster_ready(cluster) && !cluster->stopping)
-		take(cluster, message->from, message);
-}
-
-/* What was promised and has come to pass is answered. */
-static void keep_promises(struct cluster *cluster)
-{
-	struct request *kept = NULL;
-	bool leads_on = cluster_leads(cluster) && !core_transferring(cluster->core);
-	for (struct request **at = &cluster->requests; *at != NULL;) {
-		struct request *request = *at;
-		/* Handing over has come to nothing, though the other one may stand for election yet. */
-		if (request->entry == UINT64_MAX && leads_on) {
-			request->entry = 0;
-			request->status = -ETIMEDOUT;
-		}
-		if (request->entry > cluster->applied.entry) {
-			at = &request->next;
-			continue;
-		}
-		*at = request->next;
-		request->next = kept;
-		kept = request;
-	}
-	while (kept != NULL) {
-		struct request *request = kept;
-		struct service_log log;
-		kept = request->next;
-		served_log(cluster, SERVICE_DEFAULT_LOG, &log);
-		const struct message_result result = {
-			.number = request->number,
-			.status = request->status,
-			.value = request->value == AT_THE_END ? log.next_offset : request->value,
-			.entry = request->value == AT_THE_END ? cluster->applied.entry : request->entry};
-		cluster->request_count--;
-		request_answer(cluster, request->origin, &result);
-		free(request);
-	}
-}
-
-/* ---- Both ---- */
+/* ---- Asking ---- */
 
 /* The member's own session is opened under the number that its wish has. */
 void request_session(struct cluster *cluster)
@@ -341,7 +164,7 @@ static void open_session(struct cluster *cluster)
 	                                .data = code,
 	                                .size = sizeof code};
 	if (cluster_leads(cluster))
-		take(cluster, 0, &message);
+		promise_take(cluster, 0, &message);
 	else
 		peer_send(cluster, cluster->leader, &message);
 }
@@ -399,7 +222,7 @@ static void send_commands(struct cluster *cluster)
 			peer_send(cluster, cluster->leader, &message);
 			continue;
 		}
-		take(cluster, 0, &message);
+		promise_take(cluster, 0, &message);
 		/* It may have been answered, and its neighbours with it: the rest is for the next turn. */
 		cluster->host->wake_soon(cluster->host);
 		return;
@@ -408,7 +231,7 @@ static void send_commands(struct cluster *cluster)
 
 void request_advance(struct cluster *cluster)
 {
-	keep_promises(cluster);
+	promise_keep(cluster);
 	answer_applied(cluster);
 	hold_advance(cluster);
 	open_session(cluster);
@@ -427,27 +250,10 @@ void request_repeat(struct cluster *cluster, uint64_t now_ms)
 	}
 }
 
-/* Handing leadership over has come about when the leader leads no more. */
-static void keep_transfers(struct cluster *cluster)
-{
-	for (struct request *request = cluster->requests; request != NULL; request = request->next)
-		if (request->entry == UINT64_MAX)
-			request->entry = 0;
-	keep_promises(cluster);
-}
-
 void request_leader_changed(struct cluster *cluster, bool led)
 {
-	if (led) {
-		keep_transfers(cluster);
-		while (cluster->requests != NULL) {
-			struct request *request = cluster->requests;
-			cluster->requests = request->next;
-			cluster->request_count--;
-			free(request);
-		}
-		echo_forget(cluster);
-	}
+	if (led)
+		promise_resign(cluster);
 	request_repeat(cluster, UINT64_MAX);
 }
 
@@ -466,28 +272,11 @@ void request_expire(struct cluster *cluster, uint64_t now_ms)
 	}
 }
 
-static void free_requests(struct request **list)
-{
-	while (*list != NULL) {
-		struct request *request = *list;
-		*list = request->next;
-		free(request);
-	}
-}
-
 void request_fail(struct cluster *cluster, int status)
 {
 	while (cluster->commands != NULL)
 		answer_command(cluster, &cluster->commands, status, 0);
-	free_requests(&cluster->requests);
-	cluster->request_count = 0;
-}
-
-void request_finish(struct cluster *cluster)
-{
-	free_requests(&cluster->requests);
-	free_requests(&cluster->echo.asking);
-	free_requests(&cluster->echo.next);
+	promise_finish(cluster);
 }
 
 bool request_idle(const struct cluster *cluster)

@@ -44,8 +44,9 @@ enum verdict retain_judge(uint64_t limit_ns, uint64_t time_ns, uint64_t now_ns)
 static enum verdict judge_record(struct cluster *cluster, uint64_t offset, uint64_t now_ns)
 {
 	uint64_t time_ns;
-	return clock_of_record(cluster, offset, &time_ns) ? retain_judge(cluster->machine.retain_ns, time_ns, now_ns)
-	                                                  : WRONG;
+	const int rc = clock_of_record(cluster, offset, &time_ns);
+	cluster->retain.reads = cluster->retain.reads || rc == -EAGAIN;
+	return rc == 0 ? retain_judge(cluster->machine.retain_ns, time_ns, now_ns) : WRONG;
 }
 
 /* The offset below which records are past the limit by their times, in the oldest segment and from before the start. What
@@ -104,7 +105,10 @@ static uint64_t past_before_start(struct cluster *cluster, uint64_t step_ms)
 		return 0;
 	if (!retain_trusts_clock(cluster))
 		return 0;
+	cluster->retain.reads = false;
 	uint64_t past = past_times(cluster, first_offset);
+	if (cluster->retain.reads)
+		return 0;
 	/* Segments that are past go one after the other. */
 	if (past == 0)
 		cluster->retain.look_ms = now_ms + step_ms;

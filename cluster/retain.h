@@ -23,6 +23,7 @@ struct retain {
 	uint64_t look_ms;      /* when those from before the start are looked at again */
 	uint64_t start_offset; /* the first record of which this member has seen how old it is */
 	bool waits;            /* it was told that those from before wait */
+	bool reads; /* the last search has met a record that is being looked up */
 };
 
 /* Whether there is a limit to what is kept. */

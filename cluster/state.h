@@ -29,6 +29,7 @@
 #include "cluster/logs/lease.h"
 #include "cluster/logs/logs.h"
 #include "cluster/logs/reclaim.h"
+#include "cluster/lookup.h"
 #include "cluster/machine.h"
 #include "cluster/mend.h"
 #include "cluster/message.h"
@@ -176,6 +177,7 @@ struct cluster {
 	struct service_command *commands; /* of this member's users */
 	uint32_t command_count;
 	struct request *requests; /* taken as leader */
+	struct parked *parked;    /* and those that wait for a lookup */
 	uint32_t request_count;
 	uint64_t number; /* of the last request */
 	struct echo echo;
@@ -198,6 +200,7 @@ struct cluster {
 	bool chore_out;
 	struct writer writer;
 	struct progress progress;
+	struct lookups lookups;
 	struct chores chores;
 	uint64_t woken_at; /* what the host was last asked for, 0 for nothing */
 	uint64_t idle_at;  /* when the durable mark is due, 0 when it is not */
@@ -228,6 +231,8 @@ uint64_t cluster_now(const struct cluster *cluster);
 /* Looks at what the core has become, applies what can be, and gives the disk and the peers what there is for them.
  * After each call of the core. */
 void cluster_advance(struct cluster *cluster);
+/* A lookup is back: all that may have waited for one asks again. */
+void cluster_resume(struct cluster *cluster);
 /* Whether a job is at work on the log: then it cannot be cut. */
 bool cluster_log_busy(const struct cluster *cluster);
 /* Makes the core of what the disk holds. */
@@ -271,7 +276,7 @@ int entries_load_machine(struct cluster *cluster, uint64_t entry, struct clog_er
 
 /* ---- entries.c ---- */
 
-/* Trims the only log, as far as it is applied. */
+/* Trims the only log, as far as it is applied. May block. */
 void entries_trim(struct cluster *cluster, uint64_t offset);
 /* Finds out what is committed as far as the log itself tells. Blocks. */
 int entries_load_steps(struct cluster *cluster, struct clog_error *err);
@@ -339,8 +344,19 @@ void request_expire(struct cluster *cluster, uint64_t now_ms);
 /* Ends all commands. */
 void request_fail(struct cluster *cluster, int status);
 bool request_idle(const struct cluster *cluster);
-/* Frees what other members wait for. */
-void request_finish(struct cluster *cluster);
+
+/* ---- promise.c ---- */
+
+/* As leader: does what a member asks; origin 0 is this one. */
+void promise_take(struct cluster *cluster, uint64_t origin, const struct message *message);
+/* Answers what was promised and is applied. */
+void promise_keep(struct cluster *cluster);
+/* Takes again what has waited for a lookup. */
+void promise_resume(struct cluster *cluster);
+/* It leads no more: the next leader is asked. */
+void promise_resign(struct cluster *cluster);
+/* Forgets what other members wait for. */
+void promise_finish(struct cluster *cluster);
 
 /* ---- echo.c ---- */
 

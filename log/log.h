@@ -214,8 +214,11 @@ int log_sync(struct log *log, struct clog_error *err);
  * may be out: -EBUSY. -EINVAL below what was trimmed, -EBADMSG when the entry before it is damaged. */
 int log_truncate_begin(struct log *log, uint64_t entry, struct log_job **job, struct clog_error *err);
 /* Trims the head: records below the offset are gone at once; the segments that hold nothing else are deleted by chores,
- * the last one kept. Going back is asking for nothing. -EINVAL past what is durable. */
+ * the last one kept. Going back is asking for nothing. -EINVAL past what is durable. May block, unless the offset is the end of a
+ * segment. */
 int log_trim(struct log *log, uint64_t offset, struct clog_error *err);
+/* The same without reading: the caller knows where that record begins in the joined stream. */
+int log_trim_at(struct log *log, uint64_t offset, uint64_t stream, struct clog_error *err);
 /* Entries after this one may yet be cut: no segment that has some is deleted, though all its records are trimmed. Of a log
  * that is never told, all entries are final. */
 void log_keep_after(struct log *log, uint64_t entry);
@@ -335,6 +338,7 @@ enum log_read_kind {
 	LOG_READ_STREAM, /* bytes of the joined stream */
 	LOG_READ_RANGE,  /* records from an offset on, for log_read_next */
 	LOG_READ_FRAMES, /* whole frames from an entry on, as bytes, for log_frame_parse */
+	LOG_READ_STATE,  /* the user's state at an entry: the base, or the end of a sealed segment. It always has to wait */
 	LOG_READ_LOCATE, /* as STAT, of the record that has the byte at a position; viewed reads only */
 };
 
@@ -347,7 +351,7 @@ struct log_read {
 	enum log_read_kind kind;
 	uint64_t offset;   /* asked: the record (STAT, RECORD), or the first one (RANGE) */
 	uint64_t position; /* asked: the first byte in the joined stream (STREAM) */
-	uint64_t entry;    /* asked: the first one (FRAMES) */
+	uint64_t entry;    /* asked: the first one (FRAMES), or that of the state */
 	uint32_t size;     /* asked: bytes at most, up to LOG_READ_SIZE_MAX; of RANGE and FRAMES at least one comes */
 	/* Asked: offsets and positions are those of one log (views.h), whose records are looked for in the archive and in all
 	 * segments, trimmed or not: -ENOENT where none has them. attributes: a RANGE brings them along. */
@@ -373,6 +377,8 @@ struct log_read {
 	uint32_t scattered; /* extents that a map would have gathered */
 	bool lazy;          /* it may do without loading the index */
 	int index_handle;   /* of its file, or -1 */
+	uint64_t state_index; /* STATE: the first entry of the segment whose index has it; */
+	uint32_t state_chain; /* and the checksum of the entry's header */
 	uint32_t lazy_cost; /* of that, in system calls */
 	bool header_known; /* record has what is in the frame's header */
 	struct log_segment *segment;

@@ -157,6 +157,8 @@ int log_read_begin(struct log *log, struct log_read *read)
 	read->status = 0;
 	read->data = NULL;
 	read->data_size = 0;
+	if (read->kind == LOG_READ_STATE)
+		return read_state_begin(log, read);
 	if (read->viewed)
 		return begin_viewed(log, read);
 	int rc = check_range(log, read);
@@ -298,6 +300,8 @@ static void map_if_due(struct log *log, struct log_segment *segment, uint32_t sc
 int log_read_end(struct log *log, struct log_read *read)
 {
 	struct log_segment *segment = read->segment;
+	if (read->kind == LOG_READ_STATE)
+		return read->status;
 	if (read->pack != NULL) {
 		archive_read_end(log, read);
 		return read->status;

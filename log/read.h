@@ -25,5 +25,8 @@ static inline size_t read_range_size(uint32_t size)
 {
 	return sizeof(struct log_record) + (((size_t)size + 7) & ~(size_t)7);
 }
+/* The two halves of a LOG_READ_STATE (states.c). It pins nothing: a file that has gone is -ENOENT. */
+int read_state_begin(const struct log *log, struct log_read *read);
+int read_state_run(struct log_read *read, bool wait);
 
 #endif

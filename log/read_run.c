@@ -376,7 +376,9 @@ static int run_plain(struct log_read *read, bool wait)
 void log_read_run(struct log_read *read, bool wait)
 {
 	read->data_size = 0;
-	int rc = read->viewed ? run_viewed(read, wait) : run_plain(read, wait);
+	int rc = read->kind == LOG_READ_STATE ? read_state_run(read, wait)
+	         : read->viewed               ? run_viewed(read, wait)
+	                                      : run_plain(read, wait);
 	/* A store that ends before what is durable in it is as damaged as one whose bytes changed. */
 	read->status = rc == -ENODATA ? -EBADMSG : rc;
 	if (rc != 0) {

@@ -89,6 +89,45 @@ int log_state(struct log *log, uint64_t entry, uint64_t *state_entry, void **dat
 	return 0;
 }
 
+int read_state_begin(const struct log *log, struct log_read *read)
+{
+	const struct log_segment *segment = log_segment_of(log, read->entry);
+	struct log_tail base;
+	log_base(log, &base);
+	if (segment == NULL ? read->entry != base.entry : !segment->sealed || segment->end.entry != read->entry)
+		return -ENOENT;
+	read->state_index = segment == NULL ? log->stale_index : segment->base.entry + 1;
+	read->state_chain = segment == NULL ? base.chain : segment->end.chain;
+	return 0;
+}
+
+static int load_asked(struct index_footer *footer, const struct log_read *read, uint64_t name, const char *suffix)
+{
+	char path[PATH_MAX];
+	segment_path(path, read->folder, name, suffix);
+	const int rc = load(footer, read->disk, path, NULL);
+	if (rc != 0 || (footer->end.entry == read->entry && footer->end.chain == read->state_chain))
+		return rc;
+	index_footer_finish(footer);
+	return -ENOENT;
+}
+
+int read_state_run(struct log_read *read, bool wait)
+{
+	struct index_footer footer;
+	void *data;
+	if (!wait)
+		return -EAGAIN;
+	const int rc = load_asked(&footer, read, read->state_index, LOG_SUFFIX_INDEX);
+	if (rc != 0 && ((rc != -ENOENT && rc != -EIO) || load_asked(&footer, read, read->entry, SUFFIX_STATE) != 0))
+		return rc;
+	free(read->out);
+	give(&footer, &data, &read->out_size);
+	read->data = read->out = data;
+	read->data_size = (uint32_t)read->out_size;
+	return 0;
+}
+
 /* Whether the chain of the log's headers passes through that end. */
 static bool is_in_log(struct log *log, const struct log_tail *end)
 {

@@ -36,7 +36,14 @@ static int stream_of_offset(struct log *log, uint64_t offset, uint64_t *stream)
 	return rc;
 }
 
+#define STREAM_UNKNOWN UINT64_MAX
+
 int log_trim(struct log *log, uint64_t offset, struct clog_error *err)
+{
+	return log_trim_at(log, offset, STREAM_UNKNOWN, err);
+}
+
+int log_trim_at(struct log *log, uint64_t offset, uint64_t stream, struct clog_error *err)
 {
 	struct log_stat stat;
 	log_stat(log, &stat);
@@ -47,8 +54,7 @@ int log_trim(struct log *log, uint64_t offset, struct clog_error *err)
 		                      (unsigned long long)offset, (unsigned long long)log->durable.next_offset);
 	if (offset <= stat.first_offset)
 		return 0;
-	uint64_t stream;
-	int rc = stream_of_offset(log, offset, &stream);
+	int rc = stream == STREAM_UNKNOWN ? stream_of_offset(log, offset, &stream) : 0;
 	if (rc != 0)
 		return clog_error_set(err, rc, "%s: cannot be trimmed to %llu: %s", log->path,
 		                      (unsigned long long)offset, strerror(-rc));

@@ -93,23 +93,18 @@ int command_propose(struct cluster *cluster, const struct control *control)
 	return entries_propose(cluster, LOG_CONTROL, code, control_encode(control, code));
 }
 
-static int look_up(struct cluster *cluster, struct log_read *read)
+/* 0, -EIO, or -EINPROGRESS while the answer is read. */
+static int look_up(struct cluster *cluster, enum log_read_kind kind, uint32_t log, uint64_t number,
+                   struct lookup_answer *found)
 {
-	int rc = log_read_begin(cluster->log, read);
-	if (rc == 0) {
-		log_read_run(read, true);
-		rc = log_read_end(cluster->log, read);
-	}
-	log_read_finish(read);
-	if (rc != 0)
-		reads_failed(cluster, read, rc);
-	return rc == 0 ? 0 : -EIO;
+	const int rc = lookup(cluster, (struct lookup_question){kind, true, log, number}, found);
+	return rc == 0 ? 0 : rc == -EAGAIN ? -EINPROGRESS : -EIO;
 }
 
-/* Finds where the record at the control's offset begins in its stream, so that no other member has to. May block. */
+/* Finds where the record at the control's offset begins in its stream, so that no other member has to. */
 static int find_position(struct cluster *cluster, struct control *control, const struct service_log *log)
 {
-	struct log_read read = {.kind = LOG_READ_STAT, .viewed = true, .log = control->log, .offset = control->offset};
+	struct lookup_answer found;
 	struct service_log served;
 	if (control->offset == log->first_offset || control->offset == log->next_offset) {
 		control->position = control->offset == log->first_offset ? log->stream_begin : log->stream_end;
@@ -121,8 +116,8 @@ static int find_position(struct cluster *cluster, struct control *control, const
 	control->position = served.stream_end;
 	if (control->offset == served.next_offset)
 		return 0;
-	const int rc = look_up(cluster, &read);
-	control->position = read.record_stream;
+	const int rc = look_up(cluster, LOG_READ_STAT, control->log, control->offset, &found);
+	control->position = found.position;
 	return rc;
 }
 
@@ -133,14 +128,15 @@ static int round_to_part(struct cluster *cluster, struct control *control, const
 	served_log(cluster, log->id, &served);
 	uint64_t border = (control->position + SERVICE_RECORD_SIZE_MAX) / SERVICE_PART_SIZE * SERVICE_PART_SIZE;
 	for (; border > log->stream_begin; border -= SERVICE_PART_SIZE) {
-		struct log_read read = {.kind = LOG_READ_LOCATE, .viewed = true, .log = log->id, .position = border};
+		struct lookup_answer found;
 		if (border >= served.stream_end)
 			continue;
-		if (look_up(cluster, &read) != 0)
-			return -EIO;
-		if (read.record.offset <= control->offset) {
-			control->offset = read.record.offset;
-			control->position = read.record_stream;
+		const int rc = look_up(cluster, LOG_READ_LOCATE, log->id, border, &found);
+		if (rc != 0)
+			return rc;
+		if (found.record.offset <= control->offset) {
+			control->offset = found.record.offset;
+			control->position = found.position;
 			return 0;
 		}
 	}
@@ -313,7 +309,7 @@ int command_take(struct cluster *cluster, const struct message *message, struct 
 	if (message->term != core_term(cluster->core))
 		return -EHOSTUNREACH;
 	const int rc = cluster->machine.logs.lost ? -EUCLEAN : decide(cluster, control, &promise->value);
-	if (rc == -EHOSTUNREACH || rc == -ENOMEM || rc == -ENOTRECOVERABLE ||
+	if (rc == -EHOSTUNREACH || rc == -EINPROGRESS || rc == -ENOMEM || rc == -ENOTRECOVERABLE ||
 	    (rc == -ENOSPC && control->type != CONTROL_PLACES))
 		return rc;
 	promise->status = rc;

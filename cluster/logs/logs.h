@@ -57,8 +57,8 @@ bool place_is_plain(const struct batch *batch);
 /* Gives the runs their offsets, and moves the ends of the machine's logs; and moves these back. */
 void place_batch(struct cluster *cluster, struct batch *batch);
 void place_undo(struct cluster *cluster, const struct batch_list *batches);
-/* Finds the offsets that a batch got in an entry. False when that cannot be read any more. May block. */
-bool place_recall(struct cluster *cluster, struct batch *batch, uint64_t entry);
+/* Finds the offsets that a batch got in an entry. Returns as lookup does; -ENOENT if the entry lacks them. */
+int place_recall(struct cluster *cluster, struct batch *batch, uint64_t entry);
 /* Answers another member's batch, with its offsets. */
 void place_answer(struct cluster *cluster, const struct batch *batch, int status);
 /* Takes them from that answer. False when they are not in it. */

@@ -100,16 +100,22 @@ static bool recall_from(const struct log_frame *frame, struct batch *batch)
 }
 
 /* The machine remembers only the first run's offset. */
-bool place_recall(struct cluster *cluster, struct batch *batch, uint64_t entry)
+int place_recall(struct cluster *cluster, struct batch *batch, uint64_t entry)
 {
-	struct log_frame *frame;
+	struct log_frame *frame = log_pending_frame(cluster->log, entry);
+	struct lookup_answer stored;
+	size_t used;
 	if (batch->run_count == 1 || MUTANT(RUNS_NOT_RECALLED))
-		return true;
-	if (log_read_frame(cluster->log, entry, &frame, NULL) != 0)
-		return false;
-	const bool found = recall_from(frame, batch);
+		return 0;
+	if (frame != NULL)
+		return recall_from(frame, batch) ? 0 : -ENOENT;
+	int rc = lookup(cluster, (struct lookup_question){.kind = LOG_READ_FRAMES, .number = entry}, &stored);
+	if (rc == 0)
+		rc = log_frame_parse(&frame, stored.data, stored.size, &used);
+	if (rc == 0 && !recall_from(frame, batch))
+		rc = -ENOENT;
 	log_frame_unref(frame);
-	return found;
+	return rc;
 }
 
 void place_answer(struct cluster *cluster, const struct batch *batch, int status)

@@ -102,14 +102,18 @@ bool reclaim_read_done(struct cluster *cluster, const struct log_read *read)
 
 /* ---- The first segment ---- */
 
-/* Makes the spans of the state at an end, unless they are made. Blocks. */
+/* Makes the spans of the state at an end, unless they are made. False also while the state is looked up. */
 static bool load_spans(struct cluster *cluster, struct spans *spans, const struct log_tail *end,
                        const struct spans *before)
 {
 	struct machine machine;
 	if (spans->entry == end->entry)
 		return true;
-	int rc = entries_machine_at(cluster, end->entry, &machine);
+	int rc = lookup_machine(cluster, end->entry, &machine);
+	if (rc == -EAGAIN) {
+		reclaim_soon(cluster, CHECK_MS);
+		return false;
+	}
 	cluster->reclaim.vain = 0;
 	/* The segment may have gone without some of its records. */
 	cluster->refill.doubt = cluster->refill.doubt || before == NULL;
@@ -261,7 +265,8 @@ static void prepare_install(struct cluster *cluster, const struct log_tail *base
 	if (!catalog_active(&cluster->refill.floors))
 		refill_ask(cluster, &none);
 	else if (log_archive_provisional(cluster->log) != 0 || cluster->refill.number != 0 ||
-	         !load_spans(cluster, &cluster->reclaim.base, base, NULL) || !reclaim_head(cluster, base))
+	         ((!load_spans(cluster, &cluster->reclaim.base, base, NULL) || !reclaim_head(cluster, base)) &&
+	          !cluster->lookups.out))
 		refill_ask(cluster, &cluster->refill.wanted);
 }
 

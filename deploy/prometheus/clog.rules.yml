@@ -117,8 +117,8 @@ groups:
 
       - alert: ClogDamage
         expr: >-
-          increase(clog_events_total{event=~"corrupt_read|entry_damaged|log_damaged"}[1h]) > 0
-          or (clog_events_total{event=~"corrupt_read|entry_damaged|log_damaged"} > 0
+          increase(clog_events_total{event=~"corrupt_read|entry_damaged|log_damaged|file_damaged|file_repaired"}[1h]) > 0
+          or (clog_events_total{event=~"corrupt_read|entry_damaged|log_damaged|file_damaged|file_repaired"} > 0
           unless clog_events_total offset 1h > 0)
         labels: {severity: warning}
         annotations:
@@ -135,7 +135,15 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot repair its damage"
           description: "No other member has given it the data. The damaged records answer with an I/O error there."
-          manual: docs/operating.md#failed-disk
+          manual: docs/damage.md
+
+      - alert: ClogScrubLate
+        expr: time() - clog_scrub_timestamp_seconds > 7 * 86400 and time() - clog_start_time_seconds > 7 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has not checked all its files for a week"
+          description: "The scrub cannot read some of them, or the data is too large for its pace. Damage may go unnoticed."
+          manual: docs/damage.md
 
       - alert: ClogStalled
         expr: clog_health{state="stalled"} == 1

@@ -281,6 +281,18 @@ tests:
           - {labels: '{alertname="ClogDamaged", instance="n2"}', value: 1}
           - {labels: '{alertname="ClogCatchingUp", instance="n3"}', value: 1}
 
+  - name: the scrub has not finished for a week
+    interval: 1m
+    input_series:
+      - {series: 'clog_scrub_timestamp_seconds{cluster="c", instance="n1"}', values: -604700x5}
+      - {series: 'clog_start_time_seconds{cluster="c", instance="n1"}', values: -900000x5}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 1m, exp_samples: []}
+      - expr: ALERTS
+        eval_time: 3m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="ClogScrubLate", alertstate="firing", cluster="c", instance="n1", severity="warning"}', value: 1}
+
   - name: nobody reads a member's events
     interval: 10s
     input_series:

@@ -45,7 +45,7 @@ static void found(void)
 	disk->stamps = given_stamps;
 	for (size_t i = 0; i < FILES; i++)
 		files[i] = (struct log_stamps){START_NS, START_NS, START_NS};
-	assert_int_equal(vote_peek(&vote, disk, data), 0);
+	assert_int_equal(vote_peek(&vote, disk, data, NULL), 0);
 	generation = vote.cell.generation;
 	note();
 }

@@ -59,6 +59,7 @@ static void counters_begin_at_zero_and_add_up(void **state)
 		[OBSERVE_READ_BYTES] = "clog_read_bytes_total",
 		[OBSERVE_ARCHIVED_BYTES] = "clog_archived_bytes_total",
 		[OBSERVE_CORRUPT_READS] = "clog_corrupt_reads_total",
+		[OBSERVE_SCRUBBED_BYTES] = "clog_scrubbed_bytes_total",
 		[OBSERVE_ROUNDS] = "clog_rounds_total",
 		[OBSERVE_FUSE_REQUESTS] = "clog_fuse_requests_total",
 		[OBSERVE_ELECTIONS] = "clog_elections_total",

@@ -15,9 +15,9 @@
 
 /* The functions below which the event loop still waits for the disk. They must have external linkage. */
 static const char *const callers[] = {
-	"open_founded", "entries_machine_at", "entries_load_machine", "validate_frames", "clock_of_record",
-	"command_trim", "entries_replay",     "log_truncate_begin",   "place_recall",    "peer_pump",
-	"mend_receive", "entries_trim",       "command_take",
+	"open_founded",                                                /* the end of a start with --bootstrap */
+	"validate_frames",    "log_truncate_begin", "entries_load_machine", /* a follower cuts its log */
+	"entries_machine_at", "entries_replay",     "log_set_state", "entries_trim", /* damage is repaired, or passed over */
 };
 #define CALLER_COUNT (sizeof callers / sizeof callers[0])
 static_assert(CALLER_COUNT <= WAITS_CALLERS_MAX, "each has a count");

@@ -72,6 +72,7 @@ class CopiedDisk(ClusterTest):
         original = self.members[1]
         self.append(original, b"0\n")
         twin = self.new_member("n2", "--peer", self.address(4))
+        until(lambda: os.path.exists(original.data + "/log/prepared.store"), 30, "no file is being renamed")
         copy(original.data, twin.data)
         twin.launch()
         for i in range(1, 4):
@@ -87,7 +88,7 @@ class CopiedDisk(ClusterTest):
         self.assertEqual(original.stop(), 0)
         until(lambda: "n2 cannot be reached" in health(self.members[0]), 30, "the others miss the original")
         original.launch()
-        self.wait_for_voters(3)
+        until(lambda: health(original) == "ok\n", 30, "the original is back")
         self.assertIn("another clogd runs as this member", health(twin))
         self.assertNotIn("event=probation", original.told())
         self.assertEqual(twin.stop(), 0)

@@ -239,6 +239,7 @@ class Continuing(ReaderTest):
             for file in (plain, append, self.follow()):
                 self.assertEqual(file.read(1), b"1")
                 for fault, byte in (("error=EIO:signal=KILL", b"2"), ("signal=STOP", b"3")):
+                    os.statvfs(self.member.mount)  # no answer to an earlier request is left to set the fault off
                     tracer = self.spawn(["strace", "-p", str(self.member.process.pid), "-o", "/dev/null",
                                          "-e", f"inject=writev:{fault}"], stderr=subprocess.PIPE)
                     tracer.stderr.readline()

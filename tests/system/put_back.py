@@ -9,7 +9,7 @@ from wait import until
 COPIES = {
     "cp -a": "cp -a old/. data/",
     "cp -r": "cp -r old/. data/",
-    "busybox cp": "busybox cp -a old/. data/",
+    "busybox cp": "busybox cp -a old/. data/ || :",  # it cannot replace the link
     "tar": "tar -C old -c . | tar -C data -x",
     "rsync": "rsync -a --delete old/ data/",
     "rsync in place": "rsync -a --inplace old/ data/",
@@ -49,6 +49,7 @@ class PutBack(MemberTest):
                 self.member.start()
                 self.append()
                 # Taken while it runs, so that the vote is the same; and a while ago.
+                until(lambda: os.path.exists(self.member.data + "/log/prepared.store"), what="no file is renamed")
                 self.in_folder("cp -a data old && touch -d '1 minute ago' old/log/0*.store")
                 self.append()
                 self.member.kill()

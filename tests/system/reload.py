@@ -170,6 +170,13 @@ class Reload(member.MemberTest):
             self.assert_told(self.member, "event=started", count)
             self.assert_log([b"first\n"])
 
+    def test_a_check_writes_nothing_beside_the_running_member(self):
+        cells = [f"{self.member.data}/{name}" for name in ("identity", "vote", "birth", "stamps")]
+        for path in cells:
+            os.utime(path, (1, 1))
+        self.assertEqual(self.member.check(), (0, ""))
+        self.assertEqual([os.stat(path).st_mtime for path in cells], [1] * len(cells))
+
     def test_reloads_may_follow_each_other_at_once(self):
         self.assertEqual([self.member.reload() for _ in range(5)], [(0, "")] * 5)
         self.assert_told(self.member, "event=started", 6)

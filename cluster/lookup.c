@@ -1,0 +1,115 @@
+#include "cluster/state.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+static const struct lookup_kept *find(const struct cluster *cluster, const struct lookup_question *question)
+{
+	const uint64_t now_ms = cluster_now(cluster);
+	for (size_t i = 0; i < LOOKUP_ANSWERS_MAX; i++) {
+		const struct lookup_kept *kept = &cluster->lookups.kept[i];
+		const struct lookup_question *other = &kept->question;
+		if (now_ms < kept->until_ms && other->number == question->number && other->kind == question->kind &&
+		    other->viewed == question->viewed && other->log == question->log)
+			return kept;
+	}
+	return NULL;
+}
+
+/* Keeps the answer of the read, which has ended with that status. */
+static const struct lookup_kept *keep(struct cluster *cluster, struct log_read *read,
+                                      const struct lookup_question *question, int status)
+{
+	struct lookups *lookups = &cluster->lookups;
+	struct lookup_kept *kept = &lookups->kept[lookups->turn++ % LOOKUP_ANSWERS_MAX];
+	const bool of_record = read->kind == LOG_READ_STAT || read->kind == LOG_READ_LOCATE;
+	const size_t size = status == 0 && !of_record ? read->data_size : 0;
+	free(kept->answer.data);
+	*kept = (struct lookup_kept){.question = *question,
+	                             .answer = {read->record, read->record_stream, size > 0 ? malloc(size) : NULL, size},
+	                             .status = status,
+	                             .until_ms = of_record ? UINT64_MAX : cluster_now(cluster) + LOOKUP_BYTES_MS};
+	if (kept->answer.data != NULL)
+		memcpy(kept->answer.data, read->data, size);
+	else if (size > 0)
+		kept->status = -ENOMEM;
+	if (kept->status != 0)
+		kept->until_ms = cluster_now(cluster) + LOOKUP_ERROR_MS;
+	if (status != 0 && of_record)
+		reads_failed(cluster, read, status);
+	log_read_finish(read);
+	return kept;
+}
+
+/* NULL when the answer has to be waited for. */
+static const struct lookup_kept *ask(struct cluster *cluster, const struct lookup_question *question)
+{
+	struct lookups *lookups = &cluster->lookups;
+	struct log_read *read = &lookups->read;
+	if (lookups->out || cluster->stopped)
+		return NULL;
+	*read = (struct log_read){.kind = question->kind,
+	                          .viewed = question->viewed,
+	                          .log = question->log,
+	                          .offset = question->number,
+	                          .position = question->number,
+	                          .entry = question->number,
+	                          .size = 1};
+	lookups->asked = *question;
+	lookups->outdated = false;
+	const int rc = log_read_begin(cluster->log, read);
+	lookups->out = rc == 0 && !reads_run(cluster, read);
+	return lookups->out ? NULL : keep(cluster, read, question, rc == 0 ? log_read_end(cluster->log, read) : rc);
+}
+
+int lookup(struct cluster *cluster, struct lookup_question question, struct lookup_answer *answer)
+{
+	const struct lookup_kept *kept = find(cluster, &question);
+	if (kept == NULL)
+		kept = ask(cluster, &question);
+	*answer = kept != NULL ? kept->answer : (struct lookup_answer){0};
+	return kept != NULL ? kept->status : -EAGAIN;
+}
+
+int lookup_machine(struct cluster *cluster, uint64_t entry, struct machine *machine)
+{
+	struct lookup_answer state;
+	machine_init(machine);
+	const int rc = lookup(cluster, (struct lookup_question){.kind = LOG_READ_STATE, .number = entry}, &state);
+	return rc == 0 ? machine_decode(machine, state.data, state.size) : rc;
+}
+
+bool lookup_read_done(struct cluster *cluster, const struct log_read *read)
+{
+	struct lookups *lookups = &cluster->lookups;
+	if (read != &lookups->read)
+		return false;
+	lookups->out = false;
+	const int status = log_read_end(cluster->log, &lookups->read);
+	/* A record whose segment has gone meanwhile may be in the archive. */
+	if (lookups->outdated || status == -ESTALE)
+		log_read_finish(&lookups->read);
+	else
+		keep(cluster, &lookups->read, &lookups->asked, status);
+	cluster_resume(cluster);
+	return true;
+}
+
+void lookup_expire(struct cluster *cluster, uint64_t now_ms)
+{
+	struct lookups *lookups = &cluster->lookups;
+	lookups->outdated = lookups->outdated || now_ms == UINT64_MAX;
+	for (size_t i = 0; i < LOOKUP_ANSWERS_MAX; i++) {
+		struct lookup_kept *kept = &lookups->kept[i];
+		if (kept->until_ms == 0 || now_ms < kept->until_ms)
+			continue;
+		free(kept->answer.data);
+		*kept = (struct lookup_kept){0};
+	}
+}
+
+void lookup_finish(struct cluster *cluster)
+{
+	lookup_expire(cluster, UINT64_MAX);
+}

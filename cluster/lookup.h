@@ -1,0 +1,55 @@
+/* Small reads that the member's decisions need, without waiting for the disk on the event loop.
+ *
+ * A lookup answers at once from the page cache if it can. Otherwise it returns -EAGAIN, and the read goes to another thread, one
+ * at a time. When that is back, the callers ask again (cluster_resume), and the answer is there. So a
+ * caller needs no state of its own: even a search by bisection just begins again, and gets one step further. */
+#ifndef CLOG_CLUSTER_LOOKUP_H
+#define CLOG_CLUSTER_LOOKUP_H
+
+#include "log/log.h"
+
+struct cluster;
+struct machine;
+
+#define LOOKUP_ANSWERS_MAX 256u /* that are kept; the oldest goes */
+#define LOOKUP_BYTES_MS 5000u   /* for which an answer with bytes is kept, */
+#define LOOKUP_ERROR_MS 1000u   /* and an error */
+
+struct lookup_question {
+	enum log_read_kind kind; /* STAT, LOCATE, FRAMES (for one frame) or STATE */
+	bool viewed;
+	uint32_t log;
+	uint64_t number; /* the offset, the position or the entry */
+};
+
+struct lookup_answer {
+	struct log_record record;
+	uint64_t position; /* of a viewed record in its log's stream */
+	void *data;        /* of FRAMES and STATE; borrowed until the next lookup */
+	size_t size;
+};
+
+struct lookups {
+	struct log_read read;
+	struct lookup_question asked;
+	bool out, outdated; /* the read is with the host; the log was cut since it began */
+	struct lookup_kept {
+		struct lookup_question question; /* as asked */
+		struct lookup_answer answer;
+		int status;
+		uint64_t until_ms; /* 0: the place is free */
+	} kept[LOOKUP_ANSWERS_MAX];
+	unsigned turn;
+};
+
+/* 0, -EAGAIN, or the error of the read. A record that cannot be read is also reported for repair. */
+int lookup(struct cluster *cluster, struct lookup_question question, struct lookup_answer *answer);
+/* The machine at the log's base, or at the end of a sealed segment. The caller finishes it, also after an error. */
+int lookup_machine(struct cluster *cluster, uint64_t entry, struct machine *machine);
+/* A read is back. True if it was a lookup's. */
+bool lookup_read_done(struct cluster *cluster, const struct log_read *read);
+/* Forgets answers that are too old; with UINT64_MAX all of them, as when the log was cut. */
+void lookup_expire(struct cluster *cluster, uint64_t now_ms);
+void lookup_finish(struct cluster *cluster);
+
+#endif
