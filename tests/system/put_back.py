@@ -9,7 +9,7 @@ from wait import until
 COPIES = {
     "cp -a": "cp -a old/. data/",
     "cp -r": "cp -r old/. data/",
-    "busybox cp": "busybox cp -a old/. data/ || :",  # it cannot replace the link
+    "busybox cp": "busybox cp -a old/. data/ 2>/dev/null || :",  # it cannot replace the link
     "tar": "tar -C old -c . | tar -C data -x",
     "rsync": "rsync -a --delete old/ data/",
     "rsync in place": "rsync -a --inplace old/ data/",
