@@ -275,6 +275,8 @@ static int make_store(struct log_job *job)
 		rc = disk->write(disk, job->handle, page, sizeof page, 0);
 	if (rc == 0)
 		rc = disk->sync(disk, job->handle);
+	if (rc == 0)
+		rc = disk->size(disk, job->handle, &job->store_size);
 	if (rc == 0 && job->takes_prepared)
 		rc = disk->rename(disk, prepared, path);
 	return rc == 0 ? 0 : job_fail(job, path, "making the new log's first store", rc);
@@ -337,6 +339,7 @@ void job_end_install(struct log *log, struct log_job *job)
 		return;
 	}
 	segment->created = true;
+	segment->there = job->store_size;
 	segment->mark = job->mark_cell;
 	log->stale_index = job->base.entry;
 	log->no_space = false;

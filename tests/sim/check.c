@@ -348,6 +348,10 @@ void check_member(struct node *node)
 		            "%s shows %" PRIu64 " as the next offset, after %" PRIu64 ", and %" PRIu64 " are committed",
 		            node->name, state.next_offset, node->next_offset, log->next_offset);
 	node->next_offset = state.next_offset;
+	const uint64_t *faults = sim->counts.faults;
+	if (state.condition == SERVICE_DAMAGED && sim_checks(sim, SIM_CHECK_HEALTH) &&
+	    faults[FAULT_ROT] + faults[FAULT_FLAW] + faults[FAULT_OVERWRITE] == 0)
+		world_break(&sim->world, "%s says that it is damaged, and nothing has rotted", node->name);
 	check_settings(node);
 	check_logs(node);
 }

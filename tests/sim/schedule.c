@@ -468,7 +468,8 @@ void schedule_start(struct sim *sim)
 	draw_faults(sim);
 	dice_init(&schedule->dice, dice_next(&world->dice));
 	schedule->shrinks = world_chance(world, 500);
-	schedule->fills = world_chance(world, 250) && schedule_happens(sim, FAULT_TIGHT) && schedule->keep_ns == 0;
+	schedule->fills = world_chance(world, sim->options.forced & FAULT_BIT(FAULT_TIGHT) ? 800 : 250) &&
+	                  schedule_happens(sim, FAULT_TIGHT) && schedule->keep_ns == 0;
 	if (schedule->fills)
 		sim->segment_size = FILLED_SEGMENT_SIZE;
 	schedule->pause_us = world_between(world, 100, 2000) * WORLD_MS;
