@@ -3,8 +3,8 @@
  *
  * bench_log FOLDER [--large]     FOLDER is made, and emptied at the end; --large also opens 100 million records
  * */
+#include "base/error/error.h"
 #include "log/log.h"
-#include "error/error.h"
 
 #include <dirent.h>
 #include <errno.h>

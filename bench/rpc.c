@@ -12,8 +12,8 @@
  *   bench_rpc refused HOST:PORT TLS CONNECTIONS           opens so many, and waits for the other side to end each */
 #include "bench/rpc.h"
 
-#include "error/error.h"
-#include "tls/tls.h"
+#include "base/error/error.h"
+#include "base/tls/tls.h"
 
 #include <errno.h>
 #include <netdb.h>

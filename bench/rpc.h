@@ -3,8 +3,8 @@
 #ifndef CLOG_BENCH_RPC_H
 #define CLOG_BENCH_RPC_H
 
+#include "base/channel/channel.h"
 #include "bench/times.h"
-#include "channel/channel.h"
 
 #include <stdbool.h>
 #include <stddef.h>

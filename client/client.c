@@ -1,6 +1,6 @@
 #include "client/private.h"
 
-#include "tls/tls.h"
+#include "base/tls/tls.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -83,7 +83,7 @@ bool client_follow(struct client *client);
 bool client_behind(const struct client *client);
 /* Whether calls fail with -EREMCHG. */
 bool client_replaced(const struct client *client);
-/* Until when its certificates are good (tls/tls.h); NULL without TLS. Borrowed until the loop goes on. */
+/* Until when its certificates are good (base/tls/tls.h); NULL without TLS. Borrowed until the loop goes on. */
 const struct tls_expiry *client_expiry(const struct client *client);
 /* What the last error of a call was about, in a sentence for a person: which server, and what it said. Borrowed until the
  * loop goes on; never NULL. */

@@ -1,7 +1,7 @@
 /* credentials: who this client says to be: certificates, and a token. */
 #include "client/private.h"
 
-#include "tls/tls.h"
+#include "base/tls/tls.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -9,10 +9,10 @@
 #ifndef CLOG_CLIENT_PRIVATE_H
 #define CLOG_CLIENT_PRIVATE_H
 
-#include "channel/channel.h"
+#include "base/channel/channel.h"
+#include "base/error/error.h"
 #include "client/client.h"
 #include "client/outcome.h"
-#include "error/error.h"
 #include "service/readers.h"
 
 #include <nghttp2/nghttp2.h>

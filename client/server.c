@@ -2,7 +2,7 @@
  * while nghttp2 is at work on it. */
 #include "client/private.h"
 
-#include "tls/tls.h"
+#include "base/tls/tls.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -1,6 +1,6 @@
 /* Chores: what the log has done off the way of appends, one at a time. Damage is mended first. */
+#include "base/observe/observe.h"
 #include "cluster/state.h"
-#include "observe/observe.h"
 
 #include <errno.h>
 #include <string.h>

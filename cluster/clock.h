@@ -51,8 +51,6 @@ struct clock {
 	uint64_t hand_over_ms;    /* when to try that again */
 };
 
-/* ---- clock.c ---- */
-
 /* Looks whether the clock has leapt; the first time, begins. */
 void clock_look(struct cluster *cluster);
 /* Whether it has been steady for as long as the time of day needs to count (CLUSTER_CLOCK_STEADY_MS). */
@@ -63,8 +61,6 @@ uint64_t clock_stamp(struct cluster *cluster, const struct log_tail *tail);
 bool clock_waits(struct cluster *cluster);
 /* Gives the time of a record, by its entry. Returns as lookup does. */
 int clock_of_record(struct cluster *cluster, uint64_t offset, uint64_t *time_ns);
-
-/* ---- clock_others.c ---- */
 
 /* Another member has told the time. */
 void clock_heard(struct cluster *cluster, struct peer *peer);

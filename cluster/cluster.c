@@ -1,7 +1,7 @@
 #include "cluster/state.h"
 
-#include "cluster/birth.h"
-#include "observe/observe.h"
+#include "base/observe/observe.h"
+#include "cluster/data/birth.h"
 
 #include <errno.h>
 #include <stdlib.h>

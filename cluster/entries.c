@@ -1,9 +1,9 @@
 /* The log's end: what the core decides is done to it, and the machine, which stands at that end, goes along. */
 #include "cluster/state.h"
 
-#include "cluster/configuration.h"
+#include "base/observe/observe.h"
+#include "cluster/machine/configuration.h"
 #include "log/space.h"
-#include "observe/observe.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -1,9 +1,9 @@
 /* Whether a member would open and connect: the rules of open.c, loop.c and listen.c, applied without writing anything. */
 #include "cluster/inspect.h"
 
-#include "cluster/origin.h"
+#include "cluster/data/origin.h"
 #include "cluster/state.h"
-#include "cluster/transport.h"
+#include "cluster/transport/transport.h"
 
 #include <errno.h>
 #include <limits.h>

@@ -4,7 +4,7 @@
 #define CLOG_CLUSTER_INSPECT_H
 
 #include "cluster/cluster.h"
-#include "cluster/identity.h"
+#include "cluster/data/identity.h"
 
 /* Makes the member in memory. If *cluster is set, the caller closes it, also after an error. */
 int open_create(struct cluster **cluster, const struct cluster_options *options, struct cluster_host *host,

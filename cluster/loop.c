@@ -1,10 +1,10 @@
 /* The host of a member on a libuv loop: a timer, a thread that writes, and the loop's pool for what else blocks. */
-#include "cluster/heard.h"
+#include "base/observe/observe.h"
+#include "base/tls/tls.h"
+#include "cluster/data/heard.h"
 #include "cluster/inspect.h"
 #include "cluster/state.h"
-#include "cluster/transport.h"
-#include "observe/observe.h"
-#include "tls/tls.h"
+#include "cluster/transport/transport.h"
 
 #include <assert.h>
 #include <errno.h>

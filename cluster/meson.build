@@ -8,13 +8,23 @@ if cc.compute_int('RAFT_VERSION_NUMBER', prefix: '#include <raft.h>', guess: 220
 endif
 
 # Built once more for the simulator, with what may be wrong in it (mutant.h).
-cluster_sources = files('age.c', 'answer.c', 'append.c', 'ballot.c', 'birth.c', 'bootstrap.c', 'chore.c', 'clock.c', 'clock_others.c', 'cluster.c', 'configuration.c', 'control.c', 'echo.c', 'entries.c', 'force.c', 'forward.c', 'greet.c', 'heard.c',
-  'identity.c', 'inspect.c', 'join.c', 'link.c', 'listen.c', 'loop.c', 'machine.c', 'machine_code.c', 'members.c', 'mend.c', 'notice.c', 'open.c', 'origin.c', 'peer.c', 'presence.c', 'probation.c', 'raft.c',
-  'raft_receive.c', 'raft_start.c', 'reads.c', 'receive.c', 'recover.c', 'request.c', 'restore.c', 'retain.c', 'sender.c', 'settings.c', 'shim.c', 'spans.c', 'transport.c', 'twin.c',
-  'flow.c', 'piece.c', 'validate.c', 'wire.c', 'wire_reader.c', 'pace.c', 'replay.c',
-  'audit.c', 'lookup.c', 'promise.c', 'progress.c', 'room.c', 'scrub.c', 'writer.c',
-  'logs/collect.c', 'logs/command.c', 'logs/expiry.c', 'logs/place.c', 'logs/reclaim.c', 'logs/refill.c', 'logs/served.c',
-  'logs/hold.c', 'logs/lease.c', 'logs/readers.c', 'logs/seek.c', 'logs/catalog.c', 'logs/catalog_code.c')
+cluster_sources = files(
+  'audit.c', 'chore.c', 'clock.c', 'cluster.c', 'entries.c', 'force.c', 'inspect.c', 'loop.c', 'open.c', 'promise.c',
+  'replay.c', 'request.c', 'scrub.c', 'writer.c',
+  'append/answer.c', 'append/append.c', 'append/forward.c', 'append/place.c', 'append/spans.c',
+  'data/birth.c', 'data/heard.c', 'data/identity.c', 'data/origin.c', 'data/recover.c', 'data/restore.c',
+  'logs/command.c', 'logs/hold.c', 'logs/lease.c', 'logs/lookup.c', 'logs/reads.c', 'logs/seek.c', 'logs/served.c',
+  'machine/catalog.c', 'machine/catalog_code.c', 'machine/configuration.c', 'machine/control.c', 'machine/machine.c',
+  'machine/machine_code.c', 'machine/names.c', 'machine/readers.c', 'machine/settings.c',
+  'members/ballot.c', 'members/bootstrap.c', 'members/join.c', 'members/members.c', 'members/presence.c',
+  'members/probation.c', 'members/progress.c', 'members/twin.c',
+  'peers/echo.c', 'peers/flow.c', 'peers/mend.c', 'peers/pace.c', 'peers/peer.c', 'peers/piece.c', 'peers/receive.c',
+  'peers/sender.c', 'peers/validate.c',
+  'raft/raft.c', 'raft/raft_receive.c', 'raft/raft_start.c', 'raft/shim.c',
+  'retention/age.c', 'retention/collect.c', 'retention/expiry.c', 'retention/reclaim.c', 'retention/refill.c',
+  'retention/retain.c', 'retention/room.c',
+  'transport/greet.c', 'transport/link.c', 'transport/listen.c', 'transport/notice.c', 'transport/transport.c',
+  'transport/wire.c', 'transport/wire_reader.c')
 cluster_needs = [error_dep, log_dep, service_dep, observe_dep, trace_dep, proto_dep, tls_dep, channel_dep, raft_dep, uv_dep]
 
 cluster_lib = static_library('cluster', cluster_sources, include_directories: root, implicit_include_directories: false,

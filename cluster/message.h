@@ -36,7 +36,7 @@ enum message_type {
 	MESSAGE_REMOVED,
 	/* To all members now and then: I am here. */
 	MESSAGE_ALIVE,
-	/* A member asks another one for records for its archive (logs/refill.c has the data). */
+	/* A member asks another one for records for its archive (retention/refill.c has the data). */
 	MESSAGE_REFILL,
 	MESSAGE_REFILL_RESULT,
 };

@@ -1,9 +1,9 @@
-#include "cluster/birth.h"
-#include "cluster/configuration.h"
+#include "cluster/data/birth.h"
 #include "cluster/inspect.h"
+#include "cluster/machine/configuration.h"
 #include "cluster/state.h"
 
-#include "observe/observe.h"
+#include "base/observe/observe.h"
 
 #include <errno.h>
 #include <fcntl.h>

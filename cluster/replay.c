@@ -1,5 +1,5 @@
 /* Making the machine anew: of the newest state that the log has kept, and the entries after it. */
-#include "cluster/origin.h"
+#include "cluster/data/origin.h"
 #include "cluster/state.h"
 
 #include <errno.h>

@@ -5,7 +5,7 @@
 #ifndef CLOG_CLUSTER_SCRUB_H
 #define CLOG_CLUSTER_SCRUB_H
 
-#include "cluster/identity.h"
+#include "cluster/data/identity.h"
 #include "log/scrub.h"
 
 struct cluster;

@@ -16,35 +16,35 @@
  *   writer.c     the thread that writes       progress.c   who makes progress, and who steps aside
  *   probation.c  what a member whose memory went back in time may do
  *   retain.c     trimming what is past the limit       reads.c   reads
- *   clock.c, clock_others.c   the time of day
+ *   clock.c     the time of day
  *   mend.c       getting damaged entries from others */
 #ifndef CLOG_CLUSTER_STATE_H
 #define CLOG_CLUSTER_STATE_H
 
-#include "cluster/appends.h"
+#include "base/error/error.h"
+#include "cluster/append/appends.h"
 #include "cluster/clock.h"
 #include "cluster/cluster.h"
-#include "cluster/control.h"
-#include "cluster/identity.h"
+#include "cluster/data/identity.h"
 #include "cluster/logs/lease.h"
 #include "cluster/logs/logs.h"
-#include "cluster/logs/reclaim.h"
-#include "cluster/lookup.h"
-#include "cluster/machine.h"
-#include "cluster/mend.h"
+#include "cluster/logs/lookup.h"
+#include "cluster/machine/control.h"
+#include "cluster/machine/machine.h"
+#include "cluster/members/probation.h"
+#include "cluster/members/progress.h"
+#include "cluster/members/twin.h"
 #include "cluster/message.h"
 #include "cluster/mutant.h"
-#include "cluster/peers.h"
-#include "cluster/probation.h"
-#include "cluster/progress.h"
-#include "cluster/raft.h"
-#include "cluster/retain.h"
-#include "cluster/room.h"
+#include "cluster/peers/mend.h"
+#include "cluster/peers/peers.h"
+#include "cluster/raft/raft.h"
+#include "cluster/raft/shim.h"
+#include "cluster/retention/reclaim.h"
+#include "cluster/retention/retain.h"
+#include "cluster/retention/room.h"
 #include "cluster/scrub.h"
-#include "cluster/shim.h"
-#include "cluster/twin.h"
 #include "cluster/writer.h"
-#include "error/error.h"
 #include "log/log.h"
 #include "service/service.h"
 

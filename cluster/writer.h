@@ -5,7 +5,7 @@
 #ifndef CLOG_CLUSTER_WRITER_H
 #define CLOG_CLUSTER_WRITER_H
 
-#include "cluster/identity.h"
+#include "cluster/data/identity.h"
 
 struct cluster;
 

@@ -1,37 +1,37 @@
 cyaml_dep = [dependency('libcyaml'), dependency('yaml-0.1')]
 
 # What clogd is told, apart, so that it can be tested.
-options_lib = static_library('options', 'options.c', 'options_help.c', 'config.c', 'folders.c', 'misread.c', 'owner.c', include_directories: root,
+options_lib = static_library('options', 'options/options.c', 'options/options_help.c', 'options/config.c', 'daemon/folders.c', 'options/misread.c', 'options/owner.c', include_directories: root,
   implicit_include_directories: false, dependencies: [error_dep, cyaml_dep])
 options_dep = declare_dependency(link_with: options_lib, dependencies: [error_dep, cyaml_dep])
 
-access_lib = static_library('access', 'access.c', include_directories: root, implicit_include_directories: false,
+access_lib = static_library('access', 'daemon/access.c', include_directories: root, implicit_include_directories: false,
   dependencies: [service_dep, auth_dep, observe_dep, error_dep])
 access_dep = declare_dependency(link_with: access_lib, dependencies: [service_dep, auth_dep, observe_dep, error_dep])
 
-clogd = executable('clogd', 'clogd.c', 'disk.c', 'handover.c', 'leave.c', 'member.c', 'memory.c', 'notify.c', 'open_files.c', 'places.c',
-  'check.c', 'fusermount.c', 'ports.c', 'preflight.c', 'process.c', 'reload.c', 'renew.c', 'running.c', 'signals.c', 'tracing.c', include_directories: root,
+clogd = executable('clogd', 'daemon/clogd.c', 'daemon/disk.c', 'daemon/handover.c', 'daemon/leave.c', 'daemon/member.c', 'daemon/memory.c', 'daemon/notify.c', 'daemon/open_files.c', 'daemon/places.c',
+  'daemon/check.c', 'daemon/fusermount.c', 'daemon/ports.c', 'daemon/preflight.c', 'options/process.c', 'daemon/reload.c', 'daemon/renew.c', 'daemon/running.c', 'daemon/signals.c', 'daemon/tracing.c', include_directories: root,
   implicit_include_directories: false, install: true,
   dependencies: [options_dep, access_dep, channel_dep, cluster_dep, fs_dep, http_dep, rpc_dep, service_dep, auth_dep, observe_dep,
     tls_dep, trace_send_dep, error_dep, uv_dep, dependency('libsystemd')])
 
 # The commands of clog apart from what they ask of a server, so that they can be tested with another one.
-clog_commands_lib = static_library('clog_commands', 'append_lines.c', 'clog_acl.c', 'clog_append.c', 'clog_bench.c',
-  'clog_log.c', 'clog_mount.c', 'clog_read.c', 'clog_status.c', 'clog_token.c', 'histogram.c', 'input.c', 'load.c', 'members_text.c',
-  'numbers.c', 'output.c', 'reader.c', 'record_json.c', 'record_text.c', 'refuse.c', 'remote.c', 'settings.c', 'target.c',
-  'clog_reader.c', 'consume.c', 'handler.c', link_with: consumer_lib,
+clog_commands_lib = static_library('clog_commands', 'commands/append_lines.c', 'commands/clog_acl.c', 'commands/clog_append.c', 'commands/clog_bench.c',
+  'commands/clog_log.c', 'commands/clog_mount.c', 'commands/clog_read.c', 'commands/clog_status.c', 'commands/clog_token.c', 'commands/histogram.c', 'tool/input.c', 'commands/load.c', 'commands/members_text.c',
+  'tool/numbers.c', 'tool/output.c', 'tool/reader.c', 'tool/record_json.c', 'tool/record_text.c', 'tool/refuse.c', 'tool/remote.c', 'tool/settings.c', 'tool/target.c',
+  'commands/clog_reader.c', 'commands/consume.c', 'commands/handler.c', link_with: consumer_lib,
   include_directories: root, implicit_include_directories: false,
   dependencies: [options_dep, fs_dep, service_dep, auth_dep, error_dep, uv_dep, jansson_dep])
 clog_commands_dep = declare_dependency(link_with: clog_commands_lib,
   dependencies: [options_dep, fs_dep, service_dep, auth_dep, error_dep, uv_dep])
 
-backup_lib = static_library('backup', 'backup.c', 'backup_code.c', 'backup_origin.c', 'backup_reader.c', 'fill.c',
+backup_lib = static_library('backup', 'backup/backup.c', 'backup/backup_code.c', 'backup/backup_origin.c', 'backup/backup_reader.c', 'backup/fill.c',
   include_directories: root, implicit_include_directories: false,
   dependencies: [clog_commands_dep, cluster_dep, log_dep, error_dep, isal_dep, dependency('threads')])
 backup_dep = declare_dependency(link_with: backup_lib, dependencies: [clog_commands_dep, cluster_dep, log_dep, error_dep])
 
-clog = executable('clog', 'backup_fetch.c', 'backup_gap.c', 'backup_list.c', 'backup_match.c',
-  'clog.c', 'clog_backup.c', 'clog_cert.c', 'clog_member.c',
-  'clog_recover.c', 'clog_restore.c', 'clog_verify.c', 'digest.c', 'digest_text.c', 'help.c', 'process.c',
+clog = executable('clog', 'backup/backup_fetch.c', 'backup/backup_gap.c', 'backup/backup_list.c', 'backup/backup_match.c',
+  'commands/clog.c', 'commands/clog_backup.c', 'commands/clog_cert.c', 'commands/clog_member.c',
+  'commands/clog_recover.c', 'commands/clog_restore.c', 'commands/clog_verify.c', 'backup/digest.c', 'backup/digest_text.c', 'commands/help.c', 'options/process.c',
   include_directories: root, implicit_include_directories: false, install: true,
   dependencies: [backup_dep, clog_commands_dep, client_dep, cluster_dep, tls_dep, log_dep, error_dep, isal_dep])

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Makes the tables of docs/events.md from those that the code has, observe/events.def and observe/metrics.def.
+"""Makes the tables of docs/events.md from those that the code has, base/observe/events.def and base/observe/metrics.def.
 
     docs/events.py           writes them
     docs/events.py --check   says how the page differs from what would be written, and fails if it does
@@ -36,7 +36,7 @@ class Metric(NamedTuple):
 
 def rows(name: str) -> list[tuple[str, list[str]]]:
     """The macros of a table with the texts that they are given: C's are Python's, too."""
-    with open(os.path.join(ROOT, "observe", name), encoding="utf-8") as file:
+    with open(os.path.join(ROOT, "base", "observe", name), encoding="utf-8") as file:
         calls = ast.parse(re.sub(r"/\*.*?\*/", "", file.read(), flags=re.S)).body
     found = []
     for call in calls:
@@ -107,7 +107,7 @@ def main() -> int:
     difference = list(difflib.unified_diff(text.splitlines(), made.splitlines(), "docs/events.md", "made", n=0))
     print("\n".join(difference))
     if difference:
-        print("docs/events.md is not what docs/events.py makes of observe/*.def: run docs/events.py")
+        print("docs/events.md is not what docs/events.py makes of base/observe/*.def: run docs/events.py")
     return 1 if difference else 0
 
 

@@ -1,7 +1,7 @@
 /* The log library alone, in a program of its own: appends two records, reads them back, trims one.
  *
  *   log_example FOLDER */
-#include "error/error.h"
+#include "base/error/error.h"
 #include "log/log.h"
 
 #include <stdio.h>

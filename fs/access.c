@@ -1,7 +1,7 @@
 /* access: who asks, and what that user may. */
 #include "fs/private.h"
 
-#include "observe/observe.h"
+#include "base/observe/observe.h"
 
 #include <errno.h>
 #include <stdlib.h>

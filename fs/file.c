@@ -1,6 +1,6 @@
 /* file: passes an open or a read that is allowed to the code for its kind of file. */
-#include "fs/parts.h"
-#include "fs/readers.h"
+#include "fs/files/parts.h"
+#include "fs/files/readers.h"
 
 #include <errno.h>
 #include <fcntl.h>

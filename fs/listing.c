@@ -6,8 +6,8 @@
  * part K at K + 2. */
 #include "fs/private.h"
 
-#include "fs/parts.h"
-#include "fs/readers.h"
+#include "fs/files/parts.h"
+#include "fs/files/readers.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -3,9 +3,9 @@
  * A name that is unknown here may have been created at another member a moment ago, so the leader is asked. An id that is
  * unknown belongs to a removed log, except just after a restart: until the state is settled the member may not know that
  * the log's creation is committed. Requests for such an id are parked, and served from the start once it knows. */
-#include "fs/connection.h"
+#include "fs/mount/connection.h"
 
-#include "fs/readers.h"
+#include "fs/files/readers.h"
 
 #include <errno.h>
 #include <linux/fuse.h>

@@ -14,7 +14,7 @@
 #ifndef CLOG_FS_NODE_H
 #define CLOG_FS_NODE_H
 
-#include "auth/auth.h"
+#include "base/auth/auth.h"
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -9,9 +9,9 @@
 #define FUSE_USE_VERSION 314
 
 #include "fs/alias.h"
-#include "fs/folder.h"
 #include "fs/fs.h"
-#include "fs/keep.h"
+#include "fs/mount/folder.h"
+#include "fs/mount/keep.h"
 #include "fs/node.h"
 #include "service/service.h"
 

@@ -1,8 +1,8 @@
 /* tree: names and attributes. */
 #include "fs/private.h"
 
-#include "fs/parts.h"
-#include "fs/readers.h"
+#include "fs/files/parts.h"
+#include "fs/files/readers.h"
 
 #include <errno.h>
 #include <limits.h>

@@ -1,8 +1,8 @@
 /* write: what writes and the ends of lines go by, to the file of their kind or to wait for room. */
 #include "fs/private.h"
 
+#include "base/observe/observe.h"
 #include "fs/process.h"
-#include "observe/observe.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -2,10 +2,10 @@
  * bytes. Generation g stands in slot g % 2. */
 #include "log/log.h"
 
-#include "error/error.h"
+#include "base/error/error.h"
 #include "log/bytes.h"
 #include "log/crc.h"
-#include "log/scrub_job.h"
+#include "log/repair/scrub_job.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -3,9 +3,9 @@ isal_dep = dependency('libisal')
 log_lib = static_library('log',
   'archive.c', 'archive_file.c', 'attributes.c', 'file.c', 'lazy.c', 'pack.c', 'runs.c', 'view.c',
   'cell.c', 'cell_job.c', 'crc.c', 'disk.c', 'frame.c', 'frame_code.c', 'index.c', 'index_file.c', 'install.c', 'job.c',
-  'job_run.c', 'join.c', 'listing.c', 'log.c', 'mend.c', 'mend_run.c', 'open.c', 'read.c', 'read_run.c', 'recover.c',
+  'job_run.c', 'join.c', 'listing.c', 'log.c', 'repair/mend.c', 'repair/mend_run.c', 'open.c', 'read.c', 'read_run.c', 'recover.c',
   'reserve.c', 'reserve_disk.c',
-  'salvage.c', 'segment.c', 'settle.c', 'store.c', 'tail.c', 'trim.c', 'truncate.c', 'verify.c', 'window.c',
-  'scrub.c', 'scrub_pack.c', 'states.c', 'uncached.c',
+  'repair/salvage.c', 'segment.c', 'settle.c', 'store.c', 'tail.c', 'trim.c', 'truncate.c', 'repair/verify.c', 'window.c',
+  'repair/scrub.c', 'repair/scrub_pack.c', 'states.c', 'repair/uncached.c',
   include_directories: root, dependencies: [error_dep, isal_dep])
 log_dep = declare_dependency(link_with: log_lib, dependencies: error_dep)

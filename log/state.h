@@ -3,7 +3,7 @@
 #ifndef CLOG_LOG_STATE_H
 #define CLOG_LOG_STATE_H
 
-#include "error/error.h"
+#include "base/error/error.h"
 #include "log/archive.h"
 #include "log/reserve.h"
 #include "log/segment.h"

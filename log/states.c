@@ -3,7 +3,7 @@
  * Copies and the checkpoint are indexes without rows. A copy is named after its entry. */
 #include "log/install.h"
 #include "log/read.h"
-#include "log/scrub_job.h"
+#include "log/repair/scrub_job.h"
 #include "log/tail.h"
 
 #include <errno.h>

@@ -1,7 +1,7 @@
 /* amount: sizes and spans of time as people type them. */
 #include "service/service.h"
 
-#include "error/error.h"
+#include "base/error/error.h"
 
 #include <ctype.h>
 #include <errno.h>

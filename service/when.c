@@ -1,7 +1,7 @@
 /* when: points in time as people type them. */
 #include "service/readers.h"
 
-#include "error/error.h"
+#include "base/error/error.h"
 
 #include <ctype.h>
 #include <errno.h>

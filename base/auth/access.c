@@ -1,12 +1,12 @@
 /* access: tokens, the access list and keys, as they are in force here. */
-#include "auth/access.h"
+#include "base/auth/access.h"
 
-#include "auth/acl.h"
-#include "auth/keys.h"
-#include "auth/token.h"
-#include "auth/users.h"
-#include "auth/web_token.h"
-#include "error/error.h"
+#include "base/auth/acl.h"
+#include "base/auth/keys.h"
+#include "base/auth/token.h"
+#include "base/auth/users.h"
+#include "base/auth/web_token.h"
+#include "base/error/error.h"
 
 #include <errno.h>
 #include <stdio.h>

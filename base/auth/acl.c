@@ -1,8 +1,8 @@
 /* acl: the rules lie sorted by subject and object, each pair once with all actions that some line lets it do. */
-#include "auth/acl.h"
+#include "base/auth/acl.h"
 
-#include "auth/acl_text.h"
-#include "error/error.h"
+#include "base/auth/acl_text.h"
+#include "base/error/error.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -1,8 +1,8 @@
 /* acl: an access list, ready to be asked. docs/access.md has its form. */
-#ifndef CLOG_AUTH_ACL_H
-#define CLOG_AUTH_ACL_H
+#ifndef CLOG_BASE_AUTH_ACL_H
+#define CLOG_BASE_AUTH_ACL_H
 
-#include "auth/auth.h"
+#include "base/auth/auth.h"
 
 struct acl;
 

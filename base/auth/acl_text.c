@@ -1,8 +1,8 @@
 /* acl_text: puts an access list into the form that every version reads. Nothing is moved: what goes becomes blanks, so lines
  * keep their numbers, and the text its size. */
-#include "auth/acl_text.h"
+#include "base/auth/acl_text.h"
 
-#include "auth/auth.h"
+#include "base/auth/auth.h"
 
 #include <string.h>
 #include <strings.h>

@@ -1,6 +1,6 @@
 /* acl_text: an access list as people and their programs save it. */
-#ifndef CLOG_AUTH_ACL_TEXT_H
-#define CLOG_AUTH_ACL_TEXT_H
+#ifndef CLOG_BASE_AUTH_ACL_TEXT_H
+#define CLOG_BASE_AUTH_ACL_TEXT_H
 
 #include <stdbool.h>
 #include <stddef.h>

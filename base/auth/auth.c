@@ -1,6 +1,6 @@
-#include "auth/auth.h"
+#include "base/auth/auth.h"
 
-#include "auth/access.h"
+#include "base/auth/access.h"
 
 #include <errno.h>
 #include <stdio.h>

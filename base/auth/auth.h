@@ -1,7 +1,7 @@
 /* auth: who may do what. Every door asks the one auth_authorize before it serves anything, and asks again, about once a
  * second, for what goes on for long. docs/access.md has the rules as users see them. */
-#ifndef CLOG_AUTH_AUTH_H
-#define CLOG_AUTH_AUTH_H
+#ifndef CLOG_BASE_AUTH_AUTH_H
+#define CLOG_BASE_AUTH_AUTH_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,4 +1,4 @@
-#include "auth/base64url.h"
+#include "base/auth/base64url.h"
 
 #include <errno.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* base64url: RFC 4648, section 5, without padding. */
-#ifndef CLOG_AUTH_BASE64URL_H
-#define CLOG_AUTH_BASE64URL_H
+#ifndef CLOG_BASE_AUTH_BASE64URL_H
+#define CLOG_BASE_AUTH_BASE64URL_H
 
 #include <stddef.h>
 #include <sys/types.h>

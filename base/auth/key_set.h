@@ -1,6 +1,6 @@
 /* key_set: a JSON Web Key Set (RFC 7517), which issuers of JSON Web Tokens publish under a URL. */
-#ifndef CLOG_AUTH_KEY_SET_H
-#define CLOG_AUTH_KEY_SET_H
+#ifndef CLOG_BASE_AUTH_KEY_SET_H
+#define CLOG_BASE_AUTH_KEY_SET_H
 
 #include <stddef.h>
 

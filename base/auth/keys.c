@@ -1,7 +1,7 @@
-#include "auth/keys.h"
+#include "base/auth/keys.h"
 
-#include "auth/key_set.h"
-#include "error/error.h"
+#include "base/auth/key_set.h"
+#include "base/error/error.h"
 
 #include <dirent.h>
 #include <errno.h>

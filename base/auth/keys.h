@@ -1,8 +1,8 @@
 /* keys: the public keys that JSON Web Tokens are checked by. */
-#ifndef CLOG_AUTH_KEYS_H
-#define CLOG_AUTH_KEYS_H
+#ifndef CLOG_BASE_AUTH_KEYS_H
+#define CLOG_BASE_AUTH_KEYS_H
 
-#include "auth/auth.h"
+#include "base/auth/auth.h"
 
 #include <openssl/evp.h>
 

@@ -1,8 +1,8 @@
 /* token: a token is 256 random bits: a plain hash of it, without a salt and without work, tells nothing of it. */
-#include "auth/token.h"
+#include "base/auth/token.h"
 
-#include "auth/base64url.h"
-#include "error/error.h"
+#include "base/auth/base64url.h"
+#include "base/error/error.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -1,8 +1,8 @@
 /* token: what is kept of a token of clog's: a line of text in a setting. docs/access.md has its form. */
-#ifndef CLOG_AUTH_TOKEN_H
-#define CLOG_AUTH_TOKEN_H
+#ifndef CLOG_BASE_AUTH_TOKEN_H
+#define CLOG_BASE_AUTH_TOKEN_H
 
-#include "auth/auth.h"
+#include "base/auth/auth.h"
 
 #define TOKEN_PREFIX "clog_"
 #define TOKEN_HASH_SIZE 32u /* bytes of a SHA-256 */

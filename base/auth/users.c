@@ -1,6 +1,6 @@
-#include "auth/users.h"
+#include "base/auth/users.h"
 
-#include "auth/acl.h"
+#include "base/auth/acl.h"
 
 #include <pwd.h>
 #include <stdio.h>

@@ -1,8 +1,8 @@
 /* users: what this machine calls its users. */
-#ifndef CLOG_AUTH_USERS_H
-#define CLOG_AUTH_USERS_H
+#ifndef CLOG_BASE_AUTH_USERS_H
+#define CLOG_BASE_AUTH_USERS_H
 
-#include "auth/auth.h"
+#include "base/auth/auth.h"
 
 #define USERS_COUNT 64u    /* users that are remembered */
 #define USERS_UNKNOWN_S 10 /* how long it is trusted that one has no name */

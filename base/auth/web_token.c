@@ -1,11 +1,11 @@
 /* web_token: which algorithm a signature is by is the key's to say, and not the token's: by none, or by HS256 with the public
  * key as the secret, anybody could sign. The claims are read from the very bytes that were signed. */
-#include "auth/web_token.h"
+#include "base/auth/web_token.h"
 
-#include "auth/acl.h"
-#include "auth/base64url.h"
-#include "auth/keys.h"
-#include "error/error.h"
+#include "base/auth/acl.h"
+#include "base/auth/base64url.h"
+#include "base/auth/keys.h"
+#include "base/error/error.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -1,8 +1,8 @@
 /* web_token: JSON Web Tokens (RFC 7519), signed by RS256 or ES256. */
-#ifndef CLOG_AUTH_WEB_TOKEN_H
-#define CLOG_AUTH_WEB_TOKEN_H
+#ifndef CLOG_BASE_AUTH_WEB_TOKEN_H
+#define CLOG_BASE_AUTH_WEB_TOKEN_H
 
-#include "auth/auth.h"
+#include "base/auth/auth.h"
 
 struct keys;
 

@@ -1,6 +1,6 @@
-#include "channel/channel.h"
+#include "base/channel/channel.h"
 
-#include "error/error.h"
+#include "base/error/error.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

@@ -1,7 +1,7 @@
-#include "channel/private.h"
+#include "base/channel/private.h"
 
-#include "error/error.h"
-#include "tls/tls.h"
+#include "base/error/error.h"
+#include "base/tls/tls.h"
 
 #include <ctype.h>
 #include <errno.h>

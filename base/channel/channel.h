@@ -2,15 +2,15 @@
  * the owner's. What is written is gathered until the loop waits for input again, and goes out then.
  *
  * Everything happens on the loop's thread. */
-#ifndef CLOG_CHANNEL_CHANNEL_H
-#define CLOG_CHANNEL_CHANNEL_H
+#ifndef CLOG_BASE_CHANNEL_CHANNEL_H
+#define CLOG_BASE_CHANNEL_CHANNEL_H
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/socket.h>
 
-#include "tls/tls.h"
+#include "base/tls/tls.h"
 
 struct clog_error;
 struct uv_loop_s;

@@ -1,7 +1,7 @@
 /* channels: what the channels of a loop share. */
-#include "channel/private.h"
+#include "base/channel/private.h"
 
-#include "error/error.h"
+#include "base/error/error.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-#include "channel/channel.h"
+#include "base/channel/channel.h"
 
 #include <errno.h>
 #include <linux/inet_diag.h>

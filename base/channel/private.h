@@ -1,9 +1,9 @@
 /* What the files of the channel room share. */
-#ifndef CLOG_CHANNEL_PRIVATE_H
-#define CLOG_CHANNEL_PRIVATE_H
+#ifndef CLOG_BASE_CHANNEL_PRIVATE_H
+#define CLOG_BASE_CHANNEL_PRIVATE_H
 
-#include "channel/channel.h"
-#include "error/error.h"
+#include "base/channel/channel.h"
+#include "base/error/error.h"
 
 #include <uv.h>
 

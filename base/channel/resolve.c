@@ -1,7 +1,7 @@
-#include "channel/channel.h"
+#include "base/channel/channel.h"
 
-#include "channel/resolve_query.h"
-#include "error/error.h"
+#include "base/channel/resolve_query.h"
+#include "base/error/error.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -1,4 +1,4 @@
-#include "channel/resolve_order.h"
+#include "base/channel/resolve_order.h"
 
 #include <stdlib.h>
 #include <string.h>

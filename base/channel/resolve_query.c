@@ -1,6 +1,6 @@
-#include "channel/resolve_query.h"
+#include "base/channel/resolve_query.h"
 
-#include "channel/resolve_order.h"
+#include "base/channel/resolve_order.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -1,9 +1,9 @@
 /* What a lookup asks c-ares, and what it makes of the answers. */
-#ifndef CLOG_CHANNEL_RESOLVE_QUERY_H
-#define CLOG_CHANNEL_RESOLVE_QUERY_H
+#ifndef CLOG_BASE_CHANNEL_RESOLVE_QUERY_H
+#define CLOG_BASE_CHANNEL_RESOLVE_QUERY_H
 
-#include "channel/channel.h"
-#include "error/error.h"
+#include "base/channel/channel.h"
+#include "base/error/error.h"
 
 #include <stdbool.h>
 #include <stddef.h>

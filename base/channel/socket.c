@@ -1,5 +1,5 @@
 /* socket: a channel's socket, its address and its options. */
-#include "channel/private.h"
+#include "base/channel/private.h"
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>

@@ -1,4 +1,4 @@
-#include "error/error.h"
+#include "base/error/error.h"
 
 #include <stdarg.h>
 #include <stdio.h>

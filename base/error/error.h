@@ -3,8 +3,8 @@
  * Every room returns 0 or a negative errno. What touches files or configuration also takes a `struct clog_error *err`
  * (NULL allowed), so that the code and the sentence leave the place of the failure together. Libraries never print;
  * cmd/ prints the sentence, once. */
-#ifndef CLOG_ERROR_ERROR_H
-#define CLOG_ERROR_ERROR_H
+#ifndef CLOG_BASE_ERROR_ERROR_H
+#define CLOG_BASE_ERROR_ERROR_H
 
 #include <sys/types.h>
 

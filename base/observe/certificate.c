@@ -1,4 +1,4 @@
-#include "observe/observe.h"
+#include "base/observe/observe.h"
 
 #include <stdbool.h>
 #include <stdio.h>

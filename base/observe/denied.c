@@ -1,4 +1,4 @@
-#include "observe/metrics.h"
+#include "base/observe/metrics.h"
 
 #include <time.h>
 

@@ -1,7 +1,7 @@
-#include "observe/event.h"
+#include "base/observe/event.h"
 
-#include "observe/metrics.h"
-#include "observe/writer.h"
+#include "base/observe/metrics.h"
+#include "base/observe/writer.h"
 
 #include <assert.h>
 #include <errno.h>

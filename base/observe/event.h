@@ -1,8 +1,8 @@
 /* event: an event as a line of logfmt. */
-#ifndef CLOG_OBSERVE_EVENT_H
-#define CLOG_OBSERVE_EVENT_H
+#ifndef CLOG_BASE_OBSERVE_EVENT_H
+#define CLOG_BASE_OBSERVE_EVENT_H
 
-#include "observe/observe.h"
+#include "base/observe/observe.h"
 
 /* Bytes of the longest line, its newline included: what a pipe takes in one piece (PIPE_BUF). */
 #define EVENT_LINE_SIZE_MAX 4096

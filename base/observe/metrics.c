@@ -1,4 +1,4 @@
-#include "observe/metrics.h"
+#include "base/observe/metrics.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -62,7 +62,7 @@ static const char *const actions[] = {"produce", "consume", "observe", "admin", 
 static const char *const watched[] = {
 #define WATCH(name, levels, fields, meaning) (name),
 #define EVENT(name, levels, fields, meaning)
-#include "observe/events.def"
+#include "base/observe/events.def"
 #undef WATCH
 #undef EVENT
 };
@@ -236,6 +236,6 @@ const struct metrics_row metrics_rows[] = {
 	{                                                                                                              \
 		0                                                                                                      \
 	}
-#include "observe/metrics.def"
+#include "base/observe/metrics.def"
 };
 const size_t metrics_row_count = COUNT(metrics_rows);

@@ -1,8 +1,8 @@
 /* metrics: where the values are that page.c shows. */
-#ifndef CLOG_OBSERVE_METRICS_H
-#define CLOG_OBSERVE_METRICS_H
+#ifndef CLOG_BASE_OBSERVE_METRICS_H
+#define CLOG_BASE_OBSERVE_METRICS_H
 
-#include "observe/observe.h"
+#include "base/observe/observe.h"
 
 #include <stdatomic.h>
 

@@ -3,8 +3,8 @@
  * Events are lines in logfmt on a stream that cmd/ chooses: `time=... level=info event=mounted folder=/mnt/clog`.
  * Metrics are process-wide counters, gauges and histograms in Prometheus' text format. Events may be sent from any
  * thread; metrics belong to the loop's thread. */
-#ifndef CLOG_OBSERVE_OBSERVE_H
-#define CLOG_OBSERVE_OBSERVE_H
+#ifndef CLOG_BASE_OBSERVE_OBSERVE_H
+#define CLOG_BASE_OBSERVE_OBSERVE_H
 
 #include <stddef.h>
 #include <stdint.h>
@@ -69,7 +69,7 @@ void observe_say(const char *program, const char *sentence);
 
 /* ---- Metrics ----
  *
- * observe/metrics.def has their names, types and meaning. */
+ * base/observe/metrics.def has their names, types and meaning. */
 
 enum observe_metric {
 	/* Counters. */

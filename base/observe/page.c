@@ -1,6 +1,6 @@
 /* page: all metrics as text. */
-#include "observe/metrics.h"
-#include "observe/writer.h"
+#include "base/observe/metrics.h"
+#include "base/observe/writer.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -1,6 +1,6 @@
 /* process: what the kernel tells of this process, under the names that Prometheus' own clients have for it. None of it waits
  * for a disk. */
-#include "observe/metrics.h"
+#include "base/observe/metrics.h"
 
 #include <dirent.h>
 #include <fcntl.h>

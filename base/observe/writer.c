@@ -2,10 +2,10 @@
  *
  * stderr is often shared with other processes, so it cannot be made non-blocking, and a poll would not tell whether the next
  * write blocks. So a thread of its own does the writing. Senders fill one buffer while the thread writes out the other. */
-#include "observe/writer.h"
+#include "base/observe/writer.h"
 
-#include "observe/event.h"
-#include "observe/metrics.h"
+#include "base/observe/event.h"
+#include "base/observe/metrics.h"
 
 #include <errno.h>
 #include <poll.h>

@@ -1,6 +1,6 @@
 /* writer: lines on their way to stderr. */
-#ifndef CLOG_OBSERVE_WRITER_H
-#define CLOG_OBSERVE_WRITER_H
+#ifndef CLOG_BASE_OBSERVE_WRITER_H
+#define CLOG_BASE_OBSERVE_WRITER_H
 
 #include <stddef.h>
 #include <stdint.h>

@@ -1,6 +1,6 @@
-#include "tls/private.h"
+#include "base/tls/private.h"
 
-#include "error/error.h"
+#include "base/error/error.h"
 
 #include <errno.h>
 #include <stdio.h>

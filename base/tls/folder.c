@@ -1,5 +1,5 @@
 /* folder: which files a folder of certificates has, and whether its secrets are safe there. */
-#include "tls/private.h"
+#include "base/tls/private.h"
 
 #include <errno.h>
 #include <limits.h>

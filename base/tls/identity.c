@@ -1,4 +1,4 @@
-#include "tls/private.h"
+#include "base/tls/private.h"
 
 #include <errno.h>
 #include <string.h>

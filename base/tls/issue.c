@@ -1,6 +1,6 @@
 /* Certificates: EC keys on P-256, names in the subject alternative name. The authority's own has the cluster's,
  * URI:clog://CLUSTER. */
-#include "tls/private.h"
+#include "base/tls/private.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

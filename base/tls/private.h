@@ -1,10 +1,10 @@
 /* What the files of the tls room share. */
-#ifndef CLOG_TLS_PRIVATE_H
-#define CLOG_TLS_PRIVATE_H
+#ifndef CLOG_BASE_TLS_PRIVATE_H
+#define CLOG_BASE_TLS_PRIVATE_H
 
-#include "tls/tls.h"
+#include "base/tls/tls.h"
 
-#include "error/error.h"
+#include "base/error/error.h"
 
 #include <openssl/ssl.h>
 

@@ -1,7 +1,7 @@
-#include "tls/private.h"
+#include "base/tls/private.h"
 
-#include "error/error.h"
-#include "tls/wire.h"
+#include "base/error/error.h"
+#include "base/tls/wire.h"
 
 #include <assert.h>
 #include <errno.h>

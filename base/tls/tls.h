@@ -7,8 +7,8 @@
  * the other side, or nobody; and may offer protocols (ALPN): then the one that is spoken must be among them.
  *
  * A context may be used on any thread, a stream on one at a time. Errors are negative errno with a sentence. */
-#ifndef CLOG_TLS_TLS_H
-#define CLOG_TLS_TLS_H
+#ifndef CLOG_BASE_TLS_TLS_H
+#define CLOG_BASE_TLS_TLS_H
 
 #include <stdbool.h>
 #include <stddef.h>

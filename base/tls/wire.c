@@ -1,4 +1,4 @@
-#include "tls/wire.h"
+#include "base/tls/wire.h"
 
 #include <errno.h>
 #include <stdlib.h>

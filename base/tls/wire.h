@@ -1,6 +1,6 @@
 /* wire: the bytes that wait on either side of an SSL, as the BIO that it reads from and writes to. */
-#ifndef CLOG_TLS_WIRE_H
-#define CLOG_TLS_WIRE_H
+#ifndef CLOG_BASE_TLS_WIRE_H
+#define CLOG_BASE_TLS_WIRE_H
 
 #include <stdbool.h>
 #include <stddef.h>

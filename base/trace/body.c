@@ -1,4 +1,4 @@
-#include "trace/private.h"
+#include "base/trace/private.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,9 +1,9 @@
 /* private: what the files of trace/ share. A span goes from span.c, where it is encoded, through queue.c to send.c. */
-#ifndef CLOG_TRACE_PRIVATE_H
-#define CLOG_TRACE_PRIVATE_H
+#ifndef CLOG_BASE_TRACE_PRIVATE_H
+#define CLOG_BASE_TRACE_PRIVATE_H
 
+#include "base/trace/trace.h"
 #include "proto/otlp.pb-c.h"
-#include "trace/trace.h"
 
 /* ---- context.c ---- */
 

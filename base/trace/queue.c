@@ -1,6 +1,6 @@
-#include "trace/private.h"
+#include "base/trace/private.h"
 
-#include "observe/observe.h"
+#include "base/observe/observe.h"
 
 #include <assert.h>
 #include <errno.h>

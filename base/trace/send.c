@@ -1,8 +1,8 @@
 /* send: takes batches out of the queue and posts them, one at a time, by libcurl on the loop. */
-#include "trace/private.h"
+#include "base/trace/private.h"
 
-#include "error/error.h"
-#include "observe/observe.h"
+#include "base/error/error.h"
+#include "base/observe/observe.h"
 
 #include <curl/curl.h>
 #include <errno.h>

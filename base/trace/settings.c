@@ -1,9 +1,9 @@
 /* settings: the OTEL_* variables, as OpenTelemetry's specification has them: a value that is not supported causes a warning,
  * and the variable counts as unset. A wrong option is an error. */
-#include "trace/private.h"
+#include "base/trace/private.h"
 
-#include "error/error.h"
-#include "observe/observe.h"
+#include "base/error/error.h"
+#include "base/observe/observe.h"
 
 #include <errno.h>
 #include <locale.h>

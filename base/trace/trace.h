@@ -7,8 +7,8 @@
  * While tracing is off, or the sampler says no, contexts are all zero: nothing is added, and nothing costs more than a look
  * at them. Finished spans wait in a queue of the process; what it has no room for is dropped and counted
  * (clog_lost_spans_total). Nothing here waits for the collector. Everything belongs to the loop's thread. */
-#ifndef CLOG_TRACE_TRACE_H
-#define CLOG_TRACE_TRACE_H
+#ifndef CLOG_BASE_TRACE_TRACE_H
+#define CLOG_BASE_TRACE_TRACE_H
 
 #include <stdbool.h>
 #include <stddef.h>

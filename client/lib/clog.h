@@ -10,8 +10,8 @@
  *
  * A handle belongs to the cluster that it was opened on. Once a restore or a recovery has replaced that, every call fails with
  * -EREMCHG (refused): close the handle, open a new one, and check the offsets that you remember. */
-#ifndef CLOG_LIB_CLOG_H
-#define CLOG_LIB_CLOG_H
+#ifndef CLOG_CLIENT_LIB_CLOG_H
+#define CLOG_CLIENT_LIB_CLOG_H
 
 #include <stddef.h>
 #include <stdint.h>

@@ -1,8 +1,8 @@
 /* lib: calls that wait, over a client on a loop of their own, which runs while one of them waits. */
-#include "lib/private.h"
+#include "client/lib/private.h"
 
+#include "base/error/error.h"
 #include "client/client.h"
-#include "error/error.h"
 #include "service/service.h"
 
 #include <errno.h>

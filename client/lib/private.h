@@ -1,9 +1,9 @@
 /* private: what the files of lib/ share. */
-#ifndef CLOG_LIB_PRIVATE_H
-#define CLOG_LIB_PRIVATE_H
+#ifndef CLOG_CLIENT_LIB_PRIVATE_H
+#define CLOG_CLIENT_LIB_PRIVATE_H
 
 #include "client/client.h"
-#include "lib/clog.h"
+#include "client/lib/clog.h"
 #include "service/readers.h"
 
 #include <signal.h>

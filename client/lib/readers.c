@@ -1,5 +1,5 @@
 /* readers: libclog's calls for named readers, parts and time. */
-#include "lib/private.h"
+#include "client/lib/private.h"
 
 #include <errno.h>
 #include <limits.h>

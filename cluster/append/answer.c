@@ -2,7 +2,7 @@
  * another one, given up when their time is over. */
 #include "cluster/state.h"
 
-#include "observe/observe.h"
+#include "base/observe/observe.h"
 
 #include <errno.h>
 

@@ -1,7 +1,7 @@
 /* Group commit: while a round is on its way to disk, appends gather in the next batch; there is no timer in it. */
 #include "cluster/state.h"
 
-#include "observe/observe.h"
+#include "base/observe/observe.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -2,11 +2,11 @@
  *   append.c     group commit
  *   answer.c     their answers
  *   forward.c    those of a member that does not lead, and their session */
-#ifndef CLOG_CLUSTER_APPENDS_H
-#define CLOG_CLUSTER_APPENDS_H
+#ifndef CLOG_CLUSTER_APPEND_APPENDS_H
+#define CLOG_CLUSTER_APPEND_APPENDS_H
 
+#include "cluster/append/spans.h"
 #include "cluster/message.h"
-#include "cluster/spans.h"
 #include "log/views.h"
 #include "service/service.h"
 
@@ -21,7 +21,7 @@ struct batch {
 	struct log_frame *frame;              /* its items */
 	struct service_append *first, **last; /* a list, in the order of their records; of another member's: none */
 	uint32_t append_count;
-	struct log_run *runs, only_run; /* which logs its records are for (logs/place.c) */
+	struct log_run *runs, only_run; /* which logs its records are for (append/place.c) */
 	uint32_t run_count, run_capacity;
 	size_t size;                  /* bytes that it counts for in the queue */
 	uint64_t expected;            /* offset of its first record, or SERVICE_ANYWHERE */

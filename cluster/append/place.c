@@ -2,7 +2,7 @@
  * than one. The leader gives each run its offset. A run whose log was removed meanwhile stays in the entry, and is void. */
 #include "cluster/state.h"
 
-#include "observe/observe.h"
+#include "base/observe/observe.h"
 
 #include <endian.h>
 #include <errno.h>

@@ -1,4 +1,4 @@
-#include "cluster/spans.h"
+#include "cluster/append/spans.h"
 
 #include "cluster/state.h"
 

@@ -1,8 +1,8 @@
-#include "cluster/birth.h"
+#include "cluster/data/birth.h"
 
-#include "cluster/identity.h"
+#include "base/error/error.h"
+#include "cluster/data/identity.h"
 #include "cluster/mutant.h"
-#include "error/error.h"
 #include "log/log.h"
 
 #include <endian.h>

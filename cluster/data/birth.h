@@ -6,8 +6,8 @@
  *                              the cell `stamps` says; or `vote` is older than at the last start
  *   rsync over the folder      `vote`, `log` or the last store has changed later than it was written. chown -R and chmod -R leave
  *                              that trace too, but also on `lock`, which rsync has no reason to touch */
-#ifndef CLOG_CLUSTER_BIRTH_H
-#define CLOG_CLUSTER_BIRTH_H
+#ifndef CLOG_CLUSTER_DATA_BIRTH_H
+#define CLOG_CLUSTER_DATA_BIRTH_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,4 +1,4 @@
-#include "cluster/heard.h"
+#include "cluster/data/heard.h"
 
 #include "log/log.h"
 

@@ -1,6 +1,6 @@
-#include "cluster/identity.h"
+#include "cluster/data/identity.h"
 
-#include "error/error.h"
+#include "base/error/error.h"
 
 #include <endian.h>
 #include <errno.h>
@@ -22,13 +22,6 @@ struct vote_value {
 };
 
 enum { HAS_LOG = 1, ON_PROBATION = 2 };
-
-bool identity_name_ok(const char *name)
-{
-	size_t length = strlen(name);
-	return length > 0 && length < SERVICE_NAME_SIZE && name[0] != '.' &&
-	       strspn(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._-") == length;
-}
 
 static int path_of(char path[PATH_MAX], const char *data, const char *name, struct clog_error *err)
 {

@@ -1,7 +1,8 @@
 /* What a member is, and what it promised: two small files in its data folder, each a cell (log/log.h). */
-#ifndef CLOG_CLUSTER_IDENTITY_H
-#define CLOG_CLUSTER_IDENTITY_H
+#ifndef CLOG_CLUSTER_DATA_IDENTITY_H
+#define CLOG_CLUSTER_DATA_IDENTITY_H
 
+#include "cluster/machine/names.h"
 #include "log/log.h"
 #include "service/service.h"
 
@@ -10,9 +11,6 @@ struct identity {
 	char name[SERVICE_NAME_SIZE]; /* unique in the cluster */
 	char cluster[SERVICE_NAME_SIZE];
 };
-
-/* True for [A-Za-z0-9._-], 1 to 63 of them, the first no dot. */
-bool identity_name_ok(const char *name);
 
 /* Reads the file "identity" of a data folder. -ENOENT when there is none, -EBADMSG when it is corrupt. */
 int identity_load(struct identity *identity, struct log_disk *disk, const char *data, struct clog_error *err);

@@ -1,38 +1,12 @@
-#include "cluster/origin.h"
+#include "cluster/data/origin.h"
 
+#include "base/error/error.h"
 #include "cluster/cluster.h"
-#include "error/error.h"
 #include "log/scrub.h"
 
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-
-#define GENERATION_SHIFT 48
-#define GENERATION_MAX 0xffffu
-#define RANDOM_SHIFT 24
-#define FOUNDER_MASK 0xffffffu
-
-/* ---- Ids ---- */
-
-bool origin_is_recovered(uint64_t cluster)
-{
-	return cluster >> GENERATION_SHIFT != 0;
-}
-
-uint64_t origin_recovered(uint64_t cluster, uint64_t random)
-{
-	const uint64_t generation = cluster >> GENERATION_SHIFT;
-	/* Never 0: the low 48 bits of no cluster's id are. */
-	const uint64_t part = random % FOUNDER_MASK + 1;
-	return (generation < GENERATION_MAX ? generation + 1 : generation) << GENERATION_SHIFT | part << RANDOM_SHIFT |
-	       (cluster & FOUNDER_MASK);
-}
-
-bool origin_follows(uint64_t cluster, uint64_t older)
-{
-	return cluster >> GENERATION_SHIFT > older >> GENERATION_SHIFT && ((cluster ^ older) & FOUNDER_MASK) == 0;
-}
 
 bool origin_agrees(struct origin_side self, struct origin_side other)
 {

@@ -1,20 +1,9 @@
-/* Which cluster a log belongs to.
- *
- * A cluster's id is that of the member that founded it, below 2^48. `clog recover` turns a log into that of another
- * cluster, with a new id: in the top 16 bits how often the log was recovered, then 24 random bits, and in the low 24
- * bits those of the founder. So a member can tell a cluster that was recovered from a log like its own from one that
- * has nothing to do with it. */
-#ifndef CLOG_CLUSTER_ORIGIN_H
-#define CLOG_CLUSTER_ORIGIN_H
+/* Which cluster a log belongs to. */
+#ifndef CLOG_CLUSTER_DATA_ORIGIN_H
+#define CLOG_CLUSTER_DATA_ORIGIN_H
 
-#include "cluster/machine.h"
-
-/* The id of the cluster that a recovery makes of a log of this cluster. */
-uint64_t origin_recovered(uint64_t cluster, uint64_t random);
-/* Whether a recovery made the cluster. */
-bool origin_is_recovered(uint64_t cluster);
-/* Whether the first cluster was made by recovering a log of the second, once or more often. */
-bool origin_follows(uint64_t cluster, uint64_t older);
+#include "cluster/machine/machine.h"
+#include "cluster/machine/names.h"
 
 /* One side of a connection, or of a message. */
 struct origin_side {

@@ -6,12 +6,12 @@
  * left of it. The entries before these stay as they are, also those that no majority may ever have had. */
 #include "cluster/cluster.h"
 
-#include "cluster/configuration.h"
-#include "cluster/control.h"
-#include "cluster/heard.h"
-#include "cluster/identity.h"
-#include "cluster/origin.h"
-#include "error/error.h"
+#include "base/error/error.h"
+#include "cluster/data/heard.h"
+#include "cluster/data/identity.h"
+#include "cluster/data/origin.h"
+#include "cluster/machine/configuration.h"
+#include "cluster/machine/control.h"
 #include "log/scrub.h"
 
 #include <errno.h>

@@ -5,10 +5,10 @@
  * without it the folder is no member's, and clogd refuses it. */
 #include "cluster/cluster.h"
 
-#include "cluster/control.h"
-#include "cluster/identity.h"
-#include "cluster/origin.h"
-#include "error/error.h"
+#include "base/error/error.h"
+#include "cluster/data/identity.h"
+#include "cluster/data/origin.h"
+#include "cluster/machine/control.h"
 
 #include <assert.h>
 #include <endian.h>

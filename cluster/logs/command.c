@@ -2,7 +2,7 @@
  * refusal, too, is given only once the log's end is applied. */
 #include "cluster/state.h"
 
-#include "observe/observe.h"
+#include "base/observe/observe.h"
 
 #include <errno.h>
 #include <string.h>

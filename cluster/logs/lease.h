@@ -7,7 +7,7 @@
 #ifndef CLOG_CLUSTER_LOGS_LEASE_H
 #define CLOG_CLUSTER_LOGS_LEASE_H
 
-#include "cluster/logs/readers.h"
+#include "cluster/machine/readers.h"
 
 struct cluster;
 

@@ -10,10 +10,10 @@
 #ifndef CLOG_CLUSTER_LOGS_LOGS_H
 #define CLOG_CLUSTER_LOGS_LOGS_H
 
-#include "cluster/age.h"
-#include "cluster/appends.h"
-#include "cluster/control.h"
-#include "cluster/logs/catalog.h"
+#include "cluster/append/appends.h"
+#include "cluster/machine/catalog.h"
+#include "cluster/machine/control.h"
+#include "cluster/retention/age.h"
 
 struct request;
 struct step;

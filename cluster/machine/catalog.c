@@ -1,6 +1,6 @@
-#include "cluster/logs/catalog.h"
+#include "cluster/machine/catalog.h"
 
-#include "cluster/control.h"
+#include "cluster/machine/control.h"
 
 #include <errno.h>
 #include <stdlib.h>

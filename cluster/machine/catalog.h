@@ -3,10 +3,10 @@
  *
  * A table is empty until an entry raises the cluster to CATALOG_LEVEL. Before that there is only the default log, whose offsets
  * are the serials. */
-#ifndef CLOG_CLUSTER_LOGS_CATALOG_H
-#define CLOG_CLUSTER_LOGS_CATALOG_H
+#ifndef CLOG_CLUSTER_MACHINE_CATALOG_H
+#define CLOG_CLUSTER_MACHINE_CATALOG_H
 
-#include "cluster/logs/readers.h"
+#include "cluster/machine/readers.h"
 #include "log/views.h"
 #include "service/service.h"
 

@@ -1,6 +1,6 @@
 /* The table's bytes, little-endian: a head, then for each log a row and its name: the default log, then the others by name.
  * The readers follow in the same way, by log and name. */
-#include "cluster/logs/catalog.h"
+#include "cluster/machine/catalog.h"
 
 #include <assert.h>
 #include <endian.h>

@@ -1,8 +1,8 @@
 /* Bytes, little-endian: a version (1) and the count of members, four bytes each; then of each member its id in eight,
  * its role in four (PINNED added where it is), the sizes of its name and of its address in two each, and these two without NUL. */
-#include "cluster/configuration.h"
+#include "cluster/machine/configuration.h"
 
-#include "cluster/identity.h"
+#include "cluster/machine/names.h"
 
 #include <assert.h>
 #include <endian.h>

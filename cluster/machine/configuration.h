@@ -1,6 +1,6 @@
 /* The members as an entry of the log holds them. docs/format.md has the bytes. */
-#ifndef CLOG_CLUSTER_CONFIGURATION_H
-#define CLOG_CLUSTER_CONFIGURATION_H
+#ifndef CLOG_CLUSTER_MACHINE_CONFIGURATION_H
+#define CLOG_CLUSTER_MACHINE_CONFIGURATION_H
 
 #include "service/service.h"
 

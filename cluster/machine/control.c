@@ -2,7 +2,7 @@
  * of a trim the offset; of a retention, in the second and third, what is kept, in bytes and in nanoseconds; of a setting,
  * in the first and second, the sizes of its key and its value, which follow; of a recovery, in the third, the new cluster's id. What the
  * type does not need is zero. docs/format.md has the commands for the table of logs. */
-#include "cluster/control.h"
+#include "cluster/machine/control.h"
 
 #include "service/readers.h"
 

@@ -1,6 +1,6 @@
 /* Control commands: entries of type LOG_CONTROL that change the machine. docs/format.md has the bytes. */
-#ifndef CLOG_CLUSTER_CONTROL_H
-#define CLOG_CLUSTER_CONTROL_H
+#ifndef CLOG_CLUSTER_MACHINE_CONTROL_H
+#define CLOG_CLUSTER_MACHINE_CONTROL_H
 
 #include "service/service.h"
 
@@ -10,7 +10,7 @@ enum control_type {
 	CONTROL_RETAIN = 3,  /* how much is kept */
 	CONTROL_SETTING = 4, /* another value under a key, or none any more */
 	CONTROL_RECOVER = 5, /* the log belongs to another cluster from here on; only `clog recover` appends it */
-	/* For the table of logs (logs/catalog.h), in frames of version 2. */
+	/* For the table of logs (machine/catalog.h), in frames of version 2. */
 	CONTROL_LEVEL =
 		6, /* there can be many logs from here on; has the default log's beginning, time and retention */
 	CONTROL_CREATE_LOG = 7, /* key is its name */
@@ -18,7 +18,7 @@ enum control_type {
 	CONTROL_TRIM_LOG = 9, /* these two take the place of CONTROL_TRIM and CONTROL_RETAIN */
 	CONTROL_RETAIN_LOG = 10,
 	CONTROL_WHOLE_PARTS = 11,
-	/* For its readers (logs/readers.h). */
+	/* For its readers (machine/readers.h). */
 	CONTROL_CREATE_READER = 12, /* key is its name */
 	CONTROL_REMOVE_READER = 13,
 	CONTROL_MOVE_READER = 14,

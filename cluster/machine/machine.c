@@ -1,9 +1,9 @@
-#include "cluster/machine.h"
+#include "cluster/machine/machine.h"
 
-#include "cluster/configuration.h"
-#include "cluster/control.h"
+#include "cluster/machine/names.h"
+#include "cluster/machine/configuration.h"
+#include "cluster/machine/control.h"
 #include "cluster/mutant.h"
-#include "cluster/origin.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -2,11 +2,11 @@
  * same entries give the same machine on every member, byte for byte. It stands at the log's end, not at what is
  * committed: a leader must find a record that was sent twice in what is not committed yet. Where the log is cut, the
  * machine is made again from the newest footer (log_state) and the entries after it. */
-#ifndef CLOG_CLUSTER_MACHINE_H
-#define CLOG_CLUSTER_MACHINE_H
+#ifndef CLOG_CLUSTER_MACHINE_MACHINE_H
+#define CLOG_CLUSTER_MACHINE_MACHINE_H
 
-#include "cluster/logs/catalog.h"
-#include "cluster/settings.h"
+#include "cluster/machine/catalog.h"
+#include "cluster/machine/settings.h"
 #include "log/log.h"
 #include "service/service.h"
 

@@ -1,8 +1,8 @@
 /* The machine's bytes, little-endian and without gaps: a head; the last configuration and the one before it, as in
  * their entries; the settings; then of each session its row and those of its results. Version 1, which is read still, had no
  * settings, and no keys of sessions. Version 3 is written once the table of logs is active, which comes last. */
-#include "cluster/configuration.h"
-#include "cluster/machine.h"
+#include "cluster/machine/configuration.h"
+#include "cluster/machine/machine.h"
 #include "cluster/mutant.h"
 
 #include <assert.h>

@@ -1,7 +1,7 @@
-#include "cluster/logs/readers.h"
+#include "cluster/machine/readers.h"
 
-#include "cluster/control.h"
-#include "cluster/logs/catalog.h"
+#include "cluster/machine/catalog.h"
+#include "cluster/machine/control.h"
 
 #include <assert.h>
 #include <endian.h>

@@ -1,6 +1,6 @@
 /* The catalog's table of named readers: their places, and who holds them. */
-#ifndef CLOG_CLUSTER_LOGS_READERS_H
-#define CLOG_CLUSTER_LOGS_READERS_H
+#ifndef CLOG_CLUSTER_MACHINE_READERS_H
+#define CLOG_CLUSTER_MACHINE_READERS_H
 
 #include "service/readers.h"
 

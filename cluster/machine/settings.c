@@ -1,7 +1,7 @@
 /* The bytes of each setting, little-endian: size of its key (2), 0 (2), size of its value (4), and these two. */
-#include "cluster/settings.h"
+#include "cluster/machine/settings.h"
 
-#include "cluster/control.h"
+#include "cluster/machine/control.h"
 
 #include <assert.h>
 #include <endian.h>

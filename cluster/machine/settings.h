@@ -1,7 +1,7 @@
 /* Settings: a table of values under keys, which is never changed: each change makes another one, so that who has one may
  * keep it. NULL is the table before the first change. */
-#ifndef CLOG_CLUSTER_SETTINGS_H
-#define CLOG_CLUSTER_SETTINGS_H
+#ifndef CLOG_CLUSTER_MACHINE_SETTINGS_H
+#define CLOG_CLUSTER_MACHINE_SETTINGS_H
 
 #include "service/service.h"
 

@@ -3,8 +3,8 @@
  * So one that has lost its disk, be it the first, founds no second cluster: it joins the others, or waits for them. */
 #include "cluster/state.h"
 
-#include "cluster/configuration.h"
-#include "observe/observe.h"
+#include "base/observe/observe.h"
+#include "cluster/machine/configuration.h"
 
 #include <string.h>
 

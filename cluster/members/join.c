@@ -1,8 +1,8 @@
 /* How a member comes into the cluster and goes out of it: the member's own side. */
 #include "cluster/state.h"
 
-#include "cluster/configuration.h"
-#include "observe/observe.h"
+#include "base/observe/observe.h"
+#include "cluster/machine/configuration.h"
 
 #include <errno.h>
 #include <string.h>

@@ -3,8 +3,8 @@
  * long as there are fewer than are wanted. */
 #include "cluster/state.h"
 
-#include "cluster/configuration.h"
-#include "observe/observe.h"
+#include "base/observe/observe.h"
+#include "cluster/machine/configuration.h"
 
 #include <errno.h>
 #include <string.h>

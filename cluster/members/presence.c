@@ -2,7 +2,7 @@
  * member's own health. */
 #include "cluster/state.h"
 
-#include "observe/observe.h"
+#include "base/observe/observe.h"
 
 #include <string.h>
 

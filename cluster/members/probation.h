@@ -15,8 +15,8 @@
  *
  * A cluster of which all disks were moved to new ones elects a leader as soon as all its voters are there. An only voter
  * waits PROBATION_ALONE_MS: its copy may be from before the others came, and they tell it so. */
-#ifndef CLOG_CLUSTER_PROBATION_H
-#define CLOG_CLUSTER_PROBATION_H
+#ifndef CLOG_CLUSTER_MEMBERS_PROBATION_H
+#define CLOG_CLUSTER_MEMBERS_PROBATION_H
 
 #include "cluster/message.h"
 #include "service/service.h"

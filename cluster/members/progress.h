@@ -8,8 +8,8 @@
  * - Nobody stands for election while its own disk is at work, or while a voter that is not outpaced saves its vote: that election
  *   is still under way.
  * - A member that cannot keep up stops renewing the leases of its readers (logs/hold.c). */
-#ifndef CLOG_CLUSTER_PROGRESS_H
-#define CLOG_CLUSTER_PROGRESS_H
+#ifndef CLOG_CLUSTER_MEMBERS_PROGRESS_H
+#define CLOG_CLUSTER_MEMBERS_PROGRESS_H
 
 #include "cluster/message.h"
 #include "service/service.h"

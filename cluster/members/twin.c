@@ -1,6 +1,6 @@
 #include "cluster/state.h"
 
-#include "observe/observe.h"
+#include "base/observe/observe.h"
 
 #include <string.h>
 

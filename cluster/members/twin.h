@@ -5,8 +5,8 @@
  * would acknowledge entries that the other lacks. A refusal may also be owed to this member's own previous life, whose connection
  * is not known to be dead yet. So only a known copy at another address gives up at once, and any other process when the refusals go
  * on for longer than a dead connection counts. */
-#ifndef CLOG_CLUSTER_TWIN_H
-#define CLOG_CLUSTER_TWIN_H
+#ifndef CLOG_CLUSTER_MEMBERS_TWIN_H
+#define CLOG_CLUSTER_MEMBERS_TWIN_H
 
 #include "service/service.h"
 

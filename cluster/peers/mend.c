@@ -2,7 +2,7 @@
  * the damage. Meanwhile this member does not stand for election: it could not give others what it has lost. */
 #include "cluster/state.h"
 
-#include "observe/observe.h"
+#include "base/observe/observe.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* Repairing damaged entries with the frames of other members, and going on without those that nobody has. */
-#ifndef CLOG_CLUSTER_MEND_H
-#define CLOG_CLUSTER_MEND_H
+#ifndef CLOG_CLUSTER_PEERS_MEND_H
+#define CLOG_CLUSTER_PEERS_MEND_H
 
 #include "cluster/message.h"
 

@@ -1,4 +1,4 @@
-#include "cluster/pace.h"
+#include "cluster/peers/pace.h"
 
 #define LATENCY_NS_MAX 10000000000u /* longer ones come of a clock that leapt */
 

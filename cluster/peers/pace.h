@@ -3,8 +3,8 @@
  * After each large piece of committed entries there is a pause. It grows when a round takes twice as long as usual, and shrinks
  * slowly otherwise, so that it settles where about one round in fifty does. There is none while nothing is committed, so none
  * while the majority waits for that member; and a member always gets twice the bytes that are appended, so it does catch up. */
-#ifndef CLOG_CLUSTER_PACE_H
-#define CLOG_CLUSTER_PACE_H
+#ifndef CLOG_CLUSTER_PEERS_PACE_H
+#define CLOG_CLUSTER_PEERS_PACE_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,10 +1,10 @@
 /* What the files share that talk with other members: peer.c, piece.c, flow.c, receive.c, sender.c and validate.c. */
-#ifndef CLOG_CLUSTER_PEERS_H
-#define CLOG_CLUSTER_PEERS_H
+#ifndef CLOG_CLUSTER_PEERS_PEERS_H
+#define CLOG_CLUSTER_PEERS_PEERS_H
 
 #include "cluster/message.h"
-#include "cluster/pace.h"
-#include "cluster/shim.h"
+#include "cluster/peers/pace.h"
+#include "cluster/raft/shim.h"
 #include "log/log.h"
 
 struct cluster;

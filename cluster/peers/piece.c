@@ -2,7 +2,7 @@
  * once where it is cached, else by a read elsewhere, which is waited for. */
 #include "cluster/state.h"
 
-#include "observe/observe.h"
+#include "base/observe/observe.h"
 
 #include <errno.h>
 #include <stdlib.h>

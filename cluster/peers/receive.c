@@ -1,8 +1,8 @@
 /* What comes from other members. */
 #include "cluster/state.h"
 
-#include "cluster/origin.h"
-#include "observe/observe.h"
+#include "base/observe/observe.h"
+#include "cluster/data/origin.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-#include "cluster/raft_core.h"
+#include "cluster/raft/raft_core.h"
 
 #include <assert.h>
 #include <errno.h>

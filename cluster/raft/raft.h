@@ -1,8 +1,8 @@
 /* The Raft core: libraft driven by raft_step, one call in, its decisions out through callbacks. Nothing else of clog
  * knows libraft's structs. The order in which an update is carried out is libraft's demand. What it gets wrong at its
  * boundary is put right in shim.h. */
-#ifndef CLOG_CLUSTER_RAFT_H
-#define CLOG_CLUSTER_RAFT_H
+#ifndef CLOG_CLUSTER_RAFT_RAFT_H
+#define CLOG_CLUSTER_RAFT_RAFT_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,12 +1,12 @@
 /* What the files raft*.c share, the only ones that know libraft: raft.c creates, steps and asks, raft_start.c starts,
  * raft_receive.c takes what is submitted and received. */
-#ifndef CLOG_CLUSTER_RAFT_CORE_H
-#define CLOG_CLUSTER_RAFT_CORE_H
+#ifndef CLOG_CLUSTER_RAFT_RAFT_CORE_H
+#define CLOG_CLUSTER_RAFT_RAFT_CORE_H
 
-#include "cluster/machine.h"
+#include "cluster/machine/machine.h"
 #include "cluster/message.h"
-#include "cluster/raft.h"
-#include "cluster/shim.h"
+#include "cluster/raft/raft.h"
+#include "cluster/raft/shim.h"
 
 #include <raft.h>
 

@@ -1,5 +1,5 @@
 /* What is given to libraft: entries that are submitted, and messages. */
-#include "cluster/raft_core.h"
+#include "cluster/raft/raft_core.h"
 
 #include <errno.h>
 #include <stdlib.h>

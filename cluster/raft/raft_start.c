@@ -1,5 +1,5 @@
 /* Starting libraft from what the disk holds. */
-#include "cluster/raft_core.h"
+#include "cluster/raft/raft_core.h"
 
 #include "log/log.h"
 

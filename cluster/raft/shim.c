@@ -1,6 +1,4 @@
-#include "cluster/shim.h"
-
-unsigned shims_off;
+#include "cluster/raft/shim.h"
 
 static bool on(enum shim shim)
 {

@@ -1,7 +1,7 @@
 /* Shims at libraft's boundary: what version 0.22.1 gets wrong, put right before a message reaches it or after it leaves.
  * Each is a rule of its own, without state; raft.c and peer.c call them. */
-#ifndef CLOG_CLUSTER_SHIM_H
-#define CLOG_CLUSTER_SHIM_H
+#ifndef CLOG_CLUSTER_RAFT_SHIM_H
+#define CLOG_CLUSTER_RAFT_SHIM_H
 
 #include "cluster/message.h"
 
@@ -20,7 +20,11 @@ enum shim {
 	SHIM_11 = 1 << 11,
 	SHIM_12 = 1 << 12,
 };
+#ifdef CLOG_MUTANTS
 extern unsigned shims_off;
+#else
+#define shims_off 0u
+#endif
 
 /* S1: an answer to an APPEND or INSTALL of an older term looks like a success: it is marked, and says nothing of the
  * log. Changes the answer. */

@@ -1,4 +1,4 @@
-#include "cluster/age.h"
+#include "cluster/retention/age.h"
 
 #include <string.h>
 

@@ -1,8 +1,8 @@
 /* Deciding when the first segment goes and when packs are merged, and doing it. */
 #include "cluster/state.h"
 
+#include "base/observe/observe.h"
 #include "log/space.h"
-#include "observe/observe.h"
 
 #include <errno.h>
 #include <stdlib.h>

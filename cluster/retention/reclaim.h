@@ -7,10 +7,10 @@
  *
  * Records that cannot be read, here or at the leader, hold up neither step for long. The archive then has a hole, which reads as
  * EIO, and the member keeps asking all others for these records until they are trimmed. */
-#ifndef CLOG_CLUSTER_LOGS_RECLAIM_H
-#define CLOG_CLUSTER_LOGS_RECLAIM_H
+#ifndef CLOG_CLUSTER_RETENTION_RECLAIM_H
+#define CLOG_CLUSTER_RETENTION_RECLAIM_H
 
-#include "cluster/logs/catalog.h"
+#include "cluster/machine/catalog.h"
 #include "cluster/message.h"
 
 struct cluster;

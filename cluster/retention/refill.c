@@ -4,7 +4,7 @@
  * that table, which tells what is trimmed by now, and a pack with as many of the records as fit, if there are any. */
 #include "cluster/state.h"
 
-#include "observe/observe.h"
+#include "base/observe/observe.h"
 
 #include <endian.h>
 #include <errno.h>

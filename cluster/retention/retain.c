@@ -1,5 +1,5 @@
+#include "base/observe/observe.h"
 #include "cluster/state.h"
-#include "observe/observe.h"
 
 #include <errno.h>
 

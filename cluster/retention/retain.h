@@ -1,17 +1,17 @@
 /* Keeping no more than is wanted: the leader looks how much there is, and how old it is, and proposes a trim of what is
  * past a limit. All members trim by that entry.
  *
- * **By size** whole segments go, and the last one stays. Among many logs (logs/expiry.c) a log keeps its newest records
+ * **By size** whole segments go, and the last one stays. Among many logs (retention/expiry.c) a log keeps its newest records
  * that have so many bytes, and up to an eighth more.
  *
  * **By age** each record goes, with all before it: never sooner than the limit says, and at the latest when it is a quarter
  * older, or two seconds where that is more. The age is what the leader has seen (age.h), so that no clock can be wrong
  * about it. What was there when the leader started goes by the records' times once its clock has been steady for
  * CLUSTER_CLOCK_STEADY_MS (clock.h), or when the leader has had it for as long as the limit. */
-#ifndef CLOG_CLUSTER_RETAIN_H
-#define CLOG_CLUSTER_RETAIN_H
+#ifndef CLOG_CLUSTER_RETENTION_RETAIN_H
+#define CLOG_CLUSTER_RETENTION_RETAIN_H
 
-#include "cluster/age.h"
+#include "cluster/retention/age.h"
 
 #include <stdbool.h>
 

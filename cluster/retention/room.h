@@ -15,8 +15,8 @@
  * refuses records when the voters that have room are no majority. Records that were on their way even so go into the overflow stores, once it is clear that they cannot
  * commit without this follower. A full follower that the others can do without falls behind and keeps its reserve. It does not get
  * the trims, so it asks the leader what is trimmed, frees that, and catches up. */
-#ifndef CLOG_CLUSTER_ROOM_H
-#define CLOG_CLUSTER_ROOM_H
+#ifndef CLOG_CLUSTER_RETENTION_ROOM_H
+#define CLOG_CLUSTER_RETENTION_ROOM_H
 
 #include <stdbool.h>
 #include <stddef.h>

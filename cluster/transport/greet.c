@@ -1,10 +1,10 @@
 /* Connections that came. Who is there has to say so, and be a member of this cluster by its certificate, or one that would
  * be; until then it gets no more than a few hundred bytes and seconds. */
-#include "cluster/transport_state.h"
+#include "cluster/transport/transport_state.h"
 
-#include "cluster/configuration.h"
-#include "cluster/origin.h"
-#include "observe/observe.h"
+#include "base/observe/observe.h"
+#include "cluster/data/origin.h"
+#include "cluster/machine/configuration.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -1,8 +1,8 @@
 /* Connections that this member has dialled: one to each other member, one to each address that it asks to join at. A link
  * waits, finds the address, connects, greets, and is open; whatever goes wrong, it waits again, longer each time. */
-#include "cluster/transport_state.h"
+#include "cluster/transport/transport_state.h"
 
-#include "observe/observe.h"
+#include "base/observe/observe.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -1,7 +1,7 @@
 /* Where the transport listens. A name that is not known yet, as a new pod's, is looked up until it is. */
-#include "cluster/transport_state.h"
+#include "cluster/transport/transport_state.h"
 
-#include "observe/observe.h"
+#include "base/observe/observe.h"
 
 #include <errno.h>
 #include <netinet/in.h>

@@ -1,4 +1,4 @@
-#include "cluster/transport_state.h"
+#include "cluster/transport/transport_state.h"
 
 #include <string.h>
 

@@ -1,6 +1,6 @@
-#include "cluster/transport_state.h"
+#include "cluster/transport/transport_state.h"
 
-#include "observe/observe.h"
+#include "base/observe/observe.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -5,12 +5,12 @@
  *   transport.c  its life, and certificates      link.c    connections that were dialled
  *   notice.c     events, no more than are useful greet.c   connections that came, and who may stay
  *   listen.c     where it listens */
-#ifndef CLOG_CLUSTER_TRANSPORT_H
-#define CLOG_CLUSTER_TRANSPORT_H
+#ifndef CLOG_CLUSTER_TRANSPORT_TRANSPORT_H
+#define CLOG_CLUSTER_TRANSPORT_TRANSPORT_H
 
 #include "cluster/cluster.h"
 #include "cluster/message.h"
-#include "cluster/wire.h"
+#include "cluster/transport/wire.h"
 
 struct transport;
 

@@ -1,11 +1,11 @@
 /* What the files of the transport share. */
-#ifndef CLOG_CLUSTER_TRANSPORT_STATE_H
-#define CLOG_CLUSTER_TRANSPORT_STATE_H
+#ifndef CLOG_CLUSTER_TRANSPORT_TRANSPORT_STATE_H
+#define CLOG_CLUSTER_TRANSPORT_TRANSPORT_STATE_H
 
-#include "channel/channel.h"
-#include "cluster/transport.h"
-#include "error/error.h"
-#include "tls/tls.h"
+#include "base/channel/channel.h"
+#include "base/error/error.h"
+#include "base/tls/tls.h"
+#include "cluster/transport/transport.h"
 
 #include <uv.h>
 

@@ -1,6 +1,6 @@
-#include "cluster/wire.h"
+#include "cluster/transport/wire.h"
 
-#include "cluster/identity.h"
+#include "cluster/data/identity.h"
 #include "proto/peer.pb-c.h"
 
 #include <assert.h>

@@ -1,8 +1,8 @@
 /* Messages as bytes on the wire. docs/protocol.md has them: a unit is the sizes of its header and of its data, four bytes
  * each, little-endian, then the header (proto/peer.proto), then the data, as it is in the message: frames are the same
  * bytes as on disk. Nothing here knows sockets. */
-#ifndef CLOG_CLUSTER_WIRE_H
-#define CLOG_CLUSTER_WIRE_H
+#ifndef CLOG_CLUSTER_TRANSPORT_WIRE_H
+#define CLOG_CLUSTER_TRANSPORT_WIRE_H
 
 #include "cluster/message.h"
 #include "service/service.h"

@@ -1,4 +1,4 @@
-#include "cluster/wire.h"
+#include "cluster/transport/wire.h"
 
 #include <endian.h>
 #include <errno.h>

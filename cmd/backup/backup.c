@@ -1,8 +1,8 @@
 /* Writing a backup: packs and then the state into a folder, or chunks to stdout. */
-#include "cmd/backup_code.h"
+#include "cmd/backup/backup_code.h"
 
-#include "cmd/output.h"
-#include "error/error.h"
+#include "base/error/error.h"
+#include "cmd/tool/output.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -2,10 +2,10 @@
  *
  * The state says which records a backup has, and is written after them: until then a folder is the backup that it was before.
  * All calls block, and return 0 or an error with a sentence: -EBADMSG for damage, -EPROTONOSUPPORT for a newer version. */
-#ifndef CLOG_CMD_BACKUP_H
-#define CLOG_CMD_BACKUP_H
+#ifndef CLOG_CMD_BACKUP_BACKUP_H
+#define CLOG_CMD_BACKUP_BACKUP_H
 
-#include "cmd/fill.h"
+#include "cmd/backup/fill.h"
 #include "service/readers.h"
 
 #include <stdio.h>

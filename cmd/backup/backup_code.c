@@ -1,6 +1,6 @@
-#include "cmd/backup_code.h"
+#include "cmd/backup/backup_code.h"
 
-#include "error/error.h"
+#include "base/error/error.h"
 
 #include <assert.h>
 #include <endian.h>

@@ -1,9 +1,9 @@
 /* What the writer and the reader of backups share: chunks, and the state and the records in them. */
-#ifndef CLOG_CMD_BACKUP_CODE_H
-#define CLOG_CMD_BACKUP_CODE_H
+#ifndef CLOG_CMD_BACKUP_BACKUP_CODE_H
+#define CLOG_CMD_BACKUP_BACKUP_CODE_H
 
 #include "cluster/cluster.h"
-#include "cmd/backup.h"
+#include "cmd/backup/backup.h"
 
 #include <stdio.h>
 

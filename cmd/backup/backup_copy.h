@@ -2,10 +2,10 @@
  * copies the records around whatever is missing.
  *
  * Trouble with one log is reported, and the run goes on. Calls return CLOG_OK, or CLOG_FAILED with a sentence if it cannot. */
-#ifndef CLOG_CMD_BACKUP_COPY_H
-#define CLOG_CMD_BACKUP_COPY_H
+#ifndef CLOG_CMD_BACKUP_BACKUP_COPY_H
+#define CLOG_CMD_BACKUP_BACKUP_COPY_H
 
-#include "cmd/backup_fetch.h"
+#include "cmd/backup/backup_fetch.h"
 
 /* A log of the cluster. */
 struct source {

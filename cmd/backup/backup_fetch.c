@@ -1,9 +1,9 @@
-#include "cmd/backup_fetch.h"
+#include "cmd/backup/backup_fetch.h"
 
-#include "cmd/clog.h"
-#include "cmd/reader.h"
-#include "cmd/remote.h"
-#include "error/error.h"
+#include "base/error/error.h"
+#include "cmd/tool/clog.h"
+#include "cmd/tool/reader.h"
+#include "cmd/tool/remote.h"
 
 #include <errno.h>
 

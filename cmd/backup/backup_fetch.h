@@ -1,8 +1,8 @@
 /* Reading one log's records from a cluster into a backup. */
-#ifndef CLOG_CMD_BACKUP_FETCH_H
-#define CLOG_CMD_BACKUP_FETCH_H
+#ifndef CLOG_CMD_BACKUP_BACKUP_FETCH_H
+#define CLOG_CMD_BACKUP_BACKUP_FETCH_H
 
-#include "cmd/backup.h"
+#include "cmd/backup/backup.h"
 
 struct remote;
 

@@ -1,9 +1,9 @@
 /* Copies a log around its gaps. The log goes on behind each one, at its true offsets; what it had until then becomes a fragment. */
-#include "cmd/backup_copy.h"
+#include "cmd/backup/backup_copy.h"
 
-#include "cmd/clog.h"
-#include "cmd/remote.h"
-#include "error/error.h"
+#include "base/error/error.h"
+#include "cmd/tool/clog.h"
+#include "cmd/tool/remote.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -1,10 +1,10 @@
 /* What the cluster has for a backup: its logs and their readers. */
-#include "cmd/backup_copy.h"
+#include "cmd/backup/backup_copy.h"
 
+#include "base/error/error.h"
 #include "cluster/cluster.h"
-#include "cmd/clog.h"
-#include "cmd/remote.h"
-#include "error/error.h"
+#include "cmd/tool/clog.h"
+#include "cmd/tool/remote.h"
 
 #include <errno.h>
 

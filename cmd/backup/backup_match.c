@@ -1,9 +1,9 @@
 /* Lines up what a folder has with the cluster's logs. Nothing is written yet, so a refusal leaves the folder as it was. */
-#include "cmd/backup_copy.h"
+#include "cmd/backup/backup_copy.h"
 
-#include "cmd/clog.h"
-#include "cmd/remote.h"
-#include "error/error.h"
+#include "base/error/error.h"
+#include "cmd/tool/clog.h"
+#include "cmd/tool/remote.h"
 
 #include <errno.h>
 #include <inttypes.h>

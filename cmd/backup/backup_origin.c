@@ -1,5 +1,5 @@
 /* Where a backup's records are from: which cluster, and for each fragment which log. */
-#include "cmd/backup_code.h"
+#include "cmd/backup/backup_code.h"
 
 #include <endian.h>
 #include <errno.h>

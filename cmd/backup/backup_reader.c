@@ -1,7 +1,7 @@
 /* Reading a backup: its state, then its records one after the other. */
-#include "cmd/backup_code.h"
+#include "cmd/backup/backup_code.h"
 
-#include "error/error.h"
+#include "base/error/error.h"
 
 #include <errno.h>
 #include <fcntl.h>

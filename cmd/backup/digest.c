@@ -1,8 +1,8 @@
-#include "cmd/digest.h"
+#include "cmd/backup/digest.h"
 
+#include "base/error/error.h"
 #include "cluster/cluster.h"
-#include "cmd/backup.h"
-#include "error/error.h"
+#include "cmd/backup/backup.h"
 #include "log/scrub.h"
 
 #include <errno.h>

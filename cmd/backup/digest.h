@@ -1,6 +1,6 @@
 /* digest: what a member's logs hold, in few bytes, to be compared with another member's. */
-#ifndef CLOG_CMD_DIGEST_H
-#define CLOG_CMD_DIGEST_H
+#ifndef CLOG_CMD_BACKUP_DIGEST_H
+#define CLOG_CMD_BACKUP_DIGEST_H
 
 #include "service/service.h"
 

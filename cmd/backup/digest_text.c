@@ -1,7 +1,7 @@
 /* A digest as text. Version 2 has the default log alone; version 3 counts the other logs, and lists them after it. */
-#include "cmd/digest.h"
+#include "cmd/backup/digest.h"
 
-#include "error/error.h"
+#include "base/error/error.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -1,6 +1,6 @@
-#include "cmd/fill.h"
+#include "cmd/backup/fill.h"
 
-#include "error/error.h"
+#include "base/error/error.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -1,6 +1,6 @@
 /* fill: many records into a log at once, as frames or as packs, as fast as the disk takes them. */
-#ifndef CLOG_CMD_FILL_H
-#define CLOG_CMD_FILL_H
+#ifndef CLOG_CMD_BACKUP_FILL_H
+#define CLOG_CMD_BACKUP_FILL_H
 
 #include "log/views.h"
 

@@ -1,11 +1,11 @@
-#include "cmd/append_lines.h"
+#include "cmd/commands/append_lines.h"
 
-#include "cmd/clog.h"
-#include "cmd/input.h"
-#include "cmd/output.h"
-#include "cmd/record_json.h"
-#include "cmd/remote.h"
-#include "error/error.h"
+#include "base/error/error.h"
+#include "cmd/tool/clog.h"
+#include "cmd/tool/input.h"
+#include "cmd/tool/output.h"
+#include "cmd/tool/record_json.h"
+#include "cmd/tool/remote.h"
 
 #include <ctype.h>
 #include <errno.h>

@@ -1,6 +1,6 @@
 /* append_lines: every line of an input as a record. */
-#ifndef CLOG_CMD_APPEND_LINES_H
-#define CLOG_CMD_APPEND_LINES_H
+#ifndef CLOG_CMD_COMMANDS_APPEND_LINES_H
+#define CLOG_CMD_COMMANDS_APPEND_LINES_H
 
 #include <stdbool.h>
 #include <stdint.h>

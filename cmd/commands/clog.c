@@ -1,9 +1,9 @@
 /* clog: the program for who has a cluster, or uses one. Its commands are in files of their own; this one finds them. */
-#include "cmd/clog.h"
+#include "cmd/tool/clog.h"
 
-#include "cmd/process.h"
-#include "cmd/target.h"
-#include "error/error.h"
+#include "base/error/error.h"
+#include "cmd/options/process.h"
+#include "cmd/tool/target.h"
 
 #include <errno.h>
 #include <getopt.h>

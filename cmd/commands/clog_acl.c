@@ -1,11 +1,11 @@
 /* The access list: who may do what (docs/access.md). */
-#include "auth/auth.h"
-#include "cmd/clog.h"
-#include "cmd/input.h"
-#include "cmd/output.h"
-#include "cmd/remote.h"
-#include "cmd/settings.h"
-#include "error/error.h"
+#include "base/auth/auth.h"
+#include "base/error/error.h"
+#include "cmd/tool/clog.h"
+#include "cmd/tool/input.h"
+#include "cmd/tool/output.h"
+#include "cmd/tool/remote.h"
+#include "cmd/tool/settings.h"
 
 #include <errno.h>
 #include <getopt.h>

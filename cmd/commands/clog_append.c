@@ -1,11 +1,11 @@
 /* Appends what a file or stdin has: as one record, or each line as one (append_lines.c). */
-#include "cmd/append_lines.h"
-#include "cmd/clog.h"
-#include "cmd/input.h"
-#include "cmd/numbers.h"
-#include "cmd/output.h"
-#include "cmd/remote.h"
-#include "error/error.h"
+#include "base/error/error.h"
+#include "cmd/commands/append_lines.h"
+#include "cmd/tool/clog.h"
+#include "cmd/tool/input.h"
+#include "cmd/tool/numbers.h"
+#include "cmd/tool/output.h"
+#include "cmd/tool/remote.h"
 
 #include <errno.h>
 #include <getopt.h>

@@ -2,15 +2,15 @@
  *
  * A listing comes in pages, so it is no snapshot. The logs are therefore listed twice, and copied up to the ends in the first
  * listing. The highest entry met there is the backup's: the second listing has all records up to it, which are copied, too. */
-#include "cmd/clog.h"
+#include "cmd/tool/clog.h"
 
+#include "base/error/error.h"
 #include "cluster/cluster.h"
-#include "cmd/backup_copy.h"
-#include "cmd/output.h"
-#include "cmd/remote.h"
-#include "cmd/settings.h"
-#include "cmd/target.h"
-#include "error/error.h"
+#include "cmd/backup/backup_copy.h"
+#include "cmd/tool/output.h"
+#include "cmd/tool/remote.h"
+#include "cmd/tool/settings.h"
+#include "cmd/tool/target.h"
 
 #include <errno.h>
 #include <getopt.h>

@@ -1,10 +1,10 @@
 /* Load on the servers, and how long each request takes. */
-#include "cmd/clog.h"
-#include "cmd/load.h"
-#include "cmd/numbers.h"
-#include "cmd/output.h"
-#include "cmd/remote.h"
-#include "error/error.h"
+#include "base/error/error.h"
+#include "cmd/commands/load.h"
+#include "cmd/tool/clog.h"
+#include "cmd/tool/numbers.h"
+#include "cmd/tool/output.h"
+#include "cmd/tool/remote.h"
 
 #include <getopt.h>
 #include <inttypes.h>

@@ -1,7 +1,7 @@
-#include "cmd/clog.h"
+#include "cmd/tool/clog.h"
 
-#include "error/error.h"
-#include "tls/tls.h"
+#include "base/error/error.h"
+#include "base/tls/tls.h"
 
 #include <errno.h>
 #include <getopt.h>

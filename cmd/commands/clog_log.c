@@ -1,11 +1,11 @@
 /* Lists, creates and removes logs, trims one, and sets its retention. */
+#include "base/error/error.h"
 #include "client/client.h"
-#include "cmd/clog.h"
-#include "cmd/numbers.h"
-#include "cmd/output.h"
-#include "cmd/remote.h"
-#include "cmd/target.h"
-#include "error/error.h"
+#include "cmd/tool/clog.h"
+#include "cmd/tool/numbers.h"
+#include "cmd/tool/output.h"
+#include "cmd/tool/remote.h"
+#include "cmd/tool/target.h"
 
 #include <errno.h>
 #include <getopt.h>

@@ -1,9 +1,9 @@
 /* The members, by the files of a mount, or by a server (members_text.c). */
-#include "cmd/clog.h"
-#include "cmd/members_text.h"
-#include "cmd/target.h"
+#include "cmd/commands/members_text.h"
+#include "cmd/tool/clog.h"
+#include "cmd/tool/target.h"
 
-#include "error/error.h"
+#include "base/error/error.h"
 
 #include <dirent.h>
 #include <errno.h>

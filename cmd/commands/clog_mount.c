@@ -1,14 +1,14 @@
 /* The log as files on a machine that is no member: what clogd mounts (fs/), over the network. */
-#include "auth/auth.h"
+#include "base/auth/auth.h"
+#include "base/error/error.h"
+#include "base/observe/observe.h"
+#include "base/tls/tls.h"
 #include "client/client.h"
-#include "cmd/clog.h"
-#include "cmd/owner.h"
-#include "cmd/remote.h"
-#include "cmd/target.h"
-#include "error/error.h"
+#include "cmd/options/owner.h"
+#include "cmd/tool/clog.h"
+#include "cmd/tool/remote.h"
+#include "cmd/tool/target.h"
 #include "fs/fs.h"
-#include "observe/observe.h"
-#include "tls/tls.h"
 
 #include <errno.h>
 #include <getopt.h>

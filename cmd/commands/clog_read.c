@@ -1,12 +1,12 @@
 /* Reads records: those that are named, the last ones, and those to come. */
-#include "cmd/clog.h"
-#include "cmd/consume.h"
-#include "cmd/numbers.h"
-#include "cmd/output.h"
-#include "cmd/reader.h"
-#include "cmd/record_text.h"
-#include "cmd/remote.h"
-#include "error/error.h"
+#include "base/error/error.h"
+#include "cmd/commands/consume.h"
+#include "cmd/tool/clog.h"
+#include "cmd/tool/numbers.h"
+#include "cmd/tool/output.h"
+#include "cmd/tool/reader.h"
+#include "cmd/tool/record_text.h"
+#include "cmd/tool/remote.h"
 
 #include <errno.h>
 #include <getopt.h>

@@ -1,8 +1,8 @@
 /* Lists, creates, moves and removes a log's named readers, and sets whether retention waits for one. */
-#include "cmd/clog.h"
-#include "cmd/numbers.h"
-#include "cmd/output.h"
-#include "cmd/remote.h"
+#include "cmd/tool/clog.h"
+#include "cmd/tool/numbers.h"
+#include "cmd/tool/output.h"
+#include "cmd/tool/remote.h"
 
 #include <getopt.h>
 #include <inttypes.h>

@@ -1,9 +1,9 @@
 /* A cluster that has lost a majority of its voters for good: what a stopped member has, and a cluster of one made of it. */
-#include "cmd/clog.h"
+#include "cmd/tool/clog.h"
 
+#include "base/error/error.h"
 #include "cluster/cluster.h"
-#include "cmd/output.h"
-#include "error/error.h"
+#include "cmd/tool/output.h"
 #include "log/log.h"
 #include "service/service.h"
 

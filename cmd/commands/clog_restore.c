@@ -1,12 +1,12 @@
 /* A new cluster with the records and the settings of a backup: the data folder of its first member. */
-#include "cmd/clog.h"
+#include "cmd/tool/clog.h"
 
+#include "base/error/error.h"
 #include "cluster/cluster.h"
-#include "cmd/backup.h"
-#include "cmd/fill.h"
-#include "cmd/options.h"
-#include "cmd/output.h"
-#include "error/error.h"
+#include "cmd/backup/backup.h"
+#include "cmd/backup/fill.h"
+#include "cmd/options/options.h"
+#include "cmd/tool/output.h"
 #include "log/log.h"
 
 #include <errno.h>

@@ -1,11 +1,11 @@
 /* Tokens: who has one may do what it grants (docs/access.md). */
-#include "auth/auth.h"
-#include "cmd/clog.h"
-#include "cmd/numbers.h"
-#include "cmd/output.h"
-#include "cmd/remote.h"
-#include "cmd/settings.h"
-#include "error/error.h"
+#include "base/auth/auth.h"
+#include "base/error/error.h"
+#include "cmd/tool/clog.h"
+#include "cmd/tool/numbers.h"
+#include "cmd/tool/output.h"
+#include "cmd/tool/remote.h"
+#include "cmd/tool/settings.h"
 #include "service/service.h"
 
 #include <errno.h>

@@ -1,9 +1,9 @@
 /* Logs of members and backups, compared with each other, and each with its own checksums. */
-#include "cmd/clog.h"
+#include "cmd/tool/clog.h"
 
-#include "cmd/backup.h"
-#include "cmd/digest.h"
-#include "error/error.h"
+#include "base/error/error.h"
+#include "cmd/backup/backup.h"
+#include "cmd/backup/digest.h"
 
 #include <errno.h>
 #include <getopt.h>

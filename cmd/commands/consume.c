@@ -1,12 +1,12 @@
-#include "cmd/consume.h"
+#include "cmd/commands/consume.h"
 
+#include "base/error/error.h"
 #include "client/client.h"
-#include "cmd/clog.h"
-#include "cmd/handler.h"
-#include "cmd/output.h"
-#include "cmd/remote.h"
-#include "cmd/target.h"
-#include "error/error.h"
+#include "cmd/commands/handler.h"
+#include "cmd/tool/clog.h"
+#include "cmd/tool/output.h"
+#include "cmd/tool/remote.h"
+#include "cmd/tool/target.h"
 
 #include <errno.h>
 #include <inttypes.h>

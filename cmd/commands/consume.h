@@ -1,8 +1,8 @@
 /* consume: clog read --reader. Prints a named reader's records, or runs a command for each. */
-#ifndef CLOG_CMD_CONSUME_H
-#define CLOG_CMD_CONSUME_H
+#ifndef CLOG_CMD_COMMANDS_CONSUME_H
+#define CLOG_CMD_COMMANDS_CONSUME_H
 
-#include "cmd/record_text.h"
+#include "cmd/tool/record_text.h"
 
 #include <stdbool.h>
 #include <stdint.h>

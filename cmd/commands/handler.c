@@ -1,4 +1,4 @@
-#include "cmd/handler.h"
+#include "cmd/commands/handler.h"
 
 #include "service/service.h"
 

@@ -1,6 +1,6 @@
 /* handler: runs the command of clog read --exec for one record. */
-#ifndef CLOG_CMD_HANDLER_H
-#define CLOG_CMD_HANDLER_H
+#ifndef CLOG_CMD_COMMANDS_HANDLER_H
+#define CLOG_CMD_COMMANDS_HANDLER_H
 
 #include <stdint.h>
 

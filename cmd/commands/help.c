@@ -1,4 +1,4 @@
-#include "cmd/clog.h"
+#include "cmd/tool/clog.h"
 
 const char *const clog_help[] = {
 	"clog: a replicated commit log that is used as files\n"

@@ -1,6 +1,6 @@
 /* histogram: how often which times were measured, in a small place, each to 1 part in 128. */
-#ifndef CLOG_CMD_HISTOGRAM_H
-#define CLOG_CMD_HISTOGRAM_H
+#ifndef CLOG_CMD_COMMANDS_HISTOGRAM_H
+#define CLOG_CMD_COMMANDS_HISTOGRAM_H
 
 #include <stdint.h>
 

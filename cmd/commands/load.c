@@ -1,9 +1,9 @@
-#include "cmd/load.h"
+#include "cmd/commands/load.h"
 
+#include "base/error/error.h"
 #include "client/client.h"
-#include "cmd/clog.h"
-#include "cmd/remote.h"
-#include "error/error.h"
+#include "cmd/tool/clog.h"
+#include "cmd/tool/remote.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -1,8 +1,8 @@
 /* load: requests to the servers, and how long each took. */
-#ifndef CLOG_CMD_LOAD_H
-#define CLOG_CMD_LOAD_H
+#ifndef CLOG_CMD_COMMANDS_LOAD_H
+#define CLOG_CMD_COMMANDS_LOAD_H
 
-#include "cmd/histogram.h"
+#include "cmd/commands/histogram.h"
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,9 +1,9 @@
-#include "cmd/members_text.h"
+#include "cmd/commands/members_text.h"
 
-#include "cmd/clog.h"
-#include "cmd/output.h"
-#include "cmd/remote.h"
-#include "error/error.h"
+#include "base/error/error.h"
+#include "cmd/tool/clog.h"
+#include "cmd/tool/output.h"
+#include "cmd/tool/remote.h"
 
 #include <errno.h>
 #include <inttypes.h>

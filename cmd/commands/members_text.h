@@ -1,6 +1,6 @@
 /* members_text: the members of a cluster, as a server knows them, and changes of them by it. */
-#ifndef CLOG_CMD_MEMBERS_TEXT_H
-#define CLOG_CMD_MEMBERS_TEXT_H
+#ifndef CLOG_CMD_COMMANDS_MEMBERS_TEXT_H
+#define CLOG_CMD_COMMANDS_MEMBERS_TEXT_H
 
 #include "service/service.h"
 

@@ -1,8 +1,8 @@
-#include "cmd/access.h"
+#include "cmd/daemon/access.h"
 
-#include "auth/auth.h"
-#include "error/error.h"
-#include "observe/observe.h"
+#include "base/auth/auth.h"
+#include "base/error/error.h"
+#include "base/observe/observe.h"
 
 #include <errno.h>
 #include <stdio.h>

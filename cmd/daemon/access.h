@@ -1,9 +1,9 @@
 /* access: who may do what, as the cluster keeps it, brought to auth/. */
-#ifndef CLOG_CMD_ACCESS_H
-#define CLOG_CMD_ACCESS_H
+#ifndef CLOG_CMD_DAEMON_ACCESS_H
+#define CLOG_CMD_DAEMON_ACCESS_H
 
-#include "auth/auth.h"
-#include "cmd/config.h"
+#include "base/auth/auth.h"
+#include "cmd/options/config.h"
 #include "service/service.h"
 
 struct clog_error;

@@ -1,13 +1,13 @@
-#include "cmd/check.h"
+#include "cmd/daemon/check.h"
 
-#include "cmd/options.h"
-#include "cmd/places.h"
-#include "cmd/preflight.h"
-#include "cmd/reload.h"
-#include "cmd/running.h"
-#include "error/error.h"
-#include "observe/observe.h"
-#include "tls/tls.h"
+#include "base/error/error.h"
+#include "base/observe/observe.h"
+#include "base/tls/tls.h"
+#include "cmd/daemon/places.h"
+#include "cmd/daemon/preflight.h"
+#include "cmd/daemon/reload.h"
+#include "cmd/daemon/running.h"
+#include "cmd/options/options.h"
 
 #include <errno.h>
 #include <signal.h>

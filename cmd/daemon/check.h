@@ -1,6 +1,6 @@
 /* check: clogd --check, and clogd --reload, which checks with the options of the running clogd first. */
-#ifndef CLOG_CMD_CHECK_H
-#define CLOG_CMD_CHECK_H
+#ifndef CLOG_CMD_DAEMON_CHECK_H
+#define CLOG_CMD_DAEMON_CHECK_H
 
 struct options;
 struct places;

@@ -1,7 +1,7 @@
-#include "cmd/disk.h"
+#include "cmd/daemon/disk.h"
 
+#include "base/observe/observe.h"
 #include "cluster/cluster.h"
-#include "observe/observe.h"
 
 #include <sys/statvfs.h>
 

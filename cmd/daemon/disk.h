@@ -1,6 +1,6 @@
 /* disk: how much room there is on the data folder's disk, for the metrics. */
-#ifndef CLOG_CMD_DISK_H
-#define CLOG_CMD_DISK_H
+#ifndef CLOG_CMD_DAEMON_DISK_H
+#define CLOG_CMD_DAEMON_DISK_H
 
 #include <stdbool.h>
 

@@ -1,6 +1,6 @@
-#include "cmd/folders.h"
+#include "cmd/daemon/folders.h"
 
-#include "error/error.h"
+#include "base/error/error.h"
 
 #include <errno.h>
 #include <stdbool.h>

@@ -1,6 +1,6 @@
 /* folders: where a member's data and its mount may lie. */
-#ifndef CLOG_CMD_FOLDERS_H
-#define CLOG_CMD_FOLDERS_H
+#ifndef CLOG_CMD_DAEMON_FOLDERS_H
+#define CLOG_CMD_DAEMON_FOLDERS_H
 
 #include <stddef.h>
 

@@ -1,6 +1,6 @@
-#include "cmd/fusermount.h"
+#include "cmd/daemon/fusermount.h"
 
-#include "error/error.h"
+#include "base/error/error.h"
 
 #include <errno.h>
 #include <linux/capability.h>

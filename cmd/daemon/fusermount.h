@@ -1,6 +1,6 @@
 /* fusermount: whether this process may mount, by itself or through fusermount3, told without trying. */
-#ifndef CLOG_CMD_FUSERMOUNT_H
-#define CLOG_CMD_FUSERMOUNT_H
+#ifndef CLOG_CMD_DAEMON_FUSERMOUNT_H
+#define CLOG_CMD_DAEMON_FUSERMOUNT_H
 
 #include <stdbool.h>
 

@@ -1,6 +1,6 @@
-#include "cmd/handover.h"
+#include "cmd/daemon/handover.h"
 
-#include "cmd/notify.h"
+#include "cmd/daemon/notify.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -4,10 +4,10 @@
  * the mounts, and becomes that program. The mounts' descriptors go the way that systemd has for them (sd_listen_fds(3)), so it
  * makes no difference who passes them on. With them goes a word of shared memory that says which entries the member has applied
  * (cluster_host.applied), so that nothing that it has shown goes back. */
-#ifndef CLOG_CMD_HANDOVER_H
-#define CLOG_CMD_HANDOVER_H
+#ifndef CLOG_CMD_DAEMON_HANDOVER_H
+#define CLOG_CMD_DAEMON_HANDOVER_H
 
-#include "cmd/config.h"
+#include "cmd/options/config.h"
 #include "fs/fs.h"
 
 #include <stdbool.h>

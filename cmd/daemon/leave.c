@@ -1,4 +1,4 @@
-#include "cmd/leave.h"
+#include "cmd/daemon/leave.h"
 
 #include "cluster/cluster.h"
 

@@ -1,6 +1,6 @@
 /* leave: a leader that is to stop hands over first, so that the others need not find out that it is gone. */
-#ifndef CLOG_CMD_LEAVE_H
-#define CLOG_CMD_LEAVE_H
+#ifndef CLOG_CMD_DAEMON_LEAVE_H
+#define CLOG_CMD_DAEMON_LEAVE_H
 
 #include <stdbool.h>
 

@@ -1,10 +1,10 @@
-#include "cmd/member.h"
+#include "cmd/daemon/member.h"
 
+#include "base/error/error.h"
+#include "base/tls/tls.h"
 #include "cluster/cluster.h"
-#include "cmd/options.h"
-#include "error/error.h"
+#include "cmd/options/options.h"
 #include "log/log.h"
-#include "tls/tls.h"
 
 #include <errno.h>
 #include <libgen.h>

@@ -1,6 +1,6 @@
 /* member: which member of which cluster a clogd is, by its options, its certificate and its data folder. */
-#ifndef CLOG_CMD_MEMBER_H
-#define CLOG_CMD_MEMBER_H
+#ifndef CLOG_CMD_DAEMON_MEMBER_H
+#define CLOG_CMD_DAEMON_MEMBER_H
 
 struct clog_error;
 struct cluster;

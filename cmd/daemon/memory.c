@@ -1,4 +1,4 @@
-#include "cmd/memory.h"
+#include "cmd/daemon/memory.h"
 
 #include <malloc.h>
 #include <stddef.h>

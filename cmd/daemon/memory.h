@@ -1,7 +1,7 @@
 /* memory: what the member has freed goes back to the kernel. The C library keeps it for what comes: after a thousand
  * connections, or a large index, that would be for ever. */
-#ifndef CLOG_CMD_MEMORY_H
-#define CLOG_CMD_MEMORY_H
+#ifndef CLOG_CMD_DAEMON_MEMORY_H
+#define CLOG_CMD_DAEMON_MEMORY_H
 
 struct uv_loop_s;
 struct uv_timer_s;

@@ -1,4 +1,4 @@
-#include "cmd/notify.h"
+#include "cmd/daemon/notify.h"
 
 #include <stddef.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /* notify: tells systemd how the member is, where systemd has started it (Type=notify). Elsewhere these calls do
  * nothing. */
-#ifndef CLOG_CMD_NOTIFY_H
-#define CLOG_CMD_NOTIFY_H
+#ifndef CLOG_CMD_DAEMON_NOTIFY_H
+#define CLOG_CMD_DAEMON_NOTIFY_H
 
 #include "service/service.h"
 

@@ -1,8 +1,8 @@
-#include "cmd/open_files.h"
+#include "cmd/daemon/open_files.h"
 
-#include "channel/channel.h"
+#include "base/channel/channel.h"
+#include "base/observe/observe.h"
 #include "cluster/cluster.h"
-#include "observe/observe.h"
 
 #include <stdint.h>
 #include <sys/resource.h>

@@ -1,9 +1,9 @@
-#include "cmd/places.h"
+#include "cmd/daemon/places.h"
 
-#include "auth/auth.h"
-#include "cmd/folders.h"
-#include "cmd/options.h"
-#include "error/error.h"
+#include "base/auth/auth.h"
+#include "base/error/error.h"
+#include "cmd/daemon/folders.h"
+#include "cmd/options/options.h"
 #include "fs/fs.h"
 
 #include <errno.h>

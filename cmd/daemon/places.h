@@ -1,9 +1,9 @@
 /* places: the folders where a member's log is mounted. */
-#ifndef CLOG_CMD_PLACES_H
-#define CLOG_CMD_PLACES_H
+#ifndef CLOG_CMD_DAEMON_PLACES_H
+#define CLOG_CMD_DAEMON_PLACES_H
 
-#include "cmd/config.h"
-#include "cmd/handover.h"
+#include "cmd/daemon/handover.h"
+#include "cmd/options/config.h"
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,8 +1,8 @@
-#include "cmd/ports.h"
+#include "cmd/daemon/ports.h"
 
-#include "channel/channel.h"
-#include "cmd/running.h"
-#include "error/error.h"
+#include "base/channel/channel.h"
+#include "base/error/error.h"
+#include "cmd/daemon/running.h"
 
 #include <errno.h>
 #include <netinet/in.h>

@@ -1,6 +1,6 @@
 /* ports: whether a clogd will be able to listen at its addresses. */
-#ifndef CLOG_CMD_PORTS_H
-#define CLOG_CMD_PORTS_H
+#ifndef CLOG_CMD_DAEMON_PORTS_H
+#define CLOG_CMD_DAEMON_PORTS_H
 
 #include <stddef.h>
 #include <sys/socket.h>

@@ -2,10 +2,10 @@
  *
  * A start and --check both run it, so they agree. The rules themselves belong to the modules, each of which applies the same
  * function again when it opens. The member may be running meanwhile: its lock, ports and mounts count as free. */
-#ifndef CLOG_CMD_PREFLIGHT_H
-#define CLOG_CMD_PREFLIGHT_H
+#ifndef CLOG_CMD_DAEMON_PREFLIGHT_H
+#define CLOG_CMD_DAEMON_PREFLIGHT_H
 
-#include "auth/auth.h"
+#include "base/auth/auth.h"
 
 #include <sys/types.h>
 

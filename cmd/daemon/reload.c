@@ -1,7 +1,7 @@
-#include "cmd/reload.h"
+#include "cmd/daemon/reload.h"
 
-#include "cmd/running.h"
-#include "error/error.h"
+#include "base/error/error.h"
+#include "cmd/daemon/running.h"
 
 #include <errno.h>
 #include <fcntl.h>

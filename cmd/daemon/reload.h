@@ -1,7 +1,7 @@
 /* reload: clogd --reload PID, which replaces a running clogd as SIGUSR2 does, but tells whether that worked. It needs nothing
  * from that clogd but the signal, so it works with older ones, too. */
-#ifndef CLOG_CMD_RELOAD_H
-#define CLOG_CMD_RELOAD_H
+#ifndef CLOG_CMD_DAEMON_RELOAD_H
+#define CLOG_CMD_DAEMON_RELOAD_H
 
 #include <sys/types.h>
 

@@ -1,8 +1,8 @@
-#include "cmd/renew.h"
+#include "cmd/daemon/renew.h"
 
-#include "error/error.h"
-#include "observe/observe.h"
-#include "tls/tls.h"
+#include "base/error/error.h"
+#include "base/observe/observe.h"
+#include "base/tls/tls.h"
 
 #include <errno.h>
 #include <string.h>

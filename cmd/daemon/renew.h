@@ -1,6 +1,6 @@
 /* renew: the certificates of a member that other members do not know: nobody else looks at their files. */
-#ifndef CLOG_CMD_RENEW_H
-#define CLOG_CMD_RENEW_H
+#ifndef CLOG_CMD_DAEMON_RENEW_H
+#define CLOG_CMD_DAEMON_RENEW_H
 
 #include <stdint.h>
 

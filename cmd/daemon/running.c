@@ -1,4 +1,4 @@
-#include "cmd/running.h"
+#include "cmd/daemon/running.h"
 
 #include <dirent.h>
 #include <errno.h>

@@ -1,7 +1,7 @@
 /* running: what /proc tells of the clogd that runs now, and that a checked start would replace. It works with any version
  * of clogd. All calls block. */
-#ifndef CLOG_CMD_RUNNING_H
-#define CLOG_CMD_RUNNING_H
+#ifndef CLOG_CMD_DAEMON_RUNNING_H
+#define CLOG_CMD_DAEMON_RUNNING_H
 
 #include <stdbool.h>
 #include <sys/types.h>

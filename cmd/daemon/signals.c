@@ -1,6 +1,6 @@
-#include "cmd/signals.h"
+#include "cmd/daemon/signals.h"
 
-#include "error/error.h"
+#include "base/error/error.h"
 
 #include <errno.h>
 #include <signal.h>

@@ -2,8 +2,8 @@
  *
  * They stay blocked for the rest of the process's life and are read from a descriptor. One that is not read stays pending, also
  * across exec, so the next clogd gets it. With handlers it would kill the process between the two programs. */
-#ifndef CLOG_CMD_SIGNALS_H
-#define CLOG_CMD_SIGNALS_H
+#ifndef CLOG_CMD_DAEMON_SIGNALS_H
+#define CLOG_CMD_DAEMON_SIGNALS_H
 
 #include <uv.h>
 

@@ -1,8 +1,8 @@
-#include "cmd/tracing.h"
+#include "cmd/daemon/tracing.h"
 
-#include "cmd/options.h"
-#include "observe/observe.h"
-#include "trace/trace.h"
+#include "base/observe/observe.h"
+#include "base/trace/trace.h"
+#include "cmd/options/options.h"
 
 #include <stddef.h>
 

@@ -1,6 +1,6 @@
-/* tracing: clogd's settings for traces, and their beginning and end (trace/trace.h). */
-#ifndef CLOG_CMD_TRACING_H
-#define CLOG_CMD_TRACING_H
+/* tracing: clogd's settings for traces, and their beginning and end (base/trace/trace.h). */
+#ifndef CLOG_CMD_DAEMON_TRACING_H
+#define CLOG_CMD_DAEMON_TRACING_H
 
 struct clog_error;
 struct options;

@@ -1,7 +1,7 @@
-#include "cmd/config.h"
+#include "cmd/options/config.h"
 
-#include "cmd/misread.h"
-#include "error/error.h"
+#include "base/error/error.h"
+#include "cmd/options/misread.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,6 +1,6 @@
 /* config: the configuration file, one mapping in YAML whose keys are the names of the long options. */
-#ifndef CLOG_CMD_CONFIG_H
-#define CLOG_CMD_CONFIG_H
+#ifndef CLOG_CMD_OPTIONS_CONFIG_H
+#define CLOG_CMD_OPTIONS_CONFIG_H
 
 #include <stddef.h>
 
@@ -51,7 +51,7 @@ struct config {
 int config_load(struct config *config, const char *path, struct clog_error *err);
 
 /* Takes the text of a file; path is for the sentences. Returns -EINVAL, with a sentence that names the file, the line
- * and the key, for what is not YAML, or not what its writer means (cmd/misread.h), an unknown or repeated key, a value of another type, an empty or too long one;
+ * and the key, for what is not YAML, or not what its writer means (cmd/options/misread.h), an unknown or repeated key, a value of another type, an empty or too long one;
  * -ENOMEM. */
 int config_parse(struct config *config, const char *path, const char *text, size_t size, struct clog_error *err);
 

@@ -1,6 +1,6 @@
-#include "cmd/misread.h"
+#include "cmd/options/misread.h"
 
-#include "error/error.h"
+#include "base/error/error.h"
 
 #include <errno.h>
 #include <stdbool.h>

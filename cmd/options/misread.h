@@ -1,6 +1,6 @@
 /* misread: what YAML understands in another way than whoever typed it. */
-#ifndef CLOG_CMD_MISREAD_H
-#define CLOG_CMD_MISREAD_H
+#ifndef CLOG_CMD_OPTIONS_MISREAD_H
+#define CLOG_CMD_OPTIONS_MISREAD_H
 
 #include <stddef.h>
 

@@ -1,7 +1,7 @@
-#include "cmd/options.h"
+#include "cmd/options/options.h"
 
-#include "cmd/owner.h"
-#include "error/error.h"
+#include "base/error/error.h"
+#include "cmd/options/owner.h"
 
 #include <ctype.h>
 #include <errno.h>

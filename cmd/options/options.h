@@ -1,12 +1,12 @@
 /* options: what clogd is told, by its command line, its environment and its configuration file. */
-#ifndef CLOG_CMD_OPTIONS_H
-#define CLOG_CMD_OPTIONS_H
+#ifndef CLOG_CMD_OPTIONS_OPTIONS_H
+#define CLOG_CMD_OPTIONS_OPTIONS_H
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 
-#include "cmd/config.h"
+#include "cmd/options/config.h"
 
 struct clog_error;
 

@@ -1,4 +1,4 @@
-#include "cmd/options.h"
+#include "cmd/options/options.h"
 
 const char options_help[] =
 	"clogd: a member of a replicated commit log that is used as files\n"

@@ -1,6 +1,6 @@
-#include "cmd/owner.h"
+#include "cmd/options/owner.h"
 
-#include "error/error.h"
+#include "base/error/error.h"
 
 #include <errno.h>
 #include <grp.h>

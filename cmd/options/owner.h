@@ -1,6 +1,6 @@
 /* owner: whose the files of a mount are, by name or number. */
-#ifndef CLOG_CMD_OWNER_H
-#define CLOG_CMD_OWNER_H
+#ifndef CLOG_CMD_OPTIONS_OWNER_H
+#define CLOG_CMD_OPTIONS_OWNER_H
 
 #include <sys/types.h>
 

@@ -1,4 +1,4 @@
-#include "cmd/process.h"
+#include "cmd/options/process.h"
 
 #include <fcntl.h>
 #include <malloc.h>

@@ -1,6 +1,6 @@
 /* process: what a program of clog asks of the kernel for itself before it does anything else. */
-#ifndef CLOG_CMD_PROCESS_H
-#define CLOG_CMD_PROCESS_H
+#ifndef CLOG_CMD_OPTIONS_PROCESS_H
+#define CLOG_CMD_OPTIONS_PROCESS_H
 
 /* Opens /dev/null in the place of stdin, stdout and stderr where they are closed: else a connection or a file would get the
  * number, and what is printed would go there. Exits with status 1 when that fails. */

@@ -1,6 +1,6 @@
 /* clog: the commands of the program, each in a file of its own. */
-#ifndef CLOG_CMD_CLOG_H
-#define CLOG_CMD_CLOG_H
+#ifndef CLOG_CMD_TOOL_CLOG_H
+#define CLOG_CMD_TOOL_CLOG_H
 
 struct clog_error;
 struct target;

@@ -1,7 +1,7 @@
-#include "cmd/input.h"
+#include "cmd/tool/input.h"
 
-#include "cmd/clog.h"
-#include "error/error.h"
+#include "base/error/error.h"
+#include "cmd/tool/clog.h"
 
 #include <errno.h>
 #include <fcntl.h>

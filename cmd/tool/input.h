@@ -1,6 +1,6 @@
 /* input: what a command is given by a file or by stdin, without waiting for it inside of a read. */
-#ifndef CLOG_CMD_INPUT_H
-#define CLOG_CMD_INPUT_H
+#ifndef CLOG_CMD_TOOL_INPUT_H
+#define CLOG_CMD_TOOL_INPUT_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,6 +1,6 @@
-#include "cmd/numbers.h"
+#include "cmd/tool/numbers.h"
 
-#include "error/error.h"
+#include "base/error/error.h"
 #include "service/readers.h"
 
 #include <errno.h>

@@ -1,6 +1,6 @@
 /* numbers: numbers and spans of time as they are written on a command line. */
-#ifndef CLOG_CMD_NUMBERS_H
-#define CLOG_CMD_NUMBERS_H
+#ifndef CLOG_CMD_TOOL_NUMBERS_H
+#define CLOG_CMD_TOOL_NUMBERS_H
 
 #include <stdbool.h>
 #include <stdint.h>

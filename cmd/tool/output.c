@@ -1,7 +1,7 @@
-#include "cmd/output.h"
+#include "cmd/tool/output.h"
 
-#include "cmd/clog.h"
-#include "error/error.h"
+#include "base/error/error.h"
+#include "cmd/tool/clog.h"
 
 #include <errno.h>
 #include <poll.h>

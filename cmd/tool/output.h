@@ -1,6 +1,6 @@
 /* output: what a command writes to stdout, which somebody may stop to read. */
-#ifndef CLOG_CMD_OUTPUT_H
-#define CLOG_CMD_OUTPUT_H
+#ifndef CLOG_CMD_TOOL_OUTPUT_H
+#define CLOG_CMD_TOOL_OUTPUT_H
 
 #include <stddef.h>
 

@@ -1,8 +1,8 @@
-#include "cmd/reader.h"
+#include "cmd/tool/reader.h"
 
-#include "cmd/clog.h"
-#include "cmd/remote.h"
-#include "error/error.h"
+#include "base/error/error.h"
+#include "cmd/tool/clog.h"
+#include "cmd/tool/remote.h"
 
 #include <errno.h>
 #include <inttypes.h>

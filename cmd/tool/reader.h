@@ -1,6 +1,6 @@
 /* reader: records one after the other, in their order, read in ranges or else singly, several at a time. */
-#ifndef CLOG_CMD_READER_H
-#define CLOG_CMD_READER_H
+#ifndef CLOG_CMD_TOOL_READER_H
+#define CLOG_CMD_TOOL_READER_H
 
 #include "service/service.h"
 

@@ -1,6 +1,6 @@
-#include "cmd/record_json.h"
+#include "cmd/tool/record_json.h"
 
-#include "error/error.h"
+#include "base/error/error.h"
 
 #include <errno.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* record_json: a record from a line of JSON, as record_text prints one. */
-#ifndef CLOG_CMD_RECORD_JSON_H
-#define CLOG_CMD_RECORD_JSON_H
+#ifndef CLOG_CMD_TOOL_RECORD_JSON_H
+#define CLOG_CMD_TOOL_RECORD_JSON_H
 
 #include <stddef.h>
 #include <stdint.h>

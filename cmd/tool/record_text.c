@@ -1,7 +1,7 @@
-#include "cmd/record_text.h"
+#include "cmd/tool/record_text.h"
 
-#include "cmd/clog.h"
-#include "cmd/output.h"
+#include "cmd/tool/clog.h"
+#include "cmd/tool/output.h"
 #include "service/service.h"
 
 #include <inttypes.h>

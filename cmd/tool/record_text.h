@@ -1,6 +1,6 @@
 /* record_text: how records are printed. */
-#ifndef CLOG_CMD_RECORD_TEXT_H
-#define CLOG_CMD_RECORD_TEXT_H
+#ifndef CLOG_CMD_TOOL_RECORD_TEXT_H
+#define CLOG_CMD_TOOL_RECORD_TEXT_H
 
 struct clog_error;
 struct service_read;

@@ -1,6 +1,6 @@
-#include "cmd/clog.h"
+#include "cmd/tool/clog.h"
 
-#include "error/error.h"
+#include "base/error/error.h"
 
 #include <errno.h>
 #include <getopt.h>

@@ -1,10 +1,10 @@
-#include "cmd/remote.h"
+#include "cmd/tool/remote.h"
 
+#include "base/error/error.h"
 #include "client/client.h"
-#include "cmd/clog.h"
-#include "cmd/output.h"
-#include "cmd/target.h"
-#include "error/error.h"
+#include "cmd/tool/clog.h"
+#include "cmd/tool/output.h"
+#include "cmd/tool/target.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -1,6 +1,6 @@
 /* remote: a command's connection to the servers, on a loop that runs while the command waits for something. */
-#ifndef CLOG_CMD_REMOTE_H
-#define CLOG_CMD_REMOTE_H
+#ifndef CLOG_CMD_TOOL_REMOTE_H
+#define CLOG_CMD_TOOL_REMOTE_H
 
 #include "service/readers.h"
 

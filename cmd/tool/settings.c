@@ -1,9 +1,9 @@
-#include "cmd/settings.h"
+#include "cmd/tool/settings.h"
 
+#include "base/error/error.h"
 #include "client/client.h"
-#include "cmd/clog.h"
-#include "cmd/remote.h"
-#include "error/error.h"
+#include "cmd/tool/clog.h"
+#include "cmd/tool/remote.h"
 
 #include <errno.h>
 #include <stdbool.h>

@@ -1,6 +1,6 @@
 /* settings: what the cluster keeps besides the log, as a command reads and changes it. */
-#ifndef CLOG_CMD_SETTINGS_H
-#define CLOG_CMD_SETTINGS_H
+#ifndef CLOG_CMD_TOOL_SETTINGS_H
+#define CLOG_CMD_TOOL_SETTINGS_H
 
 #include "service/service.h"
 

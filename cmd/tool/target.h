@@ -1,6 +1,6 @@
 /* target: which servers a command of clog asks, and as whom. The words for that are alike for all commands. */
-#ifndef CLOG_CMD_TARGET_H
-#define CLOG_CMD_TARGET_H
+#ifndef CLOG_CMD_TOOL_TARGET_H
+#define CLOG_CMD_TOOL_TARGET_H
 
 #include "client/client.h"
 

@@ -2,10 +2,10 @@
  * a log or a reader created or removed. Programs see an errno of it, and the event log says why. */
 #include "fs/private.h"
 
-#include "error/error.h"
-#include "fs/readers.h"
-#include "fs/retention.h"
-#include "observe/observe.h"
+#include "base/error/error.h"
+#include "base/observe/observe.h"
+#include "fs/files/readers.h"
+#include "fs/files/retention.h"
 
 #include <errno.h>
 #include <stdio.h>

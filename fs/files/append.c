@@ -1,5 +1,5 @@
 /* append: one write is one record. */
-#include "fs/connection.h"
+#include "fs/mount/connection.h"
 #include "fs/private.h"
 
 #include <errno.h>

@@ -1,4 +1,4 @@
-#include "fs/cursor.h"
+#include "fs/files/cursor.h"
 
 #include <errno.h>
 #include <stdlib.h>

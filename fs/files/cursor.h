@@ -1,7 +1,7 @@
 /* cursor: where an open readers/NAME/follow stands. It holds the reader, hands out records and acknowledges them; follow.c
  * queues the reads. All but the buffer lies in the handle's keep_file, so that the next process goes on at the same byte. */
-#ifndef CLOG_FS_CURSOR_H
-#define CLOG_FS_CURSOR_H
+#ifndef CLOG_FS_FILES_CURSOR_H
+#define CLOG_FS_FILES_CURSOR_H
 
 #include "fs/private.h"
 #include "service/readers.h"

@@ -9,9 +9,9 @@
  * old text stays in force until the new one is there. */
 #include "fs/private.h"
 
-#include "error/error.h"
+#include "base/error/error.h"
+#include "base/observe/observe.h"
 #include "fs/process.h"
-#include "observe/observe.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -5,8 +5,8 @@
  * ended. The position in the joined stream is what is kept as the value.
  *
  * The follow of a named reader waits in the same way, and gets its bytes from a cursor. */
-#include "fs/connection.h"
-#include "fs/cursor.h"
+#include "fs/files/cursor.h"
+#include "fs/mount/connection.h"
 
 #include <assert.h>
 #include <errno.h>

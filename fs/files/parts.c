@@ -1,4 +1,4 @@
-#include "fs/parts.h"
+#include "fs/files/parts.h"
 
 #include <errno.h>
 #include <stdlib.h>

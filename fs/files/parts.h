@@ -2,8 +2,8 @@
  *
  * A part's node is the position of its first byte, so a trim into a part makes a new node, and the old one is stale. The service
  * is asked once where each part begins. A request that has to wait for that is then served again from its start. */
-#ifndef CLOG_FS_PARTS_H
-#define CLOG_FS_PARTS_H
+#ifndef CLOG_FS_FILES_PARTS_H
+#define CLOG_FS_FILES_PARTS_H
 
 #include "fs/private.h"
 

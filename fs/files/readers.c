@@ -1,4 +1,4 @@
-#include "fs/readers.h"
+#include "fs/files/readers.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* readers: the folder readers/ of a log, with a folder for each named reader. */
-#ifndef CLOG_FS_READERS_H
-#define CLOG_FS_READERS_H
+#ifndef CLOG_FS_FILES_READERS_H
+#define CLOG_FS_FILES_READERS_H
 
 #include "fs/private.h"
 #include "service/readers.h"

@@ -1,6 +1,6 @@
-#include "fs/retention.h"
+#include "fs/files/retention.h"
 
-#include "error/error.h"
+#include "base/error/error.h"
 #include "service/service.h"
 
 #include <ctype.h>

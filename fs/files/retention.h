@@ -1,6 +1,6 @@
 /* retention: how much of a log is kept, as text: "bytes=10GiB age=7d", or "all". */
-#ifndef CLOG_FS_RETENTION_H
-#define CLOG_FS_RETENTION_H
+#ifndef CLOG_FS_FILES_RETENTION_H
+#define CLOG_FS_FILES_RETENTION_H
 
 #include <stddef.h>
 #include <stdint.h>

@@ -1,9 +1,9 @@
 /* text: small files that are made when they are asked for. */
 #include "fs/private.h"
 
-#include "fs/readers.h"
-#include "fs/retention.h"
-#include "observe/observe.h"
+#include "base/observe/observe.h"
+#include "fs/files/readers.h"
+#include "fs/files/retention.h"
 
 #include <errno.h>
 #include <inttypes.h>

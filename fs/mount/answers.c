@@ -1,4 +1,4 @@
-#include "fs/answers.h"
+#include "fs/mount/answers.h"
 
 #include <errno.h>
 #include <liburing.h>

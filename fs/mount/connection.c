@@ -1,9 +1,9 @@
-#include "fs/connection.h"
+#include "fs/mount/connection.h"
 
-#include "error/error.h"
-#include "fs/answers.h"
-#include "fs/mounts.h"
-#include "observe/observe.h"
+#include "base/error/error.h"
+#include "base/observe/observe.h"
+#include "fs/mount/answers.h"
+#include "fs/mount/mounts.h"
 
 #include <assert.h>
 #include <errno.h>

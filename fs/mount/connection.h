@@ -1,6 +1,6 @@
 /* connection: the kernel's end of a mount: made by mounting, or taken over from the process that served it before. */
-#ifndef CLOG_FS_CONNECTION_H
-#define CLOG_FS_CONNECTION_H
+#ifndef CLOG_FS_MOUNT_CONNECTION_H
+#define CLOG_FS_MOUNT_CONNECTION_H
 
 #include "fs/private.h"
 

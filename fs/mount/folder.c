@@ -1,9 +1,9 @@
-#include "fs/folder.h"
+#include "fs/mount/folder.h"
 
-#include "error/error.h"
-#include "fs/mounts.h"
-#include "fs/placeholder.h"
-#include "observe/observe.h"
+#include "base/error/error.h"
+#include "base/observe/observe.h"
+#include "fs/mount/mounts.h"
+#include "fs/mount/placeholder.h"
 
 #include <dirent.h>
 #include <errno.h>

@@ -3,8 +3,8 @@
  * An append while nothing is mounted, or by a process in another mount namespace, would make a plain file in it, and the record
  * would be lost: so it must be empty, and is guarded. A folder that was there is made immutable; where that is not possible, it
  * gets placeholders (placeholder.h). One that is made here has both, and is never there without the latter. */
-#ifndef CLOG_FS_FOLDER_H
-#define CLOG_FS_FOLDER_H
+#ifndef CLOG_FS_MOUNT_FOLDER_H
+#define CLOG_FS_MOUNT_FOLDER_H
 
 #include "fs/fs.h"
 

@@ -4,8 +4,8 @@
  * What is of a fixed size is written here as it changes, so that it holds after a crash, too. The rest, such as the text of
  * an unfinished line, is added by a process that ends in order. The bytes are in this machine's order, and trusted: no other
  * process can open the file. */
-#ifndef CLOG_FS_KEEP_H
-#define CLOG_FS_KEEP_H
+#ifndef CLOG_FS_MOUNT_KEEP_H
+#define CLOG_FS_MOUNT_KEEP_H
 
 #include <stdbool.h>
 #include <stddef.h>

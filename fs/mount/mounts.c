@@ -1,4 +1,4 @@
-#include "fs/mounts.h"
+#include "fs/mount/mounts.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,6 +1,6 @@
 /* mounts: what is mounted at a folder. */
-#ifndef CLOG_FS_MOUNTS_H
-#define CLOG_FS_MOUNTS_H
+#ifndef CLOG_FS_MOUNT_MOUNTS_H
+#define CLOG_FS_MOUNT_MOUNTS_H
 
 #include <stdbool.h>
 

@@ -1,4 +1,4 @@
-#include "fs/placeholder.h"
+#include "fs/mount/placeholder.h"
 
 #include <errno.h>
 #include <fcntl.h>

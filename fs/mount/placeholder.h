@@ -4,8 +4,8 @@
  * plain file. (A folder in their place would do for a shell, but root's cp would put its file into it.) Unlike the immutable
  * flag this holds on every filesystem and for every user; and a folder comes and goes with them in one step, so that it is
  * never there without them. */
-#ifndef CLOG_FS_PLACEHOLDER_H
-#define CLOG_FS_PLACEHOLDER_H
+#ifndef CLOG_FS_MOUNT_PLACEHOLDER_H
+#define CLOG_FS_MOUNT_PLACEHOLDER_H
 
 #include <stdbool.h>
 

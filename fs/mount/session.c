@@ -3,12 +3,12 @@
  * The end: fs_unmount lets nothing new begin (operations that need the service are refused), the kernel is served
  * until the service has answered what is under way, and only then is the mount taken off. So a writer at that time
  * gets its answer, or learns that its record was refused; only what comes in the last moment is cut off. */
-#include "fs/connection.h"
+#include "fs/mount/connection.h"
 
-#include "error/error.h"
-#include "fs/answers.h"
-#include "fs/parts.h"
-#include "observe/observe.h"
+#include "base/error/error.h"
+#include "base/observe/observe.h"
+#include "fs/files/parts.h"
+#include "fs/mount/answers.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -1,4 +1,4 @@
-#include "log/salvage.h"
+#include "log/repair/salvage.h"
 
 #include "log/bytes.h"
 

@@ -1,8 +1,8 @@
 /* A scrub's pass over the files, and its steps for cells and segments. */
 #include "log/bytes.h"
-#include "log/scrub_job.h"
+#include "log/repair/scrub_job.h"
+#include "log/repair/uncached.h"
 #include "log/tail.h"
-#include "log/uncached.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,6 +1,6 @@
 /* What the parts of a scrub share: scrub.c has the pass, cells and segments, scrub_pack.c packs, states.c the states. */
-#ifndef CLOG_LOG_SCRUB_JOB_H
-#define CLOG_LOG_SCRUB_JOB_H
+#ifndef CLOG_LOG_REPAIR_SCRUB_JOB_H
+#define CLOG_LOG_REPAIR_SCRUB_JOB_H
 
 #include "log/job.h"
 #include "log/scrub.h"

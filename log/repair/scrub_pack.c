@@ -1,6 +1,6 @@
 /* Scrubbing a pack: its file is compared with the directory that the archive has in memory. */
 #include "log/crc.h"
-#include "log/scrub_job.h"
+#include "log/repair/scrub_job.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,4 +1,4 @@
-#include "log/uncached.h"
+#include "log/repair/uncached.h"
 
 #include <errno.h>
 #include <fcntl.h>

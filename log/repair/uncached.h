@@ -2,8 +2,8 @@
  *
  * A page that cannot be read (EIO) reads as zeros, so that checksums find it like any other damage. It has only open, close,
  * read and size, for one file at a time. */
-#ifndef CLOG_LOG_UNCACHED_H
-#define CLOG_LOG_UNCACHED_H
+#ifndef CLOG_LOG_REPAIR_UNCACHED_H
+#define CLOG_LOG_REPAIR_UNCACHED_H
 
 #include "log/log.h"
 

@@ -1,6 +1,6 @@
 /* Verifying: a segment is read from its beginning, as if its index had to be made anew. */
 #include "log/recover.h"
-#include "log/scrub_job.h"
+#include "log/repair/scrub_job.h"
 #include "log/tail.h"
 
 #include <errno.h>

@@ -1,8 +1,8 @@
 /* http: the door's life. */
-#include "http/private.h"
+#include "net/http/private.h"
 
-#include "error/error.h"
-#include "observe/observe.h"
+#include "base/error/error.h"
+#include "base/observe/observe.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -1,7 +1,7 @@
 /* http: the log over HTTP/1.1 and WebSockets (docs/http.md); under TLS, or, within one machine, plain. Everything happens on
  * the loop's thread. */
-#ifndef CLOG_HTTP_HTTP_H
-#define CLOG_HTTP_HTTP_H
+#ifndef CLOG_NET_HTTP_HTTP_H
+#define CLOG_NET_HTTP_HTTP_H
 
 #include <stdbool.h>
 

@@ -1,7 +1,7 @@
 /* http_about: what the member tells about itself: /v1/members, /v1/status, /metrics, /livez, /readyz. */
-#include "http/private.h"
+#include "net/http/private.h"
 
-#include "observe/observe.h"
+#include "base/observe/observe.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -1,8 +1,8 @@
 /* http_admin: what changes the log for all: trimming, what is retained, the access list. */
-#include "http/private.h"
+#include "net/http/private.h"
 
-#include "error/error.h"
-#include "observe/observe.h"
+#include "base/error/error.h"
+#include "base/observe/observe.h"
 
 #include <errno.h>
 #include <inttypes.h>

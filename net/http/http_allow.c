@@ -1,9 +1,9 @@
 /* http_allow: who asks, and what they may. A request is its token's, where it has one, whoever its connection is by a
  * certificate or as a user. */
-#include "http/private.h"
+#include "net/http/private.h"
 
-#include "error/error.h"
-#include "observe/observe.h"
+#include "base/error/error.h"
+#include "base/observe/observe.h"
 
 #include <errno.h>
 #include <stdio.h>

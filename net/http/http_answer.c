@@ -1,8 +1,8 @@
 /* http_answer: answers, made ready for the wire. */
-#include "http/private.h"
+#include "net/http/private.h"
 
-#include "http/http_status.h"
-#include "observe/observe.h"
+#include "base/observe/observe.h"
+#include "net/http/http_status.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -1,8 +1,8 @@
 /* http_append: POST / and POST /v1/records. */
-#include "http/private.h"
+#include "net/http/private.h"
 
-#include "error/error.h"
-#include "http/http_status.h"
+#include "base/error/error.h"
+#include "net/http/http_status.h"
 
 #include <errno.h>
 #include <inttypes.h>

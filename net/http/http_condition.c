@@ -1,4 +1,4 @@
-#include "http/http_condition.h"
+#include "net/http/http_condition.h"
 
 #include <errno.h>
 #include <stddef.h>

@@ -3,7 +3,7 @@
  * Each answer has a receipt, and only a request that brings it back acknowledges: a lost answer is simply given again. The
  * receipt is all of a consumer's state, so its requests may go to any member. The member that answered last keeps holding the
  * reader while the client handles the records. */
-#include "http/private.h"
+#include "net/http/private.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -1,8 +1,8 @@
 /* http_head: what the line and the headers of a request ask for. */
-#include "http/private.h"
+#include "net/http/private.h"
 
-#include "error/error.h"
-#include "http/http_status.h"
+#include "base/error/error.h"
+#include "net/http/http_status.h"
 
 #include <errno.h>
 #include <string.h>

@@ -1,7 +1,7 @@
-#include "http/http_json.h"
+#include "net/http/http_json.h"
 
-#include "error/error.h"
-#include "http/http_saved.h"
+#include "base/error/error.h"
+#include "net/http/http_saved.h"
 #include "service/service.h"
 
 #include <errno.h>

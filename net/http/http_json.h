@@ -2,8 +2,8 @@
  *
  * Bytes of records are in base64 (RFC 4648, with padding, without line ends). A key that is not known or is given twice, a
  * value of another type, nesting or values past the maxima are refused, each with a sentence. */
-#ifndef CLOG_HTTP_HTTP_JSON_H
-#define CLOG_HTTP_HTTP_JSON_H
+#ifndef CLOG_NET_HTTP_HTTP_JSON_H
+#define CLOG_NET_HTTP_HTTP_JSON_H
 
 #include <stddef.h>
 #include <stdint.h>

@@ -1,9 +1,9 @@
 /* http_listen: where the door takes connections. */
-#include "http/private.h"
+#include "net/http/private.h"
 
-#include "error/error.h"
-#include "http/http_origin.h"
-#include "observe/observe.h"
+#include "base/error/error.h"
+#include "base/observe/observe.h"
+#include "net/http/http_origin.h"
 
 #define BACKLOG 1024
 

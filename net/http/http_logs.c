@@ -1,8 +1,8 @@
 /* http_logs: finds the log that a path names; lists, describes, creates and removes logs. */
-#include "http/private.h"
+#include "net/http/private.h"
 
-#include "http/http_status.h"
-#include "observe/observe.h"
+#include "base/observe/observe.h"
+#include "net/http/http_status.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -1,6 +1,6 @@
-#include "http/http_origin.h"
+#include "net/http/http_origin.h"
 
-#include "error/error.h"
+#include "base/error/error.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

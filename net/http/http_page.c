@@ -1,7 +1,7 @@
 /* http_page: the dashboard, for browsers. It has nothing of the log in it: what it shows, it asks for as its user. */
-#include "http/private.h"
+#include "net/http/private.h"
 
-#include "http/dashboard.h"
+#include "net/http/dashboard.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,6 @@
-#include "http/http_parse.h"
+#include "net/http/http_parse.h"
 
-#include "error/error.h"
+#include "base/error/error.h"
 
 #include <errno.h>
 #include <string.h>

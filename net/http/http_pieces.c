@@ -1,5 +1,5 @@
 /* http_pieces: records one after the other, as an answer in pieces: a range, or a tail. */
-#include "http/private.h"
+#include "net/http/private.h"
 
 #include <assert.h>
 

@@ -1,5 +1,5 @@
 /* http_range: GET /v1/records: records one after the other, each a line of JSON, or their bytes joined. */
-#include "http/private.h"
+#include "net/http/private.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -1,7 +1,7 @@
 /* http_readers: lists, creates, changes and removes a log's named readers; and whole_parts, for readers of its parts. */
-#include "http/private.h"
+#include "net/http/private.h"
 
-#include "http/http_status.h"
+#include "net/http/http_status.h"
 
 #include <ctype.h>
 #include <errno.h>

@@ -1,4 +1,4 @@
-#include "http/http_receipt.h"
+#include "net/http/http_receipt.h"
 
 #include <errno.h>
 #include <inttypes.h>

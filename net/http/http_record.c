@@ -1,7 +1,7 @@
 /* http_record: one record, by GET /v1/records/N, and by the book's GET /. */
-#include "http/private.h"
+#include "net/http/private.h"
 
-#include "error/error.h"
+#include "base/error/error.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -1,8 +1,8 @@
 /* http_request: one request, from its headers to what is asked of the service. */
-#include "http/private.h"
+#include "net/http/private.h"
 
-#include "error/error.h"
-#include "http/http_status.h"
+#include "base/error/error.h"
+#include "net/http/http_status.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -1,7 +1,7 @@
-#include "http/http_saved.h"
+#include "net/http/http_saved.h"
 
-#include "error/error.h"
-#include "http/http_target.h"
+#include "base/error/error.h"
+#include "net/http/http_target.h"
 
 #include <ctype.h>
 #include <errno.h>

@@ -1,6 +1,6 @@
 /* http_saved: JSON as people type it and Windows saves it. What can only mean one thing is taken; of the rest the cause is told. */
-#ifndef CLOG_HTTP_HTTP_SAVED_H
-#define CLOG_HTTP_HTTP_SAVED_H
+#ifndef CLOG_NET_HTTP_HTTP_SAVED_H
+#define CLOG_NET_HTTP_HTTP_SAVED_H
 
 #include <stddef.h>
 

@@ -1,5 +1,5 @@
 /* http_since: turns ?since=WHEN into ?from=N. */
-#include "http/private.h"
+#include "net/http/private.h"
 
 #include <errno.h>
 

@@ -1,4 +1,4 @@
-#include "http/http_status.h"
+#include "net/http/http_status.h"
 
 #include <errno.h>
 #include <stddef.h>

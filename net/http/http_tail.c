@@ -1,7 +1,7 @@
 /* http_tail: GET /v1/tail: what is appended, as it comes, by server-sent events or a WebSocket.
  *
  * It goes at its client's pace: a record is read when the ones before it have been given to the wire. */
-#include "http/private.h"
+#include "net/http/private.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -1,6 +1,6 @@
-#include "http/http_target.h"
+#include "net/http/http_target.h"
 
-#include "error/error.h"
+#include "base/error/error.h"
 
 #include <ctype.h>
 #include <errno.h>

@@ -1,8 +1,8 @@
 /* http_target: what a request is aimed at. */
-#ifndef CLOG_HTTP_HTTP_TARGET_H
-#define CLOG_HTTP_HTTP_TARGET_H
+#ifndef CLOG_NET_HTTP_HTTP_TARGET_H
+#define CLOG_NET_HTTP_HTTP_TARGET_H
 
-#include "http/http_receipt.h"
+#include "net/http/http_receipt.h"
 #include "service/readers.h"
 
 #include <stdbool.h>

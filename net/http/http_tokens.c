@@ -1,7 +1,7 @@
 /* http_tokens: what tokens there are; making one, whose text is told once; taking one away. */
-#include "http/private.h"
+#include "net/http/private.h"
 
-#include "error/error.h"
+#include "base/error/error.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* http_websocket: the frames of a WebSocket (RFC 6455) that a tail needs: it speaks, and its client listens. */
-#include "http/private.h"
+#include "net/http/private.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -1,9 +1,9 @@
 /* http_wire: the connections: their bytes, from a channel to requests, and of answers back. A connection is destroyed by the
  * callbacks of its channel and by the timer, never in the midst of a request. */
-#include "http/private.h"
+#include "net/http/private.h"
 
-#include "error/error.h"
-#include "observe/observe.h"
+#include "base/error/error.h"
+#include "base/observe/observe.h"
 
 #include <assert.h>
 #include <errno.h>

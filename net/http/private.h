@@ -2,19 +2,19 @@
  *
  * A connection has at most one request at a time: what its client sends meanwhile waits. A request whose connection has gone
  * lives until the service has answered it. */
-#ifndef CLOG_HTTP_PRIVATE_H
-#define CLOG_HTTP_PRIVATE_H
+#ifndef CLOG_NET_HTTP_PRIVATE_H
+#define CLOG_NET_HTTP_PRIVATE_H
 
-#include "auth/auth.h"
-#include "channel/channel.h"
-#include "http/http.h"
-#include "http/http_condition.h"
-#include "http/http_json.h"
-#include "http/http_origin.h"
-#include "http/http_parse.h"
-#include "http/http_target.h"
+#include "base/auth/auth.h"
+#include "base/channel/channel.h"
+#include "base/tls/tls.h"
+#include "net/http/http.h"
+#include "net/http/http_condition.h"
+#include "net/http/http_json.h"
+#include "net/http/http_origin.h"
+#include "net/http/http_parse.h"
+#include "net/http/http_target.h"
 #include "service/service.h"
-#include "tls/tls.h"
 
 #include <stdbool.h>
 #include <stddef.h>

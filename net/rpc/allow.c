@@ -1,9 +1,9 @@
 /* allow: who asks, and what they may. A call is its token's, where its headers have one, whoever its connection is by a
  * certificate or as a user. */
-#include "rpc/private.h"
+#include "net/rpc/private.h"
 
-#include "error/error.h"
-#include "observe/observe.h"
+#include "base/error/error.h"
+#include "base/observe/observe.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -1,4 +1,4 @@
-#include "rpc/arena.h"
+#include "net/rpc/arena.h"
 
 #include <errno.h>
 #include <stdalign.h>

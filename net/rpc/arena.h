@@ -1,7 +1,7 @@
 /* arena: the memory that messages of protobuf are unpacked into, no more than so much of it. What is in it is given up at
  * once, before the next message. */
-#ifndef CLOG_RPC_ARENA_H
-#define CLOG_RPC_ARENA_H
+#ifndef CLOG_NET_RPC_ARENA_H
+#define CLOG_NET_RPC_ARENA_H
 
 #include <stddef.h>
 

@@ -1,4 +1,4 @@
-#include "rpc/batch.h"
+#include "net/rpc/batch.h"
 
 #include <errno.h>
 #include <stdlib.h>

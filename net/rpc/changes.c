@@ -1,4 +1,4 @@
-#include "rpc/changes.h"
+#include "net/rpc/changes.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -1,9 +1,9 @@
 /* command: the methods of clog.v1.Clog that are service_command. */
-#include "rpc/private.h"
+#include "net/rpc/private.h"
 
-#include "error/error.h"
+#include "base/error/error.h"
+#include "net/rpc/list.h"
 #include "proto/clog.pb-c.h"
-#include "rpc/list.h"
 
 #include <errno.h>
 #include <stdio.h>

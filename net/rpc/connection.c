@@ -1,10 +1,10 @@
 /* connection: the bytes of a client, from a channel to nghttp2 and back, and how long it may stay. A connection is
  * destroyed by the callbacks of its channel and by the timer, never while nghttp2 is at work on it. */
-#include "rpc/private.h"
+#include "net/rpc/private.h"
 
-#include "error/error.h"
-#include "observe/observe.h"
-#include "tls/tls.h"
+#include "base/error/error.h"
+#include "base/observe/observe.h"
+#include "base/tls/tls.h"
 
 #include <errno.h>
 #include <stdlib.h>

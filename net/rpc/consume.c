@@ -1,7 +1,7 @@
 /* consume: Consume and ConsumeStream. Records are read one after the other, as fast as the client takes them. */
-#include "rpc/consume.h"
+#include "net/rpc/consume.h"
 
-#include "error/error.h"
+#include "base/error/error.h"
 #include "proto/log.pb-c.h"
 
 #include <errno.h>

@@ -1,8 +1,8 @@
 /* consume: sends a log's records to a client, for Consume, ConsumeStream and ConsumeReader. */
-#ifndef CLOG_RPC_CONSUME_H
-#define CLOG_RPC_CONSUME_H
+#ifndef CLOG_NET_RPC_CONSUME_H
+#define CLOG_NET_RPC_CONSUME_H
 
-#include "rpc/private.h"
+#include "net/rpc/private.h"
 
 /* The first thing in call->state. */
 struct consume {

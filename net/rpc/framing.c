@@ -1,4 +1,4 @@
-#include "rpc/framing.h"
+#include "net/rpc/framing.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -1,7 +1,7 @@
 /* framing: the messages in the bytes of a stream of gRPC: each a flag, whether it is compressed, its size in four bytes, big
  * end first, and itself. */
-#ifndef CLOG_RPC_FRAMING_H
-#define CLOG_RPC_FRAMING_H
+#ifndef CLOG_NET_RPC_FRAMING_H
+#define CLOG_NET_RPC_FRAMING_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,6 +1,6 @@
 /* http2: what nghttp2 makes of the bytes of a connection. It calls in the middle of its work: nothing here destroys a
  * connection. */
-#include "rpc/private.h"
+#include "net/rpc/private.h"
 
 #include <errno.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* list: ListLogs of clog.v1.Clog. */
-#include "rpc/list.h"
+#include "net/rpc/list.h"
 
-#include "rpc/private.h"
+#include "net/rpc/private.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -1,8 +1,8 @@
-#include "rpc/private.h"
+#include "net/rpc/private.h"
 
-#include "error/error.h"
-#include "observe/observe.h"
-#include "tls/tls.h"
+#include "base/error/error.h"
+#include "base/observe/observe.h"
+#include "base/tls/tls.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* lookup: from the name in a request to a log that the caller may use. Access is judged first, so that nobody learns whether
  * a log exists without a right on it. */
-#include "rpc/private.h"
+#include "net/rpc/private.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -1,4 +1,4 @@
-#include "rpc/private.h"
+#include "net/rpc/private.h"
 
 #include <string.h>
 

@@ -1,4 +1,4 @@
-#include "rpc/pool.h"
+#include "net/rpc/pool.h"
 
 #include <stdalign.h>
 #include <stdint.h>

@@ -4,17 +4,17 @@
  * call.c has one request from its headers to its trailers, and the file of its method answers it.
  *
  * A stream may end at any time, while the service still owes an answer: the call lives until both are over. */
-#ifndef CLOG_RPC_PRIVATE_H
-#define CLOG_RPC_PRIVATE_H
+#ifndef CLOG_NET_RPC_PRIVATE_H
+#define CLOG_NET_RPC_PRIVATE_H
 
-#include "auth/auth.h"
-#include "channel/channel.h"
-#include "rpc/arena.h"
-#include "rpc/framing.h"
-#include "rpc/pool.h"
-#include "rpc/request.h"
-#include "rpc/rpc.h"
-#include "rpc/status.h"
+#include "base/auth/auth.h"
+#include "base/channel/channel.h"
+#include "net/rpc/arena.h"
+#include "net/rpc/framing.h"
+#include "net/rpc/pool.h"
+#include "net/rpc/request.h"
+#include "net/rpc/rpc.h"
+#include "net/rpc/status.h"
 #include "service/readers.h"
 
 #include <nghttp2/nghttp2.h>

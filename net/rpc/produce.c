@@ -1,9 +1,9 @@
 /* produce: Produce and ProduceStream. The records that have come are appended as one batch; while it is on its way to disk
  * the next ones gather. They are acknowledged in their order. */
-#include "rpc/private.h"
+#include "net/rpc/private.h"
 
-#include "observe/observe.h"
-#include "rpc/batch.h"
+#include "base/observe/observe.h"
+#include "net/rpc/batch.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /* range: the answer to Read with many records, by their entries. */
-#include "rpc/private.h"
+#include "net/rpc/private.h"
 
 #include "proto/clog.pb-c.h"
 

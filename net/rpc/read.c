@@ -1,5 +1,5 @@
 /* read: Read of clog.v1.Clog, which is service_read. */
-#include "rpc/private.h"
+#include "net/rpc/private.h"
 
 #include "proto/clog.pb-c.h"
 

@@ -1,5 +1,5 @@
 /* reflect: grpc.reflection: what is served here, as protoc described it when this was built. */
-#include "rpc/private.h"
+#include "net/rpc/private.h"
 
 #include "proto/reflection.pb-c.h"
 
@@ -13,7 +13,7 @@ struct descriptor {
 	const char *const *symbols; /* NULL-terminated */
 };
 
-#include "rpc/descriptors.h"
+#include "net/rpc/descriptors.h"
 
 #define QUESTION_SIZE_MAX 4096u /* bytes of a request, which goes back with the answer */
 #define DESCRIPTORS (sizeof descriptors / sizeof descriptors[0])

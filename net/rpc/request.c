@@ -1,4 +1,4 @@
-#include "rpc/request.h"
+#include "net/rpc/request.h"
 
 #include <errno.h>
 #include <string.h>

@@ -1,8 +1,8 @@
 /* request: what a client says of a call in its headers. */
-#ifndef CLOG_RPC_REQUEST_H
-#define CLOG_RPC_REQUEST_H
+#ifndef CLOG_NET_RPC_REQUEST_H
+#define CLOG_NET_RPC_REQUEST_H
 
-#include "trace/trace.h"
+#include "base/trace/trace.h"
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,7 +1,7 @@
 /* rpc: the log over gRPC (docs/grpc.md): log.v1.Log, clog.v1.Clog and grpc.health.v1.Health on HTTP/2; under TLS, or, within
  * one machine, plain. Everything happens on the loop's thread. */
-#ifndef CLOG_RPC_RPC_H
-#define CLOG_RPC_RPC_H
+#ifndef CLOG_NET_RPC_RPC_H
+#define CLOG_NET_RPC_RPC_H
 
 #include <stdbool.h>
 

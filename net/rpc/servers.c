@@ -1,5 +1,5 @@
 /* servers: GetServers. */
-#include "rpc/private.h"
+#include "net/rpc/private.h"
 
 #include "proto/log.pb-c.h"
 

@@ -1,4 +1,4 @@
-#include "rpc/status.h"
+#include "net/rpc/status.h"
 
 #include <errno.h>
 

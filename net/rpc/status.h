@@ -1,6 +1,6 @@
 /* status: how a call ends: gRPC's codes, and what becomes of a negative errno. */
-#ifndef CLOG_RPC_STATUS_H
-#define CLOG_RPC_STATUS_H
+#ifndef CLOG_NET_RPC_STATUS_H
+#define CLOG_NET_RPC_STATUS_H
 
 #include <stddef.h>
 

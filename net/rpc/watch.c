@@ -1,9 +1,9 @@
 /* watch: Watch of clog.v1.Clog: the state of the log and of the cluster. New records of the watched logs are told at the
  * request's pace, all else with the door's tick; and nothing before the client has taken what it was told last. */
-#include "rpc/private.h"
+#include "net/rpc/private.h"
 
+#include "net/rpc/changes.h"
 #include "proto/clog.pb-c.h"
-#include "rpc/changes.h"
 
 #include <errno.h>
 #include <stdio.h>

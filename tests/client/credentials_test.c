@@ -1,8 +1,8 @@
 /* Who the client says to be, and whom it takes for a server. */
+#include "base/error/error.h"
+#include "base/tls/tls.h"
 #include "client/client.h"
-#include "error/error.h"
 #include "tests/client/far.h"
-#include "tls/tls.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -9,8 +9,8 @@
  *         gives so many bytes of the stream
  *     drive ... state
  *         prints the offset of the record to come, and the leader */
+#include "base/error/error.h"
 #include "client/client.h"
-#include "error/error.h"
 #include "service/service.h"
 
 #include <poll.h>

@@ -1,6 +1,6 @@
 /* The client's end, in whatever state it is; and memory that runs out at any moment. */
+#include "base/error/error.h"
 #include "client/client.h"
-#include "error/error.h"
 #include "tests/client/far.h"
 #include "tests/disk/allocation.h"
 

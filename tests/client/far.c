@@ -1,7 +1,7 @@
 #include "tests/client/far.h"
 
-#include "error/error.h"
-#include "rpc/private.h"
+#include "base/error/error.h"
+#include "net/rpc/private.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

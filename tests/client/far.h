@@ -3,7 +3,7 @@
 #ifndef CLOG_TESTS_CLIENT_FAR_H
 #define CLOG_TESTS_CLIENT_FAR_H
 
-#include "auth/auth.h"
+#include "base/auth/auth.h"
 #include "client/client.h"
 #include "service/service.h"
 

@@ -1,6 +1,6 @@
 /* Servers that are none, or would rather do harm. */
+#include "base/error/error.h"
 #include "client/client.h"
-#include "error/error.h"
 #include "service/service.h"
 #include "tests/client/listen.h"
 

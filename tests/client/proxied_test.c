@@ -1,7 +1,7 @@
 /* What the client makes of answers that are not clogd's own, and of those that clogd gives with few trailers: a server that
  * answers each call as the test says, as a proxy before a member does. */
+#include "base/error/error.h"
 #include "client/client.h"
-#include "error/error.h"
 #include "service/service.h"
 #include "tests/client/listen.h"
 

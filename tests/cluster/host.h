@@ -9,8 +9,8 @@
 #ifndef CLOG_TESTS_CLUSTER_HOST_H
 #define CLOG_TESTS_CLUSTER_HOST_H
 
+#include "base/error/error.h"
 #include "cluster/cluster.h"
-#include "error/error.h"
 #include "tests/disk/dice.h"
 
 #define HOST_READS_MAX 1024   /* out at a time */

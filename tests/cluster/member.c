@@ -7,8 +7,8 @@
 
 #include <cmocka.h>
 
+#include "base/observe/observe.h"
 #include "log/log.h"
-#include "observe/observe.h"
 #include "tests/cluster/member.h"
 
 void member_init_over(struct member *member, struct log_disk *disk, uint64_t seed)

@@ -5,55 +5,67 @@ cluster_host_lib = static_library('cluster_host', 'crashes.c', 'host.c', 'ledger
 cluster_host_dep = declare_dependency(link_with: cluster_host_lib,
   dependencies: [cluster_dep, log_dep, service_dep, observe_dep, test_disk_dep, cmocka_dep])
 
-foreach name : ['configuration', 'identity', 'wire', 'append', 'queue', 'failure', 'reads', 'ranges', 'open', 'open_crash', 'random', 'clock']
-  test('cluster_' + name, executable('cluster_test_' + name, 'test_' + name + '.c', include_directories: root,
+foreach place : ['machine/configuration', 'data/identity', 'transport/wire', 'append/append', 'append/queue', 'failure', 'logs/reads', 'logs/ranges', 'open', 'open_crash', 'random', 'clock']
+  name = paths.name(place)
+  test('cluster_' + name, executable('cluster_test_' + name, paths.parent(place) / 'test_' + name + '.c', include_directories: root,
     dependencies: cluster_host_dep), suite: 'cluster', timeout: 120)
 endforeach
 
 # Several members, with the links between them in the test's hands.
 several_lib = static_library('several', 'several.c', 'several_ask.c', 'several_fixture.c', 'several_look.c', 'many.c', 'harm.c',
   include_directories: root, dependencies: cluster_host_dep)
-foreach name, more : {'several_allocation': [test_allocation_dep], 'join': [], 'several_failure': [], 'awaited': [],
-    'sender': [], 'deadline': [], 'commands': [], 'settings': [], 'under': [], 'malformed': [], 'limits': [], 'mend': [],
-    'full': [], 'catchup': [], 'conditional': [], 'forward': [], 'roles': [],
+foreach place, more : {'several_allocation': [test_allocation_dep], 'members/join': [], 'several_failure': [], 'awaited': [],
+    'peers/sender': [], 'append/deadline': [], 'commands': [], 'machine/settings': [], 'append/under': [], 'peers/malformed': [], 'limits': [], 'peers/mend': [],
+    'retention/full': [], 'peers/catchup': [], 'append/conditional': [], 'append/forward': [], 'members/roles': [],
     'clock_others': [],
-    'validate': [], 'flow': [], 'transfer': [], 'presence': [],
-    'probation': [], 'progress': [], 'birth': [],
-    'recover': [],
-    'bootstrap': [],
-    'logs': [], 'damage': [], 'lost': [], 'reclaim': [], 'space': [], 'readers': [],
-    'undecided': []}
-  test('cluster_' + name, executable('cluster_test_' + name, 'test_' + name + '.c', '../log/folder.c', include_directories: root,
+    'peers/validate': [], 'peers/flow': [], 'members/transfer': [], 'members/presence': [],
+    'members/probation': [], 'members/progress': [], 'data/birth': [],
+    'data/recover': [],
+    'members/bootstrap': [],
+    'logs/logs': [], 'damage': [], 'lost': [], 'retention/reclaim': [], 'retention/space': [], 'logs/readers': [],
+    'logs/undecided': []}
+  name = paths.name(place)
+  test('cluster_' + name, executable('cluster_test_' + name, paths.parent(place) / 'test_' + name + '.c', '../log/fixture/folder.c', include_directories: root,
     link_with: several_lib, dependencies: [cluster_host_dep] + more), suite: 'cluster')
 endforeach
 
+# With mutants, and shims that can be turned off. The simulator finds callers by their names on the stack: hence no tail calls.
+cluster_mutants_lib = static_library('cluster_mutants', cluster_sources, 'switches.c', include_directories: root,
+  implicit_include_directories: false, c_args: ['-DCLOG_MUTANTS', '-fno-optimize-sibling-calls'],
+  dependencies: cluster_needs)
+
 # The core alone, with libraft's memory counted.
-core_host_lib = static_library('core_host', 'core_host.c', include_directories: root,
-  dependencies: [cluster_dep, log_dep, service_dep, cmocka_dep])
-foreach name : ['core', 'core_order', 'shim', 'shim_core', 'core_start', 'core_receive', 'core_members', 'core_memory']
-  test('cluster_' + name, executable('cluster_test_' + name, 'test_' + name + '.c', include_directories: root,
-    link_with: core_host_lib, dependencies: [cluster_dep, log_dep, service_dep, cmocka_dep, test_allocation_dep]),
+core_host_lib = static_library('core_host', 'raft/core_host.c', include_directories: root, c_args: '-DCLOG_MUTANTS',
+  dependencies: [raft_dep, log_dep, service_dep, cmocka_dep])
+foreach place : ['raft/core', 'raft/core_order', 'raft/shim', 'raft/shim_core', 'raft/core_start', 'raft/core_receive', 'raft/core_members', 'raft/core_memory']
+  name = paths.name(place)
+  test('cluster_' + name, executable('cluster_test_' + name, paths.parent(place) / 'test_' + name + '.c', include_directories: root,
+    link_with: [core_host_lib, cluster_mutants_lib], c_args: '-DCLOG_MUTANTS',
+    dependencies: [raft_dep, log_dep, service_dep, cmocka_dep, test_allocation_dep]),
     suite: 'cluster')
 endforeach
 
 # The machine and its commands, without a member around them.
-foreach name : ['age', 'pace', 'catalog', 'control', 'machine', 'machine_sessions', 'machine_code', 'machine_version', 'machine_random']
-  test('cluster_' + name, executable('cluster_test_' + name, 'test_' + name + '.c', 'history.c', 'history_fixture.c',
+foreach place : ['retention/age', 'peers/pace', 'machine/catalog', 'machine/control', 'machine/machine', 'machine/machine_sessions', 'machine/machine_code', 'machine/machine_version', 'machine/machine_random']
+  name = paths.name(place)
+  test('cluster_' + name, executable('cluster_test_' + name, paths.parent(place) / 'test_' + name + '.c', 'machine/history.c', 'machine/history_fixture.c',
     include_directories: root, dependencies: [cluster_dep, log_dep, service_dep, test_disk_dep, cmocka_dep,
     test_allocation_dep]), suite: 'cluster')
 endforeach
 
 # On real files, in a folder of their own.
-foreach name, more : {'paths': [], 'allocation': [test_allocation_dep, uv_dep], 'loop': [uv_dep], 'heard': [uv_dep]}
-  test('cluster_' + name, executable('cluster_test_' + name, 'test_' + name + '.c', '../log/folder.c',
+foreach place, more : {'paths': [], 'allocation': [test_allocation_dep, uv_dep], 'loop': [uv_dep], 'data/heard': [uv_dep]}
+  name = paths.name(place)
+  test('cluster_' + name, executable('cluster_test_' + name, paths.parent(place) / 'test_' + name + '.c', '../log/fixture/folder.c',
     include_directories: root, dependencies: [cluster_host_dep] + more), suite: 'cluster')
 endforeach
 
 # Transports, over loopback.
-transporting_lib = static_library('transporting', 'transporting.c', '../log/folder.c', include_directories: root,
+transporting_lib = static_library('transporting', 'transport/transporting.c', '../log/fixture/folder.c', include_directories: root,
   dependencies: [cluster_dep, tls_dep, observe_dep, error_dep, uv_dep, cmocka_dep])
-foreach name : ['transport', 'transport_refuse', 'transport_twin']
-  test('cluster_' + name, executable('cluster_test_' + name, 'test_' + name + '.c', include_directories: root,
+foreach place : ['transport/transport', 'transport/transport_refuse', 'transport/transport_twin']
+  name = paths.name(place)
+  test('cluster_' + name, executable('cluster_test_' + name, paths.parent(place) / 'test_' + name + '.c', include_directories: root,
     link_with: [transporting_lib, resolving_lib], dependencies: [cluster_dep, tls_dep, error_dep, uv_dep, cmocka_dep]),
     suite: 'cluster', timeout: 120)
 endforeach

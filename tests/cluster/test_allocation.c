@@ -14,7 +14,7 @@
 
 #include "tests/cluster/member.h"
 #include "tests/disk/allocation.h"
-#include "tests/log/folder.h"
+#include "tests/log/fixture/folder.h"
 
 #define SENT_MAX 40
 

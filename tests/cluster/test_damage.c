@@ -1,5 +1,5 @@
 /* Each file of a data folder is damaged in turn, on one member and on three. */
-#include "observe/metrics.h"
+#include "base/observe/metrics.h"
 #include "tests/cluster/harm.h"
 
 #define PASSES_MS 6000u /* for a whole pass, and the repairs that follow */

@@ -17,10 +17,10 @@
 #include <cmocka.h>
 #include <uv.h>
 
-#include "error/error.h"
+#include "base/error/error.h"
 #include "log/log.h"
 #include "service/service.h"
-#include "tests/log/folder.h"
+#include "tests/log/fixture/folder.h"
 
 #define OUTSTANDING 64
 #define DEADLINE_S 60 /* for what ought to take a second */

@@ -1,5 +1,5 @@
 /* What nobody can repair costs only the damaged records. */
-#include "observe/metrics.h"
+#include "base/observe/metrics.h"
 #include "tests/cluster/harm.h"
 
 static void rot_record(bool many, const char *suffix, size_t distance)

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "cluster/identity.h"
+#include "cluster/data/identity.h"
 #include "cluster/state.h"
 #include "tests/cluster/member.h"
 

@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-#include "cluster/identity.h"
+#include "cluster/data/identity.h"
 #include "tests/cluster/crashes.h"
 #include "tests/cluster/member.h"
 

@@ -13,7 +13,7 @@
 
 #include "log/log.h"
 #include "tests/cluster/host.h"
-#include "tests/log/folder.h"
+#include "tests/log/fixture/folder.h"
 
 static char folder[FOLDER_PATH_SIZE];
 

@@ -15,7 +15,7 @@
 
 #include "tests/cluster/several.h"
 #include "tests/disk/allocation.h"
-#include "tests/log/folder.h"
+#include "tests/log/fixture/folder.h"
 
 #define SENT_MAX 40
 #define TOLD_MAX 8

@@ -1,7 +1,7 @@
 #include "tests/cmd/fake_client.h"
 
+#include "base/error/error.h"
 #include "client/client.h"
-#include "error/error.h"
 #include "service/service.h"
 
 #include <errno.h>

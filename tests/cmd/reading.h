@@ -2,8 +2,8 @@
 #ifndef CLOG_TESTS_CMD_READING_H
 #define CLOG_TESTS_CMD_READING_H
 
-#include "cmd/options.h"
-#include "error/error.h"
+#include "base/error/error.h"
+#include "cmd/options/options.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 #include "tests/cmd/running.h"
 
-#include "cmd/target.h"
+#include "cmd/tool/target.h"
 
 #include <getopt.h>
 #include <setjmp.h>

@@ -2,7 +2,7 @@
 #ifndef CLOG_TESTS_CMD_RUNNING_H
 #define CLOG_TESTS_CMD_RUNNING_H
 
-#include "error/error.h"
+#include "base/error/error.h"
 
 #include <stddef.h>
 

@@ -16,7 +16,7 @@ CLOG = os.path.join(os.path.dirname(CLOGD), "clog")
 SOURCES = (".c", ".h", ".py", ".proto", ".build", ".html", "")  # the last one: the scripts of dev/ and bench/
 EVENT = re.compile(r"(?:observe_event(?:_fields)?|event_format)\(([^;]*?),\s*"
                    r"((?:&?OBSERVE_(?:TEXT|NUMBER)|fields)[^;]*);", re.S)
-MODULES = sorted(entry.name for entry in os.scandir(ROOT) if os.path.exists(f"{entry.path}/meson.build"))
+MODULES = sorted({"base", "net"} | {entry.name for entry in os.scandir(ROOT) if os.path.exists(f"{entry.path}/meson.build")})
 
 
 def source_files():
@@ -30,7 +30,7 @@ def source_files():
 
 
 CODE = {path: text(path) for path in source_files()}
-STEMS = {path.split("/")[-2] + "/" + os.path.splitext(os.path.basename(path))[0] for path in CODE}
+STEMS = {folder + "/" + os.path.splitext(os.path.basename(path))[0] for path in CODE for folder in path.split("/")[:-1]}
 # What the code says, the names of files, and those of tests, such as log_crash for tests/log/crash_test.c.
 WORDS = set(re.findall(r"\w+", "\n".join([*CODE.values(), *STEMS]))) | {
     stem.removesuffix("_test").replace("/", "_") for stem in STEMS}
@@ -98,7 +98,7 @@ class Names(unittest.TestCase):
                     sent[name] = sent.get(name, set()) | levels
                     fields[name] = fields.get(name, set()) | set(re.findall(r'OBSERVE_(?:TEXT|NUMBER)\("(\w+)"', rest))
         self.assertGreater(len(sent), 40)
-        self.assertEqual(set(table), set(sent), "observe/events.def has one row for each event of the code")
+        self.assertEqual(set(table), set(sent), "base/observe/events.def has one row for each event of the code")
         for name, event in table.items():
             with self.subTest(event=name):
                 self.assertLessEqual(set(event.levels), sent[name])

@@ -12,8 +12,8 @@
  *                that a frame says was committed, damaged the count of damaged stretches
  *
  * Every byte is checked on the way: what fails its checksum ends it with status 1. */
+#include "base/error/error.h"
 #include "cluster/cluster.h"
-#include "error/error.h"
 #include "log/log.h"
 #include "service/service.h"
 

@@ -7,9 +7,11 @@ fs_test_lib = static_library('fs_test', 'dead_mount.c', 'fake_service.c', 'mount
 # In the test of access, another policy stands for the one of auth/.
 fs_test_link_args = {'access': ['-Wl,--wrap=auth_authorize']}
 
-foreach name : ['access', 'acl', 'admin', 'append', 'claim', 'folder', 'follow', 'keep', 'lines', 'listing', 'logs', 'mounts', 'node', 'operations', 'programs', 'records',
-    'reply', 'retention', 'session', 'stream', 'submit', 'text', 'tree']
-  program = executable('test_fs_' + name, 'test_@0@.c'.format(name), include_directories: root,
+foreach place : ['access', 'listing', 'logs', 'node', 'operations', 'programs', 'reply', 'submit', 'tree',
+    'files/acl', 'files/admin', 'files/append', 'files/claim', 'files/follow', 'files/lines', 'files/records', 'files/retention',
+    'files/stream', 'files/text', 'mount/folder', 'mount/keep', 'mount/mounts', 'mount/session']
+  name = paths.name(place)
+  program = executable('test_fs_' + name, paths.parent(place) / 'test_' + name + '.c', include_directories: root,
     link_with: fs_test_lib, link_args: fs_test_link_args.get(name, []), dependencies: fs_test_deps)
   test(name, program, suite: 'fs', timeout: 60)
   if name in ['access', 'admin', 'append', 'claim', 'follow', 'lines', 'records', 'stream', 'text']

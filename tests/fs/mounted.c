@@ -1,7 +1,7 @@
 #include "tests/fs/mounted.h"
 
-#include "auth/auth.h"
-#include "observe/observe.h"
+#include "base/auth/auth.h"
+#include "base/observe/observe.h"
 #include "tests/fs/dead_mount.h"
 
 #include <assert.h>

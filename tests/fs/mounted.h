@@ -7,7 +7,7 @@
 #ifndef CLOG_TESTS_FS_MOUNTED_H
 #define CLOG_TESTS_FS_MOUNTED_H
 
-#include "error/error.h"
+#include "base/error/error.h"
 #include "fs/fs.h"
 #include "tests/fs/fake_service.h"
 

@@ -1,4 +1,4 @@
-#include "auth/auth.h"
+#include "base/auth/auth.h"
 #include "tests/fs/mounted.h"
 
 #include <dirent.h>

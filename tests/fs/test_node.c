@@ -1,6 +1,6 @@
 #include "fs/node.h"
 
-#include "fs/keep.h"
+#include "fs/mount/keep.h"
 
 #include <errno.h>
 #include <setjmp.h>

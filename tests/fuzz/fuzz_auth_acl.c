@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "auth/acl.h"
-#include "error/error.h"
+#include "base/auth/acl.h"
+#include "base/error/error.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -9,10 +9,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "auth/auth.h"
-#include "auth/base64url.h"
-#include "error/error.h"
-#include "tests/auth/issuer.h"
+#include "base/auth/auth.h"
+#include "base/auth/base64url.h"
+#include "base/error/error.h"
+#include "tests/base/auth/issuer.h"
 
 #define CLAIMS ".eyJzdWIiOiJib2IiLCJleHAiOjkwMDAwMDAwMDB9." /* {"sub":"bob","exp":9000000000} */
 

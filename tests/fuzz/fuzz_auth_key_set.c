@@ -7,8 +7,8 @@
 
 #include <openssl/err.h>
 
-#include "auth/key_set.h"
-#include "error/error.h"
+#include "base/auth/key_set.h"
+#include "base/error/error.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

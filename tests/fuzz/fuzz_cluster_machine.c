@@ -9,8 +9,8 @@
 #include <string.h>
 
 #include "cluster/cluster.h"
-#include "cluster/control.h"
-#include "cluster/machine.h"
+#include "cluster/machine/control.h"
+#include "cluster/machine/machine.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

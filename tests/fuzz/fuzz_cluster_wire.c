@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cluster/wire.h"
+#include "cluster/transport/wire.h"
 
 #define PREFIX_SIZE 8u
 

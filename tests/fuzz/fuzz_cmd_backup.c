@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cmd/backup_code.h"
+#include "cmd/backup/backup_code.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cmd/record_json.h"
-#include "error/error.h"
+#include "base/error/error.h"
+#include "cmd/tool/record_json.h"
 
 #define CAPACITY 64u
 

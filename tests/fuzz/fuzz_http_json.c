@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "error/error.h"
-#include "http/http_json.h"
+#include "base/error/error.h"
+#include "net/http/http_json.h"
 #include "service/service.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

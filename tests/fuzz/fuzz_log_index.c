@@ -15,8 +15,8 @@
 #include "tests/fuzz/seal.h"
 #include "tests/fuzz/two_segments.h"
 #include "tests/fuzz/viewed.h"
-#include "tests/log/many.h"
-#include "tests/log/model.h"
+#include "tests/log/fixture/many.h"
+#include "tests/log/fixture/model.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "error/error.h"
+#include "base/error/error.h"
 #include "log/log.h"
 #include "tests/disk/memory.h"
 #include "tests/fuzz/seal.h"

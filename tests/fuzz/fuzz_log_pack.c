@@ -5,7 +5,7 @@
 
 #include "tests/fuzz/seal.h"
 #include "tests/fuzz/viewed.h"
-#include "tests/log/many.h"
+#include "tests/log/fixture/many.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "tests/rpc/door.h"
+#include "tests/net/rpc/door.h"
 
 /* The frames that may wait in a channel when it is busy already, and what one call may have made before it was asked. */
 #define OUTPUT_SIZE_MAX ((256u << 10) + (2u << 20))

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "tests/rpc/door.h"
+#include "tests/net/rpc/door.h"
 
 #define FRAME_SIZE 9u
 #define PIECE_SIZE (16u << 10)

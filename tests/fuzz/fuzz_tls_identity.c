@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "tls/private.h"
+#include "base/tls/private.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "tests/log/checksum.h"
+#include "tests/log/fixture/checksum.h"
 
 #define SLOT_SIZE 512u
 #define PAGE_SIZE_OF_STORE 4096u

@@ -3,7 +3,7 @@
 #define CLOG_TESTS_FUZZ_TWO_SEGMENTS_H
 
 #include "tests/disk/memory.h"
-#include "tests/log/model.h"
+#include "tests/log/fixture/model.h"
 
 #define TWO_SEGMENTS_STORE "log/00000000000000000001.store"
 #define TWO_SEGMENTS_INDEX "log/00000000000000000001.index"

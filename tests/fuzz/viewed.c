@@ -3,7 +3,7 @@
 #include <assert.h>
 
 #include "log/crc.h"
-#include "tests/log/many.h"
+#include "tests/log/fixture/many.h"
 
 static void check(const struct log_read *read)
 {

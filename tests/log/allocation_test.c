@@ -12,8 +12,8 @@
 #include <cmocka.h>
 
 #include "tests/disk/allocation.h"
-#include "tests/log/folder.h"
-#include "tests/log/script.h"
+#include "tests/log/fixture/folder.h"
+#include "tests/log/fixture/script.h"
 
 static char folder[FOLDER_PATH_SIZE];
 static struct model model;

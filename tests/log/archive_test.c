@@ -1,8 +1,8 @@
 /* Packs, and which of them count. */
 #include "tests/disk/faulty.h"
-#include "tests/log/damage.h"
-#include "tests/log/many.h"
-#include "tests/log/outcomes.h"
+#include "tests/log/fixture/damage.h"
+#include "tests/log/fixture/many.h"
+#include "tests/log/fixture/outcomes.h"
 
 #define BASE 1000u /* an entry far past the log */
 

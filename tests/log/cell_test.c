@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-#include "error/error.h"
+#include "base/error/error.h"
 #include "log/log.h"
 #include "tests/disk/faulty.h"
 #include "tests/disk/memory.h"

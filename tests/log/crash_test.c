@@ -7,9 +7,9 @@
 
 #include <cmocka.h>
 
-#include "tests/log/crash.h"
-#include "tests/log/damage.h"
-#include "tests/log/script.h"
+#include "tests/log/fixture/crash.h"
+#include "tests/log/fixture/damage.h"
+#include "tests/log/fixture/script.h"
 
 static uint64_t seed;
 

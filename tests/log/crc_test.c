@@ -14,7 +14,7 @@
 #include "log/crc_wide.h"
 #include "log/log.h"
 #include "tests/disk/dice.h"
-#include "tests/log/checksum.h"
+#include "tests/log/fixture/checksum.h"
 
 #define AROUND 64u /* bytes before and after a copy that must stay */
 

@@ -15,7 +15,7 @@
 #include <cmocka.h>
 
 #include "log/log.h"
-#include "tests/log/folder.h"
+#include "tests/log/fixture/folder.h"
 
 /* What the next calls do: so many fail with an error, or (error 0) do no more than count bytes. */
 static struct {

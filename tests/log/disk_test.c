@@ -13,7 +13,7 @@
 #include <cmocka.h>
 
 #include "log/log.h"
-#include "tests/log/folder.h"
+#include "tests/log/fixture/folder.h"
 
 static char folder[FOLDER_PATH_SIZE];
 static struct log_disk *disk;

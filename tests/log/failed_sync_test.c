@@ -15,8 +15,8 @@
 #include "log/store.h"
 #include "tests/disk/faulty.h"
 #include "tests/disk/memory.h"
-#include "tests/log/parts.h"
-#include "tests/log/script.h"
+#include "tests/log/fixture/parts.h"
+#include "tests/log/fixture/script.h"
 
 #define STEPS 60u /* of a life */
 #define SYNCS 40u /* that a life may have */

@@ -11,7 +11,7 @@
 
 #include "tests/disk/faulty.h"
 #include "tests/disk/memory.h"
-#include "tests/log/script.h"
+#include "tests/log/fixture/script.h"
 
 /* The state that an operation is tried in. */
 struct stage {

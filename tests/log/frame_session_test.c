@@ -13,8 +13,8 @@
 
 #include "log/log.h"
 #include "tests/disk/memory.h"
-#include "tests/log/checksum.h"
-#include "tests/log/script.h"
+#include "tests/log/fixture/checksum.h"
+#include "tests/log/fixture/script.h"
 
 #define HEADER_SIZE 88u
 #define ROW_SIZE 24u

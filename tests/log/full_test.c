@@ -13,8 +13,8 @@
 
 #include "tests/disk/faulty.h"
 #include "tests/disk/memory.h"
-#include "tests/log/parts.h"
-#include "tests/log/script.h"
+#include "tests/log/fixture/parts.h"
+#include "tests/log/fixture/script.h"
 
 static const int lacks[] = {-ENOSPC, -EDQUOT, -EFBIG, -EMFILE, -ENFILE};
 #define LACKS (sizeof lacks / sizeof lacks[0])

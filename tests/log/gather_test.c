@@ -4,9 +4,9 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
-#include "tests/log/folder.h"
-#include "tests/log/many.h"
-#include "tests/log/script.h"
+#include "tests/log/fixture/folder.h"
+#include "tests/log/fixture/many.h"
+#include "tests/log/fixture/script.h"
 
 #define LOGS 10u
 #define GROWING 60u /* rounds, of which a store has room for twice as many */

@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "tests/log/follower.h"
+#include "tests/log/fixture/follower.h"
 
 static uint64_t seed;
 

@@ -11,8 +11,8 @@
 #include <cmocka.h>
 
 #include "tests/disk/faulty.h"
-#include "tests/log/folder.h"
-#include "tests/log/subject.h"
+#include "tests/log/fixture/folder.h"
+#include "tests/log/fixture/subject.h"
 
 static int set_up(void **state)
 {

@@ -1,9 +1,9 @@
 /* Reads that fetch single rows of an index: they cost little, and no damage makes them answer wrongly. */
 #include "log/state.h"
 #include "tests/disk/faulty.h"
-#include "tests/log/damage.h"
-#include "tests/log/many.h"
-#include "tests/log/script.h"
+#include "tests/log/fixture/damage.h"
+#include "tests/log/fixture/many.h"
+#include "tests/log/fixture/script.h"
 
 #define PLAIN_SCENE "ppppppfasc" /* its first index has version 1 */
 #define BATCH 1000u

@@ -1,16 +1,17 @@
 # The room's tests. CLOG_SEED has the dice of the seeded ones thrown again, CLOG_SOAK=1 makes them long.
 cmocka_dep = dependency('cmocka')
 test_log_lib = static_library('test_log',
-  'checksum.c', 'crash.c', 'damage.c', 'folder.c', 'follower.c', 'mender.c', 'model.c', 'model_check.c',
-  'many.c', 'many_check.c', 'opening.c', 'outcomes.c', 'parts.c', 'reader.c', 'scene.c', 'script.c', 'stage.c', 'subject.c',
+  'fixture/checksum.c', 'fixture/crash.c', 'fixture/damage.c', 'fixture/folder.c', 'fixture/follower.c', 'fixture/mender.c', 'fixture/model.c', 'fixture/model_check.c',
+  'fixture/many.c', 'fixture/many_check.c', 'fixture/opening.c', 'fixture/outcomes.c', 'fixture/parts.c', 'fixture/reader.c', 'fixture/scene.c', 'fixture/script.c', 'fixture/stage.c', 'fixture/subject.c',
   dependencies: [test_disk_dep, log_dep, cmocka_dep])
 test_log_dep = declare_dependency(link_with: test_log_lib, dependencies: [test_disk_dep, log_dep, cmocka_dep])
 
-foreach name : ['append', 'cell', 'crash', 'crc', 'damage', 'disk', 'failed_sync', 'fault', 'flip', 'frame', 'full', 'frame_session', 'install',
-                'install_crash', 'jobs', 'join', 'mend', 'mend_crash', 'open', 'open_damage', 'query', 'random', 'range',
-                'read', 'read_damage', 'read_wait', 'reserve', 'salvage', 'scrub', 'state', 'stream', 'trim', 'trim_fault',
-                'truncate', 'truncate_crash', 'truncate_fault', 'verify', 'verify_fault', 'archive', 'gather', 'lazy', 'views', 'views_damage']
-  test('log_' + name, executable('log_' + name + '_test', name + '_test.c', dependencies: test_log_dep),
+foreach place : ['append', 'cell', 'crash', 'crc', 'repair/damage', 'disk', 'failed_sync', 'fault', 'repair/flip', 'frame', 'full', 'frame_session', 'install',
+                'install_crash', 'jobs', 'join', 'repair/mend', 'repair/mend_crash', 'open', 'repair/open_damage', 'query', 'random', 'range',
+                'read', 'repair/read_damage', 'read_wait', 'reserve', 'repair/salvage', 'repair/scrub', 'state', 'stream', 'trim', 'trim_fault',
+                'truncate', 'truncate_crash', 'truncate_fault', 'repair/verify', 'repair/verify_fault', 'archive', 'gather', 'lazy', 'views', 'repair/views_damage']
+  name = paths.name(place)
+  test('log_' + name, executable('log_' + name + '_test', place + '_test.c', dependencies: test_log_dep),
     suite: 'log', timeout: 600, priority: name == 'crash' ? 1 : 0) # the longest, so it begins early
 endforeach
 foreach name : ['allocation', 'scarce', 'views_fault']

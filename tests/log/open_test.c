@@ -10,8 +10,8 @@
 
 #include <cmocka.h>
 
-#include "tests/log/folder.h"
-#include "tests/log/opening.h"
+#include "tests/log/fixture/folder.h"
+#include "tests/log/fixture/opening.h"
 
 static int set_up(void **state)
 {

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "tests/log/subject.h"
+#include "tests/log/fixture/subject.h"
 
 static int set_up(void **state)
 {

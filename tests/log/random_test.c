@@ -11,7 +11,7 @@
 #include <cmocka.h>
 
 #include "tests/disk/memory.h"
-#include "tests/log/script.h"
+#include "tests/log/fixture/script.h"
 
 #define READS_MAX 4
 

@@ -10,8 +10,8 @@
 
 #include <cmocka.h>
 
-#include "tests/log/scene.h"
-#include "tests/log/script.h"
+#include "tests/log/fixture/scene.h"
+#include "tests/log/fixture/script.h"
 
 static uint64_t seed;
 

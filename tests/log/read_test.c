@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-#include "tests/log/reader.h"
+#include "tests/log/fixture/reader.h"
 
 static int set_up(void **state)
 {

@@ -11,8 +11,8 @@
 #include <cmocka.h>
 
 #include "tests/disk/memory.h"
-#include "tests/log/parts.h"
-#include "tests/log/script.h"
+#include "tests/log/fixture/parts.h"
+#include "tests/log/fixture/script.h"
 
 #define RESERVE 100000u
 

@@ -13,10 +13,10 @@
 #include <cmocka.h>
 
 #include "tests/disk/allocation.h"
-#include "tests/log/damage.h"
-#include "tests/log/folder.h"
-#include "tests/log/scene.h"
-#include "tests/log/script.h"
+#include "tests/log/fixture/damage.h"
+#include "tests/log/fixture/folder.h"
+#include "tests/log/fixture/scene.h"
+#include "tests/log/fixture/script.h"
 
 static uint64_t seed;
 static struct scene scene;

@@ -11,9 +11,9 @@
 #include <cmocka.h>
 
 #include "tests/disk/memory.h"
-#include "tests/log/damage.h"
-#include "tests/log/parts.h"
-#include "tests/log/script.h"
+#include "tests/log/fixture/damage.h"
+#include "tests/log/fixture/parts.h"
+#include "tests/log/fixture/script.h"
 
 #define ASKED_MAX 64u
 

@@ -10,9 +10,9 @@
 
 #include <cmocka.h>
 
-#include "tests/log/checksum.h"
-#include "tests/log/damage.h"
-#include "tests/log/reader.h"
+#include "tests/log/fixture/checksum.h"
+#include "tests/log/fixture/damage.h"
+#include "tests/log/fixture/reader.h"
 
 #define FIRST_STORE "log/00000000000000000001.store"
 #define BUFFER_MAX ((1u << 20) + 4096u) /* bytes that a stream keeps of the disk's, besides the answer */

@@ -9,9 +9,9 @@
 
 #include <cmocka.h>
 
-#include "tests/log/damage.h"
-#include "tests/log/script.h"
-#include "tests/log/stage.h"
+#include "tests/log/fixture/damage.h"
+#include "tests/log/fixture/script.h"
+#include "tests/log/fixture/stage.h"
 
 #define LAST (SCENE_SEGMENTS - 1)
 

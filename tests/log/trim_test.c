@@ -10,9 +10,9 @@
 #include <cmocka.h>
 
 #include "tests/disk/faulty.h"
-#include "tests/log/outcomes.h"
-#include "tests/log/scene.h"
-#include "tests/log/script.h"
+#include "tests/log/fixture/outcomes.h"
+#include "tests/log/fixture/scene.h"
+#include "tests/log/fixture/script.h"
 
 static uint64_t seed;
 

@@ -11,9 +11,9 @@
 
 #include "tests/disk/faulty.h"
 #include "tests/disk/memory.h"
-#include "tests/log/outcomes.h"
-#include "tests/log/parts.h"
-#include "tests/log/script.h"
+#include "tests/log/fixture/outcomes.h"
+#include "tests/log/fixture/parts.h"
+#include "tests/log/fixture/script.h"
 
 #define FRAME_SIZE 3000u
 

@@ -10,8 +10,8 @@
 #include <cmocka.h>
 
 #include "tests/disk/memory.h"
-#include "tests/log/parts.h"
-#include "tests/log/script.h"
+#include "tests/log/fixture/parts.h"
+#include "tests/log/fixture/script.h"
 
 #define SEGMENTS 5u
 #define FRAME_SIZE 3000u

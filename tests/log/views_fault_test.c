@@ -1,9 +1,9 @@
 /* Many logs and their archive under crashes, failed calls and failed allocations, at each point. */
 #include "tests/disk/allocation.h"
 #include "tests/disk/faulty.h"
-#include "tests/log/folder.h"
-#include "tests/log/many.h"
-#include "tests/log/outcomes.h"
+#include "tests/log/fixture/folder.h"
+#include "tests/log/fixture/many.h"
+#include "tests/log/fixture/outcomes.h"
 
 /* Besides the steps of many.h: T trims most of each log, which makes a merge due; P writes a provisional pack over what is left of
  * log 0; R reads a record. */

@@ -1,8 +1,8 @@
 /* Many logs in one, without damage. */
 #include <stdio.h>
 
-#include "tests/log/many.h"
-#include "tests/log/script.h"
+#include "tests/log/fixture/many.h"
+#include "tests/log/fixture/script.h"
 
 static void random_steps_keep_every_log_as_the_model_says(void **state)
 {

@@ -1,4 +1,4 @@
-#include "error/error.h"
+#include "base/error/error.h"
 #include "service/service.h"
 
 #include <errno.h>

@@ -1,5 +1,5 @@
 /* Points in time as people type them. */
-#include "error/error.h"
+#include "base/error/error.h"
 #include "service/readers.h"
 
 #include <errno.h>

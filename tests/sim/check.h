@@ -6,7 +6,7 @@
 #ifndef CLOG_TESTS_SIM_CHECK_H
 #define CLOG_TESTS_SIM_CHECK_H
 
-#include "cluster/machine.h"
+#include "cluster/machine/machine.h"
 #include "log/log.h"
 #include "service/service.h"
 

@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "cluster/control.h"
+#include "cluster/machine/control.h"
 #include "tests/sim/look.h"
 #include "tests/sim/sim.h"
 

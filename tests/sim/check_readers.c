@@ -2,7 +2,7 @@
  * time, and retention spares what a reader with `keep` has not handled. */
 #include <inttypes.h>
 
-#include "cluster/control.h"
+#include "cluster/machine/control.h"
 #include "tests/sim/sim.h"
 
 /* A member that was asleep needs so long to notice that a lease has run out. */

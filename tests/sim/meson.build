@@ -1,8 +1,4 @@
 # The simulator of whole clusters: dev/sim runs it for long, the tests a few seeds. Its members can be made mutants.
-# waits.c finds callers by their names on the stack: hence no tail calls, and export_dynamic.
-cluster_mutants_lib = static_library('cluster_mutants', cluster_sources, include_directories: root,
-  implicit_include_directories: false, c_args: ['-DCLOG_MUTANTS', '-fno-optimize-sibling-calls'],
-  dependencies: cluster_needs)
 sim = executable('sim', 'check.c', 'check_answers.c', 'check_end.c', 'check_settings.c', 'client.c', 'client_under.c', 'faults.c', 'host.c', 'hunt.c', 'life.c',
   'look.c', 'mutants.c', 'net.c', 'node.c', 'runner.c', 'schedule.c', 'schedule_away.c', 'schedule_clock.c', 'schedule_copy.c', 'schedule_disk.c', 'settle.c', 'sim.c', 'world.c',
   'check_logs.c', 'check_readers.c', 'holder.c', 'schedule_logs.c', 'schedule_rot.c', 'trial.c', 'trial_space.c', 'waits.c', '../cluster/crashes.c',

@@ -2,9 +2,7 @@
 
 #include <string.h>
 
-#include "cluster/shim.h"
-
-enum mutation cluster_mutant;
+#include "cluster/raft/shim.h"
 
 #define INSIDE(NAME) .mutation = MUTANT_##NAME
 

@@ -11,7 +11,7 @@ struct mutant {
 	uint64_t seed;            /* one that catches it */
 	uint64_t bound;           /* of the seeds from 0 on so many do */
 	enum mutation mutation;   /* in the cluster's code */
-	unsigned shims_off;       /* of cluster/shim.h */
+	unsigned shims_off;       /* of cluster/raft/shim.h */
 	const char *ignored_sync; /* the disk forgets the syncs of what ends so */
 	const char *lost_ending;  /* it loses the files that end so */
 	bool no_resize;           /* it lacks that call */

@@ -6,8 +6,8 @@
 #ifndef CLOG_TESTS_SIM_NODE_H
 #define CLOG_TESTS_SIM_NODE_H
 
+#include "base/error/error.h"
 #include "cluster/cluster.h"
-#include "error/error.h"
 #include "log/log.h"
 #include "service/service.h"
 #include "tests/disk/faulty.h"

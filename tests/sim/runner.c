@@ -9,7 +9,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "observe/observe.h"
+#include "base/observe/observe.h"
 #include "tests/sim/mutants.h"
 
 #define PROCESSES_MAX 16u

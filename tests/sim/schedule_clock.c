@@ -4,7 +4,7 @@
 #include <inttypes.h>
 
 #include "cluster/clock.h"
-#include "cluster/control.h"
+#include "cluster/machine/control.h"
 #include "tests/sim/look.h"
 #include "tests/sim/sim.h"
 

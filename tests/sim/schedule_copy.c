@@ -17,7 +17,7 @@ static void copy(struct node *node)
 	world_trace(&node->sim->world, "%s's disk is copied", node->name);
 }
 
-/* Sometimes the copy runs already, beside the original. The others keep it out (cluster/greet.c), so that nobody hears it, but
+/* Sometimes the copy runs already, beside the original. The others keep it out (cluster/transport/greet.c), so that nobody hears it, but
  * it makes its own of what it has. It takes the place after the members', once in a life. */
 static void run_copy(struct node *node)
 {
@@ -60,7 +60,7 @@ static void restore(struct node *node)
 	sim_count(node->sim, FAULT_RESTORE);
 }
 
-/* cluster/birth.h has what tells each way from a chown, and what cannot. */
+/* cluster/data/birth.h has what tells each way from a chown, and what cannot. */
 static void overwrite(struct node *node)
 {
 	struct world *world = &node->sim->world;

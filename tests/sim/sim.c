@@ -9,7 +9,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "observe/observe.h"
+#include "base/observe/observe.h"
 #include "tests/sim/hunt.h"
 #include "tests/sim/mutants.h"
 #include "tests/sim/runner.h"

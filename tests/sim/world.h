@@ -6,7 +6,7 @@
 #ifndef CLOG_TESTS_SIM_WORLD_H
 #define CLOG_TESTS_SIM_WORLD_H
 
-#include "error/error.h"
+#include "base/error/error.h"
 #include "tests/disk/dice.h"
 
 #define WORLD_MS 1000u           /* in virtual microseconds */

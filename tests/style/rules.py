@@ -1,10 +1,14 @@
 """The rules of the house. Each takes what it judges and yields (line, sentence) for every breach."""
 
 import ast
+import collections
+import os
 import re
 
 FILE_LINES_MAX = 500
 FUNCTION_LINES_MAX = 60
+TOP_FOLDERS_MAX = 15
+FOLDER_SOURCES_MAX = 40
 
 # What a room may include, by doors; everyone may include error/. None: everything.
 ROOMS = {
@@ -18,21 +22,44 @@ ROOMS = {
     "tls": set(),
     "channel": {"tls"},
     "cluster": {"log", "service", "observe", "tls", "proto", "channel", "trace"},
-    "fs": {"service", "auth", "observe", "trace"},
-    "http": {"service", "auth", "observe", "tls", "channel", "trace"},
-    "rpc": {"service", "auth", "observe", "tls", "proto", "channel", "trace"},
+    "fs": {"service", "gate", "auth", "observe", "trace"},
+    "http": {"service", "gate", "auth", "observe", "tls", "channel", "trace"},
+    "rpc": {"service", "gate", "auth", "observe", "tls", "proto", "channel", "trace"},
     "client": {"service", "tls", "proto", "channel", "trace"},
     "lib": {"service", "client"},
+    "gate": {"service", "auth", "observe"},
     "cmd": None,
     "bench": None,
     "docs": None,
     "tests": None,
 }
+# Where the rooms are that are not at the top.
+FOLDERS = {
+    **{room: "base/" + room for room in ("error", "observe", "trace", "auth", "tls", "channel")},
+    "http": "net/http",
+    "rpc": "net/rpc",
+    "gate": "service/gate",
+    "lib": "client/lib",
+}
+# Layers within a room: what else of that room their files may include, folders and single headers.
+CLUSTER_BASICS = {"cluster/cluster.h", "cluster/message.h", "cluster/mutant.h"}
+LAYERS = {
+    "cluster/machine": CLUSTER_BASICS,
+    "cluster/raft": CLUSTER_BASICS | {"cluster/machine"},
+    "cluster/data": CLUSTER_BASICS | {"cluster/machine"},
+    "cluster/transport": CLUSTER_BASICS | {"cluster/machine", "cluster/data"},
+    "cmd/options": set(),
+    "cmd/tool": set(),
+    "cmd/daemon": {"cmd/options"},
+    "cmd/backup": {"cmd/tool"},
+    "cmd/commands": {"cmd/backup", "cmd/tool", "cmd/options"},
+}
 # Public headers that continue another one.
 SECOND_DOORS = {"log/disk.h": "log/log.h", "log/views.h": "log/log.h", "service/health.h": "service/service.h",
-                "log/scrub.h": "log/log.h", "log/space.h": "log/log.h", "service/readers.h": "service/service.h"}
+                "log/scrub.h": "log/log.h", "log/space.h": "log/log.h", "service/readers.h": "service/service.h",
+                **{f"service/{part}.h": "service/service.h" for part in ("logs", "append", "read", "command")}}
 OUTSIDE = {"lib", "cmd", "bench", "docs", "tests"}  # no room includes these
-MAY_INCLUDE_RAFT = {"cluster/raft_core.h"}
+MAY_INCLUDE_RAFT = {"cluster/raft/raft_core.h"}
 GENERATED = re.compile(r"proto/\w+\.pb-c\.h")  # proto/ has no door: what it gives is made from its .proto files
 MAY_SLEEP = {"tests/system/wait.py"}
 EMPTY_NAMES = {"util", "utils", "misc", "common", "helper", "helpers"}
@@ -51,13 +78,20 @@ REGISTRIES = re.compile(
 MACHINE_PATHS = re.compile(rb"/(?:work|farm)/")
 
 
+def folder_of(room):
+    return FOLDERS.get(room, room)
+
+
 def room_of(path):
+    for room, folder in FOLDERS.items():
+        if path.startswith(folder + "/"):
+            return room
     return path.split("/")[0] if "/" in path else None
 
 
 def is_door(path):
     room = room_of(path)
-    return room in ROOMS and room not in OUTSIDE and SECOND_DOORS.get(path, path) == f"{room}/{room}.h"
+    return room in ROOMS and room not in OUTSIDE and SECOND_DOORS.get(path, path) == f"{folder_of(room)}/{room}.h"
 
 
 # ---- C ----
@@ -84,6 +118,9 @@ def _room_include(path, target):
     """Why the file may not include the header of a room, or None."""
     room, other = room_of(path), room_of(target)
     if other == room:
+        layer, home = os.path.dirname(path), os.path.dirname(target)
+        if layer in LAYERS and home != layer and LAYERS[layer].isdisjoint((home, target)):
+            return f"{layer}/ may not depend on {target}"
         if is_door(path) and not is_door(target):
             return f"a door includes no private header of its room, and {target} is one"
         return None
@@ -93,9 +130,9 @@ def _room_include(path, target):
     if GENERATED.fullmatch(target) and (allowed is None or other in allowed):
         return None
     if not is_door(target):
-        return f"{target} is private to {other}/; a room is entered by its door, {other}/{other}.h"
+        return f"{target} is private to {folder_of(other)}/; a room is entered by its door, {other}.h"
     if allowed is not None and other != "error" and other not in allowed:
-        return f"{room}/ may not depend on {other}/"
+        return f"{folder_of(room)}/ may not depend on {folder_of(other)}/"
     return None
 
 
@@ -106,9 +143,9 @@ def includes(source):
             continue
         base = target.split("/")[-1]
         quoted = f'"{target}"' in source.text.split("\n")[line - 1]
-        if base == "raft.h" and target != "cluster/raft.h":
+        if base == "raft.h" and target != "cluster/raft/raft.h":
             if source.path not in MAY_INCLUDE_RAFT and room_of(source.path) != "tests":
-                yield line, "raft.h is included by cluster/raft_core.h alone"
+                yield line, "raft.h is included by cluster/raft/raft_core.h alone"
         if is_door(source.path) and (base in ("raft.h", "uv.h") and "/" not in target or base.startswith("fuse")):
             yield line, f"a door does not include {base}: declare what it needs of it"
         if room_of(target) in ROOMS and ".." not in target.split("/"):
@@ -211,6 +248,19 @@ def shell_sleep(path, text):
     for line, code in enumerate(text.split("\n"), 1):
         if not code.lstrip().startswith("#") and SHELL_SLEEP.search(code):
             yield line, "a test does not sleep: wait for a condition, with a deadline"
+
+
+# ---- the tree ----
+
+
+def folders(paths):
+    """Yields a sentence for each breach."""
+    top = {path.split("/")[0] for path in paths if "/" in path and not path.startswith(".")}
+    if len(top) > TOP_FOLDERS_MAX:
+        yield f"there are {len(top)} folders at the top; {TOP_FOLDERS_MAX} are the most"
+    for folder, count in collections.Counter(os.path.dirname(path) for path in paths if path.endswith(".c")).items():
+        if count > FOLDER_SOURCES_MAX:
+            yield f"{folder}/ has {count} C sources; {FOLDER_SOURCES_MAX} are the most"
 
 
 # ---- every file ----

@@ -52,7 +52,7 @@ def check_tree(root):
     for path in paths:
         with open(os.path.join(root, path), "rb") as file:
             found += [f"{path}:{line}: {sentence}" for line, sentence in sorted(check_file(path, file.read()))]
-    return found, len(paths)
+    return found + list(rules.folders(paths)), len(paths)
 
 
 def main():

@@ -6,6 +6,7 @@ import sys
 import tempfile
 import unittest
 
+import rules
 import style
 
 DOOR = """\
@@ -15,7 +16,7 @@ DOOR = """\
 
 #include <stdint.h>
 
-#include "error/error.h"
+#include "base/error/error.h"
 
 struct log;
 struct uv_loop_s;
@@ -157,7 +158,7 @@ class Rules(unittest.TestCase):
 
     def test_includes_past_a_door(self):
         self.assert_breach("fs/tree.c", 'int a;\n#include "service/private.h"\n', 2, "private to service/")
-        self.assert_breach("cmd/clogd.c", '#include "fs/node.h"\n', 1, "private to fs/")
+        self.assert_breach("cmd/daemon/clogd.c", '#include "fs/node.h"\n', 1, "private to fs/")
         self.assert_breach("bench/append.c", '#include "log/store.h"\n', 1, "private to log/")
         self.assert_fine("log/store.c", '#include "log/index.h"\n')
         self.assert_fine("tests/log/test_store.c", '#include "log/store.h"\n#include "tests/disk/disk.h"\n')
@@ -174,9 +175,12 @@ class Rules(unittest.TestCase):
             ("client", "cluster"),
             ("auth", "observe"),
             ("error", "log"),
+            ("service", "gate"),
+            ("lib", "gate"),
         ):
-            include = f'#include "{other}/{other}.h"\n'
-            self.assert_breach(f"{room}/one.c", include, 1, f"{room}/ may not depend on {other}/")
+            here, there = rules.folder_of(room), rules.folder_of(other)
+            include = f'#include "{there}/{other}.h"\n'
+            self.assert_breach(f"{here}/one.c", include, 1, f"{here}/ may not depend on {there}/")
         for other in ("cmd", "tests", "bench", "docs"):
             self.assert_breach("fs/one.c", f'#include "{other}/{other}.h"\n', 1, f"private to {other}/")
 
@@ -190,7 +194,19 @@ class Rules(unittest.TestCase):
             ("cmd", ("cluster", "fs", "rpc", "client", "service", "log", "auth", "observe", "error")),
             ("docs", ("log", "client")),
         ):
-            self.assert_fine(f"{room}/one.c", "".join(f'#include "{other}/{other}.h"\n' for other in others))
+            includes = "".join(f'#include "{rules.folder_of(other)}/{other}.h"\n' for other in others)
+            self.assert_fine(f"{rules.folder_of(room)}/one.c", includes)
+
+    def test_layers_within_a_room(self):
+        self.assert_breach("cluster/machine/one.c", '#include "cluster/state.h"\n', 1, "may not depend on cluster/state.h")
+        self.assert_breach("cluster/data/one.c", '#include "cluster/raft/raft.h"\n', 1, "cluster/data/ may not depend")
+        self.assert_breach("cmd/tool/one.c", '#include "cmd/options/options.h"\n', 1, "cmd/tool/ may not depend")
+        self.assert_fine("cluster/raft/one.c", '#include "cluster/machine/machine.h"\n#include "cluster/message.h"\n')
+
+    def test_crowded_folders(self):
+        self.assertEqual(list(rules.folders([f"log/{i}.c" for i in range(40)] + ["log/a.h", ".ci/run"])), [])
+        self.assertIn("log/ has 41 C sources", *rules.folders([f"log/{i}.c" for i in range(41)]))
+        self.assertIn("16 folders", *rules.folders([f"{i}/a" for i in range(16)]))
 
     def test_includes_that_are_not_from_the_root(self):
         self.assert_breach("log/store.c", '#include "index.h"\n', 1, "not a path from the root")
@@ -212,11 +228,11 @@ class Rules(unittest.TestCase):
         self.assert_fine("fs/node.h", header("fs/node.h", "#include <fuse_lowlevel.h>\n#include <uv.h>"))
 
     def test_raft_is_included_in_one_file(self):
-        self.assert_breach("cluster/append.c", "#include <raft.h>\n", 1, "raft.h is included by")
-        self.assert_breach("cmd/clogd.c", '#include <raft.h>\n', 1, "raft.h is included by")
-        self.assert_fine("cluster/raft_core.h", header("cluster/raft_core.h", "#include <raft.h>"))
+        self.assert_breach("cluster/append/append.c", "#include <raft.h>\n", 1, "raft.h is included by")
+        self.assert_breach("cmd/daemon/clogd.c", '#include <raft.h>\n', 1, "raft.h is included by")
+        self.assert_fine("cluster/raft/raft_core.h", header("cluster/raft/raft_core.h", "#include <raft.h>"))
         self.assert_fine("tests/cluster/test_raft.c", "#include <raft.h>\n")
-        self.assert_fine("cluster/append.c", '#include "cluster/raft.h"\n')
+        self.assert_fine("cluster/append/append.c", '#include "cluster/raft/raft.h"\n')
 
     def test_banned_calls(self):
         for name in ("strcpy", "strcat", "sprintf", "vsprintf", "atoi", "atol", "gets", "strtok", "alloca"):
@@ -284,7 +300,7 @@ class Rules(unittest.TestCase):
     def test_sleeps_in_tests(self):
         for call in ("sleep(1)", "usleep (9)", "nanosleep(&t, NULL)", "clock_nanosleep(1, 0, &t, NULL)", "uv_sleep(3)"):
             self.assert_breach("tests/log/a.c", f"int f(void)\n{{\n\treturn {call};\n}}\n", 3, "does not")
-            self.assert_fine("cmd/clog.c", f"int f(void)\n{{\n\treturn {call};\n}}\n")
+            self.assert_fine("cmd/commands/clog.c", f"int f(void)\n{{\n\treturn {call};\n}}\n")
         self.assert_fine("tests/log/a.c", "int a = b->sleep(1) + no_sleep(2); /* sleep(1) */\n")
         for code in ("import time\ntime.sleep(1)\n", "from time import sleep\nsleep(1)\n"):
             self.assert_breach("tests/system/a.py", code, 2, "does not sleep")

@@ -124,7 +124,7 @@ class Current(LogsTest):
         until(lambda: {"c", "l297", "l298", "l299"} & set(os.listdir(far)) == {"c", "l297"})
 
     def test_the_library_manages_and_uses_logs(self):
-        path = os.path.join(os.path.dirname(clog()), "../lib/libclog.so.0.1.0")
+        path = os.path.join(os.path.dirname(clog()), "../client/lib/libclog.so.0.1.0")
         if b"san_" in self.run_program(["nm", "-D", path]):
             self.skipTest("Python cannot load a library with a sanitizer")
         lib, log, other = ctypes.CDLL(path), ctypes.c_void_p(), ctypes.c_void_p()

@@ -124,7 +124,7 @@ class Readers(LogsTest):
         self.assertEqual((mount.wait(20), self.readers()), (0, {"m": [2, 1, False]}))
 
     def test_the_library(self):
-        path = os.path.join(os.path.dirname(clog()), "../lib/libclog.so.0.1.0")
+        path = os.path.join(os.path.dirname(clog()), "../client/lib/libclog.so.0.1.0")
         if b"san_" in self.run_program(["nm", "-D", path]):
             self.skipTest("Python cannot load a library with a sanitizer")
         lib, ref, record, offset = ctypes.CDLL(path), ctypes.byref, Record(), U64()

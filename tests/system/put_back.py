@@ -1,5 +1,5 @@
 """An old copy that is put back over a data folder is noticed; restarts, crashes and changes of owner are not taken for
-one. tests/cluster/test_birth.c has the cases that need time to pass."""
+one. tests/cluster/data/test_birth.c has the cases that need time to pass."""
 
 import os
 

@@ -1,8 +1,8 @@
 /* Who may do what: each kind of principal, with a list, without one, and while it is not known. */
-#include "auth/auth.h"
+#include "base/auth/auth.h"
 
-#include "error/error.h"
-#include "tests/auth/clock.h"
+#include "base/error/error.h"
+#include "tests/base/auth/clock.h"
 
 #include <errno.h>
 #include <pwd.h>

@@ -1,6 +1,6 @@
-#include "auth/acl.h"
+#include "base/auth/acl.h"
 
-#include "error/error.h"
+#include "base/error/error.h"
 
 #include <errno.h>
 #include <setjmp.h>

@@ -1,4 +1,4 @@
-#include "auth/auth.h"
+#include "base/auth/auth.h"
 
 #include <errno.h>
 #include <setjmp.h>

@@ -1,4 +1,4 @@
-#include "tests/auth/clock.h"
+#include "tests/base/auth/clock.h"
 
 #include <stddef.h>
 

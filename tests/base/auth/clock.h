@@ -1,6 +1,6 @@
 /* clock: the time of day, in the tests' hands: linked with --wrap=time. */
-#ifndef CLOG_TESTS_AUTH_CLOCK_H
-#define CLOG_TESTS_AUTH_CLOCK_H
+#ifndef CLOG_TESTS_BASE_AUTH_CLOCK_H
+#define CLOG_TESTS_BASE_AUTH_CLOCK_H
 
 #include <time.h>
 

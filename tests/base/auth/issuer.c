@@ -1,6 +1,6 @@
-#include "tests/auth/issuer.h"
+#include "tests/base/auth/issuer.h"
 
-#include "auth/base64url.h"
+#include "base/auth/base64url.h"
 
 #include <assert.h>
 #include <stdbool.h>

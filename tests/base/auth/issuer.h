@@ -1,6 +1,6 @@
 /* issuer: who makes JSON Web Tokens, good ones and bad ones, and the folder of keys that they are checked by. */
-#ifndef CLOG_TESTS_AUTH_ISSUER_H
-#define CLOG_TESTS_AUTH_ISSUER_H
+#ifndef CLOG_TESTS_BASE_AUTH_ISSUER_H
+#define CLOG_TESTS_BASE_AUTH_ISSUER_H
 
 #include <stddef.h>
 

@@ -1,9 +1,9 @@
 /* Sets of keys as issuers publish them: what is taken of one, and what is refused. */
-#include "auth/keys.h"
+#include "base/auth/keys.h"
 
-#include "error/error.h"
-#include "tests/auth/issuer.h"
-#include "tests/log/folder.h"
+#include "base/error/error.h"
+#include "tests/base/auth/issuer.h"
+#include "tests/log/fixture/folder.h"
 
 #include <errno.h>
 #include <setjmp.h>

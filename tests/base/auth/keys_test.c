@@ -1,10 +1,10 @@
 /* The folder of keys: what is taken, what is refused, and that a refusal changes nothing. */
-#include "auth/keys.h"
+#include "base/auth/keys.h"
 
-#include "auth/auth.h"
-#include "error/error.h"
-#include "tests/auth/issuer.h"
-#include "tests/log/folder.h"
+#include "base/auth/auth.h"
+#include "base/error/error.h"
+#include "tests/base/auth/issuer.h"
+#include "tests/log/fixture/folder.h"
 
 #include <errno.h>
 #include <limits.h>

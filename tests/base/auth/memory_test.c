@@ -1,12 +1,12 @@
 /* Memory runs out at any moment, this room's own, jansson's or OpenSSL's: each is an error, what was in force stays, nobody is
  * let in by it, and nothing stays behind (a sanitizer looks). */
-#include "auth/token.h"
+#include "base/auth/token.h"
 
-#include "error/error.h"
-#include "tests/auth/clock.h"
-#include "tests/auth/issuer.h"
+#include "base/error/error.h"
+#include "tests/base/auth/clock.h"
+#include "tests/base/auth/issuer.h"
 #include "tests/disk/allocation.h"
-#include "tests/log/folder.h"
+#include "tests/log/fixture/folder.h"
 
 #include <errno.h>
 #include <setjmp.h>

@@ -1,4 +1,4 @@
-auth_parts = static_library('auth_parts', 'clock.c', 'issuer.c', '../log/folder.c', include_directories: root,
+auth_parts = static_library('auth_parts', 'clock.c', 'issuer.c', '../../log/fixture/folder.c', include_directories: root,
   implicit_include_directories: false, dependencies: [auth_dep, dependency('libcrypto')])
 auth_parts_dep = declare_dependency(link_with: auth_parts, link_args: ['-Wl,--wrap=time'],
   dependencies: [auth_dep, error_dep, dependency('libcrypto')])

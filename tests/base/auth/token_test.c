@@ -1,7 +1,7 @@
-#include "auth/token.h"
+#include "base/auth/token.h"
 
-#include "auth/base64url.h"
-#include "error/error.h"
+#include "base/auth/base64url.h"
+#include "base/error/error.h"
 
 #include <errno.h>
 #include <setjmp.h>

@@ -1,11 +1,11 @@
 /* JSON Web Tokens: the good ones, and each way in which one is bad. The time of day is the test's. */
-#include "auth/web_token.h"
+#include "base/auth/web_token.h"
 
-#include "auth/keys.h"
-#include "error/error.h"
-#include "tests/auth/clock.h"
-#include "tests/auth/issuer.h"
-#include "tests/log/folder.h"
+#include "base/auth/keys.h"
+#include "base/error/error.h"
+#include "tests/base/auth/clock.h"
+#include "tests/base/auth/issuer.h"
+#include "tests/log/fixture/folder.h"
 
 #include <errno.h>
 #include <setjmp.h>

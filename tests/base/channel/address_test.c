@@ -1,5 +1,5 @@
 /* Addresses as they are written. */
-#include "channel/channel.h"
+#include "base/channel/channel.h"
 
 #include <errno.h>
 #include <setjmp.h>
@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "error/error.h"
+#include "base/error/error.h"
 
 #define LABEL_63 "a23456789-123456789-123456789-123456789-123456789-123456789-123"
 #define NAME_253 LABEL_63 "." LABEL_63 "." LABEL_63 ".a23456789-123456789-123456789-123456789-123456789-123456789-1"

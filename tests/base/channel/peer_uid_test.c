@@ -1,5 +1,5 @@
 /* Whose process is at the other end. */
-#include "channel/channel.h"
+#include "base/channel/channel.h"
 
 #include <errno.h>
 #include <netinet/in.h>

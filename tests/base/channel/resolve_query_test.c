@@ -1,5 +1,5 @@
 /* The members behind the name of a service. */
-#include "channel/channel.h"
+#include "base/channel/channel.h"
 
 #include <errno.h>
 #include <setjmp.h>
@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "tests/channel/resolving.h"
+#include "tests/base/channel/resolving.h"
 
 #define COUNT(array) (sizeof(array) / sizeof *(array))
 

@@ -1,4 +1,4 @@
-#include "tests/channel/resolving.h"
+#include "tests/base/channel/resolving.h"
 
 #include <arpa/inet.h>
 #include <setjmp.h>

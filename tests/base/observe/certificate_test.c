@@ -1,5 +1,5 @@
 /* A certificate is told of in time, and not too often. The time of day is the test's (--wrap). */
-#include "observe/observe.h"
+#include "base/observe/observe.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* Denials in a crowd are not told one by one, but none is forgotten. The monotonic clock is the test's (--wrap). */
-#include "observe/observe.h"
+#include "base/observe/observe.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

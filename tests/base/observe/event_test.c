@@ -1,4 +1,4 @@
-#include "observe/event.h"
+#include "base/observe/event.h"
 
 #include <errno.h>
 #include <fcntl.h>

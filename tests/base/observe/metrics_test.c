@@ -1,4 +1,4 @@
-#include "observe/observe.h"
+#include "base/observe/observe.h"
 #include "tests/disk/allocation.h"
 
 #include <errno.h>

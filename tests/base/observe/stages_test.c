@@ -1,5 +1,5 @@
 /* Histograms: how long appends take, what that time goes to, and how large batches are. */
-#include "observe/observe.h"
+#include "base/observe/observe.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -10,7 +10,7 @@ import unittest
 
 import yaml
 
-ROOT = os.path.realpath(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", ".."))
+ROOT = os.path.realpath(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", ".."))
 sys.path += [os.path.join(ROOT, "docs"), os.path.join(ROOT, "tests", "docs")]
 import events  # noqa: E402
 from pages import headings  # noqa: E402

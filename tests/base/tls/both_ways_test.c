@@ -9,10 +9,10 @@
 
 #include <cmocka.h>
 
-#include "tests/log/folder.h"
-#include "tests/tls/certificates.h"
-#include "tests/tls/pair.h"
-#include "tls/private.h"
+#include "base/tls/private.h"
+#include "tests/base/tls/certificates.h"
+#include "tests/base/tls/pair.h"
+#include "tests/log/fixture/folder.h"
 
 #define BIG_SIZE (8u << 20)
 #define WHOLE SIZE_MAX /* a piece of the wire: all that is pending */

@@ -1,7 +1,7 @@
-#include "tests/tls/certificates.h"
+#include "tests/base/tls/certificates.h"
 
-#include "error/error.h"
-#include "tls/private.h"
+#include "base/error/error.h"
+#include "base/tls/private.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,9 +1,9 @@
 /* certificates: authorities and certificates in the working folder, right ones and odd ones, for tests. What cannot be
  * made aborts the test. */
-#ifndef CLOG_TESTS_TLS_CERTIFICATES_H
-#define CLOG_TESTS_TLS_CERTIFICATES_H
+#ifndef CLOG_TESTS_BASE_TLS_CERTIFICATES_H
+#define CLOG_TESTS_BASE_TLS_CERTIFICATES_H
 
-#include "tls/tls.h"
+#include "base/tls/tls.h"
 
 /* A certificate that tls_issue would not make. */
 struct odd {

@@ -1,7 +1,7 @@
 /* Writes to a channel under TLS: small ones share a record, and all arrive in order however the channel ends. */
-#include "channel/channel.h"
-#include "tests/log/folder.h"
-#include "tests/tls/certificates.h"
+#include "base/channel/channel.h"
+#include "tests/base/tls/certificates.h"
+#include "tests/log/fixture/folder.h"
 
 #include <setjmp.h>
 #include <signal.h>

@@ -16,9 +16,9 @@
 #include <openssl/err.h>
 #include <openssl/pem.h>
 
-#include "tests/log/folder.h"
-#include "tests/tls/certificates.h"
-#include "tls/private.h"
+#include "base/tls/private.h"
+#include "tests/base/tls/certificates.h"
+#include "tests/log/fixture/folder.h"
 
 static char folder[FOLDER_PATH_SIZE];
 

@@ -1,6 +1,6 @@
 /* Makes a member's certificate that expired an hour ago, or that expires in so many seconds, for tests:
  * expired AUTHORITY CLUSTER NAME FOLDER [SECONDS]. */
-#include "tests/tls/certificates.h"
+#include "tests/base/tls/certificates.h"
 
 #include <stdio.h>
 #include <stdlib.h>

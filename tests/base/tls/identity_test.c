@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "tls/private.h"
+#include "base/tls/private.h"
 
 #define LONGEST "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-" /* 63 bytes */
 

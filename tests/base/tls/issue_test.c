@@ -19,9 +19,9 @@
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
 
-#include "tests/log/folder.h"
-#include "tests/tls/certificates.h"
-#include "tls/private.h"
+#include "base/tls/private.h"
+#include "tests/base/tls/certificates.h"
+#include "tests/log/fixture/folder.h"
 
 #define LONGEST "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-" /* 63 bytes */
 

@@ -11,10 +11,10 @@
 
 #include <openssl/err.h>
 
-#include "tests/log/folder.h"
-#include "tests/tls/certificates.h"
-#include "tests/tls/pair.h"
-#include "tls/private.h"
+#include "base/tls/private.h"
+#include "tests/base/tls/certificates.h"
+#include "tests/base/tls/pair.h"
+#include "tests/log/fixture/folder.h"
 
 static char folder[FOLDER_PATH_SIZE];
 static struct tls_context *member;

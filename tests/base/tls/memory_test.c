@@ -1,10 +1,10 @@
 /* Memory runs out at any moment of loading certificates and of a handshake, this room's own or OpenSSL's: each is an error
  * with a sentence, nobody is taken for another, and nothing stays behind. */
-#include "error/error.h"
+#include "base/error/error.h"
+#include "base/tls/tls.h"
+#include "tests/base/tls/certificates.h"
 #include "tests/disk/allocation.h"
-#include "tests/log/folder.h"
-#include "tests/tls/certificates.h"
-#include "tls/tls.h"
+#include "tests/log/fixture/folder.h"
 
 #include <errno.h>
 #include <setjmp.h>

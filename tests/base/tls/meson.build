@@ -1,7 +1,7 @@
 test('tls_stream', executable('tls_stream_test', 'stream_test.c', include_directories: root,
   dependencies: [tls_dep, error_dep, dependency('cmocka')]), suite: 'tls', timeout: 600)
 
-tls_parts = static_library('tls_parts', 'certificates.c', 'pair.c', '../log/folder.c', include_directories: root,
+tls_parts = static_library('tls_parts', 'certificates.c', 'pair.c', '../../log/fixture/folder.c', include_directories: root,
   implicit_include_directories: false, dependencies: [tls_dep, error_dep])
 
 foreach name : ['both_ways', 'context', 'identity', 'issue', 'lenient', 'trust', 'wire']

@@ -1,4 +1,4 @@
-#include "tests/tls/pair.h"
+#include "tests/base/tls/pair.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,9 +1,9 @@
 /* pair: two streams and the wire between them, in memory, for tests. */
-#ifndef CLOG_TESTS_TLS_PAIR_H
-#define CLOG_TESTS_TLS_PAIR_H
+#ifndef CLOG_TESTS_BASE_TLS_PAIR_H
+#define CLOG_TESTS_BASE_TLS_PAIR_H
 
-#include "error/error.h"
-#include "tls/tls.h"
+#include "base/error/error.h"
+#include "base/tls/tls.h"
 
 /* A side. */
 struct end {

@@ -1,5 +1,5 @@
-#include "error/error.h"
-#include "tls/tls.h"
+#include "base/error/error.h"
+#include "base/tls/tls.h"
 
 #include <errno.h>
 #include <ftw.h>

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "tls/wire.h"
+#include "base/tls/wire.h"
 
 static void bytes_come_out_as_they_went_in(void **state)
 {

@@ -1,4 +1,4 @@
-#include "trace/private.h"
+#include "base/trace/private.h"
 
 #include <errno.h>
 #include <setjmp.h>

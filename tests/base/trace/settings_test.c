@@ -1,6 +1,6 @@
-#include "error/error.h"
-#include "observe/observe.h"
-#include "trace/trace.h"
+#include "base/error/error.h"
+#include "base/observe/observe.h"
+#include "base/trace/trace.h"
 
 #include <errno.h>
 #include <setjmp.h>

@@ -1,5 +1,5 @@
-#include "observe/observe.h"
-#include "trace/private.h"
+#include "base/observe/observe.h"
+#include "base/trace/private.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,4 +1,4 @@
-#include "lib/clog.h"
+#include "client/lib/clog.h"
 
 #include "service/service.h"
 #include "tests/cmd/fake_client.h"

@@ -1,5 +1,5 @@
 /* What the times of a data folder's files tell, with the times in the test's hands. */
-#include "cluster/birth.h"
+#include "cluster/data/birth.h"
 #include "tests/cluster/several_fixture.h"
 
 #include <errno.h>

@@ -1,5 +1,5 @@
 /* When a leader was last heard: written now and then while there is one, on a libuv loop over a real file. */
-#include "cluster/heard.h"
+#include "cluster/data/heard.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -11,7 +11,7 @@
 #include <uv.h>
 
 #include "tests/disk/faulty.h"
-#include "tests/log/folder.h"
+#include "tests/log/fixture/folder.h"
 
 #define LOOKS 20
 

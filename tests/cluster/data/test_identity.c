@@ -1,4 +1,4 @@
-#include "cluster/identity.h"
+#include "cluster/data/identity.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "error/error.h"
+#include "base/error/error.h"
 #include "tests/cluster/crashes.h"
 #include "tests/disk/faulty.h"
 #include "tests/disk/memory.h"

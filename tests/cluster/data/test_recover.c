@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "cluster/origin.h"
+#include "cluster/data/origin.h"
 #include "tests/cluster/crashes.h"
 #include "tests/cluster/several_fixture.h"
 

@@ -1,4 +1,4 @@
-#include "tests/cluster/history.h"
+#include "tests/cluster/machine/history.h"
 
 #include <errno.h>
 #include <setjmp.h>
@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "cluster/configuration.h"
+#include "cluster/machine/configuration.h"
 
 void history_init(struct history *history)
 {

@@ -1,9 +1,9 @@
 /* history: entries as they follow each other in a log, and the machine that they make. */
-#ifndef CLOG_TESTS_CLUSTER_HISTORY_H
-#define CLOG_TESTS_CLUSTER_HISTORY_H
+#ifndef CLOG_TESTS_CLUSTER_MACHINE_HISTORY_H
+#define CLOG_TESTS_CLUSTER_MACHINE_HISTORY_H
 
-#include "cluster/control.h"
-#include "cluster/machine.h"
+#include "cluster/machine/control.h"
+#include "cluster/machine/machine.h"
 
 struct history {
 	struct machine machine;

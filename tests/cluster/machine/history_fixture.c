@@ -1,4 +1,4 @@
-#include "tests/cluster/history_fixture.h"
+#include "tests/cluster/machine/history_fixture.h"
 
 #include "tests/disk/allocation.h"
 

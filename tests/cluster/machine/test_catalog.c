@@ -8,8 +8,8 @@
 
 #include <cmocka.h>
 
-#include "cluster/control.h"
-#include "cluster/logs/catalog.h"
+#include "cluster/machine/catalog.h"
+#include "cluster/machine/control.h"
 
 static struct catalog catalog;
 static unsigned char before[CATALOG_SIZE_MAX], after[CATALOG_SIZE_MAX];

@@ -1,4 +1,4 @@
-#include "cluster/configuration.h"
+#include "cluster/machine/configuration.h"
 
 #include <errno.h>
 #include <setjmp.h>
@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "cluster/identity.h"
+#include "cluster/data/identity.h"
 #include "tests/disk/dice.h"
 
 static struct service_member member_of(uint64_t id, const char *name, const char *address, enum service_role role)

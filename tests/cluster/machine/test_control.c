@@ -1,4 +1,4 @@
-#include "cluster/control.h"
+#include "cluster/machine/control.h"
 
 #include <errno.h>
 #include <setjmp.h>

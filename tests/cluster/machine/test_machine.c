@@ -1,7 +1,7 @@
 /* What entries other than records do to the machine; sessions are in test_machine_sessions.c. */
-#include "cluster/machine.h"
+#include "cluster/machine/machine.h"
 
-#include "cluster/origin.h"
+#include "cluster/data/origin.h"
 
 #include <errno.h>
 #include <setjmp.h>
@@ -13,7 +13,7 @@
 
 #include <cmocka.h>
 
-#include "tests/cluster/history_fixture.h"
+#include "tests/cluster/machine/history_fixture.h"
 #include "tests/disk/allocation.h"
 
 static void a_new_machine_stands_before_the_first_entry(void **state)

@@ -1,5 +1,5 @@
 /* The machine as bytes, as it stands in a segment's footer. */
-#include "cluster/machine.h"
+#include "cluster/machine/machine.h"
 
 #include <errno.h>
 #include <setjmp.h>
@@ -11,8 +11,8 @@
 
 #include <cmocka.h>
 
-#include "cluster/configuration.h"
-#include "tests/cluster/history_fixture.h"
+#include "cluster/machine/configuration.h"
+#include "tests/cluster/machine/history_fixture.h"
 #include "tests/disk/allocation.h"
 #include "tests/disk/dice.h"
 

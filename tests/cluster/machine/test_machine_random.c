@@ -1,6 +1,6 @@
 /* Entries at random, beside a model of sessions that is as plain as can be: a heap of rows in no order. At every step the machine is encoded and decoded, and both go on. CLOG_SEED replays,
  * CLOG_SOAK=1 takes many seeds. */
-#include "cluster/machine.h"
+#include "cluster/machine/machine.h"
 
 #include <errno.h>
 #include <setjmp.h>
@@ -13,7 +13,7 @@
 
 #include <cmocka.h>
 
-#include "tests/cluster/history.h"
+#include "tests/cluster/machine/history.h"
 #include "tests/disk/dice.h"
 
 #define STEPS 1500

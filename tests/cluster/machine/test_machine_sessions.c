@@ -1,5 +1,5 @@
 /* What records under sessions do to the machine, and what it knows of them. */
-#include "cluster/machine.h"
+#include "cluster/machine/machine.h"
 
 #include <errno.h>
 #include <setjmp.h>
@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-#include "tests/cluster/history_fixture.h"
+#include "tests/cluster/machine/history_fixture.h"
 
 static const struct machine_session *session_at(size_t i)
 {

@@ -1,5 +1,5 @@
 /* The machine as bytes of the first version, which had neither settings nor keys of sessions. */
-#include "cluster/machine.h"
+#include "cluster/machine/machine.h"
 
 #include <errno.h>
 #include <setjmp.h>
@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-#include "tests/cluster/history_fixture.h"
+#include "tests/cluster/machine/history_fixture.h"
 
 /* Where things stand, as docs/format.md has it. */
 enum { VERSION = 8, MEMBERS_SIZE = 72, HEAD = 96, SESSION_ROW = 28, RESULT_ROW = 28 };

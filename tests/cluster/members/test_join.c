@@ -10,8 +10,8 @@
 
 #include <cmocka.h>
 
-#include "cluster/configuration.h"
-#include "observe/observe.h"
+#include "base/observe/observe.h"
+#include "cluster/machine/configuration.h"
 #include "tests/cluster/several_fixture.h"
 
 /* Of one that was never opened. */

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "cluster/pace.h"
+#include "cluster/peers/pace.h"
 
 #define MIB (1u << 20)
 #define USUAL_NS 1000000u

@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "cluster/configuration.h"
+#include "cluster/machine/configuration.h"
 #include "tests/cluster/several_fixture.h"
 
 #define STRANGER 3u /* a node that was removed, and has a log and the cluster's id */

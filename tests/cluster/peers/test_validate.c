@@ -11,8 +11,8 @@
 
 #include <cmocka.h>
 
-#include "cluster/configuration.h"
-#include "cluster/wire.h"
+#include "cluster/machine/configuration.h"
+#include "cluster/transport/wire.h"
 #include "tests/cluster/several_fixture.h"
 #include "tests/disk/dice.h"
 

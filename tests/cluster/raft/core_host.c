@@ -1,6 +1,6 @@
-#include "tests/cluster/core_host.h"
+#include "tests/cluster/raft/core_host.h"
 
-#include "cluster/configuration.h"
+#include "cluster/machine/configuration.h"
 
 #include <raft.h>
 #include <setjmp.h>

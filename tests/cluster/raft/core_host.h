@@ -1,11 +1,11 @@
 /* A core in the test's hands: what it decides is noted, and its log is an array of frames. libraft's memory is counted:
  * when the last host is finished, no block of it may be left, and none freed twice. */
-#ifndef CLOG_TESTS_CLUSTER_CORE_HOST_H
-#define CLOG_TESTS_CLUSTER_CORE_HOST_H
+#ifndef CLOG_TESTS_CLUSTER_RAFT_CORE_HOST_H
+#define CLOG_TESTS_CLUSTER_RAFT_CORE_HOST_H
 
-#include "cluster/machine.h"
+#include "cluster/machine/machine.h"
 #include "cluster/message.h"
-#include "cluster/raft.h"
+#include "cluster/raft/raft.h"
 
 #define CORE_ELECTION_MS 500u
 #define CORE_HEARTBEAT_MS 75u

@@ -1,5 +1,5 @@
 /* The core of one member: as the only voter, and among others that say nothing. */
-#include "tests/cluster/core_host.h"
+#include "tests/cluster/raft/core_host.h"
 
 #include <errno.h>
 #include <setjmp.h>

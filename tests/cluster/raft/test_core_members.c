@@ -1,6 +1,6 @@
 /* A leader and the members: configurations, the barrier at an election, leadership handed over, and followers that get
  * a base because what they lack is trimmed. */
-#include "tests/cluster/core_host.h"
+#include "tests/cluster/raft/core_host.h"
 
 #include <errno.h>
 #include <setjmp.h>

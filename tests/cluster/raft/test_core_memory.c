@@ -1,6 +1,6 @@
 /* Memory that runs out: each allocation of a call to the core fails once. That is an error, after which the core may be
  * destroyed, and no memory is lost or freed twice. */
-#include "tests/cluster/core_host.h"
+#include "tests/cluster/raft/core_host.h"
 
 #include <errno.h>
 #include <setjmp.h>

@@ -1,5 +1,5 @@
 /* The order in which the core's decisions are carried out is libraft's demand, and votes are lost where it is not kept. */
-#include "cluster/raft_core.h"
+#include "cluster/raft/raft_core.h"
 
 #include <errno.h>
 #include <setjmp.h>
@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-#include "tests/cluster/core_host.h"
+#include "tests/cluster/raft/core_host.h"
 
 /* One of three voters, in term 7, with three entries of that term but the first. */
 static void open_follower(struct core_host *host)

@@ -1,6 +1,6 @@
 /* What a follower makes of entries and bases that come: which of them are new, which are refused, and whose the memory is
  * each time (core_host counts libraft's blocks). */
-#include "tests/cluster/core_host.h"
+#include "tests/cluster/raft/core_host.h"
 
 #include <errno.h>
 #include <setjmp.h>

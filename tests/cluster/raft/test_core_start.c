@@ -1,5 +1,5 @@
 /* Starting a core from what the disk holds: bases, runs of terms, configurations; and a member that has nothing yet. */
-#include "tests/cluster/core_host.h"
+#include "tests/cluster/raft/core_host.h"
 
 #include <errno.h>
 #include <setjmp.h>

@@ -1,6 +1,6 @@
 /* Each shim as the pure function that it is; and that each can be switched off, as test_shim_core.c does to show what
  * libraft makes of it. */
-#include "cluster/shim.h"
+#include "cluster/raft/shim.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "tests/cluster/core_host.h"
+#include "tests/cluster/raft/core_host.h"
 
 static int shims_on(void **state)
 {

@@ -1,6 +1,6 @@
 /* What libraft gets wrong where a shim is switched off, and that it is right where the shim is on. Each scene is played
- * twice. S8 is not the core's: it keeps messages from it (cluster/receive.c). */
-#include "cluster/raft_core.h"
+ * twice. S8 is not the core's: it keeps messages from it (cluster/peers/receive.c). */
+#include "cluster/raft/raft_core.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "tests/cluster/core_host.h"
+#include "tests/cluster/raft/core_host.h"
 
 static int shims_on(void **state)
 {

@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-#include "observe/observe.h"
+#include "base/observe/observe.h"
 #include "tests/cluster/several_fixture.h"
 
 /* Each of these fills a segment to the brim, and past it: then there is no room for even the smallest entry. */

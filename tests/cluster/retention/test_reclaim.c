@@ -1,5 +1,5 @@
 /* Space comes back among many logs, and the archive stays whole. */
-#include "observe/metrics.h"
+#include "base/observe/metrics.h"
 #include "tests/cluster/many.h"
 #include "tests/disk/dice.h"
 

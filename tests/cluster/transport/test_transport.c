@@ -1,6 +1,6 @@
 /* What transports carry, with certificates and without. */
-#include "tests/channel/name_server.h"
-#include "tests/cluster/transporting.h"
+#include "tests/base/channel/name_server.h"
+#include "tests/cluster/transport/transporting.h"
 
 #include <errno.h>
 #include <setjmp.h>

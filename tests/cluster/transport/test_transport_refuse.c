@@ -1,6 +1,6 @@
 /* Whom transports refuse. */
-#include "cluster/configuration.h"
-#include "tests/cluster/transporting.h"
+#include "cluster/machine/configuration.h"
+#include "tests/cluster/transport/transporting.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

@@ -1,5 +1,5 @@
 /* Members that moved, and two processes that would be one member. */
-#include "tests/cluster/transporting.h"
+#include "tests/cluster/transport/transporting.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

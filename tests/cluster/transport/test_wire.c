@@ -1,5 +1,5 @@
 /* Messages as bytes. */
-#include "cluster/wire.h"
+#include "cluster/transport/wire.h"
 
 #include <errno.h>
 #include <setjmp.h>

@@ -1,4 +1,4 @@
-#include "tests/cluster/transporting.h"
+#include "tests/cluster/transport/transporting.h"
 
 #include <setjmp.h>
 #include <signal.h>
@@ -8,8 +8,8 @@
 
 #include <cmocka.h>
 
-#include "observe/observe.h"
-#include "tests/log/folder.h"
+#include "base/observe/observe.h"
+#include "tests/log/fixture/folder.h"
 
 struct rig rig;
 unsigned char *bulk;

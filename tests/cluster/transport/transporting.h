@@ -1,8 +1,8 @@
 /* Transports under test: two ends on one loop, over loopback, n1 that speaks and n2 that hears. */
-#ifndef CLOG_TESTS_CLUSTER_TRANSPORTING_H
-#define CLOG_TESTS_CLUSTER_TRANSPORTING_H
+#ifndef CLOG_TESTS_CLUSTER_TRANSPORT_TRANSPORTING_H
+#define CLOG_TESTS_CLUSTER_TRANSPORT_TRANSPORTING_H
 
-#include "cluster/transport.h"
+#include "cluster/transport/transport.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -10,8 +10,8 @@
 #include <stdio.h>
 #include <uv.h>
 
-#include "error/error.h"
-#include "tls/tls.h"
+#include "base/error/error.h"
+#include "base/tls/tls.h"
 
 #define ENDS_MAX 3 /* the third one is for who needs it */
 #define DEADLINE_MS 60000u

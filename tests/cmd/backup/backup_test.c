@@ -1,8 +1,8 @@
 /* The folder of a backup: what it takes, what it refuses, and what damage does to it. */
-#include "cmd/backup_code.h"
-#include "error/error.h"
+#include "base/error/error.h"
+#include "cmd/backup/backup_code.h"
 #include "service/service.h"
-#include "tests/log/folder.h"
+#include "tests/log/fixture/folder.h"
 
 #include <errno.h>
 #include <fcntl.h>

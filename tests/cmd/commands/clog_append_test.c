@@ -1,5 +1,5 @@
-#include "cmd/append_lines.h"
-#include "cmd/clog.h"
+#include "cmd/commands/append_lines.h"
+#include "cmd/tool/clog.h"
 #include "service/service.h"
 #include "tests/cmd/fake_client.h"
 #include "tests/cmd/running.h"

@@ -1,4 +1,4 @@
-#include "cmd/clog.h"
+#include "cmd/tool/clog.h"
 #include "tests/cmd/fake_client.h"
 #include "tests/cmd/running.h"
 

@@ -1,4 +1,4 @@
-#include "cmd/histogram.h"
+#include "cmd/commands/histogram.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,12 +1,12 @@
 /* The rules follow what the service says of its settings. */
-#include "cmd/access.h"
+#include "cmd/daemon/access.h"
 
-#include "auth/auth.h"
-#include "error/error.h"
-#include "observe/observe.h"
-#include "tests/auth/issuer.h"
+#include "base/auth/auth.h"
+#include "base/error/error.h"
+#include "base/observe/observe.h"
+#include "tests/base/auth/issuer.h"
 #include "tests/disk/allocation.h"
-#include "tests/log/folder.h"
+#include "tests/log/fixture/folder.h"
 
 #include <errno.h>
 #include <setjmp.h>

@@ -1,5 +1,5 @@
-#include "cmd/folders.h"
-#include "error/error.h"
+#include "base/error/error.h"
+#include "cmd/daemon/folders.h"
 #include "tests/disk/allocation.h"
 
 #include <errno.h>

@@ -1,4 +1,4 @@
-#include "cmd/handover.h"
+#include "cmd/daemon/handover.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

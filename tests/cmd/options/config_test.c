@@ -1,5 +1,5 @@
-#include "cmd/config.h"
-#include "error/error.h"
+#include "base/error/error.h"
+#include "cmd/options/config.h"
 #include "tests/disk/allocation.h"
 
 #include <errno.h>

@@ -1,5 +1,5 @@
-#include "cmd/owner.h"
-#include "error/error.h"
+#include "base/error/error.h"
+#include "cmd/options/owner.h"
 
 #include <errno.h>
 #include <setjmp.h>

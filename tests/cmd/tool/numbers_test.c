@@ -1,5 +1,5 @@
-#include "cmd/numbers.h"
-#include "error/error.h"
+#include "base/error/error.h"
+#include "cmd/tool/numbers.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
-#include "cmd/target.h"
+#include "cmd/tool/target.h"
 
-#include "error/error.h"
+#include "base/error/error.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* The access list as a file, and what it does to users of the mount. */
-#include "auth/auth.h"
+#include "base/auth/auth.h"
 #include "tests/fs/mounted.h"
 
 #include <errno.h>

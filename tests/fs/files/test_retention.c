@@ -1,5 +1,5 @@
-#include "error/error.h"
-#include "fs/retention.h"
+#include "base/error/error.h"
+#include "fs/files/retention.h"
 
 #include <errno.h>
 #include <setjmp.h>

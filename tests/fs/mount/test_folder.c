@@ -1,4 +1,4 @@
-#include "fs/mounts.h"
+#include "fs/mount/mounts.h"
 #include "tests/fs/dead_mount.h"
 #include "tests/fs/mounted.h"
 

@@ -1,4 +1,4 @@
-#include "fs/keep.h"
+#include "fs/mount/keep.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -10,9 +10,9 @@
 
 #include <cmocka.h>
 
-#include "tests/log/damage.h"
-#include "tests/log/scene.h"
-#include "tests/log/script.h"
+#include "tests/log/fixture/damage.h"
+#include "tests/log/fixture/scene.h"
+#include "tests/log/fixture/script.h"
 
 static uint64_t seed;
 

@@ -13,7 +13,7 @@
 #include <cmocka.h>
 
 #include "tests/disk/memory.h"
-#include "tests/log/script.h"
+#include "tests/log/fixture/script.h"
 
 #define SEGMENT_SIZE (64u << 10)
 #define FIRST_STORE "log/00000000000000000001.store"

@@ -11,8 +11,8 @@
 #include <cmocka.h>
 
 #include "tests/disk/faulty.h"
-#include "tests/log/mender.h"
-#include "tests/log/outcomes.h"
+#include "tests/log/fixture/mender.h"
+#include "tests/log/fixture/outcomes.h"
 
 static uint64_t seed;
 static struct scene whole;

@@ -11,9 +11,9 @@
 
 #include <cmocka.h>
 
-#include "tests/log/checksum.h"
-#include "tests/log/damage.h"
-#include "tests/log/mender.h"
+#include "tests/log/fixture/checksum.h"
+#include "tests/log/fixture/damage.h"
+#include "tests/log/fixture/mender.h"
 
 static uint64_t seed;
 static struct scene whole;

@@ -10,8 +10,8 @@
 
 #include <cmocka.h>
 
-#include "tests/log/damage.h"
-#include "tests/log/opening.h"
+#include "tests/log/fixture/damage.h"
+#include "tests/log/fixture/opening.h"
 
 #define FIRST_STORE "log/00000000000000000001.store"
 #define FIRST_INDEX "log/00000000000000000001.index"

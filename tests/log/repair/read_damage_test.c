@@ -12,9 +12,9 @@
 #include <cmocka.h>
 
 #include "tests/disk/faulty.h"
-#include "tests/log/checksum.h"
-#include "tests/log/damage.h"
-#include "tests/log/reader.h"
+#include "tests/log/fixture/checksum.h"
+#include "tests/log/fixture/damage.h"
+#include "tests/log/fixture/reader.h"
 
 #define FIRST_STORE "log/00000000000000000001.store"
 #define FIRST_INDEX "log/00000000000000000001.index"

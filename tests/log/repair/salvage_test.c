@@ -12,10 +12,10 @@
 #include <cmocka.h>
 
 #include "tests/disk/memory.h"
-#include "tests/log/checksum.h"
-#include "tests/log/damage.h"
-#include "tests/log/parts.h"
-#include "tests/log/script.h"
+#include "tests/log/fixture/checksum.h"
+#include "tests/log/fixture/damage.h"
+#include "tests/log/fixture/parts.h"
+#include "tests/log/fixture/script.h"
 
 #define STORE "log/00000000000000000001.store"
 #define FIRST_ITEM (4096u + 88)

@@ -1,6 +1,6 @@
 /* The scrub reads the medium, and takes a page that cannot be read for damage. */
 #include "log/scrub.h"
-#include "tests/log/opening.h"
+#include "tests/log/fixture/opening.h"
 
 #include <errno.h>
 #include <fcntl.h>

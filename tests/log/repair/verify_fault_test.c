@@ -12,10 +12,10 @@
 
 #include <cmocka.h>
 
-#include "tests/log/damage.h"
-#include "tests/log/folder.h"
-#include "tests/log/script.h"
-#include "tests/log/stage.h"
+#include "tests/log/fixture/damage.h"
+#include "tests/log/fixture/folder.h"
+#include "tests/log/fixture/script.h"
+#include "tests/log/fixture/stage.h"
 
 #define LAST (SCENE_SEGMENTS - 1)
 #define FIRST_FRAME 4096u

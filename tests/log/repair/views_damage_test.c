@@ -1,9 +1,9 @@
 /* Damage among many logs: no wrong byte is served, the loss is small, and repair brings everything back. */
 #include <stdio.h>
 
-#include "tests/log/damage.h"
-#include "tests/log/many.h"
-#include "tests/log/script.h"
+#include "tests/log/fixture/damage.h"
+#include "tests/log/fixture/many.h"
+#include "tests/log/fixture/script.h"
 
 #define FRAMES 4096u /* where they begin in a store */
 

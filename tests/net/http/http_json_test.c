@@ -1,7 +1,7 @@
 /* What the HTTP door takes as JSON, and what it does not. */
-#include "http/http_json.h"
+#include "net/http/http_json.h"
 
-#include "error/error.h"
+#include "base/error/error.h"
 #include "service/service.h"
 
 #include <errno.h>

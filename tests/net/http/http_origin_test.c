@@ -1,7 +1,7 @@
 /* By which names clients may ask, and which web pages may. */
-#include "http/http_origin.h"
+#include "net/http/http_origin.h"
 
-#include "error/error.h"
+#include "base/error/error.h"
 
 #include <errno.h>
 #include <setjmp.h>

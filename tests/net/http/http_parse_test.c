@@ -1,7 +1,7 @@
 /* The bytes of HTTP, taken apart, and what no two readers would take apart alike. */
-#include "http/http_parse.h"
+#include "net/http/http_parse.h"
 
-#include "error/error.h"
+#include "base/error/error.h"
 
 #include <errno.h>
 #include <setjmp.h>

@@ -1,8 +1,8 @@
 /* Paths, queries, and which web pages may ask. */
-#include "http/http_target.h"
+#include "net/http/http_target.h"
 
-#include "error/error.h"
-#include "http/http_status.h"
+#include "base/error/error.h"
+#include "net/http/http_status.h"
 
 #include <errno.h>
 #include <setjmp.h>

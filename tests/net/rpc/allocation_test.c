@@ -1,6 +1,6 @@
 /* Memory that runs out at any moment: the call it was for fails, or its connection ends, and nothing is left behind. */
 #include "tests/disk/allocation.h"
-#include "tests/rpc/client.h"
+#include "tests/net/rpc/client.h"
 
 #include "proto/clog.pb-c.h"
 #include "proto/health.pb-c.h"

@@ -1,5 +1,5 @@
 /* Messages are unpacked into so much memory, and no more. */
-#include "rpc/arena.h"
+#include "net/rpc/arena.h"
 
 #include "proto/clog.pb-c.h"
 #include "proto/log.pb-c.h"

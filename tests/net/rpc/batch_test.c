@@ -1,8 +1,8 @@
 /* Produce with many values in a request, and under a session. */
-#include "tests/rpc/client.h"
+#include "tests/net/rpc/client.h"
 
+#include "net/rpc/batch.h"
 #include "proto/log.pb-c.h"
-#include "rpc/batch.h"
 
 #include <errno.h>
 #include <setjmp.h>

@@ -1,5 +1,5 @@
 /* Who has a token is who the token says; one that is no good is never passed over; and what goes on ends when it may not. */
-#include "tests/rpc/client.h"
+#include "tests/net/rpc/client.h"
 
 #include "proto/clog.pb-c.h"
 #include "proto/health.pb-c.h"

@@ -1,4 +1,4 @@
-#include "tests/rpc/client.h"
+#include "tests/net/rpc/client.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

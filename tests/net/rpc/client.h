@@ -1,8 +1,8 @@
 /* client: nghttp2's own client at a door without sockets. */
-#ifndef CLOG_TESTS_RPC_CLIENT_H
-#define CLOG_TESTS_RPC_CLIENT_H
+#ifndef CLOG_TESTS_NET_RPC_CLIENT_H
+#define CLOG_TESTS_NET_RPC_CLIENT_H
 
-#include "tests/rpc/door.h"
+#include "tests/net/rpc/door.h"
 
 #define CALLS_MAX 16384
 

@@ -1,5 +1,5 @@
 /* clog.v1.Clog: reads that wait for what the leader has, the state as it changes, commands and settings; and what is wrong. */
-#include "tests/rpc/client.h"
+#include "tests/net/rpc/client.h"
 
 #include "proto/clog.pb-c.h"
 #include "proto/log.pb-c.h"

@@ -1,4 +1,4 @@
-#include "tests/rpc/door.h"
+#include "tests/net/rpc/door.h"
 
 #include <assert.h>
 #include <errno.h>

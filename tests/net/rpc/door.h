@@ -1,9 +1,9 @@
 /* door: a door of gRPC without sockets: the bytes of one client go in and come out by hand, over a log in memory that
  * answers when it is told to. It stands in for the channel room. */
-#ifndef CLOG_TESTS_RPC_DOOR_H
-#define CLOG_TESTS_RPC_DOOR_H
+#ifndef CLOG_TESTS_NET_RPC_DOOR_H
+#define CLOG_TESTS_NET_RPC_DOOR_H
 
-#include "rpc/private.h"
+#include "net/rpc/private.h"
 
 #define DOOR_RECORDS_MAX 4096u
 #define DOOR_HELD_MAX 4096u

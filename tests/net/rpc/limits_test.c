@@ -1,5 +1,5 @@
 /* What a client may ask for, and what waits for it, has bounds. The client is nghttp2's own, or frames by hand. */
-#include "tests/rpc/client.h"
+#include "tests/net/rpc/client.h"
 
 #include <errno.h>
 #include <setjmp.h>

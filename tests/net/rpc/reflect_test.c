@@ -1,5 +1,5 @@
 /* Reflection goes at the pace of its client. */
-#include "tests/rpc/client.h"
+#include "tests/net/rpc/client.h"
 
 #include "proto/reflection.pb-c.h"
 

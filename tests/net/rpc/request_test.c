@@ -1,5 +1,5 @@
 /* What a client says in its headers. */
-#include "rpc/request.h"
+#include "net/rpc/request.h"
 
 #include <errno.h>
 #include <setjmp.h>

@@ -1,5 +1,5 @@
 /* Codes, and messages as headers have them. */
-#include "rpc/status.h"
+#include "net/rpc/status.h"
 
 #include <errno.h>
 #include <setjmp.h>

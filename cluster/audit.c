@@ -1,5 +1,5 @@
 /* Checking a data folder from outside: every file, and what a start would refuse. Nothing is written. */
-#include "cluster/origin.h"
+#include "cluster/data/origin.h"
 #include "cluster/state.h"
 
 #include <errno.h>

@@ -1,0 +1,36 @@
+#include "cluster/machine/names.h"
+
+#include "service/service.h"
+
+#include <string.h>
+
+#define GENERATION_SHIFT 48
+#define GENERATION_MAX 0xffffu
+#define RANDOM_SHIFT 24
+#define FOUNDER_MASK 0xffffffu
+
+bool origin_is_recovered(uint64_t cluster)
+{
+	return cluster >> GENERATION_SHIFT != 0;
+}
+
+uint64_t origin_recovered(uint64_t cluster, uint64_t random)
+{
+	const uint64_t generation = cluster >> GENERATION_SHIFT;
+	/* Never 0: the low 48 bits of no cluster's id are. */
+	const uint64_t part = random % FOUNDER_MASK + 1;
+	return (generation < GENERATION_MAX ? generation + 1 : generation) << GENERATION_SHIFT | part << RANDOM_SHIFT |
+	       (cluster & FOUNDER_MASK);
+}
+
+bool origin_follows(uint64_t cluster, uint64_t older)
+{
+	return cluster >> GENERATION_SHIFT > older >> GENERATION_SHIFT && ((cluster ^ older) & FOUNDER_MASK) == 0;
+}
+
+bool identity_name_ok(const char *name)
+{
+	size_t length = strlen(name);
+	return length > 0 && length < SERVICE_NAME_SIZE && name[0] != '.' &&
+	       strspn(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._-") == length;
+}

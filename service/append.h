@@ -1,0 +1,97 @@
+/* Appending records: a part of service.h. */
+#ifndef CLOG_SERVICE_APPEND_H
+#define CLOG_SERVICE_APPEND_H
+
+#include "base/trace/trace.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct service;
+
+#define SERVICE_RECORD_SIZE_MAX 1044480u   /* bytes in a record: 255 pages */
+#define SERVICE_BATCH_COUNT_MAX (2u << 20) /* records in one append */
+
+struct service_append;
+typedef void (*service_append_cb)(struct service_append *append, void *arg);
+
+struct service_append {
+	/* The answer. Status 0: the records are on disk at a quorum, at first_offset and up, and can be read here.
+	 * Refused, nothing was appended: -ESHUTDOWN, -ENOSPC, -EHOSTUNREACH (the deadline passed and they were never
+	 * proposed), -EEXIST (conditional: there is a record at that offset), -ENXIO (conditional: the log does not
+	 * reach to that offset), -EKEYEXPIRED (under a session: it has ended, and these records were not sent under it
+	 * before), -EINVAL (under a session: it has another key, or other records have some of these numbers),
+	 * -EIDRM (the log was removed), -EUCLEAN (damage on the only member's disk hides where the logs end).
+	 * Unknown, they may yet be found in the log: -ETIMEDOUT (the deadline passed, or a session that knew has ended),
+	 * -ECONNABORTED (the service failed). */
+	int status;
+	uint64_t first_offset;
+	uint32_t count;
+	/* The span of the request that it is for: all 0 after the call, and set by the caller, if there is one, once that has
+	 * returned SERVICE_PENDING. The append's stages become spans below it. */
+	struct trace_scope span;
+	/* Private to the service. */
+	service_append_cb cb;
+	void *arg;
+	struct service_append *next;
+	uint64_t begun_ns;
+	uint64_t expected; /* SERVICE_ANYWHERE: none */
+	uint64_t session;  /* 0: none of the caller's */
+	uint64_t session_key;
+	uint64_t sequence; /* of the first record */
+	uint64_t deadline; /* of the service's clock, ms */
+	uint32_t log;
+	uint32_t run, place; /* in its batch, and in that run */
+};
+/* What an append expects that may get any offset. */
+#define SERVICE_ANYWHERE UINT64_MAX
+
+/* Appends count records, which lie one after the other in data, as one batch: consecutive offsets, all or none. data
+ * and sizes are borrowed for the call. Always PENDING or an error: -EMSGSIZE (a record or the batch is too large),
+ * -EINVAL (count is 0 or over SERVICE_BATCH_COUNT_MAX), -EAGAIN (the queue is full; when it has drained,
+ * service_ready's callback is called), -ESHUTDOWN (the service is stopping, its disk failed,
+ * or the member was removed), -ENOMEM. */
+int service_append(struct service *service, struct service_append *append, const void *data, const uint32_t *sizes,
+                   uint32_t count, service_append_cb cb, void *arg);
+/* The same, if the first record gets the offset `expected`, and else not at all. */
+int service_append_at(struct service *service, struct service_append *append, uint64_t expected, const void *data,
+                      const uint32_t *sizes, uint32_t count, service_append_cb cb, void *arg);
+
+/* A session of the caller's (SERVICE_OPEN_SESSION), under which a batch that is given again is appended once, whichever
+ * member it is given to. A batch keeps its records and its first number when it is given again; the numbers of others are
+ * higher. At most SERVICE_SESSION_BATCHES of a session may be unanswered: of older ones it is not known any more. */
+struct service_session {
+	uint64_t id;
+	uint64_t key; /* whoever has it may append under the session */
+};
+#define SERVICE_SESSION_BATCHES 63u
+/* As service_append_at, under a session of the caller's; expected may be SERVICE_ANYWHERE. The batch is appended under the
+ * numbers sequence (from 1), sequence + 1 and so on. */
+int service_append_under(struct service *service, struct service_append *append, const struct service_session *session,
+                         uint64_t sequence, uint64_t expected, const void *data, const uint32_t *sizes, uint32_t count,
+                         service_append_cb cb, void *arg);
+
+/* Where an append goes. */
+struct service_target {
+	uint32_t log;
+	uint64_t expected;                     /* offset in that log, or SERVICE_ANYWHERE */
+	const struct service_session *session; /* NULL: none. One session serves any number of logs */
+	uint64_t sequence;                     /* under the session */
+};
+/* The three calls above, which append to the default log, in one and for any log. Also -EIDRM. */
+int service_append_to(struct service *service, struct service_append *append, const struct service_target *target,
+                      const void *data, const uint32_t *sizes, uint32_t count, service_append_cb cb, void *arg);
+
+/* Why an append or a command was refused at once, where the service can say more than the status does; else NULL.
+ * Static. */
+const char *service_reason(struct service *service, int status);
+
+/* Asks for cb to be called once, when an append that was answered -EAGAIN may be tried again. A door has one such
+ * question at a time, and there are at most SERVICE_READY_MAX. */
+void service_ready(struct service *service, void (*cb)(void *arg), void *arg);
+#define SERVICE_READY_MAX 32
+/* Takes the question back, if it is asked. */
+void service_unready(struct service *service, void (*cb)(void *arg), void *arg);
+
+#endif

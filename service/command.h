@@ -1,0 +1,90 @@
+/* Commands, which change anything but records: a part of service.h. */
+#ifndef CLOG_SERVICE_COMMAND_H
+#define CLOG_SERVICE_COMMAND_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct service;
+
+/* What a member is to the cluster: it votes; it has the log and does not vote; it has neither. */
+enum service_role { SERVICE_VOTER, SERVICE_STANDBY, SERVICE_SPARE };
+
+struct service_command;
+typedef void (*service_command_cb)(struct service_command *command, void *arg);
+
+enum service_command_kind {
+	SERVICE_END,          /* the log's end, no older than the call: value is the offset of the next record */
+	SERVICE_TRIM,         /* records below the offset go */
+	SERVICE_RETAIN,       /* keep at most so many bytes, and so long */
+	SERVICE_SET_ROLE,     /* of a member */
+	SERVICE_REMOVE,       /* a member */
+	SERVICE_TRANSFER,     /* leadership to a member */
+	SERVICE_SET,          /* a setting; without a value it goes */
+	SERVICE_OPEN_SESSION, /* value is the id of a new session with the key */
+	SERVICE_CREATE_LOG,   /* value is the id of a new log with the name */
+	SERVICE_REMOVE_LOG,   /* one that is trimmed to its end */
+	SERVICE_FIND_LOG, /* value is the id of the log with the name, no older than the call; service_log knows it then */
+	SERVICE_WHOLE_PARTS, /* sets the log's whole_parts to `on` */
+	/* Readers (readers.h) of the log. Errors as for logs; -EINVAL for an offset past the end. */
+	SERVICE_CREATE_READER, /* value is the id of a new one with the name, at the offset or at the log's first */
+	SERVICE_REMOVE_READER,
+	SERVICE_MOVE_READER,  /* to the offset, also while it is held */
+	SERVICE_KEEP_READER,  /* sets its keep to `on` */
+	SERVICE_FIND_READERS, /* as END; then what is known of the log's readers is no older than the call */
+};
+
+struct service_command {
+	/* Asked, set by the caller. */
+	enum service_command_kind kind;
+	uint32_t log; /* END, TRIM, RETAIN, REMOVE_LOG, and all from WHOLE_PARTS on */
+	uint32_t reader;
+	bool on;
+	const char *name;        /* CREATE_LOG, FIND_LOG, CREATE_READER; borrowed until it is answered */
+	uint64_t offset;         /* TRIM */
+	uint64_t bytes, time_ns; /* RETAIN; 0: all, for ever */
+	uint64_t member;         /* SET_ROLE, REMOVE, TRANSFER: its id */
+	enum service_role role;  /* SET_ROLE */
+	const char *key;         /* SET; borrowed, as the value is, until it is answered */
+	const void *setting;     /* SET: the value */
+	size_t setting_size;     /* SET: its bytes; 0: the setting goes */
+	bool force;              /* SET: by a client, the access list also where it shuts that client out */
+	uint64_t session_key;    /* OPEN_SESSION: any number but 0, that nobody guesses */
+	/* The answer. Refused: -EINVAL (past the end; leadership for a member that does not vote), -ENOENT (no such
+	 * member), -EBUSY (another change of the members is under way, or the last voter would go), -ENOSPC (a setting:
+	 * there is no room for it), -EHOSTUNREACH (no leader by the deadline), -ESHUTDOWN. -ETIMEDOUT, -ECONNABORTED:
+	 * unknown. All commands but TRANSFER may be given again without harm.
+	 * CREATE_LOG: -EEXIST (value is the id of that log), -EMLINK (there are SERVICE_LOGS_MAX), -EPROTONOSUPPORT (the
+	 * member whose id is in value runs an older version, or cannot be asked). REMOVE_LOG: -ENOTEMPTY. FIND_LOG:
+	 * -ENOENT. -EIDRM and -EUCLEAN as for an append. */
+	int status;
+	uint64_t value;
+	/* Private to the service. */
+	service_command_cb cb;
+	void *arg;
+	struct service_command *next;
+	uint64_t deadline;
+	uint64_t number;
+	uint64_t entry;
+	uint64_t again; /* when it may be asked again, and how long that is after the time before */
+	uint64_t wait;
+	uint64_t token; /* tells a repetition of this command from another one like it */
+	bool sent;
+};
+
+/* Always PENDING or an error: -ESHUTDOWN (as for an append), -ENOMEM, -EAGAIN (too many are under way), -EINVAL (a key
+ * or a new log's name that is invalid), -EPERM (removing the default log), -EIDRM, -EMSGSIZE (a value of more than SERVICE_VALUE_SIZE_MAX bytes). */
+int service_command(struct service *service, struct service_command *command, service_command_cb cb, void *arg);
+
+/* Why a command about a member (SET_ROLE, REMOVE, TRANSFER) ended with that status, for a person. NULL: strerror says it,
+ * or it is another command. Static. */
+const char *service_member_reason(enum service_command_kind kind, int status);
+
+/* Why a command failed with that status, for a person, where the cause lies in a log, a reader or a name; else NULL. The sentence is
+ * static or in text, and never contains the name. */
+#define SERVICE_REASON_SIZE 256u
+const char *service_log_reason(struct service *service, const struct service_command *command, int status,
+                               char text[SERVICE_REASON_SIZE]);
+
+#endif

@@ -1,0 +1,43 @@
+/* The logs that a cluster serves: a part of service.h. */
+#ifndef CLOG_SERVICE_LOGS_H
+#define CLOG_SERVICE_LOGS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct service;
+
+#define SERVICE_NAME_SIZE 64               /* bytes of a member's or cluster's name, its NUL included */
+
+/* A cluster serves many logs. Requests name one by its id, which is never given twice: a log that is removed and created
+ * again under its name has a new id. A request for an id that does not exist fails with -EIDRM, and changes nothing. */
+#define SERVICE_DEFAULT_LOG 0u /* the id of the log that always exists */
+#define SERVICE_DEFAULT_LOG_NAME "log"
+#define SERVICE_LOGS_MAX 10000u  /* besides that one */
+#define SERVICE_LOG_SLOTS 16384u /* the ids of the logs that exist at one time differ modulo this */
+
+/* A log, as far as it is committed and here. The fields that service_state has, too, mean the same. */
+struct service_log {
+	uint32_t id;
+	uint64_t next_offset, stream_end, time_ns; /* what an append changes, close together */
+	char name[SERVICE_NAME_SIZE];
+	uint64_t first_offset, stream_begin;
+	uint64_t retain_bytes, retain_ns;
+	bool whole_parts; /* a trim, by hand or by retention, stops at the beginning of a part, unless it empties the log */
+};
+/* Part k of a log begins with the record that has byte k * SERVICE_PART_SIZE of its stream, or with its first record. */
+#define SERVICE_PART_SIZE (16u << 20)
+
+/* Gives the log with the id, in constant time. -EIDRM; never for the default log. */
+int service_log(struct service *service, uint32_t id, struct service_log *log);
+/* Gives the log with the name. -ENOENT, also for one that was just created at another member (see SERVICE_FIND_LOG). */
+int service_log_find(struct service *service, const char *name, struct service_log *log);
+/* Lists the logs by slot (id modulo SERVICE_LOG_SLOTS), the default log first: gives the first one in *slot or above, and
+ * moves *slot past it. False at the end. A listing may be resumed at any later time. */
+bool service_log_next(struct service *service, uint32_t *slot, struct service_log *log);
+/* Why no log can be created under a name of so many bytes, as a static sentence; NULL: one can. A name has 1 to 63 of
+ * A-Z a-z 0-9 . _ - and no dot first, and is none of the names at the top of the mount. */
+const char *service_log_name_flaw(const char *name, size_t size);
+
+#endif

@@ -1,0 +1,84 @@
+/* Reading records, and waiting for more: a part of service.h. */
+#ifndef CLOG_SERVICE_READ_H
+#define CLOG_SERVICE_READ_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct service;
+
+#define SERVICE_READ_SIZE_MAX (1u << 20)   /* bytes of the stream in one read */
+
+struct service_record {
+	uint64_t offset;
+	uint64_t entry; /* of the log that holds it */
+	uint64_t term;
+	uint64_t time_ns; /* when it was appended, in ns since 1970 */
+	uint32_t size;    /* bytes */
+	uint32_t crc32c;  /* of its bytes; 0 from SERVICE_STAT */
+};
+
+enum service_read_kind {
+	SERVICE_STAT,   /* attributes of the record at offset */
+	SERVICE_RECORD, /* attributes and bytes of the record at offset */
+	SERVICE_STREAM, /* at most size bytes of all records joined, from the position */
+	SERVICE_RANGE, /* records from the offset on, for service_read_next: about size bytes of them, and at least one */
+	SERVICE_POSITION, /* as STAT, with record_position */
+	SERVICE_LOCATE,   /* the same, of the record that has the byte at the position */
+	SERVICE_SEEK, /* record.offset and record_position of the first record from time_ns on, or of the log's end */
+};
+
+struct service_read;
+typedef void (*service_read_cb)(struct service_read *read, void *arg);
+
+struct service_read {
+	/* Asked, set by the caller. */
+	enum service_read_kind kind;
+	uint32_t log;
+	uint64_t offset;
+	uint64_t position; /* counted from the log's very first record, trimmed ones too */
+	uint32_t size;     /* up to SERVICE_READ_SIZE_MAX */
+	uint64_t time_ns;  /* since 1970 */
+	/* The answer. Only committed records are seen: -ENOENT past them (a stream gives 0 bytes), -ESTALE below the
+	 * first kept, -EIO where the bytes fail their checksum, -ENOMEM. A record that the member had when it started
+	 * may be committed, or not: the answer waits until that is known (service_state.settled), else -ETIMEDOUT, or
+	 * -ESHUTDOWN when the member stops. */
+	int status;
+	struct service_record record;
+	uint64_t record_position; /* of its first byte in the stream */
+	const void *data; /* borrowed until service_read_end */
+	uint32_t data_size;
+	/* Private to the service. */
+	service_read_cb cb;
+	void *arg;
+	void *state;
+};
+
+/* Reads. DONE, PENDING or an error. After DONE and in or after the callback the caller calls service_read_end once. */
+int service_read(struct service *service, struct service_read *read, service_read_cb cb, void *arg);
+/* Gives back what data points to. */
+void service_read_end(struct service *service, struct service_read *read);
+/* Goes through the answer of a RANGE: *position is 0 at first. Gives the next record and its bytes, which are borrowed from
+ * the read; false at the end. */
+bool service_read_next(const struct service_read *read, uint32_t *position, struct service_record *record,
+                       const void **data);
+
+/* Who waits for more: in the caller's memory, and in place until service_unwatch. */
+struct service_watch {
+	/* Private to the service. */
+	void (*cb)(void *arg);
+	void *arg;
+	struct service_watch *next, **place;
+};
+/* From now on cb(arg) is called, on the loop, each time that there is more to read: some log has a higher next_offset
+ * than before, or the state is settled; and when the settings or logs_entry have changed. cb may watch, unwatch, read and
+ * append. */
+void service_watch(struct service *service, struct service_watch *watch, void (*cb)(void *arg), void *arg);
+/* The same for one log, so that many watches cost nothing while their logs are quiet: cb is called at least when that log has
+ * grown, was trimmed or removed, and when the state is settled or the settings have changed. */
+void service_watch_log(struct service *service, struct service_watch *watch, uint32_t log, void (*cb)(void *arg),
+                       void *arg);
+void service_unwatch(struct service *service, struct service_watch *watch);
+
+#endif
