@@ -1,7 +1,7 @@
 /* A program of a user's: appends the records TAG 0, TAG 1 and so on, until its stdin ends, and prints how many they were.
  *
  *   appender SERVERS TLS TAG */
-#include "client/lib/clog.h"
+#include <clog.h>
 
 #include <poll.h>
 #include <stdio.h>

@@ -1,4 +1,4 @@
-"""The first release, built from this repository's history: what upgrades begin with."""
+"""A release, built from this repository's history: what upgrades begin with."""
 
 import os
 import subprocess
@@ -14,14 +14,14 @@ def run(*command, **options):
     return subprocess.run(command, check=True, cwd=ROOT, **options)
 
 
-def build(folder):
+def build(folder, commit=COMMIT, targets=TARGETS):
     """Builds what users had into the folder, unless it is there; gives where its sources and its programs are."""
     source, programs = folder + "/source", folder + "/build"
-    if subprocess.run(["git", "cat-file", "-e", COMMIT + "^{commit}"], cwd=ROOT, check=False).returncode != 0:
-        sys.exit(f"upgrades are tested from commit {COMMIT}, which this clone lacks: git fetch --unshallow")
+    if subprocess.run(["git", "cat-file", "-e", commit + "^{commit}"], cwd=ROOT, check=False).returncode != 0:
+        sys.exit(f"upgrades are tested from commit {commit}, which this clone lacks: git fetch --unshallow")
     if not os.path.exists(programs + "/build.ninja"):
         os.makedirs(source, exist_ok=True)
-        run("tar", "-x", "-C", source, input=run("git", "archive", COMMIT, stdout=subprocess.PIPE).stdout)
-        run("meson", "setup", "-Doptimization=0", programs, source)
-    run("ninja", "--quiet", "-C", programs, *TARGETS)
+        run("tar", "-x", "-C", source, input=run("git", "archive", commit, stdout=subprocess.PIPE).stdout)
+        run("meson", "setup", "-Doptimization=0", "-Ddebug=false", programs, source)
+    run("ninja", "--quiet", "-C", programs, *targets)
     return source, programs

@@ -65,7 +65,7 @@ class Program:
         self.tag, self.written, self.error = tag, [], None
         self.child = test.spawn([test.member.folder + "/appender", servers, test.app, tag.decode()],
                                 stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
-                                env={"LD_LIBRARY_PATH": library + "/lib"})
+                                env={"LD_LIBRARY_PATH": library})
 
     def stop(self):
         """Ends it, and gives what it says it has written."""
@@ -223,11 +223,11 @@ class Upgrade(WritingTest):
         self.assertEqual(self.clog(NEW, member, "--log", "orders", "append", feed=b"4\n"), b"3\n")
 
     def test_members_are_upgraded_one_by_one_and_one_goes_back(self):
-        self.run_program(["cc", "-o", self.member.folder + "/appender", HERE + "/appender.c", "-I", PLACES["source"],
+        self.run_program(["cc", "-o", self.member.folder + "/appender", HERE + "/appender.c", "-I", PLACES["source"] + "/lib",
                           PLACES[OLD] + "/lib/libclog.so.0.1.0"])
         servers = ",".join(map(self.server, self.members))
-        self.written = [Program(self, b"old.library", PLACES[OLD], servers),
-                        Program(self, b"new.library", PLACES[NEW], servers)]
+        self.written = [Program(self, b"old.library", PLACES[OLD] + "/lib", servers),
+                        Program(self, b"new.library", PLACES[NEW] + "/client/lib", servers)]
         before = self.settings(self.member)
         self.assertEqual(before[0], LIST)
         for member in self.members:

@@ -1,0 +1,89 @@
+"""A cluster of 0.2.0, with many logs and a reader, is upgraded by hand-overs while all its mounts are in use. One
+member goes back the same way, and leads.
+
+    hand_over.py build/cmd/clogd      keeps that release's build in build-released-0.2.0
+"""
+
+import os
+import shutil
+import sys
+
+sys.path.insert(1, os.path.join(os.path.dirname(os.path.realpath(__file__)), "..", "system"))
+import released  # noqa: E402
+from member import Member, main, read  # noqa: E402
+from wait import until  # noqa: E402
+from writing import WritingTest  # noqa: E402
+
+PROGRAMS = {}
+LINES = b"".join(b"%d\n" % i for i in range(1, 1001))
+
+
+class Installed(Member):
+    """A member whose program is replaced at its path, as by a package."""
+
+    def __init__(self, name, *options):
+        super().__init__(name, *options)
+        self.program = self.folder + "/clogd"
+        self.put("old")
+
+    def put(self, version):
+        shutil.copy(PROGRAMS[version], self.program + ".new")
+        os.rename(self.program + ".new", self.program)
+
+    def command(self):
+        return [self.program, *super().command()[1:]]
+
+
+class HandOver(WritingTest):
+    limit_s = 150
+
+    def new_member(self, name="one", *options):
+        self.members.append(Installed(name, *options))
+        return self.members[-1]
+
+    def change(self, member, version, writers):
+        continued = member.told().count("event=mount_continued")
+        member.put(version)
+        member.hand_over()
+        self.assert_told(member, "event=mount_continued", continued + 1)
+        self.assertEqual(b"clog_scrubbed_bytes_total" in read(member.path("status/metrics")), version == "new")
+        until(lambda: all(read(one.path("status/health")) == b"ok\n" for one in self.members), 60, "all are ok")
+        self.wait_for_more(writers, 10)
+
+    def test_open_files_writers_and_a_reader_go_on(self):
+        self.shell("mkdir mnt/orders mnt/orders/readers/billing && seq 1000 > mnt/orders/lines &&"
+                   "echo bytes=1GB > mnt/orders/retention")
+        last = self.members[-1]
+        until(lambda: os.path.exists(last.path("orders/records/999")), what="the last member has the log")
+        reader = self.enterContext(open(last.path("orders/readers/billing/follow"), "rb", buffering=0))
+        lines = self.enterContext(open(last.path("orders/lines"), "ab", buffering=0))
+        lines.write(b"10")
+        writers, got = self.writers(self.members), b""
+        self.wait_for_more(writers, 10)
+        steps = [(one, "new") for one in reversed(self.members)] + [(last, "old")]
+        for member, version in steps:
+            got += reader.read(3)
+            self.change(member, version, writers)
+
+        def leads():
+            self.shell("echo leader > mnt/cluster/n3/role 2>/dev/null || :")
+            return self.leader(self.member) == last.name
+
+        until(leads, 60, "the member of 0.2.0 leads")
+        self.wait_for_more(writers, 10)
+        self.change(last, "new", writers)
+        lines.write(b"01\n")
+        while not got.endswith(b"1001\n"):
+            got += reader.read(1 << 16)
+        self.assertEqual(got, LINES + b"1001\n")
+        self.assert_written(writers)
+        for member in self.members:
+            self.assertEqual(read(member.path("orders/stream")), LINES + b"1001\n")
+            self.assertEqual(read(member.path("orders/retention")), read(self.member.path("orders/retention")))
+            self.assertNotIn("event=probation", member.told())
+
+
+if __name__ == "__main__":
+    _, build = released.build(os.path.realpath(released.ROOT) + "/build-released-0.2.0", "437e8d9", ["cmd/clogd"])
+    PROGRAMS.update(old=build + "/cmd/clogd", new=os.path.realpath(sys.argv[1]))
+    main()
