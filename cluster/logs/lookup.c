@@ -30,10 +30,12 @@ static const struct lookup_kept *keep(struct cluster *cluster, struct log_read *
 	                             .answer = {read->record, read->record_stream, size > 0 ? malloc(size) : NULL, size},
 	                             .status = status,
 	                             .until_ms = of_record ? UINT64_MAX : cluster_now(cluster) + LOOKUP_BYTES_MS};
-	if (kept->answer.data != NULL)
+	if (kept->answer.data != NULL) {
 		memcpy(kept->answer.data, read->data, size);
-	else if (size > 0)
+		lookups->expire_ms = kept->until_ms;
+	} else if (size > 0) {
 		kept->status = -ENOMEM;
+	}
 	if (kept->status != 0)
 		kept->until_ms = cluster_now(cluster) + LOOKUP_ERROR_MS;
 	if (status != 0 && of_record)
@@ -100,6 +102,10 @@ void lookup_expire(struct cluster *cluster, uint64_t now_ms)
 {
 	struct lookups *lookups = &cluster->lookups;
 	lookups->outdated = lookups->outdated || now_ms == UINT64_MAX;
+	if (lookups->expire_ms == 0 && now_ms != UINT64_MAX)
+		return;
+	if (now_ms >= lookups->expire_ms)
+		lookups->expire_ms = 0;
 	for (size_t i = 0; i < LOOKUP_ANSWERS_MAX; i++) {
 		struct lookup_kept *kept = &lookups->kept[i];
 		if (kept->until_ms == 0 || now_ms < kept->until_ms)

@@ -40,6 +40,7 @@ struct lookups {
 		uint64_t until_ms; /* 0: the place is free */
 	} kept[LOOKUP_ANSWERS_MAX];
 	unsigned turn;
+	uint64_t expire_ms; /* of the last answer with bytes that was kept; 0: they are all freed */
 };
 
 /* 0, -EAGAIN, or the error of the read. A record that cannot be read is also reported for repair. */

@@ -397,6 +397,7 @@ static void a_log_of_another_member_is_not_led(void **state)
 	assert_int_equal(cluster_start(cluster, &err), 0);
 	assert_false(cluster_leads(cluster));
 	assert_int_equal(core_role(cluster->core), CORE_FOLLOWER);
+	host_settle(&one.host);
 	cluster_close(cluster);
 	member_finish(&one);
 	member_finish(&other);
