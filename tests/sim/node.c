@@ -215,7 +215,7 @@ static void stay_closed(struct node *node, const struct clog_error *err)
 	node->failure = (struct clog_error){0};
 	leave_disk(node, fired && world_chance(&sim->world, 700) ? NODE_POWER : NODE_KILLED);
 	if (!fired && (err->code != -ENOSPC || !schedule_was_full(sim))) {
-		if (schedule_damaged(node) && (!node->copied || node->mixed))
+		if (node->mixed)
 			node_wipe(node);
 		else
 			world_break(&sim->world, "%s cannot be opened: %d, %s", node->name, err->code, err->text);

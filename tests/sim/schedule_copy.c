@@ -83,7 +83,7 @@ static void overwrite(struct node *node)
 	memory_disk_destroy(node->old);
 	node->old = NULL;
 	node->copied = true;
-	node->mixed = !deletes;
+	node->mixed = node->rotted = !deletes;
 	schedule_mark_damaged(node, 0);
 	sim_count(node->sim, FAULT_OVERWRITE);
 }
