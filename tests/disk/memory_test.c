@@ -399,48 +399,6 @@ static void space_returns_when_a_file_is_removed_and_closed(void **state)
 	memory_disk_destroy(bench.memory);
 }
 
-static uint64_t read_clock(void *arg)
-{
-	return *(const uint64_t *)arg;
-}
-
-static struct log_stamps stamps_of(const struct bench *bench, const char *path)
-{
-	struct log_stamps stamps;
-
-	assert_int_equal(bench->disk->stamps(bench->disk, path, &stamps), 0);
-	return stamps;
-}
-
-static void a_copy_that_is_put_back_has_old_bytes_and_a_new_change_time(void **state)
-{
-	for (enum memory_copier copier = MEMORY_CP; copier <= MEMORY_RSYNC_INPLACE; copier++) {
-		struct bench bench = bench_make();
-		uint64_t now_ns = 1000;
-
-		memory_disk_set_clock(bench.memory, read_clock, &now_ns);
-		const int handle = make_file(&bench, "f");
-		write_all(&bench, handle, 'a', 10, 0);
-		assert_int_equal(bench.disk->make_link(bench.disk, "f", "link"), 0);
-		struct memory_disk *old = memory_disk_clone(bench.memory);
-		const uint64_t born_ns = stamps_of(&bench, "f").born_ns, link_ns = stamps_of(&bench, "link").born_ns;
-		now_ns = 2000;
-		write_all(&bench, handle, 'b', 10, 0);
-		bench.disk->close(bench.disk, handle);
-		memory_disk_put(bench.memory, "later", "c", 1);
-		now_ns = 3000;
-		memory_disk_put_back(bench.memory, old, copier, true);
-		expect_byte(&bench, "f", 10, 0, 'a');
-		assert_int_equal(bench.disk->open(bench.disk, "later", O_RDONLY), -ENOENT);
-		assert_int_equal(stamps_of(&bench, "f").written_ns, 1000);
-		assert_int_equal(stamps_of(&bench, "f").changed_ns, 3000);
-		assert_int_equal(stamps_of(&bench, "f").born_ns != born_ns, copier == MEMORY_RSYNC);
-		assert_int_equal(stamps_of(&bench, "link").born_ns != link_ns, copier == MEMORY_CP);
-		memory_disk_destroy(old);
-		memory_disk_destroy(bench.memory);
-	}
-}
-
 static void bytes_put_and_poked_are_durable(void **state)
 {
 	struct bench bench = bench_make();
@@ -504,7 +462,6 @@ int main(void)
 		cmocka_unit_test(reads_that_may_not_wait_find_only_what_is_resident),
 		cmocka_unit_test(a_full_disk_answers_enospc_and_still_takes_what_is_there),
 		cmocka_unit_test(space_returns_when_a_file_is_removed_and_closed),
-		cmocka_unit_test(a_copy_that_is_put_back_has_old_bytes_and_a_new_change_time),
 		cmocka_unit_test(bytes_put_and_poked_are_durable),
 		cmocka_unit_test(the_watcher_sees_every_change_before_it_is_done),
 	};

@@ -12,3 +12,5 @@ test('memory_disk', executable('memory_disk_test', 'memory_test.c',
   dependencies: [test_disk_dep, dependency('cmocka')]), suite: 'disk')
 test('faulty_disk', executable('faulty_disk_test', 'faulty_test.c',
   dependencies: [test_disk_dep, dependency('cmocka')]), suite: 'disk')
+test('memory_times', executable('memory_times_test', 'memory_times_test.c',
+  dependencies: [test_disk_dep, dependency('cmocka')]), suite: 'disk')

@@ -15,12 +15,15 @@ static void run(struct runner_options *runner, const struct mutant *mutant, stru
 	mutant_switch_off(&runner->sim);
 }
 
-static bool hunt(const struct runner_options *options, const struct mutant *mutant)
+/* Tries at most *left seeds, and takes those that it needed off. */
+static bool hunt(const struct runner_options *options, const struct mutant *mutant, uint64_t *left)
 {
 	struct runner_options runner = *options;
 	struct runner_result result;
 	runner.count = mutant->bound < runner.count ? mutant->bound : runner.count;
+	runner.count = *left < runner.count ? *left : runner.count;
 	run(&runner, mutant, &result);
+	*left -= result.failures > 0 ? result.failed_seed - runner.first + 1 : runner.count;
 	if (result.failures > 0)
 		printf("%-22s caught by seed %" PRIu64 ", bound %" PRIu64 " (%s): %s\n", mutant->name,
 		       result.failed_seed, mutant->bound, mutant->what, result.sentence);
@@ -37,13 +40,13 @@ unsigned hunt_all(const struct runner_options *runner, const struct mutant *only
 		if (mutants[i].bound == 0 || (only != NULL && only != &mutants[i]))
 			continue;
 		hunted++;
-		missed += !hunt(runner, &mutants[i]);
+		missed += !hunt(runner, &mutants[i], &(uint64_t){UINT64_MAX});
 	}
 	printf("mutants: %u caught, %u not caught\n", hunted - missed, missed);
 	return missed;
 }
 
-static bool catches(const struct runner_options *options, const struct mutant *mutant)
+static bool catches(const struct runner_options *options, const struct mutant *mutant, uint64_t *left)
 {
 	struct runner_options runner = *options;
 	struct runner_result with, without;
@@ -57,18 +60,21 @@ static bool catches(const struct runner_options *options, const struct mutant *m
 	if (with.failures > 0)
 		return without.failures == 0;
 	printf("%s: seed %" PRIu64 " does not catch it any more\n", mutant->name, mutant->seed);
-	return hunt(options, mutant);
+	return hunt(options, mutant, left);
 }
 
 unsigned hunt_again(const struct runner_options *runner)
 {
 	unsigned hunted = 0, missed = 0;
+	uint64_t left = HUNT_SEEDS_MAX;
 	for (size_t i = 0; i < mutant_count; i++) {
 		if (mutants[i].bound == 0)
 			continue;
 		hunted++;
-		missed += !catches(runner, &mutants[i]);
+		missed += !catches(runner, &mutants[i], &left);
 	}
 	printf("mutants: %u caught, %u not caught\n", hunted - missed, missed);
+	if (left < HUNT_SEEDS_MAX)
+		printf("seeds have moved: `dev/sim --record` writes the new ones into tests/sim/mutants.c\n");
 	return missed;
 }

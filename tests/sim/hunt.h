@@ -4,6 +4,8 @@
 
 #include "tests/sim/runner.h"
 
+#define HUNT_SEEDS_MAX 5000u /* that hunt_again tries for all mutants together */
+
 /* Looks for the first seed that catches each mutant, or only that one, as far as its bound, and runner.count seeds,
  * go. Tells, and returns how many were not caught. */
 unsigned hunt_all(const struct runner_options *runner, const struct mutant *only);

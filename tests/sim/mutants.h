@@ -17,6 +17,7 @@ struct mutant {
 	bool no_resize;           /* it lacks that call */
 	enum sim_cut cut;
 	uint64_t needs; /* the kinds of faults that every life has in its hunt */
+	bool alone;     /* and no others, and no trial: that makes a rare catch quick */
 	bool many; /* it is hunted in lives with many logs; else in those with one */
 };
 

@@ -18,16 +18,20 @@
 /* What a process shares with the one that started it. */
 struct worker {
 	pid_t pid;
+	struct worker *all; /* so many, this one among them */
+	unsigned count;
 	uint64_t next, step, end; /* seeds: the one that it is at, and so on */
 	struct runner_result result;
 };
 
 static void note(struct runner_result *result, uint64_t seed, const char *sentence)
 {
-	if (result->failures++ > 0 && result->failed_seed < seed)
-		return;
-	result->failed_seed = seed;
-	snprintf(result->sentence, sizeof result->sentence, "%s", sentence);
+	if (result->failures == 0 || seed < result->failed_seed) {
+		result->failed_seed = seed;
+		snprintf(result->sentence, sizeof result->sentence, "%s", sentence);
+	}
+	/* Last: other processes look at it. */
+	__atomic_add_fetch(&result->failures, 1, __ATOMIC_RELEASE);
 }
 
 static bool fails_with(struct sim_options options, uint64_t faults)
@@ -109,9 +113,19 @@ static void live(struct worker *worker, const struct runner_options *options)
 	fflush(stdout);
 }
 
+/* Whether any process has found a failure below the worker's next seed. */
+static bool is_overtaken(const struct worker *worker)
+{
+	for (unsigned i = 0; i < worker->count; i++)
+		if (__atomic_load_n(&worker->all[i].result.failures, __ATOMIC_ACQUIRE) > 0 &&
+		    worker->all[i].result.failed_seed < worker->next)
+			return true;
+	return false;
+}
+
 static void work(struct worker *worker, const struct runner_options *options)
 {
-	while (worker->next < worker->end && !(options->stops && worker->result.failures > 0)) {
+	while (worker->next < worker->end && !(options->stops && is_overtaken(worker))) {
 		live(worker, options);
 		worker->next += worker->step;
 	}
@@ -182,8 +196,11 @@ void runner_run(const struct runner_options *options, struct runner_result *resu
 	}
 	memset(result, 0, sizeof *result);
 	for (unsigned i = 0; i < count; i++) {
-		workers[i] = (struct worker){
-			.next = options->first + i, .step = count, .end = options->first + options->count};
+		workers[i] = (struct worker){.all = workers,
+		                             .count = count,
+		                             .next = options->first + i,
+		                             .step = count,
+		                             .end = options->first + options->count};
 		start(&workers[i], options);
 	}
 	for (unsigned i = 0; i < count; i++) {
