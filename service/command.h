@@ -14,14 +14,15 @@ enum service_role { SERVICE_VOTER, SERVICE_STANDBY, SERVICE_SPARE };
 struct service_command;
 typedef void (*service_command_cb)(struct service_command *command, void *arg);
 
+/* Each kind has a row in command.c. 0 to 6 are CommandRequest.kind on the wire; the order of the others means nothing. */
 enum service_command_kind {
-	SERVICE_END,          /* the log's end, no older than the call: value is the offset of the next record */
-	SERVICE_TRIM,         /* records below the offset go */
-	SERVICE_RETAIN,       /* keep at most so many bytes, and so long */
-	SERVICE_SET_ROLE,     /* of a member */
-	SERVICE_REMOVE,       /* a member */
-	SERVICE_TRANSFER,     /* leadership to a member */
-	SERVICE_SET,          /* a setting; without a value it goes */
+	SERVICE_END = 0,      /* the log's end, no older than the call: value is the offset of the next record */
+	SERVICE_TRIM = 1,     /* records below the offset go */
+	SERVICE_RETAIN = 2,   /* keep at most so many bytes, and so long */
+	SERVICE_SET_ROLE = 3, /* of a member */
+	SERVICE_REMOVE = 4,   /* a member */
+	SERVICE_TRANSFER = 5, /* leadership to a member */
+	SERVICE_SET = 6,      /* a setting; without a value it goes */
 	SERVICE_OPEN_SESSION, /* value is the id of a new session with the key */
 	SERVICE_CREATE_LOG,   /* value is the id of a new log with the name */
 	SERVICE_REMOVE_LOG,   /* one that is trimmed to its end */
@@ -33,12 +34,45 @@ enum service_command_kind {
 	SERVICE_MOVE_READER,  /* to the offset, also while it is held */
 	SERVICE_KEEP_READER,  /* sets its keep to `on` */
 	SERVICE_FIND_READERS, /* as END; then what is known of the log's readers is no older than the call */
+	SERVICE_PLACES,       /* a member's own: commits the places of the readers that it holds, given in `setting` */
+	SERVICE_COMMAND_KINDS
 };
+
+/* What a command is about, and so which of its fields count. */
+enum service_subject {
+	SERVICE_OF_CLUSTER,
+	SERVICE_OF_MEMBER,   /* member */
+	SERVICE_OF_LOG_NAME, /* name: a log that need not exist */
+	SERVICE_OF_LOG,      /* log */
+	SERVICE_OF_READERS,  /* log: all its readers, or a new one with the name */
+	SERVICE_OF_READER,   /* log and reader */
+};
+
+/* The right that a command takes on its log. One about the cluster or a member is judged on the default log. */
+enum service_right {
+	SERVICE_RIGHT_NOBODY, /* no interface may give it */
+	SERVICE_RIGHT_ANY,    /* any of the others, or observe */
+	SERVICE_RIGHT_PRODUCE,
+	SERVICE_RIGHT_CONSUME,
+	SERVICE_RIGHT_ADMIN,
+};
+
+struct service_command_row {
+	const char *name; /* in events */
+	enum service_subject subject;
+	enum service_right right; /* the least: service_command_right has the whole rule */
+	bool read_only;
+	bool repeatable; /* it may be given again after an unknown outcome */
+	unsigned level;  /* of the first format whose members know it */
+};
+
+/* The row of a kind below SERVICE_COMMAND_KINDS. Static. */
+const struct service_command_row *service_command_row(enum service_command_kind kind);
 
 struct service_command {
 	/* Asked, set by the caller. */
 	enum service_command_kind kind;
-	uint32_t log; /* END, TRIM, RETAIN, REMOVE_LOG, and all from WHOLE_PARTS on */
+	uint32_t log; /* see enum service_subject */
 	uint32_t reader;
 	bool on;
 	const char *name;        /* CREATE_LOG, FIND_LOG, CREATE_READER; borrowed until it is answered */
@@ -76,6 +110,10 @@ struct service_command {
 /* Always PENDING or an error: -ESHUTDOWN (as for an append), -ENOMEM, -EAGAIN (too many are under way), -EINVAL (a key
  * or a new log's name that is invalid), -EPERM (removing the default log), -EIDRM, -EMSGSIZE (a value of more than SERVICE_VALUE_SIZE_MAX bytes). */
 int service_command(struct service *service, struct service_command *command, service_command_cb cb, void *arg);
+
+/* The right that this command takes now. That is its row's, but admin to change a reader that has `keep`, which decides what
+ * retention spares, and to create the reader that raises the cluster's format. */
+enum service_right service_command_right(struct service *service, const struct service_command *command);
 
 /* Why a command about a member (SET_ROLE, REMOVE, TRANSFER) ended with that status, for a person. NULL: strerror says it,
  * or it is another command. Static. */
