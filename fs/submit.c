@@ -36,9 +36,10 @@ int submit_start(struct submit *submit, struct fs *fs, fuse_req_t req, const voi
 	if (fs->draining)
 		return -ESHUTDOWN;
 	const struct trace_scope span = trace_enter(&(struct trace_context){0});
+	const struct service_batch batch = {data, sizes, count};
 	const struct service_target target = {.log = node_log(&fs->keep, submit->handle->kept->node),
 	                                      .expected = submit->expected};
-	int rc = service_append_to(fs->service, &submit->append, &target, data, sizes, count, append_answered, submit);
+	int rc = service_append_to(fs->service, &submit->append, &target, &batch, append_answered, submit);
 	if (rc < 0)
 		return rc;
 	submit->append.span = span;

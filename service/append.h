@@ -47,17 +47,6 @@ struct service_append {
 /* What an append expects that may get any offset. */
 #define SERVICE_ANYWHERE UINT64_MAX
 
-/* Appends count records, which lie one after the other in data, as one batch: consecutive offsets, all or none. data
- * and sizes are borrowed for the call. Always PENDING or an error: -EMSGSIZE (a record or the batch is too large),
- * -EINVAL (count is 0 or over SERVICE_BATCH_COUNT_MAX), -EAGAIN (the queue is full; when it has drained,
- * service_ready's callback is called), -ESHUTDOWN (the service is stopping, its disk failed,
- * or the member was removed), -ENOMEM. */
-int service_append(struct service *service, struct service_append *append, const void *data, const uint32_t *sizes,
-                   uint32_t count, service_append_cb cb, void *arg);
-/* The same, if the first record gets the offset `expected`, and else not at all. */
-int service_append_at(struct service *service, struct service_append *append, uint64_t expected, const void *data,
-                      const uint32_t *sizes, uint32_t count, service_append_cb cb, void *arg);
-
 /* A session of the caller's (SERVICE_OPEN_SESSION), under which a batch that is given again is appended once, whichever
  * member it is given to. A batch keeps its records and its first number when it is given again; the numbers of others are
  * higher. At most SERVICE_SESSION_BATCHES of a session may be unanswered: of older ones it is not known any more. */
@@ -66,22 +55,26 @@ struct service_session {
 	uint64_t key; /* whoever has it may append under the session */
 };
 #define SERVICE_SESSION_BATCHES 63u
-/* As service_append_at, under a session of the caller's; expected may be SERVICE_ANYWHERE. The batch is appended under the
- * numbers sequence (from 1), sequence + 1 and so on. */
-int service_append_under(struct service *service, struct service_append *append, const struct service_session *session,
-                         uint64_t sequence, uint64_t expected, const void *data, const uint32_t *sizes, uint32_t count,
-                         service_append_cb cb, void *arg);
 
 /* Where an append goes. */
 struct service_target {
 	uint32_t log;
 	uint64_t expected;                     /* offset in that log, or SERVICE_ANYWHERE */
 	const struct service_session *session; /* NULL: none. One session serves any number of logs */
-	uint64_t sequence;                     /* under the session */
+	uint64_t sequence;                     /* under the session: of the first record, from 1 */
 };
-/* The three calls above, which append to the default log, in one and for any log. Also -EIDRM. */
+/* The records of an append. */
+struct service_batch {
+	const void *data; /* their bytes, one record after the other */
+	const uint32_t *sizes;
+	uint32_t count;
+};
+/* Appends a batch: consecutive offsets, all or none. target and batch, with its bytes, are borrowed for the call. Always PENDING
+ * or an error: -EMSGSIZE (a record or the batch is too large), -EINVAL (count is 0 or over SERVICE_BATCH_COUNT_MAX), -EAGAIN
+ * (the queue is full; when it has drained, service_ready's callback is called), -ESHUTDOWN (the service is stopping, its disk
+ * failed, or the member was removed), -EIDRM, -ENOMEM. */
 int service_append_to(struct service *service, struct service_append *append, const struct service_target *target,
-                      const void *data, const uint32_t *sizes, uint32_t count, service_append_cb cb, void *arg);
+                      const struct service_batch *batch, service_append_cb cb, void *arg);
 
 /* Why an append or a command was refused at once, where the service can say more than the status does; else NULL.
  * Static. */

@@ -7,45 +7,24 @@
 #define SERVICE_SETTING_OVERHEAD 16u /* bytes that each setting counts for besides its key and value */
 
 int service_append_to(struct service *service, struct service_append *append, const struct service_target *target,
-                      const void *data, const uint32_t *sizes, uint32_t count, service_append_cb cb, void *arg)
+                      const struct service_batch *batch, service_append_cb cb, void *arg)
 {
 	const struct service_session *session = target->session;
 	*append = (struct service_append){.log = target->log, .expected = target->expected, .cb = cb, .arg = arg};
 	if (session != NULL) {
 		if (session->id == 0 || session->key == 0 || target->sequence == 0 ||
-		    target->sequence > UINT64_MAX - count)
+		    target->sequence > UINT64_MAX - batch->count)
 			return -EINVAL;
 		append->session = session->id;
 		append->session_key = session->key;
 		append->sequence = target->sequence;
 	}
-	if (count == 0 || count > SERVICE_BATCH_COUNT_MAX)
+	if (batch->count == 0 || batch->count > SERVICE_BATCH_COUNT_MAX)
 		return -EINVAL;
-	for (uint32_t i = 0; i < count; i++)
-		if (sizes[i] > SERVICE_RECORD_SIZE_MAX)
+	for (uint32_t i = 0; i < batch->count; i++)
+		if (batch->sizes[i] > SERVICE_RECORD_SIZE_MAX)
 			return -EMSGSIZE;
-	return service->ops->append(service, append, data, sizes, count);
-}
-
-int service_append_at(struct service *service, struct service_append *append, uint64_t expected, const void *data,
-                      const uint32_t *sizes, uint32_t count, service_append_cb cb, void *arg)
-{
-	const struct service_target target = {.expected = expected};
-	return service_append_to(service, append, &target, data, sizes, count, cb, arg);
-}
-
-int service_append_under(struct service *service, struct service_append *append, const struct service_session *session,
-                         uint64_t sequence, uint64_t expected, const void *data, const uint32_t *sizes, uint32_t count,
-                         service_append_cb cb, void *arg)
-{
-	const struct service_target target = {.expected = expected, .session = session, .sequence = sequence};
-	return service_append_to(service, append, &target, data, sizes, count, cb, arg);
-}
-
-int service_append(struct service *service, struct service_append *append, const void *data, const uint32_t *sizes,
-                   uint32_t count, service_append_cb cb, void *arg)
-{
-	return service_append_at(service, append, SERVICE_ANYWHERE, data, sizes, count, cb, arg);
+	return service->ops->append(service, append, batch->data, batch->sizes, batch->count);
 }
 
 const char *service_reason(struct service *service, int status)

@@ -234,13 +234,13 @@ static void take_room(void *arg)
 static int append(struct clog_log *log, uint64_t expected, const void *data, const uint32_t *sizes, uint32_t count,
                   uint64_t *first_offset)
 {
+	const struct service_batch batch = {data, sizes, count};
 	const struct service_target to = {.log = log->id, .expected = expected};
 	struct service_append append;
 	struct signals signals;
 	int status;
 	lib_enter(log, &signals);
-	while ((status = service_append_to(log->service, &append, &to, data, sizes, count, take_append, log)) ==
-	       -EAGAIN) {
+	while ((status = service_append_to(log->service, &append, &to, &batch, take_append, log)) == -EAGAIN) {
 		service_ready(log->service, take_room, log);
 		wait_done(log);
 		log->done = false;

@@ -169,10 +169,9 @@ static bool send_batch(struct lines *lines)
 	if (count == 0)
 		return false;
 	uv_update_time(&lines->remote->loop);
+	const struct service_batch batch = {lines->json ? lines->records : lines->data, lines->sizes, count};
 	const struct service_target to = {.log = lines->remote->log, .expected = lines->expected};
-	const int rc = service_append_to(lines->remote->service, &lines->append, &to,
-	                                 lines->json ? lines->records : lines->data, lines->sizes, count, take_answer,
-	                                 lines);
+	const int rc = service_append_to(lines->remote->service, &lines->append, &to, &batch, take_answer, lines);
 	if (rc == -EAGAIN) {
 		lines->waiting_room = true;
 		service_ready(lines->remote->service, advance, lines);

@@ -62,8 +62,9 @@ static int append_one(struct remote *remote, const struct words *words, const vo
 	struct service_append append;
 	bool done = false;
 	uv_update_time(&remote->loop);
+	const struct service_batch batch = {data, &size, 1};
 	const struct service_target to = {.log = remote->log, .expected = words->at};
-	int status = service_append_to(remote->service, &append, &to, data, &size, 1, take_answer, &done);
+	int status = service_append_to(remote->service, &append, &to, &batch, take_answer, &done);
 	if (status == 0) {
 		remote_wait(remote, &done);
 		status = append.status;

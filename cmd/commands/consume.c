@@ -95,8 +95,9 @@ static int move_aside(struct run *run, const struct service_read *read)
 	int status = remote_open(&remote, &run->dead_letter, 1, run->err);
 	if (status != CLOG_OK)
 		return status;
+	const struct service_batch batch = {read->data, &read->data_size, 1};
 	const struct service_target to = {.log = remote.log, .expected = SERVICE_ANYWHERE};
-	int rc = service_append_to(remote.service, &append, &to, read->data, &read->data_size, 1, on_appended, &done);
+	int rc = service_append_to(remote.service, &append, &to, &batch, on_appended, &done);
 	if (rc == 0) {
 		remote_wait(&remote, &done);
 		rc = append.status;

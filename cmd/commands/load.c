@@ -94,9 +94,9 @@ static int begin(struct run *run, struct request *request)
 {
 	if (!run->load->read) {
 		request->size = run->load->size;
+		const struct service_batch batch = {run->record, &request->size, 1};
 		const struct service_target to = {.log = run->remote->log, .expected = SERVICE_ANYWHERE};
-		return service_append_to(request->service, &request->append, &to, run->record, &request->size, 1,
-		                         take_append, request);
+		return service_append_to(request->service, &request->append, &to, &batch, take_append, request);
 	}
 	request->read = (struct service_read){.kind = SERVICE_RECORD, .log = run->remote->log, .offset = run->offset};
 	run->offset = run->offset + 1 < run->next ? run->offset + 1 : run->first;

@@ -90,10 +90,10 @@ static void appended(struct service_append *append, void *arg)
 static void start(struct http_request *request, const void *data, const uint32_t *sizes, uint32_t count)
 {
 	const struct trace_scope span = trace_enter(&request->trace);
+	const struct service_batch batch = {data, sizes, count};
 	const struct service_target target = {.log = request->log, .expected = request->expected};
 	request->pending = true;
-	const int rc = service_append_to(request->http->service, &request->append, &target, data, sizes, count,
-	                                 appended, request);
+	const int rc = service_append_to(request->http->service, &request->append, &target, &batch, appended, request);
 	if (rc == 0) {
 		request->append.span = span;
 		return;

@@ -86,12 +86,13 @@ int batch_append(const struct batch *batch, struct service *service, struct serv
                  service_append_cb cb, void *arg)
 {
 	/* Of empty records alone there are no bytes. */
-	const void *data = batch->data != NULL ? (const void *)batch->data : "";
+	const struct service_batch records = {batch->data != NULL ? (void *)batch->data : "", batch->sizes,
+	                                      batch->count};
 	const struct service_target target = {.log = batch->log,
 	                                      .expected = batch->expected,
 	                                      .session = batch->session.id != 0 ? &batch->session : NULL,
 	                                      .sequence = batch->sequence};
-	return service_append_to(service, append, &target, data, batch->sizes, batch->count, cb, arg);
+	return service_append_to(service, append, &target, &records, cb, arg);
 }
 
 void batch_clear(struct batch *batch)

@@ -35,7 +35,7 @@ const char *batch_check(const Log__V1__ProduceRequest *request);
 bool batch_fits(const struct batch *batch, const Log__V1__ProduceRequest *request);
 /* Adds its records, which are copied. -ENOMEM, and then the batch is of no use any more. */
 int batch_add(struct batch *batch, const Log__V1__ProduceRequest *request);
-/* Gives it to the service, as service_append_under and the others do. What is in it stays. */
+/* Gives it to the service, as service_append_to does. What is in it stays. */
 int batch_append(const struct batch *batch, struct service *service, struct service_append *append,
                  service_append_cb cb, void *arg);
 /* Nothing is in it any more; and frees what it has. */

@@ -1,5 +1,6 @@
 /* Appends: batches, order, conditions, limits. */
 #include "tests/client/far.h"
+#include "tests/service/append.h"
 
 #include <errno.h>
 #include <setjmp.h>

@@ -12,6 +12,7 @@
 #include "base/error/error.h"
 #include "client/client.h"
 #include "service/service.h"
+#include "tests/service/append.h"
 
 #include <poll.h>
 #include <stdio.h>

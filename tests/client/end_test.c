@@ -3,6 +3,7 @@
 #include "client/client.h"
 #include "tests/client/far.h"
 #include "tests/disk/allocation.h"
+#include "tests/service/append.h"
 
 #include <errno.h>
 #include <setjmp.h>

@@ -2,6 +2,7 @@
 
 #include "base/error/error.h"
 #include "net/rpc/private.h"
+#include "tests/service/append.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

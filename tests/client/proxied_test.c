@@ -4,6 +4,7 @@
 #include "client/client.h"
 #include "service/service.h"
 #include "tests/client/listen.h"
+#include "tests/service/append.h"
 
 #include <errno.h>
 #include <nghttp2/nghttp2.h>

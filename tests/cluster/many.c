@@ -56,7 +56,8 @@ struct service_log many_log(size_t at, uint32_t log)
 void many_send(size_t at, struct sent *sent, struct service_target target, const void *data, uint32_t size)
 {
 	*sent = (struct sent){.member = several_member(&several, at)};
-	sent->refused = service_append_to(many_service(at), &sent->append, &target, data, &size, 1, count_append,
+	const struct service_batch batch = {data, &size, 1};
+	sent->refused = service_append_to(many_service(at), &sent->append, &target, &batch, count_append,
 	                                  &sent->answers);
 }
 

@@ -10,6 +10,7 @@
 #include "base/observe/observe.h"
 #include "log/log.h"
 #include "tests/cluster/member.h"
+#include "tests/service/append.h"
 
 void member_init_over(struct member *member, struct log_disk *disk, uint64_t seed)
 {

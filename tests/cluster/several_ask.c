@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 #include "tests/cluster/several.h"
+#include "tests/service/append.h"
 
 /* ---- Waiting ---- */
 

@@ -21,6 +21,7 @@
 #include "log/log.h"
 #include "service/service.h"
 #include "tests/log/fixture/folder.h"
+#include "tests/service/append.h"
 
 #define OUTSTANDING 64
 #define DEADLINE_S 60 /* for what ought to take a second */

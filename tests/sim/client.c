@@ -66,13 +66,13 @@ bool client_give(struct node *node, struct client *client, struct check_append *
 	if (client != NULL)
 		client->out++;
 	world_trace(&sim->world, "append %" PRIu64 " to %s, log %u", append->number, node->name, append->log);
+	const struct service_batch batch = {data, append->sizes, append->count};
 	const struct service_target target = {.log = append->log,
 	                                      .expected = append->expected,
 	                                      .session = append->session.id == 0 ? NULL : &append->session,
 	                                      .sequence = append->sequence};
 	append->sure = append->sure && client_sees(node, append->log).id == append->log;
-	int rc = service_append_to(node->service, &append->append, &target, data, append->sizes, append->count,
-	                           on_append, client);
+	int rc = service_append_to(node->service, &append->append, &target, &batch, on_append, client);
 	free(data);
 	if (rc == 0)
 		return true;

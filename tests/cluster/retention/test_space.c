@@ -312,9 +312,10 @@ static void the_reserve_suffices_for_segments_of_tiny_records(void **state)
 	for (size_t i = 0; i < 1000; i++)
 		sizes[i] = 1;
 	do {
+		const struct service_batch batch = {bytes, sizes, 1000};
 		sent = (struct sent){0};
 		service_append_to(many_service(0), &sent.append, &(struct service_target){tiny, SERVICE_ANYWHERE},
-		                  bytes, sizes, 1000, count_answer, &sent.answers);
+		                  &batch, count_answer, &sent.answers);
 	} while (several_answer(&several, &sent) == 0 && end_of(tiny) < 1000000);
 	assert_in_range(end_of(tiny), SEGMENT_SIZE / 10, 3 * SEGMENT_SIZE / 9);
 	for (unsigned i = 0; i < 4 * SEGMENT_SIZE / 128; i++) {
