@@ -8,19 +8,19 @@
 static void start_logs_own(struct cluster *cluster)
 {
 	struct log_job *job;
-	if (!cluster->chore_out && log_chore_begin(cluster->log, &job) == 0 && job != NULL) {
-		cluster->chore_out = true;
+	if (!cluster->chores.out && log_chore_begin(cluster->log, &job) == 0 && job != NULL) {
+		cluster->chores.out = true;
 		cluster->host->run_chore(cluster->host, job);
 	}
 }
 
 void chore_start(struct cluster *cluster)
 {
-	if (cluster->chore_out || cluster->stopping || cluster->failure != 0)
+	if (cluster->chores.out || cluster->stopping || cluster->failure != 0)
 		return;
 	mend_start(cluster);
 	start_logs_own(cluster);
-	if (cluster->chore_out || cluster->reclaim.due_ms == 0)
+	if (cluster->chores.out || cluster->reclaim.due_ms == 0)
 		return;
 	reclaim_start(cluster);
 	start_logs_own(cluster);
@@ -82,7 +82,7 @@ void chore_done(struct cluster *cluster, struct log_job *job)
 {
 	struct clog_error err;
 	bool mend = mend_done(cluster, job), pack = job == cluster->reclaim.job;
-	cluster->chore_out = false;
+	cluster->chores.out = false;
 	int rc = log_job_end(cluster->log, job, &err);
 	if (rc != 0 && mend)
 		observe_event(OBSERVE_WARNING, "mend_failed", OBSERVE_TEXT("error", err.text));
@@ -103,8 +103,9 @@ void chore_done(struct cluster *cluster, struct log_job *job)
 	}
 	const struct log_damage *damage;
 	/* Among many logs no segment goes while the first one has lost its state. */
-	const bool lacks = cluster->machine_broken || cluster->served.lost ||
-	                   (catalog_active(&cluster->served) && log_stateless(cluster->log) != 0);
-	if (lacks && (take_adopted(cluster) || (cluster->mend.suspect == 0 && log_damage(cluster->log, &damage) == 0)))
+	const bool lacks = cluster->machine_broken || cluster->logs.served.lost ||
+	                   (catalog_active(&cluster->logs.served) && log_stateless(cluster->log) != 0);
+	if (lacks &&
+	    (take_adopted(cluster) || (cluster->peers.mend.suspect == 0 && log_damage(cluster->log, &damage) == 0)))
 		cluster_check(cluster, entries_replay(cluster, &err), err.text);
 }

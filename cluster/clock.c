@@ -137,9 +137,10 @@ static size_t others(const struct cluster *cluster, uint64_t times_ns[SERVICE_ME
 		if (members->members[i].role != SERVICE_VOTER)
 			continue;
 		++*voters;
-		for (size_t k = 0; k < cluster->peer_count; k++)
-			if (cluster->peers[k].id == id && cluster->peers[k].clock_ns != 0 && peer_heard(cluster, id))
-				times_ns[count++] = cluster->peers[k].clock_ns + cluster_now(cluster) * 1000000u;
+		for (size_t k = 0; k < cluster->peers.count; k++)
+			if (cluster->peers.all[k].id == id && cluster->peers.all[k].clock_ns != 0 &&
+			    peer_heard(cluster, id))
+				times_ns[count++] = cluster->peers.all[k].clock_ns + cluster_now(cluster) * 1000000u;
 	}
 	return count;
 }

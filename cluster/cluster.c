@@ -43,7 +43,7 @@ static const struct core_ops core_ops = {.vote = on_vote,
 
 bool cluster_log_busy(const struct cluster *cluster)
 {
-	return writer_busy(cluster) || cluster->chore_out;
+	return writer_busy(cluster) || cluster->chores.out;
 }
 
 bool cluster_leads(const struct cluster *cluster)
@@ -64,7 +64,7 @@ bool cluster_alone(const struct cluster *cluster)
 
 bool cluster_detached(const struct cluster *cluster)
 {
-	return cluster->spare || cluster->removed;
+	return cluster->members.spare || cluster->members.removed;
 }
 
 bool cluster_drains(const struct cluster *cluster)
@@ -82,17 +82,17 @@ void cluster_fail(struct cluster *cluster, int status, const char *sentence)
 	/* Told first: what the answers below set off must find the member failed. */
 	cluster->host->fail(cluster->host, status, sentence);
 	/* What was proposed or sent may be on disk, and be found by the next start: unknown. What waited is refused. */
-	append_answer(cluster, &cluster->proposed, -ECONNABORTED);
-	append_answer(cluster, &cluster->sent, -ECONNABORTED);
-	append_answer(cluster, &cluster->settled, -ECONNABORTED);
+	append_answer(cluster, &cluster->appends.proposed, -ECONNABORTED);
+	append_answer(cluster, &cluster->appends.sent, -ECONNABORTED);
+	append_answer(cluster, &cluster->appends.settled, -ECONNABORTED);
 	echo_forget(cluster);
 	append_fail_waiting(cluster);
 	request_fail(cluster, -ECONNABORTED);
 	reads_stop(cluster);
 	hold_look(cluster);
 	hold_advance(cluster);
-	cluster->queue_count = 0;
-	cluster->queue_size = 0;
+	cluster->appends.queue_count = 0;
+	cluster->appends.queue_size = 0;
 }
 
 int cluster_check(struct cluster *cluster, int status, const char *sentence)
@@ -115,12 +115,12 @@ static void note_time(uint64_t *at, uint64_t other)
 static void wake_when_due(struct cluster *cluster)
 {
 	uint64_t at = core_timeout_at(cluster->core);
-	note_time(&at, cluster->idle_at);
-	note_time(&at, cluster->check_at);
+	note_time(&at, cluster->due.idle_at);
+	note_time(&at, cluster->due.check_at);
 	note_time(&at, cluster->scrub.due_ms > cluster_now(cluster) ? cluster->scrub.due_ms : 0);
-	if (at == cluster->woken_at)
+	if (at == cluster->due.woken_at)
 		return;
-	cluster->woken_at = at;
+	cluster->due.woken_at = at;
 	cluster->host->wake_at(cluster->host, at);
 }
 
@@ -129,14 +129,14 @@ static void wake_when_due(struct cluster *cluster)
 static void start_jobs(struct cluster *cluster, bool idle)
 {
 	writer_start(cluster, idle);
-	if (cluster->held.message.type == 0)
+	if (cluster->peers.held.message.type == 0)
 		chore_start(cluster);
 }
 
 static void tell_ready(struct cluster *cluster)
 {
-	bool room = cluster->queue_count < CLUSTER_QUEUE_COUNT_MAX / 2 &&
-	            cluster->queue_size < CLUSTER_QUEUE_SIZE_MAX / 2;
+	bool room = cluster->appends.queue_count < CLUSTER_QUEUE_COUNT_MAX / 2 &&
+	            cluster->appends.queue_size < CLUSTER_QUEUE_SIZE_MAX / 2;
 	if (room && service_awaits_room(&cluster->service))
 		service_tell_ready(&cluster->service);
 }
@@ -146,8 +146,8 @@ static void finish_stop(struct cluster *cluster)
 	if (cluster->stopping)
 		reads_stop(cluster);
 	bool idle = append_idle(cluster) && request_idle(cluster);
-	if (!cluster->stopping || cluster->stopped || writer_busy(cluster) || cluster->chore_out ||
-	    cluster->reads_out > 0 || !idle)
+	if (!cluster->stopping || cluster->stopped || writer_busy(cluster) || cluster->chores.out ||
+	    cluster->logs.reads_out > 0 || !idle)
 		return;
 	if (cluster->started && cluster->failure == 0)
 		start_jobs(cluster, true);
@@ -189,8 +189,8 @@ static void look_at_core(struct cluster *cluster)
 	enum core_role role = core_role(cluster->core);
 	uint64_t term = core_term(cluster->core), leader = core_leader(cluster->core);
 	bool led = cluster->role == CORE_LEADER;
-	if (cluster->spare)
-		leader = cluster->spare_leader;
+	if (cluster->members.spare)
+		leader = cluster->members.spare_leader;
 	if (role == cluster->role && term == cluster->term && leader == cluster->leader)
 		return;
 	bool stays = led && role == CORE_LEADER && term == cluster->term;
@@ -243,9 +243,9 @@ static void give_on(struct cluster *cluster)
 /* Whether there is a reason to look at the time again soon. */
 static bool has_checks(const struct cluster *cluster)
 {
-	return cluster->join_at != 0 || !cluster_alone(cluster) || !append_idle(cluster) || !request_idle(cluster) ||
-	       retain_wanted(cluster) || chore_lacks_room(cluster) || probation_on(cluster) ||
-	       cluster->reclaim.due_ms != 0 || cluster->holds.count > 0 || !progress_keeps_up(cluster) ||
+	return cluster->members.join_at != 0 || !cluster_alone(cluster) || !append_idle(cluster) ||
+	       !request_idle(cluster) || retain_wanted(cluster) || chore_lacks_room(cluster) || probation_on(cluster) ||
+	       cluster->reclaim.due_ms != 0 || cluster->logs.holds.count > 0 || !progress_keeps_up(cluster) ||
 	       cluster->writer.since_ms != 0;
 }
 
@@ -269,8 +269,8 @@ void cluster_advance(struct cluster *cluster)
 		return;
 	request_advance(cluster);
 	flow_resume(cluster);
-	if (cluster->check_at == 0 && has_checks(cluster))
-		cluster->check_at = cluster_now(cluster) + CHECK_MS;
+	if (cluster->due.check_at == 0 && has_checks(cluster))
+		cluster->due.check_at = cluster_now(cluster) + CHECK_MS;
 	wake_when_due(cluster);
 }
 
@@ -286,7 +286,7 @@ void cluster_turn(struct cluster *cluster)
 static void tell_trimmed(struct cluster *cluster)
 {
 	/* While a segment goes, the state where the log begins cannot be read. */
-	if (cluster->chore_out)
+	if (cluster->chores.out)
 		return;
 	int rc = entries_trimmed(cluster);
 	if (rc != 0 && rc != -EAGAIN)
@@ -296,7 +296,7 @@ static void tell_trimmed(struct cluster *cluster)
 /* The look at what only time brings about. */
 static void check(struct cluster *cluster, uint64_t now_ms)
 {
-	cluster->check_at = 0;
+	cluster->due.check_at = 0;
 	lookup_expire(cluster, now_ms);
 	append_expire(cluster, now_ms);
 	request_expire(cluster, now_ms);
@@ -309,7 +309,7 @@ static void check(struct cluster *cluster, uint64_t now_ms)
 	join_look(cluster, now_ms);
 	probation_look(cluster);
 	members_look(cluster);
-	progress_look(cluster, now_ms >= cluster->repeat_at);
+	progress_look(cluster, now_ms >= cluster->due.repeat_at);
 	presence_look(cluster, now_ms);
 	clock_look(cluster);
 	clock_compare(cluster);
@@ -320,8 +320,8 @@ static void check(struct cluster *cluster, uint64_t now_ms)
 	tell_trimmed(cluster);
 	mend_look(cluster, now_ms);
 	chore_look(cluster);
-	if (now_ms >= cluster->repeat_at) {
-		cluster->repeat_at = now_ms + cluster->election_ms;
+	if (now_ms >= cluster->due.repeat_at) {
+		cluster->due.repeat_at = now_ms + cluster->election_ms;
 		request_repeat(cluster, now_ms);
 		forward_repeat(cluster);
 		echo_repeat(cluster);
@@ -334,8 +334,8 @@ void cluster_resume(struct cluster *cluster)
 	if (cluster->failure != 0 || cluster->stopped)
 		return;
 	promise_resume(cluster);
-	for (size_t i = 0; i < cluster->peer_count; i++)
-		peer_pump(cluster, &cluster->peers[i]);
+	for (size_t i = 0; i < cluster->peers.count; i++)
+		peer_pump(cluster, &cluster->peers.all[i]);
 	tell_trimmed(cluster);
 	retain_look(cluster);
 	if (cluster->reclaim.due_ms != 0)
@@ -345,24 +345,25 @@ void cluster_resume(struct cluster *cluster)
 void cluster_timeout(struct cluster *cluster)
 {
 	uint64_t now_ms = cluster_now(cluster);
-	cluster->woken_at = 0;
+	cluster->due.woken_at = 0;
 	if (!cluster->started || cluster->failure != 0 || cluster->stopped)
 		return;
 	if (now_ms >= core_timeout_at(cluster->core)) {
 		bool damaged = mend_wanted(cluster) && !MUTANT(DAMAGED_STANDS);
-		bool waits = damaged || cluster->removed || cluster->spare || probation_waits(cluster) ||
-		             clock_yields(cluster) || (progress_defers_election(cluster) && !MUTANT(ELECTION_HURRIED));
+		bool waits = damaged || cluster->members.removed || cluster->members.spare ||
+		             probation_waits(cluster) || clock_yields(cluster) ||
+		             (progress_defers_election(cluster) && !MUTANT(ELECTION_HURRIED));
 		if (waits && !cluster_leads(cluster))
 			core_defer(cluster->core, now_ms);
 		else if (cluster_check(cluster, core_timeout(cluster->core, now_ms), "Raft cannot go on") != 0)
 			return;
 	}
-	if (cluster->idle_at != 0 && now_ms >= cluster->idle_at) {
-		cluster->idle_at = 0;
+	if (cluster->due.idle_at != 0 && now_ms >= cluster->due.idle_at) {
+		cluster->due.idle_at = 0;
 		if (append_idle(cluster))
 			start_jobs(cluster, true);
 	}
-	if (cluster->check_at != 0 && now_ms >= cluster->check_at)
+	if (cluster->due.check_at != 0 && now_ms >= cluster->due.check_at)
 		check(cluster, now_ms);
 	cluster_advance(cluster);
 	finish_stop(cluster);
@@ -445,8 +446,8 @@ int cluster_start(struct cluster *cluster, struct clog_error *err)
 		return rc;
 	cluster->start = MUTANT(START_REUSED) ? 1 : cluster->vote.cell.generation;
 	/* An answer that was on its way to an earlier life answers nothing in this one. */
-	cluster->number = cluster->start << 32;
-	cluster->probation.since_ms = cluster_now(cluster);
+	cluster->requests.number = cluster->start << 32;
+	cluster->members.probation.since_ms = cluster_now(cluster);
 	presence_start(cluster);
 	reads_open(cluster);
 	rc = cluster_start_core(cluster, err);
@@ -464,7 +465,7 @@ int cluster_start(struct cluster *cluster, struct clog_error *err)
 	if (cluster->failure == 0)
 		start_jobs(cluster, false);
 	if (has_checks(cluster))
-		cluster->check_at = cluster_now(cluster) + CHECK_MS;
+		cluster->due.check_at = cluster_now(cluster) + CHECK_MS;
 	wake_when_due(cluster);
 	return 0;
 }

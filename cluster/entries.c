@@ -25,24 +25,25 @@ void entries_state(void *arg, const void **data, size_t *size)
 
 static int reserve_step(struct cluster *cluster)
 {
-	if (cluster->step_end < cluster->step_capacity)
+	if (cluster->steps.end < cluster->steps.capacity)
 		return 0;
-	size_t count = cluster->step_end - cluster->step_first;
-	if (cluster->step_first > cluster->step_capacity / 2) {
-		memmove(cluster->steps, cluster->steps + cluster->step_first, count * sizeof *cluster->steps);
+	size_t count = cluster->steps.end - cluster->steps.first;
+	if (cluster->steps.first > cluster->steps.capacity / 2) {
+		memmove(cluster->steps.all, cluster->steps.all + cluster->steps.first,
+		        count * sizeof *cluster->steps.all);
 	} else {
-		size_t capacity = cluster->step_capacity == 0 ? FIRST_STEPS : 2 * cluster->step_capacity;
+		size_t capacity = cluster->steps.capacity == 0 ? FIRST_STEPS : 2 * cluster->steps.capacity;
 		struct step *steps = malloc(capacity * sizeof *steps);
 		if (steps == NULL)
 			return -ENOMEM;
 		if (count > 0)
-			memcpy(steps, cluster->steps + cluster->step_first, count * sizeof *steps);
-		free(cluster->steps);
-		cluster->steps = steps;
-		cluster->step_capacity = capacity;
+			memcpy(steps, cluster->steps.all + cluster->steps.first, count * sizeof *steps);
+		free(cluster->steps.all);
+		cluster->steps.all = steps;
+		cluster->steps.capacity = capacity;
 	}
-	cluster->step_first = 0;
-	cluster->step_end = count;
+	cluster->steps.first = 0;
+	cluster->steps.end = count;
 	return 0;
 }
 
@@ -60,14 +61,15 @@ static void add_step(struct cluster *cluster, const struct log_tail *after, cons
 			step.offset = control.offset;
 		}
 	}
-	cluster->steps[cluster->step_end++] = step;
+	cluster->steps.all[cluster->steps.end++] = step;
 }
 
 static void cut_steps(struct cluster *cluster, uint64_t first)
 {
-	while (cluster->step_end > cluster->step_first && cluster->steps[cluster->step_end - 1].after.entry >= first) {
-		force_forget(&cluster->steps[--cluster->step_end]);
-		free(cluster->steps[cluster->step_end].change);
+	while (cluster->steps.end > cluster->steps.first &&
+	       cluster->steps.all[cluster->steps.end - 1].after.entry >= first) {
+		force_forget(&cluster->steps.all[--cluster->steps.end]);
+		free(cluster->steps.all[cluster->steps.end].change);
 	}
 }
 
@@ -94,7 +96,7 @@ static int load_step(struct cluster *cluster, uint64_t entry, struct log_tail *a
 	int rc = log_read_frame(cluster->log, entry, &frame, err);
 	if (rc == -EBADMSG) {
 		at->entry = entry;
-		cluster->steps[cluster->step_end++] = (struct step){.after = *at};
+		cluster->steps.all[cluster->steps.end++] = (struct step){.after = *at};
 		return 0;
 	}
 	if (rc != 0)
@@ -146,8 +148,8 @@ int entries_load_steps(struct cluster *cluster, struct clog_error *err)
 			return clog_error_set(err, rc, "no memory");
 		rc = load_step(cluster, entry, &at, err);
 	}
-	if (rc == 0 && cluster->step_end > cluster->step_first)
-		cluster->steps[cluster->step_end - 1].after = tail;
+	if (rc == 0 && cluster->steps.end > cluster->steps.first)
+		cluster->steps.all[cluster->steps.end - 1].after = tail;
 	else if (rc == 0)
 		cluster->applied = tail;
 	log_keep_after(cluster->log, cluster->applied.entry);
@@ -215,7 +217,7 @@ int entries_accept(void *arg, struct log_frame *const *frames, size_t count)
 		rc = cut(cluster, log_frame_header(frames[0])->entry);
 	for (size_t i = 0; rc == 0 && i < count; i++)
 		rc = append(cluster, frames[i]);
-	if (rc == 0 && cluster->proposing != NULL) {
+	if (rc == 0 && cluster->appends.proposing != NULL) {
 		log_tail(cluster->log, &tail);
 		append_accepted(cluster, &tail);
 	}
@@ -279,7 +281,7 @@ int entries_barrier(void *arg, uint64_t entry)
 int entries_install(void *arg)
 {
 	struct cluster *cluster = arg;
-	const struct message *message = &cluster->held.message;
+	const struct message *message = &cluster->peers.held.message;
 	struct log_install install = {.base = message->install.base,
 	                              .first_offset = message->install.first_offset,
 	                              .first_stream = message->install.first_stream,
@@ -294,7 +296,7 @@ int entries_install(void *arg)
 	rc = MUTANT(BASE_ALONE) ? 0 : machine_decode(&cluster->machine, message->data, message->size);
 	cluster->machine_broken = false;
 	cut_steps(cluster, 0);
-	cluster->step_first = cluster->step_end = 0;
+	cluster->steps.first = cluster->steps.end = 0;
 	cluster->applied = message->install.base;
 	lookup_expire(cluster, UINT64_MAX);
 	reads_cut(cluster);
@@ -346,14 +348,15 @@ void entries_apply(struct cluster *cluster)
 	log_keep_after(cluster->log, cluster->applied.entry);
 	if (MUTANT(READ_UNCOMMITTED))
 		last = cluster->machine.entry;
-	for (size_t i = cluster->step_first; MUTANT(TRIM_EARLY) && i < cluster->step_end; i++)
-		if (cluster->steps[i].trim)
-			entries_trim(cluster, cluster->steps[i].offset);
-	while (cluster->step_first < cluster->step_end && cluster->steps[cluster->step_first].after.entry <= last) {
-		struct step *step = &cluster->steps[cluster->step_first];
+	for (size_t i = cluster->steps.first; MUTANT(TRIM_EARLY) && i < cluster->steps.end; i++)
+		if (cluster->steps.all[i].trim)
+			entries_trim(cluster, cluster->steps.all[i].offset);
+	while (cluster->steps.first < cluster->steps.end &&
+	       cluster->steps.all[cluster->steps.first].after.entry <= last) {
+		struct step *step = &cluster->steps.all[cluster->steps.first];
 		if (step->trim && !hide_trimmed(cluster, step))
 			break;
-		cluster->step_first++;
+		cluster->steps.first++;
 		uint64_t time_ns = step->records ? step->after.time_ns : cluster->applied.time_ns;
 		cluster->applied = step->after;
 		cluster->applied.time_ns = time_ns;
@@ -384,9 +387,9 @@ int entries_trimmed(struct cluster *cluster)
 void entries_finish(struct cluster *cluster)
 {
 	machine_finish(&cluster->machine);
-	catalog_finish(&cluster->served);
+	catalog_finish(&cluster->logs.served);
 	settings_unref(cluster->settings);
 	cut_steps(cluster, 0);
 	free(cluster->machine_code);
-	free(cluster->steps);
+	free(cluster->steps.all);
 }

@@ -19,9 +19,9 @@ void force_note(struct cluster *cluster)
 		return;
 	}
 	/* Each entry that is not applied has a step. */
-	uint64_t i = cluster->step_first + (entry - cluster->applied.entry - 1);
-	if (i < cluster->step_end && cluster->steps[i].after.entry == entry)
-		replace(&cluster->steps[i].settings, settings);
+	uint64_t i = cluster->steps.first + (entry - cluster->applied.entry - 1);
+	if (i < cluster->steps.end && cluster->steps.all[i].after.entry == entry)
+		replace(&cluster->steps.all[i].settings, settings);
 }
 
 void force_apply(struct cluster *cluster, struct step *step)
@@ -50,8 +50,8 @@ void force_cut(struct cluster *cluster, uint64_t first)
 size_t force_under_way(const struct cluster *cluster)
 {
 	size_t count = 0;
-	for (size_t i = cluster->step_first; i < cluster->step_end; i++)
-		count += cluster->steps[i].settings != NULL;
+	for (size_t i = cluster->steps.first; i < cluster->steps.end; i++)
+		count += cluster->steps.all[i].settings != NULL;
 	return count;
 }
 

@@ -274,7 +274,7 @@ static void on_twin(void *arg, const char *address)
 {
 	struct cluster_loop *loop = arg;
 	twin_refused(loop->host.cluster, address);
-	if (loop->host.cluster->twin.shut_out)
+	if (loop->host.cluster->members.twin.shut_out)
 		transport_withdraw(loop->transport);
 }
 

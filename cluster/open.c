@@ -181,7 +181,7 @@ static int append_first_configuration(struct cluster *cluster, struct clog_error
 {
 	struct service_member self = {.id = cluster->identity.id, .role = SERVICE_VOTER};
 	memcpy(self.name, cluster->identity.name, sizeof self.name);
-	memcpy(self.address, cluster->address, sizeof self.address);
+	memcpy(self.address, cluster->members.address, sizeof self.address);
 	unsigned char data[CONFIGURATION_SIZE_MAX];
 	size_t size = configuration_encode(&self, 1, data);
 	struct log_frame *frame;
@@ -271,7 +271,8 @@ int open_check_membership(const struct cluster *cluster, struct clog_error *err)
 {
 	const struct machine *machine = &cluster->machine;
 	uint64_t id = cluster->identity.id;
-	if (cluster->seed_count > 0 && !cluster->bootstrap && machine->cluster == id && machine->members.count == 1)
+	if (cluster->members.seed_count > 0 && !cluster->members.bootstrap && machine->cluster == id &&
+	    machine->members.count == 1)
 		return clog_error_set(err, -EINVAL,
 		                      "%s: it holds a cluster that was founded here, with no other member: to join "
 		                      "another cluster the data folder must be empty",
@@ -333,12 +334,12 @@ static int copy_addresses(struct cluster *cluster, const struct cluster_options 
 	if (options->seed_count > CLUSTER_SEEDS_MAX)
 		return clog_error_set(err, -EINVAL, "%zu addresses to join at are more than %u", options->seed_count,
 		                      CLUSTER_SEEDS_MAX);
-	memcpy(cluster->address, address, strlen(address) + 1);
+	memcpy(cluster->members.address, address, strlen(address) + 1);
 	for (size_t i = 0; i < options->seed_count; i++) {
-		cluster->seeds[i] = strdup(options->seeds[i]);
-		if (cluster->seeds[i] == NULL)
+		cluster->members.seeds[i] = strdup(options->seeds[i]);
+		if (cluster->members.seeds[i] == NULL)
 			return clog_error_set(err, -ENOMEM, "no memory");
-		cluster->seed_count++;
+		cluster->members.seed_count++;
 	}
 	cluster->machine_code = malloc(MACHINE_SIZE_MAX);
 	return cluster->machine_code == NULL ? clog_error_set(err, -ENOMEM, "no memory") : 0;
@@ -387,7 +388,7 @@ static int open_parts(struct cluster *cluster, const struct cluster_options *opt
 	scrub_open(cluster);
 	rc = vote_load(&cluster->vote, cluster->host->disk, cluster->data, err);
 	if (rc == -ENOENT)
-		rc = cluster->seed_count > 0 ? begin_empty(cluster, err) : found(cluster, err);
+		rc = cluster->members.seed_count > 0 ? begin_empty(cluster, err) : found(cluster, err);
 	if (rc == 0)
 		rc = open_machine(cluster, err);
 	return rc == 0 ? check_end(cluster, copied, err) : rc;
@@ -410,8 +411,8 @@ int open_create(struct cluster **cluster, const struct cluster_options *options,
 	made->heartbeat_ms = options->heartbeat_ms == 0 ? CLUSTER_HEARTBEAT_MS : options->heartbeat_ms;
 	made->election_ms = options->election_ms == 0 ? CLUSTER_ELECTION_MS : options->election_ms;
 	made->deadline_ms = options->deadline_ms == 0 ? CLUSTER_DEADLINE_MS : options->deadline_ms;
-	made->voters = options->voters == 0 ? CLUSTER_VOTERS : options->voters;
-	made->bootstrap = options->bootstrap;
+	made->members.voters = options->voters == 0 ? CLUSTER_VOTERS : options->voters;
+	made->members.bootstrap = options->bootstrap;
 	made->reclaim.segment_size = options->segment_size == 0 ? LOG_SEGMENT_SIZE_DEFAULT : options->segment_size;
 	append_init(made);
 	*cluster = made;
@@ -447,12 +448,12 @@ void cluster_close(struct cluster *cluster)
 	hold_finish(cluster);
 	lookup_finish(cluster);
 	log_read_finish(&cluster->expiry.read);
-	free(cluster->held.data);
+	free(cluster->peers.held.data);
 	log_close(cluster->log);
 	reads_finish(cluster);
 	entries_finish(cluster);
-	for (size_t i = 0; i < cluster->seed_count; i++)
-		free(cluster->seeds[i]);
+	for (size_t i = 0; i < cluster->members.seed_count; i++)
+		free(cluster->members.seeds[i]);
 	if (cluster->lock >= 0)
 		cluster->host->disk->close(cluster->host->disk, cluster->lock);
 	cluster->host->cluster = NULL;
@@ -482,8 +483,8 @@ const char *cluster_name(const struct cluster *cluster)
 const char *cluster_address(const struct cluster *cluster)
 {
 	size_t i = member_index(cluster, cluster->identity.id);
-	return cluster->address[0] != '\0' || i == cluster->machine.members.count
-	               ? cluster->address
+	return cluster->members.address[0] != '\0' || i == cluster->machine.members.count
+	               ? cluster->members.address
 	               : cluster->machine.members.members[i].address;
 }
 

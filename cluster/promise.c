@@ -44,14 +44,14 @@ static void refuse(struct cluster *cluster, uint64_t origin, uint64_t number, in
 
 static void promise(struct cluster *cluster, const struct request *promised)
 {
-	struct request *request = cluster->request_count < REQUESTS_MAX ? malloc(sizeof *request) : NULL;
+	struct request *request = cluster->requests.count < REQUESTS_MAX ? malloc(sizeof *request) : NULL;
 	/* What is forgotten is asked again. */
 	if (request == NULL)
 		return;
 	*request = *promised;
-	request->next = cluster->requests;
-	cluster->requests = request;
-	cluster->request_count++;
+	request->next = cluster->requests.promised;
+	cluster->requests.promised = request;
+	cluster->requests.count++;
 	cluster->host->wake_soon(cluster->host);
 }
 
@@ -98,7 +98,7 @@ static int take_control(struct cluster *cluster, const struct message *message, 
 /* Whether it was asked already, and is answered once its entry is applied. */
 static bool is_promised(const struct cluster *cluster, uint64_t origin, uint64_t number)
 {
-	for (const struct request *request = cluster->requests; request != NULL; request = request->next)
+	for (const struct request *request = cluster->requests.promised; request != NULL; request = request->next)
 		if (request->origin == origin && request->number == number)
 			return true;
 	return false;
@@ -107,8 +107,8 @@ static bool is_promised(const struct cluster *cluster, uint64_t origin, uint64_t
 /* What finds no room is asked again. */
 static void park(struct cluster *cluster, uint64_t origin, const struct message *message)
 {
-	struct parked *parked = cluster->request_count < REQUESTS_MAX ? malloc(sizeof *parked + message->size) : NULL;
-	struct parked **at = &cluster->parked;
+	struct parked *parked = cluster->requests.count < REQUESTS_MAX ? malloc(sizeof *parked + message->size) : NULL;
+	struct parked **at = &cluster->requests.parked;
 	while (*at != NULL && ((*at)->origin != origin || (*at)->message.request.number != message->request.number))
 		at = &(*at)->next;
 	if (parked == NULL || *at != NULL) {
@@ -118,7 +118,7 @@ static void park(struct cluster *cluster, uint64_t origin, const struct message 
 	*parked = (struct parked){.origin = origin, .message = *message};
 	parked->message.data = memcpy(parked + 1, message->data, message->size);
 	*at = parked;
-	cluster->request_count++;
+	cluster->requests.count++;
 }
 
 void promise_take(struct cluster *cluster, uint64_t origin, const struct message *message)
@@ -172,7 +172,7 @@ void promise_keep(struct cluster *cluster)
 {
 	struct request *kept = NULL;
 	bool leads_on = cluster_leads(cluster) && !core_transferring(cluster->core);
-	for (struct request **at = &cluster->requests; *at != NULL;) {
+	for (struct request **at = &cluster->requests.promised; *at != NULL;) {
 		struct request *request = *at;
 		/* Handing over has come to nothing, though the other one may stand for election yet. */
 		if (request->entry == UINT64_MAX && leads_on) {
@@ -197,7 +197,7 @@ void promise_keep(struct cluster *cluster)
 			.status = request->status,
 			.value = request->value == AT_THE_END ? log.next_offset : request->value,
 			.entry = request->value == AT_THE_END ? cluster->applied.entry : request->entry};
-		cluster->request_count--;
+		cluster->requests.count--;
 		request_answer(cluster, request->origin, &result);
 		free(request);
 	}
@@ -206,12 +206,12 @@ void promise_keep(struct cluster *cluster)
 /* Empties the list of parked commands, and takes each of them again if asked to. */
 static void unpark(struct cluster *cluster, bool again)
 {
-	struct parked *next = cluster->parked;
-	cluster->parked = NULL;
+	struct parked *next = cluster->requests.parked;
+	cluster->requests.parked = NULL;
 	while (next != NULL) {
 		struct parked *parked = next;
 		next = parked->next;
-		cluster->request_count--;
+		cluster->requests.count--;
 		if (again && cluster->failure == 0 && cluster_ready(cluster) &&
 		    peer_kept_answer(cluster, parked->origin, parked->message.request.number) == NULL)
 			promise_take(cluster, parked->origin, &parked->message);
@@ -227,7 +227,7 @@ void promise_resume(struct cluster *cluster)
 void promise_resign(struct cluster *cluster)
 {
 	/* Handing leadership over has come about. */
-	for (struct request *request = cluster->requests; request != NULL; request = request->next)
+	for (struct request *request = cluster->requests.promised; request != NULL; request = request->next)
 		if (request->entry == UINT64_MAX)
 			request->entry = 0;
 	promise_keep(cluster);
@@ -240,7 +240,7 @@ static void forget(struct cluster *cluster, struct request **list)
 	while (*list != NULL) {
 		struct request *request = *list;
 		*list = request->next;
-		cluster->request_count--;
+		cluster->requests.count--;
 		free(request);
 	}
 }
@@ -248,7 +248,7 @@ static void forget(struct cluster *cluster, struct request **list)
 void promise_finish(struct cluster *cluster)
 {
 	unpark(cluster, false);
-	forget(cluster, &cluster->requests);
-	forget(cluster, &cluster->echo.asking);
-	forget(cluster, &cluster->echo.next);
+	forget(cluster, &cluster->requests.promised);
+	forget(cluster, &cluster->peers.echo.asking);
+	forget(cluster, &cluster->peers.echo.next);
 }

@@ -18,12 +18,12 @@ int command_op(struct service *service, struct service_command *command)
 	struct cluster *cluster = of(service);
 	if (!cluster->started || cluster->stopping || cluster->failure != 0)
 		return -ESHUTDOWN;
-	if (cluster->removed)
+	if (cluster->members.removed)
 		return join_refuse(cluster);
-	if (cluster->command_count >= COMMANDS_MAX)
+	if (cluster->requests.command_count >= COMMANDS_MAX)
 		return -EAGAIN;
 	if (command->log != SERVICE_DEFAULT_LOG && !command_only_asks(command) &&
-	    catalog_row(&cluster->served, command->log) == NULL)
+	    catalog_row(&cluster->logs.served, command->log) == NULL)
 		return served_absence(cluster, command->log);
 	command->token = command->kind == SERVICE_CREATE_LOG || command->kind == SERVICE_CREATE_READER
 	                         ? cluster->host->random(cluster->host)
@@ -39,9 +39,9 @@ void request_add(struct cluster *cluster, struct service_command *command, uint3
 	command->entry = 0;
 	command->sent = false;
 	command->wait = cluster->election_ms;
-	command->next = cluster->commands;
-	cluster->commands = command;
-	cluster->command_count++;
+	command->next = cluster->requests.commands;
+	cluster->requests.commands = command;
+	cluster->requests.command_count++;
 	cluster->host->wake_soon(cluster->host);
 }
 
@@ -49,7 +49,7 @@ static void answer_command(struct cluster *cluster, struct service_command **at,
 {
 	struct service_command *command = *at;
 	*at = command->next;
-	cluster->command_count--;
+	cluster->requests.command_count--;
 	command->status = status;
 	command->value = value;
 	command_finish(cluster, command);
@@ -59,7 +59,7 @@ static void answer_command(struct cluster *cluster, struct service_command **at,
 /* The leader has decided; the answer is given once this member has got there too. */
 static bool decide_command(struct cluster *cluster, const struct message_result *result)
 {
-	for (struct service_command **at = &cluster->commands; *at != NULL; at = &(*at)->next) {
+	for (struct service_command **at = &cluster->requests.commands; *at != NULL; at = &(*at)->next) {
 		struct service_command *command = *at;
 		if (command->number != result->number || command->number == 0 || command->entry != 0)
 			continue;
@@ -79,13 +79,13 @@ static bool decide_command(struct cluster *cluster, const struct message_result 
 
 static void answer_applied(struct cluster *cluster)
 {
-	struct service_command **at = &cluster->commands;
+	struct service_command **at = &cluster->requests.commands;
 	while (*at != NULL) {
 		struct service_command *command = *at;
 		if (command->entry != 0 && (command->entry <= cluster->applied.entry || cluster_detached(cluster))) {
 			answer_command(cluster, at, command->status, command->value);
 			/* The callback may have given another one. */
-			at = &cluster->commands;
+			at = &cluster->requests.commands;
 		} else {
 			at = &command->next;
 		}
@@ -105,7 +105,8 @@ static void make_message(struct cluster *cluster, const struct service_command *
                          unsigned char code[CONTROL_SIZE_MAX])
 {
 	struct control control;
-	*message = (struct message){.term = cluster->spare ? cluster->spare_term : core_term(cluster->core),
+	*message = (struct message){.term = cluster->members.spare ? cluster->members.spare_term
+	                                                           : core_term(cluster->core),
 	                            .from = cluster->identity.id};
 	message->request = (struct message_request){
 		.number = command->number, .member = command->member, .expected = MESSAGE_ANYWHERE};
@@ -143,26 +144,27 @@ static void make_message(struct cluster *cluster, const struct service_command *
 /* The member's own session is opened under the number that its wish has. */
 void request_session(struct cluster *cluster)
 {
-	cluster->session.wanted = true;
+	cluster->appends.session.wanted = true;
 }
 
 static void open_session(struct cluster *cluster)
 {
 	const struct control control = {.type = CONTROL_SESSION};
 	unsigned char code[CONTROL_SIZE];
-	if (!cluster->session.wanted || cluster->session.asked || cluster->leader == 0 ||
+	if (!cluster->appends.session.wanted || cluster->appends.session.asked || cluster->leader == 0 ||
 	    (cluster_leads(cluster) && !cluster_ready(cluster)))
 		return;
 	/* Asked again it keeps its number: one that is slow is opened once. */
-	if (cluster->session.number == 0)
-		cluster->session.number = ++cluster->number;
-	cluster->session.asked = true;
+	if (cluster->appends.session.number == 0)
+		cluster->appends.session.number = ++cluster->requests.number;
+	cluster->appends.session.asked = true;
 	control_encode(&control, code);
-	const struct message message = {.type = MESSAGE_CONTROL,
-	                                .term = core_term(cluster->core),
-	                                .request = {.number = cluster->session.number, .expected = MESSAGE_ANYWHERE},
-	                                .data = code,
-	                                .size = sizeof code};
+	const struct message message = {
+		.type = MESSAGE_CONTROL,
+		.term = core_term(cluster->core),
+		.request = {.number = cluster->appends.session.number, .expected = MESSAGE_ANYWHERE},
+		.data = code,
+		.size = sizeof code};
 	if (cluster_leads(cluster))
 		promise_take(cluster, 0, &message);
 	else
@@ -171,7 +173,7 @@ static void open_session(struct cluster *cluster)
 
 static bool session_result(struct cluster *cluster, const struct message_result *result)
 {
-	struct session *session = &cluster->session;
+	struct session *session = &cluster->appends.session;
 	if (session->number == 0 || result->number != session->number)
 		return false;
 	session->number = 0;
@@ -209,14 +211,14 @@ static void send_commands(struct cluster *cluster)
 	bool here = cluster_ready(cluster);
 	if (!here && (cluster->leader == 0 || cluster->leader == cluster->identity.id || !writer_vote_saved(cluster)))
 		return;
-	for (struct service_command *command = cluster->commands; command != NULL; command = command->next) {
+	for (struct service_command *command = cluster->requests.commands; command != NULL; command = command->next) {
 		if (command->sent)
 			continue;
 		command->sent = true;
 		command->again = cluster_now(cluster) + command->wait;
 		command->wait = (uint64_t)2 * cluster->election_ms;
 		if (command->number == 0 || MUTANT(COMMAND_RENUMBERED))
-			command->number = ++cluster->number;
+			command->number = ++cluster->requests.number;
 		make_message(cluster, command, &message, code);
 		if (!here) {
 			peer_send(cluster, cluster->leader, &message);
@@ -240,8 +242,8 @@ void request_advance(struct cluster *cluster)
 
 void request_repeat(struct cluster *cluster, uint64_t now_ms)
 {
-	cluster->session.asked = false;
-	for (struct service_command *command = cluster->commands; command != NULL; command = command->next) {
+	cluster->appends.session.asked = false;
+	for (struct service_command *command = cluster->requests.commands; command != NULL; command = command->next) {
 		if (command->entry != 0 || command->kind == SERVICE_TRANSFER || now_ms < command->again)
 			continue;
 		command->sent = false;
@@ -259,7 +261,7 @@ void request_leader_changed(struct cluster *cluster, bool led)
 
 void request_expire(struct cluster *cluster, uint64_t now_ms)
 {
-	struct service_command **at = &cluster->commands;
+	struct service_command **at = &cluster->requests.commands;
 	while (*at != NULL) {
 		struct service_command *command = *at;
 		if (now_ms < command->deadline) {
@@ -268,18 +270,18 @@ void request_expire(struct cluster *cluster, uint64_t now_ms)
 		}
 		bool harmless = command->number == 0 || command_only_asks(command);
 		answer_command(cluster, at, harmless ? -EHOSTUNREACH : -ETIMEDOUT, 0);
-		at = &cluster->commands;
+		at = &cluster->requests.commands;
 	}
 }
 
 void request_fail(struct cluster *cluster, int status)
 {
-	while (cluster->commands != NULL)
-		answer_command(cluster, &cluster->commands, status, 0);
+	while (cluster->requests.commands != NULL)
+		answer_command(cluster, &cluster->requests.commands, status, 0);
 	promise_finish(cluster);
 }
 
 bool request_idle(const struct cluster *cluster)
 {
-	return cluster->commands == NULL;
+	return cluster->requests.commands == NULL;
 }

@@ -130,7 +130,7 @@ static bool begin(struct cluster *cluster, struct log_scrub *which)
 	scrub->out = which;
 	scrub->at = which->place;
 	scrub->told_damage = log_damage(cluster->log, &damage);
-	cluster->chore_out = true;
+	cluster->chores.out = true;
 	cluster->host->run_chore(cluster->host, job);
 	return true;
 }

@@ -1,23 +1,11 @@
-/* What the files of the cluster room share: the member itself. Its parts:
+/* The member itself. The files at the top of cluster/ own its fields:
  *   open.c       opens and closes        cluster.c   drives: jobs, time, starting and stopping
  *   entries.c    the log's end: what the core's decisions do to it, and to the machine
- *   replay.c     making the machine anew of the log       logs/   many logs (logs/logs.h)
- *   force.c      which settings are in force
- *   peer.c       what goes to each other member, in order
- *   flow.c       the leader's log on its way to them       piece.c   frames of it, from memory or disk
- *   receive.c    what comes from them       sender.c    who of them is heard on what
- *   validate.c   whether what they say can be true
- *   append.c     appends, with answer.c and forward.c (appends.h)       spans.c   their spans
- *   request.c    what else is asked of the leader, and its answers
- *   echo.c       asking a majority whether this is still its leader's term
- *   members.c    who is in the cluster, and with what role
- *   bootstrap.c  how members that start together found the cluster
- *   join.c       how this member comes in, and goes
- *   writer.c     the thread that writes       progress.c   who makes progress, and who steps aside
- *   probation.c  what a member whose memory went back in time may do
- *   retain.c     trimming what is past the limit       reads.c   reads
- *   clock.c     the time of day
- *   mend.c       getting damaged entries from others */
+ *   replay.c     making the machine anew of the log       force.c   which settings are in force
+ *   request.c    what is asked of the leader besides appends       promise.c   the leader's answers
+ *   writer.c     the thread that writes       clock.c   the time of day
+ * Each group (append/, peers/, members/, logs/, retention/) has a struct in it, and a header that lists its files. Everyone may
+ * read every field; only the files of its owner change it. */
 #ifndef CLOG_CLUSTER_STATE_H
 #define CLOG_CLUSTER_STATE_H
 
@@ -26,17 +14,12 @@
 #include "cluster/clock.h"
 #include "cluster/cluster.h"
 #include "cluster/data/identity.h"
-#include "cluster/logs/lease.h"
 #include "cluster/logs/logs.h"
-#include "cluster/logs/lookup.h"
 #include "cluster/machine/control.h"
 #include "cluster/machine/machine.h"
-#include "cluster/members/probation.h"
-#include "cluster/members/progress.h"
-#include "cluster/members/twin.h"
+#include "cluster/members/members.h"
 #include "cluster/message.h"
 #include "cluster/mutant.h"
-#include "cluster/peers/mend.h"
 #include "cluster/peers/peers.h"
 #include "cluster/raft/raft.h"
 #include "cluster/raft/shim.h"
@@ -52,7 +35,6 @@
 #define COMMANDS_MAX 1024u /* commands of this member's users under way; past it -EAGAIN */
 #define REQUESTS_MAX 4096u /* requests of members that a leader has taken; past it they are dropped */
 #define SETTINGS_MAX 16u     /* changes of settings that a leader has proposed and not applied; past it they wait */
-#define JOIN_MS 500u         /* between two tries to join */
 #define FIRST_TERM 1u        /* of a cluster's first entry */
 
 /* An entry that is in the log and not applied. */
@@ -74,41 +56,33 @@ struct request {
 	uint64_t entry; /* it is answered once this one is applied; 0: by an echo, a transfer */
 };
 
-/* An APPEND or INSTALL that must wait until no job is at work on the log. */
-struct held {
-	struct message message; /* type 0: none */
-	unsigned char *data;
-};
-
-struct echo {
-	uint64_t round;                      /* the last one begun */
-	bool out;                            /* it has not a majority yet */
-	uint64_t heard[SERVICE_MEMBERS_MAX]; /* ids of those that said yes */
-	size_t heard_count;
-	struct request *asking;                    /* those that it was begun for */
-	struct request *next;                      /* those that came after */
-	struct batch_list doubtful, doubtful_next; /* conditional appends past the end, in the same way */
-};
-
-struct session {
-	uint64_t id;            /* 0: none is open */
-	bool wanted;            /* a batch waits for one */
-	uint64_t number;        /* of the request that opens one; 0: none is under way */
-	bool asked;             /* it is on its way; after a while it is asked again */
-	uint64_t next_sequence; /* of the next record */
-	uint64_t next_ordinal;  /* of the next batch */
-};
-
 struct chores {
+	bool out;          /* one is with the host */
 	uint64_t again_at; /* one that failed is not tried again before */
 	uint64_t tell_at;  /* what is in told is not told again before */
 	char told[CLOG_ERROR_TEXT_SIZE];
 };
 
-struct presence {
-	uint64_t since_ms;  /* since when this member listens without a break; at first a while ahead */
-	uint64_t looked_ms;
-	const char *health; /* the word that was last told; NULL: none was, as if it were "ok" */
+/* A queue: all[first .. end), of the entries after applied.entry. */
+struct steps {
+	struct step *all;
+	size_t first, end, capacity;
+};
+
+struct requests {
+	struct service_command *commands; /* of this member's users */
+	uint32_t command_count;
+	struct request *promised; /* taken as leader */
+	struct parked *parked;    /* and those that wait for a lookup */
+	uint32_t count;           /* of both, and of those that wait for an echo */
+	uint64_t number;          /* of the last request */
+};
+
+struct due {
+	uint64_t woken_at;  /* what the host was last asked for, 0 for nothing */
+	uint64_t idle_at;   /* when the durable mark is due, 0 when it is not */
+	uint64_t check_at;  /* when the next look is due, 0 when it is not */
+	uint64_t repeat_at; /* when unanswered requests are sent again */
 };
 
 struct cluster {
@@ -118,103 +92,46 @@ struct cluster {
 	int lock; /* handle of the locked file, -1 */
 	struct identity identity;
 	struct vote vote;
-	struct probation probation;
-	struct ballot ballot;
-	struct twin_seen twin;
-	struct presence presence;
 	struct log *log;
 	struct core *core;
-	uint32_t heartbeat_ms, election_ms, deadline_ms, voters;
-	char address[SERVICE_ADDRESS_SIZE];
-	char *seeds[CLUSTER_SEEDS_MAX];
-	size_t seed_count, seed_turn;
-	bool bootstrap;
-	uint32_t seeds_new;         /* a bit for each seed: it has asked to join, and had no log */
-	uint64_t bootstrap_tell_at; /* when to tell who is missing */
-	uint64_t join_at;     /* when to ask again; 0: not at all */
-	bool pointed;         /* it was told who leads since, and has asked there */
-	uint64_t join_number; /* of the request */
-	int refused_status;   /* why it, or an append there, was refused when that was last told; 0: it never was */
-	uint64_t refused_ms;  /* and when */
+	uint32_t heartbeat_ms, election_ms, deadline_ms;
 
 	struct machine machine;      /* at the log's end */
 	bool machine_broken;         /* damage kept an entry out of it: it is made again when that is mended */
 	uint64_t broken_entry;       /* the last one that it lacks */
 	unsigned char *machine_code; /* where it is encoded */
-
-	/* A queue: steps[step_first .. step_end), of the entries after applied.entry. */
-	struct step *steps;
-	size_t step_first, step_end, step_capacity;
+	struct steps steps;
 	struct log_tail applied;   /* committed and durable here; its time_ns is the last record's */
 	struct settings *settings; /* in force */
-	struct catalog served;     /* the logs */
 	bool applied_member;       /* by what is applied, this is a member */
-	size_t full_size;          /* bytes of settings proposed while there is no room for records */
 	uint64_t commit;
 
 	/* What it last saw of the core. */
 	enum core_role role;
 	uint64_t term, leader;
-	uint64_t ready_entry;              /* a leader proposes once this is applied: all that it inherited */
-	bool removed;                      /* in the cluster no more */
-	bool full;                         /* there was no room for an entry of the leader's */
-	bool spare;                        /* the leader says so: it sends no log */
-	uint64_t spare_leader, spare_term; /* who says so, and in which term */
-
-	struct batch_list waiting;    /* the last one is open: it takes more */
-	struct batch_list sent;       /* at the leader */
-	struct batch_list proposed;   /* in the log, in its order */
-	struct batch_list settled;    /* decided; to be answered once their entry is applied */
-	struct batch_list *proposing; /* those whose records are in the frame that is being submitted */
-	size_t queue_size;
-	uint32_t queue_count;
-	struct rounds rounds; /* that are traced */
-	uint64_t told_offset; /* the next offset that who waits for more knows of */
-	uint64_t told_settings, told_logs;
-	bool told_known, told_settled;
-	struct session session;
-
-	struct service_command *commands; /* of this member's users */
-	uint32_t command_count;
-	struct request *requests; /* taken as leader */
-	struct parked *parked;    /* and those that wait for a lookup */
-	uint32_t request_count;
-	uint64_t number; /* of the last request */
-	struct echo echo;
-
-	struct peer peers[PEERS_MAX];
-	size_t peer_count;
-	uint64_t start;       /* a number that goes up with each start */
-	uint64_t sent_number; /* of the last message */
+	uint64_t ready_entry; /* a leader proposes once this is applied: all that it inherited */
 	uint64_t told_entry;  /* of the configuration that members_settled was called for */
-	uint64_t repeat_at;   /* when unanswered requests are sent again */
-	struct pace pace;
-	struct held held;
-	struct mend mend;
-	struct scrub scrub;
 
-	struct record_read *free_reads;
-	struct record_read *waiting_reads; /* for what is committed of the log that the member had when it started: */
-	struct log_tail opened;            /* that log's end; lower once that is cut off */
-	unsigned reads_out; /* with the host */
-	bool chore_out;
+	struct requests requests;
 	struct writer writer;
-	struct progress progress;
-	struct lookups lookups;
 	struct chores chores;
-	uint64_t woken_at; /* what the host was last asked for, 0 for nothing */
-	uint64_t idle_at;  /* when the durable mark is due, 0 when it is not */
-	uint64_t check_at; /* when the next look is due, 0 when it is not */
-
+	struct scrub scrub;
 	struct clock clock;
+	struct due due;
+
+	struct appends appends;
+	struct peers peers;
+	struct members members;
+	struct logs logs;
 	struct retain retain;
 	struct expiry expiry;
 	struct reclaim reclaim;
 	struct refill refill;
-	struct holds holds;
-	struct lease lease;
+	bool full;        /* there was no room for an entry of the leader's */
+	size_t full_size; /* bytes of settings proposed while there is no room for records */
+
+	uint64_t start;              /* a number that goes up with each start */
 	uint64_t start_ns, start_ms; /* when it was started: in time of day, and as cluster_now */
-	uint64_t leaving_ms; /* when cluster_leave was first called at the leader; 0: never */
 	bool started, stopping, stopped;
 	int failure; /* why the member cannot go on */
 	void (*stop_cb)(void *arg);
@@ -358,102 +275,11 @@ void promise_resign(struct cluster *cluster);
 /* Forgets what other members wait for. */
 void promise_finish(struct cluster *cluster);
 
-/* ---- echo.c ---- */
-
-/* Answers the request with the log's end once a majority has confirmed the term. */
-void echo_ask(struct cluster *cluster, uint64_t origin, uint64_t number);
-/* Answers the batch with the status in the same way. */
-void echo_doubt(struct cluster *cluster, struct batch *batch, int status);
-void echo_receive(struct cluster *cluster, const struct message *message);
-void echo_result(struct cluster *cluster, const struct message *message);
-/* Asks again where an answer may be lost. */
-void echo_repeat(struct cluster *cluster);
-/* It leads no more: what was asked is forgotten, what doubted waits again. */
-void echo_forget(struct cluster *cluster);
-
-/* ---- members.c ---- */
-
-void state_op(struct service *service, struct service_state *state);
-const char *rpc_address_op(struct service *service, uint64_t member);
-size_t members_op(struct service *service, struct service_member *members, size_t capacity);
-/* The place of a member in the configuration in force, or its count. */
-size_t member_index(const struct cluster *cluster, uint64_t id);
-/* As leader: asked to join, or to change a member. Gives what request_promise wants, or an error. */
-int member_join(struct cluster *cluster, const struct message *message, uint64_t *entry);
-int member_change(struct cluster *cluster, uint64_t id, enum message_change change, uint64_t *entry);
-/* As leader: the voter that is best able to take over; 0 when there is none. */
-uint64_t members_heir(const struct cluster *cluster);
-/* As leader whose own disk is full: hands over to a voter whose disk is not, if there is one. */
-void members_hand_over(struct cluster *cluster);
-/* Whether other voters have no room on their disks, and those that have and are there are no majority. */
-bool members_full(const struct cluster *cluster);
-/* Promotes who has caught up. */
-void members_look(struct cluster *cluster);
-/* Tells one that would join who leads. */
-void member_point(struct cluster *cluster, const struct message *message);
-/* Tells those that the configuration in force has left out. */
-void members_settled(struct cluster *cluster);
-/* Tells the spares, who get no entries, that they are spares and who leads. */
-void members_tell_spares(struct cluster *cluster);
-
 /* ---- open.c ---- */
 
 /* Makes a member without a log, which runs, the only one of a new cluster. Its core is still to be started. Blocks. */
 int open_founded(struct cluster *cluster, struct clog_error *err);
 /* What the log must be beside the vote. -EBADMSG, with a sentence. */
 int open_check_log(const struct log *log, const struct vote *vote, const char *data, struct clog_error *err);
-
-/* ---- bootstrap.c ---- */
-
-/* Somebody asks to join at this member, which does not lead. */
-void bootstrap_asked(struct cluster *cluster, const struct message *message);
-/* Founds the cluster, if this member has to and can by now. */
-void bootstrap_look(struct cluster *cluster);
-
-/* ---- join.c ---- */
-
-/* Begins to ask for what it wants of the cluster: to be in it, or to be known at another address. */
-void join_start(struct cluster *cluster);
-/* Asks again; finds out that it was removed. */
-void join_look(struct cluster *cluster, uint64_t now_ms);
-/* The answer. False when it is none to this. */
-bool join_result(struct cluster *cluster, const struct message_result *result);
-/* It was told who leads. */
-void join_pointed(struct cluster *cluster, const struct message *message);
-/* It was told that it was removed. */
-void join_removed(struct cluster *cluster, const struct message *message);
-/* Refuses what is asked of a removed member, and tells why. */
-int join_refuse(struct cluster *cluster);
-
-/* ---- presence.c ---- */
-
-/* This member begins to listen. */
-void presence_start(struct cluster *cluster);
-/* Whether a member is taken to be there: it was heard of lately, or there was no time for it yet since this one runs. */
-bool presence_has(const struct cluster *cluster, const struct peer *peer);
-/* Tells of members that are lost or back, and of this one's health when it has changed. */
-void presence_look(struct cluster *cluster, uint64_t now_ms);
-
-/* ---- reads.c ---- */
-
-int read_op(struct service *service, struct service_read *read);
-void read_end_op(struct service *service, struct service_read *read);
-/* Runs a read that was begun. False when it would block: then the host has it. */
-bool reads_run(struct cluster *cluster, struct log_read *read);
-/* A read of a live record has failed: what is damaged is repaired. */
-void reads_failed(struct cluster *cluster, const struct log_read *read, int status);
-/* The member starts with the log that it has; or what was at its end was cut off. */
-void reads_open(struct cluster *cluster);
-void reads_cut(struct cluster *cluster);
-/* Whether it is known what is committed of that log. */
-bool reads_settled(const struct cluster *cluster);
-/* Answers those that waited for it, as far as that is known now, or their time is up. */
-void reads_answer(struct cluster *cluster);
-/* Answers all that wait: the member stops. */
-void reads_stop(struct cluster *cluster);
-/* Tells those who wait for more, if there is. */
-void reads_tell_more(struct cluster *cluster);
-/* Frees what reads keep for reuse. */
-void reads_finish(struct cluster *cluster);
 
 #endif

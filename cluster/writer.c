@@ -54,7 +54,7 @@ void writer_start(struct cluster *cluster, bool idle)
 {
 	struct log_job *job;
 	/* A message that waits for the log to be idle goes before more entries. */
-	if (writer_busy(cluster) || save_vote(cluster) || cluster->held.message.type != 0)
+	if (writer_busy(cluster) || save_vote(cluster) || cluster->peers.held.message.type != 0)
 		return;
 	const int rc = log_write_begin(cluster->log, idle, &job);
 	if (rc == -ENOMEM)
@@ -107,8 +107,8 @@ static void vote_done(struct cluster *cluster, struct log_job *job)
 	/* The election's time begins now that the others can hear of the vote. */
 	if (!cluster_leads(cluster) && writer->took_ms >= cluster->heartbeat_ms)
 		core_defer(cluster->core, cluster_now(cluster));
-	for (size_t i = 0; i < cluster->peer_count; i++)
-		peer_pump(cluster, &cluster->peers[i]);
+	for (size_t i = 0; i < cluster->peers.count; i++)
+		peer_pump(cluster, &cluster->peers.all[i]);
 }
 
 static void log_done(struct cluster *cluster, struct log_job *job)
@@ -132,7 +132,7 @@ static void log_done(struct cluster *cluster, struct log_job *job)
 	                                    : core_persisted(cluster->core, now_ms, log_durable(cluster->log));
 	/* A round that made nothing durable was the mark's own. */
 	if (cluster_check(cluster, rc, "Raft cannot go on") == 0 && log_durable(cluster->log) > durable)
-		cluster->idle_at = now_ms + CLUSTER_IDLE_MS;
+		cluster->due.idle_at = now_ms + CLUSTER_IDLE_MS;
 }
 
 void writer_done(struct cluster *cluster, struct log_job *job)

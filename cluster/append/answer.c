@@ -8,8 +8,8 @@
 
 static void leave_queue(struct cluster *cluster, const struct batch *batch)
 {
-	cluster->queue_count -= batch->append_count;
-	cluster->queue_size -= batch->size;
+	cluster->appends.queue_count -= batch->append_count;
+	cluster->appends.queue_size -= batch->size;
 }
 
 void append_settle(struct cluster *cluster, struct batch *batch, int status, uint64_t entry, uint64_t first_offset)
@@ -17,7 +17,7 @@ void append_settle(struct cluster *cluster, struct batch *batch, int status, uin
 	batch->status = status;
 	batch->entry = entry;
 	batch->first_offset = first_offset;
-	list_add(&cluster->settled, batch);
+	list_add(&cluster->appends.settled, batch);
 	cluster->host->wake_soon(cluster->host);
 }
 
@@ -26,16 +26,16 @@ void append_apply(struct cluster *cluster, struct batch_list *done)
 	struct batch_list left;
 	list_init(done);
 	list_init(&left);
-	while (cluster->proposed.first != NULL &&
-	       (cluster->proposed.first->entry <= cluster->applied.entry || MUTANT(ANSWERED_EARLY))) {
-		struct batch *batch = list_take(&cluster->proposed);
+	while (cluster->appends.proposed.first != NULL &&
+	       (cluster->appends.proposed.first->entry <= cluster->applied.entry || MUTANT(ANSWERED_EARLY))) {
+		struct batch *batch = list_take(&cluster->appends.proposed);
 		observe_add(OBSERVE_APPENDED_RECORDS, log_frame_count(batch->frame));
 		observe_add(OBSERVE_APPENDED_BYTES, log_frame_data_size(batch->frame));
 		leave_queue(cluster, batch);
 		list_add(done, batch);
 	}
-	while (cluster->settled.first != NULL) {
-		struct batch *batch = list_take(&cluster->settled);
+	while (cluster->appends.settled.first != NULL) {
+		struct batch *batch = list_take(&cluster->appends.settled);
 		/* A member that gets no log has nothing to wait for. */
 		bool ready = batch->entry <= cluster->applied.entry || cluster_detached(cluster) ||
 		             MUTANT(SETTLED_EARLY);
@@ -43,7 +43,7 @@ void append_apply(struct cluster *cluster, struct batch_list *done)
 			leave_queue(cluster, batch);
 		list_add(ready ? done : &left, batch);
 	}
-	list_prepend(&cluster->settled, &left);
+	list_prepend(&cluster->appends.settled, &left);
 }
 
 static void answer(struct cluster *cluster, struct batch *batch, int status)
@@ -61,7 +61,7 @@ static void answer(struct cluster *cluster, struct batch *batch, int status)
 	if (status == 0 && batch->origin != 0 && batch->written_ns != 0)
 		observe_append(&times);
 	if (status == 0 && batch->written_ns != 0)
-		pace_note(&cluster->pace, cluster_now(cluster), now_ns - batch->proposed_ns,
+		pace_note(&cluster->peers.pace, cluster_now(cluster), now_ns - batch->proposed_ns,
 		          log_frame_size(batch->frame));
 	for (struct service_append *append = batch->first, *next; append != NULL; append = next) {
 		/* The callback may free it. */
@@ -115,11 +115,11 @@ static void unsettle(struct cluster *cluster, uint64_t entry, struct batch_list 
 	struct batch_list left, undecided;
 	list_init(&left);
 	list_init(&undecided);
-	while (cluster->settled.first != NULL) {
-		struct batch *batch = list_take(&cluster->settled);
+	while (cluster->appends.settled.first != NULL) {
+		struct batch *batch = list_take(&cluster->appends.settled);
 		list_add(batch->entry > entry && !MUTANT(DECISION_KEPT) ? &undecided : &left, batch);
 	}
-	list_prepend(&cluster->settled, &left);
+	list_prepend(&cluster->appends.settled, &left);
 	sort_out(cluster, &undecided, again);
 }
 
@@ -128,7 +128,7 @@ void append_cut(struct cluster *cluster, uint64_t first)
 	struct batch_list again;
 	list_init(&again);
 	unsettle(cluster, first - 1, &again);
-	list_prepend(&cluster->waiting, &again);
+	list_prepend(&cluster->appends.waiting, &again);
 }
 
 void append_leader_changed(struct cluster *cluster)
@@ -136,11 +136,11 @@ void append_leader_changed(struct cluster *cluster)
 	struct batch_list again;
 	list_init(&again);
 	spans_leave(cluster);
-	sort_out(cluster, &cluster->proposed, &again);
+	sort_out(cluster, &cluster->appends.proposed, &again);
 	unsettle(cluster, cluster->commit, &again);
-	sort_out(cluster, &cluster->sent, &again);
-	sort_out(cluster, &cluster->waiting, &again);
-	list_prepend(&cluster->waiting, &again);
+	sort_out(cluster, &cluster->appends.sent, &again);
+	sort_out(cluster, &cluster->appends.waiting, &again);
+	list_prepend(&cluster->appends.waiting, &again);
 }
 
 static void expire(struct cluster *cluster, struct batch_list *list, uint64_t now_ms, struct batch_list *done)
@@ -163,8 +163,9 @@ static void expire(struct cluster *cluster, struct batch_list *list, uint64_t no
 void append_expire(struct cluster *cluster, uint64_t now_ms)
 {
 	struct batch_list done;
-	struct batch_list *const lists[] = {&cluster->waiting, &cluster->sent,          &cluster->proposed,
-	                                    &cluster->settled, &cluster->echo.doubtful, &cluster->echo.doubtful_next};
+	struct batch_list *const lists[] = {&cluster->appends.waiting,  &cluster->appends.sent,
+	                                    &cluster->appends.proposed, &cluster->appends.settled,
+	                                    &cluster->appends.doubtful, &cluster->appends.doubtful_next};
 	list_init(&done);
 	for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
 		expire(cluster, lists[i], now_ms, &done);
@@ -173,7 +174,7 @@ void append_expire(struct cluster *cluster, uint64_t now_ms)
 
 void append_abandon(struct cluster *cluster)
 {
-	struct batch *const lists[] = {cluster->waiting.first, cluster->sent.first};
+	struct batch *const lists[] = {cluster->appends.waiting.first, cluster->appends.sent.first};
 	/* An answer may be on its way. */
 	const uint64_t deadline = cluster_now(cluster) + cluster->election_ms;
 	for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
@@ -184,8 +185,9 @@ void append_abandon(struct cluster *cluster)
 
 void append_finish(struct cluster *cluster)
 {
-	struct batch_list *const lists[] = {&cluster->waiting, &cluster->sent,          &cluster->proposed,
-	                                    &cluster->settled, &cluster->echo.doubtful, &cluster->echo.doubtful_next};
+	struct batch_list *const lists[] = {&cluster->appends.waiting,  &cluster->appends.sent,
+	                                    &cluster->appends.proposed, &cluster->appends.settled,
+	                                    &cluster->appends.doubtful, &cluster->appends.doubtful_next};
 	for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
 		while (lists[i]->first != NULL)
 			batch_destroy(list_take(lists[i]));
@@ -193,13 +195,13 @@ void append_finish(struct cluster *cluster)
 
 void append_fail_waiting(struct cluster *cluster)
 {
-	while (cluster->waiting.first != NULL) {
-		struct batch *batch = list_take(&cluster->waiting);
+	while (cluster->appends.waiting.first != NULL) {
+		struct batch *batch = list_take(&cluster->appends.waiting);
 		answer(cluster, batch, batch->sent ? -ECONNABORTED : -ESHUTDOWN);
 	}
 }
 
 bool append_idle(const struct cluster *cluster)
 {
-	return cluster->queue_count == 0;
+	return cluster->appends.queue_count == 0;
 }

@@ -60,8 +60,9 @@ void list_prepend(struct batch_list *list, struct batch_list *more)
 
 void append_init(struct cluster *cluster)
 {
-	struct batch_list *const lists[] = {&cluster->waiting, &cluster->sent,          &cluster->proposed,
-	                                    &cluster->settled, &cluster->echo.doubtful, &cluster->echo.doubtful_next};
+	struct batch_list *const lists[] = {&cluster->appends.waiting,  &cluster->appends.sent,
+	                                    &cluster->appends.proposed, &cluster->appends.settled,
+	                                    &cluster->appends.doubtful, &cluster->appends.doubtful_next};
 	for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
 		list_init(lists[i]);
 }
@@ -93,10 +94,10 @@ void batch_destroy(struct batch *batch)
 
 static struct batch *last_waiting(struct cluster *cluster)
 {
-	if (cluster->waiting.first == NULL)
+	if (cluster->appends.waiting.first == NULL)
 		return NULL;
 	/* The list's end is the last one's member `next`. */
-	return (struct batch *)((char *)cluster->waiting.last - offsetof(struct batch, next));
+	return (struct batch *)((char *)cluster->appends.waiting.last - offsetof(struct batch, next));
 }
 
 /* Whether more may go into a batch: it is this member's own, plain, and was never given away. What comes under a caller's
@@ -126,7 +127,7 @@ static struct batch *open_batch(struct cluster *cluster, const struct service_ap
 		return batch;
 	batch = batch_create();
 	if (batch != NULL)
-		list_add(&cluster->waiting, batch);
+		list_add(&cluster->appends.waiting, batch);
 	return batch;
 }
 
@@ -142,16 +143,16 @@ int append_op(struct service *service, struct service_append *append, const void
 	struct cluster *cluster = of(service);
 	if (!cluster->started || cluster->stopping || cluster->failure != 0)
 		return refused(-ESHUTDOWN);
-	if (cluster->removed)
+	if (cluster->members.removed)
 		return refused(join_refuse(cluster));
-	if (append->log != SERVICE_DEFAULT_LOG && catalog_row(&cluster->served, append->log) == NULL)
+	if (append->log != SERVICE_DEFAULT_LOG && catalog_row(&cluster->logs.served, append->log) == NULL)
 		return refused(served_absence(cluster, append->log));
 	size_t size = 0;
 	for (uint32_t i = 0; i < count; i++)
 		size += sizes[i];
 	size_t counted = size + (size_t)count * RECORD_OVERHEAD;
-	if (cluster->queue_count >= CLUSTER_QUEUE_COUNT_MAX ||
-	    (cluster->queue_count > 0 && cluster->queue_size + counted > CLUSTER_QUEUE_SIZE_MAX))
+	if (cluster->appends.queue_count >= CLUSTER_QUEUE_COUNT_MAX ||
+	    (cluster->appends.queue_count > 0 && cluster->appends.queue_size + counted > CLUSTER_QUEUE_SIZE_MAX))
 		return refused(-EAGAIN);
 	struct batch *batch = open_batch(cluster, append, size, count);
 	if (batch == NULL || place_reserve(batch, append->log) != 0)
@@ -178,8 +179,8 @@ int append_op(struct service *service, struct service_append *append, const void
 	batch->last = &append->next;
 	batch->append_count++;
 	batch->size += counted;
-	cluster->queue_count++;
-	cluster->queue_size += counted;
+	cluster->appends.queue_count++;
+	cluster->appends.queue_size += counted;
 	cluster->host->wake_soon(cluster->host);
 	return SERVICE_PENDING;
 }
@@ -331,10 +332,10 @@ static void gather(struct cluster *cluster, struct gathering *gathering)
 {
 	*gathering = (struct gathering){.viewed = catalog_active(&cluster->machine.logs)};
 	list_init(&gathering->batches);
-	while (cluster->waiting.first != NULL) {
-		struct batch *batch = cluster->waiting.first;
+	while (cluster->appends.waiting.first != NULL) {
+		struct batch *batch = cluster->appends.waiting.first;
 		if (batch->origin == 0 && batch->append_count == 0) {
-			batch_destroy(list_take(&cluster->waiting));
+			batch_destroy(list_take(&cluster->appends.waiting));
 			continue;
 		}
 		uint64_t next_offset = offset_for(cluster, gathering, batch);
@@ -348,7 +349,7 @@ static void gather(struct cluster *cluster, struct gathering *gathering)
 		/* That one must be an entry first, and is found then. */
 		if (twin && !MUTANT(TAKEN_TWICE))
 			return;
-		list_take(&cluster->waiting);
+		list_take(&cluster->appends.waiting);
 		if (twin) {
 			append_settle(cluster, batch, -EINVAL, 0, 0);
 			continue;
@@ -401,9 +402,9 @@ static int submit(struct cluster *cluster, struct gathering *gathering, struct l
 	log_frame_close(frame, &tail, &header);
 	if (gathering->batches.first->frame == frame)
 		gathering->batches.first->closed = true;
-	cluster->proposing = &gathering->batches;
+	cluster->appends.proposing = &gathering->batches;
 	int rc = core_submit(cluster->core, cluster_now(cluster), frame);
-	cluster->proposing = NULL;
+	cluster->appends.proposing = NULL;
 	return rc;
 }
 
@@ -433,14 +434,14 @@ static int propose(struct cluster *cluster, struct gathering *gathering)
 	log_frame_unref(frame);
 	/* Leadership is being handed over. */
 	if (rc == -EHOSTUNREACH)
-		list_prepend(&cluster->waiting, &gathering->batches);
+		list_prepend(&cluster->appends.waiting, &gathering->batches);
 	return rc;
 }
 
 int append_propose(struct cluster *cluster, struct clog_error *err)
 {
 	int rc = 0;
-	while (rc == 0 && cluster->waiting.first != NULL && !clock_waits(cluster) &&
+	while (rc == 0 && cluster->appends.waiting.first != NULL && !clock_waits(cluster) &&
 	       cluster_ready(cluster) && !room_is_far_ahead(cluster)) {
 		struct gathering gathering;
 		gather(cluster, &gathering);
@@ -449,7 +450,7 @@ int append_propose(struct cluster *cluster, struct clog_error *err)
 			break;
 		rc = propose(cluster, &gathering);
 		if (rc != 0 && rc != -EHOSTUNREACH) {
-			list_prepend(&cluster->proposed, &gathering.batches);
+			list_prepend(&cluster->appends.proposed, &gathering.batches);
 			if (log_failure(cluster->log, err) == 0)
 				clog_error_set(err, rc, "an entry could not be proposed");
 		}
@@ -460,7 +461,7 @@ int append_propose(struct cluster *cluster, struct clog_error *err)
 void append_accepted(struct cluster *cluster, const struct log_tail *after)
 {
 	uint64_t count = 0, size = 0;
-	for (const struct batch *batch = cluster->proposing->first; batch != NULL; batch = batch->next) {
+	for (const struct batch *batch = cluster->appends.proposing->first; batch != NULL; batch = batch->next) {
 		count += log_frame_count(batch->frame);
 		size += log_frame_data_size(batch->frame);
 	}
@@ -469,8 +470,8 @@ void append_accepted(struct cluster *cluster, const struct log_tail *after)
 	const uint64_t now_ns = cluster->host->time_ns(cluster->host);
 	if (trace_on())
 		spans_propose(cluster, after->entry, now_ns);
-	while (cluster->proposing->first != NULL) {
-		struct batch *batch = list_take(cluster->proposing);
+	while (cluster->appends.proposing->first != NULL) {
+		struct batch *batch = list_take(cluster->appends.proposing);
 		/* Another decision may have gone before, and was lost with the record that it was made by. */
 		batch->status = 0;
 		batch->entry = after->entry;
@@ -480,14 +481,14 @@ void append_accepted(struct cluster *cluster, const struct log_tail *after)
 			batch->proposed_ns = now_ns;
 		batch->written_ns = 0;
 		offset += log_frame_count(batch->frame);
-		list_add(&cluster->proposed, batch);
+		list_add(&cluster->appends.proposed, batch);
 	}
 }
 
 void append_written(struct cluster *cluster)
 {
 	const uint64_t now_ns = cluster->host->time_ns(cluster->host), durable = log_durable(cluster->log);
-	for (struct batch *batch = cluster->proposed.first; batch != NULL && batch->entry <= durable;
+	for (struct batch *batch = cluster->appends.proposed.first; batch != NULL && batch->entry <= durable;
 	     batch = batch->next)
 		if (batch->written_ns == 0)
 			batch->written_ns = now_ns;

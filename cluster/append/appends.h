@@ -1,7 +1,9 @@
 /* Appends on their way through a member:
  *   append.c     group commit
  *   answer.c     their answers
- *   forward.c    those of a member that does not lead, and their session */
+ *   forward.c    those of a member that does not lead, and their session
+ *   place.c      the runs of a batch, and their offsets
+ *   spans.c      their spans (spans.h) */
 #ifndef CLOG_CLUSTER_APPEND_APPENDS_H
 #define CLOG_CLUSTER_APPEND_APPENDS_H
 
@@ -44,6 +46,28 @@ struct batch {
 
 struct batch_list {
 	struct batch *first, **last;
+};
+
+struct session {
+	uint64_t id;            /* 0: none is open */
+	bool wanted;            /* a batch waits for one */
+	uint64_t number;        /* of the request that opens one; 0: none is under way */
+	bool asked;             /* it is on its way; after a while it is asked again */
+	uint64_t next_sequence; /* of the next record */
+	uint64_t next_ordinal;  /* of the next batch */
+};
+
+struct appends {
+	struct batch_list waiting;    /* the last one is open: it takes more */
+	struct batch_list sent;       /* at the leader */
+	struct batch_list proposed;   /* in the log, in its order */
+	struct batch_list settled;    /* decided; to be answered once their entry is applied */
+	struct batch_list *proposing; /* those whose records are in the frame that is being submitted */
+	struct batch_list doubtful, doubtful_next; /* refusals that wait for this echo, and for the next */
+	size_t queue_size;
+	uint32_t queue_count;
+	struct rounds rounds; /* that are traced */
+	struct session session;
 };
 
 /* ---- append.c ---- */
@@ -105,5 +129,29 @@ void forward_repeat(struct cluster *cluster);
 void forward_receive(struct cluster *cluster, const struct message *message);
 /* The leader's answer to one of this member's. False when it is not to one. */
 bool forward_result(struct cluster *cluster, const struct message_result *result);
+
+/* ---- place.c ---- */
+
+#define PLACE_RUNS_MAX 16384u /* in a batch */
+
+/* Makes room for one more run. -ENOMEM. */
+int place_reserve(struct batch *batch, uint32_t log);
+/* Notes an append whose records were added to the batch's frame. */
+void place_add(struct batch *batch, struct service_append *append, uint32_t size);
+/* Takes the runs of a frame that another member sent. -EBADMSG, -ENOMEM. */
+int place_receive(const struct cluster *cluster, struct batch *batch);
+/* Whether all its records are for the default log. */
+bool place_is_plain(const struct batch *batch);
+/* Gives the runs their offsets, and moves the ends of the machine's logs; and moves these back. */
+void place_batch(struct cluster *cluster, struct batch *batch);
+void place_undo(struct cluster *cluster, const struct batch_list *batches);
+/* Finds the offsets that a batch got in an entry. Returns as lookup does; -ENOENT if the entry lacks them. */
+int place_recall(struct cluster *cluster, struct batch *batch, uint64_t entry);
+/* Answers another member's batch, with its offsets. */
+void place_answer(struct cluster *cluster, const struct batch *batch, int status);
+/* Takes them from that answer. False when they are not in it. */
+bool place_result(struct cluster *cluster, const struct message *message);
+/* Sets the answer of an append whose batch ended with that status. */
+void place_finish(const struct batch *batch, struct service_append *append, int status);
 
 #endif

@@ -24,19 +24,19 @@ static void find_oldest(const struct batch_list *list, uint64_t *oldest)
 /* The machine keeps so many results of a session: what is unanswered must not reach further back. */
 static bool has_room(const struct cluster *cluster)
 {
-	uint64_t oldest = cluster->session.next_ordinal;
-	find_oldest(&cluster->waiting, &oldest);
-	find_oldest(&cluster->sent, &oldest);
-	find_oldest(&cluster->proposed, &oldest);
-	find_oldest(&cluster->settled, &oldest);
-	find_oldest(&cluster->echo.doubtful, &oldest);
-	find_oldest(&cluster->echo.doubtful_next, &oldest);
-	return cluster->session.next_ordinal - oldest < MACHINE_RESULTS_MAX - 1;
+	uint64_t oldest = cluster->appends.session.next_ordinal;
+	find_oldest(&cluster->appends.waiting, &oldest);
+	find_oldest(&cluster->appends.sent, &oldest);
+	find_oldest(&cluster->appends.proposed, &oldest);
+	find_oldest(&cluster->appends.settled, &oldest);
+	find_oldest(&cluster->appends.doubtful, &oldest);
+	find_oldest(&cluster->appends.doubtful_next, &oldest);
+	return cluster->appends.session.next_ordinal - oldest < MACHINE_RESULTS_MAX - 1;
 }
 
 bool forward_prepare(struct cluster *cluster, struct batch *batch)
 {
-	struct session *session = &cluster->session;
+	struct session *session = &cluster->appends.session;
 	if (batch->origin != 0 || batch->session != 0 || cluster_alone(cluster))
 		return true;
 	if (session->id == 0) {
@@ -54,8 +54,8 @@ bool forward_prepare(struct cluster *cluster, struct batch *batch)
 
 void forward_session_ended(struct cluster *cluster, uint64_t session)
 {
-	if (cluster->session.id == session)
-		cluster->session.id = 0;
+	if (cluster->appends.session.id == session)
+		cluster->appends.session.id = 0;
 }
 
 /* ---- Sending ---- */
@@ -80,10 +80,11 @@ static int send_batch(struct cluster *cluster, struct batch *batch)
 	struct log_frame *frame = NULL;
 	/* A spare hears of terms from the leader alone. */
 	struct message message = {.type = MESSAGE_FORWARD,
-	                          .term = cluster->spare ? cluster->spare_term : core_term(cluster->core)};
+	                          .term = cluster->members.spare ? cluster->members.spare_term
+	                                                         : core_term(cluster->core)};
 	int rc = make_frame(batch, &frame);
 	if (rc == 0) {
-		batch->number = ++cluster->number;
+		batch->number = ++cluster->requests.number;
 		if (batch->proposed_ns == 0)
 			batch->proposed_ns = cluster->host->time_ns(cluster->host);
 		batch->sent_before = batch->sent;
@@ -113,7 +114,7 @@ struct sending {
 static void count_sent(const struct cluster *cluster, struct sending *sending)
 {
 	*sending = (struct sending){0};
-	for (const struct batch *batch = cluster->sent.first; batch != NULL; batch = batch->next) {
+	for (const struct batch *batch = cluster->appends.sent.first; batch != NULL; batch = batch->next) {
 		sending->own += batch->key == 0;
 		sending->callers += batch->key != 0;
 		sending->callers_size += batch->key != 0 ? batch->size : 0;
@@ -123,7 +124,7 @@ static void count_sent(const struct cluster *cluster, struct sending *sending)
 /* Whether the same batch, given twice, is at the leader: this one waits for what becomes of that. */
 static bool has_twin(const struct cluster *cluster, const struct batch *batch)
 {
-	for (const struct batch *other = cluster->sent.first; other != NULL; other = other->next)
+	for (const struct batch *other = cluster->appends.sent.first; other != NULL; other = other->next)
 		if (other->session == batch->session && other->key == batch->key && other->sequence == batch->sequence)
 			return true;
 	return false;
@@ -155,21 +156,21 @@ void forward_send(struct cluster *cluster)
 {
 	struct sending sending;
 	struct batch_list left;
-	if (cluster->leader == 0 || cluster->leader == cluster->identity.id || cluster->waiting.first == NULL ||
+	if (cluster->leader == 0 || cluster->leader == cluster->identity.id || cluster->appends.waiting.first == NULL ||
 	    !writer_vote_saved(cluster))
 		return;
 	count_sent(cluster, &sending);
 	list_init(&left);
-	while (cluster->waiting.first != NULL && !sending.callers_held) {
-		struct batch *batch = list_take(&cluster->waiting);
+	while (cluster->appends.waiting.first != NULL && !sending.callers_held) {
+		struct batch *batch = list_take(&cluster->appends.waiting);
 		if (batch->append_count == 0)
 			batch_destroy(batch);
 		else if (batch->key == 0 ? send_own(cluster, batch, &sending) : send_callers(cluster, batch, &sending))
-			list_add(&cluster->sent, batch);
+			list_add(&cluster->appends.sent, batch);
 		else
 			list_add(&left, batch);
 	}
-	list_prepend(&cluster->waiting, &left);
+	list_prepend(&cluster->appends.waiting, &left);
 }
 
 void forward_repeat(struct cluster *cluster)
@@ -180,12 +181,12 @@ void forward_repeat(struct cluster *cluster)
 		return;
 	list_init(&again);
 	list_init(&left);
-	while (cluster->sent.first != NULL) {
-		struct batch *batch = list_take(&cluster->sent);
+	while (cluster->appends.sent.first != NULL) {
+		struct batch *batch = list_take(&cluster->appends.sent);
 		list_add(now_ms >= batch->again ? &again : &left, batch);
 	}
-	list_prepend(&cluster->sent, &left);
-	list_prepend(&cluster->waiting, &again);
+	list_prepend(&cluster->appends.sent, &left);
+	list_prepend(&cluster->appends.waiting, &again);
 	forward_send(cluster);
 }
 
@@ -194,14 +195,14 @@ bool forward_result(struct cluster *cluster, const struct message_result *result
 	struct batch_list left;
 	struct batch *found = NULL;
 	list_init(&left);
-	while (cluster->sent.first != NULL) {
-		struct batch *batch = list_take(&cluster->sent);
+	while (cluster->appends.sent.first != NULL) {
+		struct batch *batch = list_take(&cluster->appends.sent);
 		if (batch->number == result->number)
 			found = batch;
 		else
 			list_add(&left, batch);
 	}
-	list_prepend(&cluster->sent, &left);
+	list_prepend(&cluster->appends.sent, &left);
 	if (found == NULL)
 		return false;
 	int status = result->status;
@@ -235,13 +236,14 @@ void forward_receive(struct cluster *cluster, const struct message *message)
 	size_t used;
 	/* One that was sent in another term may have been refused by that term's leader since: its sender asks again. */
 	if (!cluster_leads(cluster) || message->term != core_term(cluster->core) || request->session == 0 ||
-	    request->sequence == 0 || cluster->stopping || cluster->queue_size + message->size > CLUSTER_QUEUE_SIZE_MAX)
+	    request->sequence == 0 || cluster->stopping ||
+	    cluster->appends.queue_size + message->size > CLUSTER_QUEUE_SIZE_MAX)
 		return;
-	if (is_known(&cluster->waiting, message->from, request) ||
-	    is_known(&cluster->proposed, message->from, request) ||
-	    is_known(&cluster->settled, message->from, request) ||
-	    is_known(&cluster->echo.doubtful, message->from, request) ||
-	    is_known(&cluster->echo.doubtful_next, message->from, request))
+	if (is_known(&cluster->appends.waiting, message->from, request) ||
+	    is_known(&cluster->appends.proposed, message->from, request) ||
+	    is_known(&cluster->appends.settled, message->from, request) ||
+	    is_known(&cluster->appends.doubtful, message->from, request) ||
+	    is_known(&cluster->appends.doubtful_next, message->from, request))
 		return;
 	if (log_frame_parse(&frame, message->data, message->size, &used) != 0)
 		return;
@@ -269,7 +271,7 @@ void forward_receive(struct cluster *cluster, const struct message *message)
 	batch->size = message->size;
 	if (trace_on())
 		batch->traced = spans_take(request, cluster->host->time_ns(cluster->host));
-	cluster->queue_size += batch->size;
-	list_add(&cluster->waiting, batch);
+	cluster->appends.queue_size += batch->size;
+	list_add(&cluster->appends.waiting, batch);
 	cluster->host->wake_soon(cluster->host);
 }

@@ -137,7 +137,7 @@ void place_answer(struct cluster *cluster, const struct batch *batch, int status
 
 bool place_result(struct cluster *cluster, const struct message *message)
 {
-	struct batch *batch = cluster->sent.first;
+	struct batch *batch = cluster->appends.sent.first;
 	uint64_t offset;
 	while (batch != NULL && batch->number != message->result.number)
 		batch = batch->next;

@@ -7,7 +7,8 @@
 
 static struct round *find_round(struct cluster *cluster, uint64_t entry)
 {
-	for (struct round *round = cluster->rounds.all; round < cluster->rounds.all + SPANS_ROUNDS_MAX; round++)
+	for (struct round *round = cluster->appends.rounds.all; round < cluster->appends.rounds.all + SPANS_ROUNDS_MAX;
+	     round++)
 		if (round->scope.context.sampled && round->entry == entry)
 			return round;
 	return NULL;
@@ -23,18 +24,18 @@ static bool is_recorded(const struct batch *batch)
 
 void spans_propose(struct cluster *cluster, uint64_t entry, uint64_t now_ns)
 {
-	const struct batch *batch = cluster->proposing->first;
+	const struct batch *batch = cluster->appends.proposing->first;
 	while (batch != NULL && !is_recorded(batch))
 		batch = batch->next;
 	if (batch == NULL)
 		return;
-	struct round *round = &cluster->rounds.all[cluster->rounds.next++ % SPANS_ROUNDS_MAX];
+	struct round *round = &cluster->appends.rounds.all[cluster->appends.rounds.next++ % SPANS_ROUNDS_MAX];
 	*round = (struct round){.scope = trace_under(NULL, now_ns), .entry = entry};
 }
 
 void spans_leave(struct cluster *cluster)
 {
-	cluster->rounds = (struct rounds){0};
+	cluster->appends.rounds = (struct rounds){0};
 }
 
 /* ---- Members ---- */
@@ -51,7 +52,8 @@ static const char *name_of(const struct cluster *cluster, uint64_t member)
 void spans_acknowledge(struct cluster *cluster, uint64_t member, uint64_t before, uint64_t entry)
 {
 	const uint64_t now_ns = cluster->host->time_ns(cluster->host);
-	for (const struct round *round = cluster->rounds.all; round < cluster->rounds.all + SPANS_ROUNDS_MAX; round++)
+	for (const struct round *round = cluster->appends.rounds.all;
+	     round < cluster->appends.rounds.all + SPANS_ROUNDS_MAX; round++)
 		if (round->scope.context.sampled && round->entry > before && round->entry <= entry)
 			trace_add(&(struct trace_span){
 				.scope = trace_under(&round->scope.context, round->scope.begun_ns),

@@ -54,7 +54,7 @@ bool command_only_asks(const struct service_command *command)
 
 void command_finish(const struct cluster *cluster, struct service_command *command)
 {
-	const struct catalog *table = &cluster->served;
+	const struct catalog *table = &cluster->logs.served;
 	const bool finds = command->kind == SERVICE_FIND_LOG;
 	/* Names were checked here, and a reader past the end is -ERANGE: the leader does not know the command. */
 	if (command->kind >= SERVICE_CREATE_LOG && command->status == -EINVAL) {
@@ -180,9 +180,9 @@ static int raise_level(struct cluster *cluster)
 	                          .retain_ns = log.retain_ns};
 	if (cluster->machine.first_offset > control.offset)
 		control.offset = cluster->machine.first_offset;
-	for (size_t i = cluster->step_first; i < cluster->step_end; i++)
-		if (cluster->steps[i].records)
-			control.time_ns = cluster->steps[i].after.time_ns;
+	for (size_t i = cluster->steps.first; i < cluster->steps.end; i++)
+		if (cluster->steps.all[i].records)
+			control.time_ns = cluster->steps.all[i].after.time_ns;
 	int rc = find_position(cluster, &control, &log);
 	if (rc == 0)
 		rc = command_propose(cluster, &control);

@@ -26,9 +26,9 @@ static struct cluster *of(struct service *service)
 
 static void wake(struct cluster *cluster)
 {
-	if (!cluster->holds.due && !cluster->holds.out && !cluster->stopped)
+	if (!cluster->logs.holds.due && !cluster->logs.holds.out && !cluster->stopped)
 		cluster->host->wake_soon(cluster->host);
-	cluster->holds.due = true;
+	cluster->logs.holds.due = true;
 }
 
 static void append(struct holds *holds, struct hold_claim *claim)
@@ -51,15 +51,15 @@ static struct hold_claim *take(struct holds *holds)
 
 static int status_of(const struct cluster *cluster, uint32_t reader)
 {
-	const struct readers *readers = &cluster->served.readers;
-	if (!cluster->started || cluster->stopping || cluster->failure != 0 || cluster->removed)
+	const struct readers *readers = &cluster->logs.served.readers;
+	if (!cluster->started || cluster->stopping || cluster->failure != 0 || cluster->members.removed)
 		return -ESHUTDOWN;
-	if (cluster->spare)
+	if (cluster->members.spare)
 		return -EHOSTUNREACH;
 	if (readers_row(readers, reader) != NULL)
 		return 0;
 	return (reader <= readers->last_id || (cluster_alone(cluster) && cluster_ready(cluster))) &&
-	                       !cluster->served.lost
+	                       !cluster->logs.served.lost
 	               ? -EIDRM
 	               : -EHOSTUNREACH;
 }
@@ -67,13 +67,13 @@ static int status_of(const struct cluster *cluster, uint32_t reader)
 int hold_op(struct service *service, struct service_hold *hold)
 {
 	struct cluster *cluster = of(service);
-	const int rc = cluster->holds.count >= SERVICE_HOLDS_MAX ? -EAGAIN : status_of(cluster, hold->reader);
+	const int rc = cluster->logs.holds.count >= SERVICE_HOLDS_MAX ? -EAGAIN : status_of(cluster, hold->reader);
 	struct hold_claim *claim = rc == 0 ? malloc(sizeof *claim) : NULL;
 	if (claim == NULL)
 		return rc == 0 ? -ENOMEM : rc;
 	*claim = (struct hold_claim){.hold = hold, .reader = hold->reader, .token = hold->token};
 	hold->state = claim;
-	append(&cluster->holds, claim);
+	append(&cluster->logs.holds, claim);
 	wake(cluster);
 	return 0;
 }
@@ -101,7 +101,7 @@ void hold_release_op(struct service *service, struct service_hold *hold, bool st
 
 static void tell(struct cluster *cluster, struct hold_claim *claim, uint64_t now_ms)
 {
-	const struct readers_row *row = readers_row(&cluster->served.readers, claim->reader);
+	const struct readers_row *row = readers_row(&cluster->logs.served.readers, claim->reader);
 	struct service_hold *hold = claim->hold;
 	if (hold == NULL || hold->status != 0)
 		return;
@@ -127,11 +127,11 @@ static void tell(struct cluster *cluster, struct hold_claim *claim, uint64_t now
 static void answered(struct service_command *command, void *arg)
 {
 	struct cluster *cluster = arg;
-	struct holds *holds = &cluster->holds;
+	struct holds *holds = &cluster->logs.holds;
 	/* Without room for an entry the leader still renews leases. */
 	const bool heard = command->status == 0 || command->status == -ENOSPC;
 	for (struct hold_claim *claim = holds->first; claim != NULL; claim = claim->next) {
-		const struct readers_row *row = readers_row(&cluster->served.readers, claim->reader);
+		const struct readers_row *row = readers_row(&cluster->logs.served.readers, claim->reader);
 		const bool own = row != NULL && row->holder == claim->token;
 		if (claim->out && heard)
 			claim->renewed_ms = own ? holds->sent_ms : 0;
@@ -150,7 +150,7 @@ static void answered(struct service_command *command, void *arg)
 /* What a claim has to ask for now; READERS_SET: nothing. */
 static enum readers_wish wish_of(const struct cluster *cluster, const struct hold_claim *claim, uint64_t now_ms)
 {
-	const struct readers_row *row = readers_row(&cluster->served.readers, claim->reader);
+	const struct readers_row *row = readers_row(&cluster->logs.served.readers, claim->reader);
 	if (row == NULL || claim->hold == NULL)
 		return row == NULL ? READERS_SET : claim->stay ? READERS_KEEP : READERS_DROP;
 	const bool own = row->holder == claim->token;
@@ -164,7 +164,7 @@ static enum readers_wish wish_of(const struct cluster *cluster, const struct hol
 /* Goes round the claims, so that those that find no room in this request are first in the next. */
 static size_t gather(struct cluster *cluster, uint64_t now_ms)
 {
-	struct holds *holds = &cluster->holds;
+	struct holds *holds = &cluster->logs.holds;
 	size_t count = 0;
 	for (uint32_t left = holds->count; left > 0 && count < READERS_PLACES_MAX; left--) {
 		struct hold_claim *claim = take(holds);
@@ -189,13 +189,13 @@ static size_t gather(struct cluster *cluster, uint64_t now_ms)
 void hold_look(struct cluster *cluster)
 {
 	/* A member that stops does not try again. */
-	cluster->holds.paused = cluster->holds.paused && cluster->stopping;
-	cluster->holds.news = true;
+	cluster->logs.holds.paused = cluster->logs.holds.paused && cluster->stopping;
+	cluster->logs.holds.news = true;
 }
 
 void hold_advance(struct cluster *cluster)
 {
-	struct holds *holds = &cluster->holds;
+	struct holds *holds = &cluster->logs.holds;
 	if (holds->first == NULL || (!holds->news && (!holds->due || holds->out)))
 		return;
 	const uint64_t now_ms = cluster_now(cluster);
@@ -222,6 +222,6 @@ void hold_advance(struct cluster *cluster)
 
 void hold_finish(struct cluster *cluster)
 {
-	while (cluster->holds.first != NULL)
-		free(take(&cluster->holds));
+	while (cluster->logs.holds.first != NULL)
+		free(take(&cluster->logs.holds));
 }

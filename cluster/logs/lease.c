@@ -6,7 +6,8 @@
 
 static bool has_lapsed(const struct cluster *cluster, const struct readers_row *row)
 {
-	const uint64_t heard_ms = row->heard_ms > cluster->lease.since_ms ? row->heard_ms : cluster->lease.since_ms;
+	const uint64_t heard_ms = row->heard_ms > cluster->logs.lease.since_ms ? row->heard_ms
+	                                                                       : cluster->logs.lease.since_ms;
 	return MUTANT(LEASE_IGNORED) ||
 	       cluster_now(cluster) >= heard_ms + (uint64_t)LEASE_AT_LEADER * cluster->election_ms;
 }
@@ -54,8 +55,8 @@ int lease_take(struct cluster *cluster, const struct control *wishes)
 	const struct readers *readers = &cluster->machine.logs.readers;
 	struct readers_place places[READERS_PLACES_MAX];
 	uint32_t count = 0;
-	if (cluster->lease.term != cluster->term)
-		cluster->lease = (struct lease){.term = cluster->term, .since_ms = cluster_now(cluster)};
+	if (cluster->logs.lease.term != cluster->term)
+		cluster->logs.lease = (struct lease){.term = cluster->term, .since_ms = cluster_now(cluster)};
 	for (size_t i = 0; i < wishes->value_size / CONTROL_PLACE_SIZE; i++) {
 		const struct readers_place wish = readers_place_of(wishes, i);
 		struct readers_row *row = readers_row(readers, wish.reader);

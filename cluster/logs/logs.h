@@ -1,22 +1,37 @@
 /* Many logs in a member:
  *   catalog.c    their names and ends (catalog.h)
  *   served.c     the table as far as it is applied, which users see
- *   place.c      the runs of a batch, and their offsets
  *   command.c    creating, removing and trimming logs, and raising the cluster's level
  *   readers.c    their named readers (readers.h)       hold.c, lease.c   who holds these (lease.h)
- *   seek.c       finding a time
+ *   reads.c      reads       seek.c   finding a time       lookup.c   the member's own reads (lookup.h)
  *   expiry.c     their retentions
  *   reclaim.c, collect.c, refill.c   the archive (reclaim.h) */
 #ifndef CLOG_CLUSTER_LOGS_LOGS_H
 #define CLOG_CLUSTER_LOGS_LOGS_H
 
-#include "cluster/append/appends.h"
+#include "cluster/logs/lease.h"
+#include "cluster/logs/lookup.h"
 #include "cluster/machine/catalog.h"
 #include "cluster/machine/control.h"
 #include "cluster/retention/age.h"
 
+struct message;
 struct request;
 struct step;
+
+struct logs {
+	struct catalog served;
+	struct holds holds;
+	struct lease lease;
+	struct lookups lookups;
+	struct record_read *free_reads;
+	struct record_read *waiting_reads; /* for what is committed of the log that the member had when it started: */
+	struct log_tail opened;            /* that log's end; lower once that is cut off */
+	unsigned reads_out;                /* with the host */
+	uint64_t told_offset;              /* the next offset that who waits for more knows of */
+	uint64_t told_settings, told_logs;
+	bool told_known, told_settled;
+};
 
 /* ---- served.c ---- */
 
@@ -42,30 +57,6 @@ int served_apply(struct cluster *cluster, struct step *step);
 /* Drops, also from the archive, what is dead by a table of committed entries: this member's, or one that is further on. */
 void served_trim(struct cluster *cluster, const struct catalog *table);
 
-/* ---- place.c ---- */
-
-#define PLACE_RUNS_MAX 16384u /* in a batch */
-
-/* Makes room for one more run. -ENOMEM. */
-int place_reserve(struct batch *batch, uint32_t log);
-/* Notes an append whose records were added to the batch's frame. */
-void place_add(struct batch *batch, struct service_append *append, uint32_t size);
-/* Takes the runs of a frame that another member sent. -EBADMSG, -ENOMEM. */
-int place_receive(const struct cluster *cluster, struct batch *batch);
-/* Whether all its records are for the default log. */
-bool place_is_plain(const struct batch *batch);
-/* Gives the runs their offsets, and moves the ends of the machine's logs; and moves these back. */
-void place_batch(struct cluster *cluster, struct batch *batch);
-void place_undo(struct cluster *cluster, const struct batch_list *batches);
-/* Finds the offsets that a batch got in an entry. Returns as lookup does; -ENOENT if the entry lacks them. */
-int place_recall(struct cluster *cluster, struct batch *batch, uint64_t entry);
-/* Answers another member's batch, with its offsets. */
-void place_answer(struct cluster *cluster, const struct batch *batch, int status);
-/* Takes them from that answer. False when they are not in it. */
-bool place_result(struct cluster *cluster, const struct message *message);
-/* Sets the answer of an append whose batch ended with that status. */
-void place_finish(const struct batch *batch, struct service_append *append, int status);
-
 /* ---- command.c ---- */
 
 /* Makes the control of a command about a log. False for other commands. */
@@ -86,6 +77,28 @@ int command_trim(struct cluster *cluster, struct control *control, const struct 
 bool command_only_asks(const struct service_command *command);
 /* Completes the leader's answer with what is applied here. */
 void command_finish(const struct cluster *cluster, struct service_command *command);
+
+/* ---- reads.c ---- */
+
+int read_op(struct service *service, struct service_read *read);
+void read_end_op(struct service *service, struct service_read *read);
+/* Runs a read that was begun. False when it would block: then the host has it. */
+bool reads_run(struct cluster *cluster, struct log_read *read);
+/* A read of a live record has failed: what is damaged is repaired. */
+void reads_failed(struct cluster *cluster, const struct log_read *read, int status);
+/* The member starts with the log that it has; or what was at its end was cut off. */
+void reads_open(struct cluster *cluster);
+void reads_cut(struct cluster *cluster);
+/* Whether it is known what is committed of that log. */
+bool reads_settled(const struct cluster *cluster);
+/* Answers those that waited for it, as far as that is known now, or their time is up. */
+void reads_answer(struct cluster *cluster);
+/* Answers all that wait: the member stops. */
+void reads_stop(struct cluster *cluster);
+/* Tells those who wait for more, if there is. */
+void reads_tell_more(struct cluster *cluster);
+/* Frees what reads keep for reuse. */
+void reads_finish(struct cluster *cluster);
 
 /* ---- seek.c ---- */
 

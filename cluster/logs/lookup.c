@@ -8,7 +8,7 @@ static const struct lookup_kept *find(const struct cluster *cluster, const struc
 {
 	const uint64_t now_ms = cluster_now(cluster);
 	for (size_t i = 0; i < LOOKUP_ANSWERS_MAX; i++) {
-		const struct lookup_kept *kept = &cluster->lookups.kept[i];
+		const struct lookup_kept *kept = &cluster->logs.lookups.kept[i];
 		const struct lookup_question *other = &kept->question;
 		if (now_ms < kept->until_ms && other->number == question->number && other->kind == question->kind &&
 		    other->viewed == question->viewed && other->log == question->log)
@@ -21,7 +21,7 @@ static const struct lookup_kept *find(const struct cluster *cluster, const struc
 static const struct lookup_kept *keep(struct cluster *cluster, struct log_read *read,
                                       const struct lookup_question *question, int status)
 {
-	struct lookups *lookups = &cluster->lookups;
+	struct lookups *lookups = &cluster->logs.lookups;
 	struct lookup_kept *kept = &lookups->kept[lookups->turn++ % LOOKUP_ANSWERS_MAX];
 	const bool of_record = read->kind == LOG_READ_STAT || read->kind == LOG_READ_LOCATE;
 	const size_t size = status == 0 && !of_record ? read->data_size : 0;
@@ -47,7 +47,7 @@ static const struct lookup_kept *keep(struct cluster *cluster, struct log_read *
 /* NULL when the answer has to be waited for. */
 static const struct lookup_kept *ask(struct cluster *cluster, const struct lookup_question *question)
 {
-	struct lookups *lookups = &cluster->lookups;
+	struct lookups *lookups = &cluster->logs.lookups;
 	struct log_read *read = &lookups->read;
 	if (lookups->out || cluster->stopped)
 		return NULL;
@@ -84,7 +84,7 @@ int lookup_machine(struct cluster *cluster, uint64_t entry, struct machine *mach
 
 bool lookup_read_done(struct cluster *cluster, const struct log_read *read)
 {
-	struct lookups *lookups = &cluster->lookups;
+	struct lookups *lookups = &cluster->logs.lookups;
 	if (read != &lookups->read)
 		return false;
 	lookups->out = false;
@@ -100,7 +100,7 @@ bool lookup_read_done(struct cluster *cluster, const struct log_read *read)
 
 void lookup_expire(struct cluster *cluster, uint64_t now_ms)
 {
-	struct lookups *lookups = &cluster->lookups;
+	struct lookups *lookups = &cluster->logs.lookups;
 	lookups->outdated = lookups->outdated || now_ms == UINT64_MAX;
 	if (lookups->expire_ms == 0 && now_ms != UINT64_MAX)
 		return;

@@ -27,10 +27,10 @@ static struct cluster *of(struct service *service)
 
 static struct record_read *take(struct cluster *cluster)
 {
-	struct record_read *read = cluster->free_reads;
+	struct record_read *read = cluster->logs.free_reads;
 	if (read == NULL)
 		return calloc(1, sizeof *read);
-	cluster->free_reads = read->next;
+	cluster->logs.free_reads = read->next;
 	return read;
 }
 
@@ -38,19 +38,19 @@ static void give_back(struct cluster *cluster, struct record_read *read)
 {
 	if (read->log.buffer_size + read->log.out_size > BUFFER_KEPT_MAX)
 		log_read_finish(&read->log);
-	read->next = cluster->free_reads;
-	cluster->free_reads = read;
+	read->next = cluster->logs.free_reads;
+	cluster->logs.free_reads = read;
 }
 
 void reads_finish(struct cluster *cluster)
 {
-	while (cluster->waiting_reads != NULL) {
-		struct record_read *read = cluster->waiting_reads;
-		cluster->waiting_reads = read->next;
+	while (cluster->logs.waiting_reads != NULL) {
+		struct record_read *read = cluster->logs.waiting_reads;
+		cluster->logs.waiting_reads = read->next;
 		log_read_finish(&read->log);
 		free(read);
 	}
-	while (cluster->free_reads != NULL) {
+	while (cluster->logs.free_reads != NULL) {
 		struct record_read *read = take(cluster);
 		log_read_finish(&read->log);
 		free(read);
@@ -79,7 +79,7 @@ static int bound(const struct cluster *cluster, struct record_read *whole)
 	if (asked->kind == SERVICE_LOCATE)
 		return asked->position >= log.stream_end ? -ENOENT : asked->position < log.stream_begin ? -ESTALE : 0;
 	if (asked->kind != SERVICE_STREAM && asked->offset >= log.next_offset)
-		return catalog_active(&cluster->served) && cluster->served.lost ? -EIO : -ENOENT;
+		return catalog_active(&cluster->logs.served) && cluster->logs.served.lost ? -EIO : -ENOENT;
 	if (asked->kind != SERVICE_STREAM)
 		return asked->offset < log.first_offset ? -ESTALE : 0;
 	if (asked->position >= log.stream_end || asked->size == 0)
@@ -168,7 +168,7 @@ bool reads_run(struct cluster *cluster, struct log_read *read)
 	log_read_run(read, false);
 	if (read->status != -EAGAIN)
 		return true;
-	cluster->reads_out++;
+	cluster->logs.reads_out++;
 	cluster->host->run_read(cluster->host, read);
 	return false;
 }
@@ -184,8 +184,8 @@ static int park(struct cluster *cluster, struct record_read *read)
 	if (cluster->stopping || cluster->failure != 0)
 		return -ESHUTDOWN;
 	read->deadline_ms = cluster_now(cluster) + cluster->deadline_ms;
-	read->next = cluster->waiting_reads;
-	cluster->waiting_reads = read;
+	read->next = cluster->logs.waiting_reads;
+	cluster->logs.waiting_reads = read;
 	return SERVICE_PENDING;
 }
 
@@ -215,11 +215,11 @@ static bool is_undecided(const struct cluster *cluster, const struct service_rea
 {
 	if (reads_settled(cluster))
 		return false;
-	struct service_log log = {0}, opened = {.next_offset = cluster->opened.next_offset,
-	                                        .stream_end = cluster->opened.stream_size};
+	struct service_log log = {0}, opened = {.next_offset = cluster->logs.opened.next_offset,
+	                                        .stream_end = cluster->logs.opened.stream_size};
 	const struct catalog_row *row = catalog_row(&cluster->machine.logs, asked->log);
 	if (!served_log(cluster, asked->log, &log))
-		return asked->log >= cluster->served.next_id;
+		return asked->log >= cluster->logs.served.next_id;
 	if (row != NULL)
 		opened = row->log;
 	if (asked->kind != SERVICE_STREAM && asked->kind != SERVICE_LOCATE)
@@ -234,7 +234,7 @@ int read_op(struct service *service, struct service_read *asked)
 	if (!cluster->started)
 		return -ESHUTDOWN;
 	/* What a spare has of the log is old, and grows no more. */
-	if (cluster->spare)
+	if (cluster->members.spare)
 		return -EHOSTUNREACH;
 	if (asked->kind == SERVICE_SEEK)
 		return seek_op(cluster, asked);
@@ -256,20 +256,20 @@ int read_op(struct service *service, struct service_read *asked)
 
 void reads_open(struct cluster *cluster)
 {
-	log_tail(cluster->log, &cluster->opened);
+	log_tail(cluster->log, &cluster->logs.opened);
 }
 
 void reads_cut(struct cluster *cluster)
 {
 	struct log_tail tail;
 	log_tail(cluster->log, &tail);
-	if (tail.entry < cluster->opened.entry)
-		cluster->opened = tail;
+	if (tail.entry < cluster->logs.opened.entry)
+		cluster->logs.opened = tail;
 }
 
 bool reads_settled(const struct cluster *cluster)
 {
-	return cluster->applied.entry >= cluster->opened.entry;
+	return cluster->applied.entry >= cluster->logs.opened.entry;
 }
 
 /* Answers one that waited: with the status, or, if that is 0, with what there is. */
@@ -287,7 +287,7 @@ static void answer(struct cluster *cluster, struct record_read *read, int status
 void reads_answer(struct cluster *cluster)
 {
 	uint64_t now_ms = cluster_now(cluster);
-	struct record_read **at = &cluster->waiting_reads;
+	struct record_read **at = &cluster->logs.waiting_reads;
 	while (*at != NULL) {
 		struct record_read *read = *at;
 		bool waits = read->absent ? may_be_trimmed(cluster) : is_undecided(cluster, read->asked);
@@ -298,15 +298,15 @@ void reads_answer(struct cluster *cluster)
 		*at = read->next;
 		answer(cluster, read, waits ? -ETIMEDOUT : 0);
 		/* The callback may have read more. */
-		at = &cluster->waiting_reads;
+		at = &cluster->logs.waiting_reads;
 	}
 }
 
 void reads_stop(struct cluster *cluster)
 {
-	while (cluster->waiting_reads != NULL) {
-		struct record_read *read = cluster->waiting_reads;
-		cluster->waiting_reads = read->next;
+	while (cluster->logs.waiting_reads != NULL) {
+		struct record_read *read = cluster->logs.waiting_reads;
+		cluster->logs.waiting_reads = read->next;
 		answer(cluster, read, -ESHUTDOWN);
 	}
 }
@@ -318,7 +318,7 @@ void cluster_read_done(struct cluster *cluster, struct log_read *log_read)
 			cluster->host->wake_soon(cluster->host);
 		return;
 	}
-	cluster->reads_out--;
+	cluster->logs.reads_out--;
 	if (lookup_read_done(cluster, log_read) || reclaim_read_done(cluster, log_read) ||
 	    expiry_read_done(cluster, log_read)) {
 		cluster->host->wake_soon(cluster->host);
@@ -350,17 +350,17 @@ void reads_tell_more(struct cluster *cluster)
 {
 	uint64_t settings = settings_entry(cluster->settings);
 	bool known = force_known(cluster);
-	if (cluster->applied.next_offset == cluster->told_offset && settings == cluster->told_settings &&
-	    known == cluster->told_known && reads_settled(cluster) == cluster->told_settled &&
-	    cluster->served.changed == cluster->told_logs)
+	if (cluster->applied.next_offset == cluster->logs.told_offset && settings == cluster->logs.told_settings &&
+	    known == cluster->logs.told_known && reads_settled(cluster) == cluster->logs.told_settled &&
+	    cluster->logs.served.changed == cluster->logs.told_logs)
 		return;
-	if (settings != cluster->told_settings || known != cluster->told_known ||
-	    reads_settled(cluster) != cluster->told_settled)
+	if (settings != cluster->logs.told_settings || known != cluster->logs.told_known ||
+	    reads_settled(cluster) != cluster->logs.told_settled)
 		service_mark_logs(&cluster->service);
-	cluster->told_settled = reads_settled(cluster);
-	cluster->told_settings = settings;
-	cluster->told_known = known;
-	cluster->told_logs = cluster->served.changed;
-	cluster->told_offset = cluster->applied.next_offset;
+	cluster->logs.told_settled = reads_settled(cluster);
+	cluster->logs.told_settings = settings;
+	cluster->logs.told_known = known;
+	cluster->logs.told_logs = cluster->logs.served.changed;
+	cluster->logs.told_offset = cluster->applied.next_offset;
 	service_tell_more(&cluster->service);
 }

@@ -8,7 +8,7 @@
 bool served_by_views(const struct cluster *cluster)
 {
 	struct log_span span;
-	return catalog_active(&cluster->served) || log_archive_first(cluster->log, 0, &span);
+	return catalog_active(&cluster->logs.served) || log_archive_first(cluster->log, 0, &span);
 }
 
 /* The only log. It begins in the archive at a member that has not got as far as the entry that raised the level. */
@@ -29,7 +29,7 @@ static void plain_log(const struct cluster *cluster, struct service_log *log)
 
 bool served_log(const struct cluster *cluster, uint32_t id, struct service_log *log)
 {
-	const struct catalog_row *row = catalog_row(&cluster->served, id);
+	const struct catalog_row *row = catalog_row(&cluster->logs.served, id);
 	if (row != NULL)
 		*log = row->log;
 	else if (id == SERVICE_DEFAULT_LOG)
@@ -39,34 +39,35 @@ bool served_log(const struct cluster *cluster, uint32_t id, struct service_log *
 
 int served_absence(const struct cluster *cluster, uint32_t id)
 {
-	if (cluster->served.lost)
+	if (cluster->logs.served.lost)
 		return -EUCLEAN;
 	/* Another member may have applied more than even the leader has. */
-	return id < cluster->served.next_id || (cluster_alone(cluster) && cluster_ready(cluster)) ? -EIDRM
+	return id < cluster->logs.served.next_id || (cluster_alone(cluster) && cluster_ready(cluster)) ? -EIDRM
 	                                                                                          : -EHOSTUNREACH;
 }
 
 const struct service_log *served_at_op(struct service *service, uint32_t slot)
 {
-	const struct catalog *table = &((struct cluster *)service)->served;
+	const struct catalog *table = &((struct cluster *)service)->logs.served;
 	return catalog_active(table) && table->slots[slot] != NULL ? &table->slots[slot]->log : NULL;
 }
 
 const struct service_log *served_named_op(struct service *service, const char *name)
 {
-	const struct catalog_row *row = catalog_named(&((struct cluster *)service)->served, name, strlen(name));
+	const struct catalog_row *row = catalog_named(&((struct cluster *)service)->logs.served, name, strlen(name));
 	return row == NULL ? NULL : &row->log;
 }
 
 const struct service_reader *served_reader_op(struct service *service, uint32_t id)
 {
-	const struct readers_row *row = readers_row(&((struct cluster *)service)->served.readers, id);
+	const struct readers_row *row = readers_row(&((struct cluster *)service)->logs.served.readers, id);
 	return row == NULL ? NULL : &row->reader;
 }
 
 const struct service_reader *served_reader_from_op(struct service *service, uint32_t log, const char *name, bool after)
 {
-	const struct readers_row *row = readers_from(&((struct cluster *)service)->served.readers, log, name, after);
+	const struct readers_row *row = readers_from(&((struct cluster *)service)->logs.served.readers, log, name,
+	                                             after);
 	return row == NULL ? NULL : &row->reader;
 }
 
@@ -81,10 +82,10 @@ void served_trim(struct cluster *cluster, const struct catalog *table)
 {
 	struct log_span span;
 	uint64_t position;
-	if (catalog_active(table) && !catalog_active(&cluster->served))
+	if (catalog_active(table) && !catalog_active(&cluster->logs.served))
 		entries_trim(cluster, catalog_floor(table, SERVICE_DEFAULT_LOG, &position));
-	for (uint32_t i = 0; i < cluster->served.count; i++) {
-		struct catalog_row *row = cluster->served.rows[i];
+	for (uint32_t i = 0; i < cluster->logs.served.count; i++) {
+		struct catalog_row *row = cluster->logs.served.rows[i];
 		const uint64_t offset = catalog_floor(table, row->log.id, &position);
 		catalog_trim(row, offset, position);
 	}
@@ -100,20 +101,21 @@ int served_load(struct cluster *cluster)
 	                              catalog_encode(&cluster->machine.logs, cluster->machine_code));
 	if (rc != 0)
 		return rc;
-	catalog_finish(&cluster->served);
-	cluster->served = table;
-	cluster->lease.term = 0; /* the machine was made anew, without the times of leases */
+	catalog_finish(&cluster->logs.served);
+	cluster->logs.served = table;
+	cluster->logs.lease.term = 0; /* the machine was made anew, without the times of leases */
 	service_mark_logs(&cluster->service);
-	served_trim(cluster, &cluster->served);
+	served_trim(cluster, &cluster->logs.served);
 	refill_loaded(cluster);
 	return 0;
 }
 
 int served_note(struct cluster *cluster, uint64_t entry, const struct catalog_change *change)
 {
-	if (entry <= cluster->applied.entry || entry - cluster->applied.entry > cluster->step_end - cluster->step_first)
+	if (entry <= cluster->applied.entry ||
+	    entry - cluster->applied.entry > cluster->steps.end - cluster->steps.first)
 		return 0;
-	struct step *step = &cluster->steps[cluster->step_first + (entry - cluster->applied.entry - 1)];
+	struct step *step = &cluster->steps.all[cluster->steps.first + (entry - cluster->applied.entry - 1)];
 	step->lost = change == NULL && step->change == NULL;
 	if (change == NULL || !change->header.extended || step->change != NULL)
 		return 0;
@@ -139,10 +141,10 @@ static void mark_grown(struct cluster *cluster, const struct catalog_change *cha
 
 static void follow_command(struct cluster *cluster, const struct control *control)
 {
-	cluster->holds.news = true;
+	cluster->logs.holds.news = true;
 	if (control->type >= CONTROL_CREATE_READER)
 		return;
-	trim_archive(cluster, &cluster->served, control->log);
+	trim_archive(cluster, &cluster->logs.served, control->log);
 	service_mark_log(&cluster->service, control->log);
 	if (control->type == CONTROL_LEVEL)
 		refill_loaded(cluster);
@@ -176,8 +178,8 @@ int served_apply(struct cluster *cluster, struct step *step)
 		*cluster->host->applied = mark_of(step->after.entry, step->after.chain);
 	struct catalog_change *change = step->change;
 	struct control control;
-	const int rc = change == NULL ? 0 : catalog_apply(&cluster->served, change);
-	cluster->served.lost = cluster->served.lost || step->lost || rc != 0;
+	const int rc = change == NULL ? 0 : catalog_apply(&cluster->logs.served, change);
+	cluster->logs.served.lost = cluster->logs.served.lost || step->lost || rc != 0;
 	if (rc == 0 && change != NULL && change->header.type == LOG_CONTROL &&
 	    control_decode(change->data, change->size, &control) == 0)
 		follow_command(cluster, &control);

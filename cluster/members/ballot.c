@@ -15,7 +15,7 @@ static bool all_have_voted(const struct cluster *cluster, const struct machine_m
 	for (size_t i = 0; i < members->count; i++) {
 		const struct service_member *member = &members->members[i];
 		if (member->role == SERVICE_VOTER && member->id != cluster->identity.id &&
-		    place_of(&cluster->ballot, member->id) == cluster->ballot.count)
+		    place_of(&cluster->members.ballot, member->id) == cluster->members.ballot.count)
 			return false;
 	}
 	return true;
@@ -37,7 +37,7 @@ static void give(struct cluster *cluster, const struct message *vote)
 
 void ballot_take(struct cluster *cluster, const struct message *vote)
 {
-	struct ballot *ballot = &cluster->ballot;
+	struct ballot *ballot = &cluster->members.ballot;
 	if (!vote->vote_result.granted || core_role(cluster->core) != CORE_CANDIDATE) {
 		give(cluster, vote);
 		return;
@@ -66,7 +66,7 @@ void ballot_take(struct cluster *cluster, const struct message *vote)
 
 uint64_t ballot_start(const struct cluster *cluster, uint64_t member)
 {
-	const struct ballot *ballot = &cluster->ballot;
+	const struct ballot *ballot = &cluster->members.ballot;
 	if (!ballot->complete || ballot->pre || ballot->term != core_term(cluster->core) || !cluster_leads(cluster))
 		return 0;
 	size_t i = place_of(ballot, member);

@@ -16,33 +16,33 @@ void bootstrap_asked(struct cluster *cluster, const struct message *message)
 	struct service_member fresh[SERVICE_MEMBERS_MAX];
 	size_t count;
 	bool has_log = message->request.session != 0;
-	if (!cluster->bootstrap || has_log || configuration_decode(message->data, message->size, fresh, &count) != 0 ||
-	    count != 1)
+	if (!cluster->members.bootstrap || has_log ||
+	    configuration_decode(message->data, message->size, fresh, &count) != 0 || count != 1)
 		return;
-	for (size_t i = 0; i < cluster->seed_count; i++)
-		if (strcmp(cluster->seeds[i], fresh[0].address) == 0)
-			cluster->seeds_new |= UINT32_C(1) << i;
+	for (size_t i = 0; i < cluster->members.seed_count; i++)
+		if (strcmp(cluster->members.seeds[i], fresh[0].address) == 0)
+			cluster->members.seeds_new |= UINT32_C(1) << i;
 }
 
 /* The address of a member without which the cluster cannot be founded here; NULL: it can. */
 static const char *find_missing(const struct cluster *cluster)
 {
-	if (strcmp(cluster->seeds[0], cluster->address) != 0)
-		return cluster->seeds[0];
-	for (size_t i = 1; i < cluster->seed_count; i++)
-		if ((cluster->seeds_new & UINT32_C(1) << i) == 0)
-			return cluster->seeds[i];
+	if (strcmp(cluster->members.seeds[0], cluster->members.address) != 0)
+		return cluster->members.seeds[0];
+	for (size_t i = 1; i < cluster->members.seed_count; i++)
+		if ((cluster->members.seeds_new & UINT32_C(1) << i) == 0)
+			return cluster->members.seeds[i];
 	return NULL;
 }
 
 static void tell_missing(struct cluster *cluster, const char *address)
 {
 	uint64_t now_ms = cluster_now(cluster);
-	if (cluster->bootstrap_tell_at == 0)
-		cluster->bootstrap_tell_at = now_ms + TELL_FIRST_MS;
-	if (now_ms < cluster->bootstrap_tell_at)
+	if (cluster->members.bootstrap_tell_at == 0)
+		cluster->members.bootstrap_tell_at = now_ms + TELL_FIRST_MS;
+	if (now_ms < cluster->members.bootstrap_tell_at)
 		return;
-	cluster->bootstrap_tell_at = now_ms + TELL_AGAIN_MS;
+	cluster->members.bootstrap_tell_at = now_ms + TELL_AGAIN_MS;
 	observe_event(OBSERVE_WARNING, "bootstrap_waits", OBSERVE_TEXT("address", address));
 }
 
@@ -51,7 +51,7 @@ void bootstrap_look(struct cluster *cluster)
 	struct clog_error err = {0};
 	struct core *const idle = cluster->core;
 	/* A later term is of a cluster that there is already. */
-	if (!cluster->bootstrap || cluster->machine.members.count > 0 || core_term(idle) > FIRST_TERM)
+	if (!cluster->members.bootstrap || cluster->machine.members.count > 0 || core_term(idle) > FIRST_TERM)
 		return;
 	const char *const missing = find_missing(cluster);
 	if (missing != NULL)
@@ -64,7 +64,7 @@ void bootstrap_look(struct cluster *cluster)
 	if (rc == 0) {
 		core_destroy(idle);
 		observe_event(OBSERVE_INFO, "cluster_founded", OBSERVE_TEXT("name", cluster->identity.name),
-		              OBSERVE_NUMBER("members", cluster->seed_count));
+		              OBSERVE_NUMBER("members", cluster->members.seed_count));
 		return;
 	}
 	if (cluster->core != idle)

@@ -14,12 +14,12 @@ static void make_request(struct cluster *cluster, unsigned char data[CONFIGURATI
 {
 	struct service_member self = {.id = cluster->identity.id, .role = SERVICE_STANDBY};
 	memcpy(self.name, cluster->identity.name, sizeof self.name);
-	memcpy(self.address, cluster->address, sizeof self.address);
-	cluster->join_number = ++cluster->number;
+	memcpy(self.address, cluster->members.address, sizeof self.address);
+	cluster->members.join_number = ++cluster->requests.number;
 	*message = (struct message){
 		.type = MESSAGE_JOIN,
 		.term = core_term(cluster->core),
-		.request = {.number = cluster->join_number, .session = cluster->machine.members.entry},
+		.request = {.number = cluster->members.join_number, .session = cluster->machine.members.entry},
 		.data = data,
 		.size = configuration_encode(&self, 1, data)};
 }
@@ -27,7 +27,7 @@ static void make_request(struct cluster *cluster, unsigned char data[CONFIGURATI
 /* Asks a member, or whoever is there; the list of all members' addresses has this one's own, too. */
 static void ask_to_join(struct cluster *cluster, const char *address)
 {
-	if (strcmp(address, cluster->address) == 0)
+	if (strcmp(address, cluster->members.address) == 0)
 		return;
 
 	unsigned char data[CONFIGURATION_SIZE_MAX];
@@ -44,19 +44,19 @@ static void become_spare(struct cluster *cluster, const struct message *message)
 	    configuration_decode(message->data, message->size, told.members, &told.count) != 0 ||
 	    !machine_members_has(&told, message->from))
 		return;
-	cluster->spare = false;
+	cluster->members.spare = false;
 	for (size_t i = 0; i < told.count; i++)
 		if (told.members[i].id == cluster->identity.id)
-			cluster->spare = told.members[i].role == SERVICE_SPARE;
-	cluster->spare_leader = message->from;
-	cluster->spare_term = message->term;
+			cluster->members.spare = told.members[i].role == SERVICE_SPARE;
+	cluster->members.spare_leader = message->from;
+	cluster->members.spare_term = message->term;
 }
 
 /* A member that hears of no leader may know the others by addresses that they had once: at those to join at it finds some of
  * them, and they find out where it is. */
 static bool is_lost(const struct cluster *cluster)
 {
-	return cluster->leader == 0 && cluster->seed_count > 0 && !cluster_alone(cluster);
+	return cluster->leader == 0 && cluster->members.seed_count > 0 && !cluster_alone(cluster);
 }
 
 void join_pointed(struct cluster *cluster, const struct message *message)
@@ -65,11 +65,11 @@ void join_pointed(struct cluster *cluster, const struct message *message)
 	size_t count;
 	if (message->configuration > 0)
 		become_spare(cluster, message);
-	else if (cluster->join_at != 0 && (cluster->machine.members.count == 0 || is_lost(cluster)) &&
-	         !cluster->pointed && configuration_decode(message->data, message->size, leader, &count) == 0 &&
+	else if (cluster->members.join_at != 0 && (cluster->machine.members.count == 0 || is_lost(cluster)) &&
+	         !cluster->members.pointed && configuration_decode(message->data, message->size, leader, &count) == 0 &&
 	         count == 1) {
 		/* Once each time: two that take each other for the leader would send it to and fro without end. */
-		cluster->pointed = true;
+		cluster->members.pointed = true;
 		ask_to_join(cluster, leader[0].address);
 	}
 }
@@ -77,14 +77,14 @@ void join_pointed(struct cluster *cluster, const struct message *message)
 static bool is_known_elsewhere(const struct cluster *cluster)
 {
 	size_t i = member_index(cluster, cluster->identity.id);
-	return i < cluster->machine.members.count && cluster->address[0] != '\0' &&
-	       strcmp(cluster->machine.members.members[i].address, cluster->address) != 0;
+	return i < cluster->machine.members.count && cluster->members.address[0] != '\0' &&
+	       strcmp(cluster->machine.members.members[i].address, cluster->members.address) != 0;
 }
 
 void join_start(struct cluster *cluster)
 {
-	if ((cluster->seed_count > 0 && cluster->machine.members.count == 0) || is_known_elsewhere(cluster))
-		cluster->join_at = cluster_now(cluster);
+	if ((cluster->members.seed_count > 0 && cluster->machine.members.count == 0) || is_known_elsewhere(cluster))
+		cluster->members.join_at = cluster_now(cluster);
 }
 
 /* A member that has another address now tells the leader, or, being it, itself. */
@@ -105,28 +105,29 @@ static void look_whether_in(struct cluster *cluster, uint64_t now_ms)
 {
 	/* One that has entries was let in, though it may not have got as far as the entry that says so. */
 	bool in = cluster->machine.members.count > 0;
-	if (cluster->removed || (in && !is_known_elsewhere(cluster) && !is_lost(cluster))) {
-		cluster->join_at = 0;
+	if (cluster->members.removed || (in && !is_known_elsewhere(cluster) && !is_lost(cluster))) {
+		cluster->members.join_at = 0;
 		return;
 	}
-	if (in && cluster->join_at == 0)
-		cluster->join_at = now_ms + JOIN_MS;
-	if (cluster->join_at == 0 || now_ms < cluster->join_at)
+	if (in && cluster->members.join_at == 0)
+		cluster->members.join_at = now_ms + JOIN_MS;
+	if (cluster->members.join_at == 0 || now_ms < cluster->members.join_at)
 		return;
-	cluster->join_at = now_ms + JOIN_MS;
-	cluster->pointed = false;
+	cluster->members.join_at = now_ms + JOIN_MS;
+	cluster->members.pointed = false;
 	if (in && cluster->leader != 0)
 		announce(cluster);
-	else if (cluster->seed_count > 0)
+	else if (cluster->members.seed_count > 0)
 		/* Whoever leads sends the log once it has been told of this member. */
-		ask_to_join(cluster, cluster->seeds[cluster->seed_turn++ % cluster->seed_count]);
+		ask_to_join(cluster,
+		            cluster->members.seeds[cluster->members.seed_turn++ % cluster->members.seed_count]);
 }
 
 static void leave(struct cluster *cluster)
 {
-	if (cluster->removed)
+	if (cluster->members.removed)
 		return;
-	cluster->removed = true;
+	cluster->members.removed = true;
 	observe_event(OBSERVE_WARNING, "member_removed", OBSERVE_NUMBER("member", cluster->identity.id));
 	append_abandon(cluster);
 }
@@ -135,10 +136,10 @@ static void leave(struct cluster *cluster)
 static bool is_told(struct cluster *cluster, int status)
 {
 	uint64_t now_ms = cluster_now(cluster);
-	if (status == cluster->refused_status && now_ms < cluster->refused_ms + REFUSED_AGAIN_MS)
+	if (status == cluster->members.refused_status && now_ms < cluster->members.refused_ms + REFUSED_AGAIN_MS)
 		return true;
-	cluster->refused_status = status;
-	cluster->refused_ms = now_ms;
+	cluster->members.refused_status = status;
+	cluster->members.refused_ms = now_ms;
 	return false;
 }
 
@@ -161,9 +162,9 @@ static void tell_refusal(struct cluster *cluster, int status, const char *reason
 
 bool join_result(struct cluster *cluster, const struct message_result *result)
 {
-	if (cluster->join_number == 0 || result->number != cluster->join_number)
+	if (cluster->members.join_number == 0 || result->number != cluster->members.join_number)
 		return false;
-	cluster->join_number = 0;
+	cluster->members.join_number = 0;
 	if (result->status == -ENOENT)
 		leave(cluster);
 	else if (result->status == -EEXIST)

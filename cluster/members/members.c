@@ -18,7 +18,8 @@ void state_op(struct service *service, struct service_state *state)
 	const struct cluster *cluster = (const struct cluster *)service;
 	struct service_log log;
 	/* Until it is a member, it may be copying the log from before a recovery. */
-	const bool joined = cluster->removed || machine_members_has(&cluster->machine.members, cluster->identity.id);
+	const bool joined = cluster->members.removed ||
+	                    machine_members_has(&cluster->machine.members, cluster->identity.id);
 	served_log(cluster, SERVICE_DEFAULT_LOG, &log);
 	*state = (struct service_state){.first_offset = log.first_offset,
 	                                .next_offset = log.next_offset,
@@ -26,8 +27,8 @@ void state_op(struct service *service, struct service_state *state)
 	                                .stream_end = log.stream_end,
 	                                .time_ns = log.time_ns,
 	                                .whole_parts = log.whole_parts,
-	                                .log_count = cluster->served.count - catalog_active(&cluster->served),
-	                                .logs_entry = cluster->served.changed,
+	                                .log_count = cluster->logs.served.count - catalog_active(&cluster->logs.served),
+	                                .logs_entry = cluster->logs.served.changed,
 	                                .start_ns = cluster->start_ns,
 	                                .term = cluster->started ? core_term(cluster->core) : cluster->vote.term,
 	                                .commit = cluster->commit,
@@ -37,13 +38,13 @@ void state_op(struct service *service, struct service_state *state)
 	                                .retain_bytes = log.retain_bytes,
 	                                .retain_ns = log.retain_ns,
 	                                .settled = reads_settled(cluster),
-	                                .spare = cluster->spare,
+	                                .spare = cluster->members.spare,
 	                                .probation = probation_on(cluster),
 	                                .condition = progress_condition(cluster),
 	                                .duplicate = twin_address(cluster),
 	                                .full = !room_for_records(cluster, LARGEST_SIZE) ||
 	                                        (cluster->role == CORE_LEADER && members_full(cluster)),
-	                                .removed = cluster->removed,
+	                                .removed = cluster->members.removed,
 	                                .settings_known = force_known(cluster),
 	                                .settings_entry = settings_entry(cluster->settings),
 	                                .failure = cluster->failure,
@@ -70,7 +71,7 @@ static void tell_self(const struct cluster *cluster, const struct log_tail *tail
 	                                                   [CORE_CANDIDATE] = SERVICE_CANDIDATE,
 	                                                   [CORE_LEADER] = SERVICE_LEADER};
 	member->state = cluster->started ? states[core_role(cluster->core)] : SERVICE_FOLLOWER;
-	if (cluster->spare)
+	if (cluster->members.spare)
 		member->role = SERVICE_SPARE;
 	member->match = log_durable(cluster->log);
 	member->lag = own_lag(cluster, tail, member->match);
@@ -144,8 +145,8 @@ bool members_full(const struct cluster *cluster)
 {
 	const struct machine_members *members = &cluster->machine.members;
 	size_t full = 0, away = 0;
-	for (size_t i = 0; i < cluster->peer_count; i++) {
-		const struct peer *peer = &cluster->peers[i];
+	for (size_t i = 0; i < cluster->peers.count; i++) {
+		const struct peer *peer = &cluster->peers.all[i];
 		size_t k = member_index(cluster, peer->id);
 		if (k == members->count || members->members[k].role != SERVICE_VOTER || peer->id == cluster->identity.id)
 			continue;
@@ -187,16 +188,16 @@ bool cluster_leave(struct cluster *cluster)
 	const uint64_t now_ms = cluster_now(cluster);
 	if (!cluster->started || cluster->failure != 0)
 		return false;
-	if (cluster->leaving_ms == 0) {
+	if (cluster->members.leaving_ms == 0) {
 		if (!cluster_leads(cluster))
 			return false;
-		cluster->leaving_ms = now_ms;
+		cluster->members.leaving_ms = now_ms;
 		members_hand_over(cluster);
 		cluster->host->wake_soon(cluster->host);
 	}
 	if (cluster_leads(cluster))
 		return core_transferring(cluster->core);
-	return cluster->leader == 0 && now_ms - cluster->leaving_ms < (uint64_t)2 * cluster->election_ms;
+	return cluster->leader == 0 && now_ms - cluster->members.leaving_ms < (uint64_t)2 * cluster->election_ms;
 }
 
 /* ---- Changes, at the leader ---- */
@@ -374,7 +375,7 @@ static void promote(struct cluster *cluster)
 {
 	const struct machine_members *members = &cluster->machine.members;
 	uint64_t entry;
-	if (!cluster_ready(cluster) || !core_settled(cluster->core) || voters_of(members) >= cluster->voters)
+	if (!cluster_ready(cluster) || !core_settled(cluster->core) || voters_of(members) >= cluster->members.voters)
 		return;
 	for (size_t i = 0; i < members->count; i++) {
 		const struct service_member *member = &members->members[i];

@@ -10,8 +10,8 @@
 
 void presence_start(struct cluster *cluster)
 {
-	cluster->presence.looked_ms = cluster_now(cluster);
-	cluster->presence.since_ms = cluster->presence.looked_ms + DIALLED_MS;
+	cluster->members.presence.looked_ms = cluster_now(cluster);
+	cluster->members.presence.since_ms = cluster->members.presence.looked_ms + DIALLED_MS;
 }
 
 static bool is_recent(const struct cluster *cluster, uint64_t at_ms)
@@ -23,7 +23,8 @@ bool presence_has(const struct cluster *cluster, const struct peer *peer)
 {
 	if (peer != NULL && peer->lost)
 		return is_recent(cluster, peer->heard_ms);
-	return is_recent(cluster, cluster->presence.since_ms) || (peer != NULL && is_recent(cluster, peer->heard_ms));
+	return is_recent(cluster, cluster->members.presence.since_ms) ||
+	       (peer != NULL && is_recent(cluster, peer->heard_ms));
 }
 
 static void tell_member(struct peer *peer, const struct service_member *member)
@@ -39,12 +40,12 @@ static void tell_health(struct cluster *cluster)
 {
 	struct service_state state;
 	struct service_health health;
-	const char *const before = cluster->presence.health == NULL ? "ok" : cluster->presence.health;
+	const char *const before = cluster->members.presence.health == NULL ? "ok" : cluster->members.presence.health;
 	service_state(&cluster->service, &state);
 	service_health(&state, &health);
 	if (strcmp(health.name, before) == 0)
 		return;
-	cluster->presence.health = health.name;
+	cluster->members.presence.health = health.name;
 	const bool well = strcmp(health.name, "ok") == 0;
 	observe_event(well ? OBSERVE_INFO : OBSERVE_WARNING, "health", OBSERVE_TEXT("is", health.name),
 	              OBSERVE_TEXT("was", before), OBSERVE_TEXT("reason", health.text));
@@ -52,7 +53,7 @@ static void tell_health(struct cluster *cluster)
 
 void presence_look(struct cluster *cluster, uint64_t now_ms)
 {
-	struct presence *presence = &cluster->presence;
+	struct presence *presence = &cluster->members.presence;
 	const struct machine_members *members = &cluster->machine.members;
 	/* Whoever was stopped for a while has heard nobody, and that is not the others' fault. */
 	if (now_ms - presence->looked_ms >= cluster->election_ms && now_ms > presence->since_ms)

@@ -52,10 +52,10 @@ static void begin(struct cluster *cluster, uint64_t start)
 	if (start > vote->cell.generation)
 		vote->cell.generation = start;
 	vote->probation = true;
-	cluster->probation = (struct probation){0};
+	cluster->members.probation = (struct probation){0};
 	/* The generation that the writer is about to save. */
 	cluster->start = vote->cell.generation + LOG_CELL_SAVE_GENERATIONS;
-	cluster->number = cluster->start << 32;
+	cluster->requests.number = cluster->start << 32;
 	const int rc = core_raise(cluster->core, cluster_now(cluster), core_term(cluster->core) + 2);
 	cluster_check(cluster, rc, "Raft cannot go on");
 }
@@ -92,12 +92,12 @@ static bool knows_better(const struct cluster *cluster, const struct message *me
 
 static void ask(struct cluster *cluster, uint64_t leader)
 {
-	struct probation *probation = &cluster->probation;
+	struct probation *probation = &cluster->members.probation;
 	uint64_t now_ms = cluster_now(cluster);
 	if (probation->number != 0 && leader == probation->leader && now_ms < probation->ask_ms)
 		return;
 	probation->leader = leader;
-	probation->number = ++cluster->number;
+	probation->number = ++cluster->requests.number;
 	probation->ask_ms = now_ms + cluster->election_ms;
 	const struct message message = {.type = MESSAGE_END,
 	                                .term = core_term(cluster->core),
@@ -107,7 +107,7 @@ static void ask(struct cluster *cluster, uint64_t leader)
 
 bool probation_hears(struct cluster *cluster, const struct message *message)
 {
-	struct probation *probation = &cluster->probation;
+	struct probation *probation = &cluster->members.probation;
 	if (!probation_on(cluster))
 		return true;
 	if (votes_alone(cluster) && knows_better(cluster, message))
@@ -138,7 +138,7 @@ bool probation_hears(struct cluster *cluster, const struct message *message)
 
 bool probation_waits(const struct cluster *cluster)
 {
-	const struct probation *probation = &cluster->probation;
+	const struct probation *probation = &cluster->members.probation;
 	uint64_t now_ms = cluster_now(cluster);
 	if (!probation_on(cluster))
 		return false;
@@ -149,7 +149,7 @@ bool probation_waits(const struct cluster *cluster)
 
 bool probation_result(struct cluster *cluster, const struct message_result *result)
 {
-	struct probation *probation = &cluster->probation;
+	struct probation *probation = &cluster->members.probation;
 	if (probation->number == 0 || result->number != probation->number)
 		return false;
 	probation->number = 0;
@@ -168,14 +168,14 @@ bool probation_result(struct cluster *cluster, const struct message_result *resu
 void probation_leads(struct cluster *cluster)
 {
 	if (probation_on(cluster))
-		cluster->probation.after = core_term(cluster->core) - 1;
+		cluster->members.probation.after = core_term(cluster->core) - 1;
 }
 
 /* ---- Ending ---- */
 
 void probation_look(struct cluster *cluster)
 {
-	uint64_t after = cluster->probation.after;
+	uint64_t after = cluster->members.probation.after;
 	if (!probation_on(cluster))
 		return;
 	/* Another member on probation has leapt nearly as far, and a leader was elected in the very term that this one took. */
@@ -186,6 +186,6 @@ void probation_look(struct cluster *cluster)
 	                         : after == 0 || log_term(cluster->log, log_durable(cluster->log)) <= after)
 		return;
 	cluster->vote.probation = false;
-	cluster->probation = (struct probation){0};
+	cluster->members.probation = (struct probation){0};
 	observe_event(OBSERVE_INFO, "probation_over", OBSERVE_TEXT("name", cluster->identity.name));
 }

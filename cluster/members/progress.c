@@ -74,7 +74,7 @@ bool progress_defers_election(const struct cluster *cluster)
 /* What an earlier leader had may be cut. */
 static void follow_leader(struct cluster *cluster)
 {
-	struct progress *progress = &cluster->progress;
+	struct progress *progress = &cluster->members.progress;
 	if (progress->term == core_term(cluster->core) && progress->leader == core_leader(cluster->core))
 		return;
 	progress->term = core_term(cluster->core);
@@ -84,7 +84,7 @@ static void follow_leader(struct cluster *cluster)
 
 void progress_heard(struct cluster *cluster, struct peer *peer, const struct message *message)
 {
-	struct progress *progress = &cluster->progress;
+	struct progress *progress = &cluster->members.progress;
 	const bool alive = message->type == MESSAGE_ALIVE;
 	if (alive) {
 		peer->alive = message->alive;
@@ -102,7 +102,7 @@ void progress_heard(struct cluster *cluster, struct peer *peer, const struct mes
 /* Whether what the leader had at some moment was applied soon after. */
 static void measure_lag(struct cluster *cluster, uint64_t now_ms, uint64_t limit_ms)
 {
-	struct progress *progress = &cluster->progress;
+	struct progress *progress = &cluster->members.progress;
 	if (progress->goal != 0 && now_ms - progress->goal_ms > limit_ms)
 		progress->caught_up = false;
 	else if (progress->goal != 0 && cluster->applied.entry >= progress->goal)
@@ -117,7 +117,7 @@ static void measure_lag(struct cluster *cluster, uint64_t now_ms, uint64_t limit
 
 void progress_measure(struct cluster *cluster)
 {
-	struct progress *progress = &cluster->progress;
+	struct progress *progress = &cluster->members.progress;
 	const uint64_t now_ms = cluster_now(cluster), took_ms = cluster->writer.took_ms;
 	const uint64_t waited_ms = writer_waited_ms(cluster), majority_ms = majority_disk_ms(cluster);
 	const uint64_t disk_ms = majority_ms == UINT64_MAX || cluster_alone(cluster) ? took_ms
@@ -141,7 +141,7 @@ void progress_measure(struct cluster *cluster)
 
 bool progress_keeps_up(const struct cluster *cluster)
 {
-	const struct progress *progress = &cluster->progress;
+	const struct progress *progress = &cluster->members.progress;
 	return !progress->hung && !progress->stalled && (progress->caught_up || cluster_leads(cluster));
 }
 
@@ -159,7 +159,8 @@ static size_t count_voters(const struct machine_members *members)
 static bool awaits_promotion(const struct cluster *cluster, const struct service_member *member)
 {
 	const struct peer *leader = peer_known(cluster, cluster->leader);
-	const uint32_t wanted = leader != NULL && leader->alive.voters != 0 ? leader->alive.voters : cluster->voters;
+	const uint32_t wanted = leader != NULL && leader->alive.voters != 0 ? leader->alive.voters
+	                                                                    : cluster->members.voters;
 	return member->role == SERVICE_STANDBY && !member->pinned && count_voters(&cluster->machine.members) < wanted;
 }
 
@@ -170,7 +171,7 @@ enum service_condition progress_condition(const struct cluster *cluster)
 	const size_t self = member_index(cluster, cluster->identity.id);
 	if (!cluster->started || cluster_detached(cluster) || (MUTANT(BEHIND_IS_OK) && cluster->leader != 0))
 		return SERVICE_WELL;
-	if (cluster->progress.hung)
+	if (cluster->members.progress.hung)
 		return SERVICE_DISK_HUNG;
 	if (mend_refuses_appends(cluster))
 		return SERVICE_DISABLED;
@@ -178,7 +179,7 @@ enum service_condition progress_condition(const struct cluster *cluster)
 		return SERVICE_ON_PROBATION;
 	if (cluster->leader == 0 || (leader != NULL && leader->alive.deaf))
 		return SERVICE_CUT_OFF;
-	if (cluster->progress.stalled)
+	if (cluster->members.progress.stalled)
 		return SERVICE_STALLED;
 	if (!progress_keeps_up(cluster) || self == members->count)
 		return SERVICE_CATCHING_UP;
@@ -222,7 +223,7 @@ static void tell_alive(struct cluster *cluster, bool all)
 	                                    .condition = progress_condition(cluster),
 	                                    .disk_ms = saves ? writer_waited_ms(cluster) : own_disk_ms(cluster),
 	                                    .saves_vote = saves,
-	                                    .voters = cluster->voters}};
+	                                    .voters = cluster->members.voters}};
 	if (cluster->writer.saved.cell.generation < cluster->start)
 		return;
 	for (size_t i = 0; i < members->count; i++) {

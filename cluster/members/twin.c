@@ -14,7 +14,7 @@ static bool is_recent(const struct cluster *cluster, uint64_t at_ms)
 
 void twin_told(struct cluster *cluster, const char *address, size_t size)
 {
-	struct twin_seen *twin = &cluster->twin;
+	struct twin_seen *twin = &cluster->members.twin;
 	uint64_t now_ms = cluster_now(cluster);
 	if (size == 0 || size >= sizeof twin->address)
 		return;
@@ -34,7 +34,7 @@ void twin_told(struct cluster *cluster, const char *address, size_t size)
 
 void twin_refused(struct cluster *cluster, const char *address)
 {
-	struct twin_seen *twin = &cluster->twin;
+	struct twin_seen *twin = &cluster->members.twin;
 	const uint64_t now_ms = cluster_now(cluster);
 	twin_told(cluster, address, strlen(address));
 	if (!is_recent(cluster, twin->refused_ms))
@@ -50,6 +50,6 @@ void twin_refused(struct cluster *cluster, const char *address)
 
 const char *twin_address(const struct cluster *cluster)
 {
-	const struct twin_seen *twin = &cluster->twin;
+	const struct twin_seen *twin = &cluster->members.twin;
 	return twin->shut_out || is_recent(cluster, twin->heard_ms) ? twin->address : "";
 }

@@ -20,8 +20,8 @@ static bool has_majority(const struct cluster *cluster)
 			continue;
 		voters++;
 		yes += member->id == cluster->identity.id;
-		for (size_t k = 0; k < cluster->echo.heard_count; k++)
-			yes += cluster->echo.heard[k] == member->id;
+		for (size_t k = 0; k < cluster->peers.echo.heard_count; k++)
+			yes += cluster->peers.echo.heard[k] == member->id;
 	}
 	return yes > voters / 2;
 }
@@ -29,7 +29,7 @@ static bool has_majority(const struct cluster *cluster)
 static void ask_all(struct cluster *cluster)
 {
 	const struct message message = {
-		.type = MESSAGE_ECHO, .term = core_term(cluster->core), .round = cluster->echo.round};
+		.type = MESSAGE_ECHO, .term = core_term(cluster->core), .round = cluster->peers.echo.round};
 	for (size_t i = 0; i < cluster->machine.members.count; i++)
 		if (cluster->machine.members.members[i].role == SERVICE_VOTER)
 			peer_send(cluster, cluster->machine.members.members[i].id, &message);
@@ -38,19 +38,19 @@ static void ask_all(struct cluster *cluster)
 /* The round is won: what was asked is answered once all that was committed when it began is applied here. */
 static void finish_round(struct cluster *cluster)
 {
-	struct echo *echo = &cluster->echo;
+	struct echo *echo = &cluster->peers.echo;
 	struct request *asking = echo->asking;
-	struct batch_list doubtful = echo->doubtful;
+	struct batch_list doubtful = cluster->appends.doubtful;
 	if (doubtful.first == NULL)
 		list_init(&doubtful);
 	echo->out = false;
 	echo->asking = NULL;
-	list_init(&echo->doubtful);
+	list_init(&cluster->appends.doubtful);
 	while (asking != NULL) {
 		struct request *request = asking;
 		asking = request->next;
 		request_promise(cluster, request->origin, request->number, UINT64_MAX, request->entry);
-		cluster->request_count--;
+		cluster->requests.count--;
 		free(request);
 	}
 	while (doubtful.first != NULL) {
@@ -61,15 +61,15 @@ static void finish_round(struct cluster *cluster)
 
 static void begin_round(struct cluster *cluster)
 {
-	struct echo *echo = &cluster->echo;
-	while (!echo->out && (echo->next != NULL || echo->doubtful_next.first != NULL)) {
+	struct echo *echo = &cluster->peers.echo;
+	while (!echo->out && (echo->next != NULL || cluster->appends.doubtful_next.first != NULL)) {
 		echo->round++;
 		echo->out = true;
 		echo->heard_count = 0;
 		echo->asking = echo->next;
 		echo->next = NULL;
-		list_init(&echo->doubtful);
-		list_prepend(&echo->doubtful, &echo->doubtful_next);
+		list_init(&cluster->appends.doubtful);
+		list_prepend(&cluster->appends.doubtful, &cluster->appends.doubtful_next);
 		for (struct request *request = echo->asking; request != NULL; request = request->next)
 			request->entry = cluster->commit;
 		if (has_majority(cluster) || MUTANT(NO_ECHO))
@@ -81,21 +81,21 @@ static void begin_round(struct cluster *cluster)
 
 void echo_ask(struct cluster *cluster, uint64_t origin, uint64_t number)
 {
-	if (cluster->request_count >= REQUESTS_MAX)
+	if (cluster->requests.count >= REQUESTS_MAX)
 		return;
 	struct request *request = calloc(1, sizeof *request);
 	if (request == NULL)
 		return;
-	*request = (struct request){.next = cluster->echo.next, .origin = origin, .number = number};
-	cluster->echo.next = request;
-	cluster->request_count++;
+	*request = (struct request){.next = cluster->peers.echo.next, .origin = origin, .number = number};
+	cluster->peers.echo.next = request;
+	cluster->requests.count++;
 	begin_round(cluster);
 }
 
 void echo_doubt(struct cluster *cluster, struct batch *batch, int status)
 {
 	batch->status = status;
-	list_add(&cluster->echo.doubtful_next, batch);
+	list_add(&cluster->appends.doubtful_next, batch);
 	begin_round(cluster);
 }
 
@@ -110,7 +110,7 @@ void echo_receive(struct cluster *cluster, const struct message *message)
 
 void echo_result(struct cluster *cluster, const struct message *message)
 {
-	struct echo *echo = &cluster->echo;
+	struct echo *echo = &cluster->peers.echo;
 	if (!echo->out || message->round != echo->round || message->term != core_term(cluster->core) ||
 	    !cluster_leads(cluster) || !is_voter(cluster, message->from))
 		return;
@@ -128,7 +128,7 @@ void echo_result(struct cluster *cluster, const struct message *message)
 
 void echo_repeat(struct cluster *cluster)
 {
-	if (!cluster->echo.out || !cluster_leads(cluster))
+	if (!cluster->peers.echo.out || !cluster_leads(cluster))
 		return;
 	/* The members may be others than when it began. */
 	if (has_majority(cluster)) {
@@ -144,17 +144,17 @@ static void forget(struct cluster *cluster, struct request **list)
 	while (*list != NULL) {
 		struct request *request = *list;
 		*list = request->next;
-		cluster->request_count--;
+		cluster->requests.count--;
 		free(request);
 	}
 }
 
 void echo_forget(struct cluster *cluster)
 {
-	struct echo *echo = &cluster->echo;
+	struct echo *echo = &cluster->peers.echo;
 	forget(cluster, &echo->asking);
 	forget(cluster, &echo->next);
-	list_prepend(&cluster->waiting, &echo->doubtful_next);
-	list_prepend(&cluster->waiting, &echo->doubtful);
+	list_prepend(&cluster->appends.waiting, &cluster->appends.doubtful_next);
+	list_prepend(&cluster->appends.waiting, &cluster->appends.doubtful);
 	echo->out = false;
 }

@@ -103,7 +103,7 @@ static void send_piece(struct cluster *cluster, struct peer *peer, struct piece 
 	message.size = piece->size;
 	note_sent(flow, piece);
 	if (last < cluster->commit)
-		pace_sent(&cluster->pace, &flow->pause, cluster_now(cluster), piece->size);
+		pace_sent(&cluster->peers.pace, &flow->pause, cluster_now(cluster), piece->size);
 	send_append(cluster, peer, &message);
 	piece_finish(piece);
 }
@@ -122,7 +122,7 @@ static bool send_next(struct cluster *cluster, struct peer *peer)
 	struct piece piece;
 	uint64_t last = last_allowed(cluster, peer);
 	if (!flow->placed || flow->waits || flow->load != NULL || flow->sent >= last || !has_window(peer) ||
-	    !pace_allows(&cluster->pace, &flow->pause, cluster_now(cluster)))
+	    !pace_allows(&cluster->peers.pace, &flow->pause, cluster_now(cluster)))
 		return false;
 	enum cluster_way way = cluster->host->way(cluster->host, peer->id, peer_address(cluster, peer->id));
 	/* What was on its way to who is not there is lost. */
@@ -149,8 +149,8 @@ void flow_pump(struct cluster *cluster, struct peer *peer)
 
 void flow_resume(struct cluster *cluster)
 {
-	for (size_t i = 0; cluster_now(cluster) < cluster->pace.catching_ms && i < cluster->peer_count; i++)
-		flow_pump(cluster, &cluster->peers[i]);
+	for (size_t i = 0; cluster_now(cluster) < cluster->peers.pace.catching_ms && i < cluster->peers.count; i++)
+		flow_pump(cluster, &cluster->peers.all[i]);
 }
 
 void flow_loaded(struct cluster *cluster, struct peer *peer)

@@ -11,7 +11,7 @@
 bool mend_wanted(const struct cluster *cluster)
 {
 	const struct log_damage *damage;
-	const bool repairable = log_damage(cluster->log, &damage) > 0 && cluster->mend.vain < MEND_VAIN;
+	const bool repairable = log_damage(cluster->log, &damage) > 0 && cluster->peers.mend.vain < MEND_VAIN;
 	return !cluster_alone(cluster) && (repairable || cluster->machine_broken);
 }
 
@@ -29,8 +29,8 @@ static bool has_live_damage(const struct cluster *cluster)
 
 bool mend_damaged(const struct cluster *cluster)
 {
-	return has_live_damage(cluster) || cluster->machine_broken || cluster->served.lost || cluster->refill.lacks ||
-	       log_base_lost(cluster->log);
+	return has_live_damage(cluster) || cluster->machine_broken || cluster->logs.served.lost ||
+	       cluster->refill.lacks || log_base_lost(cluster->log);
 }
 
 bool mend_refuses_appends(const struct cluster *cluster)
@@ -52,7 +52,7 @@ void mend_suspect(struct cluster *cluster, uint64_t entry)
 {
 	if (mend_knows(cluster, entry))
 		return;
-	cluster->mend.suspect = entry;
+	cluster->peers.mend.suspect = entry;
 	cluster->host->wake_soon(cluster->host);
 }
 
@@ -60,10 +60,11 @@ void mend_needed(struct cluster *cluster, uint64_t entry)
 {
 	struct log_tail base;
 	log_base(cluster->log, &base);
-	const bool lost = cluster->mend.tries >= MEND_TRIES || (entry == base.entry + 1 && log_base_lost(cluster->log));
+	const bool lost = cluster->peers.mend.tries >= MEND_TRIES ||
+	                  (entry == base.entry + 1 && log_base_lost(cluster->log));
 	if (!lost || !cluster_ready(cluster) || cluster->machine_broken || entry > cluster->applied.entry + 1)
 		return;
-	cluster->mend.needed = entry;
+	cluster->peers.mend.needed = entry;
 }
 
 /* Only among many logs is there an archive. The segment must be sealed, which takes another entry. */
@@ -89,7 +90,7 @@ static void forget(struct mend *mend)
 
 void mend_finish(struct cluster *cluster)
 {
-	forget(&cluster->mend);
+	forget(&cluster->peers.mend);
 }
 
 uint64_t mend_next_peer(const struct cluster *cluster, size_t *turn)
@@ -117,7 +118,7 @@ static bool are_all_there(struct cluster *cluster)
 
 static void ask(struct cluster *cluster, uint64_t now_ms)
 {
-	struct mend *mend = &cluster->mend;
+	struct mend *mend = &cluster->peers.mend;
 	const struct message message = {.type = MESSAGE_FETCH,
 	                                .term = core_term(cluster->core),
 	                                .fetch = {.first_entry = mend->next_entry, .last_entry = mend->last_entry}};
@@ -131,7 +132,7 @@ static void ask(struct cluster *cluster, uint64_t now_ms)
 
 void mend_look(struct cluster *cluster, uint64_t now_ms)
 {
-	struct mend *mend = &cluster->mend;
+	struct mend *mend = &cluster->peers.mend;
 	const struct log_damage *damage;
 	if (mend->needed != 0)
 		abandon(cluster, mend->needed);
@@ -213,7 +214,7 @@ static int keep(struct mend *mend, const struct message *message)
 
 static void start_repair(struct cluster *cluster)
 {
-	struct mend *mend = &cluster->mend;
+	struct mend *mend = &cluster->peers.mend;
 	if (mend->size == 0 || mend->next_entry <= mend->last_entry || mend->out)
 		return;
 	const struct log_damage *damage;
@@ -231,7 +232,7 @@ static void start_repair(struct cluster *cluster)
 		mend->asked_ms = cluster_now(cluster);
 		return;
 	}
-	mend->out = cluster->chore_out = true;
+	mend->out = cluster->chores.out = true;
 	mend->job = job;
 	cluster->host->run_chore(cluster->host, job);
 }
@@ -239,23 +240,23 @@ static void start_repair(struct cluster *cluster)
 /* One chore at a time: it begins when the one under way has ended. */
 void mend_start(struct cluster *cluster)
 {
-	struct mend *mend = &cluster->mend;
-	if (cluster->chore_out)
+	struct mend *mend = &cluster->peers.mend;
+	if (cluster->chores.out)
 		return;
 	scrub_look(cluster);
 	if (cluster->failure != 0)
 		return;
 	if (mend->suspect != 0 && scrub_segment(cluster, mend->suspect))
 		mend->suspect = 0;
-	if (!cluster->chore_out)
+	if (!cluster->chores.out)
 		start_repair(cluster);
-	if (!cluster->chore_out)
+	if (!cluster->chores.out)
 		scrub_start(cluster);
 }
 
 static void take(struct cluster *cluster, const struct message *message)
 {
-	struct mend *mend = &cluster->mend;
+	struct mend *mend = &cluster->peers.mend;
 	if (mend->next_entry == 0 || mend->out || message->fetch.first_entry != mend->next_entry ||
 	    message->fetch.count == 0 || message->fetch.count > mend->last_entry - mend->next_entry + 1)
 		return;
@@ -279,7 +280,7 @@ static void take(struct cluster *cluster, const struct message *message)
  * has left later segments without a state, the one that ends at the other member's base takes its state. */
 static void give_up(struct cluster *cluster, const struct message *message)
 {
-	if (cluster->mend.next_entry == 0 || message->fetch.first_entry != cluster->mend.next_entry)
+	if (cluster->peers.mend.next_entry == 0 || message->fetch.first_entry != cluster->peers.mend.next_entry)
 		return;
 	struct machine machine;
 	machine_init(&machine);
@@ -287,7 +288,7 @@ static void give_up(struct cluster *cluster, const struct message *message)
 	    log_set_state(cluster->log, machine.entry, message->data, message->size) == 0)
 		cluster->reclaim.adopted = machine.entry;
 	machine_finish(&machine);
-	cluster->reclaim.given_up = cluster->mend.next_entry;
+	cluster->reclaim.given_up = cluster->peers.mend.next_entry;
 	reclaim_soon(cluster, 0);
 }
 
@@ -303,7 +304,7 @@ void mend_receive(struct cluster *cluster, const struct message *message)
 
 bool mend_done(struct cluster *cluster, const struct log_job *job)
 {
-	struct mend *mend = &cluster->mend;
+	struct mend *mend = &cluster->peers.mend;
 	if (!mend->out || mend->job != job)
 		return false;
 	/* The job has read the page cache, which may hide other damage on the disk. */

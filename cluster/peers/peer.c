@@ -55,32 +55,32 @@ static bool make_room(struct cluster *cluster)
 {
 	size_t least = PEERS_MAX;
 	for (size_t i = 0; i < PEERS_MAX; i++) {
-		struct peer *peer = &cluster->peers[i];
+		struct peer *peer = &cluster->peers.all[i];
 		if (member_index(cluster, peer->id) < cluster->machine.members.count || peer->load != NULL ||
 		    peer->flow.load != NULL)
 			continue;
-		if (least == PEERS_MAX || peer->heard_ms < cluster->peers[least].heard_ms)
+		if (least == PEERS_MAX || peer->heard_ms < cluster->peers.all[least].heard_ms)
 			least = i;
 	}
 	if (least == PEERS_MAX)
 		return false;
-	clear(&cluster->peers[least]);
-	free(cluster->peers[least].bytes);
-	cluster->peers[least] = cluster->peers[--cluster->peer_count];
-	place(&cluster->peers[least]);
+	clear(&cluster->peers.all[least]);
+	free(cluster->peers.all[least].bytes);
+	cluster->peers.all[least] = cluster->peers.all[--cluster->peers.count];
+	place(&cluster->peers.all[least]);
 	return true;
 }
 
 struct peer *peer_find(struct cluster *cluster, uint64_t id, bool add)
 {
-	for (size_t i = 0; i < cluster->peer_count; i++)
-		if (cluster->peers[i].id == id)
-			return &cluster->peers[i];
+	for (size_t i = 0; i < cluster->peers.count; i++)
+		if (cluster->peers.all[i].id == id)
+			return &cluster->peers.all[i];
 	if (!add || id == 0 || id == cluster->identity.id)
 		return NULL;
-	if (cluster->peer_count == PEERS_MAX && !make_room(cluster))
+	if (cluster->peers.count == PEERS_MAX && !make_room(cluster))
 		return NULL;
-	struct peer *peer = &cluster->peers[cluster->peer_count++];
+	struct peer *peer = &cluster->peers.all[cluster->peers.count++];
 	*peer = (struct peer){.id = id};
 	place(peer);
 	return peer;
@@ -88,9 +88,9 @@ struct peer *peer_find(struct cluster *cluster, uint64_t id, bool add)
 
 const struct peer *peer_known(const struct cluster *cluster, uint64_t id)
 {
-	for (size_t i = 0; i < cluster->peer_count; i++)
-		if (cluster->peers[i].id == id)
-			return &cluster->peers[i];
+	for (size_t i = 0; i < cluster->peers.count; i++)
+		if (cluster->peers.all[i].id == id)
+			return &cluster->peers.all[i];
 	return NULL;
 }
 
@@ -119,24 +119,24 @@ const struct message_result *peer_kept_answer(const struct cluster *cluster, uin
 
 void peers_finish(struct cluster *cluster)
 {
-	for (size_t i = 0; i < cluster->peer_count; i++) {
-		clear(&cluster->peers[i]);
-		free(cluster->peers[i].bytes);
+	for (size_t i = 0; i < cluster->peers.count; i++) {
+		clear(&cluster->peers.all[i]);
+		free(cluster->peers.all[i].bytes);
 	}
-	cluster->peer_count = 0;
+	cluster->peers.count = 0;
 }
 
 /* ---- Sending ---- */
 
 void peer_send_now(struct cluster *cluster, uint64_t id, const char *address, struct message *message)
 {
-	if (cluster->twin.shut_out || (message->type != MESSAGE_ALIVE && !writer_vote_saved(cluster)))
+	if (cluster->members.twin.shut_out || (message->type != MESSAGE_ALIVE && !writer_vote_saved(cluster)))
 		return;
 	message->from = cluster->identity.id;
 	message->cluster = cluster->machine.cluster;
 	message->level = CATALOG_LEVEL;
 	message->start = cluster->start;
-	message->number = ++cluster->sent_number;
+	message->number = ++cluster->peers.sent_number;
 	if (message->type == MESSAGE_APPEND || message->type == MESSAGE_INSTALL)
 		message->elected = ballot_start(cluster, id);
 	cluster->host->send(cluster->host, id, address, message);
@@ -236,12 +236,12 @@ static void send_loaded(struct cluster *cluster, struct peer *peer)
 
 bool peer_load_done(struct cluster *cluster, struct log_read *read)
 {
-	for (size_t i = 0; i < cluster->peer_count; i++) {
-		struct peer *peer = &cluster->peers[i];
+	for (size_t i = 0; i < cluster->peers.count; i++) {
+		struct peer *peer = &cluster->peers.all[i];
 		bool own = peer->load != NULL && &peer->load->read == read;
 		if (!own && (peer->flow.load == NULL || &peer->flow.load->read != read))
 			continue;
-		cluster->reads_out--;
+		cluster->logs.reads_out--;
 		if (own)
 			send_loaded(cluster, peer);
 		else

@@ -1,12 +1,21 @@
-/* What the files share that talk with other members: peer.c, piece.c, flow.c, receive.c, sender.c and validate.c. */
+/* Talking with other members:
+ *   peer.c       what goes to each other member, in order
+ *   flow.c       the leader's log on its way to them       piece.c   frames of it, from memory or disk
+ *   receive.c    what comes from them       sender.c    who of them is heard on what
+ *   validate.c   whether what they say can be true
+ *   echo.c       asking a majority whether this is still its leader's term
+ *   mend.c       getting damaged entries from others (mend.h) */
 #ifndef CLOG_CLUSTER_PEERS_PEERS_H
 #define CLOG_CLUSTER_PEERS_PEERS_H
 
 #include "cluster/message.h"
+#include "cluster/peers/mend.h"
 #include "cluster/peers/pace.h"
 #include "cluster/raft/shim.h"
 #include "log/log.h"
+#include "service/service.h"
 
+struct batch;
 struct cluster;
 
 #define PEERS_MAX 32u                 /* whom a member talks to; a stranger past it goes first */
@@ -78,6 +87,31 @@ struct peer {
 	unsigned answer_count;
 };
 
+/* An APPEND or INSTALL that must wait until no job is at work on the log. */
+struct held {
+	struct message message; /* type 0: none */
+	unsigned char *data;
+};
+
+struct echo {
+	uint64_t round;                      /* the last one begun */
+	bool out;                            /* it has not a majority yet */
+	uint64_t heard[SERVICE_MEMBERS_MAX]; /* ids of those that said yes */
+	size_t heard_count;
+	struct request *asking;              /* those that it was begun for */
+	struct request *next;                /* those that came after */
+};
+
+struct peers {
+	struct peer all[PEERS_MAX];
+	size_t count;
+	uint64_t sent_number; /* of the last message */
+	struct pace pace;
+	struct held held;
+	struct echo echo;
+	struct mend mend;
+};
+
 /* ---- peer.c ---- */
 
 /* The peer with that id; made if there is none and add is true; else NULL. NULL also for this member's own id. */
@@ -147,5 +181,18 @@ const char *validate_message(const struct cluster *cluster, const struct message
 /* The same of the frames of a MESSAGE_APPEND, which are checked each by itself and numbered one after the other. */
 const char *validate_frames(const struct cluster *cluster, const struct message *append,
                             struct log_frame *const *frames, size_t count);
+
+/* ---- echo.c ---- */
+
+/* Answers the request with the log's end once a majority has confirmed the term. */
+void echo_ask(struct cluster *cluster, uint64_t origin, uint64_t number);
+/* Answers the batch with the status in the same way. */
+void echo_doubt(struct cluster *cluster, struct batch *batch, int status);
+void echo_receive(struct cluster *cluster, const struct message *message);
+void echo_result(struct cluster *cluster, const struct message *message);
+/* Asks again where an answer may be lost. */
+void echo_repeat(struct cluster *cluster);
+/* It leads no more: what was asked is forgotten, what doubted waits again. */
+void echo_forget(struct cluster *cluster);
 
 #endif

@@ -114,15 +114,15 @@ static int give_frames(struct cluster *cluster, const struct message *message, c
 /* Holds the message until the log can be cut. */
 static void hold(struct cluster *cluster, const struct message *message)
 {
-	if (cluster->held.message.type != 0)
+	if (cluster->peers.held.message.type != 0)
 		return;
 	unsigned char *data = malloc(message->size + 1);
 	if (data == NULL)
 		return;
 	if (message->size > 0)
 		memcpy(data, message->data, message->size);
-	cluster->held = (struct held){.message = *message, .data = data};
-	cluster->held.message.data = data;
+	cluster->peers.held = (struct held){.message = *message, .data = data};
+	cluster->peers.held.message.data = data;
 }
 
 static void receive_append(struct cluster *cluster, const struct message *message)
@@ -177,17 +177,18 @@ static void receive_install(struct cluster *cluster, const struct message *messa
 void receive_held(struct cluster *cluster)
 {
 	refill_release(cluster);
-	if (cluster->held.message.type == 0 || cluster_log_busy(cluster) || cluster->failure != 0)
+	if (cluster->peers.held.message.type == 0 || cluster_log_busy(cluster) || cluster->failure != 0)
 		return;
 	/* It stays in its place while it is taken: the base's data is taken from there. */
-	if (validate_message(cluster, &cluster->held.message) != NULL)
-		observe_event(OBSERVE_DEBUG, "message_outdated", OBSERVE_NUMBER("from", cluster->held.message.from));
-	else if (cluster->held.message.type == MESSAGE_INSTALL)
-		receive_install(cluster, &cluster->held.message);
+	if (validate_message(cluster, &cluster->peers.held.message) != NULL)
+		observe_event(OBSERVE_DEBUG, "message_outdated",
+		              OBSERVE_NUMBER("from", cluster->peers.held.message.from));
+	else if (cluster->peers.held.message.type == MESSAGE_INSTALL)
+		receive_install(cluster, &cluster->peers.held.message);
 	else
-		receive_append(cluster, &cluster->held.message);
-	free(cluster->held.data);
-	cluster->held = (struct held){0};
+		receive_append(cluster, &cluster->peers.held.message);
+	free(cluster->peers.held.data);
+	cluster->peers.held = (struct held){0};
 }
 
 static void receive_raft(struct cluster *cluster, const struct message *message, struct peer *peer)
@@ -199,16 +200,16 @@ static void receive_raft(struct cluster *cluster, const struct message *message,
 	}
 	/* Whom a leader sends its log is one of its members. */
 	if (message->type == MESSAGE_APPEND || message->type == MESSAGE_INSTALL)
-		cluster->spare = cluster->removed = false;
+		cluster->members.spare = cluster->members.removed = false;
 	/* In order: what follows a message that is held is lost. */
-	bool behind = cluster->held.message.type != 0 && cluster->held.message.from == message->from;
+	bool behind = cluster->peers.held.message.type != 0 && cluster->peers.held.message.from == message->from;
 	if (message->type == MESSAGE_APPEND_RESULT) {
 		peer->full = message->append_result.full;
 		flow_result(cluster, peer, message);
 	}
 	/* Who must not stand for election does not either when it is asked to. */
 	if (message->type == MESSAGE_TIMEOUT_NOW &&
-	    (mend_wanted(cluster) || cluster_detached(cluster) || cluster->progress.hung))
+	    (mend_wanted(cluster) || cluster_detached(cluster) || cluster->members.progress.hung))
 		return;
 	if (!probation_hears(cluster, message))
 		return;
@@ -308,7 +309,7 @@ static void dispatch(struct cluster *cluster, const struct message *message, str
 
 void cluster_receive(struct cluster *cluster, const struct message *message)
 {
-	if (!cluster->started || cluster_drains(cluster) || cluster->failure != 0 || cluster->twin.shut_out ||
+	if (!cluster->started || cluster_drains(cluster) || cluster->failure != 0 || cluster->members.twin.shut_out ||
 	    message->from == cluster->identity.id)
 		return;
 	if (is_alien(cluster, message)) {

@@ -61,7 +61,7 @@ bool sender_allowed(const struct cluster *cluster, const struct message *message
 		return true;
 	case SENDER_LEADER:
 		if (members->count == 0 || message->from == cluster->leader ||
-		    message->from == core_leader(cluster->core) || message->from == cluster->probation.leader)
+		    message->from == core_leader(cluster->core) || message->from == cluster->members.probation.leader)
 			return true;
 		return member_index(cluster, message->from) < members->count;
 	case SENDER_MEMBER:

@@ -70,7 +70,7 @@ int collect_lacking(const struct cluster *cluster, const struct spans *spans, st
 	for (size_t i = 0; i < spans->count; i++) {
 		struct log_span span = spans->all[i];
 		uint64_t position;
-		const uint64_t own = catalog_floor(&cluster->served, span.log, &position);
+		const uint64_t own = catalog_floor(&cluster->logs.served, span.log, &position);
 		const uint64_t other = catalog_floor(&cluster->refill.floors, span.log, &position);
 		span.offset = own > span.offset ? own : span.offset;
 		span.offset = other > span.offset ? other : span.offset;
@@ -121,7 +121,7 @@ static void read_next(struct cluster *cluster, struct collector *collector)
 		const int rc = log_read_begin(cluster->log, read);
 		if (rc == 0) {
 			collector->out = true;
-			cluster->reads_out++;
+			cluster->logs.reads_out++;
 			cluster->host->run_read(cluster->host, read);
 			return;
 		}

@@ -69,14 +69,14 @@ static bool begin(struct cluster *cluster, struct catalog_row *row, uint64_t now
 static bool may_trim(const struct cluster *cluster)
 {
 	return cluster->failure == 0 && !cluster->stopping && cluster_ready(cluster) && !cluster->machine.logs.lost &&
-	       !cluster->served.lost;
+	       !cluster->logs.served.lost;
 }
 
 static void propose(struct cluster *cluster)
 {
 	struct expiry *expiry = &cluster->expiry;
 	const struct catalog_row *row = catalog_row(&cluster->machine.logs, expiry->log.id);
-	struct catalog_row *served = catalog_row(&cluster->served, expiry->log.id);
+	struct catalog_row *served = catalog_row(&cluster->logs.served, expiry->log.id);
 	if (row == NULL || served == NULL || row->log.retain_bytes != expiry->log.retain_bytes ||
 	    row->log.retain_ns != expiry->log.retain_ns)
 		return;
@@ -112,7 +112,7 @@ static void search(struct cluster *cluster)
 static void go_on(struct cluster *cluster)
 {
 	struct expiry *expiry = &cluster->expiry;
-	const struct catalog *table = &cluster->served;
+	const struct catalog *table = &cluster->logs.served;
 	const uint64_t now_ms = cluster_now(cluster);
 	while (expiry->turn < table->count && expiry->left > 0 && !expiry->out && may_trim(cluster)) {
 		if (!begin(cluster, table->rows[expiry->turn++], now_ms))
@@ -126,8 +126,8 @@ void expiry_look(struct cluster *cluster)
 {
 	struct expiry *expiry = &cluster->expiry;
 	age_note(&expiry->age, cluster->applied.entry + 1, cluster_now(cluster));
-	expiry->left = cluster->served.retained > 0 ? SEARCHES_MAX : 0;
-	if (expiry->turn >= cluster->served.count)
+	expiry->left = cluster->logs.served.retained > 0 ? SEARCHES_MAX : 0;
+	if (expiry->turn >= cluster->logs.served.count)
 		expiry->turn = 0;
 	go_on(cluster);
 }

@@ -43,7 +43,7 @@ void reclaim_write(struct cluster *cluster, void *data, size_t size, uint64_t ba
 	}
 	observe_add(OBSERVE_ARCHIVED_BYTES, size);
 	cluster->reclaim.job = job;
-	cluster->chore_out = true;
+	cluster->chores.out = true;
 	cluster->host->run_chore(cluster->host, job);
 }
 
@@ -78,7 +78,7 @@ void reclaim_chore_done(struct cluster *cluster, bool wrote, int status)
 	cluster->reclaim.job = NULL;
 	/* Logs may have been trimmed while their records were copied. */
 	if (wrote)
-		served_trim(cluster, &cluster->served);
+		served_trim(cluster, &cluster->logs.served);
 	/* The pack may have brought what a read missed. */
 	cluster->refill.missed = cluster->refill.missed && !wrote;
 	if (wrote && status != 0)
@@ -160,7 +160,7 @@ static double alive_in(const struct catalog *table, const struct spans *spans)
 static bool is_worth_it(const struct cluster *cluster, const struct log_tail *base, const struct log_tail *head)
 {
 	const struct reclaim *reclaim = &cluster->reclaim;
-	const struct catalog *table = &cluster->served;
+	const struct catalog *table = &cluster->logs.served;
 	const struct log_tail *end = &cluster->applied;
 	struct log_stat stat;
 	log_stat(cluster->log, &stat);
@@ -266,7 +266,7 @@ static void prepare_install(struct cluster *cluster, const struct log_tail *base
 		refill_ask(cluster, &none);
 	else if (log_archive_provisional(cluster->log) != 0 || cluster->refill.number != 0 ||
 	         ((!load_spans(cluster, &cluster->reclaim.base, base, NULL) || !reclaim_head(cluster, base)) &&
-	          !cluster->lookups.out))
+	          !cluster->logs.lookups.out))
 		refill_ask(cluster, &cluster->refill.wanted);
 }
 
@@ -284,7 +284,7 @@ static void look(struct cluster *cluster)
 	/* Another leader may send a base that they serve for, unless it sends entries. */
 	if (cluster->applied.entry > refill->applied && log_archive_provisional(cluster->log) != 0)
 		log_archive_abandon(cluster->log);
-	if (log_archive_provisional(cluster->log) != 0 || !catalog_active(&cluster->served) ||
+	if (log_archive_provisional(cluster->log) != 0 || !catalog_active(&cluster->logs.served) ||
 	    !reads_settled(cluster)) {
 		reclaim_soon(cluster, CHECK_MS);
 		return;

@@ -29,7 +29,7 @@ void refill_loaded(struct cluster *cluster)
 {
 	struct refill *refill = &cluster->refill;
 	served_trim(cluster, &refill->floors);
-	if (refill->install.type == 0 && catalog_active(&cluster->served))
+	if (refill->install.type == 0 && catalog_active(&cluster->logs.served))
 		catalog_finish(&refill->floors);
 	refill->doubt = refill->unsure = true;
 	refill->vain = 0;
@@ -71,7 +71,7 @@ static void send_question(struct cluster *cluster, uint64_t member, const struct
 	}
 	/* Asked again it keeps its number: a slow answer is as good. */
 	if (refill->number == 0) {
-		refill->number = ++cluster->number;
+		refill->number = ++cluster->requests.number;
 		refill->asked = count == left ? lack_of(lacking) : (struct refill_lack){0};
 	}
 	const struct message message = {.type = MESSAGE_REFILL,
@@ -196,12 +196,12 @@ static size_t encode_only_log(struct cluster *cluster)
 static size_t encode_floors(struct cluster *cluster)
 {
 	struct catalog table = {0};
-	size_t size = catalog_encode(&cluster->served, cluster->machine_code);
+	size_t size = catalog_encode(&cluster->logs.served, cluster->machine_code);
 	if (!cluster_leads(cluster) || cluster_ready(cluster) || MUTANT(APPLIED_TRIMS_ONLY) ||
 	    catalog_decode(&table, cluster->machine_code, size) != 0)
 		return size;
-	for (size_t i = cluster->step_first; i < cluster->step_end; i++) {
-		const struct catalog_change *change = cluster->steps[i].change;
+	for (size_t i = cluster->steps.first; i < cluster->steps.end; i++) {
+		const struct catalog_change *change = cluster->steps.all[i].change;
 		struct control control;
 		if (change == NULL || change->header.type != LOG_CONTROL ||
 		    control_decode(change->data, change->size, &control) != 0)
@@ -231,7 +231,7 @@ void refill_serve(struct cluster *cluster)
 	                         .round = refill->asker_number,
 	                         .size = sizeof code + size + log_pack_size(pack)};
 	/* A table that lacks a log would say that it was removed; an answer without records, that they are lost here. */
-	const bool misleads = cluster->served.lost || (refill->serving.failed && log_pack_size(pack) == 0);
+	const bool misleads = cluster->logs.served.lost || (refill->serving.failed && log_pack_size(pack) == 0);
 	void *data = misleads || cluster->failure != 0 ? NULL : malloc(answer.size);
 	if (data != NULL) {
 		log_pack_encode(pack, mempcpy(mempcpy(data, &code, sizeof code), cluster->machine_code, size));
@@ -342,12 +342,12 @@ bool refill_admits(struct cluster *cluster, const struct message *install, const
 void refill_release(struct cluster *cluster)
 {
 	struct refill *refill = &cluster->refill;
-	if (refill->install.type == 0 || cluster->held.message.type != 0)
+	if (refill->install.type == 0 || cluster->peers.held.message.type != 0)
 		return;
 	if (would_install(cluster, &refill->install) && !cluster_detached(cluster) && !cluster->stopping) {
 		if (!has_all(cluster))
 			return;
-		cluster->held = (struct held){.message = refill->install,
+		cluster->peers.held = (struct held){.message = refill->install,
 		                              .data = (unsigned char *)refill->install.data};
 		refill->install.data = NULL;
 	} else {

@@ -161,7 +161,7 @@ void several_forge(struct several *several, size_t from, size_t to, const struct
 	if (copy.cluster == 0)
 		copy.cluster = sender->machine.cluster;
 	copy.start = sender->start;
-	copy.number = ++sender->sent_number;
+	copy.number = ++sender->peers.sent_number;
 	add(several, from, to, several->nodes[to].id, &copy);
 	/* It comes alone. */
 	while (several->first != NULL)

@@ -34,7 +34,7 @@ static bool is_up(const struct several *several, size_t i)
 static bool takes_part(struct several *several, size_t i, size_t other)
 {
 	const struct cluster *cluster = several_cluster(several, i);
-	return is_up(several, i) && cluster->failure == 0 && !cluster->removed && !several->cut[i][other] &&
+	return is_up(several, i) && cluster->failure == 0 && !cluster->members.removed && !several->cut[i][other] &&
 	       !several->cut[other][i] && member_index(cluster, cluster->identity.id) < cluster->machine.members.count;
 }
 
@@ -82,7 +82,7 @@ static bool agree(struct several *several, void *arg)
 	const struct cluster *one = NULL;
 	for (size_t i = 0; i < several->count; i++) {
 		const struct cluster *cluster = several_cluster(several, i);
-		if (!is_up(several, i) || cluster->failure != 0 || cluster->spare || cluster->removed)
+		if (!is_up(several, i) || cluster->failure != 0 || cluster->members.spare || cluster->members.removed)
 			continue;
 		struct log_tail tail;
 		log_tail(cluster->log, &tail);
@@ -131,7 +131,7 @@ void several_join(struct several *several, size_t i)
 	for (size_t k = 0; k < cluster->machine.members.count; k++)
 		voters += cluster->machine.members.members[k].role == SERVICE_VOTER;
 	several_open_at(several, i, leader);
-	several_await_role(several, i, i, voters < cluster->voters ? SERVICE_VOTER : SERVICE_STANDBY);
+	several_await_role(several, i, i, voters < cluster->members.voters ? SERVICE_VOTER : SERVICE_STANDBY);
 	several_agree(several);
 }
 

@@ -58,28 +58,28 @@ uint64_t several_hash(struct several *several, size_t i)
 	                            core_base(cluster->core),
 	                            cluster->vote.term,
 	                            cluster->vote.vote,
-	                            length(&cluster->waiting),
-	                            length(&cluster->sent),
-	                            length(&cluster->proposed),
-	                            length(&cluster->settled),
-	                            length(&cluster->echo.doubtful),
-	                            length(&cluster->echo.doubtful_next),
-	                            cluster->queue_size,
-	                            cluster->queue_count,
-	                            cluster->command_count,
-	                            cluster->request_count,
-	                            cluster->held.message.type,
-	                            cluster->mend.size,
-	                            cluster->mend.next_entry,
-	                            cluster->removed,
-	                            cluster->spare,
+	                            length(&cluster->appends.waiting),
+	                            length(&cluster->appends.sent),
+	                            length(&cluster->appends.proposed),
+	                            length(&cluster->appends.settled),
+	                            length(&cluster->appends.doubtful),
+	                            length(&cluster->appends.doubtful_next),
+	                            cluster->appends.queue_size,
+	                            cluster->appends.queue_count,
+	                            cluster->requests.command_count,
+	                            cluster->requests.count,
+	                            cluster->peers.held.message.type,
+	                            cluster->peers.mend.size,
+	                            cluster->peers.mend.next_entry,
+	                            cluster->members.removed,
+	                            cluster->members.spare,
 	                            (uint64_t)cluster->failure};
 	for (size_t k = 0; k < sizeof numbers / sizeof numbers[0]; k++)
 		mix_number(&hash, numbers[k]);
 	/* That somebody was heard of is no change. */
-	for (size_t k = 0; k < cluster->peer_count; k++)
-		if (cluster->peers[k].outgoing_count > 0 || cluster->peers[k].full)
-			mix_number(&hash, 2 * cluster->peers[k].outgoing_count + cluster->peers[k].full);
+	for (size_t k = 0; k < cluster->peers.count; k++)
+		if (cluster->peers.all[k].outgoing_count > 0 || cluster->peers.all[k].full)
+			mix_number(&hash, 2 * cluster->peers.all[k].outgoing_count + cluster->peers.all[k].full);
 	return hash;
 }
 
@@ -111,7 +111,7 @@ void several_expect_equal(struct several *several)
 	several_agree(several);
 	for (size_t i = 0; i < several->count; i++) {
 		struct cluster *cluster = several_cluster(several, i);
-		if (cluster == NULL || cluster->spare || cluster->removed)
+		if (cluster == NULL || cluster->members.spare || cluster->members.removed)
 			continue;
 		assert_int_equal(cluster->failure, 0);
 		if (records != 0 && records_hash(several, i) != records)

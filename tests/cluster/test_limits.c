@@ -42,7 +42,7 @@ static void commands_past_their_bound_are_refused(void **state)
 		assert_int_equal(told[i].answers, 1);
 		assert_int_equal(told[i].command.status, 0);
 	}
-	assert_int_equal(several_cluster(&several, 0)->request_count, 0);
+	assert_int_equal(several_cluster(&several, 0)->requests.count, 0);
 	assert_int_equal(several_end(&several, 0), 2);
 }
 
@@ -58,17 +58,17 @@ static void requests_past_their_bound_are_dropped_and_asked_again(void **state)
 		message.request.number = (uint64_t)1 << 32 | i;
 		several_forge(&several, 1, 0, &message);
 	}
-	assert_int_equal(leader->request_count, REQUESTS_MAX);
+	assert_int_equal(leader->requests.count, REQUESTS_MAX);
 	several_tell(&several, 0, &told);
 	several_tell(&several, 0, &retain);
 	several_settle(&several);
-	assert_int_equal(leader->request_count, REQUESTS_MAX);
+	assert_int_equal(leader->requests.count, REQUESTS_MAX);
 	assert_int_equal(told.answers, 0);
 	several.filter = NULL;
 	several_pass(&several, 3000);
 	assert_int_equal(told.answers, 1);
 	assert_int_equal(retain.answers, 1);
-	assert_int_equal(leader->request_count, 0);
+	assert_int_equal(leader->requests.count, 0);
 }
 
 /* ---- Peers ---- */
@@ -88,10 +88,10 @@ static void a_stranger_past_the_bound_makes_the_longest_silent_one_go(void **sta
 	for (uint64_t id = 1; id <= 2 * PEERS_MAX; id++) {
 		several_pass(&several, 1);
 		say_as_stranger(id);
-		assert_true(cluster->peer_count <= PEERS_MAX);
+		assert_true(cluster->peers.count <= PEERS_MAX);
 		assert_non_null(peer_find(cluster, id, false));
 	}
-	assert_int_equal(cluster->peer_count, PEERS_MAX);
+	assert_int_equal(cluster->peers.count, PEERS_MAX);
 	assert_null(peer_find(cluster, 1, false));
 	/* Members stay, and are talked to as before. */
 	assert_non_null(peer_of(0, 1));
@@ -116,12 +116,12 @@ static void what_waits_for_a_stranger_goes_with_it(void **state)
 	assert_int_equal(peer_of(0, 1)->outgoing_count, 2);
 	/* Moved by another one that goes, it still has its messages, and takes more. */
 	several_cluster(&several, 0)->machine.members.count = 1;
-	size_t at = (size_t)(peer_of(0, 1) - cluster->peers);
-	cluster->peers[at].heard_ms = 5;
+	size_t at = (size_t)(peer_of(0, 1) - cluster->peers.all);
+	cluster->peers.all[at].heard_ms = 5;
 	for (uint64_t id = 1000; id < 1000 + PEERS_MAX; id++)
 		peer_find(cluster, id, true);
 	several_cluster(&several, 0)->machine.members.count = 2;
-	assert_true(cluster->peer_count <= PEERS_MAX);
+	assert_true(cluster->peers.count <= PEERS_MAX);
 }
 
 static void messages_for_a_peer_are_bounded_in_number(void **state)
@@ -182,17 +182,17 @@ static void forwarded_batches_count_in_the_leaders_queue(void **state)
 			member_send_one(several_member(&several, i), &sent[i][k], data, sizeof data);
 			refused += sent[i][k].refused == -EAGAIN;
 			several_settle(&several);
-			assert_true(leader->queue_size <= CLUSTER_QUEUE_SIZE_MAX);
+			assert_true(leader->appends.queue_size <= CLUSTER_QUEUE_SIZE_MAX);
 		}
 	}
 	several_pass(&several, 2000);
-	assert_true(leader->queue_size > 40u << 20);
+	assert_true(leader->appends.queue_size > 40u << 20);
 	several.stalled[0] = false;
 	for (size_t i = 0; i < 3; i++)
 		for (unsigned k = 0; k < 25; k++)
 			if (sent[i][k].refused == 0)
 				assert_int_equal(several_answer(&several, &sent[i][k]), 0);
-	assert_int_equal(leader->queue_size, 0);
+	assert_int_equal(leader->appends.queue_size, 0);
 	assert_int_equal(several_end(&several, 0), 3 + 75 - refused);
 	several_expect_equal(&several);
 }
@@ -202,11 +202,11 @@ static void a_batch_for_which_the_leaders_queue_has_no_room_comes_again(void **s
 	struct sent sent = {0};
 	several_found_warm(&several, 3);
 	struct cluster *leader = several_cluster(&several, 0);
-	leader->queue_size += CLUSTER_QUEUE_SIZE_MAX;
+	leader->appends.queue_size += CLUSTER_QUEUE_SIZE_MAX;
 	member_send_text(several_member(&several, 1), &sent, "x");
 	several_pass(&several, 1000);
 	member_expect_pending(&sent);
-	leader->queue_size -= CLUSTER_QUEUE_SIZE_MAX;
+	leader->appends.queue_size -= CLUSTER_QUEUE_SIZE_MAX;
 	assert_int_equal(several_answer(&several, &sent), 0);
 }
 

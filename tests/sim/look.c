@@ -79,13 +79,13 @@ void look_damage(const struct cluster *cluster, uint64_t *count, bool *broken, u
 	const struct log_damage *damage;
 	*count = log_damage(cluster->log, &damage);
 	*broken = cluster->machine_broken;
-	*suspect = cluster->mend.suspect;
+	*suspect = cluster->peers.mend.suspect;
 }
 
 void look_queue(const struct cluster *cluster, uint64_t *count, uint64_t *size)
 {
-	*count = cluster->queue_count;
-	*size = cluster->queue_size;
+	*count = cluster->appends.queue_count;
+	*size = cluster->appends.queue_size;
 }
 
 uint64_t look_clock_steady_ms(const struct cluster *cluster)
@@ -95,7 +95,7 @@ uint64_t look_clock_steady_ms(const struct cluster *cluster)
 
 bool look_logs_lost(const struct cluster *cluster)
 {
-	return cluster->served.lost;
+	return cluster->logs.served.lost;
 }
 
 bool look_refills(const struct cluster *cluster)
@@ -111,7 +111,7 @@ bool look_merges(const struct cluster *cluster)
 bool look_sealed(const struct cluster *cluster)
 {
 	struct log_scrub_place place;
-	return cluster->log->unsealed_count == 0 && !cluster->chore_out && !core_installing(cluster->core) &&
+	return cluster->log->unsealed_count == 0 && !cluster->chores.out && !core_installing(cluster->core) &&
 	       !log_scrub_urgent(cluster->log, &place);
 }
 

@@ -117,9 +117,9 @@ static void a_guess_that_was_wrong_is_forgotten(void **state)
 	member_send_text(several_member(&several, 0), &lost, "lost");
 	several_send_at(&several, 0, &guess, 3, "guess");
 	several_settle(&several);
-	assert_non_null(cluster->settled.first);
-	assert_int_equal(cluster->settled.first->status, -EEXIST);
-	cluster->proposed.first->deadline = 0;
+	assert_non_null(cluster->appends.settled.first);
+	assert_int_equal(cluster->appends.settled.first->status, -EEXIST);
+	cluster->appends.proposed.first->deadline = 0;
 	assert_int_equal(several_answer(&several, &lost), -ETIMEDOUT);
 	several_elect(&several, 1);
 	lose_all(MESSAGE_FORWARD);
@@ -148,7 +148,7 @@ static void a_guess_is_decided_again_though_another_entry_of_its_number_is_commi
 	member_send_text(several_member(&several, 0), &plain, "plain");
 	several_send_at(&several, 0, &guess, before.next_offset, "guess");
 	several_settle(&several);
-	assert_non_null(cluster->settled.first);
+	assert_non_null(cluster->appends.settled.first);
 	const struct log_header header = {.term = before.term + 1, .type = LOG_BARRIER, .time_ns = before.time_ns};
 	assert_int_equal(log_frame_create(&frame), 0);
 	log_frame_close(frame, &before, &header);
@@ -293,10 +293,11 @@ static void the_answer_to_an_older_round_does_not_count(void **state)
 	lose_all(MESSAGE_ECHO);
 	several_tell(&several, 0, &told);
 	several_settle(&several);
-	assert_true(leader->echo.out);
-	struct message answer = {.type = MESSAGE_ECHO_RESULT, .term = leader->term, .round = leader->echo.round - 1};
+	assert_true(leader->peers.echo.out);
+	struct message answer = {
+		.type = MESSAGE_ECHO_RESULT, .term = leader->term, .round = leader->peers.echo.round - 1};
 	several_forge(&several, 1, 0, &answer);
-	answer.round = leader->echo.round;
+	answer.round = leader->peers.echo.round;
 	answer.term = leader->term - 1;
 	several_forge(&several, 1, 0, &answer);
 	several_settle(&several);
@@ -319,7 +320,8 @@ static void one_voter_counts_once_and_a_standby_not_at_all(void **state)
 	lose_all(MESSAGE_ECHO);
 	several_tell(&several, 0, &told);
 	several_settle(&several);
-	const struct message answer = {.type = MESSAGE_ECHO_RESULT, .term = leader->term, .round = leader->echo.round};
+	const struct message answer = {
+		.type = MESSAGE_ECHO_RESULT, .term = leader->term, .round = leader->peers.echo.round};
 	/* Of four voters three are needed. */
 	several_forge(&several, 1, 0, &answer);
 	several_forge(&several, 1, 0, &answer);
@@ -341,7 +343,8 @@ static void what_is_asked_during_a_round_waits_for_the_next(void **state)
 	several_settle(&several);
 	several_tell(&several, 0, &told[1]);
 	several_settle(&several);
-	const struct message answer = {.type = MESSAGE_ECHO_RESULT, .term = leader->term, .round = leader->echo.round};
+	const struct message answer = {
+		.type = MESSAGE_ECHO_RESULT, .term = leader->term, .round = leader->peers.echo.round};
 	several_forge(&several, 1, 0, &answer);
 	several_settle(&several);
 	assert_int_equal(told[0].answers, 1);
@@ -374,10 +377,10 @@ static void what_a_leader_was_asked_is_forgotten_when_it_is_deposed(void **state
 	several_tell(&several, 2, &told[1]);
 	several_settle(&several);
 	struct cluster *old = several_cluster(&several, 0);
-	assert_int_equal(old->request_count, 2);
+	assert_int_equal(old->requests.count, 2);
 	assert_int_equal(several_transfer(&several, 0, 1), 0);
-	assert_int_equal(old->request_count, 0);
-	assert_false(old->echo.out);
+	assert_int_equal(old->requests.count, 0);
+	assert_false(old->peers.echo.out);
 	lose_all(0);
 	several_pass(&several, 2000);
 	assert_int_equal(told[0].answers, 1);

@@ -54,7 +54,7 @@ static void an_append_that_was_sent_is_unknown_at_its_deadline(void **state)
 	send(1, &sent[0], "x");
 	several_pass(&several, LATE_MS);
 	member_expect_status(&sent[0], -ETIMEDOUT);
-	assert_int_equal(several_cluster(&several, 1)->queue_count, 0);
+	assert_int_equal(several_cluster(&several, 1)->appends.queue_count, 0);
 	/* Its numbers are not used again, and it is not sent again. */
 	several.lost_count = 0;
 	assert_int_equal(several_append(&several, 1, "y"), 3);
@@ -84,8 +84,9 @@ static void a_late_answer_to_an_append_past_its_deadline_is_nothing(void **state
 	several_pass(&several, LATE_MS);
 	member_expect_status(&sent, -ETIMEDOUT);
 	several.lost_count = 0;
-	const struct message message = {.type = MESSAGE_RESULT,
-	                                .result = {.number = several_cluster(&several, 1)->number, .value = 3}};
+	const struct message message = {
+		.type = MESSAGE_RESULT,
+		.result = {.number = several_cluster(&several, 1)->requests.number, .value = 3}};
 	several_forge(&several, 0, 1, &message);
 	several_settle(&several);
 	assert_int_equal(sent.answers, 1);

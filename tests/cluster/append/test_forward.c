@@ -198,7 +198,7 @@ static void forwarded_batches_of_a_deposed_leader_find_the_next_one(void **state
 		assert_int_equal(several_answer(&several, &sent[i]), 0);
 	several_isolate(&several, 0, false);
 	several_expect_equal(&several);
-	assert_int_equal(several_cluster(&several, 0)->queue_size, 0);
+	assert_int_equal(several_cluster(&several, 0)->appends.queue_size, 0);
 	assert_int_equal(several_end(&several, 0), 5);
 }
 
@@ -257,11 +257,11 @@ static void a_batch_of_an_expired_session_is_unknown_and_the_next_gets_a_new_one
 	end_sessions();
 	for (size_t i = 0; i < 2; i++) {
 		struct sent sent = {0};
-		uint64_t session = several_cluster(&several, i)->session.id;
+		uint64_t session = several_cluster(&several, i)->appends.session.id;
 		send(i, &sent, "x");
 		assert_int_equal(several_answer(&several, &sent), -ETIMEDOUT);
 		assert_int_equal(several_append(&several, i, "y"), 3 + i);
-		assert_int_not_equal(several_cluster(&several, i)->session.id, session);
+		assert_int_not_equal(several_cluster(&several, i)->appends.session.id, session);
 	}
 }
 
@@ -291,8 +291,8 @@ static void a_batch_without_a_session_is_unknown_when_its_leader_is_deposed(void
 	send(0, &sent, "x");
 	several_settle(&several);
 	struct cluster *cluster = several_cluster(&several, 0);
-	assert_non_null(cluster->proposed.first);
-	assert_int_equal(cluster->proposed.first->session, 0);
+	assert_non_null(cluster->appends.proposed.first);
+	assert_int_equal(cluster->appends.proposed.first->session, 0);
 	several.stalled[0] = false;
 	append_leader_changed(cluster);
 	several_settle(&several);
@@ -321,7 +321,7 @@ static void forge_batch(uint64_t session, uint64_t sequence, uint32_t count, uin
 static void numbers_of_a_session_that_overlap_are_refused(void **state)
 {
 	several_found_warm(&several, 3);
-	uint64_t session = several_cluster(&several, 1)->session.id;
+	uint64_t session = several_cluster(&several, 1)->appends.session.id;
 	several.results = 0;
 	/* With one that is in the log. */
 	forge_batch(session, 1, 2, 5000);
@@ -349,7 +349,7 @@ static void batches_of_several_sessions_go_into_one_entry(void **state)
 	several.stalled[0] = true;
 	send(0, &sent[0], "a");
 	several_settle(&several);
-	uint64_t entry = several_cluster(&several, 0)->proposed.first->entry;
+	uint64_t entry = several_cluster(&several, 0)->appends.proposed.first->entry;
 	send(1, &sent[1], "b");
 	send(2, &sent[2], "c");
 	several_settle(&several);

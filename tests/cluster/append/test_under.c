@@ -120,7 +120,7 @@ static void another_key_is_refused_and_disturbs_nobody(void **state)
 	}
 	/* A member's own session has none that would fit. */
 	assert_int_equal(several_append(&several, 1, "own"), 3);
-	guess.id = several_cluster(&several, 1)->session.id;
+	guess.id = several_cluster(&several, 1)->appends.session.id;
 	wrong = (struct sent){0};
 	member_send_under(several_member(&several, 1), &wrong, &guess, 1, SERVICE_ANYWHERE, "wrong");
 	assert_int_equal(several_answer(&several, &wrong), -EINVAL);

@@ -366,7 +366,8 @@ static unsigned kept_reads(const struct member *member, size_t *memory)
 	};
 	unsigned count = 0;
 	*memory = 0;
-	for (const struct kept *kept = (const void *)member->cluster->free_reads; kept != NULL; kept = kept->next) {
+	for (const struct kept *kept = (const void *)member->cluster->logs.free_reads; kept != NULL;
+	     kept = kept->next) {
 		count++;
 		*memory += kept->log.buffer_size + kept->log.out_size;
 	}

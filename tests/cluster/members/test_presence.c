@@ -30,7 +30,7 @@ static void expect_health(size_t i, const char *name)
 	assert_string_equal(health.name, name);
 	assert_true(health.ready);
 	/* It has told so, too. */
-	const char *told = several_cluster(&several, i)->presence.health;
+	const char *told = several_cluster(&several, i)->members.presence.health;
 	assert_string_equal(told == NULL ? "ok" : told, name);
 }
 
@@ -98,7 +98,7 @@ static void a_pause_of_this_member_does_not_bring_back_one_that_is_lost(void **s
 	several_found(&several, 3);
 	several_kill(&several, 2);
 	several_pass(&several, STARTED_MS + NOTICED_MS);
-	several_cluster(&several, 1)->presence.looked_ms -= CLUSTER_ELECTION_MS;
+	several_cluster(&several, 1)->members.presence.looked_ms -= CLUSTER_ELECTION_MS;
 	several_pass(&several, 2 * CHECK_MS);
 	assert_int_equal(told_of(1, 2).state, SERVICE_UNREACHABLE);
 }

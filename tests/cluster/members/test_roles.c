@@ -122,7 +122,7 @@ static void a_spare_answers_no_reads_and_its_appends_go_to_the_leader(void **sta
 	assert_int_equal(several_set_role(&several, 0, 2, SERVICE_SPARE), 0);
 	several_pass(&several, 2000);
 	struct member *spare = several_member(&several, 2);
-	assert_true(spare->cluster->spare);
+	assert_true(spare->cluster->members.spare);
 	assert_int_equal(member_ask(spare, &asked, SERVICE_RECORD, 0, 0), -EHOSTUNREACH);
 	assert_int_equal(member_ask(spare, &asked, SERVICE_STREAM, 0, 100), -EHOSTUNREACH);
 	assert_int_equal(several_append(&several, 2, "one"), 1);
@@ -173,7 +173,7 @@ static void a_spare_that_is_to_vote_becomes_a_standby_first(void **state)
 	assert_int_equal(several_role(&several, 0, 2), SERVICE_STANDBY);
 	several.stalled[2] = false;
 	several_await_role(&several, 2, 2, SERVICE_VOTER);
-	assert_false(several_cluster(&several, 2)->spare);
+	assert_false(several_cluster(&several, 2)->members.spare);
 	several_expect_equal(&several);
 }
 
@@ -184,7 +184,7 @@ static void a_spare_learns_of_the_next_leader(void **state)
 	several_pass(&several, 2000);
 	several_kill(&several, 0);
 	several_pass(&several, 5000);
-	assert_true(several_cluster(&several, 3)->spare);
+	assert_true(several_cluster(&several, 3)->members.spare);
 	several_append(&several, 3, "by way of the new one");
 	several_open(&several, 0);
 	several_expect_equal(&several);
@@ -198,7 +198,7 @@ static void a_spare_that_starts_again_is_told_again(void **state)
 	several_kill(&several, 2);
 	several_open(&several, 2);
 	several_pass(&several, 2000);
-	assert_true(several_cluster(&several, 2)->spare);
+	assert_true(several_cluster(&several, 2)->members.spare);
 	several_append(&several, 2, "x");
 }
 
@@ -239,7 +239,7 @@ static void a_follower_is_removed_and_learns_of_it(void **state)
 	assert_int_equal(several_remove(&several, 0, 2), 0);
 	assert_int_equal(several_role(&several, 0, 2), -1);
 	several_pass(&several, 1000);
-	assert_true(several_cluster(&several, 2)->removed);
+	assert_true(several_cluster(&several, 2)->members.removed);
 	several_append(&several, 0, "without it");
 	assert_int_equal(member_next(several_member(&several, 2)), 0);
 }
@@ -268,7 +268,7 @@ static void appends_that_wait_when_their_member_is_removed_end_soon(void **state
 	member_send_text(several_member(&several, 2), &waits, "never sent");
 	several_isolate(&several, 2, false);
 	several_pass(&several, 3000);
-	assert_true(several_cluster(&several, 2)->removed);
+	assert_true(several_cluster(&several, 2)->members.removed);
 	assert_int_equal(sent.answers, 1);
 	assert_int_equal(sent.append.status, -ETIMEDOUT);
 	assert_int_equal(waits.answers, 1);
@@ -294,10 +294,10 @@ static void a_member_that_missed_its_removal_is_told_when_it_asks_for_votes(void
 	several_isolate(&several, 2, true);
 	assert_int_equal(several_remove(&several, 0, 2), 0);
 	several_pass(&several, 3000);
-	assert_false(several_cluster(&several, 2)->removed);
+	assert_false(several_cluster(&several, 2)->members.removed);
 	several_isolate(&several, 2, false);
 	several_pass(&several, 5000);
-	assert_true(several_cluster(&several, 2)->removed);
+	assert_true(several_cluster(&several, 2)->members.removed);
 }
 
 static void a_leader_that_is_removed_hands_over_first(void **state)
@@ -306,7 +306,7 @@ static void a_leader_that_is_removed_hands_over_first(void **state)
 	several_append(&several, 0, "before");
 	assert_int_equal(several_remove(&several, 1, 0), 0);
 	several_pass(&several, 1000);
-	assert_true(several_cluster(&several, 0)->removed);
+	assert_true(several_cluster(&several, 0)->members.removed);
 	several_isolate(&several, 0, true);
 	size_t leader = several_lead(&several);
 	assert_int_not_equal(leader, 0);
@@ -345,7 +345,7 @@ static void a_member_that_missed_its_removal_is_told_when_it_says_that_it_is_the
 	several_append(&several, 0, "x");
 	several_open_at(&several, 2, 0);
 	several_pass(&several, CLUSTER_ELECTION_MS + 4 * CHECK_MS);
-	assert_true(several_cluster(&several, 2)->removed);
+	assert_true(several_cluster(&several, 2)->members.removed);
 }
 
 static void half_of_two_is_removed_and_one_goes_on_alone(void **state)
@@ -356,7 +356,7 @@ static void half_of_two_is_removed_and_one_goes_on_alone(void **state)
 	several_pass(&several, 1000);
 	assert_true(cluster_alone(several_cluster(&several, 0)));
 	assert_int_equal(several_append(&several, 0, "alone"), 1);
-	assert_true(several_cluster(&several, 1)->removed);
+	assert_true(several_cluster(&several, 1)->members.removed);
 }
 
 /* ---- Leadership ---- */

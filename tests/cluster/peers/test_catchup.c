@@ -81,13 +81,13 @@ static void a_base_waits_until_the_log_is_at_rest(void **state)
 	for (unsigned i = 0; i < 100 && several.nodes[2].received[MESSAGE_INSTALL] == 0; i++)
 		several_pass(&several, 100);
 	struct cluster *behind = several_cluster(&several, 2);
-	assert_int_equal(behind->held.message.type, MESSAGE_INSTALL);
+	assert_int_equal(behind->peers.held.message.type, MESSAGE_INSTALL);
 	assert_int_equal(base_of(2), 0);
 	/* What comes after it meanwhile is lost, and comes again. */
 	several_append(&several, 0, "y");
 	several.stalled[2] = false;
 	several_expect_equal(&several);
-	assert_int_equal(behind->held.message.type, 0);
+	assert_int_equal(behind->peers.held.message.type, 0);
 }
 
 static void who_dies_while_it_gets_the_base_gets_it_again(void **state)
@@ -135,12 +135,12 @@ static void a_new_leader_that_has_trimmed_gives_its_base_before_it_has_committed
 		struct log_stat stat;
 		log_stat(several_cluster(&several, 0)->log, &stat);
 		/* No chore is begun any more: the segments are still there when it is killed. */
-		several_cluster(&several, 0)->chore_out = true;
+		several_cluster(&several, 0)->chores.out = true;
 		several_fill(&several, 0, 40, 3000);
 		assert_int_equal(several_trim(&several, 0, stat.first_offset + 40), 0);
 		several_fill(&several, 0, 5, 3000);
 		assert_int_equal(base_of(0), stat.first_entry - 1);
-		several_cluster(&several, 0)->chore_out = false;
+		several_cluster(&several, 0)->chores.out = false;
 		several_kill(&several, 0);
 		several_kill(&several, 1);
 		several_isolate(&several, 2, false);
@@ -266,14 +266,14 @@ static void a_read_for_a_follower_comes_back_when_nothing_is_left_to_send(void *
 	for (unsigned i = 0; i < 30 && peer->flow.load == NULL; i++)
 		several_pass(&several, 50);
 	assert_non_null(peer->flow.load);
-	assert_int_equal(leader->reads_out, 1);
+	assert_int_equal(leader->logs.reads_out, 1);
 	/* The leader is deposed meanwhile: what waited is no leader's any more. */
 	several_isolate(&several, 0, true);
 	several_pass(&several, 3000);
 	assert_false(cluster_leads(leader));
 	several.stalled[0] = false;
 	several_settle(&several);
-	assert_int_equal(leader->reads_out, 0);
+	assert_int_equal(leader->logs.reads_out, 0);
 	several_isolate(&several, 0, false);
 	several_expect_equal(&several);
 }
@@ -315,7 +315,7 @@ static void a_cut_waits_until_the_log_is_at_rest(void **state)
 	                               .append_result = {.last_entry = log_durable(old->log)}};
 	several_forge(&several, 0, leader, &answer);
 	several_pass(&several, 1000);
-	assert_int_equal(old->held.message.type, MESSAGE_APPEND);
+	assert_int_equal(old->peers.held.message.type, MESSAGE_APPEND);
 	assert_true(writer_busy(old));
 	several_append(&several, 2, "and more");
 	several.stalled[0] = false;

@@ -243,7 +243,7 @@ static void batches_that_are_none_are_dropped(void **state)
 	                          .data = append.data,
 	                          .size = append.size};
 	const struct message_request right = {.number = 1 << 20,
-	                                      .session = several_cluster(&several, 1)->session.id,
+	                                      .session = several_cluster(&several, 1)->appends.session.id,
 	                                      .sequence = 1000,
 	                                      .expected = MESSAGE_ANYWHERE};
 	message.request = right;
@@ -282,7 +282,7 @@ static void a_batch_whose_numbers_run_over_is_refused(void **state)
 	                                .data = append.data,
 	                                .size = append.size,
 	                                .request = {.number = 1 << 20,
-	                                            .session = several_cluster(&several, 1)->session.id,
+	                                            .session = several_cluster(&several, 1)->appends.session.id,
 	                                            .sequence = UINT64_MAX,
 	                                            .expected = MESSAGE_ANYWHERE}};
 	several.results = 0;

@@ -41,7 +41,7 @@ static bool is_mended(struct several *all, void *arg)
 {
 	size_t i = *(size_t *)arg;
 	return damages(i) == 0 && !several_cluster(all, i)->machine_broken &&
-	       several_cluster(all, i)->mend.suspect == 0;
+	       several_cluster(all, i)->peers.mend.suspect == 0;
 }
 
 static void await_mended(size_t i)
@@ -251,9 +251,9 @@ static void a_mend_whose_write_fails_is_tried_again(void **state)
 	assert_int_equal(read_status(2, 7), -EIO);
 	several_settle(&several);
 	several.stalled[2] = true;
-	for (unsigned i = 0; i < 300 && !member->cluster->mend.out; i++)
+	for (unsigned i = 0; i < 300 && !member->cluster->peers.mend.out; i++)
 		several_pass(&several, 10);
-	assert_true(member->cluster->mend.out);
+	assert_true(member->cluster->peers.mend.out);
 	faulty_disk_fail(member->faulty, FAULTY_WRITE, 1, -EIO, FAULTY_ONCE);
 	assert_true(host_run_chore(&member->host));
 	assert_true(faulty_disk_fired(member->faulty));
@@ -274,7 +274,7 @@ static void too_much_damage_at_once_is_given_up(void **state)
 	rot(2, "record 7 of them");
 	assert_int_equal(read_status(2, 7), -EIO);
 	several_pass(&several, 500);
-	struct mend *mend = &several_cluster(&several, 2)->mend;
+	struct mend *mend = &several_cluster(&several, 2)->peers.mend;
 	assert_int_not_equal(mend->next_entry, 0);
 	static const unsigned char data[1000];
 	/* More is to come. */
@@ -307,7 +307,7 @@ static void frames_that_nobody_asked_for_are_dropped(void **state)
 	rot(2, "record 7 of them");
 	assert_int_equal(read_status(2, 7), -EIO);
 	several_pass(&several, 500);
-	const struct mend *mend = &several_cluster(&several, 2)->mend;
+	const struct mend *mend = &several_cluster(&several, 2)->peers.mend;
 	assert_int_not_equal(mend->next_entry, 0);
 	hash = several_hash(&several, 2);
 	message.fetch = (struct message_fetch){.first_entry = mend->next_entry, .count = 0};

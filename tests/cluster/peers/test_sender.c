@@ -94,10 +94,11 @@ static void a_stranger_does_not_answer_for_the_leader(void **state)
 	struct cluster *cluster = several_cluster(&several, 1);
 	several_send_at(&several, 1, &sent, MESSAGE_ANYWHERE, "mine");
 	several_settle(&several);
-	assert_non_null(cluster->sent.first);
-	const struct message answer = {.type = MESSAGE_RESULT,
-	                               .term = core_term(cluster->core),
-	                               .result = {.number = cluster->sent.first->number, .entry = 1, .entry_term = 1}};
+	assert_non_null(cluster->appends.sent.first);
+	const struct message answer = {
+		.type = MESSAGE_RESULT,
+		.term = core_term(cluster->core),
+		.result = {.number = cluster->appends.sent.first->number, .entry = 1, .entry_term = 1}};
 	several.filter = NULL;
 	several_forge(&several, STRANGER, 1, &answer);
 	several_settle(&several);
@@ -112,9 +113,9 @@ static void a_stranger_removes_nobody(void **state)
 	const struct message message = {.type = MESSAGE_REMOVED, .configuration = UINT64_MAX};
 	found();
 	several_forge(&several, STRANGER, 1, &message);
-	assert_false(several_cluster(&several, 1)->removed);
+	assert_false(several_cluster(&several, 1)->members.removed);
 	several_forge(&several, 0, 1, &message);
-	assert_true(several_cluster(&several, 1)->removed);
+	assert_true(several_cluster(&several, 1)->members.removed);
 }
 
 static void a_stranger_makes_nobody_a_spare(void **state)
@@ -130,19 +131,19 @@ static void a_stranger_makes_nobody_a_spare(void **state)
 	                                .data = data,
 	                                .size = configuration_encode(members, 2, data)};
 	several_forge(&several, STRANGER, 1, &message);
-	assert_false(several_cluster(&several, 1)->spare);
+	assert_false(several_cluster(&several, 1)->members.spare);
 	several_forge(&several, 0, 1, &message);
-	assert_true(several_cluster(&several, 1)->spare);
+	assert_true(several_cluster(&several, 1)->members.spare);
 }
 
 static void a_stranger_that_asks_is_told_that_it_is_out(void **state)
 {
 	const struct message message = {.type = MESSAGE_END, .request = {.number = 1}};
 	found();
-	assert_false(several_cluster(&several, STRANGER)->removed);
+	assert_false(several_cluster(&several, STRANGER)->members.removed);
 	several_forge(&several, STRANGER, 0, &message);
 	several_settle(&several);
-	assert_true(several_cluster(&several, STRANGER)->removed);
+	assert_true(several_cluster(&several, STRANGER)->members.removed);
 }
 
 int main(void)

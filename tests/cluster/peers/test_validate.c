@@ -256,7 +256,7 @@ static void fill_request(struct cluster *victim, struct message *message)
 	log_tail(victim->log, &tail);
 	message->request = (struct message_request){
 		.number = number(1 << 20),
-		.session = number(victim->session.id),
+		.session = number(victim->appends.session.id),
 		.sequence = number(1),
 		.expected = rarely() ? number(tail.next_offset) : MESSAGE_ANYWHERE,
 		.member = several.nodes[dice_below(&dice, several.count)].id,
@@ -283,7 +283,7 @@ static void fill_other(struct cluster *victim, struct message *message)
 	uint64_t last = victim->machine.entry;
 	switch (message->type) {
 	case MESSAGE_RESULT:
-		message->result = (struct message_result){.number = number(victim->number),
+		message->result = (struct message_result){.number = number(victim->requests.number),
 		                                          .status = -(int32_t)dice_below(&dice, 200),
 		                                          .value = number(victim->applied.next_offset),
 		                                          .entry = number(last),
@@ -304,7 +304,7 @@ static void fill_other(struct cluster *victim, struct message *message)
 		message->alive = (struct message_alive){.match = number(last), .candidate = rarely()};
 		break;
 	default:
-		message->round = number(victim->echo.round);
+		message->round = number(victim->peers.echo.round);
 		break;
 	}
 }

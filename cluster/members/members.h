@@ -1,0 +1,104 @@
+/* This member's place in the cluster:
+ *   members.c    who is in the cluster, and with what role
+ *   bootstrap.c  how members that start together found the cluster
+ *   join.c       how this member comes in, and goes
+ *   presence.c   which members are there       progress.c   who makes progress, and who steps aside (progress.h)
+ *   probation.c  what a member whose memory went back in time may do (probation.h)
+ *   twin.c       another process that claims to be this member (twin.h) */
+#ifndef CLOG_CLUSTER_MEMBERS_MEMBERS_H
+#define CLOG_CLUSTER_MEMBERS_MEMBERS_H
+
+#include "cluster/cluster.h"
+#include "cluster/members/probation.h"
+#include "cluster/members/progress.h"
+#include "cluster/members/twin.h"
+
+#define JOIN_MS 500u /* between two tries to join */
+
+struct presence {
+	uint64_t since_ms; /* since when this member listens without a break; at first a while ahead */
+	uint64_t looked_ms;
+	const char *health; /* the word that was last told; NULL: none was, as if it were "ok" */
+};
+
+struct members {
+	uint32_t voters;
+	char address[SERVICE_ADDRESS_SIZE];
+	char *seeds[CLUSTER_SEEDS_MAX];
+	size_t seed_count, seed_turn;
+	bool bootstrap;
+	uint32_t seeds_new;         /* a bit for each seed: it has asked to join, and had no log */
+	uint64_t bootstrap_tell_at; /* when to tell who is missing */
+	uint64_t join_at;           /* when to ask again; 0: not at all */
+	bool pointed;               /* it was told who leads since, and has asked there */
+	uint64_t join_number;       /* of the request */
+	int refused_status;  /* why it, or an append there, was refused when that was last told; 0: it never was */
+	uint64_t refused_ms; /* and when */
+	uint64_t leaving_ms; /* when cluster_leave was first called at the leader; 0: never */
+	bool removed;        /* in the cluster no more */
+	bool spare;          /* the leader says so: it sends no log */
+	uint64_t spare_leader, spare_term; /* who says so, and in which term */
+	struct probation probation;
+	struct ballot ballot;
+	struct twin_seen twin;
+	struct presence presence;
+	struct progress progress;
+};
+
+/* ---- members.c ---- */
+
+void state_op(struct service *service, struct service_state *state);
+const char *rpc_address_op(struct service *service, uint64_t member);
+size_t members_op(struct service *service, struct service_member *members, size_t capacity);
+/* The place of a member in the configuration in force, or its count. */
+size_t member_index(const struct cluster *cluster, uint64_t id);
+/* As leader: asked to join, or to change a member. Gives what request_promise wants, or an error. */
+int member_join(struct cluster *cluster, const struct message *message, uint64_t *entry);
+int member_change(struct cluster *cluster, uint64_t id, enum message_change change, uint64_t *entry);
+/* As leader: the voter that is best able to take over; 0 when there is none. */
+uint64_t members_heir(const struct cluster *cluster);
+/* As leader whose own disk is full: hands over to a voter whose disk is not, if there is one. */
+void members_hand_over(struct cluster *cluster);
+/* Whether other voters have no room on their disks, and those that have and are there are no majority. */
+bool members_full(const struct cluster *cluster);
+/* Promotes who has caught up. */
+void members_look(struct cluster *cluster);
+/* Tells one that would join who leads. */
+void member_point(struct cluster *cluster, const struct message *message);
+/* Tells those that the configuration in force has left out. */
+void members_settled(struct cluster *cluster);
+/* Tells the spares, who get no entries, that they are spares and who leads. */
+void members_tell_spares(struct cluster *cluster);
+
+/* ---- bootstrap.c ---- */
+
+/* Somebody asks to join at this member, which does not lead. */
+void bootstrap_asked(struct cluster *cluster, const struct message *message);
+/* Founds the cluster, if this member has to and can by now. */
+void bootstrap_look(struct cluster *cluster);
+
+/* ---- join.c ---- */
+
+/* Begins to ask for what it wants of the cluster: to be in it, or to be known at another address. */
+void join_start(struct cluster *cluster);
+/* Asks again; finds out that it was removed. */
+void join_look(struct cluster *cluster, uint64_t now_ms);
+/* The answer. False when it is none to this. */
+bool join_result(struct cluster *cluster, const struct message_result *result);
+/* It was told who leads. */
+void join_pointed(struct cluster *cluster, const struct message *message);
+/* It was told that it was removed. */
+void join_removed(struct cluster *cluster, const struct message *message);
+/* Refuses what is asked of a removed member, and tells why. */
+int join_refuse(struct cluster *cluster);
+
+/* ---- presence.c ---- */
+
+/* This member begins to listen. */
+void presence_start(struct cluster *cluster);
+/* Whether a member is taken to be there: it was heard of lately, or there was no time for it yet since this one runs. */
+bool presence_has(const struct cluster *cluster, const struct peer *peer);
+/* Tells of members that are lost or back, and of this one's health when it has changed. */
+void presence_look(struct cluster *cluster, uint64_t now_ms);
+
+#endif
