@@ -375,8 +375,8 @@ static void done(struct task *task, int status)
 		return;
 	}
 	if (status == 0)
-		view_appended(client, batch->log, first_offset, batch->count,
-		              batch->counted - (size_t)batch->count * RECORD_OVERHEAD);
+		table_appended(&client->table, batch->log, first_offset, batch->count,
+		               batch->counted - (size_t)batch->count * RECORD_OVERHEAD);
 	answer(client, batch, status, first_offset);
 }
 

@@ -151,19 +151,14 @@ static void ready_op(struct service *service)
 
 static void state_op(struct service *service, struct service_state *state)
 {
-	const struct view *view = &client_of(service)->view;
 	view_use(client_of(service));
-	*state = view->state;
+	*state = client_of(service)->view.state;
 	state->log_count = client_of(service)->table.count;
 	state->logs_entry = client_of(service)->table.version;
 	if (view_lost(client_of(service)))
 		state->leader = 0;
 	if (client_of(service)->binding.replaced)
 		state->failure = -EREMCHG;
-	if (view->least_offset > state->next_offset)
-		state->next_offset = view->least_offset;
-	if (view->stream_end > state->stream_end)
-		state->stream_end = view->stream_end;
 }
 
 static size_t members_op(struct service *service, struct service_member *members, size_t capacity)
@@ -214,6 +209,7 @@ static int choose_logs(struct client *client, const struct client_options *optio
 	struct table *table = &client->table;
 	client->view.pace = options->pace;
 	client->view.used_ms = client_now(client);
+	table_init(table);
 	table->all = options->all_logs;
 	if (options->log == NULL || strcmp(options->log, SERVICE_DEFAULT_LOG_NAME) == 0)
 		return 0;

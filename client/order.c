@@ -60,13 +60,13 @@ static int take_log(const struct order *order, const Clog__V1__CommandResponse *
 	if (command->kind == SERVICE_REMOVE_LOG)
 		table_remove(&client->table, command->log, response->logs_entry);
 	else if (response->log != NULL)
-		rc = table_take(&client->table, response->log, response->logs_entry, &log);
+		rc = table_take(&client->table, response->log,
+		                response->log->id == SERVICE_DEFAULT_LOG ? response->commit : response->logs_entry,
+		                &log);
 	if (client->table.version == 0 && response->logs_entry != 0)
 		client->table.version = 1; /* 0 would say that the cluster has the first format still */
 	if (rc == 0 && command->kind >= SERVICE_CREATE_READER)
 		rc = known_take(&client->readers, command, response, order->answers);
-	if (response->log != NULL && response->log->id == SERVICE_DEFAULT_LOG)
-		view_describe(client, response->log, response->commit);
 	if (rc == 0 && command->kind == SERVICE_FIND_LOG &&
 	    service_log(&client->service, (uint32_t)response->value, &log) != 0)
 		return -ENOENT; /* it was removed since */

@@ -284,12 +284,21 @@ struct Clog__V1__ReadResponse;
 int range_take(struct service_read *read, const struct Clog__V1__ReadResponse *response, void **range);
 int order_command(struct service *service, struct service_command *command);
 
-/* ---- table.c: the logs besides the default one ---- */
+/* ---- table.c: the logs ---- */
 
 struct Clog__V1__LogChanges;
 struct Clog__V1__LogInfo;
 
-/* All zero at first, but for what is watched. */
+/* It stays when its log is removed, so that older news cannot bring the log back. */
+struct table_row {
+	struct service_log log; /* id 0 in another slot than the first: vacant */
+	uint64_t entry;         /* of the latest news */
+	uint64_t time_offset;   /* the next_offset that came with log.time_ns, */
+	uint64_t end_offset;    /* and the one that belongs to log.stream_end */
+	uint64_t watch;         /* the number of the Watch that reported it; 0: none has */
+};
+
+/* All zero before table_init, but for what is watched. */
 struct table {
 	bool all;                     /* are watched; */
 	char name[SERVICE_NAME_SIZE]; /* or this one; empty: none */
@@ -299,22 +308,27 @@ struct table {
 	bool partial;                 /* the Watch is in the middle of a report */
 	bool unreported;              /* there may be logs that the current Watch has not reported */
 	bool news;                    /* for service_tell_more */
-	uint32_t count;
-	void *names; /* tsearch's tree */
-	struct table_row *rows[SERVICE_LOG_SLOTS];
+	uint32_t count;               /* besides the default log, */
+	void *names;                  /* and tsearch's tree of those */
+	struct table_row first, *rows[SERVICE_LOG_SLOTS];
 };
 
-const struct service_log *table_at(struct service *service, uint32_t slot);
+void table_init(struct table *table);
+bool table_at(struct service *service, uint32_t slot, struct service_log *log);
 const struct service_log *table_named(struct service *service, const char *name);
 /* A new Watch begins; and one reports. After -EPROTO or -ENOMEM it has to begin again. */
 void table_rewatch(struct table *table);
 int table_changes(struct table *table, const struct Clog__V1__LogChanges *changes);
-/* Takes in a log from an answer with that logs_entry, and gives it decoded. -EPROTO, -ENOMEM. */
+/* Takes in news of a log that is in the table, as of that entry. */
+void table_merge(struct table *table, const struct service_log *log, uint64_t entry);
+/* Takes in a log from an answer as of that entry, and gives it decoded. -EPROTO, -ENOMEM. */
 int table_take(struct table *table, const struct Clog__V1__LogInfo *info, uint64_t entry, struct service_log *log);
 /* An answer says that the log is gone. entry 0: it does not say as of when. */
 void table_remove(struct table *table, uint32_t id, uint64_t entry);
-/* The log reaches at least so far. */
+/* The log reaches at least so far: the records below that offset end at that position. */
 void table_learn(struct table *table, uint32_t id, uint64_t next_offset, uint64_t stream_end);
+/* The log has so many records from that offset on, of so many bytes in all. */
+void table_appended(struct table *table, uint32_t id, uint64_t offset, uint32_t count, uint64_t size);
 void table_finish(struct table *table);
 
 /* ---- known.c: the named readers that answers have described ---- */
@@ -369,12 +383,7 @@ struct view {
 	struct service_member members[SERVICE_MEMBERS_MAX];
 	char rpc_addresses[SERVICE_MEMBERS_MAX][SERVICE_ADDRESS_SIZE];
 	size_t member_count;
-	uint64_t least_offset; /* one more than the highest offset that this client knows of */
-	uint64_t stream_end;   /* the highest that this client knows of: where its own records, */
-	uint64_t own_offset;   /* those below this offset, follow on what was told, they count */
-	uint64_t told_offset;  /* the least_offset, and the entry of settings, that those who watch know of */
-	uint64_t told_settings;
-	uint64_t described; /* the entry of the last view_describe */
+	uint64_t told_settings; /* the entry of settings that those who watch know of */
 	uint64_t moved_ms; /* when it was last looked for the leader */
 	uint64_t lost_ms;  /* since when no server tells; 0: one does */
 };
@@ -385,12 +394,8 @@ void view_use(struct client *client);
 void view_end(struct client *client);
 /* Whether no server has told for so long that nobody is taken to be there. */
 bool view_lost(const struct client *client);
-/* An answer describes the default log as of that entry. */
-void view_describe(struct client *client, const struct Clog__V1__LogInfo *info, uint64_t commit);
 /* A record with that offset is there. */
 void view_learn(struct client *client, uint32_t log, uint64_t offset);
-/* So many records, of so many bytes in all, were appended by this client. */
-void view_appended(struct client *client, uint32_t log, uint64_t first_offset, uint32_t count, uint64_t size);
 /* Tells those who watch, if there is something to tell. */
 void view_tell(struct client *client);
 

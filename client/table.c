@@ -1,7 +1,8 @@
-/* table: the logs besides the default one, as far as this client knows them.
+/* table: the logs, as far as this client knows them.
  *
  * News comes by the Watch and in answers, from members that may lag behind each other. The logs_entry that comes with it
- * decides which log is in a slot and what its retention is; a log's ends only grow. */
+ * decides which log is in a slot and what its retention is; a log's ends only grow. News of the default log, which
+ * also exists while logs_entry is 0, may come with the commit index instead. */
 #include "client/private.h"
 
 #include "proto/clog.pb-c.h"
@@ -10,14 +11,6 @@
 #include <search.h>
 #include <stdlib.h>
 #include <string.h>
-
-/* It stays when its log is removed, so that older news cannot bring the log back. */
-struct table_row {
-	struct service_log log; /* id 0: vacant */
-	uint64_t entry;         /* logs_entry of the latest news */
-	uint64_t time_offset;   /* the next_offset that came with log.time_ns */
-	uint64_t watch;         /* the number of the Watch that reported it; 0: none has */
-};
 
 static int by_name(const void *a, const void *b)
 {
@@ -36,11 +29,20 @@ static struct table_row *row_of(const struct table *table, uint32_t id)
 	return row != NULL && row->log.id == id ? row : NULL;
 }
 
-const struct service_log *table_at(struct service *service, uint32_t slot)
+void table_init(struct table *table)
+{
+	table->first.log = (struct service_log){.name = SERVICE_DEFAULT_LOG_NAME};
+	table->rows[0] = &table->first;
+}
+
+bool table_at(struct service *service, uint32_t slot, struct service_log *log)
 {
 	const struct table_row *row = client_of(service)->table.rows[slot];
 	view_use(client_of(service));
-	return row != NULL && row->log.id != 0 ? &row->log : NULL;
+	if (row == NULL || row->log.id % SERVICE_LOG_SLOTS != slot)
+		return false;
+	*log = row->log;
+	return true;
 }
 
 const struct service_log *table_named(struct service *service, const char *name)
@@ -76,22 +78,24 @@ static void vacate(struct table *table, struct table_row *row, uint64_t entry)
 	note_change(table);
 }
 
-static void merge(struct table *table, struct table_row *row, const struct service_log *log, uint64_t entry)
+void table_merge(struct table *table, const struct service_log *log, uint64_t entry)
 {
+	struct table_row *row = row_of(table, log->id);
 	table_learn(table, log->id, log->next_offset, log->stream_end);
-	if (raise_to(&row->log.first_offset, log->first_offset))
-		note_change(table);
+	bool changed = raise_to(&row->log.first_offset, log->first_offset);
 	raise_to(&row->log.stream_begin, log->stream_begin);
 	if (raise_to(&row->time_offset, log->next_offset))
 		row->log.time_ns = log->time_ns;
-	if (raise_to(&row->entry, entry) &&
-	    (row->log.retain_bytes != log->retain_bytes || row->log.retain_ns != log->retain_ns ||
-	     row->log.whole_parts != log->whole_parts)) {
+	raise_to(&row->entry, entry);
+	if (row->entry == entry && (row->log.retain_bytes != log->retain_bytes ||
+	                            row->log.retain_ns != log->retain_ns || row->log.whole_parts != log->whole_parts)) {
 		row->log.whole_parts = log->whole_parts;
 		row->log.retain_bytes = log->retain_bytes;
 		row->log.retain_ns = log->retain_ns;
-		note_change(table);
+		changed = true;
 	}
+	if (changed && table->version != 0) /* 0 says that the cluster has the first format */
+		note_change(table);
 }
 
 /* Adds a log, unless there is later news of its slot or its name. */
@@ -108,7 +112,8 @@ static int insert(struct table *table, const struct service_log *log, uint64_t e
 		return 0;
 	vacate(table, namesake, entry);
 	vacate(table, row, entry);
-	*row = (struct table_row){.log = *log, .entry = entry, .time_offset = log->next_offset};
+	*row = (struct table_row){.log = *log, .entry = entry};
+	row->time_offset = row->end_offset = log->next_offset;
 	if (tsearch(row->log.name, &table->names, by_name) == NULL) {
 		row->log.id = 0;
 		return -ENOMEM;
@@ -121,10 +126,10 @@ static int insert(struct table *table, const struct service_log *log, uint64_t e
 
 static int put(struct table *table, const struct service_log *log, uint64_t entry)
 {
-	struct table_row *row = row_of(table, log->id);
-	if (row != NULL)
-		merge(table, row, log, entry);
-	return row != NULL || log->id == SERVICE_DEFAULT_LOG ? 0 : insert(table, log, entry);
+	if (row_of(table, log->id) == NULL)
+		return insert(table, log, entry);
+	table_merge(table, log, entry);
+	return 0;
 }
 
 /* A name goes on to folder listings and terminals, so it has to be a valid one. */
@@ -226,10 +231,24 @@ void table_remove(struct table *table, uint32_t id, uint64_t entry)
 void table_learn(struct table *table, uint32_t id, uint64_t next_offset, uint64_t stream_end)
 {
 	struct table_row *row = row_of(table, id);
-	if (row != NULL && raise_to(&row->log.next_offset, next_offset))
+	table_appended(table, id, next_offset, 0, 0);
+	if (row == NULL)
+		return;
+	raise_to(&row->end_offset, next_offset);
+	if (raise_to(&row->log.stream_end, stream_end))
 		table->news = true;
-	if (row != NULL && raise_to(&row->log.stream_end, stream_end))
+}
+
+void table_appended(struct table *table, uint32_t id, uint64_t offset, uint32_t count, uint64_t size)
+{
+	struct table_row *row = row_of(table, id);
+	if (row != NULL && raise_to(&row->log.next_offset, offset + count))
 		table->news = true;
+	/* Records that begin at the known end tell where the stream ends, even if the server does not. */
+	if (row != NULL && offset == row->end_offset) {
+		row->end_offset += count;
+		row->log.stream_end += size;
+	}
 }
 
 void table_finish(struct table *table)

@@ -46,42 +46,29 @@ static void take_members(struct view *view, const Clog__V1__State *told)
 	}
 }
 
-/* The log as it is told, if it is not older than what was told before, by another. */
-static void take_log(struct view *view, const Clog__V1__State *told)
+/* The default log as it is told, if it is not older than what was told before, by another. */
+static void take_log(struct client *client, const Clog__V1__State *told)
 {
-	struct service_state *state = &view->state;
-	if (view->known && told->commit < state->commit)
+	struct service_state *state = &client->view.state;
+	if (told->commit < state->commit)
 		return;
 	state->commit = told->commit;
 	state->settings_entry = told->settings_entry;
 	state->settled = !told->unsettled;
-	if (told->commit < view->described)
-		return;
-	state->first_offset = told->first_offset;
-	state->next_offset = told->next_offset;
-	state->stream_begin = told->stream_begin;
-	state->stream_end = told->stream_end;
-	state->time_ns = told->time_ns;
-	state->retain_bytes = told->retain_bytes;
-	state->retain_ns = told->retain_ns;
-	state->whole_parts = told->whole_parts;
-}
-
-static void take_end(struct view *view)
-{
-	const struct service_state *state = &view->state;
-	if (state->next_offset > view->least_offset)
-		view->least_offset = state->next_offset;
-	if (state->next_offset >= view->own_offset) {
-		view->own_offset = state->next_offset;
-		view->stream_end = state->stream_end;
-	}
+	const struct service_log log = {.first_offset = told->first_offset,
+	                                .next_offset = told->next_offset,
+	                                .stream_begin = told->stream_begin,
+	                                .stream_end = told->stream_end,
+	                                .time_ns = told->time_ns,
+	                                .retain_bytes = told->retain_bytes,
+	                                .retain_ns = told->retain_ns,
+	                                .whole_parts = told->whole_parts};
+	table_merge(&client->table, &log, told->commit);
 }
 
 static void take(struct view *view, const Clog__V1__State *told)
 {
 	struct service_state *state = &view->state;
-	take_log(view, told);
 	if (!view->known || told->term >= state->term) {
 		state->term = told->term;
 		state->leader = told->leader;
@@ -98,7 +85,6 @@ static void take(struct view *view, const Clog__V1__State *told)
 	state->condition = service_condition_of(told->condition);
 	state->certificate_until_s = told->certificate_until_s;
 	view->known = true;
-	take_end(view);
 	take_members(view, told);
 }
 
@@ -115,6 +101,7 @@ static void message(struct exchange *exchange, const void *data, size_t size)
 		return;
 	}
 	const bool members = told->n_members > 0;
+	take_log(client, told);
 	take(view, told);
 	binding_told(client, told->cluster);
 	clog__v1__state__free_unpacked(told, NULL);
@@ -130,53 +117,18 @@ static void message(struct exchange *exchange, const void *data, size_t size)
 	client_soon(client);
 }
 
-void view_describe(struct client *client, const Clog__V1__LogInfo *info, uint64_t commit)
-{
-	struct view *view = &client->view;
-	struct service_state *state = &view->state;
-	if (commit < state->commit || commit < view->described || info->next_offset < state->next_offset)
-		return;
-	view->described = commit;
-	state->first_offset = info->first_offset;
-	state->next_offset = info->next_offset;
-	state->stream_begin = info->stream_begin;
-	state->stream_end = info->stream_end;
-	state->time_ns = info->time_ns;
-	state->retain_bytes = info->retain_bytes;
-	state->retain_ns = info->retain_ns;
-	state->whole_parts = info->whole_parts;
-	take_end(view);
-}
-
 void view_learn(struct client *client, uint32_t log, uint64_t offset)
 {
-	struct view *view = &client->view;
-	if (log != SERVICE_DEFAULT_LOG)
-		table_learn(&client->table, log, offset + 1, 0);
-	else if (offset >= view->least_offset)
-		view->least_offset = offset + 1;
+	table_appended(&client->table, log, offset + 1, 0, 0);
 	client_soon(client);
-}
-
-void view_appended(struct client *client, uint32_t log, uint64_t first_offset, uint32_t count, uint64_t size)
-{
-	struct view *view = &client->view;
-	/* They begin where what is known ends: then it is known where they end. */
-	if (log == SERVICE_DEFAULT_LOG && view->known && first_offset == view->own_offset) {
-		view->own_offset += count;
-		view->stream_end += size;
-	}
-	view_learn(client, log, first_offset + count - 1);
 }
 
 void view_tell(struct client *client)
 {
 	struct view *view = &client->view;
-	if (!view->known || (!client->table.news && view->least_offset == view->told_offset &&
-	                     view->state.settings_entry == view->told_settings))
+	if (!view->known || (!client->table.news && view->state.settings_entry == view->told_settings))
 		return;
 	client->table.news = false;
-	view->told_offset = view->least_offset;
 	view->told_settings = view->state.settings_entry;
 	service_tell_more(&client->service);
 }

@@ -25,16 +25,16 @@ static void add(struct figures *figures, const char *name, double value)
 	add_labelled(figures, name, value, NULL, "");
 }
 
-static void add_state(struct figures *figures, const struct service_state *state)
+static void add_state(struct figures *figures, const struct service_state *state, const struct service_log *log)
 {
 	struct service_health health;
 	service_health(state, &health);
 	add_labelled(figures, "health", 1, "state", health.name);
 	add(figures, "ready", health.ready);
 	add(figures, "failed", state->failure != 0);
-	add(figures, "first_offset", (double)state->first_offset);
-	add(figures, "next_offset", (double)state->next_offset);
-	add(figures, "stream_bytes", (double)(state->stream_end - state->stream_begin));
+	add(figures, "first_offset", (double)log->first_offset);
+	add(figures, "next_offset", (double)log->next_offset);
+	add(figures, "stream_bytes", (double)(log->stream_end - log->stream_begin));
 	/* One that has failed hears of no other leader. */
 	const bool led = state->leader != 0 && state->failure == 0;
 	add(figures, "has_leader", led);
@@ -145,10 +145,12 @@ size_t service_figures(struct service *service, struct service_figure figures[SE
 {
 	struct service_member members[SERVICE_MEMBERS_MAX];
 	struct service_state state;
+	struct service_log log;
 	struct figures found = {.all = figures};
 	const size_t count = service_members(service, members, SERVICE_MEMBERS_MAX);
 	service_state(service, &state);
-	add_state(&found, &state);
+	service_log(service, SERVICE_DEFAULT_LOG, &log);
+	add_state(&found, &state, &log);
 	add(&found, "members", (double)count);
 	add_peers(&found, members, count < SERVICE_MEMBERS_MAX ? count : SERVICE_MEMBERS_MAX, state.self);
 	add_logs(&found, service);

@@ -6,32 +6,9 @@
 #include <stdio.h>
 #include <string.h>
 
-static bool in_slot(struct service *service, uint32_t slot, struct service_log *log)
-{
-	if (slot != SERVICE_DEFAULT_LOG) {
-		const struct service_log *found = service->ops->log_at == NULL ? NULL
-		                                                               : service->ops->log_at(service, slot);
-		if (found != NULL)
-			*log = *found;
-		return found != NULL;
-	}
-	struct service_state state;
-	service_state(service, &state);
-	*log = (struct service_log){.name = SERVICE_DEFAULT_LOG_NAME,
-	                            .first_offset = state.first_offset,
-	                            .next_offset = state.next_offset,
-	                            .stream_begin = state.stream_begin,
-	                            .stream_end = state.stream_end,
-	                            .time_ns = state.time_ns,
-	                            .retain_bytes = state.retain_bytes,
-	                            .retain_ns = state.retain_ns,
-	                            .whole_parts = state.whole_parts};
-	return true;
-}
-
 int service_log(struct service *service, uint32_t id, struct service_log *log)
 {
-	return in_slot(service, id % SERVICE_LOG_SLOTS, log) && log->id == id ? 0 : -EIDRM;
+	return service->ops->log_at(service, id % SERVICE_LOG_SLOTS, log) && log->id == id ? 0 : -EIDRM;
 }
 
 int service_log_find(struct service *service, const char *name, struct service_log *log)
@@ -49,7 +26,7 @@ int service_log_find(struct service *service, const char *name, struct service_l
 bool service_log_next(struct service *service, uint32_t *slot, struct service_log *log)
 {
 	while (*slot < SERVICE_LOG_SLOTS)
-		if (in_slot(service, (*slot)++, log))
+		if (service->ops->log_at(service, (*slot)++, log))
 			return true;
 	return false;
 }

@@ -17,13 +17,15 @@ struct service;
 #define SERVICE_LOGS_MAX 10000u  /* besides that one */
 #define SERVICE_LOG_SLOTS 16384u /* the ids of the logs that exist at one time differ modulo this */
 
-/* A log, as far as it is committed and here. The fields that service_state has, too, mean the same. */
+/* A log, as far as it is committed and here. */
 struct service_log {
 	uint32_t id;
-	uint64_t next_offset, stream_end, time_ns; /* what an append changes, close together */
+	/* What an append changes, close together: the offset of the record to come, the position after the last byte of the
+	 * joined stream, and the time of the last record in ns since 1970 (0: there is none). */
+	uint64_t next_offset, stream_end, time_ns;
 	char name[SERVICE_NAME_SIZE];
-	uint64_t first_offset, stream_begin;
-	uint64_t retain_bytes, retain_ns;
+	uint64_t first_offset, stream_begin; /* of the first record that is kept */
+	uint64_t retain_bytes, retain_ns;    /* what is kept at most; 0: all, for ever */
 	bool whole_parts; /* a trim, by hand or by retention, stops at the beginning of a part, unless it empties the log */
 };
 /* Part k of a log begins with the record that has byte k * SERVICE_PART_SIZE of its stream, or with its first record. */

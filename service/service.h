@@ -33,22 +33,16 @@ struct service_hold;
 
 /* ---- Ask ---- */
 
-/* The member, and the default log as it knows it: what is committed and here. */
+/* The member and its cluster. service_log describes the logs. */
 struct service_state {
-	uint64_t first_offset; /* lowest kept */
-	uint64_t next_offset;  /* of the record to come */
-	uint64_t stream_begin; /* position of the first byte kept in the joined stream */
-	uint64_t stream_end;   /* position after its last byte */
-	uint64_t time_ns;      /* of the last record, in ns since 1970; 0 when there is none */
 	uint64_t start_ns;     /* when this service was started */
 	uint64_t term;
 	uint64_t commit;                  /* entry */
 	uint64_t cluster;                 /* its id, which a restore or a recovery changes; 0: not known yet */
 	uint64_t self;                    /* this member's id */
 	uint64_t leader;                  /* its id, 0 while there is none */
-	uint64_t retain_bytes, retain_ns; /* what is kept at most, by what the log says here; 0: all, for ever */
 	bool settled; /* it is known what is committed of the records that the member had when it started: until then
-	               * next_offset and stream_end may lie below what it has acknowledged */
+	               * the ends of its logs may lie below what it has acknowledged */
 	/* Its data folder is a copy, and may be an old one: it does not count towards a majority until a leader has brought
 	 * it up to date. */
 	bool probation;
@@ -60,7 +54,6 @@ struct service_state {
 	bool spare;                       /* it gets no entries, so its list of members may be an old one */
 	bool settings_known;              /* see service_settings */
 	uint64_t settings_entry;          /* that last changed the settings; 0: none has */
-	bool whole_parts;
 	uint32_t log_count;               /* logs besides the default one */
 	uint64_t logs_entry;              /* that last created, removed or trimmed a log, or set its retention; 0: none has been created */
 	int failure;                      /* 0, or the negative errno of the failure that stopped appends here */
@@ -169,9 +162,9 @@ struct service_ops {
 	const char *(*rpc_address)(struct service *service, uint64_t member); /* NULL: it is never known */
 	size_t (*settings)(struct service *service, struct service_setting *settings, size_t capacity); /* NULL: none */
 	int (*command)(struct service *service, struct service_command *command);
-	/* The log in a slot from 1 up, and that of a name, or NULL; borrowed until the loop goes on. The default log is never
-	 * asked for: state tells of it. Both NULL: there are no others. */
-	const struct service_log *(*log_at)(struct service *service, uint32_t slot);
+	/* Gives the log in a slot; false if it is vacant. Slot 0 always has the default log. */
+	bool (*log_at)(struct service *service, uint32_t slot, struct service_log *log);
+	/* Another log than that by its name, or NULL; borrowed until the loop goes on. NULL: there are no others. */
 	const struct service_log *(*log_named)(struct service *service, const char *name);
 	/* Likewise a reader by its id, and a log's first one at or after a name. All five NULL: there are no readers. */
 	const struct service_reader *(*reader)(struct service *service, uint32_t id);

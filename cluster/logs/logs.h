@@ -39,7 +39,7 @@ struct logs {
 bool served_log(const struct cluster *cluster, uint32_t id, struct service_log *log);
 /* Why there is none: -EIDRM; -EHOSTUNREACH for an id that this member has not come to; -EUCLEAN. */
 int served_absence(const struct cluster *cluster, uint32_t id);
-const struct service_log *served_at_op(struct service *service, uint32_t slot);
+bool served_at_op(struct service *service, uint32_t slot, struct service_log *log);
 const struct service_log *served_named_op(struct service *service, const char *name);
 const struct service_reader *served_reader_op(struct service *service, uint32_t id);
 const struct service_reader *served_reader_from_op(struct service *service, uint32_t log, const char *name, bool after);

@@ -15,7 +15,8 @@ bool served_by_views(const struct cluster *cluster)
 static void plain_log(const struct cluster *cluster, struct service_log *log)
 {
 	struct log_span span;
-	*log = (struct service_log){.next_offset = cluster->applied.next_offset,
+	*log = (struct service_log){.name = SERVICE_DEFAULT_LOG_NAME,
+	                            .next_offset = cluster->applied.next_offset,
 	                            .stream_end = cluster->applied.stream_size,
 	                            .time_ns = cluster->applied.time_ns,
 	                            .retain_bytes = cluster->machine.retain_bytes,
@@ -46,10 +47,12 @@ int served_absence(const struct cluster *cluster, uint32_t id)
 	                                                                                          : -EHOSTUNREACH;
 }
 
-const struct service_log *served_at_op(struct service *service, uint32_t slot)
+bool served_at_op(struct service *service, uint32_t slot, struct service_log *log)
 {
-	const struct catalog *table = &((struct cluster *)service)->logs.served;
-	return catalog_active(table) && table->slots[slot] != NULL ? &table->slots[slot]->log : NULL;
+	const struct cluster *cluster = (const struct cluster *)service;
+	const struct catalog *table = &cluster->logs.served;
+	const struct catalog_row *row = catalog_active(table) ? table->slots[slot] : NULL;
+	return (row != NULL || slot == 0) && served_log(cluster, row != NULL ? row->log.id : SERVICE_DEFAULT_LOG, log);
 }
 
 const struct service_log *served_named_op(struct service *service, const char *name)

@@ -16,18 +16,10 @@
 void state_op(struct service *service, struct service_state *state)
 {
 	const struct cluster *cluster = (const struct cluster *)service;
-	struct service_log log;
 	/* Until it is a member, it may be copying the log from before a recovery. */
 	const bool joined = cluster->members.removed ||
 	                    machine_members_has(&cluster->machine.members, cluster->identity.id);
-	served_log(cluster, SERVICE_DEFAULT_LOG, &log);
-	*state = (struct service_state){.first_offset = log.first_offset,
-	                                .next_offset = log.next_offset,
-	                                .stream_begin = log.stream_begin,
-	                                .stream_end = log.stream_end,
-	                                .time_ns = log.time_ns,
-	                                .whole_parts = log.whole_parts,
-	                                .log_count = cluster->logs.served.count - catalog_active(&cluster->logs.served),
+	*state = (struct service_state){.log_count = cluster->logs.served.count - catalog_active(&cluster->logs.served),
 	                                .logs_entry = cluster->logs.served.changed,
 	                                .start_ns = cluster->start_ns,
 	                                .term = cluster->started ? core_term(cluster->core) : cluster->vote.term,
@@ -35,8 +27,6 @@ void state_op(struct service *service, struct service_state *state)
 	                                .cluster = joined ? cluster->machine.cluster : 0,
 	                                .self = cluster->identity.id,
 	                                .leader = cluster->started ? cluster->leader : 0,
-	                                .retain_bytes = log.retain_bytes,
-	                                .retain_ns = log.retain_ns,
 	                                .settled = reads_settled(cluster),
 	                                .spare = cluster->members.spare,
 	                                .probation = probation_on(cluster),

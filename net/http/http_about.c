@@ -64,10 +64,12 @@ static void tell_status(struct http_request *request)
 	struct service_member members[SERVICE_MEMBERS_MAX];
 	struct service_state state;
 	struct service_health health;
+	struct service_log log;
 	char started[HTTP_TIME_SIZE];
 	const size_t count = list(request, members);
 	service_state(request->http->service, &state);
 	service_health(&state, &health);
+	service_log(request->http->service, SERVICE_DEFAULT_LOG, &log);
 	const struct service_member *self = find(members, count, state.self);
 	http_json_time(state.start_ns, started);
 	tell(request,
@@ -76,8 +78,8 @@ static void tell_status(struct http_request *request)
 	               (json_int_t)state.self, "role", self != NULL ? service_role_name(self->role) : NULL, "state",
 	               self != NULL ? service_member_state_name(self->state) : NULL, "leader",
 	               name_of(find(members, count, state.leader)), "term", (json_int_t)state.term, "commit",
-	               (json_int_t)state.commit, "first_offset", (json_int_t)state.first_offset, "next_offset",
-	               (json_int_t)state.next_offset, "bytes", (json_int_t)(state.stream_end - state.stream_begin),
+	               (json_int_t)state.commit, "first_offset", (json_int_t)log.first_offset, "next_offset",
+	               (json_int_t)log.next_offset, "bytes", (json_int_t)(log.stream_end - log.stream_begin),
 	               "started", started));
 }
 

@@ -19,7 +19,7 @@ struct changes_table {
 	struct service_log logs[SERVICE_LOG_SLOTS]; /* id 0: vacant */
 };
 
-static bool same_log(const struct service_log *a, const struct service_log *b)
+bool changes_same_log(const struct service_log *a, const struct service_log *b)
 {
 	return a->id == b->id && a->first_offset == b->first_offset && a->next_offset == b->next_offset &&
 	       a->stream_begin == b->stream_begin && a->retain_bytes == b->retain_bytes &&
@@ -30,7 +30,7 @@ static bool same_log(const struct service_log *a, const struct service_log *b)
 
 static void set_row(struct changes_table *table, uint32_t slot, const struct service_log *log)
 {
-	if (same_log(&table->logs[slot], log))
+	if (changes_same_log(&table->logs[slot], log))
 		return;
 	table->logs[slot] = *log;
 	table->versions[slot] = ++table->version;
@@ -169,7 +169,7 @@ static bool report_one(struct changes *changes, const struct call *call, struct 
 	service_state(call->rpc->service, &state);
 	if (service_log_find(call->rpc->service, changes->name, &log) != 0 || !allow_seeing(call, log.name))
 		log = (struct service_log){0};
-	if (changes->begun && changes->entry == state.logs_entry && same_log(&changes->told, &log))
+	if (changes->begun && changes->entry == state.logs_entry && changes_same_log(&changes->told, &log))
 		return false;
 	if (changes->told.id != 0 && changes->told.id != log.id)
 		report->vacated[report->message.n_vacated++] = changes->told.id % SERVICE_LOG_SLOTS;

@@ -28,6 +28,8 @@ struct changes_report {
 	uint32_t vacated[LIST_PAGE_COUNT];
 };
 
+/* Whether a watcher that knows one needs no report of the other. */
+bool changes_same_log(const struct service_log *a, const struct service_log *b);
 /* Begins to watch what the request names. False: the call was finished. */
 bool changes_start(struct changes *changes, struct call *call, const Clog__V1__WatchRequest *request);
 void changes_stop(struct changes *changes, struct rpc *rpc);

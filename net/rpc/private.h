@@ -63,7 +63,8 @@ struct watch_members {
 	size_t count;
 	uint64_t version; /* changes with them; 0: not looked at yet */
 	uint64_t urgent;  /* changes with them and with the state, except by appends */
-	struct service_state state; /* as it was compared for that */
+	struct service_state state; /* as it was compared for that, */
+	struct service_log log;     /* and the default log */
 };
 
 struct rpc {

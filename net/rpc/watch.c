@@ -20,6 +20,7 @@ struct watch {
 	struct service_watch watch;
 	bool watching;
 	struct service_state told;
+	struct service_log told_log; /* the default one, which a State describes in fields of its own */
 	uint64_t members; /* the version that was told; 0: nothing was told yet */
 	struct changes changes;
 };
@@ -33,13 +34,10 @@ static bool has_duplicate(const struct service_state *state)
 
 static bool same_state(const struct service_state *a, const struct service_state *b)
 {
-	return a->first_offset == b->first_offset && a->next_offset == b->next_offset &&
-	       a->stream_begin == b->stream_begin && a->stream_end == b->stream_end && a->time_ns == b->time_ns &&
-	       a->term == b->term && a->commit == b->commit && a->leader == b->leader &&
-	       a->retain_bytes == b->retain_bytes && a->retain_ns == b->retain_ns && a->removed == b->removed &&
+	return a->term == b->term && a->commit == b->commit && a->leader == b->leader && a->removed == b->removed &&
 	       a->settings_entry == b->settings_entry && a->failure == b->failure &&
 	       a->clock_ahead_s == b->clock_ahead_s && a->settled == b->settled && a->probation == b->probation &&
-	       has_duplicate(a) == has_duplicate(b) && a->full == b->full && a->whole_parts == b->whole_parts &&
+	       has_duplicate(a) == has_duplicate(b) && a->full == b->full &&
 	       a->certificate_until_s == b->certificate_until_s && a->cluster == b->cluster &&
 	       a->condition == b->condition;
 }
@@ -56,7 +54,9 @@ static void look(struct rpc *rpc)
 	struct service_member all[SERVICE_MEMBERS_MAX];
 	struct watch_members *known = &rpc->members;
 	struct service_state state;
+	struct service_log log;
 	service_state(rpc->service, &state);
+	service_log(rpc->service, SERVICE_DEFAULT_LOG, &log);
 	size_t count = service_members(rpc->service, all, SERVICE_MEMBERS_MAX);
 	count = count < SERVICE_MEMBERS_MAX ? count : SERVICE_MEMBERS_MAX;
 	bool same = known->version != 0 && known->count == count, level = true;
@@ -70,10 +70,11 @@ static void look(struct rpc *rpc)
 	}
 	known->count = count;
 	known->version += same && level ? 0 : 1;
-	state.next_offset = state.stream_end = state.time_ns = state.commit = 0;
+	log.next_offset = state.commit = 0;
 	state.duplicate = has_duplicate(&state) ? "some" : NULL;
-	known->urgent += same && same_state(&known->state, &state) && known->state.logs_entry == state.logs_entry ? 0
-	                                                                                                          : 1;
+	same = same && same_state(&known->state, &state) && changes_same_log(&known->log, &log);
+	known->urgent += same && known->state.logs_entry == state.logs_entry ? 0 : 1;
+	known->log = log;
 	known->state = state;
 }
 
@@ -105,21 +106,21 @@ static void put_members(struct call *call, Clog__V1__State *told, Clog__V1__Memb
 	told->n_members = known->count;
 }
 
-static void put_state(const struct service_state *state, Clog__V1__State *told)
+static void put_state(const struct service_state *state, const struct service_log *log, Clog__V1__State *told)
 {
-	told->first_offset = state->first_offset;
-	told->next_offset = state->next_offset;
-	told->stream_begin = state->stream_begin;
-	told->stream_end = state->stream_end;
-	told->time_ns = state->time_ns;
+	told->first_offset = log->first_offset;
+	told->next_offset = log->next_offset;
+	told->stream_begin = log->stream_begin;
+	told->stream_end = log->stream_end;
+	told->time_ns = log->time_ns;
 	told->start_ns = state->start_ns;
 	told->term = state->term;
 	told->commit = state->commit;
 	told->cluster = state->cluster;
 	told->self = state->self;
 	told->leader = state->leader;
-	told->retain_bytes = state->retain_bytes;
-	told->retain_ns = state->retain_ns;
+	told->retain_bytes = log->retain_bytes;
+	told->retain_ns = log->retain_ns;
 	told->removed = state->removed;
 	told->failure = state->failure;
 	told->clock_ahead_s = state->clock_ahead_s;
@@ -129,7 +130,7 @@ static void put_state(const struct service_state *state, Clog__V1__State *told)
 	told->duplicate = (char *)(state->duplicate != NULL ? state->duplicate : "");
 	told->full = state->full;
 	told->condition = state->condition;
-	told->whole_parts = state->whole_parts;
+	told->whole_parts = log->whole_parts;
 	told->certificate_until_s = state->certificate_until_s;
 }
 
@@ -142,6 +143,7 @@ static void tell(struct call *call)
 	Clog__V1__State told = CLOG__V1__STATE__INIT;
 	Clog__V1__Member members[SERVICE_MEMBERS_MAX], *places[SERVICE_MEMBERS_MAX];
 	struct service_state state;
+	struct service_log log = {0};
 	struct changes_report report;
 	if (call->output_begin < call->output_end || !call_room(call)) {
 		call->wants_room = true;
@@ -149,26 +151,24 @@ static void tell(struct call *call)
 	}
 	watch->urgent = call->rpc->members.urgent;
 	service_state(call->rpc->service, &state);
-	if (!allow_seeing(call, SERVICE_DEFAULT_LOG_NAME)) {
-		state.first_offset = state.next_offset = state.stream_begin = state.stream_end = 0;
-		state.time_ns = state.retain_bytes = state.retain_ns = 0;
-		state.whole_parts = false;
-	}
+	if (allow_seeing(call, SERVICE_DEFAULT_LOG_NAME))
+		service_log(call->rpc->service, SERVICE_DEFAULT_LOG, &log);
 	const bool new_members = watch->members != call->rpc->members.version;
 	const uint32_t watched = watch->changes.told.id;
 	if (changes_next(&watch->changes, call, &report))
 		told.changes = &report.message;
-	else if (!new_members && same_state(&watch->told, &state))
+	else if (!new_members && same_state(&watch->told, &state) && changes_same_log(&watch->told_log, &log))
 		return;
 	if (watch->changes.told.id != watched) {
 		service_unwatch(call->rpc->service, &watch->watch);
 		service_watch_log(call->rpc->service, &watch->watch, watch->changes.told.id, on_more, call);
 	}
 	call->wants_room = told.changes != NULL && told.changes->more;
-	put_state(&state, &told);
+	put_state(&state, &log, &told);
 	if (new_members)
 		put_members(call, &told, members, places);
 	watch->told = state;
+	watch->told_log = log;
 	watch->told.duplicate = has_duplicate(&state) ? "some" : NULL; /* the address was borrowed */
 	watch->members = call->rpc->members.version;
 	watch->told_ms = rpc_now(call->rpc);

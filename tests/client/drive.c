@@ -157,9 +157,11 @@ static void show_state(struct drive *drive)
 {
 	struct service_member members[SERVICE_MEMBERS_MAX];
 	struct service_state state;
+	struct service_log shown;
 	service_state(drive->service, &state);
+	service_log(drive->service, SERVICE_DEFAULT_LOG, &shown);
 	size_t count = service_members(drive->service, members, SERVICE_MEMBERS_MAX);
-	printf("%llu", (unsigned long long)state.next_offset);
+	printf("%llu", (unsigned long long)shown.next_offset);
 	for (size_t i = 0; i < count; i++)
 		printf(" %s=%s%s", members[i].name, service_rpc_address(drive->service, members[i].id),
 		       members[i].id == state.leader ? "*" : "");

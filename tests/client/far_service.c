@@ -252,14 +252,23 @@ static uint64_t stream_end(const struct far *far)
 	return end;
 }
 
+static bool log_at(struct service *service, uint32_t slot, struct service_log *log)
+{
+	const struct far *far = far_of(service);
+	if (slot != 0)
+		return false;
+	*log = (struct service_log){.name = SERVICE_DEFAULT_LOG_NAME,
+	                            .first_offset = far->world->log.first,
+	                            .next_offset = end_of(far),
+	                            .stream_end = stream_end(far)};
+	return true;
+}
+
 static void state_op(struct service *service, struct service_state *state)
 {
 	const struct far *far = far_of(service);
 	const struct far_log *log = &far->world->log;
-	*state = (struct service_state){.first_offset = log->first,
-	                                .settled = true,
-	                                .next_offset = end_of(far),
-	                                .stream_end = stream_end(far),
+	*state = (struct service_state){.settled = true,
 	                                .term = log->term,
 	                                .commit = end_of(far) + 7,
 	                                .self = far->id,
@@ -298,6 +307,7 @@ const struct service_ops far_ops = {.append = append_op,
                                     .read = read_op,
                                     .read_end = read_end_op,
                                     .state = state_op,
+                                    .log_at = log_at,
                                     .members = members_op,
                                     .rpc_address = rpc_address_op,
                                     .settings = settings_op,

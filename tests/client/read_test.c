@@ -165,11 +165,11 @@ static void what_was_appended_is_read_wherever_it_is_asked_for(void **state)
 	uv_timer_init(&world->loop, &timer);
 	for (unsigned i = 0; i < 9; i++) {
 		char text[16];
-		struct service_state now;
+		struct service_log now;
 		snprintf(text, sizeof text, "mine %u", i);
 		world->servers[1].behind = world->servers[2].behind = 5;
 		assert_int_equal(far_append_one(world, text), 0);
-		service_state(client_service(world->client), &now);
+		service_log(client_service(world->client), SERVICE_DEFAULT_LOG, &now);
 		assert_true(now.next_offset >= 21 + i);
 		uv_timer_start(&timer, catch_up, 20, 0);
 		assert_record(20 + i, text);
@@ -210,15 +210,15 @@ static void on_more(void *arg)
 
 static bool is_told(void *arg)
 {
-	struct service_state now;
-	service_state(client_service(world->client), &now);
+	struct service_log now;
+	service_log(client_service(world->client), SERVICE_DEFAULT_LOG, &now);
 	return now.next_offset >= *(uint64_t *)arg && tellings > 0;
 }
 
 static void who_watches_is_told_of_more(void **state)
 {
 	struct service_watch watch;
-	struct service_state now;
+	struct service_log now;
 	uint64_t end = 21;
 	tellings = 0;
 	service_watch(client_service(world->client), &watch, on_more, NULL);
@@ -235,7 +235,7 @@ static void who_watches_is_told_of_more(void **state)
 		far_until(world, is_told, &end);
 	}
 	service_unwatch(client_service(world->client), &watch);
-	service_state(client_service(world->client), &now);
+	service_log(client_service(world->client), SERVICE_DEFAULT_LOG, &now);
 	assert_int_equal(now.next_offset, 23);
 	assert_int_equal(now.stream_end, 20 * 8 + 10 + 12);
 }
@@ -249,7 +249,7 @@ static bool knows_members(void *arg)
 static void what_the_client_appends_itself_is_more_at_once(void **state)
 {
 	struct service_watch watch;
-	struct service_state now;
+	struct service_log now;
 	/* No server tells of it. */
 	for (size_t i = 0; i < 3; i++)
 		world->servers[i].behind = 5;
@@ -263,7 +263,7 @@ static void what_the_client_appends_itself_is_more_at_once(void **state)
 	uint64_t end = 22;
 	far_until(world, is_told, &end);
 	service_unwatch(client_service(world->client), &watch);
-	service_state(client_service(world->client), &now);
+	service_log(client_service(world->client), SERVICE_DEFAULT_LOG, &now);
 	assert_int_equal(now.next_offset, 22);
 	assert_int_equal(now.stream_end, 20 * 8 + 10 + 4 + 5);
 }
@@ -299,15 +299,15 @@ static int command_now(struct service_command *command)
 
 static void what_is_known_never_goes_back(void **state)
 {
-	struct service_state before, now;
+	struct service_log before, now;
 	struct service_command end = {.kind = SERVICE_END};
-	service_state(client_service(world->client), &before);
+	service_log(client_service(world->client), SERVICE_DEFAULT_LOG, &before);
 	assert_int_equal(before.next_offset, 20);
 	world->servers[1].behind = world->servers[2].behind = 10;
 	far_stop(&world->servers[0]);
 	/* One of those that are behind tells the state before it answers this. */
 	assert_int_equal(command_now(&end), 0);
-	service_state(client_service(world->client), &now);
+	service_log(client_service(world->client), SERVICE_DEFAULT_LOG, &now);
 	assert_int_equal(now.next_offset, 20);
 	assert_int_equal(now.stream_end, before.stream_end);
 }

@@ -17,6 +17,7 @@ static int reset(void **state)
 {
 	table_finish(table);
 	memset(table, 0, sizeof *table);
+	table_init(table);
 	table->all = true;
 	table_rewatch(table);
 	return 0;
@@ -91,7 +92,7 @@ static void a_new_watch_drops_logs_only_after_its_last_page(void **state)
 static void ends_never_go_back(void **state)
 {
 	answer(10, 1, "a", 5);
-	const struct service_log *log = table_at(&client.service, 1);
+	const struct service_log *log = table_named(&client.service, "a");
 	table_learn(table, 1, 6, 60);
 	answer(9, 1, "a", 3);
 	assert_int_equal(log->next_offset, 6);
@@ -100,6 +101,35 @@ static void ends_never_go_back(void **state)
 	answer(10, 1, "a", 7);
 	table_learn(table, 1, 6, 60);
 	assert_int_equal(log->stream_end, 70);
+}
+
+static void the_default_log_is_merged_like_any_other_and_stays(void **state)
+{
+	struct service_log log;
+	answer(10, SERVICE_DEFAULT_LOG, "log", 5);
+	answer(9, SERVICE_DEFAULT_LOG, "log", 3);
+	report(11, 0, NULL, false);
+	table_remove(table, SERVICE_DEFAULT_LOG, 12);
+	assert_true(table_at(&client.service, 0, &log));
+	assert_string_equal(log.name, "log");
+	assert_int_equal(log.next_offset, 5);
+	assert_int_equal(log.retain_ns, 10);
+	assert_int_equal(table->count, 0);
+	assert_int_equal(table->version, 0);
+}
+
+static void own_records_move_the_stream_end_once_and_only_without_a_gap(void **state)
+{
+	answer(10, 1, "a", 5);
+	const struct service_log *log = table_named(&client.service, "a");
+	table_appended(table, 1, 5, 2, 20);
+	assert_int_equal(log->stream_end, 70);
+	table_learn(table, 1, 8, 80);
+	table_appended(table, 1, 7, 1, 10);
+	assert_int_equal(log->stream_end, 80);
+	table_appended(table, 1, 9, 1, 10);
+	assert_int_equal(log->next_offset, 10);
+	assert_int_equal(log->stream_end, 80);
 }
 
 static void invalid_names_and_ids_are_refused(void **state)
@@ -122,6 +152,8 @@ int main(void)
 		cmocka_unit_test_setup(the_later_log_gets_a_name_or_a_slot, reset),
 		cmocka_unit_test_setup(a_new_watch_drops_logs_only_after_its_last_page, reset),
 		cmocka_unit_test_setup(ends_never_go_back, reset),
+		cmocka_unit_test_setup(the_default_log_is_merged_like_any_other_and_stays, reset),
+		cmocka_unit_test_setup(own_records_move_the_stream_end_once_and_only_without_a_gap, reset),
 		cmocka_unit_test_setup(invalid_names_and_ids_are_refused, reset),
 	};
 	return cmocka_run_group_tests(tests, NULL, reset);

@@ -202,8 +202,8 @@ static int check_line(struct ledger *ledger, struct member *member, uint64_t off
 
 static int check_state(struct ledger *ledger, struct member *member)
 {
-	struct service_state state;
-	service_state(member->service, &state);
+	struct service_log state;
+	service_log(member->service, SERVICE_DEFAULT_LOG, &state);
 	if (state.first_offset != 0 || state.stream_begin != 0 || state.next_offset != ledger->record_count ||
 	    state.stream_end != ledger->stream_size)
 		return BROKEN(ledger,

@@ -295,8 +295,8 @@ void member_expect_text(struct member *member, uint64_t offset, const char *text
 
 uint64_t member_next(struct member *member)
 {
-	struct service_state state;
-	service_state(member->service, &state);
+	struct service_log state;
+	service_log(member->service, SERVICE_DEFAULT_LOG, &state);
 	return state.next_offset;
 }
 

@@ -87,10 +87,10 @@ uint64_t several_hash(struct several *several, size_t i)
 static uint64_t records_hash(struct several *several, size_t i)
 {
 	struct member *member = several_member(several, i);
-	struct service_state state;
+	struct service_log state;
 	struct asked asked;
 	uint64_t hash = 14695981039346656037u;
-	service_state(member->service, &state);
+	service_log(member->service, SERVICE_DEFAULT_LOG, &state);
 	mix_number(&hash, state.first_offset);
 	mix_number(&hash, state.next_offset);
 	for (uint64_t offset = state.first_offset; offset < state.next_offset; offset++) {

@@ -61,8 +61,8 @@ static void retain(uint64_t bytes, uint64_t time_ns)
 
 static uint64_t first_offset(void)
 {
-	struct service_state state;
-	service_state(member.service, &state);
+	struct service_log state;
+	service_log(member.service, SERVICE_DEFAULT_LOG, &state);
 	return state.first_offset;
 }
 

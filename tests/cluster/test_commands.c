@@ -13,8 +13,8 @@
 
 static uint64_t first_offset(size_t i)
 {
-	struct service_state state;
-	service_state(several_member(&several, i)->service, &state);
+	struct service_log state;
+	service_log(several_member(&several, i)->service, SERVICE_DEFAULT_LOG, &state);
 	return state.first_offset;
 }
 

@@ -49,14 +49,16 @@ static void fail_round(struct member *member, struct sent sent[static 4], unsign
 static void expect_stopped(struct member *member)
 {
 	struct service_state state;
+	struct service_log shown;
 	struct sent sent = {0};
 	assert_int_equal(member->host.failures, 1);
 	assert_int_equal(member->host.failure.code, -EIO);
 	member_send_text(member, &sent, "after");
 	assert_int_equal(sent.refused, -ESHUTDOWN);
 	service_state(member->service, &state);
+	service_log(member->service, SERVICE_DEFAULT_LOG, &shown);
 	assert_int_equal(state.failure, -EIO);
-	assert_int_equal(state.next_offset, 5);
+	assert_int_equal(shown.next_offset, 5);
 }
 
 static void what_was_proposed_is_unknown_and_what_waited_is_refused(void **state)

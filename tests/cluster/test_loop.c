@@ -273,10 +273,10 @@ static void what_a_killed_process_leaves_can_be_opened(void **state)
 	assert_int_equal(waitpid(child, &status, 0), child);
 	assert_true(WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL);
 	struct rig rig;
-	struct service_state service_state_of;
+	struct service_log shown;
 	rig_open(&rig, 64u << 10);
-	service_state(rig.service, &service_state_of);
-	assert_int_equal(service_state_of.next_offset, 50);
+	service_log(rig.service, SERVICE_DEFAULT_LOG, &shown);
+	assert_int_equal(shown.next_offset, 50);
 	expect_records(&rig, 0, 50);
 	rig_stop(&rig);
 	rig_finish(&rig);
@@ -287,6 +287,7 @@ static void a_member_lives_on_a_loop_and_starts_again(void **state)
 	enum { COUNT = 10000 };
 	struct rig rig;
 	struct service_state service_state_of;
+	struct service_log shown;
 	/* Small segments, so that stores are prepared and sealed in the pool meanwhile. */
 	rig_open(&rig, 64u << 10);
 	send_all(&rig, 0, COUNT);
@@ -295,7 +296,8 @@ static void a_member_lives_on_a_loop_and_starts_again(void **state)
 	rig_finish(&rig);
 	rig_open(&rig, 64u << 10);
 	service_state(rig.service, &service_state_of);
-	assert_int_equal(service_state_of.next_offset, COUNT);
+	service_log(rig.service, SERVICE_DEFAULT_LOG, &shown);
+	assert_int_equal(shown.next_offset, COUNT);
 	assert_true(service_state_of.start_ns > 1600000000000000000u);
 	expect_stream(&rig, COUNT);
 	expect_records(&rig, 0, 100);

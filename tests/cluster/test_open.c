@@ -125,6 +125,7 @@ static void a_restart_finds_all_that_was_there(void **state)
 {
 	struct member member;
 	struct service_state before, after;
+	struct service_log before_log, after_log;
 	member_init(&member, 1);
 	member_open(&member);
 	for (unsigned i = 0; i < 5; i++) {
@@ -134,12 +135,14 @@ static void a_restart_finds_all_that_was_there(void **state)
 			assert_int_equal(member_append(&member, data, sizeof data), i * 20 + record);
 		host_settle(&member.host);
 		service_state(member.service, &before);
+		service_log(member.service, SERVICE_DEFAULT_LOG, &before_log);
 		member.host.time_ns += 1000000000;
 		member_reopen(&member);
 		service_state(member.service, &after);
-		assert_int_equal(after.next_offset, before.next_offset);
-		assert_int_equal(after.stream_end, before.stream_end);
-		assert_int_equal(after.time_ns, before.time_ns);
+		service_log(member.service, SERVICE_DEFAULT_LOG, &after_log);
+		assert_int_equal(after_log.next_offset, before_log.next_offset);
+		assert_int_equal(after_log.stream_end, before_log.stream_end);
+		assert_int_equal(after_log.time_ns, before_log.time_ns);
 		assert_int_equal(after.self, before.self);
 		assert_int_equal(after.commit, before.commit);
 		assert_true(after.term >= before.term);

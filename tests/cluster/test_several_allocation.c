@@ -72,8 +72,8 @@ static unsigned occurrences(size_t i, unsigned number, uint64_t *offset)
 	char text[32];
 	unsigned count = 0;
 	snprintf(text, sizeof text, "record %u", number);
-	struct service_state state;
-	service_state(several_member(&several, i)->service, &state);
+	struct service_log state;
+	service_log(several_member(&several, i)->service, SERVICE_DEFAULT_LOG, &state);
 	for (uint64_t at = state.first_offset; at < state.next_offset; at++) {
 		struct asked asked;
 		assert_int_equal(member_read(several_member(&several, i), &asked, SERVICE_RECORD, at, 0), 0);

@@ -170,16 +170,18 @@ static void end_read(struct service *service, struct service_read *read)
 	read->data = NULL;
 }
 
+static bool log_at(struct service *service, uint32_t slot, struct service_log *log)
+{
+	(void)service;
+	*log = (struct service_log){
+		.name = SERVICE_DEFAULT_LOG_NAME, .first_offset = fake.first, .next_offset = fake.next};
+	return slot == 0;
+}
+
 static void tell_state(struct service *service, struct service_state *state)
 {
 	(void)service;
-	*state = (struct service_state){.first_offset = fake.first,
-	                                .next_offset = fake.next,
-	                                .self = 7,
-	                                .leader = 8,
-	                                .term = 3,
-	                                .commit = 12,
-	                                .settled = true};
+	*state = (struct service_state){.self = 7, .leader = 8, .term = 3, .commit = 12, .settled = true};
 }
 
 static size_t tell_members(struct service *service, struct service_member *members, size_t capacity)
@@ -244,6 +246,7 @@ int client_open(struct client **client, struct uv_loop_s *loop, const struct cli
 	                                       .read = take_read,
 	                                       .read_end = end_read,
 	                                       .state = tell_state,
+	                                       .log_at = log_at,
 	                                       .members = tell_members,
 	                                       .command = take_command};
 	if (strcmp(options->servers, "nonsense") == 0)

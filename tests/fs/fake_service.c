@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <errno.h>
 #include <stdio.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -206,43 +207,39 @@ static struct service_log describe(const struct fake *fake)
 	};
 }
 
-static const struct service_log *log_at(struct service *service, uint32_t slot)
+static bool log_at(struct service *service, uint32_t slot, struct service_log *log)
 {
 	struct fake *fake = fake_of(service);
-	if (slot != fake->log % SERVICE_LOG_SLOTS)
-		return NULL;
+	if (slot != fake->log % SERVICE_LOG_SLOTS) {
+		*log = (struct service_log){.name = SERVICE_DEFAULT_LOG_NAME};
+		return slot == 0;
+	}
 	lock(fake);
-	fake->log_missed = fake->log_unknown;
-	fake->shown = describe(fake);
-	memcpy(fake->shown.name, fake->log_name, sizeof fake->log_name);
+	const bool missed = slot != 0 && (fake->log_missed = fake->log_unknown);
+	*log = describe(fake);
+	snprintf(log->name, sizeof log->name, "%s", slot == 0 ? SERVICE_DEFAULT_LOG_NAME : fake->log_name);
 	unlock(fake);
-	return fake->log_missed ? NULL : &fake->shown;
+	return !missed;
 }
 
 static const struct service_log *log_named(struct service *service, const char *name)
 {
-	const struct fake *fake = fake_of(service);
-	return strcmp(name, fake->log_name) == 0 ? log_at(service, fake->log % SERVICE_LOG_SLOTS) : NULL;
+	struct fake *fake = fake_of(service);
+	const bool found = strcmp(name, fake->log_name) == 0 &&
+	                   log_at(service, fake->log % SERVICE_LOG_SLOTS, &fake->shown);
+	return found ? &fake->shown : NULL;
 }
 
 static void state(struct service *service, struct service_state *state)
 {
 	struct fake *fake = fake_of(service);
 	lock(fake);
-	const struct service_log log = fake->log == SERVICE_DEFAULT_LOG ? describe(fake) : (struct service_log){0};
 	*state = (struct service_state){
-		.first_offset = log.first_offset,
-		.next_offset = log.next_offset,
-		.stream_begin = log.stream_begin,
-		.stream_end = log.stream_end,
-		.time_ns = log.time_ns,
 		.start_ns = FAKE_START_NS,
 		.term = fake->term,
 		.commit = fake->commit,
 		.self = 7,
 		.leader = fake->leader,
-		.retain_bytes = log.retain_bytes,
-		.retain_ns = log.retain_ns,
 		.settled = !fake->unsettled,
 		.removed = fake->removed,
 		.full = fake->disk_full,

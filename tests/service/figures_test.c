@@ -9,14 +9,15 @@
 
 #include <cmocka.h>
 
-static struct service_log logs[SERVICE_LOGS_MAX + 1];
+static struct service_log logs[SERVICE_LOGS_MAX + 1] = {
+	{.name = SERVICE_DEFAULT_LOG_NAME, .next_offset = 1, .stream_end = 5}};
 static uint32_t log_count, reader_count;
 static struct service_figure figures[SERVICE_FIGURES_MAX];
 static size_t figure_count;
 
 static void state_of(struct service *service, struct service_state *state)
 {
-	*state = (struct service_state){.next_offset = 1, .stream_end = 5, .log_count = log_count};
+	*state = (struct service_state){.log_count = log_count};
 }
 
 /* As many as there can be, each with all its figures. */
@@ -27,9 +28,11 @@ static size_t members_of(struct service *service, struct service_member *members
 	return capacity;
 }
 
-static const struct service_log *log_at(struct service *service, uint32_t slot)
+static bool log_at(struct service *service, uint32_t slot, struct service_log *log)
 {
-	return slot <= log_count ? &logs[slot] : NULL;
+	if (slot <= log_count)
+		*log = logs[slot];
+	return slot <= log_count;
 }
 
 /* The first log has the readers 1, 2 and so on. A trim has overtaken the last; the others lag by one record. */

@@ -327,6 +327,7 @@ void check_member(struct node *node)
 	struct sim *sim = node->sim;
 	struct log_stat stat;
 	struct service_state state;
+	struct service_log shown;
 	if (look_leads(node->cluster))
 		check_leader(node);
 	uint64_t commit = look_commit(node->cluster);
@@ -341,13 +342,14 @@ void check_member(struct node *node)
 		node->checked++;
 	}
 	service_state(node->service, &state);
+	service_log(node->service, SERVICE_DEFAULT_LOG, &shown);
 	const struct check_log *log = &sim->check.logs[SERVICE_DEFAULT_LOG];
 	bool behind = node->checked < commit;
-	if (state.next_offset < node->next_offset || (!behind && state.next_offset > log->next_offset))
+	if (shown.next_offset < node->next_offset || (!behind && shown.next_offset > log->next_offset))
 		world_break(&sim->world,
 		            "%s shows %" PRIu64 " as the next offset, after %" PRIu64 ", and %" PRIu64 " are committed",
-		            node->name, state.next_offset, node->next_offset, log->next_offset);
-	node->next_offset = state.next_offset;
+		            node->name, shown.next_offset, node->next_offset, log->next_offset);
+	node->next_offset = shown.next_offset;
 	const uint64_t *faults = sim->counts.faults;
 	if (state.condition == SERVICE_DAMAGED && sim_checks(sim, SIM_CHECK_HEALTH) &&
 	    faults[FAULT_ROT] + faults[FAULT_FLAW] + faults[FAULT_OVERWRITE] == 0)

@@ -259,6 +259,7 @@ void node_open(struct node *node)
 	struct clog_error err = {0};
 	struct sim *sim = node->sim;
 	struct service_state state;
+	struct service_log shown;
 	node->wanted = false;
 	node->life++;
 	node->turn_wanted = false;
@@ -271,10 +272,11 @@ void node_open(struct node *node)
 		return;
 	}
 	service_state(node->service, &state);
+	service_log(node->service, SERVICE_DEFAULT_LOG, &shown);
 	node->id = state.self;
 	sim->counts.lives++;
 	world_trace(&sim->world, "%s is open: member %" PRIx64 ", next %" PRIu64, node->name, node->id,
-	            state.next_offset);
+	            shown.next_offset);
 	check_opened(node);
 	node_after(node);
 }

@@ -67,8 +67,8 @@ static void what_is_not_yet_there_is_not_seen(void **state)
 
 static void expect_state(struct member *member, uint64_t next_offset, uint64_t stream_end)
 {
-	struct service_state state;
-	service_state(member->service, &state);
+	struct service_log state;
+	service_log(member->service, SERVICE_DEFAULT_LOG, &state);
 	assert_int_equal(state.first_offset, 0);
 	assert_int_equal(state.next_offset, next_offset);
 	assert_int_equal(state.stream_begin, 0);
@@ -194,18 +194,20 @@ static void the_state_tells_of_this_member_alone(void **state)
 {
 	struct member member;
 	struct service_state service_state_of;
+	struct service_log shown;
 	struct service_member members[3];
 	member_found(&member);
 	member_append_text(&member, "x");
 	host_settle(&member.host);
 	service_state(member.service, &service_state_of);
+	service_log(member.service, SERVICE_DEFAULT_LOG, &shown);
 	assert_true(service_state_of.self != 0 && service_state_of.self >> 48 == 0);
 	assert_int_equal(service_state_of.leader, service_state_of.self);
 	assert_int_equal(service_state_of.commit, 2);
 	assert_int_equal(service_state_of.failure, 0);
 	assert_true(service_state_of.term > 0);
 	assert_int_equal(service_state_of.start_ns, member.host.time_ns);
-	assert_int_equal(service_state_of.time_ns, member.host.time_ns);
+	assert_int_equal(shown.time_ns, member.host.time_ns);
 	assert_int_equal(service_members(member.service, members, 3), 1);
 	assert_int_equal(members[0].id, service_state_of.self);
 	assert_string_equal(members[0].name, MEMBER_NAME);

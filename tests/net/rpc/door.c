@@ -158,11 +158,17 @@ static void read_end(struct service *service, struct service_read *read)
 {
 }
 
+static bool log_at(struct service *service, uint32_t slot, struct service_log *log)
+{
+	const struct door *door = (const struct door *)service;
+	*log = (struct service_log){.name = SERVICE_DEFAULT_LOG_NAME, .next_offset = door->count - door->behind};
+	return slot == 0;
+}
+
 static void state(struct service *service, struct service_state *told)
 {
 	const struct door *door = (const struct door *)service;
 	*told = (struct service_state){.settled = true,
-	                               .next_offset = door->count - door->behind,
 	                               .self = 1,
 	                               .leader = door->leader,
 	                               .settings_known = !door->settings_unknown,
@@ -196,6 +202,7 @@ static const struct service_ops service_ops = {.append = append,
                                                .read = read_record,
                                                .read_end = read_end,
                                                .state = state,
+                                               .log_at = log_at,
                                                .members = members,
                                                .settings = settings,
                                                .command = command};
