@@ -59,6 +59,7 @@ timeouts = {
   'alerts': 180,
   'access': 120,
   'access_table': 120,
+  'access_commands': 120,
   'certificates': 120,
   'web_tokens': 120,
   'http_curl': 120,

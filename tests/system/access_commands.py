@@ -1,0 +1,172 @@
+"""Every command, tried with every right on the mount, over HTTP and over gRPC."""
+
+import collections
+import errno
+import http.client
+import os
+import random
+
+import grpc
+
+import member
+import stubs
+import users
+from cluster import clog
+from stubs import clog_pb2
+from users import GROUP, OWNER, OWNING, User
+from wait import until
+
+RIGHTS = ("produce", "consume", "observe", "admin")
+USERS = {right: User(61100 + number, GROUP) for number, right in enumerate(RIGHTS[:3])}
+LIST = "".join(f"p, user:{user.uid}, *, {right}\n" for right, user in USERS.items()).encode()
+END, TRIM, RETAIN, SET_ROLE, REMOVE, TRANSFER, SET = range(7)
+NO_MEMBER = 7
+
+
+def on(kind, **fields):
+    return "CommandOn", clog_pb2.CommandRequest(kind=kind, **fields)
+
+
+def log(method, name, **fields):
+    return method, clog_pb2.LogRequest(log=name, **fields)
+
+
+def reader(method, name="", **fields):
+    return method, clog_pb2.ReaderRequest(log="a", reader=name, **fields)
+
+
+def write(text):
+    return lambda path: users.write(path, text)
+
+
+# command: its name in events; None if it changes nothing. rights: each of them suffices. mount, http, grpc: the call, or None
+# if that interface has none. The log a has the reader r, and the reader k with keep; the log b is empty.
+Row = collections.namedtuple("Row", "command rights mount http grpc")
+A = "/v1/logs/a"
+CREATE_READER = ((os.mkdir, "a/readers/new"), ("PUT", A + "/readers/new"), reader("CreateReader", "new"))
+ROWS = [
+    Row(None, "consume", (users.read, "a/next"), ("GET", A + "/records?limit=1"), on(END, log="a")),
+    Row(None, "consume", (os.listdir, "a/readers"), ("GET", A + "/readers"), reader("ListReaders")),
+    Row(None, "produce", None, None, ("OpenSession", clog_pb2.OpenSessionRequest(key=7))),
+    Row(None, "produce consume observe admin", (os.listdir, "a"), None, log("FindLog", "a")),
+    Row("trim", "admin", (write(b"0"), "a/first"), ("DELETE", A + "/records?below=0"), on(TRIM, log="a")),
+    Row("retain", "admin", (write(b"all\n"), "a/retention"), ("PUT", A + "/retention", b'{"bytes":0,"seconds":0}'),
+        on(RETAIN, log="a")),
+    Row("whole_parts", "admin", (write(b"1"), "a/whole_parts"), ("PUT", A + "/whole_parts", b"true"),
+        log("SetWholeParts", "a", whole_parts=True)),
+    Row("create_log", "admin", (os.mkdir, "c"), ("PUT", "/v1/logs/c"), log("CreateLog", "c")),
+    Row("remove_log", "admin", (os.rmdir, "b"), ("DELETE", "/v1/logs/b"), log("RemoveLog", "b")),
+    Row("create_reader", "consume", *CREATE_READER),
+    Row("move_reader", "consume", (write(b"1"), "a/readers/r/offset"), ("PUT", A + "/readers/r/offset", b"1"),
+        reader("MoveReader", "r", offset=1)),
+    Row("move_reader", "admin", (write(b"1"), "a/readers/k/offset"), ("PUT", A + "/readers/k/offset", b"1"),
+        reader("MoveReader", "k", offset=1)),
+    Row("keep_reader", "admin", (write(b"0"), "a/readers/r/keep"), ("PUT", A + "/readers/r/keep", b"false"),
+        reader("KeepReader", "r")),
+    Row("remove_reader", "consume", (os.rmdir, "a/readers/r"), ("DELETE", A + "/readers/r"), reader("RemoveReader", "r")),
+    Row("remove_reader", "admin", (os.rmdir, "a/readers/k"), ("DELETE", A + "/readers/k"), reader("RemoveReader", "k")),
+    Row("set", "admin", (lambda path: users.write(path, LIST, os.O_TRUNC), "acl"), ("PUT", "/v1/acl", LIST),
+        on(SET, key="acl", setting=LIST)),
+    # The only member refuses these, but only to a caller who passed the gate.
+    Row("set_role", "admin", (write(b"spare"), "cluster/one/role"), None, on(SET_ROLE, member=NO_MEMBER)),
+    Row("transfer", "admin", (write(b"leader"), "cluster/one/role"), None, on(TRANSFER, member=NO_MEMBER)),
+    Row("remove_member", "admin", (os.rmdir, "cluster/one"), None, on(REMOVE, member=NO_MEMBER)),
+]
+OF_MEMBERS = ("set_role", "transfer", "remove_member")
+# The first reader raises the cluster's format.
+FIRST_READER = Row("create_reader", "admin", (os.mkdir, "log/readers/new"), ("PUT", "/v1/logs/log/readers/new"),
+                   ("CreateReader", clog_pb2.ReaderRequest(reader="new")))
+
+
+class Commands(member.MemberTest):
+    """One member. Each right has a token and a user of the mount; the user for admin is the owner, who has all rights."""
+
+    starts = False
+    limit_s = 90
+
+    def setUp(self):
+        super().setUp()
+        self.host = f"127.{random.randint(1, 254)}.{random.randint(0, 254)}.1"
+        self.member.options = ("--grpc", self.host + ":8400", "--http", self.host + ":7480", "--owner", f"{OWNER}:{GROUP}",
+                               "--mode", "0660", "--allow-other")
+        os.chmod(self.member.folder, 0o755)
+        self.member.start()
+        self.client = stubs.Client(self.host + ":8400")
+        self.addCleanup(self.client.close)
+        self.tokens = {right: self.run_program([clog(), "token", "create", right, "--grant", right, "--server",
+                                                self.host + ":8400"]).decode().split()[-1] for right in RIGHTS}
+        self.as_root(*on(SET, key="acl", setting=LIST))
+
+    def as_root(self, method, request):
+        return getattr(self.client.clog, method)(request, timeout=20)
+
+    def by_mount(self, right, call, path):
+        code, = USERS.get(right, OWNING).outcomes([(call, self.member.path(path))])
+        return {0: "done", errno.EACCES: "denied"}.get(code, errno.errorcode.get(code))
+
+    def by_http(self, right, method, path, body=None):
+        connection = http.client.HTTPConnection(self.host, 7480, timeout=20)
+        try:
+            connection.request(method, path, body, {"Authorization": "Bearer " + self.tokens[right],
+                                                    "Content-Type": "application/json"})
+            status = connection.getresponse().status
+            return {200: "done", 201: "done", 403: "denied"}.get(status, status)
+        finally:
+            connection.close()
+
+    def by_grpc(self, right, method, request):
+        try:
+            getattr(self.client.clog, method)(request, timeout=20, metadata=[("authorization", "Bearer " + self.tokens[right])])
+            return "done"
+        except grpc.RpcError as error:
+            return "denied" if error.code() == grpc.StatusCode.PERMISSION_DENIED else error.code()
+
+    def attempt(self, door, row, right):
+        """Makes one call, and checks its outcome."""
+        allowed = right in row.rights.split() or (door, right) == ("mount", "admin")
+        outcome = getattr(self, "by_" + door)(right, *getattr(row, door))
+        with self.subTest(door=door, call=getattr(row, door), right=right):
+            if allowed and row.command in OF_MEMBERS:
+                self.assertNotEqual(outcome, "denied")
+            else:
+                self.assertEqual(outcome, "done" if allowed else "denied")
+        return outcome
+
+    def prepare(self):
+        """Undoes what the rows change."""
+        for name in "ab":
+            self.as_root(*log("CreateLog", name, exist_ok=True))
+        for name in "rk":
+            self.as_root(*reader("CreateReader", name, offset=2, exist_ok=True))
+        self.as_root(*reader("KeepReader", "k", keep=True))
+        for method, request in log("RemoveLog", "c"), reader("RemoveReader", "new"):
+            try:
+                self.as_root(method, request)
+            except grpc.RpcError as error:
+                self.assertEqual(error.code(), grpc.StatusCode.NOT_FOUND)
+        until(lambda: not any(os.path.exists(self.member.path(path)) for path in ("c", "a/readers/new")), what="they are gone")
+
+    def try_all(self, door):
+        for right in RIGHTS:
+            self.attempt(door, FIRST_READER, right)
+        self.as_root(*log("CreateLog", "a"))
+        for _ in range(2):
+            self.client.produce(b"x", log="a")
+        self.prepare()
+        for row in ROWS:
+            for right in RIGHTS if getattr(row, door) else ():
+                if self.attempt(door, row, right) == "done" and (row.command or "").startswith(("create_", "remove_")):
+                    self.prepare()
+
+    def test_the_mount(self):
+        self.try_all("mount")
+
+    def test_http(self):
+        self.try_all("http")
+
+    def test_grpc(self):
+        self.try_all("grpc")
+
+
+if __name__ == "__main__":
+    member.main()
