@@ -38,7 +38,7 @@ static void done(struct task *task, int status)
 	numbers->next_sequence = 1;
 	numbers->next_ordinal = 0;
 	/* Where it is not known, or nobody could be reached, what waits goes on waiting until its own time is over. */
-	if (status != 0 && status != -EHOSTUNREACH && status != -ETIMEDOUT && status != -ECONNABORTED)
+	if (status != 0 && status != -EHOSTUNREACH && !service_unknown(status))
 		batches_refuse(client, status);
 	client_soon(client);
 }

@@ -10,6 +10,8 @@
 struct order {
 	struct task task; /* first */
 	struct service_command *command;
+	const struct service_command_row *row; /* the command's */
+	struct task_kind kind;
 	client_settings_cb cb; /* of one that asks for the settings */
 	client_logs_cb logs_cb; /* or for a page of logs */
 	uint32_t page;
@@ -50,6 +52,8 @@ static void begin(struct order *order, struct client *client, size_t size, const
 
 /* ---- Commands ---- */
 
+#define COMMAND_PATH "/clog.v1.Clog/Command"
+
 /* Takes in what an answer says of a log. Gives the command's status. */
 static int take_log(const struct order *order, const Clog__V1__CommandResponse *response)
 {
@@ -65,7 +69,7 @@ static int take_log(const struct order *order, const Clog__V1__CommandResponse *
 		                &log);
 	if (client->table.version == 0 && response->logs_entry != 0)
 		client->table.version = 1; /* 0 would say that the cluster has the first format still */
-	if (rc == 0 && command->kind >= SERVICE_CREATE_READER)
+	if (rc == 0 && service_command_has_readers(order->row))
 		rc = known_take(&client->readers, command, response, order->answers);
 	if (rc == 0 && command->kind == SERVICE_FIND_LOG &&
 	    service_log(&client->service, (uint32_t)response->value, &log) != 0)
@@ -95,23 +99,24 @@ static int take_value(const struct order *order, uint64_t *value)
 	return rc;
 }
 
-static const struct task_kind end_kind;
-
 static void on_command(struct task *task, int status)
 {
 	struct order *order = (struct order *)task;
 	struct service_command *command = order->command;
 	const bool lists = command->kind == SERVICE_FIND_READERS;
 	const bool removes = command->kind == SERVICE_REMOVE_LOG || command->kind == SERVICE_REMOVE_READER;
-	if (lists && status == -EPROTONOSUPPORT && order->log == SERVICE_DEFAULT_LOG && task->kind != &end_kind) {
-		begin(order, task->exchange.client, 0, &end_kind); /* that version has no readers */
+	if (lists && status == -EPROTONOSUPPORT && order->log == SERVICE_DEFAULT_LOG &&
+	    order->kind.exchange.many_logs) {
+		order->kind.exchange.path = COMMAND_PATH; /* that version has no readers: an empty request is END */
+		order->kind.exchange.many_logs = false;
+		begin(order, task->exchange.client, 0, &order->kind);
 		return;
 	}
 	if (status == 0)
 		status = take_value(order, &command->value);
 	if (status == 0 && (lists || command->kind == SERVICE_END) && command->value > 0)
 		view_learn(task->exchange.client, command->log, command->value - 1);
-	if (command->kind > SERVICE_CREATE_READER && !lists && task->error == -EIDRM)
+	if (order->row->subject == SERVICE_OF_READER && task->error == -EIDRM)
 		known_remove(&task->exchange.client->readers, command->reader);
 	else if (command->kind == SERVICE_FIND_LOG ? status == -ENOENT : task->error == -EIDRM)
 		table_remove(&task->exchange.client->table, order->log, 0);
@@ -125,75 +130,30 @@ static void on_command(struct task *task, int status)
 	command->cb(command, command->arg);
 }
 
-#define COMMAND_KIND(name, method, is_new, ...)                                                                        \
-	static const struct task_kind name = {.exchange = {.path = "/clog.v1.Clog/" method,                            \
-	                                                   .many_logs = (is_new),                                      \
-	                                                   .answer_size_max = 1024,                                    \
-	                                                   .ended = task_ended},                                       \
-	                                      .leader = true,                                                          \
-	                                      .done = on_command,                                                      \
-	                                      __VA_ARGS__}
-COMMAND_KIND(session_kind, "OpenSession", false, .reads = true); /* as in numbers.c */
-COMMAND_KIND(command_kind, "Command", false, );
-COMMAND_KIND(once_kind, "Command", false, .once = true);
-COMMAND_KIND(end_kind, "Command", false, .reads = true);
-COMMAND_KIND(named_kind, "CommandOn", true, );
-COMMAND_KIND(named_end_kind, "CommandOn", true, .reads = true);
-COMMAND_KIND(create_kind, "CreateLog", true, );
-COMMAND_KIND(remove_kind, "RemoveLog", true, );
-COMMAND_KIND(find_kind, "FindLog", true, .reads = true);
-COMMAND_KIND(parts_kind, "SetWholeParts", true, );
-COMMAND_KIND(create_reader_kind, "CreateReader", true, );
-COMMAND_KIND(remove_reader_kind, "RemoveReader", true, );
-COMMAND_KIND(move_reader_kind, "MoveReader", true, );
-COMMAND_KIND(keep_reader_kind, "KeepReader", true, );
-static const struct task_kind readers_kind = {.exchange = {.path = "/clog.v1.Clog/ListReaders",
-                                                           .many_logs = true,
-                                                           .answer_size_max = CLIENT_ANSWER_SIZE_MAX,
-                                                           .ended = task_ended},
-                                              .leader = true,
-                                              .reads = true,
-                                              .done = on_command};
-
-static const struct task_kind *kind_of(const struct order *order)
+static struct task_kind kind_of(const struct order *order)
 {
-	switch (order->command->kind) {
-	case SERVICE_OPEN_SESSION:
-		return &session_kind;
-	case SERVICE_TRANSFER:
-		return &once_kind;
-	case SERVICE_CREATE_LOG:
-		return &create_kind;
-	case SERVICE_REMOVE_LOG:
-		return &remove_kind;
-	case SERVICE_FIND_LOG:
-		return &find_kind;
-	case SERVICE_WHOLE_PARTS:
-		return &parts_kind;
-	case SERVICE_CREATE_READER:
-		return &create_reader_kind;
-	case SERVICE_REMOVE_READER:
-		return &remove_reader_kind;
-	case SERVICE_MOVE_READER:
-		return &move_reader_kind;
-	case SERVICE_KEEP_READER:
-		return &keep_reader_kind;
-	case SERVICE_FIND_READERS:
-		return &readers_kind;
-	case SERVICE_END:
-		return order->log == SERVICE_DEFAULT_LOG ? &end_kind : &named_end_kind;
-	default:
-		return order->log == SERVICE_DEFAULT_LOG ? &command_kind : &named_kind;
-	}
+	const struct service_command_row *row = order->row;
+	const enum service_command_kind kind = order->command->kind;
+	const bool many_logs = row->level > 1 || order->log != SERVICE_DEFAULT_LOG;
+	const char *const general = many_logs ? COMMAND_PATH "On" : COMMAND_PATH;
+	return (struct task_kind){
+		.exchange = {.path = row->method != NULL ? row->method : general,
+	                     .many_logs = many_logs,
+	                     .answer_size_max = kind == SERVICE_FIND_READERS ? CLIENT_ANSWER_SIZE_MAX : 1024,
+	                     .ended = task_ended},
+		.leader = true,
+		.once = !row->repeatable,
+		.reads = row->read_only || kind == SERVICE_OPEN_SESSION, /* as in numbers.c */
+		.done = on_command};
 }
 
 /* Gives the log that a command is about, if any; of an unknown one just the name. */
 static int find_subject(struct service *service, const struct service_command *command, struct service_log *log)
 {
-	if (command->kind <= SERVICE_RETAIN || command->kind == SERVICE_REMOVE_LOG ||
-	    command->kind >= SERVICE_WHOLE_PARTS)
+	const struct service_command_row *row = service_command_row(command->kind);
+	if (service_command_has_log(row))
 		return service_log(service, command->log, log);
-	if (command->kind < SERVICE_CREATE_LOG || service_log_find(service, command->name, log) == 0)
+	if (row->subject != SERVICE_OF_LOG_NAME || service_log_find(service, command->name, log) == 0)
 		return 0;
 	const size_t size = strlen(command->name);
 	if (service_log_name_flaw(command->name, size) != NULL)
@@ -204,7 +164,7 @@ static int find_subject(struct service *service, const struct service_command *c
 
 static size_t lay_out(struct order *order, const struct service_command *command, struct service_log *log)
 {
-	if (command->kind >= SERVICE_CREATE_READER) {
+	if (service_command_has_readers(order->row)) {
 		Clog__V1__ReaderRequest request = CLOG__V1__READER_REQUEST__INIT;
 		request.log = log->name;
 		request.log_id = log->id;
@@ -216,18 +176,18 @@ static size_t lay_out(struct order *order, const struct service_command *command
 		request.exist_ok = true;
 		return clog__v1__reader_request__pack(&request, order->body + CLIENT_HEAD_SIZE);
 	}
-	if (command->kind >= SERVICE_CREATE_LOG) {
+	if (command->kind == SERVICE_OPEN_SESSION) {
+		Clog__V1__OpenSessionRequest request = CLOG__V1__OPEN_SESSION_REQUEST__INIT;
+		request.key = command->session_key;
+		return clog__v1__open_session_request__pack(&request, order->body + CLIENT_HEAD_SIZE);
+	}
+	if (order->row->method != NULL) {
 		Clog__V1__LogRequest request = CLOG__V1__LOG_REQUEST__INIT;
 		request.log = log->name;
 		request.log_id = log->id;
 		request.exist_ok = true; /* so that the answer has the log */
 		request.whole_parts = command->on;
 		return clog__v1__log_request__pack(&request, order->body + CLIENT_HEAD_SIZE);
-	}
-	if (command->kind == SERVICE_OPEN_SESSION) {
-		Clog__V1__OpenSessionRequest request = CLOG__V1__OPEN_SESSION_REQUEST__INIT;
-		request.key = command->session_key;
-		return clog__v1__open_session_request__pack(&request, order->body + CLIENT_HEAD_SIZE);
 	}
 	Clog__V1__CommandRequest request = CLOG__V1__COMMAND_REQUEST__INIT;
 	request.kind = (uint32_t)command->kind;
@@ -266,7 +226,9 @@ int order_command(struct service *service, struct service_command *command)
 	order->command = command;
 	order->log = log.id;
 	order->answers = client->readers.answers;
-	begin(order, client, lay_out(order, command, &log), kind_of(order));
+	order->row = service_command_row(command->kind);
+	order->kind = kind_of(order);
+	begin(order, client, lay_out(order, command, &log), &order->kind);
 	return SERVICE_PENDING;
 }
 

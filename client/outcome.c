@@ -1,38 +1,8 @@
 #include "client/outcome.h"
 
-#include <errno.h>
-#include <string.h>
+#include "service/errors.h"
 
-static const struct {
-	const char *name;
-	int error;
-} errors[] = {
-	{"EPERM", -EPERM},
-	{"ENOENT", -ENOENT},
-	{"EIO", -EIO},
-	{"ENXIO", -ENXIO},
-	{"EAGAIN", -EAGAIN},
-	{"ENOMEM", -ENOMEM},
-	{"EACCES", -EACCES},
-	{"EBUSY", -EBUSY},
-	{"EEXIST", -EEXIST},
-	{"EINVAL", -EINVAL},
-	{"ENOSPC", -ENOSPC},
-	{"EBADMSG", -EBADMSG},
-	{"EMSGSIZE", -EMSGSIZE},
-	{"ECONNABORTED", -ECONNABORTED},
-	{"ESHUTDOWN", -ESHUTDOWN},
-	{"ETIMEDOUT", -ETIMEDOUT},
-	{"EHOSTUNREACH", -EHOSTUNREACH},
-	{"ESTALE", -ESTALE},
-	{"EKEYEXPIRED", -EKEYEXPIRED},
-	{"EIDRM", -EIDRM},
-	{"ENOTEMPTY", -ENOTEMPTY},
-	{"EMLINK", -EMLINK},
-	{"EPROTONOSUPPORT", -EPROTONOSUPPORT},
-	{"EUCLEAN", -EUCLEAN},
-	{"EREMCHG", -EREMCHG},
-};
+#include <string.h>
 
 /* gRPC's codes, where there is no errno. */
 static const int codes[] = {
@@ -115,9 +85,9 @@ void outcome_header(struct outcome *outcome, const void *name, size_t name_size,
 		                    : is(value, value_size, "unknown") ? OUTCOME_UNKNOWN
 		                                                       : OUTCOME_UNSAID;
 	} else if (is(name, name_size, "clog-errno")) {
-		for (size_t i = 0; i < sizeof errors / sizeof errors[0]; i++)
-			if (is(value, value_size, errors[i].name))
-				outcome->error = errors[i].error;
+		const struct service_error *error = service_error_named(value, value_size);
+		if (error->grpc != 0)
+			outcome->error = error->code;
 	}
 }
 
@@ -158,5 +128,5 @@ bool outcome_unknown(const struct outcome *outcome)
 	if (outcome->appended != OUTCOME_UNSAID)
 		return outcome->appended == OUTCOME_UNKNOWN;
 	/* With an errno alone clogd refuses what it has not looked at, as when it stops. */
-	return outcome->error == 0 || outcome->error == -ETIMEDOUT || outcome->error == -ECONNABORTED;
+	return outcome->error == 0 || service_unknown(outcome->error);
 }

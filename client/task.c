@@ -75,7 +75,7 @@ static void give_up(struct task *task)
 static bool may_pass(int error)
 {
 	return error == -EHOSTUNREACH || error == -ESHUTDOWN || error == -EAGAIN || error == -ENOMEM ||
-	       error == -ETIMEDOUT || error == -ECONNABORTED || error == -EREMCHG;
+	       service_unknown(error) || error == -EREMCHG;
 }
 
 /* Whether it may have been done, all the same. */

@@ -22,7 +22,7 @@ int command_op(struct service *service, struct service_command *command)
 		return join_refuse(cluster);
 	if (cluster->requests.command_count >= COMMANDS_MAX)
 		return -EAGAIN;
-	if (command->log != SERVICE_DEFAULT_LOG && !command_only_asks(command) &&
+	if (command->log != SERVICE_DEFAULT_LOG && !service_command_row(command->kind)->read_only &&
 	    catalog_row(&cluster->logs.served, command->log) == NULL)
 		return served_absence(cluster, command->log);
 	command->token = command->kind == SERVICE_CREATE_LOG || command->kind == SERVICE_CREATE_READER
@@ -104,39 +104,24 @@ static enum message_change change_of(const struct service_command *command)
 static void make_message(struct cluster *cluster, const struct service_command *command, struct message *message,
                          unsigned char code[CONTROL_SIZE_MAX])
 {
+	const struct service_command_row *row = service_command_row(command->kind);
 	struct control control;
 	*message = (struct message){.term = cluster->members.spare ? cluster->members.spare_term
 	                                                           : core_term(cluster->core),
 	                            .from = cluster->identity.id};
 	message->request = (struct message_request){
 		.number = command->number, .member = command->member, .expected = MESSAGE_ANYWHERE};
-	switch (command->kind) {
-	case SERVICE_END:
-	case SERVICE_FIND_LOG:
-	case SERVICE_FIND_READERS:
+	if (row->read_only) {
 		message->type = MESSAGE_END;
-		return;
-	case SERVICE_SET:
-		/* Without a key it is this member's own, for its readers. */
-		control = (struct control){.type = command->key != NULL ? CONTROL_SETTING : CONTROL_PLACES,
-		                           .key = command->key,
-		                           .key_size = command->key != NULL ? strlen(command->key) : 0,
-		                           .value = command->setting,
-		                           .value_size = command->setting_size};
-		break;
-	case SERVICE_OPEN_SESSION:
-		control = (struct control){.type = CONTROL_SESSION, .session_key = command->session_key};
-		break;
-	default:
-		if (command_control(command, &control))
-			break;
+	} else if (row->subject == SERVICE_OF_MEMBER) {
 		message->type = MESSAGE_CHANGE;
 		message->request.change = change_of(command);
-		return;
+	} else {
+		command_control(command, &control);
+		message->type = MESSAGE_CONTROL;
+		message->size = control_encode(&control, code);
+		message->data = code;
 	}
-	message->type = MESSAGE_CONTROL;
-	message->size = control_encode(&control, code);
-	message->data = code;
 }
 
 /* ---- Asking ---- */
@@ -244,7 +229,7 @@ void request_repeat(struct cluster *cluster, uint64_t now_ms)
 {
 	cluster->appends.session.asked = false;
 	for (struct service_command *command = cluster->requests.commands; command != NULL; command = command->next) {
-		if (command->entry != 0 || command->kind == SERVICE_TRANSFER || now_ms < command->again)
+		if (command->entry != 0 || !service_command_row(command->kind)->repeatable || now_ms < command->again)
 			continue;
 		command->sent = false;
 		if (now_ms == UINT64_MAX)
@@ -268,7 +253,7 @@ void request_expire(struct cluster *cluster, uint64_t now_ms)
 			at = &command->next;
 			continue;
 		}
-		bool harmless = command->number == 0 || command_only_asks(command);
+		bool harmless = command->number == 0 || service_command_row(command->kind)->read_only;
 		answer_command(cluster, at, harmless ? -EHOSTUNREACH : -ETIMEDOUT, 0);
 		at = &cluster->requests.commands;
 	}

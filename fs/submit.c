@@ -6,7 +6,7 @@
 
 bool submit_refused(int status)
 {
-	return status != 0 && status != -ETIMEDOUT && status != -ECONNABORTED;
+	return status != 0 && !service_unknown(status);
 }
 
 static void append_answered(struct service_append *append, void *arg)

@@ -3,30 +3,41 @@
 
 #include <assert.h>
 
-#define ROW(kind, name, subject, right, ...)                                                                           \
-	[SERVICE_##kind] = {name, SERVICE_OF_##subject, SERVICE_RIGHT_##right, __VA_ARGS__}
+#define RPC "/clog.v1.Clog/"
+#define ROW(kind, name, method, subject, right, ...)                                                                   \
+	[SERVICE_##kind] = {name, method, SERVICE_OF_##subject, SERVICE_RIGHT_##right, __VA_ARGS__}
 
 static const struct service_command_row rows[SERVICE_COMMAND_KINDS] = {
-	/* kind, name, subject, right, read-only, repeatable, level */
-	ROW(END, "end", LOG, CONSUME, true, true, 1),
-	ROW(TRIM, "trim", LOG, ADMIN, false, true, 1),
-	ROW(RETAIN, "retain", LOG, ADMIN, false, true, 1),
-	ROW(SET_ROLE, "set_role", MEMBER, ADMIN, false, true, 1),
-	ROW(REMOVE, "remove_member", MEMBER, ADMIN, false, true, 1),
-	ROW(TRANSFER, "transfer", MEMBER, ADMIN, false, false, 1),
-	ROW(SET, "set", CLUSTER, ADMIN, false, true, 1),
-	ROW(OPEN_SESSION, "open_session", CLUSTER, PRODUCE, false, true, 1),
-	ROW(CREATE_LOG, "create_log", LOG_NAME, ADMIN, false, true, 2),
-	ROW(REMOVE_LOG, "remove_log", LOG, ADMIN, false, true, 2),
-	ROW(FIND_LOG, "find_log", LOG_NAME, ANY, true, true, 2),
-	ROW(WHOLE_PARTS, "whole_parts", LOG, ADMIN, false, true, 2),
-	ROW(CREATE_READER, "create_reader", READERS, CONSUME, false, true, 2),
-	ROW(REMOVE_READER, "remove_reader", READER, CONSUME, false, true, 2),
-	ROW(MOVE_READER, "move_reader", READER, CONSUME, false, true, 2),
-	ROW(KEEP_READER, "keep_reader", READER, ADMIN, false, true, 2),
-	ROW(FIND_READERS, "find_readers", READERS, CONSUME, true, true, 2),
-	ROW(PLACES, "places", CLUSTER, NOBODY, false, true, 2),
+	/* kind, name, method, subject, right, read-only, repeatable, level */
+	ROW(END, "end", NULL, LOG, CONSUME, true, true, 1),
+	ROW(TRIM, "trim", NULL, LOG, ADMIN, false, true, 1),
+	ROW(RETAIN, "retain", NULL, LOG, ADMIN, false, true, 1),
+	ROW(SET_ROLE, "set_role", NULL, MEMBER, ADMIN, false, true, 1),
+	ROW(REMOVE, "remove_member", NULL, MEMBER, ADMIN, false, true, 1),
+	ROW(TRANSFER, "transfer", NULL, MEMBER, ADMIN, false, false, 1),
+	ROW(SET, "set", NULL, CLUSTER, ADMIN, false, true, 1),
+	ROW(OPEN_SESSION, "open_session", RPC "OpenSession", CLUSTER, PRODUCE, false, true, 1),
+	ROW(CREATE_LOG, "create_log", RPC "CreateLog", LOG_NAME, ADMIN, false, true, 2),
+	ROW(REMOVE_LOG, "remove_log", RPC "RemoveLog", LOG, ADMIN, false, true, 2),
+	ROW(FIND_LOG, "find_log", RPC "FindLog", LOG_NAME, ANY, true, true, 2),
+	ROW(WHOLE_PARTS, "whole_parts", RPC "SetWholeParts", LOG, ADMIN, false, true, 2),
+	ROW(CREATE_READER, "create_reader", RPC "CreateReader", READERS, CONSUME, false, true, 2),
+	ROW(REMOVE_READER, "remove_reader", RPC "RemoveReader", READER, CONSUME, false, true, 2),
+	ROW(MOVE_READER, "move_reader", RPC "MoveReader", READER, CONSUME, false, true, 2),
+	ROW(KEEP_READER, "keep_reader", RPC "KeepReader", READER, ADMIN, false, true, 2),
+	ROW(FIND_READERS, "find_readers", RPC "ListReaders", READERS, CONSUME, true, true, 2),
+	ROW(PLACES, "places", NULL, CLUSTER, NOBODY, false, true, 2),
 };
+
+bool service_command_has_log(const struct service_command_row *row)
+{
+	return row->subject == SERVICE_OF_LOG || service_command_has_readers(row);
+}
+
+bool service_command_has_readers(const struct service_command_row *row)
+{
+	return row->subject == SERVICE_OF_READERS || row->subject == SERVICE_OF_READER;
+}
 
 const struct service_command_row *service_command_row(enum service_command_kind kind)
 {

@@ -2,6 +2,8 @@
 #ifndef CLOG_SERVICE_COMMAND_H
 #define CLOG_SERVICE_COMMAND_H
 
+#include "service/errors.h"
+
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -58,7 +60,8 @@ enum service_right {
 };
 
 struct service_command_row {
-	const char *name; /* in events */
+	const char *name;   /* in events */
+	const char *method; /* its path in gRPC; NULL: it travels in a CommandRequest */
 	enum service_subject subject;
 	enum service_right right; /* the least: service_command_right has the whole rule */
 	bool read_only;
@@ -66,6 +69,9 @@ struct service_command_row {
 	unsigned level;  /* of the first format whose members know it */
 };
 
+/* Whether a command with the row names a log by its id; whether it is about that log's readers. */
+bool service_command_has_log(const struct service_command_row *row);
+bool service_command_has_readers(const struct service_command_row *row);
 /* The row of a kind below SERVICE_COMMAND_KINDS. Static. */
 const struct service_command_row *service_command_row(enum service_command_kind kind);
 

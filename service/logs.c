@@ -68,7 +68,8 @@ static const char *reader_reason(const struct service_command *command, int stat
 	const char *flaw = creates ? service_reader_name_flaw(command->name, strlen(command->name)) : NULL;
 	switch (status) {
 	case -EIDRM:
-		return creates || command->kind == SERVICE_FIND_READERS ? NULL : "the reader was removed";
+		return service_command_row(command->kind)->subject == SERVICE_OF_READER ? "the reader was removed"
+		                                                                        : NULL;
 	case -EINVAL:
 		return flaw != NULL ? flaw : "the offset lies past the end of the log";
 	case -EEXIST:
@@ -84,8 +85,9 @@ const char *service_log_reason(struct service *service, const struct service_com
                                char text[SERVICE_REASON_SIZE])
 {
 	static_assert(SERVICE_LOGS_MAX == 10000, "a sentence names it");
+	const struct service_command_row *row = service_command_row(command->kind);
 	const bool creates = command->kind == SERVICE_CREATE_LOG;
-	if (command->kind >= SERVICE_CREATE_READER && reader_reason(command, status) != NULL)
+	if (service_command_has_readers(row) && reader_reason(command, status) != NULL)
 		return reader_reason(command, status);
 	switch (status) {
 	case -EIDRM:
@@ -101,8 +103,7 @@ const char *service_log_reason(struct service *service, const struct service_com
 	case -EMLINK:
 		return "a cluster has at most 10,000 logs besides \"log\": remove one first";
 	case -EPROTONOSUPPORT:
-		return creates || command->kind >= SERVICE_WHOLE_PARTS ? name_old_member(service, command->value, text)
-		                                                       : NULL;
+		return row->level > 1 ? name_old_member(service, command->value, text) : NULL;
 	case -ENOTEMPTY:
 		return "the log still has records: trim it to its end first";
 	case -EPERM:

@@ -66,7 +66,7 @@ const char *service_full_sentence(struct service *service, const struct service_
 
 const char *service_member_reason(enum service_command_kind kind, int status)
 {
-	if (kind != SERVICE_SET_ROLE && kind != SERVICE_REMOVE && kind != SERVICE_TRANSFER)
+	if (service_command_row(kind)->subject != SERVICE_OF_MEMBER)
 		return NULL;
 	switch (status) {
 	case -ENOENT:

@@ -213,7 +213,7 @@ const char *clog_sentence(const struct clog_log *log)
 
 int clog_unknown(int error)
 {
-	return error == -ETIMEDOUT || error == -ECONNABORTED;
+	return service_unknown(error);
 }
 
 /* ---- Append ---- */

@@ -9,61 +9,57 @@
 
 /* ---- The member that is asked ---- */
 
-bool command_control(const struct service_command *command, struct control *control)
+void command_control(const struct service_command *command, struct control *control)
 {
-	static const enum control_type types[SERVICE_FIND_READERS + 1] = {
-		[SERVICE_REMOVE_LOG] = CONTROL_REMOVE_LOG,
-		[SERVICE_WHOLE_PARTS] = CONTROL_WHOLE_PARTS,
-		[SERVICE_REMOVE_READER] = CONTROL_REMOVE_READER,
-		[SERVICE_MOVE_READER] = CONTROL_MOVE_READER,
-		[SERVICE_KEEP_READER] = CONTROL_KEEP_READER};
+	static const enum control_type types[SERVICE_COMMAND_KINDS] = {[SERVICE_TRIM] = CONTROL_TRIM_LOG,
+	                                                               [SERVICE_RETAIN] = CONTROL_RETAIN_LOG,
+	                                                               [SERVICE_SET] = CONTROL_SETTING,
+	                                                               [SERVICE_OPEN_SESSION] = CONTROL_SESSION,
+	                                                               [SERVICE_CREATE_LOG] = CONTROL_CREATE_LOG,
+	                                                               [SERVICE_REMOVE_LOG] = CONTROL_REMOVE_LOG,
+	                                                               [SERVICE_WHOLE_PARTS] = CONTROL_WHOLE_PARTS,
+	                                                               [SERVICE_CREATE_READER] = CONTROL_CREATE_READER,
+	                                                               [SERVICE_REMOVE_READER] = CONTROL_REMOVE_READER,
+	                                                               [SERVICE_MOVE_READER] = CONTROL_MOVE_READER,
+	                                                               [SERVICE_KEEP_READER] = CONTROL_KEEP_READER,
+	                                                               [SERVICE_PLACES] = CONTROL_PLACES};
+	const bool creates = command->kind == SERVICE_CREATE_LOG || command->kind == SERVICE_CREATE_READER;
+	const bool sets = command->kind == SERVICE_SET;
+	const char *const key = creates ? command->name : sets ? command->key : NULL;
+	/* control_encode takes only the fields that the type has. */
+	*control = (struct control){.type = types[command->kind],
+	                            .log = command->log,
+	                            .reader = creates ? 0 : command->reader,
+	                            .offset = command->offset,
+	                            .retain_bytes = command->bytes,
+	                            .retain_ns = command->time_ns,
+	                            .session_key = command->session_key,
+	                            .token = command->token,
+	                            .on = command->on,
+	                            .key = key,
+	                            .key_size = key != NULL ? strlen(key) : 0,
+	                            .value = command->setting,
+	                            .value_size = creates ? 0 : command->setting_size};
 	/* The leader may be of a version that knows only the default log. */
-	const bool plain = command->log == SERVICE_DEFAULT_LOG;
-	switch (command->kind) {
-	case SERVICE_TRIM:
-		*control = (struct control){.type = plain ? CONTROL_TRIM : CONTROL_TRIM_LOG};
-		break;
-	case SERVICE_RETAIN:
-		*control = (struct control){.type = plain ? CONTROL_RETAIN : CONTROL_RETAIN_LOG,
-		                            .retain_bytes = command->bytes,
-		                            .retain_ns = command->time_ns};
-		break;
-	case SERVICE_CREATE_LOG:
-	case SERVICE_CREATE_READER:
-		*control = (struct control){.type = command->kind == SERVICE_CREATE_LOG ? CONTROL_CREATE_LOG
-		                                                                        : CONTROL_CREATE_READER,
-		                            .token = command->token,
-		                            .key = command->name,
-		                            .key_size = strlen(command->name)};
-		break;
-	default:
-		if (types[command->kind] == 0)
-			return false;
-		*control = (struct control){.type = types[command->kind], .reader = command->reader, .on = command->on};
-	}
-	control->log = command->log;
-	control->offset = command->offset;
-	return true;
-}
-
-bool command_only_asks(const struct service_command *command)
-{
-	return command->kind == SERVICE_END || command->kind == SERVICE_FIND_LOG ||
-	       command->kind == SERVICE_FIND_READERS;
+	if (command->log == SERVICE_DEFAULT_LOG && command->kind == SERVICE_TRIM)
+		control->type = CONTROL_TRIM;
+	if (command->log == SERVICE_DEFAULT_LOG && command->kind == SERVICE_RETAIN)
+		control->type = CONTROL_RETAIN;
 }
 
 void command_finish(const struct cluster *cluster, struct service_command *command)
 {
 	const struct catalog *table = &cluster->logs.served;
+	const struct service_command_row *kind = service_command_row(command->kind);
 	const bool finds = command->kind == SERVICE_FIND_LOG;
 	/* Names were checked here, and a reader past the end is -ERANGE: the leader does not know the command. */
-	if (command->kind >= SERVICE_CREATE_LOG && command->status == -EINVAL) {
+	if (kind->level > 1 && command->status == -EINVAL) {
 		command->status = -EPROTONOSUPPORT;
 		command->value = cluster->leader;
 	}
 	if (command->status == -ERANGE)
 		command->status = -EINVAL;
-	if (command->status != 0 || !command_only_asks(command) || (!finds && command->log == SERVICE_DEFAULT_LOG))
+	if (command->status != 0 || !kind->read_only || (!finds && command->log == SERVICE_DEFAULT_LOG))
 		return;
 	const struct catalog_row *row = finds ? catalog_named(table, command->name, strlen(command->name))
 	                                      : catalog_row(table, command->log);

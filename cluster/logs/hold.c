@@ -210,7 +210,7 @@ void hold_advance(struct cluster *cluster)
 	const size_t count = gather(cluster, now_ms);
 	if (count == 0)
 		return;
-	holds->command = (struct service_command){.kind = SERVICE_SET,
+	holds->command = (struct service_command){.kind = SERVICE_PLACES,
 	                                          .setting = holds->places,
 	                                          .setting_size = count * sizeof holds->places[0],
 	                                          .cb = answered,

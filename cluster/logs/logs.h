@@ -59,8 +59,8 @@ void served_trim(struct cluster *cluster, const struct catalog *table);
 
 /* ---- command.c ---- */
 
-/* Makes the control of a command about a log. False for other commands. */
-bool command_control(const struct service_command *command, struct control *control);
+/* Makes the control of a command that is neither read-only nor about a member. */
+void command_control(const struct service_command *command, struct control *control);
 /* As leader: whether command_take is for this control. */
 bool command_concerns(const struct cluster *cluster, const struct control *control);
 /* Proposes it, or decides it by the table, and sets the promise's status, value and entry. An error is as of entries_propose. */
@@ -73,8 +73,6 @@ int command_prepare(struct cluster *cluster, uint64_t *member);
 /* Proposes to trim a log to the control's offset, or as near to it as whole parts allow. found: the control has the position.
  * -EIO where that cannot be read; else as entries_propose. May block. */
 int command_trim(struct cluster *cluster, struct control *control, const struct service_log *log, bool found);
-/* Whether a command changes nothing, and only waits for the log's end. */
-bool command_only_asks(const struct service_command *command);
 /* Completes the leader's answer with what is applied here. */
 void command_finish(const struct cluster *cluster, struct service_command *command);
 

@@ -171,7 +171,7 @@ static int create(const struct target *target, struct words *words, struct clog_
 		status = write_out(words->out, file, text, err);
 	if (status == CLOG_OK)
 		status = register_token(target, words, value, err);
-	if (status != CLOG_OK && file >= 0 && err->code != -ETIMEDOUT && err->code != -ECONNABORTED)
+	if (status != CLOG_OK && file >= 0 && !service_unknown(err->code))
 		unlink(words->out); /* it is a token of nobody's */
 	if (file >= 0)
 		close(file);

@@ -217,7 +217,7 @@ int remote_explain(struct remote *remote, const struct service_command *command,
 
 bool remote_unknown(int status)
 {
-	return status == -ETIMEDOUT || status == -ECONNABORTED;
+	return service_unknown(status);
 }
 
 const char *remote_meaning(int status)

@@ -145,17 +145,17 @@ void http_answer_text(struct http_request *request, int status, const char *type
 void http_answer_advice(struct http_request *request, int status, const char *headers, int code, const char *sentence,
                         const char *advice)
 {
-	const struct http_meaning *known = http_status_of(code);
+	const struct service_error *known = http_status_of(code);
 	char *body = NULL;
 	if (advice == NULL)
 		advice = known->advice;
 	/* The sentence may have bytes of the request in it: what is not UTF-8 is left out. */
 	json_t *error = json_pack("{s:{s:s, s:s, s:s, s:b}}", "error", "code", known->name, "message",
 	                          sentence != NULL ? sentence : known->message, "advice", advice, "unknown",
-	                          known->unknown);
+	                          service_unknown(code));
 	if (error == NULL)
 		error = json_pack("{s:{s:s, s:s, s:s, s:b}}", "error", "code", known->name, "message", known->message,
-		                  "advice", advice, "unknown", known->unknown);
+		                  "advice", advice, "unknown", service_unknown(code));
 	if (error != NULL)
 		body = json_dumps(error, JSON_COMPACT);
 	json_decref(error);
@@ -172,14 +172,14 @@ void http_answer_refusal(struct http_request *request, int status, const char *h
 
 void http_answer_error(struct http_request *request, int code, const char *sentence)
 {
-	const struct http_meaning *known = http_status_of(code);
-	const char *headers = known->status == 503 && !known->unknown ? "Retry-After: 1\r\n"
-	                      : known->status == 401                  ? "WWW-Authenticate: Bearer realm=\"clog\"\r\n"
-	                                                              : NULL;
+	const struct service_error *known = http_status_of(code);
+	const char *headers = known->http == 503 && !service_unknown(code) ? "Retry-After: 1\r\n"
+	                      : known->http == 401 ? "WWW-Authenticate: Bearer realm=\"clog\"\r\n"
+	                                           : NULL;
 	const enum http_route route = request->target.route;
 	if (code == -EMSGSIZE && request->method == HTTP_POST && (route == HTTP_RECORDS || route == HTTP_BOOK))
 		observe_refused_appends(code, 1);
-	http_answer_refusal(request, known->status, headers, code, sentence);
+	http_answer_refusal(request, known->http, headers, code, sentence);
 }
 
 bool http_answer_condition(struct http_request *request, const struct http_state *state, const char *headers)

@@ -65,10 +65,10 @@ static void end_span(const struct http_request *request, const struct service_ap
 		                       TRACE_TEXT("http.route", name + strlen("POST ")),
 		                       TRACE_TEXT("url.path", path_of(request, path)),
 		                       TRACE_TEXT("url.scheme", request->http->tls != NULL ? "https" : "http"),
-		                       TRACE_NUMBER("http.response.status_code",
-		                                    status != 0 ? http_status_of(status)->status
-		                                    : book      ? 200
-		                                                : 201),
+		                       TRACE_NUMBER("http.response.status_code", status != 0
+		                                                                         ? http_status_of(status)->http
+		                                                                 : book ? 200
+		                                                                        : 201),
 		                       TRACE_NUMBER("clog.records", append->count),
 		                       status == 0 ? TRACE_NUMBER("clog.offset", append->first_offset)
 		                                   : TRACE_TEXT("error.type", strerrorname_np(-status))},

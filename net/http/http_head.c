@@ -207,7 +207,7 @@ static void refuse(struct http_request *request, int rc, const char *sentence)
 	const char *const advice = rc == -ENOENT ? "look the path up: OPTIONS tells the methods of those that there are"
 	                           : rc == -EACCES ? "ask by the member's address, or by a name in --http-name"
 	                                           : NULL;
-	http_answer_advice(request, http_status_of(rc)->status, NULL, rc, sentence, advice);
+	http_answer_advice(request, http_status_of(rc)->http, NULL, rc, sentence, advice);
 }
 
 void http_head_take(struct http_request *request, struct http_lines *lines)

@@ -2,20 +2,18 @@
 #ifndef CLOG_NET_HTTP_HTTP_STATUS_H
 #define CLOG_NET_HTTP_HTTP_STATUS_H
 
-#include <stdbool.h>
-
-struct http_meaning {
-	int code;            /* a negative errno */
-	const char *name;    /* "ENOENT" */
-	int status;          /* HTTP's */
-	bool unknown;        /* what was asked for may yet happen; else it was refused, and nothing has */
-	const char *message; /* a sentence without its dot */
-	const char *advice;  /* what the caller can do */
-};
+#include "service/errors.h"
 
 /* Gives what to say of a negative errno; of one that no service gives, -EIO's. Static. */
-const struct http_meaning *http_status_of(int code);
+static inline const struct service_error *http_status_of(int code)
+{
+	return service_error(service_error(code)->http != 0 ? code : -EIO);
+}
+
 /* The errno for a request whose lookup failed. Only the lookup's outcome is unknown: the request has not begun. */
-int http_status_of_lookup(int code);
+static inline int http_status_of_lookup(int code)
+{
+	return code == -ETIMEDOUT ? -EHOSTUNREACH : code == -ECONNABORTED ? -ESHUTDOWN : code;
+}
 
 #endif

@@ -33,10 +33,6 @@ static const char *sentence(const struct call *call, int error)
 		return asked->kind == SERVICE_TRIM ? "that is past the end of the log" : "the command is malformed";
 	case -ENOSPC:
 		return service_full_sentence(call->rpc->service, asked);
-	case -ETIMEDOUT:
-		return "not known to be done in time; it may yet be";
-	case -ECONNABORTED:
-		return "the member failed; it may have been done";
 	default:
 		return status_sentence(error);
 	}
@@ -46,16 +42,13 @@ static void fail(struct call *call, int error)
 {
 	const struct command *command = call->state;
 	if (!command->only_asks)
-		call->outcome = error == -ETIMEDOUT || error == -ECONNABORTED ? "unknown" : "refused";
+		call->outcome = service_unknown(error) ? "unknown" : "refused";
 	call->error = error;
 	char text[SERVICE_REASON_SIZE];
 	const char *reason = service_reason(call->rpc->service, error);
 	if (reason == NULL)
 		reason = service_log_reason(call->rpc->service, &command->command, error, text);
-	call_finish(call,
-	            error == -ENOENT  ? STATUS_NOT_FOUND
-	            : error == -EPERM ? STATUS_INVALID_ARGUMENT
-	                              : status_of(error),
+	call_finish(call, error == -ENOENT ? STATUS_NOT_FOUND : status_of(error),
 	            reason != NULL ? reason : sentence(call, error));
 }
 
@@ -66,7 +59,7 @@ static void give(struct call *call, const struct service_command *asked)
 	Clog__V1__LogInfo info;
 	struct service_state state;
 	struct service_log log;
-	const bool of_readers = asked->kind >= SERVICE_CREATE_READER;
+	const bool of_readers = service_command_has_readers(service_command_row(asked->kind));
 	const uint32_t id = asked->name != NULL && !of_readers ? (uint32_t)asked->value : asked->log;
 	if (call->log.name[0] != '\0' && service_log(call->rpc->service, id, &log) == 0) {
 		list_describe(&log, &info);
@@ -117,10 +110,18 @@ static void ask(struct call *call)
 
 /* ---- The methods ---- */
 
+/* Takes the kind from the method, where that has a row. */
 static int begin(struct call *call)
 {
-	call->state = calloc(1, sizeof(struct command));
-	return call->state == NULL ? -ENOMEM : 0;
+	struct command *command = call->state = calloc(1, sizeof *command);
+	for (enum service_command_kind kind = 0; command != NULL && kind < SERVICE_COMMAND_KINDS; kind++) {
+		const struct service_command_row *row = service_command_row(kind);
+		if (row->method != NULL && strcmp(row->method, call->method->path) == 0) {
+			command->command.kind = kind;
+			command->only_asks = row->read_only;
+		}
+	}
+	return command == NULL ? -ENOMEM : 0;
 }
 
 /* Takes a setting, which is kept until the service has answered. -EINVAL, -EMSGSIZE, -ENOMEM; and then the call is done. */
@@ -171,12 +172,15 @@ static bool message(struct call *call, const void *data, size_t size)
 		call_refuse(call, -EINVAL, "this is no CommandRequest");
 		return true;
 	}
-	if (request->kind > SERVICE_SET) {
+	const struct service_command_row *row = request->kind < SERVICE_COMMAND_KINDS
+	                                                ? service_command_row(request->kind)
+	                                                : NULL;
+	if (row == NULL || row->method != NULL || row->right == SERVICE_RIGHT_NOBODY) {
 		call_refuse(call, -EINVAL, "there is no such command");
 		return true;
 	}
-	command->only_asks = request->kind == SERVICE_END;
-	if (request->kind <= SERVICE_RETAIN && !lookup_log(call, request->log, request->log_id))
+	command->only_asks = row->read_only;
+	if (service_command_has_log(row) && !lookup_log(call, request->log, request->log_id))
 		return false;
 	if (!allow_action(call, command->only_asks ? AUTH_CONSUME : AUTH_ADMIN))
 		return true;
@@ -209,7 +213,6 @@ static bool open_session(struct call *call, const void *data, size_t size)
 		call_refuse(call, -EINVAL, "the key of a session is any number but 0");
 		return true;
 	}
-	command->command.kind = SERVICE_OPEN_SESSION;
 	command->command.session_key = request->key;
 	ask(call);
 	return true;
@@ -220,35 +223,23 @@ static bool about_log(struct call *call, const void *data, size_t size)
 	struct command *command = call->state;
 	const Clog__V1__LogRequest *request = arena_unpack(&call->rpc->arena, &clog__v1__log_request__descriptor, data,
 	                                                   size);
-	command->only_asks = call->method == &command_find;
 	if (request == NULL) {
 		call_refuse(call, -EINVAL, "this is no LogRequest");
 		return true;
 	}
-	if (call->method == &command_remove || call->method == &command_parts) {
+	if (service_command_has_log(service_command_row(command->command.kind))) {
 		if (!lookup_log(call, request->log, request->log_id))
 			return false;
-		command->command.kind = call->method == &command_parts ? SERVICE_WHOLE_PARTS : SERVICE_REMOVE_LOG;
 		command->command.log = call->log.id;
 		command->command.on = call->method == &command_parts && request->whole_parts;
 	} else {
 		if (!lookup_name(call, request->log))
 			return true;
-		command->command.kind = command->only_asks ? SERVICE_FIND_LOG : SERVICE_CREATE_LOG;
 		command->command.name = call->log.name;
 		command->exist_ok = request->exist_ok;
 	}
 	ask(call);
 	return true;
-}
-
-static enum service_command_kind reader_kind(const struct method *method)
-{
-	return method == &command_create_reader   ? SERVICE_CREATE_READER
-	       : method == &command_remove_reader ? SERVICE_REMOVE_READER
-	       : method == &command_move_reader   ? SERVICE_MOVE_READER
-	       : method == &command_keep_reader   ? SERVICE_KEEP_READER
-	                                          : SERVICE_FIND_READERS;
 }
 
 /* Fills in a change to a reader, if the client may make it. False as for lookup_log. */
@@ -282,14 +273,13 @@ static bool about_reader(struct call *call, const void *data, size_t size)
 	struct command *command = call->state;
 	const Clog__V1__ReaderRequest *request = arena_unpack(&call->rpc->arena, &clog__v1__reader_request__descriptor,
 	                                                      data, size);
-	command->only_asks = call->method == &command_readers;
 	if (request == NULL) {
 		call_refuse(call, -EINVAL, "this is no ReaderRequest");
 		return true;
 	}
 	if (!lookup_log(call, request->log, request->log_id))
 		return false;
-	command->command = (struct service_command){.kind = reader_kind(call->method), .log = call->log.id};
+	command->command.log = call->log.id;
 	if (!allow_silently(call, AUTH_ADMIN) && !allow_action(call, AUTH_CONSUME))
 		return true;
 	if (!command->only_asks && !take_change(call, request))

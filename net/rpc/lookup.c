@@ -58,7 +58,7 @@ static void on_found(struct service_command *command, void *arg)
 	if (status == 0 || status == -ENOENT)
 		call_resume(call);
 	else /* the request itself was never begun, so its outcome is not unknown */
-		call_fail(call, status == -ETIMEDOUT || status == -ECONNABORTED ? -EHOSTUNREACH : status);
+		call_fail(call, service_unknown(status) ? -EHOSTUNREACH : status);
 	call_release(call);
 }
 

@@ -36,7 +36,7 @@ struct produce {
 /* What the client is told of a record that is not acknowledged. */
 static void fail(struct call *call, int error, const char *sentence)
 {
-	call->outcome = error == -ETIMEDOUT || error == -ECONNABORTED ? "unknown" : "refused";
+	call->outcome = service_unknown(error) ? "unknown" : "refused";
 	call_refuse(call, error, sentence != NULL ? sentence : status_sentence(error));
 }
 

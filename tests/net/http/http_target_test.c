@@ -123,9 +123,9 @@ static void only_two_errors_stand_for_what_may_yet_be_found(void **state)
 {
 	(void)state;
 	for (int error = 1; error < 4096; error++) {
-		const struct http_meaning *meaning = http_status_of(-error);
-		assert_int_equal(meaning->unknown, error == ETIMEDOUT || error == ECONNABORTED);
-		assert_in_range(meaning->status, 400, 599);
+		const struct service_error *meaning = http_status_of(-error);
+		assert_int_equal(service_unknown(meaning->code), error == ETIMEDOUT || error == ECONNABORTED);
+		assert_in_range(meaning->http, 400, 599);
 		assert_true(strlen(meaning->message) > 0 && strlen(meaning->advice) > 0);
 	}
 }
