@@ -1,6 +1,7 @@
 /* consumer: blocking calls over a hold. The loop belongs to whoever has the lock: a call, or between calls the keeper thread. */
 #include "client/client.h"
 
+#include "service/cursor.h"
 #include "service/readers.h"
 
 #include <errno.h>
@@ -26,15 +27,10 @@ struct client_consumer {
 	uv_cond_t stop;
 	bool stopping, late;
 	uint64_t turned_ms, again_ms;
-	uint32_t log;
 	uint64_t end;
-	uint64_t grant;        /* that the next two belong to */
-	uint64_t offset;       /* of the next record to give */
+	uint64_t grant; /* that the next two belong to */
+	struct service_cursor cursor;
 	uint64_t acknowledged; /* 0: nothing was */
-	struct service_read read;
-	enum { READ_NONE, READ_ASKED, READ_ANSWERED } state;
-	uint32_t position, last_position; /* in the answer: of the next record, and of the one before */
-	bool damaged;                     /* a range has failed, but its first record may be intact */
 };
 
 /* ---- The loop ---- */
@@ -73,13 +69,6 @@ static void on_hold(struct service_hold *hold, void *arg)
 	wake(arg);
 }
 
-static void on_read(struct service_read *read, void *arg)
-{
-	struct client_consumer *consumer = arg;
-	consumer->state = READ_ANSWERED;
-	wake(consumer);
-}
-
 static void on_time(uv_timer_t *timer)
 {
 	struct client_consumer *consumer = timer->data;
@@ -114,53 +103,40 @@ static int leave(struct client_consumer *consumer, int status)
 
 /* ---- Records ---- */
 
-static void end_read(struct client_consumer *consumer)
-{
-	if (consumer->state == READ_ANSWERED)
-		service_read_end(consumer->service, &consumer->read);
-	consumer->state = READ_NONE;
-	consumer->position = 0;
-}
-
-/* Gives the next record of the answer. -EAGAIN: another read is needed. */
-static int take(struct client_consumer *consumer, struct service_record *record, const void **data)
-{
-	const int status = consumer->read.status;
-	consumer->last_position = consumer->position;
-	if (status == 0 && service_read_next(&consumer->read, &consumer->position, record, data) &&
-	    record->offset == consumer->offset) {
-		consumer->offset++;
-		return 0;
-	}
-	end_read(consumer);
-	consumer->damaged = status == -EIO && !consumer->damaged;
-	if (status == -EHOSTUNREACH || status == -ESTALE || status == -ENOENT)
-		consumer->again_ms = uv_now(consumer->loop) + AGAIN_MS;
-	else if (status != 0 && !consumer->damaged)
-		return status;
-	return -EAGAIN;
-}
-
+/* Starts a fetch where one is due. Returns as service_cursor_peek does, or -ESTALE with record->offset after a trim. */
 static int fetch(struct client_consumer *consumer, struct service_record *record)
 {
+	struct service_cursor *cursor = &consumer->cursor;
 	struct service_log log;
-	if (service_log(consumer->service, consumer->log, &log) != 0)
+	if (service_log(consumer->service, cursor->log, &log) != 0)
 		return -EIDRM;
-	if (log.first_offset > consumer->offset) {
-		record->offset = consumer->offset = log.first_offset;
+	if (service_cursor_skip(cursor) > 0) {
+		record->offset = cursor->offset;
 		return -ESTALE;
 	}
-	if (log.next_offset <= consumer->offset || uv_now(consumer->loop) < consumer->again_ms)
+	if (log.next_offset <= cursor->offset || uv_now(consumer->loop) < consumer->again_ms)
 		return -EAGAIN;
-	consumer->read = (struct service_read){.kind = SERVICE_RANGE,
-	                                       .log = log.id,
-	                                       .offset = consumer->offset,
-	                                       .size = consumer->damaged ? 1 : RANGE_SIZE};
-	const int rc = service_read(consumer->service, &consumer->read, on_read, consumer);
-	if (rc < 0)
-		return rc;
-	consumer->state = rc == SERVICE_DONE ? READ_ANSWERED : READ_ASKED;
-	return -EAGAIN;
+	return service_cursor_peek(cursor, UINT64_MAX);
+}
+
+/* Gives the next record. -EAGAIN: it is not here yet. */
+static int take(struct client_consumer *consumer, struct service_record *record, const void **data)
+{
+	struct service_cursor *cursor = &consumer->cursor;
+	int rc = service_cursor_peek(cursor, 0);
+	const bool passing = rc == -EHOSTUNREACH || rc == -ESTALE || rc == -ENOENT;
+	if (passing)
+		consumer->again_ms = uv_now(consumer->loop) + AGAIN_MS;
+	if (passing || rc == SERVICE_CURSOR_EMPTY)
+		rc = fetch(consumer, record);
+	if (rc != SERVICE_DONE) {
+		service_cursor_drop(cursor);
+		return rc == SERVICE_PENDING ? -EAGAIN : rc;
+	}
+	*record = cursor->record;
+	*data = cursor->data;
+	cursor->offset++;
+	return 0;
 }
 
 static int try_next(struct client_consumer *consumer, struct service_record *record, const void **data)
@@ -170,13 +146,10 @@ static int try_next(struct client_consumer *consumer, struct service_record *rec
 		return hold->status != 0 ? hold->status : -EAGAIN;
 	if (hold->grant != consumer->grant) {
 		consumer->grant = hold->grant;
-		consumer->offset = hold->offset;
+		consumer->cursor.offset = hold->offset;
 		consumer->acknowledged = 0;
 	}
-	if (consumer->offset >= consumer->end)
-		return -ENOENT;
-	const int rc = consumer->state == READ_ANSWERED ? take(consumer, record, data) : -EAGAIN;
-	return rc == -EAGAIN && consumer->state == READ_NONE ? fetch(consumer, record) : rc;
+	return consumer->cursor.offset >= consumer->end ? -ENOENT : take(consumer, record, data);
 }
 
 int client_consumer_next(struct client_consumer *consumer, int timeout_ms, struct service_record *record,
@@ -192,17 +165,16 @@ int client_consumer_next(struct client_consumer *consumer, int timeout_ms, struc
 
 void client_consumer_repeat(struct client_consumer *consumer)
 {
-	consumer->offset--;
-	consumer->position = consumer->last_position;
+	consumer->cursor.offset--;
 }
 
 void client_consumer_acknowledge(struct client_consumer *consumer)
 {
 	uv_mutex_lock(&consumer->lock);
 	uv_update_time(consumer->loop);
-	consumer->acknowledged = consumer->offset;
+	consumer->acknowledged = consumer->cursor.offset;
 	if (consumer->grant == consumer->hold.grant)
-		service_acknowledge(consumer->service, &consumer->hold, consumer->offset);
+		service_acknowledge(consumer->service, &consumer->hold, consumer->cursor.offset);
 	uv_mutex_unlock(&consumer->lock);
 }
 
@@ -242,9 +214,9 @@ static void finish(struct client_consumer *consumer)
 {
 	service_unwatch(consumer->service, &consumer->watch);
 	service_release(consumer->service, &consumer->hold, false);
-	while (consumer->state == READ_ASKED)
+	while (consumer->cursor.waiting)
 		uv_run(consumer->loop, UV_RUN_ONCE);
-	end_read(consumer);
+	service_cursor_drop(&consumer->cursor);
 	uv_close((uv_handle_t *)&consumer->timer, on_closed);
 }
 
@@ -269,8 +241,9 @@ int client_consumer_open(struct client_consumer **made, struct uv_loop_s *loop, 
 	                                     .hold.reader = reader->id,
 	                                     .timer.data = consumer,
 	                                     .lock = PTHREAD_MUTEX_INITIALIZER,
-	                                     .log = reader->log,
 	                                     .end = end};
+	consumer->cursor = (struct service_cursor){
+		.service = service, .log = reader->log, .range_size = RANGE_SIZE, .cb = wake, .arg = consumer};
 	int rc = getrandom(&consumer->hold.token, sizeof consumer->hold.token, 0) < 0 ? -errno
 	                                                                              : uv_cond_init(&consumer->stop);
 	if (rc != 0) {

@@ -9,12 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
-static void advance(struct reader *reader);
-
-static struct reader_slot *slot_of(struct reader *reader, uint64_t offset)
-{
-	return &reader->slots[offset % READER_WINDOW];
-}
+static void advance(void *arg);
 
 static bool follows(const struct reader *reader)
 {
@@ -28,47 +23,13 @@ static void stop(struct reader *reader, int status)
 	reader->stopping = true;
 }
 
-static void take_answer(struct service_read *read, void *arg)
+static struct service_cursor *cursor_at(struct reader *reader, uint64_t offset)
 {
-	struct reader_slot *const slot = arg;
-	(void)read;
-	slot->state = READER_ANSWERED;
-	slot->reader->outstanding--;
-	advance(slot->reader);
-}
-
-static void take_more(void *arg)
-{
-	advance(arg);
-}
-
-static void ask(struct reader *reader, uint64_t offset)
-{
-	struct reader_slot *const slot = slot_of(reader, offset);
-	*slot = (struct reader_slot){.read = {.kind = SERVICE_RECORD, .log = reader->remote->log, .offset = offset},
-	                             .reader = reader};
-	if (!reader->singly && reader->end - offset > 1) {
-		slot->read.kind = SERVICE_RANGE;
-		slot->read.size = READER_RANGE_SIZE;
-	}
-	uv_update_time(&reader->remote->loop);
-	const int rc = service_read(reader->remote->service, &slot->read, take_answer, slot);
-	if (rc == SERVICE_PENDING) {
-		slot->state = READER_ASKED;
-		reader->outstanding++;
-	} else if (rc == SERVICE_DONE) {
-		slot->state = READER_ANSWERED;
-	} else {
-		slot->state = READER_REFUSED;
-		slot->read.status = rc;
-	}
-}
-
-static void end_read(struct reader *reader, struct reader_slot *slot)
-{
-	if (slot->state == READER_ANSWERED)
-		service_read_end(reader->remote->service, &slot->read);
-	slot->state = READER_IDLE;
+	if (!reader->cursors[0].rangeless)
+		reader->ring_offset = offset;
+	struct service_cursor *const cursor = &reader->cursors[(offset - reader->ring_offset) % READER_WINDOW];
+	cursor->offset = offset;
+	return cursor;
 }
 
 static void explain(const struct reader *reader, int status)
@@ -105,44 +66,21 @@ static void fail(struct reader *reader, int status)
 	*reader->err = (struct clog_error){0};
 }
 
-static int give_answer(struct reader *reader, const struct service_read *read)
-{
-	struct service_read one = {.kind = SERVICE_RECORD, .log = read->log};
-	int status = CLOG_OK;
-	if (read->kind == SERVICE_RECORD) {
-		status = reader->give(reader, read);
-		reader->offset++;
-		return status;
-	}
-	for (uint32_t at = 0; status == CLOG_OK && reader->offset < reader->end &&
-	                      service_read_next(read, &at, &one.record, &one.data);) {
-		one.offset = reader->offset;
-		one.data_size = one.record.size;
-		status = reader->give(reader, &one);
-		reader->asked = ++reader->offset;
-	}
-	return status;
-}
-
 /* Gives what is there, in order. */
 static void give(struct reader *reader)
 {
-	while (!reader->stopping && !reader->failed && reader->offset < reader->asked) {
-		struct reader_slot *const slot = slot_of(reader, reader->offset);
-		if (slot->state == READER_ASKED)
+	while (!reader->stopping && !reader->failed && reader->offset < reader->end) {
+		struct service_cursor *const cursor = cursor_at(reader, reader->offset);
+		const int rc = service_cursor_peek(cursor, 0);
+		if (rc < 0)
+			fail(reader, rc);
+		if (rc != SERVICE_DONE)
 			return;
-		if (slot->read.kind == SERVICE_RANGE && (slot->read.status == -EINVAL || slot->read.status == -EIO)) {
-			end_read(reader, slot);
-			reader->singly = true;
+		const struct service_read one = {
+			.record = cursor->record, .data = cursor->data, .data_size = cursor->record.size};
+		const int status = reader->give(reader, &one);
+		if (++reader->offset > reader->asked)
 			reader->asked = reader->offset;
-			return;
-		}
-		if (slot->read.status != 0) {
-			fail(reader, slot->read.status);
-			return;
-		}
-		const int status = give_answer(reader, &slot->read);
-		end_read(reader, slot);
 		reader->given = true;
 		reader->complained = false;
 		if (status != CLOG_OK)
@@ -160,30 +98,34 @@ static bool fill(struct reader *reader)
 		fail(reader, -EREMCHG);
 	const uint64_t end = follows(reader) ? log.next_offset : reader->end;
 	const uint64_t before = reader->asked;
-	while (reader->asked < end && reader->asked - reader->offset < (reader->singly ? READER_WINDOW : 1))
-		ask(reader, reader->asked++);
+	const bool singly = reader->cursors[0].rangeless || reader->end - reader->offset == 1;
+	uv_update_time(&reader->remote->loop);
+	while (reader->asked < end && reader->asked - reader->offset < (singly ? READER_WINDOW : 1))
+		service_cursor_peek(cursor_at(reader, reader->asked++), singly ? 1 : UINT64_MAX);
 	return reader->asked != before;
 }
 
 static void take_time(uv_timer_t *timer)
 {
 	struct reader *const reader = timer->data;
-	const struct service_log log = remote_log(reader->remote);
-	if (log.first_offset > reader->offset) {
+	const uint64_t trimmed = service_cursor_skip(cursor_at(reader, reader->offset));
+	if (trimmed > 0)
 		fprintf(stderr, "clog: records %" PRIu64 " to %" PRIu64 " were trimmed before they were read\n",
-		        reader->offset, log.first_offset - 1);
-		reader->offset = log.first_offset;
-	}
+		        reader->offset, reader->offset + trimmed - 1);
+	reader->offset += trimmed;
 	reader->asked = reader->offset;
 	reader->failed = false;
 	advance(reader);
 }
 
-/* Nothing is under way any more of what was asked for before a failure, or the end. */
+/* After a failure, or at the end: goes on once no fetch is under way. */
 static void settle(struct reader *reader)
 {
-	for (size_t i = 0; i < READER_WINDOW; i++)
-		end_read(reader, &reader->slots[i]);
+	for (size_t i = 0; i < READER_WINDOW; i++) {
+		if (reader->cursors[i].waiting)
+			return;
+		service_cursor_drop(&reader->cursors[i]);
+	}
 	if (reader->stopping)
 		reader->over = true;
 	else
@@ -191,19 +133,18 @@ static void settle(struct reader *reader)
 }
 
 /* Called when something has come about: an answer, more records, or the time to try again. */
-static void advance(struct reader *reader)
+static void advance(void *arg)
 {
+	struct reader *const reader = arg;
 	if (reader->over)
 		return;
 	do
 		give(reader);
 	while (!reader->stopping && !reader->failed && fill(reader));
-	if (reader->stopping || reader->failed) {
-		if (reader->outstanding == 0 && !uv_is_active((uv_handle_t *)&reader->again))
-			settle(reader);
-		return;
-	}
-	reader->over = reader->offset == reader->end;
+	if (reader->offset == reader->end)
+		stop(reader, CLOG_OK);
+	if ((reader->stopping || reader->failed) && !uv_is_active((uv_handle_t *)&reader->again))
+		settle(reader);
 }
 
 static void take_waiting(uv_prepare_t *prepare)
@@ -237,12 +178,18 @@ int reader_run(struct reader *reader, struct remote *remote)
 {
 	reader->remote = remote;
 	reader->asked = reader->offset;
+	for (size_t i = 0; i < READER_WINDOW; i++)
+		reader->cursors[i] = (struct service_cursor){.service = remote->service,
+		                                             .log = remote->log,
+		                                             .range_size = READER_RANGE_SIZE,
+		                                             .cb = advance,
+		                                             .arg = reader};
 	uv_timer_init(&remote->loop, &reader->again);
 	reader->again.data = reader;
 	uv_prepare_init(&remote->loop, &reader->waiting);
 	reader->waiting.data = reader;
 	uv_prepare_start(&reader->waiting, take_waiting);
-	service_watch(remote->service, &reader->watch, take_more, reader);
+	service_watch(remote->service, &reader->watch, advance, reader);
 	advance(reader);
 	remote_wait(remote, &reader->over);
 	service_unwatch(remote->service, &reader->watch);

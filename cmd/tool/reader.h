@@ -2,7 +2,7 @@
 #ifndef CLOG_CMD_TOOL_READER_H
 #define CLOG_CMD_TOOL_READER_H
 
-#include "service/service.h"
+#include "service/cursor.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -11,18 +11,10 @@
 struct clog_error;
 struct remote;
 
-#define READER_WINDOW 32u              /* records that are asked for at once */
+#define READER_WINDOW 32u              /* records asked for at once from a server without ranges */
 #define READER_RANGE_SIZE (256u << 10) /* bytes of a range */
 #define READER_AGAIN_MS 500u           /* after which who follows asks again when that failed */
 #define READER_END UINT64_MAX          /* as the end: there is none, and records to come are waited for */
-
-struct reader;
-
-struct reader_slot {
-	struct service_read read;
-	struct reader *reader;
-	enum { READER_IDLE, READER_ASKED, READER_ANSWERED, READER_REFUSED } state;
-};
 
 /* In the caller's memory. */
 struct reader {
@@ -40,11 +32,10 @@ struct reader {
 	struct service_watch watch;
 	uv_prepare_t waiting; /* the loop is about to wait */
 	uv_timer_t again;
-	struct reader_slot slots[READER_WINDOW]; /* a ring: those from offset to asked */
-	uint64_t asked;                          /* offset of the next to ask for */
-	unsigned outstanding;
-	int status;      /* of the exit */
-	bool singly;     /* a range has failed: the server knows none, or one of its records is damaged */
+	struct service_cursor cursors[READER_WINDOW]; /* the first alone; without ranges a ring, with a record each */
+	uint64_t ring_offset;                         /* where the ring began */
+	uint64_t asked;                               /* offset of the next to ask for */
+	int status;                                   /* of the exit */
 	bool given;      /* some, since the last pause */
 	bool stopping;   /* nothing more is asked for, nor given */
 	bool failed;     /* likewise, until it begins again */

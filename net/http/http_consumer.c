@@ -62,7 +62,7 @@ static void deliver(struct http_consumer *consumer, const struct service_log *lo
 	const uint64_t limit = request->target.has_limit ? request->target.limit : 1;
 	const uint64_t ready = first < log->next_offset ? log->next_offset - first : 0;
 	char receipt[HTTP_RECEIPT_SIZE], headers[HTTP_RECEIPT_SIZE + 64];
-	request->next = first;
+	http_pieces_start(request, first);
 	request->end = first + (ready < limit ? ready : limit);
 	consumer->grant = hold->grant;
 	consumer->offset = hold->offset;

@@ -3,50 +3,42 @@
 
 #include <assert.h>
 
-static bool take(struct http_request *request)
-{
-	const struct service_read *read = &request->read;
-	const bool taken = read->status == 0 && request->put(request, &read->record, read->data) == 0;
-	const int status = read->status;
-	if (taken)
-		request->next++;
-	service_read_end(request->http->service, &request->read);
-	if (!taken)
-		request->failed(request, status);
-	return taken;
-}
-
-static void read_done(struct service_read *read, void *arg)
+static void fetched(void *arg)
 {
 	struct http_request *request = arg;
-	if (request->connection == NULL)
-		service_read_end(request->http->service, read);
 	if (!http_request_answered(request))
 		return;
-	if (take(request))
-		http_pieces_fill(request);
+	http_pieces_fill(request);
 	http_wire_wake(request->connection);
+}
+
+void http_pieces_start(struct http_request *request, uint64_t offset)
+{
+	request->cursor = (struct service_cursor){.service = request->http->service,
+	                                          .log = request->log,
+	                                          .range_size = HTTP_FILL_SIZE,
+	                                          .offset = offset,
+	                                          .cb = fetched,
+	                                          .arg = request};
 }
 
 bool http_pieces_fill(struct http_request *request)
 {
+	struct service_cursor *cursor = &request->cursor;
 	/* A message of a WebSocket is one piece. */
 	const size_t enough = request->websocket ? 1 : HTTP_FILL_SIZE;
 	assert(!request->pending);
-	while (request->out_size < enough && request->next < request->end) {
-		request->read = (struct service_read){
-			.kind = SERVICE_RECORD, .log = request->log, .offset = request->next};
-		request->pending = true;
-		const int rc = service_read(request->http->service, &request->read, read_done, request);
-		if (rc == SERVICE_PENDING)
-			return false;
-		request->pending = false;
-		if (rc < 0) {
+	for (; request->out_size < enough && cursor->offset < request->end; cursor->offset++) {
+		int rc = service_cursor_peek(cursor, request->end - cursor->offset);
+		request->pending = rc == SERVICE_PENDING;
+		if (rc == SERVICE_DONE)
+			rc = request->put(request, &cursor->record, cursor->data);
+		if (rc < 0)
 			request->failed(request, rc);
-			return false;
-		}
-		if (!take(request))
+		if (rc < 0 || request->pending)
 			return false;
 	}
+	/* Frees a fetch that is used up, so that a slow or idle client does not keep it. */
+	request->pending = service_cursor_peek(cursor, 0) == SERVICE_PENDING;
 	return request->out_size == 0;
 }

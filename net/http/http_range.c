@@ -30,9 +30,9 @@ static void failed(struct http_request *request, int status)
 static void more(struct http_request *request)
 {
 	/* Records without bytes leave nothing to write. */
-	while (request->next < request->end && http_pieces_fill(request) && request->more != NULL)
+	while (request->cursor.offset < request->end && http_pieces_fill(request) && request->more != NULL)
 		;
-	if (!request->pending && request->more != NULL && request->next == request->end)
+	if (!request->pending && request->more != NULL && request->cursor.offset == request->end)
 		http_answer_finish(request);
 }
 
@@ -45,7 +45,7 @@ void http_range_send(struct http_request *request, const char *more_headers)
 	snprintf(headers, sizeof headers,
 	         "Vary: Accept, Authorization\r\nClog-First-Offset: %" PRIu64 "\r\nClog-Next-Offset: %" PRIu64
 	         "\r\nClog-Log-Id: %" PRIu32 "\r\nClog-Cluster: %" PRIu64 "\r\n%s",
-	         request->next, request->end, request->log, state.cluster, more_headers);
+	         request->cursor.offset, request->end, request->log, state.cluster, more_headers);
 	request->put = joined ? put_bytes : put_line;
 	request->failed = failed;
 	http_answer_begin(request, 200, joined ? "application/octet-stream" : "application/x-ndjson", headers, more);
@@ -56,14 +56,15 @@ static void run(struct http_request *request)
 	struct service_log log;
 	if (!http_logs_state(request, &log))
 		return;
-	request->next = request->target.has_from ? request->target.from : log.first_offset;
+	const uint64_t from = request->target.has_from ? request->target.from : log.first_offset;
 	request->end = log.next_offset;
-	if (request->next < log.first_offset || request->next > log.next_offset) {
-		http_answer_error(request, request->next < log.first_offset ? -ESTALE : -ENOENT, NULL);
+	if (from < log.first_offset || from > log.next_offset) {
+		http_answer_error(request, from < log.first_offset ? -ESTALE : -ENOENT, NULL);
 		return;
 	}
-	if (request->target.has_limit && request->target.limit < request->end - request->next)
-		request->end = request->next + request->target.limit;
+	if (request->target.has_limit && request->target.limit < request->end - from)
+		request->end = from + request->target.limit;
+	http_pieces_start(request, from);
 	http_range_send(request, "");
 }
 

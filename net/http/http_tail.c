@@ -1,6 +1,6 @@
 /* http_tail: GET /v1/tail: what is appended, as it comes, by server-sent events or a WebSocket.
  *
- * It goes at its client's pace: a record is read when the ones before it have been given to the wire. */
+ * It goes at its client's pace: records are read when the ones before them have been given to the wire. */
 #include "net/http/private.h"
 
 #include <errno.h>
@@ -54,13 +54,12 @@ static void failed(struct http_request *request, int status)
 	char json[64];
 	if (service_log(request->http->service, request->log, &log) != 0) {
 		end_removed(request);
-	} else if (status == -ESTALE && request->next < log.first_offset) {
+	} else if (status == -ESTALE && service_cursor_skip(&request->cursor) > 0) {
 		/* What was trimmed is told; then it goes on with what is kept. */
-		request->next = log.first_offset;
 		snprintf(json, sizeof json, "{\"first_offset\":%" PRIu64 "}", log.first_offset);
 		put_event(request, "trimmed", json);
 	} else if (status == -EIO) {
-		snprintf(json, sizeof json, "{\"code\":\"EIO\",\"offset\":%" PRIu64 "}", request->next);
+		snprintf(json, sizeof json, "{\"code\":\"EIO\",\"offset\":%" PRIu64 "}", request->cursor.offset);
 		put_event(request, "error", json);
 		request->close_code = HTTP_CLOSE_ERROR;
 		http_answer_finish(request);
@@ -96,7 +95,7 @@ static void follow(struct http_request *request)
 {
 	struct service_log log = {0};
 	(void)service_log(request->http->service, request->log, &log); /* more() reports a removal */
-	request->next = request->target.has_from ? request->target.from : log.next_offset;
+	http_pieces_start(request, request->target.has_from ? request->target.from : log.next_offset);
 	request->put = put_record;
 	request->failed = failed;
 	request->beat_ms = uv_now(request->http->loop);

@@ -45,7 +45,7 @@ static void on_end(struct service_command *command, void *arg)
 	consume->waits = false;
 	if (!call->done && command->status != 0) {
 		call_fail(call, command->status);
-	} else if (!call->done && command->value <= consume->offset) {
+	} else if (!call->done && command->value <= consume->cursor.offset) {
 		call_fail(call, -ENOENT);
 	} else if (!call->done) {
 		consume->awaited = true;
@@ -70,123 +70,81 @@ static void ask_end(struct call *call)
 
 /* ---- Records ---- */
 
-static void give_record(struct call *call, const struct service_record *found, const void *data, size_t size)
+static void give(struct call *call)
 {
 	struct consume *consume = call->state;
+	const struct service_record *found = &consume->cursor.record;
 	Log__V1__Record record = LOG__V1__RECORD__INIT;
 	Log__V1__ConsumeResponse response = LOG__V1__CONSUME_RESPONSE__INIT;
 	response.record = &record;
-	record.value.data = (uint8_t *)data;
-	record.value.len = size;
-	record.offset = consume->offset;
+	record.value.data = (uint8_t *)consume->cursor.data;
+	record.value.len = found->size;
+	record.offset = consume->cursor.offset++;
 	record.term = found->term;
 	record.time_ns = found->time_ns;
 	record.crc32c = found->crc32c;
 	call_reply(call, &response.base);
-	consume->offset++;
 	consume->credit--;
-	consume->last_size = (uint32_t)size;
 	if (!consume->streams)
 		call_finish(call, STATUS_OK, NULL);
 }
 
-static void give(struct call *call)
-{
-	struct consume *consume = call->state;
-	const struct service_read *read = &consume->read;
-	struct service_record record;
-	const void *data;
-	if (read->kind == SERVICE_SEEK)
-		consume->offset = read->record.offset;
-	else if (read->kind == SERVICE_RANGE)
-		for (uint32_t at = 0; consume->credit > 0 && service_read_next(read, &at, &record, &data);)
-			give_record(call, &record, data, record.size);
-	else if (consume->credit > 0)
-		give_record(call, &read->record, read->data, read->data_size);
-	consume->seeks = consume->damaged = false;
-}
-
-/* Whether a read that failed is worth another. */
+/* A read has failed. Returns whether another one is worth trying now. */
 static bool recover(struct call *call, int status)
 {
 	struct consume *consume = call->state;
-	struct service_log log;
-	if (status == -EIO && consume->read.kind == SERVICE_RANGE) {
-		consume->damaged = true;
+	service_cursor_drop(&consume->cursor);
+	if (status == -ESTALE && consume->skips && service_cursor_skip(&consume->cursor) > 0) {
+		consume->skipped_to = consume->cursor.offset;
 		return true;
 	}
-	if (status != -ESTALE || !consume->skips || service_log(call->rpc->service, call->log.id, &log) != 0 ||
-	    log.first_offset <= consume->offset)
-		return false;
-	consume->offset = consume->skipped_to = log.first_offset;
-	return true;
-}
-
-/* A read is answered. Returns whether the next one may be asked for. */
-static bool take(struct call *call, int status)
-{
-	const struct consume *consume = call->state;
-	if (call->done)
-		return false;
-	if (status == 0 && !call_room(call))
-		return false; /* it is read again, when there is */
-	if (status == 0)
-		give(call);
-	else if (recover(call, status))
-		return true;
-	else if (status == -ETIMEDOUT && consume->streams)
+	if (status == -ETIMEDOUT && consume->streams)
 		return await_more(call); /* it is not known yet whether there is such a record */
-	else if (status != -ENOENT)
+	if (status != -ENOENT)
 		call_fail(call, status);
 	else if (consume->streams || consume->awaited)
 		return await_more(call);
 	else
 		ask_end(call);
-	return status == 0 && !call->done;
+	return false;
 }
 
-static void on_read(struct service_read *read, void *arg)
+static void on_fetched(void *arg)
 {
 	struct call *call = arg;
 	struct consume *consume = call->state;
 	consume->waits = false;
-	bool more = take(call, read->status);
-	service_read_end(call->rpc->service, read);
-	if (more)
-		consume_serve(call);
+	consume_serve(call);
 	call_release(call);
 }
 
-static void plan_read(struct consume *consume, uint32_t log)
+void consume_start(struct call *call, uint64_t offset)
 {
-	const size_t each = service_range_size(consume->last_size);
-	consume->read = (struct service_read){.kind = SERVICE_RECORD, .log = log, .offset = consume->offset};
-	if (consume->seeks) {
-		consume->read.kind = SERVICE_SEEK;
-		consume->read.time_ns = consume->since_ns;
-	} else if (consume->streams && !consume->damaged) {
-		consume->read.kind = SERVICE_RANGE;
-		consume->read.size = consume->credit < RANGE_SIZE / each ? (uint32_t)(consume->credit * each)
-		                                                         : RANGE_SIZE;
-	}
+	struct consume *consume = call->state;
+	consume->cursor = (struct service_cursor){.service = call->rpc->service,
+	                                          .log = call->log.id,
+	                                          .range_size = RANGE_SIZE,
+	                                          .offset = offset,
+	                                          .cb = on_fetched,
+	                                          .arg = call};
 }
 
 void consume_serve(struct call *call)
 {
 	struct consume *consume = call->state;
-	bool more = true;
-	while (more && !call->done && !consume->waits && consume->credit > 0 && call_room(call)) {
-		plan_read(consume, call->log.id);
-		int rc = service_read(call->rpc->service, &consume->read, on_read, call);
+	while (!call->done && !consume->waits && consume->credit > 0 && call_room(call)) {
+		const int rc = service_cursor_peek(&consume->cursor, consume->credit);
 		if (rc == SERVICE_PENDING) {
 			consume->waits = true;
 			call_keep(call);
-			return;
+		} else if (rc < 0 && !recover(call, rc)) {
+			break;
 		}
-		more = take(call, rc < 0 ? rc : consume->read.status);
-		if (rc == SERVICE_DONE)
-			service_read_end(call->rpc->service, &consume->read);
+		/* A range is sent whole, so that a call that waits for room keeps no buffer. */
+		while (consume->credit > 0 && service_cursor_peek(&consume->cursor, 0) == SERVICE_DONE)
+			give(call);
 	}
+	service_cursor_drop(&consume->cursor);
 }
 
 /* ---- The methods ---- */
@@ -210,9 +168,10 @@ static bool take_since(struct call *call, const Log__V1__ConsumeRequest *request
 	const uint64_t now_ns = (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
 	if (request->offset != 0)
 		call_refuse(call, -EINVAL, "offset and since both say where to begin");
-	else if (service_parse_when(request->since, strlen(request->since), now_ns, &consume->since_ns, &err) != 0)
+	else if (service_parse_when(request->since, strlen(request->since), now_ns, &consume->cursor.since_ns, &err) !=
+	         0)
 		call_refuse(call, -EINVAL, err.text);
-	consume->seeks = true;
+	consume->cursor.seeks = true;
 	return !call->done;
 }
 
@@ -227,10 +186,10 @@ static bool message(struct call *call, const void *data, size_t size)
 	}
 	if (!lookup_log(call, request->log, request->log_id))
 		return false;
+	consume_start(call, request->offset);
 	if (request->since[0] != '\0' && (!take_since(call, request) || !lookup_synced(call)))
 		return false;
-	consume->offset = request->offset;
-	consume->credit = UINT64_MAX;
+	consume->credit = consume->streams ? UINT64_MAX : 1;
 	consume_serve(call);
 	return true;
 }

@@ -3,26 +3,24 @@
 #define CLOG_NET_RPC_CONSUME_H
 
 #include "net/rpc/private.h"
+#include "service/cursor.h"
 
 /* The first thing in call->state. */
 struct consume {
-	struct service_read read;
+	struct service_cursor cursor;
 	struct service_command command;
 	struct service_watch watch;
-	uint64_t offset;     /* of the next record */
 	uint64_t credit;     /* how many more may be sent */
 	uint64_t skipped_to; /* where it last went on after a trim */
-	uint64_t since_ns;
-	uint32_t last_size; /* of the last record: a guess at the next ones' */
 	bool streams;
-	bool seeks;    /* the offset has yet to be found by since_ns */
 	bool skips;    /* trimmed records are no error */
-	bool damaged;  /* a range has failed, but its first record may be intact */
 	bool waits;    /* for an answer of the service */
 	bool watching; /* for more records */
 	bool awaited;  /* of Consume: the log's end is past the offset, by the leader's word; it will be here soon */
 };
 
+/* Sets the cursor up, once the call's log is found. */
+void consume_start(struct call *call, uint64_t offset);
 /* Sends records while there is credit and room, and waits for more. */
 void consume_serve(struct call *call);
 void consume_stop(struct call *call);

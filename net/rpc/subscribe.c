@@ -25,7 +25,7 @@ static void advance(struct call *call)
 {
 	struct subscription *own = call->state;
 	const uint64_t skipped = own->consume.skipped_to;
-	const uint64_t unacknowledged = own->consume.offset -
+	const uint64_t unacknowledged = own->consume.cursor.offset -
 	                                (skipped > own->acknowledged ? skipped : own->acknowledged);
 	const bool sends = own->hold.held && !call->told_ended && unacknowledged < own->window;
 	own->consume.credit = sends ? own->window - unacknowledged : 0;
@@ -41,7 +41,8 @@ static void on_hold(struct service_hold *hold, void *arg)
 	struct subscription *own = call->state;
 	if (own->grant == 0) {
 		own->grant = hold->grant;
-		own->consume.offset = own->acknowledged = hold->offset;
+		own->acknowledged = hold->offset;
+		consume_start(call, hold->offset);
 	}
 	if (hold->status == -EIDRM)
 		call_refuse(call, -EIDRM, "the reader was removed");
@@ -82,7 +83,7 @@ static bool message(struct call *call, const void *data, size_t size)
 		&call->rpc->arena, &log__v1__consume_reader_request__descriptor, data, size);
 	if (request == NULL) {
 		call_refuse(call, -EINVAL, "this is no ConsumeReaderRequest");
-	} else if (request->next_offset > own->consume.offset) {
+	} else if (request->next_offset > own->consume.cursor.offset) {
 		call_refuse(call, -EINVAL, "next_offset acknowledges a record that this call has not delivered");
 	} else if (!own->holding) {
 		return subscribe(call, request);

@@ -1,0 +1,86 @@
+#include "service/cursor.h"
+
+#include <errno.h>
+
+static void on_read(struct service_read *read, void *arg)
+{
+	struct service_cursor *cursor = arg;
+	cursor->waiting = false;
+	cursor->answered = cursor->borrowed = true;
+	cursor->cb(cursor->arg);
+}
+
+static void fetch(struct service_cursor *cursor, uint64_t wanted)
+{
+	struct service_read *read = &cursor->read;
+	const size_t each = service_range_size(cursor->record.size); /* a guess, from the last record */
+	*read = (struct service_read){.kind = SERVICE_RECORD, .log = cursor->log, .offset = cursor->offset};
+	if (cursor->seeks) {
+		read->kind = SERVICE_SEEK;
+		read->time_ns = cursor->since_ns;
+	} else if (wanted > 1 && !cursor->rangeless) {
+		read->kind = SERVICE_RANGE;
+		read->size = wanted < cursor->range_size / each ? (uint32_t)(wanted * each) : cursor->range_size;
+	}
+	const int rc = service_read(cursor->service, read, on_read, cursor);
+	cursor->waiting = rc == SERVICE_PENDING;
+	cursor->answered = !cursor->waiting;
+	cursor->borrowed = rc == SERVICE_DONE;
+	if (rc < 0)
+		read->status = rc;
+}
+
+/* What the fetch has for the current offset. */
+static int find(struct service_cursor *cursor)
+{
+	const struct service_read *read = &cursor->read;
+	if (read->status != 0)
+		return read->offset == cursor->offset ? read->status : SERVICE_CURSOR_EMPTY;
+	if (read->kind == SERVICE_SEEK) {
+		cursor->offset = read->record.offset;
+		cursor->seeks = false;
+		return SERVICE_CURSOR_EMPTY;
+	}
+	if (read->kind == SERVICE_RECORD) {
+		cursor->record = read->record;
+		cursor->data = read->data;
+	}
+	while (read->kind == SERVICE_RANGE && (cursor->position == 0 || cursor->record.offset < cursor->offset))
+		if (!service_read_next(read, &cursor->position, &cursor->record, &cursor->data))
+			return SERVICE_CURSOR_EMPTY;
+	return cursor->record.offset == cursor->offset ? SERVICE_DONE : SERVICE_CURSOR_EMPTY;
+}
+
+int service_cursor_peek(struct service_cursor *cursor, uint64_t wanted)
+{
+	while (!cursor->waiting) {
+		const int rc = cursor->answered ? find(cursor) : SERVICE_CURSOR_EMPTY;
+		/* The first record of a damaged range may be intact, and the first release has no ranges. */
+		const bool singly = (rc == -EIO || rc == -EINVAL) && cursor->read.kind == SERVICE_RANGE;
+		if (rc != SERVICE_CURSOR_EMPTY && !singly)
+			return rc;
+		service_cursor_drop(cursor);
+		if (wanted == 0 && !singly)
+			return rc;
+		cursor->rangeless |= rc == -EINVAL;
+		fetch(cursor, singly ? 1 : wanted);
+	}
+	return SERVICE_PENDING;
+}
+
+void service_cursor_drop(struct service_cursor *cursor)
+{
+	if (cursor->borrowed)
+		service_read_end(cursor->service, &cursor->read);
+	cursor->answered = cursor->borrowed = false;
+	cursor->position = 0;
+}
+
+uint64_t service_cursor_skip(struct service_cursor *cursor)
+{
+	struct service_log log;
+	const uint64_t before = cursor->offset;
+	if (service_log(cursor->service, cursor->log, &log) == 0 && log.first_offset > before)
+		cursor->offset = log.first_offset;
+	return cursor->offset - before;
+}
