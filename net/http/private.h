@@ -14,7 +14,7 @@
 #include "net/http/http_origin.h"
 #include "net/http/http_parse.h"
 #include "net/http/http_target.h"
-#include "service/service.h"
+#include "service/cursor.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -165,7 +165,8 @@ struct http_request {
 	struct http_consumer *consumer;               /* NULL: none */
 	void (*resume)(struct http_request *request); /* after the search for a time */
 	/* An answer in pieces: the offset of the next one, and where it stops; what puts one, and what is done where none is. */
-	uint64_t next, end;
+	struct service_cursor cursor;
+	uint64_t end;
 	int (*put)(struct http_request *request, const struct service_record *record, const void *data);
 	void (*failed)(struct http_request *request, int status);
 	uint64_t beat_ms; /* of a tail's last sign of life */
@@ -313,6 +314,8 @@ void http_consumer_look(struct http *http);
 
 /* ---- What the routes do ---- */
 
+/* Sets the cursor to the first record of the answer. */
+void http_pieces_start(struct http_request *request, uint64_t offset);
 /* Puts records until enough is ready or one has to be waited for. True when nothing was put, and nothing is waited for. */
 bool http_pieces_fill(struct http_request *request);
 
@@ -320,7 +323,7 @@ void http_book_run(struct http_request *request);
 void http_append_run(struct http_request *request);
 void http_record_run(struct http_request *request);
 void http_range_run(struct http_request *request);
-/* Answers with the records from request->next to request->end, and with more headers. */
+/* Answers with the records from the cursor to request->end, and with more headers. */
 void http_range_send(struct http_request *request, const char *more_headers);
 /* Sets the target's from by its since, if it has one, and calls resume, now or later; else answers. */
 void http_since_find(struct http_request *request, void (*resume)(struct http_request *request));

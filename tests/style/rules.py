@@ -56,7 +56,7 @@ LAYERS = {
 }
 # Public headers that continue another one.
 SECOND_DOORS = {"log/disk.h": "log/log.h", "log/views.h": "log/log.h", "service/health.h": "service/service.h",
-                "log/scrub.h": "log/log.h", "log/space.h": "log/log.h", "service/readers.h": "service/service.h",
+                "log/scrub.h": "log/log.h", "log/space.h": "log/log.h", "service/cursor.h", "service/readers.h": "service/service.h",
                 **{f"service/{part}.h": "service/service.h" for part in ("logs", "append", "read", "command")}}
 OUTSIDE = {"lib", "cmd", "bench", "docs", "tests"}  # no room includes these
 MAY_INCLUDE_RAFT = {"cluster/raft/raft_core.h"}

@@ -46,6 +46,7 @@ timeouts = {
   'hung_disk': 120,
   'exactly_once': 120,
   'moved': 120,
+  'http_archive': 120,
   'http_calls': 180,
   'http_cluster': 180,
   'http_described': 120,
