@@ -20,7 +20,7 @@ void chore_start(struct cluster *cluster)
 		return;
 	mend_start(cluster);
 	start_logs_own(cluster);
-	if (cluster->chores.out || cluster->reclaim.due_ms == 0)
+	if (cluster->chores.out || cluster->retention.reclaim.due_ms == 0)
 		return;
 	reclaim_start(cluster);
 	start_logs_own(cluster);
@@ -69,19 +69,19 @@ void chore_look(struct cluster *cluster)
 static bool take_adopted(struct cluster *cluster)
 {
 	struct machine machine;
-	if (cluster->reclaim.adopted == 0)
+	if (cluster->retention.reclaim.adopted == 0)
 		return false;
-	const bool sealed = entries_machine_at(cluster, cluster->reclaim.adopted, &machine) == 0;
+	const bool sealed = entries_machine_at(cluster, cluster->retention.reclaim.adopted, &machine) == 0;
 	machine_finish(&machine);
 	if (sealed)
-		cluster->reclaim.adopted = 0;
+		reclaim_adopt(cluster, 0);
 	return sealed;
 }
 
 void chore_done(struct cluster *cluster, struct log_job *job)
 {
 	struct clog_error err;
-	bool mend = mend_done(cluster, job), pack = job == cluster->reclaim.job;
+	bool mend = mend_done(cluster, job), pack = job == cluster->retention.reclaim.job;
 	cluster->chores.out = false;
 	int rc = log_job_end(cluster->log, job, &err);
 	if (rc != 0 && mend)

@@ -26,7 +26,6 @@ void clock_look(struct cluster *cluster)
 		return;
 	clock->steady_ms = now_ms;
 	clock->doubted_ms = 0;
-	cluster->retain.waits = false;
 	if (!first)
 		observe_event(OBSERVE_WARNING, "clock_leapt", OBSERVE_NUMBER("seconds", leap_ns / 1000000000u),
 		              OBSERVE_TEXT("direction", time_ns > expected_ns ? "forward" : "back"));
@@ -37,7 +36,8 @@ bool clock_steady(const struct cluster *cluster)
 	return cluster_now(cluster) - cluster->clock.steady_ms >= steady_ms(cluster);
 }
 
-int clock_of_record(struct cluster *cluster, uint64_t offset, uint64_t *time_ns)
+/* Gives the time of a record, by its entry. Returns as lookup does. */
+static int clock_of_record(struct cluster *cluster, uint64_t offset, uint64_t *time_ns)
 {
 	struct lookup_answer found;
 	const int rc = lookup(cluster, (struct lookup_question){.kind = LOG_READ_STAT, .number = offset}, &found);

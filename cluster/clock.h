@@ -59,8 +59,6 @@ bool clock_steady(const struct cluster *cluster);
 uint64_t clock_stamp(struct cluster *cluster, const struct log_tail *tail);
 /* Whether the clock is far behind, and the log is being searched to tell which of the two is right: records wait for that. */
 bool clock_waits(struct cluster *cluster);
-/* Gives the time of a record, by its entry. Returns as lookup does. */
-int clock_of_record(struct cluster *cluster, uint64_t offset, uint64_t *time_ns);
 
 /* Another member has told the time. */
 void clock_heard(struct cluster *cluster, struct peer *peer);

@@ -244,8 +244,8 @@ static void give_on(struct cluster *cluster)
 static bool has_checks(const struct cluster *cluster)
 {
 	return cluster->members.join_at != 0 || !cluster_alone(cluster) || !append_idle(cluster) ||
-	       !request_idle(cluster) || retain_wanted(cluster) || chore_lacks_room(cluster) || probation_on(cluster) ||
-	       cluster->reclaim.due_ms != 0 || cluster->logs.holds.count > 0 || !progress_keeps_up(cluster) ||
+	       !request_idle(cluster) || expiry_wanted(cluster) || chore_lacks_room(cluster) || probation_on(cluster) ||
+	       cluster->retention.reclaim.due_ms != 0 || cluster->logs.holds.count > 0 || !progress_keeps_up(cluster) ||
 	       cluster->writer.since_ms != 0;
 }
 
@@ -313,7 +313,6 @@ static void check(struct cluster *cluster, uint64_t now_ms)
 	presence_look(cluster, now_ms);
 	clock_look(cluster);
 	clock_compare(cluster);
-	retain_look(cluster);
 	expiry_look(cluster);
 	hold_look(cluster);
 	receive_held(cluster);
@@ -337,8 +336,7 @@ void cluster_resume(struct cluster *cluster)
 	for (size_t i = 0; i < cluster->peers.count; i++)
 		peer_pump(cluster, &cluster->peers.all[i]);
 	tell_trimmed(cluster);
-	retain_look(cluster);
-	if (cluster->reclaim.due_ms != 0)
+	if (cluster->retention.reclaim.due_ms != 0)
 		reclaim_soon(cluster, 0);
 }
 
@@ -458,7 +456,7 @@ int cluster_start(struct cluster *cluster, struct clog_error *err)
 	cluster->start_ns = cluster->host->time_ns(cluster->host);
 	cluster->start_ms = cluster_now(cluster);
 	clock_look(cluster);
-	retain_start(cluster);
+	expiry_start(cluster);
 	join_start(cluster);
 	look_at_core(cluster);
 	entries_apply(cluster);

@@ -22,7 +22,7 @@ cluster_sources = files(
   'peers/sender.c', 'peers/validate.c',
   'raft/raft.c', 'raft/raft_receive.c', 'raft/raft_start.c', 'raft/shim.c',
   'retention/age.c', 'retention/collect.c', 'retention/expiry.c', 'retention/reclaim.c', 'retention/refill.c',
-  'retention/retain.c', 'retention/room.c',
+  'retention/room.c',
   'transport/greet.c', 'transport/link.c', 'transport/listen.c', 'transport/notice.c', 'transport/transport.c',
   'transport/wire.c', 'transport/wire_reader.c')
 cluster_needs = [error_dep, log_dep, service_dep, observe_dep, trace_dep, proto_dep, tls_dep, channel_dep, raft_dep, uv_dep]

@@ -413,7 +413,7 @@ int open_create(struct cluster **cluster, const struct cluster_options *options,
 	made->deadline_ms = options->deadline_ms == 0 ? CLUSTER_DEADLINE_MS : options->deadline_ms;
 	made->members.voters = options->voters == 0 ? CLUSTER_VOTERS : options->voters;
 	made->members.bootstrap = options->bootstrap;
-	made->reclaim.segment_size = options->segment_size == 0 ? LOG_SEGMENT_SIZE_DEFAULT : options->segment_size;
+	reclaim_init(made, options->segment_size);
 	append_init(made);
 	*cluster = made;
 	return copy_addresses(made, options, err);
@@ -447,7 +447,6 @@ void cluster_close(struct cluster *cluster)
 	reclaim_finish(cluster);
 	hold_finish(cluster);
 	lookup_finish(cluster);
-	log_read_finish(&cluster->expiry.read);
 	free(cluster->peers.held.data);
 	log_close(cluster->log);
 	reads_finish(cluster);

@@ -90,10 +90,8 @@ static void take_finding(struct cluster *cluster, const struct log_scrub *done)
 	              OBSERVE_TEXT("path", done->path));
 	if (scrub->at.stage == LOG_SCRUB_SEGMENTS)
 		tell_damage(cluster);
-	if (scrub->at.stage == LOG_SCRUB_PACKS) {
-		cluster->refill.doubt = true;
-		reclaim_soon(cluster, 0);
-	}
+	if (scrub->at.stage == LOG_SCRUB_PACKS)
+		refill_doubt(cluster);
 }
 
 void scrub_look(struct cluster *cluster)

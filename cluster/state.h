@@ -23,9 +23,7 @@
 #include "cluster/peers/peers.h"
 #include "cluster/raft/raft.h"
 #include "cluster/raft/shim.h"
-#include "cluster/retention/reclaim.h"
-#include "cluster/retention/retain.h"
-#include "cluster/retention/room.h"
+#include "cluster/retention/retention.h"
 #include "cluster/scrub.h"
 #include "cluster/writer.h"
 #include "log/log.h"
@@ -123,12 +121,7 @@ struct cluster {
 	struct peers peers;
 	struct members members;
 	struct logs logs;
-	struct retain retain;
-	struct expiry expiry;
-	struct reclaim reclaim;
-	struct refill refill;
-	bool full;        /* there was no room for an entry of the leader's */
-	size_t full_size; /* bytes of settings proposed while there is no room for records */
+	struct retention retention;
 
 	uint64_t start;              /* a number that goes up with each start */
 	uint64_t start_ns, start_ms; /* when it was started: in time of day, and as cluster_now */

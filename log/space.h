@@ -18,7 +18,7 @@
  * 4. Packs hold no commands. So once the segments before an overflow store have gone, it goes too, and all that commands took is
  *    back. By 3 this point is always reached, and the next command fits.
  *
- * A user that never archives has no step 4 while it keeps old records; cluster/retention/room.h tells what it has instead.
+ * A user that never archives has no step 4 while it keeps old records; cluster/retention/retention.h has the rules for it.
  *
  * A disk that is too small for two segments and the reserve gets the two segments, and as much of the reserve as is left. The
  * reserve's space is free for a moment before a job uses it. A program that takes it in that moment, again and again, can empty

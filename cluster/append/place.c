@@ -125,7 +125,7 @@ void place_answer(struct cluster *cluster, const struct batch *batch, int status
 	const uint32_t count = status == 0 ? batch->run_count - 1 : 0;
 	uint64_t *offsets = count == 0 ? NULL : malloc(count * sizeof *offsets);
 	if (count > 0)
-		cluster->reclaim.recall_ms = cluster_now(cluster) + cluster->deadline_ms;
+		reclaim_keep_recent(cluster);
 	/* Its sender asks again. */
 	if (count > 0 && offsets == NULL)
 		return;

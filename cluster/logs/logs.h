@@ -3,9 +3,7 @@
  *   served.c     the table as far as it is applied, which users see
  *   command.c    creating, removing and trimming logs, and raising the cluster's level
  *   readers.c    their named readers (readers.h)       hold.c, lease.c   who holds these (lease.h)
- *   reads.c      reads       seek.c   finding a time       lookup.c   the member's own reads (lookup.h)
- *   expiry.c     their retentions
- *   reclaim.c, collect.c, refill.c   the archive (reclaim.h) */
+ *   reads.c      reads       seek.c   finding a time       lookup.c   the member's own reads (lookup.h) */
 #ifndef CLOG_CLUSTER_LOGS_LOGS_H
 #define CLOG_CLUSTER_LOGS_LOGS_H
 
@@ -13,7 +11,6 @@
 #include "cluster/logs/lookup.h"
 #include "cluster/machine/catalog.h"
 #include "cluster/machine/control.h"
-#include "cluster/retention/age.h"
 
 struct message;
 struct request;
@@ -102,25 +99,5 @@ void reads_finish(struct cluster *cluster);
 
 /* A read of SERVICE_SEEK, as service_read. */
 int seek_op(struct cluster *cluster, struct service_read *asked);
-
-/* ---- expiry.c ---- */
-
-struct expiry {
-	struct age age;       /* of entries: its offsets are their numbers */
-	uint64_t start_entry; /* later ones came after the start */
-	uint32_t turn;        /* the place in the table of the log that is looked at next */
-	uint32_t left;        /* logs that this look may still search */
-	/* The search for a log's first record to keep: it lies from low to high. */
-	struct log_read read;
-	bool out;
-	struct service_log log;
-	uint64_t low, high;
-	struct control trim; /* what is known to be past so far */
-};
-
-/* Notes how old entries are. As leader: proposes to trim what is past each log's limits. */
-void expiry_look(struct cluster *cluster);
-/* A read is back. True if it was the search's. */
-bool expiry_read_done(struct cluster *cluster, const struct log_read *read);
 
 #endif

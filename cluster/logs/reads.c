@@ -176,7 +176,7 @@ bool reads_run(struct cluster *cluster, struct log_read *read)
 /* Whether a record that is nowhere here may have been deleted for a trim that is not applied: the member has restarted since. */
 static bool may_be_trimmed(const struct cluster *cluster)
 {
-	return !reads_settled(cluster) || (cluster->refill.unsure && !cluster_leads(cluster));
+	return !reads_settled(cluster) || (cluster->retention.refill.unsure && !cluster_leads(cluster));
 }
 
 static int park(struct cluster *cluster, struct record_read *read)

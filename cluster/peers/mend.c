@@ -30,7 +30,7 @@ static bool has_live_damage(const struct cluster *cluster)
 bool mend_damaged(const struct cluster *cluster)
 {
 	return has_live_damage(cluster) || cluster->machine_broken || cluster->logs.served.lost ||
-	       cluster->refill.lacks || log_base_lost(cluster->log);
+	       cluster->retention.refill.lacks || log_base_lost(cluster->log);
 }
 
 bool mend_refuses_appends(const struct cluster *cluster)
@@ -73,9 +73,9 @@ static void abandon(struct cluster *cluster, uint64_t entry)
 	uint64_t member;
 	if (!cluster_ready(cluster) || command_prepare(cluster, &member) != 0)
 		return;
-	if (cluster->reclaim.given_up < entry) {
+	if (cluster->retention.reclaim.given_up < entry) {
 		observe_event(OBSERVE_WARNING, "mend_abandoned", OBSERVE_NUMBER("entry", entry));
-		cluster->reclaim.given_up = entry;
+		reclaim_give_up(cluster, entry);
 	}
 	reclaim_soon(cluster, 0);
 	if (log_roll(cluster->log, entry) && entries_propose(cluster, LOG_BARRIER, NULL, 0) == -ENOTRECOVERABLE)
@@ -286,10 +286,9 @@ static void give_up(struct cluster *cluster, const struct message *message)
 	machine_init(&machine);
 	if (machine_decode(&machine, message->data, message->size) == 0 && machine.entry <= cluster->applied.entry &&
 	    log_set_state(cluster->log, machine.entry, message->data, message->size) == 0)
-		cluster->reclaim.adopted = machine.entry;
+		reclaim_adopt(cluster, machine.entry);
 	machine_finish(&machine);
-	cluster->reclaim.given_up = cluster->peers.mend.next_entry;
-	reclaim_soon(cluster, 0);
+	reclaim_give_up(cluster, cluster->peers.mend.next_entry);
 }
 
 void mend_receive(struct cluster *cluster, const struct message *message)

@@ -335,7 +335,7 @@ void peer_send_core(void *arg, uint64_t id, const struct message *message)
 		return;
 	}
 	if (full.type == MESSAGE_APPEND_RESULT)
-		full.append_result.full = cluster->full;
+		full.append_result.full = cluster->retention.full;
 	if (full.type == MESSAGE_VOTE)
 		full.vote.conditional = true;
 	if (full.type == MESSAGE_VOTE_RESULT)

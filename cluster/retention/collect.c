@@ -71,7 +71,7 @@ int collect_lacking(const struct cluster *cluster, const struct spans *spans, st
 		struct log_span span = spans->all[i];
 		uint64_t position;
 		const uint64_t own = catalog_floor(&cluster->logs.served, span.log, &position);
-		const uint64_t other = catalog_floor(&cluster->refill.floors, span.log, &position);
+		const uint64_t other = catalog_floor(&cluster->retention.refill.floors, span.log, &position);
 		span.offset = own > span.offset ? own : span.offset;
 		span.offset = other > span.offset ? other : span.offset;
 		if (add_lacking(cluster, span, lacking, &capacity) != 0) {

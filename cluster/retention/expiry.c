@@ -1,26 +1,64 @@
-/* Retention among many logs, by the rules of retain.h. The leader takes the logs in turns, and searches each for its first record
- * to keep, with reads that do not block. */
+/* Trimming what is past a limit. The leader takes the logs in turns, and searches each for its first record to keep, with reads
+ * that do not block. */
 #include "cluster/state.h"
+
+#include "base/observe/observe.h"
 
 #include <errno.h>
 
-#define SEARCHES_MAX 256u /* in one look */
-#define SIZE_SLACK 8u     /* a log is trimmed to its limit when it has an eighth more */
+#define SEARCHES_MAX 256u    /* in one look */
+#define SIZE_SLACK 8u        /* a log is trimmed to its limit when it has an eighth more */
+#define STEP_MS_MIN 1000u    /* between two searches by age there is a sixteenth of the limit, but at least this */
+#define STEP_MS_MAX 3600000u /* and at most this */
 
-static enum verdict judge(struct cluster *cluster, const struct log_record *record)
+/* WRONG: the record cannot be read, or a wrong clock gave it its time. */
+enum verdict { PAST, FRESH, WRONG };
+
+static uint64_t step_ms(uint64_t limit_ns)
 {
-	const struct expiry *expiry = &cluster->expiry;
-	if (record->entry < age_older(&expiry->age, expiry->log.retain_ns / 1000000u + 1, cluster_now(cluster)))
+	const uint64_t ms = (limit_ns / 1000000u + 1) / 16;
+	return ms < STEP_MS_MIN ? STEP_MS_MIN : ms > STEP_MS_MAX ? STEP_MS_MAX : ms;
+}
+
+/* Whether records from before the start may be judged by their times yet. */
+static bool trusts_clock(struct cluster *cluster)
+{
+	struct expiry *expiry = &cluster->retention.expiry;
+	if (clock_steady(cluster) || MUTANT(AGE_BY_ANY_CLOCK))
+		return !cluster->clock.far && cluster->clock.time_ns >= CLOCK_SET_NS;
+	if (expiry->told_steady_ms != cluster->clock.steady_ms)
+		observe_event(OBSERVE_INFO, "retention_waits",
+		              OBSERVE_TEXT("reason",
+		                           "what was there before the start, or before the clock leapt, is trimmed by "
+		                           "age once the clock has been steady for an hour"));
+	expiry->told_steady_ms = cluster->clock.steady_ms;
+	return false;
+}
+
+/* This member has had the entries below this one for longer than the searched log's limit; 0: none. */
+static uint64_t first_young(const struct cluster *cluster)
+{
+	const struct expiry *expiry = &cluster->retention.expiry;
+	return age_older(&expiry->age, expiry->log.retain_ns / 1000000u + 1, cluster_now(cluster));
+}
+
+static enum verdict judge(struct cluster *cluster, uint64_t entry, uint64_t time_ns)
+{
+	const struct expiry *expiry = &cluster->retention.expiry;
+	if (entry < first_young(cluster))
 		return PAST;
-	if (record->entry > expiry->start_entry || !retain_trusts_clock(cluster))
+	if (entry > expiry->start_entry || !trusts_clock(cluster))
 		return FRESH;
-	return retain_judge(expiry->log.retain_ns, record->time_ns, cluster->host->time_ns(cluster->host));
+	const uint64_t now_ns = cluster->host->time_ns(cluster->host);
+	if (time_ns < CLOCK_SET_NS || time_ns > now_ns + CLOCK_FAR_NS)
+		return WRONG;
+	return time_ns < now_ns && now_ns - time_ns > expiry->log.retain_ns ? PAST : FRESH;
 }
 
 /* Narrows the search by the read's answer. */
 static void take(struct cluster *cluster, int status)
 {
-	struct expiry *expiry = &cluster->expiry;
+	struct expiry *expiry = &cluster->retention.expiry;
 	const struct log_read *read = &expiry->read;
 	if (status != 0)
 		reads_failed(cluster, read, status);
@@ -31,7 +69,7 @@ static void take(struct cluster *cluster, int status)
 		expiry->low = expiry->high;
 		return;
 	}
-	const enum verdict verdict = status == 0 ? judge(cluster, &read->record) : WRONG;
+	const enum verdict verdict = status == 0 ? judge(cluster, read->record.entry, read->record.time_ns) : WRONG;
 	if (verdict == FRESH)
 		expiry->high = read->offset;
 	else
@@ -46,7 +84,7 @@ static void take(struct cluster *cluster, int status)
 /* Begins the search of a log, if one is due. By age it looks at the first record first: nothing is past while that one is not. */
 static bool begin(struct cluster *cluster, struct catalog_row *row, uint64_t now_ms)
 {
-	struct expiry *expiry = &cluster->expiry;
+	struct expiry *expiry = &cluster->retention.expiry;
 	const struct service_log *log = &row->log;
 	const uint64_t size = log->stream_end - log->stream_begin, limit = log->retain_bytes;
 	const bool aged = log->retain_ns > 0 && now_ms >= row->look_ms && log->first_offset < log->next_offset;
@@ -54,27 +92,62 @@ static bool begin(struct cluster *cluster, struct catalog_row *row, uint64_t now
 	if (!aged && (!grown || row->sized_end == log->stream_end))
 		return false;
 	if (aged)
-		row->look_ms = now_ms + retain_step_ms(log->retain_ns);
+		row->look_ms = now_ms + step_ms(log->retain_ns);
 	expiry->log = *log;
 	expiry->low = expiry->read.offset = log->first_offset;
 	expiry->high = log->next_offset;
 	expiry->trim = (struct control){.type = CONTROL_TRIM_LOG, .log = log->id};
 	expiry->read.kind = aged ? LOG_READ_STAT : LOG_READ_LOCATE;
 	expiry->read.position = log->stream_end - limit;
-	expiry->read.viewed = true;
+	expiry->read.viewed = row != &expiry->only;
 	expiry->read.log = log->id;
 	return true;
 }
 
 static bool may_trim(const struct cluster *cluster)
 {
-	return cluster->failure == 0 && !cluster->stopping && cluster_ready(cluster) && !cluster->machine.logs.lost &&
-	       !cluster->logs.served.lost;
+	const struct catalog *table = &cluster->machine.logs;
+	return cluster->failure == 0 && !cluster->stopping && cluster_ready(cluster) &&
+	       (!catalog_active(table) || (!table->lost && !cluster->logs.served.lost));
+}
+
+/* What cannot be proposed now is looked at again. */
+static void check_proposed(struct cluster *cluster, int status)
+{
+	if (status == -ENOMEM || status == -ENOTRECOVERABLE)
+		cluster_check(cluster, status, "a trim could not be proposed");
+}
+
+static void trim_only(struct cluster *cluster, uint64_t offset)
+{
+	const struct control trim = {.type = CONTROL_TRIM, .offset = offset};
+	if (offset > cluster->machine.first_offset && offset <= cluster->applied.next_offset)
+		check_proposed(cluster, command_propose(cluster, &trim));
+}
+
+/* Ends a search at level 1. Records that it could not judge go with their segment, or when the whole log is past. */
+static void propose_only(struct cluster *cluster)
+{
+	struct expiry *expiry = &cluster->retention.expiry;
+	struct log_oldest oldest;
+	struct log_tail head;
+	if (catalog_active(&cluster->machine.logs) || cluster->machine.retain_ns != expiry->log.retain_ns)
+		return;
+	if (expiry->high > expiry->log.first_offset && log_oldest(cluster->log, &oldest) &&
+	    oldest.next_offset == expiry->high) {
+		if (log_head(cluster->log, &head) && judge(cluster, head.entry, oldest.time_ns) == PAST)
+			expiry->trim.offset = expiry->high;
+		/* The next segment may be past, too. */
+		if (expiry->trim.offset == expiry->high)
+			expiry->only.look_ms = 0;
+	}
+	trim_only(cluster,
+	          cluster->applied.entry < first_young(cluster) ? cluster->applied.next_offset : expiry->trim.offset);
 }
 
 static void propose(struct cluster *cluster)
 {
-	struct expiry *expiry = &cluster->expiry;
+	struct expiry *expiry = &cluster->retention.expiry;
 	const struct catalog_row *row = catalog_row(&cluster->machine.logs, expiry->log.id);
 	struct catalog_row *served = catalog_row(&cluster->logs.served, expiry->log.id);
 	if (row == NULL || served == NULL || row->log.retain_bytes != expiry->log.retain_bytes ||
@@ -90,15 +163,13 @@ static void propose(struct cluster *cluster)
 	int rc = room_admit(cluster, CONTROL_SIZE);
 	if (rc == 0)
 		rc = command_trim(cluster, &expiry->trim, &row->log, found);
-	/* What cannot be proposed now is looked at again. */
-	if (rc == -ENOMEM || rc == -ENOTRECOVERABLE)
-		cluster_check(cluster, rc, "a trim could not be proposed");
+	check_proposed(cluster, rc);
 }
 
 /* Goes on with the search until it ends, or a read has to wait. */
 static void search(struct cluster *cluster)
 {
-	struct expiry *expiry = &cluster->expiry;
+	struct expiry *expiry = &cluster->retention.expiry;
 	while (expiry->low < expiry->high) {
 		const int rc = log_read_begin(cluster->log, &expiry->read);
 		expiry->out = rc == 0 && !reads_run(cluster, &expiry->read);
@@ -106,12 +177,40 @@ static void search(struct cluster *cluster)
 			return;
 		take(cluster, rc == 0 ? log_read_end(cluster->log, &expiry->read) : rc);
 	}
-	propose(cluster);
+	if (expiry->read.viewed)
+		propose(cluster);
+	else
+		propose_only(cluster);
+}
+
+/* Level 1 has no table: its only log gets a row here. That has no limit in bytes, since whole segments go by size. */
+static void look_at_only(struct cluster *cluster)
+{
+	struct expiry *expiry = &cluster->retention.expiry;
+	struct catalog_row *row = &expiry->only;
+	struct log_oldest oldest;
+	struct log_stat stat;
+	const bool several = log_oldest(cluster->log, &oldest);
+	log_stat(cluster->log, &stat);
+	if (row->log.retain_ns != cluster->machine.retain_ns)
+		row->look_ms = 0;
+	row->log = (struct service_log){.first_offset = stat.first_offset,
+	                                .next_offset = cluster->applied.next_offset,
+	                                .retain_ns = cluster->machine.retain_ns};
+	if (several && cluster->machine.retain_bytes > 0 && stat.bytes - oldest.bytes >= cluster->machine.retain_bytes)
+		trim_only(cluster, oldest.next_offset);
+	if (expiry->out || !may_trim(cluster) || !begin(cluster, row, cluster_now(cluster)))
+		return;
+	/* By their times records go one segment after the other, so that a wrong time further on cannot take fresh ones along. */
+	if (several && first_young(cluster) == 0 && oldest.next_offset > expiry->low &&
+	    oldest.next_offset < expiry->high)
+		expiry->high = oldest.next_offset;
+	search(cluster);
 }
 
 static void go_on(struct cluster *cluster)
 {
-	struct expiry *expiry = &cluster->expiry;
+	struct expiry *expiry = &cluster->retention.expiry;
 	const struct catalog *table = &cluster->logs.served;
 	const uint64_t now_ms = cluster_now(cluster);
 	while (expiry->turn < table->count && expiry->left > 0 && !expiry->out && may_trim(cluster)) {
@@ -122,10 +221,25 @@ static void go_on(struct cluster *cluster)
 	}
 }
 
+bool expiry_wanted(const struct cluster *cluster)
+{
+	if (catalog_active(&cluster->machine.logs))
+		return cluster->machine.logs.retained > 0;
+	return cluster->machine.retain_bytes > 0 || cluster->machine.retain_ns > 0;
+}
+
+void expiry_start(struct cluster *cluster)
+{
+	cluster->retention.expiry.start_entry = cluster->applied.entry;
+	age_note(&cluster->retention.expiry.age, cluster->applied.entry + 1, cluster_now(cluster));
+}
+
 void expiry_look(struct cluster *cluster)
 {
-	struct expiry *expiry = &cluster->expiry;
+	struct expiry *expiry = &cluster->retention.expiry;
 	age_note(&expiry->age, cluster->applied.entry + 1, cluster_now(cluster));
+	if (!catalog_active(&cluster->machine.logs) && expiry_wanted(cluster) && may_trim(cluster))
+		look_at_only(cluster);
 	expiry->left = cluster->logs.served.retained > 0 ? SEARCHES_MAX : 0;
 	if (expiry->turn >= cluster->logs.served.count)
 		expiry->turn = 0;
@@ -134,7 +248,7 @@ void expiry_look(struct cluster *cluster)
 
 bool expiry_read_done(struct cluster *cluster, const struct log_read *read)
 {
-	struct expiry *expiry = &cluster->expiry;
+	struct expiry *expiry = &cluster->retention.expiry;
 	if (read != &expiry->read)
 		return false;
 	expiry->out = false;

@@ -9,25 +9,46 @@
 
 #define RECORD_WEIGHT 32u /* bytes that a record is taken to need in a segment besides its own */
 
+void reclaim_init(struct cluster *cluster, uint32_t segment_size)
+{
+	cluster->retention.reclaim.segment_size = segment_size == 0 ? LOG_SEGMENT_SIZE_DEFAULT : segment_size;
+}
+
 size_t reclaim_pack_size(const struct cluster *cluster)
 {
-	const size_t size = cluster->reclaim.segment_size / 8;
+	const size_t size = cluster->retention.reclaim.segment_size / 8;
 	return size < RECLAIM_PACK_SIZE ? size : RECLAIM_PACK_SIZE;
 }
 
 void reclaim_soon(struct cluster *cluster, uint64_t delay_ms)
 {
 	const uint64_t at = cluster_now(cluster) + delay_ms;
-	if (!served_by_views(cluster) && cluster->refill.install.type == 0)
+	if (!served_by_views(cluster) && cluster->retention.refill.install.type == 0)
 		return;
-	if (cluster->reclaim.due_ms == 0 || at < cluster->reclaim.due_ms)
-		cluster->reclaim.due_ms = at > 0 ? at : 1;
+	if (cluster->retention.reclaim.due_ms == 0 || at < cluster->retention.reclaim.due_ms)
+		cluster->retention.reclaim.due_ms = at > 0 ? at : 1;
+}
+
+void reclaim_give_up(struct cluster *cluster, uint64_t entry)
+{
+	cluster->retention.reclaim.given_up = entry;
+	reclaim_soon(cluster, 0);
+}
+
+void reclaim_adopt(struct cluster *cluster, uint64_t entry)
+{
+	cluster->retention.reclaim.adopted = entry;
+}
+
+void reclaim_keep_recent(struct cluster *cluster)
+{
+	cluster->retention.reclaim.recall_ms = cluster_now(cluster) + cluster->deadline_ms;
 }
 
 /* Something failed: it is tried again, but not at once. */
 static void back_off(struct cluster *cluster)
 {
-	cluster->reclaim.pause_ms = cluster_now(cluster) + RECLAIM_AGAIN_MS;
+	cluster->retention.reclaim.pause_ms = cluster_now(cluster) + RECLAIM_AGAIN_MS;
 	reclaim_soon(cluster, RECLAIM_AGAIN_MS);
 }
 
@@ -42,14 +63,14 @@ void reclaim_write(struct cluster *cluster, void *data, size_t size, uint64_t ba
 		return;
 	}
 	observe_add(OBSERVE_ARCHIVED_BYTES, size);
-	cluster->reclaim.job = job;
+	cluster->retention.reclaim.job = job;
 	cluster->chores.out = true;
 	cluster->host->run_chore(cluster->host, job);
 }
 
 static void write_collected(struct cluster *cluster)
 {
-	struct reclaim *reclaim = &cluster->reclaim;
+	struct reclaim *reclaim = &cluster->retention.reclaim;
 	const size_t size = log_pack_size(reclaim->own.pack);
 	void *data = size == 0 ? NULL : malloc(size);
 	if (data != NULL)
@@ -68,19 +89,19 @@ static void write_collected(struct cluster *cluster)
 
 static void collect(struct cluster *cluster, struct spans *wanted, bool merging)
 {
-	cluster->reclaim.merging = merging;
-	collect_start(cluster, &cluster->reclaim.own, wanted);
+	cluster->retention.reclaim.merging = merging;
+	collect_start(cluster, &cluster->retention.reclaim.own, wanted);
 	reclaim_soon(cluster, CHECK_MS);
 }
 
 void reclaim_chore_done(struct cluster *cluster, bool wrote, int status)
 {
-	cluster->reclaim.job = NULL;
+	cluster->retention.reclaim.job = NULL;
 	/* Logs may have been trimmed while their records were copied. */
 	if (wrote)
 		served_trim(cluster, &cluster->logs.served);
 	/* The pack may have brought what a read missed. */
-	cluster->refill.missed = cluster->refill.missed && !wrote;
+	cluster->retention.refill.missed = cluster->retention.refill.missed && !wrote;
 	if (wrote && status != 0)
 		back_off(cluster);
 	reclaim_soon(cluster, 0);
@@ -88,11 +109,11 @@ void reclaim_chore_done(struct cluster *cluster, bool wrote, int status)
 
 bool reclaim_read_done(struct cluster *cluster, const struct log_read *read)
 {
-	if (read == &cluster->reclaim.own.read) {
-		collect_resume(cluster, &cluster->reclaim.own);
+	if (read == &cluster->retention.reclaim.own.read) {
+		collect_resume(cluster, &cluster->retention.reclaim.own);
 		reclaim_soon(cluster, 0);
-	} else if (read == &cluster->refill.serving.read) {
-		collect_resume(cluster, &cluster->refill.serving);
+	} else if (read == &cluster->retention.refill.serving.read) {
+		collect_resume(cluster, &cluster->retention.refill.serving);
 		refill_serve(cluster);
 	} else {
 		return false;
@@ -114,9 +135,9 @@ static bool load_spans(struct cluster *cluster, struct spans *spans, const struc
 		reclaim_soon(cluster, CHECK_MS);
 		return false;
 	}
-	cluster->reclaim.vain = 0;
+	cluster->retention.reclaim.vain = 0;
 	/* The segment may have gone without some of its records. */
-	cluster->refill.doubt = cluster->refill.doubt || before == NULL;
+	cluster->retention.refill.doubt = cluster->retention.refill.doubt || before == NULL;
 	/* Without the state at the base, the first segment's spans begin where their logs do. */
 	if (rc == -ENOENT && before == NULL && log_base_lost(cluster->log)) {
 		collect_free(spans);
@@ -159,7 +180,7 @@ static double alive_in(const struct catalog *table, const struct spans *spans)
  * goes on after the first segment is free, or appends would meet the full disk again and again. */
 static bool is_worth_it(const struct cluster *cluster, const struct log_tail *base, const struct log_tail *head)
 {
-	const struct reclaim *reclaim = &cluster->reclaim;
+	const struct reclaim *reclaim = &cluster->retention.reclaim;
 	const struct catalog *table = &cluster->logs.served;
 	const struct log_tail *end = &cluster->applied;
 	struct log_stat stat;
@@ -195,9 +216,9 @@ static bool has_holes(const struct cluster *cluster, const struct spans *lacking
 static bool is_recalled(const struct cluster *cluster, const struct log_tail *base, const struct log_tail *head)
 {
 	const uint64_t now_ms = cluster_now(cluster);
-	if (now_ms >= cluster->reclaim.recall_ms || !cluster_leads(cluster) || chore_lacks_room(cluster))
+	if (now_ms >= cluster->retention.reclaim.recall_ms || !cluster_leads(cluster) || chore_lacks_room(cluster))
 		return false;
-	const uint64_t young = age_older(&cluster->expiry.age, cluster->deadline_ms, now_ms);
+	const uint64_t young = age_older(&cluster->retention.expiry.age, cluster->deadline_ms, now_ms);
 	for (size_t i = 0; i < cluster->machine.session_count; i++) {
 		const struct machine_session *session = cluster->machine.sessions[i];
 		for (uint32_t k = 0; session->key == 0 && k < session->count; k++) {
@@ -212,8 +233,8 @@ static bool is_recalled(const struct cluster *cluster, const struct log_tail *ba
 /* Archives the first segment, or lets it go when that is done. True when it did either. */
 static bool reclaim_head(struct cluster *cluster, const struct log_tail *base)
 {
-	struct reclaim *reclaim = &cluster->reclaim;
-	const bool installs = cluster->refill.install.type != 0;
+	struct reclaim *reclaim = &cluster->retention.reclaim;
+	const bool installs = cluster->retention.refill.install.type != 0;
 	struct spans lacking = {0};
 	struct log_tail head;
 	if (!log_head(cluster->log, &head))
@@ -262,21 +283,22 @@ static void merge(struct cluster *cluster)
 static void prepare_install(struct cluster *cluster, const struct log_tail *base)
 {
 	const struct spans none = {0};
-	if (!catalog_active(&cluster->refill.floors))
+	if (!catalog_active(&cluster->retention.refill.floors))
 		refill_ask(cluster, &none);
-	else if (log_archive_provisional(cluster->log) != 0 || cluster->refill.number != 0 ||
-	         ((!load_spans(cluster, &cluster->reclaim.base, base, NULL) || !reclaim_head(cluster, base)) &&
+	else if (log_archive_provisional(cluster->log) != 0 || cluster->retention.refill.number != 0 ||
+	         ((!load_spans(cluster, &cluster->retention.reclaim.base, base, NULL) ||
+	           !reclaim_head(cluster, base)) &&
 	          !cluster->logs.lookups.out))
-		refill_ask(cluster, &cluster->refill.wanted);
+		refill_ask(cluster, &cluster->retention.refill.wanted);
 }
 
 static void look(struct cluster *cluster)
 {
-	struct refill *refill = &cluster->refill;
+	struct refill *refill = &cluster->retention.refill;
 	struct log_tail base;
 	log_base(cluster->log, &base);
 	if (chore_lacks_room(cluster))
-		cluster->reclaim.full_entry = cluster->applied.entry;
+		cluster->retention.reclaim.full_entry = cluster->applied.entry;
 	if (refill->install.type != 0) {
 		prepare_install(cluster, &base);
 		return;
@@ -289,9 +311,9 @@ static void look(struct cluster *cluster)
 		reclaim_soon(cluster, CHECK_MS);
 		return;
 	}
-	if (!load_spans(cluster, &cluster->reclaim.base, &base, NULL))
+	if (!load_spans(cluster, &cluster->retention.reclaim.base, &base, NULL))
 		return;
-	refill->doubt = refill->doubt && !MUTANT(NO_REFILL) && refill_ask(cluster, &cluster->reclaim.base);
+	refill->doubt = refill->doubt && !MUTANT(NO_REFILL) && refill_ask(cluster, &cluster->retention.reclaim.base);
 	refill->unsure = refill->unsure && refill->doubt;
 	/* The archive need not have what a read has missed. An index that was made of a damaged store before the start lacks the
 	 * runs that were lost there, and nothing tells which one it is. */
@@ -304,7 +326,7 @@ static void look(struct cluster *cluster)
 
 void reclaim_start(struct cluster *cluster)
 {
-	struct reclaim *reclaim = &cluster->reclaim;
+	struct reclaim *reclaim = &cluster->retention.reclaim;
 	if (reclaim->due_ms == 0 || reclaim->own.out || cluster_now(cluster) < reclaim->due_ms ||
 	    cluster_now(cluster) < reclaim->pause_ms || core_installing(cluster->core))
 		return;
@@ -317,8 +339,9 @@ void reclaim_start(struct cluster *cluster)
 
 void reclaim_finish(struct cluster *cluster)
 {
-	collect_free(&cluster->reclaim.base);
-	collect_free(&cluster->reclaim.head);
-	collect_finish(&cluster->reclaim.own);
+	collect_free(&cluster->retention.reclaim.base);
+	collect_free(&cluster->retention.reclaim.head);
+	collect_finish(&cluster->retention.reclaim.own);
 	refill_finish(cluster);
+	log_read_finish(&cluster->retention.expiry.read);
 }

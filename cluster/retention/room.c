@@ -53,11 +53,11 @@ int room_admit(struct cluster *cluster, uint32_t size)
 int room_admit_setting(struct cluster *cluster, uint32_t size)
 {
 	const bool scarce = room_is_short(cluster);
-	if (scarce && cluster->full_size + size + FRAME_OVERHEAD > SETTINGS_SIZE)
+	if (scarce && cluster->retention.full_size + size + FRAME_OVERHEAD > SETTINGS_SIZE)
 		return -ENOSPC;
 	const int rc = room_admit(cluster, size);
 	if (rc == 0)
-		cluster->full_size = scarce ? cluster->full_size + size + FRAME_OVERHEAD : 0;
+		cluster->retention.full_size = scarce ? cluster->retention.full_size + size + FRAME_OVERHEAD : 0;
 	return rc;
 }
 
@@ -81,7 +81,7 @@ static bool takes(struct cluster *cluster, const struct message *append, const s
 
 size_t room_take(struct cluster *cluster, const struct message *append, struct log_frame *const *frames, size_t count)
 {
-	const uint32_t half = cluster->reclaim.segment_size / 2;
+	const uint32_t half = cluster->retention.reclaim.segment_size / 2;
 	size_t size = 0, taken = 0;
 	for (; taken < count; taken++) {
 		const struct log_header *header = log_frame_header(frames[taken]);
@@ -90,8 +90,8 @@ size_t room_take(struct cluster *cluster, const struct message *append, struct l
 			break;
 	}
 	/* There may be room by the time the next one comes; a heartbeat has none, and only looks. */
-	cluster->full = taken < count || !room_for_records(cluster, half > PROBE_SIZE ? half : PROBE_SIZE);
-	if (cluster->full)
+	cluster->retention.full = taken < count || !room_for_records(cluster, half > PROBE_SIZE ? half : PROBE_SIZE);
+	if (cluster->retention.full)
 		chore_retry(cluster);
 	return taken;
 }
@@ -101,7 +101,7 @@ void room_look(struct cluster *cluster)
 	const struct peer *leader = peer_find(cluster, cluster->leader, false);
 	struct log_tail tail;
 	log_tail(cluster->log, &tail);
-	if (!MUTANT(TRIMS_NOT_ASKED) && cluster->full && !cluster_leads(cluster) && leader != NULL &&
+	if (!MUTANT(TRIMS_NOT_ASKED) && cluster->retention.full && !cluster_leads(cluster) && leader != NULL &&
 	    leader->alive.match > tail.entry)
 		refill_ask_trims(cluster, leader->id);
 }

@@ -265,6 +265,43 @@ static void restarts_do_not_keep_records_for_ever(void **state)
 	assert_in_range(first_offset(), 9, 10);
 }
 
+static void a_shorter_limit_holds_at_once(void **state)
+{
+	retain(0, DAY_NS);
+	fill(3);
+	pass(60 * SECOND_MS);
+	retain(0, 10 * SECOND_NS);
+	pass(2 * SECOND_MS);
+	assert_int_equal(first_offset(), 3);
+}
+
+static void times_that_are_too_early_do_not_take_all_fresh_records_along(void **state)
+{
+	retain(0, 10 * DAY_NS);
+	fill(2);
+	start_again((int64_t)(YEAR_NS + 20 * DAY_NS));
+	fill(20);
+	start_again(-(int64_t)YEAR_NS);
+	pass(CLUSTER_CLOCK_STEADY_MS + SECOND_MS);
+	fill(40);
+	start_again((int64_t)YEAR_NS);
+	pass(CLUSTER_CLOCK_STEADY_MS + 60 * SECOND_MS);
+	assert_in_range(first_offset(), 2, 6);
+}
+
+static void segments_with_a_wrong_year_go_with_later_ones(void **state)
+{
+	retain(0, 10 * DAY_NS);
+	start_again((int64_t)(10 * YEAR_NS));
+	fill(20);
+	start_again(-(int64_t)(10 * YEAR_NS));
+	fill(20);
+	start_again((int64_t)(20 * DAY_NS));
+	pass(CLUSTER_CLOCK_STEADY_MS + 60 * SECOND_MS);
+	/* The last one was not known to be committed at the start, so its age counts from there. */
+	assert_in_range(first_offset(), 39, 40);
+}
+
 static void a_limit_in_bytes_keeps_the_last_segment(void **state)
 {
 	retain(1, 0);
@@ -292,6 +329,9 @@ int main(void)
 		TEST(every_record_of_a_slow_log_goes_in_time),
 		TEST(what_was_there_before_a_start_goes_by_its_times_once_the_clock_is_steady),
 		TEST(restarts_do_not_keep_records_for_ever),
+		TEST(a_shorter_limit_holds_at_once),
+		TEST(times_that_are_too_early_do_not_take_all_fresh_records_along),
+		TEST(segments_with_a_wrong_year_go_with_later_ones),
 		TEST(a_limit_in_bytes_keeps_the_last_segment),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -100,12 +100,13 @@ bool look_logs_lost(const struct cluster *cluster)
 
 bool look_refills(const struct cluster *cluster)
 {
-	return cluster->refill.pack != NULL && cluster->refill.pack == cluster->reclaim.job->data;
+	return cluster->retention.refill.pack != NULL &&
+	       cluster->retention.refill.pack == cluster->retention.reclaim.job->data;
 }
 
 bool look_merges(const struct cluster *cluster)
 {
-	return cluster->reclaim.merging;
+	return cluster->retention.reclaim.merging;
 }
 
 bool look_sealed(const struct cluster *cluster)

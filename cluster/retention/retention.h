@@ -1,4 +1,17 @@
-/* How space comes back among many logs, and how the archive (log/views.h) stays whole.
+/* Keeping no more than is wanted, getting the space back, and working on a full disk. Files outside this folder may read
+ * struct retention, and change it only through these functions.
+ *
+ * **Limits** (expiry.c). The leader proposes a trim of what is past a limit, and all members trim by that entry.
+ *
+ * By size, at level 1, whole segments go, and the last one stays. Among many logs, a log keeps its newest records that have so
+ * many bytes, and up to an eighth more.
+ *
+ * By age each record goes, with all before it: never sooner than the limit says, and at the latest when it is a quarter
+ * older, or two seconds where that is more. The age is what the leader has seen (age.h), so that no clock can be wrong
+ * about it. What was there when the leader started goes by the records' times once its clock has been steady for
+ * CLUSTER_CLOCK_STEADY_MS (clock.h), or when the leader has had it for as long as the limit.
+ *
+ * **Space** among many logs comes back through the archive (log/views.h).
  *
  * The rule: **a member has in its archive every live record from before the beginning of its Raft log.** So it archives the
  * live records of its first segment before it deletes that (reclaim.c), and those below a leader's base before it installs that
@@ -6,12 +19,33 @@
  * and no entry tells of it.
  *
  * Records that cannot be read, here or at the leader, hold up neither step for long. The archive then has a hole, which reads as
- * EIO, and the member keeps asking all others for these records until they are trimmed. */
-#ifndef CLOG_CLUSTER_RETENTION_RECLAIM_H
-#define CLOG_CLUSTER_RETENTION_RECLAIM_H
+ * EIO, and the member keeps asking all others for these records until they are trimmed.
+ *
+ * **A full disk** (room.c) still takes some entries. log/space.h tells why there is always room for commands again; this is
+ * who gets it.
+ *
+ *   entry                                          may use
+ *   records, new logs, new readers                 ordinary segments, without a margin at the end of the last one
+ *   settings                                       as the next row, but SETTINGS_SIZE at most while the disks stay full
+ *   sessions, readers' places, retention's trims   the overflow stores too, without a margin at the end of the last one
+ *   other commands, barriers, configurations       everything
+ *
+ * So whatever a program can repeat without end leaves room for an operator's trim of every log, also while the overflow stores
+ * wait for reclaim. A cluster that has only its default log cannot archive, so there the overflow stores return only with the
+ * records before them. They hold over 100,000 commands, and a trim that frees a segment renews them.
+ *
+ * **In a cluster** a command commits only after the records before it. So a leader must not get further ahead than the followers
+ * can store. A follower reports a full disk while it still has half a segment, a leader has no more than that uncommitted, and it
+ * refuses records when the voters that have room are no majority. Records that were on their way even so go into the overflow stores, once it is clear that they cannot
+ * commit without this follower. A full follower that the others can do without falls behind and keeps its reserve. It does not get
+ * the trims, so it asks the leader what is trimmed, frees that, and catches up. */
+#ifndef CLOG_CLUSTER_RETENTION_RETENTION_H
+#define CLOG_CLUSTER_RETENTION_RETENTION_H
 
 #include "cluster/machine/catalog.h"
+#include "cluster/machine/control.h"
 #include "cluster/message.h"
+#include "cluster/retention/age.h"
 
 struct cluster;
 struct machine;
@@ -19,6 +53,25 @@ struct machine;
 #define RECLAIM_PACK_SIZE (8u << 20) /* bytes at which a pack is full, or an eighth of a segment if that is less */
 #define RECLAIM_AGAIN_MS 1000u       /* after a failure, or without an answer */
 #define RECLAIM_TRIES 5u             /* in vain, after which a member goes on without the records */
+
+#define COMMANDS_SIZE 6144u  /* bytes that the other rows leave to the last one, besides a trim for each log */
+#define SETTINGS_SIZE 40960u /* and records leave these to settings */
+#define ROOM_AHEAD_SIZE_MAX (LOG_SEGMENT_SIZE_DEFAULT / 2) /* uncommitted bytes, from which on records wait */
+
+struct expiry {
+	struct age age;          /* of entries: its offsets are their numbers */
+	uint64_t start_entry;    /* later ones came after the start */
+	uint64_t told_steady_ms; /* the clock's steady_ms at the last event retention_waits */
+	struct catalog_row only; /* the log of level 1 */
+	uint32_t turn;           /* the place in the table of the log that is looked at next */
+	uint32_t left;           /* logs that this look may still search */
+	/* The search for a log's first record to keep: it lies from low to high. */
+	struct log_read read; /* viewed, except at level 1 */
+	bool out;
+	struct service_log log;
+	uint64_t low, high;
+	struct control trim; /* what is known to be past so far */
+};
 
 /* Stretches of logs. */
 struct spans {
@@ -82,6 +135,40 @@ struct refill {
 	uint64_t asker, asker_number;
 };
 
+struct retention {
+	struct expiry expiry;
+	struct reclaim reclaim;
+	struct refill refill;
+	bool full;        /* there was no room for an entry of the leader's */
+	size_t full_size; /* bytes of settings proposed while there is no room for records */
+};
+
+/* ---- expiry.c ---- */
+
+/* Whether some log has a limit. */
+bool expiry_wanted(const struct cluster *cluster);
+void expiry_start(struct cluster *cluster);
+/* Notes how old entries are. As leader: proposes to trim what is past each log's limits. */
+void expiry_look(struct cluster *cluster);
+/* A read is back. True if it was the search's. */
+bool expiry_read_done(struct cluster *cluster, const struct log_read *read);
+
+/* ---- room.c ---- */
+
+/* Whether this member's disk takes a frame of records of that size. */
+bool room_for_records(const struct cluster *cluster, uint32_t size);
+/* As leader: whether this member, or so many others that records cannot commit, have no room for records. */
+bool room_is_short(const struct cluster *cluster);
+/* As leader: whether records have to wait until earlier ones are committed. */
+bool room_is_far_ahead(const struct cluster *cluster);
+/* As leader: whether a command of the third row, or a setting, of so many bytes may be proposed: 0, or -ENOSPC. */
+int room_admit(struct cluster *cluster, uint32_t size);
+int room_admit_setting(struct cluster *cluster, uint32_t size);
+/* As follower: how many of an APPEND's frames the disk takes. Notes whether to report it full. */
+size_t room_take(struct cluster *cluster, const struct message *append, struct log_frame *const *frames, size_t count);
+/* As follower without room for the next entry: asks what is trimmed, now and then. */
+void room_look(struct cluster *cluster);
+
 /* ---- collect.c ---- */
 
 /* Makes a span for each log of a machine that stands at that end: its records after those of an earlier machine (NULL
@@ -100,9 +187,17 @@ void collect_finish(struct collector *collector);
 
 /* ---- reclaim.c ---- */
 
+/* segment_size: 0 means the default. */
+void reclaim_init(struct cluster *cluster, uint32_t segment_size);
 size_t reclaim_pack_size(const struct cluster *cluster);
 /* There may be something to do, at the latest after so long. */
 void reclaim_soon(struct cluster *cluster, uint64_t delay_ms);
+/* Damage up to this entry cannot be mended, so its segment is archived and deleted. */
+void reclaim_give_up(struct cluster *cluster, uint64_t entry);
+/* The segment that ends at this entry has another member's state; 0: the machine is made of it now. */
+void reclaim_adopt(struct cluster *cluster, uint64_t entry);
+/* A member may ask again for the offsets of a batch: recent entries stay until its deadline. */
+void reclaim_keep_recent(struct cluster *cluster);
 /* Begins what is due; no chore is out. */
 void reclaim_start(struct cluster *cluster);
 /* Writes a pack, and takes its bytes. */
@@ -111,6 +206,7 @@ void reclaim_write(struct cluster *cluster, void *data, size_t size, uint64_t ba
 void reclaim_chore_done(struct cluster *cluster, bool wrote, int status);
 /* A read is back. True if it was a collector's. */
 bool reclaim_read_done(struct cluster *cluster, const struct log_read *read);
+/* Frees all that struct retention holds. */
 void reclaim_finish(struct cluster *cluster);
 
 /* ---- refill.c ---- */
@@ -118,6 +214,8 @@ void reclaim_finish(struct cluster *cluster);
 /* The served table was made anew; or a read has missed a record in the archive. */
 void refill_loaded(struct cluster *cluster);
 void refill_suspect(struct cluster *cluster);
+/* The scrub has found a damaged pack. */
+void refill_doubt(struct cluster *cluster);
 /* Asks another member for what the archive lacks of the spans, unless a question is out. False when it lacks nothing. */
 bool refill_ask(struct cluster *cluster, const struct spans *spans);
 /* Asks a member what is trimmed by now, and drops that; at most once in RECLAIM_AGAIN_MS. */
