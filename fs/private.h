@@ -6,16 +6,15 @@
 #ifndef CLOG_FS_PRIVATE_H
 #define CLOG_FS_PRIVATE_H
 
-#define FUSE_USE_VERSION 314
-
 #include "fs/alias.h"
+#include "fs/files/files.h"
 #include "fs/fs.h"
 #include "fs/mount/folder.h"
 #include "fs/mount/keep.h"
+#include "fs/mount/session.h"
 #include "fs/node.h"
 #include "service/service.h"
 
-#include <fuse_lowlevel.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/queue.h>
@@ -125,17 +124,6 @@ struct fs {
 	size_t sizes_capacity;
 	char listing[FS_LISTING_SIZE];
 };
-
-/* ---- session.c: from the mount to its end ---- */
-
-/* One more, or one fewer, request waits for the service. */
-void session_wait(struct fs *fs);
-void session_answered(struct fs *fs);
-/* Takes nothing more from the kernel. The request at hand stays as it is, so that what is borrowed from it stays valid. */
-void session_stall(struct fs *fs);
-void session_resume(struct fs *fs);
-/* Looks now and then at what is signalled and deferred. */
-void session_look(struct fs *fs);
 
 /* ---- operations.c ---- */
 
@@ -275,54 +263,6 @@ struct command {
 /* Gives the command to the service. When it refuses it, answered() is called at once. */
 void command_start(struct command *command, struct fs *fs, fuse_req_t req);
 
-/* ---- admin.c: what changes the log and the cluster ---- */
-
-/* Whether nodes of that kind are texts that can be written. */
-bool admin_writable(enum node_kind kind);
-/* Does what a text says, and answers the write. */
-void admin_write(struct fs *fs, const struct write *write, const char *text, size_t size);
-/* Whether a text can be written to retention. */
-bool admin_is_retention(const char *text, size_t size);
-#define ADMIN_TEXT_SIZE 128u /* bytes of what may be written, its NUL included: more is nothing that is understood */
-/* Sets the access list, which is copied, and answers the request. */
-void admin_set_list(struct fs *fs, fuse_req_t req, uid_t uid, const char *text, size_t size);
-/* Removes a member. */
-void admin_remove(struct fs *fs, fuse_req_t req, const char *name);
-/* Create and remove a log. */
-void admin_create_log(struct fs *fs, fuse_req_t req, const char *name);
-void admin_remove_log(struct fs *fs, fuse_req_t req, const char *name);
-/* Creates or removes a reader. */
-void admin_change_reader(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name, bool create);
-/* Takes the access list away. */
-void admin_remove_list(struct fs *fs, fuse_req_t req);
-
-/* ---- draft.c: acl and retention, which programs replace in pieces, or delete first ---- */
-
-bool draft_is(enum node_kind kind);
-/* Open such a file to write; one that draft_delete has hidden is created. */
-void draft_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file);
-void draft_create(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file);
-/* False when the file was not opened to write. */
-bool draft_read(struct fs *fs, fuse_req_t req, size_t size, off_t position, const struct fuse_file_info *file);
-void draft_write(struct fs *fs, const struct write *write);
-/* Why what was written may be whole: a process has closed the file, or synced it, or the last has closed it. */
-enum draft_end { DRAFT_CLOSED, DRAFT_SYNCED, DRAFT_RELEASED };
-/* Puts a text in force that is whole, and answers the request. */
-void draft_end(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file, enum draft_end end);
-/* The caller opens such a file to read. */
-void draft_read_by(struct fs *fs, fuse_req_t req);
-/* Answers and returns true where the text stays: a caller that deletes the file only to create it again finds it gone, and
- * one that /proc hides is refused. */
-bool draft_delete(struct fs *fs, fuse_req_t req, uint64_t node);
-/* Whether the caller was the last to write to such a file. */
-bool draft_is_written_by(const struct fs *fs, fuse_req_t req);
-bool draft_is_gone(const struct fs *fs, fuse_req_t req, uint64_t node);
-
-/* ---- claim.c: names that are created in records/ ---- */
-
-void claim_create(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name, struct fuse_file_info *file);
-int claim_write(struct fs *fs, const struct write *write);
-
 /* ---- submit.c: appends on their way through the service ---- */
 
 /* An append that a request waits for. It begins a larger struct from malloc, which is freed after answered(). */
@@ -372,35 +312,6 @@ void defer_expire(struct fs *fs, uint64_t now_ms);
 /* The service does not tell the mount of room any more. */
 void defer_finish(struct fs *fs);
 
-/* ---- append.c ---- */
-
-/* Sets what the reader of append or lines gets: what was acknowledged last. */
-void acknowledgement_set(struct handle *handle, const char *format, ...) __attribute__((format(printf, 2, 3)));
-/* Answers a read with what the reader has not had of it, and at most size bytes. */
-void acknowledgement_answer(struct fs *fs, fuse_req_t req, size_t size, const struct fuse_file_info *file);
-
-void append_open(fuse_req_t req, uint64_t node, struct fuse_file_info *file);
-int append_write(struct fs *fs, const struct write *write);
-
-/* ---- lines.c ---- */
-
-void lines_open(fuse_req_t req, uint64_t node, struct fuse_file_info *file);
-int lines_write(struct fs *fs, const struct write *write);
-/* Ends an unfinished line: it is appended, and the request answered after its commit. */
-int lines_end(struct fs *fs, const struct write *write);
-
-/* ---- records.c ---- */
-
-/* The offset that a name in records/ stands for; false when it is none. */
-bool records_offset(const char *name, uint64_t *offset);
-void records_lookup(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name);
-void records_attr(struct fs *fs, fuse_req_t req, uint64_t node);
-void records_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file);
-/* Answer for the extended attributes of a record: what the log knows of it, as text. */
-void records_list_xattr(fuse_req_t req, size_t size);
-void records_xattr(struct fs *fs, fuse_req_t req, uint64_t node, const char *name, size_t size);
-void records_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t position);
-
 /* ---- settle.c: requests that depend on where the log ends, while that is not known ---- */
 
 /* Whether that is known. */
@@ -419,37 +330,6 @@ struct settle {
 /* Returns false when it is known, or the service cannot say more. Else the request waits: again() is called, or it is answered
  * with an error, -ETIMEDOUT when it is not known in time. */
 bool settle_first(struct fs *fs, fuse_req_t req, const struct settle *settle);
-
-/* ---- stream.c ---- */
-
-void stream_open(fuse_req_t req, struct fuse_file_info *file);
-void stream_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t position);
-
-/* ---- since.c ---- */
-
-void since_lookup(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name);
-
-/* ---- follow.c ---- */
-
-void follow_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file);
-void follow_read(struct fs *fs, fuse_req_t req, size_t size, const struct fuse_file_info *file);
-void follow_poll(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file);
-/* Wakes those who waited by poll when the process before this one crashed. */
-void follow_resume(struct fs *fs);
-/* Ends reads that have waited for as long as the kernel lets them. */
-void follow_expire(struct fs *fs, uint64_t now_ms);
-/* Refuses those who wait. */
-void follow_drain(struct fs *fs);
-/* Keeps the requests of those who wait, FOLLOW_REQUEST_SIZE bytes each, for the next process, and ends them here. */
-int follow_save(struct fs *fs);
-#define FOLLOW_REQUEST_SIZE 80u
-
-/* ---- text.c: small files that are made when they are asked for ---- */
-
-/* Gives the text of a node, which the caller frees. -ENOENT when its member is gone, -ESTALE when its log is, -ENOMEM. */
-int text_render(struct fs *fs, uint64_t node, char **text, size_t *size);
-void text_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file);
-void text_read(struct fs *fs, fuse_req_t req, size_t size, off_t position, const struct fuse_file_info *file);
 
 /* ---- logs.c: the logs' folders ---- */
 
