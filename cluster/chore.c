@@ -5,13 +5,17 @@
 #include <errno.h>
 #include <string.h>
 
+void chore_run(struct cluster *cluster, struct log_job *job)
+{
+	cluster->chores.out = true;
+	cluster->host->run_chore(cluster->host, job);
+}
+
 static void start_logs_own(struct cluster *cluster)
 {
 	struct log_job *job;
-	if (!cluster->chores.out && log_chore_begin(cluster->log, &job) == 0 && job != NULL) {
-		cluster->chores.out = true;
-		cluster->host->run_chore(cluster->host, job);
-	}
+	if (!cluster->chores.out && log_chore_begin(cluster->log, &job) == 0 && job != NULL)
+		chore_run(cluster, job);
 }
 
 void chore_start(struct cluster *cluster)

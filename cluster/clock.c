@@ -119,13 +119,6 @@ static uint64_t apart(uint64_t a, uint64_t b)
 	return a > b ? a - b : b - a;
 }
 
-void clock_heard(struct cluster *cluster, struct peer *peer)
-{
-	/* By the clock that never goes back, so that it stays right when this member's own leaps. */
-	uint64_t up_ns = cluster_now(cluster) * 1000000u;
-	peer->clock_ns = peer->alive.time_ns > up_ns ? peer->alive.time_ns - up_ns : 0;
-}
-
 /* What the voters' clocks show now, of those that are there and tell; the count. */
 static size_t others(const struct cluster *cluster, uint64_t times_ns[SERVICE_MEMBERS_MAX], size_t *voters)
 {

@@ -60,8 +60,6 @@ uint64_t clock_stamp(struct cluster *cluster, const struct log_tail *tail);
 /* Whether the clock is far behind, and the log is being searched to tell which of the two is right: records wait for that. */
 bool clock_waits(struct cluster *cluster);
 
-/* Another member has told the time. */
-void clock_heard(struct cluster *cluster, struct peer *peer);
 /* Compares. A leader whose clock is far from the others' hands over. */
 void clock_compare(struct cluster *cluster);
 /* Whether this member leaves it to others to stand for election. */

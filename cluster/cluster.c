@@ -8,12 +8,18 @@
 
 /* ---- What the core decides ---- */
 
-/* Blocks. */
-static int save_vote(struct cluster *cluster, struct clog_error *err)
+int cluster_save_vote(struct cluster *cluster, struct clog_error *err)
 {
 	const int rc = vote_save(&cluster->vote, cluster->host->disk, cluster->data, err);
 	cluster->writer.saved = cluster->vote;
 	return rc;
+}
+
+void cluster_set_probation(struct cluster *cluster, bool on, uint64_t generation)
+{
+	cluster->vote.probation = on;
+	if (generation > cluster->vote.cell.generation)
+		cluster->vote.cell.generation = generation;
 }
 
 static int on_vote(void *arg, uint64_t term, uint64_t vote)
@@ -22,7 +28,7 @@ static int on_vote(void *arg, uint64_t term, uint64_t vote)
 	cluster->vote.term = term;
 	cluster->vote.vote = vote;
 	/* Later the writer saves it, at the next turn. */
-	return cluster->started ? 0 : save_vote(cluster, NULL);
+	return cluster->started ? 0 : cluster_save_vote(cluster, NULL);
 }
 
 static void on_commit(void *arg, uint64_t entry)
@@ -81,18 +87,11 @@ void cluster_fail(struct cluster *cluster, int status, const char *sentence)
 	cluster->failure = status;
 	/* Told first: what the answers below set off must find the member failed. */
 	cluster->host->fail(cluster->host, status, sentence);
-	/* What was proposed or sent may be on disk, and be found by the next start: unknown. What waited is refused. */
-	append_answer(cluster, &cluster->appends.proposed, -ECONNABORTED);
-	append_answer(cluster, &cluster->appends.sent, -ECONNABORTED);
-	append_answer(cluster, &cluster->appends.settled, -ECONNABORTED);
-	echo_forget(cluster);
-	append_fail_waiting(cluster);
+	append_fail(cluster);
 	request_fail(cluster, -ECONNABORTED);
 	reads_stop(cluster);
 	hold_look(cluster);
 	hold_advance(cluster);
-	cluster->appends.queue_count = 0;
-	cluster->appends.queue_size = 0;
 }
 
 int cluster_check(struct cluster *cluster, int status, const char *sentence)
@@ -333,8 +332,7 @@ void cluster_resume(struct cluster *cluster)
 	if (cluster->failure != 0 || cluster->stopped)
 		return;
 	promise_resume(cluster);
-	for (size_t i = 0; i < cluster->peers.count; i++)
-		peer_pump(cluster, &cluster->peers.all[i]);
+	peers_pump(cluster);
 	tell_trimmed(cluster);
 	if (cluster->retention.reclaim.due_ms != 0)
 		reclaim_soon(cluster, 0);
@@ -415,6 +413,7 @@ int cluster_start_core(struct cluster *cluster, struct clog_error *err)
 	const struct machine *machine = &cluster->machine;
 	struct core_state state = {
 		.term = cluster->vote.term, .vote = cluster->vote.vote, .waits = probation_on(cluster)};
+	struct core *idle = cluster->core;
 	struct machine base;
 	machine_init(&base);
 	if (machine->members.entry > 0)
@@ -430,22 +429,30 @@ int cluster_start_core(struct cluster *cluster, struct clog_error *err)
 		if (rc != 0)
 			clog_error_set(err, rc, "%s: Raft could not start from what is there", cluster->data);
 	}
+	if (idle != NULL && idle != cluster->core) {
+		core_destroy(rc == 0 ? idle : cluster->core);
+		cluster->core = rc == 0 ? cluster->core : idle;
+	}
 	machine_finish(&base);
 	return rc;
+}
+
+void cluster_set_start(struct cluster *cluster, uint64_t start)
+{
+	cluster->start = start;
+	/* An answer that was on its way to an earlier life answers nothing in this one. */
+	cluster->requests.number = start << 32;
 }
 
 int cluster_start(struct cluster *cluster, struct clog_error *err)
 {
 	/* With each start the vote's cell has a higher generation: a number for the messages of this life. */
-	int rc = save_vote(cluster, err);
+	int rc = cluster_save_vote(cluster, err);
 	if (rc == 0)
 		rc = birth_note(cluster->host->disk, cluster->data, cluster->vote.cell.generation, err);
 	if (rc != 0)
 		return rc;
-	cluster->start = MUTANT(START_REUSED) ? 1 : cluster->vote.cell.generation;
-	/* An answer that was on its way to an earlier life answers nothing in this one. */
-	cluster->requests.number = cluster->start << 32;
-	cluster->members.probation.since_ms = cluster_now(cluster);
+	cluster_set_start(cluster, MUTANT(START_REUSED) ? 1 : cluster->vote.cell.generation);
 	presence_start(cluster);
 	reads_open(cluster);
 	rc = cluster_start_core(cluster, err);

@@ -326,25 +326,6 @@ static int begin_empty(struct cluster *cluster, struct clog_error *err)
 	return vote_save(&cluster->vote, cluster->host->disk, cluster->data, err);
 }
 
-static int copy_addresses(struct cluster *cluster, const struct cluster_options *options, struct clog_error *err)
-{
-	const char *address = options->address == NULL ? "" : options->address;
-	if (strlen(address) >= SERVICE_ADDRESS_SIZE)
-		return clog_error_set(err, -EINVAL, "the address is longer than %d bytes", SERVICE_ADDRESS_SIZE - 1);
-	if (options->seed_count > CLUSTER_SEEDS_MAX)
-		return clog_error_set(err, -EINVAL, "%zu addresses to join at are more than %u", options->seed_count,
-		                      CLUSTER_SEEDS_MAX);
-	memcpy(cluster->members.address, address, strlen(address) + 1);
-	for (size_t i = 0; i < options->seed_count; i++) {
-		cluster->members.seeds[i] = strdup(options->seeds[i]);
-		if (cluster->members.seeds[i] == NULL)
-			return clog_error_set(err, -ENOMEM, "no memory");
-		cluster->members.seed_count++;
-	}
-	cluster->machine_code = malloc(MACHINE_SIZE_MAX);
-	return cluster->machine_code == NULL ? clog_error_set(err, -ENOMEM, "no memory") : 0;
-}
-
 /* A member that has lost the end of its log is like an old copy. Alone it would give offsets twice, so it goes on only if an
  * operator has put that copy there. */
 static int check_end(struct cluster *cluster, bool copied, struct clog_error *err)
@@ -411,12 +392,11 @@ int open_create(struct cluster **cluster, const struct cluster_options *options,
 	made->heartbeat_ms = options->heartbeat_ms == 0 ? CLUSTER_HEARTBEAT_MS : options->heartbeat_ms;
 	made->election_ms = options->election_ms == 0 ? CLUSTER_ELECTION_MS : options->election_ms;
 	made->deadline_ms = options->deadline_ms == 0 ? CLUSTER_DEADLINE_MS : options->deadline_ms;
-	made->members.voters = options->voters == 0 ? CLUSTER_VOTERS : options->voters;
-	made->members.bootstrap = options->bootstrap;
 	reclaim_init(made, options->segment_size);
 	append_init(made);
 	*cluster = made;
-	return copy_addresses(made, options, err);
+	made->machine_code = malloc(MACHINE_SIZE_MAX);
+	return made->machine_code == NULL ? clog_error_set(err, -ENOMEM, "no memory") : join_init(made, options, err);
 }
 
 int cluster_open(struct cluster **cluster, const struct cluster_options *options, struct cluster_host *host,
@@ -443,16 +423,13 @@ void cluster_close(struct cluster *cluster)
 	append_finish(cluster);
 	promise_finish(cluster);
 	peers_finish(cluster);
-	mend_finish(cluster);
 	reclaim_finish(cluster);
 	hold_finish(cluster);
 	lookup_finish(cluster);
-	free(cluster->peers.held.data);
 	log_close(cluster->log);
 	reads_finish(cluster);
 	entries_finish(cluster);
-	for (size_t i = 0; i < cluster->members.seed_count; i++)
-		free(cluster->members.seeds[i]);
+	join_finish(cluster);
 	if (cluster->lock >= 0)
 		cluster->host->disk->close(cluster->host->disk, cluster->lock);
 	cluster->host->cluster = NULL;

@@ -42,17 +42,30 @@ static void refuse(struct cluster *cluster, uint64_t origin, uint64_t number, in
 	request_answer(cluster, origin, &result);
 }
 
-static void promise(struct cluster *cluster, const struct request *promised)
+bool promise_add(struct cluster *cluster, struct request **list, const struct request *given)
 {
 	struct request *request = cluster->requests.count < REQUESTS_MAX ? malloc(sizeof *request) : NULL;
-	/* What is forgotten is asked again. */
 	if (request == NULL)
-		return;
-	*request = *promised;
-	request->next = cluster->requests.promised;
-	cluster->requests.promised = request;
+		return false;
+	*request = *given;
+	request->next = *list;
+	*list = request;
 	cluster->requests.count++;
-	cluster->host->wake_soon(cluster->host);
+	return true;
+}
+
+void promise_drop(struct cluster *cluster, struct request **list)
+{
+	struct request *request = *list;
+	*list = request->next;
+	cluster->requests.count--;
+	free(request);
+}
+
+static void promise(struct cluster *cluster, const struct request *promised)
+{
+	if (promise_add(cluster, &cluster->requests.promised, promised))
+		cluster->host->wake_soon(cluster->host);
 }
 
 void request_promise(struct cluster *cluster, uint64_t origin, uint64_t number, uint64_t value, uint64_t entry)
@@ -235,20 +248,9 @@ void promise_resign(struct cluster *cluster)
 	promise_finish(cluster);
 }
 
-static void forget(struct cluster *cluster, struct request **list)
-{
-	while (*list != NULL) {
-		struct request *request = *list;
-		*list = request->next;
-		cluster->requests.count--;
-		free(request);
-	}
-}
-
 void promise_finish(struct cluster *cluster)
 {
 	unpark(cluster, false);
-	forget(cluster, &cluster->requests.promised);
-	forget(cluster, &cluster->peers.echo.asking);
-	forget(cluster, &cluster->peers.echo.next);
+	while (cluster->requests.promised != NULL)
+		promise_drop(cluster, &cluster->requests.promised);
 }

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 
 int entries_machine_at(struct cluster *cluster, uint64_t entry, struct machine *machine)
 {
@@ -73,6 +74,25 @@ static int load_state(struct cluster *cluster, uint64_t entry, uint64_t *state_e
 	                                (unsigned long long)*state_entry);
 }
 
+/* Keeps an entry's change in its step, if it has one; NULL: the entry is lost. -ENOMEM. */
+static int note_change(struct cluster *cluster, uint64_t entry, const struct catalog_change *change)
+{
+	if (entry <= cluster->applied.entry ||
+	    entry - cluster->applied.entry > cluster->steps.end - cluster->steps.first)
+		return 0;
+	struct step *step = &cluster->steps.all[cluster->steps.first + (entry - cluster->applied.entry - 1)];
+	step->lost = change == NULL && step->change == NULL;
+	if (change == NULL || !change->header.extended || step->change != NULL)
+		return 0;
+	step->change = malloc(sizeof *change + change->size);
+	if (step->change == NULL)
+		return -ENOMEM;
+	*step->change = (struct catalog_change){change->header, step->change + 1, change->size};
+	if (change->size > 0)
+		memcpy(step->change + 1, change->data, change->size);
+	return 0;
+}
+
 /* Damage has been told of, and is no reason to keep the rest from being read: what is behind it is taken for what it is
  * until it is mended. change: what the entry means to the table of logs, or NULL where that is lost, too. */
 static int pass_over(struct cluster *cluster, uint64_t entry, const struct catalog_change *change)
@@ -81,7 +101,7 @@ static int pass_over(struct cluster *cluster, uint64_t entry, const struct catal
 	cluster->machine.entry = cluster->broken_entry = entry;
 	if (change == NULL || catalog_apply(&cluster->machine.logs, change) != 0)
 		cluster->machine.logs.lost = true;
-	return served_note(cluster, entry, change);
+	return note_change(cluster, entry, change);
 }
 
 /* A configuration, say, leaves the table of logs as it is. */
@@ -110,7 +130,7 @@ int entries_take(struct cluster *cluster, const struct log_frame *frame)
 		return rc == -EBADMSG && cluster->machine_broken ? pass_over(cluster, change.header.entry, &change)
 		                                                 : rc;
 	force_note(cluster);
-	return served_note(cluster, change.header.entry, &change);
+	return note_change(cluster, change.header.entry, &change);
 }
 
 /* Takes the machine on to an entry. */

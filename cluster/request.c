@@ -126,49 +126,9 @@ static void make_message(struct cluster *cluster, const struct service_command *
 
 /* ---- Asking ---- */
 
-/* The member's own session is opened under the number that its wish has. */
-void request_session(struct cluster *cluster)
+uint64_t request_number(struct cluster *cluster)
 {
-	cluster->appends.session.wanted = true;
-}
-
-static void open_session(struct cluster *cluster)
-{
-	const struct control control = {.type = CONTROL_SESSION};
-	unsigned char code[CONTROL_SIZE];
-	if (!cluster->appends.session.wanted || cluster->appends.session.asked || cluster->leader == 0 ||
-	    (cluster_leads(cluster) && !cluster_ready(cluster)))
-		return;
-	/* Asked again it keeps its number: one that is slow is opened once. */
-	if (cluster->appends.session.number == 0)
-		cluster->appends.session.number = ++cluster->requests.number;
-	cluster->appends.session.asked = true;
-	control_encode(&control, code);
-	const struct message message = {
-		.type = MESSAGE_CONTROL,
-		.term = core_term(cluster->core),
-		.request = {.number = cluster->appends.session.number, .expected = MESSAGE_ANYWHERE},
-		.data = code,
-		.size = sizeof code};
-	if (cluster_leads(cluster))
-		promise_take(cluster, 0, &message);
-	else
-		peer_send(cluster, cluster->leader, &message);
-}
-
-static bool session_result(struct cluster *cluster, const struct message_result *result)
-{
-	struct session *session = &cluster->appends.session;
-	if (session->number == 0 || result->number != session->number)
-		return false;
-	session->number = 0;
-	if (result->status == 0) {
-		session->wanted = session->asked = false;
-		session->id = result->value;
-		session->next_sequence = 1;
-		cluster->host->wake_soon(cluster->host);
-	}
-	return true;
+	return ++cluster->requests.number;
 }
 
 /* The answer tells of a commit before the next heartbeat does. */
@@ -184,8 +144,7 @@ static void learn_commit(struct cluster *cluster, const struct message_result *r
 void request_result(struct cluster *cluster, const struct message_result *result)
 {
 	learn_commit(cluster, result);
-	if (!join_result(cluster, result) && !probation_result(cluster, result) && !session_result(cluster, result) &&
-	    !forward_result(cluster, result))
+	if (!join_result(cluster, result) && !probation_result(cluster, result) && !forward_result(cluster, result))
 		decide_command(cluster, result);
 }
 
@@ -203,7 +162,7 @@ static void send_commands(struct cluster *cluster)
 		command->again = cluster_now(cluster) + command->wait;
 		command->wait = (uint64_t)2 * cluster->election_ms;
 		if (command->number == 0 || MUTANT(COMMAND_RENUMBERED))
-			command->number = ++cluster->requests.number;
+			command->number = request_number(cluster);
 		make_message(cluster, command, &message, code);
 		if (!here) {
 			peer_send(cluster, cluster->leader, &message);
@@ -221,13 +180,12 @@ void request_advance(struct cluster *cluster)
 	promise_keep(cluster);
 	answer_applied(cluster);
 	hold_advance(cluster);
-	open_session(cluster);
+	forward_open_session(cluster);
 	send_commands(cluster);
 }
 
 void request_repeat(struct cluster *cluster, uint64_t now_ms)
 {
-	cluster->appends.session.asked = false;
 	for (struct service_command *command = cluster->requests.commands; command != NULL; command = command->next) {
 		if (command->entry != 0 || !service_command_row(command->kind)->repeatable || now_ms < command->again)
 			continue;

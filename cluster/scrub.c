@@ -128,8 +128,7 @@ static bool begin(struct cluster *cluster, struct log_scrub *which)
 	scrub->out = which;
 	scrub->at = which->place;
 	scrub->told_damage = log_damage(cluster->log, &damage);
-	cluster->chores.out = true;
-	cluster->host->run_chore(cluster->host, job);
+	chore_run(cluster, job);
 	return true;
 }
 
@@ -180,6 +179,23 @@ void scrub_start(struct cluster *cluster)
 	if (scrub->pass.place.stage == LOG_SCRUB_DONE)
 		begin_pass(scrub);
 	begin(cluster, &scrub->pass);
+}
+
+void scrub_tell_read(struct cluster *cluster, const struct service_read *asked, const struct log_read *read)
+{
+	struct scrub *scrub = &cluster->scrub;
+	observe_add(OBSERVE_CORRUPT_READS, 1);
+	if (cluster_now(cluster) >= scrub->reads_ms) {
+		scrub->reads_ms = cluster_now(cluster) + SCRUB_TELL_MS;
+		scrub->told_reads = 0;
+	}
+	if (scrub->told_reads == SCRUB_READS_TOLD_MAX)
+		return;
+	scrub->told_reads++;
+	observe_event(OBSERVE_ERROR, "corrupt_read",
+	              OBSERVE_NUMBER(asked->kind == SERVICE_STREAM ? "position" : "offset",
+	                             asked->kind == SERVICE_STREAM ? asked->position : asked->offset),
+	              OBSERVE_NUMBER("entry", read->record.entry));
 }
 
 void scrub_hurry(struct cluster *cluster)

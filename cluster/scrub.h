@@ -9,6 +9,8 @@
 #include "log/scrub.h"
 
 struct cluster;
+struct log_read;
+struct service_read;
 
 #define SCRUB_PERIOD_MS 86400000u       /* from the end of a pass to the next one, unless the host has another */
 #define SCRUB_AGAIN_MS 3600000u         /* the same after a pass in which a job has failed */
@@ -50,6 +52,8 @@ bool scrub_segment(struct cluster *cluster, uint64_t entry);
 void scrub_start(struct cluster *cluster);
 /* A record is missing, and nothing tells which file is damaged: a pass begins now, without pauses. Once per start. */
 void scrub_hurry(struct cluster *cluster);
+/* Counts a corrupt read, and emits an event unless there were too many lately. */
+void scrub_tell_read(struct cluster *cluster, const struct service_read *asked, const struct log_read *read);
 /* The member stops, and no job is out. True when it has begun to write a last checkpoint. */
 bool scrub_stop(struct cluster *cluster);
 

@@ -145,8 +145,14 @@ void cluster_advance(struct cluster *cluster);
 void cluster_resume(struct cluster *cluster);
 /* Whether a job is at work on the log: then it cannot be cut. */
 bool cluster_log_busy(const struct cluster *cluster);
-/* Makes the core of what the disk holds. */
+/* Makes the core of what the disk holds. It replaces one that runs, unless that fails. */
 int cluster_start_core(struct cluster *cluster, struct clog_error *err);
+/* Blocks. */
+int cluster_save_vote(struct cluster *cluster, struct clog_error *err);
+/* Marks the vote, without saving it, and raises its generation to at least the given one. */
+void cluster_set_probation(struct cluster *cluster, bool on, uint64_t generation);
+/* Sets the number of this life, which messages and requests carry. */
+void cluster_set_start(struct cluster *cluster, uint64_t start);
 bool cluster_leads(const struct cluster *cluster);
 /* Leads, and has applied all that it inherited. */
 bool cluster_ready(const struct cluster *cluster);
@@ -161,6 +167,8 @@ bool cluster_drains(const struct cluster *cluster);
 
 /* Begins the next chore, if there is one and none is under way. */
 void chore_start(struct cluster *cluster);
+/* Gives the host a chore; chore_done follows. */
+void chore_run(struct cluster *cluster, struct log_job *job);
 void chore_done(struct cluster *cluster, struct log_job *job);
 /* There may be room on the disk again: what failed for want of it is tried again, but not all the time. */
 void chore_retry(struct cluster *cluster);
@@ -234,8 +242,8 @@ size_t settings_op(struct service *service, struct service_setting *settings, si
 int command_op(struct service *service, struct service_command *command);
 /* Queues a command, unchecked. */
 void request_add(struct cluster *cluster, struct service_command *command, uint32_t deadline_ms);
-/* Opens a session: a command of the member's own. */
-void request_session(struct cluster *cluster);
+/* A new number for a request to another member. */
+uint64_t request_number(struct cluster *cluster);
 /* Asked by a member. */
 void request_receive(struct cluster *cluster, const struct message *message);
 void request_result(struct cluster *cluster, const struct message_result *result);
@@ -259,6 +267,10 @@ bool request_idle(const struct cluster *cluster);
 
 /* As leader: does what a member asks; origin 0 is this one. */
 void promise_take(struct cluster *cluster, uint64_t origin, const struct message *message);
+/* Copies a request to the front of a list. False when there is no room: its sender asks again. */
+bool promise_add(struct cluster *cluster, struct request **list, const struct request *given);
+/* Frees the first request of a list. */
+void promise_drop(struct cluster *cluster, struct request **list);
 /* Answers what was promised and is applied. */
 void promise_keep(struct cluster *cluster);
 /* Takes again what has waited for a lookup. */

@@ -107,8 +107,7 @@ static void vote_done(struct cluster *cluster, struct log_job *job)
 	/* The election's time begins now that the others can hear of the vote. */
 	if (!cluster_leads(cluster) && writer->took_ms >= cluster->heartbeat_ms)
 		core_defer(cluster->core, cluster_now(cluster));
-	for (size_t i = 0; i < cluster->peers.count; i++)
-		peer_pump(cluster, &cluster->peers.all[i]);
+	peers_pump(cluster);
 }
 
 static void log_done(struct cluster *cluster, struct log_job *job)

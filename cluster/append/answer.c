@@ -21,6 +21,32 @@ void append_settle(struct cluster *cluster, struct batch *batch, int status, uin
 	cluster->host->wake_soon(cluster->host);
 }
 
+void append_doubt(struct cluster *cluster, struct batch *batch, int status)
+{
+	batch->status = status;
+	list_add(&cluster->appends.doubtful_next, batch);
+	echo_begin(cluster);
+}
+
+void append_doubts_begin(struct cluster *cluster)
+{
+	list_prepend(&cluster->appends.doubtful, &cluster->appends.doubtful_next);
+}
+
+void append_doubts_settle(struct cluster *cluster)
+{
+	while (cluster->appends.doubtful.first != NULL) {
+		struct batch *batch = list_take(&cluster->appends.doubtful);
+		append_settle(cluster, batch, batch->status, 0, 0);
+	}
+}
+
+void append_doubts_forget(struct cluster *cluster)
+{
+	list_prepend(&cluster->appends.waiting, &cluster->appends.doubtful_next);
+	list_prepend(&cluster->appends.waiting, &cluster->appends.doubtful);
+}
+
 void append_apply(struct cluster *cluster, struct batch_list *done)
 {
 	struct batch_list left;
@@ -135,6 +161,7 @@ void append_leader_changed(struct cluster *cluster)
 {
 	struct batch_list again;
 	list_init(&again);
+	cluster->appends.session.asked = false;
 	spans_leave(cluster);
 	sort_out(cluster, &cluster->appends.proposed, &again);
 	unsettle(cluster, cluster->commit, &again);
@@ -193,12 +220,19 @@ void append_finish(struct cluster *cluster)
 			batch_destroy(list_take(lists[i]));
 }
 
-void append_fail_waiting(struct cluster *cluster)
+void append_fail(struct cluster *cluster)
 {
+	/* What was proposed or sent may be on disk, and be found by the next start: unknown. What waited is refused. */
+	append_answer(cluster, &cluster->appends.proposed, -ECONNABORTED);
+	append_answer(cluster, &cluster->appends.sent, -ECONNABORTED);
+	append_answer(cluster, &cluster->appends.settled, -ECONNABORTED);
+	echo_forget(cluster);
 	while (cluster->appends.waiting.first != NULL) {
 		struct batch *batch = list_take(&cluster->appends.waiting);
 		answer(cluster, batch, batch->sent ? -ECONNABORTED : -ESHUTDOWN);
 	}
+	cluster->appends.queue_count = 0;
+	cluster->appends.queue_size = 0;
 }
 
 bool append_idle(const struct cluster *cluster)

@@ -230,7 +230,7 @@ static void decide_ended(struct cluster *cluster, struct batch *batch)
 {
 	int status = batch->key == 0 || batch->sent ? -ETIMEDOUT : -EKEYEXPIRED;
 	if (batch->session > cluster->machine.entry)
-		echo_doubt(cluster, batch, status);
+		append_doubt(cluster, batch, status);
 	else
 		append_settle(cluster, batch, status, cluster->machine.entry, 0);
 }
@@ -281,7 +281,7 @@ static bool decide(struct cluster *cluster, struct batch *batch, uint64_t next_o
 	if (batch->expected < next_offset)
 		append_settle(cluster, batch, -EEXIST, tail.entry, 0);
 	else
-		echo_doubt(cluster, batch, -ENXIO);
+		append_doubt(cluster, batch, -ENXIO);
 	return true;
 }
 

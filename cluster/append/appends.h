@@ -99,6 +99,12 @@ void append_apply(struct cluster *cluster, struct batch_list *done);
 void append_answer(struct cluster *cluster, struct batch_list *done, int status);
 /* A batch is decided: it is answered once the entry is applied. */
 void append_settle(struct cluster *cluster, struct batch *batch, int status, uint64_t entry, uint64_t first_offset);
+/* Settles a batch with that status once a majority has confirmed the term (echo.c). */
+void append_doubt(struct cluster *cluster, struct batch *batch, int status);
+/* An echo begins; has its majority; is given up, so that the doubtful batches wait again. */
+void append_doubts_begin(struct cluster *cluster);
+void append_doubts_settle(struct cluster *cluster);
+void append_doubts_forget(struct cluster *cluster);
 /* The log was cut from an entry on: what was decided by what stood there is undecided again, before another leader's
  * entries of the same numbers come. */
 void append_cut(struct cluster *cluster, uint64_t first);
@@ -108,8 +114,8 @@ void append_leader_changed(struct cluster *cluster);
 void append_expire(struct cluster *cluster, uint64_t now_ms);
 /* The member was removed: nobody answers it any more, so its appends end soon, refused or unknown as at their deadlines. */
 void append_abandon(struct cluster *cluster);
-/* Answers what waits, when the member has failed. */
-void append_fail_waiting(struct cluster *cluster);
+/* Answers all batches, when the member has failed. */
+void append_fail(struct cluster *cluster);
 bool append_idle(const struct cluster *cluster);
 /* Frees what other members wait for. */
 void append_finish(struct cluster *cluster);
@@ -119,6 +125,8 @@ void append_finish(struct cluster *cluster);
 /* Gives this member's own batches that wait a session, as far as there is one and room in it; asks for one if need be.
  * True when the first that waits may be proposed or sent. */
 bool forward_prepare(struct cluster *cluster, struct batch *batch);
+/* Asks the leader for a session, if a batch waits for one. */
+void forward_open_session(struct cluster *cluster);
 /* The leader does not know the session any more: if it was this member's own, the next batch gets a new one. */
 void forward_session_ended(struct cluster *cluster, uint64_t session);
 /* Sends what waits to the leader. */
@@ -127,7 +135,7 @@ void forward_send(struct cluster *cluster);
 void forward_repeat(struct cluster *cluster);
 /* A batch of another member. */
 void forward_receive(struct cluster *cluster, const struct message *message);
-/* The leader's answer to one of this member's. False when it is not to one. */
+/* The leader's answer to one of this member's, or to its request for a session. False when it is not to one. */
 bool forward_result(struct cluster *cluster, const struct message_result *result);
 
 /* ---- place.c ---- */

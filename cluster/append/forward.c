@@ -40,7 +40,7 @@ bool forward_prepare(struct cluster *cluster, struct batch *batch)
 	if (batch->origin != 0 || batch->session != 0 || cluster_alone(cluster))
 		return true;
 	if (session->id == 0) {
-		request_session(cluster);
+		session->wanted = true;
 		return false;
 	}
 	if (!has_room(cluster))
@@ -49,6 +49,45 @@ bool forward_prepare(struct cluster *cluster, struct batch *batch)
 	batch->sequence = session->next_sequence;
 	batch->ordinal = session->next_ordinal++;
 	session->next_sequence += log_frame_count(batch->frame);
+	return true;
+}
+
+void forward_open_session(struct cluster *cluster)
+{
+	const struct control control = {.type = CONTROL_SESSION};
+	unsigned char code[CONTROL_SIZE];
+	if (!cluster->appends.session.wanted || cluster->appends.session.asked || cluster->leader == 0 ||
+	    (cluster_leads(cluster) && !cluster_ready(cluster)))
+		return;
+	/* Asked again it keeps its number: one that is slow is opened once. */
+	if (cluster->appends.session.number == 0)
+		cluster->appends.session.number = request_number(cluster);
+	cluster->appends.session.asked = true;
+	control_encode(&control, code);
+	const struct message message = {
+		.type = MESSAGE_CONTROL,
+		.term = core_term(cluster->core),
+		.request = {.number = cluster->appends.session.number, .expected = MESSAGE_ANYWHERE},
+		.data = code,
+		.size = sizeof code};
+	if (cluster_leads(cluster))
+		promise_take(cluster, 0, &message);
+	else
+		peer_send(cluster, cluster->leader, &message);
+}
+
+static bool session_result(struct cluster *cluster, const struct message_result *result)
+{
+	struct session *session = &cluster->appends.session;
+	if (session->number == 0 || result->number != session->number)
+		return false;
+	session->number = 0;
+	if (result->status == 0) {
+		session->wanted = session->asked = false;
+		session->id = result->value;
+		session->next_sequence = 1;
+		cluster->host->wake_soon(cluster->host);
+	}
 	return true;
 }
 
@@ -84,7 +123,7 @@ static int send_batch(struct cluster *cluster, struct batch *batch)
 	                                                         : core_term(cluster->core)};
 	int rc = make_frame(batch, &frame);
 	if (rc == 0) {
-		batch->number = ++cluster->requests.number;
+		batch->number = request_number(cluster);
 		if (batch->proposed_ns == 0)
 			batch->proposed_ns = cluster->host->time_ns(cluster->host);
 		batch->sent_before = batch->sent;
@@ -177,6 +216,7 @@ void forward_repeat(struct cluster *cluster)
 {
 	struct batch_list again, left;
 	uint64_t now_ms = cluster_now(cluster);
+	cluster->appends.session.asked = false;
 	if (MUTANT(NO_REPEAT))
 		return;
 	list_init(&again);
@@ -194,6 +234,8 @@ bool forward_result(struct cluster *cluster, const struct message_result *result
 {
 	struct batch_list left;
 	struct batch *found = NULL;
+	if (session_result(cluster, result))
+		return true;
 	list_init(&left);
 	while (cluster->appends.sent.first != NULL) {
 		struct batch *batch = list_take(&cluster->appends.sent);

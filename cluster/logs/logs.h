@@ -44,8 +44,6 @@ const struct service_reader *served_reader_from_op(struct service *service, uint
 bool served_by_views(const struct cluster *cluster);
 /* The machine stands at what is applied: its table is served. -ENOMEM. */
 int served_load(struct cluster *cluster);
-/* Keeps an entry's change in its step, if it has one; NULL: the entry is lost. -ENOMEM. */
-int served_note(struct cluster *cluster, uint64_t entry, const struct catalog_change *change);
 /* The entry that a start applies up to: commit, or a later one of this log that the previous process had applied
  * (cluster_host.applied). Blocks. */
 uint64_t served_resume(struct cluster *cluster, uint64_t commit, const struct log_tail *tail);
@@ -77,6 +75,8 @@ void command_finish(const struct cluster *cluster, struct service_command *comma
 
 int read_op(struct service *service, struct service_read *read);
 void read_end_op(struct service *service, struct service_read *read);
+/* Gives the host a read that may block; cluster_read_done follows. */
+void reads_send(struct cluster *cluster, struct log_read *read);
 /* Runs a read that was begun. False when it would block: then the host has it. */
 bool reads_run(struct cluster *cluster, struct log_read *read);
 /* A read of a live record has failed: what is damaged is repaired. */

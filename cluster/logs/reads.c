@@ -91,23 +91,6 @@ static int bound(const struct cluster *cluster, struct record_read *whole)
 	return 0;
 }
 
-static void report_corruption(struct cluster *cluster, const struct service_read *asked, const struct log_read *read)
-{
-	struct scrub *scrub = &cluster->scrub;
-	observe_add(OBSERVE_CORRUPT_READS, 1);
-	if (cluster_now(cluster) >= scrub->reads_ms) {
-		scrub->reads_ms = cluster_now(cluster) + SCRUB_TELL_MS;
-		scrub->told_reads = 0;
-	}
-	if (scrub->told_reads == SCRUB_READS_TOLD_MAX)
-		return;
-	scrub->told_reads++;
-	observe_event(OBSERVE_ERROR, "corrupt_read",
-	              OBSERVE_NUMBER(asked->kind == SERVICE_STREAM ? "position" : "offset",
-	                             asked->kind == SERVICE_STREAM ? asked->position : asked->offset),
-	              OBSERVE_NUMBER("entry", read->record.entry));
-}
-
 /* What lies behind the committed records of a range is not shown. Returns how many there are. */
 static uint64_t cut_range(struct service_read *asked, uint64_t next_offset)
 {
@@ -153,7 +136,7 @@ static void finish(struct cluster *cluster, struct record_read *read, int status
 	asked->data = read->log.data;
 	asked->data_size = read->log.data_size;
 	if (asked->status == -EBADMSG) {
-		report_corruption(cluster, asked, &read->log);
+		scrub_tell_read(cluster, asked, &read->log);
 		asked->status = -EIO;
 	}
 	if (asked->status == 0) {
@@ -163,13 +146,18 @@ static void finish(struct cluster *cluster, struct record_read *read, int status
 	}
 }
 
+void reads_send(struct cluster *cluster, struct log_read *read)
+{
+	cluster->logs.reads_out++;
+	cluster->host->run_read(cluster->host, read);
+}
+
 bool reads_run(struct cluster *cluster, struct log_read *read)
 {
 	log_read_run(read, false);
 	if (read->status != -EAGAIN)
 		return true;
-	cluster->logs.reads_out++;
-	cluster->host->run_read(cluster->host, read);
+	reads_send(cluster, read);
 	return false;
 }
 
@@ -313,12 +301,12 @@ void reads_stop(struct cluster *cluster)
 
 void cluster_read_done(struct cluster *cluster, struct log_read *log_read)
 {
+	cluster->logs.reads_out--;
 	if (peer_load_done(cluster, log_read)) {
 		if (cluster->stopping)
 			cluster->host->wake_soon(cluster->host);
 		return;
 	}
-	cluster->logs.reads_out--;
 	if (lookup_read_done(cluster, log_read) || reclaim_read_done(cluster, log_read) ||
 	    expiry_read_done(cluster, log_read)) {
 		cluster->host->wake_soon(cluster->host);

@@ -113,24 +113,6 @@ int served_load(struct cluster *cluster)
 	return 0;
 }
 
-int served_note(struct cluster *cluster, uint64_t entry, const struct catalog_change *change)
-{
-	if (entry <= cluster->applied.entry ||
-	    entry - cluster->applied.entry > cluster->steps.end - cluster->steps.first)
-		return 0;
-	struct step *step = &cluster->steps.all[cluster->steps.first + (entry - cluster->applied.entry - 1)];
-	step->lost = change == NULL && step->change == NULL;
-	if (change == NULL || !change->header.extended || step->change != NULL)
-		return 0;
-	step->change = malloc(sizeof *change + change->size);
-	if (step->change == NULL)
-		return -ENOMEM;
-	*step->change = (struct catalog_change){change->header, step->change + 1, change->size};
-	if (change->size > 0)
-		memcpy(step->change + 1, change->data, change->size);
-	return 0;
-}
-
 static void mark_grown(struct cluster *cluster, const struct catalog_change *change)
 {
 	if (change == NULL) {

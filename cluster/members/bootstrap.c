@@ -49,9 +49,8 @@ static void tell_missing(struct cluster *cluster, const char *address)
 void bootstrap_look(struct cluster *cluster)
 {
 	struct clog_error err = {0};
-	struct core *const idle = cluster->core;
 	/* A later term is of a cluster that there is already. */
-	if (!cluster->members.bootstrap || cluster->machine.members.count > 0 || core_term(idle) > FIRST_TERM)
+	if (!cluster->members.bootstrap || cluster->machine.members.count > 0 || core_term(cluster->core) > FIRST_TERM)
 		return;
 	const char *const missing = find_missing(cluster);
 	if (missing != NULL)
@@ -62,13 +61,9 @@ void bootstrap_look(struct cluster *cluster)
 	if (rc == 0)
 		rc = cluster_start_core(cluster, &err);
 	if (rc == 0) {
-		core_destroy(idle);
 		observe_event(OBSERVE_INFO, "cluster_founded", OBSERVE_TEXT("name", cluster->identity.name),
 		              OBSERVE_NUMBER("members", cluster->members.seed_count));
 		return;
 	}
-	if (cluster->core != idle)
-		core_destroy(cluster->core);
-	cluster->core = idle;
 	cluster_fail(cluster, rc, err.text);
 }

@@ -5,9 +5,41 @@
 #include "cluster/machine/configuration.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define REFUSED_AGAIN_MS 60000u /* after which it is told again why this member is not let in */
+
+int join_init(struct cluster *cluster, const struct cluster_options *options, struct clog_error *err)
+{
+	const char *address = options->address == NULL ? "" : options->address;
+	if (strlen(address) >= SERVICE_ADDRESS_SIZE)
+		return clog_error_set(err, -EINVAL, "the address is longer than %d bytes", SERVICE_ADDRESS_SIZE - 1);
+	if (options->seed_count > CLUSTER_SEEDS_MAX)
+		return clog_error_set(err, -EINVAL, "%zu addresses to join at are more than %u", options->seed_count,
+		                      CLUSTER_SEEDS_MAX);
+	cluster->members.voters = options->voters == 0 ? CLUSTER_VOTERS : options->voters;
+	cluster->members.bootstrap = options->bootstrap;
+	memcpy(cluster->members.address, address, strlen(address) + 1);
+	for (size_t i = 0; i < options->seed_count; i++) {
+		cluster->members.seeds[i] = strdup(options->seeds[i]);
+		if (cluster->members.seeds[i] == NULL)
+			return clog_error_set(err, -ENOMEM, "no memory");
+		cluster->members.seed_count++;
+	}
+	return 0;
+}
+
+void join_finish(struct cluster *cluster)
+{
+	for (size_t i = 0; i < cluster->members.seed_count; i++)
+		free(cluster->members.seeds[i]);
+}
+
+void join_confirm(struct cluster *cluster)
+{
+	cluster->members.spare = cluster->members.removed = false;
+}
 
 /* The request: this member as a configuration of one. */
 static void make_request(struct cluster *cluster, unsigned char data[CONFIGURATION_SIZE_MAX], struct message *message)
@@ -15,7 +47,7 @@ static void make_request(struct cluster *cluster, unsigned char data[CONFIGURATI
 	struct service_member self = {.id = cluster->identity.id, .role = SERVICE_STANDBY};
 	memcpy(self.name, cluster->identity.name, sizeof self.name);
 	memcpy(self.address, cluster->members.address, sizeof self.address);
-	cluster->members.join_number = ++cluster->requests.number;
+	cluster->members.join_number = request_number(cluster);
 	*message = (struct message){
 		.type = MESSAGE_JOIN,
 		.term = core_term(cluster->core),

@@ -79,6 +79,11 @@ void bootstrap_look(struct cluster *cluster);
 
 /* ---- join.c ---- */
 
+/* Copies the options that concern membership. join_finish frees them, also after an error. */
+int join_init(struct cluster *cluster, const struct cluster_options *options, struct clog_error *err);
+void join_finish(struct cluster *cluster);
+/* A leader sends it the log: it is neither a spare nor removed. */
+void join_confirm(struct cluster *cluster);
 /* Begins to ask for what it wants of the cluster: to be in it, or to be known at another address. */
 void join_start(struct cluster *cluster);
 /* Asks again; finds out that it was removed. */

@@ -10,7 +10,7 @@
 
 void presence_start(struct cluster *cluster)
 {
-	cluster->members.presence.looked_ms = cluster_now(cluster);
+	cluster->members.presence.looked_ms = cluster->members.probation.since_ms = cluster_now(cluster);
 	cluster->members.presence.since_ms = cluster->members.presence.looked_ms + DIALLED_MS;
 }
 
@@ -29,7 +29,7 @@ bool presence_has(const struct cluster *cluster, const struct peer *peer)
 
 static void tell_member(struct peer *peer, const struct service_member *member)
 {
-	peer->lost = !peer->lost;
+	peer_mark_lost(peer, !peer->lost);
 	observe_event(peer->lost ? OBSERVE_WARNING : OBSERVE_INFO,
 	              peer->lost ? "member_unreachable" : "member_reachable", OBSERVE_NUMBER("member", member->id),
 	              OBSERVE_TEXT("name", member->name), OBSERVE_TEXT("role", service_role_name(member->role)),

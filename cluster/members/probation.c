@@ -34,28 +34,23 @@ static bool votes_alone(const struct cluster *cluster)
 
 int probation_open(struct cluster *cluster, bool copied, struct clog_error *err)
 {
-	struct vote *vote = &cluster->vote;
+	const struct vote *vote = &cluster->vote;
 	if (MUTANT(PROBATION_FORGOTTEN))
-		vote->probation = false;
+		cluster_set_probation(cluster, false, 0);
 	if (!copied || !vote->has_log || MUTANT(NO_PROBATION))
 		return 0;
 	tell(cluster, "the data folder is a copy, and may be an old one");
-	vote->cell.generation += PROBATION_STARTS;
-	vote->probation = true;
-	return vote_save(vote, cluster->host->disk, cluster->data, err);
+	cluster_set_probation(cluster, true, vote->cell.generation + PROBATION_STARTS);
+	return cluster_save_vote(cluster, err);
 }
 
 /* It was started when others knew more of it than it does: what it was about is over. */
 static void begin(struct cluster *cluster, uint64_t start)
 {
-	struct vote *vote = &cluster->vote;
-	if (start > vote->cell.generation)
-		vote->cell.generation = start;
-	vote->probation = true;
+	cluster_set_probation(cluster, true, start);
 	cluster->members.probation = (struct probation){0};
 	/* The generation that the writer is about to save. */
-	cluster->start = vote->cell.generation + LOG_CELL_SAVE_GENERATIONS;
-	cluster->requests.number = cluster->start << 32;
+	cluster_set_start(cluster, cluster->vote.cell.generation + LOG_CELL_SAVE_GENERATIONS);
 	const int rc = core_raise(cluster->core, cluster_now(cluster), core_term(cluster->core) + 2);
 	cluster_check(cluster, rc, "Raft cannot go on");
 }
@@ -97,7 +92,7 @@ static void ask(struct cluster *cluster, uint64_t leader)
 	if (probation->number != 0 && leader == probation->leader && now_ms < probation->ask_ms)
 		return;
 	probation->leader = leader;
-	probation->number = ++cluster->requests.number;
+	probation->number = request_number(cluster);
 	probation->ask_ms = now_ms + cluster->election_ms;
 	const struct message message = {.type = MESSAGE_END,
 	                                .term = core_term(cluster->core),
@@ -185,7 +180,7 @@ void probation_look(struct cluster *cluster)
 	if (votes_alone(cluster) ? !cluster_leads(cluster)
 	                         : after == 0 || log_term(cluster->log, log_durable(cluster->log)) <= after)
 		return;
-	cluster->vote.probation = false;
+	cluster_set_probation(cluster, false, 0);
 	cluster->members.probation = (struct probation){0};
 	observe_event(OBSERVE_INFO, "probation_over", OBSERVE_TEXT("name", cluster->identity.name));
 }

@@ -82,15 +82,12 @@ static void follow_leader(struct cluster *cluster)
 	progress->target = progress->goal = 0;
 }
 
-void progress_heard(struct cluster *cluster, struct peer *peer, const struct message *message)
+void progress_heard(struct cluster *cluster, const struct message *message)
 {
 	struct progress *progress = &cluster->members.progress;
 	const bool alive = message->type == MESSAGE_ALIVE;
-	if (alive) {
-		peer->alive = message->alive;
-		peer->alive_start = message->start;
+	if (alive)
 		service_tell_members(&cluster->service);
-	}
 	/* The commit in an append with entries ends with these. */
 	if (!alive && message->append.count > 0)
 		return;
@@ -236,7 +233,6 @@ static void tell_alive(struct cluster *cluster, bool all)
 		message.alive.deaf = !presence_has(cluster, peer) && !MUTANT(UNHEARD_IS_OK);
 		if (!all && !is_news(&peer->told, &message.alive))
 			continue;
-		peer->told = message.alive;
 		message.data = cluster->host->twin == NULL ? NULL : cluster->host->twin(cluster->host, id);
 		message.size = message.data == NULL ? 0 : strlen(message.data);
 		peer_send_now(cluster, id, peer_address(cluster, id), &message);

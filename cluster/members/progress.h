@@ -30,7 +30,7 @@ struct progress {
 };
 
 /* Takes note of a leader's MESSAGE_APPEND, or of any member's MESSAGE_ALIVE. */
-void progress_heard(struct cluster *cluster, struct peer *peer, const struct message *message);
+void progress_heard(struct cluster *cluster, const struct message *message);
 /* Compares what is applied with what the leader has. */
 void progress_measure(struct cluster *cluster);
 /* Measures, lets a leader resign if it has to, and sends MESSAGE_ALIVE: to all, or only to members for whom there is news. */

@@ -3,7 +3,6 @@
 #include "cluster/state.h"
 
 #include <errno.h>
-#include <stdlib.h>
 
 static bool is_voter(const struct cluster *cluster, uint64_t id)
 {
@@ -40,26 +39,16 @@ static void finish_round(struct cluster *cluster)
 {
 	struct echo *echo = &cluster->peers.echo;
 	struct request *asking = echo->asking;
-	struct batch_list doubtful = cluster->appends.doubtful;
-	if (doubtful.first == NULL)
-		list_init(&doubtful);
 	echo->out = false;
 	echo->asking = NULL;
-	list_init(&cluster->appends.doubtful);
 	while (asking != NULL) {
-		struct request *request = asking;
-		asking = request->next;
-		request_promise(cluster, request->origin, request->number, UINT64_MAX, request->entry);
-		cluster->requests.count--;
-		free(request);
+		request_promise(cluster, asking->origin, asking->number, UINT64_MAX, asking->entry);
+		promise_drop(cluster, &asking);
 	}
-	while (doubtful.first != NULL) {
-		struct batch *batch = list_take(&doubtful);
-		append_settle(cluster, batch, batch->status, 0, 0);
-	}
+	append_doubts_settle(cluster);
 }
 
-static void begin_round(struct cluster *cluster)
+void echo_begin(struct cluster *cluster)
 {
 	struct echo *echo = &cluster->peers.echo;
 	while (!echo->out && (echo->next != NULL || cluster->appends.doubtful_next.first != NULL)) {
@@ -68,8 +57,7 @@ static void begin_round(struct cluster *cluster)
 		echo->heard_count = 0;
 		echo->asking = echo->next;
 		echo->next = NULL;
-		list_init(&cluster->appends.doubtful);
-		list_prepend(&cluster->appends.doubtful, &cluster->appends.doubtful_next);
+		append_doubts_begin(cluster);
 		for (struct request *request = echo->asking; request != NULL; request = request->next)
 			request->entry = cluster->commit;
 		if (has_majority(cluster) || MUTANT(NO_ECHO))
@@ -81,22 +69,8 @@ static void begin_round(struct cluster *cluster)
 
 void echo_ask(struct cluster *cluster, uint64_t origin, uint64_t number)
 {
-	if (cluster->requests.count >= REQUESTS_MAX)
-		return;
-	struct request *request = calloc(1, sizeof *request);
-	if (request == NULL)
-		return;
-	*request = (struct request){.next = cluster->peers.echo.next, .origin = origin, .number = number};
-	cluster->peers.echo.next = request;
-	cluster->requests.count++;
-	begin_round(cluster);
-}
-
-void echo_doubt(struct cluster *cluster, struct batch *batch, int status)
-{
-	batch->status = status;
-	list_add(&cluster->appends.doubtful_next, batch);
-	begin_round(cluster);
+	if (promise_add(cluster, &cluster->peers.echo.next, &(struct request){.origin = origin, .number = number}))
+		echo_begin(cluster);
 }
 
 void echo_receive(struct cluster *cluster, const struct message *message)
@@ -122,7 +96,7 @@ void echo_result(struct cluster *cluster, const struct message *message)
 	echo->heard[echo->heard_count++] = message->from;
 	if (has_majority(cluster)) {
 		finish_round(cluster);
-		begin_round(cluster);
+		echo_begin(cluster);
 	}
 }
 
@@ -133,28 +107,19 @@ void echo_repeat(struct cluster *cluster)
 	/* The members may be others than when it began. */
 	if (has_majority(cluster)) {
 		finish_round(cluster);
-		begin_round(cluster);
+		echo_begin(cluster);
 	} else {
 		ask_all(cluster);
-	}
-}
-
-static void forget(struct cluster *cluster, struct request **list)
-{
-	while (*list != NULL) {
-		struct request *request = *list;
-		*list = request->next;
-		cluster->requests.count--;
-		free(request);
 	}
 }
 
 void echo_forget(struct cluster *cluster)
 {
 	struct echo *echo = &cluster->peers.echo;
-	forget(cluster, &echo->asking);
-	forget(cluster, &echo->next);
-	list_prepend(&cluster->appends.waiting, &cluster->appends.doubtful_next);
-	list_prepend(&cluster->appends.waiting, &cluster->appends.doubtful);
+	while (echo->asking != NULL)
+		promise_drop(cluster, &echo->asking);
+	while (echo->next != NULL)
+		promise_drop(cluster, &echo->next);
+	append_doubts_forget(cluster);
 	echo->out = false;
 }

@@ -232,9 +232,9 @@ static void start_repair(struct cluster *cluster)
 		mend->asked_ms = cluster_now(cluster);
 		return;
 	}
-	mend->out = cluster->chores.out = true;
+	mend->out = true;
 	mend->job = job;
-	cluster->host->run_chore(cluster->host, job);
+	chore_run(cluster, job);
 }
 
 /* One chore at a time: it begins when the one under way has ended. */

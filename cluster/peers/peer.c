@@ -117,6 +117,17 @@ const struct message_result *peer_kept_answer(const struct cluster *cluster, uin
 	return NULL;
 }
 
+void peers_pump(struct cluster *cluster)
+{
+	for (size_t i = 0; i < cluster->peers.count; i++)
+		peer_pump(cluster, &cluster->peers.all[i]);
+}
+
+void peer_mark_lost(struct peer *peer, bool lost)
+{
+	peer->lost = lost;
+}
+
 void peers_finish(struct cluster *cluster)
 {
 	for (size_t i = 0; i < cluster->peers.count; i++) {
@@ -124,12 +135,17 @@ void peers_finish(struct cluster *cluster)
 		free(cluster->peers.all[i].bytes);
 	}
 	cluster->peers.count = 0;
+	echo_forget(cluster);
+	mend_finish(cluster);
+	free(cluster->peers.held.data);
 }
 
 /* ---- Sending ---- */
 
 void peer_send_now(struct cluster *cluster, uint64_t id, const char *address, struct message *message)
 {
+	if (message->type == MESSAGE_ALIVE)
+		peer_find(cluster, id, false)->told = message->alive;
 	if (cluster->members.twin.shut_out || (message->type != MESSAGE_ALIVE && !writer_vote_saved(cluster)))
 		return;
 	message->from = cluster->identity.id;
@@ -241,7 +257,6 @@ bool peer_load_done(struct cluster *cluster, struct log_read *read)
 		bool own = peer->load != NULL && &peer->load->read == read;
 		if (!own && (peer->flow.load == NULL || &peer->flow.load->read != read))
 			continue;
-		cluster->logs.reads_out--;
 		if (own)
 			send_loaded(cluster, peer);
 		else

@@ -15,7 +15,6 @@
 #include "log/log.h"
 #include "service/service.h"
 
-struct batch;
 struct cluster;
 
 #define PEERS_MAX 32u                 /* whom a member talks to; a stranger past it goes first */
@@ -121,7 +120,7 @@ const struct peer *peer_known(const struct cluster *cluster, uint64_t id);
 /* Sends to a member; fills in who from and in what order. Copies data. Drops what there is no room for. */
 void peer_send(struct cluster *cluster, uint64_t id, const struct message *message);
 /* Sends it at once, before all that waits. Changes who it is from, and its number. While the vote is not durable only
- * a MESSAGE_ALIVE goes out, and anything else is lost. */
+ * a MESSAGE_ALIVE goes out, and anything else is lost. A MESSAGE_ALIVE needs a known peer. */
 void peer_send_now(struct cluster *cluster, uint64_t id, const char *address, struct message *message);
 /* Where it is, as far as the members tell; else empty. */
 const char *peer_address(const struct cluster *cluster, uint64_t id);
@@ -131,6 +130,8 @@ void peer_send_to(struct cluster *cluster, const char *address, const struct mes
 void peer_send_core(void *arg, uint64_t id, const struct message *message);
 /* Goes on with what waits. */
 void peer_pump(struct cluster *cluster, struct peer *peer);
+void peers_pump(struct cluster *cluster);
+void peer_mark_lost(struct peer *peer, bool lost);
 /* A read that a peer waited for is back. True if it was one of these. */
 bool peer_load_done(struct cluster *cluster, struct log_read *read);
 bool peer_heard(const struct cluster *cluster, uint64_t id);
@@ -166,6 +167,8 @@ void flow_wait(struct peer *peer);
 
 /* ---- receive.c ---- */
 
+/* Holds a message while none is held, and takes over its data, which is from malloc. */
+void receive_hold(struct cluster *cluster, const struct message *message, unsigned char *data);
 /* Takes the message that was held, if nothing keeps it any more. */
 void receive_held(struct cluster *cluster);
 
@@ -186,8 +189,8 @@ const char *validate_frames(const struct cluster *cluster, const struct message 
 
 /* Answers the request with the log's end once a majority has confirmed the term. */
 void echo_ask(struct cluster *cluster, uint64_t origin, uint64_t number);
-/* Answers the batch with the status in the same way. */
-void echo_doubt(struct cluster *cluster, struct batch *batch, int status);
+/* Begins a round, if none is out and a request or a doubtful batch waits for one. */
+void echo_begin(struct cluster *cluster);
 void echo_receive(struct cluster *cluster, const struct message *message);
 void echo_result(struct cluster *cluster, const struct message *message);
 /* Asks again where an answer may be lost. */

@@ -112,8 +112,7 @@ int piece_find(struct cluster *cluster, struct peer *peer, uint64_t entry, uint3
 	if (load->read.status != -EAGAIN)
 		return piece_take(cluster, load, count, piece);
 	*waits = load;
-	cluster->logs.reads_out++;
-	cluster->host->run_read(cluster->host, &load->read);
+	reads_send(cluster, &load->read);
 	return -EAGAIN;
 }
 

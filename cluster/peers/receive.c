@@ -111,6 +111,12 @@ static int give_frames(struct cluster *cluster, const struct message *message, c
 	return rc;
 }
 
+void receive_hold(struct cluster *cluster, const struct message *message, unsigned char *data)
+{
+	cluster->peers.held = (struct held){.message = *message, .data = data};
+	cluster->peers.held.message.data = data;
+}
+
 /* Holds the message until the log can be cut. */
 static void hold(struct cluster *cluster, const struct message *message)
 {
@@ -121,8 +127,7 @@ static void hold(struct cluster *cluster, const struct message *message)
 		return;
 	if (message->size > 0)
 		memcpy(data, message->data, message->size);
-	cluster->peers.held = (struct held){.message = *message, .data = data};
-	cluster->peers.held.message.data = data;
+	receive_hold(cluster, message, data);
 }
 
 static void receive_append(struct cluster *cluster, const struct message *message)
@@ -200,7 +205,7 @@ static void receive_raft(struct cluster *cluster, const struct message *message,
 	}
 	/* Whom a leader sends its log is one of its members. */
 	if (message->type == MESSAGE_APPEND || message->type == MESSAGE_INSTALL)
-		cluster->members.spare = cluster->members.removed = false;
+		join_confirm(cluster);
 	/* In order: what follows a message that is held is lost. */
 	bool behind = cluster->peers.held.message.type != 0 && cluster->peers.held.message.from == message->from;
 	if (message->type == MESSAGE_APPEND_RESULT) {
@@ -218,7 +223,7 @@ static void receive_raft(struct cluster *cluster, const struct message *message,
 		receive_held(cluster);
 	} else if (message->type == MESSAGE_APPEND && !behind) {
 		receive_append(cluster, message);
-		progress_heard(cluster, peer, message);
+		progress_heard(cluster, message);
 	} else if (message->type == MESSAGE_VOTE_RESULT) {
 		ballot_take(cluster, message);
 	} else if (message->type != MESSAGE_APPEND) {
@@ -252,6 +257,13 @@ static void tell_removed(struct cluster *cluster, const struct message *message)
 	                               .configuration = cluster->machine.members.entry};
 	if (cluster_ready(cluster) && core_settled(cluster->core))
 		peer_send(cluster, message->from, &answer);
+}
+
+static void note_clock(struct cluster *cluster, struct peer *peer)
+{
+	/* By the clock that never goes back, so that it stays right when this member's own leaps. */
+	uint64_t up_ns = cluster_now(cluster) * 1000000u;
+	peer->clock_ns = peer->alive.time_ns > up_ns ? peer->alive.time_ns - up_ns : 0;
 }
 
 static void dispatch(struct cluster *cluster, const struct message *message, struct peer *peer)
@@ -299,10 +311,12 @@ static void dispatch(struct cluster *cluster, const struct message *message, str
 		join_removed(cluster, message);
 		break;
 	case MESSAGE_ALIVE:
-		progress_heard(cluster, peer, message);
+		peer->alive = message->alive;
+		peer->alive_start = message->start;
+		progress_heard(cluster, message);
 		probation_told(cluster, message);
 		twin_told(cluster, message->data, message->size);
-		clock_heard(cluster, peer);
+		note_clock(cluster, peer);
 		break;
 	}
 }

@@ -121,8 +121,7 @@ static void read_next(struct cluster *cluster, struct collector *collector)
 		const int rc = log_read_begin(cluster->log, read);
 		if (rc == 0) {
 			collector->out = true;
-			cluster->logs.reads_out++;
-			cluster->host->run_read(cluster->host, read);
+			reads_send(cluster, read);
 			return;
 		}
 		read->record.entry = 0;

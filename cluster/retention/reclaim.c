@@ -64,8 +64,7 @@ void reclaim_write(struct cluster *cluster, void *data, size_t size, uint64_t ba
 	}
 	observe_add(OBSERVE_ARCHIVED_BYTES, size);
 	cluster->retention.reclaim.job = job;
-	cluster->chores.out = true;
-	cluster->host->run_chore(cluster->host, job);
+	chore_run(cluster, job);
 }
 
 static void write_collected(struct cluster *cluster)

@@ -77,7 +77,7 @@ static void send_question(struct cluster *cluster, uint64_t member, const struct
 	}
 	/* Asked again it keeps its number: a slow answer is as good. */
 	if (refill->number == 0) {
-		refill->number = ++cluster->requests.number;
+		refill->number = request_number(cluster);
 		refill->asked = count == left ? lack_of(lacking) : (struct refill_lack){0};
 	}
 	const struct message message = {.type = MESSAGE_REFILL,
@@ -353,8 +353,7 @@ void refill_release(struct cluster *cluster)
 	if (would_install(cluster, &refill->install) && !cluster_detached(cluster) && !cluster->stopping) {
 		if (!has_all(cluster))
 			return;
-		cluster->peers.held = (struct held){.message = refill->install,
-		                              .data = (unsigned char *)refill->install.data};
+		receive_hold(cluster, &refill->install, (unsigned char *)refill->install.data);
 		refill->install.data = NULL;
 	} else {
 		/* Entries may come that these call dead, and are served here until their trim comes. */
