@@ -55,9 +55,14 @@ LAYERS = {
     "cmd/commands": {"cmd/backup", "cmd/tool", "cmd/options"},
 }
 # Public headers that continue another one.
-SECOND_DOORS = {"log/disk.h": "log/log.h", "log/views.h": "log/log.h", "service/health.h": "service/service.h",
-                "log/scrub.h": "log/log.h", "log/space.h": "log/log.h", "service/cursor.h", "service/readers.h": "service/service.h",
-                **{f"service/{part}.h": "service/service.h" for part in ("logs", "append", "read", "command")}}
+SECOND_DOORS = {
+    f"{room}/{part}.h": f"{room}/{room}.h"
+    for room, parts in {
+        "log": "disk scrub space views",
+        "service": "append command cursor errors health logs read readers",
+    }.items()
+    for part in parts.split()
+}
 OUTSIDE = {"lib", "cmd", "bench", "docs", "tests"}  # no room includes these
 MAY_INCLUDE_RAFT = {"cluster/raft/raft_core.h"}
 GENERATED = re.compile(r"proto/\w+\.pb-c\.h")  # proto/ has no door: what it gives is made from its .proto files
