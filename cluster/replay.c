@@ -157,7 +157,11 @@ int entries_load_machine(struct cluster *cluster, uint64_t entry, struct clog_er
 	machine_finish(&cluster->machine);
 	cluster->machine_broken = false;
 	int rc = load_state(cluster, entry, &at, err);
-	return rc == 0 ? extend(cluster, entry, err) : rc;
+	if (rc == 0)
+		rc = extend(cluster, entry, err);
+	/* Its settings must not be taken for those in force: an empty access list lets everybody in. */
+	cluster->machine_broken = cluster->machine_broken || rc != 0;
+	return rc;
 }
 
 /* Gives the log the states that it lost: full segments without one could not be trimmed. Leaves the machine at some entry. */
