@@ -50,12 +50,6 @@ int auth_authorize_any(const struct auth_policy *policy, const struct auth_princ
 	return rc;
 }
 
-char *auth_refusal(const struct auth_policy *policy, const struct auth_principal *principal, const char *action,
-                   char text[AUTH_REFUSAL_SIZE])
-{
-	return auth_refusal_on(policy, principal, action, NULL, text);
-}
-
 char *auth_refusal_on(const struct auth_policy *policy, const struct auth_principal *principal, const char *action,
                       const char *log, char text[AUTH_REFUSAL_SIZE])
 {

@@ -84,12 +84,9 @@ int auth_authorize_any(const struct auth_policy *policy, const struct auth_princ
 char *auth_text(const struct auth_principal *principal, char text[AUTH_TEXT_SIZE]);
 
 /* Why auth_authorize returned -EACCES, as a sentence for the one who asks: "user:1000 may not produce". action NULL: any.
- * Returns text. */
+ * It names the log, unless that is "log" or NULL: "user:1000 may not produce on the log orders". The caller has checked the
+ * name. Returns text. */
 #define AUTH_REFUSAL_SIZE (AUTH_TEXT_SIZE + 176u)
-char *auth_refusal(const struct auth_policy *policy, const struct auth_principal *principal, const char *action,
-                   char text[AUTH_REFUSAL_SIZE]);
-/* The same with the log's name, unless that is "log" or NULL: "user:1000 may not produce on the log orders". The caller has
- * checked the name. */
 char *auth_refusal_on(const struct auth_policy *policy, const struct auth_principal *principal, const char *action,
                       const char *log, char text[AUTH_REFUSAL_SIZE]);
 
