@@ -390,7 +390,7 @@ components:
       properties: {bytes: {$ref: "#/components/schemas/Number"}, seconds: {$ref: "#/components/schemas/Number"}}
     Log:
       type: object
-      description: All but name and id take the right to consume or observe the log.
+      description: Any right on the log shows it. The answer to its creation has only name and id.
       required: [name, id]
       additionalProperties: false
       properties:

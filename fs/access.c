@@ -1,7 +1,7 @@
 /* access: who asks, and what that user may. */
 #include "fs/private.h"
 
-#include "base/observe/observe.h"
+#include "service/gate/gate.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -76,12 +76,10 @@ struct auth_principal access_unpack(uint64_t packed)
 
 int access_named(const struct fs *fs, struct auth_principal principal, enum auth_action action, const char *log)
 {
-	char text[AUTH_TEXT_SIZE];
-	const int rc = auth_authorize(fs->auth, &principal, action, log);
-	if (rc != 0)
-		observe_denied("mount", auth_text(&principal, text), auth_action_name(action), log, NULL);
+	struct gate_caller caller;
+	gate_init(&caller, "mount", fs->service, fs->auth, &principal, NULL);
 	/* Also while the list is not known: EAGAIN would tell a program to poll and try again. */
-	return rc != 0 ? -EACCES : 0;
+	return gate_check(&caller, action, log) != 0 ? -EACCES : 0;
 }
 
 bool access_any(const struct fs *fs, struct auth_principal principal, const char *log)

@@ -7,6 +7,6 @@ fs_lib = static_library('fs',
   'alias.c', 'mount/answers.c', 'files/cursor.c', 'file.c', 'files/parts.c', 'process.c', 'files/readers.c', 'files/since.c',
   'mount/session.c', 'settle.c', 'files/stream.c', 'submit.c', 'files/text.c', 'tree.c', 'write.c',
   include_directories: root,
-  dependencies: [error_dep, service_dep, auth_dep, observe_dep, trace_dep, fuse_dep, uring_dep, dependency('libuv')])
+  dependencies: [error_dep, service_dep, gate_dep, auth_dep, observe_dep, trace_dep, fuse_dep, uring_dep, dependency('libuv')])
 fs_dep = declare_dependency(link_with: fs_lib, include_directories: root,
-  dependencies: [error_dep, service_dep, auth_dep, observe_dep, trace_dep, fuse_dep, uring_dep, dependency('libuv')])
+  dependencies: [error_dep, service_dep, gate_dep, auth_dep, observe_dep, trace_dep, fuse_dep, uring_dep, dependency('libuv')])

@@ -15,6 +15,7 @@
 struct clog_error;
 struct uv_loop_s;
 struct uv_stream_s;
+struct uv_tcp_s;
 struct channel;
 struct channels;
 
@@ -118,6 +119,11 @@ bool channel_widen(const char *listen, struct sockaddr_storage *address);
  * loopback. Returns 1 if it was widened, else 0; or -EACCES with a sentence that names the service. */
 int channel_admit(const char *service, const char *listen, bool tls, struct sockaddr_storage *address,
                   struct clog_error *err);
+/* Looks listen up, admits it, and listens there; address gets what was bound. Returns as channel_admit, or another error with a
+ * sentence. Blocks. */
+int channel_listen(struct uv_tcp_s *listener, const char *service, const char *listen, bool tls, int backlog,
+                   void (*cb)(struct uv_stream_s *listener, int status), struct sockaddr_storage *address,
+                   struct clog_error *err);
 /* Why it was widened. */
 #define CHANNEL_WIDENED "this machine has the name for itself alone, where no other reaches it"
 

@@ -6,6 +6,7 @@
 #include "base/observe/observe.h"
 #include "fs/files/readers.h"
 #include "fs/files/retention.h"
+#include "service/gate/gate.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -15,9 +16,8 @@
 
 struct admin_command {
 	struct command command;
-	struct service *service;
+	struct gate_caller caller;
 	size_t size;                       /* of the write; 0 where it is none */
-	uid_t uid;                         /* who did it */
 	char file[FS_PATH_SIZE];           /* for the events */
 	char text[ADMIN_TEXT_SIZE];
 	char list[]; /* acl: what was written; a new reader: its name */
@@ -36,23 +36,16 @@ static const char *reason_for(const struct admin_command *admin, int status, cha
 	if (command->kind == SERVICE_SET && status == -EINVAL)
 		return "who sets this could not admin any more: clog acl set --force";
 	const char *const reason = service_member_reason(command->kind, status);
-	return reason != NULL ? reason : service_log_reason(admin->service, command, status, text);
+	return reason != NULL ? reason : service_log_reason(admin->caller.service, command, status, text);
 }
 
 static void answered(struct command *command, fuse_req_t req, int status)
 {
 	const struct admin_command *admin = (const struct admin_command *)command;
 	char sentence[SERVICE_REASON_SIZE];
-	const char *const reason = reason_for(admin, status, sentence);
-	const struct observe_field fields[] = {
-		OBSERVE_TEXT("file", admin->file), OBSERVE_TEXT("text", admin->text), OBSERVE_NUMBER("uid", admin->uid),
-		OBSERVE_TEXT("error", strerror(reply_errno(status))), OBSERVE_TEXT("reason", reason)};
-	/* The error and the reason come last, and are left out where there are none. */
-	observe_event_fields(status == 0 ? OBSERVE_INFO : OBSERVE_WARNING, status == 0 ? "admin_done" : "admin_failed",
-	                     fields,
-	                     status == 0      ? 3
-	                     : reason == NULL ? 4
-	                                      : 5);
+	const struct gate_file file = {admin->file, admin->text, reply_errno(status),
+	                               reason_for(admin, status, sentence)};
+	gate_record(&admin->caller, &command->command, status, &file);
 	if (status == 0 && admin->size > 0)
 		reply_written(req, admin->size);
 	else if (status == 0 && req != NULL && command->command.kind == SERVICE_CREATE_LOG)
@@ -79,15 +72,25 @@ static void name_node(struct fs *fs, uint64_t node, char name[static FS_PATH_SIZ
 		snprintf(name, FS_PATH_SIZE, "cluster/?/%s", kind);
 }
 
-static struct admin_command *admin_create(const struct fs *fs, uid_t uid, size_t list_size)
+static struct admin_command *admin_create(const struct fs *fs, struct auth_principal principal, size_t list_size)
 {
 	struct admin_command *admin = calloc(1, sizeof *admin + list_size);
 	if (admin == NULL)
 		return NULL;
-	admin->service = fs->service;
-	admin->uid = uid;
+	gate_init(&admin->caller, "mount", fs->service, fs->auth, &principal, NULL);
 	admin->command.answered = answered;
 	return admin;
+}
+
+static void start(struct admin_command *admin, struct fs *fs, fuse_req_t req)
+{
+	const int rc = gate_judge(&admin->caller, &admin->command.command);
+	if (rc == 0) {
+		command_start(&admin->command, fs, req);
+		return;
+	}
+	free(admin);
+	reply_error(req, rc == -EAGAIN ? -EACCES : rc);
 }
 
 /* Takes what was written as a text: without the newline at its end. False when it is none. */
@@ -180,9 +183,9 @@ bool admin_is_retention(const char *data, size_t size)
 	return take_text(data, size, text) && parse_retention(text, &command, NULL);
 }
 
-void admin_set_list(struct fs *fs, fuse_req_t req, uid_t uid, const char *text, size_t size)
+void admin_set_list(struct fs *fs, fuse_req_t req, struct auth_principal principal, const char *text, size_t size)
 {
-	struct admin_command *admin = admin_create(fs, uid, size);
+	struct admin_command *admin = admin_create(fs, principal, size);
 	if (admin == NULL) {
 		reply_error(req, -ENOMEM);
 		return;
@@ -194,20 +197,7 @@ void admin_set_list(struct fs *fs, fuse_req_t req, uid_t uid, const char *text, 
 	admin->command.command.key = AUTH_ACL_KEY;
 	admin->command.command.setting = admin->list;
 	admin->command.command.setting_size = size;
-	command_start(&admin->command, fs, req);
-}
-
-static void start_for_reader(struct fs *fs, fuse_req_t req, struct admin_command *admin,
-                             struct auth_principal principal, uint32_t reader)
-{
-	admin->command.command.reader = reader;
-	const int rc = readers_authorize(fs, principal, &admin->command.command);
-	if (rc == 0) {
-		command_start(&admin->command, fs, req);
-		return;
-	}
-	free(admin);
-	reply_error(req, rc);
+	start(admin, fs, req);
 }
 
 void admin_change_reader(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name, bool create)
@@ -218,7 +208,7 @@ void admin_change_reader(struct fs *fs, fuse_req_t req, uint64_t folder, const c
 	int rc = logs_of(fs, folder, &log);
 	if (rc == 0 && !create)
 		rc = service_reader_find(fs->service, log.id, name, &reader);
-	struct admin_command *admin = rc == 0 ? admin_create(fs, fuse_req_ctx(req)->uid, size) : NULL;
+	struct admin_command *admin = rc == 0 ? admin_create(fs, access_caller(req), size) : NULL;
 	if (admin == NULL) {
 		reply_error(req, rc != 0 ? rc : -ENOMEM);
 		return;
@@ -228,7 +218,8 @@ void admin_change_reader(struct fs *fs, fuse_req_t req, uint64_t folder, const c
 	admin->command.command.kind = create ? SERVICE_CREATE_READER : SERVICE_REMOVE_READER;
 	admin->command.command.name = memcpy(admin->list, name, size);
 	admin->command.command.log = log.id;
-	start_for_reader(fs, req, admin, access_caller(req), reader.id);
+	admin->command.command.reader = reader.id;
+	start(admin, fs, req);
 }
 
 void admin_write(struct fs *fs, const struct write *write, const char *data, size_t size)
@@ -236,7 +227,7 @@ void admin_write(struct fs *fs, const struct write *write, const char *data, siz
 	const char *allowed = NULL;
 	struct clog_error err = {0};
 	const struct handle *handle = handle_of(fs, &write->file);
-	struct admin_command *admin = admin_create(fs, handle->opener.uid, 0);
+	struct admin_command *admin = admin_create(fs, handle->opener, 0);
 	if (admin == NULL) {
 		reply_error(write->req, -ENOMEM);
 		return;
@@ -248,7 +239,7 @@ void admin_write(struct fs *fs, const struct write *write, const char *data, siz
 		const struct observe_field fields[] = {
 			OBSERVE_TEXT("file", admin->file),
 			OBSERVE_TEXT("text", text ? admin->text : "(too long, or with NUL bytes, as UTF-16 has)"),
-			OBSERVE_NUMBER("uid", admin->uid), OBSERVE_TEXT("allowed", allowed),
+			OBSERVE_NUMBER("uid", admin->caller.principal.uid), OBSERVE_TEXT("allowed", allowed),
 			OBSERVE_TEXT("reason", err.text)};
 		observe_event_fields(OBSERVE_WARNING, "admin_refused", fields, text && err.text[0] != '\0' ? 5 : 4);
 		free(admin);
@@ -257,17 +248,15 @@ void admin_write(struct fs *fs, const struct write *write, const char *data, siz
 	}
 	admin->size = write->size;
 	if (node_is_of_reader(write->node))
-		start_for_reader(fs, write->req, admin, handle->opener,
-		                 (uint32_t)node_log_number(&fs->keep, write->node));
-	else
-		command_start(&admin->command, fs, write->req);
+		admin->command.command.reader = (uint32_t)node_log_number(&fs->keep, write->node);
+	start(admin, fs, write->req);
 }
 
 void admin_remove(struct fs *fs, fuse_req_t req, const char *name)
 {
 	struct service_member member;
 	int rc = member_by_name(fs, name, &member);
-	struct admin_command *admin = rc == 0 ? admin_create(fs, fuse_req_ctx(req)->uid, 0) : NULL;
+	struct admin_command *admin = rc == 0 ? admin_create(fs, access_caller(req), 0) : NULL;
 	if (admin == NULL) {
 		reply_error(req, rc != 0 ? rc : -ENOMEM);
 		return;
@@ -276,12 +265,12 @@ void admin_remove(struct fs *fs, fuse_req_t req, const char *name)
 	snprintf(admin->text, sizeof admin->text, "rmdir");
 	admin->command.command.kind = SERVICE_REMOVE;
 	admin->command.command.member = member.id;
-	command_start(&admin->command, fs, req);
+	start(admin, fs, req);
 }
 
 void admin_remove_list(struct fs *fs, fuse_req_t req)
 {
-	struct admin_command *admin = admin_create(fs, fuse_req_ctx(req)->uid, 0);
+	struct admin_command *admin = admin_create(fs, access_caller(req), 0);
 	if (admin == NULL) {
 		reply_error(req, -ENOMEM);
 		return;
@@ -290,7 +279,7 @@ void admin_remove_list(struct fs *fs, fuse_req_t req)
 	snprintf(admin->text, sizeof admin->text, "rm");
 	admin->command.command.kind = SERVICE_SET;
 	admin->command.command.key = AUTH_ACL_KEY;
-	command_start(&admin->command, fs, req);
+	start(admin, fs, req);
 }
 
 static void change_log(struct fs *fs, fuse_req_t req, const char *name, enum service_command_kind kind)
@@ -299,7 +288,7 @@ static void change_log(struct fs *fs, fuse_req_t req, const char *name, enum ser
 	int rc = access_named(fs, access_caller(req), AUTH_ADMIN, name);
 	if (rc == 0 && kind == SERVICE_REMOVE_LOG)
 		rc = service_log_find(fs->service, name, &log);
-	struct admin_command *admin = rc == 0 ? admin_create(fs, fuse_req_ctx(req)->uid, 0) : NULL;
+	struct admin_command *admin = rc == 0 ? admin_create(fs, access_caller(req), 0) : NULL;
 	if (admin == NULL) {
 		reply_error(req, rc != 0 ? rc : -ENOMEM);
 		return;
@@ -310,7 +299,7 @@ static void change_log(struct fs *fs, fuse_req_t req, const char *name, enum ser
 	admin->command.command.kind = kind;
 	admin->command.command.name = admin->file;
 	admin->command.command.log = log.id;
-	command_start(&admin->command, fs, req);
+	start(admin, fs, req);
 }
 
 void admin_create_log(struct fs *fs, fuse_req_t req, const char *name)

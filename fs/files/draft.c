@@ -416,7 +416,7 @@ void draft_end(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file,
 	const int rc = auth_acl_check(draft->text, draft->size, &err);
 	if (rc == 0) {
 		auth_acl_clean(draft->text, draft->size);
-		admin_set_list(fs, req, draft->handle.opener.uid, draft->text, draft->size);
+		admin_set_list(fs, req, draft->handle.opener, draft->text, draft->size);
 		return;
 	}
 	draft->spoiled = true;

@@ -22,7 +22,7 @@ void admin_write(struct fs *fs, const struct write *write, const char *text, siz
 bool admin_is_retention(const char *text, size_t size);
 #define ADMIN_TEXT_SIZE 128u /* bytes of what may be written, its NUL included: more is nothing that is understood */
 /* Sets the access list, which is copied, and answers the request. */
-void admin_set_list(struct fs *fs, fuse_req_t req, uid_t uid, const char *text, size_t size);
+void admin_set_list(struct fs *fs, fuse_req_t req, struct auth_principal principal, const char *text, size_t size);
 /* Removes a member. */
 void admin_remove(struct fs *fs, fuse_req_t req, const char *name);
 /* Create and remove a log. */

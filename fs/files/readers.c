@@ -33,20 +33,6 @@ int readers_number(const struct fs *fs, uint64_t node, uint64_t *number)
 	return 0;
 }
 
-int readers_authorize(const struct fs *fs, struct auth_principal principal, const struct service_command *command)
-{
-	struct service_reader reader;
-	struct service_state state;
-	struct service_log log;
-	service_state(fs->service, &state);
-	const bool raises_format = command->kind == SERVICE_CREATE_READER && state.logs_entry == 0;
-	const bool keeps = service_reader(fs->service, command->reader, &reader) == 0 && reader.keep;
-	if (!raises_format && !keeps)
-		return 0;
-	const int rc = service_log(fs->service, command->log, &log);
-	return rc != 0 ? rc : access_named(fs, principal, AUTH_ADMIN, log.name);
-}
-
 void readers_reply_entry(fuse_req_t req, uint32_t log, uint32_t reader)
 {
 	struct fs *fs = fuse_req_userdata(req);

@@ -9,8 +9,6 @@
 int readers_of(const struct fs *fs, uint64_t node, struct service_reader *reader);
 /* Gives what offset, lag or keep shows. -ESTALE. */
 int readers_number(const struct fs *fs, uint64_t node, uint64_t *number);
-/* -EACCES where a command about a reader needs admin besides the right that its file needs, and the principal lacks it. */
-int readers_authorize(const struct fs *fs, struct auth_principal principal, const struct service_command *command);
 /* Answers a lookup or a mkdir with a reader's folder. */
 void readers_reply_entry(fuse_req_t req, uint32_t log, uint32_t reader);
 

@@ -2,7 +2,6 @@
 #include "net/http/private.h"
 
 #include "base/error/error.h"
-#include "base/observe/observe.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -36,33 +35,6 @@ void http_admin_destroy(struct http_admin *admin)
 }
 
 /* ---- Commands ---- */
-
-/* Who has changed what; of a token there is the name. */
-static void tell(const struct http_request *request, int status)
-{
-	static const char *const names[] = {[SERVICE_TRIM] = "trim",
-	                                    [SERVICE_RETAIN] = "retain",
-	                                    [SERVICE_SET] = "set",
-	                                    [SERVICE_CREATE_LOG] = "create_log",
-	                                    [SERVICE_REMOVE_LOG] = "remove_log",
-	                                    [SERVICE_WHOLE_PARTS] = "whole_parts",
-	                                    [SERVICE_CREATE_READER] = "create_reader",
-	                                    [SERVICE_REMOVE_READER] = "remove_reader",
-	                                    [SERVICE_MOVE_READER] = "move_reader",
-	                                    [SERVICE_KEEP_READER] = "keep_reader"};
-	const struct service_command *command = &request->admin->command;
-	char principal[AUTH_TEXT_SIZE];
-	auth_text(&request->principal, principal);
-	if (status == 0)
-		observe_event(OBSERVE_INFO, "admin_done", OBSERVE_TEXT("door", "http"),
-		              OBSERVE_TEXT("principal", principal), OBSERVE_TEXT("command", names[command->kind]),
-		              OBSERVE_TEXT("key", request->admin->key), OBSERVE_TEXT("log", http_request_log(request)));
-	else
-		observe_event(OBSERVE_WARNING, "admin_failed", OBSERVE_TEXT("door", "http"),
-		              OBSERVE_TEXT("principal", principal), OBSERVE_TEXT("command", names[command->kind]),
-		              OBSERVE_TEXT("key", request->admin->key), OBSERVE_TEXT("error", strerror(-status)),
-		              OBSERVE_TEXT("log", http_request_log(request)));
-}
 
 static void refuse(struct http_request *request, int status)
 {
@@ -125,19 +97,22 @@ static void answer(struct http_request *request, int status)
 static void done(struct service_command *command, void *arg)
 {
 	struct http_request *request = arg;
-	tell(request, command->status);
+	gate_record(&request->caller, command, command->status, NULL);
 	if (http_request_answered(request))
 		answer(request, command->status);
 }
 
 void http_admin_start(struct http_request *request, char *text)
 {
+	struct service_command *command = &request->admin->command;
 	request->admin->answer = text;
-	request->pending = true;
-	const int rc = service_command(request->http->service, &request->admin->command, done, request);
-	if (rc == 0)
+	if (!http_allow_verdict(request, gate_judge(&request->caller, command)))
 		return;
-	request->pending = false;
+	const int rc = service_command(request->http->service, command, done, request);
+	request->pending = rc >= 0;
+	if (rc >= 0)
+		return;
+	gate_record(&request->caller, command, rc, NULL);
 	refuse(request, rc);
 }
 
@@ -199,8 +174,6 @@ static void run_acl(struct http_request *request)
 	int rc = put ? auth_acl_check(request->body, request->body_size, &err) : 0;
 	if (rc == 0 && put && request->body_size == 0)
 		rc = clog_error_set(&err, -EINVAL, "the list is empty: DELETE takes it away");
-	if (rc == 0 && !request->target.force)
-		rc = auth_acl_keeps(request->body, put ? request->body_size : 0, &request->principal, HTTP_LOG, &err);
 	if (rc != 0) {
 		http_answer_error(request, rc, err.text);
 		return;
@@ -210,8 +183,8 @@ static void run_acl(struct http_request *request)
 		return;
 	if (put)
 		auth_acl_clean(request->body, request->body_size);
-	snprintf(admin->key, sizeof admin->key, "%s", AUTH_ACL_KEY);
-	admin->command.key = admin->key;
+	admin->command.key = AUTH_ACL_KEY;
+	admin->command.force = request->target.force;
 	admin->command.setting = put ? request->body : NULL;
 	admin->command.setting_size = put ? request->body_size : 0;
 	start(request, json_object());

@@ -213,9 +213,10 @@ void http_consumer_detach(struct http_request *request)
 	struct http_consumer *consumer = request->consumer;
 	service_unwatch(request->http->service, &consumer->watch);
 	consumer->until_ms = uv_now(request->http->loop) + 1000 * request->target.lease_s;
-	consumer->principal = request->principal;
-	if (request->principal.name != NULL) {
-		snprintf(consumer->principal_name, sizeof consumer->principal_name, "%s", request->principal.name);
+	consumer->principal = request->caller.principal;
+	if (request->caller.principal.name != NULL) {
+		snprintf(consumer->principal_name, sizeof consumer->principal_name, "%s",
+		         request->caller.principal.name);
 		consumer->principal.name = consumer->principal_name;
 	}
 	snprintf(consumer->log, sizeof consumer->log, "%s", http_request_log(request));

@@ -227,6 +227,5 @@ void http_head_take(struct http_request *request, struct http_lines *lines)
 	if (request->target.route == HTTP_BOOK && request->method != HTTP_POST && request->whole &&
 	    http_answer_wanted(request, "text/html"))
 		request->target.route = HTTP_PAGE;
-	if (http_allow_know(request, lines))
-		http_request_begin(request);
+	http_request_begin(request, lines);
 }

@@ -1,7 +1,6 @@
 /* http_listen: where the door takes connections. */
 #include "net/http/private.h"
 
-#include "base/error/error.h"
 #include "base/observe/observe.h"
 #include "net/http/http_origin.h"
 
@@ -29,19 +28,12 @@ int http_check_names(const char *names, struct clog_error *err)
 int http_listen_open(struct http *http, struct clog_error *err)
 {
 	struct sockaddr_storage address;
-	int rc = channel_look_up(http->listen, &address, err);
-	if (rc == 0)
-		rc = channel_admit("HTTP", http->listen, http->tls != NULL, &address, err);
-	if (rc < 0)
-		return rc;
+	const int rc = channel_listen(&http->listener, "HTTP", http->listen, http->tls != NULL, BACKLOG, on_connection,
+	                              &address, err);
 	if (rc == 1)
 		observe_event(OBSERVE_INFO, "listening_everywhere", OBSERVE_TEXT("http", http->listen),
 		              OBSERVE_TEXT("reason", CHANNEL_WIDENED));
-	rc = uv_tcp_bind(&http->listener, (struct sockaddr *)&address, 0);
-	if (rc == 0)
-		rc = uv_listen((uv_stream_t *)&http->listener, BACKLOG, on_connection);
-	return rc == 0 ? 0
-	               : clog_error_set(err, rc, "HTTP: %s cannot be listened at: %s", http->listen, uv_strerror(rc));
+	return rc < 0 ? rc : 0;
 }
 
 void http_listen_close(struct http *http)

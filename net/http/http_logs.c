@@ -80,16 +80,13 @@ bool http_logs_state(struct http_request *request, struct service_log *log)
 /* ---- Describing ---- */
 
 /* Printed directly, since a tree of JSON for all logs would hold up appends. No valid name needs escaping. */
-static void print_log(FILE *file, const struct http_request *request, const struct service_log *log)
+static void print_log(FILE *file, const struct service_log *log)
 {
-	fprintf(file, "{\"name\":\"%s\",\"id\":%" PRIu32, log->name, log->id);
-	if (http_allow_has(request, AUTH_CONSUME, log->name) || http_allow_has(request, AUTH_OBSERVE, log->name))
-		fprintf(file,
-		        ",\"first_offset\":%" PRIu64 ",\"next_offset\":%" PRIu64 ",\"bytes\":%" PRIu64
-		        ",\"retention\":{\"bytes\":%" PRIu64 ",\"seconds\":%" PRIu64 "}",
-		        log->first_offset, log->next_offset, log->stream_end - log->stream_begin, log->retain_bytes,
-		        log->retain_ns / SECOND_NS);
-	fputc('}', file);
+	fprintf(file,
+	        "{\"name\":\"%s\",\"id\":%" PRIu32 ",\"first_offset\":%" PRIu64 ",\"next_offset\":%" PRIu64
+	        ",\"bytes\":%" PRIu64 ",\"retention\":{\"bytes\":%" PRIu64 ",\"seconds\":%" PRIu64 "}}",
+	        log->name, log->id, log->first_offset, log->next_offset, log->stream_end - log->stream_begin,
+	        log->retain_bytes, log->retain_ns / SECOND_NS);
 }
 
 static void print_list(FILE *file, const struct http_request *request, const struct service_log *logs, size_t count)
@@ -98,7 +95,7 @@ static void print_list(FILE *file, const struct http_request *request, const str
 	for (size_t i = 0; i < count && (!request->target.has_limit || i < request->target.limit); i++) {
 		if (i > 0)
 			fputc(',', file);
-		print_log(file, request, &logs[i]);
+		print_log(file, &logs[i]);
 	}
 	fputs("]}", file);
 }
@@ -115,7 +112,7 @@ static void describe(struct http_request *request, const struct service_log *log
 	if (request->target.route == HTTP_LOGS)
 		print_list(file, request, logs, count);
 	else
-		print_log(file, request, logs);
+		print_log(file, logs);
 	const bool failed = fputc('\n', file) == EOF || ferror(file);
 	if (fclose(file) != 0 || failed || text == NULL) {
 		free(text);
@@ -145,7 +142,7 @@ void http_logs_list(struct http_request *request)
 	}
 	for (uint32_t slot = 0; count <= state.log_count && service_log_next(http->service, &slot, &logs[count]);)
 		if (strncmp(logs[count].name, prefix, strlen(prefix)) == 0 &&
-		    auth_authorize_any(http->auth, &request->principal, logs[count].name) == 0)
+		    gate_has(&request->caller, GATE_ANY, logs[count].name))
 			count++;
 	qsort(logs, count, sizeof *logs, compare_names);
 	describe(request, logs, count);

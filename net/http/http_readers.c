@@ -66,49 +66,45 @@ static const char *word_of(struct http_request *request)
 	return strlen(request->body) == request->body_size ? request->body + strspn(request->body, " \t\r\n") : "";
 }
 
+enum service_command_kind http_readers_kind(const struct http_request *request)
+{
+	const enum http_route route = request->target.route;
+	if (route == HTTP_READER)
+		return request->method == HTTP_PUT ? SERVICE_CREATE_READER : SERVICE_REMOVE_READER;
+	return route == HTTP_READER_OFFSET ? SERVICE_MOVE_READER
+	       : route == HTTP_READER_KEEP ? SERVICE_KEEP_READER
+	                                   : SERVICE_WHOLE_PARTS;
+}
+
 /* Fills in the command that the request asks for. Gives what is wrong with its body, or NULL. */
 static const char *take_command(struct http_request *request, struct service_command *command)
 {
 	const struct http_target *target = &request->target;
 	const char *const word = word_of(request);
 	command->offset = target->from;
-	if (target->route == HTTP_READER) {
-		command->kind = request->method == HTTP_PUT ? SERVICE_CREATE_READER : SERVICE_REMOVE_READER;
+	if (target->route == HTTP_READER)
 		return request->body_size == 0 ? NULL
 		                               : "this request has no body: ?from= or ?since= places a new reader";
-	}
 	if (target->route == HTTP_READER_OFFSET) {
 		const bool valid = target->has_from ? request->body_size == 0
 		                                    : http_number(word, &command->offset) == 0;
-		command->kind = SERVICE_MOVE_READER;
 		return valid ? NULL : "the body is an offset from 0 to 2^63 - 1, or empty with ?from= or ?since=";
 	}
-	command->kind = target->route == HTTP_READER_KEEP ? SERVICE_KEEP_READER : SERVICE_WHOLE_PARTS;
 	command->on = strcmp(word, "true") == 0;
 	return command->on || strcmp(word, "false") == 0 ? NULL : "the body is true or false";
-}
-
-/* It takes admin to change what retention keeps, or to raise the cluster's format. */
-static enum auth_action right_for(struct service *service, enum service_command_kind kind,
-                                  const struct service_reader *reader)
-{
-	struct service_state state;
-	service_state(service, &state);
-	if (kind == SERVICE_CREATE_READER)
-		return state.logs_entry == 0 ? AUTH_ADMIN : AUTH_CONSUME;
-	return kind == SERVICE_KEEP_READER || kind == SERVICE_WHOLE_PARTS || reader->keep ? AUTH_ADMIN : AUTH_CONSUME;
 }
 
 static void change(struct http_request *request, const struct service_reader *reader)
 {
 	struct http_admin *admin = request->admin;
-	admin->command = (struct service_command){
-		.log = request->log, .reader = reader->id, .name = request->target.name};
-	snprintf(admin->key, sizeof admin->key, "%s", request->target.name);
+	admin->command = (struct service_command){.kind = http_readers_kind(request),
+	                                          .log = request->log,
+	                                          .reader = reader->id,
+	                                          .name = request->target.name};
 	const char *const flaw = take_command(request, &admin->command);
 	if (flaw != NULL)
 		http_answer_error(request, -EINVAL, flaw);
-	else if (http_allow(request, right_for(request->http->service, admin->command.kind, reader)))
+	else
 		http_admin_start(request, strdup("{}\n"));
 }
 

@@ -67,41 +67,90 @@ const char *http_request_log(const struct http_request *request)
 	return request->target.log[0] != '\0' ? request->target.log : HTTP_LOG;
 }
 
-enum auth_action http_request_action(const struct http_request *request)
+/* Identifies the connection by its certificate or, without TLS, by the user of the local process. */
+static void identify(struct http_connection *connection)
 {
+	const struct tls_identity *identity = channel_identity(connection->channel);
+	struct auth_principal *principal = &connection->principal;
+	uid_t uid;
+	if (identity != NULL && strcmp(identity->cluster, connection->http->cluster) == 0)
+		*principal = (struct auth_principal){.kind = AUTH_CERTIFICATE, .name = identity->name};
+	else if (connection->http->tls == NULL && channel_peer_uid(channel_socket(connection->channel), &uid) == 0)
+		*principal = (struct auth_principal){.kind = AUTH_USER, .uid = uid, .gid = (gid_t)-1}; /* no groups */
+}
+
+static void take_caller(struct http_request *request, const struct http_lines *lines)
+{
+	struct http_connection *connection = request->connection;
+	const char *token;
+	const int rc = http_parse_header(lines, "authorization", &token);
+	if (connection->from[0] == '\0')
+		channel_address(connection->channel, connection->from);
+	if (rc == -ENOENT && connection->principal.kind == AUTH_NOBODY)
+		identify(connection);
+	gate_init(&request->caller, "http", request->http->service, request->http->auth, &connection->principal,
+	          connection->from);
+	if (rc != -ENOENT)
+		gate_token(&request->caller, rc == 0 ? token : NULL, rc == 0 ? strlen(token) : 0);
+}
+
+/* The right that a route takes. A command is judged again once it is complete. */
+static unsigned action_of(const struct http_request *request)
+{
+	const bool changes = request->method == HTTP_PUT || request->method == HTTP_DELETE;
+	if (request->target.route >= HTTP_READERS)
+		return changes ? gate_action(http_readers_kind(request)) : AUTH_CONSUME;
 	switch (request->target.route) {
 	case HTTP_BOOK:
 	case HTTP_RECORDS:
-		return request->method == HTTP_POST     ? AUTH_PRODUCE
-		       : request->method == HTTP_DELETE ? AUTH_ADMIN
-		                                        : AUTH_CONSUME;
+	case HTTP_RECORD:
+	case HTTP_TAIL:
 	case HTTP_RETENTION:
-	case HTTP_WHOLE_PARTS:
-	case HTTP_READER_KEEP:
-		return request->method == HTTP_PUT ? AUTH_ADMIN : AUTH_CONSUME;
+		return changes ? AUTH_ADMIN : request->method == HTTP_POST ? AUTH_PRODUCE : AUTH_CONSUME;
+	case HTTP_LOGS:
 	case HTTP_ONE_LOG:
-		if (request->method == HTTP_PUT || request->method == HTTP_DELETE)
-			return AUTH_ADMIN;
-		return http_allow_has(request, AUTH_OBSERVE, request->target.log) ? AUTH_OBSERVE : AUTH_CONSUME;
-	case HTTP_READER:
-	case HTTP_READER_OFFSET:
-		/* A change takes one of the two: it is judged again once the reader is found. */
-		if (request->method != HTTP_PUT && request->method != HTTP_DELETE)
-			return AUTH_CONSUME;
-		return http_allow_has(request, AUTH_ADMIN, request->target.log) ? AUTH_ADMIN : AUTH_CONSUME;
+		return changes ? AUTH_ADMIN : GATE_ANY;
 	case HTTP_ACL:
 	case HTTP_TOKENS:
 	case HTTP_TOKEN:
 		return AUTH_ADMIN;
-	case HTTP_RECORD:
-	case HTTP_TAIL:
-	case HTTP_READERS:
-	case HTTP_READER_NEXT:
-	case HTTP_READER_RELEASE:
-		return AUTH_CONSUME;
 	default:
 		return AUTH_OBSERVE;
 	}
+}
+
+bool http_allow_verdict(struct http_request *request, int status)
+{
+	const struct gate_caller *caller = &request->caller;
+	char challenge[96];
+	if (status == 0 || request->answered)
+		return status == 0;
+	if (status == -EKEYREJECTED && caller->token_flaw != NULL) {
+		snprintf(challenge, sizeof challenge, "WWW-Authenticate: Bearer realm=\"clog\", error=\"%s\"\r\n",
+		         caller->token_flaw);
+		http_answer_refusal(request, 401, challenge, status, caller->refusal);
+	} else {
+		http_answer_error(request, status, caller->refusal);
+	}
+	return false;
+}
+
+bool http_allow(struct http_request *request, unsigned action)
+{
+	/* A right on any log opens the listing, which then judges each log. */
+	const char *log = request->target.route == HTTP_LOGS ? NULL : http_request_log(request);
+	request->again_ms = uv_now(request->http->loop);
+	return http_allow_verdict(request, gate_check(&request->caller, action, log));
+}
+
+void http_allow_again(struct http_request *request, uint64_t now_ms)
+{
+	if (now_ms - request->again_ms < HTTP_AGAIN_MS || http_allow(request, action_of(request)))
+		return;
+	if (request->watching)
+		http_tail_stop(request);
+	else
+		http_answer_break(request);
 }
 
 /* Whether the header Content-Type names a type, whatever its parameters. */
@@ -209,15 +258,18 @@ static void tell_methods(struct http_request *request)
 		                   "use one of those in the header Allow");
 }
 
-void http_request_begin(struct http_request *request)
+void http_request_begin(struct http_request *request, const struct http_lines *lines)
 {
 	const enum http_route route = request->target.route;
 	const bool probe = route == HTTP_LIVEZ || route == HTTP_READYZ;
-	if (request->method == HTTP_OPTIONS || !http_target_takes(route, request->method))
+	take_caller(request, lines);
+	if (request->caller.token_status != 0)
+		http_allow(request, action_of(request)); /* an invalid token fails every request */
+	else if (request->method == HTTP_OPTIONS || !http_target_takes(route, request->method))
 		tell_methods(request);
 	else if (request->http->stopping && !probe)
 		http_answer_error(request, -ESHUTDOWN, NULL);
-	else if (probe || route == HTTP_PAGE || http_allow(request, http_request_action(request)))
+	else if (probe || route == HTTP_PAGE || http_allow(request, action_of(request)))
 		prepare(request);
 }
 

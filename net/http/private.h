@@ -5,7 +5,6 @@
 #ifndef CLOG_NET_HTTP_PRIVATE_H
 #define CLOG_NET_HTTP_PRIVATE_H
 
-#include "base/auth/auth.h"
 #include "base/channel/channel.h"
 #include "base/tls/tls.h"
 #include "net/http/http.h"
@@ -15,6 +14,7 @@
 #include "net/http/http_parse.h"
 #include "net/http/http_target.h"
 #include "service/cursor.h"
+#include "service/gate/gate.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -109,6 +109,7 @@ struct http_connection {
 	uint64_t written, moved; /* bytes given to the channel; those that had left it at the last look */
 	uint64_t moved_ms;
 	struct auth_principal principal;
+	char from[CHANNEL_ADDRESS_SIZE]; /* empty until its first request */
 };
 
 struct http_request {
@@ -120,8 +121,7 @@ struct http_request {
 	uint32_t log; /* the id of the target's log, once it is found */
 	bool old; /* HTTP/1.0: no chunks, and the connection is closed */
 	/* Who asks. */
-	struct auth_principal principal;
-	char principal_name[AUTH_NAME_SIZE];
+	struct gate_caller caller;
 	uint64_t again_ms; /* when that it may was looked at last */
 	char content_type[HTTP_WORD_SIZE];
 	char accept[HTTP_WORD_SIZE];
@@ -231,17 +231,6 @@ void http_websocket_close(struct http_request *request, unsigned code);
 /* Takes the line and the headers of a request, who asks, and how long the body is; answers where they are refused. */
 void http_head_take(struct http_request *request, struct http_lines *lines);
 
-/* ---- http_allow.c: who asks, and what they may ---- */
-
-/* Finds out who asks: by a token, where there is one, else by the connection. Answers, and gives false, where that is refused. */
-bool http_allow_know(struct http_request *request, const struct http_lines *lines);
-/* Whether who asks may; else it is answered, or, where the answer has begun, told by an event alone. */
-bool http_allow(struct http_request *request, enum auth_action action);
-/* Whether the client has a right on a log, without an answer or an event. */
-bool http_allow_has(const struct http_request *request, enum auth_action action, const char *log);
-/* A long answer ends when who asked for it may not have it any more. */
-void http_allow_again(struct http_request *request, uint64_t now_ms);
-
 /* ---- http_request.c ---- */
 
 /* Begins a request; NULL without memory. */
@@ -251,7 +240,13 @@ void http_request_end(struct http_request *request);
 /* What the service's callbacks call first: false when nobody waits for the answer any more, and the request is freed. */
 bool http_request_answered(struct http_request *request);
 /* Judges a request whose headers are taken; answers where it is refused. */
-void http_request_begin(struct http_request *request);
+void http_request_begin(struct http_request *request, const struct http_lines *lines);
+/* Whether a status of the gate is 0. If not, answers the request, unless its answer has begun. */
+bool http_allow_verdict(struct http_request *request, int status);
+/* The same for gate_check on the request's log. */
+bool http_allow(struct http_request *request, unsigned action);
+/* Ends a long answer whose client has lost the right to it. */
+void http_allow_again(struct http_request *request, uint64_t now_ms);
 /* Takes a piece of the body, whatever its framing; answers where it is too large. False: the connection has to end. */
 bool http_request_take(struct http_request *request, const void *data, size_t size);
 /* All has come: does what is asked. */
@@ -260,8 +255,6 @@ void http_request_run(struct http_request *request);
 void http_request_serve(struct http_request *request);
 /* The name of the log that a request is judged on. */
 const char *http_request_log(const struct http_request *request);
-/* What a request does to the log. */
-enum auth_action http_request_action(const struct http_request *request);
 
 /* ---- http_answer.c ---- */
 
@@ -328,6 +321,8 @@ void http_range_send(struct http_request *request, const char *more_headers);
 /* Sets the target's from by its since, if it has one, and calls resume, now or later; else answers. */
 void http_since_find(struct http_request *request, void (*resume)(struct http_request *request));
 void http_readers_run(struct http_request *request);
+/* The command that a PUT or DELETE on one of its routes stands for. */
+enum service_command_kind http_readers_kind(const struct http_request *request);
 void http_tail_run(struct http_request *request);
 /* The connection is a WebSocket from here on. */
 void http_tail_upgraded(struct http_request *request);

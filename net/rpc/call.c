@@ -16,6 +16,7 @@ int call_create(struct connection *connection, int32_t stream)
 	call->connection = connection;
 	call->stream = stream;
 	call->uses = 1;
+	gate_init(&call->caller, "grpc", call->rpc->service, call->rpc->auth, &connection->principal, connection->from);
 	call->next = connection->calls;
 	if (call->next != NULL)
 		call->next->place = &call->next;

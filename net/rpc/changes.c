@@ -128,7 +128,7 @@ static void report_row(struct changes *changes, const struct call *call, struct 
 	const struct service_log *log = &table->logs[slot];
 	const uint8_t bit = (uint8_t)(1u << slot % 8);
 	const bool shown = (changes->shown[slot / 8] & bit) != 0;
-	const bool visible = log->id != 0 && allow_seeing(call, log->name);
+	const bool visible = log->id != 0 && gate_has(&call->caller, GATE_ANY, log->name);
 	if (visible && (!shown || table->versions[slot] > changes->since))
 		list_page_add(&report->page, log);
 	else if (!visible && shown)
@@ -167,7 +167,8 @@ static bool report_one(struct changes *changes, const struct call *call, struct 
 	struct service_state state;
 	struct service_log log;
 	service_state(call->rpc->service, &state);
-	if (service_log_find(call->rpc->service, changes->name, &log) != 0 || !allow_seeing(call, log.name))
+	if (service_log_find(call->rpc->service, changes->name, &log) != 0 ||
+	    !gate_has(&call->caller, GATE_ANY, log.name))
 		log = (struct service_log){0};
 	if (changes->begun && changes->entry == state.logs_entry && changes_same_log(&changes->told, &log))
 		return false;

@@ -83,6 +83,8 @@ static void on_answered(struct service_command *asked, void *arg)
 	struct command *command = call->state;
 	struct service_log log;
 	command->waits = false;
+	if (asked->status != -EEXIST || !command->exist_ok)
+		gate_record(&call->caller, asked, asked->status, NULL);
 	/* The readers that damage has left are worth a backup. */
 	if (asked->kind == SERVICE_FIND_READERS && asked->status == -EUCLEAN &&
 	    service_log(call->rpc->service, asked->log, &log) == 0) {
@@ -99,8 +101,11 @@ static void on_answered(struct service_command *asked, void *arg)
 static void ask(struct call *call)
 {
 	struct command *command = call->state;
+	if (!allow_verdict(call, gate_judge(&call->caller, &command->command)))
+		return;
 	int rc = service_command(call->rpc->service, &command->command, on_answered, call);
 	if (rc < 0) {
+		gate_record(&call->caller, &command->command, rc, NULL);
 		fail(call, rc);
 		return;
 	}
@@ -144,8 +149,7 @@ static int take_setting(struct call *call, const Clog__V1__CommandRequest *reque
 		call_refuse(call, rc, err.text);
 		return rc;
 	}
-	if (strcmp(request->key, AUTH_ACL_KEY) == 0 && !request->force && !allow_list(call, setting.value, size))
-		return -EINVAL;
+	command->command.force = request->force;
 	memcpy(command->key, request->key, key_size);
 	command->command.key = command->key;
 	if (size == 0)
@@ -182,7 +186,7 @@ static bool message(struct call *call, const void *data, size_t size)
 	command->only_asks = row->read_only;
 	if (service_command_has_log(row) && !lookup_log(call, request->log, request->log_id))
 		return false;
-	if (!allow_action(call, command->only_asks ? AUTH_CONSUME : AUTH_ADMIN))
+	if (!allow_action(call, gate_action(request->kind)))
 		return true;
 	if (request->role > SERVICE_SPARE) {
 		call_refuse(call, -EINVAL, "there is no such role");
@@ -242,13 +246,12 @@ static bool about_log(struct call *call, const void *data, size_t size)
 	return true;
 }
 
-/* Fills in a change to a reader, if the client may make it. False as for lookup_log. */
+/* Fills in a change to a reader. False as for lookup_log. */
 static bool take_change(struct call *call, const Clog__V1__ReaderRequest *request)
 {
 	struct command *command = call->state;
 	struct service_command *asked = &command->command;
 	struct service_reader reader;
-	struct service_state state;
 	if (!lookup_synced(call))
 		return false;
 	if (asked->kind == SERVICE_CREATE_READER) {
@@ -256,16 +259,14 @@ static bool take_change(struct call *call, const Clog__V1__ReaderRequest *reques
 		asked->name = command->key;
 		asked->offset = request->offset;
 		command->exist_ok = request->exist_ok;
-		service_state(call->rpc->service, &state);
-		/* The first one raises the cluster's format. */
-		return allow_action(call, state.logs_entry == 0 ? AUTH_ADMIN : AUTH_CONSUME);
+		return true;
 	}
 	if (!lookup_reader(call, request->reader, request->reader_id, &reader))
 		return false;
 	asked->reader = reader.id;
 	asked->offset = asked->kind == SERVICE_MOVE_READER ? request->offset : 0;
 	asked->on = asked->kind == SERVICE_KEEP_READER && request->keep;
-	return allow_action(call, reader.keep || asked->kind == SERVICE_KEEP_READER ? AUTH_ADMIN : AUTH_CONSUME);
+	return true;
 }
 
 static bool about_reader(struct call *call, const void *data, size_t size)
@@ -280,7 +281,7 @@ static bool about_reader(struct call *call, const void *data, size_t size)
 	if (!lookup_log(call, request->log, request->log_id))
 		return false;
 	command->command.log = call->log.id;
-	if (!allow_silently(call, AUTH_ADMIN) && !allow_action(call, AUTH_CONSUME))
+	if (!allow_action(call, gate_action(command->command.kind)))
 		return true;
 	if (!command->only_asks && !take_change(call, request))
 		return false;

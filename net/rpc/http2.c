@@ -70,7 +70,7 @@ static int on_header(nghttp2_session *session, const nghttp2_frame *frame, const
 		return 0;
 	request_header(&call->request, name, name_size, value, value_size);
 	if (name_size == sizeof authorization - 1 && memcmp(name, authorization, name_size) == 0)
-		allow_header(call, value, value_size);
+		gate_token(&call->caller, (const char *)value, value_size);
 	return 0;
 }
 

@@ -76,7 +76,7 @@ static void give(struct call *call, uint32_t slot)
 	struct list_page page;
 	page.count = 0;
 	for (size_t i = 0; i < LIST_PAGE_COUNT && service_log_next(call->rpc->service, &slot, &log); i++)
-		if (allow_seeing(call, log.name))
+		if (gate_has(&call->caller, GATE_ANY, log.name))
 			list_page_add(&page, &log);
 	service_state(call->rpc->service, &state);
 	response.logs = page.places;

@@ -127,24 +127,14 @@ static void on_tick(uv_timer_t *timer)
 static int listen_at(struct rpc *rpc, const struct rpc_options *options, struct clog_error *err)
 {
 	struct sockaddr_storage address;
-	int size = sizeof address;
-	int rc = channel_look_up(options->listen, &address, err);
-	if (rc == 0)
-		rc = channel_admit("gRPC", options->listen, rpc->tls != NULL, &address, err);
+	const int rc = channel_listen(&rpc->listener, "gRPC", options->listen, rpc->tls != NULL, LISTEN_BACKLOG,
+	                              on_connection, &address, err);
 	if (rc < 0)
 		return rc;
 	const bool widened = rc == 1;
 	if (widened)
 		observe_event(OBSERVE_INFO, "listening_everywhere", OBSERVE_TEXT("grpc", options->listen),
 		              OBSERVE_TEXT("reason", CHANNEL_WIDENED));
-	rc = uv_tcp_bind(&rpc->listener, (struct sockaddr *)&address, 0);
-	if (rc == 0)
-		rc = uv_listen((uv_stream_t *)&rpc->listener, LISTEN_BACKLOG, on_connection);
-	if (rc == 0)
-		rc = uv_tcp_getsockname(&rpc->listener, (struct sockaddr *)&address, &size);
-	if (rc != 0)
-		return clog_error_set(err, rc, "%s: it is not possible to listen there: %s", options->listen,
-		                      uv_strerror(rc));
 	char text[CHANNEL_ADDRESS_SIZE];
 	channel_address_text((struct sockaddr *)&address, text);
 	snprintf(rpc->address, sizeof rpc->address, "%s",

@@ -16,6 +16,52 @@ static const char *flaw_of(const char *name)
 	return strcmp(name, SERVICE_DEFAULT_LOG_NAME) == 0 ? NULL : service_log_name_flaw(name, strlen(name));
 }
 
+static unsigned action_of(const struct call *call)
+{
+	const enum method_leave leave = call->method->leave;
+	return leave == METHOD_ACTION || leave == METHOD_LOG ? call->method->action : GATE_ANY;
+}
+
+static const char *judged_on(const struct call *call, const char *name)
+{
+	return call->method->leave == METHOD_ACTION ? RPC_LOG : name[0] != '\0' ? name : NULL;
+}
+
+bool allow_verdict(struct call *call, int status)
+{
+	if (status == -EKEYREJECTED || status == -EAGAIN) {
+		call->error = status == -EAGAIN ? status : -EACCES;
+		call_finish(call, status == -EAGAIN ? STATUS_UNAVAILABLE : STATUS_UNAUTHENTICATED,
+		            call->caller.refusal);
+	} else if (status != 0) {
+		call_refuse(call, status, call->caller.refusal);
+	}
+	return status == 0;
+}
+
+bool allow_call(struct call *call)
+{
+	return (call->method->leave == METHOD_EVERYBODY && call->caller.token_status == 0) ||
+	       allow_verdict(call, gate_check(&call->caller, action_of(call), judged_on(call, call->log.name)));
+}
+
+bool allow_action(struct call *call, unsigned action)
+{
+	return allow_verdict(call, gate_check(&call->caller, action, or_default(call->log.name)));
+}
+
+void allow_again(struct connection *connection, uint64_t now_ms)
+{
+	if (now_ms < connection->allowed_ms + RPC_ALLOW_MS)
+		return;
+	connection->allowed_ms = now_ms;
+	for (struct call *call = connection->calls, *next; call != NULL; call = next) {
+		next = call->next;
+		if (!call->done && call->method != NULL && call->method->lasts)
+			allow_call(call);
+	}
+}
+
 bool lookup_name(struct call *call, const char *name)
 {
 	name = or_default(name);
@@ -39,7 +85,7 @@ bool lookup_here(struct call *call, const char *name, uint32_t id)
 	struct lookup *lookup = &call->log;
 	struct service_log log = {.name = SERVICE_DEFAULT_LOG_NAME};
 	if (lookup->waits || (name[0] != '\0' && service_log_find(call->rpc->service, name, &log) != 0) ||
-	    (id != 0 && id != log.id) || !allow_method(call, log.name))
+	    (id != 0 && id != log.id) || !gate_has(&call->caller, action_of(call), judged_on(call, log.name)))
 		return false;
 	memcpy(lookup->name, log.name, sizeof lookup->name);
 	lookup->id = log.id;

@@ -7,7 +7,6 @@
 #ifndef CLOG_NET_RPC_PRIVATE_H
 #define CLOG_NET_RPC_PRIVATE_H
 
-#include "base/auth/auth.h"
 #include "base/channel/channel.h"
 #include "net/rpc/arena.h"
 #include "net/rpc/framing.h"
@@ -15,6 +14,7 @@
 #include "net/rpc/request.h"
 #include "net/rpc/rpc.h"
 #include "net/rpc/status.h"
+#include "service/gate/gate.h"
 #include "service/readers.h"
 
 #include <nghttp2/nghttp2.h>
@@ -245,10 +245,7 @@ struct call {
 	bool done;                    /* with the status, and nothing is added to it */
 	bool deferred;                /* nothing was there to be sent */
 	bool wants_room;              /* call_room said no */
-	struct auth_principal bearer; /* who has the token of its headers */
-	char bearer_name[AUTH_NAME_SIZE];
-	bool has_bearer;  /* they have one, good or not */
-	int bearer_error; /* which is not good: why is in message */
+	struct gate_caller caller;
 	enum status status;
 	int error;                      /* negative errno that the status stands for; 0: none */
 	const char *outcome;            /* of what was to change the log: "refused" or "unknown"; else NULL */
@@ -292,25 +289,15 @@ void calls_tick(struct rpc *rpc, uint64_t now_ms);
 void call_wait(struct call *call, struct call **list);
 void call_leave(struct call *call);
 
-/* ---- allow.c: who asks, and what they may ---- */
-
-/* Takes the value of an authorization header in. */
-void allow_header(struct call *call, const void *value, size_t size);
-/* Whether the call may begin, and go on, or its client do an action; where not, the call is finished, and that is told. */
-bool allow_call(struct call *call);
-bool allow_action(struct call *call, enum auth_action action);
-/* The same without finishing it. */
-bool allow_silently(const struct call *call, enum auth_action action);
-/* Whether its client may call the method on a log; and whether it has any right on one. The call goes on either way. */
-bool allow_method(const struct call *call, const char *log);
-bool allow_seeing(const struct call *call, const char *log);
-/* Whether its client may still admin under an access list: else the call is finished. */
-bool allow_list(struct call *call, const void *list, size_t size);
-/* Ends the calls that go on for long and whose client may not do that any more. */
-void allow_again(struct connection *connection, uint64_t now_ms);
-
 /* ---- lookup.c: the log that a message names; an empty name is the default log's, and id 0 is any ---- */
 
+/* Whether a status of the gate is 0; if not, finishes the call. */
+bool allow_verdict(struct call *call, int status);
+/* The same for the right to call the method, and for an action on call->log. */
+bool allow_call(struct call *call);
+bool allow_action(struct call *call, unsigned action);
+/* Ends the long calls whose client has lost the right to them. */
+void allow_again(struct connection *connection, uint64_t now_ms);
 /* Sets call->log, if the log exists and the client may call the method on it. False: the call is finished, or paused while
  * the leader is asked; then the message comes again. */
 bool lookup_log(struct call *call, const char *name, uint32_t id);

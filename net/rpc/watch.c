@@ -84,7 +84,7 @@ static void look(struct rpc *rpc)
 static void put_members(struct call *call, Clog__V1__State *told, Clog__V1__Member *members, Clog__V1__Member **places)
 {
 	struct watch_members *known = &call->rpc->members;
-	const bool observes = allow_silently(call, AUTH_OBSERVE);
+	const bool observes = gate_has(&call->caller, AUTH_OBSERVE, RPC_LOG);
 	for (size_t i = 0; i < known->count; i++) {
 		struct service_member *from = &known->all[i];
 		clog__v1__member__init(&members[i]);
@@ -151,7 +151,7 @@ static void tell(struct call *call)
 	}
 	watch->urgent = call->rpc->members.urgent;
 	service_state(call->rpc->service, &state);
-	if (allow_seeing(call, SERVICE_DEFAULT_LOG_NAME))
+	if (gate_has(&call->caller, GATE_ANY, SERVICE_DEFAULT_LOG_NAME))
 		service_log(call->rpc->service, SERVICE_DEFAULT_LOG, &log);
 	const bool new_members = watch->members != call->rpc->members.version;
 	const uint32_t watched = watch->changes.told.id;

@@ -5,6 +5,7 @@ import errno
 import http.client
 import os
 import random
+import shlex
 
 import grpc
 
@@ -121,8 +122,27 @@ class Commands(member.MemberTest):
         except grpc.RpcError as error:
             return "denied" if error.code() == grpc.StatusCode.PERMISSION_DENIED else error.code()
 
+    def events(self, start, name):
+        """The fields of the events since a position in the member's output whose names begin so."""
+        lines = [line for line in self.member.told()[start:].splitlines() if " event=" + name in line]
+        return [dict(field.split("=", 1) for field in shlex.split(line)) for line in lines]
+
+    def check_event(self, door, row, right, events):
+        """A change has one event, which says who did what."""
+        principal = f"user:{USERS.get(right, OWNING).uid}" if door == "mount" else "token:" + right
+        self.assertEqual([(event["door"], event["principal"], event["command"]) for event in events],
+                         [(door, principal, row.command)])
+        event, request = events[0], row.grpc[1]
+        self.assertEqual(event["log"], request.log or "log")
+        self.assertEqual(event["key"], getattr(request, "reader", getattr(request, "key", "")))
+        if row.command not in OF_MEMBERS:
+            self.assertEqual(event["event"], "admin_done")
+        if row.command in ("move_reader", "remove_reader"):
+            self.assertEqual(event["offset"], "1")  # the new place, or the last one
+
     def attempt(self, door, row, right):
-        """Makes one call, and checks its outcome."""
+        """Makes one call, and checks its outcome and its events."""
+        start = len(self.member.told())
         allowed = right in row.rights.split() or (door, right) == ("mount", "admin")
         outcome = getattr(self, "by_" + door)(right, *getattr(row, door))
         with self.subTest(door=door, call=getattr(row, door), right=right):
@@ -130,6 +150,10 @@ class Commands(member.MemberTest):
                 self.assertNotEqual(outcome, "denied")
             else:
                 self.assertEqual(outcome, "done" if allowed else "denied")
+            if allowed and row.command:
+                self.check_event(door, row, right, self.events(start, "admin_"))
+            else:
+                self.assertEqual(self.events(start, "admin_"), [])
         return outcome
 
     def prepare(self):
@@ -137,7 +161,7 @@ class Commands(member.MemberTest):
         for name in "ab":
             self.as_root(*log("CreateLog", name, exist_ok=True))
         for name in "rk":
-            self.as_root(*reader("CreateReader", name, offset=2, exist_ok=True))
+            self.as_root(*reader("CreateReader", name, offset=1, exist_ok=True))
         self.as_root(*reader("KeepReader", "k", keep=True))
         for method, request in log("RemoveLog", "c"), reader("RemoveReader", "new"):
             try:
@@ -157,6 +181,20 @@ class Commands(member.MemberTest):
             for right in RIGHTS if getattr(row, door) else ():
                 if self.attempt(door, row, right) == "done" and (row.command or "").startswith(("create_", "remove_")):
                     self.prepare()
+
+    def test_denials_are_recorded_alike(self):
+        row = next(row for row in ROWS if row.command == "create_log")
+        for door in ("http", "grpc"):
+            self.attempt(door, row, "consume")
+        self.tokens["none"] = "invalid"
+        for path in ("/v1/logs/c", "/v1/logs"):
+            self.assertEqual(self.by_http("none", "GET", path), 401)
+        self.assertEqual(self.by_mount("consume", write(b"x"), "append"), "denied")
+        found = [(event["door"], event["principal"], event["action"], event["log"], "address" in event)
+                 for event in self.events(0, "denied")]
+        self.assertEqual(found, [("http", "token:consume", "admin", "c", True), ("grpc", "token:consume", "admin", "log", True),
+                                 ("http", "nobody", "any", "c", True), ("http", "nobody", "any", "log", True),
+                                 ("mount", f"user:{USERS['consume'].uid}", "produce", "log", False)])
 
     def test_the_mount(self):
         self.try_all("mount")

@@ -157,10 +157,12 @@ class Members(MembersTest):
         ops.ask("PUT", "/v1/acl", rules + "p, ann, orders, *\n")
         ann.create_log("orders")
         self.assertEqual(names(ann), ["inbox", "orders"])
-        self.assertEqual(ann.get("/v1/logs").json["logs"][0], {"name": "inbox", "id": inbox})
+        self.assertEqual(ann.get("/v1/logs").json["logs"][0], ops.get("/v1/logs/inbox").json)
+        self.assertEqual(ann.get("/v1/logs/inbox").json["id"], inbox)
         self.assertEqual((ann.get("/v1/logs").json["count"], eve.get("/v1/logs").status), (2, 403))
         self.assertEqual(ann.post("/v1/logs/inbox/records", b"x").status, 201)
-        for path in ("/v1/acl", "/v1/tokens", "/v1/members", "/v1/status", "/metrics", "/v1/records", "/v1/logs/inbox"):
+        for path in ("/v1/acl", "/v1/tokens", "/v1/members", "/v1/status", "/metrics", "/v1/records",
+                     "/v1/logs/inbox/records"):
             self.assertEqual(ann.get(path).status, 403, path)
         for log in ("secret", "missing", "log"):
             for method, rest in (("GET", ""), ("PUT", ""), ("DELETE", ""), ("GET", "/records"), ("POST", "/records"),

@@ -1,0 +1,143 @@
+/* gate: identifies callers, and judges what they ask for. */
+#include "service/gate/gate.h"
+
+#include "base/error/error.h"
+#include "base/observe/observe.h"
+#include "service/readers.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+#include <time.h>
+
+void gate_init(struct gate_caller *caller, const char *door, struct service *service, const struct auth_policy *policy,
+               const struct auth_principal *principal, const char *address)
+{
+	*caller = (struct gate_caller){.door = door, .service = service, .policy = policy, .principal = *principal};
+	if (address != NULL)
+		memccpy(caller->address, address, '\0', sizeof caller->address - 1);
+	if (principal->name != NULL) {
+		memccpy(caller->name, principal->name, '\0', sizeof caller->name - 1);
+		caller->principal.name = caller->name;
+	}
+}
+
+static int refuse(struct gate_caller *caller, int status, const char *sentence)
+{
+	snprintf(caller->refusal, sizeof caller->refusal, "%.*s", (int)sizeof caller->refusal - 1, sentence);
+	return status;
+}
+
+static int take_token(struct gate_caller *caller, const char *text, size_t size)
+{
+	static const char scheme[] = "bearer ";
+	struct clog_error err = {0};
+	size_t skip = sizeof scheme - 1;
+	caller->token_flaw = "invalid_request";
+	if (caller->has_token || text == NULL)
+		return refuse(caller, -EKEYREJECTED, "there is more than one authorization header");
+	caller->token_flaw = NULL;
+	if (size < skip || strncasecmp(text, scheme, skip) != 0)
+		return refuse(caller, -EKEYREJECTED, "the authorization header has no bearer token");
+	caller->token_flaw = "invalid_token";
+	while (skip < size && text[skip] == ' ')
+		skip++;
+	if (caller->policy->access == NULL)
+		return refuse(caller, -EKEYREJECTED, "this member knows of no tokens");
+	if (size - skip > AUTH_BEARER_SIZE_MAX)
+		return refuse(caller, -EKEYREJECTED, "the token is larger than any may be");
+	const int rc = auth_access_bearer(caller->policy->access, text + skip, size - skip, caller->name,
+	                                  &caller->principal, &err);
+	if (rc == -EAGAIN)
+		return refuse(caller, rc, "this member does not know the tokens yet");
+	return rc == 0 ? 0 : refuse(caller, -EKEYREJECTED, err.text);
+}
+
+void gate_token(struct gate_caller *caller, const char *text, size_t size)
+{
+	caller->token_status = take_token(caller, text, size);
+	caller->has_token = true;
+	if (caller->token_status != 0)
+		caller->principal = (struct auth_principal){.kind = AUTH_NOBODY};
+}
+
+static int authorize(const struct gate_caller *caller, unsigned action, const char *log)
+{
+	if (caller->token_status != 0)
+		return caller->token_status;
+	if (action == GATE_ANY)
+		return auth_authorize_any(caller->policy, &caller->principal, log);
+	if (action == GATE_READERS && auth_authorize(caller->policy, &caller->principal, AUTH_ADMIN, log) == 0)
+		return 0;
+	return auth_authorize(caller->policy, &caller->principal, action == GATE_READERS ? AUTH_CONSUME : action, log);
+}
+
+bool gate_has(const struct gate_caller *caller, unsigned action, const char *log)
+{
+	return authorize(caller, action, log) == 0;
+}
+
+int gate_check(struct gate_caller *caller, unsigned action, const char *log)
+{
+	const struct auth_principal *principal = &caller->principal;
+	char text[AUTH_TEXT_SIZE];
+	const int rc = authorize(caller, action, log);
+	if (rc == 0)
+		return 0;
+	const char *name = action == GATE_ANY ? NULL : auth_action_name(action == GATE_READERS ? AUTH_CONSUME : action);
+	if (rc != -EAGAIN)
+		observe_denied(caller->door, auth_text(principal, text), name != NULL ? name : "any",
+		               log != NULL ? log : SERVICE_DEFAULT_LOG_NAME,
+		               caller->address[0] != '\0' ? caller->address : NULL);
+	if (caller->token_status != 0)
+		return rc;
+	if (rc == -EAGAIN)
+		return refuse(caller, rc, "this member does not know yet who may do what");
+	if (principal->kind == AUTH_NOBODY)
+		return refuse(caller, -EKEYREJECTED, "a certificate or a token is needed");
+	if (principal->until_s != 0 && principal->until_s <= (uint64_t)time(NULL))
+		return refuse(caller, -EKEYREJECTED, "the token's time is over");
+	auth_refusal_on(caller->policy, principal, name, log, caller->refusal);
+	return -EACCES;
+}
+
+static unsigned action_of(enum service_right right)
+{
+	return right == SERVICE_RIGHT_ANY       ? GATE_ANY
+	       : right == SERVICE_RIGHT_PRODUCE ? AUTH_PRODUCE
+	       : right == SERVICE_RIGHT_CONSUME ? AUTH_CONSUME
+	                                        : AUTH_ADMIN;
+}
+
+unsigned gate_action(enum service_command_kind kind)
+{
+	const struct service_command_row *row = service_command_row(kind);
+	return row->right == SERVICE_RIGHT_CONSUME && !row->read_only ? GATE_READERS : action_of(row->right);
+}
+
+int gate_judge(struct gate_caller *caller, const struct service_command *command)
+{
+	const struct service_command_row *row = service_command_row(command->kind);
+	const enum service_right right = service_command_right(caller->service, command);
+	struct service_log log = {.name = SERVICE_DEFAULT_LOG_NAME};
+	struct service_reader reader = {0};
+	struct clog_error err = {0};
+	const char *name = row->subject == SERVICE_OF_LOG_NAME ? command->name : log.name;
+	const char *key = row->subject == SERVICE_OF_READERS ? command->name : command->key;
+	if (right == SERVICE_RIGHT_NOBODY)
+		return refuse(caller, -EINVAL, "there is no such command");
+	if (service_command_has_log(row) && service_log(caller->service, command->log, &log) != 0)
+		return refuse(caller, -EIDRM, "the log was removed");
+	if (row->subject == SERVICE_OF_READER && service_reader(caller->service, command->reader, &reader) == 0)
+		key = reader.name;
+	snprintf(caller->log, sizeof caller->log, "%s", name);
+	snprintf(caller->key, sizeof caller->key, "%s", key != NULL ? key : "");
+	caller->place = reader.offset;
+	/* A session serves all logs, so the right on any one opens it. */
+	int rc = gate_check(caller, action_of(right), command->kind == SERVICE_OPEN_SESSION ? NULL : name);
+	if (rc != 0 || command->kind != SERVICE_SET || command->force || strcmp(caller->key, AUTH_ACL_KEY) != 0)
+		return rc;
+	rc = auth_acl_keeps(command->setting, command->setting_size, &caller->principal, name, &err);
+	return rc == 0 ? 0 : refuse(caller, rc, err.text);
+}

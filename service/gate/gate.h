@@ -1,0 +1,60 @@
+/* gate: the access rules as every interface applies them. The gate checks tokens, judges requests and commands, words the
+ * refusals, and emits the events denied, admin_done and admin_failed. An interface says who is connected, and translates the
+ * verdict into its protocol. docs/access.md has the rules as users see them. All calls are made on the loop's thread. */
+#ifndef CLOG_SERVICE_GATE_GATE_H
+#define CLOG_SERVICE_GATE_GATE_H
+
+#include "base/auth/auth.h"
+#include "service/service.h"
+
+/* An action is an enum auth_action, or one of these. */
+#define GATE_ANY AUTH_ACTION_COUNT           /* any right; it also shows a log, with its offsets and retention */
+#define GATE_READERS (AUTH_ACTION_COUNT + 1) /* consume or admin: which one a change takes depends on the reader */
+
+/* The caller of one request. Must not be copied: the principal's name points into it. */
+struct gate_caller {
+	const char *door; /* the interface, as events name it */
+	struct service *service;
+	const struct auth_policy *policy;
+	struct auth_principal principal;
+	char name[AUTH_NAME_SIZE], address[64];
+	bool has_token;
+	int token_status;                /* not 0: every check fails with it */
+	const char *token_flaw;          /* RFC 6750's error code for a refused token, or NULL */
+	char refusal[AUTH_REFUSAL_SIZE]; /* why the last check failed, for the caller to read */
+	/* What gate_judge found, which may be gone when the command has ended. */
+	char log[SERVICE_NAME_SIZE], key[SERVICE_KEY_SIZE];
+	uint64_t place;
+};
+
+/* Starts with the connection's principal. Copies its name and the address, which may be NULL. */
+void gate_init(struct gate_caller *caller, const char *door, struct service *service, const struct auth_policy *policy,
+               const struct auth_principal *principal, const char *address);
+/* Takes the value of an authorization header; NULL stands for several. The token replaces the connection's principal, even
+ * if it is invalid. */
+void gate_token(struct gate_caller *caller, const char *text, size_t size);
+
+/* Whether the caller may do the action on the log with that name; NULL: on some log. Emits nothing. */
+bool gate_has(const struct gate_caller *caller, unsigned action, const char *log);
+/* The same for a request that depends on it. Returns 0, or with a sentence in caller->refusal: -EACCES, -EKEYREJECTED (the
+ * caller is not identified), both with the event denied; or -EAGAIN (this member does not know the rules yet). */
+int gate_check(struct gate_caller *caller, unsigned action, const char *log);
+
+/* The action to check before looking up a command's log or reader, so that a caller without it learns nothing of them. */
+unsigned gate_action(enum service_command_kind kind);
+/* Judges a complete command, just before service_command. Errors as for gate_check; also -EIDRM (its log was removed) and
+ * -EINVAL (an access list, not forced, that would lock the caller out), each with a sentence. */
+int gate_judge(struct gate_caller *caller, const struct service_command *command);
+
+/* How a command was written to a mount. */
+struct gate_file {
+	const char *path, *text;
+	int error;          /* the errno that the program gets */
+	const char *reason; /* for a failure, or NULL */
+};
+/* Emits admin_done or admin_failed for the command that gate_judge let pass, unless it only reads or opens a session. To be
+ * called once, also if service_command refuses it or the caller has gone. file is NULL outside a mount. */
+void gate_record(const struct gate_caller *caller, const struct service_command *command, int status,
+                 const struct gate_file *file);
+
+#endif
