@@ -54,6 +54,11 @@ LAYERS = {
     "cmd/backup": {"cmd/tool"},
     "cmd/commands": {"cmd/backup", "cmd/tool", "cmd/options"},
 }
+# The fields of struct cluster that a subfolder owns. The files at the top of cluster/ own all others.
+CLUSTER_OWNERS = {
+    "appends": "cluster/append",
+    **{group: "cluster/" + group for group in ("peers", "members", "logs", "retention")},
+}
 # Public headers that continue another one.
 SECOND_DOORS = {
     f"{room}/{part}.h": f"{room}/{room}.h"
@@ -74,6 +79,12 @@ BANNED = re.compile(
 )
 SLEEP = re.compile(r"(?<!->)(?<![\w.])(sleep|usleep|nanosleep|clock_nanosleep|thrd_sleep|uv_sleep)\s*\(")
 SHELL_SLEEP = re.compile(r"(?:^|[;&|({`]|\b(?:do|then|else|if|while|until)\b)\s*(?:[\w./]*/)?u?sleep(?=\s|$)")
+FIELD = r"\b(?P<base>cluster|peer)->(?P<field>\w+)(?:\.\w+|\[[^]]*\])*"
+FIELD_CHANGES = [
+    re.compile(FIELD + r"\s*(?:(?:[-+*/%|&^]|<<|>>)?=(?!=)|\+\+|--)"),
+    re.compile(r"(?:\+\+|--|\bmem(?:set|cpy|move)\(\s*&?)" + FIELD),
+    re.compile(r"(?<!const )\bstruct \w+ \*(?:const )?\w+ =\s*&" + FIELD),  # a pointer that allows changes
+]
 FORWARD = re.compile(r"(struct|union|enum) \w+$")
 CALLBACK = re.compile(r"typedef [^()]+\(\s*\*\s*\w+_cb\s*\)\s*\(")
 REGISTRIES = re.compile(
@@ -171,6 +182,17 @@ def calls(source):
             yield source.line(match.start()), f"a test does not {match.group(1)}: wait for a condition, with a deadline"
 
 
+def owners(source):
+    folder = os.path.dirname(source.path)
+    if folder != "cluster" and folder not in CLUSTER_OWNERS.values():
+        return
+    for pattern in FIELD_CHANGES:
+        for match in pattern.finditer(source.code):
+            owner = CLUSTER_OWNERS.get("peers" if match["base"] == "peer" else match["field"], "cluster")
+            if owner != folder:
+                yield source.line(match.start()), f"only the files in {owner}/ change {match['base']}->{match['field']}"
+
+
 def typedefs(source):
     for match in re.finditer(r"\btypedef\b[^;]*", source.flat):
         if not CALLBACK.match(" ".join(match.group().split())):
@@ -225,6 +247,7 @@ C_RULES = (
     function_length,
     includes,
     calls,
+    owners,
     typedefs,
     names,
     guard,

@@ -203,6 +203,22 @@ class Rules(unittest.TestCase):
         self.assert_breach("cmd/tool/one.c", '#include "cmd/options/options.h"\n', 1, "cmd/tool/ may not depend")
         self.assert_fine("cluster/raft/one.c", '#include "cluster/machine/machine.h"\n#include "cluster/message.h"\n')
 
+    def test_only_owners_change_the_fields_of_a_cluster(self):
+        for change in ("F = 1", "F.a[i + 1].b |= 2", "F.a++", "--F.a", "memset(&F, 0, 1)", "struct a *a = &F.a"):
+            for field, owner, others in (
+                ("cluster->appends", "cluster/append", ("cluster", "cluster/peers")),
+                ("cluster->commit", "cluster", ("cluster/logs", "cluster/retention")),
+                ("peer->lost", "cluster/peers", ("cluster", "cluster/members")),
+            ):
+                text = f"void f(void)\n{{\n\t{change.replace('F', field)};\n}}\n"
+                self.assert_fine(owner + "/a.c", text)
+                for other in others:
+                    self.assert_breach(other + "/a.c", text, 3, f"only the files in {owner}/ change {field}")
+
+    def test_everyone_reads_the_fields_of_a_cluster(self):
+        for read in ("a = F == 1", "a = F <= 1", "a = F != 1", "a[F.b] = 1", "const struct a *a = &F", "f(&F.a)"):
+            self.assert_fine("cluster/a.c", f"void f(void)\n{{\n\t{read.replace('F', 'cluster->logs')};\n}}\n")
+
     def test_crowded_folders(self):
         self.assertEqual(list(rules.folders([f"log/{i}.c" for i in range(40)] + ["log/a.h", ".ci/run"])), [])
         self.assertIn("log/ has 41 C sources", *rules.folders([f"log/{i}.c" for i in range(41)]))
