@@ -1,8 +1,6 @@
 /* socket: a channel's socket, its address and its options. */
 #include "base/channel/private.h"
 
-#include "base/error/error.h"
-
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 
@@ -33,22 +31,4 @@ void channel_set_options(struct channel *channel)
 	uv_tcp_keepalive(&channel->tcp, 1, KEEPALIVE_S);
 	setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &silence_ms, sizeof silence_ms);
 	setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent, sizeof unsent);
-}
-
-int channel_listen(uv_tcp_t *listener, const char *service, const char *listen, bool tls, int backlog,
-                   uv_connection_cb cb, struct sockaddr_storage *address, struct clog_error *err)
-{
-	int size = sizeof *address;
-	int rc = channel_look_up(listen, address, err);
-	const int widened = rc == 0 ? channel_admit(service, listen, tls, address, err) : rc;
-	if (widened < 0)
-		return widened;
-	rc = uv_tcp_bind(listener, (struct sockaddr *)address, 0);
-	if (rc == 0)
-		rc = uv_listen((uv_stream_t *)listener, backlog, cb);
-	if (rc == 0)
-		rc = uv_tcp_getsockname(listener, (struct sockaddr *)address, &size);
-	return rc == 0 ? widened
-	               : clog_error_set(err, rc, "%s: %s: it is not possible to listen there: %s", service, listen,
-	                                uv_strerror(rc));
 }

@@ -227,7 +227,7 @@ static void what_goes_on_ends_with_the_time_of_its_token(void **state)
 	begin_all(client, streams);
 	/* As if it were over. */
 	for (struct call *call = client->door.rpc.connections->calls; call != NULL; call = call->next)
-		call->bearer.until_s = (uint64_t)time(NULL);
+		call->caller.principal.until_s = (uint64_t)time(NULL);
 	look_again(client);
 	for (size_t i = 0; i < ENDING; i++)
 		assert_status(client, streams[i], "16", "time is over");
