@@ -123,7 +123,7 @@ int known_take(struct known_readers *known, const struct service_command *comman
 			continue;
 		row->entry = response->commit;
 		row->reader.offset = info->offset;
-		row->reader.keep = info->keep;
+		service_reader_set_flags(&row->reader, ~0u, info->flags | info->keep);
 	}
 	if (command->kind == SERVICE_FIND_READERS)
 		sweep(known, command->log, answers);

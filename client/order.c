@@ -164,15 +164,16 @@ static int find_subject(struct service *service, const struct service_command *c
 
 static size_t lay_out(struct order *order, const struct service_command *command, struct service_log *log)
 {
-	if (service_command_has_readers(order->row)) {
+	if (service_command_has_readers(order->row) || order->row->bit > 0) {
 		Clog__V1__ReaderRequest request = CLOG__V1__READER_REQUEST__INIT;
 		request.log = log->name;
 		request.log_id = log->id;
 		if (command->kind == SERVICE_CREATE_READER)
 			request.reader = (char *)command->name;
-		request.reader_id = command->reader;
+		request.reader_id = order->row->subject == SERVICE_OF_READER ? command->reader : 0;
 		request.offset = command->offset;
-		request.keep = command->on;
+		request.flag = (char *)order->row->flag;
+		request.keep = request.on = command->on;
 		request.exist_ok = true;
 		return clog__v1__reader_request__pack(&request, order->body + CLIENT_HEAD_SIZE);
 	}

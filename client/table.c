@@ -87,9 +87,10 @@ void table_merge(struct table *table, const struct service_log *log, uint64_t en
 	if (raise_to(&row->time_offset, log->next_offset))
 		row->log.time_ns = log->time_ns;
 	raise_to(&row->entry, entry);
-	if (row->entry == entry && (row->log.retain_bytes != log->retain_bytes ||
-	                            row->log.retain_ns != log->retain_ns || row->log.whole_parts != log->whole_parts)) {
-		row->log.whole_parts = log->whole_parts;
+	if (row->entry == entry &&
+	    (row->log.retain_bytes != log->retain_bytes || row->log.retain_ns != log->retain_ns ||
+	     service_log_flags(&row->log) != service_log_flags(log))) {
+		service_log_set_flags(&row->log, ~0u, service_log_flags(log));
 		row->log.retain_bytes = log->retain_bytes;
 		row->log.retain_ns = log->retain_ns;
 		changed = true;
@@ -147,8 +148,8 @@ static int decode(const Clog__V1__LogInfo *info, struct service_log *log)
 	                            .stream_end = info->stream_end,
 	                            .time_ns = info->time_ns,
 	                            .retain_bytes = info->retain_bytes,
-	                            .retain_ns = info->retain_ns,
-	                            .whole_parts = info->whole_parts};
+	                            .retain_ns = info->retain_ns};
+	service_log_set_flags(log, ~0u, info->flags | info->whole_parts); /* older members send only bit 0 */
 	memcpy(log->name, info->name, size + 1);
 	return 0;
 }

@@ -55,14 +55,14 @@ static void take_log(struct client *client, const Clog__V1__State *told)
 	state->commit = told->commit;
 	state->settings_entry = told->settings_entry;
 	state->settled = !told->unsettled;
-	const struct service_log log = {.first_offset = told->first_offset,
-	                                .next_offset = told->next_offset,
-	                                .stream_begin = told->stream_begin,
-	                                .stream_end = told->stream_end,
-	                                .time_ns = told->time_ns,
-	                                .retain_bytes = told->retain_bytes,
-	                                .retain_ns = told->retain_ns,
-	                                .whole_parts = told->whole_parts};
+	struct service_log log = {.first_offset = told->first_offset,
+	                          .next_offset = told->next_offset,
+	                          .stream_begin = told->stream_begin,
+	                          .stream_end = told->stream_end,
+	                          .time_ns = told->time_ns,
+	                          .retain_bytes = told->retain_bytes,
+	                          .retain_ns = told->retain_ns};
+	service_log_set_flags(&log, ~0u, told->flags | told->whole_parts);
 	table_merge(&client->table, &log, told->commit);
 }
 

@@ -40,17 +40,15 @@ void file_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_in
 	case NODE_PART:
 		parts_open(fs, req, node, file);
 		break;
-	case NODE_READER_OFFSET:
-	case NODE_READER_LAG:
-	case NODE_READER_KEEP:
-		readers_open(fs, req, node, file);
-		break;
 	case NODE_ACL:
 	case NODE_RETENTION:
 		open_draft(fs, req, node, file);
 		break;
 	default:
-		text_open(fs, req, node, file);
+		if (node_is_of_reader(node))
+			readers_open(fs, req, node, file);
+		else
+			text_open(fs, req, node, file);
 		break;
 	}
 }

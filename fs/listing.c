@@ -112,13 +112,13 @@ static enum node_kind listed_end(const struct fs *fs)
 {
 	struct service_state state;
 	service_state(fs->service, &state);
-	return state.logs_entry == 0 ? NODE_READERS : NODE_KIND_COUNT;
+	return state.logs_entry == 0 ? NODE_READERS : NODE_KIND_LIMIT;
 }
 
 /* Adds the nodes that have a name of their own; each one's number is its kind's. */
 static void add_named(struct listing *listing, uint64_t folder, uint64_t number)
 {
-	const enum node_kind end = node_kind(folder) == NODE_LOG ? listed_end(listing->fs) : NODE_KIND_COUNT;
+	const enum node_kind end = node_kind(folder) == NODE_LOG ? listed_end(listing->fs) : NODE_KIND_LIMIT;
 	for (uint64_t kind = number > NODE_ROOT ? number : NODE_ROOT + 1; kind < end; kind++) {
 		const struct node_type *type = node_type((enum node_kind)kind);
 		if (type->folder != node_kind(folder) || type->name == NULL)

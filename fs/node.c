@@ -30,7 +30,15 @@
 #define SPREAD UINT64_C(0x13c6ef372fe94f9) /* 2^57 by the golden ratio: its multiples lie far apart */
 static_assert((KEEP_WINDOWS_MAX * WINDOW_SIZE) << NODE_KIND_BITS == WINDOWED, "a window must fit its bits");
 
-static const struct node_type types[NODE_KIND_COUNT] = {
+/* A flag's kind follows from its bit, so it never changes. The compiler reports two rows that meet. */
+#define FLAG(kind, folder, entry_s)                                                                                    \
+	folder, WRITABLE, AUTH_CONSUME, AUTH_ADMIN, false, entry_s, 0, PAGE, .flag = SERVICE_##kind
+#define LOG_FLAG(kind, field, word, bit, level)                                                                        \
+	[(bit) == 0 ? NODE_WHOLE_PARTS : NODE_KIND_LIMIT - 1 - 2 * (bit)] = {#field, FLAG(kind, NODE_LOG, ALWAYS)},
+#define READER_FLAG(kind, field, word, bit, level)                                                                     \
+	[(bit) == 0 ? NODE_READER_KEEP : NODE_KIND_LIMIT - 2 * (bit)] = {#field, FLAG(kind, NODE_READER, 1)},
+
+static const struct node_type types[NODE_KIND_LIMIT] = {
 	[NODE_ROOT] = {"/", NODE_NONE, FOLDER, AUTH_OBSERVE, AUTH_ADMIN, true, ALWAYS, ALWAYS, PAGE},
 	[NODE_APPEND_LINK] = {"append", NODE_ROOT, LINK, AUTH_PRODUCE, AUTH_PRODUCE, true, ALWAYS, ALWAYS, PAGE},
 	[NODE_RECORDS_LINK] = {"records", NODE_ROOT, LINK, AUTH_CONSUME, AUTH_ADMIN, false, ALWAYS, ALWAYS, PAGE},
@@ -69,31 +77,27 @@ static const struct node_type types[NODE_KIND_COUNT] = {
 	[NODE_READER_FOLLOW] = {"follow", NODE_READER, READABLE, AUTH_CONSUME, AUTH_ADMIN, false, 1, ALWAYS, READ_BLOCK},
 	[NODE_READER_OFFSET] = {"offset", NODE_READER, WRITABLE, AUTH_CONSUME, AUTH_CONSUME, false, 1, 0, PAGE},
 	[NODE_READER_LAG] = {"lag", NODE_READER, READABLE, AUTH_CONSUME, AUTH_ADMIN, false, 1, 0, PAGE},
-	[NODE_READER_KEEP] = {"keep", NODE_READER, WRITABLE, AUTH_CONSUME, AUTH_ADMIN, false, 1, 0, PAGE},
 	[NODE_PARTS] = {"parts", NODE_LOG, FOLDER, AUTH_CONSUME, AUTH_ADMIN, false, ALWAYS, 1, PAGE},
 	[NODE_PART] = {NULL, NODE_PARTS, READABLE, AUTH_CONSUME, AUTH_ADMIN, false, ALWAYS, 0, READ_BLOCK},
-	[NODE_WHOLE_PARTS] = {"whole_parts", NODE_LOG, WRITABLE, AUTH_CONSUME, AUTH_ADMIN, false, ALWAYS, 0, PAGE},
 	[NODE_SINCE] = {"since", NODE_LOG, FOLDER, AUTH_CONSUME, AUTH_ADMIN, false, ALWAYS, ALWAYS, PAGE},
-};
-
-static_assert(NODE_KIND_COUNT <= 1 << NODE_KIND_BITS, "a kind must fit its bits");
+	SERVICE_LOG_FLAGS(LOG_FLAG) SERVICE_READER_FLAGS(READER_FLAG)};
 
 const struct node_type *node_type(enum node_kind kind)
 {
-	assert(kind > NODE_NONE && kind < NODE_KIND_COUNT);
+	assert(kind > NODE_NONE && kind < NODE_KIND_LIMIT);
 	return &types[kind];
 }
 
 uint64_t node_id(enum node_kind kind, uint64_t number)
 {
-	assert(kind > NODE_NONE && kind < NODE_KIND_COUNT && number <= NODE_NUMBER_MAX);
+	assert(kind > NODE_NONE && kind < NODE_KIND_LIMIT && number <= NODE_NUMBER_MAX);
 	return number << NODE_KIND_BITS | kind;
 }
 
 enum node_kind node_kind(uint64_t id)
 {
 	uint64_t kind = id & ((1u << NODE_KIND_BITS) - 1);
-	return kind < NODE_KIND_COUNT ? (enum node_kind)kind : NODE_NONE;
+	return types[kind].mode != 0 ? (enum node_kind)kind : NODE_NONE;
 }
 
 uint64_t node_number(uint64_t id)
@@ -188,7 +192,7 @@ uint32_t node_entry_s(uint64_t id)
 
 enum node_kind node_find(enum node_kind folder, const char *name)
 {
-	for (enum node_kind kind = NODE_ROOT; kind < NODE_KIND_COUNT; kind++)
+	for (enum node_kind kind = NODE_ROOT; kind < NODE_KIND_LIMIT; kind++)
 		if (types[kind].folder == folder && types[kind].name != NULL && strcmp(types[kind].name, name) == 0)
 			return kind;
 	return NODE_NONE;

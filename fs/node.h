@@ -15,6 +15,7 @@
 #define CLOG_FS_NODE_H
 
 #include "base/auth/auth.h"
+#include "service/command.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -64,13 +65,14 @@ enum node_kind {
 	NODE_READER_LAG,
 	NODE_READER_KEEP,
 	NODE_PARTS,
-	NODE_PART, /* number: as of stream */
-	NODE_WHOLE_PARTS,
-	NODE_SINCE, /* its files are streams */
+	NODE_PART,        /* number: as of stream */
+	NODE_WHOLE_PARTS, /* further flags have kinds from the top down: see node.c */
+	NODE_SINCE,       /* its files are streams */
 	NODE_KIND_COUNT
 };
 
 #define NODE_KIND_BITS 6
+#define NODE_KIND_LIMIT (1u << NODE_KIND_BITS)
 #define NODE_NUMBER_MAX (UINT64_MAX >> (NODE_KIND_BITS + 1))
 
 /* What is the same for all nodes of a kind. */
@@ -85,9 +87,10 @@ struct node_type {
 	uint32_t attr_s;         /* and the attributes */
 	uint32_t block_size;     /* st_blksize: the size of pieces that programs are told to work in */
 	bool closed;             /* to open it to read is what changing it is; looking it up is not */
+	enum service_command_kind flag; /* that sets it, if it is a flag (service/flags.h); else 0 */
 };
 
-/* The type of a kind; static. */
+/* The type of a kind below NODE_KIND_LIMIT; static, and all zero for an unused one. */
 const struct node_type *node_type(enum node_kind kind);
 
 /* The id of a plain node: number <= NODE_NUMBER_MAX. */

@@ -161,7 +161,7 @@ static void look_up_stream(struct fs *fs, fuse_req_t req, const struct settle *s
 }
 
 /* The folders whose names only the service knows. */
-static void (*const lookups[NODE_KIND_COUNT])(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name) = {
+static void (*const lookups[NODE_KIND_LIMIT])(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name) = {
 	[NODE_RECORDS] = records_lookup,
 	[NODE_READERS] = readers_lookup,
 	[NODE_PARTS] = parts_lookup,

@@ -2,10 +2,18 @@
 #include "service/readers.h"
 
 #include <assert.h>
+#include <string.h>
 
 #define RPC "/clog.v1.Clog/"
 #define ROW(kind, name, method, subject, right, ...)                                                                   \
 	[SERVICE_##kind] = {name, method, SERVICE_OF_##subject, SERVICE_RIGHT_##right, __VA_ARGS__}
+/* The first flag of each subject has a method of its own. */
+#define LOG_FLAG(kind, field, word, bit, level)                                                                        \
+	ROW(kind, #field, (bit) == 0 ? RPC "SetWholeParts" : RPC "SetFlag", LOG, ADMIN, false, true, level, #field,    \
+	    word, bit),
+#define READER_FLAG(kind, field, word, bit, level)                                                                     \
+	ROW(kind, #field "_reader", (bit) == 0 ? RPC "KeepReader" : RPC "SetFlag", READER, ADMIN, false, true, level,  \
+	    #field, word, bit),
 
 static const struct service_command_row rows[SERVICE_COMMAND_KINDS] = {
 	/* kind, name, method, subject, right, read-only, repeatable, level */
@@ -20,14 +28,12 @@ static const struct service_command_row rows[SERVICE_COMMAND_KINDS] = {
 	ROW(CREATE_LOG, "create_log", RPC "CreateLog", LOG_NAME, ADMIN, false, true, 2),
 	ROW(REMOVE_LOG, "remove_log", RPC "RemoveLog", LOG, ADMIN, false, true, 2),
 	ROW(FIND_LOG, "find_log", RPC "FindLog", LOG_NAME, ANY, true, true, 2),
-	ROW(WHOLE_PARTS, "whole_parts", RPC "SetWholeParts", LOG, ADMIN, false, true, 2),
 	ROW(CREATE_READER, "create_reader", RPC "CreateReader", READERS, CONSUME, false, true, 2),
 	ROW(REMOVE_READER, "remove_reader", RPC "RemoveReader", READER, CONSUME, false, true, 2),
 	ROW(MOVE_READER, "move_reader", RPC "MoveReader", READER, CONSUME, false, true, 2),
-	ROW(KEEP_READER, "keep_reader", RPC "KeepReader", READER, ADMIN, false, true, 2),
 	ROW(FIND_READERS, "find_readers", RPC "ListReaders", READERS, CONSUME, true, true, 2),
 	ROW(PLACES, "places", NULL, CLUSTER, NOBODY, false, true, 2),
-};
+	SERVICE_LOG_FLAGS(LOG_FLAG) SERVICE_READER_FLAGS(READER_FLAG)};
 
 bool service_command_has_log(const struct service_command_row *row)
 {
@@ -43,6 +49,23 @@ const struct service_command_row *service_command_row(enum service_command_kind 
 {
 	assert(kind < SERVICE_COMMAND_KINDS && rows[kind].name != NULL);
 	return &rows[kind];
+}
+
+bool service_flag_find(enum service_subject subject, const char *name, enum service_command_kind *kind)
+{
+	for (enum service_command_kind at = 0; at < SERVICE_COMMAND_KINDS; at++) {
+		if (rows[at].subject == subject && rows[at].flag != NULL && strcmp(rows[at].flag, name) == 0) {
+			*kind = at;
+			return true;
+		}
+	}
+	return false;
+}
+
+bool service_flag_is_on(const struct service_command_row *row, const struct service_log *log,
+                        const struct service_reader *reader)
+{
+	return (row->subject == SERVICE_OF_LOG ? service_log_flags(log) : service_reader_flags(reader)) >> row->bit & 1;
 }
 
 enum service_right service_command_right(struct service *service, const struct service_command *command)

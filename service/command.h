@@ -3,12 +3,15 @@
 #define CLOG_SERVICE_COMMAND_H
 
 #include "service/errors.h"
+#include "service/flags.h"
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 struct service;
+struct service_log;
+struct service_reader;
 
 /* What a member is to the cluster: it votes; it has the log and does not vote; it has neither. */
 enum service_role { SERVICE_VOTER, SERVICE_STANDBY, SERVICE_SPARE };
@@ -29,14 +32,14 @@ enum service_command_kind {
 	SERVICE_CREATE_LOG,   /* value is the id of a new log with the name */
 	SERVICE_REMOVE_LOG,   /* one that is trimmed to its end */
 	SERVICE_FIND_LOG, /* value is the id of the log with the name, no older than the call; service_log knows it then */
-	SERVICE_WHOLE_PARTS, /* sets the log's whole_parts to `on` */
+	SERVICE_LOG_FLAGS(SERVICE_FLAG_KIND) /* each sets its flag to `on` */
 	/* Readers (readers.h) of the log. Errors as for logs; -EINVAL for an offset past the end. */
 	SERVICE_CREATE_READER, /* value is the id of a new one with the name, at the offset or at the log's first */
 	SERVICE_REMOVE_READER,
-	SERVICE_MOVE_READER,  /* to the offset, also while it is held */
-	SERVICE_KEEP_READER,  /* sets its keep to `on` */
+	SERVICE_MOVE_READER, /* to the offset, also while it is held */
+	SERVICE_READER_FLAGS(SERVICE_FLAG_KIND)
 	SERVICE_FIND_READERS, /* as END; then what is known of the log's readers is no older than the call */
-	SERVICE_PLACES,       /* a member's own: commits the places of the readers that it holds, given in `setting` */
+	SERVICE_PLACES, /* a member's own: commits the places of the readers that it holds, given in `setting` */
 	SERVICE_COMMAND_KINDS
 };
 
@@ -67,6 +70,8 @@ struct service_command_row {
 	bool read_only;
 	bool repeatable; /* it may be given again after an unknown outcome */
 	unsigned level;  /* of the first format whose members know it */
+	const char *flag, *word; /* of a command that sets a flag (flags.h), else NULL */
+	unsigned bit;
 };
 
 /* Whether a command with the row names a log by its id; whether it is about that log's readers. */
@@ -74,6 +79,11 @@ bool service_command_has_log(const struct service_command_row *row);
 bool service_command_has_readers(const struct service_command_row *row);
 /* The row of a kind below SERVICE_COMMAND_KINDS. Static. */
 const struct service_command_row *service_command_row(enum service_command_kind kind);
+/* Gives the command that sets the flag of that name, of SERVICE_OF_LOG or SERVICE_OF_READER. False if there is none. */
+bool service_flag_find(enum service_subject subject, const char *name, enum service_command_kind *kind);
+/* Whether a row's flag is on in its subject: the log or the reader. */
+bool service_flag_is_on(const struct service_command_row *row, const struct service_log *log,
+                        const struct service_reader *reader);
 
 struct service_command {
 	/* Asked, set by the caller. */

@@ -2,6 +2,8 @@
 #ifndef CLOG_SERVICE_LOGS_H
 #define CLOG_SERVICE_LOGS_H
 
+#include "service/flags.h"
+
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -26,8 +28,21 @@ struct service_log {
 	char name[SERVICE_NAME_SIZE];
 	uint64_t first_offset, stream_begin; /* of the first record that is kept */
 	uint64_t retain_bytes, retain_ns;    /* what is kept at most; 0: all, for ever */
-	bool whole_parts; /* a trim, by hand or by retention, stops at the beginning of a part, unless it empties the log */
+	SERVICE_LOG_FLAGS(SERVICE_FLAG_FIELD)
 };
+
+/* A log's flags as bits. */
+static inline unsigned service_log_flags(const struct service_log *owner)
+{
+	return 0 SERVICE_LOG_FLAGS(SERVICE_FLAG_READ);
+}
+
+/* Sets the flags in the mask to the bits. */
+static inline void service_log_set_flags(struct service_log *owner, unsigned mask, unsigned bits)
+{
+	SERVICE_LOG_FLAGS(SERVICE_FLAG_WRITE)
+}
+
 /* Part k of a log begins with the record that has byte k * SERVICE_PART_SIZE of its stream, or with its first record. */
 #define SERVICE_PART_SIZE (16u << 20)
 

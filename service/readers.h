@@ -19,8 +19,20 @@ struct service_reader {
 	uint32_t log;
 	char name[SERVICE_NAME_SIZE];
 	uint64_t offset; /* its place; below the log's first offset where a trim has overtaken it */
-	bool keep;       /* the log's retention spares what it has not handled */
+	SERVICE_READER_FLAGS(SERVICE_FLAG_FIELD)
 };
+
+/* A reader's flags as bits. */
+static inline unsigned service_reader_flags(const struct service_reader *owner)
+{
+	return 0 SERVICE_READER_FLAGS(SERVICE_FLAG_READ);
+}
+
+/* Sets the flags in the mask to the bits. */
+static inline void service_reader_set_flags(struct service_reader *owner, unsigned mask, unsigned bits)
+{
+	SERVICE_READER_FLAGS(SERVICE_FLAG_WRITE)
+}
 
 /* These know a log's readers as of the last SERVICE_FIND_READERS for it, at least. Gives the reader with the id: -EIDRM. */
 int service_reader(struct service *service, uint32_t id, struct service_reader *reader);

@@ -17,12 +17,11 @@ void command_control(const struct service_command *command, struct control *cont
 	                                                               [SERVICE_OPEN_SESSION] = CONTROL_SESSION,
 	                                                               [SERVICE_CREATE_LOG] = CONTROL_CREATE_LOG,
 	                                                               [SERVICE_REMOVE_LOG] = CONTROL_REMOVE_LOG,
-	                                                               [SERVICE_WHOLE_PARTS] = CONTROL_WHOLE_PARTS,
 	                                                               [SERVICE_CREATE_READER] = CONTROL_CREATE_READER,
 	                                                               [SERVICE_REMOVE_READER] = CONTROL_REMOVE_READER,
 	                                                               [SERVICE_MOVE_READER] = CONTROL_MOVE_READER,
-	                                                               [SERVICE_KEEP_READER] = CONTROL_KEEP_READER,
 	                                                               [SERVICE_PLACES] = CONTROL_PLACES};
+	const struct service_command_row *row = service_command_row(command->kind);
 	const bool creates = command->kind == SERVICE_CREATE_LOG || command->kind == SERVICE_CREATE_READER;
 	const bool sets = command->kind == SERVICE_SET;
 	const char *const key = creates ? command->name : sets ? command->key : NULL;
@@ -36,10 +35,13 @@ void command_control(const struct service_command *command, struct control *cont
 	                            .session_key = command->session_key,
 	                            .token = command->token,
 	                            .on = command->on,
+	                            .flag = row->bit,
 	                            .key = key,
 	                            .key_size = key != NULL ? strlen(key) : 0,
 	                            .value = command->setting,
 	                            .value_size = creates ? 0 : command->setting_size};
+	if (row->flag != NULL)
+		control->type = row->subject == SERVICE_OF_LOG ? CONTROL_LOG_FLAG : CONTROL_READER_FLAG;
 	/* The leader may be of a version that knows only the default log. */
 	if (command->log == SERVICE_DEFAULT_LOG && command->kind == SERVICE_TRIM)
 		control->type = CONTROL_TRIM;
@@ -261,10 +263,9 @@ static int decide(struct cluster *cluster, struct control *control, uint64_t *va
 {
 	if (control->type == CONTROL_CREATE_LOG)
 		return create(cluster, control, value);
-	if (control->type == CONTROL_WHOLE_PARTS && !control->on && !catalog_active(&cluster->machine.logs))
+	if (control->type == CONTROL_LOG_FLAG && !control->on && !catalog_active(&cluster->machine.logs))
 		return 0;
-	const bool adds = control->type == CONTROL_CREATE_READER ||
-	                  (control->type == CONTROL_WHOLE_PARTS && control->on);
+	const bool adds = control->type == CONTROL_CREATE_READER || (control->type == CONTROL_LOG_FLAG && control->on);
 	const int rc = adds ? command_prepare(cluster, value) : 0;
 	const struct catalog_row *row = catalog_row(&cluster->machine.logs, control->log);
 	if (rc != 0)
@@ -283,13 +284,13 @@ static int decide(struct cluster *cluster, struct control *control, uint64_t *va
 	case CONTROL_RETAIN_LOG:
 		control->type = CONTROL_RETAIN_LOG;
 		return command_propose(cluster, control);
-	case CONTROL_WHOLE_PARTS:
+	case CONTROL_LOG_FLAG:
 		return command_propose(cluster, control);
 	case CONTROL_CREATE_READER:
 		return create_reader(cluster, control, &row->log, value);
 	case CONTROL_REMOVE_READER:
 	case CONTROL_MOVE_READER:
-	case CONTROL_KEEP_READER:
+	case CONTROL_READER_FLAG:
 		return change_reader(cluster, control, &row->log);
 	case CONTROL_PLACES:
 		return lease_take(cluster, control);

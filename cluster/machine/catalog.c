@@ -182,7 +182,7 @@ static bool control_fits(const struct catalog *table, const struct log_header *h
 		return row != NULL && (table->lost || (control->offset <= row->log.next_offset &&
 		                                       control->position <= row->log.stream_end));
 	case CONTROL_RETAIN_LOG:
-	case CONTROL_WHOLE_PARTS:
+	case CONTROL_LOG_FLAG:
 		return row != NULL;
 	case CONTROL_TRIM:
 	case CONTROL_RETAIN:
@@ -222,8 +222,8 @@ static int apply_control(struct catalog *table, const struct log_header *header,
 		remove_row(table, row);
 	} else if (control->type == CONTROL_TRIM_LOG) {
 		catalog_trim(row, control->offset, control->position);
-	} else if (control->type == CONTROL_WHOLE_PARTS) {
-		row->log.whole_parts = control->on;
+	} else if (control->type == CONTROL_LOG_FLAG) {
+		service_log_set_flags(&row->log, 1u << control->flag, control->on ? ~0u : 0);
 	} else {
 		table->retained -= is_retained(row);
 		row->log.retain_bytes = control->retain_bytes;

@@ -15,12 +15,12 @@ struct head {
 
 struct row {
 	uint32_t id;
-	uint16_t name_size, whole_parts;
+	uint16_t name_size, flags;
 	uint64_t first_offset, next_offset, stream_begin, stream_end, time_ns, retain_bytes, retain_ns, token;
 };
 
 struct reader_row {
-	uint32_t id, log, name_size, keep;
+	uint32_t id, log, name_size, flags;
 	uint64_t offset, token, holder, grant;
 };
 static_assert(sizeof(struct head) == 24 && sizeof(struct reader_row) == 48 && sizeof(struct row) == 72, "no gaps");
@@ -29,10 +29,11 @@ static unsigned char *put_row(unsigned char *at, const struct catalog_row *from)
 {
 	const struct service_log *log = &from->log;
 	const size_t size = strlen(log->name);
-	const struct row row = {htole32(log->id),           htole16((uint16_t)size),   htole16(log->whole_parts),
-	                        htole64(log->first_offset), htole64(log->next_offset), htole64(log->stream_begin),
-	                        htole64(log->stream_end),   htole64(log->time_ns),     htole64(log->retain_bytes),
-	                        htole64(log->retain_ns),    htole64(from->token)};
+	const struct row row = {
+		htole32(log->id),           htole16((uint16_t)size),   htole16((uint16_t)service_log_flags(log)),
+		htole64(log->first_offset), htole64(log->next_offset), htole64(log->stream_begin),
+		htole64(log->stream_end),   htole64(log->time_ns),     htole64(log->retain_bytes),
+		htole64(log->retain_ns),    htole64(from->token)};
 	return mempcpy(mempcpy(at, &row, sizeof row), log->name, size);
 }
 
@@ -40,9 +41,10 @@ static unsigned char *put_reader(unsigned char *at, const struct readers_row *fr
 {
 	const struct service_reader *reader = &from->reader;
 	const size_t size = strlen(reader->name);
-	const struct reader_row row = {htole32(reader->id),   htole32(reader->log),    htole32((uint32_t)size),
-	                               htole32(reader->keep), htole64(reader->offset), htole64(from->token),
-	                               htole64(from->holder), htole64(from->grant)};
+	const struct reader_row row = {htole32(reader->id),     htole32(reader->log),
+	                               htole32((uint32_t)size), htole32(service_reader_flags(reader)),
+	                               htole64(reader->offset), htole64(from->token),
+	                               htole64(from->holder),   htole64(from->grant)};
 	return mempcpy(mempcpy(at, &row, sizeof row), reader->name, size);
 }
 
@@ -89,14 +91,15 @@ static int take_row(struct input *input, struct catalog *table)
 	                                 .stream_end = le64toh(row.stream_end),
 	                                 .time_ns = le64toh(row.time_ns),
 	                                 .retain_bytes = le64toh(row.retain_bytes),
-	                                 .retain_ns = le64toh(row.retain_ns),
-	                                 .whole_parts = row.whole_parts != 0},
+	                                 .retain_ns = le64toh(row.retain_ns)},
 	                         .token = le64toh(row.token)};
 	struct service_log *log = &to.log;
 	const size_t size = le16toh(row.name_size);
-	if (le16toh(row.whole_parts) > 1 || size >= SERVICE_NAME_SIZE || !take(input, log->name, size) ||
-	    strlen(log->name) != size || strcmp(log->name, input->last) <= 0 || log->first_offset > log->next_offset ||
-	    log->stream_begin > log->stream_end || log->next_offset >= LOG_RUN_VOID || log->stream_end >= LOG_RUN_VOID)
+	service_log_set_flags(log, ~0u, le16toh(row.flags));
+	if (service_log_flags(log) != le16toh(row.flags) || size >= SERVICE_NAME_SIZE ||
+	    !take(input, log->name, size) || strlen(log->name) != size || strcmp(log->name, input->last) <= 0 ||
+	    log->first_offset > log->next_offset || log->stream_begin > log->stream_end ||
+	    log->next_offset >= LOG_RUN_VOID || log->stream_end >= LOG_RUN_VOID)
 		return -EBADMSG;
 	if (catalog_active(table))
 		memcpy(input->last, log->name, sizeof input->last);
@@ -108,16 +111,15 @@ static int take_reader(struct input *input, struct catalog *table)
 	struct reader_row row;
 	if (!take(input, &row, sizeof row))
 		return -EBADMSG;
-	struct readers_row to = {.reader = {.id = le32toh(row.id),
-	                                    .log = le32toh(row.log),
-	                                    .offset = le64toh(row.offset),
-	                                    .keep = row.keep != 0},
-	                         .token = le64toh(row.token),
-	                         .holder = le64toh(row.holder),
-	                         .grant = le64toh(row.grant)};
+	struct readers_row to = {
+		.reader = {.id = le32toh(row.id), .log = le32toh(row.log), .offset = le64toh(row.offset)},
+		.token = le64toh(row.token),
+		.holder = le64toh(row.holder),
+		.grant = le64toh(row.grant)};
 	const size_t size = le32toh(row.name_size);
-	if (le32toh(row.keep) > 1 || size >= SERVICE_NAME_SIZE || !take(input, to.reader.name, size) ||
-	    strlen(to.reader.name) != size)
+	service_reader_set_flags(&to.reader, ~0u, le32toh(row.flags));
+	if (service_reader_flags(&to.reader) != le32toh(row.flags) || size >= SERVICE_NAME_SIZE ||
+	    !take(input, to.reader.name, size) || strlen(to.reader.name) != size)
 		return -EBADMSG;
 	const int rc = readers_add(table, &to);
 	return rc == 0 && table->readers.rows[table->readers.count - 1]->reader.id != to.reader.id ? -EBADMSG : rc;

@@ -67,8 +67,8 @@ static void fill(const struct control *control, struct row *row)
 	case CONTROL_RETAIN_LOG:
 		set(row, control->log, control->retain_bytes, control->retain_ns);
 		break;
-	case CONTROL_WHOLE_PARTS:
-		set(row, control->log, control->on, 0);
+	case CONTROL_LOG_FLAG:
+		set(row, control->log, control->on, control->flag);
 		break;
 	case CONTROL_CREATE_READER:
 		set(row, both, control->offset, control->token);
@@ -79,8 +79,8 @@ static void fill(const struct control *control, struct row *row)
 	case CONTROL_MOVE_READER:
 		set(row, both, control->offset, 0);
 		break;
-	case CONTROL_KEEP_READER:
-		set(row, both, control->on, 0);
+	case CONTROL_READER_FLAG:
+		set(row, both, control->on, control->flag);
 		break;
 	case CONTROL_PLACES:
 		break;
@@ -155,10 +155,14 @@ static bool take_extended(const char *at, size_t size, const struct row *row, st
 		control->value = at;
 		control->value_size = size;
 		return size > 0 && size <= SERVICE_VALUE_SIZE_MAX && size % CONTROL_PLACE_SIZE == 0;
-	case CONTROL_WHOLE_PARTS:
-	case CONTROL_KEEP_READER:
+	case CONTROL_LOG_FLAG:
+	case CONTROL_READER_FLAG:
 		control->on = second != 0;
-		return size == 0;
+		control->flag = third % 32;
+		return size == 0 &&
+		       (control->type == CONTROL_LOG_FLAG ? SERVICE_LOG_FLAGS_ALL : SERVICE_READER_FLAGS_ALL) >>
+		                       control->flag &
+		               1;
 	case CONTROL_MOVE_READER:
 	case CONTROL_TRIM_LOG:
 		control->offset = second;

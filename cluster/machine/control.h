@@ -17,12 +17,12 @@ enum control_type {
 	CONTROL_REMOVE_LOG = 8,
 	CONTROL_TRIM_LOG = 9, /* these two take the place of CONTROL_TRIM and CONTROL_RETAIN */
 	CONTROL_RETAIN_LOG = 10,
-	CONTROL_WHOLE_PARTS = 11,
+	CONTROL_LOG_FLAG = 11,
 	/* For its readers (machine/readers.h). */
 	CONTROL_CREATE_READER = 12, /* key is its name */
 	CONTROL_REMOVE_READER = 13,
 	CONTROL_MOVE_READER = 14,
-	CONTROL_KEEP_READER = 15,
+	CONTROL_READER_FLAG = 15,
 	CONTROL_PLACES = 16, /* value has rows of CONTROL_PLACE_SIZE bytes */
 };
 
@@ -39,6 +39,7 @@ struct control {
 	size_t value_size; /* 0: it goes */
 	uint32_t log, reader;
 	bool on;
+	unsigned flag;     /* CONTROL_LOG_FLAG, CONTROL_READER_FLAG: its bit (service/flags.h) */
 	uint64_t position; /* of the offset in its stream */
 	uint64_t time_ns;  /* CONTROL_LEVEL */
 	uint64_t token;    /* CONTROL_CREATE_LOG, CONTROL_CREATE_READER */

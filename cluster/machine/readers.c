@@ -199,8 +199,8 @@ int readers_apply(struct catalog *catalog, const struct control *control)
 		return 0;
 	if (control->type == CONTROL_REMOVE_READER)
 		remove_row(readers, search(readers, row->reader.log, row->reader.name, false));
-	else if (control->type == CONTROL_KEEP_READER)
-		row->reader.keep = control->on;
+	else if (control->type == CONTROL_READER_FLAG)
+		service_reader_set_flags(&row->reader, 1u << control->flag, control->on ? ~0u : 0);
 	else /* The holder keeps it, under a new grant. */
 		set(readers, (struct readers_place){control->reader, READERS_SET, row->holder, 0, control->offset});
 	return 0;

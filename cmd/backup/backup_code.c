@@ -175,7 +175,8 @@ static int encode_with(void *arg, const struct cluster_saved *settings)
 	if (size < 0)
 		return size;
 	state->size = (size_t)size;
-	state->many = backup_count(state, &records) > 1 || saved.reader_count > 0 || state->logs->whole_parts;
+	state->many = backup_count(state, &records) > 1 || saved.reader_count > 0 ||
+	              service_log_flags(state->logs) != 0;
 	return 0;
 }
 
@@ -193,7 +194,8 @@ static int take_logs(void *arg, const struct cluster_saved *saved)
 	for (size_t i = 0; i < saved->log_count; i++)
 		*backup_log(state, saved->logs[i].id) = saved->logs[i];
 	state->entry = saved->entry;
-	state->many = state->many || saved->log_count > 1 || saved->reader_count > 0 || state->logs->whole_parts;
+	state->many = state->many || saved->log_count > 1 || saved->reader_count > 0 ||
+	              service_log_flags(state->logs) != 0;
 	return saved->log_count > 0 ? 0 : -EBADMSG;
 }
 

@@ -202,7 +202,7 @@ static int prepare(struct copy *copy, struct source *source, struct service_log 
 	}
 	kept->retain_bytes = log->retain_bytes;
 	kept->retain_ns = log->retain_ns;
-	kept->whole_parts = log->whole_parts;
+	service_log_set_flags(kept, ~0u, service_log_flags(log));
 	resume(copy, source, kept);
 	if (log->first_offset > kept->next_offset) {
 		if (backup_gap_trimmed(copy, source, kept) != CLOG_OK)

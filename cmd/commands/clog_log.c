@@ -14,11 +14,17 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { JSON = 256, ALL, PARTS, BYTES, AGE };
+enum { JSON = 256, ALL, BYTES, AGE, FLAG /* plus the kind that sets it */ };
+
+#define FLAG_OPTION(kind, field, word, ...) {word, required_argument, NULL, FLAG + SERVICE_##kind},
+#define FLAG_FORMAT(...) "%s"
+#define FLAG_JSON(kind, field, ...) , log->field ? ",\"" #field "\":true" : ""
+#define FLAG_WORD(kind, field, word, ...) , log->field ? " " word : ""
 
 struct words {
 	bool json, all;
-	const char *parts;      /* NULL: not given */
+	enum service_command_kind flag;
+	const char *value;      /* of the flag; NULL: none is given */
 	uint64_t bytes, age_ns; /* 0: not given */
 	char **rest;            /* the words that are not options */
 	int count;
@@ -41,11 +47,16 @@ static int take_words(struct words *words, int argc, char *argv[], const struct 
 	for (int found; (found = getopt_long(argc, argv, ":", options, NULL)) != -1;) {
 		if (found < JSON)
 			return clog_refuse_option(found, argv, err);
-		if (found >= BYTES && take_limit(words, found == BYTES, err) != CLOG_OK)
+		if ((found == BYTES || found == AGE) && take_limit(words, found == BYTES, err) != CLOG_OK)
 			return CLOG_USAGE;
 		words->json = words->json || found == JSON;
 		words->all = words->all || found == ALL;
-		words->parts = found == PARTS ? optarg : words->parts;
+		if (found < FLAG)
+			continue;
+		if (words->value != NULL && found != FLAG + (int)words->flag)
+			return clog_refuse(err, "clog retain sets one flag at a time");
+		words->flag = (enum service_command_kind)(found - FLAG);
+		words->value = optarg;
 	}
 	words->rest = argv + optind;
 	words->count = argc - optind;
@@ -67,17 +78,18 @@ static int print_log(const struct service_log *log, bool json, int width, struct
 	if (json)
 		return output_print(err,
 		                    "{\"name\":\"%s\",\"first\":%" PRIu64 ",\"next\":%" PRIu64 ",\"bytes\":%" PRIu64
-		                    ",\"retain_bytes\":%" PRIu64 ",\"retain_ns\":%" PRIu64 "%s}\n",
+		                    ",\"retain_bytes\":%" PRIu64
+		                    ",\"retain_ns\":%" PRIu64 SERVICE_LOG_FLAGS(FLAG_FORMAT) "}\n",
 		                    log->name, log->first_offset, log->next_offset, size, log->retain_bytes,
-		                    log->retain_ns, log->whole_parts ? ",\"whole_parts\":true" : "");
+		                    log->retain_ns SERVICE_LOG_FLAGS(FLAG_JSON));
 	if (log->retain_bytes != 0)
 		snprintf(bytes, sizeof bytes, " bytes=%" PRIu64, log->retain_bytes);
 	if (log->retain_ns != 0)
 		snprintf(age, sizeof age, " age=%.12gs", (double)log->retain_ns / 1e9);
-	return output_print(err, "%-*s %10" PRIu64 " %10" PRIu64 " %13" PRIu64 " %s%s%s%s\n", width, log->name,
-	                    log->first_offset, log->next_offset, size, bytes, age,
-	                    log->retain_bytes == 0 && log->retain_ns == 0 ? " all" : "",
-	                    log->whole_parts ? " whole-parts" : "");
+	return output_print(err,
+	                    "%-*s %10" PRIu64 " %10" PRIu64 " %13" PRIu64 " %s%s%s" SERVICE_LOG_FLAGS(FLAG_FORMAT) "\n",
+	                    width, log->name, log->first_offset, log->next_offset, size, bytes, age,
+	                    log->retain_bytes == 0 && log->retain_ns == 0 ? " all" : "" SERVICE_LOG_FLAGS(FLAG_WORD));
 }
 
 static int print_logs(struct remote *remote, bool json, struct clog_error *err)
@@ -167,13 +179,14 @@ int clog_trim(const struct target *target, int argc, char *argv[], struct clog_e
 	return change(target, command, words.all, err);
 }
 
-static int set_whole_parts(const struct target *target, const struct words *words, struct clog_error *err)
+static int set_flag(const struct target *target, const struct words *words, struct clog_error *err)
 {
-	const bool on = strcmp(words->parts, "yes") == 0;
-	if ((!on && strcmp(words->parts, "no") != 0) || words->count != 0 || words->all || words->bytes != 0 ||
+	const bool on = strcmp(words->value, "yes") == 0;
+	if ((!on && strcmp(words->value, "no") != 0) || words->count != 0 || words->all || words->bytes != 0 ||
 	    words->age_ns != 0)
-		return clog_refuse(err, "clog retain --whole-parts takes yes or no, and no other option");
-	return change(target, (struct service_command){.kind = SERVICE_WHOLE_PARTS, .on = on}, false, err);
+		return clog_refuse(err, "clog retain --%s takes yes or no, and no other option",
+		                   service_command_row(words->flag)->word);
+	return change(target, (struct service_command){.kind = words->flag, .on = on}, false, err);
 }
 
 int clog_retain(const struct target *target, int argc, char *argv[], struct clog_error *err)
@@ -181,13 +194,12 @@ int clog_retain(const struct target *target, int argc, char *argv[], struct clog
 	static const struct option options[] = {{"all", no_argument, NULL, ALL},
 	                                        {"bytes", required_argument, NULL, BYTES},
 	                                        {"age", required_argument, NULL, AGE},
-	                                        {"whole-parts", required_argument, NULL, PARTS},
-	                                        {NULL, 0, NULL, 0}};
+	                                        SERVICE_LOG_FLAGS(FLAG_OPTION){NULL, 0, NULL, 0}};
 	struct words words;
 	if (take_words(&words, argc, argv, options, err) != CLOG_OK)
 		return CLOG_USAGE;
-	if (words.parts != NULL)
-		return set_whole_parts(target, &words, err);
+	if (words.value != NULL)
+		return set_flag(target, &words, err);
 	if (words.count != 0 || words.all == (words.bytes != 0 || words.age_ns != 0))
 		return clog_refuse(err, "clog retain takes --bytes SIZE, --age TIME or both, or else --all");
 	const struct service_command command = {.kind = SERVICE_RETAIN, .bytes = words.bytes, .time_ns = words.age_ns};

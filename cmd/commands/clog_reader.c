@@ -12,6 +12,8 @@
 	"clog reader takes list [--json], create NAME [PLACE], move NAME PLACE, keep NAME yes|no or remove NAME; a "   \
 	"PLACE is an offset, first, end or --since WHEN"
 
+#define FLAG_VERB(kind, field, word, ...) {word, SERVICE_##kind},
+
 struct words {
 	struct service_command command;
 	enum { AT_OFFSET, AT_FIRST, AT_END, AT_TIME } place;
@@ -24,13 +26,14 @@ static bool take_value(struct words *words, const char *value)
 {
 	const enum service_command_kind kind = words->command.kind;
 	const bool places = kind == SERVICE_CREATE_READER || kind == SERVICE_MOVE_READER;
+	const bool is_flag = service_command_row(kind)->flag != NULL;
 	if (words->place == AT_TIME)
 		return places && value == NULL;
 	if (value == NULL)
-		return kind != SERVICE_MOVE_READER && kind != SERVICE_KEEP_READER;
+		return kind != SERVICE_MOVE_READER && !is_flag;
 	if (!places) {
 		words->command.on = strcmp(value, "yes") == 0;
-		return kind == SERVICE_KEEP_READER && (words->command.on || strcmp(value, "no") == 0);
+		return is_flag && (words->command.on || strcmp(value, "no") == 0);
 	}
 	words->place = strcmp(value, "first") == 0 ? AT_FIRST : strcmp(value, "end") == 0 ? AT_END : AT_OFFSET;
 	return words->place != AT_OFFSET || numbers_read(value, UINT64_MAX - 1, &words->command.offset);
@@ -44,8 +47,7 @@ static bool take_verb(struct words *words, int count, char *rest[])
 	} verbs[] = {{"list", SERVICE_FIND_READERS},
 	             {"create", SERVICE_CREATE_READER},
 	             {"move", SERVICE_MOVE_READER},
-	             {"keep", SERVICE_KEEP_READER},
-	             {"remove", SERVICE_REMOVE_READER}};
+	             SERVICE_READER_FLAGS(FLAG_VERB){"remove", SERVICE_REMOVE_READER}};
 	for (size_t i = 0; count > 0 && count <= 3 && i < sizeof verbs / sizeof verbs[0]; i++) {
 		if (strcmp(rest[0], verbs[i].word) != 0)
 			continue;
@@ -90,12 +92,13 @@ static int list(struct remote *remote, bool json, struct clog_error *err)
 	int status = json ? CLOG_OK : output_print(err, "%-*s %10s %10s  KEEP\n", (int)width, "NAME", "OFFSET", "LAG");
 	reader.name[0] = '\0';
 	while (status == CLOG_OK && service_reader_next(remote->service, remote->log, reader.name, &reader)) {
-		const uint64_t from = reader.offset > log.first_offset ? reader.offset : log.first_offset;
-		const uint64_t lag = log.next_offset > from ? log.next_offset - from : 0;
+		const uint64_t lag = service_reader_lag(&log, &reader);
 		if (json)
-			status = output_print(
-				err, "{\"name\":\"%s\",\"offset\":%" PRIu64 ",\"lag\":%" PRIu64 ",\"keep\":%s}\n",
-				reader.name, reader.offset, lag, reader.keep ? "true" : "false");
+			status = output_print(err,
+			                      "{\"name\":\"%s\",\"offset\":%" PRIu64
+			                      ",\"lag\":%" PRIu64 SERVICE_READER_FLAGS(SERVICE_FLAG_JSON) "}\n",
+			                      reader.name, reader.offset,
+			                      lag SERVICE_READER_FLAGS(SERVICE_FLAG_JSON_VALUE));
 		else
 			status = output_print(err, "%-*s %10" PRIu64 " %10" PRIu64 "  %s\n", (int)width, reader.name,
 			                      reader.offset, lag, reader.keep ? "yes" : "no");

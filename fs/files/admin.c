@@ -26,7 +26,7 @@ struct admin_command {
 bool admin_writable(enum node_kind kind)
 {
 	return kind == NODE_FIRST || kind == NODE_RETENTION || kind == NODE_MEMBER_ROLE || kind == NODE_ACL ||
-	       kind == NODE_READER_OFFSET || kind == NODE_READER_KEEP || kind == NODE_WHOLE_PARTS;
+	       kind == NODE_READER_OFFSET || node_type(kind)->flag != 0;
 }
 
 static const char *reason_for(const struct admin_command *admin, int status, char text[static SERVICE_REASON_SIZE])
@@ -151,6 +151,12 @@ static bool parse_retention(const char *text, struct service_command *command, s
 static bool parse(uint64_t node, const char *text, struct service_command *command, const char **allowed,
                   struct clog_error *err)
 {
+	command->kind = node_type(node_kind(node))->flag;
+	if (command->kind != 0) {
+		*allowed = "1 or 0";
+		command->on = strcmp(text, "1") == 0;
+		return command->on || strcmp(text, "0") == 0;
+	}
 	switch (node_kind(node)) {
 	case NODE_FIRST:
 		*allowed = "the lowest offset to keep, in decimal, up to what log/next says";
@@ -160,12 +166,6 @@ static bool parse(uint64_t node, const char *text, struct service_command *comma
 		*allowed = "the offset of the next record to read, in decimal, up to what the log's next says";
 		command->kind = SERVICE_MOVE_READER;
 		return records_offset(text, &command->offset);
-	case NODE_READER_KEEP:
-	case NODE_WHOLE_PARTS:
-		*allowed = "1 or 0";
-		command->kind = node_kind(node) == NODE_READER_KEEP ? SERVICE_KEEP_READER : SERVICE_WHOLE_PARTS;
-		command->on = strcmp(text, "1") == 0;
-		return command->on || strcmp(text, "0") == 0;
 	case NODE_RETENTION:
 		*allowed = retention_allowed;
 		return parse_retention(text, command, err);

@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/param.h>
 
 /* A lookup or an open that waits for the leader. */
 struct refresh {
@@ -17,20 +16,6 @@ struct refresh {
 int readers_of(const struct fs *fs, uint64_t node, struct service_reader *reader)
 {
 	return service_reader(fs->service, (uint32_t)node_log_number(&fs->keep, node), reader);
-}
-
-int readers_number(const struct fs *fs, uint64_t node, uint64_t *number)
-{
-	struct service_reader reader;
-	struct service_log log;
-	if (readers_of(fs, node, &reader) != 0 || logs_of(fs, node, &log) != 0)
-		return -ESTALE;
-	const uint64_t next = MAX(reader.offset, log.first_offset);
-	if (node_kind(node) == NODE_READER_LAG)
-		*number = log.next_offset - MIN(next, log.next_offset);
-	else
-		*number = node_kind(node) == NODE_READER_KEEP ? reader.keep : reader.offset;
-	return 0;
 }
 
 void readers_reply_entry(fuse_req_t req, uint32_t log, uint32_t reader)

@@ -7,8 +7,6 @@
 
 /* Gives the reader of its folder or of a file in it. -EIDRM. */
 int readers_of(const struct fs *fs, uint64_t node, struct service_reader *reader);
-/* Gives what offset, lag or keep shows. -ESTALE. */
-int readers_number(const struct fs *fs, uint64_t node, uint64_t *number);
 /* Answers a lookup or a mkdir with a reader's folder. */
 void readers_reply_entry(fuse_req_t req, uint32_t log, uint32_t reader);
 

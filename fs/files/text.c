@@ -84,13 +84,6 @@ static int render_member(struct fs *fs, uint64_t node, char **text, size_t *size
 	}
 }
 
-static int render_reader(const struct fs *fs, uint64_t node, char **text, size_t *size)
-{
-	uint64_t number;
-	const int rc = readers_number(fs, node, &number);
-	return rc != 0 ? rc : render_number(number, text, size);
-}
-
 /* The access list that is in force: empty where there is none. */
 static int render_list(struct fs *fs, char **text, size_t *size)
 {
@@ -106,8 +99,12 @@ int text_render(struct fs *fs, uint64_t node, char **text, size_t *size)
 {
 	struct service_state state;
 	struct service_log log;
-	if (logs_of(fs, node, &log) != 0)
+	struct service_reader reader = {0};
+	if (logs_of(fs, node, &log) != 0 || (node_is_of_reader(node) && readers_of(fs, node, &reader) != 0))
 		return -ESTALE;
+	const enum service_command_kind flag = node_type(node_kind(node))->flag;
+	if (flag != 0)
+		return render_number(service_flag_is_on(service_command_row(flag), &log, &reader), text, size);
 	service_state(fs->service, &state);
 	switch (node_kind(node)) {
 	case NODE_ACL:
@@ -118,12 +115,10 @@ int text_render(struct fs *fs, uint64_t node, char **text, size_t *size)
 		return render_number(log.next_offset, text, size);
 	case NODE_RETENTION:
 		return render_retention(&log, text, size);
-	case NODE_WHOLE_PARTS:
-		return render_number(log.whole_parts, text, size);
 	case NODE_READER_OFFSET:
+		return render_number(reader.offset, text, size);
 	case NODE_READER_LAG:
-	case NODE_READER_KEEP:
-		return render_reader(fs, node, text, size);
+		return render_number(service_reader_lag(&log, &reader), text, size);
 	case NODE_HEALTH:
 		return render_health(&state, text, size);
 	case NODE_METRICS:

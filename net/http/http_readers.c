@@ -1,4 +1,4 @@
-/* http_readers: lists, creates, changes and removes a log's named readers; and whole_parts, for readers of its parts. */
+/* http_readers: lists, creates, changes and removes a log's named readers; and the flags of both. */
 #include "net/http/private.h"
 
 #include "net/http/http_status.h"
@@ -10,17 +10,19 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define ROW_SIZE (SERVICE_NAME_SIZE + 96) /* of a reader in JSON */
+#define ROW_SIZE (SERVICE_NAME_SIZE + 80 + 2 * sizeof SERVICE_READER_FLAGS(SERVICE_FLAG_JSON)) /* of a reader in JSON */
 
 /* ---- Describing ---- */
 
 /* No valid name needs escaping. */
-static size_t print_reader(char text[ROW_SIZE], const struct service_log *log, const struct service_reader *reader,
+static size_t print_reader(char text[ROW_SIZE], const struct service_log *log, struct service_reader reader,
                            const char *after)
 {
-	return (size_t)snprintf(
-		text, ROW_SIZE, "{\"name\":\"%s\",\"offset\":%" PRIu64 ",\"lag\":%" PRIu64 ",\"keep\":%s}%s",
-		reader->name, reader->offset, service_reader_lag(log, reader), reader->keep ? "true" : "false", after);
+	return (size_t)snprintf(text, ROW_SIZE,
+	                        "{\"name\":\"%s\",\"offset\":%" PRIu64
+	                        ",\"lag\":%" PRIu64 SERVICE_READER_FLAGS(SERVICE_FLAG_JSON) "}%s",
+	                        reader.name, reader.offset,
+	                        service_reader_lag(log, &reader) SERVICE_READER_FLAGS(SERVICE_FLAG_JSON_VALUE), after);
 }
 
 static void list(struct http_request *request, const struct service_log *log)
@@ -37,7 +39,7 @@ static void list(struct http_request *request, const struct service_log *log)
 	}
 	char *end = stpcpy(text, "{\"readers\":[");
 	for (reader.name[0] = '\0'; count > 0 && service_reader_next(service, log->id, reader.name, &reader); count--)
-		end += print_reader(end, log, &reader, count > 1 ? "," : "");
+		end += print_reader(end, log, reader, count > 1 ? "," : "");
 	end = stpcpy(end, "]}\n");
 	http_answer(request, 200, "application/json", NULL, text, (size_t)(end - text));
 }
@@ -47,12 +49,12 @@ static void describe(struct http_request *request, const struct service_log *log
 	const enum http_route route = request->target.route;
 	char text[ROW_SIZE];
 	if (route == HTTP_READER)
-		print_reader(text, log, reader, "\n");
+		print_reader(text, log, *reader, "\n");
 	else if (route == HTTP_READER_OFFSET)
 		snprintf(text, sizeof text, "%" PRIu64 "\n", reader->offset);
 	else
 		snprintf(text, sizeof text, "%s\n",
-		         (route == HTTP_READER_KEEP ? reader->keep : log->whole_parts) ? "true" : "false");
+		         service_flag_is_on(service_command_row(request->target.flag), log, reader) ? "true" : "false");
 	http_answer_text(request, 200, "application/json", text);
 }
 
@@ -71,9 +73,7 @@ enum service_command_kind http_readers_kind(const struct http_request *request)
 	const enum http_route route = request->target.route;
 	if (route == HTTP_READER)
 		return request->method == HTTP_PUT ? SERVICE_CREATE_READER : SERVICE_REMOVE_READER;
-	return route == HTTP_READER_OFFSET ? SERVICE_MOVE_READER
-	       : route == HTTP_READER_KEEP ? SERVICE_KEEP_READER
-	                                   : SERVICE_WHOLE_PARTS;
+	return route == HTTP_READER_OFFSET ? SERVICE_MOVE_READER : request->target.flag;
 }
 
 /* Fills in the command that the request asks for. Gives what is wrong with its body, or NULL. */

@@ -34,10 +34,9 @@ static const struct {
 	[HTTP_LOGS] = {"/v1/logs", READS},
 	[HTTP_ONE_LOG] = {"/v1/logs/", READS | 1u << HTTP_PUT | 1u << HTTP_DELETE},
 	[HTTP_READERS] = {"/readers", READS},
-	[HTTP_WHOLE_PARTS] = {"/whole_parts", READS | 1u << HTTP_PUT},
+	[HTTP_FLAG] = {NULL, READS | 1u << HTTP_PUT},
 	[HTTP_READER] = {"", READS | 1u << HTTP_PUT | 1u << HTTP_DELETE},
 	[HTTP_READER_OFFSET] = {"/offset", READS | 1u << HTTP_PUT},
-	[HTTP_READER_KEEP] = {"/keep", READS | 1u << HTTP_PUT},
 	[HTTP_READER_NEXT] = {"/next", 1u << HTTP_POST},
 	[HTTP_READER_RELEASE] = {"/release", 1u << HTTP_POST},
 };
@@ -88,7 +87,7 @@ static int take_offset(struct http_target *target, const char *text, struct clog
 	               : clog_error_set(err, -EINVAL, "an offset is a number from 0 to 2^63 - 1");
 }
 
-/* Takes the end of a path as one of the routes from first to last. */
+/* Takes the end of a path as one of the routes from first to last, or as a flag. */
 static int take_ending(struct http_target *target, const char *rest, enum http_route first, enum http_route last,
                        struct clog_error *err)
 {
@@ -97,6 +96,10 @@ static int take_ending(struct http_target *target, const char *rest, enum http_r
 		if (strcmp(rest, routes[route].path) == 0)
 			return 0;
 	}
+	target->route = HTTP_FLAG;
+	if (*rest == '/' &&
+	    service_flag_find(first == HTTP_READER ? SERVICE_OF_READER : SERVICE_OF_LOG, rest + 1, &target->flag))
+		return 0;
 	return clog_error_set(err, -ENOENT, "there is nothing at this path");
 }
 
@@ -136,7 +139,7 @@ static int take_log(struct http_target *target, const char *path, struct clog_er
 	}
 	if (strncmp(rest, "/readers/", strlen("/readers/")) == 0)
 		return take_reader(target, rest + strlen("/readers/"), err);
-	return take_ending(target, rest, HTTP_READERS, HTTP_WHOLE_PARTS, err);
+	return take_ending(target, rest, HTTP_READERS, HTTP_READERS, err);
 }
 
 bool http_target_creates(const struct http_target *target, enum http_method method)

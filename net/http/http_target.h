@@ -35,10 +35,9 @@ enum http_route {
 	HTTP_ONE_LOG,   /* /v1/logs/NAME; RECORDS, RECORD, TAIL and RETENTION are below it, too */
 	/* The rest is only below a log, and http_readers.c serves it. */
 	HTTP_READERS,        /* /readers */
-	HTTP_WHOLE_PARTS,    /* /whole_parts */
+	HTTP_FLAG,           /* /FLAG (service/flags.h), below a log or a reader */
 	HTTP_READER,         /* /readers/NAME; the rest is below it */
 	HTTP_READER_OFFSET,  /* /offset */
-	HTTP_READER_KEEP,    /* /keep */
 	HTTP_READER_NEXT,    /* /next */
 	HTTP_READER_RELEASE, /* /release */
 	HTTP_ROUTE_COUNT,
@@ -47,6 +46,7 @@ enum http_route {
 struct http_target {
 	enum http_route route;
 	uint64_t offset; /* RECORD */
+	enum service_command_kind flag; /* FLAG: the command that sets it */
 	char log[SERVICE_NAME_SIZE]; /* a valid name; empty where the path has none */
 	/* What the query says. */
 	uint64_t cluster; /* the id of the only cluster that may answer */

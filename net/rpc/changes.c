@@ -23,7 +23,7 @@ bool changes_same_log(const struct service_log *a, const struct service_log *b)
 {
 	return a->id == b->id && a->first_offset == b->first_offset && a->next_offset == b->next_offset &&
 	       a->stream_begin == b->stream_begin && a->retain_bytes == b->retain_bytes &&
-	       a->retain_ns == b->retain_ns && a->whole_parts == b->whole_parts;
+	       a->retain_ns == b->retain_ns && service_log_flags(a) == service_log_flags(b);
 }
 
 /* ---- The shared table ---- */

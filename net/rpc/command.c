@@ -246,7 +246,7 @@ static bool about_log(struct call *call, const void *data, size_t size)
 	return true;
 }
 
-/* Fills in a change to a reader. False as for lookup_log. */
+/* Fills in a change to a reader or a flag. False as for lookup_log. */
 static bool take_change(struct call *call, const Clog__V1__ReaderRequest *request)
 {
 	struct command *command = call->state;
@@ -261,11 +261,13 @@ static bool take_change(struct call *call, const Clog__V1__ReaderRequest *reques
 		command->exist_ok = request->exist_ok;
 		return true;
 	}
+	asked->on = call->method == &command_flag ? request->on : asked->kind == SERVICE_KEEP_READER && request->keep;
+	if (service_command_row(asked->kind)->subject == SERVICE_OF_LOG)
+		return true;
 	if (!lookup_reader(call, request->reader, request->reader_id, &reader))
 		return false;
 	asked->reader = reader.id;
 	asked->offset = asked->kind == SERVICE_MOVE_READER ? request->offset : 0;
-	asked->on = asked->kind == SERVICE_KEEP_READER && request->keep;
 	return true;
 }
 
@@ -276,6 +278,12 @@ static bool about_reader(struct call *call, const void *data, size_t size)
 	                                                      data, size);
 	if (request == NULL) {
 		call_refuse(call, -EINVAL, "this is no ReaderRequest");
+		return true;
+	}
+	const enum service_subject subject = request->reader[0] != '\0' || request->reader_id != 0 ? SERVICE_OF_READER
+	                                                                                           : SERVICE_OF_LOG;
+	if (call->method == &command_flag && !service_flag_find(subject, request->flag, &command->command.kind)) {
+		call_refuse(call, -EINVAL, "there is no such flag");
 		return true;
 	}
 	if (!lookup_log(call, request->log, request->log_id))
@@ -323,3 +331,4 @@ const struct method command_create_reader = {COMMAND("CreateReader", about_reade
 const struct method command_remove_reader = {COMMAND("RemoveReader", about_reader), .leave = METHOD_ANY};
 const struct method command_move_reader = {COMMAND("MoveReader", about_reader), .leave = METHOD_ANY};
 const struct method command_keep_reader = {COMMAND("KeepReader", about_reader), .leave = METHOD_ANY};
+const struct method command_flag = {COMMAND("SetFlag", about_reader), .leave = METHOD_ANY};

@@ -22,6 +22,7 @@ void list_describe(struct service_log *log, Clog__V1__LogInfo *info)
 	info->retain_bytes = log->retain_bytes;
 	info->retain_ns = log->retain_ns;
 	info->whole_parts = log->whole_parts;
+	info->flags = service_log_flags(log);
 }
 
 void list_page_add(struct list_page *page, const struct service_log *log)
@@ -63,6 +64,7 @@ int list_readers(struct service *service, const struct service_command *command,
 		row->info.name = row->reader.name;
 		row->info.offset = reader.offset;
 		row->info.keep = reader.keep;
+		row->info.flags = service_reader_flags(&reader);
 		response->readers[response->n_readers++] = &row->info;
 	}
 	return 0;

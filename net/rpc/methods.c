@@ -32,6 +32,7 @@ static const struct method *const methods[] = {
 	&command_remove_reader,
 	&command_move_reader,
 	&command_keep_reader,
+	&command_flag,
 };
 
 const struct method *method_find(const char *path)

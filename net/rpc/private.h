@@ -334,7 +334,7 @@ void watch_tick(struct rpc *rpc);
 void watch_tell(struct rpc *rpc, bool table_only);
 extern const struct method command_any, command_on, command_session, command_create, command_remove, command_find;
 extern const struct method command_parts, command_readers, command_create_reader, command_remove_reader,
-	command_move_reader, command_keep_reader;
+	command_move_reader, command_keep_reader, command_flag;
 extern const struct method hold_reader, subscribe_reader;
 /* Answers the HoldReader calls that have waited long enough, and drops the holds that were not renewed; at UINT64_MAX all. */
 void hold_tick(struct rpc *rpc, uint64_t now_ms);

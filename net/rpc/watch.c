@@ -131,6 +131,7 @@ static void put_state(const struct service_state *state, const struct service_lo
 	told->full = state->full;
 	told->condition = state->condition;
 	told->whole_parts = log->whole_parts;
+	told->flags = service_log_flags(log);
 	told->certificate_until_s = state->certificate_until_s;
 }
 

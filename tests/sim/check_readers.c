@@ -61,7 +61,7 @@ void check_readers_take(struct sim *sim, const struct control *control)
 	case CONTROL_REMOVE_READER:
 		reader->removed = true;
 		break;
-	case CONTROL_KEEP_READER:
+	case CONTROL_READER_FLAG:
 		reader->keep = control->on;
 		break;
 	case CONTROL_PLACES:

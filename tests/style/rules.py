@@ -64,7 +64,7 @@ SECOND_DOORS = {
     f"{room}/{part}.h": f"{room}/{room}.h"
     for room, parts in {
         "log": "disk scrub space views",
-        "service": "append command cursor errors health logs read readers",
+        "service": "append command cursor errors flags health logs read readers",
     }.items()
     for part in parts.split()
 }

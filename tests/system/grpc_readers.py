@@ -120,6 +120,13 @@ class Readers(ServedTest):
         for call in (shop.CreateReader, shop.MoveReader, shop.ListReaders, shop.RemoveReader, shop.CreateReader):
             self.assertEqual([code(call, named()), code(call, named(log="secret"))], [StatusCode.OK, denied])
         self.assertEqual(code(shop.KeepReader, named(keep=True)), denied)
+        self.assertEqual([code(shop.SetFlag, named(flag="keep")), code(shop.SetFlag, named("", flag="whole_parts")),
+                          code(self.admin.SetFlag, named("", flag="keep"))],
+                         [denied, denied, StatusCode.INVALID_ARGUMENT])
+        for on in (True, False):
+            log = self.admin.SetFlag(named("", flag="whole_parts", on=on)).log
+            reader = self.admin.SetFlag(named(flag="keep", on=on)).readers[0]
+            self.assertEqual([log.whole_parts, log.flags, reader.keep, reader.flags], [on] * 4)
         self.clients[2].clog.KeepReader(named(keep=True))
         self.assertEqual([code(shop.MoveReader, named()), code(shop.RemoveReader, named()),
                           code(shop.SetWholeParts, clog_pb2.LogRequest()),
