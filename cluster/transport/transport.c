@@ -75,11 +75,6 @@ enum cluster_way transport_way(struct transport *transport, uint64_t member, con
 	return channel_busy(link->channel) ? CLUSTER_WAY_BUSY : CLUSTER_WAY_FREE;
 }
 
-const char *transport_address(const struct transport *transport)
-{
-	return transport->address;
-}
-
 /* ---- Certificates ---- */
 
 struct tls_context *transport_tls(const struct transport *transport)

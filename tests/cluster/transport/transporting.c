@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "base/observe/observe.h"
+#include "cluster/transport/transport_state.h"
 #include "tests/log/fixture/folder.h"
 
 struct rig rig;
@@ -202,4 +203,9 @@ void connect_ends(void)
 	sent = 0;
 	start_both();
 	RUN_UNTIL(way() == CLUSTER_WAY_FREE);
+}
+
+const char *transport_address(const struct transport *transport)
+{
+	return transport->address;
 }

@@ -84,4 +84,7 @@ void say(size_t size);
 #test " (with certificates)", test, set_up_tls, tear_down, NULL                                        \
 	}
 
+/* The address where others reach a member: as it was given, else where it listens. Borrowed. */
+const char *transport_address(const struct transport *transport);
+
 #endif

@@ -202,6 +202,16 @@ static void who_follows_gets_what_comes(void **state)
 	assert_string_equal(outcome.said, "");
 }
 
+static void a_server_without_ranges_gets_a_window_of_reads(void **state)
+{
+	(void)state;
+	fake_append("end");
+	put_numbers(100);
+	assert_int_equal(RUN(follow, "").status, CLOG_USAGE);
+	assert_int_equal(given, 1);
+	assert_int_equal(fake.reads, READER_WINDOW);
+}
+
 static void who_follows_goes_on_after_servers_could_not_be_reached(void **state)
 {
 	(void)state;
@@ -285,6 +295,7 @@ int main(void)
 		cmocka_unit_test_setup(a_record_that_is_not_there_is_told_of_after_those_that_are, set_up),
 		cmocka_unit_test_setup(the_tail_is_ten_records_or_what_is_asked_for, set_up),
 		cmocka_unit_test_setup(who_follows_gets_what_comes, set_up_following),
+		cmocka_unit_test_setup(a_server_without_ranges_gets_a_window_of_reads, set_up_following),
 		cmocka_unit_test_setup(who_follows_goes_on_after_servers_could_not_be_reached, set_up_following),
 		cmocka_unit_test_setup(who_follows_is_told_of_what_was_trimmed, set_up_following),
 		cmocka_unit_test_setup(who_follows_stops_when_it_is_not_permitted, set_up_following),
