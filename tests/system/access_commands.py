@@ -40,8 +40,8 @@ def write(text):
     return lambda path: users.write(path, text)
 
 
-# command: its name in events; None if it changes nothing. rights: each of them suffices. mount, http, grpc: the call, or None
-# if that interface has none. The log a has the reader r, and the reader k with keep; the log b is empty.
+# command: its name in events; None if it changes nothing. rights: each of them suffices. mount, http, grpc: the call,
+# or None if that interface has none. The log a has the reader r, and the reader k with keep; the log b is empty.
 Row = collections.namedtuple("Row", "command rights mount http grpc")
 A = "/v1/logs/a"
 CREATE_READER = ((os.mkdir, "a/readers/new"), ("PUT", A + "/readers/new"), reader("CreateReader", "new"))
@@ -64,8 +64,10 @@ ROWS = [
         reader("MoveReader", "k", offset=1)),
     Row("keep_reader", "admin", (write(b"0"), "a/readers/r/keep"), ("PUT", A + "/readers/r/keep", b"false"),
         reader("KeepReader", "r")),
-    Row("remove_reader", "consume", (os.rmdir, "a/readers/r"), ("DELETE", A + "/readers/r"), reader("RemoveReader", "r")),
-    Row("remove_reader", "admin", (os.rmdir, "a/readers/k"), ("DELETE", A + "/readers/k"), reader("RemoveReader", "k")),
+    Row("remove_reader", "consume", (os.rmdir, "a/readers/r"), ("DELETE", A + "/readers/r"),
+        reader("RemoveReader", "r")),
+    Row("remove_reader", "admin", (os.rmdir, "a/readers/k"), ("DELETE", A + "/readers/k"),
+        reader("RemoveReader", "k")),
     Row("set", "admin", (lambda path: users.write(path, LIST, os.O_TRUNC), "acl"), ("PUT", "/v1/acl", LIST),
         on(SET, key="acl", setting=LIST)),
     # The only member refuses these, but only to a caller who passed the gate.
@@ -80,7 +82,7 @@ FIRST_READER = Row("create_reader", "admin", (os.mkdir, "log/readers/new"), ("PU
 
 
 class Commands(member.MemberTest):
-    """One member. Each right has a token and a user of the mount; the user for admin is the owner, who has all rights."""
+    """Each right has a token and a user of the mount. The user for admin is the owner, who has all rights."""
 
     starts = False
     limit_s = 90
@@ -88,8 +90,8 @@ class Commands(member.MemberTest):
     def setUp(self):
         super().setUp()
         self.host = f"127.{random.randint(1, 254)}.{random.randint(0, 254)}.1"
-        self.member.options = ("--grpc", self.host + ":8400", "--http", self.host + ":7480", "--owner", f"{OWNER}:{GROUP}",
-                               "--mode", "0660", "--allow-other")
+        self.member.options = ("--grpc", self.host + ":8400", "--http", self.host + ":7480",
+                               "--owner", f"{OWNER}:{GROUP}", "--mode", "0660", "--allow-other")
         os.chmod(self.member.folder, 0o755)
         self.member.start()
         self.client = stubs.Client(self.host + ":8400")
@@ -116,8 +118,9 @@ class Commands(member.MemberTest):
             connection.close()
 
     def by_grpc(self, right, method, request):
+        metadata = [("authorization", "Bearer " + self.tokens[right])]
         try:
-            getattr(self.client.clog, method)(request, timeout=20, metadata=[("authorization", "Bearer " + self.tokens[right])])
+            getattr(self.client.clog, method)(request, timeout=20, metadata=metadata)
             return "done"
         except grpc.RpcError as error:
             return "denied" if error.code() == grpc.StatusCode.PERMISSION_DENIED else error.code()
@@ -168,7 +171,8 @@ class Commands(member.MemberTest):
                 self.as_root(method, request)
             except grpc.RpcError as error:
                 self.assertEqual(error.code(), grpc.StatusCode.NOT_FOUND)
-        until(lambda: not any(os.path.exists(self.member.path(path)) for path in ("c", "a/readers/new")), what="they are gone")
+        until(lambda: not any(os.path.exists(self.member.path(path)) for path in ("c", "a/readers/new")),
+              what="they are gone")
 
     def try_all(self, door):
         for right in RIGHTS:
@@ -192,7 +196,8 @@ class Commands(member.MemberTest):
         self.assertEqual(self.by_mount("consume", write(b"x"), "append"), "denied")
         found = [(event["door"], event["principal"], event["action"], event["log"], "address" in event)
                  for event in self.events(0, "denied")]
-        self.assertEqual(found, [("http", "token:consume", "admin", "c", True), ("grpc", "token:consume", "admin", "log", True),
+        self.assertEqual(found, [("http", "token:consume", "admin", "c", True),
+                                 ("grpc", "token:consume", "admin", "log", True),
                                  ("http", "nobody", "any", "c", True), ("http", "nobody", "any", "log", True),
                                  ("mount", f"user:{USERS['consume'].uid}", "produce", "log", False)])
 

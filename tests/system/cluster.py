@@ -18,7 +18,7 @@ def clog():
 
 def expired(authority, cluster, name, folder, *seconds):
     """Makes a member's certificate whose time is over, or will be in so many seconds."""
-    program = os.path.join(os.path.dirname(os.environ["CLOGD"]), "..", "tests", "tls", "expired")
+    program = os.path.join(os.path.dirname(os.environ["CLOGD"]), "..", "tests", "base", "tls", "expired")
     subprocess.run([program, authority, cluster, name, folder, *map(str, seconds)], check=True, timeout=30)
 
 
