@@ -129,7 +129,7 @@ static uint64_t after(const struct service_read *read)
 /* Whether it may be better next time: another member leads, say. */
 static bool passes(int status)
 {
-	return status == -EHOSTUNREACH || status == -ESHUTDOWN || status == -EAGAIN || remote_unknown(status);
+	return status == -EHOSTUNREACH || status == -ESHUTDOWN || status == -EAGAIN || service_unknown(status);
 }
 
 /* One range is asked for while the one before it is written. Damage fails a whole range: then they grow again from one record. */

@@ -67,7 +67,7 @@ static void take_answer(struct service_append *append, void *arg)
 	const uint32_t count = lines->count;
 	lines->count = 0;
 	lines->failure = append->status;
-	lines->unknown_count = remote_unknown(append->status) ? count : 0;
+	lines->unknown_count = service_unknown(append->status) ? count : 0;
 	if (append->status == 0) {
 		if (lines->run_count > 0 && lines->run_first + lines->run_count != append->first_offset)
 			print_run(lines);
@@ -231,8 +231,8 @@ int append_lines_fail(const struct remote *remote, int status, uint64_t expected
 		return CLOG_FAILED;
 	}
 	snprintf(what, sizeof what, "%s%s", before,
-	         remote_unknown(status) ? "unknown, and perhaps yet to be found in the log"
-	                                : "refused, and not appended");
+	         service_unknown(status) ? "unknown, and perhaps yet to be found in the log"
+	                                 : "refused, and not appended");
 	return remote_fail(remote, status, what, err);
 }
 

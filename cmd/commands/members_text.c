@@ -88,7 +88,7 @@ static void explain(const struct remote *remote, int status, const struct servic
 	if (members_text_explain(name, role, command->kind, status, err))
 		return;
 	snprintf(what, sizeof what, "%s: %s", name,
-	         remote_unknown(status) ? "it may yet come about" : "nothing was changed");
+	         service_unknown(status) ? "it may yet come about" : "nothing was changed");
 	remote_fail(remote, status, what, err);
 }
 

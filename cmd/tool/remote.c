@@ -210,14 +210,9 @@ int remote_explain(struct remote *remote, const struct service_command *command,
 	                                   : service_log_reason(remote->service, command, status, text);
 	if (reason == NULL)
 		return remote_fail(remote, status,
-		                   remote_unknown(status) ? "it may yet come about" : "nothing was changed", err);
+		                   service_unknown(status) ? "it may yet come about" : "nothing was changed", err);
 	clog_error_set(err, status, "nothing was changed: %s", reason);
 	return CLOG_FAILED;
-}
-
-bool remote_unknown(int status)
-{
-	return service_unknown(status);
 }
 
 const char *remote_meaning(int status)

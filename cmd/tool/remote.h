@@ -60,7 +60,5 @@ int remote_fail(const struct remote *remote, int status, const char *what, struc
 int remote_explain(struct remote *remote, const struct service_command *command, int status, struct clog_error *err);
 /* What a status of the service means, in words. Static, or strerror's. */
 const char *remote_meaning(int status);
-/* Whether it is not known what became of a call that failed so. */
-bool remote_unknown(int status);
 
 #endif

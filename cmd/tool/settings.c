@@ -57,7 +57,7 @@ int settings_command(struct remote *remote, struct service_command *command, str
 		clog_error_set(err, status, "nothing was changed: %s", client_sentence(remote->clients[0]));
 		return CLOG_FAILED;
 	}
-	return remote_fail(remote, status, remote_unknown(status) ? "it may yet come about" : "nothing was changed",
+	return remote_fail(remote, status, service_unknown(status) ? "it may yet come about" : "nothing was changed",
 	                   err);
 }
 
