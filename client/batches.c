@@ -74,7 +74,7 @@ static void prepare(struct task *task)
 		at = put_varint(put_varint(at, TAG_EXPECTED), batch->expected);
 	task->body = batch->body;
 	task->body_size = (size_t)(at - batch->body);
-	exchange_head(batch->body, task->body_size - CLIENT_HEAD_SIZE);
+	framing_head((uint32_t)(task->body_size - FRAMING_HEAD_SIZE), batch->body);
 }
 
 static int reserve(struct batch *batch, size_t size)
@@ -157,7 +157,7 @@ static struct batch *create(struct client *client, uint64_t expected)
 	struct batch *batch = calloc(1, sizeof *batch);
 	if (batch == NULL)
 		return NULL;
-	batch->size = CLIENT_HEAD_SIZE;
+	batch->size = FRAMING_HEAD_SIZE;
 	batch->expected = expected;
 	batch->last = &batch->first;
 	batch->task.deadline_ms = client_now(client) + client->deadline_ms;

@@ -24,7 +24,7 @@ struct claim {
 	uint64_t given_up_ms; /* of a released one */
 	bool failed;          /* the last call did */
 	bool over;            /* no server needs to hear of it any more */
-	unsigned char body[CLIENT_HEAD_SIZE + 64 + CLIENT_LOG_SIZE];
+	unsigned char body[FRAMING_HEAD_SIZE + 64 + CLIENT_LOG_SIZE];
 };
 
 static void done(struct task *task, int status);
@@ -33,10 +33,10 @@ static void prepare(struct task *task)
 {
 	struct claim *claim = (struct claim *)task;
 	claim->request.release = claim->hold == NULL;
-	const size_t size = clog__v1__hold_request__pack(&claim->request, claim->body + CLIENT_HEAD_SIZE);
-	exchange_head(claim->body, size);
+	const size_t size = clog__v1__hold_request__pack(&claim->request, claim->body + FRAMING_HEAD_SIZE);
+	framing_head((uint32_t)size, claim->body);
 	task->body = claim->body;
-	task->body_size = CLIENT_HEAD_SIZE + size;
+	task->body_size = FRAMING_HEAD_SIZE + size;
 	claim->sent_ms = client_now(task->exchange.client);
 }
 

@@ -6,16 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define INPUT_SIZE 512u /* bytes that are kept for what comes, at first */
-
-void exchange_head(unsigned char *head, size_t size)
-{
-	head[0] = 0;
-	head[1] = (unsigned char)(size >> 24);
-	head[2] = (unsigned char)(size >> 16);
-	head[3] = (unsigned char)(size >> 8);
-	head[4] = (unsigned char)size;
-}
+static_assert(CLIENT_ANSWER_SIZE_MAX <= FRAMING_SIZE_MAX, "every answer is a message");
 
 /* ---- What is to be told ---- */
 
@@ -54,25 +45,14 @@ static void leave(struct exchange *exchange)
 	exchange->server = NULL;
 }
 
-/* The size of the first message, when its head is there. */
-static bool first_size(const struct exchange *exchange, size_t *size)
-{
-	if (exchange->end - exchange->begin < CLIENT_HEAD_SIZE)
-		return false;
-	const unsigned char *head = exchange->input + exchange->begin;
-	*size = (size_t)head[1] << 24 | (size_t)head[2] << 16 | (size_t)head[3] << 8 | head[4];
-	return true;
-}
-
 /* Gives the messages of a stream; the owner may end it meanwhile. */
 static void tell_messages(struct exchange *exchange)
 {
-	size_t size;
-	while (exchange_active(exchange) && first_size(exchange, &size) &&
-	       exchange->end - exchange->begin - CLIENT_HEAD_SIZE >= size) {
-		const unsigned char *data = exchange->input + exchange->begin + CLIENT_HEAD_SIZE;
-		exchange->begin += CLIENT_HEAD_SIZE + size;
-		exchange->kind->message(exchange, data, size);
+	struct framing_message message;
+	while (exchange_active(exchange) && framing_next(&exchange->input, &message) == 1) {
+		/* Not framing_take, which may free what the owner is about to read. */
+		exchange->input.begin += FRAMING_HEAD_SIZE + message.size;
+		exchange->kind->message(exchange, message.data, message.size);
 	}
 }
 
@@ -103,7 +83,7 @@ int exchange_start(struct exchange *exchange, const struct exchange_kind *kind, 
 	exchange->body = body;
 	exchange->body_size = body_size;
 	exchange->body_given = 0;
-	exchange->begin = exchange->end = 0;
+	exchange->input.begin = exchange->input.end = 0;
 	exchange->begun_ms = client_now(server->client);
 	outcome_init(&exchange->outcome);
 	exchange->server = server;
@@ -147,44 +127,20 @@ void exchange_cancel(struct exchange *exchange)
 void exchange_finish(struct exchange *exchange)
 {
 	assert(!exchange_active(exchange));
-	free(exchange->input);
-	exchange->input = NULL;
-	exchange->begin = exchange->end = exchange->capacity = 0;
+	framing_finish(&exchange->input);
 }
 
 int exchange_answer(const struct exchange *exchange, const unsigned char **data, size_t *size)
 {
-	if (!first_size(exchange, size) || exchange->end - exchange->begin - CLIENT_HEAD_SIZE != *size)
+	struct framing_message message;
+	if (framing_next(&exchange->input, &message) != 1 || framing_exceeds(&exchange->input))
 		return -EPROTO;
-	*data = exchange->input + exchange->begin + CLIENT_HEAD_SIZE;
+	*data = message.data;
+	*size = message.size;
 	return 0;
 }
 
 /* ---- What comes ---- */
-
-static int keep(struct exchange *exchange, const void *data, size_t size)
-{
-	if (exchange->begin > 0) {
-		memmove(exchange->input, exchange->input + exchange->begin, exchange->end - exchange->begin);
-		exchange->end -= exchange->begin;
-		exchange->begin = 0;
-	}
-	if (exchange->end + size > exchange->capacity) {
-		size_t told, capacity = 2 * (exchange->end + size);
-		/* Where the whole size is told already, that much is enough. */
-		if (first_size(exchange, &told) && CLIENT_HEAD_SIZE + told > exchange->end + size)
-			capacity = CLIENT_HEAD_SIZE + told;
-		capacity = capacity > INPUT_SIZE ? capacity : INPUT_SIZE;
-		unsigned char *grown = realloc(exchange->input, capacity);
-		if (grown == NULL)
-			return -ENOMEM;
-		exchange->input = grown;
-		exchange->capacity = capacity;
-	}
-	memcpy(exchange->input + exchange->end, data, size);
-	exchange->end += size;
-	return 0;
-}
 
 /* What has come cannot be taken: it ends, and the server need not go on. */
 static void refuse(struct exchange *exchange, int error, const char *sentence)
@@ -197,17 +153,18 @@ static void refuse(struct exchange *exchange, int error, const char *sentence)
 
 void exchange_data(struct exchange *exchange, const void *data, size_t size)
 {
-	size_t told;
+	struct framing *input = &exchange->input;
+	struct framing_message first = {0};
 	if (size == 0)
 		return;
-	if (keep(exchange, data, size) != 0)
+	if (framing_add(input, data, size) != 0)
 		refuse(exchange, -ENOMEM, "no memory");
-	else if (exchange->input[exchange->begin] != 0)
+	else if (input->data[input->begin] != 0)
 		refuse(exchange, -EPROTO, "it sends what is no message of gRPC, or a compressed one");
-	else if (first_size(exchange, &told) && told > exchange->kind->answer_size_max)
+	else if (framing_next(input, &first) < 0 || first.size > exchange->kind->answer_size_max)
 		refuse(exchange, -EPROTO, "it sends a message that is larger than any may be");
-	else if (exchange->end - exchange->begin >
-	         2 * (CLIENT_HEAD_SIZE + exchange->kind->answer_size_max) + CHANNEL_INPUT_SIZE)
+	else if (input->end - input->begin >
+	         2 * (FRAMING_HEAD_SIZE + exchange->kind->answer_size_max) + CHANNEL_INPUT_SIZE)
 		refuse(exchange, -EPROTO, "it sends more than it was asked for");
 	else if (exchange->kind->message != NULL)
 		ripen(exchange);

@@ -55,10 +55,10 @@ void numbers_open(struct client *client)
 		return;
 	}
 	request.key = numbers->key;
-	const size_t size = clog__v1__open_session_request__pack(&request, numbers->body + CLIENT_HEAD_SIZE);
-	exchange_head(numbers->body, size);
+	const size_t size = clog__v1__open_session_request__pack(&request, numbers->body + FRAMING_HEAD_SIZE);
+	framing_head((uint32_t)size, numbers->body);
 	numbers->task.body = numbers->body;
-	numbers->task.body_size = CLIENT_HEAD_SIZE + size;
+	numbers->task.body_size = FRAMING_HEAD_SIZE + size;
 	numbers->task.deadline_ms = 0;
 	numbers->opening = true;
 	task_begin(&numbers->task, client, &kind);

@@ -12,10 +12,10 @@ struct order {
 	struct service_command *command;
 	const struct service_command_row *row; /* the command's */
 	struct task_kind kind;
-	client_settings_cb cb; /* of one that asks for the settings */
+	client_settings_cb cb;  /* of one that asks for the settings */
 	client_logs_cb logs_cb; /* or for a page of logs */
 	uint32_t page;
-	uint32_t log; /* that the command is about, as far as was known when it was given */
+	uint32_t log;     /* that the command is about, as far as was known when it was given */
 	uint64_t answers; /* about readers, until then */
 	void *arg;
 	unsigned char body[];
@@ -45,8 +45,8 @@ static void destroy(struct order *order)
 
 static void begin(struct order *order, struct client *client, size_t size, const struct task_kind *kind)
 {
-	exchange_head(order->body, size);
-	order->task.body_size = CLIENT_HEAD_SIZE + size;
+	framing_head((uint32_t)size, order->body);
+	order->task.body_size = FRAMING_HEAD_SIZE + size;
 	task_begin(&order->task, client, kind);
 }
 
@@ -175,12 +175,12 @@ static size_t lay_out(struct order *order, const struct service_command *command
 		request.flag = (char *)order->row->flag;
 		request.keep = request.on = command->on;
 		request.exist_ok = true;
-		return clog__v1__reader_request__pack(&request, order->body + CLIENT_HEAD_SIZE);
+		return clog__v1__reader_request__pack(&request, order->body + FRAMING_HEAD_SIZE);
 	}
 	if (command->kind == SERVICE_OPEN_SESSION) {
 		Clog__V1__OpenSessionRequest request = CLOG__V1__OPEN_SESSION_REQUEST__INIT;
 		request.key = command->session_key;
-		return clog__v1__open_session_request__pack(&request, order->body + CLIENT_HEAD_SIZE);
+		return clog__v1__open_session_request__pack(&request, order->body + FRAMING_HEAD_SIZE);
 	}
 	if (order->row->method != NULL) {
 		Clog__V1__LogRequest request = CLOG__V1__LOG_REQUEST__INIT;
@@ -188,7 +188,7 @@ static size_t lay_out(struct order *order, const struct service_command *command
 		request.log_id = log->id;
 		request.exist_ok = true; /* so that the answer has the log */
 		request.whole_parts = command->on;
-		return clog__v1__log_request__pack(&request, order->body + CLIENT_HEAD_SIZE);
+		return clog__v1__log_request__pack(&request, order->body + FRAMING_HEAD_SIZE);
 	}
 	Clog__V1__CommandRequest request = CLOG__V1__COMMAND_REQUEST__INIT;
 	request.kind = (uint32_t)command->kind;
@@ -206,7 +206,7 @@ static size_t lay_out(struct order *order, const struct service_command *command
 		request.setting.len = command->setting_size;
 		request.force = command->force;
 	}
-	return clog__v1__command_request__pack(&request, order->body + CLIENT_HEAD_SIZE);
+	return clog__v1__command_request__pack(&request, order->body + FRAMING_HEAD_SIZE);
 }
 
 int order_command(struct service *service, struct service_command *command)
@@ -220,7 +220,7 @@ int order_command(struct service *service, struct service_command *command)
 	const int rc = find_subject(service, command, &log);
 	if (rc != 0)
 		return rc;
-	struct order *order = create(CLIENT_HEAD_SIZE + REQUEST_SIZE +
+	struct order *order = create(FRAMING_HEAD_SIZE + REQUEST_SIZE +
 	                             (command->kind == SERVICE_SET ? command->setting_size : 0));
 	if (order == NULL)
 		return -ENOMEM;
@@ -283,7 +283,7 @@ int client_settings(struct client *client, client_settings_cb cb, void *arg)
 		return client_refusal(client);
 	if (client->task_count >= CLIENT_TASKS_MAX)
 		return -EAGAIN;
-	struct order *order = create(CLIENT_HEAD_SIZE);
+	struct order *order = create(FRAMING_HEAD_SIZE);
 	if (order == NULL)
 		return -ENOMEM;
 	order->cb = cb;
@@ -343,12 +343,12 @@ int client_logs(struct client *client, uint32_t page, client_logs_cb cb, void *a
 		return client_refusal(client);
 	if (client->task_count >= CLIENT_TASKS_MAX)
 		return -EAGAIN;
-	struct order *order = create(CLIENT_HEAD_SIZE + REQUEST_SIZE);
+	struct order *order = create(FRAMING_HEAD_SIZE + REQUEST_SIZE);
 	if (order == NULL)
 		return -ENOMEM;
 	order->logs_cb = cb;
 	order->arg = arg;
 	order->page = request.page = page;
-	begin(order, client, clog__v1__list_logs_request__pack(&request, order->body + CLIENT_HEAD_SIZE), &kind);
+	begin(order, client, clog__v1__list_logs_request__pack(&request, order->body + FRAMING_HEAD_SIZE), &kind);
 	return 0;
 }

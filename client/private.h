@@ -10,6 +10,7 @@
 #define CLOG_CLIENT_PRIVATE_H
 
 #include "base/channel/channel.h"
+#include "base/channel/framing.h"
 #include "base/error/error.h"
 #include "client/client.h"
 #include "client/outcome.h"
@@ -47,7 +48,6 @@
 #define CLIENT_HOLDS_MAX 2048u             /* readers held or waited for; past it -EAGAIN */
 #define CLIENT_TOKEN_SIZE_MAX 4096u        /* bytes of a token */
 #define CLIENT_ROSTER_MAX (CLIENT_SERVERS_MAX + SERVICE_MEMBERS_MAX)
-#define CLIENT_HEAD_SIZE 5u /* bytes before a message of gRPC */
 #define CLIENT_LOG_SIZE (SERVICE_NAME_SIZE + 16u) /* bytes of a log's name and id in a request, with their tags */
 
 struct task;
@@ -98,8 +98,7 @@ struct exchange {
 	const unsigned char *body; /* the message with its head, borrowed until the end */
 	size_t body_size, body_given;
 	uint64_t begun_ms;
-	unsigned char *input; /* what has come: the bytes from begin to end */
-	size_t begin, end, capacity;
+	struct framing input;
 	bool closed; /* the end is to be told */
 	struct outcome outcome;
 };
@@ -124,8 +123,6 @@ void exchange_closed(struct exchange *exchange, uint32_t error);
 void exchange_broken(struct exchange *exchange, int status, const char *sentence);
 /* Tells what is to be told. */
 void exchanges_settle(struct client *client);
-/* Writes the head of a message. */
-void exchange_head(unsigned char *head, size_t size);
 
 /* ---- frames.c ---- */
 
@@ -247,7 +244,7 @@ void tasks_end(struct client *client);
 struct numbers {
 	struct task task; /* first: that opens a session */
 	bool opening;
-	unsigned char body[CLIENT_HEAD_SIZE + 16];
+	unsigned char body[FRAMING_HEAD_SIZE + 16];
 	uint64_t session, key; /* 0: there is none */
 	uint64_t next_sequence, next_ordinal;
 };
@@ -338,7 +335,7 @@ struct Clog__V1__CommandResponse;
 /* All zero at first. */
 struct known_readers {
 	size_t count;
-	uint64_t answers; /* taken in so far */
+	uint64_t answers;                                  /* taken in so far */
 	struct known_reader *sorted[SERVICE_READER_SLOTS]; /* by log and name */
 	struct known_reader *slots[SERVICE_READER_SLOTS];
 };
@@ -371,7 +368,7 @@ bool claims_close(struct client *client);
 
 struct view {
 	struct exchange exchange; /* first */
-	unsigned char body[CLIENT_HEAD_SIZE + CLIENT_LOG_SIZE];
+	unsigned char body[FRAMING_HEAD_SIZE + CLIENT_LOG_SIZE];
 	bool known;
 	enum client_pace pace, asked_pace; /* by the options; of the Watch that is under way */
 	bool behind;                       /* it has begun to follow, and no state has come since */
@@ -384,8 +381,8 @@ struct view {
 	char rpc_addresses[SERVICE_MEMBERS_MAX][SERVICE_ADDRESS_SIZE];
 	size_t member_count;
 	uint64_t told_settings; /* the entry of settings that those who watch know of */
-	uint64_t moved_ms; /* when it was last looked for the leader */
-	uint64_t lost_ms;  /* since when no server tells; 0: one does */
+	uint64_t moved_ms;      /* when it was last looked for the leader */
+	uint64_t lost_ms;       /* since when no server tells; 0: one does */
 };
 
 void view_turn(struct client *client);

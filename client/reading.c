@@ -11,7 +11,7 @@ struct reading {
 	struct service_read *read;
 	Clog__V1__ReadResponse *response; /* has the data */
 	void *range;                      /* or this, of a SERVICE_RANGE */
-	unsigned char body[CLIENT_HEAD_SIZE + 64 + CLIENT_LOG_SIZE];
+	unsigned char body[FRAMING_HEAD_SIZE + 64 + CLIENT_LOG_SIZE];
 };
 
 static void done(struct task *task, int status);
@@ -39,10 +39,10 @@ static void lay_out(struct reading *reading, const struct service_read *read, st
 	request.log_id = log->id;
 	if (log->id != SERVICE_DEFAULT_LOG)
 		request.log = log->name;
-	const size_t size = clog__v1__read_request__pack(&request, reading->body + CLIENT_HEAD_SIZE);
-	exchange_head(reading->body, size);
+	const size_t size = clog__v1__read_request__pack(&request, reading->body + FRAMING_HEAD_SIZE);
+	framing_head((uint32_t)size, reading->body);
 	reading->task.body = reading->body;
-	reading->task.body_size = CLIENT_HEAD_SIZE + size;
+	reading->task.body_size = FRAMING_HEAD_SIZE + size;
 }
 
 static bool matches(const struct service_read *read, const Clog__V1__ReadResponse *response)

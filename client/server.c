@@ -10,8 +10,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define GATHER_SIZE (16u << 10) /* bytes that are written at once: a record of TLS */
-
 static const struct channel_ops channel_ops;
 
 /* ---- Ending ---- */
@@ -142,39 +140,12 @@ static void on_opened(void *arg)
 
 /* ---- Bytes ---- */
 
-/* Gives the channel what is to be sent, as long as that takes it. Returns an error of nghttp2's. */
-static int give(struct server *server)
-{
-	unsigned char gathered[GATHER_SIZE];
-	size_t count = 0;
-	while (!channel_busy(server->channel)) {
-		const uint8_t *data;
-		ssize_t size = nghttp2_session_mem_send(server->session, &data);
-		if (size < 0)
-			return (int)size;
-		if (size == 0 || count + (size_t)size > sizeof gathered) {
-			channel_write(server->channel, gathered, count);
-			count = 0;
-		}
-		if (size == 0)
-			return 0;
-		if ((size_t)size > sizeof gathered) {
-			channel_write(server->channel, data, (size_t)size);
-			continue;
-		}
-		memcpy(gathered + count, data, (size_t)size);
-		count += (size_t)size;
-	}
-	channel_write(server->channel, gathered, count);
-	return 0;
-}
-
 static void on_soon(void *arg)
 {
 	struct server *server = arg;
 	if (server->session == NULL)
 		return;
-	int rc = give(server);
+	int rc = framing_send(server->session, server->channel);
 	if (rc != 0)
 		fail(server, -EPROTO, nghttp2_strerror(rc));
 	else if (!nghttp2_session_want_read(server->session) && !nghttp2_session_want_write(server->session))

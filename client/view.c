@@ -238,10 +238,10 @@ void view_turn(struct client *client)
 	request.all_logs = client->table.all;
 	request.pace = (Clog__V1__WatchRequest__Pace)pace;
 	view->asked_pace = pace;
-	const size_t size = clog__v1__watch_request__pack(&request, view->body + CLIENT_HEAD_SIZE);
-	exchange_head(view->body, size);
+	const size_t size = clog__v1__watch_request__pack(&request, view->body + FRAMING_HEAD_SIZE);
+	framing_head((uint32_t)size, view->body);
 	table_rewatch(&client->table);
-	if (exchange_start(&view->exchange, &kind, server, view->body, CLIENT_HEAD_SIZE + size, 0) != 0)
+	if (exchange_start(&view->exchange, &kind, server, view->body, FRAMING_HEAD_SIZE + size, 0) != 0)
 		view->again_ms = client_now(client) + CLIENT_AGAIN_MAX_MS;
 }
 

@@ -6,7 +6,6 @@
 #include "base/observe/observe.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,13 +27,6 @@ static const struct service_ops service_ops = {.append = append_op,
                                                .hold = hold_op,
                                                .acknowledge = hold_acknowledge_op,
                                                .release = hold_release_op};
-
-static int path_of(char path[PATH_MAX], const struct cluster *cluster, const char *name, struct clog_error *err)
-{
-	if (snprintf(path, PATH_MAX, "%s/%s", cluster->data, name) < PATH_MAX)
-		return 0;
-	return clog_error_set(err, -ENAMETOOLONG, "%s: the path is too long", cluster->data);
-}
 
 /* What a folder holds. */
 struct contents {
@@ -71,22 +63,14 @@ int open_check_folder(const struct cluster *cluster, struct clog_error *err)
 static int lock_folder(struct cluster *cluster, struct clog_error *err)
 {
 	struct log_disk *disk = cluster->host->disk;
-	char path[PATH_MAX];
 	int rc = disk->make_folder(disk, cluster->data);
 	if (rc != 0)
 		return clog_error_set(err, rc, "%s: the data folder cannot be made: %s", cluster->data, strerror(-rc));
 	rc = open_check_folder(cluster, err);
-	if (rc == 0)
-		rc = path_of(path, cluster, "lock", err);
 	if (rc != 0)
 		return rc;
-	cluster->lock = disk->open(disk, path, O_RDWR | O_CREAT);
-	if (cluster->lock < 0)
-		return clog_error_set(err, cluster->lock, "%s: %s", path, strerror(-cluster->lock));
-	rc = disk->lock(disk, cluster->lock);
-	if (rc == -EBUSY)
-		return clog_error_set(err, rc, "%s: the data folder is in use by another clogd", cluster->data);
-	return rc == 0 ? 0 : clog_error_set(err, rc, "%s: cannot be locked: %s", path, strerror(-rc));
+	return log_disk_lock(disk, cluster->data, "lock", "the data folder is in use by another clogd", &cluster->lock,
+	                     err);
 }
 
 /* Makes durable what the folder lists: a process that was killed may have named a file and not have lived to sync the
@@ -236,8 +220,8 @@ int open_check_log(const struct log *log, const struct vote *vote, const char *d
 	log_tail(log, &tail);
 	if (tail.entry == 0 && vote->has_log)
 		return clog_error_set(err, -EBADMSG,
-		                      "%s/log: empty, but the member has voted in term %llu: its log is lost",
-		                      data, (unsigned long long)vote->term);
+		                      "%s/log: empty, but the member has voted in term %llu: its log is lost", data,
+		                      (unsigned long long)vote->term);
 	if (tail.term > vote->term)
 		return clog_error_set(
 			err, -EBADMSG,
@@ -353,7 +337,7 @@ static int open_parts(struct cluster *cluster, const struct cluster_options *opt
 	if (rc == 0)
 		rc = birth_check(cluster->host->disk, cluster->data, &copied, err);
 	if (rc == 0)
-		rc = path_of(path, cluster, "log", err);
+		rc = log_disk_path(path, cluster->data, "log", err);
 	if (rc != 0)
 		return rc;
 	struct log_options log_options = {.disk = cluster->host->disk,

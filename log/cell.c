@@ -103,6 +103,29 @@ static int load(struct log_disk *disk, const char *path, bool durably, struct lo
 	return 0;
 }
 
+int log_disk_path(char *path, const char *folder, const char *name, struct clog_error *err)
+{
+	if (snprintf(path, PATH_MAX, "%s/%s", folder, name) < PATH_MAX)
+		return 0;
+	return clog_error_set(err, -ENAMETOOLONG, "%s: the path is too long", folder);
+}
+
+int log_disk_lock(struct log_disk *disk, const char *folder, const char *name, const char *busy, int *handle,
+                  struct clog_error *err)
+{
+	char path[PATH_MAX];
+	int rc = log_disk_path(path, folder, name, err);
+	if (rc != 0)
+		return rc;
+	*handle = disk->open(disk, path, O_RDWR | O_CREAT);
+	if (*handle < 0)
+		return clog_error_set(err, *handle, "%s: %s", path, strerror(-*handle));
+	rc = disk->lock(disk, *handle);
+	if (rc == -EBUSY)
+		return clog_error_set(err, rc, "%s: %s", folder, busy);
+	return rc == 0 ? 0 : clog_error_set(err, rc, "%s: cannot be locked: %s", path, strerror(-rc));
+}
+
 int log_cell_load(struct log_disk *disk, const char *path, struct log_cell *cell, void *value, size_t size,
                   struct clog_error *err)
 {

@@ -88,6 +88,13 @@ int log_cell_read(struct log_cell *cell, struct log_disk *disk, int handle, uint
 int log_cell_write(struct log_cell *cell, struct log_disk *disk, int handle, uint64_t position, const void *value,
                    size_t size);
 
+/* Writes a file's path into PATH_MAX bytes. -ENAMETOOLONG. */
+int log_disk_path(char *path, const char *folder, const char *name, struct clog_error *err);
+/* Opens and locks a file of the folder. The caller closes *handle, if that is not negative, also after a failure. -EBUSY,
+ * with the words of `busy`, while another process has it. */
+int log_disk_lock(struct log_disk *disk, const char *folder, const char *name, const char *busy, int *handle,
+                  struct clog_error *err);
+
 /* Reads the value of the cell file at path (a file of one cell), and makes it durable by writing it again: its writer may
  * have died before its sync, or of it. -ENOENT when there is none; other errors as above. */
 int log_cell_load(struct log_disk *disk, const char *path, struct log_cell *cell, void *value, size_t size,

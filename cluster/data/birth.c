@@ -28,20 +28,13 @@ struct folder {
 	struct log_stamps vote, witness, lock, last_store, log;
 };
 
-static int path_of(char path[PATH_MAX], const struct folder *folder, const char *name)
-{
-	if (snprintf(path, PATH_MAX, "%s/%s", folder->data, name) < PATH_MAX)
-		return 0;
-	return clog_error_set(folder->err, -ENAMETOOLONG, "%s: the path is too long", folder->data);
-}
-
 /* ---- The files' times ---- */
 
 /* Leaves zeros for a file that is not there. */
 static int stamps_of(const struct folder *folder, const char *name, struct log_stamps *stamps)
 {
 	char path[PATH_MAX];
-	int rc = path_of(path, folder, name);
+	int rc = log_disk_path(path, folder->data, name, folder->err);
 	if (rc != 0)
 		return rc;
 	rc = folder->disk->stamps(folder->disk, path, stamps);
@@ -60,7 +53,7 @@ static int keep_last_store(const char *name, void *arg)
 static int look(struct folder *folder)
 {
 	char path[PATH_MAX];
-	int rc = path_of(path, folder, "log");
+	int rc = log_disk_path(path, folder->data, "log", folder->err);
 	/* What is wrong with that folder is for log_open to say. */
 	if (rc == 0)
 		folder->disk->list(folder->disk, path, keep_last_store, folder);
@@ -82,7 +75,7 @@ static int load(const struct folder *folder, const char *name, struct log_cell *
 {
 	char path[PATH_MAX];
 	uint64_t *numbers = value;
-	int rc = path_of(path, folder, name);
+	int rc = log_disk_path(path, folder->data, name, folder->err);
 	if (rc == 0)
 		rc = log_cell_load(folder->disk, path, cell, value, size, folder->err);
 	for (size_t i = 0; i < size / sizeof *numbers; i++)
@@ -105,7 +98,7 @@ static int update(const struct folder *folder, const char *name, const void *val
 	memcpy(numbers, value, size);
 	for (size_t i = 0; i < size / sizeof *numbers; i++)
 		numbers[i] = htole64(numbers[i]);
-	rc = path_of(path, folder, name);
+	rc = log_disk_path(path, folder->data, name, folder->err);
 	if (rc == 0)
 		rc = log_cell_save(folder->disk, folder->data, path, &cell, numbers, size, folder->err);
 	return first && (rc == -ENOSPC || rc == -EDQUOT) ? 0 : rc;
@@ -167,7 +160,7 @@ int birth_note(struct log_disk *disk, const char *data, uint64_t generation, str
 	char path[PATH_MAX];
 	if (disk->stamps == NULL)
 		return 0;
-	int rc = path_of(path, &folder, "witness");
+	int rc = log_disk_path(path, data, "witness", folder.err);
 	/* Without one, the other signs remain. */
 	if (rc == 0 && disk->make_link != NULL && disk->make_link(disk, "identity", path) == 0)
 		disk->sync_folder(disk, data);

@@ -5,7 +5,6 @@
 #include <endian.h>
 #include <errno.h>
 #include <limits.h>
-#include <stdio.h>
 #include <string.h>
 
 /* The values as they are in the cells: little-endian, no gaps. */
@@ -23,20 +22,13 @@ struct vote_value {
 
 enum { HAS_LOG = 1, ON_PROBATION = 2 };
 
-static int path_of(char path[PATH_MAX], const char *data, const char *name, struct clog_error *err)
-{
-	if (snprintf(path, PATH_MAX, "%s/%s", data, name) < PATH_MAX)
-		return 0;
-	return clog_error_set(err, -ENAMETOOLONG, "%s: the path is too long", data);
-}
-
 static int read_identity(struct identity *identity, struct log_disk *disk, const char *data, bool durably,
                          struct clog_error *err)
 {
 	char path[PATH_MAX];
 	struct log_cell cell = {0};
 	struct identity_value value;
-	int rc = path_of(path, data, "identity", err);
+	int rc = log_disk_path(path, data, "identity", err);
 	if (rc == 0)
 		rc = (durably ? log_cell_load : log_cell_peek)(disk, path, &cell, &value, sizeof value, err);
 	if (rc != 0)
@@ -76,7 +68,7 @@ int identity_save(const struct identity *identity, struct log_disk *disk, const 
 	struct log_cell cell = {0};
 	unsigned char value[IDENTITY_SIZE];
 	identity_encode(identity, value);
-	int rc = path_of(path, data, "identity", err);
+	int rc = log_disk_path(path, data, "identity", err);
 	return rc == 0 ? log_cell_save(disk, data, path, &cell, value, sizeof value, err) : rc;
 }
 
@@ -84,7 +76,7 @@ static int read_vote(struct vote *vote, struct log_disk *disk, const char *data,
 {
 	char path[PATH_MAX];
 	struct vote_value value;
-	int rc = path_of(path, data, "vote", err);
+	int rc = log_disk_path(path, data, "vote", err);
 	if (rc == 0)
 		rc = (durably ? log_cell_load : log_cell_peek)(disk, path, &vote->cell, &value, sizeof value, err);
 	if (rc != 0)
@@ -116,7 +108,7 @@ int vote_save(struct vote *vote, struct log_disk *disk, const char *data, struct
 {
 	char path[PATH_MAX];
 	const struct vote_value value = encode_vote(vote);
-	int rc = path_of(path, data, "vote", err);
+	int rc = log_disk_path(path, data, "vote", err);
 	return rc == 0 ? log_cell_save(disk, data, path, &vote->cell, &value, sizeof value, err) : rc;
 }
 

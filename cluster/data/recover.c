@@ -37,20 +37,13 @@ struct cluster_recovery {
 	struct cluster_remains remains;
 };
 
-static int path_of(char path[PATH_MAX], const char *data, const char *name, struct clog_error *err)
-{
-	if (snprintf(path, PATH_MAX, "%s/%s", data, name) < PATH_MAX)
-		return 0;
-	return clog_error_set(err, -ENAMETOOLONG, "%s: the path is too long", data);
-}
-
 /* ---- Opening ---- */
 
 /* Looks before anything is made there: a wrong path must not become a data folder. */
 static int expect_member(struct cluster_recovery *recovery, struct clog_error *err)
 {
 	char path[PATH_MAX];
-	int rc = path_of(path, recovery->data, "identity", err);
+	int rc = log_disk_path(path, recovery->data, "identity", err);
 	if (rc != 0)
 		return rc;
 	const int handle = recovery->disk->open(recovery->disk, path, O_RDONLY);
@@ -61,27 +54,11 @@ static int expect_member(struct cluster_recovery *recovery, struct clog_error *e
 	return 0;
 }
 
-static int lock_folder(struct cluster_recovery *recovery, struct clog_error *err)
-{
-	char path[PATH_MAX];
-	int rc = path_of(path, recovery->data, "lock", err);
-	if (rc != 0)
-		return rc;
-	recovery->lock = recovery->disk->open(recovery->disk, path, O_RDWR | O_CREAT);
-	if (recovery->lock < 0)
-		return clog_error_set(err, recovery->lock, "%s: %s", path, strerror(-recovery->lock));
-	rc = recovery->disk->lock(recovery->disk, recovery->lock);
-	if (rc == -EBUSY)
-		return clog_error_set(err, rc, "%s: clogd is running on this data folder: stop it first",
-		                      recovery->data);
-	return rc == 0 ? 0 : clog_error_set(err, rc, "%s: cannot be locked: %s", path, strerror(-rc));
-}
-
 static int open_log(struct cluster_recovery *recovery, struct clog_error *err)
 {
 	char path[PATH_MAX];
 	struct log_tail tail;
-	int rc = path_of(path, recovery->data, "log", err);
+	int rc = log_disk_path(path, recovery->data, "log", err);
 	if (rc != 0)
 		return rc;
 	/* Not read-only: that would pass over what is behind the durable mark, and may be the last copy. */
@@ -101,7 +78,8 @@ static int open_parts(struct cluster_recovery *recovery, struct clog_error *err)
 {
 	int rc = expect_member(recovery, err);
 	if (rc == 0)
-		rc = lock_folder(recovery, err);
+		rc = log_disk_lock(recovery->disk, recovery->data, "lock",
+		                   "clogd is running on this data folder: stop it first", &recovery->lock, err);
 	if (rc == 0)
 		rc = identity_load(&recovery->identity, recovery->disk, recovery->data, err);
 	if (rc == 0)

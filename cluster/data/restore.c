@@ -13,7 +13,6 @@
 #include <assert.h>
 #include <endian.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -125,13 +124,6 @@ int cluster_saved_decode(const void *data, size_t size, int (*cb)(void *arg, con
 
 /* ---- The folder ---- */
 
-static int path_of(char path[PATH_MAX], const char *data, const char *name, struct clog_error *err)
-{
-	if (snprintf(path, PATH_MAX, "%s/%s", data, name) < PATH_MAX)
-		return 0;
-	return clog_error_set(err, -ENAMETOOLONG, "%s: the path is too long", data);
-}
-
 /* Finds a name that is not expected in an empty folder. */
 static int look_at(const char *name, void *arg)
 {
@@ -143,7 +135,7 @@ static int look_at(const char *name, void *arg)
 static int take_folder(struct cluster_restore *restore, struct clog_error *err)
 {
 	struct log_disk *const disk = restore->disk;
-	char path[PATH_MAX], found[NAME_MAX + 1] = "";
+	char found[NAME_MAX + 1] = "";
 	int rc = disk->make_folder(disk, restore->data);
 	if (rc == 0)
 		rc = disk->list(disk, restore->data, look_at, found);
@@ -155,12 +147,7 @@ static int take_folder(struct cluster_restore *restore, struct clog_error *err)
 			"%s is not empty: it holds \"%s\". A backup is restored into an empty folder, also after "
 			"a restore that was interrupted",
 			restore->data, found);
-	rc = path_of(path, restore->data, "lock", err);
-	if (rc != 0)
-		return rc;
-	restore->lock = disk->open(disk, path, O_RDWR | O_CREAT);
-	rc = restore->lock < 0 ? restore->lock : disk->lock(disk, restore->lock);
-	return rc == 0 ? 0 : clog_error_set(err, rc, "%s: cannot be locked: %s", path, strerror(-rc));
+	return log_disk_lock(disk, restore->data, "lock", "the folder is in use", &restore->lock, err);
 }
 
 static int name_member(struct cluster_restore *restore, const struct cluster_restore_options *options,
@@ -240,7 +227,7 @@ int cluster_restore_begin(struct cluster_restore *restore, const struct log_tail
 static int open_log(struct cluster_restore *restore, struct clog_error *err)
 {
 	char path[PATH_MAX];
-	const int rc = path_of(path, restore->data, "log", err);
+	const int rc = log_disk_path(path, restore->data, "log", err);
 	const struct log_options options = {
 		.disk = restore->disk, .path = path, .bulk = true, .state_cb = give_state, .arg = restore};
 	return rc == 0 ? log_open(&restore->log, &options, err) : rc;

@@ -1,8 +1,8 @@
 #include "cluster/machine/machine.h"
 
-#include "cluster/machine/names.h"
 #include "cluster/machine/configuration.h"
 #include "cluster/machine/control.h"
+#include "cluster/machine/names.h"
 #include "cluster/mutant.h"
 
 #include <assert.h>
@@ -265,6 +265,14 @@ int machine_members_decode(struct machine_members *members, const struct log_fra
 		return -EBADMSG;
 	log_frame_item(frame, 0, &data, &size);
 	return configuration_decode(data, size, members->members, &members->count);
+}
+
+size_t machine_voters(const struct machine_members *members)
+{
+	size_t voters = 0;
+	for (size_t i = 0; i < members->count; i++)
+		voters += members->members[i].role == SERVICE_VOTER;
+	return voters;
 }
 
 bool machine_members_has(const struct machine_members *members, uint64_t id)

@@ -123,14 +123,6 @@ size_t member_index(const struct cluster *cluster, uint64_t id)
 	return i;
 }
 
-static size_t voters_of(const struct machine_members *members)
-{
-	size_t voters = 0;
-	for (size_t i = 0; i < members->count; i++)
-		voters += members->members[i].role == SERVICE_VOTER;
-	return voters;
-}
-
 bool members_full(const struct cluster *cluster)
 {
 	const struct machine_members *members = &cluster->machine.members;
@@ -138,12 +130,13 @@ bool members_full(const struct cluster *cluster)
 	for (size_t i = 0; i < cluster->peers.count; i++) {
 		const struct peer *peer = &cluster->peers.all[i];
 		size_t k = member_index(cluster, peer->id);
-		if (k == members->count || members->members[k].role != SERVICE_VOTER || peer->id == cluster->identity.id)
+		if (k == members->count || members->members[k].role != SERVICE_VOTER ||
+		    peer->id == cluster->identity.id)
 			continue;
 		full += peer->full;
 		away += !peer->full && !presence_has(cluster, peer);
 	}
-	size_t voters = voters_of(members);
+	size_t voters = machine_voters(members);
 	return full > 0 && full + away >= voters - voters / 2;
 }
 
@@ -220,7 +213,7 @@ static int propose_without(struct cluster *cluster, size_t i, uint64_t *entry)
 {
 	struct machine_members members = cluster->machine.members;
 	uint64_t id = members.members[i].id;
-	if (members.members[i].role == SERVICE_VOTER && voters_of(&members) == 1)
+	if (members.members[i].role == SERVICE_VOTER && machine_voters(&members) == 1)
 		return -EBUSY;
 	if (id == cluster->identity.id && !MUTANT(NO_STEP_ASIDE))
 		return step_aside(cluster);
@@ -317,11 +310,11 @@ static int set_role(struct cluster *cluster, size_t i, enum service_role role, b
 		*entry = members.entry;
 		return 0;
 	}
-	if (member->role == SERVICE_VOTER && voters_of(&members) == 1)
+	if (member->role == SERVICE_VOTER && machine_voters(&members) == 1)
 		return -EBUSY;
 	if (member->id == cluster->identity.id && !MUTANT(NO_STEP_ASIDE))
 		return step_aside(cluster);
-	if (role == SERVICE_VOTER && voters_of(&members) == CLUSTER_VOTERS_MAX)
+	if (role == SERVICE_VOTER && machine_voters(&members) == CLUSTER_VOTERS_MAX)
 		return -ENOSPC;
 	/* A spare has no log: it becomes a standby first, and then a voter once it has caught up. */
 	if (role == SERVICE_VOTER && member->role == SERVICE_SPARE) {
@@ -365,7 +358,8 @@ static void promote(struct cluster *cluster)
 {
 	const struct machine_members *members = &cluster->machine.members;
 	uint64_t entry;
-	if (!cluster_ready(cluster) || !core_settled(cluster->core) || voters_of(members) >= cluster->members.voters)
+	if (!cluster_ready(cluster) || !core_settled(cluster->core) ||
+	    machine_voters(members) >= cluster->members.voters)
 		return;
 	for (size_t i = 0; i < members->count; i++) {
 		const struct service_member *member = &members->members[i];

@@ -144,21 +144,13 @@ bool progress_keeps_up(const struct cluster *cluster)
 
 /* ---- Conditions ---- */
 
-static size_t count_voters(const struct machine_members *members)
-{
-	size_t voters = 0;
-	for (size_t i = 0; i < members->count; i++)
-		voters += members->members[i].role == SERVICE_VOTER;
-	return voters;
-}
-
 /* Whether the leader is going to make the member a voter. */
 static bool awaits_promotion(const struct cluster *cluster, const struct service_member *member)
 {
 	const struct peer *leader = peer_known(cluster, cluster->leader);
 	const uint32_t wanted = leader != NULL && leader->alive.voters != 0 ? leader->alive.voters
 	                                                                    : cluster->members.voters;
-	return member->role == SERVICE_STANDBY && !member->pinned && count_voters(&cluster->machine.members) < wanted;
+	return member->role == SERVICE_STANDBY && !member->pinned && machine_voters(&cluster->machine.members) < wanted;
 }
 
 enum service_condition progress_condition(const struct cluster *cluster)

@@ -13,13 +13,6 @@
 
 #define CHUNK_SIZE (256u << 10) /* bytes of records at which a stream's chunk is written */
 
-static int path_of(char path[PATH_MAX], const struct backup *backup, const char *name, struct clog_error *err)
-{
-	if (snprintf(path, PATH_MAX, "%s/%s", backup->path, name) < PATH_MAX)
-		return 0;
-	return clog_error_set(err, -ENAMETOOLONG, "%s: the path is too long", backup->path);
-}
-
 /* ---- The folder ---- */
 
 struct contents {
@@ -43,7 +36,6 @@ static int take_folder(struct backup *backup, struct clog_error *err)
 {
 	struct log_disk *const disk = log_disk_posix();
 	struct contents contents = {0};
-	char path[PATH_MAX];
 	int rc = disk->make_folder(disk, backup->path);
 	if (rc == 0)
 		rc = disk->list(disk, backup->path, look_at, &contents);
@@ -55,14 +47,8 @@ static int take_folder(struct backup *backup, struct clog_error *err)
 	if (!contents.ours && contents.other[0] != '\0')
 		return clog_error_set(err, -ENOTEMPTY, "%s is no backup, and not empty: it holds \"%s\"", backup->path,
 		                      contents.other);
-	rc = path_of(path, backup, BACKUP_LOCK, err);
-	if (rc != 0)
-		return rc;
-	backup->lock = disk->open(disk, path, O_RDWR | O_CREAT);
-	rc = backup->lock < 0 ? backup->lock : disk->lock(disk, backup->lock);
-	if (rc == -EBUSY)
-		return clog_error_set(err, rc, "%s: another clog backup is writing there", backup->path);
-	return rc == 0 ? 0 : clog_error_set(err, rc, "%s: cannot be locked: %s", path, strerror(-rc));
+	return log_disk_lock(disk, backup->path, BACKUP_LOCK, "another clog backup is writing there", &backup->lock,
+	                     err);
 }
 
 /* A folder that has lost a pack must not be reported as up to date. */
@@ -96,7 +82,7 @@ int backup_open(struct backup *backup, const char *path, struct clog_error *err)
 	if (rc == 0 && backup_state_load(&backup->state, path, &unread) != 0 && unread.code != -ENOENT)
 		rc = clog_error_set(err, unread.code, "%s", unread.text);
 	if (rc == 0)
-		rc = path_of(log_path, backup, BACKUP_LOG, err);
+		rc = log_disk_path(log_path, backup->path, BACKUP_LOG, err);
 	if (rc == 0)
 		rc = log_open(&backup->fill.log, &options, err);
 	return rc == 0 ? check_complete(backup, err) : rc;
@@ -128,9 +114,9 @@ static int write_state(const struct backup *backup, const struct backup_chunk *f
 {
 	struct log_disk *const disk = log_disk_posix();
 	char path[PATH_MAX], fresh[PATH_MAX];
-	int rc = path_of(path, backup, BACKUP_STATE, err);
+	int rc = log_disk_path(path, backup->path, BACKUP_STATE, err);
 	if (rc == 0)
-		rc = path_of(fresh, backup, BACKUP_STATE ".new", err);
+		rc = log_disk_path(fresh, backup->path, BACKUP_STATE ".new", err);
 	if (rc != 0)
 		return rc;
 	rc = disk->remove(disk, fresh);

@@ -10,36 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define GATHER_SIZE (16u << 10) /* bytes that are written at once: a record of TLS */
-
 /* ---- Sending ---- */
-
-/* Gives the channel what is to be sent, as long as that takes it. Returns an error of nghttp2's. */
-static int give(struct connection *connection)
-{
-	unsigned char gathered[GATHER_SIZE];
-	size_t count = 0;
-	while (!channel_busy(connection->channel)) {
-		const uint8_t *data;
-		ssize_t size = nghttp2_session_mem_send(connection->session, &data);
-		if (size < 0)
-			return (int)size;
-		if (size == 0 || count + (size_t)size > sizeof gathered) {
-			channel_write(connection->channel, gathered, count);
-			count = 0;
-		}
-		if (size == 0)
-			return 0;
-		if ((size_t)size > sizeof gathered) {
-			channel_write(connection->channel, data, (size_t)size);
-			continue;
-		}
-		memcpy(gathered + count, data, (size_t)size);
-		count += (size_t)size;
-	}
-	channel_write(connection->channel, gathered, count);
-	return 0;
-}
 
 static void leave(struct connection *connection)
 {
@@ -53,7 +24,7 @@ static void send_all(struct connection *connection)
 {
 	if (connection->session == NULL)
 		return;
-	if (give(connection) != 0)
+	if (framing_send(connection->session, connection->channel) != 0)
 		leave(connection);
 	calls_more(connection);
 	if (!nghttp2_session_want_read(connection->session) && !nghttp2_session_want_write(connection->session))

@@ -8,8 +8,8 @@
 #define CLOG_NET_RPC_PRIVATE_H
 
 #include "base/channel/channel.h"
+#include "base/channel/framing.h"
 #include "net/rpc/arena.h"
-#include "net/rpc/framing.h"
 #include "net/rpc/pool.h"
 #include "net/rpc/request.h"
 #include "net/rpc/rpc.h"
@@ -61,8 +61,8 @@ struct watch_members {
 	struct service_member all[SERVICE_MEMBERS_MAX];
 	char rpc_addresses[SERVICE_MEMBERS_MAX][SERVICE_ADDRESS_SIZE];
 	size_t count;
-	uint64_t version; /* changes with them; 0: not looked at yet */
-	uint64_t urgent;  /* changes with them and with the state, except by appends */
+	uint64_t version;           /* changes with them; 0: not looked at yet */
+	uint64_t urgent;            /* changes with them and with the state, except by appends */
 	struct service_state state; /* as it was compared for that, */
 	struct service_log log;     /* and the default log */
 };
@@ -235,16 +235,16 @@ struct call {
 	struct lookup log;
 	uint64_t deadline_ms;
 	struct framing input;
-	size_t input_size;            /* as it is counted */
-	size_t unconsumed;            /* bytes that the client's window does not have back */
-	bool paused;                  /* messages wait in input */
-	bool ended;                   /* the client has sent all */
-	bool taken;                   /* the method has had a message */
-	bool told_ended;              /* and the method knows */
-	bool answered;                /* the response's headers are submitted */
-	bool done;                    /* with the status, and nothing is added to it */
-	bool deferred;                /* nothing was there to be sent */
-	bool wants_room;              /* call_room said no */
+	size_t input_size; /* as it is counted */
+	size_t unconsumed; /* bytes that the client's window does not have back */
+	bool paused;       /* messages wait in input */
+	bool ended;        /* the client has sent all */
+	bool taken;        /* the method has had a message */
+	bool told_ended;   /* and the method knows */
+	bool answered;     /* the response's headers are submitted */
+	bool done;         /* with the status, and nothing is added to it */
+	bool deferred;     /* nothing was there to be sent */
+	bool wants_room;   /* call_room said no */
 	struct gate_caller caller;
 	enum status status;
 	int error;                      /* negative errno that the status stands for; 0: none */

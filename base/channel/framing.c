@@ -1,9 +1,14 @@
-#include "net/rpc/framing.h"
+#include "base/channel/framing.h"
+
+#include "base/channel/channel.h"
 
 #include <assert.h>
 #include <errno.h>
+#include <nghttp2/nghttp2.h>
 #include <stdlib.h>
 #include <string.h>
+
+#define GATHER_SIZE (16u << 10) /* bytes that are written at once: a record of TLS */
 
 void framing_finish(struct framing *framing)
 {
@@ -83,4 +88,30 @@ void framing_head(uint32_t size, unsigned char head[FRAMING_HEAD_SIZE])
 	head[2] = (unsigned char)(size >> 16);
 	head[3] = (unsigned char)(size >> 8);
 	head[4] = (unsigned char)size;
+}
+
+int framing_send(struct nghttp2_session *session, struct channel *channel)
+{
+	unsigned char gathered[GATHER_SIZE];
+	size_t count = 0;
+	while (!channel_busy(channel)) {
+		const uint8_t *data;
+		ssize_t size = nghttp2_session_mem_send(session, &data);
+		if (size < 0)
+			return (int)size;
+		if (size == 0 || count + (size_t)size > sizeof gathered) {
+			channel_write(channel, gathered, count);
+			count = 0;
+		}
+		if (size == 0)
+			return 0;
+		if ((size_t)size > sizeof gathered) {
+			channel_write(channel, data, (size_t)size);
+			continue;
+		}
+		memcpy(gathered + count, data, (size_t)size);
+		count += (size_t)size;
+	}
+	channel_write(channel, gathered, count);
+	return 0;
 }

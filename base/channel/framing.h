@@ -1,7 +1,7 @@
 /* framing: the messages in the bytes of a stream of gRPC: each a flag, whether it is compressed, its size in four bytes, big
- * end first, and itself. */
-#ifndef CLOG_NET_RPC_FRAMING_H
-#define CLOG_NET_RPC_FRAMING_H
+ * end first, and itself. For servers and clients. */
+#ifndef CLOG_BASE_CHANNEL_FRAMING_H
+#define CLOG_BASE_CHANNEL_FRAMING_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -10,6 +10,9 @@
 #define FRAMING_HEAD_SIZE 5u
 #define FRAMING_SIZE_MAX (2u << 20)   /* bytes of a message */
 #define FRAMING_IDLE_SIZE (64u << 10) /* bytes that are kept for what comes when nothing is there */
+
+struct channel;
+struct nghttp2_session;
 
 /* Bytes that have come and are not taken yet: those from begin to end. All zero at first. */
 struct framing {
@@ -37,5 +40,7 @@ bool framing_exceeds(const struct framing *framing);
 
 /* Writes a message's head. */
 void framing_head(uint32_t size, unsigned char head[FRAMING_HEAD_SIZE]);
+/* Gives the channel what the session has to send, as long as that takes it. Returns an error of nghttp2's. */
+int framing_send(struct nghttp2_session *session, struct channel *channel);
 
 #endif

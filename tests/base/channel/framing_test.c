@@ -1,5 +1,5 @@
 /* The messages in a stream's bytes, in whatever pieces these come. */
-#include "net/rpc/framing.h"
+#include "base/channel/framing.h"
 
 #include <errno.h>
 #include <setjmp.h>
