@@ -2,6 +2,7 @@
  * the last one. Any server takes that call, so failover needs nothing more. */
 #include "client/private.h"
 
+#include "base/chain/chain.h"
 #include "proto/clog.pb-c.h"
 
 #include <errno.h>
@@ -61,9 +62,7 @@ static void destroy(struct client *client, struct claim *claim)
 {
 	task_cancel(&claim->task);
 	exchange_finish(&claim->task.exchange);
-	*claim->place = claim->next;
-	if (claim->next != NULL)
-		claim->next->place = claim->place;
+	CHAIN_LEAVE(claim, next, place);
 	client->claims.count--;
 	free(claim);
 }

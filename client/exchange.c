@@ -1,5 +1,7 @@
 #include "client/private.h"
 
+#include "base/chain/chain.h"
+
 #include <assert.h>
 #include <errno.h>
 #include <stdio.h>
@@ -39,9 +41,7 @@ static void leave(struct exchange *exchange)
 {
 	if (exchange->server == NULL)
 		return;
-	*exchange->place = exchange->next;
-	if (exchange->next != NULL)
-		exchange->next->place = exchange->place;
+	CHAIN_LEAVE(exchange, next, place);
 	exchange->server = NULL;
 }
 
@@ -92,11 +92,7 @@ int exchange_start(struct exchange *exchange, const struct exchange_kind *kind, 
 		exchange->server = NULL;
 		return rc;
 	}
-	exchange->next = server->exchanges;
-	if (exchange->next != NULL)
-		exchange->next->place = &exchange->next;
-	exchange->place = &server->exchanges;
-	server->exchanges = exchange;
+	CHAIN_JOIN(server->exchanges, exchange, next, place);
 	server_soon(server);
 	return 0;
 }

@@ -4,25 +4,16 @@
  * SIGKILL ends it. So who is to die is answered at once, and who has had another signal is looked at again and again. */
 #include "fs/private.h"
 
+#include "base/chain/chain.h"
 #include "fs/process.h"
 
 #include <errno.h>
-
-static void leave_list(struct pending *pending)
-{
-	if (pending->place == NULL)
-		return;
-	*pending->place = pending->next;
-	if (pending->next != NULL)
-		pending->next->place = pending->place;
-	pending->place = NULL;
-}
 
 static void give_up(struct pending *pending)
 {
 	fuse_req_t req = pending->req;
 	pending->req = NULL;
-	leave_list(pending);
+	CHAIN_LEAVE(pending, next, place);
 	reply_error(req, -EINTR);
 	if (pending->gave_up != NULL)
 		pending->gave_up(pending);
@@ -44,11 +35,7 @@ static void take_signal(struct pending *pending)
 		give_up(pending);
 		return;
 	}
-	pending->next = fs->signalled;
-	pending->place = &fs->signalled;
-	if (pending->next != NULL)
-		pending->next->place = &pending->next;
-	fs->signalled = pending;
+	CHAIN_JOIN(fs->signalled, pending, next, place);
 	session_look(fs);
 }
 
@@ -75,6 +62,6 @@ fuse_req_t pending_end(struct pending *pending)
 {
 	fuse_req_t req = pending->req;
 	pending->req = NULL;
-	leave_list(pending);
+	CHAIN_LEAVE(pending, next, place);
 	return req;
 }

@@ -1,5 +1,7 @@
 #include "service/readers.h"
 
+#include "base/chain/chain.h"
+
 #include <assert.h>
 #include <errno.h>
 #include <string.h>
@@ -166,9 +168,7 @@ void service_watch_log(struct service *service, struct service_watch *watch, uin
 
 void service_unwatch(struct service *service, struct service_watch *watch)
 {
-	*watch->place = watch->next;
-	if (watch->next != NULL)
-		watch->next->place = watch->place;
+	CHAIN_LEAVE(watch, next, place);
 	if (service->next_watch == watch)
 		service->next_watch = watch->next;
 }

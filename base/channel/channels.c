@@ -1,6 +1,7 @@
 /* channels: what the channels of a loop share. */
 #include "base/channel/private.h"
 
+#include "base/chain/chain.h"
 #include "base/error/error.h"
 
 #include <errno.h>
@@ -21,11 +22,7 @@ void channel_touch(struct channel *channel)
 	struct channels *channels = channel->channels;
 	if (channel->place != NULL)
 		return;
-	channel->next = channels->touched;
-	if (channel->next != NULL)
-		channel->next->place = &channel->next;
-	channel->place = &channels->touched;
-	channels->touched = channel;
+	CHAIN_JOIN(channels->touched, channel, next, place);
 	/* It may be too late for this turn: when another set of channels is being flushed. */
 	if (channel->next == NULL && channels->closed == NULL)
 		uv_idle_start(&channels->idle, on_idle);
@@ -33,12 +30,7 @@ void channel_touch(struct channel *channel)
 
 void channel_untouch(struct channel *channel)
 {
-	if (channel->place == NULL)
-		return;
-	*channel->place = channel->next;
-	if (channel->next != NULL)
-		channel->next->place = channel->place;
-	channel->place = NULL;
+	CHAIN_LEAVE(channel, next, place);
 }
 
 static void on_prepare(uv_prepare_t *prepare)

@@ -7,7 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define FRAMING_HEAD_SIZE 5u
+#define FRAMING_HEAD_SIZE 5u          /* bytes before a message */
 #define FRAMING_SIZE_MAX (2u << 20)   /* bytes of a message */
 #define FRAMING_IDLE_SIZE (64u << 10) /* bytes that are kept for what comes when nothing is there */
 
@@ -26,6 +26,7 @@ struct framing_message {
 	size_t size;
 };
 
+/* Frees the bytes; it is as at first. */
 void framing_finish(struct framing *framing);
 /* Adds bytes, which are copied. -ENOMEM. */
 int framing_add(struct framing *framing, const void *data, size_t size);

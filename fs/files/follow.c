@@ -6,6 +6,8 @@
  *
  * The follow of a named reader waits in the same way, and gets its bytes from a cursor. */
 #include "fs/files/cursor.h"
+
+#include "base/chain/chain.h"
 #include "fs/mount/connection.h"
 
 #include <assert.h>
@@ -66,11 +68,7 @@ static void changed(void *arg);
 static void begin(struct follow_handle *handle)
 {
 	struct fs *fs = handle->handle.fs;
-	handle->next = fs->follows;
-	handle->place = &fs->follows;
-	if (handle->next != NULL)
-		handle->next->place = &handle->next;
-	fs->follows = handle;
+	CHAIN_JOIN(fs->follows, handle, next, place);
 	service_watch_log(fs->service, &handle->watch, node_log(&fs->keep, handle->handle.kept->node), changed, handle);
 	if (is_named(handle)) {
 		cursor_init(&handle->cursor, &handle->handle, changed);
@@ -91,9 +89,7 @@ static void finish(struct handle *any)
 	service_unwatch(any->fs->service, &handle->watch);
 	if (is_named(handle))
 		cursor_finish(&handle->cursor);
-	*handle->place = handle->next;
-	if (handle->next != NULL)
-		handle->next->place = handle->place;
+	CHAIN_LEAVE(handle, next, place);
 }
 
 const struct handle_type handle_follow = {

@@ -5,6 +5,8 @@
  * reader while the client handles the records. */
 #include "net/http/private.h"
 
+#include "base/chain/chain.h"
+
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -32,9 +34,7 @@ struct http_consumer {
 static void destroy(struct http_consumer *consumer)
 {
 	service_release(consumer->http->service, &consumer->hold, consumer->stay);
-	*consumer->place = consumer->next;
-	if (consumer->next != NULL)
-		consumer->next->place = consumer->place;
+	CHAIN_LEAVE(consumer, next, place);
 	free(consumer);
 }
 

@@ -2,6 +2,7 @@
  * callbacks of its channel and by the timer, never in the midst of a request. */
 #include "net/http/private.h"
 
+#include "base/chain/chain.h"
 #include "base/error/error.h"
 #include "base/observe/observe.h"
 
@@ -17,9 +18,7 @@ static void destroy(struct http_connection *connection)
 	struct http *http = connection->http;
 	if (connection->request != NULL)
 		http_request_end(connection->request);
-	*connection->place = connection->next;
-	if (connection->next != NULL)
-		connection->next->place = connection->place;
+	CHAIN_LEAVE(connection, next, place);
 	const bool whole = connection->leaving && !connection->broken && channel_backlog(connection->channel) == 0;
 	if (connection->unmeasured && !whole)
 		channel_reset(connection->channel);
@@ -330,11 +329,7 @@ void http_wire_accept(struct http *http)
 	connection->http = http;
 	connection->moved_ms = uv_now(http->loop);
 	connection->deadline_ms = connection->moved_ms + HTTP_HEADER_MS;
-	connection->next = http->connections;
-	connection->place = &http->connections;
-	if (connection->next != NULL)
-		connection->next->place = &connection->next;
-	http->connections = connection;
+	CHAIN_JOIN(http->connections, connection, next, place);
 	observe_connections(OBSERVE_HTTP, ++http->connection_count);
 }
 

@@ -1,5 +1,7 @@
 #include "net/rpc/private.h"
 
+#include "base/chain/chain.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,11 +19,7 @@ int call_create(struct connection *connection, int32_t stream)
 	call->stream = stream;
 	call->uses = 1;
 	gate_init(&call->caller, "grpc", call->rpc->service, call->rpc->auth, &connection->principal, connection->from);
-	call->next = connection->calls;
-	if (call->next != NULL)
-		call->next->place = &call->next;
-	call->place = &connection->calls;
-	connection->calls = call;
+	CHAIN_JOIN(connection->calls, call, next, place);
 	connection->call_count++;
 	call->rpc->call_count++;
 	nghttp2_session_set_stream_user_data(connection->session, stream, call);
@@ -49,42 +47,19 @@ void call_release(struct call *call)
 void call_wait(struct call *call, struct call **list)
 {
 	call_leave(call);
-	call->waiting_next = *list;
-	if (call->waiting_next != NULL)
-		call->waiting_next->waiting_place = &call->waiting_next;
-	call->waiting_place = list;
-	*list = call;
+	CHAIN_JOIN(*list, call, waiting_next, waiting_place);
 }
 
 void call_leave(struct call *call)
 {
-	if (call->waiting_place == NULL)
-		return;
-	*call->waiting_place = call->waiting_next;
-	if (call->waiting_next != NULL)
-		call->waiting_next->waiting_place = call->waiting_place;
-	call->waiting_place = NULL;
+	CHAIN_LEAVE(call, waiting_next, waiting_place);
 }
 
 static void set_deadline(struct call *call)
 {
 	struct rpc *rpc = call->rpc;
 	call->deadline_ms = rpc_now(rpc) + (call->request.timed ? call->request.timeout_ms : call->method->timeout_ms);
-	call->timed_next = rpc->timed;
-	if (call->timed_next != NULL)
-		call->timed_next->timed_place = &call->timed_next;
-	call->timed_place = &rpc->timed;
-	rpc->timed = call;
-}
-
-static void clear_deadline(struct call *call)
-{
-	if (call->timed_place == NULL)
-		return;
-	*call->timed_place = call->timed_next;
-	if (call->timed_next != NULL)
-		call->timed_next->timed_place = call->timed_place;
-	call->timed_place = NULL;
+	CHAIN_JOIN(rpc->timed, call, timed_next, timed_place);
 }
 
 /* Counts what its input holds, in the connection and in all. */
@@ -99,7 +74,7 @@ static void count_input(struct call *call)
 static void stop(struct call *call)
 {
 	call->done = true;
-	clear_deadline(call);
+	CHAIN_LEAVE(call, timed_next, timed_place);
 	if (call->method != NULL && call->method->stop != NULL)
 		call->method->stop(call);
 	call_leave(call);
@@ -112,9 +87,7 @@ void call_closed(struct call *call)
 	struct connection *connection = call->connection;
 	if (!call->done)
 		stop(call);
-	*call->place = call->next;
-	if (call->next != NULL)
-		call->next->place = call->place;
+	CHAIN_LEAVE(call, next, place);
 	connection->output_size -= call->output_end - call->output_begin;
 	connection->call_count--;
 	call->connection = NULL;

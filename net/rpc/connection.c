@@ -2,6 +2,7 @@
  * destroyed by the callbacks of its channel and by the timer, never while nghttp2 is at work on it. */
 #include "net/rpc/private.h"
 
+#include "base/chain/chain.h"
 #include "base/error/error.h"
 #include "base/observe/observe.h"
 #include "base/tls/tls.h"
@@ -199,11 +200,7 @@ void connection_accept(struct rpc *rpc, uv_stream_t *listener)
 	connection->rpc = rpc;
 	connection->since_ms = connection->used_ms = connection->allowed_ms = rpc_now(rpc);
 	channel_address(connection->channel, connection->from);
-	connection->next = rpc->connections;
-	if (connection->next != NULL)
-		connection->next->place = &connection->next;
-	connection->place = &rpc->connections;
-	rpc->connections = connection;
+	CHAIN_JOIN(rpc->connections, connection, next, place);
 	observe_connections(OBSERVE_GRPC, ++rpc->connection_count);
 	rpc->stranger_count++;
 	if (rpc->connection_count > RPC_CONNECTIONS_MAX) {
@@ -222,9 +219,7 @@ void connection_destroy(struct connection *connection)
 	struct rpc *rpc = connection->rpc;
 	while (connection->calls != NULL)
 		call_closed(connection->calls);
-	*connection->place = connection->next;
-	if (connection->next != NULL)
-		connection->next->place = connection->place;
+	CHAIN_LEAVE(connection, next, place);
 	observe_connections(OBSERVE_GRPC, --rpc->connection_count);
 	rpc->stranger_count -= connection->greeted ? 0 : 1;
 	nghttp2_session_del(connection->session);

@@ -2,6 +2,7 @@
  * more holds than a connection has streams. */
 #include "net/rpc/private.h"
 
+#include "base/chain/chain.h"
 #include "proto/clog.pb-c.h"
 
 #include <errno.h>
@@ -34,9 +35,7 @@ static void drop(struct hold *hold)
 	/* A client that has not released it may be going on at another member. */
 	service_release(hold->rpc->service, &hold->hold, !hold->release || hold->stay);
 	tdelete(hold, &hold->rpc->hold_tree, compare);
-	*hold->place = hold->next;
-	if (hold->next != NULL)
-		hold->next->place = hold->place;
+	CHAIN_LEAVE(hold, next, place);
 	free(hold);
 }
 

@@ -10,9 +10,10 @@ FUNCTION_LINES_MAX = 60
 TOP_FOLDERS_MAX = 15
 FOLDER_SOURCES_MAX = 40
 
-# What a room may include, by doors; everyone may include error/. None: everything.
+# What a room may include, by doors; everyone may include error/ and chain/. None: everything.
 ROOMS = {
     "error": set(),
+    "chain": set(),
     "log": set(),
     "service": {"trace"},
     "auth": set(),
@@ -35,7 +36,7 @@ ROOMS = {
 }
 # Where the rooms are that are not at the top.
 FOLDERS = {
-    **{room: "base/" + room for room in ("error", "observe", "trace", "auth", "tls", "channel")},
+    **{room: "base/" + room for room in ("error", "chain", "observe", "trace", "auth", "tls", "channel")},
     "http": "net/http",
     "rpc": "net/rpc",
     "gate": "service/gate",
@@ -61,8 +62,9 @@ CLUSTER_OWNERS = {
 }
 # Public headers that continue another one.
 SECOND_DOORS = {
-    f"{room}/{part}.h": f"{room}/{room}.h"
+    f"{room}/{part}.h": f"{room}/{room.split('/')[-1]}.h"
     for room, parts in {
+        "base/channel": "framing",
         "log": "disk scrub space views",
         "service": "append command cursor errors flags health logs read readers",
     }.items()
@@ -147,7 +149,7 @@ def _room_include(path, target):
         return None
     if not is_door(target):
         return f"{target} is private to {folder_of(other)}/; a room is entered by its door, {other}.h"
-    if allowed is not None and other != "error" and other not in allowed:
+    if allowed is not None and other not in ("error", "chain") and other not in allowed:
         return f"{folder_of(room)}/ may not depend on {folder_of(other)}/"
     return None
 
