@@ -7,6 +7,7 @@
 
 #include "proto/clog.pb-c.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <search.h>
 #include <stdlib.h>
@@ -81,6 +82,7 @@ static void vacate(struct table *table, struct table_row *row, uint64_t entry)
 void table_merge(struct table *table, const struct service_log *log, uint64_t entry)
 {
 	struct table_row *row = row_of(table, log->id);
+	assert(row != NULL);
 	table_learn(table, log->id, log->next_offset, log->stream_end);
 	bool changed = raise_to(&row->log.first_offset, log->first_offset);
 	raise_to(&row->log.stream_begin, log->stream_begin);
