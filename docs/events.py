@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Makes the tables of docs/events.md from those that the code has, base/observe/events.def and base/observe/metrics.def.
+"""Makes the tables of docs/events.md from those that the code has, events.def and metrics.def in base/observe/.
 
     docs/events.py           writes them
     docs/events.py --check   says how the page differs from what would be written, and fails if it does

@@ -16,7 +16,8 @@ CLOG = os.path.join(os.path.dirname(CLOGD), "clog")
 SOURCES = (".c", ".h", ".py", ".proto", ".build", ".html", "")  # the last one: the scripts of dev/ and bench/
 EVENT = re.compile(r"(?:observe_event(?:_fields)?|event_format)\(([^;]*?),\s*"
                    r"((?:&?OBSERVE_(?:TEXT|NUMBER)|fields)[^;]*);", re.S)
-MODULES = sorted({"base", "net"} | {entry.name for entry in os.scandir(ROOT) if os.path.exists(f"{entry.path}/meson.build")})
+MODULES = sorted({"base", "net"} |
+                 {entry.name for entry in os.scandir(ROOT) if os.path.exists(f"{entry.path}/meson.build")})
 
 
 def source_files():

@@ -223,7 +223,8 @@ class Upgrade(WritingTest):
         self.assertEqual(self.clog(NEW, member, "--log", "orders", "append", feed=b"4\n"), b"3\n")
 
     def test_members_are_upgraded_one_by_one_and_one_goes_back(self):
-        self.run_program(["cc", "-o", self.member.folder + "/appender", HERE + "/appender.c", "-I", PLACES["source"] + "/lib",
+        self.run_program(["cc", "-o", self.member.folder + "/appender", HERE + "/appender.c",
+                          "-I", PLACES["source"] + "/lib",
                           PLACES[OLD] + "/lib/libclog.so.0.1.0"])
         servers = ",".join(map(self.server, self.members))
         self.written = [Program(self, b"old.library", PLACES[OLD] + "/lib", servers),
