@@ -338,8 +338,8 @@ enum log_read_kind {
 	LOG_READ_STREAM, /* bytes of the joined stream */
 	LOG_READ_RANGE,  /* records from an offset on, for log_read_next */
 	LOG_READ_FRAMES, /* whole frames from an entry on, as bytes, for log_frame_parse */
-	LOG_READ_STATE,  /* the user's state at an entry: the base, or the end of a sealed segment. It always has to wait */
 	LOG_READ_LOCATE, /* as STAT, of the record that has the byte at a position; viewed reads only */
+	LOG_READ_STATE,  /* the user's state at an entry: the base, or the end of a sealed segment. It always has to wait */
 };
 
 struct log_segment;

@@ -187,7 +187,7 @@ class Full(Watched):
     def add_member(self, number, *more):
         member = super().add_member(number, *more)
         os.mkdir(member.data)
-        run("mount", "-t", "tmpfs", "-o", "size=186m" if number == 3 else "size=400m", "none", member.data)
+        run("mount", "-t", "tmpfs", "-o", "size=186m" if number == 3 else "size=560m", "none", member.data)
         return member
 
     def test_a_disk_that_is_full(self):
