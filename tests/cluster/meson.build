@@ -8,7 +8,7 @@ cluster_host_dep = declare_dependency(link_with: cluster_host_lib,
 foreach place : ['machine/configuration', 'data/identity', 'transport/wire', 'append/append', 'append/queue', 'failure', 'logs/reads', 'logs/ranges', 'open', 'open_crash', 'random', 'clock']
   name = paths.name(place)
   test('cluster_' + name, executable('cluster_test_' + name, paths.parent(place) / 'test_' + name + '.c', include_directories: root,
-    dependencies: cluster_host_dep), suite: 'cluster', timeout: 120)
+    dependencies: cluster_host_dep), suite: ['cluster'] + (name == 'open_crash' ? ['exhaustive'] : []), timeout: 120)
 endforeach
 
 # Several members, with the links between them in the test's hands.
@@ -26,7 +26,8 @@ foreach place, more : {'several_allocation': [test_allocation_dep], 'members/joi
     'logs/undecided': []}
   name = paths.name(place)
   test('cluster_' + name, executable('cluster_test_' + name, paths.parent(place) / 'test_' + name + '.c', '../log/fixture/folder.c', include_directories: root,
-    link_with: several_lib, dependencies: [cluster_host_dep] + more), suite: 'cluster')
+    link_with: several_lib, dependencies: [cluster_host_dep] + more),
+    suite: ['cluster'] + (name in ['damage', 'space'] ? ['exhaustive'] : []), timeout: 120)
 endforeach
 
 # With mutants, and shims that can be turned off. The simulator finds callers by their names on the stack: hence no tail calls.

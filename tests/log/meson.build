@@ -12,7 +12,8 @@ foreach place : ['append', 'cell', 'crash', 'crc', 'repair/damage', 'disk', 'fai
                 'truncate', 'truncate_crash', 'truncate_fault', 'repair/verify', 'repair/verify_fault', 'archive', 'gather', 'lazy', 'views', 'repair/views_damage']
   name = paths.name(place)
   test('log_' + name, executable('log_' + name + '_test', place + '_test.c', dependencies: test_log_dep),
-    suite: 'log', timeout: 600, priority: name == 'crash' ? 1 : 0) # the longest, so it begins early
+    suite: ['log'] + (name in ['crash', 'flip', 'install_crash'] ? ['exhaustive'] : []),
+    timeout: 600, priority: name == 'crash' ? 1 : 0) # the longest, so it begins early
 endforeach
 foreach name : ['allocation', 'scarce', 'views_fault']
   test('log_' + name, executable('log_' + name + '_test', name + '_test.c',

@@ -93,7 +93,8 @@ timeouts = {
   'tracing': 120,
 }
 foreach name, timeout_s : timeouts
-  test(name, python, args: ['-B', files(name + '.py'), clogd], suite: 'system', depends: [clog, expired, client_drive, libclog, page_size],
+  test(name, python, args: ['-B', files(name + '.py'), clogd], depends: [clog, expired, client_drive, libclog, page_size],
+    suite: ['system'] + (name in ['dashboard', 'hostile_peers'] ? ['slow'] : []),
     timeout: 2 * timeout_s, priority: name == 'kill_under_load' ? 1 : 0) # the longest, so it begins early
 endforeach
 foreach name : ['first_use', 'mount_parts', 'odd_calls', 'undecided']
