@@ -88,7 +88,7 @@ void join_confirm(struct cluster *cluster);
 void join_start(struct cluster *cluster);
 /* Asks again; finds out that it was removed. */
 void join_look(struct cluster *cluster, uint64_t now_ms);
-/* The answer. False when it is none to this. */
+/* Takes an answer. False when it answers another question. */
 bool join_result(struct cluster *cluster, const struct message_result *result);
 /* It was told who leads. */
 void join_pointed(struct cluster *cluster, const struct message *message);
