@@ -32,6 +32,8 @@ static const struct service_command_row rows[SERVICE_COMMAND_KINDS] = {
 	ROW(REMOVE_READER, "remove_reader", RPC "RemoveReader", READER, CONSUME, false, true, 2),
 	ROW(MOVE_READER, "move_reader", RPC "MoveReader", READER, CONSUME, false, true, 2),
 	ROW(FIND_READERS, "find_readers", RPC "ListReaders", READERS, CONSUME, true, true, 2),
+	ROW(DELIVERY, "delivery", RPC "SetDelivery", READER, CONSUME, false, true, 3),
+	ROW(FIND_HOLDERS, "find_holders", RPC "ListHolders", READER, CONSUME, true, true, 2),
 	ROW(PLACES, "places", NULL, CLUSTER, NOBODY, false, true, 2),
 	SERVICE_LOG_FLAGS(LOG_FLAG) SERVICE_READER_FLAGS(READER_FLAG)};
 

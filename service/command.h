@@ -12,6 +12,15 @@
 struct service;
 struct service_log;
 struct service_reader;
+struct service_holder;
+
+/* How a reader's records are handed out (queue.h). All zeros is the default. */
+struct service_delivery {
+	uint32_t in_flight;   /* records that are out at once by takes; 0 means 1, which keeps the order */
+	uint32_t attempts;    /* after so many failed ones a record is set aside; 0: never */
+	uint32_t dead_letter; /* the id of the log that gets it; counts only with attempts */
+	uint64_t timeout_ns;  /* after which a record in hand goes to somebody else, also from a holder; 0: never */
+};
 
 /* What a member is to the cluster: it votes; it has the log and does not vote; it has neither. */
 enum service_role { SERVICE_VOTER, SERVICE_STANDBY, SERVICE_SPARE };
@@ -38,8 +47,10 @@ enum service_command_kind {
 	SERVICE_REMOVE_READER,
 	SERVICE_MOVE_READER, /* to the offset, also while it is held */
 	SERVICE_READER_FLAGS(SERVICE_FLAG_KIND)
-	SERVICE_FIND_READERS, /* as END; then what is known of the log's readers is no older than the call */
-	SERVICE_PLACES, /* a member's own: commits the places of the readers that it holds, given in `setting` */
+		SERVICE_FIND_READERS, /* as END; then what is known of the log's readers is no older than the call */
+	SERVICE_DELIVERY, /* replaces its delivery. -ENOENT: no such dead-letter log; -EINVAL: that is its own log, or a limit */
+	SERVICE_FIND_HOLDERS, /* value is the number of rows that the leader has, by offset; fills `holders` */
+	SERVICE_PLACES,       /* a member's own: commits the places of the readers that it holds, given in `setting` */
 	SERVICE_COMMAND_KINDS
 };
 
@@ -101,6 +112,8 @@ struct service_command {
 	size_t setting_size;     /* SET: its bytes; 0: the setting goes */
 	bool force;              /* SET: by a client, the access list also where it shuts that client out */
 	uint64_t session_key;    /* OPEN_SESSION: any number but 0, that nobody guesses */
+	struct service_delivery delivery; /* DELIVERY */
+	struct service_holder *holders;   /* FIND_HOLDERS: the caller's room for SERVICE_HOLDERS_MAX */
 	/* The answer. Refused: -EINVAL (past the end; leadership for a member that does not vote), -ENOENT (no such
 	 * member), -EBUSY (another change of the members is under way, or the last voter would go), -ENOSPC (a setting:
 	 * there is no room for it), -EHOSTUNREACH (no leader by the deadline), -ESHUTDOWN. -ETIMEDOUT, -ECONNABORTED:

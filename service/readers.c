@@ -45,7 +45,8 @@ const char *service_reader_name_flaw(const char *name, size_t size)
 int service_hold(struct service *service, struct service_hold *hold, void (*cb)(struct service_hold *hold, void *arg),
                  void *arg)
 {
-	*hold = (struct service_hold){.reader = hold->reader, .token = hold->token, .cb = cb, .arg = arg};
+	*hold = (struct service_hold){
+		.reader = hold->reader, .token = hold->token, .worker = hold->worker, .cb = cb, .arg = arg};
 	if (hold->token == 0)
 		return -EINVAL;
 	return service->ops->hold == NULL ? -EIDRM : service->ops->hold(service, hold);
@@ -54,6 +55,19 @@ int service_hold(struct service *service, struct service_hold *hold, void (*cb)(
 void service_acknowledge(struct service *service, struct service_hold *hold, uint64_t offset)
 {
 	service->ops->acknowledge(service, hold, offset);
+}
+
+void service_hold_busy(struct service *service, struct service_hold *hold, bool busy)
+{
+	if (service->ops->hold_busy != NULL)
+		service->ops->hold_busy(service, hold, busy);
+}
+
+uint64_t service_hold_unhandled(struct service *service, const struct service_hold *hold, uint64_t offset,
+                                uint64_t *end)
+{
+	*end = UINT64_MAX;
+	return service->ops->unhandled == NULL ? offset : service->ops->unhandled(service, hold, offset, end);
 }
 
 void service_release(struct service *service, struct service_hold *hold, bool stay)

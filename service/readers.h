@@ -19,6 +19,9 @@ struct service_reader {
 	uint32_t log;
 	char name[SERVICE_NAME_SIZE];
 	uint64_t offset; /* its place; below the log's first offset where a trim has overtaken it */
+	uint64_t handled; /* records above its place that workers have acknowledged (queue.h) */
+	uint64_t skipped; /* records that trims and retention took before they were handled */
+	struct service_delivery delivery;
 	SERVICE_READER_FLAGS(SERVICE_FLAG_FIELD)
 };
 
@@ -46,12 +49,19 @@ uint64_t service_reader_lag(const struct service_log *log, const struct service_
 /* As service_log_name_flaw; no name is taken. */
 const char *service_reader_name_flaw(const char *name, size_t size);
 
+/* A process that holds a reader or takes its records, as `holders` shows it. */
+struct service_worker {
+	char name[SERVICE_NAME_SIZE]; /* its user or client, as events name it; cut to fit */
+	uint32_t pid;                 /* 0: not known */
+};
+
 /* The wish to hold a reader. In the caller's memory, and in place until service_release. */
 struct service_hold {
 	/* Asked, set by the caller. */
 	uint32_t reader;
 	uint64_t
 		token; /* names the process: random, not 0. Under the same one it goes on after a restart, or at another member */
+	struct service_worker worker;
 	/* Kept up to date by the service. */
 	int status; /* 0, or why it is over: -EIDRM (the reader or its log was removed), -ESHUTDOWN, -EHOSTUNREACH */
 	/* Records may be handed out. False while another process holds the reader, and while this member cannot renew its lease,
@@ -75,6 +85,13 @@ int service_hold(struct service *service, struct service_hold *hold, void (*cb)(
 /* All records below the offset are handled, under the present grant. Costs next to nothing: places are committed in groups, and
  * hold->offset tells when. A place never goes back by this, nor past the log's end. */
 void service_acknowledge(struct service *service, struct service_hold *hold, uint64_t offset);
+/* Says that the holder has records in hand from now on, which starts the reader's timeout again; or that it has none. When the
+ * timeout runs out, the hold loses the reader, and asks for it again only after the next call of this. */
+void service_hold_busy(struct service *service, struct service_hold *hold, bool busy);
+/* The first offset from `offset` on that no worker has acknowledged (queue.h), and in *end the next one after it that a worker has, or
+ * UINT64_MAX. A holder hands out only such records. */
+uint64_t service_hold_unhandled(struct service *service, const struct service_hold *hold, uint64_t offset,
+                                uint64_t *end);
 /* Ends it, also after a status; cb is not called any more. What was acknowledged is still committed, and then the next process
  * gets the reader; with stay only when the lease has run out, so that the same token can go on. */
 void service_release(struct service *service, struct service_hold *hold, bool stay);

@@ -30,6 +30,7 @@ enum { SERVICE_PENDING = 0, SERVICE_DONE = 1 };
 
 struct service;
 struct service_hold;
+struct service_take;
 
 /* ---- Ask ---- */
 
@@ -39,6 +40,7 @@ struct service_state {
 	uint64_t term;
 	uint64_t commit;                  /* entry */
 	uint64_t cluster;                 /* its id, which a restore or a recovery changes; 0: not known yet */
+	unsigned level;                   /* of the formats that the cluster writes (docs/upgrading.md); 0: not known */
 	uint64_t self;                    /* this member's id */
 	uint64_t leader;                  /* its id, 0 while there is none */
 	bool settled; /* it is known what is committed of the records that the member had when it started: until then
@@ -173,6 +175,13 @@ struct service_ops {
 	int (*hold)(struct service *service, struct service_hold *hold);
 	void (*acknowledge)(struct service *service, struct service_hold *hold, uint64_t offset);
 	void (*release)(struct service *service, struct service_hold *hold, bool stay);
+	/* Work queues (queue.h). All NULL: there are none. */
+	void (*hold_busy)(struct service *service, struct service_hold *hold, bool busy);
+	uint64_t (*unhandled)(struct service *service, const struct service_hold *hold, uint64_t offset, uint64_t *end);
+	int (*take)(struct service *service, struct service_take *take);
+	void (*take_ok)(struct service *service, struct service_take *take);
+	void (*take_working)(struct service *service, struct service_take *take);
+	void (*take_end)(struct service *service, struct service_take *take, int how); /* enum service_take_end */
 };
 
 #define SERVICE_WATCH_LISTS 2048u /* that the watches of single logs are spread over */
