@@ -3,7 +3,7 @@
 
 #include "base/error/error.h"
 #include "base/observe/observe.h"
-#include "service/readers.h"
+#include "service/queue.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -116,6 +116,75 @@ unsigned gate_action(enum service_command_kind kind)
 	return row->right == SERVICE_RIGHT_CONSUME && !row->read_only ? GATE_READERS : action_of(row->right);
 }
 
+/* Puts the cause before the sentence of a failed check. */
+static int explain(struct gate_caller *caller, int status, const char *cause)
+{
+	char sentence[2 * AUTH_REFUSAL_SIZE];
+	if (status != -EACCES)
+		return status;
+	snprintf(sentence, sizeof sentence, "%s: %s", cause, caller->refusal);
+	return refuse(caller, status, sentence);
+}
+
+int gate_dead_letter(struct gate_caller *caller, const char *name, uint32_t *id)
+{
+	char sentence[AUTH_REFUSAL_SIZE];
+	struct service_log log;
+	const char *flaw = strcmp(name, SERVICE_DEFAULT_LOG_NAME) == 0 ? NULL
+	                                                               : service_log_name_flaw(name, strlen(name));
+	if (flaw != NULL) {
+		snprintf(sentence, sizeof sentence, "the name of the dead-letter log is invalid: %s", flaw);
+		return refuse(caller, -EINVAL, sentence);
+	}
+	const int rc = gate_check(caller, AUTH_PRODUCE, name);
+	if (rc != 0)
+		return explain(caller, rc, "the dead-letter log is forbidden");
+	if (service_log_find(caller->service, name, &log) != 0) {
+		snprintf(sentence, sizeof sentence, "the dead-letter log %.63s does not exist: create it first", name);
+		return refuse(caller, -ENOENT, sentence);
+	}
+	*id = log.id;
+	return 0;
+}
+
+const char *gate_dead_letter_name(const struct gate_caller *caller, const struct service_delivery *delivery,
+                                  char name[SERVICE_NAME_SIZE])
+{
+	struct service_log log;
+	name[0] = '\0';
+	if (delivery->attempts != 0 && service_log(caller->service, delivery->dead_letter, &log) == 0 &&
+	    gate_has(caller, GATE_ANY, log.name))
+		memcpy(name, log.name, SERVICE_NAME_SIZE);
+	return name;
+}
+
+/* An id must not lead a caller to a name that is hidden from it, nor tell such a log from a missing one. */
+static int judge_dead_letter(struct gate_caller *caller, const struct service_delivery *delivery)
+{
+	char name[SERVICE_NAME_SIZE];
+	uint32_t id;
+	if (delivery->attempts == 0)
+		return 0;
+	if (gate_dead_letter_name(caller, delivery, name)[0] == '\0')
+		return refuse(caller, -ENOENT, "the dead-letter log does not exist, or you have no right on it");
+	return gate_dead_letter(caller, name, &id);
+}
+
+int gate_take(struct gate_caller *caller, const char *log)
+{
+	const int rc = gate_check(caller, AUTH_CONSUME, log);
+	if (rc != 0 || service_take_right(caller->service) != SERVICE_RIGHT_ADMIN)
+		return rc;
+	return explain(caller, gate_check(caller, AUTH_ADMIN, log), "a cluster's first work queue raises its format");
+}
+
+void gate_worker(const struct gate_caller *caller, uint32_t pid, struct service_worker *worker)
+{
+	char text[AUTH_TEXT_SIZE];
+	*worker = (struct service_worker){.pid = pid};
+	memccpy(worker->name, auth_text(&caller->principal, text), '\0', sizeof worker->name - 1);
+}
+
 int gate_judge(struct gate_caller *caller, const struct service_command *command)
 {
 	const struct service_command_row *row = service_command_row(command->kind);
@@ -136,6 +205,8 @@ int gate_judge(struct gate_caller *caller, const struct service_command *command
 	caller->place = reader.offset;
 	/* A session serves all logs, so the right on any one opens it. */
 	int rc = gate_check(caller, action_of(right), command->kind == SERVICE_OPEN_SESSION ? NULL : name);
+	if (rc == 0 && command->kind == SERVICE_DELIVERY)
+		return judge_dead_letter(caller, &command->delivery);
 	if (rc != 0 || command->kind != SERVICE_SET || command->force || strcmp(caller->key, AUTH_ACL_KEY) != 0)
 		return rc;
 	rc = auth_acl_keeps(command->setting, command->setting_size, &caller->principal, name, &err);

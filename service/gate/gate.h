@@ -5,7 +5,7 @@
 #define CLOG_SERVICE_GATE_GATE_H
 
 #include "base/auth/auth.h"
-#include "service/service.h"
+#include "service/readers.h"
 
 /* An action is an enum auth_action, or one of these. */
 #define GATE_ANY AUTH_ACTION_COUNT           /* any right; it also shows a log, with its offsets and retention */
@@ -43,8 +43,20 @@ int gate_check(struct gate_caller *caller, unsigned action, const char *log);
 /* The action to check before looking up a command's log or reader, so that a caller without it learns nothing of them. */
 unsigned gate_action(enum service_command_kind kind);
 /* Judges a complete command, just before service_command. Errors as for gate_check; also -EIDRM (its log was removed) and
- * -EINVAL (an access list, not forced, that would lock the caller out), each with a sentence. */
+ * -EINVAL (an access list, not forced, that would lock the caller out) and those of gate_dead_letter, each with a sentence. */
 int gate_judge(struct gate_caller *caller, const struct service_command *command);
+
+/* Gives the id of a dead-letter log, for SERVICE_DELIVERY. The caller must have the right to produce there, which is checked
+ * first, so that a refusal does not reveal whether the log exists. Errors as for gate_check; also -EINVAL (the name) and
+ * -ENOENT, each with a sentence. It knows the logs as of the last SERVICE_FIND_LOG or SERVICE_FIND_READERS. */
+int gate_dead_letter(struct gate_caller *caller, const char *name, uint32_t *id);
+/* Fills and returns name: that of a delivery's dead-letter log, or "" if it has none or the caller has no right on it. */
+const char *gate_dead_letter_name(const struct gate_caller *caller, const struct service_delivery *delivery,
+                                  char name[SERVICE_NAME_SIZE]);
+/* Judges a take from a reader of the log with that name, just before service_take. As gate_check. */
+int gate_take(struct gate_caller *caller, const char *log);
+/* Describes the caller's process for a hold or a take. pid is 0 if it is not known. */
+void gate_worker(const struct gate_caller *caller, uint32_t pid, struct service_worker *worker);
 
 /* How a command was written to a mount. */
 struct gate_file {

@@ -5,11 +5,11 @@
 
 #include <string.h>
 
-#define FIELDS_MAX 13 /* 5 of a file, 6 of every command, 2 arguments */
+#define FIELDS_MAX 16 /* 5 of a file, 6 of every command, 4 arguments, the address */
 #define SECOND_NS 1000000000u
 
 static struct observe_field *put_arguments(struct observe_field *next, const struct gate_caller *caller,
-                                           const struct service_command *command)
+                                           const struct service_command *command, char name[SERVICE_NAME_SIZE])
 {
 	const enum service_command_kind kind = command->kind;
 	if (service_command_row(kind)->subject == SERVICE_OF_MEMBER) {
@@ -19,6 +19,12 @@ static struct observe_field *put_arguments(struct observe_field *next, const str
 	} else if (kind == SERVICE_RETAIN) {
 		*next++ = OBSERVE_NUMBER("bytes", command->bytes);
 		*next++ = OBSERVE_NUMBER("seconds", command->time_ns / SECOND_NS);
+	} else if (kind == SERVICE_DELIVERY) {
+		const struct service_delivery *delivery = &command->delivery;
+		*next++ = OBSERVE_NUMBER("in_flight", delivery->in_flight != 0 ? delivery->in_flight : 1);
+		*next++ = OBSERVE_NUMBER("timeout_ms", delivery->timeout_ns / (SECOND_NS / 1000));
+		*next++ = OBSERVE_NUMBER("attempts", delivery->attempts);
+		*next++ = OBSERVE_TEXT("dead_letter", gate_dead_letter_name(caller, delivery, name));
 	} else if (kind == SERVICE_SET) {
 		*next++ = OBSERVE_NUMBER("size", command->setting_size);
 	} else if (kind == SERVICE_REMOVE_READER) {
@@ -36,7 +42,7 @@ void gate_record(const struct gate_caller *caller, const struct service_command 
 {
 	const struct service_command_row *row = service_command_row(command->kind);
 	struct observe_field fields[FIELDS_MAX], *next = fields;
-	char principal[AUTH_TEXT_SIZE];
+	char principal[AUTH_TEXT_SIZE], name[SERVICE_NAME_SIZE];
 	if (row->read_only || row->right == SERVICE_RIGHT_PRODUCE)
 		return;
 	if (file != NULL) {
@@ -55,7 +61,7 @@ void gate_record(const struct gate_caller *caller, const struct service_command 
 	if (status != 0 && file == NULL)
 		*next++ = OBSERVE_TEXT("error", strerror(-status));
 	*next++ = OBSERVE_TEXT("log", caller->log);
-	next = put_arguments(next, caller, command);
+	next = put_arguments(next, caller, command, name);
 	if (caller->address[0] != '\0')
 		*next++ = OBSERVE_TEXT("address", caller->address);
 	observe_event_fields(status == 0 ? OBSERVE_INFO : OBSERVE_WARNING, status == 0 ? "admin_done" : "admin_failed",
