@@ -6,6 +6,7 @@
 #define CLOG_FS_FS_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 struct clog_error;
 struct service;
@@ -28,15 +29,20 @@ struct fs_left {
 #define FS_LEFT_NONE ((struct fs_left){-1, -1, -1})
 /* Whether the mount is at a folder, as fs_options named it. Does not touch the mount. */
 bool fs_left_at(const struct fs_left *left, const char *folder);
+/* Gives the lowest id, at or above from, of a log in which a file of a named reader is open. False: there is none. The service
+ * must know the readers of these logs (SERVICE_FIND_READERS) before the mount goes on. */
+bool fs_left_reader_log(const struct fs_left *left, uint64_t from, uint32_t *log);
 /* Takes the mount off, and closes the descriptors. */
 void fs_left_drop(struct fs_left *left);
 
 struct fs_options {
 	const char *folder;             /* where to mount; made when it is not there, but not its parent; copied */
+	const char *source;             /* what the table of mounts shows as mounted; NULL: "clog" */
 	const char *config;             /* the text of status/config; borrowed while mounted */
 	const struct auth_policy *auth; /* borrowed while mounted */
 	enum fs_guard guard;
 	bool allow_other; /* let other users in; the kernel then checks modes */
+	bool read_only;   /* the kernel refuses all changes with EROFS */
 	/* A mount at the folder to go on with, or NULL. If that cannot be done, it is taken off, and a new one made. The descriptors
 	 * are fs's from here on. */
 	struct fs_left *left;
@@ -57,7 +63,7 @@ int fs_check(const char *folder, bool served, struct clog_error *err);
 
 /* Unmounts: from now on what needs the service is refused (EHOSTUNREACH); when all that the service has under way is
  * answered, the mount is taken off, and done(arg) called, on the loop, later; fs is freed by then. The folder is
- * removed if fs_mount made it, else it stays guarded. Once; ended() is not called after it. The service must go on
+ * removed if fs_mount made it, also in a process that was killed; else it stays guarded. Once; ended() is not called after it. The service must go on
  * answering until done. */
 void fs_unmount(struct fs *fs, void (*done)(void *arg), void *arg);
 

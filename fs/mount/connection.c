@@ -16,7 +16,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
-#define MOUNT_OPTIONS "fsname=clog,subtype=clog,nosuid,nodev,default_permissions,max_read=1048576"
+#define MOUNT_OPTIONS "subtype=clog,nosuid,nodev,default_permissions,max_read=1048576"
 
 /* Pages that a request may have, whatever their size. Each buffer of a writev takes at least one, and so does the unaligned
  * beginning of a write. */
@@ -166,15 +166,26 @@ static int begin(struct fs *fs, struct clog_error *err)
 
 /* ---- Mounting ---- */
 
-static int new_session(struct fs *fs, bool allow_other)
+static uint32_t flags_of(const struct fs_options *options)
 {
-	char program[] = "clog", option[] = "-o", alone[] = MOUNT_OPTIONS, open_to_all[] = MOUNT_OPTIONS ",allow_other";
-	char *argv[] = {program, option, allow_other ? open_to_all : alone, NULL};
-	struct fuse_args args = FUSE_ARGS_INIT(3, argv);
+	return (options->allow_other ? KEEP_ALLOW_OTHER : 0) | (options->read_only ? KEEP_READ_ONLY : 0);
+}
+
+static int new_session(struct fs *fs, const struct fs_options *options)
+{
+	char program[] = "clog", option[] = "-o", name[KEEP_PATH_SIZE], *list = NULL;
+	snprintf(name, sizeof name, "fsname=%s", options->source != NULL ? options->source : "clog");
 	complaint[0] = '\0';
 	fuse_set_log_func(log_line);
-	fs->session = fuse_session_new(&args, &operations, sizeof operations, fs);
-	fuse_opt_free_args(&args);
+	if (fuse_opt_add_opt(&list, MOUNT_OPTIONS) == 0 && fuse_opt_add_opt_escaped(&list, name) == 0 &&
+	    (!options->allow_other || fuse_opt_add_opt(&list, "allow_other") == 0) &&
+	    (!options->read_only || fuse_opt_add_opt(&list, "ro") == 0)) {
+		char *argv[] = {program, option, list, NULL};
+		struct fuse_args args = FUSE_ARGS_INIT(3, argv);
+		fs->session = fuse_session_new(&args, &operations, sizeof operations, fs);
+		fuse_opt_free_args(&args);
+	}
+	free(list);
 	return fs->session == NULL ? -ENOMEM : 0;
 }
 
@@ -184,9 +195,9 @@ static int use_descriptor(struct fs *fs, int fd)
 	return fuse_session_custom_io(fs->session, &io, fd);
 }
 
-static int mount_session(struct fs *fs, bool allow_other, struct clog_error *err)
+static int mount_session(struct fs *fs, const struct fs_options *options, struct clog_error *err)
 {
-	if (new_session(fs, allow_other) != 0)
+	if (new_session(fs, options) != 0)
 		return clog_error_set(err, -ENOMEM, "no session of libfuse can be made: %s", complaint);
 	errno = 0;
 	if (fuse_session_mount(fs->session, fs->folder.path) != 0) {
@@ -210,7 +221,7 @@ static int note_mount(struct fs *fs, const struct fs_options *options)
 		return -ENAMETOOLONG;
 	memcpy(head->asked, options->folder, asked_size);
 	memcpy(head->path, fs->folder.path, path_size);
-	head->allow_other = options->allow_other;
+	head->flags = flags_of(options);
 	head->made = fs->folder.made;
 	head->guarded = fs->folder.guarded;
 	head->placed = fs->folder.placed;
@@ -241,7 +252,7 @@ int connection_make(struct fs *fs, const struct fs_options *options, struct clog
 	if (rc != 0)
 		clog_error_set(err, rc, "%s: %s", options->folder, strerror(-rc));
 	if (rc == 0)
-		rc = mount_session(fs, options->allow_other, err);
+		rc = mount_session(fs, options, err);
 	if (rc == 0)
 		rc = begin(fs, err);
 	if (rc == 0)
@@ -275,7 +286,7 @@ static int take_session(struct fs *fs, const struct fs_options *options)
 {
 	const struct keep_head *const head = fs->keep.head;
 	char request[KEEP_REQUEST_SIZE], answer[KEEP_REQUEST_SIZE];
-	int rc = new_session(fs, options->allow_other);
+	int rc = new_session(fs, options);
 	if (rc == 0)
 		rc = use_descriptor(fs, options->left->device);
 	if (rc != 0)
@@ -318,7 +329,7 @@ int connection_take(struct fs *fs, const struct fs_options *options)
 		return rc;
 	const struct keep_head *const head = fs->keep.head;
 	fs->left = left;
-	rc = (head->allow_other != 0) == options->allow_other ? take_session(fs, options) : -EPROTO;
+	rc = head->flags == flags_of(options) ? take_session(fs, options) : -EPROTO;
 	if (rc == 0)
 		rc = handle_load_all(fs);
 	if (rc == 0)
@@ -413,6 +424,26 @@ bool fs_left_at(const struct fs_left *left, const char *folder)
 {
 	char asked[KEEP_PATH_SIZE];
 	return read_path(left, offsetof(struct keep_head, asked), asked) && strcmp(asked, folder) == 0;
+}
+
+bool fs_left_reader_log(const struct fs_left *left, uint64_t from, uint32_t *log)
+{
+	struct keep keep;
+	bool found = false;
+	if (keep_open(&keep, left->kept) != 0)
+		return false;
+	for (const struct keep_file *file = keep.files; file < keep.files + keep.head->file_end; file++) {
+		if (file->type == 0 || !node_is_of_reader(file->node))
+			continue;
+		const uint32_t id = node_log(&keep, file->node);
+		if (id >= from && (!found || id < *log)) {
+			*log = id;
+			found = true;
+		}
+	}
+	keep.fd = -1; /* still the caller's */
+	keep_close(&keep);
+	return found;
 }
 
 void fs_left_drop(struct fs_left *left)

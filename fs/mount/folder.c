@@ -19,14 +19,22 @@
 #include <sys/ioctl.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #define DEAD_MOUNTS_MAX 64 /* that are taken off one folder */
 #define NAMES_SHOWN 3      /* of what is in a folder that is not empty */
+#define MADE_MARK "user.clog.made" /* an extended attribute, which outlives a killed process */
 
 static bool ours(const struct mount *mount)
 {
 	return strcmp(mount->type, "fuse.clog") == 0;
+}
+
+/* An automounter's trigger is there to be mounted over. */
+static bool is_trigger(const struct mount *mount)
+{
+	return strcmp(mount->type, "autofs") == 0;
 }
 
 static int refuse_mounted(const char *path, const struct mount *mount, struct clog_error *err)
@@ -40,7 +48,7 @@ static int clear(const char *path, struct clog_error *err)
 	struct mount mount;
 	for (int i = 0; i < DEAD_MOUNTS_MAX; i++) {
 		int rc = mounts_find(path, &mount);
-		if (rc == -ENOENT)
+		if (rc == -ENOENT || (rc == 0 && is_trigger(&mount)))
 			return 0;
 		if (rc != 0)
 			return clog_error_set(err, rc, "/proc/self/mountinfo: %s", strerror(-rc));
@@ -139,17 +147,33 @@ static int guard_folder(struct folder *folder, DIR *directory, struct clog_error
 	return check_empty(folder->path, directory, err);
 }
 
+/* Marks a folder that was made now, and recognizes one that an earlier process made. On a filesystem without extended
+ * attributes such a folder counts as the user's. */
+static void note_made(struct folder *folder)
+{
+	if (folder->made)
+		fsetxattr(folder->fd, MADE_MARK, "", 0, 0);
+	else
+		folder->made = fgetxattr(folder->fd, MADE_MARK, NULL, 0) >= 0;
+}
+
 static int inspect(struct folder *folder, struct clog_error *err)
 {
+	struct mount mount;
 	int rc = clear(folder->path, err);
 	if (rc != 0)
 		return rc;
+	/* No file can be made in a trigger, and placeholders would disable it. */
+	if (mounts_find(folder->path, &mount) == 0 && is_trigger(&mount))
+		folder->guard = FS_GUARD_NO;
 	DIR *directory = opendir(folder->path);
 	if (directory == NULL)
 		return clog_error_set(err, -errno, "%s: %s", folder->path, strerror(errno));
 	folder->fd = fcntl(dirfd(directory), F_DUPFD_CLOEXEC, 0);
 	rc = folder->fd < 0 ? clog_error_set(err, -errno, "%s: %s", folder->path, strerror(errno))
 	                    : check_empty(folder->path, directory, err);
+	if (rc == 0)
+		note_made(folder);
 	if (rc == 0 && folder->guard == FS_GUARD_YES)
 		rc = guard_folder(folder, directory, err);
 	closedir(directory);
@@ -218,10 +242,9 @@ int folder_check(const char *path, bool served, struct clog_error *err)
 static int remove_made(const struct folder *folder)
 {
 	bool changed;
-	if (folder->guarded)
-		set_immutable(folder->fd, false, &changed);
+	set_immutable(folder->fd, false, &changed);
 	const int rc = placeholder_remove(folder->path);
-	if (rc != 0 && folder->guarded)
+	if (rc != 0 && changed)
 		set_immutable(folder->fd, true, &changed);
 	return rc;
 }

@@ -12,7 +12,7 @@ struct folder {
 	char *path;          /* absolute, without links in it; NULL while it is not prepared */
 	int fd;              /* the folder itself, whatever is mounted over it; -1: none */
 	enum fs_guard guard; /* as it was asked for */
-	bool made;           /* it was not there: it goes at the end */
+	bool made;           /* by this process or a killed one: it goes at the end */
 	bool guarded;        /* it was made immutable now, not before */
 	bool placed;         /* it got placeholders in the place of that */
 };

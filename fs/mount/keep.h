@@ -20,6 +20,9 @@ struct clog_error;
 #define KEEP_WINDOWS_MAX (1u << 20) /* windows (node.h) in the life of a mount */
 /* Set in the version with the first window: their table follows the files. Until then a clogd with one log can take over. */
 #define KEEP_WINDOWED 0x100u
+/* The mount's options, which hold for its life. */
+#define KEEP_ALLOW_OTHER 1u
+#define KEEP_READ_ONLY 2u
 
 /* What a reader of append or lines gets: what was acknowledged last. */
 struct acknowledgement {
@@ -68,7 +71,7 @@ struct keep_head {
 	uint64_t end;                   /* of what was added */
 	uint64_t waiting, waiting_size; /* where the requests are that wait, as the kernel sent them */
 	uint32_t ended;                 /* the process has ended in order, and added all there is */
-	uint32_t allow_other;           /* the mount's option */
+	uint32_t flags;                 /* KEEP_ALLOW_OTHER, KEEP_READ_ONLY */
 	uint32_t made, guarded, placed; /* as in struct folder */
 	uint32_t init_size, answer_size;
 	char init[KEEP_REQUEST_SIZE];   /* the kernel's first request, in which it says what it can do, */
