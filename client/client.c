@@ -149,16 +149,23 @@ static void ready_op(struct service *service)
 	client_soon(client_of(service));
 }
 
+void client_state(const struct client *client, struct service_state *state)
+{
+	*state = client->view.state;
+	state->log_count = client->table.count;
+	state->logs_entry = client->table.version;
+	if (view_lost(client)) {
+		state->leader = 0;
+		state->no_server = client_sentence(client);
+	}
+	if (client->binding.replaced)
+		state->failure = -EREMCHG;
+}
+
 static void state_op(struct service *service, struct service_state *state)
 {
 	view_use(client_of(service));
-	*state = client_of(service)->view.state;
-	state->log_count = client_of(service)->table.count;
-	state->logs_entry = client_of(service)->table.version;
-	if (view_lost(client_of(service)))
-		state->leader = 0;
-	if (client_of(service)->binding.replaced)
-		state->failure = -EREMCHG;
+	client_state(client_of(service), state);
 }
 
 static size_t members_op(struct service *service, struct service_member *members, size_t capacity)

@@ -20,6 +20,7 @@ struct service_log;
 struct service_reader;
 struct service_record;
 struct service_setting;
+struct service_state;
 struct tls_expiry;
 struct uv_loop_s;
 
@@ -81,6 +82,9 @@ int client_logs(struct client *client, uint32_t page, client_logs_cb cb, void *a
 bool client_follow(struct client *client);
 /* Whether that round trip is still under way. Watches are called when it ends. */
 bool client_behind(const struct client *client);
+/* The state as its server told it, without what service_state adds about the other members. For periodic checks: it does not
+ * count as a use of a CLIENT_ADAPTIVE client. */
+void client_state(const struct client *client, struct service_state *state);
 /* Whether calls fail with -EREMCHG. */
 bool client_replaced(const struct client *client);
 /* Until when its certificates are good (base/tls/tls.h); NULL without TLS. Borrowed until the loop goes on. */

@@ -9,11 +9,19 @@ access_lib = static_library('access', 'daemon/access.c', include_directories: ro
   dependencies: [service_dep, auth_dep, observe_dep, error_dep])
 access_dep = declare_dependency(link_with: access_lib, dependencies: [service_dep, auth_dep, observe_dep, error_dep])
 
-clogd = executable('clogd', 'daemon/clogd.c', 'daemon/disk.c', 'daemon/handover.c', 'daemon/leave.c', 'daemon/member.c', 'daemon/memory.c', 'daemon/notify.c', 'daemon/open_files.c', 'daemon/places.c',
-  'daemon/check.c', 'daemon/fusermount.c', 'daemon/ports.c', 'daemon/preflight.c', 'options/process.c', 'daemon/reload.c', 'daemon/renew.c', 'daemon/running.c', 'daemon/signals.c', 'daemon/tracing.c', include_directories: root,
+# How clogd and clog mount take signals, report to systemd and hand their mounts over.
+systemd_dep = dependency('libsystemd')
+lifecycle_lib = static_library('lifecycle', 'lifecycle/background.c', 'lifecycle/handover.c', 'lifecycle/notify.c', 'lifecycle/signals.c',
+  include_directories: root, implicit_include_directories: false,
+  dependencies: [fs_dep, service_dep, observe_dep, error_dep, uv_dep, systemd_dep])
+lifecycle_dep = declare_dependency(link_with: lifecycle_lib,
+  dependencies: [fs_dep, service_dep, observe_dep, error_dep, uv_dep, systemd_dep])
+
+clogd = executable('clogd', 'daemon/clogd.c', 'daemon/disk.c', 'daemon/leave.c', 'daemon/member.c', 'daemon/memory.c', 'daemon/open_files.c', 'daemon/places.c',
+  'daemon/check.c', 'daemon/fusermount.c', 'daemon/ports.c', 'daemon/preflight.c', 'options/process.c', 'daemon/reload.c', 'daemon/renew.c', 'daemon/running.c', 'daemon/tracing.c', include_directories: root,
   implicit_include_directories: false, install: true,
   dependencies: [options_dep, access_dep, channel_dep, cluster_dep, fs_dep, http_dep, rpc_dep, service_dep, auth_dep, observe_dep,
-    tls_dep, trace_send_dep, error_dep, uv_dep, dependency('libsystemd')])
+    tls_dep, trace_send_dep, error_dep, uv_dep, lifecycle_dep])
 
 # The commands of clog apart from what they ask of a server, so that they can be tested with another one.
 clog_commands_lib = static_library('clog_commands', 'commands/append_lines.c', 'commands/clog_acl.c', 'commands/clog_append.c', 'commands/clog_bench.c',
@@ -21,7 +29,7 @@ clog_commands_lib = static_library('clog_commands', 'commands/append_lines.c', '
   'tool/numbers.c', 'tool/output.c', 'tool/reader.c', 'tool/record_json.c', 'tool/record_text.c', 'tool/refuse.c', 'tool/remote.c', 'tool/settings.c', 'tool/target.c',
   'commands/clog_reader.c', 'commands/consume.c', 'commands/handler.c', link_with: consumer_lib,
   include_directories: root, implicit_include_directories: false,
-  dependencies: [options_dep, fs_dep, service_dep, auth_dep, error_dep, uv_dep, jansson_dep])
+  dependencies: [options_dep, lifecycle_dep, fs_dep, service_dep, auth_dep, error_dep, uv_dep, jansson_dep])
 clog_commands_dep = declare_dependency(link_with: clog_commands_lib,
   dependencies: [options_dep, fs_dep, service_dep, auth_dep, error_dep, uv_dep])
 
@@ -32,6 +40,6 @@ backup_dep = declare_dependency(link_with: backup_lib, dependencies: [clog_comma
 
 clog = executable('clog', 'backup/backup_fetch.c', 'backup/backup_gap.c', 'backup/backup_list.c', 'backup/backup_match.c',
   'commands/clog.c', 'commands/clog_backup.c', 'commands/clog_cert.c', 'commands/clog_member.c',
-  'commands/clog_recover.c', 'commands/clog_restore.c', 'commands/clog_verify.c', 'backup/digest.c', 'backup/digest_text.c', 'commands/help.c', 'options/process.c',
+  'commands/clog_recover.c', 'commands/clog_restore.c', 'commands/clog_verify.c', 'backup/digest.c', 'backup/digest_text.c', 'commands/fstab.c', 'commands/help.c', 'options/process.c',
   include_directories: root, implicit_include_directories: false, install: true,
   dependencies: [backup_dep, clog_commands_dep, client_dep, cluster_dep, tls_dep, log_dep, error_dep, isal_dep])

@@ -7,7 +7,7 @@ _clog_words() {
     read) echo --offsets --json --since -f --follow --reader --exec --attempts --dead-letter ;;
     reader) [ -n "$second" ] && echo --json --since first end yes no || echo list create move keep remove ;;
     tail) echo --records -n --from -f --follow --offsets --json ;;
-    mount) echo --allow-other --owner --mode --guard ;;
+    mount) echo --allow-other --owner --mode --guard --read-only --fsname --check ;;
     bench) echo --records --seconds --size --outstanding --connections --rate --read --progress --json ;;
     log) [ -n "$second" ] && echo --json || echo list create remove ;;
     trim) echo --all ;;

@@ -129,6 +129,8 @@ void service_health(const struct service_state *state, struct service_health *he
 	                conditions[state->condition].ready;
 	if (state->failure != 0)
 		say(health, "failed", "appends are refused here since a failure: %s", strerror(-state->failure));
+	else if (state->no_server != NULL)
+		say(health, "no_server", "no server can be reached: %s", state->no_server);
 	else if (state->removed)
 		say(health, "removed", "this member was removed from the cluster: nothing can be appended here");
 	else if (state->duplicate != NULL && state->duplicate[0] != '\0')

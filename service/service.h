@@ -51,6 +51,8 @@ struct service_state {
 	/* HOST:PORT of another process that runs as this member, on a copy of its data folder; empty or NULL: there is none.
 	 * Borrowed until the loop goes on. */
 	const char *duplicate;
+	/* Of a client that reaches no server: why the last attempt failed, borrowed likewise. Else NULL. */
+	const char *no_server;
 	bool full;                        /* records find no room on the disk: here, or at a majority */
 	bool removed;                     /* this member is in the cluster no more */
 	bool spare;                       /* it gets no entries, so its list of members may be an old one */

@@ -2,6 +2,8 @@
 #include "cmd/tool/clog.h"
 
 #include "base/error/error.h"
+#include "cmd/commands/fstab.h"
+#include "cmd/lifecycle/background.h"
 #include "cmd/options/process.h"
 #include "cmd/tool/target.h"
 
@@ -49,9 +51,20 @@ static const char *look_up(const char *variable, void *arg)
 	return getenv(variable);
 }
 
+static bool is_command(const char *word)
+{
+	for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++)
+		if (strcmp(word, commands[i].name) == 0)
+			return true;
+	return false;
+}
+
 static int run(int argc, char *argv[], struct clog_error *err)
 {
 	struct target target;
+	if (fstab_called(argc, argv) && !is_command(argv[1]) &&
+	    (fstab_translate(&argc, &argv, err) != 0 || background_begin(err) != 0))
+		return BACKGROUND_FAILED;
 	if (wants_help(argc, argv))
 		return print(clog_help[0], err) == CLOG_OK ? print(clog_help[1], err) : CLOG_FAILED;
 	if (target_take(&target, &argc, argv, look_up, NULL, err) != 0)

@@ -1,9 +1,15 @@
-/* The log as files on a machine that is no member: what clogd mounts (fs/), over the network. */
+/* The log as files on a machine that is no member: what clogd mounts (fs/), over the network.
+ *
+ * It is stopped, replaced and watched as clogd is (cmd/lifecycle/). */
 #include "base/auth/auth.h"
 #include "base/error/error.h"
 #include "base/observe/observe.h"
 #include "base/tls/tls.h"
 #include "client/client.h"
+#include "cmd/lifecycle/background.h"
+#include "cmd/lifecycle/handover.h"
+#include "cmd/lifecycle/notify.h"
+#include "cmd/lifecycle/signals.h"
 #include "cmd/options/owner.h"
 #include "cmd/tool/clog.h"
 #include "cmd/tool/remote.h"
@@ -18,28 +24,45 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { ALLOW_OTHER = 256, OWNER, MODE, GUARD };
+enum { ALLOW_OTHER = 256, OWNER, MODE, GUARD, READ_ONLY, FSNAME, CHECK };
 
 static const struct option long_options[] = {
 	{"allow-other", no_argument, NULL, ALLOW_OTHER},
 	{"owner", required_argument, NULL, OWNER},
 	{"mode", required_argument, NULL, MODE},
 	{"guard", required_argument, NULL, GUARD},
+	{"read-only", no_argument, NULL, READ_ONLY},
+	{"fsname", required_argument, NULL, FSNAME},
+	{"check", no_argument, NULL, CHECK},
 	{NULL, 0, NULL, 0},
 };
 
-static const int signal_numbers[] = {SIGTERM, SIGINT};
-#define SIGNAL_COUNT (sizeof signal_numbers / sizeof signal_numbers[0])
-#define LOOK_MS 2000u
+#define LOOK_MS 1000u
+#define TARGET_WORDS 6u /* --server, --tls and --token-file, with their values */
+
+/* What follows the present mount. */
+enum sequel {
+	SEQUEL_NEW_MOUNT, /* the cluster was replaced: open files and the kernel's cache hold the old one's records */
+	SEQUEL_NONE,
+	SEQUEL_PROGRAM, /* the program at this one's path goes on with it */
+	SEQUEL_RESTART, /* so does the process that systemd starts next */
+};
 
 struct mounted {
 	struct remote remote;
 	struct auth_policy auth;
 	struct fs_options options;
+	bool only_checks;
 	struct fs *fs;
-	uv_signal_t signals[SIGNAL_COUNT];
+	struct handover handover;
+	_Atomic uint64_t
+		*cluster; /* the id of the one that the mount shows, shared with the next process; 0: unknown */
+	struct signals signals;
+	struct notify notify;
 	uv_timer_t timer; /* to look at the client */
-	bool stopping;    /* for good */
+	enum sequel sequel;
+	bool served; /* since this process started */
+	bool lost;   /* server_lost is the last event about servers */
 	bool ending, unmounted;
 };
 
@@ -49,6 +72,15 @@ static int take_option(struct mounted *mounted, int found, char *const argv[], s
 	switch (found) {
 	case ALLOW_OTHER:
 		mounted->options.allow_other = true;
+		break;
+	case READ_ONLY:
+		mounted->options.read_only = true;
+		break;
+	case FSNAME:
+		mounted->options.source = optarg;
+		break;
+	case CHECK:
+		mounted->only_checks = true;
 		break;
 	case OWNER:
 		rc = owner_parse(optarg, "--owner", &mounted->auth.owner, &mounted->auth.group, err);
@@ -85,17 +117,33 @@ static int take_words(struct mounted *mounted, int argc, char *argv[], struct cl
 	return CLOG_OK;
 }
 
-static void take_signal(uv_signal_t *handle, int number)
+static void end(struct mounted *mounted, enum sequel sequel)
 {
-	struct mounted *const mounted = handle->data;
-	(void)number;
-	mounted->stopping = mounted->ending = true;
+	mounted->sequel = sequel;
+	mounted->ending = true;
+	handover_cancel(&mounted->handover);
+	signals_close(&mounted->signals); /* further ones are for the next mount or program */
+	uv_timer_stop(&mounted->timer);
+	uv_stop(&mounted->remote.loop);
+}
+
+static void hand_over(void *arg)
+{
+	end(arg, SEQUEL_PROGRAM);
+}
+
+static void take_signal(void *arg, int number)
+{
+	struct mounted *const mounted = arg;
+	if (number == SIGUSR2)
+		handover_check(&mounted->handover, &mounted->remote.loop, hand_over, mounted);
+	else
+		end(mounted, number == SIGTERM && handover_is_restart() ? SEQUEL_RESTART : SEQUEL_NONE);
 }
 
 static void take_end(void *arg)
 {
-	struct mounted *const mounted = arg;
-	mounted->stopping = mounted->ending = true;
+	end(arg, SEQUEL_NONE);
 }
 
 static void take_unmounted(void *arg)
@@ -104,49 +152,203 @@ static void take_unmounted(void *arg)
 	mounted->unmounted = true;
 }
 
-static void take_signals(struct mounted *mounted)
+static void take_left(void *arg, const struct fs_left *left)
 {
-	signal(SIGHUP, SIG_IGN);
-	for (size_t i = 0; i < SIGNAL_COUNT; i++) {
-		uv_signal_init(&mounted->remote.loop, &mounted->signals[i]);
-		mounted->signals[i].data = mounted;
-		uv_signal_start(&mounted->signals[i], take_signal, signal_numbers[i]);
-	}
+	struct mounted *const mounted = arg;
+	handover_add(&mounted->handover, left);
+	mounted->unmounted = true;
+}
+
+/* Whether the client has reached another cluster than the one that the mount shows. Says so. */
+static bool notice_replaced(struct mounted *mounted)
+{
+	struct service_state state;
+	client_state(mounted->remote.clients[0], &state);
+	if (*mounted->cluster == 0)
+		*mounted->cluster = state.cluster;
+	if (!remote_replaced(&mounted->remote) && (state.cluster == 0 || state.cluster == *mounted->cluster))
+		return false;
+	observe_event(OBSERVE_WARNING, "cluster_replaced", OBSERVE_TEXT("folder", mounted->options.folder));
+	*mounted->cluster = 0;
+	return true;
+}
+
+/* reason: why no server answers; NULL: one does. */
+static void report_servers(struct mounted *mounted, const char *reason)
+{
+	if (reason != NULL && !mounted->lost)
+		observe_event(OBSERVE_WARNING, "server_lost", OBSERVE_TEXT("folder", mounted->options.folder),
+		              OBSERVE_TEXT("reason", reason));
+	if (reason == NULL && mounted->lost)
+		observe_event(OBSERVE_INFO, "server_found", OBSERVE_TEXT("folder", mounted->options.folder));
+	mounted->lost = reason != NULL;
 }
 
 /* The client takes renewed certificates by itself. */
 static void look(uv_timer_t *timer)
 {
 	struct mounted *const mounted = timer->data;
+	struct service_state state;
 	const struct tls_expiry *const expiry = client_expiry(mounted->remote.clients[0]);
 	if (expiry != NULL)
 		observe_certificate(expiry->file, expiry->begin_s, expiry->end_s);
-	if (remote_replaced(&mounted->remote) && !mounted->ending) {
-		observe_event(OBSERVE_WARNING, "cluster_replaced", OBSERVE_TEXT("folder", mounted->options.folder));
-		mounted->ending = true;
-		uv_stop(timer->loop);
+	if (notice_replaced(mounted)) {
+		end(mounted, SEQUEL_NEW_MOUNT);
+		return;
+	}
+	client_state(mounted->remote.clients[0], &state);
+	report_servers(mounted, state.no_server);
+	notify_health(&mounted->notify, &state);
+}
+
+static struct fs_left *left_of(struct mounted *mounted)
+{
+	return handover_at(&mounted->handover, mounted->options.folder);
+}
+
+/* A new client knows no readers, and open files would take theirs for removed. This needs a leader, and waits for one. */
+static void find_readers(struct mounted *mounted, const struct fs_left *left)
+{
+	uint32_t log = 0;
+	for (uint64_t from = 0; !signals_stop_pending() && fs_left_reader_log(left, from, &log);) {
+		struct service_command command = {.kind = SERVICE_FIND_READERS, .log = log};
+		const int rc = remote_command(&mounted->remote, &command);
+		if (rc != -EHOSTUNREACH && !service_unknown(rc))
+			from = log + UINT64_C(1);
 	}
 }
 
+/* Mounts, or goes on with the mount that the previous process has left, and tells those who wait for that. */
+static int start(struct mounted *mounted, struct clog_error *err)
+{
+	struct remote *const remote = &mounted->remote;
+	if (left_of(mounted) == NULL)
+		*mounted->cluster = 0;
+	else if (notice_replaced(mounted))
+		handover_drop(&mounted->handover, 0);
+	else
+		find_readers(mounted, left_of(mounted));
+	mounted->options.left = left_of(mounted);
+	int rc = signals_open(&mounted->signals, &remote->loop, take_signal, mounted, err);
+	if (rc == 0)
+		rc = fs_mount(&mounted->fs, &remote->loop, remote->service, &mounted->options, take_end, mounted, err);
+	if (rc != 0)
+		return rc;
+	const struct fs_left descriptors = fs_descriptors(mounted->fs);
+	handover_store(0, &descriptors);
+	handover_drop(&mounted->handover, 1);
+	handover_store_applied(&mounted->handover);
+	background_ready();
+	if (!mounted->served)
+		observe_start(); /* for whoever uses the mount must not wait for a reader of events */
+	mounted->served = true;
+	notify_ready(&mounted->notify, NULL);
+	uv_timer_start(&mounted->timer, look, 0, LOOK_MS);
+	return 0;
+}
+
+static void stop(struct mounted *mounted)
+{
+	const enum sequel sequel = mounted->sequel;
+	notify_stopping(&mounted->notify, sequel == SEQUEL_PROGRAM || sequel == SEQUEL_NEW_MOUNT);
+	if (sequel == SEQUEL_PROGRAM || sequel == SEQUEL_RESTART) {
+		fs_leave(mounted->fs, take_left, mounted);
+	} else {
+		handover_forget(0);
+		fs_unmount(mounted->fs, take_unmounted, mounted);
+	}
+	remote_wait(&mounted->remote, &mounted->unmounted);
+}
+
+/* Serves one mount to its end. */
 static int run(struct mounted *mounted, struct clog_error *err)
 {
 	struct remote *const remote = &mounted->remote;
 	mounted->ending = mounted->unmounted = false;
-	take_signals(mounted);
+	notify_init(&mounted->notify, &remote->loop);
 	uv_timer_init(&remote->loop, &mounted->timer);
 	mounted->timer.data = mounted;
-	uv_timer_start(&mounted->timer, look, 0, LOOK_MS);
-	const int rc = fs_mount(&mounted->fs, &remote->loop, remote->service, &mounted->options, take_end, mounted,
-	                        err);
+	const int rc = start(mounted, err);
 	if (rc == 0) {
 		remote_wait(remote, &mounted->ending);
-		fs_unmount(mounted->fs, take_unmounted, mounted);
-		remote_wait(remote, &mounted->unmounted);
+		stop(mounted);
 	}
-	for (size_t i = 0; i < SIGNAL_COUNT; i++)
-		uv_close((uv_handle_t *)&mounted->signals[i], NULL);
+	signals_close(&mounted->signals);
+	notify_close(&mounted->notify);
 	uv_close((uv_handle_t *)&mounted->timer, NULL);
 	return rc == 0 ? CLOG_OK : CLOG_FAILED;
+}
+
+/* A mount that is left to this process outlasts an outage: its users wait with it for a server. */
+static int connect_to(struct mounted *mounted, const struct target *target, struct clog_error *err)
+{
+	for (;;) {
+		const int status = remote_open(&mounted->remote, target, 1, err);
+		const int cause = mounted->remote.status;
+		if (status == CLOG_OK || left_of(mounted) == NULL || cause == 0 || cause == -EACCES ||
+		    cause == -EPROTO || signals_stop_pending())
+			return status;
+		report_servers(mounted, err->text);
+		*err = (struct clog_error){0};
+	}
+}
+
+/* Serves until the process is to end, or to become the next program. */
+static int serve(struct mounted *mounted, const struct target *target, char **arguments, struct clog_error *err)
+{
+	int status = CLOG_OK;
+	signal(SIGHUP, SIG_IGN);
+	handover_begin(&mounted->handover, arguments);
+	handover_select(&mounted->handover, &mounted->options.folder, 1);
+	signals_hold(left_of(mounted) != NULL);
+	mounted->cluster = handover_applied(&mounted->handover);
+	if (mounted->cluster == NULL) {
+		clog_error_set(err, -errno, "no memory to share with the next process: %s", strerror(errno));
+		status = CLOG_FAILED;
+	}
+	while (status == CLOG_OK && mounted->sequel == SEQUEL_NEW_MOUNT &&
+	       (status = connect_to(mounted, target, err)) == CLOG_OK) {
+		status = run(mounted, err);
+		remote_close(&mounted->remote);
+	}
+	observe_finish();
+	if (status == CLOG_OK && mounted->sequel == SEQUEL_RESTART)
+		return status;
+	if (status == CLOG_OK && mounted->sequel == SEQUEL_PROGRAM) {
+		handover_become(&mounted->handover, err);
+		status = CLOG_FAILED;
+	}
+	handover_end(&mounted->handover);
+	return status;
+}
+
+/* A mount of clog at the folder counts as the one to be replaced. */
+static int check(struct mounted *mounted, const struct target *target, struct clog_error *err)
+{
+	if (fs_check(mounted->options.folder, true, err) != 0)
+		return CLOG_FAILED;
+	const int status = remote_open(&mounted->remote, target, 1, err);
+	if (status == CLOG_OK)
+		remote_close(&mounted->remote);
+	return status;
+}
+
+/* The command line for the next program: argv with the target put back. The caller frees the list. NULL: no memory. */
+static char **arguments_of(const struct target *target, int argc, char *argv[])
+{
+	const char *const words[TARGET_WORDS] = {"--server",         target->servers, "--tls",
+	                                         target->tls_folder, "--token-file",  target->token_file};
+	char **const arguments = calloc(1 + TARGET_WORDS + (size_t)argc + 1, sizeof *arguments);
+	if (arguments == NULL)
+		return NULL;
+	size_t count = 0;
+	arguments[count++] = program_invocation_name;
+	arguments[count++] = argv[0];
+	for (size_t i = 0; i < TARGET_WORDS; i++)
+		if (words[i | 1] != NULL)
+			arguments[count++] = (char *)(uintptr_t)words[i];
+	memcpy(arguments + count, argv + 1, (size_t)(argc - 1) * sizeof *argv);
+	return arguments;
 }
 
 /* What status/config shows. */
@@ -168,22 +370,18 @@ int clog_mount(const struct target *target, int argc, char *argv[], struct clog_
 	if (status != CLOG_OK)
 		return status;
 	char *const config = config_of(target);
-	if (config == NULL) {
-		clog_error_set(err, -ENOMEM, "out of memory");
-		return CLOG_FAILED;
-	}
+	char **const arguments = arguments_of(target, argc, argv);
 	mounted.options.config = config;
 	struct target whole = *target;
 	whole.all_logs = true;
 	whole.pace = CLIENT_ADAPTIVE;
-	observe_start(); /* for whoever uses the mount must not wait for a reader of events */
-	/* A new cluster gets a new mount: open files and the kernel's cache hold the old one's records. */
-	while (status == CLOG_OK && !mounted.stopping &&
-	       (status = remote_open(&mounted.remote, &whole, 1, err)) == CLOG_OK) {
-		status = run(&mounted, err);
-		remote_close(&mounted.remote);
+	if (config == NULL || arguments == NULL) {
+		clog_error_set(err, -ENOMEM, "out of memory");
+		status = CLOG_FAILED;
+	} else {
+		status = mounted.only_checks ? check(&mounted, &whole, err) : serve(&mounted, &whole, arguments, err);
 	}
-	observe_finish();
+	free(arguments);
 	free(config);
 	return status;
 }

@@ -16,13 +16,13 @@
 #include "cmd/daemon/leave.h"
 #include "cmd/daemon/member.h"
 #include "cmd/daemon/memory.h"
-#include "cmd/daemon/notify.h"
 #include "cmd/daemon/open_files.h"
 #include "cmd/daemon/places.h"
 #include "cmd/daemon/preflight.h"
 #include "cmd/daemon/renew.h"
-#include "cmd/daemon/signals.h"
 #include "cmd/daemon/tracing.h"
+#include "cmd/lifecycle/notify.h"
+#include "cmd/lifecycle/signals.h"
 #include "cmd/options/options.h"
 #include "cmd/options/process.h"
 #include "net/http/http.h"
@@ -74,8 +74,7 @@ struct clogd {
 	bool started;      /* cluster_start returned 0 */
 	bool up;           /* all that was asked for runs; without that there is one sentence, and no event */
 	const char *cause; /* why to stop; NULL: it shall not */
-	bool checking;     /* whether the next program can go on */
-	bool leaving;      /* it can: the mounts are left to it */
+	bool leaving;      /* the mounts are left to the next program */
 	bool restarting;   /* by systemd, which keeps them */
 	size_t doors;      /* to be shut: gRPC's and HTTP's; and one more while leadership is handed over */
 	bool drained;      /* the cluster has stopped, or was never started */
@@ -86,37 +85,19 @@ static void stop(struct clogd *clogd, const char *cause)
 {
 	if (clogd->cause == NULL)
 		clogd->cause = cause;
+	handover_cancel(&clogd->places.handover);
 	uv_async_send(&clogd->wake);
 }
 
-static void take_check(void *arg, bool right)
+/* Another program is to go on with the mounts. */
+static void hand_over(void *arg)
 {
 	struct clogd *const clogd = arg;
-	clogd->checking = false;
-	if (clogd->cause != NULL) /* systemd's SIGTERM ends the check, too */
+	if (clogd->cause != NULL)
 		return;
-	if (right) {
-		clogd->leaving = true;
-		signals_close(&clogd->signals); /* further ones are the next program's */
-		stop(clogd, "SIGUSR2");
-	} else {
-		observe_event(
-			OBSERVE_ERROR, "handover_refused", OBSERVE_TEXT("program", clogd->places.handover.program),
-			OBSERVE_TEXT("reason", "it does not start with these options, and has said why on stderr"));
-	}
-}
-
-/* Another program is to go on with the mounts. */
-static void hand_over(struct clogd *clogd)
-{
-	if (clogd->checking || clogd->cause != NULL || !clogd->up)
-		return;
-	const int status = handover_check(&clogd->places.handover, &clogd->loop, take_check, clogd);
-	clogd->checking = status == 0;
-	if (status != 0)
-		observe_event(OBSERVE_ERROR, "handover_refused",
-		              OBSERVE_TEXT("program", clogd->places.handover.program),
-		              OBSERVE_TEXT("reason", uv_strerror(status)));
+	clogd->leaving = true;
+	signals_close(&clogd->signals); /* further ones are the next program's */
+	stop(clogd, "SIGUSR2");
 }
 
 static void take_change_of_places(void *arg)
@@ -129,7 +110,8 @@ static void take_signal(void *arg, int number)
 {
 	struct clogd *const clogd = arg;
 	if (number == SIGUSR2) {
-		hand_over(clogd);
+		if (clogd->cause == NULL && clogd->up)
+			handover_check(&clogd->places.handover, &clogd->loop, hand_over, clogd);
 		return;
 	}
 	const char *const name = number == SIGTERM ? "SIGTERM" : number == SIGINT ? "SIGINT" : "SIGHUP";
@@ -447,8 +429,7 @@ int main(int argc, char *argv[])
 	if (clogd.restarting && status == EXIT_SUCCESS)
 		return status;
 	if (clogd.leaving && status == EXIT_SUCCESS) {
-		status = handover_become(&clogd.places.handover);
-		clog_error_set(&err, status, "%s: %s", clogd.places.handover.program, strerror(-status));
+		handover_become(&clogd.places.handover, &err);
 		observe_say("clogd", err.text);
 		status = EXIT_FAILURE;
 	}

@@ -2,7 +2,7 @@
 #ifndef CLOG_CMD_DAEMON_PLACES_H
 #define CLOG_CMD_DAEMON_PLACES_H
 
-#include "cmd/daemon/handover.h"
+#include "cmd/lifecycle/handover.h"
 #include "cmd/options/config.h"
 
 #include <stdbool.h>

@@ -23,10 +23,10 @@ struct remote {
 	uint32_t log;            /* the id of the target's log */
 	/* The default log as remote_list got it; without a name if the caller has no right on it. */
 	struct service_log listed;
+	int status; /* after remote_open: why no server was of use, as client_ready gives it; else 0 */
 	/* Private. */
 	size_t awaited; /* clients that are not ready yet */
 	size_t open;    /* clients that are not closed yet */
-	int status;
 	struct clog_error *err;
 };
 

@@ -1,11 +1,13 @@
-# What a machine needs to run clogd as a service: the unit, its user, its folders and an example of its configuration.
+# What a machine needs to run clogd or clog mount as a service: units, their user, folders and examples of configurations.
 systemd_dir = get_option('prefix') / 'lib'
 examples_dir = get_option('datadir') / 'doc' / 'clog' / 'examples'
-configure_file(input: 'clogd.service.in', output: 'clogd.service',
-  configuration: {'bindir': get_option('prefix') / get_option('bindir')}, install_dir: systemd_dir / 'systemd' / 'system')
+foreach unit : ['clogd.service', 'clog-mount@.service']
+  configure_file(input: unit + '.in', output: unit,
+    configuration: {'bindir': get_option('prefix') / get_option('bindir')}, install_dir: systemd_dir / 'systemd' / 'system')
+endforeach
 install_data('sysusers.conf', rename: 'clog.conf', install_dir: systemd_dir / 'sysusers.d')
 install_data('tmpfiles.conf', rename: 'clog.conf', install_dir: systemd_dir / 'tmpfiles.d')
-install_data('clogd.yaml', 'without-mount.conf', install_dir: examples_dir)
+install_data('clogd.yaml', 'mount.conf', 'without-mount.conf', install_dir: examples_dir)
 
 # The licences, of clog and of libraft, which is linked into it. Debian has their texts.
 install_data('../../LICENSE', '../../NOTICE', '/usr/share/common-licenses/LGPL-3', '/usr/share/common-licenses/GPL-3',

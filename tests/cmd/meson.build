@@ -36,7 +36,7 @@ foreach place : ['commands/append', 'commands/reading', 'commands/settings', 'co
 endforeach
 
 # Another function stands for the one that asks whether systemd has started the process.
-test('handover_bus', executable('handover_test', 'daemon/handover_test.c', '../../cmd/daemon/handover.c', '../../cmd/daemon/notify.c',
+test('handover_bus', executable('handover_test', 'lifecycle/handover_test.c',
   include_directories: root, link_args: '-Wl,--wrap=sd_pid_get_unit',
-  dependencies: [fs_dep, service_dep, error_dep, dependency('libsystemd'), dependency('libuv'), dependency('cmocka')]),
+  dependencies: [lifecycle_dep, dependency('cmocka')]),
   suite: 'cmd')

@@ -97,12 +97,14 @@ class Package(unittest.TestCase):
         self.write("bin/kill", "")
         os.chmod(self.path("/bin/kill"), 0o755)
         self.assertEqual(run("systemd-analyze", "verify", "--man=no", "--root=" + self.root, "clogd.service"), "")
+        self.assertEqual(run("systemd-analyze", "verify", "--man=no", "--root=" + self.root, "clog-mount@mnt-clog.service"), "")
         self.assertFalse(os.path.lexists(self.path("/etc/systemd/system/multi-user.target.wants/clogd.service")))
 
     def test_an_upgrade_restarts_a_running_service_and_a_removal_stops_it(self):
         for name, action in {"postinst": "try-restart", "prerm": "stop"}.items():
             script = run("dpkg", "--info", self.package, name)
             self.assertRegex(script, f"deb-systemd-invoke {action} '?clogd.service")
+            self.assertIn("'clog-mount@*.service'", script)
 
     def test_removing_keeps_the_configuration_and_purging_the_log(self):
         self.dpkg("--install", self.package)

@@ -37,6 +37,9 @@ static void the_worst_is_named_and_only_some_of_it_keeps_appends_away(void **unu
 	judge(&state, "full", true);
 	state.leader = 0;
 	judge(&state, "no_leader", false);
+	state.no_server = "n1:8400: Connection refused";
+	judge(&state, "no_server", false);
+	state.no_server = NULL;
 	state.leader = 1;
 	state.probation = true;
 	judge(&state, "probation", true);

@@ -51,9 +51,10 @@ LAYERS = {
     "cluster/transport": CLUSTER_BASICS | {"cluster/machine", "cluster/data"},
     "cmd/options": set(),
     "cmd/tool": set(),
-    "cmd/daemon": {"cmd/options"},
+    "cmd/lifecycle": {"cmd/options"},
+    "cmd/daemon": {"cmd/options", "cmd/lifecycle"},
     "cmd/backup": {"cmd/tool"},
-    "cmd/commands": {"cmd/backup", "cmd/tool", "cmd/options"},
+    "cmd/commands": {"cmd/backup", "cmd/tool", "cmd/options", "cmd/lifecycle"},
 }
 # The fields of struct cluster that a subfolder owns. The files at the top of cluster/ own all others.
 CLUSTER_OWNERS = {

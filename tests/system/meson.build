@@ -11,6 +11,7 @@ timeouts = {
   'mount_busy': 120,
   'mount_parts': 120,
   'mount_readers': 180,
+  'mount_service': 120,
   'admin': 120,
   'odd_names': 120,
   'odd_reads': 120,

@@ -1,6 +1,8 @@
-#include "cmd/daemon/handover.h"
+#include "cmd/lifecycle/handover.h"
 
-#include "cmd/daemon/notify.h"
+#include "base/error/error.h"
+#include "base/observe/observe.h"
+#include "cmd/lifecycle/notify.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -131,24 +133,17 @@ _Atomic uint64_t *handover_applied(struct handover *handover)
 
 /* ---- To the next ---- */
 
-struct check {
+struct handover_check {
 	uv_process_t process;
-	void (*checked)(void *arg, bool right);
+	struct handover *handover; /* NULL: cancelled */
+	void (*accepted)(void *arg);
 	void *arg;
-	bool right;
 };
 
-static void closed(uv_handle_t *process)
+static void refuse(const struct handover *handover, const char *reason)
 {
-	struct check *const check = (struct check *)process;
-	check->checked(check->arg, check->right);
-	free(check);
-}
-
-static void exited(uv_process_t *process, int64_t status, int signal_number)
-{
-	((struct check *)process)->right = status == 0 && signal_number == 0;
-	uv_close((uv_handle_t *)process, closed);
+	observe_event(OBSERVE_ERROR, "handover_refused", OBSERVE_TEXT("program", handover->program),
+	              OBSERVE_TEXT("reason", reason));
 }
 
 static void freed(uv_handle_t *process)
@@ -156,20 +151,46 @@ static void freed(uv_handle_t *process)
 	free(process);
 }
 
-int handover_check(struct handover *handover, struct uv_loop_s *loop, void (*checked)(void *arg, bool right), void *arg)
+static void exited(uv_process_t *process, int64_t status, int signal_number)
 {
-	size_t count = 0;
-	while (handover->arguments[count] != NULL)
+	const struct handover_check *const check = (struct handover_check *)process;
+	uv_close((uv_handle_t *)process, freed);
+	if (check->handover == NULL)
+		return;
+	check->handover->check = NULL;
+	if (status == 0 && signal_number == 0)
+		check->accepted(check->arg);
+	else
+		refuse(check->handover, "it does not start with these options, and has said why on stderr");
+}
+
+/* The arguments with --check as the last option, in a list that the caller frees. NULL: no memory. */
+static char **with_check(char *const *arguments)
+{
+	static char option[] = "--check";
+	size_t count = 0, options = 0;
+	while (arguments[count] != NULL)
 		count++;
-	char **const arguments = calloc(count + 2, sizeof *arguments);
-	struct check *const check = calloc(1, sizeof *check);
+	while (options < count && strcmp(arguments[options], "--") != 0)
+		options++;
+	char **const list = calloc(count + 2, sizeof *list);
+	if (list == NULL)
+		return NULL;
+	memcpy(list, arguments, options * sizeof *list);
+	list[options] = option;
+	memcpy(list + options + 1, arguments + options, (count - options) * sizeof *list);
+	return list;
+}
+
+void handover_check(struct handover *handover, struct uv_loop_s *loop, void (*accepted)(void *arg), void *arg)
+{
+	if (handover->check != NULL)
+		return;
+	char **const arguments = with_check(handover->arguments);
+	struct handover_check *const check = malloc(sizeof *check);
 	int rc = handover->program == NULL || arguments == NULL || check == NULL ? -ENOMEM : 0;
 	if (rc == 0) {
-		static char option[] = "--check";
-		memcpy(arguments, handover->arguments, count * sizeof *arguments);
-		arguments[count] = option;
-		check->checked = checked;
-		check->arg = arg;
+		*check = (struct handover_check){.handover = handover, .accepted = accepted, .arg = arg};
 		uv_stdio_container_t streams[] = {
 			{.flags = UV_IGNORE}, {.flags = UV_IGNORE}, {.flags = UV_INHERIT_FD, .data.fd = STDERR_FILENO}};
 		const uv_process_options_t options = {.file = handover->program,
@@ -178,13 +199,25 @@ int handover_check(struct handover *handover, struct uv_loop_s *loop, void (*che
 		                                      .stdio = streams,
 		                                      .stdio_count = 3};
 		rc = uv_spawn(loop, &check->process, &options);
-		if (rc != 0)
+		if (rc == 0)
+			handover->check = check;
+		else
 			uv_close((uv_handle_t *)&check->process, freed);
 	} else {
 		free(check);
 	}
 	free(arguments);
-	return rc;
+	if (rc != 0)
+		refuse(handover, uv_strerror(rc));
+}
+
+void handover_cancel(struct handover *handover)
+{
+	if (handover->check == NULL)
+		return;
+	handover->check->handover = NULL;
+	uv_process_kill(&handover->check->process, SIGKILL);
+	handover->check = NULL;
 }
 
 static void tell(const char *what, size_t word, size_t number, int fd)
@@ -304,11 +337,12 @@ static int lay_out(struct handover *handover)
 	return rc == 0 ? 0 : -ENOMEM;
 }
 
-int handover_become(struct handover *handover)
+int handover_become(struct handover *handover, struct clog_error *err)
 {
-	const int rc = lay_out(handover);
-	if (rc != 0)
-		return rc;
-	execv(handover->program, handover->arguments);
-	return -errno;
+	int rc = lay_out(handover);
+	if (rc == 0) {
+		execv(handover->program, handover->arguments);
+		rc = -errno;
+	}
+	return clog_error_set(err, rc, "%s: %s", handover->program, strerror(-rc));
 }

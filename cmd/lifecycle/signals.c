@@ -1,4 +1,4 @@
-#include "cmd/daemon/signals.h"
+#include "cmd/lifecycle/signals.h"
 
 #include "base/error/error.h"
 
@@ -17,15 +17,35 @@ static void readable(uv_poll_t *poll, int status, int events)
 		signals->take(signals->arg, (int)info.ssi_signo);
 }
 
+static sigset_t set_of(bool stops)
+{
+	sigset_t set;
+	sigemptyset(&set);
+	sigaddset(&set, SIGUSR2);
+	if (stops) {
+		sigaddset(&set, SIGTERM);
+		sigaddset(&set, SIGINT);
+	}
+	return set;
+}
+
+void signals_hold(bool stops)
+{
+	const sigset_t set = set_of(stops);
+	pthread_sigmask(SIG_BLOCK, &set, NULL);
+}
+
+bool signals_stop_pending(void)
+{
+	sigset_t set;
+	return sigpending(&set) == 0 && (sigismember(&set, SIGTERM) == 1 || sigismember(&set, SIGINT) == 1);
+}
+
 int signals_open(struct signals *signals, uv_loop_t *loop, void (*take)(void *arg, int number), void *arg,
                  struct clog_error *err)
 {
 	struct sigaction hangup;
-	sigset_t set;
-	sigemptyset(&set);
-	sigaddset(&set, SIGTERM);
-	sigaddset(&set, SIGINT);
-	sigaddset(&set, SIGUSR2);
+	sigset_t set = set_of(true);
 	sigaction(SIGHUP, NULL, &hangup);
 	if (hangup.sa_handler != SIG_IGN)
 		sigaddset(&set, SIGHUP);

@@ -1,4 +1,4 @@
-#include "cmd/daemon/notify.h"
+#include "cmd/lifecycle/notify.h"
 
 #include <stddef.h>
 #include <stdio.h>
@@ -57,18 +57,11 @@ static void write_line(char line[static SERVICE_HEALTH_SIZE], const char *text)
 		*end = ' ';
 }
 
-static void look(uv_timer_t *timer)
+void notify_health(struct notify *notify, const struct service_state *state)
 {
-	struct notify *const notify = timer->data;
-	if (notify->watched)
-		notify_send("WATCHDOG=1", -1, MSG_DONTWAIT);
-	if (notify->service == NULL)
-		return;
-	struct service_state state;
 	struct service_health health;
 	char status[SERVICE_HEALTH_SIZE];
-	service_state(notify->service, &state);
-	service_health(&state, &health);
+	service_health(state, &health);
 	write_line(status, health.text);
 	if (strcmp(status, notify->status) == 0)
 		return;
@@ -76,6 +69,18 @@ static void look(uv_timer_t *timer)
 	snprintf(line, sizeof line, "STATUS=%s", status);
 	if (notify_send(line, -1, MSG_DONTWAIT))
 		memcpy(notify->status, status, sizeof status);
+}
+
+static void look(uv_timer_t *timer)
+{
+	struct notify *const notify = timer->data;
+	struct service_state state;
+	if (notify->watched)
+		notify_send("WATCHDOG=1", -1, MSG_DONTWAIT);
+	if (notify->service == NULL)
+		return;
+	service_state(notify->service, &state);
+	notify_health(notify, &state);
 }
 
 void notify_init(struct notify *notify, uv_loop_t *loop)

@@ -1,4 +1,4 @@
-#include "cmd/daemon/handover.h"
+#include "cmd/lifecycle/handover.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
