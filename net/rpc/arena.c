@@ -60,8 +60,9 @@ static bool has_strings(const ProtobufCMessageDescriptor *type)
 	return false;
 }
 
-/* Whether a string of a message has a NUL in it: protobuf-c gives it as if it ended there. Only those of the message itself:
- * what is within others is not asked for anywhere. */
+/* Whether a string of a message has a NUL in it: protobuf-c gives it as if it ended there. No request's type contains
+ * itself, which bounds the depth. */
+// NOLINTNEXTLINE(misc-no-recursion)
 static bool has_nul(const ProtobufCMessageDescriptor *type, const unsigned char *at, size_t size)
 {
 	const unsigned char *const end = at + size;
@@ -80,6 +81,9 @@ static bool has_nul(const ProtobufCMessageDescriptor *type, const unsigned char 
 		}
 		skip = skip < (size_t)(end - at) ? skip : (size_t)(end - at);
 		if (field != NULL && field->type == PROTOBUF_C_TYPE_STRING && memchr(at, '\0', skip) != NULL)
+			return true;
+		if (field != NULL && field->type == PROTOBUF_C_TYPE_MESSAGE && has_strings(field->descriptor) &&
+		    has_nul(field->descriptor, at, skip))
 			return true;
 		at += skip;
 	}

@@ -4,6 +4,7 @@
 #include "base/error/error.h"
 #include "net/rpc/list.h"
 #include "proto/clog.pb-c.h"
+#include "service/queue.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -70,11 +71,14 @@ static void give(struct call *call, const struct service_command *asked)
 	response.existed = asked->status == -EEXIST;
 	response.value = session.session = asked->value;
 	response.commit = state.commit;
-	if (of_readers && list_readers(call->rpc->service, asked, &response) != 0)
+	if (of_readers && list_readers(&call->caller, asked, &response) != 0)
 		fail(call, -ECONNABORTED);
+	if (asked->kind == SERVICE_FIND_HOLDERS && list_holders(asked, &response) != 0)
+		fail(call, -ENOMEM);
 	call_reply(call, call->method == &command_session ? &session.base : &response.base);
 	call_finish(call, STATUS_OK, NULL);
 	free(response.readers);
+	free(response.holders);
 }
 
 static void on_answered(struct service_command *asked, void *arg)
@@ -246,7 +250,23 @@ static bool about_log(struct call *call, const void *data, size_t size)
 	return true;
 }
 
-/* Fills in a change to a reader or a flag. False as for lookup_log. */
+/* False: the call is finished. */
+static bool take_delivery(struct call *call, const Clog__V1__Delivery *given, struct service_delivery *delivery)
+{
+	*delivery = (struct service_delivery){.in_flight = given->in_flight,
+	                                      .attempts = given->attempts,
+	                                      .dead_letter = given->dead_letter_id,
+	                                      .timeout_ns = given->timeout_ns};
+	const bool named = given->dead_letter[0] != '\0';
+	if ((given->attempts != 0) != (named || given->dead_letter_id != 0)) {
+		call_refuse(call, -EINVAL, "attempts and dead_letter must be set together");
+		return false;
+	}
+	return !named ||
+	       allow_verdict(call, gate_dead_letter(&call->caller, given->dead_letter, &delivery->dead_letter));
+}
+
+/* Fills in a command about one reader, or a flag. False as for lookup_log. */
 static bool take_change(struct call *call, const Clog__V1__ReaderRequest *request)
 {
 	struct command *command = call->state;
@@ -268,7 +288,14 @@ static bool take_change(struct call *call, const Clog__V1__ReaderRequest *reques
 		return false;
 	asked->reader = reader.id;
 	asked->offset = asked->kind == SERVICE_MOVE_READER ? request->offset : 0;
-	return true;
+	if (asked->kind == SERVICE_DELIVERY && request->delivery != NULL)
+		return take_delivery(call, request->delivery, &asked->delivery);
+	if (asked->kind == SERVICE_FIND_HOLDERS) {
+		asked->holders = malloc(SERVICE_HOLDERS_MAX * sizeof *asked->holders);
+		if (asked->holders == NULL)
+			call_fail(call, -ENOMEM);
+	}
+	return !call->done;
 }
 
 static bool about_reader(struct call *call, const void *data, size_t size)
@@ -291,7 +318,7 @@ static bool about_reader(struct call *call, const void *data, size_t size)
 	command->command.log = call->log.id;
 	if (!allow_action(call, gate_action(command->command.kind)))
 		return true;
-	if (!command->only_asks && !take_change(call, request))
+	if (command->command.kind != SERVICE_FIND_READERS && !take_change(call, request))
 		return false;
 	ask(call);
 	return true;
@@ -309,8 +336,10 @@ static void stop(struct call *call)
 static void finish(struct call *call)
 {
 	struct command *command = call->state;
-	if (command != NULL)
-		free(command->setting);
+	if (command == NULL)
+		return;
+	free(command->setting);
+	free(command->command.holders);
 	free(command);
 }
 
@@ -332,3 +361,6 @@ const struct method command_remove_reader = {COMMAND("RemoveReader", about_reade
 const struct method command_move_reader = {COMMAND("MoveReader", about_reader), .leave = METHOD_ANY};
 const struct method command_keep_reader = {COMMAND("KeepReader", about_reader), .leave = METHOD_ANY};
 const struct method command_flag = {COMMAND("SetFlag", about_reader), .leave = METHOD_ANY};
+const struct method command_delivery = {COMMAND("SetDelivery", about_reader), .leave = METHOD_ANY};
+const struct method command_holders = {COMMAND("ListHolders", about_reader), .leave = METHOD_LOG,
+                                       .action = AUTH_CONSUME};

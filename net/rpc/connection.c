@@ -99,6 +99,16 @@ void connection_reset(struct connection *connection)
 		connection_refuse(connection, NGHTTP2_ENHANCE_YOUR_CALM, "it resets too many calls");
 }
 
+bool connection_silent(struct connection *connection, uint64_t now_ms)
+{
+	if (!connection->probed && now_ms >= connection->probed_ms + RPC_PING_MS) {
+		connection->probed = nghttp2_submit_ping(connection->session, NGHTTP2_FLAG_NONE, NULL) == 0;
+		connection->probed_ms = now_ms;
+		connection_soon(connection);
+	}
+	return connection->probed && now_ms >= connection->probed_ms + RPC_PONG_MS;
+}
+
 /* ---- Its channel ---- */
 
 /* Who is there: by its certificate, nobody yet without one; without TLS by the user of the process on this machine. Returns

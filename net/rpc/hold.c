@@ -11,6 +11,7 @@
 
 #define WAIT_MS 250u   /* a call waits so long for a grant or a commit */
 #define LAPSE_MS 1000u /* after its last call a hold is dropped */
+#define RANGES_MAX 16384u /* of handled records, in an answer */
 
 struct hold {
 	struct service_hold hold; /* first: the key */
@@ -18,7 +19,7 @@ struct hold {
 	struct hold *next, **place;
 	struct call *call; /* that waits; its state points here */
 	uint64_t called_ms;
-	uint64_t grant, acknowledged; /* by the last call, as are the next two */
+	uint64_t grant, acknowledged, progress; /* by the last call, as are the next two */
 	bool release, stay;
 };
 
@@ -39,6 +40,26 @@ static void drop(struct hold *hold)
 	free(hold);
 }
 
+/* Fills in the ranges that workers have acknowledged; the caller frees them. -ENOMEM. */
+static int list_handled(struct hold *hold, Clog__V1__HoldResponse *response)
+{
+	struct service *service = hold->rpc->service;
+	uint64_t at = hold->hold.offset, end;
+	if (service_hold_unhandled(service, &hold->hold, at, &end) == at && end == UINT64_MAX)
+		return 0;
+	response->handled = malloc(sizeof *response->handled * 2 * RANGES_MAX);
+	if (response->handled == NULL)
+		return -ENOMEM;
+	for (; at != UINT64_MAX && response->n_handled / 2 < RANGES_MAX; at = end) {
+		const uint64_t unhandled = service_hold_unhandled(service, &hold->hold, at, &end);
+		if (unhandled == at)
+			continue;
+		response->handled[response->n_handled++] = at;
+		response->handled[response->n_handled++] = unhandled;
+	}
+	return 0;
+}
+
 static void reply(struct hold *hold)
 {
 	Clog__V1__HoldResponse response = CLOG__V1__HOLD_RESPONSE__INIT;
@@ -54,8 +75,11 @@ static void reply(struct hold *hold)
 	response.held = hold->hold.held && !hold->release;
 	response.grant = hold->hold.grant;
 	response.offset = hold->hold.offset;
+	if (response.held && response.grant != hold->grant && list_handled(hold, &response) != 0)
+		call_fail(call, -ENOMEM);
 	call_reply(call, &response.base);
 	call_finish(call, STATUS_OK, NULL);
+	free(response.handled);
 }
 
 static void answer(struct hold *hold)
@@ -99,7 +123,8 @@ static int create(struct hold **made, struct rpc *rpc, const struct service_hold
 
 static void renew(struct call *call, const Clog__V1__HoldRequest *request)
 {
-	const struct service_hold key = {.reader = request->reader_id, .token = request->token};
+	struct service_hold key = {.reader = request->reader_id, .token = request->token};
+	gate_worker(&call->caller, request->pid, &key.worker);
 	struct hold *const *found = tfind(&key, &call->rpc->hold_tree, compare);
 	struct hold *hold = found != NULL ? *found : NULL;
 	const int rc = hold != NULL ? 0 : create(&hold, call->rpc, &key);
@@ -115,6 +140,9 @@ static void renew(struct call *call, const Clog__V1__HoldRequest *request)
 	hold->acknowledged = request->acknowledged;
 	hold->release = request->release;
 	hold->stay = request->stay;
+	if (request->progress != hold->progress && hold->hold.status == 0)
+		service_hold_busy(call->rpc->service, &hold->hold, request->busy);
+	hold->progress = request->progress;
 	if (found != NULL)
 		on_change(&hold->hold, hold);
 }

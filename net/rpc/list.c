@@ -2,6 +2,7 @@
 #include "net/rpc/list.h"
 
 #include "net/rpc/private.h"
+#include "service/queue.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -41,31 +42,77 @@ static bool next_reader(struct service *service, const struct service_command *c
 	return reader->id == 0 && service_reader(service, id, reader) == 0;
 }
 
-int list_readers(struct service *service, const struct service_command *command, Clog__V1__CommandResponse *response)
+struct row {
+	struct service_reader reader;
+	char dead_letter[SERVICE_NAME_SIZE];
+	Clog__V1__ReaderInfo info;
+	Clog__V1__Delivery delivery;
+};
+
+static void describe_reader(const struct gate_caller *caller, const struct service_reader *reader, struct row *row)
 {
+	const struct service_delivery *delivery = &reader->delivery;
+	*row = (struct row){*reader, "", CLOG__V1__READER_INFO__INIT, CLOG__V1__DELIVERY__INIT};
+	row->info.id = reader->id;
+	row->info.name = row->reader.name;
+	row->info.offset = reader->offset;
+	row->info.keep = reader->keep;
+	row->info.flags = service_reader_flags(reader);
+	row->info.handled = reader->handled;
+	row->info.skipped = reader->skipped;
+	if (delivery->in_flight == 0 && delivery->timeout_ns == 0 && delivery->attempts == 0)
+		return;
+	gate_dead_letter_name(caller, delivery, row->dead_letter);
+	row->info.delivery = &row->delivery;
+	row->delivery.in_flight = delivery->in_flight;
+	row->delivery.timeout_ns = delivery->timeout_ns;
+	row->delivery.attempts = delivery->attempts;
+	row->delivery.dead_letter = row->dead_letter;
+	row->delivery.dead_letter_id = delivery->dead_letter;
+}
+
+int list_readers(const struct gate_caller *caller, const struct service_command *command,
+                 Clog__V1__CommandResponse *response)
+{
+	struct service *service = caller->service;
 	struct service_reader reader = {0};
 	size_t count = 0;
 	while (next_reader(service, command, &reader))
 		count++;
 	if (count == 0)
 		return 0;
-	struct row {
-		struct service_reader reader;
-		Clog__V1__ReaderInfo info;
-	};
 	const size_t places_size = count * sizeof(uint64_t); /* keeps the rows behind the pointers aligned */
 	response->readers = malloc(places_size + count * sizeof(struct row));
 	if (response->readers == NULL)
 		return -ENOMEM;
 	struct row *row = (void *)((char *)response->readers + places_size);
 	for (reader = (struct service_reader){0}; next_reader(service, command, &reader); row++) {
-		*row = (struct row){reader, CLOG__V1__READER_INFO__INIT};
-		row->info.id = reader.id;
-		row->info.name = row->reader.name;
-		row->info.offset = reader.offset;
-		row->info.keep = reader.keep;
-		row->info.flags = service_reader_flags(&reader);
+		describe_reader(caller, &reader, row);
 		response->readers[response->n_readers++] = &row->info;
+	}
+	return 0;
+}
+
+int list_holders(const struct service_command *command, Clog__V1__CommandResponse *response)
+{
+	const size_t count = command->value < SERVICE_HOLDERS_MAX ? command->value : SERVICE_HOLDERS_MAX;
+	const size_t places_size = count * sizeof(uint64_t); /* as for readers */
+	if (count == 0)
+		return 0;
+	response->holders = malloc(places_size + count * sizeof(Clog__V1__Holder));
+	if (response->holders == NULL)
+		return -ENOMEM;
+	Clog__V1__Holder *row = (void *)((char *)response->holders + places_size);
+	for (struct service_holder *holder = command->holders; response->n_holders < count; holder++, row++) {
+		clog__v1__holder__init(row);
+		row->offset = holder->offset;
+		row->attempt = holder->attempt;
+		row->whole = holder->whole;
+		row->member = holder->member;
+		row->since_ns = holder->since_ns;
+		row->worker = holder->worker.name;
+		row->pid = holder->worker.pid;
+		response->holders[response->n_holders++] = row;
 	}
 	return 0;
 }

@@ -3,7 +3,7 @@
 #define CLOG_NET_RPC_LIST_H
 
 #include "proto/clog.pb-c.h"
-#include "service/service.h"
+#include "service/gate/gate.h"
 
 #define LIST_PAGE_COUNT 256u /* logs that are looked at for one message */
 
@@ -18,6 +18,9 @@ void list_describe(struct service_log *log, Clog__V1__LogInfo *info);
 /* Copies a log into a page that has room. */
 void list_page_add(struct list_page *page, const struct service_log *log);
 /* Describes the readers that an answered command was about. The caller frees response->readers. -ENOMEM. */
-int list_readers(struct service *service, const struct service_command *command, Clog__V1__CommandResponse *response);
+int list_readers(const struct gate_caller *caller, const struct service_command *command,
+                 Clog__V1__CommandResponse *response);
+/* The same for response->holders, which borrow the command's names. */
+int list_holders(const struct service_command *command, Clog__V1__CommandResponse *response);
 
 #endif

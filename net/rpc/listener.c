@@ -113,6 +113,7 @@ static void on_tick(uv_timer_t *timer)
 	produce_tick(rpc, now_ms);
 	hold_tick(rpc, now_ms);
 	subscribe_tick(rpc, now_ms);
+	work_tick(rpc, now_ms);
 	health_tick(rpc);
 	watch_tick(rpc);
 	connections_tick(rpc, now_ms);

@@ -33,6 +33,9 @@ bool allow_verdict(struct call *call, int status)
 		call->error = status == -EAGAIN ? status : -EACCES;
 		call_finish(call, status == -EAGAIN ? STATUS_UNAVAILABLE : STATUS_UNAUTHENTICATED,
 		            call->caller.refusal);
+	} else if (status == -ENOENT) {
+		call->error = status;
+		call_finish(call, STATUS_NOT_FOUND, call->caller.refusal);
 	} else if (status != 0) {
 		call_refuse(call, status, call->caller.refusal);
 	}

@@ -33,6 +33,9 @@ static const struct method *const methods[] = {
 	&command_move_reader,
 	&command_keep_reader,
 	&command_flag,
+	&command_delivery,
+	&command_holders,
+	&work_queue,
 };
 
 const struct method *method_find(const char *path)

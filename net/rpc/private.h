@@ -48,6 +48,9 @@
 #define RPC_ANSWER_MS                                                                                                  \
 	15000u /* until when a question is answered whose client does not say: the service gives up before */
 #define RPC_MESSAGE_SIZE 320 /* bytes of what is said of an error, the NUL included */
+#define RPC_PING_MS 1000u    /* between pings of a client that holds a reader or takes its records */
+#define RPC_PONG_MS 4000u    /* after a ping: that client is gone */
+#define RPC_UNHELD_MS 3000u  /* without a leader or a renewed lease: it had better try another member */
 #define RPC_TELLINGS_MAX 10u /* events of clients that are refused something, each RPC_TELL_MS */
 #define RPC_TELL_MS 1000u
 /* The log on which rights to the cluster as a whole are judged. */
@@ -97,6 +100,8 @@ struct rpc {
 	struct hold *holds;          /* of HoldReader */
 	void *hold_tree;             /* the same for tsearch, by reader and token */
 	struct call *subscribed;     /* of ConsumeReader */
+	struct call *working;        /* of Work */
+	void *job_tree;              /* their takes for tsearch, by reader and token */
 	size_t input_size;
 	uint64_t tellings, refusals; /* of the last second or so */
 	uint64_t tell_ms;
@@ -162,6 +167,8 @@ void connection_refuse(struct connection *connection, uint32_t error, const char
 void connection_chatter(struct connection *connection, bool ping);
 /* The same for a call that has ended in an error of HTTP/2. */
 void connection_reset(struct connection *connection);
+/* Pings the client when it is time to, and returns whether it has failed to answer. */
+bool connection_silent(struct connection *connection, uint64_t now_ms);
 /* Tells the client to go elsewhere. */
 void connection_drain(struct connection *connection);
 void connections_tick(struct rpc *rpc, uint64_t now_ms);
@@ -334,12 +341,15 @@ void watch_tick(struct rpc *rpc);
 void watch_tell(struct rpc *rpc, bool table_only);
 extern const struct method command_any, command_on, command_session, command_create, command_remove, command_find;
 extern const struct method command_parts, command_readers, command_create_reader, command_remove_reader,
-	command_move_reader, command_keep_reader, command_flag;
+	command_move_reader, command_keep_reader, command_flag, command_delivery, command_holders;
 extern const struct method hold_reader, subscribe_reader;
 /* Answers the HoldReader calls that have waited long enough, and drops the holds that were not renewed; at UINT64_MAX all. */
 void hold_tick(struct rpc *rpc, uint64_t now_ms);
 /* Ends the ConsumeReader calls whose clients do not answer pings. */
 void subscribe_tick(struct rpc *rpc, uint64_t now_ms);
+extern const struct method work_queue;
+/* The same for Work. */
+void work_tick(struct rpc *rpc, uint64_t now_ms);
 extern const struct method list_logs;
 extern const struct method settings_list;
 extern const struct method reflect, reflect_alpha;

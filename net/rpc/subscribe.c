@@ -7,10 +7,7 @@
 #include <stdlib.h>
 #include <sys/random.h>
 
-#define WINDOW 100u      /* records, by default */
-#define PING_MS 1000u    /* between pings */
-#define SILENCE_MS 4000u /* after a ping: the client is gone */
-#define UNHELD_MS 3000u  /* without a renewed lease: the client had better try another member */
+#define WINDOW 100u /* records, by default */
 
 struct subscription {
 	struct consume consume; /* first */
@@ -19,16 +16,54 @@ struct subscription {
 	uint64_t healthy_ms; /* when it was last held or, before its grant, last had a leader */
 	uint32_t window;
 	bool holding;
+	bool busy; /* the client has records in hand */
 };
+
+/* How many records were sent and are not acknowledged. */
+static uint64_t count_in_hand(struct call *call)
+{
+	struct subscription *own = call->state;
+	const uint64_t skipped = own->consume.skipped_to, sent = own->consume.cursor.offset;
+	uint64_t count = 0;
+	for (uint64_t at = skipped > own->acknowledged ? skipped : own->acknowledged, end; at < sent; at = end) {
+		at = service_hold_unhandled(call->rpc->service, &own->hold, at, &end);
+		count += at < sent ? (end < sent ? end : sent) - at : 0;
+	}
+	return count;
+}
+
+/* Moves the cursor past the records that workers have acknowledged. */
+static void pass_handled(struct call *call)
+{
+	struct subscription *own = call->state;
+	struct service_cursor *cursor = &own->consume.cursor;
+	uint64_t end;
+	cursor->offset = service_hold_unhandled(call->rpc->service, &own->hold, cursor->offset, &end);
+}
+
+static void set_busy(struct call *call, bool busy)
+{
+	struct subscription *own = call->state;
+	own->busy = busy;
+	service_hold_busy(call->rpc->service, &own->hold, busy);
+}
+
+static void on_moved(struct call *call, bool sent)
+{
+	const struct subscription *own = call->state;
+	if (sent && !own->busy)
+		set_busy(call, true);
+	pass_handled(call);
+}
 
 static void advance(struct call *call)
 {
 	struct subscription *own = call->state;
-	const uint64_t skipped = own->consume.skipped_to;
-	const uint64_t unacknowledged = own->consume.cursor.offset -
-	                                (skipped > own->acknowledged ? skipped : own->acknowledged);
-	const bool sends = own->hold.held && !call->told_ended && unacknowledged < own->window;
-	own->consume.credit = sends ? own->window - unacknowledged : 0;
+	if (own->hold.held)
+		pass_handled(call);
+	const uint64_t in_hand = count_in_hand(call);
+	const bool sends = own->hold.held && !call->told_ended && in_hand < own->window;
+	own->consume.credit = sends ? own->window - in_hand : 0;
 	if (call->told_ended && own->hold.offset >= own->acknowledged)
 		call_finish(call, STATUS_OK, NULL);
 	else
@@ -64,7 +99,9 @@ static bool subscribe(struct call *call, const Log__V1__ConsumeReaderRequest *re
 	own->consume.streams = own->consume.skips = true;
 	own->window = request->window != 0 ? request->window : WINDOW;
 	own->healthy_ms = rpc_now(call->rpc);
+	own->consume.moved = on_moved;
 	own->hold.reader = reader.id;
+	gate_worker(&call->caller, 0, &own->hold.worker);
 	const int rc = getrandom(&own->hold.token, sizeof own->hold.token, 0) < 0
 	                       ? -errno
 	                       : service_hold(call->rpc->service, &own->hold, on_hold, call);
@@ -90,18 +127,9 @@ static bool message(struct call *call, const void *data, size_t size)
 	} else if (request->next_offset > own->acknowledged) {
 		own->acknowledged = request->next_offset;
 		service_acknowledge(call->rpc->service, &own->hold, own->acknowledged);
+		set_busy(call, count_in_hand(call) > 0);
 	}
 	return true;
-}
-
-static bool is_silent(struct connection *connection, uint64_t now_ms)
-{
-	if (!connection->probed && now_ms >= connection->probed_ms + PING_MS) {
-		connection->probed = nghttp2_submit_ping(connection->session, NGHTTP2_FLAG_NONE, NULL) == 0;
-		connection->probed_ms = now_ms;
-		connection_soon(connection);
-	}
-	return connection->probed && now_ms >= connection->probed_ms + SILENCE_MS;
 }
 
 void subscribe_tick(struct rpc *rpc, uint64_t now_ms)
@@ -115,10 +143,11 @@ void subscribe_tick(struct rpc *rpc, uint64_t now_ms)
 		next = call->waiting_next;
 		if (own->grant != 0 ? own->hold.held : state.leader != 0)
 			own->healthy_ms = now_ms;
-		if (is_silent(call->connection, now_ms))
+		if (connection_silent(call->connection, now_ms))
 			call_finish(call, STATUS_ABORTED, "the client did not answer a ping, and has lost the reader");
-		else if (now_ms >= own->healthy_ms + UNHELD_MS)
-			call_refuse(call, -EHOSTUNREACH, "this member cannot hold the reader now: call again");
+		else if (now_ms >= own->healthy_ms + RPC_UNHELD_MS)
+			call_refuse(call, -EHOSTUNREACH,
+			            "the reader's timeout has passed, or this member cannot hold it now: call again");
 	}
 }
 

@@ -39,7 +39,7 @@ static bool same_state(const struct service_state *a, const struct service_state
 	       a->clock_ahead_s == b->clock_ahead_s && a->settled == b->settled && a->probation == b->probation &&
 	       has_duplicate(a) == has_duplicate(b) && a->full == b->full &&
 	       a->certificate_until_s == b->certificate_until_s && a->cluster == b->cluster &&
-	       a->condition == b->condition;
+	       a->condition == b->condition && a->level == b->level;
 }
 
 static bool same_member(const struct service_member *a, const struct service_member *b)
@@ -117,6 +117,7 @@ static void put_state(const struct service_state *state, const struct service_lo
 	told->term = state->term;
 	told->commit = state->commit;
 	told->cluster = state->cluster;
+	told->level = state->level;
 	told->self = state->self;
 	told->leader = state->leader;
 	told->retain_bytes = log->retain_bytes;
