@@ -13,6 +13,7 @@
 /* A member stops saying "held" this long before the leader may give the reader away. Counted from before the call. */
 #define VALID_MS 1000u
 #define CLOSE_MS 1000u
+#define ANSWER_SIZE_MAX (512u << 10) /* bytes, with 16,384 ranges of handled records */
 
 /* A hold, which outlives its release until a server has heard of that. */
 struct claim {
@@ -21,11 +22,13 @@ struct claim {
 	struct service_hold *hold; /* NULL once it is released */
 	Clog__V1__HoldRequest request;
 	struct service_log log;
-	uint64_t sent_ms, valid_ms;
+	uint64_t *handled; /* under the hold's grant, as in HoldResponse */
+	size_t handled_count;
+	uint64_t sent_ms, sent_progress, valid_ms;
 	uint64_t given_up_ms; /* of a released one */
 	bool failed;          /* the last call did */
 	bool over;            /* no server needs to hear of it any more */
-	unsigned char body[FRAMING_HEAD_SIZE + 64 + CLIENT_LOG_SIZE];
+	unsigned char body[FRAMING_HEAD_SIZE + 96 + CLIENT_LOG_SIZE];
 };
 
 static void done(struct task *task, int status);
@@ -39,13 +42,14 @@ static void prepare(struct task *task)
 	task->body = claim->body;
 	task->body_size = FRAMING_HEAD_SIZE + size;
 	claim->sent_ms = client_now(task->exchange.client);
+	claim->sent_progress = claim->request.progress;
 }
 
 static void ask(struct client *client, struct claim *claim)
 {
 	static const struct task_kind kind = {.exchange = {.path = "/clog.v1.Clog/HoldReader",
 	                                                   .many_logs = true,
-	                                                   .answer_size_max = 256,
+	                                                   .answer_size_max = ANSWER_SIZE_MAX,
 	                                                   .ended = task_ended},
 	                                      .leader = true,
 	                                      .reads = true,
@@ -64,6 +68,7 @@ static void destroy(struct client *client, struct claim *claim)
 	exchange_finish(&claim->task.exchange);
 	CHAIN_LEAVE(claim, next, place);
 	client->claims.count--;
+	free(claim->handled);
 	free(claim);
 }
 
@@ -74,7 +79,7 @@ static void suspend(struct service_hold *hold, int status)
 	hold->cb(hold, hold->arg);
 }
 
-static void take(struct client *client, struct claim *claim, const Clog__V1__HoldResponse *response)
+static void take(struct client *client, struct claim *claim, Clog__V1__HoldResponse *response)
 {
 	struct service_hold *hold = claim->hold;
 	const struct service_hold before = *hold;
@@ -84,13 +89,27 @@ static void take(struct client *client, struct claim *claim, const Clog__V1__Hol
 	if (hold->held && response->grant != hold->grant) {
 		hold->grant = claim->request.grant = response->grant;
 		hold->offset = claim->request.acknowledged = 0;
+		free(claim->handled);
+		claim->handled = response->handled;
+		claim->handled_count = response->n_handled;
+		response->handled = NULL;
+		response->n_handled = 0;
 	}
 	if (response->grant == hold->grant && response->offset > hold->offset)
 		hold->offset = response->offset;
-	if (hold->held && claim->request.acknowledged > hold->offset)
+	if ((hold->held && claim->request.acknowledged > hold->offset) ||
+	    claim->request.progress != claim->sent_progress)
 		ask(client, claim);
 	if (hold->held != before.held || hold->grant != before.grant || hold->offset != before.offset)
 		hold->cb(hold, hold->arg);
+}
+
+static bool is_well_formed(const Clog__V1__HoldResponse *response)
+{
+	for (size_t i = 1; i < response->n_handled; i++)
+		if (response->handled[i] <= response->handled[i - 1])
+			return false;
+	return response->n_handled % 2 == 0;
 }
 
 static void done(struct task *task, int status)
@@ -102,13 +121,14 @@ static void done(struct task *task, int status)
 	size_t size;
 	if (status == 0 && exchange_answer(&task->exchange, &data, &size) == 0)
 		response = clog__v1__hold_response__unpack(NULL, size, data);
+	const bool answered = response != NULL && is_well_formed(response);
 	claim->failed = status == -EHOSTUNREACH;
-	claim->over = !claim->failed && (response == NULL || claim->request.release);
+	claim->over = !claim->failed && (!answered || claim->request.release);
 	if (status == -EIDRM)
 		known_remove(&client->readers, claim->request.reader_id);
 	if (claim->hold == NULL || claim->failed)
 		ask(client, claim);
-	else if (response == NULL)
+	else if (!answered)
 		suspend(claim->hold, status != 0 ? status : -EPROTO);
 	else
 		take(client, claim, response);
@@ -136,6 +156,7 @@ int claims_hold(struct service *service, struct service_hold *hold)
 	claim->request.log = claim->log.name;
 	claim->request.reader_id = hold->reader;
 	claim->request.token = hold->token;
+	claim->request.pid = hold->worker.pid;
 	if (claim->next != NULL)
 		claim->next->place = &claim->next;
 	hold->state = claims->first = claim;
@@ -155,6 +176,34 @@ void claims_acknowledge(struct service *service, struct service_hold *hold, uint
 		return;
 	claim->request.acknowledged = offset;
 	ask(client_of(service), claim);
+}
+
+void claims_busy(struct service *service, struct service_hold *hold, bool busy)
+{
+	struct claim *claim = hold->state;
+	if (claim == NULL)
+		return;
+	claim->request.busy = busy;
+	claim->request.progress++;
+	ask(client_of(service), claim);
+}
+
+uint64_t claims_unhandled(struct service *service, const struct service_hold *hold, uint64_t offset, uint64_t *end)
+{
+	const struct claim *claim = hold->state;
+	const size_t count = claim != NULL ? claim->handled_count : 0;
+	size_t low = 0, high = count; /* of the first bound above the offset */
+	while (low < high) {
+		const size_t middle = low + (high - low) / 2;
+		if (claim->handled[middle] <= offset)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	if (low < count && low % 2 == 1)
+		offset = claim->handled[low++];
+	*end = low < count ? claim->handled[low] : UINT64_MAX;
+	return offset;
 }
 
 void claims_release(struct service *service, struct service_hold *hold, bool stay)

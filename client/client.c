@@ -67,7 +67,8 @@ static void look_ready(struct client *client)
 static bool is_busy(const struct client *client)
 {
 	if (client->closing || client->tasks != NULL || client->batches.waiting != NULL ||
-	    client->claims.first != NULL || client->ready != NULL || client->view.exchange.server == NULL)
+	    client->claims.first != NULL || client->takes.queues != NULL || client->ready != NULL ||
+	    client->view.exchange.server == NULL)
 		return true;
 	for (size_t i = 0; i < client->roster.count; i++) {
 		const struct server *server = client->roster.servers[i];
@@ -100,6 +101,7 @@ static void turn(struct client *client)
 	view_turn(client);
 	batches_turn(client);
 	tasks_turn(client);
+	takes_turn(client);
 	look_ready(client);
 	view_tell(client);
 	const struct batches *batches = &client->batches;
@@ -113,7 +115,8 @@ static void end(struct client *client);
 static void on_soon(uv_timer_t *timer)
 {
 	struct client *client = timer->data;
-	if (client->closing && claims_close(client))
+	const bool released = client->closing && claims_close(client);
+	if (client->closing && takes_close(client) && released)
 		end(client);
 	else
 		turn(client);
@@ -128,6 +131,7 @@ static void on_tick(uv_timer_t *timer)
 		return;
 	}
 	claims_tick(client, now_ms);
+	takes_tick(client, now_ms);
 	credentials_look(&client->credentials, now_ms);
 	roster_tick(client, now_ms);
 	tasks_tick(client, now_ms);
@@ -203,7 +207,13 @@ static const struct service_ops service_ops = {.append = batches_append,
                                                .reader_from = known_from,
                                                .hold = claims_hold,
                                                .acknowledge = claims_acknowledge,
-                                               .release = claims_release};
+                                               .release = claims_release,
+                                               .hold_busy = claims_busy,
+                                               .unhandled = claims_unhandled,
+                                               .take = takes_take,
+                                               .take_ok = takes_ok,
+                                               .take_working = takes_working,
+                                               .take_end = takes_end};
 
 /* ---- Its life ---- */
 

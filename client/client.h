@@ -65,9 +65,12 @@ void client_ready(struct client *client, void (*cb)(void *arg, int status, const
  *   SERVICE_CREATE_LOG or client_logs has given it, and as of the last command about it;
  * - readers are known as of the last command about them. A hold goes on at another server when one fails, is suspended a
  *   second after its last renewal, and may also end with -EACCES or -EPROTO. client_close waits up to a second for releases;
+ * - a take goes on at another server when one fails. It waits for a server for as long as it would for a record; one with at_once,
+ *   or that goes on with a record, ends with -EHOSTUNREACH at the deadline. A SERVICE_RECORD read of its record that is made
+ *   within its callback needs no round trip. The server names the worker; only its pid is passed on;
  * - -EREMCHG, refused: another cluster has taken the place of the one that the client first reached. That is final: it is also
  *   the state's failure, watches are called, and holds end with it. Open a new client;
- * - -EPROTONOSUPPORT, refused: the servers run a version that has only the default log. No member's id comes with it. */
+ * - -EPROTONOSUPPORT, refused: the servers run a version that has only the default log, or no work queues. No member's id comes with it. */
 struct service *client_service(struct client *client);
 /* Asks for the settings (service/service.h) as of the state's settings_entry; only an administrator gets them. After 0
  * cb(arg, status, settings, count) is called once, later: status is 0, or -EACCES, -EHOSTUNREACH, -EPROTO and the like, and
@@ -78,6 +81,8 @@ int client_settings(struct client *client, client_settings_cb cb, void *arg);
  * next_page, until that is 0. Returns and calls back as client_settings does. */
 typedef void (*client_logs_cb)(void *arg, int status, const struct service_log *logs, size_t count, uint32_t next_page);
 int client_logs(struct client *client, uint32_t page, client_logs_cb cb, void *arg);
+/* The name of a known reader's dead-letter log; empty if it has none, or the caller may not know it. Borrowed until the loop goes on. */
+const char *client_dead_letter(const struct client *client, uint32_t reader);
 /* Makes a CLIENT_QUIET client a CLIENT_FOLLOWING one, which takes a round trip. Returns whether it was quiet. */
 bool client_follow(struct client *client);
 /* Whether that round trip is still under way. Watches are called when it ends. */

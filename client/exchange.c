@@ -83,7 +83,8 @@ int exchange_start(struct exchange *exchange, const struct exchange_kind *kind, 
 	exchange->body = body;
 	exchange->body_size = body_size;
 	exchange->body_given = 0;
-	exchange->input.begin = exchange->input.end = 0;
+	exchange->input.begin = exchange->input.end = exchange->output.begin = exchange->output.end = 0;
+	exchange->sent_all = false;
 	exchange->begun_ms = client_now(server->client);
 	outcome_init(&exchange->outcome);
 	exchange->server = server;
@@ -124,6 +125,7 @@ void exchange_finish(struct exchange *exchange)
 {
 	assert(!exchange_active(exchange));
 	framing_finish(&exchange->input);
+	framing_finish(&exchange->output);
 }
 
 int exchange_answer(const struct exchange *exchange, const unsigned char **data, size_t *size)
@@ -145,6 +147,20 @@ static void refuse(struct exchange *exchange, int error, const char *sentence)
 	nghttp2_session_set_stream_user_data(session, exchange->stream, NULL);
 	nghttp2_submit_rst_stream(session, NGHTTP2_FLAG_NONE, exchange->stream, NGHTTP2_CANCEL);
 	exchange_broken(exchange, error, sentence);
+}
+
+void exchange_send(struct exchange *exchange, const void *data, size_t size)
+{
+	struct server *server = exchange->server;
+	if (server == NULL || exchange->sent_all)
+		return;
+	exchange->sent_all = size == 0;
+	const bool waited = framing_empty(&exchange->output);
+	/* Resuming fails harmlessly until nghttp2 has first asked for bytes. */
+	if (framing_add(&exchange->output, data, size) != 0 ||
+	    (waited && nghttp2_session_resume_data(server->session, exchange->stream) == NGHTTP2_ERR_NOMEM))
+		refuse(exchange, -ENOMEM, "no memory");
+	server_soon(server);
 }
 
 void exchange_data(struct exchange *exchange, const void *data, size_t size)

@@ -90,12 +90,26 @@ int frames_start(struct server *server)
 
 /* ---- Calls ---- */
 
+static ssize_t give_messages(struct exchange *exchange, uint8_t *data, size_t capacity, uint32_t *flags)
+{
+	struct framing *output = &exchange->output;
+	const size_t left = output->end - output->begin, size = left < capacity ? left : capacity;
+	if (size > 0)
+		memcpy(data, output->data + output->begin, size);
+	output->begin += size;
+	if (size == left && exchange->sent_all)
+		*flags |= NGHTTP2_DATA_FLAG_EOF;
+	return size > 0 || exchange->sent_all ? (ssize_t)size : NGHTTP2_ERR_DEFERRED;
+}
+
 static ssize_t give_body(nghttp2_session *session, int32_t stream, uint8_t *data, size_t capacity, uint32_t *flags,
                          nghttp2_data_source *source, void *arg)
 {
 	struct exchange *exchange = exchange_of(session, stream);
 	if (exchange == NULL)
 		return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
+	if (exchange->kind->sends)
+		return give_messages(exchange, data, capacity, flags);
 	size_t left = exchange->body_size - exchange->body_given, size = left < capacity ? left : capacity;
 	memcpy(data, exchange->body + exchange->body_given, size);
 	exchange->body_given += size;

@@ -4,12 +4,14 @@
 #include "proto/clog.pb-c.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 /* It stays in its slot when the reader is removed, so that an older answer cannot bring that back. */
 struct known_reader {
 	struct service_reader reader;
+	char dead_letter[SERVICE_NAME_SIZE];
 	uint64_t entry;
 	uint64_t answer; /* the number of the last answer that had it */
 	bool exists;
@@ -57,6 +59,12 @@ const struct service_reader *known_from(struct service *service, uint32_t log, c
 {
 	const struct known_readers *known = &client_of(service)->readers;
 	return show(service, at(known, log, search(known, log, name, after)));
+}
+
+const char *client_dead_letter(const struct client *client, uint32_t reader)
+{
+	const struct known_reader *row = with_id(&client->readers, reader);
+	return row != NULL ? row->dead_letter : "";
 }
 
 void known_remove(struct known_readers *known, uint32_t id)
@@ -107,6 +115,21 @@ static void sweep(struct known_readers *known, uint32_t log, uint64_t answers)
 	}
 }
 
+static void describe(struct known_reader *row, const Clog__V1__ReaderInfo *info)
+{
+	static const Clog__V1__Delivery defaults = CLOG__V1__DELIVERY__INIT;
+	const Clog__V1__Delivery *delivery = info->delivery != NULL ? info->delivery : &defaults;
+	row->reader.offset = info->offset;
+	row->reader.handled = info->handled;
+	row->reader.skipped = info->skipped;
+	row->reader.delivery = (struct service_delivery){.in_flight = delivery->in_flight,
+	                                                 .attempts = delivery->attempts,
+	                                                 .dead_letter = delivery->dead_letter_id,
+	                                                 .timeout_ns = delivery->timeout_ns};
+	snprintf(row->dead_letter, sizeof row->dead_letter, "%s", delivery->dead_letter);
+	service_reader_set_flags(&row->reader, ~0u, info->flags | info->keep);
+}
+
 int known_take(struct known_readers *known, const struct service_command *command,
                const Clog__V1__CommandResponse *response, uint64_t answers)
 {
@@ -122,8 +145,7 @@ int known_take(struct known_readers *known, const struct service_command *comman
 		if (row == NULL || row->entry > response->commit)
 			continue;
 		row->entry = response->commit;
-		row->reader.offset = info->offset;
-		service_reader_set_flags(&row->reader, ~0u, info->flags | info->keep);
+		describe(row, info);
 	}
 	if (command->kind == SERVICE_FIND_READERS)
 		sweep(known, command->log, answers);

@@ -2,8 +2,10 @@
 #include "client/private.h"
 
 #include "proto/clog.pb-c.h"
+#include "service/queue.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -22,7 +24,7 @@ struct order {
 };
 
 /* Bytes of a request without the value that is set. */
-#define REQUEST_SIZE (128u + SERVICE_KEY_SIZE + CLIENT_LOG_SIZE)
+#define REQUEST_SIZE (128u + SERVICE_KEY_SIZE + 2 * CLIENT_LOG_SIZE)
 /* Bytes of all settings, as they are told. */
 #define SETTINGS_ANSWER_SIZE_MAX (SERVICE_SETTINGS_SIZE_MAX + SERVICE_SETTINGS_MAX * 16u + 64u)
 /* Logs in a page, and its bytes. */
@@ -77,6 +79,25 @@ static int take_log(const struct order *order, const Clog__V1__CommandResponse *
 	return rc == 0 && response->existed ? -EEXIST : rc;
 }
 
+static int take_holders(struct service_command *command, const Clog__V1__CommandResponse *response)
+{
+	if (response->n_holders > SERVICE_HOLDERS_MAX)
+		return -EPROTO;
+	for (size_t i = 0; i < response->n_holders; i++) {
+		const Clog__V1__Holder *from = response->holders[i];
+		struct service_holder *holder = &command->holders[i];
+		*holder = (struct service_holder){.whole = from->whole,
+		                                  .offset = from->offset,
+		                                  .attempt = from->attempt,
+		                                  .member = from->member,
+		                                  .since_ns = from->since_ns,
+		                                  .worker.pid = from->pid};
+		snprintf(holder->worker.name, sizeof holder->worker.name, "%s", from->worker);
+	}
+	command->value = response->n_holders;
+	return 0;
+}
+
 static int take_value(const struct order *order, uint64_t *value)
 {
 	const unsigned char *data;
@@ -95,6 +116,8 @@ static int take_value(const struct order *order, uint64_t *value)
 		return -EPROTO;
 	*value = response->value;
 	rc = take_log(order, response);
+	if (rc == 0 && order->command->kind == SERVICE_FIND_HOLDERS)
+		rc = take_holders(order->command, response);
 	clog__v1__command_response__free_unpacked(response, NULL);
 	return rc;
 }
@@ -135,16 +158,17 @@ static struct task_kind kind_of(const struct order *order)
 	const struct service_command_row *row = order->row;
 	const enum service_command_kind kind = order->command->kind;
 	const bool many_logs = row->level > 1 || order->log != SERVICE_DEFAULT_LOG;
+	const bool lists = row->read_only && service_command_has_readers(row);
 	const char *const general = many_logs ? COMMAND_PATH "On" : COMMAND_PATH;
-	return (struct task_kind){
-		.exchange = {.path = row->method != NULL ? row->method : general,
-	                     .many_logs = many_logs,
-	                     .answer_size_max = kind == SERVICE_FIND_READERS ? CLIENT_ANSWER_SIZE_MAX : 1024,
-	                     .ended = task_ended},
-		.leader = true,
-		.once = !row->repeatable,
-		.reads = row->read_only || kind == SERVICE_OPEN_SESSION, /* as in numbers.c */
-		.done = on_command};
+	return (struct task_kind){.exchange = {.path = row->method != NULL ? row->method : general,
+	                                       .many_logs = many_logs,
+	                                       .answer_size_max = lists ? FRAMING_SIZE_MAX : 1024,
+	                                       .ended = task_ended},
+	                          .leader = true,
+	                          .queues = kind == SERVICE_DELIVERY || kind == SERVICE_FIND_HOLDERS,
+	                          .once = !row->repeatable,
+	                          .reads = row->read_only || kind == SERVICE_OPEN_SESSION, /* as in numbers.c */
+	                          .done = on_command};
 }
 
 /* Gives the log that a command is about, if any; of an unknown one just the name. */
@@ -162,21 +186,40 @@ static int find_subject(struct service *service, const struct service_command *c
 	return 0;
 }
 
-static size_t lay_out(struct order *order, const struct service_command *command, struct service_log *log)
+static size_t lay_out_reader(struct service *service, struct order *order, struct service_log *log)
 {
-	if (service_command_has_readers(order->row) || order->row->bit > 0) {
-		Clog__V1__ReaderRequest request = CLOG__V1__READER_REQUEST__INIT;
-		request.log = log->name;
-		request.log_id = log->id;
-		if (command->kind == SERVICE_CREATE_READER)
-			request.reader = (char *)command->name;
-		request.reader_id = order->row->subject == SERVICE_OF_READER ? command->reader : 0;
-		request.offset = command->offset;
-		request.flag = (char *)order->row->flag;
-		request.keep = request.on = command->on;
-		request.exist_ok = true;
-		return clog__v1__reader_request__pack(&request, order->body + FRAMING_HEAD_SIZE);
+	const struct service_command *command = order->command;
+	Clog__V1__ReaderRequest request = CLOG__V1__READER_REQUEST__INIT;
+	Clog__V1__Delivery delivery = CLOG__V1__DELIVERY__INIT;
+	struct service_log dead_letter;
+	request.log = log->name;
+	request.log_id = log->id;
+	if (command->kind == SERVICE_CREATE_READER)
+		request.reader = (char *)command->name;
+	request.reader_id = order->row->subject == SERVICE_OF_READER ? command->reader : 0;
+	request.offset = command->offset;
+	request.flag = (char *)order->row->flag;
+	request.keep = request.on = command->on;
+	request.exist_ok = true;
+	if (command->kind == SERVICE_DELIVERY) {
+		request.delivery = &delivery;
+		delivery.in_flight = command->delivery.in_flight;
+		delivery.timeout_ns = command->delivery.timeout_ns;
+		delivery.attempts = command->delivery.attempts;
 	}
+	if (delivery.attempts != 0) {
+		delivery.dead_letter_id = command->delivery.dead_letter;
+		if (service_log(service, delivery.dead_letter_id, &dead_letter) == 0)
+			delivery.dead_letter = dead_letter.name;
+	}
+	return clog__v1__reader_request__pack(&request, order->body + FRAMING_HEAD_SIZE);
+}
+
+static size_t lay_out(struct service *service, struct order *order, struct service_log *log)
+{
+	const struct service_command *command = order->command;
+	if (service_command_has_readers(order->row) || order->row->bit > 0)
+		return lay_out_reader(service, order, log);
 	if (command->kind == SERVICE_OPEN_SESSION) {
 		Clog__V1__OpenSessionRequest request = CLOG__V1__OPEN_SESSION_REQUEST__INIT;
 		request.key = command->session_key;
@@ -229,7 +272,7 @@ int order_command(struct service *service, struct service_command *command)
 	order->answers = client->readers.answers;
 	order->row = service_command_row(command->kind);
 	order->kind = kind_of(order);
-	begin(order, client, lay_out(order, command, &log), &order->kind);
+	begin(order, client, lay_out(service, order, &log), &order->kind);
 	return SERVICE_PENDING;
 }
 

@@ -14,6 +14,7 @@
 #include "base/error/error.h"
 #include "client/client.h"
 #include "client/outcome.h"
+#include "client/takes.h"
 #include "service/readers.h"
 
 #include <nghttp2/nghttp2.h>
@@ -46,6 +47,8 @@
 #define CLIENT_QUEUE_COUNT_MAX (64u << 10) /* appends not yet answered; past it -EAGAIN */
 #define CLIENT_TASKS_MAX 4096u             /* reads and commands not yet answered; past it -EAGAIN */
 #define CLIENT_HOLDS_MAX 2048u             /* readers held or waited for; past it -EAGAIN */
+#define CLIENT_QUEUES_MAX 64u              /* readers that records are taken from at once; past it -EAGAIN */
+#define CLIENT_TAKES_MAX 4096u             /* that wait or have a record; past it -EAGAIN */
 #define CLIENT_TOKEN_SIZE_MAX 4096u        /* bytes of a token */
 #define CLIENT_ROSTER_MAX (CLIENT_SERVERS_MAX + SERVICE_MEMBERS_MAX)
 #define CLIENT_LOG_SIZE (SERVICE_NAME_SIZE + 16u) /* bytes of a log's name and id in a request, with their tags */
@@ -80,6 +83,7 @@ struct exchange;
 struct exchange_kind {
 	const char *path;
 	bool many_logs;         /* a version with only one log lacks this method, so it cannot mistake the log */
+	bool sends;             /* it has no body, but any number of messages, by exchange_send */
 	size_t answer_size_max; /* bytes of a message from the server */
 	/* A message has come, borrowed for the call. NULL: there is to be one, which waits in the exchange until its end. */
 	void (*message)(struct exchange *exchange, const void *data, size_t size);
@@ -98,7 +102,8 @@ struct exchange {
 	const unsigned char *body; /* the message with its head, borrowed until the end */
 	size_t body_size, body_given;
 	uint64_t begun_ms;
-	struct framing input;
+	struct framing input, output;
+	bool sent_all; /* of one that sends */
 	bool closed; /* the end is to be told */
 	struct outcome outcome;
 };
@@ -106,6 +111,8 @@ struct exchange {
 /* Begins a call at a server that is open. -ENOMEM, -EHOSTUNREACH (the server takes no more). timeout_ms 0: none. */
 int exchange_start(struct exchange *exchange, const struct exchange_kind *kind, struct server *server,
                    const unsigned char *body, size_t body_size, uint64_t timeout_ms);
+/* Sends a copy of a message with its head; size 0 closes this side of the call. Without memory the call breaks. */
+void exchange_send(struct exchange *exchange, const void *data, size_t size);
 /* Whether it was started and its end was not told yet. */
 bool exchange_active(const struct exchange *exchange);
 /* Whether all of it was given away, so that the server may have it. */
@@ -204,6 +211,7 @@ bool roster_refuses(const struct client *client);
 struct task_kind {
 	struct exchange_kind exchange;
 	bool leader;  /* the leader is asked first */
+	bool queues;  /* its method came with work queues */
 	bool once;    /* it must not be sent again */
 	bool ordered; /* it is sent when those before it are */
 	/* It changes nothing that counts, so that it never is unknown; and another server may have what one has not. */
@@ -231,6 +239,8 @@ struct task {
 void task_begin(struct task *task, struct client *client, const struct task_kind *kind);
 /* What every kind of task has as the end of its exchange. */
 void task_ended(struct exchange *exchange);
+/* Whether another server, or the same one later, may do what one has not. */
+bool task_may_pass(int error);
 /* Ends it without a word. */
 void task_cancel(struct task *task);
 /* Starts those that can be started. */
@@ -358,6 +368,8 @@ struct claims {
 
 int claims_hold(struct service *service, struct service_hold *hold);
 void claims_acknowledge(struct service *service, struct service_hold *hold, uint64_t offset);
+void claims_busy(struct service *service, struct service_hold *hold, bool busy);
+uint64_t claims_unhandled(struct service *service, const struct service_hold *hold, uint64_t offset, uint64_t *end);
 void claims_release(struct service *service, struct service_hold *hold, bool stay);
 /* Renews holds, and suspends those that were not renewed in time. */
 void claims_tick(struct client *client, uint64_t now_ms);
@@ -437,6 +449,7 @@ struct client {
 	struct table table;
 	struct known_readers readers;
 	struct claims claims;
+	struct takes takes;
 	uint64_t dice;
 	uint64_t busy_ms; /* when something was last under way */
 	char sentence[CLOG_ERROR_TEXT_SIZE];

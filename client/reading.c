@@ -11,6 +11,7 @@ struct reading {
 	struct service_read *read;
 	Clog__V1__ReadResponse *response; /* has the data */
 	void *range;                      /* or this, of a SERVICE_RANGE */
+	void *job;                        /* or this, of a record that came with its take */
 	unsigned char body[FRAMING_HEAD_SIZE + 64 + CLIENT_LOG_SIZE];
 };
 
@@ -125,6 +126,8 @@ int reading_read(struct service *service, struct service_read *read)
 		return -ENOMEM;
 	reading->read = read;
 	read->state = reading;
+	if (takes_read(client, read, &reading->job))
+		return SERVICE_DONE;
 	lay_out(reading, read, &log);
 	task_begin(&reading->task, client,
 	           log.id == SERVICE_DEFAULT_LOG && read->kind <= SERVICE_RANGE ? &kind : &named_kind);
@@ -136,5 +139,6 @@ void reading_end(struct service *service, struct service_read *read)
 	struct reading *reading = read->state;
 	clog__v1__read_response__free_unpacked(reading->response, NULL);
 	free(reading->range);
+	takes_read_end(reading->job);
 	free(reading);
 }

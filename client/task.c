@@ -71,8 +71,7 @@ static void give_up(struct task *task)
 
 /* ---- Its end at one server ---- */
 
-/* Whether another server, or the same one later, may do what one has not. */
-static bool may_pass(int error)
+bool task_may_pass(int error)
 {
 	return error == -EHOSTUNREACH || error == -ESHUTDOWN || error == -EAGAIN || error == -ENOMEM ||
 	       service_unknown(error) || error == -EREMCHG;
@@ -126,8 +125,8 @@ void task_ended(struct exchange *exchange)
 	const bool too_old = exchange->kind->many_logs && outcome->status == OUTCOME_UNIMPLEMENTED;
 	if (too_old) {
 		outcome->error = -EPROTONOSUPPORT;
-		snprintf(outcome->message, sizeof outcome->message,
-		         "it runs a version of clog that has only one log: upgrade it");
+		snprintf(outcome->message, sizeof outcome->message, "it runs a version of clog that %s: upgrade it",
+		         task->kind->queues ? "has no work queues" : "has only one log");
 	}
 	int error = outcome_error(outcome);
 	if (error == 0 && exchange_answer(exchange, &data, &size) != 0)
@@ -138,7 +137,7 @@ void task_ended(struct exchange *exchange)
 	}
 	say(task, error);
 	task->error = error;
-	const bool unknown = is_unknown(task), passes = outcome->broken || may_pass(error);
+	const bool unknown = is_unknown(task), passes = outcome->broken || task_may_pass(error);
 	task->doubtful = task->doubtful || unknown;
 	if ((too_old || (task->kind->reads && error == -EIO)) && ++task->damaged < exchange->client->roster.count)
 		again(task, true);

@@ -82,6 +82,7 @@ static void take(struct view *view, const Clog__V1__State *told)
 	snprintf(view->duplicate, sizeof view->duplicate, "%s", told->duplicate);
 	state->duplicate = view->duplicate;
 	state->full = told->full;
+	state->level = told->level > state->level ? told->level : state->level;
 	state->condition = service_condition_of(told->condition);
 	state->certificate_until_s = told->certificate_until_s;
 	view->known = true;

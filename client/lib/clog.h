@@ -168,6 +168,70 @@ int clog_reader_commit(struct clog_reader *reader);
 /* Commits likewise, and closes the reader whatever the result. Unacknowledged records come again. NULL is allowed. */
 int clog_reader_close(struct clog_reader *reader);
 
+/* ---- Work queues ---- */
+
+/* A reader's records can go to many workers, one record at a time. The first take or delivery setting in a cluster raises its
+ * format, which needs the right to admin the log and all members upgraded (-EPROTONOSUPPORT). */
+
+/* How a reader's records are handed out. All zeros is the default. */
+struct clog_delivery {
+	uint32_t in_flight;      /* records that are out at once; 0 means 1, which keeps their order */
+	uint32_t attempts;       /* after so many failed ones a record goes to the dead-letter log; 0: never */
+	uint64_t timeout_ns;     /* after which a record in hand goes to somebody else; 0: never */
+	const char *dead_letter; /* that log's name; NULL without attempts */
+};
+/* Replaces a reader's delivery. -ENOENT also: there is no such dead-letter log; -EACCES also: the caller may not produce to it;
+ * -EINVAL: a limit, the reader's own log as dead_letter, or only one of attempts and dead_letter. */
+int clog_reader_set_delivery(struct clog_log *log, const char *name, const struct clog_delivery *delivery);
+
+struct clog_reader_status {
+	uint64_t offset;  /* its place */
+	uint64_t lag;     /* records that the log keeps and that are not handled */
+	uint64_t handled; /* records above its place that workers have acknowledged */
+	uint64_t skipped; /* records that trims and retention took before they were handled */
+	/* dead_letter is valid until the handle's next call, and empty if that log was removed or is hidden from the caller. */
+	struct clog_delivery delivery;
+};
+/* Describes a reader, no older than the call. */
+int clog_reader_status(struct clog_log *log, const char *name, struct clog_reader_status *status);
+
+/* Later versions may add fields at the end. */
+struct clog_holder {
+	uint64_t offset;    /* of the record, or the place of a reader that it holds as a whole */
+	uint32_t attempt;   /* from 1; 0: it holds the whole reader */
+	uint32_t pid;       /* 0: not known */
+	uint64_t since_ns;  /* since 1970 */
+	const char *worker; /* its user or client */
+	const char *member; /* the name of the member that serves it; empty: not known */
+};
+/* As clog_list, for those who have a reader's records, by offset. */
+int clog_reader_holders(struct clog_log *log, const char *name,
+                        int (*each)(const struct clog_holder *holder, void *arg), void *arg);
+
+/* A worker has at most one record in hand. Like an open reader it has a thread, which keeps that record between calls, also when
+ * a server fails. If the process dies, the record goes to another worker as a failed attempt. */
+struct clog_worker;
+
+/* Opens a worker on an existing reader of a log (NULL: "log"). As clog_reader_open. */
+int clog_worker_open(struct clog_worker **worker, const struct clog_options *options, const char *log_name,
+                     const char *name, char sentence[CLOG_SENTENCE_SIZE]);
+/* Takes a record, whose data is valid until this call is made again, and gives the number of the attempt, from 1, unless that is
+ * NULL. Waits at most timeout_ms (-EAGAIN), or for ever if that is negative; with 0 it asks the leader once. -EBUSY: the last
+ * record was neither acknowledged nor handed back. -EIDRM, -EACCES, -EIO, -EPROTONOSUPPORT, -EHOSTUNREACH (with 0). */
+int clog_worker_take(struct clog_worker *worker, int timeout_ms, struct clog_record *record, uint32_t *attempt);
+/* Acknowledges the record in hand, and returns when a majority has that: then it never comes again. After an error the record is
+ * not in hand either: -ECANCELED (it was taken from this worker), -ETIMEDOUT (unknown), -EINVAL (there was none), -EIDRM, -EACCES,
+ * -EHOSTUNREACH, -ENOSPC. */
+int clog_worker_ok(struct clog_worker *worker);
+/* Restarts the timeout of the record in hand, without waiting. Errors as for clog_worker_ok, as far as they are known already. */
+int clog_worker_working(struct clog_worker *worker);
+/* Hands the record back as a failed attempt, if there is one, without waiting. It comes again after a delay. */
+void clog_worker_hand_back(struct clog_worker *worker);
+/* As clog_sentence. */
+const char *clog_worker_sentence(const struct clog_worker *worker);
+/* Hands back likewise, and closes the worker. NULL is allowed. */
+void clog_worker_close(struct clog_worker *worker);
+
 #ifdef __cplusplus
 }
 #endif

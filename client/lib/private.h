@@ -38,5 +38,9 @@ int lib_leave(struct clog_log *log, const struct signals *signals, int status);
 int lib_read(struct clog_log *log, const struct service_read *read);
 /* A whole call that is one command. */
 int lib_command(struct clog_log *log, struct service_command *command);
+/* A whole call that gives a log's reader: -ENOENT. */
+int lib_find_reader(struct clog_log *log, const char *name, struct service_reader *reader);
+/* Closes a log on which a reader or worker could not be opened, and gives the reason, unless sentence is NULL. */
+void lib_give_up(struct clog_log *log, int status, char sentence[CLOG_SENTENCE_SIZE]);
 
 #endif

@@ -1,6 +1,8 @@
 /* readers: libclog's calls for named readers, parts and time. */
 #include "client/lib/private.h"
 
+#include "service/queue.h"
+
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>
@@ -38,7 +40,7 @@ static int refresh(struct clog_log *log)
 	return lib_command(log, &(struct service_command){.kind = SERVICE_FIND_READERS, .log = log->id});
 }
 
-static int find(struct clog_log *log, const char *name, struct service_reader *reader)
+int lib_find_reader(struct clog_log *log, const char *name, struct service_reader *reader)
 {
 	const int status = refresh(log);
 	if (status != 0 || service_reader_find(log->service, log->id, name, reader) == 0)
@@ -50,7 +52,7 @@ static int find(struct clog_log *log, const char *name, struct service_reader *r
 static int change(struct clog_log *log, const char *name, struct service_command *command)
 {
 	struct service_reader reader = {0};
-	const int status = find(log, name, &reader);
+	const int status = lib_find_reader(log, name, &reader);
 	command->log = log->id;
 	command->reader = reader.id;
 	return status != 0 ? status : lib_command(log, command);
@@ -87,12 +89,81 @@ int clog_reader_list(struct clog_log *log, int (*each)(const struct clog_reader_
 	return status;
 }
 
+int clog_reader_set_delivery(struct clog_log *log, const char *name, const struct clog_delivery *delivery)
+{
+	struct service_command find = {.kind = SERVICE_FIND_LOG, .name = delivery->dead_letter};
+	if ((delivery->attempts != 0) != (find.name != NULL)) {
+		snprintf(log->sentence, sizeof log->sentence, "attempts and dead_letter must be set together");
+		return -EINVAL;
+	}
+	const int status = find.name != NULL ? lib_command(log, &find) : 0;
+	if (status == -ENOENT)
+		snprintf(log->sentence, sizeof log->sentence, "the dead-letter log does not exist: create it first");
+	if (status != 0)
+		return status;
+	struct service_command command = {.kind = SERVICE_DELIVERY,
+	                                  .delivery = {.in_flight = delivery->in_flight,
+	                                               .attempts = delivery->attempts,
+	                                               .dead_letter = (uint32_t)find.value,
+	                                               .timeout_ns = delivery->timeout_ns}};
+	return change(log, name, &command);
+}
+
+int clog_reader_status(struct clog_log *log, const char *name, struct clog_reader_status *status)
+{
+	struct service_reader reader;
+	struct service_log found;
+	int rc = lib_find_reader(log, name, &reader);
+	if (rc == 0)
+		rc = service_log(log->service, log->id, &found);
+	if (rc != 0)
+		return rc;
+	const struct service_delivery *delivery = &reader.delivery;
+	*status = (struct clog_reader_status){
+		.offset = reader.offset,
+		.lag = service_reader_lag(&found, &reader),
+		.handled = reader.handled,
+		.skipped = reader.skipped,
+		.delivery = {delivery->in_flight, delivery->attempts, delivery->timeout_ns,
+	                     delivery->attempts != 0 ? client_dead_letter(log->client, reader.id) : NULL}};
+	return 0;
+}
+
+int clog_reader_holders(struct clog_log *log, const char *name,
+                        int (*each)(const struct clog_holder *holder, void *arg), void *arg)
+{
+	struct service_member members[SERVICE_MEMBERS_MAX];
+	struct service_holder *holders = malloc(SERVICE_HOLDERS_MAX * sizeof *holders);
+	struct service_command command = {.kind = SERVICE_FIND_HOLDERS, .holders = holders};
+	int status = holders != NULL ? change(log, name, &command) : -ENOMEM;
+	const size_t count = service_members(log->service, members, SERVICE_MEMBERS_MAX);
+	for (uint64_t i = 0; status == 0 && i < command.value; i++) {
+		const struct service_holder *from = &holders[i];
+		struct clog_holder holder = {from->offset,   from->attempt,     from->worker.pid,
+		                             from->since_ns, from->worker.name, ""};
+		for (size_t k = 0; k < count; k++)
+			if (members[k].id == from->member)
+				holder.member = members[k].name;
+		status = each(&holder, arg);
+	}
+	free(holders);
+	return status;
+}
+
 /* ---- Consume ---- */
+
+void lib_give_up(struct clog_log *log, int status, char sentence[CLOG_SENTENCE_SIZE])
+{
+	if (sentence != NULL)
+		snprintf(sentence, CLOG_SENTENCE_SIZE, "%s",
+		         log->sentence[0] != '\0' ? log->sentence : strerror(-status));
+	clog_close(log);
+}
 
 static int hold(struct clog_reader **reader, struct clog_log *log, const char *name, uint32_t deadline_ms)
 {
 	struct service_reader found;
-	int status = find(log, name, &found);
+	int status = lib_find_reader(log, name, &found);
 	if (status != 0)
 		return status;
 	struct clog_reader *made = malloc(sizeof *made);
@@ -116,11 +187,8 @@ int clog_reader_open(struct clog_reader **reader, const struct clog_options *opt
 		return status;
 	client_follow(log->client);
 	status = hold(reader, log, name, options->deadline_ms != 0 ? options->deadline_ms : CLIENT_DEADLINE_MS);
-	if (status != 0 && sentence != NULL)
-		snprintf(sentence, CLOG_SENTENCE_SIZE, "%s",
-		         log->sentence[0] != '\0' ? log->sentence : strerror(-status));
 	if (status != 0)
-		clog_close(log);
+		lib_give_up(log, status, sentence);
 	return status;
 }
 

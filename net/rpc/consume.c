@@ -85,6 +85,8 @@ static void give(struct call *call)
 	record.crc32c = found->crc32c;
 	call_reply(call, &response.base);
 	consume->credit--;
+	if (consume->moved != NULL && !call->done)
+		consume->moved(call, true);
 	if (!consume->streams)
 		call_finish(call, STATUS_OK, NULL);
 }
@@ -96,6 +98,7 @@ static bool recover(struct call *call, int status)
 	service_cursor_drop(&consume->cursor);
 	if (status == -ESTALE && consume->skips && service_cursor_skip(&consume->cursor) > 0) {
 		consume->skipped_to = consume->cursor.offset;
+		consume->moved(call, false);
 		return true;
 	}
 	if (status == -ETIMEDOUT && consume->streams)

@@ -12,6 +12,8 @@ struct consume {
 	struct service_watch watch;
 	uint64_t credit;     /* how many more may be sent */
 	uint64_t skipped_to; /* where it last went on after a trim */
+	/* The cursor has moved past a record that was sent, or past trimmed ones. It may be moved further. Optional. */
+	void (*moved)(struct call *call, bool sent);
 	bool streams;
 	bool skips;    /* trimmed records are no error */
 	bool waits;    /* for an answer of the service */

@@ -66,8 +66,9 @@ SECOND_DOORS = {
     f"{room}/{part}.h": f"{room}/{room.split('/')[-1]}.h"
     for room, parts in {
         "base/channel": "framing",
+        "client": "keeper",
         "log": "disk scrub space views",
-        "service": "append command cursor errors flags health logs read readers",
+        "service": "append command cursor errors flags health logs queue read readers",
     }.items()
     for part in parts.split()
 }

@@ -1,0 +1,117 @@
+#include "client/keeper.h"
+
+#include <signal.h>
+#include <stdlib.h>
+
+#define KEEP_MS 100u /* between two turns of the thread */
+#define TURN_MS 5u   /* a call gives the loop a turn if it has had none for so long */
+
+void keeper_flush(struct keeper *keeper)
+{
+	uv_run(keeper->loop, UV_RUN_NOWAIT);
+	uv_run(keeper->loop, UV_RUN_NOWAIT); /* sends the calls that answers have led to */
+	keeper->turned_ms = uv_now(keeper->loop);
+}
+
+static void turn(struct keeper *keeper)
+{
+	uv_update_time(keeper->loop);
+	if (uv_now(keeper->loop) >= keeper->turned_ms + TURN_MS)
+		keeper_flush(keeper);
+}
+
+static void *keep(void *arg)
+{
+	struct keeper *keeper = arg;
+	uv_mutex_lock(&keeper->lock);
+	while (!keeper->stopping) {
+		turn(keeper);
+		uv_cond_timedwait(&keeper->stop, &keeper->lock, KEEP_MS * UINT64_C(1000000));
+	}
+	uv_mutex_unlock(&keeper->lock);
+	return NULL;
+}
+
+/* News may come from a timer, after which the loop would wait. */
+void keeper_wake(void *keeper)
+{
+	uv_stop(((struct keeper *)keeper)->loop);
+}
+
+static void on_time(uv_timer_t *timer)
+{
+	struct keeper *keeper = timer->data;
+	keeper->late = true;
+	keeper_wake(keeper);
+}
+
+void keeper_enter(struct keeper *keeper)
+{
+	uv_mutex_lock(&keeper->lock);
+	keeper->late = false;
+	turn(keeper);
+}
+
+bool keeper_await(struct keeper *keeper, int timeout_ms)
+{
+	if (keeper->late)
+		return false;
+	if (timeout_ms >= 0 && !uv_is_active((uv_handle_t *)&keeper->timer))
+		uv_timer_start(&keeper->timer, on_time, (uint64_t)timeout_ms, 0);
+	uv_run(keeper->loop, UV_RUN_ONCE);
+	return true;
+}
+
+int keeper_leave(struct keeper *keeper, int status)
+{
+	uv_timer_stop(&keeper->timer);
+	uv_mutex_unlock(&keeper->lock);
+	return status;
+}
+
+void *keeper_create(uv_loop_t *loop, size_t size)
+{
+	struct keeper *keeper = calloc(1, size);
+	if (keeper == NULL)
+		return NULL;
+	*keeper = (struct keeper){.loop = loop, .lock = PTHREAD_MUTEX_INITIALIZER, .timer.data = keeper};
+	if (uv_cond_init(&keeper->stop) != 0) {
+		free(keeper);
+		return NULL;
+	}
+	uv_timer_init(loop, &keeper->timer);
+	uv_update_time(loop);
+	return keeper;
+}
+
+static void on_closed(uv_handle_t *timer)
+{
+	struct keeper *keeper = timer->data;
+	uv_cond_destroy(&keeper->stop);
+	uv_mutex_destroy(&keeper->lock);
+	free(keeper);
+}
+
+void keeper_destroy(struct keeper *keeper)
+{
+	uv_close((uv_handle_t *)&keeper->timer, on_closed);
+}
+
+int keeper_start(struct keeper *keeper)
+{
+	sigset_t all, before;
+	sigfillset(&all);
+	pthread_sigmask(SIG_SETMASK, &all, &before);
+	const int rc = -pthread_create(&keeper->thread, NULL, keep, keeper);
+	pthread_sigmask(SIG_SETMASK, &before, NULL);
+	return rc;
+}
+
+void keeper_stop(struct keeper *keeper)
+{
+	uv_mutex_lock(&keeper->lock);
+	keeper->stopping = true;
+	uv_cond_signal(&keeper->stop);
+	uv_mutex_unlock(&keeper->lock);
+	pthread_join(keeper->thread, NULL);
+}

@@ -1,0 +1,201 @@
+/* workers: libclog's calls for work queues. */
+#include "client/lib/private.h"
+
+#include "client/keeper.h"
+#include "service/cursor.h"
+#include "service/queue.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <sys/random.h>
+#include <unistd.h>
+
+struct clog_worker {
+	struct keeper keeper; /* first */
+	struct clog_log *log; /* its own, whose loop the keeper has */
+	struct service_take take;
+	struct service_cursor cursor; /* has the record's bytes */
+	bool taking;                  /* the take is not ended */
+};
+
+static void on_take(struct service_take *take, void *arg)
+{
+	struct clog_worker *worker = arg;
+	if (take->state == SERVICE_TAKE_IN_HAND) {
+		worker->cursor.offset = take->offset;
+		service_cursor_peek(&worker->cursor, 1); /* now, while the client has the bytes at hand */
+	}
+	keeper_wake(worker);
+}
+
+static void end_take(struct clog_worker *worker, enum service_take_end how)
+{
+	if (worker->taking)
+		service_take_end(worker->log->service, &worker->take, how);
+	worker->taking = false;
+}
+
+static void enter(struct clog_worker *worker, struct signals *signals)
+{
+	lib_begin_signals(signals);
+	keeper_enter(&worker->keeper);
+}
+
+static const char *sentence_of(const struct clog_worker *worker, int status)
+{
+	switch (status) {
+	case 0:
+		return "";
+	case -EAGAIN:
+		return "no record has come in time";
+	case -EBUSY:
+		return "the last record was neither acknowledged nor handed back";
+	case -EINVAL:
+		return "the worker has no record in hand";
+	case -ECANCELED:
+		return "the record was taken from this worker";
+	case -ETIMEDOUT:
+		return "the acknowledgement was not committed in time; it may yet be";
+	case -EIDRM:
+		return "the reader was removed";
+	default:
+		return client_sentence(worker->log->client);
+	}
+}
+
+static int leave(struct clog_worker *worker, const struct signals *signals, int status)
+{
+	snprintf(worker->log->sentence, sizeof worker->log->sentence, "%s", sentence_of(worker, status));
+	keeper_leave(&worker->keeper, status);
+	lib_end_signals(signals);
+	return status;
+}
+
+static int start(struct clog_worker **made, struct clog_log *log, const char *name)
+{
+	struct service_reader reader;
+	uint64_t token;
+	int status = getrandom(&token, sizeof token, 0) < 0 ? -errno : lib_find_reader(log, name, &reader);
+	if (status != 0)
+		return status;
+	struct clog_worker *worker = keeper_create(&log->loop, sizeof *worker);
+	if (worker == NULL)
+		return -ENOMEM;
+	worker->log = log;
+	worker->take = (struct service_take){.reader = reader.id, .token = token, .worker.pid = (uint32_t)getpid()};
+	worker->cursor = (struct service_cursor){
+		.service = log->service, .log = log->id, .cb = keeper_wake, .arg = worker};
+	status = keeper_start(&worker->keeper);
+	if (status == 0)
+		*made = worker;
+	else
+		keeper_destroy(&worker->keeper);
+	return status;
+}
+
+int clog_worker_open(struct clog_worker **worker, const struct clog_options *options, const char *log_name,
+                     const char *name, char sentence[CLOG_SENTENCE_SIZE])
+{
+	struct clog_log *log;
+	int status = clog_open_log(&log, options, log_name, sentence);
+	if (status != 0)
+		return status;
+	status = start(worker, log, name);
+	if (status != 0)
+		lib_give_up(log, status, sentence);
+	return status;
+}
+
+static int take_one(struct clog_worker *worker, int timeout_ms)
+{
+	struct service_take *take = &worker->take;
+	service_cursor_drop(&worker->cursor);
+	take->token = take->token % UINT64_MAX + 1;
+	take->attempt = 0;
+	take->at_once = timeout_ms == 0;
+	const int status = service_take(worker->log->service, take, on_take, worker);
+	if (status != 0)
+		return status;
+	worker->taking = true;
+	while (take->state == SERVICE_TAKE_WAITING)
+		if (!keeper_await(&worker->keeper, take->at_once ? -1 : timeout_ms))
+			return -EAGAIN;
+	while (worker->cursor.waiting)
+		uv_run(worker->keeper.loop, UV_RUN_ONCE);
+	if (take->attempt != 0) /* if it is lost already, the next call says so */
+		return service_cursor_peek(&worker->cursor, 0) == SERVICE_DONE ? 0 : -EIO;
+	return take->status == -ENODATA ? -EAGAIN : take->status;
+}
+
+int clog_worker_take(struct clog_worker *worker, int timeout_ms, struct clog_record *record, uint32_t *attempt)
+{
+	const struct service_record *found = &worker->cursor.record;
+	struct signals signals;
+	enter(worker, &signals);
+	if (worker->taking)
+		return leave(worker, &signals, -EBUSY);
+	const int status = take_one(worker, timeout_ms);
+	if (status != 0) {
+		end_take(worker, SERVICE_TAKE_UNSEEN);
+		keeper_flush(&worker->keeper);
+		return leave(worker, &signals, status);
+	}
+	*record = (struct clog_record){found->offset, found->term, found->time_ns, worker->cursor.data, found->size};
+	if (attempt != NULL)
+		*attempt = worker->take.attempt;
+	return leave(worker, &signals, 0);
+}
+
+int clog_worker_ok(struct clog_worker *worker)
+{
+	struct signals signals;
+	enter(worker, &signals);
+	if (!worker->taking)
+		return leave(worker, &signals, -EINVAL);
+	if (worker->take.state == SERVICE_TAKE_IN_HAND)
+		service_take_ok(worker->log->service, &worker->take);
+	while (worker->take.state != SERVICE_TAKE_OVER)
+		keeper_await(&worker->keeper, -1);
+	end_take(worker, SERVICE_TAKE_FAILED);
+	return leave(worker, &signals, worker->take.status);
+}
+
+int clog_worker_working(struct clog_worker *worker)
+{
+	struct signals signals;
+	enter(worker, &signals);
+	if (!worker->taking)
+		return leave(worker, &signals, -EINVAL);
+	if (worker->take.state == SERVICE_TAKE_IN_HAND) {
+		service_take_working(worker->log->service, &worker->take);
+		keeper_flush(&worker->keeper);
+	}
+	if (worker->take.state == SERVICE_TAKE_OVER)
+		end_take(worker, SERVICE_TAKE_FAILED);
+	return leave(worker, &signals, worker->take.status);
+}
+
+void clog_worker_hand_back(struct clog_worker *worker)
+{
+	struct signals signals;
+	enter(worker, &signals);
+	end_take(worker, SERVICE_TAKE_FAILED);
+	keeper_flush(&worker->keeper);
+	leave(worker, &signals, 0);
+}
+
+const char *clog_worker_sentence(const struct clog_worker *worker)
+{
+	return worker->log->sentence;
+}
+
+void clog_worker_close(struct clog_worker *worker)
+{
+	if (worker == NULL)
+		return;
+	keeper_stop(&worker->keeper);
+	end_take(worker, SERVICE_TAKE_FAILED);
+	service_cursor_drop(&worker->cursor);
+	keeper_destroy(&worker->keeper);
+	clog_close(worker->log);
+}
