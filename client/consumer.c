@@ -6,14 +6,17 @@
 #include "service/readers.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <sys/random.h>
 #include <unistd.h>
+#include <uv.h>
 
 #define RANGE_SIZE (256u << 10) /* bytes that are read at once */
 #define AGAIN_MS 100u           /* after a read that failed */
 
 struct client_consumer {
-	struct keeper keeper; /* first */
+	uv_loop_t *loop;
+	struct keeper *keeper;
 	struct service *service;
 	struct service_hold hold;
 	struct service_watch watch;
@@ -50,7 +53,7 @@ static int fetch(struct client_consumer *consumer, struct service_record *record
 		record->offset = cursor->offset;
 		return -ESTALE;
 	}
-	if (log.next_offset <= cursor->offset || uv_now(consumer->keeper.loop) < consumer->again_ms)
+	if (log.next_offset <= cursor->offset || uv_now(consumer->loop) < consumer->again_ms)
 		return -EAGAIN;
 	return service_cursor_peek(cursor, UINT64_MAX);
 }
@@ -62,7 +65,7 @@ static int take(struct client_consumer *consumer, struct service_record *record,
 	int rc = service_cursor_peek(cursor, 0);
 	const bool passing = rc == -EHOSTUNREACH || rc == -ESTALE || rc == -ENOENT;
 	if (passing)
-		consumer->again_ms = uv_now(consumer->keeper.loop) + AGAIN_MS;
+		consumer->again_ms = uv_now(consumer->loop) + AGAIN_MS;
 	if (passing || rc == SERVICE_CURSOR_EMPTY)
 		rc = fetch(consumer, record);
 	if (rc != SERVICE_DONE) {
@@ -97,11 +100,11 @@ int client_consumer_next(struct client_consumer *consumer, int timeout_ms, struc
                          const void **data)
 {
 	int rc;
-	keeper_enter(&consumer->keeper);
+	keeper_enter(consumer->keeper);
 	do
 		rc = try_next(consumer, record, data);
-	while (rc == -EAGAIN && keeper_await(&consumer->keeper, timeout_ms));
-	return keeper_leave(&consumer->keeper, rc);
+	while (rc == -EAGAIN && keeper_await(consumer->keeper, timeout_ms));
+	return keeper_leave(consumer->keeper, rc);
 }
 
 void client_consumer_repeat(struct client_consumer *consumer)
@@ -111,13 +114,12 @@ void client_consumer_repeat(struct client_consumer *consumer)
 
 void client_consumer_acknowledge(struct client_consumer *consumer)
 {
-	uv_mutex_lock(&consumer->keeper.lock);
-	uv_update_time(consumer->keeper.loop);
+	keeper_lock(consumer->keeper);
 	consumer->acknowledged = consumer->cursor.offset;
 	if (consumer->grant == consumer->hold.grant)
 		service_acknowledge(consumer->service, &consumer->hold, consumer->cursor.offset);
 	set_busy(consumer, false);
-	uv_mutex_unlock(&consumer->keeper.lock);
+	keeper_leave(consumer->keeper, 0);
 }
 
 static int try_commit(const struct client_consumer *consumer)
@@ -131,11 +133,11 @@ static int try_commit(const struct client_consumer *consumer)
 int client_consumer_commit(struct client_consumer *consumer, int timeout_ms)
 {
 	int rc;
-	keeper_enter(&consumer->keeper);
+	keeper_enter(consumer->keeper);
 	do
 		rc = try_commit(consumer);
-	while (rc == -ETIMEDOUT && keeper_await(&consumer->keeper, timeout_ms));
-	return keeper_leave(&consumer->keeper, rc);
+	while (rc == -ETIMEDOUT && keeper_await(consumer->keeper, timeout_ms));
+	return keeper_leave(consumer->keeper, rc);
 }
 
 /* ---- Open and close ---- */
@@ -145,9 +147,10 @@ static void finish(struct client_consumer *consumer)
 	service_unwatch(consumer->service, &consumer->watch);
 	service_release(consumer->service, &consumer->hold, false);
 	while (consumer->cursor.waiting)
-		uv_run(consumer->keeper.loop, UV_RUN_ONCE);
+		uv_run(consumer->loop, UV_RUN_ONCE);
 	service_cursor_drop(&consumer->cursor);
-	keeper_destroy(&consumer->keeper);
+	keeper_destroy(consumer->keeper);
+	free(consumer);
 }
 
 int client_consumer_open(struct client_consumer **made, struct uv_loop_s *loop, struct service *service,
@@ -156,21 +159,24 @@ int client_consumer_open(struct client_consumer **made, struct uv_loop_s *loop, 
 	uint64_t token;
 	if (getrandom(&token, sizeof token, 0) < 0)
 		return -errno;
-	struct client_consumer *consumer = keeper_create(loop, sizeof *consumer);
-	if (consumer == NULL)
+	struct client_consumer *consumer = malloc(sizeof *consumer);
+	struct keeper *keeper = consumer != NULL ? keeper_create(loop) : NULL;
+	if (keeper == NULL) {
+		free(consumer);
 		return -ENOMEM;
-	consumer->service = service;
+	}
+	*consumer = (struct client_consumer){.loop = loop, .keeper = keeper, .service = service, .end = end};
 	consumer->hold = (struct service_hold){.reader = reader->id, .token = token, .worker.pid = (uint32_t)getpid()};
-	consumer->end = end;
 	consumer->cursor = (struct service_cursor){
-		.service = service, .log = reader->log, .range_size = RANGE_SIZE, .cb = keeper_wake, .arg = consumer};
-	int rc = service_hold(service, &consumer->hold, on_hold, consumer);
+		.service = service, .log = reader->log, .range_size = RANGE_SIZE, .cb = keeper_wake, .arg = keeper};
+	int rc = service_hold(service, &consumer->hold, on_hold, keeper);
 	if (rc != 0) {
-		keeper_destroy(&consumer->keeper);
+		keeper_destroy(keeper);
+		free(consumer);
 		return rc;
 	}
-	service_watch(service, &consumer->watch, keeper_wake, consumer);
-	rc = keeper_start(&consumer->keeper);
+	service_watch(service, &consumer->watch, keeper_wake, keeper);
+	rc = keeper_start(consumer->keeper);
 	if (rc != 0)
 		finish(consumer);
 	else
@@ -180,6 +186,6 @@ int client_consumer_open(struct client_consumer **made, struct uv_loop_s *loop, 
 
 void client_consumer_close(struct client_consumer *consumer)
 {
-	keeper_stop(&consumer->keeper);
+	keeper_stop(consumer->keeper);
 	finish(consumer);
 }

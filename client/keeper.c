@@ -1,10 +1,22 @@
 #include "client/keeper.h"
 
+#include <pthread.h>
 #include <signal.h>
 #include <stdlib.h>
+#include <uv.h>
 
 #define KEEP_MS 100u /* between two turns of the thread */
 #define TURN_MS 5u   /* a call gives the loop a turn if it has had none for so long */
+
+struct keeper {
+	uv_loop_t *loop;
+	uv_mutex_t lock;
+	uv_cond_t stop;
+	uv_timer_t timer;
+	pthread_t thread;
+	bool stopping, late;
+	uint64_t turned_ms;
+};
 
 void keeper_flush(struct keeper *keeper)
 {
@@ -45,6 +57,12 @@ static void on_time(uv_timer_t *timer)
 	keeper_wake(keeper);
 }
 
+void keeper_lock(struct keeper *keeper)
+{
+	uv_mutex_lock(&keeper->lock);
+	uv_update_time(keeper->loop);
+}
+
 void keeper_enter(struct keeper *keeper)
 {
 	uv_mutex_lock(&keeper->lock);
@@ -69,9 +87,9 @@ int keeper_leave(struct keeper *keeper, int status)
 	return status;
 }
 
-void *keeper_create(uv_loop_t *loop, size_t size)
+struct keeper *keeper_create(uv_loop_t *loop)
 {
-	struct keeper *keeper = calloc(1, size);
+	struct keeper *keeper = malloc(sizeof *keeper);
 	if (keeper == NULL)
 		return NULL;
 	*keeper = (struct keeper){.loop = loop, .lock = PTHREAD_MUTEX_INITIALIZER, .timer.data = keeper};

@@ -3,33 +3,23 @@
 #ifndef CLOG_CLIENT_KEEPER_H
 #define CLOG_CLIENT_KEEPER_H
 
-#include <pthread.h>
 #include <stdbool.h>
-#include <stdint.h>
-#include <uv.h>
 
-/* The first member of its owner's struct. */
-struct keeper {
-	uv_loop_t *loop;
-	uv_mutex_t lock;
-	/* Private. */
-	uv_cond_t stop;
-	uv_timer_t timer;
-	pthread_t thread;
-	bool stopping, late;
-	uint64_t turned_ms;
-};
+struct keeper;
+struct uv_loop_s;
 
-/* Allocates the owner's struct of so many bytes, all zero behind the keeper. NULL without memory. */
-void *keeper_create(uv_loop_t *loop, size_t size);
-/* Frees that struct once the loop has run again. The thread must not be running. */
+/* NULL without memory. */
+struct keeper *keeper_create(struct uv_loop_s *loop);
+/* Frees it once the loop has run again. The thread must not be running. */
 void keeper_destroy(struct keeper *keeper);
 /* Starts the thread, with all signals blocked. -EAGAIN. */
 int keeper_start(struct keeper *keeper);
 /* Ends it: the loop is the caller's again. */
 void keeper_stop(struct keeper *keeper);
 
-/* Begins a call: takes the lock, and runs the loop if it has not run lately. */
+/* Begins a call that does no I/O. */
+void keeper_lock(struct keeper *keeper);
+/* Begins any other call, and runs the loop if it has not run lately. */
 void keeper_enter(struct keeper *keeper);
 /* Waits for news. False once the call has waited for timeout_ms, which is for ever if it is negative. */
 bool keeper_await(struct keeper *keeper, int timeout_ms);

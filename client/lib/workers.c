@@ -7,11 +7,12 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/random.h>
 #include <unistd.h>
 
 struct clog_worker {
-	struct keeper keeper; /* first */
+	struct keeper *keeper;
 	struct clog_log *log; /* its own, whose loop the keeper has */
 	struct service_take take;
 	struct service_cursor cursor; /* has the record's bytes */
@@ -25,7 +26,7 @@ static void on_take(struct service_take *take, void *arg)
 		worker->cursor.offset = take->offset;
 		service_cursor_peek(&worker->cursor, 1); /* now, while the client has the bytes at hand */
 	}
-	keeper_wake(worker);
+	keeper_wake(worker->keeper);
 }
 
 static void end_take(struct clog_worker *worker, enum service_take_end how)
@@ -38,7 +39,7 @@ static void end_take(struct clog_worker *worker, enum service_take_end how)
 static void enter(struct clog_worker *worker, struct signals *signals)
 {
 	lib_begin_signals(signals);
-	keeper_enter(&worker->keeper);
+	keeper_enter(worker->keeper);
 }
 
 static const char *sentence_of(const struct clog_worker *worker, int status)
@@ -66,7 +67,7 @@ static const char *sentence_of(const struct clog_worker *worker, int status)
 static int leave(struct clog_worker *worker, const struct signals *signals, int status)
 {
 	snprintf(worker->log->sentence, sizeof worker->log->sentence, "%s", sentence_of(worker, status));
-	keeper_leave(&worker->keeper, status);
+	keeper_leave(worker->keeper, status);
 	lib_end_signals(signals);
 	return status;
 }
@@ -78,19 +79,24 @@ static int start(struct clog_worker **made, struct clog_log *log, const char *na
 	int status = getrandom(&token, sizeof token, 0) < 0 ? -errno : lib_find_reader(log, name, &reader);
 	if (status != 0)
 		return status;
-	struct clog_worker *worker = keeper_create(&log->loop, sizeof *worker);
-	if (worker == NULL)
+	struct clog_worker *worker = malloc(sizeof *worker);
+	struct keeper *keeper = worker != NULL ? keeper_create(&log->loop) : NULL;
+	if (keeper == NULL) {
+		free(worker);
 		return -ENOMEM;
-	worker->log = log;
+	}
+	*worker = (struct clog_worker){.keeper = keeper, .log = log};
 	worker->take = (struct service_take){.reader = reader.id, .token = token, .worker.pid = (uint32_t)getpid()};
 	worker->cursor = (struct service_cursor){
-		.service = log->service, .log = log->id, .cb = keeper_wake, .arg = worker};
-	status = keeper_start(&worker->keeper);
-	if (status == 0)
-		*made = worker;
-	else
-		keeper_destroy(&worker->keeper);
-	return status;
+		.service = log->service, .log = log->id, .cb = keeper_wake, .arg = keeper};
+	status = keeper_start(worker->keeper);
+	if (status != 0) {
+		keeper_destroy(keeper);
+		free(worker);
+		return status;
+	}
+	*made = worker;
+	return 0;
 }
 
 int clog_worker_open(struct clog_worker **worker, const struct clog_options *options, const char *log_name,
@@ -118,10 +124,10 @@ static int take_one(struct clog_worker *worker, int timeout_ms)
 		return status;
 	worker->taking = true;
 	while (take->state == SERVICE_TAKE_WAITING)
-		if (!keeper_await(&worker->keeper, take->at_once ? -1 : timeout_ms))
+		if (!keeper_await(worker->keeper, take->at_once ? -1 : timeout_ms))
 			return -EAGAIN;
 	while (worker->cursor.waiting)
-		uv_run(worker->keeper.loop, UV_RUN_ONCE);
+		uv_run(&worker->log->loop, UV_RUN_ONCE);
 	if (take->attempt != 0) /* if it is lost already, the next call says so */
 		return service_cursor_peek(&worker->cursor, 0) == SERVICE_DONE ? 0 : -EIO;
 	return take->status == -ENODATA ? -EAGAIN : take->status;
@@ -137,7 +143,7 @@ int clog_worker_take(struct clog_worker *worker, int timeout_ms, struct clog_rec
 	const int status = take_one(worker, timeout_ms);
 	if (status != 0) {
 		end_take(worker, SERVICE_TAKE_UNSEEN);
-		keeper_flush(&worker->keeper);
+		keeper_flush(worker->keeper);
 		return leave(worker, &signals, status);
 	}
 	*record = (struct clog_record){found->offset, found->term, found->time_ns, worker->cursor.data, found->size};
@@ -155,7 +161,7 @@ int clog_worker_ok(struct clog_worker *worker)
 	if (worker->take.state == SERVICE_TAKE_IN_HAND)
 		service_take_ok(worker->log->service, &worker->take);
 	while (worker->take.state != SERVICE_TAKE_OVER)
-		keeper_await(&worker->keeper, -1);
+		keeper_await(worker->keeper, -1);
 	end_take(worker, SERVICE_TAKE_FAILED);
 	return leave(worker, &signals, worker->take.status);
 }
@@ -168,7 +174,7 @@ int clog_worker_working(struct clog_worker *worker)
 		return leave(worker, &signals, -EINVAL);
 	if (worker->take.state == SERVICE_TAKE_IN_HAND) {
 		service_take_working(worker->log->service, &worker->take);
-		keeper_flush(&worker->keeper);
+		keeper_flush(worker->keeper);
 	}
 	if (worker->take.state == SERVICE_TAKE_OVER)
 		end_take(worker, SERVICE_TAKE_FAILED);
@@ -180,7 +186,7 @@ void clog_worker_hand_back(struct clog_worker *worker)
 	struct signals signals;
 	enter(worker, &signals);
 	end_take(worker, SERVICE_TAKE_FAILED);
-	keeper_flush(&worker->keeper);
+	keeper_flush(worker->keeper);
 	leave(worker, &signals, 0);
 }
 
@@ -193,9 +199,10 @@ void clog_worker_close(struct clog_worker *worker)
 {
 	if (worker == NULL)
 		return;
-	keeper_stop(&worker->keeper);
+	keeper_stop(worker->keeper);
 	end_take(worker, SERVICE_TAKE_FAILED);
 	service_cursor_drop(&worker->cursor);
-	keeper_destroy(&worker->keeper);
+	keeper_destroy(worker->keeper);
 	clog_close(worker->log);
+	free(worker);
 }
