@@ -1,6 +1,7 @@
 /* The same writers on others' servers: each has a connection, and waits for the answer to a record before the next.
  *
  *   bench_peer redis PORT SIZE WRITERS SECONDS      XADD and WAIT 1: a replica has it, too
+ *   bench_peer redis-work PORT SIZE WRITERS SECONDS XREADGROUP of one record from the group "work", then XACK and WAIT 1
  *   bench_peer nats PORT SIZE WRITERS SECONDS       into the JetStream stream of the subject "bench"
  *   bench_peer nats-stream PORT                     makes that stream, in three copies
  *
@@ -45,9 +46,8 @@ static bool send_all(int socket, const char *bytes, size_t count)
 }
 
 /* Reads until what came has `first` in it and, behind that, `last`. */
-static bool await(int socket, const char *first, const char *last)
+static bool await_into(char answer[ANSWER_SIZE + 1], int socket, const char *first, const char *last)
 {
-	char answer[ANSWER_SIZE + 1];
 	size_t have = 0;
 	for (;;) {
 		ssize_t count = recv(socket, answer + have, ANSWER_SIZE - have, 0);
@@ -58,12 +58,18 @@ static bool await(int socket, const char *first, const char *last)
 		const char *found = strstr(answer, first);
 		if (found != NULL && strstr(found + strlen(first), last) != NULL)
 			return true;
-		if (answer[0] == '-' || have == ANSWER_SIZE) {
+		if (answer[0] == '-' || strcmp(answer, "*-1\r\n") == 0 || have == ANSWER_SIZE) {
 			fprintf(stderr, "bench_peer: answered: %s", answer);
 			errno = EPROTO;
 			return false;
 		}
 	}
+}
+
+static bool await(int socket, const char *first, const char *last)
+{
+	char answer[ANSWER_SIZE + 1];
+	return await_into(answer, socket, first, last);
 }
 
 static struct target *connect_target(void)
@@ -107,6 +113,30 @@ static bool write_redis(void *arg, uint64_t number)
 	(void)number;
 	return send_all(target->socket, target->request, target->request_size) &&
 	       await(target->socket, "\r\n:", "\r\n");
+}
+
+static void *open_redis_worker(void)
+{
+	struct target *target = connect_target();
+	if (target != NULL)
+		target->request_size = (size_t)snprintf(target->request, sizeof target->request,
+		                                        "XREADGROUP GROUP work w%u COUNT 1 STREAMS log >\r\n",
+		                                        atomic_fetch_add(&connections, 1));
+	return target;
+}
+
+static bool work_redis(void *arg, uint64_t number)
+{
+	const struct target *target = arg;
+	char answer[ANSWER_SIZE + 1], id[48], request[128];
+	if (!send_all(target->socket, target->request, target->request_size) ||
+	    !await_into(answer, target->socket, "\r\nv\r\n", "x\r\n"))
+		return false;
+	errno = EPROTO;
+	if (sscanf(answer, "*1 *2 $3 log *1 *2 $%*[0-9] %47s", id) != 1)
+		return false;
+	const int count = snprintf(request, sizeof request, "XACK log work %s\r\nWAIT 1 0\r\n", id);
+	return send_all(target->socket, request, (size_t)count) && await(target->socket, ":1\r\n:", "\r\n");
 }
 
 static void *open_nats(void)
@@ -161,6 +191,7 @@ static int make_stream(void)
 int main(int argc, char **argv)
 {
 	static const struct load_ops redis = {"redis", open_redis, write_redis, close_target};
+	static const struct load_ops work = {"redis", open_redis_worker, work_redis, close_target};
 	static const struct load_ops nats = {"nats", open_nats, write_nats, close_target};
 	address = (struct sockaddr_in){.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
 	address.sin_port = htons(argc > 2 ? (uint16_t)strtoul(argv[2], NULL, 10) : 0);
@@ -169,9 +200,10 @@ int main(int argc, char **argv)
 	unsigned writers = argc == 6 ? (unsigned)strtoul(argv[4], NULL, 10) : 0;
 	size = argc == 6 ? strtoul(argv[3], NULL, 10) : 0;
 	if (writers == 0 || writers > WRITERS_MAX || size == 0 || size > RECORD_SIZE_MAX) {
-		fprintf(stderr, "usage: bench_peer redis|nats PORT SIZE WRITERS SECONDS\n");
+		fprintf(stderr, "usage: bench_peer redis|redis-work|nats PORT SIZE WRITERS SECONDS\n");
 		return 2;
 	}
-	load_run(strcmp(argv[1], "nats") == 0 ? &nats : &redis, writers, strtod(argv[5], NULL));
+	const bool works = strcmp(argv[1], "redis-work") == 0;
+	load_run(strcmp(argv[1], "nats") == 0 ? &nats : works ? &work : &redis, writers, strtod(argv[5], NULL));
 	return 0;
 }

@@ -1,0 +1,70 @@
+"""Workers that take and acknowledge single records on three members, beside Redis streams, in turns."""
+
+import functools
+import shutil
+import tempfile
+from typing import Any
+
+from appends import RECORD_SIZE, Load
+from members import cluster, say, shell
+from peers import REDIS_PORT, PeerLoad, redis
+
+WORKERS = 64
+RECORDS_A_SECOND = 400_000  # of a turn: more than anybody takes
+SLOW_WORKERS, SLOW_MS = 16, 50
+FILL = "for i = 1, ARGV[1] do redis.call('XADD', 'log', '*', 'v', ARGV[2]) end"
+
+
+class WorkLoad(Load):
+    """Turns of bench_work, each from the log's beginning."""
+
+    generator = "work"
+
+    def run(self, *arguments: object) -> Any:
+        shell(f"echo 0 > {self.members[0].path('log/readers/work/offset')}")
+        return super().run(*arguments)
+
+
+def beside_redis(table: Any, members: list[Any], seconds: float, turns: int) -> None:
+    """The ways to take records, and Redis."""
+    leader, take = members[0], "log/readers/work/take"
+    ways = {"gRPC, one connection": ("grpc", leader.grpc, leader.client, WORKERS, 1),
+            "gRPC, a connection each": ("grpc", leader.grpc, leader.client, WORKERS, WORKERS),
+            "`take` at the leader": ("take", leader.path(take), WORKERS, 0),
+            "`take` at a follower": ("take", members[1].path(take), WORKERS, 0)}
+    loads = {name: WorkLoad(members) for name in ways}
+    cli = functools.partial(say, "redis-cli", "-p", REDIS_PORT)
+    with tempfile.TemporaryDirectory() as folder, redis(folder) as peers:
+        other = PeerLoad(peers)
+        cli("CONFIG", "SET", "auto-aof-rewrite-percentage", 0)  # or it would rewrite what is filled in during a turn
+        cli("DEL", "log")
+        for _ in range(int(RECORDS_A_SECOND * seconds) // 50_000):
+            cli("EVAL", FILL, 0, 50_000, "x" * RECORD_SIZE)
+        cli("XGROUP", "CREATE", "log", "work", 0)
+        other.run("redis", REDIS_PORT, RECORD_SIZE, 1, 0.01)  # until a replica has all that
+        for _ in range(turns):
+            cli("XGROUP", "SETID", "log", "work", 0)
+            other.turn("redis-work", REDIS_PORT, RECORD_SIZE, WORKERS, seconds=seconds)
+            for name, arguments in ways.items():
+                loads[name].turn(*arguments, seconds=seconds)
+    for name, load in {"Redis: XREADGROUP, XACK, always + WAIT 1": other, **loads}.items():
+        table.row(name, load.spread(), load.times(), f"{load.rate() / other.rate():.2f}", load.cost())
+
+
+def queues(table: Any, seconds: float, turns: int) -> None:
+    """The part of that name."""
+    table.title(f"{WORKERS} workers, three members, {RECORD_SIZE} B", "who", "records/s", "p50 / p99 ms", "times Redis",
+                "server CPU s per million")
+    with cluster(3, doors=True) as members:
+        log = members[0].path("log")
+        shell(f"yes {'x' * (RECORD_SIZE - 1)} | head -n {int(RECORDS_A_SECOND * seconds)} > {log}/lines;"
+              f"mkdir {log}/readers/work; echo in_flight={WORKERS} > {log}/readers/work/delivery")
+        if shutil.which("redis-server") is None:
+            table.row("Redis: not installed", *[""] * 4)
+        else:
+            beside_redis(table, members, seconds, turns)
+        one, many = WorkLoad(members), WorkLoad(members)
+        for load, workers in (one, 1), (many, SLOW_WORKERS):
+            load.turn("take", log + "/readers/work/take", workers, SLOW_MS, seconds=seconds)
+        table.note(f"{SLOW_WORKERS} workers of {SLOW_MS} ms each: {many.rate():.0f} records/s; one: {one.rate():.0f}; "
+                   f"{many.rate() / one.rate():.1f} times as many.")
