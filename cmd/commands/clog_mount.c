@@ -346,7 +346,7 @@ static char **arguments_of(const struct target *target, int argc, char *argv[])
 	arguments[count++] = argv[0];
 	for (size_t i = 0; i < TARGET_WORDS; i++)
 		if (words[i | 1] != NULL)
-			arguments[count++] = (char *)(uintptr_t)words[i];
+			arguments[count++] = (char *)words[i];
 	memcpy(arguments + count, argv + 1, (size_t)(argc - 1) * sizeof *argv);
 	return arguments;
 }

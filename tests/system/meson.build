@@ -106,3 +106,5 @@ foreach name : ['callers', 'first_use', 'handles', 'interrupts', 'permissions']
   test(name + '_unit_user', python, args: ['-B', files(name + '.py'), clogd], env: {'CLOG_TEST_UNIT': '1'},
     suite: 'system', depends: clog, timeout: 2 * timeouts[name])
 endforeach
+test('mount_service_unit_user', python, args: ['-B', files('mount_service.py'), clogd, 'Service'],
+  env: {'CLOG_TEST_UNIT': '1'}, suite: 'system', depends: clog, timeout: 2 * timeouts['mount_service'])

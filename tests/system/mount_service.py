@@ -17,7 +17,7 @@ import unittest
 import cluster
 import unit_user
 from keeper import KeptMember
-from member import MemberTest, main, mounts, read, soak
+from member import MemberTest, main, mounts, read, root_only, soak
 from wait import until
 
 ADDRESS = "127.0.0.1:8404"
@@ -42,7 +42,7 @@ class Served(MemberTest):
 
     def setUp(self):
         super().setUp()
-        self.member.options = ("--grpc", ADDRESS)
+        self.member.options = ("--grpc", ADDRESS, *(("--owner", f"{unit_user.UID}:0") if unit_user.WANTED else ()))
         self.member.start()
         self.far = self.member.folder + "/far"
 
@@ -151,10 +151,12 @@ class Mounter(KeptMember):
 
     def command(self):
         words = super().command()
-        return [*words[:words.index("--data") - 1], self.program, "--server", ADDRESS, "mount", "--", self.mount]
+        return [*words[:words.index("--data") - 1], self.program, "--server", ADDRESS, "mount",
+                "--allow-other", "--", self.mount]
 
     def as_unit(self, command):
-        return command
+        unit_user.give(self.folder, self.mount)
+        return [*unit_user.command(), *command]
 
     def start(self):
         self.launch()
@@ -257,6 +259,7 @@ class Service(Served):
         self.assertIn("event=cluster_replaced", far.told())
         self.assertEqual(read(far.path("records/0")), b"new\n")
 
+    @root_only
     def test_the_unit_s_command_reports_readiness_and_the_loss_of_its_server(self):
         manager = self.enterContext(socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM))
         manager.bind(self.member.folder + "/manager")
