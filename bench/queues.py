@@ -21,13 +21,13 @@ class WorkLoad(Load):
     generator = "work"
 
     def run(self, *arguments: object) -> Any:
-        shell(f"echo 0 > {self.members[0].path('log/readers/work/offset')}")
+        shell(f"echo 0 > {self.members[0].path('log/readers/jobs/offset')}")
         return super().run(*arguments)
 
 
 def beside_redis(table: Any, members: list[Any], seconds: float, turns: int) -> None:
     """The ways to take records, and Redis."""
-    leader, take = members[0], "log/readers/work/take"
+    leader, take = members[0], "log/readers/jobs/take"
     ways = {"gRPC, one connection": ("grpc", leader.grpc, leader.client, WORKERS, 1),
             "gRPC, a connection each": ("grpc", leader.grpc, leader.client, WORKERS, WORKERS),
             "`take` at the leader": ("take", leader.path(take), WORKERS, 0),
@@ -58,13 +58,13 @@ def queues(table: Any, seconds: float, turns: int) -> None:
     with cluster(3, doors=True) as members:
         log = members[0].path("log")
         shell(f"yes {'x' * (RECORD_SIZE - 1)} | head -n {int(RECORDS_A_SECOND * seconds)} > {log}/lines;"
-              f"mkdir {log}/readers/work; echo in_flight={WORKERS} > {log}/readers/work/delivery")
+              f"mkdir {log}/readers/jobs; echo in_flight={WORKERS} > {log}/readers/jobs/delivery")
         if shutil.which("redis-server") is None:
             table.row("Redis: not installed", *[""] * 4)
         else:
             beside_redis(table, members, seconds, turns)
         one, many = WorkLoad(members), WorkLoad(members)
         for load, workers in (one, 1), (many, SLOW_WORKERS):
-            load.turn("take", log + "/readers/work/take", workers, SLOW_MS, seconds=seconds)
+            load.turn("take", log + "/readers/jobs/take", workers, SLOW_MS, seconds=seconds)
         table.note(f"{SLOW_WORKERS} workers of {SLOW_MS} ms each: {many.rate():.0f} records/s; one: {one.rate():.0f}; "
                    f"{many.rate() / one.rate():.1f} times as many.")

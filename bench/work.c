@@ -1,7 +1,7 @@
 /* Workers that each take a record, read it, acknowledge it, and wait for that answer before they take the next.
  *
  *   bench_work take FILE WORKERS PAUSE_MS SECONDS           FILE is a reader's take: open, read to the end, write ok, close
- *   bench_work grpc HOST:PORT TLS WORKERS CLIENTS SECONDS   the reader "work" of the log "log", over so many connections
+ *   bench_work grpc HOST:PORT TLS WORKERS CLIENTS SECONDS   the reader "jobs" of the log "log", over so many connections
  *
  * The log must have enough records. What it prints is in bench/load.h. */
 #include "base/error/error.h"
@@ -136,7 +136,7 @@ static void run_grpc(const struct client_options *options, unsigned count, unsig
 		check(service_command(workers[i].service, &workers[i].find, on_found, NULL), "readers");
 	}
 	await(2 * client_count);
-	check(service_reader_find(workers[0].service, SERVICE_DEFAULT_LOG, "work", &reader), "the reader work");
+	check(service_reader_find(workers[0].service, SERVICE_DEFAULT_LOG, "jobs", &reader), "the reader jobs");
 	const uint64_t begin_ns = token = times_now_ns();
 	end_ns = begin_ns + (uint64_t)(seconds * 1e9);
 	for (unsigned i = 0; i < count; i++) {

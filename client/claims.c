@@ -13,7 +13,7 @@
 /* A member stops saying "held" this long before the leader may give the reader away. Counted from before the call. */
 #define VALID_MS 1000u
 #define CLOSE_MS 1000u
-#define ANSWER_SIZE_MAX (512u << 10) /* bytes, with 16,384 ranges of handled records */
+#define ANSWER_SIZE_MAX (128u << 10) /* bytes, with 4,096 ranges of handled records */
 
 /* A hold, which outlives its release until a server has heard of that. */
 struct claim {

@@ -176,6 +176,8 @@ static void take_answer(struct job *job, const Log__V1__WorkResponse *response)
 	if (response->event == EVENT(RESUMED)) {
 		if (waits && job->attempt != 0)
 			give(job);
+	} else if (response->event == EVENT(ACKNOWLEDGED) && !job->confirming) {
+		finish(job, -EPROTO);
 	} else if (response->event != EVENT(RECORD)) {
 		if (response->event == EVENT(REFUSED))
 			client_say(job->queue->exchange.client, job->queue->exchange.server,

@@ -11,7 +11,7 @@
 
 #define WAIT_MS 250u   /* a call waits so long for a grant or a commit */
 #define LAPSE_MS 1000u /* after its last call a hold is dropped */
-#define RANGES_MAX 16384u /* of handled records, in an answer */
+#define RANGES_MAX 4096u /* of handled records, in an answer */
 
 struct hold {
 	struct service_hold hold; /* first: the key */

@@ -7,6 +7,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 
 #include <cmocka.h>
 #include <errno.h>
@@ -73,10 +74,31 @@ static void a_hold_too_many_is_refused(void **state)
 	}
 }
 
+static void take_ended(struct service_take *take, void *arg)
+{
+	assert_int_equal(take->status, -ESHUTDOWN);
+	service_take_end(&client->service, take, SERVICE_TAKE_FAILED);
+}
+
+static void a_take_or_a_queue_too_many_is_refused(void **state)
+{
+	static struct service_take takes[CLIENT_TAKES_MAX + 2];
+	for (uint32_t i = 0; i < CLIENT_TAKES_MAX + 2; i++) {
+		const uint32_t reader = i <= CLIENT_QUEUES_MAX ? i + 1 : 1;
+		char name[16];
+		snprintf(name, sizeof name, "r%u", reader);
+		assert_int_equal(list(reader, name, 1, 0), 0);
+		takes[i] = (struct service_take){.reader = reader, .token = i + 1};
+		assert_int_equal(service_take(&client->service, &takes[i], take_ended, NULL),
+		                 i == CLIENT_QUEUES_MAX || i > CLIENT_TAKES_MAX ? -EAGAIN : 0);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(an_answer_that_was_overtaken_undoes_nothing, set_up, tear_down),
-		cmocka_unit_test_setup_teardown(a_hold_too_many_is_refused, set_up, tear_down)};
+		cmocka_unit_test_setup_teardown(a_hold_too_many_is_refused, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(a_take_or_a_queue_too_many_is_refused, set_up, tear_down)};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

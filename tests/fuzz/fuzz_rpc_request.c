@@ -1,7 +1,8 @@
 /* Any bytes as the message of a call, or as the authorization header of one: what comes through to the log is within its
  * bounds, and nothing is left when the client is gone.
  *
- * The input: a byte for the method, with 0x80 where the rest is the header's; one for how the log answers; and the bytes. */
+ * The input: a byte for the method, with 0x80 where the rest is the header's; one for how the log answers; and the bytes. For
+ * Work they are many messages, each behind a byte with its size, and with 0x80 there where the log then answers. */
 #include <assert.h>
 #include <errno.h>
 #include <stdint.h>
@@ -45,6 +46,9 @@ static const char *const paths[] = {
 	"/clog.v1.Clog/MoveReader",
 	"/clog.v1.Clog/KeepReader",
 	"/clog.v1.Clog/HoldReader",
+	"/clog.v1.Clog/SetDelivery",
+	"/clog.v1.Clog/ListHolders",
+	"/log.v1.Log/Work",
 };
 #define PATHS (sizeof paths / sizeof paths[0])
 
@@ -94,7 +98,7 @@ static void send_headers(struct door *door, const char *path, const uint8_t *val
 	send_frame(door, NGHTTP2_HEADERS, NGHTTP2_FLAG_END_HEADERS, block, at);
 }
 
-static void send_message(struct door *door, const uint8_t *data, size_t size)
+static void send_message(struct door *door, const uint8_t *data, size_t size, bool last)
 {
 	uint8_t *framed = malloc(FRAMING_HEAD_SIZE + size);
 	assert(framed != NULL);
@@ -103,23 +107,36 @@ static void send_message(struct door *door, const uint8_t *data, size_t size)
 		memcpy(framed + FRAMING_HEAD_SIZE, data, size);
 	for (size_t at = 0; at < FRAMING_HEAD_SIZE + size; at += PIECE_SIZE) {
 		const size_t left = FRAMING_HEAD_SIZE + size - at;
-		send_frame(door, NGHTTP2_DATA, left <= PIECE_SIZE ? NGHTTP2_FLAG_END_STREAM : 0, framed + at,
+		send_frame(door, NGHTTP2_DATA, last && left <= PIECE_SIZE ? NGHTTP2_FLAG_END_STREAM : 0, framed + at,
 		           left < PIECE_SIZE ? left : PIECE_SIZE);
 	}
 	free(framed);
 }
 
+static void send_messages(struct door *door, const uint8_t *data, size_t size)
+{
+	for (size_t at = 0; at < size;) {
+		const uint8_t head = data[at++];
+		const size_t count = (head & 0x7fu) < size - at ? head & 0x7fu : size - at;
+		send_message(door, data + at, count, at + count == size);
+		at += count;
+		if ((head & 0x80) != 0)
+			door_answer(door);
+	}
+}
+
 /* What the log was asked for is what it may be asked for. */
 static void check(const struct door *door, const char *path)
 {
-	static const char *const only_by[SERVICE_FIND_READERS + 1] = {
+	static const char *const only_by[SERVICE_COMMAND_KINDS] = {
 		[SERVICE_CREATE_LOG] = "CreateLog",       [SERVICE_REMOVE_LOG] = "RemoveLog",
 		[SERVICE_WHOLE_PARTS] = "SetWholeParts",  [SERVICE_CREATE_READER] = "CreateReader",
 		[SERVICE_REMOVE_READER] = "RemoveReader", [SERVICE_MOVE_READER] = "MoveReader",
-		[SERVICE_KEEP_READER] = "KeepReader"};
+		[SERVICE_KEEP_READER] = "KeepReader",     [SERVICE_DELIVERY] = "SetDelivery",
+		[SERVICE_FIND_HOLDERS] = "ListHolders"};
 	for (size_t i = 0; i < door->command_count; i++) {
 		const struct service_command *asked = door->commands[i];
-		assert(asked->kind <= SERVICE_FIND_READERS && asked->role <= SERVICE_SPARE);
+		assert(service_command_row(asked->kind)->right != SERVICE_RIGHT_NOBODY && asked->role <= SERVICE_SPARE);
 		assert(only_by[asked->kind] == NULL || strcmp(strrchr(path, '/') + 1, only_by[asked->kind]) == 0);
 		assert((asked->kind == SERVICE_OPEN_SESSION) == (strcmp(path, "/clog.v1.Clog/OpenSession") == 0));
 		assert(asked->kind != SERVICE_OPEN_SESSION || asked->session_key != 0);
@@ -135,13 +152,18 @@ static void check(const struct door *door, const char *path)
 static void call(struct door *door, const uint8_t *data, size_t size)
 {
 	static const int failures[] = {0, 0, -EKEYEXPIRED, -EINVAL, -ETIMEDOUT, -EHOSTUNREACH, -EBUSY, -ENOENT};
+	static const int take_failures[] = {0, 0, 0, -ECANCELED, -ETIMEDOUT, -ENODATA, -ENOSPC, -EIDRM};
 	const char *path = paths[(data[0] & 0x7f) % PATHS];
 	const bool is_header = (data[0] & 0x80) != 0;
 	door->failure = door->command_failure = failures[data[1] & 7];
+	door->take_failure = take_failures[data[1] >> 5];
 	door->behind = data[1] >> 3 & 1;
 	door->full = data[1] >> 4 & 1;
 	send_headers(door, path, is_header ? data + 2 : NULL, size - 2);
-	send_message(door, data + 2, is_header ? 0 : size - 2);
+	if (!is_header && strcmp(path, "/log.v1.Log/Work") == 0)
+		send_messages(door, data + 2, size - 2);
+	else
+		send_message(door, data + 2, is_header ? 0 : size - 2, true);
 	check(door, path);
 	for (int i = 0; i < 3; i++) {
 		door_answer(door);

@@ -170,6 +170,7 @@ static void state(struct service *service, struct service_state *told)
 	const struct door *door = (const struct door *)service;
 	*told = (struct service_state){.settled = true,
 	                               .self = 1,
+	                               .level = SERVICE_QUEUE_LEVEL,
 	                               .leader = door->leader,
 	                               .settings_known = !door->settings_unknown,
 	                               .settings_entry = door->setting_count};
@@ -197,6 +198,55 @@ static size_t settings(struct service *service, struct service_setting *all, siz
 	return door->setting_count;
 }
 
+static const struct service_reader *reader_at(struct service *service, uint32_t id)
+{
+	static const struct service_reader only = {.id = 1, .name = "r"};
+	return id == 1 ? &only : NULL;
+}
+
+static const struct service_reader *reader_from(struct service *service, uint32_t log, const char *name, bool after)
+{
+	return reader_at(service, log == 0 && strcmp("r", name) >= (after ? 1 : 0) ? 1 : 0);
+}
+
+static int take(struct service *service, struct service_take *asked)
+{
+	struct door *door = (struct door *)service;
+	assert(asked->reader == 1 && door->take_count < SERVICE_TAKES_MAX);
+	asked->inner = &door->takes[door->take_count];
+	door->takes[door->take_count++] = asked;
+	return 0;
+}
+
+static void take_note(struct service *service, struct service_take *asked)
+{
+}
+
+static void take_end(struct service *service, struct service_take *asked, int how)
+{
+	struct door *door = (struct door *)service;
+	struct service_take **place = asked->inner;
+	door->ends[how] += asked->state == SERVICE_TAKE_IN_HAND;
+	*place = door->takes[--door->take_count];
+	(*place)->inner = place;
+}
+
+static void answer_take(struct door *door, struct service_take *asked)
+{
+	const bool lacks = asked->attempt == 0 && door->taken == door->count;
+	if (asked->state == SERVICE_TAKE_CONFIRMING || door->take_failure != 0) {
+		asked->state = SERVICE_TAKE_OVER;
+		asked->status = door->take_failure;
+	} else if (asked->state == SERVICE_TAKE_WAITING && !lacks) {
+		asked->state = SERVICE_TAKE_IN_HAND;
+		asked->offset = asked->attempt == 0 ? door->taken++ : asked->offset;
+		asked->attempt += asked->attempt == 0;
+	} else {
+		return;
+	}
+	asked->cb(asked, asked->arg);
+}
+
 static const struct service_ops service_ops = {.append = append,
                                                .ready = ready,
                                                .read = read_record,
@@ -205,6 +255,12 @@ static const struct service_ops service_ops = {.append = append,
                                                .log_at = log_at,
                                                .members = members,
                                                .settings = settings,
+                                               .reader = reader_at,
+                                               .reader_from = reader_from,
+                                               .take = take,
+                                               .take_ok = take_note,
+                                               .take_working = take_note,
+                                               .take_end = take_end,
                                                .command = command};
 
 void door_answer(struct door *door)
@@ -216,10 +272,13 @@ void door_answer(struct door *door)
 	}
 	while (door->command_count > 0) {
 		struct service_command *asked = door->commands[--door->command_count];
-		asked->value = door->count;
+		asked->value = asked->kind == SERVICE_FIND_HOLDERS ? 0 : door->count;
 		asked->status = door->command_failure;
 		asked->cb(asked, asked->arg);
 	}
+	for (size_t i = door->take_count; i-- > 0;)
+		if (i < door->take_count)
+			answer_take(door, door->takes[i]);
 	service_tell_more(&door->service);
 }
 
@@ -290,7 +349,7 @@ void door_close(struct door *door)
 	assert(rpc->connections == NULL && rpc->connection_count == 0 && rpc->stranger_count == 0);
 	assert(rpc->call_count == 0 && rpc->input_size == 0 && !rpc->awaits_room);
 	assert(rpc->timed == NULL && rpc->blocked == NULL && rpc->watched == NULL);
-	assert(door->service.watches == NULL);
+	assert(door->service.watches == NULL && door->take_count == 0 && rpc->working == NULL && rpc->job_tree == NULL);
 	http2_finish(&door->rpc);
 	arena_finish(&door->rpc.arena);
 	for (uint64_t i = 0; i < door->count; i++)

@@ -4,6 +4,7 @@
 #define CLOG_TESTS_NET_RPC_DOOR_H
 
 #include "net/rpc/private.h"
+#include "service/queue.h"
 
 #define DOOR_RECORDS_MAX 4096u
 #define DOOR_HELD_MAX 4096u
@@ -28,6 +29,12 @@ struct door {
 	struct service_append *appends[DOOR_HELD_MAX];
 	struct service_command *commands[DOOR_HELD_MAX];
 	size_t append_count, command_count;
+	/* Its one reader, "r" with the id 1. Takes get the records in turn, or wait when there are no more. */
+	struct service_take *takes[SERVICE_TAKES_MAX];
+	size_t take_count;
+	uint64_t taken;
+	int take_failure;                   /* the status that takes end with instead */
+	size_t ends[SERVICE_TAKE_STAY + 1]; /* of takes that had a record in hand */
 	uint64_t leader;
 	uint32_t full;            /* so many appends are answered -EAGAIN */
 	int failure;              /* the status that appends are answered with */
@@ -50,7 +57,7 @@ void door_wait(struct door *door, uint64_t ms);
 void door_feed(struct door *door, const void *data, size_t size);
 /* Takes what was written off: the channel has room again, and the connection is told. */
 void door_take(struct door *door);
-/* Answers the appends and commands that are held. */
+/* Answers the appends, commands and takes that are held. */
 void door_answer(struct door *door);
 /* Calls back who waits for room. */
 void door_make_room(struct door *door);

@@ -1,6 +1,8 @@
 /* What a client may ask for, and what waits for it, has bounds. The client is nghttp2's own, or frames by hand. */
 #include "tests/net/rpc/client.h"
 
+#include "proto/log.pb-c.h"
+
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -286,6 +288,76 @@ static void who_pings_slowly_stays(void **state)
 	assert_false(client->calls[stream].closed);
 }
 
+/* Begins a Work call, which stays open. */
+static int32_t work(struct client *client, Log__V1__WorkRequest *request)
+{
+	request->reader_id = 1;
+	const size_t size = log__v1__work_request__pack(request, client->packed + FRAMING_HEAD_SIZE);
+	framing_head((uint32_t)size, client->packed);
+	client->body = (struct body){.data = client->packed, .size = FRAMING_HEAD_SIZE + size, .open = true};
+	const int32_t stream = client_call(client, "/log.v1.Log/Work", &client->body, NULL, NULL);
+	client_exchange(client);
+	return stream;
+}
+
+static void a_call_has_no_more_takes_than_it_may(void **state)
+{
+	struct client *client = *state;
+	Log__V1__WorkRequest request = LOG__V1__WORK_REQUEST__INIT;
+	Log__V1__Receipt receipt = {
+		.base = PROTOBUF_C_MESSAGE_INIT(&log__v1__receipt__descriptor), .token = 7, .attempt = 1};
+	request.take = 4097;
+	assert_string_equal(client->calls[work(client, &request)].error, "EINVAL");
+	request.take = 4096;
+	request.action_case = LOG__V1__WORK_REQUEST__ACTION_RESUME;
+	request.resume = &receipt;
+	assert_string_equal(client->calls[work(client, &request)].error, "EAGAIN");
+	assert_int_equal(client->door.take_count, 0);
+	request.refusals = true;
+	const int32_t stream = work(client, &request);
+	Log__V1__WorkResponse *response = client_answer(client, stream, &log__v1__work_response__descriptor);
+	assert_string_equal(response->error, "EAGAIN");
+	assert_false(client->calls[stream].closed);
+	assert_int_equal(client->door.take_count, 4096);
+	log__v1__work_response__free_unpacked(response, NULL);
+}
+
+static void a_silent_worker_keeps_only_the_records_that_were_sent(void **state)
+{
+	struct client *client = *state;
+	struct door *door = &client->door;
+	Log__V1__WorkRequest request = LOG__V1__WORK_REQUEST__INIT;
+	for (request.take = 0; request.take < 10; request.take++) {
+		door->records[door->count].data = calloc(1, RPC_OUTPUT_SIZE);
+		door->records[door->count++].size = RPC_OUTPUT_SIZE;
+	}
+	const int32_t stream = work(client, &request);
+	door_answer(door);
+	assert_int_equal(door->served, 1);
+	work_tick(&door->rpc, rpc_now(&door->rpc) + RPC_PING_MS);
+	work_tick(&door->rpc, rpc_now(&door->rpc) + RPC_PING_MS + RPC_PONG_MS - 1);
+	assert_int_equal(door->take_count, 10);
+	work_tick(&door->rpc, rpc_now(&door->rpc) + RPC_PING_MS + RPC_PONG_MS);
+	assert_int_equal(door->ends[SERVICE_TAKE_STAY], 1);
+	assert_int_equal(door->ends[SERVICE_TAKE_UNSEEN], 9);
+	client_exchange(client);
+	assert_string_equal(client->calls[stream].status, "14");
+}
+
+static void a_member_without_a_leader_sends_its_workers_away(void **state)
+{
+	struct client *client = *state;
+	Log__V1__WorkRequest request = LOG__V1__WORK_REQUEST__INIT;
+	request.take = 1;
+	const int32_t stream = work(client, &request);
+	client->door.leader = 0;
+	work_tick(&client->door.rpc, rpc_now(&client->door.rpc) + RPC_UNHELD_MS - 1);
+	assert_int_equal(client->door.take_count, 1);
+	work_tick(&client->door.rpc, rpc_now(&client->door.rpc) + RPC_UNHELD_MS);
+	client_exchange(client);
+	assert_string_equal(client->calls[stream].error, "EHOSTUNREACH");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -311,6 +383,11 @@ int main(void)
 	                                        client_tear_down),
 		cmocka_unit_test_setup_teardown(who_only_chatters_is_told_to_be_calm, client_set_up, client_tear_down),
 		cmocka_unit_test_setup_teardown(who_pings_slowly_stays, client_set_up, client_tear_down),
+		cmocka_unit_test_setup_teardown(a_call_has_no_more_takes_than_it_may, client_set_up, client_tear_down),
+		cmocka_unit_test_setup_teardown(a_silent_worker_keeps_only_the_records_that_were_sent, client_set_up,
+	                                        client_tear_down),
+		cmocka_unit_test_setup_teardown(a_member_without_a_leader_sends_its_workers_away, client_set_up,
+	                                        client_tear_down),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
