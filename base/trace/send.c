@@ -3,8 +3,8 @@
 
 #include "base/error/error.h"
 #include "base/observe/observe.h"
+#include "base/trace/libcurl.h"
 
-#include <curl/curl.h>
 #include <errno.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
@@ -62,7 +62,7 @@ static void on_socket(uv_poll_t *poll, int status, int events)
 	const int flags = status < 0 ? CURL_CSELECT_ERR
 	                             : (events & UV_READABLE ? CURL_CSELECT_IN : 0) |
 	                                       (events & UV_WRITABLE ? CURL_CSELECT_OUT : 0);
-	curl_multi_socket_action(sender.multi, socket, flags, &running);
+	libcurl.multi_socket_action(sender.multi, socket, flags, &running);
 	take_results();
 }
 
@@ -72,7 +72,7 @@ static int watch_socket(CURL *easy, curl_socket_t socket, int what, void *arg, v
 	if (what == CURL_POLL_REMOVE) {
 		if (poll != NULL)
 			uv_close((uv_handle_t *)poll, on_closed);
-		curl_multi_assign(sender.multi, socket, NULL);
+		libcurl.multi_assign(sender.multi, socket, NULL);
 		return 0;
 	}
 	if (poll == NULL) {
@@ -81,7 +81,7 @@ static int watch_socket(CURL *easy, curl_socket_t socket, int what, void *arg, v
 			free(poll);
 			return -1;
 		}
-		curl_multi_assign(sender.multi, socket, poll);
+		libcurl.multi_assign(sender.multi, socket, poll);
 	}
 	return uv_poll_start(poll, (what & CURL_POLL_IN ? UV_READABLE : 0) | (what & CURL_POLL_OUT ? UV_WRITABLE : 0),
 	                     on_socket);
@@ -90,7 +90,7 @@ static int watch_socket(CURL *easy, curl_socket_t socket, int what, void *arg, v
 static void on_curl_timer(uv_timer_t *timer)
 {
 	int running;
-	curl_multi_socket_action(sender.multi, CURL_SOCKET_TIMEOUT, 0, &running);
+	libcurl.multi_socket_action(sender.multi, CURL_SOCKET_TIMEOUT, 0, &running);
 	take_results();
 }
 
@@ -115,16 +115,16 @@ static size_t take_answer(char *data, size_t one, size_t size, void *arg)
 static void finish(void)
 {
 	if (sender.posted)
-		curl_multi_remove_handle(sender.multi, sender.easy);
+		libcurl.multi_remove_handle(sender.multi, sender.easy);
 	if (sender.body.bytes != NULL)
 		queue_lose(sender.count);
 	free(sender.body.bytes);
 	queue_close();
-	curl_easy_cleanup(sender.easy);
-	curl_multi_cleanup(sender.multi);
-	curl_slist_free_all(sender.headers);
+	libcurl.easy_cleanup(sender.easy);
+	libcurl.multi_cleanup(sender.multi);
+	libcurl.slist_free_all(sender.headers);
 	X509_STORE_free(sender.authorities);
-	curl_global_cleanup();
+	libcurl.global_cleanup();
 	uv_close((uv_handle_t *)&sender.curl, NULL);
 	uv_close((uv_handle_t *)&sender.timer, NULL);
 	sender.multi = NULL;
@@ -202,10 +202,10 @@ static void post(void)
 		timeout_ms = sender.stop_ms - uv_now(sender.loop);
 	sender.answer_size = 0;
 	sender.error[0] = '\0';
-	curl_easy_setopt(sender.easy, CURLOPT_POSTFIELDS, sender.body.bytes);
-	curl_easy_setopt(sender.easy, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)sender.body.size);
-	curl_easy_setopt(sender.easy, CURLOPT_TIMEOUT_MS, (long)timeout_ms);
-	sender.posted = curl_multi_add_handle(sender.multi, sender.easy) == CURLM_OK;
+	libcurl.easy_setopt(sender.easy, CURLOPT_POSTFIELDS, sender.body.bytes);
+	libcurl.easy_setopt(sender.easy, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)sender.body.size);
+	libcurl.easy_setopt(sender.easy, CURLOPT_TIMEOUT_MS, (long)timeout_ms);
+	sender.posted = libcurl.multi_add_handle(sender.multi, sender.easy) == CURLM_OK;
 	if (!sender.posted) {
 		lose(sender.count, "out of memory");
 		end_batch();
@@ -243,7 +243,7 @@ static void take_failure(CURLcode result, long status)
 	const bool passes = result != CURLE_OK || status == 429 || status == 502 || status == 503 || status == 504;
 	curl_off_t after_s = 0;
 	char reason[CURL_ERROR_SIZE + 64];
-	curl_easy_getinfo(sender.easy, CURLINFO_RETRY_AFTER, &after_s);
+	libcurl.easy_getinfo(sender.easy, CURLINFO_RETRY_AFTER, &after_s);
 	/* Not all at the same time. */
 	const uint64_t drawn_ms = sender.wait_ms / 2 + uv_hrtime() % sender.wait_ms;
 	const uint64_t told_s = after_s < TRACE_TIME_MAX_MS ? (uint64_t)after_s : TRACE_TIME_MAX_MS;
@@ -258,7 +258,7 @@ static void take_failure(CURLcode result, long status)
 		snprintf(reason, sizeof reason, "the collector answered with status %ld", status);
 	else
 		snprintf(reason, sizeof reason, "%s",
-		         sender.error[0] != '\0' ? sender.error : curl_easy_strerror(result));
+		         sender.error[0] != '\0' ? sender.error : libcurl.easy_strerror(result));
 	lose(sender.count, reason);
 	end_batch();
 }
@@ -266,13 +266,14 @@ static void take_failure(CURLcode result, long status)
 static void take_results(void)
 {
 	int left;
-	for (CURLMsg *message; sender.multi != NULL && (message = curl_multi_info_read(sender.multi, &left)) != NULL;) {
+	for (CURLMsg *message;
+	     sender.multi != NULL && (message = libcurl.multi_info_read(sender.multi, &left)) != NULL;) {
 		const CURLcode result = message->data.result;
 		long status = 0;
 		if (message->msg != CURLMSG_DONE)
 			continue;
-		curl_easy_getinfo(sender.easy, CURLINFO_RESPONSE_CODE, &status);
-		curl_multi_remove_handle(sender.multi, sender.easy);
+		libcurl.easy_getinfo(sender.easy, CURLINFO_RESPONSE_CODE, &status);
+		libcurl.multi_remove_handle(sender.multi, sender.easy);
 		sender.posted = false;
 		if (result != CURLE_OK || status < 200 || status > 299) {
 			take_failure(result, status);
@@ -289,7 +290,7 @@ static bool add_header(const char *name, const char *value)
 {
 	char line[TRACE_VALUES_SIZE + 4];
 	snprintf(line, sizeof line, "%s: %s", name, value);
-	struct curl_slist *const longer = curl_slist_append(sender.headers, line);
+	struct curl_slist *const longer = libcurl.slist_append(sender.headers, line);
 	sender.headers = longer != NULL ? longer : sender.headers;
 	return longer != NULL;
 }
@@ -304,15 +305,15 @@ static CURLcode use_authorities(CURL *easy, void *context, void *arg)
  * for each connection. Without a file for them the collector is not trusted, which is told then. */
 static bool load_authorities(void)
 {
-	const char *const path = curl_version_info(CURLVERSION_NOW)->cainfo;
+	const char *const path = libcurl.version_info(CURLVERSION_NOW)->cainfo;
 	sender.authorities = X509_STORE_new();
 	if (sender.authorities == NULL)
 		return false;
 	if (path != NULL)
 		X509_STORE_load_file(sender.authorities, path);
 	ERR_clear_error();
-	curl_easy_setopt(sender.easy, CURLOPT_CAINFO, NULL);
-	return curl_easy_setopt(sender.easy, CURLOPT_SSL_CTX_FUNCTION, use_authorities) == CURLE_OK;
+	libcurl.easy_setopt(sender.easy, CURLOPT_CAINFO, NULL);
+	return libcurl.easy_setopt(sender.easy, CURLOPT_SSL_CTX_FUNCTION, use_authorities) == CURLE_OK;
 }
 
 static bool set_options(const struct trace_settings *settings)
@@ -321,28 +322,28 @@ static bool set_options(const struct trace_settings *settings)
 	bool right = add_header("Content-Type", "application/x-protobuf") && add_header("Expect", "");
 	for (size_t i = 0; i < settings->headers.count; i++)
 		right = right && add_header(settings->headers.all[i].name, settings->headers.all[i].value);
-	right = right && curl_easy_setopt(easy, CURLOPT_URL, settings->url) == CURLE_OK &&
-	        curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "http,https") == CURLE_OK &&
-	        curl_easy_setopt(easy, CURLOPT_USERAGENT, "clogd/" CLOG_VERSION) == CURLE_OK &&
-	        curl_easy_setopt(easy, CURLOPT_PROXY, "") == CURLE_OK;
+	right = right && libcurl.easy_setopt(easy, CURLOPT_URL, settings->url) == CURLE_OK &&
+	        libcurl.easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "http,https") == CURLE_OK &&
+	        libcurl.easy_setopt(easy, CURLOPT_USERAGENT, "clogd/" CLOG_VERSION) == CURLE_OK &&
+	        libcurl.easy_setopt(easy, CURLOPT_PROXY, "") == CURLE_OK;
 	if (settings->certificate[0] != '\0')
-		right = right && curl_easy_setopt(easy, CURLOPT_CAINFO, settings->certificate) == CURLE_OK;
+		right = right && libcurl.easy_setopt(easy, CURLOPT_CAINFO, settings->certificate) == CURLE_OK;
 	else if (strncasecmp(settings->url, "https", 5) == 0)
 		right = right && load_authorities();
 	if (settings->client_certificate[0] != '\0')
-		right = right && curl_easy_setopt(easy, CURLOPT_SSLCERT, settings->client_certificate) == CURLE_OK;
+		right = right && libcurl.easy_setopt(easy, CURLOPT_SSLCERT, settings->client_certificate) == CURLE_OK;
 	if (settings->client_key[0] != '\0')
-		right = right && curl_easy_setopt(easy, CURLOPT_SSLKEY, settings->client_key) == CURLE_OK;
-	curl_easy_setopt(easy, CURLOPT_CAPATH, NULL); /* the same authorities again, in Debian */
-	curl_easy_setopt(easy, CURLOPT_HTTPHEADER, sender.headers);
-	curl_easy_setopt(easy, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
-	curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, sender.error);
-	curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, take_answer);
-	curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
+		right = right && libcurl.easy_setopt(easy, CURLOPT_SSLKEY, settings->client_key) == CURLE_OK;
+	libcurl.easy_setopt(easy, CURLOPT_CAPATH, NULL); /* the same authorities again, in Debian */
+	libcurl.easy_setopt(easy, CURLOPT_HTTPHEADER, sender.headers);
+	libcurl.easy_setopt(easy, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
+	libcurl.easy_setopt(easy, CURLOPT_ERRORBUFFER, sender.error);
+	libcurl.easy_setopt(easy, CURLOPT_WRITEFUNCTION, take_answer);
+	libcurl.easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
 	/* Names are looked up in a thread, which is otherwise waited for when a request ends before it. */
-	curl_easy_setopt(easy, CURLOPT_QUICK_EXIT, 1L);
-	curl_multi_setopt(sender.multi, CURLMOPT_SOCKETFUNCTION, watch_socket);
-	curl_multi_setopt(sender.multi, CURLMOPT_TIMERFUNCTION, set_timer);
+	libcurl.easy_setopt(easy, CURLOPT_QUICK_EXIT, 1L);
+	libcurl.multi_setopt(sender.multi, CURLMOPT_SOCKETFUNCTION, watch_socket);
+	libcurl.multi_setopt(sender.multi, CURLMOPT_TIMERFUNCTION, set_timer);
 	return right;
 }
 
@@ -353,7 +354,7 @@ int trace_check(const struct trace_settings *settings, struct clog_error *err)
 		if (paths[i][0] != '\0' && access(paths[i], R_OK) != 0)
 			return clog_error_set(err, -errno, "%s: the file for the collector cannot be read: %s",
 			                      paths[i], strerror(errno));
-	return 0;
+	return libcurl_load(err);
 }
 
 int trace_start(struct uv_loop_s *loop, const struct trace_settings *settings, const char *instance,
@@ -365,14 +366,14 @@ int trace_start(struct uv_loop_s *loop, const struct trace_settings *settings, c
 	rc = queue_open(settings->queue_max, settings->batch_max, on_queue, NULL);
 	if (rc != 0)
 		return clog_error_set(err, rc, "no memory");
-	curl_global_init(CURL_GLOBAL_DEFAULT);
+	libcurl.global_init(CURL_GLOBAL_DEFAULT);
 	sender.loop = loop;
 	sender.settings = settings;
 	snprintf(sender.instance, sizeof sender.instance, "%s", instance);
 	uv_timer_init(loop, &sender.curl);
 	uv_timer_init(loop, &sender.timer);
-	sender.multi = curl_multi_init();
-	sender.easy = curl_easy_init();
+	sender.multi = libcurl.multi_init();
+	sender.easy = libcurl.easy_init();
 	if (sender.multi == NULL || sender.easy == NULL || !set_options(settings)) {
 		finish();
 		return clog_error_set(err, -ENOMEM, "libcurl cannot send spans to %s", settings->url);

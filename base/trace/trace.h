@@ -132,7 +132,7 @@ int trace_settings_read(struct trace_settings *settings, const struct trace_told
 
 /* ---- Sending ---- */
 
-/* Checks, as trace_start does, that the settings' files can be read. The file system's error, with a sentence. */
+/* Checks, as trace_start does, that the settings' files can be read, and loads libcurl. An error comes with a sentence. */
 int trace_check(const struct trace_settings *settings, struct clog_error *err);
 /* Turns tracing on: spans are sent to where the settings say, which stay in place until trace_stop is done. instance: this
  * process among others of its service, borrowed for the call. -ENOMEM, -EINVAL for a file that cannot be read, with a

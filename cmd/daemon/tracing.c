@@ -16,7 +16,7 @@ int tracing_read(const struct options *options, struct clog_error *err)
 
 int tracing_check(struct clog_error *err)
 {
-	return trace_check(&settings, err);
+	return settings.url[0] == '\0' ? 0 : trace_check(&settings, err);
 }
 
 int tracing_start(struct uv_loop_s *loop, const char *name, struct clog_error *err)

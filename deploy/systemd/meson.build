@@ -9,9 +9,9 @@ install_data('sysusers.conf', rename: 'clog.conf', install_dir: systemd_dir / 's
 install_data('tmpfiles.conf', rename: 'clog.conf', install_dir: systemd_dir / 'tmpfiles.d')
 install_data('clogd.yaml', 'mount.conf', 'without-mount.conf', install_dir: examples_dir)
 
-# The licences, of clog and of libraft, which is linked into it. Debian has their texts.
-install_data('../../LICENSE', '../../NOTICE', '/usr/share/common-licenses/LGPL-3', '/usr/share/common-licenses/GPL-3',
+# The licences, of clog and of libraft, which is linked into it.
+install_data('../../LICENSE', '../../NOTICE', '../licenses/LGPL-3', '../licenses/GPL-3',
   install_dir: get_option('datadir') / 'doc' / 'clog')
 
 # The loader finds the library after this. A staged installation (DESTDIR) is not this machine's.
-meson.add_install_script('sh', '-c', '[ -n "$DESTDIR" ] || [ "$(id -u)" != 0 ] || /sbin/ldconfig')
+meson.add_install_script('sh', '-c', '[ -n "$DESTDIR" ] || [ "$(id -u)" != 0 ] || PATH=$PATH:/sbin:/usr/sbin ldconfig')
