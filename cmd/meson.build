@@ -1,7 +1,7 @@
 cyaml_dep = [dependency('libcyaml'), dependency('yaml-0.1')]
 
 # What clogd is told, apart, so that it can be tested.
-options_lib = static_library('options', 'options/options.c', 'options/options_help.c', 'options/config.c', 'daemon/folders.c', 'options/misread.c', 'options/owner.c', include_directories: root,
+options_lib = static_library('options', 'options/options.c', 'options/options_help.c', 'options/config.c', 'daemon/folders.c', 'options/misread.c', 'options/owner.c', 'options/process.c', include_directories: root,
   implicit_include_directories: false, dependencies: [error_dep, cyaml_dep])
 options_dep = declare_dependency(link_with: options_lib, dependencies: [error_dep, cyaml_dep])
 
@@ -13,12 +13,12 @@ access_dep = declare_dependency(link_with: access_lib, dependencies: [service_de
 systemd_dep = dependency('libsystemd')
 lifecycle_lib = static_library('lifecycle', 'lifecycle/background.c', 'lifecycle/handover.c', 'lifecycle/notify.c', 'lifecycle/signals.c',
   include_directories: root, implicit_include_directories: false,
-  dependencies: [fs_dep, service_dep, observe_dep, error_dep, uv_dep, systemd_dep])
+  dependencies: [options_dep, fs_dep, service_dep, observe_dep, error_dep, uv_dep, systemd_dep])
 lifecycle_dep = declare_dependency(link_with: lifecycle_lib,
-  dependencies: [fs_dep, service_dep, observe_dep, error_dep, uv_dep, systemd_dep])
+  dependencies: [options_dep, fs_dep, service_dep, observe_dep, error_dep, uv_dep, systemd_dep])
 
 clogd = executable('clogd', 'daemon/clogd.c', 'daemon/disk.c', 'daemon/leave.c', 'daemon/member.c', 'daemon/memory.c', 'daemon/open_files.c', 'daemon/places.c',
-  'daemon/check.c', 'daemon/fusermount.c', 'daemon/ports.c', 'daemon/preflight.c', 'options/process.c', 'daemon/reload.c', 'daemon/renew.c', 'daemon/running.c', 'daemon/tracing.c', include_directories: root,
+  'daemon/check.c', 'daemon/fusermount.c', 'daemon/ports.c', 'daemon/preflight.c', 'daemon/reload.c', 'daemon/renew.c', 'daemon/running.c', 'daemon/tracing.c', include_directories: root,
   implicit_include_directories: false, install: true,
   dependencies: [options_dep, access_dep, channel_dep, cluster_dep, fs_dep, http_dep, rpc_dep, service_dep, auth_dep, observe_dep,
     tls_dep, trace_send_dep, error_dep, uv_dep, lifecycle_dep])
@@ -40,6 +40,6 @@ backup_dep = declare_dependency(link_with: backup_lib, dependencies: [clog_comma
 
 clog = executable('clog', 'backup/backup_fetch.c', 'backup/backup_gap.c', 'backup/backup_list.c', 'backup/backup_match.c',
   'commands/clog.c', 'commands/clog_backup.c', 'commands/clog_cert.c', 'commands/clog_member.c',
-  'commands/clog_recover.c', 'commands/clog_restore.c', 'commands/clog_verify.c', 'backup/digest.c', 'backup/digest_text.c', 'commands/fstab.c', 'commands/help.c', 'options/process.c',
+  'commands/clog_recover.c', 'commands/clog_restore.c', 'commands/clog_verify.c', 'backup/digest.c', 'backup/digest_text.c', 'commands/fstab.c', 'commands/help.c',
   include_directories: root, implicit_include_directories: false, install: true,
   dependencies: [backup_dep, clog_commands_dep, client_dep, cluster_dep, tls_dep, log_dep, error_dep, isal_dep])

@@ -1,5 +1,7 @@
 #include "cmd/daemon/running.h"
 
+#include "cmd/options/process.h"
+
 #include <dirent.h>
 #include <errno.h>
 #include <limits.h>
@@ -40,6 +42,8 @@ char **running_words(pid_t pid, const char *file)
 		errno = E2BIG;
 	else if (text != NULL && !ferror(stream))
 		words = split(text, size);
+	if (words != NULL)
+		process_drop_loader(words);
 	const int error = errno;
 	free(text);
 	fclose(stream);

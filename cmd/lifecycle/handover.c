@@ -3,6 +3,7 @@
 #include "base/error/error.h"
 #include "base/observe/observe.h"
 #include "cmd/lifecycle/notify.h"
+#include "cmd/options/process.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -62,9 +63,7 @@ static bool is_whole(const struct fs_left *left)
 void handover_begin(struct handover *handover, char **arguments)
 {
 	char **names = NULL;
-	char path[CONFIG_PATH_SIZE];
-	const ssize_t size = readlink("/proc/self/exe", path, sizeof path - 1);
-	*handover = (struct handover){.arguments = arguments, .program = size > 0 ? strndup(path, (size_t)size) : NULL};
+	*handover = (struct handover){.arguments = arguments, .program = process_path()};
 	handover->applied = -1;
 	for (size_t i = 0; i < CONFIG_MOUNTS_MAX; i++)
 		handover->mounts[i] = FS_LEFT_NONE;

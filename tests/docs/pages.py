@@ -62,4 +62,4 @@ def at_a_member(page):
 
 def on_machines(page):
     """The scripts that a page has run on machines, by their names."""
-    return [(place, block) for place, block in blocks(page) if place not in (None, "member")]
+    return [(place, block) for place, block in blocks(page) if place not in (None, "member", "tarball")]
