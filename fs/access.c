@@ -117,6 +117,23 @@ bool access_is_revoked(const struct handle *handle)
 	       auth_authorize(handle->fs->auth, &handle->opener, AUTH_CONSUME, log.name) != 0;
 }
 
+int access_take(const struct fs *fs, struct auth_principal principal, uint64_t node)
+{
+	struct gate_caller caller;
+	struct service_log log;
+	if (logs_of(fs, node, &log) != 0)
+		return -ESTALE;
+	gate_init(&caller, "mount", fs->service, fs->auth, &principal, NULL);
+	return gate_take(&caller, log.name) != 0 ? -EACCES : 0;
+}
+
+void access_worker(const struct handle *handle, struct service_worker *worker)
+{
+	struct gate_caller caller;
+	gate_init(&caller, "mount", handle->fs->service, handle->fs->auth, &handle->opener, NULL);
+	gate_worker(&caller, handle->kept->pid, worker);
+}
+
 mode_t access_mode(const struct fs *fs, enum node_kind kind)
 {
 	const struct node_type *type = node_type(kind);

@@ -69,7 +69,7 @@ void file_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t 
 		break;
 	case NODE_FOLLOW:
 	case NODE_READER_FOLLOW:
-		follow_read(fs, req, size, file);
+		follow_read(fs, req, size, position, file);
 		break;
 	case NODE_STREAM:
 		stream_read(fs, req, node, size, position);

@@ -62,6 +62,7 @@ struct follow_handle;
 struct handle;
 struct parts_table;
 struct pending;
+struct service_worker;
 struct write;
 
 struct fs {
@@ -152,6 +153,10 @@ int access_named(const struct fs *fs, struct auth_principal principal, enum auth
 bool access_any(const struct fs *fs, struct auth_principal principal, const char *log);
 /* Whether the opener of a file has lost the right to consume its log. No event tells of it. */
 bool access_is_revoked(const struct handle *handle);
+/* As access_named, for a take from the reader of the node. */
+int access_take(const struct fs *fs, struct auth_principal principal, uint64_t node);
+/* Describes the opener of a file that holds a reader or takes its records. Its pid is in the keep_file. */
+void access_worker(const struct handle *handle, struct service_worker *worker);
 /* The st_mode of nodes of that kind: what access_ask lets each class of users do. */
 mode_t access_mode(const struct fs *fs, enum node_kind kind);
 
@@ -189,7 +194,8 @@ enum handle_kind {
 	HANDLE_FOLLOW,
 	HANDLE_TEXT,
 	HANDLE_DRAFT,
-	HANDLE_READER,
+	HANDLE_READER,          /* opened by a clogd whose follow could not seek */
+	HANDLE_SEEKABLE_READER, /* such a clogd must not continue this one: it would skip what a shell reads again */
 };
 
 struct handle_type;
@@ -212,7 +218,7 @@ struct handle_type {
 	int (*load)(struct handle *handle, const char *bytes, size_t size);
 };
 extern const struct handle_type handle_append, handle_lines, handle_claim, handle_follow, handle_text, handle_draft,
-	handle_reader;
+	handle_reader, handle_seekable_reader;
 
 /* Makes a handle, zeroed but for the struct handle. NULL: there is no room, and the request is answered. */
 void *handle_create(fuse_req_t req, const struct handle_type *type, uint64_t node, struct auth_principal opener);

@@ -67,6 +67,9 @@ bool process_is_hidden(pid_t caller)
 pid_t process_of(pid_t caller)
 {
 	unsigned long long id;
+	/* Most callers are main threads, which this finds far faster than /proc. */
+	if (tgkill(caller, caller, 0) == 0 || errno == EPERM)
+		return caller;
 	return read_status(caller, "Tgid:", 10, &id) ? (pid_t)id : caller;
 }
 

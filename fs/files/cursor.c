@@ -1,6 +1,9 @@
 #include "fs/files/cursor.h"
 
+#include "fs/process.h"
+
 #include <errno.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
@@ -8,6 +11,7 @@
 /* A range has a head for each record, so more is fetched than a read takes; and enough for one who reads byte by byte. */
 #define FETCH_FACTOR 8u
 #define FETCH_SIZE_MIN (16u << 10)
+#define SEEK_SIZE_MAX (1u << 30) /* bytes that a read may begin past the last answer's start */
 
 static struct keep_reader *place_of(const struct cursor *cursor)
 {
@@ -18,7 +22,7 @@ static void drop_range(struct cursor *cursor)
 {
 	free(cursor->range);
 	cursor->range = NULL;
-	cursor->range_size = cursor->range_position = 0;
+	cursor->range_size = cursor->range_position = cursor->range_before = 0;
 }
 
 static void report_handled(struct cursor *cursor)
@@ -29,11 +33,25 @@ static void report_handled(struct cursor *cursor)
 		service_acknowledge(cursor->handle->fs->service, hold, place->handled);
 }
 
+static void report_busy(struct cursor *cursor, bool busy)
+{
+	if (cursor->asked && cursor->hold.status == 0)
+		service_hold_busy(cursor->handle->fs->service, &cursor->hold, busy);
+}
+
+/* Whether the program has an answer that it may read again. Until its next read the place must not change. */
+static bool has_answer(const struct cursor *cursor)
+{
+	return cursor->handle->kept->answer_position != cursor->handle->kept->value;
+}
+
 static void hold_changed(struct service_hold *hold, void *arg)
 {
 	struct cursor *cursor = arg;
-	(void)hold;
 	report_handled(cursor); /* the process before this one may not have committed it */
+	if (cursor->resumed && hold->held)
+		report_busy(cursor, hold->grant == place_of(cursor)->grant && has_answer(cursor));
+	cursor->resumed = cursor->resumed && !hold->held;
 	cursor->changed(cursor->handle);
 }
 
@@ -42,6 +60,7 @@ static void ask(struct cursor *cursor)
 	struct fs *fs = cursor->handle->fs;
 	cursor->hold.reader = (uint32_t)node_log_number(&fs->keep, cursor->handle->kept->node);
 	cursor->hold.token = place_of(cursor)->token;
+	access_worker(cursor->handle, &cursor->hold.worker);
 	const int rc = service_hold(fs->service, &cursor->hold, hold_changed, cursor);
 	cursor->asked = rc == 0;
 	/* Just after a restart the member may not know the reader yet. */
@@ -53,6 +72,7 @@ void cursor_init(struct cursor *cursor, struct handle *handle, void (*changed)(v
 {
 	*cursor = (struct cursor){.handle = handle, .changed = changed};
 	struct keep_reader *place = place_of(cursor);
+	cursor->resumed = place->token != 0;
 	while (place->token == 0)
 		arc4random_buf(&place->token, sizeof place->token);
 }
@@ -74,30 +94,88 @@ static void acknowledge(struct cursor *cursor)
 
 static void retract(struct cursor *cursor, uint64_t request)
 {
-	if (keep_retract(cursor->handle->kept, &place_of(cursor)->offset, request))
-		drop_range(cursor);
+	struct keep_file *kept = cursor->handle->kept;
+	if (!keep_retract(kept, &kept->reader.offset, request))
+		return;
+	kept->value = kept->answer_position;
+	drop_range(cursor);
 }
 
-void cursor_acknowledge(struct cursor *cursor, uint64_t request)
+int cursor_seek(struct cursor *cursor, uint64_t request, uint64_t position)
 {
+	struct keep_file *kept = cursor->handle->kept;
+	struct keep_reader *place = place_of(cursor);
 	retract(cursor, request);
-	acknowledge(cursor);
+	if (cursor->handle->type != &handle_seekable_reader)
+		position = kept->value;
+	report_busy(cursor, false);
+	if (position == kept->value) {
+		acknowledge(cursor);
+	} else if (position < kept->answer_position || position - kept->answer_position > SEEK_SIZE_MAX) {
+		return -ESPIPE;
+	} else {
+		/* Only the records' sizes tell which record has that byte, so cursor_answer acknowledges. The stores are in an
+		 * order that lets the next process repeat them after a crash. */
+		if (!has_answer(cursor)) {
+			place->before = place->offset;
+			place->taken_before = place->taken;
+			cursor->range_before = cursor->range_position;
+		}
+		if (place->taken_before > SEEK_SIZE_MAX)
+			return -ESPIPE;
+		kept->value = UINT64_MAX;
+		atomic_signal_fence(memory_order_seq_cst);
+		place->offset = place->before;
+		place->taken = place->taken_before + (uint32_t)(position - kept->answer_position);
+		atomic_signal_fence(memory_order_seq_cst);
+		kept->value = position;
+		cursor->range_position = cursor->range_before;
+	}
+	atomic_signal_fence(memory_order_seq_cst);
+	kept->answer_position = position;
+	if (cursor->range_position == cursor->range_size)
+		drop_range(cursor);
+	return 0;
+}
+
+bool cursor_poll(struct cursor *cursor, pid_t caller)
+{
+	static const char *const shells[] = {"bash", "-bash", "sh", "-sh", "ksh", "-ksh", NULL};
+	if (!cursor->hold.held)
+		report_busy(cursor, false);
+	/* A poll does not say where the file stands. But a shell's `read -t 0` comes after it has taken one line of an answer. */
+	return cursor->handle->type == &handle_seekable_reader && cursor->hold.held && has_answer(cursor) &&
+	       cursor->several_lines && process_runs(caller, shells);
 }
 
 /* Passes over records that nobody gets. With none in hand they count as handled. */
-static void skip_to(struct cursor *cursor, uint64_t offset)
+static void skip_to(struct keep_reader *place, uint64_t offset)
 {
-	struct keep_reader *place = place_of(cursor);
-	const bool idle = place->handled == place->offset;
+	if (place->handled == place->offset)
+		place->handled = offset;
 	place->offset = offset;
-	if (idle)
-		acknowledge(cursor);
+}
+
+/* Follows a new grant, a trim, and the acknowledgements of workers. A record that is begun is finished first: else its head
+ * would be joined to another record. */
+static void catch_up(const struct cursor *cursor, struct keep_reader *place, const struct service_log *log)
+{
+	uint64_t end;
+	if (place->taken > 0 && place->grant != 0)
+		return;
+	if (place->grant != cursor->hold.grant) {
+		place->answered = 0;
+		place->handled = place->offset = cursor->hold.offset;
+		place->grant = cursor->hold.grant;
+	}
+	skip_to(place, service_hold_unhandled(cursor->handle->fs->service, &cursor->hold,
+	                                      MAX(place->offset, log->first_offset), &end));
 }
 
 bool cursor_ready(struct cursor *cursor)
 {
 	const struct fs *fs = cursor->handle->fs;
-	struct keep_reader *place = place_of(cursor);
+	struct keep_reader copy = *place_of(cursor), *place = has_answer(cursor) ? &copy : place_of(cursor);
 	struct service_log log;
 	if (fs->leaving)
 		return false;
@@ -107,17 +185,12 @@ bool cursor_ready(struct cursor *cursor)
 		return true;
 	if (!cursor->hold.held || logs_of(fs, cursor->handle->kept->node, &log) != 0)
 		return false;
-	/* A record that is begun is finished first: else its head would be joined to another record. */
-	if (place->taken == 0 && place->grant != cursor->hold.grant) {
-		place->answered = 0;
-		place->handled = place->offset = cursor->hold.offset;
-		place->grant = cursor->hold.grant;
+	const uint64_t grant = place_of(cursor)->grant, handled = place_of(cursor)->handled;
+	catch_up(cursor, place, &log);
+	if (place_of(cursor)->grant != grant)
 		drop_range(cursor);
-	}
-	if (place->taken == 0 && place->offset < log.first_offset) {
-		skip_to(cursor, log.first_offset);
-		drop_range(cursor);
-	}
+	if (place_of(cursor)->handled != handled)
+		report_handled(cursor);
 	return place->offset < log.next_offset;
 }
 
@@ -148,6 +221,33 @@ int cursor_fill(struct cursor *cursor, const struct service_read *read, int stat
 	return 0;
 }
 
+/* After a seek or a skip: goes to the record that has the next byte, as far as the range reaches. Returns whether it has moved. */
+static bool find_record(struct cursor *cursor, uint64_t request)
+{
+	const struct service_read range = {.data = cursor->range, .data_size = cursor->range_size};
+	struct keep_reader *place = place_of(cursor), after = *place;
+	struct service_record record;
+	const void *data;
+	const uint32_t start = cursor->range_position;
+	for (uint32_t next = start; service_read_next(&range, &next, &record, &data); cursor->range_position = next) {
+		if (record.offset < after.offset)
+			continue;
+		if (after.taken == 0 || after.taken < record.size)
+			break;
+		after.taken -= record.size;
+		after.offset++;
+	}
+	if (cursor->range_position == start)
+		return false;
+	keep_advance(cursor->handle->kept, &place->offset, request, after.offset, after.taken);
+	atomic_signal_fence(memory_order_seq_cst);
+	place->answered = 0;
+	acknowledge(cursor);
+	if (cursor->range_position == cursor->range_size)
+		drop_range(cursor);
+	return true;
+}
+
 /* Copies whole records, or else one piece of a record, and moves the place and the position past them. Returns the bytes. */
 static uint32_t gather(const struct cursor *cursor, struct keep_reader *place, uint32_t *position, char *out,
                        uint32_t room)
@@ -157,20 +257,22 @@ static uint32_t gather(const struct cursor *cursor, struct keep_reader *place, u
 	struct service_record record;
 	const void *data;
 	uint32_t used = 0;
-	for (uint32_t next = *position; service_read_next(&range, &next, &record, &data);) {
-		const uint32_t left = record.size - MIN(place->taken, record.size), piece = MIN(left, room - used);
-		if (used > 0 && (begun || piece < left))
-			return used;
-		memcpy(out + used, (const char *)data + (record.size - left), piece);
+	uint64_t end = place->offset + 1;
+	if (!begun)
+		service_hold_unhandled(cursor->handle->fs->service, &cursor->hold, place->offset, &end);
+	for (uint32_t next = *position; place->offset < end && service_read_next(&range, &next, &record, &data);) {
+		const uint32_t left = record.size - place->taken, piece = MIN(left, room - used);
+		if (used > 0 && piece < left)
+			break;
+		memcpy(out + used, (const char *)data + place->taken, piece);
 		used += piece;
 		place->taken += piece;
 		if (piece < left)
-			return used;
+			break;
 		place->taken = 0;
 		place->offset++;
 		*position = next;
 	}
-	*position = cursor->range_size;
 	return used;
 }
 
@@ -181,6 +283,8 @@ bool cursor_answer(struct cursor *cursor, struct pending *pending, uint64_t requ
 		cursor_finish(cursor); /* the next read asks again */
 		return true;
 	}
+	if (find_record(cursor, request))
+		return false;
 	/* The kernel cuts a large read(2) into requests that are larger than any record, and sends the next if one is filled.
 	 * That one would acknowledge records that the program has not seen. */
 	const uint32_t room = MIN(size, SERVICE_RECORD_SIZE_MAX);
@@ -189,19 +293,24 @@ bool cursor_answer(struct cursor *cursor, struct pending *pending, uint64_t requ
 		reply_error(pending_end(pending), -ENOMEM);
 		return true;
 	}
-	struct keep_reader after = *place_of(cursor);
+	struct keep_file *kept = cursor->handle->kept;
+	struct keep_reader after = kept->reader;
 	uint32_t position = cursor->range_position;
 	const uint32_t used = gather(cursor, &after, &position, out, room);
 	if (used == 0) {
-		skip_to(cursor, after.offset);
+		skip_to(&kept->reader, after.offset);
+		report_handled(cursor);
+		drop_range(cursor);
 	} else {
-		keep_advance(cursor->handle->kept, &place_of(cursor)->offset, request, after.offset, after.taken);
+		keep_advance(kept, &kept->reader.offset, request, after.offset, after.taken);
+		kept->value += used;
+		cursor->range_before = cursor->range_position;
 		cursor->range_position = position;
+		cursor->several_lines = memchr(out, '\n', used - 1) != NULL;
+		report_busy(cursor, true);
 		if (!reply_data(pending_end(pending), out, used))
 			retract(cursor, request);
 	}
 	free(out);
-	if (used == 0 || cursor->range_position == cursor->range_size)
-		drop_range(cursor);
 	return used > 0;
 }

@@ -101,7 +101,7 @@ void since_lookup(struct fs *fs, fuse_req_t req, uint64_t folder, const char *na
 /* ---- follow.c ---- */
 
 void follow_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file);
-void follow_read(struct fs *fs, fuse_req_t req, size_t size, const struct fuse_file_info *file);
+void follow_read(struct fs *fs, fuse_req_t req, size_t size, off_t position, const struct fuse_file_info *file);
 void follow_poll(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file);
 /* Wakes those who waited by poll when the process before this one crashed. */
 void follow_resume(struct fs *fs);

@@ -9,6 +9,7 @@
 
 #include "base/chain/chain.h"
 #include "fs/mount/connection.h"
+#include "fs/process.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -34,7 +35,7 @@ struct follow_read {
 	struct pending pending;
 	struct follow_handle *handle;
 	struct follow_read *next;
-	uint64_t since_ms, number;
+	uint64_t since_ms, number, position;
 	uint32_t size;
 	bool nonblocking;
 	char request[FOLLOW_REQUEST_SIZE]; /* as the kernel has sent it */
@@ -42,7 +43,7 @@ struct follow_read {
 
 static bool is_named(const struct follow_handle *handle)
 {
-	return handle->handle.type == &handle_reader;
+	return handle->handle.type != &handle_follow;
 }
 
 /* Whether a read would be answered now: with bytes, or with the news that the log was removed or the right revoked. Without
@@ -96,6 +97,8 @@ const struct handle_type handle_follow = {
 	.kind = HANDLE_FOLLOW, .size = sizeof(struct follow_handle), .finish = finish, .load = load};
 const struct handle_type handle_reader = {
 	.kind = HANDLE_READER, .size = sizeof(struct follow_handle), .finish = finish, .load = load};
+const struct handle_type handle_seekable_reader = {
+	.kind = HANDLE_SEEKABLE_READER, .size = sizeof(struct follow_handle), .finish = finish, .load = load};
 
 static void open_again(struct fs *fs, fuse_req_t req, const struct settle *settle)
 {
@@ -112,14 +115,17 @@ void follow_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_
 		reply_error(req, -ESTALE);
 		return;
 	}
-	const struct handle_type *type = node_is_of_reader(node) ? &handle_reader : &handle_follow;
+	const struct handle_type *type = node_is_of_reader(node) ? &handle_seekable_reader : &handle_follow;
 	struct follow_handle *handle = handle_create(req, type, node, access_caller(req));
 	if (handle == NULL)
 		return;
-	handle->handle.kept->value = log.stream_end;
+	if (is_named(handle))
+		handle->handle.kept->pid = (uint32_t)process_of(fuse_req_ctx(req)->pid);
+	else
+		handle->handle.kept->value = log.stream_end;
 	begin(handle);
 	file->direct_io = 1;
-	file->nonseekable = 1;
+	file->nonseekable = !is_named(handle);
 	file->noflush = 1;
 	handle_open(req, file, &handle->handle);
 }
@@ -198,10 +204,14 @@ static void read_answered(struct service_read *service_read, void *arg)
 static void serve(struct follow_handle *handle)
 {
 	struct fs *fs = handle->handle.fs;
-	while (handle->asked == NULL && handle->reads != NULL && !fs->draining && has_more(handle)) {
+	while (handle->asked == NULL && handle->reads != NULL && !fs->draining) {
 		struct follow_read *read = handle->reads;
+		int rc = is_named(handle) ? cursor_seek(&handle->cursor, read->number, read->position) : 0;
+		if (rc == 0 && !has_more(handle))
+			break;
 		/* It may have waited for long: whether it may still read is asked now. */
-		int rc = access_ask(fs, handle->handle.opener, handle->handle.kept->node, false);
+		if (rc == 0)
+			rc = access_ask(fs, handle->handle.opener, handle->handle.kept->node, false);
 		if (rc != 0) {
 			reply_error(pending_end(&read->pending), rc);
 			end(read);
@@ -222,22 +232,19 @@ static void serve(struct follow_handle *handle)
 		if (rc != SERVICE_PENDING)
 			taken(read, rc < 0 ? rc : read->read.status, rc == SERVICE_DONE);
 	}
-	/* Records that were fetched for a named reader may have turned out not to be for this read. */
 	while (handle->asked == NULL && handle->reads != NULL && (fs->draining || handle->reads->nonblocking)) {
 		reply_error(pending_end(&handle->reads->pending), fs->draining ? -ESHUTDOWN : -EAGAIN);
 		end(handle->reads);
 	}
 }
 
-void follow_read(struct fs *fs, fuse_req_t req, size_t size, const struct fuse_file_info *file)
+void follow_read(struct fs *fs, fuse_req_t req, size_t size, off_t position, const struct fuse_file_info *file)
 {
 	struct follow_handle *handle = handle_of(fs, file);
 	if (!is_named(handle))
 		keep_retract(handle->handle.kept, &handle->handle.kept->value, connection_request(fs));
-	else if (size > 0)
-		cursor_acknowledge(&handle->cursor, connection_request(fs));
-	bool at_once = handle->reads == NULL && has_more(handle);
-	if (fs->draining || size == 0 || (!at_once && (file->flags & O_NONBLOCK))) {
+	/* serve() refuses the first read that must not wait, once that has acknowledged. */
+	if (fs->draining || size == 0 || (handle->reads != NULL && (file->flags & O_NONBLOCK))) {
 		reply_error(req, fs->draining ? -ESHUTDOWN : size == 0 ? 0 : -EAGAIN);
 		return;
 	}
@@ -252,6 +259,7 @@ void follow_read(struct fs *fs, fuse_req_t req, size_t size, const struct fuse_f
 	*last = read;
 	read->handle = handle;
 	read->number = connection_request(fs);
+	read->position = (uint64_t)position;
 	read->nonblocking = file->flags & O_NONBLOCK;
 	memcpy(read->request, fs->at_hand, sizeof read->request);
 	read->size = size < SERVICE_READ_SIZE_MAX ? (uint32_t)size : SERVICE_READ_SIZE_MAX;
@@ -272,7 +280,8 @@ void follow_poll(struct fs *fs, fuse_req_t req, const struct fuse_file_info *fil
 	struct follow_handle *handle = handle_of(fs, file);
 	if (connection_poller(fs) != 0)
 		handle->handle.kept->poller = connection_poller(fs);
-	reply_poll(req, has_more(handle) || handle->handle.fs->draining ? POLLIN | POLLRDNORM : 0);
+	const bool again = is_named(handle) && cursor_poll(&handle->cursor, fuse_req_ctx(req)->pid);
+	reply_poll(req, has_more(handle) || again || fs->draining ? POLLIN | POLLRDNORM : 0);
 }
 
 static void wake(struct follow_handle *handle)
@@ -291,7 +300,8 @@ void follow_resume(struct fs *fs)
 static void changed(void *arg)
 {
 	struct follow_handle *handle = arg;
-	if (handle->handle.fs->closing || !has_more(handle))
+	/* A process that polls for a reader that it has lost must poll again, and so show that it is not hung. */
+	if (handle->handle.fs->closing || (!has_more(handle) && (!is_named(handle) || handle->cursor.hold.held)))
 		return;
 	handle_keep(&handle->handle);
 	serve(handle);

@@ -37,7 +37,7 @@ struct keep_reader {
 	uint64_t token, grant; /* of its service_hold; the rest counts under that grant */
 	uint64_t handled;      /* the records below are acknowledged; those from here to offset are in hand */
 	uint64_t offset;       /* of the record that is handed out next, */
-	uint32_t taken;        /* and how many of its bytes are out already */
+	uint32_t taken;        /* and the bytes to pass from its start: more than it has, after a seek */
 	/* Of any follow: the last read that was answered, and the place before it. The place moves before the answer goes out, and
 	 * moves back if the kernel sends that read again after a crash. */
 	uint32_t taken_before;
@@ -48,15 +48,22 @@ _Static_assert(sizeof(struct keep_reader) <= sizeof(struct acknowledgement), "a 
 /* An open file. Its place among the others is the number that the kernel knows it by. */
 struct keep_file {
 	uint32_t type;  /* enum handle_kind; 0: the number is free */
-	uint32_t dirty; /* lines: there is an unfinished line; claim: it was written to; draft: not all is in force */
+	union {
+		/* lines: there is an unfinished line; claim: it was written to; draft: not all is in force */
+		uint32_t dirty;
+		uint32_t pid; /* of the process that opened a reader's follow, take or pending */
+	};
 	uint64_t node;
 	uint64_t opener;          /* access_pack */
-	uint64_t value;           /* follow: the position in the joined stream; claim: the offset */
+	uint64_t value;           /* follow: the position in the joined stream, a reader's in the file; claim: the offset */
 	union {
 		uint64_t rest;   /* where the bytes are that a process has added at its end */
 		uint64_t poller; /* follow, which adds none: connection_poller while somebody waits by poll */
 	};
-	uint64_t rest_size;
+	union {
+		uint64_t rest_size;
+		uint64_t answer_position; /* a reader's follow: where its last answer began, which may be read again */
+	};
 	union {
 		struct acknowledgement acknowledgement;
 		struct keep_reader reader;

@@ -3,6 +3,7 @@
 import contextlib
 import errno
 import os
+import re
 import select
 import signal
 import subprocess
@@ -82,6 +83,37 @@ class Reading(ReaderTest):
         follow = self.follow()
         self.assertEqual([follow.read(8) for _ in range(4)], [b"aaabbb", b"cccccccc", b"cc", b"de"])
         self.wait_for_offset(3)
+
+    def test_a_read_acknowledges_what_ends_before_its_position(self):
+        self.append(b"aa", b"bb", b"cc", b"dd", b"ee")
+        follow = self.follow().fileno()
+        self.assertEqual([os.pread(follow, 8, at) for at in (0, 0, 1)], [b"aabbccdd", b"aabbccdd", b"a"])
+        self.assertEqual([os.pread(follow, 6, at) for at in (2, 4)], [b"bbccdd", b"ccddee"])
+        self.wait_for_offset(2)
+        self.assertEqual([outcome(os.pread, follow, 1, at) for at in (3, 1 << 40)], [errno.ESPIPE] * 2)
+        write(self.path("offset"), b"1")
+        self.assertEqual([os.pread(follow, 9, at) for at in (7, 8)], [b"d", b"bbccddee"])
+        self.assertEqual(read(self.path("offset")), b"1\n")
+
+    def test_a_seek_forward_skips_bytes(self):
+        self.append(b"aa", b"bb", b"cc")
+        self.assertEqual(self.shell(f"dd bs=1 skip=3 count=2 status=none < {READER}/follow"), b"bc")
+        self.wait_for_offset(2)
+
+    def test_bash_reads_a_line_at_once(self):
+        def requests():
+            return int(re.search(rb"\nclog_fuse_requests_total (\d+)", read(self.member.path("status/metrics")))[1])
+        write(self.member.path("log/lines"), b"".join(b"%099d\n" % number for number in range(1000)))
+        before = requests()
+        lines = self.shell(f"for _ in {{1..1000}}; do read -r line; echo $line; done < {READER}/follow")
+        self.assertLess(requests() - before, 2500)  # each read comes after an isatty
+        self.assertEqual(list(map(int, lines.split())), list(range(1000)))
+        self.wait_for_offset(999)
+
+    def test_bash_knows_whether_there_is_another_line(self):
+        self.append(b"a\n", b"b\nc\n")
+        script = "read line; while echo $line; read -t 0; do read line; done"
+        self.assertEqual(self.shell(f"{{ {script}; }} < {READER}/follow"), b"a\nb\nc\n")
 
     def test_a_read_that_the_kernel_cuts_acknowledges_nothing(self):
         self.append(b"a" * RECORD_MAX, b"b" * 4096, b"c")
@@ -222,6 +254,14 @@ class Continuing(ReaderTest):
         restart()
         self.append(b"d\n")
         self.assertEqual(waiter.stdout.readline(), b"d\n")
+
+    def test_a_seek_back_outlives_a_handover(self):
+        self.append(b"a\n", b"b\n", b"c\n")
+        follow = self.follow().fileno()
+        self.assertEqual(os.pread(follow, 99, 0), b"a\nb\nc\n")
+        self.member.hand_over()
+        self.assertEqual(os.pread(follow, 99, 2), b"b\nc\n")
+        self.wait_for_offset(1)
 
     def test_a_handover_keeps_the_holder_its_byte_and_who_waits(self):
         self.go_on_after(self.member.hand_over)
