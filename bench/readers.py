@@ -1,18 +1,23 @@
 """Named readers through a follower's mount, each timed until its place is committed."""
 
 import contextlib
+import glob
+import io
 import os
 import resource
+import select
 import tempfile
 import time
 from typing import Any
 
 from appends import make_lines
-from members import anonymous_mb, cluster, next_offset, read, shell, until
+from members import anonymous_mb, cluster, cpu_s, next_offset, read, shell, until
 
 RECORDS = 1_000_000
 SIZE = 100  # bytes of each, as make_lines writes them
 MANY = 1000
+IDLE = 10_000
+TRICKLE = 110  # records, 10 a second
 
 
 def commit(folder: str, follow: int, offset: int) -> None:
@@ -34,30 +39,94 @@ def one_reader(folder: str, size: int, seconds: float) -> float:
     return got / SIZE / (time.monotonic() - begin)
 
 
+def follow_all(stack: contextlib.ExitStack, member: Any, count: int) -> list[io.FileIO]:
+    """Opens follow of so many readers, which it creates if need be."""
+    shell(f"cd {member.path('log')}; seq -f readers/r%g {count} | xargs -P 16 -n 50 mkdir -p")
+    return [stack.enter_context(open(member.path(f"log/readers/r{number + 1}/follow"), "rb", buffering=0))
+            for number in range(count)]
+
+
+def deliver(lines: io.FileIO, follows: list[io.FileIO], count: int) -> None:
+    """Appends so many records, and lets every reader read them."""
+    batch = (b"x" * (SIZE - 1) + b"\n") * count
+    lines.write(batch)
+    for follow in follows:
+        assert follow.read(len(batch)) == batch
+
+
+def catch_up(member: Any, follows: list[io.FileIO]) -> None:
+    """Acknowledges all that was read, closes the files, and waits until the places are committed."""
+    for follow in follows:
+        os.set_blocking(follow.fileno(), False)
+        assert follow.read(1) is None
+        follow.close()
+    until(lambda: b"\nclog_readers_max_lag_records 0\n" in read(member.path("status/metrics")))
+
+
 def many_readers(member: Any, seconds: float) -> tuple[float, float]:
     """Records/s that all readers get together, where each gets every batch of 100 new records; and the member's MB."""
-    shell(f"cd {member.path('log')}; cat next > first; seq -f readers/r%g {MANY} | xargs -P 16 -n 50 mkdir")
-    folders = [member.path(f"log/readers/r{number + 1}") for number in range(MANY)]
-    batch = (b"x" * (SIZE - 1) + b"\n") * 100
+    shell(f"cd {member.path('log')}; cat next > first")
     with contextlib.ExitStack() as stack:
-        follows = [stack.enter_context(open(folder + "/follow", "rb", buffering=0)) for folder in folders]
+        follows = follow_all(stack, member, MANY)
         lines = stack.enter_context(open(member.path("log/lines"), "wb", buffering=0))
         begin = time.monotonic()
         while time.monotonic() < begin + seconds:
-            lines.write(batch)
-            for follow in follows:
-                assert follow.read(len(batch)) == batch
-        end = next_offset(member)
+            deliver(lines, follows, 100)
+        end, memory = next_offset(member), anonymous_mb(member)
+        catch_up(member, follows)
+    return MANY * (end - RECORDS) / (time.monotonic() - begin), memory
+
+
+def used(member: Any) -> int:
+    """The bytes of the first store up to its zeroed rest."""
+    return len(read(min(glob.glob(member.data + "/log/*.store"))).rstrip(b"\0"))
+
+
+def trickle(member: Any) -> int:
+    """The bytes that a new cluster's log grows by for a few records that many readers follow."""
+    with contextlib.ExitStack() as stack:
+        follows = follow_all(stack, member, MANY)
+        lines = stack.enter_context(open(member.path("log/lines"), "wb", buffering=0))
+        deliver(lines, follows, 1)
+        before, begin = used(member), time.monotonic()
+        for number in range(TRICKLE):
+            time.sleep(max(0, begin + number / 10 - time.monotonic()))
+            deliver(lines, follows, 1)
+        catch_up(member, follows)
+    return used(member) - before
+
+
+def idle(members: list[Any], holder: Any, seconds: float) -> list[float]:
+    """The share of a core that each member takes while one of them holds the most readers, which wait in epoll."""
+    shell(f"cd {holder.path('log')}; cat next > first")
+    with contextlib.ExitStack() as stack:
+        follows = follow_all(stack, holder, IDLE)
+        waiting = stack.enter_context(select.epoll())
+        with open(holder.path("log/lines"), "wb", buffering=0) as lines:
+            deliver(lines, follows, 1)
         for follow in follows:
             os.set_blocking(follow.fileno(), False)
             assert follow.read(1) is None
-        until(lambda: b"\nclog_readers_max_lag_records 0\n" in read(member.path("status/metrics")))
-        figures = MANY * (end - RECORDS) / (time.monotonic() - begin), anonymous_mb(member)
-    return figures
+            waiting.register(follow, select.EPOLLIN)
+        until(lambda: b"\nclog_readers_max_lag_records 0\n" in read(holder.path("status/metrics")))
+        before, begin = [cpu_s([member]) for member in members], time.monotonic()
+        assert not waiting.poll(seconds)
+        return [(cpu_s([member]) - then) / (time.monotonic() - begin) for member, then in zip(members, before)]
+
+
+def costs(table: Any, seconds: float) -> None:
+    """What many readers cost when there is little to read, and nothing."""
+    with cluster(3) as members:
+        table.row(f"bytes of log for {TRICKLE} records in {TRICKLE // 10} s, with {MANY:,} readers",
+                  f"{trickle(members[1]):,}")
+        for name, holder in (("the leader", members[0]), ("a follower", members[1])):
+            shares = idle(members, holder, 5 * seconds)
+            table.row(f"{IDLE:,} idle readers held at {name}: share of a core at the leader and the followers",
+                      ", ".join(f"{100 * share:.1f} %" for share in shares))
 
 
 def readers(table: Any, seconds: float) -> None:
-    """One reader by reads of several sizes, then a thousand."""
+    """One reader by reads of several sizes, then thousands."""
     seconds = min(seconds, 3)
     most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
@@ -73,3 +142,4 @@ def readers(table: Any, seconds: float) -> None:
         rate, memory = many_readers(member, seconds)
         table.row(f"{MANY:,} readers of one log, records/s to all together", f"{rate:,.0f}")
         table.row("the member's anonymous memory with them", f"{memory:.1f} MB")
+    costs(table, seconds)

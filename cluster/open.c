@@ -26,6 +26,8 @@ static const struct service_ops service_ops = {.append = append_op,
                                                .reader_from = served_reader_from_op,
                                                .hold = hold_op,
                                                .acknowledge = hold_acknowledge_op,
+                                               .commit_place = hold_commit_place_op,
+                                               .hold_busy = hold_busy_op,
                                                .release = hold_release_op};
 
 /* What a folder holds. */
@@ -409,6 +411,7 @@ void cluster_close(struct cluster *cluster)
 	peers_finish(cluster);
 	reclaim_finish(cluster);
 	hold_finish(cluster);
+	lease_finish(cluster);
 	lookup_finish(cluster);
 	log_close(cluster->log);
 	reads_finish(cluster);

@@ -57,6 +57,12 @@ void service_acknowledge(struct service *service, struct service_hold *hold, uin
 	service->ops->acknowledge(service, hold, offset);
 }
 
+void service_commit_place(struct service *service, struct service_hold *hold)
+{
+	if (service->ops->commit_place != NULL)
+		service->ops->commit_place(service, hold);
+}
+
 void service_hold_busy(struct service *service, struct service_hold *hold, bool busy)
 {
 	if (service->ops->hold_busy != NULL)

@@ -85,8 +85,12 @@ int service_hold(struct service *service, struct service_hold *hold, void (*cb)(
 /* All records below the offset are handled, under the present grant. Costs next to nothing: places are committed in groups, and
  * hold->offset tells when. A place never goes back by this, nor past the log's end. */
 void service_acknowledge(struct service *service, struct service_hold *hold, uint64_t offset);
+/* Commits what was acknowledged so far without delay: for a caller that waits for hold->offset. Otherwise a member with many busy
+ * readers lets their places wait for up to 4 s. */
+void service_commit_place(struct service *service, struct service_hold *hold);
 /* Says that the holder has records in hand from now on, which starts the reader's timeout again; or that it has none. When the
- * timeout runs out, the hold loses the reader, and asks for it again only after the next call of this. */
+ * timeout runs out, the hold loses the reader, and asks for it again only after the next call of this. A new grant begins
+ * with none in hand. */
 void service_hold_busy(struct service *service, struct service_hold *hold, bool busy);
 /* The first offset from `offset` on that no worker has acknowledged (queue.h), and in *end the next one after it that a worker has, or
  * UINT64_MAX. A holder hands out only such records. */

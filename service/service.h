@@ -177,6 +177,7 @@ struct service_ops {
 	int (*hold)(struct service *service, struct service_hold *hold);
 	void (*acknowledge)(struct service *service, struct service_hold *hold, uint64_t offset);
 	void (*release)(struct service *service, struct service_hold *hold, bool stay);
+	void (*commit_place)(struct service *service, struct service_hold *hold); /* NULL: places never wait */
 	/* Work queues (queue.h). All NULL: there are none. */
 	void (*hold_busy)(struct service *service, struct service_hold *hold, bool busy);
 	uint64_t (*unhandled)(struct service *service, const struct service_hold *hold, uint64_t offset, uint64_t *end);

@@ -1,63 +1,47 @@
-/* The processes at this member that hold a reader, or wait for one. */
+/* The processes at this member that hold a reader, or wait for one. Thousands may be idle, so an event visits only the claims that it
+ * concerns. */
 #include "cluster/state.h"
 
-#include <errno.h>
-#include <stdlib.h>
+#include "base/chain/chain.h"
+#include "base/observe/observe.h"
+#include "cluster/logs/claims.h"
 
-/* A hold, which outlives its release until the leader has heard of that. */
-struct hold_claim {
-	struct hold_claim *next;
-	struct service_hold *hold; /* NULL once it is released */
-	uint32_t reader;
-	uint64_t token, grant;
-	uint64_t acknowledged; /* under that grant */
-	uint64_t sent;         /* what it was in the last request */
-	uint64_t renewed_ms; /* when the last request was sent after which it held the reader; 0: it does not hold it */
-	uint64_t asked_ms;   /* and the last one that it was in */
-	uint64_t given_up_ms; /* of a released one: when its lease has run out anyway; 0: the leader knows */
-	bool stay;
-	bool out, last; /* it is in the request; as released */
-};
+#include <errno.h>
+#include <sys/param.h>
+
+#define LABELS_MAX 64u /* in one request: they must not hold up the renewals that a new leader waits for */
 
 static struct cluster *of(struct service *service)
 {
 	return (struct cluster *)service;
 }
 
+static const struct readers_row *row_of(const struct cluster *cluster, const struct hold_claim *claim)
+{
+	return readers_row(&cluster->logs.served.readers, claim->reader);
+}
+
 static void wake(struct cluster *cluster)
 {
-	if (!cluster->logs.holds.due && !cluster->logs.holds.out && !cluster->stopped)
+	if (!cluster->stopped)
 		cluster->host->wake_soon(cluster->host);
-	cluster->logs.holds.due = true;
-}
-
-static void append(struct holds *holds, struct hold_claim *claim)
-{
-	claim->next = NULL;
-	*(holds->first == NULL ? &holds->first : &holds->last->next) = claim;
-	holds->last = claim;
-	holds->count++;
-}
-
-static struct hold_claim *take(struct holds *holds)
-{
-	struct hold_claim *claim = holds->first;
-	holds->first = claim->next;
-	holds->count--;
-	return claim;
 }
 
 /* ---- The service ---- */
 
+static int member_status(const struct cluster *cluster)
+{
+	if (!cluster->started || cluster->stopping || cluster->failure != 0 || cluster->members.removed)
+		return -ESHUTDOWN;
+	return cluster->members.spare ? -EHOSTUNREACH : 0;
+}
+
 static int status_of(const struct cluster *cluster, uint32_t reader)
 {
 	const struct readers *readers = &cluster->logs.served.readers;
-	if (!cluster->started || cluster->stopping || cluster->failure != 0 || cluster->members.removed)
-		return -ESHUTDOWN;
-	if (cluster->members.spare)
-		return -EHOSTUNREACH;
-	if (readers_row(readers, reader) != NULL)
-		return 0;
+	const int rc = member_status(cluster);
+	if (rc != 0 || readers_row(readers, reader) != NULL)
+		return rc;
 	return (reader <= readers->last_id || (cluster_alone(cluster) && cluster_ready(cluster))) &&
 	                       !cluster->logs.served.lost
 	               ? -EIDRM
@@ -67,24 +51,79 @@ static int status_of(const struct cluster *cluster, uint32_t reader)
 int hold_op(struct service *service, struct service_hold *hold)
 {
 	struct cluster *cluster = of(service);
-	const int rc = cluster->logs.holds.count >= SERVICE_HOLDS_MAX ? -EAGAIN : status_of(cluster, hold->reader);
-	struct hold_claim *claim = rc == 0 ? malloc(sizeof *claim) : NULL;
+	struct holds *holds = &cluster->logs.holds;
+	const int rc = holds->count >= SERVICE_HOLDS_MAX ? -EAGAIN : status_of(cluster, hold->reader);
+	if (rc != 0)
+		return rc;
+	struct claims *table = holds->table = holds->table != NULL ? holds->table : claims_create();
+	struct hold_claim *claim = table != NULL ? claims_add(table, hold) : NULL;
 	if (claim == NULL)
-		return rc == 0 ? -ENOMEM : rc;
-	*claim = (struct hold_claim){.hold = hold, .reader = hold->reader, .token = hold->token};
+		return -ENOMEM;
 	hold->state = claim;
-	append(&cluster->logs.holds, claim);
+	holds->count++;
+	table->status = 0;
 	wake(cluster);
 	return 0;
 }
 
+static void offer(struct cluster *cluster, struct hold_claim *claim)
+{
+	if (claim->offered == claim->acknowledged)
+		return;
+	claim->offered = claim->acknowledged;
+	/* The answer to the request that is out does both. */
+	if (!claim->out)
+		claims_note(cluster->logs.holds.table, claim);
+	if (!cluster->logs.holds.table->out)
+		wake(cluster);
+}
+
+/* The leader cuts a place down to the log's end. After a pause, that would include records that were appended meanwhile. */
+static bool is_past_end(const struct cluster *cluster, const struct hold_claim *claim)
+{
+	const struct readers_row *row = row_of(cluster, claim);
+	const struct catalog_row *log = row == NULL ? NULL : catalog_row(&cluster->logs.served, row->reader.log);
+	return log != NULL && claim->acknowledged > log->log.next_offset;
+}
+
 void hold_acknowledge_op(struct service *service, struct service_hold *hold, uint64_t offset)
 {
+	struct claims *table = of(service)->logs.holds.table;
 	struct hold_claim *claim = hold->state;
 	if (offset <= claim->acknowledged)
 		return;
 	claim->acknowledged = offset;
-	wake(of(service));
+	if (claim->place_moved == NULL)
+		CHAIN_JOIN(table->moved, claim, next_moved, place_moved);
+	if (table->pause_end_ms == 0 || hold->status != 0 || is_past_end(of(service), claim))
+		offer(of(service), claim);
+}
+
+void hold_commit_place_op(struct service *service, struct service_hold *hold)
+{
+	offer(of(service), hold->state);
+}
+
+/* When the claim loses its reader for the records that it has in hand; UINT64_MAX: never. */
+static uint64_t timeout_at(const struct hold_claim *claim, const struct readers_row *row)
+{
+	return row == NULL || claim->busy_ms == 0 || row->reader.delivery.timeout_ns == 0
+	               ? UINT64_MAX
+	               : claim->busy_ms + row->reader.delivery.timeout_ns / 1000000 + 1;
+}
+
+void hold_busy_op(struct service *service, struct service_hold *hold, bool busy)
+{
+	struct cluster *cluster = of(service);
+	struct claims *table = cluster->logs.holds.table;
+	struct hold_claim *claim = hold->state;
+	claim->busy_ms = busy ? MAX(cluster_now(cluster), 1) : 0;
+	table->review_ms = MIN(table->review_ms, timeout_at(claim, row_of(cluster, claim)));
+	if (claim->dormant) {
+		claim->dormant = false;
+		claims_note(table, claim);
+		wake(cluster);
+	}
 }
 
 void hold_release_op(struct service *service, struct service_hold *hold, bool stay)
@@ -92,29 +131,69 @@ void hold_release_op(struct service *service, struct service_hold *hold, bool st
 	struct cluster *cluster = of(service);
 	struct hold_claim *claim = hold->state;
 	claim->hold = hold->state = NULL;
+	claim->held = false;
 	claim->stay = stay;
+	claim->offered = claim->acknowledged;
 	claim->given_up_ms = cluster_now(cluster) + cluster->deadline_ms;
+	claims_note(cluster->logs.holds.table, claim);
 	wake(cluster);
+}
+
+static struct service_holder label_of(const struct cluster *cluster, const struct hold_claim *claim)
+{
+	return (struct service_holder){
+		.member = cluster->identity.id, .since_ns = claim->since_ns, .worker = claim->hold->worker};
+}
+
+bool hold_describe(const struct cluster *cluster, uint32_t reader, struct service_holder *holder)
+{
+	const struct claims *table = cluster->logs.holds.table;
+	const struct hold_claim *claim = table == NULL ? NULL : table->slots[reader % SERVICE_READER_SLOTS];
+	while (claim != NULL && (claim->reader != reader || !claim->held))
+		claim = claim->next_in_slot;
+	if (claim != NULL)
+		*holder = label_of(cluster, claim);
+	return claim != NULL;
 }
 
 /* ---- Telling ---- */
 
-static void tell(struct cluster *cluster, struct hold_claim *claim, uint64_t now_ms)
+static void expire(struct cluster *cluster, struct hold_claim *claim, const struct readers_row *row)
 {
-	const struct readers_row *row = readers_row(&cluster->logs.served.readers, claim->reader);
+	struct service_log log = {0};
+	claim->expired = claim->dormant = true;
+	claim->held = false;
+	claim->busy_ms = 0;
+	served_log(cluster, row->reader.log, &log);
+	observe_event(OBSERVE_WARNING, "holder_timed_out", OBSERVE_TEXT("log", log.name),
+	              OBSERVE_TEXT("reader", row->reader.name), OBSERVE_TEXT("holder", claim->hold->worker.name),
+	              OBSERVE_NUMBER("pid", claim->hold->worker.pid));
+}
+
+static void tell(struct cluster *cluster, struct hold_claim *claim, const struct readers_row *row, uint64_t now_ms)
+{
+	struct claims *table = cluster->logs.holds.table;
 	struct service_hold *hold = claim->hold;
-	if (hold == NULL || hold->status != 0)
-		return;
 	const struct service_hold before = *hold;
+	const uint64_t lapse_ms = MUTANT(LEASE_KEPT)
+	                                  ? UINT64_MAX
+	                                  : claim->renewed_ms + (uint64_t)LEASE_AT_MEMBER * cluster->election_ms;
 	hold->status = status_of(cluster, claim->reader);
-	hold->held = hold->status == 0 && row != NULL && row->holder == claim->token && row->grant != 0 &&
-	             claim->renewed_ms != 0 &&
-	             (now_ms < claim->renewed_ms + (uint64_t)LEASE_AT_MEMBER * cluster->election_ms ||
-	              MUTANT(LEASE_KEPT));
-	if (hold->held && row->grant != claim->grant) {
+	claim->held = hold->status == 0 && row != NULL && row->holder == claim->token && row->grant != 0 &&
+	              claim->renewed_ms != 0 && now_ms < lapse_ms && !claim->expired;
+	if (claim->held && row->grant != claim->grant) {
+		/* Before its first grant, a process may have records in hand from another member. */
+		claim->busy_ms = claim->grant == 0 && claim->busy_ms != 0 ? now_ms : 0;
 		hold->grant = claim->grant = row->grant;
-		claim->acknowledged = 0;
+		claim->acknowledged = claim->offered = 0;
 	}
+	if (claim->held && now_ms >= timeout_at(claim, row))
+		expire(cluster, claim, row);
+	if (claim->held)
+		table->review_ms = MIN(table->review_ms, MIN(lapse_ms, timeout_at(claim, row)));
+	if (claim->expired || hold->status != 0)
+		claim->offered = claim->acknowledged;
+	hold->held = claim->held;
 	if (row != NULL && row->grant == claim->grant && claim->grant != 0)
 		hold->offset = row->reader.offset;
 	if (hold->status != 0 || hold->held != before.held || hold->grant != before.grant ||
@@ -122,106 +201,197 @@ static void tell(struct cluster *cluster, struct hold_claim *claim, uint64_t now
 		hold->cb(hold, hold->arg);
 }
 
+/* What a claim has to ask for; READERS_SET: nothing. due: it is time to renew its lease, or to try for one again. */
+static enum readers_wish wish_of(const struct hold_claim *claim, const struct readers_row *row, bool due)
+{
+	if (row == NULL)
+		return READERS_SET;
+	if (claim->hold == NULL || claim->expired)
+		return claim->stay && !claim->expired ? READERS_KEEP : READERS_DROP;
+	const bool own = row->holder == claim->token;
+	if (own && row->grant == claim->grant && claim->offered > row->reader.offset)
+		return READERS_KEEP;
+	if (claim->dormant || !(claim->held || claim->hold->status == 0))
+		return READERS_SET;
+	return due || (row->holder == 0 && !claim->tried) || (own && row->grant == 0) ? READERS_WANT : READERS_SET;
+}
+
+static void review(struct cluster *cluster, struct hold_claim *claim, uint64_t now_ms)
+{
+	struct claims *table = cluster->logs.holds.table;
+	const struct readers_row *row = row_of(cluster, claim);
+	claim->tried = claim->tried && row != NULL && row->holder == 0;
+	if (claim->hold != NULL && claim->hold->status == 0)
+		tell(cluster, claim, row, now_ms);
+	if (claim->urgent || claim->out || (claim->hold != NULL && wish_of(claim, row, false) == READERS_SET))
+		return;
+	claims_move(table, claim, true, table->looked_ms);
+}
+
+void hold_follow(struct cluster *cluster, const struct control *control)
+{
+	struct claims *table = cluster->logs.holds.table;
+	if (table == NULL)
+		return;
+	if (control == NULL || control->type == CONTROL_REMOVE_LOG)
+		claims_note_all(table);
+	else if (control->type != CONTROL_PLACES)
+		claims_note_reader(table, control->reader);
+	else
+		for (size_t i = 0; i < control->value_size / CONTROL_PLACE_SIZE; i++)
+			claims_note_reader(table, readers_place_of(control, i).reader);
+}
+
 /* ---- Asking ---- */
+
+static void take_answer(struct cluster *cluster, struct hold_claim *claim, int status)
+{
+	struct claims *table = cluster->logs.holds.table;
+	const struct readers_row *row = row_of(cluster, claim);
+	const bool own = row != NULL && row->holder == claim->token;
+	/* Without room for an entry the leader still renews leases. */
+	if (status == 0 || status == -ENOSPC)
+		claim->renewed_ms = own ? table->sent_ms : 0;
+	if (!own || (claim->labelled && status == 0))
+		claim->label_term = own ? table->sent_term : 0;
+	/* It is done with: what lay past the log's end must not count for records to come. */
+	if (status == 0 && own && claim->offered == claim->sent) {
+		claim->acknowledged = claim->acknowledged == claim->sent ? 0 : claim->acknowledged;
+		claim->offered = 0;
+	}
+	if (claim->last && status == 0) {
+		claim->expired = false;
+		claim->given_up_ms = 0;
+	}
+	claim->out = false;
+	claim->tried = claim->tried && status == 0;
+	if (!own || !claim->held || claim->offered != 0)
+		claims_note(table, claim);
+}
 
 static void answered(struct service_command *command, void *arg)
 {
 	struct cluster *cluster = arg;
-	struct holds *holds = &cluster->logs.holds;
-	/* Without room for an entry the leader still renews leases. */
-	const bool heard = command->status == 0 || command->status == -ENOSPC;
-	for (struct hold_claim *claim = holds->first; claim != NULL; claim = claim->next) {
-		const struct readers_row *row = readers_row(&cluster->logs.served.readers, claim->reader);
-		const bool own = row != NULL && row->holder == claim->token;
-		if (claim->out && heard)
-			claim->renewed_ms = own ? holds->sent_ms : 0;
-		/* It is done with: what lay past the log's end must not count for records to come. */
-		if (claim->out && command->status == 0 && own && claim->acknowledged == claim->sent)
-			claim->acknowledged = 0;
-		if (claim->last && command->status == 0)
-			claim->given_up_ms = 0;
-		claim->out = claim->last = false;
-	}
-	holds->out = holds->due = false;
-	holds->paused = command->status != 0;
+	struct claims *table = cluster->logs.holds.table;
+	for (size_t i = 0; i < table->sent_count; i++)
+		take_answer(cluster, table->sent[i], command->status);
+	table->out = false;
+	table->failed = command->status != 0;
 	wake(cluster);
 }
 
-/* What a claim has to ask for now; READERS_SET: nothing. */
-static enum readers_wish wish_of(const struct cluster *cluster, const struct hold_claim *claim, uint64_t now_ms)
+/* Whether the leader should learn who the claim's process is. */
+static bool lacks_label(const struct cluster *cluster, const struct hold_claim *claim, const struct readers_row *row)
 {
-	const struct readers_row *row = readers_row(&cluster->logs.served.readers, claim->reader);
-	if (row == NULL || claim->hold == NULL)
-		return row == NULL ? READERS_SET : claim->stay ? READERS_KEEP : READERS_DROP;
-	const bool own = row->holder == claim->token;
-	if (own && row->grant == claim->grant && claim->acknowledged > row->reader.offset)
-		return READERS_KEEP;
-	const bool due = claim->asked_ms == 0 || now_ms >= claim->asked_ms + cluster->election_ms;
-	return claim->hold->status == 0 && (due || row->holder == 0 || (own && row->grant == 0)) ? READERS_WANT
-	                                                                                         : READERS_SET;
+	return claim->label_term != cluster->term && claim->hold != NULL && !claim->expired &&
+	       (row->holder == 0 || row->holder == claim->token);
 }
 
-/* Goes round the claims, so that those that find no room in this request are first in the next. */
+/* Fills the request with the claims whose turn it is. Returns the number of rows. */
 static size_t gather(struct cluster *cluster, uint64_t now_ms)
 {
-	struct holds *holds = &cluster->logs.holds;
-	size_t count = 0;
-	for (uint32_t left = holds->count; left > 0 && count < READERS_PLACES_MAX; left--) {
-		struct hold_claim *claim = take(holds);
-		const enum readers_wish wish = wish_of(cluster, claim, now_ms);
+	struct claims *table = cluster->logs.holds.table;
+	const uint64_t time_ns = cluster->host->time_ns(cluster->host);
+	size_t count = 0, labels = 0;
+	table->sent_count = 0;
+	for (struct hold_claim *claim; count < READERS_PLACES_MAX && (claim = claims_first_due(table)) != NULL;) {
+		const struct readers_row *row = row_of(cluster, claim);
+		const enum readers_wish wish = wish_of(claim, row, true);
 		if (claim->hold == NULL && (wish == READERS_SET || now_ms >= claim->given_up_ms)) {
-			free(claim);
+			claims_remove(table, claim);
+			cluster->logs.holds.count--;
 			continue;
 		}
-		append(holds, claim);
+		claims_move(table, claim, false, now_ms + cluster->election_ms);
 		if (wish == READERS_SET)
 			continue;
-		holds->places[count++] = readers_swap(
-			(struct readers_place){claim->reader, wish, claim->token, claim->grant, claim->acknowledged});
-		claim->sent = claim->acknowledged;
-		claim->asked_ms = now_ms;
+		table->sent[table->sent_count++] = claim;
+		table->places[count++] = readers_swap(
+			(struct readers_place){claim->reader, wish, claim->token, claim->grant, claim->offered});
+		claim->sent = claim->offered;
 		claim->out = true;
-		claim->last = claim->hold == NULL;
+		claim->tried = row->holder == 0;
+		claim->last = claim->hold == NULL || claim->expired;
+		if (claim->renewed_ms == 0)
+			claim->since_ns = time_ns;
+		/* Among many places, labels would cost further entries. */
+		claim->labelled = lacks_label(cluster, claim, row) && labels < LABELS_MAX &&
+		                  (wish == READERS_WANT || count <= HOLD_PROMPT_MAX) &&
+		                  count + LEASE_LABEL_ROWS <= READERS_PLACES_MAX;
+		if (claim->labelled) {
+			const struct service_holder label = label_of(cluster, claim);
+			lease_label_encode(&label, &table->places[count]);
+			count += LEASE_LABEL_ROWS;
+			labels++;
+		}
 	}
 	return count;
 }
 
+/* Offers the places that have moved, and begins the pause that their number calls for. */
+static void end_pause(struct cluster *cluster, uint64_t now_ms)
+{
+	struct claims *table = cluster->logs.holds.table;
+	uint64_t count = 0;
+	for (struct hold_claim *claim; (claim = table->moved) != NULL; count++) {
+		CHAIN_LEAVE(claim, next_moved, place_moved);
+		offer(cluster, claim);
+	}
+	table->pause_end_ms = count <= HOLD_PROMPT_MAX ? 0 : now_ms + MIN(count * HOLD_PAUSE_MS, HOLD_PAUSE_MAX_MS);
+}
+
 void hold_look(struct cluster *cluster)
 {
+	struct claims *table = cluster->logs.holds.table;
+	if (table == NULL)
+		return;
+	const uint64_t now_ms = table->looked_ms = cluster_now(cluster);
 	/* A member that stops does not try again. */
-	cluster->logs.holds.paused = cluster->logs.holds.paused && cluster->stopping;
-	cluster->logs.holds.news = true;
+	table->failed = table->failed && cluster->stopping;
+	if (now_ms >= table->pause_end_ms)
+		end_pause(cluster, now_ms);
+	if (now_ms >= table->review_ms) {
+		table->review_ms = now_ms + (uint64_t)LEASE_AT_MEMBER * cluster->election_ms;
+		claims_note_all(table);
+	}
 }
 
 void hold_advance(struct cluster *cluster)
 {
-	struct holds *holds = &cluster->logs.holds;
-	if (holds->first == NULL || (!holds->news && (!holds->due || holds->out)))
+	struct claims *table = cluster->logs.holds.table;
+	if (cluster->logs.holds.count == 0)
+		return;
+	if (table->status != member_status(cluster)) {
+		table->status = member_status(cluster);
+		claims_note_all(table);
+	}
+	if (table->noted == NULL && (table->out || claims_first_due(table) == NULL))
 		return;
 	const uint64_t now_ms = cluster_now(cluster);
-	holds->news = false;
-	for (struct hold_claim *claim = holds->first; claim != NULL; claim = claim->next)
-		tell(cluster, claim, now_ms);
-	holds->due = false;
+	for (struct hold_claim *claim; (claim = table->noted) != NULL;) {
+		table->noted = claim->next_noted;
+		claim->noted = false;
+		review(cluster, claim, now_ms);
+	}
 	/* A member that gets no records lets its leases lapse, so that a process elsewhere can take over. */
-	if (holds->out || holds->paused || cluster->stopped || cluster->failure != 0 ||
+	if (table->out || table->failed || cluster->stopped || cluster->failure != 0 ||
 	    (!progress_keeps_up(cluster) && !MUTANT(STALLED_RENEWS)))
 		return;
 	const size_t count = gather(cluster, now_ms);
 	if (count == 0)
 		return;
-	holds->command = (struct service_command){.kind = SERVICE_PLACES,
-	                                          .setting = holds->places,
-	                                          .setting_size = count * sizeof holds->places[0],
+	table->command = (struct service_command){.kind = SERVICE_PLACES,
+	                                          .setting = table->places,
+	                                          .setting_size = count * sizeof table->places[0],
 	                                          .cb = answered,
 	                                          .arg = cluster};
-	holds->out = true;
-	holds->sent_ms = now_ms;
-	request_add(cluster, &holds->command, LEASE_AT_MEMBER * cluster->election_ms);
+	table->out = true;
+	table->sent_ms = now_ms;
+	table->sent_term = cluster->term;
+	request_add(cluster, &table->command, LEASE_AT_MEMBER * cluster->election_ms);
 }
 
 void hold_finish(struct cluster *cluster)
 {
-	while (cluster->logs.holds.first != NULL)
-		free(take(&cluster->logs.holds));
+	claims_destroy(cluster->logs.holds.table);
 }

@@ -1,8 +1,89 @@
 #include "cluster/state.h"
 
+#include <assert.h>
+#include <endian.h>
 #include <errno.h>
+#include <stdlib.h>
+#include <string.h>
 
 #define FULL_MS 2000u /* between two entries for a reader on a full disk, where they use the reserve */
+
+/* ---- Labels ---- */
+
+/* Little-endian, and spread over the rows: each has a piece after its reader's id. */
+struct label_code {
+	uint64_t member, since_ns;
+	uint32_t pid;
+	char name[SERVICE_NAME_SIZE];
+} __attribute__((packed));
+
+#define PIECE_SIZE (CONTROL_PLACE_SIZE - sizeof(uint32_t))
+static_assert(sizeof(struct label_code) == LEASE_LABEL_ROWS * PIECE_SIZE, "it fills its rows");
+
+struct lease_label {
+	uint64_t token;
+	struct label_code code;
+};
+
+void lease_label_encode(const struct service_holder *holder, struct readers_place rows[LEASE_LABEL_ROWS])
+{
+	struct label_code code = {htole64(holder->member), htole64(holder->since_ns), htole32(holder->worker.pid), ""};
+	memcpy(code.name, holder->worker.name, strnlen(holder->worker.name, sizeof code.name - 1));
+	for (size_t i = 0; i < LEASE_LABEL_ROWS; i++) {
+		rows[i].reader = 0;
+		memcpy((char *)&rows[i] + sizeof(uint32_t), (const char *)&code + i * PIECE_SIZE, PIECE_SIZE);
+	}
+}
+
+/* Keeps the label that follows a holder's wish, if one does. Without memory the holder stays nameless. */
+static void keep_label(struct lease *lease, const struct control *wishes, size_t index)
+{
+	const struct readers_place wish = readers_place_of(wishes, index);
+	if (index + LEASE_LABEL_ROWS >= wishes->value_size / CONTROL_PLACE_SIZE ||
+	    readers_place_of(wishes, index + 1).reader != 0)
+		return;
+	if (lease->labels == NULL)
+		lease->labels = calloc(SERVICE_READER_SLOTS, sizeof *lease->labels);
+	if (lease->labels == NULL)
+		return;
+	struct lease_label *label = &lease->labels[wish.reader % SERVICE_READER_SLOTS];
+	const char *rows = (const char *)wishes->value + (index + 1) * CONTROL_PLACE_SIZE;
+	label->token = wish.holder;
+	for (size_t i = 0; i < LEASE_LABEL_ROWS; i++)
+		memcpy((char *)&label->code + i * PIECE_SIZE, rows + i * CONTROL_PLACE_SIZE + sizeof(uint32_t),
+		       PIECE_SIZE);
+}
+
+static struct service_holder decode_label(const struct label_code *code)
+{
+	struct service_holder holder = {
+		.member = le64toh(code->member), .since_ns = le64toh(code->since_ns), .worker.pid = le32toh(code->pid)};
+	for (size_t i = 0; i < sizeof code->name - 1 && code->name[i] != '\0'; i++)
+		holder.worker.name[i] = (char)((unsigned char)code->name[i] < ' ' ? '?' : code->name[i]);
+	return holder;
+}
+
+bool lease_holder(const struct cluster *cluster, uint32_t reader, struct service_holder *holder)
+{
+	const struct readers_row *row = readers_row(&cluster->logs.served.readers, reader);
+	const struct lease_label *labels = cluster->logs.lease.labels;
+	const size_t slot = reader % SERVICE_READER_SLOTS;
+	if (row == NULL || row->holder == 0)
+		return false;
+	if (!hold_describe(cluster, reader, holder))
+		*holder = labels != NULL && labels[slot].token == row->holder ? decode_label(&labels[slot].code)
+		                                                              : (struct service_holder){0};
+	holder->whole = true;
+	holder->offset = row->reader.offset;
+	return true;
+}
+
+void lease_finish(struct cluster *cluster)
+{
+	free(cluster->logs.lease.labels);
+}
+
+/* ---- Leases ---- */
 
 static bool has_lapsed(const struct cluster *cluster, const struct readers_row *row)
 {
@@ -14,7 +95,7 @@ static bool has_lapsed(const struct cluster *cluster, const struct readers_row *
 
 /* Changes a reader's place by a wish. True when it did. */
 static bool fulfil(struct cluster *cluster, struct readers_row *row, const struct readers_place *wish,
-                   struct readers_place *place)
+                   struct readers_place *place, uint64_t now_ms)
 {
 	const struct catalog_row *log = catalog_row(&cluster->machine.logs, row->reader.log);
 	const struct readers_place before = *place;
@@ -22,7 +103,7 @@ static bool fulfil(struct cluster *cluster, struct readers_row *row, const struc
 	if (log == NULL || wish->holder == 0 ||
 	    (!own && (wish->wish != READERS_WANT || (place->holder != 0 && !has_lapsed(cluster, row)))))
 		return false;
-	row->heard_ms = cluster_now(cluster);
+	row->heard_ms = now_ms;
 	if (!own || place->grant == 0) {
 		place->holder = wish->holder;
 		place->grant = cluster->machine.entry + 1;
@@ -53,10 +134,14 @@ static int admit(struct cluster *cluster, const struct readers_place *places, ui
 int lease_take(struct cluster *cluster, const struct control *wishes)
 {
 	const struct readers *readers = &cluster->machine.logs.readers;
+	const uint64_t now_ms = cluster_now(cluster);
+	struct lease *lease = &cluster->logs.lease;
 	struct readers_place places[READERS_PLACES_MAX];
 	uint32_t count = 0;
-	if (cluster->logs.lease.term != cluster->term)
-		cluster->logs.lease = (struct lease){.term = cluster->term, .since_ms = cluster_now(cluster)};
+	if (lease->term != cluster->term) {
+		lease->term = cluster->term;
+		lease->since_ms = now_ms;
+	}
 	for (size_t i = 0; i < wishes->value_size / CONTROL_PLACE_SIZE; i++) {
 		const struct readers_place wish = readers_place_of(wishes, i);
 		struct readers_row *row = readers_row(readers, wish.reader);
@@ -64,9 +149,11 @@ int lease_take(struct cluster *cluster, const struct control *wishes)
 			continue;
 		places[count] = (struct readers_place){wish.reader, READERS_SET, row->holder, row->grant,
 		                                       row->reader.offset};
-		if (fulfil(cluster, row, &wish, &places[row->planned > 0 ? row->planned - 1 : count]) &&
-		    row->planned == 0)
+		struct readers_place *place = &places[row->planned > 0 ? row->planned - 1 : count];
+		if (fulfil(cluster, row, &wish, place, now_ms) && row->planned == 0)
 			row->planned = ++count;
+		if (place->holder == wish.holder)
+			keep_label(lease, wishes, i);
 	}
 	if (count == 0)
 		return 0;

@@ -3,11 +3,15 @@
  *
  * Holder and place are replicated; leases are not. The leader notes when it last heard of each holder, and a new leader starts all
  * leases anew. A member stops handing out records before the leader would give its reader away. Places do not rely on clocks: only
- * the present grant moves one. */
+ * the present grant moves one.
+ *
+ * Each place costs a row in an entry. A member commits places at once while few of them move. With more, it commits them together
+ * and then pauses in proportion to their number, so that the bytes written do not grow with the rate of records. */
 #ifndef CLOG_CLUSTER_LOGS_LEASE_H
 #define CLOG_CLUSTER_LOGS_LEASE_H
 
 #include "cluster/machine/readers.h"
+#include "service/queue.h"
 
 struct cluster;
 
@@ -15,32 +19,45 @@ struct cluster;
 #define LEASE_AT_LEADER 6u
 #define LEASE_AT_MEMBER 4u
 
+#define HOLD_PROMPT_MAX 16u     /* places that may move between two looks, and are still committed at once */
+#define HOLD_PAUSE_MS 4u        /* otherwise the pause, for each of them */
+#define HOLD_PAUSE_MAX_MS 4000u /* and for all */
+
+/* Rows after a wish that tell the leader who its holder is. They name reader 0, so version 0.2.0 ignores them. */
+#define LEASE_LABEL_ROWS 3u
+
 struct lease {
-	uint64_t term, since_ms; /* when this leader began to count */
+	uint64_t term, since_ms;    /* when this leader began to count */
+	struct lease_label *labels; /* by the reader's slot; NULL before the first */
 };
 
 struct holds {
-	struct hold_claim *first, *last;
+	struct claims *table; /* NULL before the first hold */
 	uint32_t count;
-	bool due;    /* a claim may have something to ask */
-	bool news;   /* or to be told, also while the request is out */
-	bool out;    /* the request is */
-	bool paused; /* the last one failed: the next waits for the next look */
-	uint64_t sent_ms;
-	struct service_command command;
-	struct readers_place places[READERS_PLACES_MAX];
 };
 
 /* ---- lease.c ---- */
 
 /* As leader: takes a member's CONTROL_PLACES. As entries_propose. */
 int lease_take(struct cluster *cluster, const struct control *wishes);
+/* Encodes a holder's member, time and worker. */
+void lease_label_encode(const struct service_holder *holder, struct readers_place rows[LEASE_LABEL_ROWS]);
+/* Describes the process that holds a reader; false if none does. A member knows its own processes, and the leader those of all members
+ * that tell it. Of any other process, member, time and worker are zero. */
+bool lease_holder(const struct cluster *cluster, uint32_t reader, struct service_holder *holder);
+void lease_finish(struct cluster *cluster);
 
 /* ---- hold.c ---- */
 
 int hold_op(struct service *service, struct service_hold *hold);
 void hold_acknowledge_op(struct service *service, struct service_hold *hold, uint64_t offset);
+void hold_commit_place_op(struct service *service, struct service_hold *hold);
+void hold_busy_op(struct service *service, struct service_hold *hold, bool busy);
 void hold_release_op(struct service *service, struct service_hold *hold, bool stay);
+/* Fills in member, time and worker if a process at this member holds the reader; else false. */
+bool hold_describe(const struct cluster *cluster, uint32_t reader, struct service_holder *holder);
+/* A command was applied to the served table. NULL: anything in it may have changed. */
+void hold_follow(struct cluster *cluster, const struct control *control);
 /* Time has passed, or the member stops. */
 void hold_look(struct cluster *cluster);
 /* Tells the holders what has changed, and sends their wishes. */

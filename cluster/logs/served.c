@@ -107,6 +107,7 @@ int served_load(struct cluster *cluster)
 	catalog_finish(&cluster->logs.served);
 	cluster->logs.served = table;
 	cluster->logs.lease.term = 0; /* the machine was made anew, without the times of leases */
+	hold_follow(cluster, NULL);
 	service_mark_logs(&cluster->service);
 	served_trim(cluster, &cluster->logs.served);
 	refill_loaded(cluster);
@@ -126,7 +127,7 @@ static void mark_grown(struct cluster *cluster, const struct catalog_change *cha
 
 static void follow_command(struct cluster *cluster, const struct control *control)
 {
-	cluster->logs.holds.news = true;
+	hold_follow(cluster, control);
 	if (control->type >= CONTROL_CREATE_READER)
 		return;
 	trim_archive(cluster, &cluster->logs.served, control->log);

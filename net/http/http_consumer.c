@@ -89,6 +89,7 @@ static int acknowledge(struct http_consumer *consumer)
 	if (hold->grant != receipt->grant || hold->offset >= receipt->offset)
 		return 0;
 	service_acknowledge(consumer->http->service, hold, receipt->offset);
+	service_commit_place(consumer->http->service, hold);
 	return -ETIMEDOUT;
 }
 

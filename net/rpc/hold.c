@@ -94,8 +94,10 @@ static void on_change(struct service_hold *state, void *arg)
 	struct hold *hold = arg;
 	if (state->status == 0 && state->grant != 0 && state->grant == hold->grant &&
 	    state->offset < hold->acknowledged) {
-		if (hold->call != NULL)
+		if (hold->call != NULL) {
 			service_acknowledge(hold->rpc->service, state, hold->acknowledged);
+			service_commit_place(hold->rpc->service, state);
+		}
 	} else {
 		answer(hold);
 	}

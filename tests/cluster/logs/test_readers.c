@@ -38,6 +38,13 @@ static uint64_t place(size_t at)
 	return reader.offset;
 }
 
+static struct service_reader reader_at(size_t at, uint32_t id)
+{
+	struct service_reader reader;
+	assert_int_equal(service_reader(many_service(at), id, &reader), 0);
+	return reader;
+}
+
 /* They stay until the members are closed. */
 static struct service_hold one, other;
 
@@ -232,6 +239,83 @@ static void the_places_of_the_most_readers_take_few_entries(void **state)
 	assert_int_equal(place(0), 6);
 }
 
+static uint64_t last_entry(void)
+{
+	return several_cluster(&several, 0)->machine.entry;
+}
+
+static void many_busy_readers_commit_together_and_a_lone_one_at_once(void **state)
+{
+	static struct service_hold holds[500];
+	const size_t count = sizeof holds / sizeof holds[0];
+	char name[16];
+	several.options.segment_size = 1u << 20;
+	found(3);
+	many_fill(0, orders, 100, 1);
+	for (size_t i = 0; i < count; i++) {
+		snprintf(name, sizeof name, "r%03zu", i);
+		holds[i] = (struct service_hold){(uint32_t)MANY(1, CREATE_READER, .log = orders, .name = name), 1 + i};
+		assert_int_equal(service_hold(many_service(1), &holds[i], changed, NULL), 0);
+	}
+	several_pass(&several, 200);
+	const uint64_t entry = last_entry();
+	for (uint64_t offset = 1; offset <= 100; offset++) {
+		for (size_t i = 0; i < count; i++)
+			service_acknowledge(many_service(1), &holds[i], offset);
+		several_pass(&several, 50);
+	}
+	assert_in_range(last_entry() - entry, 3, 6);
+	assert_true(holds[0].offset < 100 && holds[1].offset < 100);
+	service_commit_place(many_service(1), &holds[0]);
+	service_release(many_service(1), &holds[1], false);
+	several_settle(&several);
+	assert_int_equal(holds[0].offset, 100);
+	assert_int_equal(reader_at(1, holds[1].reader).offset, 100);
+	assert_true(holds[2].offset < 100);
+	several_pass(&several, 2 * HOLD_PAUSE_MAX_MS);
+	for (size_t i = 2; i < count; i++)
+		assert_true(holds[i].held && holds[i].offset == 100);
+	for (uint64_t offset = 101; offset <= 120; offset++) {
+		service_acknowledge(many_service(1), &holds[2], offset);
+		several_settle(&several);
+		assert_int_equal(holds[2].offset, offset);
+		several_pass(&several, 20);
+	}
+}
+
+static void expect_holder(size_t at, size_t member, const char *name, uint32_t pid)
+{
+	struct service_holder holder;
+	assert_true(lease_holder(several_cluster(&several, at), billing, &holder));
+	assert_true(holder.whole && holder.since_ns != 0);
+	assert_int_equal(holder.offset, 5);
+	assert_int_equal(holder.member, several_cluster(&several, member)->identity.id);
+	assert_string_equal(holder.worker.name, name);
+	assert_int_equal(holder.worker.pid, pid);
+}
+
+static void every_leader_knows_who_holds_a_reader(void **state)
+{
+	static const char longest[] = "123456789012345678901234567890123456789012345678901234567890123";
+	found(3);
+	assert_false(lease_holder(several_cluster(&several, 0), billing, &(struct service_holder){0}));
+	one = (struct service_hold){.reader = billing, .token = 1, .worker = {.pid = 77}};
+	other = (struct service_hold){.reader = billing, .token = 2, .worker = {"line\nbreak", 78}};
+	memcpy(one.worker.name, longest, sizeof longest);
+	assert_int_equal(service_hold(many_service(1), &one, changed, NULL), 0);
+	several_pass(&several, 200);
+	assert_int_equal(service_hold(many_service(0), &other, changed, NULL), 0);
+	acknowledge(1, &one, 5);
+	expect_holder(0, 1, longest, 77);
+	expect_holder(1, 1, longest, 77);
+	assert_int_equal(MANY(0, TRANSFER, .member = several_cluster(&several, 2)->identity.id), 0);
+	several_pass(&several, 1500);
+	expect_holder(2, 1, longest, 77);
+	several_kill(&several, 1);
+	several_pass(&several, 5000);
+	expect_holder(2, 0, "line?break", 78);
+}
+
 static void retention_keeps_what_a_reader_asks_for(void **state)
 {
 	found(3);
@@ -308,6 +392,8 @@ int main(void)
 		several_test(a_member_that_stops_commits_what_was_acknowledged),
 		several_test(readers_belong_to_their_log_and_go_with_it),
 		several_test(the_places_of_the_most_readers_take_few_entries),
+		several_test(many_busy_readers_commit_together_and_a_lone_one_at_once),
+		several_test(every_leader_knows_who_holds_a_reader),
 		several_test(retention_keeps_what_a_reader_asks_for),
 		several_test(trims_stop_where_a_part_begins_if_that_is_asked_for),
 		several_test(a_time_is_found_in_segments_and_in_the_archive),
