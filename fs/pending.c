@@ -1,7 +1,9 @@
-/* pending: requests that wait, and the signals that their callers get meanwhile.
+/* pending: requests that wait, and the end of the wait when their caller dies.
  *
- * The kernel tells of the first signal alone, and then lets its caller do nothing but wait for the answer: not even
- * SIGKILL ends it. So who is to die is answered at once, and who has had another signal is looked at again and again. */
+ * The kernel reports only the first signal, and then lets the caller do nothing but wait for the answer: not even SIGKILL
+ * ends that wait. It reports none for the closes of a process that is already exiting, and a mount that takes no requests
+ * (fs->stalled, fs->leaving) reads no reports. So besides answering a dying caller at its signal, the mount looks up every
+ * caller that waits for long. */
 #include "fs/private.h"
 
 #include "base/chain/chain.h"
@@ -9,34 +11,60 @@
 
 #include <errno.h>
 
-static void give_up(struct pending *pending)
+#define LOOK_AFTER_MS 1000u /* of waiting, and between two looks at a caller that has had no signal */
+#define LOOKS_MAX 256u      /* in one pending_look: each reads /proc */
+
+static void give_up(struct pending *pending, int error)
 {
-	fuse_req_t req = pending->req;
-	pending->req = NULL;
-	CHAIN_LEAVE(pending, next, place);
-	reply_error(req, -EINTR);
+	reply_error(pending_end(pending), error);
 	if (pending->gave_up != NULL)
 		pending->gave_up(pending);
 }
 
-void pending_look(struct fs *fs)
+/* The error that ends the wait now, or 0. */
+static int verdict(const struct pending *pending, uint64_t now_ms)
 {
-	for (struct pending *pending = fs->signalled, *next; pending != NULL; pending = next) {
+	const bool overdue = now_ms - pending->since_ms >= FS_DEADLINE_MS;
+	if (process_is_dying(pending->pid))
+		return -EINTR;
+	if (now_ms - pending->since_ms < LOOK_AFTER_MS)
+		return 0;
+	/* No signal reaches a process that exits by itself, so its wait needs a limit. */
+	if (process_is_exiting(pending->pid))
+		return overdue || process_was_killed(pending->pid) ? -EINTR : 0;
+	/* It may be dying unseen. Not EINTR: a program that lives would send the write again. */
+	const bool suspect = overdue && (pending->signalled || pending->closes);
+	return suspect && (pending->pid == 0 || process_is_hidden(pending->pid)) ? -ETIMEDOUT : 0;
+}
+
+bool pending_look(struct fs *fs, uint64_t now_ms)
+{
+	const bool deaf = fs->stalled || fs->leaving;
+	uint32_t count = 0, looks = 0;
+	for (struct pending *pending = fs->pendings, *next; pending != NULL; pending = next) {
 		next = pending->next;
-		if (process_is_dying(pending->pid))
-			give_up(pending);
+		if (pending->any_signal && !deaf)
+			continue;
+		count++;
+		if (now_ms < pending->look_ms || looks == LOOKS_MAX)
+			continue;
+		looks++;
+		/* The longer the list, the longer the pause, so that its end gets a turn. */
+		pending->look_ms = now_ms + (pending->signalled ? 0 : LOOK_AFTER_MS) + fs->pending_count / 2;
+		const int error = verdict(pending, now_ms);
+		if (error != 0)
+			give_up(pending, error);
 	}
+	fs->pending_count = count;
+	return count > 0;
 }
 
 static void take_signal(struct pending *pending)
 {
-	struct fs *fs = pending->fs;
-	if (pending->any_signal || process_is_dying(pending->pid)) {
-		give_up(pending);
-		return;
-	}
-	CHAIN_JOIN(fs->signalled, pending, next, place);
-	session_look(fs);
+	pending->signalled = true;
+	pending->look_ms = 0;
+	if (pending->any_signal || process_is_dying(pending->pid))
+		give_up(pending, -EINTR);
 }
 
 static void interrupted(fuse_req_t req, void *arg)
@@ -50,7 +78,12 @@ void pending_start(struct pending *pending, struct fs *fs, fuse_req_t req)
 	pending->fs = fs;
 	pending->req = req;
 	pending->pid = fuse_req_ctx(req)->pid;
-	pending->place = NULL;
+	pending->signalled = false;
+	pending->since_ms = uv_now(fs->poll.loop);
+	pending->look_ms = pending->since_ms + LOOK_AFTER_MS;
+	CHAIN_JOIN(fs->pendings, pending, next, place);
+	if (!pending->any_signal)
+		session_look(fs);
 	/* From within fuse_req_interrupt_func, which uses it afterwards, the request could not be answered. */
 	if (fuse_req_interrupted(req))
 		take_signal(pending);

@@ -12,6 +12,7 @@
 #define STAT_SIZE 2048u
 #define STAT_FLAGS 9         /* the fields of /proc/PID/stat, counted from 1 */
 #define STAT_EXIT_CODE 52    /* shown as 0 to those who may not trace the process */
+#define FLAG_EXITING 0x4u    /* the kernel's PF_EXITING */
 #define FLAG_SIGNALED 0x400u /* the kernel's PF_SIGNALED: a signal has ended this thread */
 
 static const char *path_of(pid_t pid, const char *name, char path[static PATH_SIZE])
@@ -91,12 +92,17 @@ static bool may_trace(pid_t pid)
 	return readlink(path_of(pid, "cwd", path), target, sizeof target) >= 0;
 }
 
-bool process_was_killed(pid_t caller)
+bool process_is_exiting(pid_t caller)
 {
 	unsigned long long size;
 	/* A process that ends loses its memory before its files. Of any other, stat must not be read: during execve(2), which
 	 * closes files, that waits for the process while the process waits for us. */
-	if (read_status(caller, "VmSize:", 10, &size))
+	return !read_status(caller, "VmSize:", 10, &size) && (read_stat(caller, STAT_FLAGS) & FLAG_EXITING) != 0;
+}
+
+bool process_was_killed(pid_t caller)
+{
+	if (!process_is_exiting(caller))
 		return false;
 	if (may_trace(caller))
 		return (read_stat(caller, STAT_EXIT_CODE) & 0x7f) != 0;

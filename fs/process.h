@@ -17,6 +17,8 @@ pid_t process_of(pid_t caller);
 bool process_is_running(pid_t pid);
 /* Whether a fatal signal is pending for the caller. */
 bool process_is_dying(pid_t caller);
+/* Whether the caller is past the point of exit, where signals do not reach it. */
+bool process_is_exiting(pid_t caller);
 /* Whether the caller is closing its files because a signal has ended its process. */
 bool process_was_killed(pid_t caller);
 /* Whether the caller runs one of these programs, also as an applet of busybox. NULL ends the list. */
