@@ -28,6 +28,9 @@
 #define DIRECT_SIZE (UINT64_C(1) << 24) /* numbers that need no window */
 #define WINDOW_SIZE (UINT64_C(1) << 36) /* numbers in a window */
 #define SPREAD UINT64_C(0x13c6ef372fe94f9) /* 2^57 by the golden ratio: its multiples lie far apart */
+#define INO_NUMBER_MAX (UINT64_MAX >> (11 + NODE_KIND_BITS)) /* so that a double holds the st_ino */
+#define INO_SPREAD UINT64_C(0x4f1bbcdcbfa5)                  /* 2^47 by the golden ratio */
+#define SINCE_KIND (NODE_KIND_LIMIT - 1)                     /* in the id of a stream in since/; no flag has it */
 static_assert((KEEP_WINDOWS_MAX * WINDOW_SIZE) << NODE_KIND_BITS == WINDOWED, "a window must fit its bits");
 
 /* A flag's kind follows from its bit, so it never changes. The compiler reports two rows that meet. */
@@ -97,6 +100,8 @@ uint64_t node_id(enum node_kind kind, uint64_t number)
 enum node_kind node_kind(uint64_t id)
 {
 	uint64_t kind = id & ((1u << NODE_KIND_BITS) - 1);
+	if (kind == SINCE_KIND)
+		return NODE_STREAM;
 	return types[kind].mode != 0 ? (enum node_kind)kind : NODE_NONE;
 }
 
@@ -105,10 +110,23 @@ uint64_t node_number(uint64_t id)
 	return id >> NODE_KIND_BITS;
 }
 
+static uint64_t ino_of(uint64_t id, uint32_t log, uint64_t number)
+{
+	const enum node_kind kind = node_kind(id);
+	const bool since = id % NODE_KIND_LIMIT == SINCE_KIND;
+	/* Shippers remember these, so the formula must never change. */
+	if (kind == NODE_PART)
+		return node_id(kind, (log * SPREAD + number) & NODE_NUMBER_MAX);
+	if (since || kind == NODE_RECORD || kind == NODE_CLAIM)
+		number += log * INO_SPREAD + (since ? UINT64_C(1) << 32 : 0); /* past the logs' own streams */
+	else if (kind == NODE_LOG || types[kind].folder == NODE_LOG)
+		number = log;
+	return (number & INO_NUMBER_MAX) << NODE_KIND_BITS | kind;
+}
+
 uint64_t node_ino(uint64_t id)
 {
-	enum node_kind kind = node_kind(id);
-	return kind == NODE_APPEND || kind == NODE_LINES || kind == NODE_STREAM ? kind : id;
+	return ino_of(id, SERVICE_DEFAULT_LOG, node_number(id));
 }
 
 uint64_t node_in(uint32_t log, enum node_kind kind, uint64_t count)
@@ -139,6 +157,11 @@ bool node_is_plain(uint64_t id)
 uint64_t node_as(uint64_t id, enum node_kind kind)
 {
 	return id >> NODE_KIND_BITS << NODE_KIND_BITS | kind;
+}
+
+uint64_t node_since(uint64_t stream)
+{
+	return stream | SINCE_KIND;
 }
 
 bool node_is_of_reader(uint64_t id)
@@ -174,14 +197,8 @@ uint64_t node_log_number(const struct keep *keep, uint64_t id)
 
 uint64_t node_log_ino(const struct keep *keep, uint64_t id)
 {
-	if (node_is_plain(id))
-		return node_ino(id);
-	if (node_is_of_reader(id))
-		return node_id(node_kind(id), node_log_number(keep, id));
 	/* Not the id: a window lasts only as long as the mount. */
-	if (node_kind(id) == NODE_PART)
-		return node_id(NODE_PART, (node_log(keep, id) * SPREAD + node_log_number(keep, id)) & NODE_NUMBER_MAX);
-	return node_type(node_kind(id))->name != NULL ? node_id(node_kind(id), node_log(keep, id)) : id;
+	return ino_of(id, node_log(keep, id), node_log_number(keep, id));
 }
 
 uint32_t node_entry_s(uint64_t id)

@@ -99,7 +99,7 @@ uint64_t node_id(enum node_kind kind, uint64_t number);
 enum node_kind node_kind(uint64_t id);
 /* The number of a plain node. */
 uint64_t node_number(uint64_t id);
-/* The st_ino of a plain node: its id, but the same for all nodes of append, of lines and of stream. */
+/* The st_ino of a plain node: the same for all nodes of append, of lines and of stream. */
 uint64_t node_ino(uint64_t id);
 
 /* The id of a node of any log; number <= NODE_NUMBER_MAX. Fails as keep_window does. */
@@ -109,10 +109,13 @@ uint64_t node_in(uint32_t log, enum node_kind kind, uint64_t count);
 bool node_is_plain(uint64_t id);
 /* The node of another kind with the same log and number. */
 uint64_t node_as(uint64_t id, enum node_kind kind);
+/* The node of a file in since/, made of a stream's. It is of the same kind, and differs only in its st_ino. */
+uint64_t node_since(uint64_t stream);
 /* Whether it is a reader's folder or a file in one; whether it is a log's or a reader's follow. */
 bool node_is_of_reader(uint64_t id);
 bool node_is_follow(uint64_t id);
-/* The log, the number and the st_ino of any node. A log's named files and parts have the same st_ino on every mount. */
+/* The log, the number and the st_ino of any node. A log's named files, records and parts have the same st_ino on every
+ * mount. All but those of parts are below 2^53, so that JavaScript can tell them apart. */
 uint32_t node_log(const struct keep *keep, uint64_t id);
 uint64_t node_log_number(const struct keep *keep, uint64_t id);
 uint64_t node_log_ino(const struct keep *keep, uint64_t id);

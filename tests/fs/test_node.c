@@ -34,7 +34,7 @@ static void an_id_of_no_kind_is_known_as_none(void **state)
 	(void)state;
 	assert_int_equal(node_kind(0), NODE_NONE);
 	assert_int_equal(node_kind(NODE_KIND_COUNT), NODE_NONE);
-	assert_int_equal(node_kind(63), NODE_NONE);
+	assert_int_equal(node_kind(62), NODE_NONE);
 }
 
 static void nodes_of_append_and_stream_share_an_inode_number_and_records_do_not(void **state)
