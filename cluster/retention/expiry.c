@@ -10,6 +10,7 @@
 #define SIZE_SLACK 8u        /* a log is trimmed to its limit when it has an eighth more */
 #define STEP_MS_MIN 1000u    /* between two searches by age there is a sixteenth of the limit, but at least this */
 #define STEP_MS_MAX 3600000u /* and at most this */
+#define PART_AGE_FACTOR 2u   /* under whole_parts a part is cut when it has a record of so many times the limit */
 
 /* WRONG: the record cannot be read, or a wrong clock gave it its time. */
 enum verdict { PAST, FRESH, WRONG };
@@ -35,24 +36,23 @@ static bool trusts_clock(struct cluster *cluster)
 	return false;
 }
 
-/* This member has had the entries below this one for longer than the searched log's limit; 0: none. */
-static uint64_t first_young(const struct cluster *cluster)
+/* This member has had the entries below this one for longer than a limit; 0: none. */
+static uint64_t first_young(const struct cluster *cluster, uint64_t limit_ns)
 {
-	const struct expiry *expiry = &cluster->retention.expiry;
-	return age_older(&expiry->age, expiry->log.retain_ns / 1000000u + 1, cluster_now(cluster));
+	return age_older(&cluster->retention.expiry.age, limit_ns / 1000000u + 1, cluster_now(cluster));
 }
 
-static enum verdict judge(struct cluster *cluster, uint64_t entry, uint64_t time_ns)
+static enum verdict judge(struct cluster *cluster, uint64_t entry, uint64_t time_ns, uint64_t limit_ns)
 {
 	const struct expiry *expiry = &cluster->retention.expiry;
-	if (entry < first_young(cluster))
+	if (entry < first_young(cluster, limit_ns))
 		return PAST;
 	if (entry > expiry->start_entry || !trusts_clock(cluster))
 		return FRESH;
 	const uint64_t now_ns = cluster->host->time_ns(cluster->host);
 	if (time_ns < CLOCK_SET_NS || time_ns > now_ns + CLOCK_FAR_NS)
 		return WRONG;
-	return time_ns < now_ns && now_ns - time_ns > expiry->log.retain_ns ? PAST : FRESH;
+	return time_ns < now_ns && now_ns - time_ns > limit_ns ? PAST : FRESH;
 }
 
 /* Narrows the search by the read's answer. */
@@ -69,7 +69,12 @@ static void take(struct cluster *cluster, int status)
 		expiry->low = expiry->high;
 		return;
 	}
-	const enum verdict verdict = status == 0 ? judge(cluster, read->record.entry, read->record.time_ns) : WRONG;
+	const uint64_t limit_ns = expiry->log.retain_ns;
+	const enum verdict verdict = status == 0 ? judge(cluster, read->record.entry, read->record.time_ns, limit_ns)
+	                                         : WRONG;
+	if (verdict == PAST && expiry->log.whole_parts && limit_ns <= UINT64_MAX / PART_AGE_FACTOR &&
+	    judge(cluster, read->record.entry, read->record.time_ns, PART_AGE_FACTOR * limit_ns) == PAST)
+		expiry->overdue = true;
 	if (verdict == FRESH)
 		expiry->high = read->offset;
 	else
@@ -94,6 +99,7 @@ static bool begin(struct cluster *cluster, struct catalog_row *row, uint64_t now
 	if (aged)
 		row->look_ms = now_ms + step_ms(log->retain_ns);
 	expiry->log = *log;
+	expiry->overdue = false;
 	expiry->low = expiry->read.offset = log->first_offset;
 	expiry->high = log->next_offset;
 	expiry->trim = (struct control){.type = CONTROL_TRIM_LOG, .log = log->id};
@@ -135,14 +141,15 @@ static void propose_only(struct cluster *cluster)
 		return;
 	if (expiry->high > expiry->log.first_offset && log_oldest(cluster->log, &oldest) &&
 	    oldest.next_offset == expiry->high) {
-		if (log_head(cluster->log, &head) && judge(cluster, head.entry, oldest.time_ns) == PAST)
+		if (log_head(cluster->log, &head) &&
+		    judge(cluster, head.entry, oldest.time_ns, expiry->log.retain_ns) == PAST)
 			expiry->trim.offset = expiry->high;
 		/* The next segment may be past, too. */
 		if (expiry->trim.offset == expiry->high)
 			expiry->only.look_ms = 0;
 	}
-	trim_only(cluster,
-	          cluster->applied.entry < first_young(cluster) ? cluster->applied.next_offset : expiry->trim.offset);
+	const bool all = cluster->applied.entry < first_young(cluster, expiry->log.retain_ns);
+	trim_only(cluster, all ? cluster->applied.next_offset : expiry->trim.offset);
 }
 
 static void propose(struct cluster *cluster)
@@ -160,9 +167,14 @@ static void propose(struct cluster *cluster)
 	const bool found = expiry->trim.offset <= kept;
 	if (!found)
 		expiry->trim.offset = kept;
+	struct control exact = expiry->trim;
 	int rc = room_admit(cluster, CONTROL_SIZE);
 	if (rc == 0)
 		rc = command_trim(cluster, &expiry->trim, &row->log, found);
+	/* No whole part can go, and this one fills too slowly to wait for. */
+	if (rc == 0 && found && expiry->overdue && expiry->trim.offset <= expiry->log.first_offset &&
+	    row->log.first_offset == expiry->log.first_offset && exact.offset > row->log.first_offset)
+		rc = command_propose(cluster, &exact);
 	check_proposed(cluster, rc);
 }
 
@@ -202,7 +214,7 @@ static void look_at_only(struct cluster *cluster)
 	if (expiry->out || !may_trim(cluster) || !begin(cluster, row, cluster_now(cluster)))
 		return;
 	/* By their times records go one segment after the other, so that a wrong time further on cannot take fresh ones along. */
-	if (several && first_young(cluster) == 0 && oldest.next_offset > expiry->low &&
+	if (several && first_young(cluster, row->log.retain_ns) == 0 && oldest.next_offset > expiry->low &&
 	    oldest.next_offset < expiry->high)
 		expiry->high = oldest.next_offset;
 	search(cluster);

@@ -11,6 +11,9 @@
  * about it. What was there when the leader started goes by the records' times once its clock has been steady for
  * CLUSTER_CLOCK_STEADY_MS (clock.h), or when the leader has had it for as long as the limit.
  *
+ * Under whole_parts a trim stops at the beginning of a part. Parts end only by size, so the age would have no bound in a slow
+ * log: there the first part is cut at the limit once it has a record of twice that age.
+ *
  * **Space** among many logs comes back through the archive (log/views.h).
  *
  * The rule: **a member has in its archive every live record from before the beginning of its Raft log.** So it archives the
@@ -71,6 +74,7 @@ struct expiry {
 	struct service_log log;
 	uint64_t low, high;
 	struct control trim; /* what is known to be past so far */
+	bool overdue;        /* a record is too old to wait for the rest of its part */
 };
 
 /* Stretches of logs. */
