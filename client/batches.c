@@ -14,6 +14,8 @@
 
 /* One deadline is enough for appends that come within so long of each other. */
 #define JOINED_MS 500u
+/* After so many usual deadlines without an append, one with a patience gets a new session. */
+#define IDLE_DEADLINES 6u
 /* What an append counts for in the queue besides its bytes: its records' headers. */
 #define RECORD_OVERHEAD 8u
 /* Bytes before a value at most: its field's tag and its size. */
@@ -31,6 +33,7 @@ struct batch {
 	uint32_t log;
 	uint64_t expected;
 	uint64_t session, session_key, sequence, ordinal; /* 0: it was never sent */
+	const struct service_patience *patience; /* that all its appends have, or NULL */
 	struct service_append *first, **last;
 };
 
@@ -123,12 +126,12 @@ static void push(struct batch ***last, struct batch *batch)
 	*last = &batch->next;
 }
 
-static struct batch *take_waiting(struct batches *batches)
+static struct batch *take_waiting(struct batches *batches, struct batch **place)
 {
-	struct batch *batch = batches->waiting;
-	batches->waiting = batch->next;
-	if (batches->waiting == NULL)
-		batches->waiting_last = &batches->waiting;
+	struct batch *batch = *place;
+	*place = batch->next;
+	if (*place == NULL)
+		batches->waiting_last = place;
 	if (batches->newest[batch->log % SERVICE_LOG_SLOTS] == batch)
 		batches->newest[batch->log % SERVICE_LOG_SLOTS] = NULL;
 	return batch;
@@ -152,15 +155,16 @@ void batches_init(struct client *client)
 	batches->under_way_last = &batches->under_way;
 }
 
-static struct batch *create(struct client *client, uint64_t expected)
+static struct batch *create(const struct service_append *append)
 {
 	struct batch *batch = calloc(1, sizeof *batch);
 	if (batch == NULL)
 		return NULL;
 	batch->size = FRAMING_HEAD_SIZE;
-	batch->expected = expected;
+	batch->expected = append->expected;
+	batch->patience = append->patience;
 	batch->last = &batch->first;
-	batch->task.deadline_ms = client_now(client) + client->deadline_ms;
+	batch->task.deadline_ms = append->deadline;
 	return batch;
 }
 
@@ -176,6 +180,7 @@ static void answer(struct client *client, struct batch *batch, int status, uint6
 		append->cb(append, append->arg);
 	}
 	batches->queue_size -= batch->counted;
+	batches->answered_ms = client_now(client);
 	exchange_finish(&batch->task.exchange);
 	free(batch->body);
 	free(batch);
@@ -188,7 +193,7 @@ static void answer(struct client *client, struct batch *batch, int status, uint6
 static struct batch *find_open(struct client *client, const struct service_append *append, size_t size, uint32_t count)
 {
 	struct batch *batch = client->batches.newest[append->log % SERVICE_LOG_SLOTS];
-	if (batch == NULL || batch->log != append->log)
+	if (batch == NULL || batch->log != append->log || batch->patience != append->patience)
 		return NULL;
 	if (append->expected != SERVICE_ANYWHERE || batch->expected != SERVICE_ANYWHERE)
 		return NULL;
@@ -196,7 +201,7 @@ static struct batch *find_open(struct client *client, const struct service_appen
 		return NULL;
 	if (batch->size >= CLIENT_BATCH_SIZE || batch->size + size + NUMBERS_SIZE > CLIENT_MESSAGE_SIZE_MAX)
 		return NULL;
-	if (client_now(client) + client->deadline_ms > batch->task.deadline_ms + JOINED_MS)
+	if (append->deadline > batch->task.deadline_ms + JOINED_MS)
 		return NULL;
 	return batch;
 }
@@ -207,6 +212,16 @@ static size_t varint_size(uint64_t value)
 	for (; value >= 0x80; value >>= 7)
 		size++;
 	return size;
+}
+
+/* A session that was unused for long may have ended. A batch that first went unanswered, and then finds that out, has an unknown
+ * outcome, however patient it is. */
+static void forget_idle_session(struct client *client, const struct service_append *append)
+{
+	const uint64_t idle_ms = client_now(client) - client->batches.answered_ms;
+	if (append->patience != NULL && client->batches.queue_count == 0 &&
+	    idle_ms >= (uint64_t)IDLE_DEADLINES * client->deadline_ms)
+		client->numbers.session = 0;
 }
 
 int batches_append(struct service *service, struct service_append *append, const void *data, const uint32_t *sizes,
@@ -232,10 +247,12 @@ int batches_append(struct service *service, struct service_append *append, const
 	const size_t counted = size + (size_t)count * RECORD_OVERHEAD;
 	if (batches->queue_count >= CLIENT_QUEUE_COUNT_MAX || batches->queue_size + counted > CLIENT_QUEUE_SIZE_MAX)
 		return -EAGAIN;
+	append->deadline = service_deadline(append->patience, client_now(client), client->deadline_ms);
+	forget_idle_session(client, append);
 	struct batch *batch = find_open(client, append, message_size, count);
 	const bool made = batch == NULL;
 	if (made)
-		batch = create(client, append->expected);
+		batch = create(append);
 	if (batch == NULL)
 		return -ENOMEM;
 	if (reserve(batch, message_size) != 0) {
@@ -320,7 +337,7 @@ void batches_turn(struct client *client)
 		}
 		if (!has_room(client))
 			return;
-		struct batch *batch = take_waiting(batches);
+		struct batch *batch = take_waiting(batches, &batches->waiting);
 		number(client, batch);
 		push(&batches->under_way_last, batch);
 		batches->under_way_count++;
@@ -380,12 +397,28 @@ static void done(struct task *task, int status)
 	answer(client, batch, status, first_offset);
 }
 
+/* Its patience may have been shortened. */
+static void shorten(const struct client *client, struct batch *batch, uint64_t now_ms)
+{
+	const uint64_t latest_ms = service_deadline(batch->patience, now_ms, client->deadline_ms);
+	if (batch->task.deadline_ms > latest_ms)
+		batch->task.deadline_ms = latest_ms;
+}
+
 void batches_tick(struct client *client, uint64_t now_ms)
 {
 	struct batches *batches = &client->batches;
-	/* The ones that were appended first are the first whose time is over. */
-	while (batches->waiting != NULL && now_ms >= batches->waiting->task.deadline_ms)
-		answer(client, take_waiting(batches), -EHOSTUNREACH, 0);
+	for (struct batch *batch = batches->under_way; batch != NULL; batch = batch->next)
+		shorten(client, batch, now_ms);
+	for (struct batch **place = &batches->waiting; *place != NULL;) {
+		shorten(client, *place, now_ms);
+		if (now_ms < (*place)->task.deadline_ms) {
+			place = &(*place)->next;
+			continue;
+		}
+		answer(client, take_waiting(batches, place), -EHOSTUNREACH, 0);
+		place = &batches->waiting; /* the callback may have changed the list */
+	}
 }
 
 void batches_refuse(struct client *client, int status)

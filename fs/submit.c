@@ -4,6 +4,28 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* Appends wait, and none was acknowledged for so long: it may be an outage. */
+#define OUTAGE_MS 250u
+
+void submit_set_timeout(struct fs *fs, uint64_t timeout_ms)
+{
+	/* A write may wait twice, and the kernel cuts the whole mount off when one waits longer than it allows. */
+	const bool limited = fs->patience_ms != 0 && timeout_ms > fs->patience_ms / 2;
+	fs->patience.timeout_ms = limited ? fs->patience_ms / 2 : timeout_ms;
+}
+
+void submit_hurry(struct fs *fs)
+{
+	if (fs->patience.timeout_ms > FS_DEADLINE_MS)
+		fs->patience.timeout_ms = FS_DEADLINE_MS;
+}
+
+bool fs_awaits_outage_end(const struct fs *fs)
+{
+	return fs->patience.timeout_ms > FS_DEADLINE_MS && (fs->submit_count > 0 || fs->deferred != NULL) &&
+	       uv_now(fs->poll.loop) - fs->appended_ms >= OUTAGE_MS;
+}
+
 bool submit_refused(int status)
 {
 	return status != 0 && !service_unknown(status);
@@ -15,6 +37,9 @@ static void append_answered(struct service_append *append, void *arg)
 	struct fs *fs = submit->pending.fs;
 	struct handle *handle = submit->handle;
 	const int status = append->status;
+	fs->submit_count--;
+	if (status == 0)
+		fs->appended_ms = uv_now(fs->poll.loop);
 	if (append->span.context.sampled)
 		trace_add(&(struct trace_span){
 			.scope = append->span,
@@ -38,11 +63,13 @@ int submit_start(struct submit *submit, struct fs *fs, fuse_req_t req, const voi
 	const struct trace_scope span = trace_enter(&(struct trace_context){0});
 	const struct service_batch batch = {data, sizes, count};
 	const struct service_target target = {.log = node_log(&fs->keep, submit->handle->kept->node),
-	                                      .expected = submit->expected};
+	                                      .expected = submit->expected,
+	                                      .patience = fs->patience.timeout_ms != 0 ? &fs->patience : NULL};
 	int rc = service_append_to(fs->service, &submit->append, &target, &batch, append_answered, submit);
 	if (rc < 0)
 		return rc;
 	submit->append.span = span;
+	fs->submit_count++;
 	session_wait(fs);
 	handle_keep(submit->handle);
 	pending_start(&submit->pending, fs, req);

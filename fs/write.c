@@ -65,6 +65,10 @@ static bool leaderless(const struct fs *fs)
 
 void write_start(struct fs *fs, const struct write *write)
 {
+	if (write->data == NULL && !lines_begin_end(fs, write)) {
+		reply_error(write->req, 0);
+		return;
+	}
 	/* One after the other: a later write may continue an earlier one's line. And without a leader there is nothing
 	 * but to wait for one. */
 	bool must_wait = fs->deferred != NULL || (!waits(write) && leaderless(fs));

@@ -13,6 +13,13 @@ struct service;
 #define SERVICE_RECORD_SIZE_MAX 1044480u   /* bytes in a record: 255 pages */
 #define SERVICE_BATCH_COUNT_MAX (2u << 20) /* records in one append */
 
+/* How long a caller's appends may take. It is the caller's, and stays in place until they are all answered. The caller may
+ * shorten it at any time: appends under way then have at most that much left. */
+struct service_patience {
+	uint64_t timeout_ms; /* 0: the service's usual deadline */
+};
+#define SERVICE_NEVER (UINT64_MAX / 4) /* as a timeout and as a deadline; times can be added to it */
+
 struct service_append;
 typedef void (*service_append_cb)(struct service_append *append, void *arg);
 
@@ -41,6 +48,7 @@ struct service_append {
 	uint64_t session_key;
 	uint64_t sequence; /* of the first record */
 	uint64_t deadline; /* of the service's clock, ms */
+	const struct service_patience *patience;
 	uint32_t log;
 	uint32_t run, place; /* in its batch, and in that run */
 };
@@ -62,6 +70,7 @@ struct service_target {
 	uint64_t expected;                     /* offset in that log, or SERVICE_ANYWHERE */
 	const struct service_session *session; /* NULL: none. One session serves any number of logs */
 	uint64_t sequence;                     /* under the session: of the first record, from 1 */
+	const struct service_patience *patience; /* NULL: the service's usual deadline */
 };
 /* The records of an append. */
 struct service_batch {
@@ -75,6 +84,13 @@ struct service_batch {
  * failed, or the member was removed), -EIDRM, -ENOMEM. */
 int service_append_to(struct service *service, struct service_append *append, const struct service_target *target,
                       const struct service_batch *batch, service_append_cb cb, void *arg);
+
+/* For implementations: the deadline of an append that begins now with that patience, which may be NULL. */
+static inline uint64_t service_deadline(const struct service_patience *patience, uint64_t now_ms, uint64_t usual_ms)
+{
+	const uint64_t timeout_ms = patience != NULL && patience->timeout_ms != 0 ? patience->timeout_ms : usual_ms;
+	return timeout_ms == SERVICE_NEVER ? SERVICE_NEVER : now_ms + timeout_ms;
+}
 
 /* Why an append or a command was refused at once, where the service can say more than the status does; else NULL.
  * Static. */

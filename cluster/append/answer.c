@@ -176,6 +176,11 @@ static void expire(struct cluster *cluster, struct batch_list *list, uint64_t no
 	list_init(&left);
 	while (list->first != NULL) {
 		struct batch *batch = list_take(list);
+		/* Its patience may have been shortened, and a member that was removed waits for nothing. */
+		const uint64_t latest = service_deadline(cluster->members.removed ? NULL : batch->patience, now_ms,
+		                                         cluster->deadline_ms);
+		if (batch->deadline > latest)
+			batch->deadline = latest;
 		if (batch->origin != 0 || batch->append_count == 0 || now_ms < batch->deadline) {
 			list_add(&left, batch);
 			continue;

@@ -113,15 +113,35 @@ static bool fits_with_runs(const struct batch *batch, size_t size, uint32_t coun
 	return log_frame_fits(batch->frame, size + (batch->run_count + 2) * (size_t)LOG_RUN_SIZE, count);
 }
 
+/* Whether the append may share a batch with those in it. The machine remembers one offset of a batch; those of further logs are
+ * read from its entry, which may be gone after a long outage. So a batch with a patience has one log. */
+static bool is_alike(const struct batch *batch, const struct service_append *append)
+{
+	return batch->patience == append->patience && (append->patience == NULL || batch->runs[0].log == append->log);
+}
+
+/* The newest waiting batch that is alike or empty, or NULL. */
+static struct batch *last_alike(struct cluster *cluster, const struct service_append *append)
+{
+	struct batch *found = last_waiting(cluster);
+	if (found == NULL || found->run_count == 0 || is_alike(found, append))
+		return found;
+	found = NULL;
+	for (struct batch *batch = cluster->appends.waiting.first; batch != NULL; batch = batch->next)
+		if (is_alike(batch, append))
+			found = batch;
+	return found;
+}
+
 /* The batch that is open, unless it has enough, or cannot take that much more; else a new one. An empty one is as good
  * as new: those who ask for more than any can take leave no more than one behind. */
 static struct batch *open_batch(struct cluster *cluster, const struct service_append *append, size_t size,
                                 uint32_t count)
 {
-	struct batch *batch = last_waiting(cluster);
+	struct batch *batch = last_alike(cluster, append);
 	bool plain = append->expected == SERVICE_ANYWHERE && append->session == 0;
-	uint64_t deadline = cluster_now(cluster) + cluster->deadline_ms;
-	if (batch != NULL && is_open(batch) && (batch->append_count == 0 || deadline < batch->deadline + JOINED_MS) &&
+	if (batch != NULL && is_open(batch) &&
+	    (batch->append_count == 0 || append->deadline < batch->deadline + JOINED_MS) &&
 	    (batch->append_count == 0 || (plain && log_frame_data_size(batch->frame) < CLUSTER_BATCH_SIZE &&
 	                                  batch->run_count < PLACE_RUNS_MAX && fits_with_runs(batch, size, count))))
 		return batch;
@@ -154,6 +174,7 @@ int append_op(struct service *service, struct service_append *append, const void
 	if (cluster->appends.queue_count >= CLUSTER_QUEUE_COUNT_MAX ||
 	    (cluster->appends.queue_count > 0 && cluster->appends.queue_size + counted > CLUSTER_QUEUE_SIZE_MAX))
 		return refused(-EAGAIN);
+	append->deadline = service_deadline(append->patience, cluster_now(cluster), cluster->deadline_ms);
 	struct batch *batch = open_batch(cluster, append, size, count);
 	if (batch == NULL || place_reserve(batch, append->log) != 0)
 		return refused(-ENOMEM);
@@ -166,10 +187,10 @@ int append_op(struct service *service, struct service_append *append, const void
 	append->count = count;
 	place_add(batch, append, (uint32_t)size);
 	append->begun_ns = cluster->host->time_ns(cluster->host);
-	append->deadline = cluster_now(cluster) + cluster->deadline_ms;
 	append->next = NULL;
 	if (batch->append_count == 0) {
 		batch->deadline = append->deadline;
+		batch->patience = append->patience;
 		batch->expected = append->expected;
 		batch->session = append->session;
 		batch->key = append->session_key;

@@ -28,6 +28,7 @@ struct batch {
 	size_t size;                  /* bytes that it counts for in the queue */
 	uint64_t expected;            /* offset of its first record, or SERVICE_ANYWHERE */
 	uint64_t deadline;            /* ms */
+	const struct service_patience *patience; /* that all its appends have, or NULL */
 	uint64_t origin;              /* the member it came from; 0: this one */
 	uint64_t number;              /* of the request that brought it, or takes it to the leader */
 	uint64_t session, sequence;   /* 0, 0: none */

@@ -45,6 +45,8 @@ struct config {
 	enum config_switch allow_other;
 	char owner[CONFIG_OWNER_SIZE];
 	char mode[CONFIG_MODE_SIZE];
+	char append_timeout[CONFIG_NAME_SIZE];
+	char long_lines[CONFIG_NAME_SIZE];
 };
 
 /* Reads the file. Errors: the file system's; -EFBIG past CONFIG_FILE_SIZE_MAX; and as config_parse. */

@@ -2,6 +2,7 @@
 
 #include "base/error/error.h"
 #include "cmd/options/owner.h"
+#include "cmd/options/writing.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -14,7 +15,8 @@
 
 /* clang-format off */
 enum key { DATA, MOUNT, NAME, PEER, ADVERTISE, JOIN, TLS, TLS_MIN, GRPC, HTTP, HTTP_NAME, JWT_KEYS, JWT_ISSUER, JWT_AUDIENCE,
-	JWT_ANY_AUDIENCE, TRACE, TRACE_SAMPLE, BOOTSTRAP, GUARD, ALLOW_OTHER, OWNER, MODE, CONFIG, KEY_COUNT };
+	JWT_ANY_AUDIENCE, TRACE, TRACE_SAMPLE, BOOTSTRAP, GUARD, ALLOW_OTHER, OWNER, MODE, APPEND_TIMEOUT, LONG_LINES, CONFIG,
+	KEY_COUNT };
 /* clang-format on */
 enum { HELP = KEY_COUNT, VERSION, CHECK, RELOAD };
 
@@ -45,6 +47,8 @@ static const struct option long_options[] = {
 	{"allow-other", optional_argument, NULL, LONG + ALLOW_OTHER},
 	{"owner", required_argument, NULL, LONG + OWNER},
 	{"mode", required_argument, NULL, LONG + MODE},
+	{"append-timeout", required_argument, NULL, LONG + APPEND_TIMEOUT},
+	{"long-lines", required_argument, NULL, LONG + LONG_LINES},
 	{"config", required_argument, NULL, LONG + CONFIG},
 	{"help", no_argument, NULL, LONG + HELP},
 	{"version", no_argument, NULL, LONG + VERSION},
@@ -73,6 +77,8 @@ static const size_t places[KEY_COUNT] = {
 	PLACE(TRACE_SAMPLE, trace_sample),
 	PLACE(OWNER, owner),
 	PLACE(MODE, mode),
+	PLACE(APPEND_TIMEOUT, append_timeout),
+	PLACE(LONG_LINES, long_lines),
 };
 
 /* The texts that one source gives; NULL where it gives none. The last of MOUNT's is among the texts, too. */
@@ -156,6 +162,12 @@ static int check(enum key key, const char *text, const char *label, struct clog_
 		return owner_parse(text, label, &uid, &gid, err);
 	if (key == MODE)
 		return owner_parse_mode(text, label, &mode, err);
+	uint64_t timeout_ms;
+	bool split;
+	if (key == APPEND_TIMEOUT)
+		return writing_parse_timeout(text, label, &timeout_ms, err);
+	if (key == LONG_LINES)
+		return writing_parse_long_lines(text, label, &split, err);
 	const size_t size = key == JWT_AUDIENCE || key == JWT_ISSUER ? CONFIG_AUDIENCE_SIZE : CONFIG_PATH_SIZE;
 	if (strlen(text) >= size)
 		return clog_error_set(err, -EINVAL, "%s is longer than %zu bytes", label, size - 1);
@@ -273,7 +285,8 @@ static int take_file(struct source *source, struct config *config, const char *p
 	source->texts[BOOTSTRAP] = switch_words[config->bootstrap];
 	source->texts[GUARD] = switch_words[config->guard];
 	source->texts[ALLOW_OTHER] = switch_words[config->allow_other];
-	static const enum key checked[] = {NAME, PEER, ADVERTISE, JOIN, TLS_MIN, GRPC, HTTP, HTTP_NAME, OWNER, MODE};
+	static const enum key checked[] = {NAME, PEER,      ADVERTISE, JOIN, TLS_MIN,        GRPC,
+	                                   HTTP, HTTP_NAME, OWNER,     MODE, APPEND_TIMEOUT, LONG_LINES};
 	for (size_t i = 0; i < sizeof checked / sizeof checked[0]; i++) {
 		char label[CLOG_ERROR_TEXT_SIZE];
 		if (source->texts[checked[i]] == NULL)
@@ -337,6 +350,12 @@ static void fill(struct options *options, const char *const texts[KEY_COUNT])
 	options->bootstrap = config_switch_of(texts[BOOTSTRAP]) == CONFIG_YES;
 	options->guard = config_switch_of(texts[GUARD]) == CONFIG_YES;
 	options->allow_other = config_switch_of(texts[ALLOW_OTHER]) == CONFIG_YES;
+	/* Both were checked when they were taken. */
+	options->append_timeout = texts[APPEND_TIMEOUT];
+	if (texts[APPEND_TIMEOUT] != NULL)
+		writing_parse_timeout(texts[APPEND_TIMEOUT], "", &options->append_timeout_ms, NULL);
+	if (texts[LONG_LINES] != NULL)
+		writing_parse_long_lines(texts[LONG_LINES], "", &options->split_long_lines, NULL);
 }
 
 int options_read(struct options *options, int argc, char *argv[], options_lookup_cb lookup, void *arg,
@@ -403,79 +422,5 @@ const char *options_clients_address(const struct options *options, const char *k
 	if (end == NULL || (strncmp(options->grpc, "0.0.0.0:", 8) != 0 && strncmp(options->grpc, "[::]:", 5) != 0))
 		return NULL;
 	snprintf(text, OPTIONS_CLIENTS_SIZE, "%.*s%s", (int)(end - peers), peers, strrchr(options->grpc, ':'));
-	return text;
-}
-
-/* Writes a text as YAML: plain where that is a path for certain, else in double quotes. */
-static void write_value(FILE *stream, const char *before, const char *text)
-{
-	static const char plain[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789/._-";
-	if (text[0] == '/' && strspn(text, plain) == strlen(text)) {
-		fprintf(stream, "%s%s\n", before, text);
-		return;
-	}
-	fprintf(stream, "%s\"", before);
-	for (const unsigned char *byte = (const unsigned char *)text; *byte != '\0'; byte++) {
-		if (*byte == '"' || *byte == '\\')
-			fprintf(stream, "\\%c", *byte);
-		else if (*byte < ' ' || *byte == 0x7f)
-			fprintf(stream, "\\x%02x", *byte);
-		else if (*byte == 0xc2 && byte[1] >= 0x80 && byte[1] <= 0x9f) /* U+0080 to U+009F: controls too */
-			fprintf(stream, "\\x%02x", *++byte);
-		else
-			fputc(*byte, stream);
-	}
-	fputs("\"\n", stream);
-}
-
-static void write_text(FILE *stream, const char *key, const char *text)
-{
-	if (text == NULL)
-		return;
-	fprintf(stream, "%s:", key);
-	write_value(stream, " ", text);
-}
-
-char *options_render(const struct options *options)
-{
-	char *text = NULL;
-	size_t size = 0;
-	FILE *const stream = open_memstream(&text, &size);
-	if (stream == NULL)
-		return NULL;
-	write_text(stream, "data", options->data);
-	if (options->mount_count == 1)
-		write_text(stream, "mount", options->mounts[0]);
-	else if (options->mount_count > 1)
-		fputs("mount:\n", stream);
-	for (size_t i = 0; options->mount_count > 1 && i < options->mount_count; i++)
-		write_value(stream, "  - ", options->mounts[i]);
-	write_text(stream, "name", options->name);
-	write_text(stream, "peer", options->peer);
-	write_text(stream, "advertise", options->advertise);
-	write_text(stream, "join", options->join);
-	write_text(stream, "tls", options->tls);
-	write_text(stream, "tls-min", options->tls_1_2 ? "1.2" : NULL);
-	write_text(stream, "grpc", options->grpc);
-	write_text(stream, "http", options->http);
-	write_text(stream, "http-name", options->http_name);
-	write_text(stream, "jwt-keys", options->jwt_keys);
-	write_text(stream, "jwt-issuer", options->jwt_issuer);
-	write_text(stream, "jwt-audience", options->jwt_audience);
-	if (options->jwt_any_audience)
-		fputs("jwt-any-audience: yes\n", stream);
-	write_text(stream, "trace", options->trace);
-	write_text(stream, "trace-sample", options->trace_sample);
-	fputs(options->bootstrap ? "bootstrap: yes\n" : "", stream);
-	fprintf(stream, "guard: %s\n", options->guard ? "yes" : "no");
-	fprintf(stream, "allow-other: %s\n", options->allow_other ? "yes" : "no");
-	write_text(stream, "owner", options->owner);
-	/* A file's 420 would be taken for 0644 in decimal. */
-	fprintf(stream, options->mode == 0420 ? "mode: %04o\n" : "mode: %03o\n", (unsigned)options->mode);
-	const bool failed = ferror(stream);
-	if (fclose(stream) != 0 || failed) {
-		free(text);
-		return NULL;
-	}
 	return text;
 }

@@ -4,6 +4,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 #include <sys/types.h>
 
 #include "cmd/options/config.h"
@@ -46,6 +47,9 @@ struct options {
 	uid_t uid;
 	gid_t gid;
 	mode_t mode;
+	const char *append_timeout; /* NULL: not told, and the next is 0 */
+	uint64_t append_timeout_ms;
+	bool split_long_lines;
 	struct config file;
 };
 

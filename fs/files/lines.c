@@ -2,18 +2,24 @@
  *
  * The carry is the beginning of a line whose end has not come yet. What a write makes of it is decided while the write
  * is at hand, in the order of arrival, and holds from the moment that the service takes the batch: a write that is
- * refused, then or later, leaves the handle as it was, so that it can be sent again. */
+ * refused, then or later, leaves the handle as it was, so that it can be sent again.
+ *
+ * Processes share open files, and each of them closes its descriptors, also a child that never wrote. Only the close of the
+ * carry's last writer ends it. The kernel names that process by a lock owner, which is the same for all its threads and needs
+ * no /proc. It is kept as the handle's value. */
 #include "fs/private.h"
 
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 struct carry {
 	char *bytes;
 	size_t capacity;
 	uint32_t size;
+	uint64_t writer; /* its lock owner; 0: not known, or it has closed the file, so that any close ends the line */
 	bool dropping; /* the line at hand is too long: it is dropped through its newline */
 };
 
@@ -43,6 +49,7 @@ struct cut {
 	const char *rest; /* what follows them */
 	uint32_t rest_size;
 	uint32_t count; /* of lines */
+	bool joined;    /* the carry is at its beginning already */
 };
 
 /* Returns the buffer with room for at least so many items (one or more), NULL when there is no memory. */
@@ -101,6 +108,7 @@ static int load(struct handle *handle, const char *bytes, size_t size)
 	struct lines_handle *lines = (struct lines_handle *)handle;
 	struct saved saved;
 	lines->lost = bytes == NULL && handle->kept->dirty;
+	lines->carry.writer = handle->kept->value;
 	if (bytes == NULL)
 		return 0;
 	if (size < sizeof saved || size - sizeof saved > SERVICE_RECORD_SIZE_MAX)
@@ -120,6 +128,7 @@ const struct handle_type handle_lines = {
 static void note_carry(struct lines_handle *handle)
 {
 	handle->handle.kept->dirty = handle->carry.size > 0 || handle->carry.dropping;
+	handle->handle.kept->value = handle->carry.writer;
 }
 
 void lines_open(fuse_req_t req, uint64_t node, struct fuse_file_info *file)
@@ -129,6 +138,62 @@ void lines_open(fuse_req_t req, uint64_t node, struct fuse_file_info *file)
 		return;
 	file->direct_io = 1;
 	handle_open(req, file, &handle->handle);
+}
+
+/* Gives the carry and the bytes after it in one piece; NULL without memory. */
+static const char *join(struct fs *fs, const struct carry *carry, const char *data, size_t size)
+{
+	if (carry->size == 0)
+		return data;
+	char *joined = grown(fs->joined, &fs->joined_capacity, carry->size + size, 1);
+	if (joined == NULL)
+		return NULL;
+	fs->joined = joined;
+	memcpy(mempcpy(joined, carry->bytes, carry->size), data, size);
+	return joined;
+}
+
+static int add_record(struct fs *fs, struct cut *cut, size_t size)
+{
+	uint32_t *sizes = grown(fs->sizes, &fs->sizes_capacity, cut->count + 1u, sizeof *sizes);
+	if (sizes == NULL)
+		return -ENOMEM;
+	fs->sizes = sizes;
+	fs->sizes[cut->count++] = (uint32_t)size;
+	return 0;
+}
+
+/* The size of the first record of a line that is too long: as large as may be, without cutting a UTF-8 character. */
+static size_t piece_size(const char *line)
+{
+	for (size_t size = SERVICE_RECORD_SIZE_MAX; size > SERVICE_RECORD_SIZE_MAX - 4; size--)
+		if (((unsigned char)line[size] & 0xc0) != 0x80)
+			return size;
+	return SERVICE_RECORD_SIZE_MAX;
+}
+
+/* As cut_lines, for a write that makes a line too long: that line becomes several records. */
+static int split_lines(struct fs *fs, const struct lines_handle *handle, const struct write *write, struct cut *cut)
+{
+	const char *data = join(fs, &handle->carry, write->data, write->size);
+	if (data == NULL)
+		return -ENOMEM;
+	*cut = (struct cut){.lines = data, .joined = true};
+	size_t left = handle->carry.size + write->size;
+	for (;;) {
+		const char *newline = memchr(data, '\n', MIN(left, SERVICE_RECORD_SIZE_MAX));
+		if (newline == NULL && left <= SERVICE_RECORD_SIZE_MAX)
+			break;
+		const size_t size = newline != NULL ? (size_t)(newline + 1 - data) : piece_size(data);
+		if (add_record(fs, cut, size) != 0)
+			return -ENOMEM;
+		data += size;
+		left -= size;
+	}
+	cut->lines_size = (size_t)(data - cut->lines);
+	cut->rest = data;
+	cut->rest_size = (uint32_t)left;
+	return 0;
 }
 
 /* Finds the lines in a write; fs->sizes gets their sizes, the first one's with the carry. */
@@ -147,11 +212,8 @@ static int cut_lines(struct fs *fs, const struct lines_handle *handle, const cha
 		size_t line = (size_t)(newline + 1 - data) + carried;
 		if (line > SERVICE_RECORD_SIZE_MAX)
 			return -EMSGSIZE;
-		uint32_t *sizes = grown(fs->sizes, &fs->sizes_capacity, cut->count + 1u, sizeof *sizes);
-		if (sizes == NULL)
+		if (add_record(fs, cut, line) != 0)
 			return -ENOMEM;
-		fs->sizes = sizes;
-		fs->sizes[cut->count++] = (uint32_t)line;
 		carried = 0;
 		data = newline + 1;
 	}
@@ -213,7 +275,7 @@ static int submit_lines(struct fs *fs, const struct write *write, const void *da
                         uint32_t count, const struct cut *cut)
 {
 	struct lines_handle *handle = handle_of(fs, &write->file);
-	struct carry rest = {.size = 0};
+	struct carry rest = {.writer = write->file.lock_owner};
 	struct lines_request *request = calloc(1, sizeof *request);
 	int rc = request == NULL ? -ENOMEM : carry_add(&rest, cut->rest, cut->rest_size);
 	if (rc != 0)
@@ -225,6 +287,7 @@ static int submit_lines(struct fs *fs, const struct write *write, const void *da
 	request->submit.handle = &handle->handle;
 	request->submit.expected = SERVICE_ANYWHERE;
 	request->submit.answered = answered;
+	request->submit.pending.closes = write->closes;
 	rc = submit_start(&request->submit, fs, write->req, data, sizes, count);
 	if (rc != 0)
 		goto fail;
@@ -244,27 +307,18 @@ fail:
 static int append_lines(struct fs *fs, const struct write *write, const struct cut *cut)
 {
 	const struct lines_handle *handle = handle_of(fs, &write->file);
-	const char *data = cut->lines;
-	if (handle->carry.size > 0) {
-		size_t joined_size = handle->carry.size + cut->lines_size;
-		char *joined = grown(fs->joined, &fs->joined_capacity, joined_size, 1);
-		if (joined == NULL)
-			return -ENOMEM;
-		fs->joined = joined;
-		memcpy(fs->joined, handle->carry.bytes, handle->carry.size);
-		memcpy(fs->joined + handle->carry.size, cut->lines, cut->lines_size);
-		data = fs->joined;
-	}
-	return submit_lines(fs, write, data, fs->sizes, cut->count, cut);
+	const char *data = cut->joined ? cut->lines : join(fs, &handle->carry, cut->lines, cut->lines_size);
+	return data == NULL ? -ENOMEM : submit_lines(fs, write, data, fs->sizes, cut->count, cut);
 }
 
 /* Takes a piece of a line into the carry: accepted, and acknowledged with the rest of its line. */
-static int carry_on(struct lines_handle *handle, const struct cut *cut)
+static int carry_on(struct lines_handle *handle, const struct write *write, const struct cut *cut)
 {
 	int rc = carry_add(&handle->carry, cut->rest, cut->rest_size);
 	if (rc != 0)
 		return rc;
 	handle->carry_of++;
+	handle->carry.writer = write->file.lock_owner;
 	handle->carry.dropping = false;
 	handle->goes_on = false;
 	note_carry(handle);
@@ -272,14 +326,15 @@ static int carry_on(struct lines_handle *handle, const struct cut *cut)
 }
 
 /* Drops a line that is too long, with the write that made it so, and through its newline. */
-static void carry_drop(struct lines_handle *handle, const char *data, size_t size)
+static void carry_drop(struct lines_handle *handle, const struct write *write)
 {
 	if (handle->goes_on)
-		fail_rest(handle, size, -EMSGSIZE);
+		fail_rest(handle, write->size, -EMSGSIZE);
 	handle->goes_on = false;
 	handle->carry.size = 0;
 	handle->carry_of++;
-	handle->carry.dropping = data[size - 1] != '\n';
+	handle->carry.writer = write->file.lock_owner;
+	handle->carry.dropping = write->data[write->size - 1] != '\n';
 	note_carry(handle);
 }
 
@@ -293,27 +348,71 @@ static bool tell_lost(struct lines_handle *handle)
 	return lost;
 }
 
+static int take_write(struct fs *fs, struct lines_handle *handle, const struct write *write)
+{
+	struct cut cut;
+	int rc = cut_lines(fs, handle, write->data, write->size, &cut);
+	if (rc == -EMSGSIZE && fs->split_long_lines)
+		rc = split_lines(fs, handle, write, &cut);
+	if (rc == -EMSGSIZE)
+		carry_drop(handle, write);
+	if (rc != 0)
+		return rc;
+	if (cut.count > 0)
+		return append_lines(fs, write, &cut);
+	rc = carry_on(handle, write, &cut);
+	if (rc == 0)
+		reply_written(write->req, write->size);
+	return rc;
+}
+
 int lines_write(struct fs *fs, const struct write *write)
 {
 	struct lines_handle *handle = handle_of(fs, &write->file);
-	struct cut cut;
 	if (tell_lost(handle))
 		return -EIO;
 	size_t untold_size = handle->untold_size;
 	handle->untold_size = 0;
 	if (untold_size == write->size)
 		return handle->untold;
-	int rc = cut_lines(fs, handle, write->data, write->size, &cut);
-	if (rc == -EMSGSIZE)
-		carry_drop(handle, write->data, write->size);
-	if (rc != 0)
-		return rc;
-	if (cut.count > 0)
-		return append_lines(fs, write, &cut);
-	rc = carry_on(handle, &cut);
-	if (rc == 0)
-		reply_written(write->req, write->size);
-	return rc;
+	/* With split_long_lines no write is too large: one with more lines than a batch takes becomes a short write. */
+	for (struct write part = *write;; part.size /= 2) {
+		const int rc = take_write(fs, handle, &part);
+		if (rc != -EMSGSIZE || !fs->split_long_lines || part.size == 1)
+			return rc;
+	}
+}
+
+bool lines_begin_end(const struct fs *fs, const struct write *write)
+{
+	struct lines_handle *handle = handle_of(fs, &write->file);
+	/* A write that waits may yet bring a carry. */
+	if (!handle->handle.kept->dirty)
+		return handle->handle.uses > 1;
+	if (!write->closes)
+		return true;
+	if (handle->carry.writer != 0 && handle->carry.writer != write->file.lock_owner)
+		return false;
+	handle->handle.kept->value = handle->carry.writer = 0;
+	return true;
+}
+
+void lines_abandon_end(const struct fs *fs, const struct write *write)
+{
+	struct lines_handle *handle = handle_of(fs, &write->file);
+	if (handle->carry.writer == 0)
+		handle->handle.kept->value = handle->carry.writer = write->file.lock_owner;
+}
+
+void lines_release(struct fs *fs, fuse_req_t req, uint64_t node, const struct fuse_file_info *file)
+{
+	const struct lines_handle *handle = handle_of(fs, file);
+	/* Its writer wrote through io_uring after closing, or died while its close waited for room. */
+	if (handle->carry.size > 0 && handle->carry.writer != 0 &&
+	    access_ask(fs, handle->handle.opener, node, true) == 0)
+		write_start(fs, &(struct write){.req = req, .node = node, .file = *file});
+	else
+		reply_error(req, 0);
 }
 
 int lines_end(struct fs *fs, const struct write *write)

@@ -1,0 +1,82 @@
+/* The options as a configuration file. */
+#include "cmd/options/options.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* Writes a text as YAML: plain where that is a path for certain, else in double quotes. */
+static void write_value(FILE *stream, const char *before, const char *text)
+{
+	static const char plain[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789/._-";
+	if (text[0] == '/' && strspn(text, plain) == strlen(text)) {
+		fprintf(stream, "%s%s\n", before, text);
+		return;
+	}
+	fprintf(stream, "%s\"", before);
+	for (const unsigned char *byte = (const unsigned char *)text; *byte != '\0'; byte++) {
+		if (*byte == '"' || *byte == '\\')
+			fprintf(stream, "\\%c", *byte);
+		else if (*byte < ' ' || *byte == 0x7f)
+			fprintf(stream, "\\x%02x", *byte);
+		else if (*byte == 0xc2 && byte[1] >= 0x80 && byte[1] <= 0x9f) /* U+0080 to U+009F: controls too */
+			fprintf(stream, "\\x%02x", *++byte);
+		else
+			fputc(*byte, stream);
+	}
+	fputs("\"\n", stream);
+}
+
+static void write_text(FILE *stream, const char *key, const char *text)
+{
+	if (text == NULL)
+		return;
+	fprintf(stream, "%s:", key);
+	write_value(stream, " ", text);
+}
+
+char *options_render(const struct options *options)
+{
+	char *text = NULL;
+	size_t size = 0;
+	FILE *const stream = open_memstream(&text, &size);
+	if (stream == NULL)
+		return NULL;
+	write_text(stream, "data", options->data);
+	if (options->mount_count == 1)
+		write_text(stream, "mount", options->mounts[0]);
+	else if (options->mount_count > 1)
+		fputs("mount:\n", stream);
+	for (size_t i = 0; options->mount_count > 1 && i < options->mount_count; i++)
+		write_value(stream, "  - ", options->mounts[i]);
+	write_text(stream, "name", options->name);
+	write_text(stream, "peer", options->peer);
+	write_text(stream, "advertise", options->advertise);
+	write_text(stream, "join", options->join);
+	write_text(stream, "tls", options->tls);
+	write_text(stream, "tls-min", options->tls_1_2 ? "1.2" : NULL);
+	write_text(stream, "grpc", options->grpc);
+	write_text(stream, "http", options->http);
+	write_text(stream, "http-name", options->http_name);
+	write_text(stream, "jwt-keys", options->jwt_keys);
+	write_text(stream, "jwt-issuer", options->jwt_issuer);
+	write_text(stream, "jwt-audience", options->jwt_audience);
+	if (options->jwt_any_audience)
+		fputs("jwt-any-audience: yes\n", stream);
+	write_text(stream, "trace", options->trace);
+	write_text(stream, "trace-sample", options->trace_sample);
+	fputs(options->bootstrap ? "bootstrap: yes\n" : "", stream);
+	fprintf(stream, "guard: %s\n", options->guard ? "yes" : "no");
+	fprintf(stream, "allow-other: %s\n", options->allow_other ? "yes" : "no");
+	write_text(stream, "owner", options->owner);
+	/* A file's 420 would be taken for 0644 in decimal. */
+	fprintf(stream, options->mode == 0420 ? "mode: %04o\n" : "mode: %03o\n", (unsigned)options->mode);
+	write_text(stream, "append-timeout", options->append_timeout);
+	write_text(stream, "long-lines", options->split_long_lines ? "split" : NULL);
+	const bool failed = ferror(stream);
+	if (fclose(stream) != 0 || failed) {
+		free(text);
+		return NULL;
+	}
+	return text;
+}
