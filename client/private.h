@@ -269,6 +269,7 @@ struct batches {
 	struct batch *under_way, **under_way_last; /* oldest first */
 	size_t under_way_count;
 	size_t queue_count, queue_size;
+	uint64_t answered_ms; /* when the last one was */
 	struct batch *newest[SERVICE_LOG_SLOTS]; /* by its log's slot, while it waits and was never sent */
 };
 

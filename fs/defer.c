@@ -1,6 +1,7 @@
 /* defer: writes that found the service's queue full, in the order of their arrival. They are tried again when there is
  * room, and refused when there is none in time. What they bring is copied, so that others are served meanwhile; past a
- * bound it stays where it is, and nothing is taken from the kernel until there is room. */
+ * bound it stays where it is, and nothing is taken from the kernel until there is room. That stall ends after
+ * FS_DEADLINE_MS without progress, whatever the writes' timeout: an outage must not stop the mount's readers. */
 #include "fs/private.h"
 
 #include <errno.h>
@@ -9,12 +10,13 @@
 
 #define SIZE_MAX_DEFERRED (32u << 20)  /* bytes of what is copied */
 #define COUNT_MAX_DEFERRED (16u << 10) /* writes */
+#define LONG_TIMEOUT_FACTOR 8u         /* on the bytes, if writes are meant to outlast an outage */
 
 struct deferred {
 	struct pending pending;
 	struct deferred *next, **place; /* in fs->deferred */
 	struct write write;
-	uint64_t deadline_ms; /* of the loop's clock */
+	uint64_t since_ms;    /* of the loop's clock */
 	bool borrowed;        /* it was not copied: the mount is stalled for it */
 	char data[];
 };
@@ -44,7 +46,10 @@ static void end(struct fs *fs, struct deferred *deferred)
 
 static void gave_up(struct pending *pending)
 {
-	end(pending->fs, (struct deferred *)pending);
+	struct deferred *deferred = (struct deferred *)pending;
+	if (deferred->write.closes)
+		lines_abandon_end(pending->fs, &deferred->write);
+	end(pending->fs, deferred);
 }
 
 static void ready(void *arg)
@@ -84,9 +89,20 @@ void defer_retry(struct fs *fs)
 	}
 }
 
+static bool is_stuck(const struct fs *fs, uint64_t now_ms)
+{
+	return fs->deferred != NULL && now_ms - fs->deferred->since_ms >= FS_DEADLINE_MS;
+}
+
 void defer_start(struct fs *fs, const struct write *write)
 {
-	bool borrowed = fs->deferred_count >= COUNT_MAX_DEFERRED || fs->deferred_size + write->size > SIZE_MAX_DEFERRED;
+	const size_t size_max = fs->patience.timeout_ms > FS_DEADLINE_MS ? LONG_TIMEOUT_FACTOR * SIZE_MAX_DEFERRED
+	                                                                 : SIZE_MAX_DEFERRED;
+	bool borrowed = fs->deferred_count >= COUNT_MAX_DEFERRED || fs->deferred_size + write->size > size_max;
+	if (borrowed && is_stuck(fs, uv_now(fs->poll.loop))) {
+		reply_error(write->req, -EHOSTUNREACH);
+		return;
+	}
 	struct deferred *deferred = malloc(sizeof *deferred + (borrowed ? 0 : write->size));
 	if (deferred == NULL) {
 		reply_error(write->req, -ENOMEM);
@@ -94,9 +110,9 @@ void defer_start(struct fs *fs, const struct write *write)
 	}
 	*deferred = (struct deferred){.write = *write,
 	                              .place = fs->deferred_last,
-	                              .deadline_ms = uv_now(fs->poll.loop) + FS_DEADLINE_MS,
+	                              .since_ms = uv_now(fs->poll.loop),
 	                              .borrowed = borrowed,
-	                              .pending.gave_up = gave_up};
+	                              .pending = {.closes = write->closes, .gave_up = gave_up}};
 	if (!borrowed && write->size > 0) {
 		memcpy(deferred->data, write->data, write->size);
 		deferred->write.data = deferred->data;
@@ -114,11 +130,22 @@ void defer_start(struct fs *fs, const struct write *write)
 	pending_start(&deferred->pending, fs, write->req);
 }
 
+static void refuse(struct fs *fs, struct deferred *deferred)
+{
+	reply_error(pending_end(&deferred->pending), -EHOSTUNREACH);
+	end(fs, deferred);
+}
+
 void defer_expire(struct fs *fs, uint64_t now_ms)
 {
-	while (fs->deferred != NULL && (fs->deferred->deadline_ms <= now_ms)) {
-		struct deferred *deferred = fs->deferred;
-		reply_error(pending_end(&deferred->pending), -EHOSTUNREACH);
-		end(fs, deferred);
-	}
+	while (fs->deferred != NULL &&
+	       service_deadline(&fs->patience, fs->deferred->since_ms, FS_DEADLINE_MS) <= now_ms)
+		refuse(fs, fs->deferred);
+	if (!fs->stalled || !is_stuck(fs, now_ms))
+		return;
+	struct deferred *deferred = fs->deferred;
+	while (deferred != NULL && !deferred->borrowed)
+		deferred = deferred->next;
+	if (deferred != NULL)
+		refuse(fs, deferred);
 }

@@ -43,6 +43,10 @@ struct fs_options {
 	enum fs_guard guard;
 	bool allow_other; /* let other users in; the kernel then checks modes */
 	bool read_only;   /* the kernel refuses all changes with EROFS */
+	/* How long a write waits for room in the queue, and then for its commit; 0: the usual 10 s. May be SERVICE_NEVER. From
+	 * fs_unmount or fs_leave on, writes have at most the usual time left. */
+	uint64_t append_timeout_ms;
+	bool split_long_lines; /* a line that is too long for a record becomes several */
 	/* A mount at the folder to go on with, or NULL. If that cannot be done, it is taken off, and a new one made. The descriptors
 	 * are fs's from here on. */
 	struct fs_left *left;
@@ -70,6 +74,9 @@ void fs_unmount(struct fs *fs, void (*done)(void *arg), void *arg);
 /* The descriptors by which another process could go on with the mount if this one crashed: for who keeps copies of them (on Linux
  * 6.9 and newer; before that the next process makes a new mount). Borrowed while it is mounted. */
 struct fs_left fs_descriptors(const struct fs *fs);
+
+/* Whether writes are waiting out an outage under a long append_timeout_ms. fs_leave would make them fail, so put it off. */
+bool fs_awaits_outage_end(const struct fs *fs);
 
 /* As fs_unmount, but leaves the mount, for another process to go on with. No more requests are taken, and none is refused: done gets the
  * descriptors once all that the service has under way is answered. They are the caller's, and closed on exec. */

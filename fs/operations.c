@@ -326,7 +326,7 @@ static bool is_done_with(fuse_req_t req, fuse_ino_t node, const struct fuse_file
 
 static void on_flush(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *file)
 {
-	const struct write end = {.req = req, .node = node, .file = *file};
+	const struct write end = {.req = req, .node = node, .file = *file, .closes = file->flush};
 	if (!is_open(req, node, file) || (is_writable(node_kind(node)) && may_be_done(req)))
 		return;
 	if (draft_is(node_kind(node)))
@@ -361,6 +361,8 @@ static void on_release(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *f
 	struct handle *const handle = has_handle(node_kind(node)) ? handle_of(fs_of(req), file) : NULL;
 	if (handle != NULL && draft_is(node_kind(node)))
 		draft_end(fs_of(req), req, file, DRAFT_RELEASED);
+	else if (handle != NULL && node_kind(node) == NODE_LINES)
+		lines_release(fs_of(req), req, node, file);
 	else
 		reply_error(req, 0);
 	if (handle != NULL)

@@ -25,7 +25,7 @@
 #define FS_PIECE_SIZE (1u << 20)
 /* Bytes of names that one request to list a folder is answered with at most. */
 #define FS_LISTING_SIZE (32u << 10)
-/* How long a write waits for room in the service's queue, before the time that the service has for it. */
+/* How long a write usually waits for room in the service's queue, before the time that the service has for it. */
 #define FS_DEADLINE_MS 10000u
 /* Bytes of a path in the mount as events give it, its NUL included. */
 #define FS_PATH_SIZE (2 * SERVICE_NAME_SIZE + 32u)
@@ -91,7 +91,7 @@ struct fs {
 	struct fs_left *left; /* while it is taken over */
 	bool taken;           /* another process has mounted it */
 	uv_poll_t poll;
-	uv_timer_t timer;     /* runs while there are signalled or deferred requests */
+	uv_timer_t timer;     /* runs while requests wait */
 	uint64_t mounted_ms;  /* when this process began to serve it */
 	uint64_t patience_ms; /* that a request may wait before the kernel cuts the mount off; 0: it never does */
 	bool draining;        /* fs_unmount was called: what needs the service is refused */
@@ -105,12 +105,18 @@ struct fs {
 	struct handle **handles; /* all that are open, by their numbers; NULL between them */
 	uint32_t handle_capacity;
 	struct follow_handle *follows;              /* open ones */
-	struct pending *signalled;                  /* whose caller got a signal that the wait outlasts */
+	struct pending *pendings;                   /* all requests that wait */
+	uint32_t pending_count;                     /* of those that pending_look watched last time */
 	struct deferred *deferred, **deferred_last; /* writes that wait for room in the service's queue */
 	uint32_t deferred_count;
 	size_t deferred_size; /* bytes that they hold */
 	bool awaits_room;     /* the service was asked to tell */
 	bool stalled;         /* no more can be deferred: nothing is taken from the kernel */
+
+	struct service_patience patience; /* of appends */
+	uint32_t submit_count;            /* appends that the service has not answered, */
+	uint64_t appended_ms;             /* and when it last acknowledged one */
+	bool split_long_lines;
 
 	LIST_HEAD(, finding) findings; /* lookups that have asked the leader for a log */
 	STAILQ_HEAD(, parked) parked;  /* requests for logs that are not known yet */
@@ -238,24 +244,28 @@ int handle_add(struct handle *handle, const void *bytes, size_t size);
 int handle_save_all(struct fs *fs);
 int handle_load_all(struct fs *fs);
 
-/* ---- pending.c: requests that wait, and the signals that their callers get meanwhile ---- */
+/* ---- pending.c: requests that wait, and the end of the wait when their caller dies ---- */
 
 struct pending {
-	fuse_req_t req;                           /* NULL once a signal has ended the wait: EINTR was answered */
+	fuse_req_t req;                           /* NULL once the caller's signal or death has ended the wait: it is answered */
 	bool any_signal;                          /* any ends it, else only one that its caller dies of */
+	bool closes;                              /* it is a close(2), which may be part of its caller's exit */
 	void (*gave_up)(struct pending *pending); /* it did; may free it; NULL for nothing to do */
 	/* Private. */
 	struct fs *fs;
 	pid_t pid;
+	bool signalled;
+	uint64_t since_ms, look_ms; /* of the loop's clock */
 	struct pending *next, **place;
 };
 
-/* The request waits. any_signal and gave_up are set before. May give up at once. */
+/* The request waits: every wait begins with this, so that its caller can be killed. any_signal, closes and gave_up are set
+ * before. May give up at once. The struct stays in place until pending_end or gave_up. */
 void pending_start(struct pending *pending, struct fs *fs, fuse_req_t req);
 /* The wait is over: returns the request to answer, or NULL. */
 fuse_req_t pending_end(struct pending *pending);
-/* Looks again at those whose caller got a signal. */
-void pending_look(struct fs *fs);
+/* Ends the waits of callers that have died. Returns whether others need further looks. */
+bool pending_look(struct fs *fs, uint64_t now_ms);
 
 /* ---- command.c: commands on their way through the service ---- */
 
@@ -285,6 +295,9 @@ struct submit {
  * frees the submit and answers the request. */
 int submit_start(struct submit *submit, struct fs *fs, fuse_req_t req, const void *data, const uint32_t *sizes,
                  uint32_t count);
+/* Sets the appends' timeout, as in fs_options; and limits it to the usual one, when the mount ends. */
+void submit_set_timeout(struct fs *fs, uint64_t timeout_ms);
+void submit_hurry(struct fs *fs);
 /* Whether an append that was answered with that status has certainly appended nothing. */
 bool submit_refused(int status);
 
@@ -297,6 +310,7 @@ struct write {
 	struct fuse_file_info file;
 	const char *data; /* NULL for an end */
 	size_t size;
+	bool closes;    /* an end that is a close(2), not an fsync(2) */
 	off_t position; /* a log is written at its end, wherever that is said to be */
 };
 

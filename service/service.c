@@ -13,6 +13,7 @@ int service_append_to(struct service *service, struct service_append *append, co
 {
 	const struct service_session *session = target->session;
 	*append = (struct service_append){.log = target->log, .expected = target->expected, .cb = cb, .arg = arg};
+	append->patience = target->patience;
 	if (session != NULL) {
 		if (session->id == 0 || session->key == 0 || target->sequence == 0 ||
 		    target->sequence > UINT64_MAX - batch->count)

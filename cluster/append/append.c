@@ -21,41 +21,6 @@ static struct cluster *of(struct service *service)
 	return (struct cluster *)service;
 }
 
-/* ---- Lists of batches ---- */
-
-void list_init(struct batch_list *list)
-{
-	list->first = NULL;
-	list->last = &list->first;
-}
-
-void list_add(struct batch_list *list, struct batch *batch)
-{
-	batch->next = NULL;
-	*list->last = batch;
-	list->last = &batch->next;
-}
-
-struct batch *list_take(struct batch_list *list)
-{
-	struct batch *batch = list->first;
-	list->first = batch->next;
-	if (list->first == NULL)
-		list->last = &list->first;
-	return batch;
-}
-
-void list_prepend(struct batch_list *list, struct batch_list *more)
-{
-	if (more->first == NULL)
-		return;
-	*more->last = list->first;
-	if (list->first == NULL)
-		list->last = more->last;
-	list->first = more->first;
-	list_init(more);
-}
-
 /* ---- Batches ---- */
 
 void append_init(struct cluster *cluster)
@@ -65,31 +30,6 @@ void append_init(struct cluster *cluster)
 	                                    &cluster->appends.doubtful, &cluster->appends.doubtful_next};
 	for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
 		list_init(lists[i]);
-}
-
-struct batch *batch_create(void)
-{
-	struct batch *batch = calloc(1, sizeof *batch);
-	if (batch == NULL)
-		return NULL;
-	if (log_frame_create(&batch->frame) != 0) {
-		free(batch);
-		return NULL;
-	}
-	batch->last = &batch->first;
-	batch->runs = &batch->only_run;
-	batch->run_capacity = 1;
-	batch->expected = SERVICE_ANYWHERE;
-	return batch;
-}
-
-void batch_destroy(struct batch *batch)
-{
-	log_frame_unref(batch->frame);
-	if (batch->runs != &batch->only_run)
-		free(batch->runs);
-	free(batch->traced);
-	free(batch);
 }
 
 static struct batch *last_waiting(struct cluster *cluster)

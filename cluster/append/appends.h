@@ -1,5 +1,6 @@
 /* Appends on their way through a member:
  *   append.c     group commit
+ *   batch.c      batches, and lists of them
  *   answer.c     their answers
  *   forward.c    those of a member that does not lead, and their session
  *   place.c      the runs of a batch, and their offsets
@@ -71,13 +72,17 @@ struct appends {
 	struct session session;
 };
 
-/* ---- append.c ---- */
+/* ---- batch.c ---- */
 
+struct batch *batch_create(void);
+void batch_destroy(struct batch *batch);
 void list_init(struct batch_list *list);
 void list_add(struct batch_list *list, struct batch *batch);
 struct batch *list_take(struct batch_list *list);
 /* Moves all of a list to the front of another. */
 void list_prepend(struct batch_list *list, struct batch_list *more);
+
+/* ---- append.c ---- */
 
 void append_init(struct cluster *cluster);
 int append_op(struct service *service, struct service_append *append, const void *data, const uint32_t *sizes,
@@ -89,8 +94,6 @@ int append_propose(struct cluster *cluster, struct clog_error *err);
 void append_accepted(struct cluster *cluster, const struct log_tail *after);
 /* A round is on this member's disk: notes when, in the batches whose entries were in it. */
 void append_written(struct cluster *cluster);
-struct batch *batch_create(void);
-void batch_destroy(struct batch *batch);
 
 /* ---- answer.c ---- */
 

@@ -125,6 +125,24 @@ static int list(const struct target *target, bool json, struct clog_error *err)
 
 /* ---- Changing ---- */
 
+/* Under whole_parts a trim may stop short of its offset. first: the log's first offset before it. */
+static int check_trim(struct remote *remote, uint64_t offset, uint64_t first, struct clog_error *err)
+{
+	struct service_log log;
+	if (service_log(remote->service, remote->log, &log) != 0 || !log.whole_parts || log.first_offset >= offset)
+		return CLOG_OK;
+	if (log.first_offset > first) {
+		fprintf(stderr, "clog: trimmed only below %" PRIu64 ": the log drops only whole parts\n",
+		        log.first_offset);
+		return CLOG_OK;
+	}
+	clog_error_set(err, -EINVAL,
+	               "nothing was trimmed: the log drops only whole parts, and none ends at or below %" PRIu64
+	               ". Use --all, or clog retain --whole-parts no",
+	               offset);
+	return CLOG_FAILED;
+}
+
 /* Gives a command about the target's log. to_end: its offset is the log's end. */
 static int change(const struct target *target, struct service_command command, bool to_end, struct clog_error *err)
 {
@@ -133,6 +151,8 @@ static int change(const struct target *target, struct service_command command, b
 	if (status != CLOG_OK)
 		return status;
 	struct service_command end = {.kind = SERVICE_END, .log = remote.log};
+	struct service_log before = {0};
+	service_log(remote.service, remote.log, &before);
 	int rc = to_end ? remote_command(&remote, &end) : 0;
 	command.log = remote.log;
 	command.offset = to_end ? end.value : command.offset;
@@ -140,6 +160,8 @@ static int change(const struct target *target, struct service_command command, b
 		rc = remote_command(&remote, &command);
 	if (rc != 0)
 		status = remote_explain(&remote, &command, rc, err);
+	else if (command.kind == SERVICE_TRIM)
+		status = check_trim(&remote, command.offset, before.first_offset, err);
 	remote_close(&remote);
 	return status;
 }

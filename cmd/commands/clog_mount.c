@@ -11,6 +11,7 @@
 #include "cmd/lifecycle/notify.h"
 #include "cmd/lifecycle/signals.h"
 #include "cmd/options/owner.h"
+#include "cmd/options/writing.h"
 #include "cmd/tool/clog.h"
 #include "cmd/tool/remote.h"
 #include "cmd/tool/target.h"
@@ -24,7 +25,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { ALLOW_OTHER = 256, OWNER, MODE, GUARD, READ_ONLY, FSNAME, CHECK };
+enum { ALLOW_OTHER = 256, OWNER, MODE, GUARD, READ_ONLY, FSNAME, CHECK, APPEND_TIMEOUT, LONG_LINES };
 
 static const struct option long_options[] = {
 	{"allow-other", no_argument, NULL, ALLOW_OTHER},
@@ -34,6 +35,8 @@ static const struct option long_options[] = {
 	{"read-only", no_argument, NULL, READ_ONLY},
 	{"fsname", required_argument, NULL, FSNAME},
 	{"check", no_argument, NULL, CHECK},
+	{"append-timeout", required_argument, NULL, APPEND_TIMEOUT},
+	{"long-lines", required_argument, NULL, LONG_LINES},
 	{NULL, 0, NULL, 0},
 };
 
@@ -88,6 +91,12 @@ static int take_option(struct mounted *mounted, int found, char *const argv[], s
 	case MODE:
 		rc = owner_parse_mode(optarg, "--mode", &mounted->auth.mode, err);
 		break;
+	case APPEND_TIMEOUT:
+		rc = writing_parse_timeout(optarg, "--append-timeout", &mounted->options.append_timeout_ms, err);
+		break;
+	case LONG_LINES:
+		rc = writing_parse_long_lines(optarg, "--long-lines", &mounted->options.split_long_lines, err);
+		break;
 	case GUARD:
 		if (strcmp(optarg, "yes") != 0 && strcmp(optarg, "no") != 0)
 			return clog_refuse(err, "--guard is yes or no, not '%s'", optarg);
@@ -129,7 +138,11 @@ static void end(struct mounted *mounted, enum sequel sequel)
 
 static void hand_over(void *arg)
 {
-	end(arg, SEQUEL_PROGRAM);
+	struct mounted *const mounted = arg;
+	if (fs_awaits_outage_end(mounted->fs))
+		handover_postpone(&mounted->handover);
+	else
+		end(mounted, SEQUEL_PROGRAM);
 }
 
 static void take_signal(void *arg, int number)
@@ -199,6 +212,8 @@ static void look(uv_timer_t *timer)
 	client_state(mounted->remote.clients[0], &state);
 	report_servers(mounted, state.no_server);
 	notify_health(&mounted->notify, &state);
+	if (mounted->handover.postponed && !fs_awaits_outage_end(mounted->fs))
+		handover_check(&mounted->handover, timer->loop, hand_over, mounted);
 }
 
 static struct fs_left *left_of(struct mounted *mounted)

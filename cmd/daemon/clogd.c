@@ -95,6 +95,10 @@ static void hand_over(void *arg)
 	struct clogd *const clogd = arg;
 	if (clogd->cause != NULL)
 		return;
+	if (places_await_outage_end(&clogd->places)) {
+		handover_postpone(&clogd->places.handover);
+		return;
+	}
 	clogd->leaving = true;
 	signals_close(&clogd->signals); /* further ones are the next program's */
 	stop(clogd, "SIGUSR2");
@@ -308,6 +312,8 @@ static void look_at_files(uv_timer_t *timer)
 	struct clogd *const clogd = timer->data;
 	if (clogd->phase != PHASE_RUNNING)
 		return;
+	if (clogd->places.handover.postponed && !places_await_outage_end(&clogd->places))
+		handover_check(&clogd->places.handover, &clogd->loop, hand_over, clogd);
 	access_look(&clogd->access);
 	if (clogd->tls == NULL)
 		return;

@@ -52,6 +52,8 @@ static int mount_at(struct places *places, size_t number, struct uv_loop_s *loop
 		.auth = auth,
 		.guard = told->guard ? FS_GUARD_YES : FS_GUARD_NO,
 		.allow_other = told->allow_other,
+		.append_timeout_ms = told->append_timeout_ms,
+		.split_long_lines = told->split_long_lines,
 		.left = handover_at(&places->handover, told->mounts[number]),
 	};
 	place->places = places;
@@ -62,6 +64,14 @@ static int mount_at(struct places *places, size_t number, struct uv_loop_s *loop
 	handover_store(number, &descriptors);
 	places->mounted++;
 	return 0;
+}
+
+bool places_await_outage_end(const struct places *places)
+{
+	for (size_t i = 0; i < CONFIG_MOUNTS_MAX; i++)
+		if (places->all[i].fs != NULL && fs_awaits_outage_end(places->all[i].fs))
+			return true;
+	return false;
 }
 
 int places_check(struct places *places, const struct options *options, struct clog_error *err)

@@ -43,4 +43,7 @@ bool places_look(struct places *places);
 /* Takes all off, or leaves them to the next program, which gets them by places->handover. */
 void places_end(struct places *places, bool leave);
 
+/* Whether a hand-over now would make writes fail (fs_awaits_outage_end). */
+bool places_await_outage_end(const struct places *places);
+
 #endif

@@ -185,6 +185,7 @@ void handover_check(struct handover *handover, struct uv_loop_s *loop, void (*ac
 {
 	if (handover->check != NULL)
 		return;
+	handover->postponed = false;
 	char **const arguments = with_check(handover->arguments);
 	struct handover_check *const check = malloc(sizeof *check);
 	int rc = handover->program == NULL || arguments == NULL || check == NULL ? -ENOMEM : 0;
@@ -208,6 +209,13 @@ void handover_check(struct handover *handover, struct uv_loop_s *loop, void (*ac
 	free(arguments);
 	if (rc != 0)
 		refuse(handover, uv_strerror(rc));
+}
+
+void handover_postpone(struct handover *handover)
+{
+	handover->postponed = true;
+	observe_event(OBSERVE_WARNING, "handover_postponed",
+	              OBSERVE_TEXT("reason", "writes wait for the end of an outage"));
 }
 
 void handover_cancel(struct handover *handover)

@@ -25,6 +25,7 @@ struct handover {
 	size_t count; /* of mounts */
 	int applied;  /* a file in memory; -1: none */
 	struct handover_check *check; /* under way; NULL: none */
+	bool postponed;               /* until the next handover_check */
 };
 
 /* Takes the mounts that another process has left to this one, and notes how this program was started. arguments are borrowed, and
@@ -46,6 +47,8 @@ _Atomic uint64_t *handover_applied(struct handover *handover);
 /* Has the program at this one's path check the options (--check), unless it is doing so. If they are right, accepted(arg) is
  * called, on the loop. Otherwise the event handover_refused is sent, and what is wrong is on stderr. */
 void handover_check(struct handover *handover, struct uv_loop_s *loop, void (*accepted)(void *arg), void *arg);
+/* An accepted hand-over has to wait for the end of an outage (fs_awaits_outage_end): notes that, and sends the event. */
+void handover_postpone(struct handover *handover);
 /* Ends a check that is under way, without a callback or an event. */
 void handover_cancel(struct handover *handover);
 /* Gives systemd copies of a mount's descriptors, for a process that it starts after this one has crashed; and has it close them.

@@ -10,6 +10,10 @@ mode: 660
 #owner: clog:clog
 #guard: yes
 
+# For programs that stop logging at their first failed write: wait out an outage, and split lines of more than 1 MB.
+#append-timeout: never
+#long-lines: split
+
 # Where this member listens to the others, the address by which they reach it if that is another one, and members whose
 # cluster it joins. Without join, a new member founds a cluster.
 #peer: n1:7400

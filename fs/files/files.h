@@ -74,6 +74,13 @@ int append_write(struct fs *fs, const struct write *write);
 
 void lines_open(fuse_req_t req, uint64_t node, struct fuse_file_info *file);
 int lines_write(struct fs *fs, const struct write *write);
+/* An end has come. Returns false if it has nothing to do: there is no unfinished line, or it is the close of a process that
+ * did not write it. */
+bool lines_begin_end(const struct fs *fs, const struct write *write);
+/* The caller of that end has died before lines_end could take it. */
+void lines_abandon_end(const struct fs *fs, const struct write *write);
+/* The last close: appends a line whose writer's close has not. Answers the request. */
+void lines_release(struct fs *fs, fuse_req_t req, uint64_t node, const struct fuse_file_info *file);
 /* Ends an unfinished line: it is appended, and the request answered after its commit. */
 int lines_end(struct fs *fs, const struct write *write);
 

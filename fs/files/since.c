@@ -22,7 +22,7 @@ static void answer(struct fs *fs, fuse_req_t req, struct service_read *read)
 		rc = node_make(&fs->keep, read->log, NODE_STREAM, read->record_position, &node);
 	service_read_end(fs->service, read);
 	if (rc == 0 && req != NULL)
-		tree_entry(fs, req, node);
+		tree_entry(fs, req, node_since(node));
 	else
 		reply_error(req, rc);
 }

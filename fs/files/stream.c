@@ -9,6 +9,7 @@
 /* A read of the stream, which the service may answer in several pieces. */
 struct stream_request {
 	struct service_read read;
+	struct pending pending; /* while it waits; then the request is there */
 	struct fs *fs;
 	fuse_req_t req;
 	char *joined;   /* the pieces so far, once there are two */
@@ -68,8 +69,10 @@ static void step(struct stream_request *request)
 		struct service_read *read = &request->read;
 		read->size = request->size - request->found;
 		int rc = service_read(service, read, read_answered, request);
-		if (rc == SERVICE_PENDING)
+		if (rc == SERVICE_PENDING) {
+			pending_start(&request->pending, request->fs, request->req);
 			return;
+		}
 		if (rc < 0)
 			read->status = rc;
 		answered = take(request);
@@ -82,7 +85,8 @@ static void step(struct stream_request *request)
 static void read_answered(struct service_read *read, void *arg)
 {
 	struct stream_request *request = arg;
-	bool answered = take(request);
+	request->req = pending_end(&request->pending);
+	bool answered = request->req == NULL || take(request);
 	service_read_end(request->fs->service, read);
 	if (answered)
 		end(request);

@@ -143,6 +143,20 @@ static uint32_t answer_first(struct fs *fs, const struct fuse_buf *request, char
 	return raise_pages(answer, fs->first_answer_size) ? fs->first_answer_size : 0;
 }
 
+/* Lets several lookups into a folder at a time, which libfuse 3.14 never asks for. Otherwise those behind one that waits cannot
+ * be killed. The kept answer stays without it, so that an older clogd can go on with the mount. */
+static bool send_first(const struct fs *fs)
+{
+	const struct keep_head *const head = fs->keep.head;
+	char answer[KEEP_REQUEST_SIZE];
+	struct fuse_init_out init;
+	memcpy(answer, head->answer, sizeof answer);
+	memcpy(&init, answer + sizeof(struct fuse_out_header), sizeof init);
+	init.flags |= FUSE_PARALLEL_DIROPS;
+	memcpy(answer + sizeof(struct fuse_out_header), &init, sizeof init);
+	return write(fuse_session_fd(fs->session), answer, head->answer_size) == (ssize_t)head->answer_size;
+}
+
 static int begin(struct fs *fs, struct clog_error *err)
 {
 	struct keep_head *const head = fs->keep.head;
@@ -158,7 +172,7 @@ static int begin(struct fs *fs, struct clog_error *err)
 	                                 head->answer);
 	if (head->answer_size == 0)
 		return clog_error_set(err, -EINVAL, "/dev/fuse: this kernel would cut writes below 1 MiB");
-	if (write(fuse_session_fd(fs->session), head->answer, head->answer_size) != (ssize_t)head->answer_size)
+	if (!send_first(fs))
 		return clog_error_set(err, -EPROTO,
 		                      "/dev/fuse: the kernel does not take the answer to its first request");
 	return 0;

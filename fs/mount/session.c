@@ -21,7 +21,7 @@
 /* Requests that are taken from the kernel before the loop turns to others. */
 #define REQUESTS_A_TURN 256
 
-#define LOOK_MS 50 /* between looks at what is signalled and deferred */
+#define LOOK_MS 50 /* between looks at the requests that wait */
 
 static void closed(uv_handle_t *poll);
 
@@ -105,12 +105,12 @@ void session_resume(struct fs *fs)
 static void look(uv_timer_t *timer)
 {
 	struct fs *fs = timer->data;
-	pending_look(fs);
+	const bool watches = pending_look(fs, uv_now(timer->loop));
 	defer_expire(fs, uv_now(timer->loop));
 	if (fs->patience_ms != 0)
 		follow_expire(fs, uv_now(timer->loop));
 	const bool awaits_logs = logs_look(fs, uv_now(timer->loop));
-	if (!awaits_logs && fs->signalled == NULL && fs->deferred == NULL &&
+	if (!awaits_logs && !watches && fs->deferred == NULL &&
 	    (fs->patience_ms == 0 || fs->follows == NULL))
 		uv_timer_stop(timer);
 }
@@ -177,6 +177,8 @@ void fs_leave(struct fs *fs, void (*done)(void *arg, const struct fs_left *left)
 	fs->done_arg = arg;
 	fs->leaving = true;
 	uv_poll_stop(&fs->poll);
+	submit_hurry(fs);
+	session_look(fs);
 	close_if_idle(fs);
 }
 
@@ -186,6 +188,7 @@ void fs_unmount(struct fs *fs, void (*done)(void *arg), void *arg)
 	fs->done = done;
 	fs->done_arg = arg;
 	fs->draining = true;
+	submit_hurry(fs);
 	defer_retry(fs); /* to be refused */
 	follow_drain(fs);
 	close_if_idle(fs);
@@ -249,6 +252,8 @@ int fs_mount(struct fs **fs_out, struct uv_loop_s *loop, struct service *service
 	}
 	uv_timer_init(loop, &fs->timer);
 	answers_open(fs);
+	submit_set_timeout(fs, options->append_timeout_ms);
+	fs->split_long_lines = options->split_long_lines;
 	observe_event(OBSERVE_INFO, goes_on ? "mount_continued" : "mounted", OBSERVE_TEXT("folder", fs->folder.path));
 	if (goes_on)
 		connection_resume(fs);

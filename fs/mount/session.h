@@ -11,7 +11,7 @@ void session_answered(struct fs *fs);
 /* Takes nothing more from the kernel. The request at hand stays as it is, so that what is borrowed from it stays valid. */
 void session_stall(struct fs *fs);
 void session_resume(struct fs *fs);
-/* Looks now and then at what is signalled and deferred. */
+/* Looks now and then at the requests that wait. */
 void session_look(struct fs *fs);
 
 #endif

@@ -60,7 +60,7 @@ class Logs(BackupTest):
         self.assertEqual(self.clog("--log", "emptied", "append", feed=b"x"), b"7\n")
         self.clog("log", "create", "later")
         self.assertRegex(self.clog("backup", self.folder), b"^1 records copied.* 6 logs")
-        self.clog("--log", "orders", "trim", "20")  # not a whole part
+        self.clog("--log", "orders", "trim", "20", status=1)  # not a whole part
         self.assertEqual(read(self.member.path("orders/first")), b"10\n")
         # One has in its segments what the others have in packs.
         said = self.clog("verify", "--any-cluster", old, self.members[1].data, self.folder)
