@@ -44,3 +44,6 @@ clog = executable('clog', 'backup/backup_fetch.c', 'backup/backup_gap.c', 'backu
   'commands/clog_recover.c', 'commands/clog_restore.c', 'commands/clog_verify.c', 'backup/digest.c', 'backup/digest_text.c', 'commands/fstab.c', 'commands/help.c',
   include_directories: root, implicit_include_directories: false, install: true,
   dependencies: [backup_dep, clog_commands_dep, client_dep, cluster_dep, tls_dep, log_dep, error_dep, isal_dep])
+
+# Only dev/tarball builds it.
+executable('launcher', 'launcher/launcher.c', link_args: '-static', pie: false, build_by_default: false)

@@ -27,7 +27,7 @@ char *process_path(void)
 
 void process_drop_loader(char **words)
 {
-	enum { FIRST_OPTION = 1, ARGV0 = 5, ARGUMENTS = 7 }; /* as deploy/tarball/launcher.c has them */
+	enum { FIRST_OPTION = 1, ARGV0 = 5, ARGUMENTS = 7 }; /* as cmd/launcher/launcher.c has them */
 	size_t count = 0;
 	while (words[count] != NULL)
 		count++;

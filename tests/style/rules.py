@@ -49,6 +49,7 @@ LAYERS = {
     "cluster/raft": CLUSTER_BASICS | {"cluster/machine"},
     "cluster/data": CLUSTER_BASICS | {"cluster/machine"},
     "cluster/transport": CLUSTER_BASICS | {"cluster/machine", "cluster/data"},
+    "cmd/launcher": set(),
     "cmd/options": set(),
     "cmd/tool": set(),
     "cmd/lifecycle": {"cmd/options"},
