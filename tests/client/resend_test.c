@@ -55,6 +55,48 @@ static void append_in_vain(struct far_append *append, const char *text)
 	assert_int_equal(append->answered, 0);
 }
 
+static void count_answer(struct service_append *append, void *arg)
+{
+	((struct far_append *)append)->answered++;
+}
+
+static void append_patiently(struct far_append *append, const struct service_patience *patience, const char *text)
+{
+	const uint32_t size = (uint32_t)strlen(text);
+	const struct service_target target = {.expected = SERVICE_ANYWHERE, .patience = patience};
+	append->answered = 0;
+	assert_int_equal(service_append_to(client_service(world->client), &append->append, &target,
+	                                   &(struct service_batch){text, &size, 1}, count_answer, NULL),
+	                 SERVICE_PENDING);
+}
+
+static void set_mute(void)
+{
+	for (size_t i = 0; i < world->count; i++)
+		world->servers[i].mute = true;
+}
+
+static void a_patient_append_outlasts_the_deadline_until_it_is_hurried(void **state)
+{
+	struct service_patience patience = {SERVICE_NEVER};
+	struct far_append append;
+	reopen(3, SHORT_MS);
+	set_mute();
+	append_patiently(&append, &patience, "patient");
+	assert_int_not_equal(far_append_one(world, "usual"), 0);
+	assert_int_not_equal(far_append_one(world, "usual"), 0);
+	assert_int_equal(append.answered, 0);
+	for (size_t i = 0; i < world->count; i++)
+		far_speak(&world->servers[i]);
+	assert_int_equal(far_answered(world, &append), 0);
+	assert_int_equal(far_find(world, "patient", 7), 1);
+
+	set_mute();
+	append_patiently(&append, &patience, "hurried");
+	patience.timeout_ms = 0;
+	assert_int_equal(far_answered(world, &append), -ETIMEDOUT);
+}
+
 static void what_was_appended_when_the_connection_broke_is_appended_once(void **state)
 {
 	struct far_append append;
@@ -258,6 +300,7 @@ static void many_are_answered_once_while_connections_break(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		TEST(a_patient_append_outlasts_the_deadline_until_it_is_hurried),
 		TEST(what_was_appended_when_the_connection_broke_is_appended_once),
 		TEST(what_was_not_appended_then_is_appended_elsewhere),
 		TEST(a_server_that_does_not_answer_is_left_for_another),

@@ -109,6 +109,45 @@ static void an_id_of_any_log_and_number_means_the_same_to_the_next_process(void 
 	keep_close(&keep);
 }
 
+static uint64_t ino(struct keep *keep, uint32_t log, enum node_kind kind, uint64_t number, bool since)
+{
+	uint64_t id;
+	assert_int_equal(node_make(keep, log, kind, number, &id), 0);
+	id = since ? node_since(id) : id;
+	assert_int_equal(node_kind(id), kind);
+	assert_int_equal(node_log_number(keep, id), number);
+	return node_log_ino(keep, id);
+}
+
+static void inode_numbers_differ_and_fit_a_double(void **state)
+{
+	(void)state;
+	static const uint64_t numbers[] = {0, 1, 2, 1u << 24, UINT64_C(1) << 40};
+	static const uint32_t logs[] = {0, 1, 2, 10000, UINT32_MAX};
+	uint64_t all[5 * (1 + 3 * 5)];
+	size_t count = 0;
+	struct keep keep;
+	assert_int_equal(keep_create(&keep), 0);
+	for (size_t l = 0; l < 5; l++) {
+		all[count++] = ino(&keep, logs[l], NODE_STREAM, 0, false);
+		for (size_t n = 0; n < 5; n++) {
+			all[count++] = ino(&keep, logs[l], NODE_STREAM, numbers[n], true);
+			all[count++] = ino(&keep, logs[l], NODE_RECORD, numbers[n], false);
+			all[count++] = ino(&keep, logs[l], NODE_CLAIM, numbers[n], false);
+		}
+	}
+	for (size_t i = 0; i < count; i++) {
+		assert_true(all[i] < UINT64_C(1) << 53);
+		for (size_t j = 0; j < i; j++)
+			assert_int_not_equal(all[i], all[j]);
+	}
+	assert_true(ino(&keep, 0, NODE_MEMBER_LAG, (UINT64_C(1) << 48) - 1, false) < UINT64_C(1) << 53);
+	/* As released versions have them: shippers remember those of parts. */
+	assert_int_equal(ino(&keep, 0, NODE_RECORD, 5, false), 5 << 6 | NODE_RECORD);
+	assert_int_equal(ino(&keep, 1, NODE_PART, 5, false), UINT64_C(0x4f1bbcdcbfa53fa8));
+	keep_close(&keep);
+}
+
 static void past_the_last_window_only_new_ones_are_refused(void **state)
 {
 	(void)state;
@@ -132,6 +171,7 @@ int main(void)
 		cmocka_unit_test(every_kind_is_found_by_its_name_in_its_folder),
 		cmocka_unit_test(what_may_be_written_is_known),
 		cmocka_unit_test(an_id_of_any_log_and_number_means_the_same_to_the_next_process),
+		cmocka_unit_test(inode_numbers_differ_and_fit_a_double),
 		cmocka_unit_test(past_the_last_window_only_new_ones_are_refused),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
@@ -183,6 +184,93 @@ static void a_large_write_that_waited_keeps_its_bytes(void **state)
 	free(data);
 }
 
+static bool one_held(const struct fake *fake)
+{
+	return fake->held_count == 1;
+}
+
+/* Starts a process that opens a file, reads from it or writes the text to it, and then waits to be killed. */
+static pid_t start_victim(struct mounted *m, const char *name, const char *text)
+{
+	char byte;
+	int ready[2];
+	assert_int_equal(pipe(ready), 0);
+	const pid_t pid = fork();
+	assert_true(pid >= 0);
+	if (pid == 0) {
+		close(m->commands);
+		const int fd = open(at(m, name), text == NULL ? O_RDONLY : O_WRONLY);
+		if (text != NULL && write(fd, text, strlen(text)) < 0)
+			_exit(1);
+		close(ready[1]);
+		_exit(text == NULL ? (int)read(fd, &byte, 1) : pause());
+	}
+	close(ready[1]);
+	assert_int_equal(read(ready[0], &byte, 1), 0);
+	close(ready[0]);
+	return pid;
+}
+
+/* The service holds what it has, so only the kill can end the process. */
+static void assert_killable(pid_t pid)
+{
+	int status;
+	assert_int_equal(kill(pid, SIGKILL), 0);
+	assert_int_equal(waitpid(pid, &status, 0), pid);
+	assert_true(WIFSIGNALED(status));
+}
+
+static void a_reader_of_stream_that_waits_can_be_killed(void **state)
+{
+	struct mounted *m = *state;
+	fake_add(m->fake, "one\n", 4);
+	m->fake->answers = FAKE_HELD;
+	const pid_t pid = start_victim(m, "log/stream", NULL);
+	assert_true(fake_await(m->fake, one_held));
+	assert_killable(pid);
+	mounted_command(m, 'r');
+	assert_text(m, "log/stream", "one\n");
+}
+
+static bool one_appended(const struct fake *fake)
+{
+	return fake->count == 1;
+}
+
+static void a_killed_writer_leaves_although_its_line_waits_for_room(void **state)
+{
+	struct mounted *m = *state;
+	const pid_t pid = start_victim(m, "log/lines", "last words");
+	m->fake->full = UINT32_MAX;
+	assert_killable(pid);
+	m->fake->full = 0;
+	let_on(m);
+	assert_true(fake_await(m->fake, one_appended));
+	assert_true(fake_has(m->fake, 0, "last words", 10));
+}
+
+static void a_lookup_that_waits_holds_up_no_other_in_its_folder(void **state)
+{
+	struct mounted *m = *state;
+	pid_t pids[3];
+	for (int i = 0; i < 3; i++)
+		fake_add(m->fake, "x", 1);
+	m->fake->answers = FAKE_HELD;
+	for (int i = 0; i < 3; i++) {
+		static const char *const names[] = {"log/records/0", "log/records/1", "log/records/2"};
+		pids[i] = fork();
+		assert_true(pids[i] >= 0);
+		if (pids[i] == 0) {
+			close(m->commands);
+			_exit(access(at(m, names[i]), F_OK));
+		}
+	}
+	assert_true(fake_await(m->fake, three_held));
+	for (int i = 0; i < 3; i++)
+		assert_killable(pids[i]);
+	mounted_command(m, 'r');
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, mounted_setup, mounted_teardown)
@@ -195,6 +283,9 @@ int main(void)
 		TEST(who_does_not_want_to_wait_for_a_leader_is_refused),
 		TEST(what_waited_learns_of_a_failure),
 		TEST(a_large_write_that_waited_keeps_its_bytes),
+		TEST(a_reader_of_stream_that_waits_can_be_killed),
+		TEST(a_killed_writer_leaves_although_its_line_waits_for_room),
+		TEST(a_lookup_that_waits_holds_up_no_other_in_its_folder),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

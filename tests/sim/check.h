@@ -40,6 +40,7 @@ struct check_append {
 	uint64_t floor;          /* what was acknowledged before it was sent has lower offsets */
 	uint64_t sent_us;
 	uint64_t deadline_us;    /* but for what the process is paused */
+	bool patient;            /* it has no deadline */
 	bool sure;               /* nothing can keep it from being done */
 	enum check_fate fate;
 	int status;            /* of the answer */

@@ -205,6 +205,16 @@ static void refused(struct check_append *append, int status)
 		            status);
 }
 
+/* Whether an append without a deadline may fail for another reason than its content. */
+static bool may_give_up(const struct check_append *append)
+{
+	const struct sim *sim = append->sim;
+	struct service_state state;
+	service_state(append->node->service, &state);
+	return append->node->stopping || state.removed || sim->schedule.damaged > 0 ||
+	       sim->check.machine.session_count == MACHINE_SESSIONS_MAX;
+}
+
 void check_answer(struct check_append *append, int status)
 {
 	struct sim *sim = append->sim;
@@ -225,6 +235,9 @@ void check_answer(struct check_append *append, int status)
 	} else if (append->sure && append->expected == SERVICE_ANYWHERE && status != -EIDRM) {
 		world_break(&sim->world, "append %" PRIu64 " is answered with %d, and hardly a message was lost",
 		            append->number, status);
+	} else if (append->patient && (status == -ETIMEDOUT || status == -EHOSTUNREACH) && !may_give_up(append)) {
+		world_break(&sim->world, "append %" PRIu64 " has no deadline, and is given up with %d", append->number,
+		            status);
 	} else if (status == -ETIMEDOUT || status == -ECONNABORTED) {
 		append->fate = CHECK_UNKNOWN;
 		sim->counts.unknown++;
@@ -261,7 +274,7 @@ void check_deadlines(struct sim *sim)
 		check->settled++;
 	for (uint64_t i = check->settled; i < check->append_count; i++) {
 		const struct check_append *append = check->appends[i];
-		if (append->fate == CHECK_PENDING &&
+		if (append->fate == CHECK_PENDING && !append->patient &&
 		    append->deadline_us + append->node->paused_us + LATE_US < sim->world.now_us)
 			world_break(&sim->world, "append %" PRIu64 " to %s is not answered %u s after its deadline",
 			            append->number, append->node->name, LATE_US / WORLD_SECOND);

@@ -67,7 +67,9 @@ bool client_give(struct node *node, struct client *client, struct check_append *
 		client->out++;
 	world_trace(&sim->world, "append %" PRIu64 " to %s, log %u", append->number, node->name, append->log);
 	const struct service_batch batch = {data, append->sizes, append->count};
+	append->patient = client != NULL && client->index % 3 == 1 && append->session.id == 0;
 	const struct service_target target = {.log = append->log,
+	                                      .patience = append->patient ? &node->patience : NULL,
 	                                      .expected = append->expected,
 	                                      .session = append->session.id == 0 ? NULL : &append->session,
 	                                      .sequence = append->sequence};

@@ -181,6 +181,7 @@ void node_stop(struct node *node)
 		return;
 	world_trace(&node->sim->world, "%s is stopped", node->name);
 	node->stopping = true;
+	node->patience.timeout_ms = 0;
 	cluster_stop(node->cluster, on_stopped, node);
 	node_after(node);
 }
@@ -244,6 +245,7 @@ static int open_member(struct node *node, struct clog_error *err)
 		return rc;
 	}
 	node->service = cluster_service(node->cluster);
+	node->patience.timeout_ms = SERVICE_NEVER;
 	rc = cluster_start(node->cluster, err);
 	if (rc == 0)
 		return 0;

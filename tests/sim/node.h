@@ -45,6 +45,7 @@ struct node {
 
 	struct cluster *cluster; /* NULL while it is down */
 	struct service *service;
+	struct service_patience patience; /* of appends without a deadline; they get the usual one when it stops */
 	uint64_t id;   /* of the member; 0 until it was opened once on this disk */
 	uint64_t life; /* how often it was opened: what belongs to an earlier life is dropped */
 	bool wanted;   /* it is down, and will be opened again */

@@ -1,5 +1,7 @@
 #include "tests/cmd/reading.h"
 
+#include "service/service.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -297,6 +299,22 @@ static void an_owner_and_a_mode_are_taken(void **state)
 	assert_int_equal(options.mode, 0600);
 }
 
+static void the_options_for_writers_are_taken_or_named(void **state)
+{
+	(void)state;
+	accept_words(WORDS("--data=/x"), WORDS());
+	assert_true(options.append_timeout_ms == 0 && !options.split_long_lines);
+	accept_words(WORDS("--data=/x", "--append-timeout", "never"), WORDS("CLOG_LONG_LINES", "split"));
+	assert_true(options.append_timeout_ms == SERVICE_NEVER && options.split_long_lines);
+	accept_words(WORDS("--data=/x", "--long-lines=refuse"), WORDS("CLOG_APPEND_TIMEOUT", "2 hours"));
+	assert_true(options.append_timeout_ms == 7200000 && !options.split_long_lines);
+	refuse_words(WORDS("--data=/x", "--append-timeout=0s"), WORDS(),
+	             "--append-timeout is at least 1s, or never, not '0s'");
+	refuse_words(WORDS("--data=/x", "--long-lines=cut"), WORDS(), "--long-lines is refuse or split, not 'cut'");
+	assert_int_equal(read_words(WORDS("--data=/x", "--append-timeout=soon"), WORDS()), -EINVAL);
+	assert_non_null(strstr(err.text, "--append-timeout is a time or never: "));
+}
+
 static void an_owner_or_a_mode_that_is_none_is_named(void **state)
 {
 	(void)state;
@@ -413,6 +431,7 @@ int main(void)
 		cmocka_unit_test(addresses_that_are_none_are_refused),
 		cmocka_unit_test(who_joins_or_advertises_has_to_listen),
 		cmocka_unit_test(an_owner_and_a_mode_are_taken),
+		cmocka_unit_test(the_options_for_writers_are_taken_or_named),
 		cmocka_unit_test(an_owner_or_a_mode_that_is_none_is_named),
 		cmocka_unit_test(an_owner_who_would_not_get_in_is_refused),
 		cmocka_unit_test(a_collector_of_traces_is_taken),

@@ -1,0 +1,115 @@
+"""Loggers and other writers outlast an outage and long lines, on a member's mount and on a `clog mount`."""
+
+import json
+import os
+import signal
+import subprocess
+import sys
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+sys.path.insert(0, os.path.join(HERE, "..", "system"))
+
+import cluster  # noqa: E402
+import member  # noqa: E402
+from member import read  # noqa: E402
+from wait import until  # noqa: E402
+
+OPTIONS = ("--append-timeout", "never", "--long-lines", "split")
+OUTAGE = "45s" if member.soak() else "12s"  # more than the usual timeout
+
+
+def waits(child):
+    return b"request_wait" in read(f"/proc/{child.pid}/wchan")
+
+
+class Outage(cluster.ClusterTest):
+    certificates = False
+    limit_s = 120
+
+    def add_member(self, number, *more):
+        return super().add_member(number, "--grpc", f"{self.net}.{number}:8400", *OPTIONS)
+
+    def mount_far(self, name, *options):
+        """Starts a clog mount, whose events go to NAME.said."""
+        folder = f"{self.member.folder}/{name}"
+        with open(folder + ".said", "wb") as said:
+            child = self.spawn([cluster.clog(), "--server", f"{self.net}.1:8400", "mount", name, *options], stderr=said)
+        self.addCleanup(child.wait, 30)
+        self.addCleanup(child.terminate)
+        until(lambda: member.mounts(folder), what="clog mount is there")
+        return child
+
+    def far_said(self):
+        return read(self.member.folder + "/far.said").decode()
+
+    def start_loggers(self):
+        """Each has a log of its own, because other writers' records may come between the pieces of a line."""
+        loggers = {}
+        for mount in ("mnt", "far"):
+            for library in ("winston", "pino"):
+                name = f"{library}-{mount}"
+                os.mkdir(f"{self.member.folder}/{mount}/{name}")
+                loggers[name] = self.spawn(["node", HERE + "/logger.js", library, f"{mount}/{name}/lines", name],
+                                           env=os.environ | {"NODE_PATH": HERE + "/../node/node_modules"},
+                                           stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        for name in loggers:
+            until(lambda name=name: int(read(self.member.path(name, "next"))) > 6, 60, f"{name} is past its long line")
+        return loggers
+
+    def check_logger(self, name, child):
+        count = int(child.communicate(b"", 60)[0])
+        self.assertEqual(child.returncode, 0, name)
+        self.assertEqual(int(read(self.member.path(name, "next"))), count + 1, f"{name}: the long line is two records")
+        lines = [json.loads(line) for line in read(self.member.path(name, "stream")).splitlines()]
+        self.assertEqual([line["number"] for line in lines], list(range(count)), name)
+        self.assertEqual(lines[3]["text"], "\u20ac" * 370000)
+        read(self.member.path(name, "records/3")).decode()  # no character is cut
+
+    def waiting(self, script):
+        child = self.spawn(["bash", "-c", script], stderr=subprocess.PIPE)
+        until(lambda: waits(child), what=f"{script} waits")
+        return child
+
+    def kill_writers(self, mount):
+        """One waits in write(2); the other's unfinished line is appended only when it dies."""
+        writer = self.waiting(f"echo killed {mount} >> {mount}/append")
+        closer = self.spawn(["bash", "-c", f"exec >>{mount}/log/lines; printf '{mount};'; (echo >&2); read"],
+                            stdin=subprocess.PIPE, stderr=subprocess.PIPE)
+        closer.stderr.readline()
+        for child in (writer, closer):
+            child.kill()
+            self.assertEqual(child.wait(60), -signal.SIGKILL)
+
+    def test_writers_outlast_an_outage_and_a_handover(self):
+        far = self.mount_far("far", *OPTIONS)
+        self.mount_far("timed", "--append-timeout", OUTAGE)
+        loggers = self.start_loggers()
+        others = [other.process for other in self.members[1:]]
+        for process in others:
+            process.send_signal(signal.SIGSTOP)
+            self.addCleanup(process.send_signal, signal.SIGCONT)
+        timed = self.spawn(["bash", "-c", "echo timed >> timed/append"], stderr=subprocess.PIPE)
+        patient = [self.waiting(f"echo waited {mount} >> {mount}/append") for mount in ("mnt", "far")]
+        for mount in ("mnt", "far"):
+            self.kill_writers(mount)
+        for process in (self.member.process, far):
+            process.send_signal(signal.SIGUSR2)
+        until(lambda: all("event=handover_postponed" in said for said in (self.member.told(), self.far_said())))
+        self.assertRegex(timed.communicate(timeout=100)[1], b"timed out|No route")
+        self.assertEqual([child.poll() for child in (*patient, *loggers.values())], [None] * 6)
+
+        for process in others:
+            process.send_signal(signal.SIGCONT)
+        self.assertEqual([child.wait(60) for child in patient], [0, 0])
+        until(lambda: all("event=mount_continued" in said for said in (self.member.told(), self.far_said())), 60)
+        for name, child in loggers.items():
+            self.check_logger(name, child)
+        stream = read(self.member.path("log/stream"))
+        for text in (b"waited mnt", b"waited far", b"mnt;", b"far;"):
+            self.assertEqual(stream.count(text), 1, text)
+        for text in (b"killed mnt", b"killed far", b"timed"):
+            self.assertLessEqual(stream.count(text), 1, text)
+
+
+if __name__ == "__main__":
+    member.main()
