@@ -137,6 +137,8 @@ int reading_read(struct service *service, struct service_read *read)
 void reading_end(struct service *service, struct service_read *read)
 {
 	struct reading *reading = read->state;
+	if (reading == NULL)
+		return;
 	clog__v1__read_response__free_unpacked(reading->response, NULL);
 	free(reading->range);
 	takes_read_end(reading->job);

@@ -226,6 +226,7 @@ void view_turn(struct client *client)
 	if ((pace != view->asked_pace || client->binding.replaced) && view->exchange.server != NULL)
 		exchange_cancel(&view->exchange);
 	move(client);
+	refresh_turn(client);
 	if (client_refusal(client) != 0 || exchange_active(&view->exchange) || client_now(client) < view->again_ms)
 		return;
 	struct server *server = binding_searches(client)
@@ -248,6 +249,7 @@ void view_turn(struct client *client)
 
 void view_end(struct client *client)
 {
+	refresh_turn(client);
 	if (client->view.exchange.client != NULL)
 		exchange_cancel(&client->view.exchange);
 	exchange_finish(&client->view.exchange);

@@ -144,6 +144,9 @@ static void learn_commit(struct cluster *cluster, const struct message_result *r
 void request_result(struct cluster *cluster, const struct message_result *result)
 {
 	learn_commit(cluster, result);
+	/* Without a number it only announces the commit. */
+	if (result->number == 0 || refresh_result(cluster, result))
+		return;
 	if (!join_result(cluster, result) && !probation_result(cluster, result) && !forward_result(cluster, result))
 		decide_command(cluster, result);
 }
@@ -182,6 +185,7 @@ void request_advance(struct cluster *cluster)
 	hold_advance(cluster);
 	forward_open_session(cluster);
 	send_commands(cluster);
+	refresh_advance(cluster);
 }
 
 void request_repeat(struct cluster *cluster, uint64_t now_ms)

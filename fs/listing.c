@@ -13,6 +13,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #define LOGS_NUMBER (1u << NODE_KIND_BITS)
 
@@ -154,29 +155,22 @@ static uint64_t parent(uint32_t log, uint64_t folder)
 	return above == NODE_NONE || above == NODE_ROOT ? node_id(NODE_ROOT, 0) : node_in(log, above, 0);
 }
 
-static void list_again(struct fs *fs, fuse_req_t req, const struct settle *settle)
+static void list(struct fs *fs, fuse_req_t req, const struct settle *settle)
 {
-	listing_read(fs, req, settle->node, settle->size, settle->position, &settle->file);
-}
-
-void listing_read(struct fs *fs, fuse_req_t req, uint64_t folder, size_t size, off_t position,
-                  const struct fuse_file_info *file)
-{
-	const struct settle settle = {
-		.again = list_again, .node = folder, .size = size, .position = position, .file = *file};
-	if (node_kind(folder) == NODE_RECORDS && settle_first(fs, req, &settle))
+	const uint64_t folder = settle->node;
+	if (node_kind(folder) == NODE_RECORDS && settle_first(fs, req, settle))
 		return;
-	struct listing listing = {.fs = fs, .req = req, .room = size < FS_LISTING_SIZE ? size : FS_LISTING_SIZE};
+	struct listing listing = {.fs = fs, .req = req, .room = MIN(settle->size, FS_LISTING_SIZE)};
 	if (logs_of(fs, folder, &listing.log) != 0) {
 		reply_error(req, -EIDRM);
 		return;
 	}
-	uint64_t number = (uint64_t)position;
+	uint64_t number = (uint64_t)settle->position;
 	if (number == 0 && add(&listing, ".", folder, 0))
 		number = 1;
 	if (number == 1 && add(&listing, "..", parent(listing.log.id, folder), 1))
 		number = 2;
-	if (number >= 2 && node_kind(folder) == NODE_PARTS && !add_parts(&listing, number, &settle))
+	if (number >= 2 && node_kind(folder) == NODE_PARTS && !add_parts(&listing, number, settle))
 		return;
 	if (number >= 2 && node_kind(folder) == NODE_RECORDS)
 		add_records(&listing, number);
@@ -187,9 +181,20 @@ void listing_read(struct fs *fs, fuse_req_t req, uint64_t folder, size_t size, o
 	else if (number >= 2)
 		add_named(&listing, folder, number);
 	if (node_kind(folder) == NODE_ROOT)
-		add_logs(&listing, number, access_unpack(file->fh));
+		add_logs(&listing, number, access_unpack(settle->file.fh));
 	if (listing.error != 0)
 		reply_error(req, listing.error);
 	else
 		reply_data(req, fs->listing, listing.used);
+}
+
+void listing_read(struct fs *fs, fuse_req_t req, uint64_t folder, size_t size, off_t position,
+                  const struct fuse_file_info *file)
+{
+	const struct settle settle = {.again = list, .node = folder, .size = size, .position = position, .file = *file};
+	const enum node_kind kind = node_kind(folder);
+	if (position == 0 && (kind == NODE_RECORDS || kind == NODE_PARTS || kind == NODE_ROOT))
+		settle_fresh(fs, req, &settle);
+	else
+		list(fs, req, &settle);
 }

@@ -1,11 +1,16 @@
 /* settle: requests that depend on where the log ends.
  *
+ * Another member may have acknowledged more. So these refresh first: lookups of records and parts that are not here, and of stream
+ * and since/WHEN; listings of records/, parts/ and the top folder; opening stream, follow, first or the last part; stat of the last
+ * part. Reads of an open file, and fstat of stream, do not: programs that poll at the end cause no traffic.
+ *
  * After a start a member may not know yet whether the last records in its log are committed, though it may have acknowledged
  * them itself: until then its log seems to end too early (service_state.settled). */
 #include "fs/private.h"
 
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 
 #define FIRST_CONTACT_MS 2000u /* after a start, until the leader has found the member */
 
@@ -46,7 +51,7 @@ bool settle_leaderless(const struct fs *fs)
 {
 	struct service_state state;
 	service_state(fs->service, &state);
-	return state.leader == 0 && state.settled &&
+	return (state.leader == 0 || state.behind) && state.settled &&
 	       (!fs->taken || uv_now(fs->poll.loop) - fs->mounted_ms >= FIRST_CONTACT_MS);
 }
 
@@ -72,4 +77,76 @@ bool settle_first(struct fs *fs, fuse_req_t req, const struct settle *settle)
 		service_read_end(fs->service, &settling->read);
 	free(settling);
 	return false;
+}
+
+/* ---- What other members have acknowledged ---- */
+
+struct refreshing {
+	struct service_refresh refresh;
+	struct pending pending;
+	struct settle settle;
+	char name[];
+};
+
+static void refreshed(void *arg)
+{
+	struct refreshing *refreshing = arg;
+	struct fs *fs = refreshing->pending.fs;
+	struct service_log log;
+	fuse_req_t req = pending_end(&refreshing->pending);
+	/* The kernel then walks the path again, and finds the log that has the name now. */
+	if (logs_of(fs, refreshing->settle.node, &log) != 0)
+		reply_error(req, -ESTALE);
+	else if (req != NULL)
+		refreshing->settle.again(fs, req, &refreshing->settle);
+	free(refreshing);
+	session_answered(fs);
+}
+
+void settle_fresh(struct fs *fs, fuse_req_t req, const struct settle *settle)
+{
+	const size_t name_size = settle->name != NULL ? strlen(settle->name) : 0;
+	struct refreshing *refreshing = calloc(1, sizeof *refreshing + name_size + 1);
+	if (refreshing == NULL) {
+		reply_error(req, -ENOMEM);
+		return;
+	}
+	const uint32_t log = node_kind(settle->node) == NODE_ROOT ? SERVICE_LOG_LIST
+	                                                          : node_log(&fs->keep, settle->node);
+	if (fs->draining ||
+	    service_refresh(fs->service, &refreshing->refresh, log, refreshed, refreshing) == SERVICE_DONE) {
+		free(refreshing);
+		settle->again(fs, req, settle);
+		return;
+	}
+	refreshing->settle = *settle;
+	if (settle->name != NULL)
+		refreshing->settle.name = memcpy(refreshing->name, settle->name, name_size);
+	session_wait(fs);
+	pending_start(&refreshing->pending, fs, req);
+}
+
+bool settle_shows_end(const struct fs *fs, uint64_t node)
+{
+	const enum node_kind kind = node_kind(node);
+	struct service_log log;
+	if (kind != NODE_PART)
+		return kind == NODE_STREAM || kind == NODE_FOLLOW || kind == NODE_FIRST;
+	/* A part begins up to a record's size before its border, and is complete once the next border is in the log. */
+	const uint64_t part = (node_log_number(&fs->keep, node) + SERVICE_RECORD_SIZE_MAX) / SERVICE_PART_SIZE;
+	return logs_of(fs, node, &log) == 0 && log.stream_end <= (part + 1) * SERVICE_PART_SIZE;
+}
+
+static void open_now(struct fs *fs, fuse_req_t req, const struct settle *settle)
+{
+	struct fuse_file_info file = settle->file;
+	file_open(fs, req, settle->node, &file);
+}
+
+void settle_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file)
+{
+	if (settle_shows_end(fs, node))
+		settle_fresh(fs, req, &(struct settle){.again = open_now, .node = node, .file = *file});
+	else
+		file_open(fs, req, node, file);
 }

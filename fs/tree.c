@@ -155,9 +155,11 @@ void tree_own(const struct fs *fs, fuse_req_t req, uint64_t node, struct stat *a
 	attr->st_mode |= 0600;
 }
 
+static void look_up(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name);
+
 static void look_up_stream(struct fs *fs, fuse_req_t req, const struct settle *settle)
 {
-	tree_lookup(fs, req, settle->node, node_type(NODE_STREAM)->name);
+	look_up(fs, req, settle->node, node_type(NODE_STREAM)->name);
 }
 
 /* The folders whose names only the service knows. */
@@ -168,7 +170,7 @@ static void (*const lookups[NODE_KIND_LIMIT])(struct fs *fs, fuse_req_t req, uin
 	[NODE_SINCE] = since_lookup,
 };
 
-void tree_lookup(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name)
+static void look_up(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name)
 {
 	uint64_t node;
 	if (lookups[node_kind(folder)] != NULL && strlen(name) <= NAME_MAX) {
@@ -190,6 +192,36 @@ void tree_lookup(struct fs *fs, fuse_req_t req, uint64_t folder, const char *nam
 		reply_error(req, rc);
 }
 
+/* Whether what a name stands for depends on where the log ends. The kernel caches none of these names. */
+static bool names_end(const struct fs *fs, uint64_t folder, const char *name)
+{
+	struct service_log log;
+	uint64_t number;
+	if (logs_of(fs, folder, &log) != 0)
+		return false;
+	switch (node_kind(folder)) {
+	case NODE_RECORDS:
+		return records_offset(name, &number) && number >= log.next_offset;
+	case NODE_PARTS:
+		return strspn(name, "0123456789") == PARTS_DIGITS && strtoull(name, NULL, 10) >= log.next_offset;
+	default:
+		return node_kind(folder) == NODE_SINCE || node_find(node_kind(folder), name) == NODE_STREAM;
+	}
+}
+
+static void look_up_now(struct fs *fs, fuse_req_t req, const struct settle *settle)
+{
+	look_up(fs, req, settle->node, settle->name);
+}
+
+void tree_lookup(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name)
+{
+	if (names_end(fs, folder, name))
+		settle_fresh(fs, req, &(struct settle){.again = look_up_now, .node = folder, .name = name});
+	else
+		look_up(fs, req, folder, name);
+}
+
 void tree_entry(struct fs *fs, fuse_req_t req, uint64_t node)
 {
 	struct stat attr;
@@ -207,6 +239,11 @@ static void stat_stream(struct fs *fs, fuse_req_t req, const struct settle *sett
 	tree_attr(fs, req, settle->node);
 }
 
+static void stat_part(struct fs *fs, fuse_req_t req, const struct settle *settle)
+{
+	parts_attr(fs, req, settle->node);
+}
+
 void tree_attr(struct fs *fs, fuse_req_t req, uint64_t node)
 {
 	struct stat attr;
@@ -214,7 +251,10 @@ void tree_attr(struct fs *fs, fuse_req_t req, uint64_t node)
 	    settle_first(fs, req, &(struct settle){.again = stat_stream, .node = node}))
 		return;
 	if (node_kind(node) == NODE_PART) {
-		parts_attr(fs, req, node);
+		if (settle_shows_end(fs, node))
+			settle_fresh(fs, req, &(struct settle){.again = stat_part, .node = node});
+		else
+			parts_attr(fs, req, node);
 		return;
 	}
 	if (node_kind(node) == NODE_RECORD) {

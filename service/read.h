@@ -2,6 +2,8 @@
 #ifndef CLOG_SERVICE_READ_H
 #define CLOG_SERVICE_READ_H
 
+#include "service/refresh.h"
+
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -40,6 +42,7 @@ struct service_read {
 	uint64_t position; /* counted from the log's very first record, trimmed ones too */
 	uint32_t size;     /* up to SERVICE_READ_SIZE_MAX */
 	uint64_t time_ns;  /* since 1970 */
+	bool fresh;        /* a read that finds the log's end refreshes first (refresh.h) */
 	/* The answer. Only committed records are seen: -ENOENT past them (a stream gives 0 bytes), -ESTALE below the
 	 * first kept, -EIO where the bytes fail their checksum, -ENOMEM. A record that the member had when it started
 	 * may be committed, or not: the answer waits until that is known (service_state.settled), else -ETIMEDOUT, or
@@ -53,6 +56,8 @@ struct service_read {
 	service_read_cb cb;
 	void *arg;
 	void *state;
+	struct service *service;
+	struct service_refresh refresh;
 };
 
 /* Reads. DONE, PENDING or an error. After DONE and in or after the callback the caller calls service_read_end once. */

@@ -292,6 +292,7 @@ void reads_answer(struct cluster *cluster)
 
 void reads_stop(struct cluster *cluster)
 {
+	refresh_stop(cluster);
 	while (cluster->logs.waiting_reads != NULL) {
 		struct record_read *read = cluster->logs.waiting_reads;
 		cluster->logs.waiting_reads = read->next;

@@ -14,7 +14,7 @@
 static void stop(struct flow *flow)
 {
 	flow->open = flow->placed = false;
-	flow->wanted = 0;
+	flow->wanted = flow->announced = 0;
 	flow->first = flow->count = 0;
 	flow->size = 0;
 }

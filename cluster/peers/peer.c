@@ -144,8 +144,9 @@ void peers_finish(struct cluster *cluster)
 
 void peer_send_now(struct cluster *cluster, uint64_t id, const char *address, struct message *message)
 {
+	struct peer *peer = peer_find(cluster, id, false);
 	if (message->type == MESSAGE_ALIVE)
-		peer_find(cluster, id, false)->told = message->alive;
+		peer->told = message->alive;
 	if (cluster->members.twin.shut_out || (message->type != MESSAGE_ALIVE && !writer_vote_saved(cluster)))
 		return;
 	message->from = cluster->identity.id;
@@ -155,6 +156,8 @@ void peer_send_now(struct cluster *cluster, uint64_t id, const char *address, st
 	message->number = ++cluster->peers.sent_number;
 	if (message->type == MESSAGE_APPEND || message->type == MESSAGE_INSTALL)
 		message->elected = ballot_start(cluster, id);
+	if (peer != NULL)
+		announce_sent(peer, message);
 	cluster->host->send(cluster->host, id, address, message);
 }
 

@@ -4,6 +4,7 @@
  *   receive.c    what comes from them       sender.c    who of them is heard on what
  *   validate.c   whether what they say can be true
  *   echo.c       asking a majority whether this is still its leader's term
+ *   refresh.c    asking the leader how far the logs reach       announce.c   telling followers of a commit
  *   mend.c       getting damaged entries from others (mend.h) */
 #ifndef CLOG_CLUSTER_PEERS_PEERS_H
 #define CLOG_CLUSTER_PEERS_PEERS_H
@@ -24,6 +25,13 @@ struct cluster;
 
 #define FLOW_WINDOW_SIZE (16u << 20) /* bytes of the log sent to a member that it has not on disk, as far as is known */
 #define FLOW_PIECES_MAX 64u          /* pieces in them that are told apart */
+
+#define REFRESH_ELECTIONS 2u /* election timeouts that a refresh waits for the leader's answer */
+#define REFRESH_BURST 256u   /* rounds without a commit between them that begin at once; */
+#define REFRESH_GAP_MS 1u    /* then there is so much time between two */
+
+#define ANNOUNCE_STREAK 8u    /* after so many entries in quick succession the next one is expected, */
+#define ANNOUNCE_LINGER_MS 2u /* and a commit waits so long for it */
 
 struct outgoing;
 
@@ -50,6 +58,7 @@ struct flow {
 	bool placed;              /* sent is set */
 	uint64_t sent, sent_term; /* the last entry sent, and its term */
 	uint64_t wanted;          /* the last one that it is to get */
+	uint64_t announced;       /* the last commit that it was told */
 	uint64_t said_ms;         /* when an append was last sent */
 	uint64_t traced;          /* the last entry that the member has said to have on disk */
 	struct peer_load *load;   /* the read that the next piece waits for */
@@ -101,6 +110,24 @@ struct echo {
 	struct request *next;                /* those that came after */
 };
 
+struct refresh {
+	uint64_t number;         /* of the round's request */
+	uint64_t begun_ms;
+	uint64_t commit;         /* when it began */
+	uint64_t term, asked_ms; /* when it was last sent */
+	bool answered;
+	uint64_t entry;    /* in the answer */
+	uint64_t spent_ms; /* rounds have used up their allowance until then */
+	uint64_t due_ms;   /* when the next one may begin; 0: none waits for that */
+};
+
+struct announce {
+	uint64_t commit, commit_ms; /* the last one seen, and when */
+	uint64_t entry;             /* the last one seen in the log */
+	unsigned streak;
+	uint64_t due_ms; /* when a commit that waits is announced; 0: none waits */
+};
+
 struct peers {
 	struct peer all[PEERS_MAX];
 	size_t count;
@@ -108,6 +135,8 @@ struct peers {
 	struct pace pace;
 	struct held held;
 	struct echo echo;
+	struct refresh refresh;
+	struct announce announce;
 	struct mend mend;
 };
 
@@ -184,6 +213,23 @@ const char *validate_message(const struct cluster *cluster, const struct message
 /* The same of the frames of a MESSAGE_APPEND, which are checked each by itself and numbered one after the other. */
 const char *validate_frames(const struct cluster *cluster, const struct message *append,
                             struct log_frame *const *frames, size_t count);
+
+/* ---- refresh.c ---- */
+
+int refresh_op(struct service *service);
+/* Ends, begins and repeats rounds. */
+void refresh_advance(struct cluster *cluster);
+/* Takes an answer. False when it answers another question. */
+bool refresh_result(struct cluster *cluster, const struct message_result *result);
+/* Answers all refreshes: the member stops. */
+void refresh_stop(struct cluster *cluster);
+
+/* ---- announce.c ---- */
+
+/* Notes the commit that a message tells the peer. */
+void announce_sent(struct peer *peer, const struct message *message);
+/* As leader: tells the commit to followers that no other message is about to tell. */
+void announce_advance(struct cluster *cluster);
 
 /* ---- echo.c ---- */
 

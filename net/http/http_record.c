@@ -77,7 +77,8 @@ static void read_done(struct service_read *read, void *arg)
 
 static void start(struct http_request *request, uint64_t offset)
 {
-	request->read = (struct service_read){.kind = SERVICE_RECORD, .log = request->log, .offset = offset};
+	request->read = (struct service_read){
+		.kind = SERVICE_RECORD, .log = request->log, .offset = offset, .fresh = true};
 	request->pending = true;
 	const int rc = service_read(request->http->service, &request->read, read_done, request);
 	if (rc == SERVICE_PENDING)

@@ -168,6 +168,7 @@ static bool message(struct call *call, const void *data, size_t size)
 		read->read.position = request->position;
 		read->read.size = request->size;
 		read->read.time_ns = request->time_ns;
+		read->read.fresh = true;
 		read->least_offset = request->least_offset;
 		read->asked = true;
 		serve(call);

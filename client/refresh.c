@@ -1,0 +1,97 @@
+/* refresh: a client's rounds of service/refresh.h. It asks for the end of each log that somebody waits for, or for the list of
+ * logs; the answers bring the table up to date. */
+#include "client/private.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+/* It may outlast its round. */
+struct question {
+	struct service_command command;
+	struct client *client;
+	uint64_t round;
+};
+
+int refresh_prepare(struct service *service)
+{
+	struct client *client = client_of(service);
+	if (client_refusal(client) != 0 || client->view.state.leader == 0 || view_lost(client))
+		return -EHOSTUNREACH;
+	client_soon(client);
+	return SERVICE_PENDING;
+}
+
+/* An error is an answer, too: the log is gone, or this client may not read it. */
+static void finish(struct question *question)
+{
+	struct client *client = question->client;
+	if (question->round == client->service.rounds.number)
+		client->view.questions--;
+	free(question);
+	client_soon(client);
+}
+
+static void end_told(struct service_command *command, void *arg)
+{
+	(void)command;
+	finish(arg);
+}
+
+static void page_told(void *arg, int status, const struct service_log *logs, size_t count, uint32_t next_page)
+{
+	struct question *question = arg;
+	(void)logs, (void)count;
+	if (status != 0 || next_page == 0 || client_logs(question->client, next_page, page_told, question) != 0)
+		finish(question);
+}
+
+/* A question that cannot be put is never answered, and the round misses its deadline. */
+static void ask(struct client *client, uint32_t log)
+{
+	struct service_log known;
+	if (log != SERVICE_LOG_LIST && service_log(&client->service, log, &known) != 0)
+		return;
+	client->view.questions++;
+	struct question *question = malloc(sizeof *question);
+	if (question == NULL)
+		return;
+	*question = (struct question){
+		.command = {.kind = SERVICE_END, .log = log}, .client = client, .round = client->service.rounds.number};
+	const int rc = log == SERVICE_LOG_LIST
+	                       ? client_logs(client, 0, page_told, question)
+	                       : service_command(&client->service, &question->command, end_told, question);
+	if (rc < 0)
+		free(question);
+}
+
+static void begin(struct client *client)
+{
+	const struct service_rounds *rounds = &client->service.rounds;
+	service_round_begin(&client->service);
+	client->view.round_ms = client_now(client);
+	client->view.questions = 0;
+	/* Anybody may ask for the list, so it also shows whether the leader answers again. */
+	if (rounds->asked == NULL)
+		ask(client, SERVICE_LOG_LIST);
+	for (const struct service_refresh *refresh = rounds->asked; refresh != NULL; refresh = refresh->next) {
+		const struct service_refresh *first = rounds->asked;
+		while (first->log != refresh->log)
+			first = first->next;
+		if (first == refresh)
+			ask(client, refresh->log);
+	}
+	client_soon(client);
+}
+
+void refresh_turn(struct client *client)
+{
+	struct service *service = &client->service;
+	const struct view *view = &client->view;
+	if (service->rounds.running &&
+	    (view->questions == 0 || client_now(client) >= view->round_ms + CLIENT_REFRESH_MS))
+		service_round_end(service, view->questions == 0);
+	if (client_refusal(client) != 0)
+		service_round_end(service, false);
+	else if (service_round_wanted(service, view_lost(client) ? 0 : view->state.leader))
+		begin(client);
+}

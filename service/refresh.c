@@ -1,0 +1,65 @@
+#include "service/service.h"
+
+#include <assert.h>
+
+int service_refresh(struct service *service, struct service_refresh *refresh, uint32_t log, void (*cb)(void *arg),
+                    void *arg)
+{
+	struct service_rounds *rounds = &service->rounds;
+	const int rc = service->ops->refresh != NULL ? service->ops->refresh(service) : SERVICE_DONE;
+	if (rc != SERVICE_PENDING || rounds->behind) {
+		rounds->unconfirmed += rc != SERVICE_DONE;
+		return SERVICE_DONE;
+	}
+	*refresh = (struct service_refresh){.log = log, .cb = cb, .arg = arg, .next = rounds->next};
+	rounds->next = refresh;
+	return SERVICE_PENDING;
+}
+
+bool service_round_wanted(struct service *service, uint64_t leader)
+{
+	struct service_rounds *rounds = &service->rounds;
+	if (leader != rounds->leader)
+		rounds->behind = false;
+	rounds->leader = leader;
+	return !rounds->running && (rounds->next != NULL || (rounds->behind && leader != 0));
+}
+
+void service_round_begin(struct service *service)
+{
+	struct service_rounds *rounds = &service->rounds;
+	assert(!rounds->running);
+	rounds->running = true;
+	rounds->number++;
+	rounds->asked = rounds->next;
+	rounds->next = NULL;
+}
+
+/* The list has the newest first; the oldest is answered first. */
+static void answer(struct service_rounds *rounds, struct service_refresh *newest)
+{
+	struct service_refresh *oldest = NULL;
+	for (struct service_refresh *refresh = newest, *next; refresh != NULL; refresh = next) {
+		next = refresh->next;
+		refresh->next = oldest;
+		oldest = refresh;
+		rounds->unconfirmed += rounds->behind;
+	}
+	for (struct service_refresh *refresh = oldest, *next; refresh != NULL; refresh = next) {
+		next = refresh->next;
+		refresh->cb(refresh->arg);
+	}
+}
+
+void service_round_end(struct service *service, bool in_time)
+{
+	struct service_rounds *rounds = &service->rounds;
+	struct service_refresh *const asked = rounds->asked, *const others = in_time ? NULL : rounds->next;
+	rounds->running = false;
+	rounds->behind = !in_time;
+	rounds->asked = NULL;
+	if (!in_time)
+		rounds->next = NULL;
+	answer(rounds, asked);
+	answer(rounds, others);
+}

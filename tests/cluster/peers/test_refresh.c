@@ -1,0 +1,286 @@
+/* What one member has acknowledged the others show: after a refresh, and soon without one. */
+#include <errno.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "tests/cluster/several_fixture.h"
+
+#define PATIENCE_MS ((uint64_t)REFRESH_ELECTIONS * CLUSTER_ELECTION_MS)
+
+struct question {
+	struct service_refresh refresh;
+	size_t node;
+	bool done;
+	uint64_t end; /* that the member showed then */
+};
+
+static struct service *service_of(size_t i)
+{
+	return several_member(&several, i)->service;
+}
+
+static uint64_t end_at(size_t i)
+{
+	return member_next(several_member(&several, i));
+}
+
+static void refreshed(void *arg)
+{
+	struct question *asked = arg;
+	assert_false(asked->done);
+	asked->done = true;
+	asked->end = end_at(asked->node);
+}
+
+static void ask(size_t i, struct question *asked)
+{
+	*asked = (struct question){.node = i};
+	if (service_refresh(service_of(i), &asked->refresh, SERVICE_DEFAULT_LOG, refreshed, asked) == SERVICE_DONE)
+		refreshed(asked);
+}
+
+static bool is_done(struct several *all, void *arg)
+{
+	return ((const struct question *)arg)->done;
+}
+
+static bool says_behind(size_t i)
+{
+	struct service_state state;
+	struct service_health health;
+	service_state(service_of(i), &state);
+	service_health(&state, &health);
+	return strstr(health.text, "reads here may be behind") != NULL;
+}
+
+static uint64_t rounds_at(size_t i)
+{
+	return service_of(i)->rounds.number;
+}
+
+static unsigned announcements;
+
+static bool count_announcements(struct several *all, size_t from, size_t to, struct message *message)
+{
+	announcements += message->type == MESSAGE_RESULT && message->result.number == 0;
+	return false;
+}
+
+/* As with a leader of version 0.2.0. */
+static bool lose_announcements(struct several *all, size_t from, size_t to, struct message *message)
+{
+	return message->type == MESSAGE_RESULT && message->result.number == 0;
+}
+
+static bool lose_questions(struct several *all, size_t from, size_t to, struct message *message)
+{
+	return message->type == MESSAGE_END;
+}
+
+/* ---- Refreshes ---- */
+
+static void refreshes_share_a_round_and_show_what_was_acknowledged(void **state)
+{
+	static struct question asked[100];
+	several_found_warm(&several, 3);
+	several.filter = lose_announcements;
+	several_append(&several, 0, "new");
+	several_settle(&several);
+	assert_int_equal(end_at(2), 3);
+	for (size_t i = 0; i < 100; i++)
+		ask(2, &asked[i]);
+	several_settle(&several);
+	for (size_t i = 0; i < 100; i++)
+		assert_int_equal(asked[i].end, 4);
+	assert_int_equal(rounds_at(2), 1);
+	assert_int_equal(service_of(2)->rounds.unconfirmed, 0);
+}
+
+static struct message held;
+
+static bool hold_answer(struct several *all, size_t from, size_t to, struct message *message)
+{
+	if (to == 2 && message->type == MESSAGE_RESULT && message->result.number != 0)
+		held = *message;
+	return to == 2 && message->type == MESSAGE_RESULT;
+}
+
+static void a_refresh_does_not_use_a_round_that_began_before_it(void **state)
+{
+	static struct question early, late;
+	several_found_warm(&several, 3);
+	several.filter = hold_answer;
+	ask(2, &early);
+	several_settle(&several);
+	several_append(&several, 0, "new");
+	several_settle(&several);
+	ask(2, &late);
+	several.filter = lose_announcements;
+	several_forge(&several, 0, 2, &held);
+	assert_int_equal(early.end, 3);
+	assert_false(late.done);
+	several_await(&several, is_done, &late, "the second round");
+	assert_int_equal(late.end, 4);
+}
+
+static void a_silent_leader_is_waited_for_once(void **state)
+{
+	static struct question first, second;
+	several_found_warm(&several, 3);
+	several.filter = lose_questions;
+	ask(1, &first);
+	several_pass(&several, PATIENCE_MS - CHECK_MS);
+	assert_false(first.done || says_behind(1));
+	several_pass(&several, (uint64_t)2 * CHECK_MS);
+	assert_true(first.done && says_behind(1));
+	several_pass(&several, 3 * PATIENCE_MS);
+	ask(1, &second);
+	assert_true(second.done);
+	assert_int_equal(service_of(1)->rounds.unconfirmed, 2);
+	/* It finds out by itself that the leader answers again. */
+	several.filter = NULL;
+	several_pass(&several, PATIENCE_MS);
+	assert_false(says_behind(1));
+	ask(1, &second);
+	assert_false(second.done);
+	several_settle(&several);
+	assert_true(second.done);
+}
+
+static void a_deposed_leader_confirms_nothing_and_then_answers_at_once(void **state)
+{
+	static struct question asked;
+	several_found_warm(&several, 3);
+	several_isolate(&several, 0, true);
+	ask(0, &asked);
+	several_await(&several, is_done, &asked, "the deadline");
+	assert_int_equal(service_of(0)->rounds.unconfirmed, 1);
+	several_append(&several, 1, "new");
+	ask(0, &asked);
+	assert_true(asked.done && says_behind(0));
+	several_isolate(&several, 0, false);
+	several_lead(&several);
+	ask(0, &asked);
+	several_await(&several, is_done, &asked, "the new leader's answer");
+	assert_int_equal(asked.end, 4);
+	assert_false(says_behind(0));
+}
+
+static void a_round_goes_on_with_the_next_leader(void **state)
+{
+	static struct question asked;
+	several_found_warm(&several, 3);
+	several.filter = lose_questions;
+	ask(2, &asked);
+	several_elect(&several, 1);
+	several.filter = NULL;
+	several_await(&several, is_done, &asked, "the new leader's answer");
+	assert_int_equal(service_of(2)->rounds.unconfirmed, 0);
+}
+
+static void a_member_that_has_just_started_waits_for_its_leader(void **state)
+{
+	static struct question asked;
+	several_found_warm(&several, 3);
+	several_close(&several, 2);
+	several_append(&several, 0, "new");
+	several_open(&several, 2);
+	ask(2, &asked);
+	several_await(&several, is_done, &asked, "the leader's answer");
+	assert_int_equal(asked.end, 4);
+}
+
+static void a_hung_disk_is_not_waited_for_to_the_end(void **state)
+{
+	static struct question asked;
+	several_found_warm(&several, 3);
+	several.stalled[2] = true;
+	several_append(&several, 0, "new");
+	ask(2, &asked);
+	several_await(&several, is_done, &asked, "the deadline");
+	assert_int_equal(asked.end, 3);
+	assert_true(says_behind(2));
+	several.stalled[2] = false;
+}
+
+static void a_member_that_stops_answers_its_refreshes(void **state)
+{
+	static struct question asked;
+	several_found_warm(&several, 3);
+	several.filter = lose_questions;
+	ask(1, &asked);
+	several_settle(&several);
+	several_close(&several, 1);
+	assert_true(asked.done);
+}
+
+static void a_poller_is_paced_but_not_a_reader_of_new_records(void **state)
+{
+	static struct question asked;
+	several_found_warm(&several, 3);
+	do {
+		ask(1, &asked);
+		several_settle(&several);
+	} while (asked.done && rounds_at(1) < (uint64_t)2 * REFRESH_BURST);
+	assert_int_equal(rounds_at(1), 1 + REFRESH_BURST);
+	several_pass(&several, REFRESH_GAP_MS);
+	assert_true(asked.done);
+	several_append(&several, 0, "new");
+	ask(1, &asked);
+	several_settle(&several);
+	assert_int_equal(asked.end, 4);
+}
+
+/* ---- Announcements ---- */
+
+static void followers_hear_of_a_commit_at_once_and_once(void **state)
+{
+	several_found_warm(&several, 3);
+	several.filter = count_announcements;
+	for (size_t i = 0; i < 2; i++) {
+		several_pass(&several, ANNOUNCE_LINGER_MS);
+		announcements = 0;
+		several_append(&several, i, "new");
+		several_settle(&several);
+		assert_true(end_at(1) == 4 + i && end_at(2) == 4 + i);
+		assert_int_equal(announcements, 2 - i); /* the writer's member has its answer */
+	}
+}
+
+static void under_load_only_the_last_commit_is_announced(void **state)
+{
+	several_found_warm(&several, 3);
+	several_fill(&several, 0, ANNOUNCE_STREAK + 1, 10);
+	several.filter = count_announcements;
+	announcements = 0;
+	several_fill(&several, 0, 100, 10);
+	several_settle(&several);
+	assert_int_equal(announcements, 0);
+	several_pass(&several, ANNOUNCE_LINGER_MS);
+	assert_int_equal(announcements, 2);
+	assert_true(end_at(1) == end_at(0) && end_at(2) == end_at(0));
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		several_test(refreshes_share_a_round_and_show_what_was_acknowledged),
+		several_test(a_refresh_does_not_use_a_round_that_began_before_it),
+		several_test(a_silent_leader_is_waited_for_once),
+		several_test(a_deposed_leader_confirms_nothing_and_then_answers_at_once),
+		several_test(a_round_goes_on_with_the_next_leader),
+		several_test(a_member_that_has_just_started_waits_for_its_leader),
+		several_test(a_hung_disk_is_not_waited_for_to_the_end),
+		several_test(a_member_that_stops_answers_its_refreshes),
+		several_test(a_poller_is_paced_but_not_a_reader_of_new_records),
+		several_test(followers_hear_of_a_commit_at_once_and_once),
+		several_test(under_load_only_the_last_commit_is_announced),
+	};
+	member_hush();
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,153 @@
+"""What one member has acknowledged, every other member and a `clog mount` show, by every way to ask.
+
+A follower usually hears of a commit before anybody can ask. So its process is paused during each append, and finds the question
+and the leader's messages together when it goes on; it still has to write the entry before it can show it.
+"""
+
+import concurrent.futures
+import json
+import os
+import re
+import signal
+import subprocess
+
+import member
+from cluster import ClusterTest, clog
+from http_client import Door, Events
+from member import read
+from stubs import Client, clog_pb2
+from wait import until
+
+STAT, STREAM, RANGE, SEEK = 0, 2, 3, 6
+
+
+def unconfirmed(mount):
+    """How many reads the mount's process has answered without the leader."""
+    return int(re.search(rb"^clog_unconfirmed_reads_total (\d+)", read(mount + "/status/metrics"), re.MULTILINE)[1])
+
+
+class SeenElsewhere(ClusterTest):
+    """Three members with HTTP and gRPC."""
+
+    certificates = False
+
+    def add_member(self, number, *more):
+        own = f"{self.net}.{number}"
+        return super().add_member(number, "--http", own + ":7480", "--grpc", own + ":8400", *more)
+
+    def host(self, one):
+        """A member's address."""
+        return f"{self.net}.{one.name[1]}"
+
+    def client_mount(self):
+        """The process of a `clog mount`, and its folder."""
+        mount = self.member.folder + "/elsewhere"
+        process = self.spawn([clog(), "--server", self.host(self.member) + ":8400", "mount", mount],
+                             stderr=subprocess.DEVNULL)
+        until(lambda: member.mounts(mount), 30, "clog mount has mounted")
+        return process, mount
+
+    def after(self, process, mount, change, question):
+        """The answer to a question that is put right after a change. Tries again if the machine was too slow for the deadline."""
+        def attempt():
+            until(lambda: read(mount + "/status/health") == b"ok\n", 30, "all is well")
+            before = unconfirmed(mount)
+            with concurrent.futures.ThreadPoolExecutor(1) as pool:
+                process.send_signal(signal.SIGSTOP)
+                try:
+                    asked = pool.submit(question, change())
+                finally:
+                    process.send_signal(signal.SIGCONT)
+                concurrent.futures.wait([asked])
+            return asked if unconfirmed(mount) == before else None
+        return until(attempt, 60, "the leader answers in time").result()
+
+    def append(self):
+        """Appends two bytes at the leader, and gives their offset."""
+        with open(self.leading().path("log/append"), "r+b", buffering=0) as file:
+            file.write(b"x\n")
+            return int(file.read(30))
+
+    def file_questions(self, log):
+        """Each is true if the record with the offset, the log's last, is seen."""
+        part = log + "/parts/" + os.listdir(log + "/parts")[0]
+
+        def follow_begins_after(_):
+            with open(log + "/follow", "rb", buffering=0) as follow:
+                offset = self.append()
+                return os.path.exists(f"{log}/records/{offset}") and follow.read(100) == b"x\n"
+        return {"record": lambda n: read(f"{log}/records/{n}") == b"x\n",
+                "records": lambda n: str(n) in os.listdir(log + "/records"),
+                "stream": lambda n: len(read(log + "/stream")) == 2 * n + 2,
+                "stat of stream": lambda n: os.stat(log + "/stream").st_size == 2 * n + 2,
+                "since": lambda n: os.stat(log + "/since/1h").st_size == 2 * n + 2,
+                "part": lambda n: len(read(part)) == 2 * n + 2,
+                "stat of part": lambda n: os.stat(part).st_size == 2 * n + 2,
+                "follow": follow_begins_after}
+
+    def network_questions(self, host):
+        """The same over HTTP and gRPC."""
+        door, client = Door(host + ":7480"), Client(host + ":8400")
+        self.addCleanup(client.close)
+
+        def ask(**fields):
+            return client.clog.ReadFrom(clog_pb2.ReadRequest(**fields), timeout=30)
+
+        def tail_begins_after(_):
+            events = Events(door, "/v1/tail")
+            self.addCleanup(events.close)
+            return self.append() == json.loads(events.next()["data"])["offset"]
+        return {"GET": lambda n: door.get(f"/v1/records/{n}").status == 200,
+                "HEAD": lambda n: door.ask("HEAD", f"/v1/records/{n}").status == 200,
+                "range": lambda n: door.get("/v1/records").headers["Clog-Next-Offset"] == str(n + 1),
+                "range at the end": lambda n: door.get(f"/v1/records?from={n + 1}&limit=1").status == 200,
+                "log": lambda n: door.get("/v1/logs/log").json["next_offset"] == n + 1,
+                "logs": lambda n: door.get("/v1/logs").json["logs"][0]["next_offset"] == n + 1,
+                "tail": tail_begins_after,
+                "STAT": lambda n: ask(kind=STAT, offset=n).size == 2,
+                "RANGE": lambda n: ask(kind=RANGE, offset=n).entries[0].first_offset == n,
+                "STREAM": lambda n: ask(kind=STREAM, position=2 * n, size=9).data == b"x\n",
+                "SEEK": lambda n: ask(kind=SEEK, time_ns=1 << 62).offset == n + 1}
+
+    def test_every_way_to_ask_sees_the_last_append(self):
+        self.append()
+        follower = next(one for one in self.members if one is not self.leading())
+        places = [(follower.process, follower.mount), self.client_mount()]
+        for process, mount in places:
+            questions = self.file_questions(mount + "/log")
+            if process is follower.process:
+                questions.update(self.network_questions(self.host(follower)))
+            for name, question in questions.items():
+                with self.subTest(name, mount=mount):
+                    self.assertTrue(self.after(process, mount, self.append, question))
+
+        def create():
+            name = f"log{len(os.listdir(self.leading().mount))}"
+            os.mkdir(self.leading().path(name))
+            return name
+        for process, mount in places:
+            self.assertTrue(self.after(process, mount, create, lambda name, top=mount: name in os.listdir(top)))
+
+    def test_without_a_majority_what_is_there_stays_readable(self):
+        self.append()
+        _, remote = self.client_mount()
+        left = self.leading()
+        others = [one for one in self.members if one is not left]
+        for one in others:
+            one.process.send_signal(signal.SIGSTOP)
+        try:
+            self.assertEqual(read(left.path("log/stream")), b"x\n")
+            self.assertFalse(os.path.exists(remote + "/records/1"))
+            for mount in left.mount, remote:
+                self.assertEqual(os.listdir(mount + "/records"), ["0"])
+                self.assertIn(b"reads here may be behind", read(mount + "/status/health"))
+                self.assertGreater(unconfirmed(mount), 0)
+            self.assertEqual(Door(self.host(left) + ":7480").get("/v1/records/1").status, 404)
+        finally:
+            for one in others:
+                one.process.send_signal(signal.SIGCONT)
+        until(lambda: all(read(mount + "/status/health") == b"ok\n" for mount in (left.mount, remote)), 30, "it is over")
+
+
+if __name__ == "__main__":
+    member.main()
