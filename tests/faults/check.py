@@ -17,6 +17,7 @@ import glob
 import os
 import sys
 
+import freshness
 import operations
 import records
 import stores
@@ -73,6 +74,7 @@ class Checker:
         self.take_stores(sound)
         self.take_acknowledged(sound)
         views.check(self)
+        freshness.check(self, sound)
         self.check_batches(sound)
         self.check_order()
         self.check_trims(sound)
@@ -237,7 +239,7 @@ class Checker:
         counts = {}
         for client in self.clients.values():
             for operation in client:
-                key = operation.kind, operation.status
+                key = operation.kind, freshness.certainty(operation) or operation.status
                 counts[key] = counts.get(key, 0) + 1
         for (kind, status), number in sorted(counts.items()):
             print(f"checked: {number} {kind} {status}")

@@ -2,12 +2,14 @@
 
     client.py KIND LOG HISTORY CLIENT MEMBER SEED STOP
 
-KIND is append (one handle), open (a handle for each write), lines, at (conditional appends), read, tail or trim. What
-fails is noted, and the client goes on; nothing is ever sent again.
+KIND is append (one handle), open (a handle for each write), lines, at (conditional appends), read, probe, tail or trim.
+What fails is noted, and the client goes on; nothing is ever sent again.
 """
 
+import glob
 import os
 import random
+import re
 import sys
 import time
 
@@ -172,6 +174,47 @@ class Client:
 
         self.do("read", (offset,), work)
 
+    def doubts(self):
+        """Changes when the mount answers without the leader's word, or another process serves it."""
+        with open(f"{os.path.dirname(self.log)}/status/metrics", "rb") as file:
+            return re.findall(rb"^clog_(?:unconfirmed_reads_total|start_time_seconds) .*", file.read(), re.MULTILINE)
+
+    def ask(self, kind, asked, question):
+        """One question about the log's end. Gives the answer, None after an error."""
+
+        def work(_, place):
+            place[0] = "read"
+            before = self.doubts()
+            answer = question()
+            return (answer, "sure" if self.doubts() == before else "unsure")
+
+        came = self.do(kind, asked, work)
+        return came[1] if came[0] == "ok" else None
+
+    def probe(self):
+        """Looks at the stream's size, and for a record that was just acknowledged, most likely at another member."""
+
+        def has():
+            try:
+                os.stat(f"{self.log}/records/{self.next}")
+            except FileNotFoundError:
+                return 0
+            return 1
+
+        self.ask("size", (), lambda: os.stat(f"{self.log}/stream").st_size)
+        self.next = self.newest()
+        self.ask("has", (self.next,), has)
+        self.pause(0.05)
+
+    def newest(self):
+        """The highest offset that any client has just noted as acknowledged."""
+        offsets = [0]
+        for path in glob.glob(f"{os.path.dirname(self.bytes_path)}/*.history"):
+            with open(path, "rb") as file:
+                file.seek(max(0, os.fstat(file.fileno()).st_size - 200))
+                offsets += map(int, re.findall(rb" append .*\ne \d+ \d+ ok (\d+)\n", file.read()))
+        return max(offsets)
+
     def tail(self):
         """Follows the stream until it breaks or the client shall end."""
         if self.bytes is None:
@@ -220,7 +263,7 @@ def main():
     kind, log, history, client, member, seed, stop = sys.argv[1:]
     one = Client(log, history, int(client), member, seed, stop)
     works = {"append": one.append, "open": lambda: one.append(False), "lines": one.lines, "at": one.at,
-             "read": one.read, "tail": one.tail, "trim": one.trim}
+             "read": one.read, "probe": one.probe, "tail": one.tail, "trim": one.trim}
     while not one.stopping():
         works[kind]()
         if log.endswith("/quiet"):

@@ -15,6 +15,8 @@ Times are of CLOCK_MONOTONIC, in ns. An operation that has no end is one whose c
 | at | size, offset: a conditional append | nothing |
 | read | offset | CLIENT,NUMBER,PLACE,SIZE by the record's own words, or ?, and the digest of its bytes |
 | next | nothing | what log/next said |
+| has | offset: is the record there? | 1 or 0, and whether the mount had the leader's word: sure or unsure |
+| size | nothing | the size of log/stream, and sure or unsure |
 | stream | position: of the joined stream | nothing |
 | trim | offset | nothing |
 

@@ -21,16 +21,17 @@ import sys
 import time
 
 import check
+import freshness
 import nemesis
 import operations
 import stores
 from machine import GRPC_PORT, Elsewhere, Machine, ask, run, until
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-KINDS = ("append", "open", "lines", "at", "read", "tail")
+KINDS = ("append", "open", "lines", "at", "read", "probe", "tail")
 NETWORK_KINDS = ("session", "session", "produce", "consume", "follow")
-ELSEWHERE_KINDS = ("append", "lines", "at", "read")  # at a mount that has the log over the network
-QUIET_KINDS = ("append", "lines", "at", "read", "tail")  # of the log "quiet", which is never trimmed
+ELSEWHERE_KINDS = ("append", "lines", "at", "read", "probe")  # at a mount that has the log over the network
+QUIET_KINDS = ("append", "lines", "at", "read", "tail", "probe", "probe")  # of the log "quiet", which is never trimmed
 WRITERS = ("append", "open", "lines", "session", "produce")
 DISK_SIZE = 1 << 30
 HEAL_S = 120
@@ -201,6 +202,9 @@ class Harness:
                 checker.complain("damaged", f"{name}: {error}")
         checker.load(folder)
         broken = checker.check()
+        if not any(freshness.certainty(probe) == "sure" for probe in checker.operations(*freshness.PROBES)):
+            checker.complain("stale", "no read had the leader's word")
+            broken += 1
         checker.report()
         print(f"{broken} promises broken in {log}", flush=True)
         if log == "log":

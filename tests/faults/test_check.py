@@ -74,6 +74,10 @@ class Run:
         self.op(7, "read", [len(self.log)], f"no {errno.ENOENT} open")
         self.tail(9, max(0, len(self.log) - 9))
 
+    def size(self):
+        """Of the stream."""
+        return sum(len(record[2]) for record in self.log)
+
     def shows(self, offset):
         """What a read of the record comes with."""
         data = self.log[offset][2]
@@ -111,6 +115,14 @@ class Run:
         """A record more."""
         for store in self.stores.values():
             store["records"].insert(offset, [store["records"][offset][0], self.term, data])
+
+    def append_last(self, client, came):
+        """One more record, which all members have."""
+        self.op(client, "append", [100], came, [100])
+        for store in self.stores.values():
+            store["records"].append(list(self.log[-1]))
+            store["entries"].append(list(self.entries[-1]))
+            store["commit"] += 1
 
     def tail_pieces(self):
         """The records of the last tail, and where its bytes begin."""
@@ -409,7 +421,32 @@ def cut_history(run):
     run.history[1][-1] = "e 99"
 
 
+def miss_acknowledged(run):
+    """n3 lacks what n2 has just acknowledged."""
+    run.append_last(1, f"ok {len(run.log)}")
+    run.op(8, "has", [len(run.log) - 1], "ok 0 sure")
+
+
+def miss_what_another_showed(run):
+    run.append_last(4, f"no {errno.ETIMEDOUT} write")
+    run.op(7, "has", [len(run.log) - 1], "ok 1 unsure")
+    run.op(8, "has", [len(run.log) - 1], "ok 0 sure")
+
+
+def stream_is_short(run):
+    run.op(8, "size", [], f"ok {run.size() - len(run.log[-1][2])} sure")
+
+
+def next_lags_another_member(run):
+    run.append_last(1, f"ok {len(run.log)}")
+    run.op(8, "next", [], f"ok {len(run.log) - 1}")
+
+
 VIOLATIONS = [
+    (miss_acknowledged, "stale", "has 8/30 on n3 showed at most"),
+    (miss_what_another_showed, "stale", "after has 7/60 on n2 had shown"),
+    (stream_is_short, "stale", "size 8/30 on n3"),
+    (next_lags_another_member, "stale", "next 8/30 on n3"),
     (lose_acknowledged, "lost", "was acknowledged at offset"),
     (lose_unplaced, "lost", "was acknowledged, and is nowhere"),
     (lose_on_one, "short", "n2 ends at offset"),
@@ -490,6 +527,22 @@ class TestChecker(unittest.TestCase):
         left["entries"][-1][3] ^= 1
         run.lives = [[member, 0, run.now] for member in MEMBERS]
         run.op(7, "read", [len(run.log) - 1], f"no {errno.ENOENT} open")
+        self.assertEqual(self.judge(run), {})
+
+    def test_reads_that_need_not_be_newer_pass(self):
+        """One without the leader's word; one during the append; one of what was trimmed; and right ones."""
+        run = Run()
+        run.op(8, "has", [len(run.log) - 1], "ok 0 unsure")
+        run.op(8, "size", [], "ok 0 unsure")
+        run.op(8, "size", [], f"ok {run.size()} sure")
+        run.op(8, "has", [len(run.log)], "ok 0 sure")
+        run.append_last(1, f"ok {len(run.log)}")
+        run.now -= 15
+        run.op(8, "has", [len(run.log) - 1], "ok 0 sure")
+        self.assertEqual(self.judge(run), {})
+        run.op(1, "trim", [40], "ok")
+        run.op(8, "has", [39], "ok 0 sure")
+        run.op(8, "size", [], "ok 100 sure")
         self.assertEqual(self.judge(run), {})
 
     def test_each_broken_promise_is_found(self):
