@@ -1,5 +1,5 @@
 client_lib = static_library('client', 'batches.c', 'binding.c', 'claims.c', 'client.c', 'credentials.c', 'exchange.c', 'frames.c', 'numbers.c', 'order.c',
-  'known.c', 'outcome.c', 'range.c', 'reading.c', 'roster.c', 'server.c', 'table.c', 'takes.c', 'task.c', 'view.c', include_directories: root,
+  'known.c', 'outcome.c', 'range.c', 'reading.c', 'refresh.c', 'roster.c', 'server.c', 'table.c', 'takes.c', 'task.c', 'view.c', include_directories: root,
   implicit_include_directories: false,
   dependencies: [error_dep, service_dep, proto_dep, trace_dep, tls_dep, channel_dep, nghttp2_dep, dependency('libuv')])
 # Apart, since it works over any service.

@@ -32,6 +32,7 @@
 #define CLIENT_IDLE_PING_MS 20000u  /* and one that owes none after so long. */
 #define CLIENT_PONG_MS 2000u        /* If it says nothing for that long then, it is given up */
 #define CLIENT_TRY_MS 3000u         /* so long one server is waited for before another is asked */
+#define CLIENT_REFRESH_MS 2000u     /* so long a refresh waits for the leader's answer */
 #define CLIENT_REPLACED_MS 3000u    /* see binding.c */
 #define CLIENT_BACKOFF_MIN_MS 50u   /* before a server is connected to again, a random part more or less, */
 #define CLIENT_BACKOFF_MAX_MS 2000u /* doubled with each failure up to this */
@@ -396,6 +397,8 @@ struct view {
 	uint64_t told_settings; /* the entry of settings that those who watch know of */
 	uint64_t moved_ms;      /* when it was last looked for the leader */
 	uint64_t lost_ms;       /* since when no server tells; 0: one does */
+	uint64_t round_ms;      /* when the last round of refreshes began, */
+	size_t questions;       /* and how many of its questions have no answer yet */
 };
 
 void view_turn(struct client *client);
@@ -408,6 +411,12 @@ bool view_lost(const struct client *client);
 void view_learn(struct client *client, uint32_t log, uint64_t offset);
 /* Tells those who watch, if there is something to tell. */
 void view_tell(struct client *client);
+
+/* ---- refresh.c: rounds of refreshes ---- */
+
+int refresh_prepare(struct service *service);
+/* Ends and begins rounds. Answers all refreshes once there is a client_refusal. */
+void refresh_turn(struct client *client);
 
 /* ---- binding.c: the one cluster that a client talks to ---- */
 

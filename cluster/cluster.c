@@ -116,6 +116,8 @@ static void wake_when_due(struct cluster *cluster)
 	uint64_t at = core_timeout_at(cluster->core);
 	note_time(&at, cluster->due.idle_at);
 	note_time(&at, cluster->due.check_at);
+	note_time(&at, cluster->peers.announce.due_ms);
+	note_time(&at, cluster->peers.refresh.due_ms);
 	note_time(&at, cluster->scrub.due_ms > cluster_now(cluster) ? cluster->scrub.due_ms : 0);
 	if (at == cluster->due.woken_at)
 		return;
@@ -245,7 +247,7 @@ static bool has_checks(const struct cluster *cluster)
 	return cluster->members.join_at != 0 || !cluster_alone(cluster) || !append_idle(cluster) ||
 	       !request_idle(cluster) || expiry_wanted(cluster) || chore_lacks_room(cluster) || probation_on(cluster) ||
 	       cluster->retention.reclaim.due_ms != 0 || cluster->logs.holds.count > 0 || !progress_keeps_up(cluster) ||
-	       cluster->writer.since_ms != 0;
+	       cluster->writer.since_ms != 0 || cluster->service.rounds.running;
 }
 
 void cluster_advance(struct cluster *cluster)
@@ -268,6 +270,7 @@ void cluster_advance(struct cluster *cluster)
 		return;
 	request_advance(cluster);
 	flow_resume(cluster);
+	announce_advance(cluster);
 	if (cluster->due.check_at == 0 && has_checks(cluster))
 		cluster->due.check_at = cluster_now(cluster) + CHECK_MS;
 	wake_when_due(cluster);

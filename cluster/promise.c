@@ -27,13 +27,18 @@ void request_send_result(struct cluster *cluster, uint64_t member, const struct 
 	peer_send(cluster, member, &message);
 }
 
-void request_answer(struct cluster *cluster, uint64_t origin, const struct message_result *result)
+static void deliver(struct cluster *cluster, uint64_t origin, const struct message_result *result)
 {
-	peer_keep_answer(cluster, origin, result);
 	if (origin == 0)
 		request_result(cluster, result);
 	else
 		request_send_result(cluster, origin, result, NULL, 0);
+}
+
+void request_answer(struct cluster *cluster, uint64_t origin, const struct message_result *result)
+{
+	peer_keep_answer(cluster, origin, result);
+	deliver(cluster, origin, result);
 }
 
 static void refuse(struct cluster *cluster, uint64_t origin, uint64_t number, int status)
@@ -211,7 +216,11 @@ void promise_keep(struct cluster *cluster)
 			.value = request->value == AT_THE_END ? log.next_offset : request->value,
 			.entry = request->value == AT_THE_END ? cluster->applied.entry : request->entry};
 		cluster->requests.count--;
-		request_answer(cluster, request->origin, &result);
+		/* Questions for the end are many, and harmless to repeat: they must not push out the commands' answers. */
+		if (request->value == AT_THE_END)
+			deliver(cluster, request->origin, &result);
+		else
+			request_answer(cluster, request->origin, &result);
 		free(request);
 	}
 }

@@ -190,7 +190,7 @@ static bool open_allowed(fuse_req_t req, fuse_ino_t node, int flags)
 static void on_open(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *file)
 {
 	if (open_allowed(req, node, file->flags))
-		file_open(fs_of(req), req, node, file);
+		settle_open(fs_of(req), req, node, file);
 }
 
 static void on_read(fuse_req_t req, fuse_ino_t node, size_t size, off_t position, struct fuse_file_info *file)

@@ -332,7 +332,7 @@ void defer_expire(struct fs *fs, uint64_t now_ms);
 /* The service does not tell the mount of room any more. */
 void defer_finish(struct fs *fs);
 
-/* ---- settle.c: requests that depend on where the log ends, while that is not known ---- */
+/* ---- settle.c: requests that depend on where the log ends ---- */
 
 /* Whether that is known. */
 bool settle_done(const struct fs *fs);
@@ -346,10 +346,17 @@ struct settle {
 	off_t position;
 	struct fuse_file_info file;
 	uint64_t time_ns;
+	const char *name; /* of a lookup; only settle_fresh keeps it */
 };
 /* Returns false when it is known, or the service cannot say more. Else the request waits: again() is called, or it is answered
  * with an error, -ETIMEDOUT when it is not known in time. */
 bool settle_first(struct fs *fs, fuse_req_t req, const struct settle *settle);
+/* Refreshes the node's log (service/refresh.h) and calls again(), now or later; or answers with an error. */
+void settle_fresh(struct fs *fs, fuse_req_t req, const struct settle *settle);
+/* Whether opening the node, or the attributes of a part, need a refresh. */
+bool settle_shows_end(const struct fs *fs, uint64_t node);
+/* file_open, after a refresh if that is needed. */
+void settle_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file);
 
 /* ---- logs.c: the logs' folders ---- */
 

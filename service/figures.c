@@ -41,6 +41,7 @@ static void add_state(struct figures *figures, const struct service_state *state
 	add(figures, "is_leader", led && state->leader == state->self);
 	add(figures, "term", (double)state->term);
 	add(figures, "commit_entry", (double)state->commit);
+	add(figures, "unconfirmed_reads_total", (double)state->unconfirmed);
 	add(figures, "clock_ahead_seconds", (double)state->clock_ahead_s);
 	add(figures, "disk_full", state->full);
 	add(figures, "start_time_seconds", (double)state->start_ns / 1e9);

@@ -147,6 +147,8 @@ void service_health(const struct service_state *state, struct service_health *he
 		say_condition(health, SERVICE_DISK_FULL);
 	else if (state->condition != SERVICE_WELL)
 		say_condition(health, state->condition);
+	else if (state->behind)
+		say(health, "behind", "the leader has not confirmed in time where the logs end");
 	else if (state->voters_away > 0)
 		say_away(health, state);
 	else if (state->weak_condition != SERVICE_WELL)
@@ -158,4 +160,8 @@ void service_health(const struct service_state *state, struct service_health *he
 		say_certificate(health, state->certificate_until_s);
 	else
 		say(health, "ok", "ok");
+	if (state->failure == 0 && !state->removed && (state->leader == 0 || state->behind)) {
+		const size_t size = strlen(health->text);
+		snprintf(health->text + size, sizeof health->text - size, "; reads here may be behind");
+	}
 }

@@ -202,6 +202,26 @@ void service_tell_more(struct service *service)
 	}
 }
 
+static bool finds_end(struct service *service, const struct service_read *read)
+{
+	struct service_log log;
+	if (service_log(service, read->log, &log) != 0)
+		return false;
+	if (read->kind == SERVICE_STREAM || read->kind == SERVICE_LOCATE)
+		return read->position >= log.stream_end;
+	return read->kind == SERVICE_SEEK || read->offset >= log.next_offset;
+}
+
+static void read_refreshed(void *arg)
+{
+	struct service_read *read = arg;
+	const int rc = read->service->ops->read(read->service, read);
+	if (rc < 0)
+		read->status = rc;
+	if (rc != SERVICE_PENDING)
+		read->cb(read, read->arg);
+}
+
 int service_read(struct service *service, struct service_read *read, service_read_cb cb, void *arg)
 {
 	assert((read->kind != SERVICE_STREAM && read->kind != SERVICE_RANGE) || read->size <= SERVICE_READ_SIZE_MAX);
@@ -211,6 +231,10 @@ int service_read(struct service *service, struct service_read *read, service_rea
 	read->cb = cb;
 	read->arg = arg;
 	read->state = NULL;
+	read->service = service;
+	if (read->fresh && finds_end(service, read) &&
+	    service_refresh(service, &read->refresh, read->log, read_refreshed, read) == SERVICE_PENDING)
+		return SERVICE_PENDING;
 	return service->ops->read(service, read);
 }
 
@@ -241,6 +265,8 @@ void service_state(struct service *service, struct service_state *state)
 	service->ops->state(service, state);
 	if (service->certificate_until_s != 0)
 		state->certificate_until_s = service->certificate_until_s;
+	state->behind = service->rounds.behind;
+	state->unconfirmed = service->rounds.unconfirmed;
 	state->voters = service->voters;
 	state->voters_away = state->spare ? 0 : service->voters_away;
 	state->weak = service->weak;

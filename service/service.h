@@ -45,6 +45,8 @@ struct service_state {
 	uint64_t leader;                  /* its id, 0 while there is none */
 	bool settled; /* it is known what is committed of the records that the member had when it started: until then
 	               * the ends of its logs may lie below what it has acknowledged */
+	bool behind; /* the leader has not confirmed in time how far the logs reach (refresh.h) */
+	uint64_t unconfirmed; /* refreshes that have ended without the leader's word */
 	/* Its data folder is a copy, and may be an old one: it does not count towards a majority until a leader has brought
 	 * it up to date. */
 	bool probation;
@@ -135,7 +137,7 @@ struct service_figure {
 };
 #define SERVICE_FIGURE_LOGS_MAX 100 /* logs with figures of their own: those that keep the most bytes */
 #define SERVICE_FIGURE_READERS_MAX 100 /* and readers: those that lag the most */
-#define SERVICE_FIGURES_MAX (22 + SERVICE_FIGURE_READERS_MAX + 3 * SERVICE_MEMBERS_MAX + 3 * SERVICE_FIGURE_LOGS_MAX)
+#define SERVICE_FIGURES_MAX (23 + SERVICE_FIGURE_READERS_MAX + 3 * SERVICE_MEMBERS_MAX + 3 * SERVICE_FIGURE_LOGS_MAX)
 /* Gives the member's figures; their count. */
 size_t service_figures(struct service *service, struct service_figure figures[SERVICE_FIGURES_MAX]);
 
@@ -161,6 +163,8 @@ struct service_ops {
 	void (*ready)(struct service *service);
 	int (*read)(struct service *service, struct service_read *read);
 	void (*read_end)(struct service *service, struct service_read *read);
+	/* PENDING: a round begins soon (refresh.h). DONE, or NULL: none is needed. -EHOSTUNREACH: there is nobody to ask. */
+	int (*refresh)(struct service *service);
 	void (*state)(struct service *service, struct service_state *state);
 	size_t (*members)(struct service *service, struct service_member *members, size_t capacity);
 	const char *(*rpc_address)(struct service *service, uint64_t member); /* NULL: it is never known */
@@ -196,6 +200,7 @@ struct service {
 		void *arg;
 	} ready[SERVICE_READY_MAX];
 	size_t ready_count;
+	struct service_rounds rounds;
 	struct service_watch *watches, *next_watch;
 	bool marks_logs; /* set by an implementation that calls service_mark_log: else all logs count as changed */
 	struct service_watch *log_watches[SERVICE_WATCH_LISTS]; /* by id modulo their number */

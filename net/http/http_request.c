@@ -307,14 +307,19 @@ static bool may_run(struct http_request *request)
 	return lists >= 0 && http_answer_condition(request, &state, NULL);
 }
 
-void http_request_run(struct http_request *request)
+static void find_log(struct http_request *request)
 {
-	request->whole = true;
-	request->deadline_ms = 0;
 	if (request->target.log[0] == '\0' || http_target_creates(&request->target, request->method))
 		http_request_serve(request);
 	else
 		http_logs_find(request);
+}
+
+void http_request_run(struct http_request *request)
+{
+	request->whole = true;
+	request->deadline_ms = 0;
+	http_refresh(request, find_log);
 }
 
 void http_request_serve(struct http_request *request)

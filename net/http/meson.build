@@ -6,7 +6,7 @@ dashboard = custom_target('dashboard', output: 'dashboard.h', command: [find_pro
 http_lib = static_library('http', dashboard, 'http.c', 'http_about.c', 'http_admin.c', 'http_answer.c',
   'http_append.c', 'http_condition.c', 'http_head.c', 'http_json.c', 'http_listen.c', 'http_logs.c',
   'http_origin.c', 'http_page.c', 'http_parse.c', 'http_pieces.c',
-  'http_range.c', 'http_record.c', 'http_request.c', 'http_saved.c', 'http_tail.c', 'http_target.c', 'http_tokens.c',
+  'http_range.c', 'http_refresh.c', 'http_record.c', 'http_request.c', 'http_saved.c', 'http_tail.c', 'http_target.c', 'http_tokens.c',
   'http_consumer.c', 'http_readers.c', 'http_receipt.c', 'http_since.c',
   'http_websocket.c', 'http_wire.c', include_directories: root, implicit_include_directories: false,
   dependencies: [error_dep, service_dep, gate_dep, auth_dep, observe_dep, trace_dep, tls_dep, channel_dep, jansson_dep, openssl_dep,

@@ -163,7 +163,7 @@ struct http_request {
 	struct service_watch watch;
 	struct http_batch batch;
 	struct http_consumer *consumer;               /* NULL: none */
-	void (*resume)(struct http_request *request); /* after the search for a time */
+	void (*resume)(struct http_request *request); /* after a refresh, or the search for a time */
 	/* An answer in pieces: the offset of the next one, and where it stops; what puts one, and what is done where none is. */
 	struct service_cursor cursor;
 	uint64_t end;
@@ -318,6 +318,8 @@ void http_record_run(struct http_request *request);
 void http_range_run(struct http_request *request);
 /* Answers with the records from the cursor to request->end, and with more headers. */
 void http_range_send(struct http_request *request, const char *more_headers);
+/* Refreshes if the answer depends on where logs end, and calls resume, now or later; or answers. */
+void http_refresh(struct http_request *request, void (*resume)(struct http_request *request));
 /* Sets the target's from by its since, if it has one, and calls resume, now or later; else answers. */
 void http_since_find(struct http_request *request, void (*resume)(struct http_request *request));
 void http_readers_run(struct http_request *request);

@@ -82,7 +82,7 @@ static void post(struct cluster_host *door, uint64_t id, const char *address, co
 		several->biggest = message->size;
 	if (several->cut[node->index][to])
 		return;
-	if (message->type == MESSAGE_RESULT) {
+	if (message->type == MESSAGE_RESULT && message->result.number != 0) {
 		several->results++;
 		several->result_status = message->result.status;
 	}

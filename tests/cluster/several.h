@@ -43,7 +43,7 @@ struct several {
 	unsigned lost_count;
 	struct letter *first, **last;
 	uint64_t biggest;      /* bytes of data of a message, so far */
-	unsigned results;      /* MESSAGE_RESULTs sent, so far; */
+	unsigned results;      /* answers to requests, so far; */
 	int32_t result_status; /* the last one's */
 };
 

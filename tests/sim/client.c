@@ -13,7 +13,10 @@ struct request {
 	union {
 		struct service_read read;
 		struct service_command command;
+		struct service_refresh refresh;
 	};
+	uint32_t log;         /* of a refresh, */
+	uint64_t unconfirmed; /* and how many had ended without the leader before it */
 	char key[16]; /* of a setting, and its value */
 	unsigned char *value;
 	struct sim *sim;
@@ -177,6 +180,39 @@ static void send_read(struct client *client, enum service_read_kind kind)
 	begin_read(client->node, client, &read);
 }
 
+/* ---- Refreshes ---- */
+
+/* Unless the member owns up to being behind, it shows all that was acknowledged anywhere before the call. */
+static void on_refreshed(void *arg)
+{
+	struct request *request = arg;
+	struct node *node = request->node;
+	struct service_log log;
+	if (heard(node, request->life) && node->service->rounds.unconfirmed == request->unconfirmed &&
+	    request->sim->schedule.damaged == 0 && service_log(node->service, request->log, &log) == 0) {
+		check_member(node);
+		check_end_answer(node, request->log, log.next_offset, request->floor);
+	}
+	done(request->client);
+	free(request);
+}
+
+static void send_refresh(struct client *client)
+{
+	struct node *node = client->node;
+	struct request *request = world_allocate(NULL, sizeof *request);
+	*request = (struct request){.sim = node->sim,
+	                            .client = client,
+	                            .node = node,
+	                            .life = node->life,
+	                            .log = client->log,
+	                            .unconfirmed = node->service->rounds.unconfirmed,
+	                            .floor = node->sim->check.logs[client->log].acknowledged};
+	client->out++;
+	if (service_refresh(node->service, &request->refresh, client->log, on_refreshed, request) == SERVICE_DONE)
+		on_refreshed(request);
+}
+
 /* ---- Commands ---- */
 
 static void answer_command(struct request *request, int status)
@@ -280,8 +316,10 @@ static void act(struct client *client)
 		append_at(client);
 	else if (dice < 80)
 		send_read(client, world_chance(world, 500) ? SERVICE_RECORD : SERVICE_STAT);
-	else if (dice < 93)
+	else if (dice < 89)
 		send_read(client, SERVICE_STREAM);
+	else if (dice < 93)
+		send_refresh(client);
 	else if (dice < 97)
 		client_ask(client->node, client, &(struct service_command){.kind = SERVICE_END, .log = client->log});
 	else

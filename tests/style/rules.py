@@ -69,7 +69,7 @@ SECOND_DOORS = {
         "base/channel": "framing",
         "client": "keeper",
         "log": "disk scrub space views",
-        "service": "append command cursor errors flags health logs queue read readers",
+        "service": "append command cursor errors flags health logs queue read readers refresh",
     }.items()
     for part in parts.split()
 }

@@ -39,6 +39,7 @@ timeouts = {
   'several_mounts': 120,
   'quorum': 120,
   'noticed': 180,
+  'seen_elsewhere': 120,
   'limits': 120,
   'own_name': 120,
   'undecided': 120,

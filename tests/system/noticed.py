@@ -244,7 +244,8 @@ class Elsewhere(MemberTest):
                 return False
         until(lambda: shows(b"ok\n", b"leader\n"), 30, "the mount is there")
         self.member.kill()
-        until(lambda: shows(b"there is no leader: appends wait for one\n", b"unreachable\n"), 30, "it has noticed")
+        leaderless = b"there is no leader: appends wait for one; reads here may be behind\n"
+        until(lambda: shows(leaderless, b"unreachable\n"), 30, "it has noticed")
         self.assertNotEqual(read(mount + "/cluster/n1/lag"), b"0\n")
         self.member.launch()
         until(lambda: shows(b"ok\n", b"leader\n"), 30, "it is over")

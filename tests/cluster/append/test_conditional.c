@@ -121,6 +121,7 @@ static void a_guess_that_was_wrong_is_forgotten(void **state)
 	assert_int_equal(cluster->appends.settled.first->status, -EEXIST);
 	cluster->appends.proposed.first->deadline = 0;
 	assert_int_equal(several_answer(&several, &lost), -ETIMEDOUT);
+	several_pass(&several, (uint64_t)3 * CLUSTER_ELECTION_MS); /* it steps down */
 	several_elect(&several, 1);
 	lose_all(MESSAGE_FORWARD);
 	several_isolate(&several, 0, false);

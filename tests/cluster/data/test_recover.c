@@ -51,6 +51,7 @@ static void lose(size_t count)
 	several_append(&several, 1, "b");
 	several_append(&several, 0, "c");
 	several_agree(&several);
+	several_pass(&several, CLUSTER_IDLE_MS); /* a log that is opened read-only ends at its mark */
 	for (size_t i = 0; i < count; i++)
 		several_kill(&several, i);
 }

@@ -102,7 +102,7 @@ static void health_is_ok_or_a_sentence(void **state)
 	assert_text(m, "status/health",
 	            "a disk is full, here or at a majority: appends may be refused until there is room\n");
 	m->fake->leader = 0;
-	assert_text(m, "status/health", "there is no leader: appends wait for one\n");
+	assert_text(m, "status/health", "there is no leader: appends wait for one; reads here may be behind\n");
 	m->fake->removed = true;
 	assert_text(m, "status/health", "this member was removed from the cluster: nothing can be appended here\n");
 	m->fake->failure = -EIO;
