@@ -75,7 +75,8 @@ bool cluster_detached(const struct cluster *cluster)
 
 bool cluster_drains(const struct cluster *cluster)
 {
-	return cluster->stopping && append_idle(cluster) && request_idle(cluster);
+	return cluster->stopping && append_idle(cluster) && request_idle(cluster) &&
+	       cluster->queues.takes.confirming == 0;
 }
 
 /* ---- Failing ---- */
@@ -88,6 +89,7 @@ void cluster_fail(struct cluster *cluster, int status, const char *sentence)
 	/* Told first: what the answers below set off must find the member failed. */
 	cluster->host->fail(cluster->host, status, sentence);
 	append_fail(cluster);
+	take_advance(cluster);
 	request_fail(cluster, -ECONNABORTED);
 	reads_stop(cluster);
 	hold_look(cluster);
@@ -146,9 +148,8 @@ static void finish_stop(struct cluster *cluster)
 {
 	if (cluster->stopping)
 		reads_stop(cluster);
-	bool idle = append_idle(cluster) && request_idle(cluster);
-	if (!cluster->stopping || cluster->stopped || writer_busy(cluster) || cluster->chores.out ||
-	    cluster->logs.reads_out > 0 || !idle)
+	if (!cluster_drains(cluster) || cluster->stopped || writer_busy(cluster) || cluster->chores.out ||
+	    cluster->logs.reads_out > 0)
 		return;
 	if (cluster->started && cluster->failure == 0)
 		start_jobs(cluster, true);
@@ -236,6 +237,7 @@ static void give_on(struct cluster *cluster)
 		int rc = append_propose(cluster, &err);
 		if (rc != 0)
 			cluster_fail(cluster, rc, err.text);
+		settle_propose(cluster);
 	}
 	if (cluster->failure == 0)
 		start_jobs(cluster, false);
@@ -247,7 +249,7 @@ static bool has_checks(const struct cluster *cluster)
 	return cluster->members.join_at != 0 || !cluster_alone(cluster) || !append_idle(cluster) ||
 	       !request_idle(cluster) || expiry_wanted(cluster) || chore_lacks_room(cluster) || probation_on(cluster) ||
 	       cluster->retention.reclaim.due_ms != 0 || cluster->logs.holds.count > 0 || !progress_keeps_up(cluster) ||
-	       cluster->writer.since_ms != 0 || cluster->service.rounds.running;
+	       cluster->writer.since_ms != 0 || cluster->service.rounds.running || queues_busy(cluster);
 }
 
 void cluster_advance(struct cluster *cluster)
@@ -262,6 +264,7 @@ void cluster_advance(struct cluster *cluster)
 	if (!progress_keeps_up(cluster))
 		progress_measure(cluster);
 	append_apply(cluster, &done);
+	take_advance(cluster);
 	give_on(cluster);
 	append_answer(cluster, &done, 0);
 	reads_answer(cluster);
@@ -269,6 +272,7 @@ void cluster_advance(struct cluster *cluster)
 	if (cluster->failure != 0)
 		return;
 	request_advance(cluster);
+	dispatch_advance(cluster);
 	flow_resume(cluster);
 	announce_advance(cluster);
 	if (cluster->due.check_at == 0 && has_checks(cluster))
@@ -316,6 +320,7 @@ static void check(struct cluster *cluster, uint64_t now_ms)
 	clock_look(cluster);
 	clock_compare(cluster);
 	expiry_look(cluster);
+	queues_look(cluster);
 	hold_look(cluster);
 	receive_held(cluster);
 	tell_trimmed(cluster);

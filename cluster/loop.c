@@ -258,7 +258,7 @@ static void say_self(void *arg, struct wire_hello *hello)
 	const struct cluster *cluster = loop->host.cluster;
 	hello->cluster = cluster->machine.cluster;
 	hello->member = cluster->identity.id;
-	hello->needed_level = catalog_active(&cluster->machine.logs) ? CATALOG_LEVEL : 0;
+	hello->needed_level = cluster->machine.logs.level;
 	hello->copy = probation_on(cluster);
 	memcpy(hello->cluster_name, cluster->identity.cluster, sizeof hello->cluster_name);
 	memcpy(hello->name, cluster->identity.name, sizeof hello->name);

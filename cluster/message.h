@@ -39,6 +39,9 @@ enum message_type {
 	/* A member asks another one for records for its archive (retention/refill.c has the data). */
 	MESSAGE_REFILL,
 	MESSAGE_REFILL_RESULT,
+	/* A member tells the leader what its takes do, and the leader answers (queue/notes.h has the data). */
+	MESSAGE_TAKES,
+	MESSAGE_TAKES_RESULT,
 };
 
 #define MESSAGE_TRACE_SIZE 24u /* bytes of a trace's id and a span's */
@@ -139,7 +142,7 @@ struct message {
 		struct message_append_result append_result;
 		struct message_install install;
 		struct message_timeout_now timeout_now;
-		uint64_t round; /* ECHO, REFILL and their results */
+		uint64_t round; /* ECHO, REFILL, TAKES and their results */
 		struct message_request request;
 		struct message_result result;
 		struct message_fetch fetch;

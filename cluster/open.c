@@ -25,6 +25,11 @@ static const struct service_ops service_ops = {.append = append_op,
                                                .log_named = served_named_op,
                                                .reader = served_reader_op,
                                                .reader_from = served_reader_from_op,
+                                               .take = take_op,
+                                               .take_ok = take_ok_op,
+                                               .take_working = take_working_op,
+                                               .take_end = take_end_op,
+                                               .unhandled = take_unhandled_op,
                                                .hold = hold_op,
                                                .acknowledge = hold_acknowledge_op,
                                                .commit_place = hold_commit_place_op,
@@ -381,6 +386,7 @@ int open_create(struct cluster **cluster, const struct cluster_options *options,
 	made->deadline_ms = options->deadline_ms == 0 ? CLUSTER_DEADLINE_MS : options->deadline_ms;
 	reclaim_init(made, options->segment_size);
 	append_init(made);
+	queues_init(made);
 	*cluster = made;
 	made->machine_code = malloc(MACHINE_SIZE_MAX);
 	return made->machine_code == NULL ? clog_error_set(err, -ENOMEM, "no memory") : join_init(made, options, err);
@@ -414,6 +420,7 @@ void cluster_close(struct cluster *cluster)
 	hold_finish(cluster);
 	lease_finish(cluster);
 	lookup_finish(cluster);
+	queues_finish(cluster);
 	log_close(cluster->log);
 	reads_finish(cluster);
 	entries_finish(cluster);

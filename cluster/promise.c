@@ -98,6 +98,10 @@ static int take_control(struct cluster *cluster, const struct message *message, 
 	/* A recovery is appended while the member is stopped, and never asked for. */
 	if (control_decode(message->data, message->size, &control) != 0 || control.type == CONTROL_RECOVER)
 		return -EINVAL;
+	if (control.type == CONTROL_HOLDERS) {
+		holders_answer(cluster, promised->origin, promised->number, control.reader);
+		return -EALREADY;
+	}
 	if (command_concerns(cluster, &control))
 		return command_take(cluster, message, &control, promised);
 	log_tail(cluster->log, &tail);
@@ -160,8 +164,8 @@ void promise_take(struct cluster *cluster, uint64_t origin, const struct message
 		rc = member_change(cluster, message->request.member, message->request.change, &promised.entry);
 		break;
 	}
-	/* It leads no more, or not for long: the next leader is asked. */
-	if (rc == -EHOSTUNREACH)
+	/* It leads no more, or not for long: the next leader is asked. Or it has answered already. */
+	if (rc == -EHOSTUNREACH || rc == -EALREADY)
 		return;
 	/* The member that it is about is not there. */
 	if (rc == -EHOSTDOWN)

@@ -87,7 +87,8 @@ static int note_change(struct cluster *cluster, uint64_t entry, const struct cat
 	step->change = malloc(sizeof *change + change->size);
 	if (step->change == NULL)
 		return -ENOMEM;
-	*step->change = (struct catalog_change){change->header, step->change + 1, change->size};
+	*step->change = *change;
+	step->change->data = step->change + 1;
 	if (change->size > 0)
 		memcpy(step->change + 1, change->data, change->size);
 	return 0;

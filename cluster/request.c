@@ -111,7 +111,7 @@ static void make_message(struct cluster *cluster, const struct service_command *
 	                            .from = cluster->identity.id};
 	message->request = (struct message_request){
 		.number = command->number, .member = command->member, .expected = MESSAGE_ANYWHERE};
-	if (row->read_only) {
+	if (row->read_only && command->kind != SERVICE_FIND_HOLDERS) {
 		message->type = MESSAGE_END;
 	} else if (row->subject == SERVICE_OF_MEMBER) {
 		message->type = MESSAGE_CHANGE;

@@ -4,7 +4,7 @@
  *   replay.c     making the machine anew of the log       force.c   which settings are in force
  *   request.c    what is asked of the leader besides appends       promise.c   the leader's answers
  *   writer.c     the thread that writes       clock.c   the time of day
- * Each group (append/, peers/, members/, logs/, retention/) has a struct in it, and a header that lists its files. Everyone may
+ * Each group (append/, peers/, members/, logs/, queue/, retention/) has a struct in it, and a header that lists its files. Everyone may
  * read every field; only the files of its owner change it. */
 #ifndef CLOG_CLUSTER_STATE_H
 #define CLOG_CLUSTER_STATE_H
@@ -21,6 +21,7 @@
 #include "cluster/message.h"
 #include "cluster/mutant.h"
 #include "cluster/peers/peers.h"
+#include "cluster/queue/queues.h"
 #include "cluster/raft/raft.h"
 #include "cluster/raft/shim.h"
 #include "cluster/retention/retention.h"
@@ -121,6 +122,7 @@ struct cluster {
 	struct peers peers;
 	struct members members;
 	struct logs logs;
+	struct queues queues;
 	struct retention retention;
 
 	uint64_t start;              /* a number that goes up with each start */

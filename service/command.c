@@ -1,5 +1,5 @@
 /* The table of commands. */
-#include "service/readers.h"
+#include "service/queue.h"
 
 #include <assert.h>
 #include <string.h>
@@ -35,6 +35,7 @@ static const struct service_command_row rows[SERVICE_COMMAND_KINDS] = {
 	ROW(DELIVERY, "delivery", RPC "SetDelivery", READER, CONSUME, false, true, 3),
 	ROW(FIND_HOLDERS, "find_holders", RPC "ListHolders", READER, CONSUME, true, true, 2),
 	ROW(PLACES, "places", NULL, CLUSTER, NOBODY, false, true, 2),
+	ROW(RAISE, "raise", NULL, CLUSTER, NOBODY, false, true, 3),
 	SERVICE_LOG_FLAGS(LOG_FLAG) SERVICE_READER_FLAGS(READER_FLAG)};
 
 bool service_command_has_log(const struct service_command_row *row)
@@ -77,6 +78,8 @@ enum service_right service_command_right(struct service *service, const struct s
 	struct service_state state;
 	if (row->subject == SERVICE_OF_READER && service_reader(service, command->reader, &reader) == 0 && reader.keep)
 		return SERVICE_RIGHT_ADMIN;
+	if (command->kind == SERVICE_DELIVERY)
+		return service_take_right(service);
 	if (command->kind != SERVICE_CREATE_READER)
 		return row->right;
 	service_state(service, &state);

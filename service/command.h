@@ -47,10 +47,11 @@ enum service_command_kind {
 	SERVICE_REMOVE_READER,
 	SERVICE_MOVE_READER, /* to the offset, also while it is held */
 	SERVICE_READER_FLAGS(SERVICE_FLAG_KIND)
-		SERVICE_FIND_READERS, /* as END; then what is known of the log's readers is no older than the call */
+	SERVICE_FIND_READERS, /* as END; then what is known of the log's readers is no older than the call */
 	SERVICE_DELIVERY, /* replaces its delivery. -ENOENT: no such dead-letter log; -EINVAL: that is its own log, or a limit */
 	SERVICE_FIND_HOLDERS, /* value is the number of rows that the leader has, by offset; fills `holders` */
 	SERVICE_PLACES,       /* a member's own: commits the places of the readers that it holds, given in `setting` */
+	SERVICE_RAISE,        /* a member's own: raises the cluster to the level in `offset` */
 	SERVICE_COMMAND_KINDS
 };
 
@@ -119,8 +120,8 @@ struct service_command {
 	 * there is no room for it), -EHOSTUNREACH (no leader by the deadline), -ESHUTDOWN. -ETIMEDOUT, -ECONNABORTED:
 	 * unknown. All commands but TRANSFER may be given again without harm.
 	 * CREATE_LOG: -EEXIST (value is the id of that log), -EMLINK (there are SERVICE_LOGS_MAX), -EPROTONOSUPPORT (the
-	 * member whose id is in value runs an older version, or cannot be asked). REMOVE_LOG: -ENOTEMPTY. FIND_LOG:
-	 * -ENOENT. -EIDRM and -EUCLEAN as for an append. */
+	 * member whose id is in value runs an older version, or cannot be asked). REMOVE_LOG: -ENOTEMPTY, -EBUSY (it
+	 * is a reader's dead-letter log). FIND_LOG: -ENOENT. -EIDRM and -EUCLEAN as for an append. */
 	int status;
 	uint64_t value;
 	/* Private to the service. */
@@ -141,7 +142,7 @@ struct service_command {
 int service_command(struct service *service, struct service_command *command, service_command_cb cb, void *arg);
 
 /* The right that this command takes now. That is its row's, but admin to change a reader that has `keep`, which decides what
- * retention spares, and to create the reader that raises the cluster's format. */
+ * retention spares, and for a command that raises the cluster's level. */
 enum service_right service_command_right(struct service *service, const struct service_command *command);
 
 /* Why a command about a member (SET_ROLE, REMOVE, TRANSFER) ended with that status, for a person. NULL: strerror says it,

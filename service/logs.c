@@ -1,5 +1,5 @@
 /* Finding and listing logs, and the rules for their names. */
-#include "service/readers.h"
+#include "service/queue.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -44,21 +44,26 @@ const char *service_log_name_flaw(const char *name, size_t size)
 	return NULL;
 }
 
-static const char *name_old_member(struct service *service, uint64_t id, char text[SERVICE_REASON_SIZE])
+static const char *name_old_member(struct service *service, uint64_t id, bool queues, char text[SERVICE_REASON_SIZE])
 {
+	const char *const lack = queues ? "no work queues" : "only one log";
 	struct service_member members[SERVICE_MEMBERS_MAX];
 	const size_t count = service_members(service, members, SERVICE_MEMBERS_MAX);
 	for (size_t i = 0; i < count; i++) {
 		if (members[i].id != id)
 			continue;
-		snprintf(text, SERVICE_REASON_SIZE, "member %.63s %s", members[i].name,
-		         members[i].state == SERVICE_UNREACHABLE
-		                 ? "cannot be reached, and the first new log or reader needs every member: start or "
-		                   "remove it"
-		                 : "runs a version of clog that has only one log: upgrade it");
+		if (members[i].state == SERVICE_UNREACHABLE)
+			snprintf(text, SERVICE_REASON_SIZE,
+			         "member %.63s cannot be reached, and the first %s needs every member: start or "
+			         "remove it",
+			         members[i].name, queues ? "work queue" : "new log or reader");
+		else
+			snprintf(text, SERVICE_REASON_SIZE,
+			         "member %.63s runs a version of clog that has %s: upgrade it", members[i].name, lack);
 		return text;
 	}
-	return "a member runs a version of clog that has only one log: upgrade it";
+	snprintf(text, SERVICE_REASON_SIZE, "a member runs a version of clog that has %s: upgrade it", lack);
+	return text;
 }
 
 static const char *reader_reason(const struct service_command *command, int status)
@@ -66,7 +71,11 @@ static const char *reader_reason(const struct service_command *command, int stat
 	static_assert(SERVICE_READERS_MAX == 10000, "a sentence names it");
 	const bool creates = command->kind == SERVICE_CREATE_READER;
 	const char *flaw = creates ? service_reader_name_flaw(command->name, strlen(command->name)) : NULL;
+	if (command->kind == SERVICE_DELIVERY)
+		flaw = service_delivery_flaw(&command->delivery, command->log);
 	switch (status) {
+	case -ENOENT:
+		return command->kind == SERVICE_DELIVERY ? "the dead-letter log does not exist: create it first" : NULL;
 	case -EIDRM:
 		return service_command_row(command->kind)->subject == SERVICE_OF_READER ? "the reader was removed"
 		                                                                        : NULL;
@@ -103,7 +112,11 @@ const char *service_log_reason(struct service *service, const struct service_com
 	case -EMLINK:
 		return "a cluster has at most 10,000 logs besides \"log\": remove one first";
 	case -EPROTONOSUPPORT:
-		return row->level > 1 ? name_old_member(service, command->value, text) : NULL;
+		return row->level > 1 ? name_old_member(service, command->value, row->level > 2, text) : NULL;
+	case -EBUSY:
+		return command->kind == SERVICE_REMOVE_LOG
+		               ? "the log is a reader's dead-letter log: change that reader's delivery first"
+		               : NULL;
 	case -ENOTEMPTY:
 		return "the log still has records: trim it to its end first";
 	case -EPERM:

@@ -33,6 +33,16 @@ void service_take_end(struct service *service, struct service_take *take, enum s
 	service->ops->take_end(service, take, (int)how);
 }
 
+const char *service_delivery_flaw(const struct service_delivery *delivery, uint32_t log)
+{
+	static_assert(SERVICE_IN_FLIGHT_MAX == 1024, "a sentence names it");
+	if (delivery->in_flight > SERVICE_IN_FLIGHT_MAX)
+		return "in_flight is at most 1024";
+	if (delivery->attempts != 0 && delivery->dead_letter == log)
+		return "the dead-letter log must be another log than the reader's own";
+	return NULL;
+}
+
 enum service_right service_take_right(struct service *service)
 {
 	struct service_state state;

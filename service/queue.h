@@ -9,10 +9,19 @@
 #include "service/readers.h"
 
 #define SERVICE_QUEUE_LEVEL 3u      /* the first take or SERVICE_DELIVERY raises the cluster to it */
-#define SERVICE_IN_FLIGHT_MAX 1024u /* records of one reader that are out at once */
+#define SERVICE_IN_FLIGHT_MAX 1024u /* records of one reader that are in hand, or wait to come again */
 #define SERVICE_TAKES_MAX 16384u    /* that wait or have a record, at one member */
-#define SERVICE_HOLDERS_MAX SERVICE_IN_FLIGHT_MAX
+#define SERVICE_HOLDERS_MAX 1024u   /* rows of an answer to SERVICE_FIND_HOLDERS */
 
+/* What workers have done to records from a reader's place on. */
+struct service_mark {
+	uint64_t offset;
+	uint32_t count;    /* records; 1 unless they are acknowledged */
+	uint32_t failures; /* failed attempts; 0: they are acknowledged */
+};
+#define SERVICE_MARKS_MAX 4096u /* of one reader */
+
+/* The stages of a take. */
 enum service_take_state {
 	SERVICE_TAKE_WAITING,    /* for a record */
 	SERVICE_TAKE_IN_HAND,    /* offset and attempt are set, and this service can read the record */
@@ -59,6 +68,9 @@ enum service_take_end {
 };
 /* Ends a take in any state; cb is not called any more. */
 void service_take_end(struct service *service, struct service_take *take, enum service_take_end how);
+
+/* What is wrong with a delivery for a reader of that log, for a person; NULL: nothing. Static. */
+const char *service_delivery_flaw(const struct service_delivery *delivery, uint32_t log);
 
 /* The right that a take needs now: consume, but admin for the one that raises the cluster's level. */
 enum service_right service_take_right(struct service *service);

@@ -20,6 +20,9 @@ void command_control(const struct service_command *command, struct control *cont
 	                                                               [SERVICE_CREATE_READER] = CONTROL_CREATE_READER,
 	                                                               [SERVICE_REMOVE_READER] = CONTROL_REMOVE_READER,
 	                                                               [SERVICE_MOVE_READER] = CONTROL_MOVE_READER,
+	                                                               [SERVICE_DELIVERY] = CONTROL_DELIVERY,
+	                                                               [SERVICE_FIND_HOLDERS] = CONTROL_HOLDERS,
+	                                                               [SERVICE_RAISE] = CONTROL_RAISE,
 	                                                               [SERVICE_PLACES] = CONTROL_PLACES};
 	const struct service_command_row *row = service_command_row(command->kind);
 	const bool creates = command->kind == SERVICE_CREATE_LOG || command->kind == SERVICE_CREATE_READER;
@@ -35,6 +38,8 @@ void command_control(const struct service_command *command, struct control *cont
 	                            .session_key = command->session_key,
 	                            .token = command->token,
 	                            .on = command->on,
+	                            .level = (uint32_t)command->offset,
+	                            .delivery = command->delivery,
 	                            .flag = row->bit,
 	                            .key = key,
 	                            .key_size = key != NULL ? strlen(key) : 0,
@@ -54,7 +59,11 @@ void command_finish(const struct cluster *cluster, struct service_command *comma
 	const struct catalog *table = &cluster->logs.served;
 	const struct service_command_row *kind = service_command_row(command->kind);
 	const bool finds = command->kind == SERVICE_FIND_LOG;
-	/* Names were checked here, and a reader past the end is -ERANGE: the leader does not know the command. */
+	if (command->kind == SERVICE_FIND_HOLDERS) {
+		holders_finish(cluster, command);
+		return;
+	}
+	/* Names were checked here, and the leader refuses other arguments with -ERANGE: the leader does not know the command. */
 	if (kind->level > 1 && command->status == -EINVAL) {
 		command->status = -EPROTONOSUPPORT;
 		command->value = cluster->leader;
@@ -153,21 +162,22 @@ int command_trim(struct cluster *cluster, struct control *control, const struct 
 	return rc == 0 && control->offset > log->first_offset ? command_propose(cluster, control) : rc;
 }
 
-/* A member that is not known to understand many logs, or 0. One that is away may have gone back to an older version. */
-static uint64_t old_member(struct cluster *cluster)
+/* A member that is not known to understand a level, or 0. One that is away may have gone back to an older version. */
+static uint64_t old_member(struct cluster *cluster, uint32_t level)
 {
 	const struct machine_members *members = &cluster->machine.members;
 	for (size_t i = 0; i < members->count; i++) {
 		const uint64_t id = members->members[i].id;
 		const struct peer *peer = peer_find(cluster, id, false);
 		if (id != cluster->identity.id &&
-		    (peer == NULL || peer->level < CATALOG_LEVEL || !peer_heard(cluster, id)))
+		    (peer == NULL || peer->level < level || !peer_heard(cluster, id)))
 			return id;
 	}
 	return 0;
 }
 
-static int raise_level(struct cluster *cluster)
+/* The first step up, which makes the catalog. */
+static int activate(struct cluster *cluster)
 {
 	struct service_log log;
 	served_log(cluster, SERVICE_DEFAULT_LOG, &log);
@@ -181,24 +191,29 @@ static int raise_level(struct cluster *cluster)
 	for (size_t i = cluster->steps.first; i < cluster->steps.end; i++)
 		if (cluster->steps.all[i].records)
 			control.time_ns = cluster->steps.all[i].after.time_ns;
-	int rc = find_position(cluster, &control, &log);
-	if (rc == 0)
-		rc = command_propose(cluster, &control);
-	if (rc == 0)
-		observe_event(OBSERVE_INFO, "level_raised", OBSERVE_NUMBER("to", CATALOG_LEVEL));
-	return rc;
+	const int rc = find_position(cluster, &control, &log);
+	return rc == 0 ? command_propose(cluster, &control) : rc;
 }
 
 /* Each of these returns 0, a refusal, or an error of proposing. */
 
-int command_prepare(struct cluster *cluster, uint64_t *member)
+int command_prepare(struct cluster *cluster, uint32_t level, uint64_t *member)
 {
+	const struct catalog *table = &cluster->machine.logs;
+	const struct control raise = {.type = CONTROL_RAISE, .level = level};
 	if (room_is_short(cluster))
 		return -ENOSPC;
-	if (catalog_active(&cluster->machine.logs))
+	if (catalog_level(table) >= level)
 		return 0;
-	*member = old_member(cluster);
-	return *member != 0 ? -EPROTONOSUPPORT : raise_level(cluster);
+	*member = level > CATALOG_LEVEL_MAX ? cluster->identity.id : old_member(cluster, level);
+	if (*member != 0)
+		return -EPROTONOSUPPORT;
+	int rc = catalog_active(table) ? 0 : activate(cluster);
+	if (rc == 0 && level > CATALOG_LEVEL)
+		rc = command_propose(cluster, &raise);
+	if (rc == 0)
+		observe_event(OBSERVE_INFO, "level_raised", OBSERVE_NUMBER("to", level));
+	return rc;
 }
 
 static int create(struct cluster *cluster, struct control *control, uint64_t *value)
@@ -209,7 +224,7 @@ static int create(struct cluster *cluster, struct control *control, uint64_t *va
 		*value = row->log.id;
 		return row->token == control->token ? 0 : -EEXIST;
 	}
-	int rc = command_prepare(cluster, value);
+	int rc = command_prepare(cluster, CATALOG_LEVEL, value);
 	if (rc != 0)
 		return rc;
 	*value = control->log = catalog_free_id(table);
@@ -224,6 +239,8 @@ static int remove_log(struct cluster *cluster, const struct control *control, st
 {
 	if (log.id == SERVICE_DEFAULT_LOG || log.first_offset < log.next_offset)
 		return log.id == SERVICE_DEFAULT_LOG ? -EPERM : -ENOTEMPTY;
+	if (readers_set_aside_to(&cluster->machine.logs.readers, log.id))
+		return -EBUSY;
 	const int rc = command_propose(cluster, control);
 	if (rc == 0)
 		observe_event(OBSERVE_INFO, "log_removed", OBSERVE_TEXT("log", log.name));
@@ -247,26 +264,54 @@ static int create_reader(struct cluster *cluster, struct control *control, const
 	return control->reader == 0 ? -EMLINK : command_propose(cluster, control);
 }
 
-static int change_reader(struct cluster *cluster, const struct control *control, const struct service_log *log)
+static int change_reader(struct cluster *cluster, struct control *control, const struct service_log *log)
 {
 	const struct readers_row *row = readers_row(&cluster->machine.logs.readers, control->reader);
 	if (row == NULL || row->reader.log != log->id)
 		return row == NULL && control->type == CONTROL_REMOVE_READER ? 0 : -EIDRM;
 	if (control->offset > log->next_offset)
 		return -ERANGE;
+	if (control->offset < log->first_offset && cluster->machine.logs.level >= SERVICE_QUEUE_LEVEL)
+		control->offset = log->first_offset;
 	/* Any consumer may move a reader, and must not use up the room of trims. */
 	const int rc = control->type == CONTROL_MOVE_READER ? room_admit(cluster, CONTROL_SIZE) : 0;
 	return rc == 0 ? command_propose(cluster, control) : rc;
 }
 
+static int set_delivery(struct cluster *cluster, const struct control *control, uint64_t *value)
+{
+	const struct catalog *table = &cluster->machine.logs;
+	const struct readers_row *row = readers_row(&table->readers, control->reader);
+	const struct service_delivery *delivery = &control->delivery;
+	if (row == NULL || row->reader.log != control->log)
+		return -EIDRM;
+	if (service_delivery_flaw(delivery, control->log) != NULL)
+		return -ERANGE;
+	if (delivery->attempts != 0 && catalog_row(table, delivery->dead_letter) == NULL)
+		return -ENOENT;
+	if (table->level >= SERVICE_QUEUE_LEVEL) {
+		const int rc = room_admit(cluster, CONTROL_SIZE + sizeof delivery->dead_letter);
+		return rc == 0 ? command_propose(cluster, control) : rc;
+	}
+	/* The defaults are no reason to give up the way back. */
+	if (delivery->in_flight <= 1 && delivery->attempts == 0 && delivery->timeout_ns == 0)
+		return 0;
+	const int rc = command_prepare(cluster, SERVICE_QUEUE_LEVEL, value);
+	return rc == 0 ? command_propose(cluster, control) : rc;
+}
+
 static int decide(struct cluster *cluster, struct control *control, uint64_t *value)
 {
+	if (control->type == CONTROL_RAISE)
+		return catalog_level(&cluster->machine.logs) >= control->level
+		               ? 0
+		               : command_prepare(cluster, control->level, value);
 	if (control->type == CONTROL_CREATE_LOG)
 		return create(cluster, control, value);
 	if (control->type == CONTROL_LOG_FLAG && !control->on && !catalog_active(&cluster->machine.logs))
 		return 0;
 	const bool adds = control->type == CONTROL_CREATE_READER || (control->type == CONTROL_LOG_FLAG && control->on);
-	const int rc = adds ? command_prepare(cluster, value) : 0;
+	const int rc = adds ? command_prepare(cluster, CATALOG_LEVEL, value) : 0;
 	const struct catalog_row *row = catalog_row(&cluster->machine.logs, control->log);
 	if (rc != 0)
 		return rc;
@@ -292,6 +337,8 @@ static int decide(struct cluster *cluster, struct control *control, uint64_t *va
 	case CONTROL_MOVE_READER:
 	case CONTROL_READER_FLAG:
 		return change_reader(cluster, control, &row->log);
+	case CONTROL_DELIVERY:
+		return set_delivery(cluster, control, value);
 	case CONTROL_PLACES:
 		return lease_take(cluster, control);
 	default:

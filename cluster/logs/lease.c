@@ -68,7 +68,7 @@ bool lease_holder(const struct cluster *cluster, uint32_t reader, struct service
 	const struct readers_row *row = readers_row(&cluster->logs.served.readers, reader);
 	const struct lease_label *labels = cluster->logs.lease.labels;
 	const size_t slot = reader % SERVICE_READER_SLOTS;
-	if (row == NULL || row->holder == 0)
+	if (row == NULL || row->holder == 0 || row->holder == READERS_WORKERS)
 		return false;
 	if (!hold_describe(cluster, reader, holder))
 		*holder = labels != NULL && labels[slot].token == row->holder ? decode_label(&labels[slot].code)
@@ -85,12 +85,30 @@ void lease_finish(struct cluster *cluster)
 
 /* ---- Leases ---- */
 
-static bool has_lapsed(const struct cluster *cluster, const struct readers_row *row)
+/* A new leader starts all leases anew. */
+static void begin_term(struct cluster *cluster)
 {
+	struct lease *lease = &cluster->logs.lease;
+	if (lease->term != cluster->term) {
+		lease->term = cluster->term;
+		lease->since_ms = cluster_now(cluster);
+	}
+}
+
+bool lease_has_lapsed(struct cluster *cluster, const struct readers_row *row)
+{
+	begin_term(cluster);
 	const uint64_t heard_ms = row->heard_ms > cluster->logs.lease.since_ms ? row->heard_ms
 	                                                                       : cluster->logs.lease.since_ms;
 	return MUTANT(LEASE_IGNORED) ||
 	       cluster_now(cluster) >= heard_ms + (uint64_t)LEASE_AT_LEADER * cluster->election_ms;
+}
+
+/* Whether another process can have a reader that has this holder. */
+static bool is_free(struct cluster *cluster, const struct readers_row *row, uint64_t holder)
+{
+	return (holder == 0 || holder == READERS_WORKERS || lease_has_lapsed(cluster, row)) &&
+	       dispatch_admits_hold(cluster, row);
 }
 
 /* Changes a reader's place by a wish. True when it did. */
@@ -100,8 +118,8 @@ static bool fulfil(struct cluster *cluster, struct readers_row *row, const struc
 	const struct catalog_row *log = catalog_row(&cluster->machine.logs, row->reader.log);
 	const struct readers_place before = *place;
 	const bool own = place->holder == wish->holder;
-	if (log == NULL || wish->holder == 0 ||
-	    (!own && (wish->wish != READERS_WANT || (place->holder != 0 && !has_lapsed(cluster, row)))))
+	if (log == NULL || wish->holder == 0 || wish->holder == READERS_WORKERS ||
+	    (!own && (wish->wish != READERS_WANT || !is_free(cluster, row, place->holder))))
 		return false;
 	row->heard_ms = now_ms;
 	if (!own || place->grant == 0) {
@@ -138,10 +156,7 @@ int lease_take(struct cluster *cluster, const struct control *wishes)
 	struct lease *lease = &cluster->logs.lease;
 	struct readers_place places[READERS_PLACES_MAX];
 	uint32_t count = 0;
-	if (lease->term != cluster->term) {
-		lease->term = cluster->term;
-		lease->since_ms = now_ms;
-	}
+	begin_term(cluster);
 	for (size_t i = 0; i < wishes->value_size / CONTROL_PLACE_SIZE; i++) {
 		const struct readers_place wish = readers_place_of(wishes, i);
 		struct readers_row *row = readers_row(readers, wish.reader);

@@ -46,6 +46,8 @@ void lease_label_encode(const struct service_holder *holder, struct readers_plac
  * that tell it. Of any other process, member, time and worker are zero. */
 bool lease_holder(const struct cluster *cluster, uint32_t reader, struct service_holder *holder);
 void lease_finish(struct cluster *cluster);
+/* As leader: whether the process that holds a reader has let its lease run out. */
+bool lease_has_lapsed(struct cluster *cluster, const struct readers_row *row);
 
 /* ---- hold.c ---- */
 

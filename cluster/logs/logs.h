@@ -36,6 +36,8 @@ struct logs {
 bool served_log(const struct cluster *cluster, uint32_t id, struct service_log *log);
 /* Why there is none: -EIDRM; -EHOSTUNREACH for an id that this member has not come to; -EUCLEAN. */
 int served_absence(const struct cluster *cluster, uint32_t id);
+/* 0 if a process at this member can use the reader; else -ESHUTDOWN, -EHOSTUNREACH or -EIDRM. */
+int served_reader_status(const struct cluster *cluster, uint32_t reader);
 bool served_at_op(struct service *service, uint32_t slot, struct service_log *log);
 const struct service_log *served_named_op(struct service *service, const char *name);
 const struct service_reader *served_reader_op(struct service *service, uint32_t id);
@@ -63,8 +65,9 @@ int command_take(struct cluster *cluster, const struct message *message, struct 
                  struct request *promise);
 /* Proposes a control that fits the machine. As entries_propose. */
 int command_propose(struct cluster *cluster, const struct control *control);
-/* As leader: sees to it that there is a catalog, and room for more in it. With -EPROTONOSUPPORT, *member is too old or away. */
-int command_prepare(struct cluster *cluster, uint64_t *member);
+/* As leader: sees to it that the cluster has the level, and room for more in its catalog. With -EPROTONOSUPPORT, *member is too old
+ * or away. */
+int command_prepare(struct cluster *cluster, uint32_t level, uint64_t *member);
 /* Proposes to trim a log to the control's offset, or as near to it as whole parts allow. found: the control has the position.
  * -EIO where that cannot be read; else as entries_propose. May block. */
 int command_trim(struct cluster *cluster, struct control *control, const struct service_log *log, bool found);

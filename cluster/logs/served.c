@@ -47,6 +47,19 @@ int served_absence(const struct cluster *cluster, uint32_t id)
 	                                                                                          : -EHOSTUNREACH;
 }
 
+int served_reader_status(const struct cluster *cluster, uint32_t reader)
+{
+	const struct catalog *table = &cluster->logs.served;
+	if (!cluster->started || cluster->stopping || cluster->failure != 0 || cluster->members.removed)
+		return -ESHUTDOWN;
+	if (cluster->members.spare)
+		return -EHOSTUNREACH;
+	if (readers_row(&table->readers, reader) != NULL)
+		return 0;
+	const bool known = reader <= table->readers.last_id || (cluster_alone(cluster) && cluster_ready(cluster));
+	return known && !table->lost ? -EIDRM : -EHOSTUNREACH;
+}
+
 bool served_at_op(struct service *service, uint32_t slot, struct service_log *log)
 {
 	const struct cluster *cluster = (const struct cluster *)service;

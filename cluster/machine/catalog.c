@@ -1,6 +1,7 @@
 #include "cluster/machine/catalog.h"
 
 #include "cluster/machine/control.h"
+#include "cluster/mutant.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -82,6 +83,8 @@ int catalog_add(struct catalog *table, const struct catalog_row *row)
 	if (copy == NULL)
 		return -ENOMEM;
 	*copy = *row;
+	if (table->level < CATALOG_LEVEL)
+		table->level = CATALOG_LEVEL;
 	table->rows = table->slots + SERVICE_LOG_SLOTS;
 	const uint32_t i = place_of(table, log->name, size);
 	memmove(table->rows + i + 1, table->rows + i, (table->count++ - i) * sizeof *table->rows);
@@ -150,9 +153,26 @@ static bool runs_follow(struct catalog *table, const struct log_run *runs, size_
 	return right == count;
 }
 
-static void apply_runs(struct catalog *table, const struct catalog_change *change)
+/* Whether the table has a level. It may have, if damage has kept entries out of it. */
+static bool has_level(const struct catalog *table, uint32_t level)
+{
+	return catalog_level(table) >= level || (table->lost && catalog_active(table));
+}
+
+static bool aside_fits(const struct catalog *table, const struct marks_change *aside)
+{
+	return aside->reader == 0 ||
+	       (has_level(table, SERVICE_QUEUE_LEVEL) && readers_has_record(table, aside->reader, aside->offset));
+}
+
+static int apply_runs(struct catalog *table, const struct catalog_change *change)
 {
 	const struct log_run *runs = change->data;
+	struct readers_row *reader = readers_row(&table->readers, change->aside.reader);
+	if (reader != NULL && marks_reserve(reader, 1) != 0)
+		return -ENOMEM;
+	if (reader != NULL && !MUTANT(ASIDE_NOT_ACKNOWLEDGED))
+		marks_note(&table->readers, reader, change->aside.offset, 0);
 	for (size_t i = 0; i < change->size / sizeof *runs; i++) {
 		struct catalog_row *row = catalog_row(table, runs[i].log);
 		if (row == NULL || runs[i].offset == LOG_RUN_VOID)
@@ -161,6 +181,7 @@ static void apply_runs(struct catalog *table, const struct catalog_change *chang
 		row->log.stream_end = runs[i].position + runs[i].size;
 		row->log.time_ns = change->header.time_ns;
 	}
+	return 0;
 }
 
 /* ---- Commands ---- */
@@ -187,6 +208,13 @@ static bool control_fits(const struct catalog *table, const struct log_header *h
 	case CONTROL_TRIM:
 	case CONTROL_RETAIN:
 		return !catalog_active(table);
+	case CONTROL_RAISE:
+		return catalog_active(table) && control->level > table->level && control->level <= CATALOG_LEVEL_MAX;
+	case CONTROL_DELIVERY:
+	case CONTROL_MARKS:
+		return has_level(table, SERVICE_QUEUE_LEVEL) && readers_fits(table, control);
+	case CONTROL_HOLDERS:
+		return false;
 	default:
 		return control->type < CONTROL_CREATE_READER || (catalog_active(table) && readers_fits(table, control));
 	}
@@ -206,6 +234,18 @@ static int activate(struct catalog *table, const struct log_header *header, cons
 	return catalog_add(table, &row);
 }
 
+static void raise_level(struct catalog *table, uint32_t level)
+{
+	table->level = level;
+	/* From here on no place is below its log's beginning. */
+	for (uint32_t i = 0; i < table->readers.count; i++) {
+		struct readers_row *row = table->readers.rows[i];
+		const struct catalog_row *log = catalog_row(table, row->reader.log);
+		if (log != NULL && row->reader.offset < log->log.first_offset)
+			marks_advance(&table->readers, row, log->log.first_offset);
+	}
+}
+
 static int apply_control(struct catalog *table, const struct log_header *header, const struct control *control)
 {
 	struct catalog_row *row = catalog_row(table, control->log),
@@ -221,6 +261,8 @@ static int apply_control(struct catalog *table, const struct log_header *header,
 	if (control->type == CONTROL_REMOVE_LOG) {
 		remove_row(table, row);
 	} else if (control->type == CONTROL_TRIM_LOG) {
+		marks_trim(table, control->log, row->log.first_offset,
+		           control->offset < row->log.next_offset ? control->offset : row->log.next_offset);
 		catalog_trim(row, control->offset, control->position);
 	} else if (control->type == CONTROL_LOG_FLAG) {
 		service_log_set_flags(&row->log, 1u << control->flag, control->on ? ~0u : 0);
@@ -244,6 +286,11 @@ void catalog_change_of(const struct log_frame *frame, struct catalog_change *cha
 	if (change->header.type == LOG_CONTROL && change->header.count == 1)
 		log_frame_item(frame, 0, &change->data, &size);
 	change->size = size;
+	struct log_session row = {0};
+	if (log_frame_sessions(frame) == 1)
+		log_frame_session(frame, 0, &row);
+	if (row.session >> 32 == CATALOG_ASIDE >> 32)
+		change->aside = (struct marks_change){.reader = (uint32_t)row.session, .offset = row.sequence - 1};
 }
 
 int catalog_check(struct catalog *table, const struct catalog_change *change)
@@ -252,7 +299,7 @@ int catalog_check(struct catalog *table, const struct catalog_change *change)
 	struct control control;
 	bool right = !header->extended;
 	if (header->type == LOG_RECORDS)
-		right = header->extended == catalog_active(table) &&
+		right = header->extended == catalog_active(table) && aside_fits(table, &change->aside) &&
 		        (table->lost || runs_follow(table, change->data, change->size / sizeof(struct log_run)));
 	else if (header->type == LOG_CONTROL)
 		right = control_decode(change->data, change->size, &control) == 0 &&
@@ -271,14 +318,15 @@ int catalog_apply(struct catalog *table, const struct catalog_change *change)
 	}
 	if (rc != 0 || !change->header.extended)
 		return rc;
-	if (change->header.type == LOG_RECORDS) {
-		apply_runs(table, change);
-		return 0;
-	}
+	if (change->header.type == LOG_RECORDS)
+		return apply_runs(table, change);
 	control_decode(change->data, change->size, &control);
-	if (control.type >= CONTROL_CREATE_READER)
+	if (control.type == CONTROL_RAISE)
+		raise_level(table, control.level);
+	else if (control.type >= CONTROL_CREATE_READER)
 		return readers_apply(table, &control);
-	rc = apply_control(table, &change->header, &control);
+	else
+		rc = apply_control(table, &change->header, &control);
 	if (rc == 0)
 		table->changed = change->header.entry;
 	return rc;

@@ -6,11 +6,15 @@
 #ifndef CLOG_CLUSTER_MACHINE_CATALOG_H
 #define CLOG_CLUSTER_MACHINE_CATALOG_H
 
-#include "cluster/machine/readers.h"
+#include "cluster/machine/marks.h"
 #include "log/views.h"
 #include "service/service.h"
 
 #define CATALOG_LEVEL 2u
+#define CATALOG_LEVEL_MAX 3u /* the highest that this version understands */
+/* A frame that sets a record aside has one session row. Its session is this plus the reader's id, which no session's id reaches,
+ * and its sequence is the record's offset plus 1. */
+#define CATALOG_ASIDE ((uint64_t)1 << 63)
 
 struct catalog_row {
 	struct service_log log;
@@ -24,6 +28,7 @@ struct catalog {
 	struct catalog_row **slots; /* by id modulo SERVICE_LOG_SLOTS */
 	struct catalog_row **rows;  /* by name */
 	uint32_t count;             /* the default log included */
+	uint32_t level;             /* 0 while it is empty */
 	uint32_t next_id;           /* lower ones are given out */
 	uint32_t retained;          /* logs with a retention */
 	uint64_t changed;           /* the last entry with a command about a log */
@@ -36,11 +41,18 @@ struct catalog_change {
 	struct log_header header;
 	const void *data; /* of records their runs, of a command its bytes */
 	size_t size;
+	struct marks_change aside; /* the record that its records set aside; reader 0: none */
 };
 
 static inline bool catalog_active(const struct catalog *table)
 {
 	return table->count > 0;
+}
+
+/* The level of the formats that the cluster writes. */
+static inline uint32_t catalog_level(const struct catalog *table)
+{
+	return catalog_active(table) ? table->level : 1;
 }
 
 /* NULL when there is no such log. */
@@ -89,8 +101,8 @@ void catalog_finish(struct catalog *table);
 /* ---- catalog_code.c ---- */
 
 #define CATALOG_SIZE_MAX                                                                                               \
-	(24u + (SERVICE_LOGS_MAX + 1) * (72u + SERVICE_NAME_SIZE) +                                                    \
-	 SERVICE_READERS_MAX * (48u + SERVICE_NAME_SIZE)) /* bytes, encoded */
+	(32u + (SERVICE_LOGS_MAX + 1) * (72u + SERVICE_NAME_SIZE) + MARKS_SHARED_MAX * MARKS_SIZE +                    \
+	 SERVICE_READERS_MAX * (80u + SERVICE_NAME_SIZE + MARKS_SIZE)) /* bytes, encoded */
 
 /* Returns the size: 0 of an empty table. */
 size_t catalog_encode(const struct catalog *table, unsigned char *data);

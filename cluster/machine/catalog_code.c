@@ -1,11 +1,18 @@
 /* The table's bytes, little-endian: a head, then for each log a row and its name: the default log, then the others by name.
- * The readers follow in the same way, by log and name. */
+ * The readers follow in the same way, by log and name.
+ *
+ * Above CATALOG_LEVEL a preamble with the level comes first. It begins with 0, where the head has a count that never is: so an older
+ * version refuses the bytes. Each reader's name is then followed by its delivery and its marks. */
 #include "cluster/machine/catalog.h"
 
 #include <assert.h>
 #include <endian.h>
 #include <errno.h>
 #include <string.h>
+
+struct preamble {
+	uint32_t zero, level;
+};
 
 struct head {
 	uint32_t count, next_id;
@@ -23,6 +30,12 @@ struct reader_row {
 	uint32_t id, log, name_size, flags;
 	uint64_t offset, token, holder, grant;
 };
+
+struct delivery_row {
+	uint32_t in_flight, attempts, dead_letter, mark_count;
+	uint64_t timeout_ns, skipped;
+};
+static_assert(sizeof(struct delivery_row) == 32 && sizeof(struct service_mark) == MARKS_SIZE, "no gaps");
 static_assert(sizeof(struct head) == 24 && sizeof(struct reader_row) == 48 && sizeof(struct row) == 72, "no gaps");
 
 static unsigned char *put_row(unsigned char *at, const struct catalog_row *from)
@@ -48,18 +61,43 @@ static unsigned char *put_reader(unsigned char *at, const struct readers_row *fr
 	return mempcpy(mempcpy(at, &row, sizeof row), reader->name, size);
 }
 
+/* Turns a mark into its bytes, and these back into it. */
+static struct service_mark swap_mark(struct service_mark mark)
+{
+	return (struct service_mark){htole64(mark.offset), htole32(mark.count), htole32(mark.failures)};
+}
+
+static unsigned char *put_delivery(unsigned char *at, const struct readers_row *from)
+{
+	const struct service_delivery *delivery = &from->reader.delivery;
+	const struct delivery_row row = {htole32(delivery->in_flight),   htole32(delivery->attempts),
+	                                 htole32(delivery->dead_letter), htole32(from->mark_count),
+	                                 htole64(delivery->timeout_ns),  htole64(from->reader.skipped)};
+	at = mempcpy(at, &row, sizeof row);
+	for (uint32_t i = 0; i < from->mark_count; i++) {
+		const struct service_mark mark = swap_mark(from->marks[i]);
+		at = mempcpy(at, &mark, sizeof mark);
+	}
+	return at;
+}
+
 size_t catalog_encode(const struct catalog *table, unsigned char *data)
 {
 	const struct head head = {htole32(table->count), htole32(table->next_id), htole64(table->changed),
 	                          htole32(table->readers.count), htole32(table->readers.last_id)};
 	if (!catalog_active(table))
 		return 0;
-	unsigned char *at = put_row(mempcpy(data, &head, sizeof head), table->slots[SERVICE_DEFAULT_LOG]);
+	const struct preamble preamble = {.level = htole32(table->level)};
+	unsigned char *at = table->level > CATALOG_LEVEL ? mempcpy(data, &preamble, sizeof preamble) : data;
+	at = put_row(mempcpy(at, &head, sizeof head), table->slots[SERVICE_DEFAULT_LOG]);
 	for (uint32_t i = 0; i < table->count; i++)
 		if (table->rows[i]->log.id != SERVICE_DEFAULT_LOG)
 			at = put_row(at, table->rows[i]);
-	for (uint32_t i = 0; i < table->readers.count; i++)
+	for (uint32_t i = 0; i < table->readers.count; i++) {
 		at = put_reader(at, table->readers.rows[i]);
+		if (table->level >= SERVICE_QUEUE_LEVEL)
+			at = put_delivery(at, table->readers.rows[i]);
+	}
 	return (size_t)(at - data);
 }
 
@@ -125,19 +163,60 @@ static int take_reader(struct input *input, struct catalog *table)
 	return rc == 0 && table->readers.rows[table->readers.count - 1]->reader.id != to.reader.id ? -EBADMSG : rc;
 }
 
+/* Of the reader that was taken last. */
+static int take_delivery(struct input *input, struct catalog *table)
+{
+	struct readers_row *to = table->readers.rows[table->readers.count - 1];
+	struct service_delivery *delivery = &to->reader.delivery;
+	struct delivery_row row;
+	struct service_mark mark = {0};
+	if (!take(input, &row, sizeof row))
+		return -EBADMSG;
+	*delivery = (struct service_delivery){le32toh(row.in_flight), le32toh(row.attempts), le32toh(row.dead_letter),
+	                                      le64toh(row.timeout_ns)};
+	to->reader.skipped = le64toh(row.skipped);
+	int rc = service_delivery_flaw(delivery, to->reader.log) == NULL ? 0 : -EBADMSG;
+	for (uint32_t i = 0; rc == 0 && i < le32toh(row.mark_count); i++)
+		rc = take(input, &mark, sizeof mark) ? marks_add(&table->readers, to, swap_mark(mark)) : -EBADMSG;
+	mark = swap_mark(mark);
+	if (rc == 0 && to->mark_count > 0 && !readers_has_record(table, to->reader.id, mark.offset + mark.count - 1))
+		return -EBADMSG;
+	return rc;
+}
+
+/* Takes the preamble, if there is one, and the head. */
+static bool take_head(struct input *input, struct head *head, uint32_t *level)
+{
+	struct input behind = *input;
+	struct preamble preamble;
+	*level = CATALOG_LEVEL;
+	if (take(&behind, &preamble, sizeof preamble) && preamble.zero == 0) {
+		*input = behind;
+		*level = le32toh(preamble.level);
+		if (*level <= CATALOG_LEVEL || *level > CATALOG_LEVEL_MAX)
+			return false;
+	}
+	return take(input, head, sizeof *head);
+}
+
 int catalog_decode(struct catalog *table, const void *data, size_t size)
 {
 	struct input input = {.at = data, .left = size};
 	struct head head;
+	uint32_t level;
 	int rc = 0;
 	if (size == 0)
 		return 0;
-	if (!take(&input, &head, sizeof head))
+	if (!take_head(&input, &head, &level))
 		return -EBADMSG;
+	table->level = level;
 	for (uint32_t i = 0; rc == 0 && i < le32toh(head.count); i++)
 		rc = take_row(&input, table);
-	for (uint32_t i = 0; rc == 0 && i < le32toh(head.reader_count); i++)
+	for (uint32_t i = 0; rc == 0 && i < le32toh(head.reader_count); i++) {
 		rc = take_reader(&input, table);
+		if (rc == 0 && level >= SERVICE_QUEUE_LEVEL)
+			rc = take_delivery(&input, table);
+	}
 	if (rc == 0 && (input.left > 0 || le32toh(head.last_reader) < table->readers.last_id ||
 	                !catalog_active(table) || le32toh(head.next_id) < table->next_id))
 		rc = -EBADMSG;

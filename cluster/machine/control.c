@@ -4,7 +4,7 @@
  * type does not need is zero. docs/format.md has the commands for the table of logs. */
 #include "cluster/machine/control.h"
 
-#include "service/readers.h"
+#include "service/queue.h"
 
 #include <assert.h>
 #include <endian.h>
@@ -29,9 +29,34 @@ static void set(struct row *row, uint64_t first, uint64_t second, uint64_t third
 	row->third = htole64(third);
 }
 
-static void fill(const struct control *control, struct row *row)
+static void fill_for_readers(const struct control *control, struct row *row)
 {
 	const uint64_t both = control->log | (uint64_t)control->reader << 32;
+	const struct service_delivery *delivery = &control->delivery;
+	switch (control->type) {
+	case CONTROL_CREATE_READER:
+		set(row, both, control->offset, control->token);
+		break;
+	case CONTROL_REMOVE_READER:
+	case CONTROL_HOLDERS:
+		set(row, both, 0, 0);
+		break;
+	case CONTROL_MOVE_READER:
+		set(row, both, control->offset, 0);
+		break;
+	case CONTROL_READER_FLAG:
+		set(row, both, control->on, control->flag);
+		break;
+	case CONTROL_DELIVERY:
+		set(row, both, delivery->in_flight | (uint64_t)delivery->attempts << 32, delivery->timeout_ns);
+		break;
+	default:
+		break;
+	}
+}
+
+static void fill(const struct control *control, struct row *row)
+{
 	*row = (struct row){.version = htole32(control_is_extended(control) ? CATALOG_VERSION : VERSION),
 	                    .type = htole32(control->type)};
 	switch (control->type) {
@@ -70,20 +95,11 @@ static void fill(const struct control *control, struct row *row)
 	case CONTROL_LOG_FLAG:
 		set(row, control->log, control->on, control->flag);
 		break;
-	case CONTROL_CREATE_READER:
-		set(row, both, control->offset, control->token);
+	case CONTROL_RAISE:
+		set(row, 0, control->level, 0);
 		break;
-	case CONTROL_REMOVE_READER:
-		set(row, both, 0, 0);
-		break;
-	case CONTROL_MOVE_READER:
-		set(row, both, control->offset, 0);
-		break;
-	case CONTROL_READER_FLAG:
-		set(row, both, control->on, control->flag);
-		break;
-	case CONTROL_PLACES:
-		break;
+	default:
+		fill_for_readers(control, row);
 	}
 }
 
@@ -97,8 +113,13 @@ size_t control_encode(const struct control *control, unsigned char *data)
 		memcpy(data + sizeof row, retention, sizeof retention);
 		return sizeof row + sizeof retention;
 	}
+	if (control->type == CONTROL_DELIVERY) {
+		const uint32_t log = htole32(control->delivery.attempts == 0 ? 0 : control->delivery.dead_letter);
+		memcpy(data + sizeof row, &log, sizeof log);
+		return sizeof row + sizeof log;
+	}
 	if (control->type != CONTROL_SETTING && control->type != CONTROL_CREATE_LOG &&
-	    control->type != CONTROL_CREATE_READER && control->type != CONTROL_PLACES)
+	    control->type != CONTROL_CREATE_READER && control->type != CONTROL_PLACES && control->type != CONTROL_MARKS)
 		return sizeof row;
 	if (control->key_size > 0)
 		memcpy(data + sizeof row, control->key, control->key_size);
@@ -119,6 +140,36 @@ static int take_setting(const char *at, size_t size, const struct row *row, stru
 	control->value = at + key_size;
 	control->value_size = value_size;
 	return 0;
+}
+
+static bool take_rows(const char *at, size_t size, size_t row_size, struct control *control)
+{
+	control->value = at;
+	control->value_size = size;
+	return size > 0 && size <= SERVICE_VALUE_SIZE_MAX && size % row_size == 0;
+}
+
+/* Takes a command that came with level 3. */
+static bool take_newer(const char *at, size_t size, const struct row *row, struct control *control)
+{
+	const uint64_t second = le64toh(row->second);
+	uint32_t log;
+	switch (control->type) {
+	case CONTROL_RAISE:
+		control->level = (uint32_t)second;
+		return size == 0;
+	case CONTROL_DELIVERY:
+		if (size != sizeof log)
+			return false;
+		memcpy(&log, at, size);
+		control->delivery = (struct service_delivery){(uint32_t)second, (uint32_t)(second >> 32), le32toh(log),
+		                                              le64toh(row->third)};
+		return control->delivery.attempts != 0 || log == 0;
+	case CONTROL_MARKS:
+		return take_rows(at, size, CONTROL_MARK_SIZE, control);
+	default:
+		return control->type == CONTROL_HOLDERS && size == 0;
+	}
 }
 
 /* Takes a command for the table of logs, and all that follows its numbers. */
@@ -152,9 +203,7 @@ static bool take_extended(const char *at, size_t size, const struct row *row, st
 		control->token = third;
 		return service_reader_name_flaw(at, size) == NULL;
 	case CONTROL_PLACES:
-		control->value = at;
-		control->value_size = size;
-		return size > 0 && size <= SERVICE_VALUE_SIZE_MAX && size % CONTROL_PLACE_SIZE == 0;
+		return take_rows(at, size, CONTROL_PLACE_SIZE, control);
 	case CONTROL_LOG_FLAG:
 	case CONTROL_READER_FLAG:
 		control->on = second != 0;
@@ -172,8 +221,11 @@ static bool take_extended(const char *at, size_t size, const struct row *row, st
 		control->retain_bytes = second;
 		control->retain_ns = third;
 		return size == 0;
+	case CONTROL_REMOVE_LOG:
+	case CONTROL_REMOVE_READER:
+		return size == 0;
 	default:
-		return (control->type == CONTROL_REMOVE_LOG || control->type == CONTROL_REMOVE_READER) && size == 0;
+		return take_newer(at, size, row, control);
 	}
 }
 

@@ -24,6 +24,11 @@ enum control_type {
 	CONTROL_MOVE_READER = 14,
 	CONTROL_READER_FLAG = 15,
 	CONTROL_PLACES = 16, /* value has rows of CONTROL_PLACE_SIZE bytes */
+	CONTROL_RAISE = 17,  /* the cluster has the level from here on; for all levels above CATALOG_LEVEL */
+	/* For work queues (machine/marks.h). */
+	CONTROL_DELIVERY = 18,
+	CONTROL_MARKS = 19,   /* value has rows of CONTROL_MARK_SIZE bytes */
+	CONTROL_HOLDERS = 20, /* a question to the leader, and never an entry */
 };
 
 struct control {
@@ -43,6 +48,8 @@ struct control {
 	uint64_t position; /* of the offset in its stream */
 	uint64_t time_ns;  /* CONTROL_LEVEL */
 	uint64_t token;    /* CONTROL_CREATE_LOG, CONTROL_CREATE_READER */
+	uint32_t level;    /* CONTROL_RAISE */
+	struct service_delivery delivery;
 };
 
 static inline bool control_is_extended(const struct control *control)
@@ -51,10 +58,11 @@ static inline bool control_is_extended(const struct control *control)
 }
 
 #define CONTROL_PLACE_SIZE 32u
+#define CONTROL_MARK_SIZE 16u
 #define CONTROL_SIZE 32u /* bytes of a command, but for what follows its numbers */
 #define CONTROL_SIZE_MAX (CONTROL_SIZE + SERVICE_KEY_SIZE - 1 + SERVICE_VALUE_SIZE_MAX)
 
-/* Encodes into CONTROL_SIZE bytes, and more for a setting, a level, a name or places. Returns the size. */
+/* Encodes into CONTROL_SIZE bytes, and more for a setting, a level, a name, a delivery or rows. Returns the size. */
 size_t control_encode(const struct control *control, unsigned char *data);
 /* -EBADMSG when the bytes are no command. What is borrowed lies in them. */
 int control_decode(const void *data, size_t size, struct control *control);

@@ -2,6 +2,7 @@
 
 #include "cluster/machine/catalog.h"
 #include "cluster/machine/control.h"
+#include "cluster/machine/marks.h"
 
 #include <assert.h>
 #include <endian.h>
@@ -50,14 +51,19 @@ static uint32_t search(const struct readers *readers, uint32_t log, const char *
 	return low;
 }
 
-static struct readers_row *of_log(const struct readers *readers, uint32_t i, uint32_t log)
+struct readers_row *readers_of_log(const struct readers *readers, uint32_t i, uint32_t log)
 {
 	return i < readers->count && readers->rows[i]->reader.log == log ? readers->rows[i] : NULL;
 }
 
+uint32_t readers_first(const struct readers *readers, uint32_t log)
+{
+	return search(readers, log, "", false);
+}
+
 struct readers_row *readers_from(const struct readers *readers, uint32_t log, const char *name, bool after)
 {
-	return of_log(readers, search(readers, log, name, after), log);
+	return readers_of_log(readers, search(readers, log, name, after), log);
 }
 
 struct readers_row *readers_named(const struct readers *readers, uint32_t log, const char *name, size_t size)
@@ -80,10 +86,20 @@ uint64_t readers_kept(const struct readers *readers, uint32_t log)
 {
 	uint64_t least = UINT64_MAX;
 	const struct readers_row *row;
-	for (uint32_t i = search(readers, log, "", false); (row = of_log(readers, i, log)) != NULL; i++)
+	for (uint32_t i = readers_first(readers, log); (row = readers_of_log(readers, i, log)) != NULL; i++)
 		if (row->reader.keep && row->reader.offset < least)
 			least = row->reader.offset;
 	return least;
+}
+
+bool readers_set_aside_to(const struct readers *readers, uint32_t log)
+{
+	for (uint32_t i = 0; i < readers->count; i++) {
+		const struct service_delivery *delivery = &readers->rows[i]->reader.delivery;
+		if (delivery->attempts != 0 && delivery->dead_letter == log)
+			return true;
+	}
+	return false;
 }
 
 /* ---- Changing ---- */
@@ -92,6 +108,12 @@ static bool reaches(const struct catalog *catalog, uint32_t log, uint64_t offset
 {
 	const struct catalog_row *row = catalog_row(catalog, log);
 	return row != NULL && (catalog->lost || offset <= row->log.next_offset);
+}
+
+bool readers_has_record(const struct catalog *catalog, uint32_t id, uint64_t offset)
+{
+	const struct readers_row *row = readers_row(&catalog->readers, id);
+	return offset < LOG_RUN_VOID && (row == NULL ? catalog->lost : reaches(catalog, row->reader.log, offset + 1));
 }
 
 static bool can_add(const struct catalog *catalog, const struct service_reader *reader)
@@ -114,6 +136,8 @@ int readers_add(struct catalog *catalog, const struct readers_row *row)
 	if (copy == NULL)
 		return -ENOMEM;
 	*copy = *row;
+	copy->marks = NULL;
+	copy->reader.handled = copy->mark_count = copy->mark_capacity = 0;
 	readers->rows = readers->slots + SERVICE_READER_SLOTS;
 	const uint32_t i = search(readers, row->reader.log, row->reader.name, false);
 	memmove(readers->rows + i + 1, readers->rows + i, (readers->count++ - i) * sizeof *readers->rows);
@@ -128,20 +152,23 @@ static void remove_row(struct readers *readers, uint32_t i)
 	struct readers_row *row = readers->rows[i];
 	memmove(readers->rows + i, readers->rows + i + 1, (--readers->count - i) * sizeof *readers->rows);
 	readers->slots[row->reader.id % SERVICE_READER_SLOTS] = NULL;
+	marks_clear(readers, row);
 	free(row);
 }
 
 void readers_remove_of(struct readers *readers, uint32_t log)
 {
 	const uint32_t i = search(readers, log, "", false);
-	while (of_log(readers, i, log) != NULL)
+	while (readers_of_log(readers, i, log) != NULL)
 		remove_row(readers, i);
 }
 
 void readers_finish(struct readers *readers)
 {
-	for (uint32_t i = 0; i < readers->count; i++)
+	for (uint32_t i = 0; i < readers->count; i++) {
+		free(readers->rows[i]->marks);
 		free(readers->rows[i]);
+	}
 	free(readers->slots);
 }
 
@@ -162,6 +189,10 @@ bool readers_fits(const struct catalog *catalog, const struct control *control)
 		const struct readers_row fresh = created_by(control);
 		return control->reader > catalog->readers.last_id && can_add(catalog, &fresh.reader);
 	}
+	if (control->type == CONTROL_MARKS)
+		return marks_fit(catalog, control);
+	if (control->type == CONTROL_DELIVERY && service_delivery_flaw(&control->delivery, control->log) != NULL)
+		return false;
 	if (control->type != CONTROL_PLACES)
 		return row != NULL && row->reader.log == control->log &&
 		       (control->type != CONTROL_MOVE_READER || reaches(catalog, control->log, control->offset));
@@ -182,7 +213,7 @@ static void set(struct readers *readers, struct readers_place place)
 		return;
 	row->holder = place.holder;
 	row->grant = place.grant;
-	row->reader.offset = place.offset;
+	marks_advance(readers, row, place.offset);
 }
 
 int readers_apply(struct catalog *catalog, const struct control *control)
@@ -193,11 +224,17 @@ int readers_apply(struct catalog *catalog, const struct control *control)
 		const struct readers_row fresh = created_by(control);
 		return readers_add(catalog, &fresh);
 	}
+	if (control->type == CONTROL_MARKS)
+		return marks_apply(readers, control);
 	for (size_t i = 0; i < control->value_size / CONTROL_PLACE_SIZE; i++)
 		set(readers, readers_place_of(control, i));
 	if (row == NULL)
 		return 0;
-	if (control->type == CONTROL_REMOVE_READER)
+	if (control->type == CONTROL_MOVE_READER)
+		marks_clear(readers, row);
+	if (control->type == CONTROL_DELIVERY)
+		row->reader.delivery = control->delivery;
+	else if (control->type == CONTROL_REMOVE_READER)
 		remove_row(readers, search(readers, row->reader.log, row->reader.name, false));
 	else if (control->type == CONTROL_READER_FLAG)
 		service_reader_set_flags(&row->reader, 1u << control->flag, control->on ? ~0u : 0);

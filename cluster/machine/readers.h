@@ -2,16 +2,20 @@
 #ifndef CLOG_CLUSTER_MACHINE_READERS_H
 #define CLOG_CLUSTER_MACHINE_READERS_H
 
-#include "service/readers.h"
+#include "service/queue.h"
 
 struct catalog;
 struct control;
+
+#define READERS_WORKERS UINT64_MAX /* as a holder: the leader hands the reader's records to takes */
 
 struct readers_row {
 	struct service_reader reader;
 	uint64_t token;  /* of the command that created it */
 	uint64_t holder; /* the token of the process that holds it; 0: none does */
 	uint64_t grant;  /* the entry that gave it to that one; 0 from when its place was set until it asks again */
+	struct service_mark *marks; /* marks.h */
+	uint32_t mark_count, mark_capacity, marks_coming;
 	/* A leader's own, and not encoded: when it last heard of the holder; 1 + its row in the entry that is being made. */
 	uint64_t heard_ms;
 	uint32_t planned;
@@ -23,6 +27,7 @@ struct readers {
 	struct readers_row **rows;  /* by log and name */
 	uint32_t count;
 	uint32_t last_id; /* the highest that was given out */
+	uint32_t shared_marks; /* that count towards MARKS_SHARED_MAX */
 };
 
 /* A row of CONTROL_PLACES. A member asks with the last three kinds; an entry has only the first. */
@@ -42,12 +47,19 @@ struct readers_row *readers_row(const struct readers *readers, uint32_t id);
 struct readers_row *readers_named(const struct readers *readers, uint32_t log, const char *name, size_t size);
 /* A log's first reader at or after a name, or NULL. */
 struct readers_row *readers_from(const struct readers *readers, uint32_t log, const char *name, bool after);
+/* For a pass over a log's readers: the index of the first one; and the one at an index, or NULL behind the last. */
+uint32_t readers_first(const struct readers *readers, uint32_t log);
+struct readers_row *readers_of_log(const struct readers *readers, uint32_t i, uint32_t log);
+/* Whether the reader exists and its log reaches beyond the offset, or damage hides that. */
+bool readers_has_record(const struct catalog *catalog, uint32_t id, uint64_t offset);
+/* Whether a log is some reader's dead-letter log. */
+bool readers_set_aside_to(const struct readers *readers, uint32_t log);
 /* The id for the next reader; 0 when there can be none. */
 uint32_t readers_free_id(const struct readers *readers);
 /* The offset from which on a log's retention must keep records; UINT64_MAX when no reader asks for that. */
 uint64_t readers_kept(const struct readers *readers, uint32_t log);
 
-/* Adds a copy of a row. -EBADMSG when its id or name is taken or invalid, or its log is not there; -ENOMEM. */
+/* Adds a copy of a row, without its marks. -EBADMSG when its id or name is taken or invalid, or its log is not there; -ENOMEM. */
 int readers_add(struct catalog *catalog, const struct readers_row *row);
 /* Whether a correct leader makes that command about readers; and takes it in: -ENOMEM. */
 bool readers_fits(const struct catalog *catalog, const struct control *control);

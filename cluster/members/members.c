@@ -20,6 +20,7 @@ void state_op(struct service *service, struct service_state *state)
 	const bool joined = cluster->members.removed ||
 	                    machine_members_has(&cluster->machine.members, cluster->identity.id);
 	*state = (struct service_state){.log_count = cluster->logs.served.count - catalog_active(&cluster->logs.served),
+	                                .level = catalog_level(&cluster->logs.served),
 	                                .logs_entry = cluster->logs.served.changed,
 	                                .start_ns = cluster->start_ns,
 	                                .term = cluster->started ? core_term(cluster->core) : cluster->vote.term,
@@ -244,8 +245,7 @@ int member_join(struct cluster *cluster, const struct message *message, uint64_t
 	    fresh[0].id != message->from)
 		return -EINVAL;
 	/* It was greeted before the level was raised. */
-	if (catalog_active(&cluster->machine.logs) && message->level < CATALOG_LEVEL &&
-	    message->from != cluster->identity.id)
+	if (message->level < cluster->machine.logs.level && message->from != cluster->identity.id)
 		return -EPROTONOSUPPORT;
 	fresh[0].role = SERVICE_STANDBY;
 	fresh[0].pinned = false;

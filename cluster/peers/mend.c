@@ -71,7 +71,7 @@ void mend_needed(struct cluster *cluster, uint64_t entry)
 static void abandon(struct cluster *cluster, uint64_t entry)
 {
 	uint64_t member;
-	if (!cluster_ready(cluster) || command_prepare(cluster, &member) != 0)
+	if (!cluster_ready(cluster) || command_prepare(cluster, CATALOG_LEVEL, &member) != 0)
 		return;
 	if (cluster->retention.reclaim.given_up < entry) {
 		observe_event(OBSERVE_WARNING, "mend_abandoned", OBSERVE_NUMBER("entry", entry));

@@ -151,7 +151,7 @@ void peer_send_now(struct cluster *cluster, uint64_t id, const char *address, st
 		return;
 	message->from = cluster->identity.id;
 	message->cluster = cluster->machine.cluster;
-	message->level = CATALOG_LEVEL;
+	message->level = CATALOG_LEVEL_MAX;
 	message->start = cluster->start;
 	message->number = ++cluster->peers.sent_number;
 	if (message->type == MESSAGE_APPEND || message->type == MESSAGE_INSTALL)

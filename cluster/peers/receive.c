@@ -294,6 +294,10 @@ static void dispatch(struct cluster *cluster, const struct message *message, str
 	case MESSAGE_REFILL_RESULT:
 		refill_receive(cluster, message);
 		break;
+	case MESSAGE_TAKES:
+	case MESSAGE_TAKES_RESULT:
+		queues_receive(cluster, message);
+		break;
 	case MESSAGE_ECHO:
 		echo_receive(cluster, message);
 		break;
@@ -301,7 +305,7 @@ static void dispatch(struct cluster *cluster, const struct message *message, str
 		echo_result(cluster, message);
 		break;
 	case MESSAGE_RESULT:
-		if (place_result(cluster, message))
+		if (place_result(cluster, message) && holders_result(cluster, message))
 			request_result(cluster, &message->result);
 		break;
 	case MESSAGE_LEADER:

@@ -26,6 +26,7 @@ static const enum sender senders[] = {
 	/* What leaders alone say. */
 	[MESSAGE_ECHO] = SENDER_LEADER,
 	[MESSAGE_RESULT] = SENDER_LEADER,
+	[MESSAGE_TAKES_RESULT] = SENDER_LEADER,
 	[MESSAGE_REMOVED] = SENDER_LEADER,
 	[MESSAGE_TIMEOUT_NOW] = SENDER_MEMBER,
 	/* What this member has asked the members for. */
@@ -40,6 +41,7 @@ static const enum sender senders[] = {
 	[MESSAGE_CHANGE] = SENDER_MEMBER,
 	[MESSAGE_FETCH] = SENDER_MEMBER,
 	[MESSAGE_REFILL] = SENDER_MEMBER,
+	[MESSAGE_TAKES] = SENDER_MEMBER,
 	[MESSAGE_ALIVE] = SENDER_MEMBER,
 };
 

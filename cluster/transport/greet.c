@@ -62,9 +62,12 @@ static bool is_apart(const struct transport *transport, const struct wire_hello 
 		         hello->name);
 	else if (hello->level < self->needed_level)
 		snprintf(sentence, WIRE_REFUSAL_SIZE,
-		         "%s runs a version of clogd that has only one log, and this cluster has many: it must be "
+		         "%s runs a version of clogd that has %s: it must be "
 		         "upgraded to the version that %s runs, " CLOG_VERSION,
-		         hello->name, self->name);
+		         hello->name,
+		         hello->level < CATALOG_LEVEL ? "only one log, and this cluster has many"
+		                                      : "no work queues, and this cluster uses them",
+		         self->name);
 	else
 		return false;
 	return true;

@@ -164,6 +164,8 @@ static const Peer__Header__BodyCase bodies[] = {
 	[MESSAGE_ALIVE] = PEER__HEADER__BODY_ALIVE,
 	[MESSAGE_REFILL] = PEER__HEADER__BODY_ROUND,
 	[MESSAGE_REFILL_RESULT] = PEER__HEADER__BODY_ROUND,
+	[MESSAGE_TAKES] = PEER__HEADER__BODY_ROUND,
+	[MESSAGE_TAKES_RESULT] = PEER__HEADER__BODY_ROUND,
 };
 
 /* The bodies that a header may have, for encoding. */
@@ -408,7 +410,7 @@ int wire_decode_message(const void *header, size_t size, struct message *message
 	struct arena arena;
 	*message = (struct message){0};
 	const Peer__Header *body = unpack(&peer__header__descriptor, &arena, header, size);
-	if (body == NULL || body->type < MESSAGE_VOTE || body->type > MESSAGE_REFILL_RESULT ||
+	if (body == NULL || body->type < MESSAGE_VOTE || body->type >= sizeof bodies / sizeof bodies[0] ||
 	    body->body_case != bodies[body->type])
 		return -EBADMSG;
 	message->type = (enum message_type)body->type;

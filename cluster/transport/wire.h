@@ -4,11 +4,12 @@
 #ifndef CLOG_CLUSTER_TRANSPORT_WIRE_H
 #define CLOG_CLUSTER_TRANSPORT_WIRE_H
 
+#include "cluster/machine/catalog.h"
 #include "cluster/message.h"
 #include "service/service.h"
 
 #define WIRE_VERSION 1u
-#define WIRE_LEVEL 2u             /* of entries that this version understands; 1 had one log, 0 no recovery */
+#define WIRE_LEVEL CATALOG_LEVEL_MAX /* of entries that this version understands; 0 had no recovery */
 #define WIRE_HEAD_SIZE_MAX 1024u  /* bytes of the sizes and the header */
 #define WIRE_REFUSAL_SIZE 384u    /* bytes of the sentence, its NUL included */
 #define WIRE_KEEP_SIZE (2u << 20) /* bytes that a reader keeps for the next unit */

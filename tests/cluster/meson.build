@@ -12,7 +12,7 @@ foreach place : ['machine/configuration', 'data/identity', 'transport/wire', 'ap
 endforeach
 
 # Several members, with the links between them in the test's hands.
-several_lib = static_library('several', 'several.c', 'several_ask.c', 'several_fixture.c', 'several_look.c', 'many.c', 'harm.c',
+several_lib = static_library('several', 'several.c', 'several_ask.c', 'several_fixture.c', 'several_look.c', 'many.c', 'harm.c', 'queue/jobs.c',
   include_directories: root, dependencies: cluster_host_dep)
 foreach place, more : {'several_allocation': [test_allocation_dep], 'members/join': [], 'several_failure': [], 'awaited': [],
     'peers/sender': [], 'append/deadline': [], 'commands': [], 'machine/settings': [], 'append/under': [], 'peers/malformed': [], 'limits': [], 'peers/mend': [],
@@ -23,7 +23,7 @@ foreach place, more : {'several_allocation': [test_allocation_dep], 'members/joi
     'data/recover': [],
     'members/bootstrap': [],
     'logs/logs': [], 'damage': [], 'lost': [], 'retention/reclaim': [], 'retention/space': [], 'logs/readers': [],
-    'logs/undecided': []}
+    'logs/undecided': [], 'queue/takes': [], 'queue/reclaims': []}
   name = paths.name(place)
   test('cluster_' + name, executable('cluster_test_' + name, paths.parent(place) / 'test_' + name + '.c', '../log/fixture/folder.c', include_directories: root,
     link_with: several_lib, dependencies: [cluster_host_dep] + more),

@@ -60,6 +60,7 @@ LAYERS = {
 # The fields of struct cluster that a subfolder owns. The files at the top of cluster/ own all others.
 CLUSTER_OWNERS = {
     "appends": "cluster/append",
+    "queues": "cluster/queue",
     **{group: "cluster/" + group for group in ("peers", "members", "logs", "retention")},
 }
 # Public headers that continue another one.

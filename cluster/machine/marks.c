@@ -1,0 +1,239 @@
+#include "cluster/machine/marks.h"
+
+#include "cluster/machine/catalog.h"
+#include "cluster/machine/control.h"
+#include "cluster/mutant.h"
+
+#include <assert.h>
+#include <endian.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+struct marks_change marks_swap(struct marks_change change)
+{
+	static_assert(sizeof change == CONTROL_MARK_SIZE, "no gaps");
+	return (struct marks_change){htole32(change.reader), htole32(change.failures), htole64(change.offset)};
+}
+
+static uint64_t end_of(const struct service_mark *mark)
+{
+	return mark->offset + mark->count;
+}
+
+/* ---- Finding ---- */
+
+/* The first mark that ends above the offset. */
+static uint32_t search(const struct readers_row *row, uint64_t offset)
+{
+	uint32_t low = 0, high = row->mark_count;
+	while (low < high) {
+		const uint32_t middle = low + (high - low) / 2;
+		if (end_of(&row->marks[middle]) <= offset)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low;
+}
+
+static const struct service_mark *mark_at(const struct readers_row *row, uint64_t offset)
+{
+	const uint32_t i = search(row, offset);
+	return i < row->mark_count && row->marks[i].offset <= offset ? &row->marks[i] : NULL;
+}
+
+uint64_t marks_unhandled(const struct readers_row *row, uint64_t offset, uint64_t *end)
+{
+	if (offset < row->reader.offset)
+		offset = row->reader.offset;
+	uint32_t i = search(row, offset);
+	for (; i < row->mark_count && row->marks[i].offset <= offset && row->marks[i].failures == 0; i++)
+		offset = end_of(&row->marks[i]);
+	if (end == NULL)
+		return offset;
+	while (i < row->mark_count && row->marks[i].failures != 0)
+		i++;
+	*end = i < row->mark_count ? row->marks[i].offset : UINT64_MAX;
+	return offset;
+}
+
+bool marks_is_handled(const struct readers_row *row, uint64_t offset)
+{
+	return marks_unhandled(row, offset, NULL) != offset;
+}
+
+uint32_t marks_failures(const struct readers_row *row, uint64_t offset)
+{
+	const struct service_mark *mark = mark_at(row, offset);
+	return mark == NULL ? 0 : mark->failures;
+}
+
+/* ---- Changing ---- */
+
+/* How many of a reader's marks count towards MARKS_SHARED_MAX. */
+static uint32_t shared(const struct readers_row *row)
+{
+	return row->mark_count - (row->mark_count > 0 && row->marks[0].offset == row->reader.offset);
+}
+
+static bool has_room(const struct readers *readers, const struct readers_row *row, uint64_t offset)
+{
+	return offset == row->reader.offset ||
+	       (readers->shared_marks < MARKS_SHARED_MAX && shared(row) < SERVICE_MARKS_MAX - 1);
+}
+
+int marks_reserve(struct readers_row *row, uint32_t more)
+{
+	if (row->mark_count + more <= row->mark_capacity)
+		return 0;
+	const uint32_t capacity = 2 * row->mark_count + more;
+	struct service_mark *marks = realloc(row->marks, capacity * sizeof *marks);
+	if (marks == NULL)
+		return -ENOMEM;
+	row->marks = marks;
+	row->mark_capacity = capacity;
+	return 0;
+}
+
+static void drop(struct readers_row *row, uint32_t i, uint32_t count)
+{
+	row->mark_count -= count;
+	if (count > 0)
+		memmove(row->marks + i, row->marks + i + count, (row->mark_count - i) * sizeof *row->marks);
+}
+
+static bool can_join(const struct service_mark *mark, const struct service_mark *next)
+{
+	return mark->failures == 0 && next->failures == 0 && end_of(mark) == next->offset &&
+	       mark->count <= UINT32_MAX - next->count;
+}
+
+/* Joins mark i and the next one, if they are adjacent ranges. */
+static void join(struct readers_row *row, uint32_t i)
+{
+	if (i + 1 >= row->mark_count || !can_join(&row->marks[i], &row->marks[i + 1]))
+		return;
+	row->marks[i].count += row->marks[i + 1].count;
+	drop(row, i + 1, 1);
+}
+
+void marks_advance(struct readers *readers, struct readers_row *row, uint64_t offset)
+{
+	readers->shared_marks -= shared(row);
+	row->reader.offset = offset;
+	row->reader.offset = marks_unhandled(row, offset, NULL);
+	const uint32_t passed = search(row, row->reader.offset);
+	for (uint32_t i = 0; i < passed; i++)
+		row->reader.handled -= row->marks[i].failures == 0 ? row->marks[i].count : 0;
+	drop(row, 0, passed);
+	readers->shared_marks += shared(row);
+}
+
+void marks_note(struct readers *readers, struct readers_row *row, uint64_t offset, uint32_t failures)
+{
+	const struct service_mark mark = {offset, 1, failures};
+	const uint32_t i = search(row, offset);
+	const bool replaces = mark_at(row, offset) != NULL;
+	if (marks_is_handled(row, offset))
+		return;
+	if (failures == 0 && (offset == row->reader.offset || MUTANT(OK_MOVES_PLACE))) {
+		marks_advance(readers, row, offset + 1);
+		return;
+	}
+	if (!replaces && !has_room(readers, row, offset) && !(i > 0 && can_join(&row->marks[i - 1], &mark)) &&
+	    !(i < row->mark_count && can_join(&mark, &row->marks[i])))
+		return;
+	readers->shared_marks -= shared(row);
+	assert(replaces || row->mark_count < row->mark_capacity);
+	if (!replaces)
+		memmove(row->marks + i + 1, row->marks + i, (row->mark_count++ - i) * sizeof mark);
+	row->marks[i] = mark;
+	row->reader.handled += failures == 0;
+	join(row, i);
+	if (i > 0)
+		join(row, i - 1);
+	readers->shared_marks += shared(row);
+}
+
+int marks_add(struct readers *readers, struct readers_row *row, struct service_mark mark)
+{
+	const uint64_t least = row->mark_count > 0 ? end_of(&row->marks[row->mark_count - 1])
+	                                           : row->reader.offset + (mark.failures == 0);
+	if (mark.offset < least || mark.offset >= LOG_RUN_VOID || mark.count == 0 ||
+	    (mark.failures != 0 && mark.count != 1) || !has_room(readers, row, mark.offset))
+		return -EBADMSG;
+	if (marks_reserve(row, 1) != 0)
+		return -ENOMEM;
+	row->marks[row->mark_count++] = mark;
+	row->reader.handled += mark.failures == 0 ? mark.count : 0;
+	readers->shared_marks += mark.offset != row->reader.offset;
+	return 0;
+}
+
+void marks_clear(struct readers *readers, struct readers_row *row)
+{
+	readers->shared_marks -= shared(row);
+	free(row->marks);
+	row->marks = NULL;
+	row->mark_count = row->mark_capacity = 0;
+	row->reader.handled = 0;
+}
+
+/* ---- Commands ---- */
+
+static struct marks_change change_of(const struct control *control, size_t i)
+{
+	struct marks_change change;
+	memcpy(&change, (const char *)control->value + i * sizeof change, sizeof change);
+	return marks_swap(change);
+}
+
+bool marks_fit(const struct catalog *catalog, const struct control *control)
+{
+	for (size_t i = 0; i < control->value_size / CONTROL_MARK_SIZE; i++) {
+		const struct marks_change change = change_of(control, i);
+		if (!readers_has_record(catalog, change.reader, change.offset))
+			return false;
+	}
+	return true;
+}
+
+int marks_apply(struct readers *readers, const struct control *control)
+{
+	const size_t count = control->value_size / CONTROL_MARK_SIZE;
+	int rc = 0;
+	/* Memory first, so that the entry is taken in whole or not at all. */
+	for (size_t i = 0; i < count; i++) {
+		struct readers_row *row = readers_row(readers, change_of(control, i).reader);
+		if (row != NULL && marks_reserve(row, ++row->marks_coming) != 0)
+			rc = -ENOMEM;
+	}
+	for (size_t i = 0; i < count; i++) {
+		const struct marks_change change = change_of(control, i);
+		struct readers_row *row = readers_row(readers, change.reader);
+		if (row == NULL)
+			continue;
+		row->marks_coming = 0;
+		if (rc == 0)
+			marks_note(readers, row, change.offset, change.failures);
+	}
+	return rc;
+}
+
+void marks_trim(struct catalog *catalog, uint32_t log, uint64_t first, uint64_t offset)
+{
+	struct readers *readers = &catalog->readers;
+	struct readers_row *row;
+	for (uint32_t i = readers_first(readers, log); (row = readers_of_log(readers, i, log)) != NULL; i++) {
+		const uint64_t place = row->reader.offset, handled = row->reader.handled;
+		if (place >= offset)
+			continue;
+		if (catalog->level < SERVICE_QUEUE_LEVEL) {
+			row->reader.skipped += first < offset ? offset - (place > first ? place : first) : 0;
+			continue;
+		}
+		marks_advance(readers, row, offset);
+		row->reader.skipped += row->reader.offset - place - (handled - row->reader.handled);
+	}
+}

@@ -1,0 +1,46 @@
+/* What workers have done to a reader's records from its place on: ranges that they have acknowledged, and failed attempts.
+ *
+ * A reader's marks are sorted and never overlap. None is below its place, and no acknowledged range is at it: the place moves over
+ * such a range. Adjacent ranges are joined, so a stuck record costs two marks, however many records pass it. */
+#ifndef CLOG_CLUSTER_MACHINE_MARKS_H
+#define CLOG_CLUSTER_MACHINE_MARKS_H
+
+#include "cluster/machine/readers.h"
+
+/* Of all readers together. A mark at a reader's place is not counted, so that every reader can always go on in order. */
+#define MARKS_SHARED_MAX 12288u
+#define MARKS_SIZE 16u /* bytes of one in the catalog */
+
+/* A row of CONTROL_MARKS: one record was acknowledged (failures is 0), or has failed so many times. */
+struct marks_change {
+	uint32_t reader, failures;
+	uint64_t offset;
+};
+#define MARKS_CHANGES_MAX (SERVICE_VALUE_SIZE_MAX / sizeof(struct marks_change))
+/* Turns a row into its bytes, and these back into it. */
+struct marks_change marks_swap(struct marks_change change);
+
+/* As service_hold_unhandled. Offsets below the place are handled. */
+uint64_t marks_unhandled(const struct readers_row *row, uint64_t offset, uint64_t *end);
+bool marks_is_handled(const struct readers_row *row, uint64_t offset);
+uint32_t marks_failures(const struct readers_row *row, uint64_t offset);
+
+/* Makes room for so many more marks, after which marks_note needs no memory. -ENOMEM. */
+int marks_reserve(struct readers_row *row, uint32_t more);
+/* Takes a change in. It has no effect on a handled record, nor where it needs a mark past the limits. */
+void marks_note(struct readers *readers, struct readers_row *row, uint64_t offset, uint32_t failures);
+/* Adds a mark behind the others. -EBADMSG when it cannot be there, -ENOMEM. */
+int marks_add(struct readers *readers, struct readers_row *row, struct service_mark mark);
+/* Sets the place, and drops the marks below it. */
+void marks_advance(struct readers *readers, struct readers_row *row, uint64_t offset);
+/* Drops all marks. */
+void marks_clear(struct readers *readers, struct readers_row *row);
+
+/* Whether a correct leader makes that CONTROL_MARKS; and takes it in: -ENOMEM, and nothing has changed. */
+bool marks_fit(const struct catalog *catalog, const struct control *control);
+int marks_apply(struct readers *readers, const struct control *control);
+/* A log that began at `first` is trimmed to the offset: counts what its readers lose. From SERVICE_QUEUE_LEVEL on, their places
+ * follow. */
+void marks_trim(struct catalog *catalog, uint32_t log, uint64_t first, uint64_t offset);
+
+#endif

@@ -1,0 +1,290 @@
+/* A reader's lowest `in_flight` unhandled records go to its takes, in the order in which these came. */
+#include "cluster/queue/ticket.h"
+
+#include <errno.h>
+
+/* Why no more records go out. */
+enum halt {
+	HALT_EMPTY,  /* there is none to give */
+	HALT_MOMENT, /* there may be one after a step that is under way */
+};
+
+static uint64_t timeouts_ms(const struct cluster *cluster, unsigned count)
+{
+	return (uint64_t)count * cluster->election_ms;
+}
+
+/* ---- Whether this is still the leader ---- */
+
+static void confirmed(struct service_command *command, void *arg)
+{
+	struct cluster *cluster = arg;
+	struct dispatch *dispatch = &cluster->queues.dispatch;
+	if (command->status == 0 && dispatch->confirming_term == dispatch->term) {
+		dispatch->confirmed_ms = dispatch->confirming_ms;
+		for (struct queue *queue = TAILQ_FIRST(&dispatch->all); queue != NULL; queue = TAILQ_NEXT(queue, link))
+			queue_touch(queue);
+	}
+	dispatch->confirming_term = 0;
+}
+
+static bool is_confirmed(struct cluster *cluster, uint64_t now_ms)
+{
+	struct dispatch *dispatch = &cluster->queues.dispatch;
+	const uint64_t age_ms = dispatch->confirmed_ms == 0 ? UINT64_MAX : now_ms - dispatch->confirmed_ms;
+	if (cluster_alone(cluster))
+		return true;
+	if (age_ms >= cluster->election_ms / 2 && dispatch->confirming_term == 0) {
+		dispatch->confirming_term = dispatch->term;
+		dispatch->confirming_ms = now_ms;
+		dispatch->confirm = (struct service_command){.kind = SERVICE_END, .cb = confirmed, .arg = cluster};
+		request_add(cluster, &dispatch->confirm, (uint32_t)timeouts_ms(cluster, DISPATCH_CONFIRMED));
+	}
+	return age_ms < timeouts_ms(cluster, DISPATCH_CONFIRMED);
+}
+
+/* ---- Takes and holds, in turns ---- */
+
+bool dispatch_inherits(const struct cluster *cluster, const struct readers_row *row)
+{
+	return !cluster->queues.dispatch.reclaimed && row->holder == READERS_WORKERS && row->grant != 0 &&
+	       row->grant <= cluster->ready_entry && !MUTANT(NO_RECLAIM);
+}
+
+static uint64_t log_end(const struct queue *queue)
+{
+	const struct catalog_row *log = catalog_row(&queue->cluster->logs.served, queue->log);
+	return log == NULL ? 0 : log->log.next_offset;
+}
+
+static bool has_work(const struct queue *queue, const struct readers_row *row)
+{
+	return queue->stages[TICKET_WAITS] > 0 && row->reader.offset < log_end(queue);
+}
+
+bool dispatch_admits_hold(struct cluster *cluster, const struct readers_row *row)
+{
+	if (!queue_leads(cluster) || MUTANT(TAKES_IGNORE_HOLDS))
+		return true;
+	const uint64_t now_ms = cluster_now(cluster);
+	struct queue *queue = queue_find(cluster, row->reader.id, NULL);
+	if (queue == NULL)
+		return !dispatch_inherits(cluster, row);
+	queue_refresh(queue);
+	queue_touch(queue);
+	if (row->holder != READERS_WORKERS)
+		return !has_work(queue, row);
+	queue->hold_ms = now_ms + timeouts_ms(cluster, DISPATCH_SILENT);
+	return !dispatch_inherits(cluster, row) && queue->count == queue->stages[TICKET_RESTS] &&
+	       (now_ms >= queue->turn_ms || !has_work(queue, row));
+}
+
+/* Gives the reader to the workers, if no process holds it. */
+static enum halt acquire(struct queue *queue, const struct readers_row *row)
+{
+	struct cluster *cluster = queue->cluster;
+	const struct readers_place place = readers_swap((struct readers_place){
+		queue->reader, READERS_SET, READERS_WORKERS, cluster->machine.entry + 1, row->reader.offset});
+	const struct control control = {.type = CONTROL_PLACES, .value = &place, .value_size = sizeof place};
+	if (!has_work(queue, row) ||
+	    (row->holder != 0 && row->holder != READERS_WORKERS && !lease_has_lapsed(cluster, row)))
+		return HALT_EMPTY;
+	if (settle_control(cluster, &control)) {
+		queue_refresh(queue);
+		queue->turn_ms = UINT64_MAX;
+	}
+	return HALT_MOMENT;
+}
+
+/* ---- Handing out ---- */
+
+static uint32_t in_flight(const struct readers_row *row)
+{
+	return row->reader.delivery.in_flight > 1 ? row->reader.delivery.in_flight : 1;
+}
+
+/* Gives the record to the take that has waited longest. */
+static bool give(struct queue *queue, const struct readers_row *row, uint64_t offset)
+{
+	struct ticket *ticket = TAILQ_FIRST(&queue->waiting);
+	struct cluster_host *host = queue->cluster->host;
+	const uint32_t failures = marks_failures(row, offset);
+	if (ticket_place(ticket, offset) != 0)
+		return false;
+	ticket->note.attempt = failures < UINT32_MAX ? failures + 1 : failures;
+	ticket->note.since_ns = host->time_ns(host);
+	crew_give(ticket);
+	return true;
+}
+
+static bool can_give(const struct queue *queue, const struct readers_row *row)
+{
+	return queue->stages[TICKET_WAITS] > 0 && queue->stages[TICKET_OUT] < in_flight(row);
+}
+
+/* The records that were handed back and are due come again, or are set aside. */
+static void give_again(struct queue *queue, const struct readers_row *row, uint64_t now_ms, bool gives)
+{
+	const uint32_t limit = in_flight(row) + queue->stages[TICKET_ACKED];
+	if (queue->stages[TICKET_RESTS] == 0 || now_ms < queue->due_ms)
+		return;
+	queue->due_ms = UINT64_MAX;
+	for (uint32_t i = 0; i < queue->count;) {
+		struct ticket *ticket = queue->window[i];
+		const uint64_t offset = ticket->note.offset;
+		const bool due = ticket->stage == TICKET_RESTS && now_ms >= ticket->due_ms;
+		if (due && aside_is_due(row, offset)) {
+			aside_begin(ticket);
+		} else if (due && gives && i < limit && offset < queue->cursor && can_give(queue, row)) {
+			/* The window has room for the one that takes its place. */
+			ticket_end(ticket, 0);
+			give(queue, row, offset);
+		}
+		ticket = i < queue->count ? queue->window[i] : NULL;
+		if (ticket == NULL || ticket->note.offset != offset)
+			continue;
+		if (ticket->stage == TICKET_RESTS && ticket->due_ms < queue->due_ms)
+			queue->due_ms = ticket->due_ms;
+		i++;
+	}
+}
+
+/* Moves the cursor to the next record that is neither handled nor in the window. Returns how many tickets are below it. */
+static uint32_t seek(struct queue *queue, const struct readers_row *row)
+{
+	for (;; queue->cursor++) {
+		queue->cursor = marks_unhandled(row, queue->cursor, NULL);
+		const uint32_t i = queue_search(queue, queue->cursor);
+		if (i == queue->count || queue->window[i]->note.offset != queue->cursor)
+			return i;
+	}
+}
+
+/* Whether whatever becomes of the record will find room among the marks. */
+static bool has_mark_room(const struct queue *queue, const struct readers_row *row)
+{
+	const struct cluster *cluster = queue->cluster;
+	return queue->cursor == row->reader.offset ||
+	       (queue->count < 2 * SERVICE_IN_FLIGHT_MAX && row->mark_count + queue->count < SERVICE_MARKS_MAX - 1 &&
+	        cluster->machine.logs.readers.shared_marks + cluster->queues.dispatch.placed < MARKS_SHARED_MAX);
+}
+
+/* A record that used up its attempts under an earlier leader. */
+static bool rest_spent(struct queue *queue)
+{
+	struct ticket *ticket = ticket_create(queue, &(struct note){0});
+	if (ticket != NULL && ticket_place(ticket, queue->cursor) == 0) {
+		ticket_rest(ticket, 0);
+		return true;
+	}
+	if (ticket != NULL)
+		ticket_end(ticket, 0);
+	return false;
+}
+
+static void give_new(struct queue *queue, const struct readers_row *row)
+{
+	const uint64_t end = log_end(queue);
+	while (can_give(queue, row) && seek(queue, row) < in_flight(row) + queue->stages[TICKET_ACKED] &&
+	       queue->cursor < end && has_mark_room(queue, row))
+		if (!(aside_is_due(row, queue->cursor) ? rest_spent(queue) : give(queue, row, queue->cursor)))
+			return;
+}
+
+static enum halt hand_out(struct queue *queue, const struct readers_row *row, uint64_t now_ms)
+{
+	struct cluster *cluster = queue->cluster;
+	if (cluster->stopping || cluster->machine.logs.lost)
+		return HALT_MOMENT;
+	if (queue->grant == 0)
+		return acquire(queue, row);
+	if (queue->grant > cluster->applied.entry || dispatch_inherits(cluster, row) || !is_confirmed(cluster, now_ms))
+		return row->reader.offset < log_end(queue) ? HALT_MOMENT : HALT_EMPTY;
+	if (queue->turn_ms == UINT64_MAX)
+		queue->turn_ms = now_ms + timeouts_ms(cluster, DISPATCH_TURN);
+	const bool yields = now_ms < queue->hold_ms && now_ms >= queue->turn_ms;
+	/* In order, the next record waits until the last acknowledgement cannot be lost any more. */
+	const bool waits = in_flight(row) == 1 && queue->stages[TICKET_ACKED] + queue->stages[TICKET_PROPOSED] > 0;
+	seek(queue, row);
+	give_again(queue, row, now_ms, !yields && !waits);
+	if (waits || (in_flight(row) == 1 && queue->stages[TICKET_PROPOSED] > 0))
+		return HALT_MOMENT;
+	if (!yields)
+		give_new(queue, row);
+	return HALT_EMPTY;
+}
+
+static void end_hurried(struct queue *queue)
+{
+	for (struct ticket *ticket = TAILQ_LAST(&queue->waiting, ticket_list), *next; queue->hurried > 0;
+	     ticket = next) {
+		next = TAILQ_PREV(ticket, ticket_list, link);
+		if (ticket->note.kind == NOTE_WANTS_NOW)
+			ticket_end(ticket, -ENODATA);
+	}
+}
+
+static void serve(struct queue *queue, uint64_t now_ms)
+{
+	struct cluster *cluster = queue->cluster;
+	const struct readers_row *row = queue_refresh(queue);
+	if (row == NULL && readers_row(&cluster->logs.served.readers, queue->reader) == NULL) {
+		queue_destroy(queue, -EIDRM);
+		return;
+	}
+	if (row != NULL && hand_out(queue, row, now_ms) == HALT_EMPTY)
+		end_hurried(queue);
+	if (row != NULL && queue->grant > cluster->applied.entry)
+		queue_touch(queue);
+}
+
+void dispatch_advance(struct cluster *cluster)
+{
+	struct dispatch *dispatch = &cluster->queues.dispatch;
+	if (cluster->machine.logs.level < SERVICE_QUEUE_LEVEL || !queue_leads(cluster))
+		return;
+	const uint64_t now_ms = cluster_now(cluster);
+	settle_answer(cluster);
+	/* One that is touched again meanwhile is for the next turn. */
+	const struct queue *last = TAILQ_LAST(&dispatch->touched, queue_list);
+	for (bool more = last != NULL; more && cluster->failure == 0;) {
+		struct queue *queue = TAILQ_FIRST(&dispatch->touched);
+		more = queue != last;
+		TAILQ_REMOVE(&dispatch->touched, queue, touch);
+		queue->touched = false;
+		serve(queue, now_ms);
+	}
+	crew_send(cluster);
+}
+
+/* ---- Time ---- */
+
+static void look_at_window(struct queue *queue, uint64_t now_ms)
+{
+	for (uint32_t i = 0; i < queue->count; i++) {
+		struct ticket *ticket = queue->window[i];
+		if (ticket->stage == TICKET_OUT && ticket->crew == NULL && now_ms >= ticket->due_ms &&
+		    !MUTANT(ORPHANS_KEPT))
+			ticket_move(ticket, TICKET_FAILED);
+		else if (ticket->stage == TICKET_ACKED && ticket->list == NULL)
+			ticket_move(ticket, TICKET_ACKED);
+	}
+}
+
+void dispatch_look(struct cluster *cluster)
+{
+	const uint64_t now_ms = cluster_now(cluster);
+	if (!queue_leads(cluster) || cluster->machine.logs.level < SERVICE_QUEUE_LEVEL)
+		return;
+	crew_look(cluster);
+	for (struct queue *queue = TAILQ_FIRST(&cluster->queues.dispatch.all), *next; queue != NULL; queue = next) {
+		next = TAILQ_NEXT(queue, link);
+		if (queue->count + queue->stages[TICKET_WAITS] + queue->stages[TICKET_PROPOSED] == 0 &&
+		    now_ms >= queue->hold_ms) {
+			queue_destroy(queue, 0);
+			continue;
+		}
+		look_at_window(queue, now_ms);
+		queue_touch(queue);
+	}
+}
