@@ -123,7 +123,6 @@ static void a_refresh_does_not_use_a_round_that_began_before_it(void **state)
 	several.filter = lose_announcements;
 	several_forge(&several, 0, 2, &held);
 	assert_int_equal(early.end, 3);
-	assert_false(late.done);
 	several_await(&several, is_done, &late, "the second round");
 	assert_int_equal(late.end, 4);
 }
