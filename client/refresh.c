@@ -1,5 +1,5 @@
-/* refresh: a client's rounds of service/refresh.h. It asks for the end of each log that somebody waits for, or for the list of
- * logs; the answers bring the table up to date. */
+/* refresh: a client's rounds of service/refresh.h. It looks up each log that somebody waits for, which any right on the log
+ * allows, or asks for the list of logs. The answers bring the table up to date. */
 #include "client/private.h"
 
 #include <errno.h>
@@ -10,6 +10,7 @@ struct question {
 	struct service_command command;
 	struct client *client;
 	uint64_t round;
+	struct service_log log;
 };
 
 int refresh_prepare(struct service *service)
@@ -21,7 +22,7 @@ int refresh_prepare(struct service *service)
 	return SERVICE_PENDING;
 }
 
-/* An error is an answer, too: the log is gone, or this client may not read it. */
+/* An error is an answer, too: the log is gone, or this client has no right on it. */
 static void finish(struct question *question)
 {
 	struct client *client = question->client;
@@ -31,7 +32,7 @@ static void finish(struct question *question)
 	client_soon(client);
 }
 
-static void end_told(struct service_command *command, void *arg)
+static void log_told(struct service_command *command, void *arg)
 {
 	(void)command;
 	finish(arg);
@@ -48,18 +49,20 @@ static void page_told(void *arg, int status, const struct service_log *logs, siz
 /* A question that cannot be put is never answered, and the round misses its deadline. */
 static void ask(struct client *client, uint32_t log)
 {
-	struct service_log known;
+	struct service_log known = {0};
 	if (log != SERVICE_LOG_LIST && service_log(&client->service, log, &known) != 0)
 		return;
 	client->view.questions++;
 	struct question *question = malloc(sizeof *question);
 	if (question == NULL)
 		return;
-	*question = (struct question){
-		.command = {.kind = SERVICE_END, .log = log}, .client = client, .round = client->service.rounds.number};
+	*question = (struct question){.command = {.kind = SERVICE_FIND_LOG, .name = question->log.name},
+	                              .client = client,
+	                              .round = client->service.rounds.number,
+	                              .log = known};
 	const int rc = log == SERVICE_LOG_LIST
 	                       ? client_logs(client, 0, page_told, question)
-	                       : service_command(&client->service, &question->command, end_told, question);
+	                       : service_command(&client->service, &question->command, log_told, question);
 	if (rc < 0)
 		free(question);
 }

@@ -138,7 +138,7 @@ paths:
         - {name: prefix, in: query, schema: {type: string, maxLength: 63}}
         - {name: limit, in: query, schema: {$ref: "#/components/schemas/Number"}}
       responses:
-        "200": {description: The logs that this member knows., content: {application/json: {schema: {$ref: "#/components/schemas/Logs"}}}}
+        "200": {description: The logs., content: {application/json: {schema: {$ref: "#/components/schemas/Logs"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/logs/{log}:
     parameters: [{$ref: "#/components/parameters/Log"}]
@@ -476,7 +476,7 @@ components:
         health:
           type: string
           enum: [ok, voter_unreachable, voter_behind, no_leader, catching_up, stalled, damaged, full, clock_far, probation,
-                 duplicate, removed, certificate, failed]
+                 behind, duplicate, removed, certificate, failed]
         name: {type: string, nullable: true}
         id: {$ref: "#/components/schemas/Number"}
         role: {type: string, nullable: true}

@@ -7,6 +7,7 @@
 #include "cmd/tool/reader.h"
 #include "cmd/tool/record_text.h"
 #include "cmd/tool/remote.h"
+#include "cmd/tool/target.h"
 
 #include <errno.h>
 #include <getopt.h>
@@ -143,8 +144,13 @@ static bool read_range(const char *text, uint64_t *first, uint64_t *end)
 }
 
 /* Where the log ends: by the leader or, where there is none, as far as it is known. */
-static uint64_t ask_end(struct remote *remote)
+static uint64_t ask_end(struct remote *remote, const struct target *target)
 {
+	struct service_state state;
+	service_state(remote->service, &state);
+	/* Of several servers the first to answer may be one that is cut off: then the others are worth the wait. */
+	if (state.leader == 0 && strchr(target->servers, ',') == NULL)
+		return remote_log(remote).next_offset;
 	struct service_command command = {.kind = SERVICE_END, .log = remote->log};
 	const int status = remote_command(remote, &command);
 	return status == 0 ? command.value : remote_log(remote).next_offset;
@@ -201,7 +207,7 @@ int clog_read(const struct target *target, int argc, char *argv[], struct clog_e
 	if (status != CLOG_OK)
 		return status;
 	if (end == READER_END)
-		end = ask_end(&remote);
+		end = ask_end(&remote, target);
 	if (words.since_told)
 		status = remote_seek(&remote, words.since_ns, &first, err);
 	if (status == CLOG_OK && (first < end || words.follow))
@@ -221,7 +227,7 @@ int clog_tail(const struct target *target, int argc, char *argv[], struct clog_e
 		status = remote_open(&remote, target, 1, err);
 	if (status != CLOG_OK)
 		return status;
-	const uint64_t end = ask_end(&remote);
+	const uint64_t end = ask_end(&remote, target);
 	uint64_t first = words.from;
 	if (!words.from_told)
 		first = end > words.count ? end - words.count : 0;
