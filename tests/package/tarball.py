@@ -22,6 +22,8 @@ from pages import ROOT, blocks  # noqa: E402
 from wait import until  # noqa: E402
 
 FOLDER = "CLOG_TEST_TARBALL"
+# qemu-user shows its own command line in /proc, which --reload reads, and does not tell whose a TCP connection is.
+EMULATED = "--arch" in sys.argv
 SHOWN = [block for place, block in blocks("docs/start.md") if place == "tarball"]
 
 
@@ -86,14 +88,13 @@ class Tarball(unittest.TestCase):
         self.assertFalse([path for path in self.libraries() if "libcurl" in path])
 
         member = min(self.members())
-        self.assertEqual(self.shell(f"""
-            exec 3>> mnt/append
-            tar -xzf clog-*.tar.gz
-            clog-*/bin/clogd --data data --mount mnt --reload {member} > /dev/null
-            echo more >&3
-            cat mnt/log/stream"""), "data\nmore\n")
+        reload = f"kill -USR2 {member}" if EMULATED else f"clog-*/bin/clogd --data data --mount mnt --reload {member}"
+        with open(self.root + "/a: home/mnt/append", "ab", buffering=0) as log:
+            self.shell(f"tar -xzf clog-*.tar.gz; {reload}")
+            until(lambda: not [path for path in self.libraries() if "(deleted)" in path], 60, "the new program runs")
+            log.write(b"more\n")
+        self.assertEqual(self.shell("cat mnt/log/stream"), "data\nmore\n")
         self.assertEqual(min(self.members()), member)
-        self.assertFalse([path for path in self.libraries() if "(deleted)" in path])
 
     def test_links_to_the_programs_work_and_traces_are_sent(self):
         collector = http.server.HTTPServer(("127.0.0.1", 0), Collector)
@@ -104,7 +105,9 @@ class Tarball(unittest.TestCase):
             OTEL_BSP_SCHEDULE_DELAY=10 clogd --data data --mount mnt --grpc 127.0.0.1:8400 \\
                 --trace http://127.0.0.1:{collector.server_port} &""")
         self.await_mount("mnt")
-        self.assertEqual(self.shell("echo data | clog append > /dev/null; clog read 0"), "data\n")
+        self.assertIn("leader", self.shell("echo data >> mnt/append; clog member list --mount mnt"))
+        if not EMULATED:
+            self.assertEqual(self.shell("clog read 0"), "data\n")
         until(lambda: any(b"append" in body for body in Collector.bodies), 60, "the collector has a span")
 
     def test_it_has_the_licences(self):
