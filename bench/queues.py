@@ -47,7 +47,7 @@ def beside_redis(table: Any, members: list[Any], seconds: float, turns: int) -> 
             other.turn("redis-work", REDIS_PORT, RECORD_SIZE, WORKERS, seconds=seconds)
             for name, arguments in ways.items():
                 loads[name].turn(*arguments, seconds=seconds)
-    for name, load in {"Redis: XREADGROUP, XACK, always + WAIT 1": other, **loads}.items():
+    for name, load in [("Redis: XREADGROUP, XACK, always + WAIT 1", other), *loads.items()]:
         table.row(name, load.spread(), load.times(), f"{load.rate() / other.rate():.2f}", load.cost())
 
 

@@ -140,7 +140,8 @@ static void run_grpc(const struct client_options *options, unsigned count, unsig
 	const uint64_t begin_ns = token = times_now_ns();
 	end_ns = begin_ns + (uint64_t)(seconds * 1e9);
 	for (unsigned i = 0; i < count; i++) {
-		workers[i].service = workers[i % client_count].service;
+		if (i >= client_count)
+			workers[i].service = workers[i - client_count].service;
 		workers[i].take.reader = reader.id;
 		take_next(&workers[i]);
 	}
