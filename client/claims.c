@@ -25,6 +25,7 @@ struct claim {
 	uint64_t *handled; /* under the hold's grant, as in HoldResponse */
 	size_t handled_count;
 	uint64_t sent_ms, sent_progress, valid_ms;
+	uint64_t awaited;     /* the place whose commit somebody waits for */
 	uint64_t given_up_ms; /* of a released one */
 	bool failed;          /* the last call did */
 	bool over;            /* no server needs to hear of it any more */
@@ -37,6 +38,7 @@ static void prepare(struct task *task)
 {
 	struct claim *claim = (struct claim *)task;
 	claim->request.release = claim->hold == NULL;
+	claim->request.lazy = claim->hold != NULL && claim->hold->offset >= claim->awaited;
 	const size_t size = clog__v1__hold_request__pack(&claim->request, claim->body + FRAMING_HEAD_SIZE);
 	framing_head((uint32_t)size, claim->body);
 	task->body = claim->body;
@@ -88,7 +90,7 @@ static void take(struct client *client, struct claim *claim, Clog__V1__HoldRespo
 	hold->held = response->held && response->grant >= hold->grant && client_now(client) < claim->valid_ms;
 	if (hold->held && response->grant != hold->grant) {
 		hold->grant = claim->request.grant = response->grant;
-		hold->offset = claim->request.acknowledged = 0;
+		hold->offset = claim->request.acknowledged = claim->awaited = 0;
 		free(claim->handled);
 		claim->handled = response->handled;
 		claim->handled_count = response->n_handled;
@@ -176,6 +178,13 @@ void claims_acknowledge(struct service *service, struct service_hold *hold, uint
 		return;
 	claim->request.acknowledged = offset;
 	ask(client_of(service), claim);
+}
+
+void claims_commit(struct service *service, struct service_hold *hold)
+{
+	struct claim *claim = hold->state;
+	if (claim != NULL)
+		claim->awaited = claim->request.acknowledged;
 }
 
 void claims_busy(struct service *service, struct service_hold *hold, bool busy)

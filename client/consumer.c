@@ -134,6 +134,8 @@ int client_consumer_commit(struct client_consumer *consumer, int timeout_ms)
 {
 	int rc;
 	keeper_enter(consumer->keeper);
+	if (consumer->hold.status == 0)
+		service_commit_place(consumer->service, &consumer->hold);
 	do
 		rc = try_commit(consumer);
 	while (rc == -ETIMEDOUT && keeper_await(consumer->keeper, timeout_ms));

@@ -370,6 +370,7 @@ struct claims {
 
 int claims_hold(struct service *service, struct service_hold *hold);
 void claims_acknowledge(struct service *service, struct service_hold *hold, uint64_t offset);
+void claims_commit(struct service *service, struct service_hold *hold);
 void claims_busy(struct service *service, struct service_hold *hold, bool busy);
 uint64_t claims_unhandled(struct service *service, const struct service_hold *hold, uint64_t offset, uint64_t *end);
 void claims_release(struct service *service, struct service_hold *hold, bool stay);

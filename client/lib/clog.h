@@ -110,7 +110,7 @@ int clog_whole_parts(struct clog_log *log, int on);
 
 /* Creates a log. -EEXIST, -EINVAL (the name), -EMLINK (there are 10,000), -EPROTONOSUPPORT (a member needs an upgrade). */
 int clog_create(struct clog_log *log, const char *name);
-/* Removes a log that is trimmed to its end. -ENOENT, -ENOTEMPTY, -EPERM (it is "log"). */
+/* Removes a log that is trimmed to its end. -ENOENT, -ENOTEMPTY, -EBUSY (it is a dead-letter log), -EPERM (it is "log"). */
 int clog_remove(struct clog_log *log, const char *name);
 
 /* Later versions may add fields at the end. */
@@ -189,7 +189,7 @@ struct clog_reader_status {
 	uint64_t lag;     /* records that the log keeps and that are not handled */
 	uint64_t handled; /* records above its place that workers have acknowledged */
 	uint64_t skipped; /* records that trims and retention took before they were handled */
-	/* dead_letter is valid until the handle's next call, and empty if that log was removed or is hidden from the caller. */
+	/* dead_letter is valid until the handle's next call, and empty if that log is hidden from the caller. */
 	struct clog_delivery delivery;
 };
 /* Describes a reader, no older than the call. */

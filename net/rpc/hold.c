@@ -4,6 +4,7 @@
 
 #include "base/chain/chain.h"
 #include "proto/clog.pb-c.h"
+#include "service/queue.h"
 
 #include <errno.h>
 #include <search.h>
@@ -11,7 +12,6 @@
 
 #define WAIT_MS 250u   /* a call waits so long for a grant or a commit */
 #define LAPSE_MS 1000u /* after its last call a hold is dropped */
-#define RANGES_MAX 4096u /* of handled records, in an answer */
 
 struct hold {
 	struct service_hold hold; /* first: the key */
@@ -19,8 +19,8 @@ struct hold {
 	struct hold *next, **place;
 	struct call *call; /* that waits; its state points here */
 	uint64_t called_ms;
-	uint64_t grant, acknowledged, progress; /* by the last call, as are the next two */
-	bool release, stay;
+	uint64_t grant, acknowledged, progress; /* by the last call, as are the next three */
+	bool release, stay, lazy;
 };
 
 static int compare(const void *left, const void *right)
@@ -47,10 +47,10 @@ static int list_handled(struct hold *hold, Clog__V1__HoldResponse *response)
 	uint64_t at = hold->hold.offset, end;
 	if (service_hold_unhandled(service, &hold->hold, at, &end) == at && end == UINT64_MAX)
 		return 0;
-	response->handled = malloc(sizeof *response->handled * 2 * RANGES_MAX);
+	response->handled = malloc(sizeof *response->handled * 2 * SERVICE_MARKS_MAX);
 	if (response->handled == NULL)
 		return -ENOMEM;
-	for (; at != UINT64_MAX && response->n_handled / 2 < RANGES_MAX; at = end) {
+	for (; at != UINT64_MAX && response->n_handled / 2 < SERVICE_MARKS_MAX; at = end) {
 		const uint64_t unhandled = service_hold_unhandled(service, &hold->hold, at, &end);
 		if (unhandled == at)
 			continue;
@@ -94,10 +94,10 @@ static void on_change(struct service_hold *state, void *arg)
 	struct hold *hold = arg;
 	if (state->status == 0 && state->grant != 0 && state->grant == hold->grant &&
 	    state->offset < hold->acknowledged) {
-		if (hold->call != NULL) {
+		if (hold->call != NULL)
 			service_acknowledge(hold->rpc->service, state, hold->acknowledged);
+		if (hold->call != NULL && !hold->lazy)
 			service_commit_place(hold->rpc->service, state);
-		}
 	} else {
 		answer(hold);
 	}
@@ -142,6 +142,7 @@ static void renew(struct call *call, const Clog__V1__HoldRequest *request)
 	hold->acknowledged = request->acknowledged;
 	hold->release = request->release;
 	hold->stay = request->stay;
+	hold->lazy = request->lazy;
 	if (request->progress != hold->progress && hold->hold.status == 0)
 		service_hold_busy(call->rpc->service, &hold->hold, request->busy);
 	hold->progress = request->progress;

@@ -64,6 +64,8 @@ static void advance(struct call *call)
 	const uint64_t in_hand = count_in_hand(call);
 	const bool sends = own->hold.held && !call->told_ended && in_hand < own->window;
 	own->consume.credit = sends ? own->window - in_hand : 0;
+	if (call->told_ended && own->hold.offset < own->acknowledged)
+		service_commit_place(call->rpc->service, &own->hold);
 	if (call->told_ended && own->hold.offset >= own->acknowledged)
 		call_finish(call, STATUS_OK, NULL);
 	else

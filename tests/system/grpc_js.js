@@ -91,6 +91,21 @@ const parts = {
   },
 
   // The member stops, and starts again.
+  async work(client) {
+    for (const text of ['a', 'b']) await client.Produce(record(text));
+    const call = client.Work();
+    const seen = [];
+    call.write({ reader: 'r', take: 1 });
+    for await (const job of call) {
+      seen.push(job.record ? `${job.record.value}${job.receipt.attempt}` : job.event);
+      if (seen.length === 1) call.write({ failed: job.receipt, take: 1 });
+      else if (job.record?.offset === 0) call.write({ ok: job.receipt, take: 1 });
+      else if (job.record) call.end({ ok: job.receipt });
+    }
+    const ACKNOWLEDGED = 1;
+    assert.deepEqual(seen.sort(), [ACKNOWLEDGED, ACKNOWLEDGED, 'a1', 'a2', 'b1']);
+  },
+
   async health() {
     const client = open(own.health.v1.Health);
     assert.equal((await client.Check({ service: 'log.v1.Log' })).status, 1);

@@ -45,6 +45,10 @@ class Node(MemberTest):
     def test_streams(self):
         self.play("streams")
 
+    def test_a_work_queue(self):
+        os.mkdir(self.member.path("log/readers/r"))
+        self.play("work")
+
     def test_health_is_watched_over_a_restart(self):
         self.play("health")
 

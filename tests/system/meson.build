@@ -84,6 +84,7 @@ timeouts = {
   'grpc_logs': 120,
   'clog_logs': 120,
   'grpc_readers': 120,
+  'grpc_work': 120,
   'clog_readers': 120,
   'grpc_tls': 120,
   'grpc_tokens': 120,

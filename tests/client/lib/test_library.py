@@ -91,6 +91,16 @@ class Installed(unittest.TestCase):
         self.assertEqual(until(lambda: self.example(program, address, environment), 30, "a member serves the example"),
                          "0: one\n1: two\n2: three\n")
 
+    def test_the_worker_does_what_it_shows(self):
+        program = os.path.join(self.folder, "worker")
+        run(*CC, "-std=c11", "-Wall", "-Wextra", "-Werror", os.path.join(SOURCE, "docs", "worker_example.c"), *self.flags,
+            "-o", program)
+        address = free_address()
+        self.start("worked", address)
+        said = run(program, address, env={**os.environ, "LD_LIBRARY_PATH": os.path.dirname(self.find("libclog.so.0.1.0"))})
+        self.assertEqual(said, "a.png: attempt 1, done\nbroken: attempt 1, failed\nbroken: attempt 2, failed\n"
+                               "b.png: attempt 1, done\nlag 0, dead letter: broken\n")
+
     def start(self, name, address):
         """Starts a member, which ends with the test."""
         said = open(os.path.join(self.folder, name + ".said"), "ab")
