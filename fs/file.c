@@ -1,11 +1,12 @@
 /* file: passes an open or a read that is allowed to the code for its kind of file. */
+#include "fs/files/job.h"
 #include "fs/files/parts.h"
 #include "fs/files/readers.h"
 
 #include <errno.h>
 #include <fcntl.h>
 
-static void open_draft(struct fs *fs, fuse_req_t req, fuse_ino_t node, struct fuse_file_info *file)
+void file_open_draft(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file)
 {
 	if ((file->flags & O_ACCMODE) != O_RDONLY) {
 		draft_open(fs, req, node, file);
@@ -42,7 +43,18 @@ void file_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_in
 		break;
 	case NODE_ACL:
 	case NODE_RETENTION:
-		open_draft(fs, req, node, file);
+		file_open_draft(fs, req, node, file);
+		break;
+	case NODE_READER_HOLDERS:
+		holders_open(fs, req, node, file);
+		break;
+	case NODE_TAKE_JOB:
+	case NODE_PENDING_JOB:
+		/* A new pending ends where the leader says that the log does. */
+		if (node_kind(node) == NODE_PENDING_JOB && !job_is_open(fs, node))
+			readers_open(fs, req, node, file);
+		else
+			job_open(fs, req, node, file);
 		break;
 	default:
 		if (node_is_of_reader(node))
@@ -70,6 +82,10 @@ void file_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t 
 	case NODE_FOLLOW:
 	case NODE_READER_FOLLOW:
 		follow_read(fs, req, size, position, file);
+		break;
+	case NODE_TAKE_JOB:
+	case NODE_PENDING_JOB:
+		job_read(fs, req, size, position, file);
 		break;
 	case NODE_STREAM:
 		stream_read(fs, req, node, size, position);

@@ -129,8 +129,9 @@ static void add_named(struct listing *listing, uint64_t folder, uint64_t number)
 		                        of_member ? node_number(folder) : tree_number(listing->fs, kind));
 		if (node_kind(folder) == NODE_READER)
 			node = node_as(folder, kind);
-		/* Who reads all files of a folder would wait in follow for ever. */
-		if (node_is_follow(node) || (kind == NODE_LEADER && node_number(node) == 0))
+		/* Who reads all files of a folder would wait in follow for ever, and consume a reader's records. */
+		if (node_is_follow(node) || kind == NODE_READER_TAKE || kind == NODE_READER_PENDING ||
+		    (kind == NODE_LEADER && node_number(node) == 0))
 			continue;
 		if (!add(listing, type->name, node, kind))
 			return;

@@ -5,6 +5,7 @@ fs_lib = static_library('fs',
   'access.c', 'files/admin.c', 'files/append.c', 'files/claim.c', 'command.c', 'mount/connection.c', 'defer.c', 'files/draft.c', 'mount/folder.c', 'files/follow.c', 'handle.c', 'mount/keep.c', 'files/lines.c', 'listing.c', 'logs.c',
   'members.c', 'mount/mounts.c', 'node.c', 'operations.c', 'pending.c', 'mount/placeholder.c', 'files/records.c', 'refuse.c', 'reply.c', 'files/retention.c',
   'alias.c', 'mount/answers.c', 'files/cursor.c', 'file.c', 'files/parts.c', 'process.c', 'files/readers.c', 'files/since.c',
+  'files/delivery.c', 'files/holders.c', 'files/job.c', 'files/job_link.c', 'files/job_pending.c', 'files/job_take.c', 'files/job_wait.c', 'files/pairs.c',
   'mount/session.c', 'settle.c', 'files/stream.c', 'submit.c', 'files/text.c', 'tree.c', 'write.c',
   include_directories: root,
   dependencies: [error_dep, service_dep, gate_dep, auth_dep, observe_dep, trace_dep, fuse_dep, uring_dep, dependency('libuv')])

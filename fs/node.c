@@ -20,6 +20,8 @@
 #define WRITE_BLOCK (512u << 10)
 /* Readers of the stream read as much at once as one request can carry. */
 #define READ_BLOCK (1u << 20)
+/* A buffered reader of pending reads this much again after each `ok`. */
+#define PENDING_BLOCK (64u << 10)
 /* Who copies a file to a name that becomes a record writes all of it at once, or is refused for its size. */
 #define RECORD_BLOCK (1u << 20)
 
@@ -77,12 +79,20 @@ static const struct node_type types[NODE_KIND_LIMIT] = {
 	[NODE_COMMIT] = {"commit", NODE_STATUS, READABLE, AUTH_OBSERVE, AUTH_ADMIN, false, ALWAYS, 0, PAGE},
 	[NODE_READERS] = {"readers", NODE_LOG, FOLDER, AUTH_CONSUME, AUTH_CONSUME, false, ALWAYS, 1, PAGE},
 	[NODE_READER] = {NULL, NODE_READERS, FOLDER, AUTH_CONSUME, AUTH_ADMIN, false, 1, 1, PAGE},
-	[NODE_READER_FOLLOW] = {"follow", NODE_READER, READABLE, AUTH_CONSUME, AUTH_ADMIN, false, 1, ALWAYS, READ_BLOCK},
+	[NODE_READER_FOLLOW] = {"follow", NODE_READER, READABLE, AUTH_CONSUME, AUTH_ADMIN, false, 1, ALWAYS,
+                                READ_BLOCK},
 	[NODE_READER_OFFSET] = {"offset", NODE_READER, WRITABLE, AUTH_CONSUME, AUTH_CONSUME, false, 1, 0, PAGE},
 	[NODE_READER_LAG] = {"lag", NODE_READER, READABLE, AUTH_CONSUME, AUTH_ADMIN, false, 1, 0, PAGE},
 	[NODE_PARTS] = {"parts", NODE_LOG, FOLDER, AUTH_CONSUME, AUTH_ADMIN, false, ALWAYS, 1, PAGE},
 	[NODE_PART] = {NULL, NODE_PARTS, READABLE, AUTH_CONSUME, AUTH_ADMIN, false, ALWAYS, 0, READ_BLOCK},
 	[NODE_SINCE] = {"since", NODE_LOG, FOLDER, AUTH_CONSUME, AUTH_ADMIN, false, ALWAYS, ALWAYS, PAGE},
+	[NODE_READER_TAKE] = {"take", NODE_READER, LINK, AUTH_CONSUME, AUTH_ADMIN, false, 1, ALWAYS, PAGE},
+	[NODE_READER_PENDING] = {"pending", NODE_READER, LINK, AUTH_CONSUME, AUTH_ADMIN, false, 1, ALWAYS, PAGE},
+	[NODE_TAKE_JOB] = {NULL, NODE_READER, WRITABLE, AUTH_CONSUME, AUTH_CONSUME, false, 1, 0, PAGE},
+	[NODE_PENDING_JOB] = {NULL, NODE_READER, WRITABLE, AUTH_CONSUME, AUTH_CONSUME, false, 1, 0, PENDING_BLOCK},
+	[NODE_READER_DELIVERY] = {"delivery", NODE_READER, WRITABLE, AUTH_CONSUME, AUTH_CONSUME, false, 1, 0, PAGE},
+	[NODE_READER_HOLDERS] = {"holders", NODE_READER, READABLE, AUTH_CONSUME, AUTH_ADMIN, false, 1, 0, PAGE},
+	[NODE_READER_SKIPPED] = {"skipped", NODE_READER, READABLE, AUTH_CONSUME, AUTH_ADMIN, false, 1, 0, PAGE},
 	SERVICE_LOG_FLAGS(LOG_FLAG) SERVICE_READER_FLAGS(READER_FLAG)};
 
 const struct node_type *node_type(enum node_kind kind)
@@ -172,6 +182,11 @@ bool node_is_of_reader(uint64_t id)
 bool node_is_follow(uint64_t id)
 {
 	return node_kind(id) == NODE_FOLLOW || node_kind(id) == NODE_READER_FOLLOW;
+}
+
+bool node_is_job(uint64_t id)
+{
+	return node_kind(id) == NODE_TAKE_JOB || node_kind(id) == NODE_PENDING_JOB;
 }
 
 static uint64_t window_key(const struct keep *keep, uint64_t id)

@@ -68,6 +68,13 @@ enum node_kind {
 	NODE_PART,        /* number: as of stream */
 	NODE_WHOLE_PARTS, /* further flags have kinds from the top down: see node.c */
 	NODE_SINCE,       /* its files are streams */
+	NODE_READER_TAKE, /* links to jobs */
+	NODE_READER_PENDING,
+	NODE_TAKE_JOB, /* number: a slot (files/job.h) above the 32 bits of the reader's id */
+	NODE_PENDING_JOB,
+	NODE_READER_DELIVERY,
+	NODE_READER_HOLDERS,
+	NODE_READER_SKIPPED,
 	NODE_KIND_COUNT
 };
 
@@ -114,6 +121,8 @@ uint64_t node_since(uint64_t stream);
 /* Whether it is a reader's folder or a file in one; whether it is a log's or a reader's follow. */
 bool node_is_of_reader(uint64_t id);
 bool node_is_follow(uint64_t id);
+/* Whether it is what a reader's take or pending leads to. */
+bool node_is_job(uint64_t id);
 /* The log, the number and the st_ino of any node. A log's named files, records and parts have the same st_ino on every
  * mount. All but those of parts are below 2^53, so that JavaScript can tell them apart. */
 uint32_t node_log(const struct keep *keep, uint64_t id);

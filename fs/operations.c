@@ -3,6 +3,7 @@
  * Nothing here is left out for the default to answer that would say ENOSYS, where the kernel takes that as said for all
  * files of the mount and for ever; but for those that mean what is true: no access (the kernel checks modes itself),
  * no lseek (there are no holes), no locks (the kernel's own, of this machine). */
+#include "fs/files/job.h"
 #include "fs/files/readers.h"
 #include "fs/mount/connection.h"
 #include "fs/refuse.h"
@@ -108,7 +109,11 @@ static void on_getattr(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *f
 	 * do all else with it, too. The kernel does not tell the one from the other. */
 	if (node_kind(node) == NODE_NONE)
 		reply_error(req, -ESTALE);
-	else if (is_present(req, node))
+	else if (!is_present(req, node))
+		return;
+	else if (node_is_job(node))
+		job_attr(fs_of(req), req, node);
+	else
 		tree_attr(fs_of(req), req, node);
 }
 
@@ -179,7 +184,7 @@ static bool open_allowed(fuse_req_t req, fuse_ino_t node, int flags)
 {
 	enum node_kind kind = node_kind(node);
 	bool change = (flags & O_ACCMODE) != O_RDONLY || (flags & O_TRUNC);
-	if (change && (!is_writable(kind) || kind == NODE_CLAIM)) {
+	if (change && !node_is_job(node) && (!is_writable(kind) || kind == NODE_CLAIM)) {
 		reply_error(req, kind == NODE_NONE ? -ESTALE : -EPERM);
 		return false;
 	}
@@ -199,10 +204,12 @@ static void on_read(fuse_req_t req, fuse_ino_t node, size_t size, off_t position
 		file_read(fs_of(req), req, node, size, position, file);
 }
 
-/* The node of acl or retention, if a name in a folder is one of them; else 0. */
+/* The node of acl, retention or delivery, if a name in a folder is one of them; else 0. */
 static uint64_t draft_named(fuse_req_t req, fuse_ino_t folder, const char *name)
 {
 	const enum node_kind kind = node_find(node_kind(folder), name);
+	if (kind == NODE_READER_DELIVERY)
+		return node_as(folder, kind);
 	return draft_is(kind) ? node_in(node_log(&fs_of(req)->keep, folder), kind, 0) : 0;
 }
 
@@ -288,7 +295,7 @@ static void on_write(fuse_req_t req, fuse_ino_t node, const char *data, size_t s
 {
 	const struct write write = {
 		.req = req, .node = node, .file = *file, .data = data, .size = size, .position = position};
-	if (!is_writable(node_kind(node))) {
+	if (!is_writable(node_kind(node)) && !node_is_job(node)) {
 		reply_error(req, -EPERM);
 		return;
 	}
@@ -296,6 +303,8 @@ static void on_write(fuse_req_t req, fuse_ino_t node, const char *data, size_t s
 		return;
 	if (size == 0)
 		reply_written(req, 0);
+	else if (node_is_job(node))
+		job_write(fs_of(req), &write);
 	else if (write_is_cut(&write))
 		reply_error(req, -EFBIG);
 	else if (draft_is(node_kind(node)))
@@ -312,6 +321,8 @@ static void on_poll(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *file
 		fuse_pollhandle_destroy(poll);
 	if (node_is_follow(node) && handle_of(fs_of(req), file) != NULL)
 		follow_poll(fs_of(req), req, file);
+	else if (node_is_job(node) && handle_of(fs_of(req), file) != NULL)
+		job_poll(fs_of(req), req, file);
 	else
 		reply_poll(req, POLLIN | POLLRDNORM | POLLOUT | POLLWRNORM); /* all others are always ready */
 }
@@ -381,6 +392,8 @@ static void on_listxattr(fuse_req_t req, fuse_ino_t node, size_t size)
 		return;
 	if (node_kind(node) == NODE_RECORD)
 		records_list_xattr(req, size);
+	else if (node_is_job(node))
+		job_list_xattr(fs_of(req), req, node, size);
 	else
 		reply_xattr(req, NULL, 0, size);
 }
@@ -396,9 +409,13 @@ static void on_setxattr(fuse_req_t req, fuse_ino_t node, const char *name, const
 
 static void on_getxattr(fuse_req_t req, fuse_ino_t node, const char *name, size_t size)
 {
-	if (node_kind(node) != NODE_RECORD)
+	if (node_kind(node) != NODE_RECORD && !node_is_job(node))
 		reply_error(req, -ENODATA);
-	else if (caller_allowed(req, node))
+	else if (!caller_allowed(req, node))
+		return;
+	else if (node_is_job(node))
+		job_xattr(fs_of(req), req, node, name, size);
+	else
 		records_xattr(fs_of(req), req, node, name, size);
 }
 

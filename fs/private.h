@@ -60,6 +60,7 @@ struct answers;
 struct deferred;
 struct follow_handle;
 struct handle;
+struct job_slot;
 struct parts_table;
 struct pending;
 struct service_worker;
@@ -123,6 +124,9 @@ struct fs {
 	size_t parked_size;            /* bytes that they hold */
 	struct parked *unparked;       /* the last one served: a stalled write borrows from it */
 
+	struct job_slot *job_slots; /* of files/job_link.c */
+	uint32_t job_slot_count;
+
 	struct parts_table **parts; /* by the log's slot; NULL until a part is asked for */
 
 	char *joined; /* where lines.c joins a carried line and a write; in use until the service has taken them */
@@ -140,6 +144,8 @@ extern const struct fuse_lowlevel_ops operations;
 /* ---- file.c ---- */
 
 void file_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file);
+/* Opens a file of draft.c, to read or to write. */
+void file_open_draft(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file);
 void file_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t position,
                const struct fuse_file_info *file);
 
@@ -202,6 +208,9 @@ enum handle_kind {
 	HANDLE_DRAFT,
 	HANDLE_READER,          /* opened by a clogd whose follow could not seek */
 	HANDLE_SEEKABLE_READER, /* such a clogd must not continue this one: it would skip what a shell reads again */
+	HANDLE_TAKE_JOB,
+	HANDLE_PENDING_JOB,
+	HANDLE_JOB_OPENING,
 };
 
 struct handle_type;
@@ -224,7 +233,7 @@ struct handle_type {
 	int (*load)(struct handle *handle, const char *bytes, size_t size);
 };
 extern const struct handle_type handle_append, handle_lines, handle_claim, handle_follow, handle_text, handle_draft,
-	handle_reader, handle_seekable_reader;
+	handle_reader, handle_seekable_reader, handle_take_job, handle_pending_job, handle_job_opening;
 
 /* Makes a handle, zeroed but for the struct handle. NULL: there is no room, and the request is answered. */
 void *handle_create(fuse_req_t req, const struct handle_type *type, uint64_t node, struct auth_principal opener);

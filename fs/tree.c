@@ -1,6 +1,7 @@
 /* tree: names and attributes. */
 #include "fs/private.h"
 
+#include "fs/files/job.h"
 #include "fs/files/parts.h"
 #include "fs/files/readers.h"
 
@@ -63,6 +64,9 @@ static int link_target(struct fs *fs, uint64_t node, struct target *target)
 	case NODE_RECORDS_LINK:
 		snprintf(target->path, sizeof target->path, "log/records");
 		return 0;
+	case NODE_READER_TAKE:
+	case NODE_READER_PENDING:
+		return job_link(fs, node, false, target->path);
 	default:
 		if (member_by_id(fs, node_number(node), &member) != 0)
 			return -ENOENT;
@@ -99,7 +103,7 @@ static int attributes(struct fs *fs, uint64_t node, struct stat *attr)
 		if (rc == 0)
 			size = strlen(target.path);
 	} else if (S_ISREG(attr->st_mode) && kind != NODE_APPEND && kind != NODE_LINES && kind != NODE_CLAIM &&
-	           !node_is_follow(node)) {
+	           !node_is_follow(node) && !node_is_job(node)) {
 		rc = text_render(fs, node, &text, &size);
 		if (rc == 0)
 			free(text);
@@ -121,6 +125,8 @@ static int find(struct fs *fs, uint64_t folder, const char *name, uint64_t *node
 			*node = node_id(NODE_MEMBER, member.id);
 		return rc;
 	}
+	if (node_kind(folder) == NODE_READER && name[0] == '.')
+		return job_find(fs, folder, name, node);
 	*node = node_kind(folder) == NODE_LOG ? alias_find(name) : 0;
 	if (*node != 0 && node_is_plain(folder))
 		return 0;
@@ -276,6 +282,8 @@ void tree_link(struct fs *fs, fuse_req_t req, uint64_t node)
 	int rc = S_ISLNK(node_type(node_kind(node))->mode) ? link_target(fs, node, &target) : -EINVAL;
 	if (node_kind(node) == NODE_APPEND_LINK)
 		alias_choose(&fs->aliases, uv_now(fs->poll.loop), target.path);
+	else if (rc == 0 && node_is_of_reader(node))
+		rc = job_link(fs, node, true, target.path);
 	if (rc == 0)
 		reply_link(req, target.path);
 	else

@@ -4,6 +4,7 @@
 
 #include "base/error/error.h"
 #include "base/observe/observe.h"
+#include "fs/files/delivery.h"
 #include "fs/files/readers.h"
 #include "fs/files/retention.h"
 #include "service/gate/gate.h"
@@ -26,7 +27,7 @@ struct admin_command {
 bool admin_writable(enum node_kind kind)
 {
 	return kind == NODE_FIRST || kind == NODE_RETENTION || kind == NODE_MEMBER_ROLE || kind == NODE_ACL ||
-	       kind == NODE_READER_OFFSET || node_type(kind)->flag != 0;
+	       kind == NODE_READER_OFFSET || kind == NODE_READER_DELIVERY || node_type(kind)->flag != 0;
 }
 
 static const char *reason_for(const struct admin_command *admin, int status, char text[static SERVICE_REASON_SIZE])
@@ -147,6 +148,26 @@ static bool parse_retention(const char *text, struct service_command *command, s
 	return true;
 }
 
+static bool parse_delivery(const char *text, struct delivery *delivery, struct clog_error *err)
+{
+	char words[ADMIN_TEXT_SIZE];
+	tidy(text, words);
+	return delivery_parse(delivery, words, err) == 0;
+}
+
+/* Completes the command with what its text says, which parse has found valid. Errors as for gate_dead_letter, with a sentence. */
+static int resolve_delivery(struct admin_command *admin, struct clog_error *err)
+{
+	struct service_delivery *settings = &admin->command.command.delivery;
+	struct delivery delivery;
+	parse_delivery(admin->text, &delivery, NULL);
+	*settings = delivery.settings;
+	const int rc = settings->attempts == 0
+	                       ? 0
+	                       : gate_dead_letter(&admin->caller, delivery.dead_letter, &settings->dead_letter);
+	return rc == 0 ? 0 : clog_error_set(err, rc == -EAGAIN ? -EACCES : rc, "%s", admin->caller.refusal);
+}
+
 /* Makes a command of a text. When it is none, gives a sentence of what may be written, and perhaps one of what is wrong. */
 static bool parse(uint64_t node, const char *text, struct service_command *command, const char **allowed,
                   struct clog_error *err)
@@ -169,6 +190,10 @@ static bool parse(uint64_t node, const char *text, struct service_command *comma
 	case NODE_RETENTION:
 		*allowed = retention_allowed;
 		return parse_retention(text, command, err);
+	case NODE_READER_DELIVERY:
+		*allowed = delivery_allowed;
+		command->kind = SERVICE_DELIVERY;
+		return parse_delivery(text, &(struct delivery){0}, err);
 	default:
 		*allowed = "voter, standby, spare, or leader";
 		command->member = node_number(node);
@@ -176,11 +201,12 @@ static bool parse(uint64_t node, const char *text, struct service_command *comma
 	}
 }
 
-bool admin_is_retention(const char *data, size_t size)
+bool admin_is_valid(uint64_t node, const char *data, size_t size)
 {
+	const char *allowed;
 	struct service_command command;
 	char text[ADMIN_TEXT_SIZE];
-	return take_text(data, size, text) && parse_retention(text, &command, NULL);
+	return take_text(data, size, text) && parse(node, text, &command, &allowed, NULL);
 }
 
 void admin_set_list(struct fs *fs, fuse_req_t req, struct auth_principal principal, const char *text, size_t size)
@@ -235,7 +261,10 @@ void admin_write(struct fs *fs, const struct write *write, const char *data, siz
 	name_node(fs, write->node, admin->file);
 	admin->command.command.log = node_log(&fs->keep, write->node);
 	bool text = take_text(data, size, admin->text);
-	if (!parse(write->node, admin->text, &admin->command.command, &allowed, &err) || !text) {
+	int rc = parse(write->node, admin->text, &admin->command.command, &allowed, &err) && text ? 0 : -EINVAL;
+	if (rc == 0 && admin->command.command.kind == SERVICE_DELIVERY)
+		rc = resolve_delivery(admin, &err);
+	if (rc != 0) {
 		const struct observe_field fields[] = {
 			OBSERVE_TEXT("file", admin->file),
 			OBSERVE_TEXT("text", text ? admin->text : "(too long, or with NUL bytes, as UTF-16 has)"),
@@ -243,7 +272,7 @@ void admin_write(struct fs *fs, const struct write *write, const char *data, siz
 			OBSERVE_TEXT("reason", err.text)};
 		observe_event_fields(OBSERVE_WARNING, "admin_refused", fields, text && err.text[0] != '\0' ? 5 : 4);
 		free(admin);
-		reply_error(write->req, -EINVAL);
+		reply_error(write->req, rc);
 		return;
 	}
 	admin->size = write->size;

@@ -140,7 +140,7 @@ int cursor_seek(struct cursor *cursor, uint64_t request, uint64_t position)
 
 bool cursor_poll(struct cursor *cursor, pid_t caller)
 {
-	static const char *const shells[] = {"bash", "-bash", "sh", "-sh", "ksh", "-ksh", NULL};
+	static const char *const shells[] = {"bash", "-bash", "ksh", "-ksh", NULL};
 	if (!cursor->hold.held)
 		report_busy(cursor, false);
 	/* A poll does not say where the file stands. But a shell's `read -t 0` comes after it has taken one line of an answer. */

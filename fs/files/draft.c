@@ -1,9 +1,10 @@
-/* draft: acl and retention, which programs replace in pieces, and some by deleting the file first.
+/* draft: acl, retention and delivery, which programs replace in pieces, and some by deleting the file first.
  *
  * An access list comes into force as a whole: at fsync(2), or when the process that opened the file closes it. Before that
  * each write is answered once its lines are found right and a majority can be reached, because few programs look at what
  * close(2) returns. A retention is set by each write that ends a line, to all that was written since the file was opened: a
  * part of its lines keeps more than the whole, never less. A line without an end may go on, and waits for the close.
+ * A delivery is set by every write, since a part of it does no harm, and only a write can tell a shell of a refusal.
  *
  * mv, install, cp --remove-destination and tar delete the file and create it again. For them alone it is gone in between: the
  * old text stays in force until the new one is there. */
@@ -73,7 +74,7 @@ static bool refuses_hidden(const struct fs *fs, fuse_req_t req, uint64_t node, s
 
 bool draft_is(enum node_kind kind)
 {
-	return kind == NODE_ACL || kind == NODE_RETENTION;
+	return kind == NODE_ACL || kind == NODE_RETENTION || kind == NODE_READER_DELIVERY;
 }
 
 void draft_read_by(struct fs *fs, fuse_req_t req)
@@ -198,7 +199,7 @@ static struct draft *create(struct fs *fs, fuse_req_t req, uint64_t node, struct
 	struct draft *const draft = handle_create(req, &handle_draft, node, access_caller(req));
 	if (draft == NULL)
 		return NULL;
-	const int rc = read ? text_render(fs, node, &draft->shown, &draft->shown_size) : 0;
+	const int rc = read ? text_render_for(fs, node, draft->handle.opener, &draft->shown, &draft->shown_size) : 0;
 	if (rc != 0) {
 		draft->shown = NULL;
 		handle_destroy(&draft->handle);
@@ -342,17 +343,23 @@ static void write_list(struct fs *fs, struct draft *draft, const struct write *w
 		answer_later(fs, draft, write);
 }
 
-static void write_retention(struct fs *fs, struct draft *draft, const struct write *write)
+static bool awaits_close(const struct write *write)
+{
+	const enum node_kind kind = node_kind(write->node);
+	return kind == NODE_ACL || (kind == NODE_RETENTION && write->data[write->size - 1] != '\n');
+}
+
+static void write_settings(struct fs *fs, struct draft *draft, const struct write *write)
 {
 	const size_t size_max = ADMIN_TEXT_SIZE - 1;
-	bool right = add(draft, write, size_max) == 0 && admin_is_retention(draft->text, draft->size);
+	bool right = add(draft, write, size_max) == 0 && admin_is_valid(write->node, draft->text, draft->size);
 	if (!right) {
 		/* The piece alone, as a program writes it that keeps the file open. */
 		draft->size = 0;
-		right = add(draft, write, size_max) == 0 && admin_is_retention(draft->text, draft->size);
+		right = add(draft, write, size_max) == 0 && admin_is_valid(write->node, draft->text, draft->size);
 	}
 	draft->spoiled = false;
-	draft->handle.kept->dirty = right && write->data[write->size - 1] != '\n';
+	draft->handle.kept->dirty = right && awaits_close(write);
 	if (draft->handle.kept->dirty)
 		answer_later(fs, draft, write);
 	else
@@ -364,14 +371,12 @@ void draft_write(struct fs *fs, const struct write *write)
 	struct draft *const draft = draft_of(fs, &write->file);
 	fs->replacement.writer = caller(write->req);
 	fs->replacement.written = true;
-	const bool is_list = node_kind(write->node) == NODE_ACL;
-	const bool awaits_close = is_list || write->data[write->size - 1] != '\n';
-	if (awaits_close && refuses_hidden(fs, write->req, write->node, write->size))
+	if (awaits_close(write) && refuses_hidden(fs, write->req, write->node, write->size))
 		draft->spoiled = true;
-	else if (is_list)
+	else if (node_kind(write->node) == NODE_ACL)
 		write_list(fs, draft, write);
 	else
-		write_retention(fs, draft, write);
+		write_settings(fs, draft, write);
 }
 
 /* ---- Closing ---- */

@@ -18,8 +18,8 @@ struct write;
 bool admin_writable(enum node_kind kind);
 /* Does what a text says, and answers the write. */
 void admin_write(struct fs *fs, const struct write *write, const char *text, size_t size);
-/* Whether a text can be written to retention. */
-bool admin_is_retention(const char *text, size_t size);
+/* Whether a text can be written to retention, or to a reader's delivery. */
+bool admin_is_valid(uint64_t node, const char *text, size_t size);
 #define ADMIN_TEXT_SIZE 128u /* bytes of what may be written, its NUL included: more is nothing that is understood */
 /* Sets the access list, which is copied, and answers the request. */
 void admin_set_list(struct fs *fs, fuse_req_t req, struct auth_principal principal, const char *text, size_t size);
@@ -33,7 +33,7 @@ void admin_change_reader(struct fs *fs, fuse_req_t req, uint64_t folder, const c
 /* Takes the access list away. */
 void admin_remove_list(struct fs *fs, fuse_req_t req);
 
-/* ---- draft.c: acl and retention, which programs replace in pieces, or delete first ---- */
+/* ---- draft.c: acl, retention and delivery, which programs replace in pieces, or delete first ---- */
 
 bool draft_is(enum node_kind kind);
 /* Open such a file to write; one that draft_delete has hidden is created. */
@@ -124,6 +124,11 @@ int follow_save(struct fs *fs);
 
 /* Gives the text of a node, which the caller frees. -ENOENT when its member is gone, -ESTALE when its log is, -ENOMEM. */
 int text_render(struct fs *fs, uint64_t node, char **text, size_t *size);
+/* The same as a principal sees it, from whom the name of a dead-letter log may be hidden. */
+int text_render_for(struct fs *fs, uint64_t node, struct auth_principal principal, char **text, size_t *size);
+/* Answers an open with a text from malloc, which it takes over. */
+void text_show(fuse_req_t req, uint64_t node, struct auth_principal opener, char *text, size_t size,
+               struct fuse_file_info *file);
 void text_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file);
 void text_read(struct fs *fs, fuse_req_t req, size_t size, off_t position, const struct fuse_file_info *file);
 

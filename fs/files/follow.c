@@ -108,6 +108,8 @@ static void open_again(struct fs *fs, fuse_req_t req, const struct settle *settl
 
 void follow_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file)
 {
+	/* busybox copies with sendfile(2), which finds a file of size 0 empty, unless it cannot seek. */
+	static const char *const senders[] = {"cat", "cp", "sh", "-sh", "ash", "-ash", NULL};
 	struct service_log log;
 	if (settle_first(fs, req, &(struct settle){.again = open_again, .node = node, .file = *file}))
 		return;
@@ -125,7 +127,7 @@ void follow_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_
 		handle->handle.kept->value = log.stream_end;
 	begin(handle);
 	file->direct_io = 1;
-	file->nonseekable = !is_named(handle);
+	file->nonseekable = !is_named(handle) || process_runs(fuse_req_ctx(req)->pid, senders);
 	file->noflush = 1;
 	handle_open(req, file, &handle->handle);
 }

@@ -1,5 +1,7 @@
 #include "fs/files/readers.h"
 
+#include "fs/files/job.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -74,9 +76,15 @@ static void open_now(struct command *command, fuse_req_t req, int status)
 {
 	struct refresh *refresh = (struct refresh *)command;
 	(void)status;
+	if (req == NULL)
+		return;
 	if (node_kind(refresh->node) == NODE_READERS)
 		reply_open(req, &refresh->file);
-	else if (req != NULL)
+	else if (node_is_job(refresh->node))
+		job_open(fuse_req_userdata(req), req, refresh->node, &refresh->file);
+	else if (draft_is(node_kind(refresh->node)))
+		file_open_draft(fuse_req_userdata(req), req, refresh->node, &refresh->file);
+	else
 		text_open(fuse_req_userdata(req), req, refresh->node, &refresh->file);
 }
 

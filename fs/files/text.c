@@ -2,8 +2,10 @@
 #include "fs/private.h"
 
 #include "base/observe/observe.h"
+#include "fs/files/delivery.h"
 #include "fs/files/readers.h"
 #include "fs/files/retention.h"
+#include "service/gate/gate.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -41,6 +43,24 @@ static int render_retention(const struct service_log *log, char **text, size_t *
 	const struct retention retention = {.bytes = log->retain_bytes, .time_ns = log->retain_ns};
 	char line[RETENTION_TEXT_SIZE];
 	retention_print(&retention, line);
+	return print(text, size, "%s\n", line);
+}
+
+/* Without a principal, the name of the dead-letter log is shown to the mount itself. */
+static int render_delivery(struct fs *fs, const struct service_reader *reader, const struct auth_principal *principal,
+                           char **text, size_t *size)
+{
+	struct delivery delivery = {.settings = reader->delivery};
+	struct gate_caller caller;
+	struct service_log log;
+	char line[DELIVERY_TEXT_SIZE];
+	if (principal != NULL) {
+		gate_init(&caller, "mount", fs->service, fs->auth, principal, NULL);
+		gate_dead_letter_name(&caller, &reader->delivery, delivery.dead_letter);
+	} else if (service_log(fs->service, reader->delivery.dead_letter, &log) == 0) {
+		memcpy(delivery.dead_letter, log.name, sizeof log.name);
+	}
+	delivery_print(&delivery, line);
 	return print(text, size, "%s\n", line);
 }
 
@@ -95,7 +115,7 @@ static int render_list(struct fs *fs, char **text, size_t *size)
 	return print(text, size, "%s", "");
 }
 
-int text_render(struct fs *fs, uint64_t node, char **text, size_t *size)
+static int render(struct fs *fs, uint64_t node, const struct auth_principal *principal, char **text, size_t *size)
 {
 	struct service_state state;
 	struct service_log log;
@@ -119,6 +139,12 @@ int text_render(struct fs *fs, uint64_t node, char **text, size_t *size)
 		return render_number(reader.offset, text, size);
 	case NODE_READER_LAG:
 		return render_number(service_reader_lag(&log, &reader), text, size);
+	case NODE_READER_SKIPPED:
+		return render_number(reader.skipped, text, size);
+	case NODE_READER_DELIVERY:
+		return render_delivery(fs, &reader, principal, text, size);
+	case NODE_READER_HOLDERS: /* only an opening asks the leader */
+		return print(text, size, "%s", "");
 	case NODE_HEALTH:
 		return render_health(&state, text, size);
 	case NODE_METRICS:
@@ -134,6 +160,16 @@ int text_render(struct fs *fs, uint64_t node, char **text, size_t *size)
 	default:
 		return render_member(fs, node, text, size);
 	}
+}
+
+int text_render(struct fs *fs, uint64_t node, char **text, size_t *size)
+{
+	return render(fs, node, NULL, text, size);
+}
+
+int text_render_for(struct fs *fs, uint64_t node, struct auth_principal principal, char **text, size_t *size)
+{
+	return render(fs, node, &principal, text, size);
 }
 
 static void finish(struct handle *handle)
@@ -152,7 +188,9 @@ static int load(struct handle *handle, const char *bytes, size_t size)
 {
 	struct text_handle *text = (struct text_handle *)handle;
 	if (bytes == NULL)
-		return text_render(handle->fs, handle->kept->node, &text->text, &text->size) == -ENOMEM ? -ENOMEM : 0;
+		return render(handle->fs, handle->kept->node, &handle->opener, &text->text, &text->size) == -ENOMEM
+		               ? -ENOMEM
+		               : 0;
 	text->text = malloc(size);
 	if (text->text == NULL && size > 0)
 		return -ENOMEM;
@@ -164,8 +202,8 @@ static int load(struct handle *handle, const char *bytes, size_t size)
 const struct handle_type handle_text = {
 	.kind = HANDLE_TEXT, .size = sizeof(struct text_handle), .finish = finish, .save = save, .load = load};
 
-static void open_text(fuse_req_t req, uint64_t node, struct auth_principal opener, char *text, size_t size,
-                      struct fuse_file_info *file)
+void text_show(fuse_req_t req, uint64_t node, struct auth_principal opener, char *text, size_t size,
+               struct fuse_file_info *file)
 {
 	struct text_handle *handle = handle_create(req, &handle_text, node, opener);
 	if (handle == NULL) {
@@ -196,7 +234,7 @@ static void end_told(struct command *command, fuse_req_t req, int status)
 	if (status == 0)
 		status = render_number(command->command.value, &text, &size);
 	if (status == 0)
-		open_text(req, node_in(command->command.log, NODE_NEXT, 0), opening->opener, text, size,
+		text_show(req, node_in(command->command.log, NODE_NEXT, 0), opening->opener, text, size,
 		          &opening->file);
 	else
 		reply_error(req, status == -EIDRM ? -ESTALE : status);
@@ -233,9 +271,10 @@ void text_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_in
 		open_next(fs, req, node, file);
 		return;
 	}
-	int rc = node_kind(node) == NODE_ACL && !settings_known(fs) ? -EAGAIN : text_render(fs, node, &text, &size);
+	const struct auth_principal opener = access_caller(req);
+	int rc = node_kind(node) == NODE_ACL && !settings_known(fs) ? -EAGAIN : render(fs, node, &opener, &text, &size);
 	if (rc == 0)
-		open_text(req, node, access_caller(req), text, size, file);
+		text_show(req, node, opener, text, size, file);
 	else
 		reply_error(req, rc);
 }

@@ -2,6 +2,7 @@
 
 #include "base/error/error.h"
 #include "base/observe/observe.h"
+#include "fs/files/job.h"
 #include "fs/mount/answers.h"
 #include "fs/mount/mounts.h"
 
@@ -367,6 +368,7 @@ void connection_resume(struct fs *fs)
 {
 	const struct keep_head *const head = fs->keep.head;
 	char *requests = NULL;
+	job_resume(fs);
 	if (head->ended != 0 && keep_read(&fs->keep, head->waiting, head->waiting_size, &requests) == 0)
 		for (uint64_t i = 0; i + FOLLOW_REQUEST_SIZE <= head->waiting_size; i += FOLLOW_REQUEST_SIZE)
 			connection_process(fs, &(struct fuse_buf){.mem = requests + i, .size = FOLLOW_REQUEST_SIZE});
@@ -380,6 +382,8 @@ int connection_save(struct fs *fs, struct fs_left *left)
 	struct keep_head *const head = fs->keep.head;
 	head->waiting = head->end;
 	int rc = follow_save(fs);
+	const int jobs_rc = job_save(fs);
+	rc = rc != 0 ? rc : jobs_rc;
 	head->waiting_size = head->end - head->waiting;
 	if (rc == 0)
 		rc = handle_save_all(fs);

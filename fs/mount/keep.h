@@ -45,6 +45,21 @@ struct keep_reader {
 };
 _Static_assert(sizeof(struct keep_reader) <= sizeof(struct acknowledgement), "a keep_file keeps its size");
 
+/* The records of an open take or pending (files/job.h). */
+struct keep_job {
+	uint64_t token, grant; /* of its service_take or service_hold */
+	uint64_t offset, end;  /* of its first record; for pending, the log's end at the opening */
+	uint64_t size;         /* of the file */
+	uint64_t furthest;     /* position that a read has reached */
+	uint32_t attempt, flags;
+};
+_Static_assert(sizeof(struct keep_job) <= sizeof(struct acknowledgement), "a keep_file keeps its size");
+
+/* Of one opening of a job: the positions from begin to end lie `size` bytes past those in the job's records. */
+struct keep_shift {
+	uint64_t begin, end, size;
+};
+
 /* An open file. Its place among the others is the number that the kernel knows it by. */
 struct keep_file {
 	uint32_t type;  /* enum handle_kind; 0: the number is free */
@@ -67,6 +82,8 @@ struct keep_file {
 	union {
 		struct acknowledgement acknowledgement;
 		struct keep_reader reader;
+		struct keep_job job;
+		struct keep_shift shift;
 	};
 };
 

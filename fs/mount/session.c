@@ -7,6 +7,7 @@
 
 #include "base/error/error.h"
 #include "base/observe/observe.h"
+#include "fs/files/job.h"
 #include "fs/files/parts.h"
 #include "fs/mount/answers.h"
 
@@ -110,7 +111,8 @@ static void look(uv_timer_t *timer)
 	if (fs->patience_ms != 0)
 		follow_expire(fs, uv_now(timer->loop));
 	const bool awaits_logs = logs_look(fs, uv_now(timer->loop));
-	if (!awaits_logs && !watches && fs->deferred == NULL &&
+	const bool awaits_jobs = job_expire(fs, uv_now(timer->loop));
+	if (!awaits_logs && !awaits_jobs && !watches && fs->deferred == NULL &&
 	    (fs->patience_ms == 0 || fs->follows == NULL))
 		uv_timer_stop(timer);
 }
@@ -126,6 +128,7 @@ static void release(struct fs *fs)
 	handle_destroy_all(fs);
 	keep_close(&fs->keep);
 	parts_finish(fs);
+	free(fs->job_slots);
 	free(fs->request.mem);
 	free(fs->unparked);
 	free(fs->joined);
@@ -191,6 +194,7 @@ void fs_unmount(struct fs *fs, void (*done)(void *arg), void *arg)
 	submit_hurry(fs);
 	defer_retry(fs); /* to be refused */
 	follow_drain(fs);
+	job_expire(fs, uv_now(fs->timer.loop));
 	close_if_idle(fs);
 }
 

@@ -72,7 +72,7 @@ static void what_may_be_written_is_known(void **state)
 		bool produces = kind == NODE_APPEND || kind == NODE_LINES || kind == NODE_CLAIM;
 		bool administers = kind == NODE_FIRST || kind == NODE_RETENTION || kind == NODE_MEMBER_ROLE ||
 		                  kind == NODE_ACL || kind == NODE_READER_KEEP || kind == NODE_WHOLE_PARTS;
-		if (kind == NODE_READER_OFFSET) {
+		if (kind == NODE_READER_OFFSET || kind == NODE_READER_DELIVERY || node_is_job(kind)) {
 			assert_true(writable && type->change == AUTH_CONSUME);
 			continue;
 		}

@@ -100,6 +100,12 @@ class Reading(ReaderTest):
         self.assertEqual(self.shell(f"dd bs=1 skip=3 count=2 status=none < {READER}/follow"), b"bc")
         self.wait_for_offset(2)
 
+    def test_busybox_copies_it_to_a_file(self):
+        self.append(b"a\n")
+        with open(self.member.folder + "/copy", "wb") as copy:
+            self.spawn(["busybox", "cat", self.path("follow")], stdout=copy)
+        until(lambda: read(copy.name) == b"a\n")
+
     def test_bash_reads_a_line_at_once(self):
         def requests():
             return int(re.search(rb"\nclog_fuse_requests_total (\d+)", read(self.member.path("status/metrics")))[1])
@@ -161,7 +167,7 @@ class Reading(ReaderTest):
                          [b"./parts/00000000000000000000.log", b"./records/0", b"./stream"])
         self.shell("tar -cf packed mnt/log && rsync -a mnt/log/ copy && du -a mnt/log")
         self.assertEqual(self.shell("ls copy/readers/billing copy/since").split()[1:],
-                         [b"keep", b"lag", b"offset", b"copy/since:"])
+                         [b"delivery", b"holders", b"keep", b"lag", b"offset", b"skipped", b"copy/since:"])
         self.assertEqual(self.follow().read(99), b"fox\ndog\n")
 
     def test_bad_input_is_refused(self):

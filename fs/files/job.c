@@ -1,0 +1,219 @@
+#include "fs/files/job_source.h"
+
+#include "base/chain/chain.h"
+#include "fs/process.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+
+struct keep_job *job_kept(const struct job *job)
+{
+	return &job->handle.kept->job;
+}
+
+/* ---- The service ---- */
+
+static void log_changed(void *job)
+{
+	job_changed(job);
+}
+
+void job_watch(struct job *job)
+{
+	struct fs *fs = job->handle.fs;
+	if (!job->watching)
+		service_watch_log(fs->service, &job->watch, node_log(&fs->keep, job->handle.kept->node), log_changed,
+		                  job);
+	job->watching = true;
+}
+
+static int end_read(struct job *job)
+{
+	const int rc = job->take_read(job);
+	job->take_read = NULL;
+	service_read_end(job->handle.fs->service, &job->read);
+	return rc;
+}
+
+static void read_answered(struct service_read *read, void *arg)
+{
+	struct job *job = arg;
+	struct fs *fs = job->handle.fs;
+	(void)read;
+	job->error = end_read(job);
+	job_changed(job);
+	job->error = 0;
+	handle_destroy(&job->handle);
+	session_answered(fs);
+}
+
+int job_ask(struct job *job, struct service_read read, int (*take)(struct job *job))
+{
+	struct fs *fs = job->handle.fs;
+	if (job->take_read != NULL || fs->leaving)
+		return JOB_BUSY;
+	if (job->error != 0)
+		return job->error;
+	job->read = read;
+	job->read.log = node_log(&fs->keep, job->handle.kept->node);
+	const int rc = service_read(fs->service, &job->read, read_answered, job);
+	if (rc < 0)
+		return rc;
+	job->take_read = take;
+	if (rc == SERVICE_DONE)
+		return end_read(job);
+	handle_keep(&job->handle);
+	session_wait(fs);
+	return JOB_BUSY;
+}
+
+/* ---- Openings ---- */
+
+/* Ends the job's part in the mount and the service. A read of the service may keep its memory. */
+static void stop(struct job *job)
+{
+	job->source->end(job);
+	job_link_leave(job);
+	if (job->watching)
+		service_unwatch(job->handle.fs->service, &job->watch);
+	job->watching = false;
+}
+
+void job_finish(struct handle *handle)
+{
+	struct job *job = (struct job *)handle;
+	if (job->source != NULL)
+		stop(job);
+	for (struct job_opening *opening; (opening = job->openings) != NULL;) {
+		CHAIN_LEAVE(opening, next, place);
+		opening->job = NULL;
+	}
+	free(job->bytes);
+}
+
+static void finish_opening(struct handle *handle)
+{
+	struct job_opening *opening = (struct job_opening *)handle;
+	struct job *job = opening->job;
+	CHAIN_LEAVE(opening, next, place);
+	/* When the mount ends, all handles are dropped in any order, and what they have kept must stay. */
+	if (job == NULL || job->openings != NULL || handle->fs->closing)
+		return;
+	job_kept(job)->flags |= JOB_OVER;
+	stop(job);
+	job_changed(job);
+	handle_destroy(&job->handle);
+}
+
+const struct handle_type handle_job_opening = {
+	.kind = HANDLE_JOB_OPENING, .size = sizeof(struct job_opening), .finish = finish_opening};
+
+static void join(struct job_opening *opening, struct job *job)
+{
+	opening->job = job;
+	CHAIN_JOIN(job->openings, opening, next, place);
+}
+
+static int enter(struct job *job)
+{
+	job->source = job->handle.type == &handle_take_job ? &job_take_source : &job_pending_source;
+	return job_link_enter(job);
+}
+
+/* Returns NULL when the request is answered. */
+static struct job *create(struct fs *fs, fuse_req_t req, uint64_t node, int flags)
+{
+	const bool is_take = node_kind(node) == NODE_TAKE_JOB;
+	const struct auth_principal opener = access_caller(req);
+	struct service_log log;
+	int rc = logs_of(fs, node, &log) != 0 ? -ESTALE : is_take ? access_take(fs, opener, node) : 0;
+	if (rc != 0) {
+		reply_error(req, rc);
+		return NULL;
+	}
+	struct job *job = handle_create(req, is_take ? &handle_take_job : &handle_pending_job, node, opener);
+	if (job == NULL)
+		return NULL;
+	job->handle.kept->pid = (uint32_t)process_of(fuse_req_ctx(req)->pid);
+	job_kept(job)->end = log.next_offset;
+	job_kept(job)->flags = flags & O_NONBLOCK ? JOB_NONBLOCKING : 0;
+	rc = enter(job);
+	if (rc != 0) {
+		handle_destroy(&job->handle);
+		reply_error(req, rc);
+		return NULL;
+	}
+	return job;
+}
+
+/* Whether an open of a node that is in use comes by /proc, as for /dev/stdin. A worker may also come by the node's name, if it
+ * has resolved the link itself. After ESTALE the kernel tries once more, and a lookup gives that worker another node. */
+static bool reopens(struct job *job, fuse_req_t req, uint64_t node, int flags)
+{
+	const pid_t caller = fuse_req_ctx(req)->pid + 1;
+	if (job->handle.kept->node != node)
+		return false;
+	if ((flags & O_ACCMODE) != O_RDWR)
+		return true;
+	const bool again = job->reopener == caller && !(job_kept(job)->flags & JOB_DONE);
+	job->reopener = again ? 0 : caller;
+	return again;
+}
+
+bool job_is_open(const struct fs *fs, uint64_t node)
+{
+	return job_link_user(fs, node) != NULL;
+}
+
+void job_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file)
+{
+	struct job *job = job_link_user(fs, node);
+	const bool joins = job != NULL;
+	if (joins && !reopens(job, req, node, file->flags)) {
+		reply_error(req, -ESTALE);
+		return;
+	}
+	if (!joins && (job = create(fs, req, node, file->flags)) == NULL)
+		return;
+	struct job_opening *opening = handle_create(req, &handle_job_opening, node, access_caller(req));
+	if (opening == NULL) {
+		if (!joins)
+			handle_destroy(&job->handle);
+		return;
+	}
+	join(opening, job);
+	/* Only a file that goes through the page cache can be mapped shared. Its reads do not tell how far a program has come. */
+	file->direct_io = !joins || node_kind(node) != NODE_TAKE_JOB || (file->flags & O_ACCMODE) != O_RDONLY;
+	file->noflush = 1;
+	if (!joins && node_kind(node) == NODE_PENDING_JOB)
+		job->source->prepare(job, false); /* asks for the reader */
+	handle_open(req, file, &opening->handle);
+}
+
+void job_resume(struct fs *fs)
+{
+	for (uint32_t i = 0; i < fs->handle_capacity; i++) {
+		struct handle *handle = fs->handles[i];
+		const bool is_job = handle != NULL &&
+		                    (handle->type == &handle_take_job || handle->type == &handle_pending_job);
+		if (is_job && ((handle->kept->job.flags & JOB_OVER) || enter((struct job *)handle) != 0))
+			handle_destroy(handle);
+	}
+	for (uint32_t i = 0; i < fs->handle_capacity; i++) {
+		struct handle *handle = fs->handles[i];
+		if (handle == NULL || handle->type != &handle_job_opening)
+			continue;
+		if (job_link_user(fs, handle->kept->node) != NULL)
+			join((struct job_opening *)handle, job_link_user(fs, handle->kept->node));
+		else
+			handle_destroy(handle);
+	}
+	uint32_t slot = 0;
+	for (struct job *job; (job = job_link_next(fs, &slot)) != NULL;) {
+		if (job->openings == NULL)
+			handle_destroy(&job->handle);
+		else
+			job_changed(job);
+	}
+}

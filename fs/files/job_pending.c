@@ -1,0 +1,323 @@
+/* The file is made of extents: runs of records that no worker has acknowledged, as pieces of the log's stream. They are found
+ * again after a restart, from the committed place on. So they are aligned at the file's end, and what was acknowledged before
+ * a restart cannot be read after it. */
+#include "fs/files/job_source.h"
+
+#include "fs/files/readers.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#define FETCH_SIZE_MIN (64u << 10) /* for programs that read byte by byte */
+
+struct extent {
+	uint64_t begin, end; /* in the stream */
+};
+
+struct pending_job {
+	struct job job;
+	struct service_hold hold;
+	bool asked;       /* the service has the hold */
+	int status;       /* why it has given up the reader for good */
+	uint64_t busy_ms; /* when the reader's timeout was started last; 0: it does not run */
+
+	struct extent *extents;
+	size_t count;
+	uint64_t size;     /* of all together */
+	bool begun, found; /* the search for them */
+	uint64_t next;     /* the offset from which it goes on; */
+	uint64_t run_end;  /* or, if not 0, at which the last extent ends */
+
+	size_t room; /* of job.bytes */
+	uint64_t located,
+		below; /* the last position that ok was asked for, plus 1, and the offset of the record there */
+};
+
+static void end(struct job *any)
+{
+	struct pending_job *job = (struct pending_job *)any;
+	const struct fs *fs = any->handle.fs;
+	if (job->asked)
+		service_release(fs->service, &job->hold, fs->leaving && !(job_kept(any)->flags & JOB_OVER));
+	job->asked = false;
+}
+
+static void set_busy(struct pending_job *job, bool busy)
+{
+	const struct fs *fs = job->job.handle.fs;
+	if (!job->asked || !job->hold.held)
+		return; /* a reader that was lost must not be asked for again */
+	job->busy_ms = busy ? uv_now(fs->poll.loop) : 0;
+	service_hold_busy(fs->service, &job->hold, busy);
+}
+
+static bool has_timed_out(const struct pending_job *job)
+{
+	const struct handle *handle = &job->job.handle;
+	struct service_reader reader;
+	return !job->hold.held && job->busy_ms != 0 && readers_of(handle->fs, handle->kept->node, &reader) == 0 &&
+	       reader.delivery.timeout_ns != 0 &&
+	       uv_now(handle->fs->poll.loop) - job->busy_ms >= reader.delivery.timeout_ns / 1000000;
+}
+
+static void forget(struct pending_job *job)
+{
+	job->begun = job->found = false;
+	job->count = job->size = job->run_end = 0;
+}
+
+/* Asks for the reader. Returns 0 while the job has it, under the grant that its records belong to. */
+static int hold_reader(struct pending_job *job);
+
+static void changed(struct service_hold *hold, void *arg)
+{
+	(void)hold;
+	hold_reader(arg);
+	job_changed(arg);
+}
+
+static int ask(struct pending_job *job)
+{
+	struct handle *handle = &job->job.handle;
+	struct keep_job *kept = job_kept(&job->job);
+	while (kept->token == 0)
+		arc4random_buf(&kept->token, sizeof kept->token);
+	job->hold.reader = (uint32_t)node_log_number(&handle->fs->keep, handle->kept->node);
+	job->hold.token = kept->token;
+	access_worker(handle, &job->hold.worker);
+	job_watch(&job->job);
+	const int rc = service_hold(handle->fs->service, &job->hold, changed, job);
+	job->asked = rc == 0;
+	/* Just after a restart the member may not know the reader yet. */
+	return rc == 0 || settle_done(handle->fs) ? rc : JOB_IDLE;
+}
+
+static int hold_reader(struct pending_job *job)
+{
+	struct keep_job *kept = job_kept(&job->job);
+	int rc = job->status != 0 ? job->status : job->asked ? job->hold.status : ask(job);
+	if (rc == 0 && (kept->flags & JOB_SHOWN) &&
+	    ((job->hold.held && job->hold.grant != kept->grant) || has_timed_out(job)))
+		rc = -ECANCELED;
+	if (rc < 0) {
+		job->status = rc;
+		end(&job->job);
+	}
+	if (rc != 0 || !job->hold.held)
+		return rc != 0 ? rc : JOB_IDLE;
+	if (job->hold.grant != kept->grant)
+		forget(job);
+	kept->grant = job->hold.grant;
+	return 0;
+}
+
+/* ---- Extents ---- */
+
+static int take_position(struct job *any)
+{
+	struct pending_job *job = (struct pending_job *)any;
+	const struct service_read *read = &any->read;
+	if (!job->begun || read->offset != (job->run_end != 0 ? job->run_end - 1 : job->next))
+		return 0; /* the search has begun anew */
+	if (read->status == -ESTALE)
+		forget(job); /* a trim has overtaken it */
+	if (read->status != 0)
+		return read->status == -ESTALE ? 0 : read->status;
+	if (job->run_end != 0) {
+		struct extent *last = &job->extents[job->count - 1];
+		last->end = read->record_position + read->record.size;
+		job->size += last->end - last->begin;
+		job->next = job->run_end;
+		job->run_end = 0;
+		return 0;
+	}
+	struct extent *extents = reallocarray(job->extents, job->count + 1, sizeof *extents);
+	if (extents == NULL)
+		return -ENOMEM;
+	job->extents = extents;
+	extents[job->count++].begin = read->record_position;
+	job->run_end = job->next + 1;
+	if (job->asked)
+		service_hold_unhandled(any->handle.fs->service, &job->hold, job->next, &job->run_end);
+	job->run_end = MIN(job->run_end, job_kept(any)->end);
+	return 0;
+}
+
+/* Takes a step of the search. */
+static int search(struct pending_job *job)
+{
+	struct fs *fs = job->job.handle.fs;
+	struct keep_job *kept = job_kept(&job->job);
+	struct service_log log;
+	uint64_t unused;
+	if (logs_of(fs, job->job.handle.kept->node, &log) != 0)
+		return -EIDRM;
+	if (job->job.take_read != NULL)
+		return JOB_BUSY;
+	if (!job->begun)
+		job->next = MAX(job->hold.offset, log.first_offset);
+	job->begun = true;
+	if (job->run_end == 0)
+		job->next = service_hold_unhandled(fs->service, &job->hold, job->next, &unused);
+	if (job->count == 0 && !(kept->flags & JOB_SHOWN))
+		kept->offset = job->next;
+	if (job->next < kept->end) {
+		const uint64_t offset = job->run_end != 0 ? job->run_end - 1 : job->next;
+		return job_ask(&job->job, (struct service_read){.kind = SERVICE_POSITION, .offset = offset},
+		               take_position);
+	}
+	job->found = true;
+	if (kept->flags & JOB_SHOWN)
+		set_busy(job, job->count > 0);
+	else
+		kept->size = job->size;
+	return job->size <= kept->size ? 0 : -ECANCELED;
+}
+
+static int prepare(struct job *any, bool at_once)
+{
+	struct pending_job *job = (struct pending_job *)any;
+	(void)at_once;
+	/* The bytes stay readable whatever becomes of the reader. */
+	if (job->found && (job_kept(any)->flags & JOB_SHOWN))
+		return 0;
+	int rc = hold_reader(job);
+	while (rc == 0 && !job->found)
+		rc = search(job);
+	return rc;
+}
+
+/* Gives the rest of the extent from a position before the file's end. -ESTALE: it was acknowledged or trimmed before a restart. */
+static int find(const struct pending_job *job, uint64_t position, struct extent *rest)
+{
+	uint64_t start = job_kept(&job->job)->size - job->size;
+	for (size_t i = 0; i < job->count && position >= start; i++) {
+		*rest = job->extents[i];
+		if (position - start < rest->end - rest->begin) {
+			rest->begin += position - start;
+			return 0;
+		}
+		start += rest->end - rest->begin;
+	}
+	return -ESTALE;
+}
+
+/* ---- Reading ---- */
+
+static int take_bytes(struct job *job)
+{
+	const struct service_read *read = &job->read;
+	if (read->status != 0 || read->data_size == 0)
+		return read->status != 0 ? read->status : -EIO;
+	memcpy(job->bytes + job->bytes_size, read->data, read->data_size);
+	job->bytes_size += read->data_size;
+	return 0;
+}
+
+/* Begins the copy anew, at the position. */
+static int move_copy(struct pending_job *job, uint64_t position, size_t size)
+{
+	free(job->job.bytes);
+	job->room = MAX(size, FETCH_SIZE_MIN);
+	job->job.bytes = malloc(job->room);
+	job->job.bytes_position = position;
+	job->job.bytes_size = 0;
+	job->room = job->job.bytes != NULL ? job->room : 0;
+	return job->job.bytes != NULL ? 0 : -ENOMEM;
+}
+
+static int fill(struct job *any, uint64_t position, size_t size)
+{
+	struct pending_job *job = (struct pending_job *)any;
+	struct extent rest;
+	int rc = any->take_read != NULL ? JOB_BUSY : 0;
+	set_busy(job, job->count > 0 && !(job_kept(any)->flags & JOB_DONE));
+	if (rc == 0 && size > 0 &&
+	    (position < any->bytes_position || position > any->bytes_position + any->bytes_size ||
+	     position + size > any->bytes_position + job->room))
+		rc = move_copy(job, position, size);
+	while (rc == 0 && size > 0 && any->bytes_position + any->bytes_size < position + size) {
+		rc = find(job, any->bytes_position + any->bytes_size, &rest);
+		if (rc != 0)
+			break;
+		const uint64_t piece = MIN(MIN(rest.end - rest.begin, job->room - any->bytes_size),
+		                           SERVICE_READ_SIZE_MAX);
+		rc = job_ask(
+			any,
+			(struct service_read){.kind = SERVICE_STREAM, .position = rest.begin, .size = (uint32_t)piece},
+			take_bytes);
+	}
+	return rc;
+}
+
+/* ---- Acknowledging ---- */
+
+static int take_offset(struct job *any)
+{
+	struct pending_job *job = (struct pending_job *)any;
+	job->below = any->read.record.offset;
+	job->located = any->read.status == 0 ? any->read.position + 1 : 0;
+	return any->read.status;
+}
+
+/* Gives the offset of the first record that does not end at or before the position. */
+static int locate(struct pending_job *job, uint64_t position, uint64_t *offset)
+{
+	struct extent rest;
+	*offset = position >= job_kept(&job->job)->size ? job_kept(&job->job)->end : 0;
+	if (position >= job_kept(&job->job)->size || find(job, position, &rest) != 0)
+		return 0;
+	const struct service_read read = {.kind = SERVICE_LOCATE, .position = rest.begin};
+	const int rc = job->located == rest.begin + 1 ? 0 : job_ask(&job->job, read, take_offset);
+	*offset = job->below;
+	return rc;
+}
+
+static int working(struct job *any)
+{
+	struct pending_job *job = (struct pending_job *)any;
+	if (job_kept(any)->flags & JOB_DONE)
+		return 0;
+	int rc = hold_reader(job);
+	if (rc == 0)
+		rc = prepare(any, false);
+	if (rc == 0)
+		set_busy(job, job->count > 0);
+	return rc;
+}
+
+static int ok(struct job *any, uint64_t position)
+{
+	struct pending_job *job = (struct pending_job *)any;
+	struct service *service = any->handle.fs->service;
+	struct keep_job *kept = job_kept(any);
+	uint64_t offset = 0;
+	int rc = working(any);
+	if (rc == 0 && !(kept->flags & JOB_DONE))
+		rc = locate(job, position, &offset);
+	if (rc != 0 || (kept->flags & JOB_DONE))
+		return rc;
+	if (job->hold.offset < offset) {
+		service_acknowledge(service, &job->hold, offset);
+		service_commit_place(service, &job->hold);
+		return JOB_BUSY;
+	}
+	if (position >= kept->size) {
+		kept->flags |= JOB_DONE;
+		set_busy(job, false);
+	}
+	return 0;
+}
+
+static void finish(struct handle *handle)
+{
+	job_finish(handle);
+	free(((struct pending_job *)handle)->extents);
+}
+
+const struct job_source job_pending_source = {
+	.prepare = prepare, .fill = fill, .ok = ok, .working = working, .end = end};
+const struct handle_type handle_pending_job = {
+	.kind = HANDLE_PENDING_JOB, .size = sizeof(struct pending_job), .finish = finish};

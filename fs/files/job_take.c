@@ -1,0 +1,172 @@
+#include "fs/files/job_source.h"
+
+#include "service/queue.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+struct take_job {
+	struct job job;
+	struct service_take take;
+	bool asked; /* the service has the take */
+};
+
+static bool is_shown(const struct take_job *job)
+{
+	return job_kept(&job->job)->flags & JOB_SHOWN;
+}
+
+static void end(struct job *any)
+{
+	struct take_job *job = (struct take_job *)any;
+	const struct fs *fs = any->handle.fs;
+	const enum service_take_end shown = fs->leaving && !(job_kept(any)->flags & JOB_OVER) ? SERVICE_TAKE_STAY
+	                                                                                      : SERVICE_TAKE_FAILED;
+	if (job->asked)
+		service_take_end(fs->service, &job->take, is_shown(job) ? shown : SERVICE_TAKE_UNSEEN);
+	job->asked = false;
+}
+
+static int take_record(struct job *job)
+{
+	const struct service_read *read = &job->read;
+	const struct take_job *taking = (const struct take_job *)job;
+	struct keep_job *kept = job_kept(job);
+	if (!is_shown(taking) &&
+	    (!taking->asked || taking->take.state != SERVICE_TAKE_IN_HAND || read->offset != taking->take.offset))
+		return 0; /* it was given back meanwhile */
+	if (read->status == -ESTALE && !is_shown(taking)) {
+		end(job); /* a trim took it, so another one is due */
+		return 0;
+	}
+	if (read->status != 0) {
+		kept->flags |= JOB_SHOWN; /* a record that cannot be read must not come again at full speed */
+		return read->status;
+	}
+	job->bytes = malloc(read->data_size + 1);
+	if (job->bytes == NULL)
+		return -ENOMEM;
+	if (read->data_size > 0)
+		memcpy(job->bytes, read->data, read->data_size);
+	kept->size = job->bytes_size = read->data_size;
+	return 0;
+}
+
+static void changed(struct service_take *take, void *arg)
+{
+	struct job *job = arg;
+	if (take->state == SERVICE_TAKE_OVER && take->status == 0)
+		job_kept(job)->flags |= JOB_DONE;
+	job_changed(job);
+}
+
+/* Asks for a record: the one that is shown, or else any. */
+static int ask(struct take_job *job, bool at_once)
+{
+	struct handle *handle = &job->job.handle;
+	struct keep_job *kept = job_kept(&job->job);
+	if (job->asked)
+		return 0;
+	if (!is_shown(job)) {
+		free(job->job.bytes);
+		job->job.bytes = NULL;
+		*kept = (struct keep_job){.flags = kept->flags};
+	}
+	while (kept->token == 0)
+		arc4random_buf(&kept->token, sizeof kept->token);
+	job->take = (struct service_take){.reader = (uint32_t)node_log_number(&handle->fs->keep, handle->kept->node),
+	                                  .token = kept->token,
+	                                  .at_once = at_once,
+	                                  .offset = kept->offset,
+	                                  .attempt = kept->attempt};
+	access_worker(handle, &job->take.worker);
+	const int rc = service_take(handle->fs->service, &job->take, changed, job);
+	job->asked = rc == 0;
+	if (rc == 0 || settle_done(handle->fs))
+		return rc;
+	job_watch(&job->job); /* just after a restart the member may not know the reader yet */
+	return JOB_IDLE;
+}
+
+/* Returns 0 once there is a record in hand. */
+static int find_record(struct take_job *job, bool at_once)
+{
+	const struct service_take *take = &job->take;
+	if (job->asked && take->state == SERVICE_TAKE_OVER) {
+		const int status = take->status;
+		end(&job->job);
+		/* A record that went to another worker before this one saw it is no loss. */
+		if (status == -ENODATA ? at_once : status != -ECANCELED)
+			return status == -ENODATA ? -EAGAIN : status;
+	}
+	const int rc = ask(job, at_once);
+	if (rc != 0 || take->state == SERVICE_TAKE_WAITING)
+		return rc != 0 ? rc : take->at_once ? JOB_BUSY : JOB_IDLE;
+	job_kept(&job->job)->offset = take->offset;
+	job_kept(&job->job)->attempt = take->attempt;
+	return 0;
+}
+
+static int prepare(struct job *any, bool at_once)
+{
+	struct take_job *job = (struct take_job *)any;
+	const struct keep_job *kept = job_kept(any);
+	/* After a restart. The bytes stay readable whatever comes of it. */
+	if (is_shown(job) && !(kept->flags & JOB_DONE))
+		ask(job, false);
+	for (;;) {
+		int rc = is_shown(job) ? 0 : find_record(job, at_once);
+		if (rc != 0 || any->bytes != NULL)
+			return rc;
+		rc = job_ask(any, (struct service_read){.kind = SERVICE_RECORD, .offset = kept->offset}, take_record);
+		if (rc != 0)
+			return rc;
+	}
+}
+
+static int fill(struct job *job, uint64_t position, size_t size)
+{
+	(void)job, (void)position, (void)size; /* prepare has copied all of it */
+	return 0;
+}
+
+/* Makes the call if the record is in hand. Returns JOB_BUSY until the take is over, or is in hand after the call. */
+static int tell(struct job *any, void (*call)(struct service *service, struct service_take *take))
+{
+	struct take_job *job = (struct take_job *)any;
+	if (job_kept(any)->flags & JOB_DONE)
+		return 0;
+	const int rc = ask(job, false);
+	if (rc != 0)
+		return rc;
+	if (job->take.state == SERVICE_TAKE_IN_HAND)
+		call(any->handle.fs->service, &job->take);
+	if (job->take.state == SERVICE_TAKE_OVER)
+		return job->take.status;
+	return job->take.state == SERVICE_TAKE_IN_HAND ? 0 : JOB_BUSY;
+}
+
+static int ok(struct job *job, uint64_t position)
+{
+	(void)position; /* a handler need not read all of its record */
+	return tell(job, service_take_ok);
+}
+
+static int working(struct job *job)
+{
+	return tell(job, service_take_working);
+}
+
+/* A worker that a signal has taken out of its wait must not be given a record. */
+static void rest(struct job *any)
+{
+	const struct take_job *job = (const struct take_job *)any;
+	if (job->asked && job->take.state == SERVICE_TAKE_WAITING && !is_shown(job))
+		end(any);
+}
+
+const struct job_source job_take_source = {
+	.prepare = prepare, .fill = fill, .ok = ok, .working = working, .rest = rest, .end = end};
+const struct handle_type handle_take_job = {
+	.kind = HANDLE_TAKE_JOB, .size = sizeof(struct take_job), .finish = job_finish};

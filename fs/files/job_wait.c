@@ -1,0 +1,401 @@
+#include "fs/files/job_source.h"
+
+#include "fs/mount/connection.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <linux/fuse.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+/* The size of a node that is not open. sendfile(2) and splice(2) go by the last size that the kernel has heard of, without
+ * asking: it must be no less than any job's, or they would find an early end. */
+#define IDLE_TAKE_SIZE SERVICE_RECORD_SIZE_MAX
+#define IDLE_PENDING_SIZE (UINT64_C(1) << 50)
+#define SEVERAL                                                                                                        \
+	UINT64_MAX /* as keep_file.value, which is otherwise 1 more than the pid that has asked for the size, or 0 */
+#define XATTR_OFFSET "user.clog.offset"
+#define XATTR_ATTEMPT "user.clog.attempt"
+
+/* The writes come last. */
+enum purpose { READ, ATTR, OFFSET, ATTEMPT, OK, WORKING };
+
+struct job_wait {
+	struct pending pending;
+	struct job *job;
+	struct job_wait *next;
+	enum purpose purpose;
+	struct job_opening *opening; /* whose position a read or a write moves */
+	uint64_t position;           /* in the job's bytes: to read from, or to acknowledge up to */
+	uint64_t file_position;      /* of a write, likewise */
+	size_t size;                 /* of a read or a write; the room for an extended attribute */
+	bool nonblocking;
+	uint64_t since_ms;
+	char request[FOLLOW_REQUEST_SIZE]; /* as the kernel has sent it, unless it is a write */
+};
+
+/* ---- Positions ----
+ *
+ * A write moves the file's position as a read does. A handler that writes `working` must not miss as many bytes of its input. So
+ * positions are shifted, for as long as they stay between the end of the last write and the end of the reads since. */
+
+static uint64_t unshift(struct job_opening *opening, off_t position)
+{
+	struct keep_shift *shift = &opening->handle.kept->shift;
+	if ((uint64_t)position < shift->begin || (uint64_t)position > shift->end)
+		*shift = (struct keep_shift){0};
+	return (uint64_t)position - shift->size;
+}
+
+static void shift_by_write(struct job_opening *opening, uint64_t position, size_t size)
+{
+	struct keep_shift *shift = &opening->handle.kept->shift;
+	shift->size += size;
+	shift->begin = shift->end = position + shift->size;
+	/* The position may now be past the size that the kernel knows, where sendfile(2) would find the end. */
+	if (position < job_kept(opening->job)->size && !(job_kept(opening->job)->flags & JOB_DONE))
+		fuse_lowlevel_notify_store(opening->handle.fs->session, opening->handle.kept->node, IDLE_PENDING_SIZE,
+		                           &FUSE_BUFVEC_INIT(0), 0);
+}
+
+/* ---- Answering ---- */
+
+/* Takes a wait off the list and frees it. Returns the request to answer. */
+static fuse_req_t end(struct job_wait *wait)
+{
+	struct job *job = wait->job;
+	fuse_req_t req = pending_end(&wait->pending);
+	struct job_wait **at = &job->waits;
+	while (*at != wait)
+		at = &(*at)->next;
+	*at = wait->next;
+	if (wait->purpose >= OK)
+		session_answered(job->handle.fs);
+	free(wait);
+	return req;
+}
+
+static void reply_size(const struct fs *fs, fuse_req_t req, uint64_t node, uint64_t size)
+{
+	struct service_state state;
+	struct stat attr;
+	service_state(fs->service, &state);
+	tree_attr_begin(fs, node, state.start_ns, &attr);
+	attr.st_size = (off_t)size;
+	attr.st_blocks = job_is_open(fs, node) ? (blkcnt_t)((size + 511) / 512) : 0;
+	reply_attr(req, node, &attr);
+}
+
+static int answer_read(struct job_wait *wait)
+{
+	struct job *job = wait->job;
+	struct keep_job *kept = job_kept(job);
+	struct keep_shift *shift = wait->opening != NULL ? &wait->opening->handle.kept->shift : NULL;
+	const uint64_t position = MIN(wait->position, kept->size);
+	const size_t size = MIN(wait->size, kept->size - position);
+	const int rc = job->source->fill(job, position, size);
+	if (rc != 0)
+		return rc;
+	kept->flags |= JOB_READ;
+	kept->furthest = size > 0 ? MAX(kept->furthest, position + size) : kept->furthest;
+	if (shift != NULL)
+		shift->end = MAX(shift->end, position + size + shift->size);
+	reply_data(end(wait), size > 0 ? job->bytes + (position - job->bytes_position) : NULL, size);
+	return 0;
+}
+
+/* Answers a request that needs the job's records. Else returns an error, JOB_BUSY or JOB_IDLE. */
+static int answer(struct job_wait *wait)
+{
+	struct job *job = wait->job;
+	struct keep_job *kept = job_kept(job);
+	char text[24];
+	int rc = job->source->prepare(job, wait->nonblocking);
+	if (rc != 0)
+		return rc == JOB_IDLE && wait->nonblocking ? -EAGAIN : rc;
+	if (!(kept->flags & JOB_SHOWN)) {
+		kept->flags |= JOB_SHOWN;
+		job->source->fill(job, 0, 0); /* the reader's timeout starts */
+	}
+	if (wait->purpose == READ)
+		return answer_read(wait);
+	if (wait->purpose == ATTR) {
+		const uint64_t caller = (uint64_t)wait->pending.pid + 1, node = job->handle.kept->node;
+		uint64_t *sizer = &job->handle.kept->value;
+		*sizer = *sizer == 0 || *sizer == caller ? caller : SEVERAL;
+		reply_size(job->handle.fs, end(wait), node, kept->size);
+		return 0;
+	}
+	const size_t room = wait->size;
+	rc = snprintf(text, sizeof text, "%" PRIu64, wait->purpose == OFFSET ? kept->offset : kept->attempt);
+	reply_xattr(end(wait), text, (size_t)rc, room);
+	return 0;
+}
+
+static int answer_write(struct job_wait *wait)
+{
+	struct job *job = wait->job;
+	const int rc = wait->purpose == OK ? job->source->ok(job, wait->position) : job->source->working(job);
+	if (rc == 0) {
+		shift_by_write(wait->opening, wait->file_position, wait->size);
+		reply_written(pending_end(&wait->pending), wait->size);
+		end(wait);
+	}
+	return rc;
+}
+
+static void refuse(struct job_wait *wait, int error)
+{
+	const struct handle *handle = &wait->job->handle;
+	/* Few programs expect fstat(2) to fail with EAGAIN: their read will. */
+	if (wait->purpose == ATTR && error == -EAGAIN)
+		reply_size(handle->fs, end(wait), handle->kept->node, 0);
+	else
+		reply_error(end(wait), error);
+}
+
+/* Why the job gives out no records now, or 0. */
+static int obstacle(struct job *job)
+{
+	const struct fs *fs = job->handle.fs;
+	if (job_kept(job)->flags & JOB_OVER)
+		return -ESTALE;
+	if (fs->draining || !access_is_revoked(&job->handle))
+		return fs->draining ? -ESHUTDOWN : 0;
+	job->source->end(job);
+	return -EACCES;
+}
+
+static bool is_ready(struct job *job)
+{
+	return obstacle(job) != 0 || job->source->prepare(job, false) <= 0;
+}
+
+static void wake(struct job *job)
+{
+	for (struct job_opening *opening = job->openings; opening != NULL; opening = opening->next) {
+		struct keep_file *kept = opening->handle.kept;
+		if (kept->poller != 0 && is_ready(job) && connection_wake(job->handle.fs, kept->poller))
+			kept->poller = 0;
+	}
+}
+
+static void rest_if_idle(struct job *job)
+{
+	bool idle = job->waits == NULL;
+	for (struct job_opening *opening = job->openings; opening != NULL; opening = opening->next)
+		idle = idle && opening->handle.kept->poller == 0;
+	if (idle && job->source->rest != NULL)
+		job->source->rest(job);
+}
+
+void job_changed(struct job *job)
+{
+	if (job->handle.fs->closing)
+		return;
+	const int error = obstacle(job);
+	/* After a restart a job must claim its records before their lease runs out, and whether or not a request waits. */
+	if (error == 0 && (job_kept(job)->flags & JOB_SHOWN || job->source == &job_pending_source))
+		job->source->prepare(job, false);
+	for (struct job_wait *wait = job->waits, *next; wait != NULL; wait = next) {
+		next = wait->next;
+		int rc = wait->purpose >= OK && error == -ESHUTDOWN ? 0 : error;
+		if (rc == 0)
+			rc = wait->purpose >= OK ? answer_write(wait) : answer(wait);
+		if (rc < 0)
+			refuse(wait, rc);
+	}
+	wake(job);
+	rest_if_idle(job);
+}
+
+/* ---- Requests ---- */
+
+static void gave_up(struct pending *pending)
+{
+	struct job *job = ((struct job_wait *)pending)->job;
+	end((struct job_wait *)pending);
+	rest_if_idle(job);
+}
+
+static void start(struct job *job, fuse_req_t req, const struct job_wait *asked)
+{
+	struct fs *fs = job->handle.fs;
+	struct job_wait *wait = fs->draining ? NULL : malloc(sizeof *wait), **last = &job->waits;
+	if (wait == NULL) {
+		reply_error(req, fs->draining ? -ESHUTDOWN : -ENOMEM);
+		return;
+	}
+	*wait = *asked;
+	wait->job = job;
+	wait->since_ms = uv_now(fs->poll.loop);
+	wait->pending.any_signal = wait->purpose < OK;
+	wait->pending.gave_up = gave_up;
+	while (*last != NULL)
+		last = &(*last)->next;
+	*last = wait;
+	if (wait->purpose >= OK)
+		session_wait(fs);
+	else
+		memcpy(wait->request, fs->at_hand,
+		       MIN(((const struct fuse_in_header *)fs->at_hand)->len, sizeof wait->request));
+	if (wait->purpose >= OK || fs->patience_ms != 0)
+		session_look(fs);
+	pending_start(&wait->pending, fs, req);
+	job_changed(job);
+}
+
+void job_read(struct fs *fs, fuse_req_t req, size_t size, off_t position, const struct fuse_file_info *file)
+{
+	struct job_opening *opening = handle_of(fs, file);
+	const struct keep_job *kept = job_kept(opening->job);
+	const struct keep_shift *shift = &opening->handle.kept->shift;
+	const bool paged = file->lock_owner == 0;
+	/* A read for the page cache cannot be interrupted, holds up every close in the mount while it waits, and knows of no shift.
+	 * After EINVAL, programs that try sendfile(2) or splice(2) use read(2). */
+	if (paged && (!(kept->flags & JOB_SHOWN) || (shift->size > 0 && shift->end - shift->size < kept->size))) {
+		reply_error(req, -EINVAL);
+		return;
+	}
+	start(opening->job, req,
+	      &(struct job_wait){.purpose = READ,
+	                         .opening = paged ? NULL : opening,
+	                         .position = paged ? (uint64_t)position : unshift(opening, position),
+	                         .size = size,
+	                         .nonblocking = !paged && (file->flags & O_NONBLOCK)});
+}
+
+static struct job *job_of(const struct fs *fs, uint64_t node)
+{
+	struct job *job = job_link_user(fs, node);
+	return job != NULL && job->handle.kept->node == node ? job : NULL;
+}
+
+static void start_by_node(struct job *job, fuse_req_t req, enum purpose purpose, size_t size)
+{
+	start(job, req,
+	      &(struct job_wait){
+		      .purpose = purpose, .size = size, .nonblocking = job_kept(job)->flags & JOB_NONBLOCKING});
+}
+
+void job_attr(struct fs *fs, fuse_req_t req, uint64_t node)
+{
+	struct job *job = job_of(fs, node);
+	if (job != NULL)
+		start_by_node(job, req, ATTR, 0);
+	else
+		reply_size(fs, req, node, node_kind(node) == NODE_TAKE_JOB ? IDLE_TAKE_SIZE : IDLE_PENDING_SIZE);
+}
+
+void job_xattr(struct fs *fs, fuse_req_t req, uint64_t node, const char *name, size_t size)
+{
+	struct job *job = job_of(fs, node);
+	if (job != NULL && strcmp(name, XATTR_OFFSET) == 0)
+		start_by_node(job, req, OFFSET, size);
+	else if (job != NULL && strcmp(name, XATTR_ATTEMPT) == 0 && node_kind(node) == NODE_TAKE_JOB)
+		start_by_node(job, req, ATTEMPT, size);
+	else
+		reply_error(req, -ENODATA);
+}
+
+void job_list_xattr(struct fs *fs, fuse_req_t req, uint64_t node, size_t size)
+{
+	static const char names[] = XATTR_OFFSET "\0" XATTR_ATTEMPT;
+	const size_t names_size = node_kind(node) == NODE_TAKE_JOB ? sizeof names : sizeof XATTR_OFFSET;
+	reply_xattr(req, names, job_of(fs, node) != NULL ? names_size : 0, size);
+}
+
+/* Whether the write is that word, with nothing but white space after it. */
+static bool says(const struct write *write, const char *word)
+{
+	size_t size = write->size;
+	while (size > 0 && isspace((unsigned char)write->data[size - 1]))
+		size--;
+	return size == strlen(word) && memcmp(write->data, word, size) == 0;
+}
+
+/* Gives how far the handler has come, or why it cannot acknowledge. The file's position counts, since a shell reads ahead and seeks
+ * back. If that is still 0, the handler has used another opening, pread(2) or mmap(2). */
+static int find_progress(const struct job *job, const struct write *write, uint64_t *position)
+{
+	const struct keep_job *kept = job_kept(job);
+	const bool is_take = job->source == &job_take_source;
+	const uint64_t sizer = job->handle.kept->value, writer = (uint64_t)fuse_req_ctx(write->req)->pid + 1;
+	if ((write->file.flags & O_ACCMODE) == O_WRONLY && !is_take)
+		return -EBADF;
+	if (*position == 0 || (write->file.flags & O_APPEND))
+		*position = kept->furthest;
+	/* wc -c only asks for the size. But so does a shell's echo before it writes, which proves nothing. */
+	const bool sized = sizer != 0 && sizer != writer && (is_take || kept->size == 0);
+	return (kept->flags & JOB_READ) || sized || ((kept->flags & JOB_SHOWN) && *position > 0) ? 0 : -ENODATA;
+}
+
+void job_write(struct fs *fs, const struct write *write)
+{
+	struct job_opening *opening = handle_of(fs, &write->file);
+	struct job_wait wait = {.purpose = says(write, "ok") ? OK : WORKING, .opening = opening, .size = write->size};
+	wait.position = wait.file_position = unshift(opening, write->position);
+	int rc = wait.purpose == OK || says(write, "working") || says(write, "") ? 0 : -EINVAL;
+	if (wait.purpose == OK)
+		rc = find_progress(opening->job, write, &wait.position);
+	if (rc != 0) {
+		reply_error(write->req, rc);
+	} else if (says(write, "") || !(job_kept(opening->job)->flags & JOB_SHOWN)) {
+		shift_by_write(opening, wait.file_position, write->size);
+		reply_written(write->req, write->size);
+	} else {
+		start(opening->job, write->req, &wait);
+	}
+}
+
+void job_poll(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file)
+{
+	struct job_opening *opening = handle_of(fs, file);
+	const bool asks = file->poll_events & (POLLIN | POLLRDNORM), ready = asks && is_ready(opening->job);
+	if (asks && !ready && connection_poller(fs) != 0)
+		opening->handle.kept->poller = connection_poller(fs);
+	reply_poll(req, POLLOUT | POLLWRNORM | (ready ? POLLIN | POLLRDNORM : 0));
+}
+
+/* ---- All jobs ---- */
+
+bool job_expire(struct fs *fs, uint64_t now_ms)
+{
+	bool again = false;
+	uint32_t slot = 0;
+	for (struct job *job; (job = job_link_next(fs, &slot)) != NULL;) {
+		bool changed = fs->draining;
+		for (struct job_wait *wait = job->waits, *next; wait != NULL; wait = next) {
+			const uint64_t limit_ms = wait->purpose >= OK ? FS_DEADLINE_MS : fs->patience_ms;
+			const bool expired = limit_ms != 0 && now_ms >= wait->since_ms + limit_ms;
+			next = wait->next;
+			changed = changed || expired;
+			again = again || limit_ms != 0;
+			if (expired)
+				refuse(wait, wait->purpose >= OK ? -ETIMEDOUT : -EINTR);
+		}
+		if (changed)
+			job_changed(job);
+	}
+	return again;
+}
+
+int job_save(struct fs *fs)
+{
+	int rc = 0;
+	uint32_t slot = 0;
+	for (struct job *job; (job = job_link_next(fs, &slot)) != NULL;) {
+		while (job->waits != NULL) {
+			uint64_t place;
+			if (rc == 0)
+				rc = keep_add(&fs->keep, job->waits->request, sizeof job->waits->request, &place);
+			fuse_reply_none(end(job->waits)); /* the kernel gets its answer from the next process */
+		}
+	}
+	return rc;
+}
