@@ -23,7 +23,7 @@ cluster_sources = files(
   'queue/aside.c', 'queue/crew.c', 'queue/dispatch.c', 'queue/holders.c', 'queue/notes.c', 'queue/settle.c', 'queue/take.c',
   'queue/ticket.c',
   'raft/raft.c', 'raft/raft_receive.c', 'raft/raft_start.c', 'raft/shim.c',
-  'retention/age.c', 'retention/collect.c', 'retention/expiry.c', 'retention/reclaim.c', 'retention/refill.c',
+  'retention/age.c', 'retention/border.c', 'retention/collect.c', 'retention/expiry.c', 'retention/reclaim.c', 'retention/refill.c',
   'retention/room.c',
   'transport/greet.c', 'transport/link.c', 'transport/listen.c', 'transport/notice.c', 'transport/transport.c',
   'transport/wire.c', 'transport/wire_reader.c')

@@ -3,7 +3,7 @@
  * The place after an entry is its number in the folder plus one; "." is 0, ".." is 1, and the record at offset N is
  * N + 2, so that a listing of records can go on at any place, whatever has been appended or trimmed meanwhile. At the
  * top the logs follow the fixed names, each at LOGS_NUMBER plus its slot. A reader is at its slot plus 2, and
- * part K at K + 2. */
+ * a part at its position in the stream plus 2. */
 #include "fs/private.h"
 
 #include "fs/files/parts.h"
@@ -61,18 +61,23 @@ static void add_records(struct listing *listing, uint64_t number)
 static bool add_parts(struct listing *listing, uint64_t number, const struct settle *settle)
 {
 	struct parts_query query;
-	struct parts_border border;
+	struct parts_border border, end;
 	uint64_t node;
 	char name[PARTS_DIGITS + sizeof PARTS_SUFFIX];
 	if (!parts_begin(&query, listing->fs, listing->req, settle))
 		return false;
-	for (uint64_t part = number - 2 < query.first ? query.first : number - 2; part <= query.last; part++) {
-		if (!parts_border(&query, part, &border))
+	for (uint64_t part = MAX(query.first, (number - 2) / SERVICE_PART_SIZE); part <= query.last; part++) {
+		if (!parts_border(&query, part, &border) || !parts_border(&query, part + 1, &end))
 			return false;
-		snprintf(name, sizeof name, "%0*" PRIu64 PARTS_SUFFIX, PARTS_DIGITS, border.offset);
-		listing->error = node_make(&listing->fs->keep, query.log.id, NODE_PART, border.position, &node);
-		if (listing->error != 0 || !add(listing, name, node, part + 2))
-			break;
+		do {
+			snprintf(name, sizeof name, "%0*" PRIu64 PARTS_SUFFIX, PARTS_DIGITS, border.offset);
+			listing->error = node_make(&listing->fs->keep, query.log.id, NODE_PART, border.position, &node);
+			if (listing->error != 0 ||
+			    (border.position + 2 >= number && !add(listing, name, node, border.position + 2)))
+				return true;
+			if (!parts_next(&query, part, border.position, &border))
+				return false;
+		} while (border.position < end.position);
 	}
 	return true;
 }

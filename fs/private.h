@@ -128,6 +128,7 @@ struct fs {
 	uint32_t job_slot_count;
 
 	struct parts_table **parts; /* by the log's slot; NULL until a part is asked for */
+	bool parts_resumed;         /* the request at hand has waited for a border */
 
 	char *joined; /* where lines.c joins a carried line and a write; in use until the service has taken them */
 	size_t joined_capacity;

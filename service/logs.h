@@ -45,6 +45,15 @@ static inline void service_log_set_flags(struct service_log *owner, unsigned mas
 
 /* Part k of a log begins with the record that has byte k * SERVICE_PART_SIZE of its stream, or with its first record. */
 #define SERVICE_PART_SIZE (16u << 20)
+/* Under whole_parts with an age limit, parts also end by age, so that a slow log expires: the next one begins with the first
+ * record that is at least this much newer than the one with the part's first byte. 0: they end by size alone. */
+static inline uint64_t service_part_span_ns(const struct service_log *log)
+{
+	const uint64_t least_ns = 1000000000u;
+	if (!log->whole_parts || log->retain_ns == 0 || log->retain_ns > UINT64_MAX / 8)
+		return 0;
+	return log->retain_ns < least_ns ? least_ns : log->retain_ns;
+}
 
 /* Gives the log with the id, in constant time. -EIDRM; never for the default log. */
 int service_log(struct service *service, uint32_t id, struct service_log *log);

@@ -157,8 +157,12 @@ int command_trim(struct cluster *cluster, struct control *control, const struct 
 		return 0;
 	control->type = CONTROL_TRIM_LOG;
 	int rc = found ? 0 : find_position(cluster, control, log);
-	if (rc == 0 && log->whole_parts && control->offset < log->next_offset)
+	const uint64_t asked = control->offset;
+	if (rc == 0 && log->whole_parts && asked < log->next_offset) {
 		rc = round_to_part(cluster, control, log);
+		if (rc == 0)
+			rc = border_advance(cluster, control, log, asked);
+	}
 	return rc == 0 && control->offset > log->first_offset ? command_propose(cluster, control) : rc;
 }
 

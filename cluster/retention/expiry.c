@@ -10,7 +10,7 @@
 #define SIZE_SLACK 8u        /* a log is trimmed to its limit when it has an eighth more */
 #define STEP_MS_MIN 1000u    /* between two searches by age there is a sixteenth of the limit, but at least this */
 #define STEP_MS_MAX 3600000u /* and at most this */
-#define PART_AGE_FACTOR 2u   /* under whole_parts a part is cut when it has a record of so many times the limit */
+#define PART_AGE_FACTOR 4u   /* under whole_parts a part is cut when it has a record of so many times the limit */
 
 /* WRONG: the record cannot be read, or a wrong clock gave it its time. */
 enum verdict { PAST, FRESH, WRONG };
@@ -72,8 +72,9 @@ static void take(struct cluster *cluster, int status)
 	const uint64_t limit_ns = expiry->log.retain_ns;
 	const enum verdict verdict = status == 0 ? judge(cluster, read->record.entry, read->record.time_ns, limit_ns)
 	                                         : WRONG;
-	if (verdict == PAST && expiry->log.whole_parts && limit_ns <= UINT64_MAX / PART_AGE_FACTOR &&
-	    judge(cluster, read->record.entry, read->record.time_ns, PART_AGE_FACTOR * limit_ns) == PAST)
+	const uint64_t overdue_ns = PART_AGE_FACTOR * service_part_span_ns(&expiry->log);
+	if (verdict == PAST && overdue_ns != 0 &&
+	    judge(cluster, read->record.entry, read->record.time_ns, overdue_ns) == PAST)
 		expiry->overdue = true;
 	if (verdict == FRESH)
 		expiry->high = read->offset;
@@ -171,7 +172,7 @@ static void propose(struct cluster *cluster)
 	int rc = room_admit(cluster, CONTROL_SIZE);
 	if (rc == 0)
 		rc = command_trim(cluster, &expiry->trim, &row->log, found);
-	/* No whole part can go, and this one fills too slowly to wait for. */
+	/* No whole part can go, and the records' times have failed to end this one. */
 	if (rc == 0 && found && expiry->overdue && expiry->trim.offset <= expiry->log.first_offset &&
 	    row->log.first_offset == expiry->log.first_offset && exact.offset > row->log.first_offset)
 		rc = command_propose(cluster, &exact);

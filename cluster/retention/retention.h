@@ -11,8 +11,8 @@
  * about it. What was there when the leader started goes by the records' times once its clock has been steady for
  * CLUSTER_CLOCK_STEADY_MS (clock.h), or when the leader has had it for as long as the limit.
  *
- * Under whole_parts a trim stops at the beginning of a part. Parts end only by size, so the age would have no bound in a slow
- * log: there the first part is cut at the limit once it has a record of twice that age.
+ * Under whole_parts a trim stops at the beginning of a part. Parts also end by the records' times (border.c), so a record may
+ * get twice as old as the limit. Where a wrong clock has given the times, the first part is cut once it is four times as old.
  *
  * **Space** among many logs comes back through the archive (log/views.h).
  *
@@ -156,6 +156,12 @@ void expiry_start(struct cluster *cluster);
 void expiry_look(struct cluster *cluster);
 /* A read is back. True if it was the search's. */
 bool expiry_read_done(struct cluster *cluster, const struct log_read *read);
+
+/* ---- border.c ---- */
+
+/* Moves a trim from the beginning of a part, or from below the log's first record, on to the last part that begins by age at or
+ * below the offset limit. -EINPROGRESS while it waits for the disk, -EIO. */
+int border_advance(struct cluster *cluster, struct control *trim, const struct service_log *log, uint64_t limit);
 
 /* ---- room.c ---- */
 

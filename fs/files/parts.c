@@ -7,17 +7,34 @@
 
 #define PARTS_MAX (1u << 24) /* of a log: 256 TiB. Past it -EOVERFLOW */
 
+/* What is known of a part, to find where it ends by age. */
+struct aged {
+	uint64_t position, time_ns; /* of its first byte */
+	struct parts_border next;   /* position 0: not known yet */
+};
+
 /* The borders of a log's parts from first on. Position 0: not known yet. */
 struct parts_table {
 	uint32_t log;
 	uint64_t first, count;
+	struct ages {
+		uint64_t span_ns;
+		struct parts_border end; /* of the log, with the time of its last byte */
+		struct aged *parts;      /* by position */
+		size_t count;
+	} ages;
 	struct parts_border borders[];
 };
+
+/* What the service is asked for: a numbered border; the time of the log's end, or of a part; a border by age. */
+enum question { BORDER, END_TIME, PART_TIME, AGE_BORDER };
 
 struct locating {
 	struct service_read read;
 	struct pending pending;
 	struct settle settle;
+	enum question question;
+	uint64_t span_ns;
 };
 
 /* ---- Borders ---- */
@@ -53,27 +70,95 @@ static int cover(const struct parts_query *query)
 		if (known != NULL)
 			table->borders[i] = *known;
 	}
-	free(fs->parts[log % SERVICE_LOG_SLOTS]);
+	struct parts_table *old = fs->parts[log % SERVICE_LOG_SLOTS];
+	if (old != NULL && old->log == log)
+		table->ages = old->ages;
+	else if (old != NULL)
+		free(old->ages.parts);
+	free(old);
 	fs->parts[log % SERVICE_LOG_SLOTS] = table;
 	return 0;
 }
 
 void parts_finish(struct fs *fs)
 {
-	for (uint32_t slot = 0; fs->parts != NULL && slot < SERVICE_LOG_SLOTS; slot++)
+	for (uint32_t slot = 0; fs->parts != NULL && slot < SERVICE_LOG_SLOTS; slot++) {
+		if (fs->parts[slot] != NULL)
+			free(fs->parts[slot]->ages.parts);
 		free(fs->parts[slot]);
+	}
 	free(fs->parts);
 }
 
-/* Notes the answer of a LOCATE, and ends the read. */
-static int note(struct fs *fs, struct service_read *read)
+static struct ages *ages_of(const struct fs *fs, uint32_t log)
 {
+	struct parts_table *table = fs->parts[log % SERVICE_LOG_SLOTS];
+	return table != NULL && table->log == log ? &table->ages : NULL;
+}
+
+/* The index of the first known part at or after a position. */
+static size_t aged_from(const struct ages *ages, uint64_t position)
+{
+	size_t low = 0, high = ages->count;
+	while (low < high) {
+		const size_t middle = low + (high - low) / 2;
+		if (ages->parts[middle].position < position)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low;
+}
+
+static struct aged *aged_at(const struct ages *ages, uint64_t position)
+{
+	const size_t index = aged_from(ages, position);
+	return index < ages->count && ages->parts[index].position == position ? &ages->parts[index] : NULL;
+}
+
+static int add_aged(struct ages *ages, uint64_t position, uint64_t time_ns)
+{
+	const size_t index = aged_from(ages, position);
+	if (ages->count == PARTS_MAX)
+		return -EOVERFLOW;
+	struct aged *parts = reallocarray(ages->parts, ages->count + 1, sizeof *parts);
+	if (parts == NULL)
+		return -ENOMEM;
+	memmove(parts + index + 1, parts + index, (ages->count++ - index) * sizeof *parts);
+	parts[index] = (struct aged){.position = position, .time_ns = time_ns};
+	ages->parts = parts;
+	return 0;
+}
+
+static int note(struct fs *fs, const struct locating *locating)
+{
+	const struct service_read *read = &locating->read;
+	const struct parts_border found = {read->record.offset, read->record_position, read->record.time_ns};
 	struct parts_border *entry = entry_of(fs, read->log, read->position / SERVICE_PART_SIZE);
-	const bool plausible = read->position - read->record_position < SERVICE_RECORD_SIZE_MAX;
-	const int status = read->status == 0 && !plausible ? -EIO : read->status;
-	if (status == 0 && entry != NULL)
-		*entry = (struct parts_border){read->record.offset, read->record_position, read->record.time_ns};
-	service_read_end(fs->service, read);
+	struct ages *ages = ages_of(fs, read->log);
+	if (read->kind == SERVICE_LOCATE && read->position - found.position >= SERVICE_RECORD_SIZE_MAX)
+		return -EIO;
+	if (locating->question == BORDER && entry != NULL)
+		*entry = found;
+	if (locating->question == BORDER || ages == NULL || ages->span_ns != locating->span_ns)
+		return 0;
+	struct aged *aged = aged_at(ages, read->position);
+	if (locating->question == END_TIME && read->position >= ages->end.position)
+		ages->end = (struct parts_border){found.offset + 1, read->position + 1, found.time_ns};
+	/* After a clock has leapt back, the record found may lie before the part: then that ends by size alone. */
+	if (locating->question == AGE_BORDER && aged != NULL)
+		aged->next = (struct parts_border){.offset = found.offset,
+		                                   .position = found.position > aged->position ? found.position
+		                                                                               : UINT64_MAX,
+		                                   .time_ns = read->time_ns};
+	return locating->question == PART_TIME && aged == NULL ? add_aged(ages, read->position, found.time_ns) : 0;
+}
+
+/* Notes the answer, and ends the read. */
+static int take_answer(struct fs *fs, struct locating *locating)
+{
+	const int status = locating->read.status != 0 ? locating->read.status : note(fs, locating);
+	service_read_end(fs->service, &locating->read);
 	return status;
 }
 
@@ -84,16 +169,19 @@ static void located(struct service_read *read, void *arg)
 	struct service_log log;
 	fuse_req_t req = pending_end(&locating->pending);
 	const bool trimmed = service_log(fs->service, read->log, &log) == 0 && read->position < log.stream_begin;
-	const int status = note(fs, read);
+	const int status = take_answer(fs, locating);
+	fs->parts_resumed = true;
 	if (req != NULL && (status == 0 || trimmed))
 		locating->settle.again(fs, req, &locating->settle);
 	else
 		reply_error(req, status);
+	fs->parts_resumed = false;
 	free(locating);
 	session_answered(fs);
 }
 
-static bool locate(const struct parts_query *query, uint64_t part)
+/* Asks about the record at a position; for AGE_BORDER about the first one from a time on. False as of parts_border. */
+static bool ask(const struct parts_query *query, enum question question, uint64_t position, uint64_t time_ns)
 {
 	struct fs *fs = query->fs;
 	struct locating *locating = fs->draining ? NULL : calloc(1, sizeof *locating);
@@ -102,8 +190,12 @@ static bool locate(const struct parts_query *query, uint64_t part)
 		return false;
 	}
 	locating->settle = *query->settle;
-	locating->read = (struct service_read){
-		.kind = SERVICE_LOCATE, .log = query->log.id, .position = part * SERVICE_PART_SIZE};
+	locating->question = question;
+	locating->span_ns = query->span_ns;
+	locating->read = (struct service_read){.kind = question == AGE_BORDER ? SERVICE_SEEK : SERVICE_LOCATE,
+	                                       .log = query->log.id,
+	                                       .position = position,
+	                                       .time_ns = time_ns};
 	int rc = service_read(fs->service, &locating->read, located, locating);
 	if (rc == SERVICE_PENDING) {
 		session_wait(fs);
@@ -111,7 +203,7 @@ static bool locate(const struct parts_query *query, uint64_t part)
 		return false;
 	}
 	if (rc == SERVICE_DONE)
-		rc = note(fs, &locating->read);
+		rc = take_answer(fs, locating);
 	free(locating);
 	if (rc != 0)
 		reply_error(query->req, rc);
@@ -126,10 +218,55 @@ bool parts_border(const struct parts_query *query, uint64_t part, struct parts_b
 		*border = (struct parts_border){.offset = log->first_offset, .position = log->stream_begin};
 	else if (part > query->last || entry == NULL)
 		*border = (struct parts_border){log->next_offset, log->stream_end, log->time_ns};
-	else if (entry->position != 0 || locate(query, part))
+	else if (entry->position != 0 || ask(query, BORDER, part * SERVICE_PART_SIZE, 0))
 		*border = *entry;
 	else
 		return false;
+	return true;
+}
+
+bool parts_next(const struct parts_query *query, uint64_t part, uint64_t position, struct parts_border *next)
+{
+	if (!parts_border(query, part + 1, next))
+		return false;
+	if (query->span_ns == 0 || position >= next->position)
+		return true;
+	const struct ages *ages = ages_of(query->fs, query->log.id);
+	if (aged_at(ages, position) == NULL && !ask(query, PART_TIME, position, 0))
+		return false;
+	const struct aged *aged = aged_at(ages, position);
+	if (aged == NULL || next->time_ns < aged->time_ns + query->span_ns)
+		return true;
+	if (aged->next.position == 0 && !ask(query, AGE_BORDER, position, aged->time_ns + query->span_ns))
+		return false;
+	if (aged->next.position < next->position)
+		*next = aged->next;
+	return true;
+}
+
+/* Where parts end by age, the last one must not grow past a record whose time is not known, and a client may know a log's end
+ * before that time. So it is asked for. A request that has waited goes by the answer: the log may never stop growing. */
+static bool date_end(struct parts_query *query)
+{
+	struct service_log *log = &query->log;
+	struct ages *ages = ages_of(query->fs, log->id);
+	const size_t gone = ages->span_ns == query->span_ns ? aged_from(ages, log->stream_begin) : ages->count;
+	if (gone > 0)
+		memmove(ages->parts, ages->parts + gone, (ages->count - gone) * sizeof *ages->parts);
+	ages->count -= gone;
+	ages->span_ns = query->span_ns;
+	if (query->span_ns == 0 || log->stream_end == log->stream_begin)
+		return true;
+	const bool known = query->fs->parts_resumed ? ages->end.position > log->stream_begin
+	                                            : ages->end.position >= log->stream_end;
+	if (!known && !ask(query, END_TIME, log->stream_end - 1, 0))
+		return false;
+	if (ages->end.position < log->stream_end) {
+		log->next_offset = ages->end.offset;
+		log->stream_end = ages->end.position;
+		query->last = (log->stream_end - 1) / SERVICE_PART_SIZE;
+	}
+	log->time_ns = ages->end.time_ns;
 	return true;
 }
 
@@ -154,11 +291,12 @@ bool parts_begin(struct parts_query *query, struct fs *fs, fuse_req_t req, const
 	int rc = logs_of(fs, settle->node, &query->log) == 0 ? 0 : -ESTALE;
 	query->first = log->stream_begin / SERVICE_PART_SIZE;
 	query->last = log->stream_end > log->stream_begin ? (log->stream_end - 1) / SERVICE_PART_SIZE : query->first;
+	query->span_ns = service_part_span_ns(log);
 	if (rc == 0)
 		rc = cover(query);
 	if (rc != 0)
 		reply_error(req, rc);
-	return rc == 0 && pass_border(query, log->stream_begin, &query->first);
+	return rc == 0 && date_end(query) && pass_border(query, log->stream_begin, &query->first);
 }
 
 /* ---- Files ---- */
@@ -174,7 +312,7 @@ static bool describe(const struct parts_query *query, uint64_t node, struct stat
 		reply_error(query->req, -ESTALE);
 		return false;
 	}
-	if (!pass_border(query, begin, &part) || !parts_border(query, part + 1, &end))
+	if (!pass_border(query, begin, &part) || !parts_next(query, part, begin, &end))
 		return false;
 	service_state(query->fs->service, &state);
 	tree_attr_begin(query->fs, node, end.time_ns != 0 ? end.time_ns : state.start_ns, attr);
@@ -183,25 +321,42 @@ static bool describe(const struct parts_query *query, uint64_t node, struct stat
 	return true;
 }
 
-/* Finds the part whose first offset is settle->position, by bisection. */
+/* Gives the last part that begins at or below an offset, or else the first. False as of parts_border. */
+static bool find_part(const struct parts_query *query, uint64_t offset, struct parts_border *border)
+{
+	struct parts_border next, end;
+	uint64_t part = query->first;
+	for (uint64_t high = query->last; part < high;) {
+		const uint64_t middle = high - (high - part) / 2;
+		if (!parts_border(query, middle, border))
+			return false;
+		if (border->offset <= offset)
+			part = middle;
+		else
+			high = middle - 1;
+	}
+	if (!parts_border(query, part, border) || !parts_border(query, part + 1, &end))
+		return false;
+	while (border->offset < offset) {
+		if (!parts_next(query, part, border->position, &next))
+			return false;
+		if (next.position >= end.position || next.offset > offset)
+			break;
+		*border = next;
+	}
+	return true;
+}
+
+/* Finds the part whose first offset is settle->position. */
 static void look_up(struct fs *fs, fuse_req_t req, const struct settle *settle)
 {
 	const uint64_t offset = (uint64_t)settle->position;
-	struct parts_border border = {.offset = UINT64_MAX};
+	struct parts_border border;
 	struct parts_query query;
 	struct stat attr;
 	uint64_t node;
-	if (!parts_begin(&query, fs, req, settle))
+	if (!parts_begin(&query, fs, req, settle) || !find_part(&query, offset, &border))
 		return;
-	for (uint64_t low = query.first, high = query.last + 1; low < high && border.offset != offset;) {
-		const uint64_t middle = low + (high - low) / 2;
-		if (!parts_border(&query, middle, &border))
-			return;
-		if (border.offset < offset)
-			low = middle + 1;
-		else
-			high = middle;
-	}
 	const int rc = border.offset == offset ? node_make(&fs->keep, query.log.id, NODE_PART, border.position, &node)
 	                                       : -ENOENT;
 	if (rc != 0)

@@ -1,4 +1,5 @@
-/* parts: a log's stream as rotated files, cut by the rule at SERVICE_PART_SIZE.
+/* parts: a log's stream as rotated files, cut by the rules at SERVICE_PART_SIZE. Those that begin by size have numbers;
+ * parts_next finds the ones between them, which begin by age.
  *
  * A part's node is the position of its first byte, so a trim into a part makes a new node, and the old one is stale. The service
  * is asked once where each part begins. A request that has to wait for that is then served again from its start. */
@@ -22,12 +23,15 @@ struct parts_query {
 	const struct settle *settle; /* how to serve it again */
 	struct service_log log;
 	uint64_t first, last; /* the numbers of the log's parts; an empty log has one */
+	uint64_t span_ns;     /* service_part_span_ns */
 };
 
-/* Where these two return false, the request is answered with an error, or will be served again. */
+/* Where these three return false, the request is answered with an error, or will be served again. */
 bool parts_begin(struct parts_query *query, struct fs *fs, fuse_req_t req, const struct settle *settle);
 /* Gives where a part from first on begins; past the last one, the log's end. */
 bool parts_border(const struct parts_query *query, uint64_t part, struct parts_border *border);
+/* Gives where the part ends that begins at a position, between the borders of that number and the next. */
+bool parts_next(const struct parts_query *query, uint64_t part, uint64_t position, struct parts_border *next);
 
 void parts_lookup(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name);
 void parts_attr(struct fs *fs, fuse_req_t req, uint64_t node);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "tests/sim/check.h"
+#include "tests/sim/client.h"
 #include "tests/sim/look.h"
 #include "tests/sim/sim.h"
 
@@ -212,6 +213,7 @@ static bool may_give_up(const struct check_append *append)
 	struct service_state state;
 	service_state(append->node->service, &state);
 	return append->node->stopping || state.removed || sim->schedule.damaged > 0 ||
+	       client_sees(append->node, append->log).id != append->log ||
 	       sim->check.machine.session_count == MACHINE_SESSIONS_MAX;
 }
 

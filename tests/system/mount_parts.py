@@ -1,10 +1,13 @@
 """parts/ as log shippers follow it, and since/."""
 
+import contextlib
 import datetime
 import errno
 import os
+import subprocess
 
 import member
+from cluster import clog
 from member import read
 from users import outcome, write
 from wait import until
@@ -25,7 +28,19 @@ def lines(first, end, size=SIZE):
     return b"".join((b"%d " % offset).ljust(size - 1, b"x") + b"\n" for offset in range(first, end))
 
 
+@contextlib.contextmanager
+def stale_allowed():
+    try:
+        yield
+    except OSError as error:
+        if error.errno not in (errno.ESTALE, errno.ENOENT):
+            raise
+
+
 class Parts(member.MemberTest):
+    def new_member(self, name="one", *options):
+        return super().new_member(name, "--grpc", "127.0.0.1:8400", *options)
+
     def grow(self, end, size=SIZE):
         with open(self.member.path("log/lines"), "wb") as log:
             log.write(lines(self.next(), end, size))
@@ -125,6 +140,35 @@ class Parts(member.MemberTest):
         self.member.hand_over()
         self.grow(320)
         self.wait_for_file("tailed", 320)
+
+    @member.default_only
+    def test_a_slow_log_expires_and_its_shippers_get_each_record_once(self):
+        far = self.spawn([clog(), "mount", "far"], stderr=subprocess.DEVNULL)
+        self.addCleanup(far.wait, 30)
+        self.addCleanup(far.terminate)
+        until(lambda: member.mounts(self.member.folder + "/far"))
+        self.shell("mkdir far/slow; echo 1 > far/slow/whole_parts; seq 3 >> far/slow/lines")
+        self.run_program([clog(), "--log", "slow", "trim", "2"], status=1)
+        self.assertIn("nothing was trimmed", self.complaint)
+        self.shell("echo 3 > far/slow/first; echo age=1s > far/slow/retention")
+        shipped, written = {"mnt": {}, "far": {}}, []
+
+        def trickle():
+            written.append(b"%d\n" % (len(written) + 3))
+            write(self.member.folder + "/far/slow/append", written[-1])
+            for mount, parts in shipped.items():
+                for entry in os.scandir(f"{self.member.folder}/{mount}/slow/parts"):
+                    with stale_allowed():
+                        key, text = (entry.name, entry.inode()), read(entry.path)
+                        self.assertTrue(text.startswith(parts.get(key, b"")), f"{entry.path} has only grown")
+                        parts[key] = text
+            return int(read(self.member.path("slow/first"))) > 3
+        until(trickle, 60, "the first part expires")
+        trickle()
+        for mount, parts in shipped.items():
+            seen = [line for key in sorted(parts) for line in parts[key].splitlines(keepends=True)]
+            self.assertEqual(seen, [line for line in written if line in seen], f"{mount}: in order, and once")
+            self.assertLessEqual(len(written) - len(seen), 2, "only a stalled test misses a record")
 
     def test_since_begins_at_the_first_record_from_that_time_on(self):
         def since(when):
