@@ -97,6 +97,29 @@ static void a_patient_append_outlasts_the_deadline_until_it_is_hurried(void **st
 	assert_int_equal(far_answered(world, &append), -ETIMEDOUT);
 }
 
+static bool has_passed(void *until_ms)
+{
+	return uv_now(&world->loop) >= *(uint64_t *)until_ms;
+}
+
+static void a_patient_append_after_a_long_pause_does_not_rely_on_the_old_session(void **state)
+{
+	const struct service_patience patience = {SERVICE_NEVER};
+	struct far_append append;
+	if (getenv("CLOG_SOAK") == NULL)
+		skip();
+	reopen(3, SHORT_MS);
+	append_patiently(&append, &patience, "before");
+	assert_int_equal(far_answered(world, &append), 0);
+	far_end_sessions(world);
+	far_until(world, has_passed, &(uint64_t){uv_now(&world->loop) + UINT64_C(6) * SHORT_MS});
+	world->servers[0].append_failure = -ETIMEDOUT;
+	world->servers[0].failures = 1;
+	append_patiently(&append, &patience, "after");
+	assert_int_equal(far_answered(world, &append), 0);
+	assert_int_equal(far_find(world, "after", 5), 1);
+}
+
 static void what_was_appended_when_the_connection_broke_is_appended_once(void **state)
 {
 	struct far_append append;
@@ -301,6 +324,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(a_patient_append_outlasts_the_deadline_until_it_is_hurried),
+		TEST(a_patient_append_after_a_long_pause_does_not_rely_on_the_old_session),
 		TEST(what_was_appended_when_the_connection_broke_is_appended_once),
 		TEST(what_was_not_appended_then_is_appended_elsewhere),
 		TEST(a_server_that_does_not_answer_is_left_for_another),

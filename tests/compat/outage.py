@@ -1,10 +1,13 @@
 """Loggers and other writers outlast an outage and long lines, on a member's mount and on a `clog mount`."""
 
+import errno
 import json
 import os
 import signal
 import subprocess
 import sys
+import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "..", "system"))
@@ -12,6 +15,7 @@ sys.path.insert(0, os.path.join(HERE, "..", "system"))
 import cluster  # noqa: E402
 import member  # noqa: E402
 from member import read  # noqa: E402
+from users import outcome, write
 from wait import until  # noqa: E402
 
 OPTIONS = ("--append-timeout", "never", "--long-lines", "split")
@@ -109,6 +113,44 @@ class Outage(cluster.ClusterTest):
             self.assertEqual(stream.count(text), 1, text)
         for text in (b"killed mnt", b"killed far", b"timed"):
             self.assertLessEqual(stream.count(text), 1, text)
+
+    @unittest.skipUnless(member.soak(), "takes a minute")
+    def test_a_full_buffer_refuses_the_rest_and_leaves_the_mount_readable(self):
+        records = [b"%04d" % number * 250_000 for number in range(360)]  # the queue takes 67, the buffer 268
+        for other in self.members[1:]:
+            other.kill()
+        with ThreadPoolExecutor(len(records)) as pool:
+            writes = [pool.submit(outcome, write, self.member.path("log/append"), record) for record in records]
+            until(lambda: sum(one.done() for one in writes) >= 25, 120, "those past the buffer are refused")
+            self.assertNotEqual(read(self.member.path("status/health")), b"ok\n")
+            for other in self.members[1:]:
+                other.launch()
+        refused = [one.result() == errno.EHOSTUNREACH for one in writes]
+        self.assertEqual(sum(refused), 25)
+        self.assertEqual(sorted(self.record(offset)[:4] for offset in range(self.next())),
+                         [record[:4] for record, failed in zip(records, refused) if not failed])
+
+    @unittest.skipUnless(member.soak(), "takes a minute")
+    def test_a_mount_without_servers_waits_until_they_return_or_it_stops(self):
+        self.mount_far("far", *OPTIONS)
+        stopped = self.mount_far("stopped", *OPTIONS)
+        for other in self.members:
+            other.kill()
+        patient, failing = (self.waiting(f"echo {mount} >> {mount}/append") for mount in ("far", "stopped"))
+        until(lambda: "event=server_lost" in self.far_said(), 60)
+        self.kill_writers("far")
+        reader = self.waiting("exec cat far/log/next")
+        reader.kill()
+        reader.wait(5)
+        stopped.terminate()
+        self.assertEqual((stopped.wait(60), failing.wait(60), patient.poll()), (0, 1, None))
+        for other in self.members:
+            other.launch()
+        self.assertEqual(patient.wait(60), 0)
+        self.shell("seq 300000 > many; cat many >> far/log/lines")  # more lines in a write than a batch takes
+        stream = read(self.member.folder + "/far/log/stream")
+        self.assertEqual((stream.count(b"far\n") - stream.count(b"killed far\n"), stream.count(b"stopped")), (1, 0))
+        self.assertTrue(stream.endswith(read(self.member.folder + "/many")))
 
 
 if __name__ == "__main__":
