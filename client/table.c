@@ -85,7 +85,7 @@ void table_merge(struct table *table, const struct service_log *log, uint64_t en
 	assert(row != NULL);
 	table_learn(table, log->id, log->next_offset, log->stream_end);
 	bool changed = raise_to(&row->log.first_offset, log->first_offset);
-	raise_to(&row->log.stream_begin, log->stream_begin);
+	table->news |= raise_to(&row->log.stream_begin, log->stream_begin);
 	if (raise_to(&row->time_offset, log->next_offset))
 		row->log.time_ns = log->time_ns;
 	raise_to(&row->entry, entry);

@@ -7,7 +7,7 @@ _clog_words() {
     read) echo --offsets --json --since -f --follow --reader --exec --attempts --dead-letter ;;
     reader) [ -n "$second" ] && echo --json --since first end yes no || echo list create move keep remove ;;
     tail) echo --records -n --from -f --follow --offsets --json ;;
-    mount) echo --allow-other --owner --mode --guard --read-only --fsname --check --append-timeout --long-lines ;;
+    mount) echo --allow-other --owner --mode --guard --read-only --fsname --check --append-timeout --long-lines --inotify ;;
     bench) echo --records --seconds --size --outstanding --connections --rate --read --progress --json ;;
     log) [ -n "$second" ] && echo --json || echo list create remove ;;
     trim) echo --all ;;
@@ -36,7 +36,7 @@ _clog() {
     --tls | --mount | --token-file | --out) mapfile -t COMPREPLY < <(compgen -f -- "$word"); return ;;
     --grant) mapfile -t COMPREPLY < <(compgen -W 'produce consume observe admin' -- "$word"); return ;;
     --long-lines) mapfile -t COMPREPLY < <(compgen -W 'refuse split' -- "$word"); return ;;
-    --guard | --whole-parts) mapfile -t COMPREPLY < <(compgen -W 'yes no' -- "$word"); return ;;
+    --guard | --inotify | --whole-parts) mapfile -t COMPREPLY < <(compgen -W 'yes no' -- "$word"); return ;;
   esac
   for ((i = 1; i < COMP_CWORD; i++)); do
     case ${COMP_WORDS[i]} in
@@ -52,7 +52,7 @@ _clog() {
 _clogd() {
   local word=${COMP_WORDS[COMP_CWORD]}
   mapfile -t COMPREPLY < <(compgen -W '--data --mount --name --peer --advertise --join --bootstrap --tls --tls-min --grpc --http --http-name
-    --jwt-keys --jwt-issuer --jwt-audience --jwt-any-audience --trace --trace-sample --guard --allow-other --owner --mode --append-timeout --long-lines --config --check --reload --help --version' -- "$word")
+    --jwt-keys --jwt-issuer --jwt-audience --jwt-any-audience --trace --trace-sample --guard --allow-other --owner --mode --append-timeout --long-lines --inotify --config --check --reload --help --version' -- "$word")
   if [ ${#COMPREPLY[@]} = 0 ]; then mapfile -t COMPREPLY < <(compgen -f -- "$word"); fi
 }
 

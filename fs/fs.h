@@ -43,6 +43,7 @@ struct fs_options {
 	enum fs_guard guard;
 	bool allow_other; /* let other users in; the kernel then checks modes */
 	bool read_only;   /* the kernel refuses all changes with EROFS */
+	bool inotify;     /* raise events for stream, since/ and parts/, by a child process; not if read_only */
 	/* How long a write waits for room in the queue, and then for its commit; 0: the usual 10 s. May be SERVICE_NEVER. From
 	 * fs_unmount or fs_leave on, writes have at most the usual time left. */
 	uint64_t append_timeout_ms;

@@ -5,6 +5,7 @@
  * no lseek (there are no holes), no locks (the kernel's own, of this machine). */
 #include "fs/files/job.h"
 #include "fs/files/readers.h"
+#include "fs/inotify/inotify.h"
 #include "fs/mount/connection.h"
 #include "fs/refuse.h"
 
@@ -96,6 +97,8 @@ static void on_init(void *userdata, struct fuse_conn_info *connection)
 
 static void on_lookup(fuse_req_t req, fuse_ino_t folder, const char *name)
 {
+	if (inotify_lookup(req, folder, name))
+		return;
 	if (node_kind(folder) == NODE_ROOT && service_log_name_flaw(name, strlen(name)) == NULL)
 		logs_lookup(fs_of(req), req, name);
 	else if (caller_allowed(req, folder))
@@ -109,7 +112,7 @@ static void on_getattr(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *f
 	 * do all else with it, too. The kernel does not tell the one from the other. */
 	if (node_kind(node) == NODE_NONE)
 		reply_error(req, -ESTALE);
-	else if (!is_present(req, node))
+	else if (inotify_attr(req, node) || !is_present(req, node))
 		return;
 	else if (node_is_job(node))
 		job_attr(fs_of(req), req, node);
@@ -146,7 +149,7 @@ static int setattr_check(fuse_req_t req, fuse_ino_t node, const struct stat *att
 
 static void on_setattr(fuse_req_t req, fuse_ino_t node, struct stat *attr, int set, struct fuse_file_info *file)
 {
-	if (!(file != NULL ? opener_may_change(req, node, file) : caller_may_change(req, node)))
+	if (inotify_attr(req, node) || !(file != NULL ? opener_may_change(req, node, file) : caller_may_change(req, node)))
 		return;
 	int rc = setattr_check(req, node, attr, set);
 	if (rc == 0)
@@ -237,10 +240,16 @@ static bool may_be_done(fuse_req_t req)
 	return resent;
 }
 
+static void on_mknod(fuse_req_t req, fuse_ino_t folder, const char *name, mode_t mode, dev_t device)
+{
+	if (!inotify_mknod(req, folder, name))
+		refuse_mknod(req, folder, name, mode, device);
+}
+
 static void on_unlink(fuse_req_t req, fuse_ino_t folder, const char *name)
 {
 	const uint64_t node = draft_named(req, folder, name);
-	if (may_be_done(req))
+	if (inotify_unlink(req, folder, name) || may_be_done(req))
 		return;
 	if (node == 0) {
 		refuse_unlink(req, folder, name);
@@ -438,7 +447,7 @@ const struct fuse_lowlevel_ops operations = {
 	.release = on_release,
 	.listxattr = on_listxattr,
 	.create = on_create,
-	.mknod = refuse_mknod,
+	.mknod = on_mknod,
 	.mkdir = on_mkdir,
 	.unlink = on_unlink,
 	.rmdir = on_rmdir,

@@ -60,6 +60,7 @@ struct answers;
 struct deferred;
 struct follow_handle;
 struct handle;
+struct inotify;
 struct job_slot;
 struct parts_table;
 struct pending;
@@ -129,6 +130,7 @@ struct fs {
 
 	struct parts_table **parts; /* by the log's slot; NULL until a part is asked for */
 	bool parts_resumed;         /* the request at hand has waited for a border */
+	struct inotify *inotify;    /* NULL: watchers get no events */
 
 	char *joined; /* where lines.c joins a carried line and a write; in use until the service has taken them */
 	size_t joined_capacity;

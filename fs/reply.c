@@ -1,5 +1,7 @@
 #include "fs/private.h"
 
+#include "fs/inotify/inotify.h"
+
 #include <errno.h>
 #include <limits.h>
 
@@ -24,14 +26,17 @@ void reply_error(fuse_req_t req, int error)
 void reply_entry(fuse_req_t req, uint64_t node, const struct stat *attr)
 {
 	const struct node_type *type = node_type(node_kind(node));
-	const struct fuse_entry_param entry = {
+	struct fuse_entry_param entry = {
 		.ino = node, .attr = *attr, .entry_timeout = node_entry_s(node), .attr_timeout = type->attr_s};
+	inotify_reply(req, &entry);
 	fuse_reply_entry(req, &entry);
 }
 
 void reply_attr(fuse_req_t req, uint64_t node, const struct stat *attr)
 {
-	fuse_reply_attr(req, attr, node_type(node_kind(node))->attr_s);
+	struct fuse_entry_param entry = {.ino = node, .attr = *attr, .attr_timeout = node_type(node_kind(node))->attr_s};
+	inotify_reply(req, &entry);
+	fuse_reply_attr(req, &entry.attr, entry.attr_timeout);
 }
 
 void reply_piece(fuse_req_t req, const void *data, size_t data_size, size_t size, off_t offset)

@@ -26,6 +26,7 @@ struct logs {
 	struct log_tail opened;            /* that log's end; lower once that is cut off */
 	unsigned reads_out;                /* with the host */
 	uint64_t told_offset;              /* the next offset that who waits for more knows of */
+	uint64_t told_first;               /* the default log's first offset, likewise */
 	uint64_t told_settings, told_logs;
 	bool told_known, told_settled;
 };

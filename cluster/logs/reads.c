@@ -339,10 +339,16 @@ void reads_tell_more(struct cluster *cluster)
 {
 	uint64_t settings = settings_entry(cluster->settings);
 	bool known = force_known(cluster);
+	struct service_log log; /* before the second level, its trims do not go through the catalog */
+	served_log(cluster, SERVICE_DEFAULT_LOG, &log);
+	const bool trimmed = log.first_offset != cluster->logs.told_first;
 	if (cluster->applied.next_offset == cluster->logs.told_offset && settings == cluster->logs.told_settings &&
 	    known == cluster->logs.told_known && reads_settled(cluster) == cluster->logs.told_settled &&
-	    cluster->logs.served.changed == cluster->logs.told_logs)
+	    cluster->logs.served.changed == cluster->logs.told_logs && !trimmed)
 		return;
+	if (trimmed)
+		service_mark_log(&cluster->service, SERVICE_DEFAULT_LOG);
+	cluster->logs.told_first = log.first_offset;
 	if (settings != cluster->logs.told_settings || known != cluster->logs.told_known ||
 	    reads_settled(cluster) != cluster->logs.told_settled)
 		service_mark_logs(&cluster->service);

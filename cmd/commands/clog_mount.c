@@ -25,7 +25,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { ALLOW_OTHER = 256, OWNER, MODE, GUARD, READ_ONLY, FSNAME, CHECK, APPEND_TIMEOUT, LONG_LINES };
+enum { ALLOW_OTHER = 256, OWNER, MODE, GUARD, READ_ONLY, FSNAME, CHECK, APPEND_TIMEOUT, LONG_LINES, INOTIFY };
 
 static const struct option long_options[] = {
 	{"allow-other", no_argument, NULL, ALLOW_OTHER},
@@ -37,6 +37,7 @@ static const struct option long_options[] = {
 	{"check", no_argument, NULL, CHECK},
 	{"append-timeout", required_argument, NULL, APPEND_TIMEOUT},
 	{"long-lines", required_argument, NULL, LONG_LINES},
+	{"inotify", required_argument, NULL, INOTIFY},
 	{NULL, 0, NULL, 0},
 };
 
@@ -97,6 +98,11 @@ static int take_option(struct mounted *mounted, int found, char *const argv[], s
 	case LONG_LINES:
 		rc = writing_parse_long_lines(optarg, "--long-lines", &mounted->options.split_long_lines, err);
 		break;
+	case INOTIFY:
+		if (strcmp(optarg, "yes") != 0 && strcmp(optarg, "no") != 0)
+			return clog_refuse(err, "--inotify is yes or no, not '%s'", optarg);
+		mounted->options.inotify = optarg[0] == 'y';
+		break;
 	case GUARD:
 		if (strcmp(optarg, "yes") != 0 && strcmp(optarg, "no") != 0)
 			return clog_refuse(err, "--guard is yes or no, not '%s'", optarg);
@@ -111,7 +117,7 @@ static int take_option(struct mounted *mounted, int found, char *const argv[], s
 static int take_words(struct mounted *mounted, int argc, char *argv[], struct clog_error *err)
 {
 	mounted->auth = (struct auth_policy){.owner = geteuid(), .group = getegid(), .mode = 0644};
-	mounted->options = (struct fs_options){.auth = &mounted->auth, .guard = FS_GUARD_YES};
+	mounted->options = (struct fs_options){.auth = &mounted->auth, .guard = FS_GUARD_YES, .inotify = true};
 	optind = 0;
 	for (int found; (found = getopt_long(argc, argv, ":", long_options, NULL)) != -1;) {
 		const int status = take_option(mounted, found, argv, err);

@@ -19,7 +19,7 @@ const char *const clog_help[] = {
 	"                          to come. --offsets: each behind its offset; --json: each as a line of JSON\n"
 	"  clog mount DIR [--allow-other] [--owner USER[:GROUP]] [--mode OCTAL] [--guard yes|no]\n"
 	"             [--read-only] [--fsname NAME] [--check] [--append-timeout TIME|never]\n"
-	"             [--long-lines refuse|split]\n"
+	"             [--long-lines refuse|split] [--inotify yes|no]\n"
 	"                          mounts all logs as files, until SIGTERM, SIGINT or umount; SIGUSR2 starts the\n"
 	"                          program anew and keeps the mount. In /etc/fstab its type is fuse.clog\n"
 	"  clog bench [--records N] [--seconds TIME] [--size SIZE] [--outstanding N] [--connections N]\n"

@@ -42,6 +42,7 @@ struct config {
 	char trace_sample[CONFIG_NAME_SIZE];
 	enum config_switch bootstrap;
 	enum config_switch guard;
+	enum config_switch inotify;
 	enum config_switch allow_other;
 	char owner[CONFIG_OWNER_SIZE];
 	char mode[CONFIG_MODE_SIZE];

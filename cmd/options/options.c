@@ -15,8 +15,8 @@
 
 /* clang-format off */
 enum key { DATA, MOUNT, NAME, PEER, ADVERTISE, JOIN, TLS, TLS_MIN, GRPC, HTTP, HTTP_NAME, JWT_KEYS, JWT_ISSUER, JWT_AUDIENCE,
-	JWT_ANY_AUDIENCE, TRACE, TRACE_SAMPLE, BOOTSTRAP, GUARD, ALLOW_OTHER, OWNER, MODE, APPEND_TIMEOUT, LONG_LINES, CONFIG,
-	KEY_COUNT };
+	JWT_ANY_AUDIENCE, TRACE, TRACE_SAMPLE, BOOTSTRAP, GUARD, ALLOW_OTHER, OWNER, MODE, APPEND_TIMEOUT, LONG_LINES, INOTIFY,
+	CONFIG, KEY_COUNT };
 /* clang-format on */
 enum { HELP = KEY_COUNT, VERSION, CHECK, RELOAD };
 
@@ -49,6 +49,7 @@ static const struct option long_options[] = {
 	{"mode", required_argument, NULL, LONG + MODE},
 	{"append-timeout", required_argument, NULL, LONG + APPEND_TIMEOUT},
 	{"long-lines", required_argument, NULL, LONG + LONG_LINES},
+	{"inotify", required_argument, NULL, LONG + INOTIFY},
 	{"config", required_argument, NULL, LONG + CONFIG},
 	{"help", no_argument, NULL, LONG + HELP},
 	{"version", no_argument, NULL, LONG + VERSION},
@@ -138,7 +139,7 @@ static int check(enum key key, const char *text, const char *label, struct clog_
 {
 	if (text[0] == '\0')
 		return clog_error_set(err, -EINVAL, "%s is empty", label);
-	if ((key == GUARD || key == ALLOW_OTHER || key == JWT_ANY_AUDIENCE || key == BOOTSTRAP) &&
+	if ((key == GUARD || key == ALLOW_OTHER || key == JWT_ANY_AUDIENCE || key == BOOTSTRAP || key == INOTIFY) &&
 	    config_switch_of(text) == CONFIG_UNSET)
 		return clog_error_set(err, -EINVAL, "%s is yes or no, not '%s'", label, text);
 	if (key == TLS_MIN && strcmp(text, "1.2") != 0 && strcmp(text, "1.3") != 0)
@@ -284,6 +285,7 @@ static int take_file(struct source *source, struct config *config, const char *p
 	source->texts[JWT_ANY_AUDIENCE] = switch_words[config->jwt_any_audience];
 	source->texts[BOOTSTRAP] = switch_words[config->bootstrap];
 	source->texts[GUARD] = switch_words[config->guard];
+	source->texts[INOTIFY] = switch_words[config->inotify];
 	source->texts[ALLOW_OTHER] = switch_words[config->allow_other];
 	static const enum key checked[] = {NAME, PEER,      ADVERTISE, JOIN, TLS_MIN,        GRPC,
 	                                   HTTP, HTTP_NAME, OWNER,     MODE, APPEND_TIMEOUT, LONG_LINES};
@@ -349,6 +351,7 @@ static void fill(struct options *options, const char *const texts[KEY_COUNT])
 	options->trace_sample = texts[TRACE_SAMPLE];
 	options->bootstrap = config_switch_of(texts[BOOTSTRAP]) == CONFIG_YES;
 	options->guard = config_switch_of(texts[GUARD]) == CONFIG_YES;
+	options->without_inotify = texts[INOTIFY] != NULL && config_switch_of(texts[INOTIFY]) == CONFIG_NO;
 	options->allow_other = config_switch_of(texts[ALLOW_OTHER]) == CONFIG_YES;
 	/* Both were checked when they were taken. */
 	options->append_timeout = texts[APPEND_TIMEOUT];

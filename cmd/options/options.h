@@ -50,6 +50,7 @@ struct options {
 	const char *append_timeout; /* NULL: not told, and the next is 0 */
 	uint64_t append_timeout_ms;
 	bool split_long_lines;
+	bool without_inotify;
 	struct config file;
 };
 

@@ -35,6 +35,7 @@ const char options_help[] =
 	"  --append-timeout TIME|never  how long a write to the mount waits for a majority; default: 10s\n"
 	"  --long-lines refuse|split    what a line too long for a record does: fail its write, or become\n"
 	"                          several records; default: refuse\n"
+	"  --inotify yes|no        raise inotify events for stream, since/ and parts/; default: yes\n"
 	"  --config FILE           a YAML file with the same keys, such as data: /var/lib/clog\n"
 	"  --check                 only check whether a start would work, also beside the running member\n"
 	"  --reload PID            check, then replace that clogd as SIGUSR2 does; exit status 0: it is replaced\n"
@@ -45,6 +46,6 @@ const char options_help[] =
 	"CLOG_PEER, CLOG_ADVERTISE, CLOG_JOIN, CLOG_BOOTSTRAP, CLOG_TLS, CLOG_TLS_MIN, CLOG_GRPC, CLOG_HTTP,\n"
 	"CLOG_HTTP_NAME, CLOG_JWT_KEYS, CLOG_JWT_ISSUER, CLOG_JWT_AUDIENCE, CLOG_JWT_ANY_AUDIENCE, CLOG_TRACE,\n"
 	"CLOG_TRACE_SAMPLE, CLOG_GUARD, CLOG_ALLOW_OTHER, CLOG_OWNER, CLOG_MODE, CLOG_APPEND_TIMEOUT,\n"
-	"CLOG_LONG_LINES, CLOG_CONFIG.\n"
+	"CLOG_LONG_LINES, CLOG_INOTIFY, CLOG_CONFIG.\n"
 	"The command line comes before the environment, that before the file.\n"
 	"SIGTERM and SIGINT end it cleanly. Exit status: 0 ended cleanly, 1 failed, 2 wrong options.\n";

@@ -73,6 +73,7 @@ char *options_render(const struct options *options)
 	fprintf(stream, options->mode == 0420 ? "mode: %04o\n" : "mode: %03o\n", (unsigned)options->mode);
 	write_text(stream, "append-timeout", options->append_timeout);
 	write_text(stream, "long-lines", options->split_long_lines ? "split" : NULL);
+	fputs(options->without_inotify ? "inotify: no\n" : "", stream);
 	const bool failed = ferror(stream);
 	if (fclose(stream) != 0 || failed) {
 		free(text);

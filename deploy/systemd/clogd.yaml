@@ -14,6 +14,9 @@ mode: 660
 #append-timeout: never
 #long-lines: split
 
+# Whether programs that watch stream or parts/ get inotify events.
+#inotify: yes
+
 # Where this member listens to the others, the address by which they reach it if that is another one, and members whose
 # cluster it joins. Without join, a new member founds a cluster.
 #peer: n1:7400

@@ -1,6 +1,7 @@
 /* since: a name in since/ is a point in time, and stands for the stream from there on. */
 #include "fs/private.h"
 
+#include "fs/inotify/inotify.h"
 #include "service/readers.h"
 
 #include <errno.h>
@@ -67,8 +68,10 @@ void since_lookup(struct fs *fs, fuse_req_t req, uint64_t folder, const char *na
 	clock_gettime(CLOCK_REALTIME, &now);
 	const uint64_t now_ns = (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
 	/* Not EINVAL: programs look for .git and the like in every folder. */
-	if (service_parse_when(name, strlen(name), now_ns, &settle.time_ns, NULL) == 0)
-		seek(fs, req, &settle);
-	else
+	if (service_parse_when(name, strlen(name), now_ns, &settle.time_ns, NULL) != 0) {
 		reply_error(req, -ENOENT);
+		return;
+	}
+	inotify_note_since(fs, folder, name);
+	seek(fs, req, &settle);
 }

@@ -23,6 +23,9 @@ struct clog_error;
 /* The mount's options, which hold for its life. */
 #define KEEP_ALLOW_OTHER 1u
 #define KEEP_READ_ONLY 2u
+/* In dirty, with type 0: the keep_file is no open file but a node that may have watchers (fs/inotify/). A version that does not
+ * know this takes it for a free one. */
+#define KEEP_WATCHED 0x77617463u
 
 /* What a reader of append or lines gets: what was acknowledged last. */
 struct acknowledgement {

@@ -9,6 +9,7 @@
 #include "base/observe/observe.h"
 #include "fs/files/job.h"
 #include "fs/files/parts.h"
+#include "fs/inotify/inotify.h"
 #include "fs/mount/answers.h"
 
 #include <assert.h>
@@ -39,6 +40,7 @@ static void close_if_idle(struct fs *fs)
 		return;
 	fs->closing = true;
 	answers_close(fs);
+	inotify_stop(fs);
 	uv_close((uv_handle_t *)&fs->timer, timer_closed);
 }
 
@@ -256,6 +258,7 @@ int fs_mount(struct fs **fs_out, struct uv_loop_s *loop, struct service *service
 	}
 	uv_timer_init(loop, &fs->timer);
 	answers_open(fs);
+	inotify_start(fs, options->inotify && !options->read_only);
 	submit_set_timeout(fs, options->append_timeout_ms);
 	fs->split_long_lines = options->split_long_lines;
 	observe_event(OBSERVE_INFO, goes_on ? "mount_continued" : "mounted", OBSERVE_TEXT("folder", fs->folder.path));

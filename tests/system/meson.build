@@ -96,6 +96,7 @@ timeouts = {
   'clog_client': 180,
   'notify': 120,
   'tracing': 120,
+  'watchers': 180,
 }
 foreach name, timeout_s : timeouts
   test(name, python, args: ['-B', files(name + '.py'), clogd], depends: [clog, expired, client_drive, libclog, page_size],
@@ -110,5 +111,7 @@ foreach name : ['callers', 'first_use', 'handles', 'interrupts', 'permissions']
   test(name + '_unit_user', python, args: ['-B', files(name + '.py'), clogd], env: {'CLOG_TEST_UNIT': '1'},
     suite: 'system', depends: clog, timeout: 2 * timeouts[name])
 endforeach
+test('watchers_unit_user', python, args: ['-B', files('watchers.py'), clogd, 'Unprivileged', 'Restarts.test_watchers_outlast_kills'],
+  env: {'CLOG_TEST_UNIT': '1'}, suite: 'system', depends: clog, timeout: 2 * timeouts['watchers'])
 test('mount_service_unit_user', python, args: ['-B', files('mount_service.py'), clogd, 'Service'],
   env: {'CLOG_TEST_UNIT': '1'}, suite: 'system', depends: clog, timeout: 2 * timeouts['mount_service'])

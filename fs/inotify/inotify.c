@@ -1,0 +1,283 @@
+/* inotify: runs the toucher's jobs in rounds, one job at a time.
+ *
+ * In a round each log that has changed gets one turn, for all its events. The first change after a quiet time begins a round
+ * at once; under load the pause between rounds makes one event stand for many appends. */
+#include "fs/inotify/private.h"
+
+#include "base/auth/auth.h"
+#include "base/observe/observe.h"
+
+#include <errno.h>
+#include <grp.h>
+#include <pwd.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#define PAUSE_MS 10u      /* between rounds */
+#define FAILURES_QUICK 8u /* in a row, after which a warning goes out */
+#define RETRY_MS 1000u    /* the pause from then on */
+#define EVICT_MS 1000u    /* between evictions of the hidden names */
+#define GROUPS_MAX 1024   /* of the mount's owner */
+
+static void run(struct inotify *inotify);
+
+void inotify_warn(const struct fs *fs, const char *reason)
+{
+	observe_event(OBSERVE_WARNING, "inotify_failed", OBSERVE_TEXT("folder", fs->folder.path),
+	              OBSERVE_TEXT("reason", reason));
+}
+
+/* ---- Rounds ---- */
+
+static void begin_round(uv_timer_t *timer)
+{
+	struct inotify *const inotify = timer->data;
+	inotify->turns = inotify->queued;
+	run(inotify);
+}
+
+void inotify_wake(struct inotify *inotify)
+{
+	const uint64_t now_ms = uv_now(inotify->timer.loop);
+	if (!inotify->busy && !uv_is_active((const uv_handle_t *)&inotify->timer))
+		uv_timer_start(&inotify->timer, begin_round, inotify->next_ms > now_ms ? inotify->next_ms - now_ms : 0,
+		               0);
+}
+
+void inotify_queue(struct watched_log *log)
+{
+	struct inotify *const inotify = log->inotify;
+	if (log->queued)
+		return;
+	log->queued = true;
+	TAILQ_INSERT_TAIL(&inotify->queue, log, link);
+	inotify->queued++;
+	inotify_wake(inotify);
+}
+
+/* Gives the round's next event. False: all turns are over. */
+static bool next_event(struct inotify *inotify)
+{
+	struct service *const service = inotify->fs->service;
+	struct service_log now;
+	for (;;) {
+		struct watched_log *log = inotify->log;
+		if (log != NULL && touches_next(log, &inotify->job))
+			return true;
+		if (log != NULL)
+			watched_tidy(log, service_log(service, log->id, &now) != 0);
+		log = inotify->log = inotify->turns > 0 ? TAILQ_FIRST(&inotify->queue) : NULL;
+		if (log == NULL)
+			return false;
+		TAILQ_REMOVE(&inotify->queue, log, link);
+		log->queued = false;
+		inotify->queued--;
+		inotify->turns--;
+		inotify->horizon = service_log(service, log->id, &now) == 0 ? now.stream_end : 0;
+	}
+}
+
+/* Gives a name to evict from the kernel's cache. After that, only a watch or an open file keeps its node known. */
+static bool next_eviction(struct inotify *inotify)
+{
+	struct touch *const job = &inotify->job;
+	struct toucher_job *const message = &job->message;
+	const uint64_t now_ms = uv_now(inotify->timer.loop);
+	struct service_log log;
+	message->call = TOUCHER_EVICT;
+	job->node = 0;
+	for (struct watched_name *name; (name = watched_take_name(inotify)) != NULL;) {
+		const bool exists = service_log(inotify->fs->service, name->log, &log) == 0;
+		snprintf(message->name, sizeof message->name, "%s", name->name);
+		free(name);
+		if (!exists)
+			continue;
+		snprintf(message->folder, sizeof message->folder, "%s/%s", log.name, node_type(NODE_SINCE)->name);
+		job->folder = node_in(log.id, NODE_SINCE, 0);
+		return true;
+	}
+	if (!inotify->hidden_in_use || now_ms - inotify->evicted_ms < EVICT_MS)
+		return false;
+	inotify->hidden_in_use = false;
+	inotify->evicted_ms = now_ms;
+	snprintf(message->folder, sizeof message->folder, ".");
+	snprintf(message->name, sizeof message->name, TOUCHER_FOLDER);
+	job->folder = node_id(NODE_ROOT, 0);
+	return true;
+}
+
+static void end_round(struct inotify *inotify)
+{
+	uv_timer_stop(&inotify->timer);
+	inotify->next_ms = uv_now(inotify->timer.loop) + (inotify->failures >= FAILURES_QUICK ? RETRY_MS : PAUSE_MS);
+	if (inotify->queued > 0)
+		inotify_wake(inotify);
+}
+
+/* ---- The toucher ---- */
+
+static void freed(uv_handle_t *handle)
+{
+	free(handle);
+}
+
+static void stop_toucher(struct inotify *inotify)
+{
+	if (inotify->poll != NULL)
+		uv_close((uv_handle_t *)inotify->poll, freed);
+	inotify->poll = NULL;
+	if (inotify->toucher.pid != 0)
+		toucher_stop(&inotify->toucher);
+}
+
+/* The log's turn is over, and comes again in the next round. */
+static void fail(struct inotify *inotify, int error)
+{
+	if (++inotify->failures == FAILURES_QUICK)
+		inotify_warn(inotify->fs, error == -EXDEV ? "the mount is not at that path" : strerror(-error));
+	if (inotify->log != NULL)
+		inotify_queue(inotify->log);
+	inotify->log = NULL;
+}
+
+static void answered(uv_poll_t *poll, int status, int events)
+{
+	struct inotify *const inotify = poll->data;
+	int result = 0;
+	(void)events;
+	const ssize_t size = recv(inotify->toucher.socket, &result, sizeof result, MSG_DONTWAIT);
+	if (size < 0 && status == 0 && (errno == EAGAIN || errno == EINTR))
+		return;
+	if (size != (ssize_t)sizeof result || status != 0) {
+		stop_toucher(inotify);
+		result = -ECHILD;
+	}
+	if (!inotify->busy)
+		return;
+	inotify->busy = false;
+	if (result != 0) {
+		fail(inotify, result);
+	} else {
+		inotify->failures = 0;
+		if (inotify->log != NULL)
+			touches_done(inotify->log, &inotify->job);
+	}
+	run(inotify);
+}
+
+static int start_toucher(struct inotify *inotify)
+{
+	uv_poll_t *const poll = malloc(sizeof *poll);
+	int rc = poll != NULL ? toucher_start(&inotify->toucher) : -ENOMEM;
+	if (rc == 0)
+		rc = uv_poll_init(inotify->timer.loop, poll, inotify->toucher.socket);
+	if (rc != 0) {
+		free(poll);
+		return rc;
+	}
+	poll->data = inotify;
+	inotify->poll = poll;
+	return uv_poll_start(poll, UV_READABLE, answered);
+}
+
+static int send_job(struct inotify *inotify)
+{
+	const struct toucher_job *const message = &inotify->job.message;
+	int rc = inotify->toucher.pid != 0 ? 0 : start_toucher(inotify);
+	if (rc == 0 && send(inotify->toucher.socket, message, sizeof *message, MSG_NOSIGNAL) < 0)
+		rc = -errno;
+	if (rc != 0)
+		stop_toucher(inotify);
+	return rc;
+}
+
+/* Gives the toucher the round's next job, or ends the round. */
+static void run(struct inotify *inotify)
+{
+	const struct fs *const fs = inotify->fs;
+	inotify->job.known = NULL;
+	if (fs->draining || fs->leaving || fs->over)
+		return;
+	/* Until the state is settled, logs may seem shorter than they are, or gone. */
+	if (!settle_done(fs)) {
+		end_round(inotify);
+		return;
+	}
+	if (!next_event(inotify) && !next_eviction(inotify)) {
+		end_round(inotify);
+		return;
+	}
+	const int rc = send_job(inotify);
+	if (rc != 0) {
+		fail(inotify, rc);
+		end_round(inotify);
+		return;
+	}
+	uv_timer_stop(&inotify->timer);
+	inotify->busy = true;
+	inotify->hidden_in_use |= inotify->job.folder == INOTIFY_HIDDEN;
+}
+
+/* ---- Start and stop ---- */
+
+static bool is_in_group(uid_t user, gid_t group)
+{
+	char text[4096];
+	struct passwd entry, *found = NULL;
+	gid_t groups[GROUPS_MAX];
+	int count = GROUPS_MAX;
+	if (getpwuid_r(user, &entry, text, sizeof text, &found) != 0 || found == NULL ||
+	    getgrouplist(entry.pw_name, entry.pw_gid, groups, &count) < 0)
+		return false;
+	while (count > 0 && groups[count - 1] != group)
+		count--;
+	return count > 0;
+}
+
+/* Whether the toucher can be shown as the owner of a file: the true owner must be able to read it all the same. */
+static bool may_lend(const struct auth_policy *policy)
+{
+	const mode_t readers = auth_classes(policy, AUTH_CONSUME);
+	if (geteuid() == 0 || geteuid() == policy->owner || policy->owner == 0 || (readers & 011) == 011)
+		return true;
+	return (readers & (is_in_group(policy->owner, policy->group) ? 010 : 001)) != 0;
+}
+
+void inotify_start(struct fs *fs, bool wanted)
+{
+	const bool possible = wanted && may_lend(fs->auth);
+	struct inotify *const inotify = possible ? calloc(1, sizeof *inotify) : NULL;
+	if (wanted && inotify == NULL)
+		inotify_warn(fs, possible ? "out of memory"
+		                          : "the mount's owner is another user, and must be in a group that may read");
+	fs->inotify = inotify;
+	if (inotify != NULL) {
+		inotify->fs = fs;
+		inotify->uid = geteuid();
+		snprintf(inotify->job.message.mount, sizeof inotify->job.message.mount, "%s", fs->folder.path);
+		TAILQ_INIT(&inotify->queue);
+		TAILQ_INIT(&inotify->names);
+		uv_timer_init(fs->poll.loop, &inotify->timer);
+		inotify->timer.data = inotify;
+	}
+	watched_load(fs);
+}
+
+static void closed(uv_handle_t *timer)
+{
+	free(timer->data);
+}
+
+void inotify_stop(struct fs *fs)
+{
+	struct inotify *const inotify = fs->inotify;
+	if (inotify == NULL)
+		return;
+	fs->inotify = NULL;
+	stop_toucher(inotify);
+	watched_finish(inotify);
+	uv_close((uv_handle_t *)&inotify->timer, closed);
+}

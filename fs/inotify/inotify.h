@@ -1,0 +1,39 @@
+/* inotify: events for watchers of stream, since/WHEN and parts/.
+ *
+ * The kernel raises no event for what a FUSE server changes, only for system calls on its mount. So a child process, the
+ * toucher, makes such calls, and the mount lets them succeed without any effect:
+ *
+ *     IN_MODIFY   utimensat on the file; on a hidden name if the node has lost its own, or never had a lasting one
+ *     IN_CREATE   mknod of a part, whose name the toucher alone does not find
+ *     IN_DELETE   unlink of a trimmed part, whose name the toucher alone still finds
+ *
+ *     inotify.c    runs the toucher's jobs in rounds, one job at a time
+ *     watched.c    the files that the kernel knows, and so may have watchers; kept for the next process
+ *     touches.c    the next job of a log
+ *     requests.c   answers the toucher's requests
+ *     toucher.c    the process
+ *
+ * All functions here do nothing on a mount without inotify. */
+#ifndef CLOG_FS_INOTIFY_INOTIFY_H
+#define CLOG_FS_INOTIFY_INOTIFY_H
+
+#include "fs/private.h"
+
+/* Begins, before the first request is served, with what the previous process has kept. A failure is only an event. */
+void inotify_start(struct fs *fs, bool wanted);
+/* Ends the toucher and frees everything. Only while the service has nothing to answer. */
+void inotify_stop(struct fs *fs);
+
+/* Sees each entry and all attributes before the kernel gets them: notes files that may get watchers, and amends what the
+ * toucher gets. */
+void inotify_reply(fuse_req_t req, struct fuse_entry_param *entry);
+/* A valid name in since/ is looked up. */
+void inotify_note_since(struct fs *fs, uint64_t folder, const char *name);
+
+/* These answer a request of the toucher at once. They return false for all others, which are still to be answered. */
+bool inotify_lookup(fuse_req_t req, uint64_t folder, const char *name);
+bool inotify_attr(fuse_req_t req, uint64_t node); /* getattr and setattr */
+bool inotify_mknod(fuse_req_t req, uint64_t folder, const char *name);
+bool inotify_unlink(fuse_req_t req, uint64_t folder, const char *name);
+
+#endif

@@ -1,0 +1,121 @@
+/* private: what the files of fs/inotify/ share. */
+#ifndef CLOG_FS_INOTIFY_PRIVATE_H
+#define CLOG_FS_INOTIFY_PRIVATE_H
+
+#include "fs/inotify/inotify.h"
+#include "fs/inotify/toucher.h"
+
+#define WATCHED_FILES_MAX 1024u /* of a log: its folder, parts/ and streams; further streams get no events */
+#define WATCHED_KEPT_MAX 32768u /* files that the next process learns of; at most half of them are parts */
+#define WATCHED_NAMES_MAX 1024u /* in since/ that wait for their eviction; the kernel keeps further ones */
+
+/* The toucher's hidden folder. */
+#define INOTIFY_HIDDEN node_id(NODE_SINCE, 1)
+
+/* A node whose watchers get events. A log's folder stands for the name stream in it, whichever node has that name. */
+struct watched {
+	TAILQ_ENTRY(watched) link;
+	uint64_t node;
+	uint64_t value;    /* of a part: its first offset. Else the end of the stream that watchers were told of */
+	uint64_t noted_ms; /* when the kernel last asked for it */
+	uint32_t kept;     /* its keep_file's number plus one; 0: it has none */
+	bool is_new;       /* a part whose IN_CREATE is still to come */
+};
+TAILQ_HEAD(watched_list, watched);
+
+struct watched_log {
+	struct inotify *inotify;
+	uint32_t id;
+	struct service_watch watch;
+	TAILQ_ENTRY(watched_log) link; /* in inotify->queue, while queued */
+	bool queued;
+	struct watched_list files; /* its folder, parts/ and streams */
+	uint32_t file_count;
+	struct watched *folder;    /* parts/, if it is among them. Only then are the following in use */
+	struct watched_list parts; /* in their order; a trimmed part's name can be found nowhere else */
+	uint64_t border;           /* the parts are complete below this position, a multiple of SERVICE_PART_SIZE */
+	struct service_read read;
+	bool locating; /* read is under way */
+};
+
+/* A name in since/. While the kernel caches it, its node is known although nobody may watch it. */
+struct watched_name {
+	TAILQ_ENTRY(watched_name) link;
+	uint32_t log;
+	char name[];
+};
+
+/* What the toucher does now. */
+struct touch {
+	struct toucher_job message;
+	uint64_t folder, node; /* that the message names */
+	struct watched *known; /* that it is for; NULL: an eviction */
+	uint64_t end;          /* of the stream, as a TOUCHER_MODIFY reports it */
+};
+
+struct inotify {
+	struct fs *fs;
+	uid_t uid; /* of this process and the toucher */
+	struct toucher toucher;
+	uv_poll_t *poll;  /* of its socket, while it runs */
+	uv_timer_t timer; /* until the next round */
+
+	struct watched_log *logs[SERVICE_LOG_SLOTS];
+	uint32_t kept_count;
+	TAILQ_HEAD(, watched_name) names; /* oldest first */
+	uint32_t name_count;
+	bool told_full; /* an event has reported WATCHED_FILES_MAX */
+
+	TAILQ_HEAD(, watched_log) queue; /* logs that may have changed */
+	uint32_t queued, turns;          /* their number, and how many of them belong to this round */
+	struct watched_log *log;         /* whose turn it is, or NULL */
+	uint64_t horizon; /* the end of its stream when the turn began: later appends wait for the next */
+	struct touch job;
+	bool busy;           /* the toucher has the job */
+	uint64_t next_ms;    /* the next round begins no earlier */
+	uint32_t failures;   /* jobs in a row */
+	bool hidden_in_use;  /* names in the hidden folder may keep nodes known */
+	uint64_t evicted_ms; /* when they were last evicted */
+};
+
+/* ---- inotify.c ---- */
+
+/* The log gets a turn in the next round. */
+void inotify_queue(struct watched_log *log);
+/* There will be another round. */
+void inotify_wake(struct inotify *inotify);
+/* Reports that watchers miss events. */
+void inotify_warn(const struct fs *fs, const char *reason);
+
+/* ---- watched.c ---- */
+
+/* Takes up what the previous process has kept; without fs->inotify discards it. */
+void watched_load(struct fs *fs);
+/* Frees the memory, and leaves what is kept. */
+void watched_finish(struct inotify *inotify);
+/* The kernel is told of a node of any kind. */
+void watched_note(struct inotify *inotify, uint64_t node);
+/* Whether the kernel has the node now. A watch or an open file keeps it there. */
+bool watched_in_kernel(const struct fs *fs, uint64_t node);
+/* Removes a file that the kernel does not have, unless the answer to its lookup may still be on its way. */
+void watched_expire(struct watched_log *log, struct watched *file);
+/* Adds a part in its place, unless it is there. -ENOMEM, or an error of node_make. */
+int watched_add_part(struct watched_log *log, uint64_t offset, uint64_t position, bool is_new);
+/* Sets the value, also for the next process. */
+void watched_set(struct inotify *inotify, struct watched *known, uint64_t value);
+void watched_remove(struct watched_log *log, struct watched *known);
+/* Gives a name that is due for eviction, which the caller frees, or NULL. */
+struct watched_name *watched_take_name(struct inotify *inotify);
+/* Forgets the log if it has no files, or is gone. Not while it locates. */
+void watched_tidy(struct watched_log *log, bool gone);
+
+/* ---- touches.c ---- */
+
+/* Gives the next job of a log's turn, but for message.mount. False: there is none. */
+bool touches_next(struct watched_log *log, struct touch *job);
+/* The job has succeeded. */
+void touches_done(struct watched_log *log, const struct touch *job);
+/* Gives the position after a part. False: it is not known yet. */
+bool touches_part_end(const struct watched_log *log, const struct watched *part, uint64_t stream_end, uint64_t *end);
+
+#endif

@@ -1,0 +1,160 @@
+/* requests: answers the toucher's requests.
+ *
+ * Each is answered at once: a caller whose request was read cannot be killed until it has the answer. Only the call of the
+ * job at hand succeeds. The toucher is no user, so the policy does not judge these requests; it never opens or lists anything.
+ *
+ * The kernel caches names and attributes for all users together. What only the toucher is told is valid for no time, so the
+ * kernel asks again for anybody else. */
+#include "fs/inotify/private.h"
+
+#include <errno.h>
+#include <string.h>
+
+/* The kernel drops a name for all users when its lookup fails, except with this error. */
+#define NOT_NOW (-EINTR)
+
+/* NULL unless the request is the toucher's. */
+static struct inotify *of_toucher(fuse_req_t req)
+{
+	struct inotify *const inotify = ((struct fs *)fuse_req_userdata(req))->inotify;
+	if (inotify == NULL || !inotify->busy)
+		return NULL;
+	const struct fuse_ctx *const caller = fuse_req_ctx(req);
+	return caller->pid == inotify->toucher.pid && caller->uid == inotify->uid ? inotify : NULL;
+}
+
+static bool is_named(const struct touch *job, uint64_t folder, const char *name)
+{
+	return folder == job->folder && strcmp(name, job->message.name) == 0;
+}
+
+/* The kernel lets only the owner set a time, and checks a folder's mode itself. Another user's check may see these attributes
+ * if it runs at the same moment. It has the same result (see may_lend), except that it may pass on a change of a folder that
+ * this process then refuses. */
+static void lend(const struct inotify *inotify, struct fuse_entry_param *entry)
+{
+	struct stat *const attr = &entry->attr;
+	const mode_t needed = S_ISDIR(attr->st_mode) ? S_IRWXU : 0;
+	if (inotify->uid == 0 || (attr->st_uid == inotify->uid && (attr->st_mode & needed) == needed))
+		return;
+	attr->st_uid = inotify->uid;
+	attr->st_mode |= needed != 0 ? needed | S_IWGRP | S_IWOTH : 0;
+	entry->attr_timeout = 0;
+}
+
+void inotify_reply(fuse_req_t req, struct fuse_entry_param *entry)
+{
+	const struct fs *const fs = fuse_req_userdata(req);
+	const struct inotify *const inotify = of_toucher(req);
+	if (inotify == NULL) {
+		if (fs->inotify != NULL)
+			watched_note(fs->inotify, entry->ino);
+		return;
+	}
+	if (entry->ino == INOTIFY_HIDDEN) {
+		entry->attr.st_uid = inotify->uid;
+		entry->attr.st_mode = S_IFDIR | S_IRWXU;
+		entry->attr.st_size = inotify->toucher.pid;
+	}
+	if (entry->ino == INOTIFY_HIDDEN ||
+	    (entry->ino == inotify->job.node && inotify->job.message.call == TOUCHER_DELETE))
+		entry->entry_timeout = 0;
+	lend(inotify, entry);
+}
+
+/* Answers with the file of the job. */
+static void reply_file(const struct inotify *inotify, fuse_req_t req,
+                       void (*reply)(fuse_req_t req, uint64_t node, const struct stat *attr))
+{
+	const struct touch *const job = &inotify->job;
+	const uint64_t begin = node_log_number(&inotify->fs->keep, job->node);
+	struct service_log log;
+	struct stat attr;
+	if (logs_of(inotify->fs, job->node, &log) != 0) {
+		reply_error(req, -ENOENT);
+		return;
+	}
+	uint64_t end = log.stream_end;
+	if (node_kind(job->node) == NODE_PART && !touches_part_end(inotify->log, job->known, log.stream_end, &end) &&
+	    job->message.call != TOUCHER_DELETE) {
+		reply_error(req, NOT_NOW);
+		return;
+	}
+	tree_attr_begin(inotify->fs, job->node, log.time_ns, &attr);
+	attr.st_size = end > begin ? (off_t)(end - begin) : 0;
+	attr.st_blocks = (attr.st_size + 511) / 512;
+	reply(req, job->node, &attr);
+}
+
+static void look_up_named(struct inotify *inotify, fuse_req_t req)
+{
+	struct touch *const job = &inotify->job;
+	struct service_log log;
+	int rc = job->message.call == TOUCHER_CREATE || job->message.call == TOUCHER_EVICT ? -ENOENT : 0;
+	if (rc == 0 && node_kind(job->folder) == NODE_LOG) {
+		rc = logs_of(inotify->fs, job->folder, &log) == 0 ? 0 : -ENOENT;
+		if (rc == 0)
+			rc = node_make(&inotify->fs->keep, log.id, NODE_STREAM, log.stream_begin, &job->node);
+	}
+	if (rc == 0)
+		reply_file(inotify, req, reply_entry);
+	else
+		reply_error(req, rc);
+}
+
+bool inotify_lookup(fuse_req_t req, uint64_t folder, const char *name)
+{
+	struct inotify *const inotify = of_toucher(req);
+	struct service_log log;
+	if (inotify == NULL)
+		return false;
+	struct fs *const fs = inotify->fs;
+	const enum node_kind kind = node_find(node_kind(folder), name);
+	if (is_named(&inotify->job, folder, name))
+		look_up_named(inotify, req);
+	else if (kind == NODE_PARTS || kind == NODE_SINCE || kind == NODE_LOG)
+		tree_entry(fs, req, node_in(node_log(&fs->keep, folder), kind, 0));
+	else if (node_kind(folder) == NODE_ROOT && strcmp(name, TOUCHER_FOLDER) == 0)
+		tree_entry(fs, req, INOTIFY_HIDDEN);
+	else if (node_kind(folder) == NODE_ROOT && service_log_find(fs->service, name, &log) == 0)
+		logs_reply_entry(req, log.id);
+	else
+		reply_error(req, NOT_NOW);
+	return true;
+}
+
+bool inotify_attr(fuse_req_t req, uint64_t node)
+{
+	const struct inotify *const inotify = of_toucher(req);
+	if (inotify == NULL || S_ISDIR(node_type(node_kind(node))->mode))
+		return false;
+	if (node == inotify->job.node)
+		reply_file(inotify, req, reply_attr);
+	else
+		reply_error(req, NOT_NOW);
+	return true;
+}
+
+/* NULL unless the request is that call of the toucher. */
+static const struct inotify *of_job(fuse_req_t req, enum toucher_call call, uint64_t folder, const char *name)
+{
+	const struct inotify *const inotify = of_toucher(req);
+	return inotify != NULL && inotify->job.message.call == call && is_named(&inotify->job, folder, name) ? inotify
+	                                                                                                     : NULL;
+}
+
+bool inotify_mknod(fuse_req_t req, uint64_t folder, const char *name)
+{
+	const struct inotify *const inotify = of_job(req, TOUCHER_CREATE, folder, name);
+	if (inotify != NULL)
+		reply_file(inotify, req, reply_entry);
+	return inotify != NULL;
+}
+
+bool inotify_unlink(fuse_req_t req, uint64_t folder, const char *name)
+{
+	const bool ours = of_job(req, TOUCHER_DELETE, folder, name) != NULL;
+	if (ours)
+		reply_error(req, 0);
+	return ours;
+}

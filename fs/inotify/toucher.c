@@ -1,0 +1,198 @@
+#include "fs/inotify/toucher.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/mount.h>
+#include <poll.h>
+#include <signal.h>
+#include <spawn.h>
+#include <stdbool.h>
+#include <string.h>
+#include <sys/auxv.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <unistd.h>
+#include <uv.h>
+
+#define OPTION "--inotify-toucher"
+#define STOP_MS 1000
+#define COPY_MS 100 /* how long a copy of the mount is used: it delays the end of the session after an umount */
+#define ATTEMPTS 16 /* of a call that is denied because another user's request has replaced lent attributes */
+
+/* ---- In the toucher ---- */
+
+struct root {
+	int fd;            /* -1: closed */
+	bool copied;       /* it is of a detached copy of the mount */
+	uint64_t until_ms; /* of a copy */
+	uint64_t device;   /* of the mount; 0: not known yet */
+};
+
+static uint64_t now_ms(void)
+{
+	return uv_hrtime() / 1000000;
+}
+
+/* Does not ask the filesystem. 0: unknown. */
+static uint64_t device_of(int fd)
+{
+	struct statx attr;
+	if (statx(fd, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, 0, &attr) != 0)
+		return 0;
+	return (uint64_t)attr.stx_dev_major << 32 | attr.stx_dev_minor;
+}
+
+static void close_root(struct root *root)
+{
+	if (root->fd >= 0)
+		close(root->fd);
+	root->fd = -1;
+}
+
+/* A call in progress makes umount fail with EBUSY, unless it goes through a copy of the mount. That takes CAP_SYS_ADMIN. */
+static int open_root(struct root *root, const char *path)
+{
+	root->fd = (int)syscall(SYS_open_tree, AT_FDCWD, path, OPEN_TREE_CLONE | O_CLOEXEC);
+	root->copied = root->fd >= 0;
+	root->until_ms = now_ms() + COPY_MS;
+	if (!root->copied)
+		root->fd = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
+	return root->fd >= 0 ? 0 : -errno;
+}
+
+/* Another filesystem may be at the path by now, in which the calls would change real files. */
+static int check_root(struct root *root)
+{
+	struct stat attr;
+	if (root->device == 0 && fstatat(root->fd, TOUCHER_FOLDER, &attr, AT_SYMLINK_NOFOLLOW) != 0)
+		return errno == ENOENT ? -EXDEV : -errno;
+	if (root->device == 0 && attr.st_size == getpid())
+		root->device = device_of(root->fd);
+	return root->device != 0 && root->device == device_of(root->fd) ? 0 : -EXDEV;
+}
+
+static int call(int folder, const struct toucher_job *job, bool again)
+{
+	static const struct timespec times[] = {{.tv_nsec = UTIME_OMIT}, {.tv_nsec = UTIME_NOW}};
+	struct stat attr;
+	switch (job->call) {
+	case TOUCHER_MODIFY:
+		/* The kernel checks the owner against its cache. Setting both times would raise IN_ATTRIB instead. */
+		if (again && fstatat(folder, job->name, &attr, AT_SYMLINK_NOFOLLOW) != 0)
+			return -errno;
+		return utimensat(folder, job->name, times, AT_SYMLINK_NOFOLLOW) == 0 ? 0 : -errno;
+	case TOUCHER_CREATE:
+		return mknodat(folder, job->name, S_IFREG, 0) == 0 ? 0 : -errno;
+	case TOUCHER_DELETE:
+		return unlinkat(folder, job->name, 0) == 0 ? 0 : -errno;
+	default:
+		return fstatat(folder, job->name, &attr, AT_SYMLINK_NOFOLLOW) == 0 || errno == ENOENT ? 0 : -errno;
+	}
+}
+
+static int attempt(struct root *root, const struct toucher_job *job, bool again)
+{
+	int rc = root->fd >= 0 ? 0 : open_root(root, job->mount);
+	if (rc == 0)
+		rc = check_root(root);
+	if (rc != 0)
+		return rc;
+	const int folder = openat(root->fd, job->folder, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+	if (folder < 0)
+		return -errno;
+	rc = device_of(folder) == root->device ? call(folder, job, again) : -EXDEV;
+	close(folder);
+	return rc;
+}
+
+static void serve(int socket)
+{
+	struct root root = {.fd = -1};
+	struct pollfd input = {.fd = socket, .events = POLLIN};
+	struct toucher_job job;
+	for (;;) {
+		const uint64_t now = now_ms();
+		if (!root.copied || now >= root.until_ms)
+			close_root(&root);
+		if (root.fd >= 0 && poll(&input, 1, (int)(root.until_ms - now)) <= 0)
+			continue;
+		if (recv(socket, &job, sizeof job, 0) != (ssize_t)sizeof job)
+			return;
+		int rc = attempt(&root, &job, false);
+		for (int i = 1; i < ATTEMPTS && (rc == -EPERM || rc == -EACCES); i++)
+			rc = attempt(&root, &job, true);
+		if (send(socket, &rc, sizeof rc, MSG_NOSIGNAL) != (ssize_t)sizeof rc)
+			return;
+	}
+}
+
+/* Runs before main, so that every program that can mount can be its own toucher. */
+__attribute__((constructor)) static void become_toucher(int count, char **arguments)
+{
+	if (count != 2 || strcmp(arguments[1], OPTION) != 0)
+		return;
+	prctl(PR_SET_NAME, TOUCHER_NAME);
+	/* If the parent has died already, the socket is at its end. */
+	if (prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && chdir("/") == 0)
+		serve(STDIN_FILENO);
+	_exit(0);
+}
+
+/* ---- In the parent ---- */
+
+static int spawn(pid_t *pid, int socket)
+{
+	char name[] = TOUCHER_NAME, option[] = OPTION;
+	char *const arguments[] = {name, option, NULL};
+	/* In the tarball the process's file is the loader, and its name is the launcher's path. */
+	const char *const program = getauxval(AT_BASE) != 0 ? "/proc/self/exe" : program_invocation_name;
+	posix_spawn_file_actions_t actions;
+	posix_spawnattr_t attributes;
+	sigset_t all; /* signals for the process group or the unit are meant for the parent */
+	sigfillset(&all);
+	posix_spawnattr_init(&attributes);
+	posix_spawnattr_setsigmask(&attributes, &all);
+	posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK);
+	posix_spawn_file_actions_init(&actions);
+	int error = posix_spawn_file_actions_adddup2(&actions, socket, STDIN_FILENO);
+	if (error == 0)
+		error = posix_spawn_file_actions_addclosefrom_np(&actions, STDIN_FILENO + 1);
+	if (error == 0)
+		error = posix_spawn(pid, program, &actions, &attributes, arguments, environ);
+	posix_spawn_file_actions_destroy(&actions);
+	posix_spawnattr_destroy(&attributes);
+	return -error;
+}
+
+int toucher_start(struct toucher *toucher)
+{
+	int sockets[2];
+	pid_t pid = 0;
+	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, sockets) != 0)
+		return -errno;
+	const int rc = spawn(&pid, sockets[1]);
+	close(sockets[1]);
+	if (rc == 0)
+		*toucher = (struct toucher){.pid = pid, .socket = sockets[0]};
+	else
+		close(sockets[0]);
+	return rc;
+}
+
+void toucher_stop(struct toucher *toucher)
+{
+	struct pollfd end = {.fd = toucher->socket};
+	int rc;
+	kill(toucher->pid, SIGKILL);
+	/* The signal withdraws its request. But it may wait for a lock whose holder waits for this thread. */
+	do
+		rc = poll(&end, 1, STOP_MS);
+	while (rc < 0 && errno == EINTR);
+	while (rc > 0 && waitpid(toucher->pid, NULL, 0) < 0 && errno == EINTR)
+		;
+	close(toucher->socket);
+	toucher->pid = 0;
+}

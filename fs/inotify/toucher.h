@@ -1,0 +1,42 @@
+/* toucher: the process that makes system calls on the mount, so that the kernel raises inotify events.
+ *
+ * It is no thread: one that waits for its own process's answer survives SIGKILL in state D, and blocks exec. It is this
+ * program, executed again under the name TOUCHER_NAME, with no descriptor but a socket. It dies with its parent. */
+#ifndef CLOG_FS_INOTIFY_TOUCHER_H
+#define CLOG_FS_INOTIFY_TOUCHER_H
+
+#include "service/logs.h"
+
+#include <limits.h>
+#include <sys/types.h>
+
+#define TOUCHER_NAME "clog-inotify"
+/* A folder at the top that only the toucher finds. Its size is the toucher's pid, which proves that the mount is ours. */
+#define TOUCHER_FOLDER ".inotify"
+
+enum toucher_call {
+	TOUCHER_MODIFY,
+	TOUCHER_CREATE,
+	TOUCHER_DELETE,
+	TOUCHER_EVICT, /* looks the name up and gets ENOENT, so the kernel drops it from its cache */
+};
+
+/* One message on the socket. The answer is an int: 0 or a negative errno. */
+struct toucher_job {
+	enum toucher_call call;
+	char mount[PATH_MAX];
+	char folder[SERVICE_NAME_SIZE + 16]; /* relative to the mount */
+	char name[NAME_MAX + 1];
+};
+
+struct toucher {
+	pid_t pid; /* 0: none runs */
+	int socket;
+};
+
+/* Starts the process, or returns a negative errno. */
+int toucher_start(struct toucher *toucher);
+/* Kills it, and waits for its end, but for no more than a second. */
+void toucher_stop(struct toucher *toucher);
+
+#endif

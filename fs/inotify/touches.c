@@ -1,0 +1,184 @@
+/* touches: compares a log with what its watchers were told, and gives the job that raises the next event.
+ *
+ * Nothing is noted before its job has succeeded. So a failure or a crash may repeat an event, but loses none. */
+#include "fs/inotify/private.h"
+
+#include "fs/files/parts.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <sys/param.h>
+
+#define LOCATES_A_TURN 64 /* that the service answers at once, before the loop turns to others */
+
+static uint64_t position_of(const struct watched_log *log, const struct watched *part)
+{
+	return node_log_number(&log->inotify->fs->keep, part->node);
+}
+
+/* ---- Where the parts begin ---- */
+
+/* Takes the answer for log->border, and ends the read. */
+static bool take_border(struct watched_log *log)
+{
+	const struct service_read *const read = &log->read;
+	const bool wanted = log->folder != NULL && log->border == read->position && read->status == 0;
+	const bool taken = wanted && watched_add_part(log, read->record.offset, read->record_position,
+	                                              read->record_position >= log->folder->value) == 0;
+	service_read_end(log->inotify->fs->service, &log->read);
+	log->border += taken ? SERVICE_PART_SIZE : 0;
+	return taken;
+}
+
+static void located(struct service_read *read, void *arg);
+
+/* Returns whether all parts are known. If not, the log gets another turn: after an error, with its next change. */
+static bool locate(struct watched_log *log)
+{
+	struct fs *const fs = log->inotify->fs;
+	struct service_log now;
+	if (log->locating || fs->draining || fs->leaving || service_log(fs->service, log->id, &now) != 0)
+		return false;
+	const struct watched *const last = TAILQ_LAST(&log->parts, watched_list);
+	const uint64_t from = MAX(now.stream_begin, last != NULL ? position_of(log, last) : 0);
+	log->border = MAX(log->border, (from / SERVICE_PART_SIZE + 1) * SERVICE_PART_SIZE);
+	for (int count = 0; log->border < now.stream_end; count++) {
+		if (count == LOCATES_A_TURN) {
+			inotify_queue(log);
+			return false;
+		}
+		log->read = (struct service_read){.kind = SERVICE_LOCATE, .log = log->id, .position = log->border};
+		const int rc = service_read(fs->service, &log->read, located, log);
+		log->locating = rc == SERVICE_PENDING;
+		if (log->locating)
+			session_wait(fs);
+		if (rc != SERVICE_DONE || !take_border(log))
+			return false;
+	}
+	return true;
+}
+
+static void located(struct service_read *read, void *arg)
+{
+	struct watched_log *const log = arg;
+	struct fs *const fs = log->inotify->fs;
+	struct service_log now;
+	const bool obsolete = log->folder == NULL || service_log(fs->service, log->id, &now) != 0 ||
+	                      read->position < now.stream_begin;
+	log->locating = false;
+	if ((take_border(log) && locate(log)) || obsolete)
+		inotify_queue(log);
+	session_answered(fs);
+}
+
+bool touches_part_end(const struct watched_log *log, const struct watched *part, uint64_t stream_end, uint64_t *end)
+{
+	const struct watched *const next = TAILQ_NEXT(part, link);
+	*end = next != NULL ? position_of(log, next) : stream_end;
+	return next != NULL || stream_end <= log->border;
+}
+
+/* ---- Jobs ---- */
+
+static bool part_job(struct touch *job, enum toucher_call call, const struct service_log *now, struct watched *part)
+{
+	job->message.call = call;
+	snprintf(job->message.folder, sizeof job->message.folder, "%s/%s", now->name, node_type(NODE_PARTS)->name);
+	snprintf(job->message.name, sizeof job->message.name, "%0*" PRIu64 PARTS_SUFFIX, PARTS_DIGITS, part->value);
+	job->folder = node_in(now->id, NODE_PARTS, 0);
+	job->node = part->node;
+	job->known = part;
+	return true;
+}
+
+/* In the order of a rotated file: the old part's last bytes, the new part, its bytes. */
+static bool next_of_growth(struct watched_log *log, const struct service_log *now, struct touch *job)
+{
+	const uint64_t told = log->folder->value;
+	struct watched *part = TAILQ_LAST(&log->parts, watched_list);
+	while (part != TAILQ_FIRST(&log->parts) && position_of(log, part) > told)
+		part = TAILQ_PREV(part, watched_list, link);
+	if (TAILQ_FIRST(&log->parts)->is_new)
+		part = TAILQ_FIRST(&log->parts);
+	touches_part_end(log, part, now->stream_end, &job->end);
+	if (part->is_new)
+		return part_job(job, TOUCHER_CREATE, now, part);
+	return told < log->inotify->horizon && part_job(job, TOUCHER_MODIFY, now, part);
+}
+
+static bool next_of_parts(struct watched_log *log, const struct service_log *now, struct touch *job)
+{
+	const struct fs *const fs = log->inotify->fs;
+	struct watched *part = TAILQ_LAST(&log->parts, watched_list);
+	if (!watched_in_kernel(fs, log->folder->node) && (part == NULL || !watched_in_kernel(fs, part->node))) {
+		watched_expire(log, log->folder);
+		return false;
+	}
+	while ((part = TAILQ_FIRST(&log->parts)) != NULL && position_of(log, part) < now->stream_begin) {
+		if (!part->is_new)
+			return part_job(job, TOUCHER_DELETE, now, part);
+		watched_remove(log, part);
+	}
+	if ((part == NULL || position_of(log, part) != now->stream_begin) &&
+	    watched_add_part(log, now->first_offset, now->stream_begin, true) != 0)
+		return false;
+	return locate(log) && next_of_growth(log, now, job);
+}
+
+static bool stream_job(struct touch *job, const struct service_log *now, struct watched *file)
+{
+	job->message.call = TOUCHER_MODIFY;
+	job->node = file->node;
+	job->known = file;
+	job->end = now->stream_end;
+	job->folder = node_kind(file->node) == NODE_LOG ? file->node : INOTIFY_HIDDEN;
+	if (job->folder == INOTIFY_HIDDEN) {
+		snprintf(job->message.folder, sizeof job->message.folder, TOUCHER_FOLDER);
+		snprintf(job->message.name, sizeof job->message.name, "%" PRIu64, file->node);
+	} else {
+		snprintf(job->message.folder, sizeof job->message.folder, "%s", now->name);
+		snprintf(job->message.name, sizeof job->message.name, "%s", node_type(NODE_STREAM)->name);
+	}
+	return true;
+}
+
+static bool next_of_streams(struct watched_log *log, const struct service_log *now, struct touch *job)
+{
+	const uint64_t horizon = log->inotify->horizon;
+	/* The name comes first: its event also reaches the node that has the name. */
+	for (int pass = 0; pass < 2; pass++)
+		for (struct watched *file = TAILQ_FIRST(&log->files), *next; file != NULL; file = next) {
+			next = TAILQ_NEXT(file, link);
+			if (node_kind(file->node) != (pass == 0 ? NODE_LOG : NODE_STREAM) || file->value >= horizon)
+				continue;
+			if (watched_in_kernel(log->inotify->fs, file->node))
+				return stream_job(job, now, file);
+			watched_set(log->inotify, file, horizon);
+			watched_expire(log, file);
+		}
+	return false;
+}
+
+bool touches_next(struct watched_log *log, struct touch *job)
+{
+	struct service_log now;
+	return service_log(log->inotify->fs->service, log->id, &now) == 0 &&
+	       (next_of_streams(log, &now, job) || (log->folder != NULL && next_of_parts(log, &now, job)));
+}
+
+void touches_done(struct watched_log *log, const struct touch *job)
+{
+	struct watched *file;
+	if (job->message.call == TOUCHER_DELETE) {
+		watched_remove(log, job->known);
+	} else if (job->message.call == TOUCHER_CREATE) {
+		job->known->is_new = false;
+		watched_set(log->inotify, job->known, job->known->value);
+	} else if (node_kind(job->node) == NODE_PART) {
+		watched_set(log->inotify, log->folder, job->end);
+	} else {
+		TAILQ_FOREACH(file, &log->files, link)
+		if (file == job->known || file->node == job->node)
+			watched_set(log->inotify, file, job->end);
+	}
+}

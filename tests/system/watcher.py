@@ -1,0 +1,48 @@
+"""inotify, as a program uses it."""
+
+import ctypes
+import os
+import select
+import struct
+
+KINDS = {0x2: "modify", 0x100: "create", 0x200: "delete"}
+HEAD = struct.Struct("iIII")
+LIBC = ctypes.CDLL(None, use_errno=True)
+
+
+class Watcher:
+    """Watches one file or folder. An event is a kind, followed in a folder by a blank and the name."""
+
+    def __init__(self, path):
+        self.path = path
+        self.descriptor = LIBC.inotify_init1(os.O_CLOEXEC)
+        if self.descriptor < 0 or LIBC.inotify_add_watch(self.descriptor, os.fsencode(path), sum(KINDS)) < 0:
+            raise OSError(ctypes.get_errno(), "inotify", path)
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        os.close(self.descriptor)
+
+    def take(self, seconds=0):
+        """The events that have come. Waits so long for the first."""
+        data = os.read(self.descriptor, 1 << 20) if select.select([self.descriptor], [], [], seconds)[0] else b""
+        events, position = [], 0
+        while position < len(data):
+            _, mask, _, size = HEAD.unpack_from(data, position)
+            position += HEAD.size + size
+            name = data[position - size:position].rstrip(b"\0").decode()
+            if mask in KINDS:
+                events.append(f"{KINDS[mask]} {name}".strip())
+        return events
+
+    def wait_for(self, event):
+        """Takes events until one begins so, and gives them without repetitions."""
+        events = []
+        while not any(found.startswith(event) for found in events):
+            more = self.take(30)
+            if not more:
+                raise AssertionError(f"{self.path}: waited in vain for {event!r}, after {events}")
+            events += more
+        return list(dict.fromkeys(events))
