@@ -22,11 +22,11 @@ int refresh_prepare(struct service *service)
 	return SERVICE_PENDING;
 }
 
-/* An error is an answer, too: the log is gone, or this client has no right on it. */
-static void finish(struct question *question)
+/* A server's refusal is an answer, too: the log is gone, or this client has no right on it. */
+static void finish(struct question *question, int status)
 {
 	struct client *client = question->client;
-	if (question->round == client->service.rounds.number)
+	if (question->round == client->service.rounds.number && status != -EHOSTUNREACH)
 		client->view.questions--;
 	free(question);
 	client_soon(client);
@@ -34,16 +34,17 @@ static void finish(struct question *question)
 
 static void log_told(struct service_command *command, void *arg)
 {
-	(void)command;
-	finish(arg);
+	finish(arg, command->status);
 }
 
 static void page_told(void *arg, int status, const struct service_log *logs, size_t count, uint32_t next_page)
 {
 	struct question *question = arg;
 	(void)logs, (void)count;
-	if (status != 0 || next_page == 0 || client_logs(question->client, next_page, page_told, question) != 0)
-		finish(question);
+	if (status != 0 || next_page == 0)
+		finish(question, status);
+	else if (client_logs(question->client, next_page, page_told, question) != 0)
+		finish(question, -EHOSTUNREACH);
 }
 
 /* A question that cannot be put is never answered, and the round misses its deadline. */

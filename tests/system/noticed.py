@@ -244,8 +244,9 @@ class Elsewhere(MemberTest):
                 return False
         until(lambda: shows(b"ok\n", b"leader\n"), 30, "the mount is there")
         self.member.kill()
-        leaderless = b"there is no leader: appends wait for one; reads here may be behind\n"
-        until(lambda: shows(leaderless, b"unreachable\n"), 30, "it has noticed")
+        until(lambda: read(mount + "/status/health").startswith(b"no server can be reached: "), 30, "it has noticed")
+        self.assertTrue(read(mount + "/status/health").endswith(b"; reads here may be behind\n"))
+        self.assertEqual(read(mount + "/cluster/n1/state"), b"unreachable\n")
         self.assertNotEqual(read(mount + "/cluster/n1/lag"), b"0\n")
         self.member.launch()
         until(lambda: shows(b"ok\n", b"leader\n"), 30, "it is over")
