@@ -71,8 +71,8 @@ static void end_epoch(struct crew *crew)
 		if (crew->slots[i] != NULL)
 			orphan(crew->slots[i]);
 	notes_finish(&crew->notes);
-	crew->epoch = crew->sent = crew->received = 0;
-	crew->asked = false;
+	crew->epoch = crew->sent = crew->received = crew->renewed_ms = 0;
+	crew->asked = crew->owed = false;
 }
 
 /* ---- Notes ---- */
@@ -246,7 +246,7 @@ static void send_to(struct cluster *cluster, struct crew *crew, uint64_t epoch, 
 {
 	struct message message = {.type = MESSAGE_TAKES_RESULT, .round = epoch};
 	crew->asked = false;
-	queues_send(cluster, crew->member, &message, &crew->notes, &(struct notes_head){number, crew->stamp_ms, 0});
+	queues_send(cluster, crew->member, &message, &crew->notes, &(struct notes_head){number, crew->renewed_ms, 0});
 }
 
 void crew_receive(struct cluster *cluster, const struct message *message, const struct notes_head *head)
@@ -280,7 +280,14 @@ void crew_send(struct cluster *cluster)
 {
 	for (size_t i = 0; i < SERVICE_MEMBERS_MAX; i++) {
 		struct crew *crew = &cluster->queues.dispatch.crews[i];
-		if (crew->asked || crew->notes.size > 0)
+		const bool answers = crew->asked || crew->notes.size > 0;
+		if (!answers && !crew->owed)
+			continue;
+		/* A leader that may be deposed renews no lease. */
+		crew->owed = crew->count > 0 && !dispatch_is_confirmed(cluster, cluster_now(cluster));
+		if (!crew->owed && crew->count > 0)
+			crew->renewed_ms = crew->stamp_ms;
+		if (answers || !crew->owed)
 			send_to(cluster, crew, crew->epoch, ++crew->sent);
 	}
 }

@@ -28,13 +28,13 @@ static void confirmed(struct service_command *command, void *arg)
 	dispatch->confirming_term = 0;
 }
 
-static bool is_confirmed(struct cluster *cluster, uint64_t now_ms)
+bool dispatch_is_confirmed(struct cluster *cluster, uint64_t now_ms)
 {
 	struct dispatch *dispatch = &cluster->queues.dispatch;
 	const uint64_t age_ms = dispatch->confirmed_ms == 0 ? UINT64_MAX : now_ms - dispatch->confirmed_ms;
 	if (cluster_alone(cluster))
 		return true;
-	if (age_ms >= cluster->election_ms / 2 && dispatch->confirming_term == 0) {
+	if (age_ms >= cluster->election_ms / 2 && dispatch->confirming_term == 0 && !cluster->stopping) {
 		dispatch->confirming_term = dispatch->term;
 		dispatch->confirming_ms = now_ms;
 		dispatch->confirm = (struct service_command){.kind = SERVICE_END, .cb = confirmed, .arg = cluster};
@@ -45,7 +45,8 @@ static bool is_confirmed(struct cluster *cluster, uint64_t now_ms)
 
 /* ---- Takes and holds, in turns ---- */
 
-bool dispatch_inherits(const struct cluster *cluster, const struct readers_row *row)
+/* Whether a reader may have records out that this leader does not know of. */
+static bool inherits(const struct cluster *cluster, const struct readers_row *row)
 {
 	return !cluster->queues.dispatch.reclaimed && row->holder == READERS_WORKERS && row->grant != 0 &&
 	       row->grant <= cluster->ready_entry && !MUTANT(NO_RECLAIM);
@@ -69,13 +70,13 @@ bool dispatch_admits_hold(struct cluster *cluster, const struct readers_row *row
 	const uint64_t now_ms = cluster_now(cluster);
 	struct queue *queue = queue_find(cluster, row->reader.id, NULL);
 	if (queue == NULL)
-		return !dispatch_inherits(cluster, row);
+		return !inherits(cluster, row);
 	queue_refresh(queue);
 	queue_touch(queue);
 	if (row->holder != READERS_WORKERS)
 		return !has_work(queue, row);
 	queue->hold_ms = now_ms + timeouts_ms(cluster, DISPATCH_SILENT);
-	return !dispatch_inherits(cluster, row) && queue->count == queue->stages[TICKET_RESTS] &&
+	return !inherits(cluster, row) && queue->count == queue->stages[TICKET_RESTS] &&
 	       (now_ms >= queue->turn_ms || !has_work(queue, row));
 }
 
@@ -135,6 +136,7 @@ static void give_again(struct queue *queue, const struct readers_row *row, uint6
 		const bool due = ticket->stage == TICKET_RESTS && now_ms >= ticket->due_ms;
 		if (due && aside_is_due(row, offset)) {
 			aside_begin(ticket);
+			gives = gives && in_flight(row) > 1;
 		} else if (due && gives && i < limit && offset < queue->cursor && can_give(queue, row)) {
 			/* The window has room for the one that takes its place. */
 			ticket_end(ticket, 0);
@@ -191,6 +193,14 @@ static void give_new(struct queue *queue, const struct readers_row *row)
 			return;
 }
 
+/* In order, a record waits until what has moved the place to it cannot be lost any more. */
+static bool awaits_order(const struct queue *queue, const struct readers_row *row)
+{
+	const struct readers_row *served = readers_row(&queue->cluster->logs.served.readers, queue->reader);
+	return in_flight(row) == 1 &&
+	       (queue->stages[TICKET_ACKED] > 0 || served == NULL || served->reader.offset != row->reader.offset);
+}
+
 static enum halt hand_out(struct queue *queue, const struct readers_row *row, uint64_t now_ms)
 {
 	struct cluster *cluster = queue->cluster;
@@ -198,16 +208,14 @@ static enum halt hand_out(struct queue *queue, const struct readers_row *row, ui
 		return HALT_MOMENT;
 	if (queue->grant == 0)
 		return acquire(queue, row);
-	if (queue->grant > cluster->applied.entry || dispatch_inherits(cluster, row) || !is_confirmed(cluster, now_ms))
+	if (queue->grant > cluster->applied.entry || inherits(cluster, row) || !dispatch_is_confirmed(cluster, now_ms))
 		return row->reader.offset < log_end(queue) ? HALT_MOMENT : HALT_EMPTY;
 	if (queue->turn_ms == UINT64_MAX)
 		queue->turn_ms = now_ms + timeouts_ms(cluster, DISPATCH_TURN);
 	const bool yields = now_ms < queue->hold_ms && now_ms >= queue->turn_ms;
-	/* In order, the next record waits until the last acknowledgement cannot be lost any more. */
-	const bool waits = in_flight(row) == 1 && queue->stages[TICKET_ACKED] + queue->stages[TICKET_PROPOSED] > 0;
 	seek(queue, row);
-	give_again(queue, row, now_ms, !yields && !waits);
-	if (waits || (in_flight(row) == 1 && queue->stages[TICKET_PROPOSED] > 0))
+	give_again(queue, row, now_ms, !yields && !awaits_order(queue, row));
+	if (awaits_order(queue, row))
 		return HALT_MOMENT;
 	if (!yields)
 		give_new(queue, row);

@@ -16,7 +16,7 @@ enum {
 struct notes_head {
 	uint64_t number; /* 0 from the leader: it does not know the epoch, or has missed a message */
 	uint64_t
-		stamp_ms; /* when the member sent this, by its own clock; the leader repeats the last one that it has */
+		stamp_ms; /* when the member sent this, by its own clock; a leader that is sure of its term repeats it */
 	uint64_t flags;
 };
 

@@ -44,7 +44,7 @@ struct takes {
 	uint64_t sent, received;      /* the numbers of the last messages */
 	uint64_t asked_ms, renewed_ms;
 	bool asks;    /* the next message does */
-	bool lapsed;  /* the lease had run out before this epoch */
+	bool lapsed;  /* the lease has run out while acknowledgements were under way */
 	bool stalled; /* this member gets no records, so it asks for none */
 	bool raising; /* the command is out */
 	struct service_command raise;
@@ -54,8 +54,10 @@ struct takes {
 /* A member's takes, as the leader knows them. */
 struct crew {
 	uint64_t member, epoch; /* epoch 0: it has to begin a new one */
-	uint64_t sent, received, stamp_ms, heard_ms;
+	uint64_t sent, received, heard_ms;
+	uint64_t stamp_ms, renewed_ms; /* its last stamp; and the last one that it was given back */
 	bool complete, asked;
+	bool owed;             /* its lease is to be renewed once the term is confirmed */
 	struct ticket **slots; /* by id modulo SERVICE_TAKES_MAX */
 	uint32_t count;
 	struct notes notes;

@@ -167,12 +167,9 @@ static bool is_leased(const struct cluster *cluster, unsigned timeouts)
 static void hand_over(struct cluster *cluster)
 {
 	struct takes *takes = &cluster->queues.takes;
-	if (TAILQ_EMPTY(&takes->arriving) || takes->epoch == 0 || takes->term != core_term(cluster->core))
+	if (TAILQ_EMPTY(&takes->arriving) || takes->epoch == 0 || takes->term != core_term(cluster->core) ||
+	    !is_leased(cluster, LEASE_AT_MEMBER))
 		return;
-	if (!is_leased(cluster, LEASE_AT_MEMBER)) {
-		takes->epoch = 0;
-		return;
-	}
 	const uint64_t now_ms = cluster_now(cluster);
 	for (struct taking *taking; (taking = TAILQ_FIRST(&takes->arriving)) != NULL;) {
 		const struct readers_row *row = readers_row(&cluster->logs.served.readers, taking->note.reader);
@@ -233,9 +230,10 @@ static void take_receive(struct cluster *cluster, const struct message *message,
 		cluster->host->wake_soon(cluster->host);
 		return;
 	}
-	if (takes->received++ == 0)
-		takes->lapsed = takes->lapsed || !is_leased(cluster, LEASE_AT_LEADER);
-	takes->renewed_ms = head->stamp_ms;
+	takes->received++;
+	takes->lapsed = takes->lapsed || !is_leased(cluster, LEASE_AT_LEADER);
+	if (head->stamp_ms > takes->renewed_ms)
+		takes->renewed_ms = head->stamp_ms;
 	for (size_t position = 0; notes_next(message->data, message->size, &position, &note);)
 		take_answer(takes, &note);
 	takes->lapsed = takes->lapsed && takes->confirming > 0;

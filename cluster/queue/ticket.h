@@ -91,8 +91,8 @@ void crew_look(struct cluster *cluster);
 
 /* ---- dispatch.c ---- */
 
-/* Whether a reader may have records out that this leader does not know of. */
-bool dispatch_inherits(const struct cluster *cluster, const struct readers_row *row);
+/* Whether a majority has confirmed the term lately. Asks it again in time. */
+bool dispatch_is_confirmed(struct cluster *cluster, uint64_t now_ms);
 void dispatch_look(struct cluster *cluster);
 
 /* ---- settle.c ---- */

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster/queue/notes.h"
 #include "cluster/transport/wire.h"
 
 #define PREFIX_SIZE 8u
@@ -35,6 +36,27 @@ static void try_hello(const void *header, size_t size)
 	}
 }
 
+/* A unit's data as notes about takes. */
+static void try_notes(const void *data, size_t size)
+{
+	struct notes_head head;
+	struct notes notes = {0};
+	struct note note;
+	const int rc = notes_open(data, size, &head);
+	assert(rc == 0 || rc == -EBADMSG);
+	if (rc != 0)
+		return;
+	for (size_t position = 0; notes_next(data, size, &position, &note);) {
+		assert(note.status <= 0 && memchr(note.worker.name, '\0', sizeof note.worker.name) != NULL);
+		notes_add(&notes, &note);
+	}
+	/* A name ends at its first NUL. */
+	const size_t again = notes_close(&notes, &head);
+	assert(notes_open(notes.data, again, &head) == 0);
+	assert(again < size || (again == size && memcmp(notes.data, data, size) == 0));
+	notes_finish(&notes);
+}
+
 static int take(void *arg, const void *header, size_t header_size, const void *data, size_t data_size)
 {
 	unsigned char head[WIRE_HEAD_SIZE_MAX], more[WIRE_HEAD_SIZE_MAX];
@@ -44,6 +66,7 @@ static int take(void *arg, const void *header, size_t header_size, const void *d
 	for (size_t i = 0; i < data_size; i++)
 		sum = (unsigned char)(sum + ((const unsigned char *)data)[i]);
 	try_hello(header, header_size);
+	try_notes(data, data_size);
 	int rc = wire_decode_message(header, header_size, &message);
 	assert(rc == 0 || rc == -EBADMSG);
 	if (rc == 0) {

@@ -30,6 +30,8 @@ void check_finish(struct sim *sim)
 	free(check->entries);
 	for (uint32_t id = 0; id < CHECK_LOGS_MAX; id++)
 		free(check->logs[id].records);
+	for (uint32_t id = 0; id < CHECK_READERS_MAX; id++)
+		free(check->readers[id].jobs);
 	free(check->leaders);
 	free(check->bytes);
 	check_settings_finish(check);
@@ -191,6 +193,29 @@ static void take_record(struct sim *sim, const struct log_header *header, struct
 	                                       .seen_us = sim->world.now_us});
 }
 
+/* The frame's only record must be a copy of the one that it sets aside. */
+static void take_dead_letter(struct sim *sim, const struct log_frame *frame, const struct marks_change *aside)
+{
+	struct check *check = &sim->check;
+	const struct log_header *header = log_frame_header(frame);
+	const struct check_reader *reader = check_set_aside(sim, aside);
+	struct check_log *log = &check->logs[reader->delivery.dead_letter];
+	struct check_record record = check->logs[reader->log].records[aside->offset];
+	const void *data;
+	uint32_t size, i;
+	log_frame_item(frame, 0, &data, &size);
+	if (header->count != 1 || recognize(check, data, size, &i) != check->appends[record.append] || i != record.i)
+		world_break(&sim->world, "entry %" PRIu64 " sets another record aside than it says", header->entry);
+	check->next_serial++;
+	check->stream_size += size;
+	check->last_sent_us = 0;
+	record.entry = header->entry;
+	record.position = log->stream_size;
+	record.time_ns = header->time_ns;
+	record.seen_us = sim->world.now_us;
+	add_record(log, &record);
+}
+
 static void take_records(struct sim *sim, const struct log_frame *frame)
 {
 	struct check *check = &sim->check;
@@ -240,7 +265,11 @@ static void take(struct node *node, const struct log_frame *frame, uint64_t hash
 	sim->counts.commits++;
 	world_trace(&sim->world, "entry %" PRIu64 " of term %" PRIu64 " is committed: %u records from %" PRIu64,
 	            header->entry, header->term, header->count, header->first_offset);
-	if (header->type == LOG_RECORDS)
+	struct catalog_change change;
+	catalog_change_of(frame, &change);
+	if (change.aside.reader != 0)
+		take_dead_letter(sim, frame, &change.aside);
+	else if (header->type == LOG_RECORDS)
 		take_records(sim, frame);
 	int rc = machine_apply(&check->machine, frame);
 	check_logs_take(sim, frame);

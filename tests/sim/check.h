@@ -14,6 +14,7 @@ struct control;
 struct holder;
 struct node;
 struct sim;
+struct worker;
 
 #define CHECK_COUNT_MAX 6         /* records in an append */
 #define CHECK_RECORD_SIZE_MIN 16u /* bytes: a record's number is in them */
@@ -82,6 +83,14 @@ struct check_log {
 	uint64_t least_kept;   /* bytes that any retention asked for left; UINT64_MAX while there was none */
 };
 
+/* A record of a work queue. */
+struct check_job {
+	bool worked;       /* a worker has said ok, */
+	bool acknowledged; /* that is committed, or the record is set aside, */
+	bool confirmed;    /* and the worker was told so */
+	uint32_t failures;
+};
+
 /* A named reader, as far as it is committed. */
 struct check_reader {
 	uint32_t log;
@@ -89,6 +98,12 @@ struct check_reader {
 	bool removed, keep;
 	uint64_t offset, holder;
 	uint64_t handled; /* since then processes have handled every record below, or it was trimmed */
+	struct service_delivery delivery;
+	bool unordered; /* more than one record in flight was asked for */
+	unsigned moves_asked;
+	uint64_t moved_us;      /* 0: never */
+	struct check_job *jobs; /* by offset */
+	uint64_t job_count;
 };
 
 struct check_leader {
@@ -197,10 +212,31 @@ void check_readers_take(struct sim *sim, const struct control *control);
 /* The process was told something; it has handled the records from `first` up to its offset. */
 void check_hold(const struct holder *holder);
 void check_handled(const struct holder *holder, uint64_t first);
+/* Whether it holds its reader, at a member that has had time to notice a lapse. */
+bool check_holds(const struct holder *holder);
 /* Whether the member shows the readers as they are. */
 bool check_readers_shown(const struct node *node);
 /* Whether each reader that a process at these nodes (bits 1 << index) asks for is past the records up to an entry. */
 bool check_readers_reached(const struct sim *sim, unsigned nodes, uint64_t entry);
+
+/* ---- check_workers.c ---- */
+
+/* Moves a reader's place up to the offset, and over what workers have acknowledged; and counts what they have above it. */
+void check_advance(struct check_reader *reader, uint64_t offset);
+uint64_t check_acknowledged(const struct check_reader *reader);
+/* Each takes a committed entry into the truth: a move; any command, after which places may follow their logs' beginnings; marks; a dead
+ * letter. */
+void check_moved(struct sim *sim, struct check_reader *reader);
+void check_places_follow(struct sim *sim);
+void check_marks_take(struct sim *sim, const struct control *control);
+const struct check_reader *check_set_aside(struct sim *sim, const struct marks_change *aside);
+/* The worker is about to say ok; it was told something. */
+void check_worked(const struct worker *worker);
+void check_take(const struct worker *worker);
+/* Whether it has a record that no other process may have. */
+bool check_has_record(const struct worker *worker);
+/* As check_readers_reached, which calls it. */
+bool check_workers_reached(const struct sim *sim, unsigned nodes, uint64_t entry);
 
 /* ---- check_settings.c ---- */
 

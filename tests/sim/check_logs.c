@@ -118,6 +118,7 @@ void check_logs_take(struct sim *sim, const struct log_frame *frame)
 		sim->trial.command_entries += control.key_size == strlen(TRIAL_KEY);
 	else
 		check_readers_take(sim, &control);
+	check_places_follow(sim);
 }
 
 /* ---- A member ---- */

@@ -39,8 +39,9 @@ static void take_place(struct sim *sim, struct readers_place place)
 		world_break(&sim->world, "reader %u skips the records from %" PRIu64 " to %" PRIu64, place.reader,
 		            reader->handled, place.offset);
 	sim->counts.events[SIM_ADVANCED] += place.offset > reader->offset;
-	sim->counts.events[SIM_LAPSED] += reader->holder != 0 && place.holder != 0 && place.holder != reader->holder;
-	reader->offset = place.offset;
+	sim->counts.events[SIM_LAPSED] += reader->holder != 0 && place.holder != 0 && place.holder != reader->holder &&
+	                                  reader->holder != READERS_WORKERS;
+	check_advance(reader, place.offset);
 	reader->holder = place.holder;
 }
 
@@ -54,6 +55,8 @@ void check_readers_take(struct sim *sim, const struct control *control)
 	switch (control->type) {
 	case CONTROL_CREATE_READER:
 	case CONTROL_MOVE_READER:
+		if (control->type == CONTROL_MOVE_READER)
+			check_moved(sim, reader);
 		reader->log = control->log;
 		reader->offset = reader->handled = control->offset;
 		reader->placed = sim->check.last;
@@ -63,6 +66,12 @@ void check_readers_take(struct sim *sim, const struct control *control)
 		break;
 	case CONTROL_READER_FLAG:
 		reader->keep = control->on;
+		break;
+	case CONTROL_DELIVERY:
+		reader->delivery = control->delivery;
+		break;
+	case CONTROL_MARKS:
+		check_marks_take(sim, control);
 		break;
 	case CONTROL_PLACES:
 		for (size_t i = 0; i < control->value_size / CONTROL_PLACE_SIZE; i++)
@@ -89,7 +98,7 @@ void check_handled(const struct holder *holder, uint64_t first)
 		reader->handled = holder->offset;
 }
 
-static bool is_served(const struct holder *holder)
+bool check_holds(const struct holder *holder)
 {
 	return holder_asks(holder) && holder->hold.held && !node_mute(holder->node) &&
 	       node_wakes_us(holder->node) + WAKING_US < holder->sim->world.now_us;
@@ -102,12 +111,15 @@ void check_hold(const struct holder *holder)
 	if (hold->offset < holder->place)
 		world_break(&sim->world, "%s tells the place %" PRIu64 " of reader %u, after %" PRIu64,
 		            holder->node->name, hold->offset, hold->reader, holder->place);
-	for (unsigned i = 0; i < sim->holder_count && is_served(holder); i++) {
+	for (unsigned i = 0; i < sim->holder_count && check_holds(holder); i++) {
 		const struct holder *other = &sim->holders[i];
-		if (is_served(other) && other->hold.reader == hold->reader && other->hold.token != hold->token)
+		if (check_holds(other) && other->hold.reader == hold->reader && other->hold.token != hold->token)
 			world_break(&sim->world, "two processes hold reader %u, at %s and at %s", hold->reader,
 			            holder->node->name, other->node->name);
 	}
+	for (unsigned i = 0; i < sim->worker_count && check_holds(holder); i++)
+		if (sim->workers[i].take.reader == hold->reader && check_has_record(&sim->workers[i]))
+			world_break(&sim->world, "a process holds reader %u, and a worker has a record", hold->reader);
 }
 
 /* ---- The members ---- */
@@ -120,7 +132,10 @@ bool check_readers_shown(const struct node *node)
 		const bool shows = service_reader(node->service, id, &shown) == 0;
 		if (shows != check_reader_exists(node->sim, id))
 			return false;
-		if (shows && (shown.log != reader->log || shown.offset != reader->offset || shown.keep != reader->keep))
+		if (shows && (shown.log != reader->log || shown.offset != reader->offset || shown.keep != reader->keep ||
+		              shown.handled != check_acknowledged(reader) ||
+		              shown.delivery.in_flight != reader->delivery.in_flight ||
+		              shown.delivery.attempts != reader->delivery.attempts))
 			return false;
 	}
 	return true;
@@ -136,5 +151,5 @@ bool check_readers_reached(const struct sim *sim, unsigned nodes, uint64_t entry
 		    reader->offset < check_end_at(&sim->check.logs[reader->log], entry))
 			return false;
 	}
-	return true;
+	return check_workers_reached(sim, nodes, entry);
 }

@@ -63,8 +63,7 @@ void holder_move(struct holder *holder, struct node *node, uint32_t reader)
 	ask(holder, node, reader);
 }
 
-/* Mostly the first one that exists, so that processes compete for it; not the one with which a trial fills the disks. 0: there is none. */
-static uint32_t any_reader(struct sim *sim)
+uint32_t holder_any_reader(struct sim *sim)
 {
 	uint32_t found = 0;
 	for (uint32_t id = 1; id < CHECK_READERS_MAX && (found == 0 || world_chance(&sim->world, 500)); id++)
@@ -100,11 +99,18 @@ static void fire(void *arg, uint64_t token)
 	world_after(world, world_between(world, 1, 2 * holder->pause_us), fire, holder, token);
 	if (quiet || (holder_asks(holder) && node_asleep(holder->node)))
 		return;
+	/* Among workers they come seldom, and leave the end to these. */
+	if (sim->worker_count > 0 && (sim->trial.space.reader == 0 || holder->hold.reader != sim->trial.space.reader)) {
+		if (sim->schedule.calm || world_chance(world, holder->hold.held ? 300 : 50))
+			release(holder, false);
+		if (!holder_asks(holder) && (sim->schedule.calm || world_chance(world, 970)))
+			return;
+	}
 	if (!holder_asks(holder) || holder->hold.status != 0 || (!sim->schedule.calm && world_chance(world, 40))) {
 		release(holder, world_chance(world, 500));
 		struct node *node = sim_any_up(sim);
 		if (node != NULL && !node_asleep(node))
-			ask(holder, node, any_reader(sim));
+			ask(holder, node, holder_any_reader(sim));
 	} else if (holder->hold.held) {
 		handle(holder);
 	}
@@ -117,7 +123,7 @@ static void command(struct node *node)
 	static const char *const names[] = {"r", "s"};
 	struct sim *sim = node->sim;
 	struct world *world = &sim->world;
-	const uint32_t id = any_reader(sim);
+	const uint32_t id = holder_any_reader(sim);
 	const uint64_t dice = id == 0 ? 0 : world_between(world, 0, 99);
 	struct service_command asked = {.log = sim->check.readers[id].log, .reader = id};
 	if (dice < 15 && sim->check.readers_asked < CHECK_READERS_MAX / 2) {
@@ -127,7 +133,8 @@ static void command(struct node *node)
 		                                 .name = names[world_between(world, 0, 1)]};
 	} else if (dice < 20) {
 		asked.kind = SERVICE_REMOVE_READER;
-	} else if (dice < 40) {
+	} else if (dice < 40 && (sim->worker_count == 0 || id % 2 == 0)) {
+		sim->check.readers[id].moves_asked++;
 		asked.kind = SERVICE_MOVE_READER;
 		asked.offset = world_between(world, 0, client_sees(node, asked.log).next_offset);
 	} else {

@@ -28,5 +28,8 @@ void holder_start(struct sim *sim);
 bool holder_asks(const struct holder *holder);
 /* It ends, and another process asks for a reader at the node. */
 void holder_move(struct holder *holder, struct node *node, uint32_t reader);
+/* Mostly the first reader that exists, so that processes compete for it; not the one with which a trial fills the disks. 0: there is
+ * none. */
+uint32_t holder_any_reader(struct sim *sim);
 
 #endif

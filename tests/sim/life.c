@@ -73,6 +73,7 @@ static void begin(struct sim *sim)
 	schedule_logs_start(sim);
 	client_start(sim);
 	holder_start(sim);
+	worker_start(sim);
 }
 
 static void end(struct sim *sim)

@@ -120,3 +120,8 @@ void look_fail(struct cluster *cluster)
 {
 	cluster_fail(cluster, -EIO, "killed");
 }
+
+bool look_takes_leased(const struct cluster *cluster)
+{
+	return cluster_now(cluster) < cluster->queues.takes.renewed_ms + (uint64_t)LEASE_AT_MEMBER * cluster->election_ms;
+}

@@ -46,5 +46,7 @@ bool look_merges(const struct cluster *cluster);
 bool look_sealed(const struct cluster *cluster);
 /* Has it fail, as by its disk: every append is answered, and it may be closed once nothing is out. */
 void look_fail(struct cluster *cluster);
+/* Whether a leader has confirmed its takes so lately that none can have given their records away. */
+bool look_takes_leased(const struct cluster *cluster);
 
 #endif

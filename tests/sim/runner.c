@@ -16,9 +16,9 @@
 #define SEED_S_MAX 120u /* of real time: what takes longer hangs */
 
 /* What a process shares with the one that started it. */
-struct worker {
+struct process {
 	pid_t pid;
-	struct worker *all; /* so many, this one among them */
+	struct process *all; /* so many, this one among them */
 	unsigned count;
 	uint64_t next, step, end; /* seeds: the one that it is at, and so on */
 	struct runner_result result;
@@ -86,7 +86,7 @@ static void tell(const struct sim_options *options, const struct clog_error *bro
 	       faults == 0 ? "none" : names);
 }
 
-static void live(struct worker *worker, const struct runner_options *options)
+static void live(struct process *worker, const struct runner_options *options)
 {
 	struct sim_options sim = options->sim;
 	struct clog_error broken;
@@ -114,7 +114,7 @@ static void live(struct worker *worker, const struct runner_options *options)
 }
 
 /* Whether any process has found a failure below the worker's next seed. */
-static bool is_overtaken(const struct worker *worker)
+static bool is_overtaken(const struct process *worker)
 {
 	for (unsigned i = 0; i < worker->count; i++)
 		if (__atomic_load_n(&worker->all[i].result.failures, __ATOMIC_ACQUIRE) > 0 &&
@@ -123,7 +123,7 @@ static bool is_overtaken(const struct worker *worker)
 	return false;
 }
 
-static void work(struct worker *worker, const struct runner_options *options)
+static void work(struct process *worker, const struct runner_options *options)
 {
 	while (worker->next < worker->end && !(options->stops && is_overtaken(worker))) {
 		live(worker, options);
@@ -132,7 +132,7 @@ static void work(struct worker *worker, const struct runner_options *options)
 	fflush(stdout);
 }
 
-static void start(struct worker *worker, const struct runner_options *options)
+static void start(struct process *worker, const struct runner_options *options)
 {
 	fflush(stdout);
 	/* The worker is shared: the child must not write its own idea of its number there. */
@@ -150,7 +150,7 @@ static void start(struct worker *worker, const struct runner_options *options)
 }
 
 /* Waits for the process; one that died is followed by another one, for the seeds after the one that it died at. */
-static void finish(struct worker *worker, const struct runner_options *options)
+static void finish(struct process *worker, const struct runner_options *options)
 {
 	for (;;) {
 		int status;
@@ -188,15 +188,15 @@ static void add(struct runner_result *total, const struct runner_result *result)
 void runner_run(const struct runner_options *options, struct runner_result *result)
 {
 	unsigned count = options->processes < PROCESSES_MAX ? options->processes : PROCESSES_MAX;
-	size_t size = count * sizeof(struct worker);
-	struct worker *workers = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	size_t size = count * sizeof(struct process);
+	struct process *workers = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	if (workers == MAP_FAILED) {
 		perror("sim: mmap");
 		exit(2);
 	}
 	memset(result, 0, sizeof *result);
 	for (unsigned i = 0; i < count; i++) {
-		workers[i] = (struct worker){.all = workers,
+		workers[i] = (struct process){.all = workers,
 		                             .count = count,
 		                             .next = options->first + i,
 		                             .step = count,

@@ -22,7 +22,7 @@ static const char usage[] =
 	"  --faults A,B...  only these kinds of faults, or none\n"
 	"  --without A,B... all kinds but these\n"
 	"  --force A,B...   these kinds in every life; else the seed says\n"
-	"  --skip A,B...    without the checks of readers, progress, health or loop\n"
+	"  --skip A,B...    without the checks of readers, workers, progress, health or loop\n"
 	"  --processes N    at once; else as many as there are processors\n"
 	"  --brief          does not search for the kinds of faults that a failure needs\n"
 	"  --twice          each seed is lived through twice, and must give the same both times\n"
@@ -62,7 +62,8 @@ static const char *check_at(unsigned i)
 	static const char *const names[SIM_CHECK_COUNT + 1] = {[SIM_CHECK_READERS] = "readers",
 	                                                       [SIM_CHECK_PROGRESS] = "progress",
 	                                                       [SIM_CHECK_HEALTH] = "health",
-	                                                       [SIM_CHECK_LOOP] = "loop"};
+	                                                       [SIM_CHECK_LOOP] = "loop",
+	                                                       [SIM_CHECK_WORKERS] = "workers"};
 	return names[i];
 }
 
@@ -159,7 +160,9 @@ static const char *const event_names[SIM_EVENT_COUNT] = {
 	[SIM_VOID] = "void",           [SIM_EXPIRED] = "expired",   [SIM_ARCHIVED] = "archived",
 	[SIM_MERGED] = "merged",       [SIM_REPAIRED] = "repaired", [SIM_FETCHED] = "fetched",
 	[SIM_INSTALLED] = "installed", [SIM_PACK_ROT] = "pack_rot", [SIM_GRANTED] = "granted",
-	[SIM_LAPSED] = "lapsed",       [SIM_ADVANCED] = "advanced", [SIM_KEPT] = "kept"};
+	[SIM_LAPSED] = "lapsed",       [SIM_ADVANCED] = "advanced", [SIM_KEPT] = "kept",
+	[SIM_WORKED] = "worked",       [SIM_PASSED] = "passed",     [SIM_FAILED] = "failed",
+	[SIM_RESUMED] = "resumed",     [SIM_SET_ASIDE] = "set_aside"};
 
 static void check_coverage(struct runner_result *result)
 {

@@ -13,6 +13,7 @@
 #include "tests/sim/node.h"
 #include "tests/sim/schedule.h"
 #include "tests/sim/trial.h"
+#include "tests/sim/worker.h"
 #include "tests/sim/world.h"
 
 #define SIM_CLIENTS_MAX 6
@@ -34,6 +35,11 @@ enum sim_event {
 	SIM_LAPSED,   /* a lease, and another process got the reader */
 	SIM_ADVANCED, /* a reader's place */
 	SIM_KEPT,     /* retention stopped at a reader's place */
+	SIM_WORKED,   /* a worker has acknowledged the record at its reader's place */
+	SIM_PASSED,   /* or one above it */
+	SIM_FAILED,   /* an attempt */
+	SIM_RESUMED,  /* a take, under its token */
+	SIM_SET_ASIDE,
 	SIM_EVENT_COUNT
 };
 
@@ -58,6 +64,7 @@ enum sim_check {
 	SIM_CHECK_PROGRESS, /* there is no trial then */
 	SIM_CHECK_HEALTH,
 	SIM_CHECK_LOOP, /* the event loop does not wait for the disk */
+	SIM_CHECK_WORKERS, /* there are none then */
 	SIM_CHECK_COUNT
 };
 
@@ -89,6 +96,8 @@ struct sim {
 	unsigned client_count;
 	struct holder holders[HOLDERS_MAX];
 	unsigned holder_count;
+	struct worker workers[WORKERS_MAX];
+	unsigned worker_count;
 	struct schedule schedule;
 	struct trial trial;
 	struct check check;

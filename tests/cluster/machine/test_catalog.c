@@ -10,6 +10,7 @@
 
 #include "cluster/machine/catalog.h"
 #include "cluster/machine/control.h"
+#include "tests/disk/dice.h"
 
 static struct catalog catalog;
 static unsigned char before[CATALOG_SIZE_MAX], after[CATALOG_SIZE_MAX];
@@ -113,12 +114,132 @@ static void bytes_that_are_cut_or_flipped_are_refused_or_another_catalog(void **
 	}
 }
 
+/* ---- Level 3 ---- */
+
+static int mark(uint32_t reader, uint64_t offset, uint32_t failures)
+{
+	const struct marks_change change = marks_swap((struct marks_change){reader, failures, offset});
+	return COMMAND(MARKS, .value = &change, .value_size = sizeof change);
+}
+
+static void grow(uint32_t count)
+{
+	const struct service_log *log = &catalog_row(&catalog, 1)->log;
+	const struct log_run run = {1, count, 0, log->next_offset, log->stream_end};
+	assert_int_equal(apply(LOG_RECORDS, true, &run, sizeof run), 0);
+}
+
+static void work_queues_need_level_3(void **state)
+{
+	const size_t size = catalog_encode(&catalog, before);
+	assert_int_equal(mark(2, 1, 0), -EBADMSG);
+	assert_int_equal(COMMAND(DELIVERY, .log = 1, .reader = 2), -EBADMSG);
+	assert_int_equal(COMMAND(RAISE, .level = CATALOG_LEVEL), -EBADMSG);
+	assert_int_equal(COMMAND(RAISE, .level = CATALOG_LEVEL_MAX + 1), -EBADMSG);
+	assert_int_equal(COMMAND(RAISE, .level = 3), 0);
+	assert_int_equal(catalog_encode(&catalog, before), size + 8 + 2 * 32);
+	assert_int_equal(COMMAND(RAISE, .level = 3), -EBADMSG);
+	assert_int_equal(COMMAND(HOLDERS, .log = 1, .reader = 2), -EBADMSG);
+	assert_int_equal(COMMAND(DELIVERY, .log = 1, .reader = 2, .delivery = {.attempts = 1, .dead_letter = 1}), -EBADMSG);
+	assert_int_equal(COMMAND(DELIVERY, .log = 1, .reader = 2, .delivery = {4, 5, 3, 6}), 0);
+	assert_int_equal(mark(2, 3, 0), -EBADMSG);
+	assert_int_equal(mark(2, UINT64_MAX, 0), -EBADMSG);
+	assert_int_equal(mark(3, 0, 0), -EBADMSG);
+	assert_int_equal(mark(2, 0, 2), 0);
+	assert_int_equal(mark(2, 2, 0), 0);
+	bytes_that_are_cut_or_flipped_are_refused_or_another_catalog(state);
+}
+
+#define MODEL_SIZE 600u
+#define HANDLED UINT32_MAX
+
+static void expect_model(const struct readers_row *row, const uint32_t model[MODEL_SIZE])
+{
+	uint64_t place = 0, handled = 0, marks = 0, end;
+	while (model[place] == HANDLED)
+		place++;
+	for (uint64_t offset = place; offset < MODEL_SIZE; offset++) {
+		handled += model[offset] == HANDLED;
+		marks += model[offset] != 0 && (model[offset] != HANDLED || model[offset - 1] != HANDLED);
+		assert_int_equal(marks_is_handled(row, offset) ? HANDLED : marks_failures(row, offset), model[offset]);
+	}
+	assert_true(row->reader.offset == place && row->reader.handled == handled && row->mark_count == marks);
+	assert_int_equal(catalog.readers.shared_marks, marks - (model[place] != 0));
+	assert_int_equal(marks_unhandled(row, 0, &end), place);
+	while (place < MODEL_SIZE && model[place] != HANDLED)
+		place++;
+	assert_int_equal(end, place < MODEL_SIZE ? place : UINT64_MAX);
+}
+
+static void marks_agree_with_a_table_of_all_records(void **state)
+{
+	static uint32_t model[MODEL_SIZE];
+	const struct readers_row *row = readers_row(&catalog.readers, 2);
+	uint64_t skipped = 0;
+	struct dice dice;
+	dice_init(&dice, dice_seed("marks"));
+	grow(MODEL_SIZE - 3);
+	assert_int_equal(COMMAND(MOVE_READER, .log = 1, .reader = 2), 0);
+	while (row->reader.offset < MODEL_SIZE - 50) {
+		const uint64_t offset = row->reader.offset + dice_below(&dice, 20);
+		if (dice_once_in(&dice, 100)) {
+			assert_int_equal(COMMAND(TRIM_LOG, .log = 1, .offset = offset), 0);
+			for (uint64_t below = 0; below < offset; model[below++] = HANDLED)
+				skipped += model[below] != HANDLED;
+		} else {
+			const uint32_t failures = (uint32_t)dice_below(&dice, 3);
+			assert_int_equal(mark(2, offset, failures), 0);
+			model[offset] = failures == 0 || model[offset] == HANDLED ? HANDLED : failures;
+		}
+		expect_model(row, model);
+		assert_int_equal(row->reader.skipped, skipped);
+		assert_true(decodes(catalog_encode(&catalog, before)));
+	}
+	assert_int_equal(COMMAND(REMOVE_READER, .log = 1, .reader = 2), 0);
+	assert_int_equal(catalog.readers.shared_marks, 0);
+}
+
+/* Acknowledges every other record, which takes a mark for each. */
+static const struct readers_row *scatter(uint32_t id, const char *name)
+{
+	static struct marks_change changes[MARKS_CHANGES_MAX];
+	assert_int_equal(COMMAND(CREATE_READER, .log = 1, .reader = id, .key = name), 0);
+	for (uint64_t offset = 1; offset < 2 * (uint64_t)SERVICE_MARKS_MAX;) {
+		for (size_t i = 0; i < MARKS_CHANGES_MAX; i++, offset += 2)
+			changes[i] = marks_swap((struct marks_change){id, 0, offset});
+		assert_int_equal(COMMAND(MARKS, .value = changes, .value_size = sizeof changes), 0);
+	}
+	return readers_row(&catalog.readers, id);
+}
+
+static void marks_are_bounded_and_every_reader_can_go_on_in_order(void **state)
+{
+	grow(2 * SERVICE_MARKS_MAX);
+	assert_int_equal(scatter(3, "a")->mark_count, SERVICE_MARKS_MAX - 1);
+	scatter(4, "b");
+	scatter(5, "c");
+	scatter(6, "d");
+	assert_int_equal(catalog.readers.shared_marks, MARKS_SHARED_MAX);
+	const struct readers_row *last = scatter(7, "e");
+	assert_int_equal(last->mark_count, 0);
+	assert_int_equal(mark(7, 0, 1), 0);
+	assert_int_equal(marks_failures(last, 0), 1);
+	assert_true(decodes(catalog_encode(&catalog, before)));
+	assert_int_equal(mark(7, 0, 0), 0);
+	assert_int_equal(last->reader.offset, 1);
+	assert_int_equal(mark(3, 2, 0), 0);
+	assert_int_equal(catalog.readers.shared_marks, MARKS_SHARED_MAX - 1);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(runs_must_follow_their_logs),
 		cmocka_unit_test(commands_that_no_leader_makes_are_refused),
 		cmocka_unit_test(bytes_that_are_cut_or_flipped_are_refused_or_another_catalog),
+		cmocka_unit_test(work_queues_need_level_3),
+		cmocka_unit_test(marks_agree_with_a_table_of_all_records),
+		cmocka_unit_test(marks_are_bounded_and_every_reader_can_go_on_in_order),
 	};
 	return cmocka_run_group_tests(tests, set_up, tear_down);
 }

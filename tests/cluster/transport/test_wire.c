@@ -49,6 +49,8 @@ static struct message example(enum message_type type)
 	case MESSAGE_ECHO_RESULT:
 	case MESSAGE_REFILL:
 	case MESSAGE_REFILL_RESULT:
+	case MESSAGE_TAKES:
+	case MESSAGE_TAKES_RESULT:
 		message.round = 28;
 		break;
 	case MESSAGE_FORWARD:
@@ -119,6 +121,8 @@ static void assert_body_equal(const struct message *a, const struct message *b)
 	case MESSAGE_ECHO_RESULT:
 	case MESSAGE_REFILL:
 	case MESSAGE_REFILL_RESULT:
+	case MESSAGE_TAKES:
+	case MESSAGE_TAKES_RESULT:
 		SAME(round);
 		break;
 	case MESSAGE_FORWARD:
@@ -163,7 +167,7 @@ static void assert_hello_equal(const struct wire_hello *a, const struct wire_hel
 
 static void every_message_comes_out_as_it_went_in(void **state)
 {
-	for (int type = MESSAGE_VOTE; type <= MESSAGE_REFILL_RESULT; type++) {
+	for (int type = MESSAGE_VOTE; type <= MESSAGE_TAKES_RESULT; type++) {
 		struct message out = example((enum message_type)type), in;
 		unsigned char head[WIRE_HEAD_SIZE_MAX];
 		size_t size = wire_encode_message(&out, head);
@@ -175,7 +179,7 @@ static void every_message_comes_out_as_it_went_in(void **state)
 
 static void a_header_that_is_cut_or_of_another_type_is_refused(void **state)
 {
-	for (int type = MESSAGE_VOTE; type <= MESSAGE_REFILL_RESULT; type++) {
+	for (int type = MESSAGE_VOTE; type <= MESSAGE_TAKES_RESULT; type++) {
 		struct message message = example((enum message_type)type), in;
 		unsigned char head[WIRE_HEAD_SIZE_MAX];
 		size_t size = wire_encode_message(&message, head) - PREFIX_SIZE;
@@ -183,7 +187,7 @@ static void a_header_that_is_cut_or_of_another_type_is_refused(void **state)
 		assert_int_equal(wire_decode_message(head + PREFIX_SIZE, size - 1, &in), -EBADMSG);
 		head[PREFIX_SIZE + 1] = type == MESSAGE_APPEND ? MESSAGE_VOTE : MESSAGE_APPEND;
 		assert_int_equal(wire_decode_message(head + PREFIX_SIZE, size, &in), -EBADMSG);
-		head[PREFIX_SIZE + 1] = MESSAGE_REFILL_RESULT + 1;
+		head[PREFIX_SIZE + 1] = MESSAGE_TAKES_RESULT + 1;
 		assert_int_equal(wire_decode_message(head + PREFIX_SIZE, size, &in), -EBADMSG);
 	}
 }
@@ -191,7 +195,7 @@ static void a_header_that_is_cut_or_of_another_type_is_refused(void **state)
 static void flipped_bits_break_nothing(void **state)
 {
 	size_t refused = 0;
-	for (int type = MESSAGE_VOTE; type <= MESSAGE_REFILL_RESULT; type++) {
+	for (int type = MESSAGE_VOTE; type <= MESSAGE_TAKES_RESULT; type++) {
 		struct message message = example((enum message_type)type), in;
 		unsigned char head[WIRE_HEAD_SIZE_MAX];
 		size_t size = wire_encode_message(&message, head) - PREFIX_SIZE;
@@ -204,7 +208,7 @@ static void flipped_bits_break_nothing(void **state)
 			int rc = wire_decode_message(copy, size, &in);
 			assert_true(rc == 0 || rc == -EBADMSG);
 			if (rc == 0)
-				assert_in_range(in.type, MESSAGE_VOTE, MESSAGE_REFILL_RESULT);
+				assert_in_range(in.type, MESSAGE_VOTE, MESSAGE_TAKES_RESULT);
 			refused += rc != 0;
 			free(copy);
 		}

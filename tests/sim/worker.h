@@ -1,0 +1,29 @@
+/* worker: processes that take single records from named readers. While the trouble lasts they fail, dawdle, die and move to other
+ * members, and users change the readers' delivery. Afterwards they work to the end. */
+#ifndef CLOG_TESTS_SIM_WORKER_H
+#define CLOG_TESTS_SIM_WORKER_H
+
+#include "service/queue.h"
+
+struct node;
+struct sim;
+
+#define WORKERS_MAX 6
+
+struct worker {
+	struct sim *sim;
+	struct service_take take;
+	struct node *node; /* where it has asked, in that life; NULL: nowhere */
+	uint64_t life;
+	uint64_t asked_us; /* for a new record */
+	uint64_t pause_us; /* between its turns, on average */
+	uint64_t turn;     /* which of its events counts */
+	bool resumes;
+};
+
+/* They begin, in some of the lives with holders. */
+void worker_start(struct sim *sim);
+/* Whether it has a take at a member that runs. */
+bool worker_asks(const struct worker *worker);
+
+#endif
