@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #define SIZE_CLASSES 65
 
@@ -111,35 +112,57 @@ static void add_logs(struct figures *figures, struct service *service)
 
 uint64_t service_reader_lag(const struct service_log *log, const struct service_reader *reader)
 {
-	const uint64_t offset = reader->offset > log->first_offset ? reader->offset : log->first_offset;
-	return offset < log->next_offset ? log->next_offset - offset : 0;
+	const uint64_t done = MAX(reader->offset, log->first_offset) + reader->handled;
+	return done < log->next_offset ? log->next_offset - done : 0;
+}
+
+/* Takes one of the places that a ration has for this amount. */
+static bool is_shown(size_t shown[SIZE_CLASSES], uint64_t amount)
+{
+	if (shown[class_of(amount)] == 0)
+		return false;
+	shown[class_of(amount)]--;
+	return true;
+}
+
+static void add_reader(struct figures *figures, const struct service_log *log, const struct service_reader *reader,
+                       size_t by_lag[SIZE_CLASSES], size_t by_skipped[SIZE_CLASSES])
+{
+	const uint64_t lag = service_reader_lag(log, reader);
+	const bool lags = is_shown(by_lag, lag), lost = reader->skipped > 0 && is_shown(by_skipped, reader->skipped);
+	char text[sizeof figures->all->text];
+	if (lags || lost)
+		snprintf(text, sizeof text, "%s %s", log->name, reader->name);
+	if (lags) {
+		/* A trim adds as much to skipped as it takes from the lag, so it is no progress. */
+		const int64_t progress = (int64_t)(log->next_offset - lag - reader->skipped);
+		add_labelled(figures, "reader_lag_records", (double)lag, "log reader", text);
+		add_labelled(figures, "reader_progress_records", (double)progress, "log reader", text);
+	}
+	if (lost)
+		add_labelled(figures, "reader_skipped_records", (double)reader->skipped, "log reader", text);
 }
 
 static void add_readers(struct figures *figures, struct service *service)
 {
 	struct service_log log;
-	size_t shown[SIZE_CLASSES] = {0}, count = 0;
+	size_t by_lag[SIZE_CLASSES] = {0}, by_skipped[SIZE_CLASSES] = {0}, count = 0;
 	uint64_t most = 0;
-	char text[sizeof figures->all->text];
 	for (uint32_t slot = 0; service_log_next(service, &slot, &log);)
 		for (struct service_reader reader = {0}; service_reader_next(service, log.id, reader.name, &reader);) {
 			const uint64_t lag = service_reader_lag(&log, &reader);
-			most = lag > most ? lag : most;
-			shown[class_of(lag)]++;
+			most = MAX(lag, most);
+			by_lag[class_of(lag)]++;
+			by_skipped[class_of(reader.skipped)]++;
 			count++;
 		}
 	add(figures, "readers", (double)count);
 	add(figures, "readers_max_lag_records", (double)most);
-	ration(shown, SERVICE_FIGURE_READERS_MAX);
+	ration(by_lag, SERVICE_FIGURE_READERS_MAX);
+	ration(by_skipped, SERVICE_FIGURE_READERS_MAX);
 	for (uint32_t slot = 0; count > 0 && service_log_next(service, &slot, &log);)
-		for (struct service_reader reader = {0}; service_reader_next(service, log.id, reader.name, &reader);) {
-			const uint64_t lag = service_reader_lag(&log, &reader);
-			if (shown[class_of(lag)] == 0)
-				continue;
-			shown[class_of(lag)]--;
-			snprintf(text, sizeof text, "%s %s", log.name, reader.name);
-			add_labelled(figures, "reader_lag_records", (double)lag, "log reader", text);
-		}
+		for (struct service_reader reader = {0}; service_reader_next(service, log.id, reader.name, &reader);)
+			add_reader(figures, &log, &reader, by_lag, by_skipped);
 }
 
 size_t service_figures(struct service *service, struct service_figure figures[SERVICE_FIGURES_MAX])

@@ -143,6 +143,38 @@ static int check_trim(struct remote *remote, uint64_t offset, uint64_t first, st
 	return CLOG_FAILED;
 }
 
+/* Fetches the readers of the target's log. False where the caller may not see them, or the server has none. */
+static bool find_readers(struct remote *remote)
+{
+	return remote_command(remote, &(struct service_command){.kind = SERVICE_FIND_READERS, .log = remote->log}) == 0;
+}
+
+/* Trims, and says on stderr which readers have lost records. */
+static int trim(struct remote *remote, struct service_command *command)
+{
+	static uint64_t before[SERVICE_READER_SLOTS]; /* large */
+	static uint32_t ids[SERVICE_READER_SLOTS];
+	const bool listed = find_readers(remote);
+	bool any = false;
+	for (struct service_reader reader = {0};
+	     listed && service_reader_next(remote->service, remote->log, reader.name, &reader); any = true) {
+		ids[reader.id % SERVICE_READER_SLOTS] = reader.id;
+		before[reader.id % SERVICE_READER_SLOTS] = reader.skipped;
+	}
+	const int rc = remote_command(remote, command);
+	if (rc != 0 || !any || !find_readers(remote))
+		return rc;
+	for (struct service_reader reader = {0};
+	     service_reader_next(remote->service, remote->log, reader.name, &reader);) {
+		const size_t slot = reader.id % SERVICE_READER_SLOTS;
+		const uint64_t known = ids[slot] == reader.id ? before[slot] : 0;
+		if (reader.skipped > known)
+			fprintf(stderr, "clog: reader %s lost %" PRIu64 " record%s that it had not handled\n",
+			        reader.name, reader.skipped - known, reader.skipped - known == 1 ? "" : "s");
+	}
+	return 0;
+}
+
 /* Gives a command about the target's log. to_end: its offset is the log's end. */
 static int change(const struct target *target, struct service_command command, bool to_end, struct clog_error *err)
 {
@@ -157,7 +189,7 @@ static int change(const struct target *target, struct service_command command, b
 	command.log = remote.log;
 	command.offset = to_end ? end.value : command.offset;
 	if (rc == 0)
-		rc = remote_command(&remote, &command);
+		rc = command.kind == SERVICE_TRIM ? trim(&remote, &command) : remote_command(&remote, &command);
 	if (rc != 0)
 		status = remote_explain(&remote, &command, rc, err);
 	else if (command.kind == SERVICE_TRIM)

@@ -215,3 +215,33 @@ groups:
           summary: "{{ $labels.instance }} cannot write its events"
           description: "{{ $value | humanize }} were lost in 10 minutes: what reads its stderr is slow, or has no room."
           manual: docs/events.md
+
+      - alert: ClogRecordsSkipped
+        expr: max by (cluster) (increase(clog_skipped_records_total[10m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Readers of cluster {{ $labels.cluster }} have lost records"
+          description: >-
+            A trim or retention took about {{ $value | humanize }} in 10 minutes before they were handled. The event
+            `records_skipped` and `clog_reader_skipped_records` name the readers.
+          manual: docs/monitoring.md#readers
+
+      - alert: ClogDeadLetters
+        expr: sum by (cluster) (increase(clog_dead_letters_total[10m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Workers of cluster {{ $labels.cluster }} have given up on records"
+          description: >-
+            About {{ $value | humanize }} went to a dead-letter log in 10 minutes. The leader's event `dead_letter` names each.
+          manual: docs/monitoring.md#readers
+
+      - alert: ClogReaderStuck
+        expr: >-
+          min by (cluster, log, reader) (clog_reader_lag_records) > 0
+          and max by (cluster, log, reader) (changes(clog_reader_progress_records[5m])) == 0
+        for: 25m
+        labels: {severity: warning}
+        annotations:
+          summary: "Reader {{ $labels.reader }} of log {{ $labels.log }} makes no progress"
+          description: "{{ $value | humanize }} records wait, and none was handled in 25 minutes. Its `holders` says who has them."
+          manual: docs/monitoring.md#readers

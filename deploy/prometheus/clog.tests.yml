@@ -303,3 +303,42 @@ tests:
         exp_samples:
           - {labels: 'ALERTS{alertname="ClogEventsLost", alertstate="firing", cluster="c", instance="n1", severity="warning"}', value: 1}
       - {expr: ALERTS, eval_time: 20m, exp_samples: []}
+
+  - name: a trim overtakes a reader, and a record is set aside
+    interval: 10s
+    input_series:
+      - {series: 'clog_skipped_records_total{cluster="c", instance="n1"}', values: 0x5 40x200}
+      - {series: 'clog_skipped_records_total{cluster="restarted", instance="n1"}', values: 40x5 0x200}
+      - {series: 'clog_dead_letters_total{cluster="c", instance="n1"}', values: 3x205}
+      - {series: 'clog_dead_letters_total{cluster="c", instance="n2"}', values: 0x5 1x200}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 50s, exp_samples: []}
+      - expr: ALERTS
+        eval_time: 2m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="ClogRecordsSkipped", alertstate="firing", cluster="c", severity="warning"}', value: 1}
+          - {labels: 'ALERTS{alertname="ClogDeadLetters", alertstate="firing", cluster="c", severity="warning"}', value: 1}
+      - {expr: ALERTS, eval_time: 20m, exp_samples: []}
+
+  - name: of four readers, only one has a backlog and no progress
+    interval: 1m
+    input_series:
+      - {series: 'clog_reader_lag_records{cluster="c", instance="n1", log="jobs", reader="stuck"}', values: 5+5x60}
+      - {series: 'clog_reader_progress_records{cluster="c", instance="n1", log="jobs", reader="stuck"}', values: 7x40 8+1x20}
+      - {series: 'clog_reader_lag_records{cluster="c", instance="n1", log="jobs", reader="idle"}', values: 0x60}
+      - {series: 'clog_reader_progress_records{cluster="c", instance="n1", log="jobs", reader="idle"}', values: 7x60}
+      - {series: 'clog_reader_lag_records{cluster="c", instance="n1", log="jobs", reader="slow"}', values: 5+5x60}
+      - {series: 'clog_reader_progress_records{cluster="c", instance="n1", log="jobs", reader="slow"}', values: 7+1x60}
+      # n2 is cut off, and shows an old state.
+      - {series: 'clog_reader_lag_records{cluster="c", instance="n1", log="jobs", reader="fine"}', values: 5x60}
+      - {series: 'clog_reader_progress_records{cluster="c", instance="n1", log="jobs", reader="fine"}', values: 7+9x60}
+      - {series: 'clog_reader_lag_records{cluster="c", instance="n2", log="jobs", reader="fine"}', values: 5x60}
+      - {series: 'clog_reader_progress_records{cluster="c", instance="n2", log="jobs", reader="fine"}', values: 7x60}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m, exp_samples: []}
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 30m
+        exp_samples:
+          - labels: 'ALERTS{alertname="ClogReaderStuck", alertstate="firing", cluster="c", log="jobs", reader="stuck", severity="warning"}'
+            value: 1
+      - {expr: ALERTS, eval_time: 45m, exp_samples: []}

@@ -11,7 +11,7 @@
 
 static struct service_log logs[SERVICE_LOGS_MAX + 1] = {
 	{.name = SERVICE_DEFAULT_LOG_NAME, .next_offset = 1, .stream_end = 5}};
-static uint32_t log_count, reader_count;
+static uint32_t log_count, reader_count, handled;
 static struct service_figure figures[SERVICE_FIGURES_MAX];
 static size_t figure_count;
 
@@ -41,6 +41,8 @@ static const struct service_reader *reader_from(struct service *service, uint32_
 	static struct service_reader reader;
 	reader.id = (uint32_t)strtoul(name, NULL, 10) + 1;
 	reader.offset = reader.id == reader_count ? 0 : 6;
+	reader.skipped = reader.id == reader_count ? 3 : reader.id % 2;
+	reader.handled = reader.id == reader_count ? handled : 0;
 	snprintf(reader.name, sizeof reader.name, "%u", reader.id);
 	return log == 1 && reader.id <= reader_count ? &reader : NULL;
 }
@@ -115,12 +117,31 @@ static void of_many_readers_those_that_lag_the_most_have_figures(void **state)
 	assert_int_equal(value_of("readers", ""), SERVICE_READERS_MAX);
 }
 
+static void readers_that_lost_records_have_figures_and_a_trim_is_no_progress(void **state)
+{
+	size_t shown = 0;
+	create(SERVICE_LOGS_MAX);
+	reader_count = SERVICE_READERS_MAX;
+	scrape();
+	for (size_t i = 0; i < figure_count; i++)
+		shown += strcmp(figures[i].name, "reader_skipped_records") == 0;
+	assert_int_equal(shown, SERVICE_FIGURE_READERS_MAX);
+	assert_int_equal(value_of("reader_skipped_records", "l1 10000"), 3);
+	assert_int_equal(value_of("reader_skipped_records", "l1 2"), -1);
+	assert_int_equal(value_of("reader_progress_records", "l1 10000"), 0);
+	handled = 2;
+	scrape();
+	assert_int_equal(value_of("reader_progress_records", "l1 10000"), 2);
+	assert_int_equal(value_of("reader_lag_records", "l1 10000"), 2);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(each_of_a_few_logs_has_figures),
 		cmocka_unit_test(of_many_logs_the_largest_have_figures_and_all_are_summed),
 		cmocka_unit_test(of_many_readers_those_that_lag_the_most_have_figures),
+		cmocka_unit_test(readers_that_lost_records_have_figures_and_a_trim_is_no_progress),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
