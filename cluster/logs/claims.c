@@ -10,18 +10,9 @@ struct claims *claims_create(void)
 	if (table != NULL) {
 		TAILQ_INIT(&table->urgent);
 		TAILQ_INIT(&table->resting);
+		TAILQ_INIT(&table->unused);
 	}
 	return table;
-}
-
-void claims_destroy(struct claims *table)
-{
-	for (size_t i = 0; table != NULL && i < SERVICE_READER_SLOTS; i++)
-		for (struct hold_claim *claim = table->slots[i], *next; claim != NULL; claim = next) {
-			next = claim->next_in_slot;
-			free(claim);
-		}
-	free(table);
 }
 
 static struct claims_queue *queue_of(struct claims *table, const struct hold_claim *claim)
@@ -31,9 +22,11 @@ static struct claims_queue *queue_of(struct claims *table, const struct hold_cla
 
 struct hold_claim *claims_add(struct claims *table, struct service_hold *hold)
 {
-	struct hold_claim *claim = malloc(sizeof *claim);
-	if (claim == NULL)
-		return NULL;
+	struct hold_claim *claim = TAILQ_FIRST(&table->unused);
+	if (claim != NULL)
+		TAILQ_REMOVE(&table->unused, claim, link);
+	else
+		claim = &table->pool[table->pool_count++];
 	*claim = (struct hold_claim){
 		.hold = hold, .reader = hold->reader, .token = hold->token, .urgent = true, .due_ms = table->looked_ms};
 	TAILQ_INSERT_TAIL(&table->urgent, claim, link);
@@ -46,7 +39,7 @@ void claims_remove(struct claims *table, struct hold_claim *claim)
 	TAILQ_REMOVE(queue_of(table, claim), claim, link);
 	CHAIN_LEAVE(claim, next_in_slot, place_in_slot);
 	CHAIN_LEAVE(claim, next_moved, place_moved);
-	free(claim);
+	TAILQ_INSERT_HEAD(&table->unused, claim, link);
 }
 
 void claims_move(struct claims *table, struct hold_claim *claim, bool urgent, uint64_t due_ms)

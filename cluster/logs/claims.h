@@ -48,14 +48,17 @@ struct claims {
 	struct hold_claim *sent[READERS_PLACES_MAX];
 	struct readers_place places[READERS_PLACES_MAX];
 	struct hold_claim *slots[SERVICE_READER_SLOTS]; /* by reader */
+	/* Renewals go through all claims every second. Side by side, they cost a fraction of the cache misses. */
+	struct claims_queue unused;
+	size_t pool_count; /* that were ever used */
+	struct hold_claim pool[SERVICE_HOLDS_MAX];
 };
 
-/* NULL without memory. Destroying it frees its claims, too; NULL is ignored. */
+/* NULL without memory; free() frees it. */
 struct claims *claims_create(void);
-void claims_destroy(struct claims *table);
-/* Adds an urgent claim for the hold; NULL without memory. */
+/* Adds an urgent claim for the hold. There must be fewer than SERVICE_HOLDS_MAX. */
 struct hold_claim *claims_add(struct claims *table, struct service_hold *hold);
-/* Frees one that is neither noted nor in the request. */
+/* Removes one that is neither noted nor in the request. */
 void claims_remove(struct claims *table, struct hold_claim *claim);
 /* Moves one to the end of a queue. */
 void claims_move(struct claims *table, struct hold_claim *claim, bool urgent, uint64_t due_ms);

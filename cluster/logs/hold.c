@@ -7,6 +7,7 @@
 #include "cluster/logs/claims.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <sys/param.h>
 
 #define LABELS_MAX 64u /* in one request: they must not hold up the renewals that a new leader waits for */
@@ -56,10 +57,9 @@ int hold_op(struct service *service, struct service_hold *hold)
 	if (rc != 0)
 		return rc;
 	struct claims *table = holds->table = holds->table != NULL ? holds->table : claims_create();
-	struct hold_claim *claim = table != NULL ? claims_add(table, hold) : NULL;
-	if (claim == NULL)
+	if (table == NULL)
 		return -ENOMEM;
-	hold->state = claim;
+	hold->state = claims_add(table, hold);
 	holds->count++;
 	table->status = 0;
 	wake(cluster);
@@ -170,14 +170,17 @@ static void expire(struct cluster *cluster, struct hold_claim *claim, const stru
 	              OBSERVE_NUMBER("pid", claim->hold->worker.pid));
 }
 
+static uint64_t lapse_at(const struct cluster *cluster, const struct hold_claim *claim)
+{
+	return MUTANT(LEASE_KEPT) ? UINT64_MAX : claim->renewed_ms + (uint64_t)LEASE_AT_MEMBER * cluster->election_ms;
+}
+
 static void tell(struct cluster *cluster, struct hold_claim *claim, const struct readers_row *row, uint64_t now_ms)
 {
 	struct claims *table = cluster->logs.holds.table;
 	struct service_hold *hold = claim->hold;
 	const struct service_hold before = *hold;
-	const uint64_t lapse_ms = MUTANT(LEASE_KEPT)
-	                                  ? UINT64_MAX
-	                                  : claim->renewed_ms + (uint64_t)LEASE_AT_MEMBER * cluster->election_ms;
+	const uint64_t lapse_ms = lapse_at(cluster, claim);
 	hold->status = status_of(cluster, claim->reader);
 	claim->held = hold->status == 0 && row != NULL && row->holder == claim->token && row->grant != 0 &&
 	              claim->renewed_ms != 0 && now_ms < lapse_ms && !claim->expired;
@@ -244,11 +247,19 @@ void hold_follow(struct cluster *cluster, const struct control *control)
 
 /* ---- Asking ---- */
 
+/* Whether the reader's row has the claim as its holder. One that holds it, and is not up for review, need not look. */
+static bool is_own(const struct cluster *cluster, const struct hold_claim *claim)
+{
+	if (claim->held && !claim->noted)
+		return true;
+	const struct readers_row *row = row_of(cluster, claim);
+	return row != NULL && row->holder == claim->token;
+}
+
 static void take_answer(struct cluster *cluster, struct hold_claim *claim, int status)
 {
 	struct claims *table = cluster->logs.holds.table;
-	const struct readers_row *row = row_of(cluster, claim);
-	const bool own = row != NULL && row->holder == claim->token;
+	const bool own = is_own(cluster, claim);
 	/* Without room for an entry the leader still renews leases. */
 	if (status == 0 || status == -ENOSPC)
 		claim->renewed_ms = own ? table->sent_ms : 0;
@@ -281,10 +292,10 @@ static void answered(struct service_command *command, void *arg)
 }
 
 /* Whether the leader should learn who the claim's process is. */
-static bool lacks_label(const struct cluster *cluster, const struct hold_claim *claim, const struct readers_row *row)
+static bool lacks_label(const struct cluster *cluster, const struct hold_claim *claim)
 {
 	return claim->label_term != cluster->term && claim->hold != NULL && !claim->expired &&
-	       (row->holder == 0 || row->holder == claim->token);
+	       (claim->tried || is_own(cluster, claim));
 }
 
 /* Fills the request with the claims whose turn it is. Returns the number of rows. */
@@ -292,17 +303,19 @@ static size_t gather(struct cluster *cluster, uint64_t now_ms)
 {
 	struct claims *table = cluster->logs.holds.table;
 	const uint64_t time_ns = cluster->host->time_ns(cluster->host);
+	const uint64_t rest_ms = (cluster->logs.holds.count > READERS_PLACES_MAX ? 2ull : 1) * cluster->election_ms;
 	size_t count = 0, labels = 0;
 	table->sent_count = 0;
 	for (struct hold_claim *claim; count < READERS_PLACES_MAX && (claim = claims_first_due(table)) != NULL;) {
-		const struct readers_row *row = row_of(cluster, claim);
-		const enum readers_wish wish = wish_of(claim, row, true);
+		const bool renews = claim->held && claim->offered == 0;
+		const struct readers_row *row = renews ? NULL : row_of(cluster, claim);
+		const enum readers_wish wish = renews ? READERS_WANT : wish_of(claim, row, true);
 		if (claim->hold == NULL && (wish == READERS_SET || now_ms >= claim->given_up_ms)) {
 			claims_remove(table, claim);
 			cluster->logs.holds.count--;
 			continue;
 		}
-		claims_move(table, claim, false, now_ms + cluster->election_ms);
+		claims_move(table, claim, false, now_ms + rest_ms);
 		if (wish == READERS_SET)
 			continue;
 		table->sent[table->sent_count++] = claim;
@@ -310,12 +323,12 @@ static size_t gather(struct cluster *cluster, uint64_t now_ms)
 			(struct readers_place){claim->reader, wish, claim->token, claim->grant, claim->offered});
 		claim->sent = claim->offered;
 		claim->out = true;
-		claim->tried = row->holder == 0;
+		claim->tried = row != NULL && row->holder == 0;
 		claim->last = claim->hold == NULL || claim->expired;
 		if (claim->renewed_ms == 0)
 			claim->since_ns = time_ns;
 		/* Among many places, labels would cost further entries. */
-		claim->labelled = lacks_label(cluster, claim, row) && labels < LABELS_MAX &&
+		claim->labelled = lacks_label(cluster, claim) && labels < LABELS_MAX &&
 		                  (wish == READERS_WANT || count <= HOLD_PROMPT_MAX) &&
 		                  count + LEASE_LABEL_ROWS <= READERS_PLACES_MAX;
 		if (claim->labelled) {
@@ -340,6 +353,19 @@ static void end_pause(struct cluster *cluster, uint64_t now_ms)
 	table->pause_end_ms = count <= HOLD_PROMPT_MAX ? 0 : now_ms + MIN(count * HOLD_PAUSE_MS, HOLD_PAUSE_MAX_MS);
 }
 
+/* Notes the claims whose lease or timeout may have ended, and those that wait; finds out when to do that again. */
+static void note_overdue(struct cluster *cluster, uint64_t now_ms)
+{
+	struct claims *table = cluster->logs.holds.table;
+	table->review_ms = now_ms + (uint64_t)LEASE_AT_MEMBER * cluster->election_ms;
+	for (struct hold_claim *claim = table->pool; claim < table->pool + table->pool_count; claim++) {
+		if (claim->held && claim->busy_ms == 0 && now_ms < lapse_at(cluster, claim))
+			table->review_ms = MIN(table->review_ms, lapse_at(cluster, claim));
+		else if (claim->hold != NULL)
+			claims_note(table, claim);
+	}
+}
+
 void hold_look(struct cluster *cluster)
 {
 	struct claims *table = cluster->logs.holds.table;
@@ -350,10 +376,8 @@ void hold_look(struct cluster *cluster)
 	table->failed = table->failed && cluster->stopping;
 	if (now_ms >= table->pause_end_ms)
 		end_pause(cluster, now_ms);
-	if (now_ms >= table->review_ms) {
-		table->review_ms = now_ms + (uint64_t)LEASE_AT_MEMBER * cluster->election_ms;
-		claims_note_all(table);
-	}
+	if (now_ms >= table->review_ms)
+		note_overdue(cluster, now_ms);
 }
 
 void hold_advance(struct cluster *cluster)
@@ -393,5 +417,5 @@ void hold_advance(struct cluster *cluster)
 
 void hold_finish(struct cluster *cluster)
 {
-	claims_destroy(cluster->logs.holds.table);
+	free(cluster->logs.holds.table);
 }

@@ -149,6 +149,21 @@ static int admit(struct cluster *cluster, const struct readers_place *places, ui
 	return due ? room_admit(cluster, CONTROL_SIZE + count * CONTROL_PLACE_SIZE) : -ENOSPC;
 }
 
+/* Thousands of rows are not in the processor's cache: fetches that of a later wish. */
+__attribute__((always_inline)) static inline void prefetch(const struct readers *readers, const struct control *wishes,
+                                                           size_t index)
+{
+	if (readers->slots == NULL || index >= wishes->value_size / CONTROL_PLACE_SIZE)
+		return;
+	const struct readers_row *row = readers->slots[readers_place_of(wishes, index).reader % SERVICE_READER_SLOTS];
+	if (row == NULL)
+		return;
+	__builtin_prefetch(&row->reader.id);
+	__builtin_prefetch(&row->reader.offset);
+	__builtin_prefetch(&row->holder);
+	__builtin_prefetch(&row->planned, 1);
+}
+
 int lease_take(struct cluster *cluster, const struct control *wishes)
 {
 	const struct readers *readers = &cluster->machine.logs.readers;
@@ -159,6 +174,7 @@ int lease_take(struct cluster *cluster, const struct control *wishes)
 	begin_term(cluster);
 	for (size_t i = 0; i < wishes->value_size / CONTROL_PLACE_SIZE; i++) {
 		const struct readers_place wish = readers_place_of(wishes, i);
+		prefetch(readers, wishes, i + 16);
 		struct readers_row *row = readers_row(readers, wish.reader);
 		if (row == NULL)
 			continue;

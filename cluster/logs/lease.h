@@ -15,7 +15,8 @@
 
 struct cluster;
 
-/* In election timeouts; a member renews after one. A deposed leader may answer for two more. */
+/* In election timeouts. A member renews after one, or after two if its holds fill several requests. A deposed leader may answer for
+ * two more. */
 #define LEASE_AT_LEADER 6u
 #define LEASE_AT_MEMBER 4u
 
