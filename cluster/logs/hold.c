@@ -30,30 +30,17 @@ static void wake(struct cluster *cluster)
 
 /* ---- The service ---- */
 
+/* No reader has the id 0, so this changes only when the status of all holds may. */
 static int member_status(const struct cluster *cluster)
 {
-	if (!cluster->started || cluster->stopping || cluster->failure != 0 || cluster->members.removed)
-		return -ESHUTDOWN;
-	return cluster->members.spare ? -EHOSTUNREACH : 0;
-}
-
-static int status_of(const struct cluster *cluster, uint32_t reader)
-{
-	const struct readers *readers = &cluster->logs.served.readers;
-	const int rc = member_status(cluster);
-	if (rc != 0 || readers_row(readers, reader) != NULL)
-		return rc;
-	return (reader <= readers->last_id || (cluster_alone(cluster) && cluster_ready(cluster))) &&
-	                       !cluster->logs.served.lost
-	               ? -EIDRM
-	               : -EHOSTUNREACH;
+	return served_reader_status(cluster, 0);
 }
 
 int hold_op(struct service *service, struct service_hold *hold)
 {
 	struct cluster *cluster = of(service);
 	struct holds *holds = &cluster->logs.holds;
-	const int rc = holds->count >= SERVICE_HOLDS_MAX ? -EAGAIN : status_of(cluster, hold->reader);
+	const int rc = holds->count >= SERVICE_HOLDS_MAX ? -EAGAIN : served_reader_status(cluster, hold->reader);
 	if (rc != 0)
 		return rc;
 	struct claims *table = holds->table = holds->table != NULL ? holds->table : claims_create();
@@ -61,7 +48,8 @@ int hold_op(struct service *service, struct service_hold *hold)
 		return -ENOMEM;
 	hold->state = claims_add(table, hold);
 	holds->count++;
-	table->status = 0;
+	if (holds->count == 1)
+		table->status = member_status(cluster);
 	wake(cluster);
 	return 0;
 }
@@ -181,7 +169,7 @@ static void tell(struct cluster *cluster, struct hold_claim *claim, const struct
 	struct service_hold *hold = claim->hold;
 	const struct service_hold before = *hold;
 	const uint64_t lapse_ms = lapse_at(cluster, claim);
-	hold->status = status_of(cluster, claim->reader);
+	hold->status = served_reader_status(cluster, claim->reader);
 	claim->held = hold->status == 0 && row != NULL && row->holder == claim->token && row->grant != 0 &&
 	              claim->renewed_ms != 0 && now_ms < lapse_ms && !claim->expired;
 	if (claim->held && row->grant != claim->grant) {

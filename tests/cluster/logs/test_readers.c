@@ -316,6 +316,78 @@ static void every_leader_knows_who_holds_a_reader(void **state)
 	expect_holder(2, 0, "line?break", 78);
 }
 
+static void a_holder_that_keeps_records_too_long_loses_the_reader(void **state)
+{
+	found(3);
+	ask(1, &one, 1);
+	ask(2, &other, 2);
+	service_hold_busy(many_service(1), &one, true);
+	several_pass(&several, 5000);
+	service_hold_busy(many_service(1), &one, false);
+	assert_int_equal(MANY(0, DELIVERY, .log = orders, .reader = billing, .delivery.timeout_ns = 1000000000), 0);
+	several_pass(&several, 5000);
+	for (int i = 0; i < 5; i++) {
+		service_hold_busy(many_service(1), &one, true);
+		several_pass(&several, 900);
+		assert_true(one.held);
+	}
+	acknowledge(1, &one, 3);
+	several_pass(&several, 100);
+	assert_true(other.held && !one.held);
+	acknowledge(1, &one, 9);
+	assert_int_equal(other.offset, 3);
+	/* The reader is free, but the process still hangs. */
+	service_release(many_service(2), &other, false);
+	several_pass(&several, 5000);
+	assert_false(one.held);
+	const uint64_t grant = one.grant;
+	service_hold_busy(many_service(1), &one, true);
+	several_pass(&several, 5000);
+	assert_true(one.held && one.grant != grant);
+	assert_int_equal(one.offset, 3);
+}
+
+static void expect_skipped(uint64_t count, unsigned level)
+{
+	struct service_state state;
+	several_agree(&several);
+	for (size_t at = 0; at < 3; at++) {
+		service_state(many_service(at), &state);
+		assert_int_equal(state.level, level);
+		assert_int_equal(reader_at(at, billing).skipped, count);
+	}
+}
+
+static void every_member_counts_skipped_records_alike_without_a_new_level(void **state)
+{
+	found(3);
+	ask(0, &one, 1);
+	acknowledge(0, &one, 2);
+	assert_int_equal(MANY(1, TRIM, .log = orders, .offset = 5), 0);
+	assert_int_equal(MANY(1, TRIM, .log = orders, .offset = 5), 0);
+	expect_skipped(3, 2);
+	/* One member starts from an index, and the other gets a base: both are behind the trims. */
+	several_close(&several, 2);
+	assert_int_equal(MANY(1, TRIM, .log = orders, .offset = 9), 0);
+	acknowledge(0, &one, 12);
+	many_fill(0, 0, 60, 4000);
+	assert_int_equal(several_trim(&several, 0, 60), 0);
+	several_pass(&several, 3000);
+	struct log_tail base;
+	log_base(several_cluster(&several, 0)->log, &base);
+	assert_true(base.entry > 40);
+	several_close(&several, 1);
+	several_open(&several, 1);
+	several_open(&several, 2);
+	several_pass(&several, 5000);
+	expect_skipped(7, 2);
+	assert_int_equal(MANY(1, RETAIN, .log = orders, .time_ns = 1), 0);
+	several_pass(&several, 5000);
+	expect_skipped(15, 2);
+	assert_int_equal(MANY(0, DELIVERY, .log = orders, .reader = billing, .delivery.in_flight = 2), 0);
+	expect_skipped(15, 3);
+}
+
 static void retention_keeps_what_a_reader_asks_for(void **state)
 {
 	found(3);
@@ -394,6 +466,8 @@ int main(void)
 		several_test(the_places_of_the_most_readers_take_few_entries),
 		several_test(many_busy_readers_commit_together_and_a_lone_one_at_once),
 		several_test(every_leader_knows_who_holds_a_reader),
+		several_test(a_holder_that_keeps_records_too_long_loses_the_reader),
+		several_test(every_member_counts_skipped_records_alike_without_a_new_level),
 		several_test(retention_keeps_what_a_reader_asks_for),
 		several_test(trims_stop_where_a_part_begins_if_that_is_asked_for),
 		several_test(a_time_is_found_in_segments_and_in_the_archive),
