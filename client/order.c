@@ -98,6 +98,21 @@ static int take_holders(struct service_command *command, const Clog__V1__Command
 	return 0;
 }
 
+static int take_marks(struct service_command *command, const Clog__V1__CommandResponse *response)
+{
+	if (response->n_marks % 4 != 0 || response->n_marks / 4 > SERVICE_ALL_MARKS_MAX)
+		return -EPROTO;
+	command->mark_count = response->n_marks / 4;
+	for (size_t i = 0; i < command->mark_count; i++) {
+		const uint64_t *from = &response->marks[4 * i];
+		if ((from[0] | from[2] | from[3]) > UINT32_MAX)
+			return -EPROTO;
+		command->marks[i] = (struct service_reader_mark){(uint32_t)from[0],
+		                                                 {from[1], (uint32_t)from[2], (uint32_t)from[3]}};
+	}
+	return 0;
+}
+
 static int take_value(const struct order *order, uint64_t *value)
 {
 	const unsigned char *data;
@@ -118,6 +133,8 @@ static int take_value(const struct order *order, uint64_t *value)
 	rc = take_log(order, response);
 	if (rc == 0 && order->command->kind == SERVICE_FIND_HOLDERS)
 		rc = take_holders(order->command, response);
+	if (rc == 0 && order->command->marks != NULL)
+		rc = take_marks(order->command, response);
 	clog__v1__command_response__free_unpacked(response, NULL);
 	return rc;
 }
@@ -200,6 +217,7 @@ static size_t lay_out_reader(struct service *service, struct order *order, struc
 	request.offset = command->offset;
 	request.flag = (char *)order->row->flag;
 	request.keep = request.on = command->on;
+	request.with_marks = command->marks != NULL;
 	request.exist_ok = true;
 	if (command->kind == SERVICE_DELIVERY) {
 		request.delivery = &delivery;

@@ -21,6 +21,7 @@ struct service;
 struct service_log;
 struct service_member;
 struct service_reader;
+struct service_reader_mark;
 struct service_setting;
 struct uv_loop_s;
 struct cluster;
@@ -222,6 +223,10 @@ struct cluster_saved {
 	size_t log_count;
 	const struct service_reader *readers; /* those of other logs are skipped; a place is lowered to its log's end */
 	size_t reader_count;
+	/* Each reader's by offset. Those of other readers, of records that its log lacks, or past the limits are skipped. */
+	const struct service_reader_mark *marks;
+	size_t mark_count;
+	bool queues; /* set by decoding: a reader has marks or a delivery, so the state is at SERVICE_QUEUE_LEVEL */
 	const struct service_setting *settings; /* each key once */
 	size_t setting_count;
 };

@@ -13,7 +13,7 @@ cluster_sources = files(
   'replay.c', 'request.c', 'scrub.c', 'writer.c',
   'append/answer.c', 'append/append.c', 'append/batch.c', 'append/forward.c', 'append/place.c', 'append/spans.c',
   'data/birth.c', 'data/heard.c', 'data/identity.c', 'data/origin.c', 'data/recover.c', 'data/restore.c',
-  'logs/command.c', 'logs/claims.c', 'logs/hold.c', 'logs/lease.c', 'logs/lookup.c', 'logs/reads.c', 'logs/seek.c', 'logs/served.c',
+  'logs/command.c', 'logs/claims.c', 'logs/hold.c', 'logs/lease.c', 'logs/lookup.c', 'logs/reads.c', 'logs/seek.c', 'logs/served.c', 'logs/skipped.c',
   'machine/catalog.c', 'machine/catalog_code.c', 'machine/configuration.c', 'machine/control.c', 'machine/machine.c',
   'machine/machine_code.c', 'machine/marks.c', 'machine/names.c', 'machine/readers.c', 'machine/settings.c',
   'members/ballot.c', 'members/bootstrap.c', 'members/join.c', 'members/members.c', 'members/presence.c',

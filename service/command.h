@@ -13,6 +13,7 @@ struct service;
 struct service_log;
 struct service_reader;
 struct service_holder;
+struct service_reader_mark;
 
 /* How a reader's records are handed out (queue.h). All zeros is the default. */
 struct service_delivery {
@@ -115,6 +116,10 @@ struct service_command {
 	uint64_t session_key;    /* OPEN_SESSION: any number but 0, that nobody guesses */
 	struct service_delivery delivery; /* DELIVERY */
 	struct service_holder *holders;   /* FIND_HOLDERS: the caller's room for SERVICE_HOLDERS_MAX */
+	/* FIND_READERS: NULL, or the caller's room for SERVICE_ALL_MARKS_MAX. Gets the marks of the log's readers as of the same entry
+	 * as their places, each reader's together and by offset. */
+	struct service_reader_mark *marks;
+	size_t mark_count;
 	/* The answer. Refused: -EINVAL (past the end; leadership for a member that does not vote), -ENOENT (no such
 	 * member), -EBUSY (another change of the members is under way, or the last voter would go), -ENOSPC (a setting:
 	 * there is no room for it), -EHOSTUNREACH (no leader by the deadline), -ESHUTDOWN. -ETIMEDOUT, -ECONNABORTED:

@@ -20,6 +20,13 @@ struct service_mark {
 	uint32_t failures; /* failed attempts; 0: they are acknowledged */
 };
 #define SERVICE_MARKS_MAX 4096u /* of one reader */
+#define SERVICE_ALL_MARKS_MAX (12288u + SERVICE_READERS_MAX) /* of all readers */
+
+/* A mark in a list of several readers'. */
+struct service_reader_mark {
+	uint32_t reader;
+	struct service_mark mark;
+};
 
 /* The stages of a take. */
 enum service_take_state {

@@ -136,8 +136,8 @@ struct service_figure {
 	char text[2 * SERVICE_NAME_SIZE]; /* and their values */
 };
 #define SERVICE_FIGURE_LOGS_MAX 100 /* logs with figures of their own: those that keep the most bytes */
-#define SERVICE_FIGURE_READERS_MAX 100 /* and readers: those that lag the most */
-#define SERVICE_FIGURES_MAX (23 + SERVICE_FIGURE_READERS_MAX + 3 * SERVICE_MEMBERS_MAX + 3 * SERVICE_FIGURE_LOGS_MAX)
+#define SERVICE_FIGURE_READERS_MAX 100 /* and readers: those that lag the most, and those that lost the most */
+#define SERVICE_FIGURES_MAX (23 + 3 * (SERVICE_FIGURE_READERS_MAX + SERVICE_MEMBERS_MAX + SERVICE_FIGURE_LOGS_MAX))
 /* Gives the member's figures; their count. */
 size_t service_figures(struct service *service, struct service_figure figures[SERVICE_FIGURES_MAX]);
 

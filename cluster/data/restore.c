@@ -17,6 +17,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #define MACHINE_VERSION_PLACE 8u          /* of a state machine's bytes */
 #define IDS_APART (4 * SERVICE_LOG_SLOTS) /* ids left out: clients may know some that were given out after the backup */
@@ -55,18 +56,60 @@ static int add_settings(struct machine *machine, const struct cluster_saved *sav
 	return 0;
 }
 
+static int add_reader(struct catalog *table, const struct service_reader *reader)
+{
+	const struct catalog_row *const of = catalog_row(table, reader->log);
+	struct readers_row row = {.reader = *reader};
+	struct service_delivery *const delivery = &row.reader.delivery;
+	if (of == NULL)
+		return 0;
+	row.reader.offset = MIN(reader->offset, of->log.next_offset);
+	if (delivery->attempts == 0 || catalog_row(table, delivery->dead_letter) == NULL)
+		delivery->attempts = delivery->dead_letter = 0;
+	if (service_delivery_flaw(delivery, reader->log) != NULL)
+		return -EINVAL;
+	return readers_add(table, &row);
+}
+
+/* A mark that is left out only makes its records come again. */
+static int add_mark(struct catalog *table, const struct service_reader_mark *saved)
+{
+	struct readers_row *const row = readers_row(&table->readers, saved->reader);
+	const struct catalog_row *const of = row != NULL ? catalog_row(table, row->reader.log) : NULL;
+	struct service_mark mark = saved->mark;
+	if (of == NULL || mark.offset >= of->log.next_offset)
+		return 0;
+	mark.count = (uint32_t)MIN(mark.count, of->log.next_offset - mark.offset);
+	const int rc = marks_add(&table->readers, row, mark);
+	return rc == -EBADMSG ? 0 : rc;
+}
+
+static bool has_queues(const struct readers *readers)
+{
+	for (uint32_t i = 0; i < readers->count; i++) {
+		const struct service_delivery *const delivery = &readers->rows[i]->reader.delivery;
+		if (readers->rows[i]->mark_count > 0 || delivery->in_flight > 1 || delivery->attempts != 0 ||
+		    delivery->timeout_ns != 0)
+			return true;
+	}
+	return false;
+}
+
+/* The table gets the lowest level that can hold it. */
 static int add_logs(struct catalog *table, const struct cluster_saved *saved)
 {
 	int rc = 0;
 	for (size_t i = 0; rc == 0 && i < saved->log_count; i++)
 		if (saved->logs[i].name[0] != '\0')
 			rc = catalog_add(table, &(struct catalog_row){.log = saved->logs[i]});
-	for (size_t i = 0; rc == 0 && i < saved->reader_count; i++) {
-		struct readers_row row = {.reader = saved->readers[i]};
-		const struct catalog_row *const of = catalog_row(table, row.reader.log);
-		if (of != NULL && row.reader.offset > of->log.next_offset)
-			row.reader.offset = of->log.next_offset;
-		rc = of != NULL ? readers_add(table, &row) : 0;
+	for (size_t i = 0; rc == 0 && i < saved->reader_count; i++)
+		rc = add_reader(table, &saved->readers[i]);
+	for (size_t i = 0; rc == 0 && i < saved->mark_count; i++)
+		rc = add_mark(table, &saved->marks[i]);
+	if (has_queues(&table->readers)) {
+		catalog_raise(table, SERVICE_QUEUE_LEVEL);
+		/* That moves places up to their logs' beginnings, perhaps past the only marks. */
+		table->level = has_queues(&table->readers) ? SERVICE_QUEUE_LEVEL : CATALOG_LEVEL;
 	}
 	return rc == -EBADMSG ? -EINVAL : rc;
 }
@@ -108,14 +151,22 @@ int cluster_saved_decode(const void *data, size_t size, int (*cb)(void *arg, con
 	struct service_reader *const readers = calloc(machine.logs.readers.count + 1, sizeof *readers);
 	for (uint32_t i = 0; readers != NULL && i < machine.logs.readers.count; i++)
 		readers[i] = machine.logs.readers.rows[i]->reader;
+	struct service_reader_mark *const marks = malloc(SERVICE_ALL_MARKS_MAX * sizeof *marks);
+	size_t mark_count = 0;
+	for (uint32_t i = 0; marks != NULL && i < machine.logs.count; i++)
+		mark_count += marks_list(&machine.logs.readers, machine.logs.rows[i]->log.id, marks + mark_count);
 	const struct cluster_saved saved = {.entry = machine.entry,
+	                                    .marks = marks,
+	                                    .mark_count = mark_count,
+	                                    .queues = machine.logs.level >= SERVICE_QUEUE_LEVEL,
 	                                    .readers = readers,
 	                                    .reader_count = machine.logs.readers.count,
 	                                    .logs = logs,
 	                                    .log_count = machine.logs.count,
 	                                    .settings = settings != NULL ? settings->all : NULL,
 	                                    .setting_count = settings != NULL ? settings->count : 0};
-	rc = logs != NULL && readers != NULL ? cb(arg, &saved) : -ENOMEM;
+	rc = logs != NULL && readers != NULL && marks != NULL ? cb(arg, &saved) : -ENOMEM;
+	free(marks);
 	free(readers);
 	free(logs);
 	machine_finish(&machine);

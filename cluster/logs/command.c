@@ -59,6 +59,8 @@ void command_finish(const struct cluster *cluster, struct service_command *comma
 	const struct catalog *table = &cluster->logs.served;
 	const struct service_command_row *kind = service_command_row(command->kind);
 	const bool finds = command->kind == SERVICE_FIND_LOG;
+	if (command->kind == SERVICE_FIND_READERS && command->marks != NULL)
+		command->mark_count = marks_list(&table->readers, command->log, command->marks);
 	if (command->kind == SERVICE_FIND_HOLDERS) {
 		holders_finish(cluster, command);
 		return;

@@ -3,6 +3,7 @@
  *   served.c     the table as far as it is applied, which users see
  *   command.c    creating, removing and trimming logs, and raising the cluster's level
  *   readers.c    their named readers (readers.h)       hold.c, lease.c   who holds these (lease.h)
+ *   skipped.c    reports the records that they lose
  *   reads.c      reads       seek.c   finding a time       lookup.c   the member's own reads (lookup.h) */
 #ifndef CLOG_CLUSTER_LOGS_LOGS_H
 #define CLOG_CLUSTER_LOGS_LOGS_H
@@ -25,6 +26,7 @@ struct logs {
 	struct record_read *waiting_reads; /* for what is committed of the log that the member had when it started: */
 	struct log_tail opened;            /* that log's end; lower once that is cut off */
 	unsigned reads_out;                /* with the host */
+	uint64_t skipped_ms;               /* when to look for skipped records that no event has reported; 0: never */
 	uint64_t told_offset;              /* the next offset that who waits for more knows of */
 	uint64_t told_first;               /* the default log's first offset, likewise */
 	uint64_t told_settings, told_logs;
@@ -98,6 +100,12 @@ void reads_stop(struct cluster *cluster);
 void reads_tell_more(struct cluster *cluster);
 /* Frees what reads keep for reuse. */
 void reads_finish(struct cluster *cluster);
+
+/* ---- skipped.c ---- */
+
+/* A command was applied; time has passed. */
+void skipped_follow(struct cluster *cluster);
+void skipped_look(struct cluster *cluster, uint64_t now_ms);
 
 /* ---- seek.c ---- */
 

@@ -141,6 +141,7 @@ static void mark_grown(struct cluster *cluster, const struct catalog_change *cha
 static void follow_command(struct cluster *cluster, const struct control *control)
 {
 	hold_follow(cluster, control);
+	skipped_follow(cluster);
 	if (control->type >= CONTROL_CREATE_READER)
 		return;
 	trim_archive(cluster, &cluster->logs.served, control->log);

@@ -234,7 +234,7 @@ static int activate(struct catalog *table, const struct log_header *header, cons
 	return catalog_add(table, &row);
 }
 
-static void raise_level(struct catalog *table, uint32_t level)
+void catalog_raise(struct catalog *table, uint32_t level)
 {
 	table->level = level;
 	/* From here on no place is below its log's beginning. */
@@ -243,6 +243,9 @@ static void raise_level(struct catalog *table, uint32_t level)
 		const struct catalog_row *log = catalog_row(table, row->reader.log);
 		if (log != NULL && row->reader.offset < log->log.first_offset)
 			marks_advance(&table->readers, row, log->log.first_offset);
+		/* A member that has loaded a state of level 2 has lost this token (catalog_code.c). */
+		if (row->reader.skipped > 0)
+			row->token = 0;
 	}
 }
 
@@ -322,7 +325,7 @@ int catalog_apply(struct catalog *table, const struct catalog_change *change)
 		return apply_runs(table, change);
 	control_decode(change->data, change->size, &control);
 	if (control.type == CONTROL_RAISE)
-		raise_level(table, control.level);
+		catalog_raise(table, control.level);
 	else if (control.type >= CONTROL_CREATE_READER)
 		return readers_apply(table, &control);
 	else

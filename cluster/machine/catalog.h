@@ -96,6 +96,8 @@ int catalog_check(struct catalog *table, const struct catalog_change *change);
 int catalog_apply(struct catalog *table, const struct catalog_change *change);
 /* Adds a copy of a row; the first one is the default log's. -EBADMSG when its id or name is taken or invalid, -ENOMEM. */
 int catalog_add(struct catalog *table, const struct catalog_row *row);
+/* Raises an active table to a level above CATALOG_LEVEL. */
+void catalog_raise(struct catalog *table, uint32_t level);
 void catalog_finish(struct catalog *table);
 
 /* ---- catalog_code.c ---- */

@@ -50,13 +50,25 @@ static unsigned char *put_row(unsigned char *at, const struct catalog_row *from)
 	return mempcpy(mempcpy(at, &row, sizeof row), log->name, size);
 }
 
-static unsigned char *put_reader(unsigned char *at, const struct readers_row *from)
+/* Level 2 has no field for skipped records. Their count takes the place of the token, which has served its purpose by then, and which
+ * version 0.2.0 passes on as it is. */
+#define SKIPPED_TAG 0xd51c9eull /* the high 24 bits */
+#define SKIPPED_BITS 40
+#define SKIPPED_MAX ((1ull << SKIPPED_BITS) - 1)
+
+static uint64_t token_or_skipped(const struct readers_row *row, uint32_t level)
+{
+	const uint64_t skipped = row->reader.skipped < SKIPPED_MAX ? row->reader.skipped : SKIPPED_MAX;
+	return level == CATALOG_LEVEL && skipped > 0 ? SKIPPED_TAG << SKIPPED_BITS | skipped : row->token;
+}
+
+static unsigned char *put_reader(unsigned char *at, const struct readers_row *from, uint32_t level)
 {
 	const struct service_reader *reader = &from->reader;
 	const size_t size = strlen(reader->name);
 	const struct reader_row row = {htole32(reader->id),     htole32(reader->log),
 	                               htole32((uint32_t)size), htole32(service_reader_flags(reader)),
-	                               htole64(reader->offset), htole64(from->token),
+	                               htole64(reader->offset), htole64(token_or_skipped(from, level)),
 	                               htole64(from->holder),   htole64(from->grant)};
 	return mempcpy(mempcpy(at, &row, sizeof row), reader->name, size);
 }
@@ -94,7 +106,7 @@ size_t catalog_encode(const struct catalog *table, unsigned char *data)
 		if (table->rows[i]->log.id != SERVICE_DEFAULT_LOG)
 			at = put_row(at, table->rows[i]);
 	for (uint32_t i = 0; i < table->readers.count; i++) {
-		at = put_reader(at, table->readers.rows[i]);
+		at = put_reader(at, table->readers.rows[i], table->level);
 		if (table->level >= SERVICE_QUEUE_LEVEL)
 			at = put_delivery(at, table->readers.rows[i]);
 	}
@@ -155,6 +167,8 @@ static int take_reader(struct input *input, struct catalog *table)
 		.holder = le64toh(row.holder),
 		.grant = le64toh(row.grant)};
 	const size_t size = le32toh(row.name_size);
+	if (table->level == CATALOG_LEVEL && to.token >> SKIPPED_BITS == SKIPPED_TAG)
+		to.reader.skipped = to.token & SKIPPED_MAX;
 	service_reader_set_flags(&to.reader, ~0u, le32toh(row.flags));
 	if (service_reader_flags(&to.reader) != le32toh(row.flags) || size >= SERVICE_NAME_SIZE ||
 	    !take(input, to.reader.name, size) || strlen(to.reader.name) != size)

@@ -69,6 +69,16 @@ uint32_t marks_failures(const struct readers_row *row, uint64_t offset)
 	return mark == NULL ? 0 : mark->failures;
 }
 
+size_t marks_list(const struct readers *readers, uint32_t log, struct service_reader_mark *marks)
+{
+	const struct readers_row *row;
+	size_t count = 0;
+	for (uint32_t i = readers_first(readers, log); (row = readers_of_log(readers, i, log)) != NULL; i++)
+		for (uint32_t k = 0; k < row->mark_count && count < SERVICE_ALL_MARKS_MAX; k++)
+			marks[count++] = (struct service_reader_mark){row->reader.id, row->marks[k]};
+	return count;
+}
+
 /* ---- Changing ---- */
 
 /* How many of a reader's marks count towards MARKS_SHARED_MAX. */
@@ -229,11 +239,13 @@ void marks_trim(struct catalog *catalog, uint32_t log, uint64_t first, uint64_t 
 		const uint64_t place = row->reader.offset, handled = row->reader.handled;
 		if (place >= offset)
 			continue;
-		if (catalog->level < SERVICE_QUEUE_LEVEL) {
-			row->reader.skipped += first < offset ? offset - (place > first ? place : first) : 0;
-			continue;
+		uint64_t lost = first < offset ? offset - (place > first ? place : first) : 0;
+		if (catalog->level >= SERVICE_QUEUE_LEVEL) {
+			marks_advance(readers, row, offset);
+			lost = row->reader.offset - place - (handled - row->reader.handled);
 		}
-		marks_advance(readers, row, offset);
-		row->reader.skipped += row->reader.offset - place - (handled - row->reader.handled);
+		row->reader.skipped += lost;
+		row->unreported += lost;
+		readers->newly_skipped += lost;
 	}
 }

@@ -8,7 +8,7 @@
 #include "cluster/machine/readers.h"
 
 /* Of all readers together. A mark at a reader's place is not counted, so that every reader can always go on in order. */
-#define MARKS_SHARED_MAX 12288u
+#define MARKS_SHARED_MAX (SERVICE_ALL_MARKS_MAX - SERVICE_READERS_MAX)
 #define MARKS_SIZE 16u /* bytes of one in the catalog */
 
 /* A row of CONTROL_MARKS: one record was acknowledged (failures is 0), or has failed so many times. */
@@ -24,6 +24,8 @@ struct marks_change marks_swap(struct marks_change change);
 uint64_t marks_unhandled(const struct readers_row *row, uint64_t offset, uint64_t *end);
 bool marks_is_handled(const struct readers_row *row, uint64_t offset);
 uint32_t marks_failures(const struct readers_row *row, uint64_t offset);
+/* Lists the marks of a log's readers. Returns how many. */
+size_t marks_list(const struct readers *readers, uint32_t log, struct service_reader_mark *marks);
 
 /* Makes room for so many more marks, after which marks_note needs no memory. -ENOMEM. */
 int marks_reserve(struct readers_row *row, uint32_t more);

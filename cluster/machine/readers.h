@@ -20,6 +20,7 @@ struct readers_row {
 	uint64_t heard_ms;
 	uint32_t planned;
 	uint64_t full_ms; /* also its own: on a full disk this reader causes no entry before */
+	uint64_t unreported, quiet_ms; /* a member's own: skipped records that no event has reported; none does before */
 };
 
 struct readers {
@@ -28,6 +29,7 @@ struct readers {
 	uint32_t count;
 	uint32_t last_id; /* the highest that was given out */
 	uint32_t shared_marks; /* that count towards MARKS_SHARED_MAX */
+	uint64_t newly_skipped; /* not encoded: grows with the readers' skipped, until the metric takes it */
 };
 
 /* A row of CONTROL_PLACES. A member asks with the last three kinds; an entry has only the first. */

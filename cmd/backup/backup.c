@@ -147,7 +147,7 @@ static int encode_state(struct backup_state *state, const struct cluster_saved *
                         struct clog_error *err)
 {
 	const int rc = backup_state_encode(state, saved);
-	*chunk = (struct backup_chunk){chunk->kind, state->term, state->data, state->size};
+	*chunk = (struct backup_chunk){chunk->kind, state->term, state->data, state->size, state->queues};
 	return rc == 0 ? 0 : clog_error_set(err, rc, "the logs and settings cannot be kept: %s", strerror(-rc));
 }
 

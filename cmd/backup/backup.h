@@ -6,7 +6,7 @@
 #define CLOG_CMD_BACKUP_BACKUP_H
 
 #include "cmd/backup/fill.h"
-#include "service/readers.h"
+#include "service/queue.h"
 
 #include <stdio.h>
 
@@ -34,6 +34,9 @@ struct backup_state {
 	struct service_log *logs;             /* SERVICE_LOG_SLOTS of them, by slot; a vacant one has no name */
 	const struct service_reader *readers; /* to be written; borrowed */
 	size_t reader_count;
+	const struct service_reader_mark *marks; /* theirs; likewise */
+	size_t mark_count;
+	bool queues;         /* data has the state of work queues */
 	bool many;           /* a cluster needs more than the default log's records for it */
 	unsigned char *data; /* with the settings, as cluster_saved_encode made it last */
 	size_t size;         /* 0: not yet */

@@ -34,6 +34,9 @@ int backup_fail(const char *path, int rc, struct clog_error *err)
 
 /* ---- Chunks ---- */
 
+/* Of a state with work queues. Older versions then say that it is newer, not that it is damaged. */
+#define QUEUES_VERSION 3u
+
 /* The version that introduced a kind. */
 static uint16_t version_of(enum backup_kind kind)
 {
@@ -42,7 +45,7 @@ static uint16_t version_of(enum backup_kind kind)
 
 struct backup_head backup_head_of(const struct backup_chunk *chunk)
 {
-	struct backup_head head = {.version = htole16(version_of(chunk->kind)),
+	struct backup_head head = {.version = htole16(chunk->queues ? QUEUES_VERSION : version_of(chunk->kind)),
 	                           .kind = htole16((uint16_t)chunk->kind),
 	                           .size = htole32((uint32_t)chunk->size),
 	                           .term = htole64(chunk->term),
@@ -67,7 +70,8 @@ int backup_chunk_read(struct backup_chunk *chunk, FILE *file)
 	    le32toh(head.head_checksum) != backup_checksum(&head, offsetof(struct backup_head, head_checksum)))
 		return -EBADMSG;
 	chunk->kind = le16toh(head.kind);
-	if (le16toh(head.version) != version_of(chunk->kind))
+	const bool is_state = chunk->kind == BACKUP_PLAN || chunk->kind == BACKUP_END;
+	if (le16toh(head.version) != version_of(chunk->kind) && !(is_state && le16toh(head.version) == QUEUES_VERSION))
 		return -EPROTONOSUPPORT;
 	chunk->term = le64toh(head.term);
 	chunk->size = le32toh(head.size);
@@ -161,6 +165,12 @@ uint32_t backup_count(const struct backup_state *state, uint64_t *records)
 	return count;
 }
 
+static int take_queues(void *arg, const struct cluster_saved *saved)
+{
+	((struct backup_state *)arg)->queues = saved->queues;
+	return 0;
+}
+
 static int encode_with(void *arg, const struct cluster_saved *settings)
 {
 	struct backup_state *const state = arg;
@@ -171,13 +181,15 @@ static int encode_with(void *arg, const struct cluster_saved *settings)
 	saved.log_count = SERVICE_LOG_SLOTS;
 	saved.readers = state->readers;
 	saved.reader_count = state->reader_count;
+	saved.marks = state->marks;
+	saved.mark_count = state->mark_count;
 	const int size = cluster_saved_encode(&saved, state->data);
 	if (size < 0)
 		return size;
 	state->size = (size_t)size;
 	state->many = backup_count(state, &records) > 1 || saved.reader_count > 0 ||
 	              service_log_flags(state->logs) != 0;
-	return 0;
+	return cluster_saved_decode(state->data, state->size, take_queues, state);
 }
 
 int backup_state_encode(struct backup_state *state, const struct cluster_saved *saved)

@@ -25,6 +25,7 @@ struct backup_chunk {
 	uint64_t term; /* of a state */
 	unsigned char *data;
 	size_t size;
+	bool queues; /* of a state that is to be written: as in backup_state */
 };
 
 uint32_t backup_checksum(const void *data, size_t size);

@@ -27,6 +27,8 @@ struct copy {
 	uint64_t settings_entry; /* that last changed the settings which were copied */
 	struct source sources[SERVICE_LOG_SLOTS];
 	struct service_reader readers[SERVICE_READERS_MAX];
+	struct service_reader_mark
+		marks[2 * SERVICE_ALL_MARKS_MAX]; /* behind those that are kept, an answer has room */
 };
 
 /* What is done for a slot, with the cluster's log and the backup's there. Either may be vacant. */

@@ -7,6 +7,7 @@
 #include "cmd/tool/remote.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 #define ANY_LOG "any-log-at-all.clog-backup" /* a name that only rules for all logs cover */
 
@@ -82,11 +83,14 @@ static int list_readers(struct copy *copy, struct source *source, struct service
 {
 	struct remote *const remote = copy->fetch.remote;
 	struct backup_state *const state = &copy->fetch.backup.state;
-	struct service_command command = {.kind = SERVICE_FIND_READERS, .log = source->log.id};
+	struct service_command command = {
+		.kind = SERVICE_FIND_READERS, .log = source->log.id, .marks = copy->marks + state->mark_count};
 	struct service_reader reader = {0};
 	char what[2 * SERVICE_NAME_SIZE];
 	int rc = source->log.name[0] == '\0' ? -EIDRM : remote_command(remote, &command);
 	source->has_readers = rc == 0;
+	if (rc == 0)
+		state->mark_count = MIN(state->mark_count + command.mark_count, SERVICE_ALL_MARKS_MAX);
 	while (rc == 0 && service_reader_next(remote->service, command.log, reader.name, &reader)) {
 		if (state->reader_count == SERVICE_READERS_MAX)
 			rc = -EAGAIN; /* some were replaced meanwhile */
@@ -103,16 +107,21 @@ static int list_readers(struct copy *copy, struct source *source, struct service
 static int keep_readers(void *arg, const struct cluster_saved *saved)
 {
 	struct copy *const copy = arg;
-	size_t *const count = &copy->fetch.backup.state.reader_count;
-	bool taken[SERVICE_READER_SLOTS] = {0};
-	for (size_t i = 0; i < *count; i++)
-		taken[copy->readers[i].id % SERVICE_READER_SLOTS] = true;
-	for (size_t i = 0; i < saved->reader_count && *count < SERVICE_READERS_MAX; i++) {
+	struct backup_state *const state = &copy->fetch.backup.state;
+	enum { VACANT, LISTED, KEPT } slots[SERVICE_READER_SLOTS] = {VACANT};
+	for (size_t i = 0; i < state->reader_count; i++)
+		slots[copy->readers[i].id % SERVICE_READER_SLOTS] = LISTED;
+	for (size_t i = 0; i < saved->reader_count && state->reader_count < SERVICE_READERS_MAX; i++) {
 		const struct service_reader *const reader = &saved->readers[i];
-		if (!copy->sources[reader->log % SERVICE_LOG_SLOTS].has_readers &&
-		    !taken[reader->id % SERVICE_READER_SLOTS])
-			copy->readers[(*count)++] = *reader;
+		if (copy->sources[reader->log % SERVICE_LOG_SLOTS].has_readers ||
+		    slots[reader->id % SERVICE_READER_SLOTS] != VACANT)
+			continue;
+		slots[reader->id % SERVICE_READER_SLOTS] = KEPT;
+		copy->readers[state->reader_count++] = *reader;
 	}
+	for (size_t i = 0; i < saved->mark_count; i++)
+		if (slots[saved->marks[i].reader % SERVICE_READER_SLOTS] == KEPT)
+			copy->marks[state->mark_count++] = saved->marks[i];
 	return 0;
 }
 
@@ -120,6 +129,7 @@ int backup_list(struct copy *copy)
 {
 	struct backup_state *const state = &copy->fetch.backup.state;
 	state->readers = copy->readers;
+	state->marks = copy->marks;
 	if (list_logs(copy) != CLOG_OK || check_rights(copy) != CLOG_OK || backup_each(copy, list_readers) != CLOG_OK)
 		return CLOG_FAILED;
 	if (state->size > 0 && cluster_saved_decode(state->data, state->size, keep_readers, copy) != 0) {

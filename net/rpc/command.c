@@ -73,12 +73,13 @@ static void give(struct call *call, const struct service_command *asked)
 	response.commit = state.commit;
 	if (of_readers && list_readers(&call->caller, asked, &response) != 0)
 		fail(call, -ECONNABORTED);
-	if (asked->kind == SERVICE_FIND_HOLDERS && list_holders(asked, &response) != 0)
+	if ((asked->kind == SERVICE_FIND_HOLDERS ? list_holders : list_marks)(asked, &response) != 0)
 		fail(call, -ENOMEM);
 	call_reply(call, call->method == &command_session ? &session.base : &response.base);
 	call_finish(call, STATUS_OK, NULL);
 	free(response.readers);
 	free(response.holders);
+	free(response.marks);
 }
 
 static void on_answered(struct service_command *asked, void *arg)
@@ -320,6 +321,13 @@ static bool about_reader(struct call *call, const void *data, size_t size)
 		return true;
 	if (command->command.kind != SERVICE_FIND_READERS && !take_change(call, request))
 		return false;
+	if (command->command.kind == SERVICE_FIND_READERS && request->with_marks) {
+		command->command.marks = malloc(SERVICE_ALL_MARKS_MAX * sizeof *command->command.marks);
+		if (command->command.marks == NULL) {
+			call_fail(call, -ENOMEM);
+			return true;
+		}
+	}
 	ask(call);
 	return true;
 }
@@ -340,6 +348,7 @@ static void finish(struct call *call)
 		return;
 	free(command->setting);
 	free(command->command.holders);
+	free(command->command.marks);
 	free(command);
 }
 

@@ -117,6 +117,22 @@ int list_holders(const struct service_command *command, Clog__V1__CommandRespons
 	return 0;
 }
 
+int list_marks(const struct service_command *command, Clog__V1__CommandResponse *response)
+{
+	if (command->mark_count == 0)
+		return 0;
+	response->marks = malloc(4 * command->mark_count * sizeof *response->marks);
+	if (response->marks == NULL)
+		return -ENOMEM;
+	for (const struct service_reader_mark *row = command->marks; row < command->marks + command->mark_count; row++) {
+		response->marks[response->n_marks++] = row->reader;
+		response->marks[response->n_marks++] = row->mark.offset;
+		response->marks[response->n_marks++] = row->mark.count;
+		response->marks[response->n_marks++] = row->mark.failures;
+	}
+	return 0;
+}
+
 static void give(struct call *call, uint32_t slot)
 {
 	Clog__V1__ListLogsResponse response = CLOG__V1__LIST_LOGS_RESPONSE__INIT;

@@ -22,5 +22,7 @@ int list_readers(const struct gate_caller *caller, const struct service_command 
                  Clog__V1__CommandResponse *response);
 /* The same for response->holders, which borrow the command's names. */
 int list_holders(const struct service_command *command, Clog__V1__CommandResponse *response);
+/* The same for response->marks. */
+int list_marks(const struct service_command *command, Clog__V1__CommandResponse *response);
 
 #endif

@@ -19,6 +19,7 @@ class Logs(BackupTest):
 
     def setUp(self):
         super().setUp()
+        self.taken = []
         self.folder = self.member.folder + "/backup"
         self.shell("cd mnt && mkdir orders empty emptied && seq 3 > log/lines && seq 5000 > orders/lines && "
                    "echo last order >> orders/append && echo 10 > orders/first && echo age=30d > orders/retention && "
@@ -75,6 +76,59 @@ class Logs(BackupTest):
         self.assertFalse(os.path.exists(self.folder + "/identity"))
         self.restore("-", stream)
         self.assertEqual(self.shown(), before)
+
+    def queue(self):
+        """What users see of the reader billing."""
+        return [read(self.member.path("orders/readers/billing", name))
+                for name in ("offset", "lag", "skipped", "delivery")]
+
+    def take(self):
+        """Takes a record of billing: gives the open file, its bytes and its attempt."""
+        file = open(self.member.path("orders/readers/billing/take"), "r+b", buffering=0)
+        self.taken.append(file)
+        self.addCleanup(file.close)
+        return file, file.read(), int(os.getxattr(file.fileno(), "user.clog.attempt"))
+
+    def test_skipped_records_are_reported_and_need_no_new_format(self):
+        self.clog("--log", "orders", "reader", "create", "ahead", "30")
+        self.clog("--log", "orders", "trim", "27")
+        self.assertEqual(self.complaint, "clog: reader billing lost 7 records that it had not handled\n")
+        self.clog("--log", "orders", "trim", "31")
+        self.assertEqual(self.complaint, "clog: reader ahead lost 1 record that it had not handled\n"
+                                         "clog: reader billing lost 4 records that it had not handled\n")
+        metrics = read(self.member.path("status/metrics"))
+        self.assertIn(b"\nclog_skipped_records_total 12\n", metrics)
+        self.assertIn(b'\nclog_reader_skipped_records{log="orders",reader="billing"} 11\n', metrics)
+        for fields in ("reader=billing records=7 total=7", "reader=ahead records=1 total=1"):
+            self.assert_told(self.member, "event=records_skipped log=orders " + fields)
+        stream = self.clog("backup", "-")
+        self.assertNotIn(b"CLOGBACK\3", stream)
+        self.restore("-", stream)
+        self.assertEqual(self.queue()[2], b"11\n")
+
+    def test_a_work_queue_goes_on_after_a_restore(self):
+        self.clog("backup", self.folder)
+        self.shell("cd mnt/orders && echo 22 > first && "
+                   "echo in_flight=4 timeout=5m attempts=9 dead_letter=empty > readers/billing/delivery")
+        taken = [self.take() for _ in range(4)]
+        for file, _, _ in taken[1:3]:
+            file.write(b"ok")
+        taken[3][0].close()
+        while (again := self.take())[1] != b"26\n":
+            pass
+        self.assertEqual(again[2], 2)
+        before = self.queue()
+        self.assertEqual(before[:3], [b"22\n", b"4977\n", b"2\n"])
+        stream = self.clog("backup", "-")
+        self.assertEqual(stream[:10], b"CLOGBACK\3\0")
+        self.clog("verify", "-", feed=stream)
+        self.clog("backup", self.folder)
+        for file in self.taken:
+            file.close()
+        self.restore(self.folder)
+        self.assertEqual(self.queue(), before)
+        self.assertEqual(sorted(self.take()[1:] for _ in range(4)),
+                         [(b"23\n", 1), (b"26\n", 2), (b"27\n", 1), (b"28\n", 1)])
 
     def test_logs_are_cut_at_one_moment(self):
         """A writer takes turns between two logs that are on different pages of a listing."""
