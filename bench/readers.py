@@ -6,6 +6,7 @@ import io
 import os
 import resource
 import select
+import statistics
 import tempfile
 import time
 from typing import Any
@@ -16,6 +17,7 @@ from members import anonymous_mb, cluster, cpu_s, next_offset, read, shell, unti
 RECORDS = 1_000_000
 SIZE = 100  # bytes of each, as make_lines writes them
 MANY = 1000
+SHELL_LINES = 20_000
 IDLE = 10_000
 TRICKLE = 110  # records, 10 a second
 
@@ -61,6 +63,22 @@ def catch_up(member: Any, follows: list[io.FileIO]) -> None:
         assert follow.read(1) is None
         follow.close()
     until(lambda: b"\nclog_readers_max_lag_records 0\n" in read(member.path("status/metrics")))
+
+
+def shell_loop(path: str) -> float:
+    """Lines/s that bash's read gets from the file."""
+    begin = time.monotonic()
+    shell(f"n=0; while read -r line && ((++n < {SHELL_LINES})); do :; done < {path}; ((n == {SHELL_LINES}))")
+    return SHELL_LINES / (time.monotonic() - begin)
+
+
+def shell_loops(table: Any, member: Any) -> None:
+    """bash on a reader's follow and on stream, in turns."""
+    os.mkdir(member.path("log/readers/bybash"))
+    turns = [[shell_loop(member.path("log", name)) for name in ("readers/bybash/follow", "stream")] for _ in range(3)]
+    follow, stream = map(statistics.median, zip(*turns))
+    table.row("bash's `while read` on `follow`, records/s", f"{follow:,.0f}")
+    table.row("on `stream`; `follow` times that", f"{stream:,.0f}; {follow / stream:.2f}")
 
 
 def many_readers(member: Any, seconds: float) -> tuple[float, float]:
@@ -135,9 +153,10 @@ def readers(table: Any, seconds: float) -> None:
         make_lines(folder + "/text", RECORDS)
         shell(f"cat {folder}/text >> {member.path('log/lines')}")
         for size, name in ((1 << 20, "1 MiB, as cat"), (8192, "8 KiB, as Python"), (SIZE, "one record"),
-                           (1, "1 B, as a shell")):
+                           (1, "1 B, as dash")):
             rate = one_reader(member.path(f"log/readers/by{size}"), size, seconds)
             table.row(f"one reader, records/s by reads of {name}", f"{rate:,.0f}")
+        shell_loops(table, member)
         shell(f"rmdir {member.path('log/readers')}/by*")
         rate, memory = many_readers(member, seconds)
         table.row(f"{MANY:,} readers of one log, records/s to all together", f"{rate:,.0f}")

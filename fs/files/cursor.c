@@ -35,6 +35,7 @@ static void report_handled(struct cursor *cursor)
 
 static void report_busy(struct cursor *cursor, bool busy)
 {
+	cursor->busy_grant = busy ? cursor->hold.grant : 0;
 	if (cursor->asked && cursor->hold.status == 0)
 		service_hold_busy(cursor->handle->fs->service, &cursor->hold, busy);
 }
@@ -48,10 +49,8 @@ static bool has_answer(const struct cursor *cursor)
 static void hold_changed(struct service_hold *hold, void *arg)
 {
 	struct cursor *cursor = arg;
+	(void)hold;
 	report_handled(cursor); /* the process before this one may not have committed it */
-	if (cursor->resumed && hold->held)
-		report_busy(cursor, hold->grant == place_of(cursor)->grant && has_answer(cursor));
-	cursor->resumed = cursor->resumed && !hold->held;
 	cursor->changed(cursor->handle);
 }
 
@@ -72,7 +71,6 @@ void cursor_init(struct cursor *cursor, struct handle *handle, void (*changed)(v
 {
 	*cursor = (struct cursor){.handle = handle, .changed = changed};
 	struct keep_reader *place = place_of(cursor);
-	cursor->resumed = place->token != 0;
 	while (place->token == 0)
 		arc4random_buf(&place->token, sizeof place->token);
 }
@@ -192,6 +190,13 @@ bool cursor_ready(struct cursor *cursor)
 	if (place_of(cursor)->handled != handled)
 		report_handled(cursor);
 	return place->offset < log.next_offset;
+}
+
+void cursor_unattended(struct cursor *cursor, bool ready)
+{
+	const bool in_hand = has_answer(cursor) && place_of(cursor)->grant == cursor->hold.grant;
+	if (cursor->hold.held && cursor->busy_grant != cursor->hold.grant && (ready || in_hand))
+		report_busy(cursor, true);
 }
 
 bool cursor_needs(const struct cursor *cursor, uint32_t size, struct service_read *read)

@@ -14,7 +14,7 @@ struct cursor {
 	void (*changed)(void *handle);
 	struct service_hold hold;
 	bool asked;   /* the service has the hold */
-	bool resumed; /* the process before this one had it, and it has not been held since */
+	uint64_t busy_grant; /* under which the reader's timeout runs; 0: it does not */
 	char *range;  /* a copy of the answer to a SERVICE_RANGE; NULL once it is used up */
 	uint32_t range_size, range_position;
 	uint32_t range_before; /* range_position before the last answer */
@@ -32,6 +32,8 @@ bool cursor_poll(struct cursor *cursor, pid_t caller);
 /* Asks for the reader if need be, and catches up with the hold and the log. Returns whether there are records or an error to
  * answer a read with. */
 bool cursor_ready(struct cursor *cursor);
+/* No read waits, so the reader's timeout runs if there is anything to handle: the process may be stopped or hung. */
+void cursor_unattended(struct cursor *cursor, bool ready);
 /* Once it is ready, for a read of size bytes: whether records must be fetched first, by the read that is given. */
 bool cursor_needs(const struct cursor *cursor, uint32_t size, struct service_read *read);
 /* Takes the outcome of that read. Returns 0 or the error to answer with. */

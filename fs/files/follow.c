@@ -302,8 +302,13 @@ void follow_resume(struct fs *fs)
 static void changed(void *arg)
 {
 	struct follow_handle *handle = arg;
+	if (handle->handle.fs->closing)
+		return;
+	const bool more = has_more(handle);
+	if (is_named(handle) && handle->reads == NULL)
+		cursor_unattended(&handle->cursor, more);
 	/* A process that polls for a reader that it has lost must poll again, and so show that it is not hung. */
-	if (handle->handle.fs->closing || (!has_more(handle) && (!is_named(handle) || handle->cursor.hold.held)))
+	if (!more && (!is_named(handle) || handle->cursor.hold.held))
 		return;
 	handle_keep(&handle->handle);
 	serve(handle);

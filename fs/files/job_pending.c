@@ -98,8 +98,8 @@ static int hold_reader(struct pending_job *job)
 {
 	struct keep_job *kept = job_kept(&job->job);
 	int rc = job->status != 0 ? job->status : job->asked ? job->hold.status : ask(job);
-	if (rc == 0 && (kept->flags & JOB_SHOWN) &&
-	    ((job->hold.held && job->hold.grant != kept->grant) || has_timed_out(job)))
+	const bool moved = (kept->flags & JOB_SHOWN) && job->hold.held && job->hold.grant != kept->grant;
+	if (rc == 0 && (moved || has_timed_out(job)))
 		rc = -ECANCELED;
 	if (rc < 0) {
 		job->status = rc;
@@ -169,9 +169,8 @@ static int search(struct pending_job *job)
 		               take_position);
 	}
 	job->found = true;
-	if (kept->flags & JOB_SHOWN)
-		set_busy(job, job->count > 0);
-	else
+	set_busy(job, job->count > 0 && !(kept->flags & JOB_DONE));
+	if (!(kept->flags & JOB_SHOWN))
 		kept->size = job->size;
 	return job->size <= kept->size ? 0 : -ECANCELED;
 }
@@ -232,7 +231,7 @@ static int fill(struct job *any, uint64_t position, size_t size)
 {
 	struct pending_job *job = (struct pending_job *)any;
 	struct extent rest;
-	int rc = any->take_read != NULL ? JOB_BUSY : 0;
+	int rc = any->take_read != NULL && size > 0 ? JOB_BUSY : 0;
 	set_busy(job, job->count > 0 && !(job_kept(any)->flags & JOB_DONE));
 	if (rc == 0 && size > 0 &&
 	    (position < any->bytes_position || position > any->bytes_position + any->bytes_size ||

@@ -57,10 +57,13 @@ static void shift_by_write(struct job_opening *opening, uint64_t position, size_
 	struct keep_shift *shift = &opening->handle.kept->shift;
 	shift->size += size;
 	shift->begin = shift->end = position + shift->size;
-	/* The position may now be past the size that the kernel knows, where sendfile(2) would find the end. */
-	if (position < job_kept(opening->job)->size && !(job_kept(opening->job)->flags & JOB_DONE))
-		fuse_lowlevel_notify_store(opening->handle.fs->session, opening->handle.kept->node, IDLE_PENDING_SIZE,
-		                           &FUSE_BUFVEC_INIT(0), 0);
+	if (position >= job_kept(opening->job)->size || (job_kept(opening->job)->flags & JOB_DONE))
+		return;
+	/* The position may now be past the size that the kernel knows, where sendfile(2) would find the end. A byte that is stored far
+	 * out raises that size until the next fstat(2). */
+	struct fuse_bufvec byte = FUSE_BUFVEC_INIT(1);
+	byte.buf[0].mem = &(char){0};
+	fuse_lowlevel_notify_store(opening->handle.fs->session, opening->handle.kept->node, IDLE_PENDING_SIZE, &byte, 0);
 }
 
 /* ---- Answering ---- */
@@ -118,14 +121,11 @@ static int answer(struct job_wait *wait)
 	int rc = job->source->prepare(job, wait->nonblocking);
 	if (rc != 0)
 		return rc == JOB_IDLE && wait->nonblocking ? -EAGAIN : rc;
-	if (!(kept->flags & JOB_SHOWN)) {
-		kept->flags |= JOB_SHOWN;
-		job->source->fill(job, 0, 0); /* the reader's timeout starts */
-	}
+	kept->flags |= JOB_SHOWN;
 	if (wait->purpose == READ)
 		return answer_read(wait);
 	if (wait->purpose == ATTR) {
-		const uint64_t caller = (uint64_t)wait->pending.pid + 1, node = job->handle.kept->node;
+		const uint64_t caller = (uint64_t)fuse_req_ctx(wait->pending.req)->pid + 1, node = job->handle.kept->node;
 		uint64_t *sizer = &job->handle.kept->value;
 		*sizer = *sizer == 0 || *sizer == caller ? caller : SEVERAL;
 		reply_size(job->handle.fs, end(wait), node, kept->size);

@@ -36,8 +36,7 @@ def waits(process):
 
 class QueueTest(ReaderTest):
     def open(self, name="take", flags=0):
-        file = open(os.open(self.path(name), os.O_RDWR | os.O_NONBLOCK), "r+b", buffering=0) if flags else \
-            open(self.path(name), "r+b", buffering=0)
+        file = open(self.path(name), "r+b", buffering=0, opener=lambda path, usual: os.open(path, usual | flags))
         self.addCleanup(file.close)
         return file
 
@@ -251,6 +250,16 @@ class Pending(QueueTest):
             holder.close()
         self.assertEqual(self.place(), 0)
 
+    def test_a_holder_that_never_reads_times_out_too(self):
+        self.deliver("timeout=100ms")
+        self.append(b"a")
+        self.follow()
+        self.assert_told(self.member, "event=holder_timed_out", 1)
+        pending = os.open(self.path("pending"), os.O_RDWR)
+        self.addCleanup(os.close, pending)
+        self.assert_told(self.member, "event=holder_timed_out", 2)
+        self.assertEqual((outcome(os.read, pending, 1), self.open().read()), (errno.ECANCELED, b"a"))
+
     def test_a_move_makes_ok_fail_and_a_trim_is_counted(self):
         self.append(b"a", b"b", b"c")
         pending = self.open("pending")
@@ -289,7 +298,13 @@ class Delivery(QueueTest):
 @member.default_only
 class Remote(QueueTest):
     def new_member(self, name="one", *options):
-        return super().new_member(name, "--grpc", "127.0.0.1:8400")
+        return super().new_member(name, "--grpc", "127.0.0.1:8400", "--http", "127.0.0.1:7480")
+
+    def test_empty_records_are_handled_like_others(self):
+        self.shell("curl -sf -H 'Content-Type: application/json' -d '[\"\", \"\", \"YQ==\", \"\", \"\"]' 127.0.0.1:7480/v1/records")
+        for place, (name, record) in enumerate((("take", b""), ("take", b""), ("pending", b"a")), 1):
+            self.assertEqual(self.shell(f"{{ busybox cat && echo ok >&0; }} <> {READER}/{name}"), record)
+            self.assertEqual(self.place(), 5 if record else place)
 
     def test_a_mount_over_the_network_has_all_these_files(self):
         self.spawn([clog(), "mount", "far"], stderr=subprocess.DEVNULL)

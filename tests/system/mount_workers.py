@@ -1,6 +1,6 @@
 """Workers in bash, dash, Python and Node at three members, while workers are killed and stopped and leaders are killed.
 
-CLOG_SOAK=1 goes on for a minute, or for CLOG_SECONDS."""
+CLOG_SOAK=1 goes on for a minute, and CLOG_SECONDS=600 for so long; then members hand over their mounts, too."""
 
 import collections
 import contextlib
@@ -133,6 +133,9 @@ class Workers(ClusterTest):
             workers[killed] = self.start_worker(*places[killed])
             workers[stopped].send_signal(signal.SIGCONT)
             self.advance()
+            if SECONDS:
+                chance.choice(self.members).hand_over()
+                self.advance()
             leader = self.leading()
             leader.kill()
             leader.launch()
