@@ -17,15 +17,15 @@ void announce_sent(struct peer *peer, const struct message *message)
 		flow->announced = commit;
 }
 
-/* Counts how many entries in a row came right after a commit, or before it. */
+/* Counts how many entries in a row came before the last one was applied, or right after: that is when its writers go on. */
 static void observe_load(struct cluster *cluster, uint64_t now_ms)
 {
 	struct announce *announce = &cluster->peers.announce;
-	if (cluster->commit != announce->commit) {
-		announce->commit = cluster->commit;
-		announce->commit_ms = now_ms;
+	if (cluster->applied.entry != announce->applied) {
+		announce->applied = cluster->applied.entry;
+		announce->applied_ms = now_ms;
 	}
-	if (announce->entry <= announce->commit && now_ms >= announce->commit_ms + ANNOUNCE_LINGER_MS)
+	if (announce->entry <= announce->applied && now_ms >= announce->applied_ms + ANNOUNCE_LINGER_MS)
 		announce->streak = 0;
 	else if (cluster->machine.entry > announce->entry && announce->streak < ANNOUNCE_STREAK)
 		announce->streak++;
@@ -47,14 +47,14 @@ void announce_advance(struct cluster *cluster)
 	observe_load(cluster, cluster_now(cluster));
 	const bool busy = announce->streak == ANNOUNCE_STREAK;
 	/* More entries are under way: the commit of these comes next. */
-	if (busy && announce->entry > announce->commit)
+	if (busy && announce->entry > announce->applied)
 		return;
 	for (size_t i = 0; i < cluster->peers.count; i++) {
 		const struct peer *peer = &cluster->peers.all[i];
 		if (!lacks_commit(cluster, &peer->flow))
 			continue;
 		if (busy) {
-			announce->due_ms = announce->commit_ms + ANNOUNCE_LINGER_MS;
+			announce->due_ms = announce->applied_ms + ANNOUNCE_LINGER_MS;
 			return;
 		}
 		struct message message = {

@@ -122,8 +122,8 @@ struct refresh {
 };
 
 struct announce {
-	uint64_t commit, commit_ms; /* the last one seen, and when */
-	uint64_t entry;             /* the last one seen in the log */
+	uint64_t applied, applied_ms; /* the last entry seen applied, and when */
+	uint64_t entry;               /* the last one seen in the log */
 	unsigned streak;
 	uint64_t due_ms; /* when a commit that waits is announced; 0: none waits */
 };
