@@ -1,6 +1,6 @@
 """Reads are linearizable: each shows at least the records that any member had acknowledged or shown before it began.
 
-A mount that has no leader answers from what it has, and counts that in its metrics. Such a read is "unsure", and exempt.
+A mount without a leader answers from what it has, and counts that in its metrics. Such a read is "unsure", and exempt.
 """
 
 import bisect
@@ -35,7 +35,8 @@ def bounds(operation, ends, trimmed):
 
 def is_in_one_life(checker, operation):
     """While a member's process is gone its folder is empty."""
-    return any(start <= operation.start and operation.end <= end for start, end in checker.lives.get(operation.member, ()))
+    lives = checker.lives.get(operation.member, ())
+    return any(start <= operation.start and operation.end <= end for start, end in lives)
 
 
 def check(checker, stores):
@@ -47,8 +48,8 @@ def check(checker, stores):
     def trimmed(until):
         return max((int(trim.asked[0]) for trim in trims if trim.start <= until), default=0)
 
-    answers = [(operation, *bounds(operation, ends, trimmed))
-               for operation in checker.operations(*operations.WRITES, *PROBES, "read", "next") if operation.status == "ok"]
+    done = checker.operations(*operations.WRITES, *PROBES, "read", "next")
+    answers = [(operation, *bounds(operation, ends, trimmed)) for operation in done if operation.status == "ok"]
     ended = sorted(answers, key=lambda answer: answer[0].end)
     shown, by, i = 0, None, 0
     for operation, _, most in sorted(answers, key=lambda answer: answer[0].start):

@@ -1,7 +1,7 @@
 """What one member has acknowledged, every other member and a `clog mount` show, by every way to ask.
 
-A follower usually hears of a commit before anybody can ask. So its process is paused during each append, and finds the question
-and the leader's messages together when it goes on; it still has to write the entry before it can show it.
+A follower usually hears of a commit before anybody can ask. So its process is paused during each append, and finds the
+question and the leader's messages together when it goes on; it still has to write the entry before it can show it.
 """
 
 import concurrent.futures
@@ -48,7 +48,7 @@ class SeenElsewhere(ClusterTest):
         return process, mount
 
     def after(self, process, mount, change, question):
-        """The answer to a question that is put right after a change. Tries again if the machine was too slow for the deadline."""
+        """The answer to a question right after a change. Tries again if the machine was too slow for the deadline."""
         def attempt():
             until(lambda: read(mount + "/status/health") == b"ok\n", 30, "all is well")
             before = unconfirmed(mount)
@@ -146,7 +146,7 @@ class SeenElsewhere(ClusterTest):
         finally:
             for one in others:
                 one.process.send_signal(signal.SIGCONT)
-        until(lambda: all(read(mount + "/status/health") == b"ok\n" for mount in (left.mount, remote)), 30, "it is over")
+        until(lambda: {read(one + "/status/health") for one in (left.mount, remote)} == {b"ok\n"}, 30, "it is over")
 
 
 if __name__ == "__main__":
