@@ -4,7 +4,8 @@ A case runs at a Place (place.py): a folder with a mount in it, `mnt`. In script
 writes, `line` a file that holds it as a line, `text` a file of lines and `blob` one of bytes that are this case's own.
 """
 
-APPEND, READ, GROW, BYTES, TRIM = "append", "read", "grow", "bytes", "trim"  # the phases of compat.py, in their order
+# The phases of compat.py, in their order.
+APPEND, READ, GROW, BYTES, TRIM, WATCH = "append", "read", "grow", "bytes", "trim", "watch"
 
 CASES = []
 
@@ -26,7 +27,7 @@ class Case:
 
 
 def case(program, use, phase, result, works=True):
-    """Makes a function of a place a case. In the phase TRIM it yields once: there the log is trimmed."""
+    """Makes a function of a place a case. In the phases TRIM and WATCH it yields once: there the log is trimmed, or grows."""
     def add(run):
         Case(program, use, phase, run, works, result)
         return run

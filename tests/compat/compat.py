@@ -1,11 +1,13 @@
 """Real programs at the mounts of a leader and of a follower: every row of docs/compatibility.md, tried.
 
 One cluster of three members with certificates serves all cases, several at a time. They go by phases: programs that
-append; programs that read, while nobody appends; programs that go on; programs that append bytes of any kind; and a
-trim under those that read. In the end every record of the log is some case's, once, and all members show the same.
+append; programs that read, while nobody appends; programs that go on; programs that append bytes of any kind; a
+trim under those that read; and programs that watch. Before the trim every record of the log is some case's, once, and all
+members show the same.
 """
 
 import os
+import shutil
 import sys
 import tempfile
 import time
@@ -20,11 +22,14 @@ import growing  # noqa: E402,F401
 import member  # noqa: E402
 import reading  # noqa: E402,F401
 import trimming  # noqa: E402,F401
-from cases import APPEND, BYTES, CASES, GROW, READ, TRIM  # noqa: E402
+import watching  # noqa: E402,F401
+from cases import APPEND, BYTES, CASES, GROW, READ, TRIM, WATCH  # noqa: E402
 from place import Ledger, Place, Shown  # noqa: E402
+from users import write  # noqa: E402
 from wait import until  # noqa: E402
 
 AT_ONCE = {APPEND: 4, READ: 4, GROW: 12, BYTES: 4}  # cases that run at the same time
+PART_SIZE = 16 << 20
 
 
 class Compatibility(cluster.ClusterTest):
@@ -45,6 +50,8 @@ class Compatibility(cluster.ClusterTest):
         self.count = 0
         self.expected = {}  # what a script says of plain files
         self.failures = []
+        self.node = shutil.which("node")
+        self.watched = [(b"watched line %02d " % number).ljust(99, b".") + b"\n" for number in range(40)]
 
     def places(self, phase):
         """A place for each case of a phase and each mount."""
@@ -117,6 +124,26 @@ class Compatibility(cluster.ClusterTest):
                 place.trimmed, place.gone = trimmed, sum(map(len, records[:trimmed]))
             list(pool.map(lambda pair: self.attempt(lambda _: next(pair[0], None), pair[1]), tried))
 
+    def grow_under_watchers(self):
+        """Leaves one line, shortly before a part's end. Runs each watcher up to there, appends the others, and runs the rest."""
+        append = self.leader.path("append")
+        trimmed = self.shown[self.leader.name].records[:int(member.read(self.leader.path("log/first")))]
+        left = PART_SIZE - (sum(map(len, trimmed)) + os.path.getsize(self.leader.path("log/stream"))) % PART_SIZE
+        left += PART_SIZE if left < 2000 else 0
+        for position in range(2000, left, 10**6):
+            write(append, bytes(min(10**6, left - position)))
+        first = member.read(self.leader.path("log/next"))
+        write(append, self.watched[0])
+        write(self.leader.path("log/first"), first)
+        until(lambda: member.read(self.follower.path("log/stream")) == self.watched[0], 60, "the follower has trimmed")
+        tried = [(case.run(place), place) for case, place in self.places(WATCH)]
+        with ThreadPoolExecutor(4) as pool:
+            list(pool.map(lambda pair: self.attempt(lambda _: next(pair[0]), pair[1]), tried))
+            for line in self.watched[1:]:
+                write(append, line)
+            until(lambda: len(os.listdir(self.follower.path("log/parts"))) == 2, 60, "there is a second part")
+            list(pool.map(lambda pair: self.attempt(lambda _: next(pair[0], None), pair[1]), tried))
+
     def test_programs_do_as_the_table_says(self):
         for phase in (APPEND, READ, GROW, BYTES):
             if phase == READ:
@@ -125,6 +152,7 @@ class Compatibility(cluster.ClusterTest):
         self.assertEqual(self.failures, [], "\n" + "\n".join(self.failures))
         self.assert_accounted()
         self.trim_under_readers()
+        self.grow_under_watchers()
         self.assertEqual(self.failures, [], "\n" + "\n".join(self.failures))
 
 

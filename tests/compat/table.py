@@ -14,7 +14,8 @@ import appending  # noqa: E402,F401
 import growing  # noqa: E402,F401
 import reading  # noqa: E402,F401
 import trimming  # noqa: E402,F401
-from cases import CASES  # noqa: E402
+import watching  # noqa: E402,F401
+from cases import CASES, WATCH  # noqa: E402
 
 BEGIN = "<!-- made by tests/compat/table.py -->\n"
 END = "<!-- end -->\n"
@@ -60,7 +61,10 @@ def tables():
     """What works, and what does not."""
     return ("## What works\n\n| use | result | programs |\n| --- | --- | --- |\n" + "".join(common()) +
             "\n| program | use | result |\n| --- | --- | --- |\n" +
-            "".join(rows(case for case in CASES if case.works and case.result not in COMMON)) +
+            "".join(rows(case for case in CASES if case.works and case.result not in COMMON and case.phase != WATCH)) +
+            "\n## Watchers\n\nThese follow a log by [inotify](filesystem.md#inotify) with their default settings, also from one "
+            "part into the next.\n\n| program | use | result, and what it needs |\n| --- | --- | --- |\n" +
+            "".join(rows(case for case in CASES if case.phase == WATCH)) +
             "\n## What does not\n\n| program | use | why |\n| --- | --- | --- |\n" +
             "".join(rows(case for case in CASES if not case.works)))
 
