@@ -29,6 +29,9 @@ struct fs_left {
 #define FS_LEFT_NONE ((struct fs_left){-1, -1, -1})
 /* Whether the mount is at a folder, as fs_options named it. Does not touch the mount. */
 bool fs_left_at(const struct fs_left *left, const char *folder);
+/* Gives the requests that the last process had taken back to the kernel (Linux 6.9 and newer), so that their callers can be killed
+ * while nobody serves the mount. fs_mount gets them again. */
+void fs_left_requeue(const struct fs_left *left);
 /* Gives the lowest id, at or above from, of a log in which a file of a named reader is open. False: there is none. The service
  * must know the readers of these logs (SERVICE_FIND_READERS) before the mount goes on. */
 bool fs_left_reader_log(const struct fs_left *left, uint64_t from, uint32_t *log);

@@ -75,7 +75,7 @@ static bool add_parts(struct listing *listing, uint64_t number, const struct set
 			if (listing->error != 0 ||
 			    (border.position + 2 >= number && !add(listing, name, node, border.position + 2)))
 				return true;
-			if (!parts_next(&query, part, border.position, &border))
+			if (!parts_next(&query, border.position, &border))
 				return false;
 		} while (border.position < end.position);
 	}

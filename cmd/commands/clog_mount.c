@@ -322,6 +322,8 @@ static int serve(struct mounted *mounted, const struct target *target, char **ar
 	handover_begin(&mounted->handover, arguments);
 	handover_select(&mounted->handover, &mounted->options.folder, 1);
 	signals_hold(left_of(mounted) != NULL);
+	if (left_of(mounted) != NULL)
+		fs_left_requeue(left_of(mounted)); /* it may be long until a server answers */
 	mounted->cluster = handover_applied(&mounted->handover);
 	if (mounted->cluster == NULL) {
 		clog_error_set(err, -errno, "no memory to share with the next process: %s", strerror(errno));

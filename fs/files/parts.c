@@ -17,7 +17,7 @@ struct aged {
 struct parts_table {
 	uint32_t log;
 	uint64_t first, count;
-	struct ages {
+	struct parts_ages {
 		uint64_t span_ns;
 		struct parts_border end; /* of the log, with the time of its last byte */
 		struct aged *parts;      /* by position */
@@ -33,6 +33,7 @@ struct locating {
 	struct service_read read;
 	struct pending pending;
 	struct settle settle;
+	struct parts_waiter *waiter;
 	enum question question;
 	uint64_t span_ns;
 };
@@ -90,14 +91,14 @@ void parts_finish(struct fs *fs)
 	free(fs->parts);
 }
 
-static struct ages *ages_of(const struct fs *fs, uint32_t log)
+static struct parts_ages *ages_of(const struct fs *fs, uint32_t log)
 {
 	struct parts_table *table = fs->parts[log % SERVICE_LOG_SLOTS];
 	return table != NULL && table->log == log ? &table->ages : NULL;
 }
 
 /* The index of the first known part at or after a position. */
-static size_t aged_from(const struct ages *ages, uint64_t position)
+static size_t aged_from(const struct parts_ages *ages, uint64_t position)
 {
 	size_t low = 0, high = ages->count;
 	while (low < high) {
@@ -110,13 +111,13 @@ static size_t aged_from(const struct ages *ages, uint64_t position)
 	return low;
 }
 
-static struct aged *aged_at(const struct ages *ages, uint64_t position)
+static struct aged *aged_at(const struct parts_ages *ages, uint64_t position)
 {
 	const size_t index = aged_from(ages, position);
 	return index < ages->count && ages->parts[index].position == position ? &ages->parts[index] : NULL;
 }
 
-static int add_aged(struct ages *ages, uint64_t position, uint64_t time_ns)
+static int add_aged(struct parts_ages *ages, uint64_t position, uint64_t time_ns)
 {
 	const size_t index = aged_from(ages, position);
 	if (ages->count == PARTS_MAX)
@@ -135,7 +136,7 @@ static int note(struct fs *fs, const struct locating *locating)
 	const struct service_read *read = &locating->read;
 	const struct parts_border found = {read->record.offset, read->record_position, read->record.time_ns};
 	struct parts_border *entry = entry_of(fs, read->log, read->position / SERVICE_PART_SIZE);
-	struct ages *ages = ages_of(fs, read->log);
+	struct parts_ages *ages = ages_of(fs, read->log);
 	if (read->kind == SERVICE_LOCATE && read->position - found.position >= SERVICE_RECORD_SIZE_MAX)
 		return -EIO;
 	if (locating->question == BORDER && entry != NULL)
@@ -171,10 +172,14 @@ static void located(struct service_read *read, void *arg)
 	const bool trimmed = service_log(fs->service, read->log, &log) == 0 && read->position < log.stream_begin;
 	const int status = take_answer(fs, locating);
 	fs->parts_resumed = true;
-	if (req != NULL && (status == 0 || trimmed))
+	if (locating->waiter != NULL) {
+		locating->waiter->waits = false;
+		locating->waiter->resume(locating->waiter, status == 0 || trimmed);
+	} else if (req != NULL && (status == 0 || trimmed)) {
 		locating->settle.again(fs, req, &locating->settle);
-	else
+	} else {
 		reply_error(req, status);
+	}
 	fs->parts_resumed = false;
 	free(locating);
 	session_answered(fs);
@@ -189,7 +194,10 @@ static bool ask(const struct parts_query *query, enum question question, uint64_
 		reply_error(query->req, fs->draining ? -ESHUTDOWN : -ENOMEM);
 		return false;
 	}
-	locating->settle = *query->settle;
+	if (query->waiter == NULL)
+		locating->settle = *query->settle;
+	locating->waiter = query->waiter;
+	locating->pending.fs = fs;
 	locating->question = question;
 	locating->span_ns = query->span_ns;
 	locating->read = (struct service_read){.kind = question == AGE_BORDER ? SERVICE_SEEK : SERVICE_LOCATE,
@@ -199,7 +207,10 @@ static bool ask(const struct parts_query *query, enum question question, uint64_
 	int rc = service_read(fs->service, &locating->read, located, locating);
 	if (rc == SERVICE_PENDING) {
 		session_wait(fs);
-		pending_start(&locating->pending, fs, query->req);
+		if (query->waiter != NULL)
+			query->waiter->waits = true;
+		else
+			pending_start(&locating->pending, fs, query->req);
 		return false;
 	}
 	if (rc == SERVICE_DONE)
@@ -225,13 +236,26 @@ bool parts_border(const struct parts_query *query, uint64_t part, struct parts_b
 	return true;
 }
 
-bool parts_next(const struct parts_query *query, uint64_t part, uint64_t position, struct parts_border *next)
+/* Moves on to the next part if the record at the position reaches into it, and so begins it. */
+static bool pass_border(const struct parts_query *query, uint64_t position, uint64_t *part)
 {
-	if (!parts_border(query, part + 1, next))
+	struct parts_border next;
+	if (*part >= query->last)
+		return true;
+	if (!parts_border(query, *part + 1, &next))
+		return false;
+	*part += next.position == position;
+	return true;
+}
+
+bool parts_next(const struct parts_query *query, uint64_t position, struct parts_border *next)
+{
+	uint64_t part = position / SERVICE_PART_SIZE;
+	if (!pass_border(query, position, &part) || !parts_border(query, part + 1, next))
 		return false;
 	if (query->span_ns == 0 || position >= next->position)
 		return true;
-	const struct ages *ages = ages_of(query->fs, query->log.id);
+	const struct parts_ages *ages = query->ages;
 	if (aged_at(ages, position) == NULL && !ask(query, PART_TIME, position, 0))
 		return false;
 	const struct aged *aged = aged_at(ages, position);
@@ -249,7 +273,7 @@ bool parts_next(const struct parts_query *query, uint64_t part, uint64_t positio
 static bool date_end(struct parts_query *query)
 {
 	struct service_log *log = &query->log;
-	struct ages *ages = ages_of(query->fs, log->id);
+	struct parts_ages *ages = query->ages;
 	const size_t gone = ages->span_ns == query->span_ns ? aged_from(ages, log->stream_begin) : ages->count;
 	if (gone > 0)
 		memmove(ages->parts, ages->parts + gone, (ages->count - gone) * sizeof *ages->parts);
@@ -270,33 +294,33 @@ static bool date_end(struct parts_query *query)
 	return true;
 }
 
-/* Moves on to the next part if the record at the position reaches into it, and so begins it. */
-static bool pass_border(const struct parts_query *query, uint64_t position, uint64_t *part)
+static bool begin_query(struct parts_query *query, uint32_t id)
 {
-	struct parts_border next;
-	if (*part >= query->last)
-		return true;
-	if (!parts_border(query, *part + 1, &next))
-		return false;
-	*part += next.position == position;
-	return true;
-}
-
-bool parts_begin(struct parts_query *query, struct fs *fs, fuse_req_t req, const struct settle *settle)
-{
-	if (settle_first(fs, req, settle))
-		return false;
-	*query = (struct parts_query){.fs = fs, .req = req, .settle = settle};
 	const struct service_log *log = &query->log;
-	int rc = logs_of(fs, settle->node, &query->log) == 0 ? 0 : -ESTALE;
+	int rc = service_log(query->fs->service, id, &query->log) == 0 ? 0 : -ESTALE;
 	query->first = log->stream_begin / SERVICE_PART_SIZE;
 	query->last = log->stream_end > log->stream_begin ? (log->stream_end - 1) / SERVICE_PART_SIZE : query->first;
 	query->span_ns = service_part_span_ns(log);
 	if (rc == 0)
 		rc = cover(query);
-	if (rc != 0)
-		reply_error(req, rc);
-	return rc == 0 && date_end(query) && pass_border(query, log->stream_begin, &query->first);
+	if (rc != 0) {
+		reply_error(query->req, rc);
+		return false;
+	}
+	query->ages = &query->fs->parts[id % SERVICE_LOG_SLOTS]->ages;
+	return date_end(query) && pass_border(query, log->stream_begin, &query->first);
+}
+
+bool parts_begin(struct parts_query *query, struct fs *fs, fuse_req_t req, const struct settle *settle)
+{
+	*query = (struct parts_query){.fs = fs, .req = req, .settle = settle};
+	return !settle_first(fs, req, settle) && begin_query(query, node_log(&fs->keep, settle->node));
+}
+
+bool parts_begin_waiter(struct parts_query *query, struct fs *fs, uint32_t log, struct parts_waiter *waiter)
+{
+	*query = (struct parts_query){.fs = fs, .waiter = waiter};
+	return begin_query(query, log);
 }
 
 /* ---- Files ---- */
@@ -305,14 +329,13 @@ bool parts_begin(struct parts_query *query, struct fs *fs, fuse_req_t req, const
 static bool describe(const struct parts_query *query, uint64_t node, struct stat *attr)
 {
 	const uint64_t begin = node_log_number(&query->fs->keep, node);
-	uint64_t part = begin / SERVICE_PART_SIZE;
 	struct service_state state;
 	struct parts_border end;
 	if (begin < query->log.stream_begin || begin > query->log.stream_end) {
 		reply_error(query->req, -ESTALE);
 		return false;
 	}
-	if (!pass_border(query, begin, &part) || !parts_next(query, part, begin, &end))
+	if (!parts_next(query, begin, &end))
 		return false;
 	service_state(query->fs->service, &state);
 	tree_attr_begin(query->fs, node, end.time_ns != 0 ? end.time_ns : state.start_ns, attr);
@@ -338,7 +361,7 @@ static bool find_part(const struct parts_query *query, uint64_t offset, struct p
 	if (!parts_border(query, part, border) || !parts_border(query, part + 1, &end))
 		return false;
 	while (border->offset < offset) {
-		if (!parts_next(query, part, border->position, &next))
+		if (!parts_next(query, border->position, &next))
 			return false;
 		if (next.position >= end.position || next.offset > offset)
 			break;

@@ -16,22 +16,31 @@ struct parts_border {
 	uint64_t offset, position, time_ns;
 };
 
+/* Who asks about parts without a request. Stays in place while it waits. */
+struct parts_waiter {
+	void (*resume)(struct parts_waiter *waiter, bool again); /* the service has answered; again: asking anew is of use */
+	bool waits;
+};
+
 /* A request about the parts of a log. */
 struct parts_query {
 	struct fs *fs;
 	fuse_req_t req;
 	const struct settle *settle; /* how to serve it again */
+	struct parts_waiter *waiter; /* instead of these two; else NULL */
+	struct parts_ages *ages;
 	struct service_log log;
 	uint64_t first, last; /* the numbers of the log's parts; an empty log has one */
 	uint64_t span_ns;     /* service_part_span_ns */
 };
 
-/* Where these three return false, the request is answered with an error, or will be served again. */
+/* Where these return false, the request is answered with an error, or will be served again; a waiter waits, or has failed. */
 bool parts_begin(struct parts_query *query, struct fs *fs, fuse_req_t req, const struct settle *settle);
+bool parts_begin_waiter(struct parts_query *query, struct fs *fs, uint32_t log, struct parts_waiter *waiter);
 /* Gives where a part from first on begins; past the last one, the log's end. */
 bool parts_border(const struct parts_query *query, uint64_t part, struct parts_border *border);
-/* Gives where the part ends that begins at a position, between the borders of that number and the next. */
-bool parts_next(const struct parts_query *query, uint64_t part, uint64_t position, struct parts_border *next);
+/* Gives where the part ends that begins at a position. */
+bool parts_next(const struct parts_query *query, uint64_t position, struct parts_border *next);
 
 void parts_lookup(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name);
 void parts_attr(struct fs *fs, fuse_req_t req, uint64_t node);

@@ -2,6 +2,7 @@
 #ifndef CLOG_FS_INOTIFY_PRIVATE_H
 #define CLOG_FS_INOTIFY_PRIVATE_H
 
+#include "fs/files/parts.h"
 #include "fs/inotify/inotify.h"
 #include "fs/inotify/toucher.h"
 
@@ -33,9 +34,8 @@ struct watched_log {
 	uint32_t file_count;
 	struct watched *folder;    /* parts/, if it is among them. Only then are the following in use */
 	struct watched_list parts; /* in their order; a trimmed part's name can be found nowhere else */
-	uint64_t border;           /* the parts are complete below this position, a multiple of SERVICE_PART_SIZE */
-	struct service_read read;
-	bool locating; /* read is under way */
+	uint64_t border;           /* the parts are complete below this position */
+	struct parts_waiter waiter;
 };
 
 /* A name in since/. While the kernel caches it, its node is known although nobody may watch it. */
@@ -115,7 +115,7 @@ void watched_tidy(struct watched_log *log, bool gone);
 bool touches_next(struct watched_log *log, struct touch *job);
 /* The job has succeeded. */
 void touches_done(struct watched_log *log, const struct touch *job);
-/* Gives the position after a part. False: it is not known yet. */
-bool touches_part_end(const struct watched_log *log, const struct watched *part, uint64_t stream_end, uint64_t *end);
+/* The position after a part, as far as it is known. */
+uint64_t touches_part_end(const struct watched_log *log, const struct watched *part);
 
 #endif

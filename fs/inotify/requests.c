@@ -74,12 +74,8 @@ static void reply_file(const struct inotify *inotify, fuse_req_t req,
 		reply_error(req, -ENOENT);
 		return;
 	}
-	uint64_t end = log.stream_end;
-	if (node_kind(job->node) == NODE_PART && !touches_part_end(inotify->log, job->known, log.stream_end, &end) &&
-	    job->message.call != TOUCHER_DELETE) {
-		reply_error(req, NOT_NOW);
-		return;
-	}
+	const uint64_t end = node_kind(job->node) == NODE_PART ? touches_part_end(inotify->log, job->known)
+	                                                       : log.stream_end;
 	tree_attr_begin(inotify->fs, job->node, log.time_ns, &attr);
 	attr.st_size = end > begin ? (off_t)(end - begin) : 0;
 	attr.st_blocks = (attr.st_size + 511) / 512;

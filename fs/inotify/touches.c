@@ -3,9 +3,8 @@
  * Nothing is noted before its job has succeeded. So a failure or a crash may repeat an event, but loses none. */
 #include "fs/inotify/private.h"
 
-#include "fs/files/parts.h"
-
 #include <inttypes.h>
+#include <stddef.h>
 #include <stdio.h>
 #include <sys/param.h>
 
@@ -18,64 +17,48 @@ static uint64_t position_of(const struct watched_log *log, const struct watched 
 
 /* ---- Where the parts begin ---- */
 
-/* Takes the answer for log->border, and ends the read. */
-static bool take_border(struct watched_log *log)
-{
-	const struct service_read *const read = &log->read;
-	const bool wanted = log->folder != NULL && log->border == read->position && read->status == 0;
-	const bool taken = wanted && watched_add_part(log, read->record.offset, read->record_position,
-	                                              read->record_position >= log->folder->value) == 0;
-	service_read_end(log->inotify->fs->service, &log->read);
-	log->border += taken ? SERVICE_PART_SIZE : 0;
-	return taken;
-}
+static void located(struct parts_waiter *waiter, bool again);
 
-static void located(struct service_read *read, void *arg);
-
-/* Returns whether all parts are known. If not, the log gets another turn: after an error, with its next change. */
-static bool locate(struct watched_log *log)
+/* Adds the parts that follow the last known one. If it has to wait, the log gets another turn; after an error, with its next
+ * change. */
+static void locate(struct watched_log *log)
 {
 	struct fs *const fs = log->inotify->fs;
-	struct service_log now;
-	if (log->locating || fs->draining || fs->leaving || service_log(fs->service, log->id, &now) != 0)
-		return false;
+	struct parts_query query;
+	struct parts_border next;
+	log->waiter.resume = located;
+	if (log->waiter.waits || fs->draining || fs->leaving || !parts_begin_waiter(&query, fs, log->id, &log->waiter))
+		return;
 	const struct watched *const last = TAILQ_LAST(&log->parts, watched_list);
-	const uint64_t from = MAX(now.stream_begin, last != NULL ? position_of(log, last) : 0);
-	log->border = MAX(log->border, (from / SERVICE_PART_SIZE + 1) * SERVICE_PART_SIZE);
-	for (int count = 0; log->border < now.stream_end; count++) {
-		if (count == LOCATES_A_TURN) {
-			inotify_queue(log);
-			return false;
+	next.position = MAX(query.log.stream_begin, last != NULL ? position_of(log, last) : 0);
+	for (int count = 0; count < LOCATES_A_TURN; count++) {
+		if (!parts_next(&query, next.position, &next))
+			return;
+		if (next.position >= query.log.stream_end) {
+			log->border = query.log.stream_end;
+			return;
 		}
-		log->read = (struct service_read){.kind = SERVICE_LOCATE, .log = log->id, .position = log->border};
-		const int rc = service_read(fs->service, &log->read, located, log);
-		log->locating = rc == SERVICE_PENDING;
-		if (log->locating)
-			session_wait(fs);
-		if (rc != SERVICE_DONE || !take_border(log))
-			return false;
+		if (watched_add_part(log, next.offset, next.position, next.position >= log->folder->value) != 0)
+			return;
 	}
-	return true;
+	inotify_queue(log);
 }
 
-static void located(struct service_read *read, void *arg)
+static void located(struct parts_waiter *waiter, bool again)
 {
-	struct watched_log *const log = arg;
-	struct fs *const fs = log->inotify->fs;
+	struct watched_log *const log = (struct watched_log *)((char *)waiter - offsetof(struct watched_log, waiter));
 	struct service_log now;
-	const bool obsolete = log->folder == NULL || service_log(fs->service, log->id, &now) != 0 ||
-	                      read->position < now.stream_begin;
-	log->locating = false;
-	if ((take_border(log) && locate(log)) || obsolete)
+	const bool obsolete = log->folder == NULL || service_log(log->inotify->fs->service, log->id, &now) != 0;
+	if (again && !obsolete)
+		locate(log);
+	if (again || obsolete)
 		inotify_queue(log);
-	session_answered(fs);
 }
 
-bool touches_part_end(const struct watched_log *log, const struct watched *part, uint64_t stream_end, uint64_t *end)
+uint64_t touches_part_end(const struct watched_log *log, const struct watched *part)
 {
 	const struct watched *const next = TAILQ_NEXT(part, link);
-	*end = next != NULL ? position_of(log, next) : stream_end;
-	return next != NULL || stream_end <= log->border;
+	return next != NULL ? position_of(log, next) : log->border;
 }
 
 /* ---- Jobs ---- */
@@ -100,10 +83,10 @@ static bool next_of_growth(struct watched_log *log, const struct service_log *no
 		part = TAILQ_PREV(part, watched_list, link);
 	if (TAILQ_FIRST(&log->parts)->is_new)
 		part = TAILQ_FIRST(&log->parts);
-	touches_part_end(log, part, now->stream_end, &job->end);
+	job->end = touches_part_end(log, part);
 	if (part->is_new)
 		return part_job(job, TOUCHER_CREATE, now, part);
-	return told < log->inotify->horizon && part_job(job, TOUCHER_MODIFY, now, part);
+	return told < MIN(job->end, log->inotify->horizon) && part_job(job, TOUCHER_MODIFY, now, part);
 }
 
 static bool next_of_parts(struct watched_log *log, const struct service_log *now, struct touch *job)
@@ -122,7 +105,8 @@ static bool next_of_parts(struct watched_log *log, const struct service_log *now
 	if ((part == NULL || position_of(log, part) != now->stream_begin) &&
 	    watched_add_part(log, now->first_offset, now->stream_begin, true) != 0)
 		return false;
-	return locate(log) && next_of_growth(log, now, job);
+	locate(log);
+	return next_of_growth(log, now, job);
 }
 
 static bool stream_job(struct touch *job, const struct service_log *now, struct watched *file)

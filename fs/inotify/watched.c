@@ -165,7 +165,7 @@ static void destroy(struct watched_log *log, bool keep)
 
 void watched_tidy(struct watched_log *log, bool gone)
 {
-	if (!log->locating && (gone || log->file_count == 0))
+	if (!log->waiter.waits && (gone || log->file_count == 0))
 		destroy(log, false);
 }
 

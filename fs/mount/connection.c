@@ -313,12 +313,10 @@ static int take_session(struct fs *fs, const struct fs_options *options)
 }
 
 /* After a crash the kernel must send again what the dead process has read, or its callers would wait for ever. */
-static int ask_again(const struct fs *fs)
+static int ask_again(int device)
 {
 	const struct fuse_out_header resend = {.len = sizeof resend, .error = NOTIFY_RESEND};
-	if (fs->keep.head->ended != 0)
-		return 0;
-	return write(fuse_session_fd(fs->session), &resend, sizeof resend) == (ssize_t)sizeof resend ? 0 : -EPROTO;
+	return write(device, &resend, sizeof resend) == (ssize_t)sizeof resend ? 0 : -EPROTO;
 }
 
 /* Frees all but the descriptors, which are the caller's. */
@@ -347,8 +345,8 @@ int connection_take(struct fs *fs, const struct fs_options *options)
 	rc = head->flags == flags_of(options) ? take_session(fs, options) : -EPROTO;
 	if (rc == 0)
 		rc = handle_load_all(fs);
-	if (rc == 0)
-		rc = ask_again(fs);
+	if (rc == 0 && head->ended == 0)
+		rc = ask_again(fuse_session_fd(fs->session));
 	if (rc == 0)
 		rc = folder_take(&fs->folder, head->path, left->folder, options->guard);
 	if (rc != 0) {
@@ -442,6 +440,17 @@ bool fs_left_at(const struct fs_left *left, const char *folder)
 {
 	char asked[KEEP_PATH_SIZE];
 	return read_path(left, offsetof(struct keep_head, asked), asked) && strcmp(asked, folder) == 0;
+}
+
+void fs_left_requeue(const struct fs_left *left)
+{
+	struct keep keep;
+	if (keep_open(&keep, left->kept) != 0)
+		return;
+	if (ask_again(left->device) == 0)
+		keep.head->waiting_size = 0;
+	keep.fd = -1; /* still the caller's */
+	keep_close(&keep);
 }
 
 bool fs_left_reader_log(const struct fs_left *left, uint64_t from, uint32_t *log)

@@ -11,6 +11,7 @@ from cluster import clog
 from member import read
 from users import outcome, write
 from wait import until
+from watcher import Watcher
 
 PART = 16 << 20
 SIZE = 60_000  # of a record: parts begin at the offsets 279, 559 and 838
@@ -150,7 +151,7 @@ class Parts(member.MemberTest):
         self.shell("mkdir far/slow; echo 1 > far/slow/whole_parts; seq 3 >> far/slow/lines")
         self.run_program([clog(), "--log", "slow", "trim", "2"], status=1)
         self.assertIn("nothing was trimmed", self.complaint)
-        self.shell("echo 3 > far/slow/first; echo age=1s > far/slow/retention")
+        self.shell("cd far/slow; echo 3 > first; mkdir readers/hold; echo 1 > readers/hold/keep; echo age=1s > retention")
         shipped, written = {"mnt": {}, "far": {}}, []
 
         def trickle():
@@ -162,9 +163,16 @@ class Parts(member.MemberTest):
                         key, text = (entry.name, entry.inode()), read(entry.path)
                         self.assertTrue(text.startswith(parts.get(key, b"")), f"{entry.path} has only grown")
                         parts[key] = text
-            return int(read(self.member.path("slow/first"))) > 3
-        until(trickle, 60, "the first part expires")
+        watchers = [self.enterContext(Watcher(f"{self.member.folder}/{mount}/slow/parts")) for mount in shipped]
+        until(lambda: trickle() or len(shipped["far"]) > 1, 60, "a second part begins")
+        self.assertEqual(list(shipped["mnt"]), list(shipped["far"]))
+        for watcher in watchers:
+            watcher.wait_for(f"create {max(shipped['far'])[0]}")
+        os.rmdir(self.member.path("slow/readers/hold"))
+        until(lambda: trickle() or int(read(self.member.path("slow/first"))) > 3, 60, "the first part expires")
         trickle()
+        for watcher in watchers:
+            watcher.wait_for(f"delete {3:020}.log")
         for mount, parts in shipped.items():
             seen = [line for key in sorted(parts) for line in parts[key].splitlines(keepends=True)]
             self.assertEqual(seen, [line for line in written if line in seen], f"{mount}: in order, and once")

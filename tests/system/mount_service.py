@@ -232,9 +232,16 @@ class Service(Served):
         far = self.mounter()
         with open(far.path("append"), "wb", buffering=0) as file:
             file.write(b"one\n")
+            reader = self.spawn(["cat", far.path("log/follow")])
+            until(lambda: os.path.exists(f"/proc/{reader.pid}/fd/3"), what="the reader has opened follow")
+            read(far.path("status/health"))  # the mount has taken its read, if that has begun
             far.kill()
             self.member.stop()
             far.launch()
+            until(lambda: b"poll" in read(f"/proc/{far.process.pid}/wchan"), what="it waits for a server")
+            reader.kill()
+            if tuple(map(int, re.findall(r"\d+", os.uname().release)[:2])) >= (6, 9):
+                reader.wait(20)
             if soak():
                 until(lambda: "event=server_lost" in far.told(), 40, "the first attempt has failed")
             self.member.start()
