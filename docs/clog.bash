@@ -4,8 +4,9 @@ _clog_words() {
   local command=$1 second=$2
   case $command in
     append) echo --lines --json --at ;;
-    read) echo --offsets --json --since -f --follow --reader --exec --attempts --dead-letter ;;
-    reader) [ -n "$second" ] && echo --json --since first end yes no || echo list create move keep remove ;;
+    read) echo --offsets --json --since -f --follow --reader --exec --jobs --attempts --dead-letter ;;
+    reader) [ -n "$second" ] && echo --json --since first end yes no default in_flight= timeout= attempts= dead_letter= ||
+        echo list create move keep delivery holders remove ;;
     tail) echo --records -n --from -f --follow --offsets --json ;;
     mount) echo --allow-other --owner --mode --guard --read-only --fsname --check --append-timeout --long-lines --inotify ;;
     bench) echo --records --seconds --size --outstanding --connections --rate --read --progress --json ;;

@@ -8,6 +8,7 @@
 #include "cmd/tool/record_text.h"
 #include "cmd/tool/remote.h"
 #include "cmd/tool/target.h"
+#include "service/queue.h"
 
 #include <errno.h>
 #include <getopt.h>
@@ -25,6 +26,7 @@ enum {
 	OPTION_SINCE,
 	OPTION_READER,
 	OPTION_EXEC,
+	OPTION_JOBS,
 	OPTION_ATTEMPTS,
 	OPTION_DEAD_LETTER
 };
@@ -35,6 +37,7 @@ static const struct option read_options[] = {{"json", no_argument, NULL, OPTION_
                                              {"since", required_argument, NULL, OPTION_SINCE},
                                              {"reader", required_argument, NULL, OPTION_READER},
                                              {"exec", required_argument, NULL, OPTION_EXEC},
+                                             {"jobs", required_argument, NULL, OPTION_JOBS},
                                              {"attempts", required_argument, NULL, OPTION_ATTEMPTS},
                                              {"dead-letter", required_argument, NULL, OPTION_DEAD_LETTER},
                                              {NULL, 0, NULL, 0}};
@@ -101,6 +104,11 @@ static int take_option(struct words *words, int found, char *const argv[], struc
 	case OPTION_DEAD_LETTER:
 		words->consume.dead_letter = optarg;
 		return CLOG_OK;
+	case OPTION_JOBS:
+		return numbers_read(optarg, SERVICE_IN_FLIGHT_MAX, &words->consume.jobs) && words->consume.jobs > 0
+		               ? CLOG_OK
+		               : clog_refuse(err, "--jobs: '%s' is not a number from 1 to %u", optarg,
+		                             SERVICE_IN_FLIGHT_MAX);
 	case OPTION_ATTEMPTS:
 		return numbers_read(optarg, UINT32_MAX, &words->consume.attempts) && words->consume.attempts > 0
 		               ? CLOG_OK
@@ -172,8 +180,8 @@ static int check_read(const struct words *words, struct clog_error *err)
 	const struct consume_options *const consume = &words->consume;
 	if (consume->command != NULL && (consume->reader == NULL || words->text != RECORD_TEXT_BYTES))
 		return clog_refuse(err, "--exec needs --reader, and takes neither --offsets nor --json");
-	if (consume->command == NULL && (consume->attempts != 0 || consume->dead_letter != NULL))
-		return clog_refuse(err, "--attempts and --dead-letter need --exec");
+	if (consume->command == NULL && (consume->jobs != 0 || consume->attempts != 0 || consume->dead_letter != NULL))
+		return clog_refuse(err, "--jobs, --attempts and --dead-letter need --exec");
 	if ((words->range != NULL) + words->since_told + (consume->reader != NULL) != 1)
 		return clog_refuse(err, "clog read takes an offset, or two with .. between them, or else --since WHEN, "
 		                        "or else --reader NAME");

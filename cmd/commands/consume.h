@@ -16,6 +16,7 @@ struct consume_options {
 	const char *command;     /* for sh -c; NULL: records are printed */
 	const char *dead_letter; /* the log for records that have failed all attempts; NULL: such a record ends it */
 	uint64_t attempts;       /* 0: no limit */
+	uint64_t jobs;           /* commands at once; 0: not given */
 	enum record_text text;
 	bool follow; /* else it stops where the log ended when it began */
 };

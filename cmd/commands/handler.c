@@ -69,21 +69,28 @@ static int spawn(pid_t *child, const char *command, int input, char *const varia
 	return -rc;
 }
 
-int handler_run(const char *command, const struct service_read *read, uint64_t attempt)
+int handler_start(pid_t *child, const char *command, const struct service_read *read, uint64_t attempt)
 {
 	char offset[40], count[40];
-	pid_t child = 0;
-	int status = 0;
 	const int input = open_input(read);
 	if (input < 0)
 		return input;
 	snprintf(offset, sizeof offset, "CLOG_OFFSET=%" PRIu64, read->record.offset);
 	snprintf(count, sizeof count, "CLOG_ATTEMPT=%" PRIu64, attempt);
 	char **variables = make_environment(offset, count);
-	int rc = variables == NULL ? -ENOMEM : spawn(&child, command, input, variables);
+	const int rc = variables == NULL ? -ENOMEM : spawn(child, command, input, variables);
 	free(variables);
 	close(input);
-	while (rc == 0 && waitpid(child, &status, 0) < 0)
-		rc = errno == EINTR ? 0 : -errno;
-	return rc != 0 ? rc : WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+	return rc;
+}
+
+bool handler_ended(pid_t child, bool waits, int *result)
+{
+	int status = 0;
+	pid_t ended;
+	do
+		ended = waitpid(child, &status, waits ? 0 : WNOHANG);
+	while (ended < 0 && errno == EINTR);
+	*result = ended < 0 ? -errno : WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+	return ended != 0;
 }

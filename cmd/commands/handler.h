@@ -2,12 +2,15 @@
 #ifndef CLOG_CMD_COMMANDS_HANDLER_H
 #define CLOG_CMD_COMMANDS_HANDLER_H
 
+#include <stdbool.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 struct service_read;
 
-/* Runs sh -c command with the record as stdin, and CLOG_OFFSET and CLOG_ATTEMPT in its environment. Returns its exit status as a
- * shell shows it, or a negative errno if it could not be started. */
-int handler_run(const char *command, const struct service_read *read, uint64_t attempt);
+/* Starts sh -c command with the record as stdin, and CLOG_OFFSET and CLOG_ATTEMPT in its environment. 0 or a negative errno. */
+int handler_start(pid_t *child, const char *command, const struct service_read *read, uint64_t attempt);
+/* Whether it has ended; with `waits` it blocks until then. Gives its exit status as a shell shows it, or a negative errno. */
+bool handler_ended(pid_t child, bool waits, int *result);
 
 #endif

@@ -132,3 +132,12 @@ void output_unwatch(void)
 	if (watched >= 0)
 		uv_close((uv_handle_t *)&watch, close_watched);
 }
+
+int output_check(struct clog_error *err)
+{
+	struct pollfd output = {.fd = STDOUT_FILENO};
+	if (poll(&output, 1, 0) != 1 || (output.revents & POLLERR) == 0)
+		return CLOG_OK;
+	clog_error_set(err, -EPIPE, "stdout cannot be written to: %s", strerror(EPIPE));
+	return CLOG_FAILED;
+}

@@ -15,6 +15,8 @@ void output_ignore_sigpipe(void);
 int output_write(const void *data, size_t size, struct clog_error *err);
 int output_flush(struct clog_error *err);
 int output_print(struct clog_error *err, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* Returns CLOG_FAILED with a sentence if stdout is a pipe that nobody reads any more. */
+int output_check(struct clog_error *err);
 
 /* Ends the process as by SIGPIPE, from the loop, as soon as the reader of a pipe is gone, without waiting for something to
  * write. Does nothing where stdout is no pipe or socket. Until output_unwatch, which is before the loop is closed. */

@@ -161,19 +161,6 @@ static void take_waiting(uv_prepare_t *prepare)
 	uv_stop(&reader->remote->loop); /* it would wait, although this may have been the last thing to come */
 }
 
-static void take_closed(uv_handle_t *handle)
-{
-	*(bool *)handle->data = true;
-}
-
-static void close_handle(struct reader *reader, uv_handle_t *handle)
-{
-	bool closed = false;
-	handle->data = &closed;
-	uv_close(handle, take_closed);
-	remote_wait(reader->remote, &closed);
-}
-
 int reader_run(struct reader *reader, struct remote *remote)
 {
 	reader->remote = remote;
@@ -194,7 +181,7 @@ int reader_run(struct reader *reader, struct remote *remote)
 	remote_wait(remote, &reader->over);
 	service_unwatch(remote->service, &reader->watch);
 	uv_prepare_stop(&reader->waiting);
-	close_handle(reader, (uv_handle_t *)&reader->waiting);
-	close_handle(reader, (uv_handle_t *)&reader->again);
+	remote_close_handle(remote, (uv_handle_t *)&reader->waiting);
+	remote_close_handle(remote, (uv_handle_t *)&reader->again);
 	return reader->status;
 }

@@ -51,8 +51,9 @@ static int open_clients(struct remote *remote, const struct target *target, size
 	return remote->status;
 }
 
-/* Makes sure that a client knows the log: its server may not have heard of it yet. */
-static int find_log(struct remote *remote, struct client *client, const char *name, struct clog_error *err)
+/* The client's server may not have heard of the log yet. */
+static int find_log(struct remote *remote, struct client *client, const char *name, uint32_t *id,
+                    struct clog_error *err)
 {
 	struct service_command command = {.kind = SERVICE_FIND_LOG, .name = name};
 	struct service_log log;
@@ -60,17 +61,22 @@ static int find_log(struct remote *remote, struct client *client, const char *na
 	if (name == NULL)
 		return 0;
 	if (service_log_find(remote->service, name, &log) == 0) {
-		remote->log = log.id;
+		*id = log.id;
 		return 0;
 	}
 	const int status = remote_command(remote, &command);
-	remote->log = (uint32_t)command.value;
+	*id = (uint32_t)command.value;
 	if (status == -ENOENT)
 		return clog_error_set(err, status, "there is no log '%s'; clog log list shows all", name);
 	if (status != 0)
 		clog_error_set(err, status, "the log '%s' cannot be looked up: %s: %s", name, remote_meaning(status),
 		               client_sentence(client));
 	return status;
+}
+
+int remote_find_log(struct remote *remote, const char *name, uint32_t *id, struct clog_error *err)
+{
+	return find_log(remote, remote->clients[0], name, id, err) == 0 ? CLOG_OK : CLOG_FAILED;
 }
 
 int remote_open(struct remote *remote, const struct target *target, size_t count, struct clog_error *err)
@@ -85,7 +91,7 @@ int remote_open(struct remote *remote, const struct target *target, size_t count
 	output_ignore_sigpipe();
 	status = open_clients(remote, target, count, err);
 	for (size_t i = count; status == 0 && i-- > 0;) /* the first client's service is the one that stays */
-		status = find_log(remote, remote->clients[i], target->log, err);
+		status = find_log(remote, remote->clients[i], target->log, &remote->log, err);
 	if (status == 0)
 		return CLOG_OK;
 	remote_close(remote);
@@ -96,6 +102,19 @@ void remote_wait(struct remote *remote, const bool *done)
 {
 	while (!*done)
 		uv_run(&remote->loop, UV_RUN_ONCE);
+}
+
+static void take_handle_closed(uv_handle_t *handle)
+{
+	*(bool *)handle->data = true;
+}
+
+void remote_close_handle(struct remote *remote, uv_handle_t *handle)
+{
+	bool closed = false;
+	handle->data = &closed;
+	uv_close(handle, take_handle_closed);
+	remote_wait(remote, &closed);
 }
 
 void remote_close(struct remote *remote)

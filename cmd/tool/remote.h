@@ -35,12 +35,16 @@ struct remote {
 int remote_open(struct remote *remote, const struct target *target, size_t count, struct clog_error *err);
 /* Runs the loop until *done. */
 void remote_wait(struct remote *remote, const bool *done);
+/* Closes a handle on the loop, and waits until its memory may go. */
+void remote_close_handle(struct remote *remote, uv_handle_t *handle);
 /* Ends all: what is under way is answered before it returns, and every handle on the loop but the clients' must be closed. */
 void remote_close(struct remote *remote);
 
 /* Gives a command to the first client's service, and waits. Returns its status. */
 int remote_command(struct remote *remote, struct service_command *command);
 
+/* Gives the id of another log. Returns CLOG_OK, or CLOG_FAILED with a sentence. */
+int remote_find_log(struct remote *remote, const char *name, uint32_t *id, struct clog_error *err);
 /* The target's log as the first client knows it; all zero once it is removed. */
 struct service_log remote_log(const struct remote *remote);
 /* Whether another cluster has taken the place of the one that was opened. */

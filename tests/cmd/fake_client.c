@@ -330,6 +330,11 @@ void client_close(struct client *client, void (*done)(void *arg), void *arg)
 	uv_close((uv_handle_t *)&client->alive, take_closed);
 }
 
+const char *client_dead_letter(const struct client *client, uint32_t reader)
+{
+	return "";
+}
+
 bool client_replaced(const struct client *client)
 {
 	return false;

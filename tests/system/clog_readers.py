@@ -24,7 +24,7 @@ class Readers(LogsTest):
         self.clog("reader", "create", "r")
 
     def readers(self, *more):
-        return {reader.pop("name"): list(reader.values())
+        return {reader["name"]: [reader["offset"], reader["lag"], reader["keep"]]
                 for reader in map(json.loads, self.clog(*more, "reader", "list", "--json").splitlines())}
 
     def merged(self, *words):
@@ -73,6 +73,7 @@ class Readers(LogsTest):
                                 ("read 0 --reader r", "or else"), ("read 0 --exec true", "needs --reader"),
                                 ("read 0 -f", "without an end"), ("read --reader r --attempts 1", "need --exec"),
                                 (run + "true --attempts 0", "from 1"), (run + "true --dead-letter log", "being read"),
+                                (run + "true --jobs 1025", "1 to 1024"), ("read --reader r --jobs 1", "need --exec"),
                                 ("retain --whole-parts 1", "yes or no")):
             self.fails(words, sentence, 2)
         self.assertEqual(self.readers(), {"r": [0, 3, False]})
@@ -111,6 +112,74 @@ class Readers(LogsTest):
         self.assertEqual(first.stdout.readline(), b"b\n")
         self.clog("reader", "remove", "r")
         self.assertEqual(first.wait(20), 1)
+
+    def holders(self):
+        return [json.loads(line) for line in self.clog("reader", "holders", "r", "--json").splitlines()]
+
+    def test_delivery_is_shown_and_replaced(self):
+        self.clog("log", "create", "failed")
+        self.assertEqual(self.clog("reader", "delivery", "r"), b"in_flight=1\n")
+        self.clog(*"reader delivery r dead_letter=failed timeout = 1m 30s IN_FLIGHT=1024 attempts=5".split())
+        for settings, sentence in (("in_flight=1025", "1 to 1024"), ("in_flight=0", "1 to 1024"), ("x=1", "not a set"),
+                                   ("timeout=5", "unit"), ("attempts=1", "go together"), ("default --json", "takes"),
+                                   ("timeout=1s timeout=2s", "twice"), ("attempts=1 dead_letter=a/b", "1 to 63")):
+            self.fails("reader delivery r " + settings, sentence, 2)
+        self.fails("reader delivery r attempts=1 dead_letter=x", "no log 'x'")
+        self.fails("reader delivery r attempts=1 dead_letter=log", "own")
+        self.assertEqual(self.clog("reader", "delivery", "r"),
+                         b"in_flight=1024 timeout=90s attempts=5 dead_letter=failed\n")
+        self.clog("reader", "delivery", "r", "default")
+        self.assertEqual(json.loads(self.clog("reader", "delivery", "r", "--json")),
+                         {"in_flight": 1, "timeout_ms": 0, "attempts": 0, "dead_letter": ""})
+
+    def test_jobs_run_at_once_and_a_signal_lets_them_finish(self):
+        self.clog("reader", "delivery", "r", "in_flight=3")
+        gate = self.member.folder + "/gate"
+        workers = self.follow("--jobs=3", "--exec",
+                              f"cat; until [ -e {gate}$CLOG_OFFSET ]; do kill -0 $PPID || exit; sleep 0.05; done")
+        self.assertCountEqual([workers.stdout.readline() for _ in range(3)], [b"a\n", b"b\n", b"$(exit 1)\n"])
+        self.assertEqual([(row["offset"], row["attempt"], row["member"], row["pid"]) for row in self.holders()],
+                         [(offset, 1, "one", workers.pid) for offset in range(3)])
+        self.shell(f"touch {gate}1")
+        until(lambda: self.readers()["r"] == [0, 2, False])
+        workers.terminate()
+        self.shell(f"touch {gate}0 {gate}2")
+        self.assertEqual((workers.wait(20), self.readers()["r"], self.holders()), (-signal.SIGTERM, [3, 0, False], []))
+
+    def test_jobs_end_when_the_records_of_their_start_are_handled(self):
+        command = f"[ $CLOG_OFFSET.$CLOG_ATTEMPT != 2.1 ] && {clog()} --server {ADDRESS} append"
+        self.assertRegex(self.merged("read", "--reader=r", "--jobs=2", "--exec", command),
+                         rb"^.*exceeds the reader's in_flight=1.*\n3\n4\n.*attempt 1 failed.*\n5\n$")
+        self.assertEqual(self.readers()["r"], [3, 3, False])
+        self.fails("read --reader r --jobs 1 --exec /nowhere", "cannot be run")
+        self.assertEqual(self.clog("read", "--reader=r", "--jobs=1", "--attempts=2", "--exec",
+                                   "echo $CLOG_ATTEMPT; false", status=1), b"1\n2\n")
+
+    def test_a_record_that_kills_its_consumer_is_moved_aside(self):
+        self.clog("log", "create", "failed")
+        words = ("read", "--reader=r", "--attempts=1", "--dead-letter=failed", "--exec", "grep -v b || kill -9 $PPID")
+        self.assertEqual(self.clog(*words, status=-signal.SIGKILL), b"a\n")
+        self.assertRegex(self.merged(*words), rb"^clog: record 1 was moved aside.*\n\$\(exit 1\)\n$")
+        self.assertEqual(self.clog("--log=failed", "read", "0.."), b"b\n")
+
+    def test_a_hung_command_loses_its_record_and_the_readers_attempts_count(self):
+        self.clog("log", "create", "failed")
+        self.clog(*"reader delivery r timeout=1s attempts=1 dead_letter=failed".split())
+        command = f"[ $CLOG_OFFSET != 0 ] || {clog()} --server {ADDRESS} --log failed tail --from 0 -f | head -1"
+        self.assertRegex(self.merged("read", "--reader=r", "--exec", command), rb"record 0 may come again: .*timeout")
+        self.assertEqual((self.clog("--log=failed", "read", "0"), self.readers()["r"][0]), (b"a\n", 3))
+
+    def test_only_takes_raise_the_level_and_they_need_admin_for_it(self):
+        self.clog("log", "create", "failed")
+        self.clog("read", "--reader=r", "--attempts=2", "--exec", "true")
+        self.clog("reader", "move", "r", "0")
+        for name, grant in ("reads", "consume"), ("works", "consume,produce"):
+            self.clog("token", "create", name, "--grant", grant, "--out", f"{self.member.folder}/{name}")
+        run = f"read --reader r --exec false --attempts 2 --dead-letter failed --token-file {self.member.folder}/"
+        self.fails(run + "reads", "dead-letter log cannot be used")
+        self.fails(run + "works --jobs 1", "raises its format")
+        self.assertRegex(self.merged(*(run + "works").split()), rb"^clog: this process counts the attempts")
+        self.assertEqual(self.clog("--log=failed", "read", "0.."), b"a\nb\n$(exit 1)\n")
 
     def test_a_mount_over_the_network_has_readers_parts_and_times(self):
         far = self.member.folder + "/far"
