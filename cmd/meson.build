@@ -28,7 +28,7 @@ clogd = executable('clogd', 'daemon/clogd.c', 'daemon/disk.c', 'daemon/leave.c',
 clog_commands_lib = static_library('clog_commands', 'commands/append_lines.c', 'commands/clog_acl.c', 'commands/clog_append.c', 'commands/clog_bench.c',
   'commands/clog_log.c', 'commands/clog_mount.c', 'commands/clog_read.c', 'commands/clog_status.c', 'commands/clog_token.c', 'commands/histogram.c', 'tool/input.c', 'commands/load.c', 'commands/members_text.c',
   'tool/numbers.c', 'tool/output.c', 'tool/reader.c', 'tool/record_json.c', 'tool/record_text.c', 'tool/refuse.c', 'tool/remote.c', 'tool/settings.c', 'tool/target.c',
-  'commands/clog_reader.c', 'commands/consume.c', 'commands/handler.c', link_with: consumer_lib,
+  'commands/clog_reader.c', 'commands/consume.c', 'commands/handler.c', 'commands/jobs.c', link_with: consumer_lib,
   include_directories: root, implicit_include_directories: false,
   dependencies: [options_dep, lifecycle_dep, fs_dep, service_dep, auth_dep, error_dep, uv_dep, jansson_dep])
 clog_commands_dep = declare_dependency(link_with: clog_commands_lib,

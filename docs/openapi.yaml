@@ -279,6 +279,84 @@ paths:
       responses:
         "200": {description: The reader's place., content: {application/json: {schema: {$ref: "#/components/schemas/Offset"}}}}
         default: {$ref: "#/components/responses/Error"}
+  /v1/logs/{log}/readers/{reader}/skipped:
+    parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
+    get:
+      summary: How many records trims and retention took before the reader had handled them.
+      responses:
+        "200": {description: The count., content: {application/json: {schema: {$ref: "#/components/schemas/Number"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/logs/{log}/readers/{reader}/delivery:
+    parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
+    get:
+      summary: How the reader's records are handed out.
+      responses:
+        "200": {description: The settings., content: {application/json: {schema: {$ref: "#/components/schemas/Delivery"}}}}
+        default: {$ref: "#/components/responses/Error"}
+    put:
+      summary: Replaces the settings. What is left out gets its default.
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/Delivery"}}
+          text/plain: {schema: {type: string, example: in_flight=16 timeout=5m}}
+      responses:
+        "200": {description: They are set., content: {application/json: {schema: {$ref: "#/components/schemas/Nothing"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/logs/{log}/readers/{reader}/holders:
+    parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
+    get:
+      summary: Who has which record, or the whole reader.
+      responses:
+        "200": {description: Sorted by offset., content: {application/json: {schema: {$ref: "#/components/schemas/Holders"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/logs/{log}/readers/{reader}/take:
+    parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
+    post:
+      summary: Takes one record, which no other worker has meanwhile.
+      parameters:
+        - {name: wait, in: query, schema: {type: integer, minimum: 0, maximum: 600, default: 20}, description: Seconds to wait for a record.}
+        - {$ref: "#/components/parameters/Lease"}
+      responses:
+        "200":
+          description: The record.
+          headers:
+            Clog-Receipt: {schema: {type: string}}
+            Clog-Offset: {schema: {$ref: "#/components/schemas/Number"}}
+            Clog-Attempt: {schema: {type: integer, minimum: 1}}
+          content:
+            application/octet-stream: {schema: {type: string, format: binary}}
+            application/json: {schema: {$ref: "#/components/schemas/Record"}}
+        "204": {description: No record was free in time.}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/logs/{log}/readers/{reader}/ok:
+    parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
+    post:
+      summary: Acknowledges a taken record.
+      parameters:
+        - {$ref: "#/components/parameters/Receipt"}
+      responses:
+        "204": {description: A majority has the acknowledgement.}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/logs/{log}/readers/{reader}/working:
+    parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
+    post:
+      summary: Starts a new lease, and restarts the reader's timeout.
+      parameters:
+        - {$ref: "#/components/parameters/Receipt"}
+        - {$ref: "#/components/parameters/Lease"}
+      responses:
+        "204": {description: The record is still this worker's.}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/logs/{log}/readers/{reader}/fail:
+    parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
+    post:
+      summary: Hands a taken record back, as a failed attempt.
+      parameters:
+        - {$ref: "#/components/parameters/Receipt"}
+      responses:
+        "204": {description: It is handed back.}
+        default: {$ref: "#/components/responses/Error"}
   /v1/acl:
     get:
       summary: The access list.
@@ -346,6 +424,8 @@ components:
     Reader: {name: reader, in: path, required: true, schema: {type: string, pattern: "^[A-Za-z0-9_-][A-Za-z0-9._-]{0,62}$"}}
     Since: {name: since, in: query, schema: {type: string, maxLength: 64}, description: "Instead of from: an age such as 1h, ISO 8601, or seconds since 1970."}
     Ack: {name: ack, in: query, schema: {type: string}, description: The Clog-Receipt of the last answer that was handled.}
+    Receipt: {name: receipt, in: query, required: true, schema: {type: string}, description: The Clog-Receipt of the take.}
+    Lease: {name: lease, in: query, schema: {type: integer, minimum: 0, maximum: 600}, description: "Seconds to keep the record; by default the reader's timeout, or else 60."}
   securitySchemes:
     token: {type: http, scheme: bearer, description: "A token of clog's, or a JSON Web Token."}
   responses:
@@ -409,13 +489,40 @@ components:
         logs: {type: array, items: {$ref: "#/components/schemas/Log"}}
     Reader:
       type: object
-      required: [name, offset, lag, keep]
+      required: [name, offset, lag, keep, skipped]
       additionalProperties: false
       properties:
         name: {type: string}
         offset: {$ref: "#/components/schemas/Number"}
         lag: {$ref: "#/components/schemas/Number"}
         keep: {type: boolean}
+        skipped: {$ref: "#/components/schemas/Number"}
+    Delivery:
+      type: object
+      additionalProperties: false
+      properties:
+        in_flight: {type: integer, minimum: 1, maximum: 1024, default: 1}
+        timeout_ms: {type: integer, minimum: 0, default: 0, description: 0 is none.}
+        attempts: {type: integer, minimum: 0, default: 0, description: 0 is no limit. Any other needs dead_letter.}
+        dead_letter: {type: string, description: "A log's name; empty if there is none, or the caller has no right on it."}
+    Holders:
+      type: object
+      required: [holders]
+      additionalProperties: false
+      properties:
+        holders:
+          type: array
+          items:
+            type: object
+            required: [offset, attempt, member, worker, pid, since]
+            additionalProperties: false
+            properties:
+              offset: {$ref: "#/components/schemas/Number"}
+              attempt: {type: integer, minimum: 0, description: 0 for a holder of the whole reader.}
+              member: {type: string}
+              worker: {type: string}
+              pid: {type: integer, minimum: 0, description: 0 if it is not known.}
+              since: {type: string, format: date-time}
     Readers:
       type: object
       required: [readers]

@@ -49,6 +49,7 @@ static void look(uv_timer_t *timer)
 		http_wire_look(connection, now_ms);
 	}
 	http_consumer_look(http);
+	http_worker_look(http);
 	http_listen_turn(http);
 	if (http->tls_folder != NULL && tls_folder_stamp(http->tls_folder) != http->tls_stamp)
 		http_reload(http);

@@ -29,8 +29,10 @@ void http_admin_destroy(struct http_admin *admin)
 {
 	if (admin != NULL && admin->answer != NULL)
 		OPENSSL_cleanse(admin->answer, strlen(admin->answer)); /* it may have a token in it */
-	if (admin != NULL)
+	if (admin != NULL) {
 		free(admin->answer);
+		free(admin->holders);
+	}
 	free(admin);
 }
 
@@ -45,6 +47,8 @@ static void refuse(struct http_request *request, int status)
 		http_answer_advice(request, 409, NULL, status, reason, "use it, or choose another name");
 	else if (status == -EMLINK && command->kind == SERVICE_CREATE_READER)
 		http_answer_advice(request, 507, NULL, status, reason, "remove a reader, and ask again");
+	else if (status == -EBUSY && command->kind == SERVICE_REMOVE_LOG)
+		http_answer_advice(request, 409, NULL, status, reason, "ask again after that");
 	else if (status == -EPERM)
 		http_answer_advice(request, 403, NULL, status, reason, "trim it instead");
 	else if (status == -EINVAL && command->kind == SERVICE_TRIM)

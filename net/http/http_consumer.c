@@ -55,21 +55,22 @@ static void refuse(struct http_request *request, int status)
 		http_answer_error(request, status, NULL);
 }
 
-static void deliver(struct http_consumer *consumer, const struct service_log *log, uint64_t first)
+static void deliver(struct http_consumer *consumer, const struct service_log *log, uint64_t first, uint64_t end)
 {
 	struct http_request *request = consumer->request;
-	const struct service_hold *hold = &consumer->hold;
+	struct service_hold *hold = &consumer->hold;
 	const uint64_t limit = request->target.has_limit ? request->target.limit : 1;
-	const uint64_t ready = first < log->next_offset ? log->next_offset - first : 0;
+	const uint64_t ready = first < end ? end - first : 0;
 	char receipt[HTTP_RECEIPT_SIZE], headers[HTTP_RECEIPT_SIZE + 64];
 	http_pieces_start(request, first);
 	request->end = first + (ready < limit ? ready : limit);
 	consumer->grant = hold->grant;
 	consumer->offset = hold->offset;
 	consumer->stay = true;
+	service_hold_busy(consumer->http->service, hold, ready > 0);
 	http_receipt_encode(&(struct http_receipt){hold->reader, hold->token, hold->grant, request->end}, receipt);
 	snprintf(headers, sizeof headers, "Clog-Receipt: %s\r\nClog-Trimmed: %" PRIu64 "\r\n", receipt,
-	         first - hold->offset);
+	         log->first_offset > hold->offset ? log->first_offset - hold->offset : 0);
 	if (ready > 0)
 		http_range_send(request, headers);
 	else
@@ -115,14 +116,15 @@ static void serve(struct http_consumer *consumer)
 	const bool releases = request->target.route == HTTP_READER_RELEASE;
 	const uint64_t waited_ms = uv_now(consumer->http->loop) - consumer->since_ms;
 	const bool due = releases || waited_ms >= 1000 * request->target.wait_s;
-	const uint64_t first = consumer->hold.offset > log.first_offset ? consumer->hold.offset : log.first_offset;
+	uint64_t end, first = consumer->hold.offset > log.first_offset ? consumer->hold.offset : log.first_offset;
+	first = service_hold_unhandled(consumer->http->service, &consumer->hold, first, &end);
 	const int rc = acknowledge(consumer);
 	if (rc != 0 && due && waited_ms >= ACQUIRE_MS)
 		refuse(request, rc);
 	else if (rc == 0 && releases)
 		release(consumer);
 	else if (rc == 0 && (due || first < log.next_offset))
-		deliver(consumer, &log, first);
+		deliver(consumer, &log, first, end < log.next_offset ? end : log.next_offset);
 }
 
 /* ---- Its life ---- */
@@ -178,6 +180,7 @@ static int create(struct http_request *request, uint32_t reader)
 	                                   .hold = {.reader = reader, .token = token},
 	                                   .since_ms = uv_now(http->loop),
 	                                   .stay = known};
+	gate_worker(&request->caller, 0, &consumer->hold.worker);
 	const int rc = service_hold(http->service, &consumer->hold, changed, consumer);
 	if (rc != 0) {
 		free(consumer);

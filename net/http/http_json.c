@@ -2,7 +2,7 @@
 
 #include "base/error/error.h"
 #include "net/http/http_saved.h"
-#include "service/service.h"
+#include "service/reader_text.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -301,4 +301,31 @@ char *http_json_book(uint64_t offset, const void *data, uint32_t data_size, size
 	char end[64];
 	snprintf(end, sizeof end, "\",\"offset\":%" PRIu64 "}}\n", offset);
 	return enclose("{\"record\":{\"value\":\"", data, data_size, end, size);
+}
+
+int http_json_delivery(const char *text, size_t size, struct service_delivery *delivery, char *dead_letter,
+                       struct clog_error *err)
+{
+	char settings[SERVICE_READER_TEXT_SIZE], aside[SERVICE_NAME_SIZE + 64] = "";
+	json_int_t in_flight = 1, timeout_ms = 0, attempts = 0;
+	const char *name = "";
+	json_t *json = NULL;
+	if (strlen(text) != size)
+		return clog_error_set(err, -EINVAL, "the body has a NUL");
+	if (text[strspn(text, " \t\r\n")] != '{')
+		return service_delivery_parse(delivery, dead_letter, text, err);
+	int rc = http_json_parse(text, size, &json, err);
+	if (rc != 0)
+		return rc;
+	if (json_unpack(json, "{s?I, s?I, s?I, s?s !}", "in_flight", &in_flight, "timeout_ms", &timeout_ms, "attempts",
+	                &attempts, "dead_letter", &name) != 0 ||
+	    strpbrk(name, " \t\r\n=") != NULL)
+		rc = clog_error_set(err, -EINVAL,
+		                    "the keys are in_flight, timeout_ms and attempts, which take numbers, and "
+		                    "dead_letter, which takes a log's name");
+	if (attempts != 0 || name[0] != '\0')
+		snprintf(aside, sizeof aside, " attempts=%lld dead_letter=%.64s", attempts, name);
+	snprintf(settings, sizeof settings, "in_flight=%lld timeout=%lldms%s", in_flight, timeout_ms, aside);
+	json_decref(json);
+	return rc != 0 ? rc : service_delivery_parse(delivery, dead_letter, settings, err);
 }

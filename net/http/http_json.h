@@ -10,6 +10,7 @@
 
 struct clog_error;
 struct json_t;
+struct service_delivery;
 struct service_record;
 
 #define HTTP_JSON_DEPTH_MAX 4                 /* objects and lists in one another */
@@ -42,6 +43,10 @@ int http_json_consume(const char *text, size_t size, uint64_t *offset, struct cl
 int http_json_list(const char *text, size_t size, struct http_batch *batch, struct clog_error *err);
 /* The same, a record on each line, without the list around them. Empty lines are passed over. */
 int http_json_lines(const char *text, size_t size, struct http_batch *batch, struct clog_error *err);
+/* {"in_flight":N,"timeout_ms":N,"attempts":N,"dead_letter":"LOG"}, each optional; or the text that service_delivery_parse reads,
+ * which gives the results. The text has a NUL behind it. */
+int http_json_delivery(const char *text, size_t size, struct service_delivery *delivery, char *dead_letter,
+                       struct clog_error *err);
 
 /* Gives a record as {"offset":N,"value":"BASE64","time":"RFC 3339"}, or as the book's {"record":{"value":..,"offset":N}}.
  * Allocated; NULL without memory. before and after are put around it. */

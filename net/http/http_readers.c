@@ -1,7 +1,9 @@
 /* http_readers: lists, creates, changes and removes a log's named readers; and the flags of both. */
 #include "net/http/private.h"
 
+#include "base/error/error.h"
 #include "net/http/http_status.h"
+#include "service/reader_text.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -10,20 +12,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define ROW_SIZE (SERVICE_NAME_SIZE + 80 + 2 * sizeof SERVICE_READER_FLAGS(SERVICE_FLAG_JSON)) /* of a reader in JSON */
+#define ROW_SIZE (SERVICE_READER_TEXT_SIZE + 1) /* of a reader or holder in JSON, and a comma */
 
 /* ---- Describing ---- */
-
-/* No valid name needs escaping. */
-static size_t print_reader(char text[ROW_SIZE], const struct service_log *log, struct service_reader reader,
-                           const char *after)
-{
-	return (size_t)snprintf(text, ROW_SIZE,
-	                        "{\"name\":\"%s\",\"offset\":%" PRIu64
-	                        ",\"lag\":%" PRIu64 SERVICE_READER_FLAGS(SERVICE_FLAG_JSON) "}%s",
-	                        reader.name, reader.offset,
-	                        service_reader_lag(log, &reader) SERVICE_READER_FLAGS(SERVICE_FLAG_JSON_VALUE), after);
-}
 
 static void list(struct http_request *request, const struct service_log *log)
 {
@@ -39,7 +30,7 @@ static void list(struct http_request *request, const struct service_log *log)
 	}
 	char *end = stpcpy(text, "{\"readers\":[");
 	for (reader.name[0] = '\0'; count > 0 && service_reader_next(service, log->id, reader.name, &reader); count--)
-		end += print_reader(end, log, reader, count > 1 ? "," : "");
+		end = stpcpy(end + service_reader_json(log, &reader, end), count > 1 ? "," : "");
 	end = stpcpy(end, "]}\n");
 	http_answer(request, 200, "application/json", NULL, text, (size_t)(end - text));
 }
@@ -47,15 +38,53 @@ static void list(struct http_request *request, const struct service_log *log)
 static void describe(struct http_request *request, const struct service_log *log, const struct service_reader *reader)
 {
 	const enum http_route route = request->target.route;
-	char text[ROW_SIZE];
+	char text[ROW_SIZE], name[SERVICE_NAME_SIZE];
+	gate_dead_letter_name(&request->caller, &reader->delivery, name);
 	if (route == HTTP_READER)
-		print_reader(text, log, *reader, "\n");
-	else if (route == HTTP_READER_OFFSET)
-		snprintf(text, sizeof text, "%" PRIu64 "\n", reader->offset);
+		memcpy(text + service_reader_json(log, reader, text), "\n", 2);
+	else if (route == HTTP_READER_DELIVERY)
+		memcpy(text + service_delivery_json(&reader->delivery, name, text), "\n", 2);
+	else if (route == HTTP_READER_OFFSET || route == HTTP_READER_SKIPPED)
+		snprintf(text, sizeof text, "%" PRIu64 "\n",
+		         route == HTTP_READER_OFFSET ? reader->offset : reader->skipped);
 	else
 		snprintf(text, sizeof text, "%s\n",
 		         service_flag_is_on(service_command_row(request->target.flag), log, reader) ? "true" : "false");
 	http_answer_text(request, 200, "application/json", text);
+}
+
+static void holders_found(struct service_command *command, void *arg)
+{
+	struct http_request *request = arg;
+	if (!http_request_answered(request))
+		return;
+	const size_t count = command->value < SERVICE_HOLDERS_MAX ? (size_t)command->value : SERVICE_HOLDERS_MAX;
+	char *text = command->status == 0 ? malloc((count + 1) * ROW_SIZE) : NULL;
+	if (text == NULL) {
+		http_answer_error(request, command->status != 0 ? http_status_of_lookup(command->status) : -ENOMEM,
+		                  NULL);
+		return;
+	}
+	char *end = stpcpy(text, "{\"holders\":[");
+	for (size_t i = 0; i < count; i++)
+		end = stpcpy(end + service_holder_json(request->http->service, &command->holders[i], end),
+		             i + 1 < count ? "," : "");
+	end = stpcpy(end, "]}\n");
+	http_answer(request, 200, "application/json", NULL, text, (size_t)(end - text));
+}
+
+static void find_holders(struct http_request *request, const struct service_reader *reader)
+{
+	struct http_admin *admin = request->admin;
+	admin->holders = calloc(SERVICE_HOLDERS_MAX, sizeof *admin->holders);
+	admin->command = (struct service_command){
+		.kind = SERVICE_FIND_HOLDERS, .log = request->log, .reader = reader->id, .holders = admin->holders};
+	const int rc = admin->holders == NULL
+	                       ? -ENOMEM
+	                       : service_command(request->http->service, &admin->command, holders_found, request);
+	request->pending = rc == SERVICE_PENDING;
+	if (rc < 0)
+		http_answer_error(request, rc, NULL);
 }
 
 /* ---- Changing ---- */
@@ -73,6 +102,8 @@ enum service_command_kind http_readers_kind(const struct http_request *request)
 	const enum http_route route = request->target.route;
 	if (route == HTTP_READER)
 		return request->method == HTTP_PUT ? SERVICE_CREATE_READER : SERVICE_REMOVE_READER;
+	if (route == HTTP_READER_DELIVERY)
+		return SERVICE_DELIVERY;
 	return route == HTTP_READER_OFFSET ? SERVICE_MOVE_READER : request->target.flag;
 }
 
@@ -94,6 +125,23 @@ static const char *take_command(struct http_request *request, struct service_com
 	return command->on || strcmp(word, "false") == 0 ? NULL : "the body is true or false";
 }
 
+/* False once it has refused the request. */
+static bool take_delivery(struct http_request *request, struct service_delivery *delivery)
+{
+	struct clog_error err = {0};
+	char name[SERVICE_NAME_SIZE];
+	int rc = http_json_delivery(request->body, request->body_size, delivery, name, &err);
+	if (rc != 0) {
+		http_answer_error(request, rc, err.text);
+		return false;
+	}
+	if (name[0] != '\0')
+		rc = gate_dead_letter(&request->caller, name, &delivery->dead_letter);
+	if (rc == -ENOENT)
+		http_answer_advice(request, 404, NULL, rc, request->caller.refusal, "PUT /v1/logs/NAME creates a log");
+	return http_allow_verdict(request, rc);
+}
+
 static void change(struct http_request *request, const struct service_reader *reader)
 {
 	struct http_admin *admin = request->admin;
@@ -101,10 +149,11 @@ static void change(struct http_request *request, const struct service_reader *re
 	                                          .log = request->log,
 	                                          .reader = reader->id,
 	                                          .name = request->target.name};
-	const char *const flaw = take_command(request, &admin->command);
+	const bool delivery = admin->command.kind == SERVICE_DELIVERY;
+	const char *const flaw = delivery ? NULL : take_command(request, &admin->command);
 	if (flaw != NULL)
 		http_answer_error(request, -EINVAL, flaw);
-	else
+	else if (!delivery || take_delivery(request, &admin->command.delivery))
 		http_admin_start(request, strdup("{}\n"));
 }
 
@@ -128,6 +177,10 @@ static void serve(struct http_request *request)
 		return;
 	if (route == HTTP_READERS)
 		list(request, &log);
+	else if (route == HTTP_READER_HOLDERS)
+		find_holders(request, &reader);
+	else if (route >= HTTP_READER_TAKE)
+		http_worker_run(request, &reader);
 	else if (request->method == HTTP_POST)
 		http_consumer_run(request, &log, reader.id);
 	else if (request->method == HTTP_GET || request->method == HTTP_HEAD)

@@ -44,6 +44,8 @@ void http_request_end(struct http_request *request)
 	request->watching = false;
 	if (request->consumer != NULL)
 		http_consumer_detach(request);
+	if (request->worker != NULL)
+		http_worker_detach(request);
 	request->connection->request = NULL;
 	request->connection = NULL;
 	if (!request->pending)

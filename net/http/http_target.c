@@ -37,8 +37,15 @@ static const struct {
 	[HTTP_FLAG] = {NULL, READS | 1u << HTTP_PUT},
 	[HTTP_READER] = {"", READS | 1u << HTTP_PUT | 1u << HTTP_DELETE},
 	[HTTP_READER_OFFSET] = {"/offset", READS | 1u << HTTP_PUT},
+	[HTTP_READER_SKIPPED] = {"/skipped", READS},
+	[HTTP_READER_DELIVERY] = {"/delivery", READS | 1u << HTTP_PUT},
+	[HTTP_READER_HOLDERS] = {"/holders", READS},
 	[HTTP_READER_NEXT] = {"/next", 1u << HTTP_POST},
 	[HTTP_READER_RELEASE] = {"/release", 1u << HTTP_POST},
+	[HTTP_READER_TAKE] = {"/take", 1u << HTTP_POST},
+	[HTTP_READER_OK] = {"/ok", 1u << HTTP_POST},
+	[HTTP_READER_WORKING] = {"/working", 1u << HTTP_POST},
+	[HTTP_READER_FAIL] = {"/fail", 1u << HTTP_POST},
 };
 
 static const char *const methods[HTTP_OTHER] = {
@@ -113,7 +120,7 @@ static int take_reader(struct http_target *target, const char *path, struct clog
 	memcpy(target->name, path, size);
 	target->wait_s = HTTP_WAIT_S;
 	target->lease_s = HTTP_LEASE_S;
-	return take_ending(target, path + size, HTTP_READER, HTTP_READER_RELEASE, err);
+	return take_ending(target, path + size, HTTP_READER, HTTP_READER_FAIL, err);
 }
 
 /* Takes a log's name and what follows it. */
@@ -223,27 +230,39 @@ static int take_since(struct http_target *target, const char *parameter, struct 
 	return service_parse_when(text, strlen(text), now_ns, &target->since_ns, err) == 0 ? 1 : -EINVAL;
 }
 
-/* The same for ack=RECEIPT, which is empty in a loop's first turn. */
-static int take_ack(struct http_target *target, const char *parameter, struct clog_error *err)
+/* The same for ack=RECEIPT, which is empty in a loop's first turn, and for receipt=RECEIPT. */
+static int take_receipt(struct http_target *target, const char *parameter, const char *key, struct clog_error *err)
 {
-	static const char key[] = "ack=";
-	if (target->has_ack || strncmp(parameter, key, strlen(key)) != 0)
+	const size_t size = strlen(key);
+	if (target->has_ack || strncmp(parameter, key, size) != 0 || parameter[size] != '=')
 		return 0;
 	target->has_ack = true;
-	if (parameter[strlen(key)] == '\0' || http_receipt_decode(&target->receipt, parameter + strlen(key)) == 0)
+	if (parameter[size + 1] == '\0' || http_receipt_decode(&target->receipt, parameter + size + 1) == 0)
 		return 1;
-	return clog_error_set(err, -EINVAL, "ack is the header Clog-Receipt of the last answer");
+	return clog_error_set(err, -EINVAL, "%s is the header Clog-Receipt of the last answer", key);
 }
 
 /* The same for wait=N and lease=N. */
 static int take_seconds(struct http_target *target, const char *parameter, struct clog_error *err)
 {
-	int rc = take_number(parameter, "wait", 0, &target->has_wait, &target->wait_s, err);
+	int rc = target->route == HTTP_READER_WORKING
+	                 ? 0
+	                 : take_number(parameter, "wait", 0, &target->has_wait, &target->wait_s, err);
 	if (rc == 0)
 		rc = take_number(parameter, "lease", 0, &target->has_lease, &target->lease_s, err);
 	if (rc < 0 || target->wait_s > HTTP_CONSUMER_S_MAX || target->lease_s > HTTP_CONSUMER_S_MAX)
 		return clog_error_set(err, -EINVAL, "wait and lease are seconds, from 0 to %u", HTTP_CONSUMER_S_MAX);
 	return rc;
+}
+
+/* The parameters of a route from HTTP_READER_NEXT on, for a person. */
+static const char *consumer_parameters(enum http_route route)
+{
+	return route == HTTP_READER_NEXT      ? "ack, limit, wait, lease"
+	       : route == HTTP_READER_RELEASE ? "ack"
+	       : route == HTTP_READER_TAKE    ? "wait, lease"
+	       : route == HTTP_READER_WORKING ? "receipt, lease"
+	                                      : "receipt";
 }
 
 int http_target_parameter(struct http_target *target, enum http_method method, const char *parameter,
@@ -254,7 +273,7 @@ int http_target_parameter(struct http_target *target, enum http_method method, c
 	const bool places = method == HTTP_PUT && (target->route == HTTP_READER || target->route == HTTP_READER_OFFSET);
 	const bool from = ranges || places || target->route == HTTP_TAIL;
 	const bool consumes = target->route == HTTP_READER_NEXT;
-	const bool acks = consumes || target->route == HTTP_READER_RELEASE;
+	const bool acks = target->route >= HTTP_READER_NEXT;
 	const bool forces = target->route == HTTP_ACL && (method == HTTP_PUT || method == HTTP_DELETE);
 	const bool lists = target->route == HTTP_LOGS;
 	const bool pins = target->log[0] != '\0' && !http_target_creates(target, method);
@@ -269,9 +288,9 @@ int http_target_parameter(struct http_target *target, enum http_method method, c
 		rc = take_since(target, parameter, err);
 	if (target->has_from && target->has_since)
 		return clog_error_set(err, -EINVAL, "give either from or since");
-	if (acks)
-		rc = take_ack(target, parameter, err);
-	if (rc == 0 && consumes)
+	if (acks && target->route != HTTP_READER_TAKE)
+		rc = take_receipt(target, parameter, target->route > HTTP_READER_TAKE ? "receipt" : "ack", err);
+	if (rc == 0 && (consumes || target->route == HTTP_READER_TAKE || target->route == HTTP_READER_WORKING))
 		rc = take_seconds(target, parameter, err);
 	if (rc == 0 && pins)
 		rc = take_number(parameter, "id", 0, &target->has_id, &target->id, err);
@@ -292,8 +311,7 @@ int http_target_parameter(struct http_target *target, enum http_method method, c
 	                      ranges     ? "from, since, limit"
 	                      : trims    ? "below"
 	                      : from     ? "from, since"
-	                      : consumes ? "ack, limit, wait, lease"
-	                      : acks     ? "ack"
+	                      : acks     ? consumer_parameters(target->route)
 	                      : forces   ? "force=true"
 	                      : lists    ? "prefix, limit"
 	                      : pins     ? "id"

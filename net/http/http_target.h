@@ -12,7 +12,8 @@ struct clog_error;
 
 #define HTTP_WAIT_S 20u          /* that a consumer waits for records, unless it says otherwise */
 #define HTTP_LEASE_S 5u          /* that it keeps its reader after an answer, likewise */
-#define HTTP_CONSUMER_S_MAX 600u /* of either */
+#define HTTP_TAKE_LEASE_S 60u    /* that a worker keeps its record, likewise, if the reader has no timeout */
+#define HTTP_CONSUMER_S_MAX 600u /* of what a request says */
 
 enum http_method { HTTP_GET, HTTP_HEAD, HTTP_POST, HTTP_PUT, HTTP_DELETE, HTTP_OPTIONS, HTTP_OTHER };
 
@@ -34,12 +35,19 @@ enum http_route {
 	HTTP_LOGS,      /* /v1/logs */
 	HTTP_ONE_LOG,   /* /v1/logs/NAME; RECORDS, RECORD, TAIL and RETENTION are below it, too */
 	/* The rest is only below a log, and http_readers.c serves it. */
-	HTTP_READERS,        /* /readers */
-	HTTP_FLAG,           /* /FLAG (service/flags.h), below a log or a reader */
-	HTTP_READER,         /* /readers/NAME; the rest is below it */
-	HTTP_READER_OFFSET,  /* /offset */
-	HTTP_READER_NEXT,    /* /next */
-	HTTP_READER_RELEASE, /* /release */
+	HTTP_READERS,         /* /readers */
+	HTTP_FLAG,            /* /FLAG (service/flags.h), below a log or a reader */
+	HTTP_READER,          /* /readers/NAME; the rest is below it */
+	HTTP_READER_OFFSET,   /* /offset */
+	HTTP_READER_SKIPPED,  /* /skipped */
+	HTTP_READER_DELIVERY, /* /delivery */
+	HTTP_READER_HOLDERS,  /* /holders */
+	HTTP_READER_NEXT,     /* /next */
+	HTTP_READER_RELEASE,  /* /release */
+	HTTP_READER_TAKE,     /* /take; http_worker.c serves the rest */
+	HTTP_READER_OK,       /* /ok */
+	HTTP_READER_WORKING,  /* /working */
+	HTTP_READER_FAIL,     /* /fail */
 	HTTP_ROUTE_COUNT,
 };
 

@@ -8,7 +8,7 @@ http_lib = static_library('http', dashboard, 'http.c', 'http_about.c', 'http_adm
   'http_origin.c', 'http_page.c', 'http_parse.c', 'http_pieces.c',
   'http_range.c', 'http_refresh.c', 'http_record.c', 'http_request.c', 'http_saved.c', 'http_tail.c', 'http_target.c', 'http_tokens.c',
   'http_consumer.c', 'http_readers.c', 'http_receipt.c', 'http_since.c',
-  'http_websocket.c', 'http_wire.c', include_directories: root, implicit_include_directories: false,
+  'http_websocket.c', 'http_wire.c', 'http_worker.c', include_directories: root, implicit_include_directories: false,
   dependencies: [error_dep, service_dep, gate_dep, auth_dep, observe_dep, trace_dep, tls_dep, channel_dep, jansson_dep, openssl_dep,
     dependency('libuv')])
 http_dep = declare_dependency(link_with: http_lib, dependencies: [service_dep, gate_dep, auth_dep, channel_dep])

@@ -52,6 +52,7 @@
 
 struct http_connection;
 struct http_consumer;
+struct http_worker;
 
 /* The door. */
 struct http {
@@ -71,6 +72,7 @@ struct http {
 	uv_timer_t sweep;
 	struct http_connection *connections;
 	struct http_consumer *consumers;
+	struct http_worker *workers;
 	unsigned connection_count;
 	unsigned request_count; /* those without a connection, too */
 	size_t bodies_size;
@@ -91,6 +93,7 @@ struct http_admin {
 	char key[SERVICE_KEY_SIZE];
 	char value[AUTH_TOKEN_VALUE_SIZE]; /* of a token */
 	char *answer;                      /* JSON, once it is done; NULL without memory */
+	struct service_holder *holders;    /* room for the command's, or NULL */
 };
 
 struct http_connection {
@@ -163,6 +166,7 @@ struct http_request {
 	struct service_watch watch;
 	struct http_batch batch;
 	struct http_consumer *consumer;               /* NULL: none */
+	struct http_worker *worker;                   /* NULL: none */
 	void (*resume)(struct http_request *request); /* after a refresh, or the search for a time */
 	/* An answer in pieces: the offset of the next one, and where it stops; what puts one, and what is done where none is. */
 	struct service_cursor cursor;
@@ -304,6 +308,15 @@ void http_consumer_run(struct http_request *request, const struct service_log *l
 void http_consumer_detach(struct http_request *request);
 /* Ends the waits and leases that are over, and all of them once the door is closing. */
 void http_consumer_look(struct http *http);
+
+/* ---- http_worker.c ---- */
+
+/* Serves take, ok, working and fail. */
+void http_worker_run(struct http_request *request, const struct service_reader *reader);
+/* A request with a worker has ended; the worker keeps a record that was delivered for its lease. */
+void http_worker_detach(struct http_request *request);
+/* As http_consumer_look. */
+void http_worker_look(struct http *http);
 
 /* ---- What the routes do ---- */
 

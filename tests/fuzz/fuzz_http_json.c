@@ -8,7 +8,7 @@
 
 #include "base/error/error.h"
 #include "net/http/http_json.h"
-#include "service/service.h"
+#include "service/reader_text.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -42,11 +42,32 @@ static int decode(uint8_t kind, const char *text, size_t size, struct http_batch
 	return rc;
 }
 
+/* Accepted settings are the same when they are printed and read again. */
+static void decode_delivery(const uint8_t *data, size_t size)
+{
+	struct service_delivery delivery, again;
+	char name[SERVICE_NAME_SIZE], same[SERVICE_NAME_SIZE], printed[SERVICE_READER_TEXT_SIZE];
+	struct clog_error err = {0};
+	char *text = calloc(1, size + 1);
+	assert(text != NULL);
+	memcpy(text, data, size);
+	const int rc = http_json_delivery(text, size, &delivery, name, &err);
+	free(text);
+	assert(rc == 0 || (err.code == rc && err.text[0] != '\0'));
+	if (rc != 0)
+		return;
+	service_delivery_print(&delivery, name, printed);
+	assert(service_delivery_parse(&again, same, printed, &err) == 0 && strcmp(name, same) == 0);
+	assert(again.in_flight <= SERVICE_IN_FLIGHT_MAX && again.attempts == delivery.attempts &&
+	       again.timeout_ns == delivery.timeout_ns);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct http_batch batch = {0};
 	if (size == 0)
 		return 0;
+	decode_delivery(data + 1, size - 1);
 	/* A copy without a NUL behind it, so that a read past the end is seen. */
 	char *text = malloc(size > 1 ? size - 1 : 1);
 	assert(text != NULL);

@@ -70,7 +70,7 @@ SECOND_DOORS = {
         "base/channel": "framing",
         "client": "keeper",
         "log": "disk scrub space views",
-        "service": "append command cursor errors flags health logs queue read readers refresh",
+        "service": "append command cursor errors flags health logs queue read reader_text readers refresh",
     }.items()
     for part in parts.split()
 }

@@ -64,6 +64,14 @@ ROWS = [
         reader("MoveReader", "k", offset=1)),
     Row("keep_reader", "admin", (write(b"0"), "a/readers/r/keep"), ("PUT", A + "/readers/r/keep", b"false"),
         reader("KeepReader", "r")),
+    # The first delivery raises the cluster's format.
+    *(Row("delivery", rights, (write(b"in_flight=2\n"), f"a/readers/{name}/delivery"),
+          ("PUT", f"{A}/readers/{name}/delivery", b"in_flight=2"),
+          reader("SetDelivery", name, delivery=clog_pb2.Delivery(in_flight=2)))
+      for rights, name in (("admin", "r"), ("consume", "r"), ("admin", "k"))),
+    Row(None, "consume", (users.read, "a/readers/r/holders"), ("GET", A + "/readers/r/holders"),
+        reader("ListHolders", "r")),
+    Row(None, "consume", None, ("POST", A + "/readers/r/take?wait=5"), None),
     Row("remove_reader", "consume", (os.rmdir, "a/readers/r"), ("DELETE", A + "/readers/r"),
         reader("RemoveReader", "r")),
     Row("remove_reader", "admin", (os.rmdir, "a/readers/k"), ("DELETE", A + "/readers/k"),

@@ -130,11 +130,17 @@ class Described(member.MemberTest):
                 ("POST", one + "/next", None, 200), ("POST", one + "/next?wait=0&ack={ack}", None, 204),
                 ("POST", one + "/release?ack={ack}", None, 200), ("PUT", one + "/offset", "0", 200),
                 ("GET", one + "/offset", None, 200), ("PUT", one + "/keep", "true", 200), ("GET", one + "/keep", None, 200),
-                ("PUT", "/whole_parts", "true", 200), ("GET", "/whole_parts", None, 200), ("DELETE", one, None, 200)):
+                ("PUT", "/whole_parts", "true", 200), ("GET", "/whole_parts", None, 200),
+                ("PUT", one + "/delivery", "in_flight=2", 200), ("GET", one + "/delivery", None, 200),
+                ("POST", one + "/take", None, 200), ("POST", one + "/fail?receipt={ack}", None, 204),
+                ("POST", one + "/take", None, 200), ("GET", one + "/holders", None, 200),
+                ("POST", one + "/working?receipt={ack}", None, 204), ("POST", one + "/ok?receipt={ack}", None, 204),
+                ("POST", one + "/take?wait=0", None, 204), ("GET", one + "/skipped", None, 200),
+                ("DELETE", one, None, 200)):
             answer = self.door.ask(method, "/v1/logs/log" + rest.format(reader="r", ack=receipt), body)
             self.assertEqual(answer.status, status, answer.body)
-            self.judge("/v1/logs/{log}" + rest.partition("?")[0], method, answer, lines=True)
-            receipt = answer.headers["Clog-Receipt"]
+            self.judge("/v1/logs/{log}" + rest.partition("?")[0], method, answer, lines="/take" not in rest)
+            receipt = answer.headers["Clog-Receipt"] or receipt
 
     def test_the_description_is_valid(self):
         validator = os.path.join(os.path.dirname(DESCRIPTION), "../tests/node/node_modules/.bin/validate-api")

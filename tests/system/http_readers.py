@@ -31,6 +31,18 @@ def take(door, last=None, query=""):
     return door.ask("POST", f"{READER}/next{ack(last)}{query}", **BYTES)
 
 
+def work(door, query="wait=0"):
+    return door.ask("POST", f"{READER}/take?{query}")
+
+
+def say(door, word, job, query=""):
+    return door.ask("POST", f"{READER}/{word}?receipt={job.headers['Clog-Receipt']}{query}")
+
+
+def holders(door):
+    return [(row["offset"], row["attempt"], row["worker"]) for row in door.get(READER + "/holders").json["holders"]]
+
+
 @contextlib.contextmanager
 def waiting(door, last=None):
     """A connection on which a consumer waits."""
@@ -72,8 +84,8 @@ class Readers(HttpTest):
         door.ask("PUT", READER + "/offset", "1\n")
         door.ask("PUT", READER + "/keep", "true")
         self.assertEqual(door.get(ORDERS + "/readers").json["readers"],
-                         [{"name": "audit", "offset": 3, "lag": 1, "keep": False},
-                          {"name": "billing", "offset": 1, "lag": 3, "keep": True}])
+                         [{"name": "audit", "offset": 3, "lag": 1, "keep": False, "skipped": 0},
+                          {"name": "billing", "offset": 1, "lag": 3, "keep": True, "skipped": 0}])
         self.assertEqual(door.get("/v1/logs/log/readers").json, {"readers": []})
         self.assertIn(b'\nclog_reader_lag_records{log="orders",reader="billing"} 3\n', door.get("/metrics").body)
         for setting, first in ((True, 0), (False, 1)):
@@ -148,6 +160,75 @@ class Readers(HttpTest):
         self.assertEqual(self.door.get(READER + "/offset").json, 3)
 
 
+class Workers(HttpTest):
+    """Work queues at one member."""
+
+    def setUp(self):
+        super().setUp()
+        fill(self.door)
+        self.door.create_log("failed")
+
+    def deliver(self, settings):
+        self.assertEqual(self.door.ask("PUT", READER + "/delivery", settings).status, 200)
+
+    def test_settings_are_text_or_json_and_mistakes_change_nothing(self):
+        door, wanted = self.door, {"in_flight": 2, "timeout_ms": 90000, "attempts": 3, "dead_letter": "failed"}
+        default = door.get(READER + "/delivery").body
+        for settings in json.dumps(wanted), "in_flight=2 timeout=1.5m attempts=3 dead_letter=failed\n":
+            self.deliver(default)
+            self.assertEqual(door.get(READER + "/delivery").body, default)
+            self.deliver(settings)
+            self.assertEqual(door.get(READER + "/delivery").json, wanted)
+        for settings in ("", "{", '{"x":1}', '{"in_flight":1025}', '{"timeout_ms":-1}', '{"attempts":1}',
+                         '{"attempts":1,"dead_letter":"failed in_flight=9"}', "attempts=1 dead_letter=orders"):
+            self.refuse(door.ask("PUT", READER + "/delivery", settings), 400, "EINVAL")
+        self.refuse(door.ask("PUT", READER + "/delivery", "attempts=1 dead_letter=missing"), 404, "ENOENT")
+        self.assertEqual(door.get(READER + "/delivery").json, wanted)
+        job, held = work(door), "?receipt=" + "0" * 7 + "1" * 49
+        for path in "/ok", "/ok?receipt=x", "/ok" + held, "/take?wait=601", "/take" + held, "/working?wait=1":
+            self.refuse(door.ask("POST", READER + path), 400, "EINVAL")
+        self.assertEqual(door.ask("DELETE", READER).status, 200)
+        door.ask("PUT", READER)
+        self.refuse(say(door, "ok", job), 410, "EIDRM")
+
+    def test_a_consumer_gets_only_what_workers_have_left(self):
+        door = self.door
+        self.deliver("in_flight=3")
+        jobs = [work(door) for _ in range(4)]
+        self.assertEqual([(job.status, job.body) for job in jobs], [(200, b"a"), (200, b"b"), (200, b"c"), (204, b"")])
+        self.assertEqual(holders(door), [(offset, 1, "user:0") for offset in range(3)])
+        self.assertEqual([say(door, *words).status for words in (("ok", jobs[1]), ("ok", jobs[1]), ("fail", jobs[0]),
+                                                                 ("fail", jobs[2]), ("ok", jobs[0]))],
+                         [204, 409, 204, 204, 409])
+        self.assertEqual(door.get(READER).json["lag"], 3)
+        first = take(door, None, "&limit=9")
+        self.assertEqual((first.body, holders(door)), (b"a", [(0, 0, "user:0")]))
+        self.assertEqual(take(door, first, "&limit=9").body, b"cd")
+        door.ask("DELETE", ORDERS + "/records?below=4")
+        self.assertEqual(door.get(READER + "/skipped").json, 2)
+
+    def test_a_vanished_worker_and_a_slow_consumer_lose_their_record(self):
+        door = self.door
+        lost = work(door, "wait=20")
+        self.assertEqual(say(door, "working", lost, "&lease=0").status, 204)
+        again = work(door, "wait=20")
+        self.assertEqual((again.body, again.headers["Clog-Attempt"]), (b"a", "2"))
+        self.refuse(say(door, "ok", lost), 409, "EBUSY")
+        self.assertEqual([work(door, "wait=1").status, say(door, "ok", again).status], [204, 204])
+        self.deliver("timeout=200ms")
+        self.assertEqual([take(door, None, "&lease=600").body, work(door, "wait=15").body], [b"b", b"b"])
+
+    def test_the_manuals_worker(self):
+        self.deliver("attempts=2 dead_letter=failed")
+        manual = (pathlib.Path(__file__).resolve().parents[2] / "docs/http.md").read_text()
+        loop = re.findall(r"    while :; do\n.*?    done\n", manual, re.S)[1]
+        with tempfile.TemporaryDirectory() as folder:
+            self.shell(f"cd {folder}; reader=http://{self.address}{READER}\n"
+                       f"handle() {{ cat >> all; ! grep -q d all || exit 0; ! grep -q b record; }}\n{loop}")
+            self.assertEqual(pathlib.Path(folder, "all").read_text(), "abbcd")
+        self.assertEqual(self.door.get("/v1/logs/failed/records", **BYTES).body, b"b")
+
+
 class Members(MembersTest):
     """Readers across members, and rights."""
 
@@ -160,6 +241,19 @@ class Members(MembersTest):
             self.assertEqual(last.body, record)
         members[-1].kill()
         self.assertEqual(take(self.door(leader, tls)).body, b"c")
+
+    def test_a_workers_requests_go_to_any_member(self):
+        tls = self.client("ops")
+        fill(self.door(self.leading(), tls))
+        doors = [self.door(one, tls) for one in self.members]
+        for number, record in enumerate((b"a", b"b", b"c")):
+            first, second, third = doors[number:] + doors[:number]
+            job = work(first, "wait=15")
+            self.assertEqual((job.body, job.headers["Clog-Attempt"]), (record, "1"))
+            self.assertEqual(say(second, "working", job).status, 204)
+            self.assertEqual(holders(first), [(number, 1, "cert:ops")])
+            self.assertEqual(say(third, "ok", job).status, 204)
+        self.assertEqual((doors[0].get(READER + "/offset").json, holders(doors[0])), (3, []))
 
     def test_what_changes_retention_or_the_format_takes_admin(self):
         ops, ann, eve = (self.door(self.member, self.client(name)) for name in ("ops", "ann", "eve"))

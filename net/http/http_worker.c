@@ -1,0 +1,219 @@
+/* http_worker: work queues, by POST .../take, .../ok, .../working and .../fail.
+ *
+ * The receipt names the take, so a worker's requests may go to any member: each resumes the take, and the leader ends it where it
+ * was before. Between requests the member that answered last keeps the record, until the lease ends. */
+#include "net/http/private.h"
+
+#include "base/chain/chain.h"
+#include "service/queue.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <openssl/rand.h>
+
+#define TAKE_MARK (UINT64_C(1) << 63) /* in a receipt's grant, beside the attempt: no hold has such a grant */
+
+struct http_worker {
+	struct http *http;
+	struct http_request *request; /* NULL once it has ended */
+	struct http_worker *next, **place;
+	struct service_take take;
+	enum http_route route;
+	uint64_t lease_ms;
+	uint64_t until_ms; /* when the wait for a record ends; without a request, the lease */
+	/* Whose lease it is, and on which log. */
+	struct gate_caller caller;
+	char log[SERVICE_NAME_SIZE];
+};
+
+/* Returns its request, or NULL if there is none to answer. */
+static struct http_request *destroy(struct http_worker *worker, enum service_take_end how)
+{
+	struct http_request *request = worker->request;
+	service_take_end(worker->http->service, &worker->take, how);
+	CHAIN_LEAVE(worker, next, place);
+	free(worker);
+	if (request != NULL)
+		request->worker = NULL;
+	return request != NULL && !request->answered ? request : NULL;
+}
+
+/* ---- Answering ---- */
+
+/* Answers without a record. */
+static void answer(struct http_request *request, int status)
+{
+	if (request == NULL)
+		return;
+	if (status == 0 || status == -ENODATA)
+		http_answer(request, 204, NULL, NULL, NULL, 0);
+	else if (status == -ECANCELED)
+		http_answer_advice(request, 409, NULL, -EBUSY,
+		                   "the worker does not have the record: its time ran out, or the receipt was used",
+		                   "take the next record: an unhandled one comes again");
+	else if (status == -EIDRM)
+		http_answer_advice(request, 410, NULL, status, "the reader was removed", "create it if need be");
+	else if (status == -ETIMEDOUT)
+		http_answer_advice(request, 504, NULL, status, "the acknowledgement is not known to be committed",
+		                   "take the next record: an unhandled one comes again");
+	else
+		http_answer_error(request, status, NULL);
+}
+
+static int send_record(struct http_request *request, const struct service_take *take)
+{
+	const struct service_cursor *cursor = &request->cursor;
+	const bool json = http_answer_wanted(request, "application/json");
+	char receipt[HTTP_RECEIPT_SIZE], headers[HTTP_RECEIPT_SIZE + 128];
+	size_t size = cursor->record.size;
+	char *body = json ? http_json_record(&cursor->record, cursor->data, "", "\n", &size) : malloc(size + 1);
+	if (body == NULL)
+		return -ENOMEM;
+	if (!json && size > 0)
+		memcpy(body, cursor->data, size);
+	http_receipt_encode(&(struct http_receipt){take->reader, take->token, TAKE_MARK | take->attempt, take->offset},
+	                    receipt);
+	snprintf(headers, sizeof headers,
+	         "Clog-Receipt: %s\r\nClog-Offset: %" PRIu64 "\r\nClog-Attempt: %" PRIu32 "\r\n", receipt, take->offset,
+	         take->attempt);
+	http_answer(request, 200, json ? "application/json" : "application/octet-stream", headers, body, size);
+	return 0;
+}
+
+static void deliver(struct http_worker *worker)
+{
+	struct http_request *request = worker->request;
+	int rc = service_cursor_peek(&request->cursor, 1);
+	request->pending = rc == SERVICE_PENDING;
+	if (rc == SERVICE_DONE)
+		rc = send_record(request, &worker->take);
+	if (rc < 0)
+		answer(destroy(worker, SERVICE_TAKE_UNSEEN), rc == -ESTALE ? -ENODATA : rc);
+}
+
+static void fetched(void *arg)
+{
+	struct http_request *request = arg;
+	if (!http_request_answered(request))
+		return;
+	if (request->worker != NULL)
+		deliver(request->worker);
+	else
+		http_wire_wake(request->connection);
+}
+
+/* A request with a receipt is carried out even if its client has gone. */
+static void changed(struct service_take *take, void *arg)
+{
+	struct http_worker *worker = arg;
+	struct http_request *request = worker->request;
+	const int status = take->status;
+	if (take->state == SERVICE_TAKE_OVER) {
+		const bool empty = worker->route == HTTP_READER_TAKE && status == -ECANCELED;
+		answer(destroy(worker, SERVICE_TAKE_UNSEEN), empty ? -ENODATA : status);
+	} else if (worker->route == HTTP_READER_OK) {
+		service_take_ok(worker->http->service, take);
+	} else if (worker->route == HTTP_READER_FAIL) {
+		answer(destroy(worker, SERVICE_TAKE_FAILED), 0);
+	} else if (worker->route == HTTP_READER_WORKING) {
+		answer(request, 0); /* resuming has restarted the timeout */
+	} else if (!gate_has(&request->caller, AUTH_CONSUME, worker->log)) {
+		http_allow(destroy(worker, SERVICE_TAKE_UNSEEN), AUTH_CONSUME);
+	} else {
+		http_pieces_start(request, take->offset);
+		request->cursor.cb = fetched;
+		deliver(worker);
+	}
+}
+
+/* ---- Its life ---- */
+
+static int create(struct http_request *request, const struct service_reader *reader)
+{
+	struct http *http = request->http;
+	const struct http_target *target = &request->target;
+	struct service_take take = {.reader = reader->id,
+	                            .token = target->receipt.token,
+	                            .at_once = target->wait_s == 0,
+	                            .offset = target->receipt.offset,
+	                            .attempt = (uint32_t)target->receipt.grant};
+	if (take.token == 0 && RAND_bytes((unsigned char *)&take.token, sizeof take.token) != 1)
+		return -EAGAIN;
+	struct http_worker *worker = malloc(sizeof *worker);
+	if (worker == NULL)
+		return -ENOMEM;
+	*worker = (struct http_worker){.http = http,
+	                               .request = request,
+	                               .take = take,
+	                               .route = target->route,
+	                               .lease_ms = target->has_lease ? 1000 * target->lease_s
+	                                           : reader->delivery.timeout_ns != 0
+	                                                   ? reader->delivery.timeout_ns / 1000000
+	                                                   : UINT64_C(1000) * HTTP_TAKE_LEASE_S,
+	                               .until_ms = uv_now(http->loop) + 1000 * target->wait_s};
+	gate_init(&worker->caller, "http", http->service, http->auth, &request->caller.principal, NULL);
+	gate_worker(&worker->caller, 0, &worker->take.worker);
+	snprintf(worker->log, sizeof worker->log, "%s", http_request_log(request));
+	const int rc = service_take(http->service, &worker->take, changed, worker);
+	if (rc != 0) {
+		free(worker);
+		return rc;
+	}
+	CHAIN_JOIN(http->workers, worker, next, place);
+	request->worker = worker;
+	return 0;
+}
+
+void http_worker_run(struct http_request *request, const struct service_reader *reader)
+{
+	const struct http_receipt *receipt = &request->target.receipt;
+	const bool takes = request->target.route == HTTP_READER_TAKE;
+	int rc = 0;
+	if (request->body_size > 0)
+		http_answer_error(request, -EINVAL, "this request has no body");
+	else if (!takes && (receipt->grant <= TAKE_MARK || receipt->grant - TAKE_MARK > UINT32_MAX))
+		http_answer_error(request, -EINVAL, "?receipt= must have the header Clog-Receipt of a take");
+	else if (!takes && receipt->reader != reader->id)
+		http_answer_advice(request, 410, NULL, -EIDRM, "the receipt is for another reader, or a removed one",
+		                   "take the next record");
+	else if (http_allow_verdict(request, gate_take(&request->caller, http_request_log(request))))
+		rc = create(request, reader);
+	if (rc != 0)
+		answer(request, rc);
+}
+
+void http_worker_detach(struct http_request *request)
+{
+	struct http_worker *worker = request->worker;
+	worker->request = NULL;
+	request->worker = NULL;
+	worker->until_ms = uv_now(request->http->loop) + worker->lease_ms;
+	if (worker->route == HTTP_READER_TAKE && !request->answered)
+		destroy(worker, SERVICE_TAKE_UNSEEN);
+}
+
+static void look(struct http_worker *worker)
+{
+	const struct service_take *take = &worker->take;
+	const bool due = uv_now(worker->http->loop) >= worker->until_ms;
+	const bool waits = worker->route == HTTP_READER_TAKE && take->state == SERVICE_TAKE_WAITING;
+	const bool leased = worker->request == NULL && take->state == SERVICE_TAKE_IN_HAND;
+	if (worker->http->stopping && (worker->request == NULL || take->state == SERVICE_TAKE_WAITING))
+		answer(destroy(worker, waits ? SERVICE_TAKE_UNSEEN : SERVICE_TAKE_STAY), -ESHUTDOWN);
+	else if (waits && due && !take->at_once)
+		answer(destroy(worker, SERVICE_TAKE_UNSEEN), -ENODATA);
+	else if (leased && (due || !gate_has(&worker->caller, AUTH_CONSUME, worker->log)))
+		destroy(worker, SERVICE_TAKE_FAILED);
+}
+
+void http_worker_look(struct http *http)
+{
+	for (struct http_worker *worker = http->workers, *next; worker != NULL; worker = next) {
+		next = worker->next;
+		look(worker);
+	}
+}
