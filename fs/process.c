@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #define PATH_SIZE 48u
+#define GUESS_COUNT 256u
 #define STAT_SIZE 2048u
 #define STAT_FLAGS 9         /* the fields of /proc/PID/stat, counted from 1 */
 #define STAT_EXIT_CODE 52    /* shown as 0 to those who may not trace the process */
@@ -65,13 +66,20 @@ bool process_is_hidden(pid_t caller)
 	return caller != 0 && read_file(caller, "comm", text, sizeof text) == 0;
 }
 
+static bool has_thread(pid_t process, pid_t thread)
+{
+	return tgkill(process, thread, 0) == 0 || errno == EPERM;
+}
+
 pid_t process_of(pid_t caller)
 {
+	/* Checking a guess is far faster than /proc, which a worker would have us read for every record. */
+	static _Thread_local pid_t guesses[GUESS_COUNT];
+	pid_t *const guess = &guesses[(size_t)caller % GUESS_COUNT];
 	unsigned long long id;
-	/* Most callers are main threads, which this finds far faster than /proc. */
-	if (tgkill(caller, caller, 0) == 0 || errno == EPERM)
-		return caller;
-	return read_status(caller, "Tgid:", 10, &id) ? (pid_t)id : caller;
+	if (*guess == 0 || !has_thread(*guess, caller))
+		*guess = !has_thread(caller, caller) && read_status(caller, "Tgid:", 10, &id) ? (pid_t)id : caller;
+	return *guess;
 }
 
 bool process_is_running(pid_t pid)

@@ -1,8 +1,11 @@
 """Named readers in the mount, as shells, cat and Python use them."""
 
+import bisect
 import contextlib
 import errno
+import itertools
 import os
+import random
 import re
 import select
 import signal
@@ -94,6 +97,20 @@ class Reading(ReaderTest):
         write(self.path("offset"), b"1")
         self.assertEqual([os.pread(follow, 9, at) for at in (7, 8)], [b"d", b"bbccddee"])
         self.assertEqual(read(self.path("offset")), b"1\n")
+
+    def test_reads_at_any_positions_get_the_streams_bytes(self):
+        chance = random.Random(1)
+        records = [chance.randbytes(chance.choice((1, 2, 7, 100, 5000, 30000))) for _ in range(200)]
+        self.append(*records)
+        stream, ends = b"".join(records), list(itertools.accumulate(map(len, records)))
+        position, follow = 0, self.follow()
+        while position < len(stream) - 30000:
+            got = os.pread(follow.fileno(), chance.choice((1, 10, 4096, 50000)), position)
+            self.assert_same(got, stream[position:position + max(len(got), 1)], f"at {position}")
+            handled = bisect.bisect_right(ends, position)
+            position += chance.choice((0, 1, len(got), chance.randrange(len(got) + 1), len(got) + 999))
+        follow.close()
+        self.wait_for_offset(handled)
 
     def test_a_seek_forward_skips_bytes(self):
         self.append(b"aa", b"bb", b"cc")

@@ -6,6 +6,7 @@ import collections
 import contextlib
 import os
 import random
+import re
 import signal
 import sys
 import time
@@ -19,13 +20,14 @@ from wait import until
 SECONDS = int(os.environ.get("CLOG_SECONDS", 60 if member.soak() else 0))
 READERS = {"ordered": 1, "wide": 8}  # and their in_flight
 POISON = 50  # a record that is divisible by it makes every handler fail
-BACKLOG = 100 if SECONDS else 30  # records in one append
+SLOW = 10  # and with these the handlers take 0.1 s, in which the faults hit them
+BACKLOG = 25  # records in one append
 
 # Each worker has the arguments TAKE JOURNAL, and appends "open ID", "got ID RECORD" and "ok ID RECORD" to the journal.
 SHELL = """turn=0; while :; do turn=$((turn + 1)); echo open $$.$turn >> $2
-  { read -r record && echo got $$.$turn $record >> $2 && [ $((record %% %d)) != 0 ] && echo ok >&0 &&
-    echo ok $$.$turn $record >> $2; } <> $1 || sleep 0.05
-done""" % POISON
+  { read -r record && echo got $$.$turn $record >> $2 && [ $((record %% %d)) != 0 ] &&
+    { [ $((record %% %d)) != 0 ] || sleep 0.1; } && echo ok >&0 && echo ok $$.$turn $record >> $2; } <> $1 || sleep 0.05
+done""" % (POISON, SLOW)
 PYTHON = """import itertools, os, sys, time
 journal = open(sys.argv[2], "ab", buffering=0)
 for turn in itertools.count():
@@ -36,12 +38,14 @@ for turn in itertools.count():
             record = int(take.read())
             journal.write(b"got %%s %%d\\n" %% (name, record))
             if record %% %d:
+                time.sleep(0 if record %% %d else 0.1)
                 take.write(b"ok")
                 journal.write(b"ok %%s %%d\\n" %% (name, record))
     except OSError:
         time.sleep(0.05)
-""" % POISON
+""" % (POISON, SLOW)
 NODE = """const fs = require('fs'), [, path, journal] = process.argv;
+const sleep = ms => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 for (let turn = 0; ; turn++) {
   const note = (what, record = '') => fs.appendFileSync(journal, `${what} ${process.pid}.${turn} ${record}\\n`);
   let take;
@@ -50,10 +54,10 @@ for (let turn = 0; ; turn++) {
     take = fs.openSync(path, 'r+');
     const record = parseInt(fs.readFileSync(take));
     note('got', record);
-    if (record %% %d) { fs.writeSync(take, 'ok'); note('ok', record); }
-  } catch { Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 50); }
+    if (record %% %d) { sleep(record %% %d ? 0 : 100); fs.writeSync(take, 'ok'); note('ok', record); }
+  } catch { sleep(50); }
   try { if (take) fs.closeSync(take); } catch {}
-}""" % POISON
+}""" % (POISON, SLOW)
 PROGRAMS = (["bash", "-c", SHELL, "bash"], ["dash", "-c", SHELL, "dash"], [sys.executable, "-c", PYTHON], ["node", "-e", NODE])
 
 
@@ -70,13 +74,44 @@ class Workers(ClusterTest):
     def lags(self):
         return [int(read(self.leading().path("log/readers", reader, "lag"))) for reader in READERS]
 
-    def advance(self):
-        """Appends records, each of which is its offset, and waits until both readers have handled some."""
+    def holders(self, reader):
+        """The offsets of the records in hand, by their workers' pids; none during an election."""
+        with contextlib.suppress(OSError):
+            text = read(self.leading().path("log/readers", reader, "holders")).decode()
+            return {int(pid): int(offset) for offset, pid in re.findall(r"offset=(\d+) .* pid=(\d+)", text)}
+        return {}
+
+    def busy_worker(self, reader, workers):
+        """Appends records, each of which is its offset, until a worker is seen with a slow one. Gives its index."""
+        pids = [worker.pid for worker in workers]
+
+        def find():
+            leader = self.leading()
+            with contextlib.suppress(OSError):
+                if max(self.lags()) < BACKLOG:
+                    first = int(read(leader.path("log/next")))
+                    write(leader.path("log/lines"), b"".join(b"%d\n" % (first + number) for number in range(BACKLOG)))
+            return [pids.index(pid) for pid, offset in self.holders(reader).items() if offset % SLOW == 0 and pid in pids]
+        return until(find, 90, "a worker is busy")[0]
+
+    def cause_faults(self, workers, places, chance):
+        readers = list(READERS)
+        killed = self.busy_worker(chance.choice(readers), workers)
+        workers[killed].kill()
+        workers[killed].wait(20)
+        workers[killed] = self.start_worker(*places[killed])
+        reader = chance.choice(readers)
+        stopped = workers[self.busy_worker(reader, workers)]
+        stopped.send_signal(signal.SIGSTOP)
+        until(lambda: stopped.pid not in self.holders(reader), 60, "the stopped worker has no record")
+        stopped.send_signal(signal.SIGCONT)
+        if SECONDS:
+            places[self.busy_worker(chance.choice(readers), workers)][2].hand_over()
+        self.busy_worker(chance.choice(readers), workers)
         leader = self.leading()
-        with contextlib.suppress(TimeoutError):
-            first = int(read(leader.path("log/next")))
-            write(leader.path("log/lines"), b"".join(b"%d\n" % number for number in range(first, first + BACKLOG)))
-        until(lambda: max(self.lags()) <= BACKLOG * 2 // 3, 90, "the workers go on")
+        leader.kill()
+        leader.launch()
+        until(lambda: outcome(read, leader.path("log/next")) == 0, 60, "the member is back")
 
     def journal(self, reader):
         """Gives the records whose ok returned, and checks that none was given to a take that was opened later."""
@@ -124,24 +159,9 @@ class Workers(ClusterTest):
         workers = [self.start_worker(*place) for place in places]
         end, kills = time.monotonic() + SECONDS, 0
         while kills == 0 or time.monotonic() < end:
-            self.advance()
-            killed, stopped = chance.sample(range(len(workers)), 2)
-            workers[killed].kill()
-            workers[stopped].send_signal(signal.SIGSTOP)
-            self.advance()
-            workers[killed].wait(20)
-            workers[killed] = self.start_worker(*places[killed])
-            workers[stopped].send_signal(signal.SIGCONT)
-            self.advance()
-            if SECONDS:
-                chance.choice(self.members).hand_over()
-                self.advance()
-            leader = self.leading()
-            leader.kill()
-            leader.launch()
-            until(lambda: outcome(read, leader.path("log/next")) == 0, 60, "the member is back")
+            self.cause_faults(workers, places, chance)
             kills += 2
-        self.advance()
+        self.busy_worker("ordered", workers)
         until(lambda: self.lags() == [0, 0], 90, "all is handled")
         for worker in workers:
             worker.kill()
