@@ -15,7 +15,7 @@ sys.path.insert(0, os.path.join(HERE, "..", "system"))
 import cluster  # noqa: E402
 import member  # noqa: E402
 from member import read  # noqa: E402
-from users import outcome, write
+from users import outcome, write  # noqa: E402
 from wait import until  # noqa: E402
 
 OPTIONS = ("--append-timeout", "never", "--long-lines", "split")

@@ -8,7 +8,7 @@ fs_test_lib = static_library('fs_test', 'dead_mount.c', 'fake_service.c', 'mount
 fs_test_link_args = {'access': ['-Wl,--wrap=auth_authorize']}
 
 foreach place : ['access', 'listing', 'logs', 'node', 'operations', 'programs', 'reply', 'submit', 'tree',
-    'files/acl', 'files/admin', 'files/append', 'files/claim', 'files/follow', 'files/lines', 'files/records', 'files/retention',
+    'files/acl', 'files/admin', 'files/append', 'files/claim', 'files/follow', 'files/lines', 'files/line_ends', 'files/records', 'files/retention',
     'files/stream', 'files/text', 'mount/folder', 'mount/keep', 'mount/mounts', 'mount/session']
   name = paths.name(place)
   program = executable('test_fs_' + name, paths.parent(place) / 'test_' + name + '.c', include_directories: root,

@@ -151,7 +151,8 @@ class Parts(member.MemberTest):
         self.shell("mkdir far/slow; echo 1 > far/slow/whole_parts; seq 3 >> far/slow/lines")
         self.run_program([clog(), "--log", "slow", "trim", "2"], status=1)
         self.assertIn("nothing was trimmed", self.complaint)
-        self.shell("cd far/slow; echo 3 > first; mkdir readers/hold; echo 1 > readers/hold/keep; echo age=1s > retention")
+        self.shell("cd far/slow; echo 3 > first; mkdir readers/hold; echo 1 > readers/hold/keep;"
+                   "echo age=1s > retention")
         shipped, written = {"mnt": {}, "far": {}}, []
 
         def trickle():
