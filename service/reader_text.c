@@ -50,7 +50,7 @@ static int read_count(enum key key, struct span value, uint32_t most, uint32_t *
 	for (size_t i = 0; digits && i < value.size && number <= most; i++)
 		number = 10 * number + (uint64_t)(value.at[i] - '0');
 	if (!digits || number == 0 || number > most)
-		return clog_error_set(err, -EINVAL, "%s is a number from 1 to %" PRIu32, keys[key], most);
+		return clog_error_set(err, -EINVAL, "%s= takes a number from 1 to %" PRIu32, keys[key], most);
 	*count = (uint32_t)number;
 	return 0;
 }
@@ -61,8 +61,8 @@ static int read_timeout(struct span value, uint64_t *timeout_ns, struct clog_err
 	if (is_word(value, "none") || is_word(value, "0"))
 		return 0;
 	if (service_parse_time(value.at, value.size, timeout_ns, &reason) != 0)
-		return clog_error_set(err, -EINVAL, "timeout: %s", reason.text);
-	return *timeout_ns == 0 || *timeout_ns >= MS_NS ? 0 : clog_error_set(err, -EINVAL, "timeout is at least 1ms");
+		return clog_error_set(err, -EINVAL, "timeout=: %s", reason.text);
+	return *timeout_ns == 0 || *timeout_ns >= MS_NS ? 0 : clog_error_set(err, -EINVAL, "timeout= is below 1ms");
 }
 
 static int read_name(struct span value, char name[SERVICE_NAME_SIZE], struct clog_error *err)
@@ -70,7 +70,7 @@ static int read_name(struct span value, char name[SERVICE_NAME_SIZE], struct clo
 	const char *const flaw = service_log_name_flaw(value.at, value.size);
 	snprintf(name, SERVICE_NAME_SIZE, "%.*s", (int)value.size, value.at);
 	if (flaw != NULL && strcmp(name, SERVICE_DEFAULT_LOG_NAME) != 0)
-		return clog_error_set(err, -EINVAL, "dead_letter: %s", flaw);
+		return clog_error_set(err, -EINVAL, "dead_letter=: %s", flaw);
 	return 0;
 }
 
@@ -90,12 +90,9 @@ int service_delivery_parse(struct service_delivery *delivery, char dead_letter[S
 			key++;
 		text += name.size + strspn(text + name.size, BLANKS);
 		if (key == KEYS || *text++ != '=')
-			return clog_error_set(err, -EINVAL,
-			                      "'%.32s' is not a setting: use in_flight=N, timeout=TIME, attempts=N and "
-			                      "dead_letter=LOG, or default",
-			                      name.at);
+			return clog_error_set(err, -EINVAL, "no setting begins at '%.32s'", name.at);
 		if (seen[key])
-			return clog_error_set(err, -EINVAL, "%s is given twice", keys[key]);
+			return clog_error_set(err, -EINVAL, "%s= is there twice", keys[key]);
 		seen[key] = true;
 		const struct span value = take_value(&text);
 		const int rc = key == IN_FLIGHT

@@ -79,7 +79,7 @@ static int take_delivery(struct words *words, int count, char *settings[], struc
 		return clog_refuse(err, "the settings are too long");
 	return service_delivery_parse(&words->command.delivery, words->dead_letter, text, &reason) == 0
 	               ? CLOG_OK
-	               : clog_refuse(err, "%s", reason.text);
+	               : clog_refuse(err, "%s; the settings are " SERVICE_DELIVERY_SYNTAX, reason.text);
 }
 
 static int take_words(struct words *words, int argc, char *argv[], struct clog_error *err)

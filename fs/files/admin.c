@@ -4,10 +4,10 @@
 
 #include "base/error/error.h"
 #include "base/observe/observe.h"
-#include "fs/files/delivery.h"
 #include "fs/files/readers.h"
 #include "fs/files/retention.h"
 #include "service/gate/gate.h"
+#include "service/reader_text.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -148,23 +148,21 @@ static bool parse_retention(const char *text, struct service_command *command, s
 	return true;
 }
 
-static bool parse_delivery(const char *text, struct delivery *delivery, struct clog_error *err)
+static bool parse_delivery(const char *text, struct service_delivery *delivery, char name[SERVICE_NAME_SIZE],
+                           struct clog_error *err)
 {
 	char words[ADMIN_TEXT_SIZE];
 	tidy(text, words);
-	return delivery_parse(delivery, words, err) == 0;
+	return service_delivery_parse(delivery, name, words, err) == 0;
 }
 
 /* Completes the command with what its text says, which parse has found valid. Errors as for gate_dead_letter, with a sentence. */
 static int resolve_delivery(struct admin_command *admin, struct clog_error *err)
 {
 	struct service_delivery *settings = &admin->command.command.delivery;
-	struct delivery delivery;
-	parse_delivery(admin->text, &delivery, NULL);
-	*settings = delivery.settings;
-	const int rc = settings->attempts == 0
-	                       ? 0
-	                       : gate_dead_letter(&admin->caller, delivery.dead_letter, &settings->dead_letter);
+	char name[SERVICE_NAME_SIZE];
+	parse_delivery(admin->text, settings, name, NULL);
+	const int rc = settings->attempts == 0 ? 0 : gate_dead_letter(&admin->caller, name, &settings->dead_letter);
 	return rc == 0 ? 0 : clog_error_set(err, rc == -EAGAIN ? -EACCES : rc, "%s", admin->caller.refusal);
 }
 
@@ -191,9 +189,9 @@ static bool parse(uint64_t node, const char *text, struct service_command *comma
 		*allowed = retention_allowed;
 		return parse_retention(text, command, err);
 	case NODE_READER_DELIVERY:
-		*allowed = delivery_allowed;
+		*allowed = SERVICE_DELIVERY_SYNTAX;
 		command->kind = SERVICE_DELIVERY;
-		return parse_delivery(text, &(struct delivery){0}, err);
+		return parse_delivery(text, &command->delivery, (char[SERVICE_NAME_SIZE]){0}, err);
 	default:
 		*allowed = "voter, standby, spare, or leader";
 		command->member = node_number(node);

@@ -1,13 +1,11 @@
 /* holders: a line for each process that has a reader's record or the whole reader, as the leader knows at the opening. */
 #include "fs/files/readers.h"
 
-#include "service/queue.h"
+#include "service/reader_text.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 
 struct holders_opening {
 	struct command command;
@@ -16,28 +14,11 @@ struct holders_opening {
 	struct service_holder holders[SERVICE_HOLDERS_MAX];
 };
 
-/* A client's name may contain anything, and must stay one word. */
-static void print_name(FILE *out, const char *name)
-{
-	for (const unsigned char *at = (const unsigned char *)name; *at != '\0'; at++)
-		if (*at > ' ' && *at < 0x7f && *at != '\\')
-			fputc(*at, out);
-		else
-			fprintf(out, "\\x%02x", *at);
-}
-
 static void print_holder(struct fs *fs, FILE *out, const struct service_holder *holder)
 {
-	struct service_member member;
-	struct tm since = {0};
-	char time[32];
-	gmtime_r(&(time_t){(time_t)(holder->since_ns / 1000000000)}, &since);
-	strftime(time, sizeof time, "%FT%TZ", &since);
-	fprintf(out, "%s=%" PRIu64 " attempt=%u member=%s pid=%u since=%s worker=", holder->whole ? "reader" : "offset",
-	        holder->offset, holder->attempt, member_by_id(fs, holder->member, &member) == 0 ? member.name : "?",
-	        holder->worker.pid, time);
-	print_name(out, holder->worker.name);
-	fputc('\n', out);
+	char line[SERVICE_READER_TEXT_SIZE];
+	service_holder_print(fs->service, holder, line);
+	fprintf(out, "%s\n", line);
 }
 
 static void answered(struct command *command, fuse_req_t req, int status)

@@ -66,11 +66,6 @@ static int print_limit(char *text, size_t size, const char *key, uint64_t limit,
 	return snprintf(text, size, "%s=%" PRIu64 "%s", key, limit / unit->size, unit->name);
 }
 
-size_t retention_print_time(char *text, size_t size, const char *key, uint64_t time_ns)
-{
-	return (size_t)print_limit(text, size, key, time_ns, time_units);
-}
-
 size_t retention_print(const struct retention *retention, char text[static RETENTION_TEXT_SIZE])
 {
 	int size = 0;

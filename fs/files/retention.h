@@ -23,7 +23,5 @@ struct retention {
 int retention_parse(struct retention *retention, const char *text, struct clog_error *err);
 /* Writes the text that gives the same again, with the largest units that do. Returns its length. */
 size_t retention_print(const struct retention *retention, char text[static RETENTION_TEXT_SIZE]);
-/* Writes key=TIME in the same way, for a time that is not 0. */
-size_t retention_print_time(char *text, size_t size, const char *key, uint64_t time_ns);
 
 #endif

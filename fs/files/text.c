@@ -2,10 +2,10 @@
 #include "fs/private.h"
 
 #include "base/observe/observe.h"
-#include "fs/files/delivery.h"
 #include "fs/files/readers.h"
 #include "fs/files/retention.h"
 #include "service/gate/gate.h"
+#include "service/reader_text.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -50,17 +50,16 @@ static int render_retention(const struct service_log *log, char **text, size_t *
 static int render_delivery(struct fs *fs, const struct service_reader *reader, const struct auth_principal *principal,
                            char **text, size_t *size)
 {
-	struct delivery delivery = {.settings = reader->delivery};
 	struct gate_caller caller;
 	struct service_log log;
-	char line[DELIVERY_TEXT_SIZE];
+	char line[SERVICE_READER_TEXT_SIZE], name[SERVICE_NAME_SIZE] = "";
 	if (principal != NULL) {
 		gate_init(&caller, "mount", fs->service, fs->auth, principal, NULL);
-		gate_dead_letter_name(&caller, &reader->delivery, delivery.dead_letter);
+		gate_dead_letter_name(&caller, &reader->delivery, name);
 	} else if (service_log(fs->service, reader->delivery.dead_letter, &log) == 0) {
-		memcpy(delivery.dead_letter, log.name, sizeof log.name);
+		memcpy(name, log.name, sizeof log.name);
 	}
-	delivery_print(&delivery, line);
+	service_delivery_print(&reader->delivery, name, line);
 	return print(text, size, "%s\n", line);
 }
 

@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "base/error/error.h"
-#include "fs/files/delivery.h"
 #include "fs/files/retention.h"
+#include "service/reader_text.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -28,16 +28,16 @@ static void try_retention(const char *text)
 static void try_delivery(const char *text)
 {
 	struct clog_error err = {0};
-	struct delivery delivery, again;
-	char line[DELIVERY_TEXT_SIZE], line_again[DELIVERY_TEXT_SIZE];
-	if (delivery_parse(&delivery, text, &err) != 0) {
+	struct service_delivery delivery, again;
+	char line[SERVICE_READER_TEXT_SIZE], line_again[SERVICE_READER_TEXT_SIZE], name[SERVICE_NAME_SIZE];
+	if (service_delivery_parse(&delivery, name, text, &err) != 0) {
 		assert(err.code == -EINVAL && err.text[0] != '\0');
 		return;
 	}
-	delivery_print(&delivery, line);
-	const int rc = delivery_parse(&again, line, NULL);
-	assert(rc == 0 && again.settings.timeout_ns == delivery.settings.timeout_ns);
-	delivery_print(&again, line_again);
+	service_delivery_print(&delivery, name, line);
+	const int rc = service_delivery_parse(&again, name, line, NULL);
+	assert(rc == 0 && again.timeout_ns == delivery.timeout_ns);
+	service_delivery_print(&again, name, line_again);
 	assert(strcmp(line, line_again) == 0);
 }
 

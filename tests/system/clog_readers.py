@@ -45,7 +45,8 @@ class Readers(LogsTest):
         self.assertEqual(self.clog("read", "--reader", "r"), many)
         self.assertEqual(self.clog("read", "3..30001"), many[:-6])
         self.clog("reader", "move", "r", "first")
-        self.clog("trim", "30002")
+        self.assertIn(b"reader r lost 30002 records", self.merged("trim", "30002"))
+        self.assertEqual(json.loads(self.clog("reader", "list", "--json"))["skipped"], 30002)
         self.assertEqual(self.merged("read", "--reader", "r", "--offsets"),
                          b"clog: the records before 30002 were trimmed before they were read\n30002\t29999\n")
 
@@ -120,7 +121,7 @@ class Readers(LogsTest):
         self.clog("log", "create", "failed")
         self.assertEqual(self.clog("reader", "delivery", "r"), b"in_flight=1\n")
         self.clog(*"reader delivery r dead_letter=failed timeout = 1m 30s IN_FLIGHT=1024 attempts=5".split())
-        for settings, sentence in (("in_flight=1025", "1 to 1024"), ("in_flight=0", "1 to 1024"), ("x=1", "not a set"),
+        for settings, sentence in (("in_flight=1025", "1 to 1024"), ("in_flight=0", "1 to 1024"), ("x=1", "no setting"),
                                    ("timeout=5", "unit"), ("attempts=1", "go together"), ("default --json", "takes"),
                                    ("timeout=1s timeout=2s", "twice"), ("attempts=1 dead_letter=a/b", "1 to 63")):
             self.fails("reader delivery r " + settings, sentence, 2)
