@@ -84,15 +84,15 @@ imfile("parts/*.log", False)
 @case("syslog-ng", '`wildcard-file(base-dir("mnt/log/parts") filename-pattern("*.log"))`', WATCH,
       "each line once; `flags(no-parse)` if the lines are not in syslog's format")
 def syslog_ng(place):
-    place.put("syslog-ng.conf", f"""@version: current
+    place.put("cfgfile", f"""@version: current
 source parts {{ wildcard-file(base-dir("{place.mount}/log/parts") filename-pattern("*.log") flags(no-parse)); }};
 destination out {{ file("/dev/stdout" template("$MESSAGE\\n")); }};
 log {{ source(parts); destination(out); }};
 """.encode())
     modules, = glob.glob(SYSLOG_NG + "/usr/lib/syslog-ng/[0-9]*")
+    files = " ".join(f"--{name} {place.folder}/{name}" for name in ("cfgfile", "pidfile", "persist-file", "control"))
     return follow(place, f"env LD_LIBRARY_PATH={os.path.dirname(modules)} {SYSLOG_NG}/usr/sbin/syslog-ng --foreground "
-                  f"--no-caps --module-path {modules} --cfgfile {place.folder}/syslog-ng.conf --pidfile {place.folder}/pid "
-                  f"--persist-file {place.folder}/persist --control {place.folder}/control", in_order=False)
+                  f"--no-caps --module-path {modules} {files}", in_order=False)
 
 
 def node(name):

@@ -6,7 +6,6 @@ import os
 import pwd
 import signal
 import stat
-import subprocess
 import threading
 
 import cluster
@@ -15,7 +14,7 @@ import unit_user
 import users
 from handover import RESENDS
 from keeper import KeptMember
-from member import mounts, read, root_only, soak
+from member import read, root_only, soak
 from users import outcome, write
 from wait import until
 from watcher import Watcher
@@ -71,7 +70,8 @@ class Watching(member.MemberTest):
         folder.wait_for("modify stream")
         self.append(33)
         self.assertEqual(parts.wait_for(f"modify {part(33)}"), [
-            f"modify {part(0)}", f"create {part(16)}", f"modify {part(16)}", f"create {part(33)}", f"modify {part(33)}"])
+            f"modify {part(0)}", f"create {part(16)}", f"modify {part(16)}", f"create {part(33)}",
+            f"modify {part(33)}"])
         since = self.watch("since/now", mount)
         self.trim(20)
         self.assertEqual(parts.wait_for(f"create {part(20)}"),
@@ -100,8 +100,9 @@ class Events(Watching):
     def far(self, *options):
         """Gives the folder of a clog mount."""
         folder = self.member.folder + "/far"
-        self.spawn([cluster.clog(), "--server", ADDRESS, "mount", *options, folder], stderr=subprocess.DEVNULL)
-        until(lambda: mounts(folder), what="clog mount has mounted")
+        with open(folder + ".said", "wb") as said:
+            self.spawn([cluster.clog(), "--server", ADDRESS, "mount", *options, folder], stderr=said)
+        until(lambda: b"event=mounted" in read(folder + ".said"), what="clog mount has mounted")
         return folder
 
     def requests(self):
@@ -118,6 +119,22 @@ class Events(Watching):
         self.log = "orders"
         os.mkdir(self.member.path(self.log))
         self.follow_a_life(self.far())
+
+    @root_only
+    def test_a_clog_mount_keeps_watchers_over_a_hand_over_and_is_never_busy(self):
+        self.start("--grpc", ADDRESS)
+        self.spawn(["sh", "-c", "while echo x; do :; done >> mnt/append"])
+        for _ in range(TIMES):
+            far = self.far()
+            with Watcher(far + "/log/stream") as stream, Watcher(far + "/log/parts") as parts:
+                self.assert_woken(stream, parts)
+                self.children[-1].send_signal(signal.SIGUSR2)
+                until(lambda far=far: b"event=mount_continued" in read(far + ".said"), 60, "the next clog serves")
+                self.assert_woken(stream, parts)
+                toucher, = children(self.children[-1])
+                self.shell("umount far")
+                self.assertEqual(self.children.pop().wait(30), 0)
+                self.assertIsNone(state(toucher))
 
     def test_parts_that_were_there_before_the_watch_are_deleted_but_not_created(self):
         self.start()
@@ -213,7 +230,8 @@ class Unprivileged(Watching):
         changes = [(os.mknod, parts + part(99)), (os.unlink, parts + part(35)), (os.utime, stream, (1, 1))]
         reads = [(read, stream), (os.listdir, parts), (os.stat, parts + part(35))]
         writer = self.spawn(["sh", "-c", "while echo x; do :; done >> mnt/append"])
-        for user, may in ((users.User(nobody.pw_uid, nobody.pw_gid), True), (users.User(users.MATE, nobody.pw_gid), True),
+        for user, may in ((users.User(nobody.pw_uid, nobody.pw_gid), True),
+                          (users.User(users.MATE, nobody.pw_gid), True),
                           (users.User(unit_user.UID, unit_user.UID), False), (users.OTHER, False)):
             self.assertEqual(set(user.outcomes(reads * 100)), {0 if may else errno.EACCES})
             self.assertLessEqual(set(user.outcomes(changes * 100)), set(refusals))
