@@ -97,6 +97,7 @@ static bool next_eviction(struct inotify *inotify)
 			continue;
 		snprintf(message->folder, sizeof message->folder, "%s/%s", log.name, node_type(NODE_SINCE)->name);
 		job->folder = node_in(log.id, NODE_SINCE, 0);
+		inotify->evicted_ms = 0; /* its node may have a hidden name, too */
 		return true;
 	}
 	if (!inotify->hidden_in_use || now_ms - inotify->evicted_ms < EVICT_MS)

@@ -21,6 +21,8 @@ struct watched {
 	uint64_t noted_ms; /* when the kernel last asked for it */
 	uint32_t kept;     /* its keep_file's number plus one; 0: it has none */
 	bool is_new;       /* a part whose IN_CREATE is still to come */
+	bool is_gone;      /* a part that was not found again since the borders moved */
+	uint64_t span_ns;  /* of parts/: the service_part_span_ns that the parts were found with */
 };
 TAILQ_HEAD(watched_list, watched);
 
@@ -34,7 +36,8 @@ struct watched_log {
 	uint32_t file_count;
 	struct watched *folder;    /* parts/, if it is among them. Only then are the following in use */
 	struct watched_list parts; /* in their order; a trimmed part's name can be found nowhere else */
-	uint64_t border;           /* the parts are complete below this position */
+	uint64_t border;           /* the parts are complete below this position; 0: not walked yet */
+	uint64_t walked;           /* where the last part begins that was found */
 	struct parts_waiter waiter;
 };
 
@@ -101,6 +104,8 @@ bool watched_in_kernel(const struct fs *fs, uint64_t node);
 void watched_expire(struct watched_log *log, struct watched *file);
 /* Adds a part in its place, unless it is there. -ENOMEM, or an error of node_make. */
 int watched_add_part(struct watched_log *log, uint64_t offset, uint64_t position, bool is_new);
+/* The borders may have moved: all parts but the first count as gone until they are added again. */
+void watched_doubt_parts(struct watched_log *log);
 /* Sets the value, also for the next process. */
 void watched_set(struct inotify *inotify, struct watched *known, uint64_t value);
 void watched_remove(struct watched_log *log, struct watched *known);

@@ -21,7 +21,8 @@ enum toucher_call {
 	TOUCHER_EVICT, /* looks the name up and gets ENOENT, so the kernel drops it from its cache */
 };
 
-/* One message on the socket. The answer is an int: 0 or a negative errno. */
+/* One message on the socket. The answer is an int: 0 or a negative errno. During an upgrade of the tarball, the toucher may be
+ * the next version: do not change the layout. */
 struct toucher_job {
 	enum toucher_call call;
 	char mount[PATH_MAX];

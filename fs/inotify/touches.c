@@ -29,8 +29,7 @@ static void locate(struct watched_log *log)
 	log->waiter.resume = located;
 	if (log->waiter.waits || fs->draining || fs->leaving || !parts_begin_waiter(&query, fs, log->id, &log->waiter))
 		return;
-	const struct watched *const last = TAILQ_LAST(&log->parts, watched_list);
-	next.position = MAX(query.log.stream_begin, last != NULL ? position_of(log, last) : 0);
+	next.position = MAX(query.log.stream_begin, log->walked);
 	for (int count = 0; count < LOCATES_A_TURN; count++) {
 		if (!parts_next(&query, next.position, &next))
 			return;
@@ -40,6 +39,7 @@ static void locate(struct watched_log *log)
 		}
 		if (watched_add_part(log, next.offset, next.position, next.position >= log->folder->value) != 0)
 			return;
+		log->walked = next.position;
 	}
 	inotify_queue(log);
 }
@@ -79,11 +79,15 @@ static bool next_of_growth(struct watched_log *log, const struct service_log *no
 {
 	const uint64_t told = log->folder->value;
 	struct watched *part = TAILQ_LAST(&log->parts, watched_list);
+	if (log->border == 0)
+		return false;
 	while (part != TAILQ_FIRST(&log->parts) && position_of(log, part) > told)
 		part = TAILQ_PREV(part, watched_list, link);
 	if (TAILQ_FIRST(&log->parts)->is_new)
 		part = TAILQ_FIRST(&log->parts);
 	job->end = touches_part_end(log, part);
+	if (part->is_gone)
+		return part_job(job, TOUCHER_DELETE, now, part);
 	if (part->is_new)
 		return part_job(job, TOUCHER_CREATE, now, part);
 	return told < MIN(job->end, log->inotify->horizon) && part_job(job, TOUCHER_MODIFY, now, part);
@@ -102,9 +106,16 @@ static bool next_of_parts(struct watched_log *log, const struct service_log *now
 			return part_job(job, TOUCHER_DELETE, now, part);
 		watched_remove(log, part);
 	}
-	if ((part == NULL || position_of(log, part) != now->stream_begin) &&
-	    watched_add_part(log, now->first_offset, now->stream_begin, true) != 0)
+	const bool cut = part == NULL || position_of(log, part) != now->stream_begin;
+	const uint64_t span_ns = service_part_span_ns(now);
+	if ((cut || part->is_gone) && watched_add_part(log, now->first_offset, now->stream_begin, true) != 0)
 		return false;
+	/* Borders by age move with the age, and with the first part's beginning. Any part may have grown then. */
+	if (span_ns != log->folder->span_ns || (cut && span_ns != 0)) {
+		watched_doubt_parts(log);
+		log->folder->span_ns = span_ns;
+		watched_set(log->inotify, log->folder, now->stream_begin);
+	}
 	locate(log);
 	return next_of_growth(log, now, job);
 }

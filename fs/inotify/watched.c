@@ -8,6 +8,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #define NOTED_MS 10000u /* within which the kernel has taken the answer to a lookup */
 #define NAMES_LEFT 2u   /* the newest names stay: /proc shows an open file whose name is evicted as deleted */
@@ -38,6 +39,7 @@ void watched_set(struct inotify *inotify, struct watched *known, uint64_t value)
 	struct keep_file *const file = &keep->files[known->kept - 1];
 	file->node = known->node;
 	file->value = value;
+	file->rest = known->span_ns;
 	atomic_signal_fence(memory_order_seq_cst); /* the process may die between any two stores */
 	file->dirty = KEEP_WATCHED;
 }
@@ -100,24 +102,44 @@ int watched_add_part(struct watched_log *log, uint64_t offset, uint64_t position
 	uint64_t node;
 	const int rc = node_make(&log->inotify->fs->keep, log->id, NODE_PART, position, &node);
 	struct watched *part = part_at(log, position);
-	if (rc != 0 || (part != NULL && part->node == node))
+	if (rc != 0)
 		return rc;
-	part = add(log, node);
-	if (part == NULL)
-		return -ENOMEM;
-	part->value = offset;
-	part->is_new = is_new;
-	if (!is_new)
+	if (part == NULL || part->node != node) {
+		part = add(log, node);
+		if (part == NULL)
+			return -ENOMEM;
+		part->value = offset;
+		part->is_new = is_new;
+	}
+	part->is_gone = false;
+	if (!part->is_new)
 		watched_set(log->inotify, part, offset);
 	return 0;
 }
 
+static void unkeep(struct inotify *inotify, struct watched *known)
+{
+	if (known->kept == 0)
+		return;
+	keep_give(&inotify->fs->keep, known->kept - 1);
+	known->kept = 0;
+	inotify->kept_count--;
+}
+
+void watched_doubt_parts(struct watched_log *log)
+{
+	for (struct watched *part = TAILQ_LAST(&log->parts, watched_list);
+	     part != NULL && part != TAILQ_FIRST(&log->parts); part = TAILQ_PREV(part, watched_list, link)) {
+		part->is_gone = true;
+		unkeep(log->inotify, part);
+	}
+	log->border = log->walked = 0;
+}
+
 static void release(struct inotify *inotify, struct watched *known, bool keep)
 {
-	if (known->kept != 0 && !keep) {
-		keep_give(&inotify->fs->keep, known->kept - 1);
-		inotify->kept_count--;
-	}
+	if (!keep)
+		unkeep(inotify, known);
 	free(known);
 }
 
@@ -138,7 +160,7 @@ void watched_remove(struct watched_log *log, struct watched *known)
 	if (known == log->folder) {
 		release_all(log->inotify, &log->parts, false);
 		log->folder = NULL;
-		log->border = 0;
+		log->border = log->walked = 0;
 	}
 	release(log->inotify, known, false);
 }
@@ -201,6 +223,7 @@ static void note(struct watched_log *log, uint64_t node)
 	file = add(log, node);
 	if (file == NULL)
 		return;
+	file->span_ns = service_part_span_ns(&now);
 	watched_set(log->inotify, file, now.stream_end);
 	if (file == log->folder) {
 		watched_add_part(log, now.first_offset, now.stream_begin, false);
@@ -265,6 +288,9 @@ void watched_load(struct fs *fs)
 			continue;
 		}
 		known->value = file->value;
+		known->span_ns = file->rest;
+		if (node_kind(known->node) == NODE_PART)
+			log->walked = MAX(log->walked, node_log_number(&fs->keep, known->node));
 		known->kept = number + 1;
 		fs->inotify->kept_count++;
 		inotify_queue(log);

@@ -19,6 +19,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [HERE + "/../docs", HERE + "/../system"]
 
 from pages import ROOT, blocks  # noqa: E402
+from watcher import Watcher  # noqa: E402
 from wait import until  # noqa: E402
 
 FOLDER = "CLOG_TEST_TARBALL"
@@ -84,7 +85,9 @@ class Tarball(unittest.TestCase):
         self.assertEqual(len(SHOWN[0].splitlines()), 2)
         self.shell(SHOWN[0])
         self.await_mount("mnt")
+        watcher = self.enterContext(Watcher(self.root + "/a: home/mnt/log/stream"))
         self.assertEqual(self.shell("echo data >> mnt/append; cat mnt/records/0"), "data\n")
+        watcher.wait_for("modify")
         self.assertFalse([path for path in self.libraries() if "libcurl" in path])
 
         member = min(self.members())
@@ -93,6 +96,7 @@ class Tarball(unittest.TestCase):
             self.shell(f"tar -xzf clog-*.tar.gz; {reload}")
             until(lambda: not [path for path in self.libraries() if "(deleted)" in path], 60, "the new program runs")
             log.write(b"more\n")
+        watcher.wait_for("modify")
         self.assertEqual(self.shell("cat mnt/log/stream"), "data\nmore\n")
         self.assertEqual(min(self.members()), member)
 

@@ -49,6 +49,14 @@ class PlainUser(member.MemberTest):
         """Runs a script as that user, in the folder that holds mnt."""
         return self.run_program([*AS_USER, "bash", "-c", script], cwd=self.member.folder + "/own", **options)
 
+    def test_watchers_get_events(self):
+        self.assertEqual(self.own_shell("""
+            inotifywait -t 30 -e modify --format %e mnt/log/parts 2> >(grep -q established && echo data >> mnt/append)
+            inotifywait -t 30 -e create --format %f mnt/log/parts 2> >(grep -q established && echo 1 > mnt/log/first)
+            """, seconds=70), b"MODIFY\n%020d.log\n" % 1)
+        self.assertEqual(self.member.stop(), 0)
+        self.assertEqual(member.mounts(self.mount), [])
+
     def test_it_mounts_and_the_user_alone_gets_in(self):
         self.assertEqual(self.own_shell("echo data >> mnt/append; cat mnt/records/0; seq 3 >> mnt/log/lines; cat mnt/log/next"),
                          b"data\n4\n")

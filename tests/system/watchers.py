@@ -7,6 +7,7 @@ import pwd
 import signal
 import stat
 import threading
+import time
 
 import cluster
 import member
@@ -145,6 +146,22 @@ class Events(Watching):
         self.trim(33)
         self.assertEqual(parts.wait_for(f"delete {part(16)}"), [f"delete {part(0)}", f"delete {part(16)}"])
 
+    def test_parts_come_and_go_when_their_borders_move(self):
+        self.start()
+        self.shell("cd mnt/log; mkdir readers/hold; echo 1 > readers/hold/keep; echo 1 > whole_parts")
+        parts = self.watch("parts")
+        self.append(record=b"old\n")
+        old = os.path.getmtime(self.member.path("records/0"))
+        until(lambda: time.time() > old + 1.1)
+        self.append(record=b"new\n")
+        self.shell("echo age=1s > mnt/log/retention")
+        parts.wait_for(f"create {part(1)}")
+        self.shell("echo age=1d > mnt/log/retention")
+        parts.wait_for(f"delete {part(1)}")
+        self.assert_woken(self.watch("parts/" + part(0)))
+        self.assertEqual(os.listdir(self.member.path("log/parts")), [part(0)])
+        self.assertEqual(outcome(os.stat, self.member.path("log/parts", part(1))), errno.ENOENT)
+
     def test_a_log_that_is_created_again_has_events(self):
         self.start()
         self.log = "orders"
@@ -171,11 +188,11 @@ class Events(Watching):
         self.assertEqual(children(self.member.process), [])
 
     def test_streams_that_nobody_watches_stop_costing(self):
-        """More than a log may have: they neither crowd a watcher out, nor are they touched for ever."""
+        """In the long mode more than a log may have. They neither crowd a watcher out, nor are they touched for ever."""
         self.start()
         kept = self.watch("since/now")
         with open(self.member.path("append"), "wb", buffering=0) as append:
-            for number in range(1100):
+            for number in range(1100 if soak() else 40):
                 append.write(b"x")
                 os.stat(self.member.path(f"log/since/@{4_000_000_000 + number}"))
             self.assert_woken(kept, self.watch("since/0"))
