@@ -8,6 +8,7 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <string.h>
+#include <syslog.h>
 #include <time.h>
 
 #define CUT " cut=1"
@@ -15,6 +16,14 @@
 
 static _Atomic(FILE *) output; /* NULL: stderr */
 static _Atomic int least_level = OBSERVE_INFO;
+
+static const struct {
+	const char *name;
+	int priority;
+} levels[] = {[OBSERVE_DEBUG] = {"debug", LOG_DEBUG},
+              [OBSERVE_INFO] = {"info", LOG_INFO},
+              [OBSERVE_WARNING] = {"warning", LOG_WARNING},
+              [OBSERVE_ERROR] = {"error", LOG_ERR}};
 
 struct line {
 	char *text;
@@ -174,14 +183,10 @@ static void put_field(struct line *line, const struct observe_field *field)
 size_t event_format(char text[static EVENT_LINE_SIZE_MAX], uint64_t time_ns, enum observe_level level,
                     const char *event, const struct observe_field *fields, size_t count)
 {
-	static const char *const levels[] = {[OBSERVE_DEBUG] = "debug",
-	                                     [OBSERVE_INFO] = "info",
-	                                     [OBSERVE_WARNING] = "warning",
-	                                     [OBSERVE_ERROR] = "error"};
 	struct line line = {.text = text};
 	put(&line, "time=", 5);
 	put_time(&line, time_ns);
-	put_field(&line, &OBSERVE_TEXT("level", levels[level]));
+	put_field(&line, &OBSERVE_TEXT("level", levels[level].name));
 	put_field(&line, &OBSERVE_TEXT("event", event));
 	for (size_t i = 0; i < count && !line.cut; i++)
 		put_field(&line, &fields[i]);
@@ -191,6 +196,16 @@ size_t event_format(char text[static EVENT_LINE_SIZE_MAX], uint64_t time_ns, enu
 	}
 	text[line.size++] = '\n';
 	return line.size;
+}
+
+int event_priority(const char *line, size_t size)
+{
+	const size_t position = sizeof "time=2026-12-18T09:00:00.000Z level=" - 1;
+	const bool is_event = size > position && memcmp(line, "time=", 5) == 0;
+	for (size_t i = 0; is_event && i < sizeof levels / sizeof levels[0]; i++)
+		if (line[position] == levels[i].name[0])
+			return levels[i].priority;
+	return LOG_ERR;
 }
 
 void observe_event_fields(enum observe_level level, const char *event, const struct observe_field *fields, size_t count)

@@ -11,5 +11,7 @@
  * in milliseconds. A value that does not fit is cut, and the line then ends with cut=1 in place of what follows. */
 size_t event_format(char line[static EVENT_LINE_SIZE_MAX], uint64_t time_ns, enum observe_level level,
                     const char *event, const struct observe_field *fields, size_t count);
+/* The syslog priority of such a line. Any other line is an error's sentence. */
+int event_priority(const char *line, size_t size);
 
 #endif

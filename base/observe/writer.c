@@ -13,6 +13,7 @@
 #include <signal.h>
 #include <stdbool.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <time.h>
@@ -33,10 +34,27 @@ static struct backlog *filling = &backlogs[0];
 static bool started; /* the thread runs */
 static bool writing; /* it has a backlog in hand */
 static uint64_t lost;
+static bool journal; /* stderr leads to it; fixed once the thread runs */
+
+static bool is_journal(void)
+{
+	char name[48];
+	struct stat stat;
+	const char *const stream = getenv("JOURNAL_STREAM"); /* a child inherits it, but may have another stderr */
+	if (stream == NULL || fstat(STDERR_FILENO, &stat) != 0)
+		return false;
+	snprintf(name, sizeof name, "%ju:%ju", (uintmax_t)stat.st_dev, (uintmax_t)stat.st_ino);
+	return strcmp(name, stream) == 0;
+}
 
 /* Returns whether all of the line was written. Blocks for as long as the reader does. */
 static bool write_line(const char *line, size_t size)
 {
+	char ranked[sizeof "<3>" + EVENT_LINE_SIZE_MAX];
+	if (journal) {
+		size = (size_t)snprintf(ranked, sizeof ranked, "<%d>%.*s", event_priority(line, size), (int)size, line);
+		line = ranked;
+	}
 	while (size > 0) {
 		const ssize_t count = write(STDERR_FILENO, line, size);
 		if (count > 0) {
@@ -105,6 +123,7 @@ void writer_put(const char *line, size_t size)
 {
 	pthread_mutex_lock(&lock);
 	if (!started) {
+		journal = is_journal();
 		lost += !write_line(line, size);
 	} else if (filling->dropped > 0 || filling->size + size > sizeof filling->text) {
 		filling->dropped++;
@@ -149,6 +168,7 @@ void observe_start(void)
 	sigfillset(&all);
 	pthread_sigmask(SIG_SETMASK, &all, &before); /* signals are the other threads' */
 	pthread_mutex_lock(&lock);
+	journal = is_journal();
 	started = pthread_create(&thread, &detached, run, NULL) == 0;
 	pthread_mutex_unlock(&lock);
 	pthread_sigmask(SIG_SETMASK, &before, NULL);

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <syslog.h>
 #include <unistd.h>
@@ -42,12 +43,23 @@ int background_begin(struct clog_error *err)
 	}
 	close(ends[0]);
 	parent = ends[1];
-	const int fd = sd_journal_stream_fd("clog", LOG_INFO, 0);
+	const int fd = sd_journal_stream_fd("clog", LOG_INFO, 1);
 	journal = fd >= 0 ? fdopen(fd, "w") : fopen("/dev/null", "we");
 	if (journal == NULL || chdir("/") != 0)
 		return clog_error_set(err, -errno, "the process cannot go to the background: %s", strerror(errno));
 	observe_output(journal, OBSERVE_INFO);
 	return 0;
+}
+
+/* As systemd does for a service, so that events get their priorities. */
+static void name_journal(void)
+{
+	char name[48];
+	struct stat stream;
+	if (fstat(STDERR_FILENO, &stream) != 0)
+		return;
+	snprintf(name, sizeof name, "%ju:%ju", (uintmax_t)stream.st_dev, (uintmax_t)stream.st_ino);
+	setenv("JOURNAL_STREAM", name, 1);
 }
 
 void background_ready(void)
@@ -61,6 +73,7 @@ void background_ready(void)
 	dup2(nothing, STDOUT_FILENO);
 	close(nothing);
 	dup2(fileno(journal), STDERR_FILENO);
+	name_journal();
 	observe_output(NULL, OBSERVE_INFO);
 	fclose(journal);
 	(void)!write(parent, "", 1);

@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -137,6 +138,27 @@ static void all_of_it_comes_where_others_made_stderr_non_blocking(void **state)
 	fclose(reader);
 }
 
+static void the_journal_gets_the_priority_of_each_line(void **state)
+{
+	(void)state;
+	char name[48], text[512] = "";
+	struct stat stream;
+	const int reader = pipe_in_place(0);
+	assert_int_equal(fstat(STDERR_FILENO, &stream), 0);
+	snprintf(name, sizeof name, "%ju:%ju", (uintmax_t)stream.st_dev, (uintmax_t)stream.st_ino);
+	setenv("JOURNAL_STREAM", "1:1", 1); /* a parent's */
+	observe_say("clogd", "plain");
+	setenv("JOURNAL_STREAM", name, 1);
+	observe_say("clogd", "failed");
+	observe_event(OBSERVE_WARNING, "one", OBSERVE_TEXT("level", "error"));
+	observe_event(OBSERVE_INFO, "two", OBSERVE_NUMBER("number", 2));
+	unsetenv("JOURNAL_STREAM");
+	assert_true(read(reader, text, sizeof text - 1) > 0);
+	assert_ptr_equal(strstr(text, "clogd: plain\n<3>clogd: failed\n<4>time="), text);
+	assert_non_null(strstr(text, "event=one level=error\n<6>time="));
+	close(reader);
+}
+
 /* Sends events and a sentence, and exits. */
 static void fail_in_a_child(int reader, uint64_t count)
 {
@@ -183,6 +205,7 @@ int main(void)
 	real_stderr = fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, 10);
 	const struct CMUnitTest in_children[] = {
 		cmocka_unit_test_setup_teardown(what_is_said_before_an_exit_comes_out, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(the_journal_gets_the_priority_of_each_line, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(an_exit_does_not_wait_for_ever, set_up, tear_down),
 	};
 	const struct CMUnitTest tests[] = {
