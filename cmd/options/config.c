@@ -119,13 +119,26 @@ static int refuse_value(cyaml_err_t status, const struct complaint *complaint, c
 	return clog_error_set(err, -EINVAL, "%s: %s is one text, not a list or a mapping", place, field->key);
 }
 
-static int refuse(cyaml_err_t status, const struct complaint *complaint, const char *path, struct clog_error *err)
+/* The line of a fault that is not in a value, for which libcyaml names the key before it. 0: not known. */
+static unsigned exact_line(cyaml_err_t status, const struct complaint *complaint, const char *text, size_t size)
+{
+	if (status == CYAML_ERR_INVALID_KEY)
+		return misread_line(text, size, after(complaint->reason, "key: "), 1);
+	if (status == CYAML_ERR_UNEXPECTED_EVENT)
+		return misread_line(text, size, complaint->key, 2);
+	return status == CYAML_ERR_LIBYAML_PARSER || status == CYAML_ERR_ALIAS ? misread_line(text, size, NULL, 0) : 0;
+}
+
+static int refuse(cyaml_err_t status, const struct complaint *complaint, unsigned exact, const char *path,
+                  struct clog_error *err)
 {
 	const bool value = status == CYAML_ERR_INVALID_VALUE || status == CYAML_ERR_STRING_LENGTH_MIN ||
 	                   status == CYAML_ERR_STRING_LENGTH_MAX || status == CYAML_ERR_SEQUENCE_ENTRIES_MIN ||
 	                   status == CYAML_ERR_SEQUENCE_ENTRIES_MAX;
 	char place[CLOG_ERROR_TEXT_SIZE];
-	if (complaint->line > 0)
+	if (exact > 0)
+		snprintf(place, sizeof place, "%s, line %u", path, exact);
+	else if (complaint->line > 0)
 		snprintf(place, sizeof place, "%s, %sline %u", path, value ? "" : "near ", complaint->line);
 	else
 		snprintf(place, sizeof place, "%s", path);
@@ -186,7 +199,9 @@ int config_parse(struct config *config, const char *path, const char *text, size
 		return clog_error_set(err, -EINVAL,
 		                      "%s: mode: 420 is 0644 in decimal: write 644, or 0420 if that is meant", path);
 	/* The one warning there is tells that what follows the first document was passed over. */
-	return status != CYAML_OK || complaint.reason[0] != '\0' ? refuse(status, &complaint, path, err) : 0;
+	if (status == CYAML_OK && complaint.reason[0] == '\0')
+		return 0;
+	return refuse(status, &complaint, exact_line(status, &complaint, text, size), path, err);
 }
 
 static int read_file(int file, char *text, size_t capacity, size_t *size)

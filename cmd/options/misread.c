@@ -94,3 +94,35 @@ int misread_check(const char *path, const char *text, size_t size, struct clog_e
 	yaml_parser_delete(&parser);
 	return status;
 }
+
+unsigned misread_line(const char *text, size_t size, const char *key, unsigned nth)
+{
+	yaml_parser_t parser;
+	size_t line = 0, depth = 0, items = 0; /* at the top, keys and values in turn */
+	if (!yaml_parser_initialize(&parser))
+		return 0;
+	yaml_parser_set_input_string(&parser, (const unsigned char *)text, size);
+	for (bool more = true; more && line == 0;) {
+		yaml_event_t event;
+		if (!yaml_parser_parse(&parser, &event)) {
+			/* The scanner notices a missing quote or colon only later, and says where the token began. */
+			const bool begun = parser.error == YAML_SCANNER_ERROR && parser.context != NULL;
+			line = parser.error == YAML_READER_ERROR
+			               ? 0
+			               : (begun ? parser.context_mark : parser.problem_mark).line + 1;
+			break;
+		}
+		const bool opens = event.type == YAML_MAPPING_START_EVENT || event.type == YAML_SEQUENCE_START_EVENT;
+		const bool is_key = depth == 1 && (opens || event.type == YAML_SCALAR_EVENT) && items++ % 2 == 0;
+		if (event.type == YAML_ALIAS_EVENT ||
+		    (is_key && !opens && key != NULL && strcmp((const char *)event.data.scalar.value, key) == 0 &&
+		     --nth == 0))
+			line = event.start_mark.line + 1;
+		depth += opens;
+		depth -= event.type == YAML_MAPPING_END_EVENT || event.type == YAML_SEQUENCE_END_EVENT;
+		more = event.type != YAML_STREAM_END_EVENT;
+		yaml_event_delete(&event);
+	}
+	yaml_parser_delete(&parser);
+	return (unsigned)line;
+}

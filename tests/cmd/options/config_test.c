@@ -152,11 +152,14 @@ static void a_file_that_says_nothing_is_accepted(void **state)
 static void an_unknown_key_is_named(void **state)
 {
 	(void)state;
-	refuse_text("date: /x\n", "c.yaml, near line 1: unknown key 'date'");
-	refuse_text("data: /x\n\nmont: /y\n", "c.yaml, near line 1: unknown key 'mont'");
-	refuse_text("data: /x\nname: y\nDATA: /y\n", "c.yaml, near line 2: unknown key 'DATA'");
-	refuse_text("data: /x\nconfig: other.yaml\n", "c.yaml, near line 1: unknown key 'config'");
-	refuse_text("<<: {data: /x}\n", "c.yaml, near line 1: unknown key '<<'");
+	refuse_text("data: mont\nmount: [mont]\n# mont: /x\n\n\nmont: /y\n", "c.yaml, line 6: unknown key 'mont'");
+	refuse_text("data: /x\n# a\n# b\nname y\n\npeer: a:1\n",
+	            "c.yaml, line 4: not YAML: could not find expected ':'");
+	refuse_text("date: /x\n", "c.yaml, line 1: unknown key 'date'");
+	refuse_text("data: /x\n\nmont: /y\n", "c.yaml, line 3: unknown key 'mont'");
+	refuse_text("data: /x\nname: y\nDATA: /y\n", "c.yaml, line 3: unknown key 'DATA'");
+	refuse_text("data: /x\nconfig: other.yaml\n", "c.yaml, line 2: unknown key 'config'");
+	refuse_text("<<: {data: /x}\n", "c.yaml, line 1: unknown key '<<'");
 }
 
 static void a_value_of_another_type_is_named_with_its_line(void **state)
@@ -190,9 +193,9 @@ static void mount_may_be_a_list(void **state)
 	refuse_text("name: x\nmount: []\n", "c.yaml, line 2: mount is one text, or a list of at most 8");
 	refuse_text("mount:\n- /a\n- [/b]\n", "c.yaml, line 2: mount is one text, or a list of at most 8");
 	refuse_text("mount: [/a, '']\n", "c.yaml, line 1: mount is empty");
-	refuse_text("mount: [/a]\nmont: /y\n", "c.yaml, near line 1: unknown key 'mont'");
+	refuse_text("mount: [/a]\nmont: /y\n", "c.yaml, line 2: unknown key 'mont'");
 	refuse_text("mount: [/a]\nguard: maybe\n", "c.yaml, line 2: guard is yes or no");
-	refuse_text("mount: [/a]\nmount: /b\n", "c.yaml, near line 1: mount is given twice");
+	refuse_text("mount: [/a]\nmount: /b\n", "c.yaml, line 2: mount is given twice");
 }
 
 static void an_empty_value_is_named(void **state)
@@ -222,7 +225,7 @@ static void a_value_may_be_as_long_as_a_path_and_no_longer(void **state)
 static void a_key_given_twice_is_named(void **state)
 {
 	(void)state;
-	refuse_text("data: /x\nname: a\ndata: /y\n", "c.yaml, near line 2: data is given twice");
+	refuse_text("data: /x\nname: a\ndata: /y\n", "c.yaml, line 3: data is given twice");
 }
 
 static void what_is_no_mapping_is_refused(void **state)
@@ -238,9 +241,8 @@ static void what_is_not_yaml_is_refused(void **state)
 {
 	(void)state;
 	refuse_text("\t x", "c.yaml, line 1: a tab: YAML is indented by blanks");
-	refuse_text("data: /x\n y: z\n",
-	            "c.yaml, near line 1: not YAML: mapping values are not allowed in this context");
-	refuse_text("name: x\ndata: \"/x\n", "c.yaml, near line 2: not YAML: found unexpected end of stream");
+	refuse_text("data: /x\n y: z\n", "c.yaml, line 2: not YAML: mapping values are not allowed in this context");
+	refuse_text("name: x\ndata: \"/x\n", "c.yaml, line 2: not YAML: found unexpected end of stream");
 	refuse_text("data: \xff\xfe\n", "c.yaml: not YAML: invalid leading UTF-8 octet");
 	refuse_text("data: \x01\n", "c.yaml: not YAML: control characters are not allowed");
 }
@@ -248,7 +250,7 @@ static void what_is_not_yaml_is_refused(void **state)
 static void aliases_are_refused(void **state)
 {
 	(void)state;
-	refuse_text("data: &a /x\nmount: *a\n", "c.yaml, near line 2: aliases are not understood here");
+	refuse_text("data: &a /x\nmount: *a\n", "c.yaml, line 2: aliases are not understood here");
 }
 
 static void a_second_document_is_refused(void **state)
