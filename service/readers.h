@@ -101,9 +101,10 @@ uint64_t service_hold_unhandled(struct service *service, const struct service_ho
 void service_release(struct service *service, struct service_hold *hold, bool stay);
 
 #define SERVICE_WHEN_SIZE_MAX 64u /* bytes */
-/* Reads a point in time, for SERVICE_SEEK: an age ("1h", "2 days ago", "now"), ISO 8601 ("2026-12-18", "2026-12-18 09:00:30.5+01:00",
- * "20261218"; UTC without a zone), or seconds since 1970 ("1797584400", "@1797584400.5"). Times before 1970 give 0. -EINVAL with
- * a sentence. */
+/* Reads a point in time, for SERVICE_SEEK: an age ("1h", "-1h", "2 days ago", "now"), ISO 8601 ("2026-12-18", "20261218",
+ * "2026-12-18 09:00:30.5+01:00"; UTC without a zone), a day and a time on this process's clock ("yesterday", "09:00"), the output of
+ * date(1), or seconds since 1970 ("1797584400", "@1797584400.5"; with 13, 16 or 19 digits ms, us or ns). Times before 1970 give 0.
+ * -EINVAL with a sentence. */
 int service_parse_when(const char *text, size_t size, uint64_t now_ns, uint64_t *time_ns, struct clog_error *err);
 
 #endif

@@ -5,11 +5,14 @@
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include <cmocka.h>
 
 #define SECOND UINT64_C(1000000000)
+#define HOUR (3600 * SECOND)
 #define NINE (1797584400 * SECOND) /* 2026-12-18T09:00Z */
 
 static void expect(const char *text, uint64_t expected_ns)
@@ -35,6 +38,7 @@ static void an_age_counts_back_from_now(void **state)
 	expect(" 1.5 days ago\n", NINE - 129600 * SECOND);
 	expect("10000000s", NINE - 10000000 * SECOND);
 	expect("100y", 0);
+	expect("-1h 30min", NINE - 5400 * SECOND);
 }
 
 static void a_date_is_iso_8601(void **state)
@@ -59,6 +63,48 @@ static void a_number_is_seconds_since_1970(void **state)
 	expect("1797584400", NINE);
 	expect("@1797584400.25", NINE + SECOND / 4);
 	expect("@20261218", 20261218 * SECOND);
+	expect("1797584400250", NINE + SECOND / 4);
+	expect("1797584400000001", NINE + 1000);
+	expect("1797584400000000001", NINE + 1);
+}
+
+static void set_zone(const char *zone)
+{
+	setenv("TZ", zone, 1);
+	tzset();
+}
+
+static void days_and_times_of_day_are_local(void **state)
+{
+	set_zone("CET-1CEST,M3.5.0,M10.5.0/3");
+	expect("today", NINE - 10 * HOUR);
+	expect("Yesterday", NINE - 34 * HOUR);
+	expect("today UTC", NINE - 9 * HOUR);
+	expect("10:00", NINE);
+	expect("9:00:01.5 Z", NINE + 3 * SECOND / 2);
+	expect("yesterday 12:00 am", NINE - 34 * HOUR);
+	expect("tomorrow 12:00 PM CET", NINE + 26 * HOUR);
+	expect("2026-12-18 09:00", NINE); /* as ever */
+	set_zone("HST10");
+	expect("today", NINE - 23 * HOUR);
+	set_zone("UTC0");
+}
+
+static void the_output_of_date_is_a_time(void **state)
+{
+	const uint64_t change_ns = 1792890000 * SECOND; /* 2026-10-25T01:00Z, when the clocks go back */
+	set_zone("CET-1CEST,M3.5.0,M10.5.0/3");
+	expect("Fri Dec 18 09:00:00 UTC 2026\n", NINE);
+	expect("Fri Dec  4 10:00:00 AM CET 2026", NINE - 14 * 24 * HOUR);
+	expect("Fri 18 Dec 10:00:00 CET 2026", NINE);
+	expect("Friday 18 December 2026 10:00:00 PM CET", NINE + 12 * HOUR);
+	expect("Fri, 18 Dec 2026 04:00:00 -0500", NINE);
+	expect("Fri Dec 18 12:00:00 +03 2026", NINE);
+	expect("Fri Dec 18 10:00:00 2026", NINE);
+	expect("Fri 2026-12-18 10:00:00 CET", NINE);
+	expect("Sun Oct 25 02:30:00 CEST 2026", change_ns - HOUR / 2);
+	expect("Sun Oct 25 02:30:00 CET 2026", change_ns + HOUR / 2);
+	set_zone("UTC0");
 }
 
 static void a_refusal_names_the_cause(void **state)
@@ -68,8 +114,15 @@ static void a_refusal_names_the_cause(void **state)
 	char zeros[SERVICE_WHEN_SIZE_MAX + 2] = "";
 	refuse("", "an age such as");
 	refuse("@", "an age such as");
-	refuse("09:00", "an age such as");
-	refuse("yesterday", "an age such as");
+	refuse("9:0", "an age such as");
+	refuse("noon", "an age such as");
+	refuse("Fri", "an age such as");
+	refuse("Fri Dec 18 09:00:00 UTC", "an age such as");
+	refuse("Fri Dec 32 09:00:00 UTC 2026", "no such day");
+	refuse("Fri Dec 18 09:00:00 IST 2026", "zone");
+	refuse("today at nine", "zone");
+	refuse("25:00", "no such time");
+	refuse("13:00 PM", "no such time");
 	refuse("1x", "not a unit");
 	refuse("18-12-2026", "YYYY-MM-DD");
 	refuse("2026-02-29", "no such day");
@@ -88,10 +141,9 @@ static void a_refusal_names_the_cause(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(an_age_counts_back_from_now),
-		cmocka_unit_test(a_date_is_iso_8601),
-		cmocka_unit_test(a_number_is_seconds_since_1970),
-		cmocka_unit_test(a_refusal_names_the_cause),
+		cmocka_unit_test(an_age_counts_back_from_now),    cmocka_unit_test(a_date_is_iso_8601),
+		cmocka_unit_test(a_number_is_seconds_since_1970), cmocka_unit_test(days_and_times_of_day_are_local),
+		cmocka_unit_test(the_output_of_date_is_a_time),   cmocka_unit_test(a_refusal_names_the_cause),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
