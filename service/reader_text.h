@@ -23,7 +23,7 @@ size_t service_delivery_print(const struct service_delivery *delivery, const cha
 size_t service_delivery_json(const struct service_delivery *delivery, const char *dead_letter,
                              char text[SERVICE_READER_TEXT_SIZE]);
 /* {"name":"resize","offset":7,"lag":2,"keep":false,"skipped":0} */
-size_t service_reader_json(const struct service_log *log, const struct service_reader *reader,
+size_t service_reader_json(const struct service_log *log, const struct service_reader *shown,
                            char text[SERVICE_READER_TEXT_SIZE]);
 /* offset=7 attempt=1 member=n1 pid=4711 since=2026-12-18T09:00:00Z worker=user:1000; for a whole reader, reader=7 attempt=0. */
 size_t service_holder_print(struct service *service, const struct service_holder *holder,

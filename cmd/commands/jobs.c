@@ -132,7 +132,12 @@ static bool fetch_held(struct job *job)
 	jobs->done = rc == -ENOENT;
 	if (rc != 0)
 		return false;
-	job->attempt = read.record.offset == job->read.record.offset ? job->attempt + 1 : 1;
+	const bool same = jobs->source->begun && read.record.offset == job->read.record.offset;
+	if (same && job->attempt == 0)
+		fprintf(stderr,
+		        "clog: record %" PRIu64 " comes again: the reader was moved, or lost as by its timeout\n",
+		        read.record.offset);
+	job->attempt = same ? job->attempt + 1 : 1;
 	job->read = read;
 	return true;
 }

@@ -249,6 +249,8 @@ const char *remote_meaning(int status)
 		return "the server is stopping, or its disk has failed";
 	case -EAGAIN:
 		return "too much is under way";
+	case -EPROTONOSUPPORT:
+		return "it needs a newer version";
 	case -EKEYEXPIRED:
 		return "the session has ended";
 	case -EIDRM:
