@@ -178,7 +178,7 @@ static void tell(struct cluster *cluster, struct hold_claim *claim, const struct
 		hold->grant = claim->grant = row->grant;
 		claim->acknowledged = claim->offered = 0;
 	}
-	if (claim->held && now_ms >= timeout_at(claim, row))
+	if (claim->held && now_ms >= timeout_at(claim, row) && !MUTANT(HOLD_TIMEOUT_IGNORED))
 		expire(cluster, claim, row);
 	if (claim->held)
 		table->review_ms = MIN(table->review_ms, MIN(lapse_ms, timeout_at(claim, row)));

@@ -83,6 +83,7 @@ int catalog_add(struct catalog *table, const struct catalog_row *row)
 	if (copy == NULL)
 		return -ENOMEM;
 	*copy = *row;
+	copy->trimmed_offset = log->first_offset;
 	if (table->level < CATALOG_LEVEL)
 		table->level = CATALOG_LEVEL;
 	table->rows = table->slots + SERVICE_LOG_SLOTS;
@@ -264,8 +265,9 @@ static int apply_control(struct catalog *table, const struct log_header *header,
 	if (control->type == CONTROL_REMOVE_LOG) {
 		remove_row(table, row);
 	} else if (control->type == CONTROL_TRIM_LOG) {
-		marks_trim(table, control->log, row->log.first_offset,
-		           control->offset < row->log.next_offset ? control->offset : row->log.next_offset);
+		const uint64_t offset = control->offset < row->log.next_offset ? control->offset : row->log.next_offset;
+		marks_trim(table, control->log, row->trimmed_offset, offset);
+		row->trimmed_offset = offset > row->trimmed_offset ? offset : row->trimmed_offset;
 		catalog_trim(row, control->offset, control->position);
 	} else if (control->type == CONTROL_LOG_FLAG) {
 		service_log_set_flags(&row->log, 1u << control->flag, control->on ? ~0u : 0);

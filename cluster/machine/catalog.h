@@ -21,6 +21,8 @@ struct catalog_row {
 	uint64_t token; /* of the command that created it */
 	/* This member's own, and not encoded: when its age is looked at again; and at which end of its stream no trim by size was found. */
 	uint64_t look_ms, sized_end;
+	/* The first offset by the entries taken in, which readers go by. A served log may be trimmed ahead of them (served_trim). */
+	uint64_t trimmed_offset;
 };
 
 /* All zeros at first. */

@@ -96,7 +96,7 @@ struct check_reader {
 	uint32_t log;
 	uint64_t placed; /* the entry that created or last moved it; 0: it never existed */
 	bool removed, keep;
-	uint64_t offset, holder;
+	uint64_t offset, holder, skipped;
 	uint64_t handled; /* since then processes have handled every record below, or it was trimmed */
 	struct service_delivery delivery;
 	bool unordered; /* more than one record in flight was asked for */
@@ -211,6 +211,12 @@ uint64_t check_kept(const struct sim *sim, uint32_t log);
 void check_readers_take(struct sim *sim, const struct control *control);
 /* The process was told something; it has handled the records from `first` up to its offset. */
 void check_hold(const struct holder *holder);
+/* A holder that hangs loses its reader soon after the timeout. */
+void check_hung(struct holder *holder, uint64_t timeout_us);
+/* What a member says of a reader's holder is of that process. */
+void check_label(const struct node *node, uint32_t reader);
+/* A log is about to be trimmed to the offset: counts what its readers lose. */
+void check_skipped(struct sim *sim, uint32_t log, uint64_t offset);
 void check_handled(const struct holder *holder, uint64_t first);
 /* Whether it holds its reader, at a member that has had time to notice a lapse. */
 bool check_holds(const struct holder *holder);

@@ -75,6 +75,7 @@ static void take_trim(struct sim *sim, const struct control *control)
 			            control->log, control->offset);
 		sim->counts.events[SIM_KEPT] += control->offset == check_kept(sim, control->log);
 	}
+	check_skipped(sim, control->log, control->offset);
 	if (control->offset > log->first_offset)
 		log->first_offset = control->offset;
 }

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "cluster/machine/control.h"
+#include "tests/sim/look.h"
 #include "tests/sim/sim.h"
 
 /* A member that was asleep needs so long to notice that a lease has run out. */
@@ -82,6 +83,19 @@ void check_readers_take(struct sim *sim, const struct control *control)
 	}
 }
 
+void check_skipped(struct sim *sim, uint32_t log, uint64_t offset)
+{
+	for (uint32_t id = 1; id < CHECK_READERS_MAX; id++) {
+		struct check_reader *reader = &sim->check.readers[id];
+		if (!check_reader_exists(sim, id) || reader->log != log)
+			continue;
+		const uint64_t before = reader->skipped;
+		for (uint64_t at = sim->check.logs[log].first_offset; at < offset; at++)
+			reader->skipped += at >= reader->offset && !(at < reader->job_count && reader->jobs[at].acknowledged);
+		sim->counts.events[SIM_SKIPPED] += reader->skipped > before;
+	}
+}
+
 /* ---- The processes ---- */
 
 void check_handled(const struct holder *holder, uint64_t first)
@@ -122,7 +136,28 @@ void check_hold(const struct holder *holder)
 			world_break(&sim->world, "a process holds reader %u, and a worker has a record", hold->reader);
 }
 
+void check_hung(struct holder *holder, uint64_t timeout_us)
+{
+	struct world *world = &holder->sim->world;
+	/* Clocks differ a little, and the member may only just have applied the timeout. */
+	if (!check_holds(holder) || world->now_us < holder->hung_us + timeout_us * 5 / 4)
+		holder->overdue_us = 0;
+	else if (holder->overdue_us == 0)
+		holder->overdue_us = world->now_us;
+	else if (world->now_us > holder->overdue_us + WAKING_US)
+		world_break(world, "a process at %s keeps reader %u past its timeout", holder->node->name,
+		            holder->hold.reader);
+}
+
 /* ---- The members ---- */
+
+void check_label(const struct node *node, uint32_t reader)
+{
+	uint64_t token;
+	uint32_t pid;
+	if (look_holder(node->cluster, reader, &token, &pid) && pid != (uint32_t)token)
+		world_break(&node->sim->world, "%s names the wrong holder of reader %u", node->name, reader);
+}
 
 bool check_readers_shown(const struct node *node)
 {
@@ -133,7 +168,7 @@ bool check_readers_shown(const struct node *node)
 		if (shows != check_reader_exists(node->sim, id))
 			return false;
 		if (shows && (shown.log != reader->log || shown.offset != reader->offset || shown.keep != reader->keep ||
-		              shown.handled != check_acknowledged(reader) ||
+		              shown.handled != check_acknowledged(reader) || shown.skipped != reader->skipped ||
 		              shown.delivery.in_flight != reader->delivery.in_flight ||
 		              shown.delivery.attempts != reader->delivery.attempts))
 			return false;

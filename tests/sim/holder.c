@@ -23,6 +23,7 @@ static void on_hold(struct service_hold *hold, void *arg)
 		holder->grant = hold->grant;
 		holder->offset = holder->place = hold->offset;
 		holder->sim->counts.events[SIM_GRANTED]++;
+		holder->hung_us = 0;
 	}
 	check_hold(holder);
 	holder->place = hold->offset;
@@ -49,7 +50,8 @@ static void ask(struct holder *holder, struct node *node, uint32_t id)
 	if (holder->hold.token == 0 || holder->hold.reader != id)
 		holder->hold.token = dice_next(&holder->sim->world.dice) | 1;
 	holder->hold = (struct service_hold){.reader = id, .token = holder->hold.token};
-	holder->grant = holder->place = 0;
+	holder->hold.worker.pid = (uint32_t)holder->hold.token;
+	holder->grant = holder->place = holder->hung_us = 0;
 	holder->log = reader.log;
 	holder->life = node->life;
 	if (service_hold(node->service, &holder->hold, on_hold, holder) == 0)
@@ -90,6 +92,26 @@ static void handle(struct holder *holder)
 	node_after(node);
 }
 
+/* Now and then a holder hangs with records in hand until it has lost its reader. Returns whether it does so now. */
+static bool hangs(struct holder *holder)
+{
+	struct sim *sim = holder->sim;
+	struct service *service = holder->node->service;
+	struct service_reader reader;
+	const bool may = !sim->schedule.calm && holder->hold.held && holder->hold.reader != sim->trial.space.reader &&
+	                 service_reader(service, holder->hold.reader, &reader) == 0 && reader.delivery.timeout_ns != 0;
+	if (may && holder->hung_us != 0) {
+		check_hung(holder, reader.delivery.timeout_ns / 1000);
+		return true;
+	}
+	sim->counts.events[SIM_HUNG] += holder->hung_us != 0 && !holder->hold.held;
+	holder->hung_us = may && world_chance(&sim->world, 300) ? sim->world.now_us : 0;
+	holder->overdue_us = 0;
+	service_hold_busy(service, &holder->hold, holder->hung_us != 0);
+	node_after(holder->node);
+	return holder->hung_us != 0;
+}
+
 static void fire(void *arg, uint64_t token)
 {
 	struct holder *holder = arg;
@@ -98,6 +120,10 @@ static void fire(void *arg, uint64_t token)
 	const bool quiet = sim->schedule.hushed && !sim->schedule.calm;
 	world_after(world, world_between(world, 1, 2 * holder->pause_us), fire, holder, token);
 	if (quiet || (holder_asks(holder) && node_asleep(holder->node)))
+		return;
+	if (holder_asks(holder))
+		check_label(holder->node, holder->hold.reader);
+	if (holder_asks(holder) && hangs(holder))
 		return;
 	/* Among workers they come seldom, and leave the end to these. */
 	if (sim->worker_count > 0 && (sim->trial.space.reader == 0 || holder->hold.reader != sim->trial.space.reader)) {

@@ -20,6 +20,8 @@ struct holder {
 	uint64_t offset;   /* up to there */
 	uint64_t place;    /* that it was last told under that grant */
 	uint64_t pause_us; /* between its turns, on average */
+	uint64_t hung_us;    /* since when it has hung with records in hand; 0: it does not */
+	uint64_t overdue_us; /* since when that has been too long */
 };
 
 /* They begin, in some of the lives with many logs. */

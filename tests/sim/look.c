@@ -116,6 +116,16 @@ bool look_sealed(const struct cluster *cluster)
 	       !log_scrub_urgent(cluster->log, &place);
 }
 
+bool look_holder(const struct cluster *cluster, uint32_t reader, uint64_t *token, uint32_t *pid)
+{
+	struct service_holder holder;
+	if (!lease_holder(cluster, reader, &holder) || holder.member == 0)
+		return false;
+	*token = readers_row(&cluster->logs.served.readers, reader)->holder;
+	*pid = holder.worker.pid;
+	return true;
+}
+
 void look_fail(struct cluster *cluster)
 {
 	cluster_fail(cluster, -EIO, "killed");

@@ -44,6 +44,8 @@ bool look_refills(const struct cluster *cluster);
 bool look_merges(const struct cluster *cluster);
 /* Whether no index and no copy of a state is still to be written. Until then some bytes exist only once. */
 bool look_sealed(const struct cluster *cluster);
+/* Gives the token of a reader's holder, and the process that the member names for it. False if it names none. */
+bool look_holder(const struct cluster *cluster, uint32_t reader, uint64_t *token, uint32_t *pid);
 /* Has it fail, as by its disk: every append is answered, and it may be closed once nothing is out. */
 void look_fail(struct cluster *cluster);
 /* Whether a leader has confirmed its takes so lately that none can have given their records away. */

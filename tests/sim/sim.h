@@ -33,6 +33,8 @@ enum sim_event {
 	SIM_PACK_ROT,
 	SIM_GRANTED,  /* a reader, to a process */
 	SIM_LAPSED,   /* a lease, and another process got the reader */
+	SIM_HUNG,     /* a holder, until it lost its reader */
+	SIM_SKIPPED,  /* records that a reader had not handled, by a trim */
 	SIM_ADVANCED, /* a reader's place */
 	SIM_KEPT,     /* retention stopped at a reader's place */
 	SIM_WORKED,   /* a worker has acknowledged the record at its reader's place */
