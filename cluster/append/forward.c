@@ -40,8 +40,9 @@ bool forward_prepare(struct cluster *cluster, struct batch *batch)
 	struct machine_result result;
 	if (batch->origin != 0 || batch->session != 0 || cluster_alone(cluster))
 		return true;
-	/* It may have ended while it was unused: the outcome of a batch sent under it would be unknown. */
-	if (session->id <= cluster->machine.entry &&
+	/* It may have ended while it was unused: the outcome of a batch sent under it would be unknown, despite its
+	 * patience. */
+	if (batch->patience != NULL && session->id <= cluster->machine.entry &&
 	    machine_find(&cluster->machine, session->id, 0, session->next_sequence, 1, &result) == MACHINE_ENDED)
 		session->id = 0;
 	if (session->id == 0) {

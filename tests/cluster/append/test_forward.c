@@ -265,6 +265,34 @@ static void a_batch_of_an_expired_session_is_unknown_and_the_next_gets_a_new_one
 	}
 }
 
+static void count_answer(struct service_append *append, void *sent)
+{
+	((struct sent *)sent)->answers++;
+}
+
+static void send_patiently(size_t i, struct sent *sent, const struct service_patience *patience)
+{
+	const struct service_target target = {.expected = SERVICE_ANYWHERE, .patience = patience};
+	const struct service_batch batch = {"x", &(uint32_t){1}, 1};
+	*sent = (struct sent){.member = several_member(&several, i)};
+	assert_int_equal(service_append_to(cluster_service(several_cluster(&several, i)), &sent->append, &target,
+	                                   &batch, count_answer, sent),
+	                 SERVICE_PENDING);
+}
+
+static void a_patient_batch_gets_a_new_session_when_the_old_one_has_expired(void **state)
+{
+	const struct service_patience patience = {SERVICE_NEVER};
+	several_found_warm(&several, 3);
+	end_sessions();
+	for (size_t i = 0; i < 2; i++) {
+		struct sent sent;
+		send_patiently(i, &sent, &patience);
+		assert_int_equal(several_answer(&several, &sent), 0);
+		assert_int_equal(sent.append.first_offset, 3 + i);
+	}
+}
+
 static void the_answer_to_a_wish_for_a_session_may_be_lost(void **state)
 {
 	several_found(&several, 3);
@@ -375,6 +403,7 @@ int main(void)
 		several_test(a_leaders_own_batch_that_the_next_leader_has_is_appended_once),
 		several_test(forwarded_batches_of_a_deposed_leader_find_the_next_one),
 		several_test(a_session_spans_no_more_batches_than_the_machine_knows_results_of),
+		several_test(a_patient_batch_gets_a_new_session_when_the_old_one_has_expired),
 		several_test(a_batch_of_an_expired_session_is_unknown_and_the_next_gets_a_new_one),
 		several_test(the_answer_to_a_wish_for_a_session_may_be_lost),
 		several_test(a_member_alone_needs_no_session),
