@@ -16,7 +16,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define PAUSE_MS 10u      /* between rounds */
+#define PAUSE_MS 15u      /* between rounds */
 #define FAILURES_QUICK 8u /* in a row, after which a warning goes out */
 #define RETRY_MS 1000u    /* the pause from then on */
 #define EVICT_MS 1000u    /* between evictions of the hidden names */
