@@ -188,7 +188,7 @@ class Events(Watching):
         self.assertEqual(children(self.member.process), [])
 
     def test_streams_that_nobody_watches_stop_costing(self):
-        """In the long mode more than a log may have. They neither crowd a watcher out, nor are they touched for ever."""
+        """Nor do they crowd a watcher out: the long mode makes more than a log may have."""
         self.start()
         kept = self.watch("since/now")
         with open(self.member.path("append"), "wb", buffering=0) as append:
