@@ -76,7 +76,7 @@ def shell_loops(table: Any, member: Any) -> None:
     """bash on a reader's follow and on stream, in turns."""
     os.mkdir(member.path("log/readers/bybash"))
     turns = [[shell_loop(member.path("log", name)) for name in ("readers/bybash/follow", "stream")] for _ in range(3)]
-    follow, stream = map(statistics.median, zip(*turns))
+    follow, stream = (statistics.median(turn[side] for turn in turns) for side in (0, 1))
     table.row("bash's `while read` on `follow`, records/s", f"{follow:,.0f}")
     table.row("on `stream`; `follow` times that", f"{stream:,.0f}; {follow / stream:.2f}")
 
@@ -129,7 +129,8 @@ def idle(members: list[Any], holder: Any, seconds: float) -> list[float]:
         until(lambda: b"\nclog_readers_max_lag_records 0\n" in read(holder.path("status/metrics")))
         before, begin = [cpu_s([member]) for member in members], time.monotonic()
         assert not waiting.poll(seconds)
-        return [(cpu_s([member]) - then) / (time.monotonic() - begin) for member, then in zip(members, before)]
+        shares = [(cpu_s([member]) - then) / (time.monotonic() - begin) for member, then in zip(members, before)]
+    return shares
 
 
 def costs(table: Any, seconds: float) -> None:

@@ -1,13 +1,15 @@
 #include "fs/files/retention.h"
 
 #include "base/error/error.h"
-#include "fs/files/pairs.h"
 #include "service/service.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdbool.h>
 #include <stdio.h>
+#include <string.h>
+#include <strings.h>
 
 struct unit {
 	const char *name;
@@ -33,27 +35,50 @@ static const struct unit time_units[] = {{"d", UINT64_C(86400000000000)},
 
 const char retention_allowed[] = "bytes=N, such as bytes=10GB, and age=N, such as age=7d, one or both; or all";
 
+static const char *skip_blanks(const char *text)
+{
+	return text + strspn(text, " \t\r\n");
+}
+
+/* Gives where the amount ends that begins here: at the next key, or the text's end. */
+static const char *end_of_amount(const char *text)
+{
+	const char *end = strchr(text, '=');
+	if (end == NULL)
+		return text + strlen(text);
+	while (end > text && isspace((unsigned char)end[-1]))
+		end--;
+	while (end > text && isalpha((unsigned char)end[-1]))
+		end--;
+	return end;
+}
+
 int retention_parse(struct retention *retention, const char *text, struct clog_error *err)
 {
 	*retention = (struct retention){0};
-	if (pairs_is_word(text, "all"))
+	text = skip_blanks(text);
+	if (strncasecmp(text, "all", 3) == 0 && *skip_blanks(text + 3) == '\0')
 		return 0;
 	do {
-		struct pair pair;
-		const bool found = pairs_next(&text, &pair), bytes = pairs_has_key(&pair, "bytes");
-		const int size = (int)pair.key_size;
+		const char *const key = text;
+		const size_t size = strspn(key, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz");
+		const bool bytes = size == 5 && strncasecmp(key, "bytes", 5) == 0;
+		const bool age = size == 3 && strncasecmp(key, "age", 3) == 0;
 		uint64_t *const limit = bytes ? &retention->bytes : &retention->time_ns;
-		if (!found || (!bytes && !pairs_has_key(&pair, "age")))
-			return clog_error_set(err, -EINVAL, "bytes= or age= is missing before '%.32s'", pair.key);
+		text = skip_blanks(key + size);
+		if ((!bytes && !age) || *text != '=')
+			return clog_error_set(err, -EINVAL, "bytes= or age= is missing before '%.32s'", key);
 		if (*limit != 0)
-			return clog_error_set(err, -EINVAL, "%.*s= is there twice", size, pair.key);
+			return clog_error_set(err, -EINVAL, "%.*s= is there twice", (int)size, key);
+		const char *const amount = text + 1, *const end = end_of_amount(amount);
 		struct clog_error reason = {0};
-		if ((bytes ? service_parse_bytes : service_parse_time)(pair.value, pair.value_size, limit, &reason) !=
-		    0)
-			return clog_error_set(err, -EINVAL, "%.*s=: %s", size, pair.key, reason.text);
+		if ((bytes ? service_parse_bytes : service_parse_time)(amount, (size_t)(end - amount), limit,
+		                                                       &reason) != 0)
+			return clog_error_set(err, -EINVAL, "%.*s=: %s", (int)size, key, reason.text);
 		if (*limit == 0)
 			return clog_error_set(err, -EINVAL, "%.*s=0 would keep nothing: leave it out, or write all",
-			                      size, pair.key);
+			                      (int)size, key);
+		text = end;
 	} while (*text != '\0');
 	return 0;
 }

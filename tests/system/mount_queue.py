@@ -72,7 +72,8 @@ class Take(QueueTest):
         maps = "python3 -c 'import mmap, os; os.write(1, mmap.mmap(%s, prot=mmap.PROT_READ)[-8:])'"
         handlers = {"wc -c": b"%d\n" % len(record), "tail -n 1": record[-8:], "tail -c 3": record[-3:], "cat": record,
                     "cat > copy && cat copy": record, "busybox tail -n 1": record[-8:], "busybox cat": record,
-                    "read line; busybox cat": record[8:], "stat -L /dev/stdin > copy; busybox cat": record, "head -c 2": b"00",
+                    "read line; busybox cat": record[8:], "stat -L /dev/stdin > copy; busybox cat": record,
+                    "head -c 2": b"00",
                     "file -b -": b"ASCII text\n", "file -bL /dev/stdin": b"ASCII text\n", "cat /dev/stdin": record,
                     "tac | tail -n 1": record[:8], "cat <> /dev/stdin": record,
                     maps % "0, 0, mmap.MAP_PRIVATE": record[-8:], maps % 'os.open("/dev/stdin", 0), 0': record[-8:],
@@ -90,7 +91,8 @@ class Take(QueueTest):
         self.assertEqual([file.read() + file.read() for file in files], [b"a", b"bb", b"ccc"])
         self.assertEqual(os.listxattr(files[1].fileno()), ["user.clog.offset", "user.clog.attempt"])
         self.assertRegex(read(self.path("holders")).decode(), "".join(
-            rf"offset={offset} attempt=1 member=one pid={os.getpid()} since=[-\dT:]+Z worker=user:0\n" for offset in range(3)))
+            rf"offset={offset} attempt=1 member=one pid={os.getpid()} since=[-\dT:]+Z worker=user:0\n"
+            for offset in range(3)))
         files[2].write(b"ok")
         files[0].write(b"ok\n")
         files[0].write(b"ok\n")
@@ -168,7 +170,8 @@ class Take(QueueTest):
         self.append(b"a", b"b", b"c")
         name = os.readlink(self.path("take"))
         self.assertEqual([self.open(name).read() for _ in range(3)], [b"a", b"b", b"c"])
-        self.assertEqual({outcome(os.stat, self.path(name)) for name in (".take", ".take.ffff", ".t.0000")}, {errno.ENOENT})
+        for name in (".take", ".take.ffff", ".t.0000"):
+            self.assertEqual(outcome(os.stat, self.path(name)), errno.ENOENT)
 
     def test_a_record_takes_few_requests(self):
         def requests():
@@ -194,7 +197,8 @@ class Pending(QueueTest):
         for shell in SHELLS:
             first = self.next()
             self.append(b"a\n", b"b1\nb2\n", b"c\n", b"d\n")
-            loop = f"while read line; do echo ok >&0; echo $line $(($(cat {READER}/offset) - {first})); done <> {PENDING}"
+            place = f"$(($(cat {READER}/offset) - {first}))"
+            loop = f"while read line; do echo ok >&0; echo $line {place}; done <> {PENDING}"
             self.assertEqual(self.run_program([*shell, "-c", loop]), b"a 1\nb1 1\nb2 2\nc 3\nd 4\n", shell)
         self.append(b"e\n", b"f\n")
         with open(self.path("pending"), "r+b") as pending:
@@ -301,7 +305,8 @@ class Remote(QueueTest):
         return super().new_member(name, "--grpc", "127.0.0.1:8400", "--http", "127.0.0.1:7480")
 
     def test_empty_records_are_handled_like_others(self):
-        self.shell("curl -sf -H 'Content-Type: application/json' -d '[\"\", \"\", \"YQ==\", \"\", \"\"]' 127.0.0.1:7480/v1/records")
+        self.shell("curl -sf -H 'Content-Type: application/json' -d @- 127.0.0.1:7480/v1/records",
+                   feed=b'["", "", "YQ==", "", ""]')
         for place, (name, record) in enumerate((("take", b""), ("take", b""), ("pending", b"a")), 1):
             self.assertEqual(self.shell(f"{{ busybox cat && echo ok >&0; }} <> {READER}/{name}"), record)
             self.assertEqual(self.place(), 5 if record else place)

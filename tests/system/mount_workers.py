@@ -58,7 +58,8 @@ for (let turn = 0; ; turn++) {
   } catch { sleep(50); }
   try { if (take) fs.closeSync(take); } catch {}
 }""" % (POISON, SLOW)
-PROGRAMS = (["bash", "-c", SHELL, "bash"], ["dash", "-c", SHELL, "dash"], [sys.executable, "-c", PYTHON], ["node", "-e", NODE])
+PROGRAMS = (["bash", "-c", SHELL, "bash"], ["dash", "-c", SHELL, "dash"], [sys.executable, "-c", PYTHON],
+            ["node", "-e", NODE])
 
 
 @member.default_only
@@ -91,7 +92,8 @@ class Workers(ClusterTest):
                 if max(self.lags()) < BACKLOG:
                     first = int(read(leader.path("log/next")))
                     write(leader.path("log/lines"), b"".join(b"%d\n" % (first + number) for number in range(BACKLOG)))
-            return [pids.index(pid) for pid, offset in self.holders(reader).items() if offset % SLOW == 0 and pid in pids]
+            return [pids.index(pid) for pid, offset in self.holders(reader).items()
+                    if offset % SLOW == 0 and pid in pids]
         return until(find, 90, "a worker is busy")[0]
 
     def cause_faults(self, workers, places, chance):
@@ -152,7 +154,8 @@ class Workers(ClusterTest):
         print("CLOG_SEED =", seed)
         chance = random.Random(seed)
         for reader, in_flight in READERS.items():
-            self.shell(f"mkdir mnt/{reader}-dead mnt/log/readers/{reader}; echo in_flight={in_flight} timeout=1s attempts=3 "
+            self.shell(f"mkdir mnt/{reader}-dead mnt/log/readers/{reader};"
+                       f"echo in_flight={in_flight} timeout=1s attempts=3 "
                        f"dead_letter={reader}-dead > mnt/log/readers/{reader}/delivery")
         places = [(reader, program, self.members[(number + turn) % 3])
                   for turn, reader in enumerate(READERS) for number, program in enumerate(PROGRAMS)]
