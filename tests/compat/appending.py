@@ -84,7 +84,7 @@ pieces("curl", 'curl -s -o mnt/append "file://$PWD/blob"')
 
 without_effect("touch", "touch mnt/append mnt/log/lines", "succeeds and changes nothing")
 without_effect("truncate", "truncate -s 0 mnt/append", "succeeds and changes nothing")
-without_effect("cat", "cat /dev/null > mnt/append", "nothing: a record has at least one byte")
+without_effect("cat", "cat /dev/null > mnt/append", "nothing: the mount cannot append an empty record")
 
 
 @case("dd", "`dd if=blob of=mnt/append bs=1000`", BYTES, "one record per block")

@@ -28,3 +28,9 @@ foreach call : ['preadv64v2', 'pread64', 'pwrite64', 'fdatasync', 'fsync', 'fsta
 endforeach
 test('log_disk_calls', executable('log_disk_calls_test', 'disk_calls_test.c', dependencies: test_log_dep,
   link_args: wrapped), suite: 'log')
+
+# The example of the log library, and that it does what it shows.
+log_example = executable('log_example', 'example.c', include_directories: root, dependencies: [log_dep, error_dep])
+test('log_example', find_program('/bin/sh'), suite: 'log', args: ['-c',
+  'd=$(mktemp -d) && trap "rm -rf $d" EXIT && "$0" $d/log && test "$("$0" $d/log | tail -n 1)" = "3: world"',
+  log_example])
