@@ -44,6 +44,7 @@ def write(text):
 # or None if that interface has none. The log a has the reader r, and the reader k with keep; the log b is empty.
 Row = collections.namedtuple("Row", "command rights mount http grpc")
 A = "/v1/logs/a"
+DEAD_LETTER = b"attempts=2 dead_letter=log"
 CREATE_READER = ((os.mkdir, "a/readers/new"), ("PUT", A + "/readers/new"), reader("CreateReader", "new"))
 ROWS = [
     Row(None, "consume", (users.read, "a/next"), ("GET", A + "/records?limit=1"), on(END, log="a")),
@@ -69,6 +70,9 @@ ROWS = [
           ("PUT", f"{A}/readers/{name}/delivery", b"in_flight=2"),
           reader("SetDelivery", name, delivery=clog_pb2.Delivery(in_flight=2)))
       for rights, name in (("admin", "r"), ("consume", "r"), ("admin", "k"))),
+    # A dead-letter log takes produce there besides, so no single right suffices.
+    Row("delivery", "", (write(DEAD_LETTER), "a/readers/r/delivery"), ("PUT", A + "/readers/r/delivery", DEAD_LETTER),
+        reader("SetDelivery", "r", delivery={"attempts": 2, "dead_letter": "log"})),
     Row(None, "consume", (users.read, "a/readers/r/holders"), ("GET", A + "/readers/r/holders"),
         reader("ListHolders", "r")),
     Row(None, "consume", None, ("POST", A + "/readers/r/take?wait=5"), None),
@@ -148,6 +152,9 @@ class Commands(member.MemberTest):
         self.assertEqual(event["key"], getattr(request, "reader", getattr(request, "key", "")))
         if row.command not in OF_MEMBERS:
             self.assertEqual(event["event"], "admin_done")
+        if row.command == "delivery":
+            self.assertEqual((event["in_flight"], event["dead_letter"]),
+                             (str(request.delivery.in_flight or 1), request.delivery.dead_letter))
         if row.command in ("move_reader", "remove_reader"):
             self.assertEqual(event["offset"], "1")  # the new place, or the last one
 
@@ -163,6 +170,8 @@ class Commands(member.MemberTest):
                 self.assertEqual(outcome, "done" if allowed else "denied")
             if allowed and row.command:
                 self.check_event(door, row, right, self.events(start, "admin_"))
+            elif (door, right, row.rights) == ("mount", "consume", ""):  # its errno cannot name the cause
+                self.assertIn("dead-letter log is forbidden", self.events(start, "admin_refused")[0]["reason"])
             else:
                 self.assertEqual(self.events(start, "admin_"), [])
         return outcome
