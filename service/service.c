@@ -265,7 +265,7 @@ void service_state(struct service *service, struct service_state *state)
 	service->ops->state(service, state);
 	if (service->certificate_until_s != 0)
 		state->certificate_until_s = service->certificate_until_s;
-	state->behind = service->rounds.behind;
+	state->behind = service->rounds.behind && !state->spare; /* which asks no more, and so would stay behind */
 	state->unconfirmed = service->rounds.unconfirmed;
 	state->voters = service->voters;
 	state->voters_away = state->spare ? 0 : service->voters_away;

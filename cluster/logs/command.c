@@ -270,15 +270,13 @@ static int create_reader(struct cluster *cluster, struct control *control, const
 	return control->reader == 0 ? -EMLINK : command_propose(cluster, control);
 }
 
-static int change_reader(struct cluster *cluster, struct control *control, const struct service_log *log)
+static int change_reader(struct cluster *cluster, const struct control *control, const struct service_log *log)
 {
 	const struct readers_row *row = readers_row(&cluster->machine.logs.readers, control->reader);
 	if (row == NULL || row->reader.log != log->id)
 		return row == NULL && control->type == CONTROL_REMOVE_READER ? 0 : -EIDRM;
 	if (control->offset > log->next_offset)
 		return -ERANGE;
-	if (control->offset < log->first_offset && cluster->machine.logs.level >= SERVICE_QUEUE_LEVEL)
-		control->offset = log->first_offset;
 	/* Any consumer may move a reader, and must not use up the room of trims. */
 	const int rc = control->type == CONTROL_MOVE_READER ? room_admit(cluster, CONTROL_SIZE) : 0;
 	return rc == 0 ? command_propose(cluster, control) : rc;

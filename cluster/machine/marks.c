@@ -10,6 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define CAPACITY_KEPT_MAX 128u /* of a reader without marks */
+
 struct marks_change marks_swap(struct marks_change change)
 {
 	static_assert(sizeof change == CONTROL_MARK_SIZE, "no gaps");
@@ -228,6 +230,11 @@ int marks_apply(struct readers *readers, const struct control *control)
 		if (rc == 0)
 			marks_note(readers, row, change.offset, change.failures);
 	}
+	for (size_t i = 0; i < count; i++) {
+		struct readers_row *row = readers_row(readers, change_of(control, i).reader);
+		if (row != NULL && row->mark_count == 0 && row->mark_capacity > CAPACITY_KEPT_MAX)
+			marks_clear(readers, row);
+	}
 	return rc;
 }
 
@@ -240,7 +247,7 @@ void marks_trim(struct catalog *catalog, uint32_t log, uint64_t first, uint64_t 
 		if (place >= offset)
 			continue;
 		uint64_t lost = first < offset ? offset - (place > first ? place : first) : 0;
-		if (catalog->level >= SERVICE_QUEUE_LEVEL) {
+		if (row->mark_count > 0 || (row->holder == READERS_WORKERS && row->grant != 0)) {
 			marks_advance(readers, row, offset);
 			lost = row->reader.offset - place - (handled - row->reader.handled);
 		}

@@ -41,8 +41,8 @@ void marks_clear(struct readers *readers, struct readers_row *row);
 /* Whether a correct leader makes that CONTROL_MARKS; and takes it in: -ENOMEM, and nothing has changed. */
 bool marks_fit(const struct catalog *catalog, const struct control *control);
 int marks_apply(struct readers *readers, const struct control *control);
-/* A log that began at `first` is trimmed to the offset: counts what its readers lose. From SERVICE_QUEUE_LEVEL on, their places
- * follow. */
+/* A log that began at `first` is trimmed to the offset: counts what its readers lose. The place of one that has marks or
+ * belongs to its workers follows. Other places stay, which is how a holder learns of its loss. */
 void marks_trim(struct catalog *catalog, uint32_t log, uint64_t first, uint64_t offset);
 
 #endif

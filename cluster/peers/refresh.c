@@ -12,8 +12,9 @@ static uint64_t patience_ms(const struct cluster *cluster)
 int refresh_op(struct service *service)
 {
 	struct cluster *cluster = (struct cluster *)service;
+	/* On probation the only member does not know yet what it has committed. */
 	if (cluster_alone(cluster))
-		return SERVICE_DONE;
+		return reads_settled(cluster) ? SERVICE_DONE : -EHOSTUNREACH;
 	if (!cluster->started || cluster->stopping || cluster->failure != 0 || cluster_detached(cluster))
 		return -EHOSTUNREACH;
 	/* Just after a start the leader may well be there, and not have found this member yet. */

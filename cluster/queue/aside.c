@@ -95,7 +95,9 @@ static void read_done(struct service_read *read, void *arg)
 {
 	struct cluster *cluster = arg;
 	struct dispatch *dispatch = &cluster->queues.dispatch;
-	struct queue *queue = queue_leads(cluster) ? queue_find(cluster, dispatch->aside_reader, NULL) : NULL;
+	/* A member may fail, and end this read, in the midst of its work on the queues. */
+	const bool leads = cluster->failure == 0 && queue_leads(cluster);
+	struct queue *queue = leads ? queue_find(cluster, dispatch->aside_reader, NULL) : NULL;
 	const struct readers_row *row = queue != NULL ? queue_refresh(queue) : NULL;
 	struct ticket *ticket = row != NULL ? queue_ticket(queue, read->offset) : NULL;
 	if (ticket != NULL && ticket->stage == TICKET_RESTS && aside_is_due(row, read->offset) && !cluster->stopping)

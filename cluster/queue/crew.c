@@ -92,7 +92,6 @@ static int want(struct crew *crew, struct queue *queue, const struct note *note)
 	if (ticket == NULL)
 		return -ENOMEM;
 	attach(crew, ticket, note);
-	queue_touch(queue);
 	return 0;
 }
 
@@ -153,6 +152,7 @@ static int meet(struct cluster *cluster, struct crew *crew, const struct note *n
 	if (queue == NULL)
 		return -ENOMEM;
 	const struct readers_row *row = queue_refresh(queue);
+	queue_touch(queue);
 	return wants ? want(crew, queue, note) : row == NULL ? -ECANCELED : adopt(crew, queue, row, note);
 }
 
@@ -238,8 +238,7 @@ static void check_reclaimed(struct cluster *cluster)
 	     cluster_now(cluster) < dispatch->since_ms + (uint64_t)LEASE_AT_LEADER * cluster->election_ms))
 		return;
 	dispatch->reclaimed = true;
-	for (struct queue *queue = TAILQ_FIRST(&dispatch->all); queue != NULL; queue = TAILQ_NEXT(queue, link))
-		queue_touch(queue);
+	queue_touch_all(cluster);
 }
 
 static void send_to(struct cluster *cluster, struct crew *crew, uint64_t epoch, uint64_t number)

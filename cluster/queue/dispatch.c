@@ -22,8 +22,7 @@ static void confirmed(struct service_command *command, void *arg)
 	struct dispatch *dispatch = &cluster->queues.dispatch;
 	if (command->status == 0 && dispatch->confirming_term == dispatch->term) {
 		dispatch->confirmed_ms = dispatch->confirming_ms;
-		for (struct queue *queue = TAILQ_FIRST(&dispatch->all); queue != NULL; queue = TAILQ_NEXT(queue, link))
-			queue_touch(queue);
+		queue_touch_all(cluster);
 	}
 	dispatch->confirming_term = 0;
 }
@@ -58,9 +57,16 @@ static uint64_t log_end(const struct queue *queue)
 	return log == NULL ? 0 : log->log.next_offset;
 }
 
+/* The place; or the log's beginning, if a trim has passed the place while the reader did not belong to the workers. */
+static uint64_t first_kept(const struct queue *queue, const struct readers_row *row)
+{
+	const struct catalog_row *log = catalog_row(&queue->cluster->machine.logs, queue->log);
+	return log != NULL && log->log.first_offset > row->reader.offset ? log->log.first_offset : row->reader.offset;
+}
+
 static bool has_work(const struct queue *queue, const struct readers_row *row)
 {
-	return queue->stages[TICKET_WAITS] > 0 && row->reader.offset < log_end(queue);
+	return queue->stages[TICKET_WAITS] > 0 && first_kept(queue, row) < log_end(queue);
 }
 
 bool dispatch_admits_hold(struct cluster *cluster, const struct readers_row *row)
@@ -75,6 +81,14 @@ bool dispatch_admits_hold(struct cluster *cluster, const struct readers_row *row
 	queue_touch(queue);
 	if (row->holder != READERS_WORKERS)
 		return !has_work(queue, row);
+	if (now_ms >= queue->hold_ms) {
+		queue->patience_ms = timeouts_ms(cluster, DISPATCH_PATIENCE);
+		queue->turn_ms = queue->turn_ms > now_ms ? queue->turn_ms : now_ms;
+	} else if (now_ms > queue->turn_ms && now_ms - queue->turn_ms >= queue->patience_ms &&
+	           queue->count > queue->stages[TICKET_RESTS]) {
+		queue->turn_ms = now_ms + queue->patience_ms;
+		queue->patience_ms *= 2;
+	}
 	queue->hold_ms = now_ms + timeouts_ms(cluster, DISPATCH_SILENT);
 	return !inherits(cluster, row) && queue->count == queue->stages[TICKET_RESTS] &&
 	       (now_ms >= queue->turn_ms || !has_work(queue, row));
@@ -85,7 +99,7 @@ static enum halt acquire(struct queue *queue, const struct readers_row *row)
 {
 	struct cluster *cluster = queue->cluster;
 	const struct readers_place place = readers_swap((struct readers_place){
-		queue->reader, READERS_SET, READERS_WORKERS, cluster->machine.entry + 1, row->reader.offset});
+		queue->reader, READERS_SET, READERS_WORKERS, cluster->machine.entry + 1, first_kept(queue, row)});
 	const struct control control = {.type = CONTROL_PLACES, .value = &place, .value_size = sizeof place};
 	if (!has_work(queue, row) ||
 	    (row->holder != 0 && row->holder != READERS_WORKERS && !lease_has_lapsed(cluster, row)))
@@ -142,9 +156,10 @@ static void give_again(struct queue *queue, const struct readers_row *row, uint6
 			ticket_end(ticket, 0);
 			give(queue, row, offset);
 		}
-		ticket = i < queue->count ? queue->window[i] : NULL;
-		if (ticket == NULL || ticket->note.offset != offset)
+		/* A record that was set aside has left the window. */
+		if (i == queue->count || queue->window[i]->note.offset != offset)
 			continue;
+		ticket = queue->window[i];
 		if (ticket->stage == TICKET_RESTS && ticket->due_ms < queue->due_ms)
 			queue->due_ms = ticket->due_ms;
 		i++;
@@ -244,6 +259,14 @@ static void serve(struct queue *queue, uint64_t now_ms)
 		end_hurried(queue);
 	if (row != NULL && queue->grant > cluster->applied.entry)
 		queue_touch(queue);
+	queue->idle = row != NULL && first_kept(queue, row) >= log_end(queue) && queue->hurried == 0;
+}
+
+void dispatch_follow(struct cluster *cluster, uint32_t reader)
+{
+	struct queue *queue = queue_find(cluster, reader, NULL);
+	if (queue != NULL)
+		queue_touch(queue);
 }
 
 void dispatch_advance(struct cluster *cluster)
@@ -290,9 +313,9 @@ void dispatch_look(struct cluster *cluster)
 		if (queue->count + queue->stages[TICKET_WAITS] + queue->stages[TICKET_PROPOSED] == 0 &&
 		    now_ms >= queue->hold_ms) {
 			queue_destroy(queue, 0);
-			continue;
+		} else if (!queue->idle) {
+			look_at_window(queue, now_ms);
+			queue_touch(queue);
 		}
-		look_at_window(queue, now_ms);
-		queue_touch(queue);
 	}
 }

@@ -28,7 +28,10 @@ struct message;
 /* In election timeouts. */
 #define DISPATCH_CONFIRMED 2u
 #define DISPATCH_SILENT                                                                                                \
-	3u               /* after which a member's takes get no more records, and a hold no longer counts as waiting */
+	3u /* after which a member's takes get no more records, and a hold no longer counts as waiting */
+/* For which a hold stops the takes while it waits for their records. Then they get as long a turn, and the time doubles: so a stuck
+ * worker does not stop the others for good, and long jobs do not keep the hold out. */
+#define DISPATCH_PATIENCE 20u
 #define DISPATCH_TURN 2u /* for which takes keep a reader that a hold waits for */
 
 TAILQ_HEAD(taking_list, taking);
@@ -110,6 +113,8 @@ void queues_finish(struct cluster *cluster);
 
 /* As leader: answers what is committed, and hands out records. */
 void dispatch_advance(struct cluster *cluster);
+/* A command about the reader is applied. */
+void dispatch_follow(struct cluster *cluster, uint32_t reader);
 /* As leader: whether a process may begin to hold a reader that no other one holds. If not, it gets its turn by asking again. */
 bool dispatch_admits_hold(struct cluster *cluster, const struct readers_row *row);
 

@@ -2,6 +2,8 @@
  * message. */
 #include "cluster/queue/ticket.h"
 
+#include "base/observe/observe.h"
+
 #include <errno.h>
 #include <stdlib.h>
 
@@ -343,7 +345,12 @@ static void end_all(struct cluster *cluster, int status)
 static void raised(struct service_command *command, void *arg)
 {
 	struct cluster *cluster = arg;
+	char text[SERVICE_REASON_SIZE];
 	cluster->queues.takes.raising = false;
+	if (command->status == -EPROTONOSUPPORT)
+		observe_event(
+			OBSERVE_WARNING, "take_refused",
+			OBSERVE_TEXT("reason", service_log_reason(&cluster->service, command, command->status, text)));
 	if (command->status != 0 && command->status != -EHOSTUNREACH && command->status != -ETIMEDOUT)
 		end_all(cluster, command->status == -ECONNABORTED ? -ESHUTDOWN : command->status);
 }

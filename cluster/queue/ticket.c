@@ -133,6 +133,14 @@ void queue_touch(struct queue *queue)
 	TAILQ_INSERT_TAIL(&cluster->queues.dispatch.touched, queue, touch);
 }
 
+void queue_touch_all(struct cluster *cluster)
+{
+	for (struct queue *queue = TAILQ_FIRST(&cluster->queues.dispatch.all); queue != NULL;
+	     queue = TAILQ_NEXT(queue, link))
+		if (!queue->idle)
+			queue_touch(queue);
+}
+
 static void log_changed(void *arg)
 {
 	queue_touch(arg);

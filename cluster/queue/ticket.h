@@ -32,6 +32,7 @@ struct ticket {
 struct queue {
 	TAILQ_ENTRY(queue) link, touch;
 	bool touched;
+	bool idle; /* it has no records for its takes: only an entry can change that */
 	struct cluster *cluster;
 	struct service_watch watch;
 	uint32_t reader, log;
@@ -44,6 +45,7 @@ struct queue {
 	uint32_t hurried;               /* of those that wait, the ones that are at_once */
 	uint64_t due_ms;                /* no record that rests is due before */
 	uint64_t turn_ms, hold_ms;      /* until when it is the takes' turn, and a hold waits */
+	uint64_t patience_ms;           /* for which a hold stops the takes before they get another turn */
 	uint64_t complain_ms;           /* no event about a record that cannot be set aside before */
 };
 
@@ -57,6 +59,8 @@ struct queue *queue_find(struct cluster *cluster, uint32_t reader, const struct 
 const struct readers_row *queue_refresh(struct queue *queue);
 /* It is looked at in this turn or the next. */
 void queue_touch(struct queue *queue);
+/* The same for all that are not idle. */
+void queue_touch_all(struct cluster *cluster);
 /* The index in the window of the first ticket at or above the offset; and the ticket at the offset, or NULL. */
 uint32_t queue_search(const struct queue *queue, uint64_t offset);
 struct ticket *queue_ticket(const struct queue *queue, uint64_t offset);

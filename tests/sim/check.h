@@ -99,6 +99,7 @@ struct check_reader {
 	uint64_t offset, holder, skipped;
 	uint64_t handled; /* since then processes have handled every record below, or it was trimmed */
 	struct service_delivery delivery;
+	bool for_workers; /* they have a grant */
 	bool unordered; /* more than one record in flight was asked for */
 	unsigned moves_asked;
 	uint64_t moved_us;      /* 0: never */
@@ -230,10 +231,9 @@ bool check_readers_reached(const struct sim *sim, unsigned nodes, uint64_t entry
 /* Moves a reader's place up to the offset, and over what workers have acknowledged; and counts what they have above it. */
 void check_advance(struct check_reader *reader, uint64_t offset);
 uint64_t check_acknowledged(const struct check_reader *reader);
-/* Each takes a committed entry into the truth: a move; any command, after which places may follow their logs' beginnings; marks; a dead
- * letter. */
+/* Each takes a committed entry into the truth: a move; a trim of the log, which places may follow; marks; a dead letter. */
 void check_moved(struct sim *sim, struct check_reader *reader);
-void check_places_follow(struct sim *sim);
+void check_places_follow(struct sim *sim, uint32_t log);
 void check_marks_take(struct sim *sim, const struct control *control);
 const struct check_reader *check_set_aside(struct sim *sim, const struct marks_change *aside);
 /* The worker is about to say ok; it was told something. */

@@ -78,6 +78,7 @@ static void take_trim(struct sim *sim, const struct control *control)
 	check_skipped(sim, control->log, control->offset);
 	if (control->offset > log->first_offset)
 		log->first_offset = control->offset;
+	check_places_follow(sim, control->log);
 }
 
 static void take_remove(struct sim *sim, uint32_t id)
@@ -119,7 +120,6 @@ void check_logs_take(struct sim *sim, const struct log_frame *frame)
 		sim->trial.command_entries += control.key_size == strlen(TRIAL_KEY);
 	else
 		check_readers_take(sim, &control);
-	check_places_follow(sim);
 }
 
 /* ---- A member ---- */

@@ -36,7 +36,9 @@ static void take_place(struct sim *sim, struct readers_place place)
 	if (place.offset < reader->offset)
 		world_break(&sim->world, "the place of reader %u goes back from %" PRIu64 " to %" PRIu64, place.reader,
 		            reader->offset, place.offset);
-	if (place.offset > reader->handled)
+	reader->for_workers = place.holder == READERS_WORKERS;
+	if (place.offset > reader->handled &&
+	    !(reader->for_workers && place.offset == sim->check.logs[reader->log].first_offset))
 		world_break(&sim->world, "reader %u skips the records from %" PRIu64 " to %" PRIu64, place.reader,
 		            reader->handled, place.offset);
 	sim->counts.events[SIM_ADVANCED] += place.offset > reader->offset;

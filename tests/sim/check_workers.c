@@ -3,6 +3,7 @@
  * attempts. */
 #include <inttypes.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "cluster/machine/control.h"
 #include "tests/sim/look.h"
@@ -43,16 +44,26 @@ uint64_t check_acknowledged(const struct check_reader *reader)
 void check_moved(struct sim *sim, struct check_reader *reader)
 {
 	reader->moved_us = sim->world.now_us;
+	reader->for_workers = false;
 	for (uint64_t offset = 0; offset < reader->job_count; offset++)
 		reader->jobs[offset] = (struct check_job){.worked = reader->jobs[offset].worked};
 }
 
-void check_places_follow(struct sim *sim)
+static bool has_marks(const struct check_reader *reader)
 {
-	for (uint32_t id = 1; sim->check.machine.logs.level >= SERVICE_QUEUE_LEVEL && id < CHECK_READERS_MAX; id++)
-		if (check_reader_exists(sim, id))
-			check_advance(&sim->check.readers[id],
-			              sim->check.logs[sim->check.readers[id].log].first_offset);
+	for (uint64_t offset = reader->offset; offset < reader->job_count; offset++)
+		if (reader->jobs[offset].acknowledged || reader->jobs[offset].failures > 0)
+			return true;
+	return false;
+}
+
+void check_places_follow(struct sim *sim, uint32_t log)
+{
+	for (uint32_t id = 1; id < CHECK_READERS_MAX; id++) {
+		struct check_reader *reader = &sim->check.readers[id];
+		if (check_reader_exists(sim, id) && reader->log == log && (reader->for_workers || has_marks(reader)))
+			check_advance(reader, sim->check.logs[log].first_offset);
+	}
 }
 
 static struct check_job *open_job(struct sim *sim, const struct marks_change *change)
@@ -180,10 +191,11 @@ bool check_workers_reached(const struct sim *sim, unsigned nodes, uint64_t entry
 	for (unsigned i = 0; i < sim->worker_count; i++) {
 		const struct worker *worker = &sim->workers[i];
 		const struct check_reader *reader = &sim->check.readers[worker->take.reader];
+		const struct check_log *log = &sim->check.logs[reader->log];
 		if (worker->node != NULL && (nodes & 1u << worker->node->index) && check_has_log(worker->node) &&
 		    sim->check.machine.logs.level >= SERVICE_QUEUE_LEVEL &&
 		    check_reader_exists(sim, worker->take.reader) &&
-		    reader->offset < check_end_at(&sim->check.logs[reader->log], entry))
+		    MAX(reader->offset, log->first_offset) < check_end_at(log, entry))
 			return false;
 	}
 	return true;

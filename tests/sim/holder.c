@@ -75,6 +75,12 @@ uint32_t holder_any_reader(struct sim *sim)
 	return found;
 }
 
+bool holder_knows(const struct node *node, uint32_t id)
+{
+	struct service_reader reader;
+	return service_reader(node->service, id, &reader) == 0;
+}
+
 /* ---- Their turns ---- */
 
 static void handle(struct holder *holder)
@@ -167,7 +173,7 @@ static void command(struct node *node)
 		asked.kind = SERVICE_KEEP_READER;
 		asked.on = world_chance(world, 700);
 	}
-	if (id != 0 || asked.kind == SERVICE_CREATE_READER)
+	if (asked.kind == SERVICE_CREATE_READER || holder_knows(node, id))
 		client_command(node, &asked);
 }
 

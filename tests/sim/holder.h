@@ -33,5 +33,7 @@ void holder_move(struct holder *holder, struct node *node, uint32_t reader);
 /* Mostly the first reader that exists, so that processes compete for it; not the one with which a trial fills the disks. 0: there is
  * none. */
 uint32_t holder_any_reader(struct sim *sim);
+/* Whether the node shows the reader: interfaces give commands about no other. */
+bool holder_knows(const struct node *node, uint32_t id);
 
 #endif

@@ -87,6 +87,10 @@ static void fire(void *arg, uint64_t token)
 	struct sim *sim = arg;
 	const char *why;
 	bool settled = check_settled(sim, &why);
+	/* One record at a time, workers may need longer than that for their backlog, which is finite. */
+	if (sim->counts.events[SIM_WORKED] != sim->settle_worked)
+		sim->settle_by_us = sim->world.now_us + SETTLE_US;
+	sim->settle_worked = sim->counts.events[SIM_WORKED];
 	if (sim->world.now_us > sim->settle_by_us)
 		settle_trace(sim);
 	if (!settled && sim->world.now_us > sim->settle_by_us) {

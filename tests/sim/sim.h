@@ -105,6 +105,7 @@ struct sim {
 	struct check check;
 	unsigned stage; /* of settling */
 	uint64_t settle_by_us;
+	uint64_t settle_worked; /* SIM_WORKED at the last look */
 	uint64_t probes; /* the appends from here on are those that ask for progress */
 	bool over;
 };

@@ -139,7 +139,7 @@ static void fire_command(void *arg, uint64_t token)
 		return;
 	struct node *node = sim_any_up(sim);
 	const uint32_t id = holder_any_reader(sim);
-	if (node != NULL && id != 0)
+	if (node != NULL && holder_knows(node, id))
 		deliver(node, id);
 	world_after(&sim->world, world_between(&sim->world, 1, 4 * WORLD_SECOND), fire_command, sim, token);
 }

@@ -1,11 +1,13 @@
 """A cluster of 0.2.0, with many logs and a reader, is upgraded by hand-overs while all its mounts are in use. One
-member goes back the same way, and leads.
+member goes back the same way, and leads. Work queues need the last upgrade.
 
     hand_over.py build/cmd/clogd      keeps that release's build in build-released-0.2.0
 """
 
+import errno
 import os
 import shutil
+import subprocess
 import sys
 
 sys.path.insert(1, os.path.join(os.path.dirname(os.path.realpath(__file__)), "..", "system"))
@@ -81,6 +83,36 @@ class HandOver(WritingTest):
             self.assertEqual(read(member.path("orders/stream")), LINES + b"1001\n")
             self.assertEqual(read(member.path("orders/retention")), read(self.member.path("orders/retention")))
             self.assertNotIn("event=probation", member.told())
+
+    def test_work_queues_wait_for_the_last_upgrade_and_end_the_way_back(self):
+        self.shell("mkdir mnt/jobs mnt/jobs/readers/resize && seq 3 > mnt/jobs/lines")
+        writers, last = self.writers(self.members), self.members[-1]
+        delivery = self.member.path("jobs/readers/resize/delivery")
+
+        def set_delivery():
+            with open(delivery, "wb", buffering=0) as file:
+                file.write(b"in_flight=2\n")
+
+        for member in self.members[:-1]:
+            self.change(member, "new", writers)
+        with self.assertRaises(OSError) as refusal:
+            set_delivery()
+        self.assertEqual(refusal.exception.errno, errno.EPROTONOSUPPORT)
+        self.assertEqual(read(self.member.path("jobs/readers/resize/holders")).count(b"\n"), 0)
+        self.change(last, "new", writers)
+        set_delivery()
+        with open(last.path("jobs/readers/resize/take"), "r+b", buffering=0) as take:
+            self.assertEqual(take.read(), b"1\n")
+            take.write(b"ok\n")
+        self.assert_written(writers)
+        last.stop()
+        last.put("old")
+        old = subprocess.run(last.command(), capture_output=True, timeout=60, check=False)
+        self.assertNotEqual(old.returncode, 0, old.stderr)
+        self.assertRegex(old.stderr, rb"entry \d+ is (none that can be|not one)")
+        last.put("new")
+        last.start()
+        until(lambda: read(last.path("jobs/readers/resize/offset")) == b"1\n", what="the place has survived")
 
 
 if __name__ == "__main__":

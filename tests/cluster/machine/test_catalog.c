@@ -180,6 +180,8 @@ static void marks_agree_with_a_table_of_all_records(void **state)
 	dice_init(&dice, dice_seed("marks"));
 	grow(MODEL_SIZE - 3);
 	assert_int_equal(COMMAND(MOVE_READER, .log = 1, .reader = 2), 0);
+	const struct readers_place workers = readers_swap((struct readers_place){2, READERS_SET, READERS_WORKERS, 9, 0});
+	assert_int_equal(COMMAND(PLACES, .value = &workers, .value_size = sizeof workers), 0);
 	while (row->reader.offset < MODEL_SIZE - 50) {
 		const uint64_t offset = row->reader.offset + dice_below(&dice, 20);
 		if (dice_once_in(&dice, 100)) {

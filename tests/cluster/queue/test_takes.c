@@ -223,13 +223,25 @@ static void a_move_a_trim_and_a_removal_take_records_from_their_workers(void **s
 	assert_int_equal(MANY(0, MOVE_READER, .log = jobs_log, .reader = jobs_reader, .offset = 0), 0);
 	assert_int_equal(jobs_ok(2, moved), -ECANCELED);
 	seen = jobs_seen(1);
-	assert_true(seen.offset == 2 && seen.handled == 0 && seen.skipped == 1);
+	assert_true(seen.offset == 0 && seen.handled == 0 && seen.skipped == 1);
 	JOBS_DELIVER(.in_flight = 2);
 	jobs_take(0, 2, 1);
 	struct service_take *removed = jobs_take(1, 3, 1), *waiting = jobs_ask(2);
 	assert_int_equal(MANY(0, REMOVE_READER, .log = jobs_log, .reader = jobs_reader), 0);
 	assert_int_equal(jobs_outcome(removed), -EIDRM);
 	assert_int_equal(jobs_outcome(waiting), -EIDRM);
+}
+
+/* A holder learns of its loss by a place below the log's beginning. */
+static void a_trim_leaves_the_place_of_a_reader_without_workers(void **state)
+{
+	jobs_found(3, 10);
+	JOBS_DELIVER(.in_flight = 2);
+	assert_int_equal(MANY(0, TRIM, .log = jobs_log, .offset = 3), 0);
+	assert_true(jobs_seen(1).offset == 0 && jobs_seen(1).skipped == 3);
+	jobs_take(1, 3, 1);
+	assert_int_equal(MANY(0, TRIM, .log = jobs_log, .offset = 5), 0);
+	assert_true(jobs_seen(1).offset == 5 && jobs_seen(1).skipped == 5);
 }
 
 static void changed(struct service_hold *hold, void *arg)
@@ -269,6 +281,40 @@ static void takes_and_holds_have_the_reader_in_turns(void **state)
 	assert_int_equal(jobs_ok(0, late), 0);
 	several_pass(&several, 1000);
 	assert_true(other.held && other.offset == 4);
+}
+
+static void a_hold_that_waits_for_a_stuck_worker_does_not_stop_the_others(void **state)
+{
+	static struct service_hold hold;
+	jobs_found(3, 3);
+	JOBS_DELIVER(.in_flight = 2);
+	struct service_take *stuck = jobs_take(1, 0, 1);
+	hold = (struct service_hold){.reader = jobs_reader, .token = 1};
+	assert_int_equal(service_hold(many_service(2), &hold, changed, NULL), 0);
+	several_pass(&several, 2000);
+	struct service_take *take = jobs_ask(0);
+	several_pass(&several, 5000);
+	WAITS(take);
+	jobs_expect(take, 1, 1);
+	assert_true(jobs_ok(0, take) == 0 && !hold.held);
+	assert_int_equal(jobs_ok(1, stuck), 0);
+	several_pass(&several, 1000);
+	assert_true(hold.held && hold.offset == 2);
+}
+
+static void a_waiting_take_notices_a_move_and_a_removal(void **state)
+{
+	jobs_found(3, 1);
+	assert_int_equal(jobs_ok(1, jobs_take(1, 0, 1)), 0);
+	struct service_take *take = jobs_ask(1);
+	several_pass(&several, 1000);
+	assert_int_equal(MANY(2, MOVE_READER, .log = jobs_log, .reader = jobs_reader), 0);
+	jobs_expect(take, 0, 1);
+	assert_int_equal(jobs_ok(1, take), 0);
+	take = jobs_ask(1);
+	assert_int_equal(MANY(2, TRIM, .log = jobs_log, .offset = 1), 0);
+	assert_int_equal(MANY(2, REMOVE_LOG, .log = jobs_log), 0);
+	assert_int_equal(jobs_outcome(take), -EIDRM);
 }
 
 static void every_member_lists_who_has_which_record(void **state)
@@ -321,7 +367,10 @@ int main(void)
 		several_test(the_largest_record_is_set_aside_in_one_entry),
 		several_test(an_empty_record_is_set_aside_too),
 		several_test(a_move_a_trim_and_a_removal_take_records_from_their_workers),
+		several_test(a_trim_leaves_the_place_of_a_reader_without_workers),
 		several_test(takes_and_holds_have_the_reader_in_turns),
+		several_test(a_hold_that_waits_for_a_stuck_worker_does_not_stop_the_others),
+		several_test(a_waiting_take_notices_a_move_and_a_removal),
 		several_test(every_member_lists_who_has_which_record),
 		several_test(a_member_has_a_limit_of_takes),
 	};
