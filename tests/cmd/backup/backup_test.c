@@ -29,7 +29,8 @@ static const struct service_log logs[] = {{.name = "log",
                                            .retain_bytes = 77,
                                            .retain_ns = 88},
                                           {.id = 7, .name = "orders"}};
-static const struct service_reader readers[] = {{1, 0, "behind", 101, true}, {2, 7, "ahead", 5}, {3, 8, "orphan"}};
+static const struct service_reader readers[] = {
+	{1, 0, "behind", 101, .keep = true}, {2, 7, "ahead", 5}, {3, 8, "orphan"}};
 static const struct service_setting settings[] = {{"acl", "p, ops, *, *\n", 13}, {"token/ci", "x", 1}};
 static const struct cluster_saved saved = {.settings = settings, .setting_count = 2};
 
