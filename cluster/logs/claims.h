@@ -27,6 +27,7 @@ struct hold_claim {
 	uint64_t given_up_ms; /* of a released one: when its lease has run out anyway; 0: the leader knows */
 	uint64_t busy_ms;     /* since when it has records in hand; 0: it has none */
 	uint64_t since_ns;    /* it holds the reader */
+	uint32_t moves;       /* of its place, since it joined the list of those that have moved */
 	struct hold_claim *next_noted, *next_in_slot, **place_in_slot, *next_moved, **place_moved;
 };
 

@@ -81,9 +81,11 @@ void hold_acknowledge_op(struct service *service, struct service_hold *hold, uin
 	if (offset <= claim->acknowledged)
 		return;
 	claim->acknowledged = offset;
+	claim->moves = claim->place_moved == NULL ? 1 : claim->moves + 1;
 	if (claim->place_moved == NULL)
 		CHAIN_JOIN(table->moved, claim, next_moved, place_moved);
-	if (table->pause_end_ms == 0 || hold->status != 0 || is_past_end(of(service), claim))
+	const bool prompt = table->pause_end_ms == 0 && claim->moves <= HOLD_MOVES_MAX;
+	if (prompt || hold->status != 0 || is_past_end(of(service), claim))
 		offer(of(service), claim);
 }
 

@@ -23,6 +23,7 @@ struct cluster;
 #define HOLD_PROMPT_MAX 16u     /* places that may move between two looks, and are still committed at once */
 #define HOLD_PAUSE_MS 4u        /* otherwise the pause, for each of them */
 #define HOLD_PAUSE_MAX_MS 4000u /* and for all */
+#define HOLD_MOVES_MAX 16u      /* of one place between two looks; later ones wait, so that commits do not slow its holder */
 
 /* Rows after a wish that tell the leader who its holder is. They name reader 0, so version 0.2.0 ignores them. */
 #define LEASE_LABEL_ROWS 3u
