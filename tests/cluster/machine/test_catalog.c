@@ -124,7 +124,7 @@ static int mark(uint32_t reader, uint64_t offset, uint32_t failures)
 
 static void grow(uint32_t count)
 {
-	const struct service_log *log = &catalog_row(&catalog, 1)->log;
+	const struct service_log *log = &catalog.slots[1]->log;
 	const struct log_run run = {1, count, 0, log->next_offset, log->stream_end};
 	assert_int_equal(apply(LOG_RECORDS, true, &run, sizeof run), 0);
 }
