@@ -60,6 +60,8 @@ static void look_ready(struct client *client)
 		tell_ready(client, 0);
 	else if (client_now(client) >= client->ready_ms)
 		tell_ready(client, client->ready_error != 0 ? client->ready_error : -EHOSTUNREACH);
+	else if (client->roster.impatient && roster_absent(client))
+		tell_ready(client, -ECONNREFUSED);
 	else if (roster_refuses(client))
 		tell_ready(client, client->ready_error == -EPROTO ? -EPROTO : -EACCES);
 }
@@ -273,7 +275,7 @@ int client_open(struct client **made, struct uv_loop_s *loop, const struct clien
 	rc = resolver_create(&client->resolver, loop, NULL, err);
 	if (rc != 0)
 		goto fail_frames;
-	rc = roster_init(client, options->servers, err);
+	rc = roster_init(client, options, err);
 	if (rc != 0)
 		goto fail_roster;
 	rc = channels_create(&client->channels, loop, CLIENT_SILENCE_MS, err);

@@ -40,7 +40,7 @@ enum client_pace {
 };
 
 struct client_options {
-	const char *servers;    /* HOST:PORT[,HOST:PORT...]: where to begin */
+	const char *servers;    /* HOST:PORT[,HOST:PORT...]: where to begin; or local ones (base/channel/local.h) */
 	const char *tls_folder; /* ca.pem, and cert.pem and key.pem where they are there; NULL: no TLS */
 	const char
 		*token_file; /* with a token in its first line, which others may not read (0600 or less); NULL: none */
@@ -49,6 +49,7 @@ struct client_options {
 	const char *log;         /* the name of a log to watch besides the default one; NULL: none */
 	bool all_logs;           /* watch all on which the caller has some right */
 	enum client_pace pace;
+	bool impatient; /* client_ready gives -ECONNREFUSED as soon as nothing listens at any address */
 };
 
 /* Opens a client, which begins to connect. -EINVAL, -EACCES or the file system's error with a sentence that names the option

@@ -141,7 +141,7 @@ int frames_submit(struct exchange *exchange, uint64_t timeout_ms)
 	fields[count++] = field(":method", "POST", 0);
 	fields[count++] = field(":scheme", credentials->tls != NULL ? "https" : "http", 0);
 	fields[count++] = field(":path", exchange->kind->path, 0);
-	fields[count++] = field(":authority", server->address, 0);
+	fields[count++] = field(":authority", server->is_local ? "localhost" : server->address, 0);
 	fields[count++] = field("te", "trailers", 0);
 	fields[count++] = field("content-type", "application/grpc", 0);
 	if (timeout_ms > 0) {

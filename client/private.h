@@ -10,6 +10,7 @@
 #define CLOG_CLIENT_PRIVATE_H
 
 #include "base/channel/channel.h"
+#include "base/channel/local.h"
 #include "base/channel/framing.h"
 #include "base/error/error.h"
 #include "client/client.h"
@@ -152,6 +153,9 @@ struct server {
 	uint64_t member; /* its id; 0: not known */
 	bool seed;       /* it was named in the options */
 	char address[SERVICE_ADDRESS_SIZE];
+	bool is_local; /* then it is reached by this: */
+	struct local_address local;
+	bool absent; /* the last attempt found nothing listening */
 	enum server_state state;
 	struct resolved resolved; /* and the next of these to try */
 	size_t turn;
@@ -186,12 +190,14 @@ void server_tick(struct server *server, uint64_t now_ms);
 struct roster {
 	struct server *servers[CLIENT_ROSTER_MAX];
 	size_t count, turn;
+	bool local;     /* all seeds are: the other members are not looked for */
+	bool impatient; /* as in the options */
 	uint64_t serial;
 	char cluster[SERVICE_NAME_SIZE]; /* by the certificates; empty: not known yet */
 };
 
-/* Reads HOST:PORT[,HOST:PORT...]. -EINVAL with a sentence, -ENOMEM. */
-int roster_init(struct client *client, const char *servers, struct clog_error *err);
+/* Reads the options' servers. -EINVAL with a sentence, -ENOMEM. */
+int roster_init(struct client *client, const struct client_options *options, struct clog_error *err);
 void roster_finish(struct client *client);
 /* Takes in where the members are; those whose address is not told stay where they were. */
 void roster_members(struct client *client);
@@ -206,6 +212,8 @@ void roster_tick(struct client *client, uint64_t now_ms);
 struct server *roster_find(struct client *client, uint64_t serial);
 /* Whether all that there are refuse whom we say to be, or speak otherwise than we do. */
 bool roster_refuses(const struct client *client);
+/* Whether nothing listens at any of the addresses. */
+bool roster_absent(const struct client *client);
 
 /* ---- task.c: a call that is made until it is answered ---- */
 

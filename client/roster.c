@@ -40,20 +40,30 @@ static int add_seed(struct client *client, const char *text, size_t size, struct
 		                      SERVICE_ADDRESS_SIZE - 1);
 	memcpy(address, text, size);
 	address[size] = '\0';
-	int rc = channel_split(address, host, port, err);
-	if (rc == 0 && strtoul(port, NULL, 10) == 0)
+	struct local_address local = {0};
+	const int is_local = local_parse(address, &local, err);
+	if (is_local < 0)
+		return is_local;
+	int rc = is_local ? 0 : channel_split(address, host, port, err);
+	if (rc == 0 && !is_local && strtoul(port, NULL, 10) == 0)
 		rc = clog_error_set(err, -EINVAL, "%s: nobody is reached at port 0", address);
 	if (rc == 0 && add(client, address, &server) != 0)
 		rc = clog_error_set(err, -ENOMEM, "no memory");
-	if (rc == 0)
-		server->seed = true;
-	return rc;
+	if (rc != 0)
+		return rc;
+	server->seed = true;
+	server->is_local = is_local;
+	server->local = local;
+	client->roster.local = client->roster.local && is_local;
+	return 0;
 }
 
-int roster_init(struct client *client, const char *servers, struct clog_error *err)
+int roster_init(struct client *client, const struct client_options *options, struct clog_error *err)
 {
 	int rc;
-	for (const char *at = servers;; at++) {
+	client->roster.local = true;
+	client->roster.impatient = options->impatient;
+	for (const char *at = options->servers;; at++) {
 		size_t size = strcspn(at, ",");
 		rc = add_seed(client, at, size, err);
 		at += size;
@@ -96,6 +106,12 @@ static struct server *find_member(struct client *client, size_t place)
 {
 	const struct view *view = &client->view;
 	struct server *server;
+	/* A local member passes requests on to the leader. The others would want credentials, or another route. */
+	for (size_t i = 0; client->roster.local && i < client->roster.count; i++)
+		if (strcmp(client->roster.servers[i]->local.member, view->members[place].name) == 0)
+			return client->roster.servers[i];
+	if (client->roster.local)
+		return NULL;
 	if (view->rpc_addresses[place][0] != '\0')
 		return add(client, view->rpc_addresses[place], &server) == 0 ? server : NULL;
 	for (size_t i = 0; i < client->roster.count; i++)
@@ -200,6 +216,14 @@ struct server *roster_find(struct client *client, uint64_t serial)
 		if (client->roster.servers[i]->serial == serial)
 			return client->roster.servers[i];
 	return NULL;
+}
+
+bool roster_absent(const struct client *client)
+{
+	for (size_t i = 0; i < client->roster.count; i++)
+		if (!client->roster.servers[i]->absent)
+			return false;
+	return true;
 }
 
 bool roster_refuses(const struct client *client)

@@ -81,11 +81,31 @@ static void on_resolved(void *arg, int status, const struct resolved *resolved, 
 	dial(server);
 }
 
+static void dial_locally(struct server *server)
+{
+	struct client *client = server->client;
+	server->state = SERVER_CONNECTING;
+	server->since_ms = client_now(client);
+	const int rc = local_connect(&server->channel, client->channels, &server->local, &channel_ops, server);
+	if (rc == 0)
+		return;
+	server->channel = NULL;
+	server->absent = rc == -ECONNREFUSED;
+	fail(server, rc == -ENOTUNIQ ? -EACCES : -EHOSTUNREACH,
+	     rc == -ENOTUNIQ  ? "several members run on this machine: choose one by local/NAME or local/PID"
+	     : server->absent ? "no such member runs on this machine"
+	                      : strerror(-rc));
+}
+
 void server_connect(struct server *server)
 {
 	struct client *client = server->client;
 	if (server->state != SERVER_IDLE || client_now(client) < server->again_ms)
 		return;
+	if (server->is_local) {
+		dial_locally(server);
+		return;
+	}
 	int rc = resolve_address(client->resolver, server->address, on_resolved, server);
 	if (rc != 0)
 		fail(server, rc, strerror(-rc));
@@ -123,6 +143,7 @@ static void on_opened(void *arg)
 {
 	struct server *server = arg;
 	const char *reason = check_identity(server);
+	server->absent = false;
 	if (reason != NULL) {
 		fail(server, -EACCES, reason);
 		return;
@@ -176,8 +197,10 @@ static void on_over(void *arg, int status, const char *sentence)
 	const bool tls = status == -EACCES || status == -EPROTO;
 	if (status == -EPROTO) /* it speaks otherwise than we do, and trying again does not help */
 		server->refuses = true;
-	else if (server->state == SERVER_OPEN && !server->heard && server->client->credentials.tls == NULL)
+	else if (server->state == SERVER_OPEN && !server->heard && !server->is_local &&
+	         server->client->credentials.tls == NULL)
 		sentence = "it closed the connection at once: it may want TLS (--tls)";
+	server->absent = status == -ECONNREFUSED && server->turn == server->resolved.count;
 	fail_address(server, tls ? status : -EHOSTUNREACH, sentence);
 }
 

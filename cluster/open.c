@@ -152,8 +152,10 @@ int open_known_identity(struct cluster *cluster, const struct cluster_options *o
 	if (rc != 0)
 		return rc;
 	if (options->name != NULL && strcmp(options->name, cluster->identity.name) != 0)
-		return clog_error_set(err, -EINVAL, "%s: the data folder is of the member \"%s\", not \"%s\"",
-		                      cluster->data, cluster->identity.name, options->name);
+		return clog_error_set(err, -EINVAL,
+		                      "%s: the data folder is of the member \"%s\", not \"%s\": to keep its records, keep "
+		                      "its name (clog cluster init %s=HOST ...); else empty the folder",
+		                      cluster->data, cluster->identity.name, options->name, cluster->identity.name);
 	return 0;
 }
 

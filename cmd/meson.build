@@ -27,10 +27,10 @@ clogd = executable('clogd', 'daemon/clogd.c', 'daemon/disk.c', 'daemon/leave.c',
 # The commands of clog apart from what they ask of a server, so that they can be tested with another one.
 clog_commands_lib = static_library('clog_commands', 'commands/append_lines.c', 'commands/clog_acl.c', 'commands/clog_append.c', 'commands/clog_bench.c',
   'commands/clog_log.c', 'commands/clog_mount.c', 'commands/clog_read.c', 'commands/clog_status.c', 'commands/clog_token.c', 'commands/histogram.c', 'tool/input.c', 'commands/load.c', 'commands/members_text.c',
-  'tool/numbers.c', 'tool/output.c', 'tool/reader.c', 'tool/record_json.c', 'tool/record_text.c', 'tool/refuse.c', 'tool/remote.c', 'tool/settings.c', 'tool/target.c',
+  'tool/numbers.c', 'tool/output.c', 'tool/reader.c', 'tool/record_json.c', 'tool/record_text.c', 'tool/refuse.c', 'tool/remote.c', 'tool/settings.c', 'tool/target.c', 'tool/target_file.c', 'tool/nearby.c',
   'commands/clog_reader.c', 'commands/consume.c', 'commands/handler.c', 'commands/jobs.c', link_with: consumer_lib,
   include_directories: root, implicit_include_directories: false,
-  dependencies: [options_dep, lifecycle_dep, fs_dep, service_dep, auth_dep, error_dep, uv_dep, jansson_dep])
+  dependencies: [options_dep, lifecycle_dep, fs_dep, service_dep, auth_dep, channel_dep, error_dep, uv_dep, jansson_dep])
 clog_commands_dep = declare_dependency(link_with: clog_commands_lib,
   dependencies: [options_dep, fs_dep, service_dep, auth_dep, error_dep, uv_dep])
 
@@ -40,7 +40,7 @@ backup_lib = static_library('backup', 'backup/backup.c', 'backup/backup_code.c',
 backup_dep = declare_dependency(link_with: backup_lib, dependencies: [clog_commands_dep, cluster_dep, log_dep, error_dep])
 
 clog = executable('clog', 'backup/backup_fetch.c', 'backup/backup_gap.c', 'backup/backup_list.c', 'backup/backup_match.c',
-  'commands/clog.c', 'commands/clog_backup.c', 'commands/clog_cert.c', 'commands/clog_member.c',
+  'commands/clog.c', 'commands/clog_backup.c', 'commands/clog_cert.c', 'commands/clog_cluster.c', 'commands/clog_member.c',
   'commands/clog_recover.c', 'commands/clog_restore.c', 'commands/clog_verify.c', 'backup/digest.c', 'backup/digest_text.c', 'commands/fstab.c', 'commands/help.c',
   include_directories: root, implicit_include_directories: false, install: true,
   dependencies: [backup_dep, clog_commands_dep, client_dep, cluster_dep, tls_dep, log_dep, error_dep, isal_dep])

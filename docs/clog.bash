@@ -17,15 +17,16 @@ _clog_words() {
     transfer) echo --mount ;;
     token) [ -n "$second" ] && echo --grant --ttl --out || echo create list revoke ;;
     acl) [ -n "$second" ] && echo --force || echo show set unset ;;
+    cluster) [ -n "$second" ] && echo --cluster --portable || echo init ;;
     cert) [ -n "$second" ] && echo --cluster --host --out --days || echo init member client ;;
     backup) echo --records-only --permitted-only --trim --same-cluster ;;
     restore) echo --name --cluster ;;
     verify) echo --digest --any-cluster ;;
     recover) echo --yes --force ;;
-    '') echo append read reader tail mount bench log trim retain status member transfer token acl cert backup restore verify recover --log --version ;;
+    '') echo append read reader tail mount bench log trim retain status member transfer token acl cluster cert backup restore verify recover --log --version ;;
   esac
   case $command in
-    cert | restore | verify | recover) ;;
+    cluster | cert | restore | verify | recover) ;;
     *) echo --server --tls --token-file ;;
   esac
   echo --help

@@ -227,7 +227,7 @@ void channel_address_text(const struct sockaddr *address, char text[CHANNEL_ADDR
 		inet_ntop(AF_INET6, &in->sin6_addr, host, sizeof host);
 		snprintf(text, CHANNEL_ADDRESS_SIZE, "[%s]:%u", host, ntohs(in->sin6_port));
 	} else {
-		snprintf(text, CHANNEL_ADDRESS_SIZE, "?");
+		snprintf(text, CHANNEL_ADDRESS_SIZE, "%s", address->sa_family == AF_UNIX ? "local" : "?");
 	}
 }
 

@@ -360,7 +360,7 @@ static void on_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *buffer)
 
 /* ---- Beginning ---- */
 
-static int begin(struct channel *channel)
+int channel_begin(struct channel *channel)
 {
 	channel_set_options(channel);
 	channel->state = STATE_SHAKING;
@@ -374,7 +374,7 @@ static void on_connected(uv_connect_t *connect, int status)
 	if (channel->state != STATE_CONNECTING)
 		return;
 	if (status == 0)
-		status = begin(channel);
+		status = channel_begin(channel);
 	if (status < 0) {
 		fail(channel, status, uv_strerror(status));
 		tell_failure(channel);
@@ -383,8 +383,8 @@ static void on_connected(uv_connect_t *connect, int status)
 	channel_flush(channel);
 }
 
-static int create(struct channel **made, struct channels *channels, int family, struct tls_context *tls,
-                  enum tls_side side, const struct channel_ops *ops, void *arg)
+int channel_create(struct channel **made, struct channels *channels, int family, struct tls_context *tls,
+                   enum tls_side side, const struct channel_ops *ops, void *arg)
 {
 	struct channel *channel = calloc(1, sizeof *channel);
 	if (channel == NULL)
@@ -411,7 +411,7 @@ static int create(struct channel **made, struct channels *channels, int family, 
 int channel_connect(struct channel **channel, struct channels *channels, const struct sockaddr *address,
                     struct tls_context *tls, const struct channel_ops *ops, void *arg)
 {
-	int rc = create(channel, channels, address->sa_family, tls, TLS_CONNECT, ops, arg);
+	int rc = channel_create(channel, channels, address->sa_family, tls, TLS_CONNECT, ops, arg);
 	if (rc != 0)
 		return rc;
 	(*channel)->connect.data = *channel;
@@ -427,14 +427,14 @@ int channel_connect(struct channel **channel, struct channels *channels, const s
 int channel_accept(struct channel **channel, struct channels *channels, uv_stream_t *listener, struct tls_context *tls,
                    enum tls_side side, const struct channel_ops *ops, void *arg)
 {
-	int rc = create(channel, channels, AF_UNSPEC, tls, side, ops, arg);
+	int rc = channel_create(channel, channels, AF_UNSPEC, tls, side, ops, arg);
 	if (rc != 0)
 		return rc;
 	rc = uv_accept(listener, (uv_stream_t *)&(*channel)->tcp);
 	if (rc == 0)
 		rc = channels_admit(channels, channel_socket(*channel));
 	if (rc == 0)
-		rc = begin(*channel);
+		rc = channel_begin(*channel);
 	if (rc != 0)
 		channel_destroy(*channel);
 	return rc;

@@ -62,6 +62,10 @@ struct channel {
 	bool told; /* and the other side knows */
 };
 
+/* Makes a channel, with a socket of that family unless it is AF_UNSPEC; and begins to read once it is connected. */
+int channel_create(struct channel **made, struct channels *channels, int family, struct tls_context *tls,
+                   enum tls_side side, const struct channel_ops *ops, void *arg);
+int channel_begin(struct channel *channel);
 /* The channel has something to be flushed; and has no more. */
 void channel_touch(struct channel *channel);
 void channel_untouch(struct channel *channel);

@@ -25,7 +25,7 @@ static const struct {
 	{"token", CLUSTER, clog_token},       {"acl", CLUSTER, clog_acl},       {"member", CLUSTER, clog_member},
 	{"transfer", CLUSTER, clog_transfer}, {"backup", CLUSTER, clog_backup}, {"cert", LOCAL, clog_cert},
 	{"verify", LOCAL, clog_verify},       {"recover", LOCAL, clog_recover}, {"restore", LOCAL, clog_restore},
-	{"reader", ONE_LOG, clog_reader},
+	{"reader", ONE_LOG, clog_reader},     {"cluster", LOCAL, clog_cluster},
 };
 
 static int print(const char *text, struct clog_error *err)
@@ -82,6 +82,8 @@ static int run(int argc, char *argv[], struct clog_error *err)
 			                   argv[1]);
 		if (target.log_told && commands[i].scope != ONE_LOG)
 			return clog_refuse(err, "clog %s does not take --log", argv[1]);
+		if (commands[i].scope != LOCAL && target_complete(&target, look_up, NULL, err) != 0)
+			return CLOG_USAGE;
 		if (commands[i].scope != ONE_LOG)
 			target.log = NULL;
 		else if (commands[i].run == clog_read || commands[i].run == clog_tail)

@@ -44,7 +44,8 @@ static int take_words(struct words *words, const struct target *target, int argc
 		return clog_refuse(err, "'%s' is one word too many", argv[optind + OTHERS_MAX]);
 	if (words->mount != NULL && target->told)
 		return clog_refuse(err, "it is either by --mount or by a server");
-	if (words->mount == NULL && !target->told && !target->servers_told)
+	if (words->mount == NULL && !target->told && !target->servers_told &&
+	    (access(MOUNT "/cluster", F_OK) == 0 || errno == EACCES))
 		words->mount = MOUNT;
 	while (optind < argc)
 		words->others[words->count++] = argv[optind++];

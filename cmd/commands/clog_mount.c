@@ -392,10 +392,21 @@ int clog_mount(const struct target *target, int argc, char *argv[], struct clog_
 	int status = take_words(&mounted, argc, argv, err);
 	if (status != CLOG_OK)
 		return status;
-	char *const config = config_of(target);
-	char **const arguments = arguments_of(target, argc, argv);
-	mounted.options.config = config;
 	struct target whole = *target;
+	char found[NEARBY_SERVERS_SIZE];
+	/* The mount stays with the servers that it finds now, also in the next program. */
+	if (target->search) {
+		status = remote_open(&mounted.remote, target, 1, err);
+		if (status != CLOG_OK)
+			return status;
+		whole.servers = memcpy(found, mounted.remote.found, sizeof found);
+		whole.search = false;
+		remote_close(&mounted.remote);
+	}
+	char *const config = config_of(&whole);
+	char **const arguments = arguments_of(&whole, argc, argv);
+	mounted.options.config = config;
+	whole.patient = true;
 	whole.all_logs = true;
 	whole.pace = CLIENT_ADAPTIVE;
 	if (config == NULL || arguments == NULL) {

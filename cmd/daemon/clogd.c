@@ -260,7 +260,10 @@ static int serve_rpc(struct clogd *clogd, struct clog_error *err)
 		.tls_1_2 = clogd->options.tls_1_2,
 	};
 	const int status = rpc_start(&clogd->rpc, &clogd->loop, &options, err);
-	if (status == 0)
+	const int local = status == 0 ? rpc_listen_locally(clogd->rpc, clogd->options.name) : 0;
+	if (local != 0)
+		observe_event(OBSERVE_WARNING, "no_local_socket", OBSERVE_TEXT("error", strerror(-local)));
+	if (status == 0 && options.listen != NULL)
 		observe_event(OBSERVE_INFO, "serving", OBSERVE_TEXT("grpc", rpc_address(clogd->rpc)),
 		              OBSERVE_TEXT("tls", clogd->tls != NULL ? "yes" : "no"));
 	return status;
@@ -273,7 +276,7 @@ static int connect_member(struct clogd *clogd, struct clog_error *err)
 	const struct cluster_network network = {
 		.listen = told->peer != NULL ? told->peer : cluster_address(clogd->cluster),
 		.address = told->advertise,
-		.rpc_address = clogd->rpc != NULL ? rpc_address(clogd->rpc) : NULL,
+		.rpc_address = told->grpc != NULL ? rpc_address(clogd->rpc) : NULL,
 		.tls_folder = told->tls,
 		.tls = clogd->tls,
 	};
@@ -354,7 +357,7 @@ static int start(struct clogd *clogd, struct clog_error *err)
 	status = take_rules(clogd, err);
 	if (status == 0)
 		status = tracing_start(&clogd->loop, clogd->options.name, err);
-	if (status == 0 && clogd->options.grpc != NULL)
+	if (status == 0)
 		status = serve_rpc(clogd, err);
 	if (status == 0)
 		status = connect_member(clogd, err);

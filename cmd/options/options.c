@@ -422,7 +422,8 @@ const char *options_clients_address(const struct options *options, const char *k
 	                          : options->peer != NULL    ? options->peer
 	                                                     : known;
 	const char *const end = strrchr(peers, ':');
-	if (end == NULL || (strncmp(options->grpc, "0.0.0.0:", 8) != 0 && strncmp(options->grpc, "[::]:", 5) != 0))
+	if (end == NULL || options->grpc == NULL ||
+	    (strncmp(options->grpc, "0.0.0.0:", 8) != 0 && strncmp(options->grpc, "[::]:", 5) != 0))
 		return NULL;
 	snprintf(text, OPTIONS_CLIENTS_SIZE, "%.*s%s", (int)(end - peers), peers, strrchr(options->grpc, ':'));
 	return text;

@@ -14,6 +14,7 @@ extern const char *const clog_help[2];
 /* A command takes its own words, argv[0] being the command's, and gives one of these. It prints what was asked for to
  * stdout. Uses getopt_long. Those that ask a server are told which. */
 int clog_cert(const struct target *target, int argc, char *argv[], struct clog_error *err);
+int clog_cluster(const struct target *target, int argc, char *argv[], struct clog_error *err);
 int clog_verify(const struct target *target, int argc, char *argv[], struct clog_error *err);
 int clog_restore(const struct target *target, int argc, char *argv[], struct clog_error *err);
 int clog_recover(const struct target *target, int argc, char *argv[], struct clog_error *err);

@@ -8,8 +8,12 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+#define ABSENT_MS 500u /* for which addresses are tried where nothing listens */
+#define AGAIN_MS 50u   /* between those attempts */
 
 static void take_ready(void *arg, int status, const char *sentence)
 {
@@ -35,6 +39,7 @@ static int open_clients(struct remote *remote, const struct target *target, size
 	                                       .log = target->log,
 	                                       .all_logs = target->all_logs,
 	                                       .pace = target->pace,
+	                                       .impatient = !target->patient,
 	                                       .traceparent = getenv("TRACEPARENT")};
 	for (; remote->count < count; remote->count++) {
 		const int status = client_open(&remote->clients[remote->count], &remote->loop, &options, err);
@@ -79,9 +84,8 @@ int remote_find_log(struct remote *remote, const char *name, uint32_t *id, struc
 	return find_log(remote, remote->clients[0], name, id, err) == 0 ? CLOG_OK : CLOG_FAILED;
 }
 
-int remote_open(struct remote *remote, const struct target *target, size_t count, struct clog_error *err)
+static int open_once(struct remote *remote, const struct target *target, size_t count, struct clog_error *err)
 {
-	assert(count > 0 && count <= REMOTE_CLIENTS_MAX);
 	*remote = (struct remote){.err = err};
 	int status = uv_loop_init(&remote->loop);
 	if (status != 0) {
@@ -96,6 +100,69 @@ int remote_open(struct remote *remote, const struct target *target, size_t count
 		return CLOG_OK;
 	remote_close(remote);
 	return status == -EINVAL ? CLOG_USAGE : CLOG_FAILED;
+}
+
+/* Members that run side by side can stand in for each other only if they are of one cluster. One that has none yet does not count. */
+static int check_one_cluster(struct remote *remote, const char *servers, struct clog_error *err)
+{
+	char list[NEARBY_SERVERS_SIZE];
+	uint64_t cluster = 0;
+	snprintf(list, sizeof list, "%s", servers);
+	for (char *rest = list, *server; (server = strsep(&rest, ",")) != NULL;) {
+		struct service_state state;
+		const int status = open_once(remote, &(struct target){.servers = server, .pace = CLIENT_QUIET}, 1, err);
+		if (status != CLOG_OK)
+			return status;
+		client_state(remote->clients[0], &state);
+		remote_close(remote);
+		if (cluster != 0 && state.cluster != 0 && state.cluster != cluster) {
+			clog_error_set(err, -ENOTUNIQ,
+			               "members of several clusters run on this machine: give --server one of %s",
+			               servers);
+			return CLOG_FAILED;
+		}
+		cluster = state.cluster != 0 ? state.cluster : cluster;
+	}
+	return CLOG_OK;
+}
+
+static int search_and_open(struct remote *remote, const struct target *target, size_t count, struct clog_error *err)
+{
+	char servers[NEARBY_SERVERS_SIZE];
+	struct target found = *target;
+	found.servers = servers;
+	int status = nearby_servers(servers) > 1 ? check_one_cluster(remote, servers, err) : CLOG_OK;
+	if (status == CLOG_OK)
+		status = open_once(remote, &found, count, err);
+	memcpy(remote->found, servers, strlen(servers) + 1);
+	return status;
+}
+
+int remote_open(struct remote *remote, const struct target *target, size_t count, struct clog_error *err)
+{
+	static bool reached;
+	assert(count > 0 && count <= REMOTE_CLIENTS_MAX);
+	for (const uint64_t begin_ns = uv_hrtime();; uv_sleep(AGAIN_MS)) {
+		const uint64_t waited_ms = (uv_hrtime() - begin_ns) / 1000000;
+		/* Decided before the attempt, because a member may get ready during it. */
+		const bool last = waited_ms >= CLIENT_DEADLINE_MS ||
+		                  (waited_ms >= ABSENT_MS && !reached && !nearby_starting());
+		const int status = (target->search ? search_and_open : open_once)(remote, target, count, err);
+		reached = reached || status == CLOG_OK;
+		if (remote->status != -ECONNREFUSED)
+			return status;
+		if (last)
+			break;
+		*err = (struct clog_error){0};
+	}
+	if (target->search) {
+		*err = (struct clog_error){0};
+		nearby_explain(err);
+	} else if (strchr(target->servers, ',') != NULL) {
+		*err = (struct clog_error){0};
+		clog_error_set(err, -ECONNREFUSED, "%s: connection refused by each", target->servers);
+	}
+	return CLOG_FAILED;
 }
 
 void remote_wait(struct remote *remote, const bool *done)

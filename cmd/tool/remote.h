@@ -2,6 +2,7 @@
 #ifndef CLOG_CMD_TOOL_REMOTE_H
 #define CLOG_CMD_TOOL_REMOTE_H
 
+#include "cmd/tool/nearby.h"
 #include "service/readers.h"
 
 #include <stdbool.h>
@@ -24,6 +25,7 @@ struct remote {
 	/* The default log as remote_list got it; without a name if the caller has no right on it. */
 	struct service_log listed;
 	int status; /* after remote_open: why no server was of use, as client_ready gives it; else 0 */
+	char found[NEARBY_SERVERS_SIZE]; /* the servers, if the target has them searched */
 	/* Private. */
 	size_t awaited; /* clients that are not ready yet */
 	size_t open;    /* clients that are not closed yet */
@@ -31,7 +33,9 @@ struct remote {
 };
 
 /* Connects so many clients (1 to REMOTE_CLIENTS_MAX), and waits until each knows the state of the log. SIGPIPE is ignored from
- * here on: sockets give it too. Returns CLOG_OK, or another status with a sentence; then nothing is left open. */
+ * here on: sockets give it too. Returns CLOG_OK, or another status with a sentence; then nothing is left open.
+ * Where nothing listens it gives up after half a second, unless the target is patient, a clogd is starting on this machine, or
+ * this process has reached a server before. */
 int remote_open(struct remote *remote, const struct target *target, size_t count, struct clog_error *err);
 /* Runs the loop until *done. */
 void remote_wait(struct remote *remote, const bool *done);

@@ -9,6 +9,9 @@
 struct clog_error;
 
 #define TARGET_SERVERS "127.0.0.1:8400" /* default */
+#define TARGET_PORT 8400u
+#define TARGET_FILE "clog/config.yaml"   /* in $XDG_CONFIG_HOME */
+#define TARGET_FILE_SIZE_MAX (16u << 10) /* bytes */
 
 /* The strings point into the command line or the environment. */
 struct target {
@@ -20,7 +23,9 @@ struct target {
 	enum client_pace pace;  /* set by a command that need not hear of every append */
 	bool log_told;          /* by the command line */
 	bool told;              /* by the command line, one of the first three */
-	bool servers_told;      /* by the command line or the environment */
+	bool servers_told;      /* by the command line, the environment or the file */
+	bool search;            /* neither servers nor credentials are told: members on this machine are looked for */
+	bool patient;           /* set by a command that waits for a server even where nothing listens */
 };
 
 /* Gives the value of a variable of the environment, or NULL. */
@@ -31,5 +36,8 @@ typedef const char *(*target_lookup_cb)(const char *variable, void *arg);
  * with a sentence. */
 int target_take(struct target *target, int *argc, char *argv[], target_lookup_cb lookup, void *arg,
                 struct clog_error *err);
+/* Takes what is still not said from TARGET_FILE, if there is one; those strings are static. An error has a sentence with the
+ * file and the line. */
+int target_complete(struct target *target, target_lookup_cb lookup, void *arg, struct clog_error *err);
 
 #endif

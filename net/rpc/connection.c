@@ -3,6 +3,7 @@
 #include "net/rpc/private.h"
 
 #include "base/chain/chain.h"
+#include "base/channel/local.h"
 #include "base/error/error.h"
 #include "base/observe/observe.h"
 #include "base/tls/tls.h"
@@ -117,11 +118,16 @@ static const char *identify(struct connection *connection)
 {
 	const struct tls_identity *identity = channel_identity(connection->channel);
 	uid_t uid;
+	gid_t gid;
 	if (identity != NULL) {
 		connection->principal = (struct auth_principal){.kind = AUTH_CERTIFICATE, .name = identity->name};
 		return strcmp(identity->cluster, connection->rpc->cluster) == 0
 		               ? NULL
 		               : "its certificate is for another cluster";
+	}
+	if (local_peer(channel_socket(connection->channel), connection->rpc->auth->group, &uid, &gid) == 0) {
+		connection->principal = (struct auth_principal){.kind = AUTH_USER, .uid = uid, .gid = gid};
+		return NULL;
 	}
 	if (connection->rpc->tls != NULL)
 		return NULL;
@@ -195,12 +201,14 @@ static struct connection *oldest_stranger(struct rpc *rpc)
 void connection_accept(struct rpc *rpc, uv_stream_t *listener)
 {
 	struct tls_context *tls = rpc->tls_now != NULL ? rpc->tls_now(rpc->tls_arg) : rpc->tls;
+	if (listener == (uv_stream_t *)&rpc->local)
+		tls = NULL;
 	struct connection *connection = calloc(1, sizeof *connection);
 	int rc = connection == NULL ? -ENOMEM
 	                            : channel_accept(&connection->channel, rpc->channels, listener, tls, rpc->side,
 	                                             &channel_ops, connection);
 	/* One that is not taken must be, or the loop listens no more. */
-	rpc->accept_again = rc == -ENOMEM;
+	rpc->accept_again = rpc->accept_again || rc == -ENOMEM;
 	if (rc == -EMFILE)
 		observe_refused_connection(OBSERVE_GRPC, OBSERVE_FILES);
 	if (rc != 0) {

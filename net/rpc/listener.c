@@ -1,5 +1,6 @@
 #include "net/rpc/private.h"
 
+#include "base/channel/local.h"
 #include "base/error/error.h"
 #include "base/observe/observe.h"
 #include "base/tls/tls.h"
@@ -57,13 +58,20 @@ static void on_channels_closed(void *arg)
 	handle_gone(arg);
 }
 
+static void close_listeners(struct rpc *rpc)
+{
+	if (uv_is_closing((uv_handle_t *)&rpc->listener))
+		return;
+	uv_close((uv_handle_t *)&rpc->listener, on_closed);
+	uv_close((uv_handle_t *)&rpc->local, on_closed);
+}
+
 static void close_handles(struct rpc *rpc)
 {
 	rpc->closed = true;
 	hold_tick(rpc, UINT64_MAX);
 	uv_close((uv_handle_t *)&rpc->timer, on_closed);
-	if (!uv_is_closing((uv_handle_t *)&rpc->listener))
-		uv_close((uv_handle_t *)&rpc->listener, on_closed);
+	close_listeners(rpc);
 	channels_destroy(rpc->channels, on_channels_closed, rpc);
 }
 
@@ -78,7 +86,7 @@ void rpc_stop(struct rpc *rpc, void (*done)(void *arg), void *arg)
 	rpc->done = done;
 	rpc->done_arg = arg;
 	rpc->stop_ms = rpc_now(rpc);
-	uv_close((uv_handle_t *)&rpc->listener, on_closed);
+	close_listeners(rpc);
 	for (struct connection *connection = rpc->connections; connection != NULL; connection = connection->next)
 		connection_drain(connection);
 	rpc_end(rpc);
@@ -86,9 +94,13 @@ void rpc_stop(struct rpc *rpc, void (*done)(void *arg), void *arg)
 
 /* ---- Listening ---- */
 
+static void on_tick(uv_timer_t *timer);
+
 static void on_connection(uv_stream_t *listener, int status)
 {
 	struct rpc *rpc = listener->data;
+	if (!uv_is_active((uv_handle_t *)&rpc->timer))
+		uv_timer_start(&rpc->timer, on_tick, RPC_TICK_MS, RPC_TICK_MS);
 	if (status == 0)
 		connection_accept(rpc, listener);
 }
@@ -107,8 +119,11 @@ static void on_tick(uv_timer_t *timer)
 {
 	struct rpc *rpc = timer->data;
 	const uint64_t now_ms = rpc_now(rpc);
-	if (rpc->accept_again && !rpc_stopping(rpc))
+	if (rpc->accept_again && !rpc_stopping(rpc)) {
+		rpc->accept_again = false;
 		connection_accept(rpc, (uv_stream_t *)&rpc->listener);
+		connection_accept(rpc, (uv_stream_t *)&rpc->local);
+	}
 	calls_tick(rpc, now_ms);
 	produce_tick(rpc, now_ms);
 	hold_tick(rpc, now_ms);
@@ -121,6 +136,9 @@ static void on_tick(uv_timer_t *timer)
 		rpc->tell_ms = now_ms + RPC_TELL_MS;
 		tell_counts(rpc);
 		pool_empty(&rpc->pool); /* so that the sizes it keeps follow the load */
+		if (rpc->address[0] == '\0' && rpc->connections == NULL && rpc->call_count == 0 && rpc->holds == NULL &&
+		    !rpc->awaits_room && !rpc->accept_again)
+			uv_timer_stop(timer);
 	}
 	rpc_end(rpc);
 }
@@ -145,6 +163,13 @@ static int listen_at(struct rpc *rpc, const struct rpc_options *options, struct 
 	return 0;
 }
 
+int rpc_listen_locally(struct rpc *rpc, const char *member)
+{
+	const char *const port = rpc->tls != NULL ? strrchr(rpc->address, ':') : NULL;
+	return local_listen(&rpc->local, member, port != NULL ? (unsigned)strtoul(port + 1, NULL, 10) : 0,
+	                    LISTEN_BACKLOG, on_connection);
+}
+
 int rpc_start(struct rpc **made, uv_loop_t *loop, const struct rpc_options *options, struct clog_error *err)
 {
 	struct rpc *rpc = calloc(1, sizeof *rpc);
@@ -166,10 +191,11 @@ int rpc_start(struct rpc **made, uv_loop_t *loop, const struct rpc_options *opti
 		return clog_error_set(err, -ENOMEM, "no memory");
 	}
 	uv_tcp_init(loop, &rpc->listener);
+	uv_pipe_init(loop, &rpc->local, 0);
 	uv_timer_init(loop, &rpc->timer);
-	rpc->listener.data = rpc->timer.data = rpc;
-	rpc->open_handles = 3;
-	int rc = listen_at(rpc, options, err);
+	rpc->listener.data = rpc->local.data = rpc->timer.data = rpc;
+	rpc->open_handles = 4;
+	int rc = options->listen != NULL ? listen_at(rpc, options, err) : 0;
 	if (rc != 0) {
 		close_handles(rpc);
 		return rc;

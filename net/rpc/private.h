@@ -82,7 +82,8 @@ struct rpc {
 	char cluster[SERVICE_NAME_SIZE]; /* by the certificate */
 	struct channels *channels;
 	uv_tcp_t listener;
-	uv_timer_t timer;
+	uv_pipe_t local;  /* the listener for this machine */
+	uv_timer_t timer; /* without a TCP listener it runs only while there are clients */
 	unsigned open_handles; /* whose close callback has not run */
 	nghttp2_session_callbacks *callbacks;
 	nghttp2_option *option;

@@ -14,7 +14,7 @@ struct uv_loop_s;
 
 /* What the door is opened with. */
 struct rpc_options {
-	const char *listen;             /* HOST:PORT; port 0: any that is free */
+	const char *listen;             /* HOST:PORT; port 0: any that is free; NULL: no TCP */
 	const char *address;            /* HOST:PORT that clients are told; NULL: where it listens */
 	struct service *service;        /* outlives the door */
 	const struct auth_policy *auth; /* outlives the door */
@@ -29,7 +29,10 @@ struct rpc_options {
 /* Listens. -EADDRINUSE and the like, -EINVAL for an address that is none, -EACCES without certificates where others could
  * reach it; each with a sentence. Blocks: the name is looked up. */
 int rpc_start(struct rpc **rpc, struct uv_loop_s *loop, const struct rpc_options *options, struct clog_error *err);
-/* The address that clients are told. Borrowed. */
+/* Also listens at the member's socket for this machine (base/channel/local.h), where the caller is the user that the kernel
+ * names. Returns 0 or a negative errno. */
+int rpc_listen_locally(struct rpc *rpc, const char *member);
+/* The address that clients are told; empty without TCP. Borrowed. */
 const char *rpc_address(const struct rpc *rpc);
 /* Listens no more, tells all clients to go elsewhere, lets calls under way come to their end, for a while, and frees the
  * door; done(arg) then. The service must be running until then. */

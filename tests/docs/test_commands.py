@@ -23,8 +23,14 @@ to=${!#}
 set -- "${@:1:$#-1}"
 exec nsenter --target="$(cat "$MACHINES/${to%%:*}/pid")" --mount cp "${@/#/$PWD/}" "${to#*:}"
 """
-# systemctl enable --now clogd, where there is no systemd: as its unit says.
-START = """#!/bin/bash
+# ssh MACHINE COMMAND
+LOGIN = """#!/bin/bash
+exec nsenter --target="$(cat "$MACHINES/$1/pid")" --mount --uts --net bash -ec "$2"
+"""
+# systemctl restart clogd, where there is no systemd: as its unit says.
+START = f"""#!/bin/bash
+[ "$1" = restart ] || exit 0
+eval "$(sed -n 's/^ExecStartPre=-+//p' {SERVICE}/clogd.service.in)"
 install -d -o clog -g clog -m 700 /var/lib/clog
 setpriv --reuid clog --regid clog --init-groups --inh-caps +sys_admin,+linux_immutable \\
   --ambient-caps +sys_admin,+linux_immutable clogd --config /etc/clog/clogd.yaml &
@@ -96,7 +102,8 @@ class Machine:
             done = subprocess.run(["nsenter", f"--target={self.holder.pid}", "--mount", "--uts", "--net",
                                    "bash", "-ec", f"cd {self.folder}/home\n{script}"],
                                   stdin=subprocess.DEVNULL, stdout=said, stderr=said,
-                                  env=os.environ | {"TMPDIR": self.folder}, timeout=60, check=False)
+                                  env=os.environ | {"TMPDIR": self.folder, "HOME": self.folder + "/home",
+                                                    "XDG_CONFIG_HOME": ""}, timeout=60, check=False)
             said.seek(0)
             text = said.read().decode(errors="replace")
         if done.returncode != status:
@@ -115,6 +122,7 @@ class Cluster(member.MemberTest):
         folder = self.member.folder
         os.mkdir(folder + "/bin")
         self.provide("scp", COPY)
+        self.provide("ssh", LOGIN)
         self.provide("systemctl", START)
         os.chmod(folder, 0o755)
         for program in ("clogd", "clog"):  # from where the user clog may not look, perhaps
@@ -128,7 +136,7 @@ class Cluster(member.MemberTest):
         self.addCleanup(subprocess.run, ["chattr", "-R", "-f", "-i", folder], timeout=20, check=False)
         run("ip", "link", "add", "bridge", "type", "bridge")
         run("ip", "link", "set", "bridge", "up")
-        names = ("n1", "n2", "n3", "admin", "alone")
+        names = ("n1", "n2", "n3", "admin")
         with open(folder + "/hosts", "w", encoding="ascii") as hosts:
             hosts.write("127.0.0.1 localhost\n" + "".join(f"10.98.0.{i} {name}\n" for i, name in enumerate(names, 1)))
         self.machines = {name: Machine(number, name, folder) for number, name in enumerate(names, 1)}
@@ -150,22 +158,19 @@ class Cluster(member.MemberTest):
 
     def test_a_newcomer_gets_to_a_cluster_by_the_page_alone(self):
         shown = on_machines("docs/start.md")
-        self.assertGreater(len(shown), 6)
+        self.assertGreater(len(shown), 3)
         for place, script in shown:
-            machine = self.machines[place]
-            said = machine.shell(script)
-            if "systemctl" in script:
-                until(lambda machine=machine: "next" in machine.shell("ls /mnt/clog/log 2> /dev/null || true"), 30,
-                      f"{place} shows the log")
-            elif place == "alone":
-                self.assertIn("\none\ntwo\n", said)
-        until(lambda: self.voters() == 3, 30, "three members vote")
+            self.machines[place].shell(script)
+            until(lambda: self.voters() == 3, 30, "three members vote")
         admin = self.machines["admin"]
         server = "clog --server n2:8400"
         self.assertIn("hello", admin.shell(f"{server} --tls alice read 0"))
-        until(lambda: "p, ops" in admin.shell(f"{server} --tls ops acl show"), 30, "n2 has the list")
+        until(lambda: "p, admin" in admin.shell(f"{server} acl show"), 30, "n2 has the list")
         self.assertIn("not permitted", admin.shell(f"{server} --tls alice acl show", status=1))
-        self.assertIn("n3", admin.shell(f"{server} --tls ops status"))
+        self.assertIn("n3", admin.shell(f"{server} status"))
+        for name in ("n1", "n2", "n3"):  # followers too, and the service's user too
+            self.assertIn("p, admin", self.machines[name].shell("clog acl show"))
+            self.machines[name].shell("echo local | setpriv --reuid clog --regid clog --init-groups clog append")
 
 
 def enter():

@@ -100,6 +100,17 @@ class Tarball(unittest.TestCase):
         self.assertEqual(self.shell("cat mnt/log/stream"), "data\nmore\n")
         self.assertEqual(min(self.members()), member)
 
+    def test_at_most_eight_commands_start_three_members_with_tls(self):
+        self.assertLessEqual(len(SHOWN[1].splitlines()), 8)
+        self.assertNotRegex(SHOWN[1], r"[;|]|&&")
+        self.shell(SHOWN[1])
+        for name in ("n1", "n2", "n3"):
+            self.await_mount(name + "/mnt")
+            self.assertIn("\ntls: ", self.shell(f"cat {name}/mnt/status/config"))
+        until(lambda: self.shell("clog-*/bin/clog member list").count("voter") == 3, 60, "all three vote")
+        self.assertEqual(self.shell("echo one >> n2/mnt/append; cat n3/mnt/log/stream; clog-*/bin/clog read 0"),
+                         "one\none\n")
+
     def test_links_to_the_programs_work_and_traces_are_sent(self):
         collector = http.server.HTTPServer(("127.0.0.1", 0), Collector)
         threading.Thread(target=collector.serve_forever, daemon=True).start()

@@ -67,7 +67,7 @@ CLUSTER_OWNERS = {
 SECOND_DOORS = {
     f"{room}/{part}.h": f"{room}/{room.split('/')[-1]}.h"
     for room, parts in {
-        "base/channel": "framing",
+        "base/channel": "framing local",
         "client": "keeper",
         "log": "disk scrub space views",
         "service": "append command cursor errors flags health logs queue read reader_text readers refresh",

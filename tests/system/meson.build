@@ -94,6 +94,7 @@ timeouts = {
   'client_failover': 180,
   'false_peers': 180,
   'clog_client': 180,
+  'local': 180,
   'notify': 120,
   'tracing': 120,
   'watchers': 180,

@@ -1,0 +1,49 @@
+/* local: the Unix socket by which programs reach a member on its own machine, with no port and no certificate.
+ *
+ * Its name is abstract, so it needs no folder and leaves nothing behind: clog/UID/MEMBER/TLS_PORT/RANDOM. The random part keeps
+ * others from taking the name first. Clients find it in /proc/net/unix. Anybody can make up such a name, so a client uses
+ * only a socket that, according to the kernel, belongs to a user whom it trusts. */
+#ifndef CLOG_BASE_CHANNEL_LOCAL_H
+#define CLOG_BASE_CHANNEL_LOCAL_H
+
+#include "base/channel/channel.h"
+
+struct uv_pipe_s;
+
+#define LOCAL_SERVICE_USER "clog" /* runs the systemd unit */
+#define LOCAL_MEMBERS_MAX 16u     /* that local_list gives */
+
+/* Listens for a member. tls_port is where it also serves gRPC under TLS, or 0. Returns 0 or a negative errno. */
+int local_listen(struct uv_pipe_s *listener, const char *member, unsigned tls_port, int backlog,
+                 void (*cb)(struct uv_stream_s *listener, int status));
+/* Gives the user at the other end of such a socket. *gid becomes group if that is among the user's groups, else the primary
+ * one. -EAFNOSUPPORT for a socket of another kind. */
+int local_peer(int socket, gid_t group, uid_t *uid, gid_t *gid);
+
+/* Which members an address means. */
+struct local_address {
+	uid_t users[3];             /* whose members are trusted */
+	char member[TLS_NAME_SIZE]; /* a name or a process id; empty: any */
+};
+
+/* Reads [USER@]local[/MEMBER]. Without USER it trusts root, the caller and LOCAL_SERVICE_USER. Returns 1, or 0 if the text is
+ * another kind of address, or -EINVAL with a sentence. Blocks while it looks users up. */
+int local_parse(const char *text, struct local_address *address, struct clog_error *err);
+bool local_trusts(const struct local_address *address, uid_t uid);
+
+struct local_member {
+	char name[TLS_NAME_SIZE];
+	uid_t uid;
+	pid_t pid; /* 0: it is in another process namespace */
+	unsigned tls_port;
+	uint64_t nonce; /* the random part */
+};
+
+/* Lists the members that the address means, and returns how many there are; that may be more than the list holds. With
+ * address NULL it lists all that claim to be members, unverified and without pid. Waits for nobody. */
+size_t local_list(const struct local_address *address, struct local_member members[LOCAL_MEMBERS_MAX]);
+/* As channel_connect, without TLS. -ECONNREFUSED: there is no such member; -ENOTUNIQ: there are several. */
+int local_connect(struct channel **channel, struct channels *channels, const struct local_address *address,
+                  const struct channel_ops *ops, void *arg);
+
+#endif

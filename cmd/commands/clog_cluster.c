@@ -1,0 +1,225 @@
+/* clog cluster init: writes a folder for each first member of a cluster, one for the authority and one for an administrator. */
+#include "cmd/tool/clog.h"
+
+#include "base/channel/channel.h"
+#include "base/error/error.h"
+#include "base/tls/tls.h"
+#include "cmd/options/options.h"
+#include "cmd/tool/output.h"
+
+#include <errno.h>
+#include <getopt.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define AUTHORITY "ca"
+#define ADMIN "admin"
+#define PEER_PORT "7400"
+#define GRPC_ABOVE 1000u /* gRPC's port is that much above the peers' */
+
+enum { OPTION_CLUSTER = 256, OPTION_PORTABLE };
+
+static const struct option long_options[] = {
+	{"cluster", required_argument, NULL, OPTION_CLUSTER},
+	{"portable", no_argument, NULL, OPTION_PORTABLE},
+	{NULL, 0, NULL, 0},
+};
+
+struct member {
+	char name[TLS_NAME_SIZE];
+	char host[CHANNEL_HOST_SIZE];
+	char peer[CONFIG_ADDRESS_SIZE], grpc[CONFIG_ADDRESS_SIZE];
+};
+
+struct plan {
+	const char *cluster;
+	bool portable;
+	struct member members[OPTIONS_JOIN_MAX];
+	size_t count;
+};
+
+/* ---- The words ---- */
+
+/* Reads [NAME=]HOST[:PORT]. */
+static int parse_member(struct member *member, const char *word, struct clog_error *err)
+{
+	char address[2 * CONFIG_ADDRESS_SIZE], port[CHANNEL_PORT_SIZE];
+	const char *const equals = strchr(word, '='), *const place = equals != NULL ? equals + 1 : word;
+	const char *const colon = strrchr(place, ':');
+	snprintf(address, sizeof address, colon == NULL || strchr(colon, ']') != NULL ? "%s:" PEER_PORT : "%s", place);
+	if (channel_split(address, member->host, port, err) != 0)
+		return CLOG_USAGE;
+	const unsigned number = (unsigned)strtoul(port, NULL, 10);
+	if (number == 0 || number > UINT16_MAX - GRPC_ABOVE)
+		return clog_refuse(err, "%s: the port must be 1 to %u, because gRPC's is %u higher", word,
+		                   UINT16_MAX - GRPC_ABOVE, GRPC_ABOVE);
+	if (member->host[strspn(member->host, "0.:")] == '\0')
+		return clog_refuse(err, "%s: the others need an address that they can connect to", word);
+	const int size = (int)(strrchr(address, ':') - address);
+	snprintf(member->peer, sizeof member->peer, "%.*s:%u", size, address, number);
+	snprintf(member->grpc, sizeof member->grpc, "%.*s:%u", size, address, number + GRPC_ABOVE);
+	if (equals == NULL && (place[0] == '[' || member->host[strspn(member->host, "0123456789.")] == '\0'))
+		return clog_refuse(err, "%s: an address needs a member's name, as in n1=%s", word, word);
+	const size_t length = strcspn(word, equals != NULL ? "=" : ".:");
+	snprintf(member->name, sizeof member->name, "%.*s", (int)length, word);
+	if (length >= sizeof member->name || !tls_name_ok(member->name))
+		return clog_refuse(err, "%s: a member's name has 1 to %d of A-Z a-z 0-9 . _ - and no dot first", word,
+		                   TLS_NAME_SIZE - 1);
+	if (strcmp(member->name, AUTHORITY) == 0 || strcmp(member->name, ADMIN) == 0)
+		return clog_refuse(err, "the folder %s is for something else: name that member with NAME=%s",
+		                   member->name, place);
+	return CLOG_OK;
+}
+
+static int add_member(struct plan *plan, const char *word, struct clog_error *err)
+{
+	if (plan->count == OPTIONS_JOIN_MAX)
+		return clog_refuse(err, "a cluster has at most %u members", OPTIONS_JOIN_MAX);
+	struct member *const member = &plan->members[plan->count++];
+	const int status = parse_member(member, word, err);
+	for (const struct member *other = plan->members; status == CLOG_OK && other < member; other++) {
+		if (strcmp(other->name, member->name) == 0)
+			return clog_refuse(err, "two members are named %s: name them with NAME=HOST", member->name);
+		if (strcmp(other->peer, member->peer) == 0 || strcmp(other->peer, member->grpc) == 0 ||
+		    strcmp(other->grpc, member->peer) == 0)
+			return clog_refuse(err, "%s and %s would listen at the same address", other->name,
+			                   member->name);
+	}
+	return status;
+}
+
+static int take_words(struct plan *plan, int argc, char *argv[], struct clog_error *err)
+{
+	optind = 0;
+	for (int found; (found = getopt_long(argc, argv, ":", long_options, NULL)) != -1;) {
+		if (found == OPTION_CLUSTER)
+			plan->cluster = optarg;
+		else if (found == OPTION_PORTABLE)
+			plan->portable = true;
+		else
+			return clog_refuse_option(found, argv, err);
+	}
+	if (argc - optind < 2 || strcmp(argv[optind], "init") != 0)
+		return clog_refuse(err,
+		                   "clog cluster takes init and the members' hosts, as in: clog cluster init n1 n2 n3");
+	int status = CLOG_OK;
+	for (int i = optind + 1; i < argc && status == CLOG_OK; i++)
+		status = add_member(plan, argv[i], err);
+	return status;
+}
+
+/* ---- The folders ---- */
+
+static void print_addresses(FILE *file, const char *key, const struct plan *plan, bool grpc)
+{
+	fprintf(file, "%s: \"", key);
+	for (size_t i = 0; i < plan->count; i++)
+		fprintf(file, "%s%s", i > 0 ? "," : "", grpc ? plan->members[i].grpc : plan->members[i].peer);
+	fputs("\"\n", file);
+}
+
+static void print_member(FILE *file, const struct plan *plan, const struct member *member)
+{
+	const char *const name = member->name;
+	fprintf(file, "# The member %s of the cluster %s. Each key is an option of clogd(8).\n", name, plan->cluster);
+	if (plan->portable)
+		fprintf(file, "# Start it in the folder above this one.\ndata: %s/data\nmount: %s/mnt\ntls: \"%s\"\n",
+		        name, name, name);
+	else
+		fputs("data: /var/lib/clog\nmount: /mnt/clog\nallow-other: yes\nmode: 660\ntls: /etc/clog\n", file);
+	fprintf(file, "peer: \"%s\"\ngrpc: \"%s\"\n\n", member->peer, member->grpc);
+	fputs("# The first members, the same on each. They found the cluster once all are there and new.\n"
+	      "bootstrap: yes\n",
+	      file);
+	print_addresses(file, "join", plan, false);
+}
+
+/* Writes the folder of a member, or with NULL the administrator's. */
+static int write_folder(const struct plan *plan, const struct member *member, struct clog_error *err)
+{
+	char path[2 * TLS_NAME_SIZE];
+	const char *const host = member != NULL ? member->host : NULL;
+	const struct tls_issue issue = {.kind = member != NULL ? TLS_MEMBER : TLS_CLIENT,
+	                                .name = member != NULL ? member->name : ADMIN,
+	                                .hosts = &host,
+	                                .host_count = member != NULL,
+	                                .days = TLS_LEAF_DAYS};
+	const int rc = tls_issue(AUTHORITY, &issue, issue.name, err);
+	if (rc != 0)
+		return rc;
+	snprintf(path, sizeof path, "%s/%s", issue.name, member != NULL ? "clogd.yaml" : "config.yaml");
+	FILE *const file = fopen(path, "wxe");
+	if (file == NULL)
+		return clog_error_set(err, -errno, "%s: %s", path, strerror(errno));
+	if (member != NULL) {
+		print_member(file, plan, member);
+	} else {
+		fputs("# For clog(1), with this folder as ~/.config/clog.\ntls: .\n", file);
+		print_addresses(file, "server", plan, true);
+	}
+	const int error = fflush(file) != 0 || fsync(fileno(file)) != 0 ? errno : 0;
+	fclose(file);
+	return error == 0 ? 0 : clog_error_set(err, -error, "%s: %s", path, strerror(error));
+}
+
+static int check_absent(const char *folder, struct clog_error *err)
+{
+	struct stat found;
+	if (lstat(folder, &found) != 0)
+		return 0;
+	return clog_error_set(err, -EEXIST, "./%s exists, and nothing is replaced: run this in an empty folder",
+	                      folder);
+}
+
+static int write_all(const struct plan *plan, struct clog_error *err)
+{
+	int rc = check_absent(AUTHORITY, err);
+	if (rc == 0)
+		rc = check_absent(ADMIN, err);
+	for (size_t i = 0; i < plan->count && rc == 0; i++)
+		rc = check_absent(plan->members[i].name, err);
+	umask(022); /* the service's user must read the copies; folders and keys have modes of their own */
+	if (rc == 0)
+		rc = tls_authority_create(AUTHORITY, plan->cluster, TLS_ROOT_DAYS, err);
+	for (size_t i = 0; i < plan->count && rc == 0; i++)
+		rc = write_folder(plan, &plan->members[i], err);
+	return rc == 0 ? write_folder(plan, NULL, err) : rc;
+}
+
+static int print_steps(const struct plan *plan, struct clog_error *err)
+{
+	int status = output_print(err, "%s, in any order:\n",
+	                          plan->portable ? "Copy each member's folder to its machine, and start it there"
+	                                         : "Copy each member's files and start it");
+	for (size_t i = 0; i < plan->count && status == CLOG_OK; i++) {
+		const struct member *const member = &plan->members[i];
+		const int size = (int)(strrchr(member->peer, ':') - member->peer);
+		status = plan->portable ? output_print(err, "  clogd --config %s/clogd.yaml\n", member->name)
+		                        : output_print(err,
+		                                       "  scp %s/* %.*s:/etc/clog/ && ssh %s 'systemctl enable clogd; "
+		                                       "systemctl restart clogd'\n",
+		                                       member->name, size, member->peer, member->host);
+	}
+	if (status == CLOG_OK)
+		status = output_print(
+			err,
+			"To use the cluster from another machine, copy " ADMIN "/ to ~/.config/clog there.\n"
+			"Keep " AUTHORITY
+			"/ safe: it renews the certificates, which last %u days, and can admit anybody.\n",
+			TLS_LEAF_DAYS);
+	return status == CLOG_OK ? output_flush(err) : status;
+}
+
+int clog_cluster(const struct target *target, int argc, char *argv[], struct clog_error *err)
+{
+	/* The name of a cluster that was founded without certificates, so that such a member can be among the first. */
+	struct plan plan = {.cluster = "clog"};
+	const int status = take_words(&plan, argc, argv, err);
+	if (status != CLOG_OK)
+		return status;
+	const int rc = write_all(&plan, err);
+	return rc == 0 ? print_steps(&plan, err) : rc == -EINVAL ? CLOG_USAGE : CLOG_FAILED;
+}

@@ -1,0 +1,141 @@
+"""clog without options: the member's own socket, the user's file, and the folders of clog cluster init."""
+
+import os
+import shutil
+import socket
+import subprocess
+
+import member
+from wait import until
+
+NOBODY = ["setpriv", "--reuid", "65534", "--regid", "65534"]
+HOSTS = ("n1=127.0.0.1:7401", "n2=127.0.0.1:7402", "n3=127.0.0.1:7403")
+
+
+class Local(member.MemberTest):
+    starts = False
+
+    def setUp(self):
+        super().setUp()
+        self.folder = self.member.folder
+        os.chmod(self.folder, 0o755)
+        for program in ("clog", "clogd"):  # to where other users may run them
+            shutil.copy(os.path.join(os.path.dirname(os.environ["CLOGD"]), program), self.folder)
+        self.environment = {"PATH": f"{self.folder}:{os.environ['PATH']}", "XDG_CONFIG_HOME": self.folder + "/config"}
+
+    def clog(self, *words, status=0, user=(), feed="", **variables):
+        """Gives its output, or its complaint if it is to fail. With status None it may do either."""
+        done = subprocess.run([*user, "clog", *words], input=feed, cwd=self.folder, env=self.environment | variables,
+                              capture_output=True, text=True, timeout=60, check=False)
+        self.assertIn(status, (done.returncode, None), done.stderr)
+        return done.stderr if status else done.stdout
+
+    def clogd(self, *options, user=()):
+        with open(self.member.said_path, "ab") as said:
+            child = self.spawn([*user, "clogd", *options], env=self.environment, stderr=said)
+        self.addCleanup(self.stop, child)
+        return child
+
+    def stop(self, child):
+        child.terminate()
+        child.wait(30)
+
+    def configure(self, text):
+        os.makedirs(self.folder + "/config/clog", exist_ok=True)
+        with open(self.folder + "/config/clog/config.yaml", "w", encoding="utf-8") as file:
+            file.write(text)
+
+    def await_voters(self, count):
+        until(lambda: self.clog("member", "list", status=None).count("voter") == count, 60, "all vote")
+
+    def test_a_member_without_grpc_answers_by_the_callers_user_and_over_a_hand_over(self):
+        daemon = self.clogd("--data", "d", "--name", "n1", "--allow-other", "--owner", "0:4242", "--mode", "660")
+        self.assertEqual(self.clog("append", feed="one\n"), "0\n")  # it waits for the start
+        self.assertIn("user:65534 may do nothing", self.clog("read", "0", status=1, user=NOBODY + ["--clear-groups"]))
+        grouped = NOBODY + ["--groups", "4242"]
+        self.assertEqual(self.clog("read", "0", user=grouped), "one\n")
+        self.assertIn("not permitted", self.clog("acl", "show", status=1, user=grouped))
+        tail = self.spawn(["clog", "tail", "-f"], env=self.environment, stdout=subprocess.PIPE)
+        self.assertEqual(tail.stdout.readline(), b"one\n")
+        self.run_program(["clogd", "--reload", str(daemon.pid)], env=self.environment)
+        self.assertEqual(self.clog("append", feed="two\n"), "1\n")
+        self.assertEqual(tail.stdout.readline(), b"two\n")
+
+    def test_only_a_trusted_users_member_is_used_unasked(self):
+        self.assertIn("no member runs on this machine, and nothing listens at 127.0.0.1:8400",
+                      self.clog("status", status=1))
+        self.assertIn("127.0.0.1:1: connection refused", self.clog("status", "--server", "127.0.0.1:1", status=1))
+        os.mkdir(self.folder + "/theirs")
+        os.chown(self.folder + "/theirs", 65534, 65534)
+        user = NOBODY + ["--clear-groups"]
+        self.clogd("--data", "theirs", "--name", "n1", user=user)
+        self.assertEqual(self.clog("append", feed="theirs\n", user=user), "0\n")
+        self.assertIn("--server 65534@local/n1", self.clog("status", status=1))
+        self.assertEqual(self.clog("read", "0", "--server", "65534@local/n1"), "theirs\n")
+
+        # A name that claims to be root's, on a socket that is not.
+        false = self.enterContext(socket.socket(socket.AF_UNIX))
+        false.bind("\0clog/0/n1/0/1")
+        os.seteuid(65534)
+        false.listen()
+        os.seteuid(0)
+        self.assertIn("no such member", self.clog("status", "--server", "local/n1", status=1))
+        self.clogd("--data", "ours", "--name", "n1")
+        self.assertEqual(self.clog("append", feed="ours\n"), "0\n")
+        self.assertEqual(self.clog("read", "0"), "ours\n")
+
+    def test_of_two_clusters_none_is_guessed_but_the_default_port_decides(self):
+        first = self.clogd("--data", "a", "--name", "same")
+        self.clog("append", feed="a\n")
+        second = self.clogd("--data", "b", "--name", "same")
+        self.clog("append", "--server", f"local/{second.pid}", feed="b\n")
+        self.assertRegex(self.clog("read", "0", status=1), f"several clusters.*local/{first.pid}")
+        self.assertIn("several members", self.clog("read", "0", "--server", "local/same", status=1))
+        self.clogd("--data", "c", "--name", "c", "--grpc", "127.0.0.1:8400")
+        self.clog("append", "--server", "local/c", feed="c\n")
+        self.assertEqual(self.clog("read", "0"), "c\n")
+
+    def test_the_file_is_weakest_and_its_mistakes_have_a_line(self):
+        self.configure("server: 127.0.0.1:1\n")
+        self.assertIn("127.0.0.1:1:", self.clog("status", status=1))
+        self.assertIn("127.0.0.1:2:", self.clog("status", status=1, CLOG_SERVER="127.0.0.1:2"))
+        for text, fault in (("# a\n\nsever: x\n", "line 3: sever is an unknown key"), ("tls: [a]", "line 1: tls needs"),
+                            ("tls: a\ntls: b\n", "line 2: tls is given twice"), ("tls: a\n\tb: c", "line 2: not YAML"),
+                            ("n1", "line 1: expected KEY: VALUE"), ("#" * 16385, "File too large")):
+            self.configure(text)
+            self.assertIn(fault, self.clog("status", status=2))
+
+    def test_init_refuses_wrong_words_and_replaces_nothing(self):
+        for words in ((), ("10.0.0.1",), ("n1.a", "n1.b"), ("a=h", "b=h"), ("ca",), ("n=0.0.0.0",), ("n:65000",),
+                      ("../n=h",), ("n1", "--cluster", "a b"), [f"n{i}" for i in range(17)]):
+            self.clog("cluster", "init", *words, status=2)
+        os.mkdir(self.folder + "/n2")
+        self.assertIn("./n2 exists", self.clog("cluster", "init", "n1", "n2", status=1))
+        self.assertFalse({"ca", "n1"} & set(os.listdir(self.folder)))
+
+    def test_a_member_that_was_alone_grows_and_a_lost_disk_founds_nothing(self):
+        alone = self.clogd("--data", "tried", "--name", "n2")
+        self.clog("append", feed="early\n")
+        self.stop(alone)
+        self.clog("cluster", "init", "--portable", *HOSTS)
+        self.shell("mkdir other; cd other; ../clog cluster init n2 --cluster prod")
+        for name, advice in (("n1", "clog cluster init n2=HOST"), ("other/n2", "with --cluster clog")):
+            refused = subprocess.run(["clogd", "--data", "tried", "--tls", name, "--peer", "127.0.0.1:7402"],
+                                     cwd=self.folder, env=self.environment,
+                                     capture_output=True, text=True, timeout=30, check=False)
+            self.assertIn(advice, refused.stderr)
+        first = self.clogd("--config", "n1/clogd.yaml")
+        self.clogd("--config", "n3/clogd.yaml")
+        self.clogd("--config", "n2/clogd.yaml", "--data", "tried")
+        self.await_voters(3)
+        self.assertEqual(self.clog("append", "--server", "local/n3", feed="late\n"), "1\n")
+        self.stop(first)
+        shutil.rmtree(self.folder + "/n1/data")
+        self.clogd("--config", "n1/clogd.yaml")
+        until(lambda: self.clog("read", "0..", "--server", "local/n1", status=None) == "early\nlate\n", 60, "n1 is back")
+        shutil.copytree(self.folder + "/admin", self.folder + "/config/clog")
+        self.assertEqual(self.clog("read", "0"), "early\n")
+
+
+if __name__ == "__main__":
+    member.main()
