@@ -107,6 +107,8 @@ static int attributes(struct fs *fs, uint64_t node, struct stat *attr)
 		rc = text_render(fs, node, &text, &size);
 		if (rc == 0)
 			free(text);
+	} else if (kind == NODE_READER_FOLLOW) {
+		size = 1; /* it can seek, so at size 0 sendfile(2) would find its end without asking */
 	}
 	if (rc == 0) {
 		attr->st_size = (off_t)size;

@@ -108,8 +108,6 @@ static void open_again(struct fs *fs, fuse_req_t req, const struct settle *settl
 
 void follow_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file)
 {
-	/* busybox copies with sendfile(2), which finds a file of size 0 empty, unless it cannot seek. */
-	static const char *const senders[] = {"cat", "cp", "sh", "-sh", "ash", "-ash", NULL};
 	struct service_log log;
 	if (settle_first(fs, req, &(struct settle){.again = open_again, .node = node, .file = *file}))
 		return;
@@ -127,7 +125,7 @@ void follow_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_
 		handle->handle.kept->value = log.stream_end;
 	begin(handle);
 	file->direct_io = 1;
-	file->nonseekable = !is_named(handle) || process_runs(fuse_req_ctx(req)->pid, senders);
+	file->nonseekable = !is_named(handle);
 	file->noflush = 1;
 	handle_open(req, file, &handle->handle);
 }
@@ -243,6 +241,11 @@ static void serve(struct follow_handle *handle)
 void follow_read(struct fs *fs, fuse_req_t req, size_t size, off_t position, const struct fuse_file_info *file)
 {
 	struct follow_handle *handle = handle_of(fs, file);
+	/* A read for the page cache, as by sendfile(2), is no acknowledgement. After EINVAL programs use read(2). */
+	if (is_named(handle) && file->lock_owner == 0) {
+		reply_error(req, -EINVAL);
+		return;
+	}
 	if (!is_named(handle))
 		keep_retract(handle->handle.kept, &handle->handle.kept->value, connection_request(fs));
 	/* serve() refuses the first read that must not wait, once that has acknowledged. */

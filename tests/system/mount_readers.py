@@ -117,11 +117,18 @@ class Reading(ReaderTest):
         self.assertEqual(self.shell(f"dd bs=1 skip=3 count=2 status=none < {READER}/follow"), b"bc")
         self.wait_for_offset(2)
 
-    def test_busybox_copies_it_to_a_file(self):
-        self.append(b"a\n")
-        with open(self.member.folder + "/copy", "wb") as copy:
-            self.spawn(["busybox", "cat", self.path("follow")], stdout=copy)
-        until(lambda: read(copy.name) == b"a\n")
+    def test_programs_that_copy_by_size_or_in_the_kernel_get_all_of_it(self):
+        self.append(b"a\n", b"b\n")
+        copyfile = "import shutil, sys; shutil.copyfile(*sys.argv[1:])"
+        for number, command in enumerate(["busybox cat $0 > $1", "busybox cat < $0 > $1", "busybox cp $0 $1",
+                                          "cat < $0 > $1", "cp $0 $1", "tail -n +1 $0 > $1",
+                                          f"python3 -c '{copyfile}' $0 $1"]):
+            reader, copy = self.member.path(f"log/readers/copy{number}"), f"{self.member.folder}/copy{number}"
+            os.mkdir(reader)
+            self.spawn(["bash", "-c", "exec " + command, reader + "/follow", copy])
+        for number in range(number + 1):
+            place = self.member.path(f"log/readers/copy{number}/offset")
+            until(lambda: read(place) == b"2\n", what=f"program {number} has read all, and waits for more")
 
     def test_bash_reads_a_line_at_once(self):
         def requests():
