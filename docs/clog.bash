@@ -4,29 +4,31 @@ _clog_words() {
   local command=$1 second=$2
   case $command in
     append) echo --lines --json --at ;;
-    read) echo --offsets --json --since -f --follow --reader --exec --jobs --attempts --dead-letter ;;
+    read) echo --offsets --json --text --since --until -n -f --follow --reader --exec --jobs --attempts --dead-letter ;;
     reader) [ -n "$second" ] && echo --json --since first end yes no default in_flight= timeout= attempts= dead_letter= ||
         echo list create move keep delivery holders remove ;;
-    tail) echo --records -n --from -f --follow --offsets --json ;;
+    tail) echo --records -n --from -f --follow --offsets --json --text ;;
     mount) echo --allow-other --owner --mode --guard --read-only --fsname --check --append-timeout --long-lines --inotify ;;
     bench) echo --records --seconds --size --outstanding --connections --rate --read --progress --json ;;
-    log) [ -n "$second" ] && echo --json || echo list create remove ;;
+    log) [ -n "$second" ] && echo --json --force || echo list create remove ;;
     trim) echo --all ;;
     retain) echo --bytes --age --all --whole-parts ;;
-    member) [ -n "$second" ] && echo --mount voter standby spare || echo list remove role --mount ;;
+    status) echo --json ;;
+    member) [ -n "$second" ] && echo --json --mount voter standby spare || echo list remove role --mount ;;
     transfer) echo --mount ;;
-    token) [ -n "$second" ] && echo --grant --ttl --out || echo create list revoke ;;
-    acl) [ -n "$second" ] && echo --force || echo show set unset ;;
+    token) [ -n "$second" ] && echo --grant --ttl --out --json || echo create list revoke ;;
+    acl) [ -n "$second" ] && echo --force --json || echo show set unset ;;
     cluster) [ -n "$second" ] && echo --cluster --portable || echo init ;;
     cert) [ -n "$second" ] && echo --cluster --host --out --days || echo init member client ;;
-    backup) echo --records-only --permitted-only --trim --same-cluster ;;
-    restore) echo --name --cluster ;;
-    verify) echo --digest --any-cluster ;;
-    recover) echo --yes --force ;;
-    '') echo append read reader tail mount bench log trim retain status member transfer token acl cluster cert backup restore verify recover --log --version ;;
+    backup) echo --log --records-only --permitted-only --trim --same-cluster ;;
+    restore) echo --log --name --cluster ;;
+    verify) echo --digest --any-cluster --json ;;
+    recover) echo --yes --force --json ;;
+    help) [ -n "$second" ] || _clog_words '' '' | tr ' ' '\n' | grep -v '^-' ;;
+    '') echo append read reader tail mount bench log trim retain status member transfer token acl cluster cert backup restore verify recover help version --log --version ;;
   esac
   case $command in
-    cluster | cert | restore | verify | recover) ;;
+    cluster | cert | restore | verify | recover | help | version) ;;
     *) echo --server --tls --token-file ;;
   esac
   echo --help

@@ -243,10 +243,12 @@ static int create(struct cluster *cluster, struct control *control, uint64_t *va
 
 static int remove_log(struct cluster *cluster, const struct control *control, struct service_log log)
 {
-	if (log.id == SERVICE_DEFAULT_LOG || log.first_offset < log.next_offset)
-		return log.id == SERVICE_DEFAULT_LOG ? -EPERM : -ENOTEMPTY;
+	if (log.id == SERVICE_DEFAULT_LOG)
+		return -EPERM;
 	if (readers_set_aside_to(&cluster->machine.logs.readers, log.id))
 		return -EBUSY;
+	if (log.first_offset < log.next_offset) /* last: nobody should trim a log that stays anyway */
+		return -ENOTEMPTY;
 	const int rc = command_propose(cluster, control);
 	if (rc == 0)
 		observe_event(OBSERVE_INFO, "log_removed", OBSERVE_TEXT("log", log.name));

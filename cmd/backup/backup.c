@@ -3,6 +3,7 @@
 
 #include "base/error/error.h"
 #include "cmd/tool/output.h"
+#include "cmd/tool/progress.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -250,6 +251,7 @@ int backup_add(struct backup *backup, uint32_t id, const struct service_record *
 		return clog_error_set(err, -EBADMSG, "record %" PRIu64 " of %s fails its checksum", record->offset,
 		                      log->name);
 	backup_extend(backup, &item);
+	progress_add(1, record->size);
 	if (!backup->streams) {
 		item.log = backup_origin(&backup->state, log);
 		return fill_archive(&backup->fill, &item, err);

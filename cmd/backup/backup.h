@@ -64,6 +64,10 @@ void backup_print_fragments(const struct backup_state *state, const char *prefix
 uint64_t backup_new_id(const struct backup_state *state, uint64_t random);
 /* Whether a cluster or a member with this id is that of the backup, or was restored from it. */
 bool backup_knows(const struct backup_state *state, uint64_t id);
+/* Whether a log of the state has a name, or is a fragment of the log with that name. */
+bool backup_is_of(const struct backup_state *state, const struct service_log *log, const char *name);
+/* Takes all other logs out of a state that was read, with their readers. The default log stays, empty. -ENOMEM. */
+int backup_narrow(struct backup_state *state, const char *name);
 /* Counts the logs, and their records. */
 uint32_t backup_count(const struct backup_state *state, uint64_t *records);
 
@@ -120,6 +124,9 @@ typedef int (*backup_cb)(void *arg, const struct fill_record *item, struct clog_
 bool backup_reader_finds(const char *path);
 /* Opens a backup, "-" for stdin, of which nothing is changed. Also -ENOENT where there is none. */
 int backup_reader_open(struct backup_reader *reader, const char *path, struct clog_error *err);
+/* The same, reading a folder's records through a disk of the caller's. */
+int backup_reader_open_on(struct backup_reader *reader, struct log_disk *disk, const char *path,
+                          struct clog_error *err);
 /* Gives all records, every byte checked, each log's in order. With many logs a stream may have some that its final state no
  * longer names; if its state.many becomes true on the way, that holds for all so far. -EBADMSG also where one is missing. */
 int backup_reader_run(struct backup_reader *reader, backup_cb cb, void *arg, struct clog_error *err);

@@ -199,6 +199,52 @@ int backup_state_encode(struct backup_state *state, const struct cluster_saved *
 	return encode_with(state, saved != NULL ? saved : &(struct cluster_saved){0});
 }
 
+bool backup_is_of(const struct backup_state *state, const struct service_log *log, const char *name)
+{
+	const struct service_log *const origin = backup_log(state, backup_origin(state, log));
+	return strcmp(log->name, name) == 0 ||
+	       (origin->id == backup_origin(state, log) && strcmp(origin->name, name) == 0);
+}
+
+struct narrowing {
+	struct backup_state *state;
+	bool keeps_default;
+};
+
+static int encode_narrowed(void *arg, const struct cluster_saved *whole)
+{
+	const struct narrowing *const to = arg;
+	struct service_reader *const readers = calloc(whole->reader_count + 1, sizeof *readers);
+	struct cluster_saved saved = *whole;
+	if (readers == NULL)
+		return -ENOMEM;
+	saved.logs = to->state->logs;
+	saved.log_count = SERVICE_LOG_SLOTS;
+	saved.readers = readers;
+	saved.reader_count = 0;
+	for (size_t i = 0; i < whole->reader_count; i++)
+		if (to->keeps_default || whole->readers[i].log != SERVICE_DEFAULT_LOG)
+			readers[saved.reader_count++] = whole->readers[i];
+	const int size = cluster_saved_encode(&saved, to->state->data);
+	free(readers);
+	to->state->size = size < 0 ? 0 : (size_t)size;
+	return size < 0 ? size : 0;
+}
+
+int backup_narrow(struct backup_state *state, const char *name)
+{
+	struct narrowing to = {state, backup_is_of(state, state->logs, name)};
+	for (uint32_t slot = 1; slot < SERVICE_LOG_SLOTS; slot++) {
+		if (state->logs[slot].name[0] != '\0' && backup_is_of(state, &state->logs[slot], name))
+			continue;
+		state->logs[slot] = (struct service_log){0};
+		state->fragments[slot] = (struct backup_fragment){0};
+	}
+	if (!to.keeps_default)
+		*state->logs = (struct service_log){.name = SERVICE_DEFAULT_LOG_NAME};
+	return cluster_saved_decode(state->data, state->size, encode_narrowed, &to);
+}
+
 static int take_logs(void *arg, const struct cluster_saved *saved)
 {
 	struct backup_state *const state = arg;

@@ -18,6 +18,7 @@ struct source {
 
 struct copy {
 	struct backup_fetch fetch;
+	const char *only; /* the name of the one log to copy; NULL: all */
 	bool records_only, permitted_only, trim, same_cluster;
 	bool unclean;            /* damage hides from the cluster's only member which logs it has, and where they end */
 	bool recognized;         /* the cluster has a record of the folder's */
@@ -36,6 +37,8 @@ typedef int (*backup_step_cb)(struct copy *copy, struct source *source, struct s
 
 /* ---- backup_list.c ---- */
 
+/* Whether the run is about a log of this name. It leaves the others as the folder has them. */
+bool backup_wants(const struct copy *copy, const char *name);
 int backup_each(struct copy *copy, backup_step_cb step);
 /* Fills in the sources and the readers. */
 int backup_list(struct copy *copy);

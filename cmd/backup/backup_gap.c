@@ -3,6 +3,7 @@
 
 #include "base/error/error.h"
 #include "cmd/tool/clog.h"
+#include "cmd/tool/progress.h"
 #include "cmd/tool/remote.h"
 
 #include <errno.h>
@@ -20,6 +21,7 @@ void backup_gap_report(struct copy *copy, const char *format, ...)
 	va_start(arguments, format);
 	vsnprintf(text, sizeof text, format, arguments);
 	va_end(arguments);
+	progress_erase();
 	fprintf(stderr, "clog: %s\n", text);
 	copy->reports++;
 }

@@ -7,9 +7,15 @@
 #include "cmd/tool/remote.h"
 
 #include <errno.h>
+#include <string.h>
 #include <sys/param.h>
 
 #define ANY_LOG "any-log-at-all.clog-backup" /* a name that only rules for all logs cover */
+
+bool backup_wants(const struct copy *copy, const char *name)
+{
+	return copy->only == NULL || strcmp(name, copy->only) == 0;
+}
 
 int backup_each(struct copy *copy, backup_step_cb step)
 {
@@ -25,7 +31,7 @@ int backup_each(struct copy *copy, backup_step_cb step)
 static int check_rights(struct copy *copy)
 {
 	struct service_command command = {.kind = SERVICE_FIND_LOG, .name = ANY_LOG};
-	const int rc = copy->permitted_only ? 0 : remote_command(copy->fetch.remote, &command);
+	const int rc = copy->permitted_only || copy->only != NULL ? 0 : remote_command(copy->fetch.remote, &command);
 	if (rc == 0 || rc == -ENOENT || rc == -EUCLEAN)
 		return CLOG_OK;
 	if (rc != -EACCES)
@@ -43,7 +49,7 @@ static int list_default(struct copy *copy, struct service_log *log)
 	struct service_command command = {.kind = SERVICE_END};
 	if (copy->unclean)
 		return service_log(fetch->remote->service, SERVICE_DEFAULT_LOG, log);
-	const int rc = remote_command(fetch->remote, &command);
+	const int rc = backup_wants(copy, SERVICE_DEFAULT_LOG_NAME) ? remote_command(fetch->remote, &command) : 0;
 	if (rc != 0)
 		return remote_fail(fetch->remote, rc, "the log's end is not known", fetch->err);
 	const int status = remote_list(fetch->remote, fetch->err);
@@ -61,6 +67,8 @@ static int list_logs(struct copy *copy)
 		copy->sources[i].log.name[0] = '\0';
 	do {
 		struct source *const source = &copy->sources[log.id % SERVICE_LOG_SLOTS];
+		if (!backup_wants(copy, log.name))
+			continue;
 		source->early_end = source->log.id == log.id ? source->log.next_offset : 0;
 		source->log = log;
 	} while (service_log_next(copy->fetch.remote->service, &slot, &log));
@@ -130,6 +138,8 @@ int backup_list(struct copy *copy)
 	struct backup_state *const state = &copy->fetch.backup.state;
 	state->readers = copy->readers;
 	state->marks = copy->marks;
+	if (state->size == 0 && !backup_wants(copy, SERVICE_DEFAULT_LOG_NAME)) /* every cluster has it */
+		*state->logs = (struct service_log){.name = SERVICE_DEFAULT_LOG_NAME};
 	if (list_logs(copy) != CLOG_OK || check_rights(copy) != CLOG_OK || backup_each(copy, list_readers) != CLOG_OK)
 		return CLOG_FAILED;
 	if (state->size > 0 && cluster_saved_decode(state->data, state->size, keep_readers, copy) != 0) {

@@ -109,7 +109,8 @@ static bool is_removed(struct copy *copy, const struct service_log *kept)
 /* A log that the cluster has removed stays, as trimmed records do. */
 static int drop_removed(struct copy *copy, struct source *source, struct service_log *kept)
 {
-	if (kept->name[0] == '\0' || source->continues || backup_is_fragment(&copy->fetch.backup.state, kept))
+	if (kept->name[0] == '\0' || source->continues || backup_is_fragment(&copy->fetch.backup.state, kept) ||
+	    !backup_wants(copy, kept->name))
 		return CLOG_OK;
 	/* With a source it is an empty log that a recovery has undone. */
 	if (source_of(copy, kept) != NULL || ((copy->trim || is_empty(kept)) && is_removed(copy, kept)))
@@ -132,6 +133,8 @@ static int trim_fragment(struct copy *copy, struct source *source, struct servic
 	if (!copy->trim || !backup_is_fragment(state, kept))
 		return CLOG_OK;
 	source = source_of(copy, kept);
+	if (source == NULL && copy->only != NULL)
+		return CLOG_OK;
 	if (source != NULL ? source->log.first_offset >= kept->next_offset : backup_log(state, id)->id != id)
 		backup_gap_drop(copy, kept);
 	else if (source != NULL)
@@ -157,7 +160,8 @@ static int make_way(struct copy *copy, struct source *source, struct service_log
 	struct service_log namesake;
 	if (kept->name[0] == '\0' || source->continues)
 		return CLOG_OK;
-	const bool renames = service_log_find(copy->fetch.remote->service, kept->name, &namesake) == 0;
+	const bool renames = backup_wants(copy, kept->name) &&
+	                     service_log_find(copy->fetch.remote->service, kept->name, &namesake) == 0;
 	if (renames && namesake.id == kept->id && namesake.next_offset == kept->next_offset) {
 		source->log.name[0] = '\0'; /* a restore made it of this very fragment */
 		return CLOG_OK;

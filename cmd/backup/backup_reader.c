@@ -87,7 +87,7 @@ static int run_stream(struct backup_reader *reader, backup_cb cb, void *arg, str
 
 /* ---- A folder ---- */
 
-static int open_folder(struct backup_reader *reader, struct clog_error *err)
+static int open_folder(struct backup_reader *reader, struct log_disk *disk, struct clog_error *err)
 {
 	char path[PATH_MAX];
 	const int rc = backup_state_load(&reader->state, reader->path, err);
@@ -97,7 +97,7 @@ static int open_folder(struct backup_reader *reader, struct clog_error *err)
 			"%s is not a backup, or its first run has not finished: it has no file \"" BACKUP_STATE "\"",
 			reader->path);
 	snprintf(path, sizeof path, "%s/" BACKUP_LOG, reader->path);
-	const struct log_options options = {.disk = log_disk_posix(), .path = path, .read_only = true};
+	const struct log_options options = {.disk = disk, .path = path, .read_only = true};
 	return rc == 0 ? log_open(&reader->log, &options, err) : rc;
 }
 
@@ -150,11 +150,16 @@ bool backup_reader_finds(const char *path)
 
 int backup_reader_open(struct backup_reader *reader, const char *path, struct clog_error *err)
 {
+	return backup_reader_open_on(reader, log_disk_posix(), path, err);
+}
+
+int backup_reader_open_on(struct backup_reader *reader, struct log_disk *disk, const char *path, struct clog_error *err)
+{
 	const bool streams = strcmp(path, "-") == 0;
 	*reader = (struct backup_reader){.path = streams ? "stdin" : path};
 	if (backup_state_init(&reader->state) != 0)
 		return backup_fail(reader->path, -ENOMEM, err);
-	return streams ? open_stream(reader, err) : open_folder(reader, err);
+	return streams ? open_stream(reader, err) : open_folder(reader, disk, err);
 }
 
 int backup_reader_run(struct backup_reader *reader, backup_cb cb, void *arg, struct clog_error *err)

@@ -3,6 +3,7 @@
 #include "base/error/error.h"
 #include "cluster/cluster.h"
 #include "cmd/backup/backup.h"
+#include "cmd/tool/progress.h"
 #include "log/scrub.h"
 
 #include <errno.h>
@@ -66,6 +67,7 @@ int digest_record(const struct digest *digest, uint32_t log, uint64_t offset, ui
 static void tell_file(void *arg, const char *path, bool repairable)
 {
 	const struct digest *digest = arg;
+	progress_erase();
 	(void)fprintf(digest->report, "%s is damaged%s\n", path,
 	              repairable ? "; a member's scrub repairs that without loss" : "");
 }
@@ -73,6 +75,7 @@ static void tell_file(void *arg, const char *path, bool repairable)
 static void tell_refusal(void *arg, const char *sentence)
 {
 	const struct digest *digest = arg;
+	progress_erase();
 	(void)fprintf(digest->report, "clogd would not start: %s\n", sentence);
 }
 
@@ -148,6 +151,7 @@ static int take(struct digest_log *log, uint64_t offset, const struct log_record
 	if (range == NULL)
 		return -ENOMEM;
 	range->next = offset + 1;
+	progress_add(1, 0);
 	if (record != NULL)
 		range->checksum = add_record(range->checksum, record);
 	else
@@ -225,9 +229,25 @@ static int unreadable(const char *source, int status, struct clog_error *err)
 	                      status == -EUCLEAN ? "damage hides which logs it has" : strerror(-status));
 }
 
+static ssize_t read_and_count(struct log_disk *disk, int handle, void *data, size_t size, uint64_t position, bool wait)
+{
+	const ssize_t got = log_disk_posix()->read(disk, handle, data, size, position, wait);
+	progress_add(0, got > 0 ? (uint64_t)got : 0);
+	return got;
+}
+
+/* The ordinary disk, whose reads count as progress. */
+static struct log_disk *counting_disk(void)
+{
+	static struct log_disk disk;
+	disk = *log_disk_posix();
+	disk.read = read_and_count;
+	return &disk;
+}
+
 static int open_member(struct digest *digest, const char *path, struct clog_error *err)
 {
-	const struct log_options options = {.disk = log_disk_posix(), .path = path, .read_only = true};
+	const struct log_options options = {.disk = counting_disk(), .path = path, .read_only = true};
 	struct cluster_contents contents;
 	struct log_stat stat;
 	struct log_tail tail;
@@ -254,9 +274,10 @@ static int open_member(struct digest *digest, const char *path, struct clog_erro
 static int open_backup(struct digest *digest, const char *source, struct clog_error *err)
 {
 	struct backup_reader reader;
-	int status = backup_reader_open(&reader, source, err);
+	int status = backup_reader_open_on(&reader, counting_disk(), source, err);
 	if (status == 0 && cluster_saved_decode(reader.state.data, reader.state.size, take_logs, digest) != 0)
 		status = unreadable(source, -ENOMEM, err);
+	progress_erase();
 	if (status == 0)
 		backup_print_fragments(&reader.state, source, stderr);
 	digest->fragments = reader.state.fragments;
@@ -276,11 +297,16 @@ static int open_folder(struct digest *digest, const char *source, struct clog_er
 	if (stat(path, &log_) < 0)
 		return clog_error_set(err, -errno, "%s is no member's data folder: %s", source, strerror(errno));
 	const bool backup = backup_reader_finds(source);
+	progress_begin("checking files", 0);
 	int status = backup ? open_backup(digest, source, err) : open_member(digest, path, err);
 	if (status == 0)
 		status = audit(digest, backup ? NULL : source, err);
 	if (status < 0)
 		return status;
+	uint64_t records = 0;
+	for (size_t i = 0; i < digest->count; i++)
+		records += digest->logs[i].next - digest->logs[i].first;
+	progress_begin("checking records", records);
 	for (size_t i = 0; status >= 0 && i < digest->count; i++)
 		status = read_log(digest, &digest->logs[i]);
 	return status >= 0 ? 0 : unreadable(source, status, err);
@@ -293,7 +319,9 @@ int digest_open(struct digest *digest, const char *source, FILE *report, struct 
 	if (digest->logs == NULL || stat(source, &stat_) < 0)
 		return clog_error_set(err, -errno, "%s: %s", source, strerror(errno));
 	digest->logs[digest->count++] = (struct digest_log){.name = SERVICE_DEFAULT_LOG_NAME};
-	return S_ISDIR(stat_.st_mode) ? open_folder(digest, source, err) : digest_load(digest, source, err);
+	const int status = S_ISDIR(stat_.st_mode) ? open_folder(digest, source, err) : digest_load(digest, source, err);
+	progress_end();
+	return status;
 }
 
 void digest_close(struct digest *digest)

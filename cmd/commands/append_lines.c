@@ -16,9 +16,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A line of the longest, and one byte more, by which it is known that a line is longer. In JSON a record takes a third more, and
- * what else a line says. */
+/* A line of the longest, and one byte more, by which it is known that a line is longer. In JSON a byte of text takes up to
+ * six, and a line says more. */
 #define BUFFER_SIZE (2u << 20)
+#define JSON_BUFFER_SIZE (7u << 20)
+#define JSON_HINT "--json takes what clog read --json prints; to append your own JSON as it is, use --lines"
 /* What a message has for each record besides its bytes, at most: a batch of several has to fit in one. */
 #define RECORD_OVERHEAD_SIZE 8u
 
@@ -40,9 +42,11 @@ struct lines {
 	bool wrong;           /* the next line is no record in JSON: err says why */
 	uint64_t blank_count; /* lines without anything, which JSON may have between records */
 	bool waiting_room;    /* for room in the service's queue */
+	bool warned;          /* of a line in JSON */
 	bool over;
 	size_t size; /* bytes in data */
-	char data[BUFFER_SIZE];
+	size_t capacity; /* of it, that is used */
+	char data[JSON_BUFFER_SIZE];
 	uint32_t sizes[APPEND_LINES_COUNT_MAX];
 	char records[SERVICE_RECORD_SIZE_MAX]; /* of the batch, decoded from JSON */
 };
@@ -154,10 +158,14 @@ static size_t gather_json(struct lines *lines, uint32_t *count)
 		}
 		if (rc != 0 || (*count > 0 && cost > SERVICE_RECORD_SIZE_MAX))
 			break;
+		if (err.text[0] != '\0' && !lines->warned)
+			fprintf(stderr, "clog: %s: line %" PRIu64 ": %s. " JSON_HINT "\n", lines->input->name,
+			        lines->line_count + lines->blank_count + *count + 1, err.text);
+		lines->warned = lines->warned || err.text[0] != '\0';
 		filled += lines->sizes[(*count)++];
 		used += size;
 	}
-	lines->too_long = lines->too_long || (*count == 0 && lines->size == BUFFER_SIZE && !lines->wrong);
+	lines->too_long = lines->too_long || (*count == 0 && lines->size == lines->capacity && !lines->wrong);
 	return used;
 }
 
@@ -188,11 +196,12 @@ static bool send_batch(struct lines *lines)
 /* Reads what there is. False when there is nothing yet, or nothing more. */
 static bool read_more(struct lines *lines)
 {
-	if (lines->at_end || lines->size == BUFFER_SIZE)
+	if (lines->at_end || lines->size == lines->capacity)
 		return false;
 	if (input_await(lines->input, &lines->remote->loop, advance, lines))
 		return false;
-	const ssize_t got = input_read(lines->input, lines->data + lines->size, BUFFER_SIZE - lines->size, lines->err);
+	const ssize_t got = input_read(lines->input, lines->data + lines->size, lines->capacity - lines->size,
+	                               lines->err);
 	if (got < 0)
 		lines->status = CLOG_FAILED;
 	lines->at_end = got <= 0;
@@ -243,7 +252,8 @@ static int conclude(struct lines *lines)
 	if (lines->failure == 0 && lines->wrong) {
 		const struct clog_error wrong = *lines->err;
 		clog_error_set(lines->err, wrong.code,
-		               "%s: line %" PRIu64 " is no record: %s. It and what comes after it were not appended",
+		               "%s: line %" PRIu64
+		               " is no record: %s. It and what comes after it were not appended. " JSON_HINT,
 		               lines->input->name, lines->line_count + lines->blank_count + 1, wrong.text);
 		return CLOG_FAILED;
 	}
@@ -279,6 +289,7 @@ int append_lines(struct remote *remote, struct input *input, bool json, uint64_t
 	lines->err = err;
 	lines->expected = at;
 	lines->json = json;
+	lines->capacity = json ? JSON_BUFFER_SIZE : BUFFER_SIZE;
 	advance(lines);
 	remote_wait(remote, &lines->over);
 	service_unready(remote->service, advance, lines);

@@ -3,6 +3,7 @@
 #include "base/error/error.h"
 #include "cmd/tool/clog.h"
 #include "cmd/tool/input.h"
+#include "cmd/tool/json_line.h"
 #include "cmd/tool/output.h"
 #include "cmd/tool/remote.h"
 #include "cmd/tool/settings.h"
@@ -11,9 +12,10 @@
 #include <getopt.h>
 #include <string.h>
 
-enum { FORCE = 256 };
+enum { FORCE = 256, JSON };
 
-static const struct option long_options[] = {{"force", no_argument, NULL, FORCE}, {NULL, 0, NULL, 0}};
+static const struct option long_options[] = {
+	{"force", no_argument, NULL, FORCE}, {"json", no_argument, NULL, JSON}, {NULL, 0, NULL, 0}};
 
 static int print(void *arg, const struct service_setting *settings, size_t count, struct clog_error *err)
 {
@@ -27,13 +29,21 @@ static int print(void *arg, const struct service_setting *settings, size_t count
 	return status == CLOG_OK ? output_flush(err) : status;
 }
 
-static int show(const struct target *target, struct clog_error *err)
+static int print_json(void *arg, const struct service_setting *settings, size_t count, struct clog_error *err)
+{
+	(void)arg;
+	const struct service_setting *const list = settings_find(settings, count, AUTH_ACL_KEY);
+	json_t *const text = list != NULL ? json_line_text(list->value, list->size) : json_null();
+	return json_line_write(json_pack("{s:o}", "text", text), err) == CLOG_OK ? output_flush(err) : CLOG_FAILED;
+}
+
+static int show(const struct target *target, bool json, struct clog_error *err)
 {
 	struct remote remote;
 	int status = remote_open(&remote, target, 1, err);
 	if (status != CLOG_OK)
 		return status;
-	status = settings_read(&remote, print, NULL, err);
+	status = settings_read(&remote, json ? print_json : print, NULL, err);
 	remote_close(&remote);
 	return status;
 }
@@ -82,15 +92,20 @@ static int set(const struct target *target, const char *path, bool force, struct
 
 int clog_acl(const struct target *target, int argc, char *argv[], struct clog_error *err)
 {
-	bool force = false;
+	bool force = false, json = false;
 	optind = 0;
-	for (int found; (found = getopt_long(argc, argv, ":", long_options, NULL)) != -1; force = true)
-		if (found != FORCE)
+	for (int found; (found = getopt_long(argc, argv, ":", long_options, NULL)) != -1;) {
+		if (found != FORCE && found != JSON)
 			return clog_refuse_option(found, argv, err);
+		force = force || found == FORCE;
+		json = json || found == JSON;
+	}
 	const char *const command = optind < argc ? argv[optind] : "";
 	const int count = argc - optind;
 	if (strcmp(command, "show") == 0 && count == 1)
-		return show(target, err);
+		return show(target, json, err);
+	if (json)
+		return clog_refuse(err, "--json is for clog acl show");
 	if (strcmp(command, "set") == 0 && count == 2)
 		return set(target, argv[optind + 1], force, err);
 	if (strcmp(command, "unset") == 0 && count == 1)

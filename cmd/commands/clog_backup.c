@@ -8,6 +8,7 @@
 #include "cluster/cluster.h"
 #include "cmd/backup/backup_copy.h"
 #include "cmd/tool/output.h"
+#include "cmd/tool/progress.h"
 #include "cmd/tool/remote.h"
 #include "cmd/tool/settings.h"
 #include "cmd/tool/target.h"
@@ -59,6 +60,7 @@ static int tell(const struct copy *copy)
 	FILE *const file = backup->streams ? stderr : stdout; /* a stream is all that stdout has */
 	uint64_t records;
 	const uint32_t logs = backup_count(&backup->state, &records);
+	progress_end();
 	fprintf(file, "%" PRIu64 " records copied; the backup has ", copy->fetch.count);
 	if (logs > 1)
 		fprintf(file, "%" PRIu64 " records in %" PRIu32 " logs", records, logs);
@@ -74,6 +76,18 @@ static int tell(const struct copy *copy)
 	return CLOG_FAILED;
 }
 
+static uint64_t count_new(const struct copy *copy)
+{
+	uint64_t records = 0;
+	for (size_t i = 0; i < SERVICE_LOG_SLOTS; i++) {
+		const struct service_log *const log = &copy->sources[i].log, *const kept =
+										     &copy->fetch.backup.state.logs[i];
+		if (log->name[0] != '\0' && log->next_offset > kept->next_offset)
+			records += log->next_offset - kept->next_offset;
+	}
+	return records;
+}
+
 static int run(struct copy *copy)
 {
 	struct backup_fetch *const fetch = &copy->fetch;
@@ -81,6 +95,7 @@ static int run(struct copy *copy)
 	fetch->backup.state.entry = 1; /* found anew from the records: a restored cluster may be below the old one */
 	if (backup_list(copy) != CLOG_OK || backup_match(copy) != CLOG_OK || begin(copy) != CLOG_OK)
 		return CLOG_FAILED;
+	progress_begin("copying", count_new(copy));
 	if (backup_each(copy, backup_gap_retry) != CLOG_OK || backup_each(copy, backup_gap_copy) != CLOG_OK)
 		return CLOG_FAILED;
 	fetch->last_entry = fetch->backup.state.entry;
@@ -117,6 +132,7 @@ int clog_backup(const struct target *target, int argc, char *argv[], struct clog
 	static struct copy copy; /* large */
 	static struct remote remote;
 	copy.fetch = (struct backup_fetch){.remote = &remote, .err = err};
+	copy.only = target->log;
 	optind = 0;
 	for (int found; (found = getopt_long(argc, argv, ":", options, NULL)) != -1;) {
 		if (found < OPTION_RECORDS)
@@ -132,6 +148,7 @@ int clog_backup(const struct target *target, int argc, char *argv[], struct clog
 	if (status != CLOG_OK)
 		return status;
 	status = backup_open(&copy.fetch.backup, argv[optind], err) == 0 ? run(&copy) : CLOG_FAILED;
+	progress_end();
 	backup_close(&copy.fetch.backup);
 	remote_close(&remote);
 	return status;

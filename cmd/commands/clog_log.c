@@ -14,15 +14,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { JSON = 256, ALL, BYTES, AGE, FLAG /* plus the kind that sets it */ };
+enum { JSON = 256, ALL, FORCE, BYTES, AGE, FLAG /* plus the kind that sets it */ };
 
+#define FORCE_ROUNDS 5u /* of trimming and removing, while others append */
 #define FLAG_OPTION(kind, field, word, ...) {word, required_argument, NULL, FLAG + SERVICE_##kind},
 #define FLAG_FORMAT(...) "%s"
 #define FLAG_JSON(kind, field, ...) , log->field ? ",\"" #field "\":true" : ""
 #define FLAG_WORD(kind, field, word, ...) , log->field ? " " word : ""
 
 struct words {
-	bool json, all;
+	bool json, all, force;
 	enum service_command_kind flag;
 	const char *value;      /* of the flag; NULL: none is given */
 	uint64_t bytes, age_ns; /* 0: not given */
@@ -51,6 +52,7 @@ static int take_words(struct words *words, int argc, char *argv[], const struct 
 			return CLOG_USAGE;
 		words->json = words->json || found == JSON;
 		words->all = words->all || found == ALL;
+		words->force = words->force || found == FORCE;
 		if (found < FLAG)
 			continue;
 		if (words->value != NULL && found != FLAG + (int)words->flag)
@@ -175,6 +177,16 @@ static int trim(struct remote *remote, struct service_command *command)
 	return 0;
 }
 
+static void warn_of_lifting(const struct service_log *before, const struct service_command *command)
+{
+	if (before->retain_bytes != 0 && command->bytes == 0 && command->time_ns != 0)
+		fprintf(stderr, "clog: the limit of %" PRIu64 " bytes is lifted; to keep it, give --bytes with --age\n",
+		        before->retain_bytes);
+	if (before->retain_ns != 0 && command->time_ns == 0 && command->bytes != 0)
+		fprintf(stderr, "clog: the age limit of %.12gs is lifted; to keep it, give --age with --bytes\n",
+		        (double)before->retain_ns / 1e9);
+}
+
 /* Gives a command about the target's log. to_end: its offset is the log's end. */
 static int change(const struct target *target, struct service_command command, bool to_end, struct clog_error *err)
 {
@@ -194,25 +206,65 @@ static int change(const struct target *target, struct service_command command, b
 		status = remote_explain(&remote, &command, rc, err);
 	else if (command.kind == SERVICE_TRIM)
 		status = check_trim(&remote, command.offset, before.first_offset, err);
+	else if (command.kind == SERVICE_RETAIN)
+		warn_of_lifting(&before, &command);
+	remote_close(&remote);
+	return status;
+}
+
+/* Trims only once the records are all that stands in the way. */
+static int remove_with_records(struct remote *remote, struct clog_error *err)
+{
+	struct service_command command = {.kind = SERVICE_REMOVE_LOG, .log = remote->log};
+	bool trimmed = false;
+	int rc = remote_command(remote, &command);
+	for (unsigned round = 0; rc == -ENOTEMPTY && round < FORCE_ROUNDS; round++) {
+		command = (struct service_command){.kind = SERVICE_END, .log = remote->log};
+		if ((rc = remote_command(remote, &command)) != 0)
+			break;
+		command = (struct service_command){.kind = SERVICE_TRIM, .log = remote->log, .offset = command.value};
+		if ((rc = trim(remote, &command)) != 0)
+			break;
+		trimmed = true;
+		command = (struct service_command){.kind = SERVICE_REMOVE_LOG, .log = remote->log};
+		rc = remote_command(remote, &command);
+	}
+	if (rc == 0 || !trimmed)
+		return rc == 0 ? CLOG_OK : remote_explain(remote, &command, rc, err);
+	if (rc != -ENOTEMPTY)
+		return remote_fail(remote, rc, "the records were dropped, but the log may still exist", err);
+	clog_error_set(err, rc, "the records were dropped, but new ones keep coming: stop the log's writers first");
+	return CLOG_FAILED;
+}
+
+static int remove_log(const struct target *target, const char *name, bool force, struct clog_error *err)
+{
+	struct target named = *target;
+	struct remote remote;
+	named.log = name;
+	if (!force)
+		return change(&named, (struct service_command){.kind = SERVICE_REMOVE_LOG}, false, err);
+	int status = remote_open(&remote, &named, 1, err);
+	if (status != CLOG_OK)
+		return status;
+	status = remove_with_records(&remote, err);
 	remote_close(&remote);
 	return status;
 }
 
 int clog_log(const struct target *target, int argc, char *argv[], struct clog_error *err)
 {
-	static const struct option options[] = {{"json", no_argument, NULL, JSON}, {NULL, 0, NULL, 0}};
+	static const struct option options[] = {
+		{"json", no_argument, NULL, JSON}, {"force", no_argument, NULL, FORCE}, {NULL, 0, NULL, 0}};
 	struct words words;
 	if (take_words(&words, argc, argv, options, err) != CLOG_OK)
 		return CLOG_USAGE;
-	if (words.count == 1 && strcmp(words.rest[0], "list") == 0)
+	if (words.count == 1 && !words.force && strcmp(words.rest[0], "list") == 0)
 		return list(target, words.json, err);
-	if (words.count == 2 && !words.json && strcmp(words.rest[0], "remove") == 0) {
-		struct target named = *target;
-		named.log = words.rest[1];
-		return change(&named, (struct service_command){.kind = SERVICE_REMOVE_LOG}, false, err);
-	}
-	if (words.count != 2 || words.json || strcmp(words.rest[0], "create") != 0)
-		return clog_refuse(err, "clog log takes list [--json], create NAME or remove NAME");
+	if (words.count == 2 && !words.json && strcmp(words.rest[0], "remove") == 0)
+		return remove_log(target, words.rest[1], words.force, err);
+	if (words.count != 2 || words.json || words.force || strcmp(words.rest[0], "create") != 0)
+		return clog_refuse(err, "clog log takes list [--json], create NAME or remove NAME [--force]");
 	const char *const flaw = service_log_name_flaw(words.rest[1], strlen(words.rest[1]));
 	if (flaw != NULL)
 		return clog_refuse(err, "%s", flaw);

@@ -20,15 +20,17 @@
 #define TEXT_SIZE 272     /* bytes that a member's file has at most, and a NUL */
 #define OTHERS_MAX 3      /* words that are no options */
 
-enum { OPTION_MOUNT = 256 };
+enum { OPTION_MOUNT = 256, OPTION_JSON };
 
-static const struct option long_options[] = {{"mount", required_argument, NULL, OPTION_MOUNT}, {NULL, 0, NULL, 0}};
+static const struct option long_options[] = {
+	{"mount", required_argument, NULL, OPTION_MOUNT}, {"json", no_argument, NULL, OPTION_JSON}, {NULL, 0, NULL, 0}};
 
 struct words {
 	const struct target *target;
 	const char *mount; /* NULL: by the target */
 	const char *others[OTHERS_MAX];
 	int count;
+	bool json;
 };
 
 static int take_words(struct words *words, const struct target *target, int argc, char *argv[], struct clog_error *err)
@@ -36,10 +38,15 @@ static int take_words(struct words *words, const struct target *target, int argc
 	*words = (struct words){.target = target};
 	optind = 0;
 	for (int found; (found = getopt_long(argc, argv, ":", long_options, NULL)) != -1;) {
-		if (found != OPTION_MOUNT)
+		if (found == OPTION_JSON)
+			words->json = true;
+		else if (found == OPTION_MOUNT)
+			words->mount = optarg;
+		else
 			return clog_refuse_option(found, argv, err);
-		words->mount = optarg;
 	}
+	if (words->json && (strcmp(argv[0], "member") != 0 || argc - optind != 1))
+		return clog_refuse(err, "--json is for clog member list");
 	if (argc - optind > OTHERS_MAX)
 		return clog_refuse(err, "'%s' is one word too many", argv[optind + OTHERS_MAX]);
 	if (words->mount != NULL && target->told)
@@ -86,7 +93,7 @@ static int is_member(const struct dirent *entry)
 	return entry->d_name[0] != '.';
 }
 
-static int write_member(FILE *out, int folder, const char *member, struct clog_error *err)
+static int write_member(FILE *out, int folder, const char *member, bool json, struct clog_error *err)
 {
 	static const char *const files[] = {"address", "role", "state", "match", "lag", "id"};
 	char texts[6][TEXT_SIZE], path[NAME_MAX + 32];
@@ -96,11 +103,18 @@ static int write_member(FILE *out, int folder, const char *member, struct clog_e
 		if (rc != 0)
 			return rc;
 	}
-	fprintf(out, MEMBERS_TEXT_FORMAT, member, texts[0], texts[1], texts[2], texts[3], texts[4], texts[5]);
-	return 0;
+	if (!json) {
+		fprintf(out, MEMBERS_TEXT_FORMAT, member, texts[0], texts[1], texts[2], texts[3], texts[4], texts[5]);
+		return 0;
+	}
+	json_t *const object = members_text_object(
+		(const char *const[]){member, texts[0], texts[1], texts[2], texts[3], texts[4], texts[5]});
+	const bool written = json_dumpf(object, out, JSON_COMPACT) == 0 && fputc('\n', out) != EOF;
+	json_decref(object);
+	return written ? 0 : clog_error_set(err, -ENOMEM, "no memory");
 }
 
-static int write_members(FILE *out, const char *path, struct clog_error *err)
+static int write_members(FILE *out, const char *path, bool json, struct clog_error *err)
 {
 	struct dirent **members = NULL;
 	const int folder = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -109,10 +123,11 @@ static int write_members(FILE *out, const char *path, struct clog_error *err)
 	if (count < 0)
 		rc = clog_error_set(err, -errno, "%s: %s: is the log mounted there (--mount DIR)?", path,
 		                    strerror(errno));
-	fprintf(out, MEMBERS_TEXT_FORMAT, "NAME", "ADDRESS", "ROLE", "STATE", "MATCH", "LAG", "ID");
+	if (!json)
+		fprintf(out, MEMBERS_TEXT_FORMAT, "NAME", "ADDRESS", "ROLE", "STATE", "MATCH", "LAG", "ID");
 	for (int i = 0; i < count; i++) {
 		if (rc == 0)
-			rc = write_member(out, folder, members[i]->d_name, err);
+			rc = write_member(out, folder, members[i]->d_name, json, err);
 		free(members[i]);
 	}
 	free(members);
@@ -127,13 +142,13 @@ static int list(const struct words *words, struct clog_error *err)
 	char path[PATH_MAX], *text = NULL;
 	size_t size = 0;
 	if (words->mount == NULL)
-		return members_text_list(words->target, err);
+		return members_text_list(words->target, words->json, err);
 	if (snprintf(path, sizeof path, "%s/cluster", words->mount) >= (int)sizeof path) {
 		clog_error_set(err, -ENAMETOOLONG, "%s: the path is too long", words->mount);
 		return CLOG_FAILED;
 	}
 	FILE *out = open_memstream(&text, &size);
-	int rc = out == NULL ? clog_error_set(err, -ENOMEM, "no memory") : write_members(out, path, err);
+	int rc = out == NULL ? clog_error_set(err, -ENOMEM, "no memory") : write_members(out, path, words->json, err);
 	if (out != NULL && fclose(out) != 0 && rc == 0)
 		rc = clog_error_set(err, -ENOMEM, "no memory");
 	if (rc == 0 && (fwrite(text, 1, size, stdout) != size || fflush(stdout) != 0))

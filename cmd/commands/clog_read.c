@@ -21,9 +21,11 @@
 
 enum {
 	OPTION_JSON = 256,
+	OPTION_TEXT,
 	OPTION_OFFSETS,
 	OPTION_FROM,
 	OPTION_SINCE,
+	OPTION_UNTIL,
 	OPTION_READER,
 	OPTION_EXEC,
 	OPTION_JOBS,
@@ -32,6 +34,8 @@ enum {
 };
 
 static const struct option read_options[] = {{"json", no_argument, NULL, OPTION_JSON},
+                                             {"text", no_argument, NULL, OPTION_TEXT},
+                                             {"until", required_argument, NULL, OPTION_UNTIL},
                                              {"offsets", no_argument, NULL, OPTION_OFFSETS},
                                              {"follow", no_argument, NULL, 'f'},
                                              {"since", required_argument, NULL, OPTION_SINCE},
@@ -41,27 +45,34 @@ static const struct option read_options[] = {{"json", no_argument, NULL, OPTION_
                                              {"attempts", required_argument, NULL, OPTION_ATTEMPTS},
                                              {"dead-letter", required_argument, NULL, OPTION_DEAD_LETTER},
                                              {NULL, 0, NULL, 0}};
-static const struct option tail_options[] = {
-	{"json", no_argument, NULL, OPTION_JSON},       {"offsets", no_argument, NULL, OPTION_OFFSETS},
-	{"from", required_argument, NULL, OPTION_FROM}, {"follow", no_argument, NULL, 'f'},
-	{"records", required_argument, NULL, 'n'},      {NULL, 0, NULL, 0}};
+static const struct option tail_options[] = {{"json", no_argument, NULL, OPTION_JSON},
+                                             {"offsets", no_argument, NULL, OPTION_OFFSETS},
+                                             {"from", required_argument, NULL, OPTION_FROM},
+                                             {"follow", no_argument, NULL, 'f'},
+                                             {"records", required_argument, NULL, 'n'},
+                                             {"text", no_argument, NULL, OPTION_TEXT},
+                                             {NULL, 0, NULL, 0}};
 
 struct words {
 	enum record_text text;
+	bool as_text;
 	bool follow;
 	bool from_told;
 	uint64_t from;
-	uint64_t count; /* of the last records to begin with */
+	uint64_t count; /* tail: of the last records to begin with; read: of those that are left to print */
 	bool count_told;
 	const char *range;
-	bool since_told;
-	uint64_t since_ns;
+	bool since_told, until_told;
+	uint64_t since_ns, until_ns;
+	bool limited; /* count ends the reading */
 	struct consume_options consume;
 };
 
 static int give(struct reader *reader, const struct service_read *read)
 {
-	const struct words *const words = reader->arg;
+	struct words *const words = reader->arg;
+	if (words->limited && --words->count == 0)
+		reader->end = reader->offset + 1;
 	return record_text_write(words->text, read, reader->err);
 }
 
@@ -75,6 +86,9 @@ static int take_option(struct words *words, int found, char *const argv[], struc
 	switch (found) {
 	case OPTION_JSON:
 		words->text = RECORD_TEXT_JSON;
+		return CLOG_OK;
+	case OPTION_TEXT:
+		words->as_text = true;
 		return CLOG_OK;
 	case OPTION_OFFSETS:
 		words->text = RECORD_TEXT_OFFSETS;
@@ -94,7 +108,10 @@ static int take_option(struct words *words, int found, char *const argv[], struc
 		               : clog_refuse(err, "-n: '%s' is no number of records", optarg);
 	case OPTION_SINCE:
 		words->since_told = true;
-		return numbers_read_since(optarg, &words->since_ns, err) ? CLOG_OK : CLOG_USAGE;
+		return numbers_read_when("--since", optarg, &words->since_ns, err) ? CLOG_OK : CLOG_USAGE;
+	case OPTION_UNTIL:
+		words->until_told = true;
+		return numbers_read_when("--until", optarg, &words->until_ns, err) ? CLOG_OK : CLOG_USAGE;
 	case OPTION_READER:
 		words->consume.reader = optarg;
 		return CLOG_OK;
@@ -130,6 +147,10 @@ static int take_words(struct words *words, int argc, char *argv[], const char *l
 	}
 	if (argc - optind > wanted)
 		return clog_refuse(err, "'%s' is one word too many", argv[optind + wanted]);
+	if (words->as_text && words->text != RECORD_TEXT_JSON)
+		return clog_refuse(err, "--text needs --json");
+	if (words->as_text)
+		words->text = RECORD_TEXT_JSON_TEXT;
 	words->range = optind < argc ? argv[optind] : NULL;
 	return CLOG_OK;
 }
@@ -182,7 +203,14 @@ static int check_read(const struct words *words, struct clog_error *err)
 		return clog_refuse(err, "--exec needs --reader, and takes neither --offsets nor --json");
 	if (consume->command == NULL && (consume->jobs != 0 || consume->attempts != 0 || consume->dead_letter != NULL))
 		return clog_refuse(err, "--jobs, --attempts and --dead-letter need --exec");
-	if ((words->range != NULL) + words->since_told + (consume->reader != NULL) != 1)
+	if (consume->command != NULL && words->count_told)
+		return clog_refuse(err, "--exec does not take -n");
+	if (words->until_told && (words->follow || consume->reader != NULL))
+		return clog_refuse(err, "--until takes neither --follow nor --reader");
+	if (words->until_told && words->since_told && words->until_ns < words->since_ns)
+		return clog_refuse(err, "--until is before --since");
+	const int beginnings = (words->range != NULL) + words->since_told + (consume->reader != NULL);
+	if (beginnings > 1 || (beginnings == 0 && !words->until_told && !words->count_told))
 		return clog_refuse(err, "clog read takes an offset, or two with .. between them, or else --since WHEN, "
 		                        "or else --reader NAME");
 	return CLOG_OK;
@@ -193,9 +221,19 @@ static int read_by_reader(const struct target *target, const struct words *words
 	struct consume_options options = words->consume;
 	options.text = words->text;
 	options.follow = words->follow;
+	options.count = words->count_told ? words->count : UINT64_MAX;
 	if (options.dead_letter != NULL && options.attempts == 0)
 		options.attempts = CONSUME_ATTEMPTS;
 	return consume_run(target, &options, err);
+}
+
+/* Lowers *end to leave out the records appended after a time. */
+static int end_at_time(struct remote *remote, uint64_t time_ns, uint64_t *end, struct clog_error *err)
+{
+	uint64_t later = *end;
+	const int status = remote_seek(remote, time_ns + 1, &later, err);
+	*end = later < *end ? later : *end;
+	return status;
 }
 
 int clog_read(const struct target *target, int argc, char *argv[], struct clog_error *err)
@@ -203,7 +241,8 @@ int clog_read(const struct target *target, int argc, char *argv[], struct clog_e
 	struct words words;
 	struct remote remote;
 	uint64_t first = 0, end = READER_END;
-	if (take_words(&words, argc, argv, ":f", read_options, 1, err) != CLOG_OK || check_read(&words, err) != CLOG_OK)
+	if (take_words(&words, argc, argv, ":fn:", read_options, 1, err) != CLOG_OK ||
+	    check_read(&words, err) != CLOG_OK)
 		return CLOG_USAGE;
 	if (words.consume.reader != NULL)
 		return read_by_reader(target, &words, err);
@@ -218,7 +257,14 @@ int clog_read(const struct target *target, int argc, char *argv[], struct clog_e
 		end = ask_end(&remote, target);
 	if (words.since_told)
 		status = remote_seek(&remote, words.since_ns, &first, err);
-	if (status == CLOG_OK && (first < end || words.follow))
+	else if (words.range == NULL)
+		first = remote_log(&remote).first_offset;
+	if (status == CLOG_OK && words.until_told)
+		status = end_at_time(&remote, words.until_ns, &end, err);
+	words.limited = words.count_told;
+	if (words.limited && first < end && end - first > words.count)
+		end = first + words.count;
+	if (status == CLOG_OK && (first < end || words.follow) && (!words.limited || words.count > 0))
 		status = print_range(&remote, &words, first, words.follow ? READER_END : end, err);
 	remote_close(&remote);
 	return status;

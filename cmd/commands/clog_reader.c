@@ -92,7 +92,7 @@ static int take_words(struct words *words, int argc, char *argv[], struct clog_e
 			words->json = true;
 		else if (found != 's')
 			return clog_refuse_option(found, argv, err);
-		else if (numbers_read_since(optarg, &words->since_ns, err))
+		else if (numbers_read_when("--since", optarg, &words->since_ns, err))
 			words->place = AT_TIME;
 		else
 			return CLOG_USAGE;
@@ -180,6 +180,12 @@ static int carry_out(struct remote *remote, struct words *words, struct clog_err
 	if (words->place == AT_TIME && remote_seek(remote, words->since_ns, &command->offset, err) != CLOG_OK)
 		return CLOG_FAILED;
 	const int rc = remote_command(remote, command);
+	const uint64_t first = remote_log(remote).first_offset, was = reader.offset > first ? reader.offset : first;
+	if (rc == 0 && words->place == AT_TIME && command->kind == SERVICE_MOVE_READER && command->offset > was)
+		fprintf(stderr,
+		        "clog: reader %s skips the records %" PRIu64 " to %" PRIu64 "; clog reader move %s %" PRIu64
+		        " takes it back\n",
+		        reader.name, was, command->offset - 1, reader.name, was);
 	return rc == 0 ? CLOG_OK : remote_explain(remote, command, rc, err);
 }
 

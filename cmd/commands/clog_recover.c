@@ -3,6 +3,7 @@
 
 #include "base/error/error.h"
 #include "cluster/cluster.h"
+#include "cmd/tool/json_line.h"
 #include "cmd/tool/output.h"
 #include "log/log.h"
 #include "service/service.h"
@@ -116,6 +117,38 @@ static int check(struct cluster_recovery *recovery, struct doubts *doubts, struc
 	return print_doubts(doubts, err);
 }
 
+static json_t *json_of_time(uint64_t seconds)
+{
+	char text[32];
+	return text_of_time(seconds, text) == text ? json_string(text) : json_null();
+}
+
+static int show_json(struct cluster_recovery *recovery, struct clog_error *err)
+{
+	struct doubts doubts;
+	if (cluster_recovery_check(recovery, err) != 0)
+		return CLOG_FAILED;
+	const struct cluster_remains *remains = cluster_recovery_remains(recovery);
+	json_t *const members = json_array(), *const warnings = json_array();
+	find_doubts(remains, &doubts);
+	for (size_t i = 0; i < remains->member_count; i++)
+		json_array_append_new(members, json_pack("{s:s, s:s}", "name", remains->members[i].name, "role",
+		                                         service_role_name(remains->members[i].role)));
+	for (size_t i = 0; i < doubts.count; i++)
+		json_array_append_new(warnings, json_line_text(doubts.text[i], strlen(doubts.text[i])));
+	json_t *const all = json_pack(
+		"{s:s, s:s, s:o, s:I, s:I, s:I, s:I, s:o, s:o, s:b, s:o}", "member", remains->name, "cluster",
+		remains->cluster, "members", members, "last_term", (json_int_t)remains->last_term, "last_entry",
+		(json_int_t)remains->last_entry, "committed", (json_int_t)remains->commit, "next_offset",
+		(json_int_t)remains->next_offset, "last_record", json_of_time(remains->time_ns / 1000000000u),
+		"heard_leader", json_of_time(remains->heard_s), "interrupted", remains->unfinished, "warnings",
+		warnings);
+	if (remains->log_count > 0)
+		json_object_update_new(all, json_pack("{s:I, s:I}", "logs", (json_int_t)remains->log_count, "records",
+		                                      (json_int_t)remains->records));
+	return json_line_write(all, err) == CLOG_OK ? output_flush(err) : CLOG_FAILED;
+}
+
 static int finish(struct cluster_recovery *recovery, struct clog_error *err)
 {
 	const struct cluster_remains *remains = cluster_recovery_remains(recovery);
@@ -159,25 +192,30 @@ static int recover(struct cluster_recovery *recovery, bool yes, bool force, stru
 int clog_recover(const struct target *target, int argc, char *argv[], struct clog_error *err)
 {
 	(void)target;
-	enum { OPTION_YES = 256, OPTION_FORCE };
-	static const struct option options[] = {
-		{"yes", no_argument, NULL, OPTION_YES}, {"force", no_argument, NULL, OPTION_FORCE}, {NULL, 0, NULL, 0}};
+	enum { OPTION_YES = 256, OPTION_FORCE, OPTION_JSON };
+	static const struct option options[] = {{"yes", no_argument, NULL, OPTION_YES},
+	                                        {"force", no_argument, NULL, OPTION_FORCE},
+	                                        {"json", no_argument, NULL, OPTION_JSON},
+	                                        {NULL, 0, NULL, 0}};
 	struct cluster_recovery *recovery;
-	bool yes = false, force = false;
+	bool yes = false, force = false, json = false;
 	optind = 0;
 	for (int found; (found = getopt_long(argc, argv, ":", options, NULL)) != -1;) {
-		if (found != OPTION_YES && found != OPTION_FORCE)
+		if (found < OPTION_YES)
 			return clog_refuse_option(found, argv, err);
 		yes = yes || found == OPTION_YES;
 		force = force || found == OPTION_FORCE;
+		json = json || found == OPTION_JSON;
 	}
 	if (argc - optind != 1)
 		return clog_refuse(err, "clog recover takes one data folder");
+	if (json && yes)
+		return clog_refuse(err, "--json only shows: it does not go with --yes");
 	if (force && !yes)
 		return clog_refuse(err, "--force is for --yes");
 	if (cluster_recovery_open(&recovery, log_disk_posix(), argv[optind], err) != 0)
 		return CLOG_FAILED;
-	const int status = recover(recovery, yes, force, err);
+	const int status = json ? show_json(recovery, err) : recover(recovery, yes, force, err);
 	cluster_recovery_close(recovery);
 	return status;
 }

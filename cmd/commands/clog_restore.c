@@ -7,6 +7,8 @@
 #include "cmd/backup/fill.h"
 #include "cmd/options/options.h"
 #include "cmd/tool/output.h"
+#include "cmd/tool/progress.h"
+#include "cmd/tool/target.h"
 #include "log/log.h"
 
 #include <errno.h>
@@ -14,16 +16,20 @@
 #include <getopt.h>
 #include <inttypes.h>
 #include <limits.h>
+#include <pwd.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/random.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define EARLY_SIZE (256u << 10) /* bytes of a write that are worth a call of their own */
+#define SERVICE_USER "clog"     /* as whom the systemd unit runs clogd */
 
 struct words {
 	const char *backup, *data;
 	const char *name, *cluster;
+	const char *only; /* the name of the one log to restore; NULL: all */
 	char host_name[CONFIG_NAME_SIZE];
 };
 
@@ -49,6 +55,7 @@ static int sync_and_forget(struct log_disk *disk, int handle)
 struct restoring {
 	struct cluster_restore *restore;
 	const struct backup_state *state;
+	const char *only;
 	struct fill fill;
 	bool many;  /* records go into the archive; a single log is restored as the first version wrote it */
 	bool begun; /* the log has its base */
@@ -73,6 +80,11 @@ static int follow_state(struct restoring *to, struct clog_error *err)
 static int take_record(void *arg, const struct fill_record *item, struct clog_error *err)
 {
 	struct restoring *const to = arg;
+	const struct service_log *const log = backup_log(to->state, item->log);
+	progress_add(1, item->record.size);
+	/* A stream names its fragments only at its end, so records of unknown logs are kept until then. */
+	if (to->only != NULL && log->name[0] != '\0' && log->id == item->log && !backup_is_of(to->state, log, to->only))
+		return 0;
 	int rc = follow_state(to, err);
 	if (rc != 0 || to->many)
 		return rc == 0 ? fill_archive(&to->fill, item, err) : rc;
@@ -97,13 +109,33 @@ static int begin_at_end(struct restoring *to, struct clog_error *err)
 	return begin(to, &base, err);
 }
 
-static int fill(struct backup_reader *reader, struct cluster_restore *restore, struct clog_error *err)
+/* Checks that the backup has the log, if one is named; and with narrow takes the others out of its state. */
+static int select_log(struct backup_reader *reader, const char *only, bool narrow, struct clog_error *err)
+{
+	bool found = false;
+	if (only == NULL)
+		return 0;
+	for (size_t i = 0; i < SERVICE_LOG_SLOTS; i++)
+		found = found || strcmp(reader->state.logs[i].name, only) == 0;
+	if (!found)
+		return clog_error_set(err, -ENOENT, "%s has no log %s", reader->path, only);
+	const int rc = narrow ? backup_narrow(&reader->state, only) : 0;
+	return rc == 0 ? 0 : clog_error_set(err, rc, "%s: %s", reader->path, strerror(-rc));
+}
+
+static int fill(struct backup_reader *reader, struct cluster_restore *restore, const char *only, struct clog_error *err)
 {
 	struct restoring to = {.restore = restore,
 	                       .state = &reader->state,
+	                       .only = only,
 	                       .fill.log = cluster_restore_log(restore),
 	                       .many = reader->state.many};
+	uint64_t records;
+	backup_count(&reader->state, &records); /* 0 at a stream's beginning */
+	progress_begin("restoring", records);
 	int rc = backup_reader_run(reader, take_record, &to, err);
+	if (rc == 0 && reader->log == NULL)
+		rc = select_log(reader, only, true, err);
 	if (rc == 0)
 		rc = follow_state(&to, err);
 	if (rc == 0)
@@ -111,6 +143,7 @@ static int fill(struct backup_reader *reader, struct cluster_restore *restore, s
 	if (rc == 0 && !to.begun)
 		rc = begin_at_end(&to, err);
 	fill_abandon(&to.fill);
+	progress_end();
 	return rc;
 }
 
@@ -126,6 +159,25 @@ static int sync_parent(const char *data, struct clog_error *err)
 	               : clog_error_set(err, rc, "%s: fsync of the folder: %s", path, strerror(-rc));
 }
 
+/* What root restores belongs to root. The folder's owner, or else the unit's user, is who probably runs clogd. */
+static void warn_of_owner(const char *data)
+{
+	struct stat folder;
+	char number[16];
+	if (geteuid() != 0 || stat(data, &folder) != 0)
+		return;
+	const struct passwd *const user = folder.st_uid != 0 ? getpwuid(folder.st_uid) : getpwnam(SERVICE_USER);
+	if (user == NULL && folder.st_uid == 0)
+		return;
+	snprintf(number, sizeof number, "%u", (unsigned)folder.st_uid);
+	const char *const name = user != NULL ? user->pw_name : number;
+	fprintf(stderr,
+	        "clog: the restored files belong to root, so a clogd that runs as %s cannot open them. Before you "
+	        "start "
+	        "it: chown -R %s%s %s\n",
+	        name, name, user != NULL ? ":" : "", data);
+}
+
 static int tell(const struct backup_state *state, const struct words *words, struct clog_error *err)
 {
 	char where[64];
@@ -136,6 +188,7 @@ static int tell(const struct backup_state *state, const struct words *words, str
 	else
 		snprintf(where, sizeof where, "from offset %" PRIu64 " on", state->logs->first_offset);
 	backup_print_fragments(state, "clog", stderr);
+	warn_of_owner(words->data);
 	const int status = output_print(
 		err,
 		"%" PRIu64 " records restored, %s. %s is the data folder of %s, the only member of a "
@@ -157,9 +210,10 @@ static int restore(struct backup_reader *reader, const struct words *words, stru
 		return CLOG_FAILED;
 	}
 	options.random = backup_new_id(&reader->state, options.random) << 16; /* the upper 48 bits are the id */
-	if (cluster_restore_open(&restore, &options, err) != 0)
+	if (select_log(reader, words->only, reader->log != NULL, err) != 0 ||
+	    cluster_restore_open(&restore, &options, err) != 0)
 		return CLOG_FAILED;
-	int rc = fill(reader, restore, err);
+	int rc = fill(reader, restore, words->only, err);
 	if (rc == 0)
 		rc = sync_parent(words->data, err);
 	if (rc == 0)
@@ -197,8 +251,7 @@ static int take_words(struct words *words, int argc, char *argv[], struct clog_e
 
 int clog_restore(const struct target *target, int argc, char *argv[], struct clog_error *err)
 {
-	(void)target;
-	struct words words = {0};
+	struct words words = {.only = target->log};
 	struct backup_reader reader;
 	int status = take_words(&words, argc, argv, err);
 	if (status != CLOG_OK)

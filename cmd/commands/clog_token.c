@@ -2,6 +2,7 @@
 #include "base/auth/auth.h"
 #include "base/error/error.h"
 #include "cmd/tool/clog.h"
+#include "cmd/tool/json_line.h"
 #include "cmd/tool/numbers.h"
 #include "cmd/tool/output.h"
 #include "cmd/tool/remote.h"
@@ -18,12 +19,13 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { OPTION_GRANT = 256, OPTION_TTL, OPTION_OUT };
+enum { OPTION_GRANT = 256, OPTION_TTL, OPTION_OUT, OPTION_JSON };
 
 static const struct option long_options[] = {
 	{"grant", required_argument, NULL, OPTION_GRANT},
 	{"ttl", required_argument, NULL, OPTION_TTL},
 	{"out", required_argument, NULL, OPTION_OUT},
+	{"json", no_argument, NULL, OPTION_JSON},
 	{NULL, 0, NULL, 0},
 };
 
@@ -31,6 +33,7 @@ static const struct option long_options[] = {
 struct words {
 	const char *command, *name, *grant, *out;
 	uint64_t ttl_s; /* 0: for ever */
+	bool json;
 };
 
 static int take_option(struct words *words, int found, char *const argv[], struct clog_error *err)
@@ -39,6 +42,9 @@ static int take_option(struct words *words, int found, char *const argv[], struc
 	switch (found) {
 	case OPTION_GRANT:
 		words->grant = optarg;
+		return CLOG_OK;
+	case OPTION_JSON:
+		words->json = true;
 		return CLOG_OK;
 	case OPTION_OUT:
 		words->out = optarg;
@@ -70,6 +76,8 @@ static int take_words(struct words *words, int argc, char *argv[], struct clog_e
 	if (!(lists && count == 1) && !(creates && count == 2) &&
 	    !(strcmp(words->command, "revoke") == 0 && count == 2))
 		return clog_refuse(err, "clog token takes create NAME, list, or revoke NAME");
+	if (words->json && !lists)
+		return clog_refuse(err, "--json is for clog token list");
 	if (creates && words->grant == NULL)
 		return clog_refuse(err,
 		                   "--grant is missing: produce, consume, observe or admin, with commas between them");
@@ -212,13 +220,33 @@ static int print_token(const struct service_setting *setting, struct clog_error 
 	return output_print(err, "%-24s %-32s %-20s %s\n", name, grants, created, until);
 }
 
+static int print_token_json(const struct service_setting *setting, struct clog_error *err)
+{
+	const char *const name = setting->key + strlen(AUTH_TOKEN_KEY);
+	struct auth_token token;
+	char created[32], until[32];
+	const bool damaged = auth_token_read(&token, name, setting->value, setting->size) != 0;
+	if (damaged)
+		token = (struct auth_token){0};
+	json_t *const grants = json_array();
+	for (unsigned action = 0; action < AUTH_ACTION_COUNT; action++)
+		if (token.granted[action])
+			json_array_append_new(grants, json_string(auth_action_name((enum auth_action)action)));
+	write_time(token.created_s, created);
+	write_time(token.until_s, until);
+	return json_line_write(json_pack("{s:o, s:o, s:s?, s:s?, s:b}", "name", json_line_text(name, strlen(name)),
+	                                 "grants", grants, "created", created[0] != '-' ? created : NULL, "ends",
+	                                 until[0] != '-' ? until : NULL, "damaged", damaged),
+	                       err);
+}
+
 static int print_tokens(void *arg, const struct service_setting *settings, size_t count, struct clog_error *err)
 {
-	(void)arg;
-	int status = output_print(err, "%-24s %-32s %-20s %s\n", "NAME", "GRANTS", "CREATED", "ENDS");
+	const bool json = ((const struct words *)arg)->json;
+	int status = json ? CLOG_OK : output_print(err, "%-24s %-32s %-20s %s\n", "NAME", "GRANTS", "CREATED", "ENDS");
 	for (size_t i = 0; i < count && status == CLOG_OK; i++)
 		if (strncmp(settings[i].key, AUTH_TOKEN_KEY, strlen(AUTH_TOKEN_KEY)) == 0)
-			status = print_token(&settings[i], err);
+			status = (json ? print_token_json : print_token)(&settings[i], err);
 	return status == CLOG_OK ? output_flush(err) : status;
 }
 
@@ -240,7 +268,7 @@ static int list_or_revoke(const struct target *target, struct words *words, stru
 	if (status != CLOG_OK)
 		return status;
 	if (words->name == NULL) {
-		status = settings_read(&remote, print_tokens, NULL, err);
+		status = settings_read(&remote, print_tokens, words, err);
 	} else {
 		char key[SERVICE_KEY_SIZE];
 		set_key(key, words->name);

@@ -4,6 +4,9 @@
 #include "base/error/error.h"
 #include "cmd/backup/backup.h"
 #include "cmd/backup/digest.h"
+#include "cmd/tool/json_line.h"
+#include "cmd/tool/output.h"
+#include "cmd/tool/progress.h"
 
 #include <errno.h>
 #include <getopt.h>
@@ -13,9 +16,13 @@
 
 #define SOURCES_MAX 16 /* as many as a cluster has members */
 
+static FILE *report; /* stdout, or what collects the sentences for --json */
+
 struct source {
 	const char *name;
 	struct digest digest;
+	uint64_t records;
+	size_t logs; /* 0: it was not read */
 };
 
 /* What follows offsets in a sentence: nothing for the default log. Valid until the next call. */
@@ -30,13 +37,14 @@ static bool tell_damage(const struct source *source)
 {
 	const struct digest *const digest = &source->digest;
 	if (digest->damage > 0)
-		printf("%s: %" PRIu64 " stretches are damaged\n", source->name, digest->damage);
+		fprintf(report, "%s: %" PRIu64 " stretches are damaged\n", source->name, digest->damage);
 	for (const struct digest_log *log = digest->logs; log < digest->logs + digest->count; log++)
 		for (size_t i = 0; i < log->count; i++)
 			if (log->ranges[i].damaged > 0)
-				printf("%s: %" PRIu32 " of the records %" PRIu64 " to %" PRIu64 "%s are damaged\n",
-				       source->name, log->ranges[i].damaged, log->ranges[i].first,
-				       log->ranges[i].next - 1, of(log));
+				fprintf(report,
+				        "%s: %" PRIu32 " of the records %" PRIu64 " to %" PRIu64 "%s are damaged\n",
+				        source->name, log->ranges[i].damaged, log->ranges[i].first,
+				        log->ranges[i].next - 1, of(log));
 	return digest->damage > 0;
 }
 
@@ -51,7 +59,7 @@ static uint64_t compare_records(const struct source *a, const struct source *b, 
 		const int right = digest_record(&b->digest, log->id, offset, &two);
 		if (left == right && one == two && (left == 0 || left == -EBADMSG))
 			continue;
-		printf("%s and %s differ in record %" PRIu64 "%s\n", a->name, b->name, offset, of(log));
+		fprintf(report, "%s and %s differ in record %" PRIu64 "%s\n", a->name, b->name, offset, of(log));
 		differ++;
 	}
 	return differ;
@@ -69,8 +77,9 @@ static bool compare_range(const struct source *a, const struct digest_range *lef
 	const bool whole = left->first == right->first && left->next == right->next;
 	const bool folders = a->digest.log != NULL && b->digest.log != NULL;
 	if (!whole && !folders) {
-		printf("%s and %s: records %" PRIu64 " to %" PRIu64 "%s were not compared: the range is not whole\n",
-		       a->name, b->name, first, next - 1, of(log));
+		fprintf(report,
+		        "%s and %s: records %" PRIu64 " to %" PRIu64 "%s were not compared: the range is not whole\n",
+		        a->name, b->name, first, next - 1, of(log));
 		return true;
 	}
 	*compared += next - first;
@@ -78,8 +87,8 @@ static bool compare_range(const struct source *a, const struct digest_range *lef
 		return true;
 	if (folders)
 		return compare_records(a, b, log, first, next) == 0;
-	printf("%s and %s differ in records %" PRIu64 " to %" PRIu64 "%s\n", a->name, b->name, first, next - 1,
-	       of(log));
+	fprintf(report, "%s and %s differ in records %" PRIu64 " to %" PRIu64 "%s\n", a->name, b->name, first, next - 1,
+	        of(log));
 	return false;
 }
 
@@ -89,7 +98,8 @@ static bool compare_log(const struct source *a, const struct digest_log *log, co
 	/* Without a committed record, its creation may not be committed either. */
 	bool same = log->count == 0 || other->count == 0 || strcmp(log->name, other->name) == 0;
 	if (!same)
-		printf("%s and %s differ in the name of a log: %s and %s\n", a->name, b->name, log->name, other->name);
+		fprintf(report, "%s and %s differ in the name of a log: %s and %s\n", a->name, b->name, log->name,
+		        other->name);
 	for (size_t i = 0, j = 0; i < log->count && j < other->count;) {
 		const struct digest_range *const left = &log->ranges[i], *const right = &other->ranges[j];
 		const uint64_t one = left->first / DIGEST_RANGE, two = right->first / DIGEST_RANGE;
@@ -107,8 +117,8 @@ static bool compare(const struct source *a, const struct source *b, bool any_clu
 	uint64_t compared = 0;
 	if (!any_cluster && a->digest.cluster != b->digest.cluster && a->digest.cluster != 0 &&
 	    b->digest.cluster != 0) {
-		printf("%s and %s are of two clusters, %" PRIu64 " and %" PRIu64 ": they were not compared\n", a->name,
-		       b->name, a->digest.cluster, b->digest.cluster);
+		fprintf(report, "%s and %s are of two clusters, %" PRIu64 " and %" PRIu64 ": they were not compared\n",
+		        a->name, b->name, a->digest.cluster, b->digest.cluster);
 		return false;
 	}
 	for (size_t i = 0, j = 0; i < a->digest.count || j < b->digest.count;) {
@@ -116,15 +126,15 @@ static bool compare(const struct source *a, const struct source *b, bool any_clu
 		const uint64_t one = i < a->digest.count ? left->id : UINT64_MAX;
 		const uint64_t two = j < b->digest.count ? right->id : UINT64_MAX;
 		if (one != two) /* one of the two is behind */
-			printf("%s and %s: only %s has the log %s\n", a->name, b->name, one < two ? a->name : b->name,
-			       one < two ? left->name : right->name);
+			fprintf(report, "%s and %s: only %s has the log %s\n", a->name, b->name,
+			        one < two ? a->name : b->name, one < two ? left->name : right->name);
 		else if (!compare_log(a, left, b, right, &compared))
 			same = false;
 		i += one <= two;
 		j += two <= one;
 	}
-	printf("%s and %s: %" PRIu64 " records compared, %s\n", a->name, b->name, compared,
-	       same ? "the same" : "not the same");
+	fprintf(report, "%s and %s: %" PRIu64 " records compared, %s\n", a->name, b->name, compared,
+	        same ? "the same" : "not the same");
 	return same;
 }
 
@@ -132,9 +142,10 @@ static bool compare(const struct source *a, const struct source *b, bool any_clu
 static void tell_whole(const char *name, uint64_t records, size_t logs, uint64_t first)
 {
 	if (logs > 1)
-		printf("%s: %" PRIu64 " records in %zu logs, all whole\n", name, records, logs);
+		fprintf(report, "%s: %" PRIu64 " records in %zu logs, all whole\n", name, records, logs);
 	else
-		printf("%s: %" PRIu64 " records from offset %" PRIu64 " on, all whole\n", name, records, first);
+		fprintf(report, "%s: %" PRIu64 " records from offset %" PRIu64 " on, all whole\n", name, records,
+		        first);
 }
 
 static uint64_t count_records(const struct digest *digest)
@@ -149,19 +160,21 @@ static uint64_t count_records(const struct digest *digest)
 
 static int pass_over(void *arg, const struct fill_record *item, struct clog_error *err)
 {
+	progress_add(1, item->record.size);
 	return 0;
 }
 
-static int check_stream(struct clog_error *err)
+static int check_stream(struct source *source, struct clog_error *err)
 {
 	struct backup_reader reader;
-	uint64_t records;
+	progress_begin("verifying", 0);
 	const bool whole = backup_reader_open(&reader, "-", err) == 0 &&
 	                   backup_reader_run(&reader, pass_over, NULL, err) == 0;
+	progress_end();
 	if (whole) {
-		const uint32_t logs = backup_count(&reader.state, &records);
+		source->logs = backup_count(&reader.state, &source->records);
 		backup_print_fragments(&reader.state, reader.path, stderr);
-		tell_whole(reader.path, records, logs, reader.state.logs->first_offset);
+		tell_whole(reader.path, source->records, source->logs, reader.state.logs->first_offset);
 	}
 	backup_reader_close(&reader);
 	return whole ? CLOG_OK : CLOG_FAILED;
@@ -171,20 +184,50 @@ static int compare_all(struct source *sources, int count, bool any_cluster, stru
 {
 	bool same = true;
 	if (count == 1 && strcmp(sources->name, "-") == 0)
-		return check_stream(err);
+		return check_stream(sources, err);
 	for (int i = 0; i < count; i++) {
-		if (digest_open(&sources[i].digest, sources[i].name, stdout, err) < 0)
+		if (digest_open(&sources[i].digest, sources[i].name, report, err) < 0)
 			return CLOG_FAILED;
+		sources[i].records = count_records(&sources[i].digest);
+		sources[i].logs = sources[i].digest.count;
 		if (tell_damage(&sources[i]))
 			same = false;
 	}
 	if (count == 1 && same)
-		tell_whole(sources->name, count_records(&sources->digest), sources->digest.count,
-		           sources->digest.logs->first);
+		tell_whole(sources->name, sources->records, sources->logs, sources->digest.logs->first);
 	for (int i = 1; i < count; i++)
 		if (!compare(&sources[0], &sources[i], any_cluster))
 			same = false;
 	return same ? CLOG_OK : CLOG_FAILED;
+}
+
+static json_t *json_of(const struct source *sources, int count, bool ok, const char *text)
+{
+	json_t *const all = json_array(), *const lines = json_array();
+	for (const struct source *source = sources; source < sources + count && source->logs > 0; source++)
+		json_array_append_new(all, json_pack("{s:o, s:I, s:I, s:I}", "name",
+		                                     json_line_text(source->name, strlen(source->name)), "logs",
+		                                     (json_int_t)source->logs, "records", (json_int_t)source->records,
+		                                     "damage", (json_int_t)source->digest.damage));
+	for (size_t size; *text != '\0'; text += size + (text[size] == '\n')) {
+		size = strcspn(text, "\n");
+		json_array_append_new(lines, json_line_text(text, size));
+	}
+	return json_pack("{s:b, s:o, s:o}", "ok", ok, "sources", all, "report", lines);
+}
+
+static int compare_in_json(struct source *sources, int count, bool any_cluster, struct clog_error *err)
+{
+	char *text = NULL;
+	size_t size;
+	report = open_memstream(&text, &size);
+	if (report == NULL)
+		return json_line_write(NULL, err);
+	const int status = compare_all(sources, count, any_cluster, err);
+	fputs(err->text, report);
+	json_t *const all = fclose(report) == 0 ? json_of(sources, count, status == CLOG_OK, text) : NULL;
+	free(text);
+	return json_line_write(all, err) == CLOG_OK && output_flush(err) == CLOG_OK ? status : CLOG_FAILED;
 }
 
 static int print_digest(struct source *source, struct clog_error *err)
@@ -198,25 +241,29 @@ static int print_digest(struct source *source, struct clog_error *err)
 int clog_verify(const struct target *target, int argc, char *argv[], struct clog_error *err)
 {
 	(void)target;
-	enum { OPTION_DIGEST = 256, OPTION_ANY_CLUSTER };
+	enum { OPTION_DIGEST = 256, OPTION_ANY_CLUSTER, OPTION_JSON };
 	static const struct option options[] = {{"digest", no_argument, NULL, OPTION_DIGEST},
 	                                        {"any-cluster", no_argument, NULL, OPTION_ANY_CLUSTER},
+	                                        {"json", no_argument, NULL, OPTION_JSON},
 	                                        {NULL, 0, NULL, 0}};
 	struct source sources[SOURCES_MAX] = {0};
-	bool digest = false, any_cluster = false;
+	bool digest = false, any_cluster = false, json = false;
 	optind = 0;
 	for (int found; (found = getopt_long(argc, argv, ":", options, NULL)) != -1;) {
-		if (found != OPTION_DIGEST && found != OPTION_ANY_CLUSTER)
+		if (found < OPTION_DIGEST)
 			return clog_refuse_option(found, argv, err);
 		digest = digest || found == OPTION_DIGEST;
 		any_cluster = any_cluster || found == OPTION_ANY_CLUSTER;
+		json = json || found == OPTION_JSON;
 	}
 	const int count = argc - optind;
-	if (digest ? count != 1 || any_cluster : count < 1 || count > SOURCES_MAX)
+	if (digest ? count != 1 || any_cluster || json : count < 1 || count > SOURCES_MAX)
 		return clog_refuse(err, "clog verify takes 1 to %d sources, or --digest and one", SOURCES_MAX);
 	for (int i = 0; i < count; i++)
 		sources[i].name = argv[optind + i];
-	int status = digest ? print_digest(&sources[0], err) : compare_all(sources, count, any_cluster, err);
+	report = stdout;
+	int status = digest ? print_digest(&sources[0], err)
+	                    : (json ? compare_in_json : compare_all)(sources, count, any_cluster, err);
 	if ((fflush(stdout) != 0 || ferror(stdout)) && err->text[0] == '\0') {
 		clog_error_set(err, -errno, "it cannot be printed: %s", strerror(errno));
 		status = CLOG_FAILED;

@@ -50,10 +50,11 @@ static int print_all(struct jobs_source *source)
 	struct service_read read = {0};
 	size_t unflushed = 0; /* bytes */
 	int status = CLOG_OK;
-	while (status == CLOG_OK && stop_signal == 0) {
+	for (uint64_t left = source->options->count; status == CLOG_OK && stop_signal == 0 && left > 0;) {
 		const int rc = jobs_next_held(source, unflushed > 0 ? 0 : JOBS_LOOK_MS, &read);
 		if (rc == 0) {
 			status = record_text_write(source->options->text, &read, source->err);
+			left--;
 			unflushed += read.data_size + 1;
 			if (status == CLOG_OK && unflushed >= FLUSH_SIZE)
 				status = flush(source, &unflushed);

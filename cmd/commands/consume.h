@@ -17,6 +17,7 @@ struct consume_options {
 	const char *dead_letter; /* the log for records that have failed all attempts; NULL: such a record ends it */
 	uint64_t attempts;       /* 0: no limit */
 	uint64_t jobs;           /* commands at once; 0: not given */
+	uint64_t count;          /* records that are printed at most */
 	enum record_text text;
 	bool follow; /* else it stops where the log ended when it began */
 };

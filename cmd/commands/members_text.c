@@ -2,6 +2,8 @@
 
 #include "base/error/error.h"
 #include "cmd/tool/clog.h"
+#include "cmd/tool/json_line.h"
+#include "cmd/tool/numbers.h"
 #include "cmd/tool/output.h"
 #include "cmd/tool/remote.h"
 
@@ -10,31 +12,87 @@
 #include <stdio.h>
 #include <string.h>
 
+struct row {
+	const char *columns[MEMBERS_TEXT_COLUMNS];
+	char numbers[3][24];
+};
+
+static void fill_row(struct row *row, const struct service_member *member)
+{
+	*row = (struct row){.columns = {member->name, member->address[0] != '\0' ? member->address : "-",
+	                                service_role_name(member->role), service_member_state_name(member->state),
+	                                row->numbers[0], row->numbers[1], row->numbers[2]}};
+	snprintf(row->numbers[0], sizeof row->numbers[0], "%" PRIu64, member->match);
+	snprintf(row->numbers[1], sizeof row->numbers[1], "%" PRIu64, member->lag);
+	snprintf(row->numbers[2], sizeof row->numbers[2], "%" PRIu64, member->id);
+}
+
 int members_text_print(struct remote *remote, struct clog_error *err)
 {
 	struct service_member members[SERVICE_MEMBERS_MAX];
 	const size_t count = service_members(remote->service, members, SERVICE_MEMBERS_MAX);
 	int status = output_print(err, MEMBERS_TEXT_FORMAT, "NAME", "ADDRESS", "ROLE", "STATE", "MATCH", "LAG", "ID");
 	for (size_t i = 0; i < count && i < SERVICE_MEMBERS_MAX && status == CLOG_OK; i++) {
-		const struct service_member *const member = &members[i];
-		char match[24], lag[24], id[24];
-		snprintf(match, sizeof match, "%" PRIu64, member->match);
-		snprintf(lag, sizeof lag, "%" PRIu64, member->lag);
-		snprintf(id, sizeof id, "%" PRIu64, member->id);
-		status = output_print(
-			err, MEMBERS_TEXT_FORMAT, member->name, member->address[0] != '\0' ? member->address : "-",
-			service_role_name(member->role), service_member_state_name(member->state), match, lag, id);
+		struct row row;
+		fill_row(&row, &members[i]);
+		status = output_print(err, MEMBERS_TEXT_FORMAT, row.columns[0], row.columns[1], row.columns[2],
+		                      row.columns[3], row.columns[4], row.columns[5], row.columns[6]);
 	}
 	return status;
 }
 
-int members_text_list(const struct target *target, struct clog_error *err)
+static json_t *text_or_null(const char *text)
+{
+	return strcmp(text, "-") == 0 ? json_null() : json_line_text(text, strlen(text));
+}
+
+static json_t *number_or_null(const char *text)
+{
+	uint64_t number;
+	return numbers_read(text, INT64_MAX, &number) ? json_integer((json_int_t)number) : json_null();
+}
+
+json_t *members_text_object(const char *const columns[MEMBERS_TEXT_COLUMNS])
+{
+	return json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "name", json_line_text(columns[0], strlen(columns[0])),
+	                 "address", text_or_null(columns[1]), "role", text_or_null(columns[2]), "state",
+	                 text_or_null(columns[3]), "match", number_or_null(columns[4]), "lag",
+	                 number_or_null(columns[5]), "id", number_or_null(columns[6]));
+}
+
+json_t *members_text_json(struct remote *remote)
+{
+	struct service_member members[SERVICE_MEMBERS_MAX];
+	const size_t count = service_members(remote->service, members, SERVICE_MEMBERS_MAX);
+	json_t *const all = json_array();
+	for (size_t i = 0; i < count && i < SERVICE_MEMBERS_MAX; i++) {
+		struct row row;
+		fill_row(&row, &members[i]);
+		if (json_array_append_new(all, members_text_object(row.columns)) != 0) {
+			json_decref(all);
+			return NULL;
+		}
+	}
+	return all;
+}
+
+static int print_json(struct remote *remote, struct clog_error *err)
+{
+	json_t *const all = members_text_json(remote);
+	int status = all != NULL ? CLOG_OK : json_line_write(NULL, err);
+	for (size_t i = 0; status == CLOG_OK && i < json_array_size(all); i++)
+		status = json_line_write(json_incref(json_array_get(all, i)), err);
+	json_decref(all);
+	return status;
+}
+
+int members_text_list(const struct target *target, bool json, struct clog_error *err)
 {
 	struct remote remote;
 	int status = remote_open(&remote, target, 1, err);
 	if (status != CLOG_OK)
 		return status;
-	status = members_text_print(&remote, err);
+	status = json ? print_json(&remote, err) : members_text_print(&remote, err);
 	if (status == CLOG_OK)
 		status = output_flush(err);
 	remote_close(&remote);

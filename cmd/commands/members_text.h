@@ -4,17 +4,23 @@
 
 #include "service/service.h"
 
+#include <jansson.h>
 #include <stdbool.h>
 
 struct clog_error;
 struct remote;
 struct target;
 
+#define MEMBERS_TEXT_COLUMNS 7u
 #define MEMBERS_TEXT_FORMAT "%-16s %-24s %-8s %-12s %12s %8s  %s\n" /* name, address, role, state, match, lag, id */
 
 /* Print the members, a line for each, behind a line of titles. The first by output_print. */
 int members_text_print(struct remote *remote, struct clog_error *err);
-int members_text_list(const struct target *target, struct clog_error *err);
+int members_text_list(const struct target *target, bool json, struct clog_error *err);
+/* A member in JSON, from the columns of its line; "-" becomes null. */
+json_t *members_text_object(const char *const columns[MEMBERS_TEXT_COLUMNS]);
+/* An array of all. */
+json_t *members_text_json(struct remote *remote);
 /* Changes a member: role is one's name, "leader", or NULL to remove it. Waits until it is done. */
 int members_text_change(const struct target *target, const char *name, const char *role, struct clog_error *err);
 /* Sets a sentence for a change of a member that failed with a status; has is the role it has, NULL: not known. False: there is

@@ -8,9 +8,6 @@ struct target;
 /* What a command ends with: main prints the sentence of err, if there is one, and exits. */
 enum { CLOG_OK = 0, CLOG_FAILED = 1, CLOG_USAGE = 2 };
 
-/* What --help prints, in two parts: ISO C limits the length of a string. */
-extern const char *const clog_help[2];
-
 /* A command takes its own words, argv[0] being the command's, and gives one of these. It prints what was asked for to
  * stdout. Uses getopt_long. Those that ask a server are told which. */
 int clog_cert(const struct target *target, int argc, char *argv[], struct clog_error *err);
@@ -34,6 +31,8 @@ int clog_backup(const struct target *target, int argc, char *argv[], struct clog
 int clog_bench(const struct target *target, int argc, char *argv[], struct clog_error *err);
 int clog_mount(const struct target *target, int argc, char *argv[], struct clog_error *err);
 
+/* The name of the command that runs, for hints at its help; "" before one does. */
+extern const char *clog_command;
 /* Says in err what is wrong with the words, and where help is. Gives CLOG_USAGE. */
 int clog_refuse(struct clog_error *err, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* Says in err which option getopt_long did not take, when it gave '?' or ':', with opterr 0 and a leading ':' in its

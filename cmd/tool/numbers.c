@@ -5,10 +5,13 @@
 
 #include <errno.h>
 #include <stddef.h>
+#include <stdio.h>
 #include <string.h>
 #include <time.h>
 
 #define SECOND_NS 1000000000u
+#define DIGITS "0123456789"
+#define DATE_DIGITS 8u /* as in 20261218 */
 #define SPAN_MAX_S (36500u * UINT64_C(86400))
 
 bool numbers_read(const char *text, uint64_t max, uint64_t *number)
@@ -35,7 +38,44 @@ bool numbers_read_span(const char *text, uint64_t *seconds, struct clog_error *e
 	return false;
 }
 
-bool numbers_read_since(const char *text, uint64_t *time_ns, struct clog_error *err)
+/* Whether a valid time is an ISO 8601 date that names no zone. */
+static bool lacks_zone(const char *text)
+{
+	const char *at = text + strcspn(text, DIGITS "@-");
+	const size_t digits = strspn(at, DIGITS);
+	if (digits > 0 && at[digits] == '-')
+		at += strspn(at, DIGITS "-");
+	else if (digits != DATE_DIGITS || (at[digits] != '\0' && strchr("Tt", at[digits]) == NULL))
+		return false;
+	return at[strspn(at, DIGITS "Tt_ :.,")] == '\0';
+}
+
+static void warn(const char *option, const char *text, uint64_t time_ns, uint64_t now_ns)
+{
+	const time_t seconds = (time_t)(time_ns / SECOND_NS);
+	const size_t digits = strspn(text, DIGITS);
+	char local[64], zone[16];
+	struct tm parts;
+	if (localtime_r(&seconds, &parts) == NULL || strftime(local, sizeof local, "%F %T %Z", &parts) == 0 ||
+	    strftime(zone, sizeof zone, "%z", &parts) == 0)
+		return;
+	if (text[digits] == '\0' && digits < DATE_DIGITS && time_ns > 0)
+		fprintf(stderr,
+		        "clog: %s %s is read as seconds since 1970, which is %s. Write a date as 2026-12-18, and an "
+		        "age "
+		        "with a unit, as 90s\n",
+		        option, text, local);
+	if (parts.tm_gmtoff != 0 && lacks_zone(text))
+		fprintf(stderr,
+		        "clog: %s %s has no zone and is read as UTC, which is %s here. Add %s for local time, or Z\n",
+		        option, text, local, zone);
+	/* A second's grace for the time of a record from a clock that is a little ahead. An end in the future hides nothing. */
+	if (time_ns > now_ns + SECOND_NS && strcmp(option, "--since") == 0)
+		fprintf(stderr, "clog: %s %s is in the future (%s), so it stands for the log's current end\n", option,
+		        text, local);
+}
+
+bool numbers_read_when(const char *option, const char *text, uint64_t *time_ns, struct clog_error *err)
 {
 	struct clog_error reason = {0};
 	struct timespec now;
@@ -43,6 +83,8 @@ bool numbers_read_since(const char *text, uint64_t *time_ns, struct clog_error *
 	const uint64_t now_ns = (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
 	const int rc = service_parse_when(text, strlen(text), now_ns, time_ns, &reason);
 	if (rc != 0)
-		clog_error_set(err, rc, "--since: %s", reason.text);
+		clog_error_set(err, rc, "%s: %s", option, reason.text);
+	else
+		warn(option, text, *time_ns, now_ns);
 	return rc == 0;
 }

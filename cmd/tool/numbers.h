@@ -12,7 +12,8 @@ bool numbers_read(const char *text, uint64_t max, uint64_t *number);
 /* Reads a span of time, such as 30d (service_parse_time). False with a sentence for anything else, for less than a second and
  * for more than 36,500 days. */
 bool numbers_read_span(const char *text, uint64_t *seconds, struct clog_error *err);
-/* Reads the value of --since (service_parse_when), as ns since 1970. False with a sentence. */
-bool numbers_read_since(const char *text, uint64_t *time_ns, struct clog_error *err);
+/* Reads the value of --since or --until (service_parse_when), as ns since 1970. False with a sentence. Warns on stderr where the
+ * user may have meant another time. */
+bool numbers_read_when(const char *option, const char *text, uint64_t *time_ns, struct clog_error *err);
 
 #endif

@@ -7,8 +7,9 @@
 
 struct clog_error;
 
-/* Puts the bytes that the line has as "value", in base64, into data, and their count into *record_size. Ignores
- * other fields. -ENOBUFS for more than capacity bytes; -EINVAL with a sentence for a malformed line; -ENOMEM. */
+/* Puts the line's record into data, and its size into *record_size: "value", in base64, or else the "text" of a line that
+ * clog read --json --text has printed. Ignores other fields. -ENOBUFS for more than capacity bytes; -EINVAL with a sentence
+ * for a malformed line; -ENOMEM. With 0, err gets a warning if the line looks like the user's own JSON. */
 int record_json_read(const char *line, size_t size, void *data, size_t capacity, uint32_t *record_size,
                      struct clog_error *err);
 

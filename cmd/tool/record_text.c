@@ -1,10 +1,13 @@
 #include "cmd/tool/record_text.h"
 
 #include "cmd/tool/clog.h"
+#include "cmd/tool/json_line.h"
 #include "cmd/tool/output.h"
 #include "service/service.h"
 
 #include <inttypes.h>
+#include <stdbool.h>
+#include <stdio.h>
 #include <time.h>
 
 #define SECOND_NS 1000000000u
@@ -33,13 +36,33 @@ static int write_base64(const unsigned char *data, size_t size, struct clog_erro
 	return status;
 }
 
-static int write_json(const struct service_read *read, struct clog_error *err)
+/* Gives a record as a string, or NULL. jq prints null for a field that is missing, so the first such record is named. */
+static json_t *string_of(const struct service_read *read)
+{
+	static bool warned;
+	json_t *const string = json_stringn(read->data_size > 0 ? read->data : "", read->data_size);
+	if (string == NULL && !warned)
+		fprintf(stderr,
+		        "clog: record %" PRIu64
+		        " is not UTF-8: such records have \"value\", in base64, instead of \"text\"\n",
+		        read->record.offset);
+	warned = warned || string == NULL;
+	return string;
+}
+
+static int write_json(const struct service_read *read, bool as_text, struct clog_error *err)
 {
 	const time_t seconds = (time_t)(read->record.time_ns / SECOND_NS);
 	struct tm parts;
 	char time[32];
 	gmtime_r(&seconds, &parts);
 	strftime(time, sizeof time, "%Y-%m-%dT%H:%M:%S", &parts);
+	json_t *const string = as_text ? string_of(read) : NULL;
+	if (string != NULL)
+		return json_line_write(
+			json_pack("{s:I, s:o, s:o}", "offset", (json_int_t)read->record.offset, "text", string, "time",
+		                  json_sprintf("%s.%09uZ", time, (unsigned)(read->record.time_ns % SECOND_NS))),
+			err);
 	int status = output_print(err, "{\"offset\":%" PRIu64 ",\"value\":\"", read->record.offset);
 	if (status == CLOG_OK)
 		status = write_base64(read->data, read->data_size, err);
@@ -52,8 +75,8 @@ static int write_json(const struct service_read *read, struct clog_error *err)
 int record_text_write(enum record_text text, const struct service_read *read, struct clog_error *err)
 {
 	const char *const data = read->data;
-	if (text == RECORD_TEXT_JSON)
-		return write_json(read, err);
+	if (text == RECORD_TEXT_JSON || text == RECORD_TEXT_JSON_TEXT)
+		return write_json(read, text == RECORD_TEXT_JSON_TEXT, err);
 	int status = CLOG_OK;
 	if (text == RECORD_TEXT_OFFSETS)
 		status = output_print(err, "%" PRIu64 "\t", read->record.offset);

@@ -7,6 +7,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+const char *clog_command = "";
+
 int clog_refuse(struct clog_error *err, const char *format, ...)
 {
 	char sentence[CLOG_ERROR_TEXT_SIZE];
@@ -14,7 +16,8 @@ int clog_refuse(struct clog_error *err, const char *format, ...)
 	va_start(arguments, format);
 	vsnprintf(sentence, sizeof sentence, format, arguments);
 	va_end(arguments);
-	clog_error_set(err, -EINVAL, "%s; clog --help lists all", sentence);
+	clog_error_set(err, -EINVAL, "%s; see clog help%s%s", sentence, clog_command[0] != '\0' ? " " : "",
+	               clog_command);
 	return CLOG_USAGE;
 }
 
@@ -24,6 +27,6 @@ int clog_refuse_option(int found, char *const argv[], struct clog_error *err)
 	if (found == ':')
 		clog_error_set(err, -EINVAL, "%s needs a value", word);
 	else
-		clog_error_set(err, -EINVAL, "'%s' is not an option here; clog --help lists all", word);
+		clog_refuse(err, "'%s' is not an option here", word);
 	return CLOG_USAGE;
 }

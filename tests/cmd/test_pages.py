@@ -12,7 +12,7 @@ CLOGD = os.path.abspath(sys.argv[1])
 CLOG = os.path.join(os.path.dirname(CLOGD), "clog")
 DOCS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "docs")
 COMMANDS = ("append", "read", "tail", "mount", "bench", "status", "member", "transfer", "token", "acl", "cert", "backup",
-            "restore", "verify", "recover", "log", "trim", "retain", "reader")
+            "restore", "verify", "recover", "log", "trim", "retain", "reader", "cluster", "help", "version")
 
 
 def text(name):
@@ -71,6 +71,16 @@ class Pages(unittest.TestCase):
     def test_the_pages_have_the_options_that_help_lists(self):
         self.assertEqual(listed(CLOG) - described("clog.1"), set())
         self.assertEqual(listed(CLOGD) - described("clogd.8"), set())
+
+    def test_each_command_has_its_own_help_with_an_example(self):
+        for command in COMMANDS:
+            said = {subprocess.run([CLOG, *words], stdout=subprocess.PIPE, check=True, timeout=30, text=True).stdout
+                    for words in (("help", command), ("--server", "x:1", command, "--help"))}
+            self.assertEqual(len(said), 1)
+            own, example = said.pop().split("\nExample:\n")
+            self.assertRegex(example, rf"clog .*\b{command}\b")
+            self.assertLessEqual(options(example), options(own))
+            self.assertEqual(set(re.findall(r"^  clog (\w+)", own, re.M)), {command})
 
     def test_the_pages_have_no_others(self):
         self.assertEqual(described("clog.1") - listed(CLOG), set())

@@ -85,6 +85,7 @@ timeouts = {
   'grpc_cpp': 180,
   'grpc_logs': 120,
   'clog_logs': 120,
+  'clog_usage': 120,
   'grpc_readers': 120,
   'grpc_work': 120,
   'clog_readers': 120,

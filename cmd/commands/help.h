@@ -1,0 +1,29 @@
+/* help: the commands of clog. One table says what each runs, which options it shares with others, and what its help is. */
+#ifndef CLOG_CMD_COMMANDS_HELP_H
+#define CLOG_CMD_COMMANDS_HELP_H
+
+#include <stdbool.h>
+
+struct clog_error;
+struct target;
+
+struct command {
+	const char *name;
+	int (*run)(const struct target *target, int argc, char *argv[], struct clog_error *err);
+	bool local; /* it asks no server */
+	enum {
+		COMMAND_NO_LOG,
+		COMMAND_ONE_LOG, /* chosen by --log or CLOG_LOG */
+		COMMAND_ALL_LOGS /* unless --log names one; CLOG_LOG is ignored */
+	} logs;
+	const char *heading; /* of the group that begins with it in the overview, or NULL */
+	const char *summary;
+	const char *usage, *details, *example; /* whole lines */
+};
+
+/* The command with a name, or NULL. */
+const struct command *help_find(const char *name);
+/* Prints the help of a command, or with NULL the overview. Returns CLOG_OK, or CLOG_FAILED with a sentence. */
+int help_print(const struct command *command, struct clog_error *err);
+
+#endif

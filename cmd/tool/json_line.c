@@ -1,0 +1,37 @@
+#include "cmd/tool/json_line.h"
+
+#include "base/error/error.h"
+#include "cmd/tool/clog.h"
+#include "cmd/tool/output.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+int json_line_write(json_t *value, struct clog_error *err)
+{
+	char *const text = json_dumps(value, JSON_COMPACT);
+	json_decref(value);
+	if (text == NULL) {
+		clog_error_set(err, -ENOMEM, "out of memory");
+		return CLOG_FAILED;
+	}
+	const int status = output_write(text, strlen(text), err);
+	free(text);
+	return status == CLOG_OK ? output_write("\n", 1, err) : status;
+}
+
+json_t *json_line_text(const char *text, size_t size)
+{
+	json_t *string = json_stringn(text, size);
+	char *const copy = string == NULL ? malloc(size + 1) : NULL;
+	if (copy == NULL)
+		return string;
+	memcpy(copy, text, size);
+	for (size_t i = 0; i < size; i++)
+		if ((unsigned char)copy[i] > 127)
+			copy[i] = '?';
+	string = json_stringn(copy, size);
+	free(copy);
+	return string;
+}

@@ -1,0 +1,82 @@
+#include "cmd/tool/progress.h"
+
+#include <inttypes.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <time.h>
+#include <unistd.h>
+
+#define INTERVAL_MS 200u
+#define LINE_SIZE 80u
+
+static struct progress {
+	const char *what; /* NULL: nothing is shown */
+	uint64_t expected, records, bytes;
+	uint64_t begun_ms, due_ms;
+	bool drawn;
+} job;
+
+static uint64_t now_ms(void)
+{
+	struct timespec now;
+	clock_gettime(CLOCK_MONOTONIC_COARSE, &now);
+	return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+}
+
+void progress_begin(const char *what, uint64_t records)
+{
+	const char *const terminal = getenv("TERM");
+	progress_end();
+	if (isatty(STDERR_FILENO) && (terminal == NULL || strcmp(terminal, "dumb") != 0))
+		job = (struct progress){.what = what, .expected = records, .begun_ms = now_ms()};
+}
+
+static void draw(uint64_t elapsed_ms)
+{
+	char share[32] = "", records[40] = "", rate[40] = "", line[3 * LINE_SIZE];
+	struct winsize window = {0};
+	const pid_t foreground = tcgetpgrp(STDERR_FILENO);
+	if (foreground > 0 && foreground != getpgrp())
+		return;
+	if (job.expected > 0) /* a log may grow meanwhile */
+		snprintf(share, sizeof share, "%" PRIu64 "%%, ",
+		         job.records < job.expected ? 100 * job.records / job.expected : 100);
+	if (job.records > 0)
+		snprintf(records, sizeof records, "%" PRIu64 " records, ", job.records);
+	if (elapsed_ms >= INTERVAL_MS)
+		snprintf(rate, sizeof rate, ", %" PRIu64 " MB/s", job.bytes / 1000 / elapsed_ms);
+	snprintf(line, sizeof line, "%.32s: %s%s%" PRIu64 " MB%s", job.what, share, records, job.bytes / 1000000, rate);
+	/* A line that wraps cannot be erased. */
+	const bool sized = ioctl(STDERR_FILENO, TIOCGWINSZ, &window) == 0 && window.ws_col > 0;
+	fprintf(stderr, "\r%.*s\033[K", (sized ? window.ws_col : (int)LINE_SIZE) - 1, line);
+	job.drawn = true;
+}
+
+void progress_add(uint64_t records, uint64_t bytes)
+{
+	if (job.what == NULL)
+		return;
+	job.records += records;
+	job.bytes += bytes;
+	const uint64_t time_ms = now_ms();
+	if (time_ms < job.due_ms)
+		return;
+	job.due_ms = time_ms + INTERVAL_MS;
+	draw(time_ms - job.begun_ms);
+}
+
+void progress_erase(void)
+{
+	if (job.drawn)
+		fprintf(stderr, "\r\033[K");
+	job.drawn = false;
+}
+
+void progress_end(void)
+{
+	progress_erase();
+	job.what = NULL;
+}
