@@ -5,10 +5,13 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #define LOOK_MS 1000u
@@ -16,10 +19,20 @@
 
 /* ---- The token ---- */
 
-static int check_file(const struct stat *found, const char *path, struct clog_error *err)
+/* Kubernetes gives a container its tokens on a read-only tmpfs, with mode 640 or 644. The mount is what keeps others out, and
+ * the container cannot change the mode. */
+static bool is_mounted_secret(int fd)
+{
+	struct statfs mount;
+	return fstatfs(fd, &mount) == 0 && mount.f_type == TMPFS_MAGIC && (mount.f_flags & ST_RDONLY) != 0;
+}
+
+static int check_file(int fd, const struct stat *found, const char *path, struct clog_error *err)
 {
 	if (!S_ISREG(found->st_mode))
 		return clog_error_set(err, -EINVAL, "%s: is no file", path);
+	if ((found->st_mode & (S_IWGRP | S_IWOTH)) == 0 && is_mounted_secret(fd))
+		return 0;
 	return tls_secret_check(found, path, err);
 }
 
@@ -60,7 +73,7 @@ static int load_token(struct credentials *credentials, struct clog_error *err)
 	if (fd < 0)
 		return clog_error_set(err, -errno, "%s: %s", path, strerror(errno));
 	int rc = fstat(fd, &found) != 0 ? clog_error_set(err, -errno, "%s: %s", path, strerror(errno))
-	                                : check_file(&found, path, err);
+	                                : check_file(fd, &found, path, err);
 	if (rc == 0) {
 		const ssize_t size = read(fd, text, sizeof text);
 		rc = size < 0 ? clog_error_set(err, -errno, "%s: %s", path, strerror(errno))

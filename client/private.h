@@ -51,7 +51,7 @@
 #define CLIENT_HOLDS_MAX 2048u             /* readers held or waited for; past it -EAGAIN */
 #define CLIENT_QUEUES_MAX 64u              /* readers that records are taken from at once; past it -EAGAIN */
 #define CLIENT_TAKES_MAX 4096u             /* that wait or have a record; past it -EAGAIN */
-#define CLIENT_TOKEN_SIZE_MAX 4096u        /* bytes of a token */
+#define CLIENT_TOKEN_SIZE_MAX 16384u       /* bytes of a token, as many as members accept */
 #define CLIENT_ROSTER_MAX (CLIENT_SERVERS_MAX + SERVICE_MEMBERS_MAX)
 #define CLIENT_LOG_SIZE (SERVICE_NAME_SIZE + 16u) /* bytes of a log's name and id in a request, with their tags */
 

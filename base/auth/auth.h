@@ -11,8 +11,8 @@
 struct clog_error;
 struct auth_access;
 
-#define AUTH_NAME_SIZE 256u        /* bytes of a principal's name, the NUL included: OpenID allows a subject 255 */
-#define AUTH_BEARER_SIZE_MAX 4096u /* bytes of a bearer token: a JWT has hundreds */
+#define AUTH_NAME_SIZE 256u         /* bytes of a principal's name, the NUL included: OpenID allows a subject 255 */
+#define AUTH_BEARER_SIZE_MAX 16384u /* bytes of a bearer token: a JWT that lists groups can have 10 KiB */
 #define AUTH_TOKEN_SIZE 49u /* bytes of a token as text, the NUL included: "clog_" and 256 random bits in base64url */
 #define AUTH_TOKEN_VALUE_SIZE 256u    /* bytes of what is kept of one, the NUL included */
 #define AUTH_ACL_SIZE_MAX (32u << 10) /* bytes of an access list */

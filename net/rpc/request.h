@@ -8,7 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define REQUEST_HEADERS_SIZE_MAX (16u << 10) /* bytes of names and values, and 32 for each */
+#define REQUEST_HEADERS_SIZE_MAX (24u << 10) /* bytes of names and values, and 32 for each; a token may take 16 KiB */
 #define REQUEST_PATH_SIZE 128u               /* bytes, the NUL included; a longer one is no method's */
 
 /* All zero at first. */

@@ -138,12 +138,12 @@ static void a_token_is_taken_from_a_file_that_others_cannot_read(void **state)
 static void a_token_has_its_limit_and_a_folder_is_none(void **state)
 {
 	struct clog_error err = {0};
-	char *text = calloc(1, 5000);
-	memset(text, 'x', 4096);
+	char *text = calloc(1, 20000);
+	memset(text, 'x', 16384);
 	put("token", text, 0600);
 	assert_int_equal(open_with("127.0.0.1:1", NULL, path("token"), &err), 0);
 	far_close_client(world);
-	text[4096] = 'x';
+	text[16384] = 'x';
 	put("token", text, 0600);
 	assert_int_equal(open_with("127.0.0.1:1", NULL, path("token"), &err), -EINVAL);
 	assert_int_equal(open_with("127.0.0.1:1", NULL, folder, &err), -EINVAL);

@@ -280,7 +280,7 @@ class BadInput(HttpTest):
                              (b"http://evil.example/livez HTTP/1.1\r\nHost: localhost", 403)):
             answer = self.door.raw(b"GET " + text + b"\r\nConnection: close\r\n\r\n")
             self.assertIn(b" %d " % status, answer.split(b"\r\n")[0], text)
-        for garbage in (b"\x16\x03\x01\x02\0", b"GARBAGE\r\n\r\n", b"GET / HTTP/1.1\r\nA: " + b"x" * 20000,
+        for garbage in (b"\x16\x03\x01\x02\0", b"GARBAGE\r\n\r\n", b"GET / HTTP/1.1\r\nA: " + b"x" * 30000,
                         b"GET /%00 HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n", b"\r\n" * 9000, b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"):
             self.assertNotIn(b" 200 ", self.door.raw(garbage)[:20])
 

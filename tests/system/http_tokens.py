@@ -62,7 +62,7 @@ class HttpTokens(ClusterTest):
         # Whatever the connection is: a token is never more than itself, and one that is not good is nobody.
         self.assertEqual(self.admins[0].post("/v1/records", b"x", Authorization=reader).status, 403)
         for door in (self.doors[0], self.admins[0]):
-            for bad in ("Bearer clog_" + "A" * 43, "Bearer", "Bearer ", "Bearer x y", reader + "A", "Bearer " + "x" * 5000):
+            for bad in ("Bearer clog_" + "A" * 43, "Bearer", "Bearer ", "Bearer x y", reader + "A", "Bearer " + "x" * 17000):
                 self.refused(door.get("/v1/status", Authorization=bad),
                              "invalid_token" if bad[:7] == "Bearer " and bad[7:] else None)
             for bad in ("Basic YWRtaW46YWRtaW4=", "", "Digest x", reader[7:]):

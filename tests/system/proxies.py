@@ -84,6 +84,8 @@ class Examples(member.MemberTest):
         """Uses each way in through the proxy."""
         self.assertEqual(self.door.get("/readyz").status, 200)
         self.assertEqual(self.door.get("/v1/records").status, 403, "the proxy's own user has no rights")
+        large = self.door.get("/v1/records", Authorization="Bearer " + "x" * 12000)
+        self.assertEqual((large.status, large.code), (401, "EKEYREJECTED"))  # with large_client_header_buffers in nginx
         records = [bytes([number]) * 1_000_000 for number in range(8)]
         batch = json.dumps([encode(record) for record in records])
         made = self.door.post("/v1/records", batch, JSON, Authorization=self.bearer, Origin=ORIGIN)

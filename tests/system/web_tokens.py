@@ -114,16 +114,42 @@ class WebTokens(member.MemberTest):
         self.assert_told(self.member, "event=jwt_keys_kept")
         self.assertEqual(self.status(token), 200)
 
+    def token_file(self, token):
+        """The path of a file with a token."""
+        with open(self.member.folder + "/token", "w", encoding="ascii") as file:
+            os.chmod(file.name, 0o600)
+            file.write(token)
+        return file.name
+
+    def test_tokens_of_up_to_16_kib_pass_every_interface(self):
+        tokens = [self.keys[0].sign("a", self.claims | {"groups": "g" * size}) for size in (7500, 11800, 12300)]
+        self.assertEqual([len(token) >> 10 for token in tokens], [10, 15, 16])
+        for token in tokens[:2]:
+            answer = self.door.get("/v1/status", Authorization="Bearer " + token, Cookie="c" * 7000)
+            self.assertEqual(answer.status, 200)
+            self.run_program([clog(), "--token-file", self.token_file(token), "append", "-"], b"x", status=1)
+            self.assertIn(ACCOUNT + " may not produce", self.complaint)
+        self.assertEqual((self.status(tokens[2]), self.status("x" * 25000)), (401, 431))
+
+    def test_token_files_as_kubernetes_mounts_them(self):
+        path, volume = self.token_file(self.keys[0].sign("a", self.claims)), self.member.folder + "/volume"
+        os.mkdir(volume)
+        script = """mount -t tmpfs token "$1"; install -o "$3" -m "$4" "$2" "$1/token"; mount -o "remount,bind,$5" "$1"
+                    exec "$6" --token-file "$1/token" append -"""
+        for owner, mode, mount, accepted in (("0", "644", "ro", True), ("1000", "640", "ro", True),
+                                             ("0", "666", "ro", False), ("0", "644", "rw", False)):
+            done = subprocess.run(["unshare", "--mount", "sh", "-ec", script, "-", volume, path, owner, mode, mount, clog()],
+                                  input="x", capture_output=True, text=True, timeout=60, check=False)
+            self.assertIn(ACCOUNT + " may not produce" if accepted else "chmod 600", done.stderr)
+
     def test_who_is_let_in(self):
         for claims, status in (({"sub": "s" * 255}, 200), ({"sub": "s" * 256}, 401), ({"sub": "eve"}, 403),
                                ({"iss": "https://other"}, 401), ({"iss": None}, 401), ({"aud": "shop"}, 200),
                                ({"aud": "other"}, 401)):
             self.assertEqual(self.status(self.keys[0].sign("a", self.claims | claims)), status, claims)
         # The whole name and the reason get to the client.
-        with open(self.member.folder + "/token", "w", encoding="ascii") as file:
-            os.chmod(file.name, 0o600)
-            file.write(self.keys[0].sign("a", self.claims | {"sub": "s" * 255}))
-        self.run_program([clog(), "--token-file", file.name, "append", "-"], b"x", status=1)
+        path = self.token_file(self.keys[0].sign("a", self.claims | {"sub": "s" * 255}))
+        self.run_program([clog(), "--token-file", path, "append", "-"], b"x", status=1)
         self.assertIn("s" * 255 + " may not produce", self.complaint)
         unnamed = {name: value for name, value in self.claims.items() if name != "aud"}
         self.assertEqual(self.status(self.keys[0].sign("a", unnamed)), 401)

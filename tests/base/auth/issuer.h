@@ -6,7 +6,7 @@
 
 #include <openssl/evp.h>
 
-#define ISSUER_TOKEN_SIZE 8192
+#define ISSUER_TOKEN_SIZE 32768
 
 /* Makes a key: "RSA" with bits, or a curve by its name with 0. */
 EVP_PKEY *issuer_key(const char *kind, unsigned bits);

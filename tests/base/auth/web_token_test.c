@@ -365,9 +365,9 @@ static void what_is_said_twice_or_in_no_json_is_malformed(void **state)
 static void a_token_has_a_bound(void **state)
 {
 	(void)state;
-	char claims[4096] = "{\"sub\":\"bob\",\"exp\":1700003600,\"x\":\"";
+	char claims[AUTH_BEARER_SIZE_MAX] = "{\"sub\":\"bob\",\"exp\":1700003600,\"x\":\"";
 	const size_t head = strlen(claims);
-	for (size_t filling = 2850; filling < 3000; filling++) {
+	for (size_t filling = 12066; filling < 12216; filling++) {
 		memset(claims + head, 'x', filling);
 		snprintf(claims + head + filling, 3, "\"}");
 		const int status = with_claims(claims);
