@@ -5,9 +5,13 @@ RUN /clog/dev/package --output /package
 
 FROM debian:12-slim
 COPY --from=build /package /package
-# The package wants something that can make its user; the small program does.
+# The package's user, with the id that the Kubernetes objects name. A new volume at /var/lib/clog inherits the folder's owner.
+RUN groupadd --gid 7400 clog && \
+    useradd --uid 7400 --gid 7400 --home-dir /var/lib/clog --no-create-home --shell /usr/sbin/nologin clog && \
+    install -d -o clog -g clog -m 700 /var/lib/clog
+# The package depends on a sysusers program. ca-certificates is for a trace collector behind HTTPS.
 RUN apt-get update && \
-    apt-get install -y --no-install-recommends systemd-standalone-sysusers /package/clog_*.deb && \
+    apt-get install -y --no-install-recommends ca-certificates systemd-standalone-sysusers /package/clog_*.deb && \
     rm -rf /var/lib/apt/lists/* /package
 USER 7400:7400
 ENTRYPOINT ["clogd"]
