@@ -3,14 +3,19 @@
 image: clog:0.2.0
 imagePullSecrets: []
 replicas: 3           # 1, 3 or 5
-cluster: clog         # its name in certificates
+removedMembers: []    # to lower replicas: the pods that go, after clog member remove
+cluster: clog         # its name in certificates; cannot be changed later
 storage:
   size: 10Gi
   className: ""       # the cluster's default
 resources:
   requests: {cpu: 500m, memory: 512Mi}
   limits: {memory: 1Gi}
-args: []              # further options of clogd, such as --jwt-issuer=https://login.example.com
+jwt:                  # accept JSON Web Tokens
+  keysConfigMap: ""   # a ConfigMap with the issuer's public keys, as NAME.jwks or KID.pem
+  issuer: ""
+  audience: ""        # by default the cluster's name
+args: []              # further options of clogd, such as --tls-min=1.2
 nodeSelector: {}
 tolerations: []
 monitoringNamespace: monitoring # from where metrics may be read

@@ -8,5 +8,6 @@ components:
   - cert-manager # without it, make the secrets by clog cert
   # - monitoring # a ServiceMonitor for Prometheus' operator
   # - mount      # the log as files on each node; privileged
+  # - jwt        # tokens of service accounts or another issuer
 # images:
 #   - {name: clog, newName: images.example.com/clog, newTag: 0.2.0}

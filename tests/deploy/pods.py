@@ -115,6 +115,16 @@ class Cluster:
         self.pods.append(pod)
         return pod
 
+    def run_job(self, name, spec):
+        """Runs the pod of a job to its end, which has to be a success."""
+        self.count += 1
+        pod = Job(self, None, f"10.244.1.{self.count}", name, spec)
+        try:
+            if pod.process.wait(60) != 0:
+                raise AssertionError(f"{name} failed: {pod.told()}")
+        finally:
+            pod.kill()
+
     def roll(self):
         """Replaces one pod after the other, the last one first, as for a new template."""
         for ordinal in reversed(range(self.set["replicas"])):
@@ -143,10 +153,10 @@ class Cluster:
 class Pod:
     """One life of one pod."""
 
-    def __init__(self, cluster, ordinal, address):
+    def __init__(self, cluster, ordinal, address, name=None, spec=None):
         self.cluster, self.ordinal, self.address = cluster, ordinal, address
-        self.name = f"clog-{ordinal}"
-        self.spec = cluster.set["template"]["spec"]
+        self.name = name or f"clog-{ordinal}"
+        self.spec = spec or cluster.set["template"]["spec"]
         (self.container,) = self.spec["containers"]
         self.folder = f"{cluster.folder}/pods/{self.name}.{address}"
         self.changes = []  # (when, state)
@@ -188,27 +198,41 @@ class Pod:
     def volume(self, name):
         """The folder of a volume, with the owner that fsGroup gives it."""
         group = self.spec["securityContext"]["fsGroup"]
-        if any(claim["metadata"]["name"] == name for claim in self.cluster.set["volumeClaimTemplates"]):
-            folder = f"{self.cluster.folder}/claims/{name}-{self.name}"  # it outlives the pod
+        volume = next((volume for volume in self.spec["volumes"] if volume["name"] == name),
+                      {"persistentVolumeClaim": {"claimName": f"{name}-{self.name}"}})  # of the set's templates
+        if "persistentVolumeClaim" in volume or "ephemeral" in volume:
+            claim = volume.get("persistentVolumeClaim", {}).get("claimName", f"{self.name}-{name}")
+            folder = f"{self.cluster.folder}/claims/{claim}"  # it outlives the pod
             os.makedirs(folder, exist_ok=True)
             os.chown(folder, 0, group)
             os.chmod(folder, 0o2775)
             return folder
-        (volume,) = (volume for volume in self.spec["volumes"] if volume["name"] == name)
         folder = f"{self.folder}/{name}"
         os.makedirs(folder + "/..first")
         os.symlink("..first", folder + "/..data")
-        for source in volume["projected"]["sources"]:
-            for item in source["secret"]["items"]:
-                path = f"{folder}/..first/{item['path']}"
+        (options,) = (value for key, value in volume.items() if key != "name")
+        for source in options.get("sources", [volume]):
+            for origin, item in self.files(source):
+                path = f"{folder}/..first/{item}"
                 os.makedirs(os.path.dirname(path), exist_ok=True)
-                shutil.copy(f"{self.cluster.folder}/secrets/{source['secret']['name']}/{item['key']}", path)
-                os.chown(path, 0, group)
-                os.chmod(path, volume["projected"]["defaultMode"])
-                top = item["path"].split("/")[0]
+                shutil.copy(f"{self.cluster.folder}/secrets/{origin}", path)
+                token = "serviceAccountToken" in source
+                os.chown(path, self.spec["securityContext"]["runAsUser"] if token else 0, group)
+                os.chmod(path, (0o600 if token else options.get("defaultMode", 0o644)) | 0o440)
+                top = item.split("/")[0]
                 if not os.path.lexists(f"{folder}/{top}"):
                     os.symlink("..data/" + top, f"{folder}/{top}")
         return folder
+
+    def files(self, source):
+        """What a secret, a ConfigMap or a token puts into a volume: (path below secrets/, path in the volume)."""
+        if "serviceAccountToken" in source:
+            return [("tokens/" + source["serviceAccountToken"]["audience"], source["serviceAccountToken"]["path"])]
+        source = source.get("secret") or source["configMap"]
+        name = source.get("secretName") or source["name"]
+        items = source.get("items") or [{"key": key, "path": key}
+                                        for key in os.listdir(f"{self.cluster.folder}/secrets/{name}")]
+        return [(f"{name}/{item['key']}", item["path"]) for item in items]
 
     def start(self):
         """The container's process."""
@@ -218,16 +242,17 @@ class Pod:
         def expand(text):
             return re.sub(r"\$\((\w+)\)", lambda found: self.variables[found[1]], text)
 
-        for one in self.container["env"]:
+        for one in self.container.get("env", ()):
             self.variables[one["name"]] = expand(one["value"]) if "value" in one \
                 else fields[one["valueFrom"]["fieldRef"]["fieldPath"]]
-        words = map(expand, self.container["command"] + self.container["args"])
+        words = map(expand, self.container["command"] + self.container.get("args", []))
         zone = f"{NAMESPACE}.svc.cluster.local"
         with open(self.folder + "/resolv.conf", "w", encoding="ascii") as file:
             file.write(f"search {zone} svc.cluster.local cluster.local\nnameserver {NODE}\noptions ndots:5\n")
         with open(self.folder + "/hosts", "w", encoding="ascii") as file:
             own = f"{self.name}.{self.cluster.set['serviceName']}.{zone} {self.name}"
             file.write(f"127.0.0.1 localhost\n{self.address} {own}\n")
+            file.writelines(f"{address} clog\n" for address in self.cluster.endpoints()[:1])  # the Service
         mounts = [word for mount in self.container["volumeMounts"]
                   for word in (self.volume(mount["name"]), mount["mountPath"], "ro" if mount.get("readOnly") else "rw")]
         user, rights = self.spec["securityContext"], self.container["securityContext"]
@@ -327,3 +352,10 @@ class Pod:
         """What it said."""
         with open(self.folder + "/said", encoding="utf-8", errors="replace") as said:
             return said.read()
+
+
+class Job(Pod):
+    """The pod of a job, which has no probes."""
+
+    def watch(self):
+        pass

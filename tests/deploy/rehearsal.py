@@ -11,6 +11,7 @@ import http.client
 import json
 import os
 import random
+import shutil
 import signal
 import socket
 import ssl
@@ -25,8 +26,11 @@ import manifests
 from manifests import run
 from pods import Cluster, until
 
+import jwt  # of tests/system, which pods puts on the path
+
 SPACE = "/mnt"  # a disk in memory goes there
 WRITERS = 4
+ACCOUNT = "system:serviceaccount:clog:default"
 
 
 class Client:
@@ -82,11 +86,26 @@ class Rehearsal(unittest.TestCase):
     def setUp(self):
         with tempfile.TemporaryDirectory(prefix="clog-tools.") as tools:
             manifests.unpack(tools, "kubectl")
-            objects = manifests.kustomize(tools)
+            objects = manifests.kustomize(tools, "jwt")
         self.cluster = Cluster(SPACE, BUILD, objects)
         self.addCleanup(self.cluster.end)
         self.cluster.issue()
+        self.issue_token()
         self.clients, self.seen, self.begun = [], 0, time.monotonic()
+
+    def issue_token(self):
+        """Makes a service account's token, and the ConfigMaps of docs/kubernetes.md."""
+        secrets = SPACE + "/secrets"
+        key = jwt.Key(SPACE + "/issuer.key", SPACE + "/issuer.public")
+        claims = {"iss": "https://kubernetes.default.svc.cluster.local", "aud": ["clog"], "sub": ACCOUNT,
+                  "exp": int(time.time()) + 3600}
+        for path, text in (("clog-jwt-keys/kubernetes.jwks", json.dumps({"keys": [key.jwk("a")]})),
+                           ("tokens/clog", key.sign("a", claims))):
+            os.mkdir(os.path.dirname(f"{secrets}/{path}"))
+            with open(f"{secrets}/{path}", "w", encoding="ascii") as file:
+                file.write(text)
+        os.mkdir(secrets + "/clog-authority")
+        shutil.copy(secrets + "/clog-ops-tls/ca.crt", secrets + "/clog-authority")
 
     def run(self, result=None):
         result = super().run(result)
@@ -155,6 +174,53 @@ class Rehearsal(unittest.TestCase):
         self.assertEqual(cluster.killed, [])
         self.assert_written()
         self.say("all is there")
+
+        self.back_up_and_restore()
+        self.say("a backup was restored")
+        self.use_the_sidecar()
+        self.use_a_token()
+        self.say("the example clients appended")
+
+    def run_example(self, name):
+        """Runs the job of a file in examples/."""
+        self.cluster.run_job(name, manifests.example_pod(name))
+
+    def back_up_and_restore(self):
+        """The jobs of the manual's recipe, in its order."""
+        self.run_example("backup")
+        self.run_example("restore-check")
+        for ordinal in range(3):
+            self.cluster.running(ordinal).kill()
+            self.cluster.running(ordinal).lose_claims()
+        self.run_example("restore")
+        self.cluster.await_ready(*(self.cluster.create(ordinal) for ordinal in range(3)))
+        self.assert_written()
+
+    def use_the_sidecar(self):
+        """The sidecar's command mounts the log, and the application's user appends."""
+        spec, pod = manifests.example_pod("sidecar"), self.cluster.running(0)
+        words = " ".join(spec["initContainers"][0]["command"][1:])
+        for shown, here in (("/shared", SPACE + "/shared"), ("clog:8400", pod.address + ":8400"),
+                            ("/etc/clog/tls", SPACE + "/secrets/clog-ops-tls")):
+            words = words.replace(shown, here)
+        os.mkdir(SPACE + "/shared")
+        user = spec["containers"][0]["securityContext"]
+        self.assertNotEqual(user["runAsUser"], 0)
+        with subprocess.Popen([BUILD + "/cmd/clog", *words.split()]) as sidecar:
+            try:
+                until(lambda: os.path.ismount(SPACE + "/shared/log"), 60, "the log is mounted")
+                run("setpriv", f"--reuid={user['runAsUser']}", f"--regid={user['runAsGroup']}", "--clear-groups",
+                    "sh", "-ec", f"cd {SPACE}/shared/log; echo app >> append; head -c 1 log/stream")
+            finally:
+                sidecar.terminate()
+
+    def use_a_token(self):
+        """The job without a certificate is refused until the access list names its service account."""
+        self.assertRaisesRegex(AssertionError, ACCOUNT + " may do nothing", self.run_example, "token")
+        pod = self.cluster.running(0)
+        pod.execute("sh", "-c", f"printf 'p, cert:*, *, *\\np, jwt:{ACCOUNT}, log, produce\\n' | clog acl set -")
+        self.run_example("token")
+        until(lambda: self.records(pod)[-1] == "hello\n", 30, "the record is there")
 
     def assert_written(self):
         """Each member has what was acknowledged, where it was, and each record at most once."""

@@ -6,12 +6,17 @@ metadata:
   name: {{ .Release.Name }}
   labels: {{ include "clog.labels" . }}
 spec:
+  jobLabel: app.kubernetes.io/name # job="clog", which the alerts and the dashboard select
   selector:
     matchLabels: {app.kubernetes.io/instance: {{ .Release.Name }}, app.kubernetes.io/component: peers}
   endpoints:
     - port: https
       path: /metrics
       scheme: https
+      relabelings: # they group by cluster, which becomes NAMESPACE/RELEASE
+        - sourceLabels: [__meta_kubernetes_namespace, __meta_kubernetes_service_label_app_kubernetes_io_instance]
+          separator: /
+          targetLabel: cluster
       tlsConfig:
         serverName: {{ .Release.Name }}
         ca: {secret: {name: {{ .Release.Name }}-metrics-tls, key: ca.crt}}

@@ -1,3 +1,4 @@
+{{- $jwt := .Values.jwt | default dict -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -60,6 +61,15 @@ spec:
             - --mount=/run/clog/log
             - --allow-other
             {{- end }}
+            {{- if $jwt.keysConfigMap }}
+            - --jwt-keys=/etc/clog/keys
+            {{- end }}
+            {{- with $jwt.issuer }}
+            - {{ print "--jwt-issuer=" . | quote }}
+            {{- end }}
+            {{- with $jwt.audience }}
+            - {{ print "--jwt-audience=" . | quote }}
+            {{- end }}
             {{- range .Values.args }}
             - {{ . | quote }}
             {{- end }}
@@ -108,6 +118,9 @@ spec:
             {{- end }}
             - {name: data, mountPath: /var/lib/clog}
             - {name: tls, mountPath: /etc/clog/tls, readOnly: true}
+            {{- if $jwt.keysConfigMap }}
+            - {name: keys, mountPath: /etc/clog/keys, readOnly: true}
+            {{- end }}
       volumes:
         {{- if .Values.hostMount }}
         - name: mount
@@ -126,6 +139,10 @@ spec:
                     - {key: tls.crt, path: {{ $member }}/tls.crt}
                     - {key: tls.key, path: {{ $member }}/tls.key}
               {{- end }}
+        {{- with $jwt.keysConfigMap }}
+        - name: keys
+          configMap: {name: {{ quote . }}}
+        {{- end }}
   volumeClaimTemplates:
     - metadata:
         name: data

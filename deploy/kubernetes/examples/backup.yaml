@@ -15,11 +15,21 @@ spec:
           restartPolicy: OnFailure
           enableServiceLinks: false
           automountServiceAccountToken: false
-          securityContext: {runAsNonRoot: true, runAsUser: 7400, runAsGroup: 7400, fsGroup: 7400}
+          securityContext:
+            runAsNonRoot: true
+            runAsUser: 7400
+            runAsGroup: 7400
+            fsGroup: 7400
+            fsGroupChangePolicy: OnRootMismatch
+            seccompProfile: {type: RuntimeDefault}
           containers:
             - name: backup
               image: clog:0.2.0
               command: [clog, backup, /backup/clog, --server=clog:8400, --tls=/etc/clog/tls]
+              securityContext:
+                allowPrivilegeEscalation: false
+                readOnlyRootFilesystem: true
+                capabilities: {drop: [ALL]}
               volumeMounts:
                 - {name: backup, mountPath: /backup}
                 - {name: tls, mountPath: /etc/clog/tls, readOnly: true}

@@ -3,6 +3,7 @@ apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
   name: data-clog-0
+  labels: {app.kubernetes.io/name: clog, app.kubernetes.io/instance: clog}
 spec:
   accessModes: [ReadWriteOnce]
   resources:
@@ -19,11 +20,21 @@ spec:
       restartPolicy: Never
       enableServiceLinks: false
       automountServiceAccountToken: false
-      securityContext: {runAsNonRoot: true, runAsUser: 7400, runAsGroup: 7400, fsGroup: 7400}
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 7400
+        runAsGroup: 7400
+        fsGroup: 7400
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
       containers:
         - name: restore
           image: clog:0.2.0
           command: [clog, restore, /backup/clog, /var/lib/clog/data, --name=clog-0, --cluster=clog]
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: backup, mountPath: /backup}
             - {name: data, mountPath: /var/lib/clog}

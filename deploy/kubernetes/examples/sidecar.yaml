@@ -10,7 +10,8 @@ spec:
     - name: clog
       image: clog:0.2.0
       restartPolicy: Always
-      command: [clog, mount, /shared/log, --allow-other, --server=clog:8400, --tls=/etc/clog/tls]
+      # With mode 666 the application may append and read under any user id. Only this pod sees the mount.
+      command: [clog, mount, /shared/log, --allow-other, --mode=666, --server=clog:8400, --tls=/etc/clog/tls]
       startupProbe: # the application starts once the log is there
         exec: {command: [mountpoint, -q, /shared/log]}
         periodSeconds: 1
@@ -23,6 +24,7 @@ spec:
     - name: app
       image: debian:12-slim
       command: [sh, -c, "while sleep 10; do date >> /shared/log/append; done"]
+      securityContext: {runAsNonRoot: true, runAsUser: 1000, runAsGroup: 1000}
       volumeMounts:
         - {name: shared, mountPath: /shared, mountPropagation: HostToContainer}
   volumes:

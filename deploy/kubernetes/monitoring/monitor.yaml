@@ -5,12 +5,17 @@ metadata:
   name: clog
   labels: {app.kubernetes.io/name: clog, app.kubernetes.io/instance: clog}
 spec:
+  jobLabel: app.kubernetes.io/name # job="clog", which the alerts and the dashboard select
   selector:
     matchLabels: {app.kubernetes.io/instance: clog, app.kubernetes.io/component: peers}
   endpoints:
     - port: https
       path: /metrics
       scheme: https
+      relabelings: # they group by cluster, which becomes NAMESPACE/RELEASE
+        - sourceLabels: [__meta_kubernetes_namespace, __meta_kubernetes_service_label_app_kubernetes_io_instance]
+          separator: /
+          targetLabel: cluster
       tlsConfig:
         serverName: clog
         ca: {secret: {name: clog-metrics-tls, key: ca.crt}}
