@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define ABSENT_MS 500u /* for which addresses are tried where nothing listens */
+#define ABSENT_MS 300u /* for which addresses are tried where nothing listens */
 #define AGAIN_MS 50u   /* between those attempts */
 
 static void take_ready(void *arg, int status, const char *sentence)

@@ -129,10 +129,16 @@ class Local(member.MemberTest):
         self.clogd("--config", "n2/clogd.yaml", "--data", "tried")
         self.await_voters(3)
         self.assertEqual(self.clog("append", "--server", "local/n3", feed="late\n"), "1\n")
+        self.clog("backup", "saved")
+        mount = self.spawn(["clog", "mount", "far"], env=self.environment, stderr=subprocess.DEVNULL)
+        self.addCleanup(self.stop, mount)
+        until(lambda: member.mounts(self.folder + "/far"), 60, "the client's mount is there")
+        self.assertEqual(member.read(self.folder + "/far/log/stream"), b"early\nlate\n")
         self.stop(first)
         shutil.rmtree(self.folder + "/n1/data")
         self.clogd("--config", "n1/clogd.yaml")
-        until(lambda: self.clog("read", "0..", "--server", "local/n1", status=None) == "early\nlate\n", 60, "n1 is back")
+        until(lambda: self.clog("read", "0..", "--server", "local/n1", status=None) == "early\nlate\n", 60,
+              "n1 is back")
         shutil.copytree(self.folder + "/admin", self.folder + "/config/clog")
         self.assertEqual(self.clog("read", "0"), "early\n")
 
