@@ -1,6 +1,6 @@
 #include "base/channel/local.h"
 
-#include "base/channel/private.h"
+#include "base/error/error.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -11,6 +11,7 @@
 #include <sys/random.h>
 #include <sys/un.h>
 #include <unistd.h>
+#include <uv.h>
 
 #define PREFIX "clog/"
 #define LISTENING " 00010000 0001 01 " /* flags, type and state of a stream's listener in /proc/net/unix */
@@ -201,28 +202,12 @@ size_t local_list(const struct local_address *address, struct local_member membe
 	return scan(address, members, NULL);
 }
 
-int local_connect(struct channel **channel, struct channels *channels, const struct local_address *address,
-                  const struct channel_ops *ops, void *arg)
+int local_open(const struct local_address *address)
 {
 	struct local_member members[LOCAL_MEMBERS_MAX];
 	int fd = -1;
 	const size_t count = scan(address, members, &fd);
-	if (count == 0)
-		return -ECONNREFUSED;
-	int rc = count > 1 ? -ENOTUNIQ : channels_admit(channels, fd);
-	if (rc == 0)
-		rc = channel_create(channel, channels, AF_UNSPEC, NULL, TLS_CONNECT, ops, arg);
-	if (rc != 0) {
+	if (count > 1)
 		close(fd);
-		return rc;
-	}
-	(*channel)->connects = true;
-	rc = uv_tcp_open(&(*channel)->tcp, fd); /* which takes any stream socket */
-	if (rc != 0)
-		close(fd);
-	else
-		rc = channel_begin(*channel);
-	if (rc != 0)
-		channel_destroy(*channel);
-	return rc;
+	return count == 0 ? -ECONNREFUSED : count > 1 ? -ENOTUNIQ : fd;
 }

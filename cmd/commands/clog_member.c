@@ -59,11 +59,16 @@ static int take_words(struct words *words, const struct target *target, int argc
 	return CLOG_OK;
 }
 
-/* Gives the path of a member's folder or of a file in it. -EINVAL for what cannot be a member's name. */
-static int path_of(char path[PATH_MAX], const char *mount, const char *member, const char *file, struct clog_error *err)
+static int check_name(const char *member, struct clog_error *err)
 {
 	if (member[0] == '\0' || member[0] == '.' || strchr(member, '/') != NULL)
 		return clog_error_set(err, -EINVAL, "'%s' is no member's name", member);
+	return 0;
+}
+
+/* Gives the path of a member's folder or of a file in it. */
+static int path_of(char path[PATH_MAX], const char *mount, const char *member, const char *file, struct clog_error *err)
+{
 	if (snprintf(path, PATH_MAX, "%s/cluster/%s%s", mount, member, file) >= PATH_MAX)
 		return clog_error_set(err, -ENAMETOOLONG, "%s: the path is too long", mount);
 	return 0;
@@ -179,6 +184,8 @@ static int explain(int code, const char *member, const char *path, enum service_
 static int remove_member(const struct words *words, const char *member, struct clog_error *err)
 {
 	char path[PATH_MAX];
+	if (check_name(member, err) != 0)
+		return CLOG_USAGE;
 	if (words->mount == NULL)
 		return members_text_change(words->target, member, NULL, err);
 	if (path_of(path, words->mount, member, "", err) != 0)
@@ -189,6 +196,8 @@ static int remove_member(const struct words *words, const char *member, struct c
 static int write_role(const struct words *words, const char *member, const char *role, struct clog_error *err)
 {
 	char path[PATH_MAX];
+	if (check_name(member, err) != 0)
+		return CLOG_USAGE;
 	if (words->mount == NULL)
 		return members_text_change(words->target, member, role, err);
 	if (path_of(path, words->mount, member, "/role", err) != 0)
