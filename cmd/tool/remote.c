@@ -113,7 +113,7 @@ static int check_one_cluster(struct remote *remote, const char *servers, struct 
 		const int status = open_once(remote, &(struct target){.servers = server, .pace = CLIENT_QUIET}, 1, err);
 		if (status != CLOG_OK)
 			return status;
-		client_state(remote->clients[0], &state);
+		service_state(remote->service, &state);
 		remote_close(remote);
 		if (cluster != 0 && state.cluster != 0 && state.cluster != cluster) {
 			clog_error_set(err, -ENOTUNIQ,
