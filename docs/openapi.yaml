@@ -480,6 +480,15 @@ components:
         next_offset: {$ref: "#/components/schemas/Number"}
         bytes: {$ref: "#/components/schemas/Number"}
         retention: {$ref: "#/components/schemas/Retention"}
+        readers:
+          type: object
+          description: Present if the log has readers, and the client may consume it or observe the cluster.
+          required: [count, max_lag, slowest]
+          additionalProperties: false
+          properties:
+            count: {type: integer, minimum: 1}
+            max_lag: {$ref: "#/components/schemas/Number"}
+            slowest: {type: string, description: The name of a reader with that lag.}
     Logs:
       type: object
       required: [count, logs]

@@ -79,14 +79,30 @@ bool http_logs_state(struct http_request *request, struct service_log *log)
 
 /* ---- Describing ---- */
 
+/* Sums up a log's readers for a caller who may list them, or who may read their lags in the metrics. */
+static void print_readers(FILE *file, const struct http_request *request, const struct service_log *log)
+{
+	struct service_reader reader = {0}, slowest = {0};
+	size_t count = 0;
+	for (; service_reader_next(request->http->service, log->id, reader.name, &reader); count++)
+		if (count == 0 || service_reader_lag(log, &reader) > service_reader_lag(log, &slowest))
+			slowest = reader;
+	if (count > 0 &&
+	    (gate_has(&request->caller, AUTH_CONSUME, log->name) || gate_has(&request->caller, AUTH_OBSERVE, HTTP_LOG)))
+		fprintf(file, ",\"readers\":{\"count\":%zu,\"max_lag\":%" PRIu64 ",\"slowest\":\"%s\"}", count,
+		        service_reader_lag(log, &slowest), slowest.name);
+}
+
 /* Printed directly, since a tree of JSON for all logs would hold up appends. No valid name needs escaping. */
-static void print_log(FILE *file, const struct service_log *log)
+static void print_log(FILE *file, const struct http_request *request, const struct service_log *log)
 {
 	fprintf(file,
 	        "{\"name\":\"%s\",\"id\":%" PRIu32 ",\"first_offset\":%" PRIu64 ",\"next_offset\":%" PRIu64
-	        ",\"bytes\":%" PRIu64 ",\"retention\":{\"bytes\":%" PRIu64 ",\"seconds\":%" PRIu64 "}}",
+	        ",\"bytes\":%" PRIu64 ",\"retention\":{\"bytes\":%" PRIu64 ",\"seconds\":%" PRIu64 "}",
 	        log->name, log->id, log->first_offset, log->next_offset, log->stream_end - log->stream_begin,
 	        log->retain_bytes, log->retain_ns / SECOND_NS);
+	print_readers(file, request, log);
+	fputc('}', file);
 }
 
 static void print_list(FILE *file, const struct http_request *request, const struct service_log *logs, size_t count)
@@ -95,7 +111,7 @@ static void print_list(FILE *file, const struct http_request *request, const str
 	for (size_t i = 0; i < count && (!request->target.has_limit || i < request->target.limit); i++) {
 		if (i > 0)
 			fputc(',', file);
-		print_log(file, &logs[i]);
+		print_log(file, request, &logs[i]);
 	}
 	fputs("]}", file);
 }
@@ -112,7 +128,7 @@ static void describe(struct http_request *request, const struct service_log *log
 	if (request->target.route == HTTP_LOGS)
 		print_list(file, request, logs, count);
 	else
-		print_log(file, logs);
+		print_log(file, request, logs);
 	const bool failed = fputc('\n', file) == EOF || ferror(file);
 	if (fclose(file) != 0 || failed || text == NULL) {
 		free(text);

@@ -2,7 +2,8 @@ jansson_dep = dependency('jansson')
 dashboard = custom_target('dashboard', output: 'dashboard.h', command: [find_program('python3'), '-B', files('dashboard.py'),
   '@OUTPUT@', '@INPUT@'], input: files('dashboard/dashboard.html', 'dashboard/dashboard.css', 'dashboard/ask.js',
   'dashboard/words.js', 'dashboard/logs.js', 'dashboard/measure.js', 'dashboard/status.js', 'dashboard/graph.js', 'dashboard/watch.js',
-  'dashboard/tail.js', 'dashboard/record.js', 'dashboard/start.js'))
+  'dashboard/table.js', 'dashboard/overview.js', 'dashboard/readers.js', 'dashboard/tail.js', 'dashboard/history.js',
+  'dashboard/record.js', 'dashboard/start.js'))
 http_lib = static_library('http', dashboard, 'http.c', 'http_about.c', 'http_admin.c', 'http_answer.c',
   'http_append.c', 'http_condition.c', 'http_head.c', 'http_json.c', 'http_listen.c', 'http_logs.c',
   'http_origin.c', 'http_page.c', 'http_parse.c', 'http_pieces.c',

@@ -237,7 +237,7 @@ class Pages(member.MemberTest):
     def test_the_dashboard_shows_the_log_and_runs_nothing_of_it(self):
         self.append(b"hello\n", HOSTILE, "päärynä ‮txet\n".encode(), b"\0\xff\xfe binary", b"a" * 5000)
         self.browser.complaints()
-        self.browser.open(self.url + "/")
+        self.browser.open(self.url + "/#log=log")
         until(lambda: self.browser.text("#next") == "5" and "aaaa" in self.browser.text("#records"), 20, "it shows the log")
         shown = self.browser.text("#records")
         self.assertIn(HOSTILE.decode(), shown)
@@ -294,10 +294,13 @@ class Pages(member.MemberTest):
         until(lambda: "401" in (self.browser.text("#notice") or ""), 20, "it says that a token is needed")
         self.assertNotIn("behind the token", self.browser.text("body"))
         self.browser.type("#token", token)
+        self.assertEqual(self.browser.run("return document.querySelector('#token').type"), "password")
+        until(lambda: self.browser.text("#logs-count") == "1 log", 20, "it lists the logs")
+        self.browser.click("#logs tbody a")
         until(lambda: "behind the token" in self.browser.text("#records"), 20, "it shows the log")
         until(lambda: self.browser.text("#health") == "ok", 20, "and the status")
         self.assertEqual(self.browser.run("return [localStorage.length, sessionStorage.length, document.cookie, location.href]"),
-                         [0, 0, "", url])
+                         [0, 0, "", url + "#log=log"])
         self.assertNotIn(token, self.browser.run("return document.documentElement.outerHTML"))
         # Of two rights one is taken away: what the other allows goes on.
         grant("consume")

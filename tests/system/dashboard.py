@@ -4,6 +4,7 @@ CLOG_PICTURES names a folder for pictures of it.
 """
 
 import itertools
+import json
 import os
 import shutil
 import signal
@@ -11,10 +12,11 @@ import signal
 import member
 from chromium import Browser
 from cluster import ClusterTest
-from http_client import Door, together
+from http_client import Door, encode, together
 from wait import until
 
 PORT = 7480
+JSON = "application/json"
 AXE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../node/node_modules/axe-core/axe.min.js")
 WIDTHS = (640, 390, 320)  # the first is also 1280 at a zoom of 200 %
 
@@ -49,6 +51,11 @@ class DashboardTest(ClusterTest):
             shown = self.browser.run(script, selector)
             return shown if all(text in shown for text in texts) else None
         return until(found, 20, f"{selector} shows {texts}")
+
+    def rows(self, selector):
+        """What a table's body shows, by rows and cells."""
+        return self.browser.run("const rows = [...document.querySelectorAll(arguments[0] + ' tr')];"
+                                "return rows.map(row => [...row.cells].map(cell => cell.innerText))", selector)
 
     def emulate(self, scheme, width, height=900):
         self.browser.command("Emulation.setEmulatedMedia", features=[{"name": "prefers-color-scheme", "value": scheme}])
@@ -89,6 +96,7 @@ class Watched(DashboardTest):
         self.open(own)
         self.shows("#health", "ok")
         self.shows("#members", "leader", "follower", "voter")
+        self.assertRegex(self.shows("#disk", "free"), r"^[\d.]+ [kMGTP]B free$")
         self.shows("#latency .when", "no appends through this member")
         self.assertEqual(self.door(own).post("/v1/records", b"hello").status, 201)
         until(lambda: self.browser.text("#latency [data-of=median]") != "–", 20, "the latency is shown")
@@ -102,7 +110,7 @@ class Watched(DashboardTest):
         leader.kill()
         self.shows("#health", "voter unreachable")
         self.shows("#notice", leader.name, "cannot be reached")
-        row = next(line for line in self.rows() if line[0].startswith(leader.name))
+        row = next(line for line in self.rows("#members") if line[0].startswith(leader.name))
         self.assertIn("unreachable", row[1])
         self.assertRegex(row[2], r"^(unknown|at least [1-9])[^$]*not heard since \d\d:\d\d:\d\d$")
         until(lambda: self.browser.text("#leader") in (own.name, other.name), 20, "the next leader is shown")
@@ -132,12 +140,8 @@ class Watched(DashboardTest):
         self.shows("#health", "ok")
         self.assertEqual(self.browser.text("#notice"), "")
         self.assertEqual(self.door(own).post("/v1/records", b"all are back").status, 201)
+        self.browser.click("#logs tbody a")
         self.shows("#records", "all are back")
-
-    def rows(self):
-        """What the table of members shows, by rows and cells."""
-        return self.browser.run("const rows = [...document.querySelectorAll('#members tr')];"
-                                "return rows.map(row => [...row.cells].map(cell => cell.innerText))")
 
 
 class Alone(DashboardTest):
@@ -151,7 +155,7 @@ class Alone(DashboardTest):
 
     def test_the_tail_starts_afresh_in_a_new_cluster(self):
         self.append(b"lost", b"lost")
-        self.open(self.member)
+        self.open(self.member, "/ui#log=log")
         self.shows("#records", "lost")
         self.assertEqual(self.member.stop(), 0)
         shutil.rmtree(self.member.data)
@@ -212,7 +216,7 @@ class Alone(DashboardTest):
         until(lambda: self.browser.text("#bytes-shown") == "last <b>one</b>", 20, "the record is shown")
         self.browser.click("#close")
         shown = self.browser.run("return [location.hash, document.querySelector('#record').hidden]")
-        self.assertEqual(shown, ["", True])
+        self.assertEqual(shown, ["#log=log", True])
 
     def test_one_of_10000_logs_is_chosen(self):
         door = self.door(self.member)
@@ -227,12 +231,26 @@ class Alone(DashboardTest):
         self.append(b"of the default log")
         for record in (b"first order", b"second order"):
             door.post("/v1/logs/shop-9870/records", record)
+        door.ask("PUT", "/v1/logs/shop-9870/readers/billing")
+        door.ask("PUT", "/v1/logs/shop-5000/retention", '{"bytes":2000000,"seconds":7200}', Content_Type=JSON)
         self.open(self.member)
-        self.shows("#records", "of the default log")
-        self.browser.click("#logs summary")
-        self.shows("#log-count", "The first 50 of 10,001 logs")
+        self.shows("#logs-count", "1–15 of 10,001 logs")
+        self.shows("#tiles", "10,001", "billing in shop-9870")
+
+        def first_by(column):
+            self.browser.type(f"#logs th:nth-child({column}) button", "\n")
+            return self.rows("#logs tbody")[0]
+        self.assertEqual(first_by(5)[:1] + self.rows("#logs tbody")[0][2:],
+                         ["shop-9870", "23 B", "unlimited", "2", "billing"])
+        self.assertEqual(first_by(4)[3], "unlimited")
+        self.assertEqual(first_by(4)[::3], ["shop-5000", "2 h, 2 MB"])
+        self.assertEqual([first_by(column)[0] for column in (3, 1, 1)], ["shop-9870", "log", "shop-9999"])
+        self.browser.click("#logs .pages [value='1']")
+        self.assertEqual([row[0] for row in self.rows("#logs tbody")], [f"shop-{9984 - n}" for n in range(15)])
         self.inspect("logs")
-        self.browser.type("#log-prefix", "shop-987\n")
+        self.browser.type("#log-filter", "P-987")
+        self.shows("#logs-count", "10 logs")
+        self.browser.type("#log-filter", "0\n")
         self.assertNotIn("default", self.shows("#records", "second order"))
         self.shows("#count", "2 records")
         self.browser.click("#records a")
@@ -247,11 +265,57 @@ class Alone(DashboardTest):
         door.post("/v1/logs/shop-9870/records", b"born again")
         self.shows("#records", "born again")
         self.browser.run("location.hash = 'log=..'")
-        self.shows("#logs summary", "invalid name", "does not exist")
-        self.browser.click("#logs summary")
-        self.shows("#log-count", "10,001 logs")
-        self.browser.click("#log-list a")
-        self.shows("#records", "of the default log")
+        self.shows("#log-title", "invalid name", "does not exist")
+        self.browser.click("#back")
+        self.shows("#logs tbody", "shop-9870", "10 B")
+        self.assertEqual(self.browser.run("return document.activeElement.id"), "logs-title")
+
+    def test_a_busy_log_with_its_readers_and_a_search(self):
+        door, orders = self.door(self.member), "/v1/logs/orders"
+
+        def append(*records):
+            answer = door.post(orders + "/records", json.dumps([encode(record) for record in records]), JSON)
+            self.assertEqual(answer.status, 201)
+        door.create_log("orders")
+        append(*(b"old tea %d" % n for n in range(10)))
+        append(*(b"new %s %d" % (b"coffee" if n % 100 else b"<b>Tea</b> (1+1)", n) for n in range(10, 250)))
+        for reader in ("billing", "mail?from=240"):
+            door.ask("PUT", f"{orders}/readers/{reader}")
+        door.ask("DELETE", orders + "/records?below=3")
+        self.assertEqual(door.ask("POST", orders + "/readers/mail/take").status, 200)
+        self.open(self.member)
+
+        def busy():
+            append(b"more")
+            return any(row[0] == "orders" and row[1] not in ("–", "0") for row in self.rows("#logs tbody")[:1])
+        until(busy, 20, "the busy log comes first, with its rate")
+        end = door.get(orders).json["next_offset"]
+        self.browser.type("#logs tbody a", "\n")
+        self.shows("#readers", "1 in flight")
+        billing, mail = self.rows("#readers tbody")
+        self.assertEqual((billing[0], *billing[2:]), ("billing", f"{end - 3:,}", "3", "–"))
+        self.assertEqual(mail, ["mail", "240", f"{end - 240:,}", "0", f"user:{os.getuid()} on n1 1 in flight"])
+
+        # The filter finds records that were not in the list, and new ones.
+        self.browser.type("#text", "<B>tea</b> (1+\n")
+        self.shows("#records", "(1+1) 100", "(1+1) 200")
+        append(b"no match", b"x" * 5000 + b"<b>tea</b> (1+2)")
+        self.assertNotRegex(self.shows("#records", "(1+2)"), "no match|coffee|more")
+        marks = "return [...document.querySelectorAll('#records span *')].map(mark => mark.tagName + mark.innerText)"
+        self.assertEqual(self.browser.run(marks), ["MARK<b>tea</b> (1+"] + ["MARK<b>Tea</b> (1+"] * 2)
+
+        self.browser.type("#since", door.get(orders + "/records/10", Accept=JSON).json["time"] + "\n")
+        self.shows("#scope", f"3 matching records among 10 to {end + 1}", "The log ends here")
+        self.inspect("search")
+        self.browser.type("#text", "\ue003" * 14)  # backspaces
+        self.shows("#scope", "Records 10 to 109")
+        self.browser.click("#later")
+        self.shows("#scope", "Records 110 to 209")
+        self.assertRegex(self.browser.text("#records"), r"^110\s[^$]*new coffee 209$")
+        self.browser.type("#since", "<i>\n")
+        self.shows("#scope", "(400)")
+        self.browser.click("#live")
+        self.shows("#records", "no match")
 
     def test_latency_comes_from_the_buckets_that_grew(self):
         self.open(self.member)

@@ -161,6 +161,12 @@ class Members(MembersTest):
         self.assertEqual(ann.get("/v1/logs/inbox").json["id"], inbox)
         self.assertEqual((ann.get("/v1/logs").json["count"], eve.get("/v1/logs").status), (2, 403))
         self.assertEqual(ann.post("/v1/logs/inbox/records", b"x").status, 201)
+        for reader in ("done?from=1", "slow"):
+            ops.ask("PUT", "/v1/logs/inbox/readers/" + reader)
+        ann.ask("PUT", ORDERS + "/readers/own")
+        self.assertEqual(ops.get("/v1/logs/inbox").json["readers"], {"count": 2, "max_lag": 1, "slowest": "slow"})
+        self.assertEqual([log.get("readers") for log in ann.get("/v1/logs").json["logs"]],
+                         [None, {"count": 1, "max_lag": 0, "slowest": "own"}], "a producer sees no readers")
         for path in ("/v1/acl", "/v1/tokens", "/v1/members", "/v1/status", "/metrics", "/v1/records",
                      "/v1/logs/inbox/records"):
             self.assertEqual(ann.get(path).status, 403, path)

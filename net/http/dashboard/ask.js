@@ -35,6 +35,9 @@ async function ask(path, signal, {method = 'GET', accept = '*/*'} = {}) {
   return answer;
 }
 
+const askJson = async (path, signal) => (await ask(path, signal)).json();
+const reasonOf = error => error instanceof Refusal ? error.message : 'There is no answer.';
+
 // The offsets of the first record kept and of the next one to come, for those who may read records and not the status.
 async function ends(signal) {
   const {headers} = await ask(logPath('/records'), signal, {method: 'HEAD'});
@@ -52,4 +55,19 @@ function wait(ms, signal) {
     document.addEventListener('visibilitychange', end, {signal: over.signal});
     addEventListener('online', end, {signal: over.signal});
   });
+}
+
+// Calls update again and again while the page is visible. It gives the pause in ms; its errors go to failed.
+async function poll(signal, update, failed) {
+  while (!signal.aborted) {
+    let pause = 1000;
+    try {
+      if (!document.hidden) pause = await update(AbortSignal.any([signal, AbortSignal.timeout(15000)]));
+    } catch (error) {
+      if (signal.aborted) return;
+      failed(error);
+      if ([401, 403].includes(error.status)) pause = REFUSED_MS;
+    }
+    if (!signal.aborted) await wait(pause, signal);
+  }
 }

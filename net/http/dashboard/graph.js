@@ -58,7 +58,7 @@ function grid(chart, {x, y, marks, width, bottom, now, span}) {
     shapes.push(shape('path', {class: 'grid', d: `M${LEFT},${y(value)}H${width - RIGHT}`}),
       shape('text', {x: LEFT - 6, y: y(value) + 4, class: 'end'}, chart.words(value)));
   }
-  const step = STEPS_MS.find(ms => span / ms <= 5);
+  const step = STEPS_MS.find(ms => span / ms <= 5 && ms / span * width > 70) ?? 2 * STEPS_MS.at(-1);
   for (let time = Math.ceil((now - span) / step) * step; time <= now; time += step) {
     shapes.push(shape('path', {class: 'grid', d: `M${x(time)},${bottom}v4`}));
     const words = clock(time).slice(0, step < 60000 ? 8 : 5);

@@ -1,17 +1,14 @@
-// Which log the page shows: its address says so (#log=orders). The member searches the names, since there may be
-// thousands.
+// What the page shows, by its address: the overview, or one log (#log=orders).
 const DEFAULT_LOG = 'log';
-const LISTED = 50;  // logs in the selector
-let logName = DEFAULT_LOG;
-let listing = new AbortController();
+let logName = null;  // null: the overview
 
 const inAddress = key => new URLSearchParams(location.hash.slice(1)).get(key) ?? undefined;
-const addressedLog = () => inAddress('log') || DEFAULT_LOG;
+const addressedLog = () => inAddress('log') || (inAddress('offset') === undefined ? null : DEFAULT_LOG);
 const isLogName = name => /^[\w-][\w.-]{0,62}$/.test(name);
 
 // The page's address for a log, and for a record in it.
 function address(name, offset) {
-  const parts = new URLSearchParams(name === DEFAULT_LOG ? {} : {log: name});
+  const parts = new URLSearchParams({log: name});
   if (offset !== undefined) parts.set('offset', offset);
   return '#' + parts;
 }
@@ -19,69 +16,14 @@ function address(name, offset) {
 // The path of something in the log that is shown. A browser would resolve a name such as ".." to another log's path.
 function logPath(rest) {
   if (!isLogName(logName)) throw new Refusal(400, 'EINVAL', 'This is not the name of a log.');
-  return (logName === DEFAULT_LOG ? '/v1' : '/v1/logs/' + logName) + rest;
-}
-
-async function findLogs(prefix, limit, signal) {
-  if (prefix && !isLogName(prefix)) return {count: 0, logs: []};
-  return (await ask(`/v1/logs?prefix=${prefix}&limit=${limit}`, signal)).json();
+  return '/v1/logs/' + logName + rest;
 }
 
 // The figures that replace the default log's in the status; undefined where the log is missing or may not be seen.
-// They come from the listing, which never waits for a leader.
+// They come from the listing, which answers without a leader even for a name that it does not know.
 async function logFigures(signal) {
-  if (logName === DEFAULT_LOG) return {};
-  const {logs} = await findLogs(logName, 1, signal);
+  if (logName === null || logName === DEFAULT_LOG) return {};
+  const {logs} = isLogName(logName) ? await askJson(`/v1/logs?prefix=${logName}&limit=1`, signal) : {logs: []};
   const {id, first_offset, next_offset, bytes} = logs.find(({name}) => name === logName) ?? {};
   return {log_id: id, first_offset, next_offset, bytes};
 }
-
-function logItem(log) {
-  const [made, link, name, kept] = ['li', 'a', 'span', 'span'].map(tag => document.createElement(tag));
-  link.href = address(log.name);
-  if (log.name === logName) link.setAttribute('aria-current', 'true');
-  name.textContent = log.name;
-  kept.className = 'soft';
-  if ('bytes' in log) kept.textContent = `${count(log.next_offset - log.first_offset, 'record')}, ${size(log.bytes)}`;
-  link.append(name, ' ', kept);
-  made.append(link);
-  return made;
-}
-
-// False where a later search has replaced this one.
-async function listLogs() {
-  listing.abort();
-  listing = new AbortController();
-  const {signal} = listing, limit = AbortSignal.any([signal, AbortSignal.timeout(HOPELESS_MS)]);
-  let logs = [], text;
-  try {
-    const found = await findLogs(at('log-prefix').value.trim(), LISTED, limit), all = count(found.count, 'log');
-    logs = found.logs;
-    text = logs.length < found.count ? `The first ${logs.length} of ${all}. Type to narrow them down.` : all;
-  } catch (error) {
-    text = error instanceof Refusal ? error.message : 'There is no answer.';
-  }
-  if (signal.aborted) return false;
-  at('log-list').replaceChildren(...logs.map(logItem));
-  announce('log-count', text);
-  return true;
-}
-
-function closeLogs() {
-  at('logs').open = false;
-  at('log-prefix').value = '';
-  at('logs').firstElementChild.focus();
-}
-
-at('logs').addEventListener('toggle', () => {
-  if (!at('logs').open) return;
-  at('log-prefix').focus();
-  listLogs();
-});
-at('logs').addEventListener('keydown', event => { if (event.key === 'Escape') closeLogs(); });
-at('log-prefix').addEventListener('input', listLogs);
-at('log-list').addEventListener('click', event => { if (event.target.closest('a')) closeLogs(); });
-at('log-search').addEventListener('submit', async event => {
-  event.preventDefault();
-  if (await listLogs()) at('log-list').querySelector('a')?.click();
-});

@@ -35,7 +35,8 @@ function measure(asked, status, metrics) {
     const ms = Math.max(now.time - before.time, now.ticks - before.ticks);
     if (ms < CLOSE_MS) return;
     const grown = now.log === before.log ? Math.max(now.next - before.next, 0) : NaN;
-    samples.push({from: before.time, to: now.time, records: Number.isNaN(grown) ? null : 1000 * grown / ms,
+    const records = logName === null ? totalRate : Number.isNaN(grown) ? null : 1000 * grown / ms;
+    samples.push({from: before.time, to: now.time, records,
       median: quantile(looks[0].appends, now.appends, .5), slow: quantile(looks[0].appends, now.appends, .99)});
   }
   looks = [...looks.filter(look => now.time - look.time < RECENT_MS), now];

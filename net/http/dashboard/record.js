@@ -136,7 +136,7 @@ at('search').addEventListener('submit', event => {
   openRecord();
 });
 at('close').addEventListener('click', () => {
-  history.pushState(null, '', logName === DEFAULT_LOG ? location.pathname : address(logName));
+  history.pushState(null, '', address(logName));
   openRecord();
   at('offset').value = '';
   at('offset').focus();

@@ -8,27 +8,31 @@ function start() {
   document.body.classList.remove('old', 'unknown');
   heard.clear();
   logName = addressedLog();
-  at('log-name').textContent = isLogName(logName) ? logName : '(invalid name)';
+  document.body.classList.toggle('one-log', logName !== null);
+  at('log-name').textContent = isLogName(logName ?? '') ? logName : '(invalid name)';
   announce('log-state', '');
   showLog({});
-  clearRecords();
   miss('');
-  if (at('logs').open) listLogs();
   badge('connecting', '');
   notice('', '');
   watch(life.signal);
-  tail(life.signal);
+  watchLogs(life.signal);
+  watchReaders(life.signal);
+  listRecords();
   openRecord();
 }
 
+at('login').addEventListener('submit', event => event.preventDefault());
 at('token').addEventListener('change', () => {
   token = at('token').value.trim();
   start();
 });
 addEventListener('hashchange', () => {
   if (addressedLog() === logName) return openRecord();
-  at('offset').value = '';
+  at('offset').value = at('text').value = at('since').value = since = '';
   start();
+  at(logName === null ? 'logs-title' : 'log-name').focus({preventScroll: true});
+  if (logName !== null) scrollTo(0, 0);
 });
 addEventListener('pagehide', () => {
   token = at('token').value = '';

@@ -31,6 +31,15 @@ function showStatus(now) {
   at('version').textContent = now.version;
 }
 
+function showDisk(metrics) {
+  const gauge = name => Number(metrics.match(new RegExp(`^clog_disk_${name} (.+)`, 'm'))?.[1]);
+  const [free, all] = [gauge('free_bytes'), gauge('size_bytes')], known = all > 0 && free >= 0;
+  at('disk').textContent = known ? size(free) + ' free' : '–';
+  at('disk-size').textContent = known ? 'of ' + size(all) : '';
+  at('disk-bar').style.width = known ? 100 * (1 - free / all) + '%' : 0;
+  at('disk-bar').className = gauge('full') ? 'bad' : free < all / 10 ? 'fair' : '';
+}
+
 function cell(row, text, kind, more) {
   const made = row.insertCell(), first = document.createElement('div');
   first.textContent = text;
@@ -55,7 +64,7 @@ function showMembers(told, metrics) {
   const kinds = {leader: 'good', follower: '', candidate: 'fair', unreachable: 'bad'};
   const body = document.createElement('tbody');
   body.id = 'members';
-  for (const member of told.members) {
+  for (const member of told.members.toSorted((a, b) => a.name.localeCompare(b.name, 'en', {numeric: true}))) {
     const row = body.insertRow(), away = member.state === 'unreachable';
     if (!away) heard.set(member.name, Date.now());
     const since = heard.get(member.name) ?? lastContact(member.name, metrics);

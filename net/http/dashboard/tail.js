@@ -2,6 +2,9 @@
 const SHOWN = 100;    // records on the page
 const BEHIND = 5000;  // records behind the log's end, from which on it is gone to at once
 const TEXT = 600;     // bytes of a record that are shown
+const SEARCHED = 2000;        // latest records that a filter looks at, at most
+const SEARCHED_BYTES = 16e6;  // and about so many bytes of them
+let filter = null;            // what records must contain, as a RegExp; null: anything
 let paused = false;
 let turn = new AbortController();  // of the request that is read
 let fresh = [];                    // what is not on the page yet
@@ -11,14 +14,27 @@ const HIDDEN = /[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u00ad\u061c\u200b-\u200
 const plain = text => text.replace(HIDDEN, '·');
 
 function bytesOf(value) {
-  return Uint8Array.from(atob(value), sign => sign.charCodeAt(0));
+  const signs = atob(value), bytes = new Uint8Array(signs.length);
+  for (let i = 0; i < signs.length; i++) bytes[i] = signs.charCodeAt(i);
+  return bytes;
 }
 
-function firstLine(value) {
-  const bytes = bytesOf(value.slice(0, 4 * Math.ceil(TEXT / 3)));
+const oneLine = text => plain(text.replace(/\n$/, '')).replaceAll('\n', '↵').replaceAll('\t', ' ');
+
+// What the list shows of a record: its beginning, or the part that the filter matches. null where it does not match.
+function excerpt(value) {
+  const bytes = bytesOf(filter ? value : value.slice(0, 4 * Math.ceil(TEXT / 3)));
   const whole = value.length / 4 * 3 - (value.endsWith('==') ? 2 : value.endsWith('=') ? 1 : 0);
-  const text = plain(new TextDecoder().decode(bytes).replace(/\n$/, '')).replaceAll('\n', '↵').replaceAll('\t', ' ');
-  return whole > bytes.length ? `${text} … (${whole} bytes)` : text;
+  const text = new TextDecoder().decode(bytes), found = filter ? text.search(filter) : 0;
+  if (found < 0) return null;
+  const from = found > TEXT / 2 ? found - TEXT / 10 : 0, cut = whole > bytes.length || text.length > from + TEXT;
+  return (from ? '… ' : '') + oneLine(text.slice(from, from + TEXT)) + (cut ? ` … (${whole} bytes)` : '');
+}
+
+// A text as strings and elements, with the filter's matches marked.
+function marked(text) {
+  const mark = part => Object.assign(document.createElement('mark'), {textContent: part});
+  return filter ? text.split(filter).map((part, i) => i % 2 ? mark(part) : part) : [text];
 }
 
 function item({offset, time, text}) {
@@ -26,9 +42,9 @@ function item({offset, time, text}) {
   const value = document.createElement('span');
   if (offset !== undefined) link.href = address(logName, offset);
   link.textContent = offset ?? '';
-  when.textContent = time ? clock(new Date(time)) : '';
+  when.textContent = time ? dayAndClock(new Date(time)) : '';
   when.className = 'soft';
-  value.textContent = text;
+  value.append(...marked(text));
   made.append(link, when, value);
   return made;
 }
@@ -49,13 +65,26 @@ function clearRecords() {
   at('records').replaceChildren();
 }
 
-async function* events(stream) {
+// Gives a stream's lines, as many at a time as have arrived.
+async function* lines(stream) {
   const reader = stream.pipeThrough(new TextDecoderStream()).getReader();
-  let rest = '', event = {};
-  for (let piece = await reader.read(); !piece.done; piece = await reader.read()) {
-    const lines = (rest + piece.value).split('\n');
-    rest = lines.pop();
-    for (const line of lines) {
+  let rest = '';
+  try {
+    for (let piece = await reader.read(); !piece.done; piece = await reader.read()) {
+      const whole = piece.value.split('\n');
+      whole[0] = rest + whole[0];
+      rest = whole.pop();
+      yield whole;
+    }
+  } finally {
+    reader.cancel().catch(() => {});
+  }
+}
+
+async function* events(stream) {
+  let event = {};
+  for await (const some of lines(stream)) {
+    for (const line of some) {
       const [name, ...words] = line.split(': ');
       if (name) event[name] = words.join(': ');
       else if ('data' in event) yield event;
@@ -66,10 +95,10 @@ async function* events(stream) {
 
 // Reads on from a place, and keeps it: until the answer ends, or the place is so far behind that it is left.
 async function follow(signal, place) {
-  const pin = logName === DEFAULT_LOG ? '' : '&id=' + place.id;
-  const answer = await ask(logPath(`/tail?from=${place.next}${pin}`), signal);
+  const answer = await ask(logPath(`/tail?from=${place.next}&id=${place.id}`), signal);
   announce('tail', 'live');
   for await (const event of events(answer.body)) {
+    signal.throwIfAborted();
     const told = JSON.parse(event.data);
     if (event.event === 'removed') throw new Refusal(410, told.code, told.message);
     if (event.event === 'trimmed') {
@@ -77,7 +106,8 @@ async function follow(signal, place) {
       continue;
     }
     const broken = event.event === 'error';
-    add({...told, text: broken ? '(fails its checksum on this member)' : firstLine(told.value)});
+    const text = broken ? '(fails its checksum on this member)' : excerpt(told.value);
+    if (text !== null) add({offset: told.offset, time: told.time, text});
     place.next = told.offset + 1;
     if (broken || status?.next_offset - place.next > BEHIND) return;
   }
@@ -91,6 +121,14 @@ function forget(place) {
   miss('');
 }
 
+// How many of the latest records to start with.
+async function depth(signal) {
+  if (!filter) return SHOWN;
+  const log = await askJson(logPath(''), signal);
+  const fitting = Math.floor(SEARCHED_BYTES * (log.next_offset - log.first_offset) / (log.bytes + 1));
+  return Math.min(Math.max(fitting, SHOWN), SEARCHED);
+}
+
 async function findPlace(signal, place) {
   const {first, next, id, cluster} = await ends(signal);
   announce('log-state', '');
@@ -98,7 +136,10 @@ async function findPlace(signal, place) {
   place.cluster = cluster;
   place.id = Number(id);
   if (place.next >= 0 && next - place.next <= BEHIND) return;
-  const start = Math.max(first, next - SHOWN);
+  const start = Math.max(first, next - await depth(signal));
+  if (filter && place.next < 0)
+    announce('scope', `Matches from record ${start} on, newest first.` +
+      (start > first ? ' Jump to a time to search older records.' : ''));
   if (place.next >= 0) add({text: `(${start - place.next} records left out)`});
   place.next = start;
 }
@@ -115,6 +156,7 @@ async function tail(signal) {
         await findPlace(either, place);
         await follow(either, place);
       } catch (error) {
+        if (signal.aborted) return;
         if ([400, 404, 410].includes(error.status)) {
           announce('log-state', 'id' in place ? 'was removed' : 'does not exist');
           forget(place);
@@ -132,9 +174,11 @@ function interrupt() {
   turn.abort();
 }
 
-at('pause').addEventListener('click', () => {
-  paused = !paused;
+function setPaused(on) {
+  paused = on;
   at('pause').setAttribute('aria-pressed', paused);
   interrupt();
-});
+}
+
+at('pause').addEventListener('click', () => setPaused(!paused));
 document.addEventListener('visibilitychange', () => { if (document.hidden) interrupt(); });

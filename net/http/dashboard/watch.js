@@ -61,6 +61,7 @@ function show(asked, [now, told, metrics]) {
   status = now;
   measure(asked, now, metrics);
   showStatus(now);
+  showDisk(metrics);
   showMembers(told, metrics);
   linkNeighbours();
   const [word, kind, text] = judge(now, told.members);
@@ -74,10 +75,10 @@ function show(asked, [now, told, metrics]) {
 
 // The status comes first: one refusal is enough.
 async function look(signal) {
-  const now = await ask('/v1/status', signal).then(answer => answer.json());
+  const now = await askJson('/v1/status', signal);
   const [log, ...rest] = await Promise.all([
     logFigures(signal),
-    ask('/v1/members', signal).then(answer => answer.json()),
+    askJson('/v1/members', signal),
     ask('/metrics', signal).then(answer => answer.text()).catch(() => ''),
   ]);
   return [{...now, ...log}, ...rest];

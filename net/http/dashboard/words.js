@@ -6,6 +6,8 @@ const fullWords = new Intl.DateTimeFormat('en-GB', {day: 'numeric', month: 'shor
 const numberWords = new Intl.NumberFormat('en');
 
 const clock = time => clockWords.format(time);
+const isToday = time => time.toDateString() === new Date().toDateString();
+const dayAndClock = time => (isToday(time) ? '' : dayWords.format(time) + ' ') + clock(time);
 
 function short(number) {
   const units = ['', ' k', ' M', ' G', ' T', ' P'];
@@ -21,6 +23,16 @@ function duration(seconds) {
 
 function size(bytes) {
   return short(bytes).replace(/\d$/, '$& ') + 'B';
+}
+
+// An age in the largest unit that divides it, as it was probably set.
+function age(seconds) {
+  const [length, unit] = [[86400, 'd'], [3600, 'h'], [60, 'min'], [1, 's']].find(([length]) => seconds % length === 0);
+  return `${seconds / length} ${unit}`;
+}
+
+function retention({seconds, bytes}) {
+  return [seconds && age(seconds), bytes && size(bytes)].filter(Boolean).join(', ') || 'unlimited';
 }
 
 function count(number, thing) {

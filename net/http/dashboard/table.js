@@ -1,0 +1,103 @@
+// A table that sorts and pages. Only one page of it is in the document, so 10,000 rows cost little more than 20.
+class Table {
+  items = [];     // each with a unique name, sorted by it
+  shown = [];     // those on the page
+  page = 0;
+  wanted = '';    // a part of the name, in lower case
+  message = '';   // stands in place of the count
+
+  // A column is {title, number, key, text, more, link}; the last four are functions of an item. key gives what it is
+  // sorted by, more a remark after the text, link an address. Numbers sort from the largest down at first.
+  constructor({id, thing, length, columns, order}) {
+    Object.assign(this, {id, thing, length, columns, table: at(id).querySelector('table')});
+    const head = this.table.createTHead().insertRow();
+    this.body = this.table.createTBody();
+    for (const column of columns) {
+      column.heading = head.appendChild(document.createElement('th'));
+      Object.assign(column.heading, {scope: 'col', className: column.number ? 'number' : ''});
+      const label = column.heading.appendChild(document.createElement(column.key ? 'button' : 'span'));
+      label.textContent = column.title;
+      if (column.key) label.addEventListener('click', () => { this.sortBy(column); this.turn(0); });
+    }
+    this.buttons = at(id).querySelectorAll('.pages button');
+    for (const button of this.buttons) button.addEventListener('click', () => this.turn(this.page + +button.value));
+    this.sortBy(columns[order]);
+  }
+
+  sortBy(column) {
+    this.down = column === this.order ? !this.down : Boolean(column.number);
+    this.order?.heading.removeAttribute('aria-sort');
+    this.order = column;
+    column.heading.setAttribute('aria-sort', this.down ? 'descending' : 'ascending');
+  }
+
+  turn(page) {
+    this.page = page;
+    this.arrange();
+  }
+
+  // Takes new items. Rows keep their places while the pointer or the focus is on one.
+  update(items, message = '') {
+    Object.assign(this, {items, message});
+    this.table.classList.remove('stale');
+    if (!this.body.matches(':hover, :focus-within')) return this.arrange();
+    const named = new Map(items.map(item => [item.name, item]));
+    this.shown = this.shown.map(({name}) => named.get(name));
+    if (this.shown.includes(undefined)) this.arrange();
+    else this.draw();
+  }
+
+  // Rows go where the user may not see them or they are gone, and otherwise turn grey.
+  fail(error, message = reasonOf(error)) {
+    this.update(error.status < 500 ? [] : this.items, message);
+    this.table.classList.add('stale');
+  }
+
+  arrange() {
+    const sign = this.down ? -1 : 1;
+    const found = this.items.filter(({name}) => name.toLowerCase().includes(this.wanted))
+      .map(item => [this.order.key(item), item]).sort(([a], [b]) => a < b ? -sign : a > b ? sign : 0);
+    const last = Math.max(Math.ceil(found.length / this.length) - 1, 0);
+    this.page = Math.min(Math.max(this.page, 0), last);
+    this.found = found.length;
+    this.shown = found.slice(this.page * this.length, (this.page + 1) * this.length).map(([, item]) => item);
+    this.buttons.forEach((button, i) => {
+      button.hidden = last === 0;
+      button.setAttribute('aria-disabled', this.page === (i ? last : 0));
+    });
+    this.draw();
+  }
+
+  // Changes only what differs, which keeps the focus and a selection.
+  draw() {
+    const put = (element, text) => { if (element.textContent !== text) element.textContent = text; };
+    while (this.body.rows.length > this.shown.length) this.body.deleteRow(-1);
+    this.shown.forEach((item, i) => {
+      const {cells} = this.body.rows[i] ?? this.addRow();
+      this.columns.forEach((column, j) => {
+        const [main, more] = cells[j].children, text = column.text(item), remark = column.more?.(item);
+        put(main, text);
+        put(more, remark ? ' ' + remark : '');
+        main.className = ['0', '–', 'unlimited'].includes(text) ? 'quiet' : '';
+        cells[j].classList.toggle('empty', text === '–');
+        if (column.link) main.href = column.link(item);
+      });
+    });
+    const from = this.page * this.length, all = count(this.found, this.thing);
+    const part = this.found > this.length ? `${from + 1}–${from + this.shown.length} of ` : '';
+    this.table.hidden = !this.shown.length;
+    announce(this.id + '-count', this.message || (this.found ? part + all : `No ${this.thing}s.`));
+  }
+
+  addRow() {
+    const row = this.body.insertRow();
+    for (const column of this.columns) {
+      const made = row.insertCell();
+      made.className = column.heading.className;
+      made.dataset.title = column.title;
+      made.append(document.createElement(column.link ? 'a' : 'span'), document.createElement('span'));
+      made.lastChild.className = 'soft';
+    }
+    return row;
+  }
+}
