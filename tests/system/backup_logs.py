@@ -254,6 +254,8 @@ class Rights(BackupTest):
         self.assertIn("not permitted", self.complaint)
         self.clog("--tls", tls, "acl", "set", "-", feed=b"p, ops, log, admin\np, ops, *, consume\n")
         self.assertIn(b"1 records in 2 logs", self.clog(*backup))
+        self.shell("echo b > mnt/hidden/lines && echo 'p, ops, hidden, consume' > mnt/acl")
+        self.assertRegex(self.clog(*backup, "--log", "hidden", "--records-only"), b"^1 records copied")
 
 
 if __name__ == "__main__":

@@ -90,7 +90,8 @@ class Usage(BackupTest):
         self.assertEqual([status[key] for key in ("leader", "first", "next", "bytes", "health")], ["n1", 0, 1, 3, "ok"])
         for words in ((), ("--mount", self.member.folder + "/mnt")):
             member, = self.objects("member", "list", *words)
-            self.assertEqual((member["name"], member["role"], member["id"]), ("n1", "voter", status["members"][0]["id"]))
+            self.assertEqual([member[key] for key in ("name", "role", "id")],
+                             ["n1", "voter", status["members"][0]["id"]])
         self.assertEqual(self.objects("acl", "show"), [{"text": None}])
         self.clog("token", "create", "t", "--grant", "produce,observe")
         token, = self.objects("token", "list")
