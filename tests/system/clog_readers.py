@@ -53,8 +53,12 @@ class Readers(LogsTest):
     def test_places_times_and_settings(self):
         self.clog("append", feed=b"late")
         when = json.loads(self.clog("read", "3", "--json"))["time"]
-        self.assertEqual([self.clog("read", "--since", since) for since in (when, "1h", "2200-01-01")],
-                         [b"late", b"a\nb\n$(exit 1)\nlate", b""])
+        self.assertEqual([self.clog("read", "--since", since) for since in (when, "1h")],
+                         [b"late", b"a\nb\n$(exit 1)\nlate"])
+        with self.begin("read", "--since", "2200-01-01", stdout=subprocess.PIPE, stderr=subprocess.PIPE) as future:
+            printed, said = future.communicate(timeout=30)
+        self.assertEqual((future.returncode, printed), (0, b""))
+        self.assertIn(b"is in the future", said)
         for words in ("reader create e end", f"reader create t --since {when}", "reader create o 1",
                       "reader keep o yes", "reader remove r", "log create x", "--log x reader create o",
                       "--log x retain --whole-parts yes", "retain --whole-parts yes", "retain --whole-parts no"):

@@ -289,7 +289,7 @@ class Store(MemberTest):
         self.shell(f"seq 3 > mnt/log/lines && echo 4 >> mnt/append && {clog} --server 127.0.0.1:8400 backup copy")
         self.assertEqual(self.member.stop(), 0)
         self.assertIn(b"compared, the same", self.shell(f"{clog} verify data copy /dev/stdin", feed=self.digest(OLD)))
-        self.shell(f"rm -r data && {clog} restore copy data --name one")
+        self.shell(f"rm -r data && {clog} restore copy data --name one 2>&1")  # it may warn of the owner
         self.member.start()
         self.assert_log([b"1\n", b"2\n", b"3\n", b"4\n"])
 
