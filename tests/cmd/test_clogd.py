@@ -55,7 +55,7 @@ class Told(clogd.ClogdTest):
     def test_a_wrong_file_is_named(self):
         path = self.write("clogd.yaml", f"data: {self.member.data}\nport: 80\n")
         self.member.options = ["--config", path]
-        self.assert_refused(2, path, "line 1", "'port'")
+        self.assert_refused(2, path, "line 2", "'port'")
         self.member.options = ["--config", path + ".not"]
         self.assert_refused(2, path + ".not", "No such file")
 
