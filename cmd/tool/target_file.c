@@ -15,7 +15,7 @@ enum { SERVER, TLS, TOKEN_FILE, KEY_COUNT };
 static const char *const keys[KEY_COUNT] = {"server", "tls", "token-file"};
 
 struct file {
-	char path[PATH_MAX];
+	const char *path;
 	const char *home; /* NULL: unknown */
 	char values[KEY_COUNT][PATH_MAX];
 };
@@ -107,12 +107,14 @@ int target_complete(struct target *target, target_lookup_cb lookup, void *arg, s
 {
 	static struct file file;
 	const char *const base = lookup("XDG_CONFIG_HOME", arg), *const home = lookup("HOME", arg);
-	file = (struct file){.home = home != NULL && home[0] == '/' ? home : NULL};
+	char path[PATH_MAX] = "";
+	file = (struct file){.path = path, .home = home != NULL && home[0] == '/' ? home : NULL};
 	if (base != NULL && base[0] == '/')
-		snprintf(file.path, sizeof file.path, "%s/" TARGET_FILE, base);
+		snprintf(path, sizeof path, "%s/" TARGET_FILE, base);
 	else if (file.home != NULL)
-		snprintf(file.path, sizeof file.path, "%s/.config/" TARGET_FILE, home);
-	const int rc = file.path[0] != '\0' ? read_file(&file, err) : 0;
+		snprintf(path, sizeof path, "%s/.config/" TARGET_FILE, home);
+	const int rc = path[0] != '\0' ? read_file(&file, err) : 0;
+	file.path = NULL;
 	if (rc != 0)
 		return rc;
 	if (!target->servers_told && file.values[SERVER][0] != '\0') {
