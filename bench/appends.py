@@ -110,16 +110,16 @@ def lines(table, members, null, folder, turns):
     os.unlink(text)
 
 
-def compare(table, others, seconds, turns, writers=64):
+def compare(table, others, seconds, turns, count, writers):
     """Builds of clogd beside each other, in turns."""
-    table.title(f"{writers} writers, log/append, 1 member", "build", "records/s", "p50 / p99 ms", "ratio to the first",
-                "server CPU s per million")
+    table.title(f"log/append, members: {count}, writers: {writers}", "build", "records/s", "p50 / p99 ms",
+                "ratio to the first", "server CPU s per million")
     builds = [os.environ["CLOGD"], *others]
     loads = [Load() for _ in builds]
     for _ in range(turns):
         for build, load in zip(builds, loads):
             os.environ["CLOGD"] = build
-            with cluster(1) as members:
+            with cluster(count) as members:
                 load.members = members
                 load.turn(members[0].path("log/append"), RECORD_SIZE, writers, seconds=seconds)
     os.environ["CLOGD"] = builds[0]
