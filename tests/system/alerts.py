@@ -95,6 +95,7 @@ class Alerts(ClusterTest):
         address = {one: f"{self.net}.{one.name[1]}" for one in self.members}
         self.start_prometheus()
         self.wait_for_peace()
+        os.mkdir(self.member.path("log/readers/billing"))
         for one in self.members * 5:
             with open(one.path("append"), "wb", buffering=0) as file:
                 file.write(b"record")

@@ -79,7 +79,7 @@ class Limits(member.MemberTest):
         self.assertEqual(self.member.stop(), 0)
 
     def test_a_member_that_may_open_few_files_works_and_warns(self):
-        for number, (limit, warned) in enumerate(((24, True), (100, True), (255, True), (256, False))):
+        for number, (limit, warned) in enumerate(((25, True), (100, True), (255, True), (256, False))):
             with self.subTest(limit=limit):
                 few = self.new_member(f"few{number}", "--http", "%s:%d" % SERVED)
                 few.wrapper = ("prlimit", f"--nofile={limit}")

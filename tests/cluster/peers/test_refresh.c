@@ -151,6 +151,22 @@ static void a_silent_leader_is_waited_for_once(void **state)
 	assert_true(second.done);
 }
 
+static void a_member_that_becomes_a_spare_does_not_stay_behind(void **state)
+{
+	static struct question asked;
+	struct service_state seen;
+	several_found_warm(&several, 3);
+	several.filter = lose_questions;
+	ask(1, &asked);
+	several_pass(&several, 2 * PATIENCE_MS);
+	assert_true(says_behind(1));
+	assert_int_equal(several_set_role(&several, 0, 1, SERVICE_SPARE), 0);
+	several_pass(&several, 4 * PATIENCE_MS);
+	service_state(service_of(1), &seen);
+	assert_true(seen.spare);
+	assert_false(seen.behind);
+}
+
 static void a_deposed_leader_confirms_nothing_and_then_answers_at_once(void **state)
 {
 	static struct question asked;
@@ -271,6 +287,7 @@ int main(void)
 		several_test(refreshes_share_a_round_and_show_what_was_acknowledged),
 		several_test(a_refresh_does_not_use_a_round_that_began_before_it),
 		several_test(a_silent_leader_is_waited_for_once),
+		several_test(a_member_that_becomes_a_spare_does_not_stay_behind),
 		several_test(a_deposed_leader_confirms_nothing_and_then_answers_at_once),
 		several_test(a_round_goes_on_with_the_next_leader),
 		several_test(a_member_that_has_just_started_waits_for_its_leader),
