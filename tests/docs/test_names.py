@@ -37,7 +37,8 @@ WORDS = set(re.findall(r"\w+", "\n".join([*CODE.values(), *STEMS]))) | {
     stem.removesuffix("_test").replace("/", "_") for stem in STEMS}
 FOREIGN = {"CMOCKA_TEST_ABORT", "ec_paramgen_curve", "--cpp", "--gdb", "--cert", "--key", "group_wait", "--from-file",
            "--reset-then-reuse-values", "--set-json", "--raw", "--ignore-not-found",
-           "--wait", "--replicas", "--for", "--timeout", "--strip-components", "--no-overwrite-dir", "--rm", "--now"}  # names of others' programs
+           "--wait", "--replicas", "--for", "--timeout", "--strip-components",
+           "--no-overwrite-dir", "--rm", "--now"}  # names of others' programs
 
 
 def spans(page):

@@ -97,7 +97,8 @@ class Package(unittest.TestCase):
         self.write("bin/kill", "")
         os.chmod(self.path("/bin/kill"), 0o755)
         self.assertEqual(run("systemd-analyze", "verify", "--man=no", "--root=" + self.root, "clogd.service"), "")
-        self.assertEqual(run("systemd-analyze", "verify", "--man=no", "--root=" + self.root, "clog-mount@mnt-clog.service"), "")
+        self.assertEqual(run("systemd-analyze", "verify", "--man=no", "--root=" + self.root,
+                             "clog-mount@mnt-clog.service"), "")
         self.assertFalse(os.path.lexists(self.path("/etc/systemd/system/multi-user.target.wants/clogd.service")))
 
     def test_an_upgrade_restarts_a_running_service_and_a_removal_stops_it(self):

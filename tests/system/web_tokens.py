@@ -138,8 +138,8 @@ class WebTokens(member.MemberTest):
                     exec "$6" --token-file "$1/token" append -"""
         for owner, mode, mount, accepted in (("0", "644", "ro", True), ("1000", "640", "ro", True),
                                              ("0", "666", "ro", False), ("0", "644", "rw", False)):
-            done = subprocess.run(["unshare", "--mount", "sh", "-ec", script, "-", volume, path, owner, mode, mount, clog()],
-                                  input="x", capture_output=True, text=True, timeout=60, check=False)
+            done = subprocess.run(["unshare", "--mount", "sh", "-ec", script, "-", volume, path, owner, mode, mount,
+                                   clog()], input="x", capture_output=True, text=True, timeout=60, check=False)
             self.assertIn(ACCOUNT + " may not produce" if accepted else "chmod 600", done.stderr)
 
     def test_who_is_let_in(self):
