@@ -71,7 +71,7 @@ unsigned nearby_servers(char servers[NEARBY_SERVERS_SIZE])
 		snprintf(servers, NEARBY_SERVERS_SIZE, TARGET_SERVERS);
 		return 1;
 	}
-	snprintf(servers, NEARBY_SERVERS_SIZE, "local"); /* the one that is starting */
+	servers[0] = '\0';
 	for (size_t i = 0, size = 0; i < found.count; i++) {
 		char name[TLS_NAME_SIZE];
 		memcpy(name, found.members[i].name, sizeof name);

@@ -131,7 +131,12 @@ static int search_and_open(struct remote *remote, const struct target *target, s
 	char servers[NEARBY_SERVERS_SIZE];
 	struct target found = *target;
 	found.servers = servers;
-	int status = nearby_servers(servers) > 1 ? check_one_cluster(remote, servers, err) : CLOG_OK;
+	const unsigned members = nearby_servers(servers);
+	if (members == 0) {
+		*remote = (struct remote){.status = -ECONNREFUSED};
+		return CLOG_FAILED;
+	}
+	int status = members > 1 ? check_one_cluster(remote, servers, err) : CLOG_OK;
 	if (status == CLOG_OK)
 		status = open_once(remote, &found, count, err);
 	memcpy(remote->found, servers, strlen(servers) + 1);

@@ -43,8 +43,10 @@ static void try_delivery(const char *text)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	char *text = strndup(size > 0 ? (const char *)data : "", size);
+	char *text = calloc(size + 1, 1);
 	assert(text != NULL);
+	if (size > 0)
+		memcpy(text, data, size);
 	try_retention(text);
 	try_delivery(text);
 	free(text);

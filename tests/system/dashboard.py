@@ -6,6 +6,7 @@ CLOG_PICTURES names a folder for pictures of it.
 import itertools
 import json
 import os
+import re
 import shutil
 import signal
 
@@ -100,10 +101,12 @@ class Watched(DashboardTest):
         self.shows("#latency .when", "no appends through this member")
         self.assertEqual(self.door(own).post("/v1/records", b"hello").status, 201)
         until(lambda: self.browser.text("#latency [data-of=median]") != "–", 20, "the latency is shown")
-        said = self.browser.run("const plot = document.querySelector('#throughput .plot'); plot.focus();"
-                                "plot.dispatchEvent(new KeyboardEvent('keydown', {key: 'ArrowLeft'}));"
-                                "const said = plot.getAttribute('aria-valuetext'); plot.blur(); return said")
-        self.assertRegex(said, r"^[\d.]+ records a second at \d\d:\d\d:\d\d$")
+        step_back = ("const plot = document.querySelector('#throughput .plot'); plot.focus();"
+                     "plot.dispatchEvent(new KeyboardEvent('keydown', {key: 'ArrowLeft'}));"
+                     "const said = plot.getAttribute('aria-valuetext'); plot.blur(); return said")
+        # The overview's first sample has no rate: that takes two listings.
+        until(lambda: re.fullmatch(r"[\d.]+ records a second at \d\d:\d\d:\d\d", self.browser.run(step_back)), 20,
+              "the graph names an earlier rate")
         self.inspect("healthy")
 
         # The leader dies: all goes on, and yet all is not well.
