@@ -72,7 +72,10 @@ static void ask_to_join(struct cluster *cluster, const char *address)
 static void become_spare(struct cluster *cluster, const struct message *message)
 {
 	struct machine_members told = {0};
-	if (message->configuration < cluster->machine.members.entry ||
+	/* A later configuration here that a leader of a later term lacks was never committed, and no entry will replace it. */
+	const uint64_t own_term = log_term(cluster->log, cluster->machine.members.entry);
+	const bool abandoned = own_term != 0 && message->term > own_term;
+	if ((message->configuration < cluster->machine.members.entry && !abandoned) ||
 	    configuration_decode(message->data, message->size, told.members, &told.count) != 0 ||
 	    !machine_members_has(&told, message->from))
 		return;

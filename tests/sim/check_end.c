@@ -106,29 +106,9 @@ bool check_answered(struct sim *sim)
 	return sim->check.settled == sim->check.append_count;
 }
 
-/* A member that missed being made a spare, or removed, never hears of a leader again. It cannot tell that from a partition, so its
- * appends without a deadline wait until somebody stops it. */
-static void hurry_forgotten(struct sim *sim)
-{
-	const struct machine_members *members = &sim->check.machine.members;
-	for (struct node *node = sim->nodes; node < sim->nodes + sim->node_count; node++) {
-		struct service_state state;
-		if (node->cluster == NULL)
-			continue;
-		service_state(node->service, &state);
-		bool gets_log = false;
-		for (size_t i = 0; i < members->count; i++)
-			gets_log = gets_log ||
-			           (members->members[i].id == state.self && members->members[i].role != SERVICE_SPARE);
-		if (!gets_log && state.leader == 0 && !state.spare && !state.removed)
-			node->patience.timeout_ms = 0;
-	}
-}
-
 bool check_settled(struct sim *sim, const char **why)
 {
 	const struct machine_members *members = &sim->check.machine.members;
-	hurry_forgotten(sim);
 	*why = "an append is not answered";
 	if (!check_answered(sim))
 		return false;
