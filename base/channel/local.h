@@ -42,7 +42,7 @@ struct local_member {
 /* Lists the members that the address means, and returns how many there are; that may be more than the list holds. With
  * address NULL it lists all that claim to be members, unverified and without pid. Waits for nobody. */
 size_t local_list(const struct local_address *address, struct local_member members[LOCAL_MEMBERS_MAX]);
-/* Returns a socket that is connected to the member. -ECONNREFUSED: there is none such; -ENOTUNIQ: there are several. */
+/* Returns a socket that is connected to the member. -ECONNREFUSED: no member matches; -ENOTUNIQ: there are several. */
 int local_open(const struct local_address *address);
 /* The same as a channel; otherwise as channel_connect without TLS. */
 int local_connect(struct channel **channel, struct channels *channels, const struct local_address *address,

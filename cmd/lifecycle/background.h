@@ -6,7 +6,7 @@ struct clog_error;
 
 #define BACKGROUND_FAILED 32 /* mount(8)'s exit status for a mount that failed */
 
-/* Forks, and returns only in the child, unless there is none. An error comes with its sentence. The parent exits with 0 at background_ready, or with BACKGROUND_FAILED if
+/* Forks, and returns only in the child, unless the fork fails. An error comes with its sentence. The parent exits with 0 at background_ready, or with BACKGROUND_FAILED if
  * the child ends first. The child works in /, keeps no descriptor above stderr, and sends its events to the journal; without a
  * journal they are dropped. Call it before any thread starts. */
 int background_begin(struct clog_error *err);

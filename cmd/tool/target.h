@@ -24,7 +24,7 @@ struct target {
 	bool log_told;          /* by the command line */
 	bool told;              /* by the command line, one of the first three */
 	bool servers_told;      /* by the command line, the environment or the file */
-	bool search;            /* neither servers nor credentials are told: members on this machine are looked for */
+	bool search;            /* no server or credential was given, so clog looks for members on this machine */
 	bool patient;           /* set by a command that waits for a server even where nothing listens */
 };
 
