@@ -224,9 +224,10 @@ static void forget_idle_session(struct client *client, const struct service_appe
 		client->numbers.session = 0;
 }
 
-int batches_append(struct service *service, struct service_append *append, const void *data, const uint32_t *sizes,
-                   uint32_t count)
+int batches_append(struct service *service, struct service_append *append, const struct service_batch *records)
 {
+	const void *const data = records->data;
+	const uint32_t *const sizes = records->sizes, count = records->count;
 	struct client *client = client_of(service);
 	struct batches *batches = &client->batches;
 	struct service_log log;

@@ -283,8 +283,7 @@ struct batches {
 };
 
 void batches_init(struct client *client);
-int batches_append(struct service *service, struct service_append *append, const void *data, const uint32_t *sizes,
-                   uint32_t count);
+int batches_append(struct service *service, struct service_append *append, const struct service_batch *records);
 /* Sends what waits, as far as it may be sent now. */
 void batches_turn(struct client *client);
 void batches_tick(struct client *client, uint64_t now_ms);

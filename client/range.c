@@ -34,10 +34,7 @@ static unsigned char *put(unsigned char *at, const Clog__V1__Entry *entry, size_
 	                                      .time_ns = entry->time_ns,
 	                                      .size = (uint32_t)entry->values[i].len,
 	                                      .crc32c = entry->crc32c[i]};
-	memcpy(at, &record, sizeof record);
-	if (record.size > 0)
-		memcpy(at + sizeof record, entry->values[i].data, record.size);
-	return at + service_range_size(record.size);
+	return at + service_range_put(at, &record, entry->values[i].data);
 }
 
 int range_take(struct service_read *read, const Clog__V1__ReadResponse *response, void **range)

@@ -3,6 +3,7 @@
 #define CLOG_SERVICE_APPEND_H
 
 #include "base/trace/trace.h"
+#include "service/attributes.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -12,6 +13,7 @@ struct service;
 
 #define SERVICE_RECORD_SIZE_MAX 1044480u   /* bytes in a record: 255 pages */
 #define SERVICE_BATCH_COUNT_MAX (2u << 20) /* records in one append */
+#define SERVICE_BATCH_SIZE_MAX (16u << 20) /* no append has more bytes; each record's overhead counts, too */
 
 /* How long a caller's appends may take. It is the caller's, and stays in place until they are all answered. The caller may
  * shorten it at any time: appends under way then have at most that much left. */
@@ -19,6 +21,16 @@ struct service_patience {
 	uint64_t timeout_ms; /* 0: the service's usual deadline */
 };
 #define SERVICE_NEVER (UINT64_MAX / 4) /* as a timeout and as a deadline; times can be added to it */
+
+/* An idempotent producer (SERVICE_NEW_PRODUCER). Unlike a session it numbers its records in each log separately, from 0 and
+ * without gaps, wrapping at 2^31. One of its last SERVICE_PRODUCER_BATCHES batches for a log that is given again gets its old
+ * offset. A higher epoch starts again at 0. */
+struct service_producer {
+	uint64_t id;       /* 1 to 2^63 - 1; 0: none */
+	uint16_t epoch;    /* below 2^15 */
+	uint32_t sequence; /* of the batch's first record; below 2^31 */
+};
+#define SERVICE_PRODUCER_BATCHES 5u
 
 struct service_append;
 typedef void (*service_append_cb)(struct service_append *append, void *arg);
@@ -29,7 +41,10 @@ struct service_append {
 	 * proposed), -EEXIST (conditional: there is a record at that offset), -ENXIO (conditional: the log does not
 	 * reach to that offset), -EKEYEXPIRED (under a session: it has ended, and these records were not sent under it
 	 * before), -EINVAL (under a session: it has another key, or other records have some of these numbers),
-	 * -EIDRM (the log was removed), -EUCLEAN (damage on the only member's disk hides where the logs end).
+	 * -EIDRM (the log was removed), -EUCLEAN (damage on the only member's disk hides where the logs end),
+	 * -EPROTONOSUPPORT (attributes and producers need level 3, and a member runs an older version or cannot be asked).
+	 * Of a producer: -EALREADY (older than the batches that are remembered), -EILSEQ (a gap before its sequence),
+	 * -EKEYREVOKED (a lower epoch).
 	 * Unknown, they may yet be found in the log: -ETIMEDOUT (the deadline passed, or a session that knew has ended),
 	 * -ECONNABORTED (the service failed). */
 	int status;
@@ -47,6 +62,7 @@ struct service_append {
 	uint64_t session;  /* 0: none of the caller's */
 	uint64_t session_key;
 	uint64_t sequence; /* of the first record */
+	struct service_producer producer;
 	uint64_t deadline; /* of the service's clock, ms */
 	const struct service_patience *patience;
 	uint32_t log;
@@ -71,15 +87,41 @@ struct service_target {
 	const struct service_session *session; /* NULL: none. One session serves any number of logs */
 	uint64_t sequence;                     /* under the session: of the first record, from 1 */
 	const struct service_patience *patience; /* NULL: the service's usual deadline */
+	const struct service_producer *producer; /* NULL: none. Excludes a session and an expected offset */
 };
 /* The records of an append. */
 struct service_batch {
-	const void *data; /* their bytes, one record after the other */
+	const void *data; /* their values, one after the other */
 	const uint32_t *sizes;
 	uint32_t count;
+	/* Their encoded attributes in the same way. attribute_sizes is NULL if no record has any. The first append with
+	 * attributes raises the cluster to level 3. */
+	const void *attributes;
+	const uint32_t *attribute_sizes;
 };
+
+/* Memory that grows. */
+struct service_buffer {
+	void *data;
+	size_t capacity;
+};
+/* Gathers copies of records into a batch. All zeros is an empty one. */
+struct service_builder {
+	struct service_batch batch;        /* for the caller to read; valid until the next call */
+	size_t data_size, attributes_size; /* bytes in it */
+	struct service_buffer data, sizes, attributes, attribute_sizes; /* private */
+};
+/* Adds a record; attributes may be NULL. -EMSGSIZE (the record or the batch), -E2BIG (the attributes), -ENOMEM: nothing is
+ * added. */
+int service_builder_add(struct service_builder *builder, const void *value, size_t size,
+                        const struct service_attributes *attributes);
+/* Empties it, and keeps its memory; empties it, and frees that. */
+void service_builder_clear(struct service_builder *builder);
+void service_builder_finish(struct service_builder *builder);
+
 /* Appends a batch: consecutive offsets, all or none. target and batch, with its bytes, are borrowed for the call. Always PENDING
- * or an error: -EMSGSIZE (a record or the batch is too large), -EINVAL (count is 0 or over SERVICE_BATCH_COUNT_MAX), -EAGAIN
+ * or an error: -EMSGSIZE (a record or the batch is too large), -E2BIG (a record's attributes are), -EINVAL (count is 0 or over
+ * SERVICE_BATCH_COUNT_MAX; malformed attributes, or a null value that has bytes), -EAGAIN
  * (the queue is full; when it has drained, service_ready's callback is called), -ESHUTDOWN (the service is stopping, its disk
  * failed, or the member was removed), -EIDRM, -ENOMEM. */
 int service_append_to(struct service *service, struct service_append *append, const struct service_target *target,

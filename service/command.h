@@ -53,6 +53,7 @@ enum service_command_kind {
 	SERVICE_FIND_HOLDERS, /* value is the number of rows that the leader has, by offset; fills `holders` */
 	SERVICE_PLACES,       /* a member's own: commits the places of the readers that it holds, given in `setting` */
 	SERVICE_RAISE,        /* a member's own: raises the cluster to the level in `offset` */
+	SERVICE_NEW_PRODUCER, /* value is an id for struct service_producer. Raises the level; errors as for CREATE_LOG */
 	SERVICE_COMMAND_KINDS
 };
 

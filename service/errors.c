@@ -1,6 +1,8 @@
 /* The table of errors. docs/errors.md has it as users see it, and net/rpc/status.h names gRPC's codes. */
 #include "service/errors.h"
 
+#include "service/attributes.h"
+
 #include <string.h>
 
 #define CODE(name) -(name), #name
@@ -12,6 +14,7 @@ static const struct service_error errors[] = {
 	{CODE(EINVAL), 400, 3, "the request is malformed", "correct it"},
 	{CODE(EMSGSIZE), 413, 3, "a record is larger than 1044480 bytes, or a batch is too large",
          "a record has at most 1,044,480 bytes; send fewer records at once"},
+	{CODE(E2BIG), 413, 3, SERVICE_ATTRIBUTES_TOO_LARGE, "put large data into the value"},
 	{CODE(EKEYREJECTED), 401, 0, "who asks is not known",
          "show a certificate of the cluster's authority, or a token that is known"},
 	{CODE(EACCES), 403, 7, "not permitted", "ask as somebody who may, such as the owner of the member"},

@@ -2,6 +2,7 @@
 #ifndef CLOG_SERVICE_READ_H
 #define CLOG_SERVICE_READ_H
 
+#include "service/attributes.h"
 #include "service/refresh.h"
 
 #include <stdbool.h>
@@ -17,13 +18,17 @@ struct service_record {
 	uint64_t entry; /* of the log that holds it */
 	uint64_t term;
 	uint64_t time_ns; /* when it was appended, in ns since 1970 */
-	uint32_t size;    /* bytes */
-	uint32_t crc32c;  /* of its bytes; 0 from SERVICE_STAT */
+	uint32_t size;    /* bytes of its value */
+	uint32_t crc32c;  /* of its value; 0 from SERVICE_STAT */
+	/* Encoded, and borrowed until service_read_end. Every read that gives a record gives them. */
+	struct service_bytes attributes;
+	/* As in its attributes: it takes size + 1 bytes of the stream. Wherever a read gives its value, that newline follows. */
+	bool newline;
 };
 
 enum service_read_kind {
-	SERVICE_STAT,   /* attributes of the record at offset */
-	SERVICE_RECORD, /* attributes and bytes of the record at offset */
+	SERVICE_STAT,   /* the record at offset, without its value */
+	SERVICE_RECORD, /* the record at offset, with its value in data */
 	SERVICE_STREAM, /* at most size bytes of all records joined, from the position */
 	SERVICE_RANGE, /* records from the offset on, for service_read_next: about size bytes of them, and at least one */
 	SERVICE_POSITION, /* as STAT, with record_position */

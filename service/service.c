@@ -8,28 +8,6 @@
 
 #define SERVICE_SETTING_OVERHEAD 16u /* bytes that each setting counts for besides its key and value */
 
-int service_append_to(struct service *service, struct service_append *append, const struct service_target *target,
-                      const struct service_batch *batch, service_append_cb cb, void *arg)
-{
-	const struct service_session *session = target->session;
-	*append = (struct service_append){.log = target->log, .expected = target->expected, .cb = cb, .arg = arg};
-	append->patience = target->patience;
-	if (session != NULL) {
-		if (session->id == 0 || session->key == 0 || target->sequence == 0 ||
-		    target->sequence > UINT64_MAX - batch->count)
-			return -EINVAL;
-		append->session = session->id;
-		append->session_key = session->key;
-		append->sequence = target->sequence;
-	}
-	if (batch->count == 0 || batch->count > SERVICE_BATCH_COUNT_MAX)
-		return -EINVAL;
-	for (uint32_t i = 0; i < batch->count; i++)
-		if (batch->sizes[i] > SERVICE_RECORD_SIZE_MAX)
-			return -EMSGSIZE;
-	return service->ops->append(service, append, batch->data, batch->sizes, batch->count);
-}
-
 const char *service_reason(struct service *service, int status)
 {
 	struct service_state state;
@@ -243,23 +221,6 @@ void service_read_end(struct service *service, struct service_read *read)
 	service->ops->read_end(service, read);
 }
 
-size_t service_range_size(uint32_t size)
-{
-	return sizeof(struct service_record) + (((size_t)size + 7) & ~(size_t)7);
-}
-
-bool service_read_next(const struct service_read *read, uint32_t *position, struct service_record *record,
-                       const void **data)
-{
-	if (*position >= read->data_size)
-		return false;
-	const unsigned char *const at = (const unsigned char *)read->data + *position;
-	memcpy(record, at, sizeof *record);
-	*data = at + sizeof *record;
-	*position += (uint32_t)service_range_size(record->size);
-	return true;
-}
-
 void service_state(struct service *service, struct service_state *state)
 {
 	service->ops->state(service, state);
@@ -287,6 +248,11 @@ size_t service_members(struct service *service, struct service_member *members, 
 const char *service_rpc_address(struct service *service, uint64_t member)
 {
 	return service->ops->rpc_address == NULL ? "" : service->ops->rpc_address(service, member);
+}
+
+const char *service_kafka_address(struct service *service, uint64_t member)
+{
+	return service->ops->kafka_address == NULL ? "" : service->ops->kafka_address(service, member);
 }
 
 size_t service_settings(struct service *service, struct service_setting *settings, size_t capacity)

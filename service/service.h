@@ -99,6 +99,8 @@ size_t service_members(struct service *service, struct service_member *members, 
 /* Where another member serves gRPC, HOST:PORT, as it has told this one; empty where that is not known. Borrowed until the
  * loop goes on. */
 const char *service_rpc_address(struct service *service, uint64_t member);
+/* The same for Kafka's protocol. */
+const char *service_kafka_address(struct service *service, uint64_t member);
 
 /* The words used in files and on the command line: "voter", "leader" and so on. Static. */
 const char *service_role_name(enum service_role role);
@@ -151,14 +153,17 @@ int service_parse_time(const char *text, size_t size, uint64_t *time_ns, struct 
 
 /* ---- Implement ---- */
 
-/* Bytes that a record takes in the answer of a RANGE: the record as it is above, and its bytes, up to a multiple of 8. */
+/* Bytes that a record of that size takes in the answer of a RANGE, if it has no attributes. */
 size_t service_range_size(uint32_t size);
+/* Writes a record with its value and attributes into such an answer, unless `to` is NULL. Returns the bytes that it takes. */
+size_t service_range_put(void *to, const struct service_record *record, const void *data);
+/* Gives a record its attributes, and turns its size and checksum from those of the stored bytes into those of the value. */
+void service_record_show(struct service_record *record, struct service_bytes attributes, bool checksummed);
 
 /* What an implementation provides: the calls above, whose common checks are made, and cb and arg set, before it is
  * called. */
 struct service_ops {
-	int (*append)(struct service *service, struct service_append *append, const void *data, const uint32_t *sizes,
-	              uint32_t count);
+	int (*append)(struct service *service, struct service_append *append, const struct service_batch *batch);
 	/* Somebody waits for room in the queue: service_tell_ready is called when there is some. */
 	void (*ready)(struct service *service);
 	int (*read)(struct service *service, struct service_read *read);
@@ -168,6 +173,7 @@ struct service_ops {
 	void (*state)(struct service *service, struct service_state *state);
 	size_t (*members)(struct service *service, struct service_member *members, size_t capacity);
 	const char *(*rpc_address)(struct service *service, uint64_t member); /* NULL: it is never known */
+	const char *(*kafka_address)(struct service *service, uint64_t member); /* likewise */
 	size_t (*settings)(struct service *service, struct service_setting *settings, size_t capacity); /* NULL: none */
 	int (*command)(struct service *service, struct service_command *command);
 	/* Gives the log in a slot; false if it is vacant. Slot 0 always has the default log. */

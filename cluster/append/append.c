@@ -97,9 +97,10 @@ static int refused(int status)
 	return status;
 }
 
-int append_op(struct service *service, struct service_append *append, const void *data, const uint32_t *sizes,
-              uint32_t count)
+int append_op(struct service *service, struct service_append *append, const struct service_batch *records)
 {
+	const void *const data = records->data;
+	const uint32_t *const sizes = records->sizes, count = records->count;
 	struct cluster *cluster = of(service);
 	if (!cluster->started || cluster->stopping || cluster->failure != 0)
 		return refused(-ESHUTDOWN);

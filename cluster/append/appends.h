@@ -85,8 +85,7 @@ void list_prepend(struct batch_list *list, struct batch_list *more);
 /* ---- append.c ---- */
 
 void append_init(struct cluster *cluster);
-int append_op(struct service *service, struct service_append *append, const void *data, const uint32_t *sizes,
-              uint32_t count);
+int append_op(struct service *service, struct service_append *append, const struct service_batch *records);
 void append_ready_op(struct service *service);
 /* Proposes what waits. An error is final for the member, with its sentence in err. */
 int append_propose(struct cluster *cluster, struct clog_error *err);

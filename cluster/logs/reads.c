@@ -97,7 +97,7 @@ static uint64_t cut_range(struct service_read *asked, uint64_t next_offset)
 	struct service_record record = {0};
 	const void *data;
 	uint64_t count = 0;
-	static_assert(sizeof record == sizeof(struct log_record) &&
+	static_assert(offsetof(struct service_record, attributes) == sizeof(struct log_record) &&
 	                      offsetof(struct service_record, crc32c) == offsetof(struct log_record, crc32c),
 	              "the log's answer is the service's");
 	for (uint32_t position = 0, end = 0; service_read_next(asked, &position, &record, &data); end = position) {

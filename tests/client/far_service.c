@@ -98,9 +98,10 @@ static int decide(struct far *far, struct service_append *append, uint32_t count
 	return 1;
 }
 
-static int append_op(struct service *service, struct service_append *append, const void *data, const uint32_t *sizes,
-                     uint32_t count)
+static int append_op(struct service *service, struct service_append *append, const struct service_batch *records)
 {
+	const void *const data = records->data;
+	const uint32_t *const sizes = records->sizes, count = records->count;
 	struct far *far = far_of(service);
 	struct far_log *log = &far->world->log;
 	const unsigned char *record = data;
@@ -200,9 +201,7 @@ static int find_range(const struct far *far, struct service_read *read)
 	for (uint64_t i = read->offset; i < end_of(far); i++) {
 		const struct service_record record = {
 			.offset = i, .entry = i / 2 + 7, .term = 3, .time_ns = 5, .size = log->records[i].size, .crc32c = 9};
-		memcpy(at, &record, sizeof record);
-		memcpy(at + sizeof record, log->records[i].data, record.size);
-		at += service_range_size(record.size);
+		at += service_range_put(at, &record, log->records[i].data);
 	}
 	return 0;
 }

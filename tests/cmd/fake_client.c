@@ -104,9 +104,10 @@ static void give_append(struct client *client, void *asked)
 	append->cb(append, append->arg);
 }
 
-static int take_append(struct service *service, struct service_append *append, const void *data, const uint32_t *sizes,
-                       uint32_t count)
+static int take_append(struct service *service, struct service_append *append, const struct service_batch *records)
 {
+	const void *const data = records->data;
+	const uint32_t *const sizes = records->sizes, count = records->count;
 	const char *at = data;
 	if (fake.full_calls > 0 && fake.appends + 1 >= fake.full_from) {
 		fake.full_calls--;

@@ -51,9 +51,10 @@ static void hold(struct fake *fake, struct fake_held held)
 		uv_async_send(&fake->turn);
 }
 
-static int append(struct service *service, struct service_append *append, const void *data, const uint32_t *sizes,
-                  uint32_t count)
+static int append(struct service *service, struct service_append *append, const struct service_batch *records)
 {
+	const void *const data = records->data;
+	const uint32_t *const sizes = records->sizes, count = records->count;
 	struct fake *fake = fake_of(service);
 	const char *record = data;
 	assert(append->log == fake->log);

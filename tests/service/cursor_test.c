@@ -35,12 +35,11 @@ static int answer(struct service_read *read)
 	if (read->offset <= fake.damaged && fake.damaged < end)
 		return -EIO;
 	unsigned char *at = read->state = malloc((end - read->offset) * each);
-	read->data = range ? at : at + sizeof read->record;
+	read->data = range ? at : at + service_range_size(0);
 	read->data_size = (uint32_t)(range ? (end - read->offset) * each : sizeof(uint64_t));
 	for (uint64_t offset = read->offset; offset < end; offset++, at += each) {
 		read->record = (struct service_record){.offset = offset, .size = sizeof offset};
-		memcpy(at, &read->record, sizeof read->record);
-		memcpy(at + sizeof read->record, &offset, sizeof offset);
+		service_range_put(at, &read->record, &offset);
 	}
 	return 0;
 }

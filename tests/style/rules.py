@@ -26,6 +26,7 @@ ROOMS = {
     "fs": {"service", "gate", "auth", "observe", "trace"},
     "http": {"service", "gate", "auth", "observe", "tls", "channel", "trace"},
     "rpc": {"service", "gate", "auth", "observe", "tls", "proto", "channel", "trace"},
+    "kafka": {"service", "gate", "auth", "observe", "tls", "channel", "trace"},
     "client": {"service", "tls", "proto", "channel", "trace"},
     "lib": {"service", "client"},
     "gate": {"service", "auth", "observe"},
@@ -39,6 +40,7 @@ FOLDERS = {
     **{room: "base/" + room for room in ("error", "chain", "observe", "trace", "auth", "tls", "channel")},
     "http": "net/http",
     "rpc": "net/rpc",
+    "kafka": "net/kafka",
     "gate": "service/gate",
     "lib": "client/lib",
 }
@@ -70,7 +72,7 @@ SECOND_DOORS = {
         "base/channel": "framing local",
         "client": "keeper",
         "log": "disk scrub space views",
-        "service": "append command cursor errors flags health logs queue read reader_text readers refresh",
+        "service": "append attributes command cursor errors flags health logs queue read reader_text readers refresh",
     }.items()
     for part in parts.split()
 }

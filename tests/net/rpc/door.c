@@ -103,9 +103,10 @@ int channel_peer_uid(int socket, uid_t *uid)
 
 /* ---- The log ---- */
 
-static int append(struct service *service, struct service_append *asked, const void *data, const uint32_t *sizes,
-                  uint32_t count)
+static int append(struct service *service, struct service_append *asked, const struct service_batch *records)
 {
+	const void *const data = records->data;
+	const uint32_t *const sizes = records->sizes, count = records->count;
 	struct door *door = (struct door *)service;
 	const unsigned char *from = data;
 	if (door->full > 0 || door->append_count == DOOR_HELD_MAX || door->count + count > DOOR_RECORDS_MAX) {
@@ -145,11 +146,8 @@ static int read_record(struct service *service, struct service_read *read)
 	read->data_size = door->records[read->offset].size;
 	if (read->kind == SERVICE_RANGE) {
 		static unsigned char range[sizeof read->record + SERVICE_RECORD_SIZE_MAX];
-		memcpy(range, &read->record, sizeof read->record);
-		if (read->data_size > 0)
-			memcpy(range + sizeof read->record, read->data, read->data_size);
+		read->data_size = (uint32_t)service_range_put(range, &read->record, read->data);
 		read->data = range;
-		read->data_size = (uint32_t)service_range_size(read->data_size);
 	}
 	return SERVICE_DONE;
 }
