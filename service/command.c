@@ -36,7 +36,7 @@ static const struct service_command_row rows[SERVICE_COMMAND_KINDS] = {
 	ROW(FIND_HOLDERS, "find_holders", RPC "ListHolders", READER, CONSUME, true, true, 2),
 	ROW(PLACES, "places", NULL, CLUSTER, NOBODY, false, true, 2),
 	ROW(RAISE, "raise", NULL, CLUSTER, NOBODY, false, true, 3),
-	ROW(NEW_PRODUCER, "new_producer", NULL, CLUSTER, PRODUCE, false, true, 3),
+	ROW(NEW_PRODUCER, "new_producer", NULL, CLUSTER, NOBODY, false, true, 3),
 	SERVICE_LOG_FLAGS(LOG_FLAG) SERVICE_READER_FLAGS(READER_FLAG)};
 
 bool service_command_has_log(const struct service_command_row *row)
