@@ -11,7 +11,7 @@
 /* It stays in its slot when the reader is removed, so that an older answer cannot bring that back. */
 struct known_reader {
 	struct service_reader reader;
-	char dead_letter[SERVICE_NAME_SIZE];
+	char dead_letter[SERVICE_LOG_NAME_SIZE];
 	uint64_t entry;
 	uint64_t answer; /* the number of the last answer that had it */
 	bool exists;

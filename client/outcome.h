@@ -5,7 +5,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#define OUTCOME_MESSAGE_SIZE 320u /* bytes of what is kept of a sentence, the NUL included */
+#define OUTCOME_MESSAGE_SIZE 544u /* bytes of what is kept of a sentence, the NUL included */
 #define OUTCOME_UNIMPLEMENTED 12  /* gRPC's status for a method that the server lacks */
 
 enum outcome_appended { OUTCOME_UNSAID, OUTCOME_REFUSED, OUTCOME_UNKNOWN };

@@ -53,7 +53,7 @@
 #define CLIENT_TAKES_MAX 4096u             /* that wait or have a record; past it -EAGAIN */
 #define CLIENT_TOKEN_SIZE_MAX 16384u       /* bytes of a token, as many as members accept */
 #define CLIENT_ROSTER_MAX (CLIENT_SERVERS_MAX + SERVICE_MEMBERS_MAX)
-#define CLIENT_LOG_SIZE (SERVICE_NAME_SIZE + 16u) /* bytes of a log's name and id in a request, with their tags */
+#define CLIENT_LOG_SIZE (SERVICE_LOG_NAME_SIZE + 16u) /* bytes of a log's name and id in a request, with their tags */
 
 struct task;
 struct batch;
@@ -317,7 +317,7 @@ struct table_row {
 /* All zero before table_init, but for what is watched. */
 struct table {
 	bool all;                     /* are watched; */
-	char name[SERVICE_NAME_SIZE]; /* or this one; empty: none */
+	char name[SERVICE_LOG_NAME_SIZE]; /* or this one; empty: none */
 	uint64_t watch;               /* the number of the current Watch */
 	uint64_t complete_entry;      /* up to which all changes of watched logs were reported */
 	uint64_t version;             /* the state's logs_entry */

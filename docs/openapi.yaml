@@ -135,7 +135,7 @@ paths:
     get:
       summary: The logs on which the client has some right, sorted by name.
       parameters:
-        - {name: prefix, in: query, schema: {type: string, maxLength: 63}}
+        - {name: prefix, in: query, schema: {type: string, maxLength: 255}}
         - {name: limit, in: query, schema: {$ref: "#/components/schemas/Number"}}
       responses:
         "200": {description: The logs., content: {application/json: {schema: {$ref: "#/components/schemas/Logs"}}}}
@@ -419,9 +419,9 @@ paths:
         "503": {description: They may not; the text tells why., content: {text/plain: {schema: {type: string}}}}
 components:
   parameters:
-    Log: {name: log, in: path, required: true, schema: {type: string, pattern: "^[A-Za-z0-9_-][A-Za-z0-9._-]{0,62}$"}}
+    Log: {name: log, in: path, required: true, schema: {type: string, maxLength: 255, pattern: "^[A-Za-z0-9_-][A-Za-z0-9._-]*(@[1-9][0-9]{0,4})?$"}}
     LogId: {name: id, in: query, schema: {$ref: "#/components/schemas/Number"}, description: The answer is 410 unless the log has this id.}
-    Reader: {name: reader, in: path, required: true, schema: {type: string, pattern: "^[A-Za-z0-9_-][A-Za-z0-9._-]{0,62}$"}}
+    Reader: {name: reader, in: path, required: true, schema: {type: string, maxLength: 255, pattern: "^(?![.])([A-Za-z0-9._-]|%[0-9A-F]{2})+$"}}
     Since: {name: since, in: query, schema: {type: string, maxLength: 64}, description: "Instead of from: an age such as 1h, ISO 8601, or seconds since 1970."}
     Ack: {name: ack, in: query, schema: {type: string}, description: The Clog-Receipt of the last answer that was handled.}
     Receipt: {name: receipt, in: query, required: true, schema: {type: string}, description: The Clog-Receipt of the take.}

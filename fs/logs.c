@@ -20,7 +20,7 @@ struct finding {
 	struct command command;
 	LIST_ENTRY(finding) link;
 	uint64_t deadline_ms; /* of the loop's clock */
-	char name[SERVICE_NAME_SIZE];
+	char name[SERVICE_LOG_NAME_SIZE];
 };
 
 struct parked {

@@ -28,7 +28,7 @@
 /* How long a write usually waits for room in the service's queue, before the time that the service has for it. */
 #define FS_DEADLINE_MS 10000u
 /* Bytes of a path in the mount as events give it, its NUL included. */
-#define FS_PATH_SIZE (2 * SERVICE_NAME_SIZE + 32u)
+#define FS_PATH_SIZE (2 * SERVICE_LOG_NAME_SIZE + 32u)
 
 /* A process that is in the policy's group by a supplementary one. */
 struct access_known {

@@ -32,7 +32,7 @@ struct clog_error;
 #define LOG_SEGMENT_SIZE_MIN (16u << 10)     /* bytes in a store */
 #define LOG_SEGMENT_SIZE_DEFAULT (64u << 20) /* bytes in a store */
 #define LOG_SEGMENT_SIZE_MAX (1u << 30)      /* bytes in a store */
-#define LOG_STATE_SIZE_MAX (4u << 20)        /* bytes of the user's state in a footer */
+#define LOG_STATE_SIZE_MAX (12u << 20)       /* bytes of the user's state in a footer */
 #define LOG_ROUND_SIZE_MAX (32u << 20)       /* bytes written between two syncs, but for one frame that is larger */
 #define LOG_STORES_OPEN_MAX 64u              /* stores and indexes that are kept open for reading */
 /* Descriptors that a log uses at most, besides two for each read under way: the stores above, the one that is written, and

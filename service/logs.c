@@ -1,4 +1,4 @@
-/* Finding and listing logs, and the rules for their names. */
+/* Finding and listing logs, and the rules for the names of logs and readers. */
 #include "service/queue.h"
 
 #include <assert.h>
@@ -19,7 +19,7 @@ int service_log_find(struct service *service, const char *name, struct service_l
 	                                                                  : service->ops->log_named(service, name);
 	if (found == NULL)
 		return -ENOENT;
-	*log = *found;
+	service_log_copy(log, found);
 	return 0;
 }
 
@@ -31,38 +31,103 @@ bool service_log_next(struct service *service, uint32_t *slot, struct service_lo
 	return false;
 }
 
+static bool is_among(char letter, const char *letters)
+{
+	return letter != '\0' && strchr(letters, letter) != NULL;
+}
+
+/* Whether the text has only the letters of names, and no dot first. */
+static bool is_word(const char *text, size_t size, bool escapes)
+{
+	static const char hex[] = "0123456789ABCDEF";
+	for (size_t i = 0; i < size; i++) {
+		const bool escape = escapes && text[i] == '%' && i + 2 < size && is_among(text[i + 1], hex) &&
+		                    is_among(text[i + 2], hex);
+		if (!escape && !is_among(text[i], "abcdefghijklmnopqrstuvwxyz0123456789._-ABCDEFGHIJKLMNOPQRSTUVWXYZ"))
+			return false;
+	}
+	return size > 0 && text[0] != '.';
+}
+
+static bool is_partition(const char *digits, size_t size)
+{
+	for (size_t i = 0; i < size; i++)
+		if (digits[i] < '0' || digits[i] > '9')
+			return false;
+	return size > 0 && size <= 5 && digits[0] != '0';
+}
+
 const char *service_log_name_flaw(const char *name, size_t size)
 {
 	/* Members judge entries by this list: a change of it is a change of the format. The access list reads "Log" as "log". */
 	static const char *const taken[] = {"acl", "append", "cluster", "leader", "log", "records", "self", "status"};
-	if (service_reader_name_flaw(name, size) != NULL)
-		return "a log's name has 1 to 63 of A-Z a-z 0-9 . _ - and does not begin with a dot";
+	const char *const at = memchr(name, '@', size);
+	const size_t stem = at != NULL ? (size_t)(at - name) : size;
+	if (size >= SERVICE_LOG_NAME_SIZE || !is_word(name, stem, false))
+		return "a log's name has 1 to 255 of A-Z a-z 0-9 . _ - and does not begin with a dot";
+	if (at != NULL && !is_partition(at + 1, size - stem - 1))
+		return "an @ in a log's name is followed by a partition's number, from 1 to 99999, and nothing else";
+	if (at != NULL && stem == strlen(SERVICE_DEFAULT_LOG_NAME) && memcmp(name, SERVICE_DEFAULT_LOG_NAME, stem) == 0)
+		return NULL;
 	for (size_t i = 0; i < sizeof taken / sizeof taken[0]; i++)
-		if (strlen(taken[i]) == size && strncasecmp(taken[i], name, size) == 0)
+		if (strlen(taken[i]) == stem && strncasecmp(taken[i], name, stem) == 0)
 			return "the names acl, append, cluster, leader, log, records, self and status are taken, in "
 			       "any letter case";
 	return NULL;
 }
 
-static const char *name_old_member(struct service *service, uint64_t id, bool queues, char text[SERVICE_REASON_SIZE])
+const char *service_reader_name_flaw(const char *name, size_t size)
 {
-	const char *const lack = queues ? "no work queues" : "only one log";
+	if (size >= SERVICE_LOG_NAME_SIZE || !is_word(name, size, true))
+		return "a reader's name has 1 to 255 of A-Z a-z 0-9 . _ - and does not begin with a dot; a % is "
+		       "followed by two of 0-9 A-F";
+	return NULL;
+}
+
+uint32_t service_name_level(const char *name, size_t size)
+{
+	const bool plain = size < SERVICE_NAME_SIZE && memchr(name, '@', size) == NULL &&
+	                   memchr(name, '%', size) == NULL;
+	return plain ? 2 : SERVICE_NAME_LEVEL;
+}
+
+/* What a command uses for the first time, and what a version without that lacks. */
+struct novelty {
+	const char *first, *lack;
+};
+
+static struct novelty novelty_of(const struct service_command *command)
+{
+	const bool creates = command->kind == SERVICE_CREATE_LOG || command->kind == SERVICE_CREATE_READER;
+	if (creates && service_name_level(command->name, strlen(command->name)) == SERVICE_NAME_LEVEL)
+		return (struct novelty){"name with an @, a % or over 63 bytes", "no names with an @, a % or over 63 bytes"};
+	if (command->kind == SERVICE_DELIVERY || command->kind == SERVICE_RAISE)
+		return (struct novelty){"work queue", "no work queues"};
+	if (service_command_row(command->kind)->level > 2)
+		return (struct novelty){"Kafka producer or group", "no Kafka producers and groups"};
+	return (struct novelty){"new log or reader", "only one log"};
+}
+
+static const char *name_old_member(struct service *service, const struct service_command *command,
+                                   char text[SERVICE_REASON_SIZE])
+{
+	const struct novelty novelty = novelty_of(command);
 	struct service_member members[SERVICE_MEMBERS_MAX];
 	const size_t count = service_members(service, members, SERVICE_MEMBERS_MAX);
 	for (size_t i = 0; i < count; i++) {
-		if (members[i].id != id)
+		if (members[i].id != command->value)
 			continue;
 		if (members[i].state == SERVICE_UNREACHABLE)
 			snprintf(text, SERVICE_REASON_SIZE,
 			         "member %.63s cannot be reached, and the first %s needs every member: start or "
 			         "remove it",
-			         members[i].name, queues ? "work queue" : "new log or reader");
+			         members[i].name, novelty.first);
 		else
 			snprintf(text, SERVICE_REASON_SIZE,
-			         "member %.63s runs a version of clog that has %s: upgrade it", members[i].name, lack);
+			         "member %.63s runs a version of clog that has %s: upgrade it", members[i].name, novelty.lack);
 		return text;
 	}
-	snprintf(text, SERVICE_REASON_SIZE, "a member runs a version of clog that has %s: upgrade it", lack);
+	snprintf(text, SERVICE_REASON_SIZE, "a member runs a version of clog that has %s: upgrade it", novelty.lack);
 	return text;
 }
 
@@ -112,7 +177,7 @@ const char *service_log_reason(struct service *service, const struct service_com
 	case -EMLINK:
 		return "a cluster has at most 10,000 logs besides \"log\": remove one first";
 	case -EPROTONOSUPPORT:
-		return row->level > 1 ? name_old_member(service, command->value, row->level > 2, text) : NULL;
+		return row->level > 1 ? name_old_member(service, command, text) : NULL;
 	case -EBUSY:
 		return command->kind == SERVICE_REMOVE_LOG
 		               ? "the log is a reader's dead-letter log: change that reader's delivery first"

@@ -7,10 +7,13 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 struct service;
 
-#define SERVICE_NAME_SIZE 64               /* bytes of a member's or cluster's name, its NUL included */
+#define SERVICE_NAME_SIZE 64      /* bytes of a member's or cluster's name, its NUL included */
+#define SERVICE_LOG_NAME_SIZE 256 /* the same of a log's or a reader's */
+#define SERVICE_NAME_LEVEL 3u     /* of a name that has 64 bytes or more, an @ or a % */
 
 /* A cluster serves many logs. Requests name one by its id, which is never given twice: a log that is removed and created
  * again under its name has a new id. A request for an id that does not exist fails with -EIDRM, and changes nothing. */
@@ -25,11 +28,18 @@ struct service_log {
 	/* What an append changes, close together: the offset of the record to come, the position after the last byte of the
 	 * joined stream, and the time of the last record in ns since 1970 (0: there is none). */
 	uint64_t next_offset, stream_end, time_ns;
-	char name[SERVICE_NAME_SIZE];
 	uint64_t first_offset, stream_begin; /* of the first record that is kept */
 	uint64_t retain_bytes, retain_ns;    /* what is kept at most; 0: all, for ever */
 	SERVICE_LOG_FLAGS(SERVICE_FLAG_FIELD)
+	char name[SERVICE_LOG_NAME_SIZE]; /* last, so that a copy can end with it */
 };
+
+/* As an assignment, but leaves out the bytes behind the name: with thousands of logs they are not in the processor's cache. */
+static inline void service_log_copy(struct service_log *to, const struct service_log *from)
+{
+	memcpy(to, from, offsetof(struct service_log, name));
+	strcpy(to->name, from->name);
+}
 
 /* A log's flags as bits. */
 static inline unsigned service_log_flags(const struct service_log *owner)
@@ -62,8 +72,11 @@ int service_log_find(struct service *service, const char *name, struct service_l
 /* Lists the logs by slot (id modulo SERVICE_LOG_SLOTS), the default log first: gives the first one in *slot or above, and
  * moves *slot past it. False at the end. A listing may be resumed at any later time. */
 bool service_log_next(struct service *service, uint32_t *slot, struct service_log *log);
-/* Why no log can be created under a name of so many bytes, as a static sentence; NULL: one can. A name has 1 to 63 of
- * A-Z a-z 0-9 . _ - and no dot first, and is none of the names at the top of the mount. */
+/* Why no log can be created under a name of so many bytes, as a static sentence; NULL: one can. A name has 1 to 255 of
+ * A-Z a-z 0-9 . _ - and no dot first, and is none of the names at the top of the mount. The name of a log, "log" included,
+ * may be followed within those 255 by @ and a number from 1 to 99999: that is a further partition of a Kafka topic. */
 const char *service_log_name_flaw(const char *name, size_t size);
+/* The level that a cluster needs for a log or a reader with this valid name. Creating it raises the cluster to that level. */
+uint32_t service_name_level(const char *name, size_t size);
 
 #endif

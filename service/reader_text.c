@@ -65,16 +65,16 @@ static int read_timeout(struct span value, uint64_t *timeout_ns, struct clog_err
 	return *timeout_ns == 0 || *timeout_ns >= MS_NS ? 0 : clog_error_set(err, -EINVAL, "timeout= is below 1ms");
 }
 
-static int read_name(struct span value, char name[SERVICE_NAME_SIZE], struct clog_error *err)
+static int read_name(struct span value, char name[SERVICE_LOG_NAME_SIZE], struct clog_error *err)
 {
 	const char *const flaw = service_log_name_flaw(value.at, value.size);
-	snprintf(name, SERVICE_NAME_SIZE, "%.*s", (int)value.size, value.at);
+	snprintf(name, SERVICE_LOG_NAME_SIZE, "%.*s", (int)value.size, value.at);
 	if (flaw != NULL && strcmp(name, SERVICE_DEFAULT_LOG_NAME) != 0)
 		return clog_error_set(err, -EINVAL, "dead_letter=: %s", flaw);
 	return 0;
 }
 
-int service_delivery_parse(struct service_delivery *delivery, char dead_letter[SERVICE_NAME_SIZE], const char *text,
+int service_delivery_parse(struct service_delivery *delivery, char dead_letter[SERVICE_LOG_NAME_SIZE], const char *text,
                            struct clog_error *err)
 {
 	bool seen[KEYS] = {false};
@@ -120,7 +120,7 @@ size_t service_delivery_print(const struct service_delivery *delivery, const cha
 {
 	static const char *const units[] = {"ns", "us", "ms", "s", "m", "h", "d"};
 	static const unsigned steps[] = {1000, 1000, 1000, 60, 60, 24};
-	char timeout[40] = "", attempts[112] = "";
+	char timeout[40] = "", attempts[SERVICE_LOG_NAME_SIZE + 48] = "";
 	uint64_t amount = delivery->timeout_ns;
 	size_t unit = 0;
 	while (unit < sizeof steps / sizeof steps[0] && amount % steps[unit] == 0)
@@ -128,7 +128,7 @@ size_t service_delivery_print(const struct service_delivery *delivery, const cha
 	if (amount != 0)
 		snprintf(timeout, sizeof timeout, " timeout=%" PRIu64 "%s", amount, units[unit]);
 	if (delivery->attempts != 0)
-		snprintf(attempts, sizeof attempts, " attempts=%" PRIu32 " dead_letter=%.63s", delivery->attempts,
+		snprintf(attempts, sizeof attempts, " attempts=%" PRIu32 " dead_letter=%.255s", delivery->attempts,
 		         dead_letter[0] != '\0' ? dead_letter : "?");
 	return (size_t)snprintf(text, SERVICE_READER_TEXT_SIZE, "in_flight=%" PRIu32 "%s%s", in_flight(delivery),
 	                        timeout, attempts);
@@ -139,7 +139,7 @@ size_t service_delivery_json(const struct service_delivery *delivery, const char
 {
 	return (size_t)snprintf(text, SERVICE_READER_TEXT_SIZE,
 	                        "{\"in_flight\":%" PRIu32 ",\"timeout_ms\":%" PRIu64 ",\"attempts\":%" PRIu32
-	                        ",\"dead_letter\":\"%.63s\"}",
+	                        ",\"dead_letter\":\"%.255s\"}",
 	                        in_flight(delivery), delivery->timeout_ns / MS_NS, delivery->attempts, dead_letter);
 }
 

@@ -4,14 +4,14 @@
 
 #include "service/queue.h"
 
-#define SERVICE_READER_TEXT_SIZE 384u /* bytes of the longest text that is made here, its NUL included */
+#define SERVICE_READER_TEXT_SIZE 512u /* bytes of the longest text that is made here, its NUL included */
 /* What service_delivery_parse reads, for a person. */
 #define SERVICE_DELIVERY_SYNTAX "in_flight=N, timeout=TIME, and attempts=N with dead_letter=LOG, on one line; or default"
 
 /* Reads "in_flight=16 timeout=5m attempts=5 dead_letter=failed": each setting at most once, at least one, in any order; or
  * "default". What is left out has its default. The dead-letter log comes as a name, empty for none, and the caller sets its id.
  * -EINVAL with a sentence. */
-int service_delivery_parse(struct service_delivery *delivery, char dead_letter[SERVICE_NAME_SIZE], const char *text,
+int service_delivery_parse(struct service_delivery *delivery, char dead_letter[SERVICE_LOG_NAME_SIZE], const char *text,
                            struct clog_error *err);
 
 /* These write one line without its newline, and return its length. dead_letter is that log's name; empty if it is not to be shown. */

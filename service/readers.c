@@ -34,14 +34,6 @@ bool service_reader_next(struct service *service, uint32_t log, const char *afte
 	return found != NULL;
 }
 
-const char *service_reader_name_flaw(const char *name, size_t size)
-{
-	if (size >= SERVICE_NAME_SIZE || !service_is_key(name, size) || memchr(name, '/', size) != NULL ||
-	    name[0] == '.')
-		return "a reader's name has 1 to 63 of A-Z a-z 0-9 . _ - and does not begin with a dot";
-	return NULL;
-}
-
 int service_hold(struct service *service, struct service_hold *hold, void (*cb)(struct service_hold *hold, void *arg),
                  void *arg)
 {

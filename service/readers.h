@@ -17,7 +17,7 @@
 struct service_reader {
 	uint32_t id; /* from 1; never given twice */
 	uint32_t log;
-	char name[SERVICE_NAME_SIZE];
+	char name[SERVICE_LOG_NAME_SIZE];
 	uint64_t offset; /* its place; below the log's first offset where a trim has overtaken it */
 	uint64_t handled; /* records above its place that workers have acknowledged (queue.h) */
 	uint64_t skipped; /* records that trims and retention took before they were handled */
@@ -46,7 +46,8 @@ int service_reader_find(struct service *service, uint32_t log, const char *name,
 bool service_reader_next(struct service *service, uint32_t log, const char *after, struct service_reader *reader);
 /* How many of the records that its log keeps a reader has not handled. */
 uint64_t service_reader_lag(const struct service_log *log, const struct service_reader *reader);
-/* As service_log_name_flaw; no name is taken. */
+/* As service_log_name_flaw; no name is taken. It has no @, but may have % before two of 0-9 A-F, which is how a Kafka
+ * group's id spells its other bytes. */
 const char *service_reader_name_flaw(const char *name, size_t size);
 
 /* A process that holds a reader or takes its records, as `holders` shows it. */

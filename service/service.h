@@ -135,7 +135,7 @@ struct service_figure {
 	const char *name; /* static */
 	double value;
 	const char *label;                /* the labels' keys, separated by blanks; static; NULL: there is none */
-	char text[2 * SERVICE_NAME_SIZE]; /* and their values */
+	char text[2 * SERVICE_LOG_NAME_SIZE]; /* and their values */
 };
 #define SERVICE_FIGURE_LOGS_MAX 100 /* logs with figures of their own: those that keep the most bytes */
 #define SERVICE_FIGURE_READERS_MAX 100 /* and readers: those that lag the most, and those that lost the most */

@@ -6,6 +6,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -270,8 +271,12 @@ bool acl_permits(const struct acl *acl, enum auth_kind kind, const char *name, e
                  const char *object)
 {
 	assert(kind != AUTH_NOBODY && kind != AUTH_TOKEN);
-	const char *const objects[] = {object, ANY};
-	for (size_t i = 0; i < sizeof objects / sizeof objects[0]; i++)
+	char topic[AUTH_NAME_SIZE];
+	const char *const objects[] = {object, ANY, topic};
+	const char *const at = object != NULL ? strchr(object, '@') : NULL;
+	if (at != NULL)
+		snprintf(topic, sizeof topic, "%.*s", (int)(at - object), object);
+	for (size_t i = 0; i < (at != NULL ? 3u : 2u); i++)
 		if (has(acl, kind, name, action, objects[i]) || has(acl, kind, ANY, action, objects[i]) ||
 		    has(acl, AUTH_NOBODY, ANY, action, objects[i]))
 			return true;

@@ -56,7 +56,7 @@ char *auth_refusal_on(const struct auth_policy *policy, const struct auth_princi
 	char name[AUTH_TEXT_SIZE];
 	const bool named = log != NULL && strcmp(log, "log") != 0;
 	const char *const here = action == NULL ? " here" : "";
-	snprintf(text, AUTH_REFUSAL_SIZE, "%s may %s%s%s%.63s%s", auth_text(principal, name),
+	snprintf(text, AUTH_REFUSAL_SIZE, "%s may %s%s%s%.255s%s", auth_text(principal, name),
 	         action != NULL ? "not " : "do nothing", action != NULL ? action : "", named ? " on the log " : here,
 	         named ? log : "",
 	         is_shut_out(policy, principal) ? ": clogd runs without --allow-other, so other users are kept out"

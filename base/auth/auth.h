@@ -71,7 +71,8 @@ mode_t auth_classes(const struct auth_policy *policy, enum auth_action action);
  * bits alone, and who is in the group by the group's.
  *
  * log is a name, whether or not such a log exists; NULL asks for at least one name. Creating and removing a log take
- * AUTH_ADMIN on its name. Whatever concerns the whole cluster (status, members, tokens, the list) is judged on "log". */
+ * AUTH_ADMIN on its name. Rules for "orders" also cover its partitions, "orders@N".
+ * Whatever concerns the whole cluster (status, members, tokens, the list) is judged on "log". */
 int auth_authorize(const struct auth_policy *policy, const struct auth_principal *principal, enum auth_action action,
                    const char *log);
 /* Whether the principal may do any of the actions: what all clients need, such as where the servers are (log NULL),
@@ -86,7 +87,7 @@ char *auth_text(const struct auth_principal *principal, char text[AUTH_TEXT_SIZE
 /* Why auth_authorize returned -EACCES, as a sentence for the one who asks: "user:1000 may not produce". action NULL: any.
  * It names the log, unless that is "log" or NULL: "user:1000 may not produce on the log orders". The caller has checked the
  * name. Returns text. */
-#define AUTH_REFUSAL_SIZE (AUTH_TEXT_SIZE + 176u)
+#define AUTH_REFUSAL_SIZE (AUTH_TEXT_SIZE + 368u)
 char *auth_refusal_on(const struct auth_policy *policy, const struct auth_principal *principal, const char *action,
                       const char *log, char text[AUTH_REFUSAL_SIZE]);
 

@@ -111,6 +111,8 @@ static int add_logs(struct catalog *table, const struct cluster_saved *saved)
 		/* That moves places up to their logs' beginnings, perhaps past the only marks. */
 		table->level = has_queues(&table->readers) ? SERVICE_QUEUE_LEVEL : CATALOG_LEVEL;
 	}
+	if (table->level < SERVICE_NAME_LEVEL && catalog_has_new_names(table))
+		catalog_raise(table, SERVICE_NAME_LEVEL);
 	return rc == -EBADMSG ? -EINVAL : rc;
 }
 

@@ -230,7 +230,7 @@ static int create(struct cluster *cluster, struct control *control, uint64_t *va
 		*value = row->log.id;
 		return row->token == control->token ? 0 : -EEXIST;
 	}
-	int rc = command_prepare(cluster, CATALOG_LEVEL, value);
+	int rc = command_prepare(cluster, service_name_level(control->key, control->key_size), value);
 	if (rc != 0)
 		return rc;
 	*value = control->log = catalog_free_id(table);
@@ -268,6 +268,9 @@ static int create_reader(struct cluster *cluster, struct control *control, const
 		return -ERANGE;
 	if (control->offset < log->first_offset)
 		control->offset = log->first_offset;
+	const int rc = command_prepare(cluster, service_name_level(control->key, control->key_size), value);
+	if (rc != 0)
+		return rc;
 	*value = control->reader = readers_free_id(readers);
 	return control->reader == 0 ? -EMLINK : command_propose(cluster, control);
 }

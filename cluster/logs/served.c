@@ -32,7 +32,7 @@ bool served_log(const struct cluster *cluster, uint32_t id, struct service_log *
 {
 	const struct catalog_row *row = catalog_row(&cluster->logs.served, id);
 	if (row != NULL)
-		*log = row->log;
+		service_log_copy(log, &row->log);
 	else if (id == SERVICE_DEFAULT_LOG)
 		plain_log(cluster, log);
 	return row != NULL || id == SERVICE_DEFAULT_LOG;

@@ -106,6 +106,17 @@ static void remove_row(struct catalog *table, struct catalog_row *row)
 	free(row);
 }
 
+bool catalog_has_new_names(const struct catalog *table)
+{
+	for (uint32_t i = 0; i < table->count + table->readers.count; i++) {
+		const char *const name = i < table->count ? table->rows[i]->log.name
+		                                          : table->readers.rows[i - table->count]->reader.name;
+		if (service_name_level(name, strlen(name)) > CATALOG_LEVEL)
+			return true;
+	}
+	return false;
+}
+
 void catalog_finish(struct catalog *table)
 {
 	for (uint32_t i = 0; i < table->count; i++)
@@ -190,6 +201,9 @@ static int apply_runs(struct catalog *table, const struct catalog_change *change
 static bool control_fits(const struct catalog *table, const struct log_header *header, const struct control *control)
 {
 	const struct catalog_row *row = catalog_row(table, control->log);
+	if ((control->type == CONTROL_CREATE_LOG || control->type == CONTROL_CREATE_READER) &&
+	    !has_level(table, service_name_level(control->key, control->key_size)))
+		return false;
 	switch (control->type) {
 	case CONTROL_LEVEL:
 		return !catalog_active(table) && control->offset <= header->first_offset &&

@@ -100,13 +100,15 @@ int catalog_apply(struct catalog *table, const struct catalog_change *change);
 int catalog_add(struct catalog *table, const struct catalog_row *row);
 /* Raises an active table to a level above CATALOG_LEVEL. */
 void catalog_raise(struct catalog *table, uint32_t level);
+/* Whether a log or a reader has a name that needs SERVICE_NAME_LEVEL. */
+bool catalog_has_new_names(const struct catalog *table);
 void catalog_finish(struct catalog *table);
 
 /* ---- catalog_code.c ---- */
 
 #define CATALOG_SIZE_MAX                                                                                               \
-	(32u + (SERVICE_LOGS_MAX + 1) * (72u + SERVICE_NAME_SIZE) + MARKS_SHARED_MAX * MARKS_SIZE +                    \
-	 SERVICE_READERS_MAX * (80u + SERVICE_NAME_SIZE + MARKS_SIZE)) /* bytes, encoded */
+	(32u + (SERVICE_LOGS_MAX + 1) * (72u + SERVICE_LOG_NAME_SIZE) + MARKS_SHARED_MAX * MARKS_SIZE +                    \
+	 SERVICE_READERS_MAX * (80u + SERVICE_LOG_NAME_SIZE + MARKS_SIZE)) /* bytes, encoded */
 
 /* Returns the size: 0 of an empty table. */
 size_t catalog_encode(const struct catalog *table, unsigned char *data);

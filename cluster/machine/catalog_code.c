@@ -116,7 +116,7 @@ size_t catalog_encode(const struct catalog *table, unsigned char *data)
 struct input {
 	const unsigned char *at;
 	size_t left;
-	char last[SERVICE_NAME_SIZE]; /* the name before */
+	char last[SERVICE_LOG_NAME_SIZE]; /* the name before */
 };
 
 static bool take(struct input *input, void *to, size_t size)
@@ -146,7 +146,7 @@ static int take_row(struct input *input, struct catalog *table)
 	struct service_log *log = &to.log;
 	const size_t size = le16toh(row.name_size);
 	service_log_set_flags(log, ~0u, le16toh(row.flags));
-	if (service_log_flags(log) != le16toh(row.flags) || size >= SERVICE_NAME_SIZE ||
+	if (service_log_flags(log) != le16toh(row.flags) || size >= SERVICE_LOG_NAME_SIZE ||
 	    !take(input, log->name, size) || strlen(log->name) != size || strcmp(log->name, input->last) <= 0 ||
 	    log->first_offset > log->next_offset || log->stream_begin > log->stream_end ||
 	    log->next_offset >= LOG_RUN_VOID || log->stream_end >= LOG_RUN_VOID)
@@ -170,7 +170,7 @@ static int take_reader(struct input *input, struct catalog *table)
 	if (table->level == CATALOG_LEVEL && to.token >> SKIPPED_BITS == SKIPPED_TAG)
 		to.reader.skipped = to.token & SKIPPED_MAX;
 	service_reader_set_flags(&to.reader, ~0u, le32toh(row.flags));
-	if (service_reader_flags(&to.reader) != le32toh(row.flags) || size >= SERVICE_NAME_SIZE ||
+	if (service_reader_flags(&to.reader) != le32toh(row.flags) || size >= SERVICE_LOG_NAME_SIZE ||
 	    !take(input, to.reader.name, size) || strlen(to.reader.name) != size)
 		return -EBADMSG;
 	const int rc = readers_add(table, &to);

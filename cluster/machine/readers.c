@@ -68,7 +68,7 @@ struct readers_row *readers_from(const struct readers *readers, uint32_t log, co
 
 struct readers_row *readers_named(const struct readers *readers, uint32_t log, const char *name, size_t size)
 {
-	char whole[SERVICE_NAME_SIZE] = "";
+	char whole[SERVICE_LOG_NAME_SIZE] = "";
 	struct readers_row *row = size < sizeof whole ? readers_from(readers, log, memcpy(whole, name, size), false)
 	                                              : NULL;
 	return row != NULL && strcmp(row->reader.name, whole) == 0 ? row : NULL;

@@ -66,7 +66,7 @@ static bool is_apart(const struct transport *transport, const struct wire_hello 
 		         "upgraded to the version that %s runs, " CLOG_VERSION,
 		         hello->name,
 		         hello->level < CATALOG_LEVEL ? "only one log, and this cluster has many"
-		                                      : "no work queues, and this cluster uses them",
+		                                      : "no work queues, keys or long names, and this cluster uses them",
 		         self->name);
 	else
 		return false;

@@ -61,6 +61,8 @@ static struct service_log *add(struct copy *copy, const struct service_log *like
 			continue;
 		if (rename)
 			snprintf(made.name, sizeof made.name, "%.*s.old-%" PRIu32, STEM_SIZE_MAX, like->name, made.id);
+		if (rename && strchr(made.name, '@') != NULL) /* only a partition's number may follow it */
+			*strchr(made.name, '@') = '-';
 		if (rename && has_name(copy, made.name))
 			continue;
 		state->fragments[slot] = (struct backup_fragment){made.id, backup_origin(state, like)};
@@ -245,7 +247,7 @@ int backup_gap_copy(struct copy *copy, struct source *source, struct service_log
 {
 	struct backup_fetch *const fetch = &copy->fetch;
 	const uint64_t end = fetch->last_entry == UINT64_MAX ? source->early_end : source->log.next_offset;
-	char what[2 * SERVICE_NAME_SIZE];
+	char what[2 * SERVICE_LOG_NAME_SIZE];
 	int rc;
 	do {
 		const struct log_span limit = {.log = kept->id,

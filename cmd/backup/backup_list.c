@@ -94,7 +94,7 @@ static int list_readers(struct copy *copy, struct source *source, struct service
 	struct service_command command = {
 		.kind = SERVICE_FIND_READERS, .log = source->log.id, .marks = copy->marks + state->mark_count};
 	struct service_reader reader = {0};
-	char what[2 * SERVICE_NAME_SIZE];
+	char what[2 * SERVICE_LOG_NAME_SIZE];
 	int rc = source->log.name[0] == '\0' ? -EIDRM : remote_command(remote, &command);
 	source->has_readers = rc == 0;
 	if (rc == 0)

@@ -23,7 +23,7 @@ struct digest_range {
 
 struct digest_log {
 	uint32_t id;
-	char name[SERVICE_NAME_SIZE];
+	char name[SERVICE_LOG_NAME_SIZE];
 	uint64_t first, next; /* offsets, of what is kept and known to be committed */
 	struct digest_range *ranges;
 	size_t count;

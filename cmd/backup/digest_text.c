@@ -11,7 +11,7 @@
 #define NUMBER_FORMAT "%s %" PRIu64 "\n"
 #define RANGE_FORMAT "%" PRIu64 " %" PRIu64 " %08" PRIx32 " %" PRIu32 "\n"
 #define NAME_PREFIX "name "
-#define LINE_SIZE 80 /* bytes of a line at most, its NUL included */
+#define LINE_SIZE (SERVICE_LOG_NAME_SIZE + 16) /* bytes of a line at most, its NUL included */
 
 enum { ONE_LOG = 2, MANY_LOGS = 3 };
 

@@ -25,7 +25,7 @@ struct words {
 	uint64_t since_ns;
 	bool json;
 	bool shows; /* it changes nothing */
-	char dead_letter[SERVICE_NAME_SIZE];
+	char dead_letter[SERVICE_LOG_NAME_SIZE];
 };
 
 /* Takes the word after the name, which may be NULL. */

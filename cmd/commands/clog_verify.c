@@ -28,7 +28,7 @@ struct source {
 /* What follows offsets in a sentence: nothing for the default log. Valid until the next call. */
 static const char *of(const struct digest_log *log)
 {
-	static char text[sizeof " of " + SERVICE_NAME_SIZE];
+	static char text[sizeof " of " + SERVICE_LOG_NAME_SIZE];
 	snprintf(text, sizeof text, " of %s", log->name);
 	return log->id == SERVICE_DEFAULT_LOG ? "" : text;
 }

@@ -148,7 +148,7 @@ static bool parse_retention(const char *text, struct service_command *command, s
 	return true;
 }
 
-static bool parse_delivery(const char *text, struct service_delivery *delivery, char name[SERVICE_NAME_SIZE],
+static bool parse_delivery(const char *text, struct service_delivery *delivery, char name[SERVICE_LOG_NAME_SIZE],
                            struct clog_error *err)
 {
 	char words[ADMIN_TEXT_SIZE];
@@ -160,7 +160,7 @@ static bool parse_delivery(const char *text, struct service_delivery *delivery, 
 static int resolve_delivery(struct admin_command *admin, struct clog_error *err)
 {
 	struct service_delivery *settings = &admin->command.command.delivery;
-	char name[SERVICE_NAME_SIZE];
+	char name[SERVICE_LOG_NAME_SIZE];
 	parse_delivery(admin->text, settings, name, NULL);
 	const int rc = settings->attempts == 0 ? 0 : gate_dead_letter(&admin->caller, name, &settings->dead_letter);
 	return rc == 0 ? 0 : clog_error_set(err, rc == -EAGAIN ? -EACCES : rc, "%s", admin->caller.refusal);
@@ -191,7 +191,7 @@ static bool parse(uint64_t node, const char *text, struct service_command *comma
 	case NODE_READER_DELIVERY:
 		*allowed = SERVICE_DELIVERY_SYNTAX;
 		command->kind = SERVICE_DELIVERY;
-		return parse_delivery(text, &command->delivery, (char[SERVICE_NAME_SIZE]){0}, err);
+		return parse_delivery(text, &command->delivery, (char[SERVICE_LOG_NAME_SIZE]){0}, err);
 	default:
 		*allowed = "voter, standby, spare, or leader";
 		command->member = node_number(node);

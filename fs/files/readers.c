@@ -12,7 +12,7 @@ struct refresh {
 	struct command command;
 	uint64_t node;
 	struct fuse_file_info file;
-	char name[SERVICE_NAME_SIZE];
+	char name[SERVICE_LOG_NAME_SIZE];
 };
 
 int readers_of(const struct fs *fs, uint64_t node, struct service_reader *reader)

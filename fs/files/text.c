@@ -52,7 +52,7 @@ static int render_delivery(struct fs *fs, const struct service_reader *reader, c
 {
 	struct gate_caller caller;
 	struct service_log log;
-	char line[SERVICE_READER_TEXT_SIZE], name[SERVICE_NAME_SIZE] = "";
+	char line[SERVICE_READER_TEXT_SIZE], name[SERVICE_LOG_NAME_SIZE] = "";
 	if (principal != NULL) {
 		gate_init(&caller, "mount", fs->service, fs->auth, principal, NULL);
 		gate_dead_letter_name(&caller, &reader->delivery, name);

@@ -108,6 +108,17 @@ static int attempt(struct root *root, const struct toucher_job *job, bool again)
 	return rc;
 }
 
+/* Also takes the jobs of version 0.2.0, whose `folder` is shorter. */
+static bool receive(int socket, struct toucher_job *job)
+{
+	const size_t shorter = SERVICE_LOG_NAME_SIZE - SERVICE_NAME_SIZE;
+	const ssize_t size = recv(socket, job, sizeof *job, 0);
+	if (size != (ssize_t)(sizeof *job - shorter))
+		return size == (ssize_t)sizeof *job;
+	memmove(job->name, (char *)job + offsetof(struct toucher_job, name) - shorter, sizeof job->name);
+	return true;
+}
+
 static void serve(int socket)
 {
 	struct root root = {.fd = -1};
@@ -119,7 +130,7 @@ static void serve(int socket)
 			close_root(&root);
 		if (root.fd >= 0 && poll(&input, 1, (int)(root.until_ms - now)) <= 0)
 			continue;
-		if (recv(socket, &job, sizeof job, 0) != (ssize_t)sizeof job)
+		if (!receive(socket, &job))
 			return;
 		int rc = attempt(&root, &job, false);
 		for (int i = 1; i < ATTEMPTS && (rc == -EPERM || rc == -EACCES); i++)

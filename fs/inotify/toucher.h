@@ -22,11 +22,11 @@ enum toucher_call {
 };
 
 /* One message on the socket. The answer is an int: 0 or a negative errno. During an upgrade of the tarball, the toucher may be
- * the next version: do not change the layout. */
+ * the next version: that must understand this layout. */
 struct toucher_job {
 	enum toucher_call call;
 	char mount[PATH_MAX];
-	char folder[SERVICE_NAME_SIZE + 16]; /* relative to the mount */
+	char folder[SERVICE_LOG_NAME_SIZE + 16]; /* relative to the mount */
 	char name[NAME_MAX + 1];
 };
 

@@ -10,7 +10,7 @@
 #include <string.h>
 #include <strings.h>
 
-#define PATH_SIZE (SERVICE_NAME_SIZE + 24)
+#define PATH_SIZE (SERVICE_LOG_NAME_SIZE + 24)
 
 /* Joins texts that are known to fit. With snprintf this costs more than the append itself. */
 static void join(char *to, const char *const *texts)

@@ -28,7 +28,7 @@ struct http_consumer {
 	bool stay;                  /* the client may go on under this token */
 	/* Whose lease it is, and on which log: it outlives the request. */
 	struct auth_principal principal;
-	char principal_name[AUTH_NAME_SIZE], log[SERVICE_NAME_SIZE];
+	char principal_name[AUTH_NAME_SIZE], log[SERVICE_LOG_NAME_SIZE];
 };
 
 static void destroy(struct http_consumer *consumer)

@@ -306,7 +306,7 @@ char *http_json_book(uint64_t offset, const void *data, uint32_t data_size, size
 int http_json_delivery(const char *text, size_t size, struct service_delivery *delivery, char *dead_letter,
                        struct clog_error *err)
 {
-	char settings[SERVICE_READER_TEXT_SIZE], aside[SERVICE_NAME_SIZE + 64] = "";
+	char settings[SERVICE_READER_TEXT_SIZE], aside[SERVICE_LOG_NAME_SIZE + 64] = "";
 	json_int_t in_flight = 1, timeout_ms = 0, attempts = 0;
 	const char *name = "";
 	json_t *json = NULL;
@@ -324,7 +324,7 @@ int http_json_delivery(const char *text, size_t size, struct service_delivery *d
 		                    "the keys are in_flight, timeout_ms and attempts, which take numbers, and "
 		                    "dead_letter, which takes a log's name");
 	if (attempts != 0 || name[0] != '\0')
-		snprintf(aside, sizeof aside, " attempts=%lld dead_letter=%.64s", attempts, name);
+		snprintf(aside, sizeof aside, " attempts=%lld dead_letter=%.256s", attempts, name);
 	snprintf(settings, sizeof settings, "in_flight=%lld timeout=%lldms%s", in_flight, timeout_ms, aside);
 	json_decref(json);
 	return rc != 0 ? rc : service_delivery_parse(delivery, dead_letter, settings, err);

@@ -169,7 +169,7 @@ void http_logs_list(struct http_request *request)
 
 void http_logs_created(struct http_request *request, uint64_t id)
 {
-	char text[SERVICE_NAME_SIZE + 48];
+	char text[SERVICE_LOG_NAME_SIZE + 48];
 	snprintf(text, sizeof text, "{\"name\":\"%s\",\"id\":%" PRIu64 "}\n", request->target.log, id);
 	http_answer_text(request, 201, "application/json", text);
 }

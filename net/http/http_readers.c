@@ -38,7 +38,7 @@ static void list(struct http_request *request, const struct service_log *log)
 static void describe(struct http_request *request, const struct service_log *log, const struct service_reader *reader)
 {
 	const enum http_route route = request->target.route;
-	char text[ROW_SIZE], name[SERVICE_NAME_SIZE];
+	char text[ROW_SIZE], name[SERVICE_LOG_NAME_SIZE];
 	gate_dead_letter_name(&request->caller, &reader->delivery, name);
 	if (route == HTTP_READER)
 		memcpy(text + service_reader_json(log, reader, text), "\n", 2);
@@ -129,7 +129,7 @@ static const char *take_command(struct http_request *request, struct service_com
 static bool take_delivery(struct http_request *request, struct service_delivery *delivery)
 {
 	struct clog_error err = {0};
-	char name[SERVICE_NAME_SIZE];
+	char name[SERVICE_LOG_NAME_SIZE];
 	int rc = http_json_delivery(request->body, request->body_size, delivery, name, &err);
 	if (rc != 0) {
 		http_answer_error(request, rc, err.text);

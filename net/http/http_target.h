@@ -55,7 +55,7 @@ struct http_target {
 	enum http_route route;
 	uint64_t offset; /* RECORD */
 	enum service_command_kind flag; /* FLAG: the command that sets it */
-	char log[SERVICE_NAME_SIZE]; /* a valid name; empty where the path has none */
+	char log[SERVICE_LOG_NAME_SIZE]; /* a valid name; empty where the path has none */
 	/* What the query says. */
 	uint64_t cluster; /* the id of the only cluster that may answer */
 	bool has_cluster;
@@ -64,7 +64,7 @@ struct http_target {
 	struct http_receipt receipt; /* all 0: none */
 	uint64_t id;          /* that the log must have */
 	uint64_t from, limit; /* from: of a DELETE of records, below */
-	char name[64];        /* TOKEN, READER and below; LOGS: the prefix */
+	char name[SERVICE_LOG_NAME_SIZE]; /* TOKEN, READER and below; LOGS: the prefix */
 	bool force;           /* ACL: set it also where who asks may not admin under it */
 };
 

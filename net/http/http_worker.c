@@ -27,7 +27,7 @@ struct http_worker {
 	uint64_t until_ms; /* when the wait for a record ends; without a request, the lease */
 	/* Whose lease it is, and on which log. */
 	struct gate_caller caller;
-	char log[SERVICE_NAME_SIZE];
+	char log[SERVICE_LOG_NAME_SIZE];
 };
 
 /* Returns its request, or NULL if there is none to answer. */

@@ -13,7 +13,7 @@ struct changes {
 	bool begun;     /* something was reported */
 	uint64_t entry; /* logs_entry when the last pass began */
 	/* One log. */
-	char name[SERVICE_NAME_SIZE];
+	char name[SERVICE_LOG_NAME_SIZE];
 	struct service_log told; /* id 0: it does not exist, or is hidden */
 	/* All logs. */
 	bool all;

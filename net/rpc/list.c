@@ -44,7 +44,7 @@ static bool next_reader(struct service *service, const struct service_command *c
 
 struct row {
 	struct service_reader reader;
-	char dead_letter[SERVICE_NAME_SIZE];
+	char dead_letter[SERVICE_LOG_NAME_SIZE];
 	Clog__V1__ReaderInfo info;
 	Clog__V1__Delivery delivery;
 };

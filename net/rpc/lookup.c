@@ -151,7 +151,7 @@ bool lookup_reader(struct call *call, const char *name, uint32_t id, struct serv
 	if (rc == 0 && reader->log == call->log.id)
 		return true;
 	if (lookup_synced(call)) {
-		snprintf(message, sizeof message, "the log %s has no reader %.63s", call->log.name, name);
+		snprintf(message, sizeof message, "the log %s has no reader %.255s", call->log.name, name);
 		call_refuse(call, -EIDRM, id != 0 ? "the reader was removed" : message);
 	}
 	return false;

@@ -47,7 +47,7 @@
 #define RPC_ALLOW_MS 1000u           /* and whether who has a call that goes on still may */
 #define RPC_ANSWER_MS                                                                                                  \
 	15000u /* until when a question is answered whose client does not say: the service gives up before */
-#define RPC_MESSAGE_SIZE 320 /* bytes of what is said of an error, the NUL included */
+#define RPC_MESSAGE_SIZE 544 /* bytes of what is said of an error, the NUL included */
 #define RPC_PING_MS 1000u    /* between pings of a client that holds a reader or takes its records */
 #define RPC_PONG_MS 4000u    /* after a ping: that client is gone */
 #define RPC_UNHELD_MS 3000u  /* without a leader or a renewed lease: it had better try another member */
@@ -220,7 +220,7 @@ struct method {
 
 /* The log that a call is about. */
 struct lookup {
-	char name[SERVICE_NAME_SIZE]; /* empty: none is named */
+	char name[SERVICE_LOG_NAME_SIZE]; /* empty: none is named */
 	uint32_t id;
 	bool known;   /* the id is that of the name */
 	bool waits;   /* for the command */

@@ -140,7 +140,7 @@ int gate_dead_letter(struct gate_caller *caller, const char *name, uint32_t *id)
 	if (rc != 0)
 		return explain(caller, rc, "the dead-letter log is forbidden");
 	if (service_log_find(caller->service, name, &log) != 0) {
-		snprintf(sentence, sizeof sentence, "the dead-letter log %.63s does not exist: create it first", name);
+		snprintf(sentence, sizeof sentence, "the dead-letter log %.255s does not exist: create it first", name);
 		return refuse(caller, -ENOENT, sentence);
 	}
 	*id = log.id;
@@ -148,20 +148,20 @@ int gate_dead_letter(struct gate_caller *caller, const char *name, uint32_t *id)
 }
 
 const char *gate_dead_letter_name(const struct gate_caller *caller, const struct service_delivery *delivery,
-                                  char name[SERVICE_NAME_SIZE])
+                                  char name[SERVICE_LOG_NAME_SIZE])
 {
 	struct service_log log;
 	name[0] = '\0';
 	if (delivery->attempts != 0 && service_log(caller->service, delivery->dead_letter, &log) == 0 &&
 	    gate_has(caller, GATE_ANY, log.name))
-		memcpy(name, log.name, SERVICE_NAME_SIZE);
+		memcpy(name, log.name, SERVICE_LOG_NAME_SIZE);
 	return name;
 }
 
 /* An id must not lead a caller to a name that is hidden from it, nor tell such a log from a missing one. */
 static int judge_dead_letter(struct gate_caller *caller, const struct service_delivery *delivery)
 {
-	char name[SERVICE_NAME_SIZE];
+	char name[SERVICE_LOG_NAME_SIZE];
 	uint32_t id;
 	if (delivery->attempts == 0)
 		return 0;

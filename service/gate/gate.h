@@ -23,7 +23,7 @@ struct gate_caller {
 	const char *token_flaw;          /* RFC 6750's error code for a refused token, or NULL */
 	char refusal[AUTH_REFUSAL_SIZE]; /* why the last check failed, for the caller to read */
 	/* What gate_judge found, which may be gone when the command has ended. */
-	char log[SERVICE_NAME_SIZE], key[SERVICE_KEY_SIZE];
+	char log[SERVICE_LOG_NAME_SIZE], key[SERVICE_LOG_NAME_SIZE];
 	uint64_t place;
 };
 
@@ -52,7 +52,7 @@ int gate_judge(struct gate_caller *caller, const struct service_command *command
 int gate_dead_letter(struct gate_caller *caller, const char *name, uint32_t *id);
 /* Fills and returns name: that of a delivery's dead-letter log, or "" if it has none or the caller has no right on it. */
 const char *gate_dead_letter_name(const struct gate_caller *caller, const struct service_delivery *delivery,
-                                  char name[SERVICE_NAME_SIZE]);
+                                  char name[SERVICE_LOG_NAME_SIZE]);
 /* Judges a take from a reader of the log with that name, just before service_take. As gate_check. */
 int gate_take(struct gate_caller *caller, const char *log);
 /* Describes the caller's process for a hold or a take. pid is 0 if it is not known. */

@@ -9,7 +9,7 @@
 #define SECOND_NS 1000000000u
 
 static struct observe_field *put_arguments(struct observe_field *next, const struct gate_caller *caller,
-                                           const struct service_command *command, char name[SERVICE_NAME_SIZE])
+                                           const struct service_command *command, char name[SERVICE_LOG_NAME_SIZE])
 {
 	const enum service_command_kind kind = command->kind;
 	if (service_command_row(kind)->subject == SERVICE_OF_MEMBER) {
@@ -42,7 +42,7 @@ void gate_record(const struct gate_caller *caller, const struct service_command 
 {
 	const struct service_command_row *row = service_command_row(command->kind);
 	struct observe_field fields[FIELDS_MAX], *next = fields;
-	char principal[AUTH_TEXT_SIZE], name[SERVICE_NAME_SIZE];
+	char principal[AUTH_TEXT_SIZE], name[SERVICE_LOG_NAME_SIZE];
 	if (row->read_only || row->right == SERVICE_RIGHT_PRODUCE)
 		return;
 	if (file != NULL) {

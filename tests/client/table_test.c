@@ -134,8 +134,8 @@ static void own_records_move_the_stream_end_once_and_only_without_a_gap(void **s
 
 static void invalid_names_and_ids_are_refused(void **state)
 {
-	char too_long[SERVICE_NAME_SIZE + 1] = "";
-	memset(too_long, 'x', SERVICE_NAME_SIZE);
+	char too_long[SERVICE_LOG_NAME_SIZE + 1] = "";
+	memset(too_long, 'x', SERVICE_LOG_NAME_SIZE);
 	const char *const names[] = {"", "..", "a/b", "log", too_long};
 	for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
 		assert_int_equal(answer(1, 1, names[i], 0), -EPROTO);

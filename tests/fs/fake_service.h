@@ -43,7 +43,7 @@ struct fake {
 
 	/* How it behaves; set by the test. */
 	uint32_t log; /* the id of the log that has the records: if it is not the default one, that is empty */
-	char log_name[SERVICE_NAME_SIZE];
+	char log_name[SERVICE_LOG_NAME_SIZE];
 	bool log_unknown; /* here, until SERVICE_FIND_LOG asks for it */
 	enum fake_answers answers;
 	bool unsettled;       /* it may have more records than it knows */

@@ -29,7 +29,7 @@ static void try_delivery(const char *text)
 {
 	struct clog_error err = {0};
 	struct service_delivery delivery, again;
-	char line[SERVICE_READER_TEXT_SIZE], line_again[SERVICE_READER_TEXT_SIZE], name[SERVICE_NAME_SIZE];
+	char line[SERVICE_READER_TEXT_SIZE], line_again[SERVICE_READER_TEXT_SIZE], name[SERVICE_LOG_NAME_SIZE];
 	if (service_delivery_parse(&delivery, name, text, &err) != 0) {
 		assert(err.code == -EINVAL && err.text[0] != '\0');
 		return;

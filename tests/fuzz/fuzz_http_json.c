@@ -46,7 +46,7 @@ static int decode(uint8_t kind, const char *text, size_t size, struct http_batch
 static void decode_delivery(const uint8_t *data, size_t size)
 {
 	struct service_delivery delivery, again;
-	char name[SERVICE_NAME_SIZE], same[SERVICE_NAME_SIZE], printed[SERVICE_READER_TEXT_SIZE];
+	char name[SERVICE_LOG_NAME_SIZE], same[SERVICE_LOG_NAME_SIZE], printed[SERVICE_READER_TEXT_SIZE];
 	struct clog_error err = {0};
 	char *text = calloc(1, size + 1);
 	assert(text != NULL);

@@ -71,7 +71,7 @@ struct check_record {
 
 /* A log, as far as it is committed. */
 struct check_log {
-	char name[SERVICE_NAME_SIZE];
+	char name[SERVICE_LOG_NAME_SIZE];
 	uint64_t created, removed;    /* by these entries; 0: by none */
 	struct check_record *records; /* by offset */
 	uint64_t first_offset, next_offset, record_capacity;

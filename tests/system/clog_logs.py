@@ -83,7 +83,7 @@ class Current(LogsTest):
         self.fails("log remove none", "there is no log 'none'")
         self.fails("--log none append", "there is no log 'none'")
         self.fails("--log orders trim 5", "past the end")
-        for words, sentence in (("log create a/b", "1 to 63"), ("--log .a tail", "1 to 63"), ("log", "takes list"),
+        for words, sentence in (("log create a/b", "1 to 255"), ("--log .a tail", "1 to 255"), ("log", "takes list"),
                                 ("log create status", "taken"), ("--log orders acl show", "does not take --log"),
                                 ("trim", "or --all"), ("trim 1 --all", "or --all"), ("trim x", "not an offset"),
                                 ("retain", "or else --all"), ("retain --bytes 0", "keep nothing"),

@@ -74,7 +74,7 @@ class Readers(LogsTest):
                                 (run + "true --dead-letter x", "no log 'x'"), (run + "/nowhere", "cannot be run")):
             self.fails(words, sentence)
         for words, sentence in (("reader", "takes list"), ("reader move r", "PLACE"), ("reader keep r 1", "yes|no"),
-                                ("reader create a/b", "1 to 63"), ("read --since soon", "--since: "),
+                                ("reader create a/b", "1 to 255"), ("read --since soon", "--since: "),
                                 ("read 0 --reader r", "or else"), ("read 0 --exec true", "needs --reader"),
                                 ("read 0 -f", "without an end"), ("read --reader r --attempts 1", "need --exec"),
                                 (run + "true --attempts 0", "from 1"), (run + "true --dead-letter log", "being read"),
@@ -127,7 +127,7 @@ class Readers(LogsTest):
         self.clog(*"reader delivery r dead_letter=failed timeout = 1m 30s IN_FLIGHT=1024 attempts=5".split())
         for settings, sentence in (("in_flight=1025", "1 to 1024"), ("in_flight=0", "1 to 1024"), ("x=1", "no setting"),
                                    ("timeout=5", "unit"), ("attempts=1", "go together"), ("default --json", "takes"),
-                                   ("timeout=1s timeout=2s", "twice"), ("attempts=1 dead_letter=a/b", "1 to 63")):
+                                   ("timeout=1s timeout=2s", "twice"), ("attempts=1 dead_letter=a/b", "1 to 255")):
             self.fails("reader delivery r " + settings, sentence, 2)
         self.fails("reader delivery r attempts=1 dead_letter=x", "no log 'x'")
         self.fails("reader delivery r attempts=1 dead_letter=log", "own")

@@ -87,7 +87,7 @@ class Logs(ServedTest):
         self.assertEqual(client.produce(b"x", log="orders", log_id=second), 0)
         plain = client.clog.FindLog(named("log")).log
         self.assertEqual((plain.first_offset, plain.next_offset), (0, 2))
-        for name in ("a/b", ".a", "x" * 64, "x" * 100000, "cluster", "orders\0x", "a\nb", "é"):
+        for name in ("a/b", ".a", "x" * 256, "x" * 100000, "cluster", "orders\0x", "a\nb", "é"):
             self.refused(StatusCode.INVALID_ARGUMENT, client.clog.CreateLog, named(name))
             self.refused(StatusCode.INVALID_ARGUMENT, client.produce, b"x", log=name)
             self.refused(StatusCode.INVALID_ARGUMENT, next, Table(client, log=name).stream)

@@ -70,7 +70,7 @@ class Logs(HttpTest):
         self.refuse(door.ask("PUT", ORDERS), 409, "EEXIST")
         self.refuse(door.ask("PUT", ORDERS, If_None_Match="*"), 412, "EINVAL")
         self.refuse(door.ask("PUT", "/v1/logs/new", "{}"), 400, "EINVAL")
-        for name in ("", ".x", "a%20b", "a%22", "a%0d%0ab", "status", "log", "Log", "A" * 64):
+        for name in ("", ".x", "a%20b", "a%22", "a%0d%0ab", "status", "log", "Log", "A" * 256):
             self.refuse(door.ask("PUT", "/v1/logs/" + name), 400, "EINVAL")
         self.refuse(door.ask("DELETE", "/v1/logs/log"), 403, "EPERM")
         door.post(ORDERS + "/records", b"x")

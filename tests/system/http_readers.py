@@ -99,7 +99,7 @@ class Readers(HttpTest):
                 ("PUT", "/offset", "5"), ("PUT", "/offset", "-1"), ("PUT", "/offset", ""), ("PUT", "/offset", "1\0x"),
                 ("PUT", "/offset?since=1h", "1"), ("PUT", "/offset?since=soon", ""), ("PUT", "2?since=1h&from=0", ""),
                 ("PUT", "2?since=" + "0" * 99, ""), ("PUT", "/keep", "maybe"), ("PUT", "%22", ""),
-                ("PUT", "x" * 64, ""), ("PUT", "2", "{}"), ("POST", "/next?wait=601", ""),
+                ("PUT", "x" * 256, ""), ("PUT", "2", "{}"), ("POST", "/next?wait=601", ""),
                 ("POST", "/next?lease=601", ""), ("POST", "/next", "x"), ("POST", "/release", ""),
                 ("POST", "/next" + receipt[:-1], ""), ("POST", "/next" + receipt[:-1] + "f", "")):
             self.refuse(self.door.ask(method, READER + rest, body), 400, "EINVAL")

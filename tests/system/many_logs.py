@@ -97,8 +97,8 @@ class One(member.MemberTest):
         entries = [entry for name in folders for entry in os.scandir(path(name))]
         self.assertEqual([entry.inode() for entry in entries], [os.lstat(entry).st_ino for entry in entries])
         self.assertEqual(len({entry.inode() for entry in entries}), len(entries))
-        for name, code in (("a", errno.EEXIST), (".a", errno.EINVAL), ("x" * 64, errno.EINVAL), ("x" * 63, 0),
-                           ("x" * 255, errno.EINVAL), ("a/b", errno.EPERM)):
+        for name, code in (("a", errno.EEXIST), (".a", errno.EINVAL), ("a@0", errno.EINVAL), ("x" * 63, 0),
+                           ("x" * 256, errno.ENAMETOOLONG), ("a/b", errno.EPERM)):
             self.assertEqual(outcome(os.mkdir, path(name)), code, name)
 
     def test_rights_on_one_log_give_none_on_another(self):

@@ -195,7 +195,7 @@ class Reading(ReaderTest):
         self.assertEqual(self.follow().read(99), b"fox\ndog\n")
 
     def test_bad_input_is_refused(self):
-        for name in (".hidden", "two words", "x" * 64, "x" * 255):
+        for name in (".hidden", "two words", "a@1", "a%2"):
             self.assertEqual(outcome(os.mkdir, self.member.path("log/readers", name)), errno.EINVAL)
         self.assert_told(self.member, "a reader's name has")
         for name, text in (("offset", b"1"), ("offset", b"-1"), ("offset", b"\n"), ("keep", b"2"),

@@ -4,7 +4,7 @@ let logName = null;  // null: the overview
 
 const inAddress = key => new URLSearchParams(location.hash.slice(1)).get(key) ?? undefined;
 const addressedLog = () => inAddress('log') || (inAddress('offset') === undefined ? null : DEFAULT_LOG);
-const isLogName = name => /^[\w-][\w.-]{0,62}$/.test(name);
+const isLogName = name => name.length <= 255 && /^[\w-][\w.-]*(@[1-9]\d{0,4})?$/.test(name);
 
 // The page's address for a log, and for a record in it.
 function address(name, offset) {

@@ -30,7 +30,7 @@ async function findHolders(signal) {
   const found = new Map();
   for (const {name} of readerTable.shown) {
     try {
-      found.set(name, (await askJson(logPath(`/readers/${name}/holders`), signal)).holders);
+      found.set(name, (await askJson(logPath(`/readers/${encodeURIComponent(name)}/holders`), signal)).holders);
     } catch (error) {
       if (![404, 410].includes(error.status)) throw error;  // the reader may just have been removed
     }
