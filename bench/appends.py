@@ -1,15 +1,12 @@
-"""What writers get: records by append and lines by cat, beside the null filesystem and plain synced writes, in turns."""
+"""What writers of log/append get, beside the null filesystem and plain synced writes, in turns."""
 
-import os
 import statistics
 import tempfile
-import time
 
-from members import cluster, cpu_s, null_filesystem, program, say, shell
+from members import cluster, cpu_s, null_filesystem, program, say
 
 RECORD_SIZE = 100
 WRITERS = (1, 16, 64, 256)
-PIECE_SIZE = 512 << 10  # what cat writes to lines at once
 
 
 class Load:
@@ -74,55 +71,10 @@ def appends(table, count, seconds, turns):
             table.row(writers, f"{log.rate():,.0f}", log.times(), f"{least.rate():,.0f}",
                       f"{log.rate() / least.rate():.2f}", f"{plain.rate():,.0f}", f"{log.rate() / plain.rate():.1f}",
                       log.cost())
-        lines(table, members, null, folder, turns)
 
 
-def make_lines(path, count):
-    """A file of so many lines of 100 bytes."""
+def make_lines(path, count, size=RECORD_SIZE):
+    """A file of so many numbered lines."""
     with open(path, "wb") as file:
         for first in range(0, count, 10000):
-            file.write(b"".join(b"%099d\n" % number for number in range(first, min(first + 10000, count))))
-
-
-def cat_s(text, path):
-    """The seconds that cat takes."""
-    begin = time.monotonic()
-    shell(f"cat {text} >> {path}")
-    return time.monotonic() - begin
-
-
-def lines(table, members, null, folder, turns):
-    """A million lines by cat."""
-    count = 1_000_000
-    text = folder + "/big.txt"
-    make_lines(text, count)
-    plain, log_s, least_s, cpu = Load(), [], [], 0
-    for _ in range(turns):
-        before = cpu_s(members)
-        log_s.append(cat_s(text, members[0].path("log/lines")))
-        cpu += cpu_s(members) - before
-        least_s.append(cat_s(text, null.path("log/lines")))
-        plain.turn("--sync", folder + "/plain", PIECE_SIZE, 1, seconds=1)
-    rate, least = count / statistics.median(log_s), count / statistics.median(least_s)
-    floor = plain.rate() * PIECE_SIZE / RECORD_SIZE
-    table.row("cat big.txt >> lines", f"{rate:,.0f}", "", f"{least:,.0f}", f"{rate / least:.2f}", f"{floor:,.0f}",
-              f"{rate / floor:.2f}", f"{cpu / turns / count * 1e6:.2f}")
-    os.unlink(text)
-
-
-def compare(table, others, seconds, turns, count, writers):
-    """Builds of clogd beside each other, in turns."""
-    table.title(f"log/append, members: {count}, writers: {writers}", "build", "records/s", "p50 / p99 ms",
-                "ratio to the first", "server CPU s per million")
-    builds = [os.environ["CLOGD"], *others]
-    loads = [Load() for _ in builds]
-    for _ in range(turns):
-        for build, load in zip(builds, loads):
-            os.environ["CLOGD"] = build
-            with cluster(count) as members:
-                load.members = members
-                load.turn(members[0].path("log/append"), RECORD_SIZE, writers, seconds=seconds)
-    os.environ["CLOGD"] = builds[0]
-    for build, load in zip(builds, loads):
-        table.row(build, f"{load.rate():,.0f}", load.times(), f"{load.rate() / loads[0].rate():.2f}",
-                  load.cost())
+            file.write(b"".join(b"%0*d\n" % (size - 1, number) for number in range(first, min(first + 10000, count))))

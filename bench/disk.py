@@ -7,10 +7,10 @@ import subprocess
 import tempfile
 import time
 
-from appends import RECORD_SIZE, make_lines
-from members import cluster, program, say, shell, until
+from appends import RECORD_SIZE
+from members import cluster, program, say, until
 
-IMAGE_SIZE = 6 << 30
+IMAGE_SIZE = 16 << 30
 QUIET_S = 0.5
 SECTOR_SIZE = 512
 
@@ -66,18 +66,13 @@ def payload(member):
 
 
 def disk(table, seconds):
-    """Few writers, many, and lines."""
+    """Few writers, and many."""
     table.title(f"bytes to the disks of 3 members for each byte of records, {RECORD_SIZE} B", "writers", "all",
                 "less what the logs' files grew by")
     with disk_of_its_own() as device, cluster(3) as members:
-        lines = tempfile.tempdir + "/big.txt"
-        make_lines(lines, 1_000_000)
-        for writers in (1, 256, "cat big.txt >> lines"):
+        for writers in (1, 256):
             before, zeros, size = settled(device), reserved(members), payload(members[0])
-            if writers == "cat big.txt >> lines":
-                shell(f"cat {lines} >> {members[0].path('log/lines')}")
-            else:
-                say(program("append"), members[0].path("log/append"), RECORD_SIZE, writers, seconds)
+            say(program("append"), members[0].path("log/append"), RECORD_SIZE, writers, seconds)
             size = payload(members[0]) - size
             taken = settled(device) - before
             grown = reserved(members) - zeros

@@ -1,17 +1,15 @@
-"""Many logs beside one: what they cost to create, to keep, to append to and to read."""
+"""Many logs beside one: what they cost to create, to keep and to append to."""
 
 import os
 import resource
-import statistics
 import time
 from typing import Any
 
 from appends import RECORD_SIZE, Load
-from members import anonymous_mb, cluster, program, say
+from members import anonymous_mb, cluster
 from reads import restart_s, timed
 
 INTERLEAVED = 100
-READ_SIZES = (128 << 10, 1 << 20)  # the second is cat's
 
 
 def create(member: Any, count: int) -> float:
@@ -63,23 +61,6 @@ def read_rate(path: str, start: int, size: int, piece: int) -> float:
     return (size - left) / (time.monotonic() - begin) / 1e9
 
 
-def reads(table: Any, seconds: float, piece: int) -> None:
-    """Each of the interleaved logs once, in turns with as much of a log that the same writers have filled alone."""
-    with cluster(1) as (many,), cluster(1) as (one,):
-        create(many, INTERLEAVED)
-        say(program("append"), many.path("l#", "append"), 1024, INTERLEAVED, 3 * seconds)
-        say(program("append"), one.path("log", "append"), 1024, INTERLEAVED, 3 * seconds)
-        share = os.path.getsize(one.path("log", "stream")) // INTERLEAVED
-        apart, alone = [], []
-        for number in range(INTERLEAVED):
-            path = many.path(f"l{number}", "stream")
-            apart.append(read_rate(path, 0, os.path.getsize(path), piece))
-            alone.append(read_rate(one.path("log", "stream"), number * share, share, piece))
-        rate, best = statistics.median(apart), statistics.median(alone)
-        table.row(f"stream of one of {INTERLEAVED} interleaved logs, 1 KiB, by reads of {piece >> 10} KiB",
-                  f"{rate:.2f} GB/s", f"{best:.2f} GB/s", f"{rate / best:.2f}")
-
-
 def logs(table: Any, seconds: float, turns: int, count: int) -> None:
     """All of it."""
     most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
@@ -87,5 +68,3 @@ def logs(table: Any, seconds: float, turns: int, count: int) -> None:
     table.title("many logs", "what", "many logs", "one log", "ratio")
     idle(table, count)
     appends(table, seconds, turns, count)
-    for piece in READ_SIZES:
-        reads(table, seconds, piece)

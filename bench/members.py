@@ -45,23 +45,26 @@ def voters(member):
 
 
 @contextlib.contextmanager
-def cluster(count, doors=False):
+def cluster(count, doors=False, tls=True, net=None):
     """Gives so many members that vote, the first one leading; more than one talk by TLS. With doors the first one has
-    network doors, under TLS, at its grpc and http, and a client's certificates are in the folder client."""
+    network doors, under TLS, at its grpc and http, and a client's certificates are in the folder client. With a net of
+    network.delayed the members talk over that link."""
     with contextlib.ExitStack() as stack:
         authority = stack.enter_context(tempfile.TemporaryDirectory(prefix="clog-bench."))
-        net = f"127.{random.randint(1, 254)}.{random.randint(0, 254)}"
+        loopback = f"127.{random.randint(1, 254)}.{random.randint(0, 254)}"
+        net, far = (net + ".0", net + ".1") if net else (loopback, loopback)
         if count > 1 or doors:
             say(program("clog"), "cert", "init", authority + "/ca", "--cluster", "bench")
         members = []
         for number in range(1, count + 1):
             options = []
             if count > 1 or doors:
-                say(program("clog"), "cert", "member", authority + "/ca", f"n{number}", "--host", f"{net}.{number}",
+                say(program("clog"), "cert", "member", authority + "/ca", f"n{number}", "--host", f"{far}.{number}",
                     "--out", f"{authority}/n{number}")
-                options = ["--peer", f"{net}.{number}:{PORT}", "--tls", f"{authority}/n{number}"]
+                options = ["--peer", f"{net}.{number}:{PORT}", "--advertise", f"{far}.{number}:{PORT}",
+                           *(("--tls", f"{authority}/n{number}") if tls else ())]
             if number > 1:
-                options += ["--join", f"{net}.1:{PORT}"]
+                options += ["--join", f"{far}.1:{PORT}"]
             elif doors:
                 options += ["--grpc", f"{net}.1:{GRPC_PORT}", "--http", f"{net}.1:{HTTP_PORT}"]
             member = Member(f"n{number}", *options)

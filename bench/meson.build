@@ -10,3 +10,4 @@ executable('bench_rpc', 'rpc.c', 'rpc_calls.c', 'rpc_text.c', 'times.c', include
 executable('bench_records', 'records.c')
 executable('bench_null_fs', 'null_fs.c', dependencies: fuse_dep)
 executable('bench_work', 'work.c', 'load.c', 'times.c', include_directories: root, dependencies: [client_dep, error_dep, threads_dep])
+executable('bench_delay', 'delay.c', 'times.c', include_directories: root)

@@ -2,13 +2,12 @@
 replica, etcd, and NATS JetStream, which does not sync before it answers. Debian's redis-server, etcd and nats-server."""
 
 import contextlib
-import shutil
 import subprocess
 import tempfile
 import urllib.request
 
-from appends import RECORD_SIZE, WRITERS, Load
-from members import cluster, program, until
+from appends import Load
+from members import program, until
 
 REDIS_PORT, NATS_PORT, ROUTE_PORT, ETCD_PORT, ETCD_PEER_PORT = 17380, 17390, 17394, 17400, 17404
 NATS = """server_name: n{number}
@@ -47,12 +46,12 @@ def servers(commands):
 
 @contextlib.contextmanager
 def redis(folder):
-    """A primary and two replicas."""
+    """A primary and two replicas. They spend no time on snapshots or on rewriting their files."""
     commands = []
     for number in range(3):
         data = tempfile.mkdtemp(dir=folder)
         commands.append(["redis-server", "--port", str(REDIS_PORT + number), "--dir", data, "--appendonly", "yes",
-                         "--appendfsync", "always", "--save", ""])
+                         "--appendfsync", "always", "--save", "", "--auto-aof-rewrite-percentage", "0"])
         if number > 0:
             commands[-1] += ["--replicaof", "127.0.0.1", str(REDIS_PORT)]
     with servers(commands) as peers:
@@ -109,22 +108,3 @@ def nats(folder):
         until(lambda: answers("nats-stream", NATS_PORT), 60, "NATS makes a stream")
         until(lambda: answers("nats", NATS_PORT, 100, 1, 0.01), 30, "NATS takes records")
         yield peers
-
-
-def compare(table, seconds, turns):
-    """Each beside clog."""
-    table.title(f"three members, {RECORD_SIZE} B, beside others", "who", "writers", "records/s", "p50 / p99 ms",
-                "clog in the same turns", "clog's ratio", "server CPU s per million", "clog's")
-    for name, start, port in (("Redis, always + WAIT 1", redis, REDIS_PORT), ("NATS, no sync", nats, NATS_PORT)):
-        kind = start.__name__
-        if shutil.which(kind + "-server") is None:
-            table.row(f"{name}: not installed", *[""] * 7)
-            continue
-        with tempfile.TemporaryDirectory() as folder, start(folder) as peers, cluster(3) as members:
-            for writers in WRITERS:
-                log, other = Load(members), PeerLoad(peers)
-                for _ in range(turns):
-                    other.turn(kind, port, RECORD_SIZE, writers, seconds=seconds)
-                    log.turn(members[0].path("log/append"), RECORD_SIZE, writers, seconds=seconds)
-                table.row(name, writers, f"{other.rate():,.0f}", other.times(), f"{log.rate():,.0f}",
-                          f"{log.rate() / other.rate():.2f}", other.cost(), log.cost())

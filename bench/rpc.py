@@ -1,17 +1,13 @@
-"""What programs get over the network, by gRPC and HTTP under TLS: beside the mount, and beside others that sync each record
-on three members, Redis and etcd, all by the same generator (but for the mount) and in turns."""
+"""Loads over the network; the streams of gRPC; and the memory that connections take."""
 
 import contextlib
-import shutil
 import subprocess
-import tempfile
 
 from appends import RECORD_SIZE, Load
 from members import anonymous_mb, cluster, cpu_s, next_offset, program, say, until
-from peers import REDIS_PORT, etcd, redis
+from peers import NATS_PORT, REDIS_PORT, PeerLoad
 
-OUTSTANDING = (1, 64, 256)
-CONNECTIONS = 4  # that gRPC's calls are spread over, besides one
+CALLS_MAX = 128  # that one connection of gRPC has in flight
 WINDOWS = (256, 4096)
 HELD = 1000
 REFUSED = 10_000
@@ -32,55 +28,21 @@ class RpcLoad(Load):
             return said, cpu_s(self.members) - cpu
 
 
-class Contender:
-    """Somebody who takes records: its members, and a load of so many records that are under way."""
-
-    def __init__(self, name, members, load):
-        self.name, self.members, self.load = name, members, load
-
-
-def rpc_load(kind, address, tls, spread):
-    """A load by bench_rpc, over so many connections; None: one for each record."""
-    def turn(load, outstanding, seconds):
-        connections = min(spread or outstanding, outstanding)
-        load.turn(kind, address, tls, RECORD_SIZE, outstanding // connections, connections, seconds=seconds)
-    return turn
-
-
-def contenders(members, redises, etcds):
-    """All of them; the peers first."""
-    first = members[0]
-    found = []
-    if redises:
-        found.append(Contender("Redis, always + WAIT 1", redises, rpc_load("redis", f"127.0.0.1:{REDIS_PORT}", "-", None)))
-    if etcds:
-        found.append(Contender("etcd, Put", etcds, rpc_load("etcd", etcds[0].address, "-", CONNECTIONS)))
-    peers = len(found)
-    found += [
-        Contender("clog, mount", members, lambda load, outstanding, seconds: load.turn(
-            first.path("log/append"), RECORD_SIZE, outstanding, seconds=seconds)),
-        Contender("clog, Produce, 1 connection", members, rpc_load("produce", first.grpc, first.client, 1)),
-        Contender(f"clog, Produce, {CONNECTIONS} connections", members,
-                  rpc_load("produce", first.grpc, first.client, CONNECTIONS)),
-        Contender("clog, HTTP POST", members, rpc_load("post", first.http, first.client, None))]
-    return found, peers
-
-
-def one_by_one(table, found, peers, seconds, turns):
-    """So many records under way."""
-    table.title(f"records by calls, 3 members, clog under TLS, {RECORD_SIZE} B", "outstanding", "who", "records/s",
-                "p50 / p99 / p99.9 ms", "ratio to the best peer", "server CPU s per million")
-    for outstanding in OUTSTANDING:
-        # One call at a time needs one connection.
-        those = [who for who in found if outstanding > 1 or who.name != f"clog, Produce, {CONNECTIONS} connections"]
-        loads = [(Load if who.name == "clog, mount" else RpcLoad)(who.members) for who in those]
-        for _ in range(turns):
-            for who, load in zip(those, loads):
-                who.load(load, outstanding, seconds)
-        best = max((load.rate() for load in loads[:peers]), default=0)
-        for who, load in zip(those, loads):
-            table.row(outstanding, who.name, load.spread(), load.all_times(),
-                      f"{load.rate() / best:.2f}" if best else "", load.cost())
+def load_by(kind, server, count, seconds):
+    """One turn with so many records in flight. The server is clog's leader or etcd's; Redis and NATS have fixed ports."""
+    if kind == "mount":
+        load, arguments = Load(), (server.path("log/append"), RECORD_SIZE, count)
+    elif kind == "nats":
+        load, arguments = PeerLoad(), (kind, NATS_PORT, RECORD_SIZE, count)
+    else:
+        connections = -(-count // CALLS_MAX) if kind in ("grpc", "etcd") else count
+        if kind in ("grpc", "http"):
+            target = "produce" if kind == "grpc" else "post", getattr(server, kind), server.client
+        else:
+            target = kind, server.address if kind == "etcd" else f"127.0.0.1:{REDIS_PORT}", "-"
+        load, arguments = RpcLoad(), (*target, RECORD_SIZE, count // connections, connections)
+    load.turn(*arguments, seconds=seconds)
+    return load
 
 
 def streams(table, members, seconds, turns, count):
@@ -140,13 +102,7 @@ def memory(table, member):
 
 
 def rpc(table, seconds, turns, count):
-    """All of it. Peers that are not installed are left out."""
-    with contextlib.ExitStack() as stack:
-        members = stack.enter_context(cluster(3, doors=True))
+    """All of it."""
+    with cluster(3, doors=True) as members:
         memory(table, members[0])
-        folder = stack.enter_context(tempfile.TemporaryDirectory())
-        redises = stack.enter_context(redis(folder)) if shutil.which("redis-server") else []
-        etcds = stack.enter_context(etcd(folder)) if shutil.which("etcd") else []
-        found, peers = contenders(members, redises, etcds)
-        one_by_one(table, found, peers, seconds, turns)
         streams(table, members, seconds, turns, count)

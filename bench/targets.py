@@ -1,0 +1,308 @@
+"""The speeds that clog aims for. Each row is a ratio to a baseline that is measured in turns with it."""
+
+import contextlib
+import fnmatch
+import functools
+import os
+import statistics
+import tempfile
+import time
+from typing import Any, Callable, Iterator, NamedTuple
+
+import disk
+import logs
+import network
+import peers
+import seen
+from appends import RECORD_SIZE, Load, make_lines
+from members import cluster, cpu_s, next_offset, program, say, shell
+from reads import timed
+from rpc import load_by
+
+MB_A_SECOND = 160  # the size of a turn of bulk writes or of reads, for each second that a turn should take
+BULK_WRITERS, BULK_SIZE = 16, 64 << 10
+LINK_MBIT_S, LINK_WRITERS = 400, 64
+
+
+class Site:
+    """What one build of clogd is measured on. A setup adds the members, and whatever its rows need."""
+
+    def __init__(self, clogd: str, seconds: float, stack: contextlib.ExitStack) -> None:
+        self.clogd, self.seconds, self.stack = clogd, seconds, stack
+        self.folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="clog-bench."))
+        self.text = self.folder + "/text"
+        self.members: list[Any] = []
+        self.alone: Any = None
+        self.device = self.net = ""
+
+    def start(self, count: int = 3, **options: Any) -> Any:
+        """Starts a cluster and gives its leader."""
+        os.environ["CLOGD"] = self.clogd
+        self.members = self.stack.enter_context(cluster(count, **options))
+        return self.members[0]
+
+    def make_text(self, line_size: int) -> None:
+        """The input of one turn."""
+        make_lines(self.text, int(self.seconds * MB_A_SECOND * 1e6 / line_size), line_size)
+
+    def path(self, name: str) -> str:
+        """A file of the log at the leader."""
+        return str(self.members[0].path("log", name))
+
+    def speed(self, script: str) -> float:
+        """MB/s of a script that handles the whole text."""
+        return os.path.getsize(self.text) / 1e6 / float(timed(script))
+
+
+class Row(NamedTuple):
+    """Neighbours with the same setup share their sites."""
+
+    key: str
+    what: str
+    target: str  # "≥ 2", "≤ 2" or ""
+    unit: str
+    setup: Callable[[Site], object]
+    measure: Callable[[Site], float]
+    baseline: Callable[[Site], float] | None
+
+
+# ---- Small records ----
+
+def beside_redis(site: Site) -> None:
+    """All builds share one Redis."""
+    site.start(doors=True)
+    if not peers.answers("redis", peers.REDIS_PORT, RECORD_SIZE, 1, 0.01):
+        site.stack.enter_context(peers.redis(site.folder))
+
+
+def records_s(kind: str, count: int, site: Site) -> float:
+    """With so many in flight."""
+    return float(load_by(kind, site.members[0], count, site.seconds).rate())
+
+
+# ---- Large writes ----
+
+def for_bulk(site: Site) -> None:
+    """Without TLS, as the plain copies are."""
+    site.make_text(1024)
+    site.start(tls=False)
+
+
+def on_own_disk(site: Site) -> None:
+    """The kernel counts the bytes that the members write, and no others."""
+    site.device = site.stack.enter_context(disk.disk_of_its_own())
+    for_bulk(site)
+
+
+def side_by_side(commands: list[str]) -> str:
+    """A script that fails if one of them does."""
+    return "".join(f"{command} & jobs+=($!)\n" for command in commands) + 'for job in "${jobs[@]}"; do wait $job; done'
+
+
+def stored(site: Site, script: str) -> float:
+    """MB/s until all three members have the text, although two are enough to answer the writers."""
+    begin = time.monotonic()
+    shell(script)
+    for member in site.members:
+        next_offset(member)
+    return os.path.getsize(site.text) / 1e6 / (time.monotonic() - begin)
+
+
+def by_cat(site: Site) -> float:
+    """One writer."""
+    return stored(site, f"cat {site.text} >> {site.path('lines')}")
+
+
+def by_writers(site: Site) -> float:
+    """Each appends its share of the text."""
+    share = -(-os.path.getsize(site.text) // (BULK_SIZE * BULK_WRITERS))
+    return stored(site, side_by_side([f"dd if={site.text} bs={BULK_SIZE} skip={number * share} count={share} "
+                                      f"status=none >> {site.path('append')}" for number in range(BULK_WRITERS)]))
+
+
+def three_copies(site: Site) -> float:
+    """Side by side, each synced once at its end. They stay, as records do: on a virtual machine, memory and disk
+    blocks that were just freed can be several times as fast as fresh ones."""
+    folder = tempfile.mkdtemp(dir=site.folder)
+    return site.speed(side_by_side([f"dd if={site.text} of={folder}/{number} bs=1M conv=fdatasync status=none"
+                                    for number in range(3)]))
+
+
+def amplification(write: Callable[[Site], float], site: Site) -> float:
+    """Bytes to the disk for each byte of records, for one member."""
+    before = disk.settled(site.device)
+    write(site)
+    return float(disk.settled(site.device) - before) / len(site.members) / os.path.getsize(site.text)
+
+
+# ---- Reading ----
+
+def filled(site: Site) -> None:
+    """The log has the text, and both are cached."""
+    site.make_text(RECORD_SIZE)
+    site.start(doors=True)
+    by_cat(site)
+    shell(f"sync {site.text}; cmp {site.text} {site.path('stream')}")
+
+
+def grep(site: Site, path: str) -> float:
+    """For a word that is not there: that is where a plain file is fastest."""
+    return site.speed(f"test $(grep -c ERROR {path}) = 0")
+
+
+def cat_stream(site: Site) -> float:
+    """At the leader."""
+    return site.speed(f"cat {site.path('stream')} > /dev/null")
+
+
+def by_clog(command: str, site: Site) -> float:
+    """The `clog` of the same build. Only the records' bytes count."""
+    leader = site.members[0]
+    return site.speed(f"{os.path.dirname(site.clogd)}/clog --server {leader.grpc} --tls {leader.client} {command} "
+                      "> /dev/null 2>&1")
+
+
+def interleaved(site: Site) -> None:
+    """The same writers fill a log each on one member, and one log together on another."""
+    site.alone = site.start(1)
+    logs.create(site.start(1), logs.INTERLEAVED)
+    for path in site.members[0].path("l#", "append"), site.alone.path("log", "append"):
+        say(program("append"), path, 1024, logs.INTERLEAVED, 2 * site.seconds)
+
+
+def each_log(piece: int, site: Site) -> float:
+    """MB/s, the median of the logs."""
+    paths = [site.members[0].path(f"l{number}", "stream") for number in range(logs.INTERLEAVED)]
+    return statistics.median(logs.read_rate(path, 0, os.path.getsize(path), piece) for path in paths) * 1000
+
+
+def each_share(piece: int, site: Site) -> float:
+    """The same for as many parts of the log that is alone."""
+    path = site.alone.path("log", "stream")
+    share = os.path.getsize(path) // logs.INTERLEAVED
+    return statistics.median(logs.read_rate(path, number * share, share, piece)
+                             for number in range(logs.INTERLEAVED)) * 1000
+
+
+# ---- Latency ----
+
+def until_seen(follows: bool, site: Site) -> float:
+    """ms from write(2) at an idle leader until `follow` on another member has the record, or until write(2) returns."""
+    with seen.by_follow(site.members[2].mount) if follows else contextlib.nullcontext(lambda _offset: None) as wait:
+        return statistics.median(seen.measure(site.members[0], wait, int(site.seconds * 50))[1])
+
+
+@functools.cache
+def apart(round_trip_ms: int) -> Callable[[Site], None]:
+    """The setup of members with a slow link between them."""
+    def setup(site: Site) -> None:
+        site.net = site.stack.enter_context(network.delayed(round_trip_ms, LINK_MBIT_S))
+        site.start(net=site.net)
+    return setup
+
+
+def append_ms(writers: int, site: Site) -> float:
+    """The median."""
+    return float(load_by("mount", site.members[0], writers, site.seconds).halves[0])
+
+
+def link_mbit_s(site: Site) -> float:
+    """Of records that are acknowledged."""
+    load = Load()
+    load.turn(site.path("append"), BULK_SIZE, LINK_WRITERS, seconds=2 * site.seconds)
+    for member in site.members:
+        next_offset(member)
+    return float(load.rate()) * BULK_SIZE * 8 / 1e6
+
+
+def rows() -> Iterator[Row]:
+    """All of them."""
+    bind = functools.partial
+    for kind, what, targets in (("mount", "the mount", (1.3, 3, 3)), ("grpc", "gRPC Produce", (1.3, 4, 5)),
+                                ("http", "HTTP POST", (1.3, 2, 2))):
+        for count, target in zip((1, 64, 256), targets):
+            yield Row(f"{kind}-{count}", f"{what}, {count} in flight; Redis", f"≥ {target}", "records/s", beside_redis,
+                      bind(records_s, kind, count), bind(records_s, "redis", count))
+    ways = (("cat", "`cat` of 1 KiB lines into `lines`", by_cat, 0.8),
+            ("64k", "16 writers of 64 KiB", by_writers, 0.95))
+    for key, what, write, target in ways:  # a cluster for each, which halves the disk space
+        yield Row(f"bulk-{key}", f"{what}; three plain synced copies", f"≥ {target}", "MB/s", bind(for_bulk), write,
+                  three_copies)
+    for key, what, write, _ in ways:
+        yield Row(f"bytes-{key}", f"bytes to each member's disk for {what}; the records' bytes", "≤ 1.15", "",
+                  bind(on_own_disk), bind(amplification, write), None)
+    yield Row("read-grep", "`grep -c` on `stream`; on a cached plain file", "≥ 0.6", "MB/s", filled,
+              lambda site: grep(site, site.path("stream")), lambda site: grep(site, site.text))
+    for key, command in ("read-clog", "read 0.."), ("read-backup", "backup -"):
+        yield Row(key, f"`clog {command}`; `cat stream`", "≥ 0.6", "MB/s", filled, bind(by_clog, command), cat_stream)
+    for piece in 128, 1024:
+        yield Row(f"logs-{piece}k", f"one of 100 interleaved logs, by reads of {piece} KiB; a log that is alone",
+                  "≥ 0.6", "MB/s", interleaved, bind(each_log, piece << 10), bind(each_share, piece << 10))
+    yield Row("follow", "from write(2) to `follow` on another member; the append", "≤ 2", "ms",
+              lambda site: site.start(tls=False), bind(until_seen, True), bind(until_seen, False))
+    for ms in 1, 20:
+        for count in 1, 64:
+            yield Row(f"net{ms}-{count}", f"an append with {ms} ms between members, {count} in flight; a round trip",
+                      "≤ 1.2" if ms == 20 else "", "ms", apart(ms), bind(append_ms, count),
+                      lambda site: network.round_trip_ms(site.net))
+        yield Row(f"net{ms}-bulk", f"{LINK_WRITERS} writers of 64 KiB with {ms} ms between members; the link's rate",
+                  "≥ 0.9", "Mbit/s", apart(ms), link_mbit_s, lambda _site: LINK_MBIT_S)
+
+
+def chosen(patterns: list[str]) -> list[Row]:
+    """The rows whose keys match one of these shell patterns."""
+    return [row for row in rows() if any(fnmatch.fnmatch(row.key, pattern) for pattern in patterns)]
+
+
+class Turns:
+    """The results of one row on one site."""
+
+    def __init__(self, row: Row, site: Site) -> None:
+        self.row, self.site = row, site
+        self.values: list[float] = []
+        self.bases: list[float] = []
+        self.cpu_s, self.records = 0.0, 0
+
+    def measure(self) -> None:
+        """clog's half of a turn."""
+        members = self.site.members
+        records, cpu = next_offset(members[0]), cpu_s(members)
+        self.values.append(self.row.measure(self.site))
+        self.cpu_s += cpu_s(members) - cpu
+        self.records += next_offset(members[0]) - records or records
+
+    def baseline(self) -> None:
+        """The other half."""
+        self.bases.append(self.row.baseline(self.site) if self.row.baseline else 1)
+
+    def cells(self) -> list[str]:
+        """The ratio is the median of the turns' ratios."""
+        ratios = [value / base for value, base in zip(self.values, self.bases)]
+        ratio, target = round(statistics.median(ratios), 2), self.row.target
+        missed = target and (ratio < float(target[2:]) if target[0] == "≥" else ratio > float(target[2:]))
+        figures = " / ".join(f"{figure:,.{0 if figure >= 100 else 2}f}"
+                             for figure in (statistics.median(self.values), statistics.median(self.bases)))
+        return [f"{figures} {self.row.unit}" if self.row.baseline else "",
+                f"**{ratio:.2f}** ({min(ratios):.2f} to {max(ratios):.2f})", target + (", missed" if missed else ""),
+                f"{self.cpu_s / self.records * 1e6:,.2f}" if self.records else ""]
+
+
+def targets(table: Any, wanted: list[Row], builds: list[str], seconds: float, turns: int) -> None:
+    """Measures each row on each of these clogd programs."""
+    table.title(f"targets: the median of {turns} turns, with the least and the most", "row", "what; its baseline",
+                "clog / baseline", "ratio", "target", "CPU µs a record")
+    with contextlib.ExitStack() as stack:
+        setup, sites = None, []
+        for row in wanted:
+            if row.setup is not setup:
+                stack.close()
+                setup, sites = row.setup, [Site(build, seconds, stack) for build in builds]
+                for site in sites:
+                    row.setup(site)
+            results = [Turns(row, site) for site in sites]
+            steps = [step for result in results for step in (result.measure, result.baseline)]
+            for turn in range(turns):
+                for step in steps[::-1] if turn % 2 else steps:
+                    step()
+            for result in results:
+                table.row(f"`{row.key}`", row.what if result is results[0] else result.site.clogd, *result.cells())
