@@ -21,9 +21,11 @@ void append_settle(struct cluster *cluster, struct batch *batch, int status, uin
 	cluster->host->wake_soon(cluster->host);
 }
 
-void append_doubt(struct cluster *cluster, struct batch *batch, int status)
+void append_doubt(struct cluster *cluster, struct batch *batch, int status, uint64_t entry, uint64_t first_offset)
 {
 	batch->status = status;
+	batch->entry = entry;
+	batch->first_offset = first_offset;
 	list_add(&cluster->appends.doubtful_next, batch);
 	echo_begin(cluster);
 }
@@ -37,7 +39,7 @@ void append_doubts_settle(struct cluster *cluster)
 {
 	while (cluster->appends.doubtful.first != NULL) {
 		struct batch *batch = list_take(&cluster->appends.doubtful);
-		append_settle(cluster, batch, batch->status, 0, 0);
+		append_settle(cluster, batch, batch->status, batch->entry, batch->first_offset);
 	}
 }
 
@@ -115,7 +117,7 @@ void append_answer(struct cluster *cluster, struct batch_list *done, int status)
 /* ---- When the leader changes, and when time is up ---- */
 
 /* Sorts a list's batches: own ones that may be sent again, or are to wait, to `again`. Of other members' their senders
- * will think. What has no session can be neither sent again nor called refused. */
+ * will think. What has neither a session nor producers can be neither sent again nor called refused. */
 static void sort_out(struct cluster *cluster, struct batch_list *list, struct batch_list *again)
 {
 	struct batch_list left;
@@ -126,7 +128,7 @@ static void sort_out(struct cluster *cluster, struct batch_list *list, struct ba
 		if (batch->origin != 0) {
 			leave_queue(cluster, batch);
 			batch_destroy(batch);
-		} else if (batch->sent && batch->session == 0) {
+		} else if (batch->sent && batch->session == 0 && !batch->produced) {
 			append_settle(cluster, batch, -ETIMEDOUT, 0, 0);
 		} else {
 			batch->wait = 0;
@@ -155,6 +157,7 @@ void append_cut(struct cluster *cluster, uint64_t first)
 	list_init(&again);
 	unsettle(cluster, first - 1, &again);
 	list_prepend(&cluster->appends.waiting, &again);
+	produce_sort(&cluster->appends.waiting);
 }
 
 void append_leader_changed(struct cluster *cluster)
@@ -168,6 +171,7 @@ void append_leader_changed(struct cluster *cluster)
 	sort_out(cluster, &cluster->appends.sent, &again);
 	sort_out(cluster, &cluster->appends.waiting, &again);
 	list_prepend(&cluster->appends.waiting, &again);
+	produce_sort(&cluster->appends.waiting);
 }
 
 static void expire(struct cluster *cluster, struct batch_list *list, uint64_t now_ms, struct batch_list *done)
@@ -223,6 +227,7 @@ void append_finish(struct cluster *cluster)
 	for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
 		while (lists[i]->first != NULL)
 			batch_destroy(list_take(lists[i]));
+	producers_finish(&cluster->appends.gathered);
 }
 
 void append_fail(struct cluster *cluster)

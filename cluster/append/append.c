@@ -12,7 +12,6 @@
 #define JOINED_MS 500u
 /* Batches in one entry: each is compared with those that are gathered already. */
 #define GATHERED_MAX 512u
-static_assert(GATHERED_MAX <= LOG_SESSIONS_MAX, "a row for each");
 /* What an append counts for in the queue besides its bytes: its records' headers. */
 #define RECORD_OVERHEAD 8u
 
@@ -48,15 +47,19 @@ static bool is_open(const struct batch *batch)
 	       batch->session == 0;
 }
 
-static bool fits_with_runs(const struct batch *batch, size_t size, uint32_t count)
+static bool fits_with_runs(const struct batch *batch, const struct service_append *append, size_t size, uint32_t count)
 {
-	return log_frame_fits(batch->frame, size + (batch->run_count + 2) * (size_t)LOG_RUN_SIZE, count);
+	const size_t run_size = LOG_RUN_SIZE + (append->producer.id != 0 ? PLACE_ROW_SIZE : 0);
+	return log_frame_fits(batch->frame, size + (batch->run_count + 2) * run_size, count);
 }
 
 /* Whether the append may share a batch with those in it. The machine remembers one offset of a batch; those of further logs are
- * read from its entry, which may be gone after a long outage. So a batch with a patience has one log. */
+ * read from its entry, which may be gone after a long outage. So a batch with a patience has one log. Producers' appends
+ * are all alike, so that none joins an older batch than its predecessor's. */
 static bool is_alike(const struct batch *batch, const struct service_append *append)
 {
+	if (batch->produced || append->producer.id != 0)
+		return batch->produced && append->producer.id != 0;
 	return batch->patience == append->patience && (append->patience == NULL || batch->runs[0].log == append->log);
 }
 
@@ -81,9 +84,11 @@ static struct batch *open_batch(struct cluster *cluster, const struct service_ap
 	struct batch *batch = last_alike(cluster, append);
 	bool plain = append->expected == SERVICE_ANYWHERE && append->session == 0;
 	if (batch != NULL && is_open(batch) &&
-	    (batch->append_count == 0 || append->deadline < batch->deadline + JOINED_MS) &&
-	    (batch->append_count == 0 || (plain && log_frame_data_size(batch->frame) < CLUSTER_BATCH_SIZE &&
-	                                  batch->run_count < PLACE_RUNS_MAX && fits_with_runs(batch, size, count))))
+	    (batch->append_count == 0 ||
+	     (plain && batch->patience == append->patience && append->deadline < batch->deadline + JOINED_MS &&
+	      log_frame_data_size(batch->frame) < CLUSTER_BATCH_SIZE &&
+	      batch->run_count < (batch->produced ? LOG_SESSIONS_MAX : PLACE_RUNS_MAX) &&
+	      fits_with_runs(batch, append, size, count))))
 		return batch;
 	batch = batch_create();
 	if (batch != NULL)
@@ -108,6 +113,8 @@ int append_op(struct service *service, struct service_append *append, const stru
 		return refused(join_refuse(cluster));
 	if (append->log != SERVICE_DEFAULT_LOG && catalog_row(&cluster->logs.served, append->log) == NULL)
 		return refused(served_absence(cluster, append->log));
+	if (append->producer.id != 0 && catalog_level(&cluster->logs.served) < PRODUCERS_LEVEL)
+		return refused(-EPROTONOSUPPORT);
 	size_t size = 0;
 	for (uint32_t i = 0; i < count; i++)
 		size += sizes[i];
@@ -117,9 +124,10 @@ int append_op(struct service *service, struct service_append *append, const stru
 		return refused(-EAGAIN);
 	append->deadline = service_deadline(append->patience, cluster_now(cluster), cluster->deadline_ms);
 	struct batch *batch = open_batch(cluster, append, size, count);
-	if (batch == NULL || place_reserve(batch, append->log) != 0)
+	if (batch == NULL || place_reserve(batch, append) != 0)
 		return refused(-ENOMEM);
-	if (append->log != SERVICE_DEFAULT_LOG && !fits_with_runs(batch, size, count))
+	if ((append->log != SERVICE_DEFAULT_LOG || append->producer.id != 0) &&
+	    !fits_with_runs(batch, append, size, count))
 		return -EMSGSIZE;
 	int rc = log_frame_add_many(batch->frame, data, sizes, count);
 	if (rc != 0)
@@ -127,6 +135,8 @@ int append_op(struct service *service, struct service_append *append, const stru
 		return rc == -ENOBUFS ? -EMSGSIZE : refused(rc); /* interfaces count what is too large */
 	append->count = count;
 	place_add(batch, append, (uint32_t)size);
+	if (append->producer.id != 0)
+		produce_add(cluster, batch, append);
 	append->begun_ns = cluster->host->time_ns(cluster->host);
 	append->next = NULL;
 	if (batch->append_count == 0) {
@@ -192,7 +202,7 @@ static void decide_ended(struct cluster *cluster, struct batch *batch)
 {
 	int status = batch->key == 0 || batch->sent ? -ETIMEDOUT : -EKEYEXPIRED;
 	if (batch->session > cluster->machine.entry)
-		append_doubt(cluster, batch, status);
+		append_doubt(cluster, batch, status, 0, 0);
 	else
 		append_settle(cluster, batch, status, cluster->machine.entry, 0);
 }
@@ -243,7 +253,7 @@ static bool decide(struct cluster *cluster, struct batch *batch, uint64_t next_o
 	if (batch->expected < next_offset)
 		append_settle(cluster, batch, -EEXIST, tail.entry, 0);
 	else
-		append_doubt(cluster, batch, -ENXIO);
+		append_doubt(cluster, batch, -ENXIO, 0, 0);
 	return true;
 }
 
@@ -252,9 +262,15 @@ struct gathering {
 	struct batch_list batches;
 	size_t data_size, frame_size;
 	uint32_t count; /* records */
-	uint32_t batch_count, run_count;
+	uint32_t batch_count, run_count, row_count;
 	bool viewed; /* the frame gets runs */
 };
+
+/* The session rows that it takes in a frame that has any. */
+static uint32_t rows_of(const struct batch *batch)
+{
+	return batch->produced ? batch->run_count : 1;
+}
 
 /* Whether one more batch goes into the frame. */
 static bool fits(const struct gathering *gathering, const struct batch *batch)
@@ -262,6 +278,7 @@ static bool fits(const struct gathering *gathering, const struct batch *batch)
 	if (gathering->batches.first == NULL)
 		return true;
 	return gathering->batch_count < GATHERED_MAX && gathering->run_count + batch->run_count <= LOG_RUNS_MAX &&
+	       gathering->row_count + rows_of(batch) <= LOG_SESSIONS_MAX &&
 	       gathering->data_size + log_frame_data_size(batch->frame) <= CLUSTER_BATCH_SIZE &&
 	       gathering->frame_size + log_frame_size(batch->frame) <= LOG_FRAME_SIZE_MAX / 2;
 }
@@ -294,6 +311,7 @@ static void gather(struct cluster *cluster, struct gathering *gathering)
 {
 	*gathering = (struct gathering){.viewed = catalog_active(&cluster->machine.logs)};
 	list_init(&gathering->batches);
+	producers_clear(&cluster->appends.gathered);
 	while (cluster->appends.waiting.first != NULL) {
 		struct batch *batch = cluster->appends.waiting.first;
 		if (batch->origin == 0 && batch->append_count == 0) {
@@ -318,7 +336,11 @@ static void gather(struct cluster *cluster, struct gathering *gathering)
 		}
 		if (decide(cluster, batch, compared))
 			continue;
-		place_batch(cluster, batch);
+		if (!batch->produced)
+			place_batch(cluster, batch);
+		else if (!produce_place(cluster, batch, gathering->batch_count == 0))
+			continue;
+		gathering->row_count += rows_of(batch);
 		gathering->batch_count++;
 		gathering->run_count += batch->run_count;
 		gathering->count += log_frame_count(batch->frame);
@@ -344,11 +366,11 @@ static int join_frames(const struct gathering *gathering, struct log_frame **fra
 		rc = log_frame_add_runs(*frame, batch->runs, batch->run_count);
 	bool sessions = false;
 	for (const struct batch *batch = first; batch != NULL; batch = batch->next)
-		sessions = sessions || batch->session != 0;
+		sessions = sessions || batch->session != 0 || batch->produced;
 	for (const struct batch *batch = first; rc == 0 && sessions && batch != NULL; batch = batch->next) {
 		const struct log_session row = {
 			.session = batch->session, .sequence = batch->sequence, .count = log_frame_count(batch->frame)};
-		rc = log_frame_add_session(*frame, &row);
+		rc = batch->produced ? produce_add_rows(batch, *frame) : log_frame_add_session(*frame, &row);
 	}
 	return rc;
 }
@@ -437,7 +459,7 @@ void append_accepted(struct cluster *cluster, const struct log_tail *after)
 		/* Another decision may have gone before, and was lost with the record that it was made by. */
 		batch->status = 0;
 		batch->entry = after->entry;
-		batch->first_offset = catalog_active(&cluster->machine.logs) ? batch->runs[0].offset : offset;
+		batch->first_offset = catalog_active(&cluster->machine.logs) ? place_outcome(batch, 0) : offset;
 		batch->sent = true;
 		if (batch->proposed_ns == 0)
 			batch->proposed_ns = now_ns;

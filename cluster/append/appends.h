@@ -4,11 +4,13 @@
  *   answer.c     their answers
  *   forward.c    those of a member that does not lead, and their session
  *   place.c      the runs of a batch, and their offsets
+ *   produce.c    those of idempotent producers
  *   spans.c      their spans (spans.h) */
 #ifndef CLOG_CLUSTER_APPEND_APPENDS_H
 #define CLOG_CLUSTER_APPEND_APPENDS_H
 
 #include "cluster/append/spans.h"
+#include "cluster/machine/producers.h"
 #include "cluster/message.h"
 #include "log/views.h"
 #include "service/service.h"
@@ -18,6 +20,12 @@ struct cluster;
 struct log_frame;
 struct log_tail;
 
+/* An append of a producer in its batch. */
+struct part {
+	struct service_producer producer;
+	uint64_t outcome; /* its offset, or LOG_RUN_VOID plus the errno of its refusal; plus 0 if its log was removed */
+};
+
 /* Appends that go into one entry together, or, of another member, came together. */
 struct batch {
 	struct batch *next;
@@ -26,6 +34,9 @@ struct batch {
 	uint32_t append_count;
 	struct log_run *runs, only_run; /* which logs its records are for (append/place.c) */
 	uint32_t run_count, run_capacity;
+	bool produced;      /* its appends are producers' (append/produce.c), and it has no session */
+	struct part *parts; /* then: one for each run */
+	uint32_t part_capacity;
 	size_t size;                  /* bytes that it counts for in the queue */
 	uint64_t expected;            /* offset of its first record, or SERVICE_ANYWHERE */
 	uint64_t deadline;            /* ms */
@@ -34,7 +45,7 @@ struct batch {
 	uint64_t number;              /* of the request that brought it, or takes it to the leader */
 	uint64_t session, sequence;   /* 0, 0: none */
 	uint64_t key;                 /* of a client's session; 0: it is under its member's own, or none */
-	uint64_t ordinal;             /* of this member's own under its session */
+	uint64_t ordinal;             /* of this member's own: among those under its session, or those of producers */
 	bool sent;                    /* it may be in some log: refusing it would be a guess */
 	bool sent_before;             /* and might have been before it was last sent */
 	uint64_t again, wait;         /* when it is sent again, if there is no answer */
@@ -70,6 +81,8 @@ struct appends {
 	uint32_t queue_count;
 	struct rounds rounds; /* that are traced */
 	struct session session;
+	uint64_t produced_count;   /* batches of producers that were begun */
+	struct producers gathered; /* the rows that the frame being gathered changes */
 };
 
 /* ---- batch.c ---- */
@@ -102,8 +115,8 @@ void append_apply(struct cluster *cluster, struct batch_list *done);
 void append_answer(struct cluster *cluster, struct batch_list *done, int status);
 /* A batch is decided: it is answered once the entry is applied. */
 void append_settle(struct cluster *cluster, struct batch *batch, int status, uint64_t entry, uint64_t first_offset);
-/* Settles a batch with that status once a majority has confirmed the term (echo.c). */
-void append_doubt(struct cluster *cluster, struct batch *batch, int status);
+/* Settles a batch in that way once a majority has confirmed the term (echo.c). */
+void append_doubt(struct cluster *cluster, struct batch *batch, int status, uint64_t entry, uint64_t first_offset);
 /* An echo begins; has its majority; is given up, so that the doubtful batches wait again. */
 void append_doubts_begin(struct cluster *cluster);
 void append_doubts_settle(struct cluster *cluster);
@@ -144,9 +157,10 @@ bool forward_result(struct cluster *cluster, const struct message_result *result
 /* ---- place.c ---- */
 
 #define PLACE_RUNS_MAX 16384u /* in a batch */
+#define PLACE_ROW_SIZE 24u    /* bytes of a session row in a frame */
 
 /* Makes room for one more run. -ENOMEM. */
-int place_reserve(struct batch *batch, uint32_t log);
+int place_reserve(struct batch *batch, const struct service_append *append);
 /* Notes an append whose records were added to the batch's frame. */
 void place_add(struct batch *batch, struct service_append *append, uint32_t size);
 /* Takes the runs of a frame that another member sent. -EBADMSG, -ENOMEM. */
@@ -156,6 +170,8 @@ bool place_is_plain(const struct batch *batch);
 /* Gives the runs their offsets, and moves the ends of the machine's logs; and moves these back. */
 void place_batch(struct cluster *cluster, struct batch *batch);
 void place_undo(struct cluster *cluster, const struct batch_list *batches);
+/* What a run's appends are answered by: its offset, or its part's outcome. */
+uint64_t place_outcome(const struct batch *batch, uint32_t run);
 /* Finds the offsets that a batch got in an entry. Returns as lookup does; -ENOENT if the entry lacks them. */
 int place_recall(struct cluster *cluster, struct batch *batch, uint64_t entry);
 /* Answers another member's batch, with its offsets. */
@@ -164,5 +180,25 @@ void place_answer(struct cluster *cluster, const struct batch *batch, int status
 bool place_result(struct cluster *cluster, const struct message *message);
 /* Sets the answer of an append whose batch ended with that status. */
 void place_finish(const struct batch *batch, struct service_append *append, int status);
+
+/* ---- produce.c ---- */
+
+/* Makes room for that many parts. -ENOMEM. */
+int produce_reserve(struct batch *batch, uint32_t count);
+/* Notes a producer's append, after place_add. */
+void produce_add(struct cluster *cluster, struct batch *batch, const struct service_append *append);
+/* Adds the session rows of its parts to a frame. As log_frame_add_session. */
+int produce_add_rows(const struct batch *batch, struct log_frame *frame);
+/* Takes the parts of a frame that another member sent, after place_receive. -EBADMSG, -ENOMEM. */
+int produce_receive(const struct cluster *cluster, struct batch *batch);
+/* Judges the parts, and places the new ones as place_batch does. first: no other batch is gathered. False when the batch needs no
+ * entry: then it is settled, or in doubt. */
+bool produce_place(struct cluster *cluster, struct batch *batch, bool first);
+/* The answer to an append whose part ended with that status. */
+int produce_status(const struct batch *batch, int status);
+/* Puts this member's batches of producers at the front of a list, in the order in which they were begun. */
+void produce_sort(struct batch_list *list);
+/* As leader: proposes a new producer, whose id is in *value. Returns as command_prepare. */
+int produce_issue(struct cluster *cluster, uint64_t *value);
 
 #endif

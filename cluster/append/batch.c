@@ -24,6 +24,7 @@ void batch_destroy(struct batch *batch)
 	log_frame_unref(batch->frame);
 	if (batch->runs != &batch->only_run)
 		free(batch->runs);
+	free(batch->parts);
 	free(batch->traced);
 	free(batch);
 }

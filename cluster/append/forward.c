@@ -10,7 +10,7 @@
 /* Of those under callers' sessions, none of which grows. With the others they must find room in a peer's queue. */
 #define CALLERS_SENT_MAX 128u
 #define CALLERS_SENT_SIZE_MAX (8u << 20) /* bytes of records, but for one batch */
-static_assert(SENT_MAX + CALLERS_SENT_MAX <= OUTGOING_MAX, "there is room in a peer's queue");
+static_assert(SENT_MAX + CALLERS_SENT_MAX + 1 <= OUTGOING_MAX, "there is room in a peer's queue");
 
 /* ---- The session ---- */
 
@@ -38,7 +38,7 @@ bool forward_prepare(struct cluster *cluster, struct batch *batch)
 {
 	struct session *session = &cluster->appends.session;
 	struct machine_result result;
-	if (batch->origin != 0 || batch->session != 0 || cluster_alone(cluster))
+	if (batch->origin != 0 || batch->session != 0 || batch->produced || cluster_alone(cluster))
 		return true;
 	/* It may have ended while it was unused: the outcome of a batch sent under it would be unknown, despite its
 	 * patience. */
@@ -115,6 +115,8 @@ static int make_frame(const struct batch *batch, struct log_frame **frame)
 		rc = log_frame_add_frame(*frame, batch->frame);
 	if (rc == 0 && !place_is_plain(batch))
 		rc = log_frame_add_runs(*frame, batch->runs, batch->run_count);
+	if (rc == 0 && batch->produced)
+		rc = produce_add_rows(batch, *frame);
 	if (rc == 0)
 		log_frame_close(*frame, &nothing, &header);
 	return rc;
@@ -129,7 +131,9 @@ static int send_batch(struct cluster *cluster, struct batch *batch)
 	                                                         : core_term(cluster->core)};
 	int rc = make_frame(batch, &frame);
 	if (rc == 0) {
-		batch->number = request_number(cluster);
+		/* Without a session, the leader recognises it by its number. */
+		if (batch->number == 0 || !batch->produced)
+			batch->number = request_number(cluster);
 		if (batch->proposed_ns == 0)
 			batch->proposed_ns = cluster->host->time_ns(cluster->host);
 		batch->sent_before = batch->sent;
@@ -153,14 +157,15 @@ static int send_batch(struct cluster *cluster, struct batch *batch)
 /* What is at the leader, and whether there may be more. */
 struct sending {
 	size_t own, callers, callers_size;
-	bool own_held, callers_held;
+	bool own_held, callers_held, produced_held;
 };
 
 static void count_sent(const struct cluster *cluster, struct sending *sending)
 {
 	*sending = (struct sending){0};
 	for (const struct batch *batch = cluster->appends.sent.first; batch != NULL; batch = batch->next) {
-		sending->own += batch->key == 0;
+		sending->produced_held = sending->produced_held || batch->produced;
+		sending->own += batch->key == 0 && !batch->produced;
 		sending->callers += batch->key != 0;
 		sending->callers_size += batch->key != 0 ? batch->size : 0;
 	}
@@ -197,6 +202,21 @@ static bool send_callers(struct cluster *cluster, struct batch *batch, struct se
 	return !sending->callers_held;
 }
 
+/* One at a time: the next one must not overtake one that is lost. */
+static bool send_produced(struct cluster *cluster, struct batch *batch, struct sending *sending)
+{
+	const bool held = sending->produced_held;
+	sending->produced_held = !MUTANT(PRODUCED_OVERTAKES);
+	return !held && send_batch(cluster, batch) == 0;
+}
+
+static bool send_any(struct cluster *cluster, struct batch *batch, struct sending *sending)
+{
+	if (batch->produced)
+		return send_produced(cluster, batch, sending);
+	return batch->key == 0 ? send_own(cluster, batch, sending) : send_callers(cluster, batch, sending);
+}
+
 void forward_send(struct cluster *cluster)
 {
 	struct sending sending;
@@ -210,7 +230,7 @@ void forward_send(struct cluster *cluster)
 		struct batch *batch = list_take(&cluster->appends.waiting);
 		if (batch->append_count == 0)
 			batch_destroy(batch);
-		else if (batch->key == 0 ? send_own(cluster, batch, &sending) : send_callers(cluster, batch, &sending))
+		else if (send_any(cluster, batch, &sending))
 			list_add(&cluster->appends.sent, batch);
 		else
 			list_add(&left, batch);
@@ -269,7 +289,8 @@ static bool is_known(const struct batch_list *list, uint64_t origin, const struc
 {
 	for (struct batch *batch = list->first; batch != NULL; batch = batch->next)
 		if (batch->origin == origin && batch->session == request->session && batch->key == request->key &&
-		    batch->sequence == request->sequence && !MUTANT(TAKEN_TWICE)) {
+		    (batch->produced ? batch->number == request->number : batch->sequence == request->sequence) &&
+		    !MUTANT(TAKEN_TWICE)) {
 			/* Sent again: the answer goes to the newer question. */
 			batch->number = request->number;
 			return true;
@@ -283,8 +304,8 @@ void forward_receive(struct cluster *cluster, const struct message *message)
 	struct log_frame *frame;
 	size_t used;
 	/* One that was sent in another term may have been refused by that term's leader since: its sender asks again. */
-	if (!cluster_leads(cluster) || message->term != core_term(cluster->core) || request->session == 0 ||
-	    request->sequence == 0 || cluster->stopping ||
+	if (!cluster_leads(cluster) || message->term != core_term(cluster->core) ||
+	    (request->session == 0) != (request->sequence == 0) || cluster->stopping ||
 	    cluster->appends.queue_size + message->size > CLUSTER_QUEUE_SIZE_MAX)
 		return;
 	if (is_known(&cluster->appends.waiting, message->from, request) ||
@@ -305,7 +326,8 @@ void forward_receive(struct cluster *cluster, const struct message *message)
 	}
 	log_frame_unref(batch->frame);
 	batch->frame = frame;
-	if (place_receive(cluster, batch) != 0) {
+	batch->expected = request->expected;
+	if (place_receive(cluster, batch) != 0 || (request->session == 0 && produce_receive(cluster, batch) != 0)) {
 		batch_destroy(batch);
 		return;
 	}
@@ -315,7 +337,6 @@ void forward_receive(struct cluster *cluster, const struct message *message)
 	batch->session = request->session;
 	batch->key = request->key;
 	batch->sequence = request->sequence;
-	batch->expected = request->expected;
 	batch->size = message->size;
 	if (trace_on())
 		batch->traced = spans_take(request, cluster->host->time_ns(cluster->host));

@@ -6,12 +6,13 @@
 
 #include <endian.h>
 #include <errno.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 
-static bool continues(const struct batch *batch, uint32_t log)
+static bool continues(const struct batch *batch, const struct service_append *append)
 {
-	return batch->run_count > 0 && batch->runs[batch->run_count - 1].log == log;
+	return batch->run_count > 0 && batch->runs[batch->run_count - 1].log == append->log && !batch->produced;
 }
 
 static int grow(struct batch *batch, uint32_t capacity)
@@ -26,15 +27,18 @@ static int grow(struct batch *batch, uint32_t capacity)
 	return 0;
 }
 
-int place_reserve(struct batch *batch, uint32_t log)
+int place_reserve(struct batch *batch, const struct service_append *append)
 {
-	return batch->run_count < batch->run_capacity || continues(batch, log) ? 0
-	                                                                       : grow(batch, 2 * batch->run_count + 30);
+	if (append->producer.id != 0 && produce_reserve(batch, batch->run_count + 1) != 0)
+		return -ENOMEM;
+	if (batch->run_count < batch->run_capacity || continues(batch, append))
+		return 0;
+	return grow(batch, 2 * batch->run_count + 30);
 }
 
 void place_add(struct batch *batch, struct service_append *append, uint32_t size)
 {
-	if (!continues(batch, append->log))
+	if (!continues(batch, append))
 		batch->runs[batch->run_count++] = (struct log_run){.log = append->log};
 	append->run = batch->run_count - 1;
 	append->place = batch->runs[append->run].count;
@@ -76,6 +80,16 @@ void place_undo(struct cluster *cluster, const struct batch_list *batches)
 	for (const struct batch *batch = batches->first; batch != NULL; batch = batch->next)
 		for (uint32_t i = 0; i < batch->run_count; i++)
 			catalog_unplace(&cluster->machine.logs, &batch->runs[i]);
+}
+
+static uint64_t *outcome_of(const struct batch *batch, uint32_t run)
+{
+	return batch->produced ? &batch->parts[run].outcome : &batch->runs[run].offset;
+}
+
+uint64_t place_outcome(const struct batch *batch, uint32_t run)
+{
+	return *outcome_of(batch, run);
 }
 
 static bool recall_from(const struct log_frame *frame, struct batch *batch)
@@ -124,13 +138,13 @@ void place_answer(struct cluster *cluster, const struct batch *batch, int status
 		.number = batch->number, .status = status, .value = batch->first_offset, .entry = batch->entry};
 	const uint32_t count = status == 0 ? batch->run_count - 1 : 0;
 	uint64_t *offsets = count == 0 ? NULL : malloc(count * sizeof *offsets);
-	if (count > 0)
+	if (count > 0 && !batch->produced)
 		reclaim_keep_recent(cluster);
 	/* Its sender asks again. */
 	if (count > 0 && offsets == NULL)
 		return;
 	for (uint32_t i = 0; i < count; i++)
-		offsets[i] = htole64(batch->runs[i + 1].offset);
+		offsets[i] = htole64(place_outcome(batch, i + 1));
 	request_send_result(cluster, batch->origin, &result, offsets, count * sizeof *offsets);
 	free(offsets);
 }
@@ -147,16 +161,20 @@ bool place_result(struct cluster *cluster, const struct message *message)
 		return false;
 	for (uint32_t i = 1; i < batch->run_count; i++) {
 		memcpy(&offset, (const char *)message->data + (i - 1) * sizeof offset, sizeof offset);
-		batch->runs[i].offset = le64toh(offset);
+		*outcome_of(batch, i) = le64toh(offset);
 	}
 	return true;
 }
 
 void place_finish(const struct batch *batch, struct service_append *append, int status)
 {
-	const uint64_t offset = append->run == 0 ? batch->first_offset : batch->runs[append->run].offset;
-	append->status = status == 0 && offset == LOG_RUN_VOID && !MUTANT(VOID_ACKNOWLEDGED) ? -EIDRM : status;
+	const uint64_t offset = append->run == 0 ? batch->first_offset : place_outcome(batch, append->run);
+	append->status = status;
+	if (status == 0 && offset >= LOG_RUN_VOID && !MUTANT(VOID_ACKNOWLEDGED))
+		append->status = offset == LOG_RUN_VOID ? -EIDRM : -(int)(offset & INT_MAX);
+	if (batch->produced)
+		append->status = produce_status(batch, append->status);
 	append->first_offset = append->status == 0 ? offset + append->place : 0;
-	if (append->status != status)
+	if (status == 0 && append->status != 0)
 		observe_refused_appends(append->status, 1);
 }

@@ -22,6 +22,7 @@ void command_control(const struct service_command *command, struct control *cont
 	                                                               [SERVICE_MOVE_READER] = CONTROL_MOVE_READER,
 	                                                               [SERVICE_DELIVERY] = CONTROL_DELIVERY,
 	                                                               [SERVICE_FIND_HOLDERS] = CONTROL_HOLDERS,
+	                                                               [SERVICE_NEW_PRODUCER] = CONTROL_PRODUCER,
 	                                                               [SERVICE_RAISE] = CONTROL_RAISE,
 	                                                               [SERVICE_PLACES] = CONTROL_PLACES};
 	const struct service_command_row *row = service_command_row(command->kind);
@@ -315,6 +316,8 @@ static int decide(struct cluster *cluster, struct control *control, uint64_t *va
 		return catalog_level(&cluster->machine.logs) >= control->level
 		               ? 0
 		               : command_prepare(cluster, control->level, value);
+	if (control->type == CONTROL_PRODUCER)
+		return produce_issue(cluster, value);
 	if (control->type == CONTROL_CREATE_LOG)
 		return create(cluster, control, value);
 	if (control->type == CONTROL_LOG_FLAG && !control->on && !catalog_active(&cluster->machine.logs))

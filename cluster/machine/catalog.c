@@ -154,6 +154,9 @@ static bool runs_follow(struct catalog *table, const struct log_run *runs, size_
 	for (; right < count; right++) {
 		struct log_run placed = runs[right];
 		catalog_prefetch(table, runs, right, count);
+		/* A producer's batch that is refused or repeated is void, too. */
+		if (placed.offset == LOG_RUN_VOID && placed.position == 0 && table->level > CATALOG_LEVEL)
+			continue;
 		catalog_place(table, &placed);
 		if (placed.offset != runs[right].offset || placed.position != runs[right].position) {
 			catalog_unplace(table, &placed);
@@ -228,6 +231,8 @@ static bool control_fits(const struct catalog *table, const struct log_header *h
 	case CONTROL_DELIVERY:
 	case CONTROL_MARKS:
 		return has_level(table, SERVICE_QUEUE_LEVEL) && readers_fits(table, control);
+	case CONTROL_PRODUCER:
+		return true; /* the machine checks it */
 	case CONTROL_HOLDERS:
 		return false;
 	default:
@@ -307,7 +312,7 @@ void catalog_change_of(const struct log_frame *frame, struct catalog_change *cha
 	struct log_session row = {0};
 	if (log_frame_sessions(frame) == 1)
 		log_frame_session(frame, 0, &row);
-	if (row.session >> 32 == CATALOG_ASIDE >> 32)
+	if (row.session >> 32 == CATALOG_ASIDE >> 32 && row.sequence < CATALOG_ASIDE) /* else a producer's */
 		change->aside = (struct marks_change){.reader = (uint32_t)row.session, .offset = row.sequence - 1};
 }
 
@@ -339,6 +344,8 @@ int catalog_apply(struct catalog *table, const struct catalog_change *change)
 	if (change->header.type == LOG_RECORDS)
 		return apply_runs(table, change);
 	control_decode(change->data, change->size, &control);
+	if (control.type == CONTROL_PRODUCER)
+		return 0;
 	if (control.type == CONTROL_RAISE)
 		catalog_raise(table, control.level);
 	else if (control.type >= CONTROL_CREATE_READER)

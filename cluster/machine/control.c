@@ -95,6 +95,9 @@ static void fill(const struct control *control, struct row *row)
 	case CONTROL_LOG_FLAG:
 		set(row, control->log, control->on, control->flag);
 		break;
+	case CONTROL_PRODUCER:
+		set(row, 0, control->producer, 0);
+		break;
 	case CONTROL_RAISE:
 		set(row, 0, control->level, 0);
 		break;
@@ -155,6 +158,9 @@ static bool take_newer(const char *at, size_t size, const struct row *row, struc
 	const uint64_t second = le64toh(row->second);
 	uint32_t log;
 	switch (control->type) {
+	case CONTROL_PRODUCER:
+		control->producer = second;
+		return size == 0;
 	case CONTROL_RAISE:
 		control->level = (uint32_t)second;
 		return size == 0;

@@ -29,6 +29,7 @@ enum control_type {
 	CONTROL_DELIVERY = 18,
 	CONTROL_MARKS = 19,   /* value has rows of CONTROL_MARK_SIZE bytes */
 	CONTROL_HOLDERS = 20, /* a question to the leader, and never an entry */
+	CONTROL_PRODUCER = 24, /* issues a producer's id (machine/producers.h) */
 };
 
 struct control {
@@ -48,6 +49,7 @@ struct control {
 	uint64_t position; /* of the offset in its stream */
 	uint64_t time_ns;  /* CONTROL_LEVEL */
 	uint64_t token;    /* CONTROL_CREATE_LOG, CONTROL_CREATE_READER */
+	uint64_t producer; /* CONTROL_PRODUCER; 0 when it is asked for */
 	uint32_t level;    /* CONTROL_RAISE */
 	struct service_delivery delivery;
 };

@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #define FIRST_CAPACITY 8u
 
@@ -31,6 +32,7 @@ void machine_finish(struct machine *machine)
 	free(machine->sessions);
 	settings_unref(machine->settings);
 	catalog_finish(&machine->logs);
+	producers_finish(&machine->producers);
 	machine_init(machine);
 }
 
@@ -179,27 +181,64 @@ static void undo(struct machine *machine, uint64_t entry)
 
 /* ---- Entries ---- */
 
-static int apply_records(struct machine *machine, const struct log_frame *frame, const struct log_header *header)
+/* Goes through the session rows of a frame. All zeros is before the first one. */
+struct walk {
+	uint32_t taken;
+	struct log_session row;
+	uint32_t run, place; /* of the row's first record: in that run, or else in the frame */
+	uint64_t offset;     /* of that record */
+	bool produced;       /* the row is a producer's; then: */
+	struct producers_batch batch;
+	bool aligned; /* it has a run of its own */
+};
+
+static bool walk_on(struct walk *walk, const struct log_frame *frame)
 {
 	const struct log_run *runs;
 	const uint32_t run_count = log_frame_runs(frame, &runs);
-	uint32_t run = 0, place = 0; /* of the row's first record, in that run or else in the frame */
+	if (walk->taken == log_frame_sessions(frame))
+		return false;
+	walk->place += walk->row.count;
+	log_frame_session(frame, walk->taken++, &walk->row);
+	for (; walk->run < run_count && walk->place >= runs[walk->run].count; walk->run++)
+		walk->place -= runs[walk->run].count;
+	const struct log_run *run = walk->run < run_count ? &runs[walk->run] : NULL;
+	walk->offset = (run != NULL ? run->offset : log_frame_header(frame)->first_offset) + walk->place;
+	walk->produced = producers_of_session(&walk->row, &walk->batch.producer);
+	walk->aligned = run != NULL && walk->place == 0 && run->count == walk->row.count;
+	walk->batch.log = run != NULL ? run->log : 0;
+	walk->batch.count = walk->row.count;
+	return true;
+}
+
+/* Damage may hide the entry that raised the level. */
+static bool has_producers(const struct machine *machine)
+{
+	return catalog_level(&machine->logs) >= PRODUCERS_LEVEL || machine->logs.lost;
+}
+
+/* Takes in the rows of sessions, and checks those of producers. Returns how many of these there are, or an error. */
+static int apply_records(struct machine *machine, const struct log_frame *frame, const struct log_header *header)
+{
+	int produced = 0;
 	if (header->count > UINT64_MAX - header->first_offset)
 		return -EBADMSG;
-	for (uint32_t i = 0; i < log_frame_sessions(frame); i++) {
-		struct log_session row;
-		log_frame_session(frame, i, &row);
-		for (; run < run_count && place >= runs[run].count; run++)
-			place -= runs[run].count;
-		const uint64_t offset = (run < run_count ? runs[run].offset : header->first_offset) + place;
-		int rc = apply_row(machine, header->entry, offset, &row);
-		if (rc != 0) {
+	for (struct walk walk = {0}; walk_on(&walk, frame); produced += walk.produced) {
+		if (walk.produced ? !walk.aligned || !has_producers(machine)
+		                  : apply_row(machine, header->entry, walk.offset, &walk.row) != 0) {
 			undo(machine, header->entry);
-			return rc;
+			return -EBADMSG;
 		}
-		place += row.count;
 	}
-	return 0;
+	return produced;
+}
+
+static void note_producers(struct producers *table, const struct log_frame *frame)
+{
+	for (struct walk walk = {0}; walk_on(&walk, frame);)
+		if (walk.produced && walk.offset < LOG_RUN_VOID)
+			producers_note(table, producers_find(table, walk.batch.producer.id, walk.batch.log), &walk.batch,
+			               walk.offset);
 }
 
 static int apply_setting(struct machine *machine, const struct control *control, uint64_t entry)
@@ -217,6 +256,11 @@ static int apply_setting(struct machine *machine, const struct control *control,
 static bool can_recover(const struct machine *machine, const struct control *control)
 {
 	return origin_follows(control->cluster, machine->cluster) && machine->before.entry != 0;
+}
+
+static bool can_issue(const struct machine *machine, const struct control *control)
+{
+	return has_producers(machine) && producers_can_issue(&machine->producers, control->producer);
 }
 
 static int apply_control(struct machine *machine, const struct log_frame *frame, const struct log_header *header)
@@ -249,6 +293,14 @@ static int apply_control(struct machine *machine, const struct log_frame *frame,
 		if (!can_recover(machine, &control))
 			return -EBADMSG;
 		machine->cluster = control.cluster;
+		return 0;
+	case CONTROL_PRODUCER:
+		if (!can_issue(machine, &control))
+			return -EBADMSG;
+		producers_issue(&machine->producers, control.producer);
+		return 0;
+	case CONTROL_REMOVE_LOG:
+		producers_remove_log(&machine->producers, control.log);
 		return 0;
 	default:
 		return 0; /* the table's */
@@ -304,7 +356,10 @@ int machine_apply(struct machine *machine, const struct log_frame *frame)
 		return -EBADMSG;
 	/* Only records change both the table and the rest: their sessions go first, which can be undone. */
 	catalog_change_of(frame, &change);
-	int rc = header->type == LOG_RECORDS ? apply_records(machine, frame, header) : 0;
+	const int produced = header->type == LOG_RECORDS ? apply_records(machine, frame, header) : 0;
+	int rc = produced <= 0 ? produced
+	                       : producers_reserve(&machine->producers,
+	                                           MIN(machine->producers.count + (uint32_t)produced, PRODUCERS_MAX));
 	if (rc == 0)
 		rc = catalog_apply(&machine->logs, &change);
 	if (rc != 0) {
@@ -319,6 +374,9 @@ int machine_apply(struct machine *machine, const struct log_frame *frame)
 		rc = apply_configuration(machine, frame);
 		break;
 	case LOG_RECORDS:
+		if (produced > 0)
+			note_producers(&machine->producers, frame);
+		break;
 	case LOG_BARRIER:
 		break;
 	}
@@ -341,6 +399,8 @@ static int check_control(const struct machine *machine, const struct log_frame *
 		rc = -EBADMSG;
 	if (rc == 0 && control.type == CONTROL_RECOVER && !can_recover(machine, &control))
 		rc = -EBADMSG;
+	if (rc == 0 && control.type == CONTROL_PRODUCER && !can_issue(machine, &control))
+		rc = -EBADMSG;
 	if (rc != 0 || control.type != CONTROL_SETTING)
 		return rc;
 	rc = settings_change(machine->settings, &control, header->entry, &settings);
@@ -358,12 +418,11 @@ int machine_check(struct machine *machine, const struct log_frame *frame)
 	if (header->entry != machine->entry + 1 || catalog_check(&machine->logs, &change) != 0)
 		return -EBADMSG;
 	switch (header->type) {
-	case LOG_RECORDS: {
-		int rc = apply_records(machine, frame, header);
-		if (rc == 0)
-			undo(machine, header->entry);
-		return rc;
-	}
+	case LOG_RECORDS:
+		if (apply_records(machine, frame, header) < 0)
+			return -EBADMSG;
+		undo(machine, header->entry);
+		return 0;
 	case LOG_CONTROL:
 		return check_control(machine, frame, header);
 	case LOG_CONFIGURATION:

@@ -6,6 +6,7 @@
 #define CLOG_CLUSTER_MACHINE_MACHINE_H
 
 #include "cluster/machine/catalog.h"
+#include "cluster/machine/producers.h"
 #include "cluster/machine/settings.h"
 #include "log/log.h"
 #include "service/service.h"
@@ -56,6 +57,7 @@ struct machine {
 	struct machine_session **sessions; /* by id, lowest first */
 	size_t session_count, session_capacity;
 	struct catalog logs; /* once it is active, it has the default log's beginning and retention, too */
+	struct producers producers;
 };
 
 /* The members that a closed frame of type LOG_CONFIGURATION holds. -EBADMSG when they are none that can be. */
@@ -71,8 +73,8 @@ void machine_finish(struct machine *machine);
 
 /* Takes in the next entry's frame. -EBADMSG when it does not follow, or is none that a right leader makes: no command or
  * configuration that can be, a trim past the next record, a setting for which there is no room, a row that overlaps what
- * its session has. -ENOMEM, which only an entry that opens a session, changes a setting or adds a log gives. After an error nothing has changed. A row of a session that is not there (any
- * more) is passed over; records stay records. */
+ * its session has, a producer's row without a run of its own. -ENOMEM, which only an entry that adds to a table gives. After an error
+ * nothing has changed. A row of a session that is not there (any more) is passed over; records stay records. */
 int machine_apply(struct machine *machine, const struct log_frame *frame);
 /* Whether machine_apply would take it: 0, or its error. The machine stays as it is. */
 int machine_check(struct machine *machine, const struct log_frame *frame);

@@ -1,6 +1,7 @@
 /* The machine's bytes, little-endian and without gaps: a head; the last configuration and the one before it, as in
  * their entries; the settings; then of each session its row and those of its results. Version 1, which is read still, had no
- * settings, and no keys of sessions. Version 3 is written once the table of logs is active, which comes last. */
+ * settings, and no keys of sessions. Version 3 is written once the table of logs is active, which comes last. Version 4 has
+ * the table of producers before that, and is written once there are any. */
 #include "cluster/machine/configuration.h"
 #include "cluster/machine/machine.h"
 #include "cluster/mutant.h"
@@ -11,6 +12,7 @@
 #include <stddef.h>
 #include <string.h>
 
+#define PRODUCERS_VERSION 4u
 #define CATALOG_VERSION 3u
 #define VERSION 2u
 #define FIRST_VERSION 1u
@@ -59,6 +61,7 @@ static_assert(offsetof(struct head, settings_entry) == FIRST_HEAD_SIZE &&
                       offsetof(struct session_row, key) == FIRST_SESSION_ROW_SIZE,
               "what came later is at the end");
 static_assert(sizeof(struct head) + 2 * CONFIGURATION_SIZE_MAX + SERVICE_SETTINGS_SIZE_MAX + CATALOG_SIZE_MAX +
+                              PRODUCERS_SIZE_MAX +
                               MACHINE_SESSIONS_MAX *
                                       (sizeof(struct session_row) + MACHINE_RESULTS_MAX * sizeof(struct result_row)) <=
                       MACHINE_SIZE_MAX,
@@ -96,6 +99,13 @@ static unsigned char *put_session(unsigned char *at, const struct machine_sessio
 	return at;
 }
 
+static uint32_t version_of(const struct machine *machine)
+{
+	if (producers_active(&machine->producers))
+		return PRODUCERS_VERSION;
+	return catalog_active(&machine->logs) ? CATALOG_VERSION : VERSION;
+}
+
 size_t machine_encode(const struct machine *machine, unsigned char *data)
 {
 	unsigned char *at = data + sizeof(struct head);
@@ -106,9 +116,11 @@ size_t machine_encode(const struct machine *machine, unsigned char *data)
 	at += settings_size;
 	for (size_t i = 0; i < machine->session_count; i++)
 		at = put_session(at, machine->sessions[i]);
+	if (producers_active(&machine->producers))
+		at += producers_encode(&machine->producers, at);
 	at += catalog_encode(&machine->logs, at);
 	struct head head = {
-		.version = htole32(catalog_active(&machine->logs) ? CATALOG_VERSION : VERSION),
+		.version = htole32(version_of(machine)),
 		.session_count = htole32((uint32_t)machine->session_count),
 		.entry = htole64(machine->entry),
 		.cluster = htole64(machine->cluster),
@@ -189,7 +201,7 @@ static int take_any_head(struct input *input, struct head *head)
 	input->version = le32toh(head->version);
 	if (input->version == FIRST_VERSION)
 		return 0;
-	return input->version == VERSION || input->version == CATALOG_VERSION
+	return input->version >= VERSION && input->version <= PRODUCERS_VERSION
 	               ? take(input, &head->settings_entry, sizeof *head - FIRST_HEAD_SIZE)
 	               : -EBADMSG;
 }
@@ -274,6 +286,16 @@ static int take_session(struct input *input, struct machine *machine)
 	return rc;
 }
 
+static int take_producers(struct input *input, struct machine *machine)
+{
+	const int size = producers_decode(&machine->producers, input->at, input->left);
+	if (size < 0)
+		return size;
+	input->at += size;
+	input->left -= (size_t)size;
+	return 0;
+}
+
 int machine_decode(struct machine *machine, const void *data, size_t size)
 {
 	struct input input = {.at = data, .left = size};
@@ -281,13 +303,19 @@ int machine_decode(struct machine *machine, const void *data, size_t size)
 	int rc = take_head(&input, machine, &session_count);
 	for (uint32_t i = 0; i < session_count && rc == 0; i++)
 		rc = take_session(&input, machine);
-	if (rc == 0 && (input.left > 0) != (input.version == CATALOG_VERSION))
+	if (rc == 0 && input.version == PRODUCERS_VERSION)
+		rc = take_producers(&input, machine);
+	if (rc == 0 && (input.left > 0) != (input.version >= CATALOG_VERSION))
 		rc = -EBADMSG;
 	if (rc == 0)
 		rc = catalog_decode(&machine->logs, input.at, input.left);
+	if (rc == 0 && input.version == PRODUCERS_VERSION && catalog_level(&machine->logs) < PRODUCERS_LEVEL)
+		rc = -EBADMSG;
 	if (rc != 0)
 		machine_finish(machine);
 	if (MUTANT(SESSIONS_NOT_KEPT))
 		machine->session_count = 0;
+	if (MUTANT(PRODUCERS_NOT_KEPT))
+		producers_clear(&machine->producers);
 	return rc;
 }

@@ -16,7 +16,7 @@ several_lib = static_library('several', 'several.c', 'several_ask.c', 'several_f
   include_directories: root, dependencies: cluster_host_dep)
 foreach place, more : {'several_allocation': [test_allocation_dep], 'members/join': [], 'several_failure': [], 'awaited': [],
     'peers/sender': [], 'append/deadline': [], 'commands': [], 'machine/settings': [], 'append/under': [], 'peers/malformed': [], 'limits': [], 'peers/mend': [],
-    'retention/full': [], 'peers/catchup': [], 'append/conditional': [], 'append/forward': [], 'members/roles': [],
+    'retention/full': [], 'peers/catchup': [], 'append/conditional': [], 'append/forward': [], 'append/produce': [], 'members/roles': [],
     'clock_others': [],
     'peers/validate': [], 'peers/flow': [], 'peers/refresh': [], 'members/transfer': [], 'members/presence': [],
     'members/probation': [], 'members/progress': [], 'data/birth': [],
@@ -47,7 +47,7 @@ foreach place : ['raft/core', 'raft/core_order', 'raft/shim', 'raft/shim_core', 
 endforeach
 
 # The machine and its commands, without a member around them.
-foreach place : ['retention/age', 'peers/pace', 'machine/catalog', 'machine/control', 'machine/machine', 'machine/machine_sessions', 'machine/machine_code', 'machine/machine_version', 'machine/machine_random']
+foreach place : ['retention/age', 'peers/pace', 'machine/catalog', 'machine/control', 'machine/machine', 'machine/machine_sessions', 'machine/machine_code', 'machine/machine_version', 'machine/machine_random', 'machine/producers']
   name = paths.name(place)
   test('cluster_' + name, executable('cluster_test_' + name, paths.parent(place) / 'test_' + name + '.c', 'machine/history.c', 'machine/history_fixture.c',
     include_directories: root, dependencies: [cluster_dep, log_dep, service_dep, test_disk_dep, cmocka_dep,

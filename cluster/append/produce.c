@@ -1,0 +1,154 @@
+/* Appends of idempotent producers. Those of all producers and logs share batches, in which each is a *part*: a run and a session
+ * row. The leader judges each part by itself (machine/producers.h), and makes the run void unless the part is new. So the entry's
+ * commit also confirms its refusals. A batch without new parts needs no entry, only an echo.
+ *
+ * Such a batch needs no session, since the table recognises its parts when it is sent again. But order matters: a member has one of
+ * them at the leader at a time, and those that come back to wait are sorted by age. */
+#include "cluster/state.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+int produce_reserve(struct batch *batch, uint32_t count)
+{
+	if (count <= batch->part_capacity)
+		return 0;
+	const uint32_t capacity = 2 * batch->part_capacity + count;
+	struct part *parts = realloc(batch->parts, capacity * sizeof *parts);
+	if (parts == NULL)
+		return -ENOMEM;
+	batch->parts = parts;
+	batch->part_capacity = capacity;
+	return 0;
+}
+
+void produce_add(struct cluster *cluster, struct batch *batch, const struct service_append *append)
+{
+	if (!batch->produced)
+		batch->ordinal = cluster->appends.produced_count++;
+	batch->produced = true;
+	batch->parts[append->run] = (struct part){.producer = append->producer};
+}
+
+int produce_add_rows(const struct batch *batch, struct log_frame *frame)
+{
+	int rc = 0;
+	for (uint32_t i = 0; rc == 0 && i < batch->run_count; i++) {
+		const struct log_session row = producers_to_session(&batch->parts[i].producer, batch->runs[i].count);
+		rc = log_frame_add_session(frame, &row);
+	}
+	return rc;
+}
+
+int produce_receive(const struct cluster *cluster, struct batch *batch)
+{
+	if (catalog_level(&cluster->machine.logs) < PRODUCERS_LEVEL ||
+	    log_frame_sessions(batch->frame) != batch->run_count || batch->expected != SERVICE_ANYWHERE)
+		return -EBADMSG;
+	if (produce_reserve(batch, batch->run_count) != 0)
+		return -ENOMEM;
+	for (uint32_t i = 0; i < batch->run_count; i++) {
+		struct log_session row;
+		log_frame_session(batch->frame, i, &row);
+		if (!producers_of_session(&row, &batch->parts[i].producer) || row.count != batch->runs[i].count)
+			return -EBADMSG;
+	}
+	batch->produced = true;
+	return 0;
+}
+
+/* ---- The leader's verdicts ---- */
+
+/* Places the run of a new part, and makes any other void. Returns the part's outcome. */
+static uint64_t place_part(struct cluster *cluster, struct log_run *run, const struct service_producer *producer)
+{
+	struct producers *const gathered = &cluster->appends.gathered;
+	const struct producers *const table = &cluster->machine.producers;
+	const struct producers_batch batch = {*producer, run->log, run->count};
+	uint64_t offset;
+	run->offset = LOG_RUN_VOID;
+	run->position = 0;
+	if (catalog_row(&cluster->machine.logs, run->log) == NULL)
+		return LOG_RUN_VOID;
+	const struct producers_row *row = producers_find(gathered, producer->id, run->log);
+	if (row == NULL || MUTANT(GATHERED_NOT_COUNTED))
+		row = producers_find(table, producer->id, run->log);
+	const int verdict = producers_judge(table, row, &batch, &offset);
+	if (verdict != PRODUCERS_NEW)
+		return verdict == 0 ? offset : LOG_RUN_VOID + (uint64_t)-verdict;
+	catalog_place(&cluster->machine.logs, run);
+	producers_note(gathered, row, &batch, run->offset);
+	return run->offset;
+}
+
+bool produce_place(struct cluster *cluster, struct batch *batch, bool first)
+{
+	struct producers *const gathered = &cluster->appends.gathered;
+	bool appends = false;
+	batch->sent_before = batch->sent;
+	if (producers_reserve(gathered, gathered->count + batch->run_count) != 0) {
+		append_settle(cluster, batch, -ENOMEM, 0, 0);
+		return false;
+	}
+	for (uint32_t i = 0; i < batch->run_count; i++) {
+		catalog_prefetch(&cluster->machine.logs, batch->runs, i, batch->run_count);
+		batch->parts[i].outcome = place_part(cluster, &batch->runs[i], &batch->parts[i].producer);
+		appends = appends || batch->runs[i].offset != LOG_RUN_VOID;
+	}
+	/* Behind other batches its outcomes may depend on these, and so on their entry. */
+	if (appends || !first)
+		return true;
+	append_doubt(cluster, batch, 0, cluster->machine.entry, batch->parts[0].outcome);
+	return false;
+}
+
+int produce_status(const struct batch *batch, int status)
+{
+	/* An earlier copy may have been appended: before its epoch ended, say, or before the disk was full. */
+	const bool unknown = batch->sent_before && status != 0 && status != -EALREADY && status != -ECONNABORTED;
+	return unknown ? -ETIMEDOUT : status;
+}
+
+/* ---- Order ---- */
+
+void produce_sort(struct batch_list *list)
+{
+	struct batch_list sorted, others;
+	const struct batch *newest = NULL;
+	list_init(&sorted);
+	list_init(&others);
+	while (list->first != NULL) {
+		struct batch *batch = list_take(list), **at = &sorted.first;
+		if (!batch->produced || batch->origin != 0) {
+			list_add(&others, batch);
+		} else if (newest == NULL || newest->ordinal < batch->ordinal) {
+			list_add(&sorted, batch);
+			newest = batch;
+		} else {
+			while ((*at)->ordinal < batch->ordinal)
+				at = &(*at)->next;
+			batch->next = *at;
+			*at = batch;
+		}
+	}
+	list_prepend(list, &others);
+	list_prepend(list, &sorted);
+}
+
+/* ---- Ids ---- */
+
+int produce_issue(struct cluster *cluster, uint64_t *value)
+{
+	struct cluster_host *const host = cluster->host;
+	int rc = catalog_level(&cluster->machine.logs) >= PRODUCERS_LEVEL
+	                 ? 0
+	                 : command_prepare(cluster, PRODUCERS_LEVEL, value);
+	/* Any client may ask, and must not use up the room of trims. */
+	if (rc == 0)
+		rc = room_admit(cluster, CONTROL_SIZE);
+	if (rc != 0)
+		return rc;
+	*value = producers_free_id(&cluster->machine.producers, host->time_ns(host), host->random(host));
+	const struct control control = {.type = CONTROL_PRODUCER, .producer = *value};
+	return *value == 0 ? -EMLINK : command_propose(cluster, &control);
+}
