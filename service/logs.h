@@ -37,8 +37,7 @@ struct service_log {
 /* As an assignment, but leaves out the bytes behind the name: with thousands of logs they are not in the processor's cache. */
 static inline void service_log_copy(struct service_log *to, const struct service_log *from)
 {
-	memcpy(to, from, offsetof(struct service_log, name));
-	strcpy(to->name, from->name);
+	memcpy(to, from, offsetof(struct service_log, name) + strlen(from->name) + 1);
 }
 
 /* A log's flags as bits. */

@@ -168,6 +168,7 @@ static int greet(struct guest *guest, const void *header, size_t header_size, si
 		memcpy(guest->name, hello.name, sizeof guest->name);
 		memcpy(guest->address, hello.address, sizeof guest->address);
 		memcpy(guest->rpc_address, hello.rpc_address, sizeof guest->rpc_address);
+		memcpy(guest->kafka_address, hello.kafka_address, sizeof guest->kafka_address);
 		if (hello.member == welcome.member)
 			snprintf(welcome.refused, sizeof welcome.refused, "it is %s itself", welcome.name);
 		else if (!is_refused(guest, &hello, &welcome, welcome.refused))
@@ -326,6 +327,14 @@ const char *transport_rpc_address(const struct transport *transport, uint64_t me
 	for (const struct guest *guest = transport->guests; guest != NULL; guest = guest->next)
 		if (guest->member == member && guest->rpc_address[0] != '\0')
 			return guest->rpc_address;
+	return "";
+}
+
+const char *transport_kafka_address(const struct transport *transport, uint64_t member)
+{
+	for (const struct guest *guest = transport->guests; guest != NULL; guest = guest->next)
+		if (guest->member == member && guest->kafka_address[0] != '\0')
+			return guest->kafka_address;
 	return "";
 }
 

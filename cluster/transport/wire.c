@@ -60,6 +60,7 @@ size_t wire_encode_hello(const struct wire_hello *hello, unsigned char head[WIRE
 	body.name = (char *)hello->name;
 	body.address = (char *)hello->address;
 	body.rpc_address = (char *)hello->rpc_address;
+	body.kafka_address = (char *)hello->kafka_address;
 	body.wanted = hello->wanted;
 	body.run = hello->run;
 	body.copy = hello->copy;
@@ -113,6 +114,7 @@ int wire_decode_hello(const void *header, size_t size, struct wire_hello *hello)
 	             take_text(hello->name, sizeof hello->name, body->name) &&
 	             take_text(hello->address, sizeof hello->address, body->address) &&
 	             take_text(hello->rpc_address, sizeof hello->rpc_address, body->rpc_address) &&
+	             take_text(hello->kafka_address, sizeof hello->kafka_address, body->kafka_address) &&
 	             identity_name_ok(hello->name) && identity_name_ok(hello->cluster_name) && hello->member != 0 &&
 	             hello->member >> 48 == 0;
 	return right ? 0 : -EBADMSG;

@@ -22,6 +22,7 @@ struct wire_hello {
 	char name[SERVICE_NAME_SIZE];
 	char address[SERVICE_ADDRESS_SIZE];     /* of a hello: where the sender listens */
 	char rpc_address[SERVICE_ADDRESS_SIZE]; /* of a hello: where it serves gRPC; empty: it does not */
+	char kafka_address[SERVICE_ADDRESS_SIZE]; /* the same for Kafka */
 	uint64_t wanted;                        /* of a hello: whom it wants to speak to; 0: whoever is there */
 	uint64_t run; /* of a hello: random, drawn when the process started; 0: it does not say */
 	bool copy;    /* of a hello: the sender runs on a copy of its data folder */

@@ -251,7 +251,8 @@ static int serve_rpc(struct clogd *clogd, struct clog_error *err)
 	char address[OPTIONS_CLIENTS_SIZE];
 	const struct rpc_options options = {
 		.listen = clogd->options.grpc,
-		.address = options_clients_address(&clogd->options, cluster_address(clogd->cluster), address),
+		.address = options_clients_address(&clogd->options, clogd->options.grpc,
+	                                           cluster_address(clogd->cluster), address),
 		.service = cluster_service(clogd->cluster),
 		.auth = &clogd->auth,
 		.tls = clogd->tls,

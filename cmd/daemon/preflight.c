@@ -18,7 +18,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-enum { PEER, GRPC, HTTP, PORT_COUNT };
+enum { PEER, GRPC, HTTP, KAFKA, PORT_COUNT };
 
 static void warn_of_key(const char *sentence)
 {
@@ -99,7 +99,8 @@ int preflight_read(const struct options *options, struct places *places, struct 
 int preflight_run(const struct options *options, struct handover *handover, pid_t asker, struct tls_context **tls,
                   struct clog_error *err)
 {
-	struct port ports[PORT_COUNT] = {[PEER] = {"--peer"}, [GRPC] = {"--grpc"}, [HTTP] = {"--http"}};
+	struct port ports[PORT_COUNT] = {
+		[PEER] = {"--peer"}, [GRPC] = {"--grpc"}, [HTTP] = {"--http"}, [KAFKA] = {"--kafka"}};
 	const pid_t running = running_holder(options->data);
 	int status = options->tls == NULL ? 0 : tls_context_load(tls, options->tls, err);
 	if (status == 0)
@@ -112,6 +113,8 @@ int preflight_run(const struct options *options, struct handover *handover, pid_
 		status = check_listener("gRPC", options->grpc, *tls != NULL, &ports[GRPC], err);
 	if (status == 0)
 		status = check_listener("HTTP", options->http, *tls != NULL, &ports[HTTP], err);
+	if (status == 0)
+		status = check_listener("Kafka", options->kafka, *tls != NULL, &ports[KAFKA], err);
 	if (status == 0)
 		status = http_check_names(options->http_name, err);
 	if (status == 0)

@@ -46,8 +46,10 @@ static const cyaml_schema_value_t mount_entry = {
 		SWITCH("jwt-any-audience", jwt_any_audience), TEXT("trace", trace),                                    \
 		TEXT("trace-sample", trace_sample), SWITCH("bootstrap", bootstrap), SWITCH("guard", guard),            \
 		SWITCH("allow-other", allow_other), TEXT("owner", owner), TEXT("mode", mode),                          \
-		TEXT("append-timeout", append_timeout), TEXT("long-lines", long_lines),                        \
-		SWITCH("inotify", inotify), CYAML_FIELD_END
+		TEXT("append-timeout", append_timeout), TEXT("long-lines", long_lines), SWITCH("inotify", inotify),    \
+		TEXT("kafka", kafka), TEXT("kafka-advertise", kafka_advertise),                                        \
+		TEXT("kafka-partitions", kafka_partitions), SWITCH("kafka-auto-create", kafka_auto_create),            \
+		CYAML_FIELD_END
 static const cyaml_schema_field_t fields[] = {FIELDS(TEXT(MOUNTS_KEY, mount[0]))};
 static const cyaml_schema_field_t list_fields[] = {FIELDS(CYAML_FIELD_SEQUENCE(
 	MOUNTS_KEY, CYAML_FLAG_OPTIONAL, struct config, mount, &mount_entry, 1, CONFIG_MOUNTS_MAX))};

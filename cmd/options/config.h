@@ -33,6 +33,10 @@ struct config {
 	char tls[CONFIG_PATH_SIZE];
 	char tls_min[CONFIG_TLS_MIN_SIZE];
 	char grpc[CONFIG_ADDRESS_SIZE];
+	char kafka[CONFIG_ADDRESS_SIZE];
+	char kafka_advertise[CONFIG_ADDRESS_SIZE];
+	char kafka_partitions[CONFIG_NAME_SIZE];
+	enum config_switch kafka_auto_create;
 	char http_name[CONFIG_PATH_SIZE];
 	char jwt_keys[CONFIG_PATH_SIZE];
 	char jwt_issuer[CONFIG_AUDIENCE_SIZE];

@@ -3,6 +3,7 @@
 #include "base/error/error.h"
 #include "cmd/options/owner.h"
 #include "cmd/options/writing.h"
+#include "net/kafka/kafka.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -16,7 +17,7 @@
 /* clang-format off */
 enum key { DATA, MOUNT, NAME, PEER, ADVERTISE, JOIN, TLS, TLS_MIN, GRPC, HTTP, HTTP_NAME, JWT_KEYS, JWT_ISSUER, JWT_AUDIENCE,
 	JWT_ANY_AUDIENCE, TRACE, TRACE_SAMPLE, BOOTSTRAP, GUARD, ALLOW_OTHER, OWNER, MODE, APPEND_TIMEOUT, LONG_LINES, INOTIFY,
-	CONFIG, KEY_COUNT };
+	KAFKA, KAFKA_ADVERTISE, KAFKA_PARTITIONS, KAFKA_AUTO_CREATE, CONFIG, KEY_COUNT };
 /* clang-format on */
 enum { HELP = KEY_COUNT, VERSION, CHECK, RELOAD };
 
@@ -50,6 +51,10 @@ static const struct option long_options[] = {
 	{"append-timeout", required_argument, NULL, LONG + APPEND_TIMEOUT},
 	{"long-lines", required_argument, NULL, LONG + LONG_LINES},
 	{"inotify", required_argument, NULL, LONG + INOTIFY},
+	{"kafka", required_argument, NULL, LONG + KAFKA},
+	{"kafka-advertise", required_argument, NULL, LONG + KAFKA_ADVERTISE},
+	{"kafka-partitions", required_argument, NULL, LONG + KAFKA_PARTITIONS},
+	{"kafka-auto-create", required_argument, NULL, LONG + KAFKA_AUTO_CREATE},
 	{"config", required_argument, NULL, LONG + CONFIG},
 	{"help", no_argument, NULL, LONG + HELP},
 	{"version", no_argument, NULL, LONG + VERSION},
@@ -80,6 +85,9 @@ static const size_t places[KEY_COUNT] = {
 	PLACE(MODE, mode),
 	PLACE(APPEND_TIMEOUT, append_timeout),
 	PLACE(LONG_LINES, long_lines),
+	PLACE(KAFKA, kafka),
+	PLACE(KAFKA_ADVERTISE, kafka_advertise),
+	PLACE(KAFKA_PARTITIONS, kafka_partitions),
 };
 
 /* The texts that one source gives; NULL where it gives none. The last of MOUNT's is among the texts, too. */
@@ -134,12 +142,25 @@ static int check_join(const char *text, const char *label, struct clog_error *er
 	}
 }
 
+static bool is_everywhere(const char *address)
+{
+	return strncmp(address, "0.0.0.0:", 8) == 0 || strncmp(address, "[::]:", 5) == 0;
+}
+
+/* 0 for a text that is no valid number of partitions. */
+static unsigned partitions_of(const char *text)
+{
+	const unsigned long number = text[strspn(text, "0123456789")] == '\0' ? strtoul(text, NULL, 10) : 0;
+	return number <= KAFKA_PARTITIONS_MAX ? (unsigned)number : 0;
+}
+
 /* Checks a value that was given under a label, such as "--name" or "CLOG_NAME". */
 static int check(enum key key, const char *text, const char *label, struct clog_error *err)
 {
 	if (text[0] == '\0')
 		return clog_error_set(err, -EINVAL, "%s is empty", label);
-	if ((key == GUARD || key == ALLOW_OTHER || key == JWT_ANY_AUDIENCE || key == BOOTSTRAP || key == INOTIFY) &&
+	if ((key == GUARD || key == ALLOW_OTHER || key == JWT_ANY_AUDIENCE || key == BOOTSTRAP || key == INOTIFY ||
+	     key == KAFKA_AUTO_CREATE) &&
 	    config_switch_of(text) == CONFIG_UNSET)
 		return clog_error_set(err, -EINVAL, "%s is yes or no, not '%s'", label, text);
 	if (key == TLS_MIN && strcmp(text, "1.2") != 0 && strcmp(text, "1.3") != 0)
@@ -150,8 +171,14 @@ static int check(enum key key, const char *text, const char *label, struct clog_
 			"%s: '%s' is no name for a member: at most %d of A-Z, a-z, 0-9, '.', '_' and '-', "
 			"not beginning with a dot",
 			label, text, CONFIG_NAME_SIZE - 1);
-	if ((key == PEER || key == ADVERTISE || key == GRPC || key == HTTP) && !is_address(text, strlen(text)))
+	if ((key == PEER || key == ADVERTISE || key == GRPC || key == HTTP || key == KAFKA || key == KAFKA_ADVERTISE) &&
+	    !is_address(text, strlen(text)))
 		return clog_error_set(err, -EINVAL, "%s: '%s' is no HOST:PORT", label, text);
+	if (key == KAFKA_ADVERTISE && is_everywhere(text))
+		return clog_error_set(err, -EINVAL, "%s: clients cannot connect to '%s': name a host", label, text);
+	if (key == KAFKA_PARTITIONS && partitions_of(text) == 0)
+		return clog_error_set(err, -EINVAL, "%s is a number from 1 to %u, not '%s'", label,
+		                      KAFKA_PARTITIONS_MAX, text);
 	if (key == HTTP_NAME && strpbrk(text, "/*@ ") != NULL)
 		return clog_error_set(err, -EINVAL, "%s: '%s' is no NAME[:PORT][,...]", label, text);
 	if (key == JOIN)
@@ -286,9 +313,23 @@ static int take_file(struct source *source, struct config *config, const char *p
 	source->texts[BOOTSTRAP] = switch_words[config->bootstrap];
 	source->texts[GUARD] = switch_words[config->guard];
 	source->texts[INOTIFY] = switch_words[config->inotify];
+	source->texts[KAFKA_AUTO_CREATE] = switch_words[config->kafka_auto_create];
 	source->texts[ALLOW_OTHER] = switch_words[config->allow_other];
-	static const enum key checked[] = {NAME, PEER,      ADVERTISE, JOIN, TLS_MIN,        GRPC,
-	                                   HTTP, HTTP_NAME, OWNER,     MODE, APPEND_TIMEOUT, LONG_LINES};
+	static const enum key checked[] = {NAME,
+	                                   PEER,
+	                                   ADVERTISE,
+	                                   JOIN,
+	                                   TLS_MIN,
+	                                   GRPC,
+	                                   HTTP,
+	                                   HTTP_NAME,
+	                                   OWNER,
+	                                   MODE,
+	                                   APPEND_TIMEOUT,
+	                                   LONG_LINES,
+	                                   KAFKA,
+	                                   KAFKA_ADVERTISE,
+	                                   KAFKA_PARTITIONS};
 	for (size_t i = 0; i < sizeof checked / sizeof checked[0]; i++) {
 		char label[CLOG_ERROR_TEXT_SIZE];
 		if (source->texts[checked[i]] == NULL)
@@ -342,6 +383,10 @@ static void fill(struct options *options, const char *const texts[KEY_COUNT])
 	options->tls = texts[TLS];
 	options->tls_1_2 = strcmp(texts[TLS_MIN], "1.2") == 0;
 	options->grpc = texts[GRPC];
+	options->kafka = texts[KAFKA];
+	options->kafka_advertise = texts[KAFKA_ADVERTISE];
+	options->kafka_partitions = partitions_of(texts[KAFKA_PARTITIONS]);
+	options->without_auto_create = config_switch_of(texts[KAFKA_AUTO_CREATE]) == CONFIG_NO;
 	options->http_name = texts[HTTP_NAME];
 	options->jwt_keys = texts[JWT_KEYS];
 	options->jwt_issuer = texts[JWT_ISSUER];
@@ -381,9 +426,14 @@ int options_read(struct options *options, int argc, char *argv[], options_lookup
 	if (status < 0)
 		return status;
 
-	const char *texts[KEY_COUNT] = {
-		[JWT_ANY_AUDIENCE] = "no", [BOOTSTRAP] = "no", [GUARD] = "yes",
-		[ALLOW_OTHER] = "no",      [MODE] = "644",     [TLS_MIN] = "1.3"};
+	const char *texts[KEY_COUNT] = {[JWT_ANY_AUDIENCE] = "no",
+	                                [BOOTSTRAP] = "no",
+	                                [GUARD] = "yes",
+	                                [ALLOW_OTHER] = "no",
+	                                [MODE] = "644",
+	                                [TLS_MIN] = "1.3",
+	                                [KAFKA_PARTITIONS] = "1",
+	                                [KAFKA_AUTO_CREATE] = "yes"};
 	merge(options, sources, SOURCE_COUNT, texts);
 	fill(options, texts);
 	if (options->data == NULL)
@@ -400,6 +450,8 @@ int options_read(struct options *options, int argc, char *argv[], options_lookup
 		                      options->jwt_audience != NULL ? "audience" : "issuer");
 	if (options->http_name != NULL && options->http == NULL)
 		return clog_error_set(err, -EINVAL, "--http-name needs --http HOST:PORT");
+	if (options->kafka_advertise != NULL && options->kafka == NULL)
+		return clog_error_set(err, -EINVAL, "--kafka-advertise needs --kafka HOST:PORT");
 	return take_owner(options, texts[OWNER], texts[MODE], err);
 }
 
@@ -415,16 +467,28 @@ int options_host_name(const char *host, char name[static CONFIG_NAME_SIZE], stru
 	return clog_error_set(err, -EINVAL, "the host's name, '%s', is no name for a member: give one by --name", host);
 }
 
-const char *options_clients_address(const struct options *options, const char *known,
+const char *options_clients_address(const struct options *options, const char *listen, const char *known,
                                     char text[static OPTIONS_CLIENTS_SIZE])
 {
 	const char *const peers = options->advertise != NULL ? options->advertise
 	                          : options->peer != NULL    ? options->peer
 	                                                     : known;
 	const char *const end = strrchr(peers, ':');
-	if (end == NULL || options->grpc == NULL ||
-	    (strncmp(options->grpc, "0.0.0.0:", 8) != 0 && strncmp(options->grpc, "[::]:", 5) != 0))
+	if (end == NULL || listen == NULL || !is_everywhere(listen))
 		return NULL;
-	snprintf(text, OPTIONS_CLIENTS_SIZE, "%.*s%s", (int)(end - peers), peers, strrchr(options->grpc, ':'));
+	snprintf(text, OPTIONS_CLIENTS_SIZE, "%.*s%s", (int)(end - peers), peers, strrchr(listen, ':'));
+	return text;
+}
+
+const char *options_kafka_address(const struct options *options, const char *known,
+                                  char text[static OPTIONS_CLIENTS_SIZE])
+{
+	char host[HOST_NAME_MAX + 1] = "";
+	if (options->kafka_advertise != NULL || !is_everywhere(options->kafka))
+		return options->kafka_advertise;
+	if (options_clients_address(options, options->kafka, known, text) != NULL)
+		return text;
+	gethostname(host, sizeof host - 1);
+	snprintf(text, OPTIONS_CLIENTS_SIZE, "%s%s", host, strrchr(options->kafka, ':'));
 	return text;
 }

@@ -33,6 +33,10 @@ struct options {
 	const char *tls;          /* a folder; NULL: none */
 	bool tls_1_2;             /* clients may speak TLS 1.2, too */
 	const char *grpc;         /* NULL: none */
+	const char *kafka;        /* NULL: none */
+	const char *kafka_advertise; /* NULL: not told */
+	unsigned kafka_partitions;   /* of a new topic */
+	bool without_auto_create;    /* of topics */
 	const char *http_name;    /* names with commas between them; NULL: none */
 	const char *jwt_keys;     /* a folder; NULL: none */
 	const char *jwt_issuer;   /* NULL: any */
@@ -71,11 +75,16 @@ int options_host_name(const char *host, char name[static CONFIG_NAME_SIZE], stru
 
 #define OPTIONS_CLIENTS_SIZE (CONFIG_ADDRESS_SIZE + 8) /* bytes of an address that clients are told, its NUL included */
 
-/* Gives the address that clients of gRPC are told where it listens at every one that the machine has: the host by which the
+/* Gives the address that clients are told where `listen` stands for every one that the machine has: the host by which the
  * other members reach this one; known is that of a member that is not told one anew, or empty. NULL: it listens at one, or
  * there is no other. */
-const char *options_clients_address(const struct options *options, const char *known,
+const char *options_clients_address(const struct options *options, const char *listen, const char *known,
                                     char text[static OPTIONS_CLIENTS_SIZE]);
+
+/* Gives the address that Kafka's clients are told: --kafka-advertise, or as above; and where there is no other member, this
+ * machine's name. NULL: the one where it listens. */
+const char *options_kafka_address(const struct options *options, const char *known,
+                                  char text[static OPTIONS_CLIENTS_SIZE]);
 
 /* Gives the options as lines of a configuration file that says the same, which the caller frees; NULL without memory.
  * Bytes of a path that are not UTF-8 are kept, although YAML has no place for them. */

@@ -1,5 +1,7 @@
 #include "cmd/options/options.h"
 
+#pragma GCC diagnostic ignored "-Woverlength-strings" /* ISO C promises only 4,095 bytes */
+
 const char options_help[] =
 	"clogd: a member of a replicated commit log that is used as files\n"
 	"\n"
@@ -17,10 +19,14 @@ const char options_help[] =
 	"                          founds their cluster when all others are there, and new; default: no\n"
 	"  --tls DIR               the folder of ca.pem, cert.pem and key.pem, by which members know\n"
 	"                          each other; without it they must all be on this machine\n"
-	"  --tls-min 1.2|1.3       the oldest TLS that clients of gRPC and HTTP may speak; default: 1.3\n"
+	"  --tls-min 1.2|1.3       the oldest TLS that clients may speak; default: 1.3\n"
 	"  --grpc HOST:PORT        where programs reach the log over gRPC; without --tls on this machine only\n"
 	"  --http HOST:PORT        where they reach it by HTTP and JSON; without --tls on this machine only\n"
 	"  --http-name NAME[:PORT][,...]  names by which clients reach that through a proxy, as log.example.com\n"
+	"  --kafka HOST:PORT       where Kafka's clients reach it; without --tls on this machine only\n"
+	"  --kafka-advertise HOST:PORT  the address that they are told; default: where it listens\n"
+	"  --kafka-partitions N    of a new topic, unless its creator names a number; default: 1\n"
+	"  --kafka-auto-create yes|no   create a topic when a client asks for an unknown one; default: yes\n"
 	"  --jwt-keys DIR          the public keys that JSON Web Tokens are checked by: KID.pem, NAME.jwks\n"
 	"  --jwt-issuer ISSUER     who must have issued them; default: whoever has such a key\n"
 	"  --jwt-audience NAME     whom they must be for; default: the cluster's name\n"
@@ -46,6 +52,7 @@ const char options_help[] =
 	"CLOG_PEER, CLOG_ADVERTISE, CLOG_JOIN, CLOG_BOOTSTRAP, CLOG_TLS, CLOG_TLS_MIN, CLOG_GRPC, CLOG_HTTP,\n"
 	"CLOG_HTTP_NAME, CLOG_JWT_KEYS, CLOG_JWT_ISSUER, CLOG_JWT_AUDIENCE, CLOG_JWT_ANY_AUDIENCE, CLOG_TRACE,\n"
 	"CLOG_TRACE_SAMPLE, CLOG_GUARD, CLOG_ALLOW_OTHER, CLOG_OWNER, CLOG_MODE, CLOG_APPEND_TIMEOUT,\n"
-	"CLOG_LONG_LINES, CLOG_INOTIFY, CLOG_CONFIG.\n"
+	"CLOG_LONG_LINES, CLOG_INOTIFY, CLOG_KAFKA, CLOG_KAFKA_ADVERTISE, CLOG_KAFKA_PARTITIONS,\n"
+	"CLOG_KAFKA_AUTO_CREATE, CLOG_CONFIG.\n"
 	"The command line comes before the environment, that before the file.\n"
 	"SIGTERM and SIGINT end it cleanly. Exit status: 0 ended cleanly, 1 failed, 2 wrong options.\n";

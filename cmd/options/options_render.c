@@ -56,6 +56,11 @@ char *options_render(const struct options *options)
 	write_text(stream, "tls", options->tls);
 	write_text(stream, "tls-min", options->tls_1_2 ? "1.2" : NULL);
 	write_text(stream, "grpc", options->grpc);
+	write_text(stream, "kafka", options->kafka);
+	write_text(stream, "kafka-advertise", options->kafka_advertise);
+	if (options->kafka_partitions > 1)
+		fprintf(stream, "kafka-partitions: %u\n", options->kafka_partitions);
+	fputs(options->without_auto_create ? "kafka-auto-create: no\n" : "", stream);
 	write_text(stream, "http", options->http);
 	write_text(stream, "http-name", options->http_name);
 	write_text(stream, "jwt-keys", options->jwt_keys);

@@ -36,6 +36,12 @@ mode: 660
 #http: n1:8080
 #http-name: log.example.com
 
+# Where Kafka's clients reach it, the address that they are told, and how topics are created.
+#kafka: n1:9092
+#kafka-advertise: n1.example.com:9092
+#kafka-partitions: 1
+#kafka-auto-create: yes
+
 # JSON Web Tokens: the folder of public keys, and what the tokens must say.
 #jwt-keys: /etc/clog/jwt
 #jwt-issuer: https://issuer.example.com

@@ -50,6 +50,29 @@ static void the_last_of_repeated_options_counts(void **state)
 	assert_string_equal(options.data, "/y");
 }
 
+static void kafka_has_defaults_and_bounds(void **state)
+{
+	(void)state;
+	accept_words(WORDS("--data", "/x", "--kafka", "h:9092"), WORDS());
+	assert_string_equal(options.kafka, "h:9092");
+	assert_int_equal(options.kafka_partitions, 1);
+	assert_false(options.without_auto_create);
+	accept_words(WORDS("--data", "/x", "--kafka-partitions", "10000", "--kafka-auto-create", "no"),
+	             WORDS("CLOG_KAFKA", "[::]:9092", "CLOG_KAFKA_ADVERTISE", "n1:19092"));
+	assert_string_equal(options.kafka_advertise, "n1:19092");
+	assert_int_equal(options.kafka_partitions, 10000);
+	assert_true(options.without_auto_create);
+	refuse_words(WORDS("--kafka", "9092"), WORDS(), "--kafka: '9092' is no HOST:PORT");
+	refuse_words(WORDS("--kafka-partitions", "10001"), WORDS(),
+	             "--kafka-partitions is a number from 1 to 10000, not '10001'");
+	refuse_words(WORDS("--kafka-partitions", "0"), WORDS(),
+	             "--kafka-partitions is a number from 1 to 10000, not '0'");
+	refuse_words(WORDS("--kafka-advertise", "0.0.0.0:1"), WORDS(),
+	             "--kafka-advertise: clients cannot connect to '0.0.0.0:1': name a host");
+	refuse_words(WORDS("--data", "/x", "--kafka-advertise", "h:1"), WORDS(),
+	             "--kafka-advertise needs --kafka HOST:PORT");
+}
+
 static void help_and_version_need_nothing_else(void **state)
 {
 	(void)state;
@@ -233,12 +256,13 @@ static void clients_are_told_where_members_reach_it(void **state)
 	(void)state;
 	char text[OPTIONS_CLIENTS_SIZE];
 	const struct options told = {.grpc = "[::]:8400", .peer = "0.0.0.0:7400", .advertise = "n1.example:7400"};
-	assert_string_equal(options_clients_address(&told, "", text), "n1.example:8400");
+	assert_string_equal(options_clients_address(&told, told.grpc, "", text), "n1.example:8400");
 	const struct options started_again = {.grpc = "0.0.0.0:8400"};
-	assert_string_equal(options_clients_address(&started_again, "[fd00::1]:7400", text), "[fd00::1]:8400");
-	assert_null(options_clients_address(&started_again, "", text));
+	assert_string_equal(options_clients_address(&started_again, started_again.grpc, "[fd00::1]:7400", text),
+	                    "[fd00::1]:8400");
+	assert_null(options_clients_address(&started_again, started_again.grpc, "", text));
 	const struct options at_one = {.grpc = "127.0.0.1:8400", .peer = "127.0.0.2:7400"};
-	assert_null(options_clients_address(&at_one, "", text));
+	assert_null(options_clients_address(&at_one, at_one.grpc, "", text));
 }
 
 static void addresses_that_are_none_are_refused(void **state)
@@ -415,6 +439,7 @@ int main(void)
 		cmocka_unit_test(data_alone_is_enough),
 		cmocka_unit_test(all_options_are_taken),
 		cmocka_unit_test(the_last_of_repeated_options_counts),
+		cmocka_unit_test(kafka_has_defaults_and_bounds),
 		cmocka_unit_test(help_and_version_need_nothing_else),
 		cmocka_unit_test(help_names_every_option_and_variable),
 		cmocka_unit_test(data_is_demanded),
