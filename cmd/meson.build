@@ -21,7 +21,7 @@ lifecycle_dep = declare_dependency(link_with: lifecycle_lib,
 clogd = executable('clogd', 'daemon/clogd.c', 'daemon/disk.c', 'daemon/leave.c', 'daemon/member.c', 'daemon/memory.c', 'daemon/open_files.c', 'daemon/places.c',
   'daemon/check.c', 'daemon/fusermount.c', 'daemon/ports.c', 'daemon/preflight.c', 'daemon/reload.c', 'daemon/renew.c', 'daemon/running.c', 'daemon/tracing.c', include_directories: root,
   implicit_include_directories: false, install: true,
-  dependencies: [options_dep, access_dep, channel_dep, cluster_dep, fs_dep, http_dep, rpc_dep, service_dep, auth_dep, observe_dep,
+  dependencies: [options_dep, access_dep, channel_dep, cluster_dep, fs_dep, http_dep, kafka_dep, rpc_dep, service_dep, auth_dep, observe_dep,
     tls_dep, trace_send_dep, error_dep, uv_dep, lifecycle_dep])
 
 # The commands of clog apart from what they ask of a server, so that they can be tested with another one.

@@ -26,6 +26,7 @@
 #include "cmd/options/options.h"
 #include "cmd/options/process.h"
 #include "net/http/http.h"
+#include "net/kafka/kafka.h"
 #include "net/rpc/rpc.h"
 #include "service/service.h"
 
@@ -68,6 +69,7 @@ struct clogd {
 	struct places places;
 	struct rpc *rpc;
 	struct http *http; /* NULL: none */
+	struct kafka *kafka; /* likewise */
 	struct leave leave;
 	enum phase phase;
 	/* The facts. */
@@ -76,7 +78,7 @@ struct clogd {
 	const char *cause; /* why to stop; NULL: it shall not */
 	bool leaving;      /* the mounts are left to the next program */
 	bool restarting;   /* by systemd, which keeps them */
-	size_t doors;      /* to be shut: gRPC's and HTTP's; and one more while leadership is handed over */
+	size_t doors;      /* to be shut: gRPC's, HTTP's and Kafka's; and one more while leadership is handed over */
 	bool drained;      /* the cluster has stopped, or was never started */
 	int status;        /* to exit with */
 };
@@ -166,12 +168,15 @@ static void begin_unmounting(struct clogd *clogd)
 		observe_event(OBSERVE_INFO, "stopping", OBSERVE_TEXT("cause", clogd->cause));
 	notify_stopping(&clogd->notify, clogd->leaving && !clogd->restarting);
 	places_end(&clogd->places, clogd->leaving);
-	clogd->doors = (size_t)(clogd->rpc != NULL) + (size_t)(clogd->http != NULL);
+	clogd->doors = (size_t)(clogd->rpc != NULL) + (size_t)(clogd->http != NULL) + (size_t)(clogd->kafka != NULL);
 	if (clogd->started)
 		clogd->doors += leave_start(&clogd->leave, &clogd->loop, clogd->cluster, take_end_of_door, clogd);
 	if (clogd->rpc != NULL)
 		rpc_stop(clogd->rpc, take_end_of_door, clogd);
 	clogd->rpc = NULL;
+	if (clogd->kafka != NULL)
+		kafka_stop(clogd->kafka, take_end_of_door, clogd);
+	clogd->kafka = NULL;
 	if (clogd->http != NULL)
 		http_stop(clogd->http, take_end_of_door, clogd);
 }
@@ -270,6 +275,31 @@ static int serve_rpc(struct clogd *clogd, struct clog_error *err)
 	return status;
 }
 
+static int serve_kafka(struct clogd *clogd, struct clog_error *err)
+{
+	const struct options *const told = &clogd->options;
+	char address[OPTIONS_CLIENTS_SIZE];
+	if (told->kafka == NULL)
+		return 0;
+	const struct kafka_options options = {
+		.listen = told->kafka,
+		.address = options_kafka_address(told, cluster_address(clogd->cluster), address),
+		.service = cluster_service(clogd->cluster),
+		.auth = &clogd->auth,
+		.tls = clogd->tls,
+		.tls_now = tls_now,
+		.tls_arg = clogd,
+		.tls_1_2 = told->tls_1_2,
+		.partitions = told->kafka_partitions,
+		.auto_create = !told->without_auto_create,
+	};
+	const int status = kafka_start(&clogd->kafka, &clogd->loop, &options, err);
+	if (status == 0)
+		observe_event(OBSERVE_INFO, "kafka_listening", OBSERVE_TEXT("address", kafka_address(clogd->kafka)),
+		              OBSERVE_TEXT("tls", clogd->tls != NULL ? "yes" : "no"));
+	return status;
+}
+
 /* A member that the others know listens where they do, also when it is not told to. */
 static int connect_member(struct clogd *clogd, struct clog_error *err)
 {
@@ -278,6 +308,7 @@ static int connect_member(struct clogd *clogd, struct clog_error *err)
 		.listen = told->peer != NULL ? told->peer : cluster_address(clogd->cluster),
 		.address = told->advertise,
 		.rpc_address = told->grpc != NULL ? rpc_address(clogd->rpc) : NULL,
+		.kafka_address = clogd->kafka != NULL ? kafka_address(clogd->kafka) : NULL,
 		.tls_folder = told->tls,
 		.tls = clogd->tls,
 	};
@@ -360,6 +391,8 @@ static int start(struct clogd *clogd, struct clog_error *err)
 		status = tracing_start(&clogd->loop, clogd->options.name, err);
 	if (status == 0)
 		status = serve_rpc(clogd, err);
+	if (status == 0)
+		status = serve_kafka(clogd, err);
 	if (status == 0)
 		status = connect_member(clogd, err);
 	if (status == 0)
