@@ -57,6 +57,7 @@ spec:
             - --bootstrap
             - --grpc=0.0.0.0:8400
             - --http=0.0.0.0:8443
+            - --kafka=0.0.0.0:9092 # clients are told the host of --advertise
             {{- if .Values.hostMount }}
             - --mount=/run/clog/log
             - --allow-other
@@ -84,6 +85,7 @@ spec:
             - {name: peers, containerPort: 7400}
             - {name: grpc, containerPort: 8400}
             - {name: https, containerPort: 8443}
+            - {name: kafka, containerPort: 9092}
           startupProbe: # opening a log can take a while
             httpGet: {path: /livez, port: https, scheme: HTTPS}
             periodSeconds: 2

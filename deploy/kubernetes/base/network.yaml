@@ -20,6 +20,7 @@ spec:
       ports:
         - {port: grpc}
         - {port: https}
+        - {port: kafka}
     - from: # Prometheus
         - namespaceSelector:
             matchLabels: {kubernetes.io/metadata.name: monitoring}

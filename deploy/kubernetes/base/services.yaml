@@ -12,6 +12,7 @@ spec:
     - {name: peers, port: 7400, targetPort: peers}
     - {name: grpc, port: 8400, targetPort: grpc}
     - {name: https, port: 8443, targetPort: https}
+    - {name: kafka, port: 9092, targetPort: kafka}
 ---
 # For clients: any member that is ready.
 apiVersion: v1
@@ -24,3 +25,4 @@ spec:
   ports:
     - {name: grpc, port: 8400, targetPort: grpc}
     - {name: https, port: 8443, targetPort: https}
+    - {name: kafka, port: 9092, targetPort: kafka}
