@@ -29,7 +29,7 @@ struct order {
 #define SETTINGS_ANSWER_SIZE_MAX (SERVICE_SETTINGS_SIZE_MAX + SERVICE_SETTINGS_MAX * 16u + 64u)
 /* Logs in a page, and its bytes. */
 #define PAGE_COUNT_MAX 256u
-#define PAGE_ANSWER_SIZE_MAX (64u << 10)
+#define PAGE_ANSWER_SIZE_MAX (128u << 10)
 
 static struct order *create(size_t size)
 {
@@ -218,7 +218,7 @@ static size_t lay_out_reader(struct service *service, struct order *order, struc
 	request.flag = (char *)order->row->flag;
 	request.keep = request.on = command->on;
 	request.with_marks = command->marks != NULL;
-	request.exist_ok = true;
+	request.exist_ok = request.long_names = true;
 	if (command->kind == SERVICE_DELIVERY) {
 		request.delivery = &delivery;
 		delivery.in_flight = command->delivery.in_flight;

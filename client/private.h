@@ -390,7 +390,7 @@ bool claims_close(struct client *client);
 
 struct view {
 	struct exchange exchange; /* first */
-	unsigned char body[FRAMING_HEAD_SIZE + CLIENT_LOG_SIZE];
+	unsigned char body[FRAMING_HEAD_SIZE + CLIENT_LOG_SIZE + 8];
 	bool known;
 	enum client_pace pace, asked_pace; /* by the options; of the Watch that is under way */
 	bool behind;                       /* it has begun to follow, and no state has come since */

@@ -9,7 +9,7 @@
 
 #define MOVE_MS 1000u              /* how often it is looked whether the leader can be asked */
 #define LOST_MS 1000u              /* after which a cluster that no server tells of is taken to be out of reach */
-#define STATE_SIZE_MAX (64u << 10) /* bytes of a message with a state, all members and a page of logs */
+#define STATE_SIZE_MAX (128u << 10) /* bytes of a message with a state, all members and a page of logs */
 
 static void message(struct exchange *exchange, const void *data, size_t size);
 static void ended(struct exchange *exchange);
@@ -238,6 +238,7 @@ void view_turn(struct client *client)
 	Clog__V1__WatchRequest request = CLOG__V1__WATCH_REQUEST__INIT;
 	request.log = client->table.name;
 	request.all_logs = client->table.all;
+	request.long_names = true;
 	request.pace = (Clog__V1__WatchRequest__Pace)pace;
 	view->asked_pace = pace;
 	const size_t size = clog__v1__watch_request__pack(&request, view->body + FRAMING_HEAD_SIZE);

@@ -77,6 +77,7 @@ struct cluster_host {
 	void (*fail)(struct cluster_host *host, int status, const char *sentence);
 	/* Where another member serves gRPC; empty where that is not known. Borrowed until the loop goes on. NULL: none does. */
 	const char *(*rpc_address)(struct cluster_host *host, uint64_t member);
+	const char *(*kafka_address)(struct cluster_host *host, uint64_t member); /* the same for Kafka */
 	/* Where another process listens that would be the same member, and was kept out; NULL where there was none lately. The
 	 * same of the pointer. */
 	const char *(*twin)(struct cluster_host *host, uint64_t member);
@@ -283,6 +284,7 @@ struct cluster_network {
 	const char *listen;      /* HOST:PORT for the other members */
 	const char *address;     /* HOST:PORT where they reach this one; NULL: where it listens */
 	const char *rpc_address; /* HOST:PORT where it serves gRPC, which it tells them; NULL: it does not */
+	const char *kafka_address; /* the same for Kafka */
 	/* The folder of the certificates, and what was loaded from it; NULL: none, and then all members must be on this
 	 * machine. A reference to the context is taken. */
 	const char *tls_folder;

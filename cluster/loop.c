@@ -228,6 +228,12 @@ static const char *loop_rpc_address(struct cluster_host *host, uint64_t member)
 	return transport == NULL ? "" : transport_rpc_address(transport, member);
 }
 
+static const char *loop_kafka_address(struct cluster_host *host, uint64_t member)
+{
+	const struct transport *transport = of(host)->transport;
+	return transport == NULL ? "" : transport_kafka_address(transport, member);
+}
+
 static const char *loop_twin(struct cluster_host *host, uint64_t member)
 {
 	const struct transport *transport = of(host)->transport;
@@ -307,6 +313,7 @@ int cluster_loop_connect(struct cluster_loop *loop, const struct cluster_network
 	const struct transport_options options = {.listen = network->listen,
 	                                          .address = network->address,
 	                                          .rpc_address = network->rpc_address,
+	                                          .kafka_address = network->kafka_address,
 	                                          .tls_folder = network->tls_folder,
 	                                          .tls = network->tls};
 	int rc = loop_check_certificates(&loop->host.cluster->identity, network, err);
@@ -393,6 +400,7 @@ int cluster_loop_create(struct cluster_loop **host, struct uv_loop_s *uv_loop,
 	                                   .send = loop_send,
 	                                   .way = loop_way,
 	                                   .rpc_address = loop_rpc_address,
+	                                   .kafka_address = loop_kafka_address,
 	                                   .twin = loop_twin,
 	                                   .fail = loop_fail,
 	                                   .random = loop_random};

@@ -56,6 +56,7 @@ _clog() {
 _clogd() {
   local word=${COMP_WORDS[COMP_CWORD]}
   mapfile -t COMPREPLY < <(compgen -W '--data --mount --name --peer --advertise --join --bootstrap --tls --tls-min --grpc --http --http-name
+    --kafka --kafka-advertise --kafka-partitions --kafka-auto-create
     --jwt-keys --jwt-issuer --jwt-audience --jwt-any-audience --trace --trace-sample --guard --allow-other --owner --mode --append-timeout --long-lines --inotify --config --check --reload --help --version' -- "$word")
   if [ ${#COMPREPLY[@]} = 0 ]; then mapfile -t COMPREPLY < <(compgen -f -- "$word"); fi
 }

@@ -99,6 +99,12 @@ const char *rpc_address_op(struct service *service, uint64_t member)
 	return cluster->host->rpc_address == NULL ? "" : cluster->host->rpc_address(cluster->host, member);
 }
 
+const char *kafka_address_op(struct service *service, uint64_t member)
+{
+	const struct cluster *cluster = (const struct cluster *)service;
+	return cluster->host->kafka_address == NULL ? "" : cluster->host->kafka_address(cluster->host, member);
+}
+
 size_t members_op(struct service *service, struct service_member *members, size_t capacity)
 {
 	const struct cluster *cluster = (const struct cluster *)service;

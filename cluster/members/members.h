@@ -49,6 +49,7 @@ struct members {
 
 void state_op(struct service *service, struct service_state *state);
 const char *rpc_address_op(struct service *service, uint64_t member);
+const char *kafka_address_op(struct service *service, uint64_t member);
 size_t members_op(struct service *service, struct service_member *members, size_t capacity);
 /* The place of a member in the configuration in force, or its count. */
 size_t member_index(const struct cluster *cluster, uint64_t id);

@@ -20,6 +20,7 @@ void transport_self(struct transport *transport, struct wire_hello *hello)
 	hello->run = transport->run;
 	memcpy(hello->address, transport->address, sizeof hello->address);
 	memcpy(hello->rpc_address, transport->rpc_address, sizeof hello->rpc_address);
+	memcpy(hello->kafka_address, transport->kafka_address, sizeof hello->kafka_address);
 }
 
 bool transport_trusts(const struct transport *transport, const struct channel *channel, const char *name,
@@ -255,6 +256,8 @@ int transport_create(struct transport **made, struct uv_loop_s *loop, const stru
 	uv_random(NULL, NULL, &transport->run, sizeof transport->run, 0, NULL);
 	snprintf(transport->rpc_address, sizeof transport->rpc_address, "%s",
 	         options->rpc_address != NULL ? options->rpc_address : "");
+	snprintf(transport->kafka_address, sizeof transport->kafka_address, "%s",
+	         options->kafka_address != NULL ? options->kafka_address : "");
 	int rc = take_certificates(transport, options, err);
 	if (rc == 0)
 		rc = resolver_create(&transport->resolver, loop, options->servers, err);

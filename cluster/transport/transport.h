@@ -47,6 +47,7 @@ struct transport_options {
 	const char *listen;      /* HOST:PORT; port 0: any that is free */
 	const char *address;     /* HOST:PORT where others reach this member; NULL: where it listens */
 	const char *rpc_address; /* HOST:PORT where it serves gRPC; NULL: it does not */
+	const char *kafka_address; /* the same for Kafka */
 	/* The folder of the certificates, and what was loaded from it; NULL: none, and then both sides must be on this
 	 * machine. */
 	const char *tls_folder;
@@ -71,6 +72,8 @@ struct tls_context *transport_tls(const struct transport *transport);
 /* Where a member serves gRPC, as it says when it connects; empty where it does not, or is not here. Borrowed until the loop
  * goes on. */
 const char *transport_rpc_address(const struct transport *transport, uint64_t member);
+/* The same for Kafka. */
+const char *transport_kafka_address(const struct transport *transport, uint64_t member);
 
 /* Where another process listens that was kept out lately, since it would be the same member; NULL: there was none. Borrowed
  * until the loop goes on. */

@@ -48,6 +48,7 @@ struct guest {
 	char name[SERVICE_NAME_SIZE];
 	char address[SERVICE_ADDRESS_SIZE];     /* where it listens */
 	char rpc_address[SERVICE_ADDRESS_SIZE]; /* where it serves gRPC */
+	char kafka_address[SERVICE_ADDRESS_SIZE]; /* where it serves Kafka */
 	char from[CHANNEL_ADDRESS_SIZE];
 };
 
@@ -78,6 +79,7 @@ struct transport {
 	int reload_status;
 	char address[SERVICE_ADDRESS_SIZE];
 	char rpc_address[SERVICE_ADDRESS_SIZE]; /* that others are told */
+	char kafka_address[SERVICE_ADDRESS_SIZE];
 	uv_tcp_t listener;
 	char listen[SERVICE_ADDRESS_SIZE]; /* as it was given */
 	bool advertised;                   /* the address was given apart */

@@ -20,7 +20,7 @@ bool admin_writable(enum node_kind kind);
 void admin_write(struct fs *fs, const struct write *write, const char *text, size_t size);
 /* Whether a text can be written to retention, or to a reader's delivery. */
 bool admin_is_valid(uint64_t node, const char *text, size_t size);
-#define ADMIN_TEXT_SIZE 128u /* bytes of what may be written, its NUL included: more is nothing that is understood */
+#define ADMIN_TEXT_SIZE 384u /* bytes of what may be written, its NUL included: more is nothing that is understood */
 /* Sets the access list, which is copied, and answers the request. */
 void admin_set_list(struct fs *fs, fuse_req_t req, struct auth_principal principal, const char *text, size_t size);
 /* Removes a member. */

@@ -105,6 +105,7 @@ bool changes_start(struct changes *changes, struct call *call, const Clog__V1__W
 	}
 	rpc->table->users++;
 	changes->all = true;
+	changes->long_names = request->long_names;
 	changes_tick(rpc);
 	return true;
 }
@@ -128,7 +129,8 @@ static void report_row(struct changes *changes, const struct call *call, struct 
 	const struct service_log *log = &table->logs[slot];
 	const uint8_t bit = (uint8_t)(1u << slot % 8);
 	const bool shown = (changes->shown[slot / 8] & bit) != 0;
-	const bool visible = log->id != 0 && gate_has(&call->caller, GATE_ANY, log->name);
+	const bool visible = log->id != 0 && list_shows(log->name, changes->long_names) &&
+	                     gate_has(&call->caller, GATE_ANY, log->name);
 	if (visible && (!shown || table->versions[slot] > changes->since))
 		list_page_add(&report->page, log);
 	else if (!visible && shown)

@@ -16,7 +16,7 @@ struct changes {
 	char name[SERVICE_LOG_NAME_SIZE];
 	struct service_log told; /* id 0: it does not exist, or is hidden */
 	/* All logs. */
-	bool all;
+	bool all, long_names;
 	uint32_t slot;         /* where the pass goes on; 0: none is under way */
 	uint64_t since, until; /* the table's versions when the last complete pass and this one began */
 	uint8_t shown[SERVICE_LOG_SLOTS / 8];

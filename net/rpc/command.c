@@ -17,6 +17,7 @@ struct command {
 	void *setting;
 	bool only_asks; /* it changes nothing */
 	bool exist_ok;
+	bool short_names; /* the client knows no others */
 	bool waits;     /* the service has it */
 };
 
@@ -71,7 +72,8 @@ static void give(struct call *call, const struct service_command *asked)
 	response.existed = asked->status == -EEXIST;
 	response.value = session.session = asked->value;
 	response.commit = state.commit;
-	if (of_readers && list_readers(&call->caller, asked, &response) != 0)
+	if (of_readers &&
+	    list_readers(&call->caller, asked, !((struct command *)call->state)->short_names, &response) != 0)
 		fail(call, -ECONNABORTED);
 	if ((asked->kind == SERVICE_FIND_HOLDERS ? list_holders : list_marks)(asked, &response) != 0)
 		fail(call, -ENOMEM);
@@ -321,6 +323,8 @@ static bool about_reader(struct call *call, const void *data, size_t size)
 		return true;
 	if (command->command.kind != SERVICE_FIND_READERS && !take_change(call, request))
 		return false;
+	command->short_names = command->command.kind == SERVICE_FIND_READERS && request->exist_ok &&
+	                       !request->long_names;
 	if (command->command.kind == SERVICE_FIND_READERS && request->with_marks) {
 		command->command.marks = malloc(SERVICE_ALL_MARKS_MAX * sizeof *command->command.marks);
 		if (command->command.marks == NULL) {

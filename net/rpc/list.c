@@ -6,6 +6,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 
 /* Looking for a log brings the member's table up to date, whether or not that log exists. */
 #define ANY_NAME "-"
@@ -24,6 +25,11 @@ void list_describe(struct service_log *log, Clog__V1__LogInfo *info)
 	info->retain_ns = log->retain_ns;
 	info->whole_parts = log->whole_parts;
 	info->flags = service_log_flags(log);
+}
+
+bool list_shows(const char *name, bool long_names)
+{
+	return long_names || service_name_level(name, strlen(name)) < SERVICE_NAME_LEVEL;
 }
 
 void list_page_add(struct list_page *page, const struct service_log *log)
@@ -71,7 +77,7 @@ static void describe_reader(const struct gate_caller *caller, const struct servi
 	row->delivery.dead_letter_id = delivery->dead_letter;
 }
 
-int list_readers(const struct gate_caller *caller, const struct service_command *command,
+int list_readers(const struct gate_caller *caller, const struct service_command *command, bool long_names,
                  Clog__V1__CommandResponse *response)
 {
 	struct service *service = caller->service;
@@ -87,6 +93,8 @@ int list_readers(const struct gate_caller *caller, const struct service_command 
 		return -ENOMEM;
 	struct row *row = (void *)((char *)response->readers + places_size);
 	for (reader = (struct service_reader){0}; next_reader(service, command, &reader); row++) {
+		if (!list_shows(reader.name, long_names))
+			continue;
 		describe_reader(caller, &reader, row);
 		response->readers[response->n_readers++] = &row->info;
 	}

@@ -7,6 +7,7 @@ timeouts = {
   'real_text': 120,
   'many_writers': 120,
   'many_logs': 120,
+  'long_names': 120,
   'lines': 120,
   'mount_busy': 120,
   'mount_parts': 120,

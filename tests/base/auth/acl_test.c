@@ -53,6 +53,19 @@ static void no_object_asks_for_a_right_on_at_least_one_log(void **state)
 	acl_destroy(acl);
 }
 
+static void a_rule_for_a_topic_covers_its_partitions(void **state)
+{
+	(void)state;
+	struct acl *const acl = list_of("p, ann, orders, produce\np, bob, orders@2, produce\n");
+	assert_true(acl_permits(acl, AUTH_CERTIFICATE, "ann", AUTH_PRODUCE, "orders@1"));
+	assert_false(acl_permits(acl, AUTH_CERTIFICATE, "ann", AUTH_CONSUME, "orders@1"));
+	assert_false(acl_permits(acl, AUTH_CERTIFICATE, "ann", AUTH_PRODUCE, "orders2@1"));
+	assert_true(acl_permits(acl, AUTH_CERTIFICATE, "bob", AUTH_PRODUCE, "orders@2"));
+	assert_false(acl_permits(acl, AUTH_CERTIFICATE, "bob", AUTH_PRODUCE, "orders@1"));
+	assert_false(acl_permits(acl, AUTH_CERTIFICATE, "bob", AUTH_PRODUCE, "orders"));
+	acl_destroy(acl);
+}
+
 static void a_bare_subject_is_a_certificate(void **state)
 {
 	(void)state;
@@ -330,6 +343,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_rule_lets_its_subject_do_its_action_on_its_object_and_no_more),
 		cmocka_unit_test(no_object_asks_for_a_right_on_at_least_one_log),
+		cmocka_unit_test(a_rule_for_a_topic_covers_its_partitions),
 		cmocka_unit_test(a_bare_subject_is_a_certificate),
 		cmocka_unit_test(a_star_is_any),
 		cmocka_unit_test(who_is_called_star_gets_nothing_by_it),

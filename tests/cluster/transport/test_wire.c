@@ -162,6 +162,7 @@ static void assert_hello_equal(const struct wire_hello *a, const struct wire_hel
 	assert_string_equal(a->name, b->name);
 	assert_string_equal(a->address, b->address);
 	assert_string_equal(a->rpc_address, b->rpc_address);
+	assert_string_equal(a->kafka_address, b->kafka_address);
 	assert_string_equal(a->refused, b->refused);
 }
 
@@ -253,6 +254,7 @@ static struct wire_hello hello_example(void)
 	                           .name = "n1",
 	                           .address = "[::1]:7400",
 	                           .rpc_address = "[::1]:8400",
+	                           .kafka_address = "[::1]:9092",
 	                           .wanted = 10,
 	                           .level = 3};
 }
@@ -272,6 +274,7 @@ static void a_hello_and_a_welcome_come_out_as_they_went_in(void **state)
 	assert_hello_equal(&out, &in);
 	memset(out.address, 0, sizeof out.address);
 	memset(out.rpc_address, 0, sizeof out.rpc_address);
+	memset(out.kafka_address, 0, sizeof out.kafka_address);
 	out.wanted = out.level = 0;
 	size_t size = wire_encode_welcome(&out, head);
 	assert_int_equal(wire_decode_welcome(head + PREFIX_SIZE, size - PREFIX_SIZE, &in), 0);
@@ -289,6 +292,7 @@ static void the_longest_texts_fit_and_longer_ones_are_refused(void **state)
 	memset(out.cluster_name, 'c', sizeof out.cluster_name - 1);
 	memset(out.address, 'a', sizeof out.address - 1);
 	memset(out.rpc_address, 'r', sizeof out.rpc_address - 1);
+	memset(out.kafka_address, 'r', sizeof out.kafka_address - 1);
 	out.cluster = out.member = (UINT64_C(1) << 48) - 1;
 	assert_int_equal(through(&out, &in), 0);
 	/* A name that is one byte too long is another field's as well: the address in its place. */
