@@ -180,7 +180,8 @@ static int take_records(struct log_read *read, struct pack_cursor *cursor)
 	int rc;
 	do {
 		cursor->record.crc32c = crc32c(cursor->data, cursor->record.size);
-		rc = view_take(read, &cursor->record, cursor->data, cursor->attributes);
+		rc = view_take(read, &cursor->record, cursor->data,
+		               read->attributes ? cursor->attributes : (struct log_bytes){0});
 	} while (rc == 0 && read->kind == LOG_READ_RANGE && pack_cursor_next(cursor));
 	return read->data_size > 0 ? 0 : rc;
 }
@@ -201,6 +202,8 @@ int archive_read_run(struct log_read *read, bool wait)
 	read->record_stream = cursor.position;
 	if (read->kind == LOG_READ_STREAM)
 		return take_stream(read, &cursor);
+	if (read->attributes)
+		read->record_attributes = cursor.attributes;
 	return read->kind == LOG_READ_RECORD || read->kind == LOG_READ_RANGE ? take_records(read, &cursor) : 0;
 }
 

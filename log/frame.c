@@ -7,6 +7,7 @@
 
 #include "log/bytes.h"
 #include "log/crc.h"
+#include "log/notes.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -26,8 +27,11 @@ struct log_frame {
 	unsigned char *buffer;
 	/* Runs and attributes go behind the items when the frame is closed: the buffer always has room for them. */
 	struct log_run *runs;
-	unsigned char *attributes; /* NULL in a frame that was parsed */
-	uint32_t run_count, attributes_size;
+	uint32_t run_count;
+	uint32_t attributed;  /* bytes of the notes, less one for each */
+	uint32_t noted;       /* records in `notes`: all up to the last that has attributes */
+	unsigned char *notes; /* until it is closed */
+	size_t notes_capacity;
 	struct frame_header header; /* once closed */
 };
 
@@ -36,23 +40,28 @@ static size_t padded(size_t size)
 	return (size + FRAME_ALIGN - 1) & ~(size_t)(FRAME_ALIGN - 1);
 }
 
-/* Bytes behind the items. */
-static size_t trailer_size(const struct log_frame *frame)
+static size_t attributes_size(size_t count, size_t attributed)
 {
-	return (size_t)frame->run_count * LOG_RUN_SIZE + frame->attributes_size;
+	return attributed == 0 ? 0 : notes_table_size(count) + count + attributed;
 }
 
-/* Bytes of the frame but for what pads it. */
-static size_t plain_size(const struct log_frame *frame)
+/* Bytes from the first item to the padding, with `count` more items, and more bytes of them and of notes. */
+static size_t body_size(const struct log_frame *frame, size_t size, size_t count, size_t attributed)
 {
-	return FRAME_HEADER_SIZE + (size_t)frame->sessions * SESSION_ROW_SIZE + (frame->end - frame->items) +
-	       trailer_size(frame);
+	return frame->end - frame->items + size + count * ITEM_HEADER_SIZE + (size_t)frame->run_count * LOG_RUN_SIZE +
+	       attributes_size(frame->count + count, frame->attributed + attributed);
+}
+
+/* Bytes before the first item. */
+static size_t head_size(const struct log_frame *frame)
+{
+	return FRAME_HEADER_SIZE + (size_t)frame->sessions * SESSION_ROW_SIZE;
 }
 
 /* Where the frame begins in the buffer, once it is closed. */
 static size_t begin_of(const struct log_frame *frame)
 {
-	return frame->items - (size_t)frame->sessions * SESSION_ROW_SIZE - FRAME_HEADER_SIZE;
+	return frame->items - head_size(frame);
 }
 
 static struct log_frame *create(size_t capacity, size_t items)
@@ -89,44 +98,95 @@ void log_frame_unref(struct log_frame *frame)
 		return;
 	free(frame->buffer);
 	free(frame->runs);
-	free(frame->attributes);
+	free(frame->notes);
 	free(frame);
+}
+
+static bool fits(const struct log_frame *frame, size_t size, size_t count, size_t attributed)
+{
+	if (size > LOG_FRAME_SIZE_MAX || count > LOG_FRAME_SIZE_MAX / ITEM_HEADER_SIZE ||
+	    attributed > LOG_FRAME_SIZE_MAX)
+		return false;
+	return padded(head_size(frame) + body_size(frame, size, count, attributed)) <= LOG_FRAME_SIZE_MAX;
+}
+
+/* The most that attributes add to `attributed`: large ones need more digits. */
+static size_t attributed_most(size_t attributes_size)
+{
+	return attributes_size + attributes_size / 128;
 }
 
 bool log_frame_fits(const struct log_frame *frame, size_t size, size_t count)
 {
-	if (size > LOG_FRAME_SIZE_MAX || count > LOG_FRAME_SIZE_MAX / ITEM_HEADER_SIZE)
-		return false;
-	return padded(plain_size(frame) + size + count * ITEM_HEADER_SIZE) <= LOG_FRAME_SIZE_MAX;
+	return fits(frame, size, count, 0);
 }
 
-/* Makes room for more bytes after the items, and what pads them. */
-static int reserve(struct log_frame *frame, size_t more)
+bool log_frame_fits_attributes(const struct log_frame *frame, size_t size, size_t count, size_t attributes_size)
 {
-	size_t need = frame->end + trailer_size(frame) + more + FRAME_ALIGN;
-	if (need <= frame->capacity)
+	return fits(frame, size, count, attributed_most(attributes_size));
+}
+
+static int grow(unsigned char **buffer, size_t *capacity, size_t need)
+{
+	if (need <= *capacity)
 		return 0;
-	size_t capacity = frame->capacity;
-	while (capacity < need)
-		capacity *= 2;
-	unsigned char *buffer = realloc(frame->buffer, capacity);
-	if (buffer == NULL)
+	size_t larger = *capacity > 0 ? *capacity : FIRST_CAPACITY;
+	while (larger < need)
+		larger *= 2;
+	unsigned char *grown = realloc(*buffer, larger);
+	if (grown == NULL)
 		return -ENOMEM;
-	frame->buffer = buffer;
-	frame->capacity = capacity;
+	*buffer = grown;
+	*capacity = larger;
 	return 0;
+}
+
+/* Makes room for more, as body_size counts it, and for the padding. -ENOBUFS, -ENOMEM. */
+static int reserve(struct log_frame *frame, size_t size, size_t count, size_t attributed)
+{
+	assert(!frame->closed);
+	if (!fits(frame, size, count, attributed))
+		return -ENOBUFS;
+	if (attributed > 0 &&
+	    grow(&frame->notes, &frame->notes_capacity, frame->count + count + frame->attributed + attributed) != 0)
+		return -ENOMEM;
+	return grow(&frame->buffer, &frame->capacity,
+	            frame->items + body_size(frame, size, count, attributed) + FRAME_ALIGN);
+}
+
+int log_frame_reserve(struct log_frame *frame, size_t size, size_t count, size_t attributes_size)
+{
+	return reserve(frame, size, count, attributed_most(attributes_size));
+}
+
+/* Completes the item whose bytes are in place. */
+static void end_item(struct log_frame *frame, uint32_t size, uint32_t crc)
+{
+	put_u32(frame->buffer + frame->end, size);
+	put_u32(frame->buffer + frame->end + 4, crc);
+	frame->end += ITEM_HEADER_SIZE + size;
+	frame->data_size += size;
+	frame->count++;
 }
 
 static void put_item(struct log_frame *frame, const void *data, uint32_t size)
 {
-	unsigned char *at = frame->buffer + frame->end;
-	put_u32(at, size);
-	put_u32(at + 4, crc32c(data, size));
 	if (size > 0)
-		memcpy(at + ITEM_HEADER_SIZE, data, size);
-	frame->end += ITEM_HEADER_SIZE + size;
-	frame->data_size += size;
-	frame->count++;
+		memcpy(frame->buffer + frame->end + ITEM_HEADER_SIZE, data, size);
+	end_item(frame, size, crc32c(data, size));
+}
+
+int log_frame_add_line(struct log_frame *frame, const void *data, size_t size)
+{
+	const int rc = size < LOG_RECORD_SIZE_MAX ? reserve(frame, size + 1, 1, 0) : -EMSGSIZE;
+	if (rc != 0)
+		return rc;
+	unsigned char *at = frame->buffer + frame->end + ITEM_HEADER_SIZE;
+	if (size > 0)
+		memcpy(at, data, size);
+	at[size] = '\n';
+	end_item(frame, (uint32_t)size + 1, crc32c(at, size + 1));
+	return 0;
 }
 
 int log_frame_add(struct log_frame *frame, const void *data, size_t size)
@@ -139,16 +199,13 @@ int log_frame_add(struct log_frame *frame, const void *data, size_t size)
 
 int log_frame_add_many(struct log_frame *frame, const void *data, const uint32_t *sizes, uint32_t count)
 {
-	assert(!frame->closed);
 	size_t total = 0;
 	for (uint32_t i = 0; i < count; i++) {
 		if (sizes[i] > LOG_RECORD_SIZE_MAX)
 			return -EMSGSIZE;
 		total += sizes[i];
 	}
-	if (!log_frame_fits(frame, total, count))
-		return -ENOBUFS;
-	int rc = reserve(frame, total + (size_t)count * ITEM_HEADER_SIZE);
+	int rc = reserve(frame, total, count, 0);
 	if (rc != 0)
 		return rc;
 	const unsigned char *at = data;
@@ -161,11 +218,11 @@ int log_frame_add_many(struct log_frame *frame, const void *data, const uint32_t
 
 int log_frame_add_runs(struct log_frame *frame, const struct log_run *runs, uint32_t count)
 {
-	assert(!frame->closed && count > 0);
-	if (count > LOG_RUNS_MAX - frame->run_count || !log_frame_fits(frame, (size_t)count * LOG_RUN_SIZE, 0))
-		return -ENOBUFS;
-	if (reserve(frame, (size_t)count * LOG_RUN_SIZE) != 0)
-		return -ENOMEM;
+	assert(count > 0);
+	const int rc = count > LOG_RUNS_MAX - frame->run_count ? -ENOBUFS
+	                                                       : reserve(frame, (size_t)count * LOG_RUN_SIZE, 0, 0);
+	if (rc != 0)
+		return rc;
 	struct log_run *all = realloc(frame->runs, (frame->run_count + count) * sizeof *all);
 	if (all == NULL)
 		return -ENOMEM;
@@ -181,59 +238,51 @@ uint32_t log_frame_runs(const struct log_frame *frame, const struct log_run **ru
 	return frame->run_count;
 }
 
-/* Adds room for attributes, and gives it. NULL without memory. */
-static unsigned char *grow_attributes(struct log_frame *frame, uint32_t size)
+/* Gives empty notes to the records before this one that lack them. Returns the place for its note. */
+static unsigned char *note_up_to(struct log_frame *frame, uint32_t record)
 {
-	unsigned char *all = reserve(frame, size) == 0 ? realloc(frame->attributes, frame->attributes_size + size)
-	                                               : NULL;
-	if (all == NULL)
-		return NULL;
-	frame->attributes = all;
-	frame->attributes_size += size;
-	return all + frame->attributes_size - size;
+	memset(frame->notes + frame->noted + frame->attributed, 0, record - frame->noted);
+	return frame->notes + record + frame->attributed;
 }
 
-int log_frame_add_attributes(struct log_frame *frame, struct log_bytes encoded)
+int log_frame_add_attributes(struct log_frame *frame, struct log_bytes attributes)
 {
-	struct log_attributes attributes;
-	assert(!frame->closed && frame->count > 0);
-	if (log_attributes_decode(&attributes, encoded) != 0)
-		return -EBADMSG;
-	if (!log_frame_fits(frame, NOTE_HEADER_SIZE + encoded.size, 0))
-		return -ENOBUFS;
-	unsigned char *at = grow_attributes(frame, NOTE_HEADER_SIZE + encoded.size);
-	if (at == NULL)
-		return -ENOMEM;
-	put_u32(at, frame->count - 1);
-	put_u32(at + 4, encoded.size);
-	memcpy(at + NOTE_HEADER_SIZE, encoded.data, encoded.size);
+	assert(frame->noted < frame->count);
+	if (attributes.size == 0 || attributes.size > LOG_ATTRIBUTES_SIZE_MAX)
+		return attributes.size == 0 ? 0 : -EMSGSIZE;
+	const int rc = reserve(frame, 0, 0, note_size(attributes.size) - 1);
+	if (rc != 0)
+		return rc;
+	note_put(note_up_to(frame, frame->count - 1), attributes);
+	frame->attributed += note_size(attributes.size) - 1;
+	frame->noted = frame->count;
 	return 0;
 }
 
-/* Copies the attributes of records that are about to be added. */
-static int copy_attributes(struct log_frame *frame, const struct log_frame *from)
+uint32_t log_frame_attributes_size(const struct log_frame *frame)
 {
-	unsigned char *at = grow_attributes(frame, from->attributes_size);
-	if (at == NULL)
-		return -ENOMEM;
-	memcpy(at, from->closed ? frame_attributes(frame_bytes(from), &from->header).data : from->attributes,
-	       from->attributes_size);
-	for (; at < frame->attributes + frame->attributes_size; at += NOTE_HEADER_SIZE + take_u32(at + 4))
-		put_u32(at, take_u32(at) + frame->count);
-	return 0;
+	return (uint32_t)attributes_size(frame->count, frame->attributed);
+}
+
+/* Copies the notes of records that are about to be added. */
+static void copy_notes(struct log_frame *frame, const struct log_frame *from)
+{
+	const unsigned char *notes = from->closed ? frame_bytes(from) + frame_notes(&from->header) +
+	                                                    notes_table_size(from->count)
+	                                          : from->notes;
+	memcpy(note_up_to(frame, frame->count), notes, (size_t)from->noted + from->attributed);
+	frame->attributed += from->attributed;
+	frame->noted = frame->count + from->noted;
 }
 
 int log_frame_add_frame(struct log_frame *frame, const struct log_frame *from)
 {
-	assert(!frame->closed);
 	size_t size = from->end - from->items;
-	if (!log_frame_fits(frame, (size_t)from->data_size + from->attributes_size, from->count))
-		return -ENOBUFS;
-	int rc = reserve(frame, size + from->attributes_size);
-	if (rc == 0 && from->attributes_size > 0)
-		rc = copy_attributes(frame, from);
+	int rc = reserve(frame, from->data_size, from->count, from->attributed);
 	if (rc != 0)
 		return rc;
+	if (from->attributed > 0)
+		copy_notes(frame, from);
 	unsigned char *items = frame->buffer + frame->end;
 	memcpy(items, from->buffer + from->items, size);
 	/* Binding is its own inverse: the checksums are plain again. */
@@ -251,7 +300,7 @@ static int reserve_row(struct log_frame *frame)
 	size_t room = frame->items - FRAME_HEADER_SIZE;
 	if ((frame->sessions + 1) * (size_t)SESSION_ROW_SIZE <= room)
 		return 0;
-	int rc = reserve(frame, room);
+	int rc = grow(&frame->buffer, &frame->capacity, frame->items + body_size(frame, room, 0, 0) + FRAME_ALIGN);
 	if (rc != 0)
 		return rc;
 	memmove(frame->buffer + frame->items + room, frame->buffer + frame->items, frame->end - frame->items);
@@ -297,20 +346,30 @@ static bool rows_fit(const struct log_frame *frame)
 	return records <= frame->count;
 }
 
+/* Moves the notes to their place in the frame's bytes. */
+static void close_notes(struct log_frame *frame, unsigned char *bytes)
+{
+	unsigned char *at = bytes + frame_notes(&frame->header) + notes_table_size(frame->count);
+	memset(mempcpy(at, frame->notes, (size_t)frame->noted + frame->attributed), 0, frame->count - frame->noted);
+	notes_seal(bytes, &frame->header);
+	free(frame->notes);
+	frame->notes = NULL;
+}
+
 void log_frame_close(struct log_frame *frame, const struct log_tail *tail, const struct log_header *header)
 {
 	assert(!frame->closed);
 	assert(header->type == LOG_RECORDS || (frame->count <= 1 && frame->sessions == 0));
 	assert(rows_fit(frame));
-	size_t size = plain_size(frame), rows_size = (size_t)frame->sessions * SESSION_ROW_SIZE;
-	memset(frame->buffer + frame->end + trailer_size(frame), 0, padded(size) - size);
+	size_t size = head_size(frame) + body_size(frame, 0, 0, 0), rows_size = head_size(frame) - FRAME_HEADER_SIZE;
+	memset(frame->buffer + begin_of(frame) + size, 0, padded(size) - size);
 	unsigned char *bytes = frame->buffer + begin_of(frame), *rows = bytes + FRAME_HEADER_SIZE;
 	memmove(rows, frame->buffer + FRAME_HEADER_SIZE, rows_size);
 	frame->header = (struct frame_header){.shown = *header,
 	                                      .data_size = frame->data_size,
 	                                      .sessions = frame->sessions,
 	                                      .runs = frame->run_count,
-	                                      .attributes_size = frame->attributes_size,
+	                                      .attributes_size = log_frame_attributes_size(frame),
 	                                      .previous = tail->chain};
 	struct log_header *shown = &frame->header.shown;
 	shown->entry = tail->entry + 1;
@@ -319,11 +378,11 @@ void log_frame_close(struct log_frame *frame, const struct log_tail *tail, const
 	shown->size = (uint32_t)padded(size);
 	shown->count = frame->count;
 	shown->extended = frame->run_count > 0 || (header->extended && header->type != LOG_RECORDS);
-	assert(frame->run_count > 0 ? header->type == LOG_RECORDS : frame->attributes_size == 0);
+	assert(frame->run_count > 0 ? header->type == LOG_RECORDS : frame->attributed == 0);
 	for (uint32_t i = 0; i < frame->run_count; i++)
 		frame_encode_run(bytes, &frame->header, i, &frame->runs[i]);
-	if (frame->attributes_size > 0)
-		memcpy(bytes + size - frame->attributes_size, frame->attributes, frame->attributes_size);
+	if (frame->attributed > 0)
+		close_notes(frame, bytes);
 	frame->header.sessions_checksum = frame_rows_checksum(bytes, &frame->header);
 	assert(frame->run_count == 0 || frame_check_rows(bytes, &frame->header) == 0);
 	frame_bind_items(frame->buffer + frame->items, &frame->header);
@@ -349,7 +408,7 @@ size_t log_frame_data_size(const struct log_frame *frame)
 
 uint32_t log_frame_size(const struct log_frame *frame)
 {
-	return (uint32_t)padded(plain_size(frame));
+	return (uint32_t)padded(head_size(frame) + body_size(frame, 0, 0, 0));
 }
 
 void log_frame_item(const struct log_frame *frame, uint32_t i, const void **data, uint32_t *size)
@@ -388,7 +447,10 @@ int frame_copy(struct log_frame **frame, const unsigned char *bytes, const struc
 		return -ENOMEM;
 	}
 	made->run_count = header->runs;
-	made->attributes_size = header->attributes_size;
+	if (header->attributes_size > 0) {
+		made->noted = header->shown.count;
+		made->attributed = header->attributes_size - (uint32_t)notes_table_size(made->noted) - made->noted;
+	}
 	memcpy(made->buffer, bytes, header->shown.size);
 	made->end = made->items + header->data_size + (size_t)header->shown.count * ITEM_HEADER_SIZE;
 	made->count = header->shown.count;

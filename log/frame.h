@@ -1,5 +1,5 @@
 /* The bytes of a frame (docs/format.md): a header of FRAME_HEADER_SIZE, session rows, the items, each with its size and
- * checksum before it, in version 2 runs and attributes, and zeros up to a multiple of FRAME_ALIGN. */
+ * checksum before it, from version 2 on runs, in version 3 attributes (notes.h), and zeros up to a multiple of FRAME_ALIGN. */
 #ifndef CLOG_LOG_FRAME_H
 #define CLOG_LOG_FRAME_H
 
@@ -7,8 +7,7 @@
 
 #define FRAME_HEADER_SIZE 88u
 #define FRAME_ALIGN 8u
-#define FRAME_VERSION 2u    /* the newest */
-#define NOTE_HEADER_SIZE 8u /* before a record's attributes: its place in the frame, and their size */
+#define FRAME_VERSION 3u /* the newest */
 #define SESSION_ROW_SIZE 24u
 #define ITEM_HEADER_SIZE 8u
 
@@ -17,7 +16,7 @@ struct frame_header {
 	struct log_header shown;
 	uint32_t data_size; /* bytes of the items alone */
 	uint32_t sessions;  /* rows */
-	uint32_t sessions_checksum; /* of the rows, the runs and the attributes */
+	uint32_t sessions_checksum; /* of the rows and the runs */
 	uint32_t runs;
 	uint32_t attributes_size; /* bytes */
 	uint32_t previous; /* checksum of the previous frame's header */
@@ -68,16 +67,17 @@ void frame_decode_run(const unsigned char *bytes, const struct frame_header *hea
 /* Decodes all runs; the caller frees them. -ENOMEM. */
 int frame_decode_runs(const unsigned char *bytes, const struct frame_header *header, struct log_run **runs);
 
-/* The attributes of all records of a whole frame. */
-struct log_bytes frame_attributes(const unsigned char *bytes, const struct frame_header *header);
-/* Takes those up to record i off the front of checked ones, and gives that record's. */
-struct log_bytes frame_take_attributes(struct log_bytes *all, uint32_t i);
+/* Where the attributes begin, counted from the frame. */
+static inline uint32_t frame_notes(const struct frame_header *header)
+{
+	return frame_runs(header) + header->runs * LOG_RUN_SIZE;
+}
 
-/* The checksum of a whole frame's rows, runs and attributes; and the check of them, which needs no item. -EBADMSG. */
+/* The checksum of a whole frame's rows and runs; and the check of them, which needs no item. -EBADMSG. */
 uint32_t frame_rows_checksum(const unsigned char *bytes, const struct frame_header *header);
 int frame_check_rows(const unsigned char *bytes, const struct frame_header *header);
 
-/* Checks everything after the header of a whole frame: sessions, items, padding. -EBADMSG. */
+/* Checks everything after the header of a whole frame: sessions, items, attributes, padding. -EBADMSG. */
 int frame_check_body(const unsigned char *bytes, const struct frame_header *header);
 
 /* True when the header is that of the entry right after tail. */

@@ -3,6 +3,7 @@
 
 #include "log/bytes.h"
 #include "log/crc.h"
+#include "log/notes.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -16,11 +17,17 @@ static uint32_t mask_of(uint64_t offset)
 	return (uint32_t)((offset * 0x9e3779b97f4a7c15u) >> 32);
 }
 
+/* The lowest that serves: older programs must refuse only what they cannot read. */
+static unsigned char version_of(const struct frame_header *header)
+{
+	return header->attributes_size > 0 ? 3 : header->shown.extended ? 2 : 1;
+}
+
 void frame_encode_header(unsigned char *bytes, struct frame_header *header)
 {
 	memset(bytes, 0, FRAME_HEADER_SIZE);
 	put_u32(bytes, FRAME_MAGIC);
-	bytes[4] = header->shown.extended ? FRAME_VERSION : 1;
+	bytes[4] = version_of(header);
 	bytes[5] = (unsigned char)header->shown.type;
 	bytes[6] = (unsigned char)header->runs;
 	bytes[7] = (unsigned char)(header->runs >> 8);
@@ -90,24 +97,6 @@ int frame_decode_runs(const unsigned char *bytes, const struct frame_header *hea
 	return 0;
 }
 
-struct log_bytes frame_attributes(const unsigned char *bytes, const struct frame_header *header)
-{
-	return (struct log_bytes){bytes + frame_runs(header) + (size_t)header->runs * LOG_RUN_SIZE,
-	                          header->attributes_size};
-}
-
-struct log_bytes frame_take_attributes(struct log_bytes *all, uint32_t i)
-{
-	while (all->size > 0 && take_u32(all->data) <= i) {
-		const unsigned char *at = all->data;
-		const uint32_t size = take_u32(at + 4);
-		*all = (struct log_bytes){at + NOTE_HEADER_SIZE + size, all->size - NOTE_HEADER_SIZE - size};
-		if (take_u32(at) == i)
-			return (struct log_bytes){at + NOTE_HEADER_SIZE, size};
-	}
-	return (struct log_bytes){0};
-}
-
 static bool has_runs(const struct frame_header *header)
 {
 	return header->shown.extended && header->shown.type == LOG_RECORDS;
@@ -120,6 +109,9 @@ static bool sizes_agree(const struct frame_header *header)
 	if (shown->size < FRAME_HEADER_SIZE || shown->size > LOG_FRAME_SIZE_MAX || shown->size % FRAME_ALIGN != 0)
 		return false;
 	if ((shown->count == 0 && header->data_size > 0) || header->sessions > LOG_SESSIONS_MAX)
+		return false;
+	/* Some record has a byte of attributes. */
+	if (header->attributes_size > 0 && header->attributes_size <= notes_table_size(shown->count) + shown->count)
 		return false;
 	uint64_t body = (uint64_t)header->sessions * SESSION_ROW_SIZE + (uint64_t)shown->count * ITEM_HEADER_SIZE +
 	                header->data_size + (uint64_t)header->runs * LOG_RUN_SIZE + header->attributes_size;
@@ -150,7 +142,7 @@ int frame_decode_header(const unsigned char *bytes, struct frame_header *header)
 	                  .count = take_u32(bytes + 60),
 	                  .chain = take_u32(bytes + HEADER_CHECKSUM),
 	                  .type = (enum log_type)bytes[5],
-	                  .extended = bytes[4] == FRAME_VERSION},
+	                  .extended = bytes[4] > 1},
 		.data_size = take_u32(bytes + 64),
 		.sessions = take_u32(bytes + 68),
 		.sessions_checksum = take_u32(bytes + 72),
@@ -159,7 +151,7 @@ int frame_decode_header(const unsigned char *bytes, struct frame_header *header)
 		.attributes_size = take_u32(bytes + 80),
 	};
 	bool reserved = !has_runs(header) && (header->runs != 0 || header->attributes_size != 0);
-	if (bytes[4] == 0 || reserved || !type_is_known(&header->shown) || !sizes_agree(header))
+	if (bytes[4] != version_of(header) || reserved || !type_is_known(&header->shown) || !sizes_agree(header))
 		return -EBADMSG;
 	return 0;
 }
@@ -211,25 +203,10 @@ static int check_runs(const unsigned char *bytes, const struct frame_header *hea
 	return count == header->shown.count && size == header->data_size ? 0 : -EBADMSG;
 }
 
-/* Attributes are in the order of their records. */
-static int check_attributes(struct log_bytes all, uint32_t count)
-{
-	struct log_attributes attributes;
-	for (uint32_t least = 0; all.size > 0;) {
-		const unsigned char *at = all.data;
-		if (all.size < NOTE_HEADER_SIZE || take_u32(at) < least || take_u32(at) >= count ||
-		    take_u32(at + 4) > all.size - NOTE_HEADER_SIZE ||
-		    log_attributes_decode(&attributes, frame_take_attributes(&all, take_u32(at))) != 0)
-			return -EBADMSG;
-		least = take_u32(at) + 1;
-	}
-	return 0;
-}
-
 uint32_t frame_rows_checksum(const unsigned char *bytes, const struct frame_header *header)
 {
 	const uint32_t crc = crc32c(bytes + FRAME_HEADER_SIZE, (size_t)header->sessions * SESSION_ROW_SIZE);
-	const size_t more = (size_t)header->runs * LOG_RUN_SIZE + header->attributes_size;
+	const size_t more = (size_t)header->runs * LOG_RUN_SIZE;
 	return more == 0 ? crc : crc32c_more(crc, bytes + frame_runs(header), more);
 }
 
@@ -239,13 +216,13 @@ int frame_check_rows(const unsigned char *bytes, const struct frame_header *head
 	    check_sessions(bytes + FRAME_HEADER_SIZE, header) != 0 ||
 	    (has_runs(header) && check_runs(bytes, header) != 0))
 		return -EBADMSG;
-	return check_attributes(frame_attributes(bytes, header), header->shown.count);
+	return 0;
 }
 
 int frame_check_body(const unsigned char *bytes, const struct frame_header *header)
 {
 	size_t position = frame_items(header), size = header->shown.size;
-	if (frame_check_rows(bytes, header) != 0)
+	if (frame_check_rows(bytes, header) != 0 || notes_check(bytes, header) != 0)
 		return -EBADMSG;
 	/* Without runs, all items are checked as one. */
 	struct log_run run = {.count = header->shown.count, .size = header->data_size};

@@ -60,7 +60,7 @@ struct log_header {
 	uint32_t count;   /* items in it: of LOG_RECORDS the records, else 0 or 1 */
 	uint32_t chain;   /* checksum of this header, which the next frame carries */
 	enum log_type type;
-	bool extended; /* it has version 2: its records have runs (views.h), or older programs must not take it */
+	bool extended; /* it has version 2 or 3: its records have runs (views.h), or older programs must not take it */
 };
 
 /* A frame: first filled with items, then closed, then appended; or read back from a log. Counted references, all
@@ -323,6 +323,12 @@ size_t log_damage(const struct log *log, const struct log_damage **damage);
 
 /* ---- Reading ------------------------------------------------------------------------------------------------- */
 
+/* Borrowed bytes. */
+struct log_bytes {
+	const void *data;
+	uint32_t size;
+};
+
 struct log_record {
 	uint64_t offset;
 	uint64_t entry;
@@ -333,13 +339,13 @@ struct log_record {
 };
 
 enum log_read_kind {
-	LOG_READ_STAT,   /* a record's attributes: offset, entry, term, time_ns and size (crc32c is 0) */
-	LOG_READ_RECORD, /* a record's attributes and bytes */
+	LOG_READ_STAT,   /* a record's offset, entry, term, time_ns and size (crc32c is 0) */
+	LOG_READ_RECORD, /* the same, and its bytes */
 	LOG_READ_STREAM, /* bytes of the joined stream */
 	LOG_READ_RANGE,  /* records from an offset on, for log_read_next */
 	LOG_READ_FRAMES, /* whole frames from an entry on, as bytes, for log_frame_parse */
 	LOG_READ_LOCATE, /* as STAT, of the record that has the byte at a position; viewed reads only */
-	LOG_READ_STATE,  /* the user's state at an entry: the base, or the end of a sealed segment. It always has to wait */
+	LOG_READ_STATE, /* the user's state at an entry: the base, or the end of a sealed segment. It always has to wait */
 };
 
 struct log_segment;
@@ -354,7 +360,7 @@ struct log_read {
 	uint64_t entry;    /* asked: the first one (FRAMES), or that of the state */
 	uint32_t size;     /* asked: bytes at most, up to LOG_READ_SIZE_MAX; of RANGE and FRAMES at least one comes */
 	/* Asked: offsets and positions are those of one log (views.h), whose records are looked for in the archive and in all
-	 * segments, trimmed or not: -ENOENT where none has them. attributes: a RANGE brings them along. */
+	 * segments, trimmed or not: -ENOENT where none has them. attributes: records come with theirs. */
 	bool viewed, attributes;
 	uint32_t log;
 
@@ -363,6 +369,7 @@ struct log_read {
 	const void *data;         /* the answer (but STAT): borrowed from the read until its next use */
 	uint32_t data_size;       /* bytes there; fewer than asked where a segment or what is in memory ends */
 	uint64_t record_stream;   /* the answer, if viewed: the position of the first record's first byte */
+	struct log_bytes record_attributes; /* the answer, if asked (STAT, RECORD, LOCATE): borrowed like data */
 
 	/* private */
 	struct log_pack_file *pack; /* with block: it reads from the archive */
@@ -392,6 +399,8 @@ struct log_read {
 	size_t buffer_size;
 	unsigned char *out;
 	size_t out_size;
+	unsigned char *notes; /* the buffer for attributes */
+	size_t notes_size;
 };
 #define LOG_READ_SIZE_MAX (1u << 20)
 
@@ -400,7 +409,7 @@ struct log_read {
 int log_read_begin(struct log *log, struct log_read *read);
 /* Reads and checks. !wait: never blocks, sets status to -EAGAIN where it would have to; run it again with wait on a
  * thread that may block. Any thread. Sets status: 0, -EBADMSG when a checksum fails (no byte is given), -EIO,
- * -ENOMEM. Of a record whose bytes are damaged STAT gives the right attributes or -EBADMSG. */
+ * -ENOMEM. Of a record whose bytes are damaged STAT gives the right answer or -EBADMSG. */
 void log_read_run(struct log_read *read, bool wait);
 /* Goes through the answer of a RANGE: *position is 0 at first. Gives the next record and its bytes; false at the
  * end. */

@@ -2,6 +2,7 @@
 
 #include "log/bytes.h"
 #include "log/crc.h"
+#include "log/notes.h"
 #include "log/state.h"
 
 #include <errno.h>
@@ -13,7 +14,7 @@
 #define HEAD_CHECKSUM (PACK_HEAD_SIZE - 4)
 /* A record begins with its size, in which these bits say what comes before its bytes. */
 #define STAMPED (1u << 31)    /* entry, term and time; else they are those of the record before */
-#define ATTRIBUTED (1u << 30) /* the size of its attributes, and these */
+#define ATTRIBUTED (1u << 30) /* a note with its attributes (notes.h) */
 #define STAMP_SIZE 24u
 
 struct log_pack {
@@ -93,10 +94,8 @@ int log_pack_add(struct log_pack *pack, uint32_t log, uint64_t position, const s
 		put_u64(at + 16, record->time_ns);
 		at += STAMP_SIZE;
 	}
-	if (attributes.size > 0) {
-		put_u32(at, attributes.size);
-		at = mempcpy(at + 4, attributes.data, attributes.size);
-	}
+	if (attributes.size > 0)
+		at = note_put(at, attributes);
 	if (record->size > 0)
 		at = mempcpy(at, data, record->size);
 	pack->size = (size_t)(at - pack->data);
@@ -203,12 +202,8 @@ bool pack_cursor_next(struct pack_cursor *cursor)
 		record->time_ns = take_u64(at + 16);
 	}
 	cursor->attributes = (struct log_bytes){0};
-	if (word & ATTRIBUTED) {
-		at = take(cursor, 4);
-		if (at == NULL || take_u32(at) > LOG_ATTRIBUTES_SIZE_MAX || take(cursor, take_u32(at)) == NULL)
-			return false;
-		cursor->attributes = (struct log_bytes){at + 4, take_u32(at)};
-	}
+	if (word & ATTRIBUTED && !note_take(&cursor->at, cursor->end, &cursor->attributes))
+		return false;
 	cursor->position += record->size;
 	record->offset++;
 	record->size = word & ~(STAMPED | ATTRIBUTED);
@@ -219,11 +214,9 @@ bool pack_cursor_next(struct pack_cursor *cursor)
 static int check_block(const struct log_block *block, const unsigned char *bytes)
 {
 	struct pack_cursor cursor;
-	struct log_attributes attributes;
 	bool right = pack_cursor_begin(&cursor, block, bytes) == 0 && (take_u32(bytes) & STAMPED) != 0;
 	for (uint32_t i = 0; right && i < block->count; i++)
-		right = pack_cursor_next(&cursor) &&
-		        (cursor.attributes.data == NULL || log_attributes_decode(&attributes, cursor.attributes) == 0);
+		right = pack_cursor_next(&cursor);
 	right = right && cursor.position + cursor.record.size == block->position + block->stream_size;
 	return right && cursor.at == cursor.end ? 0 : -EBADMSG;
 }

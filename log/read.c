@@ -326,11 +326,12 @@ void log_read_finish(struct log_read *read)
 {
 	free(read->buffer);
 	free(read->out);
+	free(read->notes);
 	free(read->extents);
 	read->extents = NULL;
 	read->extent_capacity = 0;
-	read->buffer = read->out = NULL;
-	read->buffer_size = read->out_size = 0;
+	read->buffer = read->out = read->notes = NULL;
+	read->buffer_size = read->out_size = read->notes_size = 0;
 }
 
 /* A frame as it is in a store: only its header is checked. */

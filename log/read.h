@@ -20,11 +20,21 @@ void read_open_window(struct log_read *read, struct window *window, uint32_t pie
 /* Makes room for an answer of that size. -ENOMEM. */
 int read_reserve_out(struct log_read *read, size_t size);
 
-/* What a record takes in the answer of a range: its attributes and its bytes, aligned. */
+/* In the answer of a range a record is its struct log_record and its bytes; with this bit in its size, also the size of its
+ * attributes (4) and these. */
+#define READ_HAS_ATTRIBUTES (1u << 31)
+
+/* What a record takes there, with so many bytes after the struct. */
 static inline size_t read_range_size(uint32_t size)
 {
 	return sizeof(struct log_record) + (((size_t)size + 7) & ~(size_t)7);
 }
+
+static inline uint32_t read_attributes_size(struct log_bytes attributes)
+{
+	return attributes.size > 0 ? 4 + attributes.size : 0;
+}
+
 /* The two halves of a LOG_READ_STATE (states.c). It pins nothing: a file that has gone is -ENOENT. */
 int read_state_begin(const struct log *log, struct log_read *read);
 int read_state_run(struct log_read *read, bool wait);

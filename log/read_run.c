@@ -214,7 +214,7 @@ static bool take_items(struct log_read *read, struct stream *stream)
 	return count > 0;
 }
 
-/* Copies an item with its attributes. -ENODATA when the answer is full. */
+/* Copies an item as a record. -ENODATA when the answer is full. */
 static int take_record(struct log_read *read, struct stream *stream, const unsigned char *bytes, uint32_t size)
 {
 	if (read->data_size > 0 && read->data_size + read_range_size(size) > read->size)
@@ -235,6 +235,19 @@ static int take_record(struct log_read *read, struct stream *stream, const unsig
 	return 0;
 }
 
+struct log_bytes log_read_attributes(const void *data)
+{
+	const unsigned char *at = data;
+	struct log_record record;
+	uint32_t size;
+	memcpy(&record, at - sizeof record, sizeof record);
+	if (!(record.size & READ_HAS_ATTRIBUTES))
+		return (struct log_bytes){0};
+	at += record.size & ~READ_HAS_ATTRIBUTES;
+	memcpy(&size, at, sizeof size);
+	return (struct log_bytes){at + sizeof size, size};
+}
+
 bool log_read_next(const struct log_read *read, uint32_t *position, struct log_record *record, const void **data)
 {
 	if (*position >= read->data_size)
@@ -242,9 +255,8 @@ bool log_read_next(const struct log_read *read, uint32_t *position, struct log_r
 	const unsigned char *at = (const unsigned char *)read->data + *position;
 	memcpy(record, at, sizeof *record);
 	*data = at + sizeof *record;
-	*position += (uint32_t)read_range_size(record->size);
-	if (read->viewed && read->attributes)
-		*position += 4 + log_read_attributes(record, *data).size;
+	record->size &= ~READ_HAS_ATTRIBUTES;
+	*position += (uint32_t)read_range_size(record->size + read_attributes_size(log_read_attributes(*data)));
 	return true;
 }
 
@@ -376,6 +388,7 @@ static int run_plain(struct log_read *read, bool wait)
 void log_read_run(struct log_read *read, bool wait)
 {
 	read->data_size = 0;
+	read->record_attributes = (struct log_bytes){0};
 	int rc = read->kind == LOG_READ_STATE ? read_state_run(read, wait)
 	         : read->viewed               ? run_viewed(read, wait)
 	                                      : run_plain(read, wait);

@@ -1,6 +1,7 @@
 #include "log/view.h"
 
 #include "log/join.h"
+#include "log/notes.h"
 #include "log/read.h"
 #include "log/scrub.h"
 
@@ -249,30 +250,22 @@ int view_take(struct log_read *read, const struct log_record *record, const void
 	if (read->kind != LOG_READ_RANGE) {
 		read->data = data;
 		read->data_size = record->size;
+		read->record_attributes = attributes;
 		return 0;
 	}
-	const size_t plain = read_range_size(record->size);
-	const size_t end = read->data_size + plain + (read->attributes ? 4 + (size_t)attributes.size : 0);
+	const size_t end = read->data_size + read_range_size(record->size + read_attributes_size(attributes));
 	if (read->data_size > 0 && end > read->size)
 		return -ENODATA;
 	if (end > read->out_size && read_reserve_out(read, end + end / 2) != 0)
 		return -ENOMEM;
-	unsigned char *to = read->out + read->data_size;
-	memcpy(to, record, sizeof *record);
-	memcpy(to + sizeof *record, data, record->size);
-	if (read->attributes)
-		put_u32(to + plain, attributes.size);
-	if (read->attributes && attributes.size > 0)
-		memcpy(to + plain + 4, attributes.data, attributes.size);
+	struct log_record head = *record;
+	head.size |= attributes.size > 0 ? READ_HAS_ATTRIBUTES : 0;
+	unsigned char *to = mempcpy(mempcpy(read->out + read->data_size, &head, sizeof head), data, record->size);
+	if (attributes.size > 0)
+		memcpy(mempcpy(to, &attributes.size, sizeof attributes.size), attributes.data, attributes.size);
 	read->data = read->out;
 	read->data_size = (uint32_t)end;
 	return 0;
-}
-
-struct log_bytes log_read_attributes(const struct log_record *record, const void *data)
-{
-	const unsigned char *at = (const unsigned char *)data + read_range_size(record->size) - sizeof *record;
-	return (struct log_bytes){at + 4, take_u32(at)};
 }
 
 /* Gives bytes at or before an extent. If they have to be read, so are the extents that follow closely. */
@@ -358,7 +351,8 @@ static int run_stream(struct log_read *read, struct window *window)
 struct walk {
 	struct window *window;
 	struct frame_header header; /* of the frame that it is in */
-	struct log_bytes notes;     /* that frame's attributes that are still to come, in the window */
+	struct notes_reader *notes;
+	bool attributed; /* that frame has attributes, and they are asked for */
 	uint64_t offset;
 };
 
@@ -370,22 +364,26 @@ static int enter_frame(struct log_read *read, struct walk *walk, size_t i, bool 
 	const unsigned char *bytes;
 	if (shown->entry == entry)
 		return 0;
-	walk->notes = (struct log_bytes){0};
 	int rc = fetch(read, walk->window, alone ? read->extent_count : i, extent->frame_position, FRAME_HEADER_SIZE,
 	               &bytes);
 	if (rc == 0)
 		rc = frame_decode_header(bytes, &walk->header);
 	if (rc == 0 && shown->entry != entry)
 		rc = -EBADMSG;
-	if (rc != 0 || !read->attributes || walk->header.attributes_size == 0)
-		return rc;
-	/* With the whole frame in it, the window stays where it is until the next one. */
-	rc = window_at(walk->window, extent->frame_position, shown->size, &bytes);
-	if (rc == 0)
-		rc = frame_check_rows(bytes, &walk->header);
-	if (rc == 0)
-		walk->notes = frame_attributes(bytes, &walk->header);
+	walk->attributed = rc == 0 && read->attributes && walk->header.attributes_size > 0;
+	if (walk->attributed)
+		notes_enter(walk->notes, &walk->header, extent->frame_position);
 	return rc;
+}
+
+/* Gives the attributes of record k of an extent in the walk's frame. */
+static int take_attributes(const struct log_read *read, struct walk *walk, const struct log_extent *extent, uint32_t k,
+                           struct log_bytes *attributes)
+{
+	const uint32_t first = (uint32_t)(read->segment->base.next_offset + extent->record -
+	                                  walk->header.shown.first_offset);
+	*attributes = (struct log_bytes){0};
+	return walk->attributed ? notes_read(walk->notes, first + k, first + extent->count - 1, attributes) : 0;
 }
 
 static int take_extent(struct log_read *read, struct walk *walk, size_t i)
@@ -410,8 +408,10 @@ static int take_extent(struct log_read *read, struct walk *walk, size_t i)
 		    (i + k == 0 && record.size != read->record.size))
 			return -EBADMSG;
 		record.crc32c = frame_item_crc(bytes + at, serial);
-		rc = view_take(read, &record, bytes + at + ITEM_HEADER_SIZE,
-		               frame_take_attributes(&walk->notes, (uint32_t)(serial - shown->first_offset)));
+		struct log_bytes attributes;
+		rc = take_attributes(read, walk, extent, k, &attributes);
+		if (rc == 0)
+			rc = view_take(read, &record, bytes + at + ITEM_HEADER_SIZE, attributes);
 		at += ITEM_HEADER_SIZE + record.size;
 	}
 	return rc;
@@ -420,16 +420,21 @@ static int take_extent(struct log_read *read, struct walk *walk, size_t i)
 int view_run(struct log_read *read, bool wait)
 {
 	struct window window;
-	struct walk walk = {.window = &window, .offset = read->record.offset};
+	struct notes_reader notes;
+	struct walk walk = {.window = &window, .notes = &notes, .offset = read->record.offset};
 	int rc = 0;
 	read_open_window(read, &window, 0, wait);
 	if (read->kind == LOG_READ_STREAM)
 		return run_stream(read, &window);
+	notes.items = &window;
+	notes.window = window;
+	notes.window.buffer = &read->notes;
+	notes.window.buffer_size = &read->notes_size;
 	if (read->kind == LOG_READ_STAT || read->kind == LOG_READ_LOCATE) {
 		rc = enter_frame(read, &walk, 0, true);
 		read->record.term = walk.header.shown.term;
 		read->record.time_ns = walk.header.shown.time_ns;
-		return rc;
+		return rc == 0 ? take_attributes(read, &walk, read->extents, 0, &read->record_attributes) : rc;
 	}
 	for (size_t i = 0; rc == 0 && i < read->extent_count; i++) {
 		rc = enter_frame(read, &walk, i, false);

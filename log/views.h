@@ -39,34 +39,22 @@ int log_read_runs(struct log *log, uint64_t entry, struct log_header *header, st
 
 /* ---- Attributes ---------------------------------------------------------------------------------------------- */
 
-#define LOG_ATTRIBUTES_SIZE_MAX (64u << 10) /* bytes of a record's, encoded */
-#define LOG_RECORD_HEADERS_MAX 64u          /* of a record */
+/* A record may carry *attributes*: bytes that mean nothing to the library, and are no part of a stream. */
+#define LOG_ATTRIBUTES_SIZE_MAX (64u << 10) /* bytes of a record's */
 
-/* Borrowed bytes. Without data there is no value, which differs from an empty one. */
-struct log_bytes {
-	const void *data;
-	uint32_t size;
-};
-
-/* What a record may carry besides its bytes. They are no part of a stream, and cost a record without them nothing. */
-struct log_attributes {
-	uint64_t time_ns; /* the producer's, since 1970; 0: none */
-	struct log_bytes key;
-	uint32_t header_count;
-	struct {
-		struct log_bytes name, value;
-	} headers[LOG_RECORD_HEADERS_MAX];
-};
-
-/* Encodes them. Returns the size, or -EMSGSIZE. */
-int log_attributes_encode(const struct log_attributes *attributes, unsigned char data[LOG_ATTRIBUTES_SIZE_MAX]);
-/* Decodes them; the result borrows from the bytes. -EBADMSG. */
-int log_attributes_decode(struct log_attributes *attributes, struct log_bytes encoded);
-/* Gives encoded attributes to the record that was last added to a frame, once. The frame needs runs. -EBADMSG, -ENOBUFS,
- * -ENOMEM. */
-int log_frame_add_attributes(struct log_frame *frame, struct log_bytes encoded);
-/* The encoded attributes of a record that log_read_next gave, of a read with `attributes`; size 0: it has none. */
-struct log_bytes log_read_attributes(const struct log_record *record, const void *data);
+/* Gives attributes to the record that was last added to a frame, once. The frame needs runs, and gets version 3. -EMSGSIZE,
+ * -ENOBUFS, -ENOMEM: nothing is added. */
+int log_frame_add_attributes(struct log_frame *frame, struct log_bytes attributes);
+/* As log_frame_add, with a newline after the bytes. */
+int log_frame_add_line(struct log_frame *frame, const void *data, size_t size);
+/* As log_frame_fits, for records that have so many bytes of attributes in all. */
+bool log_frame_fits_attributes(const struct log_frame *frame, size_t size, size_t count, size_t attributes_size);
+/* Makes room for such records: adding them and their attributes will not fail for lack of it. -ENOBUFS, -ENOMEM. */
+int log_frame_reserve(struct log_frame *frame, size_t size, size_t count, size_t attributes_size);
+/* Bytes that the attributes take in a frame; 0 when no record has any. */
+uint32_t log_frame_attributes_size(const struct log_frame *frame);
+/* The attributes of the record whose bytes log_read_next gave; size 0: it has none, or the read did not ask. */
+struct log_bytes log_read_attributes(const void *data);
 
 /* ---- Packs --------------------------------------------------------------------------------------------------- */
 

@@ -63,3 +63,19 @@ int window_at(struct window *window, uint64_t position, size_t need, const unsig
 		return window->wait ? -ENODATA : -EAGAIN;
 	return 0;
 }
+
+int window_borrow(struct window *window, const struct window *other, uint64_t position, size_t need,
+                  const unsigned char **bytes)
+{
+	const unsigned char *held;
+	if (need == 0 || window_available(other, position, &held) < need)
+		return window_at(window, position, need, bytes);
+	const int rc = window_grow(window, need);
+	if (rc != 0)
+		return rc;
+	*bytes = memcpy(*window->buffer, held, need);
+	window->head = 0;
+	window->start = position;
+	window->filled = need;
+	return 0;
+}

@@ -23,6 +23,10 @@ struct window {
  * caller. */
 int window_at(struct window *window, uint64_t position, size_t need, const unsigned char **bytes);
 
+/* The same, but bytes that another window over the file holds are copied from there. */
+int window_borrow(struct window *window, const struct window *other, uint64_t position, size_t need,
+                  const unsigned char **bytes);
+
 /* Gives the bytes that there are at the position without reading more. Returns their count. */
 size_t window_available(const struct window *window, uint64_t position, const unsigned char **bytes);
 

@@ -47,10 +47,36 @@ static bool is_open(const struct batch *batch)
 	       batch->session == 0;
 }
 
-static bool fits_with_runs(const struct batch *batch, const struct service_append *append, size_t size, uint32_t count)
+/* What an append brings. */
+struct load {
+	size_t size; /* of its records as they are stored, newlines included */
+	size_t attributes_size;
+	uint32_t count;
+	uint32_t level; /* that it has to wait for, or 0 */
+};
+
+static struct load load_of(const struct cluster *cluster, const struct service_append *append,
+                           const struct service_batch *records)
+{
+	struct load load = {.count = records->count};
+	for (uint32_t i = 0; i < load.count; i++)
+		load.size += records->sizes[i];
+	for (uint32_t i = 0; records->attribute_sizes != NULL && i < load.count; i++) {
+		const uint32_t size = records->attribute_sizes[i];
+		load.size += size > 0 && service_attributes_newline((struct service_bytes){
+						 (const char *)records->attributes + load.attributes_size, size});
+		load.attributes_size += size;
+	}
+	if ((load.attributes_size > 0 || append->producer.id != 0) && level_lacks(cluster, LEVEL_OF_ATTRIBUTES))
+		load.level = LEVEL_OF_ATTRIBUTES;
+	return load;
+}
+
+static bool fits_with_runs(const struct batch *batch, const struct service_append *append, const struct load *load)
 {
 	const size_t run_size = LOG_RUN_SIZE + (append->producer.id != 0 ? PLACE_ROW_SIZE : 0);
-	return log_frame_fits(batch->frame, size + (batch->run_count + 2) * run_size, count);
+	return log_frame_fits_attributes(batch->frame, load->size + (batch->run_count + 2) * run_size, load->count,
+	                                 load->attributes_size);
 }
 
 /* Whether the append may share a batch with those in it. The machine remembers one offset of a batch; those of further logs are
@@ -78,17 +104,16 @@ static struct batch *last_alike(struct cluster *cluster, const struct service_ap
 
 /* The batch that is open, unless it has enough, or cannot take that much more; else a new one. An empty one is as good
  * as new: those who ask for more than any can take leave no more than one behind. */
-static struct batch *open_batch(struct cluster *cluster, const struct service_append *append, size_t size,
-                                uint32_t count)
+static struct batch *open_batch(struct cluster *cluster, const struct service_append *append, const struct load *load)
 {
 	struct batch *batch = last_alike(cluster, append);
 	bool plain = append->expected == SERVICE_ANYWHERE && append->session == 0;
 	if (batch != NULL && is_open(batch) &&
 	    (batch->append_count == 0 ||
 	     (plain && batch->patience == append->patience && append->deadline < batch->deadline + JOINED_MS &&
-	      log_frame_data_size(batch->frame) < CLUSTER_BATCH_SIZE &&
+	      batch->level == load->level && batch_payload(batch) < CLUSTER_BATCH_SIZE &&
 	      batch->run_count < (batch->produced ? LOG_SESSIONS_MAX : PLACE_RUNS_MAX) &&
-	      fits_with_runs(batch, append, size, count))))
+	      fits_with_runs(batch, append, load))))
 		return batch;
 	batch = batch_create();
 	if (batch != NULL)
@@ -104,8 +129,6 @@ static int refused(int status)
 
 int append_op(struct service *service, struct service_append *append, const struct service_batch *records)
 {
-	const void *const data = records->data;
-	const uint32_t *const sizes = records->sizes, count = records->count;
 	struct cluster *cluster = of(service);
 	if (!cluster->started || cluster->stopping || cluster->failure != 0)
 		return refused(-ESHUTDOWN);
@@ -113,34 +136,31 @@ int append_op(struct service *service, struct service_append *append, const stru
 		return refused(join_refuse(cluster));
 	if (append->log != SERVICE_DEFAULT_LOG && catalog_row(&cluster->logs.served, append->log) == NULL)
 		return refused(served_absence(cluster, append->log));
-	if (append->producer.id != 0 && catalog_level(&cluster->logs.served) < PRODUCERS_LEVEL)
-		return refused(-EPROTONOSUPPORT);
-	size_t size = 0;
-	for (uint32_t i = 0; i < count; i++)
-		size += sizes[i];
-	size_t counted = size + (size_t)count * RECORD_OVERHEAD;
+	const struct load load = load_of(cluster, append, records);
+	const size_t counted = load.size + load.attributes_size + (size_t)load.count * RECORD_OVERHEAD;
 	if (cluster->appends.queue_count >= CLUSTER_QUEUE_COUNT_MAX ||
 	    (cluster->appends.queue_count > 0 && cluster->appends.queue_size + counted > CLUSTER_QUEUE_SIZE_MAX))
 		return refused(-EAGAIN);
 	append->deadline = service_deadline(append->patience, cluster_now(cluster), cluster->deadline_ms);
-	struct batch *batch = open_batch(cluster, append, size, count);
+	struct batch *batch = open_batch(cluster, append, &load);
 	if (batch == NULL || place_reserve(batch, append) != 0)
 		return refused(-ENOMEM);
-	if ((append->log != SERVICE_DEFAULT_LOG || append->producer.id != 0) &&
-	    !fits_with_runs(batch, append, size, count))
+	if ((append->log != SERVICE_DEFAULT_LOG || append->producer.id != 0 || load.attributes_size > 0) &&
+	    !fits_with_runs(batch, append, &load))
 		return -EMSGSIZE;
-	int rc = log_frame_add_many(batch->frame, data, sizes, count);
+	int rc = batch_add_records(batch, records, load.size, load.attributes_size);
 	if (rc != 0)
 		/* An empty batch may stay: the next append takes it. */
 		return rc == -ENOBUFS ? -EMSGSIZE : refused(rc); /* interfaces count what is too large */
-	append->count = count;
-	place_add(batch, append, (uint32_t)size);
+	append->count = load.count;
+	place_add(batch, append, (uint32_t)load.size);
 	if (append->producer.id != 0)
 		produce_add(cluster, batch, append);
 	append->begun_ns = cluster->host->time_ns(cluster->host);
 	append->next = NULL;
 	if (batch->append_count == 0) {
 		batch->deadline = append->deadline;
+		batch->level = load.level;
 		batch->patience = append->patience;
 		batch->expected = append->expected;
 		batch->session = append->session;
@@ -279,7 +299,7 @@ static bool fits(const struct gathering *gathering, const struct batch *batch)
 		return true;
 	return gathering->batch_count < GATHERED_MAX && gathering->run_count + batch->run_count <= LOG_RUNS_MAX &&
 	       gathering->row_count + rows_of(batch) <= LOG_SESSIONS_MAX &&
-	       gathering->data_size + log_frame_data_size(batch->frame) <= CLUSTER_BATCH_SIZE &&
+	       gathering->data_size + batch_payload(batch) <= CLUSTER_BATCH_SIZE &&
 	       gathering->frame_size + log_frame_size(batch->frame) <= LOG_FRAME_SIZE_MAX / 2;
 }
 
@@ -323,7 +343,8 @@ static void gather(struct cluster *cluster, struct gathering *gathering)
 		/* Its offset may be taken by a record that is only being gathered: that one must be an entry first. */
 		if (batch->expected < next_offset && next_offset - batch->expected <= gathering->count)
 			return;
-		if (!forward_prepare(cluster, batch) || !fits(gathering, batch) || awaits_recall(cluster, batch))
+		if (level_awaited(cluster, batch) || !forward_prepare(cluster, batch) || !fits(gathering, batch) ||
+		    awaits_recall(cluster, batch))
 			return;
 		bool twin = overlaps(gathering, batch);
 		/* That one must be an entry first, and is found then. */
@@ -344,7 +365,7 @@ static void gather(struct cluster *cluster, struct gathering *gathering)
 		gathering->batch_count++;
 		gathering->run_count += batch->run_count;
 		gathering->count += log_frame_count(batch->frame);
-		gathering->data_size += log_frame_data_size(batch->frame);
+		gathering->data_size += batch_payload(batch);
 		gathering->frame_size += log_frame_size(batch->frame);
 		list_add(&gathering->batches, batch);
 	}

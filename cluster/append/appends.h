@@ -3,6 +3,7 @@
  *   batch.c      batches, and lists of them
  *   answer.c     their answers
  *   forward.c    those of a member that does not lead, and their session
+ *   level.c      raising the cluster's level for those that need it
  *   place.c      the runs of a batch, and their offsets
  *   produce.c    those of idempotent producers
  *   spans.c      their spans (spans.h) */
@@ -37,6 +38,7 @@ struct batch {
 	bool produced;      /* its appends are producers' (append/produce.c), and it has no session */
 	struct part *parts; /* then: one for each run */
 	uint32_t part_capacity;
+	uint32_t level;               /* that the cluster must have before it leaves this member; 0: any */
 	size_t size;                  /* bytes that it counts for in the queue */
 	uint64_t expected;            /* offset of its first record, or SERVICE_ANYWHERE */
 	uint64_t deadline;            /* ms */
@@ -83,12 +85,19 @@ struct appends {
 	struct session session;
 	uint64_t produced_count;   /* batches of producers that were begun */
 	struct producers gathered; /* the rows that the frame being gathered changes */
+	struct service_command raise; /* level.c */
+	bool raising;                 /* that command is under way */
+	uint32_t raised;              /* the level that it has last confirmed */
 };
 
 /* ---- batch.c ---- */
 
 struct batch *batch_create(void);
 void batch_destroy(struct batch *batch);
+/* Bytes of its records and their attributes. */
+size_t batch_payload(const struct batch *batch);
+/* Adds the records to its frame, all or none; size is theirs as stored. As log_frame_add_many. */
+int batch_add_records(struct batch *batch, const struct service_batch *records, size_t size, size_t attributes_size);
 void list_init(struct batch_list *list);
 void list_add(struct batch_list *list, struct batch *batch);
 struct batch *list_take(struct batch_list *list);
@@ -153,6 +162,15 @@ void forward_repeat(struct cluster *cluster);
 void forward_receive(struct cluster *cluster, const struct message *message);
 /* The leader's answer to one of this member's, or to its request for a session. False when it is not to one. */
 bool forward_result(struct cluster *cluster, const struct message_result *result);
+
+/* ---- level.c ---- */
+
+#define LEVEL_OF_ATTRIBUTES 3u
+
+/* Whether a batch that needs the level would have to wait for it. */
+bool level_lacks(const struct cluster *cluster, uint32_t level);
+/* Whether this waiting batch has to; if so, asks the leader to raise the level. A refusal settles the batch. */
+bool level_awaited(struct cluster *cluster, const struct batch *batch);
 
 /* ---- place.c ---- */
 

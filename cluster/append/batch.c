@@ -1,6 +1,7 @@
 /* Batches, and lists of them. */
 #include "cluster/state.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 struct batch *batch_create(void)
@@ -27,6 +28,30 @@ void batch_destroy(struct batch *batch)
 	free(batch->parts);
 	free(batch->traced);
 	free(batch);
+}
+
+size_t batch_payload(const struct batch *batch)
+{
+	return log_frame_data_size(batch->frame) + log_frame_attributes_size(batch->frame);
+}
+
+int batch_add_records(struct batch *batch, const struct service_batch *records, size_t size, size_t attributes_size)
+{
+	if (attributes_size == 0)
+		return log_frame_add_many(batch->frame, records->data, records->sizes, records->count);
+	const char *value = records->data, *encoded = records->attributes;
+	int rc = log_frame_reserve(batch->frame, size, records->count, attributes_size);
+	for (uint32_t i = 0; rc == 0 && i < records->count; i++) {
+		const uint32_t value_size = records->sizes[i], encoded_size = records->attribute_sizes[i];
+		const bool newline = service_attributes_newline((struct service_bytes){encoded, encoded_size});
+		rc = (newline ? log_frame_add_line : log_frame_add)(batch->frame, value, value_size);
+		if (rc == 0)
+			rc = log_frame_add_attributes(batch->frame, (struct log_bytes){encoded, encoded_size});
+		assert(rc == 0);
+		value = value_size > 0 ? value + value_size : value; /* it may be NULL where all are empty */
+		encoded += encoded_size;
+	}
+	return rc;
 }
 
 void list_init(struct batch_list *list)

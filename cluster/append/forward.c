@@ -113,7 +113,7 @@ static int make_frame(const struct batch *batch, struct log_frame **frame)
 	int rc = log_frame_create(frame);
 	if (rc == 0)
 		rc = log_frame_add_frame(*frame, batch->frame);
-	if (rc == 0 && !place_is_plain(batch))
+	if (rc == 0 && (!place_is_plain(batch) || log_frame_attributes_size(batch->frame) > 0))
 		rc = log_frame_add_runs(*frame, batch->runs, batch->run_count);
 	if (rc == 0 && batch->produced)
 		rc = produce_add_rows(batch, *frame);
@@ -226,7 +226,8 @@ void forward_send(struct cluster *cluster)
 		return;
 	count_sent(cluster, &sending);
 	list_init(&left);
-	while (cluster->appends.waiting.first != NULL && !sending.callers_held) {
+	while (cluster->appends.waiting.first != NULL && !sending.callers_held &&
+	       !level_awaited(cluster, cluster->appends.waiting.first)) {
 		struct batch *batch = list_take(&cluster->appends.waiting);
 		if (batch->append_count == 0)
 			batch_destroy(batch);

@@ -50,7 +50,9 @@ int place_receive(const struct cluster *cluster, struct batch *batch)
 {
 	const struct log_run *runs;
 	const uint32_t count = log_frame_runs(batch->frame, &runs);
-	if (count > (catalog_active(&cluster->machine.logs) ? PLACE_RUNS_MAX : 0))
+	if (count > (catalog_active(&cluster->machine.logs) ? PLACE_RUNS_MAX : 0) ||
+	    (log_frame_attributes_size(batch->frame) > 0 &&
+	     catalog_level(&cluster->machine.logs) < LEVEL_OF_ATTRIBUTES))
 		return -EBADMSG;
 	if (count > 1 && grow(batch, count) != 0)
 		return -ENOMEM;

@@ -36,7 +36,7 @@ static struct record_read *take(struct cluster *cluster)
 
 static void give_back(struct cluster *cluster, struct record_read *read)
 {
-	if (read->log.buffer_size + read->log.out_size > BUFFER_KEPT_MAX)
+	if (read->log.buffer_size + read->log.out_size + read->log.notes_size > BUFFER_KEPT_MAX)
 		log_read_finish(&read->log);
 	read->next = cluster->logs.free_reads;
 	cluster->logs.free_reads = read;
@@ -71,6 +71,7 @@ static int bound(const struct cluster *cluster, struct record_read *whole)
 	read->position = asked->position;
 	read->size = asked->size > 0 ? asked->size : 1; /* a range has one record at least */
 	read->viewed = asked->kind >= SERVICE_POSITION || served_by_views(cluster);
+	read->attributes = true;
 	read->log = asked->log;
 	struct service_log log;
 	if (!served_log(cluster, asked->log, &log))
@@ -135,6 +136,12 @@ static void finish(struct cluster *cluster, struct record_read *read, int status
 	asked->record_position = read->log.record_stream;
 	asked->data = read->log.data;
 	asked->data_size = read->log.data_size;
+	if (status == 0) {
+		const struct log_bytes attributes = read->log.record_attributes;
+		service_record_show(&asked->record, (struct service_bytes){attributes.data, attributes.size},
+		                    asked->kind == SERVICE_RECORD);
+		asked->data_size -= asked->kind == SERVICE_RECORD && asked->record.newline;
+	}
 	if (asked->status == -EBADMSG) {
 		scrub_tell_read(cluster, asked, &read->log);
 		asked->status = -EIO;

@@ -151,8 +151,7 @@ void collect_resume(struct cluster *cluster, struct collector *collector)
 	collector->out = false;
 	for (uint32_t at = 0;
 	     rc == 0 && span->offset < span->next_offset && log_read_next(&collector->read, &at, &record, &data);) {
-		rc = log_pack_add(collector->pack, span->log, position, &record, data,
-		                  log_read_attributes(&record, data));
+		rc = log_pack_add(collector->pack, span->log, position, &record, data, log_read_attributes(data));
 		position += record.size;
 		span->offset++;
 	}

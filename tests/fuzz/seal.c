@@ -49,11 +49,11 @@ void seal_cell(unsigned char *bytes, size_t size)
 		put_u32(bytes + slot + 508, checksum_crc32c(bytes + slot, 508));
 }
 
-/* One checksum covers the rows before the items, and the runs and attributes after them. */
+/* One checksum covers the rows before the items, and the runs after them. */
 static void seal_rows(unsigned char *frame, size_t size, size_t rows)
 {
 	uint64_t runs = FRAME_HEADER + rows + (uint64_t)take_u32(frame + 60) * ITEM_HEADER + take_u32(frame + 64);
-	uint64_t more = (uint64_t)(take_u32(frame + 4) >> 16) * RUN + take_u32(frame + 80);
+	uint64_t more = (uint64_t)(take_u32(frame + 4) >> 16) * RUN;
 	unsigned char *joined = runs + more <= size ? malloc(rows + more + 1) : NULL;
 	if (joined == NULL)
 		return;

@@ -233,13 +233,20 @@ static int hand_in(struct many *many, struct log_pack *pack)
 	return many_run(many, job);
 }
 
-static void a_pack_with_invalid_attributes_is_refused(void **state)
+static void a_pack_with_damaged_attributes_is_refused(void **state)
 {
 	struct many *many = create();
 	struct log_pack *pack;
 	assert_int_equal(log_pack_create(&pack), 0);
-	assert_int_equal(log_pack_add(pack, 0, 0, &(struct log_record){0}, "", (struct log_bytes){"junk", 4}), 0);
-	assert_int_equal(hand_in(many, pack), -EBADMSG);
+	assert_int_equal(log_pack_add(pack, 0, 0, &(struct log_record){0}, "", (struct log_bytes){"some", 4}), 0);
+	const size_t size = log_pack_size(pack);
+	char *data = malloc(size);
+	struct log_job *job;
+	log_pack_encode(pack, data);
+	log_pack_destroy(pack);
+	*(char *)memmem(data, size, "some", 4) ^= 1;
+	assert_int_equal(log_archive_begin(many->log, data, size, 0, &job), 0);
+	assert_int_equal(many_run(many, job), -EBADMSG);
 	many_play(many, "as");
 	assert_int_equal(stat_of(many).packs, 0);
 	many_destroy(many);
@@ -282,7 +289,7 @@ int main(void)
 		cmocka_unit_test(a_provisional_pack_takes_no_other_records_with_it),
 		cmocka_unit_test(a_provisional_pack_is_not_merged),
 		cmocka_unit_test(a_provisional_pack_survives_a_crash_only_with_its_base),
-		cmocka_unit_test(a_pack_with_invalid_attributes_is_refused),
+		cmocka_unit_test(a_pack_with_damaged_attributes_is_refused),
 		cmocka_unit_test(a_pack_and_its_records_are_bounded),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -173,44 +173,18 @@ static void attributes_follow_their_records_into_another_frame(void **state)
 	many_destroy(from);
 }
 
-static unsigned char code[LOG_ATTRIBUTES_SIZE_MAX + 1];
-static const unsigned char zeros[LOG_ATTRIBUTES_SIZE_MAX];
-
-static void attributes_take_the_most_headers_and_no_more(void **state)
-{
-	struct log_attributes given = {
-		.time_ns = 9, .header_count = LOG_RECORD_HEADERS_MAX, .headers = {{{"n", 1}, {"", 0}}}};
-	struct log_attributes taken;
-	const uint32_t size = 13 + 8 * LOG_RECORD_HEADERS_MAX;
-	assert_int_equal(log_attributes_encode(&given, code), size);
-	assert_int_equal(log_attributes_decode(&taken, (struct log_bytes){code, size}), 0);
-	assert_true(taken.time_ns == 9 && taken.header_count == LOG_RECORD_HEADERS_MAX);
-	assert_memory_equal(taken.headers[0].name.data, "n", 1);
-	assert_non_null(taken.headers[0].value.data);
-	assert_true(taken.key.data == NULL && taken.headers[1].value.data == NULL);
-	assert_int_equal(log_attributes_decode(&taken, (struct log_bytes){code, size - 1}), -EBADMSG);
-	assert_int_equal(log_attributes_decode(&taken, (struct log_bytes){code, size + 8}), -EBADMSG);
-	given.header_count++;
-	assert_int_equal(log_attributes_encode(&given, code), -EMSGSIZE);
-}
-
 static void attributes_are_bounded_and_count_against_the_frame(void **state)
 {
-	struct log_attributes given = {.key = {zeros, LOG_ATTRIBUTES_SIZE_MAX - 11}};
+	static const unsigned char code[LOG_ATTRIBUTES_SIZE_MAX + 1];
 	struct log_frame *frame;
-	assert_int_equal(log_attributes_encode(&given, code), -EMSGSIZE);
-	given.key.size--;
-	assert_int_equal(log_attributes_encode(&given, code), LOG_ATTRIBUTES_SIZE_MAX);
 	assert_int_equal(log_frame_create(&frame), 0);
 	for (uint32_t left = LOG_FRAME_SIZE_MAX / LOG_ATTRIBUTES_SIZE_MAX; left > 0; left--) {
+		assert_int_equal(log_frame_fits_attributes(frame, 0, 1, LOG_ATTRIBUTES_SIZE_MAX), left > 1);
 		assert_int_equal(log_frame_add(frame, "", 0), 0);
 		assert_int_equal(log_frame_add_attributes(frame, (struct log_bytes){code, LOG_ATTRIBUTES_SIZE_MAX}),
 		                 left > 1 ? 0 : -ENOBUFS);
 	}
-	code[8]++; /* the size of the key */
-	assert_int_equal(log_frame_add_attributes(frame, (struct log_bytes){code, sizeof code}), -EBADMSG);
-	assert_int_equal(log_frame_add(frame, zeros, LOG_FRAME_SIZE_MAX - log_frame_size(frame) - LOG_RUN_SIZE), 0);
-	assert_int_equal(log_frame_add_runs(frame, &(struct log_run){.count = 1}, 1), -ENOBUFS);
+	assert_int_equal(log_frame_add_attributes(frame, (struct log_bytes){code, sizeof code}), -EMSGSIZE);
 	log_frame_unref(frame);
 }
 
@@ -224,7 +198,6 @@ int main(void)
 		cmocka_unit_test(a_frame_takes_the_most_runs_and_no_more),
 		cmocka_unit_test(a_run_that_goes_back_or_leaps_belongs_to_no_log),
 		cmocka_unit_test(attributes_follow_their_records_into_another_frame),
-		cmocka_unit_test(attributes_take_the_most_headers_and_no_more),
 		cmocka_unit_test(attributes_are_bounded_and_count_against_the_frame),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
