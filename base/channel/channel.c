@@ -358,6 +358,13 @@ static void on_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *buffer)
 	channel_flush(channel);
 }
 
+void channel_pause(struct channel *channel, bool paused)
+{
+	uv_stream_t *stream = (uv_stream_t *)&channel->tcp;
+	if (channel->state == STATE_OPEN)
+		(void)(paused ? uv_read_stop(stream) : uv_read_start(stream, on_alloc, on_read));
+}
+
 /* ---- Beginning ---- */
 
 int channel_begin(struct channel *channel)

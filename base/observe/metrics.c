@@ -51,13 +51,14 @@ static const char *const reasons[] = {
 	[STOPPED] = "stopped",       [CONDITION] = "condition", [SESSION] = "session",     [UNKNOWN] = "unknown",
 	[OTHER] = "other",           [NO_LOG] = "no_log",       [DAMAGE] = "damage",
 };
-static const char *const listeners[] = {[OBSERVE_GRPC] = "grpc", [OBSERVE_HTTP] = "http", [OBSERVE_PEER] = "peer"};
+static const char *const listeners[] = {
+	[OBSERVE_GRPC] = "grpc", [OBSERVE_HTTP] = "http", [OBSERVE_KAFKA] = "kafka", [OBSERVE_PEER] = "peer"};
 static const char *const refusals[] = {[OBSERVE_CROWDED] = "crowded",
                                        [OBSERVE_FILES] = "files",
                                        [OBSERVE_UNTRUSTED] = "untrusted",
                                        [OBSERVE_MALFORMED] = "malformed",
                                        [OBSERVE_LATE] = "late"};
-static const char *const interfaces[] = {"mount", "grpc", "http"};
+static const char *const interfaces[] = {"mount", "grpc", "http", "kafka"};
 static const char *const actions[] = {"produce", "consume", "observe", "admin", "any"};
 static const char *const watched[] = {
 #define WATCH(name, levels, fields, meaning) (name),

@@ -84,6 +84,7 @@ enum observe_metric {
 	OBSERVE_SCRUBBED_BYTES,
 	OBSERVE_ROUNDS,
 	OBSERVE_FUSE_REQUESTS,
+	OBSERVE_KAFKA_REQUESTS,
 	OBSERVE_SKIPPED_RECORDS,
 	OBSERVE_ELECTIONS,
 	OBSERVE_LEADER_CHANGES,
@@ -123,7 +124,7 @@ void observe_refused_appends(int status, uint64_t count);
 void observe_batch(uint64_t records, uint64_t bytes);
 
 /* Where connections come in. */
-enum observe_listener { OBSERVE_GRPC, OBSERVE_HTTP, OBSERVE_PEER, OBSERVE_LISTENER_COUNT };
+enum observe_listener { OBSERVE_GRPC, OBSERVE_HTTP, OBSERVE_KAFKA, OBSERVE_PEER, OBSERVE_LISTENER_COUNT };
 /* Tells how many connections a listener has. */
 void observe_connections(enum observe_listener listener, uint64_t count);
 /* Why a connection was refused or closed. */

@@ -1,0 +1,308 @@
+/* A client's bytes, cut into requests. Input that cannot be taken yet waits in `unread`, and then in the kernel. Only the
+ * timer frees a connection. */
+#include "net/kafka/private.h"
+
+#include "base/chain/chain.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define HEADER_SIZE_MIN 10 /* bytes of a request without a client id and a body */
+
+/* ---- Closing ---- */
+
+void conn_tell(struct connection *connection, const char *topic, const char *reason)
+{
+	struct kafka *kafka = connection->kafka;
+	char principal[AUTH_TEXT_SIZE];
+	if (listener_now(kafka) >= kafka->tell_ms) {
+		kafka->tell_ms = listener_now(kafka) + 1000;
+		kafka->tellings = 0;
+	}
+	if (kafka->tellings++ < KAFKA_TELLINGS_MAX)
+		observe_event(OBSERVE_WARNING, "kafka_refused", OBSERVE_TEXT("address", connection->caller.address),
+		              OBSERVE_TEXT("principal", auth_text(&connection->caller.principal, principal)),
+		              OBSERVE_TEXT("topic", topic != NULL ? topic : ""), OBSERVE_TEXT("reason", reason));
+}
+
+static void drop_channel(struct connection *connection)
+{
+	if (connection->channel == NULL)
+		return;
+	channel_destroy(connection->channel);
+	connection->channel = NULL;
+	observe_connections(OBSERVE_KAFKA, --connection->kafka->connection_count);
+}
+
+void conn_close(struct connection *connection, enum observe_refusal refusal, const char *reason)
+{
+	if (reason != NULL) {
+		observe_refused_connection(OBSERVE_KAFKA, refusal);
+		conn_tell(connection, NULL, reason);
+	}
+	drop_channel(connection);
+	connection->dropping = true;
+}
+
+/* ---- Input ---- */
+
+static bool is_stranger(const struct connection *connection)
+{
+	return connection->caller.principal.kind == AUTH_NOBODY;
+}
+
+/* Makes room for the request whose size has come. False if it has to wait, or is refused. */
+static bool admit(struct connection *connection)
+{
+	const int64_t size = schema_load(connection->prefix, sizeof connection->prefix);
+	const char *const flaw = size < HEADER_SIZE_MIN || size > KAFKA_REQUEST_SIZE_MAX
+	                                 ? "a request has over 16 MiB, or the client does not speak Kafka's protocol"
+	                         : size > KAFKA_SMALL_SIZE && is_stranger(connection)
+	                                 ? "a request before the login has over 32 KiB"
+	                                 : NULL;
+	if (flaw != NULL) {
+		conn_close(connection, OBSERVE_MALFORMED, flaw);
+		return false;
+	}
+	if (connection->request_count >= KAFKA_PIPELINE_COUNT || connection->request_size >= KAFKA_PIPELINE_SIZE ||
+	    (listener_is_full(connection->kafka) && (size > KAFKA_SMALL_SIZE || connection->first != NULL)))
+		return false;
+	connection->incoming = request_create(connection, (uint32_t)size);
+	connection->received = 0;
+	connection->used_ms = listener_now(connection->kafka);
+	if (connection->incoming == NULL)
+		conn_close(connection, OBSERVE_CROWDED, "there is no memory for a request");
+	return connection->incoming != NULL;
+}
+
+/* Takes in bytes and starts the requests that they complete, as far as it may. Returns how many it took. */
+static size_t take(struct connection *connection, const unsigned char *data, size_t size)
+{
+	size_t taken = 0;
+	while (!connection->dropping && !listener_stopping(connection->kafka)) {
+		struct request *request = connection->incoming;
+		const size_t missing = (request != NULL ? request->size : sizeof connection->prefix) -
+		                       connection->received;
+		const size_t piece = missing < size - taken ? missing : size - taken;
+		if (piece > 0)
+			memcpy((request != NULL ? request->bytes : connection->prefix) + connection->received,
+			       data + taken, piece);
+		taken += piece;
+		connection->received += (uint32_t)piece;
+		if (piece < missing || (request == NULL ? !admit(connection) : !request_may_start(request)))
+			break;
+		if (request == NULL)
+			continue;
+		connection->incoming = NULL;
+		connection->received = 0;
+		request_start(request);
+	}
+	return connection->dropping ? size : taken;
+}
+
+/* Whether input is complete that has not been taken. */
+static bool is_blocked(const struct connection *connection)
+{
+	const struct request *request = connection->incoming;
+	return !connection->dropping &&
+	       connection->received == (request != NULL ? request->size : sizeof connection->prefix);
+}
+
+static void keep(struct connection *connection, const unsigned char *data, size_t size)
+{
+	struct service_buffer *unread = &connection->unread;
+	if (connection->unread_size + size > unread->capacity) {
+		const size_t capacity = 2 * (connection->unread_size + size);
+		void *more = realloc(unread->data, capacity);
+		if (more == NULL) {
+			conn_close(connection, OBSERVE_CROWDED, "there is no memory for a request");
+			return;
+		}
+		*unread = (struct service_buffer){more, capacity};
+	}
+	memcpy((char *)unread->data + connection->unread_size, data, size);
+	connection->unread_size += size;
+}
+
+/* A little is read ahead, so that a client's leaving is noticed while its request waits. */
+static void pace(struct connection *connection)
+{
+	const bool pause = connection->unread_size > KAFKA_SMALL_SIZE;
+	if (connection->channel != NULL && pause != connection->paused)
+		channel_pause(connection->channel, pause);
+	connection->paused = pause;
+}
+
+static void advance(void *arg)
+{
+	struct connection *connection = arg;
+	request_resume(connection);
+	const size_t taken = take(connection, connection->unread.data, connection->unread_size);
+	connection->unread_size -= taken;
+	if (connection->unread_size == 0) {
+		free(connection->unread.data);
+		connection->unread = (struct service_buffer){0};
+	} else if (taken > 0) {
+		memmove(connection->unread.data, (char *)connection->unread.data + taken, connection->unread_size);
+	}
+	pace(connection);
+}
+
+void conn_soon(struct connection *connection)
+{
+	const bool waits = connection->last != NULL && connection->last->waiting;
+	if (connection->channel != NULL && (waits || is_blocked(connection)))
+		channel_soon(connection->channel);
+}
+
+/* ---- Its channel ---- */
+
+/* By its certificate, or without TLS by the user of its process. Returns why it is refused, or NULL. */
+static const char *identify(const struct connection *connection, struct auth_principal *principal)
+{
+	const struct tls_context *tls = connection->kafka->options.tls;
+	const struct tls_identity *identity = channel_identity(connection->channel);
+	if (tls == NULL) {
+		/* The kernel does not tell the user's groups. */
+		*principal = (struct auth_principal){.kind = AUTH_USER, .gid = (gid_t)-1};
+		return channel_peer_uid(channel_socket(connection->channel), &principal->uid) == 0
+		               ? NULL
+		               : "the kernel does not tell whose process it is";
+	}
+	*principal = (struct auth_principal){.kind = AUTH_NOBODY};
+	if (identity == NULL)
+		return NULL;
+	*principal = (struct auth_principal){.kind = AUTH_CERTIFICATE, .name = identity->name};
+	return strcmp(identity->cluster, tls_context_identity(tls)->cluster) == 0
+	               ? NULL
+	               : "its certificate is for another cluster";
+}
+
+static void set_caller(struct connection *connection, const struct auth_principal *principal)
+{
+	char address[CHANNEL_ADDRESS_SIZE];
+	channel_address(connection->channel, address);
+	gate_init(&connection->caller, "kafka", connection->kafka->service, connection->kafka->options.auth, principal,
+	          address);
+}
+
+static void on_opened(void *arg)
+{
+	struct connection *connection = arg;
+	struct auth_principal principal;
+	const char *flaw = identify(connection, &principal);
+	if (flaw != NULL)
+		conn_close(connection, OBSERVE_UNTRUSTED, flaw);
+	else
+		set_caller(connection, &principal);
+}
+
+static void on_bytes(void *arg, const void *data, size_t size)
+{
+	struct connection *connection = arg;
+	const size_t taken = connection->unread_size == 0 ? take(connection, data, size) : 0;
+	if (taken < size)
+		keep(connection, (const unsigned char *)data + taken, size - taken);
+	pace(connection);
+}
+
+/* What has arrived is still carried out: a producer with acks=0 leaves without waiting. */
+static void on_over(void *arg, int status, const char *sentence)
+{
+	struct connection *connection = arg;
+	if (status == -EACCES || status == -EPROTO)
+		conn_close(connection, status == -EACCES ? OBSERVE_UNTRUSTED : OBSERVE_MALFORMED, sentence);
+	drop_channel(connection);
+}
+
+static const struct channel_ops channel_ops = {
+	.opened = on_opened, .bytes = on_bytes, .soon = advance, .drained = advance, .closed = on_over};
+
+/* ---- Its life ---- */
+
+static void limit_crowd(struct kafka *kafka)
+{
+	struct connection *oldest = NULL;
+	size_t strangers = 0;
+	if (kafka->connection_count > KAFKA_CONNECTIONS_MAX) {
+		conn_close(kafka->connections, OBSERVE_CROWDED, "there are 4,096 connections");
+		return;
+	}
+	for (struct connection *at = kafka->connections; kafka->options.tls != NULL && at != NULL; at = at->next) {
+		if (at->channel != NULL && is_stranger(at)) {
+			oldest = at;
+			strangers++;
+		}
+	}
+	if (strangers > KAFKA_STRANGERS_MAX)
+		conn_close(oldest, OBSERVE_CROWDED, "256 newer connections have not logged in either");
+}
+
+void conn_accept(struct kafka *kafka)
+{
+	const struct kafka_options *options = &kafka->options;
+	struct tls_context *tls = options->tls != NULL && options->tls_now != NULL ? options->tls_now(options->tls_arg)
+	                                                                           : options->tls;
+	struct connection *connection = calloc(1, sizeof *connection);
+	const int rc = connection == NULL
+	                       ? -ENOMEM
+	                       : channel_accept(&connection->channel, kafka->channels, (uv_stream_t *)&kafka->listener,
+	                                        tls, options->tls_1_2 ? TLS_ACCEPT_ANYBODY_1_2 : TLS_ACCEPT_ANYBODY,
+	                                        &channel_ops, connection);
+	/* The loop listens no more until this one has been accepted. */
+	kafka->accept_again = rc == -ENOMEM;
+	if (rc == -EMFILE)
+		observe_refused_connection(OBSERVE_KAFKA, OBSERVE_FILES);
+	if (rc != 0) {
+		free(connection);
+		return;
+	}
+	connection->kafka = kafka;
+	connection->since_ms = connection->used_ms = listener_now(kafka);
+	set_caller(connection, &(struct auth_principal){.kind = AUTH_NOBODY});
+	CHAIN_JOIN(kafka->connections, connection, next, place);
+	observe_connections(OBSERVE_KAFKA, ++kafka->connection_count);
+	limit_crowd(kafka);
+}
+
+static void destroy(struct connection *connection)
+{
+	CHAIN_LEAVE(connection, next, place);
+	if (connection->incoming != NULL)
+		request_destroy(connection->incoming);
+	free(connection->unread.data);
+	free(connection);
+}
+
+static void check_times(struct connection *connection, uint64_t now_ms)
+{
+	const struct kafka *kafka = connection->kafka;
+	const bool idle = connection->first == NULL;
+	if (is_stranger(connection) && now_ms > connection->since_ms + KAFKA_LOGIN_MS)
+		conn_close(connection, OBSERVE_LATE, "it has not logged in within 10 s");
+	else if (connection->incoming != NULL && !is_blocked(connection) &&
+	         now_ms > connection->used_ms + KAFKA_ARRIVAL_MS)
+		conn_close(connection, OBSERVE_LATE, "a request has not arrived within a minute");
+	else if (listener_stopping(kafka) ? (idle && channel_backlog(connection->channel) == 0) ||
+	                                            now_ms > kafka->stop_ms + KAFKA_DRAIN_MS
+	                                  : idle && now_ms > connection->used_ms + KAFKA_IDLE_MS)
+		drop_channel(connection);
+}
+
+void conn_tick_all(struct kafka *kafka)
+{
+	size_t answer_size = 0;
+	for (struct connection *connection = kafka->connections, *next; connection != NULL; connection = next) {
+		next = connection->next;
+		if (connection->first != NULL || is_blocked(connection))
+			advance(connection);
+		if (connection->channel != NULL)
+			check_times(connection, listener_now(kafka));
+		if (connection->channel != NULL)
+			answer_size += channel_backlog(connection->channel);
+		else if (connection->first == NULL && (!is_blocked(connection) || listener_stopping(kafka)))
+			destroy(connection);
+	}
+	kafka->answer_size = answer_size;
+}

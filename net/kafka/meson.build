@@ -1,0 +1,8 @@
+kafka_codec_deps = [dependency('zlib'), dependency('liblz4'), dependency('libzstd'), dependency('snappy')]
+kafka_lib = static_library('kafka',
+  'apis.c', 'batch.c', 'codec.c', 'codes.c', 'conn.c', 'listener.c', 'request.c', 'schema.c', 'topic.c',
+  'fetch.c', 'list_offsets.c', 'metadata.c', 'produce.c',
+  include_directories: root, implicit_include_directories: false,
+  dependencies: [error_dep, service_dep, gate_dep, auth_dep, observe_dep, trace_dep, tls_dep, channel_dep, kafka_codec_deps,
+    isal_dep, dependency('libuv')])
+kafka_dep = declare_dependency(link_with: kafka_lib, dependencies: [service_dep, gate_dep, auth_dep, channel_dep])

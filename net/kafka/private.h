@@ -1,0 +1,243 @@
+/* The inside of the Kafka listener.
+ *
+ *   listener.c       its life, and its timer
+ *   conn.c           a connection: its bytes, cut into requests, and its limits
+ *   request.c        a request from decoding to answering, and what it may wait for
+ *   apis.c           the table of requests, and ApiVersions
+ *   schema.c         messages as tables        codes.c   error codes
+ *   batch.c          record batches            codec.c   their compression
+ *   topic.c          topics and partitions as logs
+ *   metadata.c, produce.c, fetch.c, list_offsets.c    a request each, with its messages
+ *
+ * A connection works on one request at a time, as a Kafka broker does. Only Produce requests overlap, and they are answered
+ * in order. A request always runs to its answer, even if its client has gone: so its connection outlives it. */
+#ifndef CLOG_NET_KAFKA_PRIVATE_H
+#define CLOG_NET_KAFKA_PRIVATE_H
+
+#include "base/channel/channel.h"
+#include "base/observe/observe.h"
+#include "net/kafka/batch.h"
+#include "net/kafka/codes.h"
+#include "net/kafka/kafka.h"
+#include "net/kafka/schema.h"
+#include "service/gate/gate.h"
+
+#include <uv.h>
+
+#define KAFKA_CONNECTIONS_MAX 4096u        /* past it new ones are closed at once */
+#define KAFKA_STRANGERS_MAX 256u           /* that have not logged in; past it the oldest is closed */
+#define KAFKA_LOGIN_MS 10000u              /* for TLS and the login */
+#define KAFKA_IDLE_MS 600000u              /* a connection without requests for that long is closed */
+#define KAFKA_SILENCE_MS 20000u            /* a client that takes no bytes for that long is gone */
+#define KAFKA_ARRIVAL_MS 60000u            /* from a request's first byte to its last */
+#define KAFKA_REQUEST_SIZE_MAX (16u << 20) /* bytes */
+#define KAFKA_SMALL_SIZE (32u << 10)       /* bytes of a request before login, and of one that never waits for memory */
+#define KAFKA_PIPELINE_COUNT 1024u         /* requests of a connection under way; past it, it is not read */
+#define KAFKA_PIPELINE_SIZE (8u << 20)     /* and their bytes */
+#define KAFKA_MEMORY_SIZE (256u << 20)     /* bytes of all requests and unsent answers; past it large ones wait */
+#define KAFKA_FETCH_SIZE_MAX (8u << 20)    /* bytes of records in an answer */
+#define KAFKA_FETCH_WAIT_MAX_MS 300000u    /* that a Fetch waits for records */
+#define KAFKA_DECOMPRESS_TICK_SIZE                                                                                     \
+	(16u << 20)            /* bytes; further batches wait for the next tick, so that Raft keeps its turns */
+#define KAFKA_DRAIN_MS 5000u   /* how long clients may take to read their answers at a stop */
+#define KAFKA_TICK_MS 25u      /* how often times are looked at */
+#define KAFKA_TELLINGS_MAX 10u /* events of refusals in a second */
+
+struct request;
+
+struct kafka {
+	uv_loop_t *loop;
+	struct service *service;
+	struct kafka_options options; /* its texts are not kept; tls is a reference */
+	char address[SERVICE_ADDRESS_SIZE];
+	struct channels *channels;
+	uv_tcp_t listener;
+	uv_timer_t timer;
+	unsigned open_handles;
+	bool accept_again;
+	struct connection *connections; /* newest first */
+	size_t connection_count;
+	size_t request_size, answer_size; /* bytes that count towards KAFKA_MEMORY_SIZE */
+	uint64_t tell_ms;
+	unsigned tellings;
+	uint64_t warn_ms;        /* metadata.c: when brokers may be warned of again */
+	uint64_t confirmed_term; /* fetch.c: in which this leader's ends of the logs were confirmed */
+	/* produce.c */
+	struct batch_unpacker unpacker;
+	struct request *stalled, **stalled_last; /* wait for room in the service's queue, or for the next tick */
+	bool awaits_room;
+	/* Set by kafka_stop. */
+	void (*done)(void *arg);
+	void *done_arg;
+	uint64_t stop_ms;
+};
+
+struct connection {
+	struct kafka *kafka;
+	struct connection *next, **place;
+	struct channel *channel;   /* NULL: closed */
+	struct gate_caller caller; /* AUTH_NOBODY until it has logged in */
+	uint64_t since_ms, used_ms;
+	/* Input: the size of the next request, that request, and bytes that have to wait. */
+	unsigned char prefix[4];
+	uint32_t received; /* bytes of the prefix, then of the request */
+	struct request *incoming;
+	struct service_buffer unread;
+	size_t unread_size;
+	bool paused;
+	bool dropping;                /* further input is thrown away */
+	struct request *first, *last; /* under way */
+	size_t request_count, request_size;
+	uint32_t fetch_turn;   /* fetch.c: which partition comes first */
+	int16_t produce_error; /* produce.c: the last one that makes a client send a batch again, and when */
+	uint64_t produce_error_ms;
+};
+
+/* A kind of request. */
+struct api {
+	const char *name;
+	int16_t key, oldest, newest;             /* the versions that are advertised and understood */
+	const struct schema *request, *response; /* request NULL: its body is not read */
+	size_t state_size;
+	/* Begins the work, which ends with request_reply: now or later. */
+	void (*start)(struct request *request);
+	bool open; /* it may come before the login */
+};
+
+typedef void (*request_cb)(struct request *request);
+
+struct request {
+	struct kafka *kafka;
+	struct connection *connection;
+	const struct api *api;
+	int16_t version;
+	const char *client_id;           /* NULL: none */
+	void *asked;                     /* decoded by api->request */
+	void *answer;                    /* zeroed, for api->response */
+	void *state;                     /* api->state_size zeroed bytes, the handler's own */
+	struct service_command command;  /* for request_command */
+	bool confirmed;                  /* set by request_confirm */
+	bool silent;                     /* the handler sets it: the client expects no answer */
+	void *owned;                     /* the handler may set it: freed with the request */
+	struct topic_creation *creation; /* topic.c */
+	/* Private to request.c and conn.c. */
+	struct request *next;
+	struct schema_memory memory;
+	size_t counted; /* bytes */
+	int32_t correlation;
+	bool proceeded, answered, waiting, failed, denied;
+	request_cb then;
+	uint64_t deadline_ms, unconfirmed;
+	struct service_refresh refresh;
+	uint32_t size;
+	unsigned char bytes[];
+};
+
+/* ---- listener.c ---- */
+
+uint64_t listener_now(const struct kafka *kafka);
+bool listener_stopping(const struct kafka *kafka);
+bool listener_leads(const struct kafka *kafka);
+/* Whether requests and unsent answers have used up KAFKA_MEMORY_SIZE. */
+bool listener_is_full(const struct kafka *kafka);
+
+/* ---- conn.c ---- */
+
+void conn_accept(struct kafka *kafka);
+/* Has it take further input, and resume a request that is due, before the loop waits. */
+void conn_soon(struct connection *connection);
+/* Emits kafka_refused, unless there are too many of them. topic may be NULL. */
+void conn_tell(struct connection *connection, const char *topic, const char *reason);
+/* Closes it after what was answered so far, and drops its further input. Requests under way run on. With a reason it also
+ * emits an event and counts the refusal. */
+void conn_close(struct connection *connection, enum observe_refusal refusal, const char *reason);
+void conn_tick_all(struct kafka *kafka);
+
+/* ---- request.c: for conn.c ---- */
+
+/* Allocates one of that many bytes; NULL without memory. */
+struct request *request_create(struct connection *connection, uint32_t size);
+void request_destroy(struct request *request);
+/* Whether the one whose bytes are complete may start now. */
+bool request_may_start(const struct request *request);
+/* Decodes and starts it; or destroys it and closes the connection. */
+void request_start(struct request *request);
+/* Resumes the connection's waiting request, if that is due. */
+void request_resume(struct connection *connection);
+
+/* ---- request.c: for handlers ---- */
+
+/* Zeroed memory that lives as long as the request. After NULL the handler just calls request_reply, which then closes the
+ * connection. */
+void *request_allocate(struct request *request, size_t size);
+/* Gives an array of a message n zeroed items. False as above. */
+#define REQUEST_ARRAY(request, array, n)                                                                               \
+	((array).count = (uint32_t)(n),                                                                                \
+	 ((array).items = request_allocate(request, (array).count * sizeof *(array).items)) != NULL)
+/* A copy of a string in such memory; NULL for NULL, and as above. */
+const char *request_copy(struct request *request, const char *string);
+/* Sends request->answer, and frees the request. The answer may borrow from anything, unless request_proceed was called. It never
+ * starts or resumes another request from within. */
+void request_reply(struct request *request);
+/* Lets the next request start meanwhile, if it is of the same kind. */
+void request_proceed(struct request *request);
+
+/* Calls then(request) later from the loop: at most KAFKA_TICK_MS before the deadline, soon after request_wake, or once the
+ * request is cut short. */
+void request_wait(struct request *request, uint64_t deadline_ms, request_cb then);
+void request_wake(struct request *request);
+/* Whether its client has gone or the listener is stopping: it must not wait any more. */
+bool request_is_cut_short(const struct request *request);
+/* Gives request->command to the gate and the service, and records it. SERVICE_PENDING: then(request) is called later, with the
+ * outcome in the command. Otherwise an error, which is also the command's status. */
+int request_command(struct request *request, request_cb then);
+/* Why that command failed, for the client to show; it lives as long as the request. NULL if it has not. */
+const char *request_reason(struct request *request);
+/* Brings the logs up to date (service/refresh.h), and calls then(request), now or later. request->confirmed says whether a
+ * leader has vouched for them. */
+void request_confirm(struct request *request, request_cb then);
+
+/* ---- apis.c ---- */
+
+/* NULL-terminated. */
+extern const struct api *const apis[];
+/* NULL if there is none. */
+const struct api *apis_find(int16_t key);
+extern const struct api apis_versions, metadata_api, produce_api, produce_init_api, fetch_api, list_offsets_api;
+
+/* ---- topic.c ---- */
+
+/* Why no topic can have that name, as a static sentence; NULL: one can. */
+const char *topic_flaw(const char *topic);
+/* Writes the name of a partition's log, and returns it; NULL if there can be none. */
+const char *topic_log_name(const char *topic, int32_t partition, char name[SERVICE_LOG_NAME_SIZE]);
+/* The reverse: writes a log's topic, and returns its partition. */
+int32_t topic_of_log(const char *name, char topic[SERVICE_LOG_NAME_SIZE]);
+/* Gives a partition's log, as far as this member knows. -ENOENT. */
+int topic_find(const struct kafka *kafka, const char *topic, int32_t partition, struct service_log *log);
+/* How many partitions it has; 0: it does not exist. */
+uint32_t topic_partitions(const struct kafka *kafka, const char *topic);
+/* Checks a topic's name and the caller's right on it (gate_check). Returns Kafka's code. */
+int16_t topic_check(struct request *request, unsigned action, const char *topic);
+/* Creates the partitions from `first` up to `count`, highest first so that they appear together. The topic is borrowed
+ * meanwhile. Returns and ends as request_command does; -EEXIST only if partition `first` exists. */
+int topic_create(struct request *request, const char *topic, uint32_t first, uint32_t count, request_cb then);
+
+/* ---- metadata.c ---- */
+
+/* A member as clients know it. */
+#define METADATA_BROKER(F, A, m)                                                                                       \
+	F(m, INT32, id, 0)                                                                                             \
+	F(m, STRING, host, 0)                                                                                          \
+	F(m, INT32, port, 0)                                                                                           \
+	F(m, STRING, rack, 1, .nullable = true)
+SCHEMA(broker, METADATA_BROKER);
+/* Describes a member; its host lives as long as the request. False if its address is not known, also for member 0. */
+bool metadata_broker(struct request *request, uint64_t member, struct broker *broker);
+
+/* ---- produce.c ---- */
+
+void produce_resume(struct kafka *kafka);
+void produce_finish(struct kafka *kafka);
+
+#endif

@@ -1,0 +1,360 @@
+/* Produce: each partition's batch becomes one append. And InitProducerId. */
+#include "net/kafka/private.h"
+
+#include <errno.h>
+#include <string.h>
+
+/* After an error that makes a client send a batch again, the batches that it sent meanwhile have a gap before them. A client
+ * takes a gap for lost data, so for this long they get the same error instead. */
+#define GAP_EXPECTED_MS 5000u
+
+#define ASKED_PARTITION(F, A, m)                                                                                       \
+	F(m, INT32, index, 0)                                                                                          \
+	F(m, BYTES, batch, 0, .nullable = true)
+SCHEMA(asked_partition, ASKED_PARTITION);
+
+#define ASKED_TOPIC(F, A, m)                                                                                           \
+	F(m, STRING, name, 0)                                                                                          \
+	A(m, asked_partition, partitions, 0)
+SCHEMA(asked_topic, ASKED_TOPIC);
+
+#define ASKED(F, A, m)                                                                                                 \
+	F(m, STRING, transaction, 3, .nullable = true)                                                                 \
+	F(m, INT16, acks, 0)                                                                                           \
+	F(m, INT32, timeout_ms, 0)                                                                                     \
+	A(m, asked_topic, topics, 0)
+SCHEMA(asked, ASKED);
+
+#define PARTITION(F, A, m)                                                                                             \
+	F(m, INT32, index, 0)                                                                                          \
+	F(m, INT16, error, 0)                                                                                          \
+	F(m, INT64, offset, 0)                                                                                         \
+	F(m, INT64, append_time_ms, 2)                                                                                 \
+	F(m, INT64, first_offset, 5)
+SCHEMA(partition, PARTITION);
+
+#define TOPIC(F, A, m)                                                                                                 \
+	F(m, STRING, name, 0)                                                                                          \
+	A(m, partition, partitions, 0)
+SCHEMA(topic, TOPIC);
+
+#define ANSWER(F, A, m)                                                                                                \
+	A(m, topic, topics, 0)                                                                                         \
+	F(m, INT32, throttle_ms, 1)
+SCHEMA(answer, ANSWER);
+
+/* A partition of a request. */
+struct part {
+	struct service_append append; /* first: its callback gets this address */
+	const struct topic *topic;
+	struct partition *answer;
+	struct service_bytes batch;
+};
+
+struct produce {
+	struct part *parts;
+	uint32_t count, begun, pending;
+	bool confirmed; /* the leader was asked about a partition that is unknown here */
+	struct request *next_stalled;
+};
+
+/* ---- Answers ---- */
+
+static void finish(struct request *request)
+{
+	const struct produce *produce = request->state;
+	struct connection *connection = request->connection;
+	const uint64_t now_ms = listener_now(request->kafka);
+	bool failed = false;
+	for (uint32_t i = 0; i < produce->count; i++) {
+		int16_t *error = &produce->parts[i].answer->error;
+		failed = failed || *error != KAFKA_OK;
+		if (*error == KAFKA_NOT_LEADER_OR_FOLLOWER || *error == KAFKA_REQUEST_TIMED_OUT ||
+		    *error == KAFKA_STORAGE_ERROR || *error == KAFKA_CORRUPT_MESSAGE ||
+		    *error == KAFKA_UNKNOWN_TOPIC_OR_PARTITION) {
+			connection->produce_error = *error;
+			connection->produce_error_ms = now_ms;
+		} else if (*error == KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER && connection->produce_error != KAFKA_OK &&
+		           now_ms < connection->produce_error_ms + GAP_EXPECTED_MS) {
+			*error = connection->produce_error;
+		}
+		if (*error == KAFKA_STORAGE_ERROR && request->version < 4)
+			*error = KAFKA_NOT_LEADER_OR_FOLLOWER;
+	}
+	/* That is the only way to tell a client that wants no answers. */
+	if (failed && request->silent)
+		conn_close(connection, OBSERVE_MALFORMED, NULL);
+	request_reply(request);
+}
+
+static void end_span(const struct part *part)
+{
+	const struct service_append *append = &part->append;
+	trace_add(&(struct trace_span){
+		.scope = append->span,
+		.kind = TRACE_SERVER,
+		.name = "kafka Produce",
+		.attributes = {TRACE_TEXT("messaging.system", "kafka"),
+	                       TRACE_TEXT("messaging.destination.name", part->topic->name),
+	                       TRACE_NUMBER("clog.partition", part->answer->index),
+	                       TRACE_NUMBER("clog.records", append->count),
+	                       append->status == 0 ? TRACE_NUMBER("clog.offset", append->first_offset)
+	                                           : TRACE_TEXT("error.type", strerrorname_np(-append->status))},
+		.error = append->status == 0 ? NULL : strerrordesc_np(-append->status)});
+}
+
+static void on_appended(struct service_append *append, void *arg)
+{
+	struct request *request = arg;
+	struct produce *produce = request->state;
+	const struct part *part = (struct part *)append;
+	part->answer->error = codes_of(append->status);
+	part->answer->offset = append->status == 0 ? (int64_t)append->first_offset : -1;
+	if (append->span.context.sampled)
+		end_span(part);
+	if (append->status == -EPROTONOSUPPORT)
+		conn_tell(request->connection, part->topic->name, service_error(append->status)->message);
+	if (--produce->pending == 0 && produce->begun == produce->count)
+		finish(request);
+}
+
+/* ---- Appending ---- */
+
+/* A batch's span continues the trace that its first record names, as OpenTelemetry's producers do in a header. */
+static struct trace_scope begin_span(const struct service_batch *batch)
+{
+	static const char name[] = "traceparent";
+	struct service_attributes attributes;
+	struct trace_context parent = {0};
+	service_attributes_decode(
+		&attributes, (struct service_bytes){batch->attributes,
+	                                            batch->attribute_sizes != NULL ? batch->attribute_sizes[0] : 0});
+	for (const struct service_header *header = attributes.headers;
+	     header < attributes.headers + attributes.header_count; header++)
+		if (header->name.size == sizeof name - 1 && memcmp(header->name.data, name, sizeof name - 1) == 0 &&
+		    header->value.data != NULL)
+			trace_parse(header->value.data, header->value.size, &parent);
+	return trace_enter(&parent);
+}
+
+/* Appends a part, or sets its error. -EAGAIN: it has to wait for room; -ENOENT: its log is not known here. */
+static int append_part(struct request *request, struct part *part)
+{
+	struct kafka *kafka = request->kafka;
+	struct batch_unpacker *unpacker = &kafka->unpacker;
+	struct service_log log;
+	if (topic_find(kafka, part->topic->name, part->answer->index, &log) != 0)
+		return -ENOENT;
+	if (unpacker->work >= KAFKA_DECOMPRESS_TICK_SIZE)
+		return -EAGAIN;
+	part->answer->error = batch_unpack(unpacker, part->batch);
+	if (part->answer->error != KAFKA_OK) {
+		observe_refused_appends(part->answer->error == KAFKA_MESSAGE_TOO_LARGE ? -EMSGSIZE : -EBADMSG, 1);
+		conn_tell(request->connection, part->topic->name, unpacker->flaw);
+		return 0;
+	}
+	const struct service_target target = {log.id, SERVICE_ANYWHERE,
+	                                      .producer = unpacker->producer.id != 0 ? &unpacker->producer : NULL};
+	const int rc = service_append_to(kafka->service, &part->append, &target, &unpacker->records.batch, on_appended,
+	                                 request);
+	if (rc == -EAGAIN)
+		return rc;
+	if (rc == -EMSGSIZE)
+		observe_refused_appends(rc, 1);
+	if (rc == SERVICE_PENDING && trace_on())
+		part->append.span = begin_span(&unpacker->records.batch);
+	part->answer->error = codes_of(rc);
+	part->answer->first_offset = (int64_t)log.first_offset;
+	((struct produce *)request->state)->pending += rc == SERVICE_PENDING;
+	return 0;
+}
+
+static void on_confirmed(struct request *request);
+
+/* Goes through the parts in order. False if it has to wait for room. The request may be gone after true. */
+static bool append_parts(struct request *request)
+{
+	struct produce *produce = request->state;
+	for (; produce->begun < produce->count; produce->begun++) {
+		struct part *part = &produce->parts[produce->begun];
+		const int rc = part->answer->error == KAFKA_OK ? append_part(request, part) : 0;
+		if (rc == -EAGAIN)
+			return false;
+		if (rc == -ENOENT && !produce->confirmed) {
+			request_confirm(request, on_confirmed);
+			return true;
+		}
+		if (rc == -ENOENT)
+			part->answer->error = request->confirmed ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION
+			                                         : KAFKA_NOT_LEADER_OR_FOLLOWER;
+	}
+	if (produce->pending == 0)
+		finish(request);
+	else
+		request_proceed(request);
+	return true;
+}
+
+/* ---- Waiting for room: first come, first served ---- */
+
+static void on_room(void *arg);
+
+static void ask_for_room(struct kafka *kafka)
+{
+	if (kafka->awaits_room || kafka->unpacker.work >= KAFKA_DECOMPRESS_TICK_SIZE)
+		return;
+	kafka->awaits_room = true;
+	service_ready(kafka->service, on_room, kafka);
+}
+
+static void resume_stalled(struct kafka *kafka)
+{
+	while (kafka->stalled != NULL) {
+		struct request *request = kafka->stalled, **next = &((struct produce *)request->state)->next_stalled;
+		struct request **const last = kafka->stalled_last;
+		kafka->stalled = *next;
+		kafka->stalled_last = *next == NULL ? &kafka->stalled : last;
+		if (!append_parts(request)) {
+			kafka->stalled = request;
+			kafka->stalled_last = last;
+			ask_for_room(kafka);
+			return;
+		}
+	}
+}
+
+static void on_room(void *arg)
+{
+	struct kafka *kafka = arg;
+	kafka->awaits_room = false;
+	resume_stalled(kafka);
+}
+
+static void append_in_turn(struct request *request)
+{
+	struct kafka *kafka = request->kafka;
+	struct produce *produce = request->state;
+	if (kafka->stalled == NULL && append_parts(request))
+		return;
+	produce->next_stalled = NULL;
+	*kafka->stalled_last = request;
+	kafka->stalled_last = &produce->next_stalled;
+	ask_for_room(kafka);
+}
+
+static void on_confirmed(struct request *request)
+{
+	((struct produce *)request->state)->confirmed = true;
+	append_in_turn(request);
+}
+
+void produce_resume(struct kafka *kafka)
+{
+	kafka->unpacker.work = 0;
+	if (!kafka->awaits_room)
+		resume_stalled(kafka);
+}
+
+void produce_finish(struct kafka *kafka)
+{
+	service_unready(kafka->service, on_room, kafka);
+	kafka->awaits_room = false;
+	batch_unpacker_finish(&kafka->unpacker);
+}
+
+/* ---- Requests ---- */
+
+static int16_t check_topic(struct request *request, const char *topic, bool leads)
+{
+	const struct asked *asked = request->asked;
+	if (asked->acks < -1 || asked->acks > 1)
+		return KAFKA_INVALID_REQUIRED_ACKS;
+	if (asked->transaction != NULL)
+		return KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
+	const int16_t code = topic_check(request, AUTH_PRODUCE, topic);
+	return code != KAFKA_OK || leads ? code : KAFKA_NOT_LEADER_OR_FOLLOWER;
+}
+
+static void start(struct request *request)
+{
+	const struct asked *asked = request->asked;
+	struct answer *answer = request->answer;
+	struct produce *produce = request->state;
+	const bool leads = listener_leads(request->kafka);
+	size_t count = 0;
+	request->silent = asked->acks == 0;
+	for (uint32_t i = 0; i < asked->topics.count; i++)
+		count += asked->topics.items[i].partitions.count;
+	produce->parts = request_allocate(request, count * sizeof *produce->parts);
+	bool room = produce->parts != NULL && REQUEST_ARRAY(request, answer->topics, asked->topics.count);
+	for (uint32_t i = 0; room && i < asked->topics.count; i++) {
+		const struct asked_topic *from = &asked->topics.items[i];
+		struct topic *topic = &answer->topics.items[i];
+		const int16_t code = check_topic(request, from->name, leads);
+		topic->name = from->name;
+		room = REQUEST_ARRAY(request, topic->partitions, from->partitions.count);
+		for (uint32_t k = 0; room && k < from->partitions.count; k++) {
+			struct partition *partition = &topic->partitions.items[k];
+			*partition = (struct partition){from->partitions.items[k].index, code, -1, -1, -1};
+			produce->parts[produce->count++] = (struct part){
+				.topic = topic, .answer = partition, .batch = from->partitions.items[k].batch};
+		}
+	}
+	if (room)
+		append_in_turn(request);
+	else
+		request_reply(request);
+}
+
+/* Versions below 3 carry older message formats, which batch_unpack refuses. */
+const struct api produce_api = {"Produce", 0, 0, 7, &asked_schema, &answer_schema, sizeof(struct produce), start};
+
+/* ---- InitProducerId ---- */
+
+#define INIT(F, A, m)                                                                                                  \
+	F(m, STRING, transaction, 0, .nullable = true)                                                                 \
+	F(m, INT32, timeout_ms, 0)
+SCHEMA(init, INIT);
+
+#define PRODUCER(F, A, m)                                                                                              \
+	F(m, INT32, throttle_ms, 0)                                                                                    \
+	F(m, INT16, error, 0)                                                                                          \
+	F(m, INT64, id, 0)                                                                                             \
+	F(m, INT16, epoch, 0)
+SCHEMA(producer, PRODUCER);
+
+static void answer_producer(struct request *request, int16_t error)
+{
+	const bool issued = error == KAFKA_OK;
+	*(struct producer *)request->answer = (struct producer){0, error, issued ? (int64_t)request->command.value : -1,
+	                                                        issued ? 0 : -1};
+	request_reply(request);
+}
+
+/* Clients ask again after 14, and Java's gives up on most other codes. */
+static void on_issued(struct service_command *command, void *arg)
+{
+	struct request *request = arg;
+	const char *reason = command->status == -EPROTONOSUPPORT ? request_reason(request) : NULL;
+	if (reason != NULL)
+		conn_tell(request->connection, NULL, reason);
+	answer_producer(request, command->status == 0 ? KAFKA_OK : KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
+}
+
+static void start_init(struct request *request)
+{
+	if (((const struct init *)request->asked)->transaction != NULL) {
+		answer_producer(request, KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
+		return;
+	}
+	/* A producer serves all logs, so the right on any one is enough. */
+	int rc = gate_check(&request->connection->caller, AUTH_PRODUCE, NULL);
+	request->command.kind = SERVICE_NEW_PRODUCER;
+	if (rc == 0)
+		rc = service_command(request->kafka->service, &request->command, on_issued, request);
+	if (rc != SERVICE_PENDING)
+		answer_producer(request, rc == -EACCES || rc == -EKEYREJECTED ? KAFKA_CLUSTER_AUTHORIZATION_FAILED
+		                                                              : KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
+}
+
+const struct api produce_init_api = {"InitProducerId", 22, 0, 1, &init_schema, &producer_schema, 0, start_init};

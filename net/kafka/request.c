@@ -1,0 +1,245 @@
+#include "net/kafka/private.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define HEADER(F, A, m)                                                                                                \
+	F(m, INT16, key, 0)                                                                                            \
+	F(m, INT16, version, 0)                                                                                        \
+	F(m, INT32, correlation, 0)                                                                                    \
+	F(m, STRING, client_id, 0, .nullable = true)
+SCHEMA(header, HEADER);
+
+/* ---- Memory ---- */
+
+static void count(struct request *request, size_t size)
+{
+	request->kafka->request_size += size - request->counted;
+	request->connection->request_size += size - request->counted;
+	request->counted = size;
+}
+
+struct request *request_create(struct connection *connection, uint32_t size)
+{
+	struct request *request = malloc(sizeof *request + size);
+	if (request == NULL)
+		return NULL;
+	*request = (struct request){.kafka = connection->kafka, .connection = connection, .size = size};
+	count(request, sizeof *request + size);
+	return request;
+}
+
+void request_destroy(struct request *request)
+{
+	count(request, 0);
+	schema_free(&request->memory);
+	free(request->owned);
+	free(request);
+}
+
+void *request_allocate(struct request *request, size_t size)
+{
+	void *memory = schema_allocate(&request->memory, size);
+	request->failed = request->failed || memory == NULL;
+	count(request, sizeof *request + request->size + request->memory.size);
+	return memory;
+}
+
+const char *request_copy(struct request *request, const char *string)
+{
+	char *copy = string != NULL ? request_allocate(request, strlen(string) + 1) : NULL;
+	return copy != NULL ? memcpy(copy, string, strlen(string) + 1) : NULL;
+}
+
+/* ---- Starting ---- */
+
+bool request_may_start(const struct request *request)
+{
+	const struct connection *connection = request->connection;
+	const struct request *last = connection->last;
+	if (connection->channel != NULL && channel_busy(connection->channel))
+		return false;
+	return last == NULL || (last->proceeded && last->api->key == schema_load(request->bytes, 2));
+}
+
+/* Returns why the request is refused, or NULL. */
+static const char *decode(struct request *request, char text[SERVICE_REASON_SIZE])
+{
+	struct schema_input input = {request->bytes, request->bytes + request->size, &request->memory};
+	struct header header;
+	if (schema_decode(&input, &header_schema, 0, &header) != 0)
+		return "a request's header is malformed";
+	const struct api *api = request->api = apis_find(header.key);
+	request->version = header.version;
+	request->correlation = header.correlation;
+	request->client_id = header.client_id;
+	if (api == NULL || header.version < api->oldest || (header.version > api->newest && api != &apis_versions)) {
+		snprintf(text, SERVICE_REASON_SIZE, "version %d of request %d is not supported", header.version,
+		         header.key);
+		return text;
+	}
+	if (!api->open && request->connection->caller.principal.kind == AUTH_NOBODY)
+		return "it has not logged in: a certificate or SASL is needed";
+	request->asked = request_allocate(request, api->request != NULL ? api->request->size : 0);
+	int rc = request->failed        ? -ENOMEM
+	         : api->request != NULL ? schema_decode(&input, api->request, header.version, request->asked)
+	                                : 0;
+	request->answer = request_allocate(request, api->response->size);
+	request->state = request_allocate(request, api->state_size);
+	if (rc == 0 && !request->failed)
+		return NULL;
+	snprintf(text, SERVICE_REASON_SIZE, "a request %s %s", api->name,
+	         rc == -EBADMSG ? "is malformed"
+	         : rc == -E2BIG ? "has over 65,536 items"
+	                        : "finds no memory");
+	return text;
+}
+
+void request_start(struct request *request)
+{
+	struct connection *connection = request->connection;
+	char text[SERVICE_REASON_SIZE];
+	const char *flaw = decode(request, text);
+	if (flaw != NULL) {
+		conn_close(connection, OBSERVE_MALFORMED, flaw);
+		request_destroy(request);
+		return;
+	}
+	*(connection->last != NULL ? &connection->last->next : &connection->first) = request;
+	connection->last = request;
+	connection->request_count++;
+	observe_add(OBSERVE_KAFKA_REQUESTS, 1);
+	request->api->start(request);
+}
+
+void request_proceed(struct request *request)
+{
+	request->proceeded = true;
+	conn_soon(request->connection);
+}
+
+/* ---- Answering ---- */
+
+static void write_piece(void *arg, const void *data, size_t size)
+{
+	channel_write(arg, data, size);
+}
+
+static void send_answer(const struct request *request, struct channel *channel)
+{
+	unsigned char head[8];
+	const size_t size = schema_encode(request->api->response, request->version, request->answer, NULL, NULL);
+	schema_store(head, 4, (int64_t)size + 4);
+	schema_store(head + 4, 4, request->correlation);
+	channel_write(channel, head, sizeof head);
+	schema_encode(request->api->response, request->version, request->answer, write_piece, channel);
+	request->kafka->answer_size += size;
+}
+
+void request_reply(struct request *request)
+{
+	struct connection *connection = request->connection;
+	request->answered = true;
+	request->waiting = false;
+	if (request->failed)
+		conn_close(connection, OBSERVE_CROWDED, "there is no memory for an answer");
+	for (struct request *first; (first = connection->first) != NULL && first->answered;) {
+		connection->first = first->next;
+		connection->request_count--;
+		if (first->next == NULL)
+			connection->last = NULL;
+		if (connection->channel != NULL && !first->silent)
+			send_answer(first, connection->channel);
+		request_destroy(first);
+	}
+	conn_soon(connection);
+}
+
+/* ---- Waiting ---- */
+
+bool request_is_cut_short(const struct request *request)
+{
+	return request->connection->channel == NULL || listener_stopping(request->kafka);
+}
+
+void request_wait(struct request *request, uint64_t deadline_ms, request_cb then)
+{
+	request->waiting = true;
+	request->deadline_ms = deadline_ms;
+	request->then = then;
+}
+
+void request_wake(struct request *request)
+{
+	request->deadline_ms = 0;
+	conn_soon(request->connection);
+}
+
+void request_resume(struct connection *connection)
+{
+	struct request *request = connection->last;
+	if (request == NULL || !request->waiting ||
+	    (listener_now(request->kafka) + KAFKA_TICK_MS < request->deadline_ms && !request_is_cut_short(request)))
+		return;
+	request->waiting = false;
+	request->then(request);
+}
+
+static void on_commanded(struct service_command *command, void *arg)
+{
+	struct request *request = arg;
+	gate_record(&request->connection->caller, command, command->status, NULL);
+	request->then(request);
+}
+
+int request_command(struct request *request, request_cb then)
+{
+	struct gate_caller *caller = &request->connection->caller;
+	struct service_command *command = &request->command;
+	int rc = gate_judge(caller, command);
+	request->then = then;
+	request->denied = rc != 0;
+	if (rc == 0)
+		rc = service_command(request->kafka->service, command, on_commanded, request);
+	if (rc < 0)
+		command->status = rc;
+	if (rc < 0 && !request->denied)
+		gate_record(caller, command, rc, NULL);
+	return rc;
+}
+
+const char *request_reason(struct request *request)
+{
+	const int status = request->command.status;
+	char text[SERVICE_REASON_SIZE];
+	if (status == 0)
+		return NULL;
+	const char *reason = request->denied
+	                             ? request->connection->caller.refusal
+	                             : service_log_reason(request->kafka->service, &request->command, status, text);
+	if (reason == NULL)
+		reason = service_error(status)->message;
+	return request_copy(request, reason != NULL ? reason : strerror(-status));
+}
+
+static void on_refreshed(void *arg)
+{
+	struct request *request = arg;
+	struct service_state state;
+	service_state(request->kafka->service, &state);
+	request->confirmed = state.unconfirmed == request->unconfirmed;
+	request->then(request);
+}
+
+void request_confirm(struct request *request, request_cb then)
+{
+	struct service_state state;
+	service_state(request->kafka->service, &state);
+	request->unconfirmed = state.unconfirmed;
+	request->then = then;
+	if (service_refresh(request->kafka->service, &request->refresh, SERVICE_LOG_LIST, on_refreshed, request) ==
+	    SERVICE_DONE)
+		on_refreshed(request);
+}

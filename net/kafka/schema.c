@@ -1,0 +1,224 @@
+#include "net/kafka/schema.h"
+
+#include <errno.h>
+#include <stdalign.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define BLOCK_SIZE 960u /* bytes: malloc keeps blocks of this size at hand */
+
+/* What SCHEMA_ARRAY_MEMBER declares. */
+struct array {
+	char *items;
+	uint32_t count;
+};
+
+struct schema_block {
+	struct schema_block *next;
+	size_t left;
+	alignas(max_align_t) char bytes[];
+};
+
+void *schema_allocate(struct schema_memory *memory, size_t size)
+{
+	struct schema_block *block = memory->blocks;
+	size = (size + alignof(max_align_t) - 1) & ~(alignof(max_align_t) - 1);
+	if (block == NULL || block->left < size) {
+		const size_t room = size > BLOCK_SIZE ? size : BLOCK_SIZE;
+		block = malloc(sizeof *block + room);
+		if (block == NULL)
+			return NULL;
+		block->next = memory->blocks;
+		block->left = room;
+		memory->blocks = block;
+		memory->size += sizeof *block + room;
+	}
+	block->left -= size;
+	return memset(block->bytes + block->left, 0, size);
+}
+
+void schema_free(struct schema_memory *memory)
+{
+	for (struct schema_block *block = memory->blocks, *next; block != NULL; block = next) {
+		next = block->next;
+		free(block);
+	}
+	*memory = (struct schema_memory){0};
+}
+
+static bool is_present(const struct schema_field *field, int version)
+{
+	return version >= field->since && (field->before == 0 || version < field->before);
+}
+
+/* Bytes of an integer, or of the length or count that a field begins with. */
+static size_t head_size(enum schema_type type)
+{
+	return type <= SCHEMA_INT64 ? (size_t)1 << (type - SCHEMA_INT8) : type == SCHEMA_STRING ? 2 : 4;
+}
+
+/* ---- Decoding ---- */
+
+static void set_integer(enum schema_type type, void *member, int64_t value)
+{
+	if (type == SCHEMA_INT8)
+		*(int8_t *)member = (int8_t)value;
+	else if (type == SCHEMA_INT16)
+		*(int16_t *)member = (int16_t)value;
+	else if (type == SCHEMA_INT32)
+		*(int32_t *)member = (int32_t)value;
+	else if (type == SCHEMA_INT64)
+		*(int64_t *)member = value;
+}
+
+static int decode_string(struct schema_input *input, size_t size, const char **string)
+{
+	if (memchr(input->at, '\0', size) != NULL)
+		return -EBADMSG;
+	char *copy = schema_allocate(input->memory, size + 1);
+	if (copy == NULL)
+		return -ENOMEM;
+	*string = memcpy(copy, input->at, size);
+	input->at += size;
+	return 0;
+}
+
+/* NOLINTBEGIN(misc-no-recursion): as deep as the tables, whatever the input */
+static int decode_array(struct schema_input *input, const struct schema *schema, int version, uint32_t count,
+                        struct array *array)
+{
+	if (count > SCHEMA_ITEMS_MAX - input->items)
+		return -E2BIG;
+	input->items += count;
+	*array = (struct array){schema_allocate(input->memory, count * schema->size), count};
+	int rc = array->items == NULL ? -ENOMEM : 0;
+	for (uint32_t i = 0; rc == 0 && i < count; i++)
+		rc = schema_decode(input, schema, version, array->items + i * schema->size);
+	return rc;
+}
+
+static int decode_field(struct schema_input *input, const struct schema_field *field, int version, void *member)
+{
+	const size_t size = head_size(field->type);
+	if ((size_t)(input->end - input->at) < size)
+		return -EBADMSG;
+	const int64_t head = schema_load(input->at, size);
+	input->at += size;
+	set_integer(field->type, member, head);
+	if (field->type <= SCHEMA_INT64 || (head == -1 && field->nullable))
+		return 0;
+	if (head < 0 || head > input->end - input->at)
+		return -EBADMSG;
+	if (field->type == SCHEMA_STRING)
+		return decode_string(input, (size_t)head, member);
+	if (field->type == SCHEMA_ARRAY)
+		return decode_array(input, field->items, version, (uint32_t)head, member);
+	*(struct service_bytes *)member = (struct service_bytes){input->at, (uint32_t)head};
+	input->at += head;
+	return 0;
+}
+
+int schema_decode(struct schema_input *input, const struct schema *schema, int version, void *message)
+{
+	int rc = 0;
+	memset(message, 0, schema->size);
+	for (const struct schema_field *field = schema->fields; rc == 0 && field->type != SCHEMA_END; field++) {
+		if (is_present(field, version))
+			rc = decode_field(input, field, version, (char *)message + field->offset);
+		else
+			set_integer(field->type, (char *)message + field->offset, field->absent);
+	}
+	return rc;
+}
+
+/* ---- Encoding ---- */
+
+/* Joins small pieces on their way to the callback. */
+struct output {
+	schema_write_cb write;
+	void *arg;
+	size_t total, used;
+	unsigned char joined[4096];
+};
+
+static void flush(struct output *output)
+{
+	if (output->used > 0)
+		output->write(output->arg, output->joined, output->used);
+	output->used = 0;
+}
+
+static void put(struct output *output, const void *data, size_t size)
+{
+	output->total += size;
+	if (output->write == NULL || size == 0)
+		return;
+	if (size > sizeof output->joined - output->used)
+		flush(output);
+	if (size > sizeof output->joined) {
+		output->write(output->arg, data, size);
+		return;
+	}
+	memcpy(output->joined + output->used, data, size);
+	output->used += size;
+}
+
+static void put_integer(struct output *output, size_t size, int64_t value)
+{
+	unsigned char bytes[8];
+	schema_store(bytes, size, value);
+	put(output, bytes, size);
+}
+
+static int64_t integer_of(enum schema_type type, const void *member)
+{
+	return type == SCHEMA_INT8    ? *(const int8_t *)member
+	       : type == SCHEMA_INT16 ? *(const int16_t *)member
+	       : type == SCHEMA_INT32 ? *(const int32_t *)member
+	                              : *(const int64_t *)member;
+}
+
+static void encode(struct output *output, const struct schema *schema, int version, const char *message);
+
+static void encode_field(struct output *output, const struct schema_field *field, int version, const void *member)
+{
+	const size_t size = head_size(field->type);
+	if (field->type <= SCHEMA_INT64) {
+		put_integer(output, size, integer_of(field->type, member));
+		return;
+	}
+	/* Strings, bytes and arrays all begin with a pointer. */
+	const char *const data = *(const char *const *)member;
+	const size_t count = data == NULL                   ? 0
+	                     : field->type == SCHEMA_STRING ? strnlen(data, INT16_MAX)
+	                     : field->type == SCHEMA_BYTES  ? ((const struct service_bytes *)member)->size
+	                                                    : ((const struct array *)member)->count;
+	if (field->compact != 0 && version >= field->compact)
+		put_integer(output, 1, (int64_t)count + 1);
+	else
+		put_integer(output, size, data == NULL && field->nullable ? -1 : (int64_t)count);
+	if (field->type != SCHEMA_ARRAY)
+		put(output, data, count);
+	for (size_t i = 0; field->type == SCHEMA_ARRAY && i < count; i++)
+		encode(output, field->items, version, data + i * field->items->size);
+}
+
+static void encode(struct output *output, const struct schema *schema, int version, const char *message)
+{
+	for (const struct schema_field *field = schema->fields; field->type != SCHEMA_END; field++)
+		if (is_present(field, version))
+			encode_field(output, field, version, message + field->offset);
+}
+/* NOLINTEND(misc-no-recursion) */
+
+size_t schema_encode(const struct schema *schema, int version, const void *message, schema_write_cb write, void *arg)
+{
+	struct output output;
+	output.write = write;
+	output.arg = arg;
+	output.total = output.used = 0;
+	encode(&output, schema, version, message);
+	if (write != NULL)
+		flush(&output);
+	return output.total;
+}

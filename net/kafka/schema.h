@@ -1,0 +1,117 @@
+/* schema: Kafka's messages as tables, and the one decoder and encoder that follow them.
+ *
+ * A message is a list of fields in the order of the wire, each with the first version that has it:
+ *
+ *	#define TOPIC(F, A, m)                 \
+ *		F(m, STRING, name, 0)          \
+ *		F(m, INT32, epoch, 2, .absent = -1) \
+ *		A(m, partition, partitions, 0)
+ *	SCHEMA(topic, TOPIC);
+ *
+ * That declares `struct topic` and its table `topic_schema`. An array has the members `items` and `count`. */
+#ifndef CLOG_NET_KAFKA_SCHEMA_H
+#define CLOG_NET_KAFKA_SCHEMA_H
+
+#include "service/attributes.h"
+
+#define SCHEMA_ITEMS_MAX 65536u /* in all arrays of a message that is decoded */
+
+enum schema_type {
+	SCHEMA_END,
+	SCHEMA_INT8,
+	SCHEMA_INT16,
+	SCHEMA_INT32,
+	SCHEMA_INT64,
+	SCHEMA_STRING,
+	SCHEMA_BYTES,
+	SCHEMA_ARRAY
+};
+
+struct schema_field {
+	enum schema_type type;
+	size_t offset;
+	const struct schema *items; /* of an array */
+	int16_t since;
+	int16_t before;  /* the first version that lacks it again; 0: none */
+	int16_t compact; /* the first version in which an array's count is one byte; 0: none. Only encoded */
+	int16_t absent;  /* an integer's value in versions that lack it */
+	bool nullable;   /* NULL is null. Otherwise null is malformed, and NULL is encoded as empty */
+};
+
+struct schema {
+	size_t size;
+	const struct schema_field *fields;
+};
+
+#define SCHEMA_C_INT8 int8_t
+#define SCHEMA_C_INT16 int16_t
+#define SCHEMA_C_INT32 int32_t
+#define SCHEMA_C_INT64 int64_t
+#define SCHEMA_C_STRING const char *
+#define SCHEMA_C_BYTES struct service_bytes
+#define SCHEMA_MEMBER(m, type, name, ...) SCHEMA_C_##type name;
+#define SCHEMA_ARRAY_MEMBER(m, item, name, ...)                                                                        \
+	struct {                                                                                                       \
+		struct item *items;                                                                                    \
+		uint32_t count;                                                                                        \
+	} name; /* NOLINT */
+#define SCHEMA_ROW(m, type, name, ...) {SCHEMA_##type, offsetof(struct m, name), NULL, __VA_ARGS__},
+#define SCHEMA_ARRAY_ROW(m, item, name, ...) {SCHEMA_ARRAY, offsetof(struct m, name), &item##_schema, __VA_ARGS__},
+#define SCHEMA(m, FIELDS)                                                                                              \
+	struct m {                                                                                                     \
+		FIELDS(SCHEMA_MEMBER, SCHEMA_ARRAY_MEMBER, m)                                                          \
+	};                                                                                                             \
+	static const struct schema_field m##_fields[] = {FIELDS(SCHEMA_ROW, SCHEMA_ARRAY_ROW, m){SCHEMA_END}};         \
+	static const struct schema m##_schema = {sizeof(struct m), m##_fields}
+
+/* The items of arrays of plain values. */
+#define SCHEMA_ONE_INT32(F, A, m) F(m, INT32, value, 0)
+SCHEMA(one_int32, SCHEMA_ONE_INT32);
+#define SCHEMA_ONE_STRING(F, A, m) F(m, STRING, value, 0)
+SCHEMA(one_string, SCHEMA_ONE_STRING);
+
+/* ---- Memory ---- */
+
+/* Allocations that are freed together. All zeros is an empty one. */
+struct schema_memory {
+	struct schema_block *blocks;
+	size_t size; /* bytes of all blocks */
+};
+/* Gives zeroed memory, also for a size of 0; NULL without memory. */
+void *schema_allocate(struct schema_memory *memory, size_t size);
+void schema_free(struct schema_memory *memory);
+
+/* ---- Decoding ---- */
+
+struct schema_input {
+	const unsigned char *at, *end;
+	struct schema_memory *memory;
+	uint32_t items; /* decoded so far */
+};
+/* Takes a message off the front of the input. Strings and arrays are put into its memory, and bytes are borrowed. -EBADMSG
+ * (also for a NUL in a string), -E2BIG (SCHEMA_ITEMS_MAX), -ENOMEM. */
+int schema_decode(struct schema_input *input, const struct schema *schema, int version, void *message);
+
+/* ---- Encoding ---- */
+
+/* Gets a message's bytes piece by piece. */
+typedef void (*schema_write_cb)(void *arg, const void *data, size_t size);
+/* Encodes a message and returns its size. With write NULL it only measures. Strings are cut at 32,767 bytes. */
+size_t schema_encode(const struct schema *schema, int version, const void *message, schema_write_cb write, void *arg);
+
+/* A signed big-endian number of 1 to 8 bytes. */
+static inline int64_t schema_load(const unsigned char *at, size_t size)
+{
+	uint64_t value = at[0] & 0x80 ? UINT64_MAX : 0;
+	for (size_t i = 0; i < size; i++)
+		value = value << 8 | at[i];
+	return (int64_t)value;
+}
+
+static inline void schema_store(unsigned char *at, size_t size, int64_t value)
+{
+	for (size_t i = 0; i < size; i++)
+		at[i] = (unsigned char)((uint64_t)value >> 8 * (size - 1 - i));
+}
+
+#endif
