@@ -49,7 +49,8 @@ struct log_disk {
 	int (*lock)(struct log_disk *disk, int handle);
 	/* Gives the bytes that can still be written in the folder. NULL: it never fills. */
 	int (*space)(struct log_disk *disk, const char *path, uint64_t *size);
-	/* Cuts the file to size, or extends it with zeros; all of it then has its place on the disk. NULL: no reserve is kept. */
+	/* Cuts the file to size, or extends it with bytes that read as zeros; all of it then has its place on the disk. -EOPNOTSUPP
+	 * if only a write can do that. NULL: no reserve is kept, and stores always get their space by writing zeros. */
 	int (*resize)(struct log_disk *disk, int handle, uint64_t size);
 	/* Gives the bytes that a file may have for this process. NULL: any number. */
 	int (*largest)(struct log_disk *disk, uint64_t *size);

@@ -340,6 +340,7 @@ void job_end_install(struct log *log, struct log_job *job)
 	}
 	segment->created = true;
 	segment->there = job->store_size;
+	segment->bare = job->takes_prepared && log->prepared_bare ? STORE_FRAMES : 0;
 	segment->mark = job->mark_cell;
 	log->stale_index = job->base.entry;
 	log->no_space = false;

@@ -6,6 +6,22 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define ROUNDS_AVERAGED 8u /* a round has this part in the moving average */
+
+/* Rounds are also large if a segment holds only a few of them. */
+static uint32_t large_size(const struct log *log)
+{
+	const uint32_t share = log->segment_size / ROUNDS_AVERAGED;
+	return share < LOG_LARGE_ROUND_SIZE ? share : LOG_LARGE_ROUND_SIZE;
+}
+
+/* No single round makes the average large. */
+static void count_round(struct log *log, uint64_t size)
+{
+	const uint32_t most = large_size(log) * (ROUNDS_AVERAGED / 2), counted = size < most ? (uint32_t)size : most;
+	log->round_size = (log->round_size * (ROUNDS_AVERAGED - 1) + counted) / ROUNDS_AVERAGED;
+}
+
 struct log_job *job_create(struct log *log, enum job_kind kind)
 {
 	struct log_job *job = calloc(1, sizeof *job);
@@ -18,6 +34,7 @@ struct log_job *job_create(struct log *log, enum job_kind kind)
 	reserve_init(log, &job->reserve);
 	job->draws = kind == JOB_TRIM || kind == JOB_ARCHIVE || kind == JOB_INSTALL || kind == JOB_MEND;
 	job->bulk = log->bulk;
+	job->large = log->round_size >= large_size(log);
 	job->handle = -1;
 	return job;
 }
@@ -60,11 +77,13 @@ static int plan_step(struct log *log, struct log_job *job, struct log_segment *s
 	                          .handle = segment->handle,
 	                          .create = !segment->created,
 	                          .there = segment->there,
+	                          .bare = segment->bare,
 	                          .cell = segment->mark};
 	if (step->create && segment->overflow) {
 		step->overflow = true;
 	} else if (step->create) {
 		step->prepared = log->prepared;
+		step->bare = log->prepared && log->prepared_bare ? STORE_FRAMES : 0;
 		job->takes_prepared = job->takes_prepared || log->prepared;
 		log->prepared = false;
 	} else {
@@ -92,6 +111,7 @@ static int plan_write(struct log *log, struct log_job *job)
 			.bytes = frame_bytes(pending->frame), .size = frame_size, .position = pending->position};
 		job->steps[job->step_count - 1].piece_count++;
 	}
+	count_round(log, size);
 	return 0;
 }
 
@@ -285,6 +305,7 @@ static void end_step(struct log *log, const struct job_step *step)
 	step->segment->created = true;
 	step->segment->mark = step->cell;
 	step->segment->there = step->there;
+	step->segment->bare = step->bare;
 	if (step->marks)
 		step->segment->marked = step->mark.tail.entry;
 	for (size_t i = 0; i < step->piece_count; i++) {
@@ -343,6 +364,7 @@ static void end_chore(struct log *log, struct log_job *job)
 		job_end_trim(log, job);
 	} else {
 		log->prepared = job->error.code == 0;
+		log->prepared_bare = job->bare;
 		log->no_space = log_lacks(job->error.code);
 		log->base = job->cell;
 	}

@@ -38,7 +38,7 @@ struct job_step {
 	bool prepared;  /* made from the prepared file */
 	bool overflow;  /* or from the overflow store */
 	bool marks;     /* the durable mark is written too */
-	uint64_t there; /* of the segment */
+	uint64_t there, bare; /* of the segment */
 	struct log_cell cell;
 	struct store_mark mark;
 	size_t piece_count;
@@ -52,6 +52,8 @@ struct log_job {
 	struct reserve_use reserve;
 	bool draws; /* all its work may draw on the reserve */
 	bool bulk;
+	bool large; /* the log's recent rounds are */
+	bool bare;  /* JOB_PREPARE: the file got its space without zeros */
 	struct clog_error error; /* the result; code 0 is success */
 
 	/* JOB_WRITE */

@@ -7,8 +7,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#define ZEROS_SIZE (1u << 20) /* bytes written at a time */
-#define GROW_SIZE (1u << 20)  /* bytes that a store which was not prepared gets at a time */
+/* Bytes of zeros written at a time. The kernel caches a write in pages as large as the write, and walks all blocks of such a
+ * page whenever a round changes or syncs one of them. */
+#define ZEROS_SIZE (32u << 10)
+#define GROW_SIZE (1u << 20) /* bytes that a store gets at a time if it was not prepared, or prepared without zeros */
 
 int job_fail(struct log_job *job, const char *path, const char *what, int rc)
 {
@@ -27,6 +29,15 @@ static int write_zeros(struct log_disk *disk, int handle, uint64_t from, uint64_
 	return rc;
 }
 
+/* Gives a file its space on the disk up to an end. Zeros make each later sync cheaper, because it changes nothing but data. They
+ * also double what is written, so large rounds do without: *bare says whether the space is only allocated. */
+static int extend(const struct log_job *job, struct log_disk *disk, int handle, uint64_t from, uint64_t to, bool *bare)
+{
+	const int rc = job->large && disk->resize != NULL ? disk->resize(disk, handle, to) : -EOPNOTSUPP;
+	*bare = rc != -EOPNOTSUPP;
+	return *bare ? rc : write_zeros(disk, handle, from, to);
+}
+
 /* Grows a store that is to hold frames up to an end, to a size or the next step above it. */
 static int grow(const struct log_job *job, struct log_disk *disk, struct job_step *step, uint64_t end, uint64_t least)
 {
@@ -36,7 +47,11 @@ static int grow(const struct log_job *job, struct log_disk *disk, struct job_ste
 	if (step->there >= wanted)
 		return 0;
 	/* The frames of a new store are about to be written, and synced, with the rest. */
-	int rc = write_zeros(disk, step->handle, step->create && step->there < end ? end : step->there, wanted);
+	const uint64_t from = step->create && step->there < end ? end : step->there;
+	bool bare;
+	int rc = extend(job, disk, step->handle, from, wanted, &bare);
+	if (bare && step->bare == 0)
+		step->bare = from;
 	if (rc == 0 && !step->create)
 		rc = disk->sync(disk, step->handle);
 	if (rc == 0)
@@ -44,12 +59,20 @@ static int grow(const struct log_job *job, struct log_disk *disk, struct job_ste
 	return rc;
 }
 
+/* Small rounds have reached space that was allocated for large ones: writes zeros ahead of them, under this round's sync. */
+static int zero_ahead(struct log_job *job, struct job_step *step, uint64_t end)
+{
+	if (job->large || step->bare == 0 || end <= step->bare)
+		return 0;
+	const uint64_t wanted = (end / GROW_SIZE + 1) * GROW_SIZE, to = wanted < step->there ? wanted : step->there;
+	step->bare = to < step->there ? to : 0;
+	return write_zeros(reserve_disk(&job->reserve), step->handle, end, to);
+}
+
 /* Sees to it that the disk has room for all of a store up to an end, and some more, before anything counts on it: a write
  * into the store then finds its place. */
-static int make_room(struct log_job *job, struct job_step *step, uint64_t end, const char *path)
+static int allocate(struct log_job *job, struct job_step *step, uint64_t end)
 {
-	if (end <= step->there || job->bulk)
-		return 0;
 	/* Each time as much again: a log that is never prepared does not pay for it with every round. */
 	const uint64_t least = end > 2 * step->there ? end : 2 * step->there;
 	int rc = job->disk->size(job->disk, step->handle, &step->there);
@@ -58,6 +81,14 @@ static int make_room(struct log_job *job, struct job_step *step, uint64_t end, c
 	/* These frames cannot be refused any more, and every command waits behind them. */
 	if (log_lacks(rc) && job->reserve.kept)
 		rc = grow(job, reserve_disk(&job->reserve), step, end, end);
+	return rc;
+}
+
+static int make_room(struct log_job *job, struct job_step *step, uint64_t end, const char *path)
+{
+	int rc = end <= step->there || job->bulk ? 0 : allocate(job, step, end);
+	if (rc == 0)
+		rc = zero_ahead(job, step, end);
 	return rc == 0 ? 0 : job_fail(job, path, "making room", rc);
 }
 
@@ -153,7 +184,7 @@ int job_run_write(struct log_job *job)
 
 static int fill(struct log_job *job, int handle, const char *path)
 {
-	int rc = write_zeros(job->disk, handle, 0, job->segment_size);
+	int rc = extend(job, job->disk, handle, 0, job->segment_size, &job->bare);
 	if (rc != 0)
 		return job_fail(job, path, "write", rc);
 	rc = job->disk->sync(job->disk, handle);

@@ -34,6 +34,7 @@ struct clog_error;
 #define LOG_SEGMENT_SIZE_MAX (1u << 30)      /* bytes in a store */
 #define LOG_STATE_SIZE_MAX (12u << 20)       /* bytes of the user's state in a footer */
 #define LOG_ROUND_SIZE_MAX (32u << 20)       /* bytes written between two syncs, but for one frame that is larger */
+#define LOG_LARGE_ROUND_SIZE (128u << 10)    /* bytes of an average round from which stores get space without zeros */
 #define LOG_STORES_OPEN_MAX 64u              /* stores and indexes that are kept open for reading */
 /* Descriptors that a log uses at most, besides two for each read under way: the stores above, the one that is written, and
  * the files and folders of one job of each kind. */
@@ -184,7 +185,7 @@ struct log_job;
  * when there is nothing to write. With idle, also when all is written but the durable mark is behind. */
 int log_write_begin(struct log *log, bool idle, struct log_job **job);
 /* Takes a job that keeps the log in order, off the hot path: sealing a full segment (its index written), preparing the
- * next one (zeros, synced), or deleting one that was trimmed. At most one at a time, and none while a job of
+ * next one (its space, synced), or deleting one that was trimmed. At most one at a time, and none while a job of
  * log_truncate_begin or log_install_begin is out. NULL when there is nothing to do, also after one failed, until there is
  * a new reason to try: another segment, or a trim. */
 int log_chore_begin(struct log *log, struct log_job **job);

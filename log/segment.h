@@ -16,6 +16,7 @@ struct log_segment {
 	bool created;            /* its store is on the disk, under its name */
 	bool overflow;           /* it is made from the overflow store */
 	uint64_t there;          /* bytes of the store that are known to have their place on the disk */
+	uint64_t bare;           /* from this position on they are allocated, but were never written; 0: all were */
 	bool rolled;             /* it takes no more frames, as long as the next store is prepared */
 	bool sealed;             /* its index is on the disk, with a footer */
 	struct log_index *index; /* NULL when sealed and not in memory */

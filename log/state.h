@@ -97,6 +97,8 @@ struct log {
 	struct log_job *verify;
 	struct log_job *mend;
 	bool prepared;             /* the file LOG_PREPARED is there */
+	bool prepared_bare;        /* and is known to have no zeros */
+	uint32_t round_size;       /* bytes: a moving average of recent rounds */
 	bool chore_failed;         /* tried in vain; again when there is a new reason */
 	bool no_space;             /* the disk's reserve is reached, or a chore found no room */
 	struct clog_error waits;   /* why what was appended cannot be written for now; code 0: it can */

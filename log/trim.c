@@ -210,4 +210,5 @@ void job_end_trim(struct log *log, struct log_job *job)
 	/* What was freed may have gone to the reserve: the next segment that is prepared tells. */
 	log->no_space = log->no_space && reserve_kept(log);
 	log->prepared = log->prepared || job->recycle;
+	log->prepared_bare = log->prepared_bare && !job->recycle;
 }

@@ -281,6 +281,104 @@ static void a_log_has_no_more_files_open_than_it_says(void **state)
 	stage_end(&stage);
 }
 
+/* ---- How stores get their space ---- */
+
+#define WIDE_SEGMENT (2u << 20)
+#define LARGE_RECORD (192u << 10)
+
+static struct log_disk uncounted;
+static uint64_t written_size; /* bytes */
+
+static int counting_write(struct log_disk *disk, int handle, const void *data, size_t size, uint64_t position)
+{
+	written_size += size;
+	return uncounted.write(disk, handle, data, size, position);
+}
+
+static int refuse_resize(struct log_disk *disk, int handle, uint64_t size)
+{
+	return -EOPNOTSUPP;
+}
+
+/* Makes rounds of one record, each followed by the chores. Returns the bytes that this wrote. */
+static uint64_t run_rounds(struct stage *stage, unsigned count, uint32_t size)
+{
+	written_size = 0;
+	while (count-- > 0) {
+		script_append_one(stage->log, &stage->model, &stage->dice, size);
+		script_chores(stage->log);
+	}
+	return written_size;
+}
+
+/* A log with segments of WIDE_SEGMENT whose writes are counted. Its rounds have been large for two segments. */
+static void stage_begin_large(struct stage *stage, bool allocates)
+{
+	stage_begin(stage);
+	log_close(stage->log);
+	struct log_disk *door = faulty_disk_door(stage->faulty);
+	uncounted = *door;
+	door->write = counting_write;
+	if (!allocates)
+		door->resize = refuse_resize;
+	stage->log = script_open_sized(door, WIDE_SEGMENT);
+	run_rounds(stage, 22, LARGE_RECORD);
+}
+
+static void large_rounds_are_written_once(void **state)
+{
+	struct stage stage;
+	stage_begin_large(&stage, true);
+	assert_in_range(run_rounds(&stage, 20, LARGE_RECORD), 20 * LARGE_RECORD, 20 * LARGE_RECORD * 101 / 100);
+	stage_end(&stage);
+}
+
+static void a_filesystem_that_cannot_allocate_gets_zeros(void **state)
+{
+	struct stage stage;
+	stage_begin_large(&stage, false);
+	assert_true(run_rounds(&stage, 20, LARGE_RECORD) >= 20 * LARGE_RECORD + 2 * WIDE_SEGMENT);
+	stage_end(&stage);
+}
+
+static void small_rounds_after_large_ones_get_zeros_ahead_of_them(void **state)
+{
+	struct stage stage;
+	stage_begin_large(&stage, true);
+	/* The store has two large records. Zeros go up to its first MiB, once. */
+	const uint64_t zeros_size = (1u << 20) - 2 * LARGE_RECORD;
+	assert_in_range(run_rounds(&stage, 10, 100), zeros_size - 8192, zeros_size + 8192);
+	assert_in_range(run_rounds(&stage, 10, 100), 1000, 8192);
+	/* One large round does not end that. */
+	run_rounds(&stage, 1, LARGE_RECORD);
+	/* The rest of this store and a half of the prepared one get their zeros. The segment after that is prepared with them. */
+	const uint64_t size = run_rounds(&stage, 50, 32u << 10) - 50 * (32u << 10);
+	assert_in_range(size, 2 * WIDE_SEGMENT - (64u << 10), 2 * WIDE_SEGMENT + (64u << 10));
+	stage_end(&stage);
+}
+
+static void large_rounds_are_refused_before_a_write_finds_the_disk_full(void **state)
+{
+	struct stage stage;
+	unsigned count = 0;
+	stage_begin_large(&stage, true);
+	memory_disk_set_room(stage.memory, memory_disk_used(stage.memory) + WIDE_SEGMENT / 2);
+	for (; log_room(stage.log, LARGE_RECORD + 96) == 0; count++) {
+		script_append_one(stage.log, &stage.model, &stage.dice, LARGE_RECORD);
+		while (chore(&stage) == 0)
+			continue;
+	}
+	/* What was left of the last store, and the prepared one. */
+	assert_int_equal(count, 18);
+	assert_int_equal(log_room(stage.log, LARGE_RECORD + 96), -ENOSPC);
+	assert_int_equal(log_failure(stage.log, NULL), 0);
+	memory_disk_set_room(stage.memory, UINT64_MAX);
+	log_chore_retry(stage.log);
+	script_chores(stage.log);
+	run_rounds(&stage, 2, LARGE_RECORD);
+	stage_end(&stage);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -291,6 +389,10 @@ int main(void)
 		cmocka_unit_test(a_process_that_may_not_write_such_files_is_told_so_at_the_start),
 		cmocka_unit_test(the_operating_system_tells_how_large_files_may_be),
 		cmocka_unit_test(a_log_has_no_more_files_open_than_it_says),
+		cmocka_unit_test(large_rounds_are_written_once),
+		cmocka_unit_test(a_filesystem_that_cannot_allocate_gets_zeros),
+		cmocka_unit_test(small_rounds_after_large_ones_get_zeros_ahead_of_them),
+		cmocka_unit_test(large_rounds_are_refused_before_a_write_finds_the_disk_full),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -166,6 +166,27 @@ static void a_torn_tail_is_cut_only_past_the_mark(void **state)
 	opening_expect_whole();
 }
 
+/* Nothing near the frames can show this: the bytes there are those of a log that ended earlier. */
+static void a_tail_that_turns_to_zeros_is_damage_up_to_the_last_round(void **state)
+{
+	const unsigned rounds = 6, frame_size = 296;
+	struct log *log = script_open(memory_disk_door(disk));
+	for (unsigned i = 0; i < rounds; i++)
+		script_append_one(log, &model, &dice, 200);
+	log_close(log);
+	model_cut(&model, rounds - 1);
+	size_t size;
+	unsigned char *bytes = damage_copy(disk, FIRST_STORE, &size);
+	for (unsigned first = rounds - 1; first > 0; first--) {
+		const size_t position = 4096 + (first - 1) * frame_size;
+		assert_memory_equal(bytes + position, "CLGF", 4);
+		memset(bytes + position, 0, size - position);
+		memory_disk_put(disk, FIRST_STORE, bytes, size);
+		expect_damaged(first, rounds - 1);
+	}
+	free(bytes);
+}
+
 static void an_idle_log_is_marked_to_its_end(void **state)
 {
 	struct log *log = script_open(memory_disk_door(disk));
@@ -259,6 +280,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(a_mark_without_a_valid_slot_is_reported, set_up, subject_end),
 		cmocka_unit_test_setup_teardown(an_index_without_its_store_is_deleted, set_up, subject_end),
 		cmocka_unit_test_setup_teardown(a_torn_tail_is_cut_only_past_the_mark, set_up, subject_end),
+		cmocka_unit_test_setup_teardown(a_tail_that_turns_to_zeros_is_damage_up_to_the_last_round, set_up,
+		                                subject_end),
 		cmocka_unit_test_setup_teardown(an_idle_log_is_marked_to_its_end, set_up, subject_end),
 		cmocka_unit_test_setup_teardown(an_index_that_is_missing_or_anothers_is_made_again, set_up,
 	                                        subject_end),
