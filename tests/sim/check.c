@@ -35,6 +35,7 @@ void check_finish(struct sim *sim)
 	free(check->leaders);
 	free(check->bytes);
 	check_settings_finish(check);
+	check_producers_finish(check);
 	machine_finish(&check->machine);
 }
 
@@ -73,6 +74,7 @@ struct check_append *check_again(struct sim *sim, struct node *node, struct chec
 	of->alive++;
 	append->session = of->session;
 	append->sequence = of->sequence;
+	append->producer = of->producer;
 	append->count = of->count;
 	memcpy(append->sizes, of->sizes, sizeof append->sizes);
 	append->sure = false;
@@ -88,6 +90,15 @@ struct check_append *check_new_append(struct sim *sim, struct node *node, uint32
 		append->sizes[i] = (uint32_t)world_between(world, CHECK_RECORD_SIZE_MIN,
 		                                           world_chance(world, 50) ? CHECK_RECORD_SIZE_MAX : 300);
 	return append;
+}
+
+bool check_is_at(const struct check_append *append, uint64_t offset)
+{
+	const struct check_log *log = &append->sim->check.logs[append->log];
+	if (!check_is_loose(append))
+		return append->of->placed && append->of->place == offset;
+	return offset < log->next_offset && log->records[offset].append == append->of->number &&
+	       log->records[offset].i == 0;
 }
 
 void check_fill(const struct check_append *append, uint32_t i, unsigned char *data)
@@ -141,7 +152,9 @@ static void place(struct sim *sim, struct check_append *append)
 	struct check *check = &sim->check;
 	struct world *world = &sim->world;
 	uint64_t offset = check->logs[append->log].next_offset;
-	if (append->placed)
+	if (append->stream != NULL)
+		check_producer_placed(append);
+	if (append->placed && !check_is_loose(append))
 		world_break(world, "append %" PRIu64 " is in the log twice: at %" PRIu64 " and at %" PRIu64,
 		            append->number, append->place, offset);
 	if (append->alive == 0 || append->wrong)
@@ -171,8 +184,10 @@ static void add_record(struct check_log *log, const struct check_record *record)
 	log->stream_size += record->size;
 }
 
-/* It goes to the end of the log that it was sent to, whatever the frame's runs say; to a removed log it is void. */
-static void take_record(struct sim *sim, const struct log_header *header, struct check_append *append, uint32_t i)
+/* It goes to the end of the log that it was sent to, whatever the frame's runs say; to a removed log it is void. Only a
+ * producer's may be void otherwise. */
+static void take_record(struct sim *sim, const struct log_header *header, struct check_append *append, uint32_t i,
+                        bool voided)
 {
 	struct check_log *log = &sim->check.logs[append->log];
 	sim->check.next_serial++;
@@ -182,6 +197,8 @@ static void take_record(struct sim *sim, const struct log_header *header, struct
 		sim->counts.events[SIM_VOID]++;
 		return;
 	}
+	if (voided && append->stream != NULL)
+		return;
 	if (i == 0)
 		place(sim, append);
 	add_record(log, &(struct check_record){.entry = header->entry,
@@ -216,6 +233,16 @@ static void take_dead_letter(struct sim *sim, const struct log_frame *frame, con
 	add_record(log, &record);
 }
 
+static bool is_void(const struct log_frame *frame, uint32_t item)
+{
+	const struct log_run *run;
+	if (log_frame_runs(frame, &run) == 0)
+		return false;
+	for (; item >= run->count; run++)
+		item -= run->count;
+	return run->offset == LOG_RUN_VOID;
+}
+
 static void take_records(struct sim *sim, const struct log_frame *frame)
 {
 	struct check *check = &sim->check;
@@ -238,7 +265,7 @@ static void take_records(struct sim *sim, const struct log_frame *frame)
 		}
 		append = found;
 		next = i + 1;
-		take_record(sim, header, check->appends[append->number], i);
+		take_record(sim, header, check->appends[append->number], i, is_void(frame, item));
 	}
 	if (append != NULL && next < append->count)
 		world_break(&sim->world,

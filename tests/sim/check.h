@@ -10,6 +10,7 @@
 #include "log/log.h"
 #include "service/service.h"
 
+struct check_stream;
 struct control;
 struct holder;
 struct node;
@@ -49,6 +50,12 @@ struct check_append {
 	bool placed;           /* it is in the truth */
 	bool unseen;           /* its entry had rotted where it was acknowledged */
 	uint64_t place;        /* its first offset there */
+	struct service_producer producer;       /* id 0: none, and the rest of these is empty */
+	struct check_stream *stream;
+	struct check_append *previous, *latest; /* of `of`: the producer's batch before it, and its own last copy */
+	uint64_t rank;                          /* of `of`: among the committed batches of its stream */
+	bool due;                               /* all batches before it were committed when it was sent; */
+	const struct check_append *behind;      /* or the one before it was last given to the same member, as this */
 	uint32_t count;
 	uint32_t sizes[CHECK_COUNT_MAX];
 };
@@ -118,6 +125,7 @@ struct check {
 	uint32_t log_count;
 	struct check_reader readers[CHECK_READERS_MAX]; /* by id */
 	uint32_t readers_asked;
+	struct check_stream *streams; /* of producers */
 	uint64_t applied;                  /* the last entry that any member has */
 	uint64_t next_serial, stream_size; /* of the records of all logs, void ones included */
 	uint64_t last_sent_us;             /* when the last of them was sent */
@@ -137,8 +145,10 @@ void check_finish(struct sim *sim);
 
 /* Adds an append with sizes of its own; it is sent next. */
 struct check_append *check_new_append(struct sim *sim, struct node *node, uint32_t log, uint64_t expected);
-/* The same batch is given again, under its session. */
+/* The same batch is given again, under its session or producer. */
 struct check_append *check_again(struct sim *sim, struct node *node, struct check_append *of);
+/* Whether it is committed at the offset. */
+bool check_is_at(const struct check_append *append, uint64_t offset);
 /* Writes the bytes of a record of it. */
 void check_fill(const struct check_append *append, uint32_t i, unsigned char *data);
 
@@ -243,6 +253,20 @@ void check_take(const struct worker *worker);
 bool check_has_record(const struct worker *worker);
 /* As check_readers_reached, which calls it. */
 bool check_workers_reached(const struct sim *sim, unsigned nodes, uint64_t entry);
+
+/* ---- check_producers.c ---- */
+
+/* A member has answered with a new id. */
+void check_producer_issued(struct node *node, uint64_t id);
+/* A producer's batch is about to be sent; has come to stand at the end of the truth; is looked at in the end. */
+void check_producer_gives(struct check_append *append);
+void check_producer_placed(struct check_append *append);
+void check_producer_finally(const struct check_append *append);
+/* Whether there is reason to refuse it with -EALREADY, -EILSEQ or -EKEYREVOKED. */
+bool check_producer_refused(const struct check_append *append, int status);
+/* Whether it is of a producer whose row may have been evicted: then it may be committed twice. */
+bool check_is_loose(const struct check_append *append);
+void check_producers_finish(struct check *check);
 
 /* ---- check_settings.c ---- */
 

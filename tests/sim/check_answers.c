@@ -115,7 +115,7 @@ static void acknowledged(struct check_append *append)
 		sim->counts.acknowledged++;
 		return;
 	}
-	if (!of->placed || of->place != first_offset) {
+	if (!check_is_at(append, first_offset) && !(check_is_loose(append) && check_lags(sim))) {
 		world_break(&sim->world,
 		            "%s acknowledges append %" PRIu64 " at %" PRIu64 ", and it is not committed there",
 		            node->name, append->number, first_offset);
@@ -124,6 +124,7 @@ static void acknowledged(struct check_append *append)
 	append->fate = CHECK_DONE;
 	append->first_offset = first_offset;
 	sim->counts.acknowledged++;
+	sim->counts.events[SIM_REPEATED] += append->stream != NULL && append != of && append->floor > first_offset;
 	/* Not while a disk is lost: what was on it does not count any more. Nor while a member is down: it may have led,
 	 * by a configuration that nobody else has. That it was durable when it was committed has been looked at then. */
 	if (sim->schedule.damaged == 0 && all_up(sim) && !check_durable(sim, log->records[of->place].entry))
@@ -176,6 +177,10 @@ static bool well_refused(const struct check_append *append, int status)
 		return append->session.id != 0 && may_have_ended(append);
 	case -EINVAL:
 		return append->wrong;
+	case -EALREADY:
+	case -EILSEQ:
+	case -EKEYREVOKED:
+		return check_producer_refused(append, status);
 	case -EIDRM:
 	case -EUCLEAN:
 		return check_absence(append->node, append->log, status);
@@ -194,7 +199,7 @@ static void refused(struct check_append *append, int status)
 {
 	struct sim *sim = append->sim;
 	append->fate = CHECK_REFUSED;
-	append->of->alive--;
+	append->of->alive -= status != -EALREADY; /* which says that it is there, perhaps by this very call */
 	sim->counts.refused++;
 	check_member(append->node);
 	/* What is not known of another time that it was given may have come true. */

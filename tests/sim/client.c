@@ -75,7 +75,8 @@ bool client_give(struct node *node, struct client *client, struct check_append *
 	                                      .patience = append->patient ? &node->patience : NULL,
 	                                      .expected = append->expected,
 	                                      .session = append->session.id == 0 ? NULL : &append->session,
-	                                      .sequence = append->sequence};
+	                                      .sequence = append->sequence,
+	                                      .producer = append->producer.id == 0 ? NULL : &append->producer};
 	append->sure = append->sure && client_sees(node, append->log).id == append->log;
 	int rc = service_append_to(node->service, &append->append, &target, &batch, on_append, client);
 	free(data);

@@ -74,6 +74,7 @@ static void begin(struct sim *sim)
 	client_start(sim);
 	holder_start(sim);
 	worker_start(sim);
+	producer_start(sim);
 }
 
 static void end(struct sim *sim)

@@ -22,7 +22,7 @@ static const char usage[] =
 	"  --faults A,B...  only these kinds of faults, or none\n"
 	"  --without A,B... all kinds but these\n"
 	"  --force A,B...   these kinds in every life; else the seed says\n"
-	"  --skip A,B...    without the checks of readers, workers, progress, health or loop\n"
+	"  --skip A,B...    without the checks of readers, workers, producers, progress, health or loop\n"
 	"  --processes N    at once; else as many as there are processors\n"
 	"  --brief          does not search for the kinds of faults that a failure needs\n"
 	"  --twice          each seed is lived through twice, and must give the same both times\n"
@@ -63,7 +63,8 @@ static const char *check_at(unsigned i)
 	                                                       [SIM_CHECK_PROGRESS] = "progress",
 	                                                       [SIM_CHECK_HEALTH] = "health",
 	                                                       [SIM_CHECK_LOOP] = "loop",
-	                                                       [SIM_CHECK_WORKERS] = "workers"};
+	                                                       [SIM_CHECK_WORKERS] = "workers",
+	                                                       [SIM_CHECK_PRODUCERS] = "producers"};
 	return names[i];
 }
 
@@ -163,7 +164,9 @@ static const char *const event_names[SIM_EVENT_COUNT] = {
 	[SIM_LAPSED] = "lapsed",       [SIM_ADVANCED] = "advanced", [SIM_KEPT] = "kept",
 	[SIM_WORKED] = "worked",       [SIM_PASSED] = "passed",     [SIM_FAILED] = "failed",
 	[SIM_RESUMED] = "resumed",     [SIM_SET_ASIDE] = "set_aside",
-	[SIM_HUNG] = "hung",           [SIM_SKIPPED] = "skipped"};
+	[SIM_HUNG] = "hung",           [SIM_SKIPPED] = "skipped",   [SIM_PRODUCED] = "produced",
+	[SIM_REPEATED] = "repeated",   [SIM_TOO_OLD] = "too_old",   [SIM_GAP] = "gap",
+	[SIM_FENCED] = "fenced",       [SIM_EVICTED] = "evicted"};
 
 static void check_coverage(struct runner_result *result)
 {

@@ -11,6 +11,7 @@
 #include "tests/sim/holder.h"
 #include "tests/sim/net.h"
 #include "tests/sim/node.h"
+#include "tests/sim/producer.h"
 #include "tests/sim/schedule.h"
 #include "tests/sim/trial.h"
 #include "tests/sim/worker.h"
@@ -42,6 +43,12 @@ enum sim_event {
 	SIM_FAILED,   /* an attempt */
 	SIM_RESUMED,  /* a take, under its token */
 	SIM_SET_ASIDE,
+	SIM_PRODUCED, /* a producer's batch was committed */
+	SIM_REPEATED, /* one that was acknowledged got its offset again */
+	SIM_TOO_OLD,  /* one was refused as older than what is remembered, */
+	SIM_GAP,      /* for a gap, */
+	SIM_FENCED,   /* or for its epoch */
+	SIM_EVICTED,  /* so many other rows were used that a producer's may be gone */
 	SIM_EVENT_COUNT
 };
 
@@ -67,6 +74,7 @@ enum sim_check {
 	SIM_CHECK_HEALTH,
 	SIM_CHECK_LOOP, /* the event loop does not wait for the disk */
 	SIM_CHECK_WORKERS, /* there are none then */
+	SIM_CHECK_PRODUCERS, /* the same */
 	SIM_CHECK_COUNT
 };
 
@@ -100,6 +108,7 @@ struct sim {
 	unsigned holder_count;
 	struct worker workers[WORKERS_MAX];
 	unsigned worker_count;
+	struct producer producers[PRODUCER_COUNT_MAX];
 	struct schedule schedule;
 	struct trial trial;
 	struct check check;
