@@ -14,7 +14,7 @@ import time
 sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "system"))
 from wait import until  # noqa: E402 pylint: disable=wrong-import-position
 
-PORT, GRPC_PORT, CLONE_PORT = 7400, 8400, 6400
+PORT, GRPC_PORT, CLONE_PORT, KAFKA_PORT = 7400, 8400, 6400, 9092
 FAKETIME = "/usr/$LIB/faketime/libfaketimeMT.so.1"
 SHUTDOWN = 0x8004587D  # ioctl of ext4: from here on nothing more gets to the disk
 NO_LOG_FLUSH = struct.pack("I", 2)
@@ -70,7 +70,7 @@ class Elsewhere:
 class Machine:
     """One, with its number. Its folder is for all of its files."""
 
-    def __init__(self, number, folder, programs, disk_size):
+    def __init__(self, number, folder, programs, disk_size, kafka):
         self.number, self.name = number, f"n{number}"
         self.address = f"10.99.0.{number}"
         self.folder = f"{folder}/{self.name}"
@@ -78,6 +78,7 @@ class Machine:
         self.data = f"{self.disk}/data"
         self.clogd, self.clog, self.authority = programs
         self.port = PORT
+        self.kafka = kafka    # whether it serves Kafka's clients
         self.seeds = ()       # machines to join at; kept for later starts, as a configuration file would
         self.clock = None     # a file that says how far its clock is off
         self.process = None
@@ -135,6 +136,8 @@ class Machine:
         command = ["nsenter", f"--net=/run/netns/{self.name}", *clock, self.clogd, "--data", self.data, "--mount",
                    self.mount, "--name", self.name, "--peer", f"{self.address}:{self.port}", "--tls",
                    f"{self.folder}/tls", "--grpc", f"{self.address}:{GRPC_PORT}"]
+        if self.kafka:
+            command += ["--kafka", f"{self.address}:{KAFKA_PORT}"]
         if self.seeds:
             command += ["--join", ",".join(f"{seed.address}:{seed.port}" for seed in self.seeds)]
         with open(f"{self.folder}/said", "ab") as said:

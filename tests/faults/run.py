@@ -1,10 +1,11 @@
 """Fault tests: members with disks and networks of their own, clients, trouble, and the checker.
 
-    run.py BUILD [--seconds N] [--seed S] [--members N] [--writers N] [--faults KIND,...] [--keep FOLDER]
+    run.py BUILD [--seconds N] [--seed S] [--members N] [--writers N] [--faults KIND,...] [--kafka] [--keep FOLDER]
 
 brings up a cluster, lets clients use two logs through all mounts, makes trouble for so many seconds as the seed says, puts
 everything right, waits until appends succeed at each member again, stops all, and gives the history and the members'
-logs to the checker. Prints what was done, and exits 1 when anything was not as it has to be.
+logs to the checker. Prints what was done, and exits 1 when anything was not as it has to be. With --kafka,
+Kafka's producers and a consumer group work beside the other clients (kafka_load.py).
 
 It runs itself in mount, network and process namespaces of its own: whatever becomes of it, the kernel ends its processes
 and takes down its mounts, loops and networks.
@@ -22,6 +23,7 @@ import time
 
 import check
 import freshness
+import kafka_load
 import nemesis
 import operations
 import stores
@@ -53,6 +55,7 @@ class Harness:
         for folder in self.runs.values():
             for name in ("", "/history", "/stores"):
                 os.mkdir(folder + name)
+        self.kafka = kafka_load.Load(self) if options.kafka else None
         run(self.programs[1], "cert", "init", self.programs[2], "--cluster", "faults")
         run("ip", "link", "add", "bridge", "type", "bridge")
         run("ip", "link", "set", "bridge", "up")
@@ -73,7 +76,7 @@ class Harness:
 
     def add_machine(self):
         """A machine more, whose member joins."""
-        machine = Machine(len(self.machines) + 1, self.folder, self.programs, DISK_SIZE)
+        machine = Machine(len(self.machines) + 1, self.folder, self.programs, DISK_SIZE, self.options.kafka)
         seeds = self.members()
         self.machines.append(machine)
         machine.start(seeds)
@@ -134,6 +137,8 @@ class Harness:
         for i, kind in enumerate(QUIET_KINDS):
             self.add_clients(self.machines[i % len(self.machines)], (kind,), "quiet")
         until(lambda: int(self.machines[0].ask("quiet/next") or 0), HEAL_S, "the quiet log has records")
+        if self.kafka:
+            self.kafka.begin()
         self.say(f"{self.options.members} members, {len(self.clients)} clients")
 
     def wanted(self):
@@ -166,6 +171,8 @@ class Harness:
         since = time.monotonic_ns()
         until(lambda: self.acknowledged_since(since) >= self.wanted(), HEAL_S, "appends succeed at each member again")
         self.say("appends succeed at each member again")
+        if self.kafka:
+            self.kafka.converge()
         with open(self.stop, "wb"):
             pass
         for machine, kind, number, process in self.clients:
@@ -182,6 +189,7 @@ class Harness:
         for machine in self.members():
             machine.stop()
         broken = sum(self.judge(log, folder) for log, folder in self.runs.items())
+        broken += self.kafka.judge() if self.kafka else 0
         verify = [self.programs[1], "verify", *(machine.data for machine in self.members())]
         return broken + (subprocess.run(verify, check=False).returncode != 0)
 
@@ -259,7 +267,7 @@ class Harness:
             os.makedirs(target, exist_ok=True)
             shutil.copy(f"{machine.folder}/said", target)
             subprocess.run(["cp", "-a", machine.data, target], check=False)
-        for name in ("history", "stores", "lives", "quiet"):
+        for name in ("history", "stores", "lives", "quiet", *(["kafka"] if self.kafka else [])):
             subprocess.run(["cp", "-a", f"{self.folder}/{name}", self.options.keep], check=False)
 
 
@@ -287,6 +295,7 @@ def main():
     parser.add_argument("--writers", type=int, default=0, help="more of them, in turn at the members' mounts")
     parser.add_argument("--faults", default="")
     parser.add_argument("--trim", action="store_true")
+    parser.add_argument("--kafka", action="store_true")
     parser.add_argument("--keep", type=os.path.abspath)
     parser.add_argument("--inside", action="store_true", help=argparse.SUPPRESS)
     options = parser.parse_args()
