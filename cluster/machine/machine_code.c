@@ -55,18 +55,24 @@ struct result_row {
 	uint32_t count;
 } __attribute__((packed));
 
+#define SESSIONS_SIZE_MAX                                                                                              \
+	(MACHINE_SESSIONS_MAX * (sizeof(struct session_row) + MACHINE_RESULTS_MAX * sizeof(struct result_row)))
+
 static_assert(sizeof(struct head) == 96 && sizeof(struct session_row) == 28 && sizeof(struct result_row) == 28,
               "no gaps");
 static_assert(offsetof(struct head, settings_entry) == FIRST_HEAD_SIZE &&
                       offsetof(struct session_row, key) == FIRST_SESSION_ROW_SIZE,
               "what came later is at the end");
 static_assert(sizeof(struct head) + 2 * CONFIGURATION_SIZE_MAX + SERVICE_SETTINGS_SIZE_MAX + CATALOG_SIZE_MAX +
-                              PRODUCERS_SIZE_MAX +
-                              MACHINE_SESSIONS_MAX *
-                                      (sizeof(struct session_row) + MACHINE_RESULTS_MAX * sizeof(struct result_row)) <=
+                              PRODUCERS_SIZE_MAX + SESSIONS_SIZE_MAX <=
                       MACHINE_SIZE_MAX,
               "the largest machine fits");
 static_assert(MACHINE_SIZE_MAX < LOG_STATE_SIZE_MAX, "and a footer takes it");
+/* Version 0.2.0 reads what levels 1 and 2 write: names of up to 63 bytes, and no marks or producers. */
+static_assert(sizeof(struct head) + 2 * CONFIGURATION_SIZE_MAX + SERVICE_SETTINGS_SIZE_MAX + SESSIONS_SIZE_MAX + 24 +
+                              (size_t)(SERVICE_LOGS_MAX + 1) * (72 + 63) + (size_t)SERVICE_READERS_MAX * (48 + 63) <=
+                      (4u << 20) - 1024,
+              "they fit its limit");
 
 /* ---- Encode ---- */
 

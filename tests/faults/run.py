@@ -295,13 +295,13 @@ def main():
     parser.add_argument("--writers", type=int, default=0, help="more of them, in turn at the members' mounts")
     parser.add_argument("--faults", default="")
     parser.add_argument("--trim", action="store_true")
-    parser.add_argument("--kafka", action="store_true")
+    parser.add_argument("--kafka", action="store_true", help="always with CLOG_SOAK=1")
     parser.add_argument("--keep", type=os.path.abspath)
     parser.add_argument("--inside", action="store_true", help=argparse.SUPPRESS)
     options = parser.parse_args()
     options.build = os.path.abspath(options.build)
     if os.environ.get("CLOG_SOAK") == "1":
-        options.seconds = max(options.seconds, SOAK_S)
+        options.seconds, options.kafka = max(options.seconds, SOAK_S), True
     if not options.inside:
         print(f"seed {options.seed}", flush=True)
         sys.argv += ["--seed", str(options.seed)]
