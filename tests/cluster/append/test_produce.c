@@ -232,7 +232,14 @@ static void producers_need_every_member_to_understand_them(void **state)
 	for (size_t at = 0; at < 2; at++) {
 		assert_int_equal(many_command(at, (struct service_command){.kind = SERVICE_NEW_PRODUCER}),
 		                 -EPROTONOSUPPORT);
+		assert_int_equal(produce(at, 0, 7, 0, 0), -EPROTONOSUPPORT);
 	}
+	assert_int_equal(catalog_level(&several_cluster(&several, 0)->machine.logs), 1);
+	several.filter = NULL;
+	several_pass(&several, 1000);
+	/* As after a restore: the client has its id from another cluster. */
+	assert_int_equal(produce(1, 0, 7, 0, 5), 0);
+	assert_int_equal(produce(0, 0, 7, 0, 5), 0);
 }
 
 int main(void)

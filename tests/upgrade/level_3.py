@@ -1,0 +1,145 @@
+"""A cluster of 0.2.0 is upgraded one member after the other while it is written to, and the new members serve Kafka's
+clients. Reading leaves the way back open. Keys and Kafka's producers need the last upgrade, and end it.
+
+    level_3.py build/cmd/clogd      keeps that release's build in build-released-0.2.0
+"""
+
+import os
+import re
+import subprocess
+import sys
+
+sys.path.insert(1, os.path.join(os.path.dirname(os.path.realpath(__file__)), "..", "system"))
+import released  # noqa: E402
+from http_client import Door  # noqa: E402
+from member import Member, main, read  # noqa: E402
+from wait import until  # noqa: E402
+from writing import WritingTest  # noqa: E402
+
+PROGRAMS = {}
+LINES = b"".join(b"%d\n" % i for i in range(1, 101))
+
+
+class Versioned(Member):
+    """A member that has --kafka while it runs today's build."""
+
+    version = "old"
+
+    def __init__(self, name, *options):
+        super().__init__(name, *options)
+        host = options[options.index("--peer") + 1].split(":")[0] if options else None
+        self.kafka, self.http = f"{host}:9092", f"{host}:7480"
+
+    def command(self):
+        more = ["--kafka", self.kafka] if self.version == "new" else []
+        return [PROGRAMS[self.version], *super().command()[1:], "--http", self.http, *more]
+
+
+class Level3(WritingTest):
+    certificates = False
+    limit_s = 150
+
+    def new_member(self, name="one", *options):
+        self.members.append(Versioned(name, *options))
+        return self.members[-1]
+
+    def change(self, member, version):
+        """One member gets another version, while there are writers at the others."""
+        writers = self.writers([other for other in self.members if other is not member], f".{len(self.written)}")
+        self.wait_for_more(writers, 10)
+        self.assertEqual(member.stop(), 0)
+        member.version = version
+        member.launch()
+        self.wait_for_voters(3)
+        until(lambda: all(read(one.path("status/health")) == b"ok\n" for one in self.members), 60, "all are ok")
+        self.wait_for_more(writers, 10)
+        for writer in writers:
+            writer.stop()
+        self.written += writers
+
+    def let_lead(self, leader):
+        def leads():
+            self.shell(f"echo leader > mnt/cluster/{leader.name}/role 2>/dev/null || :")
+            return all(self.leader(member) == leader.name for member in self.members)
+
+        until(leads, 60, f"{leader.name} leads")
+
+    def kcat(self, *words, **options):
+        return self.run_program(["kcat", "-q", "-b", self.member.kafka, "-t", "orders", *words], **options)
+
+    def post_key(self, member):
+        return Door(member.http).post("/v1/logs/orders/records", b"keyed\n", **{"Clog-Key": "k"})
+
+    def assert_kafka_reads(self):
+        self.assertEqual(self.kcat("-C", "-e", "-D", ""), LINES)
+        self.assertIn(b"3 brokers" if self.members[2].version == "new" else b"2 brokers", self.kcat("-L"))
+
+    def assert_keys_are_refused(self):
+        for member in self.members[:2]:
+            answer = self.post_key(member)
+            self.assertEqual(answer.status, 409, answer.body)
+            self.assertRegex(answer.body, b"runs an? (older )?version")
+
+    def assert_producers_are_refused(self):
+        """A plain one fails at once. An idempotent one asks for its id until it gives up; the member says why."""
+        self.kcat("-P", feed=b"refused\n", status=1)
+        self.assertIn("Message format on broker does not support request", self.complaint)
+        waiting = self.spawn(["kcat", "-b", self.member.kafka, "-t", "orders", "-P", "-X", "enable.idempotence=true",
+                              "/etc/passwd"], stderr=subprocess.DEVNULL)
+        until(lambda: re.search("member n3 runs a version .* no Kafka producers", "".join(map(Member.told, self.members))),
+              30, "a member names the one to upgrade")
+        waiting.kill()
+        waiting.wait(30)
+
+    def assert_no_way_back(self, member):
+        """0.2.0 can neither join nor open a data folder, and harms nothing."""
+        late = self.add_member(4)
+        late.launch()
+        until(lambda: re.search("n4 runs a version of clogd that has no .*keys", late.told()), 30, "it is told why")
+        late.kill()
+        self.members.pop().close()
+        self.assertEqual(member.stop(), 0)
+        before = self.shell(f"cksum {member.data}/log/0*")
+        member.version = "old"
+        member.launch()
+        self.assertEqual(member.ended(), 1)
+        self.assertIn("newer", member.told().splitlines()[-1])
+        self.assertEqual(self.shell(f"cksum {member.data}/log/0*"), before)
+        member.version = "new"
+        member.launch()
+        self.wait_for_voters(3)
+
+    def test_only_the_first_key_or_producer_ends_the_way_back(self):
+        self.shell("mkdir mnt/orders && seq 100 > mnt/orders/lines")
+        self.written, last = [], self.members[-1]
+        for member in self.members[:-1]:
+            self.change(member, "new")
+        self.let_lead(last)
+        self.assert_keys_are_refused()
+        self.let_lead(self.member)
+        self.assert_keys_are_refused()
+        self.assert_producers_are_refused()
+        self.assert_kafka_reads()
+        self.change(last, "new")
+        self.assert_kafka_reads()
+
+        for version in ("old", "new"):
+            for member in self.members:
+                self.change(member, version)
+                self.assertEqual(read(member.path("orders/stream")), LINES)
+
+        writers = self.writers(self.members, ".raised")
+        self.wait_for_more(writers, 10)
+        self.kcat("-P", "-K", ":", "-X", "enable.idempotence=true", feed=b"a:produced\n")
+        self.assertEqual(self.post_key(last).status, 201)
+        self.wait_for_more(writers, 10)
+        self.assert_written(self.written + writers)
+        self.assert_no_way_back(last)
+        self.let_lead(last)
+        self.assertEqual(self.kcat("-C", "-e", "-o", "100", "-f", "%k=%s;"), b"a=produced;k=keyed\n;")
+
+
+if __name__ == "__main__":
+    _, build = released.build(os.path.realpath(released.ROOT) + "/build-released-0.2.0", "437e8d9", ["cmd/clogd"])
+    PROGRAMS.update(old=build + "/cmd/clogd", new=os.path.realpath(sys.argv[1]))
+    main()
