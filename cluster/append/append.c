@@ -403,7 +403,8 @@ static int submit(struct cluster *cluster, struct gathering *gathering, struct l
 	struct log_header header = {.term = core_term(cluster->core),
 	                            .type = LOG_RECORDS,
 	                            .commit = cluster->commit,
-	                            .time_ns = clock_stamp(cluster, &tail)};
+	                            .time_ns = clock_stamp(cluster, &tail),
+	                            .newest = catalog_is_newest(&cluster->machine.logs)};
 	log_frame_close(frame, &tail, &header);
 	if (gathering->batches.first->frame == frame)
 		gathering->batches.first->closed = true;

@@ -49,7 +49,8 @@ void check_producer_issued(struct node *node, uint64_t id)
 	if (check->streams == newest)
 		world_break(&node->sim->world, "%s issues producer %" PRIx64 " a second time", node->name, id);
 	if (id > check->machine.producers.last_id && !check_lags(node->sim))
-		world_break(&node->sim->world, "%s issues producer %" PRIx64 " before that is committed", node->name, id);
+		world_break(&node->sim->world, "%s issues producer %" PRIx64 " before that is committed", node->name,
+		            id);
 }
 
 void check_producer_gives(struct check_append *append)
@@ -129,6 +130,6 @@ static bool is_in_order(const struct check_append *append)
 void check_producer_finally(const struct check_append *append)
 {
 	if (append->status == -EILSEQ && !append->stream->loose && is_in_order(append))
-		world_break(&append->sim->world, "append %" PRIu64 " has overtaken an earlier one at %s", append->number,
-		            append->node->name);
+		world_break(&append->sim->world, "append %" PRIu64 " has overtaken an earlier one at %s",
+		            append->number, append->node->name);
 }

@@ -12,9 +12,9 @@ struct producer {
 	struct node *node;
 	uint64_t id; /* 0: it has none yet */
 	uint16_t epoch;
-	unsigned fickle; /* of 1,000 turns, in so many it takes a new id */
+	unsigned fickle;   /* of 1,000 turns, in so many it takes a new id */
 	uint64_t pause_us; /* between its turns, on average */
-	bool asking; /* for an id, in that life of its node */
+	bool asking;       /* for an id, in that life of its node */
 	uint64_t life;
 	struct service_command command;
 	struct check_append *last[CHECK_LOGS_MAX]; /* its newest batch for each log in this epoch, or NULL */

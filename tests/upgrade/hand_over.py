@@ -109,7 +109,7 @@ class HandOver(WritingTest):
         last.put("old")
         old = subprocess.run(last.command(), capture_output=True, timeout=60, check=False)
         self.assertNotEqual(old.returncode, 0, old.stderr)
-        self.assertRegex(old.stderr, rb"entry \d+ is (none that can be|not one)")
+        self.assertIn(b"written in a newer format", old.stderr)
         last.put("new")
         last.start()
         until(lambda: read(last.path("jobs/readers/resize/offset")) == b"1\n", what="the place has survived")

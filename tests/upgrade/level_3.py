@@ -82,12 +82,12 @@ class Level3(WritingTest):
 
     def assert_producers_are_refused(self):
         """A plain one fails at once. An idempotent one asks for its id until it gives up; the member says why."""
-        self.kcat("-P", feed=b"refused\n", status=1)
+        command = ["kcat", "-b", self.member.kafka, "-t", "orders", "-P", self.member.path("orders/records/0")]
+        self.run_program(command, status=1)
         self.assertIn("Message format on broker does not support request", self.complaint)
-        waiting = self.spawn(["kcat", "-b", self.member.kafka, "-t", "orders", "-P", "-X", "enable.idempotence=true",
-                              "/etc/passwd"], stderr=subprocess.DEVNULL)
-        until(lambda: re.search("member n3 runs a version .* no Kafka producers", "".join(map(Member.told, self.members))),
-              30, "a member names the one to upgrade")
+        waiting = self.spawn([*command, "-X", "enable.idempotence=true"], stderr=subprocess.DEVNULL)
+        sentence = "member n3 runs a version of clog that has no Kafka producers"
+        until(lambda: any(sentence in member.told() for member in self.members), 30, "a member says why")
         waiting.kill()
         waiting.wait(30)
 
