@@ -1,5 +1,6 @@
 /* Appends on their way through a member:
  *   append.c     group commit
+ *   propose.c    the leader's decisions, and its frames
  *   batch.c      batches, and lists of them
  *   answer.c     their answers
  *   forward.c    those of a member that does not lead, and their session
@@ -109,6 +110,9 @@ void list_prepend(struct batch_list *list, struct batch_list *more);
 void append_init(struct cluster *cluster);
 int append_op(struct service *service, struct service_append *append, const struct service_batch *records);
 void append_ready_op(struct service *service);
+
+/* ---- propose.c ---- */
+
 /* Proposes what waits. An error is final for the member, with its sentence in err. */
 int append_propose(struct cluster *cluster, struct clog_error *err);
 /* The frame that is being submitted is in the log. */
