@@ -235,6 +235,7 @@ int entries_make(struct cluster *cluster, enum log_type type, const void *data, 
 	struct control control;
 	header.extended = type == LOG_CONTROL && control_decode(data, size, &control) == 0 &&
 	                  control_is_extended(&control);
+	header.newest = header.extended && (control.type == CONTROL_RAISE || catalog_is_newest(&cluster->machine.logs));
 	struct log_frame *made;
 	int rc = log_frame_create(&made);
 	if (rc == 0 && size > 0)

@@ -12,7 +12,7 @@ cluster_sources = files(
   'audit.c', 'chore.c', 'clock.c', 'cluster.c', 'entries.c', 'force.c', 'inspect.c', 'loop.c', 'open.c', 'promise.c',
   'replay.c', 'request.c', 'scrub.c', 'writer.c',
   'append/answer.c', 'append/append.c', 'append/batch.c', 'append/forward.c', 'append/level.c', 'append/place.c',
-  'append/produce.c', 'append/spans.c',
+  'append/produce.c', 'append/propose.c', 'append/spans.c',
   'data/birth.c', 'data/heard.c', 'data/identity.c', 'data/origin.c', 'data/recover.c', 'data/restore.c',
   'logs/command.c', 'logs/claims.c', 'logs/hold.c', 'logs/lease.c', 'logs/lookup.c', 'logs/reads.c', 'logs/seek.c', 'logs/served.c', 'logs/skipped.c',
   'machine/catalog.c', 'machine/catalog_code.c', 'machine/configuration.c', 'machine/control.c', 'machine/machine.c',

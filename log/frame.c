@@ -378,6 +378,7 @@ void log_frame_close(struct log_frame *frame, const struct log_tail *tail, const
 	shown->size = (uint32_t)padded(size);
 	shown->count = frame->count;
 	shown->extended = frame->run_count > 0 || (header->extended && header->type != LOG_RECORDS);
+	shown->newest = shown->extended && (header->newest || frame->attributed > 0);
 	assert(frame->run_count > 0 ? header->type == LOG_RECORDS : frame->attributed == 0);
 	for (uint32_t i = 0; i < frame->run_count; i++)
 		frame_encode_run(bytes, &frame->header, i, &frame->runs[i]);

@@ -20,7 +20,7 @@ static uint32_t mask_of(uint64_t offset)
 /* The lowest that serves: older programs must refuse only what they cannot read. */
 static unsigned char version_of(const struct frame_header *header)
 {
-	return header->attributes_size > 0 ? 3 : header->shown.extended ? 2 : 1;
+	return header->attributes_size > 0 || header->shown.newest ? 3 : header->shown.extended ? 2 : 1;
 }
 
 void frame_encode_header(unsigned char *bytes, struct frame_header *header)
@@ -142,7 +142,8 @@ int frame_decode_header(const unsigned char *bytes, struct frame_header *header)
 	                  .count = take_u32(bytes + 60),
 	                  .chain = take_u32(bytes + HEADER_CHECKSUM),
 	                  .type = (enum log_type)bytes[5],
-	                  .extended = bytes[4] > 1},
+	                  .extended = bytes[4] > 1,
+	                  .newest = bytes[4] > 2},
 		.data_size = take_u32(bytes + 64),
 		.sessions = take_u32(bytes + 68),
 		.sessions_checksum = take_u32(bytes + 72),

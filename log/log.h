@@ -62,6 +62,7 @@ struct log_header {
 	uint32_t chain;   /* checksum of this header, which the next frame carries */
 	enum log_type type;
 	bool extended; /* it has version 2 or 3: its records have runs (views.h), or older programs must not take it */
+	bool newest;   /* and that is version 3: it has attributes, or programs that know only 2 must not take it */
 };
 
 /* A frame: first filled with items, then closed, then appended; or read back from a log. Counted references, all
@@ -108,7 +109,8 @@ uint32_t log_frame_sessions(const struct log_frame *frame);
 void log_frame_session(const struct log_frame *frame, uint32_t i, struct log_session *row);
 /* True when count items of size bytes in all would still fit. */
 bool log_frame_fits(const struct log_frame *frame, size_t size, size_t count);
-/* Closes the frame: it becomes the entry after tail. Of header, the term, type, commit, time_ns and extended are read. */
+/* Closes the frame: it becomes the entry after tail. Of header, the term, type, commit, time_ns, extended and newest are
+ * read. */
 void log_frame_close(struct log_frame *frame, const struct log_tail *tail, const struct log_header *header);
 /* Makes a closed frame of bytes that came from elsewhere: the first whole frame in them, every byte checked. *used gets
  * its size, 0 on an error. -EBADMSG, -EPROTONOSUPPORT, -ENOMEM. */

@@ -57,6 +57,12 @@ static inline uint32_t catalog_level(const struct catalog *table)
 	return catalog_active(table) ? table->level : 1;
 }
 
+/* Whether frames get version 3. Version 0.2.0 would refuse the data folder anyway, but only by these does it say why. */
+static inline bool catalog_is_newest(const struct catalog *table)
+{
+	return catalog_level(table) > CATALOG_LEVEL;
+}
+
 /* NULL when there is no such log. */
 static inline struct catalog_row *catalog_row(const struct catalog *table, uint32_t id)
 {

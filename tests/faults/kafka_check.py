@@ -2,8 +2,8 @@
 
     kafka_check.py FOLDER
 
-FOLDER has a file CLIENT.history for each client, and a file MEMBER.PARTITION.stream for each member and partition. A line of a
-history is a kind, the time in ns, and these words:
+FOLDER has a file CLIENT.history for each client, and a file MEMBER.PARTITION.stream for each member and partition.
+A line of a history is a kind, the time in ns, and these words:
 
     acknowledged PARTITION OFFSET DIGEST     to a producer
     assigned PARTITION                       to a consumer, which then asks for the group's offset
@@ -139,7 +139,7 @@ class Checker:
         for number, partition in enumerate(self.partitions):
             end = len(partition.digests)
             if end == 0 or len(partition.acknowledged) < end:
-                self.complain("unanswered", f"{len(partition.acknowledged)} of {end} in partition {number} are answered")
+                self.complain("unanswered", f"partition {number}: {len(partition.acknowledged)} answers for {end}")
             if partition.read < end:
                 self.complain("stuck", f"the group has read {partition.read} of {end} records in partition {number}")
         return sum(map(len, self.complaints.values()))

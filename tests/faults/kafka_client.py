@@ -2,8 +2,8 @@
 
     kafka_client.py producer|consumer BROKERS TLS HISTORY CLIENT SEED STOP
 
-A producer is idempotent and never gives a record up. A consumer is a member of the group, commits what it has read, and now
-and then leaves and joins again. It has no policy for resets, so a reset is an error.
+A producer is idempotent and never gives a record up. A consumer is a member of the group, commits what it has read,
+and now and then leaves and joins again. It has no policy for resets, so a reset is an error.
 """
 
 import os

@@ -17,7 +17,7 @@ def reads(client, *offsets):
 
 
 class Run:
-    """Each partition has four records. In partition 0 consumer 4 takes over from 3, and repeats what that has not committed."""
+    """Each partition has four records. In partition 0, consumer 4 takes over from 3 and repeats an uncommitted one."""
 
     def __init__(self):
         self.streams = {(member, partition): [value(number, partition) for number in range(4)]
