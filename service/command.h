@@ -14,6 +14,7 @@ struct service_log;
 struct service_reader;
 struct service_holder;
 struct service_reader_mark;
+struct service_commit;
 
 /* How a reader's records are handed out (queue.h). All zeros is the default. */
 struct service_delivery {
@@ -54,6 +55,7 @@ enum service_command_kind {
 	SERVICE_PLACES,       /* a member's own: commits the places of the readers that it holds, given in `setting` */
 	SERVICE_RAISE,        /* a member's own: raises the cluster to the level in `offset` */
 	SERVICE_NEW_PRODUCER, /* value is an id for struct service_producer. Raises the level; errors as for CREATE_LOG */
+	SERVICE_COMMIT,       /* a consumer group's offsets: creates or moves its readers in many logs (readers.h) */
 	SERVICE_COMMAND_KINDS
 };
 
@@ -105,7 +107,7 @@ struct service_command {
 	uint32_t log; /* see enum service_subject */
 	uint32_t reader;
 	bool on;
-	const char *name;        /* CREATE_LOG, FIND_LOG, CREATE_READER; borrowed until it is answered */
+	const char *name;        /* CREATE_LOG, FIND_LOG, CREATE_READER, COMMIT; borrowed until it is answered */
 	uint64_t offset;         /* TRIM */
 	uint64_t bytes, time_ns; /* RETAIN; 0: all, for ever */
 	uint64_t member;         /* SET_ROLE, REMOVE, TRANSFER: its id */
@@ -121,6 +123,9 @@ struct service_command {
 	 * as their places, each reader's together and by offset. */
 	struct service_reader_mark *marks;
 	size_t mark_count;
+	struct service_commit *commits; /* COMMIT; borrowed until it is answered */
+	size_t commit_count;
+	uint64_t term; /* COMMIT: in which this member leads */
 	/* The answer. Refused: -EINVAL (past the end; leadership for a member that does not vote), -ENOENT (no such
 	 * member), -EBUSY (another change of the members is under way, or the last voter would go), -ENOSPC (a setting:
 	 * there is no room for it), -EHOSTUNREACH (no leader by the deadline), -ESHUTDOWN. -ETIMEDOUT, -ECONNABORTED:

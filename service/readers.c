@@ -72,3 +72,16 @@ void service_release(struct service *service, struct service_hold *hold, bool st
 {
 	service->ops->release(service, hold, stay);
 }
+
+enum service_right service_commit_right(struct service *service, const char *name, const struct service_commit *commit)
+{
+	struct service_reader reader;
+	const bool found = service_reader_find(service, commit->log, name, &reader) == 0;
+	return found && reader.keep && commit->offset < reader.offset ? SERVICE_RIGHT_ADMIN : SERVICE_RIGHT_CONSUME;
+}
+
+void service_coordinate(struct service *service, bool (*has_members)(void *arg, const char *name), void *arg)
+{
+	service->has_members = has_members;
+	service->coordinator = arg;
+}

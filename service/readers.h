@@ -23,18 +23,23 @@ struct service_reader {
 	uint64_t skipped; /* records that trims and retention took before they were handled */
 	struct service_delivery delivery;
 	SERVICE_READER_FLAGS(SERVICE_FLAG_FIELD)
+	bool of_group; /* a consumer group created it, so it expires */
 };
+
+/* of_group is stored and sent along with the flags, but no command sets it. */
+#define SERVICE_OF_GROUP_BIT 15
 
 /* A reader's flags as bits. */
 static inline unsigned service_reader_flags(const struct service_reader *owner)
 {
-	return 0 SERVICE_READER_FLAGS(SERVICE_FLAG_READ);
+	return (unsigned)owner->of_group << SERVICE_OF_GROUP_BIT SERVICE_READER_FLAGS(SERVICE_FLAG_READ);
 }
 
 /* Sets the flags in the mask to the bits. */
 static inline void service_reader_set_flags(struct service_reader *owner, unsigned mask, unsigned bits)
 {
 	SERVICE_READER_FLAGS(SERVICE_FLAG_WRITE)
+	SERVICE_FLAG_WRITE(, of_group, , SERVICE_OF_GROUP_BIT, )
 }
 
 /* These know a log's readers as of the last SERVICE_FIND_READERS for it, at least. Gives the reader with the id: -EIDRM. */
@@ -100,6 +105,37 @@ uint64_t service_hold_unhandled(struct service *service, const struct service_ho
 /* Ends it, also after a status; cb is not called any more. What was acknowledged is still committed, and then the next process
  * gets the reader; with stay only when the lease has run out, so that the same token can go on. */
 void service_release(struct service *service, struct service_hold *hold, bool stay);
+
+/* ---- Consumer groups ----
+ *
+ * A group keeps its offset in each log as a reader with the group's name. Its members live in the memory of a *coordinator*, which runs
+ * at the leader. SERVICE_COMMIT stores offsets, in the order of the calls. It is never forwarded or repeated: it fails with
+ * -EHOSTUNREACH unless this member leads in the command's `term`, and with -ETIMEDOUT (unknown) if that term ends under it. With
+ * status 0 each row has its own result. Rows that change nothing cost no entry.
+ *
+ * With `on`, the group also holds the readers, until it has no members: holds and takes wait meanwhile. A reader that a group
+ * created is removed once it has been unused and the group without members for seven days, unless it has `keep`. */
+
+#define SERVICE_GROUP_LEVEL 3u              /* the first stored offset raises the cluster to it */
+#define SERVICE_COMMIT_NO_OFFSET UINT64_MAX /* the reader is only held, and not created if it is missing */
+
+/* A row of SERVICE_COMMIT. */
+struct service_commit {
+	uint32_t log;
+	/* The command skips a row whose status is not 0. Results: -ERANGE (past the log's end), -EBUSY (a process or workers hold the
+	 * reader), -ENOSPC, -EMLINK (there are SERVICE_READERS_MAX), -EIDRM (no such log), -EINVAL (an earlier row has the same log),
+	 * -EPROTONOSUPPORT (as for SERVICE_CREATE_LOG), -EUCLEAN, -EIO. */
+	int status;
+	uint64_t offset;
+};
+
+/* The right on its log that a row takes: consume, but admin to move a reader with `keep` backwards. */
+enum service_right service_commit_right(struct service *service, const char *name, const struct service_commit *commit);
+/* Sets the coordinator's function that says whether the group with a reader's name has members; NULL: no group has. It must not call
+ * the service. */
+void service_coordinate(struct service *service, bool (*has_members)(void *arg, const char *name), void *arg);
+
+/* ---- Times ---- */
 
 #define SERVICE_WHEN_SIZE_MAX 64u /* bytes */
 /* Reads a point in time, for SERVICE_SEEK: an age ("1h", "-1h", "2 days ago", "now"), ISO 8601 ("2026-12-18", "20261218",

@@ -272,7 +272,7 @@ static int create_reader(struct cluster *cluster, struct control *control, const
 	const int rc = command_prepare(cluster, service_name_level(control->key, control->key_size), value);
 	if (rc != 0)
 		return rc;
-	*value = control->reader = readers_free_id(readers);
+	*value = control->reader = readers_free_id(readers, 0, 0);
 	return control->reader == 0 ? -EMLINK : command_propose(cluster, control);
 }
 

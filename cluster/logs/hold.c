@@ -228,6 +228,9 @@ void hold_follow(struct cluster *cluster, const struct control *control)
 		return;
 	if (control == NULL || control->type == CONTROL_REMOVE_LOG)
 		claims_note_all(table);
+	else if (control->type == CONTROL_COMMITS)
+		for (size_t i = 0; i < commits_count(control); i++)
+			claims_note_reader(table, commits_row_of(control, i).reader);
 	else if (control->type != CONTROL_PLACES)
 		claims_note_reader(table, control->reader);
 	else

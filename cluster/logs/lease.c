@@ -70,7 +70,9 @@ bool lease_holder(const struct cluster *cluster, uint32_t reader, struct service
 	const size_t slot = reader % SERVICE_READER_SLOTS;
 	if (row == NULL || row->holder == 0 || row->holder == READERS_WORKERS)
 		return false;
-	if (!hold_describe(cluster, reader, holder))
+	if (row->holder == READERS_GROUP)
+		*holder = (struct service_holder){.member = cluster->leader, .worker.name = "kafka"};
+	else if (!hold_describe(cluster, reader, holder))
 		*holder = labels != NULL && labels[slot].token == row->holder ? decode_label(&labels[slot].code)
 		                                                              : (struct service_holder){0};
 	holder->whole = true;
@@ -98,14 +100,15 @@ static void begin_term(struct cluster *cluster)
 bool lease_has_lapsed(struct cluster *cluster, const struct readers_row *row)
 {
 	begin_term(cluster);
+	if (row->holder == READERS_GROUP) /* groups.c releases it */
+		return false;
 	const uint64_t heard_ms = row->heard_ms > cluster->logs.lease.since_ms ? row->heard_ms
 	                                                                       : cluster->logs.lease.since_ms;
 	return MUTANT(LEASE_IGNORED) ||
 	       cluster_now(cluster) >= heard_ms + (uint64_t)LEASE_AT_LEADER * cluster->election_ms;
 }
 
-/* Whether another process can have a reader that has this holder. */
-static bool is_free(struct cluster *cluster, const struct readers_row *row, uint64_t holder)
+bool lease_is_free(struct cluster *cluster, const struct readers_row *row, uint64_t holder)
 {
 	return (holder == 0 || holder == READERS_WORKERS || lease_has_lapsed(cluster, row)) &&
 	       dispatch_admits_hold(cluster, row);
@@ -118,8 +121,8 @@ static bool fulfil(struct cluster *cluster, struct readers_row *row, const struc
 	const struct catalog_row *log = catalog_row(&cluster->machine.logs, row->reader.log);
 	const struct readers_place before = *place;
 	const bool own = place->holder == wish->holder;
-	if (log == NULL || wish->holder == 0 || wish->holder == READERS_WORKERS ||
-	    (!own && (wish->wish != READERS_WANT || !is_free(cluster, row, place->holder))))
+	if (log == NULL || wish->holder == 0 || wish->holder >= READERS_GROUP ||
+	    (!own && (wish->wish != READERS_WANT || !lease_is_free(cluster, row, place->holder))))
 		return false;
 	row->heard_ms = now_ms;
 	if (!own || place->grant == 0) {
@@ -132,6 +135,15 @@ static bool fulfil(struct cluster *cluster, struct readers_row *row, const struc
 	if (wish->wish == READERS_DROP)
 		place->holder = place->grant = 0;
 	return place->holder != before.holder || place->grant != before.grant || place->offset != before.offset;
+}
+
+bool lease_spends_reserve(struct cluster *cluster, struct readers_row *row)
+{
+	const uint64_t now_ms = cluster_now(cluster);
+	if (now_ms < row->full_ms)
+		return false;
+	row->full_ms = now_ms + FULL_MS;
+	return true;
 }
 
 /* A reader that retention waits for must get on when the disk is full, however busy the others are. */

@@ -50,6 +50,10 @@ bool lease_holder(const struct cluster *cluster, uint32_t reader, struct service
 void lease_finish(struct cluster *cluster);
 /* As leader: whether the process that holds a reader has let its lease run out. */
 bool lease_has_lapsed(struct cluster *cluster, const struct readers_row *row);
+/* As leader: whether somebody else can have a reader that has this holder. Its workers learn that somebody waits. */
+bool lease_is_free(struct cluster *cluster, const struct readers_row *row, uint64_t holder);
+/* As leader with a full disk: whether the reader may cause an entry now. If so, its next one has to wait. */
+bool lease_spends_reserve(struct cluster *cluster, struct readers_row *row);
 
 /* ---- hold.c ---- */
 

@@ -3,11 +3,12 @@
  *   served.c     the table as far as it is applied, which users see
  *   command.c    creating, removing and trimming logs, and raising the cluster's level
  *   readers.c    their named readers (readers.h)       hold.c, lease.c   who holds these (lease.h)
- *   skipped.c    reports the records that they lose
+ *   skipped.c    reports the records that they lose      groups.c   the readers of consumer groups (groups.h)
  *   reads.c      reads       seek.c   finding a time       lookup.c   the member's own reads (lookup.h) */
 #ifndef CLOG_CLUSTER_LOGS_LOGS_H
 #define CLOG_CLUSTER_LOGS_LOGS_H
 
+#include "cluster/logs/groups.h"
 #include "cluster/logs/lease.h"
 #include "cluster/logs/lookup.h"
 #include "cluster/machine/catalog.h"
@@ -19,6 +20,7 @@ struct step;
 
 struct logs {
 	struct catalog served;
+	struct groups groups;
 	struct holds holds;
 	struct lease lease;
 	struct lookups lookups;

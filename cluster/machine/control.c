@@ -50,6 +50,9 @@ static void fill_for_readers(const struct control *control, struct row *row)
 	case CONTROL_DELIVERY:
 		set(row, both, delivery->in_flight | (uint64_t)delivery->attempts << 32, delivery->timeout_ns);
 		break;
+	case CONTROL_COMMITS:
+		set(row, 0, control->key_size, 0);
+		break;
 	default:
 		break;
 	}
@@ -122,7 +125,8 @@ size_t control_encode(const struct control *control, unsigned char *data)
 		return sizeof row + sizeof log;
 	}
 	if (control->type != CONTROL_SETTING && control->type != CONTROL_CREATE_LOG &&
-	    control->type != CONTROL_CREATE_READER && control->type != CONTROL_PLACES && control->type != CONTROL_MARKS)
+	    control->type != CONTROL_CREATE_READER && control->type != CONTROL_PLACES && control->type != CONTROL_MARKS &&
+	    control->type != CONTROL_COMMITS)
 		return sizeof row;
 	if (control->key_size > 0)
 		memcpy(data + sizeof row, control->key, control->key_size);
@@ -173,6 +177,12 @@ static bool take_newer(const char *at, size_t size, const struct row *row, struc
 		return control->delivery.attempts != 0 || log == 0;
 	case CONTROL_MARKS:
 		return take_rows(at, size, CONTROL_MARK_SIZE, control);
+	case CONTROL_COMMITS:
+		control->key = at;
+		control->key_size = second;
+		return second < size && size <= SERVICE_VALUE_SIZE_MAX &&
+		       (second == 0 || service_reader_name_flaw(at, second) == NULL) &&
+		       take_rows(at + second, size - second, CONTROL_COMMIT_SIZE, control);
 	default:
 		return control->type == CONTROL_HOLDERS && size == 0;
 	}

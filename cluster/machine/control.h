@@ -29,6 +29,8 @@ enum control_type {
 	CONTROL_DELIVERY = 18,
 	CONTROL_MARKS = 19,   /* value has rows of CONTROL_MARK_SIZE bytes */
 	CONTROL_HOLDERS = 20, /* a question to the leader, and never an entry */
+	/* For consumer groups (machine/commits.h). */
+	CONTROL_COMMITS = 21, /* key is the name of new readers, or empty; value has rows of CONTROL_COMMIT_SIZE bytes */
 	CONTROL_PRODUCER = 24, /* issues a producer's id (machine/producers.h) */
 };
 
@@ -61,8 +63,9 @@ static inline bool control_is_extended(const struct control *control)
 
 #define CONTROL_PLACE_SIZE 32u
 #define CONTROL_MARK_SIZE 16u
+#define CONTROL_COMMIT_SIZE 24u
 #define CONTROL_SIZE 32u /* bytes of a command, but for what follows its numbers */
-#define CONTROL_SIZE_MAX (CONTROL_SIZE + SERVICE_KEY_SIZE - 1 + SERVICE_VALUE_SIZE_MAX)
+#define CONTROL_SIZE_MAX (CONTROL_SIZE + SERVICE_KEY_SIZE - 1 + SERVICE_VALUE_SIZE_MAX) /* a name and its rows take no more than a value */
 
 /* Encodes into CONTROL_SIZE bytes, and more for a setting, a level, a name, a delivery or rows. Returns the size. */
 size_t control_encode(const struct control *control, unsigned char *data);

@@ -1,6 +1,7 @@
 #include "cluster/machine/readers.h"
 
 #include "cluster/machine/catalog.h"
+#include "cluster/machine/commits.h"
 #include "cluster/machine/control.h"
 #include "cluster/machine/marks.h"
 
@@ -74,12 +75,12 @@ struct readers_row *readers_named(const struct readers *readers, uint32_t log, c
 	return row != NULL && strcmp(row->reader.name, whole) == 0 ? row : NULL;
 }
 
-uint32_t readers_free_id(const struct readers *readers)
+uint32_t readers_free_id(const struct readers *readers, uint32_t count, uint32_t after)
 {
-	uint32_t id = readers->last_id + 1;
+	uint32_t id = (count > 0 ? after : readers->last_id) + 1;
 	while (id != 0 && in_slot(readers, id) != NULL)
 		id++;
-	return readers->count < SERVICE_READERS_MAX ? id : 0;
+	return readers->count + count < SERVICE_READERS_MAX ? id : 0;
 }
 
 uint64_t readers_kept(const struct readers *readers, uint32_t log)
@@ -104,7 +105,7 @@ bool readers_set_aside_to(const struct readers *readers, uint32_t log)
 
 /* ---- Changing ---- */
 
-static bool reaches(const struct catalog *catalog, uint32_t log, uint64_t offset)
+bool readers_log_reaches(const struct catalog *catalog, uint32_t log, uint64_t offset)
 {
 	const struct catalog_row *row = catalog_row(catalog, log);
 	return row != NULL && (catalog->lost || offset <= row->log.next_offset);
@@ -113,22 +114,22 @@ static bool reaches(const struct catalog *catalog, uint32_t log, uint64_t offset
 bool readers_has_record(const struct catalog *catalog, uint32_t id, uint64_t offset)
 {
 	const struct readers_row *row = readers_row(&catalog->readers, id);
-	return offset < LOG_RUN_VOID && (row == NULL ? catalog->lost : reaches(catalog, row->reader.log, offset + 1));
+	return offset < LOG_RUN_VOID && (row == NULL ? catalog->lost : readers_log_reaches(catalog, row->reader.log, offset + 1));
 }
 
-static bool can_add(const struct catalog *catalog, const struct service_reader *reader)
+bool readers_can_add(const struct catalog *catalog, const struct service_reader *reader)
 {
 	const struct readers *readers = &catalog->readers;
 	const size_t size = strlen(reader->name);
 	return reader->id != 0 && readers->count < SERVICE_READERS_MAX && in_slot(readers, reader->id) == NULL &&
-	       reaches(catalog, reader->log, reader->offset) && service_reader_name_flaw(reader->name, size) == NULL &&
+	       readers_log_reaches(catalog, reader->log, reader->offset) && service_reader_name_flaw(reader->name, size) == NULL &&
 	       readers_named(readers, reader->log, reader->name, size) == NULL;
 }
 
 int readers_add(struct catalog *catalog, const struct readers_row *row)
 {
 	struct readers *readers = &catalog->readers;
-	if (!can_add(catalog, &row->reader))
+	if (!readers_can_add(catalog, &row->reader))
 		return -EBADMSG;
 	if (readers->slots == NULL)
 		readers->slots = calloc(SERVICE_READER_SLOTS + SERVICE_READERS_MAX, sizeof *readers->slots);
@@ -154,6 +155,11 @@ static void remove_row(struct readers *readers, uint32_t i)
 	readers->slots[row->reader.id % SERVICE_READER_SLOTS] = NULL;
 	marks_clear(readers, row);
 	free(row);
+}
+
+void readers_remove(struct readers *readers, const struct readers_row *row)
+{
+	remove_row(readers, search(readers, row->reader.log, row->reader.name, false));
 }
 
 void readers_remove_of(struct readers *readers, uint32_t log)
@@ -187,20 +193,22 @@ bool readers_fits(const struct catalog *catalog, const struct control *control)
 	const struct readers_row *row = readers_row(&catalog->readers, control->reader);
 	if (control->type == CONTROL_CREATE_READER) {
 		const struct readers_row fresh = created_by(control);
-		return control->reader > catalog->readers.last_id && can_add(catalog, &fresh.reader);
+		return control->reader > catalog->readers.last_id && readers_can_add(catalog, &fresh.reader);
 	}
 	if (control->type == CONTROL_MARKS)
 		return marks_fit(catalog, control);
+	if (control->type == CONTROL_COMMITS)
+		return commits_fit(catalog, control);
 	if (control->type == CONTROL_DELIVERY && service_delivery_flaw(&control->delivery, control->log) != NULL)
 		return false;
 	if (control->type != CONTROL_PLACES)
 		return row != NULL && row->reader.log == control->log &&
-		       (control->type != CONTROL_MOVE_READER || reaches(catalog, control->log, control->offset));
+		       (control->type != CONTROL_MOVE_READER || readers_log_reaches(catalog, control->log, control->offset));
 	for (size_t i = 0; i < control->value_size / CONTROL_PLACE_SIZE; i++) {
 		const struct readers_place place = readers_place_of(control, i);
 		row = readers_row(&catalog->readers, place.reader);
 		if (place.wish != READERS_SET ||
-		    (row == NULL ? !catalog->lost : !reaches(catalog, row->reader.log, place.offset)))
+		    (row == NULL ? !catalog->lost : !readers_log_reaches(catalog, row->reader.log, place.offset)))
 			return false;
 	}
 	return true;
@@ -213,6 +221,7 @@ static void set(struct readers *readers, struct readers_place place)
 		return;
 	row->holder = place.holder;
 	row->grant = place.grant;
+	row->idle_hours = 0;
 	marks_advance(readers, row, place.offset);
 }
 
@@ -235,7 +244,7 @@ int readers_apply(struct catalog *catalog, const struct control *control)
 	if (control->type == CONTROL_DELIVERY)
 		row->reader.delivery = control->delivery;
 	else if (control->type == CONTROL_REMOVE_READER)
-		remove_row(readers, search(readers, row->reader.log, row->reader.name, false));
+		readers_remove(readers, row);
 	else if (control->type == CONTROL_READER_FLAG)
 		service_reader_set_flags(&row->reader, 1u << control->flag, control->on ? ~0u : 0);
 	else /* The holder keeps it, under a new grant. */

@@ -8,6 +8,7 @@ struct catalog;
 struct control;
 
 #define READERS_WORKERS UINT64_MAX /* as a holder: the leader hands the reader's records to takes */
+#define READERS_GROUP (UINT64_MAX - 1) /* as a holder: the consumer group with the reader's name */
 
 struct readers_row {
 	struct service_reader reader;
@@ -16,6 +17,7 @@ struct readers_row {
 	uint64_t grant;  /* the entry that gave it to that one; 0 from when its place was set until it asks again */
 	struct service_mark *marks; /* marks.h */
 	uint32_t mark_count, mark_capacity, marks_coming;
+	uint16_t idle_hours; /* of a group's reader (commits.h) */
 	/* A leader's own, and not encoded: when it last heard of the holder; 1 + its row in the entry that is being made. */
 	uint64_t heard_ms;
 	uint32_t planned;
@@ -52,20 +54,25 @@ struct readers_row *readers_from(const struct readers *readers, uint32_t log, co
 /* For a pass over a log's readers: the index of the first one; and the one at an index, or NULL behind the last. */
 uint32_t readers_first(const struct readers *readers, uint32_t log);
 struct readers_row *readers_of_log(const struct readers *readers, uint32_t i, uint32_t log);
+/* Whether the log exists and has that offset as its end or below, or damage hides that. */
+bool readers_log_reaches(const struct catalog *catalog, uint32_t log, uint64_t offset);
 /* Whether the reader exists and its log reaches beyond the offset, or damage hides that. */
 bool readers_has_record(const struct catalog *catalog, uint32_t id, uint64_t offset);
 /* Whether a log is some reader's dead-letter log. */
 bool readers_set_aside_to(const struct readers *readers, uint32_t log);
-/* The id for the next reader; 0 when there can be none. */
-uint32_t readers_free_id(const struct readers *readers);
+/* The id for a new reader; 0 when there can be none. `count` others are about to be added, the last with the id `after`. */
+uint32_t readers_free_id(const struct readers *readers, uint32_t count, uint32_t after);
 /* The offset from which on a log's retention must keep records; UINT64_MAX when no reader asks for that. */
 uint64_t readers_kept(const struct readers *readers, uint32_t log);
 
+/* Whether readers_add would take a row with that reader. */
+bool readers_can_add(const struct catalog *catalog, const struct service_reader *reader);
 /* Adds a copy of a row, without its marks. -EBADMSG when its id or name is taken or invalid, or its log is not there; -ENOMEM. */
 int readers_add(struct catalog *catalog, const struct readers_row *row);
 /* Whether a correct leader makes that command about readers; and takes it in: -ENOMEM. */
 bool readers_fits(const struct catalog *catalog, const struct control *control);
 int readers_apply(struct catalog *catalog, const struct control *control);
+void readers_remove(struct readers *readers, const struct readers_row *row);
 void readers_remove_of(struct readers *readers, uint32_t log);
 void readers_finish(struct readers *readers);
 

@@ -1,0 +1,302 @@
+#include "cluster/state.h"
+
+#include "base/observe/observe.h"
+
+#include <errno.h>
+#include <string.h>
+
+/* The entry that is being made. */
+struct draft {
+	const char *name;
+	uint32_t count, created, last_id;
+	struct commits_row rows[COMMITS_ROWS_MAX];
+};
+
+static void begin_draft(struct draft *draft, const char *name)
+{
+	draft->name = name;
+	draft->count = draft->created = draft->last_id = 0;
+}
+
+static void add_row(struct draft *draft, struct commits_row row)
+{
+	draft->rows[draft->count++] = commits_swap(row);
+	if (row.flags & COMMITS_CREATES) {
+		draft->created++;
+		draft->last_id = row.reader;
+	}
+}
+
+/* Proposes the draft, if it has rows, and empties it. As entries_propose. */
+static int propose(struct cluster *cluster, struct draft *draft)
+{
+	const struct control control = {.type = CONTROL_COMMITS,
+	                                .key = draft->name,
+	                                .key_size = draft->created > 0 ? strlen(draft->name) : 0,
+	                                .value = draft->rows,
+	                                .value_size = draft->count * sizeof draft->rows[0]};
+	begin_draft(draft, draft->name);
+	if (control.value_size == 0)
+		return 0;
+	cluster->logs.groups.watching = true;
+	/* Any consumer may commit, and must not use up the room of trims. */
+	const int rc = room_admit(cluster, (uint32_t)(CONTROL_SIZE + control.key_size + control.value_size));
+	return rc == 0 ? command_propose(cluster, &control) : rc;
+}
+
+static bool is_fatal(struct cluster *cluster, int status)
+{
+	return (status == -ENOMEM || status == -ENOTRECOVERABLE) &&
+	       cluster_check(cluster, status, "an entry could not be proposed") != 0;
+}
+
+/* ---- Commits ---- */
+
+static int plan_new(struct cluster *cluster, struct draft *draft, struct commits_row row)
+{
+	if (room_is_short(cluster))
+		return -ENOSPC;
+	row.reader = readers_free_id(&cluster->machine.logs.readers, draft->created, draft->last_id);
+	row.flags |= COMMITS_CREATES;
+	if (row.reader == 0)
+		return -EMLINK;
+	add_row(draft, row);
+	return 0;
+}
+
+static int plan_change(struct cluster *cluster, struct draft *draft, struct commits_row row, struct readers_row *old)
+{
+	const bool held = old->holder == READERS_GROUP, holds = row.flags & COMMITS_HOLDS;
+	const bool moves = row.offset != SERVICE_COMMIT_NO_OFFSET && row.offset != old->reader.offset;
+	if (!held && !lease_is_free(cluster, old, old->holder))
+		return -EBUSY;
+	/* The grant tells a sweep whether the group has been seen in this term. */
+	const bool renews = holds ? !held || old->grant <= cluster->ready_entry : old->idle_hours > 0;
+	if (!moves && (!renews || catalog_level(&cluster->machine.logs) < SERVICE_GROUP_LEVEL))
+		return 0;
+	/* A reader that retention waits for must get on when the disk is full. */
+	if (room_is_short(cluster) && !lease_spends_reserve(cluster, old))
+		return moves ? -ENOSPC : 0;
+	row.reader = old->reader.id;
+	row.offset = moves ? row.offset : old->reader.offset;
+	add_row(draft, row);
+	return 0;
+}
+
+/* Adds to the draft what a row of the command changes. Returns the row's status. */
+static int plan(struct cluster *cluster, struct draft *draft, const struct service_commit *commit, bool holds)
+{
+	const struct catalog *table = &cluster->machine.logs;
+	const struct commits_row row = {.log = commit->log, .offset = commit->offset, .flags = holds ? COMMITS_HOLDS : 0};
+	const bool has_offset = commit->offset != SERVICE_COMMIT_NO_OFFSET;
+	struct readers_row *old = readers_named(&table->readers, commit->log, draft->name, strlen(draft->name));
+	if (old != NULL)
+		return plan_change(cluster, draft, row, old);
+	return has_offset ? plan_new(cluster, draft, row) : 0;
+}
+
+/* Refuses the rows that are wrong in themselves. Returns whether one with an offset is left. */
+static bool screen(const struct cluster *cluster, struct service_command *command)
+{
+	const struct catalog *table = &cluster->machine.logs;
+	struct commits_logs logs = {0};
+	struct log_tail tail;
+	bool stores = false;
+	log_tail(cluster->log, &tail);
+	for (size_t i = 0; i < command->commit_count; i++) {
+		struct service_commit *commit = &command->commits[i];
+		const struct catalog_row *row = catalog_row(table, commit->log);
+		const bool has_offset = commit->offset != SERVICE_COMMIT_NO_OFFSET;
+		if (commit->status != 0)
+			continue;
+		if (table->lost)
+			commit->status = -EUCLEAN;
+		else if (row == NULL && commit->log != SERVICE_DEFAULT_LOG)
+			commit->status = -EIDRM;
+		else if (has_offset && commit->offset > (row != NULL ? row->log.next_offset : tail.next_offset))
+			commit->status = -ERANGE;
+		else if (!commits_logs_add(&logs, commit->log))
+			commit->status = -EINVAL;
+		stores = stores || (commit->status == 0 && has_offset);
+	}
+	return stores;
+}
+
+static void refuse_rows(struct service_command *command, size_t first, size_t end, int status)
+{
+	for (size_t i = first; i < end; i++)
+		if (command->commits[i].status == 0 && command->commits[i].offset != SERVICE_COMMIT_NO_OFFSET)
+			command->commits[i].status = status;
+}
+
+/* Sets the results of the rows. -EINPROGRESS: nothing was decided yet. Otherwise as entries_propose. */
+static int decide(struct cluster *cluster, struct service_command *command, uint64_t *member)
+{
+	struct draft draft;
+	const bool raises = screen(cluster, command) && catalog_level(&cluster->machine.logs) < SERVICE_GROUP_LEVEL;
+	int rc = raises ? command_prepare(cluster, SERVICE_GROUP_LEVEL, member) : 0;
+	if (rc == -ENOSPC || rc == -EPROTONOSUPPORT || rc == -EIO) {
+		refuse_rows(command, 0, command->commit_count, rc);
+		rc = 0;
+	}
+	begin_draft(&draft, command->name);
+	for (size_t i = 0, first = 0; rc == 0 && i < command->commit_count; i++) {
+		struct service_commit *commit = &command->commits[i];
+		if (commit->status == 0)
+			commit->status = plan(cluster, &draft, commit, command->on);
+		if (draft.count < COMMITS_ROWS_MAX && i + 1 < command->commit_count)
+			continue;
+		rc = propose(cluster, &draft);
+		if (rc == -ENOSPC) {
+			refuse_rows(command, first, i + 1, rc);
+			rc = 0;
+		}
+		first = i + 1;
+	}
+	return rc;
+}
+
+void groups_add(struct cluster *cluster, struct service_command *command)
+{
+	command->sent = true; /* to nobody: request.c only waits for the answer */
+	cluster->logs.groups.busy = true;
+}
+
+/* False if the later commits have to wait. */
+static bool take(struct cluster *cluster, struct service_command *command)
+{
+	uint64_t member = 0;
+	const int rc = decide(cluster, command, &member);
+	if (rc == -EINPROGRESS || is_fatal(cluster, rc))
+		return false;
+	command->number = request_number(cluster);
+	/* A refusal, too, may rest on entries that are not committed yet. */
+	if (rc == 0)
+		request_promise(cluster, 0, command->number, member, cluster->machine.entry);
+	else
+		command->deadline = 0;
+	return true;
+}
+
+void groups_advance(struct cluster *cluster)
+{
+	struct groups *groups = &cluster->logs.groups;
+	struct service_command *waiting[COMMANDS_MAX];
+	size_t count = 0;
+	bool over = false;
+	if (!groups->busy)
+		return;
+	groups->busy = false;
+	for (struct service_command *command = cluster->requests.commands; command != NULL; command = command->next) {
+		if (command->kind != SERVICE_COMMIT)
+			continue;
+		groups->busy = true;
+		if (!cluster_leads(cluster) || command->term != core_term(cluster->core))
+			command->deadline = 0;
+		else if (command->number == 0 && count < COMMANDS_MAX)
+			waiting[count++] = command;
+		over = over || command->deadline == 0;
+	}
+	/* The list has the newest first. */
+	while (count > 0 && cluster_ready(cluster) && take(cluster, waiting[count - 1]))
+		count--;
+	if (over)
+		request_expire(cluster, 0);
+}
+
+/* ---- Sweeps ---- */
+
+static bool has_members(const struct cluster *cluster, const struct readers_row *row)
+{
+	const struct service *service = &cluster->service;
+	return service->has_members != NULL && service->has_members(service->coordinator, row->reader.name);
+}
+
+/* Adds the reader's next state to the draft, if that is another one. rejoined: the groups have had time to come back. */
+static void age(struct cluster *cluster, struct draft *draft, const struct readers_row *row, bool rejoined, bool hour)
+{
+	struct commits_row next = {.reader = row->reader.id, .log = row->reader.log, .offset = row->reader.offset};
+	if (row->holder == READERS_GROUP) {
+		if ((rejoined || row->grant > cluster->ready_entry) && !has_members(cluster, row))
+			add_row(draft, next);
+		return;
+	}
+	if (row->holder != 0 || !row->reader.of_group || (!hour && row->idle_hours == 0))
+		return;
+	if (!has_members(cluster, row))
+		next.idle_hours = row->idle_hours + (hour && !row->reader.keep && row->idle_hours <= GROUPS_IDLE_HOURS_MAX);
+	if (next.idle_hours != row->idle_hours)
+		add_row(draft, next);
+}
+
+static int age_all(struct cluster *cluster, bool rejoined, bool hour)
+{
+	const struct readers *readers = &cluster->machine.logs.readers;
+	struct draft draft;
+	bool found = false;
+	int rc = 0;
+	begin_draft(&draft, "");
+	for (uint32_t i = 0; rc == 0 && i < readers->count; i++) {
+		const struct readers_row *row = readers->rows[i];
+		found = found || row->reader.of_group || row->holder == READERS_GROUP;
+		age(cluster, &draft, row, rejoined, hour);
+		if (draft.count == COMMITS_ROWS_MAX)
+			rc = propose(cluster, &draft);
+	}
+	cluster->logs.groups.watching = found || rc != 0;
+	return rc == 0 ? propose(cluster, &draft) : rc;
+}
+
+/* The first hour that a reader counts may have begun before it became idle: hence one more than the limit. */
+static int remove_expired(struct cluster *cluster)
+{
+	const struct catalog *table = &cluster->machine.logs;
+	int rc = 0;
+	for (uint32_t i = table->readers.count, left = GROUPS_REMOVALS_MAX; rc == 0 && i > 0 && left > 0; i--) {
+		const struct readers_row *row = table->readers.rows[i - 1];
+		if (row->idle_hours <= GROUPS_IDLE_HOURS_MAX || row->reader.keep)
+			continue;
+		const struct service_reader reader = row->reader;
+		rc = command_propose(cluster, &(struct control){.type = CONTROL_REMOVE_READER,
+		                                                .log = reader.log,
+		                                                .reader = reader.id});
+		if (rc == 0)
+			observe_event(OBSERVE_INFO, "reader_expired",
+			              OBSERVE_TEXT("log", catalog_row(table, reader.log)->log.name),
+			              OBSERVE_TEXT("reader", reader.name), OBSERVE_NUMBER("offset", reader.offset));
+		left--;
+	}
+	return rc;
+}
+
+bool groups_has_checks(const struct cluster *cluster)
+{
+	const struct groups *groups = &cluster->logs.groups;
+	return cluster->machine.logs.level >= SERVICE_GROUP_LEVEL && cluster_leads(cluster) &&
+	       (groups->watching || groups->term != cluster->term);
+}
+
+void groups_look(struct cluster *cluster, uint64_t now_ms)
+{
+	struct groups *groups = &cluster->logs.groups;
+	if (!groups_has_checks(cluster) || !cluster_ready(cluster) || cluster->stopping || cluster->machine.logs.lost)
+		return;
+	if (groups->term != cluster->term) {
+		groups->term = cluster->term;
+		groups->watching = true;
+		groups->since_ms = groups->sweep_ms = now_ms;
+		groups->hour_ms = now_ms + GROUPS_HOUR_MS;
+	}
+	if (now_ms < groups->sweep_ms)
+		return;
+	/* On a full disk only releases are worth the reserve. */
+	const bool full = room_is_short(cluster), hour = now_ms >= groups->hour_ms && !full;
+	const bool rejoined = now_ms >= groups->since_ms + (uint64_t)GROUPS_REJOIN * cluster->election_ms;
+	groups->sweep_ms = now_ms + GROUPS_SWEEP_MS;
+	if (hour)
+		groups->hour_ms = now_ms + GROUPS_HOUR_MS;
+	int rc = age_all(cluster, rejoined, hour);
+	if (rc == 0 && rejoined && !full)
+		rc = remove_expired(cluster);
+	is_fatal(cluster, rc);
+}
