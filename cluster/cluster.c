@@ -249,6 +249,7 @@ static bool has_checks(const struct cluster *cluster)
 	return cluster->members.join_at != 0 || !cluster_alone(cluster) || !append_idle(cluster) ||
 	       !request_idle(cluster) || expiry_wanted(cluster) || chore_lacks_room(cluster) || probation_on(cluster) ||
 	       cluster->retention.reclaim.due_ms != 0 || cluster->logs.holds.count > 0 || !progress_keeps_up(cluster) ||
+	       groups_has_checks(cluster) ||
 	       cluster->writer.since_ms != 0 || cluster->logs.skipped_ms != 0 || cluster->service.rounds.running || queues_busy(cluster);
 }
 
@@ -322,6 +323,7 @@ static void check(struct cluster *cluster, uint64_t now_ms)
 	expiry_look(cluster);
 	queues_look(cluster);
 	hold_look(cluster);
+	groups_look(cluster, now_ms);
 	skipped_look(cluster, now_ms);
 	receive_held(cluster);
 	tell_trimmed(cluster);

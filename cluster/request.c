@@ -29,6 +29,8 @@ int command_op(struct service *service, struct service_command *command)
 	                         ? cluster->host->random(cluster->host)
 	                         : 0;
 	request_add(cluster, command, cluster->deadline_ms);
+	if (command->kind == SERVICE_COMMIT)
+		groups_add(cluster, command);
 	return SERVICE_PENDING;
 }
 
@@ -183,6 +185,7 @@ void request_advance(struct cluster *cluster)
 	promise_keep(cluster);
 	answer_applied(cluster);
 	hold_advance(cluster);
+	groups_advance(cluster);
 	forward_open_session(cluster);
 	send_commands(cluster);
 	refresh_advance(cluster);

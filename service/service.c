@@ -79,7 +79,7 @@ int service_command(struct service *service, struct service_command *command, se
 		return -EINVAL;
 	if (command->kind == SERVICE_CREATE_LOG && service_log_name_flaw(command->name, strlen(command->name)) != NULL)
 		return -EINVAL;
-	if (command->kind == SERVICE_CREATE_READER &&
+	if ((command->kind == SERVICE_CREATE_READER || command->kind == SERVICE_COMMIT) &&
 	    service_reader_name_flaw(command->name, strlen(command->name)) != NULL)
 		return -EINVAL;
 	if (command->kind == SERVICE_REMOVE_LOG && command->log == SERVICE_DEFAULT_LOG)

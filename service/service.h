@@ -216,6 +216,8 @@ struct service {
 	char away[SERVICE_AWAY_SIZE];
 	char weak[SERVICE_NAME_SIZE];
 	enum service_condition weak_condition;
+	bool (*has_members)(void *coordinator, const char *name); /* service_coordinate */
+	void *coordinator;
 };
 
 /* From now on service_state gives this certificate_until_s. */

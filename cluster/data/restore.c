@@ -89,7 +89,7 @@ static bool has_queues(const struct readers *readers)
 	for (uint32_t i = 0; i < readers->count; i++) {
 		const struct service_delivery *const delivery = &readers->rows[i]->reader.delivery;
 		if (readers->rows[i]->mark_count > 0 || delivery->in_flight > 1 || delivery->attempts != 0 ||
-		    delivery->timeout_ns != 0)
+		    delivery->timeout_ns != 0 || readers->rows[i]->reader.of_group)
 			return true;
 	}
 	return false;

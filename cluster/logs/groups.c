@@ -87,7 +87,8 @@ static int plan_change(struct cluster *cluster, struct draft *draft, struct comm
 static int plan(struct cluster *cluster, struct draft *draft, const struct service_commit *commit, bool holds)
 {
 	const struct catalog *table = &cluster->machine.logs;
-	const struct commits_row row = {.log = commit->log, .offset = commit->offset, .flags = holds ? COMMITS_HOLDS : 0};
+	const struct commits_row row = {
+		.log = commit->log, .offset = commit->offset, .flags = holds ? COMMITS_HOLDS : 0};
 	const bool has_offset = commit->offset != SERVICE_COMMIT_NO_OFFSET;
 	struct readers_row *old = readers_named(&table->readers, commit->log, draft->name, strlen(draft->name));
 	if (old != NULL)
@@ -224,7 +225,8 @@ static void age(struct cluster *cluster, struct draft *draft, const struct reade
 	if (row->holder != 0 || !row->reader.of_group || (!hour && row->idle_hours == 0))
 		return;
 	if (!has_members(cluster, row))
-		next.idle_hours = row->idle_hours + (hour && !row->reader.keep && row->idle_hours <= GROUPS_IDLE_HOURS_MAX);
+		next.idle_hours = row->idle_hours +
+		                  (hour && !row->reader.keep && row->idle_hours <= GROUPS_IDLE_HOURS_MAX);
 	if (next.idle_hours != row->idle_hours)
 		add_row(draft, next);
 }
@@ -257,9 +259,9 @@ static int remove_expired(struct cluster *cluster)
 		if (row->idle_hours <= GROUPS_IDLE_HOURS_MAX || row->reader.keep)
 			continue;
 		const struct service_reader reader = row->reader;
-		rc = command_propose(cluster, &(struct control){.type = CONTROL_REMOVE_READER,
-		                                                .log = reader.log,
-		                                                .reader = reader.id});
+		rc = command_propose(
+			cluster,
+			&(struct control){.type = CONTROL_REMOVE_READER, .log = reader.log, .reader = reader.id});
 		if (rc == 0)
 			observe_event(OBSERVE_INFO, "reader_expired",
 			              OBSERVE_TEXT("log", catalog_row(table, reader.log)->log.name),

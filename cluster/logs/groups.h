@@ -20,10 +20,10 @@ struct cluster;
 #define GROUPS_REMOVALS_MAX 64u /* in one sweep */
 
 struct groups {
-	bool busy;         /* some of the member's commands may be commits */
-	bool watching;     /* there may be readers that groups created or hold */
-	uint64_t term;     /* to which the times belong */
-	uint64_t since_ms; /* when this leader began to sweep */
+	bool busy;                  /* some of the member's commands may be commits */
+	bool watching;              /* there may be readers that groups created or hold */
+	uint64_t term;              /* to which the times belong */
+	uint64_t since_ms;          /* when this leader began to sweep */
 	uint64_t sweep_ms, hour_ms; /* when the next sweep is due, and the next hour is over */
 };
 

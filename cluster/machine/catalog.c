@@ -1,5 +1,6 @@
 #include "cluster/machine/catalog.h"
 
+#include "cluster/machine/commits.h"
 #include "cluster/machine/control.h"
 #include "cluster/mutant.h"
 
@@ -230,6 +231,7 @@ static bool control_fits(const struct catalog *table, const struct log_header *h
 		return catalog_active(table) && control->level > table->level && control->level <= CATALOG_LEVEL_MAX;
 	case CONTROL_DELIVERY:
 	case CONTROL_MARKS:
+	case CONTROL_COMMITS:
 		return has_level(table, SERVICE_QUEUE_LEVEL) && readers_fits(table, control);
 	case CONTROL_PRODUCER:
 		return true; /* the machine checks it */
@@ -348,6 +350,8 @@ int catalog_apply(struct catalog *table, const struct catalog_change *change)
 		return 0;
 	if (control.type == CONTROL_RAISE)
 		catalog_raise(table, control.level);
+	else if (control.type == CONTROL_COMMITS)
+		return commits_apply(table, &control, change->header.entry);
 	else if (control.type >= CONTROL_CREATE_READER)
 		return readers_apply(table, &control);
 	else

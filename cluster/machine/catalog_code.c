@@ -27,7 +27,8 @@ struct row {
 };
 
 struct reader_row {
-	uint32_t id, log, name_size, flags;
+	uint32_t id, log, name_size;
+	uint16_t flags, idle_hours;
 	uint64_t offset, token, holder, grant;
 };
 
@@ -67,7 +68,8 @@ static unsigned char *put_reader(unsigned char *at, const struct readers_row *fr
 	const struct service_reader *reader = &from->reader;
 	const size_t size = strlen(reader->name);
 	const struct reader_row row = {htole32(reader->id),     htole32(reader->log),
-	                               htole32((uint32_t)size), htole32(service_reader_flags(reader)),
+	                               htole32((uint32_t)size), htole16((uint16_t)service_reader_flags(reader)),
+	                               htole16(from->idle_hours),
 	                               htole64(reader->offset), htole64(token_or_skipped(from, level)),
 	                               htole64(from->holder),   htole64(from->grant)};
 	return mempcpy(mempcpy(at, &row, sizeof row), reader->name, size);
@@ -165,12 +167,15 @@ static int take_reader(struct input *input, struct catalog *table)
 		.reader = {.id = le32toh(row.id), .log = le32toh(row.log), .offset = le64toh(row.offset)},
 		.token = le64toh(row.token),
 		.holder = le64toh(row.holder),
-		.grant = le64toh(row.grant)};
+		.grant = le64toh(row.grant),
+		.idle_hours = le16toh(row.idle_hours)};
 	const size_t size = le32toh(row.name_size);
 	if (table->level == CATALOG_LEVEL && to.token >> SKIPPED_BITS == SKIPPED_TAG)
 		to.reader.skipped = to.token & SKIPPED_MAX;
-	service_reader_set_flags(&to.reader, ~0u, le32toh(row.flags));
-	if (service_reader_flags(&to.reader) != le32toh(row.flags) || size >= SERVICE_LOG_NAME_SIZE ||
+	service_reader_set_flags(&to.reader, ~0u, le16toh(row.flags));
+	if (to.reader.of_group ? table->level < SERVICE_GROUP_LEVEL : to.idle_hours != 0)
+		return -EBADMSG;
+	if (service_reader_flags(&to.reader) != le16toh(row.flags) || size >= SERVICE_LOG_NAME_SIZE ||
 	    !take(input, to.reader.name, size) || strlen(to.reader.name) != size)
 		return -EBADMSG;
 	const int rc = readers_add(table, &to);

@@ -1,9 +1,10 @@
 /* The requests that are understood, and ApiVersions, which lists them. They are those of Kafka 2.1. Clients infer features
  * from the oldest versions too, so some are listed that no client uses. */
-#include "net/kafka/private.h"
+#include "net/kafka/coordinator.h"
 
 const struct api *const apis[] = {
-	&produce_api, &fetch_api, &list_offsets_api, &metadata_api, &apis_versions, &produce_init_api, NULL,
+	&produce_api, &fetch_api, &list_offsets_api, &metadata_api, &apis_versions, &produce_init_api,
+	COORDINATOR_APIS, NULL,
 };
 
 const struct api *apis_find(int16_t key)

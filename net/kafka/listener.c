@@ -1,4 +1,4 @@
-#include "net/kafka/private.h"
+#include "net/kafka/coordinator.h"
 
 #include "base/error/error.h"
 
@@ -56,6 +56,7 @@ static void on_closed(uv_handle_t *handle)
 static void close_the_rest(struct kafka *kafka)
 {
 	produce_finish(kafka);
+	coordinator_finish(kafka);
 	uv_close((uv_handle_t *)&kafka->timer, on_closed);
 	channels_destroy(kafka->channels, handle_gone, kafka);
 }
@@ -66,12 +67,13 @@ static void on_tick(uv_timer_t *timer)
 	if (kafka->accept_again && !listener_stopping(kafka))
 		conn_accept(kafka);
 	produce_resume(kafka);
+	const bool has_groups = coordinator_tick(kafka);
 	conn_tick_all(kafka);
 	if (kafka->connections != NULL)
 		return;
 	if (listener_stopping(kafka)) {
 		close_the_rest(kafka);
-	} else if (!kafka->accept_again) {
+	} else if (!kafka->accept_again && !has_groups) {
 		produce_finish(kafka);
 		uv_timer_stop(timer);
 	}

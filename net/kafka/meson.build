@@ -2,6 +2,7 @@ kafka_codec_deps = [dependency('zlib'), dependency('liblz4'), dependency('libzst
 kafka_lib = static_library('kafka',
   'apis.c', 'batch.c', 'codec.c', 'codes.c', 'conn.c', 'listener.c', 'request.c', 'schema.c', 'topic.c',
   'fetch.c', 'list_offsets.c', 'metadata.c', 'produce.c',
+  'coordinator.c', 'group.c', 'group_admin.c', 'group_name.c', 'membership.c', 'offsets.c',
   include_directories: root, implicit_include_directories: false,
   dependencies: [error_dep, service_dep, gate_dep, auth_dep, observe_dep, trace_dep, tls_dep, channel_dep, kafka_codec_deps,
     isal_dep, dependency('libuv')])

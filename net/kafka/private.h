@@ -8,6 +8,7 @@
  *   batch.c          record batches            codec.c   their compression
  *   topic.c          topics and partitions as logs
  *   metadata.c, produce.c, fetch.c, list_offsets.c    a request each, with its messages
+ *   coordinator.h    consumer groups
  *
  * A connection works on one request at a time, as a Kafka broker does. Only Produce requests overlap, and they are answered
  * in order. A request always runs to its answer, even if its client has gone: so its connection outlives it. */
@@ -62,6 +63,7 @@ struct kafka {
 	unsigned tellings;
 	uint64_t warn_ms;        /* metadata.c: when brokers may be warned of again */
 	uint64_t confirmed_term; /* fetch.c: in which this leader's ends of the logs were confirmed */
+	struct coordinator *coordinator; /* NULL before the first request about groups */
 	/* produce.c */
 	struct batch_unpacker unpacker;
 	struct request *stalled, **stalled_last; /* wait for room in the service's queue, or for the next tick */

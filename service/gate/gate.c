@@ -178,6 +178,19 @@ int gate_take(struct gate_caller *caller, const char *log)
 	return explain(caller, gate_check(caller, AUTH_ADMIN, log), "a cluster's first work queue raises its format");
 }
 
+void gate_commit(struct gate_caller *caller, struct service_command *command)
+{
+	struct service_log log;
+	for (size_t i = 0; i < command->commit_count; i++) {
+		struct service_commit *commit = &command->commits[i];
+		if (commit->status == 0)
+			commit->status = service_log(caller->service, commit->log, &log);
+		if (commit->status == 0)
+			commit->status = gate_check(
+				caller, action_of(service_commit_right(caller->service, command->name, commit)), log.name);
+	}
+}
+
 void gate_worker(const struct gate_caller *caller, uint32_t pid, struct service_worker *worker)
 {
 	char text[AUTH_TEXT_SIZE];

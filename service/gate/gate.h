@@ -55,6 +55,9 @@ const char *gate_dead_letter_name(const struct gate_caller *caller, const struct
                                   char name[SERVICE_LOG_NAME_SIZE]);
 /* Judges a take from a reader of the log with that name, just before service_take. As gate_check. */
 int gate_take(struct gate_caller *caller, const char *log);
+/* Judges the rows of a SERVICE_COMMIT, just before service_command. A row that is refused gets an error of gate_check, or -EIDRM, as its
+ * status. */
+void gate_commit(struct gate_caller *caller, struct service_command *command);
 /* Describes the caller's process for a hold or a take. pid is 0 if it is not known. */
 void gate_worker(const struct gate_caller *caller, uint32_t pid, struct service_worker *worker);
 

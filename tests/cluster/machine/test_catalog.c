@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "cluster/machine/catalog.h"
-#include "cluster/machine/control.h"
+#include "cluster/machine/commits.h"
 #include "tests/disk/dice.h"
 
 static struct catalog catalog;
@@ -233,6 +233,34 @@ static void marks_are_bounded_and_every_reader_can_go_on_in_order(void **state)
 	assert_int_equal(catalog.readers.shared_marks, MARKS_SHARED_MAX - 1);
 }
 
+static int commit(const char *name, struct commits_row first, struct commits_row second)
+{
+	const struct commits_row rows[] = {commits_swap(first), commits_swap(second)};
+	return COMMAND(COMMITS, .key = name, .value = rows, .value_size = sizeof rows);
+}
+
+static void a_group_s_entry_is_taken_whole_or_not_at_all(void **state)
+{
+	const struct commits_row good = {20, 1, 2, COMMITS_CREATES | COMMITS_HOLDS, 0};
+	const struct commits_row wrong[] = {
+		{20, 3, 0, COMMITS_CREATES, 0}, {21, 1, 0, COMMITS_CREATES, 0}, {21, 2, 0, COMMITS_CREATES, 0},
+		{21, 3, 1, COMMITS_CREATES, 0}, {20 + SERVICE_READER_SLOTS, 3, 0, COMMITS_CREATES, 0},
+		{21, 3, 0, 0, 0}, {1, 3, 0, 0, 0}, {1, 1, 1u << 30, 0, 0}, {1, 1, 0, 4, 0}, {1, 1, 0, 0, 1}};
+	const struct commits_row other = {21, 3, 0, COMMITS_CREATES, 0};
+	for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++)
+		assert_int_equal(commit("g", good, wrong[i]), -EBADMSG);
+	assert_int_equal(commit("", good, other), -EBADMSG);
+	assert_int_equal(commit("billing", good, other), -EBADMSG);
+	assert_int_equal(commit("g", good, other), 0);
+	const struct readers_row *row = readers_named(&catalog.readers, 1, "g", 1);
+	assert_true(row->reader.of_group && row->reader.offset == 2 && row->holder == READERS_GROUP);
+	assert_int_equal(commit("", (struct commits_row){20, 1, 2, 0, 5}, (struct commits_row){1, 1, 1, 0, 0}), 0);
+	assert_true(row->idle_hours == 5 && row->holder == 0 && !readers_row(&catalog.readers, 1)->reader.of_group);
+	assert_true(decodes(catalog_encode(&catalog, before)));
+	assert_int_equal(COMMAND(MOVE_READER, .log = 1, .reader = 20), 0);
+	assert_int_equal(row->idle_hours, 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -242,6 +270,7 @@ int main(void)
 		cmocka_unit_test(work_queues_need_level_3),
 		cmocka_unit_test(marks_agree_with_a_table_of_all_records),
 		cmocka_unit_test(marks_are_bounded_and_every_reader_can_go_on_in_order),
+		cmocka_unit_test(a_group_s_entry_is_taken_whole_or_not_at_all),
 	};
 	return cmocka_run_group_tests(tests, set_up, tear_down);
 }
