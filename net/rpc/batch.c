@@ -1,17 +1,32 @@
 #include "net/rpc/batch.h"
 
+#include "net/rpc/record.h"
+
 #include <errno.h>
-#include <stdlib.h>
-#include <string.h>
+
+static bool is_false_null(const Log__V1__Record *record)
+{
+	const Log__V1__Attributes *const attributes = record->attributes;
+	return attributes != NULL && attributes->null_value && (record->value.len > 0 || attributes->newline);
+}
 
 const char *batch_check(const Log__V1__ProduceRequest *request)
 {
-	if (request->record == NULL && request->n_values == 0)
+	bool false_null = request->record != NULL && is_false_null(request->record);
+	if (request->record == NULL && request->n_values == 0 && request->n_records == 0)
 		return "the request is malformed: it has no record";
 	if (request->record != NULL && request->n_values > 0)
 		return "the request is malformed: it has a record, and values besides";
-	if (request->n_values > BATCH_VALUES_MAX)
+	if (request->n_records > 0 && (request->record != NULL || request->n_values > 0))
+		return "the request is malformed: it has records, and a record or values besides";
+	if (request->n_values + request->n_records > BATCH_VALUES_MAX)
 		return "a request has at most 65536 values";
+	if (request->n_encoded_attributes > 0 && request->n_encoded_attributes != request->n_values)
+		return "the request is malformed: encoded_attributes needs one item for each of the values";
+	for (size_t i = 0; i < request->n_records; i++)
+		false_null = false_null || is_false_null(request->records[i]);
+	if (false_null)
+		return "the request is malformed: null_value excludes a value and newline";
 	if (request->session == 0 && (request->session_key != 0 || request->sequence != 0))
 		return "the request is malformed: it has a key or a sequence, and no session";
 	if (request->session != 0 && (request->session_key == 0 || request->sequence == 0))
@@ -26,79 +41,69 @@ static bool is_conditional(const Log__V1__ProduceRequest *request)
 
 static bool is_alone(const Log__V1__ProduceRequest *request)
 {
-	return is_conditional(request) || request->session != 0 || request->n_values > 0;
+	return is_conditional(request) || request->session != 0 || request->record == NULL;
 }
 
 bool batch_fits(const struct batch *batch, const Log__V1__ProduceRequest *request)
 {
-	return !batch->alone && !is_alone(request) && batch->count < BATCH_COUNT &&
-	       batch->size + request->record->value.len <= BATCH_SIZE;
+	return !batch->alone && !is_alone(request) && batch_count(batch) < BATCH_COUNT &&
+	       batch_size(batch) + request->record->value.len <= BATCH_SIZE;
 }
 
-static int make_room(struct batch *batch, size_t size)
+static int add_record(struct batch *batch, const Log__V1__Record *record)
 {
-	if (batch->count == batch->sizes_capacity) {
-		const uint32_t capacity = batch->sizes_capacity == 0 ? 1 : 4 * batch->sizes_capacity;
-		uint32_t *sizes = realloc(batch->sizes, capacity * sizeof *sizes);
-		if (sizes == NULL)
-			return -ENOMEM;
-		batch->sizes = sizes;
-		batch->sizes_capacity = capacity;
-	}
-	if (batch->size + size > batch->capacity) {
-		const size_t capacity = batch->size + size + batch->size;
-		unsigned char *data = realloc(batch->data, capacity);
-		if (data == NULL)
-			return -ENOMEM;
-		batch->data = data;
-		batch->capacity = capacity;
-	}
-	return 0;
+	struct service_attributes attributes;
+	const int rc = record->attributes != NULL ? record_attributes(&attributes, record->attributes) : 0;
+	return rc != 0 ? rc
+	               : service_builder_add(&batch->records, record->value.data, record->value.len,
+	                                     record->attributes != NULL ? &attributes : NULL);
 }
 
-static int add(struct batch *batch, const ProtobufCBinaryData *value)
+static int add_value(struct batch *batch, const Log__V1__ProduceRequest *request, size_t i)
 {
-	int rc = make_room(batch, value->len);
-	if (rc != 0)
-		return rc;
-	if (value->len > 0)
-		memcpy(batch->data + batch->size, value->data, value->len);
-	batch->size += value->len;
-	batch->sizes[batch->count++] = (uint32_t)value->len;
-	return 0;
+	struct service_attributes attributes;
+	const ProtobufCBinaryData *encoded = request->n_encoded_attributes > 0 ? &request->encoded_attributes[i] : NULL;
+	if (encoded != NULL &&
+	    service_attributes_decode(&attributes, (struct service_bytes){encoded->data, (uint32_t)encoded->len}) != 0)
+		return -EINVAL;
+	return service_builder_add(&batch->records, request->values[i].data, request->values[i].len,
+	                           encoded != NULL ? &attributes : NULL);
 }
 
 int batch_add(struct batch *batch, const Log__V1__ProduceRequest *request)
 {
-	int rc = request->record != NULL ? add(batch, &request->record->value) : 0;
+	int rc = request->record != NULL ? add_record(batch, request->record) : 0;
+	for (size_t i = 0; i < request->n_records && rc == 0; i++)
+		rc = add_record(batch, request->records[i]);
 	for (size_t i = 0; i < request->n_values && rc == 0; i++)
-		rc = add(batch, &request->values[i]);
+		rc = add_value(batch, request, i);
+	if (rc != 0) {
+		if (is_alone(request))
+			batch_clear(batch);
+		return rc;
+	}
 	batch->alone = is_alone(request);
-	batch->answered_once = request->n_values > 0;
+	batch->answered_once = request->record == NULL;
 	if (is_conditional(request))
 		batch->expected = request->expected_offset;
 	batch->session = (struct service_session){.id = request->session, .key = request->session_key};
 	batch->sequence = request->sequence;
-	return rc;
+	return 0;
 }
 
 int batch_append(const struct batch *batch, struct service *service, struct service_append *append,
                  service_append_cb cb, void *arg)
 {
-	/* Of empty records alone there are no bytes. */
-	const struct service_batch records = {batch->data != NULL ? (void *)batch->data : "", batch->sizes,
-	                                      batch->count};
 	const struct service_target target = {.log = batch->log,
 	                                      .expected = batch->expected,
 	                                      .session = batch->session.id != 0 ? &batch->session : NULL,
 	                                      .sequence = batch->sequence};
-	return service_append_to(service, append, &target, &records, cb, arg);
+	return service_append_to(service, append, &target, &batch->records.batch, cb, arg);
 }
 
 void batch_clear(struct batch *batch)
 {
-	batch->size = 0;
-	batch->count = 0;
+	service_builder_clear(&batch->records);
 	batch->alone = batch->answered_once = false;
 	batch->expected = SERVICE_ANYWHERE;
 	batch->session = (struct service_session){0};
@@ -106,7 +111,6 @@ void batch_clear(struct batch *batch)
 
 void batch_finish(struct batch *batch)
 {
-	free(batch->data);
-	free(batch->sizes);
+	service_builder_finish(&batch->records);
 	*batch = (struct batch){.expected = SERVICE_ANYWHERE};
 }

@@ -12,15 +12,12 @@
 #define BATCH_SIZE                                                                                                     \
 	(256u << 10)      /* bytes of records of several requests that are appended as one batch, but for one larger */
 #define BATCH_COUNT 4096u /* and how many */
-#define BATCH_VALUES_MAX 65536u /* values of a request */
+#define BATCH_VALUES_MAX 65536u /* values or records of a request */
 
 /* All zero but for expected at first (batch_clear). */
 struct batch {
-	unsigned char *data;
-	size_t size, capacity;
-	uint32_t *sizes;
-	uint32_t count, sizes_capacity;
-	/* It is of one request that no other may join: it has a condition, a session, or values, which are answered as one. */
+	struct service_builder records;
+	/* It is of one request that no other may join: it has a condition, a session, or many records, which are answered as one. */
 	bool alone;
 	bool answered_once;
 	uint64_t expected;              /* SERVICE_ANYWHERE: any offset */
@@ -29,11 +26,22 @@ struct batch {
 	uint32_t log; /* set by the caller */
 };
 
+static inline uint32_t batch_count(const struct batch *batch)
+{
+	return batch->records.batch.count;
+}
+
+/* Bytes of its values and attributes. */
+static inline size_t batch_size(const struct batch *batch)
+{
+	return batch->records.data_size + batch->records.attributes_size;
+}
+
 /* What is wrong with a request; NULL: nothing. Static. */
 const char *batch_check(const Log__V1__ProduceRequest *request);
 /* Whether a request may be added to what is there, which is not empty. */
 bool batch_fits(const struct batch *batch, const Log__V1__ProduceRequest *request);
-/* Adds its records, which are copied. -ENOMEM, and then the batch is of no use any more. */
+/* Adds its records, which are copied. Errors as of service_builder_add, and -EINVAL for malformed attributes: none is added. */
 int batch_add(struct batch *batch, const Log__V1__ProduceRequest *request);
 /* Gives it to the service, as service_append_to does. What is in it stays. */
 int batch_append(const struct batch *batch, struct service *service, struct service_append *append,

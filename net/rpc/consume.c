@@ -2,7 +2,7 @@
 #include "net/rpc/consume.h"
 
 #include "base/error/error.h"
-#include "proto/log.pb-c.h"
+#include "net/rpc/record.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -73,16 +73,13 @@ static void ask_end(struct call *call)
 static void give(struct call *call)
 {
 	struct consume *consume = call->state;
-	const struct service_record *found = &consume->cursor.record;
-	Log__V1__Record record = LOG__V1__RECORD__INIT;
+	struct record_message message;
 	Log__V1__ConsumeResponse response = LOG__V1__CONSUME_RESPONSE__INIT;
-	response.record = &record;
-	record.value.data = (uint8_t *)consume->cursor.data;
-	record.value.len = found->size;
-	record.offset = consume->cursor.offset++;
-	record.term = found->term;
-	record.time_ns = found->time_ns;
-	record.crc32c = found->crc32c;
+	const int rc = record_describe(&message, &consume->cursor.record, consume->cursor.data);
+	if (rc != 0)
+		call_fail(call, rc);
+	response.record = &message.record;
+	consume->cursor.offset++;
 	call_reply(call, &response.base);
 	consume->credit--;
 	if (consume->moved != NULL && !call->done)

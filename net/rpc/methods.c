@@ -36,6 +36,7 @@ static const struct method *const methods[] = {
 	&command_delivery,
 	&command_holders,
 	&work_queue,
+	&produce_attributed,
 };
 
 const struct method *method_find(const char *path)

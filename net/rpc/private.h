@@ -327,14 +327,14 @@ bool lookup_reader(struct call *call, const char *name, uint32_t id, struct serv
 /* NULL: there is none. */
 const struct method *method_find(const char *path);
 
-extern const struct method produce_one, produce_to, produce_stream;
+extern const struct method produce_one, produce_to, produce_attributed, produce_stream;
 /* Tries again what waits for room. */
 void produce_tick(struct rpc *rpc, uint64_t now_ms);
 extern const struct method consume_one, consume_stream;
 extern const struct method servers_list;
 extern const struct method read_one, read_from;
-/* Replies with the records of a read of SERVICE_RANGE. */
-void range_reply(struct call *call, const struct service_read *read);
+/* Replies with the records of a read of SERVICE_RANGE. A client that knows no attributes gets no record that has any. */
+void range_reply(struct call *call, const struct service_read *read, bool attributes);
 extern const struct method watch_state;
 /* Tells those who watch of what has changed and nobody calls for. */
 void watch_tick(struct rpc *rpc);

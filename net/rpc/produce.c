@@ -48,7 +48,7 @@ static void settle(struct call *call)
 		return;
 	if (produce->failure != 0)
 		fail(call, produce->failure, produce->sentence);
-	else if (produce->all && produce->batch.count == 0)
+	else if (produce->all && batch_count(&produce->batch) == 0)
 		call_finish(call, STATUS_OK, NULL);
 }
 
@@ -87,7 +87,8 @@ static void acknowledge(struct call *call, const struct sent *sent)
 	Log__V1__ProduceResponse response = LOG__V1__PRODUCE_RESPONSE__INIT;
 	const uint32_t count = sent->answered_once ? 1 : sent->count;
 	struct service_log log;
-	if (call->method == &produce_to && service_log(call->rpc->service, call->log.id, &log) == 0) {
+	if ((call->method == &produce_to || call->method == &produce_attributed) &&
+	    service_log(call->rpc->service, call->log.id, &log) == 0) {
 		response.next_offset = log.next_offset;
 		response.stream_end = log.stream_end;
 	}
@@ -144,8 +145,8 @@ static struct sent *make_sent(struct call *call)
 	if (sent == NULL)
 		return NULL;
 	sent->call = call;
-	sent->count = produce->batch.count;
-	sent->size = produce->batch.size;
+	sent->count = batch_count(&produce->batch);
+	sent->size = batch_size(&produce->batch);
 	sent->answered_once = produce->batch.answered_once;
 	sent->under_session = produce->batch.session.id != 0;
 	return sent;
@@ -171,7 +172,7 @@ static void block(struct call *call)
 static void append(struct call *call)
 {
 	struct produce *produce = call->state;
-	if (produce->batch.count == 0 || produce->failure != 0)
+	if (batch_count(&produce->batch) == 0 || produce->failure != 0)
 		return;
 	if (!produce->span.context.sampled)
 		produce->span = trace_enter(&call->request.trace);
@@ -240,7 +241,7 @@ void produce_tick(struct rpc *rpc, uint64_t now_ms)
 		if (now_ms < produce->blocked_ms + RPC_ROOM_MS)
 			continue;
 		call_leave(call);
-		end_span(call, &produce->span, produce->batch.count, 0, -EAGAIN);
+		end_span(call, &produce->span, batch_count(&produce->batch), 0, -EAGAIN);
 		produce->span = (struct trace_scope){0};
 		batch_clear(&produce->batch);
 		produce->failure = -EAGAIN;
@@ -261,34 +262,43 @@ static bool change_log(struct call *call, const Log__V1__ProduceRequest *request
 	return !call->paused;
 }
 
+/* Ends the call with an error once the requests before this one are answered. Returns false, for message. */
+static bool refuse(struct call *call, int error, const char *sentence)
+{
+	struct produce *produce = call->state;
+	append(call);
+	if (produce->failure == 0) {
+		produce->failure = error;
+		produce->sentence = sentence;
+	}
+	call_pause(call);
+	settle(call);
+	return false;
+}
+
 static bool message(struct call *call, const void *data, size_t size)
 {
 	struct produce *produce = call->state;
 	const Log__V1__ProduceRequest *request = arena_unpack(&call->rpc->arena, &log__v1__produce_request__descriptor,
 	                                                      data, size);
 	const char *wrong = request == NULL ? status_sentence(-EINVAL) : batch_check(request);
-	if (wrong != NULL) {
-		append(call);
-		produce->failure = -EINVAL;
-		produce->sentence = wrong;
-		call_pause(call);
-		settle(call);
-		return false;
-	}
+	if (wrong != NULL)
+		return refuse(call, -EINVAL, wrong);
 	const bool same_log = lookup_same(call, request->log, request->log_id);
-	if (produce->batch.count > 0 && !(same_log && batch_fits(&produce->batch, request)))
+	if (batch_count(&produce->batch) > 0 && !(same_log && batch_fits(&produce->batch, request)))
 		append(call);
 	if (!call->done && is_full(call))
 		call_pause(call);
 	if (call->done || call->paused || !(same_log || change_log(call, request)))
 		return false;
 	produce->batch.log = call->log.id;
-	int rc = batch_add(&produce->batch, request);
-	if (rc != 0) {
-		produce->failure = rc;
-		settle(call);
+	const int rc = batch_add(&produce->batch, request);
+	if (rc == -EMSGSIZE) {
+		const struct trace_scope span = trace_enter(&call->request.trace);
+		end_span(call, &span, 0, 0, rc);
+		observe_refused_appends(rc, 1);
 	}
-	return true;
+	return rc == 0 || refuse(call, rc, NULL);
 }
 
 static void gap(struct call *call)
@@ -300,7 +310,7 @@ static void ended(struct call *call)
 {
 	struct produce *produce = call->state;
 	produce->all = true;
-	if (produce->batch.count == 0)
+	if (batch_count(&produce->batch) == 0)
 		batch_finish(&produce->batch); /* now, so that the next call gets the same blocks */
 	settle(call);
 }
@@ -358,5 +368,6 @@ static void finish(struct call *call)
 
 const struct method produce_one = {.path = "/log.v1.Log/Produce", PRODUCE};
 const struct method produce_to = {.path = "/log.v1.Log/ProduceTo", PRODUCE};
+const struct method produce_attributed = {.path = "/log.v1.Log/ProduceAttributed", PRODUCE};
 const struct method produce_stream = {
 	.path = "/log.v1.Log/ProduceStream", .client_streams = true, .lasts = true, PRODUCE};

@@ -11,6 +11,7 @@ struct read {
 	struct service_command command;
 	struct service_watch watch;
 	uint64_t least_offset; /* up to where the log has to be here */
+	bool attributes;       /* the client knows them */
 	bool asked;            /* for something */
 	bool waits;            /* for an answer of the service */
 	bool watching;         /* for more records */
@@ -78,25 +79,29 @@ static bool is_here(struct call *call)
 
 static void give(struct call *call)
 {
-	const struct service_read *read = &((const struct read *)call->state)->read;
+	const struct read *own = call->state;
+	const struct service_read *read = &own->read;
+	struct service_record record = read->record;
 	Clog__V1__ReadResponse response = CLOG__V1__READ_RESPONSE__INIT;
 	if (read->kind == SERVICE_RANGE) {
-		range_reply(call, read);
+		range_reply(call, read, own->attributes);
 		return;
 	}
 	if (read->kind != SERVICE_STREAM) {
-		response.offset = read->record.offset;
-		response.entry = read->record.entry;
-		response.term = read->record.term;
-		response.time_ns = read->record.time_ns;
-		response.size = read->record.size;
-		response.crc32c = read->record.crc32c;
+		service_record_store(&record, read->kind == SERVICE_RECORD);
+		response.offset = record.offset;
+		response.entry = record.entry;
+		response.term = record.term;
+		response.time_ns = record.time_ns;
+		response.size = record.size;
+		response.crc32c = record.crc32c;
+		response.attributes = (ProtobufCBinaryData){record.attributes.size, (uint8_t *)record.attributes.data};
 	}
 	if (read->kind >= SERVICE_POSITION) {
 		response.position = read->record_position;
 	} else if (read->kind != SERVICE_STAT) {
 		response.data.data = (uint8_t *)read->data;
-		response.data.len = read->data_size;
+		response.data.len = read->kind == SERVICE_RECORD ? record.size : read->data_size;
 	}
 	call_reply(call, &response.base);
 	call_finish(call, STATUS_OK, NULL);
@@ -170,6 +175,7 @@ static bool message(struct call *call, const void *data, size_t size)
 		read->read.time_ns = request->time_ns;
 		read->read.fresh = true;
 		read->least_offset = request->least_offset;
+		read->attributes = request->attributes;
 		read->asked = true;
 		serve(call);
 	}

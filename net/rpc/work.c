@@ -3,7 +3,7 @@
 #include "net/rpc/private.h"
 
 #include "base/chain/chain.h"
-#include "proto/log.pb-c.h"
+#include "net/rpc/record.h"
 #include "service/cursor.h"
 #include "service/queue.h"
 
@@ -36,7 +36,7 @@ struct work {
 	struct service_worker worker;
 	uint64_t token;  /* the last one that was made up here */
 	uint64_t led_ms; /* when the member last had a leader */
-	bool refusals, draining;
+	bool refusals, encoded, draining;
 };
 
 /* ---- Jobs ---- */
@@ -117,16 +117,22 @@ static void report_end(struct call *call, const struct service_take *take, int s
 static void send_record(struct job *job)
 {
 	struct work *work = job->call->state;
-	const struct service_record *found = &work->cursor.record;
-	Log__V1__Record record = LOG__V1__RECORD__INIT;
+	struct service_record found = work->cursor.record;
+	struct record_message message;
 	Log__V1__WorkResponse response = LOG__V1__WORK_RESPONSE__INIT;
-	record.value = (ProtobufCBinaryData){.len = found->size, .data = (uint8_t *)work->cursor.data};
-	record.offset = found->offset;
-	record.term = found->term;
-	record.time_ns = found->time_ns;
-	record.crc32c = found->crc32c;
-	response.record = &record;
-	response.entry = found->entry;
+	if (work->encoded) {
+		service_record_store(&found, true);
+		response.encoded_attributes = (ProtobufCBinaryData){found.attributes.size,
+		                                                    (uint8_t *)found.attributes.data};
+		found.attributes.size = 0;
+	}
+	const int rc = record_describe(&message, &found, work->cursor.data);
+	if (rc != 0) {
+		call_fail(job->call, rc);
+		return;
+	}
+	response.record = &message.record;
+	response.entry = found.entry;
 	leave_unsent(job);
 	job->seen = true;
 	reply(job->call, &job->take, response);
@@ -316,6 +322,7 @@ static bool start(struct call *call, const Log__V1__WorkRequest *request)
 	}
 	work->reader = reader.id;
 	work->refusals = request->refusals;
+	work->encoded = request->encoded;
 	work->led_ms = rpc_now(call->rpc);
 	work->cursor = (struct service_cursor){.service = call->rpc->service,
 	                                       .log = call->log.id,
