@@ -18,8 +18,6 @@
 #define IDLE_DEADLINES 6u
 /* What an append counts for in the queue besides its bytes: its records' headers. */
 #define RECORD_OVERHEAD 8u
-/* Bytes before a value at most: its field's tag and its size. */
-#define VALUE_HEAD_SIZE 7u
 /* Bytes of the session, its key, the sequence and the expected offset, with their tags. */
 #define NUMBERS_SIZE (2u * (2u + 8u) + 2u * (2u + 10u))
 
@@ -29,7 +27,9 @@ struct batch {
 	unsigned char *body;
 	size_t size, capacity; /* of the head and the values; the numbers come behind */
 	size_t counted;
-	uint32_t count; /* records */
+	size_t stream_size; /* bytes that its records take in the log's stream */
+	uint32_t count;     /* records */
+	bool attributed;    /* they have attributes. Plain ones never share the refusal that these may get */
 	uint32_t log;
 	uint64_t expected;
 	uint64_t session, session_key, sequence, ordinal; /* 0: it was never sent */
@@ -63,6 +63,7 @@ enum {
 	TAG_VALUES = 20 << 3 | 2,
 	TAG_LOG = 21 << 3 | 2,
 	TAG_LOG_ID = 22 << 3 | 0,
+	TAG_ATTRIBUTES = 24 << 3 | 2,
 };
 
 /* Writes the numbers and the head. */
@@ -103,18 +104,35 @@ static void add_log(struct batch *batch, const struct service_log *log)
 	batch->log = log->id;
 }
 
-static void add_values(struct batch *batch, const unsigned char *data, const uint32_t *sizes, uint32_t count)
+static void add_fields(struct batch *batch, unsigned tag, const unsigned char *data, const uint32_t *sizes,
+                       uint32_t count)
 {
 	unsigned char *at = batch->body + batch->size;
 	for (uint32_t i = 0; i < count; i++) {
-		at = put_varint(put_varint(at, TAG_VALUES), sizes[i]);
+		at = put_varint(put_varint(at, tag), sizes[i]);
 		if (sizes[i] > 0)
 			memcpy(at, data, sizes[i]);
 		at += sizes[i];
 		data += sizes[i];
 	}
 	batch->size = (size_t)(at - batch->body);
-	batch->count += count;
+}
+
+static void add_records(struct batch *batch, const struct service_batch *records)
+{
+	const unsigned char *attributes = records->attributes;
+	add_fields(batch, TAG_VALUES, records->data, records->sizes, records->count);
+	if (batch->attributed)
+		add_fields(batch, TAG_ATTRIBUTES, attributes, records->attribute_sizes, records->count);
+	for (uint32_t i = 0; i < records->count; i++) {
+		batch->stream_size += records->sizes[i];
+		if (!batch->attributed || records->attribute_sizes[i] == 0)
+			continue;
+		batch->stream_size += service_attributes_newline(
+			(struct service_bytes){attributes, records->attribute_sizes[i]});
+		attributes += records->attribute_sizes[i];
+	}
+	batch->count += records->count;
 }
 
 /* ---- Lists ---- */
@@ -155,12 +173,13 @@ void batches_init(struct client *client)
 	batches->under_way_last = &batches->under_way;
 }
 
-static struct batch *create(const struct service_append *append)
+static struct batch *create(const struct service_append *append, bool attributed)
 {
 	struct batch *batch = calloc(1, sizeof *batch);
 	if (batch == NULL)
 		return NULL;
 	batch->size = FRAMING_HEAD_SIZE;
+	batch->attributed = attributed;
 	batch->expected = append->expected;
 	batch->patience = append->patience;
 	batch->last = &batch->first;
@@ -190,14 +209,16 @@ static void answer(struct client *client, struct batch *batch, int status, uint6
 /* ---- Gathering ---- */
 
 /* The batch that is open, unless it has enough or cannot take that much more; else NULL. */
-static struct batch *find_open(struct client *client, const struct service_append *append, size_t size, uint32_t count)
+static struct batch *find_open(struct client *client, const struct service_append *append, size_t size,
+                               const struct service_batch *records)
 {
 	struct batch *batch = client->batches.newest[append->log % SERVICE_LOG_SLOTS];
 	if (batch == NULL || batch->log != append->log || batch->patience != append->patience)
 		return NULL;
 	if (append->expected != SERVICE_ANYWHERE || batch->expected != SERVICE_ANYWHERE)
 		return NULL;
-	if (batch->count + count > CLIENT_BATCH_COUNT)
+	if (batch->count + records->count > CLIENT_BATCH_COUNT ||
+	    batch->attributed != (records->attribute_sizes != NULL))
 		return NULL;
 	if (batch->size >= CLIENT_BATCH_SIZE || batch->size + size + NUMBERS_SIZE > CLIENT_MESSAGE_SIZE_MAX)
 		return NULL;
@@ -214,6 +235,15 @@ static size_t varint_size(uint64_t value)
 	return size;
 }
 
+/* Adds up the bytes of fields, and those that they take in a message. */
+static void measure(const uint32_t *sizes, uint32_t count, size_t *size, size_t *message_size)
+{
+	for (uint32_t i = 0; sizes != NULL && i < count; i++) {
+		*size += sizes[i];
+		*message_size += 2 + varint_size(sizes[i]) + sizes[i];
+	}
+}
+
 /* A session that was unused for long may have ended. A batch that first went unanswered, and then finds that out, has an unknown
  * outcome, however patient it is. */
 static void forget_idle_session(struct client *client, const struct service_append *append)
@@ -226,8 +256,7 @@ static void forget_idle_session(struct client *client, const struct service_appe
 
 int batches_append(struct service *service, struct service_append *append, const struct service_batch *records)
 {
-	const void *const data = records->data;
-	const uint32_t *const sizes = records->sizes, count = records->count;
+	const uint32_t count = records->count;
 	struct client *client = client_of(service);
 	struct batches *batches = &client->batches;
 	struct service_log log;
@@ -235,14 +264,12 @@ int batches_append(struct service *service, struct service_append *append, const
 	size_t size = 0, message_size = named ? CLIENT_LOG_SIZE : 0;
 	if (client_refusal(client) != 0)
 		return client_refusal(client);
-	if (append->session != 0)
+	if (append->session != 0 || append->producer.id != 0)
 		return -EINVAL;
 	if (named && service_log(service, append->log, &log) != 0)
 		return -EIDRM;
-	for (uint32_t i = 0; i < count; i++) {
-		size += sizes[i];
-		message_size += 2 + varint_size(sizes[i]) + sizes[i];
-	}
+	measure(records->sizes, count, &size, &message_size);
+	measure(records->attribute_sizes, count, &size, &message_size);
 	if (count > CLIENT_BATCH_COUNT || message_size + NUMBERS_SIZE > CLIENT_MESSAGE_SIZE_MAX)
 		return -EMSGSIZE;
 	const size_t counted = size + (size_t)count * RECORD_OVERHEAD;
@@ -250,10 +277,10 @@ int batches_append(struct service *service, struct service_append *append, const
 		return -EAGAIN;
 	append->deadline = service_deadline(append->patience, client_now(client), client->deadline_ms);
 	forget_idle_session(client, append);
-	struct batch *batch = find_open(client, append, message_size, count);
+	struct batch *batch = find_open(client, append, message_size, records);
 	const bool made = batch == NULL;
 	if (made)
-		batch = create(append);
+		batch = create(append, records->attribute_sizes != NULL);
 	if (batch == NULL)
 		return -ENOMEM;
 	if (reserve(batch, message_size) != 0) {
@@ -267,7 +294,7 @@ int batches_append(struct service *service, struct service_append *append, const
 	append->place = batch->count;
 	append->count = count;
 	append->next = NULL;
-	add_values(batch, data, sizes, count);
+	add_records(batch, records);
 	*batch->last = append;
 	batch->last = &append->next;
 	batch->counted += counted;
@@ -283,18 +310,18 @@ int batches_append(struct service *service, struct service_append *append, const
 
 static void done(struct task *task, int status);
 
-static const struct task_kind kind = {
-	.exchange = {.path = "/log.v1.Log/Produce", .answer_size_max = 1024, .ended = task_ended},
-	.leader = true,
-	.ordered = true,
-	.prepare = prepare,
-	.done = done};
-static const struct task_kind named_kind = {
-	.exchange = {.path = "/log.v1.Log/ProduceTo", .many_logs = true, .answer_size_max = 1024, .ended = task_ended},
-	.leader = true,
-	.ordered = true,
-	.prepare = prepare,
-	.done = done};
+#define KIND(method, feature)                                                                                          \
+	{                                                                                                              \
+		.exchange = {.path = "/log.v1.Log/" method,                                                            \
+		             .older = (feature),                                                                       \
+		             .answer_size_max = 1024,                                                                  \
+		             .ended = task_ended},                                                                     \
+		.leader = true, .ordered = true, .prepare = prepare, .done = done                                      \
+	}
+
+/* Each is the oldest method that cannot mistake its batch. */
+static const struct task_kind kinds[] = {KIND("Produce", NULL), KIND("ProduceTo", CLIENT_ONE_LOG),
+                                         KIND("ProduceAttributed", "has no keys and headers")};
 
 /* Gives it numbers under the session that there is. */
 static void number(struct client *client, struct batch *batch)
@@ -342,7 +369,7 @@ void batches_turn(struct client *client)
 		number(client, batch);
 		push(&batches->under_way_last, batch);
 		batches->under_way_count++;
-		task_begin(&batch->task, client, batch->log == SERVICE_DEFAULT_LOG ? &kind : &named_kind);
+		task_begin(&batch->task, client, &kinds[batch->attributed ? 2 : batch->log != SERVICE_DEFAULT_LOG]);
 	}
 }
 
@@ -393,8 +420,7 @@ static void done(struct task *task, int status)
 		return;
 	}
 	if (status == 0)
-		table_appended(&client->table, batch->log, first_offset, batch->count,
-		               batch->counted - (size_t)batch->count * RECORD_OVERHEAD);
+		table_appended(&client->table, batch->log, first_offset, batch->count, batch->stream_size);
 	answer(client, batch, status, first_offset);
 }
 

@@ -50,7 +50,7 @@ static void prepare(struct task *task)
 static void ask(struct client *client, struct claim *claim)
 {
 	static const struct task_kind kind = {.exchange = {.path = "/clog.v1.Clog/HoldReader",
-	                                                   .many_logs = true,
+	                                                   .older = CLIENT_ONE_LOG,
 	                                                   .answer_size_max = ANSWER_SIZE_MAX,
 	                                                   .ended = task_ended},
 	                                      .leader = true,

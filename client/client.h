@@ -60,7 +60,7 @@ int client_open(struct client **client, struct uv_loop_s *loop, const struct cli
  * passed first: the sentence says what the last server that was tried had to say: -EHOSTUNREACH, -EACCES, -EPROTO. */
 void client_ready(struct client *client, void (*cb)(void *arg, int status, const char *sentence), void *arg);
 /* Its service, valid until client_close. As service/service.h says, and:
- * - an append with a session of the caller's is -EINVAL: the client keeps its own;
+ * - an append with a session or a producer of the caller's is -EINVAL: the client keeps its own session;
  * - the state is what a member last told, and its logs_entry is just a number that grows with each such change;
  * - watched logs are known from client_ready on, and kept up to date. Any other is known once SERVICE_FIND_LOG,
  *   SERVICE_CREATE_LOG or client_logs has given it, and as of the last command about it;
@@ -71,7 +71,7 @@ void client_ready(struct client *client, void (*cb)(void *arg, int status, const
  *   within its callback needs no round trip. The server names the worker; only its pid is passed on;
  * - -EREMCHG, refused: another cluster has taken the place of the one that the client first reached. That is final: it is also
  *   the state's failure, watches are called, and holds end with it. Open a new client;
- * - -EPROTONOSUPPORT, refused: the servers run a version that has only the default log, or no work queues. No member's id comes with it. */
+ * - -EPROTONOSUPPORT, refused: the servers run a version that has only the default log, no work queues or no attributes. No member's id comes with it. */
 struct service *client_service(struct client *client);
 /* Asks for the settings (service/service.h) as of the state's settings_entry; only an administrator gets them. After 0
  * cb(arg, status, settings, count) is called once, later: status is 0, or -EACCES, -EHOSTUNREACH, -EPROTO and the like, and

@@ -146,9 +146,9 @@ static void on_command(struct task *task, int status)
 	const bool lists = command->kind == SERVICE_FIND_READERS;
 	const bool removes = command->kind == SERVICE_REMOVE_LOG || command->kind == SERVICE_REMOVE_READER;
 	if (lists && status == -EPROTONOSUPPORT && order->log == SERVICE_DEFAULT_LOG &&
-	    order->kind.exchange.many_logs) {
+	    order->kind.exchange.older != NULL) {
 		order->kind.exchange.path = COMMAND_PATH; /* that version has no readers: an empty request is END */
-		order->kind.exchange.many_logs = false;
+		order->kind.exchange.older = NULL;
 		begin(order, task->exchange.client, 0, &order->kind);
 		return;
 	}
@@ -176,13 +176,14 @@ static struct task_kind kind_of(const struct order *order)
 	const enum service_command_kind kind = order->command->kind;
 	const bool many_logs = row->level > 1 || order->log != SERVICE_DEFAULT_LOG;
 	const bool lists = row->read_only && service_command_has_readers(row);
+	const char *const older = kind == SERVICE_DELIVERY || kind == SERVICE_FIND_HOLDERS ? CLIENT_NO_QUEUES
+	                                                                                   : CLIENT_ONE_LOG;
 	const char *const general = many_logs ? COMMAND_PATH "On" : COMMAND_PATH;
 	return (struct task_kind){.exchange = {.path = row->method != NULL ? row->method : general,
-	                                       .many_logs = many_logs,
+	                                       .older = many_logs ? older : NULL,
 	                                       .answer_size_max = lists ? FRAMING_SIZE_MAX : 1024,
 	                                       .ended = task_ended},
 	                          .leader = true,
-	                          .queues = kind == SERVICE_DELIVERY || kind == SERVICE_FIND_HOLDERS,
 	                          .once = !row->repeatable,
 	                          .reads = row->read_only || kind == SERVICE_OPEN_SESSION, /* as in numbers.c */
 	                          .done = on_command};
@@ -393,7 +394,7 @@ static void on_logs(struct task *task, int status)
 int client_logs(struct client *client, uint32_t page, client_logs_cb cb, void *arg)
 {
 	static const struct task_kind kind = {.exchange = {.path = "/clog.v1.Clog/ListLogs",
-	                                                   .many_logs = true,
+	                                                   .older = CLIENT_ONE_LOG,
 	                                                   .answer_size_max = PAGE_ANSWER_SIZE_MAX,
 	                                                   .ended = task_ended},
 	                                      .leader = true,

@@ -55,6 +55,9 @@
 #define CLIENT_ROSTER_MAX (CLIENT_SERVERS_MAX + SERVICE_MEMBERS_MAX)
 #define CLIENT_LOG_SIZE (SERVICE_LOG_NAME_SIZE + 16u) /* bytes of a log's name and id in a request, with their tags */
 
+#define CLIENT_ONE_LOG "has only one log" /* values of exchange_kind's `older` */
+#define CLIENT_NO_QUEUES "has no work queues"
+
 struct task;
 struct batch;
 
@@ -84,7 +87,7 @@ struct exchange;
 
 struct exchange_kind {
 	const char *path;
-	bool many_logs;         /* a version with only one log lacks this method, so it cannot mistake the log */
+	const char *older;      /* describes the versions that lack this method, for the user; NULL: all have it */
 	bool sends;             /* it has no body, but any number of messages, by exchange_send */
 	size_t answer_size_max; /* bytes of a message from the server */
 	/* A message has come, borrowed for the call. NULL: there is to be one, which waits in the exchange until its end. */
@@ -220,7 +223,6 @@ bool roster_absent(const struct client *client);
 struct task_kind {
 	struct exchange_kind exchange;
 	bool leader;  /* the leader is asked first */
-	bool queues;  /* its method came with work queues */
 	bool once;    /* it must not be sent again */
 	bool ordered; /* it is sent when those before it are */
 	/* It changes nothing that counts, so that it never is unknown; and another server may have what one has not. */

@@ -22,7 +22,7 @@ static const struct task_kind kind = {
 	.reads = true,
 	.done = done};
 static const struct task_kind named_kind = {.exchange = {.path = "/clog.v1.Clog/ReadFrom",
-                                                         .many_logs = true,
+                                                         .older = CLIENT_ONE_LOG,
                                                          .answer_size_max = CLIENT_ANSWER_SIZE_MAX,
                                                          .ended = task_ended},
                                             .reads = true,
@@ -36,6 +36,7 @@ static void lay_out(struct reading *reading, const struct service_read *read, st
 	request.position = read->kind == SERVICE_STREAM || read->kind == SERVICE_LOCATE ? read->position : 0;
 	request.time_ns = read->kind == SERVICE_SEEK ? read->time_ns : 0;
 	request.size = read->kind == SERVICE_STREAM || read->kind == SERVICE_RANGE ? read->size : 0;
+	request.attributes = read->kind == SERVICE_RANGE;
 	request.least_offset = log->next_offset;
 	request.log_id = log->id;
 	if (log->id != SERVICE_DEFAULT_LOG)
@@ -91,9 +92,12 @@ static int take(struct reading *reading)
 	                                       .time_ns = response->time_ns,
 	                                       .size = response->size,
 	                                       .crc32c = response->crc32c};
+	service_record_show(&read->record,
+	                    (struct service_bytes){response->attributes.data, (uint32_t)response->attributes.len},
+	                    read->kind == SERVICE_RECORD);
 	read->record_position = response->position;
 	read->data = response->data.data;
-	read->data_size = (uint32_t)response->data.len;
+	read->data_size = read->kind == SERVICE_RECORD ? read->record.size : (uint32_t)response->data.len;
 	return 0;
 }
 

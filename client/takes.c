@@ -110,7 +110,7 @@ static void say(struct job *job, Log__V1__WorkRequest__ActionCase action)
 	if (!queue->named) {
 		request.log = queue->log.name;
 		request.reader_id = queue->reader;
-		request.refusals = queue->named = true;
+		request.refusals = request.encoded = queue->named = true;
 	}
 	if (action == ACTION(_NOT_SET)) {
 		request.take = 1;
@@ -271,13 +271,15 @@ bool takes_read(struct client *client, struct service_read *read, void **memory)
 		return false;
 	read->status = 0;
 	read->data = record->value.data;
-	read->data_size = (uint32_t)record->value.len;
 	read->record = (struct service_record){.offset = record->offset,
 	                                       .entry = response->entry,
 	                                       .term = record->term,
 	                                       .time_ns = record->time_ns,
-	                                       .size = read->data_size,
+	                                       .size = (uint32_t)record->value.len,
 	                                       .crc32c = record->crc32c};
+	const ProtobufCBinaryData attributes = response->encoded_attributes;
+	service_record_show(&read->record, (struct service_bytes){attributes.data, (uint32_t)attributes.len}, true);
+	read->data_size = read->record.size;
 	*memory = client->takes.arrival;
 	client->takes.arrival = NULL;
 	return true;

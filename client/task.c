@@ -122,11 +122,11 @@ void task_ended(struct exchange *exchange)
 	struct outcome *outcome = &exchange->outcome;
 	const unsigned char *data;
 	size_t size;
-	const bool too_old = exchange->kind->many_logs && outcome->status == OUTCOME_UNIMPLEMENTED;
+	const bool too_old = exchange->kind->older != NULL && outcome->status == OUTCOME_UNIMPLEMENTED;
 	if (too_old) {
 		outcome->error = -EPROTONOSUPPORT;
 		snprintf(outcome->message, sizeof outcome->message, "it runs a version of clog that %s: upgrade it",
-		         task->kind->queues ? "has no work queues" : "has only one log");
+		         exchange->kind->older);
 	}
 	int error = outcome_error(outcome);
 	if (error == 0 && exchange_answer(exchange, &data, &size) != 0)

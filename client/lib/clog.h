@@ -23,6 +23,8 @@ extern "C" {
 #define CLOG_RECORD_SIZE_MAX 1044480u /* bytes in a record */
 #define CLOG_BATCH_COUNT_MAX 65536u   /* records in one append; */
 #define CLOG_BATCH_SIZE_MAX 900000u   /* bytes of them, if they are more than one */
+#define CLOG_HEADERS_MAX 64u          /* of a record */
+#define CLOG_ANYWHERE UINT64_MAX      /* as an expected offset: any */
 #define CLOG_SENTENCE_SIZE 512u       /* bytes of a sentence, its NUL included */
 
 /* A log that is open. */
@@ -71,6 +73,32 @@ int clog_append_at(struct clog_log *log, uint64_t expected, const void *data, si
  * CLOG_BATCH_COUNT_MAX; -EMSGSIZE. */
 int clog_append_many(struct clog_log *log, const struct clog_bytes *records, size_t count, uint64_t *first_offset);
 
+/* In a key and in a header's value, NULL data means null, which differs from empty. */
+struct clog_header {
+	struct clog_bytes name, value;
+};
+
+enum {
+	CLOG_NULL_VALUE = 1, /* the record's value is null, not just empty: a tombstone */
+	CLOG_NEWLINE = 2     /* joined views, such as the file `stream`, show a newline after the value */
+};
+
+/* What a record may carry besides its value, at most 64 KiB in all. All zeros: nothing. */
+struct clog_attributes {
+	struct clog_bytes key;
+	const struct clog_header *headers; /* names may repeat, and keep their order */
+	size_t header_count;
+	uint64_t time_ns; /* the producer's, in ns since 1970; 0: none */
+	unsigned flags;
+};
+
+/* As clog_append_many, with attributes for each record, unless that is NULL. They count towards CLOG_BATCH_SIZE_MAX, with 4 more
+ * bytes a record. Unless `expected` is CLOG_ANYWHERE, the first record must get that offset, as for clog_append_at. Refused
+ * besides: -E2BIG (a record's attributes), -EINVAL (an unknown flag, or CLOG_NULL_VALUE with bytes or CLOG_NEWLINE),
+ * -EPROTONOSUPPORT (a member needs an upgrade). */
+int clog_append_with(struct clog_log *log, uint64_t expected, const struct clog_bytes *records,
+                     const struct clog_attributes *attributes, size_t count, uint64_t *first_offset);
+
 /* ---- Read ---- */
 
 struct clog_record {
@@ -89,6 +117,8 @@ int clog_read(struct clog_log *log, uint64_t offset, struct clog_record *record)
  * kept. Others leave *offset as it was, and may be tried again: one who follows goes on so over a failure of servers.
  * A handle's first such call may take a round trip, of at most 250 ms, to learn where the log ends. */
 int clog_next(struct clog_log *log, uint64_t *offset, int timeout_ms, struct clog_record *record);
+/* The attributes of the record that the last call gave; empty if it gave none. Never NULL, and valid as long as its data. */
+const struct clog_attributes *clog_read_attributes(struct clog_log *log);
 /* Where the log begins, and the offset of the record to come: no older than the call, by the leader. Each may be NULL.
  * -EHOSTUNREACH where there is none. */
 int clog_ends(struct clog_log *log, uint64_t *first_offset, uint64_t *next_offset);
@@ -160,6 +190,8 @@ int clog_reader_open(struct clog_reader **reader, const struct clog_options *opt
  * most timeout_ms (-EAGAIN), or for ever if that is negative. After a takeover or a move it goes on at the committed place.
  * -ESTALE: records were trimmed unread; the next call goes on behind them. -EIDRM (removed), -EACCES, -EIO. */
 int clog_reader_next(struct clog_reader *reader, int timeout_ms, struct clog_record *record);
+/* As clog_read_attributes, for the last clog_reader_next. */
+const struct clog_attributes *clog_reader_attributes(struct clog_reader *reader);
 /* Marks all records given so far as handled. Does not wait: the place is committed in the background. */
 void clog_reader_acknowledge(struct clog_reader *reader);
 /* Waits until the acknowledgements are committed. After an error their records may come again: -ETIMEDOUT, -ECANCELED (the
@@ -219,6 +251,8 @@ int clog_worker_open(struct clog_worker **worker, const struct clog_options *opt
  * NULL. Waits at most timeout_ms (-EAGAIN), or for ever if that is negative; with 0 it asks the leader once. -EBUSY: the last
  * record was neither acknowledged nor handed back. -EIDRM, -EACCES, -EIO, -EPROTONOSUPPORT, -EHOSTUNREACH (with 0). */
 int clog_worker_take(struct clog_worker *worker, int timeout_ms, struct clog_record *record, uint32_t *attempt);
+/* As clog_read_attributes, for the last clog_worker_take. */
+const struct clog_attributes *clog_worker_attributes(struct clog_worker *worker);
 /* Acknowledges the record in hand, and returns when a majority has that: then it never comes again. After an error the record is
  * not in hand either: -ECANCELED (it was taken from this worker), -ETIMEDOUT (unknown), -EINVAL (there was none), -EIDRM, -EACCES,
  * -EHOSTUNREACH, -ENOSPC. */

@@ -53,6 +53,7 @@ static void give_back(struct clog_log *log)
 	if (log->read_open)
 		service_read_end(log->service, &log->read);
 	log->read_open = false;
+	log->encoded.size = 0;
 }
 
 void lib_enter(struct clog_log *log, struct signals *signals)
@@ -231,16 +232,14 @@ static void take_room(void *arg)
 	log->done = true;
 }
 
-static int append(struct clog_log *log, uint64_t expected, const void *data, const uint32_t *sizes, uint32_t count,
-                  uint64_t *first_offset)
+int lib_append(struct clog_log *log, uint64_t expected, const struct service_batch *batch, uint64_t *first_offset)
 {
-	const struct service_batch batch = {data, sizes, count};
 	const struct service_target to = {.log = log->id, .expected = expected};
 	struct service_append append;
 	struct signals signals;
 	int status;
 	lib_enter(log, &signals);
-	while ((status = service_append_to(log->service, &append, &to, &batch, take_append, log)) == -EAGAIN) {
+	while ((status = service_append_to(log->service, &append, &to, batch, take_append, log)) == -EAGAIN) {
 		service_ready(log->service, take_room, log);
 		wait_done(log);
 		log->done = false;
@@ -252,50 +251,6 @@ static int append(struct clog_log *log, uint64_t expected, const void *data, con
 	if (status == 0 && first_offset != NULL)
 		*first_offset = append.first_offset;
 	return lib_leave(log, &signals, status);
-}
-
-int clog_append_at(struct clog_log *log, uint64_t expected, const void *data, size_t size)
-{
-	const uint32_t size_32 = (uint32_t)size;
-	log->sentence[0] = '\0';
-	if (size > CLOG_RECORD_SIZE_MAX)
-		return -EMSGSIZE;
-	if (expected == SERVICE_ANYWHERE)
-		return -ENXIO;
-	return append(log, expected, data, &size_32, 1, NULL);
-}
-
-int clog_append(struct clog_log *log, const void *data, size_t size, uint64_t *offset)
-{
-	const uint32_t size_32 = (uint32_t)size;
-	log->sentence[0] = '\0';
-	if (size > CLOG_RECORD_SIZE_MAX)
-		return -EMSGSIZE;
-	return append(log, SERVICE_ANYWHERE, data, &size_32, 1, offset);
-}
-
-int clog_append_many(struct clog_log *log, const struct clog_bytes *records, size_t count, uint64_t *first_offset)
-{
-	size_t total = 0, used = 0;
-	log->sentence[0] = '\0';
-	if (count == 0 || count > CLOG_BATCH_COUNT_MAX)
-		return -EINVAL;
-	const size_t most = count == 1 ? CLOG_RECORD_SIZE_MAX : CLOG_BATCH_SIZE_MAX;
-	for (size_t i = 0; i < count; total += records[i++].size)
-		if (records[i].size > most - total)
-			return -EMSGSIZE;
-	uint32_t *const sizes = malloc(count * sizeof sizes[0] + total); /* the bytes lie behind the sizes */
-	if (sizes == NULL)
-		return -ENOMEM;
-	char *const data = (char *)(sizes + count);
-	for (size_t i = 0; i < count; used += records[i++].size) {
-		sizes[i] = (uint32_t)records[i].size;
-		if (sizes[i] > 0)
-			memcpy(data + used, records[i].data, sizes[i]);
-	}
-	const int status = append(log, SERVICE_ANYWHERE, data, sizes, (uint32_t)count, first_offset);
-	free(sizes);
-	return status;
 }
 
 /* ---- Read ---- */
@@ -324,14 +279,9 @@ static int read_one(struct clog_log *log, uint64_t offset, struct clog_record *r
 {
 	const struct service_read read = {.kind = SERVICE_RECORD, .log = log->id, .offset = offset};
 	const int status = lib_read(log, &read);
-	if (status != 0)
-		return status;
-	*record = (struct clog_record){.offset = offset,
-	                               .term = log->read.record.term,
-	                               .time_ns = log->read.record.time_ns,
-	                               .data = log->read.data,
-	                               .size = log->read.data_size};
-	return 0;
+	if (status == 0)
+		lib_give(log, &log->read.record, log->read.data, record);
+	return status;
 }
 
 int clog_read(struct clog_log *log, uint64_t offset, struct clog_record *record)

@@ -17,6 +17,10 @@ struct clog_log {
 	uint32_t id;
 	struct service_read read; /* the last one, whose bytes the caller may still look at */
 	bool read_open;
+	/* The attributes of the last record that the caller got; and the same decoded, once it asks. */
+	struct service_bytes encoded;
+	struct clog_attributes attributes;
+	struct clog_header headers[CLOG_HEADERS_MAX];
 	bool done, late;
 	int status;
 	char sentence[CLOG_SENTENCE_SIZE];
@@ -36,6 +40,10 @@ void lib_enter(struct clog_log *log, struct signals *signals);
 int lib_leave(struct clog_log *log, const struct signals *signals, int status);
 /* Within a call: reads into log->read, whose bytes stay until the next call. */
 int lib_read(struct clog_log *log, const struct service_read *read);
+/* Describes a record for the caller, and remembers its attributes, which stay borrowed. */
+void lib_give(struct clog_log *log, const struct service_record *found, const void *data, struct clog_record *record);
+/* A whole call that is one append. */
+int lib_append(struct clog_log *log, uint64_t expected, const struct service_batch *batch, uint64_t *first_offset);
 /* A whole call that is one command. */
 int lib_command(struct clog_log *log, struct service_command *command);
 /* A whole call that gives a log's reader: -ENOENT. */

@@ -200,9 +200,15 @@ int clog_reader_next(struct clog_reader *reader, int timeout_ms, struct clog_rec
 	lib_begin_signals(&signals);
 	const int status = client_consumer_next(reader->consumer, timeout_ms, &found, &data);
 	lib_end_signals(&signals);
+	reader->log->encoded.size = 0;
 	if (status == 0)
-		*record = (struct clog_record){found.offset, found.term, found.time_ns, data, found.size};
+		lib_give(reader->log, &found, data, record);
 	return status;
+}
+
+const struct clog_attributes *clog_reader_attributes(struct clog_reader *reader)
+{
+	return clog_read_attributes(reader->log);
 }
 
 void clog_reader_acknowledge(struct clog_reader *reader)

@@ -116,6 +116,7 @@ static int take_one(struct clog_worker *worker, int timeout_ms)
 {
 	struct service_take *take = &worker->take;
 	service_cursor_drop(&worker->cursor);
+	worker->log->encoded.size = 0;
 	take->token = take->token % UINT64_MAX + 1;
 	take->attempt = 0;
 	take->at_once = timeout_ms == 0;
@@ -135,7 +136,6 @@ static int take_one(struct clog_worker *worker, int timeout_ms)
 
 int clog_worker_take(struct clog_worker *worker, int timeout_ms, struct clog_record *record, uint32_t *attempt)
 {
-	const struct service_record *found = &worker->cursor.record;
 	struct signals signals;
 	enter(worker, &signals);
 	if (worker->taking)
@@ -146,10 +146,15 @@ int clog_worker_take(struct clog_worker *worker, int timeout_ms, struct clog_rec
 		keeper_flush(worker->keeper);
 		return leave(worker, &signals, status);
 	}
-	*record = (struct clog_record){found->offset, found->term, found->time_ns, worker->cursor.data, found->size};
+	lib_give(worker->log, &worker->cursor.record, worker->cursor.data, record);
 	if (attempt != NULL)
 		*attempt = worker->take.attempt;
 	return leave(worker, &signals, 0);
+}
+
+const struct clog_attributes *clog_worker_attributes(struct clog_worker *worker)
+{
+	return clog_read_attributes(worker->log);
 }
 
 int clog_worker_ok(struct clog_worker *worker)

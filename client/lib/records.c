@@ -1,0 +1,110 @@
+/* records: translates records and their attributes between libclog's callers and the service. */
+#include "client/lib/private.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#define ATTRIBUTES_OVERHEAD 4u /* bytes of a message for each record of a batch with attributes, besides these */
+
+_Static_assert(CLOG_HEADERS_MAX == SERVICE_HEADERS_MAX, "all headers fit");
+_Static_assert(CLOG_ANYWHERE == SERVICE_ANYWHERE, "it is passed on");
+
+/* ---- Appending ---- */
+
+static int append_one(struct clog_log *log, uint64_t expected, const void *data, size_t size, uint64_t *offset)
+{
+	const uint32_t size_32 = (uint32_t)size;
+	log->sentence[0] = '\0';
+	if (size > CLOG_RECORD_SIZE_MAX)
+		return -EMSGSIZE;
+	return lib_append(log, expected, &(struct service_batch){.data = data, .sizes = &size_32, .count = 1}, offset);
+}
+
+int clog_append(struct clog_log *log, const void *data, size_t size, uint64_t *offset)
+{
+	return append_one(log, SERVICE_ANYWHERE, data, size, offset);
+}
+
+int clog_append_at(struct clog_log *log, uint64_t expected, const void *data, size_t size)
+{
+	log->sentence[0] = '\0';
+	return expected == SERVICE_ANYWHERE && size <= CLOG_RECORD_SIZE_MAX
+	               ? -ENXIO
+	               : append_one(log, expected, data, size, NULL);
+}
+
+/* A size that does not fit stays too large. */
+static struct service_bytes bytes_of(struct clog_bytes bytes)
+{
+	return (struct service_bytes){bytes.data, bytes.size < UINT32_MAX ? (uint32_t)bytes.size : UINT32_MAX};
+}
+
+static int add(struct service_builder *builder, struct clog_bytes value, const struct clog_attributes *from)
+{
+	struct service_attributes attributes;
+	int rc = 0;
+	if (from == NULL)
+		return service_builder_add(builder, value.data, value.size, NULL);
+	service_attributes_init(&attributes);
+	attributes.key = bytes_of(from->key);
+	attributes.time_ns = from->time_ns;
+	attributes.null = from->flags & CLOG_NULL_VALUE;
+	attributes.newline = from->flags & CLOG_NEWLINE;
+	if (from->flags > CLOG_NEWLINE || (attributes.null && value.size > 0))
+		return -EINVAL;
+	for (size_t i = 0; i < from->header_count && rc == 0; i++)
+		rc = service_attributes_add(&attributes, bytes_of(from->headers[i].name),
+		                            bytes_of(from->headers[i].value));
+	return rc != 0 ? rc : service_builder_add(builder, value.data, value.size, &attributes);
+}
+
+int clog_append_with(struct clog_log *log, uint64_t expected, const struct clog_bytes *records,
+                     const struct clog_attributes *attributes, size_t count, uint64_t *first_offset)
+{
+	struct service_builder builder = {0};
+	int status = count == 0 || count > CLOG_BATCH_COUNT_MAX ? -EINVAL : 0;
+	for (size_t i = 0; i < count && status == 0; i++) {
+		status = add(&builder, records[i], attributes != NULL ? &attributes[i] : NULL);
+		const size_t overhead = builder.attributes_size > 0 ? count * ATTRIBUTES_OVERHEAD : 0;
+		if (status == 0 && count > 1 &&
+		    builder.data_size + builder.attributes_size + overhead > CLOG_BATCH_SIZE_MAX)
+			status = -EMSGSIZE;
+	}
+	snprintf(log->sentence, sizeof log->sentence, "%s", status == -E2BIG ? SERVICE_ATTRIBUTES_TOO_LARGE : "");
+	if (status == 0)
+		status = lib_append(log, expected, &builder.batch, first_offset);
+	service_builder_finish(&builder);
+	return status;
+}
+
+int clog_append_many(struct clog_log *log, const struct clog_bytes *records, size_t count, uint64_t *first_offset)
+{
+	return clog_append_with(log, CLOG_ANYWHERE, records, NULL, count, first_offset);
+}
+
+/* ---- Reading ---- */
+
+void lib_give(struct clog_log *log, const struct service_record *found, const void *data, struct clog_record *record)
+{
+	*record = (struct clog_record){found->offset, found->term, found->time_ns, data, found->size};
+	log->encoded = found->attributes;
+}
+
+const struct clog_attributes *clog_read_attributes(struct clog_log *log)
+{
+	struct service_attributes from;
+	if (service_attributes_decode(&from, log->encoded) != 0) /* members store only what they can decode */
+		service_attributes_init(&from);
+	for (uint32_t i = 0; i < from.header_count; i++) {
+		const struct service_header *const header = &from.headers[i];
+		log->headers[i] = (struct clog_header){{header->name.data, header->name.size},
+		                                       {header->value.data, header->value.size}};
+	}
+	log->attributes = (struct clog_attributes){.key = {from.key.data, from.key.size},
+	                                           .headers = log->headers,
+	                                           .header_count = from.header_count,
+	                                           .time_ns = from.time_ns,
+	                                           .flags = (from.null ? CLOG_NULL_VALUE : 0u) |
+	                                                    (from.newline ? CLOG_NEWLINE : 0u)};
+	return &log->attributes;
+}
