@@ -148,7 +148,8 @@ static int encode_state(struct backup_state *state, const struct cluster_saved *
                         struct clog_error *err)
 {
 	const int rc = backup_state_encode(state, saved);
-	*chunk = (struct backup_chunk){chunk->kind, state->term, state->data, state->size, state->queues};
+	*chunk = (struct backup_chunk){chunk->kind, state->term,   state->data,
+	                               state->size, state->queues, state->attributes};
 	return rc == 0 ? 0 : clog_error_set(err, rc, "the logs and settings cannot be kept: %s", strerror(-rc));
 }
 
@@ -178,14 +179,15 @@ static int put_end(struct backup *backup, struct clog_error *err)
 static int walk(const struct backup *backup, const struct log_span *span, uint32_t id, backup_cb cb, void *arg,
                 struct clog_error *err)
 {
-	return backup_walk(&(struct backup_reader){backup->path, backup->state, backup->fill.log}, span, id, cb, arg,
-	                   err);
+	return backup_walk(&(struct backup_reader){backup->path, backup->state, backup->fill.log, false}, span, id, cb,
+	                   arg, err);
 }
 
 static int copy_item(void *arg, const struct fill_record *item, struct clog_error *err)
 {
 	(void)err;
-	*(struct fill_record *)arg = (struct fill_record){item->log, item->position, item->record, NULL};
+	*(struct fill_record *)arg = (struct fill_record){
+		.log = item->log, .position = item->position, .record = item->record};
 	return 0;
 }
 
@@ -212,14 +214,32 @@ void backup_extend(struct backup *backup, const struct fill_record *item)
 	log->next_offset = item->record.offset + 1;
 	log->stream_end = item->position + item->record.size;
 	log->time_ns = item->record.time_ns;
+	state->attributes = state->attributes || item->attributes.size > 0;
 	state->entry = item->record.entry > state->entry ? item->record.entry : state->entry;
 	state->term = item->record.term > state->term ? item->record.term : state->term;
 }
 
+static int extend_by(void *arg, const struct fill_record *item, struct clog_error *err)
+{
+	backup_extend(arg, item);
+	return 0;
+}
+
+/* Each one is read, since the state has to know whether any has attributes. */
+void backup_take_over(struct backup *backup, const struct service_log *log, uint64_t reach)
+{
+	const struct log_span span = {.log = log->id, .offset = log->next_offset, .next_offset = reach};
+	walk(backup, &span, log->id, extend_by, backup, NULL);
+}
+
 static int end_chunk(struct backup *backup, struct clog_error *err)
 {
-	const struct backup_chunk chunk = {.kind = BACKUP_RECORDS, .data = backup->chunk, .size = backup->chunk_size};
+	const struct backup_chunk chunk = {.kind = BACKUP_RECORDS,
+	                                   .data = backup->chunk,
+	                                   .size = backup->chunk_size,
+	                                   .attributes = backup->chunk_attributes};
 	backup->chunk_size = 0;
+	backup->chunk_attributes = false;
 	return chunk.size == 0 ? 0 : put(&chunk, err);
 }
 
@@ -239,25 +259,30 @@ int backup_add(struct backup *backup, uint32_t id, const struct service_record *
                struct clog_error *err)
 {
 	const struct service_log *const log = backup_log(&backup->state, id);
+	struct service_record stored = *record;
+	if (stored.newline)
+		service_record_store(&stored, true);
 	struct fill_record item = {
 		.log = id,
 		.position = log->stream_end,
-		.record = {record->offset, record->entry, record->term, record->time_ns, record->size, record->crc32c},
-		.data = data};
+		.record = {record->offset, record->entry, record->term, record->time_ns, stored.size, stored.crc32c},
+		.data = data,
+		.attributes = {record->attributes.data, record->attributes.size}};
 	if (record->offset != log->next_offset)
 		return clog_error_set(err, -EBADMSG, "record %" PRIu64 " of %s came instead of %" PRIu64,
 		                      record->offset, log->name, log->next_offset);
-	if (record->size > LOG_RECORD_SIZE_MAX || backup_checksum(data, record->size) != record->crc32c)
+	if (stored.size > LOG_RECORD_SIZE_MAX || backup_checksum(data, stored.size) != stored.crc32c)
 		return clog_error_set(err, -EBADMSG, "record %" PRIu64 " of %s fails its checksum", record->offset,
 		                      log->name);
 	backup_extend(backup, &item);
-	progress_add(1, record->size);
+	progress_add(1, stored.size);
 	if (!backup->streams) {
 		item.log = backup_origin(&backup->state, log);
 		return fill_archive(&backup->fill, &item, err);
 	}
 	backup->chunk_size += backup_record_encode(&item, backup->chunk_size > 0 ? &backup->last : NULL,
 	                                           backup->chunk + backup->chunk_size);
+	backup->chunk_attributes = backup->chunk_attributes || item.attributes.size > 0;
 	backup->last = item;
 	return backup->chunk_size < CHUNK_SIZE ? 0 : end_chunk(backup, err);
 }

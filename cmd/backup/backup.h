@@ -37,6 +37,7 @@ struct backup_state {
 	const struct service_reader_mark *marks; /* theirs; likewise */
 	size_t mark_count;
 	bool queues;         /* data has the state of work queues */
+	bool attributes;     /* some record has attributes, or had before a trim */
 	bool many;           /* a cluster needs more than the default log's records for it */
 	unsigned char *data; /* with the settings, as cluster_saved_encode made it last */
 	size_t size;         /* 0: not yet */
@@ -83,6 +84,7 @@ struct backup {
 	struct fill fill;     /* of a folder */
 	unsigned char *chunk; /* of a stream: records that are not written yet */
 	size_t chunk_size;
+	bool chunk_attributes; /* one of them has attributes */
 	struct fill_record last;
 };
 
@@ -91,11 +93,13 @@ struct backup {
 int backup_open(struct backup *backup, const char *path, struct clog_error *err);
 /* Takes the settings (NULL: they stay), once the logs are in the state and before the first record. */
 int backup_begin(struct backup *backup, const struct cluster_saved *saved, struct clog_error *err);
-/* Gives a record of a folder, without its bytes. */
+/* Gives a record of a folder, without its bytes and attributes. */
 int backup_record(struct backup *backup, const struct service_log *log, uint64_t offset, struct fill_record *item,
                   struct clog_error *err);
 /* The offset up to which an interrupted run has copied a log's records, from its end on. */
 uint64_t backup_reach(const struct backup *backup, const struct service_log *log);
+/* Takes over the records that an interrupted run has copied, up to the offset that backup_reach gave; fewer after damage. */
+void backup_take_over(struct backup *backup, const struct service_log *log, uint64_t reach);
 /* Makes a record that is in the backup the last of its log. */
 void backup_extend(struct backup *backup, const struct fill_record *item);
 /* Adds a log's next record. -EBADMSG where its bytes fail its checksum, or it does not follow. */
@@ -115,6 +119,7 @@ struct backup_reader {
 	const char *path;          /* for sentences */
 	struct backup_state state; /* of a stream, the logs' ends are known only once it is read */
 	struct log *log;           /* of a folder, open read-only; NULL: a stream */
+	bool frames;               /* for backup_walk: the records are in the log's frames, not in packs */
 };
 
 /* Takes a record, which is borrowed for the call. An error ends the reading. */
@@ -130,6 +135,9 @@ int backup_reader_open_on(struct backup_reader *reader, struct log_disk *disk, c
 /* Gives all records, every byte checked, each log's in order. With many logs a stream may have some that its final state no
  * longer names; if its state.many becomes true on the way, that holds for all so far. -EBADMSG also where one is missing. */
 int backup_reader_run(struct backup_reader *reader, backup_cb cb, void *arg, struct clog_error *err);
+/* Gives a span's records from the reader's log, as those of the log with the id. */
+int backup_walk(const struct backup_reader *reader, const struct log_span *span, uint32_t id, backup_cb cb, void *arg,
+                struct clog_error *err);
 /* Frees it, also after an error. */
 void backup_reader_close(struct backup_reader *reader);
 

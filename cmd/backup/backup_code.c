@@ -13,6 +13,7 @@
 
 #define MAGIC "CLOGBACK"
 #define STAMPED (1u << 31) /* in a record's size: a stamp follows; else it continues the record before */
+#define ATTRIBUTED (1u << 30) /* likewise: the size of its attributes and these follow its bytes */
 
 struct stamp {
 	uint64_t log, offset, position, entry, term, time_ns;
@@ -36,6 +37,8 @@ int backup_fail(const char *path, int rc, struct clog_error *err)
 
 /* Of a state with work queues. Older versions then say that it is newer, not that it is damaged. */
 #define QUEUES_VERSION 3u
+/* Of records with attributes, and of the state of a backup that has some: older versions would lose them. */
+#define ATTRIBUTES_VERSION 4u
 
 /* The version that introduced a kind. */
 static uint16_t version_of(enum backup_kind kind)
@@ -45,7 +48,10 @@ static uint16_t version_of(enum backup_kind kind)
 
 struct backup_head backup_head_of(const struct backup_chunk *chunk)
 {
-	struct backup_head head = {.version = htole16(chunk->queues ? QUEUES_VERSION : version_of(chunk->kind)),
+	const uint16_t version = chunk->attributes ? ATTRIBUTES_VERSION
+	                         : chunk->queues   ? QUEUES_VERSION
+	                                           : version_of(chunk->kind);
+	struct backup_head head = {.version = htole16(version),
 	                           .kind = htole16((uint16_t)chunk->kind),
 	                           .size = htole32((uint32_t)chunk->size),
 	                           .term = htole64(chunk->term),
@@ -71,7 +77,9 @@ int backup_chunk_read(struct backup_chunk *chunk, FILE *file)
 		return -EBADMSG;
 	chunk->kind = le16toh(head.kind);
 	const bool is_state = chunk->kind == BACKUP_PLAN || chunk->kind == BACKUP_END;
-	if (le16toh(head.version) != version_of(chunk->kind) && !(is_state && le16toh(head.version) == QUEUES_VERSION))
+	const uint16_t version = le16toh(head.version);
+	chunk->attributes = version == ATTRIBUTES_VERSION && chunk->kind != BACKUP_ORIGINS;
+	if (version != version_of(chunk->kind) && !(is_state && version == QUEUES_VERSION) && !chunk->attributes)
 		return -EPROTONOSUPPORT;
 	chunk->term = le64toh(head.term);
 	chunk->size = le32toh(head.size);
@@ -86,14 +94,20 @@ size_t backup_record_encode(const struct fill_record *item, const struct fill_re
 	const struct log_record *const record = &item->record;
 	const bool stamped = before == NULL || before->log != item->log || before->record.entry != record->entry ||
 	                     before->record.offset + 1 != record->offset;
-	const uint32_t word = htole32(record->size | (stamped ? STAMPED : 0));
-	const struct stamp stamp = {htole64(item->log),     htole64(record->offset), htole64(item->position),
-	                            htole64(record->entry), htole64(record->term),   htole64(record->time_ns)};
+	const uint32_t word = htole32(record->size | (stamped ? STAMPED : 0) |
+	                              (item->attributes.size > 0 ? ATTRIBUTED : 0));
 	unsigned char *at = mempcpy(data, &word, sizeof word);
-	if (stamped)
+	if (stamped) {
+		const struct stamp stamp = {htole64(item->log),     htole64(record->offset), htole64(item->position),
+		                            htole64(record->entry), htole64(record->term),   htole64(record->time_ns)};
 		at = mempcpy(at, &stamp, sizeof stamp);
+	}
 	if (record->size > 0)
 		at = mempcpy(at, item->data, record->size);
+	if (item->attributes.size > 0) {
+		at = mempcpy(at, &(uint32_t){htole32(item->attributes.size)}, sizeof(uint32_t));
+		at = mempcpy(at, item->attributes.data, item->attributes.size);
+	}
 	return (size_t)(at - data);
 }
 
@@ -104,6 +118,24 @@ static bool take(const struct backup_chunk *chunk, size_t *at, void *to, size_t 
 	memcpy(to, chunk->data + *at, size);
 	*at += size;
 	return true;
+}
+
+/* They must be valid, and fit the record's bytes: members rely on that. */
+static int take_attributes(struct fill_record *item, const struct backup_chunk *chunk, size_t *at)
+{
+	struct service_attributes decoded;
+	uint32_t size;
+	if (!chunk->attributes || !take(chunk, at, &size, sizeof size) || le32toh(size) > chunk->size - *at)
+		return -EBADMSG;
+	item->attributes = (struct log_bytes){chunk->data + *at, le32toh(size)};
+	*at += item->attributes.size;
+	if (service_attributes_decode(&decoded, (struct service_bytes){item->attributes.data, item->attributes.size}) !=
+	    0)
+		return -EBADMSG;
+	if (item->record.size == 0)
+		return decoded.newline ? -EBADMSG : 0;
+	return decoded.null || (decoded.newline && ((const char *)item->data)[item->record.size - 1] != '\n') ? -EBADMSG
+	                                                                                                      : 0;
 }
 
 int backup_record_decode(struct fill_record *item, const struct backup_chunk *chunk, size_t *at)
@@ -127,12 +159,13 @@ int backup_record_decode(struct fill_record *item, const struct backup_chunk *ch
 		item->position += item->record.size;
 		item->record.offset++;
 	}
-	item->record.size = le32toh(word) & ~STAMPED;
+	item->record.size = le32toh(word) & ~(STAMPED | ATTRIBUTED);
+	item->attributes = (struct log_bytes){0};
 	item->data = chunk->data + *at;
 	if (item->record.size > LOG_RECORD_SIZE_MAX || item->record.size > chunk->size - *at)
 		return -EBADMSG;
 	*at += item->record.size;
-	return 0;
+	return (le32toh(word) & ATTRIBUTED) != 0 ? take_attributes(item, chunk, at) : 0;
 }
 
 /* ---- The state ---- */
@@ -260,6 +293,7 @@ static int take_logs(void *arg, const struct cluster_saved *saved)
 int backup_state_decode(struct backup_state *state, const struct backup_chunk *chunk)
 {
 	state->term = chunk->term;
+	state->attributes = chunk->attributes;
 	state->size = chunk->size;
 	return cluster_saved_decode(state->data, state->size, take_logs, state);
 }

@@ -25,7 +25,8 @@ struct backup_chunk {
 	uint64_t term; /* of a state */
 	unsigned char *data;
 	size_t size;
-	bool queues; /* of a state that is to be written: as in backup_state */
+	bool queues;     /* of a state that is to be written: as in backup_state */
+	bool attributes; /* one of its records has attributes; of a state: one of the backup's */
 };
 
 uint32_t backup_checksum(const void *data, size_t size);
@@ -54,9 +55,5 @@ bool backup_origins_encode(const struct backup_state *state, struct backup_chunk
 int backup_origins_decode(struct backup_state *state, const struct backup_chunk *chunk);
 /* Reads a folder's state. Also -ENOENT; with a sentence. */
 int backup_state_load(struct backup_state *state, const char *folder, struct clog_error *err);
-
-/* Gives a span's records from a folder's packs, as those of the log with the id (backup_reader.c). */
-int backup_walk(const struct backup_reader *reader, const struct log_span *span, uint32_t id, backup_cb cb, void *arg,
-                struct clog_error *err);
 
 #endif

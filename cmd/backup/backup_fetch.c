@@ -57,7 +57,8 @@ int backup_fetch_compare(struct backup_fetch *fetch, const struct fill_record *i
 	ask(fetch, &question, SERVICE_RECORD, backup_origin(state, backup_log(state, item->log)), item->record.offset,
 	    0);
 	const int status = await(fetch, &question);
-	const struct service_record theirs = question.read.record;
+	struct service_record theirs = question.read.record;
+	service_record_store(&theirs, true);
 	const struct log_record ours = item->record;
 	forget(fetch, &question);
 	const bool same = ours.entry == theirs.entry && ours.term == theirs.term && ours.time_ns == theirs.time_ns &&

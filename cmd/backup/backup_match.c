@@ -188,7 +188,7 @@ static void resume(struct copy *copy, const struct source *source, const struct 
 	struct fill_record last;
 	if (reach > kept->next_offset && reach <= source->early_end &&
 	    backup_record(backup, kept, reach - 1, &last, NULL) == 0 && backup_fetch_compare(&copy->fetch, &last) == 0)
-		backup_extend(backup, &last);
+		backup_take_over(backup, kept, reach);
 }
 
 static int prepare(struct copy *copy, struct source *source, struct service_log *kept)

@@ -105,7 +105,8 @@ int backup_walk(const struct backup_reader *reader, const struct log_span *span,
                 struct clog_error *err)
 {
 	struct log_read read = {.kind = LOG_READ_RANGE,
-	                        .viewed = true,
+	                        .viewed = !reader->frames,
+	                        .attributes = true,
 	                        .log = span->log,
 	                        .offset = span->offset,
 	                        .size = LOG_READ_SIZE_MAX};
@@ -126,6 +127,7 @@ int backup_walk(const struct backup_reader *reader, const struct log_span *span,
 		uint32_t at = 0;
 		while (rc == 0 && read.offset < span->next_offset &&
 		       log_read_next(&read, &at, &item.record, &item.data)) {
+			item.attributes = log_read_attributes(item.data);
 			rc = cb(arg, &item, err);
 			item.position += item.record.size;
 			read.offset++;

@@ -24,17 +24,20 @@ static uint32_t add_number(uint32_t checksum, uint64_t number)
 	return ~crc32_iscsi(bytes, sizeof bytes, ~checksum);
 }
 
-static uint32_t add_record(uint32_t checksum, const struct log_record *record)
+static uint32_t add_record(uint32_t checksum, const struct log_record *record, struct log_bytes attributes)
 {
 	checksum = add_number(checksum, record->offset);
 	checksum = add_number(checksum, record->entry);
 	checksum = add_number(checksum, record->term);
-	return add_number(checksum, (uint64_t)record->size << 32 | record->crc32c);
+	checksum = add_number(checksum, (uint64_t)record->size << 32 | record->crc32c);
+	return attributes.size > 0 ? ~crc32_iscsi((unsigned char *)attributes.data, (int)attributes.size, ~checksum)
+	                           : checksum;
 }
 
 /* Reads once; what it gives is valid until the next time. */
 static int fetch(struct log *log, struct log_read *read)
 {
+	read->attributes = read->viewed; /* only such logs can have any */
 	const int status = log_read_begin(log, read);
 	if (status < 0)
 		return status == -ENOENT && read->viewed ? -EBADMSG : status; /* its pack is lost */
@@ -57,7 +60,7 @@ int digest_record(const struct digest *digest, uint32_t log, uint64_t offset, ui
 		.kind = LOG_READ_RECORD, .viewed = digest->viewed, .log = stored_id(digest, log), .offset = offset};
 	const int status = fetch(digest->log, &read);
 	if (status == 0)
-		*checksum = add_record(0, &read.record);
+		*checksum = add_record(0, &read.record, read.record_attributes);
 	log_read_finish(&read);
 	return status;
 }
@@ -145,7 +148,7 @@ struct digest_range *digest_range_of(struct digest_log *log, uint64_t offset)
 }
 
 /* Takes in a record, or one that cannot be read (NULL). */
-static int take(struct digest_log *log, uint64_t offset, const struct log_record *record)
+static int take(struct digest_log *log, uint64_t offset, const struct log_record *record, struct log_bytes attributes)
 {
 	struct digest_range *const range = digest_range_of(log, offset);
 	if (range == NULL)
@@ -153,7 +156,7 @@ static int take(struct digest_log *log, uint64_t offset, const struct log_record
 	range->next = offset + 1;
 	progress_add(1, 0);
 	if (record != NULL)
-		range->checksum = add_record(range->checksum, record);
+		range->checksum = add_record(range->checksum, record, attributes);
 	else
 		range->damaged++;
 	log->next = offset + 1;
@@ -172,7 +175,7 @@ static int read_some(struct digest *digest, struct digest_log *log, uint64_t end
 			digest->damage = 1;
 		*more = status != 0 || one.record.entry <= digest->entry;
 		if (*more && (status == 0 || status == -EBADMSG))
-			status = take(log, read->offset, status == 0 ? &one.record : NULL);
+			status = take(log, read->offset, status == 0 ? &one.record : NULL, one.record_attributes);
 		log_read_finish(&one);
 		read->offset++;
 		return status;
@@ -182,7 +185,7 @@ static int read_some(struct digest *digest, struct digest_log *log, uint64_t end
 	for (uint32_t position = 0; status == 0 && *more && log_read_next(read, &position, &record, &data);) {
 		*more = record.entry <= digest->entry && record.offset < end;
 		if (*more)
-			status = take(log, record.offset, &record);
+			status = take(log, record.offset, &record, log_read_attributes(data));
 		read->offset = record.offset + 1;
 	}
 	return status;

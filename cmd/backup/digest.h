@@ -17,7 +17,7 @@ struct log;
 
 struct digest_range {
 	uint64_t first, next; /* offsets */
-	uint32_t checksum;    /* over offset, entry, term, size and checksum of each record */
+	uint32_t checksum;    /* over offset, entry, term, size, checksum and attributes of each record */
 	uint32_t damaged;     /* records of it that cannot be read */
 };
 

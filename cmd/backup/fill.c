@@ -132,8 +132,7 @@ int fill_archive(struct fill *fill, const struct fill_record *item, struct clog_
 {
 	int rc = fill->pack == NULL ? log_pack_create(&fill->pack) : 0;
 	if (rc == 0)
-		rc = log_pack_add(fill->pack, item->log, item->position, &item->record, item->data,
-		                  (struct log_bytes){0});
+		rc = log_pack_add(fill->pack, item->log, item->position, &item->record, item->data, item->attributes);
 	if (rc != 0)
 		return not_kept(item, rc, err);
 	return log_pack_size(fill->pack) < FILL_PACK_SIZE ? 0 : end_pack(fill, err);

@@ -17,7 +17,8 @@ struct fill_record {
 	uint32_t log;
 	uint64_t position; /* in that log's stream */
 	struct log_record record;
-	const void *data;
+	const void *data;            /* the stored bytes, with the newline that the attributes may name */
+	struct log_bytes attributes; /* only packs can have them */
 };
 
 /* In the caller's memory; all zero but for the log. */

@@ -58,23 +58,46 @@ struct restoring {
 	const char *only;
 	struct fill fill;
 	bool many;  /* records go into the archive; a single log is restored as the first version wrote it */
-	bool begun; /* the log has its base */
+	bool begun; /* the log has its base: */
+	struct log_tail base;
+	bool attributes; /* a restored record has them */
 };
 
 static int begin(struct restoring *to, const struct log_tail *base, struct clog_error *err)
 {
 	to->begun = true;
-	return cluster_restore_begin(to->restore, base, to->state->data, to->state->size, to->many, err);
+	to->base = *base;
+	return cluster_restore_begin(to->restore, base, to->state->data, to->state->size, to->many, to->attributes,
+	                             err);
 }
 
 /* A stream of a single log has met a gap: the frames so far give way to a new base at the end. */
 static int follow_state(struct restoring *to, struct clog_error *err)
 {
-	if (to->many == to->state->many)
+	if (to->many || !to->state->many)
 		return 0;
 	to->many = true;
 	to->begun = false;
 	return fill_finish(&to->fill, err);
+}
+
+static int archive(void *arg, const struct fill_record *item, struct clog_error *err)
+{
+	return fill_archive(arg, item, err);
+}
+
+/* A single log turns out to have attributes, for which the first version's frames have no room: those so far are copied to the
+ * archive, and give way to a new base at the end. */
+static int leave_frames(struct restoring *to, const struct fill_record *next, struct clog_error *err)
+{
+	const struct log_span span = {.offset = to->base.next_offset, .next_offset = next->record.offset};
+	const bool begun = to->begun;
+	to->many = true;
+	to->begun = false;
+	const int rc = fill_finish(&to->fill, err);
+	const struct backup_reader reader = {
+		.path = "the restored log", .state = *to->state, .log = to->fill.log, .frames = true};
+	return rc == 0 && begun ? backup_walk(&reader, &span, SERVICE_DEFAULT_LOG, archive, &to->fill, err) : rc;
 }
 
 static int take_record(void *arg, const struct fill_record *item, struct clog_error *err)
@@ -86,6 +109,9 @@ static int take_record(void *arg, const struct fill_record *item, struct clog_er
 	if (to->only != NULL && log->name[0] != '\0' && log->id == item->log && !backup_is_of(to->state, log, to->only))
 		return 0;
 	int rc = follow_state(to, err);
+	to->attributes = to->attributes || item->attributes.size > 0;
+	if (rc == 0 && to->attributes && !to->many)
+		rc = leave_frames(to, item, err);
 	if (rc != 0 || to->many)
 		return rc == 0 ? fill_archive(&to->fill, item, err) : rc;
 	const struct log_tail base = {.entry = item->record.entry - 1,
@@ -129,7 +155,7 @@ static int fill(struct backup_reader *reader, struct cluster_restore *restore, c
 	                       .state = &reader->state,
 	                       .only = only,
 	                       .fill.log = cluster_restore_log(restore),
-	                       .many = reader->state.many};
+	                       .many = reader->state.many || reader->state.attributes};
 	uint64_t records;
 	backup_count(&reader->state, &records); /* 0 at a stream's beginning */
 	progress_begin("restoring", records);

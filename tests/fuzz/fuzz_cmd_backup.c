@@ -17,7 +17,8 @@ static void try_records(const struct backup_chunk *chunk)
 	struct fill_record item = {0};
 	for (size_t at = 0; at < chunk->size && backup_record_decode(&item, chunk, &at) == 0;) {
 		assert(at <= chunk->size && item.record.size <= LOG_RECORD_SIZE_MAX);
-		assert((const unsigned char *)item.data + item.record.size == chunk->data + at);
+		const size_t more = item.attributes.data != NULL ? sizeof(uint32_t) + item.attributes.size : 0;
+		assert((const unsigned char *)item.data + item.record.size + more == chunk->data + at);
 	}
 }
 
@@ -30,6 +31,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	unsigned char *copy = malloc(size);
 	assert(copy != NULL);
 	try_records(&(struct backup_chunk){BACKUP_RECORDS, 0, memcpy(copy, data, size), size});
+	try_records(&(struct backup_chunk){BACKUP_RECORDS, 0, copy, size, .attributes = true});
 	struct backup_chunk chunk = {BACKUP_END, 1, memcpy(state.data, data, size), size};
 	int rc = backup_state_decode(&state, &chunk);
 	assert(rc == 0 || rc == -EBADMSG || rc == -EPROTONOSUPPORT);
