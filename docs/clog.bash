@@ -3,7 +3,7 @@
 _clog_words() {
   local command=$1 second=$2
   case $command in
-    append) echo --lines --json --at ;;
+    append) echo --lines --json --at --key --header --time --null ;;
     read) echo --offsets --json --text --since --until -n -f --follow --reader --exec --jobs --attempts --dead-letter ;;
     reader) [ -n "$second" ] && echo --json --since first end yes no default in_flight= timeout= attempts= dead_letter= ||
         echo list create move keep delivery holders remove ;;

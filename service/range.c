@@ -37,6 +37,14 @@ void service_record_show(struct service_record *record, struct service_bytes att
 		record->crc32c = crc_without_newline(record->crc32c);
 }
 
+void service_record_store(struct service_record *record, bool checksummed)
+{
+	record->size += record->newline;
+	if (record->newline && checksummed)
+		record->crc32c = crc_with_newline(record->crc32c);
+	record->newline = false;
+}
+
 size_t service_range_size(uint32_t size)
 {
 	return HEAD_SIZE + (((size_t)size + 7) & ~(size_t)7);

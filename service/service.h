@@ -159,6 +159,8 @@ size_t service_range_size(uint32_t size);
 size_t service_range_put(void *to, const struct service_record *record, const void *data);
 /* Gives a record its attributes, and turns its size and checksum from those of the stored bytes into those of the value. */
 void service_record_show(struct service_record *record, struct service_bytes attributes, bool checksummed);
+/* The reverse, for copies: its size and checksum become those of the stored bytes, with the newline that it may have. */
+void service_record_store(struct service_record *record, bool checksummed);
 
 /* What an implementation provides: the calls above, whose common checks are made, and cb and arg set, before it is
  * called. */

@@ -11,7 +11,7 @@
 #include <time.h>
 
 #define SECOND_NS UINT64_C(1000000000)
-#define SECONDS_MAX ((int64_t)(UINT64_MAX / SECOND_NS) - 1)
+#define SECONDS_MAX ((int64_t)(UINT64_MAX / SECOND_NS))
 #define DIGITS "0123456789"
 #define DAY_S 86400
 #define FORMS "a time is an age such as 1h, a date such as 2026-12-18T09:00Z, today, 09:00, or seconds since 1970"
@@ -108,7 +108,7 @@ static bool parse_zone(const char *at, int64_t clock_s, long *east_s)
 
 static int combine(int64_t seconds, uint64_t fraction_ns, uint64_t *time_ns, struct clog_error *err)
 {
-	if (seconds > SECONDS_MAX)
+	if (seconds > 0 && (uint64_t)seconds > (UINT64_MAX - fraction_ns) / SECOND_NS)
 		return clog_error_set(err, -EINVAL, "the time is too far ahead: the last year is 2554");
 	*time_ns = seconds < 0 ? 0 : (uint64_t)seconds * SECOND_NS + fraction_ns;
 	return 0;

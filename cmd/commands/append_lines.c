@@ -22,13 +22,17 @@
 #define JSON_BUFFER_SIZE (7u << 20)
 #define JSON_HINT "--json takes what clog read --json prints; to append your own JSON as it is, use --lines"
 /* What a message has for each record besides its bytes, at most: a batch of several has to fit in one. */
-#define RECORD_OVERHEAD_SIZE 8u
+#define RECORD_OVERHEAD_SIZE 10u
+/* A batch from JSON takes no more records once it has so many bytes: the largest record still fits in a message. */
+#define JSON_BATCH_SIZE (900u << 10)
 
 struct lines {
 	struct remote *remote;
 	struct input *input;
 	uint64_t expected; /* offset of the next batch; SERVICE_ANYWHERE: any */
 	bool json;
+	const struct service_attributes *attributes; /* of every line; NULL: none */
+	struct service_builder builder;              /* the batch, unless it is of plain lines */
 	struct clog_error *err;
 	struct service_append append; /* the batch under way */
 	uint32_t count;               /* lines in it; 0: there is none */
@@ -48,7 +52,6 @@ struct lines {
 	size_t capacity; /* of it, that is used */
 	char data[JSON_BUFFER_SIZE];
 	uint32_t sizes[APPEND_LINES_COUNT_MAX];
-	char records[SERVICE_RECORD_SIZE_MAX]; /* of the batch, decoded from JSON */
 };
 
 static void advance(void *arg);
@@ -95,6 +98,8 @@ static void drop(struct lines *lines, size_t used)
 /* Finds the lines that make the next batch. Gives their bytes. */
 static size_t gather(struct lines *lines, uint32_t *count)
 {
+	const size_t attributes_size = lines->attributes != NULL ? (size_t)service_attributes_size(lines->attributes)
+	                                                         : 0;
 	size_t used = 0, cost = 0;
 	*count = 0;
 	while (used < lines->size && *count < APPEND_LINES_COUNT_MAX) {
@@ -103,8 +108,12 @@ static size_t gather(struct lines *lines, uint32_t *count)
 		if (newline == NULL && !lines->at_end)
 			break;
 		const size_t size = newline != NULL ? (size_t)(newline - line) + 1 : lines->size - used;
-		cost += size + RECORD_OVERHEAD_SIZE;
+		cost += size + attributes_size + RECORD_OVERHEAD_SIZE;
 		if (size > SERVICE_RECORD_SIZE_MAX || (*count > 0 && cost > SERVICE_RECORD_SIZE_MAX))
+			break;
+		if (lines->attributes != NULL)
+			lines->failure = service_builder_add(&lines->builder, line, size, lines->attributes);
+		if (lines->failure != 0)
 			break;
 		lines->sizes[(*count)++] = (uint32_t)size;
 		used += size;
@@ -137,32 +146,33 @@ static void skip_blanks(struct lines *lines)
 	}
 }
 
-/* The same of lines in JSON: their records are in lines->records. */
+/* The same of lines in JSON. */
 static size_t gather_json(struct lines *lines, uint32_t *count)
 {
-	size_t used = 0, size = 0, filled = 0, cost = 0;
+	struct service_builder *const builder = &lines->builder;
+	size_t used = 0, size = 0;
 	*count = 0;
 	skip_blanks(lines);
 	while (*count < APPEND_LINES_COUNT_MAX && find_line(lines, used, &size)) {
 		const char *const line = lines->data + used;
-		if (is_blank(line, size))
+		if (is_blank(line, size) ||
+		    builder->data_size + builder->attributes_size + (size_t)*count * RECORD_OVERHEAD_SIZE >=
+		            JSON_BATCH_SIZE)
 			break;
 		struct clog_error err = {0};
-		const int rc = record_json_read(line, size, lines->records + filled, sizeof lines->records - filled,
-		                                &lines->sizes[*count], &err);
-		cost += rc == 0 ? lines->sizes[*count] + RECORD_OVERHEAD_SIZE : 0;
+		const int rc = record_json_read(line, size, builder, &err);
 		if (rc != 0 && *count == 0) {
-			lines->too_long = rc == -ENOBUFS;
+			lines->too_long = rc == -EMSGSIZE;
 			lines->wrong = !lines->too_long;
 			*lines->err = err;
 		}
-		if (rc != 0 || (*count > 0 && cost > SERVICE_RECORD_SIZE_MAX))
+		if (rc != 0)
 			break;
 		if (err.text[0] != '\0' && !lines->warned)
 			fprintf(stderr, "clog: %s: line %" PRIu64 ": %s. " JSON_HINT "\n", lines->input->name,
 			        lines->line_count + lines->blank_count + *count + 1, err.text);
 		lines->warned = lines->warned || err.text[0] != '\0';
-		filled += lines->sizes[(*count)++];
+		++*count;
 		used += size;
 	}
 	lines->too_long = lines->too_long || (*count == 0 && lines->size == lines->capacity && !lines->wrong);
@@ -173,13 +183,15 @@ static size_t gather_json(struct lines *lines, uint32_t *count)
 static bool send_batch(struct lines *lines)
 {
 	uint32_t count;
+	service_builder_clear(&lines->builder);
 	const size_t used = lines->json ? gather_json(lines, &count) : gather(lines, &count);
-	if (count == 0)
+	if (count == 0 || lines->failure != 0)
 		return false;
 	uv_update_time(&lines->remote->loop);
-	const struct service_batch batch = {lines->json ? lines->records : lines->data, lines->sizes, count};
+	const struct service_batch plain = {.data = lines->data, .sizes = lines->sizes, .count = count};
+	const struct service_batch *const batch = lines->builder.batch.count > 0 ? &lines->builder.batch : &plain;
 	const struct service_target to = {.log = lines->remote->log, .expected = lines->expected};
-	const int rc = service_append_to(lines->remote->service, &lines->append, &to, &batch, take_answer, lines);
+	const int rc = service_append_to(lines->remote->service, &lines->append, &to, batch, take_answer, lines);
 	if (rc == -EAGAIN) {
 		lines->waiting_room = true;
 		service_ready(lines->remote->service, advance, lines);
@@ -276,7 +288,8 @@ static int conclude(struct lines *lines)
 	return CLOG_FAILED;
 }
 
-int append_lines(struct remote *remote, struct input *input, bool json, uint64_t at, struct clog_error *err)
+int append_lines(struct remote *remote, struct input *input, bool json, const struct service_attributes *attributes,
+                 uint64_t at, struct clog_error *err)
 {
 	struct lines *const lines = malloc(sizeof *lines);
 	if (lines == NULL) {
@@ -289,11 +302,13 @@ int append_lines(struct remote *remote, struct input *input, bool json, uint64_t
 	lines->err = err;
 	lines->expected = at;
 	lines->json = json;
+	lines->attributes = attributes;
 	lines->capacity = json ? JSON_BUFFER_SIZE : BUFFER_SIZE;
 	advance(lines);
 	remote_wait(remote, &lines->over);
 	service_unready(remote->service, advance, lines);
 	const int status = conclude(lines);
+	service_builder_finish(&lines->builder);
 	free(lines);
 	return status;
 }

@@ -8,6 +8,7 @@
 struct clog_error;
 struct input;
 struct remote;
+struct service_attributes;
 
 #define APPEND_LINES_COUNT_MAX (16u << 10) /* lines in one batch */
 
@@ -15,9 +16,11 @@ struct remote;
  * without waiting for more, and what comes meanwhile is the next batch: only one is under way, since several could change their
  * places when a leader dies. Prints "FIRST COUNT" for each row of offsets that the lines got; there is one where nobody else
  * appends meanwhile. With `at`, unless that is SERVICE_ANYWHERE, the first line gets that offset and the others those behind
- * it, or the rest is not appended. With json each line is JSON, and the record what it has as "value" (record_json.h). Returns CLOG_OK, or CLOG_FAILED with a sentence that says up to which line they were
- * appended, and what became of the rest. */
-int append_lines(struct remote *remote, struct input *input, bool json, uint64_t at, struct clog_error *err);
+ * it, or the rest is not appended. All get the attributes, which may be NULL. With json each line describes a record
+ * (record_json.h). Returns CLOG_OK, or CLOG_FAILED with a sentence that says up to which line they were appended,
+ * and what became of the rest. */
+int append_lines(struct remote *remote, struct input *input, bool json, const struct service_attributes *attributes,
+                 uint64_t at, struct clog_error *err);
 
 /* Sets the sentence for an append that failed; expected is the offset that it was to get, or SERVICE_ANYWHERE, and before
  * comes first. Returns CLOG_FAILED. */

@@ -14,13 +14,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { OPTION_LINES = 256, OPTION_AT, OPTION_JSON };
+enum { OPTION_LINES = 256, OPTION_AT, OPTION_JSON, OPTION_KEY, OPTION_HEADER, OPTION_TIME, OPTION_NULL };
 
 static const struct option long_options[] = {
-	{"lines", no_argument, NULL, OPTION_LINES},
-	{"json", no_argument, NULL, OPTION_JSON},
-	{"at", required_argument, NULL, OPTION_AT},
-	{NULL, 0, NULL, 0},
+	{"lines", no_argument, NULL, OPTION_LINES},         {"json", no_argument, NULL, OPTION_JSON},
+	{"at", required_argument, NULL, OPTION_AT},         {"key", required_argument, NULL, OPTION_KEY},
+	{"header", required_argument, NULL, OPTION_HEADER}, {"time", required_argument, NULL, OPTION_TIME},
+	{"null", no_argument, NULL, OPTION_NULL},           {NULL, 0, NULL, 0},
 };
 
 struct words {
@@ -28,50 +28,82 @@ struct words {
 	bool json; /* lines, each with a record */
 	uint64_t at; /* SERVICE_ANYWHERE: not said */
 	const char *path;
+	struct service_attributes attributes;
 };
+
+static struct service_bytes bytes_of(const char *text)
+{
+	return (struct service_bytes){text, (uint32_t)strlen(text)};
+}
+
+/* NAME=VALUE, or NAME for a null value. */
+static int take_header(struct service_attributes *attributes, const char *text, struct clog_error *err)
+{
+	const struct service_bytes name = {text, (uint32_t)strcspn(text, "=")};
+	const struct service_bytes value = text[name.size] == '=' ? bytes_of(text + name.size + 1)
+	                                                          : (struct service_bytes){0};
+	return service_attributes_add(attributes, name, value) == 0 ? CLOG_OK
+	                                                            : clog_refuse(err, SERVICE_ATTRIBUTES_TOO_LARGE);
+}
+
+static int take_option(struct words *words, int found, char *argv[], struct clog_error *err)
+{
+	switch (found) {
+	case OPTION_JSON:
+	case OPTION_LINES:
+		words->lines = true;
+		words->json = words->json || found == OPTION_JSON;
+		return CLOG_OK;
+	case OPTION_AT:
+		return numbers_read(optarg, UINT64_MAX - 1, &words->at)
+		               ? CLOG_OK
+		               : clog_refuse(err, "--at: '%s' is no offset", optarg);
+	case OPTION_KEY:
+		words->attributes.key = bytes_of(optarg);
+		return CLOG_OK;
+	case OPTION_HEADER:
+		return take_header(&words->attributes, optarg, err);
+	case OPTION_TIME:
+		return numbers_read_when("--time", optarg, &words->attributes.time_ns, err) ? CLOG_OK : CLOG_USAGE;
+	case OPTION_NULL:
+		words->attributes.null = true;
+		return CLOG_OK;
+	default:
+		return clog_refuse_option(found, argv, err);
+	}
+}
 
 static int take_words(struct words *words, int argc, char *argv[], struct clog_error *err)
 {
 	*words = (struct words){.at = SERVICE_ANYWHERE};
 	optind = 0;
 	for (int found; (found = getopt_long(argc, argv, ":", long_options, NULL)) != -1;) {
-		if (found == OPTION_LINES)
-			words->lines = true;
-		else if (found == OPTION_JSON)
-			words->lines = words->json = true;
-		else if (found != OPTION_AT)
-			return clog_refuse_option(found, argv, err);
-		else if (!numbers_read(optarg, UINT64_MAX - 1, &words->at))
-			return clog_refuse(err, "--at: '%s' is no offset", optarg);
+		const int status = take_option(words, found, argv, err);
+		if (status != CLOG_OK)
+			return status;
 	}
 	if (argc - optind > 1)
 		return clog_refuse(err, "'%s' is one word too many", argv[optind + 1]);
 	words->path = optind < argc ? argv[optind] : NULL;
+	const int attributes_size = service_attributes_size(&words->attributes);
+	if (attributes_size < 0)
+		return clog_refuse(err, SERVICE_ATTRIBUTES_TOO_LARGE);
+	if (words->json && attributes_size > 0)
+		return clog_refuse(err, "--json takes no --key, --header, --time or --null: each line has its own");
+	if (words->attributes.null && (words->lines || words->path != NULL))
+		return clog_refuse(err, "--null takes neither --lines nor a file: the record has no value");
 	return CLOG_OK;
-}
-
-static void take_answer(struct service_append *append, void *arg)
-{
-	(void)append;
-	*(bool *)arg = true;
 }
 
 static int append_one(struct remote *remote, const struct words *words, const void *data, uint32_t size,
                       struct clog_error *err)
 {
-	struct service_append append;
-	bool done = false;
-	uv_update_time(&remote->loop);
-	const struct service_batch batch = {data, &size, 1};
-	const struct service_target to = {.log = remote->log, .expected = words->at};
-	int status = service_append_to(remote->service, &append, &to, &batch, take_answer, &done);
-	if (status == 0) {
-		remote_wait(remote, &done);
-		status = append.status;
-	}
+	uint64_t offset = 0;
+	const int status = remote_append(remote, words->at, (struct service_bytes){data, size}, &words->attributes,
+	                                 &offset);
 	if (status != 0)
 		return append_lines_fail(remote, status, words->at, "", err);
-	output_print(err, "%" PRIu64 "\n", append.first_offset);
+	output_print(err, "%" PRIu64 "\n", offset);
 	return output_flush(err);
 }
 
@@ -83,18 +115,18 @@ static int append_record(const struct target *target, const struct words *words,
 	if (data == NULL)
 		clog_error_set(err, -ENOMEM, "out of memory");
 	else
-		size = input_read_all(input, data, SERVICE_RECORD_SIZE_MAX, err);
+		size = words->attributes.null ? 0 : input_read_all(input, data, SERVICE_RECORD_SIZE_MAX, err);
 	int status = CLOG_FAILED;
 	struct remote remote;
-	if (size == 0)
+	if (size == 0 && !words->attributes.null)
 		clog_error_set(err, -EINVAL, "%s is empty: nothing was appended", input->name);
 	else if (size > (ssize_t)SERVICE_RECORD_SIZE_MAX)
 		clog_error_set(err, -EMSGSIZE,
 		               "%s has more than the %u bytes that a record may have: nothing was appended",
 		               input->name, SERVICE_RECORD_SIZE_MAX);
-	else if (size > 0)
+	else if (size >= 0)
 		status = remote_open(&remote, target, 1, err);
-	if (size > 0 && status == CLOG_OK) {
+	if (status == CLOG_OK) {
 		status = append_one(&remote, words, data, (uint32_t)size, err);
 		remote_close(&remote);
 	}
@@ -119,7 +151,8 @@ int clog_append(const struct target *target, int argc, char *argv[], struct clog
 	struct remote remote;
 	status = remote_open(&remote, target, 1, err);
 	if (status == CLOG_OK) {
-		status = append_lines(&remote, &input, words.json, words.at, err);
+		const bool plain = service_attributes_size(&words.attributes) == 0;
+		status = append_lines(&remote, &input, words.json, plain ? NULL : &words.attributes, words.at, err);
 		input_close(&input);
 		remote_close(&remote);
 	}

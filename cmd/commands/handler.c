@@ -27,24 +27,30 @@ static int open_input(const struct service_read *read)
 	return rc;
 }
 
-static bool same_variable(const char *own, const char *other)
+static bool is_own(const char *variable)
 {
-	return strncmp(own, other, strcspn(own, "=") + 1) == 0;
+	static const char *const names[] = {"CLOG_OFFSET=", "CLOG_ATTEMPT=", "CLOG_KEY=", "CLOG_NULL="};
+	for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+		if (strncmp(variable, names[i], strlen(names[i])) == 0)
+			return true;
+	return false;
 }
 
-/* The caller frees the array. setenv would keep every value for ever. */
-static char **make_environment(char *offset, char *attempt)
+/* Joins the own variables that are not NULL and the inherited ones. The caller frees the array. setenv would keep every value for
+ * ever. */
+static char **make_environment(char *const own[], size_t own_count)
 {
 	size_t count = 0, used = 0;
 	while (environ[count] != NULL)
 		count++;
-	char **variables = calloc(count + 3, sizeof *variables);
+	char **variables = calloc(count + own_count + 1, sizeof *variables);
 	if (variables == NULL)
 		return NULL;
-	variables[used++] = offset;
-	variables[used++] = attempt;
+	for (size_t i = 0; i < own_count; i++)
+		if (own[i] != NULL)
+			variables[used++] = own[i];
 	for (size_t i = 0; i < count; i++)
-		if (!same_variable(offset, environ[i]) && !same_variable(attempt, environ[i]))
+		if (!is_own(environ[i]))
 			variables[used++] = environ[i];
 	return variables;
 }
@@ -71,13 +77,21 @@ static int spawn(pid_t *child, const char *command, int input, char *const varia
 
 int handler_start(pid_t *child, const char *command, const struct service_read *read, uint64_t attempt)
 {
-	char offset[40], count[40];
+	char offset[40], count[40], key[sizeof "CLOG_KEY=" + SERVICE_ATTRIBUTES_SIZE_MAX];
+	struct service_attributes attributes;
+	if (service_attributes_decode(&attributes, read->record.attributes) != 0)
+		return -EBADMSG;
+	const bool keyed = attributes.key.data != NULL &&
+	                   memchr(attributes.key.data, '\0', attributes.key.size) == NULL;
 	const int input = open_input(read);
 	if (input < 0)
 		return input;
 	snprintf(offset, sizeof offset, "CLOG_OFFSET=%" PRIu64, read->record.offset);
 	snprintf(count, sizeof count, "CLOG_ATTEMPT=%" PRIu64, attempt);
-	char **variables = make_environment(offset, count);
+	if (keyed)
+		snprintf(key, sizeof key, "CLOG_KEY=%.*s", (int)attributes.key.size, (const char *)attributes.key.data);
+	char *const own[] = {offset, count, keyed ? key : NULL, attributes.null ? (char *)"CLOG_NULL=1" : NULL};
+	char **variables = make_environment(own, sizeof own / sizeof own[0]);
 	const int rc = variables == NULL ? -ENOMEM : spawn(child, command, input, variables);
 	free(variables);
 	close(input);

@@ -38,12 +38,18 @@ static const struct command commands[] = {
          .logs = COMMAND_ONE_LOG,
          .heading = "Records",
          .summary = "Append a file or stdin to a log",
-         .usage = "clog append [--lines | --json] [--at OFFSET] [FILE|-]\n",
+         .usage = "clog append [--lines | --null] [--key KEY] [--header NAME=VALUE]... [--time WHEN] [--at OFFSET] "
+                  "[FILE|-]\n"
+                  "clog append --json [--at OFFSET] [FILE|-]\n",
          .details = "The whole input is one record, and its offset is printed.\n"
-                    "--lines  each line is a record; prints the first offset and the count. Use it for your own JSON, "
+                    "--lines   each line is a record; prints the first offset and the count. Use it for your own JSON, "
                     "too\n"
-                    "--json   appends the records that clog read --json has printed\n"
-                    "--at     appends only if the first record gets that offset\n",
+                    "--json    appends the records that clog read --json has printed, with keys and headers\n"
+                    "--key     gives each record a key\n"
+                    "--header  adds a header; without = its value is null\n"
+                    "--time    sets the producer's time, such as now or 2026-12-18T09:00Z\n"
+                    "--null    appends a record whose value is null, and reads no input\n"
+                    "--at      appends only if the first record gets that offset\n",
          .example = "echo hello | clog append\n"
                     "clog --log orders append --lines orders.jsonl\n"},
 	{.name = "read",

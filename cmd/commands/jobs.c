@@ -56,25 +56,6 @@ static bool is_ending(const struct jobs *jobs)
 
 /* ---- The dead-letter log ---- */
 
-static void on_appended(struct service_append *append, void *arg)
-{
-	*(bool *)arg = true;
-}
-
-static int append_one(struct remote *remote, const struct service_read *read, uint64_t expected, uint64_t *offset)
-{
-	struct service_append append;
-	bool done = false;
-	const struct service_batch batch = {read->data, &read->data_size, 1};
-	const struct service_target to = {.log = remote->log, .expected = expected};
-	const int rc = service_append_to(remote->service, &append, &to, &batch, on_appended, &done);
-	if (rc != 0)
-		return rc;
-	remote_wait(remote, &done);
-	*offset = append.first_offset;
-	return append.status;
-}
-
 int jobs_check_dead_letter(const struct jobs_source *source)
 {
 	struct remote remote;
@@ -85,7 +66,7 @@ int jobs_check_dead_letter(const struct jobs_source *source)
 	/* No log reaches that offset: the append only tries the right. */
 	if (remote.log == source->reader.log)
 		status = clog_refuse(source->err, "--dead-letter names the log that is being read");
-	else if (append_one(&remote, &(struct service_read){.data = ""}, INT64_MAX, &offset) == -EACCES)
+	else if (remote_append(&remote, INT64_MAX, (struct service_bytes){0}, NULL, &offset) == -EACCES)
 		status = remote_fail(&remote, -EACCES, "the dead-letter log cannot be used", source->err);
 	remote_close(&remote);
 	return status;
@@ -99,7 +80,11 @@ static int move_aside(const struct jobs_source *source, const struct service_rea
 	int status = remote_open(&remote, &source->dead_letter, 1, source->err);
 	if (status != CLOG_OK)
 		return status;
-	const int rc = append_one(&remote, read, SERVICE_ANYWHERE, &offset);
+	struct service_attributes attributes;
+	int rc = service_attributes_decode(&attributes, read->record.attributes);
+	if (rc == 0)
+		rc = remote_append(&remote, SERVICE_ANYWHERE, (struct service_bytes){read->data, read->data_size},
+		                   &attributes, &offset);
 	if (rc == 0)
 		fprintf(stderr, "clog: record %" PRIu64 " was moved aside to the log %s, at offset %" PRIu64 "\n",
 		        read->record.offset, source->dead_letter.log, offset);

@@ -6,9 +6,9 @@ struct clog_error;
 struct service_read;
 
 enum record_text {
-	RECORD_TEXT_BYTES,     /* as they are */
-	RECORD_TEXT_OFFSETS,   /* behind the offset and a tab; a newline is added where they do not end with one */
-	RECORD_TEXT_JSON,      /* a line of JSON, as over HTTP: {"offset":N,"value":BASE64,"time":...} */
+	RECORD_TEXT_BYTES,   /* joined, as in the file `stream` */
+	RECORD_TEXT_OFFSETS, /* behind the offset and a tab; a newline is added where they do not end with one */
+	RECORD_TEXT_JSON,    /* a line of JSON, as over HTTP: {"offset":N,"value":BASE64,"time":...}, and attributes */
 	RECORD_TEXT_JSON_TEXT, /* the same, but with "text":STRING instead of "value" if the bytes are valid UTF-8 */
 };
 

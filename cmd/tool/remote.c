@@ -306,6 +306,30 @@ int remote_explain(struct remote *remote, const struct service_command *command,
 	return CLOG_FAILED;
 }
 
+static void on_appended(struct service_append *append, void *arg)
+{
+	*(bool *)arg = true;
+}
+
+int remote_append(struct remote *remote, uint64_t expected, struct service_bytes value,
+                  const struct service_attributes *attributes, uint64_t *offset)
+{
+	const struct service_target to = {.log = remote->log, .expected = expected};
+	struct service_builder builder = {0};
+	struct service_append append;
+	bool done = false;
+	uv_update_time(&remote->loop);
+	int rc = service_builder_add(&builder, value.data, value.size, attributes);
+	if (rc == 0)
+		rc = service_append_to(remote->service, &append, &to, &builder.batch, on_appended, &done);
+	service_builder_finish(&builder);
+	if (rc != 0)
+		return rc;
+	remote_wait(remote, &done);
+	*offset = append.first_offset;
+	return append.status;
+}
+
 const char *remote_meaning(int status)
 {
 	switch (status) {

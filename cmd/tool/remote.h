@@ -46,6 +46,9 @@ void remote_close(struct remote *remote);
 
 /* Gives a command to the first client's service, and waits. Returns its status. */
 int remote_command(struct remote *remote, struct service_command *command);
+/* Appends a record to the log, and waits for its offset; attributes may be NULL. Returns the service's status. */
+int remote_append(struct remote *remote, uint64_t expected, struct service_bytes value,
+                  const struct service_attributes *attributes, uint64_t *offset);
 
 /* Gives the id of another log. Returns CLOG_OK, or CLOG_FAILED with a sentence. */
 int remote_find_log(struct remote *remote, const char *name, uint32_t *id, struct clog_error *err);

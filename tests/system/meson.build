@@ -93,6 +93,7 @@ timeouts = {
   'grpc_tls': 120,
   'grpc_tokens': 120,
   'grpc_memory': 120,
+  'client_attributes': 60,
   'client_failover': 180,
   'false_peers': 180,
   'clog_client': 180,
