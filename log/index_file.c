@@ -1,4 +1,4 @@
-/* The file of an index: the records, the frames, in version 2 the runs and their outline, the footer (runs of terms, configurations, the state of the log's
+/* The file of an index: the records, the frames, from version 2 on the runs and their outline, the footer (runs of terms, configurations, the state of the log's
  * user), and a trailer of fixed size that tells how many of each there are. */
 #include "log/index.h"
 
@@ -12,7 +12,7 @@
 #include <stdlib.h>
 
 #define INDEX_MAGIC 0x58444e49474f4c43u /* "CLOGINDX" */
-#define INDEX_VERSION 2u                /* of an index with runs; others have version 1 */
+#define INDEX_VERSION 3u                /* with attributes; 2: with runs; 1: with neither */
 #define TRAILER_SIZE 160u
 #define TRAILER_CHECKSUM (TRAILER_SIZE - 4)
 #define SKIMMED_STATE_SIZE_MAX (16u << 10)
@@ -27,7 +27,7 @@ struct trailer {
 	uint32_t position, stream_size;
 	uint32_t records, frames, terms, configurations, state_size;
 	uint32_t body_checksum, footer_checksum;
-	bool extended;
+	bool extended, attributed;
 	uint32_t views, runs, outline_checksum;
 };
 
@@ -40,7 +40,7 @@ static size_t body_size(const struct trailer *trailer)
 /* Where the footer begins: after the outline. */
 static size_t footer_place(const struct trailer *trailer)
 {
-	return body_size(trailer) + (size_t)trailer->views * RUNS_VIEW_SIZE;
+	return body_size(trailer) + trailer->views * runs_view_size(trailer->attributed);
 }
 
 static size_t footer_size(const struct trailer *trailer)
@@ -52,14 +52,14 @@ static size_t footer_size(const struct trailer *trailer)
 /* What the outline's checksum covers: all that a start needs, from the views up to the state. */
 static size_t outline_size(const struct trailer *trailer)
 {
-	return (size_t)trailer->views * RUNS_VIEW_SIZE + footer_size(trailer) - trailer->state_size;
+	return trailer->views * runs_view_size(trailer->attributed) + footer_size(trailer) - trailer->state_size;
 }
 
 static void encode_trailer(unsigned char *to, const struct trailer *trailer)
 {
 	memset(to, 0, TRAILER_SIZE);
 	put_u64(to, INDEX_MAGIC);
-	put_u32(to + 8, trailer->extended ? INDEX_VERSION : 1);
+	put_u32(to + 8, trailer->attributed ? INDEX_VERSION : trailer->extended ? 2 : 1);
 	put_u32(to + 12, trailer->records);
 	put_u32(to + 16, trailer->frames);
 	put_u32(to + 20, trailer->terms);
@@ -81,7 +81,7 @@ static int decode_trailer(const unsigned char *from, uint64_t file_size, struct 
 {
 	if (take_u64(from) != INDEX_MAGIC || take_u32(from + TRAILER_CHECKSUM) != crc32c(from, TRAILER_CHECKSUM))
 		return -EBADMSG;
-	if (take_u32(from + 8) != 1 && take_u32(from + 8) != INDEX_VERSION)
+	if (take_u32(from + 8) == 0 || take_u32(from + 8) > INDEX_VERSION)
 		return -EPROTONOSUPPORT;
 	*trailer = (struct trailer){.records = take_u32(from + 12),
 	                            .frames = take_u32(from + 16),
@@ -94,8 +94,9 @@ static int decode_trailer(const unsigned char *from, uint64_t file_size, struct 
 	                            .state_size = take_u32(from + 44)};
 	tail_decode(from + 48, &trailer->base);
 	tail_decode(from + 48 + TAIL_SIZE, &trailer->end);
-	if (take_u32(from + 8) == INDEX_VERSION) {
+	if (take_u32(from + 8) > 1) {
 		trailer->extended = true;
+		trailer->attributed = take_u32(from + 8) == INDEX_VERSION;
 		trailer->views = take_u32(from + 144);
 		trailer->runs = take_u32(from + 148);
 		trailer->outline_checksum = take_u32(from + 152);
@@ -138,6 +139,7 @@ int index_save(const struct log_index *index, const struct index_footer *footer,
 	                          .configurations = footer->configuration_count,
 	                          .state_size = footer->state_size,
 	                          .extended = index->runs != NULL,
+	                          .attributed = index->runs != NULL && index->runs->attributed,
 	                          .views = index->runs == NULL ? 0 : index->runs->view_count,
 	                          .runs = index->runs == NULL ? 0 : runs_count(index->runs)};
 	size_t body = body_size(&trailer), place = footer_place(&trailer), tail = footer_size(&trailer);
@@ -222,7 +224,7 @@ static int load_outline(struct runs **outline, struct log_disk *disk, int handle
 	if (rc == 0 && crc32c(bytes, size) != trailer->outline_checksum)
 		rc = -EBADMSG;
 	if (rc == 0)
-		rc = runs_decode_outline(outline, bytes, trailer->views);
+		rc = runs_decode_outline(outline, bytes, trailer->views, trailer->attributed);
 	free(bytes);
 	return rc;
 }

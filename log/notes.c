@@ -2,11 +2,13 @@
 
 #include "log/bytes.h"
 #include "log/crc.h"
+#include "log/state.h"
 
 #include <errno.h>
 
 #define AHEAD_SIZE_MAX (1u << 18) /* bytes of further groups that are read with one */
 #define SMALL_SIZE 4096u          /* a frame's attributes up to this size are read at once */
+#define SAMPLED_VIEWS_MAX 32768u  /* that an estimate looks at, roughly */
 
 unsigned char *note_put(unsigned char *to, struct log_bytes attributes)
 {
@@ -40,6 +42,19 @@ static uint32_t checksum(const struct frame_header *header, uint32_t group, cons
 }
 
 /* ---- Whole frames ---- */
+
+uint32_t notes_pass(const unsigned char *bytes, const struct frame_header *header, const unsigned char **at,
+                    uint32_t count)
+{
+	const unsigned char *const table = bytes + frame_notes(header);
+	struct log_bytes attributes;
+	uint32_t size = 0;
+	if (*at == NULL)
+		*at = table + notes_table_size(header->shown.count);
+	for (; count > 0 && note_take(at, table + header->attributes_size, &attributes); count--)
+		size += attributes.size;
+	return size;
+}
 
 /* Makes the table's row for the group at *at, and moves past it. */
 static bool make_row(const unsigned char *table, const struct frame_header *header, uint32_t group,
@@ -158,4 +173,31 @@ int notes_read(struct notes_reader *reader, uint32_t i, uint32_t last, struct lo
 		if (!note_take(&reader->at, reader->end, attributes))
 			return -EBADMSG;
 	return 0;
+}
+
+/* ---- Space ---- */
+
+static uint32_t attributed_views(const struct log_segment *segment)
+{
+	const struct runs *runs = segment_runs(segment);
+	return runs != NULL && runs->attributed ? runs->view_count : 0;
+}
+
+void log_attributes_stat(const struct log *log, uint64_t entry, uint64_t (*floor_cb)(const void *arg, uint32_t id),
+                         const void *arg, struct log_attributes_stat *stat)
+{
+	size_t count = 0, views = 0;
+	for (; count < log->segment_count && log->segments[count]->base.entry < entry; count++)
+		views += attributed_views(log->segments[count]);
+	/* Of very many views, each log has its turn in every few segments. */
+	const size_t step = 1 + views / SAMPLED_VIEWS_MAX;
+	*stat = (struct log_attributes_stat){0};
+	for (size_t i = 0; i < count; i++) {
+		for (size_t k = i % step; k < attributed_views(log->segments[i]); k += step) {
+			const struct view *view = &segment_runs(log->segments[i])->views[k];
+			const uint64_t floor = floor_cb(arg, view->span.log), end = view->span.next_offset;
+			stat->bytes += step * view->attributes;
+			stat->alive_bytes += floor < end ? step * runs_attributes_of(view, end - floor) : 0;
+		}
+	}
 }

@@ -28,6 +28,10 @@ unsigned char *note_put(unsigned char *to, struct log_bytes attributes);
 /* Reads the note at *at, and moves past it. False when it is invalid or passes the end. */
 bool note_take(const unsigned char **at, const unsigned char *end, struct log_bytes *attributes);
 
+/* Moves *at, which is NULL at first, past the next notes of a whole frame, which may be damaged. Returns the bytes of their
+ * attributes. */
+uint32_t notes_pass(const unsigned char *bytes, const struct frame_header *header, const unsigned char **at,
+                    uint32_t count);
 /* Fills in the table of a whole frame whose notes are in place. */
 void notes_seal(unsigned char *bytes, const struct frame_header *header);
 /* Checks all attributes of a whole frame. -EBADMSG. */

@@ -3,6 +3,7 @@
 #include "log/bytes.h"
 #include "log/crc.h"
 #include "log/index.h"
+#include "log/notes.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -51,6 +52,12 @@ const struct view *runs_view(const struct runs *runs, uint32_t log)
 	return place == 0 || runs->views[place - 1].count == 0 ? NULL : &runs->views[place - 1];
 }
 
+uint32_t runs_attributes_of(const struct view *view, uint64_t count)
+{
+	const uint64_t all = view->span.next_offset - view->span.offset;
+	return count < all ? (uint32_t)(view->attributes * count / all) : view->attributes;
+}
+
 static int reserve_views(struct runs *runs, uint32_t count)
 {
 	struct view *views = realloc(runs->views, count * sizeof *views);
@@ -95,7 +102,7 @@ static int reserve_runs(struct runs *runs, struct view *view, uint32_t capacity)
 }
 
 /* A run that goes back in its log, or leaps further than a segment reaches, is invalid: its records belong to no log. */
-static int add(struct runs *runs, uint32_t record, const struct log_run *run)
+static int add(struct runs *runs, uint32_t record, const struct log_run *run, uint32_t attributes)
 {
 	if (run->count == 0 || run->offset >= LOG_RUN_VOID || run->position >= LOG_RUN_VOID)
 		return 0;
@@ -119,6 +126,8 @@ static int add(struct runs *runs, uint32_t record, const struct log_run *run)
 		                                               (uint32_t)(run->position - span->position)};
 	span->next_offset = run->offset + run->count;
 	span->next_position = run->position + run->size;
+	view->attributes += attributes;
+	runs->attributed |= attributes > 0;
 	return 0;
 }
 
@@ -131,7 +140,7 @@ static int begin(struct log_index *index, uint32_t count, uint64_t first_serial,
 		count--;
 	const struct log_run run = {0, count, index_stream_at(index, count), first_serial, first_position};
 	struct runs *runs = calloc(1, sizeof *runs);
-	const int rc = runs == NULL ? -ENOMEM : add(runs, 0, &run);
+	const int rc = runs == NULL ? -ENOMEM : add(runs, 0, &run, 0);
 	if (rc == 0)
 		index->runs = runs;
 	else
@@ -180,18 +189,20 @@ int runs_add_frame(struct log_index *index, const struct frame_header *header, c
 	uint32_t record = index->record_count - shown->count, stream = index->stream_size - header->data_size;
 	struct log_run run = {0, shown->count, header->data_size, shown->first_offset, shown->stream_size};
 	if (!shown->extended)
-		return add(index->runs, record, &run);
+		return add(index->runs, record, &run, 0);
 	int rc = begin(index, record, shown->first_offset - record, shown->stream_size - stream);
 	if (damaged && frame_check_rows(bytes, header) != 0)
 		return rc;
 	struct log_run ahead[AHEAD] = {0};
+	const unsigned char *note = NULL;
 	for (uint32_t i = 0; rc == 0 && i < header->runs; i++) {
 		if (i % AHEAD == 0)
 			look_ahead(index->runs, header, bytes, i, ahead);
 		run = ahead[i % AHEAD];
 		if (damaged)
 			bound_guesses(index->records + record, &run, stream);
-		rc = add(index->runs, record, &run);
+		rc = add(index->runs, record, &run,
+		         header->attributes_size > 0 ? notes_pass(bytes, header, &note, run.count) : 0);
 		record += run.count;
 		stream += run.size;
 	}
@@ -221,7 +232,7 @@ int runs_add_from(struct log_index *index, const struct log_index *from, uint32_
 			                            .offset = view->span.offset + old->offset + known,
 			                            .position = view->span.position + old->position +
 			                                        size_of(from, old->record, known)};
-			rc = add(index->runs, old->record + known, &run);
+			rc = add(index->runs, old->record + known, &run, runs_attributes_of(view, run.count));
 		}
 	}
 	return rc;
@@ -233,11 +244,14 @@ void runs_cut(struct log_index *index)
 		struct view *view = &index->runs->views[i];
 		while (view->count > 0 && view->runs[view->count - 1].record >= index->record_count)
 			view->count--;
-		if (view->count == 0)
+		if (view->count == 0) {
+			view->attributes = 0;
 			continue;
+		}
 		struct index_run *last = &view->runs[view->count - 1];
 		if (last->count > index->record_count - last->record)
 			last->count = index->record_count - last->record;
+		view->attributes = runs_attributes_of(view, last->offset + last->count);
 		view->span.next_offset = view->span.offset + last->offset + last->count;
 		view->span.next_position = view->span.position + last->position +
 		                           size_of(index, last->record, last->count);
@@ -278,7 +292,7 @@ bool runs_row_valid(const struct log_index *index, const struct view *view, cons
 void runs_encode(const struct log_index *index, unsigned char *views_to, unsigned char *runs_to)
 {
 	const struct runs *runs = index->runs;
-	for (uint32_t i = 0; i < runs->view_count; i++, views_to += RUNS_VIEW_SIZE) {
+	for (uint32_t i = 0; i < runs->view_count; i++, views_to += runs_view_size(runs->attributed)) {
 		const struct view *view = &runs->views[i];
 		put_u32(views_to, view->span.log);
 		put_u32(views_to + 4, view->count);
@@ -286,6 +300,8 @@ void runs_encode(const struct log_index *index, unsigned char *views_to, unsigne
 		put_u64(views_to + 16, view->span.next_offset);
 		put_u64(views_to + 24, view->span.position);
 		put_u64(views_to + 32, view->span.next_position);
+		if (runs->attributed)
+			put_u32(views_to + 40, view->attributes);
 		for (uint32_t k = 0; k < view->count; k++, runs_to += RUNS_RUN_SIZE) {
 			put_u32(runs_to, view->runs[k].record);
 			put_u32(runs_to + 4, view->runs[k].count);
@@ -296,16 +312,18 @@ void runs_encode(const struct log_index *index, unsigned char *views_to, unsigne
 	}
 }
 
-int runs_decode_outline(struct runs **runs, const unsigned char *bytes, uint32_t view_count)
+int runs_decode_outline(struct runs **runs, const unsigned char *bytes, uint32_t view_count, bool attributed)
 {
 	*runs = calloc(1, sizeof **runs);
 	if (*runs == NULL || reserve_views(*runs, view_count + 1) != 0)
 		return -ENOMEM;
-	for (uint32_t i = 0; i < view_count; i++, bytes += RUNS_VIEW_SIZE) {
+	(*runs)->attributed = attributed;
+	for (uint32_t i = 0; i < view_count; i++, bytes += runs_view_size(attributed)) {
 		struct view *view = view_for(*runs, take_u32(bytes));
 		if (view == NULL || (*runs)->view_count != i + 1)
 			return -EBADMSG;
 		view->count = take_u32(bytes + 4);
+		view->attributes = attributed ? take_u32(bytes + 40) : 0;
 		view->span = (struct log_span){take_u32(bytes), take_u64(bytes + 8), take_u64(bytes + 16),
 		                               take_u64(bytes + 24), take_u64(bytes + 32)};
 	}

@@ -7,8 +7,7 @@
 
 struct log_index;
 
-#define RUNS_VIEW_SIZE 40u /* bytes in the file, of a view */
-#define RUNS_RUN_SIZE 20u  /* and of a run */
+#define RUNS_RUN_SIZE 20u /* bytes in the file, of a run */
 
 /* Unlike a frame's run it goes on over frames. */
 struct index_run {
@@ -21,6 +20,7 @@ struct view {
 	struct log_span span;
 	struct index_run *runs; /* NULL in an outline */
 	uint32_t count;
+	uint32_t attributes; /* bytes; an estimate after truncation or damage */
 	union {
 		uint32_t capacity;
 		uint32_t first; /* in an outline: runs of other views before its own in the file */
@@ -34,7 +34,17 @@ struct runs {
 	uint32_t *slots; /* a hash table by log: 1 + the place in views, or 0; at most half full */
 	uint32_t slot_count;
 	size_t run_memory; /* bytes */
+	bool attributed;   /* some view has had attributes */
 };
+
+/* Bytes of a view in the file. */
+static inline size_t runs_view_size(bool attributed)
+{
+	return attributed ? 44 : 40;
+}
+
+/* The bytes of attributes that so many of a view's records have, if all have the same. */
+uint32_t runs_attributes_of(const struct view *view, uint64_t count);
 
 /* NULL is allowed. */
 void runs_destroy(struct runs *runs);
@@ -59,7 +69,7 @@ struct index_run runs_decode_row(const unsigned char *row);
 bool runs_row_valid(const struct log_index *index, const struct view *view, const unsigned char *row);
 void runs_encode(const struct log_index *index, unsigned char *views_to, unsigned char *runs_to);
 /* Decodes an outline, which the caller destroys, also after an error. -EBADMSG, -ENOMEM. */
-int runs_decode_outline(struct runs **runs, const unsigned char *bytes, uint32_t view_count);
+int runs_decode_outline(struct runs **runs, const unsigned char *bytes, uint32_t view_count, bool attributed);
 /* Adds the runs to the outline in index->runs. -EBADMSG, -ENOMEM. */
 int runs_decode(struct log_index *index, const unsigned char *bytes, uint32_t run_count);
 

@@ -39,6 +39,12 @@ struct log_segment {
 	uint64_t used;  /* when it was last read, in reads of the log */
 };
 
+/* Its runs or their outline; NULL when it has none. */
+static inline const struct runs *segment_runs(const struct log_segment *segment)
+{
+	return segment->index != NULL ? segment->index->runs : segment->outline;
+}
+
 /* Creates one that follows base; nothing touches the disk. NULL without memory. */
 struct log_segment *segment_create(const struct log_tail *base);
 /* Closes its open files. */

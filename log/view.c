@@ -34,14 +34,9 @@ int view_compare(const struct log_read *read, const struct log_span *span)
 	return read->offset < span->offset ? -1 : read->offset >= span->next_offset;
 }
 
-static const struct runs *runs_of(const struct log_segment *segment)
-{
-	return segment->index != NULL ? segment->index->runs : segment->outline;
-}
-
 static bool span_of(const struct log_segment *segment, uint32_t log, struct log_span *span)
 {
-	const struct runs *runs = runs_of(segment);
+	const struct runs *runs = segment_runs(segment);
 	if (runs == NULL) {
 		*span = (struct log_span){0, segment->base.next_offset, segment->end.next_offset,
 		                          segment->base.stream_size, segment->end.stream_size};
@@ -56,9 +51,9 @@ static bool span_of(const struct log_segment *segment, uint32_t log, struct log_
 /* Whether a segment may lack runs only because of damage, of which a log that was just opened knows nothing. */
 static bool is_doubtful(const struct log *log, size_t i)
 {
-	return runs_of(log->segments[i]) == NULL &&
-	       ((i > 0 && runs_of(log->segments[i - 1]) != NULL) ||
-	        (i + 1 < log->segment_count && runs_of(log->segments[i + 1]) != NULL));
+	return segment_runs(log->segments[i]) == NULL &&
+	       ((i > 0 && segment_runs(log->segments[i - 1]) != NULL) ||
+	        (i + 1 < log->segment_count && segment_runs(log->segments[i + 1]) != NULL));
 }
 
 static struct log_segment *search(const struct log *log, const struct log_read *read)

@@ -56,6 +56,15 @@ uint32_t log_frame_attributes_size(const struct log_frame *frame);
 /* The attributes of the record whose bytes log_read_next gave; size 0: it has none, or the read did not ask. */
 struct log_bytes log_read_attributes(const void *data);
 
+/* Bytes of attributes. */
+struct log_attributes_stat {
+	uint64_t bytes, alive_bytes;
+};
+/* Estimates the attributes in the segments that begin at or before an entry, in a bounded time. A log's records are alive from the
+ * offset on that floor_cb gives. */
+void log_attributes_stat(const struct log *log, uint64_t entry, uint64_t (*floor_cb)(const void *arg, uint32_t id),
+                         const void *arg, struct log_attributes_stat *stat);
+
 /* ---- Packs --------------------------------------------------------------------------------------------------- */
 
 #define LOG_PACK_SIZE_MAX (16u << 20) /* bytes */

@@ -13,7 +13,10 @@ static void on_read(struct service_read *read, void *arg)
 static void fetch(struct service_cursor *cursor, uint64_t wanted)
 {
 	struct service_read *read = &cursor->read;
-	const size_t each = service_range_size(cursor->record.size); /* a guess, from the last record */
+	/* A guess, from the last record. */
+	const struct service_record *last = &cursor->record;
+	const uint32_t more = last->attributes.size > 0 ? last->newline + 4 + last->attributes.size : 0;
+	const size_t each = service_range_size(last->size + more);
 	*read = (struct service_read){.kind = SERVICE_RECORD, .log = cursor->log, .offset = cursor->offset};
 	if (cursor->seeks) {
 		read->kind = SERVICE_SEEK;

@@ -18,7 +18,7 @@ static void take(struct seek *seek, int status)
 	const struct service_read *probe = &seek->probe;
 	if (status == 0 && probe->record.time_ns < seek->asked->time_ns) {
 		seek->low = probe->offset + 1;
-		seek->position = probe->record_position + probe->record.size;
+		seek->position = probe->record_position + probe->record.size + probe->record.newline;
 	} else if (status == 0 || status == -EIO) {
 		seek->high = probe->offset;
 	} else if (status != -ESTALE) {

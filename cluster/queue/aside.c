@@ -27,10 +27,14 @@ static int make_frame(struct cluster *cluster, const struct readers_row *row, co
 	const struct catalog_row *log = catalog_row(&cluster->machine.logs, row->reader.delivery.dead_letter);
 	if (log == NULL)
 		return -EIDRM;
-	const struct log_run run = {log->log.id, 1, read->data_size, log->log.next_offset, log->log.stream_end};
+	const struct service_bytes attributes = read->record.attributes;
+	const uint32_t size = read->record.size + read->record.newline;
+	const struct log_run run = {log->log.id, 1, size, log->log.next_offset, log->log.stream_end};
 	const struct log_session session = {
 		.session = CATALOG_ASIDE | row->reader.id, .sequence = read->offset + 1, .count = 1};
-	int rc = log_frame_add(frame, read->data_size > 0 ? read->data : "", read->data_size);
+	int rc = log_frame_add(frame, size > 0 ? read->data : "", size);
+	if (rc == 0)
+		rc = log_frame_add_attributes(frame, (struct log_bytes){attributes.data, attributes.size});
 	if (rc == 0)
 		rc = log_frame_add_runs(frame, &run, 1);
 	if (rc == 0)

@@ -173,6 +173,12 @@ static double alive_in(const struct catalog *table, const struct spans *spans)
 	return sum;
 }
 
+static uint64_t floor_of(const void *table, uint32_t id)
+{
+	uint64_t position;
+	return catalog_floor(table, id, &position);
+}
+
 /* Whether to copy the live records of the first segment. Not while less than two segments are dead: the logs that fill it may just
  * be losing it by their retention. Then at once if it has few; else when that frees nearly as much as is copied. A
  * full disk copies whatever lies before its dead records, or before the commands that have used up its overflow stores; and it
@@ -184,17 +190,24 @@ static bool is_worth_it(const struct cluster *cluster, const struct log_tail *ba
 	const struct log_tail *end = &cluster->applied;
 	struct log_stat stat;
 	log_stat(cluster->log, &stat);
-	double alive = -alive_in(table, &reclaim->base);
+	/* No stream counts attributes, and they may be nearly all that the segments hold. */
+	struct log_attributes_stat attributes, first_attributes;
+	log_attributes_stat(cluster->log, end->entry, floor_of, table, &attributes);
+	log_attributes_stat(cluster->log, head->entry, floor_of, table, &first_attributes);
+	double alive = (double)attributes.alive_bytes - alive_in(table, &reclaim->base);
 	for (uint32_t i = 0; i < table->count; i++) {
 		const struct service_log *log = &table->rows[i]->log;
 		alive += weight(log->next_offset - log->first_offset, log->stream_end - log->stream_begin);
 	}
-	const double all = weight(end->next_offset - base->next_offset, end->stream_size - base->stream_size);
-	const double first = weight(head->next_offset - base->next_offset, head->stream_size - base->stream_size);
+	const double all = weight(end->next_offset - base->next_offset,
+	                          end->stream_size - base->stream_size + attributes.bytes);
+	const double first = weight(head->next_offset - base->next_offset,
+	                            head->stream_size - base->stream_size + first_attributes.bytes);
+	const double first_alive = alive_in(table, &reclaim->head) + (double)first_attributes.alive_bytes;
 	const double dead = all - alive, dead_segments = dead / all * (double)stat.bytes / reclaim->segment_size;
 	if (base->entry < reclaim->full_entry && (dead_segments >= 0.5 || log_overflow_spent(cluster->log)))
 		return true;
-	return dead_segments >= 2 && (4 * alive_in(table, &reclaim->head) < first || 4 * dead > 3 * alive);
+	return dead_segments >= 2 && (4 * first_alive < first || 4 * dead > 3 * alive);
 }
 
 /* Whether the archive has damage among these. It is repaired at once: after a restart it would be taken for a good copy, and the

@@ -123,9 +123,9 @@ void seal_index(unsigned char *bytes, size_t size)
 		return;
 	unsigned char *trailer = bytes + size - TRAILER;
 	uint64_t body = (uint64_t)take_u32(trailer + 12) * 8 + (uint64_t)take_u32(trailer + 16) * 4;
-	bool extended = take_u32(trailer + 8) == 2;
+	bool extended = take_u32(trailer + 8) >= 2;
 	body += extended ? (uint64_t)take_u32(trailer + 148) * 20 : 0;
-	uint64_t footer = body + (extended ? (uint64_t)take_u32(trailer + 144) * 40 : 0);
+	uint64_t footer = body + (extended ? (uint64_t)take_u32(trailer + 144) * (trailer[8] == 2 ? 40 : 44) : 0);
 	if (footer <= size - TRAILER) {
 		uint64_t state = take_u32(trailer + 44);
 		if (extended && state <= size - TRAILER - footer)

@@ -188,6 +188,65 @@ static void attributes_are_bounded_and_count_against_the_frame(void **state)
 	log_frame_unref(frame);
 }
 
+static ssize_t (*uncounted_read)(struct log_disk *disk, int handle, void *data, size_t size, uint64_t position,
+                                 bool wait);
+static size_t bytes_read;
+
+static ssize_t counted_read(struct log_disk *disk, int handle, void *data, size_t size, uint64_t position, bool wait)
+{
+	bytes_read += size;
+	return uncounted_read(disk, handle, data, size, position, wait);
+}
+
+/* Ten logs share a frame of 10,000 records. Each record is its number, and its attributes are that 10 times. */
+static void a_read_fetches_only_its_share_of_a_large_frame(void **state)
+{
+	struct many *many = many_create(1, "");
+	struct log_frame *frame;
+	uint32_t attributes[10];
+	assert_int_equal(log_frame_create(&frame), 0);
+	for (uint32_t i = 0; i < 10000; i++) {
+		for (size_t k = 0; k < 10; k++)
+			attributes[k] = i;
+		assert_int_equal(log_frame_add(frame, &i, 4), 0);
+		assert_int_equal(log_frame_add_attributes(frame, (struct log_bytes){attributes, sizeof attributes}), 0);
+	}
+	for (uint32_t id = 0; id < 10; id++)
+		assert_int_equal(log_frame_add_runs(frame, &(struct log_run){id, 1000, 4000, 0, 0}, 1), 0);
+	assert_int_equal(log_frame_attributes_size(frame), 10000 * sizeof attributes + 15000);
+	const size_t frame_size = log_frame_size(frame);
+	append_frame(many, frame);
+	struct log_read read = {.kind = LOG_READ_RANGE, .viewed = true, .attributes = true, .size = LOG_READ_SIZE_MAX};
+	assert_int_equal(many_read(many->log, &read), 0); /* loads the index */
+	assert_int_equal(many_read(many->log, &read), 0);
+	uncounted_read = many->disk->read;
+	many->disk->read = counted_read;
+	for (uint32_t i = 0; i < 10000;) {
+		struct log_record record;
+		const void *data;
+		read.log = i / 1000;
+		bytes_read = 0;
+		assert_int_equal(many_read(many->log, &read), 0);
+		assert_in_range(bytes_read, 1, frame_size / 8);
+		for (uint32_t at = 0; log_read_next(&read, &at, &record, &data); i++) {
+			assert_memory_equal(data, &i, 4);
+			assert_memory_equal(log_read_attributes(data).data, &i, 4);
+		}
+	}
+	for (uint32_t i = 0; i < 10000; i += 7) {
+		read.kind = i % 2 == 0 ? LOG_READ_RECORD : LOG_READ_STAT;
+		read.log = i / 1000;
+		read.offset = i % 1000;
+		bytes_read = 0;
+		assert_int_equal(many_read(many->log, &read), 0);
+		assert_in_range(bytes_read, 1, 6000);
+		assert_int_equal(read.record_attributes.size, sizeof attributes);
+		assert_memory_equal(read.record_attributes.data, &i, 4);
+	}
+	log_read_finish(&read);
+	many_destroy(many);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -199,6 +258,7 @@ int main(void)
 		cmocka_unit_test(a_run_that_goes_back_or_leaps_belongs_to_no_log),
 		cmocka_unit_test(attributes_follow_their_records_into_another_frame),
 		cmocka_unit_test(attributes_are_bounded_and_count_against_the_frame),
+		cmocka_unit_test(a_read_fetches_only_its_share_of_a_large_frame),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -10,3 +10,5 @@ test('service_cursor', executable('service_cursor_test', 'cursor_test.c', includ
   dependencies: [service_dep, dependency('cmocka')]), suite: 'service')
 test('service_command', executable('service_command_test', 'command_test.c', include_directories: root,
   dependencies: [service_dep, dependency('cmocka')]), suite: 'service')
+test('service_attributes', executable('service_attributes_test', 'attributes_test.c', include_directories: root,
+  dependencies: [service_dep, dependency('cmocka')]), suite: 'service')

@@ -2,6 +2,7 @@
 #include "cluster/state.h"
 #include "log/crc.h"
 #include "tests/cluster/harm.h"
+#include "tests/cluster/queue/jobs.h"
 
 #define VALUE_SIZE 32u
 
@@ -208,11 +209,191 @@ static void an_older_member_sees_no_attributes_and_plain_appends_go_on(void **st
 	append_models(1, 0, 5);
 }
 
+/* ---- Times and copies ---- */
+
+static void a_seek_counts_the_newline(void **state)
+{
+	several_found(&several, 1);
+	append_models(0, 0, 1);
+	struct service_read read = {.kind = SERVICE_SEEK, .time_ns = UINT64_MAX};
+	assert_int_equal(many_read(0, &read), 0);
+	assert_int_equal(read.record_position, strlen("value 0\n"));
+}
+
+static void dead_letters_keep_attributes(void **state)
+{
+	jobs_found(3, 0);
+	append_models(0, jobs_log, 5);
+	JOBS_DELIVER(.attempts = 1, .dead_letter = jobs_failed);
+	for (unsigned i = 0; i < 5; i++)
+		jobs_end(1, jobs_take(1, i, 1), SERVICE_TAKE_FAILED);
+	several_agree(&several);
+	expect_models(2, jobs_failed, 5);
+}
+
+/* ---- Space ---- */
+
+static struct log_stat stat_of(size_t at)
+{
+	struct log_stat stat;
+	log_stat(harm_cluster(at)->log, &stat);
+	return stat;
+}
+
+static uint32_t packs(size_t at)
+{
+	struct log_archive_stat stat;
+	log_archive_stat(harm_cluster(at)->log, &stat);
+	return stat.packs;
+}
+
+/* Appends tombstones whose keys have that size. */
+static void append_tombstones(uint32_t log, uint32_t count, uint32_t key_size)
+{
+	static const char key[SERVICE_ATTRIBUTES_SIZE_MAX];
+	const struct service_attributes attributes = {.null = true, .key = {key, key_size}};
+	struct service_builder builder = {0};
+	struct sent sent;
+	for (uint32_t i = 0; i < count; i++)
+		assert_int_equal(service_builder_add(&builder, NULL, 0, &attributes), 0);
+	send_built(0, &sent, log, &builder);
+	assert_int_equal(several_answer(&several, &sent), 0);
+}
+
+static void trim_all(uint32_t log)
+{
+	assert_true(MANY(0, TRIM, .log = log, .offset = many_log(0, log).next_offset) >= 0);
+	several_pass(&several, 5000);
+}
+
+static void dead_attributes_are_reclaimed_and_live_ones_reach_packs_and_new_members(void **state)
+{
+	several_found(&several, 2);
+	const uint32_t kept = many_create(0, "kept"), dead = many_create(0, "dead");
+	for (unsigned i = 0; i < 12; i++) {
+		append_models(0, kept, 4);
+		append_tombstones(dead, 1, 11000);
+	}
+	assert_true(stat_of(0).segments >= 11);
+	harm_restart(0); /* the indexes remember the sizes */
+	several_elect(&several, 0);
+	trim_all(dead);
+	assert_in_range(stat_of(0).segments, 1, 4);
+	assert_true(packs(0) > 0);
+	several_join(&several, 2);
+	several_agree(&several);
+	assert_true(packs(2) > 0);
+	for (size_t at = 0; at < 3; at++)
+		expect_models(at, kept, 48);
+	many_rot(1, ".pack", "<key 5>", 2);
+	struct service_read read = {.kind = SERVICE_STAT, .log = kept, .offset = 5};
+	assert_int_equal(many_read(1, &read), -EIO);
+	several_pass(&several, 5000);
+	expect_models(1, kept, 48);
+}
+
+static void live_attributes_are_not_copied_for_a_few_dead_bytes(void **state)
+{
+	several_found(&several, 1);
+	const uint32_t kept = many_create(0, "kept"), dead = many_create(0, "dead");
+	for (unsigned i = 0; i < 12; i++) {
+		append_tombstones(kept, 1, 10000);
+		many_fill(0, dead, 1, 1000);
+	}
+	trim_all(dead);
+	assert_int_equal(packs(0), 0);
+}
+
+static void retention_by_bytes_ignores_attributes_and_tombstones_free_their_space(void **state)
+{
+	several_found(&several, 1);
+	const uint32_t kept = many_create(0, "kept"), log = many_create(0, "tombstones");
+	assert_int_equal(MANY(0, RETAIN, .log = log, .bytes = 100), 0);
+	for (unsigned i = 0; i < 12; i++) {
+		many_fill(0, kept, 1, 500);
+		append_tombstones(log, 900, 1);
+	}
+	several_pass(&several, 5000);
+	assert_int_equal(many_log(0, log).first_offset, 0);
+	trim_all(log);
+	assert_in_range(stat_of(0).segments, 1, 4);
+	many_expect_filled(0, kept);
+}
+
+static void attributes_count_against_the_queue_and_the_frame(void **state)
+{
+	static const char key[SERVICE_ATTRIBUTES_SIZE_MAX];
+	const struct service_attributes largest = {.key = {key, sizeof key - 4}};
+	struct service_builder builder = {0};
+	struct sent sent;
+	several_found(&several, 1);
+	while (service_builder_add(&builder, NULL, 0, &largest) == 0)
+		continue;
+	send_built(0, &sent, 0, &builder);
+	assert_int_equal(sent.refused, -EMSGSIZE);
+	assert_int_equal(service_builder_add(&builder, "x", 1, &largest), 0);
+	send_built(0, &sent, 0, &builder);
+	assert_true(harm_cluster(0)->appends.queue_size > SERVICE_ATTRIBUTES_SIZE_MAX);
+	assert_int_equal(several_answer(&several, &sent), 0);
+	struct service_read read = {.kind = SERVICE_STAT};
+	assert_int_equal(many_read(0, &read), 0);
+	assert_int_equal(read.record.attributes.size, SERVICE_ATTRIBUTES_SIZE_MAX);
+}
+
+/* ---- Damage ---- */
+
+static int stat_status(size_t at, uint64_t offset)
+{
+	return many_read(at, &(struct service_read){.kind = SERVICE_STAT, .offset = offset});
+}
+
+static void rot_in_attributes_costs_their_group_and_no_byte_of_the_stream(void **state)
+{
+	several_found(&several, 1);
+	append_models(0, 0, 50);
+	append_models(0, 0, 1);
+	many_rot(0, ".store", "<key 20>", 2);
+	for (unsigned life = 0; life < 2; life++) {
+		for (uint64_t offset = 0; offset < 51; offset++)
+			assert_int_equal(stat_status(0, offset), offset / 16 == 1 ? -EIO : 0);
+		struct service_read read = {.kind = SERVICE_STREAM, .size = 4096};
+		assert_int_equal(many_read(0, &read), 0);
+		assert_int_equal(read.data_size, many_log(0, 0).stream_end);
+		harm_restart(0);
+	}
+	assert_int_equal(harm_audit(0), 1);
+}
+
+static void rot_in_attributes_is_repaired_after_a_read_or_by_the_scrub(void **state)
+{
+	several_found(&several, 3);
+	for (unsigned i = 0; i < 8; i++)
+		append_models(0, 0, 50);
+	several_agree(&several);
+	many_rot(1, ".store", "<key 20>", 2);
+	many_rot(2, ".store", "<key 70>", 2);
+	assert_int_equal(stat_status(1, 20), -EIO);
+	harm_scrub_often(2);
+	several_pass(&several, 5000);
+	for (size_t at = 1; at < 3; at++) {
+		assert_int_equal(harm_audit(at), 0);
+		expect_models(at, 0, 400);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		several_test(the_first_attributes_raise_the_level_at_any_member_and_keep_their_place),
 		several_test(an_older_member_sees_no_attributes_and_plain_appends_go_on),
+		several_test(a_seek_counts_the_newline),
+		several_test(dead_letters_keep_attributes),
+		several_test(dead_attributes_are_reclaimed_and_live_ones_reach_packs_and_new_members),
+		several_test(live_attributes_are_not_copied_for_a_few_dead_bytes),
+		several_test(retention_by_bytes_ignores_attributes_and_tombstones_free_their_space),
+		several_test(attributes_count_against_the_queue_and_the_frame),
+		several_test(rot_in_attributes_costs_their_group_and_no_byte_of_the_stream),
+		several_test(rot_in_attributes_is_repaired_after_a_read_or_by_the_scrub),
 	};
 	member_hush();
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -8,7 +8,7 @@
 #include "tests/disk/dice.h"
 #include "tests/disk/memory.h"
 #include "tests/fuzz/two_segments.h"
-#include "tests/log/many.h"
+#include "tests/log/fixture/many.h"
 
 static const char *folder;
 
