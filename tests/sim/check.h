@@ -20,6 +20,7 @@ struct worker;
 #define CHECK_COUNT_MAX 6         /* records in an append */
 #define CHECK_RECORD_SIZE_MIN 16u /* bytes: a record's number is in them */
 #define CHECK_RECORD_SIZE_MAX 9000u
+#define CHECK_ATTRIBUTES_SIZE_MAX 256u
 #define CHECK_LOGS_MAX 64u /* ids in a life, removed logs included */
 #define CHECK_READERS_MAX 64u /* the same */
 
@@ -43,6 +44,7 @@ struct check_append {
 	uint64_t sent_us;
 	uint64_t deadline_us;    /* but for what the process is paused */
 	bool patient;            /* it has no deadline */
+	bool attributed;         /* some of its records have attributes */
 	bool sure;               /* nothing can keep it from being done */
 	enum check_fate fate;
 	int status;            /* of the answer */
@@ -151,6 +153,9 @@ struct check_append *check_again(struct sim *sim, struct node *node, struct chec
 bool check_is_at(const struct check_append *append, uint64_t offset);
 /* Writes the bytes of a record of it. */
 void check_fill(const struct check_append *append, uint32_t i, unsigned char *data);
+/* The encoded attributes of that record, in `code`. With the flag newline, the last of its bytes is not part of its value. */
+struct service_bytes check_attributes(const struct check_append *append, uint32_t i,
+                                      unsigned char code[CHECK_ATTRIBUTES_SIZE_MAX]);
 
 /* A step of a member is over: looks at what it holds for committed, and whether it leads. */
 void check_member(struct node *node);

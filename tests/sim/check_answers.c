@@ -184,6 +184,8 @@ static bool well_refused(const struct check_append *append, int status)
 	case -EIDRM:
 	case -EUCLEAN:
 		return check_absence(append->node, append->log, status);
+	case -EPROTONOSUPPORT:
+		return append->of->attributed && !append->sure;
 	case -ENOSPC:
 		return schedule_was_full(sim);
 	case -EHOSTUNREACH:
@@ -328,14 +330,20 @@ static bool same_record(const struct check *check, const struct service_read *re
 	if (read->offset >= log->next_offset)
 		return false;
 	const struct check_record *record = &log->records[read->offset];
-	if (read->record.offset != read->offset || read->record.size != record->size ||
+	unsigned char code[CHECK_ATTRIBUTES_SIZE_MAX];
+	const struct service_bytes wanted = check_attributes(check->appends[record->append], record->i, code);
+	const bool newline = service_attributes_newline(wanted);
+	if (read->record.attributes.size != wanted.size || read->record.newline != newline ||
+	    (wanted.size > 0 && memcmp(read->record.attributes.data, code, wanted.size) != 0))
+		return false;
+	if (read->record.offset != read->offset || read->record.size + newline != record->size ||
 	    read->record.entry != record->entry || read->record.time_ns != record->time_ns ||
 	    read->record.term != check->entries[record->entry].term)
 		return false;
 	if (read->kind == SERVICE_STAT)
 		return true;
 	check_fill(check->appends[record->append], record->i, check->bytes);
-	return read->data_size == record->size && memcmp(check->bytes, read->data, record->size) == 0;
+	return read->data_size + newline == record->size && memcmp(check->bytes, read->data, record->size) == 0;
 }
 
 static bool same_range(const struct check *check, const struct service_read *read)

@@ -212,7 +212,7 @@ static bool read_on(struct log *log, struct log_read *read)
 bool check_unreadable(struct node *node, struct service_read *found)
 {
 	const struct check *check = &node->sim->check;
-	struct log_read read = {.kind = LOG_READ_RANGE, .viewed = true, .size = LOG_READ_SIZE_MAX};
+	struct log_read read = {.kind = LOG_READ_RANGE, .viewed = true, .attributes = true, .size = LOG_READ_SIZE_MAX};
 	bool good = true;
 	waits_leave_loop(node);
 	for (uint32_t id = 0; good && catalog_active(&check->machine.logs) && id < check->log_count; id++) {

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster/append/appends.h"
 #include "tests/sim/sim.h"
 
 /* A read or a command on its way. */
@@ -56,20 +57,36 @@ static void on_append(struct service_append *append, void *arg)
 		client_under_answered(client, (struct check_append *)append);
 }
 
+/* The caller finishes the builder. */
+static void build(const struct check_append *append, struct service_builder *builder)
+{
+	unsigned char code[CHECK_ATTRIBUTES_SIZE_MAX];
+	struct service_attributes attributes;
+	for (uint32_t i = 0; i < append->count; i++) {
+		unsigned char *data = world_allocate(NULL, append->sizes[i]);
+		check_fill(append, i, data);
+		if (service_attributes_decode(&attributes, check_attributes(append, i, code)) != 0 ||
+		    service_builder_add(builder, data, append->sizes[i] - attributes.newline, &attributes) != 0)
+			abort();
+		free(data);
+	}
+}
+
 bool client_give(struct node *node, struct client *client, struct check_append *append)
 {
 	struct sim *sim = node->sim;
-	size_t size = 0;
-	for (uint32_t i = 0; i < append->count; i++)
-		size += append->sizes[i];
-	unsigned char *data = world_allocate(NULL, size);
-	size_t at = 0;
-	for (uint32_t i = 0; i < append->count; at += append->sizes[i++])
-		check_fill(append->of, i, data + at);
+	struct service_builder builder = {0};
+	/* In half of the lives with many logs, and once they have run for a while at the lower levels. */
+	if (append == append->of)
+		append->attributed = client != NULL && sim->many && sim->options.seed % 4 == 3 &&
+		                     append->number > sim->options.seed % 50 && append->number % 3 != 0;
+	build(append->of, &builder);
+	/* Raising the level needs every member. */
+	if (append->of->attributed && level_lacks(node->cluster, LEVEL_OF_ATTRIBUTES))
+		append->sure = false;
 	if (client != NULL)
 		client->out++;
 	world_trace(&sim->world, "append %" PRIu64 " to %s, log %u", append->number, node->name, append->log);
-	const struct service_batch batch = {data, append->sizes, append->count};
 	append->patient = client != NULL && client->index % 3 == 1 && append->session.id == 0;
 	const struct service_target target = {.log = append->log,
 	                                      .patience = append->patient ? &node->patience : NULL,
@@ -78,8 +95,8 @@ bool client_give(struct node *node, struct client *client, struct check_append *
 	                                      .sequence = append->sequence,
 	                                      .producer = append->producer.id == 0 ? NULL : &append->producer};
 	append->sure = append->sure && client_sees(node, append->log).id == append->log;
-	int rc = service_append_to(node->service, &append->append, &target, &batch, on_append, client);
-	free(data);
+	int rc = service_append_to(node->service, &append->append, &target, &builder.batch, on_append, client);
+	service_builder_finish(&builder);
 	if (rc == 0)
 		return true;
 	done(client);
