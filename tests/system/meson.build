@@ -97,6 +97,8 @@ timeouts = {
   'client_failover': 180,
   'false_peers': 180,
   'clog_client': 180,
+  'kafka_clients': 180,
+  'kafka_wire': 180,
   'local': 180,
   'notify': 120,
   'tracing': 120,

@@ -1,0 +1,184 @@
+/* Any requests of a Kafka client, at a real member on a disk in memory: every answer is whole, and nothing is left after a stop.
+ *
+ * The input: a byte that says whether the client waits for its answers, and whether it leaves before the stop; then requests
+ * without their sizes, with SEPARATOR between them. This file stands in for base/channel. */
+#include <assert.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "net/kafka/private.h"
+#include "tests/cluster/member.h"
+
+#define SEPARATOR "\xff<=>"
+#define REQUESTS_MAX 24
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static struct channel {
+	const struct channel_ops *ops; /* NULL: destroyed */
+	void *arg;
+	bool soon;
+	size_t left; /* bytes of the answer that is being written */
+} client;
+
+int channels_create(struct channels **channels, uv_loop_t *loop, unsigned silence_ms, struct clog_error *err)
+{
+	return 0;
+}
+
+void channels_destroy(struct channels *channels, void (*closed)(void *arg), void *arg)
+{
+	closed(arg);
+}
+
+int channel_listen(uv_tcp_t *listener, const char *service, const char *listen, bool tls, int backlog,
+                   void (*cb)(uv_stream_t *listener, int status), struct sockaddr_storage *address,
+                   struct clog_error *err)
+{
+	return 0;
+}
+
+int channel_accept(struct channel **channel, struct channels *channels, uv_stream_t *listener, struct tls_context *tls,
+                   enum tls_side side, const struct channel_ops *ops, void *arg)
+{
+	client = (struct channel){ops, arg};
+	*channel = &client;
+	return 0;
+}
+
+void channel_destroy(struct channel *channel)
+{
+	assert(channel->left == 0);
+	channel->ops = NULL;
+}
+
+void channel_write(struct channel *channel, const void *data, size_t size)
+{
+	static volatile unsigned char sum;
+	if (channel->left == 0 && size >= 4)
+		channel->left = 4 + (size_t)schema_load(data, 4);
+	assert(size <= channel->left);
+	channel->left -= size;
+	for (size_t i = 0; i < size; i++)
+		sum ^= ((const unsigned char *)data)[i];
+}
+
+void channel_soon(struct channel *channel)
+{
+	channel->soon = true;
+}
+
+void channel_pause(struct channel *channel, bool paused)
+{
+}
+
+size_t channel_backlog(const struct channel *channel)
+{
+	return 0;
+}
+
+bool channel_busy(struct channel *channel)
+{
+	return false;
+}
+
+const struct tls_identity *channel_identity(const struct channel *channel)
+{
+	return NULL;
+}
+
+void channel_address(const struct channel *channel, char text[CHANNEL_ADDRESS_SIZE])
+{
+	text[0] = '\0';
+}
+
+void channel_address_text(const struct sockaddr *address, char text[CHANNEL_ADDRESS_SIZE])
+{
+	text[0] = '\0';
+}
+
+int channel_split(const char *address, char host[CHANNEL_HOST_SIZE], char port[CHANNEL_PORT_SIZE],
+                  struct clog_error *err)
+{
+	memcpy(host, "h", 2);
+	memcpy(port, "1", 2);
+	return 0;
+}
+
+int channel_socket(const struct channel *channel)
+{
+	return -1;
+}
+
+int channel_peer_uid(int socket, uid_t *uid)
+{
+	*uid = 0;
+	return 0;
+}
+
+/* Lets the member and the listener work, and time pass. */
+static void turn(struct member *member, struct kafka *kafka, uint64_t ms)
+{
+	host_settle(&member->host);
+	kafka->loop->time += ms;
+	if (uv_is_active((uv_handle_t *)&kafka->timer))
+		kafka->timer.timer_cb(&kafka->timer);
+	if (client.ops != NULL && client.soon) {
+		client.soon = false;
+		client.ops->soon(client.arg);
+	}
+}
+
+static void send_request(const uint8_t *data, size_t size)
+{
+	unsigned char prefix[4];
+	schema_store(prefix, sizeof prefix, (int64_t)size);
+	client.ops->bytes(client.arg, prefix, sizeof prefix);
+	if (client.ops != NULL && size > 0)
+		client.ops->bytes(client.arg, data, size);
+}
+
+static void on_stopped(void *arg)
+{
+	*(bool *)arg = true;
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	static const struct auth_policy policy = {.mode = 0600};
+	static struct member member;
+	static uv_loop_t loop;
+	struct kafka *kafka;
+	bool stopped = false;
+	if (size == 0 || (loop.time == 0 && uv_loop_init(&loop) != 0))
+		return 0;
+	member_hush();
+	member_init(&member, 1);
+	member_found(&member);
+	const struct kafka_options options = {"", "h:1", member.service, &policy, .partitions = 2, .auto_create = true};
+	assert(kafka_start(&kafka, &loop, &options, NULL) == 0);
+	conn_accept(kafka);
+	client.ops->opened(client.arg);
+	for (size_t at = 1, count = 0; at < size && client.ops != NULL && count < REQUESTS_MAX; count++) {
+		const uint8_t *end = memmem(data + at, size - at, SEPARATOR, strlen(SEPARATOR));
+		const size_t piece = (size_t)((end != NULL ? end : data + size) - data) - at;
+		send_request(data + at, piece);
+		at += piece + strlen(SEPARATOR);
+		for (int i = 0; i < (data[0] & 3); i++)
+			turn(&member, kafka, 4000);
+	}
+	if (data[0] & 4 && client.ops != NULL)
+		client.ops->closed(client.arg, -ECONNRESET, "");
+	turn(&member, kafka, 0);
+	kafka_stop(kafka, on_stopped, &stopped);
+	for (int i = 0; uv_is_active((uv_handle_t *)&kafka->timer); i++) {
+		assert(i < 100);
+		turn(&member, kafka, 1000);
+	}
+	assert(kafka->request_size == 0);
+	uv_run(&loop, UV_RUN_DEFAULT);
+	assert(stopped);
+	member_finish(&member);
+	return 0;
+}
