@@ -11,7 +11,7 @@ sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 from member import Member, mounts, read  # noqa: E402 pylint: disable=wrong-import-position
 from wait import until  # noqa: E402 pylint: disable=wrong-import-position
 
-PORT, GRPC_PORT, HTTP_PORT = 7400, 7401, 7402
+PORT, GRPC_PORT, HTTP_PORT, KAFKA_PORT = 7400, 7401, 7402, 7403
 
 
 def program(name):
@@ -67,6 +67,8 @@ def cluster(count, doors=False, tls=True, net=None):
                 options += ["--join", f"{far}.1:{PORT}"]
             elif doors:
                 options += ["--grpc", f"{net}.1:{GRPC_PORT}", "--http", f"{net}.1:{HTTP_PORT}"]
+            if doors and "--kafka" in say(os.environ["CLOGD"], "--help"):  # an older build may be measured beside it
+                options += ["--kafka", f"{net}.{number}:{KAFKA_PORT}"]
             member = Member(f"n{number}", *options)
             stack.callback(member.close)
             members.append(member)
@@ -77,6 +79,7 @@ def cluster(count, doors=False, tls=True, net=None):
         until(lambda: all(voters(member) == count for member in members), 30, f"{count} members vote")
         if doors:
             members[0].grpc, members[0].http = f"{net}.1:{GRPC_PORT}", f"{net}.1:{HTTP_PORT}"
+            members[0].kafka = f"{net}.1:{KAFKA_PORT}"
             members[0].client = authority + "/client"
             say(program("clog"), "cert", "client", authority + "/ca", "bench", "--out", members[0].client)
         yield members

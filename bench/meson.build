@@ -11,3 +11,7 @@ executable('bench_records', 'records.c')
 executable('bench_null_fs', 'null_fs.c', dependencies: fuse_dep)
 executable('bench_work', 'work.c', 'load.c', 'times.c', include_directories: root, dependencies: [client_dep, error_dep, threads_dep])
 executable('bench_delay', 'delay.c', 'times.c', include_directories: root)
+rdkafka_dep = dependency('rdkafka', required: false)
+if rdkafka_dep.found()
+  executable('bench_kafka', 'kafka.c', 'times.c', include_directories: root, dependencies: rdkafka_dep)
+endif

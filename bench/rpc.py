@@ -1,6 +1,9 @@
 """Loads over the network; the streams of gRPC; and the memory that connections take."""
 
 import contextlib
+import socket
+import ssl
+import struct
 import subprocess
 
 from appends import RECORD_SIZE, Load
@@ -78,6 +81,21 @@ def held(*arguments):
         holder.stdout.close()
 
 
+@contextlib.contextmanager
+def held_by_kafka(member):
+    """The same for Kafka's protocol. Each has asked for the metadata once."""
+    context = ssl.create_default_context(cafile=member.client + "/ca.pem")
+    context.load_cert_chain(member.client + "/cert.pem", member.client + "/key.pem")
+    host, port = member.kafka.split(":")
+    with contextlib.ExitStack() as stack:
+        for _ in range(HELD):
+            link = stack.enter_context(context.wrap_socket(socket.create_connection((host, port)), server_hostname=host))
+            link.sendall(struct.pack(">ihhihi", 14, 3, 1, 1, -1, -1))
+            if not link.recv(4096):
+                raise AssertionError("the member has closed a connection")
+        yield
+
+
 def settled_mb(member, before):
     """Its memory once what is free has been given back, as far as that happens soon."""
     with contextlib.suppress(AssertionError):
@@ -89,9 +107,10 @@ def memory(table, member):
     """What connections take of a member."""
     table.title("anonymous memory of a member under TLS, MB", "connections", "before", "with them", "KB for each",
                 "afterwards")
-    for name, kind, address in (("gRPC", "hold", member.grpc), ("HTTP", "hold-post", member.http)):
+    for name, holding in (("Kafka", held_by_kafka(member)), ("gRPC", held("hold", member.grpc, member.client, HELD)),
+                          ("HTTP", held("hold-post", member.http, member.client, HELD))):
         before = anonymous_mb(member)
-        with held(kind, address, member.client, HELD):
+        with holding:
             full = anonymous_mb(member)
         table.row(f"{HELD:,} idle of {name}", f"{before:.1f}", f"{full:.1f}", f"{(full - before) * 1000 / HELD:.0f}",
                   f"{settled_mb(member, before):.1f}")

@@ -15,12 +15,13 @@ import network
 import peers
 import seen
 from appends import RECORD_SIZE, Load, make_lines
-from members import cluster, cpu_s, next_offset, program, say, shell
+from members import cluster, cpu_s, next_offset, program, read, say, shell
 from reads import timed
-from rpc import load_by
+from rpc import RpcLoad, load_by
 
 MB_A_SECOND = 160  # the size of a turn of bulk writes or of reads, for each second that a turn should take
 BULK_WRITERS, BULK_SIZE = 16, 64 << 10
+PARTITIONS, CONSUMED = 1000, 2_000_000
 LINK_MBIT_S, LINK_WRITERS = 400, 64
 
 
@@ -184,6 +185,52 @@ def each_share(piece: int, site: Site) -> float:
                              for number in range(logs.INTERLEAVED)) * 1000
 
 
+# ---- Kafka's protocol ----
+
+def with_topics(site: Site) -> None:
+    """The topic `many` has 1,000 partitions, and `log` one."""
+    leader = site.start(doors=True)
+    for name in "many", *(f"many@{number}" for number in range(1, PARTITIONS)):
+        os.mkdir(leader.path(name))
+
+
+def by_kafka(command: str, partitions: int, site: Site, *more: object) -> float:
+    """Records a second, by librdkafka."""
+    leader, topic = site.members[0], "log" if partitions == 1 else "many"
+    return float(say(program("kafka"), command, leader.kafka, leader.client, topic, partitions, *more).split()[0])
+
+
+def kafka_produce(partitions: int, site: Site) -> float:
+    """With librdkafka's default of records in flight."""
+    return by_kafka("produce", partitions, site, RECORD_SIZE, 100_000, site.seconds)
+
+
+def grpc_produce(site: Site) -> float:
+    """With as many in flight as one call may have."""
+    leader, load = site.members[0], RpcLoad()
+    load.turn("stream", leader.grpc, leader.client, RECORD_SIZE, 16384, 1, seconds=site.seconds)
+    return float(load.rate())
+
+
+def with_records(site: Site) -> None:
+    """Both topics have what a turn reads, from a Kafka producer."""
+    with_topics(site)
+    for partitions, last in (1, "log"), (PARTITIONS, f"many@{PARTITIONS - 1}"):
+        while int(read(site.members[0].path(last, "next"))) * partitions < CONSUMED * 1.1:
+            kafka_produce(partitions, site)
+
+
+def kafka_consume(partitions: int, site: Site) -> float:
+    """From the beginning."""
+    return by_kafka("consume", partitions, site, CONSUMED)
+
+
+def grpc_consume(site: Site) -> float:
+    """The same records."""
+    leader = site.members[0]
+    return float(say(program("rpc"), "consume", leader.grpc, leader.client, CONSUMED).split()[1])
+
+
 # ---- Latency ----
 
 def until_seen(follows: bool, site: Site) -> float:
@@ -240,6 +287,12 @@ def rows() -> Iterator[Row]:
                   "≥ 0.6", "MB/s", interleaved, bind(each_log, piece << 10), bind(each_share, piece << 10))
     yield Row("follow", "from write(2) to `follow` on another member; the append", "≤ 2", "ms",
               lambda site: site.start(tls=False), bind(until_seen, True), bind(until_seen, False))
+    for key, stream, setup, kafka, grpc in (("produce", "ProduceStream", with_topics, kafka_produce, grpc_produce),
+                                            ("consume", "ConsumeStream", with_records, kafka_consume, grpc_consume)):
+        yield Row(f"kafka-{key}", f"Kafka's protocol, {key}; gRPC's {stream}", "≥ 1", "records/s", setup,
+                  bind(kafka, 1), grpc)
+        yield Row(f"kafka-{key}-1000", "the same with 1,000 partitions; with one", "≥ 0.8", "records/s", setup,
+                  bind(kafka, PARTITIONS), bind(kafka, 1))
     for ms in 1, 20:
         for count in 1, 64:
             yield Row(f"net{ms}-{count}", f"an append with {ms} ms between members, {count} in flight; a round trip",
