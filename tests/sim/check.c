@@ -101,29 +101,6 @@ bool check_is_at(const struct check_append *append, uint64_t offset)
 	       log->records[offset].i == 0;
 }
 
-static bool has_newline(const struct check_append *append, uint32_t i)
-{
-	return append->attributed && (append->number + i) % 4 == 1 && append->sizes[i] > CHECK_RECORD_SIZE_MIN;
-}
-
-struct service_bytes check_attributes(const struct check_append *append, uint32_t i,
-                                      unsigned char code[CHECK_ATTRIBUTES_SIZE_MAX])
-{
-	static const char value[200];
-	const uint64_t number = append->number + i;
-	struct service_attributes attributes;
-	if (!append->attributed || number % 4 == 0)
-		return (struct service_bytes){0};
-	service_attributes_init(&attributes);
-	attributes.newline = has_newline(append, i);
-	attributes.time_ns = append->number * CHECK_COUNT_MAX + i + 1;
-	if (number % 4 == 2)
-		service_attributes_add(&attributes, (struct service_bytes){&number, sizeof number},
-		                       (struct service_bytes){value, number % sizeof value});
-	service_attributes_encode(&attributes, code);
-	return (struct service_bytes){code, (uint32_t)service_attributes_size(&attributes)};
-}
-
 void check_fill(const struct check_append *append, uint32_t i, unsigned char *data)
 {
 	struct dice dice;
@@ -133,7 +110,7 @@ void check_fill(const struct check_append *append, uint32_t i, unsigned char *da
 	memcpy(data + 8, &append->number, sizeof append->number);
 	dice_init(&dice, append->number * CHECK_COUNT_MAX + i);
 	dice_fill(&dice, data + 16, append->sizes[i] - 16);
-	if (has_newline(append, i))
+	if (check_has_newline(append, i))
 		data[append->sizes[i] - 1] = '\n';
 }
 

@@ -156,6 +156,7 @@ void check_fill(const struct check_append *append, uint32_t i, unsigned char *da
 /* The encoded attributes of that record, in `code`. With the flag newline, the last of its bytes is not part of its value. */
 struct service_bytes check_attributes(const struct check_append *append, uint32_t i,
                                       unsigned char code[CHECK_ATTRIBUTES_SIZE_MAX]);
+bool check_has_newline(const struct check_append *append, uint32_t i);
 
 /* A step of a member is over: looks at what it holds for committed, and whether it leads. */
 void check_member(struct node *node);
