@@ -99,7 +99,7 @@ size_t service_members(struct service *service, struct service_member *members, 
 /* Where another member serves gRPC, HOST:PORT, as it has told this one; empty where that is not known. Borrowed until the
  * loop goes on. */
 const char *service_rpc_address(struct service *service, uint64_t member);
-/* The same for Kafka's protocol. */
+/* The same for Kafka's protocol, but NULL while that member is not connected. */
 const char *service_kafka_address(struct service *service, uint64_t member);
 
 /* The words used in files and on the command line: "voter", "leader" and so on. Static. */

@@ -333,9 +333,9 @@ const char *transport_rpc_address(const struct transport *transport, uint64_t me
 const char *transport_kafka_address(const struct transport *transport, uint64_t member)
 {
 	for (const struct guest *guest = transport->guests; guest != NULL; guest = guest->next)
-		if (guest->member == member && guest->kafka_address[0] != '\0')
+		if (guest->member == member)
 			return guest->kafka_address;
-	return "";
+	return NULL;
 }
 
 void guests_tick(struct transport *transport, uint64_t now_ms)

@@ -72,7 +72,7 @@ struct tls_context *transport_tls(const struct transport *transport);
 /* Where a member serves gRPC, as it says when it connects; empty where it does not, or is not here. Borrowed until the loop
  * goes on. */
 const char *transport_rpc_address(const struct transport *transport, uint64_t member);
-/* The same for Kafka. */
+/* The same for Kafka, but NULL while that member is not connected. */
 const char *transport_kafka_address(const struct transport *transport, uint64_t member);
 
 /* Where another process listens that was kept out lately, since it would be the same member; NULL: there was none. Borrowed

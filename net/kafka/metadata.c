@@ -58,7 +58,7 @@ bool metadata_broker(struct request *request, uint64_t member, struct broker *br
 	char host[CHANNEL_HOST_SIZE], port[CHANNEL_PORT_SIZE];
 	service_state(kafka->service, &state);
 	const char *address = member == state.self ? kafka->address : service_kafka_address(kafka->service, member);
-	if (member == 0 || address[0] == '\0' || channel_split(address, host, port, NULL) != 0)
+	if (member == 0 || address == NULL || address[0] == '\0' || channel_split(address, host, port, NULL) != 0)
 		return false;
 	*broker = (struct broker){(int32_t)(member & BROKER_ID_MASK), request_copy(request, host),
 	                          (int32_t)strtol(port, NULL, 10)};
@@ -79,7 +79,7 @@ static void add_broker(struct request *request, const struct service_member *mem
 	struct answer *answer = request->answer;
 	struct broker *broker = &answer->brokers.items[answer->brokers.count];
 	if (!metadata_broker(request, member->id, broker)) {
-		if (member->role == SERVICE_VOTER)
+		if (member->role == SERVICE_VOTER && service_kafka_address(request->kafka->service, member->id) != NULL)
 			warn(request->kafka, member, "it runs without --kafka: while it leads, Kafka's clients wait");
 		return;
 	}

@@ -21,6 +21,8 @@ PAUSE_S = 0.005  # between a producer's records: short enough to keep several re
 FLUSH_S = 100
 COMMIT_S = 0.3
 MEMBERSHIP_S = 60  # at most, until a consumer leaves and joins again
+# What a request for the group's offsets may come to during an election. The rebalance after it asks again.
+PASSING = (KafkaError._TIMED_OUT, KafkaError._TIMED_OUT_QUEUE, KafkaError._TRANSPORT, KafkaError.NOT_COORDINATOR)
 
 
 class Client:
@@ -96,9 +98,7 @@ class Client:
         """A record, or an error that the library passes on."""
         error, value = message.error(), message.value()
         if error:
-            # Asking for the group or for its offsets may time out while there is no leader, and is repeated.
-            passing = error.code() in (KafkaError._TIMED_OUT, KafkaError._TIMED_OUT_QUEUE, KafkaError._TRANSPORT)
-            self.note("delayed" if passing else "error", error)
+            self.note("delayed" if error.code() in PASSING else "error", error)
         elif message.key() != digest(value).encode() or message.headers() != [("size", b"%d" % len(value))]:
             self.note("error", f"record {message.offset()} of {message.partition()} has another key or other headers")
         else:
