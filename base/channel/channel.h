@@ -23,6 +23,8 @@ struct channels;
 #define CHANNEL_CHUNK_SIZE (64u << 10)   /* bytes that wait in the kernel's way at once */
 #define CHANNEL_BUSY_SIZE (256u << 10)   /* with that many bytes waiting it is busy */
 #define CHANNEL_UNSENT_SIZE (128u << 10) /* bytes that the kernel keeps and has not sent */
+#define CHANNEL_FIT_MS 10u               /* after channel_fit: as many as it sends in this time, if those are more */
+#define CHANNEL_FIT_SIZE_MAX (4u << 20) /* but at most these */
 
 /* What channels of a loop share. Without an acknowledgement of sent bytes for silence_ms, or room for more on the other
  * side, that side is gone. */
@@ -82,6 +84,9 @@ void channel_soon(struct channel *channel);
 size_t channel_backlog(const struct channel *channel);
 /* Whether so much waits that no more ought to be written: when that has changed, drained is called. */
 bool channel_busy(struct channel *channel);
+/* Lets the kernel keep enough unsent bytes to feed the link at its present speed while the loop does other work. Call it
+ * before a large write; it costs two system calls. */
+void channel_fit(struct channel *channel);
 /* Has drained called when little waits, also if it was not busy. */
 void channel_tell_drained(struct channel *channel);
 /* Who is on the other side, by its certificate; NULL where it has shown none, or the channel is plain. Valid while opened. */

@@ -3,6 +3,7 @@
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <sys/param.h>
 
 #define KEEPALIVE_S 15u /* of silence, after which the other side is asked for */
 
@@ -30,5 +31,17 @@ void channel_set_options(struct channel *channel)
 	uv_tcp_nodelay(&channel->tcp, 1);
 	uv_tcp_keepalive(&channel->tcp, 1, KEEPALIVE_S);
 	setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &silence_ms, sizeof silence_ms);
+	setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent, sizeof unsent);
+}
+
+void channel_fit(struct channel *channel)
+{
+	struct tcp_info info;
+	socklen_t size = sizeof info;
+	const int fd = channel_socket(channel);
+	if (getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) != 0 || info.tcpi_rtt == 0)
+		return;
+	const uint64_t fit = (uint64_t)info.tcpi_snd_cwnd * info.tcpi_snd_mss * CHANNEL_FIT_MS * 1000 / info.tcpi_rtt;
+	const int unsent = (int)MIN(MAX(fit, CHANNEL_UNSENT_SIZE), CHANNEL_FIT_SIZE_MAX);
 	setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent, sizeof unsent);
 }

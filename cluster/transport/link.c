@@ -288,6 +288,8 @@ void link_send(struct link *link, const struct message *message)
 	}
 	if (channel_backlog(link->channel) + message->size > TRANSPORT_BACKLOG_SIZE_MAX)
 		return;
+	if (message->size >= CHANNEL_CHUNK_SIZE)
+		channel_fit(link->channel);
 	channel_write(link->channel, head, head_size);
 	channel_write(link->channel, message->data, message->size);
 }
