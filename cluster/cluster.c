@@ -119,6 +119,7 @@ static void wake_when_due(struct cluster *cluster)
 	note_time(&at, cluster->due.idle_at);
 	note_time(&at, cluster->due.check_at);
 	note_time(&at, cluster->peers.announce.due_ms);
+	note_time(&at, cluster->peers.spacing.due_ms);
 	note_time(&at, cluster->peers.refresh.due_ms);
 	note_time(&at, cluster->scrub.due_ms > cluster_now(cluster) ? cluster->scrub.due_ms : 0);
 	if (at == cluster->due.woken_at)
@@ -232,9 +233,10 @@ static void give_on(struct cluster *cluster)
 	if (cluster->failure != 0)
 		return;
 	if (!cluster_leads(cluster)) {
-		forward_send(cluster);
+		if (spacing_allows(cluster))
+			forward_send(cluster);
 	} else if (!writer_busy(cluster)) {
-		int rc = append_propose(cluster, &err);
+		int rc = spacing_allows(cluster) ? append_propose(cluster, &err) : 0;
 		if (rc != 0)
 			cluster_fail(cluster, rc, err.text);
 		settle_propose(cluster);
@@ -265,6 +267,7 @@ void cluster_advance(struct cluster *cluster)
 	if (!progress_keeps_up(cluster))
 		progress_measure(cluster);
 	append_apply(cluster, &done);
+	spacing_note(cluster, &done);
 	take_advance(cluster);
 	give_on(cluster);
 	append_answer(cluster, &done, 0);

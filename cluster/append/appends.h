@@ -17,6 +17,8 @@
 #include "log/views.h"
 #include "service/service.h"
 
+#define FORWARD_SENT_MAX 8u /* own batches at the leader: while they are, the next one grows */
+
 struct clog_error;
 struct cluster;
 struct log_frame;

@@ -6,11 +6,10 @@
 #include <assert.h>
 #include <errno.h>
 
-#define SENT_MAX 8u /* batches at the leader: while they are, the next one grows */
 /* Of those under callers' sessions, none of which grows. With the others they must find room in a peer's queue. */
 #define CALLERS_SENT_MAX 128u
 #define CALLERS_SENT_SIZE_MAX (8u << 20) /* bytes of records, but for one batch */
-static_assert(SENT_MAX + CALLERS_SENT_MAX + 1 <= OUTGOING_MAX, "there is room in a peer's queue");
+static_assert(FORWARD_SENT_MAX + CALLERS_SENT_MAX + 1 <= OUTGOING_MAX, "there is room in a peer's queue");
 
 /* ---- The session ---- */
 
@@ -184,8 +183,8 @@ static bool has_twin(const struct cluster *cluster, const struct batch *batch)
 static bool send_own(struct cluster *cluster, struct batch *batch, struct sending *sending)
 {
 	/* Without memory for its bytes it waits for the next look. */
-	sending->own_held = sending->own_held || sending->own >= SENT_MAX || !forward_prepare(cluster, batch) ||
-	                    send_batch(cluster, batch) != 0;
+	sending->own_held = sending->own_held || sending->own >= FORWARD_SENT_MAX ||
+	                    !forward_prepare(cluster, batch) || send_batch(cluster, batch) != 0;
 	sending->own += !sending->own_held;
 	return !sending->own_held;
 }

@@ -5,6 +5,7 @@
  *   validate.c   whether what they say can be true
  *   echo.c       asking a majority whether this is still its leader's term
  *   refresh.c    asking the leader how far the logs reach       announce.c   telling followers of a commit
+ *   spacing.c    spreading own batches over a long round trip
  *   mend.c       getting damaged entries from others (mend.h) */
 #ifndef CLOG_CLUSTER_PEERS_PEERS_H
 #define CLOG_CLUSTER_PEERS_PEERS_H
@@ -16,6 +17,7 @@
 #include "log/log.h"
 #include "service/service.h"
 
+struct batch_list;
 struct cluster;
 
 #define PEERS_MAX 32u                 /* whom a member talks to; a stranger past it goes first */
@@ -32,6 +34,8 @@ struct cluster;
 
 #define ANNOUNCE_STREAK 8u    /* after so many entries in quick succession the next one is expected, */
 #define ANNOUNCE_LINGER_MS 2u /* and a commit waits so long for it */
+
+#define SPACING_ROUND_TRIP_MS_MIN 4u /* over a shorter round trip, batches are never held back */
 
 struct outgoing;
 
@@ -128,6 +132,12 @@ struct announce {
 	uint64_t due_ms; /* when a commit that waits is announced; 0: none waits */
 };
 
+struct spacing {
+	uint64_t round_trip_ns; /* from proposing or forwarding a batch to its answer, lately */
+	uint64_t allowed_ns;    /* when the last own batch was let go */
+	uint64_t due_ms;        /* when the one that is held back may go; 0: there is none */
+};
+
 struct peers {
 	struct peer all[PEERS_MAX];
 	size_t count;
@@ -137,6 +147,7 @@ struct peers {
 	struct echo echo;
 	struct refresh refresh;
 	struct announce announce;
+	struct spacing spacing;
 	struct mend mend;
 };
 
@@ -230,6 +241,13 @@ void refresh_stop(struct cluster *cluster);
 void announce_sent(struct peer *peer, const struct message *message);
 /* As leader: tells the commit to followers that no other message is about to tell. */
 void announce_advance(struct cluster *cluster);
+
+/* ---- spacing.c ---- */
+
+/* Begins a turn, in which these batches are answered. */
+void spacing_note(struct cluster *cluster, const struct batch_list *done);
+/* Whether the waiting batches may be proposed or forwarded now. If not, due_ms says when to ask again. */
+bool spacing_allows(struct cluster *cluster);
 
 /* ---- echo.c ---- */
 
