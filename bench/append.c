@@ -2,6 +2,7 @@
  *
  *   bench_append FILE SIZE WRITERS SECONDS          FILE is log/append of a mount; a # in it is the writer's number
  *   bench_append --reopen FILE SIZE WRITERS SECONDS open, write and close for each record, as >> does
+ *   bench_append --pause FILE SIZE WRITERS SECONDS  each writer pauses for up to 10 ms between its records
  *   bench_append --sync FILE SIZE 1 SECONDS         the floor: into a new plain file of zeros, each write synced
  *
  * What it prints is in bench/load.h. */
@@ -17,6 +18,7 @@
 
 #define WRITERS_MAX 10000u
 #define RECORD_SIZE_MAX (1u << 20)
+#define PAUSE_US 10000u
 #define ZEROS_SIZE (64u << 20)
 
 static const char *path;
@@ -87,16 +89,17 @@ int main(int argc, char **argv)
 {
 	sync_each = argc > 1 && strcmp(argv[1], "--sync") == 0;
 	reopen = argc > 1 && strcmp(argv[1], "--reopen") == 0;
-	argv += sync_each || reopen;
-	argc -= sync_each || reopen;
+	const bool pauses = argc > 1 && strcmp(argv[1], "--pause") == 0;
+	argv += sync_each || reopen || pauses;
+	argc -= sync_each || reopen || pauses;
 	unsigned writers = argc == 5 ? (unsigned)strtoul(argv[3], NULL, 10) : 0;
 	size = argc == 5 ? strtoul(argv[2], NULL, 10) : 0;
 	if (writers == 0 || writers > (sync_each ? 1 : WRITERS_MAX) || size == 0 || size > RECORD_SIZE_MAX) {
-		fprintf(stderr, "usage: bench_append [--sync | --reopen] FILE SIZE WRITERS SECONDS\n");
+		fprintf(stderr, "usage: bench_append [--sync | --reopen | --pause] FILE SIZE WRITERS SECONDS\n");
 		return 2;
 	}
 	path = argv[1];
-	const struct load_ops ops = {.name = path, .open = open_target, .write = write_one, .close = close_target};
+	const struct load_ops ops = {path, open_target, write_one, close_target, pauses ? PAUSE_US : 0};
 	load_run(&ops, writers, strtod(argv[4], NULL));
 	return 0;
 }

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define STACK_SIZE (128u << 10)
 
@@ -44,6 +45,10 @@ static void *run(void *arg)
 			fail(ops->name);
 		done = times_now_ns();
 		times_add(&writer->times, (done - begin) / 1000);
+		if (ops->pause_us > 0) {
+			usleep((useconds_t)random() % ops->pause_us);
+			done = times_now_ns();
+		}
 	}
 	writer->rate = (double)writer->times.count * 1e9 / (double)(begin - start);
 	pthread_barrier_wait(&ready);

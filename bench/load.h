@@ -12,6 +12,7 @@ struct load_ops {
 	void *(*open)(void);
 	bool (*write)(void *target, uint64_t number);
 	void (*close)(void *target);
+	unsigned pause_us; /* at most, at random, between two writes: so that the writers do not fall into step */
 };
 
 /* Writes for so long, and prints one line: records a second, then the times of a record, in microseconds, that half, 99 of

@@ -22,6 +22,7 @@
 #define RECORD_SIZE_MAX 65536u
 #define REQUEST_SIZE (RECORD_SIZE_MAX + 256u)
 #define ANSWER_SIZE 4096u
+#define SILENCE_S 10
 
 static struct sockaddr_in address;
 static size_t size;
@@ -80,6 +81,7 @@ static struct target *connect_target(void)
 		return NULL;
 	target->socket = socket(AF_INET, SOCK_STREAM, 0);
 	setsockopt(target->socket, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes);
+	setsockopt(target->socket, SOL_SOCKET, SO_RCVTIMEO, &(struct timeval){.tv_sec = SILENCE_S}, sizeof(struct timeval));
 	if (connect(target->socket, (const struct sockaddr *)&address, sizeof address) == 0)
 		return target;
 	close(target->socket);
@@ -190,9 +192,9 @@ static int make_stream(void)
 
 int main(int argc, char **argv)
 {
-	static const struct load_ops redis = {"redis", open_redis, write_redis, close_target};
-	static const struct load_ops work = {"redis", open_redis_worker, work_redis, close_target};
-	static const struct load_ops nats = {"nats", open_nats, write_nats, close_target};
+	static const struct load_ops redis = {"redis", open_redis, write_redis, close_target, 0};
+	static const struct load_ops work = {"redis", open_redis_worker, work_redis, close_target, 0};
+	static const struct load_ops nats = {"nats", open_nats, write_nats, close_target, 0};
 	address = (struct sockaddr_in){.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
 	address.sin_port = htons(argc > 2 ? (uint16_t)strtoul(argv[2], NULL, 10) : 0);
 	if (argc == 3 && strcmp(argv[1], "nats-stream") == 0)

@@ -2,6 +2,8 @@
 replica, etcd, and NATS JetStream, which does not sync before it answers. Debian's redis-server, etcd and nats-server."""
 
 import contextlib
+import re
+import socket
 import subprocess
 import tempfile
 import urllib.request
@@ -95,7 +97,7 @@ def leads(peer):
 
 @contextlib.contextmanager
 def nats(folder):
-    """Three servers, and a stream in three copies."""
+    """Three servers, and a stream in three copies; its leader is the first of what is given, and has a port."""
     routes = ", ".join(f"nats://127.0.0.1:{ROUTE_PORT + number}" for number in range(3))
     commands = []
     for number in range(3):
@@ -107,4 +109,15 @@ def nats(folder):
     with servers(commands) as peers:
         until(lambda: answers("nats-stream", NATS_PORT), 60, "NATS makes a stream")
         until(lambda: answers("nats", NATS_PORT, 100, 1, 0.01), 30, "NATS takes records")
+        for number, peer in enumerate(peers):
+            peer.port = NATS_PORT + number
+        peers.insert(0, peers.pop(until(stream_leader, 30, "the stream has a leader")[0]))
         yield peers
+
+
+def stream_leader():
+    """The number of the NATS server that leads the stream, in a list; an empty one if none does."""
+    with socket.create_connection(("127.0.0.1", NATS_PORT), 10) as server, server.makefile("rb") as lines:
+        server.sendall(b'CONNECT {"verbose":false}\r\nSUB info 1\r\nPUB $JS.API.STREAM.INFO.bench info 0\r\n\r\n')
+        info = next(line for line in lines if line.startswith(b"{"))
+    return [int(number) for number in re.findall(rb'"leader":"n(\d)"', info)]

@@ -8,7 +8,7 @@ import subprocess
 
 from appends import RECORD_SIZE, Load
 from members import anonymous_mb, cluster, cpu_s, next_offset, program, say, until
-from peers import NATS_PORT, REDIS_PORT, PeerLoad
+from peers import REDIS_PORT, PeerLoad
 
 CALLS_MAX = 128  # that one connection of gRPC has in flight
 WINDOWS = (256, 4096)
@@ -32,11 +32,11 @@ class RpcLoad(Load):
 
 
 def load_by(kind, server, count, seconds):
-    """One turn with so many records in flight. The server is clog's leader or etcd's; Redis and NATS have fixed ports."""
+    """One turn with so many records in flight. The server is the one that leads; Redis needs none."""
     if kind == "mount":
         load, arguments = Load(), (server.path("log/append"), RECORD_SIZE, count)
     elif kind == "nats":
-        load, arguments = PeerLoad(), (kind, NATS_PORT, RECORD_SIZE, count)
+        load, arguments = PeerLoad(), (kind, server.port, RECORD_SIZE, count)
     else:
         connections = -(-count // CALLS_MAX) if kind in ("grpc", "etcd") else count
         if kind in ("grpc", "http"):

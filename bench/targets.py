@@ -248,9 +248,12 @@ def apart(round_trip_ms: int) -> Callable[[Site], None]:
     return setup
 
 
-def append_ms(writers: int, site: Site) -> float:
-    """The median."""
-    return float(load_by("mount", site.members[0], writers, site.seconds).halves[0])
+def append_ms(member: int, writers: int, site: Site) -> float:
+    """The median. Several writers pause at random: in step they would share one round, which is the easy case."""
+    load = Load()
+    load.turn(*["--pause"] * (writers > 1), site.members[member].path("log", "append"), RECORD_SIZE, writers,
+              seconds=site.seconds / 1.5)
+    return float(load.halves[0])
 
 
 def link_mbit_s(site: Site) -> float:
@@ -294,10 +297,12 @@ def rows() -> Iterator[Row]:
         yield Row(f"kafka-{key}-1000", "the same with 1,000 partitions; with one", "≥ 0.8", "records/s", setup,
                   bind(kafka, PARTITIONS), bind(kafka, 1))
     for ms in 1, 20:
-        for count in 1, 64:
-            yield Row(f"net{ms}-{count}", f"an append with {ms} ms between members, {count} in flight; a round trip",
-                      "≤ 1.2" if ms == 20 else "", "ms", apart(ms), bind(append_ms, count),
+        for count in 1, 64, 256:
+            yield Row(f"net{ms}-{count}", f"an append with {ms} ms between members, {count} writing; a round trip",
+                      "≤ 1.2" if ms == 20 else "", "ms", apart(ms), bind(append_ms, 0, count),
                       lambda site: network.round_trip_ms(site.net))
+        yield Row(f"net{ms}-far", "the same at a follower, 64 writing; a round trip", "", "ms", apart(ms),
+                  bind(append_ms, 1, 64), lambda site: network.round_trip_ms(site.net))
         yield Row(f"net{ms}-bulk", f"{LINK_WRITERS} writers of 64 KiB with {ms} ms between members; the link's rate",
                   "≥ 0.9", "Mbit/s", apart(ms), link_mbit_s, lambda _site: LINK_MBIT_S)
 
