@@ -54,7 +54,9 @@ static bool is_fatal(struct cluster *cluster, int status)
 
 static int plan_new(struct cluster *cluster, struct draft *draft, struct commits_row row)
 {
-	if (room_is_short(cluster))
+	/* New readers stay out of the reserve, as records do. */
+	const uint32_t size = CONTROL_SIZE + SERVICE_LOG_NAME_SIZE + (draft->count + 1) * CONTROL_COMMIT_SIZE;
+	if (room_is_short(cluster) || !room_for_records(cluster, size))
 		return -ENOSPC;
 	row.reader = readers_free_id(&cluster->machine.logs.readers, draft->created, draft->last_id);
 	row.flags |= COMMITS_CREATES;
