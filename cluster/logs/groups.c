@@ -236,12 +236,14 @@ static void age(struct cluster *cluster, struct draft *draft, const struct reade
 static int age_all(struct cluster *cluster, bool rejoined, bool hour)
 {
 	const struct readers *readers = &cluster->machine.logs.readers;
+	const uint64_t now_ns = cluster->host->time_ns(cluster->host);
 	struct draft draft;
 	bool found = false;
 	int rc = 0;
 	begin_draft(&draft, "");
 	for (uint32_t i = 0; rc == 0 && i < readers->count; i++) {
-		const struct readers_row *row = readers->rows[i];
+		struct readers_row *row = readers->rows[i];
+		row->group_ns = row->holder != READERS_GROUP ? 0 : row->group_ns != 0 ? row->group_ns : now_ns;
 		found = found || row->reader.of_group || row->holder == READERS_GROUP;
 		age(cluster, &draft, row, rejoined, hour);
 		if (draft.count == COMMITS_ROWS_MAX)
@@ -273,6 +275,15 @@ static int remove_expired(struct cluster *cluster)
 	return rc;
 }
 
+struct service_holder groups_holder(const struct cluster *cluster, uint32_t reader)
+{
+	const struct readers_row *row = readers_row(&cluster->machine.logs.readers, reader);
+	const bool seen = row != NULL && row->group_ns != 0;
+	return (struct service_holder){.member = cluster->leader,
+	                               .since_ns = seen ? row->group_ns : cluster->host->time_ns(cluster->host),
+	                               .worker.name = "kafka"};
+}
+
 bool groups_has_checks(const struct cluster *cluster)
 {
 	const struct groups *groups = &cluster->logs.groups;
@@ -297,7 +308,7 @@ void groups_look(struct cluster *cluster, uint64_t now_ms)
 	const bool full = room_is_short(cluster), hour = now_ms >= groups->hour_ms && !full;
 	const bool rejoined = now_ms >= groups->since_ms + (uint64_t)GROUPS_REJOIN * cluster->election_ms;
 	groups->sweep_ms = now_ms + GROUPS_SWEEP_MS;
-	if (hour)
+	if (hour && !MUTANT(HOURS_FLY))
 		groups->hour_ms = now_ms + GROUPS_HOUR_MS;
 	int rc = age_all(cluster, rejoined, hour);
 	if (rc == 0 && rejoined && !full)

@@ -31,6 +31,8 @@ struct groups {
 void groups_add(struct cluster *cluster, struct service_command *command);
 /* Decides the commits that wait, oldest first, and fails those whose term is over. */
 void groups_advance(struct cluster *cluster);
+/* Describes the group that holds a reader, as far as the leader knows it. */
+struct service_holder groups_holder(const struct cluster *cluster, uint32_t reader);
 /* Whether groups_look has anything to do as time passes. */
 bool groups_has_checks(const struct cluster *cluster);
 void groups_look(struct cluster *cluster, uint64_t now_ms);

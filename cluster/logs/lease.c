@@ -71,7 +71,7 @@ bool lease_holder(const struct cluster *cluster, uint32_t reader, struct service
 	if (row == NULL || row->holder == 0 || row->holder == READERS_WORKERS)
 		return false;
 	if (row->holder == READERS_GROUP)
-		*holder = (struct service_holder){.member = cluster->leader, .worker.name = "kafka"};
+		*holder = groups_holder(cluster, reader);
 	else if (!hold_describe(cluster, reader, holder))
 		*holder = labels != NULL && labels[slot].token == row->holder ? decode_label(&labels[slot].code)
 		                                                              : (struct service_holder){0};

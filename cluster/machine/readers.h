@@ -21,6 +21,7 @@ struct readers_row {
 	/* A leader's own, and not encoded: when it last heard of the holder; 1 + its row in the entry that is being made. */
 	uint64_t heard_ms;
 	uint32_t planned;
+	uint64_t group_ns; /* also its own: when it first saw that a group holds the reader; 0: it has not */
 	uint64_t full_ms; /* also its own: on a full disk this reader causes no entry before */
 	uint64_t unreported, quiet_ms; /* a member's own: skipped records that no event has reported; none does before */
 };

@@ -105,7 +105,9 @@ int16_t coordinator_check(struct request *request)
 
 int16_t coordinator_check_group(struct request *request, const char *id, char name[SERVICE_LOG_NAME_SIZE])
 {
-	return group_name_encode(id, name) ? coordinator_check(request) : KAFKA_INVALID_GROUP_ID;
+	if (!group_name_encode(id, name))
+		return KAFKA_INVALID_GROUP_ID;
+	return coordinator_check(request);
 }
 
 int16_t coordinator_confirmed(struct request *request)

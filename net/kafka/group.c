@@ -37,11 +37,21 @@ static struct group_member *find_member(const struct group *group, const char *i
 	return NULL;
 }
 
+/* How much of a client's id is kept within a limit: clients decode it as UTF-8, so no character is cut. */
+static int kept_size(const char *client_id, size_t limit)
+{
+	size_t size = strnlen(client_id, limit);
+	while (size > 0 && ((unsigned char)client_id[size] & 0xc0) == 0x80)
+		size--;
+	return (int)size;
+}
+
 bool group_has_client(const struct group *group, const char *client_id, const char *host)
 {
+	char kept[GROUP_TEXT_SIZE];
+	snprintf(kept, sizeof kept, "%.*s", kept_size(client_id, sizeof kept - 1), client_id);
 	for (uint32_t i = 0; i < group->count; i++)
-		if (strncmp(group->members[i]->client_id, client_id, GROUP_TEXT_SIZE - 1) == 0 &&
-		    strcmp(group->members[i]->host, host) == 0)
+		if (strcmp(group->members[i]->client_id, kept) == 0 && strcmp(group->members[i]->host, host) == 0)
 			return true;
 	return false;
 }
@@ -171,10 +181,10 @@ static struct group_member *add_member(struct group_table *table, struct group *
 	group->members = members != NULL ? members : group->members;
 	if (member == NULL)
 		return NULL;
-	/* Clients decode the id as UTF-8, so a long client's id is left out rather than cut. */
-	snprintf(member->id, sizeof member->id, "%.64s-%" PRIu64 "-%016" PRIx64,
-	         strlen(join->client_id) <= 64 ? join->client_id : "member", table->term, table->serial++);
-	snprintf(member->client_id, sizeof member->client_id, "%s", join->client_id);
+	snprintf(member->id, sizeof member->id, "%.*s-%" PRIu64 "-%016" PRIx64,
+	         kept_size(join->client_id, GROUP_TEXT_SIZE / 2), join->client_id, table->term, table->serial++);
+	snprintf(member->client_id, sizeof member->client_id, "%.*s", kept_size(join->client_id, GROUP_TEXT_SIZE - 1),
+	         join->client_id);
 	snprintf(member->host, sizeof member->host, "%s", join->host);
 	member->fresh = true;
 	table->member_count++;
@@ -432,7 +442,9 @@ int16_t group_heartbeat(struct group_table *table, struct group_claim claim, uin
 	const struct group *group = group_find(table, claim.name);
 	struct group_member *member;
 	const int16_t code = hear(group, claim, now_ms, &member);
-	return code == KAFKA_OK && group->state == GROUP_GATHERING ? KAFKA_REBALANCE_IN_PROGRESS : code;
+	if (code == KAFKA_OK && group->state == GROUP_GATHERING)
+		return KAFKA_REBALANCE_IN_PROGRESS;
+	return code;
 }
 
 int16_t group_leave(struct group_table *table, struct group_claim claim, uint64_t now_ms)
@@ -451,9 +463,11 @@ int16_t group_admit_commit(struct group_table *table, struct group_claim claim, 
 {
 	const struct group *group = group_find(table, claim.name);
 	struct group_member *member;
-	if (group == NULL && claim.generation < 0)
-		return KAFKA_OK;
+	if (group == NULL)
+		return claim.generation < 0 ? KAFKA_OK : KAFKA_UNKNOWN_MEMBER_ID;
 	const int16_t code = hear(group, claim, now_ms, &member);
 	/* While the group gathers, members commit what they have before they give up their partitions. */
-	return code == KAFKA_OK && group->state == GROUP_SYNCING ? KAFKA_REBALANCE_IN_PROGRESS : code;
+	if (code == KAFKA_OK && group->state == GROUP_SYNCING)
+		return KAFKA_REBALANCE_IN_PROGRESS;
+	return code;
 }

@@ -123,7 +123,8 @@ static void list(struct request *request)
 	const struct survey *survey = request->state;
 	struct listed *answer = request->answer;
 	/* Tools ask every broker, and add up the answers. */
-	answer->error = survey->code == KAFKA_NOT_COORDINATOR ? KAFKA_OK : survey->code;
+	if (survey->code != KAFKA_NOT_COORDINATOR)
+		answer->error = survey->code;
 	const struct group_table *table = survey->code == KAFKA_OK ? &request->kafka->coordinator->table : NULL;
 	if (table != NULL && REQUEST_ARRAY(request, answer->groups, table->count + survey->count)) {
 		answer->groups.count = 0;

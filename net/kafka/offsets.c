@@ -20,6 +20,14 @@ static bool begin_command(struct request *request, size_t count)
 	return request->command.commits != NULL;
 }
 
+/* The code for all partitions of a topic, given that for the group. */
+static int16_t check_topic(struct request *request, int16_t code, const char *topic)
+{
+	if (code != KAFKA_OK)
+		return code;
+	return topic_check(request, GATE_READERS, topic);
+}
+
 /* Adds a partition's row. Returns Kafka's code. */
 static int16_t add_row(struct request *request, const char *topic, int32_t partition, uint64_t offset)
 {
@@ -144,17 +152,17 @@ static bool plan_commit(struct request *request, int16_t code)
 	for (uint32_t i = 0; i < asked->topics.count; i++) {
 		const struct commit_topic *from = &asked->topics.items[i];
 		struct committed_topic *topic = &answer->topics.items[i];
-		const int16_t error = code != KAFKA_OK ? code : topic_check(request, GATE_READERS, from->name);
+		const int16_t error = check_topic(request, code, from->name);
 		topic->name = from->name;
 		if (!REQUEST_ARRAY(request, topic->partitions, from->partitions.count))
 			return false;
 		for (uint32_t k = 0; k < from->partitions.count; k++) {
 			const struct commit_partition *partition = &from->partitions.items[k];
+			topic->partitions.items[k] = (struct committed_partition){partition->index, error};
 			/* Kafka's -1 for "none" is SERVICE_COMMIT_NO_OFFSET. */
-			topic->partitions.items[k] = (struct committed_partition){
-				partition->index, error != KAFKA_OK ? error
-								    : add_row(request, from->name, partition->index,
-			                                                      (uint64_t)partition->offset)};
+			if (error == KAFKA_OK)
+				topic->partitions.items[k].error = add_row(request, from->name, partition->index,
+				                                           (uint64_t)partition->offset);
 		}
 	}
 	return true;
@@ -228,7 +236,7 @@ static void list_asked(struct request *request, int16_t code)
 	for (uint32_t i = 0; i < asked->topics.count; i++) {
 		const struct fetch_topic *from = &asked->topics.items[i];
 		struct fetched_topic *topic = &answer->topics.items[i];
-		const int16_t error = code != KAFKA_OK ? code : topic_check(request, GATE_READERS, from->name);
+		const int16_t error = check_topic(request, code, from->name);
 		topic->name = from->name;
 		if (!REQUEST_ARRAY(request, topic->partitions, from->partitions.count))
 			return;
