@@ -45,7 +45,10 @@ static void take_place(struct sim *sim, struct readers_place place)
 	sim->counts.events[SIM_LAPSED] += reader->holder != 0 && place.holder != 0 && place.holder != reader->holder &&
 	                                  reader->holder != READERS_WORKERS;
 	check_advance(reader, place.offset);
+	if (reader->holder == READERS_GROUP)
+		world_break(&sim->world, "reader %u is taken from its group", place.reader);
 	reader->holder = place.holder;
+	reader->idle_hours = 0;
 }
 
 void check_readers_take(struct sim *sim, const struct control *control)
@@ -63,9 +66,15 @@ void check_readers_take(struct sim *sim, const struct control *control)
 		reader->log = control->log;
 		reader->offset = reader->handled = control->offset;
 		reader->placed = sim->check.last;
+		reader->idle_hours = 0;
 		break;
 	case CONTROL_REMOVE_READER:
 		reader->removed = true;
+		if (reader->own)
+			coordinator_check_expiry(sim, control->reader);
+		break;
+	case CONTROL_COMMITS:
+		coordinator_check_commits(sim, control);
 		break;
 	case CONTROL_READER_FLAG:
 		reader->keep = control->on;
@@ -171,6 +180,7 @@ bool check_readers_shown(const struct node *node)
 			return false;
 		if (shows && (shown.log != reader->log || shown.offset != reader->offset || shown.keep != reader->keep ||
 		              shown.handled != check_acknowledged(reader) || shown.skipped != reader->skipped ||
+		              shown.of_group != reader->of_group ||
 		              shown.delivery.in_flight != reader->delivery.in_flight ||
 		              shown.delivery.attempts != reader->delivery.attempts))
 			return false;

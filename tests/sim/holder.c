@@ -69,7 +69,7 @@ uint32_t holder_any_reader(struct sim *sim)
 {
 	uint32_t found = 0;
 	for (uint32_t id = 1; id < CHECK_READERS_MAX && (found == 0 || world_chance(&sim->world, 500)); id++)
-		if (check_reader_exists(sim, id) &&
+		if (check_reader_exists(sim, id) && !sim->check.readers[id].own &&
 		    !(sim->trial.space.filling && sim->check.readers[id].log == sim->trial.space.log))
 			found = id;
 	return found;

@@ -75,6 +75,7 @@ static void begin(struct sim *sim)
 	holder_start(sim);
 	worker_start(sim);
 	producer_start(sim);
+	coordinator_start(sim);
 }
 
 static void end(struct sim *sim)

@@ -123,7 +123,7 @@ bool look_holder(const struct cluster *cluster, uint32_t reader, uint64_t *token
 		return false;
 	*token = readers_row(&cluster->logs.served.readers, reader)->holder;
 	*pid = holder.worker.pid;
-	return true;
+	return *token != READERS_GROUP;
 }
 
 void look_fail(struct cluster *cluster)

@@ -162,6 +162,7 @@ static const char *const event_names[SIM_EVENT_COUNT] = {
 	[SIM_MERGED] = "merged",       [SIM_REPAIRED] = "repaired", [SIM_FETCHED] = "fetched",
 	[SIM_INSTALLED] = "installed", [SIM_PACK_ROT] = "pack_rot", [SIM_GRANTED] = "granted",
 	[SIM_LAPSED] = "lapsed",       [SIM_ADVANCED] = "advanced", [SIM_KEPT] = "kept",
+	[SIM_COMMITTED] = "committed", [SIM_IDLED] = "idled",
 	[SIM_WORKED] = "worked",       [SIM_PASSED] = "passed",     [SIM_FAILED] = "failed",
 	[SIM_RESUMED] = "resumed",     [SIM_SET_ASIDE] = "set_aside",
 	[SIM_HUNG] = "hung",           [SIM_SKIPPED] = "skipped",   [SIM_PRODUCED] = "produced",

@@ -8,6 +8,7 @@
 #include "tests/sim/check.h"
 #include "tests/sim/client.h"
 #include "tests/sim/faults.h"
+#include "tests/sim/coordinator.h"
 #include "tests/sim/holder.h"
 #include "tests/sim/net.h"
 #include "tests/sim/node.h"
@@ -38,6 +39,8 @@ enum sim_event {
 	SIM_SKIPPED,  /* records that a reader had not handled, by a trim */
 	SIM_ADVANCED, /* a reader's place */
 	SIM_KEPT,     /* retention stopped at a reader's place */
+	SIM_COMMITTED, /* a group's offset */
+	SIM_IDLED,     /* a group's reader, until it was removed */
 	SIM_WORKED,   /* a worker has acknowledged the record at its reader's place */
 	SIM_PASSED,   /* or one above it */
 	SIM_FAILED,   /* an attempt */
@@ -106,6 +109,7 @@ struct sim {
 	unsigned client_count;
 	struct holder holders[HOLDERS_MAX];
 	unsigned holder_count;
+	struct coordinator coordinator;
 	struct worker workers[WORKERS_MAX];
 	unsigned worker_count;
 	struct producer producers[PRODUCER_COUNT_MAX];

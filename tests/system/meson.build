@@ -8,6 +8,7 @@ timeouts = {
   'many_writers': 120,
   'many_logs': 120,
   'long_names': 120,
+  'kafka_groups': 180,
   'lines': 120,
   'mount_busy': 120,
   'mount_parts': 120,

@@ -1,0 +1,152 @@
+#include "tests/sim/coordinator.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "cluster/logs/groups.h"
+#include "tests/sim/look.h"
+#include "tests/sim/sim.h"
+
+#define CREATED_MAX (CHECK_READERS_MAX / 4)
+
+/* ---- The truth ---- */
+
+static void take_row(struct sim *sim, struct commits_row row, bool own)
+{
+	struct check_reader *reader = &sim->check.readers[row.reader];
+	world_trace(&sim->world, "  reader %u of a group is at %" PRIu64 ", flags %u, idle for %u hours", row.reader,
+	            row.offset, row.flags, row.idle_hours);
+	if (row.flags & COMMITS_CREATES) {
+		*reader = (struct check_reader){
+			.log = row.log, .placed = sim->check.last, .of_group = true, .own = own};
+		sim->coordinator.created++;
+	}
+	if (row.idle_hours != 0 &&
+	    (row.idle_hours != reader->idle_hours + 1 || !reader->of_group || reader->holder != 0))
+		world_break(&sim->world, "reader %u is idle for %u hours, after %u", row.reader, row.idle_hours,
+		            reader->idle_hours);
+	if (row.offset < reader->offset) {
+		check_moved(sim, reader);
+		reader->offset = reader->handled = row.offset;
+		reader->placed = sim->check.last;
+	}
+	sim->counts.events[SIM_COMMITTED] += row.offset > reader->offset;
+	check_advance(reader, row.offset);
+	reader->idle_hours = row.idle_hours;
+	reader->holder = row.flags & COMMITS_HOLDS ? READERS_GROUP : 0;
+	reader->for_workers = false;
+}
+
+void coordinator_check_commits(struct sim *sim, const struct control *control)
+{
+	for (size_t i = 0; i < commits_count(control); i++) {
+		const struct commits_row row = commits_row_of(control, i);
+		if (row.reader >= CHECK_READERS_MAX)
+			world_break(&sim->world, "a group has reader %u, and not so many were asked for", row.reader);
+		else
+			take_row(sim, row, control->key_size == 1 && control->key[0] == 'g');
+	}
+}
+
+void coordinator_check_expiry(struct sim *sim, uint32_t id)
+{
+	const struct check_reader *reader = &sim->check.readers[id];
+	/* The members' monotonic clocks run a little fast or slow. */
+	const uint64_t least_us = (uint64_t)GROUPS_IDLE_HOURS_MAX * GROUPS_HOUR_MS * WORLD_MS * 4 / 5;
+	sim->counts.events[SIM_IDLED]++;
+	if (reader->idle_hours <= GROUPS_IDLE_HOURS_MAX || sim->world.now_us < reader->used_us + least_us)
+		world_break(&sim->world, "reader %u expires early", id);
+}
+
+/* ---- Committing ---- */
+
+static bool has_members(void *arg, const char *name)
+{
+	const struct sim *sim = arg;
+	return sim->coordinator.has_members && !sim->schedule.calm && !sim->schedule.hushed;
+}
+
+static void check_stored(struct sim *sim, const struct service_commit *row)
+{
+	const struct coordinator *coordinator = &sim->coordinator;
+	struct service_reader shown;
+	if (service_reader_find(coordinator->node->service, row->log, "g", &shown) != 0)
+		return;
+	struct check_reader *reader = &sim->check.readers[shown.id];
+	if (shown.offset != row->offset || !shown.of_group)
+		world_break(&sim->world, "%s has committed %" PRIu64 " for reader %u, and shows %" PRIu64,
+		            coordinator->node->name, row->offset, shown.id, shown.offset);
+	/* A deposed leader may confirm an offset that is stored already. That is no use of the reader. */
+	if (reader->idle_hours == 0)
+		reader->used_us = coordinator->sent_us;
+}
+
+static void on_committed(struct service_command *command, void *arg)
+{
+	struct sim *sim = arg;
+	struct coordinator *coordinator = &sim->coordinator;
+	const bool stored = command->status == 0 && strcmp(command->name, "g") == 0 && !node_mute(coordinator->node);
+	for (size_t i = 0; stored && i < command->commit_count; i++)
+		if (command->commits[i].status == 0 && command->commits[i].offset != SERVICE_COMMIT_NO_OFFSET)
+			check_stored(sim, &command->commits[i]);
+	coordinator->node = NULL;
+}
+
+static struct service_commit draw_row(struct node *node, const char *name)
+{
+	struct sim *sim = node->sim;
+	struct service_commit row = {.log = schedule_log(node), .offset = SERVICE_COMMIT_NO_OFFSET};
+	struct service_reader reader;
+	const bool exists = service_reader_find(node->service, row.log, name, &reader) == 0;
+	if (sim->coordinator.created < CREATED_MAX && world_chance(&sim->world, 800))
+		row.offset = world_between(&sim->world, 0, client_sees(node, row.log).next_offset + 1);
+	if (exists)
+		sim->check.readers[reader.id].moves_asked++;
+	return row;
+}
+
+static void commit(struct sim *sim, struct node *node)
+{
+	struct coordinator *coordinator = &sim->coordinator;
+	struct service_command *command = &coordinator->command;
+	struct service_state state;
+	service_state(node->service, &state);
+	*command = (struct service_command){.kind = SERVICE_COMMIT,
+	                                    .name = world_chance(&sim->world, 600) ? "g" : "r",
+	                                    .on = coordinator->has_members,
+	                                    .term = state.term,
+	                                    .commits = coordinator->rows,
+	                                    .commit_count = world_between(&sim->world, 1, COORDINATOR_ROWS_MAX)};
+	for (size_t i = 0; i < command->commit_count; i++)
+		coordinator->rows[i] = draw_row(node, command->name);
+	coordinator->life = node->life;
+	coordinator->sent_us = sim->world.now_us;
+	service_coordinate(node->service, has_members, sim);
+	coordinator->node = service_command(node->service, command, on_committed, sim) == SERVICE_PENDING ? node : NULL;
+	node_after(node);
+}
+
+static void fire(void *arg, uint64_t token)
+{
+	struct sim *sim = arg;
+	struct world *world = &sim->world;
+	struct coordinator *coordinator = &sim->coordinator;
+	if (sim->schedule.calm || sim->schedule.hushed)
+		return;
+	const struct node *out = coordinator->node;
+	struct node *node = sim_any_up(sim);
+	for (unsigned i = 0; i < 4 && node != NULL && !look_leads(node->cluster); i++)
+		node = sim_any_up(sim);
+	if (node != NULL && (out == NULL || !node_up(out) || out->life != coordinator->life))
+		commit(sim, node);
+	coordinator->has_members ^= world_chance(world, 100);
+	const bool rests = !coordinator->has_members && world_chance(world, 100);
+	world_after(world, world_between(world, 1, rests ? 15 * WORLD_SECOND : 500 * WORLD_MS), fire, sim, token);
+}
+
+void coordinator_start(struct sim *sim)
+{
+	struct world *world = &sim->world;
+	if (sim->many && sim_checks(sim, SIM_CHECK_READERS) && world_chance(world, 500))
+		world_after(world, world_between(world, 0, 5 * WORLD_SECOND), fire, sim, 0);
+}
