@@ -4,7 +4,9 @@
 
 const struct api *const apis[] = {
 	&produce_api, &fetch_api, &list_offsets_api, &metadata_api, &apis_versions, &produce_init_api,
-	COORDINATOR_APIS, NULL,
+	&login_handshake_api, &login_authenticate_api, &admin_create_topics_api, &admin_delete_topics_api,
+	&admin_create_partitions_api, &admin_delete_records_api, &admin_describe_configs_api, &admin_alter_configs_api,
+	&admin_revise_configs_api, COORDINATOR_APIS, NULL,
 };
 
 const struct api *apis_find(int16_t key)

@@ -56,7 +56,7 @@ static bool is_stranger(const struct connection *connection)
 static bool admit(struct connection *connection)
 {
 	const int64_t size = schema_load(connection->prefix, sizeof connection->prefix);
-	const char *const flaw = size < HEADER_SIZE_MIN || size > KAFKA_REQUEST_SIZE_MAX
+	const char *const flaw = size < (connection->bare_token ? 2 : HEADER_SIZE_MIN) || size > KAFKA_REQUEST_SIZE_MAX
 	                                 ? "a request has over 16 MiB, or the client does not speak Kafka's protocol"
 	                         : size > KAFKA_SMALL_SIZE && is_stranger(connection)
 	                                 ? "a request before the login has over 32 KiB"

@@ -3,6 +3,7 @@ kafka_lib = static_library('kafka',
   'apis.c', 'batch.c', 'codec.c', 'codes.c', 'conn.c', 'listener.c', 'request.c', 'schema.c', 'topic.c',
   'fetch.c', 'list_offsets.c', 'metadata.c', 'produce.c',
   'coordinator.c', 'group.c', 'group_admin.c', 'group_name.c', 'membership.c', 'offsets.c',
+  'admin.c', 'admin_configs.c', 'admin_delete.c', 'admin_topics.c', 'login.c',
   include_directories: root, implicit_include_directories: false,
   dependencies: [error_dep, service_dep, gate_dep, auth_dep, observe_dep, trace_dep, tls_dep, channel_dep, kafka_codec_deps,
     isal_dep, dependency('libuv')])

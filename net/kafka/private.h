@@ -9,6 +9,7 @@
  *   topic.c          topics and partitions as logs
  *   metadata.c, produce.c, fetch.c, list_offsets.c    a request each, with its messages
  *   coordinator.h    consumer groups
+ *   login.c          SASL                      admin*.c  creating, changing and deleting topics (admin.h)
  *
  * A connection works on one request at a time, as a Kafka broker does. Only Produce requests overlap, and they are answered
  * in order. A request always runs to its answer, even if its client has gone: so its connection outlives it. */
@@ -64,6 +65,7 @@ struct kafka {
 	uint64_t warn_ms;        /* metadata.c: when brokers may be warned of again */
 	uint64_t confirmed_term; /* fetch.c: in which this leader's ends of the logs were confirmed */
 	struct coordinator *coordinator; /* NULL before the first request about groups */
+	struct topic_hiding *hidden;
 	/* produce.c */
 	struct batch_unpacker unpacker;
 	struct request *stalled, **stalled_last; /* wait for room in the service's queue, or for the next tick */
@@ -79,6 +81,8 @@ struct connection {
 	struct connection *next, **place;
 	struct channel *channel;   /* NULL: closed */
 	struct gate_caller caller; /* AUTH_NOBODY until it has logged in */
+	const struct login_mechanism *mechanism; /* login.c: of the token that is expected; NULL: none is */
+	bool bare_token;                         /* it comes without a request's header */
 	uint64_t since_ms, used_ms;
 	/* Input: the size of the next request, that request, and bytes that have to wait. */
 	unsigned char prefix[4];
@@ -224,6 +228,22 @@ int16_t topic_check(struct request *request, unsigned action, const char *topic)
 /* Creates the partitions from `first` up to `count`, highest first so that they appear together. The topic is borrowed
  * meanwhile. Returns and ends as request_command does; -EEXIST only if partition `first` exists. */
 int topic_create(struct request *request, const char *topic, uint32_t first, uint32_t count, request_cb then);
+/* Makes topic_find miss a topic, and topic_create refuse it with -EAGAIN, until topic_reveal. Both arguments are borrowed
+ * meanwhile. Revealing one that is all zeros does nothing. */
+struct topic_hiding {
+	const char *topic;
+	struct topic_hiding *next, **place;
+};
+void topic_hide(struct kafka *kafka, struct topic_hiding *hiding, const char *topic);
+void topic_reveal(struct topic_hiding *hiding);
+
+/* ---- login.c, admin*.c ---- */
+
+/* Takes the token that follows version 0 of SaslHandshake, and answers it or closes the connection. */
+void login_take_bare(struct connection *connection, const void *message, uint32_t size);
+extern const struct api login_handshake_api, login_authenticate_api, admin_create_topics_api, admin_delete_topics_api,
+	admin_create_partitions_api, admin_delete_records_api, admin_describe_configs_api, admin_alter_configs_api,
+	admin_revise_configs_api;
 
 /* ---- metadata.c ---- */
 

@@ -82,6 +82,9 @@ static const char *decode(struct request *request, char text[SERVICE_REASON_SIZE
 	}
 	if (!api->open && request->connection->caller.principal.kind == AUTH_NOBODY)
 		return "it has not logged in: a certificate or SASL is needed";
+	/* Clients log in only when they connect, and may have a newer token by now. */
+	if (!api->open && gate_token_has_ended(&request->connection->caller))
+		return "its token has expired or was revoked";
 	request->asked = request_allocate(request, api->request != NULL ? api->request->size : 0);
 	int rc = request->failed        ? -ENOMEM
 	         : api->request != NULL ? schema_decode(&input, api->request, header.version, request->asked)
@@ -101,6 +104,11 @@ void request_start(struct request *request)
 {
 	struct connection *connection = request->connection;
 	char text[SERVICE_REASON_SIZE];
+	if (connection->bare_token) {
+		login_take_bare(connection, request->bytes, request->size);
+		request_destroy(request);
+		return;
+	}
 	const char *flaw = decode(request, text);
 	if (flaw != NULL) {
 		conn_close(connection, OBSERVE_MALFORMED, flaw);

@@ -1,6 +1,8 @@
 /* A topic is the log of its name, and its further partitions are the logs NAME@1, NAME@2 and so on, up to the first gap. */
 #include "net/kafka/private.h"
 
+#include "base/chain/chain.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -39,9 +41,30 @@ int32_t topic_of_log(const char *name, char topic[SERVICE_LOG_NAME_SIZE])
 	return name[size] == '\0' ? 0 : (int32_t)strtol(name + size + 1, NULL, 10);
 }
 
+void topic_hide(struct kafka *kafka, struct topic_hiding *hiding, const char *topic)
+{
+	hiding->topic = topic;
+	CHAIN_JOIN(kafka->hidden, hiding, next, place);
+}
+
+void topic_reveal(struct topic_hiding *hiding)
+{
+	CHAIN_LEAVE(hiding, next, place);
+}
+
+static bool is_hidden(const struct kafka *kafka, const char *topic)
+{
+	const struct topic_hiding *hiding = kafka->hidden;
+	while (hiding != NULL && strcmp(hiding->topic, topic) != 0)
+		hiding = hiding->next;
+	return hiding != NULL;
+}
+
 int topic_find(const struct kafka *kafka, const char *topic, int32_t partition, struct service_log *log)
 {
 	char name[SERVICE_LOG_NAME_SIZE];
+	if (is_hidden(kafka, topic))
+		return -ENOENT;
 	return topic_log_name(topic, partition, name) != NULL ? service_log_find(kafka->service, name, log) : -ENOENT;
 }
 
@@ -58,7 +81,11 @@ int16_t topic_check(struct request *request, unsigned action, const char *topic)
 {
 	if (topic_flaw(topic) != NULL)
 		return KAFKA_INVALID_TOPIC;
-	return codes_of(gate_check(&request->connection->caller, action, topic));
+	const int rc = gate_check(&request->connection->caller, action, topic);
+	/* It ended while the request waited. The client logs in again, as in request.c. */
+	if (rc != 0 && !request->connection->dropping && gate_token_has_ended(&request->connection->caller))
+		conn_close(request->connection, OBSERVE_UNTRUSTED, "its token has expired or was revoked");
+	return codes_of(rc);
 }
 
 /* ---- Creating ---- */
@@ -101,7 +128,10 @@ int topic_create(struct request *request, const char *topic, uint32_t first, uin
 	for (uint32_t i = first; i < count; i++)
 		missing += topic_find(request->kafka, topic, (int32_t)i, &log) != 0;
 	service_state(request->kafka->service, &state);
-	const int rc = request->creation == NULL ? -ENOMEM : state.log_count + missing > SERVICE_LOGS_MAX ? -EMLINK : 0;
+	const int rc = request->creation == NULL                      ? -ENOMEM
+	               : is_hidden(request->kafka, topic)             ? -EAGAIN
+	               : state.log_count + missing > SERVICE_LOGS_MAX ? -EMLINK
+	                                                              : 0;
 	request->command = (struct service_command){.kind = SERVICE_CREATE_LOG, .name = topic, .status = rc};
 	request->denied = false;
 	if (rc != 0)

@@ -29,10 +29,22 @@ static int refuse(struct gate_caller *caller, int status, const char *sentence)
 	return status;
 }
 
+static int take_bearer(struct gate_caller *caller, const char *text, size_t size)
+{
+	struct clog_error err = {0};
+	if (caller->policy->access == NULL)
+		return refuse(caller, -EKEYREJECTED, "this member knows of no tokens");
+	if (size > AUTH_BEARER_SIZE_MAX)
+		return refuse(caller, -EKEYREJECTED, "the token is larger than any may be");
+	const int rc = auth_access_bearer(caller->policy->access, text, size, caller->name, &caller->principal, &err);
+	if (rc == -EAGAIN)
+		return refuse(caller, rc, "this member does not know the tokens yet");
+	return rc == 0 ? 0 : refuse(caller, -EKEYREJECTED, err.text);
+}
+
 static int take_token(struct gate_caller *caller, const char *text, size_t size)
 {
 	static const char scheme[] = "bearer ";
-	struct clog_error err = {0};
 	size_t skip = sizeof scheme - 1;
 	caller->token_flaw = "invalid_request";
 	if (caller->has_token || text == NULL)
@@ -43,23 +55,38 @@ static int take_token(struct gate_caller *caller, const char *text, size_t size)
 	caller->token_flaw = "invalid_token";
 	while (skip < size && text[skip] == ' ')
 		skip++;
-	if (caller->policy->access == NULL)
-		return refuse(caller, -EKEYREJECTED, "this member knows of no tokens");
-	if (size - skip > AUTH_BEARER_SIZE_MAX)
-		return refuse(caller, -EKEYREJECTED, "the token is larger than any may be");
-	const int rc = auth_access_bearer(caller->policy->access, text + skip, size - skip, caller->name,
-	                                  &caller->principal, &err);
-	if (rc == -EAGAIN)
-		return refuse(caller, rc, "this member does not know the tokens yet");
-	return rc == 0 ? 0 : refuse(caller, -EKEYREJECTED, err.text);
+	return take_bearer(caller, text + skip, size - skip);
+}
+
+static int note_token(struct gate_caller *caller, int status)
+{
+	caller->token_status = status;
+	caller->has_token = true;
+	if (status != 0)
+		caller->principal = (struct auth_principal){.kind = AUTH_NOBODY};
+	return status;
 }
 
 void gate_token(struct gate_caller *caller, const char *text, size_t size)
 {
-	caller->token_status = take_token(caller, text, size);
-	caller->has_token = true;
-	if (caller->token_status != 0)
-		caller->principal = (struct auth_principal){.kind = AUTH_NOBODY};
+	note_token(caller, take_token(caller, text, size));
+}
+
+int gate_login(struct gate_caller *caller, const char *token, size_t size)
+{
+	return note_token(caller, take_bearer(caller, token, size)) == 0 ? 0 : gate_check(caller, GATE_ANY, NULL);
+}
+
+static bool is_over(const struct auth_principal *principal)
+{
+	return principal->until_s != 0 && principal->until_s <= (uint64_t)time(NULL);
+}
+
+bool gate_token_has_ended(const struct gate_caller *caller)
+{
+	/* A token of clog's has some right for as long as it exists. */
+	return is_over(&caller->principal) || (caller->principal.kind == AUTH_TOKEN &&
+	                                       auth_authorize_any(caller->policy, &caller->principal, NULL) == -EACCES);
 }
 
 static int authorize(const struct gate_caller *caller, unsigned action, const char *log)
@@ -96,7 +123,7 @@ int gate_check(struct gate_caller *caller, unsigned action, const char *log)
 		return refuse(caller, rc, "this member does not know yet who may do what");
 	if (principal->kind == AUTH_NOBODY)
 		return refuse(caller, -EKEYREJECTED, "a certificate or a token is needed");
-	if (principal->until_s != 0 && principal->until_s <= (uint64_t)time(NULL))
+	if (is_over(principal))
 		return refuse(caller, -EKEYREJECTED, "the token's time is over");
 	auth_refusal_on(caller->policy, principal, name, log, caller->refusal);
 	return -EACCES;

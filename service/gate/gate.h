@@ -33,6 +33,11 @@ void gate_init(struct gate_caller *caller, const char *door, struct service *ser
 /* Takes the value of an authorization header; NULL stands for several. The token replaces the connection's principal, even
  * if it is invalid. */
 void gate_token(struct gate_caller *caller, const char *text, size_t size);
+/* The same for a bare token that serves a whole connection; it also replaces an earlier one. Returns as gate_check, but
+ * does not ask for any right. */
+int gate_login(struct gate_caller *caller, const char *token, size_t size);
+/* Whether the caller's token has expired or was revoked since. Every check fails then. */
+bool gate_token_has_ended(const struct gate_caller *caller);
 
 /* Whether the caller may do the action on the log with that name; NULL: on some log. Emits nothing. */
 bool gate_has(const struct gate_caller *caller, unsigned action, const char *log);

@@ -1,6 +1,7 @@
-"""Every command, tried with every right on the mount, over HTTP and over gRPC."""
+"""Every command, tried with every right on the mount, over HTTP, gRPC and Kafka's protocol."""
 
 import collections
+import contextlib
 import errno
 import http.client
 import os
@@ -13,6 +14,7 @@ import member
 import stubs
 import users
 from cluster import clog
+from kafka_raw import PORT, Raw, batch, record
 from stubs import clog_pb2
 from users import GROUP, OWNER, OWNING, User
 from wait import until
@@ -40,24 +42,29 @@ def write(text):
     return lambda path: users.write(path, text)
 
 
-# command: its name in events; None if it changes nothing. rights: each of them suffices. mount, http, grpc: the call,
-# or None if that interface has none. The log a has the reader r, and the reader k with keep; the log b is empty.
-Row = collections.namedtuple("Row", "command rights mount http grpc")
+# command: its name in events; None if it changes nothing. rights: each of them suffices. mount, http, grpc, kafka: the
+# call, or None if that interface has none. The log a has the reader r, and the reader k with keep; the log b is empty.
+Row = collections.namedtuple("Row", "command rights mount http grpc kafka", defaults=[None])
 A = "/v1/logs/a"
 DEAD_LETTER = b"attempts=2 dead_letter=log"
 CREATE_READER = ((os.mkdir, "a/readers/new"), ("PUT", A + "/readers/new"), reader("CreateReader", "new"))
 ROWS = [
-    Row(None, "consume", (users.read, "a/next"), ("GET", A + "/records?limit=1"), on(END, log="a")),
+    Row(None, "consume", (users.read, "a/next"), ("GET", A + "/records?limit=1"), on(END, log="a"),
+        ("offset", "a", -1)),
+    Row(None, "produce", None, None, None, ("produce", "a", batch(record(b"x")))),
     Row(None, "consume", (os.listdir, "a/readers"), ("GET", A + "/readers"), reader("ListReaders")),
     Row(None, "produce", None, None, ("OpenSession", clog_pb2.OpenSessionRequest(key=7))),
-    Row(None, "produce consume observe admin", (os.listdir, "a"), None, log("FindLog", "a")),
-    Row("trim", "admin", (write(b"0"), "a/first"), ("DELETE", A + "/records?below=0"), on(TRIM, log="a")),
+    Row(None, "produce consume observe admin", (os.listdir, "a"), None, log("FindLog", "a"), ("topic", "a")),
+    Row("trim", "admin", (write(b"0"), "a/first"), ("DELETE", A + "/records?below=0"), on(TRIM, log="a"),
+        ("delete_records", "a", 0)),
     Row("retain", "admin", (write(b"all\n"), "a/retention"), ("PUT", A + "/retention", b'{"bytes":0,"seconds":0}'),
-        on(RETAIN, log="a")),
+        on(RETAIN, log="a"), ("edit", "a", ("retention.ms", 0, "3600000"))),
     Row("whole_parts", "admin", (write(b"1"), "a/whole_parts"), ("PUT", A + "/whole_parts", b"true"),
         log("SetWholeParts", "a", whole_parts=True)),
-    Row("create_log", "admin", (os.mkdir, "c"), ("PUT", "/v1/logs/c"), log("CreateLog", "c")),
-    Row("remove_log", "admin", (os.rmdir, "b"), ("DELETE", "/v1/logs/b"), log("RemoveLog", "b")),
+    Row("create_log", "admin", (os.mkdir, "c"), ("PUT", "/v1/logs/c"), log("CreateLog", "c"),
+        ("create_topic", "c")),
+    Row("remove_log", "admin", (os.rmdir, "b"), ("DELETE", "/v1/logs/b"), log("RemoveLog", "b"),
+        ("delete_topic", "b")),
     Row("create_reader", "consume", *CREATE_READER),
     Row("move_reader", "consume", (write(b"1"), "a/readers/r/offset"), ("PUT", A + "/readers/r/offset", b"1"),
         reader("MoveReader", "r", offset=1)),
@@ -103,6 +110,7 @@ class Commands(member.MemberTest):
         super().setUp()
         self.host = f"127.{random.randint(1, 254)}.{random.randint(0, 254)}.1"
         self.member.options = ("--grpc", self.host + ":8400", "--http", self.host + ":7480",
+                               "--kafka", f"{self.host}:{PORT}",
                                "--owner", f"{OWNER}:{GROUP}", "--mode", "0660", "--allow-other")
         os.chmod(self.member.folder, 0o755)
         self.member.start()
@@ -136,6 +144,13 @@ class Commands(member.MemberTest):
             return "done"
         except grpc.RpcError as error:
             return "denied" if error.code() == grpc.StatusCode.PERMISSION_DENIED else error.code()
+
+    def by_kafka(self, right, method, *arguments):
+        with contextlib.closing(Raw(self.host)) as raw:
+            self.assertEqual(raw.log_in("PLAIN", "\0any\0" + self.tokens[right])[0], 0)
+            found = getattr(raw, method)(*arguments)
+        error = found if isinstance(found, int) else found[0]
+        return {0: "done", 29: "denied"}.get(error, error)
 
     def events(self, start, name):
         """The fields of the events since a position in the member's output whose names begin so."""
@@ -192,7 +207,7 @@ class Commands(member.MemberTest):
               what="they are gone")
 
     def try_all(self, door):
-        for right in RIGHTS:
+        for right in RIGHTS if getattr(FIRST_READER, door) else ():
             self.attempt(door, FIRST_READER, right)
         self.as_root(*log("CreateLog", "a"))
         for _ in range(2):
@@ -226,6 +241,9 @@ class Commands(member.MemberTest):
 
     def test_grpc(self):
         self.try_all("grpc")
+
+    def test_kafka(self):
+        self.try_all("kafka")
 
 
 if __name__ == "__main__":

@@ -4,12 +4,13 @@ import io
 import socket
 import struct
 
+from kafka.protocol import admin
 from kafka.protocol.api import Request, Response
 from kafka.protocol.fetch import FetchRequest
 from kafka.protocol.metadata import MetadataRequest
 from kafka.protocol.offset import OffsetRequest
 from kafka.protocol.produce import ProduceRequest
-from kafka.protocol.types import Int16, Int32, Int64, Schema, String
+from kafka.protocol.types import Array, Int8, Int16, Int32, Int64, Schema, String
 from kafka.record import MemoryRecords
 from kafka.record.util import calc_crc32c
 
@@ -25,6 +26,21 @@ class InitProducerResponse(Response):
 class InitProducerRequest(Request):
     API_KEY, API_VERSION, RESPONSE_TYPE = 22, 1, InitProducerResponse
     SCHEMA = Schema(("transaction", String("utf-8")), ("timeout", Int32))
+
+
+def request_kind(key, asked, answered):
+    """Version 0 of a request that kafka-python lacks, about a list of topics."""
+    response = type("Answer", (Response,), {"API_KEY": key, "API_VERSION": 0, "SCHEMA": Schema(
+        ("throttle", Int32), ("topics", Array(*(("", kind) for kind in answered))))})
+    return type("Question", (Request,), {"API_KEY": key, "API_VERSION": 0, "RESPONSE_TYPE": response, "SCHEMA": Schema(
+        ("topics", Array(*(("", kind) for kind in asked[:-1]))), ("last", asked[-1]))})
+
+
+TEXT = String("utf-8")
+DeleteRecordsRequest = request_kind(21, (TEXT, Array(("", Int32), ("", Int64)), Int32),
+                                    (TEXT, Array(("", Int32), ("", Int64), ("", Int16))))
+EditConfigsRequest = request_kind(44, (Int8, TEXT, Array(("", TEXT), ("", Int8), ("", TEXT)), Int8),
+                                  (Int16, TEXT, Int8, TEXT))
 
 
 def varint(number):
@@ -68,9 +84,11 @@ def fetch_request(topic, offsets, wait_ms=0, least=1, most=1 << 20, each=1 << 20
 
 
 class Raw:
-    def __init__(self, host="127.0.0.1"):
+    def __init__(self, host="127.0.0.1", tls=None):
         self.socket = socket.create_connection((host, PORT), 60)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        if tls:
+            self.socket = tls.wrap_socket(self.socket, server_hostname=host)
         self.input = self.socket.makefile("rb")
         self.number = 0
 
@@ -135,3 +153,26 @@ class Raw:
         answer = self.ask(InitProducerRequest(None, 0))
         assert (answer.error, answer.epoch) == (0, 0), answer
         return answer.id
+
+    def log_in(self, mechanism, message):
+        """The error, its sentence or the mechanisms on offer, and the token's lifetime. None skips the handshake."""
+        offer = mechanism and self.ask(admin.SaslHandShakeRequest[1](mechanism))
+        if offer and offer.error_code:
+            return offer.error_code, offer.enabled_mechanisms, 0
+        answer = self.ask(admin.SaslAuthenticateRequest[1](message.encode()))
+        return answer.error_code, answer.error_message, answer.session_lifetime_ms
+
+    def create_topic(self, name):
+        return self.ask(admin.CreateTopicsRequest[0]([(name, 1, 1, [], [])], 0)).topic_errors[0][1]
+
+    def delete_topic(self, name):
+        return self.ask(admin.DeleteTopicsRequest[0]([name], 0)).topic_error_codes[0][1]
+
+    def delete_records(self, topic, offset, partition=0):
+        """The error and the first offset."""
+        _, first, error = self.ask(DeleteRecordsRequest([("none", []), (topic, [(partition, offset)])], 0)).topics[1][1][0]
+        return error, first
+
+    def edit(self, topic, *edits):
+        """Each edit is a name, an operation and a value. Gives the error and its sentence."""
+        return self.ask(EditConfigsRequest([(2, topic, edits)], 0)).topics[0][:2]

@@ -98,6 +98,8 @@ timeouts = {
   'client_failover': 180,
   'false_peers': 180,
   'clog_client': 180,
+  'kafka_access': 120,
+  'kafka_admin': 120,
   'kafka_clients': 180,
   'kafka_wire': 180,
   'local': 180,

@@ -1,0 +1,112 @@
+#include "net/kafka/admin.h"
+
+#include <errno.h>
+
+#define TURN_NS 5000000u /* of work without a command; then others have their turn */
+
+int admin_refuse(struct request *request, int16_t code, const char *sentence)
+{
+	const struct admin_item *now = &((struct admin *)request->state)->now;
+	*now->error = code;
+	if (now->message != NULL)
+		*now->message = sentence;
+	else if (sentence != NULL)
+		conn_tell(request->connection, now->name, sentence);
+	return SERVICE_DONE;
+}
+
+static int16_t code_of(const struct admin *admin, int status)
+{
+	if (status == -EPROTONOSUPPORT || status == -ENOTEMPTY || status == -EBUSY || status == -EPERM)
+		return KAFKA_POLICY_VIOLATION;
+	if (status == -EINVAL)
+		return KAFKA_INVALID_REQUEST;
+	if (codes_of(status) == KAFKA_NOT_LEADER_OR_FOLLOWER)
+		return admin->elsewhere;
+	return codes_of(status);
+}
+
+bool admin_begin(struct request *request, unsigned action, bool anywhere)
+{
+	const struct admin *admin = request->state;
+	struct gate_caller *caller = &request->connection->caller;
+	const char *const flaw = topic_flaw(admin->now.name);
+	const int rc = flaw == NULL ? gate_check(caller, action, admin->now.name) : 0;
+	if (flaw != NULL)
+		admin_refuse(request, KAFKA_INVALID_TOPIC, flaw);
+	else if (rc != 0)
+		admin_refuse(request, code_of(admin, rc), request_copy(request, caller->refusal));
+	else if (!request->confirmed)
+		admin_refuse(request, admin->elsewhere, "this member has no contact with a leader");
+	else if (listener_stopping(request->kafka) || (!anywhere && !listener_leads(request->kafka)))
+		admin_refuse(request, admin->elsewhere, "this member does not lead, or is stopping");
+	return *admin->now.error == KAFKA_OK;
+}
+
+bool admin_find(struct request *request, int32_t partition, struct service_log *log)
+{
+	const struct admin *admin = request->state;
+	if (topic_find(request->kafka, admin->now.name, partition, log) == 0)
+		return true;
+	admin_refuse(request, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
+	             partition == 0 ? "there is no such topic" : "there is no such partition");
+	return false;
+}
+
+int admin_command(struct request *request, struct service_command command)
+{
+	request->command = command;
+	return request_command(request, admin_resume);
+}
+
+static void end_item(struct request *request)
+{
+	struct admin *admin = request->state;
+	topic_reveal(&admin->now.hiding);
+	admin->item++;
+	admin->now = (struct admin_item){0};
+}
+
+static void note_command(struct request *request)
+{
+	struct admin *admin = request->state;
+	const int status = request->command.status;
+	admin->now.commands++;
+	if (status == 0 || status == admin->now.tolerated)
+		return;
+	admin_refuse(request, code_of(admin, status), request_reason(request));
+	end_item(request);
+}
+
+static void go_on(struct request *request)
+{
+	struct admin *admin = request->state;
+	const uint64_t end_ns = uv_hrtime() + TURN_NS;
+	while (admin->item < admin->item_count && !request->failed) {
+		if (uv_hrtime() > end_ns) {
+			request_wait(request, 0, go_on);
+			return;
+		}
+		const int rc = admin->step(request);
+		if (rc == SERVICE_PENDING)
+			return;
+		if (rc == SERVICE_DONE)
+			end_item(request);
+		else
+			note_command(request);
+	}
+	topic_reveal(&admin->now.hiding);
+	request_reply(request);
+}
+
+void admin_resume(struct request *request)
+{
+	note_command(request);
+	go_on(request);
+}
+
+void admin_run(struct request *request, uint32_t count, admin_step_cb step, int16_t elsewhere)
+{
+	*(struct admin *)request->state = (struct admin){.step = step, .item_count = count, .elsewhere = elsewhere};
+	request_confirm(request, go_on);
+}

@@ -1,0 +1,182 @@
+/* DeleteTopics and DeleteRecords. */
+#include "net/kafka/admin.h"
+
+#include <errno.h>
+#include <string.h>
+
+#define COMMANDS_PER_PARTITION 8u /* on average; more means that somebody else keeps appending */
+#define TO_THE_END (-1)
+
+#define DELETION(F, A, m)                                                                                              \
+	A(m, one_string, topics, 0)                                                                                    \
+	F(m, INT32, timeout_ms, 0)
+SCHEMA(deletion, DELETION);
+
+#define DELETED_TOPIC(F, A, m)                                                                                         \
+	F(m, STRING, name, 0)                                                                                          \
+	F(m, INT16, error, 0)
+SCHEMA(deleted_topic, DELETED_TOPIC);
+
+#define DELETED(F, A, m)                                                                                               \
+	F(m, INT32, throttle_ms, 1)                                                                                    \
+	A(m, deleted_topic, topics, 0)
+SCHEMA(deleted, DELETED);
+
+#define TRIM_PARTITION(F, A, m)                                                                                        \
+	F(m, INT32, index, 0)                                                                                          \
+	F(m, INT64, offset, 0)
+SCHEMA(trim_partition, TRIM_PARTITION);
+
+#define TRIM_TOPIC(F, A, m)                                                                                            \
+	F(m, STRING, name, 0)                                                                                          \
+	A(m, trim_partition, partitions, 0)
+SCHEMA(trim_topic, TRIM_TOPIC);
+
+#define TRIM(F, A, m)                                                                                                  \
+	A(m, trim_topic, topics, 0)                                                                                    \
+	F(m, INT32, timeout_ms, 0)
+SCHEMA(trim, TRIM);
+
+#define TRIMMED_PARTITION(F, A, m)                                                                                     \
+	F(m, INT32, index, 0)                                                                                          \
+	F(m, INT64, first_offset, 0)                                                                                   \
+	F(m, INT16, error, 0)
+SCHEMA(trimmed_partition, TRIMMED_PARTITION);
+
+#define TRIMMED_TOPIC(F, A, m)                                                                                         \
+	F(m, STRING, name, 0)                                                                                          \
+	A(m, trimmed_partition, partitions, 0)
+SCHEMA(trimmed_topic, TRIMMED_TOPIC);
+
+#define TRIMMED(F, A, m)                                                                                               \
+	F(m, INT32, throttle_ms, 0)                                                                                    \
+	A(m, trimmed_topic, topics, 0)
+SCHEMA(trimmed, TRIMMED);
+
+/* ---- Topics ---- */
+
+static bool sets_aside_to(struct service *service, const struct service_reader *reader, const char *topic)
+{
+	struct service_log log;
+	char its[SERVICE_LOG_NAME_SIZE];
+	if (reader->delivery.attempts == 0 || service_log(service, reader->delivery.dead_letter, &log) != 0)
+		return false;
+	topic_of_log(log.name, its);
+	return strcmp(its, topic) == 0;
+}
+
+/* Why one of the topic's logs cannot be removed, or NULL. A topic that stays must keep all its records. */
+static const char *obstacle(struct service *service, const char *topic)
+{
+	struct service_log log;
+	if (strcmp(topic, SERVICE_DEFAULT_LOG_NAME) == 0)
+		return "the log \"log\" cannot be removed";
+	for (uint32_t slot = 0; service_log_next(service, &slot, &log);)
+		for (struct service_reader reader = {0}; service_reader_next(service, log.id, reader.name, &reader);)
+			if (sets_aside_to(service, &reader, topic))
+				return "the topic is a reader's dead-letter log: change that reader's delivery first";
+	return NULL;
+}
+
+/* Trims and removes the partitions from the last one down. After an interruption the rest is still a topic, which the client
+ * deletes again; no log is left that would bring old records into a new topic of that name. */
+static int remove_next(struct request *request)
+{
+	struct admin_item *now = &((struct admin *)request->state)->now;
+	struct service_log log;
+	char name[SERVICE_LOG_NAME_SIZE];
+	while (now->partition > 0 &&
+	       service_log_find(request->kafka->service, topic_log_name(now->name, (int32_t)now->partition - 1, name),
+	                        &log) != 0)
+		now->partition--;
+	if (now->partition == 0)
+		return SERVICE_DONE;
+	if (now->commands >= COMMANDS_PER_PARTITION * (now->partition_count - now->partition + 2))
+		return admin_refuse(request, KAFKA_POLICY_VIOLATION,
+		                    "others keep appending to the topic: stop them first");
+	now->tolerated = -ENOTEMPTY;
+	return admin_command(
+		request,
+		(struct service_command){.kind = log.first_offset < log.next_offset ? SERVICE_TRIM : SERVICE_REMOVE_LOG,
+	                                 .log = log.id,
+	                                 .offset = log.next_offset});
+}
+
+static int step_deletion(struct request *request)
+{
+	struct admin *admin = request->state;
+	struct deleted_topic *result = &((struct deleted *)request->answer)->topics.items[admin->item];
+	struct service_log log;
+	if (admin->now.commands > 0)
+		return remove_next(request);
+	result->name = ((const struct deletion *)request->asked)->topics.items[admin->item].value;
+	admin->now = (struct admin_item){.name = result->name, .error = &result->error};
+	if (!admin_begin(request, AUTH_ADMIN, false) || !admin_find(request, 0, &log))
+		return SERVICE_DONE;
+	const char *const reason = obstacle(request->kafka->service, result->name);
+	if (reason != NULL)
+		return admin_refuse(request, KAFKA_POLICY_VIOLATION, reason);
+	admin->now.partition = admin->now.partition_count = topic_partitions(request->kafka, result->name);
+	/* Only an empty log can be removed, so producers have to stop. */
+	topic_hide(request->kafka, &admin->now.hiding, result->name);
+	return remove_next(request);
+}
+
+static void start_deletion(struct request *request)
+{
+	struct deleted *answer = request->answer;
+	(void)REQUEST_ARRAY(request, answer->topics, ((const struct deletion *)request->asked)->topics.count);
+	admin_run(request, answer->topics.count, step_deletion, KAFKA_NOT_CONTROLLER);
+}
+
+/* ---- Records ---- */
+
+static int step_trim(struct request *request)
+{
+	struct admin *admin = request->state;
+	const struct trim_topic *topics = ((const struct trim *)request->asked)->topics.items;
+	struct service_log log;
+	if (admin->now.commands == 0 && admin->item > 0)
+		admin->partition++;
+	for (; admin->partition == topics[admin->topic].partitions.count; admin->partition = 0)
+		admin->topic++;
+	const struct trim_partition *asked = &topics[admin->topic].partitions.items[admin->partition];
+	struct trimmed_partition *result =
+		&((struct trimmed *)request->answer)->topics.items[admin->topic].partitions.items[admin->partition];
+	if (admin->now.commands == 0) {
+		*result = (struct trimmed_partition){asked->index, -1};
+		admin->now = (struct admin_item){.name = topics[admin->topic].name, .error = &result->error};
+	}
+	if ((admin->now.commands == 0 && !admin_begin(request, AUTH_ADMIN, false)) ||
+	    !admin_find(request, asked->index, &log))
+		return SERVICE_DONE;
+	if (admin->now.commands > 0) {
+		result->first_offset = (int64_t)log.first_offset;
+		return SERVICE_DONE;
+	}
+	const uint64_t offset = asked->offset == TO_THE_END ? log.next_offset : (uint64_t)asked->offset;
+	if (offset > log.next_offset)
+		return admin_refuse(request, KAFKA_OFFSET_OUT_OF_RANGE,
+		                    "the offset lies past the end of the partition");
+	return admin_command(request, (struct service_command){.kind = SERVICE_TRIM, .log = log.id, .offset = offset});
+}
+
+static void start_trim(struct request *request)
+{
+	const struct trim *asked = request->asked;
+	struct trimmed *answer = request->answer;
+	uint32_t count = 0;
+	(void)REQUEST_ARRAY(request, answer->topics, asked->topics.count);
+	for (uint32_t i = 0; i < asked->topics.count && !request->failed; i++) {
+		answer->topics.items[i].name = asked->topics.items[i].name;
+		(void)REQUEST_ARRAY(request, answer->topics.items[i].partitions,
+		                    asked->topics.items[i].partitions.count);
+		count += asked->topics.items[i].partitions.count;
+	}
+	admin_run(request, count, step_trim, KAFKA_NOT_LEADER_OR_FOLLOWER);
+}
+
+const struct api admin_delete_topics_api = {
+	"DeleteTopics", 20, 0, 3, &deletion_schema, &deleted_schema, sizeof(struct admin), start_deletion};
+const struct api admin_delete_records_api = {"DeleteRecords",      21,        0, 1, &trim_schema, &trimmed_schema,
+                                             sizeof(struct admin), start_trim};
