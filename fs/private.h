@@ -128,6 +128,8 @@ struct fs {
 	struct job_slot *job_slots; /* of files/job_link.c */
 	uint32_t job_slot_count;
 
+	struct stream_ahead aheads[STREAM_AHEAD_COUNT];
+
 	struct parts_table **parts; /* by the log's slot; NULL until a part is asked for */
 	bool parts_resumed;         /* the request at hand has waited for a border */
 	struct inotify *inotify;    /* NULL: watchers get no events */

@@ -14,6 +14,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
+#define CACHE_LINE_SIZE 64u
 #define GATHER_PAGES_MAX 16384u /* from the first piece to the last */
 
 static int disk_open(struct log_disk *disk, const char *path, int flags)
@@ -240,7 +241,9 @@ static bool are_resident(const struct iovec *pieces, size_t count)
 		return false;
 	for (size_t i = 0; i < count; i++) {
 		const size_t at = (size_t)((char *)pieces[i].iov_base - first);
-		__builtin_prefetch(pieces[i].iov_base);
+		/* The kernel would wait for each piece in turn. Long ones the processor fetches by itself. */
+		for (size_t k = 0; k < pieces[i].iov_len && k < page; k += CACHE_LINE_SIZE)
+			__builtin_prefetch((char *)pieces[i].iov_base + k, 0, 2);
 		for (size_t k = at / page; k * page < at + pieces[i].iov_len; k++)
 			if ((resident[k] & 1) == 0)
 				return false;

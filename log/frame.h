@@ -3,6 +3,7 @@
 #ifndef CLOG_LOG_FRAME_H
 #define CLOG_LOG_FRAME_H
 
+#include "log/bytes.h"
 #include "log/views.h"
 
 #define FRAME_HEADER_SIZE 88u
@@ -45,8 +46,17 @@ static inline uint64_t frame_item_offset(const struct frame_header *header, uint
 	return header->shown.type == LOG_RECORDS ? header->shown.first_offset + i : header->shown.first_offset;
 }
 
+/* Binds an item's checksum to its offset, so that a record in another's place fails. */
+static inline uint32_t frame_item_mask(uint64_t offset)
+{
+	return (uint32_t)((offset * 0x9e3779b97f4a7c15u) >> 32);
+}
+
 /* The CRC32C of an item's plain bytes, from its checked header. */
-uint32_t frame_item_crc(const unsigned char *bytes, uint64_t offset);
+static inline uint32_t frame_item_crc(const unsigned char *bytes, uint64_t offset)
+{
+	return take_u32(bytes + 4) ^ frame_item_mask(offset);
+}
 
 /* Items are added before their offsets are known: binds their checksums to these. bytes is the whole frame. */
 void frame_bind_items(unsigned char *items, const struct frame_header *header);

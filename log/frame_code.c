@@ -11,12 +11,6 @@
 #define FRAME_MAGIC 0x46474c43u /* "CLGF" */
 #define HEADER_CHECKSUM 84u     /* its place */
 
-/* Binds an item's checksum to its offset, so that a record in another's place fails. */
-static uint32_t mask_of(uint64_t offset)
-{
-	return (uint32_t)((offset * 0x9e3779b97f4a7c15u) >> 32);
-}
-
 /* The lowest that serves: older programs must refuse only what they cannot read. */
 static unsigned char version_of(const struct frame_header *header)
 {
@@ -52,7 +46,7 @@ void frame_bind_items(unsigned char *items, const struct frame_header *header)
 {
 	unsigned char *at = items;
 	for (uint32_t i = 0; i < header->shown.count; i++) {
-		put_u32(at + 4, take_u32(at + 4) ^ mask_of(frame_item_offset(header, i)));
+		put_u32(at + 4, take_u32(at + 4) ^ frame_item_mask(frame_item_offset(header, i)));
 		at += ITEM_HEADER_SIZE + take_u32(at);
 	}
 }
@@ -165,12 +159,7 @@ int frame_check_item(const unsigned char *bytes, size_t available, uint64_t offs
 	if (*size > LOG_RECORD_SIZE_MAX || *size > available - ITEM_HEADER_SIZE)
 		return -EBADMSG;
 	uint32_t crc = crc32c(bytes + ITEM_HEADER_SIZE, *size);
-	return take_u32(bytes + 4) == (crc ^ mask_of(offset)) ? 0 : -EBADMSG;
-}
-
-uint32_t frame_item_crc(const unsigned char *bytes, uint64_t offset)
-{
-	return take_u32(bytes + 4) ^ mask_of(offset);
+	return take_u32(bytes + 4) == (crc ^ frame_item_mask(offset)) ? 0 : -EBADMSG;
 }
 
 /* Rows stand for records that are there, of a frame that has records. */

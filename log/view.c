@@ -12,7 +12,7 @@
 #define NEAR 4096u                /* bytes: copying so many costs less than another system call */
 #define EXTENTS_MAX 4096u         /* in one read */
 #define PLAN_SIZE_MAX (4u << 20)  /* bytes of items in one read, but for the last one */
-#define REACH_SIZE_MAX (1u << 18) /* bytes that one system call reads ahead for further extents */
+#define REACH_SIZE_MAX (1u << 18) /* bytes that one system call reads or gathers for further extents */
 #define PLAN_AHEAD 12u            /* runs: each one's row of the index is a cache miss */
 #define GATHER_MIN 8u             /* extents */
 #define GATHER_MAX 128u           /* extents in one system call */
@@ -280,8 +280,8 @@ static int fetch(const struct log_read *read, struct window *window, size_t i, u
 	return window_at(window, position, size, bytes);
 }
 
-/* Copies all extents, of size bytes together, side by side into the buffer. False when they have to be fetched. */
-static bool gather(struct log_read *read, struct window *window, size_t size)
+/* Whether the extents are so scattered that the map serves better than fetching each, and there is one. */
+static bool is_gathered(struct log_read *read)
 {
 	const size_t count = read->extent_count;
 	const size_t gap = (read->extents[count - 1].position - read->extents[0].position) / count;
@@ -289,24 +289,26 @@ static bool gather(struct log_read *read, struct window *window, size_t size)
 		return false;
 	if (read->extents[count - 1].position + read->extents[count - 1].size > read->map_size)
 		read->scattered = (uint32_t)count;
-	if (read->scattered > 0 || window_grow(window, size) != 0)
-		return false;
-	for (size_t i = 0, done = 0, end = 0; i < count;) {
-		struct iovec pieces[GATHER_MAX];
-		size_t k = 0, bytes = 0;
-		for (; k < GATHER_MAX && i < count; k++, i++) {
-			const struct log_extent *extent = &read->extents[i];
-			if (extent->position < end || extent->position + extent->size > read->map_size)
-				return false;
-			end = extent->position + extent->size;
-			pieces[k] = (struct iovec){read->map + extent->position, extent->size};
-			bytes += extent->size;
-		}
-		if (!read->disk->gather(read->disk, read->buffer + done, bytes, pieces, k))
-			return false;
-		done += bytes;
+	return read->scattered == 0;
+}
+
+/* Copies some extents from the first on side by side into the buffer: so few that they stay in the processor's cache until they
+ * are joined. Returns how many; 0 when they have to be fetched. */
+static size_t gather(struct log_read *read, struct window *window, size_t first)
+{
+	struct iovec pieces[GATHER_MAX];
+	size_t count = 0, size = 0, end = 0;
+	for (; count < GATHER_MAX && first + count < read->extent_count && size < REACH_SIZE_MAX; count++) {
+		const struct log_extent *extent = &read->extents[first + count];
+		if (extent->position < end || extent->position + extent->size > read->map_size)
+			return 0;
+		end = extent->position + extent->size;
+		pieces[count] = (struct iovec){read->map + extent->position, extent->size};
+		size += extent->size;
 	}
-	return true;
+	return window_grow(window, size) == 0 && read->disk->gather(read->disk, read->buffer, size, pieces, count)
+	               ? count
+	               : 0;
 }
 
 static int run_stream(struct log_read *read, struct window *window)
@@ -315,14 +317,19 @@ static int run_stream(struct log_read *read, struct window *window)
 	for (size_t i = 0; i < read->extent_count; i++)
 		room += read->extents[i].size;
 	int rc = read_reserve_out(read, room);
-	const bool gathered = gather(read, window, room);
-	for (size_t i = 0, at = 0; rc == 0 && i < read->extent_count; i++) {
+	bool gathered = is_gathered(read);
+	for (size_t i = 0, at = 0, held = 0; rc == 0 && i < read->extent_count; i++) {
 		const struct log_extent *extent = &read->extents[i];
 		struct join join = {.size = extent->size,
 		                    .offset = read->segment->base.next_offset + extent->record,
 		                    .left = extent->count,
 		                    .to = read->out + size,
 		                    .room = room - size};
+		if (gathered && i == held) {
+			held += gather(read, window, i);
+			gathered = held > i;
+			at = 0;
+		}
 		if (gathered)
 			join.bytes = read->buffer + at;
 		else

@@ -98,6 +98,17 @@ void records_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off
 
 /* ---- stream.c ---- */
 
+/* Where a large read has ended, and what is read ahead from there. */
+struct stream_ahead {
+	uint32_t log;
+	uint64_t position;
+	uint64_t until_ms;              /* of the loop's clock; 0: the place is free */
+	struct stream_request *request; /* NULL: nothing is */
+};
+#define STREAM_AHEAD_COUNT 8
+
+/* Drops what was read ahead and has not been asked for in time; with UINT64_MAX all. Returns whether some is left. */
+bool stream_expire(struct fs *fs, uint64_t now_ms);
 void stream_open(fuse_req_t req, struct fuse_file_info *file);
 void stream_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t position);
 

@@ -1,10 +1,16 @@
-/* stream: all records joined. */
+/* stream: all records joined.
+ *
+ * The kernel does not read ahead in a file with direct_io. So when a large read continues another, the next piece is fetched and
+ * checked right after the answer, while the caller wakes up and works on it. */
 #include "fs/private.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
+
+#define AHEAD_SIZE_MIN (32u << 10) /* bytes of a read that counts as large */
+#define AHEAD_MS 1000u             /* for which a piece waits for its reader */
 
 /* A read of the stream, which the service may answer in several pieces. */
 struct stream_request {
@@ -15,11 +21,108 @@ struct stream_request {
 	char *joined;   /* the pieces so far, once there are two */
 	uint32_t size;  /* asked for, cut at the end of the stream */
 	uint32_t found; /* bytes in joined */
+	bool sequential; /* it begins where a large one has ended */
+	bool ahead;      /* it has no caller yet, */
+	bool ready;      /* and the service has answered */
 };
+
+static void read_answered(struct service_read *read, void *arg);
+
+static struct stream_request *create(struct fs *fs, uint32_t log, uint64_t position, uint32_t size)
+{
+	struct stream_request *request = calloc(1, sizeof *request);
+	if (request == NULL)
+		return NULL;
+	request->fs = fs;
+	request->size = size;
+	request->read = (struct service_read){.kind = SERVICE_STREAM, .log = log, .position = position, .size = size};
+	return request;
+}
+
+/* ---- Reading ahead ---- */
+
+/* One that is still with the service ends like a read whose caller has gone. */
+static void drop(struct fs *fs, struct stream_ahead *ahead)
+{
+	struct stream_request *request = ahead->request;
+	*ahead = (struct stream_ahead){0};
+	if (request == NULL)
+		return;
+	request->ahead = false;
+	if (request->ready) {
+		service_read_end(fs->service, &request->read);
+		free(request);
+	}
+}
+
+bool stream_expire(struct fs *fs, uint64_t now_ms)
+{
+	bool left = false;
+	for (struct stream_ahead *ahead = fs->aheads; ahead < fs->aheads + STREAM_AHEAD_COUNT; ahead++) {
+		if (now_ms >= ahead->until_ms)
+			drop(fs, ahead);
+		left = left || ahead->request != NULL;
+	}
+	return left;
+}
+
+/* Notes where a large read has ended, in the place that has waited longest. */
+static void read_ahead(const struct stream_request *last, uint64_t position)
+{
+	struct fs *fs = last->fs;
+	struct stream_ahead *ahead = fs->aheads;
+	struct service_log log;
+	if (fs->draining || fs->leaving || service_log(fs->service, last->read.log, &log) != 0 ||
+	    position >= log.stream_end)
+		return;
+	for (struct stream_ahead *other = ahead + 1; other < fs->aheads + STREAM_AHEAD_COUNT; other++)
+		ahead = other->until_ms < ahead->until_ms ? other : ahead;
+	drop(fs, ahead);
+	*ahead = (struct stream_ahead){log.id, position, uv_now(fs->poll.loop) + AHEAD_MS};
+	struct stream_request *request = last->sequential ? create(fs, log.id, position,
+	                                                           (uint32_t)MIN(last->size, log.stream_end - position))
+	                                                  : NULL;
+	const int rc = request == NULL ? -ENOMEM : service_read(fs->service, &request->read, read_answered, request);
+	if (rc < 0) {
+		free(request);
+		return;
+	}
+	request->ahead = true;
+	request->ready = rc == SERVICE_DONE;
+	if (!request->ready)
+		session_wait(fs);
+	ahead->request = request;
+	session_look(fs);
+}
+
+/* Takes what was read ahead from a position, if that is of use. *sequential: a large read has ended there. */
+static struct stream_request *take_ahead(struct fs *fs, const struct service_log *log, uint64_t position,
+                                         bool *sequential)
+{
+	struct stream_ahead *ahead = fs->aheads, *const end = ahead + STREAM_AHEAD_COUNT;
+	while (ahead < end && (ahead->until_ms == 0 || ahead->log != log->id || ahead->position != position))
+		ahead++;
+	*sequential = ahead < end;
+	if (ahead == end)
+		return NULL;
+	struct stream_request *request = ahead->request;
+	const bool failed = request != NULL && request->ready &&
+	                    (request->read.status != 0 || request->read.data_size == 0);
+	if (failed || position < log->stream_begin)
+		request = NULL;
+	else
+		ahead->request = NULL;
+	drop(fs, ahead);
+	return request;
+}
+
+/* ---- Answering ---- */
 
 static void end(struct stream_request *request)
 {
 	struct fs *fs = request->fs;
+	if (request->found == request->size && request->size >= AHEAD_SIZE_MIN)
+		read_ahead(request, request->read.position);
 	free(request->joined);
 	free(request);
 	session_answered(fs);
@@ -31,9 +134,12 @@ static bool take(struct stream_request *request)
 	const struct service_read *read = &request->read;
 	uint32_t left = request->size - request->found;
 	int status = read->status;
+	const uint32_t size = MIN(read->data_size, left); /* more may have been read ahead */
 
-	if (status == 0 && request->joined == NULL && read->data_size == left) {
-		reply_data(request->req, read->data, read->data_size); /* mostly: one piece is all of it */
+	if (status == 0 && request->joined == NULL && size == left) {
+		reply_data(request->req, read->data, size); /* mostly: one piece is all of it */
+		request->found = size;
+		request->read.position += size;
 		return true;
 	}
 	if (status == 0 && request->joined == NULL) {
@@ -46,11 +152,10 @@ static bool take(struct stream_request *request)
 		return true;
 	}
 	if (status == 0) {
-		assert(read->data_size <= left);
-		if (read->data_size > 0)
-			memcpy(request->joined + request->found, read->data, read->data_size);
-		request->found += read->data_size;
-		request->read.position += read->data_size;
+		if (size > 0)
+			memcpy(request->joined + request->found, read->data, size);
+		request->found += size;
+		request->read.position += size;
 	}
 	if (status != 0 || read->data_size == 0 || request->found == request->size) {
 		reply_data(request->req, request->joined, request->found);
@@ -58,8 +163,6 @@ static bool take(struct stream_request *request)
 	}
 	return false;
 }
-
-static void read_answered(struct service_read *read, void *arg);
 
 static void step(struct stream_request *request)
 {
@@ -82,14 +185,52 @@ static void step(struct stream_request *request)
 	end(request);
 }
 
+/* Goes on with the service's answer. */
+static void resume(struct stream_request *request)
+{
+	bool answered = request->req == NULL || take(request);
+	service_read_end(request->fs->service, &request->read);
+	if (answered)
+		end(request);
+	else
+		step(request);
+}
+
 static void read_answered(struct service_read *read, void *arg)
 {
 	struct stream_request *request = arg;
+	(void)read;
+	if (request->ahead) {
+		request->ready = true;
+		session_answered(request->fs);
+		return;
+	}
 	request->req = pending_end(&request->pending);
-	bool answered = request->req == NULL || take(request);
-	service_read_end(request->fs->service, read);
-	if (answered)
-		end(request);
+	resume(request);
+}
+
+static void begin(struct fs *fs, fuse_req_t req, const struct service_log *log, uint64_t position, uint32_t size)
+{
+	bool sequential;
+	struct stream_request *request = take_ahead(fs, log, position, &sequential);
+	if (request == NULL)
+		request = create(fs, log->id, position, size);
+	if (request == NULL) {
+		reply_error(req, -ENOMEM);
+		return;
+	}
+	const bool ahead = request->ahead;
+	request->ahead = false;
+	request->req = req;
+	request->size = size;
+	request->sequential = sequential;
+	if (ahead && !request->ready) {
+		pending_start(&request->pending, fs, req);
+		return;
+	}
+	session_wait(fs);
+	if (ahead)
+		resume(request);
 	else
 		step(request);
 }
@@ -122,19 +263,6 @@ void stream_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_
 		reply_error(req, -ESHUTDOWN);
 		return;
 	}
-	struct stream_request *request = calloc(1, sizeof *request);
-	if (request == NULL) {
-		reply_error(req, -ENOMEM);
-		return;
-	}
-	uint64_t left = length - (uint64_t)position;
-	if (size > SERVICE_READ_SIZE_MAX)
-		size = SERVICE_READ_SIZE_MAX;
-	request->fs = fs;
-	request->req = req;
-	request->size = (uint32_t)(size < left ? size : left);
-	request->read = (struct service_read){
-		.kind = SERVICE_STREAM, .log = log.id, .position = base + (uint64_t)position};
-	session_wait(fs);
-	step(request);
+	begin(fs, req, &log, base + (uint64_t)position,
+	      (uint32_t)MIN(MIN(size, SERVICE_READ_SIZE_MAX), length - (uint64_t)position));
 }

@@ -114,7 +114,8 @@ static void look(uv_timer_t *timer)
 		follow_expire(fs, uv_now(timer->loop));
 	const bool awaits_logs = logs_look(fs, uv_now(timer->loop));
 	const bool awaits_jobs = job_expire(fs, uv_now(timer->loop));
-	if (!awaits_logs && !awaits_jobs && !watches && fs->deferred == NULL &&
+	const bool reads_ahead = stream_expire(fs, uv_now(timer->loop));
+	if (!awaits_logs && !awaits_jobs && !reads_ahead && !watches && fs->deferred == NULL &&
 	    (fs->patience_ms == 0 || fs->follows == NULL))
 		uv_timer_stop(timer);
 }
@@ -130,6 +131,7 @@ static void release(struct fs *fs)
 	handle_destroy_all(fs);
 	keep_close(&fs->keep);
 	parts_finish(fs);
+	stream_expire(fs, UINT64_MAX);
 	free(fs->job_slots);
 	free(fs->request.mem);
 	free(fs->unparked);

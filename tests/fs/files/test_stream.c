@@ -160,6 +160,75 @@ static void what_stands_before_an_error_is_given_first(void **state)
 	close(fd);
 }
 
+#define PIECE 65536
+
+static char pieces[8][PIECE], piece[2 * PIECE];
+
+/* Each piece is a record. Reads the first two, so that the third is read ahead. */
+static int begin_pieces(struct mounted *m)
+{
+	for (size_t i = 0; i < sizeof pieces; i++)
+		pieces[i / PIECE][i % PIECE] = (char)(i * 2654435761u >> 9);
+	for (size_t i = 0; m->fake->count < 8; i++)
+		fake_add(m->fake, pieces[i], PIECE);
+	const int fd = open_at(m, "log/stream", O_RDONLY);
+	struct stat attr;
+	assert_int_equal(read(fd, piece, PIECE), PIECE);
+	assert_int_equal(read(fd, piece, PIECE), PIECE);
+	assert_int_equal(fstat(fd, &attr), 0); /* answered once that has begun */
+	return fd;
+}
+
+static void expect_piece(int fd, size_t position, size_t size)
+{
+	assert_int_equal(pread(fd, piece, size, (off_t)position), size);
+	assert_memory_equal(piece, (const char *)pieces + position, size);
+}
+
+static void a_large_read_that_continues_another_is_fetched_before_it_comes(void **state)
+{
+	struct mounted *m = *state;
+	const int fd = begin_pieces(m);
+	assert_int_equal(m->fake->reads, 3);
+	expect_piece(fd, 2 * PIECE, PIECE - 1);
+	expect_piece(fd, 3 * PIECE - 1, 2 * PIECE);
+	m->fake->answers = FAKE_LATER;
+	expect_piece(fd, 5 * PIECE - 1, PIECE + 1);
+	expect_piece(fd, 6 * PIECE, PIECE);
+	expect_piece(fd, 0, 100);
+	close(fd);
+}
+
+static void what_was_read_ahead_is_gone_with_a_trim(void **state)
+{
+	struct mounted *m = *state;
+	const int fd = begin_pieces(m);
+	m->fake->first = 3;
+	assert_int_equal(ERRNO(read(fd, piece, PIECE)), ESTALE);
+	close(fd);
+}
+
+static void an_error_of_reading_ahead_is_not_kept(void **state)
+{
+	struct mounted *m = *state;
+	m->fake->stream_bad = 2 * PIECE;
+	const int fd = begin_pieces(m);
+	m->fake->stream_bad = 0;
+	expect_piece(fd, 2 * PIECE, PIECE);
+	close(fd);
+}
+
+static void more_readers_than_places_to_read_ahead_get_their_own_bytes(void **state)
+{
+	struct mounted *m = *state;
+	const int fd = begin_pieces(m);
+	m->fake->answers = FAKE_LATER;
+	for (size_t reader = 0; reader < 20; reader++)
+		for (size_t i = 0; i < 3; i++)
+			expect_piece(fd, i * PIECE + reader, PIECE);
+	close(fd);
+}
+
 static void it_cannot_be_written(void **state)
 {
 	struct mounted *m = *state;
@@ -180,6 +249,10 @@ int main(void)
 		TEST(a_trim_is_seen_by_who_opens_it_later_and_fails_who_reads_below_it),
 		TEST(bytes_that_fail_their_checksum_are_an_io_error),
 		TEST(what_stands_before_an_error_is_given_first),
+		TEST(a_large_read_that_continues_another_is_fetched_before_it_comes),
+		TEST(what_was_read_ahead_is_gone_with_a_trim),
+		TEST(an_error_of_reading_ahead_is_not_kept),
+		TEST(more_readers_than_places_to_read_ahead_get_their_own_bytes),
 		TEST(it_cannot_be_written),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
