@@ -15,7 +15,7 @@ from kafka.protocol.group import HeartbeatRequest, JoinGroupRequest, LeaveGroupR
 from cluster import ClusterTest, clog
 from full_disk import fill
 from kafka_raw import ADDRESS, PORT, Raw
-from member import MemberTest, main, read, soak
+from member import MemberTest, main, read, root_only, soak
 from users import STRANGER
 from wait import until
 
@@ -285,6 +285,7 @@ class Alone(MemberTest, Steps):
         self.fill_topic(2, 1)
         self.assertEqual(self.consume(consumer, 2), [b"0.0\n", b"1.0\n"])
 
+    @root_only
     def test_a_restore_knows_which_readers_are_a_group_s(self):
         self.fill_topic(1)
         os.mkdir(self.member.path("t/readers/own"))
