@@ -55,6 +55,11 @@ paths:
       summary: Appends one record, or many as one batch.
       parameters:
         - {name: Clog-Expected-Offset, in: header, schema: {$ref: "#/components/schemas/Number"}}
+        - {name: Clog-Key, in: header, schema: {$ref: "#/components/schemas/ClogKey"}}
+        - {name: Clog-Headers, in: header, schema: {$ref: "#/components/schemas/ClogHeaders"}}
+        - {name: Clog-Producer-Time, in: header, schema: {$ref: "#/components/schemas/ClogProducerTime"}}
+        - {name: Clog-Null, in: header, schema: {$ref: "#/components/schemas/ClogNull"}}
+        - {name: Clog-Newline, in: header, schema: {$ref: "#/components/schemas/ClogNewline"}}
       requestBody:
         required: true
         content:
@@ -91,6 +96,12 @@ paths:
             Clog-Log-Id: {schema: {$ref: "#/components/schemas/Number"}}
             Clog-Offset: {schema: {$ref: "#/components/schemas/Number"}}
             Clog-Term: {schema: {$ref: "#/components/schemas/Number"}}
+            Clog-Key: {schema: {$ref: "#/components/schemas/ClogKey"}, required: false}
+            Clog-Headers: {schema: {$ref: "#/components/schemas/ClogHeaders"}, required: false}
+            Clog-Producer-Time: {schema: {$ref: "#/components/schemas/ClogProducerTime"}, required: false}
+            Clog-Null: {schema: {$ref: "#/components/schemas/ClogNull"}, required: false}
+            Clog-Newline: {schema: {$ref: "#/components/schemas/ClogNewline"}, required: false}
+            Clog-Omitted: {schema: {type: string, enum: [key, headers, "key, headers"]}, required: false, description: These are too large for headers; ask for JSON.}
           content:
             application/octet-stream: {schema: {type: string, format: binary}}
             application/json: {schema: {$ref: "#/components/schemas/Record"}}
@@ -324,6 +335,12 @@ paths:
             Clog-Receipt: {schema: {type: string}}
             Clog-Offset: {schema: {$ref: "#/components/schemas/Number"}}
             Clog-Attempt: {schema: {type: integer, minimum: 1}}
+            Clog-Key: {schema: {$ref: "#/components/schemas/ClogKey"}, required: false}
+            Clog-Headers: {schema: {$ref: "#/components/schemas/ClogHeaders"}, required: false}
+            Clog-Producer-Time: {schema: {$ref: "#/components/schemas/ClogProducerTime"}, required: false}
+            Clog-Null: {schema: {$ref: "#/components/schemas/ClogNull"}, required: false}
+            Clog-Newline: {schema: {$ref: "#/components/schemas/ClogNewline"}, required: false}
+            Clog-Omitted: {schema: {type: string, enum: [key, headers, "key, headers"]}, required: false, description: These are too large for headers; ask for JSON.}
           content:
             application/octet-stream: {schema: {type: string, format: binary}}
             application/json: {schema: {$ref: "#/components/schemas/Record"}}
@@ -433,6 +450,22 @@ components:
   schemas:
     Number: {type: integer, format: int64, minimum: 0, maximum: 9223372036854775807}
     Base64: {type: string, format: byte}
+    Bytes: {type: string, format: byte, nullable: true, description: Null differs from empty.}
+    Headers:
+      type: array
+      maxItems: 64
+      description: A record's headers, in order. Names may repeat. Each has name, or name_base64 if the name is not UTF-8 or has a NUL.
+      items:
+        type: object
+        required: [value]
+        additionalProperties: false
+        properties: {name: {type: string}, name_base64: {$ref: "#/components/schemas/Base64"}, value: {$ref: "#/components/schemas/Bytes"}}
+    ProducerTime: {type: string, format: date-time}
+    ClogKey: {type: string, description: "With application/octet-stream: the record's key, percent-encoded."}
+    ClogHeaders: {type: string, description: "With application/octet-stream: NAME=VALUE, separated by commas and percent-encoded. %null is a null value."}
+    ClogProducerTime: {type: string, format: date-time, description: "With application/octet-stream: the producer's time."}
+    ClogNull: {type: string, enum: ["true", "false"], description: "With application/octet-stream: the value is null, and the body is empty."}
+    ClogNewline: {type: string, enum: ["true", "false"], description: "With application/octet-stream: joined views show a newline after the value."}
     Offset: {type: object, required: [offset], properties: {offset: {$ref: "#/components/schemas/Number"}}, additionalProperties: false}
     BookRecord:
       type: object
@@ -443,19 +476,37 @@ components:
           type: object
           required: [value]
           additionalProperties: false
-          properties: {value: {$ref: "#/components/schemas/Base64"}, offset: {$ref: "#/components/schemas/Number"}}
+          properties:
+            value: {$ref: "#/components/schemas/Bytes"}
+            offset: {$ref: "#/components/schemas/Number"}
+            key: {$ref: "#/components/schemas/Bytes"}
+            headers: {$ref: "#/components/schemas/Headers"}
+            producer_time: {$ref: "#/components/schemas/ProducerTime"}
+            newline: {type: boolean}
     Value:
       oneOf:
         - $ref: "#/components/schemas/Base64"
-        - {type: object, required: [value], additionalProperties: false, properties: {value: {$ref: "#/components/schemas/Base64"}}}
+        - type: object
+          required: [value]
+          additionalProperties: false
+          properties:
+            value: {$ref: "#/components/schemas/Bytes"}
+            key: {$ref: "#/components/schemas/Bytes"}
+            headers: {$ref: "#/components/schemas/Headers"}
+            producer_time: {$ref: "#/components/schemas/ProducerTime"}
+            newline: {type: boolean}
     Record:
       type: object
       required: [offset, value, time]
       additionalProperties: false
       properties:
         offset: {$ref: "#/components/schemas/Number"}
-        value: {$ref: "#/components/schemas/Base64"}
+        value: {$ref: "#/components/schemas/Bytes"}
         time: {type: string, format: date-time}
+        key: {$ref: "#/components/schemas/Bytes"}
+        headers: {$ref: "#/components/schemas/Headers"}
+        producer_time: {$ref: "#/components/schemas/ProducerTime"}
+        newline: {type: boolean}
     Appended:
       type: object
       required: [offset, count]

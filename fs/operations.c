@@ -400,7 +400,7 @@ static void on_listxattr(fuse_req_t req, fuse_ino_t node, size_t size)
 	if (!caller_allowed(req, node))
 		return;
 	if (node_kind(node) == NODE_RECORD)
-		records_list_xattr(req, size);
+		records_list_xattr(fs_of(req), req, node, size);
 	else if (node_is_job(node))
 		job_list_xattr(fs_of(req), req, node, size);
 	else

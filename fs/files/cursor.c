@@ -237,9 +237,9 @@ static bool find_record(struct cursor *cursor, uint64_t request)
 	for (uint32_t next = start; service_read_next(&range, &next, &record, &data); cursor->range_position = next) {
 		if (record.offset < after.offset)
 			continue;
-		if (after.taken == 0 || after.taken < record.size)
+		if (after.taken == 0 || after.taken < record.size + record.newline)
 			break;
-		after.taken -= record.size;
+		after.taken -= record.size + record.newline;
 		after.offset++;
 	}
 	if (cursor->range_position == start)
@@ -266,7 +266,7 @@ static uint32_t gather(const struct cursor *cursor, struct keep_reader *place, u
 	if (!begun)
 		service_hold_unhandled(cursor->handle->fs->service, &cursor->hold, place->offset, &end);
 	for (uint32_t next = *position; place->offset < end && service_read_next(&range, &next, &record, &data);) {
-		const uint32_t left = record.size - place->taken, piece = MIN(left, room - used);
+		const uint32_t left = record.size + record.newline - place->taken, piece = MIN(left, room - used);
 		if (used > 0 && piece < left)
 			break;
 		memcpy(out + used, (const char *)data + place->taken, piece);

@@ -91,8 +91,8 @@ bool records_offset(const char *name, uint64_t *offset);
 void records_lookup(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name);
 void records_attr(struct fs *fs, fuse_req_t req, uint64_t node);
 void records_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file);
-/* Answer for the extended attributes of a record: what the log knows of it, as text. */
-void records_list_xattr(fuse_req_t req, size_t size);
+/* Answer for the extended attributes of a record: what the log knows of it, and those of xattr.h. */
+void records_list_xattr(struct fs *fs, fuse_req_t req, uint64_t node, size_t size);
 void records_xattr(struct fs *fs, fuse_req_t req, uint64_t node, const char *name, size_t size);
 void records_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t position);
 
@@ -127,9 +127,12 @@ void follow_resume(struct fs *fs);
 void follow_expire(struct fs *fs, uint64_t now_ms);
 /* Refuses those who wait. */
 void follow_drain(struct fs *fs);
-/* Keeps the requests of those who wait, FOLLOW_REQUEST_SIZE bytes each, for the next process, and ends them here. */
+/* Keeps the requests of those who wait, FOLLOW_REQUEST_SIZE bytes each, for the next process, and ends them here. A
+ * longer request takes a multiple of that. */
 int follow_save(struct fs *fs);
 #define FOLLOW_REQUEST_SIZE 80u
+#define FOLLOW_REQUEST_ROOM(size)                                                                                      \
+	(((size_t)(size) + FOLLOW_REQUEST_SIZE - 1) / FOLLOW_REQUEST_SIZE * FOLLOW_REQUEST_SIZE)
 
 /* ---- text.c: small files that are made when they are asked for ---- */
 

@@ -127,7 +127,7 @@ static int take_position(struct job *any)
 		return read->status == -ESTALE ? 0 : read->status;
 	if (job->run_end != 0) {
 		struct extent *last = &job->extents[job->count - 1];
-		last->end = read->record_position + read->record.size;
+		last->end = read->record_position + read->record.size + read->record.newline;
 		job->size += last->end - last->begin;
 		job->next = job->run_end;
 		job->run_end = 0;

@@ -38,6 +38,7 @@ struct job {
 	char *bytes; /* a copy of some of the file, */
 	uint64_t bytes_position;
 	size_t bytes_size;
+	struct service_bytes attributes; /* of a take's record, in the same allocation */
 };
 
 struct job_opening {

@@ -44,12 +44,16 @@ static int take_record(struct job *job)
 		kept->flags |= JOB_SHOWN; /* a record that cannot be read must not come again at full speed */
 		return read->status;
 	}
-	job->bytes = malloc(read->data_size + 1);
+	const struct service_record *record = &read->record;
+	job->bytes = malloc((size_t)record->size + record->attributes.size + 1);
 	if (job->bytes == NULL)
 		return -ENOMEM;
-	if (read->data_size > 0)
-		memcpy(job->bytes, read->data, read->data_size);
-	kept->size = job->bytes_size = read->data_size;
+	if (record->size > 0)
+		memcpy(job->bytes, read->data, record->size);
+	if (record->attributes.size > 0)
+		memcpy(job->bytes + record->size, record->attributes.data, record->attributes.size);
+	job->attributes = (struct service_bytes){job->bytes + record->size, record->attributes.size};
+	kept->size = job->bytes_size = record->size;
 	return 0;
 }
 

@@ -1,5 +1,6 @@
 #include "fs/files/job_source.h"
 
+#include "fs/files/xattr.h"
 #include "fs/mount/connection.h"
 
 #include <ctype.h>
@@ -22,8 +23,10 @@
 #define XATTR_OFFSET "user.clog.offset"
 #define XATTR_ATTEMPT "user.clog.attempt"
 
+static const char take_names[] = XATTR_OFFSET "\0" XATTR_ATTEMPT;
+
 /* The writes come last. */
-enum purpose { READ, ATTR, OFFSET, ATTEMPT, OK, WORKING };
+enum purpose { READ, ATTR, OFFSET, ATTEMPT, ATTRIBUTE, LIST, OK, WORKING };
 
 struct job_wait {
 	struct pending pending;
@@ -36,7 +39,9 @@ struct job_wait {
 	size_t size;                 /* of a read or a write; the room for an extended attribute */
 	bool nonblocking;
 	uint64_t since_ms;
-	char request[FOLLOW_REQUEST_SIZE]; /* as the kernel has sent it, unless it is a write */
+	const char *name; /* of an ATTRIBUTE, within the request */
+	size_t request_size;
+	char request[]; /* as the kernel has sent it, unless it is a write */
 };
 
 /* ---- Positions ----
@@ -132,6 +137,16 @@ static int answer(struct job_wait *wait)
 		return 0;
 	}
 	const size_t room = wait->size;
+	if (wait->purpose == LIST || wait->purpose == ATTRIBUTE) {
+		const fuse_req_t req = pending_end(&wait->pending);
+		if (wait->purpose == LIST)
+			xattr_reply_list(req, (struct service_bytes){take_names, sizeof take_names}, job->attributes,
+			                 room);
+		else
+			xattr_reply(req, job->attributes, wait->name, room);
+		end(wait);
+		return 0;
+	}
 	rc = snprintf(text, sizeof text, "%" PRIu64, wait->purpose == OFFSET ? kept->offset : kept->attempt);
 	reply_xattr(end(wait), text, (size_t)rc, room);
 	return 0;
@@ -152,9 +167,12 @@ static int answer_write(struct job_wait *wait)
 static void refuse(struct job_wait *wait, int error)
 {
 	const struct handle *handle = &wait->job->handle;
-	/* Few programs expect fstat(2) to fail with EAGAIN: their read will. */
+	const size_t room = wait->size;
+	/* Few programs expect fstat(2) or listxattr(2) to fail with EAGAIN: their read will. */
 	if (wait->purpose == ATTR && error == -EAGAIN)
 		reply_size(handle->fs, end(wait), handle->kept->node, 0);
+	else if (wait->purpose == LIST && error == -EAGAIN)
+		reply_xattr(end(wait), take_names, sizeof take_names, room);
 	else
 		reply_error(end(wait), error);
 }
@@ -226,13 +244,18 @@ static void gave_up(struct pending *pending)
 static void start(struct job *job, fuse_req_t req, const struct job_wait *asked)
 {
 	struct fs *fs = job->handle.fs;
-	struct job_wait *wait = fs->draining ? NULL : malloc(sizeof *wait), **last = &job->waits;
+	const size_t size = asked->purpose < OK ? ((const struct fuse_in_header *)fs->at_hand)->len : 0;
+	struct job_wait *wait = fs->draining ? NULL : calloc(1, sizeof *wait + FOLLOW_REQUEST_ROOM(size));
+	struct job_wait **last = &job->waits;
 	if (wait == NULL) {
 		reply_error(req, fs->draining ? -ESHUTDOWN : -ENOMEM);
 		return;
 	}
 	*wait = *asked;
 	wait->job = job;
+	wait->request_size = FOLLOW_REQUEST_ROOM(size);
+	if (wait->purpose == ATTRIBUTE)
+		wait->name = wait->request + sizeof(struct fuse_in_header) + sizeof(struct fuse_getxattr_in);
 	wait->since_ms = uv_now(fs->poll.loop);
 	wait->pending.any_signal = wait->purpose < OK;
 	wait->pending.gave_up = gave_up;
@@ -242,8 +265,7 @@ static void start(struct job *job, fuse_req_t req, const struct job_wait *asked)
 	if (wait->purpose >= OK)
 		session_wait(fs);
 	else
-		memcpy(wait->request, fs->at_hand,
-		       MIN(((const struct fuse_in_header *)fs->at_hand)->len, sizeof wait->request));
+		memcpy(wait->request, fs->at_hand, size);
 	if (wait->purpose >= OK || fs->patience_ms != 0)
 		session_look(fs);
 	pending_start(&wait->pending, fs, req);
@@ -299,15 +321,19 @@ void job_xattr(struct fs *fs, fuse_req_t req, uint64_t node, const char *name, s
 		start_by_node(job, req, OFFSET, size);
 	else if (job != NULL && strcmp(name, XATTR_ATTEMPT) == 0 && node_kind(node) == NODE_TAKE_JOB)
 		start_by_node(job, req, ATTEMPT, size);
+	else if (job != NULL && xattr_is_possible(name) && node_kind(node) == NODE_TAKE_JOB)
+		start_by_node(job, req, ATTRIBUTE, size);
 	else
 		reply_error(req, -ENODATA);
 }
 
 void job_list_xattr(struct fs *fs, fuse_req_t req, uint64_t node, size_t size)
 {
-	static const char names[] = XATTR_OFFSET "\0" XATTR_ATTEMPT;
-	const size_t names_size = node_kind(node) == NODE_TAKE_JOB ? sizeof names : sizeof XATTR_OFFSET;
-	reply_xattr(req, names, job_of(fs, node) != NULL ? names_size : 0, size);
+	struct job *job = job_of(fs, node);
+	if (job != NULL && node_kind(node) == NODE_TAKE_JOB)
+		start_by_node(job, req, LIST, size);
+	else
+		reply_xattr(req, XATTR_OFFSET, job != NULL ? sizeof XATTR_OFFSET : 0, size);
 }
 
 /* Whether the write is that word, with nothing but white space after it. */
@@ -393,7 +419,7 @@ int job_save(struct fs *fs)
 		while (job->waits != NULL) {
 			uint64_t place;
 			if (rc == 0)
-				rc = keep_add(&fs->keep, job->waits->request, sizeof job->waits->request, &place);
+				rc = keep_add(&fs->keep, job->waits->request, job->waits->request_size, &place);
 			fuse_reply_none(end(job->waits)); /* the kernel gets its answer from the next process */
 		}
 	}

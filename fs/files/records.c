@@ -1,15 +1,19 @@
 /* records: a file for each record, immutable. */
 #include "fs/private.h"
 
+#include "fs/files/xattr.h"
+
 #include <errno.h>
 #include <inttypes.h>
+#include <linux/limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-enum purpose { LOOKUP, ATTR, READ, XATTR };
+/* From READ on they need the value. XATTR is one of xattr_names; ATTRIBUTE is one of xattr.h. */
+enum purpose { LOOKUP, ATTR, LIST, ATTRIBUTE, READ, XATTR };
 
-/* The extended attributes of a record, as the kernel wants the list of them. */
+/* The extended attributes of every record, as the kernel wants the list of them. */
 static const char xattr_names[] = "user.clog.offset\0user.clog.term\0user.clog.index\0user.clog.crc32c";
 #define XATTR_PREFIX "user.clog."
 
@@ -20,8 +24,8 @@ struct record_request {
 	struct fs *fs;
 	fuse_req_t req;
 	enum purpose purpose;
-	char xattr[8]; /* its name, after the prefix */
-	size_t size;   /* of READ; of XATTR the room for the value */
+	char xattr[XATTR_NAME_MAX + 1]; /* its name; of XATTR without the prefix */
+	size_t size;                    /* of READ; else the room for an extended attribute or their list */
 	off_t position;
 };
 
@@ -55,13 +59,21 @@ static void answer(struct record_request *request, int status)
 		reply_error(request->req, request->purpose == LOOKUP && status == -ESTALE ? -ENOENT : status);
 		return;
 	}
+	if (request->purpose == LIST) {
+		xattr_reply_list(request->req, (struct service_bytes){xattr_names, sizeof xattr_names},
+		                 record->attributes, request->size);
+		return;
+	}
+	if (request->purpose == ATTRIBUTE) {
+		xattr_reply(request->req, record->attributes, request->xattr, request->size);
+		return;
+	}
 	if (request->purpose == XATTR) {
 		answer_xattr(request);
 		return;
 	}
 	if (request->purpose == READ) {
-		reply_piece(request->req, request->read.data, request->read.data_size, request->size,
-		            request->position);
+		reply_piece(request->req, request->read.data, record->size, request->size, request->position);
 		return;
 	}
 	tree_attr_begin(request->fs, node, record->time_ns, &attr);
@@ -172,9 +184,9 @@ void records_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off
 	    &(struct record_request){.purpose = READ, .read = read_of(fs, node), .size = size, .position = position});
 }
 
-void records_list_xattr(fuse_req_t req, size_t size)
+void records_list_xattr(struct fs *fs, fuse_req_t req, uint64_t node, size_t size)
 {
-	reply_xattr(req, xattr_names, sizeof xattr_names, size);
+	ask(fs, req, &(struct record_request){.purpose = LIST, .read = read_of(fs, node), .size = size});
 }
 
 void records_xattr(struct fs *fs, fuse_req_t req, uint64_t node, const char *name, size_t size)
@@ -187,5 +199,10 @@ void records_xattr(struct fs *fs, fuse_req_t req, uint64_t node, const char *nam
 		ask(fs, req, &question);
 		return;
 	}
-	reply_error(req, -ENODATA);
+	question.purpose = ATTRIBUTE;
+	snprintf(question.xattr, sizeof question.xattr, "%s", name);
+	if (xattr_is_possible(name))
+		ask(fs, req, &question);
+	else
+		reply_error(req, -ENODATA);
 }

@@ -362,14 +362,23 @@ int connection_take(struct fs *fs, const struct fs_options *options)
 	return 0;
 }
 
+static void process_saved(struct fs *fs, char *requests, uint64_t size)
+{
+	for (uint64_t at = 0, room; at + FOLLOW_REQUEST_SIZE <= size; at += room) {
+		room = FOLLOW_REQUEST_ROOM(((const struct fuse_in_header *)(requests + at))->len);
+		if (room == 0 || room > size - at)
+			return;
+		connection_process(fs, &(struct fuse_buf){.mem = requests + at, .size = room});
+	}
+}
+
 void connection_resume(struct fs *fs)
 {
 	const struct keep_head *const head = fs->keep.head;
 	char *requests = NULL;
 	job_resume(fs);
 	if (head->ended != 0 && keep_read(&fs->keep, head->waiting, head->waiting_size, &requests) == 0)
-		for (uint64_t i = 0; i + FOLLOW_REQUEST_SIZE <= head->waiting_size; i += FOLLOW_REQUEST_SIZE)
-			connection_process(fs, &(struct fuse_buf){.mem = requests + i, .size = FOLLOW_REQUEST_SIZE});
+		process_saved(fs, requests, head->waiting_size);
 	free(requests);
 	keep_clear(&fs->keep);
 	follow_resume(fs);

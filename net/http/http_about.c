@@ -2,6 +2,7 @@
 #include "net/http/private.h"
 
 #include "base/observe/observe.h"
+#include "service/attribute_text.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -65,13 +66,13 @@ static void tell_status(struct http_request *request)
 	struct service_state state;
 	struct service_health health;
 	struct service_log log;
-	char started[HTTP_TIME_SIZE];
+	char started[SERVICE_TIME_TEXT_SIZE];
 	const size_t count = list(request, members);
 	service_state(request->http->service, &state);
 	service_health(&state, &health);
 	service_log(request->http->service, SERVICE_DEFAULT_LOG, &log);
 	const struct service_member *self = find(members, count, state.self);
-	http_json_time(state.start_ns, started);
+	service_time_print(state.start_ns, started);
 	tell(request,
 	     json_pack("{s:s, s:s, s:s, s:s?, s:I, s:s?, s:s?, s:s?, s:I, s:I, s:I, s:I, s:I, s:s}", "version",
 	               CLOG_VERSION, "health", health.name, "health_text", health.text, "name", name_of(self), "id",

@@ -87,13 +87,12 @@ static void appended(struct service_append *append, void *arg)
 		http_answer_error(request, append->status, NULL);
 }
 
-static void start(struct http_request *request, const void *data, const uint32_t *sizes, uint32_t count)
+static void start(struct http_request *request, const struct service_batch *batch)
 {
 	const struct trace_scope span = trace_enter(&request->trace);
-	const struct service_batch batch = {data, sizes, count};
 	const struct service_target target = {.log = request->log, .expected = request->expected};
 	request->pending = true;
-	const int rc = service_append_to(request->http->service, &request->append, &target, &batch, appended, request);
+	const int rc = service_append_to(request->http->service, &request->append, &target, batch, appended, request);
 	if (rc == 0) {
 		request->append.span = span;
 		return;
@@ -103,32 +102,52 @@ static void start(struct http_request *request, const void *data, const uint32_t
 	http_answer_error(request, rc, service_reason(request->http->service, rc));
 }
 
-static void start_batch(struct http_request *request, int rc, const struct clog_error *err)
+/* The body is the value, and the request's headers have given the attributes. */
+static void start_one(struct http_request *request)
 {
-	if (rc == 0 && request->batch.count == 0)
-		http_answer_error(request, -EINVAL, "there is no record in it");
-	else if (rc == 0)
-		start(request, request->batch.data, request->batch.sizes, request->batch.count);
+	const uint32_t size = (uint32_t)request->body_size;
+	struct service_batch batch = {.data = request->body, .sizes = &size, .count = 1};
+	if (request->attributes != NULL) {
+		struct service_attributes attributes;
+		const struct service_bytes encoded = {request->attributes, request->attributes_size};
+		if (service_attributes_decode(&attributes, encoded) == 0 && attributes.null && size > 0) {
+			http_answer_error(request, -EINVAL, "with Clog-Null the body must be empty");
+			return;
+		}
+		batch.attributes = request->attributes;
+		batch.attribute_sizes = &request->attributes_size;
+	}
+	start(request, &batch);
+}
+
+static void start_json(struct http_request *request,
+                       int (*decode)(const char *text, size_t size, struct service_builder *batch,
+                                     struct clog_error *err))
+{
+	struct service_builder builder = {0};
+	struct clog_error err = {0};
+	int rc = request->attributes == NULL
+	                 ? decode(request->body, request->body_size, &builder, &err)
+	                 : clog_error_set(&err, -EINVAL,
+	                                  "Clog-Key and the like go with application/octet-stream: in JSON each "
+	                                  "record has its own key, headers and producer_time");
+	if (rc == 0 && builder.batch.count == 0)
+		rc = clog_error_set(&err, -EINVAL, "there is no record in it");
+	if (rc == 0)
+		start(request, &builder.batch);
 	else
-		http_answer_error(request, rc, err->text);
+		http_answer_error(request, rc, err.text);
+	service_builder_finish(&builder);
 }
 
 void http_append_run(struct http_request *request)
 {
-	struct clog_error err = {0};
-	const char *const body = request->body;
-	const size_t size = request->body_size;
-	int rc;
 	if (request->target.route == HTTP_BOOK)
-		rc = http_json_produce(body, size, &request->batch, &err);
+		start_json(request, http_json_produce);
 	else if (strncasecmp(request->content_type, "application/json", strlen("application/json")) == 0)
-		rc = http_json_list(body, size, &request->batch, &err);
+		start_json(request, http_json_list);
 	else if (strncasecmp(request->content_type, "application/x-ndjson", strlen("application/x-ndjson")) == 0)
-		rc = http_json_lines(body, size, &request->batch, &err);
-	else {
-		const uint32_t one = (uint32_t)size;
-		start(request, body, &one, 1);
-		return;
-	}
-	start_batch(request, rc, &err);
+		start_json(request, http_json_lines);
+	else
+		start_one(request);
 }

@@ -197,6 +197,9 @@ static int take_lines(struct http_request *request, struct http_lines *lines, st
 		rc = take_query(request, lines->query, err);
 	if (rc == 0)
 		rc = take_words(request, lines, err);
+	if (rc == 0 && request->method == HTTP_POST &&
+	    (request->target.route == HTTP_RECORDS || request->target.route == HTTP_BOOK))
+		rc = http_attributes_take(lines, &request->attributes, &request->attributes_size, err);
 	if (rc == 0 && request->target.has_cluster)
 		rc = check_cluster(request, err);
 	return rc == 0 ? take_upgrade(request, lines, err) : rc;

@@ -1,6 +1,7 @@
 #include "net/http/http_json.h"
 
 #include "base/error/error.h"
+#include "net/http/http_attributes.h"
 #include "net/http/http_saved.h"
 #include "service/reader_text.h"
 
@@ -11,19 +12,19 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include <jansson.h>
 #include <openssl/evp.h>
 
-#define SECOND_NS 1000000000u
+#define RECORD_FIELDS "value, key, headers, producer_time and newline"
 
-void http_batch_finish(struct http_batch *batch)
-{
-	free(batch->data);
-	free(batch->sizes);
-	*batch = (struct http_batch){0};
-}
+/* A batch while it is read. */
+struct reading {
+	struct service_builder *batch;
+	unsigned char *room; /* for the decoded bytes of one record */
+	size_t used;
+	struct clog_error *err;
+};
 
 /* ---- Base64 ---- */
 
@@ -62,49 +63,126 @@ static int decode(const char *text, size_t size, unsigned char *bytes, size_t *d
 	return 0;
 }
 
-static int reserve(struct http_batch *batch, size_t size)
+/* ---- Records ---- */
+
+/* No record of a text of that size needs more room. */
+static int reading_init(struct reading *reading, struct service_builder *batch, size_t size, struct clog_error *err)
 {
-	if (batch->data_capacity - batch->data_size < size) {
-		size_t capacity = 2 * batch->data_capacity > batch->data_size + size ? 2 * batch->data_capacity
-		                                                                     : batch->data_size + size;
-		char *data = realloc(batch->data, capacity);
-		if (data == NULL)
-			return -ENOMEM;
-		batch->data = data;
-		batch->data_capacity = capacity;
-	}
-	if (batch->sizes_capacity == batch->count) {
-		size_t capacity = 2 * batch->sizes_capacity + 1;
-		uint32_t *sizes = realloc(batch->sizes, capacity * sizeof *sizes);
-		if (sizes == NULL)
-			return -ENOMEM;
-		batch->sizes = sizes;
-		batch->sizes_capacity = capacity;
+	*reading = (struct reading){.batch = batch, .room = malloc(size / 4 * 3 + 3), .err = err};
+	return reading->room != NULL ? 0 : clog_error_set(err, -ENOMEM, "no memory");
+}
+
+static int refuse(const struct reading *reading, const char *sentence)
+{
+	return clog_error_set(reading->err, -EINVAL, "record %" PRIu32 ": %s", reading->batch->batch.count, sentence);
+}
+
+/* Takes a text in base64, or null. */
+static bool take_bytes(struct reading *reading, const json_t *json, struct service_bytes *bytes)
+{
+	unsigned char *const to = reading->room + reading->used;
+	size_t size;
+	*bytes = (struct service_bytes){0};
+	if (!json_is_string(json) || decode(json_string_value(json), json_string_length(json), to, &size) != 0)
+		return json_is_null(json);
+	*bytes = (struct service_bytes){to, (uint32_t)size};
+	reading->used += size;
+	return true;
+}
+
+static int take_headers(struct reading *reading, const json_t *list, struct service_attributes *attributes)
+{
+	static const char wanted[] = "headers is a list of {\"name\":\"TEXT\",\"value\":\"BASE64\"}";
+	if (!json_is_array(list) && !json_is_null(list))
+		return refuse(reading, wanted);
+	for (size_t i = 0; i < json_array_size(list); i++) {
+		const json_t *header = json_array_get(list, i), *text = json_object_get(header, "name");
+		struct service_bytes name = {json_string_value(text), (uint32_t)json_string_length(text)}, value;
+		if (text == NULL)
+			take_bytes(reading, json_object_get(header, "name_base64"), &name);
+		if (json_object_size(header) != 2 || name.data == NULL ||
+		    !take_bytes(reading, json_object_get(header, "value"), &value))
+			return refuse(reading, wanted);
+		if (service_attributes_add(attributes, name, value) != 0)
+			return clog_error_set(reading->err, -E2BIG, SERVICE_ATTRIBUTES_TOO_LARGE);
 	}
 	return 0;
 }
 
-static int add(struct http_batch *batch, const json_t *value, struct clog_error *err)
+static int take_time(const struct reading *reading, const json_t *json, uint64_t *time_ns)
 {
-	size_t size = json_string_length(value), decoded;
-	if (size / 4 * 3 > SERVICE_RECORD_SIZE_MAX + 2)
-		return clog_error_set(err, -EMSGSIZE, "record %" PRIu32 " is larger than %u bytes", batch->count,
+	struct clog_error cause = {0};
+	char digits[24];
+	if (json_is_null(json))
+		return 0;
+	snprintf(digits, sizeof digits, "@%lld", json_integer_value(json));
+	if (!json_is_string(json) && !json_is_integer(json))
+		return refuse(reading, "producer_time is a text such as \"2026-12-18T09:00:00Z\", or a whole number");
+	if (http_attributes_time(json_is_string(json) ? json_string_value(json) : digits, time_ns, &cause) == 0)
+		return 0;
+	return clog_error_set(reading->err, -EINVAL, "record %" PRIu32 ": producer_time: %s",
+	                      reading->batch->batch.count, cause.text);
+}
+
+static int take_field(struct reading *reading, const char *name, const json_t *json,
+                      struct service_attributes *attributes)
+{
+	if (strcmp(name, "value") == 0)
+		return 0;
+	if (strcmp(name, "key") == 0)
+		return take_bytes(reading, json, &attributes->key) ? 0 : refuse(reading, "the key is not base64");
+	if (strcmp(name, "headers") == 0)
+		return take_headers(reading, json, attributes);
+	if (strcmp(name, "producer_time") == 0)
+		return take_time(reading, json, &attributes->time_ns);
+	if (strcmp(name, "newline") != 0)
+		return refuse(reading, "the fields of a record are " RECORD_FIELDS);
+	attributes->newline = json_is_true(json);
+	return json_is_boolean(json) ? 0 : refuse(reading, "newline is true or false");
+}
+
+static int add(const struct reading *reading, struct service_bytes value, const struct service_attributes *attributes)
+{
+	struct service_builder *batch = reading->batch;
+	const uint32_t index = batch->batch.count;
+	if (index >= HTTP_BATCH_COUNT_MAX)
+		return clog_error_set(reading->err, -EMSGSIZE, "a batch has at most %u records", HTTP_BATCH_COUNT_MAX);
+	const int rc = service_builder_add(batch, value.data, value.size, attributes);
+	if (rc == -EMSGSIZE)
+		return clog_error_set(reading->err, rc, "record %" PRIu32 " is larger than %u bytes", index,
 		                      SERVICE_RECORD_SIZE_MAX);
-	if (batch->count >= HTTP_BATCH_COUNT_MAX)
-		return clog_error_set(err, -EMSGSIZE, "a batch has at most %u records", HTTP_BATCH_COUNT_MAX);
-	if (reserve(batch, size / 4 * 3 + 3) != 0)
-		return clog_error_set(err, -ENOMEM, "no memory");
-	if (decode(json_string_value(value), size, (unsigned char *)batch->data + batch->data_size, &decoded) != 0)
-		return clog_error_set(err, -EINVAL, "the value of record %" PRIu32 " is not base64", batch->count);
-	if (decoded > SERVICE_RECORD_SIZE_MAX || batch->data_size + decoded > HTTP_BATCH_SIZE_MAX)
-		return clog_error_set(err, -EMSGSIZE,
-		                      decoded > SERVICE_RECORD_SIZE_MAX ? "a record has at most %u bytes"
-		                                                        : "a batch has at most %u bytes",
-		                      decoded > SERVICE_RECORD_SIZE_MAX ? SERVICE_RECORD_SIZE_MAX
-		                                                        : HTTP_BATCH_SIZE_MAX);
-	batch->sizes[batch->count++] = (uint32_t)decoded;
-	batch->data_size += decoded;
+	if (rc != 0)
+		return clog_error_set(reading->err, rc, rc == -E2BIG ? SERVICE_ATTRIBUTES_TOO_LARGE : "no memory");
+	if (batch->data_size + batch->attributes_size > HTTP_BATCH_SIZE_MAX)
+		return clog_error_set(reading->err, -EMSGSIZE, "a batch has at most %u bytes", HTTP_BATCH_SIZE_MAX);
 	return 0;
+}
+
+static int take_record(struct reading *reading, json_t *json)
+{
+	const json_t *value = json_is_object(json) ? json_object_get(json, "value") : json;
+	struct service_attributes attributes;
+	struct service_bytes bytes;
+	const char *name;
+	json_t *field;
+	reading->used = 0;
+	service_attributes_init(&attributes);
+	attributes.null = json_is_object(json) && json_is_null(value);
+	if (!json_is_string(value) && !attributes.null)
+		return clog_error_set(reading->err, -EINVAL,
+		                      "record %" PRIu32 " is neither \"BASE64\" nor {\"value\":\"BASE64\"}",
+		                      reading->batch->batch.count);
+	if (!take_bytes(reading, value, &bytes))
+		return clog_error_set(reading->err, -EINVAL, "the value of record %" PRIu32 " is not base64",
+		                      reading->batch->batch.count);
+	json_object_foreach(json, name, field)
+	{
+		const int rc = take_field(reading, name, field, &attributes);
+		if (rc != 0)
+			return rc;
+	}
+	return attributes.null && attributes.newline ? refuse(reading, "a null value has no newline")
+	                                             : add(reading, bytes, &attributes);
 }
 
 /* ---- Reading ---- */
@@ -146,28 +224,30 @@ int http_json_parse(const char *text, size_t size, json_t **json, struct clog_er
 	return rc;
 }
 
-/* The value of the key of an object that has no other but, maybe, one more. NULL when it is not so. */
-static const json_t *only(const json_t *object, const char *key, const char *more)
+/* The value of an object's only key. NULL when it is not so. */
+static json_t *only(const json_t *object, const char *key)
 {
-	const json_t *value = json_object_get(object, key);
-	size_t count = value != NULL;
-	if (more != NULL && json_object_get(object, more) != NULL)
-		count++;
-	return count == json_object_size(object) ? value : NULL;
+	return json_object_size(object) == 1 ? json_object_get(object, key) : NULL;
 }
 
-int http_json_produce(const char *text, size_t size, struct http_batch *batch, struct clog_error *err)
+int http_json_produce(const char *text, size_t size, struct service_builder *batch, struct clog_error *err)
 {
+	struct reading reading;
 	json_t *json;
 	int rc = http_json_parse(text, size, &json, err);
 	if (rc != 0)
 		return rc;
-	const json_t *value = only(only(json, "record", NULL), "value", "offset");
-	const json_t *offset = json_object_get(json_object_get(json, "record"), "offset");
-	if (!json_is_string(value) || (offset != NULL && !json_is_integer(offset)))
+	json_t *record = only(json, "record");
+	const json_t *value = json_object_get(record, "value"), *offset = json_object_get(record, "offset");
+	/* Go writes null for a value that was never set, so here a tombstone needs its key. */
+	const bool tombstone = json_is_null(value) && json_is_string(json_object_get(record, "key"));
+	rc = reading_init(&reading, batch, size, err);
+	if ((!json_is_string(value) && !tombstone) || (offset != NULL && !json_is_integer(offset)))
 		rc = clog_error_set(err, -EINVAL, "wanted is {\"record\":{\"value\":\"BASE64\"}}");
-	else
-		rc = add(batch, value, err);
+	json_object_del(record, "offset");
+	if (rc == 0)
+		rc = take_record(&reading, record);
+	free(reading.room);
 	json_decref(json);
 	return rc;
 }
@@ -178,7 +258,7 @@ int http_json_consume(const char *text, size_t size, uint64_t *offset, struct cl
 	int rc = http_json_parse(text, size, &json, err);
 	if (rc != 0)
 		return rc;
-	const json_t *value = only(json, "offset", NULL);
+	const json_t *value = only(json, "offset");
 	if (!json_is_integer(value) || json_integer_value(value) < 0)
 		rc = clog_error_set(err, -EINVAL, "wanted is {\"offset\":N}, N from 0 to 2^63 - 1");
 	else
@@ -187,27 +267,20 @@ int http_json_consume(const char *text, size_t size, uint64_t *offset, struct cl
 	return rc;
 }
 
-static int take_record(const json_t *json, struct http_batch *batch, struct clog_error *err)
+int http_json_list(const char *text, size_t size, struct service_builder *batch, struct clog_error *err)
 {
-	const json_t *value = json_is_object(json) ? only(json, "value", NULL) : json;
-	if (!json_is_string(value))
-		return clog_error_set(err, -EINVAL,
-		                      "record %" PRIu32 " is neither \"BASE64\" nor {\"value\":\"BASE64\"}",
-		                      batch->count);
-	return add(batch, value, err);
-}
-
-int http_json_list(const char *text, size_t size, struct http_batch *batch, struct clog_error *err)
-{
+	struct reading reading;
 	json_t *json;
 	int rc = http_json_parse(text, size, &json, err);
 	if (rc != 0)
 		return rc;
+	rc = reading_init(&reading, batch, size, err);
 	if (!json_is_array(json))
 		rc = clog_error_set(err, -EINVAL,
 		                    "wanted is a list of records, each \"BASE64\" or {\"value\":\"BASE64\"}");
 	for (size_t i = 0; rc == 0 && i < json_array_size(json); i++)
-		rc = take_record(json_array_get(json, i), batch, err);
+		rc = take_record(&reading, json_array_get(json, i));
+	free(reading.room);
 	json_decref(json);
 	return rc;
 }
@@ -220,9 +293,10 @@ static bool is_empty(const char *line, size_t size)
 	return true;
 }
 
-static int take_line(const char *line, size_t size, struct http_batch *batch, struct clog_error *err)
+static int take_line(struct reading *reading, const char *line, size_t size)
 {
-	struct clog_error cause = {0};
+	const uint32_t index = reading->batch->batch.count;
+	struct clog_error cause = {0}, *err = reading->err;
 	json_t *json;
 	int rc = bound(line, size, err);
 	if (rc != 0)
@@ -231,21 +305,23 @@ static int take_line(const char *line, size_t size, struct http_batch *batch, st
 	while (first < line + size && (*first == ' ' || *first == '\t'))
 		first++;
 	if (first < line + size && *first == '[')
-		return clog_error_set(err, -EINVAL, "record %" PRIu32 " is a list: that is application/json",
-		                      batch->count);
+		return clog_error_set(err, -EINVAL, "record %" PRIu32 " is a list: that is application/json", index);
 	/* A record alone may be a text, which is no document of its own to all parsers. */
 	rc = http_saved_parse(line, size, JSON_DECODE_ANY, &json, &cause);
 	if (rc != 0)
-		return clog_error_set(err, rc, "record %" PRIu32 ": %s", batch->count, cause.text);
-	rc = take_record(json, batch, err);
+		return clog_error_set(err, rc, "record %" PRIu32 ": %s", index, cause.text);
+	rc = take_record(reading, json);
 	json_decref(json);
 	return rc;
 }
 
-int http_json_lines(const char *text, size_t size, struct http_batch *batch, struct clog_error *err)
+int http_json_lines(const char *text, size_t size, struct service_builder *batch, struct clog_error *err)
 {
 	struct http_saved saved;
+	struct reading reading = {0};
 	int rc = http_saved_take(&saved, text, size, err);
+	if (rc == 0)
+		rc = reading_init(&reading, batch, size, err);
 	size_t line_size;
 	for (size_t at = 0; rc == 0 && at < saved.size; at += line_size) {
 		const char *const line = saved.text + at;
@@ -254,53 +330,11 @@ int http_json_lines(const char *text, size_t size, struct http_batch *batch, str
 			line_size++;
 		line_size += at + line_size < saved.size;
 		if (!is_empty(line, line_size))
-			rc = take_line(line, line_size, batch, err);
+			rc = take_line(&reading, line, line_size);
 	}
+	free(reading.room);
 	http_saved_finish(&saved);
 	return rc;
-}
-
-/* ---- Writing ---- */
-
-void http_json_time(uint64_t time_ns, char text[HTTP_TIME_SIZE])
-{
-	time_t seconds = (time_t)(time_ns / SECOND_NS);
-	struct tm parts;
-	char whole[24];
-	gmtime_r(&seconds, &parts);
-	strftime(whole, sizeof whole, "%Y-%m-%dT%H:%M:%S", &parts);
-	snprintf(text, HTTP_TIME_SIZE, "%s.%09uZ", whole, (unsigned)(time_ns % SECOND_NS));
-}
-
-/* Puts a value in base64 between two texts. */
-static char *enclose(const char *before, const void *data, uint32_t data_size, const char *after, size_t *size)
-{
-	size_t before_size = strlen(before), after_size = strlen(after);
-	char *text = malloc(before_size + 4 * (((size_t)data_size + 2) / 3) + after_size + 1);
-	if (text == NULL)
-		return NULL;
-	memcpy(text, before, before_size);
-	size_t encoded = (size_t)EVP_EncodeBlock((unsigned char *)text + before_size, data, (int)data_size);
-	memcpy(text + before_size + encoded, after, after_size + 1);
-	*size = before_size + encoded + after_size;
-	return text;
-}
-
-char *http_json_record(const struct service_record *record, const void *data, const char *before, const char *after,
-                       size_t *size)
-{
-	char begin[256], end[128], time[HTTP_TIME_SIZE];
-	http_json_time(record->time_ns, time);
-	snprintf(begin, sizeof begin, "%s{\"offset\":%" PRIu64 ",\"value\":\"", before, record->offset);
-	snprintf(end, sizeof end, "\",\"time\":\"%s\"}%s", time, after);
-	return enclose(begin, data, record->size, end, size);
-}
-
-char *http_json_book(uint64_t offset, const void *data, uint32_t data_size, size_t *size)
-{
-	char end[64];
-	snprintf(end, sizeof end, "\",\"offset\":%" PRIu64 "}}\n", offset);
-	return enclose("{\"record\":{\"value\":\"", data, data_size, end, size);
 }
 
 int http_json_delivery(const char *text, size_t size, struct service_delivery *delivery, char *dead_letter,

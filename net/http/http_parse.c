@@ -190,6 +190,12 @@ static int digit_of(char byte)
 	return byte >= 'a' && byte <= 'f' ? byte - 'a' + 10 : -1;
 }
 
+int http_parse_hex(const char *digits)
+{
+	const int high = digit_of(digits[0]), low = high < 0 ? -1 : digit_of(digits[1]);
+	return low < 0 ? -1 : high << 4 | low;
+}
+
 int http_parse_decode(char *text)
 {
 	char *to = text;
@@ -198,10 +204,10 @@ int http_parse_decode(char *text)
 			*to++ = *text;
 			continue;
 		}
-		const int high = digit_of(text[1]), low = high < 0 ? -1 : digit_of(text[2]);
-		if (low < 0 || high + low == 0)
+		const int byte = http_parse_hex(text + 1);
+		if (byte <= 0)
 			return -EINVAL;
-		*to++ = (char)(high << 4 | low);
+		*to++ = (char)byte;
 		text += 2;
 	}
 	*to = '\0';

@@ -17,7 +17,7 @@ static int put_line(struct http_request *request, const struct service_record *r
 
 static int put_bytes(struct http_request *request, const struct service_record *record, const void *data)
 {
-	return http_answer_put(request, data, record->size);
+	return http_answer_put(request, data, record->size + record->newline);
 }
 
 /* The answer has begun, as one that is whole: that it is not is shown by its missing end. */

@@ -12,13 +12,31 @@
 /* A record never changes, but a log may be made anew: so its checksum is part of its tag, and of the other form's too. */
 #define TAG_SIZE 64
 
+int http_record_send(struct http_request *request, const struct service_record *record, const void *data,
+                     const char *more_headers)
+{
+	const bool json = http_answer_wanted(request, "application/json");
+	char headers[HTTP_RECORD_HEADERS_SIZE + HTTP_ATTRIBUTES_TEXT_SIZE];
+	char *const end = stpcpy(headers, more_headers);
+	if (!json && http_attributes_print(record->attributes, end) != 0)
+		return -EIO;
+	size_t size = record->size;
+	char *body = json ? http_json_record(record, data, "", "\n", &size) : malloc(size + 1);
+	if (body == NULL)
+		return -ENOMEM;
+	if (!json && size > 0)
+		memcpy(body, data, size);
+	http_answer(request, 200, json ? "application/json" : "application/octet-stream", headers, body, size);
+	return 0;
+}
+
 static void tell_record(struct http_request *request)
 {
 	const struct service_record *record = &request->read.record;
 	const bool json = http_answer_wanted(request, "application/json");
 	/* A name may pass to a new log, even within a second: then only the tag, which has the log's id, can validate. */
 	const bool lasts = request->log == SERVICE_DEFAULT_LOG || request->target.has_id;
-	char tag[TAG_SIZE], headers[512], date[HTTP_DATE_SIZE] = "", id[16] = "";
+	char tag[TAG_SIZE], headers[HTTP_RECORD_HEADERS_SIZE], date[HTTP_DATE_SIZE] = "", id[16] = "";
 	const struct http_state state = {true, tag, lasts ? (int64_t)(record->time_ns / 1000000000u) : 0};
 	if (lasts)
 		http_date_write(state.modified_s, date);
@@ -33,21 +51,15 @@ static void tell_record(struct http_request *request)
 	         record->term, request->log);
 	if (!http_answer_condition(request, &state, headers))
 		return;
-	size_t size = record->size;
-	char *body = json ? http_json_record(record, request->read.data, "", "\n", &size) : malloc(size + 1);
-	if (body == NULL) {
-		http_answer_error(request, -ENOMEM, NULL);
-		return;
-	}
-	if (!json)
-		memcpy(body, request->read.data, size);
-	http_answer(request, 200, json ? "application/json" : "application/octet-stream", headers, body, size);
+	const int rc = http_record_send(request, record, request->read.data, headers);
+	if (rc != 0)
+		http_answer_error(request, rc, NULL);
 }
 
 static void tell_book(struct http_request *request)
 {
 	size_t size;
-	char *body = http_json_book(request->read.record.offset, request->read.data, request->read.record.size, &size);
+	char *body = http_json_book(&request->read.record, request->read.data, &size);
 	if (body == NULL)
 		http_answer_error(request, -ENOMEM, NULL);
 	else

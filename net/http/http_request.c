@@ -29,9 +29,9 @@ static void release(struct http_request *request)
 {
 	request->http->bodies_size -= request->body_capacity;
 	request->http->request_count--;
-	http_batch_finish(&request->batch);
 	service_cursor_drop(&request->cursor);
 	http_admin_destroy(request->admin);
+	free(request->attributes);
 	free(request->body);
 	free(request->out);
 	free(request);

@@ -67,21 +67,13 @@ static void answer(struct http_request *request, int status)
 static int send_record(struct http_request *request, const struct service_take *take)
 {
 	const struct service_cursor *cursor = &request->cursor;
-	const bool json = http_answer_wanted(request, "application/json");
 	char receipt[HTTP_RECEIPT_SIZE], headers[HTTP_RECEIPT_SIZE + 128];
-	size_t size = cursor->record.size;
-	char *body = json ? http_json_record(&cursor->record, cursor->data, "", "\n", &size) : malloc(size + 1);
-	if (body == NULL)
-		return -ENOMEM;
-	if (!json && size > 0)
-		memcpy(body, cursor->data, size);
 	http_receipt_encode(&(struct http_receipt){take->reader, take->token, TAKE_MARK | take->attempt, take->offset},
 	                    receipt);
 	snprintf(headers, sizeof headers,
 	         "Clog-Receipt: %s\r\nClog-Offset: %" PRIu64 "\r\nClog-Attempt: %" PRIu32 "\r\n", receipt, take->offset,
 	         take->attempt);
-	http_answer(request, 200, json ? "application/json" : "application/octet-stream", headers, body, size);
-	return 0;
+	return http_record_send(request, &cursor->record, cursor->data, headers);
 }
 
 static void deliver(struct http_worker *worker)

@@ -3,9 +3,10 @@ dashboard = custom_target('dashboard', output: 'dashboard.h', command: [find_pro
   '@OUTPUT@', '@INPUT@'], input: files('dashboard/dashboard.html', 'dashboard/dashboard.css', 'dashboard/ask.js',
   'dashboard/words.js', 'dashboard/logs.js', 'dashboard/measure.js', 'dashboard/status.js', 'dashboard/graph.js', 'dashboard/watch.js',
   'dashboard/table.js', 'dashboard/overview.js', 'dashboard/readers.js', 'dashboard/tail.js', 'dashboard/history.js',
-  'dashboard/record.js', 'dashboard/start.js'))
+  'dashboard/record.js', 'dashboard/append.js', 'dashboard/start.js'))
 http_lib = static_library('http', dashboard, 'http.c', 'http_about.c', 'http_admin.c', 'http_answer.c',
-  'http_append.c', 'http_condition.c', 'http_head.c', 'http_json.c', 'http_listen.c', 'http_logs.c',
+  'http_append.c', 'http_attributes.c', 'http_condition.c', 'http_head.c', 'http_json.c', 'http_json_write.c',
+  'http_listen.c', 'http_logs.c',
   'http_origin.c', 'http_page.c', 'http_parse.c', 'http_pieces.c',
   'http_range.c', 'http_refresh.c', 'http_record.c', 'http_request.c', 'http_saved.c', 'http_tail.c', 'http_target.c', 'http_tokens.c',
   'http_consumer.c', 'http_readers.c', 'http_receipt.c', 'http_since.c',

@@ -8,6 +8,7 @@
 #include "base/channel/channel.h"
 #include "base/tls/tls.h"
 #include "net/http/http.h"
+#include "net/http/http_attributes.h"
 #include "net/http/http_condition.h"
 #include "net/http/http_json.h"
 #include "net/http/http_origin.h"
@@ -136,6 +137,8 @@ struct http_request {
 	char if_unmodified_since[HTTP_WORD_SIZE];
 	uint64_t expected;          /* SERVICE_ANYWHERE: nothing */
 	struct trace_context trace; /* of the client's span; all 0: none */
+	void *attributes;           /* of the record in the body, encoded; NULL: none */
+	uint32_t attributes_size;
 	char *body;                 /* a NUL behind it */
 	size_t body_size;
 	size_t body_max;      /* bytes that it may have */
@@ -164,7 +167,6 @@ struct http_request {
 	struct service_append append;
 	struct service_read read;
 	struct service_watch watch;
-	struct http_batch batch;
 	struct http_consumer *consumer;               /* NULL: none */
 	struct http_worker *worker;                   /* NULL: none */
 	void (*resume)(struct http_request *request); /* after a refresh, or the search for a time */
@@ -328,6 +330,10 @@ bool http_pieces_fill(struct http_request *request);
 void http_book_run(struct http_request *request);
 void http_append_run(struct http_request *request);
 void http_record_run(struct http_request *request);
+/* Answers with one record, as JSON or as its value, and with more headers. Else returns -ENOMEM or -EIO, and has not answered. */
+#define HTTP_RECORD_HEADERS_SIZE 512u /* bytes of those headers at most, their NUL included */
+int http_record_send(struct http_request *request, const struct service_record *record, const void *data,
+                     const char *more_headers);
 void http_range_run(struct http_request *request);
 /* Answers with the records from the cursor to request->end, and with more headers. */
 void http_range_send(struct http_request *request, const char *more_headers);

@@ -12,23 +12,33 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static void write_again(const struct http_batch *batch)
+static void write_again(const struct service_batch *batch)
 {
-	size_t at = 0;
-	for (uint32_t i = 0; i < batch->count && i < 16; at += batch->sizes[i++]) {
-		const struct service_record record = {.size = batch->sizes[i]};
-		struct http_batch again = {0};
+	const char *data = batch->data, *attributes = batch->attributes;
+	for (uint32_t i = 0; i < batch->count && i < 16; data += batch->sizes[i++]) {
+		const uint32_t attributes_size = batch->attribute_sizes != NULL ? batch->attribute_sizes[i] : 0;
+		const struct service_record record = {.size = batch->sizes[i],
+		                                      .attributes = {attributes, attributes_size}};
+		struct service_attributes decoded;
+		struct service_builder again = {0};
 		size_t size;
-		char *text = http_json_book(i, batch->data + at, record.size, &size);
-		assert(text != NULL && http_json_produce(text, size, &again, NULL) == 0);
-		assert(again.count == 1 && again.sizes[0] == record.size);
-		assert(record.size == 0 || memcmp(again.data, batch->data + at, record.size) == 0);
+		char *text = http_json_book(&record, data, &size);
+		assert(text != NULL && service_attributes_decode(&decoded, record.attributes) == 0);
+		if (!decoded.null || decoded.key.data != NULL) {
+			assert(http_json_produce(text, size, &again, NULL) == 0);
+			assert(again.batch.count == 1 && again.data_size == record.size);
+			assert(record.size == 0 || memcmp(again.batch.data, data, record.size) == 0);
+			assert(again.attributes_size == attributes_size);
+			assert(attributes_size == 0 ||
+			       memcmp(again.batch.attributes, attributes, attributes_size) == 0);
+		}
+		attributes = attributes_size > 0 ? attributes + attributes_size : attributes;
 		free(text);
-		http_batch_finish(&again);
+		service_builder_finish(&again);
 	}
 }
 
-static int decode(uint8_t kind, const char *text, size_t size, struct http_batch *batch)
+static int decode(uint8_t kind, const char *text, size_t size, struct service_builder *batch)
 {
 	struct clog_error err = {0};
 	uint64_t offset = 0;
@@ -36,7 +46,7 @@ static int decode(uint8_t kind, const char *text, size_t size, struct http_batch
 	         : kind % 4 == 1 ? http_json_list(text, size, batch, &err)
 	         : kind % 4 == 2 ? http_json_lines(text, size, batch, &err)
 	                         : http_json_consume(text, size, &offset, &err);
-	assert(rc == 0 || rc == -EINVAL || rc == -EMSGSIZE);
+	assert(rc == 0 || rc == -EINVAL || rc == -EMSGSIZE || rc == -E2BIG);
 	assert(rc == 0 || (err.code == rc && err.text[0] != '\0'));
 	assert(offset <= INT64_MAX);
 	return rc;
@@ -64,7 +74,7 @@ static void decode_delivery(const uint8_t *data, size_t size)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	struct http_batch batch = {0};
+	struct service_builder batch = {0};
 	if (size == 0)
 		return 0;
 	decode_delivery(data + 1, size - 1);
@@ -74,15 +84,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	memcpy(text, data + 1, size - 1);
 	if (decode(data[0], text, size - 1, &batch) == 0) {
 		size_t sum = 0;
-		for (uint32_t i = 0; i < batch.count; i++) {
-			assert(batch.sizes[i] <= SERVICE_RECORD_SIZE_MAX);
-			sum += batch.sizes[i];
+		for (uint32_t i = 0; i < batch.batch.count; i++) {
+			assert(batch.batch.sizes[i] <= SERVICE_RECORD_SIZE_MAX);
+			sum += batch.batch.sizes[i];
 		}
-		assert(batch.count <= HTTP_BATCH_COUNT_MAX && batch.data_size <= HTTP_BATCH_SIZE_MAX &&
+		assert(batch.batch.count <= HTTP_BATCH_COUNT_MAX && batch.data_size <= HTTP_BATCH_SIZE_MAX &&
 		       sum == batch.data_size);
-		write_again(&batch);
+		write_again(&batch.batch);
 	}
-	http_batch_finish(&batch);
+	service_builder_finish(&batch);
 	free(text);
 	return 0;
 }

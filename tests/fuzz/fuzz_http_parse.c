@@ -3,13 +3,39 @@
 #include <assert.h>
 #include <errno.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/error/error.h"
+#include "net/http/http_attributes.h"
 #include "net/http/http_parse.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+/* A record's attributes come back the same through the headers of an answer, unless these omit them. */
+static void take_attributes(const struct http_lines *lines)
+{
+	char headers[HTTP_ATTRIBUTES_TEXT_SIZE], text[HTTP_ATTRIBUTES_TEXT_SIZE + 32];
+	struct clog_error err = {0};
+	struct http_lines printed;
+	void *encoded, *again = NULL;
+	uint32_t size, again_size;
+	const int rc = http_attributes_take(lines, &encoded, &size, &err);
+	assert(rc == 0 || ((rc == -EINVAL || rc == -E2BIG) && err.code == rc && encoded == NULL));
+	if (encoded == NULL)
+		return;
+	assert(http_attributes_print((struct service_bytes){encoded, size}, headers) == 0);
+	const size_t text_size = (size_t)snprintf(text, sizeof text, "POST / HTTP/1.1\r\n%s\r\n", headers);
+	assert(http_parse_end(text, text_size, NULL) == (ssize_t)text_size);
+	assert(http_parse_lines(&printed, text, text_size, NULL) == 0);
+	if (http_attributes_take(&printed, &again, &again_size, NULL) == 0)
+		assert(again_size == size && memcmp(again, encoded, size) == 0);
+	else
+		assert(strstr(headers, "Clog-Omitted:") != NULL || strstr(headers, "Time: 2554-") != NULL);
+	free(encoded);
+	free(again);
+}
 
 static void parse(const char *data, size_t size)
 {
@@ -32,8 +58,10 @@ static void parse(const char *data, size_t size)
 		assert(http_parse_header(&lines, lines.headers[i].name, &value) != -ENOENT);
 		(void)http_parse_lists(&lines, lines.headers[i].name, "close");
 	}
-	if (rc == 0)
+	if (rc == 0) {
+		take_attributes(&lines);
 		(void)http_parse_decode(lines.path);
+	}
 	if (rc == 0 && lines.query != NULL)
 		(void)http_parse_decode(lines.query);
 	free(text);

@@ -221,6 +221,29 @@ class Alone(DashboardTest):
         shown = self.browser.run("return [location.hash, document.querySelector('#record').hidden]")
         self.assertEqual(shown, ["#log=log", True])
 
+    def test_a_record_is_appended_and_shown_with_its_key_and_headers(self):
+        one, = self.members
+        markup = "<img src=x onerror=alert(1)>é"
+        self.open(one, "/ui#log=log")
+        self.browser.click("#new summary")
+        for field, text in (("key", markup), ("headers", f"{markup.replace('=', ':')}=a=b\nempty="), ("value", "tea")):
+            self.browser.type("#new-" + field, text)
+        self.browser.click("#append button")
+        self.shows("#appended", "Appended as record 0")
+        stored = self.door(one).get("/v1/records/0", Accept=JSON).json
+        self.assertEqual((stored["key"], stored["value"]), (encode(markup.encode()), encode(b"tea\n")))
+        self.browser.click("#appended a")
+        self.shows("#record-key", markup)
+        self.assertEqual(self.rows("#record-headers tbody"), [[markup.replace("=", ":"), "a=b"], ["empty", "empty"]])
+        self.door(one).post("/v1/records", b"", Clog_Key="%ff%00", Clog_Null="true", Clog_Producer_Time="2001-06-15")
+        self.shows("#records", markup + " tea", "null")
+        self.inspect("keys")
+        self.browser.click("#following")
+        self.shows("#record", "hex ff 00", "tombstone", "2001")
+        self.browser.type("#text", "onerror")
+        self.shows("#records mark", "onerror")
+        self.assertEqual(self.browser.run("return document.querySelectorAll('img, #records li').length"), 1)
+
     def test_one_of_10000_logs_is_chosen(self):
         door = self.door(self.member)
 

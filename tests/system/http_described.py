@@ -64,7 +64,8 @@ class Described(member.MemberTest):
         where = f"{method} {path} {answer.status}"
         self.assertTrue(response, f"{where} is not described")
         for name, header in response.get("headers", {}).items():
-            if header.get("required", True) or ("{log}" not in path and member.LOG == "log"):
+            lasts = name == "Last-Modified" and "{log}" not in path and member.LOG == "log"
+            if header.get("required", True) or lasts:
                 self.assertIn(name, answer.headers, where)
         if "content" not in response:
             self.assertEqual(answer.body, b"", where)

@@ -56,6 +56,7 @@ timeouts = {
   'http_calls': 180,
   'http_cluster': 180,
   'http_described': 120,
+  'http_keys': 120,
   'http_logs': 120,
   'http_readers': 120,
   'http_tokens': 240,

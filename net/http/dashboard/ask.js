@@ -27,10 +27,12 @@ async function refusal(answer) {
   return new Refusal(answer.status, told.code, [message, advice].filter(Boolean).map(sentence).join(' '));
 }
 
-async function ask(path, signal, {method = 'GET', accept = '*/*'} = {}) {
+async function ask(path, signal, {method = 'GET', accept = '*/*', json} = {}) {
   const headers = {Accept: accept};
   if (token) headers.Authorization = 'Bearer ' + token;
-  const answer = await fetch(path, {method, headers, signal, cache: 'no-store', redirect: 'error'});
+  if (json) headers['Content-Type'] = 'application/json';
+  const body = json && JSON.stringify(json);
+  const answer = await fetch(path, {method, headers, body, signal, cache: 'no-store', redirect: 'error'});
   if (!answer.ok) throw await refusal(answer);
   return answer;
 }

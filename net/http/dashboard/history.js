@@ -19,10 +19,10 @@ async function scan(stream, page) {
   let bytes = 0;
   for await (const some of lines(stream)) {
     for (const line of some) {
-      const {offset, time, value} = JSON.parse(line), text = excerpt(value);
+      const told = JSON.parse(line), row = rowOf(told), {offset, time} = told;
       page.last = {offset, time};
       page.first ??= page.last;
-      if (text !== null) page.items.push({offset, time, text});
+      if (row) page.items.push(row);
       bytes += line.length;
       if (page.items.length === SHOWN || bytes > SCANNED_BYTES) return;
     }

@@ -71,13 +71,38 @@ function linkNeighbours() {
   }
 }
 
+// A key, or a header's name or value, as parts of an element: its text, or else its bytes in hex.
+function partsOf(value) {
+  if (!value) return [aside(value === null ? 'null' : 'empty')];
+  const bytes = bytesOf(value), text = textOf(bytes);
+  return text !== null ? [plain(text).replaceAll('\n', '↵')]
+    : [aside('hex '), Array.from(bytes, byte => byte.toString(16).padStart(2, '0')).join(' ')];
+}
+
+function showAttributes({key, headers = [], producer_time: time}) {
+  const cell = (tag, ...parts) => {
+    const made = document.createElement(tag);
+    made.append(...parts);
+    return made;
+  };
+  at('record-key').parentNode.hidden = key === undefined;
+  at('record-key').replaceChildren(...partsOf(key));
+  at('record-produced').parentNode.hidden = !time;
+  at('record-produced').textContent = time ? fullWords.format(new Date(time)) : '';
+  at('record-produced').title = time ?? '';
+  at('record-headers').hidden = !headers.length;
+  at('record-headers').tBodies[0].replaceChildren(...headers.map(({name, name_base64, value}) =>
+    cell('tr', cell('td', ...partsOf(name_base64 ?? base64Of(name))), cell('td', ...partsOf(value)))));
+}
+
 async function showRecord(offset, answer) {
-  const {value, time} = await answer.json();
-  record = {offset, bytes: bytesOf(value)};
+  const told = await answer.json(), {value, time} = told;
+  record = {offset, bytes: bytesOf(value ?? '')};
+  showAttributes(told);
   at('record-title').textContent = 'Record ' + offset;
   at('record-time').textContent = fullWords.format(new Date(time));
   at('record-time').title = time;
-  at('record-size').textContent = count(record.bytes.length, 'byte');
+  at('record-size').textContent = value === null ? 'null (a tombstone)' : count(record.bytes.length, 'byte');
   at('record-checksum').textContent = answer.headers.get('ETag').match(/-([0-9a-f]{8})/)[1];
   at('record-term').textContent = answer.headers.get('Clog-Term');
   linkNeighbours();

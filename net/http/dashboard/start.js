@@ -13,6 +13,7 @@ function start() {
   announce('log-state', '');
   showLog({});
   miss('');
+  tellAppend(true);
   badge('connecting', '');
   notice('', '');
   watch(life.signal);

@@ -21,8 +21,8 @@ function bytesOf(value) {
 
 const oneLine = text => plain(text.replace(/\n$/, '')).replaceAll('\n', '↵').replaceAll('\t', ' ');
 
-// What the list shows of a record: its beginning, or the part that the filter matches. null where it does not match.
-function excerpt(value) {
+// What the list shows of a value or key: its beginning, or the part that the filter matches. null where it does not match.
+function excerpt(value, filter) {
   const bytes = bytesOf(filter ? value : value.slice(0, 4 * Math.ceil(TEXT / 3)));
   const whole = value.length / 4 * 3 - (value.endsWith('==') ? 2 : value.endsWith('=') ? 1 : 0);
   const text = new TextDecoder().decode(bytes), found = filter ? text.search(filter) : 0;
@@ -31,20 +31,36 @@ function excerpt(value) {
   return (from ? '… ' : '') + oneLine(text.slice(from, from + TEXT)) + (cut ? ` … (${whole} bytes)` : '');
 }
 
+// A record of an answer as a row of the list; null where the filter matches neither its key nor its value.
+function rowOf({offset, time, key, value}) {
+  const keyed = key !== undefined, text = excerpt(value ?? '', filter), named = keyed ? excerpt(key, filter) : null;
+  if (text === null && named === null) return null;
+  return {offset, time, key: keyed ? named ?? excerpt(key) : undefined, text: text ?? excerpt(value ?? ''),
+    isNull: value === null};
+}
+
+// A word of the page's own among a record's bytes.
+const aside = word => Object.assign(document.createElement('i'), {textContent: word, className: 'soft'});
+
 // A text as strings and elements, with the filter's matches marked.
 function marked(text) {
   const mark = part => Object.assign(document.createElement('mark'), {textContent: part});
   return filter ? text.split(filter).map((part, i) => i % 2 ? mark(part) : part) : [text];
 }
 
-function item({offset, time, text}) {
+function item({offset, time, key, text, isNull}) {
   const made = document.createElement('li'), link = document.createElement('a'), when = document.createElement('span');
   const value = document.createElement('span');
   if (offset !== undefined) link.href = address(logName, offset);
   link.textContent = offset ?? '';
   when.textContent = time ? dayAndClock(new Date(time)) : '';
   when.className = 'soft';
-  value.append(...marked(text));
+  if (key !== undefined) {
+    const name = Object.assign(document.createElement('bdi'), {className: 'record-key', title: 'Key'});
+    name.append(...key ? marked(key) : [aside('empty key')]);
+    value.append(name, ' ');
+  }
+  value.append(...isNull ? [aside('null')] : marked(text));
   made.append(link, when, value);
   return made;
 }
@@ -106,8 +122,8 @@ async function follow(signal, place) {
       continue;
     }
     const broken = event.event === 'error';
-    const text = broken ? '(fails its checksum on this member)' : excerpt(told.value);
-    if (text !== null) add({offset: told.offset, time: told.time, text});
+    const row = broken ? {offset: told.offset, text: '(fails its checksum on this member)'} : rowOf(told);
+    if (row) add(row);
     place.next = told.offset + 1;
     if (broken || status?.next_offset - place.next > BEHIND) return;
   }

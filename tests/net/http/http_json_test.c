@@ -14,30 +14,30 @@
 
 #include <cmocka.h>
 
-typedef int (*decode_cb)(const char *text, size_t size, struct http_batch *batch, struct clog_error *err);
+typedef int (*decode_cb)(const char *text, size_t size, struct service_builder *batch, struct clog_error *err);
 
 static void take(decode_cb decode, const char *text, const char *data, uint32_t count)
 {
-	struct http_batch batch = {0};
+	struct service_builder batch = {0};
 	struct clog_error err = {0};
 	if (decode(text, strlen(text), &batch, &err) != 0)
 		fail_msg("%s: %s", text, err.text);
-	assert_int_equal(batch.count, count);
+	assert_int_equal(batch.batch.count, count);
 	assert_int_equal(batch.data_size, strlen(data));
 	if (batch.data_size > 0)
-		assert_memory_equal(batch.data, data, batch.data_size);
-	http_batch_finish(&batch);
+		assert_memory_equal(batch.batch.data, data, batch.data_size);
+	service_builder_finish(&batch);
 }
 
 static void refuse(decode_cb decode, const char *text, int code)
 {
-	struct http_batch batch = {0};
+	struct service_builder batch = {0};
 	struct clog_error err = {0};
 	if (decode(text, strlen(text), &batch, &err) != code)
 		fail_msg("%s: not refused with %d", text, code);
 	assert_int_equal(err.code, code);
 	assert_true(strlen(err.text) > 0);
-	http_batch_finish(&batch);
+	service_builder_finish(&batch);
 }
 
 static void the_book_appends_one_record(void **state)
@@ -101,6 +101,30 @@ static void a_list_and_lines_are_the_same_records(void **state)
 	refuse(http_json_list, "[{\"value\":\"YQ==\",\"offset\":1}]", -EINVAL);
 	refuse(http_json_lines, "\"YQ==\" \"YQ==\"\n", -EINVAL);
 	refuse(http_json_lines, "{\"value\":\n\"YQ==\"}\n", -EINVAL);
+}
+
+static void malformed_attributes_are_refused(void **state)
+{
+	static const char *const fields[] = {"\"key\":\"k\"",
+	                                     "\"key\":1",
+	                                     "\"headers\":{}",
+	                                     "\"headers\":[1]",
+	                                     "\"headers\":[{\"name\":\"a\"}]",
+	                                     "\"headers\":[{\"name\":null,\"value\":\"\"}]",
+	                                     "\"headers\":[{\"name_base64\":\"a\",\"value\":\"\"}]",
+	                                     "\"headers\":[{\"name\":\"a\",\"name_base64\":\"\",\"value\":\"\"}]",
+	                                     "\"producer_time\":0",
+	                                     "\"producer_time\":-1",
+	                                     "\"producer_time\":true",
+	                                     "\"newline\":1",
+	                                     "\"newline\":true"};
+	char text[128];
+	(void)state;
+	for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++) {
+		snprintf(text, sizeof text, "[{\"value\":null,%s}]", fields[i]);
+		refuse(http_json_list, text, -EINVAL);
+	}
+	take(http_json_list, "[{\"value\":null,\"key\":null,\"headers\":null,\"producer_time\":1700000000123}]", "", 1);
 }
 
 static void an_offset_is_a_number_up_to_2_to_the_63(void **state)
@@ -171,10 +195,10 @@ static void the_largest_record_is_taken_and_no_larger_one(void **state)
 	text[0] = '"';
 	memset(text + 1, 'A', encoded);
 	memcpy(text + 1 + encoded, "\"", 2);
-	struct http_batch batch = {0};
+	struct service_builder batch = {0};
 	assert_int_equal(http_json_lines(text, strlen(text), &batch, NULL), 0);
-	assert_int_equal(batch.sizes[0], SERVICE_RECORD_SIZE_MAX);
-	http_batch_finish(&batch);
+	assert_int_equal(batch.batch.sizes[0], SERVICE_RECORD_SIZE_MAX);
+	service_builder_finish(&batch);
 	memcpy(text + 1 + encoded, "AA==\"", 6);
 	refuse(http_json_lines, text, -EMSGSIZE);
 	memcpy(text + 1 + encoded, "AAAA\"", 6);
@@ -192,7 +216,7 @@ static void a_record_is_written_as_it_is_read_again(void **state)
 	                    "<{\"offset\":7,\"value\":\"AP8iYQ==\",\"time\":\"2023-11-14T22:13:20.123456789Z\"}>");
 	assert_int_equal(size, strlen(text));
 	free(text);
-	text = http_json_book(7, "", 0, &size);
+	text = http_json_book(&(struct service_record){.offset = 7}, "", &size);
 	assert_string_equal(text, "{\"record\":{\"value\":\"\",\"offset\":7}}\n");
 	free(text);
 }
@@ -203,7 +227,7 @@ static void a_text_may_come_from_windows(void **state)
 	static const char text[] = "{\"Record\":\r\n{\"VALUE\":\"YQ==\"}}\r\n";
 	const size_t size = sizeof text - 1;
 	char wide[2 * sizeof text + 2];
-	struct http_batch batch;
+	struct service_builder batch;
 	(void)state;
 	take(http_json_produce, text, "a", 1);
 	take(http_json_produce, "\xef\xbb\xbf{\"record\":{\"value\":\"YQ==\"}}", "a", 1);
@@ -215,10 +239,10 @@ static void a_text_may_come_from_windows(void **state)
 			wide[2 + 2 * i + (size_t)!big] = '\0';
 		}
 		for (size_t begin = 0; begin <= 2; begin += 2) { /* with a mark, and without */
-			batch = (struct http_batch){0};
+			batch = (struct service_builder){0};
 			assert_int_equal(http_json_produce(wide + begin, 2 * size + 2 - begin, &batch, NULL), 0);
-			assert_true(batch.count == 1 && batch.data[0] == 'a');
-			http_batch_finish(&batch);
+			assert_true(batch.batch.count == 1 && *(const char *)batch.batch.data == 'a');
+			service_builder_finish(&batch);
 		}
 		struct clog_error err = {0};
 		assert_int_equal(http_json_produce(wide, 2 * size + 1, &batch, &err), -EINVAL);
@@ -253,7 +277,7 @@ static void a_refusal_names_its_cause(void **state)
 		if (strstr(err.text, cases[i].cause) == NULL)
 			fail_msg("%s: %s", cases[i].text, err.text);
 	}
-	struct http_batch batch = {0};
+	struct service_builder batch = {0};
 	struct clog_error err = {0};
 	assert_int_equal(http_json_lines("[\"YQ==\"]", 8, &batch, &err), -EINVAL);
 	assert_non_null(strstr(err.text, "application/json"));
@@ -266,6 +290,7 @@ int main(void)
 		cmocka_unit_test(other_shapes_are_refused),
 		cmocka_unit_test(only_whole_and_canonical_base64_is_taken),
 		cmocka_unit_test(a_list_and_lines_are_the_same_records),
+		cmocka_unit_test(malformed_attributes_are_refused),
 		cmocka_unit_test(an_offset_is_a_number_up_to_2_to_the_63),
 		cmocka_unit_test(a_text_may_come_from_windows),
 		cmocka_unit_test(a_refusal_names_its_cause),

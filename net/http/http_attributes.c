@@ -1,0 +1,176 @@
+#include "net/http/http_attributes.h"
+
+#include "base/error/error.h"
+#include "service/attribute_text.h"
+#include "service/readers.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <time.h>
+
+#define PREFIX "clog-"
+#define NULL_TEXT "%null" /* no percent-encoding of any bytes */
+
+/* ---- Requests ---- */
+
+int http_attributes_time(const char *text, uint64_t *time_ns, struct clog_error *err)
+{
+	struct timespec now;
+	clock_gettime(CLOCK_REALTIME, &now);
+	const uint64_t now_ns = (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
+	const int rc = service_parse_when(text, strlen(text), now_ns, time_ns, err);
+	return rc == 0 && *time_ns == 0 ? clog_error_set(err, -EINVAL, "it must be later than the start of 1970") : rc;
+}
+
+/* Decodes text, without the blanks around it, to *room, and moves that past the bytes. */
+static bool unescape(const char *text, const char *end, char **room, struct service_bytes *bytes)
+{
+	char *const begin = *room;
+	while (text < end && isblank((unsigned char)*text))
+		text++;
+	while (text < end && isblank((unsigned char)end[-1]))
+		end--;
+	if ((size_t)(end - text) == strlen(NULL_TEXT) && memcmp(text, NULL_TEXT, strlen(NULL_TEXT)) == 0) {
+		*bytes = (struct service_bytes){0};
+		return true;
+	}
+	for (; text < end; text += *text == '%' ? 3 : 1) {
+		const int byte = *text != '%' ? (unsigned char)*text : end - text >= 3 ? http_parse_hex(text + 1) : -1;
+		if (byte < 0)
+			return false;
+		*(*room)++ = (char)byte;
+	}
+	*bytes = (struct service_bytes){begin, (uint32_t)(*room - begin)};
+	return true;
+}
+
+static int take_headers(struct service_attributes *attributes, const char *list, char **room, struct clog_error *err)
+{
+	for (const char *end; *(list += strspn(list, ", \t")) != '\0'; list = end) {
+		struct service_bytes name, value;
+		end = strchrnul(list, ',');
+		const char *const equals = memchr(list, '=', (size_t)(end - list));
+		if (equals == NULL || !unescape(list, equals, room, &name) || name.data == NULL ||
+		    !unescape(equals + 1, end, room, &value))
+			return clog_error_set(
+				err, -EINVAL,
+				"the header Clog-Headers is a list of NAME=VALUE, with %%2C for a comma and "
+				"%%25 for a percent sign");
+		if (service_attributes_add(attributes, name, value) != 0)
+			return clog_error_set(err, -E2BIG, SERVICE_ATTRIBUTES_TOO_LARGE);
+	}
+	return 0;
+}
+
+static int take_flag(const char *name, const char *text, bool *flag, struct clog_error *err)
+{
+	*flag = strcasecmp(text, "true") == 0;
+	return *flag || strcasecmp(text, "false") == 0
+	               ? 0
+	               : clog_error_set(err, -EINVAL, "the header %s is true or false", name);
+}
+
+static int take_one(struct service_attributes *attributes, const struct http_lines *lines,
+                    const struct http_header *header, char **room, struct clog_error *err)
+{
+	const char *const name = header->name + strlen(PREFIX), *text = header->value;
+	struct clog_error cause = {0};
+	int rc = 0;
+	if (strcasecmp(name, "headers") == 0)
+		return take_headers(attributes, text, room, err);
+	if (strcasecmp(name, "null") == 0)
+		rc = take_flag("Clog-Null", text, &attributes->null, err);
+	else if (strcasecmp(name, "newline") == 0)
+		rc = take_flag("Clog-Newline", text, &attributes->newline, err);
+	else if (strcasecmp(name, "key") == 0)
+		rc = unescape(text, strchr(text, '\0'), room, &attributes->key)
+		             ? 0
+		             : clog_error_set(err, -EINVAL, "the header Clog-Key has a bare percent sign: write %%25");
+	else if (strcasecmp(name, "producer-time") == 0)
+		rc = http_attributes_time(text, &attributes->time_ns, &cause) == 0
+		             ? 0
+		             : clog_error_set(err, -EINVAL, "the header Clog-Producer-Time: %s", cause.text);
+	else if (strcasecmp(name, "header") == 0 || strncasecmp(name, "header-", strlen("header-")) == 0)
+		return clog_error_set(err, -EINVAL, "a record's headers go into Clog-Headers, as NAME=VALUE");
+	else if (strcasecmp(name, "omitted") == 0)
+		return clog_error_set(err, -EINVAL, "Clog-Omitted says that attributes are missing: copy it as JSON");
+	else
+		return 0;
+	if (rc == 0 && http_parse_header(lines, header->name, &text) != 0)
+		return clog_error_set(err, -EINVAL, "the header %s is there twice", header->name);
+	return rc;
+}
+
+int http_attributes_take(const struct http_lines *lines, void **encoded, uint32_t *size, struct clog_error *err)
+{
+	char bytes[HTTP_HEADER_SIZE_MAX], *room = bytes;
+	struct service_attributes attributes;
+	int rc = 0;
+	*encoded = NULL;
+	*size = 0;
+	service_attributes_init(&attributes);
+	for (size_t i = 0; rc == 0 && i < lines->header_count; i++)
+		if (strncasecmp(lines->headers[i].name, PREFIX, strlen(PREFIX)) == 0)
+			rc = take_one(&attributes, lines, &lines->headers[i], &room, err);
+	if (rc == 0 && attributes.null && attributes.newline)
+		rc = clog_error_set(err, -EINVAL, "a null value has no newline");
+	/* Never too large: the headers of a request are smaller than attributes may be. */
+	const int encoded_size = rc == 0 ? service_attributes_size(&attributes) : 0;
+	if (encoded_size <= 0)
+		return rc;
+	*encoded = malloc((size_t)encoded_size);
+	if (*encoded == NULL)
+		return clog_error_set(err, -ENOMEM, "no memory");
+	service_attributes_encode(&attributes, *encoded);
+	*size = (uint32_t)encoded_size;
+	return 0;
+}
+
+/* ---- Answers ---- */
+
+/* Writes a text and then escaped bytes. Returns their end; NULL if they do not fit before `end`, or if `at` is NULL. */
+static char *put(char *at, const char *end, const char *before, struct service_bytes bytes)
+{
+	if (at == NULL || (size_t)(end - at) <= strlen(before) + strlen(NULL_TEXT))
+		return NULL;
+	at = stpcpy(at, before);
+	if (bytes.data == NULL)
+		return stpcpy(at, NULL_TEXT);
+	const int size = service_escape(bytes, at, (size_t)(end - at));
+	return size >= 0 ? at + size : NULL;
+}
+
+int http_attributes_print(struct service_bytes encoded, char text[static HTTP_ATTRIBUTES_TEXT_SIZE])
+{
+	const char *const end = text + HTTP_ATTRIBUTES_SHOWN_MAX;
+	struct service_attributes attributes;
+	char time[SERVICE_TIME_TEXT_SIZE], *at = text;
+	if (service_attributes_decode(&attributes, encoded) != 0)
+		return -EBADMSG;
+	const bool keyed = attributes.key.data != NULL;
+	if (keyed)
+		at = put(at, end, "Clog-Key: ", attributes.key);
+	const bool key_fits = at != NULL;
+	at = key_fits ? stpcpy(at, keyed ? "\r\n" : "") : text;
+	char *list = at < end ? at : NULL;
+	for (uint32_t i = 0; i < attributes.header_count; i++) {
+		list = put(list, end, i == 0 ? "Clog-Headers: " : ", ", attributes.headers[i].name);
+		list = put(list, end, "=", attributes.headers[i].value);
+	}
+	const bool headers_fit = list != NULL || attributes.header_count == 0;
+	if (list != NULL && attributes.header_count > 0)
+		at = stpcpy(list, "\r\n");
+	if (!key_fits || !headers_fit)
+		at = stpcpy(at, headers_fit ? "Clog-Omitted: key\r\n"
+		                : key_fits  ? "Clog-Omitted: headers\r\n"
+		                            : "Clog-Omitted: key, headers\r\n");
+	if (attributes.time_ns != 0) {
+		service_time_print(attributes.time_ns, time);
+		at = stpcpy(stpcpy(stpcpy(at, "Clog-Producer-Time: "), time), "\r\n");
+	}
+	stpcpy(at, attributes.null ? "Clog-Null: true\r\n" : attributes.newline ? "Clog-Newline: true\r\n" : "");
+	return 0;
+}
