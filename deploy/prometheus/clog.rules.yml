@@ -205,8 +205,17 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} refuses connections: {{ $labels.interface }}, {{ $labels.reason }}"
-          description: "{{ $value | humanize }} a second. The events `rpc_refused` and `peer_refused` say whose."
+          description: "{{ $value | humanize }} a second. The events `rpc_refused`, `kafka_refused` and `peer_refused` say whose."
           manual: docs/limits.md
+
+      - alert: ClogKafkaBrokerUnusable
+        expr: increase(clog_events_total{event="kafka_broker_unusable"}[10m]) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot send Kafka's clients to one of the members"
+          description: "While that member leads, they wait. The event `kafka_broker_unusable` names it, and the cause."
+          manual: docs/kafka.md
 
       - alert: ClogEventsLost
         expr: increase(clog_lost_events_total[10m]) > 0

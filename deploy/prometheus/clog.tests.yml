@@ -167,6 +167,20 @@ tests:
           - {labels: 'ALERTS{alertname="ClogDiskFull", alertstate="firing", cluster="c", instance="n1", severity="critical"}', value: 1}
       - {expr: ALERTS, eval_time: 20s, exp_samples: []}
 
+  - name: a voter lacks --kafka for long, and another only during an upgrade
+    interval: 1m
+    input_series:
+      - {series: 'clog_events_total{cluster="c", instance="n1", event="kafka_broker_unusable"}', values: 0+1x30}
+      - {series: 'clog_events_total{cluster="c", instance="n2", event="kafka_broker_unusable"}', values: 0 1 2x30}
+    promql_expr_test:
+      - expr: ALERTS{alertname="ClogKafkaBrokerUnusable", alertstate="firing"}
+        eval_time: 18m
+        exp_samples:
+          - labels: >-
+              ALERTS{alertname="ClogKafkaBrokerUnusable", alertstate="firing", cluster="c", event="kafka_broker_unusable",
+              instance="n1", severity="warning"}
+            value: 1
+
   - name: damage is found by a read, and at a start
     interval: 1m
     input_series:

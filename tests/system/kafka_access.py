@@ -16,7 +16,7 @@ from member import main, read
 from users import write
 from wait import until
 
-LIST = b"p, cert:app, orders, produce\np, jwt:ann, orders, produce\np, jwt:ann, orders, consume\n"
+LIST = b"p, cert:n1, log, admin\np, cert:app, orders, produce\np, jwt:ann, orders, produce\np, jwt:ann, orders, consume\n"
 
 
 class Logins(ClusterTest):
@@ -25,7 +25,8 @@ class Logins(ClusterTest):
     def add_member(self, number, *more):
         self.broker, keys = f"{self.net}.1:{PORT}", self.folder("keys")
         os.mkdir(keys)
-        return super().add_member(number, "--kafka", self.broker, "--jwt-keys", self.make_key(keys), *more)
+        return super().add_member(number, "--kafka", self.broker, "--grpc", f"{self.net}.1:8400",
+                                  "--jwt-keys", self.make_key(keys), *more)
 
     def make_key(self, keys):
         self.key = jwt.Key(self.folder("a.key"), keys + "/a.pem")
@@ -44,7 +45,8 @@ class Logins(ClusterTest):
         return os.path.join(self.authority.name, name)
 
     def clog(self, *words):
-        return self.run_program([clog(), "--server", f"local:{self.member.process.pid}", *words]).decode()
+        return self.run_program([clog(), "--server", f"{self.net}.1:8400", "--tls", self.folder("n1"),
+                                 *words]).decode()
 
     def token(self, grants="produce,consume"):
         return self.clog("token", "create", "ci", "--grant", grants).split()[-1]
@@ -116,7 +118,7 @@ class Logins(ClusterTest):
     def test_nothing_is_served_before_a_login(self):
         token = self.token()
         for mechanism, message, error, words in (
-                ("PLAIN", "\0ann\0" + self.web_token(-3600), 58, "time is over"), ("PLAIN", token, 58, "malformed"),
+                ("PLAIN", "\0ann\0" + self.web_token(-3600), 58, "has expired"), ("PLAIN", token, 58, "malformed"),
                 ("PLAIN", "root\0ci\0" + token, 58, "another user"), ("PLAIN", "", 58, "malformed"),
                 ("OAUTHBEARER", "n,,\1host=a\1\1", 58, "no bearer token"), ("SCRAM-SHA-256", "", 33, "OAUTHBEARER"),
                 (None, "\0ci\0" + token, 34, "SaslHandshake")):

@@ -1,11 +1,14 @@
 """Topics, their partitions and their retention, as Kafka's administrative clients change them."""
 
+import contextlib
 import os
+import struct
 import subprocess
 
 from confluent_kafka import KafkaException
 from confluent_kafka.admin import AdminClient, ConfigResource, NewPartitions, NewTopic
 from kafka import admin
+from kafka.protocol.metadata import MetadataRequest
 
 from kafka_raw import ADDRESS, PORT, Raw, batch, record
 from cluster import ClusterTest
@@ -145,6 +148,20 @@ class Three(ClusterTest):
         self.assertEqual(len(raw.topic("t")[1]), 3)
         client.delete_topics(["t"])
         self.assertEqual(raw.topic("t", create=False)[0], 3)
+
+    def test_every_member_knows_all_addresses_also_after_a_hand_over(self):
+        def brokers(number):
+            try:
+                with contextlib.closing(Raw(f"{self.net}.{number}")) as raw:
+                    return sorted(broker[1:3] for broker in raw.ask(MetadataRequest[1]([])).brokers)
+            except (OSError, struct.error):
+                return None
+        self.members[2].options += ("--kafka-advertise", "outside.test:19092")
+        self.members[2].stop()
+        self.members[2].launch()
+        self.members[1].hand_over()
+        expected = [(f"{self.net}.1", PORT), (f"{self.net}.2", PORT), ("outside.test", 19092)]
+        until(lambda: all(brokers(number) == expected for number in (1, 2, 3)), what="all are listed")
 
 
 if __name__ == "__main__":
