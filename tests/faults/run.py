@@ -171,8 +171,6 @@ class Harness:
         since = time.monotonic_ns()
         until(lambda: self.acknowledged_since(since) >= self.wanted(), HEAL_S, "appends succeed at each member again")
         self.say("appends succeed at each member again")
-        if self.kafka:
-            self.kafka.converge()
         with open(self.stop, "wb"):
             pass
         for machine, kind, number, process in self.clients:
@@ -180,6 +178,8 @@ class Harness:
             if status != 0 and not (machine and machine.departed):
                 place = machine.name if machine else "the network"
                 raise AssertionError(f"client {number} ({kind} on {place}) ended with status {status}")
+        if self.kafka:
+            self.kafka.converge()
         until(lambda: all(map(self.agree, self.runs)), HEAL_S, "all members show the same logs")
         self.say(f"all members show {self.members()[0].ask('log/next')} records")
 
