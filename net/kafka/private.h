@@ -68,6 +68,7 @@ struct kafka {
 	struct topic_hiding *hidden;
 	/* produce.c */
 	struct batch_unpacker unpacker;
+	struct service_patience patience;        /* of idempotent producers' appends */
 	struct request *stalled, **stalled_last; /* wait for room in the service's queue, or for the next tick */
 	bool awaits_room;
 	/* Set by kafka_stop. */

@@ -7,6 +7,9 @@
 /* After an error that makes a client send a batch again, the batches that it sent meanwhile have a gap before them. A client
  * takes a gap for lost data, so for this long they get the same error instead. */
 #define GAP_EXPECTED_MS 5000u
+/* A deposed leader that cannot pass a batch on within this time answers it, so that its producer looks for the next leader. Only
+ * idempotent ones: others would append it twice. */
+#define DEPOSED_WAIT_MS 1000u
 
 #define ASKED_PARTITION(F, A, m)                                                                                       \
 	F(m, INT32, index, 0)                                                                                          \
@@ -153,8 +156,9 @@ static int append_part(struct request *request, struct part *part)
 		conn_tell(request->connection, part->topic->name, unpacker->flaw);
 		return 0;
 	}
-	const struct service_target target = {log.id, SERVICE_ANYWHERE,
-	                                      .producer = unpacker->producer.id != 0 ? &unpacker->producer : NULL};
+	const bool idempotent = unpacker->producer.id != 0;
+	const struct service_target target = {log.id, SERVICE_ANYWHERE, .patience = idempotent ? &kafka->patience : NULL,
+	                                      .producer = idempotent ? &unpacker->producer : NULL};
 	const int rc = service_append_to(kafka->service, &part->append, &target, &unpacker->records.batch, on_appended,
 	                                 request);
 	if (rc == -EAGAIN)
@@ -250,6 +254,7 @@ static void on_confirmed(struct request *request)
 
 void produce_resume(struct kafka *kafka)
 {
+	kafka->patience.timeout_ms = listener_leads(kafka) ? 0 : DEPOSED_WAIT_MS;
 	kafka->unpacker.work = 0;
 	if (!kafka->awaits_room)
 		resume_stalled(kafka);

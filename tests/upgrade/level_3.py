@@ -11,7 +11,7 @@ import sys
 
 sys.path.insert(1, os.path.join(os.path.dirname(os.path.realpath(__file__)), "..", "system"))
 import released  # noqa: E402
-from http_client import Door  # noqa: E402
+from cluster import clog  # noqa: E402
 from member import Member, main, read  # noqa: E402
 from wait import until  # noqa: E402
 from writing import WritingTest  # noqa: E402
@@ -28,11 +28,11 @@ class Versioned(Member):
     def __init__(self, name, *options):
         super().__init__(name, *options)
         host = options[options.index("--peer") + 1].split(":")[0] if options else None
-        self.kafka, self.http = f"{host}:9092", f"{host}:7480"
+        self.kafka, self.grpc = f"{host}:9092", f"{host}:8400"
 
     def command(self):
         more = ["--kafka", self.kafka] if self.version == "new" else []
-        return [PROGRAMS[self.version], *super().command()[1:], "--http", self.http, *more]
+        return [PROGRAMS[self.version], *super().command()[1:], "--grpc", self.grpc, *more]
 
 
 class Level3(WritingTest):
@@ -67,18 +67,19 @@ class Level3(WritingTest):
     def kcat(self, *words, **options):
         return self.run_program(["kcat", "-q", "-b", self.member.kafka, "-t", "orders", *words], **options)
 
-    def post_key(self, member):
-        return Door(member.http).post("/v1/logs/orders/records", b"keyed\n", **{"Clog-Key": "k"})
+    def append_key(self, member, **options):
+        return self.run_program([clog(), "--server", member.grpc, "--log", "orders", "append", "--key", "k"],
+                                feed=b"keyed\n", **options)
 
     def assert_kafka_reads(self):
         self.assertEqual(self.kcat("-C", "-e", "-D", ""), LINES)
         self.assertIn(b"3 brokers" if self.members[2].version == "new" else b"2 brokers", self.kcat("-L"))
 
     def assert_keys_are_refused(self):
-        for member in self.members[:2]:
-            answer = self.post_key(member)
-            self.assertEqual(answer.status, 409, answer.body)
-            self.assertRegex(answer.body, b"runs an? (older )?version")
+        """The old member must not append the record without its key, either."""
+        for member in self.members:
+            self.append_key(member, status=1)
+            self.assertIn("refused, and not appended: it needs a newer version", self.complaint)
 
     def assert_producers_are_refused(self):
         """A plain one fails at once. An idempotent one asks for its id until it gives up; the member says why."""
@@ -131,7 +132,7 @@ class Level3(WritingTest):
         writers = self.writers(self.members, ".raised")
         self.wait_for_more(writers, 10)
         self.kcat("-P", "-K", ":", "-X", "enable.idempotence=true", feed=b"a:produced\n")
-        self.assertEqual(self.post_key(last).status, 201)
+        self.assertEqual(self.append_key(last), b"101\n")
         self.wait_for_more(writers, 10)
         self.assert_written(self.written + writers)
         self.assert_no_way_back(last)
