@@ -5,7 +5,7 @@
 FOLDER has a file CLIENT.history for each client, and a file MEMBER.PARTITION.stream for each member and partition.
 A line of a history is a kind, the time in ns, and these words:
 
-    acknowledged PARTITION OFFSET DIGEST     to a producer
+    acknowledged PARTITION OFFSET DIGEST     to a producer. -1: a later batch's success has implied it
     assigned PARTITION                       to a consumer, which then asks for the group's offset
     read PARTITION OFFSET DIGEST
     committed PARTITION OFFSET
@@ -17,9 +17,9 @@ A record is records.payload(CLIENT, NUMBER, PARTITION, SIZE), where NUMBER count
 
 import collections
 import glob
+import hashlib
 import os
 import sys
-import zlib
 
 import records
 
@@ -29,7 +29,7 @@ SHOWN_MAX = 5  # complaints of a kind
 
 def digest(value):
     """A word that stands for the bytes."""
-    return f"{zlib.crc32(value):08x}"
+    return hashlib.blake2b(value, digest_size=8).hexdigest()
 
 
 def log_name(partition):
@@ -49,6 +49,7 @@ class Partition:
 
     def __init__(self, digests):
         self.digests = digests     # of its records
+        self.offsets = {word: offset for offset, word in enumerate(digests)}
         self.acknowledged = set()  # offsets
         self.read = 0              # the group has read all below
         self.committed = 0         # the highest commit that succeeded
@@ -115,7 +116,10 @@ class Checker:
     def take(self, kind, number, offset, said, client):
         """One event about a partition."""
         partition, where = self.partitions[number], f"record {offset} of partition {number}"
-        if kind in ("acknowledged", "read") and (offset < 0 or partition.digests[offset:offset + 1] != [said]):
+        if kind == "acknowledged" and offset == -1:
+            offset = partition.offsets.get(said, len(partition.digests))
+            self.counts["implied"] += 1
+        if kind in ("acknowledged", "read") and partition.digests[offset:offset + 1] != [said]:
             self.complain("lost" if kind == "acknowledged" else "wrong", f"{where} is not what {client} had {kind}")
         if kind == "acknowledged":
             partition.acknowledged.add(offset)

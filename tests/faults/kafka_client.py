@@ -72,7 +72,8 @@ class Client:
         if error:
             self.note("error", error)
         else:
-            self.note("acknowledged", message.partition(), message.offset(), digest(message.value()))
+            offset = message.offset()
+            self.note("acknowledged", message.partition(), -1 if offset is None else offset, digest(message.value()))
 
     def consume(self):
         """One membership."""

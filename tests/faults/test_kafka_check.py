@@ -63,7 +63,13 @@ class Promises(unittest.TestCase):
         self.assert_found("lost")
 
     def test_a_record_is_acknowledged_at_another_offset(self):
+        self.good.acknowledged[0] = (1, "acknowledged", 0, 1, digest(value(0)))
+        self.assert_found("lost", "unanswered")
+
+    def test_a_record_that_is_acknowledged_without_an_offset_must_be_there(self):
         self.good.acknowledged[0] = (1, "acknowledged", 0, -1, digest(value(0)))
+        self.assert_found()
+        self.good.acknowledged.append((1, "acknowledged", 0, -1, digest(value(4))))
         self.assert_found("lost")
 
     def test_a_record_is_doubled(self):
