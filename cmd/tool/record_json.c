@@ -119,11 +119,11 @@ static int take_attributes(struct line *line, const json_t *json, bool null)
 	return rc == 0 ? take_time(line, json_object_get(json, "producer_time")) : rc;
 }
 
-/* Whether a line has no offset, but fields that clog does not print. */
+/* Whether a line has no offset, but fields that clog does not print. Then its attributes are the user's own fields, too. */
 static bool is_foreign(const json_t *json)
 {
-	static const char *const names[] = {"value", "time", "key", "key_text", "headers", "producer_time", "newline"};
-	size_t known = 0;
+	static const char *const names[] = {"value", "time", "key", "key_text", "producer_time", "newline"};
+	size_t known = json_is_array(json_object_get(json, "headers"));
 	for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
 		known += json_object_get(json, names[i]) != NULL;
 	return !json_is_integer(json_object_get(json, "offset")) && json_object_size(json) > known;
@@ -156,7 +156,7 @@ static int take(struct line *line, const json_t *json, struct service_builder *b
 		return clog_error_set(line->err, -EINVAL, "its value \"%s\" looks like a word, not like base64",
 		                      json_string_value(value));
 	if (rc == 0)
-		rc = take_attributes(line, json, bytes.data == NULL);
+		rc = take_attributes(line, foreign ? NULL : json, bytes.data == NULL);
 	if (rc == 0)
 		rc = service_builder_add(batch, bytes.data, bytes.size, &line->attributes);
 	if (rc == -E2BIG || rc == -ENOMEM)

@@ -1,6 +1,6 @@
 # The calls, with a log in memory in the place of the servers.
-test('lib', executable('lib_test', 'lib_test.c', '../../cmd/fake_client.c', '../../../client/lib/lib.c', include_directories: root,
-  dependencies: [service_dep, error_dep, uv_dep, dependency('cmocka')]), suite: 'lib')
+test('lib', executable('lib_test', 'lib_test.c', '../../cmd/fake_client.c', '../../../client/lib/lib.c',
+  '../../../client/lib/records.c', include_directories: root, dependencies: [service_dep, error_dep, uv_dep, dependency('cmocka')]), suite: 'lib')
 
 # The library as it is installed: what it shows, and the example built by its header and pkg-config, at a real member. What has
 # a sanitizer in it wants that of the program, too.
