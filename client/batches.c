@@ -39,14 +39,6 @@ struct batch {
 
 /* ---- The message ---- */
 
-static unsigned char *put_varint(unsigned char *at, uint64_t value)
-{
-	for (; value >= 0x80; value >>= 7)
-		*at++ = (unsigned char)(value | 0x80);
-	*at++ = (unsigned char)value;
-	return at;
-}
-
 static unsigned char *put_fixed(unsigned char *at, uint64_t value)
 {
 	for (unsigned i = 0; i < 8; i++)
@@ -71,11 +63,11 @@ static void prepare(struct task *task)
 {
 	struct batch *batch = (struct batch *)task;
 	unsigned char *at = batch->body + batch->size;
-	at = put_fixed(put_varint(at, TAG_SESSION), batch->session);
-	at = put_fixed(put_varint(at, TAG_SESSION_KEY), batch->session_key);
-	at = put_varint(put_varint(at, TAG_SEQUENCE), batch->sequence);
+	at = put_fixed(framing_put_varint(at, TAG_SESSION), batch->session);
+	at = put_fixed(framing_put_varint(at, TAG_SESSION_KEY), batch->session_key);
+	at = framing_put_varint(framing_put_varint(at, TAG_SEQUENCE), batch->sequence);
 	if (batch->expected != SERVICE_ANYWHERE)
-		at = put_varint(put_varint(at, TAG_EXPECTED), batch->expected);
+		at = framing_put_varint(framing_put_varint(at, TAG_EXPECTED), batch->expected);
 	task->body = batch->body;
 	task->body_size = (size_t)(at - batch->body);
 	framing_head((uint32_t)(task->body_size - FRAMING_HEAD_SIZE), batch->body);
@@ -98,8 +90,8 @@ static int reserve(struct batch *batch, size_t size)
 static void add_log(struct batch *batch, const struct service_log *log)
 {
 	const size_t size = strlen(log->name);
-	unsigned char *at = put_varint(put_varint(batch->body + batch->size, TAG_LOG), size);
-	at = put_varint(put_varint(mempcpy(at, log->name, size), TAG_LOG_ID), log->id);
+	unsigned char *at = framing_put_varint(framing_put_varint(batch->body + batch->size, TAG_LOG), size);
+	at = framing_put_varint(framing_put_varint(mempcpy(at, log->name, size), TAG_LOG_ID), log->id);
 	batch->size = (size_t)(at - batch->body);
 	batch->log = log->id;
 }
@@ -109,7 +101,7 @@ static void add_fields(struct batch *batch, unsigned tag, const unsigned char *d
 {
 	unsigned char *at = batch->body + batch->size;
 	for (uint32_t i = 0; i < count; i++) {
-		at = put_varint(put_varint(at, tag), sizes[i]);
+		at = framing_put_varint(framing_put_varint(at, tag), sizes[i]);
 		if (sizes[i] > 0)
 			memcpy(at, data, sizes[i]);
 		at += sizes[i];
@@ -227,20 +219,12 @@ static struct batch *find_open(struct client *client, const struct service_appen
 	return batch;
 }
 
-static size_t varint_size(uint64_t value)
-{
-	size_t size = 1;
-	for (; value >= 0x80; value >>= 7)
-		size++;
-	return size;
-}
-
 /* Adds up the bytes of fields, and those that they take in a message. */
 static void measure(const uint32_t *sizes, uint32_t count, size_t *size, size_t *message_size)
 {
 	for (uint32_t i = 0; sizes != NULL && i < count; i++) {
 		*size += sizes[i];
-		*message_size += 2 + varint_size(sizes[i]) + sizes[i];
+		*message_size += 2 + framing_varint_size(sizes[i]) + sizes[i];
 	}
 }
 

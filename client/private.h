@@ -296,10 +296,9 @@ void batches_refuse(struct client *client, int status);
 
 int reading_read(struct service *service, struct service_read *read);
 void reading_end(struct service *service, struct service_read *read);
-struct Clog__V1__ReadResponse;
-/* range.c: makes the answer of a SERVICE_RANGE of a server's, in *range, which is the caller's to free, also after an error:
- * -EPROTO if the server's answer is malformed. */
-int range_take(struct service_read *read, const struct Clog__V1__ReadResponse *response, void **range);
+/* range.c: makes the answer of a SERVICE_RANGE of a server's message, in *range, which is NULL at first and the caller's to free,
+ * also after an error: -EPROTO if the message is malformed, -ENOMEM. Gives the offset after its last record. */
+int range_take(struct service_read *read, const unsigned char *data, size_t size, void **range, uint64_t *next_offset);
 int order_command(struct service *service, struct service_command *command);
 
 /* ---- table.c: the logs ---- */

@@ -1,59 +1,115 @@
-/* range: many records in the answer to one read. */
+/* range: many records in the answer to one read. It is decoded here: protobuf-c would allocate memory for every value. */
 #include "client/private.h"
 
-#include "proto/clog.pb-c.h"
-
+#include <endian.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
-/* As service_range_put, for one of an entry's records. */
-static size_t put(void *to, const Clog__V1__Entry *entry, size_t i)
+/* The tags of ReadResponse's entries, and of Entry's fields (proto/clog.proto). */
+enum {
+	TAG_ENTRIES = 8 << 3 | 2,
+	TAG_ENTRY = 1 << 3,
+	TAG_TERM = 2 << 3,
+	TAG_TIME = 3 << 3,
+	TAG_FIRST_OFFSET = 4 << 3,
+	TAG_VALUE = 5 << 3 | 2,
+	TAG_CHECKSUMS = 6 << 3 | 2,
+	TAG_ATTRIBUTES = 7 << 3 | 2,
+};
+#define ATTRIBUTES_OVERHEAD 16u /* bytes at most that attributes add to a range besides their own */
+
+struct entry {
+	const unsigned char *begin, *end;
+	struct service_record first;
+	size_t count, attributes_count;
+	struct framing_field checksums;
+	size_t size; /* bytes at most that it takes in the range */
+};
+
+/* Looks at the fields between begin and end. False if they are malformed. */
+static bool measure(struct entry *entry)
 {
-	struct service_record record = {.offset = entry->first_offset + i,
-	                                .entry = entry->entry,
-	                                .term = entry->term,
-	                                .time_ns = entry->time_ns,
-	                                .size = (uint32_t)entry->values[i].len,
-	                                .crc32c = entry->crc32c[i]};
-	if (entry->n_attributes > 0)
-		record.attributes = (struct service_bytes){entry->attributes[i].data,
-		                                           (uint32_t)entry->attributes[i].len};
-	return service_range_put(to, &record, entry->values[i].data);
+	struct framing_field field;
+	for (const unsigned char *at = entry->begin; at < entry->end;) {
+		if (!framing_take_field(&at, entry->end, &field))
+			return false;
+		if (field.tag == TAG_VALUE) {
+			if (field.number > SERVICE_RECORD_SIZE_MAX)
+				return false;
+			entry->count++;
+			entry->size += service_range_size((uint32_t)field.number);
+		} else if (field.tag == TAG_ATTRIBUTES) {
+			entry->attributes_count++;
+			entry->size += field.number + ATTRIBUTES_OVERHEAD;
+		} else if (field.tag == TAG_CHECKSUMS) {
+			entry->checksums = field;
+		} else if (field.tag == TAG_ENTRY) {
+			entry->first.entry = field.number;
+		} else if (field.tag == TAG_TERM) {
+			entry->first.term = field.number;
+		} else if (field.tag == TAG_TIME) {
+			entry->first.time_ns = field.number;
+		} else if (field.tag == TAG_FIRST_OFFSET) {
+			entry->first.offset = field.number;
+		}
+	}
+	return entry->count > 0 && entry->checksums.number == entry->count * sizeof(uint32_t) &&
+	       (entry->attributes_count == 0 || entry->attributes_count == entry->count);
 }
 
-/* What the records take in the answer. 0: they are none that were asked for. */
-static size_t measure(const struct service_read *read, const Clog__V1__ReadResponse *response)
+/* The next field with a tag, which measure has counted. */
+static struct service_bytes next_field(const unsigned char **at, const unsigned char *end, unsigned tag)
 {
-	uint64_t offset = read->offset;
+	struct framing_field field = {0};
+	while (framing_take_field(at, end, &field) && field.tag != tag)
+		;
+	return (struct service_bytes){field.data, (uint32_t)field.number};
+}
+
+/* Writes its records into the range, and returns their bytes. */
+static size_t put(unsigned char *to, const struct entry *entry)
+{
+	const unsigned char *values = entry->begin, *attributes = entry->begin;
+	struct service_record record = entry->first;
 	size_t size = 0;
-	for (size_t i = 0; i < response->n_entries; i++) {
-		const Clog__V1__Entry *const entry = response->entries[i];
-		if (entry->first_offset != offset || entry->n_values == 0 || entry->n_crc32c != entry->n_values ||
-		    (entry->n_attributes != 0 && entry->n_attributes != entry->n_values))
-			return 0;
-		for (size_t j = 0; j < entry->n_values; j++) {
-			if (entry->values[j].len > SERVICE_RECORD_SIZE_MAX)
-				return 0;
-			size += put(NULL, entry, j);
-		}
-		offset += entry->n_values;
+	for (size_t i = 0; i < entry->count; i++, record.offset++) {
+		const struct service_bytes value = next_field(&values, entry->end, TAG_VALUE);
+		uint32_t checksum;
+		memcpy(&checksum, entry->checksums.data + i * sizeof checksum, sizeof checksum);
+		record.size = value.size;
+		record.crc32c = le32toh(checksum);
+		if (entry->attributes_count > 0)
+			record.attributes = next_field(&attributes, entry->end, TAG_ATTRIBUTES);
+		size += service_range_put(to + size, &record, value.data);
 	}
 	return size;
 }
 
-int range_take(struct service_read *read, const Clog__V1__ReadResponse *response, void **range)
+int range_take(struct service_read *read, const unsigned char *data, size_t size, void **range, uint64_t *next_offset)
 {
-	const size_t size = measure(read, response);
-	if (size == 0 || size > UINT32_MAX)
-		return -EPROTO;
-	unsigned char *at = *range = calloc(1, size);
-	if (at == NULL)
-		return -ENOMEM;
-	for (size_t i = 0; i < response->n_entries; i++)
-		for (size_t j = 0; j < response->entries[i]->n_values; j++)
-			at += put(at, response->entries[i], j);
+	const unsigned char *const end = data + size;
+	size_t used = 0, capacity = 0;
+	*next_offset = read->offset;
+	for (struct framing_field field; data < end;) {
+		if (!framing_take_field(&data, end, &field))
+			return -EPROTO;
+		if (field.tag != TAG_ENTRIES)
+			continue;
+		struct entry entry = {.begin = field.data, .end = data};
+		if (!measure(&entry) || entry.first.offset != *next_offset)
+			return -EPROTO;
+		if (used + entry.size > capacity) {
+			capacity = used + entry.size + used / 2 + (size_t)(end - data) * 3 / 2;
+			void *const grown = realloc(*range, capacity);
+			if (grown == NULL)
+				return -ENOMEM;
+			*range = grown;
+		}
+		used += put((unsigned char *)*range + used, &entry);
+		*next_offset += entry.count;
+	}
 	read->data = *range;
-	read->data_size = (uint32_t)size;
-	return 0;
+	read->data_size = (uint32_t)used;
+	return used > 0 ? 0 : -EPROTO;
 }

@@ -6,6 +6,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#define TAG_DATA (7u << 3 | 2) /* of ReadResponse's data */
+
 struct reading {
 	struct task task; /* first */
 	struct service_read *read;
@@ -50,8 +52,6 @@ static void lay_out(struct reading *reading, const struct service_read *read, st
 static bool matches(const struct service_read *read, const Clog__V1__ReadResponse *response)
 {
 	switch (read->kind) {
-	case SERVICE_STREAM:
-		return response->data.len <= read->size;
 	case SERVICE_RECORD:
 		return response->offset == read->offset && response->data.len == response->size;
 	case SERVICE_LOCATE:
@@ -61,17 +61,23 @@ static bool matches(const struct service_read *read, const Clog__V1__ReadRespons
 	}
 }
 
-/* How far an answer shows the log to reach. */
-static uint64_t reach(const struct service_read *read, const Clog__V1__ReadResponse *response)
+/* Its bytes stay where they have arrived. */
+static int take_stream(struct service_read *read, const unsigned char *at, const unsigned char *end)
 {
-	if (read->kind != SERVICE_RANGE)
-		return read->kind == SERVICE_STREAM ? 0 : response->offset + (read->kind != SERVICE_SEEK);
-	const Clog__V1__Entry *last = response->entries[response->n_entries - 1];
-	return last->first_offset + last->n_values;
+	read->data_size = 0;
+	for (struct framing_field field; at < end;) {
+		if (!framing_take_field(&at, end, &field) || (field.tag == TAG_DATA && field.number > read->size))
+			return -EPROTO;
+		if (field.tag == TAG_DATA) {
+			read->data = field.data;
+			read->data_size = (uint32_t)field.number;
+		}
+	}
+	return 0;
 }
 
-/* Takes the answer in. What is not as it was asked for is none. */
-static int take(struct reading *reading)
+/* Takes the answer in, and tells how far it shows the log to reach. What is not as it was asked for is none. */
+static int take(struct reading *reading, uint64_t *reach)
 {
 	struct service_read *read = reading->read;
 	const unsigned char *data;
@@ -79,11 +85,13 @@ static int take(struct reading *reading)
 	int rc = exchange_answer(&reading->task.exchange, &data, &size);
 	if (rc != 0)
 		return rc;
+	if (read->kind == SERVICE_RANGE)
+		return range_take(read, data, size, &reading->range, reach);
+	if (read->kind == SERVICE_STREAM)
+		return take_stream(read, data, data + size);
 	const Clog__V1__ReadResponse *response = reading->response = clog__v1__read_response__unpack(NULL, size, data);
 	if (response == NULL)
 		return -EPROTO;
-	if (read->kind == SERVICE_RANGE)
-		return range_take(read, response, &reading->range);
 	if (!matches(read, response))
 		return -EPROTO;
 	read->record = (struct service_record){.offset = response->offset,
@@ -95,6 +103,7 @@ static int take(struct reading *reading)
 	service_record_show(&read->record,
 	                    (struct service_bytes){response->attributes.data, (uint32_t)response->attributes.len},
 	                    read->kind == SERVICE_RECORD);
+	*reach = response->offset + (read->kind != SERVICE_SEEK);
 	read->record_position = response->position;
 	read->data = response->data.data;
 	read->data_size = read->kind == SERVICE_RECORD ? read->record.size : (uint32_t)response->data.len;
@@ -106,12 +115,14 @@ static void done(struct task *task, int status)
 	struct reading *reading = (struct reading *)task;
 	struct service_read *read = reading->read;
 	struct client *client = task->exchange.client;
+	uint64_t reach = 0;
 	if (status == 0)
-		status = take(reading);
-	exchange_finish(&task->exchange);
+		status = take(reading, &reach);
+	if (read->kind != SERVICE_STREAM)
+		exchange_finish(&task->exchange);
 	read->status = status;
-	if (status == 0 && reach(read, reading->response) > 0)
-		view_learn(client, read->log, reach(read, reading->response) - 1);
+	if (status == 0 && reach > 0)
+		view_learn(client, read->log, reach - 1);
 	read->cb(read, read->arg);
 }
 
@@ -144,6 +155,7 @@ void reading_end(struct service *service, struct service_read *read)
 	if (reading == NULL)
 		return;
 	clog__v1__read_response__free_unpacked(reading->response, NULL);
+	exchange_finish(&reading->task.exchange);
 	free(reading->range);
 	takes_read_end(reading->job);
 	free(reading);

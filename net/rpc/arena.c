@@ -1,5 +1,7 @@
 #include "net/rpc/arena.h"
 
+#include "base/channel/framing.h"
+
 #include <errno.h>
 #include <stdalign.h>
 #include <stdbool.h>
@@ -7,10 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define WIRE_VARINT 0u
-#define WIRE_64BIT 1u
 #define WIRE_BYTES 2u
-#define WIRE_32BIT 5u
 
 static void *take(void *arg, size_t size)
 {
@@ -40,18 +39,6 @@ void arena_finish(struct arena *arena)
 	arena->data = NULL;
 }
 
-static uint64_t varint(const unsigned char **at, const unsigned char *end)
-{
-	uint64_t number = 0;
-	for (unsigned shift = 0; *at < end && shift < 64; shift += 7) {
-		const unsigned char byte = *(*at)++;
-		number |= (uint64_t)(byte & 0x7f) << shift;
-		if (byte < 0x80)
-			break;
-	}
-	return number;
-}
-
 static bool has_strings(const ProtobufCMessageDescriptor *type)
 {
 	for (unsigned i = 0; i < type->n_fields; i++)
@@ -66,26 +53,17 @@ static bool has_strings(const ProtobufCMessageDescriptor *type)
 static bool has_nul(const ProtobufCMessageDescriptor *type, const unsigned char *at, size_t size)
 {
 	const unsigned char *const end = at + size;
-	while (at < end) {
-		const uint64_t key = varint(&at, end);
-		const unsigned wire = key & 7;
-		const ProtobufCFieldDescriptor *field = NULL;
-		uint64_t skip = 0;
-		if (wire == WIRE_VARINT) {
-			varint(&at, end);
-		} else if (wire == WIRE_BYTES) {
-			skip = varint(&at, end);
-			field = protobuf_c_message_descriptor_get_field(type, (unsigned)(key >> 3));
-		} else {
-			skip = wire == WIRE_64BIT ? 8 : wire == WIRE_32BIT ? 4 : UINT64_MAX;
-		}
-		skip = skip < (size_t)(end - at) ? skip : (size_t)(end - at);
-		if (field != NULL && field->type == PROTOBUF_C_TYPE_STRING && memchr(at, '\0', skip) != NULL)
+	for (struct framing_field found; framing_take_field(&at, end, &found);) {
+		const ProtobufCFieldDescriptor *const field = (found.tag & 7) == WIRE_BYTES
+		                                                      ? protobuf_c_message_descriptor_get_field(
+										type, (unsigned)(found.tag >> 3))
+		                                                      : NULL;
+		if (field != NULL && field->type == PROTOBUF_C_TYPE_STRING &&
+		    memchr(found.data, '\0', found.number) != NULL)
 			return true;
 		if (field != NULL && field->type == PROTOBUF_C_TYPE_MESSAGE && has_strings(field->descriptor) &&
-		    has_nul(field->descriptor, at, skip))
+		    has_nul(field->descriptor, found.data, found.number))
 			return true;
-		at += skip;
 	}
 	return false;
 }

@@ -2,6 +2,7 @@
 
 #include "base/chain/chain.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,9 +12,11 @@
 
 int call_create(struct connection *connection, int32_t stream)
 {
-	struct call *call = pool_calloc(1, sizeof *call, &connection->rpc->pool);
+	static_assert(sizeof(struct call) < POOL_STEP * (POOL_SIZES - 1), "calls are recycled");
+	struct call *call = pool_malloc(sizeof *call, &connection->rpc->pool);
 	if (call == NULL)
 		return -ENOMEM;
+	memset(call, 0, offsetof(struct call, caller));
 	call->rpc = connection->rpc;
 	call->connection = connection;
 	call->stream = stream;
@@ -39,6 +42,8 @@ void call_release(struct call *call)
 	if (call->method != NULL)
 		call->method->finish(call);
 	pool_free(call->output, &rpc->pool);
+	free(call->message);
+	free(call->log.command);
 	pool_free(call, &rpc->pool);
 	rpc->call_count--;
 	rpc_end(rpc);
@@ -108,6 +113,7 @@ void call_closed(struct call *call)
 			NGHTTP2_NV_FLAG_NO_COPY_NAME | NGHTTP2_NV_FLAG_NO_COPY_VALUE                                   \
 	}
 #define FIELDS_MAX 7
+#define DATA_SIZE_MAX ((16u << 10) - 9) /* bytes with which a frame fills one record of TLS, and needs no second one */
 
 /* Submits the status, as trailers or, when there was nothing before it, as all there is. */
 static void submit_status(struct call *call)
@@ -122,7 +128,7 @@ static void submit_status(struct call *call)
 		return;
 	}
 	snprintf(code, sizeof code, "%d", (int)call->status);
-	status_encode(call->message, message, sizeof message);
+	status_encode(call->message != NULL ? call->message : "", message, sizeof message);
 	if (!call->answered) {
 		fields[count++] = (nghttp2_nv)NV(":status", "200");
 		fields[count++] = (nghttp2_nv)NV("content-type", "application/grpc");
@@ -153,6 +159,7 @@ ssize_t call_send(nghttp2_session *session, int32_t stream, uint8_t *data, size_
 		call->deferred = true;
 		return NGHTTP2_ERR_DEFERRED;
 	}
+	capacity = capacity < DATA_SIZE_MAX ? capacity : DATA_SIZE_MAX;
 	size = size < capacity ? size : capacity;
 	if (size > 0)
 		memcpy(data, call->output + call->output_begin, size);
@@ -212,21 +219,27 @@ static unsigned char *extend(struct call *call, size_t size)
 	return call->output + call->output_end;
 }
 
-void call_reply(struct call *call, const ProtobufCMessage *message)
+unsigned char *call_reply_begin(struct call *call, size_t size)
 {
-	if (call->done)
-		return;
-	const size_t size = protobuf_c_message_get_packed_size(message);
-	unsigned char *head = extend(call, FRAMING_HEAD_SIZE + size);
-	if (head == NULL) {
+	unsigned char *head = call->done ? NULL : extend(call, FRAMING_HEAD_SIZE + size);
+	if (head == NULL)
 		call_fail(call, -ENOMEM);
-		return;
-	}
-	framing_head((uint32_t)size, head);
-	protobuf_c_message_pack(message, head + FRAMING_HEAD_SIZE);
+	return head != NULL ? head + FRAMING_HEAD_SIZE : NULL;
+}
+
+void call_reply_end(struct call *call, size_t size)
+{
+	framing_head((uint32_t)size, call->output + call->output_end);
 	call->output_end += FRAMING_HEAD_SIZE + size;
 	call->connection->output_size += FRAMING_HEAD_SIZE + size;
 	push(call);
+}
+
+void call_reply(struct call *call, const ProtobufCMessage *message)
+{
+	unsigned char *data = call_reply_begin(call, protobuf_c_message_get_packed_size(message));
+	if (data != NULL)
+		call_reply_end(call, protobuf_c_message_pack(message, data));
 }
 
 bool call_room(struct call *call)
@@ -252,9 +265,8 @@ void call_finish(struct call *call, enum status status, const char *message)
 	if (call->done)
 		return;
 	call->status = status;
-	call->message[0] = '\0';
-	if (message != NULL)
-		snprintf(call->message, sizeof call->message, "%s", message);
+	if (message != NULL) /* without memory the status has to do */
+		call->message = strndup(message, RPC_MESSAGE_SIZE - 1);
 	stop(call);
 	push(call);
 }

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 static const char *or_default(const char *name)
@@ -114,8 +115,12 @@ static void on_found(struct service_command *command, void *arg)
 static bool ask_leader(struct call *call, const struct service_command *command)
 {
 	struct lookup *lookup = &call->log;
-	lookup->command = *command;
-	const int rc = service_command(call->rpc->service, &lookup->command, on_found, call);
+	if (lookup->command == NULL)
+		lookup->command = malloc(sizeof *command);
+	if (lookup->command != NULL)
+		*lookup->command = *command;
+	const int rc = lookup->command != NULL ? service_command(call->rpc->service, lookup->command, on_found, call)
+	                                       : -ENOMEM;
 	if (rc < 0) {
 		call_fail(call, rc);
 		return false;

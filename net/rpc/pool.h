@@ -6,7 +6,7 @@
 #include <stddef.h>
 
 #define POOL_STEP 32u            /* bytes between two sizes */
-#define POOL_SIZES 64u           /* larger blocks are not kept */
+#define POOL_SIZES 96u           /* larger blocks are not kept */
 #define POOL_SIZE_MAX (4u << 20) /* bytes of all free blocks */
 
 /* All zero at first. */

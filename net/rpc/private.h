@@ -226,7 +226,7 @@ struct lookup {
 	bool waits;   /* for the command */
 	bool current; /* the leader was asked since the message came */
 	bool synced;  /* and about the log's end and readers */
-	struct service_command command;
+	struct service_command *command; /* NULL until the leader is asked */
 };
 
 struct call {
@@ -253,14 +253,14 @@ struct call {
 	bool done;         /* with the status, and nothing is added to it */
 	bool deferred;     /* nothing was there to be sent */
 	bool wants_room;   /* call_room said no */
-	struct gate_caller caller;
 	enum status status;
 	int error;                      /* negative errno that the status stands for; 0: none */
 	const char *outcome;            /* of what was to change the log: "refused" or "unknown"; else NULL */
 	const char *accept_encoding;    /* what the client may use instead; else NULL */
-	char message[RPC_MESSAGE_SIZE]; /* empty: none */
+	char *message;                  /* NULL: none */
 	unsigned char *output;          /* bytes that wait: those from begin to end */
 	size_t output_begin, output_end, output_capacity;
+	struct gate_caller caller; /* last: gate_init clears it */
 };
 
 /* A stream has begun, its headers are there, bytes of its body, its end. -ENOMEM. */
@@ -279,6 +279,9 @@ void call_release(struct call *call);
  * is called later. */
 void call_reply(struct call *call, const ProtobufCMessage *message);
 bool call_room(struct call *call);
+/* The same for a message that the caller encodes: gives room for it, or NULL if the call is done; and sends so many bytes of that. */
+unsigned char *call_reply_begin(struct call *call, size_t size);
+void call_reply_end(struct call *call, size_t size);
 /* The call is done, with that status; message may be NULL. Nothing happens when it was done already. */
 void call_finish(struct call *call, enum status status, const char *message);
 /* The same with what a negative errno of the service comes to; and with a sentence of one's own. */

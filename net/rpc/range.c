@@ -1,97 +1,109 @@
-/* range: the answer to Read with many records, by their entries. */
+/* range: the answer to Read with many records, by their entries. It is encoded here, straight into the call's output: protobuf-c
+ * would need arrays that describe every record, and would go through them twice. */
 #include "net/rpc/private.h"
 
-#include "proto/clog.pb-c.h"
-
+#include <endian.h>
 #include <errno.h>
-#include <stdlib.h>
+#include <string.h>
 
-/* Room for a range of so many records, each of which may have an entry of its own. */
-struct range {
-	size_t count; /* records */
-	size_t entry_count;
-	Clog__V1__Entry *entries;
-	Clog__V1__Entry **places;
-	ProtobufCBinaryData *values, *attributes;
-	uint32_t *checksums;
+/* The tags of ReadResponse's entries, and of Entry's fields (proto/clog.proto). */
+enum {
+	TAG_ENTRIES = 8 << 3 | 2,
+	TAG_ENTRY = 1 << 3, /* the term, the time and the first offset have the next numbers */
+	TAG_VALUE = 5 << 3 | 2,
+	TAG_CHECKSUMS = 6 << 3 | 2,
+	TAG_ATTRIBUTES = 7 << 3 | 2,
+};
+#define NUMBERS 4u
+#define VARINT_SIZE_MAX 10u
+
+/* The records of one entry. */
+struct entry {
+	uint64_t numbers[NUMBERS];
+	uint32_t count;
+	size_t values_size, attributes_size; /* bytes of those fields; 0 if no record has attributes */
 };
 
-static void finish(struct range *range)
+static size_t field_size(size_t size)
 {
-	free(range->entries);
-	free(range->places);
-	free(range->values);
-	free(range->attributes);
-	free(range->checksums);
+	return 1 + framing_varint_size(size) + size;
 }
 
-static int init(struct range *range, const struct service_read *read)
+static unsigned char *put_field(unsigned char *at, unsigned tag, const void *data, size_t size)
+{
+	*at++ = (unsigned char)tag;
+	at = framing_put_varint(at, size);
+	return size > 0 ? mempcpy(at, data, size) : at;
+}
+
+/* Describes the entry at a position. False if there is no record that may be sent. */
+static bool measure(struct entry *entry, const struct service_read *read, uint32_t position, bool attributes)
 {
 	struct service_record record;
 	const void *data;
-	size_t count = 0;
-	for (uint32_t position = 0; service_read_next(read, &position, &record, &data);)
-		count++;
-	*range = (struct range){.entries = calloc(count + 1, sizeof *range->entries),
-	                        .places = calloc(count + 1, sizeof *range->places),
-	                        .values = calloc(count + 1, sizeof *range->values),
-	                        .attributes = calloc(count + 1, sizeof *range->attributes),
-	                        .checksums = calloc(count + 1, sizeof *range->checksums)};
-	return range->entries != NULL && range->places != NULL && range->values != NULL && range->attributes != NULL &&
-	                       range->checksums != NULL
-	               ? 0
-	               : -ENOMEM;
+	size_t attributes_size = 0;
+	bool any = false;
+	*entry = (struct entry){0};
+	while (service_read_next(read, &position, &record, &data) && (attributes || record.attributes.size == 0)) {
+		if (entry->count == 0)
+			*entry = (struct entry){.numbers = {record.entry, record.term, record.time_ns, record.offset}};
+		else if (record.entry != entry->numbers[0])
+			break;
+		entry->count++;
+		entry->values_size += field_size(record.size);
+		attributes_size += field_size(record.attributes.size);
+		any |= record.attributes.size > 0;
+	}
+	entry->attributes_size = any ? attributes_size : 0;
+	return entry->count > 0;
 }
 
-static void begin_entry(struct range *range, const struct service_record *record)
+/* Writes it, and moves *position past its records. Returns the end of what it wrote. */
+static unsigned char *put_entry(unsigned char *at, const struct entry *entry, const struct service_read *read,
+                                uint32_t *position)
 {
-	Clog__V1__Entry *const entry = range->places[range->entry_count] = &range->entries[range->entry_count];
-	clog__v1__entry__init(entry);
-	entry->entry = record->entry;
-	entry->term = record->term;
-	entry->time_ns = record->time_ns;
-	entry->first_offset = record->offset;
-	entry->values = &range->values[range->count];
-	entry->attributes = &range->attributes[range->count];
-	entry->crc32c = &range->checksums[range->count];
-	range->entry_count++;
-}
-
-static void add(struct range *range, const struct service_record *record, const void *data)
-{
-	if (range->entry_count == 0 || range->entries[range->entry_count - 1].entry != record->entry)
-		begin_entry(range, record);
-	Clog__V1__Entry *const entry = &range->entries[range->entry_count - 1];
-	entry->n_values++;
-	entry->n_crc32c++;
-	range->values[range->count] = (ProtobufCBinaryData){.data = (uint8_t *)data, .len = record->size};
-	if (entry->n_attributes > 0 || record->attributes.size > 0)
-		entry->n_attributes = entry->n_values;
-	range->attributes[range->count] = (ProtobufCBinaryData){record->attributes.size,
-	                                                        (uint8_t *)record->attributes.data};
-	range->checksums[range->count++] = record->crc32c;
+	unsigned char head[NUMBERS * (1 + VARINT_SIZE_MAX)], *head_end = head;
+	for (unsigned i = 0; i < NUMBERS; i++) {
+		if (entry->numbers[i] == 0)
+			continue;
+		*head_end++ = (unsigned char)(TAG_ENTRY * (i + 1));
+		head_end = framing_put_varint(head_end, entry->numbers[i]);
+	}
+	const size_t head_size = (size_t)(head_end - head), checksums_size = entry->count * sizeof(uint32_t);
+	*at++ = TAG_ENTRIES;
+	at = framing_put_varint(at,
+	                        head_size + entry->values_size + field_size(checksums_size) + entry->attributes_size);
+	unsigned char *values = mempcpy(at, head, head_size), *checksums = values + entry->values_size;
+	*checksums++ = TAG_CHECKSUMS;
+	checksums = framing_put_varint(checksums, checksums_size);
+	at = checksums + checksums_size;
+	for (uint32_t i = 0; i < entry->count; i++) {
+		struct service_record record;
+		const void *data;
+		service_read_next(read, position, &record, &data);
+		values = put_field(values, TAG_VALUE, data, record.size);
+		checksums = mempcpy(checksums, &(uint32_t){htole32(record.crc32c)}, sizeof(uint32_t));
+		if (entry->attributes_size > 0)
+			at = put_field(at, TAG_ATTRIBUTES, record.attributes.data, record.attributes.size);
+	}
+	return at;
 }
 
 void range_reply(struct call *call, const struct service_read *read, bool attributes)
 {
-	Clog__V1__ReadResponse response = CLOG__V1__READ_RESPONSE__INIT;
-	struct service_record record;
-	struct range range;
-	const void *data;
-	if (init(&range, read) == 0) {
-		for (uint32_t position = 0;
-		     service_read_next(read, &position, &record, &data) && (attributes || record.attributes.size == 0);)
-			add(&range, &record, data);
-		if (range.count == 0 && read->data_size > 0)
-			call_refuse(call, -EPROTONOSUPPORT,
-			            "the record has a key, headers or other attributes, which this client would lose: "
-			            "upgrade it");
-		response.entries = range.places;
-		response.n_entries = range.entry_count;
-		call_reply(call, &response.base);
-		call_finish(call, STATUS_OK, NULL);
-	} else {
-		call_fail(call, -ENOMEM);
+	struct entry entry;
+	/* A record has 40 bytes besides its own in the range, and at most 64 here. */
+	unsigned char *const begin = call_reply_begin(call, ((size_t)read->data_size + 4) / 5 * 8), *at = begin;
+	if (begin == NULL)
+		return;
+	for (uint32_t position = 0; measure(&entry, read, position, attributes);)
+		at = put_entry(at, &entry, read, &position);
+	if (at == begin && read->data_size > 0) {
+		call_refuse(
+			call, -EPROTONOSUPPORT,
+			"the record has a key, headers or other attributes, which this client would lose: upgrade it");
+		return;
 	}
-	finish(&range);
+	call_reply_end(call, (size_t)(at - begin));
+	call_finish(call, STATUS_OK, NULL);
 }
