@@ -45,14 +45,23 @@ void service_record_store(struct service_record *record, bool checksummed)
 	record->newline = false;
 }
 
-size_t service_range_size(uint32_t size)
+static size_t padded_size(uint32_t size)
 {
 	return HEAD_SIZE + (((size_t)size + 7) & ~(size_t)7);
+}
+
+size_t service_range_size(uint32_t size)
+{
+	return padded_size(size);
 }
 
 size_t service_range_put(void *to, const struct service_record *record, const void *data)
 {
 	const struct service_bytes attributes = record->attributes;
+	if (attributes.size == 0 && to != NULL && record->size > 0) {
+		memcpy(mempcpy(to, record, HEAD_SIZE), data, record->size);
+		return padded_size(record->size);
+	}
 	const bool newline = service_attributes_newline(attributes);
 	struct service_record stored = *record;
 	stored.size += newline;
@@ -78,14 +87,20 @@ bool service_read_next(const struct service_read *read, uint32_t *position, stru
 		return false;
 	const char *const bytes = (const char *)read->data + *position + HEAD_SIZE;
 	struct service_bytes attributes = {0};
+	uint32_t size;
+	memcpy(&size, bytes - HEAD_SIZE + offsetof(struct service_record, size), sizeof size);
 	memcpy(record, bytes - HEAD_SIZE, HEAD_SIZE);
 	*data = bytes;
-	if (record->size & HAS_ATTRIBUTES) {
-		record->size &= ~HAS_ATTRIBUTES;
-		memcpy(&attributes.size, bytes + record->size, 4);
-		attributes.data = bytes + record->size + 4;
+	if ((size & HAS_ATTRIBUTES) == 0) {
+		record->attributes = attributes;
+		record->newline = false;
+		*position += (uint32_t)padded_size(size);
+		return true;
 	}
-	*position += (uint32_t)service_range_size(record->size + (attributes.data != NULL ? 4 + attributes.size : 0));
+	record->size = size & ~HAS_ATTRIBUTES;
+	memcpy(&attributes.size, bytes + record->size, 4);
+	attributes.data = bytes + record->size + 4;
+	*position += (uint32_t)padded_size(record->size + 4 + attributes.size);
 	service_record_show(record, attributes, true);
 	return true;
 }

@@ -99,13 +99,14 @@ int framing_send(struct nghttp2_session *session, struct channel *channel)
 		ssize_t size = nghttp2_session_mem_send(session, &data);
 		if (size < 0)
 			return (int)size;
-		if (size == 0 || count + (size_t)size > sizeof gathered) {
+		const bool large = (size_t)size > sizeof gathered / 2;
+		if (size == 0 || large || count + (size_t)size > sizeof gathered) {
 			channel_write(channel, gathered, count);
 			count = 0;
 		}
 		if (size == 0)
 			return 0;
-		if ((size_t)size > sizeof gathered) {
+		if (large) {
 			channel_write(channel, data, (size_t)size);
 			continue;
 		}

@@ -41,6 +41,60 @@ bool framing_exceeds(const struct framing *framing);
 
 /* Writes a message's head. */
 void framing_head(uint32_t size, unsigned char head[FRAMING_HEAD_SIZE]);
+/* The bytes of a varint. This and the next calls serve the protobuf messages that are too hot for protobuf-c. */
+static inline size_t framing_varint_size(uint64_t value)
+{
+	size_t size = 1;
+	for (; value >= 0x80; value >>= 7)
+		size++;
+	return size;
+}
+
+/* Writes one, and returns its end. */
+static inline unsigned char *framing_put_varint(unsigned char *at, uint64_t value)
+{
+	for (; value >= 0x80; value >>= 7)
+		*at++ = (unsigned char)(value | 0x80);
+	*at++ = (unsigned char)value;
+	return at;
+}
+
+/* A field of a protobuf message. */
+struct framing_field {
+	uint64_t tag;
+	uint64_t number;           /* a varint's value, or the size of */
+	const unsigned char *data; /* the bytes of any other field */
+};
+
+/* Reads one, and moves *at past it. False if it is cut off or too long. */
+static inline bool framing_take_varint(const unsigned char **at, const unsigned char *end, uint64_t *value)
+{
+	*value = 0;
+	for (unsigned shift = 0; *at < end && shift < 64; shift += 7) {
+		const unsigned char byte = *(*at)++;
+		*value |= (uint64_t)(byte & 0x7f) << shift;
+		if (byte < 0x80)
+			return true;
+	}
+	return false;
+}
+
+/* Takes the field at *at, and moves past it. False if it is malformed, or there is none. */
+static inline bool framing_take_field(const unsigned char **at, const unsigned char *end, struct framing_field *field)
+{
+	if (!framing_take_varint(at, end, &field->tag))
+		return false;
+	const unsigned type = field->tag & 7; /* 0 varint, 1 eight bytes, 2 size and bytes, 5 four bytes */
+	field->number = type == 1 ? 8 : type == 5 ? 4 : UINT64_MAX;
+	if ((type == 0 || type == 2) && !framing_take_varint(at, end, &field->number))
+		return false;
+	field->data = *at;
+	if (type != 0 && field->number > (size_t)(end - *at))
+		return false;
+	*at += type != 0 ? field->number : 0;
+	return true;
+}
+
 /* Gives the channel what the session has to send, as long as that takes it. Returns an error of nghttp2's. */
 int framing_send(struct nghttp2_session *session, struct channel *channel);
 

@@ -1,6 +1,7 @@
 #include "cmd/backup/backup_code.h"
 
 #include "base/error/error.h"
+#include "log/crc.h"
 
 #include <assert.h>
 #include <endian.h>
@@ -8,8 +9,6 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <isa-l/crc.h>
 
 #define MAGIC "CLOGBACK"
 #define STAMPED (1u << 31) /* in a record's size: a stamp follows; else it continues the record before */
@@ -22,7 +21,7 @@ static_assert(sizeof(struct backup_head) == 32, "no gaps");
 
 uint32_t backup_checksum(const void *data, size_t size)
 {
-	return ~crc32_iscsi((unsigned char *)data, (int)size, ~0u);
+	return crc32c(data, size);
 }
 
 int backup_fail(const char *path, int rc, struct clog_error *err)

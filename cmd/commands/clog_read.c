@@ -76,6 +76,11 @@ static int give(struct reader *reader, const struct service_read *read)
 	return record_text_write(words->text, read, reader->err);
 }
 
+static int give_joined(struct reader *reader, const void *data, size_t size)
+{
+	return output_write(data, size, reader->err);
+}
+
 static int flush(struct reader *reader)
 {
 	return output_flush(reader->err);
@@ -189,6 +194,8 @@ static int print_range(struct remote *remote, struct words *words, uint64_t firs
 {
 	static struct reader reader; /* large */
 	reader = (struct reader){.offset = first, .end = end, .give = give, .pause = flush, .arg = words, .err = err};
+	if (words->text == RECORD_TEXT_BYTES && !words->limited)
+		reader.give_joined = give_joined;
 	output_watch(&remote->loop);
 	int status = reader_run(&reader, remote);
 	output_unwatch();

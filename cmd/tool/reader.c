@@ -2,6 +2,7 @@
 
 #include "base/error/error.h"
 #include "cmd/tool/clog.h"
+#include "cmd/tool/ranges.h"
 #include "cmd/tool/remote.h"
 
 #include <errno.h>
@@ -161,9 +162,54 @@ static void take_waiting(uv_prepare_t *prepare)
 	uv_stop(&reader->remote->loop); /* it would wait, although this may have been the last thing to come */
 }
 
+static int give_range(struct ranges *ranges, const struct service_read *read)
+{
+	struct reader *const reader = ranges->arg;
+	struct service_read one = {0};
+	int status = CLOG_OK;
+	for (uint32_t position = 0; status == CLOG_OK && reader->offset < reader->end &&
+	                            service_read_next(read, &position, &one.record, &one.data);
+	     reader->offset++) {
+		one.data_size = one.record.size;
+		status = reader->give(reader, &one);
+	}
+	ranges->end = reader->end < ranges->end ? reader->end : ranges->end;
+	return status == CLOG_OK ? reader->pause(reader) : status;
+}
+
+static int give_piece(struct ranges *ranges, const struct service_read *read)
+{
+	struct reader *const reader = ranges->arg;
+	return reader->give_joined(reader, read->data, read->data_size);
+}
+
+/* Gives the records that are there already, if they are many. A read that fails is left to the cursors, which know what to do. */
+static int catch_up(struct reader *reader)
+{
+	const uint64_t there = remote_log(reader->remote).next_offset;
+	struct ranges ranges = {.remote = reader->remote,
+	                        .log = reader->remote->log,
+	                        .offset = reader->offset,
+	                        .end = reader->end < there ? reader->end : there,
+	                        .size = RANGES_SIZE,
+	                        .take = give_piece,
+	                        .arg = reader};
+	if (ranges.offset >= ranges.end || ranges.end - ranges.offset < READER_MANY)
+		return CLOG_OK;
+	int status = reader->give_joined != NULL ? ranges_run_joined(&ranges) : CLOG_OK;
+	reader->offset = ranges.offset;
+	ranges.take = give_range;
+	if (status == CLOG_OK)
+		status = ranges_run(&ranges);
+	return status < 0 ? CLOG_OK : status;
+}
+
 int reader_run(struct reader *reader, struct remote *remote)
 {
 	reader->remote = remote;
+	const int status = catch_up(reader);
+	if (status != CLOG_OK)
+		return status;
 	reader->asked = reader->offset;
 	for (size_t i = 0; i < READER_WINDOW; i++)
 		reader->cursors[i] = (struct service_cursor){.service = remote->service,

@@ -13,6 +13,7 @@ struct remote;
 
 #define READER_WINDOW 32u              /* records asked for at once from a server without ranges */
 #define READER_RANGE_SIZE (256u << 10) /* bytes of a range */
+#define READER_MANY 1024u              /* with so many records to catch up, several reads are under way */
 #define READER_AGAIN_MS 500u           /* after which who follows asks again when that failed */
 #define READER_END UINT64_MAX          /* as the end: there is none, and records to come are waited for */
 
@@ -25,6 +26,8 @@ struct reader {
 	int (*give)(struct reader *reader, const struct service_read *read);
 	/* Called after some were given, before more is waited for. CLOG_OK, or a status that ends it. */
 	int (*pause)(struct reader *reader);
+	/* If not NULL, it may get many records at once instead of give: their bytes as in the stream. */
+	int (*give_joined)(struct reader *reader, const void *data, size_t size);
 	void *arg;
 	struct clog_error *err;
 	/* Private. */

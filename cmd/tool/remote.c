@@ -306,6 +306,35 @@ int remote_explain(struct remote *remote, const struct service_command *command,
 	return CLOG_FAILED;
 }
 
+static void on_read(struct service_read *read, void *arg)
+{
+	((struct remote_question *)arg)->done = true;
+}
+
+void remote_ask(struct remote *remote, struct remote_question *question, enum service_read_kind kind, uint32_t log,
+                uint64_t place, uint32_t size)
+{
+	*question = (struct remote_question){
+		.read = {.kind = kind, .log = log, .offset = place, .position = place, .size = size}};
+	uv_update_time(&remote->loop);
+	question->status = service_read(remote->service, &question->read, on_read, question);
+	question->done = question->status != SERVICE_PENDING;
+}
+
+int remote_await(struct remote *remote, struct remote_question *question)
+{
+	if (question->status < 0)
+		return question->status;
+	remote_wait(remote, &question->done);
+	return question->read.status;
+}
+
+void remote_forget(struct remote *remote, struct remote_question *question)
+{
+	if (question->status >= 0)
+		service_read_end(remote->service, &question->read);
+}
+
 static void on_appended(struct service_append *append, void *arg)
 {
 	*(bool *)arg = true;

@@ -46,6 +46,19 @@ void remote_close(struct remote *remote);
 
 /* Gives a command to the first client's service, and waits. Returns its status. */
 int remote_command(struct remote *remote, struct service_command *command);
+
+/* A read, of which several may be under way. */
+struct remote_question {
+	struct service_read read;
+	int status; /* service_read's */
+	bool done;
+};
+/* Begins a read at an offset, or for STREAM and LOCATE at a position; waits for its status; and frees its answer, which is needed after an error too. */
+void remote_ask(struct remote *remote, struct remote_question *question, enum service_read_kind kind, uint32_t log,
+                uint64_t place, uint32_t size);
+int remote_await(struct remote *remote, struct remote_question *question);
+void remote_forget(struct remote *remote, struct remote_question *question);
+
 /* Appends a record to the log, and waits for its offset; attributes may be NULL. Returns the service's status. */
 int remote_append(struct remote *remote, uint64_t expected, struct service_bytes value,
                   const struct service_attributes *attributes, uint64_t *offset);

@@ -71,7 +71,7 @@ SECOND_DOORS = {
     for room, parts in {
         "base/channel": "framing local",
         "client": "keeper",
-        "log": "disk scrub space views",
+        "log": "crc disk scrub space views",
         "service": "append attributes command cursor errors flags health logs queue read reader_text readers refresh",
     }.items()
     for part in parts.split()

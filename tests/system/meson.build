@@ -98,6 +98,7 @@ timeouts = {
   'client_attributes': 60,
   'client_failover': 180,
   'false_peers': 180,
+  'clog_bulk': 60,
   'clog_client': 180,
   'kafka_access': 120,
   'kafka_admin': 120,
