@@ -303,7 +303,9 @@ static void on_held(struct service_command *command, void *arg)
 		if (command->commits[i].status == -EBUSY)
 			code = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
 	/* After NOT_COORDINATOR librdkafka waits for the next rebalance, and none comes if this member still leads. */
-	answer_fetch(arg, code == KAFKA_NOT_COORDINATOR ? KAFKA_COORDINATOR_LOAD_IN_PROGRESS : code);
+	if (code == KAFKA_NOT_COORDINATOR)
+		code = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+	answer_fetch(arg, code);
 }
 
 /* A member asks for offsets when it is about to consume, so its group takes hold of those readers. The request does not name the
