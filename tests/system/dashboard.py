@@ -241,7 +241,7 @@ class Alone(DashboardTest):
         self.browser.click("#following")
         self.shows("#record", "hex ff 00", "tombstone", "2001")
         self.browser.type("#text", "onerror")
-        self.shows("#records mark", "onerror")
+        until(lambda: self.browser.run("return document.querySelector('#records mark')?.innerText") == "onerror")
         self.assertEqual(self.browser.run("return document.querySelectorAll('img, #records li').length"), 1)
 
     def test_one_of_10000_logs_is_chosen(self):
