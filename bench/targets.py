@@ -76,6 +76,17 @@ def beside_redis(site: Site) -> None:
         site.stack.enter_context(peers.redis(site.folder))
 
 
+def redis_tls_s(count: int, site: Site) -> float:
+    """Redis with the leader's certificate, so that its clients pay for TLS as HTTP's do. Its replicas still do not."""
+    client, port = site.members[0].client, peers.REDIS_PORT + 9
+    own = os.path.join(os.path.dirname(client), "n1")
+    say("redis-cli", "-e", "-p", peers.REDIS_PORT, "config", "set", "tls-cert-file", own + "/cert.pem",
+        "tls-key-file", own + "/key.pem", "tls-ca-cert-file", own + "/ca.pem", "tls-port", port)
+    load = RpcLoad()
+    load.turn("redis", f"127.0.0.1:{port}", client, RECORD_SIZE, 1, count, seconds=site.seconds)
+    return float(load.rate())
+
+
 def records_s(kind: str, count: int, site: Site) -> float:
     """With so many in flight."""
     return float(load_by(kind, site.members[0], count, site.seconds).rate())
@@ -273,6 +284,9 @@ def rows() -> Iterator[Row]:
         for count, target in zip((1, 64, 256), targets):
             yield Row(f"{kind}-{count}", f"{what}, {count} in flight; Redis", f"≥ {target}", "records/s", beside_redis,
                       bind(records_s, kind, count), bind(records_s, "redis", count))
+    for count in 1, 64, 256:
+        yield Row(f"http-tls-{count}", f"HTTP POST, {count} in flight; Redis whose clients use TLS too", "", "records/s",
+                  beside_redis, bind(records_s, "http", count), bind(redis_tls_s, count))
     ways = (("cat", "`cat` of 1 KiB lines into `lines`", by_cat, 0.8),
             ("64k", "16 writers of 64 KiB", by_writers, 0.95))
     for key, what, write, target in ways:  # a cluster for each, which halves the disk space
