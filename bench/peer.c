@@ -1,9 +1,7 @@
-/* The same writers on others' servers: each has a connection, and waits for the answer to a record before the next.
+/* The same writers on Redis: each has a connection, and waits for the answer to a record before the next.
  *
  *   bench_peer redis PORT SIZE WRITERS SECONDS      XADD and WAIT 1: a replica has it, too
  *   bench_peer redis-work PORT SIZE WRITERS SECONDS XREADGROUP of one record from the group "work", then XACK and WAIT 1
- *   bench_peer nats PORT SIZE WRITERS SECONDS       into the JetStream stream of the subject "bench"
- *   bench_peer nats-stream PORT                     makes that stream, in three copies
  *
  * All on 127.0.0.1. What it prints is in bench/load.h. */
 #include "bench/load.h"
@@ -141,29 +139,6 @@ static bool work_redis(void *arg, uint64_t number)
 	return send_all(target->socket, request, (size_t)count) && await(target->socket, ":1\r\n:", "\r\n");
 }
 
-static void *open_nats(void)
-{
-	struct target *target = connect_target();
-	char before[128];
-	unsigned inbox = atomic_fetch_add(&connections, 1);
-	if (target == NULL)
-		return NULL;
-	snprintf(before, sizeof before, "CONNECT {\"verbose\":false}\r\nSUB inbox.%d.%u 1\r\nPING\r\n", getpid(),
-	         inbox);
-	bool ready = send_all(target->socket, before, strlen(before)) && await(target->socket, "PONG", "\r\n");
-	snprintf(before, sizeof before, "PUB bench inbox.%d.%u %zu\r\n", getpid(), inbox, size);
-	set_request(target, before, "\r\n");
-	return ready ? target : NULL;
-}
-
-static bool write_nats(void *arg, uint64_t number)
-{
-	const struct target *target = arg;
-	(void)number;
-	return send_all(target->socket, target->request, target->request_size) &&
-	       await(target->socket, "\"seq\":", "}\r\n");
-}
-
 static void close_target(void *arg)
 {
 	struct target *target = arg;
@@ -171,41 +146,19 @@ static void close_target(void *arg)
 	free(target);
 }
 
-static int make_stream(void)
-{
-	static const char request[] =
-		"{\"name\":\"bench\",\"subjects\":[\"bench\"],\"storage\":\"file\",\"num_replicas\":3,"
-		"\"retention\":\"limits\"}";
-	char text[512];
-	struct target *target = connect_target();
-	snprintf(text, sizeof text,
-	         "CONNECT {\"verbose\":false}\r\nSUB made 1\r\nPUB $JS.API.STREAM.CREATE.bench made %zu\r\n%s\r\n",
-	         strlen(request), request);
-	if (target == NULL || !send_all(target->socket, text, strlen(text)) ||
-	    !await(target->socket, "\"did_create\":true", "}\r\n")) {
-		fprintf(stderr, "bench_peer: the stream was not made\n");
-		return 1;
-	}
-	close_target(target);
-	return 0;
-}
-
 int main(int argc, char **argv)
 {
 	static const struct load_ops redis = {"redis", open_redis, write_redis, close_target, 0};
 	static const struct load_ops work = {"redis", open_redis_worker, work_redis, close_target, 0};
-	static const struct load_ops nats = {"nats", open_nats, write_nats, close_target, 0};
 	address = (struct sockaddr_in){.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
 	address.sin_port = htons(argc > 2 ? (uint16_t)strtoul(argv[2], NULL, 10) : 0);
-	if (argc == 3 && strcmp(argv[1], "nats-stream") == 0)
-		return make_stream();
 	unsigned writers = argc == 6 ? (unsigned)strtoul(argv[4], NULL, 10) : 0;
 	size = argc == 6 ? strtoul(argv[3], NULL, 10) : 0;
 	if (writers == 0 || writers > WRITERS_MAX || size == 0 || size > RECORD_SIZE_MAX) {
-		fprintf(stderr, "usage: bench_peer redis|redis-work|nats PORT SIZE WRITERS SECONDS\n");
+		fprintf(stderr, "usage: bench_peer redis|redis-work PORT SIZE WRITERS SECONDS\n");
 		return 2;
 	}
 	const bool works = strcmp(argv[1], "redis-work") == 0;
-	load_run(strcmp(argv[1], "nats") == 0 ? &nats : works ? &work : &redis, writers, strtod(argv[5], NULL));
+	load_run(works ? &work : &redis, writers, strtod(argv[5], NULL));
 	return 0;
 }

@@ -17,6 +17,7 @@ listen: 127.0.0.1:{port}
 jetstream {{ store_dir: "{folder}" }}
 cluster {{ name: bench, listen: 127.0.0.1:{route}, routes: [{routes}] }}
 """
+STREAM = b'{"name":"bench","subjects":["bench"],"storage":"file","num_replicas":3,"retention":"limits"}'
 
 
 class Peer:
@@ -97,7 +98,7 @@ def leads(peer):
 
 @contextlib.contextmanager
 def nats(folder):
-    """Three servers, and a stream in three copies; its leader is the first of what is given, and has a port."""
+    """Three servers, and a stream in three copies; its leader is the first of what is given, and has an address."""
     routes = ", ".join(f"nats://127.0.0.1:{ROUTE_PORT + number}" for number in range(3))
     commands = []
     for number in range(3):
@@ -107,17 +108,17 @@ def nats(folder):
                                    routes=routes))
         commands.append(["nats-server", "-c", data + "/config"])
     with servers(commands) as peers:
-        until(lambda: answers("nats-stream", NATS_PORT), 60, "NATS makes a stream")
-        until(lambda: answers("nats", NATS_PORT, 100, 1, 0.01), 30, "NATS takes records")
         for number, peer in enumerate(peers):
-            peer.port = NATS_PORT + number
-        peers.insert(0, peers.pop(until(stream_leader, 30, "the stream has a leader")[0]))
+            peer.address = f"127.0.0.1:{NATS_PORT + number}"
+        peers.insert(0, peers.pop(until(stream_leader, 60, "NATS has a stream with a leader")[0]))
         yield peers
 
 
 def stream_leader():
-    """The number of the NATS server that leads the stream, in a list; an empty one if none does."""
-    with socket.create_connection(("127.0.0.1", NATS_PORT), 10) as server, server.makefile("rb") as lines:
-        server.sendall(b'CONNECT {"verbose":false}\r\nSUB info 1\r\nPUB $JS.API.STREAM.INFO.bench info 0\r\n\r\n')
-        info = next(line for line in lines if line.startswith(b"{"))
-    return [int(number) for number in re.findall(rb'"leader":"n(\d)"', info)]
+    """Creates the stream unless it exists. Gives the number of the server that leads it, in a list that may be empty."""
+    with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", NATS_PORT), 2) as server:
+        server.sendall(b'CONNECT {"verbose":false}\r\nSUB made 1\r\nPUB $JS.API.STREAM.CREATE.bench made %d\r\n%s\r\n'
+                       % (len(STREAM), STREAM))
+        answer = next((line for line in server.makefile("rb") if line.startswith(b"{")), b"")
+        return [int(number) for number in re.findall(rb'"leader":"n(\d)"', answer)]
+    return []

@@ -4,6 +4,7 @@
  *       produce    gRPC: Produce              stream    ProduceStream, of so many records that are not acknowledged
  *       read       gRPC: Consume              post      HTTP: POST /v1/records, one after the other on each connection
  *       etcd       etcd's Put                 redis     XADD and WAIT 1, as post
+ *       nats       into the JetStream stream of the subject "bench"
  *     OUTSTANDING are under way on each connection. Prints a line when all connections are open, and, of what comes then,
  *     what bench/times.h says.
  *   bench_rpc consume HOST:PORT TLS COUNT     ConsumeStream, until so many records have come. The same
@@ -185,6 +186,7 @@ static void set_kind(struct run *run, const char *kind, int count)
 		{"post", &text_http, 4, false},        {"redis", &text_redis, 4, false},
 		{"consume", &calls_consume, 1, false}, {"hold", &calls_produce, 1, true},
 		{"hold-post", &text_http, 1, true},    {"refused", &text_refused, 1, false},
+		{"nats", &text_nats, 4, false},
 	};
 	for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
 		if (strcmp(kinds[i].kind, kind) != 0 || kinds[i].count != count)

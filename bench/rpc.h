@@ -65,7 +65,7 @@ struct run {
 };
 
 extern const struct protocol calls_produce, calls_stream, calls_consume, calls_read, calls_etcd;
-extern const struct protocol text_http, text_redis, text_refused;
+extern const struct protocol text_http, text_redis, text_nats, text_refused;
 
 /* Ends the program with a complaint. */
 void run_fail(const char *format, ...) __attribute__((format(printf, 1, 2), noreturn));

@@ -8,7 +8,7 @@ import subprocess
 
 from appends import RECORD_SIZE, Load
 from members import anonymous_mb, cluster, cpu_s, next_offset, program, say, until
-from peers import REDIS_PORT, PeerLoad
+from peers import REDIS_PORT
 
 CALLS_MAX = 128  # that one connection of gRPC has in flight
 WINDOWS = (256, 4096)
@@ -35,14 +35,12 @@ def load_by(kind, server, count, seconds):
     """One turn with so many records in flight. The server is the one that leads; Redis needs none."""
     if kind == "mount":
         load, arguments = Load(), (server.path("log/append"), RECORD_SIZE, count)
-    elif kind == "nats":
-        load, arguments = PeerLoad(), (kind, server.port, RECORD_SIZE, count)
     else:
-        connections = -(-count // CALLS_MAX) if kind in ("grpc", "etcd") else count
+        connections = -(-count // CALLS_MAX) if kind in ("grpc", "etcd") else 1 if kind == "nats" else count
         if kind in ("grpc", "http"):
             target = "produce" if kind == "grpc" else "post", getattr(server, kind), server.client
         else:
-            target = kind, server.address if kind == "etcd" else f"127.0.0.1:{REDIS_PORT}", "-"
+            target = kind, f"127.0.0.1:{REDIS_PORT}" if kind == "redis" else server.address, "-"
         load, arguments = RpcLoad(), (*target, RECORD_SIZE, count // connections, connections)
     load.turn(*arguments, seconds=seconds)
     return load

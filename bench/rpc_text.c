@@ -1,12 +1,16 @@
-/* What is asked by one text and answered by another: HTTP and Redis. One request is under way on each connection. */
+/* What is asked by one text and answered by another: HTTP and Redis, with one request under way on each connection, and
+ * NATS, with many. */
 #include "bench/rpc.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define REQUEST_SIZE (RECORD_SIZE_MAX + 512u)
 #define ANSWER_SIZE 4096u
+
+#define NATS_OUTSTANDING_MAX 1024u
 
 struct text {
 	char request[REQUEST_SIZE];
@@ -149,6 +153,60 @@ static void bytes_redis(struct link *link, const unsigned char *data, size_t siz
 }
 
 const struct protocol text_redis = {.open = open_redis, .start = ask, .bytes = bytes_redis, .closed = closed};
+
+/* ---- NATS ---- */
+
+/* Of its one connection. Acknowledgements come in the order of the records. */
+static uint64_t nats_begin_ns[NATS_OUTSTANDING_MAX], nats_asked, nats_answered;
+
+static void open_nats(struct link *link)
+{
+	char line[128];
+	if (link->run->link_count > 1 || link->outstanding > NATS_OUTSTANDING_MAX)
+		run_fail("NATS gets one connection, with at most %u outstanding", NATS_OUTSTANDING_MAX);
+	open_text(link);
+	snprintf(line, sizeof line, "CONNECT {\"verbose\":false}\r\nSUB inbox.%d 1\r\n", getpid());
+	channel_write(link->channel, line, strlen(line));
+	snprintf(line, sizeof line, "PUB bench inbox.%d %zu\r\n", getpid(), link->run->record_size);
+	set_request(link, line, "\r\n");
+	run_ready(link);
+}
+
+static void publish(struct link *link)
+{
+	const struct text *text = link->state;
+	while (nats_asked - nats_answered < link->outstanding) {
+		nats_begin_ns[nats_asked++ % NATS_OUTSTANDING_MAX] = times_now_ns();
+		channel_write(link->channel, text->request, text->request_size);
+	}
+}
+
+static void take_nats_line(struct link *link, const char *line)
+{
+	if (line[0] == '-' || strstr(line, "\"error\":") != NULL)
+		run_fail("%s answers %s", link->run->address_text, line);
+	if (strcmp(line, "PING\r") == 0)
+		channel_write(link->channel, "PONG\r\n", 6);
+	if (line[0] == '{')
+		run_count(link->run, 1, nats_begin_ns[nats_answered++ % NATS_OUTSTANDING_MAX], times_now_ns());
+}
+
+static void bytes_nats(struct link *link, const unsigned char *data, size_t size)
+{
+	struct text *text = link->state;
+	for (size_t i = 0; i < size; i++) {
+		if (data[i] == '\n') {
+			text->answer[text->answer_size] = '\0';
+			text->answer_size = 0;
+			take_nats_line(link, text->answer);
+		} else if (text->answer_size < ANSWER_SIZE) {
+			text->answer[text->answer_size++] = (char)data[i];
+		}
+	}
+	publish(link);
+}
+
+const struct protocol text_nats = {.open = open_nats, .start = publish, .bytes = bytes_nats, .closed = closed};
 
 /* ---- Connections that the other side does not want ---- */
 
