@@ -91,14 +91,14 @@ static void open_http(struct link *link)
 	         "Content-Length: %zu\r\n\r\n",
 	         link->run->address_text, link->run->record_size);
 	set_request(link, head, "");
-	if (!link->run->holds) {
+	if (link->ready) {
 		run_ready(link);
 		return;
 	}
-	/* Something is asked once, so that the connection is one as they are in use. */
-	text->request_size = (size_t)snprintf(text->request, sizeof text->request,
-	                                      "GET /v1/status HTTP/1.1\r\nHost: %s\r\n\r\n", link->run->address_text);
-	ask(link);
+	/* Something is asked once, so that the server has finished its half of the handshake when the clock starts. */
+	snprintf(head, sizeof head, "GET /v1/status HTTP/1.1\r\nHost: %s\r\n\r\n", link->run->address_text);
+	text->asked = true;
+	channel_write(link->channel, head, strlen(head));
 }
 
 static void bytes_http(struct link *link, const unsigned char *data, size_t size)
@@ -114,11 +114,11 @@ static void bytes_http(struct link *link, const unsigned char *data, size_t size
 	const size_t body = strtoul(length + strlen("\r\ncontent-length:"), NULL, 10);
 	if (text->answer_size < (size_t)(end + 4 - text->answer) + body)
 		return;
-	if (strncmp(text->answer, link->run->holds ? "HTTP/1.1 200" : "HTTP/1.1 201", 12) != 0)
+	if (strncmp(text->answer, link->ready ? "HTTP/1.1 201" : "HTTP/1.1 200", 12) != 0)
 		run_fail("%s answers %s", link->run->address_text, text->answer);
 	const char *last = strcasestr(text->answer, "\r\nconnection: close");
 	text->last = last != NULL && last < end;
-	if (!link->run->holds) {
+	if (link->ready) {
 		answered(link);
 	} else if (text->asked) {
 		text->asked = false;

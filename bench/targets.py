@@ -5,6 +5,7 @@ import fnmatch
 import functools
 import os
 import statistics
+import subprocess
 import tempfile
 import time
 from typing import Any, Callable, Iterator, NamedTuple
@@ -363,6 +364,7 @@ def targets(table: Any, wanted: list[Row], builds: list[str], seconds: float, tu
     """Measures each row on each of these clogd programs."""
     table.title(f"targets: the median of {turns} turns, with the least and the most", "row", "what; its baseline",
                 "clog / baseline", "ratio", "target", "CPU µs a record")
+    failed = []
     with contextlib.ExitStack() as stack:
         setup, sites = None, []
         for row in wanted:
@@ -373,8 +375,14 @@ def targets(table: Any, wanted: list[Row], builds: list[str], seconds: float, tu
                     row.setup(site)
             results = [Turns(row, site) for site in sites]
             steps = [step for result in results for step in (result.measure, result.baseline)]
-            for turn in range(turns):
-                for step in steps[::-1] if turn % 2 else steps:
-                    step()
+            try:
+                for turn in range(turns):
+                    for step in steps[::-1] if turn % 2 else steps:
+                        step()
+            except (OSError, ValueError, subprocess.SubprocessError) as error:
+                failed.append(f"{row.key} failed: {error}")
+                continue
             for result in results:
                 table.row(f"`{row.key}`", row.what if result is results[0] else result.site.clogd, *result.cells())
+    if failed:
+        raise SystemExit("\n".join(failed))
