@@ -5,6 +5,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+/* The checksum of some bytes. */
 uint32_t crc32c(const void *data, size_t size);
 
 /* Continues a checksum: crc32c_more(crc32c(a), b) is that of a and b joined. */

@@ -189,16 +189,18 @@ class Library(AttributesTest):
 
         text = ctypes.create_string_buffer(b"x")
         value = Bytes(ctypes.addressof(text), 1)
-        for attributes, error in ((LibraryAttributes(flags=1), errno.EINVAL), (LibraryAttributes(flags=4), errno.EINVAL),
+        for attributes, error in ((LibraryAttributes(flags=1), errno.EINVAL),
+                                  (LibraryAttributes(flags=4), errno.EINVAL),
                                   (LibraryAttributes(key=Bytes(value.data, 2**32)), errno.E2BIG),
                                   (LibraryAttributes(headers=(Bytes * 130)(), header_count=65), errno.E2BIG)):
             self.assertEqual(lib.clog_append_with(copy, anywhere, ctypes.byref(value), ctypes.byref(attributes), one,
                                                   None), -error)
         count = 65536
-        values, keyed = (Bytes * count)(*[value] * count), (LibraryAttributes * count)(*[LibraryAttributes(value)] * count)
+        values = (Bytes * count)(*[value] * count)
+        keyed = (LibraryAttributes * count)(*[LibraryAttributes(value)] * count)
         for expected, status in ((0, -errno.EEXIST), (3 * len(RECORDS), 0)):
-            self.assertEqual(lib.clog_append_with(copy, ctypes.c_uint64(expected), values, keyed, ctypes.c_size_t(count),
-                                                  None), status)
+            self.assertEqual(lib.clog_append_with(copy, ctypes.c_uint64(expected), values, keyed,
+                                                  ctypes.c_size_t(count), None), status)
 
 
 class Commands(AttributesTest):
@@ -221,8 +223,9 @@ class Commands(AttributesTest):
         for words in (["--json", "--key", "k"], ["--null", "--lines"], ["--header", "h"] * 65, ["--key", "k" * 65536],
                       ["--time", "soon"]):
             self.clog("append", *words, feed=b"x", status=2)
-        for line in ({"key": "?"}, {"offset": 0, "headers": {}}, {"headers": [{"value": ""}]}, {"headers": [{"name": "n"}] * 65},
-                     {"producer_time": "soon"}, {"newline": 1}, {"value": None, "newline": True}):
+        for line in ({"key": "?"}, {"offset": 0, "headers": {}}, {"headers": [{"value": ""}]},
+                     {"headers": [{"name": "n"}] * 65}, {"producer_time": "soon"}, {"newline": 1},
+                     {"value": None, "newline": True}):
             self.clog("append", "--json", feed=json.dumps({"value": ""} | line).encode(), status=1)
             self.assertIn("line 1 is no record", self.complaint)
 
@@ -288,7 +291,8 @@ class Backups(AttributesTest):
             self.assertEqual(self.stored(first=first), RECORDS)
             self.assertEqual(self.clog("read", "1.."), b"early\n" * 60001 + STREAM + b"late\n")
             state = next(self.client.clog.Watch(clog_pb2.WatchRequest(), timeout=30))
-            self.assertEqual((state.level, state.stream_begin, state.stream_end), (3, 8, 8 + 6 * 60001 + len(STREAM) + 5))
+            self.assertEqual((state.level, state.stream_begin, state.stream_end),
+                             (3, 8, 8 + 6 * 60001 + len(STREAM) + 5))
         self.clog("backup", "saved")
 
     def test_an_interrupted_run_is_taken_over_with_them(self):

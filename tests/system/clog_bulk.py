@@ -27,8 +27,8 @@ class Bulk(AttributesTest):
         self.fill(records)
         self.fill([b"line"] * 2000, Attributes(newline=True))
         stream = records + [b"line\n"] * 2000
-        for words, first, end in ((["0.."], 0, None), (["7..20000"], 7, 20001), (["9001..", "-n", "15000"], 9001, 24001)):
-            self.assertTrue(self.clog("read", *words) == b"".join(stream[first:end]), words)
+        for words, first, end in (("0..", 0, None), ("7..20000", 7, 20001), ("9001.. -n 15000", 9001, 24001)):
+            self.assertTrue(self.clog("read", *words.split()) == b"".join(stream[first:end]), words)
         lines = [json.loads(line) for line in self.clog("read", "3..", "--json").splitlines()]
         self.assertEqual([line["offset"] for line in lines], list(range(3, len(stream))))
         self.assertTrue([base64.b64decode(line["value"]) for line in lines] == records[3:] + [b"line"] * 2000)
