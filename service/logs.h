@@ -34,10 +34,14 @@ struct service_log {
 	char name[SERVICE_LOG_NAME_SIZE]; /* last, so that a copy can end with it */
 };
 
-/* As an assignment, but leaves out the bytes behind the name: with thousands of logs they are not in the processor's cache. */
+/* As an assignment, but leaves out the room for a long name if that is unused: with thousands of logs it is not in the
+ * processor's cache. */
 static inline void service_log_copy(struct service_log *to, const struct service_log *from)
 {
-	memcpy(to, from, offsetof(struct service_log, name) + strlen(from->name) + 1);
+	if (from->name[SERVICE_NAME_SIZE - 1] == '\0')
+		memcpy(to, from, offsetof(struct service_log, name) + SERVICE_NAME_SIZE);
+	else
+		*to = *from;
 }
 
 /* A log's flags as bits. */

@@ -146,6 +146,10 @@ class Rehearsal(unittest.TestCase):
         cluster.await_ready(*pods, cluster.create(2))
         until(lambda: pods[1].execute("clog", "member", "list").count("voter") == 3, 30, "all vote")
         self.say("the cluster is founded")
+        kcat = ("cd $CLOG_TLS; kcat -L -b clog-1.clog-peers.clog.svc:9092 -X security.protocol=ssl "
+                "-X ssl.ca.location=ca.crt -X ssl.certificate.location=tls.crt -X ssl.key.location=tls.key")
+        until(lambda: pods[1].execute("sh", "-c", kcat).count(".clog-peers.clog.svc:9092") > 3, 30,
+              "each pod is a broker under its own name")
         self.clients = [Client(cluster, number) for number in range(WRITERS)]
         self.wait_for_more()
 

@@ -16,7 +16,8 @@ from member import main, read
 from users import write
 from wait import until
 
-LIST = b"p, cert:n1, log, admin\np, cert:app, orders, produce\np, jwt:ann, orders, produce\np, jwt:ann, orders, consume\n"
+LIST = (b"p, cert:n1, log, admin\np, cert:app, orders, produce\n"
+        b"p, jwt:ann, orders, produce\np, jwt:ann, orders, consume\n")
 
 
 class Logins(ClusterTest):
