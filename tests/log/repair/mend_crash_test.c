@@ -19,7 +19,13 @@ static struct scene whole;
 
 static int set_up(void **state)
 {
-	scene_begin(&whole, seed);
+	/* HARM_FRAMES needs five frames in a segment. */
+	for (uint64_t next = seed;; next++) {
+		scene_begin(&whole, next);
+		if (whole.first[1] - whole.first[0] >= 5 && whole.first[2] - whole.first[1] >= 5)
+			break;
+		scene_finish(&whole);
+	}
 	return 0;
 }
 
