@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 
 #define FIRST_STEPS 64u
 
@@ -391,6 +392,7 @@ void entries_finish(struct cluster *cluster)
 	catalog_finish(&cluster->logs.served);
 	settings_unref(cluster->settings);
 	cut_steps(cluster, 0);
-	free(cluster->machine_code);
+	if (cluster->machine_code != NULL)
+		munmap(cluster->machine_code, MACHINE_SIZE_MAX);
 	free(cluster->steps.all);
 }

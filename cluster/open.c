@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 
 static const struct service_ops service_ops = {.append = append_op,
                                                .ready = append_ready_op,
@@ -391,7 +392,9 @@ int open_create(struct cluster **cluster, const struct cluster_options *options,
 	append_init(made);
 	queues_init(made);
 	*cluster = made;
-	made->machine_code = malloc(MACHINE_SIZE_MAX);
+	/* Mapped, so that only the pages that are used take memory and time, whatever the allocator does. */
+	void *code = mmap(NULL, MACHINE_SIZE_MAX, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	made->machine_code = code != MAP_FAILED ? code : NULL;
 	return made->machine_code == NULL ? clog_error_set(err, -ENOMEM, "no memory") : join_init(made, options, err);
 }
 

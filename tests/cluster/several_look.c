@@ -26,10 +26,8 @@ static void mix_number(uint64_t *hash, uint64_t number)
 static uint64_t machine_hash(struct cluster *cluster)
 {
 	uint64_t hash = 14695981039346656037u;
-	unsigned char *code = malloc(MACHINE_SIZE_MAX);
-	assert_non_null(code);
+	static unsigned char code[MACHINE_SIZE_MAX];
 	mix(&hash, code, machine_encode(&cluster->machine, code));
-	free(code);
 	return hash;
 }
 

@@ -199,12 +199,11 @@ static void same_machine(struct node *node)
 	/* One that is about to join, or proposes something just now, stands elsewhere. */
 	if (machine->entry != sim->check.machine.entry || look_damaged(node->cluster))
 		return;
-	unsigned char *images = world_allocate(NULL, 2 * (size_t)MACHINE_SIZE_MAX);
+	static unsigned char images[2 * (size_t)MACHINE_SIZE_MAX];
 	size_t ours = machine_encode(&sim->check.machine, images);
 	size_t size = machine_encode(machine, images + MACHINE_SIZE_MAX);
 	if (size != ours || memcmp(images, images + MACHINE_SIZE_MAX, size) != 0)
 		world_break(&sim->world, "%s has another machine than its log gives", node->name);
-	free(images);
 }
 
 static void check_node(struct node *node)
