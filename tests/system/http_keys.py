@@ -9,6 +9,7 @@ import urllib.parse
 
 import member
 import mount_queue
+from cluster import clog
 from http_calls import HttpTest
 from http_client import Door, Events, WebSocket, encode
 from keeper import KeptMember
@@ -143,6 +144,9 @@ class Http(KeysTest):
 
 @member.default_only
 class Mount(KeysTest):
+    def new_member(self, name="one", *options):
+        return super().new_member(name, "--grpc", "127.0.0.1:8400")
+
     def open(self, name):
         return open(self.path("readers/billing/" + name), "r+b", buffering=0)
 
@@ -160,6 +164,17 @@ class Mount(KeysTest):
         idle = os.open(self.path("readers/billing/take"), os.O_RDWR | os.O_NONBLOCK)
         self.addCleanup(os.close, idle)
         self.assertEqual(os.listxattr(idle), ["user.clog.offset", "user.clog.attempt"])
+
+    def test_a_mount_over_the_network_shows_the_same(self):
+        far = self.member.folder + "/far"
+        self.spawn([clog(), "mount", "far"], stderr=subprocess.DEVNULL)
+        until(lambda: member.mounts(far))
+        paths = [f"{far}/log/records/{offset}" for offset in range(4)]
+        self.assertEqual([(read(path), os.stat(path).st_size, xattrs(path, 4)) for path in paths],
+                         list(zip(VALUES, map(len, VALUES), XATTRS)))
+        script = """cd far/log; cat stream readers/billing/pending; cd readers/billing; head -c 11 follow
+            echo 1 > offset; getfattr --absolute-names --only-values -n user.clog.header.a /dev/stdin <> take"""
+        self.assertEqual(self.shell(script), 3 * JOINED + b"1")
 
     def test_joined_views_show_and_count_the_newline(self):
         part, = (self.path("parts/" + name) for name in os.listdir(self.path("parts")))
