@@ -131,16 +131,15 @@ int http_attributes_take(const struct http_lines *lines, void **encoded, uint32_
 
 /* ---- Answers ---- */
 
-/* Writes a text and then escaped bytes. Returns their end; NULL if they do not fit before `end`, or if `at` is NULL. */
-static char *put(char *at, const char *end, const char *before, struct service_bytes bytes)
+/* Writes a text and then escaped bytes, and moves *at past them. False if they do not fit before `end`. */
+static bool put(char **at, const char *end, const char *before, struct service_bytes bytes)
 {
-	if (at == NULL || (size_t)(end - at) <= strlen(before) + strlen(NULL_TEXT))
-		return NULL;
-	at = stpcpy(at, before);
-	if (bytes.data == NULL)
-		return stpcpy(at, NULL_TEXT);
-	const int size = service_escape(bytes, at, (size_t)(end - at));
-	return size >= 0 ? at + size : NULL;
+	if (end - *at <= (ptrdiff_t)(strlen(before) + strlen(NULL_TEXT)))
+		return false;
+	*at = stpcpy(stpcpy(*at, before), bytes.data == NULL ? NULL_TEXT : "");
+	const int size = service_escape(bytes, *at, (size_t)(end - *at));
+	*at += size >= 0 ? size : 0;
+	return size >= 0;
 }
 
 int http_attributes_print(struct service_bytes encoded, char text[static HTTP_ATTRIBUTES_TEXT_SIZE])
@@ -150,19 +149,14 @@ int http_attributes_print(struct service_bytes encoded, char text[static HTTP_AT
 	char time[SERVICE_TIME_TEXT_SIZE], *at = text;
 	if (service_attributes_decode(&attributes, encoded) != 0)
 		return -EBADMSG;
-	const bool keyed = attributes.key.data != NULL;
-	if (keyed)
-		at = put(at, end, "Clog-Key: ", attributes.key);
-	const bool key_fits = at != NULL;
-	at = key_fits ? stpcpy(at, keyed ? "\r\n" : "") : text;
-	char *list = at < end ? at : NULL;
-	for (uint32_t i = 0; i < attributes.header_count; i++) {
-		list = put(list, end, i == 0 ? "Clog-Headers: " : ", ", attributes.headers[i].name);
-		list = put(list, end, "=", attributes.headers[i].value);
-	}
-	const bool headers_fit = list != NULL || attributes.header_count == 0;
-	if (list != NULL && attributes.header_count > 0)
-		at = stpcpy(list, "\r\n");
+	const bool key_fits = attributes.key.data == NULL || put(&at, end, "Clog-Key: ", attributes.key);
+	at = key_fits && at > text ? stpcpy(at, "\r\n") : text;
+	char *const list = at;
+	bool headers_fit = true;
+	for (uint32_t i = 0; headers_fit && i < attributes.header_count; i++)
+		headers_fit = put(&at, end, i == 0 ? "Clog-Headers: " : ", ", attributes.headers[i].name) &&
+		              put(&at, end, "=", attributes.headers[i].value);
+	at = headers_fit && at > list ? stpcpy(at, "\r\n") : list;
 	if (!key_fits || !headers_fit)
 		at = stpcpy(at, headers_fit ? "Clog-Omitted: key\r\n"
 		                : key_fits  ? "Clog-Omitted: headers\r\n"
