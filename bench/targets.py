@@ -286,7 +286,7 @@ def rows() -> Iterator[Row]:
             yield Row(f"{kind}-{count}", f"{what}, {count} in flight; Redis", f"≥ {target}", "records/s", beside_redis,
                       bind(records_s, kind, count), bind(records_s, "redis", count))
     for count in 1, 64, 256:
-        yield Row(f"http-tls-{count}", f"HTTP POST, {count} in flight; Redis whose clients use TLS too", "", "records/s",
+        yield Row(f"http-tls-{count}", f"HTTP POST, {count} in flight; Redis with TLS for clients", "", "records/s",
                   beside_redis, bind(records_s, "http", count), bind(redis_tls_s, count))
     ways = (("cat", "`cat` of 1 KiB lines into `lines`", by_cat, 0.8),
             ("64k", "16 writers of 64 KiB", by_writers, 0.95))
