@@ -8,6 +8,8 @@
  *     OUTSTANDING are under way on each connection. Prints a line when all connections are open, and, of what comes then,
  *     what bench/times.h says.
  *   bench_rpc consume HOST:PORT TLS COUNT     ConsumeStream, until so many records have come. The same
+ *   bench_rpc kafka HOST:PORT TLS SIZE PARTITIONS 1 SECONDS, bench_rpc fetch HOST:PORT TLS COUNT PARTITIONS    the same by
+ *                                             Kafka's protocol (bench/rpc_kafka.c)
  *   bench_rpc hold|hold-post HOST:PORT TLS CONNECTIONS    opens gRPC's or HTTP's, prints a line, and keeps them until its
  *                                                         input ends
  *   bench_rpc refused HOST:PORT TLS CONNECTIONS           opens so many, and waits for the other side to end each */
@@ -184,6 +186,7 @@ static void set_kind(struct run *run, const char *kind, int count)
 		{"produce", &calls_produce, 4, false}, {"stream", &calls_stream, 4, false},
 		{"read", &calls_read, 4, false},       {"etcd", &calls_etcd, 4, false},
 		{"post", &text_http, 4, false},        {"redis", &text_redis, 4, false},
+		{"kafka", &kafka_producer, 4, false}, {"fetch", &kafka_consumer, 2, false},
 		{"consume", &calls_consume, 1, false}, {"hold", &calls_produce, 1, true},
 		{"hold-post", &text_http, 1, true},    {"refused", &text_refused, 1, false},
 		{"nats", &text_nats, 4, false},
@@ -219,7 +222,9 @@ static void set_numbers(struct run *run, char **numbers, int count)
 		return;
 	}
 	run->limit = number(numbers[0], UINT32_MAX);
-	if (run->protocol != &calls_consume)
+	if (count == 2)
+		run->outstanding = number(numbers[1], OUTSTANDING_MAX);
+	else if (run->protocol != &calls_consume)
 		run->link_count = number(numbers[0], CONNECTIONS_MAX);
 }
 

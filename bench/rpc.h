@@ -65,6 +65,7 @@ struct run {
 };
 
 extern const struct protocol calls_produce, calls_stream, calls_consume, calls_read, calls_etcd;
+extern const struct protocol kafka_producer, kafka_consumer;
 extern const struct protocol text_http, text_redis, text_nats, text_refused;
 
 /* Ends the program with a complaint. */

@@ -206,15 +206,18 @@ def with_topics(site: Site) -> None:
         os.mkdir(leader.path(name))
 
 
-def by_kafka(command: str, partitions: int, site: Site, *more: object) -> float:
-    """Records a second, by librdkafka."""
-    leader, topic = site.members[0], "log" if partitions == 1 else "many"
-    return float(say(program("kafka"), command, leader.kafka, leader.client, topic, partitions, *more).split()[0])
-
-
 def kafka_produce(partitions: int, site: Site) -> float:
-    """With librdkafka's default of records in flight."""
-    return by_kafka("produce", partitions, site, RECORD_SIZE, 100_000, site.seconds)
+    """By a load generator as lean as gRPC's."""
+    leader, load = site.members[0], RpcLoad()
+    load.turn("kafka", leader.kafka, leader.client, RECORD_SIZE, partitions, 1, seconds=site.seconds)
+    return float(load.rate())
+
+
+def by_librdkafka(partitions: int, site: Site) -> float:
+    """By a real client, which shares the processors with the members."""
+    leader, topic = site.members[0], "log" if partitions == 1 else "many"
+    return float(say(program("librdkafka"), leader.kafka, leader.client, topic, partitions, RECORD_SIZE,
+                     site.seconds).split()[0])
 
 
 def grpc_produce(site: Site) -> float:
@@ -234,7 +237,8 @@ def with_records(site: Site) -> None:
 
 def kafka_consume(partitions: int, site: Site) -> float:
     """From the beginning."""
-    return by_kafka("consume", partitions, site, CONSUMED)
+    leader = site.members[0]
+    return float(say(program("rpc"), "fetch", leader.kafka, leader.client, CONSUMED, partitions).split()[1])
 
 
 def grpc_consume(site: Site) -> float:
@@ -311,6 +315,8 @@ def rows() -> Iterator[Row]:
                   bind(kafka, 1), grpc)
         yield Row(f"kafka-{key}-1000", "the same with 1,000 partitions; with one", "≥ 0.8", "records/s", setup,
                   bind(kafka, PARTITIONS), bind(kafka, 1))
+    yield Row("librdkafka", "librdkafka producing into 1,000 partitions; into one", "", "records/s", bind(with_topics),
+              bind(by_librdkafka, PARTITIONS), bind(by_librdkafka, 1))
     for ms in 1, 20:
         for count in 1, 64, 256:
             yield Row(f"net{ms}-{count}", f"an append with {ms} ms between members, {count} writing; a round trip",
