@@ -8,6 +8,8 @@
 
 #define LOOK_MS 5000u
 #define SPARE_SIZE ((size_t)4 << 20) /* bytes that may be kept for what comes */
+#define KEPT_BLOCK_SIZE (8 << 20)    /* bytes of the largest block that stays in the heap when it is freed */
+#define KEPT_SIZE (64 << 20)         /* free bytes at the heap's end that wait for the timer */
 
 /* Bytes of memory of the process's own that nothing is in, as far as the C library knows. */
 static size_t spare(void)
@@ -39,6 +41,10 @@ static void look(uv_timer_t *timer)
 
 void memory_watch(uv_loop_t *loop, uv_timer_t *timer)
 {
+	/* Under load the same large buffers come and go all the time, and fresh pages cost more than the copies into them. So
+	 * only the timer gives memory back. */
+	mallopt(M_MMAP_THRESHOLD, KEPT_BLOCK_SIZE);
+	mallopt(M_TRIM_THRESHOLD, KEPT_SIZE);
 	uv_timer_init(loop, timer);
 	uv_timer_start(timer, look, LOOK_MS, LOOK_MS);
 	uv_unref((uv_handle_t *)timer);
