@@ -371,6 +371,7 @@ struct log_read {
 	struct log_record record; /* the answer (STAT, RECORD) */
 	const void *data;         /* the answer (but STAT): borrowed from the read until its next use */
 	uint32_t data_size;       /* bytes there; fewer than asked where a segment or what is in memory ends */
+	uint32_t record_count;    /* the answer (RANGE): records there */
 	uint64_t record_stream;   /* the answer, if viewed: the position of the first record's first byte */
 	struct log_bytes record_attributes; /* the answer, if asked (STAT, RECORD, LOCATE): borrowed like data */
 

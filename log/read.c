@@ -156,7 +156,7 @@ int log_read_begin(struct log *log, struct log_read *read)
 	read->folder = log->path;
 	read->status = 0;
 	read->data = NULL;
-	read->data_size = 0;
+	read->data_size = read->record_count = 0;
 	if (read->kind == LOG_READ_STATE)
 		return read_state_begin(log, read);
 	if (read->viewed)

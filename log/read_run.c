@@ -231,6 +231,7 @@ static int take_record(struct log_read *read, struct stream *stream, const unsig
 	memcpy(read->out + read->data_size, &record, sizeof record);
 	memcpy(read->out + read->data_size + sizeof record, bytes + ITEM_HEADER_SIZE, size);
 	read->data_size += (uint32_t)read_range_size(size);
+	read->record_count++;
 	pass_item(stream, size);
 	return 0;
 }
@@ -387,7 +388,7 @@ static int run_plain(struct log_read *read, bool wait)
 
 void log_read_run(struct log_read *read, bool wait)
 {
-	read->data_size = 0;
+	read->data_size = read->record_count = 0;
 	read->record_attributes = (struct log_bytes){0};
 	int rc = read->kind == LOG_READ_STATE ? read_state_run(read, wait)
 	         : read->viewed               ? run_viewed(read, wait)
@@ -396,6 +397,6 @@ void log_read_run(struct log_read *read, bool wait)
 	read->status = rc == -ENODATA ? -EBADMSG : rc;
 	if (rc != 0) {
 		read->data = NULL;
-		read->data_size = 0;
+		read->data_size = read->record_count = 0;
 	}
 }

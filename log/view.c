@@ -260,6 +260,7 @@ int view_take(struct log_read *read, const struct log_record *record, const void
 		memcpy(mempcpy(to, &attributes.size, sizeof attributes.size), attributes.data, attributes.size);
 	read->data = read->out;
 	read->data_size = (uint32_t)end;
+	read->record_count++;
 	return 0;
 }
 

@@ -93,7 +93,7 @@ static int bound(const struct cluster *cluster, struct record_read *whole)
 }
 
 /* What lies behind the committed records of a range is not shown. Returns how many there are. */
-static uint64_t cut_range(struct service_read *asked, uint64_t next_offset)
+static uint64_t cut_range(struct service_read *asked, uint32_t found, uint64_t next_offset)
 {
 	struct service_record record = {0};
 	const void *data;
@@ -101,6 +101,8 @@ static uint64_t cut_range(struct service_read *asked, uint64_t next_offset)
 	static_assert(offsetof(struct service_record, attributes) == sizeof(struct log_record) &&
 	                      offsetof(struct service_record, crc32c) == offsetof(struct log_record, crc32c),
 	              "the log's answer is the service's");
+	if (asked->offset + found <= next_offset)
+		return found;
 	for (uint32_t position = 0, end = 0; service_read_next(asked, &position, &record, &data); end = position) {
 		if (record.offset >= next_offset)
 			asked->data_size = end;
@@ -147,7 +149,8 @@ static void finish(struct cluster *cluster, struct record_read *read, int status
 		asked->status = -EIO;
 	}
 	if (asked->status == 0) {
-		const uint64_t range = asked->kind == SERVICE_RANGE ? cut_range(asked, read->next_offset) : 0;
+		const uint64_t range =
+			asked->kind == SERVICE_RANGE ? cut_range(asked, read->log.record_count, read->next_offset) : 0;
 		observe_add(OBSERVE_READ_RECORDS, range + (asked->kind == SERVICE_RECORD));
 		observe_add(OBSERVE_READ_BYTES, asked->data_size);
 	}

@@ -77,7 +77,7 @@ struct fetch {
 	uint32_t turn, done; /* it begins at the former */
 	bool begun;          /* the current part */
 	bool urgent;         /* there is an error, or more than fits: waiting would not help */
-	bool starved;        /* a part has got nothing for lack of room */
+	bool starved;        /* a part has got nothing for lack of room: nor will later ones */
 	bool paused;         /* it has waited for a read */
 	size_t size_max;
 	struct service_cursor cursor;
@@ -161,8 +161,7 @@ static bool gather_part(struct fetch *fetch, struct part *part)
 		const size_t room = size_max > packer->size ? size_max - packer->size : 0;
 		const bool first = packer->count == 0;
 		/* Another read for the last bit of room would be mostly in vain. */
-		const bool reads = first ? packer->size == 0 || packer->size < fetch->size_max
-		                         : room > (size_max - part->begin) / 2;
+		const bool reads = first ? !fetch->starved : room > (size_max - part->begin) / 2;
 		cursor->range_size = room < SERVICE_READ_SIZE_MAX ? (uint32_t)room + 1 : SERVICE_READ_SIZE_MAX;
 		rc = service_cursor_peek(cursor, reads ? UINT64_MAX : 0);
 		if (rc == SERVICE_PENDING)

@@ -37,7 +37,7 @@
 #define KAFKA_PIPELINE_COUNT 1024u         /* requests of a connection under way; past it, it is not read */
 #define KAFKA_PIPELINE_SIZE (8u << 20)     /* and their bytes */
 #define KAFKA_MEMORY_SIZE (256u << 20)     /* bytes of all requests and unsent answers; past it large ones wait */
-#define KAFKA_FETCH_SIZE_MAX (8u << 20)    /* bytes of records in an answer */
+#define KAFKA_FETCH_SIZE_MAX (2u << 20)    /* bytes of records in an answer */
 #define KAFKA_FETCH_WAIT_MAX_MS 300000u    /* that a Fetch waits for records */
 #define KAFKA_DECOMPRESS_TICK_SIZE                                                                                     \
 	(16u << 20)            /* bytes; further batches wait for the next tick, so that Raft keeps its turns */
