@@ -38,7 +38,8 @@ WORDS = set(re.findall(r"\w+", "\n".join([*CODE.values(), *STEMS]))) | {
 FOREIGN = {"CMOCKA_TEST_ABORT", "ec_paramgen_curve", "--cpp", "--gdb", "--cert", "--key", "group_wait", "--from-file",
            "--reset-then-reuse-values", "--set-json", "--raw", "--ignore-not-found",
            "--wait", "--replicas", "--for", "--timeout", "--strip-components",
-           "--no-overwrite-dir", "--rm", "--now", "--only-values"}  # names of others' programs
+           "--no-overwrite-dir", "--rm", "--now", "--only-values", "SASL_PLAINTEXT",
+           "POD_NAME"}  # names of others' programs
 
 
 def spans(page):
