@@ -25,6 +25,13 @@ bool listener_leads(const struct kafka *kafka)
 	return state.leader == state.self && state.leader != 0;
 }
 
+bool listener_is_cut_off(const struct kafka *kafka)
+{
+	struct service_state state;
+	service_state(kafka->service, &state);
+	return state.leader == 0 && state.voters_away > 0 && 2 * state.voters_away >= state.voters;
+}
+
 bool listener_is_full(const struct kafka *kafka)
 {
 	return kafka->request_size + kafka->answer_size >= KAFKA_MEMORY_SIZE;

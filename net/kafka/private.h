@@ -62,8 +62,8 @@ struct kafka {
 	size_t request_size, answer_size; /* bytes that count towards KAFKA_MEMORY_SIZE */
 	uint64_t tell_ms;
 	unsigned tellings;
-	uint64_t warn_ms;        /* metadata.c: when brokers may be warned of again */
-	uint64_t confirmed_term; /* fetch.c: in which this leader's ends of the logs were confirmed */
+	uint64_t warn_ms;                /* metadata.c: when brokers may be warned of again */
+	uint64_t confirmed_term;         /* fetch.c: in which this leader's ends of the logs were confirmed */
 	struct coordinator *coordinator; /* NULL before the first request about groups */
 	struct topic_hiding *hidden;
 	/* produce.c */
@@ -80,8 +80,8 @@ struct kafka {
 struct connection {
 	struct kafka *kafka;
 	struct connection *next, **place;
-	struct channel *channel;   /* NULL: closed */
-	struct gate_caller caller; /* AUTH_NOBODY until it has logged in */
+	struct channel *channel;                 /* NULL: closed */
+	struct gate_caller caller;               /* AUTH_NOBODY until it has logged in */
 	const struct login_mechanism *mechanism; /* login.c: of the token that is expected; NULL: none is */
 	bool bare_token;                         /* it comes without a request's header */
 	uint64_t since_ms, used_ms;
@@ -145,6 +145,8 @@ struct request {
 uint64_t listener_now(const struct kafka *kafka);
 bool listener_stopping(const struct kafka *kafka);
 bool listener_leads(const struct kafka *kafka);
+/* Whether this member has no leader, and cannot reach a majority that would elect one. */
+bool listener_is_cut_off(const struct kafka *kafka);
 /* Whether requests and unsent answers have used up KAFKA_MEMORY_SIZE. */
 bool listener_is_full(const struct kafka *kafka);
 

@@ -115,6 +115,13 @@ void request_start(struct request *request)
 		request_destroy(request);
 		return;
 	}
+	/* A client keeps asking a broker that answers, while the others may have a leader. */
+	if (listener_is_cut_off(request->kafka)) {
+		conn_tell(connection, NULL, "this member cannot reach a majority, so its clients must try another one");
+		conn_close(connection, OBSERVE_LATE, NULL);
+		request_destroy(request);
+		return;
+	}
 	*(connection->last != NULL ? &connection->last->next : &connection->first) = request;
 	connection->last = request;
 	connection->request_count++;

@@ -1,5 +1,6 @@
 """Kafka's protocol request by request: versions, refusals, limits, waiting, and what a leader change does."""
 
+import contextlib
 import gzip
 import os
 import signal
@@ -318,15 +319,24 @@ class Three(ClusterTest):
         raw = self.connect(self.leading())
         self.assertEqual([raw.produce("t", data), raw.values("t")], [(0, 0), [b"once"]])
 
-    def test_a_leader_without_a_majority_vouches_for_no_end(self):
+    def test_a_leader_without_a_majority_vouches_for_no_end_and_then_sends_clients_away(self):
         leader = self.leading()
-        raw = self.connect(leader)
-        until(lambda: raw.topic("t")[0] == 0)
+        first, second, third = (self.connect(leader) for _ in range(3))
+        until(lambda: first.topic("t")[0] == 0)
         for member in self.members:
             if member is not leader:
                 member.process.send_signal(signal.SIGSTOP)
-        self.assertEqual([raw.fetch("t", 5), raw.offset("t", -1), raw.topic("absent")],
-                         [[(6, -1, [])], (6, -1, -1), (5, [])])
+        sent = [first.send(fetch_request("t", [5])), second.send(OffsetRequest[1](-1, [("t", [(0, -1)])])),
+                third.send(MetadataRequest[1](["absent"]))]
+        self.assertEqual(first.fetched(sent[0]), [(6, -1, [])])
+        self.assertEqual(second.receive(*sent[1]).topics, [("t", [(0, 6, -1, -1)])])
+        self.assertEqual(third.receive(*sent[2]).topics[0][0], 5)
+
+        def is_sent_away():
+            with contextlib.closing(Raw(first.socket.getpeername()[0])) as raw:
+                raw.send(ApiVersionRequest[0]())
+                return raw.is_closed()
+        until(is_sent_away)
 
 
 if __name__ == "__main__":
