@@ -16,6 +16,13 @@ PIPE = 64 << 10            # bytes that a pipe holds
 SERVED = ("127.77.1.1", 8400)
 
 
+def first_record():
+    """None while sealing a segment and preparing the next one take the last descriptors."""
+    with contextlib.suppress(OSError), urllib.request.urlopen("http://%s:%d/v1/records/0" % SERVED, timeout=20) as answer:
+        return answer.read()
+    return None
+
+
 class Limited(member.Member):
     """A member under limits that a test chooses."""
 
@@ -87,8 +94,7 @@ class Limits(member.MemberTest):
                 with open(few.path("append"), "ab", buffering=0) as log:
                     for _ in range(SEGMENT // LARGEST + 2):  # into the next segment
                         self.assertEqual(log.write(bytes(LARGEST)), LARGEST)
-                with urllib.request.urlopen("http://%s:%d/v1/records/0" % SERVED, timeout=20) as answer:
-                    self.assertEqual(answer.read(), bytes(LARGEST))
+                self.assertEqual(until(first_record), bytes(LARGEST))
                 self.assertEqual(few.stop(), 0)
                 self.assertEqual(f"event=few_open_files limit={limit} wanted=256 " in few.told(), warned)
 

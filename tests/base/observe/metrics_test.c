@@ -63,6 +63,7 @@ static void counters_begin_at_zero_and_add_up(void **state)
 		[OBSERVE_SCRUBBED_BYTES] = "clog_scrubbed_bytes_total",
 		[OBSERVE_ROUNDS] = "clog_rounds_total",
 		[OBSERVE_FUSE_REQUESTS] = "clog_fuse_requests_total",
+		[OBSERVE_KAFKA_REQUESTS] = "clog_kafka_requests_total",
 		[OBSERVE_SKIPPED_RECORDS] = "clog_skipped_records_total",
 		[OBSERVE_ELECTIONS] = "clog_elections_total",
 		[OBSERVE_LEADER_CHANGES] = "clog_leader_changes_total",

@@ -79,9 +79,7 @@ static void a_creation_that_is_asked_again_succeeds_and_another_does_not(void **
 	assert_int_equal(several.lost_count, 0);
 	assert_int_equal(MANY(2, CREATE_LOG, .name = "orders"), -EEXIST);
 	assert_string_equal(many_log(2, orders).name, "orders");
-	const char *const wrong[] = {
-		"",    ".a",  "a/b",    "a b",
-		"log", "Log", "status", "0123456789012345678901234567890123456789012345678901234567890123"};
+	const char *const wrong[] = {"", ".a", "a/b", "a b", "log", "Log", "status", "a@0", "a%41"};
 	for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++)
 		assert_int_equal(MANY(0, CREATE_LOG, .name = wrong[i]), -EINVAL);
 }
