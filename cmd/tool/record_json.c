@@ -145,7 +145,7 @@ static bool is_word(const char *value, const void *data, size_t size)
 static int take(struct line *line, const json_t *json, struct service_builder *batch)
 {
 	const json_t *const value = json_object_get(json, "value");
-	const bool foreign = is_foreign(json);
+	bool foreign = is_foreign(json);
 	const bool printed = value == NULL && json_is_string(json_object_get(json, "text")) &&
 	                     json_is_integer(json_object_get(json, "offset"));
 	struct service_bytes bytes;
@@ -155,8 +155,14 @@ static int take(struct line *line, const json_t *json, struct service_builder *b
 	if (rc == 0 && foreign && is_word(json_string_value(value), bytes.data, bytes.size))
 		return clog_error_set(line->err, -EINVAL, "its value \"%s\" looks like a word, not like base64",
 		                      json_string_value(value));
-	if (rc == 0)
-		rc = take_attributes(line, foreign ? NULL : json, bytes.data == NULL);
+	if (rc != 0)
+		return rc;
+	rc = take_attributes(line, foreign ? NULL : json, bytes.data == NULL);
+	/* 0.2.0 took such a line, whose "key" or "headers" have a form of the user's own. */
+	if (rc == -EINVAL && bytes.data != NULL && !json_is_integer(json_object_get(json, "offset"))) {
+		foreign = true;
+		rc = take_attributes(line, NULL, false);
+	}
 	if (rc == 0)
 		rc = service_builder_add(batch, bytes.data, bytes.size, &line->attributes);
 	if (rc == -E2BIG || rc == -ENOMEM)

@@ -223,10 +223,10 @@ class Commands(AttributesTest):
         for words in (["--json", "--key", "k"], ["--null", "--lines"], ["--header", "h"] * 65, ["--key", "k" * 65536],
                       ["--time", "soon"]):
             self.clog("append", *words, feed=b"x", status=2)
-        for line in ({"key": "?"}, {"offset": 0, "headers": {}}, {"headers": [{"value": ""}]},
+        for line in ({"key": "?"}, {"headers": {}}, {"headers": [{"value": ""}]},
                      {"headers": [{"name": "n"}] * 65}, {"producer_time": "soon"}, {"newline": 1},
                      {"value": None, "newline": True}):
-            self.clog("append", "--json", feed=json.dumps({"value": ""} | line).encode(), status=1)
+            self.clog("append", "--json", feed=json.dumps({"offset": 0, "value": ""} | line).encode(), status=1)
             self.assertIn("line 1 is no record", self.complaint)
 
     def test_json_and_dead_letters_are_exact_copies(self):
