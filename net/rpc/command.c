@@ -13,7 +13,7 @@
 
 struct command {
 	struct service_command command;
-	char key[SERVICE_KEY_SIZE];
+	char key[SERVICE_LOG_NAME_SIZE + 1]; /* or a new reader's name, with room for one that is too long */
 	void *setting;
 	bool only_asks; /* it changes nothing */
 	bool exist_ok;
@@ -141,7 +141,7 @@ static int take_setting(struct call *call, const Clog__V1__CommandRequest *reque
 {
 	struct command *command = call->state;
 	const size_t key_size = strlen(request->key), size = request->setting.len;
-	if (key_size >= sizeof command->key) {
+	if (key_size >= SERVICE_KEY_SIZE) {
 		call_refuse(call, -EINVAL, "a key has at most 95 bytes");
 		return -EINVAL;
 	}

@@ -134,7 +134,7 @@ class Readers(ServedTest):
                           code(Subscription(client, log="secret").take, 1)], [denied] * 5)
         self.assertEqual([code(shop.HoldReader, clog_pb2.HoldRequest(reader_id=hidden, token=1)),
                           code(shop.RemoveReader, named(reader_id=hidden))], [StatusCode.NOT_FOUND] * 2)
-        self.assertEqual(code(shop.CreateReader, named("x" * 200)), StatusCode.INVALID_ARGUMENT)
+        self.assertEqual(code(shop.CreateReader, named("x" * 300)), StatusCode.INVALID_ARGUMENT)
         self.assertEqual(Subscription(client).take(1), [0])
 
     def test_a_hold_outlives_its_server(self):

@@ -39,7 +39,8 @@ class Names(member.MemberTest):
 
     def test_the_longest_names_stay_whole(self):
         path, door = self.member.path, Door(HTTP)
-        os.makedirs(path(LOG, "readers", READER))
+        os.mkdir(path(LOG))
+        self.clog("--log", LOG, "reader", "create", READER)
         self.clog("log", "create", DEAD)
         with Watcher(path(LOG, "stream")) as watcher:
             self.clog("--log", LOG, "append", feed=b"one\n")
