@@ -19,6 +19,7 @@ static struct channel {
 	const struct channel_ops *ops; /* NULL: destroyed */
 	void *arg;
 	bool soon;
+	unsigned char sum; /* so that the sanitizers see every byte read */
 	size_t left; /* bytes of the answer that is being written */
 } client;
 
@@ -55,13 +56,12 @@ void channel_destroy(struct channel *channel)
 
 void channel_write(struct channel *channel, const void *data, size_t size)
 {
-	static volatile unsigned char sum;
 	if (channel->left == 0 && size >= 4)
 		channel->left = 4 + (size_t)schema_load(data, 4);
 	assert(size <= channel->left);
 	channel->left -= size;
 	for (size_t i = 0; i < size; i++)
-		sum ^= ((const unsigned char *)data)[i];
+		channel->sum ^= ((const unsigned char *)data)[i];
 }
 
 void channel_soon(struct channel *channel)
@@ -154,7 +154,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (size == 0 || (loop.time == 0 && uv_loop_init(&loop) != 0))
 		return 0;
 	member_hush();
-	member_init(&member, 1);
 	member_found(&member);
 	const struct kafka_options options = {"", "h:1", member.service, &policy, .partitions = 2, .auto_create = true};
 	assert(kafka_start(&kafka, &loop, &options, NULL) == 0);
