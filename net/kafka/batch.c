@@ -113,7 +113,9 @@ static int16_t unpack_record(struct batch_unpacker *unpacker, struct service_byt
 	                     (value.size == 0 || ((const char *)value.data)[value.size - 1] != '\n');
 	if (rc == 0)
 		rc = service_builder_add(&unpacker->records, value.data, value.size, &attributes);
-	return rc == 0 ? KAFKA_OK : refuse_for(unpacker, rc);
+	if (rc != 0)
+		return refuse_for(unpacker, rc);
+	return KAFKA_OK;
 }
 
 static int16_t check_head(struct batch_unpacker *unpacker, const unsigned char *head, uint32_t size)

@@ -32,7 +32,7 @@ struct batch_packer {
 };
 /* Adds the next record of a log to the open batch, or opens one with it, unless the packer would have more than size_max bytes:
  * -ENOBUFS. -EBADMSG (its attributes), -ENOMEM. */
-int batch_pack(struct batch_packer *packer, const struct service_record *record, const void *value, size_t size_max);
+int batch_pack(struct batch_packer *packer, const struct service_record *record, const void *data, size_t size_max);
 /* Completes the open batch, if there is one. */
 void batch_close(struct batch_packer *packer);
 /* The checksum that a batch of that size, BATCH_HEAD_SIZE at least, should have. */

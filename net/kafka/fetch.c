@@ -222,9 +222,9 @@ static bool look_at(struct request *request, struct part *part, int16_t error)
 		return true;
 	const bool found = topic_find(request->kafka, part->topic->name, answer->index, &log) == 0;
 	if (!found || part->asked->offset > (int64_t)log.next_offset) {
-		answer->error = !request->confirmed ? KAFKA_NOT_LEADER_OR_FOLLOWER
-		                : found             ? KAFKA_OFFSET_OUT_OF_RANGE
-		                                    : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+		answer->error = found ? KAFKA_OFFSET_OUT_OF_RANGE : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+		if (!request->confirmed)
+			answer->error = KAFKA_NOT_LEADER_OR_FOLLOWER;
 		return false;
 	}
 	if (part->asked->offset < (int64_t)log.first_offset) {
@@ -263,8 +263,9 @@ static void look(struct request *request)
 	for (struct part *part = fetch->parts; part < fetch->parts + fetch->count; part++) {
 		if (part == fetch->parts || part[-1].topic != part->topic)
 			error = topic_check(request, AUTH_CONSUME, part->topic->name);
-		sure = look_at(request, part, error != KAFKA_OK || current ? error : KAFKA_NOT_LEADER_OR_FOLLOWER) &&
-		       sure;
+		if (error == KAFKA_OK && !current)
+			error = KAFKA_NOT_LEADER_OR_FOLLOWER;
+		sure = look_at(request, part, error) && sure;
 		fetch->urgent = fetch->urgent || part->answer->error != KAFKA_OK;
 	}
 	if (!sure && !fetch->confirmed) {

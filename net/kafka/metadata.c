@@ -162,11 +162,10 @@ static void note_creation(struct request *request)
 	const int status = request->command.status;
 	if (status == 0 || status == -EEXIST)
 		return;
-	const int16_t code = codes_of(status);
 	const char *reason = request_reason(request);
-	topic->error = code == KAFKA_TOPIC_AUTHORIZATION_FAILED || code == KAFKA_POLICY_VIOLATION
-	                       ? code
-	                       : KAFKA_LEADER_NOT_AVAILABLE;
+	topic->error = codes_of(status);
+	if (topic->error != KAFKA_TOPIC_AUTHORIZATION_FAILED && topic->error != KAFKA_POLICY_VIOLATION)
+		topic->error = KAFKA_LEADER_NOT_AVAILABLE;
 	if (reason != NULL)
 		conn_tell(request->connection, topic->name, reason);
 }
@@ -232,9 +231,9 @@ static void on_confirmed(struct request *request)
 	}
 	for (uint32_t i = 0; i < asked->topics.count; i++) {
 		const char *name = asked->topics.items[i].value;
-		const int16_t code = topic_check(request, GATE_ANY, name);
-		answer->topics.items[i] = (struct topic){
-			code == KAFKA_NOT_LEADER_OR_FOLLOWER ? KAFKA_LEADER_NOT_AVAILABLE : code, name};
+		answer->topics.items[i] = (struct topic){topic_check(request, GATE_ANY, name), name};
+		if (answer->topics.items[i].error == KAFKA_NOT_LEADER_OR_FOLLOWER)
+			answer->topics.items[i].error = KAFKA_LEADER_NOT_AVAILABLE;
 	}
 	if (asked->may_create && request->kafka->options.auto_create && request->confirmed)
 		create_missing(request);

@@ -157,7 +157,8 @@ static int append_part(struct request *request, struct part *part)
 		return 0;
 	}
 	const bool idempotent = unpacker->producer.id != 0;
-	const struct service_target target = {log.id, SERVICE_ANYWHERE, .patience = idempotent ? &kafka->patience : NULL,
+	const struct service_target target = {log.id, SERVICE_ANYWHERE,
+	                                      .patience = idempotent ? &kafka->patience : NULL,
 	                                      .producer = idempotent ? &unpacker->producer : NULL};
 	const int rc = service_append_to(kafka->service, &part->append, &target, &unpacker->records.batch, on_appended,
 	                                 request);
@@ -277,7 +278,9 @@ static int16_t check_topic(struct request *request, const char *topic, bool lead
 	if (asked->transaction != NULL)
 		return KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
 	const int16_t code = topic_check(request, AUTH_PRODUCE, topic);
-	return code != KAFKA_OK || leads ? code : KAFKA_NOT_LEADER_OR_FOLLOWER;
+	if (code == KAFKA_OK && !leads)
+		return KAFKA_NOT_LEADER_OR_FOLLOWER;
+	return code;
 }
 
 static void start(struct request *request)

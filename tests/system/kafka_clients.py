@@ -24,7 +24,7 @@ NULL_HEADER = (None, b"x", [("null", None)], TIME_MS)  # of the clients, only li
 
 
 def joined(records):
-    return b"".join(value if value.endswith(b"\n") else value + b"\n" for _, value, _, _ in records if value is not None)
+    return b"".join(value.removesuffix(b"\n") + b"\n" for _, value, _, _ in records if value is not None)
 
 
 def as_json(records):
@@ -82,7 +82,7 @@ class Clients(MemberTest):
     def test_kafka_python(self):
         self.confluent_send("t", [NULL_HEADER])
         producer = kafka.KafkaProducer(bootstrap_servers=ADDRESS)
-        sent = [producer.send("t", value, key, headers, timestamp_ms=time_ms) for key, value, headers, time_ms in RECORDS]
+        sent = [producer.send("t", value, key, headers, timestamp_ms=ms) for key, value, headers, ms in RECORDS]
         self.assertEqual([one.get(30).offset for one in sent], list(range(1, 1 + len(RECORDS))))
         producer.close()
         consumer = kafka.KafkaConsumer("t", bootstrap_servers=ADDRESS, group_id="python", auto_offset_reset="earliest",
@@ -120,8 +120,8 @@ class Clients(MemberTest):
             for i in range(3):
                 sender.sendto(b"<13>sent %d" % i, folder + "/socket")
         self.shell("printf 'one\\ntwo\\n' >> mnt/in/lines")
-        for path, text in (self.member.path("out/stream"), b"<13>sent 0\n<13>sent 1\n<13>sent 2\n"), (folder + "/copied",
-                                                                                                     b"one\ntwo\n"):
+        for path, text in [(self.member.path("out/stream"), b"<13>sent 0\n<13>sent 1\n<13>sent 2\n"),
+                           (folder + "/copied", b"one\ntwo\n")]:
             until(lambda path=path, text=text: os.path.exists(path) and read(path) == text, 60, f"{path} has {text}")
 
 

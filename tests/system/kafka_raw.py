@@ -170,7 +170,8 @@ class Raw:
 
     def delete_records(self, topic, offset, partition=0):
         """The error and the first offset."""
-        _, first, error = self.ask(DeleteRecordsRequest([("none", []), (topic, [(partition, offset)])], 0)).topics[1][1][0]
+        answer = self.ask(DeleteRecordsRequest([("none", []), (topic, [(partition, offset)])], 0))
+        _, first, error = answer.topics[1][1][0]
         return error, first
 
     def edit(self, topic, *edits):

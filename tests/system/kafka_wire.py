@@ -23,7 +23,8 @@ from member import MemberTest, main, read
 from wait import until
 
 RECORD_SIZE_MAX = 1044480
-CODECS = [(1, gzip.compress), (2, snappy.compress), (2, snappy_encode), (3, lz4.frame.compress), (4, zstandard.compress)]
+CODECS = [(1, gzip.compress), (2, snappy.compress), (2, snappy_encode), (3, lz4.frame.compress),
+          (4, zstandard.compress)]
 
 
 class Listener(MemberTest):
@@ -201,7 +202,8 @@ class Fetching(Listener):
         sent = self.raw.send(fetch_request("t", [0, 0], wait_ms=200_000, least=1000))
         other.produce("t", batch(record(b"small")))
         self.shell("head -c 1000 /dev/zero >> mnt/t@1/append")
-        self.assertEqual([[one.value for one in part[2]] for part in self.raw.fetched(sent)], [[b"small"], [bytes(1000)]])
+        self.assertEqual([[one.value for one in part[2]] for part in self.raw.fetched(sent)],
+                         [[b"small"], [bytes(1000)]])
 
     def test_waiting_ends_with_the_topic_and_with_the_member(self):
         sent = self.raw.send(fetch_request("t", [0, 0, 0], wait_ms=200_000))

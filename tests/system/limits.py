@@ -18,7 +18,8 @@ SERVED = ("127.77.1.1", 8400)
 
 def first_record():
     """None while sealing a segment and preparing the next one take the last descriptors."""
-    with contextlib.suppress(OSError), urllib.request.urlopen("http://%s:%d/v1/records/0" % SERVED, timeout=20) as answer:
+    url = "http://%s:%d/v1/records/0" % SERVED
+    with contextlib.suppress(OSError), urllib.request.urlopen(url, timeout=20) as answer:
         return answer.read()
     return None
 
