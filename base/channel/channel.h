@@ -75,8 +75,8 @@ void channel_reset(struct channel *channel);
 void channel_write(struct channel *channel, const void *data, size_t size);
 /* Nothing more is written: the other side is told so when all has gone. What it sends is taken as before. Only when opened. */
 void channel_shut(struct channel *channel);
-/* Stops reading from the socket, or goes on. What was read already is still delivered. While it is paused, the other side's
- * leaving is not noticed. Only when opened. */
+/* Pauses or resumes reading from the socket. The owner still gets the bytes that were already read. A paused channel does not
+ * notice that the other side has closed. Only when opened. */
 void channel_pause(struct channel *channel, bool paused);
 /* Has soon called once, before the loop waits. Only when opened. */
 void channel_soon(struct channel *channel);

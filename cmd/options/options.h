@@ -75,7 +75,7 @@ int options_host_name(const char *host, char name[static CONFIG_NAME_SIZE], stru
 
 #define OPTIONS_CLIENTS_SIZE (CONFIG_ADDRESS_SIZE + 8) /* bytes of an address that clients are told, its NUL included */
 
-/* Gives the address that clients are told where `listen` stands for every one that the machine has: the host by which the
+/* Gives the address to advertise to clients when `listen` is a wildcard: the host by which the
  * other members reach this one; known is that of a member that is not told one anew, or empty. NULL: it listens at one, or
  * there is no other. */
 const char *options_clients_address(const struct options *options, const char *listen, const char *known,
