@@ -16,6 +16,7 @@ class Keeper:
     def __init__(self, folder):
         self.path = folder + "/notify"
         self.kept = {}
+        self.settled = threading.Semaphore(0)
         self.socket = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
         self.socket.bind(self.path)
         self.thread = threading.Thread(target=self.keep, daemon=True)
@@ -27,14 +28,24 @@ class Keeper:
             said = dict(line.split("=", 1) for line in message.decode().splitlines())
             if said.get("STOP"):
                 return
+            if said.get("SETTLE"):
+                self.settled.release()
             if said.get("FDSTOREREMOVE") and said["FDNAME"] in self.kept:
                 os.close(self.kept.pop(said["FDNAME"]))
             for descriptor in descriptors:
                 self.kept[said["FDNAME"]] = descriptor
 
-    def close(self):
+    def send(self, message):
         with contextlib.closing(socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)) as end:
-            end.sendto(b"STOP=1", self.path)
+            end.sendto(message, self.path)
+
+    def settle(self):
+        """Waits until all that was sent is handled, as systemd does before it takes note of a process's end."""
+        self.send(b"SETTLE=1")
+        assert self.settled.acquire(timeout=20), "the keeper answers"
+
+    def close(self):
+        self.send(b"STOP=1")
         self.thread.join(20)
         self.socket.close()
         self.drop()
@@ -54,6 +65,7 @@ class KeptMember(Member):
 
     def command(self):
         """Bash puts the descriptors in their places, but out of one another's way first."""
+        self.keeper.settle()
         kept = self.keeper.kept
         moves = [(200 + place, descriptor) for place, descriptor in enumerate(kept.values())]
         moves += [(FIRST + place, 200 + place) for place in range(len(kept))]
