@@ -12,6 +12,9 @@ from member import LOG
 
 PROTO = os.path.join(os.path.dirname(os.path.realpath(__file__)), "../../proto")
 
+# Otherwise each fork waits for gRPC's threads to end, now and then for ever. No child of a test uses gRPC.
+os.environ["GRPC_ENABLE_FORK_SUPPORT"] = "0"
+
 
 def generate():
     """Makes the stubs and imports them."""
