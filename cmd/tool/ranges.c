@@ -20,11 +20,23 @@ static struct remote_question *oldest(struct window *window)
 	return &window->questions[window->taken % RANGES_AHEAD];
 }
 
+/* The place of one more read. */
+static struct remote_question *newest(struct window *window)
+{
+	return &window->questions[window->asked++ % RANGES_AHEAD];
+}
+
 static void drop_oldest(struct remote *remote, struct window *window)
 {
 	remote_await(remote, oldest(window));
 	remote_forget(remote, oldest(window));
 	window->taken++;
+}
+
+static void drop_all(struct remote *remote, struct window *window)
+{
+	while (window->taken < window->asked)
+		drop_oldest(remote, window);
 }
 
 /* ---- Records ---- */
@@ -70,8 +82,8 @@ int ranges_run(struct ranges *ranges)
 		ahead = ahead > ranges->offset ? ahead : ranges->offset;
 		for (; count > 0 && window.asked < window.taken + RANGES_AHEAD && ahead < ranges->end;
 		     ahead += count - count / OVERLAP)
-			remote_ask(ranges->remote, &window.questions[window.asked++ % RANGES_AHEAD], SERVICE_RANGE,
-			           ranges->log, ahead, RANGES_SIZE);
+			remote_ask(ranges->remote, newest(&window), SERVICE_RANGE, ranges->log, ahead, RANGES_SIZE);
+		remote_send(ranges->remote);
 		const struct service_read *const read = &oldest(&window)->read;
 		if (count == 0) {
 			status = take_next(ranges, ranges->size, ranges->size < RANGES_SIZE ? &unused : &count);
@@ -91,8 +103,7 @@ int ranges_run(struct ranges *ranges)
 			drop_oldest(ranges->remote, &window);
 		}
 	}
-	while (window.taken < window.asked)
-		drop_oldest(ranges->remote, &window);
+	drop_all(ranges->remote, &window);
 	return status;
 }
 
@@ -130,38 +141,40 @@ static bool take_piece(struct ranges *ranges, struct window *window, int *status
 	return whole && *status == CLOG_OK;
 }
 
-/* Every piece ends where a record does, so that a failure never leaves a part of one in the output. */
+/* Every piece ends where a record does, so that a failure never leaves a part of one in the output. Those ends are asked for well in
+ * advance: each answer waits behind the pieces that are under way. */
 int ranges_run_joined(struct ranges *ranges)
 {
 	struct remote *const remote = ranges->remote;
 	struct remote_question first, bound;
-	struct window window = {0};
+	struct window pieces = {0}, bounds = {0};
 	uint64_t offset, position, last, end;
 	int status = CLOG_OK;
 	remote_ask(remote, &first, SERVICE_POSITION, ranges->log, ranges->offset, 0);
 	remote_ask(remote, &bound, SERVICE_POSITION, ranges->log, ranges->end - 1, 0);
 	bool good = find(remote, &first, &offset, &position);
 	good = find(remote, &bound, &offset, &last) && good;
-	bool bounding = good && position + RANGES_SIZE < last;
-	if (bounding)
-		remote_ask(remote, &bound, SERVICE_LOCATE, ranges->log, position + RANGES_SIZE, 0);
-	while (bounding) {
-		const bool found = find(remote, &bound, &offset, &end) && end > position;
-		bounding = good && found && end + RANGES_SIZE < last;
-		if (bounding)
-			remote_ask(remote, &bound, SERVICE_LOCATE, ranges->log, end + RANGES_SIZE, 0);
-		if (!good || !found)
+	for (uint64_t aim = position + RANGES_SIZE; good;) {
+		for (; bounds.asked < bounds.taken + RANGES_AHEAD && aim < last; aim += RANGES_SIZE)
+			remote_ask(remote, newest(&bounds), SERVICE_LOCATE, ranges->log, aim, 0);
+		if (bounds.taken == bounds.asked)
 			break;
-		window.ends[window.asked % RANGES_AHEAD] = offset;
-		remote_ask(remote, &window.questions[window.asked++ % RANGES_AHEAD], SERVICE_STREAM, ranges->log,
-		           position, (uint32_t)(end - position));
+		const bool found = find(remote, oldest(&bounds), &offset, &end);
+		bounds.taken++;
+		if (!found || end < position || end - position > SERVICE_READ_SIZE_MAX)
+			break;
+		if (end == position) /* within a large record */
+			continue;
+		pieces.ends[pieces.asked % RANGES_AHEAD] = offset;
+		remote_ask(remote, newest(&pieces), SERVICE_STREAM, ranges->log, position, (uint32_t)(end - position));
 		position = end;
-		if (window.asked == window.taken + RANGES_AHEAD)
-			good = take_piece(ranges, &window, &status);
+		remote_send(remote);
+		if (pieces.asked == pieces.taken + RANGES_AHEAD)
+			good = take_piece(ranges, &pieces, &status);
 	}
-	while (good && window.taken < window.asked)
-		good = take_piece(ranges, &window, &status);
-	while (window.taken < window.asked)
-		drop_oldest(remote, &window);
+	while (good && pieces.taken < pieces.asked)
+		good = take_piece(ranges, &pieces, &status);
+	drop_all(remote, &pieces);
+	drop_all(remote, &bounds);
 	return status;
 }

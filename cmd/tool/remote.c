@@ -321,6 +321,11 @@ void remote_ask(struct remote *remote, struct remote_question *question, enum se
 	question->done = question->status != SERVICE_PENDING;
 }
 
+void remote_send(struct remote *remote)
+{
+	uv_run(&remote->loop, UV_RUN_NOWAIT);
+}
+
 int remote_await(struct remote *remote, struct remote_question *question)
 {
 	if (question->status < 0)

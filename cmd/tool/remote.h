@@ -58,6 +58,8 @@ void remote_ask(struct remote *remote, struct remote_question *question, enum se
                 uint64_t place, uint32_t size);
 int remote_await(struct remote *remote, struct remote_question *question);
 void remote_forget(struct remote *remote, struct remote_question *question);
+/* Sends what was asked now. Otherwise that happens at the next wait, and the server is idle until then. */
+void remote_send(struct remote *remote);
 
 /* Appends a record to the log, and waits for its offset; attributes may be NULL. Returns the service's status. */
 int remote_append(struct remote *remote, uint64_t expected, struct service_bytes value,

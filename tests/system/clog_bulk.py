@@ -36,6 +36,14 @@ class Bulk(AttributesTest):
         self.assertEqual(self.member.stop(), 0)
         self.assertIn(str(len(stream)), self.clog("verify", "--any-cluster", self.member.data, "other").decode())
 
+    def test_records_that_are_larger_than_a_read(self):
+        dice = random.Random(3)
+        records = [dice.randbytes(size) for size in (200_000, 1_040_000, 9, 600_000, 600_000, 0, 1_040_000, 9, 9)]
+        for value in records:
+            self.fill([value])
+        for first in range(4):
+            self.assertTrue(self.clog("read", f"{first}..") == b"".join(records[first:]), first)
+
     def test_damage_ends_the_output_after_the_last_whole_record(self):
         records, damaged = make_records(2)[:12400], 12300
         self.fill(records)
