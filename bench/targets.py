@@ -23,7 +23,7 @@ from rpc import RpcLoad, load_by
 MB_A_SECOND = 160  # the size of a turn of bulk writes or of reads, for each second that a turn should take
 BULK_WRITERS, BULK_SIZE = 16, 64 << 10
 PARTITIONS, CONSUMED = 1000, 2_000_000
-LINK_MBIT_S, LINK_WRITERS = 400, 64
+LINK_MBIT_S, LINK_WRITERS, SLOW_MBIT_S = 400, 64, 5
 
 
 class Site:
@@ -272,6 +272,13 @@ def append_ms(member: int, writers: int, site: Site) -> float:
     return float(load.halves[0])
 
 
+def on_slow_link(site: Site) -> None:
+    """Each of `cat`'s writes takes longer than an election's timeout."""
+    make_lines(site.text, int(site.seconds * SLOW_MBIT_S * 400), 1024)
+    site.net = site.stack.enter_context(network.delayed(20, SLOW_MBIT_S))
+    site.start(net=site.net)
+
+
 def link_mbit_s(site: Site) -> float:
     """Of records that are acknowledged."""
     load = Load()
@@ -326,6 +333,8 @@ def rows() -> Iterator[Row]:
                   bind(append_ms, 1, 64), lambda site: network.round_trip_ms(site.net))
         yield Row(f"net{ms}-bulk", f"{LINK_WRITERS} writers of 64 KiB with {ms} ms between members; the link's rate",
                   "≥ 0.9", "Mbit/s", apart(ms), link_mbit_s, lambda _site: LINK_MBIT_S)
+    yield Row("net-slow", f"`cat` into `lines` with 20 ms and {SLOW_MBIT_S} Mbit/s between members; the link's rate",
+              "", "Mbit/s", on_slow_link, lambda site: 8 * by_cat(site), lambda _site: SLOW_MBIT_S)
 
 
 def chosen(patterns: list[str]) -> list[Row]:

@@ -140,6 +140,8 @@ void cluster_job_done(struct cluster *cluster, struct log_job *job);
 void cluster_read_done(struct cluster *cluster, struct log_read *read);
 /* A message has come. It is borrowed for the call. */
 void cluster_receive(struct cluster *cluster, const struct message *message);
+/* More of a large message has come, but not all; it has no data yet. Heartbeats and answers wait behind it, so this counts as one. */
+void cluster_arriving(struct cluster *cluster, const struct message *message);
 /* More can be sent to the member. */
 void cluster_writable(struct cluster *cluster, uint64_t member);
 

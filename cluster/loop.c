@@ -252,6 +252,12 @@ static void on_message(void *arg, const struct message *message)
 	cluster_receive(loop->host.cluster, message);
 }
 
+static void on_arriving(void *arg, const struct message *message)
+{
+	struct cluster_loop *loop = arg;
+	cluster_arriving(loop->host.cluster, message);
+}
+
 static void on_writable(void *arg, uint64_t member)
 {
 	struct cluster_loop *loop = arg;
@@ -284,8 +290,12 @@ static void on_twin(void *arg, const char *address)
 		transport_withdraw(loop->transport);
 }
 
-static const struct transport_ops transport_ops = {
-	.self = say_self, .members = say_members, .receive = on_message, .writable = on_writable, .twin = on_twin};
+static const struct transport_ops transport_ops = {.self = say_self,
+                                                   .members = say_members,
+                                                   .receive = on_message,
+                                                   .arriving = on_arriving,
+                                                   .writable = on_writable,
+                                                   .twin = on_twin};
 
 /* Of a cluster of one nobody has to choose a member. */
 static bool hears_leader(void *arg)

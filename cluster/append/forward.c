@@ -238,10 +238,21 @@ void forward_send(struct cluster *cluster)
 	list_prepend(&cluster->appends.waiting, &left);
 }
 
+/* Whether a batch, or the entry that answers it, may still be on its way. A copy would then only delay both. */
+static bool is_congested(struct cluster *cluster)
+{
+	struct peer *leader = cluster->appends.sent.first == NULL ? NULL : peer_find(cluster, cluster->leader, false);
+	if (leader == NULL)
+		return false;
+	if (cluster->host->way(cluster->host, leader->id, peer_address(cluster, leader->id)) == CLUSTER_WAY_BUSY)
+		leader->slow_ms = cluster_now(cluster);
+	return leader->slow_ms != 0 && cluster_now(cluster) < leader->slow_ms + (uint64_t)2 * cluster->election_ms;
+}
+
 void forward_repeat(struct cluster *cluster)
 {
 	struct batch_list again, left;
-	uint64_t now_ms = cluster_now(cluster);
+	const uint64_t now_ms = cluster_now(cluster), grace_ms = is_congested(cluster) ? cluster->deadline_ms / 2 : 0;
 	cluster->appends.session.asked = false;
 	if (MUTANT(NO_REPEAT))
 		return;
@@ -249,7 +260,7 @@ void forward_repeat(struct cluster *cluster)
 	list_init(&left);
 	while (cluster->appends.sent.first != NULL) {
 		struct batch *batch = list_take(&cluster->appends.sent);
-		list_add(now_ms >= batch->again ? &again : &left, batch);
+		list_add(now_ms >= batch->again + grace_ms ? &again : &left, batch);
 	}
 	list_prepend(&cluster->appends.sent, &left);
 	list_prepend(&cluster->appends.waiting, &again);

@@ -81,6 +81,7 @@ struct peer {
 	uint64_t id;
 	struct shim_order order;        /* of what comes from it */
 	uint64_t heard_ms;              /* when it was last heard of; 0: never */
+	uint64_t slow_ms;               /* when a message to or from it was last seen to take long; 0: never */
 	uint32_t level;                 /* that it understands, by its last message */
 	bool full;                      /* its disk is */
 	bool lost;                      /* it was told that it cannot be reached */

@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #define FRAMES_MAX 4096u       /* in one message; a right sender puts in no more than are in flight */
 #define DROPPED_TELL_MS 60000u /* that a member's messages are dropped is told again after that long */
@@ -325,10 +326,15 @@ static void dispatch(struct cluster *cluster, const struct message *message, str
 	}
 }
 
+static bool listens(const struct cluster *cluster, const struct message *message)
+{
+	return cluster->started && !cluster_drains(cluster) && cluster->failure == 0 &&
+	       !cluster->members.twin.shut_out && message->from != cluster->identity.id;
+}
+
 void cluster_receive(struct cluster *cluster, const struct message *message)
 {
-	if (!cluster->started || cluster_drains(cluster) || cluster->failure != 0 || cluster->members.twin.shut_out ||
-	    message->from == cluster->identity.id)
+	if (!listens(cluster, message))
 		return;
 	if (is_alien(cluster, message)) {
 		observe_event(OBSERVE_WARNING, "other_cluster", OBSERVE_NUMBER("from", message->from),
@@ -350,6 +356,31 @@ void cluster_receive(struct cluster *cluster, const struct message *message)
 		dispatch(cluster, message, peer);
 	} else {
 		tell_removed(cluster, message);
+	}
+	cluster_advance(cluster);
+}
+
+/* Raft is given a message that the sender could have sent just before, and that says nothing new about any log. */
+void cluster_arriving(struct cluster *cluster, const struct message *message)
+{
+	if (!listens(cluster, message) || is_alien(cluster, message) || !sender_allowed(cluster, message))
+		return;
+	struct peer *peer = peer_find(cluster, message->from, false);
+	const uint64_t now_ms = cluster_now(cluster);
+	if (peer == NULL || message->start != peer->order.start || message->number <= peer->order.number ||
+	    now_ms < peer->heard_ms + cluster->heartbeat_ms)
+		return;
+	peer->heard_ms = peer->slow_ms = now_ms;
+	struct message empty = *message;
+	if (message->type == MESSAGE_APPEND) {
+		empty.append.count = 0;
+		empty.append.commit = MIN(message->append.commit, message->append.entry);
+		receive_raft(cluster, &empty, peer);
+	} else if (message->type == MESSAGE_FORWARD && cluster_leads(cluster) &&
+	           message->term == core_term(cluster->core)) {
+		empty.type = MESSAGE_APPEND_RESULT;
+		empty.append_result = (struct message_append_result){.last_entry = core_match(cluster->core, peer->id)};
+		cluster_check(cluster, give(cluster, &empty, NULL, 0), "a message could not be taken");
 	}
 	cluster_advance(cluster);
 }

@@ -220,6 +220,21 @@ static int take_unit(void *arg, const void *header, size_t header_size, const vo
 	return 0;
 }
 
+/* Tells of the unit that is not whole, if the last bytes have completed another part of it. */
+static void tell_arriving(struct guest *guest, size_t last_size)
+{
+	const size_t size = guest->reader.size, before = size > last_size ? size - last_size : 0;
+	if (guest->member == 0 || guest->leaving || size / TRANSPORT_PART_SIZE == before / TRANSPORT_PART_SIZE)
+		return;
+	struct message message;
+	size_t header_size;
+	const void *header = wire_reader_header(&guest->reader, &header_size);
+	if (header == NULL || wire_decode_message(header, header_size, &message) != 0)
+		return;
+	message.from = guest->member;
+	guest->transport->ops->arriving(guest->transport->arg, &message);
+}
+
 /* ---- The channel's callbacks ---- */
 
 static void on_opened(void *arg)
@@ -231,6 +246,8 @@ static void on_bytes(void *arg, const void *data, size_t size)
 	struct guest *guest = arg;
 	guest->heard_ms = transport_now(guest->transport);
 	int rc = wire_reader_take(&guest->reader, data, size, take_unit, guest);
+	if (rc == 0)
+		tell_arriving(guest, size);
 	if (rc == 0 || rc == -ECANCELED)
 		return;
 	complain(guest, rc == -EACCES ? OBSERVE_UNTRUSTED : OBSERVE_MALFORMED,

@@ -27,6 +27,7 @@ struct transport;
 #define TRANSPORT_SEED_IDLE_MS 5000u   /* the same of one to an address that was asked to join at */
 #define TRANSPORT_EARLY_SIZE_MAX (64u << 10)   /* bytes that wait until a link is open */
 #define TRANSPORT_BACKLOG_SIZE_MAX (64u << 20) /* bytes that wait on an open one; past it messages are dropped */
+#define TRANSPORT_PART_SIZE (32u << 10)        /* bytes of a message that count as a sign of life */
 #define TRANSPORT_WATCH_MS 2000u               /* how often it is looked whether the certificates' files have changed */
 
 /* What it asks of the member. */
@@ -37,6 +38,8 @@ struct transport_ops {
 	size_t (*members)(void *arg, struct service_member *members, size_t capacity);
 	/* A message has come from a member that may send it. Borrowed for the call. */
 	void (*receive)(void *arg, const struct message *message);
+	/* Another TRANSPORT_PART_SIZE bytes of one have come. It has no data yet. */
+	void (*arriving)(void *arg, const struct message *message);
 	/* The way to a member, which was busy or not there, is free. */
 	void (*writable)(void *arg, uint64_t member);
 	/* Another process, which listens there, is connected to others as this member. */

@@ -58,6 +58,8 @@ typedef int (*wire_unit_cb)(void *arg, const void *header, size_t header_size, c
 /* Takes bytes, and calls cb for each unit that is whole by now. Memory grows with the bytes that have come, not with what
  * a unit says of itself. -EMSGSIZE for a unit that is too large, -ENOMEM, or what cb returned. */
 int wire_reader_take(struct wire_reader *reader, const void *data, size_t size, wire_unit_cb cb, void *arg);
+/* The header of the unit that is not whole yet, borrowed until more bytes are taken. NULL if that has not come either. */
+const void *wire_reader_header(const struct wire_reader *reader, size_t *size);
 /* Frees what it keeps. */
 void wire_reader_finish(struct wire_reader *reader);
 

@@ -103,6 +103,14 @@ int wire_reader_take(struct wire_reader *reader, const void *data, size_t size, 
 	return 0;
 }
 
+const void *wire_reader_header(const struct wire_reader *reader, size_t *size)
+{
+	size_t whole;
+	if (unit_size(reader, reader->bytes, reader->size, size, &whole) != 0 || whole == 0)
+		return NULL;
+	return reader->size >= PREFIX_SIZE + *size ? reader->bytes + PREFIX_SIZE : NULL;
+}
+
 void wire_reader_finish(struct wire_reader *reader)
 {
 	free(reader->bytes);

@@ -18,7 +18,7 @@ foreach place, more : {'several_allocation': [test_allocation_dep], 'members/joi
     'peers/sender': [], 'append/deadline': [], 'commands': [], 'machine/settings': [], 'append/under': [], 'peers/malformed': [], 'limits': [], 'peers/mend': [],
     'retention/full': [], 'peers/catchup': [], 'append/conditional': [], 'append/forward': [], 'append/produce': [], 'members/roles': [],
     'clock_others': [],
-    'peers/validate': [], 'peers/flow': [], 'peers/refresh': [], 'members/transfer': [], 'members/presence': [],
+    'peers/validate': [], 'peers/flow': [], 'peers/slow_link': [], 'peers/refresh': [], 'members/transfer': [], 'members/presence': [],
     'members/probation': [], 'members/progress': [], 'data/birth': [],
     'data/recover': [],
     'members/bootstrap': [],

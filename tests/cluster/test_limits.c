@@ -153,7 +153,10 @@ static void messages_for_a_peer_are_bounded_in_size(void **state)
 		member_send_one(several_member(&several, 1), &sent[i], data, sizeof data);
 		several_settle(&several);
 	}
-	/* They are sent again and again. */
+	/* Of another term, so that the leader ignores them. */
+	const struct message more = {.type = MESSAGE_FORWARD, .data = data, .size = sizeof data};
+	for (size_t size = 0; size < OUTGOING_SIZE_MAX; size += sizeof data)
+		peer_send(several_cluster(&several, 1), several.nodes[0].id, &more);
 	several_pass(&several, 8000);
 	struct peer *peer = peer_of(1, 0);
 	assert_true(peer->outgoing_size <= OUTGOING_SIZE_MAX);

@@ -293,6 +293,12 @@ void host_init(struct node *node)
 
 void host_receive(struct node *node, const struct message *message)
 {
+	struct message header = *message;
+	header.data = NULL;
+	header.size = 0;
+	/* Any message with data may have come slowly. */
+	if (message->size > 0)
+		cluster_arriving(node->cluster, &header);
 	cluster_receive(node->cluster, message);
 	node_after(node);
 }

@@ -1,4 +1,5 @@
 /* What transports carry, with certificates and without. */
+#include "base/channel/channel.h"
 #include "tests/base/channel/name_server.h"
 #include "tests/cluster/transport/transporting.h"
 
@@ -39,6 +40,9 @@ static void the_largest_message_is_carried(void **state)
 	RUN_UNTIL(rig.ends[1].received == 1);
 	assert_int_equal(rig.ends[1].wrong, 0);
 	assert_int_equal(rig.ends[1].bytes, MESSAGE_SIZE_MAX);
+	/* Its parts were signs of life, at most one for each read. */
+	assert_in_range(rig.ends[1].parts, MESSAGE_SIZE_MAX / CHANNEL_INPUT_SIZE - 1,
+	                MESSAGE_SIZE_MAX / TRANSPORT_PART_SIZE);
 }
 
 static void the_way_is_none_then_free_then_busy_then_free(void **state)

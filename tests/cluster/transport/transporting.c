@@ -49,6 +49,13 @@ static void receive(void *arg, const struct message *message)
 	end->wrong += !right;
 }
 
+static void arriving(void *arg, const struct message *message)
+{
+	struct end *end = arg;
+	end->parts++;
+	end->wrong += message->number != end->received + 1 || message->from != 1 || message->size != 0;
+}
+
 static void writable(void *arg, uint64_t member)
 {
 	struct end *end = arg;
@@ -61,8 +68,12 @@ static void twin(void *arg, const char *address)
 	snprintf(end->twin, sizeof end->twin, "%s", address);
 }
 
-static const struct transport_ops ops = {
-	.self = say_self, .members = say_members, .receive = receive, .writable = writable, .twin = twin};
+static const struct transport_ops ops = {.self = say_self,
+                                         .members = say_members,
+                                         .receive = receive,
+                                         .arriving = arriving,
+                                         .writable = writable,
+                                         .twin = twin};
 
 /* ---- The rig ---- */
 

@@ -25,7 +25,7 @@ struct end {
 	char folder[32];
 	struct service_member members[SERVICE_MEMBERS_MAX];
 	size_t member_count;
-	uint64_t received, bytes, wrong, writables;
+	uint64_t received, bytes, wrong, parts, writables;
 	struct message last;
 	char twin[SERVICE_ADDRESS_SIZE]; /* where it was told that another process is, as the same member */
 };

@@ -1,0 +1,165 @@
+/* Links on which a large message takes longer than an election's timeout. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "base/channel/channel.h"
+#include "cluster/transport/transport.h"
+#include "tests/cluster/several_fixture.h"
+
+#define MEMBERS 3u
+#define WAITING_MAX 1024u
+#define LARGE 1000000u
+#define SLOW 625u /* bytes a millisecond: 5 Mbit/s */
+
+static struct way {
+	struct message waiting[WAITING_MAX];
+	size_t first, end;
+	size_t rate, backlog, carried; /* bytes: a millisecond; of all that wait; of the first one */
+} ways[MEMBERS][MEMBERS];
+static uint64_t forwarded; /* bytes */
+
+static bool enqueue(struct several *all, size_t from, size_t to, struct message *message)
+{
+	struct way *way = &ways[from][to];
+	assert_true(way->end - way->first < WAITING_MAX);
+	struct message *copy = &way->waiting[way->end++ % WAITING_MAX];
+	*copy = *message;
+	copy->data = message->size == 0 ? NULL : memcpy(test_malloc(message->size), message->data, message->size);
+	way->backlog += message->size;
+	all->blocked[from][to] = way->backlog >= CHANNEL_BUSY_SIZE;
+	forwarded += message->type == MESSAGE_FORWARD ? message->size : 0;
+	return true;
+}
+
+/* One millisecond of a link, as the transport tells of it. */
+static void carry(size_t from, size_t to)
+{
+	struct way *way = &ways[from][to];
+	for (size_t left = way->rate; way->first < way->end;) {
+		struct message message = way->waiting[way->first % WAITING_MAX];
+		const size_t before = way->carried, part = message.size - before < left ? message.size - before : left;
+		way->carried += part;
+		way->backlog -= part;
+		left -= part;
+		if (way->carried < message.size) {
+			message.data = NULL;
+			message.size = 0;
+			if (way->carried / TRANSPORT_PART_SIZE != before / TRANSPORT_PART_SIZE)
+				cluster_arriving(several_cluster(&several, to), &message);
+			break;
+		}
+		way->first++;
+		way->carried = 0;
+		cluster_receive(several_cluster(&several, to), &message);
+		test_free((void *)message.data);
+	}
+	if (several.blocked[from][to] && way->backlog < CHANNEL_BUSY_SIZE / 2) {
+		several.blocked[from][to] = false;
+		cluster_writable(several_cluster(&several, from), several.nodes[to].id);
+	}
+}
+
+static void pass(uint64_t ms)
+{
+	for (; ms > 0; ms--) {
+		several_pass(&several, 1);
+		for (size_t i = 0; i < (size_t)MEMBERS * MEMBERS; i++)
+			carry(i / MEMBERS, i % MEMBERS);
+	}
+}
+
+static void set_rate(size_t rate)
+{
+	for (size_t i = 0; i < (size_t)MEMBERS * MEMBERS; i++)
+		ways[i / MEMBERS][i % MEMBERS].rate = rate;
+}
+
+/* Returns the term. */
+static uint64_t begin(size_t rate)
+{
+	several_found_warm(&several, MEMBERS);
+	several.filter = enqueue;
+	forwarded = 0;
+	set_rate(rate);
+	return several_cluster(&several, 0)->term;
+}
+
+static void end(void)
+{
+	several.filter = NULL;
+	set_rate(SIZE_MAX);
+	pass(1);
+	several_agree(&several);
+	several_expect_equal(&several);
+}
+
+static void send_large(size_t node, struct sent *sent)
+{
+	static char bytes[LARGE];
+	member_send_one(several_member(&several, node), sent, bytes, sizeof bytes);
+	several_settle(&several);
+}
+
+static void expect_term(uint64_t term)
+{
+	for (size_t i = 0; i < MEMBERS; i++) {
+		assert_int_equal(several_cluster(&several, i)->term, term);
+		assert_int_equal(several_cluster(&several, i)->leader, several.nodes[0].id);
+	}
+}
+
+static void large_appends_at_the_leader_fill_the_link_without_an_election(void **state)
+{
+	struct sent sent[3] = {0};
+	const uint64_t term = begin(SLOW);
+	for (size_t i = 0; i < 3; i++)
+		send_large(0, &sent[i]);
+	pass(3 * LARGE / SLOW + 100);
+	for (size_t i = 0; i < 3; i++)
+		member_expect_done(&sent[i], MEMBERS + i);
+	expect_term(term);
+	end();
+}
+
+static void large_appends_at_all_followers_are_sent_once_and_the_leader_stays(void **state)
+{
+	struct sent sent[2] = {0};
+	const uint64_t term = begin(SLOW);
+	for (size_t i = 0; i < 2; i++)
+		send_large(1 + i, &sent[i]);
+	pass(3 * LARGE / SLOW + 100);
+	for (size_t i = 0; i < 2; i++)
+		member_expect_done(&sent[i], MEMBERS + i);
+	assert_in_range(forwarded, 2 * LARGE, 2 * LARGE + 1000);
+	expect_term(term);
+	end();
+}
+
+static void a_leader_whose_bytes_only_trickle_is_replaced(void **state)
+{
+	struct sent sent = {0};
+	begin(SLOW);
+	ways[0][1].rate = ways[0][2].rate = TRANSPORT_PART_SIZE / (4 * CLUSTER_ELECTION_MS);
+	send_large(0, &sent);
+	pass(SEVERAL_LONG_MS / 2);
+	assert_true(cluster_leads(several_cluster(&several, 1)) || cluster_leads(several_cluster(&several, 2)));
+	end();
+	several_answer(&several, &sent);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		several_test(large_appends_at_the_leader_fill_the_link_without_an_election),
+		several_test(large_appends_at_all_followers_are_sent_once_and_the_leader_stays),
+		several_test(a_leader_whose_bytes_only_trickle_is_replaced),
+	};
+	member_hush();
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
