@@ -99,6 +99,7 @@ struct fs {
 	bool draining;        /* fs_unmount was called: what needs the service is refused */
 	bool leaving;         /* fs_leave was called: nothing is taken from the kernel */
 	bool over;            /* the kernel has ended the session */
+	size_t metrics_size;  /* the largest that status/metrics has had since it was last opened */
 	bool closing;         /* the poll handle is closed, or being closed */
 
 	uint64_t decided;        /* of settle.c: the record below is or is not there; 0: none */

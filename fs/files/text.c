@@ -270,6 +270,8 @@ void text_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_in
 		open_next(fs, req, node, file);
 		return;
 	}
+	if (node_kind(node) == NODE_METRICS)
+		fs->metrics_size = 0;
 	const struct auth_principal opener = access_caller(req);
 	int rc = node_kind(node) == NODE_ACL && !settings_known(fs) ? -EAGAIN : render(fs, node, &opener, &text, &size);
 	if (rc == 0)

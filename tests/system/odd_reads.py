@@ -29,6 +29,13 @@ class Reads(OddCalls):
                 self.assertEqual(os.read(file.fileno(), 100), b"")
                 self.assert_fails(errno.EINVAL, os.pread, file.fileno(), 100, (1 << 63) - 1)
 
+    def test_the_metrics_never_seem_to_have_a_hole(self):
+        """grep would say "binary file matches". The length of their numbers changes all the time."""
+        with open(self.member.path("status/metrics"), "rb", buffering=0) as file:
+            for _ in range(500):
+                size = os.fstat(file.fileno()).st_size
+                self.assertGreaterEqual(os.lseek(file.fileno(), 0, os.SEEK_HOLE), size)
+
     def test_pieces_of_a_record_are_true(self):
         record = os.urandom(300_000)
         self.add(record)
