@@ -27,7 +27,9 @@ def say(*command, seconds=300):
 
 def shell(script, seconds=300):
     """Runs a script as it would be typed; it has to succeed."""
-    subprocess.run(["bash", "-ec", script], stdin=subprocess.DEVNULL, check=True, timeout=seconds)
+    # Python's own timeout polls, which would round every measured time up by as much as 50 ms.
+    subprocess.run(["timeout", "--foreground", str(seconds), "bash", "-ec", script], stdin=subprocess.DEVNULL,
+                   check=True)
 
 
 def next_offset(member):

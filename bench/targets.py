@@ -151,28 +151,35 @@ def amplification(write: Callable[[Site], float], site: Site) -> float:
 # ---- Reading ----
 
 def filled(site: Site) -> None:
-    """The log has the text, and both are cached."""
+    """The log has the text."""
     site.make_text(RECORD_SIZE)
     site.start(doors=True)
     by_cat(site)
     shell(f"sync {site.text}; cmp {site.text} {site.path('stream')}")
 
 
+def cached_speed(site: Site, path: str, script: str) -> float:
+    """The file is read once before: some machines drop their cache within seconds."""
+    shell(f"cat {path} > /dev/null")
+    return site.speed(script)
+
+
 def grep(site: Site, path: str) -> float:
     """For a word that is not there: that is where a plain file is fastest."""
-    return site.speed(f"test $(grep -c ERROR {path}) = 0")
+    return cached_speed(site, path, f"test $(grep -c ERROR {path}) = 0")
 
 
 def cat_stream(site: Site) -> float:
     """At the leader."""
-    return site.speed(f"cat {site.path('stream')} > /dev/null")
+    return cached_speed(site, site.path("stream"), f"cat {site.path('stream')} > /dev/null")
 
 
-def by_clog(command: str, site: Site) -> float:
+def by_clog(command: str, local: bool, site: Site) -> float:
     """The `clog` of the same build. Only the records' bytes count."""
     leader = site.members[0]
-    return site.speed(f"{os.path.dirname(site.clogd)}/clog --server {leader.grpc} --tls {leader.client} {command} "
-                      "> /dev/null 2>&1")
+    server = f"local/{leader.process.pid}" if local else f"{leader.grpc} --tls {leader.client}"
+    return cached_speed(site, site.path("stream"),
+                        f"{os.path.dirname(site.clogd)}/clog --server {server} {command} > /dev/null 2>&1")
 
 
 def interleaved(site: Site) -> None:
@@ -310,7 +317,9 @@ def rows() -> Iterator[Row]:
     yield Row("read-grep", "`grep -c` on `stream`; on a cached plain file", "≥ 0.6", "MB/s", filled,
               lambda site: grep(site, site.path("stream")), lambda site: grep(site, site.text))
     for key, command in ("read-clog", "read 0.."), ("read-backup", "backup -"):
-        yield Row(key, f"`clog {command}`; `cat stream`", "≥ 0.6", "MB/s", filled, bind(by_clog, command), cat_stream)
+        for suffix, way in ("", "over TLS"), ("-local", "on the member's machine"):
+            yield Row(key + suffix, f"`clog {command}` {way}; `cat stream`", "≥ 0.6", "MB/s", filled,
+                      bind(by_clog, command, bool(suffix)), cat_stream)
     for piece in 128, 1024:
         yield Row(f"logs-{piece}k", f"one of 100 interleaved logs, by reads of {piece} KiB; a log that is alone",
                   "≥ 0.6", "MB/s", interleaved, bind(each_log, piece << 10), bind(each_share, piece << 10))
