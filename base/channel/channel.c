@@ -12,8 +12,7 @@
 
 /* ---- Ending ---- */
 
-/* Notes that it is over; the owner is told by the loop. */
-static void fail(struct channel *channel, int status, const char *sentence)
+void channel_fail(struct channel *channel, int status, const char *sentence)
 {
 	if (channel->state >= STATE_FAILED)
 		return;
@@ -43,114 +42,7 @@ static void on_closed(uv_handle_t *handle)
 	channels_end(channels);
 }
 
-/* ---- Writing ---- */
-
-static size_t pending(const struct channel *channel, const void **data)
-{
-	if (channel->stream != NULL)
-		return tls_stream_pending(channel->stream, data);
-	*data = channel->waiting == NULL ? NULL : channel->waiting + channel->begin;
-	return channel->end - channel->begin;
-}
-
-static void drop_waiting(struct channel *channel)
-{
-	free(channel->waiting);
-	channel->waiting = NULL;
-	channel->begin = channel->end = channel->capacity = 0;
-}
-
-static void sent(struct channel *channel, size_t size)
-{
-	if (channel->stream != NULL) {
-		tls_stream_sent(channel->stream, size);
-		return;
-	}
-	channel->begin += size;
-	if (channel->begin == channel->end)
-		drop_waiting(channel);
-}
-
-static void seal(struct channel *channel, const void *data, size_t size)
-{
-	struct clog_error err = {0};
-	const int rc = tls_stream_write(channel->stream, data, size, &err);
-	if (rc < 0)
-		fail(channel, rc, err.text);
-}
-
-/* A small record costs much more than its bytes do, so the writes of a turn share one. */
-static void seal_waiting(struct channel *channel)
-{
-	if (channel->stream == NULL || channel->waiting == NULL)
-		return;
-	seal(channel, channel->waiting, channel->end);
-	drop_waiting(channel);
-}
-
-static void on_written(uv_write_t *write, int status)
-{
-	struct channel *channel = write->data;
-	channel->writing = false;
-	free(channel->chunk);
-	channel->chunk = NULL;
-	channel->chunk_size = 0;
-	if (channel->state == STATE_DESTROYED)
-		return;
-	if (status < 0)
-		fail(channel, status, uv_strerror(status));
-	channel_flush(channel);
-}
-
-/* Gives the kernel a piece that it takes when it can. */
-static int write_chunk(struct channel *channel)
-{
-	const void *data;
-	size_t size = pending(channel, &data);
-	size = size < CHANNEL_CHUNK_SIZE ? size : CHANNEL_CHUNK_SIZE;
-	channel->chunk = malloc(size);
-	if (channel->chunk == NULL)
-		return -ENOMEM;
-	channel->chunk_size = size;
-	memcpy(channel->chunk, data, channel->chunk_size);
-	sent(channel, channel->chunk_size);
-	uv_buf_t buffer = uv_buf_init((char *)channel->chunk, (unsigned)channel->chunk_size);
-	channel->write.data = channel;
-	int rc = uv_write(&channel->write, (uv_stream_t *)&channel->tcp, &buffer, 1, on_written);
-	channel->writing = rc == 0;
-	return rc;
-}
-
-static void tell_shut(struct channel *channel)
-{
-	if (!channel->shut || channel->told)
-		return;
-	channel->told = true;
-	(void)shutdown(channel_socket(channel), SHUT_WR); /* it may have gone */
-}
-
-static int give(struct channel *channel)
-{
-	while (!channel->writing) {
-		const void *data;
-		size_t size = pending(channel, &data);
-		if (size == 0) {
-			tell_shut(channel);
-			return 0;
-		}
-		uv_buf_t buffer = uv_buf_init((char *)data, size > INT32_MAX ? INT32_MAX : (unsigned)size);
-		int rc = uv_try_write((uv_stream_t *)&channel->tcp, &buffer, 1);
-		if (rc == UV_EAGAIN || (rc >= 0 && (size_t)rc < size)) {
-			sent(channel, rc > 0 ? (size_t)rc : 0);
-			rc = write_chunk(channel);
-		} else if (rc > 0) {
-			sent(channel, (size_t)rc);
-		}
-		if (rc < 0)
-			return rc;
-	}
-	return 0;
-}
+/* ---- Flushing ---- */
 
 /* A plain one that was accepted is open at once. */
 static void tell_open(struct channel *channel)
@@ -165,11 +57,12 @@ void channel_flush(struct channel *channel)
 {
 	if (channel->state == STATE_CONNECTING || channel->state >= STATE_OVER)
 		return;
-	seal_waiting(channel);
+	channel_seal(channel);
+	channel->early_size = 0;
 	/* Also of one that has failed: TLS says why. */
-	int rc = give(channel);
+	int rc = channel_give(channel);
 	if (rc < 0)
-		fail(channel, rc, uv_strerror(rc));
+		channel_fail(channel, rc, uv_strerror(rc));
 	if (channel->state == STATE_FAILED) {
 		tell_failure(channel);
 		return;
@@ -182,67 +75,10 @@ void channel_flush(struct channel *channel)
 	}
 }
 
-static int keep(struct channel *channel, const void *data, size_t size)
-{
-	if (channel->begin > 0 && channel->end + size > channel->capacity) {
-		memmove(channel->waiting, channel->waiting + channel->begin, channel->end - channel->begin);
-		channel->end -= channel->begin;
-		channel->begin = 0;
-	}
-	if (channel->end + size > channel->capacity) {
-		size_t capacity = 2 * (channel->end + size);
-		unsigned char *waiting = realloc(channel->waiting, capacity);
-		if (waiting == NULL)
-			return -ENOMEM;
-		channel->waiting = waiting;
-		channel->capacity = capacity;
-	}
-	memcpy(channel->waiting + channel->end, data, size);
-	channel->end += size;
-	return 0;
-}
-
-void channel_write(struct channel *channel, const void *data, size_t size)
-{
-	if (channel->state != STATE_OPEN || channel->shut || size == 0)
-		return;
-	if (channel->end + size > RECORD_SIZE)
-		seal_waiting(channel);
-	if (channel->stream != NULL && channel->end == 0 && size >= RECORD_SIZE / 2)
-		seal(channel, data, size);
-	else if (keep(channel, data, size) != 0)
-		fail(channel, -ENOMEM, "no memory");
-	channel_touch(channel);
-}
-
-void channel_shut(struct channel *channel)
-{
-	if (channel->state != STATE_OPEN || channel->shut)
-		return;
-	channel->shut = true;
-	seal_waiting(channel);
-	if (channel->stream != NULL)
-		tls_stream_close(channel->stream);
-	channel_touch(channel);
-}
-
 void channel_soon(struct channel *channel)
 {
 	channel->soon = true;
 	channel_touch(channel);
-}
-
-size_t channel_backlog(const struct channel *channel)
-{
-	const void *data;
-	return pending(channel, &data) + channel->chunk_size + (channel->stream != NULL ? channel->end : 0);
-}
-
-bool channel_busy(struct channel *channel)
-{
-	if (!channel->busy)
-		channel->busy = channel_backlog(channel) >= CHANNEL_BUSY_SIZE;
-	return channel->busy;
 }
 
 void channel_tell_drained(struct channel *channel)
@@ -275,8 +111,8 @@ static void take_plain(struct channel *channel)
 		if (size == 0)
 			return;
 		if (size < 0)
-			fail(channel, (int)size,
-			     tls_stream_closed(channel->stream) ? "the other side closed it" : err.text);
+			channel_fail(channel, (int)size,
+			             tls_stream_closed(channel->stream) ? "the other side closed it" : err.text);
 		else
 			channel->ops->bytes(channel->arg, plain, (size_t)size);
 	}
@@ -308,10 +144,10 @@ static bool take_first(struct channel *channel, const unsigned char *data, size_
 		return true;
 	if (!channel->connects)
 		answer_first(channel, data, size);
-	fail(channel, -EPROTO,
-	     !here               ? "it speaks TLS: --tls is missing here"
-	     : channel->connects ? "it does not speak TLS: --tls is set here, and not there"
-	                         : "it does not speak TLS");
+	channel_fail(channel, -EPROTO,
+	             !here               ? "it speaks TLS: --tls is missing here"
+	             : channel->connects ? "it does not speak TLS: --tls is set here, and not there"
+	                                 : "it does not speak TLS");
 	return false;
 }
 
@@ -328,7 +164,7 @@ static void take_bytes(struct channel *channel, const void *data, size_t size)
 	}
 	int rc = tls_stream_receive(channel->stream, data, size, &err);
 	if (rc < 0) {
-		fail(channel, rc, err.text);
+		channel_fail(channel, rc, err.text);
 		return;
 	}
 	tell_open(channel);
@@ -352,9 +188,9 @@ static void on_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *buffer)
 	         channel->ops->ended != NULL)
 		end(channel);
 	else if (size == UV_EOF)
-		fail(channel, -ECONNRESET, "the other side closed it");
+		channel_fail(channel, -ECONNRESET, "the other side closed it");
 	else if (size < 0)
-		fail(channel, (int)size, uv_strerror((int)size));
+		channel_fail(channel, (int)size, uv_strerror((int)size));
 	channel_flush(channel);
 }
 
@@ -383,7 +219,7 @@ static void on_connected(uv_connect_t *connect, int status)
 	if (status == 0)
 		status = channel_begin(channel);
 	if (status < 0) {
-		fail(channel, status, uv_strerror(status));
+		channel_fail(channel, status, uv_strerror(status));
 		tell_failure(channel);
 		return;
 	}
@@ -460,11 +296,11 @@ void channel_destroy(struct channel *channel)
 {
 	if (channel == NULL || channel->state == STATE_DESTROYED)
 		return;
-	seal_waiting(channel);
+	channel_seal(channel);
 	if (channel->state == STATE_OPEN && channel->stream != NULL)
 		tls_stream_close(channel->stream);
 	if (channel->state == STATE_OPEN && !channel->writing)
-		give(channel);
+		channel_give(channel);
 	release(channel);
 	uv_close((uv_handle_t *)&channel->tcp, on_closed);
 }
@@ -481,12 +317,12 @@ static void send_alert(struct channel *channel)
 	while (tls_stream_read(channel->stream, dropped, sizeof dropped, &err) > 0)
 		;
 	if (!channel->writing)
-		give(channel);
+		channel_give(channel);
 }
 
 void channel_reset(struct channel *channel)
 {
-	seal_waiting(channel);
+	channel_seal(channel);
 	const bool tls = channel->state == STATE_OPEN && channel->stream != NULL;
 	if (tls)
 		send_alert(channel);

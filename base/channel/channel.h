@@ -82,7 +82,7 @@ void channel_pause(struct channel *channel, bool paused);
 void channel_soon(struct channel *channel);
 /* Bytes that are written and not given to the kernel yet. */
 size_t channel_backlog(const struct channel *channel);
-/* Whether so much waits that no more ought to be written: when that has changed, drained is called. */
+/* Whether so much waits, or was written in this turn, that no more ought to be written: when that has changed, drained is called. */
 bool channel_busy(struct channel *channel);
 /* Lets the kernel keep enough unsent bytes to feed the link at its present speed while the loop does other work. Call it
  * before a large write; it costs two system calls. */

@@ -8,6 +8,7 @@
 #include <uv.h>
 
 #define RECORD_SIZE (16u << 10) /* plain bytes in a record of TLS */
+#define SLICE_SIZE (128u << 10) /* waiting bytes that go to the kernel at once, and not at the end of the turn */
 #define PLAIN_SIZE (64u << 10) /* bytes that are decrypted at once */
 
 enum state {
@@ -55,6 +56,7 @@ struct channel {
 	/* What the kernel had no room for, at uv_write. */
 	unsigned char *chunk;
 	size_t chunk_size;
+	size_t early_size; /* bytes that the kernel has got since the last flush */
 	bool writing;
 	bool busy; /* and the owner was told */
 	bool soon;
@@ -69,6 +71,12 @@ int channel_begin(struct channel *channel);
 /* The channel has something to be flushed; and has no more. */
 void channel_touch(struct channel *channel);
 void channel_untouch(struct channel *channel);
+/* Notes that it is over; the owner is told by the loop. */
+void channel_fail(struct channel *channel, int status, const char *sentence);
+/* Encrypts the small writes that wait. */
+void channel_seal(struct channel *channel);
+/* Gives the kernel what is ready to go. Returns 0 or the socket's error. */
+int channel_give(struct channel *channel);
 /* Gives the kernel what waits, and tells the owner what has come of it. */
 void channel_flush(struct channel *channel);
 /* Sets the options of a socket that is connected. */

@@ -12,10 +12,10 @@
 
 static char folder[FOLDER_PATH_SIZE];
 static struct tls_context *tls;
-static unsigned char text[128u << 10];
+static unsigned char text[2u << 20];
 
 struct scene {
-	const size_t *sizes; /* of the writes, up to a 0 */
+	const size_t *sizes; /* of the writes, up to a 0; NULL: all of the text, pausing whenever it is busy */
 	void (*end)(struct channel *channel);
 	struct channels *channels;
 	struct channel *sender, *receiver;
@@ -27,9 +27,26 @@ static void ignore(void *arg)
 {
 }
 
+static void write_until_busy(void *arg)
+{
+	struct scene *scene = arg;
+	const size_t before = scene->written, piece = 16u << 10;
+	for (; scene->written < sizeof text && !channel_busy(scene->sender); scene->written += piece)
+		channel_write(scene->sender, text + scene->written, piece);
+	assert_true(scene->written - before <= CHANNEL_BUSY_SIZE);
+	if (before == 0)
+		assert_true(channel_backlog(scene->sender) < scene->written);
+	if (scene->written == sizeof text)
+		scene->end(scene->sender);
+}
+
 static void write_all(void *arg)
 {
 	struct scene *scene = arg;
+	if (scene->sizes == NULL) {
+		write_until_busy(scene);
+		return;
+	}
 	for (const size_t *size = scene->sizes; *size > 0; size++) {
 		channel_write(scene->sender, text + scene->written, *size);
 		scene->written += *size;
@@ -58,7 +75,7 @@ static void closed(void *arg, int status, const char *sentence)
 
 static void accept_sender(uv_stream_t *listener, int status)
 {
-	static const struct channel_ops ops = {.opened = write_all, .closed = closed};
+	static const struct channel_ops ops = {.opened = write_all, .drained = write_until_busy, .closed = closed};
 	struct scene *scene = listener->data;
 	assert_int_equal(channel_accept(&scene->sender, scene->channels, listener, tls, TLS_ACCEPT, &ops, scene), 0);
 }
@@ -98,11 +115,17 @@ static void large_and_small_writes_keep_their_order(void **state)
 	assert_int_equal(transfer(sizes, channel_shut), 9);
 }
 
+static void much_leaves_before_the_end_of_the_turn_and_still_makes_it_busy(void **state)
+{
+	assert_int_equal(transfer(NULL, channel_shut), sizeof text / (16u << 10));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(small_writes_share_a_record_that_precedes_the_end),
 		cmocka_unit_test(large_and_small_writes_keep_their_order),
+		cmocka_unit_test(much_leaves_before_the_end_of_the_turn_and_still_makes_it_busy),
 	};
 	(void)signal(SIGPIPE, SIG_IGN);
 	for (size_t i = 0; i < sizeof text; i++)

@@ -1,0 +1,193 @@
+/* sending: the way of written bytes through TLS and into the kernel. */
+#include "base/channel/private.h"
+
+#include "base/error/error.h"
+#include "base/tls/tls.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+static size_t pending(const struct channel *channel, const void **data)
+{
+	if (channel->stream != NULL)
+		return tls_stream_pending(channel->stream, data);
+	*data = channel->waiting == NULL ? NULL : channel->waiting + channel->begin;
+	return channel->end - channel->begin;
+}
+
+static void drop_waiting(struct channel *channel)
+{
+	free(channel->waiting);
+	channel->waiting = NULL;
+	channel->begin = channel->end = channel->capacity = 0;
+}
+
+static void sent(struct channel *channel, size_t size)
+{
+	if (channel->stream != NULL) {
+		tls_stream_sent(channel->stream, size);
+		return;
+	}
+	channel->begin += size;
+	if (channel->begin == channel->end)
+		drop_waiting(channel);
+}
+
+static void seal(struct channel *channel, const void *data, size_t size)
+{
+	struct clog_error err = {0};
+	const int rc = tls_stream_write(channel->stream, data, size, &err);
+	if (rc < 0)
+		channel_fail(channel, rc, err.text);
+}
+
+/* A small record costs much more than its bytes do, so the writes of a turn share one. */
+void channel_seal(struct channel *channel)
+{
+	if (channel->stream == NULL || channel->waiting == NULL)
+		return;
+	seal(channel, channel->waiting, channel->end);
+	drop_waiting(channel);
+}
+
+static void on_written(uv_write_t *write, int status)
+{
+	struct channel *channel = write->data;
+	channel->writing = false;
+	free(channel->chunk);
+	channel->chunk = NULL;
+	channel->chunk_size = 0;
+	if (channel->state == STATE_DESTROYED)
+		return;
+	if (status < 0)
+		channel_fail(channel, status, uv_strerror(status));
+	channel_flush(channel);
+}
+
+/* Gives the kernel a piece that it takes when it can. */
+static int write_chunk(struct channel *channel)
+{
+	const void *data;
+	size_t size = pending(channel, &data);
+	size = size < CHANNEL_CHUNK_SIZE ? size : CHANNEL_CHUNK_SIZE;
+	channel->chunk = malloc(size);
+	if (channel->chunk == NULL)
+		return -ENOMEM;
+	channel->chunk_size = size;
+	memcpy(channel->chunk, data, channel->chunk_size);
+	sent(channel, channel->chunk_size);
+	uv_buf_t buffer = uv_buf_init((char *)channel->chunk, (unsigned)channel->chunk_size);
+	channel->write.data = channel;
+	int rc = uv_write(&channel->write, (uv_stream_t *)&channel->tcp, &buffer, 1, on_written);
+	channel->writing = rc == 0;
+	return rc;
+}
+
+static void tell_shut(struct channel *channel)
+{
+	if (!channel->shut || channel->told)
+		return;
+	channel->told = true;
+	(void)shutdown(channel_socket(channel), SHUT_WR); /* it may have gone */
+}
+
+int channel_give(struct channel *channel)
+{
+	while (!channel->writing) {
+		const void *data;
+		size_t size = pending(channel, &data);
+		if (size == 0) {
+			tell_shut(channel);
+			return 0;
+		}
+		uv_buf_t buffer = uv_buf_init((char *)data, size > INT32_MAX ? INT32_MAX : (unsigned)size);
+		int rc = uv_try_write((uv_stream_t *)&channel->tcp, &buffer, 1);
+		if (rc == UV_EAGAIN || (rc >= 0 && (size_t)rc < size)) {
+			sent(channel, rc > 0 ? (size_t)rc : 0);
+			rc = write_chunk(channel);
+		} else if (rc > 0) {
+			sent(channel, (size_t)rc);
+		}
+		if (rc < 0)
+			return rc;
+	}
+	return 0;
+}
+
+static int keep(struct channel *channel, const void *data, size_t size)
+{
+	if (channel->begin > 0 && channel->end + size > channel->capacity) {
+		memmove(channel->waiting, channel->waiting + channel->begin, channel->end - channel->begin);
+		channel->end -= channel->begin;
+		channel->begin = 0;
+	}
+	if (channel->end + size > channel->capacity) {
+		size_t capacity = 2 * (channel->end + size);
+		unsigned char *waiting = realloc(channel->waiting, capacity);
+		if (waiting == NULL)
+			return -ENOMEM;
+		channel->waiting = waiting;
+		channel->capacity = capacity;
+	}
+	memcpy(channel->waiting + channel->end, data, size);
+	channel->end += size;
+	return 0;
+}
+
+static void write_slice(struct channel *channel, const void *data, size_t size)
+{
+	if (channel->end + size > RECORD_SIZE)
+		channel_seal(channel);
+	if (channel->stream != NULL && channel->end == 0 && size >= RECORD_SIZE / 2)
+		seal(channel, data, size);
+	else if (keep(channel, data, size) != 0)
+		channel_fail(channel, -ENOMEM, "no memory");
+}
+
+/* The other side can work on these bytes while more are made, and the kernel copies them from the processor's cache. */
+static void give_early(struct channel *channel)
+{
+	const size_t backlog = channel_backlog(channel);
+	if (backlog < SLICE_SIZE || channel->state != STATE_OPEN)
+		return;
+	const int rc = channel_give(channel);
+	if (rc < 0)
+		channel_fail(channel, rc, uv_strerror(rc));
+	channel->early_size += backlog - channel_backlog(channel);
+}
+
+void channel_write(struct channel *channel, const void *data, size_t size)
+{
+	for (size_t at = 0; at < size && channel->state == STATE_OPEN && !channel->shut; at += SLICE_SIZE) {
+		write_slice(channel, (const char *)data + at, MIN(size - at, SLICE_SIZE));
+		give_early(channel);
+		channel_touch(channel);
+	}
+}
+
+void channel_shut(struct channel *channel)
+{
+	if (channel->state != STATE_OPEN || channel->shut)
+		return;
+	channel->shut = true;
+	channel_seal(channel);
+	if (channel->stream != NULL)
+		tls_stream_close(channel->stream);
+	channel_touch(channel);
+}
+
+size_t channel_backlog(const struct channel *channel)
+{
+	const void *data;
+	return pending(channel, &data) + channel->chunk_size + (channel->stream != NULL ? channel->end : 0);
+}
+
+/* What has gone early counts too: else a fast reader could keep the loop writing for ever. */
+bool channel_busy(struct channel *channel)
+{
+	if (!channel->busy && channel_backlog(channel) + channel->early_size >= CHANNEL_BUSY_SIZE)
+		channel_tell_drained(channel);
+	return channel->busy;
+}
