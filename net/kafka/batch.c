@@ -216,11 +216,13 @@ static int reserve(struct batch_packer *packer, size_t size, size_t size_max)
 		return -ENOBUFS;
 	if (size <= packer->capacity)
 		return 0;
-	unsigned char *data = realloc(packer->data, 2 * size);
+	/* Growing copies, and pages that stay unused cost nothing. */
+	const size_t capacity = (size < (1u << 18) ? 8 : 2) * size;
+	unsigned char *data = realloc(packer->data, capacity);
 	if (data == NULL)
 		return -ENOMEM;
 	packer->data = data;
-	packer->capacity = 2 * size;
+	packer->capacity = capacity;
 	return 0;
 }
 
