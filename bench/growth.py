@@ -13,22 +13,17 @@ SIZES = (16, 1024, 65536, 1044480)
 SPARE_GB = 10
 
 
-def rate(member: Any, size: int, writers: int, seconds: float, turns: int) -> str:
-    """Records a second."""
-    load = Load()
-    for _ in range(turns):
-        load.turn(member.path("log", "append"), size, writers, seconds=seconds)
-    return load.spread()
-
-
 def growth(table: Any, seconds: float, turns: int) -> None:
-    """Writers and sizes."""
-    table.title("records/s", "members", *(f"{count} writers" for count in WRITERS),
-                *(f"16 writers, {size} B" for size in SIZES))
-    for count in (1, 3, 5):
-        with cluster(count) as members:
-            table.row(count, *(rate(members[0], RECORD_SIZE, writers, seconds, turns) for writers in WRITERS),
-                      *(rate(members[0], size, 16, seconds, turns) for size in SIZES))
+    """Writers and sizes, on clusters of 1, 3 and 5 members in turns."""
+    table.title("records/s", "load", "1 member", "3, times that", "5, times that")
+    for size, writers in *((RECORD_SIZE, writers) for writers in WRITERS), *((size, 16) for size in SIZES):
+        with cluster(1) as one, cluster(3) as three, cluster(5) as five:
+            loads = [Load() for _ in range(3)]
+            for _ in range(turns):
+                for load, members in zip(loads, (one, three, five)):
+                    load.turn(members[0].path("log", "append"), size, writers, seconds=seconds)
+        table.row(f"{writers:,} writing {size:,} B", loads[0].spread(),
+                  *(f"{load.rate() / loads[0].rate():.2f}" for load in loads[1:]))
 
 
 def reopening(table: Any, seconds: float, turns: int) -> None:
