@@ -309,6 +309,7 @@ class Three(ClusterTest):
         leader = self.leading()
         other = self.connect(next(member for member in self.members if member is not leader))
         until(lambda: other.topic("t")[0] == 0)
+        until(lambda: len(other.ask(MetadataRequest[1](["t"])).brokers) == 3, what="the followers have met")
         answer = other.ask(MetadataRequest[1](["t"]))
         hosts = {broker[0]: broker[1] for broker in answer.brokers}
         self.assertEqual(len(hosts), 3)
