@@ -30,7 +30,7 @@ static bool is_named(const struct touch *job, uint64_t folder, const char *name)
 
 /* The kernel lets only the owner set a time, and checks a folder's mode itself. Another user's check may see these attributes
  * if it runs at the same moment. It has the same result (see may_lend), except that it may pass on a change of a folder that
- * this process then refuses. */
+ * this process then refuses. The toucher's own user may get a stat through, but no open. */
 static void lend(const struct inotify *inotify, struct fuse_entry_param *entry)
 {
 	struct stat *const attr = &entry->attr;
