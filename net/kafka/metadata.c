@@ -217,10 +217,23 @@ static void list_all(struct request *request)
 	finish(request);
 }
 
+/* A new member, before it has the table of logs. Any answer about a topic would make librdkafka forget it, and tell its
+ * application that it is unknown. */
+static bool is_ignorant(const struct request *request)
+{
+	struct service_state state;
+	service_state(request->kafka->service, &state);
+	return !request->confirmed && state.log_count == 0 && state.leader != state.self;
+}
+
 static void on_confirmed(struct request *request)
 {
 	const struct asked *asked = request->asked;
 	struct answer *answer = request->answer;
+	if (asked->topics.count > 0 && is_ignorant(request)) {
+		conn_tell(request->connection, NULL, "this member knows no topics yet, so its clients must try another one");
+		conn_close(request->connection, OBSERVE_LATE, NULL);
+	}
 	if (asked->topics.items == NULL || (asked->topics.count == 0 && request->version == 0)) {
 		list_all(request);
 		return;

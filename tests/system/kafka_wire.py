@@ -322,6 +322,19 @@ class Three(ClusterTest):
         raw = self.connect(self.leading())
         self.assertEqual([raw.produce("t", data), raw.values("t")], [(0, 0), [b"once"]])
 
+    def test_a_new_member_sends_clients_away_until_it_knows_the_topics(self):
+        raw = self.connect(self.leading())
+        until(lambda: raw.topic("t")[0] == 0)
+        for member in self.members:
+            member.process.send_signal(signal.SIGSTOP)
+        new = self.add_member(4)
+        new.launch()
+        self.assert_told(new, "event=started")
+        raw = self.connect(new)
+        raw.send(MetadataRequest[1](["t"]))
+        self.assertTrue(raw.is_closed())
+        self.assert_told(new, "knows no topics yet")
+
     def test_a_leader_without_a_majority_vouches_for_no_end_and_then_sends_clients_away(self):
         leader = self.leading()
         first, second, third = (self.connect(leader) for _ in range(3))
