@@ -71,7 +71,7 @@ int channel_begin(struct channel *channel);
 /* The channel has something to be flushed; and has no more. */
 void channel_touch(struct channel *channel);
 void channel_untouch(struct channel *channel);
-/* Notes that it is over; the owner is told by the loop. */
+/* Marks the channel as failed. The loop calls the owner's `closed` later. */
 void channel_fail(struct channel *channel, int status, const char *sentence);
 /* Encrypts the small writes that wait. */
 void channel_seal(struct channel *channel);
