@@ -22,9 +22,7 @@ FLUSH_S = 100
 COMMIT_S = 0.3
 MEMBERSHIP_S = 60  # at most, until a consumer leaves and joins again
 # What a request for the group's offsets may come to during an election. The rebalance after it asks again.
-# And librdkafka calls a topic unknown whenever its own cache lacks it, such as after LEADER_NOT_AVAILABLE.
-PASSING = (KafkaError._TIMED_OUT, KafkaError._TIMED_OUT_QUEUE, KafkaError._TRANSPORT, KafkaError.NOT_COORDINATOR,
-           KafkaError.UNKNOWN_TOPIC_OR_PART)
+PASSING = (KafkaError._TIMED_OUT, KafkaError._TIMED_OUT_QUEUE, KafkaError._TRANSPORT, KafkaError.NOT_COORDINATOR)
 
 
 class Client:
