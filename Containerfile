@@ -1,4 +1,4 @@
-# The image of clogd and clog: podman build -t clog:0.2.0 .
+# The image of clogd and clog: podman build -t clog:0.4.0 .
 FROM debian:12-slim AS build
 COPY . /clog
 RUN /clog/dev/package --output /package

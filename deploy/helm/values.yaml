@@ -1,6 +1,6 @@
 # With these values, and clog as the release and the namespace, the objects are those of deploy/kubernetes.
 
-image: clog:0.2.0
+image: clog:0.4.0
 imagePullSecrets: []
 replicas: 3           # 1, 3 or 5
 removedMembers: []    # to lower replicas: the pods that go, after clog member remove

@@ -144,7 +144,7 @@ class Trial(unittest.TestCase):
         self.assertEqual(self.members()[1]["image"], "own:1")
         must(documented("--set image="))
         replicas, container = self.members()
-        self.assertEqual((replicas, container["image"]), (5, "clog:0.2.0"))
+        self.assertEqual((replicas, container["image"]), (5, "clog:0.4.0"))
         self.refuse("--set image=own:2", "from 5 members to 3")
         self.refuse("--set replicas=5", "from prod to clog")
         self.refuse("--reuse-values --set replica=3", "replica")
