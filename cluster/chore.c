@@ -8,6 +8,7 @@
 void chore_run(struct cluster *cluster, struct log_job *job)
 {
 	cluster->chores.out = true;
+	progress_chore_sent(cluster);
 	cluster->host->run_chore(cluster->host, job);
 }
 

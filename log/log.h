@@ -366,6 +366,7 @@ struct log_read {
 	 * segments, trimmed or not: -ENOENT where none has them. attributes: records come with theirs. */
 	bool viewed, attributes;
 	uint32_t log;
+	uint8_t tag; /* the caller's; the library ignores it */
 
 	int status;               /* the answer: 0 or an error */
 	struct log_record record; /* the answer (STAT, RECORD) */

@@ -36,6 +36,10 @@ static const struct {
 	[SERVICE_DISABLED] = {"damaged", false, "damage on this member's disk hides where the logs end: appends are refused",
 	                      "has damage that is not repaired yet"},
 	[SERVICE_SILENT] = {"stalled", false, "this member does not say how it is", "has not said how it is yet"},
+	[SERVICE_READ_HUNG] = {"stalled", true,
+	                       "a read or a background job on this member's disk does not return: trimmed records may "
+	                       "keep their space, and damage is not repaired",
+	                       "has a disk that hangs"},
 };
 
 __attribute__((format(printf, 3, 4))) static void say(struct service_health *health, const char *name,

@@ -22,6 +22,7 @@ enum service_condition {
 	SERVICE_DAMAGED,      /* it knows of damage that is not repaired */
 	SERVICE_DISABLED,     /* such damage makes it refuse appends */
 	SERVICE_SILENT,       /* it has not said how it is since its start, or this member's */
+	SERVICE_READ_HUNG,    /* a read or a background job does not return from its disk */
 	SERVICE_CONDITIONS
 };
 /* The condition with a number from the network. One of a later version counts as SERVICE_STALLED. */

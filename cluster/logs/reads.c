@@ -159,6 +159,7 @@ static void finish(struct cluster *cluster, struct record_read *read, int status
 void reads_send(struct cluster *cluster, struct log_read *read)
 {
 	cluster->logs.reads_out++;
+	progress_read_sent(cluster, read);
 	cluster->host->run_read(cluster->host, read);
 }
 
@@ -313,6 +314,7 @@ void reads_stop(struct cluster *cluster)
 void cluster_read_done(struct cluster *cluster, struct log_read *log_read)
 {
 	cluster->logs.reads_out--;
+	progress_read_done(cluster, log_read);
 	if (peer_load_done(cluster, log_read)) {
 		if (cluster->stopping)
 			cluster->host->wake_soon(cluster->host);

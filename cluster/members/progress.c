@@ -69,6 +69,45 @@ bool progress_defers_election(const struct cluster *cluster)
 	return false;
 }
 
+/* ---- Reads and chores ---- */
+
+void progress_chore_sent(struct cluster *cluster)
+{
+	cluster->members.progress.chore_ms = cluster_now(cluster);
+}
+
+static void age_reads(struct cluster *cluster)
+{
+	struct progress_reads *reads = &cluster->members.progress.reads;
+	if (reads->counts[!reads->young] > 0)
+		return;
+	reads->young = !reads->young;
+	reads->old_ms = cluster_now(cluster);
+}
+
+void progress_read_sent(struct cluster *cluster, struct log_read *read)
+{
+	struct progress_reads *reads = &cluster->members.progress.reads;
+	read->tag = reads->young;
+	reads->counts[read->tag]++;
+	age_reads(cluster);
+}
+
+void progress_read_done(struct cluster *cluster, const struct log_read *read)
+{
+	cluster->members.progress.reads.counts[read->tag]--;
+	age_reads(cluster);
+}
+
+static bool has_hung_read(const struct cluster *cluster)
+{
+	const struct progress *progress = &cluster->members.progress;
+	const struct progress_reads *reads = &progress->reads;
+	const uint64_t now_ms = cluster_now(cluster);
+	return (cluster->chores.out && now_ms - progress->chore_ms > PROGRESS_READ_MS) ||
+	       (reads->counts[!reads->young] > 0 && now_ms - reads->old_ms > PROGRESS_READ_MS);
+}
+
 /* ---- Entries ---- */
 
 /* What an earlier leader had may be cut. */
@@ -172,6 +211,8 @@ enum service_condition progress_condition(const struct cluster *cluster)
 		return SERVICE_STALLED;
 	if (!progress_keeps_up(cluster) || self == members->count)
 		return SERVICE_CATCHING_UP;
+	if (has_hung_read(cluster))
+		return SERVICE_READ_HUNG;
 	if (awaits_promotion(cluster, &members->members[self]))
 		return SERVICE_JOINING;
 	if (cluster_leads(cluster) ? chore_lacks_room(cluster) : cluster->retention.full)

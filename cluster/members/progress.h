@@ -7,7 +7,10 @@
  *   as a majority of the voters takes for a write. Disks that are all slow outpace nobody.
  * - Nobody stands for election while its own disk is at work, or while a voter that is not outpaced saves its vote: that election
  *   is still under way.
- * - A member that cannot keep up stops renewing the leases of its readers (logs/hold.c). */
+ * - A member that cannot keep up stops renewing the leases of its readers (logs/hold.c).
+ *
+ * It also watches its reads and chores. One that hangs keeps no append waiting, but it holds up reclaim and repair, so it shows in
+ * the member's health. */
 #ifndef CLOG_CLUSTER_MEMBERS_PROGRESS_H
 #define CLOG_CLUSTER_MEMBERS_PROGRESS_H
 
@@ -15,11 +18,20 @@
 #include "service/service.h"
 
 struct cluster;
+struct log_read;
 struct peer;
 
 #define PROGRESS_BEHIND 2u /* election timeouts in which a member that keeps up applies what the leader has */
 #define PROGRESS_STALL 6u  /* election timeouts without progress that make a stall */
 #define PROGRESS_SLOWER 4u /* where disks are slow, a stall takes as long as this many writes */
+#define PROGRESS_READ_MS 15000u /* after which a read or a chore counts as hung; a chore may read a whole segment */
+
+/* Reads that are with the host, in two groups. New ones join the young group, which becomes the old one when that is empty. */
+struct progress_reads {
+	unsigned counts[2]; /* by log_read.tag */
+	uint8_t young;
+	uint64_t old_ms; /* all reads of the old group were sent by then */
+};
 
 struct progress {
 	uint64_t term, leader; /* that the entries below are of */
@@ -27,10 +39,17 @@ struct progress {
 	uint64_t goal, goal_ms; /* an earlier target that is not applied yet, and when it was taken; 0: none */
 	uint64_t work, moved_ms; /* a number that changes with any progress, and when it last did or had no need to */
 	bool caught_up, stalled, hung;
+	uint64_t chore_ms; /* when the last chore began */
+	struct progress_reads reads;
 };
 
 /* Takes note of a leader's MESSAGE_APPEND, or of any member's MESSAGE_ALIVE. */
 void progress_heard(struct cluster *cluster, const struct message *message);
+/* The host gets a chore. */
+void progress_chore_sent(struct cluster *cluster);
+/* The host gets a read, and brings it back. */
+void progress_read_sent(struct cluster *cluster, struct log_read *read);
+void progress_read_done(struct cluster *cluster, const struct log_read *read);
 /* Compares what is applied with what the leader has. */
 void progress_measure(struct cluster *cluster);
 /* Measures, lets a leader resign if it has to, and sends MESSAGE_ALIVE: to all, or only to members for whom there is news. */

@@ -302,12 +302,61 @@ static void lasting_refusals_shut_a_process_out_until_it_restarts(void **state)
 	assert_int_equal(append(0), 0);
 }
 
+static void a_chore_that_hangs_shows_in_health_while_appends_go_on(void **state)
+{
+	found(3);
+	struct host *host = &several_member(&several, 1)->host;
+	several.stalled[1] = true;
+	several_cluster(&several, 1)->scrub.due_ms = 0;
+	for (uint64_t passed = 0; passed < PROGRESS_READ_MS + SETTLED_MS; passed += STEP_MS) {
+		several_pass(&several, STEP_MS);
+		if (host_run_write(host))
+			host_end_write(host);
+		if (passed < PROGRESS_READ_MS)
+			expect_health(1, "ok", true);
+	}
+	assert_non_null(host->chore.job);
+	expect_health(1, "stalled", true);
+	expect_health(0, "voter_behind", true);
+	several.stalled[1] = false;
+	expect_all_ok();
+}
+
+/* Later reads come and go meanwhile. */
+static void a_read_that_hangs_shows_in_health_and_a_stream_of_short_ones_does_not(void **state)
+{
+	struct asked hung, passing[2];
+	found(1);
+	struct member *member = several_member(&several, 0);
+	struct host *host = &member->host;
+	several_pass(&several, 2 * SCRUB_DELAY_MS);
+	memory_disk_set_resident(member->memory, 0, 0);
+	for (size_t hangs = 0; hangs < 2; hangs++) {
+		if (hangs)
+			assert_int_equal(member_ask(member, &hung, SERVICE_RECORD, 0, 0), SERVICE_PENDING);
+		assert_int_equal(member_ask(member, &passing[0], SERVICE_RECORD, 0, 0), SERVICE_PENDING);
+		for (unsigned i = 0; i < 4; i++) {
+			assert_int_equal(member_ask(member, &passing[!(i % 2)], SERVICE_RECORD, 0, 0), SERVICE_PENDING);
+			host->now_ms += PROGRESS_READ_MS / 3;
+			expect_health(0, hangs && i == 3 ? "stalled" : "ok", true);
+			assert_true(host_run_read(host, hangs) && host_end_read(host, hangs));
+			member_end(member, &passing[i % 2]);
+		}
+		host_settle(host);
+		member_end(member, &passing[0]);
+	}
+	member_end(member, &hung);
+	expect_health(0, "ok", true);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		several_test(a_leader_whose_disk_hangs_makes_way_and_comes_back_as_a_follower),
 		several_test(a_leader_that_nobody_could_replace_stays),
 		several_test(a_lone_member_says_that_its_disk_hangs),
+		several_test(a_chore_that_hangs_shows_in_health_while_appends_go_on),
+		several_test(a_read_that_hangs_shows_in_health_and_a_stream_of_short_ones_does_not),
 		several_test(nothing_is_said_in_a_term_that_is_not_durable),
 		several_test(disks_that_are_all_slow_cause_no_election),
 		several_test(slow_disks_elect_a_leader),
