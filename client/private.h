@@ -406,6 +406,7 @@ struct view {
 	uint64_t told_settings; /* the entry of settings that those who watch know of */
 	uint64_t moved_ms;      /* when it was last looked for the leader */
 	uint64_t lost_ms;       /* since when no server tells; 0: one does */
+	uint64_t led_ms;        /* when a leader was last known, and the client was not behind */
 	uint64_t round_ms;      /* when the last round of refreshes began, */
 	size_t questions;       /* and how many of its questions have no answer yet */
 };

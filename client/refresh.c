@@ -13,10 +13,17 @@ struct question {
 	struct service_log log;
 };
 
+static uint64_t leader_of(const struct client *client)
+{
+	return view_lost(client) ? 0 : client->view.state.leader;
+}
+
 int refresh_prepare(struct service *service)
 {
 	struct client *client = client_of(service);
-	if (client_refusal(client) != 0 || client->view.state.leader == 0 || view_lost(client))
+	/* Its server may just be restarting, or its leader handing over. */
+	if (client_refusal(client) != 0 ||
+	    (leader_of(client) == 0 && client_now(client) >= client->view.led_ms + CLIENT_REFRESH_MS))
 		return -EHOSTUNREACH;
 	client_soon(client);
 	return SERVICE_PENDING;
@@ -90,12 +97,14 @@ static void begin(struct client *client)
 void refresh_turn(struct client *client)
 {
 	struct service *service = &client->service;
-	const struct view *view = &client->view;
+	struct view *view = &client->view;
+	if (leader_of(client) != 0 && !service->rounds.behind)
+		view->led_ms = client_now(client);
 	if (service->rounds.running &&
 	    (view->questions == 0 || client_now(client) >= view->round_ms + CLIENT_REFRESH_MS))
 		service_round_end(service, view->questions == 0);
 	if (client_refusal(client) != 0)
 		service_round_end(service, false);
-	else if (service_round_wanted(service, view_lost(client) ? 0 : view->state.leader))
+	else if (service_round_wanted(service, leader_of(client)))
 		begin(client);
 }

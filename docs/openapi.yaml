@@ -47,6 +47,7 @@ paths:
             Clog-Log-Id: {schema: {$ref: "#/components/schemas/Number"}}
             Clog-Cluster: {schema: {$ref: "#/components/schemas/Number"}, description: 'With ?cluster=N another cluster answers any request with 410.'}
             Clog-Next-Offset: {schema: {$ref: "#/components/schemas/Number"}}
+            Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}
           content:
             application/x-ndjson: {schema: {$ref: "#/components/schemas/Record"}}
             application/octet-stream: {schema: {type: string, format: binary}}
@@ -115,26 +116,26 @@ paths:
         - {$ref: "#/components/parameters/Since"}
         - {name: Last-Event-ID, in: header, schema: {$ref: "#/components/schemas/Number"}}
       responses:
-        "200": {description: An event for each record., content: {text/event-stream: {schema: {$ref: "#/components/schemas/Record"}}}}
-        "101": {description: A WebSocket with a text for each record.}
+        "200": {description: An event for each record., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {text/event-stream: {schema: {$ref: "#/components/schemas/Record"}}}}
+        "101": {description: A WebSocket with a text for each record., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/members:
     get:
       summary: The members of the cluster.
       responses:
-        "200": {description: The members., content: {application/json: {schema: {$ref: "#/components/schemas/Members"}}}}
+        "200": {description: The members., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Members"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/status:
     get:
       summary: This member, and the default log as it knows it.
       responses:
-        "200": {description: The status., content: {application/json: {schema: {$ref: "#/components/schemas/Status"}}}}
+        "200": {description: The status., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Status"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/retention:
     get: &retention
       summary: What is kept at most.
       responses:
-        "200": {description: The bounds; 0 for none., content: {application/json: {schema: {$ref: "#/components/schemas/Retention"}}}}
+        "200": {description: The bounds; 0 for none., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Retention"}}}}
         default: {$ref: "#/components/responses/Error"}
     put: &retain
       summary: Sets what is kept at most, of both kinds.
@@ -149,7 +150,7 @@ paths:
         - {name: prefix, in: query, schema: {type: string, maxLength: 255}}
         - {name: limit, in: query, schema: {$ref: "#/components/schemas/Number"}}
       responses:
-        "200": {description: The logs., content: {application/json: {schema: {$ref: "#/components/schemas/Logs"}}}}
+        "200": {description: The logs., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Logs"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/logs/{log}:
     parameters: [{$ref: "#/components/parameters/Log"}]
@@ -157,7 +158,7 @@ paths:
       summary: A log's id, offsets, size and retention.
       parameters: [{$ref: "#/components/parameters/LogId"}]
       responses:
-        "200": {description: The log., content: {application/json: {schema: {$ref: "#/components/schemas/Log"}}}}
+        "200": {description: The log., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Log"}}}}
         default: {$ref: "#/components/responses/Error"}
     put:
       summary: Creates a log.
@@ -378,7 +379,7 @@ paths:
     get:
       summary: The access list.
       responses:
-        "200": {description: Its text., content: {text/plain: {schema: {type: string}}}}
+        "200": {description: Its text., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {text/plain: {schema: {type: string}}}}
         default: {$ref: "#/components/responses/Error"}
     put:
       summary: Sets the access list; the body is its text, whatever the Content-Type.
@@ -399,7 +400,7 @@ paths:
     get:
       summary: The tokens, without their texts.
       responses:
-        "200": {description: All of them., content: {application/json: {schema: {$ref: "#/components/schemas/Tokens"}}}}
+        "200": {description: All of them., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Tokens"}}}}
         default: {$ref: "#/components/responses/Error"}
     post:
       summary: Makes a token. Its text is told here, and never again.
@@ -419,7 +420,7 @@ paths:
     get:
       summary: Metrics for Prometheus.
       responses:
-        "200": {description: Its text format., content: {text/plain: {schema: {type: string}}}}
+        "200": {description: Its text format., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {text/plain: {schema: {type: string}}}}
         default: {$ref: "#/components/responses/Error"}
   /livez:
     get:
@@ -443,10 +444,15 @@ components:
     Ack: {name: ack, in: query, schema: {type: string}, description: The Clog-Receipt of the last answer that was handled.}
     Receipt: {name: receipt, in: query, required: true, schema: {type: string}, description: The Clog-Receipt of the take.}
     Lease: {name: lease, in: query, schema: {type: integer, minimum: 0, maximum: 600}, description: "Seconds to keep the record; by default the reader's timeout, or else 60."}
+  headers:
+    Unconfirmed:
+      required: false
+      schema: {type: string, enum: ["true"]}
+      description: No leader has confirmed this answer, so it may lack what other members have acknowledged. See docs/consistency.md.
   securitySchemes:
     token: {type: http, scheme: bearer, description: "A token of clog's, or a JSON Web Token."}
   responses:
-    Error: {description: It did not go well., content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}}
+    Error: {description: It did not go well., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}}
   schemas:
     Number: {type: integer, format: int64, minimum: 0, maximum: 9223372036854775807}
     Base64: {type: string, format: byte}

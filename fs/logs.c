@@ -61,6 +61,23 @@ void logs_reply_entry(fuse_req_t req, uint32_t log)
 	reply_entry(req, node, &attr);
 }
 
+static void look_up_here(struct fs *fs, fuse_req_t req, const struct settle *settle)
+{
+	struct service_log log;
+	if (service_log_find(fs->service, settle->name, &log) == 0)
+		logs_reply_entry(req, log.id);
+	else
+		reply_error(req, service_absence(settle->freshness));
+}
+
+/* The leader has not said whether the name exists. A refresh decides how long to wait, and whether this member may deny it. */
+static void fall_back(fuse_req_t req, const char *name)
+{
+	if (req != NULL)
+		settle_fresh(fuse_req_userdata(req), req,
+		             &(struct settle){.again = look_up_here, .node = node_id(NODE_ROOT, 0), .name = name});
+}
+
 static void found(struct command *command, fuse_req_t req, int status)
 {
 	struct finding *finding = (struct finding *)command;
@@ -68,13 +85,15 @@ static void found(struct command *command, fuse_req_t req, int status)
 	if (req != NULL && status == 0)
 		logs_reply_entry(req, (uint32_t)command->command.value);
 	else
-		reply_error(req, -ENOENT); /* without the leader's word, what this member knows stands */
+		reply_error(req, -ENOENT);
 }
 
 static int ask_leader(struct fs *fs, fuse_req_t req, const char *name)
 {
-	if (settle_leaderless(fs))
-		return -ENOENT;
+	if (settle_leaderless(fs)) {
+		fall_back(req, name);
+		return 0;
+	}
 	struct finding *finding = calloc(1, sizeof *finding);
 	if (finding == NULL)
 		return -ENOMEM;
@@ -162,7 +181,7 @@ bool logs_look(struct fs *fs, uint64_t now_ms)
 {
 	for (struct finding *finding = LIST_FIRST(&fs->findings); finding != NULL; finding = LIST_NEXT(finding, link))
 		if (finding->deadline_ms <= now_ms)
-			reply_error(pending_end(&finding->command.pending), -ENOENT);
+			fall_back(pending_end(&finding->command.pending), finding->name);
 	while (!STAILQ_EMPTY(&fs->parked) && !fs->stalled) {
 		const bool settled = settle_done(fs);
 		if (!settled && !fs->draining && now_ms < STAILQ_FIRST(&fs->parked)->deadline_ms)

@@ -362,6 +362,7 @@ struct settle {
 	struct fuse_file_info file;
 	uint64_t time_ns;
 	const char *name; /* of a lookup; only settle_fresh keeps it */
+	enum service_freshness freshness; /* the outcome, which settle_fresh gives to again() */
 };
 /* Returns false when it is known, or the service cannot say more. Else the request waits: again() is called, or it is answered
  * with an error, -ETIMEDOUT when it is not known in time. */

@@ -51,7 +51,7 @@ bool settle_leaderless(const struct fs *fs)
 {
 	struct service_state state;
 	service_state(fs->service, &state);
-	return (state.leader == 0 || state.behind) && state.settled &&
+	return (state.leader == 0 || state.behind) && state.settled && !service_refresh_waits(fs->service) &&
 	       (!fs->taken || uv_now(fs->poll.loop) - fs->mounted_ms >= FIRST_CONTACT_MS);
 }
 
@@ -94,6 +94,7 @@ static void refreshed(void *arg)
 	struct fs *fs = refreshing->pending.fs;
 	struct service_log log;
 	fuse_req_t req = pending_end(&refreshing->pending);
+	refreshing->settle.freshness = refreshing->refresh.freshness;
 	/* The kernel then walks the path again, and finds the log that has the name now. */
 	if (logs_of(fs, refreshing->settle.node, &log) != 0)
 		reply_error(req, -ESTALE);
@@ -115,8 +116,10 @@ void settle_fresh(struct fs *fs, fuse_req_t req, const struct settle *settle)
 	                                                          : node_log(&fs->keep, settle->node);
 	if (fs->draining ||
 	    service_refresh(fs->service, &refreshing->refresh, log, refreshed, refreshing) == SERVICE_DONE) {
+		struct settle done = *settle;
+		done.freshness = refreshing->refresh.freshness;
 		free(refreshing);
-		settle->again(fs, req, settle);
+		done.again(fs, req, &done);
 		return;
 	}
 	refreshing->settle = *settle;

@@ -222,7 +222,11 @@ static bool names_end(const struct fs *fs, uint64_t folder, const char *name)
 
 static void look_up_now(struct fs *fs, fuse_req_t req, const struct settle *settle)
 {
-	look_up(fs, req, settle->node, settle->name);
+	const bool of_record = node_kind(settle->node) == NODE_RECORDS || node_kind(settle->node) == NODE_PARTS;
+	if (settle->freshness == SERVICE_LAGGING && of_record && names_end(fs, settle->node, settle->name))
+		reply_error(req, service_absence(settle->freshness));
+	else
+		look_up(fs, req, settle->node, settle->name);
 }
 
 void tree_lookup(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name)

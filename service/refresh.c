@@ -1,19 +1,42 @@
 #include "service/service.h"
 
 #include <assert.h>
+#include <errno.h>
+
+static int prepare(struct service *service)
+{
+	const int rc = service->ops->refresh != NULL ? service->ops->refresh(service) : SERVICE_DONE;
+	return rc == SERVICE_PENDING && service->rounds.behind ? -EHOSTUNREACH : rc;
+}
+
+static void conclude(struct service_rounds *rounds, struct service_refresh *refresh, bool confirmed)
+{
+	refresh->freshness = confirmed ? SERVICE_CONFIRMED : rounds->lagging ? SERVICE_LAGGING : SERVICE_UNCONFIRMED;
+	rounds->unconfirmed += !confirmed;
+}
 
 int service_refresh(struct service *service, struct service_refresh *refresh, uint32_t log, void (*cb)(void *arg),
                     void *arg)
 {
 	struct service_rounds *rounds = &service->rounds;
-	const int rc = service->ops->refresh != NULL ? service->ops->refresh(service) : SERVICE_DONE;
-	if (rc != SERVICE_PENDING || rounds->behind) {
-		rounds->unconfirmed += rc != SERVICE_DONE;
+	const int rc = prepare(service);
+	if (rc != SERVICE_PENDING) {
+		conclude(rounds, refresh, rc == SERVICE_DONE);
 		return SERVICE_DONE;
 	}
 	*refresh = (struct service_refresh){.log = log, .cb = cb, .arg = arg, .next = rounds->next};
 	rounds->next = refresh;
 	return SERVICE_PENDING;
+}
+
+bool service_refresh_waits(struct service *service)
+{
+	return prepare(service) == SERVICE_PENDING;
+}
+
+int service_absence(enum service_freshness freshness)
+{
+	return freshness == SERVICE_LAGGING ? -EHOSTUNREACH : -ENOENT;
 }
 
 bool service_round_wanted(struct service *service, uint64_t leader)
@@ -43,7 +66,7 @@ static void answer(struct service_rounds *rounds, struct service_refresh *newest
 		next = refresh->next;
 		refresh->next = oldest;
 		oldest = refresh;
-		rounds->unconfirmed += rounds->behind;
+		conclude(rounds, refresh, !rounds->behind);
 	}
 	for (struct service_refresh *refresh = oldest, *next; refresh != NULL; refresh = next) {
 		next = refresh->next;

@@ -6,9 +6,9 @@
  * A refresh waits for a *round*: the implementation asks the leader how far the logs reach, and takes in that much. One round
  * is under way at a time. Refreshes that come meanwhile share the next one, since an earlier round may miss a later append.
  *
- * Reads stay available without a leader. When none is known, a refresh is done at once. When a round misses its deadline, the
- * service is *behind* (service_state): refreshes are done at once, and rounds go on in the background until one is in time or
- * the leader changes. */
+ * Reads stay available without a leader. A refresh waits for one only briefly, after a start or after the last one was lost;
+ * later it is done at once. When a round misses its deadline, the service is *behind* (service_state): refreshes are done at
+ * once, and rounds go on in the background until one is in time or the leader changes. Each refresh says how it ended. */
 #ifndef CLOG_SERVICE_REFRESH_H
 #define CLOG_SERVICE_REFRESH_H
 
@@ -19,8 +19,15 @@ struct service;
 
 #define SERVICE_LOG_LIST UINT32_MAX /* in place of a log's id: which logs exist */
 
+enum service_freshness {
+	SERVICE_CONFIRMED,   /* all that was acknowledged before the call is here */
+	SERVICE_UNCONFIRMED, /* no leader has answered: records may be missing */
+	SERVICE_LAGGING, /* the cluster has entries that this member lacks, so it must not say that a record does not exist */
+};
+
 /* In the caller's memory, and in place until it is answered. */
 struct service_refresh {
+	enum service_freshness freshness; /* the outcome */
 	/* Private to the service. */
 	uint32_t log;
 	void (*cb)(void *arg);
@@ -29,13 +36,17 @@ struct service_refresh {
 };
 
 /* DONE or PENDING; it never fails. Afterwards service_log and service_read show all that was acknowledged for the log before the
- * call, at any member, unless there is no leader or the service is behind. The log may be gone by then. */
+ * call, at any member, if the outcome is SERVICE_CONFIRMED. The log may be gone by then. */
 int service_refresh(struct service *service, struct service_refresh *refresh, uint32_t log, void (*cb)(void *arg),
                     void *arg);
+/* Whether a refresh would wait for a leader now. */
+bool service_refresh_waits(struct service *service);
+/* The error for something that was not found after such a refresh: -ENOENT, or -EHOSTUNREACH if it is lagging. */
+int service_absence(enum service_freshness freshness);
 
 /* ---- Implement ---- */
 
-/* A part of struct service, all zero at first. An implementation may read it. */
+/* A part of struct service, all zero at first. An implementation may read it, and keeps `lagging` up to date. */
 struct service_rounds {
 	struct service_refresh *asked; /* wait for the round that is under way */
 	struct service_refresh *next;  /* came after it began */
@@ -43,6 +54,7 @@ struct service_rounds {
 	uint64_t unconfirmed;          /* as in service_state */
 	uint64_t leader;
 	bool running, behind;
+	bool lagging; /* a refresh that is not confirmed ends as SERVICE_LAGGING */
 };
 
 /* Whether a round is wanted and none is under way. leader is the one that is known now, 0 for none. */

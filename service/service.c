@@ -190,10 +190,17 @@ static bool finds_end(struct service *service, const struct service_read *read)
 	return read->kind == SERVICE_SEEK || read->offset >= log.next_offset;
 }
 
+static int begin_read(struct service *service, struct service_read *read)
+{
+	if (read->refresh.freshness == SERVICE_LAGGING && read->kind != SERVICE_SEEK && finds_end(service, read))
+		return service_absence(SERVICE_LAGGING);
+	return service->ops->read(service, read);
+}
+
 static void read_refreshed(void *arg)
 {
 	struct service_read *read = arg;
-	const int rc = read->service->ops->read(read->service, read);
+	const int rc = begin_read(read->service, read);
 	if (rc < 0)
 		read->status = rc;
 	if (rc != SERVICE_PENDING)
@@ -210,10 +217,11 @@ int service_read(struct service *service, struct service_read *read, service_rea
 	read->arg = arg;
 	read->state = NULL;
 	read->service = service;
+	read->refresh.freshness = SERVICE_CONFIRMED;
 	if (read->fresh && finds_end(service, read) &&
 	    service_refresh(service, &read->refresh, read->log, read_refreshed, read) == SERVICE_PENDING)
 		return SERVICE_PENDING;
-	return service->ops->read(service, read);
+	return begin_read(service, read);
 }
 
 void service_read_end(struct service *service, struct service_read *read)

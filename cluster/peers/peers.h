@@ -29,6 +29,8 @@ struct cluster;
 #define FLOW_PIECES_MAX 64u          /* pieces in them that are told apart */
 
 #define REFRESH_ELECTIONS 2u /* election timeouts that a refresh waits for the leader's answer */
+#define REFRESH_CONTACT_MS                                                                                             \
+	3000u                /* more after a start: a leader of 0.3.0 dials a member that was away only every 1.5 s */
 #define REFRESH_BURST 256u   /* rounds without a commit between them that begin at once; */
 #define REFRESH_GAP_MS 1u    /* then there is so much time between two */
 
@@ -121,7 +123,9 @@ struct refresh {
 	uint64_t commit;         /* when it began */
 	uint64_t term, asked_ms; /* when it was last sent */
 	bool answered;
-	uint64_t entry;    /* in the answer */
+	uint64_t entry;    /* in the last answer, also of an earlier round */
+	uint64_t found_ms; /* when the first leader since the start became known; 0: none has */
+	uint64_t led_ms;   /* when a leader was last known, and the member was not behind */
 	uint64_t spent_ms; /* rounds have used up their allowance until then */
 	uint64_t due_ms;   /* when the next one may begin; 0: none waits for that */
 };

@@ -3,10 +3,19 @@
 #include "cluster/state.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 static uint64_t patience_ms(const struct cluster *cluster)
 {
 	return (uint64_t)REFRESH_ELECTIONS * cluster->election_ms;
+}
+
+/* Since when the member has had reason to expect a leader. After a start the leader may well be there, and not have found this
+ * member yet. */
+static uint64_t expected_ms(const struct cluster *cluster, uint64_t since_ms)
+{
+	const uint64_t found_ms = cluster->peers.refresh.found_ms;
+	return MAX(since_ms, found_ms != 0 ? found_ms : cluster->start_ms + REFRESH_CONTACT_MS);
 }
 
 int refresh_op(struct service *service)
@@ -17,8 +26,8 @@ int refresh_op(struct service *service)
 		return reads_settled(cluster) ? SERVICE_DONE : -EHOSTUNREACH;
 	if (!cluster->started || cluster->stopping || cluster->failure != 0 || cluster_detached(cluster))
 		return -EHOSTUNREACH;
-	/* Just after a start the leader may well be there, and not have found this member yet. */
-	if (cluster->leader == 0 && cluster_now(cluster) >= cluster->start_ms + patience_ms(cluster))
+	if (cluster->leader == 0 &&
+	    cluster_now(cluster) >= expected_ms(cluster, cluster->peers.refresh.led_ms) + patience_ms(cluster))
 		return -EHOSTUNREACH;
 	cluster->host->wake_soon(cluster->host);
 	return SERVICE_PENDING;
@@ -42,10 +51,11 @@ static bool may_begin(struct cluster *cluster, uint64_t now_ms)
 static void begin(struct cluster *cluster, uint64_t now_ms)
 {
 	struct refresh *refresh = &cluster->peers.refresh;
-	*refresh = (struct refresh){.number = request_number(cluster),
-	                            .begun_ms = now_ms,
-	                            .commit = cluster->commit,
-	                            .spent_ms = refresh->spent_ms};
+	refresh->number = request_number(cluster);
+	refresh->begun_ms = now_ms;
+	refresh->commit = cluster->commit;
+	refresh->term = 0;
+	refresh->answered = false;
 	service_round_begin(&cluster->service);
 }
 
@@ -68,12 +78,30 @@ static void ask(struct cluster *cluster, uint64_t now_ms)
 		peer_send(cluster, cluster->leader, &message);
 }
 
-/* Once the leader has answered, a slow disk is waited for as long as the member keeps up. */
+/* A member that applies entries is waited for longer: once the leader has answered, or while it catches up, because the answer
+ * may then be queued behind many entries. */
 static bool is_late(const struct cluster *cluster, uint64_t now_ms)
 {
 	const struct refresh *refresh = &cluster->peers.refresh;
-	const bool applies = refresh->answered && progress_keeps_up(cluster);
-	return now_ms - refresh->begun_ms >= (applies ? cluster->deadline_ms : patience_ms(cluster));
+	const struct progress *progress = &cluster->members.progress;
+	const bool awaited = refresh->answered || (cluster->leader != 0 && !progress_keeps_up(cluster));
+	if (awaited && !progress->hung && !progress->stalled)
+		return now_ms - refresh->begun_ms >= cluster->deadline_ms;
+	return now_ms >= expected_ms(cluster, refresh->begun_ms) + patience_ms(cluster);
+}
+
+static void note_leader(struct cluster *cluster, uint64_t now_ms)
+{
+	struct refresh *refresh = &cluster->peers.refresh;
+	struct service_rounds *rounds = &cluster_service(cluster)->rounds;
+	const bool led = cluster->leader != 0 && !cluster_detached(cluster);
+	if (led && refresh->found_ms == 0)
+		refresh->found_ms = now_ms;
+	if (led && !rounds->behind)
+		refresh->led_ms = now_ms;
+	/* A member that has not joined yet has nothing to go by. */
+	rounds->lagging = cluster->machine.members.count == 0 ||
+	                  (led && (cluster->applied.entry < refresh->entry || !progress_keeps_up(cluster)));
 }
 
 void refresh_advance(struct cluster *cluster)
@@ -81,6 +109,7 @@ void refresh_advance(struct cluster *cluster)
 	struct refresh *refresh = &cluster->peers.refresh;
 	struct service *service = cluster_service(cluster);
 	const uint64_t now_ms = cluster_now(cluster);
+	note_leader(cluster, now_ms);
 	if (service->rounds.running && refresh->answered && cluster->applied.entry >= refresh->entry)
 		service_round_end(service, true);
 	else if (service->rounds.running && is_late(cluster, now_ms))

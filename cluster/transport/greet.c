@@ -186,6 +186,7 @@ static int greet(struct guest *guest, const void *header, size_t header_size, si
 	guest->seeking = hello.wanted == 0;
 	guest->reader.data_size_max = MESSAGE_SIZE_MAX;
 	replace(guest);
+	link_hurry(guest->transport, guest->member);
 	return 0;
 }
 

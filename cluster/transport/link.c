@@ -294,6 +294,13 @@ void link_send(struct link *link, const struct message *message)
 	channel_write(link->channel, message->data, message->size);
 }
 
+void link_hurry(struct transport *transport, uint64_t member)
+{
+	for (struct link *link = transport->links; link != NULL; link = link->next)
+		if (link->member == member && link->state == LINK_WAITING)
+			link->at_ms = 0;
+}
+
 static void tick(struct link *link, uint64_t now_ms)
 {
 	if (now_ms - link->used_ms > (link->member == 0 ? TRANSPORT_SEED_IDLE_MS : TRANSPORT_IDLE_MS)) {

@@ -127,6 +127,8 @@ void listen_tick(struct transport *transport, uint64_t now_ms);
 
 struct link *link_find(struct transport *transport, uint64_t member, const char *address);
 void link_send(struct link *link, const struct message *message);
+/* The member has connected to this one, so it is up: a link that waits to dial it again does so at the next tick. */
+void link_hurry(struct transport *transport, uint64_t member);
 /* Looks at the times of all. */
 void links_tick(struct transport *transport, uint64_t now_ms);
 void links_close(struct transport *transport);

@@ -96,7 +96,8 @@ static int put_head(struct http_request *request, int status, const char *type, 
 	int rc = PUT(request, "HTTP/1.1 ", http_digits((uint64_t)status, digits), " ", reason_of(status),
 	             "\r\nDate: ", date_of(request->http),
 	             "\r\nServer: clog/" CLOG_VERSION "\r\nX-Content-Type-Options: nosniff\r\n"
-	             "Cross-Origin-Resource-Policy: same-origin\r\n");
+	             "Cross-Origin-Resource-Policy: same-origin\r\n",
+	             http_refresh_header(request));
 	if (rc == 0 && type != NULL)
 		rc = PUT(request, "Content-Type: ", type, "\r\n");
 	if (rc == 0 && headers != NULL)

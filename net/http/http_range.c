@@ -59,7 +59,8 @@ static void run(struct http_request *request)
 	const uint64_t from = request->target.has_from ? request->target.from : log.first_offset;
 	request->end = log.next_offset;
 	if (from < log.first_offset || from > log.next_offset) {
-		http_answer_error(request, from < log.first_offset ? -ESTALE : -ENOENT, NULL);
+		http_answer_error(request, from < log.first_offset ? -ESTALE : service_absence(request->freshness),
+		                  NULL);
 		return;
 	}
 	if (request->target.has_limit && request->target.limit < request->end - from)

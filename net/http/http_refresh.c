@@ -1,5 +1,5 @@
 /* http_refresh: requests whose answer shows where a log ends, or which logs exist, first refresh (service/refresh.h). A single
- * record sees to that itself. */
+ * record sees to that itself. The access list and the tokens are refreshed, too. An answer without the leader's word says so. */
 #include "net/http/private.h"
 
 #include <errno.h>
@@ -25,8 +25,14 @@ static bool depends_on_end(const struct http_request *request)
 		return !is_here(target, &log);
 	case HTTP_TAIL:
 		return !target->has_from;
+	case HTTP_LOGS:
+	case HTTP_ONE_LOG:
+	case HTTP_RETENTION:
+	case HTTP_ACL:
+	case HTTP_TOKENS:
+		return true;
 	default:
-		return target->route == HTTP_LOGS || target->route == HTTP_ONE_LOG || target->route == HTTP_RETENTION;
+		return false;
 	}
 }
 
@@ -35,6 +41,7 @@ static void refreshed(void *arg)
 	struct http_request *request = arg;
 	if (!http_request_answered(request))
 		return;
+	request->freshness = request->read.refresh.freshness;
 	if (request->http->stopping)
 		http_answer_error(request, -ESHUTDOWN, NULL);
 	else
@@ -47,6 +54,19 @@ void http_refresh(struct http_request *request, void (*resume)(struct http_reque
 	request->pending = depends_on_end(request) &&
 	                   service_refresh(request->http->service, &request->read.refresh, SERVICE_LOG_LIST, refreshed,
 	                                   request) == SERVICE_PENDING;
-	if (!request->pending)
-		resume(request);
+	if (request->pending)
+		return;
+	request->freshness = request->read.refresh.freshness;
+	resume(request);
+}
+
+const char *http_refresh_header(const struct http_request *request)
+{
+	const enum http_route route = request->target.route;
+	/* These must answer at once while the cluster is in trouble, so they never ask. */
+	const bool own_view = route == HTTP_STATUS || route == HTTP_MEMBERS || route == HTTP_METRICS;
+	return own_view || request->freshness != SERVICE_CONFIRMED ||
+	                       request->read.refresh.freshness != SERVICE_CONFIRMED
+	               ? "Clog-Unconfirmed: true\r\n"
+	               : "";
 }

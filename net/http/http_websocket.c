@@ -41,8 +41,8 @@ void http_websocket_open(struct http_request *request)
 	const int size = snprintf(
 		text, sizeof text,
 		"HTTP/1.1 101 Switching Protocols\r\nDate: %s\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
-		"Sec-WebSocket-Accept: %s\r\n\r\n",
-		date, request->accept_key);
+		"Sec-WebSocket-Accept: %s\r\n%s\r\n",
+		date, request->accept_key, http_refresh_header(request));
 	request->websocket = true;
 	http_wire_write(request->connection, text, (size_t)size);
 	http_tail_upgraded(request);

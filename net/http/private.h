@@ -166,6 +166,7 @@ struct http_request {
 	bool watching;
 	struct service_append append;
 	struct service_read read;
+	enum service_freshness freshness; /* of the request's own refresh; a read has its own */
 	struct service_watch watch;
 	struct http_consumer *consumer;               /* NULL: none */
 	struct http_worker *worker;                   /* NULL: none */
@@ -339,6 +340,8 @@ void http_range_run(struct http_request *request);
 void http_range_send(struct http_request *request, const char *more_headers);
 /* Refreshes if the answer depends on where logs end, and calls resume, now or later; or answers. */
 void http_refresh(struct http_request *request, void (*resume)(struct http_request *request));
+/* The header line which says that no leader has confirmed the answer, or "". */
+const char *http_refresh_header(const struct http_request *request);
 /* Sets the target's from by its since, if it has one, and calls resume, now or later; else answers. */
 void http_since_find(struct http_request *request, void (*resume)(struct http_request *request));
 void http_readers_run(struct http_request *request);

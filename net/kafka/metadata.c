@@ -217,24 +217,28 @@ static void list_all(struct request *request)
 	finish(request);
 }
 
-/* A new member, before it has the table of logs. Any answer about a topic would make librdkafka forget it, and tell its
+/* A new member, before it has the table of logs, or one that still catches up. Any answer about a topic would make librdkafka forget it, and tell its
  * application that it is unknown. */
-static bool is_ignorant(const struct request *request)
+static bool is_ignorant(const struct request *request, bool names, bool all)
 {
 	struct service_state state;
 	service_state(request->kafka->service, &state);
-	return !request->confirmed && state.log_count == 0 && state.leader != state.self;
+	const bool catches_up = request->refresh.freshness == SERVICE_LAGGING && state.condition != SERVICE_DISK_HUNG &&
+	                        state.condition != SERVICE_STALLED;
+	return !request->confirmed && state.leader != state.self &&
+	       ((names && state.log_count == 0) || ((names || all) && catches_up));
 }
 
 static void on_confirmed(struct request *request)
 {
 	const struct asked *asked = request->asked;
 	struct answer *answer = request->answer;
-	if (asked->topics.count > 0 && is_ignorant(request)) {
+	const bool all = asked->topics.items == NULL || (asked->topics.count == 0 && request->version == 0);
+	if (is_ignorant(request, asked->topics.count > 0, all)) {
 		conn_tell(request->connection, NULL, "this member knows no topics yet, so its clients must try another one");
 		conn_close(request->connection, OBSERVE_LATE, NULL);
 	}
-	if (asked->topics.items == NULL || (asked->topics.count == 0 && request->version == 0)) {
+	if (all) {
 		list_all(request);
 		return;
 	}

@@ -16,8 +16,7 @@ struct request {
 		struct service_command command;
 		struct service_refresh refresh;
 	};
-	uint32_t log;         /* of a refresh, */
-	uint64_t unconfirmed; /* and how many had ended without the leader before it */
+	uint32_t log; /* of a refresh */
 	char key[16]; /* of a setting, and its value */
 	unsigned char *value;
 	struct sim *sim;
@@ -206,7 +205,7 @@ static void on_refreshed(void *arg)
 	struct request *request = arg;
 	struct node *node = request->node;
 	struct service_log log;
-	if (heard(node, request->life) && node->service->rounds.unconfirmed == request->unconfirmed &&
+	if (heard(node, request->life) && request->refresh.freshness == SERVICE_CONFIRMED &&
 	    request->sim->schedule.damaged == 0 && service_log(node->service, request->log, &log) == 0) {
 		check_member(node);
 		check_end_answer(node, request->log, log.next_offset, request->floor);
@@ -224,7 +223,6 @@ static void send_refresh(struct client *client)
 	                            .node = node,
 	                            .life = node->life,
 	                            .log = client->log,
-	                            .unconfirmed = node->service->rounds.unconfirmed,
 	                            .floor = node->sim->check.logs[client->log].acknowledged};
 	client->out++;
 	if (service_refresh(node->service, &request->refresh, client->log, on_refreshed, request) == SERVICE_DONE)

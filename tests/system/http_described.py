@@ -65,7 +65,7 @@ class Described(member.MemberTest):
         self.assertTrue(response, f"{where} is not described")
         for name, header in response.get("headers", {}).items():
             lasts = name == "Last-Modified" and "{log}" not in path and member.LOG == "log"
-            if header.get("required", True) or lasts:
+            if self.resolve(header).get("required", True) or lasts:
                 self.assertIn(name, answer.headers, where)
         if "content" not in response:
             self.assertEqual(answer.body, b"", where)

@@ -5,20 +5,28 @@ question and the leader's messages together when it goes on; it still has to wri
 """
 
 import concurrent.futures
+import contextlib
+import errno
 import json
 import os
 import re
 import signal
 import subprocess
 
+from kafka.protocol.metadata import MetadataRequest
+
 import member
 from cluster import ClusterTest, clog
 from http_client import Door, Events
+from kafka_raw import PORT as KAFKA_PORT, Raw
 from member import read
 from stubs import Client, clog_pb2
 from wait import until
 
 STAT, STREAM, RANGE, SEEK = 0, 2, 3, 6
+ASKING = ("/v1/records/1", "/v1/records", "/v1/records?from=2", "/v1/records?since=1h", "/v1/retention", "/v1/logs",
+          "/v1/logs/log", "/v1/logs/log/records", "/v1/logs/log/records/1", "/v1/acl", "/v1/tokens")
+OWN_VIEW = ("/v1/status", "/v1/members", "/metrics")
 
 
 def unconfirmed(mount):
@@ -27,13 +35,14 @@ def unconfirmed(mount):
 
 
 class SeenElsewhere(ClusterTest):
-    """Three members with HTTP and gRPC."""
+    """Three members with HTTP, gRPC and Kafka's protocol."""
 
     certificates = False
 
     def add_member(self, number, *more):
         own = f"{self.net}.{number}"
-        return super().add_member(number, "--http", own + ":7480", "--grpc", own + ":8400", *more)
+        return super().add_member(number, "--http", own + ":7480", "--grpc", own + ":8400",
+                                  "--kafka", f"{own}:{KAFKA_PORT}", *more)
 
     def host(self, one):
         """A member's address."""
@@ -127,6 +136,65 @@ class SeenElsewhere(ClusterTest):
             return name
         for process, mount in places:
             self.assertTrue(self.after(process, mount, create, lambda name, top=mount: name in os.listdir(top)))
+
+    def test_a_member_that_has_just_come_denies_nothing(self):
+        follower = next(one for one in self.members if one is not self.leading())
+        new = self.add_member(4)
+        for number, one in enumerate((follower, new, follower)):
+            if number == 0:
+                one.stop()
+            os.makedirs(self.leading().path(f"new{number}/readers/r"))
+            self.shell(f"echo x >> {self.leading().mount}/new{number}/append")
+            offset = self.append()
+            if one.process:
+                one.hand_over()
+            else:
+                one.launch()
+            until(lambda one=one: member.mounts(one.mount), 30, "it has mounted")
+            paths = (f"new{number}/records/0", f"new{number}/readers/r/pending", f"log/records/{offset}")
+            with concurrent.futures.ThreadPoolExecutor(len(paths)) as pool:
+                self.assertEqual(list(pool.map(read, map(one.path, paths))), [b"x\n"] * len(paths), number)
+
+    def marked(self, one):
+        """The requests whose answers say that no leader has confirmed them."""
+        door, marks = Door(self.host(one) + ":7480"), set()
+        for path in ASKING + OWN_VIEW + ("/v1/records/0", "/v1/records?from=0&limit=1", "/livez"):
+            if door.get(path).headers["Clog-Unconfirmed"] == "true":
+                marks.add(path)
+        if door.ask("GET", "/", '{"offset":1}').headers["Clog-Unconfirmed"] == "true":
+            marks.add("book")
+        with contextlib.closing(Events(door, "/v1/tail")) as events:
+            if events.answer.headers["Clog-Unconfirmed"] == "true":
+                marks.add("tail")
+        return marks
+
+    def test_an_answer_without_the_leader_says_so(self):
+        self.append()
+        left = self.leading()
+        until(lambda: self.marked(left) == set(OWN_VIEW), 30, "the leader confirms all that asks it")
+        for one in self.members:
+            if one is not left:
+                one.kill()
+        self.assertEqual(self.marked(left), {*ASKING, *OWN_VIEW, "book", "tail"})
+
+    def test_a_member_that_has_nothing_yet_refuses_to_deny(self):
+        self.append()
+        for one in self.members:
+            one.kill()
+        new = self.add_member(4)
+        new.launch()
+        self.assert_told(new, "event=started")
+        for path in "log/records/0", "log/parts/00000000000000000000.log", "orders":
+            with self.assertRaises(OSError) as caught:
+                os.stat(new.path(path))
+            self.assertEqual(caught.exception.errno, errno.EHOSTUNREACH, path)
+        for path in "/v1/records/0", "/v1/records?from=1":
+            answer = Door(self.host(new) + ":7480").get(path)
+            self.assertEqual((answer.status, answer.headers["Clog-Unconfirmed"]), (503, "true"), path)
+        # A consumer that subscribes by a pattern would take an empty list for the truth.
+        with contextlib.closing(Raw(self.host(new))) as raw:
+            raw.send(MetadataRequest[1](None))
+            self.assertTrue(raw.is_closed())
 
     def test_without_a_majority_what_is_there_stays_readable(self):
         self.append()

@@ -63,6 +63,16 @@ static uint64_t rounds_at(size_t i)
 	return service_of(i)->rounds.number;
 }
 
+static int read_fresh(size_t i, uint64_t offset)
+{
+	struct service_read read = {.kind = SERVICE_STAT, .offset = offset, .fresh = true};
+	const int rc = service_read(service_of(i), &read, NULL, NULL);
+	assert_int_not_equal(rc, SERVICE_PENDING);
+	if (rc == SERVICE_DONE)
+		service_read_end(service_of(i), &read);
+	return rc < 0 ? rc : read.status;
+}
+
 static unsigned announcements;
 
 static bool count_announcements(struct several *all, size_t from, size_t to, struct message *message)
@@ -141,6 +151,8 @@ static void a_silent_leader_is_waited_for_once(void **state)
 	ask(1, &second);
 	assert_true(second.done);
 	assert_int_equal(service_of(1)->rounds.unconfirmed, 2);
+	assert_int_equal(second.refresh.freshness, SERVICE_UNCONFIRMED);
+	assert_int_equal(read_fresh(1, 3), -ENOENT);
 	/* It finds out by itself that the leader answers again. */
 	several.filter = NULL;
 	several_pass(&several, PATIENCE_MS);
@@ -210,6 +222,76 @@ static void a_member_that_has_just_started_waits_for_its_leader(void **state)
 	assert_int_equal(asked.end, 4);
 }
 
+/* As a leader does that has not dialled the member again yet. */
+static void a_leader_that_takes_seconds_to_find_a_restarted_member_is_waited_for(void **state)
+{
+	static struct question asked;
+	several_found_warm(&several, 3);
+	several_close(&several, 2);
+	several_append(&several, 0, "new");
+	several.cut[0][2] = true;
+	several_open(&several, 2);
+	several_pass(&several, PATIENCE_MS + CHECK_MS);
+	ask(2, &asked);
+	several_pass(&several, REFRESH_CONTACT_MS - 2 * CHECK_MS);
+	assert_false(asked.done);
+	several.cut[0][2] = false;
+	several_await(&several, is_done, &asked, "the leader's answer");
+	assert_int_equal(asked.refresh.freshness, SERVICE_CONFIRMED);
+	assert_int_equal(asked.end, 4);
+}
+
+static void a_member_that_starts_without_a_leader_waits_only_once(void **state)
+{
+	static struct question asked;
+	several_found_warm(&several, 3);
+	for (size_t i = 0; i < 3; i++)
+		several_close(&several, i);
+	several_open(&several, 2);
+	ask(2, &asked);
+	several_pass(&several, REFRESH_CONTACT_MS + PATIENCE_MS + CHECK_MS);
+	assert_true(asked.done);
+	assert_int_equal(asked.refresh.freshness, SERVICE_UNCONFIRMED);
+	ask(2, &asked);
+	assert_true(asked.done);
+}
+
+static bool has_no_leader(struct several *all, void *arg)
+{
+	return several_cluster(all, 2)->leader == 0;
+}
+
+static void a_refresh_between_two_leaders_waits_for_the_second(void **state)
+{
+	static struct question asked;
+	several_found_warm(&several, 3);
+	several_isolate(&several, 2, true);
+	several_append(&several, 0, "new");
+	several_await(&several, has_no_leader, NULL, "the election timeout");
+	ask(2, &asked);
+	several_isolate(&several, 2, false);
+	several_await(&several, is_done, &asked, "the leader's answer");
+	assert_int_equal(asked.refresh.freshness, SERVICE_CONFIRMED);
+	assert_int_equal(asked.end, 4);
+}
+
+static void a_member_that_catches_up_is_waited_for(void **state)
+{
+	static struct question asked;
+	several_found_warm(&several, 3);
+	several_close(&several, 2);
+	several_fill(&several, 0, 10, 10);
+	several_open(&several, 2);
+	several.stalled[2] = true;
+	ask(2, &asked);
+	several_pass(&several, 2 * PATIENCE_MS);
+	assert_false(asked.done);
+	several.stalled[2] = false;
+	several_await(&several, is_done, &asked, "the entries");
+	assert_int_equal(asked.refresh.freshness, SERVICE_CONFIRMED);
+	assert_int_equal(asked.end, 13);
+}
+
 static void a_hung_disk_is_not_waited_for_to_the_end(void **state)
 {
 	static struct question asked;
@@ -220,6 +302,10 @@ static void a_hung_disk_is_not_waited_for_to_the_end(void **state)
 	several_await(&several, is_done, &asked, "the deadline");
 	assert_int_equal(asked.end, 3);
 	assert_true(says_behind(2));
+	/* It serves what it has, and does not deny the rest. */
+	assert_int_equal(asked.refresh.freshness, SERVICE_LAGGING);
+	assert_int_equal(read_fresh(2, 2), 0);
+	assert_int_equal(read_fresh(2, 3), -EHOSTUNREACH);
 	several.stalled[2] = false;
 }
 
@@ -291,6 +377,10 @@ int main(void)
 		several_test(a_deposed_leader_confirms_nothing_and_then_answers_at_once),
 		several_test(a_round_goes_on_with_the_next_leader),
 		several_test(a_member_that_has_just_started_waits_for_its_leader),
+		several_test(a_leader_that_takes_seconds_to_find_a_restarted_member_is_waited_for),
+		several_test(a_member_that_starts_without_a_leader_waits_only_once),
+		several_test(a_refresh_between_two_leaders_waits_for_the_second),
+		several_test(a_member_that_catches_up_is_waited_for),
 		several_test(a_hung_disk_is_not_waited_for_to_the_end),
 		several_test(a_member_that_stops_answers_its_refreshes),
 		several_test(a_poller_is_paced_but_not_a_reader_of_new_records),

@@ -1,5 +1,6 @@
 /* What transports carry, with certificates and without. */
 #include "base/channel/channel.h"
+#include "cluster/transport/transport_state.h"
 #include "tests/base/channel/name_server.h"
 #include "tests/cluster/transport/transporting.h"
 
@@ -98,6 +99,20 @@ static void a_member_that_comes_back_is_dialled_again(void **state)
 	RUN_UNTIL(way() == CLUSTER_WAY_FREE);
 	say(10);
 	RUN_UNTIL(rig.ends[1].received == 2);
+}
+
+static void a_member_that_connects_is_dialled_without_the_backoff(void **state)
+{
+	char address[SERVICE_ADDRESS_SIZE];
+	connect_ends();
+	snprintf(address, sizeof address, "%s", there());
+	stop(&rig.ends[1]);
+	struct link *link = link_find(rig.ends[0].transport, 2, address);
+	RUN_UNTIL(link->state == LINK_WAITING);
+	link->at_ms = UINT64_MAX;
+	start(&rig.ends[1], address);
+	transport_way(rig.ends[1].transport, 1, transport_address(rig.ends[0].transport));
+	RUN_UNTIL(way() == CLUSTER_WAY_FREE);
 }
 
 static void a_member_whose_address_changes_is_found_there(void **state)
@@ -262,6 +277,7 @@ int main(void)
 		SECRET(what_is_said_before_the_link_is_open_is_carried_as_far_as_there_is_room),
 		PLAIN(a_member_that_comes_back_is_dialled_again),
 		SECRET(a_member_that_comes_back_is_dialled_again),
+		PLAIN(a_member_that_connects_is_dialled_without_the_backoff),
 		PLAIN(a_member_whose_address_changes_is_found_there),
 		PLAIN(members_are_dialled_before_there_is_something_to_say),
 		PLAIN(who_came_is_answered_where_it_says_that_it_listens),
