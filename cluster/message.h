@@ -71,6 +71,7 @@ struct message_append_result {
 	uint64_t last_entry;
 	bool stale; /* the message that this answers was of an older term (shim.h, S1) */
 	bool full;  /* the disk has room for no more */
+	uint32_t headroom; /* if it is full: an enum log_headroom; 0 from version 0.3.0 and before */
 };
 
 struct message_install {

@@ -394,6 +394,8 @@ int log_job_end(struct log *log, struct log_job *job, struct clog_error *err)
 	else
 		end_chore(log, job);
 	log->reserve.copied = log->reserve.copied || job->kind == JOB_ARCHIVE;
+	if (job->reserve.measured)
+		log->reserve.size = job->reserve.size;
 	log->no_space = log->no_space || (job->reserve.drawn && job->kind != JOB_PREPARE);
 	int code = job->error.code;
 	if (code != 0)

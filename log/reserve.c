@@ -7,6 +7,7 @@
 #define OVERFLOW_SHARE 8u             /* an overflow store has this part of a segment, */
 #define OVERFLOW_SIZE_MIN (64u << 10) /* or this much, up to half a segment */
 #define OVERFLOWS_HELD 2u             /* that the reserve holds above its floor */
+#define OVERFLOWS_LEFT 5u             /* in the reserve, below which it takes no copies */
 #define PACK_GROWTH_SHARE 256u        /* packs are larger than their stores by less than this part */
 #define FREE_SHARE 64u                /* of a segment: stays free even when the reserve is not whole */
 
@@ -29,6 +30,14 @@ uint32_t reserve_overflow_size(uint32_t segment_size)
 	return share >= OVERFLOW_SIZE_MIN ? share : (uint32_t)least(OVERFLOW_SIZE_MIN, segment_size / 2);
 }
 
+/* The floor of a log whose stores have so many bytes, and are not few. The index and the packs of a segment of tiny records are one
+ * and a half times its size, and its index outlives it. */
+static uint64_t highest_floor(const struct log *log, uint64_t stores_size)
+{
+	return 2 * (uint64_t)log->segment_size + reserve_overflow_size(log->segment_size) +
+	       stores_size / PACK_GROWTH_SHARE;
+}
+
 void reserve_plan(const struct log *log, struct reserve_use *use)
 {
 	const struct log_segment *last = log_last_segment(log);
@@ -38,8 +47,7 @@ void reserve_plan(const struct log *log, struct reserve_use *use)
 	struct log_stat stat;
 	log_archive_stat(log, &archive);
 	log_stat(log, &stat);
-	/* The index and the packs of a segment of tiny records are one and a half times its size, and its index outlives it. */
-	const uint64_t floor_size = 2 * segment + overflow + stat.bytes / PACK_GROWTH_SHARE;
+	const uint64_t floor_size = highest_floor(log, stat.bytes);
 	use->whole_size = floor_size + OVERFLOWS_HELD * overflow;
 	use->floor_size = least(floor_size, 2 * stat.bytes);
 	use->free_size = log->reserve_size;
@@ -85,6 +93,20 @@ bool log_overflow_spent(const struct log *log)
 	       (log->chore == NULL || log->chore->kind != JOB_RESERVE);
 }
 
+enum log_headroom log_headroom(const struct log *log)
+{
+	const uint64_t overflow = reserve_overflow_size(log->segment_size);
+	struct log_stat stat;
+	if (log_room(log, LOG_SEGMENT_SIZE_MAX) == 0)
+		return LOG_HEADROOM_COPIES;
+	if (!log->reserve.overflow || log->waits.code != 0)
+		return LOG_HEADROOM_NONE;
+	log_stat(log, &stat);
+	if (log->reserve.size < OVERFLOWS_LEFT * overflow + stat.bytes / PACK_GROWTH_SHARE)
+		return LOG_HEADROOM_COMMANDS;
+	return log->reserve.size < highest_floor(log, stat.bytes) ? LOG_HEADROOM_MOVES : LOG_HEADROOM_COPIES;
+}
+
 /* ---- Any thread ---- */
 
 /* Bytes of the file at the path; 0 when there is none. */
@@ -121,7 +143,7 @@ static uint64_t wanted_size(const struct reserve_use *use)
 }
 
 /* Grows the reserve, but leaves so much of the disk free. It goes in steps, for `space` knows nothing of quotas. */
-static void fill(const struct reserve_use *use, uint64_t left_size)
+static void fill(struct reserve_use *use, uint64_t left_size)
 {
 	struct log_disk *disk = use->disk;
 	char path[PATH_MAX];
@@ -137,12 +159,13 @@ static void fill(const struct reserve_use *use, uint64_t left_size)
 		do
 			size = least(goal, size + step);
 		while (disk->resize(disk, handle, size) == 0 && size < goal);
+		use->measured = disk->size(disk, handle, &use->size) == 0;
 	}
 	disk->close(disk, handle);
 }
 
 /* Grows it with what neither other programs nor a small log are promised. */
-static void fill_spare(const struct reserve_use *use)
+static void fill_spare(struct reserve_use *use)
 {
 	fill(use, use->free_size + use->owed_size);
 }

@@ -12,6 +12,7 @@ struct reserve {
 	bool due;      /* a chore is to make them whole */
 	bool overflow; /* that file is ready, and no segment has claimed it */
 	bool copied;   /* a pack was written since a store was last deleted */
+	uint64_t size; /* of the file LOG_RESERVE, when a chore last tried to grow it */
 };
 
 /* What a job needs to use them. */
@@ -29,6 +30,8 @@ struct reserve_use {
 	uint64_t free_size;  /* that the log leaves free on the disk */
 	uint64_t owed_size;  /* that a small log still needs for its two segments */
 	bool small;          /* the log has hardly more than its last segment */
+	bool measured;       /* the job has tried to grow the file LOG_RESERVE, */
+	uint64_t size;       /* and left it with so many bytes */
 	bool copied;
 	bool overflow; /* JOB_RESERVE: that file is to be made; afterwards: it was */
 };

@@ -4,7 +4,8 @@
  * with a reserve_size, on a disk with `space` and `resize`, therefore keeps a *reserve*, in two files that no other program can
  * take:
  *
- *   overflow   an eighth of a segment. It becomes the next store when a command finds no room, and takes no new records.
+ *   overflow   an eighth of a segment. It becomes the next store when a command finds no room, and takes no new records but
+ *              copies (5).
  *   reserve    working room. A job that finds the disk full shrinks this file by what it lacks and tries again. A job that
  *              deletes a file gives the space back to it first.
  *
@@ -17,6 +18,10 @@
  *    by 1/256 of the stores.) The same holds for merging packs.
  * 4. Packs hold no commands. So once the segments before an overflow store have gone, it goes too, and all that commands took is
  *    back. By 3 this point is always reached, and the next command fits.
+ * 5. A user may have to copy a record before it can let the original go. Such copies may use the overflow stores, which by 2
+ *    leaves 3 true. Their space need not come back, so they must leave enough for 4. There only the last overflow store is left,
+ *    and the floor, which is at most twice the stores, has fallen to two of them. The next store therefore fits if the reserve
+ *    holds three. Copies go on only while it holds five (log_headroom), and then take at most one.
  *
  * A user that never archives has no step 4 while it keeps old records; cluster/retention/retention.h has the rules for it.
  *
@@ -33,5 +38,15 @@
 int log_room_with_overflow(const struct log *log, uint32_t size);
 /* Whether the disk is full, and the overflow store is in use and cannot be replaced until segments have gone. */
 bool log_overflow_spent(const struct log *log);
+
+/* What a full disk can still afford. Each value includes those before it. Members tell each other these numbers. */
+enum log_headroom {
+	LOG_HEADROOM_NONE,     /* no overflow store is ready: commands have only the rest of the last store */
+	LOG_HEADROOM_COMMANDS, /* one is ready */
+	LOG_HEADROOM_MOVES,    /* a copy of a record whose original will go, so that its space returns */
+	LOG_HEADROOM_COPIES,   /* any copy: the reserve is above its highest floor, which leaves most of it to moves */
+};
+/* The answer holds for up to an overflow store of entries. */
+enum log_headroom log_headroom(const struct log *log);
 
 #endif

@@ -140,9 +140,10 @@ void produce_sort(struct batch_list *list)
 int produce_issue(struct cluster *cluster, uint64_t *value)
 {
 	struct cluster_host *const host = cluster->host;
-	int rc = catalog_level(&cluster->machine.logs) >= PRODUCERS_LEVEL
-	                 ? 0
-	                 : command_prepare(cluster, PRODUCERS_LEVEL, value);
+	/* A producer that cannot append is no reason to give up the way back. */
+	if (catalog_level(&cluster->machine.logs) < PRODUCERS_LEVEL && room_is_short(cluster))
+		return -ENOSPC;
+	int rc = command_prepare(cluster, PRODUCERS_LEVEL, value);
 	/* Any client may ask, and must not use up the room of trims. */
 	if (rc == 0)
 		rc = room_admit(cluster, CONTROL_SIZE);

@@ -208,8 +208,6 @@ int command_prepare(struct cluster *cluster, uint32_t level, uint64_t *member)
 {
 	const struct catalog *table = &cluster->machine.logs;
 	const struct control raise = {.type = CONTROL_RAISE, .level = level};
-	if (room_is_short(cluster))
-		return -ENOSPC;
 	if (catalog_level(table) >= level)
 		return 0;
 	*member = level > CATALOG_LEVEL_MAX ? cluster->identity.id : old_member(cluster, level);
@@ -231,6 +229,8 @@ static int create(struct cluster *cluster, struct control *control, uint64_t *va
 		*value = row->log.id;
 		return row->token == control->token ? 0 : -EEXIST;
 	}
+	if (room_is_short(cluster))
+		return -ENOSPC;
 	int rc = command_prepare(cluster, service_name_level(control->key, control->key_size), value);
 	if (rc != 0)
 		return rc;
@@ -269,7 +269,10 @@ static int create_reader(struct cluster *cluster, struct control *control, const
 		return -ERANGE;
 	if (control->offset < log->first_offset)
 		control->offset = log->first_offset;
-	const int rc = command_prepare(cluster, service_name_level(control->key, control->key_size), value);
+	int rc = command_prepare(cluster, service_name_level(control->key, control->key_size), value);
+	/* Any consumer may create a reader, and must not use up the room of trims. */
+	if (rc == 0)
+		rc = room_admit(cluster, CONTROL_SIZE + (uint32_t)control->key_size);
 	if (rc != 0)
 		return rc;
 	*value = control->reader = readers_free_id(readers, 0, 0);
@@ -313,9 +316,7 @@ static int set_delivery(struct cluster *cluster, const struct control *control, 
 static int decide(struct cluster *cluster, struct control *control, uint64_t *value)
 {
 	if (control->type == CONTROL_RAISE)
-		return catalog_level(&cluster->machine.logs) >= control->level
-		               ? 0
-		               : command_prepare(cluster, control->level, value);
+		return command_prepare(cluster, control->level, value);
 	if (control->type == CONTROL_PRODUCER)
 		return produce_issue(cluster, value);
 	if (control->type == CONTROL_CREATE_LOG)

@@ -54,10 +54,6 @@ static bool is_fatal(struct cluster *cluster, int status)
 
 static int plan_new(struct cluster *cluster, struct draft *draft, struct commits_row row)
 {
-	/* New readers stay out of the reserve, as records do. */
-	const uint32_t size = CONTROL_SIZE + SERVICE_LOG_NAME_SIZE + (draft->count + 1) * CONTROL_COMMIT_SIZE;
-	if (room_is_short(cluster) || !room_for_records(cluster, size))
-		return -ENOSPC;
 	row.reader = readers_free_id(&cluster->machine.logs.readers, draft->created, draft->last_id);
 	row.flags |= COMMITS_CREATES;
 	if (row.reader == 0)
@@ -77,7 +73,7 @@ static int plan_change(struct cluster *cluster, struct draft *draft, struct comm
 	if (!moves && (!renews || catalog_level(&cluster->machine.logs) < SERVICE_GROUP_LEVEL))
 		return 0;
 	/* A reader that retention waits for must get on when the disk is full. */
-	if (room_is_short(cluster) && !lease_spends_reserve(cluster, old))
+	if (room_is_scarce(cluster) && !lease_spends_reserve(cluster, old))
 		return moves ? -ENOSPC : 0;
 	row.reader = old->reader.id;
 	row.offset = moves ? row.offset : old->reader.offset;

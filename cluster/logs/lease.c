@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define FULL_MS 2000u /* between two entries for a reader on a full disk, where they use the reserve */
+#define FULL_MS 2000u /* between two entries for a reader while room is scarce */
 
 /* ---- Labels ---- */
 
@@ -151,14 +151,15 @@ static int admit(struct cluster *cluster, const struct readers_place *places, ui
 {
 	const struct readers *readers = &cluster->machine.logs.readers;
 	const uint64_t now_ms = cluster_now(cluster);
+	const uint32_t size = CONTROL_SIZE + count * CONTROL_PLACE_SIZE;
 	bool due = false;
-	if (!room_is_short(cluster))
-		return 0;
+	if (!room_is_scarce(cluster))
+		return room_admit(cluster, size);
 	for (uint32_t i = 0; i < count; i++)
 		due = due || now_ms >= readers_row(readers, places[i].reader)->full_ms;
 	for (uint32_t i = 0; due && i < count; i++)
 		readers_row(readers, places[i].reader)->full_ms = now_ms + FULL_MS;
-	return due ? room_admit(cluster, CONTROL_SIZE + count * CONTROL_PLACE_SIZE) : -ENOSPC;
+	return due ? room_admit(cluster, size) : -ENOSPC;
 }
 
 /* Thousands of rows are not in the processor's cache: fetches that of a later wish. */

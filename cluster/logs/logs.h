@@ -70,7 +70,7 @@ int command_take(struct cluster *cluster, const struct message *message, struct 
                  struct request *promise);
 /* Proposes a control that fits the machine. As entries_propose. */
 int command_propose(struct cluster *cluster, const struct control *control);
-/* As leader: sees to it that the cluster has the level, and room for more in its catalog. With -EPROTONOSUPPORT, *member is too old
+/* As leader: sees to it that the cluster has the level, also on a full disk. With -EPROTONOSUPPORT, *member is too old
  * or away. */
 int command_prepare(struct cluster *cluster, uint32_t level, uint64_t *member);
 /* Proposes to trim a log to the control's offset, or as near to it as whole parts allow. found: the control has the position.

@@ -353,7 +353,7 @@ void peer_send_core(void *arg, uint64_t id, const struct message *message)
 		return;
 	}
 	if (full.type == MESSAGE_APPEND_RESULT)
-		full.append_result.full = cluster->retention.full;
+		room_report(cluster, &full.append_result);
 	if (full.type == MESSAGE_VOTE)
 		full.vote.conditional = true;
 	if (full.type == MESSAGE_VOTE_RESULT)

@@ -1,5 +1,5 @@
 /* Dead letters. One entry appends a copy of the record and acknowledges the original (CATALOG_ASIDE). A record that cannot be read
- * or appended stays where it is, and is tried again. */
+ * or appended stays where it is, and is tried again. retention/retention.h says which ones a full disk takes. */
 #include "cluster/queue/ticket.h"
 
 #include "base/observe/observe.h"
@@ -39,8 +39,6 @@ static int make_frame(struct cluster *cluster, const struct readers_row *row, co
 		rc = log_frame_add_runs(frame, &run, 1);
 	if (rc == 0)
 		rc = log_frame_add_session(frame, &session);
-	if (rc == 0 && (members_full(cluster) || !room_for_records(cluster, log_frame_size(frame))))
-		rc = -ENOSPC;
 	return rc;
 }
 
@@ -54,6 +52,9 @@ static int propose(struct cluster *cluster, const struct readers_row *row, const
 	int rc = log_frame_create(&frame);
 	if (rc == 0)
 		rc = make_frame(cluster, row, read, frame);
+	if (rc == 0)
+		rc = room_admit_copy(cluster, log_frame_size(frame),
+		                     row->reader.keep && expiry_awaits(cluster, row->reader.log, &read->record));
 	if (rc == 0) {
 		log_tail(cluster->log, &tail);
 		const struct log_header header = {.term = core_term(cluster->core),
@@ -110,12 +111,19 @@ static void read_done(struct service_read *read, void *arg)
 	dispatch->aside_reader = 0;
 }
 
+/* On a full disk: whether the record need not even be read yet. It stays due, so it goes as soon as it is the reader's first one. */
+static bool waits_its_turn(const struct cluster *cluster, const struct readers_row *row, uint64_t offset)
+{
+	const int rc = room_is_short(cluster) ? room_for_copy(cluster, false) : 0;
+	return rc == -EAGAIN || (rc != 0 && offset != row->reader.offset);
+}
+
 void aside_begin(struct ticket *ticket)
 {
 	struct cluster *cluster = ticket->queue->cluster;
 	struct dispatch *dispatch = &cluster->queues.dispatch;
 	const struct readers_row *row = readers_row(&cluster->machine.logs.readers, ticket->queue->reader);
-	if (dispatch->aside_reader != 0 || cluster->failure != 0)
+	if (dispatch->aside_reader != 0 || cluster->failure != 0 || waits_its_turn(cluster, row, ticket->note.offset))
 		return;
 	dispatch->aside = (struct service_read){
 		.kind = SERVICE_RECORD, .log = ticket->queue->log, .offset = ticket->note.offset};

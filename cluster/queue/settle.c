@@ -3,21 +3,21 @@
 
 #include <errno.h>
 
-#define FULL_MS 200u  /* between two entries on a full disk, where they use the reserve */
+#define FULL_MS 200u /* between two entries while room is scarce */
 #define DELAY_MS 100u /* after the first failed attempt; it doubles with each */
 #define DELAY_MAX_MS 30000u
 
 bool settle_control(struct cluster *cluster, const struct control *control)
 {
 	struct dispatch *dispatch = &cluster->queues.dispatch;
-	if (room_is_short(cluster)) {
+	if (room_is_scarce(cluster)) {
 		const uint64_t now_ms = cluster_now(cluster);
 		if (now_ms < dispatch->full_ms)
 			return false;
 		dispatch->full_ms = now_ms + FULL_MS;
-		if (room_admit(cluster, CONTROL_SIZE + (uint32_t)control->value_size) != 0)
-			return false;
 	}
+	if (room_admit(cluster, CONTROL_SIZE + (uint32_t)control->value_size) != 0)
+		return false;
 	const int rc = command_propose(cluster, control);
 	if (rc == -ENOMEM || rc == -ENOTRECOVERABLE)
 		cluster_check(cluster, rc, "an entry could not be proposed");

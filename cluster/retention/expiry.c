@@ -87,15 +87,19 @@ static void take(struct cluster *cluster, int status)
 	expiry->read.offset = expiry->low + (expiry->high - expiry->low) / 2;
 }
 
+static bool has_grown(const struct service_log *log)
+{
+	const uint64_t size = log->stream_end - log->stream_begin, limit = log->retain_bytes;
+	return limit > 0 && size > limit && size - limit > limit / SIZE_SLACK;
+}
+
 /* Begins the search of a log, if one is due. By age it looks at the first record first: nothing is past while that one is not. */
 static bool begin(struct cluster *cluster, struct catalog_row *row, uint64_t now_ms)
 {
 	struct expiry *expiry = &cluster->retention.expiry;
 	const struct service_log *log = &row->log;
-	const uint64_t size = log->stream_end - log->stream_begin, limit = log->retain_bytes;
 	const bool aged = log->retain_ns > 0 && now_ms >= row->look_ms && log->first_offset < log->next_offset;
-	const bool grown = limit > 0 && size > limit && size - limit > limit / SIZE_SLACK;
-	if (!aged && (!grown || row->sized_end == log->stream_end))
+	if (!aged && (!has_grown(log) || row->sized_end == log->stream_end))
 		return false;
 	if (aged)
 		row->look_ms = now_ms + step_ms(log->retain_ns);
@@ -105,7 +109,7 @@ static bool begin(struct cluster *cluster, struct catalog_row *row, uint64_t now
 	expiry->high = log->next_offset;
 	expiry->trim = (struct control){.type = CONTROL_TRIM_LOG, .log = log->id};
 	expiry->read.kind = aged ? LOG_READ_STAT : LOG_READ_LOCATE;
-	expiry->read.position = log->stream_end - limit;
+	expiry->read.position = log->stream_end - log->retain_bytes;
 	expiry->read.viewed = row != &expiry->only;
 	expiry->read.log = log->id;
 	return true;
@@ -166,8 +170,12 @@ static void propose(struct cluster *cluster)
 	const uint64_t kept = MUTANT(KEEP_IGNORED) ? UINT64_MAX
 	                                           : readers_kept(&cluster->machine.logs.readers, row->log.id);
 	const bool found = expiry->trim.offset <= kept;
-	if (!found)
+	if (!found) {
+		/* A full disk may wait for this reader, and the step of a long limit is an hour. */
+		const uint64_t soon_ms = cluster_now(cluster) + STEP_MS_MIN;
+		served->look_ms = served->look_ms < soon_ms ? served->look_ms : soon_ms;
 		expiry->trim.offset = kept;
+	}
 	struct control exact = expiry->trim;
 	int rc = room_admit(cluster, CONTROL_SIZE);
 	if (rc == 0)
@@ -257,6 +265,16 @@ void expiry_look(struct cluster *cluster)
 	if (expiry->turn >= cluster->logs.served.count)
 		expiry->turn = 0;
 	go_on(cluster);
+}
+
+bool expiry_awaits(struct cluster *cluster, uint32_t log, const struct service_record *record)
+{
+	const struct catalog_row *row = catalog_row(&cluster->machine.logs, log);
+	if (row == NULL || record->offset != readers_kept(&cluster->machine.logs.readers, log))
+		return false;
+	const uint64_t limit_ns = row->log.retain_ns;
+	return has_grown(&row->log) ||
+	       (limit_ns > 0 && judge(cluster, record->entry, record->time_ns, limit_ns) != FRESH);
 }
 
 bool expiry_read_done(struct cluster *cluster, const struct log_read *read)

@@ -28,14 +28,20 @@
  * who gets it.
  *
  *   entry                                          may use
- *   records, new logs, new readers                 ordinary segments, without a margin at the end of the last one
+ *   records, new logs                              ordinary segments, without a margin at the end of the last one
+ *   dead letters                                   as the row of readers, while a majority has the headroom for them
  *   settings                                       as the next row, but SETTINGS_SIZE at most while the disks stay full
- *   sessions, readers' places, retention's trims   the overflow stores too, without a margin at the end of the last one
- *   other commands, barriers, configurations       everything
+ *   sessions, readers, places, retention's trims   the overflow stores too, without a margin at the end of the last one
+ *   levels, other commands, barriers, members      everything
  *
  * So whatever a program can repeat without end leaves room for an operator's trim of every log, also while the overflow stores
  * wait for reclaim. A cluster that has only its default log cannot archive, so there the overflow stores return only with the
  * records before them. They hold over 100,000 commands, and a trim that frees a segment renews them.
+ *
+ * **Consumers** may be the only ones who can free the disk, so they run at full speed. Only in the last overflow store, which has to
+ * last until reclaim has made room for another, are their entries spaced out (room_is_scarce). A dead letter is a *move* if
+ * retention waits for nothing but that record: the original goes next, and its space returns. Moves may use most of the reserve.
+ * Other dead letters stop much earlier, so that they never keep a move from being made.
  *
  * **In a cluster** a command commits only after the records before it. So a leader must not get further ahead than the followers
  * can store. A follower reports a full disk while it still has half a segment, a leader has no more than that uncommitted, and it
@@ -145,6 +151,12 @@ struct retention {
 	struct refill refill;
 	bool full;        /* there was no room for an entry of the leader's */
 	size_t full_size; /* bytes of settings proposed while there is no room for records */
+	uint64_t copy_entry; /* the last dead letter that this member has proposed while there was none */
+	/* As leader: what each member has last reported, by its place in the configuration. */
+	struct room_heard {
+		uint64_t member;
+		uint32_t headroom;
+	} heard[SERVICE_MEMBERS_MAX];
 };
 
 /* ---- expiry.c ---- */
@@ -154,6 +166,8 @@ bool expiry_wanted(const struct cluster *cluster);
 void expiry_start(struct cluster *cluster);
 /* Notes how old entries are. As leader: proposes to trim what is past each log's limits. */
 void expiry_look(struct cluster *cluster);
+/* Whether a record of that log is past the log's limits, and the first one that readers with `keep` hold back. */
+bool expiry_awaits(struct cluster *cluster, uint32_t log, const struct service_record *record);
 /* A read is back. True if it was the search's. */
 bool expiry_read_done(struct cluster *cluster, const struct log_read *read);
 
@@ -169,13 +183,23 @@ int border_advance(struct cluster *cluster, struct control *trim, const struct s
 bool room_for_records(const struct cluster *cluster, uint32_t size);
 /* As leader: whether this member, or so many others that records cannot commit, have no room for records. */
 bool room_is_short(const struct cluster *cluster);
+/* As leader: whether they are also down to their last overflow store. Entries that consumers repeat must then be spaced out. */
+bool room_is_scarce(const struct cluster *cluster);
 /* As leader: whether records have to wait until earlier ones are committed. */
 bool room_is_far_ahead(const struct cluster *cluster);
-/* As leader: whether a command of the third row, or a setting, of so many bytes may be proposed: 0, or -ENOSPC. */
+/* As leader: whether a command of the readers' row, or a setting, of so many bytes may be proposed: 0, or -ENOSPC. */
 int room_admit(struct cluster *cluster, uint32_t size);
 int room_admit_setting(struct cluster *cluster, uint32_t size);
+/* As leader: notes the headroom in an APPEND_RESULT. */
+void room_hear(struct cluster *cluster, const struct message *result);
+/* As leader: whether the reserves can take a dead letter: 0, -ENOSPC, or -EAGAIN until the last one is applied. */
+int room_for_copy(const struct cluster *cluster, bool moves);
+/* As leader: whether a dead letter's frame of that size may be the next entry, in a segment or in the reserves. Returns the same. */
+int room_admit_copy(struct cluster *cluster, uint32_t size, bool moves);
 /* As follower: how many of an APPEND's frames the disk takes. Notes whether to report it full. */
 size_t room_take(struct cluster *cluster, const struct message *append, struct log_frame *const *frames, size_t count);
+/* As follower: tells the leader of its disk. */
+void room_report(const struct cluster *cluster, struct message_append_result *result);
 /* As follower without room for the next entry: asks what is trimmed, now and then. */
 void room_look(struct cluster *cluster);
 

@@ -3,6 +3,7 @@
 #include "log/space.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 #define TRIM_FRAME_SIZE 160u /* bytes at most */
 #define FRAME_OVERHEAD 128u  /* bytes of a frame besides its one item */
@@ -29,6 +30,39 @@ static bool has_room_above_margin(const struct cluster *cluster, uint32_t size)
 bool room_is_short(const struct cluster *cluster)
 {
 	return members_full(cluster) || !room_for_records(cluster, 0);
+}
+
+void room_hear(struct cluster *cluster, const struct message *result)
+{
+	const size_t i = member_index(cluster, result->from);
+	if (i < cluster->machine.members.count)
+		cluster->retention.heard[i] = (struct room_heard){result->from, result->append_result.headroom};
+}
+
+/* Whether this member and enough other voters for a majority have that headroom, and have reported it after storing the entry. */
+static bool majority_has(const struct cluster *cluster, enum log_headroom needed, uint64_t entry)
+{
+	const struct machine_members *members = &cluster->machine.members;
+	size_t count = 0;
+	if (log_headroom(cluster->log) < needed && !room_for_records(cluster, LOG_RECORD_SIZE_MAX))
+		return false;
+	for (size_t i = 0; i < members->count; i++) {
+		const struct service_member *member = &members->members[i];
+		const struct peer *peer = peer_known(cluster, member->id);
+		const struct room_heard *heard = &cluster->retention.heard[i];
+		const bool affords = heard->member == member->id && heard->headroom >= needed;
+		if (member->role != SERVICE_VOTER)
+			continue;
+		count += member->id == cluster->identity.id ||
+		         (peer != NULL && presence_has(cluster, peer) && (!peer->full || affords) &&
+		          core_match(cluster->core, member->id) >= entry);
+	}
+	return count > machine_voters(members) / 2;
+}
+
+bool room_is_scarce(const struct cluster *cluster)
+{
+	return room_is_short(cluster) && !majority_has(cluster, LOG_HEADROOM_COMMANDS, 0);
 }
 
 bool room_is_far_ahead(const struct cluster *cluster)
@@ -61,6 +95,30 @@ int room_admit_setting(struct cluster *cluster, uint32_t size)
 	return rc;
 }
 
+/* Copies use the reserves one at a time, so that the followers' reports include all earlier ones. */
+int room_for_copy(const struct cluster *cluster, bool moves)
+{
+	const uint64_t last = MIN(cluster->retention.copy_entry, cluster->machine.entry);
+	if (last > cluster->applied.entry)
+		return -EAGAIN;
+	return majority_has(cluster, moves ? LOG_HEADROOM_MOVES : LOG_HEADROOM_COPIES, last) ? 0 : -ENOSPC;
+}
+
+int room_admit_copy(struct cluster *cluster, uint32_t size, bool moves)
+{
+	if (!members_full(cluster) && room_for_records(cluster, size))
+		return 0;
+	int rc = room_for_copy(cluster, moves);
+	if (rc == 0)
+		rc = room_admit(cluster, size);
+	if (rc == 0)
+		cluster->retention.copy_entry = cluster->machine.entry + 1;
+	/* Another voter may have room, and no append may come that would make it the leader. */
+	if (rc == -ENOSPC && !members_full(cluster) && !cluster_alone(cluster))
+		members_hand_over(cluster);
+	return rc;
+}
+
 /* ---- A follower ---- */
 
 /* Whether an entry was on the leader's disk when it last said how far it is, and is still not committed. */
@@ -70,13 +128,22 @@ static bool is_awaited(struct cluster *cluster, const struct message *append, ui
 	return leader != NULL && entry > append->append.commit && entry <= leader->alive.match;
 }
 
-/* size: of the frame and those before it in the message. */
-static bool takes(struct cluster *cluster, const struct message *append, const struct log_header *header, uint32_t size)
+static bool is_affordable_copy(const struct cluster *cluster, const struct log_frame *frame)
 {
+	struct catalog_change change;
+	catalog_change_of(frame, &change);
+	return change.aside.reader != 0 && log_headroom(cluster->log) >= LOG_HEADROOM_MOVES;
+}
+
+/* size: of the frame and those before it in the message. */
+static bool takes(struct cluster *cluster, const struct message *append, const struct log_frame *frame, uint32_t size)
+{
+	const struct log_header *header = log_frame_header(frame);
 	if (header->type != LOG_RECORDS)
 		return log_room_with_overflow(cluster->log, size) != -ENOSPC;
 	return room_for_records(cluster, size) ||
-	       (is_awaited(cluster, append, header->entry) && has_room_above_margin(cluster, size));
+	       ((is_awaited(cluster, append, header->entry) || is_affordable_copy(cluster, frame)) &&
+	        has_room_above_margin(cluster, size));
 }
 
 size_t room_take(struct cluster *cluster, const struct message *append, struct log_frame *const *frames, size_t count)
@@ -84,9 +151,8 @@ size_t room_take(struct cluster *cluster, const struct message *append, struct l
 	const uint32_t half = cluster->retention.reclaim.segment_size / 2;
 	size_t size = 0, taken = 0;
 	for (; taken < count; taken++) {
-		const struct log_header *header = log_frame_header(frames[taken]);
-		size += header->size;
-		if (size > LOG_SEGMENT_SIZE_MAX || !takes(cluster, append, header, (uint32_t)size))
+		size += log_frame_header(frames[taken])->size;
+		if (size > LOG_SEGMENT_SIZE_MAX || !takes(cluster, append, frames[taken], (uint32_t)size))
 			break;
 	}
 	/* There may be room by the time the next one comes; a heartbeat has none, and only looks. */
@@ -94,6 +160,12 @@ size_t room_take(struct cluster *cluster, const struct message *append, struct l
 	if (cluster->retention.full)
 		chore_retry(cluster);
 	return taken;
+}
+
+void room_report(const struct cluster *cluster, struct message_append_result *result)
+{
+	result->full = cluster->retention.full;
+	result->headroom = result->full ? log_headroom(cluster->log) : 0;
 }
 
 void room_look(struct cluster *cluster)

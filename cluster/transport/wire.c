@@ -210,9 +210,12 @@ static void fill_raft_body(const struct message *message, Peer__Header *header, 
 		header->append = &body->append;
 		break;
 	case PEER__HEADER__BODY_APPEND_RESULT:
-		body->append_result = (Peer__AppendResult){
-			PROTOBUF_C_MESSAGE_INIT(&peer__append_result__descriptor), message->append_result.rejected,
-			message->append_result.last_entry, message->append_result.stale, message->append_result.full};
+		body->append_result = (Peer__AppendResult){PROTOBUF_C_MESSAGE_INIT(&peer__append_result__descriptor),
+		                                           message->append_result.rejected,
+		                                           message->append_result.last_entry,
+		                                           message->append_result.stale,
+		                                           message->append_result.full,
+		                                           message->append_result.headroom};
 		header->append_result = &body->append_result;
 		break;
 	case PEER__HEADER__BODY_INSTALL:
@@ -342,7 +345,7 @@ static void take_raft_body(const Peer__Header *header, struct message *message)
 	case PEER__HEADER__BODY_APPEND_RESULT:
 		message->append_result = (struct message_append_result){
 			header->append_result->rejected, header->append_result->last_entry,
-			header->append_result->stale, header->append_result->full};
+			header->append_result->stale, header->append_result->full, header->append_result->headroom};
 		break;
 	case PEER__HEADER__BODY_INSTALL:
 		take_install(header->install, &message->install);

@@ -173,7 +173,7 @@ static int say_full(struct log_disk *disk, const char *path, uint64_t *size)
 	return 0;
 }
 
-static void on_a_full_disk_acknowledgements_go_on_and_dead_letters_wait(void **state)
+static void on_a_full_disk_acknowledgements_and_dead_letters_go_on(void **state)
 {
 	static const char data[1000];
 	struct sent sent = {0};
@@ -181,16 +181,12 @@ static void on_a_full_disk_acknowledgements_go_on_and_dead_letters_wait(void **s
 	jobs_found(1, 4);
 	JOBS_DELIVER(.in_flight = 2, .attempts = 1, .dead_letter = jobs_failed);
 	struct log_disk *disk = several_member(&several, 0)->host.door.disk;
-	int (*const space)(struct log_disk *, const char *, uint64_t *) = disk->space;
 	disk->space = say_full;
 	for (uint32_t size = sizeof data; size > 0; size /= several_answer(&several, &sent) == 0 ? 1 : 10)
 		many_send(0, &sent, (struct service_target){.expected = SERVICE_ANYWHERE}, data, size);
 	jobs_end(0, jobs_take(0, 0, 1), SERVICE_TAKE_FAILED);
 	for (uint64_t offset = 1; offset < 4; offset++)
 		assert_int_equal(jobs_ok(0, jobs_take(0, offset, 1)), 0);
-	assert_true(jobs_seen(0).offset == 0 && many_log(0, jobs_failed).next_offset == 0);
-	disk->space = space;
-	several_pass(&several, 5000);
 	assert_true(jobs_seen(0).offset == 4 && many_log(0, jobs_failed).next_offset == 1);
 }
 
@@ -247,7 +243,7 @@ int main(void)
 		several_test(a_take_goes_on_after_a_restart_of_the_only_member),
 		several_test(a_member_that_stops_commits_its_acknowledgements),
 		several_test(a_member_with_a_hung_disk_keeps_no_record_from_others),
-		several_test(on_a_full_disk_acknowledgements_go_on_and_dead_letters_wait),
+		several_test(on_a_full_disk_acknowledgements_and_dead_letters_go_on),
 		several_test(an_unreadable_record_is_not_set_aside),
 		several_test(a_new_member_gets_the_marks_with_the_base),
 	};

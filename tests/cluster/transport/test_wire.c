@@ -36,7 +36,7 @@ static struct message example(enum message_type type)
 		message.append = (struct message_append){UINT64_MAX, 14, 15, UINT32_MAX};
 		break;
 	case MESSAGE_APPEND_RESULT:
-		message.append_result = (struct message_append_result){16, 17, true, false};
+		message.append_result = (struct message_append_result){16, 17, true, false, 2};
 		break;
 	case MESSAGE_INSTALL:
 		message.install = (struct message_install){
@@ -100,7 +100,7 @@ static void assert_raft_body_equal(const struct message *a, const struct message
 		break;
 	case MESSAGE_APPEND_RESULT:
 		SAME(append_result.rejected), SAME(append_result.last_entry);
-		SAME(append_result.stale), SAME(append_result.full);
+		SAME(append_result.stale), SAME(append_result.full), SAME(append_result.headroom);
 		break;
 	case MESSAGE_INSTALL:
 		SAME(install.base.entry), SAME(install.base.term), SAME(install.base.next_offset);
