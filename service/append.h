@@ -29,6 +29,9 @@ struct service_producer {
 	uint64_t id;       /* 1 to 2^63 - 1; 0: none */
 	uint16_t epoch;    /* below 2^15 */
 	uint32_t sequence; /* of the batch's first record; below 2^31 */
+	/* The producer waits for the outcome of no earlier batch. Only such a batch lets a forgotten producer go on above sequence 0.
+	 * It counts only at the leader. */
+	bool oldest;
 };
 #define SERVICE_PRODUCER_BATCHES 5u
 
@@ -44,7 +47,7 @@ struct service_append {
 	 * -EIDRM (the log was removed), -EUCLEAN (damage on the only member's disk hides where the logs end),
 	 * -EPROTONOSUPPORT (attributes and producers need level 3, and a member runs an older version or cannot be asked).
 	 * Of a producer: -EALREADY (older than the batches that are remembered), -EILSEQ (a gap before its sequence),
-	 * -EKEYREVOKED (a lower epoch).
+	 * -EKEYREVOKED (a lower epoch), -ENOKEY (its earlier batches may be forgotten, or missing: see `oldest`).
 	 * Unknown, they may yet be found in the log: -ETIMEDOUT (the deadline passed, or a session that knew has ended),
 	 * -ECONNABORTED (the service failed). */
 	int status;

@@ -165,11 +165,14 @@ int producers_judge(const struct producers *table, const struct producers_row *r
 {
 	const struct service_producer *producer = &batch->producer;
 	const int gap = MUTANT(GAP_APPENDED) ? PRODUCERS_NEW : -EILSEQ;
-	/* A producer that cannot have lost a row has overtaken its own first batch. */
+	if (row == NULL && producer->sequence == 0)
+		return PRODUCERS_NEW;
+	/* Clients take a batch's success as the success of all batches before it. A producer that cannot have lost a row has
+	 * overtaken its own first batch. Any other may have, and only it knows. */
+	if (row == NULL && producer->id > table->dropped && producer->id <= table->last_id)
+		return gap;
 	if (row == NULL)
-		return producer->sequence > 0 && producer->id > table->dropped && producer->id <= table->last_id
-		               ? gap
-		               : PRODUCERS_NEW;
+		return producer->oldest || MUTANT(FORGOTTEN_APPENDED) ? PRODUCERS_NEW : -ENOKEY;
 	if (producer->epoch < row->epoch)
 		return -EKEYREVOKED;
 	if (producer->epoch > row->epoch)

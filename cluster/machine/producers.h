@@ -71,7 +71,7 @@ void producers_issue(struct producers *table, uint64_t id);
 
 #define PRODUCERS_NEW 1
 /* Judges a batch by its row, which is NULL if there is none. PRODUCERS_NEW: it is to be appended. 0: it was, at *offset. Else
- * -EALREADY, -EILSEQ or -EKEYREVOKED, as for service_append. */
+ * -EALREADY, -EILSEQ, -EKEYREVOKED or -ENOKEY, as for service_append. */
 int producers_judge(const struct producers *table, const struct producers_row *row, const struct producers_batch *batch,
                     uint64_t *offset);
 /* Puts into the table what a row, or NULL, becomes when a batch is appended at the offset. The row may be another table's. */

@@ -118,6 +118,17 @@ static int16_t unpack_record(struct batch_unpacker *unpacker, struct service_byt
 	return KAFKA_OK;
 }
 
+struct service_producer batch_producer(struct service_bytes batch)
+{
+	const unsigned char *const head = batch.data;
+	const int64_t id = batch.size >= BATCH_HEAD_SIZE ? schema_load(head + AT_PRODUCER, 8) : 0;
+	/* Some clients without idempotence leave these fields 0, and no producer has that id. */
+	if (id <= 0)
+		return (struct service_producer){0};
+	return (struct service_producer){(uint64_t)id, (uint16_t)schema_load(head + AT_EPOCH, 2),
+	                                 (uint32_t)schema_load(head + AT_SEQUENCE, 4)};
+}
+
 static int16_t check_head(struct batch_unpacker *unpacker, const unsigned char *head, uint32_t size)
 {
 	if (size > AT_MAGIC && head[AT_MAGIC] != MAGIC)
@@ -129,13 +140,9 @@ static int16_t check_head(struct batch_unpacker *unpacker, const unsigned char *
 		return refuse(unpacker, KAFKA_CORRUPT_MESSAGE, "the batch fails its checksum");
 	if (schema_load(head + AT_FLAGS, 2) & (TRANSACTIONAL | CONTROL))
 		return refuse(unpacker, KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED, "clog has no transactions");
-	const int64_t id = schema_load(head + AT_PRODUCER, 8), epoch = schema_load(head + AT_EPOCH, 2);
-	const int64_t sequence = schema_load(head + AT_SEQUENCE, 4);
-	/* Some clients without idempotence leave these fields 0, and no producer has that id. */
-	if (id > 0 && (epoch < 0 || sequence < 0))
+	unpacker->producer = batch_producer((struct service_bytes){head, size});
+	if (unpacker->producer.epoch > INT16_MAX || unpacker->producer.sequence > INT32_MAX)
 		return refuse(unpacker, KAFKA_INVALID_RECORD, "the producer's epoch or sequence is negative");
-	if (id > 0)
-		unpacker->producer = (struct service_producer){(uint64_t)id, (uint16_t)epoch, (uint32_t)sequence};
 	return KAFKA_OK;
 }
 

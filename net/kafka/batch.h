@@ -18,6 +18,8 @@ struct batch_unpacker {
 /* Unpacks what a Produce request has for a partition: exactly one batch. A value that does not end in a newline gets the flag
  * `newline`. Returns Kafka's error code. */
 int16_t batch_unpack(struct batch_unpacker *unpacker, struct service_bytes batch);
+/* The producer that a batch's head names, unchecked. Its id is 0 if there is none. */
+struct service_producer batch_producer(struct service_bytes batch);
 /* Frees its memory. It may be used again. */
 void batch_unpacker_finish(struct batch_unpacker *unpacker);
 

@@ -16,6 +16,7 @@ int16_t codes_of(int status)
 	case ESHUTDOWN:
 	case EAGAIN:
 	case ENOMEM:
+	case ENOKEY: /* see rewind.h */
 		return KAFKA_NOT_LEADER_OR_FOLLOWER;
 	case ETIMEDOUT:
 	case ECONNABORTED:

@@ -1,7 +1,7 @@
 kafka_codec_deps = [dependency('zlib'), dependency('liblz4'), dependency('libzstd'), dependency('snappy')]
 kafka_lib = static_library('kafka',
   'apis.c', 'batch.c', 'codec.c', 'codes.c', 'conn.c', 'listener.c', 'request.c', 'schema.c', 'topic.c',
-  'fetch.c', 'list_offsets.c', 'metadata.c', 'produce.c',
+  'fetch.c', 'list_offsets.c', 'metadata.c', 'produce.c', 'rewind.c',
   'coordinator.c', 'group.c', 'group_admin.c', 'group_name.c', 'membership.c', 'offsets.c',
   'admin.c', 'admin_configs.c', 'admin_delete.c', 'admin_topics.c', 'login.c',
   include_directories: root, implicit_include_directories: false,

@@ -8,6 +8,7 @@
  *   batch.c          record batches            codec.c   their compression
  *   topic.c          topics and partitions as logs
  *   metadata.c, produce.c, fetch.c, list_offsets.c    a request each, with its messages
+ *   rewind.c         lets a forgotten producer go on
  *   coordinator.h    consumer groups
  *   login.c          SASL                      admin*.c  creating, changing and deleting topics (admin.h)
  *
@@ -21,6 +22,7 @@
 #include "net/kafka/batch.h"
 #include "net/kafka/codes.h"
 #include "net/kafka/kafka.h"
+#include "net/kafka/rewind.h"
 #include "net/kafka/schema.h"
 #include "service/gate/gate.h"
 
@@ -71,6 +73,7 @@ struct kafka {
 	struct service_patience patience;        /* of idempotent producers' appends */
 	struct request *stalled, **stalled_last; /* wait for room in the service's queue, or for the next tick */
 	bool awaits_room;
+	struct rewind_table rewinds;
 	/* Set by kafka_stop. */
 	void (*done)(void *arg);
 	void *done_arg;

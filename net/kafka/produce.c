@@ -52,6 +52,7 @@ struct part {
 	const struct topic *topic;
 	struct partition *answer;
 	struct service_bytes batch;
+	bool oldest; /* of its producer's unacknowledged batches (rewind.h) */
 };
 
 struct produce {
@@ -106,6 +107,12 @@ static void end_span(const struct part *part)
 		.error = append->status == 0 ? NULL : strerrordesc_np(-append->status)});
 }
 
+static struct rewind_batch arrival_of(const struct request *request, const struct part *part)
+{
+	return (struct rewind_batch){request->connection, part->topic->name, part->answer->index,
+	                             batch_producer(part->batch)};
+}
+
 static void on_appended(struct service_append *append, void *arg)
 {
 	struct request *request = arg;
@@ -117,6 +124,13 @@ static void on_appended(struct service_append *append, void *arg)
 		end_span(part);
 	if (append->status == -EPROTONOSUPPORT)
 		conn_tell(request->connection, part->topic->name, service_error(append->status)->message);
+	if (append->status == -ENOKEY) {
+		const struct rewind_batch refused = arrival_of(request, part);
+		rewind_watch(&request->kafka->rewinds, &refused, listener_now(request->kafka));
+		conn_tell(
+			request->connection, part->topic->name,
+			"the producer's earlier batches are not known: it goes on once it has repeated its oldest one");
+	}
 	if (--produce->pending == 0 && produce->begun == produce->count)
 		finish(request);
 }
@@ -157,6 +171,7 @@ static int append_part(struct request *request, struct part *part)
 		return 0;
 	}
 	const bool idempotent = unpacker->producer.id != 0;
+	unpacker->producer.oldest = part->oldest;
 	const struct service_target target = {log.id, SERVICE_ANYWHERE,
 	                                      .patience = idempotent ? &kafka->patience : NULL,
 	                                      .producer = idempotent ? &unpacker->producer : NULL};
@@ -266,6 +281,7 @@ void produce_finish(struct kafka *kafka)
 	service_unready(kafka->service, on_room, kafka);
 	kafka->awaits_room = false;
 	batch_unpacker_finish(&kafka->unpacker);
+	rewind_finish(&kafka->rewinds);
 }
 
 /* ---- Requests ---- */
@@ -304,8 +320,11 @@ static void start(struct request *request)
 		for (uint32_t k = 0; room && k < from->partitions.count; k++) {
 			struct partition *partition = &topic->partitions.items[k];
 			*partition = (struct partition){from->partitions.items[k].index, code, -1, -1, -1};
-			produce->parts[produce->count++] = (struct part){
+			struct part *part = &produce->parts[produce->count++];
+			*part = (struct part){
 				.topic = topic, .answer = partition, .batch = from->partitions.items[k].batch};
+			const struct rewind_batch arrival = arrival_of(request, part);
+			part->oldest = rewind_arrive(&request->kafka->rewinds, &arrival, listener_now(request->kafka));
 		}
 	}
 	if (room)

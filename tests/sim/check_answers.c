@@ -180,6 +180,7 @@ static bool well_refused(const struct check_append *append, int status)
 	case -EALREADY:
 	case -EILSEQ:
 	case -EKEYREVOKED:
+	case -ENOKEY:
 		return check_producer_refused(append, status);
 	case -EIDRM:
 	case -EUCLEAN:

@@ -86,8 +86,9 @@ void check_producer_placed(struct check_append *append)
 	const bool begins = stream->used == 0 || producer->epoch > stream->epoch;
 	const bool follows = begins ? producer->sequence == 0
 	                            : producer->epoch == stream->epoch && producer->sequence == stream->sequence;
-	if (!follows && stream->used == 0 && may_have_dropped(&sim->check, stream->id))
-		stream->loose = true;
+	if (append->previous != NULL && !append->previous->placed)
+		world_break(&sim->world, "append %" PRIu64 " is committed, and hides the missing one before it",
+		            append->number);
 	if (!follows && !stream->loose)
 		world_break(&sim->world,
 		            "append %" PRIu64 " is committed with sequence %u of epoch %u, and %u of %u was next",
@@ -111,9 +112,12 @@ bool check_producer_refused(const struct check_append *append, int status)
 	const struct check_stream *stream = append->stream;
 	if (stream == NULL)
 		return false;
-	append->sim->counts.events[status == -EILSEQ ? SIM_GAP : status == -EALREADY ? SIM_TOO_OLD : SIM_FENCED]++;
+	const bool gap = status == -EILSEQ || status == -ENOKEY;
+	append->sim->counts.events[gap ? SIM_GAP : status == -EALREADY ? SIM_TOO_OLD : SIM_FENCED]++;
 	if (stream->loose || check_lags(append->sim))
 		return true;
+	if (status == -ENOKEY && !may_have_dropped(&append->sim->check, stream->id))
+		return false;
 	if (status == -EALREADY)
 		return append->of->placed && stream->batches - append->of->rank >= SERVICE_PRODUCER_BATCHES;
 	return status == -EKEYREVOKED ? stream->epoch > append->producer.epoch : !append->due;

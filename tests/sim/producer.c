@@ -45,9 +45,11 @@ static void give_new(struct producer *producer, uint32_t log)
 	give(producer, append);
 }
 
-static void give_again(struct producer *producer, struct check_append *of)
+static void give_again(struct producer *producer, struct check_append *of, bool oldest)
 {
-	give(producer, check_again(producer->sim, producer->node, of));
+	struct check_append *append = check_again(producer->sim, producer->node, of);
+	append->producer.oldest = oldest;
+	give(producer, append);
 }
 
 /* Fills its pipeline for a log, or gives all of that again once the oldest batch in it has failed. */
@@ -59,8 +61,8 @@ static void produce(struct producer *producer, uint32_t log)
 	for (; older != NULL && !older->placed && count < SERVICE_PRODUCER_BATCHES; older = older->previous)
 		open[count++] = older;
 	if (count > 0 && open[count - 1]->latest->fate != CHECK_PENDING) {
-		while (count > 0)
-			give_again(producer, open[--count]);
+		for (unsigned i = count; i-- > 0;)
+			give_again(producer, open[i], i == count - 1);
 		return;
 	}
 	while (count++ < SERVICE_PRODUCER_BATCHES && world_chance(world, 600))
@@ -69,7 +71,7 @@ static void produce(struct producer *producer, uint32_t log)
 	while (older != NULL && world_chance(world, 700))
 		older = older->previous;
 	if (older != NULL)
-		give_again(producer, older);
+		give_again(producer, older, false);
 }
 
 /* One of its old batches comes late. */
@@ -80,7 +82,7 @@ static void raise_epoch(struct producer *producer, uint32_t log)
 	memset(producer->last, 0, sizeof producer->last);
 	give_new(producer, log);
 	if (old != NULL)
-		give_again(producer, old);
+		give_again(producer, old, false);
 }
 
 static void act(struct producer *producer)

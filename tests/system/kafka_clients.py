@@ -3,6 +3,7 @@
 import json
 import os
 import socket
+import subprocess
 
 import confluent_kafka
 import kafka
@@ -98,6 +99,22 @@ class Clients(MemberTest):
                                    json.dumps(as_json(RECORDS)).encode(), seconds=60)
         self.assertEqual(json.loads(printed), as_json([NULL_HEADER, *RECORDS]))
         self.assert_mount_has("t", [NULL_HEADER, *RECORDS])
+
+    def test_idempotent_producers_go_on_in_a_topic_that_replaces_theirs(self):
+        producer, errors = confluent_kafka.Producer({"bootstrap.servers": ADDRESS, "enable.idempotence": True,
+                                                     "batch.num.messages": 1}), []
+        node = self.spawn(["node", HERE + "/kafka_js_producer.js", ADDRESS, "t"], stdin=subprocess.PIPE,
+                          stdout=subprocess.PIPE, bufsize=0)
+        for turn in b"a", b"b":
+            values = [b"%s%d" % (turn, i) for i in range(20)]
+            for value in values:
+                producer.produce("t", value, on_delivery=lambda error, _: errors.append(error))
+            producer.flush(60)
+            node.stdin.write(turn + b"\n")
+            self.assertEqual(node.stdout.readline(), b"20\n")
+            self.assertEqual(read(self.member.path("t/stream")).split(), [*values, turn])
+            self.shell("cat mnt/t/next > mnt/t/first; rmdir mnt/t; mkdir mnt/t")
+        self.assertEqual(errors, [None] * 40)
 
     def test_rsyslog_writes_and_reads(self):
         folder = self.member.folder

@@ -153,6 +153,18 @@ class Producing(Listener):
         self.assertEqual([self.raw.receive(*one).topics[0][1][0][1] for one in sent], [2, 2, 2])
         self.assertEqual([self.raw.produce("t", data) for data in batches], [(0, 0), (0, 1), (0, 2)])
 
+    def test_a_forgotten_producer_goes_on_only_at_its_oldest_batch(self):
+        producer = self.raw.producer()
+        batches = [batch(record(b"%d" % i), producer=(producer, 0, i)) for i in range(4)]
+        self.assertEqual(self.raw.produce("t", batches[0]), (0, 0))
+        self.assertEqual((self.raw.delete_topic("t"), self.raw.create_topic("t")), (0, 0))
+        for _ in range(4):  # for as long as batch 1 fails, the ones behind it must fail, too
+            self.assertEqual([self.raw.produce("t", data)[0] for data in (batches[1][:-1] + b"\1", *batches[2:])],
+                             [2, 6, 6])
+        rounds = [[self.raw.produce("t", data) for data in batches[1:]] for _ in range(2)]
+        self.assertEqual(rounds[-1], [(0, 0), (0, 1), (0, 2)])
+        self.assertEqual(self.raw.values("t"), [b"1", b"2", b"3"])
+
     def test_pipelined_requests_are_answered_in_order(self):
         requests = [produce_request("t", batch(record(b"%d" % i))) for i in range(1500)]
         requests.append(fetch_request("t", [1499]))

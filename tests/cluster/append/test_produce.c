@@ -29,6 +29,15 @@ static int64_t produce(size_t at, uint32_t log, uint64_t id, uint16_t epoch, uin
 	return status != 0 ? status : (int64_t)sent.append.first_offset;
 }
 
+/* The same for a batch that is its producer's oldest. */
+static int64_t resume(size_t at, uint32_t log, uint64_t id, uint32_t sequence)
+{
+	struct sent sent;
+	send(at, &sent, log, (struct service_producer){id, 0, sequence, .oldest = true});
+	const int status = several_answer(&several, &sent);
+	return status != 0 ? status : (int64_t)sent.append.first_offset;
+}
+
 static uint64_t last_entry(size_t at)
 {
 	return several_cluster(&several, at)->machine.entry;
@@ -173,7 +182,10 @@ static void a_producer_goes_on_in_a_log_that_replaces_its_own(void **state)
 	assert_int_equal(produce(0, log, id, 0, 0), 0);
 	assert_true(MANY(0, TRIM, .log = log, .offset = 1) >= 0 && MANY(0, REMOVE_LOG, .log = log) >= 0);
 	assert_int_equal(several_cluster(&several, 0)->machine.producers.count, 0);
-	assert_int_equal(produce(0, many_create(0, "a"), id, 0, 1), 0);
+	const uint32_t again = many_create(0, "a");
+	assert_int_equal(produce(0, again, id, 0, 2), -ENOKEY);
+	assert_int_equal(resume(0, again, id, 1), 0);
+	assert_int_equal(produce(0, again, id, 0, 2), 1);
 }
 
 static void the_table_comes_with_a_base_and_outlasts_restarts(void **state)
@@ -214,7 +226,7 @@ static void no_id_is_issued_again_after_a_recovery_that_loses_it(void **state)
 	assert_int_equal(cluster_recovery_finish(recovery, 1, 77, NULL), 0);
 	cluster_recovery_close(recovery);
 	several_open(&several, 2);
-	assert_int_equal(produce(2, 0, lost, 0, 1), 0);
+	assert_int_equal(resume(2, 0, lost, 1), 0);
 	assert_true(new_producer(2) > lost);
 }
 
@@ -238,8 +250,9 @@ static void producers_need_every_member_to_understand_them(void **state)
 	several.filter = NULL;
 	several_pass(&several, 1000);
 	/* As after a restore: the client has its id from another cluster. */
+	assert_int_equal(produce(1, 0, 7, 0, 5), -ENOKEY);
+	assert_int_equal(resume(0, 0, 7, 5), 0);
 	assert_int_equal(produce(1, 0, 7, 0, 5), 0);
-	assert_int_equal(produce(0, 0, 7, 0, 5), 0);
 }
 
 int main(void)

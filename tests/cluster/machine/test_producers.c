@@ -14,11 +14,12 @@
 
 static struct producers *const table = &history.machine.producers;
 static uint64_t next_offset;
+static bool oldest; /* what batches say of themselves */
 
 /* Judges a batch for log 0, and appends it if it is new. Returns the error, or its offset. */
 static int64_t give(uint64_t id, uint16_t epoch, uint32_t sequence, uint32_t count)
 {
-	const struct producers_batch batch = {{id, epoch, sequence}, 0, count};
+	const struct producers_batch batch = {{id, epoch, sequence, oldest}, 0, count};
 	uint64_t offset = next_offset;
 	assert_int_equal(producers_reserve(table, table->count + (table->count < PRODUCERS_MAX)), 0);
 	const struct producers_row *row = producers_find(table, id, 0);
@@ -33,6 +34,7 @@ static int64_t give(uint64_t id, uint16_t epoch, uint32_t sequence, uint32_t cou
 static void raise_level(void)
 {
 	next_offset = 0;
+	oldest = true;
 	const struct catalog_row row = {.log.name = SERVICE_DEFAULT_LOG_NAME};
 	assert_int_equal(catalog_add(&history.machine.logs, &row), 0);
 	catalog_raise(&history.machine.logs, PRODUCERS_LEVEL);
@@ -95,6 +97,21 @@ static void an_id_that_was_never_issued_harms_no_other(void **state)
 	assert_int_equal(give(9, 0, 5, 1), 3);
 }
 
+static void a_batch_without_a_row_hides_no_earlier_one(void **state)
+{
+	raise_level();
+	oldest = false;
+	producers_issue(table, 10);
+	producers_issue(table, 11);
+	assert_int_equal(give(11, 0, 0, 1), 0);
+	producers_remove_log(table, 0);
+	/* From before a restore; older than one that has lost a row; that one; never issued. */
+	for (uint64_t id = 9; id <= 12; id++) {
+		assert_int_equal(give(id, 0, 1, 1), -ENOKEY);
+		assert_true(give(id, 0, 0, 1) > 0 && give(id, 0, 1, 1) > 0);
+	}
+}
+
 static void ids_rise_whatever_the_clock_says(void **state)
 {
 	static const uint64_t times_ns[] = {1000000000, 0, UINT64_MAX, 5};
@@ -152,6 +169,7 @@ int main(void)
 		history_test(sequences_wrap_and_only_what_is_known_counts_as_appended),
 		history_test(the_least_recently_used_row_goes_and_its_producer_may_go_on),
 		history_test(an_id_that_was_never_issued_harms_no_other),
+		history_test(a_batch_without_a_row_hides_no_earlier_one),
 		history_test(ids_rise_whatever_the_clock_says),
 		history_test(a_row_needs_the_level_and_a_run_of_its_own),
 		history_test(changed_bytes_are_refused_or_encoded_the_same_again),
