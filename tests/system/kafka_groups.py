@@ -256,7 +256,7 @@ class Alone(MemberTest, Steps):
         self.assertEqual((group.commit(2), group.commit(1), group.delete()), ([0], [TOPIC_FORBIDDEN], GROUP_FORBIDDEN))
         self.assertEqual((group.offset(), Group(self).commit(1)), ((2, 0), [0]))
 
-    def test_a_full_disk_lets_readers_move_but_makes_no_new_ones(self):
+    def test_a_full_disk_takes_commits_also_of_new_readers(self):
         self.fill_topic(2)
         group = Group(self)
         self.assertEqual(group.commit(1), [0])
@@ -264,10 +264,8 @@ class Alone(MemberTest, Steps):
             fill(self.member.data + "/other", bytes(size))
         for size in 1 << 19, 1 << 14, 1 << 9, 1:
             fill(self.member.path("append"), bytes(size))
-        self.assertEqual((group.commit(2, 2), group.offset()), ([0, REFUSED], (2, 0)))
-        self.assert_told(self.member, "finds no room on the disk")
-        os.unlink(self.member.data + "/other")
-        until(lambda: group.commit(3, 3) == [0, 0], 60, "there is room again")
+        for offset in 2, 3:
+            self.assertEqual((group.commit(offset, offset), group.offset()), ([0, 0], (offset, 0)))
 
     def test_a_group_outlives_a_hand_over(self):
         self.fill_topic(2)
