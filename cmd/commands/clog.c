@@ -80,11 +80,7 @@ int main(int argc, char *argv[])
 	process_keep_buffers();
 	opterr = 0;
 	const int status = run(argc, argv, &err);
-	/* A path may have control bytes, and so may what somebody else said. */
-	for (char *byte = err.text; *byte != '\0'; byte++)
-		if ((unsigned char)*byte < ' ' || *byte == 0x7f)
-			*byte = '?';
 	if (err.text[0] != '\0')
-		fprintf(stderr, "clog: %s\n", err.text);
+		clog_say(&err);
 	return status;
 }

@@ -31,6 +31,9 @@ int clog_backup(const struct target *target, int argc, char *argv[], struct clog
 int clog_bench(const struct target *target, int argc, char *argv[], struct clog_error *err);
 int clog_mount(const struct target *target, int argc, char *argv[], struct clog_error *err);
 
+/* Prints the sentence to stderr. Its control bytes become question marks. */
+void clog_say(struct clog_error *err);
+
 /* The name of the command that runs, for hints at its help; "" before one does. */
 extern const char *clog_command;
 /* Says in err what is wrong with the words, and where help is. Gives CLOG_USAGE. */

@@ -60,30 +60,6 @@ static bool prefers_port(const struct found *found, bool starting)
 	       (found->count == 0 && !starting);
 }
 
-unsigned nearby_servers(char servers[NEARBY_SERVERS_SIZE])
-{
-	struct found found;
-	find(&found);
-	const bool starting = found.count == 0 && nearby_starting();
-	if (found.count == 0)
-		find(&found); /* it may have got ready meanwhile */
-	if (prefers_port(&found, starting)) {
-		snprintf(servers, NEARBY_SERVERS_SIZE, TARGET_SERVERS);
-		return 1;
-	}
-	servers[0] = '\0';
-	for (size_t i = 0, size = 0; i < found.count; i++) {
-		char name[TLS_NAME_SIZE];
-		memcpy(name, found.members[i].name, sizeof name);
-		for (size_t other = 0; other < found.count; other++)
-			if (other != i && strcmp(found.members[other].name, found.members[i].name) == 0)
-				snprintf(name, sizeof name, "%d", (int)found.members[i].pid);
-		size += (size_t)snprintf(servers + size, NEARBY_SERVERS_SIZE - size, "%slocal/%s", i > 0 ? "," : "",
-		                         name);
-	}
-	return (unsigned)found.count;
-}
-
 /* Whether a process is a live clogd in this network namespace, and neither one that serves nor its child. */
 static bool is_starting(const char *pid, const struct stat *own_table, const struct found *found)
 {
@@ -108,7 +84,8 @@ static bool is_starting(const char *pid, const struct stat *own_table, const str
 	return stat(path, &table) == 0 && local_trusts(&found->trusted, table.st_uid);
 }
 
-bool nearby_starting(void)
+/* Whether a clogd runs here that does not serve yet: it is starting, or handing over to the next program. */
+static bool nearby_starting(void)
 {
 	struct found found;
 	struct stat own_table;
@@ -124,12 +101,38 @@ bool nearby_starting(void)
 	return starting;
 }
 
+unsigned nearby_servers(char servers[NEARBY_SERVERS_SIZE])
+{
+	struct found found;
+	find(&found);
+	const bool starting = found.count == 0 && nearby_starting();
+	if (found.count == 0)
+		find(&found); /* it may have got ready meanwhile */
+	if (prefers_port(&found, starting)) {
+		snprintf(servers, NEARBY_SERVERS_SIZE, TARGET_SERVERS);
+		return 1;
+	}
+	servers[0] = '\0';
+	for (size_t i = 0, size = 0; i < found.count; i++) {
+		char name[TLS_NAME_SIZE];
+		memcpy(name, found.members[i].name, sizeof name);
+		for (size_t other = 0; other < found.count; other++)
+			if (other != i && strcmp(found.members[other].name, found.members[i].name) == 0)
+				snprintf(name, sizeof name, "%d", (int)found.members[i].pid);
+		size += (size_t)snprintf(servers + size, NEARBY_SERVERS_SIZE - size, "%slocal/%s", i > 0 ? "," : "",
+		                         name);
+	}
+	return (unsigned)found.count;
+}
+
 void nearby_explain(struct clog_error *err)
 {
 	struct local_member others[LOCAL_MEMBERS_MAX];
 	struct local_address trusted;
 	local_parse("local", &trusted, NULL);
-	if (local_list(NULL, others) > 0 && !local_trusts(&trusted, others[0].uid))
+	if (nearby_starting())
+		clog_error_set(err, -ECONNREFUSED, "the member on this machine is still starting");
+	else if (local_list(NULL, others) > 0 && !local_trusts(&trusted, others[0].uid))
 		clog_error_set(err, -ECONNREFUSED,
 		               "nothing listens at " TARGET_SERVERS ", and the member on this machine is another "
 		               "user's: if you trust that user, say --server %u@local/%s",

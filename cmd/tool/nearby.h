@@ -12,8 +12,6 @@ struct clog_error;
  * TARGET_SERVERS instead if none runs or is starting, or if a trusted user's server listens there and is not a member under TLS.
  * 0: members are only starting, so ask again. */
 unsigned nearby_servers(char servers[NEARBY_SERVERS_SIZE]);
-/* Whether a clogd runs here that does not serve yet: it is starting, or handing over to the next program. */
-bool nearby_starting(void);
 /* Sets the sentence for a search that found nothing. */
 void nearby_explain(struct clog_error *err);
 

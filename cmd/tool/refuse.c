@@ -9,6 +9,15 @@
 
 const char *clog_command = "";
 
+void clog_say(struct clog_error *err)
+{
+	/* A path may have control bytes, and so may what somebody else said. */
+	for (char *byte = err->text; *byte != '\0'; byte++)
+		if ((unsigned char)*byte < ' ' || *byte == 0x7f)
+			*byte = '?';
+	fprintf(stderr, "clog: %s\n", err->text);
+}
+
 int clog_refuse(struct clog_error *err, const char *format, ...)
 {
 	char sentence[CLOG_ERROR_TEXT_SIZE];

@@ -12,8 +12,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define ABSENT_MS 300u /* for which addresses are tried where nothing listens */
-#define AGAIN_MS 50u   /* between those attempts */
+#define NOTICE_MS 600u /* after which it says that nothing listens yet */
+#define AGAIN_MS 50u   /* between attempts */
 
 static void take_ready(void *arg, int status, const char *sentence)
 {
@@ -143,23 +143,8 @@ static int search_and_open(struct remote *remote, const struct target *target, s
 	return status;
 }
 
-int remote_open(struct remote *remote, const struct target *target, size_t count, struct clog_error *err)
+static void explain_absence(const struct target *target, struct clog_error *err)
 {
-	static bool reached;
-	assert(count > 0 && count <= REMOTE_CLIENTS_MAX);
-	for (const uint64_t begin_ns = uv_hrtime();; uv_sleep(AGAIN_MS)) {
-		const uint64_t waited_ms = (uv_hrtime() - begin_ns) / 1000000;
-		/* Decided before the attempt, because a member may get ready during it. */
-		const bool last = waited_ms >= CLIENT_DEADLINE_MS ||
-		                  (waited_ms >= ABSENT_MS && !reached && !nearby_starting());
-		const int status = (target->search ? search_and_open : open_once)(remote, target, count, err);
-		reached = reached || status == CLOG_OK;
-		if (remote->status != -ECONNREFUSED)
-			return status;
-		if (last)
-			break;
-		*err = (struct clog_error){0};
-	}
 	if (target->search) {
 		*err = (struct clog_error){0};
 		nearby_explain(err);
@@ -167,7 +152,32 @@ int remote_open(struct remote *remote, const struct target *target, size_t count
 		*err = (struct clog_error){0};
 		clog_error_set(err, -ECONNREFUSED, "%s: connection refused by each", target->servers);
 	}
-	return CLOG_FAILED;
+}
+
+int remote_open(struct remote *remote, const struct target *target, size_t count, struct clog_error *err)
+{
+	static bool quiet; /* it has said that it waits, or has reached a server before */
+	assert(count > 0 && count <= REMOTE_CLIENTS_MAX);
+	for (const uint64_t begin_ns = uv_hrtime();; uv_sleep(AGAIN_MS)) {
+		const uint64_t waited_ms = (uv_hrtime() - begin_ns) / 1000000;
+		const int status = (target->search ? search_and_open : open_once)(remote, target, count, err);
+		quiet = quiet || status == CLOG_OK;
+		if (remote->status != -ECONNREFUSED)
+			return status;
+		if (waited_ms >= CLIENT_DEADLINE_MS) {
+			explain_absence(target, err);
+			return CLOG_FAILED;
+		}
+		if (waited_ms >= NOTICE_MS && !quiet) {
+			quiet = true;
+			explain_absence(target, err);
+			struct clog_error notice;
+			clog_error_set(&notice, 0, "waiting up to %u s for a server: %s", CLIENT_DEADLINE_MS / 1000,
+			               err->text);
+			clog_say(&notice);
+		}
+		*err = (struct clog_error){0};
+	}
 }
 
 void remote_wait(struct remote *remote, const bool *done)

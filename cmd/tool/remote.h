@@ -34,8 +34,7 @@ struct remote {
 
 /* Connects so many clients (1 to REMOTE_CLIENTS_MAX), and waits until each knows the state of the log. SIGPIPE is ignored from
  * here on: sockets give it too. Returns CLOG_OK, or another status with a sentence; then nothing is left open.
- * Where nothing listens it gives up within a second, unless the target is patient, a clogd is starting on this machine, or
- * this process has reached a server before. */
+ * Where nothing listens it keeps trying for CLIENT_DEADLINE_MS, and says so on stderr within a second. */
 int remote_open(struct remote *remote, const struct target *target, size_t count, struct clog_error *err);
 /* Runs the loop until *done. */
 void remote_wait(struct remote *remote, const bool *done);

@@ -30,6 +30,19 @@ class Local(member.MemberTest):
         self.assertIn(status, (done.returncode, None), done.stderr)
         return done.stderr if status else done.stdout
 
+    def waiting(self, *words, **variables):
+        """Gives a clog that finds no server, and its first line, which says so."""
+        child = self.spawn(["clog", *words], env=self.environment | variables, text=True, stdout=subprocess.PIPE,
+                           stderr=subprocess.PIPE)
+        self.addCleanup(child.stdout.close)
+        return child, self.enterContext(child.stderr).readline()
+
+    def notice(self, *words, **variables):
+        child, line = self.waiting(*words, **variables)
+        child.kill()
+        self.assertRegex(line, "^clog: waiting up to 10 s for a server: ")
+        return line
+
     def clogd(self, *options, user=()):
         with open(self.member.said_path, "ab") as said:
             child = self.spawn([*user, "clogd", *options], env=self.environment, stderr=said)
@@ -63,14 +76,14 @@ class Local(member.MemberTest):
 
     def test_only_a_trusted_users_member_is_used_unasked(self):
         self.assertIn("no member runs on this machine, and nothing listens at 127.0.0.1:8400",
-                      self.clog("status", status=1))
-        self.assertIn("127.0.0.1:1: connection refused", self.clog("status", "--server", "127.0.0.1:1", status=1))
+                      self.clog("status", status=1).splitlines()[-1])
+        self.assertIn("127.0.0.1:1: connection refused", self.notice("status", "--server", "127.0.0.1:1"))
         os.mkdir(self.folder + "/theirs")
         os.chown(self.folder + "/theirs", 65534, 65534)
         user = NOBODY + ["--clear-groups"]
         self.clogd("--data", "theirs", "--name", "n1", user=user)
         self.assertEqual(self.clog("append", feed="theirs\n", user=user), "0\n")
-        self.assertIn("--server 65534@local/n1", self.clog("status", status=1))
+        self.assertIn("--server 65534@local/n1", self.notice("status"))
         self.assertEqual(self.clog("read", "0", "--server", "65534@local/n1"), "theirs\n")
 
         # A name that claims to be root's, on a socket that is not.
@@ -79,10 +92,18 @@ class Local(member.MemberTest):
         os.seteuid(65534)
         false.listen()
         os.seteuid(0)
-        self.assertIn("no such member", self.clog("status", "--server", "local/n1", status=1))
+        self.assertIn("no such member", self.notice("status", "--server", "local/n1"))
         self.clogd("--data", "ours", "--name", "n1")
         self.assertEqual(self.clog("append", feed="ours\n"), "0\n")
         self.assertEqual(self.clog("read", "0"), "ours\n")
+
+    def test_a_server_that_starts_late_is_waited_for(self):
+        early = [self.waiting("log", "list", *server) for server in
+                 ((), ("--server", "127.0.0.1:8400"), ("--server", "local/n1"), ("--server", "127.0.0.1:1,local"))]
+        self.clogd("--data", "d", "--name", "n1", "--grpc", "127.0.0.1:8400")
+        for child, notice in early:
+            self.assertIn("waiting up to 10 s for a server", notice)
+            self.assertEqual((child.wait(60), child.stderr.read()), (0, ""))
 
     def test_of_two_clusters_none_is_guessed_but_the_default_port_decides(self):
         first = self.clogd("--data", "a", "--name", "same")
@@ -97,8 +118,8 @@ class Local(member.MemberTest):
 
     def test_the_file_is_weakest_and_its_mistakes_have_a_line(self):
         self.configure("server: 127.0.0.1:1\n")
-        self.assertIn("127.0.0.1:1:", self.clog("status", status=1))
-        self.assertIn("127.0.0.1:2:", self.clog("status", status=1, CLOG_SERVER="127.0.0.1:2"))
+        self.assertIn("127.0.0.1:1:", self.notice("status"))
+        self.assertIn("127.0.0.1:2:", self.notice("status", CLOG_SERVER="127.0.0.1:2"))
         for text, fault in (("# a\n\nsever: x\n", "line 3: sever is an unknown key"), ("tls: [a]", "line 1: tls needs"),
                             ("tls: a\ntls: b\n", "line 2: tls is given twice"), ("tls: a\n\tb: c", "line 2: not YAML"),
                             ("n1", "line 1: expected KEY: VALUE"), ("#" * 16385, "File too large")):
