@@ -1,6 +1,7 @@
 /* Chores: what the log has done off the way of appends, one at a time. Damage is mended first. */
 #include "base/observe/observe.h"
 #include "cluster/state.h"
+#include "log/space.h"
 
 #include <errno.h>
 #include <string.h>
@@ -56,7 +57,7 @@ static void tell_failed(struct cluster *cluster, const struct clog_error *err)
 bool chore_lacks_room(const struct cluster *cluster)
 {
 	/* So much would take a segment of its own. */
-	return log_room(cluster->log, LOG_SEGMENT_SIZE_MAX) == -ENOSPC;
+	return log_room_for_records(cluster->log, LOG_SEGMENT_SIZE_MAX) == -ENOSPC;
 }
 
 void chore_look(struct cluster *cluster)

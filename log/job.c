@@ -272,7 +272,7 @@ void log_chore_retry(struct log *log)
 	/* A write that failed for another reason is not tried again. */
 	if (log->no_space) {
 		log->chore_failed = false;
-		log->reserve.due = log->reserve.due || !log->reserve.overflow;
+		log->reserve.due = log->reserve.due || !log->reserve.overflow || log->reserve.starved;
 	}
 	log->write_again = true;
 }
@@ -298,6 +298,7 @@ void log_job_run(struct log_job *job)
 	job->disk = disk;
 	if (job->error.code == 0 && (job->kind == JOB_SWEEP || (job->kind == JOB_TRIM && job->segment != NULL)))
 		reserve_restore(&job->reserve);
+	reserve_watch(&job->reserve);
 }
 
 static void end_step(struct log *log, const struct job_step *step)
@@ -394,8 +395,7 @@ int log_job_end(struct log *log, struct log_job *job, struct clog_error *err)
 	else
 		end_chore(log, job);
 	log->reserve.copied = log->reserve.copied || job->kind == JOB_ARCHIVE;
-	if (job->reserve.measured)
-		log->reserve.size = job->reserve.size;
+	reserve_learn(log, &job->reserve);
 	log->no_space = log->no_space || (job->reserve.drawn && job->kind != JOB_PREPARE);
 	int code = job->error.code;
 	if (code != 0)

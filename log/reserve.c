@@ -75,6 +75,8 @@ int reserve_begin(struct log *log, struct log_job **job)
 	log->reserve.due = false;
 	reserve_plan(log, &(*job)->reserve);
 	(*job)->reserve.overflow = !log->reserve.overflow;
+	(*job)->reserve.drops_prepared = log->reserve.starved && log->prepared;
+	log->prepared = log->prepared && !log->reserve.starved;
 	/* The first one is not held back: a folder may have become full before it had a reserve. */
 	if (!log_in_overflow(log))
 		(*job)->reserve.floor_size = 0;
@@ -87,6 +89,23 @@ void reserve_end(struct log *log, const struct log_job *job)
 	log->reserve.overflow = log->reserve.overflow || job->reserve.overflow;
 }
 
+void reserve_learn(struct log *log, const struct reserve_use *use)
+{
+	if (use->measured)
+		log->reserve.size = use->size;
+	if (!use->watched)
+		return;
+	log->reserve.starved = use->starved;
+	log->no_space = log->no_space || use->starved;
+	log->reserve.due = log->reserve.due || (use->starved && log->prepared);
+}
+
+int log_room_for_records(const struct log *log, uint32_t size)
+{
+	const int rc = log_room(log, size);
+	return rc == 0 && log->reserve.starved ? -ENOSPC : rc;
+}
+
 bool log_overflow_spent(const struct log *log)
 {
 	return reserve_kept(log) && log->no_space && !log->prepared && !log->reserve.overflow && !log->reserve.due &&
@@ -97,7 +116,7 @@ enum log_headroom log_headroom(const struct log *log)
 {
 	const uint64_t overflow = reserve_overflow_size(log->segment_size);
 	struct log_stat stat;
-	if (log_room(log, LOG_SEGMENT_SIZE_MAX) == 0)
+	if (log_room_for_records(log, LOG_SEGMENT_SIZE_MAX) == 0)
 		return LOG_HEADROOM_COPIES;
 	if (!log->reserve.overflow || log->waits.code != 0)
 		return LOG_HEADROOM_NONE;
@@ -178,6 +197,11 @@ void reserve_restore(struct reserve_use *use)
 		fill(use, use->segment_size / FREE_SHARE);
 }
 
+void reserve_watch(struct reserve_use *use)
+{
+	use->starved = use->watched && free_size(use) < use->segment_size / 2;
+}
+
 /* Whether it is whole, or would be with so many bytes that are free. An index or two may be missing from it: a disk that another
  * program keeps full still reuses its segments. */
 static bool is_whole(const struct reserve_use *use, uint64_t more)
@@ -206,6 +230,10 @@ static bool make_overflow(struct reserve_use *use)
 int reserve_run(struct log_job *job)
 {
 	struct reserve_use *use = &job->reserve;
+	char path[PATH_MAX];
+	log_file_path(path, use->folder, LOG_PREPARED);
+	if (use->drops_prepared && use->disk->remove(use->disk, path) == 0)
+		use->disk->sync_folder(use->disk, use->folder);
 	use->overflow = use->overflow && make_overflow(use);
 	fill_spare(use);
 	return 0;
@@ -258,4 +286,6 @@ void reserve_open(struct log *log)
 	                        make_overflow(&use);
 	/* Records must not get into an overflow store before the first chore has found the disk full. */
 	log->no_space = !log->prepared && log_in_overflow(log) && reserve_allows_segment(&use) == -ENOSPC;
+	reserve_watch(&use);
+	reserve_learn(log, &use);
 }

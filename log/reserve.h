@@ -12,6 +12,7 @@ struct reserve {
 	bool due;      /* a chore is to make them whole */
 	bool overflow; /* that file is ready, and no segment has claimed it */
 	bool copied;   /* a pack was written since a store was last deleted */
+	bool starved;  /* the disk copies on write, and had too little free after the last job */
 	uint64_t size; /* of the file LOG_RESERVE, when a chore last tried to grow it */
 };
 
@@ -23,6 +24,8 @@ struct reserve_use {
 	uint32_t segment_size;
 	bool kept;  /* the log has a reserve */
 	bool drawn; /* the job has used it */
+	bool watched; /* the disk copies on write, so the job looks at its free space, */
+	bool starved; /* and has found too little */
 
 	/* Of chores only. */
 	uint64_t whole_size; /* of the file LOG_RESERVE */
@@ -34,6 +37,7 @@ struct reserve_use {
 	uint64_t size;       /* and left it with so many bytes */
 	bool copied;
 	bool overflow; /* JOB_RESERVE: that file is to be made; afterwards: it was */
+	bool drops_prepared; /* JOB_RESERVE: it deletes the file LOG_PREPARED */
 };
 
 /* Whether the log keeps a reserve. */
@@ -48,6 +52,8 @@ void reserve_plan(const struct log *log, struct reserve_use *use);
 /* The chore that makes the files whole, or NULL in *job; and its end. -ENOMEM. */
 int reserve_begin(struct log *log, struct log_job **job);
 void reserve_end(struct log *log, const struct log_job *job);
+/* Any job has ended: takes in what it has learned of the disk. */
+void reserve_learn(struct log *log, const struct reserve_use *use);
 
 /* In a job's thread: */
 
@@ -59,6 +65,8 @@ struct log_disk *reserve_disk(struct reserve_use *use);
 int reserve_allows_segment(struct reserve_use *use);
 /* Whether the trimmed store at the path may become the prepared one. */
 bool reserve_allows_reuse(struct reserve_use *use, const char *path);
+/* The job has done its work: finds out whether the log is starved. */
+void reserve_watch(struct reserve_use *use);
 /* A file was deleted: takes back what was drawn. */
 void reserve_restore(struct reserve_use *use);
 

@@ -4,34 +4,82 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
+#include <linux/magic.h>
+#include <stdio.h>
+#include <sys/vfs.h>
 
 #define DRAWS_MAX 4u     /* for one call: beyond that somebody else takes what is freed */
 #define SLACK_SHARE 256u /* of a segment: drawn besides the bytes themselves, for the filesystem's own blocks */
+#define COW_DRAW_SIZE (1u << 20) /* bytes at a time. Btrfs frees an extent only when all of it is cut off */
 
 static struct log_disk *inner(struct log_disk *disk)
 {
 	return ((struct reserve_use *)disk)->disk;
 }
 
-/* Whether a call that needs so many bytes, and has ended with rc, is to be made again. It counts the draws. */
-static bool draw(struct log_disk *drawing, int rc, uint64_t size, unsigned *draws)
+static bool is_full(int rc)
 {
-	struct reserve_use *use = (struct reserve_use *)drawing;
-	struct log_disk *disk = use->disk;
-	char path[PATH_MAX];
+	return rc == -ENOSPC || rc == -EDQUOT;
+}
+
+/* Gives so many bytes of the reserve at the path back to the disk. False if it has none. */
+static bool shrink(struct log_disk *disk, const char *path, uint64_t size)
+{
 	uint64_t held;
-	if ((rc != -ENOSPC && rc != -EDQUOT) || *draws == DRAWS_MAX)
-		return false;
-	size += (uint64_t)(use->segment_size / SLACK_SHARE) << (*draws)++;
-	log_file_path(path, use->folder, LOG_RESERVE);
 	const int handle = disk->open(disk, path, O_RDWR);
 	if (handle < 0)
 		return false;
 	/* A journaling filesystem gives freed blocks out only after a sync. */
-	const bool drawn = disk->size(disk, handle, &held) == 0 && held > 0 &&
-	                   disk->resize(disk, handle, held > size ? held - size : 0) == 0 &&
-	                   disk->sync(disk, handle) == 0;
+	const bool shrunk = disk->size(disk, handle, &held) == 0 && held > 0 &&
+	                    disk->resize(disk, handle, held > size ? held - size : 0) == 0 &&
+	                    disk->sync(disk, handle) == 0;
 	disk->close(disk, handle);
+	return shrunk;
+}
+
+/* ---- A filesystem that copies on write ---- */
+
+static int cow_write(struct log_disk *disk, int handle, const void *data, size_t size, uint64_t position)
+{
+	struct log_disk *posix = log_disk_posix();
+	uint64_t file_size;
+	int rc;
+	do
+		rc = posix->write(posix, handle, data, size, position);
+	while (is_full(rc) && posix->size(posix, handle, &file_size) == 0 && position + size <= file_size &&
+	       shrink(posix, ((struct log_cow_disk *)disk)->reserve_path, COW_DRAW_SIZE));
+	return rc;
+}
+
+struct log_disk *log_disk_for(const char *folder, struct log_cow_disk *cow)
+{
+	char copy[PATH_MAX];
+	struct statfs system = {0};
+	if (snprintf(cow->reserve_path, PATH_MAX, "%s/" LOG_RESERVE, folder) >= PATH_MAX)
+		return log_disk_posix();
+	snprintf(copy, sizeof copy, "%s", folder);
+	/* The folder may still have to be made, and the data folder above it. */
+	char *path = copy;
+	for (unsigned i = 0; i < 3 && statfs(path, &system) != 0; i++)
+		path = dirname(path);
+	cow->calls = *log_disk_posix();
+	cow->calls.write = cow_write;
+	return (uint32_t)system.f_type == BTRFS_SUPER_MAGIC ? &cow->calls : log_disk_posix();
+}
+
+/* ---- Jobs ---- */
+
+/* Whether a call that needs so many bytes, and has ended with rc, is to be made again. It counts the draws. */
+static bool draw(struct log_disk *drawing, int rc, uint64_t size, unsigned *draws)
+{
+	struct reserve_use *use = (struct reserve_use *)drawing;
+	char path[PATH_MAX];
+	if (!is_full(rc) || *draws == DRAWS_MAX)
+		return false;
+	size += (uint64_t)(use->segment_size / SLACK_SHARE) << (*draws)++;
+	log_file_path(path, use->folder, LOG_RESERVE);
+	const bool drawn = shrink(use->disk, path, size);
 	use->drawn = use->drawn || drawn;
 	return drawn;
 }
@@ -128,7 +176,8 @@ void reserve_init(const struct log *log, struct reserve_use *use)
 	                            .disk = log->disk,
 	                            .folder = log->path,
 	                            .segment_size = log->segment_size,
-	                            .kept = reserve_kept(log)};
+	                            .kept = reserve_kept(log),
+	                            .watched = reserve_kept(log) && log->disk->write == cow_write};
 }
 
 struct log_disk *reserve_disk(struct reserve_use *use)

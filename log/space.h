@@ -27,12 +27,33 @@
  *
  * A disk that is too small for two segments and the reserve gets the two segments, and as much of the reserve as is left. The
  * reserve's space is free for a moment before a job uses it. A program that takes it in that moment, again and again, can empty
- * the reserve; then only the overflow store, and deleting segments without live records, still work. */
+ * the reserve; then only the overflow store, and deleting segments without live records, still work.
+ *
+ * Btrfs copies on write: it needs new space even to overwrite a cell, or the zeros of a store. There a log needs two more rules:
+ *
+ * - A write within a file's size that finds no room shrinks the reserve until it fits (struct log_cow_disk). Btrfs refuses such a
+ *   write before it has changed the rest of it, and never at the sync, so it may be repeated.
+ * - With less than half a segment free the log is *starved*. It refuses records although its last store has room, which keeps 1
+ *   true. It also deletes the prepared segment, whose space pays for the commands in the rest of that store, which keeps 2 true.
+ *
+ * Only the reserve protects such a log, so it fails if the reserve is emptied, or if a snapshot holds on to its blocks. */
 #ifndef CLOG_LOG_SPACE_H
 #define CLOG_LOG_SPACE_H
 
 #include "log/log.h"
 
+#include <limits.h>
+
+struct log_cow_disk {
+	struct log_disk calls; /* first: they cast it back */
+	char reserve_path[PATH_MAX];
+};
+/* The operating system's files, for the log in a folder that need not exist yet, and for cells on the same filesystem. Returns
+ * log_disk_posix(), or on Btrfs a disk in *cow, which must then outlive its users. Blocks. */
+struct log_disk *log_disk_for(const char *folder, struct log_cow_disk *cow);
+
+/* As log_room, but also -ENOSPC while the log is starved. */
+int log_room_for_records(const struct log *log, uint32_t size);
 /* As log_room, for what may use the overflow store: commands, and records that cannot be refused any more. A log with a reserve
  * leaves this check to its user: there log_append does not return -ENOSPC unless log_waits does. */
 int log_room_with_overflow(const struct log *log, uint32_t size);

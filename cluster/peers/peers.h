@@ -86,6 +86,7 @@ struct peer {
 	uint64_t slow_ms;               /* when a message to or from it was last seen to take long; 0: never */
 	uint32_t level;                 /* that it understands, by its last message */
 	bool full;                      /* its disk is */
+	uint32_t headroom;              /* of that disk, if it is full: an enum log_headroom */
 	bool lost;                      /* it was told that it cannot be reached */
 	uint64_t dropped, told_ms;      /* messages of it that cannot be true, and when that was last told */
 	struct message_alive alive;     /* what it last told of itself */

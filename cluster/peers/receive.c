@@ -211,7 +211,7 @@ static void receive_raft(struct cluster *cluster, const struct message *message,
 	bool behind = cluster->peers.held.message.type != 0 && cluster->peers.held.message.from == message->from;
 	if (message->type == MESSAGE_APPEND_RESULT) {
 		peer->full = message->append_result.full;
-		room_hear(cluster, message);
+		peer->headroom = message->append_result.headroom;
 		flow_result(cluster, peer, message);
 	}
 	/* Who must not stand for election does not either when it is asked to. */

@@ -152,11 +152,6 @@ struct retention {
 	bool full;        /* there was no room for an entry of the leader's */
 	size_t full_size; /* bytes of settings proposed while there is no room for records */
 	uint64_t copy_entry; /* the last dead letter that this member has proposed while there was none */
-	/* As leader: what each member has last reported, by its place in the configuration. */
-	struct room_heard {
-		uint64_t member;
-		uint32_t headroom;
-	} heard[SERVICE_MEMBERS_MAX];
 };
 
 /* ---- expiry.c ---- */
@@ -190,8 +185,6 @@ bool room_is_far_ahead(const struct cluster *cluster);
 /* As leader: whether a command of the readers' row, or a setting, of so many bytes may be proposed: 0, or -ENOSPC. */
 int room_admit(struct cluster *cluster, uint32_t size);
 int room_admit_setting(struct cluster *cluster, uint32_t size);
-/* As leader: notes the headroom in an APPEND_RESULT. */
-void room_hear(struct cluster *cluster, const struct message *result);
 /* As leader: whether the reserves can take a dead letter: 0, -ENOSPC, or -EAGAIN until the last one is applied. */
 int room_for_copy(const struct cluster *cluster, bool moves);
 /* As leader: whether a dead letter's frame of that size may be the next entry, in a segment or in the reserves. Returns the same. */

@@ -17,7 +17,7 @@ static uint32_t margin_size(const struct cluster *cluster)
 
 bool room_for_records(const struct cluster *cluster, uint32_t size)
 {
-	return log_room(cluster->log, size + SETTINGS_SIZE + margin_size(cluster)) != -ENOSPC;
+	return log_room_for_records(cluster->log, size + SETTINGS_SIZE + margin_size(cluster)) != -ENOSPC;
 }
 
 static bool has_room_above_margin(const struct cluster *cluster, uint32_t size)
@@ -32,13 +32,6 @@ bool room_is_short(const struct cluster *cluster)
 	return members_full(cluster) || !room_for_records(cluster, 0);
 }
 
-void room_hear(struct cluster *cluster, const struct message *result)
-{
-	const size_t i = member_index(cluster, result->from);
-	if (i < cluster->machine.members.count)
-		cluster->retention.heard[i] = (struct room_heard){result->from, result->append_result.headroom};
-}
-
 /* Whether this member and enough other voters for a majority have that headroom, and have reported it after storing the entry. */
 static bool majority_has(const struct cluster *cluster, enum log_headroom needed, uint64_t entry)
 {
@@ -49,12 +42,10 @@ static bool majority_has(const struct cluster *cluster, enum log_headroom needed
 	for (size_t i = 0; i < members->count; i++) {
 		const struct service_member *member = &members->members[i];
 		const struct peer *peer = peer_known(cluster, member->id);
-		const struct room_heard *heard = &cluster->retention.heard[i];
-		const bool affords = heard->member == member->id && heard->headroom >= needed;
 		if (member->role != SERVICE_VOTER)
 			continue;
 		count += member->id == cluster->identity.id ||
-		         (peer != NULL && presence_has(cluster, peer) && (!peer->full || affords) &&
+		         (peer != NULL && presence_has(cluster, peer) && (!peer->full || peer->headroom >= needed) &&
 		          core_match(cluster->core, member->id) >= entry);
 	}
 	return count > machine_voters(members) / 2;

@@ -4,7 +4,7 @@
 #include "base/tls/tls.h"
 #include "cluster/cluster.h"
 #include "cmd/options/options.h"
-#include "log/log.h"
+#include "log/space.h"
 
 #include <errno.h>
 #include <libgen.h>
@@ -80,6 +80,10 @@ static int open_step(const struct cluster_options *options, void *host, struct c
 int member_open(struct cluster **cluster, const struct options *told, const struct tls_context *tls,
                 struct cluster_host *host, struct clog_error *err)
 {
+	static struct log_cow_disk cow; /* a process has one member */
+	char folder[PATH_MAX];
+	if (log_disk_path(folder, told->data, "log", NULL) == 0)
+		host->disk = log_disk_for(folder, &cow);
 	const int status = run(told, tls, open_step, host, err);
 	*cluster = host->cluster;
 	return status;

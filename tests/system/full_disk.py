@@ -1,10 +1,13 @@
 """A small filesystem that another program has filled to the last byte: commands fit, and dead space returns."""
 
+import contextlib
 import errno
 import os
 import subprocess
+import unittest
 
-from member import MemberTest, main, read
+from cluster import ClusterTest
+from member import MemberTest, main, read, soak
 from wait import until
 
 MIB = 1 << 20
@@ -27,14 +30,22 @@ def fill(path, data):
             raise
 
 
+def mount(member, *arguments):
+    """Gives the member's data folder a filesystem of its own."""
+    os.mkdir(member.data)
+    subprocess.run(["mount", *arguments, member.data], check=True, timeout=20)
+
+
 class FullDisk(MemberTest):
     starts = False
 
     def setUp(self):
         super().setUp()
-        os.mkdir(self.member.data)
-        subprocess.run(["mount", "-t", "tmpfs", "-o", "size=640m", "none", self.member.data], check=True, timeout=20)
+        self.make_disk()
         self.member.start()
+
+    def make_disk(self):
+        mount(self.member, "-t", "tmpfs", "-o", "size=640m", "none")
 
     def free(self):
         """Bytes that are free on the member's disk."""
@@ -77,6 +88,75 @@ class FullDisk(MemberTest):
         for record in kept:
             write(member.path("kept/append"), record)
         self.assertTrue(read(member.path("kept/stream")) == 2 * b"".join(kept), "the kept records are whole")
+
+
+class Btrfs(FullDisk):
+    """It needs new space even to overwrite a file."""
+
+    def make_disk(self):
+        image = self.member.folder + "/image"
+        with open(image, "wb") as file:
+            file.truncate(700 * MIB)
+        subprocess.run(["mkfs.btrfs", "-q", image], check=True, timeout=20, capture_output=True)
+        mount(self.member, "-o", "loop", image)
+
+    def take_the_rest(self):
+        """Btrfs finds some more after each sync."""
+        with open(self.member.data + "/other", "ab") as other, contextlib.suppress(OSError):
+            while True:
+                os.posix_fallocate(other.fileno(), os.fstat(other.fileno()).st_size, 16 * MIB)
+        for size in (MIB, 64 << 10, 4096, 4096):
+            fill(self.member.data + "/other", bytes(size))
+            subprocess.run(["sync", "-f", self.member.data], check=True, timeout=60)
+
+    @unittest.skipUnless(soak(), "it is slow on Btrfs")
+    def test_dead_segments_behind_live_ones_return(self):
+        super().test_dead_segments_behind_live_ones_return()
+
+    def test_records_leave_the_reserve_to_restarts_and_trims(self):
+        member, reserve = self.member, self.member.data + "/log/reserve"
+        for _ in range(150):
+            write(member.path("append"), bytes(RECORD))
+        until(lambda: os.path.exists(member.data + "/log/prepared.store"), 30, "the next segment is prepared")
+        self.take_the_rest()
+        fill(member.path("append"), bytes(RECORD))
+        self.assertGreater(os.path.getsize(reserve), 128 * MIB)
+        for _ in range(2):
+            self.assertEqual(member.stop(), 0)
+            self.take_the_rest()
+            member.start()
+        self.assertRaises(OSError, write, member.path("append"), b"x")
+        self.set("log/first", read(member.path("log/next")))
+        until(lambda: not os.path.exists(member.data + "/log/00000000000000000001.store"), 30, "the first segment goes")
+
+
+class ThreeFullDisks(ClusterTest):
+    certificates = False
+
+    def add_member(self, number, *more):
+        member = super().add_member(number, *more)
+        mount(member, "-t", "tmpfs", "-o", "size=360m", "none")
+        return member
+
+    def test_a_worker_that_starts_then_frees_them_past_poison_records(self):
+        path = self.members[1].path
+        os.mkdir(path("dead"))
+        fill(path("append"), bytes(1000000))
+        for member in self.members:
+            fill(member.data + "/other", bytes(MIB))
+        os.mkdir(path("log/readers/r"))
+        for name, text in (("readers/r/keep", b"1"), ("retention", b"bytes=1MiB"),
+                           ("readers/r/delivery", b"in_flight=8 attempts=1 dead_letter=dead")):
+            write(path("log", name), text)
+        count = int(read(path("log/next")))
+        for offset in range(count):
+            with open(path("log/readers/r/take"), "r+b", buffering=0) as take:
+                take.read()
+                if offset % 2 == 1:
+                    take.write(b"ok")
+        until(lambda: read(path("log/readers/r/lag")) == b"0\n", 60, "all records are handled")
+        self.assertEqual(int(read(path("dead/next"))), (count + 1) // 2)
+        until(lambda: int(read(path("log/first"))) >= count - 2, 30, "retention follows")
 
 
 if __name__ == "__main__":
