@@ -11,6 +11,7 @@
 #include <sys/param.h>
 
 #define FETCH_SIZE_MIN (64u << 10) /* for programs that read byte by byte */
+#define LINE_SIZE_GUESS 256u       /* bytes to fetch for each line that is counted */
 
 struct extent {
 	uint64_t begin, end; /* in the stream */
@@ -33,6 +34,7 @@ struct pending_job {
 	size_t room; /* of job.bytes */
 	uint64_t located,
 		below; /* the last position that ok was asked for, plus 1, and the offset of the record there */
+	uint32_t below_taken; /* bytes of that record before the position */
 };
 
 static void end(struct job *any)
@@ -257,6 +259,7 @@ static int take_offset(struct job *any)
 {
 	struct pending_job *job = (struct pending_job *)any;
 	job->below = any->read.record.offset;
+	job->below_taken = (uint32_t)(any->read.position - any->read.record_position);
 	job->located = any->read.status == 0 ? any->read.position + 1 : 0;
 	return any->read.status;
 }
@@ -299,6 +302,7 @@ static int ok(struct job *any, uint64_t position)
 	if (rc != 0 || (kept->flags & JOB_DONE))
 		return rc;
 	if (job->hold.offset < offset) {
+		kept->flags |= offset - job->hold.offset > 1 ? JOB_MANY : 0;
 		service_acknowledge(service, &job->hold, offset);
 		service_commit_place(service, &job->hold);
 		return JOB_BUSY;
@@ -310,6 +314,60 @@ static int ok(struct job *any, uint64_t position)
 	return 0;
 }
 
+/* ---- Counting lines ----
+ *
+ * A line ends wherever a loop may see an end: at a newline, at a lone carriage return (as in Python's text mode and Node's
+ * readline), and at the end of a record. So the count may fall behind a loop, which repeats records, but never gets ahead. */
+
+static void pass_lines(struct job_tally *tally, const char *text, size_t size)
+{
+	for (size_t i = 0; i < size && tally->lines > 0; i++) {
+		tally->position++;
+		tally->lines -= i + 1 == size || text[i] == '\n' || (text[i] == '\r' && text[i + 1] != '\n');
+	}
+}
+
+static int take_lines(struct job *any)
+{
+	const struct pending_job *job = (struct pending_job *)any;
+	struct job_tally *tally = &any->tally;
+	struct service_record record;
+	struct extent rest;
+	const void *data;
+	if (any->read.status != 0)
+		return any->read.status;
+	if (find(job, tally->position, &rest) != 0 || job->located != rest.begin + 1 || any->read.offset != job->below)
+		return 0; /* it was read for a writer that has died */
+	const uint64_t from = tally->position, extent_end = from + (rest.end - rest.begin);
+	uint32_t taken = job->below_taken, at = 0;
+	while (tally->lines > 0 && tally->position < extent_end && service_read_next(&any->read, &at, &record, &data)) {
+		if (record.size + record.newline < taken)
+			return -EIO;
+		pass_lines(tally, (const char *)data + taken, record.size + record.newline - taken);
+		taken = 0;
+	}
+	return tally->position > from || tally->lines == 0 ? 0 : -EIO;
+}
+
+static int count(struct job *any)
+{
+	struct pending_job *job = (struct pending_job *)any;
+	const struct job_tally *tally = &any->tally;
+	const uint64_t furthest = job_kept(any)->furthest;
+	struct extent rest;
+	int rc = working(any);
+	while (rc == 0 && tally->lines > 0 && tally->position < furthest) {
+		struct service_read read = {.kind = SERVICE_RANGE};
+		read.size = (uint32_t)MIN(tally->lines, SERVICE_READ_SIZE_MAX / LINE_SIZE_GUESS) * LINE_SIZE_GUESS;
+		rc = find(job, tally->position, &rest);
+		if (rc == 0)
+			rc = locate(job, tally->position, &read.offset);
+		if (rc == 0)
+			rc = job_ask(any, read, take_lines);
+	}
+	return rc == 0 && (tally->lines > 0 || tally->position > furthest) ? -ENODATA : rc;
+}
+
 static void finish(struct handle *handle)
 {
 	job_finish(handle);
@@ -317,6 +375,6 @@ static void finish(struct handle *handle)
 }
 
 const struct job_source job_pending_source = {
-	.prepare = prepare, .fill = fill, .ok = ok, .working = working, .end = end};
+	.prepare = prepare, .fill = fill, .ok = ok, .working = working, .count = count, .end = end};
 const struct handle_type handle_pending_job = {
 	.kind = HANDLE_PENDING_JOB, .size = sizeof(struct pending_job), .finish = finish};

@@ -19,6 +19,14 @@ enum {
 	JOB_DONE = 4,        /* all its records are acknowledged */
 	JOB_NONBLOCKING = 8, /* it was opened so */
 	JOB_OVER = 16,       /* its last opening was closed */
+	JOB_MANY = 32,       /* a bare `ok` has acknowledged several records */
+	JOB_WARNED = 64,     /* an event has recommended `ok 1` */
+};
+
+/* An `ok N` under way. The kernel lets one write at a time into a node. */
+struct job_tally {
+	uint64_t position; /* in the file */
+	uint64_t lines;    /* that are still to be passed */
 };
 
 /* A handle that the kernel does not know. Its openings keep it, and so does a read of the service. */
@@ -28,6 +36,7 @@ struct job {
 	struct job_opening *openings;
 	struct job_wait *waits; /* the first one first */
 	pid_t reopener;         /* see job.c */
+	struct job_tally tally;
 
 	struct service_watch watch;
 	bool watching;
@@ -56,6 +65,9 @@ struct job_source {
 	 * before the position. */
 	int (*ok)(struct job *job, uint64_t position);
 	int (*working)(struct job *job);
+	/* Likewise, before the ok of an `ok N`: moves job->tally on until it has no lines left. -ENODATA if those were not read.
+	 * NULL: the source takes no number. */
+	int (*count)(struct job *job);
 	/* Nobody waits for the job at the moment. NULL: nothing to do. */
 	void (*rest)(struct job *job);
 	/* Gives back all that it has of the service; or keeps it for the next process, if the mount is left. May be called again. */

@@ -1,5 +1,6 @@
 #include "fs/files/job_source.h"
 
+#include "base/observe/observe.h"
 #include "fs/files/xattr.h"
 #include "fs/mount/connection.h"
 
@@ -26,7 +27,7 @@
 static const char take_names[] = XATTR_OFFSET "\0" XATTR_ATTEMPT;
 
 /* The writes come last. */
-enum purpose { READ, ATTR, OFFSET, ATTEMPT, ATTRIBUTE, LIST, OK, WORKING };
+enum purpose { READ, ATTR, OFFSET, ATTEMPT, ATTRIBUTE, LIST, OK, OK_LINES, WORKING };
 
 struct job_wait {
 	struct pending pending;
@@ -152,16 +153,43 @@ static int answer(struct job_wait *wait)
 	return 0;
 }
 
+/* A bare `ok` that acknowledges nothing, after one that acknowledged many, comes from a loop that has read ahead. */
+static void note_ok(const struct job_wait *wait)
+{
+	const struct handle *handle = &wait->job->handle;
+	struct keep_job *kept = job_kept(wait->job);
+	char path[FS_PATH_SIZE];
+	if (wait->purpose == OK_LINES)
+		kept->flags &= ~(uint32_t)JOB_MANY;
+	if (wait->position <= handle->kept->counted && (kept->flags & (JOB_MANY | JOB_WARNED)) == JOB_MANY) {
+		kept->flags |= JOB_WARNED;
+		logs_path(handle->fs, node_as(handle->kept->node, NODE_READER_PENDING), path);
+		observe_event(OBSERVE_WARNING, "acknowledged_ahead", OBSERVE_TEXT("file", path),
+		              OBSERVE_NUMBER("pid", handle->kept->pid),
+		              OBSERVE_TEXT("advice",
+		                           "a bare ok acknowledges all that the program has read ahead, which a "
+		                           "crash loses: write `ok 1` after each line"));
+	}
+	handle->kept->counted = MAX(handle->kept->counted, wait->position);
+}
+
 static int answer_write(struct job_wait *wait)
 {
 	struct job *job = wait->job;
-	const int rc = wait->purpose == OK ? job->source->ok(job, wait->position) : job->source->working(job);
-	if (rc == 0) {
-		shift_by_write(wait->opening, wait->file_position, wait->size);
-		reply_written(pending_end(&wait->pending), wait->size);
-		end(wait);
-	}
-	return rc;
+	int rc = wait->purpose == OK_LINES ? job->source->count(job) : 0;
+	if (wait->purpose == OK_LINES)
+		wait->position = job->tally.position;
+	if (rc == 0)
+		rc = wait->purpose == WORKING ? job->source->working(job) : job->source->ok(job, wait->position);
+	if (rc != 0)
+		return rc;
+	shift_by_write(wait->opening, wait->file_position, wait->size);
+	reply_written(pending_end(&wait->pending), wait->size);
+	/* Only now: a program that hears no success, also after a crash of this process, may write the same `ok N` again. */
+	if (wait->purpose != WORKING && job->source->count != NULL)
+		note_ok(wait);
+	end(wait);
+	return 0;
 }
 
 static void refuse(struct job_wait *wait, int error)
@@ -345,6 +373,23 @@ static bool says(const struct write *write, const char *word)
 	return size == strlen(word) && memcmp(write->data, word, size) == 0;
 }
 
+/* Whether the write is `ok N`. Gives N. */
+static bool says_lines(const struct write *write, uint64_t *lines)
+{
+	struct write rest = *write;
+	if (rest.size < 2 || memcmp(rest.data, "ok", 2) != 0)
+		return false;
+	size_t digits = 2;
+	while (digits < rest.size && isblank((unsigned char)rest.data[digits]))
+		digits++;
+	size_t at = digits;
+	for (*lines = 0; at < rest.size && isdigit((unsigned char)rest.data[at]) && *lines < UINT64_MAX / 10; at++)
+		*lines = *lines * 10 + (uint64_t)(rest.data[at] - '0');
+	rest.data += at;
+	rest.size -= at;
+	return digits > 2 && at > digits && says(&rest, "");
+}
+
 /* Gives how far the handler has come, or why it cannot acknowledge. The file's position counts, since a shell reads ahead and seeks
  * back. If that is still 0, the handler has used another opening, pread(2) or mmap(2). */
 static int find_progress(const struct job *job, const struct write *write, uint64_t *position)
@@ -364,18 +409,24 @@ static int find_progress(const struct job *job, const struct write *write, uint6
 void job_write(struct fs *fs, const struct write *write)
 {
 	struct job_opening *opening = handle_of(fs, &write->file);
+	struct job *job = opening->job;
 	struct job_wait wait = {.purpose = says(write, "ok") ? OK : WORKING, .opening = opening, .size = write->size};
+	struct job_tally tally = {.position = job->handle.kept->counted};
+	if (job->source->count != NULL && says_lines(write, &tally.lines)) {
+		wait.purpose = OK_LINES;
+		job->tally = tally;
+	}
 	wait.position = wait.file_position = unshift(opening, write->position);
-	int rc = wait.purpose == OK || says(write, "working") || says(write, "") ? 0 : -EINVAL;
-	if (wait.purpose == OK)
-		rc = find_progress(opening->job, write, &wait.position);
+	int rc = wait.purpose != WORKING || says(write, "working") || says(write, "") ? 0 : -EINVAL;
+	if (wait.purpose != WORKING)
+		rc = find_progress(job, write, &wait.position);
 	if (rc != 0) {
 		reply_error(write->req, rc);
-	} else if (says(write, "") || !(job_kept(opening->job)->flags & JOB_SHOWN)) {
+	} else if (says(write, "") || !(job_kept(job)->flags & JOB_SHOWN)) {
 		shift_by_write(opening, wait.file_position, write->size);
 		reply_written(write->req, write->size);
 	} else {
-		start(opening->job, write->req, &wait);
+		start(job, write->req, &wait);
 	}
 }
 

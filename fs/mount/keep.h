@@ -81,6 +81,7 @@ struct keep_file {
 	union {
 		uint64_t rest_size;
 		uint64_t answer_position; /* a reader's follow: where its last answer began, which may be read again */
+		uint64_t counted;         /* pending, which adds none: the position that the last `ok` has reached */
 	};
 	union {
 		struct acknowledgement acknowledgement;

@@ -12,6 +12,7 @@ timeouts = {
   'lines': 120,
   'mount_busy': 120,
   'mount_parts': 120,
+  'mount_pending': 180,
   'mount_queue': 180,
   'mount_readers': 180,
   'mount_workers': 180,
