@@ -1,12 +1,15 @@
 #include "service/cursor.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 static void on_read(struct service_read *read, void *arg)
 {
 	struct service_cursor *cursor = arg;
 	cursor->waiting = false;
 	cursor->answered = cursor->borrowed = true;
+	if (cursor->share != NULL && !service_share_keep(cursor->share) && !cursor->singly && !cursor->seeks)
+		service_cursor_drop(cursor);
 	cursor->cb(cursor->arg);
 }
 
@@ -24,6 +27,8 @@ static void fetch(struct service_cursor *cursor, uint64_t wanted)
 	} else if (wanted > 1 && !cursor->rangeless) {
 		read->kind = SERVICE_RANGE;
 		read->size = wanted < cursor->range_size / each ? (uint32_t)(wanted * each) : cursor->range_size;
+		if (cursor->share != NULL && service_share_has_turn(cursor->share))
+			read->size = MIN(read->size, SERVICE_TURN_READ_SIZE);
 	}
 	const int rc = service_read(cursor->service, read, on_read, cursor);
 	cursor->waiting = rc == SERVICE_PENDING;
@@ -31,6 +36,8 @@ static void fetch(struct service_cursor *cursor, uint64_t wanted)
 	cursor->borrowed = rc == SERVICE_DONE;
 	if (rc < 0)
 		read->status = rc;
+	if (cursor->share != NULL && !cursor->waiting)
+		service_share_keep(cursor->share);
 }
 
 /* What the fetch has for the current offset. */
@@ -65,6 +72,10 @@ int service_cursor_peek(struct service_cursor *cursor, uint64_t wanted)
 		service_cursor_drop(cursor);
 		if (wanted == 0 && !singly)
 			return rc;
+		if (cursor->share != NULL && !singly && !cursor->seeks &&
+		    !service_share_ask(cursor->share, SERVICE_TURN_SIZE))
+			return SERVICE_CURSOR_NO_ROOM;
+		cursor->singly = singly;
 		cursor->rangeless |= rc == -EINVAL;
 		fetch(cursor, singly ? 1 : wanted);
 	}

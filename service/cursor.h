@@ -5,7 +5,7 @@
 
 #include "service/service.h"
 
-enum { SERVICE_CURSOR_EMPTY = 2 }; /* besides SERVICE_PENDING and SERVICE_DONE */
+enum { SERVICE_CURSOR_EMPTY = 2, SERVICE_CURSOR_NO_ROOM }; /* besides SERVICE_PENDING and SERVICE_DONE */
 
 /* In the caller's memory, all zero but for what the caller sets, and in place while it is waiting. */
 struct service_cursor {
@@ -18,6 +18,7 @@ struct service_cursor {
 	uint64_t since_ns;
 	void (*cb)(void *arg); /* a fetch has ended: peek again, or drop it */
 	void *arg;
+	struct service_share *share; /* of the answers' budget, to ask before each fetch; NULL: none */
 	/* For the caller to read. */
 	struct service_record record;
 	const void *data; /* the record's bytes, borrowed until the next peek or drop */
@@ -26,12 +27,14 @@ struct service_cursor {
 	/* Private. */
 	struct service_read read;
 	bool answered, borrowed; /* read has a status; it needs service_read_end */
+	bool singly;             /* it repeats a range that has failed, under the same turn */
 	uint32_t position;       /* in a range, after record */
 };
 
 /* Looks at the record at offset: SERVICE_DONE with record and data, SERVICE_PENDING while it is waiting, or an error of
  * service_read. The result, an error too, stays the same until offset moves or the cursor is dropped. wanted is how many records
- * the caller may still take, and limits a fetch; with 0 the result is SERVICE_CURSOR_EMPTY in place of a new fetch. */
+ * the caller may still take, and limits a fetch; with 0 the result is SERVICE_CURSOR_EMPTY in place of a new fetch.
+ * SERVICE_CURSOR_NO_ROOM: the share was refused, so peek again when that is woken. */
 int service_cursor_peek(struct service_cursor *cursor, uint64_t wanted);
 /* Frees what was fetched. Needed before the cursor's memory goes; does nothing while it is waiting. */
 void service_cursor_drop(struct service_cursor *cursor);

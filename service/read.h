@@ -57,6 +57,7 @@ struct service_read {
 	uint64_t record_position; /* of its first byte in the stream */
 	const void *data; /* borrowed until service_read_end */
 	uint32_t data_size;
+	uint32_t memory_size; /* bytes that a member keeps until then */
 	/* Private to the service. */
 	service_read_cb cb;
 	void *arg;

@@ -10,6 +10,7 @@
 #define CLOG_SERVICE_SERVICE_H
 
 #include "service/append.h"
+#include "service/budget.h"
 #include "service/command.h"
 #include "service/health.h"
 #include "service/logs.h"
@@ -209,6 +210,7 @@ struct service {
 	} ready[SERVICE_READY_MAX];
 	size_t ready_count;
 	struct service_rounds rounds;
+	struct service_budget budgets[SERVICE_BUDGETS];
 	struct service_watch *watches, *next_watch;
 	bool marks_logs; /* set by an implementation that calls service_mark_log: else all logs count as changed */
 	struct service_watch *log_watches[SERVICE_WATCH_LISTS]; /* by id modulo their number */

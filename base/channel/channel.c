@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <uv.h>
 
 /* ---- Ending ---- */
@@ -69,7 +70,10 @@ void channel_flush(struct channel *channel)
 	}
 	if (channel->stream == NULL)
 		tell_open(channel);
-	if (channel->state == STATE_OPEN && channel->busy && channel_backlog(channel) < CHANNEL_BUSY_SIZE / 2) {
+	if (channel->state == STATE_OPEN && channel->ops->flushed != NULL)
+		channel->ops->flushed(channel->arg);
+	if (channel->state == STATE_OPEN && channel->busy &&
+	    channel_backlog(channel) < channel_busy_size(channel) / 2) {
 		channel->busy = false;
 		channel->ops->drained(channel->arg);
 	}
@@ -99,7 +103,8 @@ const struct tls_identity *channel_identity(const struct channel *channel)
 static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *buffer)
 {
 	struct channel *channel = handle->data;
-	*buffer = uv_buf_init((char *)channel->channels->input, CHANNEL_INPUT_SIZE);
+	const size_t room = channel->ops->room != NULL ? channel->ops->room(channel->arg) : CHANNEL_INPUT_SIZE;
+	*buffer = uv_buf_init((char *)channel->channels->input, (unsigned)MIN(room, CHANNEL_INPUT_SIZE));
 }
 
 static void take_plain(struct channel *channel)

@@ -22,6 +22,7 @@ struct channels;
 #define CHANNEL_INPUT_SIZE (256u << 10)  /* bytes that are read at once */
 #define CHANNEL_CHUNK_SIZE (64u << 10)   /* bytes that wait in the kernel's way at once */
 #define CHANNEL_BUSY_SIZE (256u << 10)   /* with that many bytes waiting it is busy */
+#define CHANNEL_THROTTLED_SIZE (4u << 10) /* the same after channel_throttle */
 #define CHANNEL_UNSENT_SIZE (128u << 10) /* bytes that the kernel keeps and has not sent */
 #define CHANNEL_FIT_MS 10u               /* after channel_fit: as many as it sends in this time, if those are more */
 #define CHANNEL_FIT_SIZE_MAX (4u << 20) /* but at most these */
@@ -50,6 +51,10 @@ struct channel_ops {
 	void (*soon)(void *arg);
 	/* It was busy and is no more. */
 	void (*drained)(void *arg);
+	/* The kernel has been given what it takes, so channel_memory and channel_sent may have changed. NULL: it does not matter. */
+	void (*flushed)(void *arg);
+	/* How many bytes to read from the socket at most, at least 1. NULL: CHANNEL_INPUT_SIZE. */
+	size_t (*room)(void *arg);
 	/* The other side of a plain one sends no more, and may still listen. NULL: that is the end of it. */
 	void (*ended)(void *arg);
 	/* It is over, and carries nothing any more; it is still to be destroyed. The sentence says why, and is borrowed; status
@@ -82,6 +87,12 @@ void channel_pause(struct channel *channel, bool paused);
 void channel_soon(struct channel *channel);
 /* Bytes that are written and not given to the kernel yet. */
 size_t channel_backlog(const struct channel *channel);
+/* Bytes of memory that those occupy; or that they may come to occupy, if so many more are written whenever it is not busy. */
+size_t channel_memory(const struct channel *channel, size_t more);
+/* Bytes that the kernel has been given in all. */
+uint64_t channel_sent(const struct channel *channel);
+/* Makes it busy much sooner, while memory is short; or ends that. */
+void channel_throttle(struct channel *channel, bool throttled);
 /* Whether so much waits, or was written in this turn, that no more ought to be written: when that has changed, drained is called. */
 bool channel_busy(struct channel *channel);
 /* Lets the kernel keep enough unsent bytes to feed the link at its present speed while the loop does other work. Call it

@@ -57,6 +57,8 @@ struct channel {
 	unsigned char *chunk;
 	size_t chunk_size;
 	size_t early_size; /* bytes that the kernel has got since the last flush */
+	uint64_t sent;     /* and in all, with the chunk */
+	bool throttled;
 	bool writing;
 	bool busy; /* and the owner was told */
 	bool soon;
@@ -77,6 +79,8 @@ void channel_fail(struct channel *channel, int status, const char *sentence);
 void channel_seal(struct channel *channel);
 /* Gives the kernel what is ready to go. Returns 0 or the socket's error. */
 int channel_give(struct channel *channel);
+/* With that many bytes waiting it is busy. */
+size_t channel_busy_size(const struct channel *channel);
 /* Gives the kernel what waits, and tells the owner what has come of it. */
 void channel_flush(struct channel *channel);
 /* Sets the options of a socket that is connected. */

@@ -26,6 +26,7 @@ static void drop_waiting(struct channel *channel)
 
 static void sent(struct channel *channel, size_t size)
 {
+	channel->sent += size;
 	if (channel->stream != NULL) {
 		tls_stream_sent(channel->stream, size);
 		return;
@@ -184,10 +185,33 @@ size_t channel_backlog(const struct channel *channel)
 	return pending(channel, &data) + channel->chunk_size + (channel->stream != NULL ? channel->end : 0);
 }
 
+size_t channel_memory(const struct channel *channel, size_t more)
+{
+	const size_t size = channel->capacity + (channel->stream != NULL ? tls_stream_memory(channel->stream) : 0) +
+	                    channel->chunk_size;
+	const size_t most = MIN(channel_backlog(channel) + more, CHANNEL_BUSY_SIZE + CHANNEL_CHUNK_SIZE);
+	return more > 0 ? MAX(size, 2 * most) : size; /* buffers grow by doubling */
+}
+
+uint64_t channel_sent(const struct channel *channel)
+{
+	return channel->sent;
+}
+
+void channel_throttle(struct channel *channel, bool throttled)
+{
+	channel->throttled = throttled;
+}
+
+size_t channel_busy_size(const struct channel *channel)
+{
+	return channel->throttled ? CHANNEL_THROTTLED_SIZE : CHANNEL_BUSY_SIZE;
+}
+
 /* What has gone early counts too: else a fast reader could keep the loop writing for ever. */
 bool channel_busy(struct channel *channel)
 {
-	if (!channel->busy && channel_backlog(channel) + channel->early_size >= CHANNEL_BUSY_SIZE)
+	if (!channel->busy && channel_backlog(channel) + channel->early_size >= channel_busy_size(channel))
 		channel_tell_drained(channel);
 	return channel->busy;
 }

@@ -252,6 +252,11 @@ size_t tls_stream_pending(const struct tls_stream *stream, const void **data)
 	return out->end - out->begin;
 }
 
+size_t tls_stream_memory(const struct tls_stream *stream)
+{
+	return stream->wire.out.capacity;
+}
+
 void tls_stream_sent(struct tls_stream *stream, size_t size)
 {
 	assert(size <= stream->wire.out.end - stream->wire.out.begin);

@@ -115,6 +115,8 @@ void tls_stream_close(struct tls_stream *stream);
  * pending, have gone. */
 size_t tls_stream_pending(const struct tls_stream *stream, const void **data);
 void tls_stream_sent(struct tls_stream *stream, size_t size);
+/* Bytes of memory that the pending ones occupy. */
+size_t tls_stream_memory(const struct tls_stream *stream);
 
 /* ---- Issuing certificates ---- */
 

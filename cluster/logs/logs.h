@@ -25,6 +25,9 @@ struct logs {
 	struct lease lease;
 	struct lookups lookups;
 	struct record_read *free_reads;
+	unsigned free_count;
+	unsigned disk_reads;                            /* of the service, with the host */
+	struct record_read *queued_reads, *last_queued; /* wait to become one of those */
 	struct record_read *waiting_reads; /* for what is committed of the log that the member had when it started: */
 	struct log_tail opened;            /* that log's end; lower once that is cut off */
 	unsigned reads_out;                /* with the host */

@@ -19,6 +19,10 @@ struct record_read {
 
 /* Buffers larger than this are not kept: many readers of large records would hold much memory for ever. */
 #define BUFFER_KEPT_MAX ((size_t)512 << 10)
+#define FREE_READS_MAX 16u
+/* Reads of the service that are with the host at once: twice its threads. Further ones wait in order, without buffers. A read
+ * that is begun from the callback of another takes that one's place, so that few answers are half assembled at any time. */
+#define DISK_READS_MAX 8u
 
 static struct cluster *of(struct service *service)
 {
@@ -31,30 +35,43 @@ static struct record_read *take(struct cluster *cluster)
 	if (read == NULL)
 		return calloc(1, sizeof *read);
 	cluster->logs.free_reads = read->next;
+	cluster->logs.free_count--;
 	return read;
+}
+
+static size_t memory_of(const struct record_read *read)
+{
+	return read->log.buffer_size + read->log.out_size + read->log.notes_size;
 }
 
 static void give_back(struct cluster *cluster, struct record_read *read)
 {
-	if (read->log.buffer_size + read->log.out_size + read->log.notes_size > BUFFER_KEPT_MAX)
+	const bool kept = cluster->logs.free_count < FREE_READS_MAX;
+	if (!kept || memory_of(read) > BUFFER_KEPT_MAX)
 		log_read_finish(&read->log);
+	if (!kept) {
+		free(read);
+		return;
+	}
+	cluster->logs.free_count++;
 	read->next = cluster->logs.free_reads;
 	cluster->logs.free_reads = read;
 }
 
+static void free_all(struct record_read **list)
+{
+	for (struct record_read *read; (read = *list) != NULL;) {
+		*list = read->next;
+		log_read_finish(&read->log);
+		free(read);
+	}
+}
+
 void reads_finish(struct cluster *cluster)
 {
-	while (cluster->logs.waiting_reads != NULL) {
-		struct record_read *read = cluster->logs.waiting_reads;
-		cluster->logs.waiting_reads = read->next;
-		log_read_finish(&read->log);
-		free(read);
-	}
-	while (cluster->logs.free_reads != NULL) {
-		struct record_read *read = take(cluster);
-		log_read_finish(&read->log);
-		free(read);
-	}
+	free_all(&cluster->logs.waiting_reads);
+	free_all(&cluster->logs.queued_reads);
+	free_all(&cluster->logs.free_reads);
 }
 
 /* What is asked, as far as it is committed. -ENOENT past that, -ENODATA for a stream that is read to its end. */
@@ -138,6 +155,7 @@ static void finish(struct cluster *cluster, struct record_read *read, int status
 	asked->record_position = read->log.record_stream;
 	asked->data = read->log.data;
 	asked->data_size = read->log.data_size;
+	asked->memory_size = (uint32_t)memory_of(read);
 	if (status == 0) {
 		const struct log_bytes attributes = read->log.record_attributes;
 		service_record_show(&asked->record, (struct service_bytes){attributes.data, attributes.size},
@@ -182,10 +200,27 @@ static int park(struct cluster *cluster, struct record_read *read)
 {
 	if (cluster->stopping || cluster->failure != 0)
 		return -ESHUTDOWN;
+	log_read_finish(&read->log);
 	read->deadline_ms = cluster_now(cluster) + cluster->deadline_ms;
 	read->next = cluster->logs.waiting_reads;
 	cluster->logs.waiting_reads = read;
 	return SERVICE_PENDING;
+}
+
+/* Has a read that is not in the page cache run by the host, now or in its turn. */
+static void go_to_disk(struct cluster *cluster, struct record_read *read)
+{
+	struct logs *logs = &cluster->logs;
+	if (logs->disk_reads < DISK_READS_MAX) {
+		logs->disk_reads++;
+		reads_send(cluster, &read->log);
+		return;
+	}
+	log_read_end(cluster->log, &read->log);
+	log_read_finish(&read->log);
+	read->next = NULL;
+	*(logs->queued_reads != NULL ? &logs->last_queued->next : &logs->queued_reads) = read;
+	logs->last_queued = read;
 }
 
 /* Begins a read. DONE, PENDING or an error. */
@@ -203,8 +238,13 @@ static int begin(struct cluster *cluster, struct record_read *read)
 		finish(cluster, read, -EBADMSG);
 		return SERVICE_DONE;
 	}
-	if (rc != 0 || !reads_run(cluster, &read->log))
-		return rc != 0 ? rc : SERVICE_PENDING;
+	if (rc != 0)
+		return rc;
+	log_read_run(&read->log, false);
+	if (read->log.status == -EAGAIN) {
+		go_to_disk(cluster, read);
+		return SERVICE_PENDING;
+	}
 	finish(cluster, read, log_read_end(cluster->log, &read->log));
 	return SERVICE_DONE;
 }
@@ -328,12 +368,17 @@ void cluster_read_done(struct cluster *cluster, struct log_read *log_read)
 	struct record_read *read = (struct record_read *)log_read;
 	struct service_read *asked = read->asked;
 	const int status = log_read_end(cluster->log, log_read);
+	cluster->logs.disk_reads--;
 	/* Its segment has gone meanwhile, and the record may be in the archive. */
 	if (status == -ESTALE && served_by_views(cluster)) {
 		answer(cluster, read, 0);
 	} else {
 		finish(cluster, read, status);
 		asked->cb(asked, asked->arg);
+	}
+	while (cluster->logs.disk_reads < DISK_READS_MAX && (read = cluster->logs.queued_reads) != NULL) {
+		cluster->logs.queued_reads = read->next;
+		answer(cluster, read, 0);
 	}
 	if (cluster->stopping)
 		cluster->host->wake_soon(cluster->host);

@@ -23,6 +23,13 @@ static void drop_range(struct cursor *cursor)
 	free(cursor->range);
 	cursor->range = NULL;
 	cursor->range_size = cursor->range_position = cursor->range_before = 0;
+	service_share_hold(&cursor->share, 0);
+}
+
+static bool evict_range(void *cursor)
+{
+	drop_range(cursor);
+	return true;
 }
 
 static void report_handled(struct cursor *cursor)
@@ -69,7 +76,9 @@ static void ask(struct cursor *cursor)
 
 void cursor_init(struct cursor *cursor, struct handle *handle, void (*changed)(void *handle))
 {
+	static const struct service_share_ops share_ops = {.evict = evict_range};
 	*cursor = (struct cursor){.handle = handle, .changed = changed};
+	service_share_init(&cursor->share, handle->fs->service, SERVICE_COPIES, &share_ops, cursor);
 	struct keep_reader *place = place_of(cursor);
 	while (place->token == 0)
 		arc4random_buf(&place->token, sizeof place->token);
@@ -81,7 +90,8 @@ void cursor_finish(struct cursor *cursor)
 	if (cursor->asked)
 		service_release(fs->service, &cursor->hold, fs->leaving);
 	cursor->asked = false;
-	drop_range(cursor);
+	if (cursor->range != NULL)
+		drop_range(cursor);
 }
 
 static void acknowledge(struct cursor *cursor)
@@ -223,6 +233,7 @@ int cursor_fill(struct cursor *cursor, const struct service_read *read, int stat
 		return -ENOMEM;
 	memcpy(cursor->range, read->data, read->data_size);
 	cursor->range_size = read->data_size;
+	service_share_hold(&cursor->share, read->data_size);
 	return 0;
 }
 
@@ -311,6 +322,7 @@ bool cursor_answer(struct cursor *cursor, struct pending *pending, uint64_t requ
 		kept->value += used;
 		cursor->range_before = cursor->range_position;
 		cursor->range_position = position;
+		service_share_hold(&cursor->share, cursor->range_size);
 		cursor->several_lines = memchr(out, '\n', used - 1) != NULL;
 		report_busy(cursor, true);
 		if (!reply_data(pending_end(pending), out, used))

@@ -15,7 +15,8 @@ struct cursor {
 	struct service_hold hold;
 	bool asked;   /* the service has the hold */
 	uint64_t busy_grant; /* under which the reader's timeout runs; 0: it does not */
-	char *range;  /* a copy of the answer to a SERVICE_RANGE; NULL once it is used up */
+	char *range;         /* a copy of the answer to a SERVICE_RANGE; NULL once it is used up or evicted */
+	struct service_share share;
 	uint32_t range_size, range_position;
 	uint32_t range_before; /* range_position before the last answer */
 	bool several_lines;    /* the last answer had them */

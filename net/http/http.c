@@ -48,6 +48,7 @@ static void look(uv_timer_t *timer)
 		next = connection->next;
 		http_wire_look(connection, now_ms);
 	}
+	service_budget_look(http->service, SERVICE_ANSWERS, now_ms);
 	http_consumer_look(http);
 	http_worker_look(http);
 	http_listen_turn(http);

@@ -117,12 +117,20 @@ static void settle(struct http_request *request, int rc)
 		http_answer_break(request);
 	else if (request->connection != NULL)
 		http_wire_wake(request->connection);
+	if (request->connection != NULL && request->out_capacity > SERVICE_SHARE_SMALL_SIZE)
+		http_wire_count(request->connection);
 }
 
 void http_answer(struct http_request *request, int status, const char *type, const char *headers, char *body,
                  size_t size)
 {
 	char digits[HTTP_DIGITS_SIZE];
+	if (status == 200 && request->method == HTTP_GET && request->connection != NULL &&
+	    !service_share_fits(&request->connection->share, size)) {
+		free(body);
+		http_answer_error(request, -EAGAIN, "too many bytes of answers wait here");
+		return;
+	}
 	int rc = put_head(request, status, type, headers);
 	if (rc == 0 && status != 304 && status != 204)
 		rc = PUT(request, "Content-Length: ", http_digits(size, digits), "\r\n");

@@ -19,7 +19,8 @@ void http_pieces_start(struct http_request *request, uint64_t offset)
 	                                          .range_size = HTTP_FILL_SIZE,
 	                                          .offset = offset,
 	                                          .cb = fetched,
-	                                          .arg = request};
+	                                          .arg = request,
+	                                          .share = &request->connection->share};
 }
 
 bool http_pieces_fill(struct http_request *request)
@@ -35,10 +36,13 @@ bool http_pieces_fill(struct http_request *request)
 			rc = request->put(request, &cursor->record, cursor->data);
 		if (rc < 0)
 			request->failed(request, rc);
-		if (rc < 0 || request->pending)
+		if (rc < 0 || request->pending || rc == SERVICE_CURSOR_NO_ROOM) {
+			http_wire_count(request->connection);
 			return false;
+		}
 	}
 	/* Frees a fetch that is used up, so that a slow or idle client does not keep it. */
 	request->pending = service_cursor_peek(cursor, 0) == SERVICE_PENDING;
+	http_wire_count(request->connection);
 	return request->out_size == 0;
 }

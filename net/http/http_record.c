@@ -76,21 +76,27 @@ static void tell(struct http_request *request)
 		tell_record(request);
 }
 
+static void read_record(struct http_request *request);
+
 static void read_done(struct service_read *read, void *arg)
 {
 	struct http_request *request = arg;
 	struct service *service = request->http->service;
-	const bool awaited = request->connection != NULL;
-	if (awaited)
+	const bool kept = request->connection != NULL &&
+	                  (service_share_keep(&request->connection->share) || read->status != 0);
+	if (kept)
 		tell(request);
 	service_read_end(service, read);
-	(void)http_request_answered(request);
+	if (http_request_answered(request) && !kept)
+		read_record(request);
 }
 
-static void start(struct http_request *request, uint64_t offset)
+static void read_record(struct http_request *request)
 {
-	request->read = (struct service_read){
-		.kind = SERVICE_RECORD, .log = request->log, .offset = offset, .fresh = true};
+	if (!service_share_ask(&request->connection->share, SERVICE_TURN_SIZE)) {
+		request->retry = read_record;
+		return;
+	}
 	request->pending = true;
 	const int rc = service_read(request->http->service, &request->read, read_done, request);
 	if (rc == SERVICE_PENDING)
@@ -100,7 +106,15 @@ static void start(struct http_request *request, uint64_t offset)
 		return;
 	}
 	request->pending = false;
+	service_share_keep(&request->connection->share);
 	http_answer_error(request, rc, NULL);
+}
+
+static void start(struct http_request *request, uint64_t offset)
+{
+	request->read = (struct service_read){
+		.kind = SERVICE_RECORD, .log = request->log, .offset = offset, .fresh = true};
+	read_record(request);
 }
 
 void http_record_run(struct http_request *request)

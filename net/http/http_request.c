@@ -46,8 +46,12 @@ void http_request_end(struct http_request *request)
 		http_consumer_detach(request);
 	if (request->worker != NULL)
 		http_worker_detach(request);
+	request->cursor.share = NULL; /* a fetch may outlive the connection */
 	request->connection->request = NULL;
 	request->connection = NULL;
+	free(request->out);
+	request->out = NULL;
+	request->out_sent = request->out_size = request->out_capacity = 0;
 	if (!request->pending)
 		release(request);
 }

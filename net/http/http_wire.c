@@ -19,6 +19,7 @@ static void destroy(struct http_connection *connection)
 	if (connection->request != NULL)
 		http_request_end(connection->request);
 	CHAIN_LEAVE(connection, next, place);
+	service_share_finish(&connection->share);
 	const bool whole = connection->leaving && !connection->broken && channel_backlog(connection->channel) == 0;
 	if (connection->unmeasured && !whole)
 		channel_reset(connection->channel);
@@ -48,6 +49,58 @@ void http_wire_leave(struct http_connection *connection)
 {
 	connection->leaving = true;
 	channel_soon(connection->channel);
+}
+
+/* ---- Memory ---- */
+
+static size_t unwritten_size(const struct http_connection *connection)
+{
+	return connection->request != NULL ? connection->request->out_size - connection->request->out_sent : 0;
+}
+
+void http_wire_count(struct http_connection *connection)
+{
+	const struct http_request *request = connection->request;
+	size_t size = channel_memory(connection->channel, unwritten_size(connection));
+	if (request != NULL)
+		size += request->out_capacity + (request->cursor.borrowed ? request->cursor.read.memory_size : 0);
+	service_share_hold(&connection->share, size);
+	service_share_moved(&connection->share, channel_sent(connection->channel));
+	channel_throttle(connection->channel, service_share_is_overdrawn(&connection->share));
+}
+
+static void on_flushed(void *arg)
+{
+	http_wire_count(arg);
+}
+
+static void on_woken(void *arg)
+{
+	http_wire_wake(arg);
+}
+
+static bool on_evicted(void *arg)
+{
+	struct http_connection *connection = arg;
+	if (channel_backlog(connection->channel) == 0 || connection->ending)
+		return false;
+	observe_refused_connection(OBSERVE_HTTP, OBSERVE_CROWDED);
+	connection->ending = true;
+	http_wire_wake(connection);
+	return true;
+}
+
+static const struct service_share_ops share_ops = {.wake = on_woken, .evict = on_evicted};
+
+/* Frees the buffer of an answer that has nothing to write for now. */
+static void release_out(struct http_request *request)
+{
+	if (request == NULL || request->out_sent < request->out_size ||
+	    request->out_capacity <= SERVICE_SHARE_SMALL_SIZE)
+		return;
+	free(request->out);
+	request->out = NULL;
+	request->out_sent = request->out_size = request->out_capacity = 0;
 }
 
 /* ---- Reading ---- */
@@ -273,8 +326,17 @@ static bool write_some(struct http_connection *connection)
 static void on_turn(void *arg)
 {
 	struct http_connection *connection = arg;
+	struct http_request *request = connection->request;
+	if (request != NULL && request->retry != NULL && !request->answered && !connection->ending) {
+		void (*retry)(struct http_request * request) = request->retry;
+		request->retry = NULL;
+		retry(request);
+	}
 	while (!connection->leaving && write_some(connection) && connection->kept_size > 0)
 		take_kept(connection);
+	release_out(connection->request);
+	service_share_decline(&connection->share);
+	http_wire_count(connection);
 	connection->ending |= connection->ended && connection->request == NULL && !connection->leaving;
 	settle(connection);
 }
@@ -308,6 +370,7 @@ static const struct channel_ops channel_ops = {.opened = on_opened,
                                                .bytes = on_bytes,
                                                .soon = on_turn,
                                                .drained = on_turn,
+                                               .flushed = on_flushed,
                                                .ended = on_ended,
                                                .closed = on_closed};
 
@@ -327,6 +390,7 @@ void http_wire_accept(struct http *http)
 		return;
 	}
 	connection->http = http;
+	service_share_init(&connection->share, http->service, SERVICE_ANSWERS, &share_ops, connection);
 	connection->moved_ms = uv_now(http->loop);
 	connection->deadline_ms = connection->moved_ms + HTTP_HEADER_MS;
 	CHAIN_JOIN(http->connections, connection, next, place);

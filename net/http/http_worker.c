@@ -76,13 +76,18 @@ static int send_record(struct http_request *request, const struct service_take *
 	return http_record_send(request, &cursor->record, cursor->data, headers);
 }
 
-static void deliver(struct http_worker *worker)
+static void deliver(struct http_request *request)
 {
-	struct http_request *request = worker->request;
+	struct http_worker *worker = request->worker;
+	if (worker == NULL)
+		return;
 	int rc = service_cursor_peek(&request->cursor, 1);
 	request->pending = rc == SERVICE_PENDING;
 	if (rc == SERVICE_DONE)
 		rc = send_record(request, &worker->take);
+	else if (rc == SERVICE_CURSOR_NO_ROOM)
+		request->retry = deliver;
+	service_cursor_drop(&request->cursor);
 	if (rc < 0)
 		answer(destroy(worker, SERVICE_TAKE_UNSEEN), rc == -ESTALE ? -ENODATA : rc);
 }
@@ -93,7 +98,7 @@ static void fetched(void *arg)
 	if (!http_request_answered(request))
 		return;
 	if (request->worker != NULL)
-		deliver(request->worker);
+		deliver(request);
 	else
 		http_wire_wake(request->connection);
 }
@@ -118,7 +123,7 @@ static void changed(struct service_take *take, void *arg)
 	} else {
 		http_pieces_start(request, take->offset);
 		request->cursor.cb = fetched;
-		deliver(worker);
+		deliver(request);
 	}
 }
 

@@ -112,6 +112,7 @@ struct http_connection {
 	uint64_t deadline_ms;    /* for its handshake, and without a request for the next one */
 	uint64_t written, moved; /* bytes given to the channel; those that had left it at the last look */
 	uint64_t moved_ms;
+	struct service_share share; /* of the answers' budget */
 	struct auth_principal principal;
 	char from[CHANNEL_ADDRESS_SIZE]; /* empty until its first request */
 };
@@ -171,6 +172,8 @@ struct http_request {
 	struct http_consumer *consumer;               /* NULL: none */
 	struct http_worker *worker;                   /* NULL: none */
 	void (*resume)(struct http_request *request); /* after a refresh, or the search for a time */
+	void (*retry)(
+		struct http_request *request); /* in the connection's turn in the budget; NULL: it waits for none */
 	/* An answer in pieces: the offset of the next one, and where it stops; what puts one, and what is done where none is. */
 	struct service_cursor cursor;
 	uint64_t end;
@@ -194,6 +197,8 @@ struct http_request {
 void http_wire_accept(struct http *http);
 /* There is more of the answer: it is written when the wire takes it. */
 void http_wire_wake(struct http_connection *connection);
+/* Tells the budget what waits for its client. */
+void http_wire_count(struct http_connection *connection);
 /* Gives bytes to the wire. */
 void http_wire_write(struct http_connection *connection, const void *data, size_t size);
 /* Ends a connection once what was written has gone. */

@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #define HEADER_SIZE_MIN 10 /* bytes of a request without a client id and a body */
 
@@ -32,6 +33,7 @@ static void drop_channel(struct connection *connection)
 		return;
 	channel_destroy(connection->channel);
 	connection->channel = NULL;
+	conn_count(connection);
 	observe_connections(OBSERVE_KAFKA, --connection->kafka->connection_count);
 }
 
@@ -43,6 +45,82 @@ void conn_close(struct connection *connection, enum observe_refusal refusal, con
 	}
 	drop_channel(connection);
 	connection->dropping = true;
+}
+
+/* ---- Memory ---- */
+
+static bool is_blocked(const struct connection *connection);
+
+void conn_count(struct connection *connection)
+{
+	struct channel *channel = connection->channel;
+	service_share_hold(&connection->answers,
+	                   connection->gathered_size + (channel != NULL ? channel_memory(channel, 0) : 0));
+	if (channel == NULL)
+		return;
+	service_share_moved(&connection->answers, channel_sent(channel));
+	service_share_moved(&connection->requests, channel_sent(channel) + connection->arrived_size);
+	channel_throttle(channel, service_share_is_overdrawn(&connection->answers));
+}
+
+static void on_flushed(void *arg)
+{
+	conn_count(arg);
+}
+
+static void on_turn(void *arg)
+{
+	struct connection *connection = arg;
+	if (connection->channel != NULL)
+		channel_soon(connection->channel);
+}
+
+static bool evict_reader(void *arg)
+{
+	struct connection *connection = arg;
+	if (connection->channel == NULL || channel_backlog(connection->channel) == 0)
+		return false;
+	connection->evicted = true;
+	return true;
+}
+
+static bool evict_sender(void *arg)
+{
+	struct connection *connection = arg;
+	if (connection->channel == NULL || connection->incoming == NULL)
+		return false;
+	if (is_blocked(connection))
+		return evict_reader(connection);
+	connection->evicted = true;
+	return true;
+}
+
+static const struct service_share_ops answer_ops = {.wake = on_turn, .evict = evict_reader};
+static const struct service_share_ops request_ops = {.wake = on_turn, .evict = evict_sender};
+
+/* Small requests pass the queue, so that heartbeats and fetches do not wait behind producers. */
+static bool has_room(struct connection *connection, size_t size)
+{
+	struct service_share *share = &connection->requests;
+	if (connection->first == NULL && !service_share_has_turn(share) &&
+	    (size <= KAFKA_TINY_SIZE ||
+	     (size <= KAFKA_SMALL_SIZE && service_share_fits(share, SERVICE_OVERDRAFT_SIZE / 2))))
+		return true;
+	return service_share_ask(share, size) && service_share_keep(share);
+}
+
+static void resize_unread(struct connection *connection, struct service_buffer unread)
+{
+	connection->kafka->unread_size += unread.capacity - connection->unread.capacity;
+	connection->unread = unread;
+}
+
+/* What cannot be taken has to be kept. So while much is, little is read beyond the request that is arriving. */
+static size_t input_room(void *arg)
+{
+	const struct connection *connection = arg;
+	const size_t missing = connection->incoming != NULL ? connection->incoming->size - connection->received : 0;
+	return connection->kafka->unread_size < KAFKA_UNREAD_SIZE ? CHANNEL_INPUT_SIZE : MAX(missing, KAFKA_TINY_SIZE);
 }
 
 /* ---- Input ---- */
@@ -66,7 +144,7 @@ static bool admit(struct connection *connection)
 		return false;
 	}
 	if (connection->request_count >= KAFKA_PIPELINE_COUNT || connection->request_size >= KAFKA_PIPELINE_SIZE ||
-	    (listener_is_full(connection->kafka) && (size > KAFKA_SMALL_SIZE || connection->first != NULL)))
+	    !has_room(connection, (size_t)size))
 		return false;
 	connection->incoming = request_create(connection, (uint32_t)size);
 	connection->received = 0;
@@ -113,13 +191,13 @@ static void keep(struct connection *connection, const unsigned char *data, size_
 {
 	struct service_buffer *unread = &connection->unread;
 	if (connection->unread_size + size > unread->capacity) {
-		const size_t capacity = 2 * (connection->unread_size + size);
+		const size_t capacity = connection->unread_size + size;
 		void *more = realloc(unread->data, capacity);
 		if (more == NULL) {
 			conn_close(connection, OBSERVE_CROWDED, "there is no memory for a request");
 			return;
 		}
-		*unread = (struct service_buffer){more, capacity};
+		resize_unread(connection, (struct service_buffer){more, capacity});
 	}
 	memcpy((char *)unread->data + connection->unread_size, data, size);
 	connection->unread_size += size;
@@ -128,7 +206,8 @@ static void keep(struct connection *connection, const unsigned char *data, size_
 /* A little is read ahead, so that a client's leaving is noticed while its request waits. */
 static void pace(struct connection *connection)
 {
-	const bool pause = connection->unread_size > KAFKA_SMALL_SIZE;
+	const bool pause = connection->unread_size >
+	                   (connection->kafka->unread_size < KAFKA_UNREAD_SIZE ? KAFKA_SMALL_SIZE : 0);
 	if (connection->channel != NULL && pause != connection->paused)
 		channel_pause(connection->channel, pause);
 	connection->paused = pause;
@@ -137,16 +216,20 @@ static void pace(struct connection *connection)
 static void advance(void *arg)
 {
 	struct connection *connection = arg;
+	if (connection->awaits_turn && service_share_has_turn(&connection->answers))
+		connection->last->deadline_ms = 0;
 	request_resume(connection);
 	const size_t taken = take(connection, connection->unread.data, connection->unread_size);
 	connection->unread_size -= taken;
 	if (connection->unread_size == 0) {
 		free(connection->unread.data);
-		connection->unread = (struct service_buffer){0};
+		resize_unread(connection, (struct service_buffer){0});
 	} else if (taken > 0) {
 		memmove(connection->unread.data, (char *)connection->unread.data + taken, connection->unread_size);
 	}
 	pace(connection);
+	service_share_decline(&connection->answers);
+	service_share_decline(&connection->requests);
 }
 
 void conn_soon(struct connection *connection)
@@ -201,6 +284,7 @@ static void on_opened(void *arg)
 static void on_bytes(void *arg, const void *data, size_t size)
 {
 	struct connection *connection = arg;
+	connection->arrived_size += size;
 	const size_t taken = connection->unread_size == 0 ? take(connection, data, size) : 0;
 	if (taken < size)
 		keep(connection, (const unsigned char *)data + taken, size - taken);
@@ -216,8 +300,13 @@ static void on_over(void *arg, int status, const char *sentence)
 	drop_channel(connection);
 }
 
-static const struct channel_ops channel_ops = {
-	.opened = on_opened, .bytes = on_bytes, .soon = advance, .drained = advance, .closed = on_over};
+static const struct channel_ops channel_ops = {.opened = on_opened,
+                                               .bytes = on_bytes,
+                                               .soon = advance,
+                                               .drained = advance,
+                                               .flushed = on_flushed,
+                                               .room = input_room,
+                                               .closed = on_over};
 
 /* ---- Its life ---- */
 
@@ -259,6 +348,8 @@ void conn_accept(struct kafka *kafka)
 		return;
 	}
 	connection->kafka = kafka;
+	service_share_init(&connection->requests, kafka->service, SERVICE_REQUESTS, &request_ops, connection);
+	service_share_init(&connection->answers, kafka->service, SERVICE_ANSWERS, &answer_ops, connection);
 	connection->since_ms = connection->used_ms = listener_now(kafka);
 	set_caller(connection, &(struct auth_principal){.kind = AUTH_NOBODY});
 	CHAIN_JOIN(kafka->connections, connection, next, place);
@@ -271,7 +362,10 @@ static void destroy(struct connection *connection)
 	CHAIN_LEAVE(connection, next, place);
 	if (connection->incoming != NULL)
 		request_destroy(connection->incoming);
+	service_share_finish(&connection->requests);
+	service_share_finish(&connection->answers);
 	free(connection->unread.data);
+	resize_unread(connection, (struct service_buffer){0});
 	free(connection);
 }
 
@@ -279,7 +373,9 @@ static void check_times(struct connection *connection, uint64_t now_ms)
 {
 	const struct kafka *kafka = connection->kafka;
 	const bool idle = connection->first == NULL;
-	if (is_stranger(connection) && now_ms > connection->since_ms + KAFKA_LOGIN_MS)
+	if (connection->evicted)
+		conn_close(connection, OBSERVE_CROWDED, SERVICE_EVICTED);
+	else if (is_stranger(connection) && now_ms > connection->since_ms + KAFKA_LOGIN_MS)
 		conn_close(connection, OBSERVE_LATE, "it has not logged in within 10 s");
 	else if (connection->incoming != NULL && !is_blocked(connection) &&
 	         now_ms > connection->used_ms + KAFKA_ARRIVAL_MS)
@@ -292,17 +388,16 @@ static void check_times(struct connection *connection, uint64_t now_ms)
 
 void conn_tick_all(struct kafka *kafka)
 {
-	size_t answer_size = 0;
+	service_budget_look(kafka->service, SERVICE_REQUESTS, listener_now(kafka));
+	service_budget_look(kafka->service, SERVICE_ANSWERS, listener_now(kafka));
 	for (struct connection *connection = kafka->connections, *next; connection != NULL; connection = next) {
 		next = connection->next;
 		if (connection->first != NULL || is_blocked(connection))
 			advance(connection);
 		if (connection->channel != NULL)
 			check_times(connection, listener_now(kafka));
-		if (connection->channel != NULL)
-			answer_size += channel_backlog(connection->channel);
-		else if (connection->first == NULL && (!is_blocked(connection) || listener_stopping(kafka)))
+		if (connection->channel == NULL && connection->first == NULL &&
+		    (!is_blocked(connection) || listener_stopping(kafka)))
 			destroy(connection);
 	}
-	kafka->answer_size = answer_size;
 }

@@ -6,6 +6,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #define RECORD_OVERHEAD 8u /* bytes that a record takes in a batch at least, about */
 
@@ -71,13 +72,14 @@ struct part {
 struct fetch {
 	struct part *parts;
 	uint32_t count;
-	uint64_t deadline_ms;
+	uint64_t deadline_ms, room_deadline_ms;
 	bool confirmed, watching;
 	/* A pass over the parts. */
 	uint32_t turn, done; /* it begins at the former */
 	bool begun;          /* the current part */
 	bool urgent;         /* there is an error, or more than fits: waiting would not help */
 	bool starved;        /* a part has got nothing for lack of room: nor will later ones */
+	bool short_of_memory; /* likewise */
 	bool paused;         /* it has waited for a read */
 	size_t size_max;
 	struct service_cursor cursor;
@@ -123,9 +125,34 @@ static void on_changed(void *arg)
 
 static void look(struct request *request);
 
+/* Waits for a turn beyond the client's own wait, so that it does not ask in a tight loop. False once that has lasted too long. */
+static bool await_turn(struct request *request)
+{
+	struct fetch *fetch = request->state;
+	const uint64_t now_ms = listener_now(request->kafka);
+	if (fetch->room_deadline_ms == 0)
+		fetch->room_deadline_ms = MAX(now_ms + KAFKA_FETCH_ROOM_MS, fetch->deadline_ms);
+	if (request_is_cut_short(request) || now_ms + KAFKA_TICK_MS >= fetch->room_deadline_ms)
+		return false;
+	for (struct part *part = fetch->parts; part < fetch->parts + fetch->count; part++)
+		service_unwatch(request->kafka->service, &part->watch);
+	request->connection->awaits_turn = true;
+	request_wait(request, fetch->room_deadline_ms, look);
+	return true;
+}
+
 static void finish_or_wait(struct request *request)
 {
 	struct fetch *fetch = request->state;
+	request->connection->gathered_size = 0;
+	if (fetch->short_of_memory && fetch->packer.size == 0 && await_turn(request)) {
+		conn_count(request->connection);
+		return;
+	}
+	/* A large request must not keep its share of the budget for minutes. */
+	if (request->counted > KAFKA_SMALL_SIZE && !fetch->watching &&
+	    request->kafka->service->budgets[SERVICE_REQUESTS].size > SERVICE_REQUESTS_SIZE / 4)
+		fetch->deadline_ms = MIN(fetch->deadline_ms, listener_now(request->kafka) + SERVICE_JAM_MS);
 	fetch->missing = ((const struct asked *)request->asked)->size_min - (int64_t)fetch->packer.size;
 	if (fetch->missing <= 0 || fetch->urgent || request_is_cut_short(request) ||
 	    listener_now(request->kafka) + (fetch->watching ? KAFKA_TICK_MS : 0) >= fetch->deadline_ms) {
@@ -135,6 +162,7 @@ static void finish_or_wait(struct request *request)
 	/* The next pass begins anew, and a request that waits takes little memory. */
 	free(fetch->packer.data);
 	fetch->packer = (struct batch_packer){0};
+	conn_count(request->connection);
 	request_wait(request, fetch->deadline_ms, look);
 	for (struct part *part = fetch->parts; part < fetch->parts + fetch->count; part++) {
 		service_unwatch(request->kafka->service, &part->watch);
@@ -161,11 +189,13 @@ static bool gather_part(struct fetch *fetch, struct part *part)
 		const size_t room = size_max > packer->size ? size_max - packer->size : 0;
 		const bool first = packer->count == 0;
 		/* Another read for the last bit of room would be mostly in vain. */
-		const bool reads = first ? !fetch->starved : room > (size_max - part->begin) / 2;
+		const bool reads = !fetch->short_of_memory &&
+		                   (first ? !fetch->starved : room > (size_max - part->begin) / 2);
 		cursor->range_size = room < SERVICE_READ_SIZE_MAX ? (uint32_t)room + 1 : SERVICE_READ_SIZE_MAX;
 		rc = service_cursor_peek(cursor, reads ? UINT64_MAX : 0);
 		if (rc == SERVICE_PENDING)
 			return false;
+		fetch->short_of_memory = fetch->short_of_memory || rc == SERVICE_CURSOR_NO_ROOM;
 		if (rc == SERVICE_DONE)
 			rc = batch_pack(packer, &cursor->record, cursor->data,
 			                packer->size == 0 ? SIZE_MAX
@@ -197,14 +227,20 @@ static void gather(void *arg)
 			continue;
 		if (!fetch->begun) {
 			part->begin = fetch->packer.size;
-			fetch->cursor = (struct service_cursor){request->kafka->service, part->log,
-			                                        .offset = (uint64_t)part->asked->offset, .cb = gather,
-			                                        .arg = request};
+			fetch->cursor = (struct service_cursor){request->kafka->service,
+			                                        part->log,
+			                                        .offset = (uint64_t)part->asked->offset,
+			                                        .cb = gather,
+			                                        .arg = request,
+			                                        .share = &request->connection->answers};
 		}
 		fetch->begun = !gather_part(fetch, part);
 		fetch->paused = fetch->paused || fetch->begun;
-		if (fetch->begun)
+		if (fetch->begun) {
+			request->connection->gathered_size = fetch->packer.capacity;
+			conn_count(request->connection);
 			return;
+		}
 	}
 	finish_or_wait(request);
 }
@@ -259,7 +295,8 @@ static void look(struct request *request)
 	const bool leads = listener_leads(kafka), current = leads && kafka->confirmed_term == state.term;
 	bool sure = current || !leads;
 	int16_t error = KAFKA_OK;
-	fetch->urgent = fetch->starved = fetch->paused = false;
+	fetch->urgent = fetch->starved = fetch->short_of_memory = fetch->paused = false;
+	request->connection->awaits_turn = false;
 	for (struct part *part = fetch->parts; part < fetch->parts + fetch->count; part++) {
 		if (part == fetch->parts || part[-1].topic != part->topic)
 			error = topic_check(request, AUTH_CONSUME, part->topic->name);
@@ -272,10 +309,7 @@ static void look(struct request *request)
 		request_confirm(request, on_confirmed);
 		return;
 	}
-	const size_t allowed = listener_is_full(kafka) ? KAFKA_SMALL_SIZE : KAFKA_FETCH_SIZE_MAX;
-	fetch->size_max = asked->size_max < 0                 ? 0
-	                  : (size_t)asked->size_max < allowed ? (size_t)asked->size_max
-	                                                      : allowed;
+	fetch->size_max = asked->size_max < 0 ? 0 : MIN((size_t)asked->size_max, KAFKA_FETCH_SIZE_MAX);
 	fetch->turn = request->connection->fetch_turn;
 	fetch->done = 0;
 	gather(request);

@@ -32,11 +32,6 @@ bool listener_is_cut_off(const struct kafka *kafka)
 	return state.leader == 0 && state.voters_away > 0 && 2 * state.voters_away >= state.voters;
 }
 
-bool listener_is_full(const struct kafka *kafka)
-{
-	return kafka->request_size + kafka->answer_size >= KAFKA_MEMORY_SIZE;
-}
-
 const char *kafka_address(const struct kafka *kafka)
 {
 	return kafka->address;

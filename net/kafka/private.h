@@ -35,12 +35,14 @@
 #define KAFKA_SILENCE_MS 20000u            /* a client that takes no bytes for that long is gone */
 #define KAFKA_ARRIVAL_MS 60000u            /* from a request's first byte to its last */
 #define KAFKA_REQUEST_SIZE_MAX (16u << 20) /* bytes */
-#define KAFKA_SMALL_SIZE (32u << 10)       /* bytes of a request before login, and of one that never waits for memory */
+#define KAFKA_SMALL_SIZE (32u << 10) /* bytes of a request before login, and of one that may overdraw its budget */
+#define KAFKA_TINY_SIZE (1u << 10)   /* bytes of a request that never waits for memory */
+#define KAFKA_UNREAD_SIZE (8u << 20) /* bytes of all connections' `unread`; past it they read ahead no more */
 #define KAFKA_PIPELINE_COUNT 1024u         /* requests of a connection under way; past it, it is not read */
 #define KAFKA_PIPELINE_SIZE (8u << 20)     /* and their bytes */
-#define KAFKA_MEMORY_SIZE (256u << 20)     /* bytes of all requests and unsent answers; past it large ones wait */
 #define KAFKA_FETCH_SIZE_MAX (2u << 20)    /* bytes of records in an answer */
 #define KAFKA_FETCH_WAIT_MAX_MS 300000u    /* that a Fetch waits for records */
+#define KAFKA_FETCH_ROOM_MS 10000u         /* that it waits for memory before it is answered without records */
 #define KAFKA_DECOMPRESS_TICK_SIZE                                                                                     \
 	(16u << 20)            /* bytes; further batches wait for the next tick, so that Raft keeps its turns */
 #define KAFKA_DRAIN_MS 5000u   /* how long clients may take to read their answers at a stop */
@@ -61,7 +63,7 @@ struct kafka {
 	bool accept_again;
 	struct connection *connections; /* newest first */
 	size_t connection_count;
-	size_t request_size, answer_size; /* bytes that count towards KAFKA_MEMORY_SIZE */
+	size_t unread_size; /* bytes of memory */
 	uint64_t tell_ms;
 	unsigned tellings;
 	uint64_t warn_ms;                /* metadata.c: when brokers may be warned of again */
@@ -98,6 +100,11 @@ struct connection {
 	bool dropping;                /* further input is thrown away */
 	struct request *first, *last; /* under way */
 	size_t request_count, request_size;
+	struct service_share requests, answers; /* of those budgets */
+	uint64_t arrived_size;                  /* bytes in all */
+	size_t gathered_size;                   /* fetch.c: bytes of an answer that waits for the disk */
+	bool awaits_turn;                       /* fetch.c: its last request does, for its answer */
+	bool evicted;
 	uint32_t fetch_turn;   /* fetch.c: which partition comes first */
 	int16_t produce_error; /* produce.c: the last one that makes a client send a batch again, and when */
 	uint64_t produce_error_ms;
@@ -150,14 +157,14 @@ bool listener_stopping(const struct kafka *kafka);
 bool listener_leads(const struct kafka *kafka);
 /* Whether this member has no leader, and cannot reach a majority that would elect one. */
 bool listener_is_cut_off(const struct kafka *kafka);
-/* Whether requests and unsent answers have used up KAFKA_MEMORY_SIZE. */
-bool listener_is_full(const struct kafka *kafka);
 
 /* ---- conn.c ---- */
 
 void conn_accept(struct kafka *kafka);
 /* Has it take further input, and resume a request that is due, before the loop waits. */
 void conn_soon(struct connection *connection);
+/* Tells the budget what waits for its client. */
+void conn_count(struct connection *connection);
 /* Emits kafka_refused, unless there are too many of them. topic may be NULL. */
 void conn_tell(struct connection *connection, const char *topic, const char *reason);
 /* Closes it after what was answered so far, and drops its further input. Requests under way run on. With a reason it also

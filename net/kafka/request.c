@@ -16,9 +16,10 @@ SCHEMA(header, HEADER);
 
 static void count(struct request *request, size_t size)
 {
-	request->kafka->request_size += size - request->counted;
-	request->connection->request_size += size - request->counted;
+	struct connection *connection = request->connection;
+	connection->request_size += size - request->counted;
 	request->counted = size;
+	service_share_hold(&connection->requests, connection->request_size);
 }
 
 struct request *request_create(struct connection *connection, uint32_t size)
@@ -60,6 +61,9 @@ bool request_may_start(const struct request *request)
 	const struct connection *connection = request->connection;
 	const struct request *last = connection->last;
 	if (connection->channel != NULL && channel_busy(connection->channel))
+		return false;
+	/* Decoding can take many times its size. Requests that have started end this wait. */
+	if (request->size > KAFKA_TINY_SIZE && !service_share_fits(&connection->requests, SERVICE_OVERDRAFT_SIZE / 16))
 		return false;
 	return last == NULL || (last->proceeded && last->api->key == schema_load(request->bytes, 2));
 }
@@ -144,13 +148,19 @@ static void write_piece(void *arg, const void *data, size_t size)
 
 static void send_answer(const struct request *request, struct channel *channel)
 {
+	struct connection *connection = request->connection;
 	unsigned char head[8];
 	const size_t size = schema_encode(request->api->response, request->version, request->answer, NULL, NULL);
+	/* A Fetch has asked before it read. */
+	if (request->api != &fetch_api && !service_share_fits(&connection->answers, size)) {
+		conn_close(connection, OBSERVE_CROWDED, "there is no memory for an answer");
+		return;
+	}
 	schema_store(head, 4, (int64_t)size + 4);
 	schema_store(head + 4, 4, request->correlation);
 	channel_write(channel, head, sizeof head);
 	schema_encode(request->api->response, request->version, request->answer, write_piece, channel);
-	request->kafka->answer_size += size;
+	conn_count(connection);
 }
 
 void request_reply(struct request *request)

@@ -37,6 +37,14 @@ static inline size_t batch_size(const struct batch *batch)
 	return batch->records.data_size + batch->records.attributes_size;
 }
 
+/* Bytes that it has allocated. */
+static inline size_t batch_memory(const struct batch *batch)
+{
+	const struct service_builder *records = &batch->records;
+	return records->data.capacity + records->sizes.capacity + records->attributes.capacity +
+	       records->attribute_sizes.capacity;
+}
+
 /* What is wrong with a request; NULL: nothing. Static. */
 const char *batch_check(const Log__V1__ProduceRequest *request);
 /* Whether a request may be added to what is there, which is not empty. */

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 /* ---- Its life ---- */
 
@@ -41,7 +42,6 @@ void call_release(struct call *call)
 		return;
 	if (call->method != NULL)
 		call->method->finish(call);
-	pool_free(call->output, &rpc->pool);
 	free(call->message);
 	free(call->log.command);
 	pool_free(call, &rpc->pool);
@@ -70,9 +70,10 @@ static void set_deadline(struct call *call)
 /* Counts what its input holds, in the connection and in all. */
 static void count_input(struct call *call)
 {
-	call->connection->input_size += call->input.capacity - call->input_size;
-	call->rpc->input_size += call->input.capacity - call->input_size;
-	call->input_size = call->input.capacity;
+	const size_t size = call->done ? 0 : call->input.capacity + call->kept_size;
+	call->connection->input_size += size - call->input_size;
+	call->rpc->input_size += size - call->input_size;
+	call->input_size = size;
 }
 
 /* Nothing is taken in and waited for any more. */
@@ -94,8 +95,11 @@ void call_closed(struct call *call)
 		stop(call);
 	CHAIN_LEAVE(call, next, place);
 	connection->output_size -= call->output_end - call->output_begin;
+	connection->output_capacity -= call->output_capacity;
 	connection->call_count--;
 	call->connection = NULL;
+	pool_free(call->output, &call->rpc->pool);
+	call->output = NULL;
 	call_release(call);
 }
 
@@ -168,11 +172,10 @@ ssize_t call_send(nghttp2_session *session, int32_t stream, uint8_t *data, size_
 	if (call->output_begin < call->output_end)
 		return (ssize_t)size;
 	call->output_begin = call->output_end = 0;
-	if (call->output_capacity > FRAMING_IDLE_SIZE) {
-		pool_free(call->output, &call->rpc->pool);
-		call->output = NULL;
-		call->output_capacity = 0;
-	}
+	pool_free(call->output, &call->rpc->pool);
+	call->connection->output_capacity -= call->output_capacity;
+	call->output = NULL;
+	call->output_capacity = 0;
 	if (call->done) {
 		*flags |= NGHTTP2_DATA_FLAG_EOF | NGHTTP2_DATA_FLAG_NO_END_STREAM;
 		submit_status(call);
@@ -209,11 +212,12 @@ static unsigned char *extend(struct call *call, size_t size)
 		call->output_begin = 0;
 	}
 	if (call->output_end + size > call->output_capacity) {
-		size_t capacity = call->output_end + size + (call->output_end + size) / 2;
+		const size_t capacity = call->output_end + size + MIN(call->output_end + size, RPC_OUTPUT_SIZE / 4);
 		unsigned char *grown = pool_realloc(call->output, capacity, &call->rpc->pool);
 		if (grown == NULL)
 			return NULL;
 		call->output = grown;
+		call->connection->output_capacity += capacity - call->output_capacity;
 		call->output_capacity = capacity;
 	}
 	return call->output + call->output_end;
@@ -221,6 +225,8 @@ static unsigned char *extend(struct call *call, size_t size)
 
 unsigned char *call_reply_begin(struct call *call, size_t size)
 {
+	if (!call->done && !service_share_fits(&call->connection->share, size))
+		call_refuse(call, -EAGAIN, "too many bytes of answers wait here");
 	unsigned char *head = call->done ? NULL : extend(call, FRAMING_HEAD_SIZE + size);
 	if (head == NULL)
 		call_fail(call, -ENOMEM);
@@ -232,6 +238,9 @@ void call_reply_end(struct call *call, size_t size)
 	framing_head((uint32_t)size, call->output + call->output_end);
 	call->output_end += FRAMING_HEAD_SIZE + size;
 	call->connection->output_size += FRAMING_HEAD_SIZE + size;
+	call->connection->served_stream = call->stream;
+	if (size > SERVICE_SHARE_SMALL_SIZE)
+		connection_count(call->connection);
 	push(call);
 }
 
@@ -240,24 +249,6 @@ void call_reply(struct call *call, const ProtobufCMessage *message)
 	unsigned char *data = call_reply_begin(call, protobuf_c_message_get_packed_size(message));
 	if (data != NULL)
 		call_reply_end(call, protobuf_c_message_pack(message, data));
-}
-
-bool call_room(struct call *call)
-{
-	call->wants_room = call->connection->output_size >= RPC_OUTPUT_SIZE;
-	return !call->wants_room;
-}
-
-void calls_more(struct connection *connection)
-{
-	if (connection->output_size >= RPC_OUTPUT_SIZE / 2)
-		return;
-	for (struct call *call = connection->calls; call != NULL; call = call->next) {
-		if (!call->wants_room || call->done || call->method->more == NULL)
-			continue;
-		call->wants_room = false;
-		call->method->more(call);
-	}
 }
 
 void call_finish(struct call *call, enum status status, const char *message)
@@ -330,6 +321,8 @@ void call_begin(struct call *call)
 		call_refuse(call, -EINVAL, "the grpc-timeout is malformed");
 	} else if (rpc_stopping(call->rpc)) {
 		call_fail(call, -ESHUTDOWN);
+	} else if (call->rpc->call_count > RPC_CALLS_MAX && call->connection->call_count > RPC_CALLS_SURE) {
+		call_refuse(call, -EAGAIN, "too many calls are under way here");
 	} else if (is_ours(call)) {
 		call->method = method;
 		if (!allow_call(call))
@@ -430,7 +423,8 @@ void call_data(struct call *call, const void *data, size_t size)
 		call_fail(call, -ENOMEM);
 	if (!call->done)
 		count_input(call);
-	if (rpc->input_size > RPC_INPUT_SIZE_MAX || call->connection->input_size > RPC_CONNECTION_INPUT_SIZE_MAX)
+	if (rpc->input_size + rpc->call_count * RPC_CALL_SIZE > RPC_INPUT_SIZE_MAX ||
+	    call->connection->input_size > RPC_CONNECTION_INPUT_SIZE_MAX)
 		call_finish(call, STATUS_RESOURCE_EXHAUSTED, "too many bytes of messages wait here");
 	if (!call->done && !call->paused)
 		take_messages(call);

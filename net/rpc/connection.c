@@ -28,7 +28,10 @@ static void send_all(struct connection *connection)
 		return;
 	if (framing_send(connection->session, connection->channel) != 0)
 		leave(connection);
+	connection_count(connection);
 	calls_more(connection);
+	service_share_decline(&connection->share);
+	connection_count(connection);
 	if (!nghttp2_session_want_read(connection->session) && !nghttp2_session_want_write(connection->session))
 		leave(connection);
 	if (connection->leaving && channel_backlog(connection->channel) == 0)
@@ -47,6 +50,43 @@ void connection_check(struct connection *connection, int result)
 	leave(connection);
 	connection_soon(connection);
 }
+
+/* ---- Memory ---- */
+
+void connection_count(struct connection *connection)
+{
+	struct channel *channel = connection->channel;
+	service_share_hold(&connection->share,
+	                   connection->output_capacity + channel_memory(channel, connection->output_size));
+	service_share_moved(&connection->share, channel_sent(channel));
+	const bool throttled = service_share_is_overdrawn(&connection->share);
+	if (connection->throttled && !throttled)
+		connection_soon(connection);
+	connection->throttled = throttled;
+	channel_throttle(channel, throttled);
+}
+
+static void on_flushed(void *arg)
+{
+	connection_count(arg);
+}
+
+static void on_turn(void *arg)
+{
+	connection_soon(arg);
+}
+
+static bool on_evicted(void *arg)
+{
+	struct connection *connection = arg;
+	if (connection->output_size == 0 && channel_backlog(connection->channel) == 0)
+		return false;
+	connection->evicted = true;
+	connection_soon(connection);
+	return true;
+}
+
+static const struct service_share_ops share_ops = {.wake = on_turn, .evict = on_evicted};
 
 /* ---- Limits ---- */
 
@@ -173,7 +213,13 @@ static void on_bytes(void *arg, const void *data, size_t size)
 
 static void on_soon(void *arg)
 {
-	send_all(arg);
+	struct connection *connection = arg;
+	if (!connection->evicted) {
+		send_all(connection);
+		return;
+	}
+	tell(connection, OBSERVE_CROWDED, SERVICE_EVICTED);
+	connection_destroy(connection);
 }
 
 static void on_over(void *arg, int status, const char *sentence)
@@ -184,8 +230,12 @@ static void on_over(void *arg, int status, const char *sentence)
 	connection_destroy(connection);
 }
 
-static const struct channel_ops channel_ops = {
-	.opened = on_opened, .bytes = on_bytes, .soon = on_soon, .drained = on_soon, .closed = on_over};
+static const struct channel_ops channel_ops = {.opened = on_opened,
+                                               .bytes = on_bytes,
+                                               .soon = on_soon,
+                                               .drained = on_soon,
+                                               .flushed = on_flushed,
+                                               .closed = on_over};
 
 /* ---- Its life ---- */
 
@@ -216,6 +266,7 @@ void connection_accept(struct rpc *rpc, uv_stream_t *listener)
 		return;
 	}
 	connection->rpc = rpc;
+	service_share_init(&connection->share, rpc->service, SERVICE_ANSWERS, &share_ops, connection);
 	connection->since_ms = connection->used_ms = connection->allowed_ms = rpc_now(rpc);
 	channel_address(connection->channel, connection->from);
 	CHAIN_JOIN(rpc->connections, connection, next, place);
@@ -240,6 +291,7 @@ void connection_destroy(struct connection *connection)
 	CHAIN_LEAVE(connection, next, place);
 	observe_connections(OBSERVE_GRPC, --rpc->connection_count);
 	rpc->stranger_count -= connection->greeted ? 0 : 1;
+	service_share_finish(&connection->share);
 	nghttp2_session_del(connection->session);
 	channel_destroy(connection->channel);
 	free(connection);
@@ -295,6 +347,9 @@ void connections_tick(struct rpc *rpc, uint64_t now_ms)
 	for (struct connection *connection = rpc->connections, *next; connection != NULL; connection = next) {
 		next = connection->next;
 		allow_again(connection, now_ms);
+		if (connection->throttled)
+			connection_count(connection);
 		tick(connection, now_ms);
 	}
+	service_budget_look(rpc->service, SERVICE_ANSWERS, now_ms);
 }

@@ -32,8 +32,11 @@ void consume_stop(struct call *call)
 	struct consume *consume = call->state;
 	if (consume != NULL && consume->watching)
 		service_unwatch(call->rpc->service, &consume->watch);
-	if (consume != NULL)
-		consume->watching = false;
+	if (consume == NULL)
+		return;
+	consume->watching = false;
+	if (call->done)
+		consume->cursor.share = NULL; /* a fetch may outlive the connection */
 }
 
 /* ---- The end of the log, as the leader knows it ---- */
@@ -126,7 +129,8 @@ void consume_start(struct call *call, uint64_t offset)
 	                                          .range_size = RANGE_SIZE,
 	                                          .offset = offset,
 	                                          .cb = on_fetched,
-	                                          .arg = call};
+	                                          .arg = call,
+	                                          .share = &call->connection->share};
 }
 
 void consume_serve(struct call *call)
@@ -137,12 +141,16 @@ void consume_serve(struct call *call)
 		if (rc == SERVICE_PENDING) {
 			consume->waits = true;
 			call_keep(call);
+		} else if (rc == SERVICE_CURSOR_NO_ROOM) {
+			call->wants_room = true;
+			break;
 		} else if (rc < 0 && !recover(call, rc)) {
 			break;
 		}
 		/* A range is sent whole, so that a call that waits for room keeps no buffer. */
 		while (consume->credit > 0 && service_cursor_peek(&consume->cursor, 0) == SERVICE_DONE)
 			give(call);
+		connection_count(call->connection);
 	}
 	service_cursor_drop(&consume->cursor);
 }

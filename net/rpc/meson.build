@@ -3,7 +3,7 @@ described = custom_target('described', input: ['descriptors.py', descriptors], o
   command: [find_program('python3'), '-B', '@INPUT0@', '@INPUT1@', '@OUTPUT@'])
 rpc_lib = static_library('rpc', described, 'arena.c', 'batch.c', 'call.c', 'changes.c', 'command.c', 'connection.c',
   'consume.c', 'health.c', 'hold.c', 'http2.c', 'list.c', 'listener.c', 'lookup.c', 'methods.c', 'produce.c', 'range.c', 'read.c', 'record.c',
-  'reflect.c', 'pool.c', 'request.c', 'servers.c', 'settings.c', 'status.c', 'subscribe.c', 'watch.c', 'work.c',
+  'reflect.c', 'pool.c', 'request.c', 'room.c', 'servers.c', 'settings.c', 'status.c', 'subscribe.c', 'watch.c', 'work.c',
   include_directories: root, implicit_include_directories: false,
   dependencies: [error_dep, service_dep, gate_dep, auth_dep, observe_dep, trace_dep, proto_dep, tls_dep, channel_dep, nghttp2_dep,
     dependency('libuv')])

@@ -33,6 +33,9 @@
 #define RPC_CONNECTION_WINDOW_SIZE (4u << 20)
 #define RPC_INPUT_SIZE_MAX (128u << 20) /* bytes of all messages that are not there in whole, or wait */
 #define RPC_CONNECTION_INPUT_SIZE_MAX (16u << 20)
+#define RPC_CALL_SIZE (4u << 10) /* bytes of those that a call itself counts for */
+#define RPC_CALLS_MAX 24576u     /* past it calls are refused, except on connections that have no more than */
+#define RPC_CALLS_SURE 2u
 #define RPC_OUTPUT_SIZE (256u << 10) /* with that many bytes waiting for its client no more is made for a connection */
 #define RPC_RESETS_MAX 1000u         /* calls that end in an error of HTTP/2, such as a client's reset, at once; */
 #define RPC_RESETS_PER_S 50u         /* and so many more each second. Past it the connection is closed */
@@ -147,6 +150,11 @@ struct connection {
 	struct call *calls;
 	size_t call_count;
 	size_t input_size, output_size;
+	size_t output_capacity;     /* of all its calls */
+	struct service_share share; /* of the answers' budget */
+	bool throttled;             /* that is overdrawn */
+	bool evicted;               /* from it */
+	int32_t served_stream;      /* that was given a message last */
 	struct allowance resets, chatter;
 	int32_t last_stream;    /* that the client has begun */
 	int32_t refused_stream; /* the last one that was a call too many */
@@ -157,6 +165,8 @@ struct connection {
 };
 
 void connection_accept(struct rpc *rpc, uv_stream_t *listener);
+/* Tells the budget what waits for its client. */
+void connection_count(struct connection *connection);
 /* Something is to be sent. */
 void connection_soon(struct connection *connection);
 /* Takes the result of handing nghttp2 a frame. One that it had no memory for ends the connection, or the client would wait
@@ -244,6 +254,7 @@ struct call {
 	uint64_t deadline_ms;
 	struct framing input;
 	size_t input_size; /* as it is counted */
+	size_t kept_size;  /* bytes of messages that the method keeps, which count as input */
 	size_t unconsumed; /* bytes that the client's window does not have back */
 	bool paused;       /* messages wait in input */
 	bool ended;        /* the client has sent all */
@@ -279,6 +290,9 @@ void call_release(struct call *call);
  * is called later. */
 void call_reply(struct call *call, const ProtobufCMessage *message);
 bool call_room(struct call *call);
+/* Asks the answers' budget before a read, and after one that was pending. After false method->more is called later. */
+bool call_may_read(struct call *call);
+bool call_may_keep(struct call *call);
 /* The same for a message that the caller encodes: gives room for it, or NULL if the call is done; and sends so many bytes of that. */
 unsigned char *call_reply_begin(struct call *call, size_t size);
 void call_reply_end(struct call *call, size_t size);

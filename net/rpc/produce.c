@@ -301,9 +301,15 @@ static bool message(struct call *call, const void *data, size_t size)
 	return rc == 0 || refuse(call, rc, NULL);
 }
 
+/* Counts the batch as input. An empty one keeps its memory for the next records, unless that is short. */
 static void gap(struct call *call)
 {
+	struct produce *produce = call->state;
 	append(call);
+	if (batch_count(&produce->batch) == 0 && (call->rpc->input_size > RPC_INPUT_SIZE_MAX / 8 ||
+	                                          call->connection->input_size > RPC_CONNECTION_INPUT_SIZE_MAX / 4))
+		batch_finish(&produce->batch);
+	call->kept_size = batch_memory(&produce->batch);
 }
 
 static void ended(struct call *call)
@@ -336,9 +342,11 @@ static void drain(struct call *call)
 /* Of a record that is under way nobody knows what becomes of it. */
 static void stop(struct call *call)
 {
-	const struct produce *produce = call->state;
+	struct produce *produce = call->state;
 	if (call->status != STATUS_OK && call->outcome == NULL)
 		call->outcome = produce != NULL && produce->first != NULL ? "unknown" : "refused";
+	if (produce != NULL)
+		batch_finish(&produce->batch); /* it is not counted any more */
 }
 
 static int begin(struct call *call)

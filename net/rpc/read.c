@@ -107,15 +107,17 @@ static void give(struct call *call)
 	call_finish(call, STATUS_OK, NULL);
 }
 
-/* A read is answered. Where there is no room for it any more, it is made again later. */
-static void take(struct call *call, int status)
+/* A read is answered. Where there is no room for it any more, it is to be made again: true. */
+static bool take(struct call *call, int status)
 {
 	if (call->done)
-		return;
+		return false;
+	const bool kept = call_may_keep(call);
 	if (status != 0)
 		call_fail(call, status);
-	else if (call_room(call))
+	else if (kept)
 		give(call);
+	return !call->done;
 }
 
 static void on_read(struct service_read *asked, void *arg)
@@ -123,15 +125,17 @@ static void on_read(struct service_read *asked, void *arg)
 	struct call *call = arg;
 	struct read *read = call->state;
 	read->waits = false;
-	take(call, asked->status);
+	const bool again = take(call, asked->status);
 	service_read_end(call->rpc->service, asked);
+	if (again)
+		serve(call);
 	call_release(call);
 }
 
 static void serve(struct call *call)
 {
 	struct read *read = call->state;
-	if (call->done || read->waits || !is_here(call) || !call_room(call))
+	if (call->done || read->waits || !is_here(call) || !call_may_read(call))
 		return;
 	leave(call);
 	int rc = service_read(call->rpc->service, &read->read, on_read, call);

@@ -159,7 +159,8 @@ static void send_records(struct call *call)
 		const int rc = service_cursor_peek(&work->cursor, work->unsent_count);
 		if (rc == SERVICE_PENDING && !waited)
 			call_keep(call);
-		if (rc == SERVICE_PENDING)
+		call->wants_room |= rc == SERVICE_CURSOR_NO_ROOM;
+		if (rc == SERVICE_PENDING || rc == SERVICE_CURSOR_NO_ROOM)
 			break;
 		if (rc == SERVICE_DONE)
 			send_record(work->unsent);
@@ -167,6 +168,7 @@ static void send_records(struct call *call)
 			take_again(work->unsent);
 		else
 			call_fail(call, rc);
+		connection_count(call->connection);
 	}
 	service_cursor_drop(&work->cursor);
 }
@@ -328,7 +330,8 @@ static bool start(struct call *call, const Log__V1__WorkRequest *request)
 	                                       .log = call->log.id,
 	                                       .range_size = RANGE_SIZE,
 	                                       .cb = on_fetched,
-	                                       .arg = call};
+	                                       .arg = call,
+	                                       .share = &call->connection->share};
 	gate_worker(&call->caller, 0, &work->worker);
 	call_wait(call, &call->rpc->working);
 	return true;
@@ -422,6 +425,8 @@ static void stop(struct call *call)
 		next = job->next;
 		end(job, SERVICE_TAKE_STAY);
 	}
+	if (work != NULL)
+		work->cursor.share = NULL; /* a fetch may outlive the connection */
 }
 
 static void finish(struct call *call)

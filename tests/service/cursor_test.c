@@ -186,6 +186,33 @@ static void a_time_says_where_to_begin(void **state)
 	assert_at(42);
 }
 
+static void a_fetch_waits_for_a_turn_and_is_small_then(void **state)
+{
+	static const struct service_share_ops ops = {.wake = on_fetched};
+	struct service_share own, other;
+	service_share_init(&own, &fake.service, SERVICE_ANSWERS, &ops, NULL);
+	service_share_init(&other, &fake.service, SERVICE_ANSWERS, &ops, NULL);
+	cursor.share = &own;
+	cursor.range_size = SERVICE_READ_SIZE_MAX;
+	fake.late = true;
+	assert_int_equal(service_cursor_peek(&cursor, UINT64_MAX), SERVICE_PENDING);
+	service_share_hold(&other, SERVICE_ANSWERS_SIZE);
+	fake.waiting->cb(fake.waiting, fake.waiting->arg);
+	assert_int_equal(fake.borrowed, 0);
+	assert_int_equal(service_cursor_peek(&cursor, UINT64_MAX), SERVICE_CURSOR_NO_ROOM);
+	assert_int_equal(fake.reads, 1);
+	service_share_hold(&other, SERVICE_ANSWERS_SIZE - SERVICE_TURN_SIZE);
+	assert_int_equal(fake.called, 2);
+	fake.late = false;
+	fake.damaged = 1; /* the turn lasts for the second try */
+	assert_int_equal(service_cursor_peek(&cursor, UINT64_MAX), SERVICE_DONE);
+	assert_at(0);
+	service_share_hold(&own, 0);
+	cursor.offset = 2;
+	assert_int_equal(service_cursor_peek(&cursor, UINT64_MAX), SERVICE_DONE);
+	assert_int_equal(cursor.read.size, SERVICE_TURN_READ_SIZE);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -196,6 +223,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(a_trim_is_reported_and_can_be_skipped, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(a_cursor_may_be_moved_while_it_waits, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(a_time_says_where_to_begin, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(a_fetch_waits_for_a_turn_and_is_small_then, set_up, tear_down),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

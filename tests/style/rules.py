@@ -72,8 +72,8 @@ SECOND_DOORS = {
         "base/channel": "framing local",
         "client": "keeper",
         "log": "crc disk scrub space views",
-        "service": "append attribute_text attributes command cursor errors flags health logs queue read reader_text "
-                   "readers refresh",
+        "service": "append attribute_text attributes budget command cursor errors flags health logs queue read "
+                   "reader_text readers refresh",
     }.items()
     for part in parts.split()
 }

@@ -1,0 +1,48 @@
+/* room: whether a call may make more for its client, and whose turn it is when there is room again. */
+#include "net/rpc/private.h"
+
+static size_t output_size_max(const struct connection *connection)
+{
+	return connection->throttled ? CHANNEL_THROTTLED_SIZE : RPC_OUTPUT_SIZE;
+}
+
+bool call_room(struct call *call)
+{
+	const bool room = call->connection->output_size < output_size_max(call->connection);
+	call->wants_room |= !room;
+	return room;
+}
+
+bool call_may_read(struct call *call)
+{
+	const bool may = call_room(call) && service_share_ask(&call->connection->share, SERVICE_TURN_SIZE);
+	call->wants_room |= !may;
+	return may;
+}
+
+bool call_may_keep(struct call *call)
+{
+	return service_share_keep(&call->connection->share) && call_room(call);
+}
+
+/* Tells the calls with streams from first to last. */
+static void tell_more(struct connection *connection, int32_t first, int32_t last)
+{
+	for (struct call *call = connection->calls; call != NULL; call = call->next) {
+		if (call->stream < first || call->stream > last || !call->wants_room || call->done ||
+		    call->method->more == NULL)
+			continue;
+		call->wants_room = false;
+		call->method->more(call);
+	}
+}
+
+void calls_more(struct connection *connection)
+{
+	const int32_t served = connection->served_stream;
+	if (connection->output_size >= output_size_max(connection) / 2)
+		return;
+	/* The list has the highest stream first, so this goes round. */
+	tell_more(connection, 0, served - 1);
+	tell_more(connection, served, INT32_MAX);
+}

@@ -1,0 +1,236 @@
+#include "service/budget.h"
+
+#include "service/service.h"
+
+#include <assert.h>
+#include <sys/param.h>
+
+#define LOOK_MS 100u /* between two looks, at least */
+#define STEP_MS                                                                                                        \
+	600u /* by which one look moves the clock, at most: clients are not to blame for a loop that stood still */
+
+void service_share_init(struct service_share *share, struct service *service, enum service_budget_kind kind,
+                        const struct service_share_ops *ops, void *arg)
+{
+	static const size_t sizes[] = {[SERVICE_ANSWERS] = SERVICE_ANSWERS_SIZE,
+	                               [SERVICE_REQUESTS] = SERVICE_REQUESTS_SIZE,
+	                               [SERVICE_COPIES] = SERVICE_COPIES_SIZE};
+	struct service_budget *budget = &service->budgets[kind];
+	if (budget->holders.tqh_last == NULL) {
+		*budget = (struct service_budget){.kind = kind,
+		                                  .size_max = budget->size_max != 0 ? budget->size_max : sizes[kind]};
+		TAILQ_INIT(&budget->holders);
+		TAILQ_INIT(&budget->queue);
+	}
+	*share = (struct service_share){.budget = budget, .ops = ops, .arg = arg};
+}
+
+/* ---- Counting ---- */
+
+static void count(struct service_share *share, size_t size, size_t turn_size)
+{
+	struct service_budget *budget = share->budget;
+	const bool listed = size + turn_size > 0;
+	assert(budget->size >= share->size + share->turn_size);
+	budget->size += size + turn_size - share->size - share->turn_size;
+	share->size = size;
+	share->turn_size = turn_size;
+	if (listed && !share->listed) {
+		TAILQ_INSERT_TAIL(&budget->holders, share, holder);
+		share->moved_ms = budget->clock_ms;
+	} else if (!listed && share->listed) {
+		TAILQ_REMOVE(&budget->holders, share, holder);
+	}
+	share->listed = listed;
+}
+
+static void touch(struct service_share *share)
+{
+	if (!share->listed)
+		return;
+	TAILQ_REMOVE(&share->budget->holders, share, holder);
+	TAILQ_INSERT_TAIL(&share->budget->holders, share, holder);
+	share->moved_ms = share->budget->clock_ms;
+}
+
+static size_t plenty_size(const struct service_budget *budget)
+{
+	return budget->size_max / 4 * 3;
+}
+
+static bool is_plentiful(const struct service_budget *budget)
+{
+	return TAILQ_EMPTY(&budget->queue) && budget->size < plenty_size(budget);
+}
+
+/* ---- Turns ---- */
+
+static void stop_waiting(struct service_share *share)
+{
+	if (share->wait == SHARE_QUEUED) {
+		TAILQ_REMOVE(&share->budget->queue, share, waiter);
+		share->budget->queue_size -= share->wanted_size;
+	}
+	share->wait = SHARE_IDLE;
+}
+
+/* Queues a share that waits, once its last turn is over and it holds next to nothing. */
+static void enqueue_if_drained(struct service_share *share)
+{
+	struct service_budget *budget = share->budget;
+	if (share->wait != SHARE_DRAINING || share->turn != TURN_NONE ||
+	    (share->size > SERVICE_SHARE_SMALL_SIZE && !is_plentiful(budget)))
+		return;
+	if (TAILQ_EMPTY(&budget->queue))
+		budget->turn_ms = budget->clock_ms;
+	TAILQ_INSERT_TAIL(&budget->queue, share, waiter);
+	budget->queue_size += share->wanted_size;
+	share->wait = SHARE_QUEUED;
+}
+
+static void end_turn(struct service_share *share)
+{
+	share->turn = TURN_NONE;
+	count(share, share->size, 0);
+}
+
+/* Gives out the turns that there is room for. The share that is asking needs no waking. */
+static void give_turns(struct service_budget *budget, const struct service_share *asking)
+{
+	for (struct service_share *share; (share = TAILQ_FIRST(&budget->queue)) != NULL;) {
+		if (budget->size + share->wanted_size > budget->size_max)
+			return;
+		stop_waiting(share);
+		count(share, share->size, share->wanted_size);
+		touch(share);
+		share->turn = TURN_GIVEN;
+		share->turn_ms = budget->turn_ms = budget->clock_ms;
+		if (share != asking)
+			share->ops->wake(share->arg);
+	}
+}
+
+bool service_share_ask(struct service_share *share, size_t size)
+{
+	struct service_budget *budget = share->budget;
+	if (share->turn != TURN_GIVEN && is_plentiful(budget) && budget->size + size <= budget->size_max)
+		return true;
+	if (share->turn != TURN_GIVEN && share->wait == SHARE_IDLE) {
+		share->wait = SHARE_DRAINING;
+		share->wanted_size = MIN(size, budget->size_max);
+		enqueue_if_drained(share);
+		give_turns(budget, share);
+	}
+	budget->demanded = true;
+	if (share->turn != TURN_GIVEN)
+		return false;
+	share->turn = TURN_READING;
+	return true;
+}
+
+bool service_share_keep(struct service_share *share)
+{
+	if (share->turn == TURN_READING)
+		share->turn = TURN_USED;
+	return share->turn == TURN_USED || is_plentiful(share->budget);
+}
+
+void service_share_decline(struct service_share *share)
+{
+	if (share->turn != TURN_GIVEN)
+		return;
+	end_turn(share);
+	give_turns(share->budget, NULL);
+}
+
+void service_share_finish(struct service_share *share)
+{
+	if (share->budget == NULL)
+		return;
+	stop_waiting(share);
+	share->turn = TURN_NONE;
+	count(share, 0, 0);
+	give_turns(share->budget, NULL);
+}
+
+bool service_share_has_turn(const struct service_share *share)
+{
+	return share->turn != TURN_NONE;
+}
+
+bool service_share_fits(const struct service_share *share, size_t size)
+{
+	const struct service_budget *budget = share->budget;
+	return size <= SERVICE_SHARE_SMALL_SIZE || share->turn == TURN_USED ||
+	       budget->size + size <= budget->size_max + SERVICE_OVERDRAFT_SIZE;
+}
+
+bool service_share_is_overdrawn(const struct service_share *share)
+{
+	return share->budget->size > share->budget->size_max;
+}
+
+/* ---- Evicting ---- */
+
+/* Evicts shares that have not moved for still_ms, until the budget will hold no more than size_max. */
+static void evict(struct service_budget *budget, uint64_t still_ms, size_t size_max, const struct service_share *spared)
+{
+	const size_t harmless_size = budget->kind == SERVICE_COPIES ? 0 : SERVICE_SHARE_SMALL_SIZE;
+	size_t size = budget->size;
+	for (struct service_share *share = TAILQ_FIRST(&budget->holders), *next;
+	     share != NULL && size > size_max && budget->clock_ms - share->moved_ms >= still_ms; share = next) {
+		const size_t held = share->size;
+		next = TAILQ_NEXT(share, holder);
+		if (share != spared && held > harmless_size && share->ops->evict(share->arg)) {
+			size -= MIN(held, size);
+			budget->evictions++;
+		}
+	}
+}
+
+void service_share_hold(struct service_share *share, size_t size)
+{
+	struct service_budget *budget = share->budget;
+	const bool grows = size > share->size;
+	count(share, size, share->turn_size);
+	if (share->turn == TURN_USED)
+		end_turn(share);
+	if (budget->kind != SERVICE_COPIES) {
+		enqueue_if_drained(share);
+		give_turns(budget, NULL);
+		return;
+	}
+	touch(share);
+	if (grows)
+		evict(budget, 0, budget->size_max, share);
+}
+
+void service_share_moved(struct service_share *share, uint64_t total)
+{
+	if (total - share->moved < SERVICE_MOVE_SIZE)
+		return;
+	share->moved = total;
+	touch(share);
+}
+
+void service_budget_look(struct service *service, enum service_budget_kind kind, uint64_t now_ms)
+{
+	struct service_budget *budget = &service->budgets[kind];
+	if (budget->size == 0 || now_ms < budget->looked_ms + LOOK_MS)
+		return;
+	budget->clock_ms += MIN(now_ms - budget->looked_ms, STEP_MS);
+	budget->looked_ms = now_ms;
+	for (struct service_share *share = TAILQ_FIRST(&budget->holders), *next; share != NULL; share = next) {
+		next = TAILQ_NEXT(share, holder);
+		if (share->turn != TURN_NONE && budget->clock_ms - share->turn_ms > SERVICE_TURN_MS)
+			end_turn(share);
+		enqueue_if_drained(share);
+		budget->demanded = budget->demanded || share->wait == SHARE_DRAINING;
+	}
+	give_turns(budget, NULL);
+	if (!TAILQ_EMPTY(&budget->queue) && budget->clock_ms - budget->turn_ms >= SERVICE_JAM_MS)
+		evict(budget, SERVICE_JAM_MS, budget->size_max - MIN(budget->queue_size, budget->size_max), NULL);
+	else if (budget->demanded)
+		evict(budget, SERVICE_STALL_MS, plenty_size(budget) - 1, NULL);
+	budget->demanded = false;
+}
