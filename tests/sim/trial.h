@@ -6,6 +6,7 @@
 
 #include "tests/sim/faults.h"
 #include "tests/sim/net.h"
+#include "tests/sim/worker.h"
 
 struct check_append;
 struct node;
@@ -14,7 +15,9 @@ struct sim;
 #define TRIAL_KEY "trial" /* of the setting that its commands change */
 
 /* How the space of a full disk is freed. */
-enum trial_way { TRIAL_BY_TRIM, TRIAL_BY_RETENTION, TRIAL_BY_READER };
+enum trial_way { TRIAL_BY_TRIM, TRIAL_BY_RETENTION, TRIAL_BY_READER, TRIAL_BY_WORKERS };
+
+#define TRIAL_WORKERS 4u
 
 struct trial_space {
 	bool filling;
@@ -23,6 +26,10 @@ struct trial_space {
 	uint32_t log, reader;        /* that fills the disks; that holds its retention back, or 0 */
 	struct check_append *append; /* the last one to it */
 	unsigned refusals;
+	bool late;       /* the reader is created when the disks are full */
+	unsigned poison; /* workers fail at every so-manyth record, from the first one on */
+	struct service_delivery delivery;
+	struct worker workers[TRIAL_WORKERS];
 };
 
 struct trial {

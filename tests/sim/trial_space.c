@@ -1,5 +1,6 @@
 /* The first half of the trial `tight`: one log fills all disks, among the records of a quiet one. Somebody else may take the last
- * bytes. Then users free the space in one of the ways that there are, which must succeed. trial.c sees to it that appends go on. */
+ * bytes. Then users free the space in one of the ways that there are, which must succeed, also for a reader that starts only then, and
+ * for workers that meet poison records. trial.c sees to it that appends go on. */
 #include <errno.h>
 #include <inttypes.h>
 #include <string.h>
@@ -29,6 +30,76 @@ static bool retain(struct sim *sim, uint64_t bytes)
 	             (struct service_command){.kind = SERVICE_RETAIN, .bytes = bytes});
 }
 
+/* ---- Workers ---- */
+
+static void work(void *arg, uint64_t token);
+
+static void on_take(struct service_take *take, void *arg)
+{
+	struct worker *worker = arg;
+	if (node_mute(worker->node))
+		return;
+	check_take(worker);
+	world_after(&worker->sim->world, WORLD_MS, work, worker, 0);
+}
+
+static void end_take(struct worker *worker, enum service_take_end how)
+{
+	struct node *node = worker_asks(worker) ? worker->node : NULL;
+	worker->node = NULL;
+	if (node == NULL)
+		return;
+	service_take_end(node->service, &worker->take, how);
+	node_after(node);
+}
+
+static void ask(struct worker *worker)
+{
+	struct sim *sim = worker->sim;
+	struct node *node = trial_any_member(sim);
+	if (node == NULL || node_asleep(node))
+		return;
+	worker->take = (struct service_take){.reader = sim->trial.space.reader,
+	                                     .token = dice_next(&sim->world.dice) | 1};
+	worker->life = node->life;
+	worker->asked_us = sim->world.now_us;
+	if (service_take(node->service, &worker->take, on_take, worker) == 0)
+		worker->node = node;
+	node_after(node);
+}
+
+static void work(void *arg, uint64_t token)
+{
+	struct worker *worker = arg;
+	const struct trial_space *space = &worker->sim->trial.space;
+	const enum service_take_state state = worker_asks(worker) ? worker->take.state : SERVICE_TAKE_OVER;
+	if (!space->filling || (worker_asks(worker) && node_asleep(worker->node)))
+		return;
+	if (state == SERVICE_TAKE_IN_HAND && worker->take.offset % space->poison != 0) {
+		check_worked(worker);
+		service_take_ok(worker->node->service, &worker->take);
+		node_after(worker->node);
+	} else if (state == SERVICE_TAKE_IN_HAND || state == SERVICE_TAKE_OVER) {
+		end_take(worker, SERVICE_TAKE_FAILED);
+		ask(worker);
+	}
+}
+
+/* Once the space is freed they leave. So does one that waits at a member which has fallen behind. */
+static bool drain(struct sim *sim, bool freed)
+{
+	struct trial_space *space = &sim->trial.space;
+	for (unsigned i = 0; i < TRIAL_WORKERS; i++) {
+		struct worker *worker = &space->workers[i];
+		worker->sim = sim;
+		if (freed || (space->ticks % AGAIN_TICKS == 0 && worker->take.state == SERVICE_TAKE_WAITING))
+			end_take(worker, SERVICE_TAKE_UNSEEN);
+		if (!freed)
+			work(worker, 0);
+	}
+	return freed;
+}
+
 /* ---- The stages; each returns whether it is over ---- */
 
 static bool create_log(struct sim *sim)
@@ -40,13 +111,18 @@ static bool create_log(struct sim *sim)
 	             (struct service_command){.kind = SERVICE_CREATE_LOG, .name = FILLER});
 }
 
+static bool has_reader(const struct trial_space *space)
+{
+	return space->way >= TRIAL_BY_READER && !space->late;
+}
+
 static bool create_reader(struct sim *sim)
 {
 	struct trial_space *space = &sim->trial.space;
 	for (uint32_t id = 1; id < CHECK_READERS_MAX; id++)
 		if (check_reader_exists(sim, id) && sim->check.readers[id].log == space->log)
 			space->reader = id;
-	return until(sim, space->way != TRIAL_BY_READER || space->reader != 0,
+	return until(sim, !has_reader(space) || space->reader != 0,
 	             (struct service_command){.kind = SERVICE_CREATE_READER, .name = FILLER});
 }
 
@@ -59,7 +135,20 @@ static bool keep(struct sim *sim)
 
 static bool set_retention(struct sim *sim)
 {
-	return retain(sim, sim->trial.space.way == TRIAL_BY_READER ? KEPT_SIZE : 0);
+	return retain(sim, has_reader(&sim->trial.space) ? KEPT_SIZE : 0);
+}
+
+/* Dead letters go to the default log. */
+static bool set_delivery(struct sim *sim)
+{
+	const struct trial_space *space = &sim->trial.space;
+	struct check_reader *reader = &sim->check.readers[space->reader];
+	if (space->way != TRIAL_BY_WORKERS || space->late)
+		return true;
+	reader->unordered = space->delivery.in_flight > 1;
+	return until(sim, reader->delivery.attempts != 0,
+	             (struct service_command){
+			     .kind = SERVICE_DELIVERY, .reader = space->reader, .delivery = space->delivery});
 }
 
 /* Often one disk is smaller than the others. */
@@ -104,6 +193,12 @@ static bool stay_full(struct sim *sim)
 	return sim->trial.space.ticks >= sim->trial.space.full_ticks;
 }
 
+static bool stop_being_late(struct sim *sim)
+{
+	sim->trial.space.late = false;
+	return true;
+}
+
 static bool free_space(struct sim *sim)
 {
 	const struct trial_space *space = &sim->trial.space;
@@ -113,6 +208,8 @@ static bool free_space(struct sim *sim)
 	struct holder *holder = &sim->holders[0];
 	if (space->way == TRIAL_BY_RETENTION)
 		return retain(sim, KEPT_SIZE) && (freed || !sim->many);
+	if (space->way == TRIAL_BY_WORKERS)
+		return drain(sim, freed);
 	if (space->way != TRIAL_BY_READER)
 		return until(sim, freed, (struct service_command){.kind = SERVICE_TRIM, .offset = log->next_offset});
 	/* A full member may have fallen behind: the process goes to one that has not. */
@@ -123,6 +220,18 @@ static bool free_space(struct sim *sim)
 	return freed;
 }
 
+/* Up to half of what filled the disks has only moved there. */
+static bool trim_dead_letters(struct sim *sim)
+{
+	struct trial_space *space = &sim->trial.space;
+	const struct check_log *log = &sim->check.logs[SERVICE_DEFAULT_LOG];
+	if (space->way != TRIAL_BY_WORKERS)
+		return true;
+	space->log = SERVICE_DEFAULT_LOG;
+	return until(sim, log->stream_size - check_position(log, log->first_offset) < sim->segment_size / 2,
+	             (struct service_command){.kind = SERVICE_TRIM, .offset = log->next_offset});
+}
+
 static const struct {
 	bool (*run)(struct sim *sim);
 	const char *failure;
@@ -131,21 +240,35 @@ static const struct {
 	{create_reader, "no reader is created"},
 	{keep, "keep is not set"},
 	{set_retention, "no retention is set"},
+	{set_delivery, "no delivery is set"},
 	{limit, ""},
 	{fill, "appends to full disks are not refused"},
 	{take_the_rest, ""},
 	{stay_full, ""},
+	{stop_being_late, ""},
+	{create_reader, "no reader is created on full disks"},
+	{keep, "keep is not set on full disks"},
+	{set_retention, "no retention is set on full disks"},
+	{set_delivery, "no delivery is set on full disks"},
 	{free_space, "what frees space on full disks does not succeed"},
+	{trim_dead_letters, "the dead letters are not trimmed"},
 };
 
 void trial_space_start(struct sim *sim)
 {
 	struct world *world = &sim->world;
 	const enum trial_way last = sim->holder_count > 0 ? TRIAL_BY_READER : TRIAL_BY_RETENTION;
+	struct trial_space *space = &sim->trial.space;
 	sim->trial.healthy = 0;
-	sim->trial.space = (struct trial_space){.filling = true,
-	                                        .way = (enum trial_way)world_between(world, 0, last),
-	                                        .full_ticks = world_chance(world, 300) ? 120 : 10};
+	*space = (struct trial_space){.filling = true,
+	                              .way = (enum trial_way)world_between(world, 0, last),
+	                              .full_ticks = world_chance(world, 300) ? 120 : 10};
+	if (sim->holder_count > 0 && sim_checks(sim, SIM_CHECK_WORKERS) && world_chance(world, 400))
+		space->way = TRIAL_BY_WORKERS;
+	space->late = world_chance(world, 300);
+	space->poison = (unsigned)world_between(world, 2, 12);
+	space->delivery.in_flight = world_chance(world, 300) ? 1 : 2 * TRIAL_WORKERS;
+	space->delivery.attempts = (uint32_t)world_between(world, 1, 2);
 }
 
 bool trial_space_tick(struct sim *sim)
