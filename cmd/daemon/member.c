@@ -1,6 +1,7 @@
 #include "cmd/daemon/member.h"
 
 #include "base/error/error.h"
+#include "base/observe/observe.h"
 #include "base/tls/tls.h"
 #include "cluster/cluster.h"
 #include "cmd/options/options.h"
@@ -77,13 +78,24 @@ static int open_step(const struct cluster_options *options, void *host, struct c
 	return cluster_open(&cluster, options, host, err);
 }
 
-int member_open(struct cluster **cluster, const struct options *told, const struct tls_context *tls,
-                struct cluster_host *host, struct clog_error *err)
+static struct log_disk *choose_disk(const char *data)
 {
 	static struct log_cow_disk cow; /* a process has one member */
 	char folder[PATH_MAX];
-	if (log_disk_path(folder, told->data, "log", NULL) == 0)
-		host->disk = log_disk_for(folder, &cow);
+	struct log_disk *disk = log_disk_path(folder, data, "log", NULL) == 0 ? log_disk_for(folder, &cow)
+	                                                                      : log_disk_posix();
+	if (disk == &cow.calls && access(folder, F_OK) != 0)
+		observe_event(OBSERVE_WARNING, "copy_on_write", OBSERVE_TEXT("data", data),
+		              OBSERVE_TEXT("reason",
+		                           "a full Btrfs stops this member if a snapshot includes the folder, or if "
+		                           "its metadata is full; ext4 and XFS do not"));
+	return disk;
+}
+
+int member_open(struct cluster **cluster, const struct options *told, const struct tls_context *tls,
+                struct cluster_host *host, struct clog_error *err)
+{
+	host->disk = choose_disk(told->data);
 	const int status = run(told, tls, open_step, host, err);
 	*cluster = host->cluster;
 	return status;

@@ -126,6 +126,7 @@ class Btrfs(FullDisk):
             self.take_the_rest()
             member.start()
         self.assertRaises(OSError, write, member.path("append"), b"x")
+        self.assert_told(member, "event=copy_on_write", 1)
         self.set("log/first", read(member.path("log/next")))
         until(lambda: not os.path.exists(member.data + "/log/00000000000000000001.store"), 30, "the first segment goes")
 
