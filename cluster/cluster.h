@@ -109,6 +109,7 @@ struct cluster_options {
 	/* The seeds are the addresses of all first members, this one's too, and the same for each: the first of them founds the
 	 * cluster once all others have asked it to join and have no log either. */
 	bool bootstrap;
+	bool groups; /* it may coordinate consumer groups, so it looks for their rosters in its log */
 };
 
 /* Opens the member in a data folder; an empty folder bootstraps a cluster of one. Takes the folder's lock: -EBUSY when

@@ -31,6 +31,7 @@ enum { SERVICE_PENDING = 0, SERVICE_DONE = 1 };
 
 struct service;
 struct service_hold;
+struct service_roster;
 struct service_take;
 
 /* ---- Ask ---- */
@@ -191,6 +192,7 @@ struct service_ops {
 	void (*acknowledge)(struct service *service, struct service_hold *hold, uint64_t offset);
 	void (*release)(struct service *service, struct service_hold *hold, bool stay);
 	void (*commit_place)(struct service *service, struct service_hold *hold); /* NULL: places never wait */
+	bool (*roster)(struct service *service, uint32_t index, struct service_roster *roster); /* NULL: there are none */
 	/* Work queues (queue.h). All NULL: there are none. */
 	void (*hold_busy)(struct service *service, struct service_hold *hold, bool busy);
 	uint64_t (*unhandled)(struct service *service, const struct service_hold *hold, uint64_t offset, uint64_t *end);

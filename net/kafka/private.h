@@ -82,6 +82,13 @@ struct kafka {
 	uint64_t stop_ms;
 };
 
+/* coordinator_rejoin.c: a member has got its assignment again on this connection. */
+struct connection_rejoin {
+	uint64_t until_ms;                /* for so long it counts */
+	uint64_t since_ns, span_ns;       /* how far back "latest" lies at most: in time, and before a log's last record */
+	char name[SERVICE_LOG_NAME_SIZE]; /* of its group's readers */
+};
+
 struct connection {
 	struct kafka *kafka;
 	struct connection *next, **place;
@@ -108,6 +115,7 @@ struct connection {
 	uint32_t fetch_turn;   /* fetch.c: which partition comes first */
 	int16_t produce_error; /* produce.c: the last one that makes a client send a batch again, and when */
 	uint64_t produce_error_ms;
+	struct connection_rejoin rejoin;
 };
 
 /* A kind of request. */
