@@ -19,6 +19,7 @@ struct order {
 	uint32_t page;
 	uint32_t log;     /* that the command is about, as far as was known when it was given */
 	uint64_t answers; /* about readers, until then */
+	bool forward;     /* it moves a reader forward */
 	void *arg;
 	unsigned char body[];
 };
@@ -170,6 +171,19 @@ static void on_command(struct task *task, int status)
 	command->cb(command, command->arg);
 }
 
+/* A forward move that may have had effect must not take the reader back. A field may be added to a packed message. */
+static void repeat_move(struct task *task)
+{
+	struct order *order = (struct order *)task;
+	Clog__V1__ReaderRequest more = CLOG__V1__READER_REQUEST__INIT;
+	if (!task->doubtful || !order->forward)
+		return;
+	order->forward = false;
+	more.on = true;
+	task->body_size += clog__v1__reader_request__pack(&more, order->body + task->body_size);
+	framing_head((uint32_t)(task->body_size - FRAMING_HEAD_SIZE), order->body);
+}
+
 static struct task_kind kind_of(const struct order *order)
 {
 	const struct service_command_row *row = order->row;
@@ -186,6 +200,7 @@ static struct task_kind kind_of(const struct order *order)
 	                          .leader = true,
 	                          .once = !row->repeatable,
 	                          .reads = row->read_only || kind == SERVICE_OPEN_SESSION, /* as in numbers.c */
+	                          .prepare = kind == SERVICE_MOVE_READER ? repeat_move : NULL,
 	                          .done = on_command};
 }
 
@@ -218,6 +233,7 @@ static size_t lay_out_reader(struct service *service, struct order *order, struc
 	request.offset = command->offset;
 	request.flag = (char *)order->row->flag;
 	request.keep = request.on = command->on;
+	order->forward = command->kind == SERVICE_MOVE_READER && service_moves_forward(service, command);
 	request.with_marks = command->marks != NULL;
 	request.exist_ok = request.long_names = true;
 	if (command->kind == SERVICE_DELIVERY) {

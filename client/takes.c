@@ -41,6 +41,7 @@ struct queue {
 	struct job *jobs, *walk; /* walk: the next one of a loop that calls back */
 	void *tree;              /* the jobs for tsearch, by token */
 	bool named;              /* the call has had its first message */
+	bool relays;             /* its takes are relayed */
 	bool silent;             /* the server was at the last tick; it may be this process that has stood still */
 	uint64_t asked;          /* the serial of the last server */
 	unsigned refusals;       /* by servers that are too old or have a damaged record, since the last answer */
@@ -111,6 +112,7 @@ static void say(struct job *job, Log__V1__WorkRequest__ActionCase action)
 		request.log = queue->log.name;
 		request.reader_id = queue->reader;
 		request.refusals = request.encoded = queue->named = true;
+		request.relays = queue->relays;
 	}
 	if (action == ACTION(_NOT_SET)) {
 		request.take = 1;
@@ -437,6 +439,7 @@ int takes_take(struct service *service, struct service_take *take)
 	CHAIN_JOIN(queue->jobs, job, next, place);
 	client->takes.count++;
 	take->inner = job;
+	queue->relays = take->relayed;
 	introduce(job);
 	if (queue->exchange.server == NULL)
 		client_soon(client);

@@ -28,6 +28,8 @@ int command_op(struct service *service, struct service_command *command)
 	command->token = command->kind == SERVICE_CREATE_LOG || command->kind == SERVICE_CREATE_READER
 	                         ? cluster->host->random(cluster->host)
 	                         : 0;
+	if (command->kind == SERVICE_MOVE_READER) /* whether it is forward */
+		command->token = service_moves_forward(service, command);
 	request_add(cluster, command, cluster->deadline_ms);
 	if (command->kind == SERVICE_COMMIT)
 		groups_add(cluster, command);
@@ -123,6 +125,7 @@ static void make_message(struct cluster *cluster, const struct service_command *
 		message->type = MESSAGE_CONTROL;
 		message->size = control_encode(&control, code);
 		message->data = code;
+		message->request.sequence = command->kind == SERVICE_MOVE_READER && command->on;
 	}
 }
 
@@ -196,6 +199,8 @@ void request_repeat(struct cluster *cluster, uint64_t now_ms)
 	for (struct service_command *command = cluster->requests.commands; command != NULL; command = command->next) {
 		if (command->entry != 0 || !service_command_row(command->kind)->repeatable || now_ms < command->again)
 			continue;
+		if (command->kind == SERVICE_MOVE_READER && command->sent && command->token != 0)
+			command->on = true;
 		command->sent = false;
 		if (now_ms == UINT64_MAX)
 			command->wait = cluster->election_ms;

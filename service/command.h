@@ -47,9 +47,11 @@ enum service_command_kind {
 	/* Readers (readers.h) of the log. Errors as for logs; -EINVAL for an offset past the end. */
 	SERVICE_CREATE_READER, /* value is the id of a new one with the name, at the offset or at the log's first */
 	SERVICE_REMOVE_READER,
-	SERVICE_MOVE_READER, /* to the offset, also while it is held */
+	/* To the offset, also while it is held. Forward it keeps what workers have done to later records; otherwise it forgets that. With
+	 * `on` it does nothing unless it is forward. That is how a forward move is repeated, since the first one may have had effect. */
+	SERVICE_MOVE_READER,
 	SERVICE_READER_FLAGS(SERVICE_FLAG_KIND)
-	SERVICE_FIND_READERS, /* as END; then what is known of the log's readers is no older than the call */
+		SERVICE_FIND_READERS, /* as END; then what is known of the log's readers is no older than the call */
 	SERVICE_DELIVERY, /* replaces its delivery. -ENOENT: no such dead-letter log; -EINVAL: that is its own log, or a limit */
 	SERVICE_FIND_HOLDERS, /* value is the number of rows that the leader has, by offset; fills `holders` */
 	SERVICE_PLACES,       /* a member's own: commits the places of the readers that it holds, given in `setting` */

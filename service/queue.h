@@ -1,8 +1,9 @@
 /* Work queues: a reader whose records go to many workers, one record at a time. Continues readers.h.
  *
  * A worker *takes* a record, reads it as anybody does, and acknowledges it. A record that it hands back, or keeps past the reader's
- * timeout, counts as a failed attempt and comes again after a delay; after the last attempt it is set aside. Takes wait while a
- * process holds the reader (service_hold), and the other way round. */
+ * timeout, counts as a failed attempt and comes again after a delay; after the last attempt it is set aside. Only a worker's own
+ * failure counts: a record that is lost through trouble in clog comes again under the same attempt. Takes wait while a process holds
+ * the reader (service_hold), and the other way round. */
 #ifndef CLOG_SERVICE_QUEUE_H
 #define CLOG_SERVICE_QUEUE_H
 
@@ -46,7 +47,12 @@ struct service_take {
 	/* Attempt is 0 for a new take. Otherwise these two and the token name a take that was ended with SERVICE_TAKE_STAY, or
 	 * whose connection broke, at any member: it goes on IN_HAND, unless the record went to somebody else. */
 	uint64_t offset;
-	uint32_t attempt; /* from 1 */
+	uint32_t attempt;         /* from 1 */
+	enum service_proof proof; /* of these three */
+	bool relayed;             /* the worker is another process, which does not fail when the caller dies */
+	/* Kept up to date by the caller: clog, not the worker, is what takes the time, as while the record is read or crosses a slow
+	 * link. That extends the timeout, by an append's deadline at most. A timeout after more such time is no failed attempt. */
+	bool delayed;
 	/* Kept up to date by the service. */
 	enum service_take_state state;
 	/* Once it is OVER. 0: a majority has the acknowledgement. -ECANCELED: the record was taken from this worker (timeout, lost
@@ -71,7 +77,11 @@ void service_take_working(struct service *service, struct service_take *take);
 enum service_take_end {
 	SERVICE_TAKE_FAILED, /* a failed attempt */
 	SERVICE_TAKE_UNSEEN, /* no worker has seen it: it comes again at once, under the same attempt */
-	SERVICE_TAKE_STAY,   /* it stays with the token until the lease runs out, after 3 s; then as FAILED */
+	SERVICE_TAKE_STAY,   /* it stays with the token until the lease runs out, after 3 s; then as EXPIRED */
+	/* At a member only. These presume that the worker has failed. They count no attempt if the member has lost touch with its
+	 * leader meanwhile, because the worker may have tried to go on elsewhere. */
+	SERVICE_TAKE_EXPIRED,  /* its time has run out */
+	SERVICE_TAKE_VANISHED, /* it has closed its connection: as STAY, and then as EXPIRED */
 };
 /* Ends a take in any state; cb is not called any more. */
 void service_take_end(struct service *service, struct service_take *take, enum service_take_end how);

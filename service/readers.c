@@ -1,6 +1,7 @@
 #include "service/readers.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
 int service_reader(struct service *service, uint32_t id, struct service_reader *reader)
@@ -34,11 +35,21 @@ bool service_reader_next(struct service *service, uint32_t log, const char *afte
 	return found != NULL;
 }
 
+bool service_moves_forward(struct service *service, const struct service_command *command)
+{
+	struct service_reader reader;
+	return service_reader(service, command->reader, &reader) == 0 && command->offset > reader.offset;
+}
+
 int service_hold(struct service *service, struct service_hold *hold, void (*cb)(struct service_hold *hold, void *arg),
                  void *arg)
 {
-	*hold = (struct service_hold){
-		.reader = hold->reader, .token = hold->token, .worker = hold->worker, .cb = cb, .arg = arg};
+	*hold = (struct service_hold){.reader = hold->reader,
+	                              .token = hold->token,
+	                              .proof = hold->proof,
+	                              .worker = hold->worker,
+	                              .cb = cb,
+	                              .arg = arg};
 	if (hold->token == 0)
 		return -EINVAL;
 	return service->ops->hold == NULL ? -EIDRM : service->ops->hold(service, hold);
@@ -84,4 +95,43 @@ void service_coordinate(struct service *service, bool (*has_members)(void *arg, 
 {
 	service->has_members = has_members;
 	service->coordinator = arg;
+}
+
+/* ---- Where a receipt comes from. This guards against accidents, not forgery: a receipt grants no right. ---- */
+
+/* Of a token. They are a hash of its origin and its other bits, which are random. */
+#define CHECK_MASK ((UINT64_C(1) << 20) - 1)
+
+/* Each bit of the result depends on all bits of the number. Receipts outlive upgrades, so this must not change. */
+static uint64_t mix(uint64_t number)
+{
+	for (int round = 0; round < 3; round++)
+		number = (number ^ number >> 32) * UINT64_C(0x9e3779b97f4a7c15);
+	return number ^ number >> 32;
+}
+
+uint32_t service_origin(struct service *service, uint32_t reader)
+{
+	struct service_state state;
+	service_state(service, &state);
+	return (uint32_t)(mix(mix(state.cluster) + reader) % UINT32_MAX) + 1;
+}
+
+static uint64_t seal(struct service *service, uint32_t reader, uint64_t token)
+{
+	const uint64_t random = token & ~CHECK_MASK;
+	return random | (mix(mix(random) + service_origin(service, reader)) & CHECK_MASK);
+}
+
+uint64_t service_token(struct service *service, uint32_t reader)
+{
+	uint64_t random = 0;
+	while (random <= CHECK_MASK)
+		arc4random_buf(&random, sizeof random);
+	return seal(service, reader, random);
+}
+
+enum service_proof service_token_proof(struct service *service, uint32_t reader, uint64_t token)
+{
+	return seal(service, reader, token) == token ? SERVICE_PROOF_FULL : SERVICE_PROOF_READER;
 }

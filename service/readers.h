@@ -51,6 +51,8 @@ int service_reader_find(struct service *service, uint32_t log, const char *name,
 bool service_reader_next(struct service *service, uint32_t log, const char *after, struct service_reader *reader);
 /* How many of the records that its log keeps a reader has not handled. */
 uint64_t service_reader_lag(const struct service_log *log, const struct service_reader *reader);
+/* Whether a SERVICE_MOVE_READER goes past the place that is known here. */
+bool service_moves_forward(struct service *service, const struct service_command *command);
 /* As service_log_name_flaw; no name is taken. It has no @, but may have % before two of 0-9 A-F, which is how a Kafka
  * group's id spells its other bytes. */
 const char *service_reader_name_flaw(const char *name, size_t size);
@@ -61,12 +63,26 @@ struct service_worker {
 	uint32_t pid;                 /* 0: not known */
 };
 
+/* A receipt may come from another cluster, as after a recovery or a restore, or from a removed reader with the same name. Its offset
+ * then names another record. This says what is known of its origin. */
+enum service_proof {
+	SERVICE_PROOF_FULL, /* this cluster gave it out, for this reader; or no receipt is involved */
+	SERVICE_PROOF_READER, /* it has this reader's id. Version 0.3.0 put no more into it, so it may be of this cluster */
+	SERVICE_PROOF_NONE,
+};
+/* Stands for this cluster and that reader in a receipt. Not 0. */
+uint32_t service_origin(struct service *service, uint32_t reader);
+/* Makes a token, for a receipt that has no other room for its origin; and says what a token proves beside its reader's id. */
+uint64_t service_token(struct service *service, uint32_t reader);
+enum service_proof service_token_proof(struct service *service, uint32_t reader, uint64_t token);
+
 /* The wish to hold a reader. In the caller's memory, and in place until service_release. */
 struct service_hold {
 	/* Asked, set by the caller. */
 	uint32_t reader;
 	uint64_t
 		token; /* names the process: random, not 0. Under the same one it goes on after a restart, or at another member */
+	enum service_proof proof; /* of a token that came in a receipt */
 	struct service_worker worker;
 	/* Kept up to date by the service. */
 	int status; /* 0, or why it is over: -EIDRM (the reader or its log was removed), -ESHUTDOWN, -EHOSTUNREACH */
@@ -85,7 +101,7 @@ struct service_hold {
 
 /* Asks for the reader, and from then on keeps it or waits for it. cb is called later, each time that one of the fields has
  * changed; it may make any call. -EIDRM, -EAGAIN (SERVICE_HOLDS_MAX), -ESHUTDOWN, -EHOSTUNREACH (this member has no log, or not
- * that far), -EINVAL (no token), -ENOMEM. */
+ * that far), -EINVAL (no token), -ESTALE (the proof is too weak: ask under a new token), -ENOMEM. */
 int service_hold(struct service *service, struct service_hold *hold, void (*cb)(struct service_hold *hold, void *arg),
                  void *arg);
 /* All records below the offset are handled, under the present grant. Costs next to nothing: places are committed in groups, and

@@ -1,9 +1,9 @@
 /* Making a cluster of one of what a stopped member has, after a majority is gone for good.
  *
- * Two entries are appended: the configuration of this member alone, and then the id of the new cluster. Their term is far
- * above all that the old members can reach, and above the one in the file "vote", which is written last. Until then the
- * member does not start (open.c: no log is ahead of its vote), and the recovery can be run again, whatever a crash has
- * left of it. The entries before these stay as they are, also those that no majority may ever have had. */
+ * Entries are appended: the configuration of this member alone, the release of all readers that are held, and then the id of
+ * the new cluster. Their term is far above all that the old members can reach, and above the one in the file "vote", which is
+ * written last. Until then the member does not start (open.c: no log is ahead of its vote), and the recovery can be run again,
+ * whatever a crash has left of it. The entries before these stay as they are, also those that no majority may ever have had. */
 #include "cluster/cluster.h"
 
 #include "base/error/error.h"
@@ -269,6 +269,32 @@ static int append_configuration(struct cluster_recovery *recovery, struct log_he
 	return append(recovery, &header, data, configuration_encode(&self, 1, data), err);
 }
 
+/* Holders and workers may have records that are lost, and whose offsets will be given to others. */
+static int append_releases(struct cluster_recovery *recovery, struct log_header header, struct clog_error *err)
+{
+	const struct readers *readers = &recovery->machine.logs.readers;
+	struct readers_place places[READERS_PLACES_MAX];
+	unsigned char data[CONTROL_SIZE_MAX];
+	size_t count = 0;
+	int rc = 0;
+	header.type = LOG_CONTROL;
+	header.extended = true;
+	header.newest = catalog_is_newest(&recovery->machine.logs);
+	for (uint32_t i = 0; i < readers->count && rc == 0 && !recovery->machine.logs.lost; i++) {
+		const struct readers_row *row = readers->rows[i];
+		if (row->holder != 0 && row->holder != READERS_GROUP)
+			places[count++] = readers_swap(
+				(struct readers_place){.reader = row->reader.id, .offset = row->reader.offset});
+		if (count == 0 || (count < READERS_PLACES_MAX && i + 1 < readers->count))
+			continue;
+		const struct control control = {
+			.type = CONTROL_PLACES, .value = places, .value_size = count * sizeof places[0]};
+		rc = append(recovery, &header, data, control_encode(&control, data), err);
+		count = 0;
+	}
+	return rc;
+}
+
 static int append_cluster(struct cluster_recovery *recovery, struct log_header header, uint64_t cluster,
                           struct clog_error *err)
 {
@@ -293,6 +319,8 @@ int cluster_recovery_finish(struct cluster_recovery *recovery, uint64_t time_ns,
 	if (rc != 0)
 		return clog_error_set(err, rc, "%s/log/checkpoint: %s", recovery->data, strerror(-rc));
 	rc = append_configuration(recovery, header, err);
+	if (rc == 0)
+		rc = append_releases(recovery, header, err);
 	if (rc == 0)
 		rc = append_cluster(recovery, header, cluster, err);
 	if (rc == 0)

@@ -19,8 +19,7 @@
 #include <string.h>
 #include <sys/param.h>
 
-#define MACHINE_VERSION_PLACE 8u          /* of a state machine's bytes */
-#define IDS_APART (4 * SERVICE_LOG_SLOTS) /* ids left out: clients may know some that were given out after the backup */
+#define MACHINE_VERSION_PLACE 8u /* of a state machine's bytes */
 
 struct cluster_restore {
 	struct log_disk *disk;
@@ -245,8 +244,8 @@ static void found_machine(struct cluster_restore *restore, const struct log_tail
 	memcpy(machine->members.members[0].name, restore->identity.name, sizeof restore->identity.name);
 	if (many) {
 		table->changed = base->entry;
-		table->next_id += table->next_id < UINT32_MAX / 2 ? IDS_APART : 0;
-		table->readers.last_id += table->readers.last_id < UINT32_MAX / 2 ? IDS_APART : 0;
+		table->next_id += table->next_id < UINT32_MAX / 2 ? READERS_IDS_APART : 0;
+		table->readers.last_id += table->readers.last_id < UINT32_MAX / 2 ? READERS_IDS_APART : 0;
 		return;
 	}
 	machine->first_offset = base->next_offset;

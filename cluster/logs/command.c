@@ -279,6 +279,22 @@ static int create_reader(struct cluster *cluster, struct control *control, const
 	return control->reader == 0 ? -EMLINK : command_propose(cluster, control);
 }
 
+/* A CONTROL_MOVE_READER forgets what workers have done. Forward, a place is set instead, which keeps the marks above it in every version.
+ * Workers also keep their grant, and so the later records that they have in hand. */
+static int move_reader(struct cluster *cluster, const struct control *control, const struct readers_row *row)
+{
+	const bool forward = control->offset > row->reader.offset, works = row->holder == READERS_WORKERS;
+	const struct readers_place place = readers_swap((struct readers_place){
+		control->reader, READERS_SET, row->holder, works ? row->grant : 0, control->offset});
+	const struct control set = {.type = CONTROL_PLACES, .value = &place, .value_size = sizeof place};
+	const bool keeps = forward && (works || row->mark_count > 0) && !MUTANT(MOVE_FORGETS);
+	if (control->on && !forward)
+		return 0;
+	/* Any consumer may move a reader, and must not use up the room of trims. */
+	const int rc = room_admit(cluster, CONTROL_SIZE + sizeof place);
+	return rc == 0 ? command_propose(cluster, keeps ? &set : control) : rc;
+}
+
 static int change_reader(struct cluster *cluster, const struct control *control, const struct service_log *log)
 {
 	const struct readers_row *row = readers_row(&cluster->machine.logs.readers, control->reader);
@@ -286,9 +302,8 @@ static int change_reader(struct cluster *cluster, const struct control *control,
 		return row == NULL && control->type == CONTROL_REMOVE_READER ? 0 : -EIDRM;
 	if (control->offset > log->next_offset)
 		return -ERANGE;
-	/* Any consumer may move a reader, and must not use up the room of trims. */
-	const int rc = control->type == CONTROL_MOVE_READER ? room_admit(cluster, CONTROL_SIZE) : 0;
-	return rc == 0 ? command_propose(cluster, control) : rc;
+	return control->type == CONTROL_MOVE_READER ? move_reader(cluster, control, row)
+	                                            : command_propose(cluster, control);
 }
 
 static int set_delivery(struct cluster *cluster, const struct control *control, uint64_t *value)
@@ -365,6 +380,8 @@ int command_take(struct cluster *cluster, const struct message *message, struct 
 	/* One of an earlier term may have waited in a queue, and would undo what came after it. */
 	if (message->term != core_term(cluster->core))
 		return -EHOSTUNREACH;
+	if (control->type == CONTROL_MOVE_READER)
+		control->on = message->request.sequence != 0;
 	const int rc = cluster->machine.logs.lost ? -EUCLEAN : decide(cluster, control, &promise->value);
 	if (rc == -EHOSTUNREACH || rc == -EINPROGRESS || rc == -ENOMEM || rc == -ENOTRECOVERABLE ||
 	    (rc == -ENOSPC && control->type != CONTROL_PLACES))

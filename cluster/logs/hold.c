@@ -5,6 +5,7 @@
 #include "base/chain/chain.h"
 #include "base/observe/observe.h"
 #include "cluster/logs/claims.h"
+#include "cluster/machine/names.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -36,6 +37,15 @@ static int member_status(const struct cluster *cluster)
 	return served_reader_status(cluster, 0);
 }
 
+bool hold_trusts(const struct cluster *cluster, enum service_proof proof)
+{
+	const struct readers *readers = &cluster->machine.logs.readers;
+	const uint32_t unused_ids = readers->last_id -
+	                            readers->count; /* of removed readers, or left out by a restore */
+	return proof == SERVICE_PROOF_FULL || (!origin_is_recovered(cluster->machine.cluster) &&
+	                                       unused_ids < (proof == SERVICE_PROOF_READER ? READERS_IDS_APART : 1));
+}
+
 int hold_op(struct service *service, struct service_hold *hold)
 {
 	struct cluster *cluster = of(service);
@@ -43,6 +53,8 @@ int hold_op(struct service *service, struct service_hold *hold)
 	const int rc = holds->count >= SERVICE_HOLDS_MAX ? -EAGAIN : served_reader_status(cluster, hold->reader);
 	if (rc != 0)
 		return rc;
+	if (!hold_trusts(cluster, hold->proof))
+		return -ESTALE;
 	struct claims *table = holds->table = holds->table != NULL ? holds->table : claims_create();
 	if (table == NULL)
 		return -ENOMEM;

@@ -57,6 +57,8 @@ bool lease_spends_reserve(struct cluster *cluster, struct readers_row *row);
 
 /* ---- hold.c ---- */
 
+/* Whether a receipt with that proof can only be of this cluster and its present reader. */
+bool hold_trusts(const struct cluster *cluster, enum service_proof proof);
 int hold_op(struct service *service, struct service_hold *hold);
 void hold_acknowledge_op(struct service *service, struct service_hold *hold, uint64_t offset);
 void hold_commit_place_op(struct service *service, struct service_hold *hold);

@@ -141,7 +141,8 @@ static void mark_grown(struct cluster *cluster, const struct catalog_change *cha
 static void follow_command(struct cluster *cluster, const struct control *control)
 {
 	hold_follow(cluster, control);
-	dispatch_follow(cluster, control->reader);
+	dispatch_follow(cluster,
+	                control->type == CONTROL_PLACES ? readers_place_of(control, 0).reader : control->reader);
 	skipped_follow(cluster);
 	if (control->type >= CONTROL_CREATE_READER)
 		return;

@@ -10,6 +10,9 @@ struct control;
 #define READERS_WORKERS UINT64_MAX /* as a holder: the leader hands the reader's records to takes */
 #define READERS_GROUP (UINT64_MAX - 1) /* as a holder: the consumer group with the reader's name */
 
+/* Ids of logs and readers that a restore leaves out: clients may know some that were given out after the backup. */
+#define READERS_IDS_APART (4 * SERVICE_LOG_SLOTS)
+
 struct readers_row {
 	struct service_reader reader;
 	uint64_t token;  /* of the command that created it */

@@ -99,8 +99,9 @@ static int want(struct crew *crew, struct queue *queue, const struct note *note)
 static bool is_reclaimable(const struct queue *queue, const struct readers_row *row, const struct note *note)
 {
 	const struct cluster *cluster = queue->cluster;
-	return queue->grant != 0 && queue->grant <= cluster->ready_entry && note->offset >= queue->cursor &&
-	       note->attempt > marks_failures(row, note->offset) && queue->count < SERVICE_IN_FLIGHT_MAX &&
+	return note->status == 0 && queue->grant != 0 && queue->grant <= cluster->ready_entry &&
+	       note->offset >= queue->cursor && note->attempt > marks_failures(row, note->offset) &&
+	       queue->count < SERVICE_IN_FLIGHT_MAX &&
 	       readers_has_record(&cluster->machine.logs, queue->reader, note->offset);
 }
 

@@ -294,9 +294,11 @@ static void look_at_window(struct queue *queue, uint64_t now_ms)
 {
 	for (uint32_t i = 0; i < queue->count; i++) {
 		struct ticket *ticket = queue->window[i];
-		if (ticket->stage == TICKET_OUT && ticket->crew == NULL && now_ms >= ticket->due_ms &&
-		    !MUTANT(ORPHANS_KEPT))
+		const bool lapsed = ticket->stage == TICKET_OUT && ticket->crew == NULL && now_ms >= ticket->due_ms;
+		if (lapsed && MUTANT(SILENCE_COUNTS))
 			ticket_move(ticket, TICKET_FAILED);
+		else if (lapsed && !MUTANT(ORPHANS_KEPT))
+			ticket_rest(ticket, 0);
 		else if (ticket->stage == TICKET_ACKED && ticket->list == NULL)
 			ticket_move(ticket, TICKET_ACKED);
 	}

@@ -43,7 +43,7 @@ struct note {
 	uint64_t token, offset;
 	uint64_t grant; /* of the reader to the workers (readers_row) when the record was given; 0: not known */
 	uint64_t since_ns;
-	int status;
+	int status; /* -ESTALE from a member: the take comes from a doubtful receipt, and counts only if its token is known */
 	struct service_worker worker;
 };
 

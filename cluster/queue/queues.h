@@ -13,7 +13,9 @@
  * No record goes out twice at once, and none after its acknowledgement, because of three times (lease.h). A leader hands out only
  * within DISPATCH_CONFIRMED of asking a majority for its term. A member accepts a record only within LEASE_AT_MEMBER of a message
  * that the leader has answered. The leader takes a record back only after LEASE_AT_LEADER of silence. A reader's timeout is measured
- * by the worker's own member. */
+ * by the worker's own member.
+ *
+ * Only that member can say that an attempt has failed. The leader never concludes it from silence. */
 #ifndef CLOG_CLUSTER_QUEUE_QUEUES_H
 #define CLOG_CLUSTER_QUEUE_QUEUES_H
 
@@ -45,7 +47,7 @@ struct takes {
 	uint32_t count, confirming, last_id;
 	uint64_t term, leader, epoch; /* epoch 0: a new one is due */
 	uint64_t sent, received;      /* the numbers of the last messages */
-	uint64_t asked_ms, renewed_ms;
+	uint64_t asked_ms, renewed_ms, looked_ms;
 	bool asks;    /* the next message does */
 	bool lapsed;  /* the lease has run out while acknowledgements were under way */
 	bool stalled; /* this member gets no records, so it asks for none */
@@ -113,7 +115,7 @@ void queues_finish(struct cluster *cluster);
 
 /* As leader: answers what is committed, and hands out records. */
 void dispatch_advance(struct cluster *cluster);
-/* A command about the reader is applied. */
+/* A command about the reader is applied. Of a CONTROL_PLACES only the first row is told, which is all that a move has. */
 void dispatch_follow(struct cluster *cluster, uint32_t reader);
 /* As leader: whether a process may begin to hold a reader that no other one holds. If not, it gets its turn by asking again. */
 bool dispatch_admits_hold(struct cluster *cluster, const struct readers_row *row);

@@ -6,6 +6,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #define MS_NS 1000000u
 
@@ -18,6 +19,9 @@ struct taking {
 	bool told;                 /* the leader has heard of it in this epoch */
 	bool ok_told, ok_again;    /* its acknowledgement was sent; also in an earlier epoch */
 	uint64_t since_ms;         /* when the kind of its note changed, or its worker said that it is working */
+	uint64_t delay_ms;         /* of the time since then, what was not the worker's */
+	uint64_t epoch;            /* in which its worker was last heard of */
+	enum service_take_end end; /* once it has no user */
 };
 
 static struct cluster *of(struct service *service)
@@ -59,6 +63,13 @@ static void change(struct cluster *cluster, struct taking *taking, enum note_kin
 	enlist(taking, &takes->changed);
 }
 
+static void restart_timeout(struct cluster *cluster, struct taking *taking)
+{
+	taking->since_ms = cluster_now(cluster);
+	taking->delay_ms = 0;
+	taking->epoch = cluster->queues.takes.epoch;
+}
+
 /* Tells its user, if it has one, that it is over. */
 static void tell_over(struct service_take *take, int status)
 {
@@ -87,7 +98,12 @@ static void release(struct cluster *cluster, struct taking *taking, enum service
 {
 	static const enum note_kind kinds[] = {[SERVICE_TAKE_FAILED] = NOTE_FAILED,
 	                                       [SERVICE_TAKE_UNSEEN] = NOTE_UNSEEN,
-	                                       [SERVICE_TAKE_STAY] = NOTE_STAYS};
+	                                       [SERVICE_TAKE_STAY] = NOTE_STAYS,
+	                                       [SERVICE_TAKE_EXPIRED] = NOTE_FAILED,
+	                                       [SERVICE_TAKE_VANISHED] = NOTE_STAYS};
+	if (how == SERVICE_TAKE_VANISHED && taking->take->state == SERVICE_TAKE_IN_HAND)
+		restart_timeout(cluster, taking);
+	taking->end = how;
 	taking->take->inner = NULL;
 	taking->take = NULL;
 	if (taking->note.kind != NOTE_OK)
@@ -125,6 +141,7 @@ int take_op(struct service *service, struct service_take *take)
 	                                   .token = take->token,
 	                                   .offset = take->offset,
 	                                   .since_ns = take->attempt == 0 ? 0 : cluster->host->time_ns(cluster->host),
+	                                   .status = hold_trusts(cluster, take->proof) ? 0 : -ESTALE,
 	                                   .worker = take->worker}};
 	take->inner = takes->slots[takes->last_id % SERVICE_TAKES_MAX] = taking;
 	takes->count++;
@@ -141,7 +158,7 @@ void take_ok_op(struct service *service, struct service_take *take)
 
 void take_working_op(struct service *service, struct service_take *take)
 {
-	((struct taking *)take->inner)->since_ms = cluster_now(of(service));
+	restart_timeout(of(service), take->inner);
 }
 
 void take_end_op(struct service *service, struct service_take *take, int how)
@@ -172,7 +189,6 @@ static void hand_over(struct cluster *cluster)
 	if (TAILQ_EMPTY(&takes->arriving) || takes->epoch == 0 || takes->term != core_term(cluster->core) ||
 	    !is_leased(cluster, LEASE_AT_MEMBER))
 		return;
-	const uint64_t now_ms = cluster_now(cluster);
 	for (struct taking *taking; (taking = TAILQ_FIRST(&takes->arriving)) != NULL;) {
 		const struct readers_row *row = readers_row(&cluster->logs.served.readers, taking->note.reader);
 		const struct catalog_row *log = row == NULL ? NULL
@@ -186,7 +202,7 @@ static void hand_over(struct cluster *cluster)
 			return;
 		enlist(taking, NULL);
 		taking->note.kind = NOTE_HAS;
-		taking->since_ms = now_ms;
+		restart_timeout(cluster, taking);
 		take->offset = taking->note.offset;
 		take->attempt = taking->note.attempt;
 		take->state = SERVICE_TAKE_IN_HAND;
@@ -217,6 +233,7 @@ static void take_answer(struct takes *takes, const struct note *note)
 		taking->note.attempt = note->attempt;
 		taking->note.grant = note->grant;
 		taking->note.since_ns = note->since_ns;
+		taking->note.status = 0;
 		enlist(taking, &takes->arriving);
 	}
 }
@@ -295,6 +312,8 @@ static void add_note(struct takes *takes, struct taking *taking)
 	}
 	if (takes->stalled && (note.kind == NOTE_WANTS || note.kind == NOTE_WANTS_NOW))
 		return;
+	if (note.kind == NOTE_FAILED && taking->end != SERVICE_TAKE_FAILED && taking->epoch != takes->epoch)
+		note.kind = NOTE_UNSEEN; /* its failure was only presumed */
 	if (taking->told)
 		note.worker.name[0] = '\0';
 	taking->told = true;
@@ -396,18 +415,31 @@ void take_advance(struct cluster *cluster)
 
 /* ---- Time ---- */
 
+static void watch_worker(struct cluster *cluster, struct taking *taking, uint64_t age_ms, uint64_t step_ms)
+{
+	const struct readers_row *row = readers_row(&cluster->logs.served.readers, taking->note.reader);
+	/* A member that has stood still may not have read the worker's answer yet. */
+	if (taking->take->delayed || step_ms >= cluster->election_ms)
+		taking->delay_ms += step_ms;
+	const uint64_t grace_ms = MIN(taking->delay_ms, cluster->deadline_ms);
+	if (row != NULL && row->reader.delivery.timeout_ns != 0 &&
+	    age_ms > row->reader.delivery.timeout_ns / MS_NS + grace_ms)
+		cancel(cluster, taking, taking->delay_ms > grace_ms ? SERVICE_TAKE_UNSEEN : SERVICE_TAKE_EXPIRED,
+		       -ECANCELED);
+}
+
 static void expire(struct cluster *cluster, struct taking *taking, uint64_t now_ms)
 {
 	struct takes *takes = &cluster->queues.takes;
 	const enum note_kind kind = taking->note.kind;
 	const uint64_t age_ms = now_ms > taking->since_ms ? now_ms - taking->since_ms : 0;
+	const uint64_t step_ms = MIN(age_ms, now_ms - takes->looked_ms);
+	if (step_ms >= cluster->election_ms)
+		taking->epoch = 0;
 	if (kind == NOTE_WANTS)
 		return;
 	if (kind == NOTE_HAS && taking->take->state == SERVICE_TAKE_IN_HAND) {
-		const struct readers_row *row = readers_row(&cluster->logs.served.readers, taking->note.reader);
-		if (row != NULL && row->reader.delivery.timeout_ns != 0 &&
-		    age_ms > row->reader.delivery.timeout_ns / MS_NS)
-			cancel(cluster, taking, SERVICE_TAKE_FAILED, -ECANCELED);
+		watch_worker(cluster, taking, age_ms, step_ms);
 	} else if (kind == NOTE_STAYS) {
 		if (age_ms >= (uint64_t)LEASE_AT_LEADER * cluster->election_ms)
 			change(cluster, taking, NOTE_FAILED);
@@ -426,9 +458,11 @@ void queues_look(struct cluster *cluster)
 		next = TAILQ_NEXT(taking, link);
 		expire(cluster, taking, now_ms);
 	}
-	/* Takes must not keep records from others while they cannot read them. */
-	if (takes->stalled == progress_keeps_up(cluster)) {
-		takes->stalled = !takes->stalled;
+	takes->looked_ms = now_ms;
+	/* Takes must not keep records from others while they cannot read them. A new epoch would drop answers that are on their way. */
+	const bool stalled = !progress_keeps_up(cluster);
+	if (stalled != takes->stalled && takes->confirming == 0) {
+		takes->stalled = stalled;
 		takes->epoch = takes->count > 0 ? 0 : takes->epoch;
 	}
 	/* A new leader drops what comes before it is ready. */

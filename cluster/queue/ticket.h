@@ -6,11 +6,11 @@
 
 /* From TICKET_OUT to TICKET_RESTS a ticket is *placed*: it stands for its record in the queue's window. */
 enum ticket_stage {
-	TICKET_WAITS,    /* a take without a record */
-	TICKET_OUT,      /* without a crew its member is silent or has restarted, and it fails at due_ms */
-	TICKET_ACKED,    /* waits for the next entry, */
-	TICKET_FAILED,   /* as this one does */
-	TICKET_RESTS,    /* a record without a take; at due_ms it comes again or is set aside */
+	TICKET_WAITS,  /* a take without a record */
+	TICKET_OUT,    /* without a crew its member is silent or has restarted, and the record comes again at due_ms */
+	TICKET_ACKED,  /* waits for the next entry, */
+	TICKET_FAILED, /* as this one does */
+	TICKET_RESTS,  /* a record without a take; at due_ms it comes again or is set aside */
 	TICKET_PROPOSED, /* an acknowledgement that is answered once its entry is applied */
 	TICKET_STAGES
 };

@@ -261,7 +261,8 @@ static void hand_back(struct job *job, enum service_take_end how)
 	back_off(job);
 }
 
-static void set_aside(struct job *job)
+/* how: what becomes of the record if that fails. */
+static void set_aside(struct job *job, enum service_take_end how)
 {
 	const int status = move_aside(job->jobs->source, &job->read);
 	if (status == CLOG_OK) {
@@ -269,7 +270,7 @@ static void set_aside(struct job *job)
 		return;
 	}
 	job->jobs->status = status;
-	hand_back(job, SERVICE_TAKE_FAILED);
+	hand_back(job, how);
 }
 
 /* Whether a result is no fault of the record. If such results counted, all records would be moved aside. */
@@ -311,7 +312,7 @@ static void conclude(struct job *job, int result)
 		jobs->status = CLOG_FAILED;
 	}
 	if (last && has_taken(job) && !is_ending(jobs))
-		set_aside(job);
+		set_aside(job, SERVICE_TAKE_FAILED);
 	else
 		hand_back(job, SERVICE_TAKE_FAILED);
 }
@@ -321,7 +322,7 @@ static void start(struct job *job)
 	const struct consume_options *options = job->jobs->source->options;
 	job->jobs->source->begun = true;
 	if (options->dead_letter != NULL && job->attempt > options->attempts) {
-		set_aside(job);
+		set_aside(job, SERVICE_TAKE_UNSEEN);
 		return;
 	}
 	const int rc = handler_start(&job->child, options->command, &job->read, job->attempt);

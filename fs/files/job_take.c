@@ -17,21 +17,30 @@ static bool is_shown(const struct take_job *job)
 	return job_kept(&job->job)->flags & JOB_SHOWN;
 }
 
+/* An attempt has failed only if the handler could read its record, and closed the file. */
+static enum service_take_end outcome(const struct take_job *job)
+{
+	const struct fs *fs = job->job.handle.fs;
+	const bool closed = job_kept(&job->job)->flags & JOB_OVER;
+	if (!is_shown(job))
+		return SERVICE_TAKE_UNSEEN;
+	if ((fs->leaving && !closed) || job->take.delayed)
+		return SERVICE_TAKE_STAY;
+	return closed && (fs->leaving || !fs->draining) ? SERVICE_TAKE_FAILED : SERVICE_TAKE_UNSEEN;
+}
+
 static void end(struct job *any)
 {
 	struct take_job *job = (struct take_job *)any;
-	const struct fs *fs = any->handle.fs;
-	const enum service_take_end shown = fs->leaving && !(job_kept(any)->flags & JOB_OVER) ? SERVICE_TAKE_STAY
-	                                                                                      : SERVICE_TAKE_FAILED;
 	if (job->asked)
-		service_take_end(fs->service, &job->take, is_shown(job) ? shown : SERVICE_TAKE_UNSEEN);
+		service_take_end(any->handle.fs->service, &job->take, outcome(job));
 	job->asked = false;
 }
 
 static int take_record(struct job *job)
 {
 	const struct service_read *read = &job->read;
-	const struct take_job *taking = (const struct take_job *)job;
+	struct take_job *taking = (struct take_job *)job;
 	struct keep_job *kept = job_kept(job);
 	if (!is_shown(taking) &&
 	    (!taking->asked || taking->take.state != SERVICE_TAKE_IN_HAND || read->offset != taking->take.offset))
@@ -54,6 +63,7 @@ static int take_record(struct job *job)
 		memcpy(job->bytes + record->size, record->attributes.data, record->attributes.size);
 	job->attributes = (struct service_bytes){job->bytes + record->size, record->attributes.size};
 	kept->size = job->bytes_size = record->size;
+	taking->take.delayed = false;
 	return 0;
 }
 
@@ -77,10 +87,14 @@ static int ask(struct take_job *job, bool at_once)
 		job->job.bytes = NULL;
 		*kept = (struct keep_job){.flags = kept->flags};
 	}
-	while (kept->token == 0)
-		arc4random_buf(&kept->token, sizeof kept->token);
-	job->take = (struct service_take){.reader = (uint32_t)node_log_number(&handle->fs->keep, handle->kept->node),
+	const uint32_t reader = (uint32_t)node_log_number(&handle->fs->keep, handle->kept->node);
+	if (kept->token == 0)
+		kept->token = service_token(handle->fs->service, reader);
+	job->take = (struct service_take){.reader = reader,
 	                                  .token = kept->token,
+	                                  .proof = service_token_proof(handle->fs->service, reader, kept->token),
+	                                  .relayed = true,
+	                                  .delayed = job->job.bytes == NULL,
 	                                  .at_once = at_once,
 	                                  .offset = kept->offset,
 	                                  .attempt = kept->attempt};

@@ -12,8 +12,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include <openssl/rand.h>
-
 #define ACQUIRE_MS 2000u /* to get the reader and to commit, even with ?wait=0 */
 
 struct http_consumer {
@@ -165,10 +163,8 @@ static void supersede(struct http *http, uint64_t token)
 static int create(struct http_request *request, uint32_t reader)
 {
 	struct http *http = request->http;
-	uint64_t token = request->target.receipt.token;
-	const bool known = token != 0;
-	if (!known && RAND_bytes((unsigned char *)&token, sizeof token) != 1)
-		return -EAGAIN;
+	const bool known = request->target.receipt.token != 0;
+	const uint64_t token = known ? request->target.receipt.token : service_token(http->service, reader);
 	struct http_consumer *consumer = malloc(sizeof *consumer);
 	if (consumer == NULL)
 		return -ENOMEM;
@@ -180,6 +176,7 @@ static int create(struct http_request *request, uint32_t reader)
 	                                   .hold = {.reader = reader, .token = token},
 	                                   .since_ms = uv_now(http->loop),
 	                                   .stay = known};
+	consumer->hold.proof = service_token_proof(http->service, reader, token);
 	gate_worker(&request->caller, 0, &consumer->hold.worker);
 	const int rc = service_hold(http->service, &consumer->hold, changed, consumer);
 	if (rc != 0) {
@@ -204,10 +201,15 @@ void http_consumer_run(struct http_request *request, const struct service_log *l
 	else if (receipt->token != 0 && receipt->reader != reader)
 		http_answer_advice(request, 410, NULL, -EIDRM, "the receipt is for another reader, or a removed one",
 		                   "ask without a receipt");
-	else if (receipt->offset > log->next_offset)
+	else if (receipt->offset > log->next_offset &&
+	         service_token_proof(request->http->service, reader, receipt->token) == SERVICE_PROOF_FULL)
 		http_answer_error(request, -EINVAL, "the receipt is for records that the log does not have");
 	else
+		rc = receipt->offset > log->next_offset ? -ESTALE : create(request, reader);
+	if (rc == -ESTALE) { /* it may be of another cluster, so its client starts as a new consumer */
+		request->target.receipt = (struct http_receipt){0};
 		rc = create(request, reader);
+	}
 	if (rc != 0)
 		refuse(request, rc);
 }

@@ -284,7 +284,9 @@ static bool take_change(struct call *call, const Clog__V1__ReaderRequest *reques
 		command->exist_ok = request->exist_ok;
 		return true;
 	}
-	asked->on = call->method == &command_flag ? request->on : asked->kind == SERVICE_KEEP_READER && request->keep;
+	asked->on = call->method == &command_flag || asked->kind == SERVICE_MOVE_READER
+	                    ? request->on
+	                    : asked->kind == SERVICE_KEEP_READER && request->keep;
 	if (service_command_row(asked->kind)->subject == SERVICE_OF_LOG)
 		return true;
 	if (!lookup_reader(call, request->reader, request->reader_id, &reader))

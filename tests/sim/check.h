@@ -97,7 +97,9 @@ struct check_job {
 	bool worked;       /* a worker has said ok, */
 	bool acknowledged; /* that is committed, or the record is set aside, */
 	bool confirmed;    /* and the worker was told so */
+	bool target;       /* a user has asked to move the reader here */
 	uint32_t failures;
+	uint32_t failed; /* the last attempt in which a worker has failed, vanished or taken too long */
 };
 
 /* A named reader, as far as it is committed. */
@@ -112,6 +114,7 @@ struct check_reader {
 	uint64_t handled; /* since then processes have handled every record below, or it was trimmed */
 	struct service_delivery delivery;
 	bool for_workers; /* they have a grant */
+	bool timed;       /* a timeout was asked for */
 	bool unordered; /* more than one record in flight was asked for */
 	unsigned moves_asked;
 	uint64_t moved_us;      /* 0: never */
@@ -257,6 +260,11 @@ void check_marks_take(struct sim *sim, const struct control *control);
 const struct check_reader *check_set_aside(struct sim *sim, const struct marks_change *aside);
 /* The worker is about to say ok; it was told something. */
 void check_worked(const struct worker *worker);
+/* A worker fails with its record. */
+void check_failed(const struct worker *worker);
+/* A user asks for a move; and whether one has, to that offset. */
+void check_move_asked(struct check_reader *reader, uint64_t offset);
+bool check_is_target(const struct check_reader *reader, uint64_t offset);
 void check_take(const struct worker *worker);
 /* Whether it has a record that no other process may have. */
 bool check_has_record(const struct worker *worker);

@@ -36,8 +36,11 @@ static void take_place(struct sim *sim, struct readers_place place)
 	if (place.offset < reader->offset)
 		world_break(&sim->world, "the place of reader %u goes back from %" PRIu64 " to %" PRIu64, place.reader,
 		            reader->offset, place.offset);
-	reader->for_workers = place.holder == READERS_WORKERS;
-	if (place.offset > reader->handled &&
+	reader->for_workers = place.holder == READERS_WORKERS && place.grant != 0;
+	const bool moves = place.offset > reader->offset && place.holder == reader->holder &&
+	                   (place.grant == 0 || reader->for_workers) && check_is_target(reader, place.offset);
+	sim->counts.events[SIM_MOVED_PAST] += moves && check_acknowledged(reader) > 0;
+	if (place.offset > reader->handled && !moves &&
 	    !(reader->for_workers && place.offset == sim->check.logs[reader->log].first_offset))
 		world_break(&sim->world, "reader %u skips the records from %" PRIu64 " to %" PRIu64, place.reader,
 		            reader->handled, place.offset);
@@ -45,7 +48,7 @@ static void take_place(struct sim *sim, struct readers_place place)
 	sim->counts.events[SIM_LAPSED] += reader->holder != 0 && place.holder != 0 && place.holder != reader->holder &&
 	                                  reader->holder != READERS_WORKERS;
 	check_advance(reader, place.offset);
-	if (reader->holder == READERS_GROUP)
+	if (reader->holder == READERS_GROUP && !moves)
 		world_break(&sim->world, "reader %u is taken from its group", place.reader);
 	reader->holder = place.holder;
 	reader->idle_hours = 0;
@@ -61,10 +64,12 @@ void check_readers_take(struct sim *sim, const struct control *control)
 	switch (control->type) {
 	case CONTROL_CREATE_READER:
 	case CONTROL_MOVE_READER:
-		if (control->type == CONTROL_MOVE_READER)
+		if (control->type == CONTROL_MOVE_READER && control->offset <= reader->offset)
 			check_moved(sim, reader);
+		reader->for_workers = false;
 		reader->log = control->log;
 		reader->offset = reader->handled = control->offset;
+		check_advance(reader, 0);
 		reader->placed = sim->check.last;
 		reader->idle_hours = 0;
 		break;

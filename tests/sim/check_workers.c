@@ -1,6 +1,7 @@
 /* Work queues by the checker's own account: only a record that a worker has handled is acknowledged, an `ok` that succeeded is
  * committed and final, a record is with one process at a time, one at a time means in order, and a dead letter has used up its
- * attempts. */
+ * attempts. An attempt counts only if a worker has failed in it, and only a move that is not forward undoes an `ok`. */
+#include <errno.h>
 #include <inttypes.h>
 #include <string.h>
 #include <sys/param.h>
@@ -44,9 +45,21 @@ uint64_t check_acknowledged(const struct check_reader *reader)
 void check_moved(struct sim *sim, struct check_reader *reader)
 {
 	reader->moved_us = sim->world.now_us;
-	reader->for_workers = false;
 	for (uint64_t offset = 0; offset < reader->job_count; offset++)
-		reader->jobs[offset] = (struct check_job){.worked = reader->jobs[offset].worked};
+		reader->jobs[offset] = (struct check_job){.worked = reader->jobs[offset].worked,
+		                                          .target = reader->jobs[offset].target,
+		                                          .failed = reader->jobs[offset].failed};
+}
+
+void check_move_asked(struct check_reader *reader, uint64_t offset)
+{
+	reader->moves_asked++;
+	job_of(reader, offset)->target = true;
+}
+
+bool check_is_target(const struct check_reader *reader, uint64_t offset)
+{
+	return offset < reader->job_count && reader->jobs[offset].target;
 }
 
 static bool has_marks(const struct check_reader *reader)
@@ -85,6 +98,10 @@ static void take_mark(struct sim *sim, struct marks_change change)
 	if (change.failures == 0 ? !job->worked : change.failures <= job->failures)
 		world_break(&sim->world, "record %" PRIu64 " of reader %u is %s", change.offset, change.reader,
 		            change.failures == 0 ? "acknowledged, and no worker has handled it" : "counted backwards");
+	if (change.failures > job->failed)
+		world_break(&sim->world,
+		            "attempt %u counts against record %" PRIu64 " of reader %u, and no worker failed in it",
+		            change.failures, change.offset, change.reader);
 	sim->counts.events[change.failures != 0             ? SIM_FAILED
 	                   : change.offset > reader->offset ? SIM_PASSED
 	                                                    : SIM_WORKED]++;
@@ -120,6 +137,22 @@ const struct check_reader *check_set_aside(struct sim *sim, const struct marks_c
 void check_worked(const struct worker *worker)
 {
 	job_of(&worker->sim->check.readers[worker->take.reader], worker->take.offset)->worked = true;
+}
+
+void check_failed(const struct worker *worker)
+{
+	struct check_job *job = job_of(&worker->sim->check.readers[worker->take.reader], worker->take.offset);
+	job->failed = MAX(job->failed, worker->take.attempt);
+}
+
+/* A worker hears that its record was taken away. */
+static void check_cancelled(const struct worker *worker)
+{
+	struct sim *sim = worker->sim;
+	const struct check_reader *reader = &sim->check.readers[worker->take.reader];
+	/* Clocks differ a little. */
+	if (reader->timed && sim->world.now_us > worker->busy_us + WORKER_TIMEOUT_MS_MIN * WORLD_MS * 3 / 4)
+		check_failed(worker);
 }
 
 /* Whether what a worker has says something of its reader as it is now. */
@@ -162,6 +195,8 @@ void check_take(const struct worker *worker)
 	const struct service_take *take = &worker->take;
 	struct check_reader *reader = &sim->check.readers[take->reader];
 	check_member(worker->node);
+	if (take->status == -ECANCELED && take->attempt != 0)
+		check_cancelled(worker);
 	if (take->status != 0 || check_lags(sim) || !is_current(worker) || !check_reader_exists(sim, take->reader))
 		return;
 	struct check_job *job = job_of(reader, take->offset);

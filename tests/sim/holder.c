@@ -166,9 +166,13 @@ static void command(struct node *node)
 	} else if (dice < 20) {
 		asked.kind = SERVICE_REMOVE_READER;
 	} else if (dice < 40 && (sim->worker_count == 0 || id % 2 == 0)) {
-		sim->check.readers[id].moves_asked++;
 		asked.kind = SERVICE_MOVE_READER;
 		asked.offset = world_between(world, 0, client_sees(node, asked.log).next_offset);
+		/* Often it is past one record. */
+		if (world_chance(world, 400) &&
+		    sim->check.readers[id].offset < client_sees(node, asked.log).next_offset)
+			asked.offset = sim->check.readers[id].offset + 1;
+		check_move_asked(&sim->check.readers[id], asked.offset);
 	} else {
 		asked.kind = SERVICE_KEEP_READER;
 		asked.on = world_chance(world, 700);

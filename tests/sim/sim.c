@@ -156,18 +156,37 @@ static double seconds(void)
 	return (double)now.tv_sec + (double)now.tv_nsec / 1e9;
 }
 
-static const char *const event_names[SIM_EVENT_COUNT] = {
-	[SIM_RAISED] = "raised",       [SIM_CREATED] = "created",   [SIM_REMOVED] = "removed",
-	[SIM_VOID] = "void",           [SIM_EXPIRED] = "expired",   [SIM_ARCHIVED] = "archived",
-	[SIM_MERGED] = "merged",       [SIM_REPAIRED] = "repaired", [SIM_FETCHED] = "fetched",
-	[SIM_INSTALLED] = "installed", [SIM_PACK_ROT] = "pack_rot", [SIM_GRANTED] = "granted",
-	[SIM_LAPSED] = "lapsed",       [SIM_ADVANCED] = "advanced", [SIM_KEPT] = "kept",
-	[SIM_COMMITTED] = "committed", [SIM_IDLED] = "idled",
-	[SIM_WORKED] = "worked",       [SIM_PASSED] = "passed",     [SIM_FAILED] = "failed",
-	[SIM_RESUMED] = "resumed",     [SIM_SET_ASIDE] = "set_aside",
-	[SIM_HUNG] = "hung",           [SIM_SKIPPED] = "skipped",   [SIM_PRODUCED] = "produced",
-	[SIM_REPEATED] = "repeated",   [SIM_TOO_OLD] = "too_old",   [SIM_GAP] = "gap",
-	[SIM_FENCED] = "fenced",       [SIM_EVICTED] = "evicted"};
+static const char *const event_names[SIM_EVENT_COUNT] = {[SIM_RAISED] = "raised",
+                                                         [SIM_CREATED] = "created",
+                                                         [SIM_REMOVED] = "removed",
+                                                         [SIM_VOID] = "void",
+                                                         [SIM_EXPIRED] = "expired",
+                                                         [SIM_ARCHIVED] = "archived",
+                                                         [SIM_MERGED] = "merged",
+                                                         [SIM_REPAIRED] = "repaired",
+                                                         [SIM_FETCHED] = "fetched",
+                                                         [SIM_INSTALLED] = "installed",
+                                                         [SIM_PACK_ROT] = "pack_rot",
+                                                         [SIM_GRANTED] = "granted",
+                                                         [SIM_LAPSED] = "lapsed",
+                                                         [SIM_ADVANCED] = "advanced",
+                                                         [SIM_KEPT] = "kept",
+                                                         [SIM_COMMITTED] = "committed",
+                                                         [SIM_IDLED] = "idled",
+                                                         [SIM_WORKED] = "worked",
+                                                         [SIM_PASSED] = "passed",
+                                                         [SIM_FAILED] = "failed",
+                                                         [SIM_RESUMED] = "resumed",
+                                                         [SIM_SET_ASIDE] = "set_aside",
+                                                         [SIM_MOVED_PAST] = "moved_past",
+                                                         [SIM_HUNG] = "hung",
+                                                         [SIM_SKIPPED] = "skipped",
+                                                         [SIM_PRODUCED] = "produced",
+                                                         [SIM_REPEATED] = "repeated",
+                                                         [SIM_TOO_OLD] = "too_old",
+                                                         [SIM_GAP] = "gap",
+                                                         [SIM_FENCED] = "fenced",
+                                                         [SIM_EVICTED] = "evicted"};
 
 static void check_coverage(struct runner_result *result)
 {

@@ -33,25 +33,26 @@ enum sim_event {
 	SIM_FETCHED,   /* of the leader's, for its base */
 	SIM_INSTALLED, /* a base with an archive */
 	SIM_PACK_ROT,
-	SIM_GRANTED,  /* a reader, to a process */
-	SIM_LAPSED,   /* a lease, and another process got the reader */
-	SIM_HUNG,     /* a holder, until it lost its reader */
-	SIM_SKIPPED,  /* records that a reader had not handled, by a trim */
-	SIM_ADVANCED, /* a reader's place */
-	SIM_KEPT,     /* retention stopped at a reader's place */
+	SIM_GRANTED,   /* a reader, to a process */
+	SIM_LAPSED,    /* a lease, and another process got the reader */
+	SIM_HUNG,      /* a holder, until it lost its reader */
+	SIM_SKIPPED,   /* records that a reader had not handled, by a trim */
+	SIM_ADVANCED,  /* a reader's place */
+	SIM_KEPT,      /* retention stopped at a reader's place */
 	SIM_COMMITTED, /* a group's offset */
 	SIM_IDLED,     /* a group's reader, until it was removed */
-	SIM_WORKED,   /* a worker has acknowledged the record at its reader's place */
-	SIM_PASSED,   /* or one above it */
-	SIM_FAILED,   /* an attempt */
-	SIM_RESUMED,  /* a take, under its token */
+	SIM_WORKED,    /* a worker has acknowledged the record at its reader's place */
+	SIM_PASSED,    /* or one above it */
+	SIM_FAILED,    /* an attempt */
+	SIM_RESUMED,   /* a take, under its token */
 	SIM_SET_ASIDE,
-	SIM_PRODUCED, /* a producer's batch was committed */
-	SIM_REPEATED, /* one that was acknowledged got its offset again */
-	SIM_TOO_OLD,  /* one was refused as older than what is remembered, */
-	SIM_GAP,      /* for a gap, */
-	SIM_FENCED,   /* or for its epoch */
-	SIM_EVICTED,  /* so many other rows were used that a producer's may be gone */
+	SIM_MOVED_PAST, /* a reader was moved forward while records above its place were acknowledged */
+	SIM_PRODUCED,   /* a producer's batch was committed */
+	SIM_REPEATED,   /* one that was acknowledged got its offset again */
+	SIM_TOO_OLD,    /* one was refused as older than what is remembered, */
+	SIM_GAP,        /* for a gap, */
+	SIM_FENCED,     /* or for its epoch */
+	SIM_EVICTED,    /* so many other rows were used that a producer's may be gone */
 	SIM_EVENT_COUNT
 };
 

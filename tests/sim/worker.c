@@ -32,6 +32,7 @@ static void on_take(struct service_take *take, void *arg)
 	            worker->node->name, take->token, take->reader,
 	            take->state == SERVICE_TAKE_OVER ? "over" : "in hand", take->offset, take->attempt, take->status);
 	check_take(worker);
+	worker->busy_us = sim->world.now_us;
 	if (sim->schedule.calm && take->status == 0)
 		plan(worker, WORLD_MS);
 }
@@ -42,6 +43,8 @@ static void end(struct worker *worker, enum service_take_end how)
 	worker->node = NULL;
 	if (node == NULL)
 		return;
+	if ((how != SERVICE_TAKE_UNSEEN) && worker->take.state == SERVICE_TAKE_IN_HAND)
+		check_failed(worker);
 	service_take_end(node->service, &worker->take, how);
 	node_after(node);
 }
@@ -77,10 +80,11 @@ static void work(struct worker *worker)
 	if (dice < 3) {
 		end(worker, SERVICE_TAKE_UNSEEN);
 	} else if (dice < 5) {
-		end(worker, SERVICE_TAKE_STAY);
+		end(worker, dice == 3 ? SERVICE_TAKE_STAY : SERVICE_TAKE_VANISHED);
 	} else if (dice < 8) {
 		plan(worker, 8 * (uint64_t)WORLD_SECOND);
 	} else if (dice < 20) {
+		worker->busy_us = sim->world.now_us;
 		service_take_working(node->service, &worker->take);
 	} else if (dice < 25 || (poison && dice < 99)) {
 		end(worker, SERVICE_TAKE_FAILED);
@@ -127,7 +131,8 @@ static void deliver(struct node *node, uint32_t id)
 		.in_flight = id % 3 == 0 ? 1 : (uint32_t)world_between(world, 1, 8),
 		.attempts = (uint32_t)world_between(world, 0, 3),
 		.dead_letter = (uint32_t)world_between(world, 0, sim->check.log_count - 1),
-		.timeout_ns = world_chance(world, 500) ? 0 : world_between(world, 1000, 3000) * MS_NS};
+		.timeout_ns = world_chance(world, 500) ? 0 : world_between(world, WORKER_TIMEOUT_MS_MIN, 3000) * MS_NS};
+	sim->check.readers[id].timed = sim->check.readers[id].timed || asked.delivery.timeout_ns != 0;
 	sim->check.readers[id].unordered = sim->check.readers[id].unordered || asked.delivery.in_flight > 1;
 	client_command(node, &asked);
 }

@@ -9,6 +9,7 @@ struct node;
 struct sim;
 
 #define WORKERS_MAX 6
+#define WORKER_TIMEOUT_MS_MIN 1000u /* that a user gives a reader */
 
 struct worker {
 	struct sim *sim;
@@ -16,6 +17,7 @@ struct worker {
 	struct node *node; /* where it has asked, in that life; NULL: nowhere */
 	uint64_t life;
 	uint64_t asked_us; /* for a new record */
+	uint64_t busy_us;  /* when it got its record, or last said that it is working */
 	uint64_t pause_us; /* between its turns, on average */
 	uint64_t turn;     /* which of its events counts */
 	bool resumes;

@@ -46,12 +46,12 @@ static void a_new_leader_that_hears_all_members_does_not_wait(void **state)
 	assert_int_equal(jobs_ok(0, kept), 0);
 }
 
-static void the_record_of_a_cut_off_member_counts_as_failed(void **state)
+static void the_record_of_a_cut_off_member_comes_again_uncounted(void **state)
 {
 	jobs_found(3, 1);
 	struct service_take *lost = jobs_take(1, 0, 1), *next = jobs_ask(2);
 	several_isolate(&several, 1, true);
-	jobs_expect(next, 0, 2);
+	jobs_expect(next, 0, 1);
 	several_isolate(&several, 1, false);
 	assert_int_equal(jobs_outcome(lost), -ECANCELED);
 	assert_int_equal(jobs_ok(2, next), 0);
@@ -234,7 +234,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		several_test(workers_keep_their_records_over_an_election),
 		several_test(a_new_leader_that_hears_all_members_does_not_wait),
-		several_test(the_record_of_a_cut_off_member_counts_as_failed),
+		several_test(the_record_of_a_cut_off_member_comes_again_uncounted),
 		several_test(a_cut_off_leader_stops_before_the_next_one_begins),
 		several_test(an_acknowledgement_whose_answer_is_lost_still_succeeds),
 		several_test(an_acknowledgement_without_a_majority_is_unknown),

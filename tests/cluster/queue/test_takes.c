@@ -232,6 +232,48 @@ static void a_move_a_trim_and_a_removal_take_records_from_their_workers(void **s
 	assert_int_equal(jobs_outcome(waiting), -EIDRM);
 }
 
+static void a_forward_move_keeps_what_workers_have_done_and_have_in_hand(void **state)
+{
+	jobs_found(3, 7);
+	JOBS_DELIVER(.in_flight = 7);
+	struct service_take *bad = jobs_take(1, 0, 1);
+	assert_int_equal(jobs_ok(2, jobs_take(2, 1, 1)), 0);
+	struct service_take *kept = jobs_take(2, 2, 1);
+	assert_int_equal(jobs_ok(2, jobs_take(2, 3, 1)), 0);
+	jobs_end(2, jobs_take(2, 4, 1), SERVICE_TAKE_FAILED);
+	assert_int_equal(MANY(1, MOVE_READER, .log = jobs_log, .reader = jobs_reader, .offset = 1), 0);
+	assert_int_equal(jobs_outcome(bad), -ECANCELED);
+	assert_true(jobs_seen(2).offset == 2 && jobs_seen(2).handled == 1);
+	several_pass(&several, 1000);
+	jobs_take(0, 4, 2);
+	jobs_take(0, 5, 1);
+	assert_int_equal(jobs_ok(2, kept), 0);
+	assert_int_equal(jobs_seen(1).offset, 4);
+	several_kill(&several, 2);
+	several_open(&several, 2);
+	several_agree(&several);
+	several_expect_equal(&several);
+}
+
+static void a_forward_move_that_goes_to_the_next_leader_does_not_go_back(void **state)
+{
+	jobs_found(3, 3);
+	JOBS_DELIVER(.in_flight = 2);
+	jobs_take(2, 0, 1);
+	assert_int_equal(jobs_ok(2, jobs_take(2, 1, 1)), 0);
+	struct told move = {
+		.command = {.kind = SERVICE_MOVE_READER, .log = jobs_log, .reader = jobs_reader, .offset = 1}};
+	several_agree(&several);
+	several_lose(&several, 0, MESSAGE_RESULT, 100);
+	several_tell(&several, 1, &move);
+	several_settle(&several);
+	several_kill(&several, 0);
+	assert_int_equal(move.answers, 0);
+	several_pass(&several, SEVERAL_LONG_MS);
+	assert_true(move.answers == 1 && move.command.status == 0);
+	assert_int_equal(jobs_seen(1).offset, 2);
+}
+
 /* A holder learns of its loss by a place below the log's beginning. */
 static void a_trim_leaves_the_place_of_a_reader_without_workers(void **state)
 {
@@ -367,6 +409,8 @@ int main(void)
 		several_test(the_largest_record_is_set_aside_in_one_entry),
 		several_test(an_empty_record_is_set_aside_too),
 		several_test(a_move_a_trim_and_a_removal_take_records_from_their_workers),
+		several_test(a_forward_move_keeps_what_workers_have_done_and_have_in_hand),
+		several_test(a_forward_move_that_goes_to_the_next_leader_does_not_go_back),
 		several_test(a_trim_leaves_the_place_of_a_reader_without_workers),
 		several_test(takes_and_holds_have_the_reader_in_turns),
 		several_test(a_hold_that_waits_for_a_stuck_worker_does_not_stop_the_others),
