@@ -199,17 +199,22 @@ static bool stop_being_late(struct sim *sim)
 	return true;
 }
 
+static uint64_t kept_size(const struct check_log *log)
+{
+	return log->stream_size - check_position(log, log->first_offset);
+}
+
 static bool free_space(struct sim *sim)
 {
 	const struct trial_space *space = &sim->trial.space;
 	const struct check_log *log = &sim->check.logs[space->log];
-	const bool freed = log->stream_size - check_position(log, log->first_offset) < sim->segment_size;
+	const bool freed = kept_size(log) < sim->segment_size;
 	struct node *node = trial_any_member(sim);
 	struct holder *holder = &sim->holders[0];
 	if (space->way == TRIAL_BY_RETENTION)
 		return retain(sim, KEPT_SIZE) && (freed || !sim->many);
 	if (space->way == TRIAL_BY_WORKERS)
-		return drain(sim, freed);
+		return drain(sim, kept_size(log) < 2 * (uint64_t)KEPT_SIZE);
 	if (space->way != TRIAL_BY_READER)
 		return until(sim, freed, (struct service_command){.kind = SERVICE_TRIM, .offset = log->next_offset});
 	/* A full member may have fallen behind: the process goes to one that has not. */
@@ -228,7 +233,7 @@ static bool trim_dead_letters(struct sim *sim)
 	if (space->way != TRIAL_BY_WORKERS)
 		return true;
 	space->log = SERVICE_DEFAULT_LOG;
-	return until(sim, log->stream_size - check_position(log, log->first_offset) < sim->segment_size / 2,
+	return until(sim, kept_size(log) < KEPT_SIZE / 4,
 	             (struct service_command){.kind = SERVICE_TRIM, .offset = log->next_offset});
 }
 
