@@ -15,6 +15,7 @@ struct service_reader;
 struct service_holder;
 struct service_reader_mark;
 struct service_commit;
+struct service_roster;
 
 /* How a reader's records are handed out (queue.h). All zeros is the default. */
 struct service_delivery {
@@ -58,6 +59,7 @@ enum service_command_kind {
 	SERVICE_RAISE,        /* a member's own: raises the cluster to the level in `offset` */
 	SERVICE_NEW_PRODUCER, /* value is an id for struct service_producer. Raises the level; errors as for CREATE_LOG */
 	SERVICE_COMMIT,       /* a consumer group's offsets: creates or moves its readers in many logs (readers.h) */
+	SERVICE_ROSTERS,      /* stores the members of consumer groups (rosters.h) */
 	SERVICE_COMMAND_KINDS
 };
 
@@ -127,7 +129,9 @@ struct service_command {
 	size_t mark_count;
 	struct service_commit *commits; /* COMMIT; borrowed until it is answered */
 	size_t commit_count;
-	uint64_t term; /* COMMIT: in which this member leads */
+	struct service_roster *rosters; /* ROSTERS; borrowed likewise */
+	size_t roster_count;
+	uint64_t term; /* COMMIT, ROSTERS: in which this member leads */
 	/* The answer. Refused: -EINVAL (past the end; leadership for a member that does not vote), -ENOENT (no such
 	 * member), -EBUSY (another change of the members is under way, or the last voter would go), -ENOSPC (a setting:
 	 * there is no room for it), -EHOSTUNREACH (no leader by the deadline), -ESHUTDOWN. -ETIMEDOUT, -ECONNABORTED:
