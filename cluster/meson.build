@@ -21,7 +21,7 @@ cluster_sources = files(
   'members/ballot.c', 'members/bootstrap.c', 'members/join.c', 'members/members.c', 'members/presence.c',
   'members/probation.c', 'members/progress.c', 'members/twin.c',
   'peers/echo.c', 'peers/flow.c', 'peers/mend.c', 'peers/pace.c', 'peers/peer.c', 'peers/piece.c', 'peers/receive.c',
-  'peers/announce.c', 'peers/refresh.c', 'peers/sender.c', 'peers/spacing.c', 'peers/validate.c',
+  'peers/announce.c', 'peers/refresh.c', 'peers/sender.c', 'peers/slow.c', 'peers/spacing.c', 'peers/validate.c',
   'queue/aside.c', 'queue/crew.c', 'queue/dispatch.c', 'queue/holders.c', 'queue/notes.c', 'queue/settle.c', 'queue/take.c',
   'queue/ticket.c',
   'raft/raft.c', 'raft/raft_receive.c', 'raft/raft_start.c', 'raft/shim.c',

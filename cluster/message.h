@@ -21,7 +21,7 @@ enum message_type {
 	MESSAGE_ECHO,
 	MESSAGE_ECHO_RESULT,
 	/* Asked of the leader. Each is answered by a MESSAGE_RESULT with the same request number. */
-	MESSAGE_FORWARD, /* data: a closed frame with the records of a batch */
+	MESSAGE_FORWARD, /* data: a closed frame with the records of a batch; none in a probe, which asks whether that has come */
 	MESSAGE_CONTROL, /* data: a command (control.h) */
 	MESSAGE_END,     /* where does the log end now? */
 	MESSAGE_JOIN,    /* data: the member that wants to join, as a configuration of one */
@@ -87,7 +87,7 @@ struct message_timeout_now {
 struct message_request {
 	uint64_t number;   /* the sender's */
 	uint64_t session;  /* FORWARD; of a JOIN: the last configuration that the sender has; 0: none, for it is new */
-	uint64_t sequence; /* FORWARD */
+	uint64_t sequence; /* FORWARD; of a CONTROL that moves a reader, 1: it must not move back */
 	uint64_t expected; /* FORWARD: the offset that it must get; MESSAGE_ANYWHERE: any */
 	uint64_t member;   /* CHANGE */
 	enum message_change change;
@@ -123,6 +123,7 @@ struct message_alive {
 	bool saves_vote;    /* it cannot answer until its vote is durable; disk_ms is of that */
 	bool deaf;          /* it does not hear the receiver */
 	uint32_t voters;    /* how many it wants when it leads */
+	bool probes;        /* it answers a FORWARD without data; not so in version 0.3.0 and before */
 };
 
 struct message {

@@ -89,6 +89,7 @@ struct service_hold {
 	/* Records may be handed out. False while another process holds the reader, and while this member cannot renew its lease,
 	 * which the leader gives to another process after 3 s. */
 	bool held;
+	bool delayed; /* it is not held, but only because the renewal is late, as on a slow link. At a member only */
 	/* The tenure; 0 before the first. When it changes, another process has held the reader or its place was set: the caller
 	 * forgets what it has in hand and goes on at offset. */
 	uint64_t grant;

@@ -53,7 +53,8 @@ struct batch {
 	uint64_t ordinal;             /* of this member's own: among those under its session, or those of producers */
 	bool sent;                    /* it may be in some log: refusing it would be a guess */
 	bool sent_before;             /* and might have been before it was last sent */
-	uint64_t again, wait;         /* when it is sent again, if there is no answer */
+	uint64_t again, wait;         /* when the leader is asked for it, if there is no answer */
+	bool lost;                    /* the leader has said that it does not have it */
 	bool closed;                  /* its frame is */
 	int status;                   /* once settled */
 	uint64_t entry, first_offset; /* once proposed or settled */

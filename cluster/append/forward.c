@@ -1,6 +1,9 @@
 /* Appends of a member that does not lead: each batch is sent to the leader under this member's session, or its caller's, and
- * again where the answer may be lost, or the leader was. The machine knows what it has seen of a session, so a batch that
- * comes twice is appended once. */
+ * again if it or its answer was lost, or the leader was. The machine knows what it has seen of a session, so a batch that
+ * comes twice is appended once.
+ *
+ * No timer can tell a lost batch from one on a slow link. So a *probe* follows an unanswered batch: its header without the records.
+ * Messages keep their order, so the leader's answer that it has no such batch can only come first if something was lost. */
 #include "cluster/state.h"
 
 #include <assert.h>
@@ -10,6 +13,9 @@
 #define CALLERS_SENT_MAX 128u
 #define CALLERS_SENT_SIZE_MAX (8u << 20) /* bytes of records, but for one batch */
 static_assert(FORWARD_SENT_MAX + CALLERS_SENT_MAX + 1 <= OUTGOING_MAX, "there is room in a peer's queue");
+#define PROBES_WAITING_MAX                                                                                             \
+	(OUTGOING_MAX - FORWARD_SENT_MAX - CALLERS_SENT_MAX - 1) /* they leave that room to batches */
+#define NOT_RECEIVED (-ENOMSG)                                   /* the answer to a probe */
 
 /* ---- The session ---- */
 
@@ -121,13 +127,21 @@ static int make_frame(const struct batch *batch, struct log_frame **frame)
 	return rc;
 }
 
+static struct message header_of(const struct cluster *cluster, const struct batch *batch)
+{
+	/* A spare hears of terms from the leader alone. */
+	return (struct message){.type = MESSAGE_FORWARD,
+	                        .term = cluster->members.spare ? cluster->members.spare_term : core_term(cluster->core),
+	                        .request = {.number = batch->number,
+	                                    .session = batch->session,
+	                                    .key = batch->key,
+	                                    .sequence = batch->sequence,
+	                                    .expected = batch->expected}};
+}
+
 static int send_batch(struct cluster *cluster, struct batch *batch)
 {
 	struct log_frame *frame = NULL;
-	/* A spare hears of terms from the leader alone. */
-	struct message message = {.type = MESSAGE_FORWARD,
-	                          .term = cluster->members.spare ? cluster->members.spare_term
-	                                                         : core_term(cluster->core)};
 	int rc = make_frame(batch, &frame);
 	if (rc == 0) {
 		/* Without a session, the leader recognises it by its number. */
@@ -137,13 +151,10 @@ static int send_batch(struct cluster *cluster, struct batch *batch)
 			batch->proposed_ns = cluster->host->time_ns(cluster->host);
 		batch->sent_before = batch->sent;
 		batch->sent = true;
+		batch->lost = false;
 		batch->wait = batch->wait == 0 ? cluster->election_ms : (uint64_t)2 * cluster->election_ms;
 		batch->again = cluster_now(cluster) + batch->wait;
-		message.request = (struct message_request){.number = batch->number,
-		                                           .session = batch->session,
-		                                           .key = batch->key,
-		                                           .sequence = batch->sequence,
-		                                           .expected = batch->expected};
+		struct message message = header_of(cluster, batch);
 		if (trace_on())
 			spans_give(batch, &message.request);
 		message.data = log_frame_bytes(frame, &message.size);
@@ -239,39 +250,74 @@ void forward_send(struct cluster *cluster)
 }
 
 /* Whether a batch, or the entry that answers it, may still be on its way. A copy would then only delay both. */
-static bool is_congested(struct cluster *cluster)
+static bool is_congested(struct cluster *cluster, struct peer *leader)
 {
-	struct peer *leader = cluster->appends.sent.first == NULL ? NULL : peer_find(cluster, cluster->leader, false);
-	if (leader == NULL)
-		return false;
 	if (cluster->host->way(cluster->host, leader->id, peer_address(cluster, leader->id)) == CLUSTER_WAY_BUSY)
 		leader->slow_ms = cluster_now(cluster);
 	return leader->slow_ms != 0 && cluster_now(cluster) < leader->slow_ms + (uint64_t)2 * cluster->election_ms;
 }
 
-void forward_repeat(struct cluster *cluster)
+static void probe(struct cluster *cluster, const struct peer *leader, struct batch *batch)
+{
+	const struct message message = header_of(cluster, batch);
+	if (leader->outgoing_count >= PROBES_WAITING_MAX)
+		return;
+	batch->again = cluster_now(cluster) + cluster->election_ms;
+	peer_send(cluster, leader->id, &message);
+}
+
+static void send_lost(struct cluster *cluster)
 {
 	struct batch_list again, left;
-	const uint64_t now_ms = cluster_now(cluster), grace_ms = is_congested(cluster) ? cluster->deadline_ms / 2 : 0;
-	cluster->appends.session.asked = false;
-	if (MUTANT(NO_REPEAT))
-		return;
 	list_init(&again);
 	list_init(&left);
 	while (cluster->appends.sent.first != NULL) {
 		struct batch *batch = list_take(&cluster->appends.sent);
-		list_add(now_ms >= batch->again + grace_ms ? &again : &left, batch);
+		list_add(batch->lost ? &again : &left, batch);
 	}
 	list_prepend(&cluster->appends.sent, &left);
 	list_prepend(&cluster->appends.waiting, &again);
 	forward_send(cluster);
 }
 
+void forward_repeat(struct cluster *cluster)
+{
+	struct peer *leader = cluster->appends.sent.first == NULL ? NULL : peer_find(cluster, cluster->leader, false);
+	cluster->appends.session.asked = false;
+	if (MUTANT(NO_REPEAT))
+		return;
+	const bool probes = leader != NULL && leader->alive.probes;
+	const uint64_t grace_ms = leader != NULL && !probes && is_congested(cluster, leader) ? cluster->deadline_ms / 2
+	                                                                                     : 0;
+	for (struct batch *batch = cluster->appends.sent.first; batch != NULL; batch = batch->next) {
+		if (cluster_now(cluster) < batch->again + grace_ms)
+			continue;
+		if (probes && batch->append_count > 0)
+			probe(cluster, leader, batch);
+		else
+			batch->lost = true;
+	}
+	send_lost(cluster);
+}
+
+/* Takes the answer to a probe. */
+static bool probe_result(struct cluster *cluster, const struct message_result *result)
+{
+	struct batch *batch = result->status == NOT_RECEIVED ? cluster->appends.sent.first : NULL;
+	while (batch != NULL && batch->number != result->number)
+		batch = batch->next;
+	if (batch != NULL) {
+		batch->lost = true;
+		send_lost(cluster);
+	}
+	return batch != NULL;
+}
+
 bool forward_result(struct cluster *cluster, const struct message_result *result)
 {
 	struct batch_list left;
 	struct batch *found = NULL;
-	if (session_result(cluster, result))
+	if (session_result(cluster, result) || probe_result(cluster, result))
 		return true;
 	list_init(&left);
 	while (cluster->appends.sent.first != NULL) {
@@ -325,6 +371,11 @@ void forward_receive(struct cluster *cluster, const struct message *message)
 	    is_known(&cluster->appends.doubtful, message->from, request) ||
 	    is_known(&cluster->appends.doubtful_next, message->from, request))
 		return;
+	if (message->size == 0) {
+		const struct message_result result = {.number = request->number, .status = NOT_RECEIVED};
+		request_send_result(cluster, message->from, &result, NULL, 0);
+		return;
+	}
 	if (log_frame_parse(&frame, message->data, message->size, &used) != 0)
 		return;
 	struct batch *batch = batch_create();

@@ -177,6 +177,20 @@ static uint64_t lapse_at(const struct cluster *cluster, const struct hold_claim 
 	return MUTANT(LEASE_KEPT) ? UINT64_MAX : claim->renewed_ms + (uint64_t)LEASE_AT_MEMBER * cluster->election_ms;
 }
 
+/* A member that gets no records lets its leases lapse, so that a process elsewhere can take over. One that waits for a slow link, its
+ * own or a majority's, has as long as an append has. */
+static bool may_renew(const struct cluster *cluster)
+{
+	const struct progress *progress = &cluster->members.progress;
+	const uint64_t now_ms = cluster_now(cluster), lease_ms = (uint64_t)LEASE_AT_LEADER * cluster->election_ms;
+	if (progress_keeps_up(cluster) || MUTANT(STALLED_RENEWS))
+		return true;
+	const struct peer *leader = peer_known(cluster, cluster->leader);
+	return !progress->hung && progress->goal != 0 && now_ms < progress->goal_ms + cluster->deadline_ms &&
+	       (cluster_leads(cluster) || log_durable(cluster->log) >= progress->target ||
+	        (leader != NULL && leader->slow_ms != 0 && now_ms < leader->slow_ms + lease_ms));
+}
+
 static void tell(struct cluster *cluster, struct hold_claim *claim, const struct readers_row *row, uint64_t now_ms)
 {
 	struct claims *table = cluster->logs.holds.table;
@@ -199,6 +213,8 @@ static void tell(struct cluster *cluster, struct hold_claim *claim, const struct
 	if (claim->expired || hold->status != 0)
 		claim->offered = claim->acknowledged;
 	hold->held = claim->held;
+	hold->delayed = !claim->held && !claim->expired && row != NULL && row->holder == claim->token &&
+	                cluster->leader != 0 && now_ms < lapse_ms + cluster->deadline_ms && may_renew(cluster);
 	if (row != NULL && row->grant == claim->grant && claim->grant != 0)
 		hold->offset = row->reader.offset;
 	if (hold->status != 0 || hold->held != before.held || hold->grant != before.grant ||
@@ -402,9 +418,7 @@ void hold_advance(struct cluster *cluster)
 		claim->noted = false;
 		review(cluster, claim, now_ms);
 	}
-	/* A member that gets no records lets its leases lapse, so that a process elsewhere can take over. */
-	if (table->out || table->failed || cluster->stopped || cluster->failure != 0 ||
-	    (!progress_keeps_up(cluster) && !MUTANT(STALLED_RENEWS)))
+	if (table->out || table->failed || cluster->stopped || cluster->failure != 0 || !may_renew(cluster))
 		return;
 	const size_t count = gather(cluster, now_ms);
 	if (count == 0)

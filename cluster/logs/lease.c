@@ -104,8 +104,13 @@ bool lease_has_lapsed(struct cluster *cluster, const struct readers_row *row)
 		return false;
 	const uint64_t heard_ms = row->heard_ms > cluster->logs.lease.since_ms ? row->heard_ms
 	                                                                       : cluster->logs.lease.since_ms;
+	const struct lease_label *labels = cluster->logs.lease.labels;
+	const size_t slot = row->reader.id % SERVICE_READER_SLOTS;
+	const uint64_t member = labels != NULL && labels[slot].token == row->holder ? le64toh(labels[slot].code.member)
+	                                                                            : 0;
 	return MUTANT(LEASE_IGNORED) ||
-	       cluster_now(cluster) >= heard_ms + (uint64_t)LEASE_AT_LEADER * cluster->election_ms;
+	       cluster_now(cluster) >=
+	               slow_since(cluster, member, heard_ms) + (uint64_t)LEASE_AT_LEADER * cluster->election_ms;
 }
 
 bool lease_is_free(struct cluster *cluster, const struct readers_row *row, uint64_t holder)

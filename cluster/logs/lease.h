@@ -3,7 +3,7 @@
  *
  * Holder and place are replicated; leases are not. The leader notes when it last heard of each holder, and a new leader starts all
  * leases anew. A member stops handing out records before the leader would give its reader away. Places do not rely on clocks: only
- * the present grant moves one.
+ * the present grant moves one. While a slow link holds a member's messages up, the leader's side of a lease lasts longer (peers/slow.c).
  *
  * Each place costs a row in an entry. A member commits places at once while few of them move. With more, it commits them together
  * and then pauses in proportion to their number, so that the bytes written do not grow with the rate of records. */

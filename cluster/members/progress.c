@@ -253,7 +253,8 @@ static void tell_alive(struct cluster *cluster, bool all)
 	                                    .condition = progress_condition(cluster),
 	                                    .disk_ms = saves ? writer_waited_ms(cluster) : own_disk_ms(cluster),
 	                                    .saves_vote = saves,
-	                                    .voters = cluster->members.voters}};
+	                                    .voters = cluster->members.voters,
+	                                    .probes = true}};
 	if (cluster->writer.saved.cell.generation < cluster->start)
 		return;
 	for (size_t i = 0; i < members->count; i++) {

@@ -140,8 +140,8 @@ void mend_look(struct cluster *cluster, uint64_t now_ms)
 	const size_t count = log_damage(cluster->log, &damage);
 	if (count == 0)
 		mend->tries = mend->vain = 0;
-	if (cluster_alone(cluster) || count == 0 || mend->out || now_ms < mend->asked_ms + FETCH_MS ||
-	    cluster->failure != 0)
+	if (cluster_alone(cluster) || count == 0 || mend->out || cluster->failure != 0 ||
+	    slow_awaits_records(cluster, mend->asked_ms, FETCH_MS))
 		return;
 	/* A stretch that nobody has must not keep the others from being repaired. */
 	damage += mend->tries / MEND_TRIES % count;

@@ -1,7 +1,8 @@
 /* What goes to each other member, in order, but for the leader's log (flow.c).
  *
  * A message that wants frames or the base is loaded when its turn has come and the way to the peer is free, so that a
- * slow peer holds the numbers of entries in memory, not their bytes; those behind it wait. */
+ * slow peer holds the numbers of entries in memory, not their bytes. Small messages overtake records that wait; all others
+ * keep their order. */
 #include "cluster/state.h"
 
 #include <errno.h>
@@ -310,9 +311,26 @@ void peer_pump(struct cluster *cluster, struct peer *peer)
 	flow_pump(cluster, peer);
 }
 
+/* Raft's own messages keep their order, and so do those of one type. */
+static bool overtakes(const struct cluster *cluster, const struct peer *peer, const struct message *message)
+{
+	if (peer->first == NULL || slow_is_bulk(message->type) || message->size > SMALL_SIZE_MAX ||
+	    !writer_vote_saved(cluster) || cluster_drains(cluster))
+		return false;
+	for (const struct outgoing *outgoing = peer->first; outgoing != NULL; outgoing = outgoing->next)
+		if (!slow_is_bulk(outgoing->message.type) || outgoing->message.type == MESSAGE_INSTALL)
+			return false;
+	return true;
+}
+
 void peer_send(struct cluster *cluster, uint64_t id, const struct message *message)
 {
 	struct peer *peer = peer_find(cluster, id, true);
+	if (peer != NULL && overtakes(cluster, peer, message)) {
+		struct message copy = *message;
+		peer_send_now(cluster, id, peer_address(cluster, id), &copy);
+		return;
+	}
 	if (peer == NULL || peer->outgoing_count >= OUTGOING_MAX ||
 	    peer->outgoing_size + message->size > OUTGOING_SIZE_MAX)
 		return;

@@ -6,6 +6,7 @@
  *   echo.c       asking a majority whether this is still its leader's term
  *   refresh.c    asking the leader how far the logs reach       announce.c   telling followers of a commit
  *   spacing.c    spreading own batches over a long round trip
+ *   slow.c       links that hold messages up
  *   mend.c       getting damaged entries from others (mend.h) */
 #ifndef CLOG_CLUSTER_PEERS_PEERS_H
 #define CLOG_CLUSTER_PEERS_PEERS_H
@@ -83,7 +84,8 @@ struct peer {
 	uint64_t id;
 	struct shim_order order;        /* of what comes from it */
 	uint64_t heard_ms;              /* when it was last heard of; 0: never */
-	uint64_t slow_ms;               /* when a message to or from it was last seen to take long; 0: never */
+	uint64_t alive_ms;              /* when its last MESSAGE_ALIVE came; 0: never */
+	uint64_t slow_ms;               /* when bulk data was last seen to hold its other messages up; 0: never */
 	uint32_t level;                 /* that it understands, by its last message */
 	bool full;                      /* its disk is */
 	uint32_t headroom;              /* of that disk, if it is full: an enum log_headroom */
@@ -148,6 +150,7 @@ struct peers {
 	struct peer all[PEERS_MAX];
 	size_t count;
 	uint64_t sent_number; /* of the last message */
+	uint64_t answer_ms;   /* when a part of a FETCH_RESULT or REFILL_RESULT last came */
 	struct pace pace;
 	struct held held;
 	struct echo echo;
@@ -217,6 +220,18 @@ void flow_wait(struct peer *peer);
 void receive_hold(struct cluster *cluster, const struct message *message, unsigned char *data);
 /* Takes the message that was held, if nothing keeps it any more. */
 void receive_held(struct cluster *cluster);
+
+/* ---- slow.c ---- */
+
+/* Whether messages of the type carry records. */
+bool slow_is_bulk(enum message_type type);
+/* Takes note of a message, or of a part of one. */
+void slow_note(struct cluster *cluster, struct peer *peer, const struct message *message, bool whole);
+/* From when to count a member's silence about something that was last heard at heard_ms. Time in which its link has held messages up
+ * does not count, up to an append's deadline. Member 0 stands for any. */
+uint64_t slow_since(const struct cluster *cluster, uint64_t member, uint64_t heard_ms);
+/* Whether to go on waiting for the records that were asked of a peer, instead of asking again. */
+bool slow_awaits_records(const struct cluster *cluster, uint64_t asked_ms, uint64_t wait_ms);
 
 /* ---- sender.c ---- */
 

@@ -350,6 +350,7 @@ void cluster_receive(struct cluster *cluster, const struct message *message)
 		return;
 	peer->heard_ms = cluster_now(cluster);
 	peer->level = message->level;
+	slow_note(cluster, peer, message, true);
 	if (asks) {
 		member_point(cluster, message);
 		bootstrap_asked(cluster, message);
@@ -368,10 +369,12 @@ void cluster_arriving(struct cluster *cluster, const struct message *message)
 		return;
 	struct peer *peer = peer_find(cluster, message->from, false);
 	const uint64_t now_ms = cluster_now(cluster);
-	if (peer == NULL || message->start != peer->order.start || message->number <= peer->order.number ||
-	    now_ms < peer->heard_ms + cluster->heartbeat_ms)
+	if (peer == NULL || message->start != peer->order.start || message->number <= peer->order.number)
 		return;
-	peer->heard_ms = peer->slow_ms = now_ms;
+	slow_note(cluster, peer, message, false);
+	if (now_ms < peer->heard_ms + cluster->heartbeat_ms)
+		return;
+	peer->heard_ms = now_ms;
 	struct message empty = *message;
 	if (message->type == MESSAGE_APPEND) {
 		empty.append.count = 0;

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 /* ---- Tickets and their crews ---- */
 
@@ -42,10 +43,16 @@ void crew_give(struct ticket *ticket)
 	                                               .since_ns = note->since_ns});
 }
 
+static uint64_t silent_since(const struct cluster *cluster, const struct crew *crew)
+{
+	return slow_since(cluster, crew->member, crew->heard_ms);
+}
+
 /* Its member no longer speaks for it. A record stays out until the lease is over. */
 static void orphan(struct ticket *ticket)
 {
-	ticket->due_ms = ticket->crew->heard_ms + (uint64_t)LEASE_AT_LEADER * ticket->queue->cluster->election_ms;
+	const struct cluster *cluster = ticket->queue->cluster;
+	ticket->due_ms = silent_since(cluster, ticket->crew) + (uint64_t)LEASE_AT_LEADER * cluster->election_ms;
 	part(ticket);
 	if (ticket->stage == TICKET_WAITS)
 		ticket_end(ticket, 0);
@@ -226,17 +233,17 @@ static void check_reclaimed(struct cluster *cluster)
 {
 	struct dispatch *dispatch = &cluster->queues.dispatch;
 	const struct machine_members *members = &cluster->machine.members;
-	size_t missing = 0;
+	uint64_t due_ms = 0; /* when the leases of all that have not described their takes are over */
 	for (size_t i = 0; !dispatch->reclaimed && i < members->count; i++) {
 		bool complete = members->members[i].role == SERVICE_SPARE;
 		for (size_t k = 0; k < SERVICE_MEMBERS_MAX; k++)
 			complete = complete ||
 			           (dispatch->crews[k].member == members->members[i].id && dispatch->crews[k].complete);
-		missing += !complete;
+		if (!complete)
+			due_ms = MAX(due_ms, slow_since(cluster, members->members[i].id, dispatch->since_ms) +
+			                             (uint64_t)LEASE_AT_LEADER * cluster->election_ms);
 	}
-	if (dispatch->reclaimed ||
-	    (missing > 0 &&
-	     cluster_now(cluster) < dispatch->since_ms + (uint64_t)LEASE_AT_LEADER * cluster->election_ms))
+	if (dispatch->reclaimed || cluster_now(cluster) < due_ms)
 		return;
 	dispatch->reclaimed = true;
 	queue_touch_all(cluster);
@@ -297,7 +304,8 @@ void crew_look(struct cluster *cluster)
 	const uint64_t now_ms = cluster_now(cluster);
 	for (size_t i = 0; i < SERVICE_MEMBERS_MAX; i++) {
 		struct crew *crew = &cluster->queues.dispatch.crews[i];
-		if (crew->count > 0 && now_ms >= crew->heard_ms + (uint64_t)DISPATCH_SILENT * cluster->election_ms)
+		if (crew->count > 0 &&
+		    now_ms >= silent_since(cluster, crew) + (uint64_t)DISPATCH_SILENT * cluster->election_ms)
 			end_epoch(crew);
 	}
 	check_reclaimed(cluster);

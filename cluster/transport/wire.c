@@ -288,7 +288,8 @@ static void fill_body(const struct message *message, Peer__Header *header, union
 		                            message->alive.disk_ms,
 		                            message->alive.saves_vote,
 		                            message->alive.deaf,
-		                            message->alive.voters};
+		                            message->alive.voters,
+		                            message->alive.probes};
 		header->alive = &body->alive;
 		break;
 	default:
@@ -402,7 +403,7 @@ static int take_body(const Peer__Header *header, struct message *message)
 			header->alive->match,      header->alive->candidate,  header->alive->your_start,
 			header->alive->your_match, header->alive->time_ns,    header->alive->condition,
 			header->alive->disk_ms,    header->alive->saves_vote, header->alive->deaf,
-			header->alive->voters};
+			header->alive->voters,     header->alive->probes};
 		return 0;
 	default:
 		take_raft_body(header, message);

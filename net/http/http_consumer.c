@@ -83,7 +83,7 @@ static int acknowledge(struct http_consumer *consumer)
 	if (!hold->held) {
 		struct service_state state;
 		service_state(consumer->http->service, &state);
-		return state.leader == 0 ? -EHOSTUNREACH : -EBUSY;
+		return state.leader == 0 ? -EHOSTUNREACH : hold->delayed ? -ETIMEDOUT : -EBUSY;
 	}
 	if (hold->grant != receipt->grant || hold->offset >= receipt->offset)
 		return 0;

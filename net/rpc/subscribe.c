@@ -143,7 +143,7 @@ void subscribe_tick(struct rpc *rpc, uint64_t now_ms)
 	for (struct call *call = rpc->subscribed, *next; call != NULL; call = next) {
 		struct subscription *own = call->state;
 		next = call->waiting_next;
-		if (own->grant != 0 ? own->hold.held : state.leader != 0)
+		if (own->grant != 0 ? own->hold.held || own->hold.delayed : state.leader != 0)
 			own->healthy_ms = now_ms;
 		if (connection_silent(call->connection, now_ms))
 			call_finish(call, STATUS_ABORTED, "the client did not answer a ping, and has lost the reader");

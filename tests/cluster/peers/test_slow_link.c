@@ -10,12 +10,14 @@
 
 #include "base/channel/channel.h"
 #include "cluster/transport/transport.h"
-#include "tests/cluster/several_fixture.h"
+#include "tests/cluster/queue/jobs.h"
 
 #define MEMBERS 3u
 #define WAITING_MAX 1024u
 #define LARGE 1000000u
 #define SLOW 625u /* bytes a millisecond: 5 Mbit/s */
+#define SLOWEST 125u /* 1 Mbit/s, the least for a large record */
+#define FAST 1000000u
 
 static struct way {
 	struct message waiting[WAITING_MAX];
@@ -153,12 +155,95 @@ static void a_leader_whose_bytes_only_trickle_is_replaced(void **state)
 	several_answer(&several, &sent);
 }
 
+static void hold_changed(struct service_hold *hold, void *arg)
+{
+}
+
+/* The member `at` has a worker that is busy, one that finishes meanwhile, and a holder. Rivals wait at the two others. */
+static void consume_beside(size_t at, size_t writer, unsigned slow_ways)
+{
+	struct service_hold holds[MEMBERS];
+	struct sent sent = {0};
+	jobs_found(MEMBERS, 2);
+	JOBS_DELIVER(.in_flight = 2, .attempts = 1, .dead_letter = jobs_failed);
+	several_append(&several, writer, "opens a session");
+	const uint32_t reader = (uint32_t)MANY(0, CREATE_READER, .log = jobs_log, .name = "held");
+	several_agree(&several);
+	struct service_take *busy = jobs_take(at, 0, 1), *done = jobs_take(at, 1, 1);
+	for (size_t i = 0; i < MEMBERS; i++) {
+		holds[i] = (struct service_hold){.reader = reader, .token = 1 + i};
+		assert_int_equal(service_hold(many_service((at + i) % MEMBERS), &holds[i], hold_changed, NULL), 0);
+		jobs_ask((at + 1) % MEMBERS);
+		several_pass(&several, 1000);
+	}
+	const uint64_t term = several_cluster(&several, 0)->term, grant = holds[0].grant;
+	several.filter = enqueue;
+	forwarded = 0;
+	for (size_t i = 0; i < (size_t)MEMBERS * MEMBERS; i++)
+		ways[i / MEMBERS][i % MEMBERS].rate = slow_ways & 1u << i ? SLOWEST : FAST;
+	send_large(writer, &sent);
+	pass(500);
+	service_take_ok(many_service(at), done);
+	pass(LARGE / SLOWEST + 5000);
+	member_expect_done(&sent, 1);
+	assert_in_range(forwarded, 0, LARGE + 1000);
+	assert_true(done->state == SERVICE_TAKE_OVER && done->status == 0);
+	assert_int_equal(busy->state, SERVICE_TAKE_IN_HAND);
+	assert_true(holds[0].held && holds[0].grant == grant && holds[1].grant == 0 && holds[2].grant == 0);
+	expect_term(term);
+	for (size_t i = 0; i < MEMBERS; i++)
+		service_release(many_service((at + i) % MEMBERS), &holds[i], false);
+	end();
+	assert_int_equal(jobs_ok(at, busy), 0);
+}
+
+#define WAY(from, to) (1u << ((from)*MEMBERS + (to)))
+
+static void consumers_outlast_a_slow_link_to_the_leader(void **state)
+{
+	consume_beside(2, 2, WAY(2, 0));
+}
+
+static void consumers_outlast_a_slow_link_from_the_leader(void **state)
+{
+	consume_beside(2, 2, WAY(0, 2));
+}
+
+static void consumers_at_the_leader_outlast_its_slow_links(void **state)
+{
+	consume_beside(0, 1, WAY(0, 1) | WAY(0, 2));
+}
+
+static void small_messages_overtake_records_that_wait(void **state)
+{
+	struct sent sent[3] = {0};
+	struct told end_asked = {.command.kind = SERVICE_END};
+	begin(FAST);
+	ways[1][0].rate = SLOW;
+	for (size_t i = 0; i < 3; i++) {
+		send_large(1, &sent[i]);
+		pass(10);
+	}
+	several_tell(&several, 1, &end_asked);
+	pass(LARGE / SLOW + 100);
+	assert_true(end_asked.answers == 1 && end_asked.command.status == 0);
+	pass(2 * LARGE / SLOW);
+	for (size_t i = 0; i < 3; i++)
+		member_expect_done(&sent[i], MEMBERS + i);
+	assert_in_range(forwarded, 3 * LARGE, 3 * LARGE + 1000);
+	end();
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		several_test(large_appends_at_the_leader_fill_the_link_without_an_election),
 		several_test(large_appends_at_all_followers_are_sent_once_and_the_leader_stays),
 		several_test(a_leader_whose_bytes_only_trickle_is_replaced),
+		several_test(consumers_outlast_a_slow_link_to_the_leader),
+		several_test(consumers_outlast_a_slow_link_from_the_leader),
+		several_test(consumers_at_the_leader_outlast_its_slow_links),
+		several_test(small_messages_overtake_records_that_wait),
 	};
 	member_hush();
 	return cmocka_run_group_tests(tests, NULL, NULL);
