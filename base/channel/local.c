@@ -1,9 +1,11 @@
 #include "base/channel/local.h"
 
+#include "base/channel/reach.h"
 #include "base/error/error.h"
 
 #include <errno.h>
 #include <inttypes.h>
+#include <poll.h>
 #include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,6 +14,10 @@
 #include <sys/un.h>
 #include <unistd.h>
 #include <uv.h>
+
+#ifndef SO_PEERPIDFD
+#define SO_PEERPIDFD 77 /* Linux 6.5 */
+#endif
 
 #define PREFIX "clog/"
 #define LISTENING " 00010000 0001 01 " /* flags, type and state of a stream's listener in /proc/net/unix */
@@ -67,7 +73,19 @@ static bool is_in_group(int socket, gid_t group)
 	return found;
 }
 
-int local_peer(int socket, gid_t group, uid_t *uid, gid_t *gid)
+/* Whether the process that connected has ended, so that its id may be another's. An older kernel cannot tell. */
+static bool has_ended(int socket)
+{
+	struct pollfd process = {.events = POLLIN};
+	socklen_t size = sizeof process.fd;
+	if (getsockopt(socket, SOL_SOCKET, SO_PEERPIDFD, &process.fd, &size) != 0)
+		return errno != ENOPROTOOPT;
+	const bool ended = poll(&process, 1, 0) != 0;
+	close(process.fd);
+	return ended;
+}
+
+int local_peer(int socket, const char *folder, gid_t group, uid_t *uid, gid_t *gid)
 {
 	struct ucred peer;
 	int domain;
@@ -77,9 +95,24 @@ int local_peer(int socket, gid_t group, uid_t *uid, gid_t *gid)
 	size = sizeof peer;
 	if (getsockopt(socket, SOL_SOCKET, SO_PEERCRED, &peer, &size) != 0)
 		return -errno;
+	const int rc = peer.pid != 0 ? reach_check(peer.pid, folder) : -EXDEV; /* 0: outside our process namespace */
+	if (rc != 0 || has_ended(socket))
+		return rc != 0 ? rc : -ESRCH;
 	*uid = peer.uid;
 	*gid = is_in_group(socket, group) ? group : peer.gid;
 	return 0;
+}
+
+const char *local_refusal(int status)
+{
+	if (status == -EXDEV)
+		return "a certificate or a token is needed, since this process is in another container or sandbox than "
+		       "the "
+		       "member and its data folder";
+	if (status == -ESRCH)
+		return "a certificate or a token is needed, since hidepid or ProtectProc= hides this process from the "
+		       "member";
+	return "a certificate or a token is needed, since the member cannot check the mounts of this process";
 }
 
 /* ---- Addresses ---- */

@@ -2,7 +2,10 @@
  *
  * Its name is abstract, so it needs no folder and leaves nothing behind: clog/UID/MEMBER/TLS_PORT/RANDOM. The random part keeps
  * others from taking the name first. Clients find it in /proc/net/unix. Anybody can make up such a name, so a client uses
- * only a socket that, according to the kernel, belongs to a user whom it trusts. */
+ * only a socket that, according to the kernel, belongs to a user whom it trusts.
+ *
+ * Every container that shares the network can connect to it, too, and may have a root of its own. So the member believes the
+ * caller's user only if that process sees the member's data folder (reach.h). */
 #ifndef CLOG_BASE_CHANNEL_LOCAL_H
 #define CLOG_BASE_CHANNEL_LOCAL_H
 
@@ -17,8 +20,10 @@ struct uv_pipe_s;
 int local_listen(struct uv_pipe_s *listener, const char *member, unsigned tls_port, int backlog,
                  void (*cb)(struct uv_stream_s *listener, int status));
 /* Gives the user at the other end of such a socket. *gid becomes group if that is among the user's groups, else the primary
- * one. -EAFNOSUPPORT for a socket of another kind. */
-int local_peer(int socket, gid_t group, uid_t *uid, gid_t *gid);
+ * one. -EAFNOSUPPORT for a socket of another kind. Any other error: the process is not known to see the folder (reach_check). */
+int local_peer(int socket, const char *folder, gid_t group, uid_t *uid, gid_t *gid);
+/* What a caller with that error of local_peer can do. Static. */
+const char *local_refusal(int status);
 
 /* Which members an address means. */
 struct local_address {

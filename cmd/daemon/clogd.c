@@ -266,7 +266,7 @@ static int serve_rpc(struct clogd *clogd, struct clog_error *err)
 		.tls_1_2 = clogd->options.tls_1_2,
 	};
 	const int status = rpc_start(&clogd->rpc, &clogd->loop, &options, err);
-	const int local = status == 0 ? rpc_listen_locally(clogd->rpc, clogd->options.name) : 0;
+	const int local = status == 0 ? rpc_listen_locally(clogd->rpc, clogd->options.name, clogd->options.data) : 0;
 	if (local != 0)
 		observe_event(OBSERVE_WARNING, "no_local_socket", OBSERVE_TEXT("error", strerror(-local)));
 	if (status == 0 && options.listen != NULL)

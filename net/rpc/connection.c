@@ -165,11 +165,13 @@ static const char *identify(struct connection *connection)
 		               ? NULL
 		               : "its certificate is for another cluster";
 	}
-	if (local_peer(channel_socket(connection->channel), connection->rpc->auth->group, &uid, &gid) == 0) {
+	const struct rpc *const rpc = connection->rpc;
+	const int local = local_peer(channel_socket(connection->channel), rpc->folder, rpc->auth->group, &uid, &gid);
+	if (local == 0)
 		connection->principal = (struct auth_principal){.kind = AUTH_USER, .uid = uid, .gid = gid};
-		return NULL;
-	}
-	if (connection->rpc->tls != NULL)
+	else if (local != -EAFNOSUPPORT)
+		connection->outsider = local_refusal(local);
+	if (local != -EAFNOSUPPORT || rpc->tls != NULL)
 		return NULL;
 	if (channel_peer_uid(channel_socket(connection->channel), &uid) != 0)
 		return "the kernel does not tell whose process it is";

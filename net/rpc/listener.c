@@ -34,6 +34,7 @@ static void free_all(struct rpc *rpc)
 	http2_finish(rpc);
 	arena_finish(&rpc->arena);
 	tls_context_unref(rpc->tls);
+	free(rpc->folder);
 	free(rpc);
 }
 
@@ -163,8 +164,11 @@ static int listen_at(struct rpc *rpc, const struct rpc_options *options, struct 
 	return 0;
 }
 
-int rpc_listen_locally(struct rpc *rpc, const char *member)
+int rpc_listen_locally(struct rpc *rpc, const char *member, const char *folder)
 {
+	rpc->folder = realpath(folder, NULL);
+	if (rpc->folder == NULL)
+		return -errno;
 	const char *const port = rpc->tls != NULL ? strrchr(rpc->address, ':') : NULL;
 	return local_listen(&rpc->local, member, port != NULL ? (unsigned)strtoul(port + 1, NULL, 10) : 0,
 	                    LISTEN_BACKLOG, on_connection);

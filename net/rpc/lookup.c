@@ -31,9 +31,10 @@ static const char *judged_on(const struct call *call, const char *name)
 bool allow_verdict(struct call *call, int status)
 {
 	if (status == -EKEYREJECTED || status == -EAGAIN) {
+		const char *const outsider = call->caller.has_token ? NULL : call->connection->outsider;
 		call->error = status == -EAGAIN ? status : -EACCES;
 		call_finish(call, status == -EAGAIN ? STATUS_UNAVAILABLE : STATUS_UNAUTHENTICATED,
-		            call->caller.refusal);
+		            outsider != NULL ? outsider : call->caller.refusal);
 	} else if (status == -ENOENT) {
 		call->error = status;
 		call_finish(call, STATUS_NOT_FOUND, call->caller.refusal);

@@ -86,6 +86,7 @@ struct rpc {
 	struct channels *channels;
 	uv_tcp_t listener;
 	uv_pipe_t local;  /* the listener for this machine */
+	char *folder;     /* the real path of the member's data, which callers there must see */
 	uv_timer_t timer; /* without a TCP listener it runs only while there are clients */
 	unsigned open_handles; /* whose close callback has not run */
 	nghttp2_session_callbacks *callbacks;
@@ -139,6 +140,7 @@ struct connection {
 	struct channel *channel;
 	nghttp2_session *session; /* NULL until TLS is over */
 	struct auth_principal principal;
+	const char *outsider; /* why a caller at the local socket counts as nobody; or NULL */
 	char from[CHANNEL_ADDRESS_SIZE];
 	bool greeted; /* it has acknowledged the settings */
 	bool leaving; /* nothing more is taken in; it closes once its bytes have gone */

@@ -30,8 +30,8 @@ struct rpc_options {
  * reach it; each with a sentence. Blocks: the name is looked up. */
 int rpc_start(struct rpc **rpc, struct uv_loop_s *loop, const struct rpc_options *options, struct clog_error *err);
 /* Also listens at the member's socket for this machine (base/channel/local.h), where the caller is the user that the kernel
- * names. Returns 0 or a negative errno. */
-int rpc_listen_locally(struct rpc *rpc, const char *member);
+ * names if it sees the member's data folder, and otherwise needs a token. Returns 0 or a negative errno. Blocks. */
+int rpc_listen_locally(struct rpc *rpc, const char *member, const char *folder);
 /* The address that clients are told; empty without TCP. Borrowed. */
 const char *rpc_address(const struct rpc *rpc);
 /* Listens no more, tells all clients to go elsewhere, lets calls under way come to their end, for a while, and frees the

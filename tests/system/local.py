@@ -97,6 +97,28 @@ class Local(member.MemberTest):
         self.assertEqual(self.clog("append", feed="ours\n"), "0\n")
         self.assertEqual(self.clog("read", "0"), "ours\n")
 
+    def test_root_has_no_rights_where_it_does_not_see_the_data_folder(self):
+        def sandbox(script, *namespaces):
+            return ["unshare", "--mount", *namespaces, "sh", "-ec", f'{script}; exec "$@"', "sh"]
+        os.mkdir(self.folder + "/srv")
+        self.clogd("--data", "srv/my data", "--name", "n1")
+        self.clog("token", "create", "box", "--grant", "produce", "--out", "token")
+        hide, processes = "mount -t tmpfs none srv", ("--pid", "--fork", "--mount-proc")
+        for container in sandbox(hide), sandbox(f"{hide}; mkdir 'srv/my data'", *processes):
+            self.assertIn("in another container or sandbox", self.clog("acl", "show", status=1, user=container))
+            self.clog("append", "--server", "local", "--token-file", "token", feed="a\n", user=container)
+        os.mkdir(self.folder + "/volume")
+        for friend in sandbox("mount -t tmpfs none /run"), sandbox(f"mount --bind srv volume; {hide}", *processes):
+            self.assertEqual(self.clog("read", "0..", user=friend), "a\na\n")
+
+    def test_a_member_that_cannot_see_the_caller_says_so(self):
+        os.mkdir(self.folder + "/d")
+        os.chown(self.folder + "/d", 65534, 65534)
+        hidden = ["unshare", "--mount", "sh", "-ec", 'mount -t proc -o hidepid=2 proc /proc; exec "$@"', "sh"]
+        self.clogd("--data", "d", "--name", "n1", user=[*hidden, *NOBODY, "--clear-groups"])
+        self.assertEqual(self.clog("append", feed="own\n", user=[*NOBODY, "--clear-groups"]), "0\n")
+        self.assertIn("hidepid or ProtectProc=", self.clog("status", "--server", "65534@local", status=1))
+
     def test_a_server_that_starts_late_is_waited_for(self):
         early = [self.waiting("log", "list", *server) for server in
                  ((), ("--server", "127.0.0.1:8400"), ("--server", "local/n1"), ("--server", "127.0.0.1:1,local"))]

@@ -1,4 +1,4 @@
-foreach name : ['address', 'framing', 'peer_uid']
+foreach name : ['address', 'framing', 'peer_uid', 'reach']
   test('channel_' + name, executable('channel_' + name + '_test', name + '_test.c', include_directories: root,
     dependencies: [channel_dep, error_dep, dependency('cmocka')]), suite: 'channel')
 endforeach

@@ -1,0 +1,165 @@
+#include "base/channel/reach.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdbool.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* The first fields of a line. Paths keep the table's escapes, and "/" is the empty string. */
+struct mount {
+	char *id; /* it owns the line */
+	char *parent, *device;
+	char *root; /* the folder of that filesystem which appears at the point */
+	char *point;
+};
+
+struct table {
+	FILE *file;
+	struct mount *mounts;
+	size_t count;
+	unsigned steps;
+};
+
+/* Returns 1, or 0 at the end. */
+static int read_mount(struct table *table)
+{
+	char *line = NULL;
+	size_t capacity = 0;
+	if (getline(&line, &capacity, table->file) < 0) {
+		free(line);
+		return feof(table->file) ? 0
+		                         : -EIO; /* a mount that is missing could be the one that covers the folder */
+	}
+	if (table->count == REACH_MOUNTS_MAX) {
+		free(line);
+		return -E2BIG;
+	}
+	struct mount *const mount = &table->mounts[table->count++];
+	char **const fields[] = {&mount->id, &mount->parent, &mount->device, &mount->root, &mount->point};
+	for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++) {
+		*fields[i] = strsep(&line, " ");
+		if (*fields[i] == NULL)
+			return -EIO;
+		if (strcmp(*fields[i], "/") == 0)
+			**fields[i] = '\0';
+	}
+	return 1;
+}
+
+static int read_rest(struct table *table)
+{
+	int rc;
+	do
+		rc = read_mount(table);
+	while (rc == 1);
+	return rc;
+}
+
+/* What follows the folder in a path that lies in it, or NULL. */
+static const char *below(const char *folder, const char *path)
+{
+	const size_t length = strlen(folder);
+	return strncmp(folder, path, length) == 0 && (path[length] == '/' || path[length] == '\0') ? path + length
+	                                                                                           : NULL;
+}
+
+/* Whether a path leads to the mount: no other mount lies on the way, on it or on one of its ancestors. */
+static bool leads_to(struct table *table, const struct mount *mount, const char *path)
+{
+	const char *id = mount->id;
+	for (const struct mount *child = NULL; table->steps++ < REACH_STEPS_MAX;) {
+		for (const struct mount *other = table->mounts; other < table->mounts + table->count; other++)
+			if (other != child && strcmp(other->parent, id) == 0 && strcmp(other->id, id) != 0 &&
+			    below(other->point, path) != NULL)
+				return false;
+		if (mount == NULL || strcmp(mount->parent, id) == 0)
+			return true;
+		child = mount;
+		path = child->point;
+		id = child->parent;
+		mount = NULL; /* the parent of the topmost ones is not listed */
+		for (size_t i = 0; i < table->count; i++)
+			mount = strcmp(table->mounts[i].id, id) == 0 ? &table->mounts[i] : mount;
+	}
+	return false;
+}
+
+/* Whether the table shows a filesystem's folder, given as a mount's root and the rest. */
+static int find_folder(struct table *table, const struct mount *ours, const char *rest)
+{
+	char *inner, *path;
+	if (asprintf(&inner, "%s%s", ours->root, rest) < 0)
+		return -ENOMEM;
+	int rc = -EXDEV;
+	for (const struct mount *mount = table->mounts; rc == -EXDEV && mount < table->mounts + table->count; mount++) {
+		rest = strcmp(mount->device, ours->device) == 0 ? below(mount->root, inner) : NULL;
+		if (rest == NULL)
+			continue;
+		if (asprintf(&path, "%s%s", mount->point, rest) < 0) {
+			rc = -ENOMEM;
+			break;
+		}
+		rc = leads_to(table, mount, path) ? 0 : table->steps > REACH_STEPS_MAX ? -E2BIG : -EXDEV;
+		free(path);
+	}
+	free(inner);
+	return rc;
+}
+
+static int compare(struct table *ours, struct table *theirs, const char *folder)
+{
+	if (read_mount(ours) != 1 || read_mount(theirs) != 1)
+		return -EXDEV;
+	/* A mount belongs to one namespace, and its point is given from the process's root. */
+	if (strcmp(ours->mounts->id, theirs->mounts->id) == 0 &&
+	    strcmp(ours->mounts->point, theirs->mounts->point) == 0)
+		return 0;
+	int rc = read_rest(ours);
+	if (rc == 0)
+		rc = read_rest(theirs);
+	if (rc != 0)
+		return rc;
+	char escaped[4 * PATH_MAX], *end = escaped;
+	for (const char *at = folder; *at != '\0' && at < folder + PATH_MAX - 1; at++)
+		end += snprintf(end, 5, strchr(" \t\n\\", *at) != NULL ? "\\%03o" : "%c", *at);
+	*end = '\0';
+	for (const struct mount *mount = ours->mounts; mount < ours->mounts + ours->count; mount++) {
+		const char *const rest = below(mount->point, escaped);
+		if (rest != NULL && leads_to(ours, mount, escaped))
+			return find_folder(theirs, mount, rest);
+	}
+	return -EXDEV;
+}
+
+static void finish(struct table *table)
+{
+	for (size_t i = 0; i < table->count; i++)
+		free(table->mounts[i].id);
+	free(table->mounts);
+}
+
+int reach_compare(FILE *ours, FILE *theirs, const char *folder)
+{
+	struct table own = {ours, malloc(REACH_MOUNTS_MAX * sizeof(struct mount))};
+	struct table other = {theirs, malloc(REACH_MOUNTS_MAX * sizeof(struct mount))};
+	const int rc = own.mounts != NULL && other.mounts != NULL ? compare(&own, &other, folder) : -ENOMEM;
+	finish(&own);
+	finish(&other);
+	return rc;
+}
+
+int reach_check(pid_t pid, const char *folder)
+{
+	char path[64];
+	snprintf(path, sizeof path, "/proc/%d/mountinfo", (int)pid);
+	FILE *const theirs = fopen(path, "re");
+	if (theirs == NULL)
+		return errno == EMFILE || errno == ENFILE || errno == ENOMEM ? -errno : -ESRCH;
+	FILE *const ours = fopen("/proc/self/mountinfo", "re");
+	const int rc = ours != NULL ? reach_compare(ours, theirs, folder) : -errno;
+	if (ours != NULL)
+		fclose(ours);
+	fclose(theirs);
+	return rc;
+}
