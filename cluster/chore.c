@@ -106,6 +106,7 @@ void chore_done(struct cluster *cluster, struct log_job *job)
 		observe_event(OBSERVE_INFO, "log_mended", OBSERVE_NUMBER("durable", log_durable(cluster->log)));
 		cluster_check(cluster, core_learn(cluster->core, terms, count),
 		              "there is no memory for the terms of its entries");
+		groups_rosters_mended(cluster);
 	}
 	const struct log_damage *damage;
 	/* Among many logs no segment goes while the first one has lost its state. */

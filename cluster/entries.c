@@ -18,6 +18,7 @@
 void entries_state(void *arg, const void **data, size_t *size)
 {
 	struct cluster *cluster = arg;
+	groups_rosters_seal(cluster);
 	*data = cluster->machine_code;
 	*size = cluster->machine_broken ? 0 : machine_encode(&cluster->machine, cluster->machine_code);
 }
@@ -175,6 +176,7 @@ static int append(struct cluster *cluster, struct log_frame *frame)
 		return rc;
 	log_tail(cluster->log, &tail);
 	add_step(cluster, &tail, frame);
+	groups_rosters_take(cluster, frame);
 	/* After the log, which asks for the machine before the entry when it begins a segment. */
 	return entries_take(cluster, frame);
 }
@@ -205,6 +207,7 @@ static int cut(struct cluster *cluster, uint64_t first)
 	}
 	rc = entries_load_machine(cluster, first - 1, &err);
 	force_cut(cluster, first);
+	groups_rosters_cut(cluster, first);
 	return rc;
 }
 
@@ -237,6 +240,11 @@ int entries_make(struct cluster *cluster, enum log_type type, const void *data, 
 	header.extended = type == LOG_CONTROL && control_decode(data, size, &control) == 0 &&
 	                  control_is_extended(&control);
 	header.newest = header.extended && (control.type == CONTROL_RAISE || catalog_is_newest(&cluster->machine.logs));
+	unsigned char mark[ROSTERS_NOTE_SIZE];
+	if (type == LOG_BARRIER && size == 0) {
+		data = mark;
+		size = groups_rosters_mark(cluster, mark);
+	}
 	struct log_frame *made;
 	int rc = log_frame_create(&made);
 	if (rc == 0 && size > 0)
@@ -302,6 +310,7 @@ int entries_install(void *arg)
 	cluster->applied = message->install.base;
 	lookup_expire(cluster, UINT64_MAX);
 	reads_cut(cluster);
+	groups_rosters_cut(cluster, 0);
 	log_keep_after(cluster->log, cluster->applied.entry);
 	force_end(cluster);
 	cluster->commit = message->install.base.entry;
@@ -347,7 +356,7 @@ void entries_apply(struct cluster *cluster)
 	uint64_t durable = log_durable(cluster->log);
 	uint64_t last = cluster->commit < durable ? cluster->commit : durable;
 	/* A segment goes in a later turn than its last entry is applied in, so that the host can still look at that. */
-	log_keep_after(cluster->log, cluster->applied.entry);
+	log_keep_after(cluster->log, groups_rosters_kept(cluster));
 	if (MUTANT(READ_UNCOMMITTED))
 		last = cluster->machine.entry;
 	for (size_t i = cluster->steps.first; MUTANT(TRIM_EARLY) && i < cluster->steps.end; i++)
@@ -390,6 +399,7 @@ void entries_finish(struct cluster *cluster)
 {
 	machine_finish(&cluster->machine);
 	catalog_finish(&cluster->logs.served);
+	groups_rosters_finish(cluster);
 	settings_unref(cluster->settings);
 	cut_steps(cluster, 0);
 	if (cluster->machine_code != NULL)

@@ -17,6 +17,7 @@ cluster_sources = files(
   'logs/command.c', 'logs/claims.c', 'logs/groups.c', 'logs/hold.c', 'logs/lease.c', 'logs/lookup.c', 'logs/reads.c', 'logs/seek.c', 'logs/served.c', 'logs/skipped.c',
   'machine/catalog.c', 'machine/catalog_code.c', 'machine/configuration.c', 'machine/control.c', 'machine/machine.c',
   'machine/machine_code.c', 'machine/marks.c', 'machine/names.c', 'machine/readers.c', 'machine/settings.c',
+  'logs/groups_rosters.c', 'machine/rosters.c',
   'machine/commits.c', 'machine/producers.c', 'machine/producers_code.c',
   'members/ballot.c', 'members/bootstrap.c', 'members/join.c', 'members/members.c', 'members/presence.c',
   'members/probation.c', 'members/progress.c', 'members/twin.c',

@@ -31,7 +31,7 @@ int command_op(struct service *service, struct service_command *command)
 	if (command->kind == SERVICE_MOVE_READER) /* whether it is forward */
 		command->token = service_moves_forward(service, command);
 	request_add(cluster, command, cluster->deadline_ms);
-	if (command->kind == SERVICE_COMMIT)
+	if (groups_decides(command))
 		groups_add(cluster, command);
 	return SERVICE_PENDING;
 }

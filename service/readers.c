@@ -1,5 +1,7 @@
 #include "service/readers.h"
 
+#include "service/rosters.h"
+
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -88,7 +90,15 @@ enum service_right service_commit_right(struct service *service, const char *nam
 {
 	struct service_reader reader;
 	const bool found = service_reader_find(service, commit->log, name, &reader) == 0;
-	return found && reader.keep && commit->offset < reader.offset ? SERVICE_RIGHT_ADMIN : SERVICE_RIGHT_CONSUME;
+	struct service_log log;
+	const bool rewinds = commit->offset == SERVICE_COMMIT_REWIND && service_log(service, commit->log, &log) == 0;
+	const uint64_t offset = rewinds ? log.first_offset : commit->offset;
+	return found && reader.keep && offset < reader.offset ? SERVICE_RIGHT_ADMIN : SERVICE_RIGHT_CONSUME;
+}
+
+bool service_roster(struct service *service, uint32_t index, struct service_roster *roster)
+{
+	return service->ops->roster != NULL && service->ops->roster(service, index, roster);
 }
 
 void service_coordinate(struct service *service, bool (*has_members)(void *arg, const char *name), void *arg)

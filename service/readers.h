@@ -125,8 +125,8 @@ void service_release(struct service *service, struct service_hold *hold, bool st
 
 /* ---- Consumer groups ----
  *
- * A group keeps its offset in each log as a reader with the group's name. Its members live in the memory of a *coordinator*, which runs
- * at the leader. SERVICE_COMMIT stores offsets, in the order of the calls. It is never forwarded or repeated: it fails with
+ * A group keeps its offset in each log as a reader with the group's name. A *coordinator* at the leader manages its members (rosters.h).
+ * SERVICE_COMMIT stores offsets, in the order of the calls. It is never forwarded or repeated: it fails with
  * -EHOSTUNREACH unless this member leads in the command's `term`, and with -ETIMEDOUT (unknown) if that term ends under it. With
  * status 0 each row has its own result. Rows that change nothing cost no entry.
  *
@@ -135,6 +135,11 @@ void service_release(struct service *service, struct service_hold *hold, bool st
 
 #define SERVICE_GROUP_LEVEL 3u              /* the first stored offset raises the cluster to it */
 #define SERVICE_COMMIT_NO_OFFSET UINT64_MAX /* the reader is only held, and not created if it is missing */
+/* These two take the group's offset away: they remove a reader that the group created. One that a user created, or gave `keep` or a
+ * delivery, has to stay, and no record may be lost to it. So RESET leaves it where it is, or moves it up to the log's first record if
+ * a trim has overtaken it. REWIND moves it to that record in any case. */
+#define SERVICE_COMMIT_RESET (UINT64_MAX - 1)
+#define SERVICE_COMMIT_REWIND (UINT64_MAX - 2)
 
 /* A row of SERVICE_COMMIT. */
 struct service_commit {

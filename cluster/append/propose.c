@@ -277,6 +277,8 @@ int append_propose(struct cluster *cluster, struct clog_error *err)
 		if (gathering.batches.first == NULL)
 			break;
 		rc = propose(cluster, &gathering);
+		if (rc == 0)
+			groups_renew(cluster);
 		if (rc != 0 && rc != -EHOSTUNREACH) {
 			list_prepend(&cluster->appends.proposed, &gathering.batches);
 			if (log_failure(cluster->log, err) == 0)

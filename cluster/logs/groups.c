@@ -9,6 +9,7 @@
 struct draft {
 	const char *name;
 	uint32_t count, created, last_id;
+	int failure; /* of a removal, which is an entry of its own */
 	struct commits_row rows[COMMITS_ROWS_MAX];
 };
 
@@ -16,6 +17,7 @@ static void begin_draft(struct draft *draft, const char *name)
 {
 	draft->name = name;
 	draft->count = draft->created = draft->last_id = 0;
+	draft->failure = 0;
 }
 
 static void add_row(struct draft *draft, struct commits_row row)
@@ -81,17 +83,42 @@ static int plan_change(struct cluster *cluster, struct draft *draft, struct comm
 	return 0;
 }
 
+/* SERVICE_COMMIT_RESET and SERVICE_COMMIT_REWIND. */
+static int plan_reset(struct cluster *cluster, struct draft *draft, struct commits_row row, struct readers_row *old)
+{
+	const struct service_reader *reader = &old->reader;
+	const struct service_delivery *delivery = &reader->delivery;
+	uint64_t position;
+	const uint64_t first = catalog_floor(&cluster->machine.logs, row.log, &position);
+	if (!reader->of_group || reader->keep || delivery->in_flight > 1 || delivery->attempts != 0 ||
+	    delivery->timeout_ns != 0) {
+		row.offset = row.offset == SERVICE_COMMIT_REWIND || reader->offset < first ? first : reader->offset;
+		return plan_change(cluster, draft, row, old);
+	}
+	if (old->holder != READERS_GROUP && !lease_is_free(cluster, old, old->holder))
+		return -EBUSY;
+	draft->failure = command_propose(
+		cluster, &(struct control){.type = CONTROL_REMOVE_READER, .log = row.log, .reader = reader->id});
+	return 0;
+}
+
+static bool stores_offset(const struct service_commit *commit)
+{
+	return commit->offset < SERVICE_COMMIT_REWIND;
+}
+
 /* Adds to the draft what a row of the command changes. Returns the row's status. */
 static int plan(struct cluster *cluster, struct draft *draft, const struct service_commit *commit, bool holds)
 {
 	const struct catalog *table = &cluster->machine.logs;
 	const struct commits_row row = {
 		.log = commit->log, .offset = commit->offset, .flags = holds ? COMMITS_HOLDS : 0};
-	const bool has_offset = commit->offset != SERVICE_COMMIT_NO_OFFSET;
 	struct readers_row *old = readers_named(&table->readers, commit->log, draft->name, strlen(draft->name));
-	if (old != NULL)
-		return plan_change(cluster, draft, row, old);
-	return has_offset ? plan_new(cluster, draft, row) : 0;
+	if (old == NULL)
+		return stores_offset(commit) ? plan_new(cluster, draft, row) : 0;
+	if (commit->offset == SERVICE_COMMIT_RESET || commit->offset == SERVICE_COMMIT_REWIND)
+		return plan_reset(cluster, draft, row, old);
+	return plan_change(cluster, draft, row, old);
 }
 
 /* Refuses the rows that are wrong in themselves. Returns whether one with an offset is left. */
@@ -105,7 +132,7 @@ static bool screen(const struct cluster *cluster, struct service_command *comman
 	for (size_t i = 0; i < command->commit_count; i++) {
 		struct service_commit *commit = &command->commits[i];
 		const struct catalog_row *row = catalog_row(table, commit->log);
-		const bool has_offset = commit->offset != SERVICE_COMMIT_NO_OFFSET;
+		const bool has_offset = stores_offset(commit);
 		if (commit->status != 0)
 			continue;
 		if (table->lost)
@@ -128,10 +155,26 @@ static void refuse_rows(struct service_command *command, size_t first, size_t en
 			command->commits[i].status = status;
 }
 
+/* In the last room of a full disk a reader moves only now and then. Its commit waits for that, and so slows its consumer. */
+static bool comes_too_soon(struct cluster *cluster, const struct service_command *command)
+{
+	for (size_t i = 0; i < command->commit_count; i++) {
+		const struct service_commit *commit = &command->commits[i];
+		const struct readers_row *row = readers_named(&cluster->machine.logs.readers, commit->log,
+		                                              command->name, strlen(command->name));
+		if (row != NULL && stores_offset(commit) && commit->offset != row->reader.offset &&
+		    cluster_now(cluster) < row->full_ms)
+			return true;
+	}
+	return false;
+}
+
 /* Sets the results of the rows. -EINPROGRESS: nothing was decided yet. Otherwise as entries_propose. */
 static int decide(struct cluster *cluster, struct service_command *command, uint64_t *member)
 {
 	struct draft draft;
+	if (room_is_scarce(cluster) && comes_too_soon(cluster, command))
+		return -EINPROGRESS;
 	const bool raises = screen(cluster, command) && catalog_level(&cluster->machine.logs) < SERVICE_GROUP_LEVEL;
 	int rc = raises ? command_prepare(cluster, SERVICE_GROUP_LEVEL, member) : 0;
 	if (rc == -ENOSPC || rc == -EPROTONOSUPPORT || rc == -EIO) {
@@ -143,6 +186,8 @@ static int decide(struct cluster *cluster, struct service_command *command, uint
 		struct service_commit *commit = &command->commits[i];
 		if (commit->status == 0)
 			commit->status = plan(cluster, &draft, commit, command->on);
+		if (draft.failure != 0)
+			return draft.failure;
 		if (draft.count < COMMITS_ROWS_MAX && i + 1 < command->commit_count)
 			continue;
 		rc = propose(cluster, &draft);
@@ -155,6 +200,11 @@ static int decide(struct cluster *cluster, struct service_command *command, uint
 	return rc;
 }
 
+bool groups_decides(const struct service_command *command)
+{
+	return command->kind == SERVICE_COMMIT || command->kind == SERVICE_ROSTERS;
+}
+
 void groups_add(struct cluster *cluster, struct service_command *command)
 {
 	command->sent = true; /* to nobody: request.c only waits for the answer */
@@ -165,7 +215,8 @@ void groups_add(struct cluster *cluster, struct service_command *command)
 static bool take(struct cluster *cluster, struct service_command *command)
 {
 	uint64_t member = 0;
-	const int rc = decide(cluster, command, &member);
+	const int rc = command->kind == SERVICE_ROSTERS ? groups_rosters_store(cluster, command)
+	                                                : decide(cluster, command, &member);
 	if (rc == -EINPROGRESS || is_fatal(cluster, rc))
 		return false;
 	command->number = request_number(cluster);
@@ -177,17 +228,23 @@ static bool take(struct cluster *cluster, struct service_command *command)
 	return true;
 }
 
+void groups_renew(struct cluster *cluster)
+{
+	is_fatal(cluster, groups_rosters_renew(cluster));
+}
+
 void groups_advance(struct cluster *cluster)
 {
 	struct groups *groups = &cluster->logs.groups;
 	struct service_command *waiting[COMMANDS_MAX];
 	size_t count = 0;
 	bool over = false;
-	if (!groups->busy)
+	groups_renew(cluster);
+	if (!groups->busy || cluster->failure != 0)
 		return;
 	groups->busy = false;
 	for (struct service_command *command = cluster->requests.commands; command != NULL; command = command->next) {
-		if (command->kind != SERVICE_COMMIT)
+		if (!groups_decides(command))
 			continue;
 		groups->busy = true;
 		if (!cluster_leads(cluster) || command->term != core_term(cluster->core))

@@ -62,6 +62,7 @@ static int run(const struct options *told, const struct tls_context *tls, step_c
 	                                  .name = told->name,
 	                                  .address = told->advertise != NULL ? told->advertise : told->peer,
 	                                  .seeds = seeds,
+	                                  .groups = told->kafka != NULL,
 	                                  .bootstrap = told->bootstrap};
 	for (char *rest = list, *seed; (seed = strsep(&rest, ",")) != NULL && told->join != NULL;)
 		seeds[options.seed_count++] = seed;

@@ -1,5 +1,7 @@
 #include "net/kafka/coordinator.h"
 
+#include "service/rosters.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,7 +15,7 @@ static bool has_members(void *arg, const char *name)
 	return group_find(&coordinator->table, name) != NULL;
 }
 
-/* Members belong to one term. Returns whether this member is the coordinator. */
+/* The table belongs to one term. Returns whether this member is the coordinator. */
 static bool follow_term(struct kafka *kafka)
 {
 	struct group_table *table = &kafka->coordinator->table;
@@ -24,6 +26,7 @@ static bool follow_term(struct kafka *kafka)
 	if (term != table->term && !listener_stopping(kafka)) {
 		group_clear(table);
 		table->term = term;
+		coordinator_load(kafka);
 	}
 	return term != 0;
 }
@@ -44,15 +47,17 @@ static bool create(struct kafka *kafka)
 
 bool coordinator_tick(struct kafka *kafka)
 {
-	struct coordinator *coordinator = kafka->coordinator;
 	const uint64_t now_ms = listener_now(kafka);
-	if (coordinator == NULL || coordinator->table.count == 0)
+	struct service_roster roster;
+	if (kafka->coordinator == NULL && (!service_roster(kafka->service, 0, &roster) || !create(kafka)))
 		return false;
+	struct coordinator *coordinator = kafka->coordinator;
 	if (follow_term(kafka) && now_ms >= coordinator->tick_ms) {
 		coordinator->tick_ms = now_ms + COORDINATOR_TICK_MS;
 		group_tick(&coordinator->table, now_ms);
+		coordinator_save(kafka);
 	}
-	return true;
+	return coordinator->table.count > 0;
 }
 
 void coordinator_finish(struct kafka *kafka)
@@ -60,6 +65,7 @@ void coordinator_finish(struct kafka *kafka)
 	if (kafka->coordinator == NULL)
 		return;
 	service_coordinate(kafka->service, NULL, NULL);
+	coordinator_detach(kafka->coordinator);
 	group_clear(&kafka->coordinator->table);
 	free(kafka->coordinator);
 	kafka->coordinator = NULL;

@@ -1,143 +1,16 @@
-#include "net/kafka/group.h"
+#include "net/kafka/group_private.h"
 
 #include "net/kafka/codes.h"
 
-#include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-/* ---- Finding ---- */
-
-/* The index of a group, or where it would be. */
-static uint32_t search(const struct group_table *table, const char *name)
-{
-	uint32_t low = 0, high = table->count;
-	while (low < high) {
-		const uint32_t middle = low + (high - low) / 2;
-		if (strcmp(table->groups[middle]->name, name) < 0)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low;
-}
-
-struct group *group_find(const struct group_table *table, const char *name)
-{
-	const uint32_t i = search(table, name);
-	return i < table->count && strcmp(table->groups[i]->name, name) == 0 ? table->groups[i] : NULL;
-}
-
-static struct group_member *find_member(const struct group *group, const char *id)
-{
-	for (uint32_t i = 0; group != NULL && i < group->count; i++)
-		if (strcmp(group->members[i]->id, id) == 0)
-			return group->members[i];
-	return NULL;
-}
-
-/* How much of a client's id is kept within a limit: clients decode it as UTF-8, so no character is cut. */
-static int kept_size(const char *client_id, size_t limit)
-{
-	size_t size = strnlen(client_id, limit);
-	while (size > 0 && ((unsigned char)client_id[size] & 0xc0) == 0x80)
-		size--;
-	return (int)size;
-}
-
-bool group_has_client(const struct group *group, const char *client_id, const char *host)
-{
-	char kept[GROUP_TEXT_SIZE];
-	snprintf(kept, sizeof kept, "%.*s", kept_size(client_id, sizeof kept - 1), client_id);
-	for (uint32_t i = 0; i < group->count; i++)
-		if (strcmp(group->members[i]->client_id, kept) == 0 && strcmp(group->members[i]->host, host) == 0)
-			return true;
-	return false;
-}
-
-/* ---- Protocols ---- */
-
-static const struct group_item *find_protocol(const struct group_member *member, const char *name)
-{
-	for (uint32_t i = 0; i < member->protocol_count; i++)
-		if (strcmp(member->protocols[i].name, name) == 0)
-			return &member->protocols[i];
-	return NULL;
-}
-
-const struct group_item *group_metadata(const struct group *group, const struct group_member *member)
-{
-	return find_protocol(member, group->members[0]->protocols[group->protocol].name);
-}
-
-static bool all_offer(const struct group *group, const struct group_member *except, const char *name)
-{
-	for (uint32_t i = 0; i < group->count; i++)
-		if (group->members[i] != except && find_protocol(group->members[i], name) == NULL)
-			return false;
-	return true;
-}
-
-/* Each member votes for the first of its protocols that all offer. Joins see to it that there is one. */
-static uint32_t choose_protocol(const struct group *group)
-{
-	const struct group_member *leader = group->members[0];
-	uint32_t votes[GROUP_PROTOCOLS_MAX] = {0}, best = 0;
-	bool common[GROUP_PROTOCOLS_MAX] = {false};
-	for (uint32_t i = 0; i < leader->protocol_count; i++)
-		common[i] = all_offer(group, NULL, leader->protocols[i].name);
-	for (uint32_t i = 0; i < group->count; i++) {
-		for (uint32_t k = 0; k < group->members[i]->protocol_count; k++) {
-			const struct group_item *own = find_protocol(leader, group->members[i]->protocols[k].name);
-			if (own != NULL && common[own - leader->protocols]) {
-				votes[own - leader->protocols]++;
-				break;
-			}
-		}
-	}
-	for (uint32_t i = 0; i < leader->protocol_count; i++)
-		best = votes[i] > votes[best] ? i : best;
-	return best;
-}
-
-static size_t protocols_size(const struct group_join *join)
-{
-	size_t size = 0;
-	for (uint32_t i = 0; i < join->protocol_count; i++)
-		size += sizeof join->protocols[i] + strlen(join->protocols[i].name) + 1 + join->protocols[i].data.size;
-	return size;
-}
-
-static bool offers_the_same(const struct group_member *member, const struct group_join *join)
-{
-	if (member->protocol_count != join->protocol_count)
-		return false;
-	for (uint32_t i = 0; i < join->protocol_count; i++) {
-		const struct group_item *own = &member->protocols[i], *other = &join->protocols[i];
-		if (strcmp(own->name, other->name) != 0 || own->data.size != other->data.size ||
-		    (own->data.size > 0 && memcmp(own->data.data, other->data.data, own->data.size) != 0))
-			return false;
-	}
-	return true;
-}
-
-static struct group_item *copy_protocols(const struct group_join *join)
-{
-	struct group_item *copy = malloc(protocols_size(join));
-	char *at = copy != NULL ? (char *)(copy + join->protocol_count) : NULL;
-	for (uint32_t i = 0; copy != NULL && i < join->protocol_count; i++) {
-		const struct group_item *from = &join->protocols[i];
-		copy[i].name = at;
-		at = stpcpy(at, from->name) + 1;
-		copy[i].data = (struct service_bytes){at, from->data.size};
-		if (from->data.size > 0)
-			at = mempcpy(at, from->data.data, from->data.size);
-	}
-	return copy;
-}
-
 /* ---- Members ---- */
+
+static void note_change(struct group_table *table, struct group *group)
+{
+	group->unsaved = table->unsaved = true;
+}
 
 /* Answers the member's waiter, if it has one. Its session begins anew. */
 static void answer(struct group_table *table, const struct group *group, struct group_member *member, int16_t code,
@@ -152,43 +25,13 @@ static void answer(struct group_table *table, const struct group *group, struct 
 	table->answer(waiter, code, code == KAFKA_OK ? group : NULL, code == KAFKA_OK ? member : NULL);
 }
 
-static void drop_assignment(struct group_table *table, struct group_member *member)
-{
-	table->data_size -= member->assignment.size;
-	free((void *)member->assignment.data);
-	member->assignment = (struct service_bytes){0};
-}
-
 /* The caller goes on with `advance`. */
 static void remove_member(struct group_table *table, struct group *group, struct group_member *member, int16_t code)
 {
-	uint32_t i = 0;
-	while (group->members[i] != member)
-		i++;
+	if (!member->fresh)
+		note_change(table, group);
 	answer(table, group, member, code, 0);
-	memmove(group->members + i, group->members + i + 1, (--group->count - i) * sizeof(struct group_member *));
-	drop_assignment(table, member);
-	table->data_size -= member->protocols_size;
-	table->member_count--;
-	free(member->protocols);
-	free(member);
-}
-
-static struct group_member *add_member(struct group_table *table, struct group *group, const struct group_join *join)
-{
-	struct group_member **members = realloc(group->members, (group->count + 1) * sizeof(struct group_member *));
-	struct group_member *member = members != NULL ? calloc(1, sizeof *member) : NULL;
-	group->members = members != NULL ? members : group->members;
-	if (member == NULL)
-		return NULL;
-	snprintf(member->id, sizeof member->id, "%.*s-%" PRIu64 "-%016" PRIx64,
-	         kept_size(join->client_id, GROUP_TEXT_SIZE / 2), join->client_id, table->term, table->serial++);
-	snprintf(member->client_id, sizeof member->client_id, "%.*s", kept_size(join->client_id, GROUP_TEXT_SIZE - 1),
-	         join->client_id);
-	snprintf(member->host, sizeof member->host, "%s", join->host);
-	member->fresh = true;
-	table->member_count++;
-	return group->members[group->count++] = member;
+	group_remove_member(table, group, member);
 }
 
 /* ---- Rebalances ---- */
@@ -197,27 +40,21 @@ static void gather(struct group_table *table, struct group *group, uint64_t now_
 {
 	if (group->state == GROUP_GATHERING)
 		return;
+	note_change(table, group);
 	group->state = GROUP_GATHERING;
+	group->resumed = group->reassigns = false;
 	group->since_ms = now_ms;
 	for (uint32_t i = 0; i < group->count; i++) {
 		answer(table, group, group->members[i], KAFKA_REBALANCE_IN_PROGRESS, now_ms);
-		drop_assignment(table, group->members[i]);
+		group_drop_assignment(table, group->members[i]);
 	}
-}
-
-static void remove_group(struct group_table *table, struct group *group)
-{
-	const uint32_t i = search(table, group->name);
-	memmove(table->groups + i, table->groups + i + 1, (--table->count - i) * sizeof(struct group *));
-	free(group->members);
-	free(group);
 }
 
 /* Frees a group without members, and begins the next generation of one whose members have all joined. */
 static void advance(struct group_table *table, struct group *group, uint64_t now_ms)
 {
 	if (group->count == 0) {
-		remove_group(table, group);
+		group_remove(table, group);
 		return;
 	}
 	if (group->state != GROUP_GATHERING ||
@@ -226,10 +63,11 @@ static void advance(struct group_table *table, struct group *group, uint64_t now
 	for (uint32_t i = 0; i < group->count; i++)
 		if (group->members[i]->waiter == NULL)
 			return;
+	note_change(table, group);
 	group->state = GROUP_SYNCING;
 	group->since_ms = now_ms;
 	group->generation = group->generation % INT32_MAX + 1;
-	group->protocol = choose_protocol(group);
+	group->protocol = group_choose_protocol(group);
 	for (uint32_t i = 0; i < group->count; i++) {
 		answer(table, group, group->members[i], KAFKA_OK, now_ms);
 	}
@@ -265,69 +103,26 @@ void group_clear(struct group_table *table)
 		struct group *group = table->groups[table->count - 1];
 		while (group->count > 0)
 			remove_member(table, group, group->members[group->count - 1], KAFKA_NOT_COORDINATOR);
-		remove_group(table, group);
+		group_remove(table, group);
 	}
 }
 
 /* ---- Joining ---- */
 
-/* group and member are NULL where they are new. */
-static int16_t judge_join(const struct group_table *table, const struct group *group, const struct group_member *member,
-                          const struct group_join *join)
-{
-	bool shares = group == NULL;
-	if (join->session_ms < GROUP_SESSION_MIN_MS || join->session_ms > GROUP_SESSION_MAX_MS)
-		return KAFKA_INVALID_SESSION_TIMEOUT;
-	if (member == NULL && join->member[0] != '\0')
-		return KAFKA_UNKNOWN_MEMBER_ID;
-	if (join->protocol_count == 0 || join->protocol_count > GROUP_PROTOCOLS_MAX || join->protocol_type[0] == '\0' ||
-	    strlen(join->protocol_type) >= GROUP_TEXT_SIZE)
-		return KAFKA_INCONSISTENT_GROUP_PROTOCOL;
-	for (uint32_t i = 0; !shares && i < join->protocol_count; i++)
-		shares = all_offer(group, member, join->protocols[i].name);
-	if (!shares || (group != NULL && strcmp(group->protocol_type, join->protocol_type) != 0))
-		return KAFKA_INCONSISTENT_GROUP_PROTOCOL;
-	const size_t size = protocols_size(join);
-	if (size > GROUP_DATA_SIZE_MAX)
-		return KAFKA_MESSAGE_TOO_LARGE;
-	if (table->data_size - (member != NULL ? member->protocols_size : 0) + size > GROUP_ALL_DATA_SIZE ||
-	    (member == NULL && table->member_count == GROUP_ALL_MEMBERS_MAX) ||
-	    (group == NULL ? table->count == GROUP_COUNT_MAX : member == NULL && group->count == GROUP_MEMBERS_MAX))
-		return KAFKA_GROUP_MAX_SIZE_REACHED;
-	return KAFKA_OK;
-}
-
-static struct group *add_group(struct group_table *table, const struct group_join *join, uint64_t now_ms)
-{
-	struct group *group = calloc(1, sizeof *group);
-	const uint32_t i = search(table, join->name);
-	if (group == NULL)
-		return NULL;
-	snprintf(group->name, sizeof group->name, "%s", join->name);
-	snprintf(group->protocol_type, sizeof group->protocol_type, "%s", join->protocol_type);
-	group->since_ms = now_ms;
-	memmove(table->groups + i + 1, table->groups + i, (table->count++ - i) * sizeof(struct group *));
-	return table->groups[i] = group;
-}
-
 /* Gives the member the protocols that it joins with, which are its own from now on. */
 static void enter(struct group_table *table, struct group *group, struct group_member *member,
                   const struct group_join *join, struct group_item *protocols, void *waiter, uint64_t now_ms)
 {
-	/* A member that has lost an answer asks again. A leader joins to have the partitions assigned anew. */
-	const bool repeats = offers_the_same(member, join) &&
+	/* A member that has lost an answer asks again. A leader joins to have the partitions assigned anew, but some
+	 * clients also join whenever the coordinator changes. Its assignments will tell which it is. */
+	const bool repeats = group_offers_the_same(member, join) &&
 	                     (group->state == GROUP_SYNCING ||
-	                      (group->state == GROUP_STABLE && member != group->members[0]));
+	                      (group->state == GROUP_STABLE && (member != group->members[0] || group->resumed)));
 	answer(table, group, member, KAFKA_REBALANCE_IN_PROGRESS, now_ms);
 	if (!repeats)
 		gather(table, group, now_ms);
-	free(member->protocols);
-	table->data_size += protocols_size(join) - member->protocols_size;
-	member->protocols = protocols;
-	member->protocol_count = join->protocol_count;
-	member->protocols_size = protocols_size(join);
-	member->session_ms = (uint32_t)join->session_ms;
-	member->rebalance_ms = (uint32_t)(join->rebalance_ms > 0 ? join->rebalance_ms : join->session_ms);
+	group->reassigns = group->reassigns || (group->resumed && member == group->members[0]);
+	group_offer(table, member, join, protocols);
 	member->waiter = waiter;
 	if (repeats)
 		answer(table, group, member, KAFKA_OK, now_ms);
@@ -336,17 +131,17 @@ static void enter(struct group_table *table, struct group *group, struct group_m
 void group_join(struct group_table *table, const struct group_join *join, void *waiter, uint64_t now_ms)
 {
 	struct group *group = group_find(table, join->name);
-	struct group_member *member = find_member(group, join->member);
-	const int16_t code = judge_join(table, group, member, join);
+	struct group_member *member = group_find_member(group, join->member);
+	const int16_t code = group_judge_join(table, group, member, join);
 	if (code != KAFKA_OK) {
 		table->answer(waiter, code, NULL, NULL);
 		return;
 	}
-	struct group_item *protocols = copy_protocols(join);
+	struct group_item *protocols = group_copy_protocols(join);
 	if (protocols != NULL && group == NULL)
-		group = add_group(table, join, now_ms);
+		group = group_add(table, join, now_ms);
 	if (protocols != NULL && group != NULL && member == NULL)
-		member = add_member(table, group, join);
+		member = group_add_member(table, group, join);
 	if (protocols != NULL && member != NULL) {
 		enter(table, group, member, join, protocols, waiter, now_ms);
 	} else {
@@ -378,7 +173,7 @@ void group_abandon(struct group_table *table, const char *name, void *waiter, ui
 /* Finds the member of the present generation, and notes that it lives. */
 static int16_t hear(const struct group *group, struct group_claim claim, uint64_t now_ms, struct group_member **member)
 {
-	*member = find_member(group, claim.member);
+	*member = group_find_member(group, claim.member);
 	if (*member == NULL)
 		return KAFKA_UNKNOWN_MEMBER_ID;
 	if (claim.generation != group->generation)
@@ -394,22 +189,47 @@ static int16_t assign(struct group_table *table, struct group *group, const stru
 	if (count > GROUP_MEMBERS_MAX)
 		return KAFKA_GROUP_MAX_SIZE_REACHED;
 	for (uint32_t i = 0; i < count; i++) {
-		struct group_member *member = find_member(group, assignments[i].name);
+		struct group_member *member = group_find_member(group, assignments[i].name);
 		const struct service_bytes from = assignments[i].data;
-		if (member == NULL || from.size == 0)
-			continue;
-		drop_assignment(table, member);
-		if (from.size > GROUP_DATA_SIZE_MAX)
-			return KAFKA_MESSAGE_TOO_LARGE;
-		if (table->data_size + from.size > GROUP_ALL_DATA_SIZE)
-			return KAFKA_GROUP_MAX_SIZE_REACHED;
-		void *copy = malloc(from.size);
-		if (copy == NULL)
-			return KAFKA_COORDINATOR_NOT_AVAILABLE;
-		member->assignment = (struct service_bytes){memcpy(copy, from.data, from.size), from.size};
-		table->data_size += from.size;
+		const int16_t code = member != NULL && from.size > 0 ? group_assign(table, member, from) : KAFKA_OK;
+		if (code != KAFKA_OK)
+			return code;
 	}
 	return KAFKA_OK;
+}
+
+static bool assigns_the_same(const struct group *group, const struct group_item *assignments, uint32_t count)
+{
+	for (uint32_t i = 0; i < group->count; i++) {
+		const struct service_bytes own = group->members[i]->assignment;
+		struct service_bytes other = {0};
+		for (uint32_t k = 0; k < count; k++)
+			if (assignments[k].data.size > 0 && strcmp(assignments[k].name, group->members[i]->id) == 0)
+				other = assignments[k].data;
+		if (own.size != other.size || (own.size > 0 && memcmp(own.data, other.data, own.size) != 0))
+			return false;
+	}
+	return true;
+}
+
+/* Takes the assignments of the group's leader. */
+static int16_t lead(struct group_table *table, struct group *group, const struct group_item *assignments,
+                    uint32_t count, uint64_t now_ms)
+{
+	int16_t code = KAFKA_OK;
+	if (group->state == GROUP_SYNCING) {
+		note_change(table, group);
+		code = assign(table, group, assignments, count);
+	} else if (group->reassigns) {
+		if (count > GROUP_MEMBERS_MAX || !assigns_the_same(group, assignments, count))
+			code = KAFKA_REBALANCE_IN_PROGRESS;
+		group->resumed = group->reassigns = false;
+	}
+	if (code == KAFKA_OK)
+		group->state = GROUP_STABLE;
+	else
+		gather(table, group, now_ms);
+	return code;
 }
 
 void group_sync(struct group_table *table, struct group_claim claim, const struct group_item *assignments,
@@ -420,13 +240,8 @@ void group_sync(struct group_table *table, struct group_claim claim, const struc
 	int16_t code = hear(group, claim, now_ms, &member);
 	if (code == KAFKA_OK && group->state == GROUP_GATHERING)
 		code = KAFKA_REBALANCE_IN_PROGRESS;
-	if (code == KAFKA_OK && group->state == GROUP_SYNCING && member == group->members[0]) {
-		code = assign(table, group, assignments, count);
-		if (code == KAFKA_OK)
-			group->state = GROUP_STABLE;
-		else
-			gather(table, group, now_ms);
-	}
+	if (code == KAFKA_OK && member == group->members[0])
+		code = lead(table, group, assignments, count, now_ms);
 	if (code != KAFKA_OK) {
 		table->answer(waiter, code, NULL, NULL);
 		return;
@@ -450,7 +265,7 @@ int16_t group_heartbeat(struct group_table *table, struct group_claim claim, uin
 int16_t group_leave(struct group_table *table, struct group_claim claim, uint64_t now_ms)
 {
 	struct group *group = group_find(table, claim.name);
-	struct group_member *member = find_member(group, claim.member);
+	struct group_member *member = group_find_member(group, claim.member);
 	if (member == NULL)
 		return KAFKA_UNKNOWN_MEMBER_ID;
 	remove_member(table, group, member, KAFKA_UNKNOWN_MEMBER_ID);

@@ -3,6 +3,9 @@
  * A group exists while it has members. It *gathers* until all of them have joined again or their time is up, which begins a new
  * generation. Then it *syncs*: it waits for its leader's assignments, and passes them on unread. Then it is *stable*.
  *
+ * What the next coordinator needs of a group is its *roster*: state, generation, and the members that know their ids, with their
+ * protocols and assignments. group_code.c has its bytes. The owner stores it whenever the group is `unsaved`.
+ *
  * Calls return Kafka's error codes. A `name` is that of the group's readers (group_name_encode). */
 #ifndef CLOG_NET_KAFKA_GROUP_H
 #define CLOG_NET_KAFKA_GROUP_H
@@ -19,6 +22,7 @@
 #define GROUP_SESSION_MIN_MS 1000       /* the range of session timeouts */
 #define GROUP_SESSION_MAX_MS 1800000
 #define GROUP_FIRST_GATHER_MS 250u /* a new group waits so long for members that start together */
+#define GROUP_ROSTER_SIZE_MAX (16u << 20) /* bytes of a roster before it is compressed */
 #define GROUP_TEXT_SIZE 128u       /* bytes of a protocol type, and of what is kept of a client's id, with the NUL */
 
 /* A protocol with its metadata, or a member's id with its metadata or assignment. */
@@ -47,7 +51,13 @@ struct group {
 	int32_t generation;
 	uint32_t protocol;             /* the chosen one, among the leader's; invalid while it gathers */
 	uint64_t since_ms;             /* when it began to gather or to sync */
-	bool described;                /* for the owner to use */
+	uint64_t reading_ns;    /* since when its members read their partitions, in ns since 1970; the owner sets it */
+	uint64_t loaded_ms;     /* when it was decoded; 0: it has formed here */
+	bool unsaved;           /* its roster has changed; the owner clears it */
+	bool resumed;           /* it was loaded while stable, and its leader has not synced since */
+	bool reassigns;         /* that leader has joined again, and its assignments are to be compared */
+	bool described, stored; /* these three are for the owner to use */
+	int refusal;
 	struct group_member **members; /* oldest first; that one is the leader */
 	uint32_t count;
 };
@@ -62,6 +72,7 @@ struct group_table {
 	uint64_t term, serial; /* both go into the members' ids; serial differs from process to process */
 	uint32_t count, member_count;
 	size_t data_size;
+	bool unsaved;                          /* a group is, or one with a roster has gone; the owner clears it */
 	struct group *groups[GROUP_COUNT_MAX]; /* by name */
 };
 
@@ -103,6 +114,12 @@ int16_t group_heartbeat(struct group_table *table, struct group_claim claim, uin
 int16_t group_leave(struct group_table *table, struct group_claim claim, uint64_t now_ms);
 /* Whether the claimant may commit offsets now: a member, or anybody with a negative generation if there are no members. */
 int16_t group_admit_commit(struct group_table *table, struct group_claim claim, uint64_t now_ms);
+
+/* Gives a group's roster, which the caller frees. Its size is 0 if there is nothing to keep. -EMSGSIZE, -ENOMEM. */
+int group_encode(const struct group *group, struct service_bytes *roster);
+/* Adds the group that a roster describes. Its members' sessions begin now, and so does its rebalance. -EBADMSG, also if the group
+ * exists or would break a limit; -ENOMEM. After an error nothing has changed. */
+int group_decode(struct group_table *table, const char *name, struct service_bytes roster, uint64_t now_ms);
 
 /* Removes the members whose time is up, and moves rebalances on. */
 void group_tick(struct group_table *table, uint64_t now_ms);

@@ -1,5 +1,5 @@
 /* ListOffsets: a partition's first offset, its end, or the first record that was appended at or after a time. */
-#include "net/kafka/private.h"
+#include "net/kafka/coordinator.h"
 
 #define MS_NS 1000000
 enum { LATEST = -1, EARLIEST = -2 };
@@ -54,11 +54,16 @@ static void look_at(struct request *request, const char *topic, const struct ask
 {
 	struct listing *listing = request->state;
 	struct service_log log;
+	uint64_t since_ns;
 	*answer = (struct partition){asked->index, listing->error, 1, -1, -1, -1};
 	if (answer->error != KAFKA_OK)
 		return;
 	if (topic_find(request->kafka, topic, asked->index, &log) != 0) {
 		answer->error = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+	} else if (asked->time_ms == LATEST && coordinator_latest_since(request, &log, &since_ns)) {
+		answer->offset = (int64_t)log.next_offset;
+		listing->answer = answer;
+		listing->read = (struct service_read){.kind = SERVICE_SEEK, .log = log.id, .time_ns = since_ns};
 	} else if (asked->time_ms == LATEST || asked->time_ms == EARLIEST) {
 		answer->offset = (int64_t)(asked->time_ms == LATEST ? log.next_offset : log.first_offset);
 	} else if (asked->time_ms < 0) {

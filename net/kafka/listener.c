@@ -77,14 +77,14 @@ static void on_tick(uv_timer_t *timer)
 		close_the_rest(kafka);
 	} else if (!kafka->accept_again && !has_groups) {
 		produce_finish(kafka);
-		uv_timer_stop(timer);
+		uv_timer_start(timer, on_tick, COORDINATOR_IDLE_MS, COORDINATOR_IDLE_MS);
 	}
 }
 
 static void on_connection(uv_stream_t *listener, int status)
 {
 	struct kafka *kafka = listener->data;
-	if (!uv_is_active((uv_handle_t *)&kafka->timer))
+	if (uv_timer_get_repeat(&kafka->timer) != KAFKA_TICK_MS)
 		uv_timer_start(&kafka->timer, on_tick, KAFKA_TICK_MS, KAFKA_TICK_MS);
 	if (status == 0)
 		conn_accept(kafka);
@@ -141,6 +141,7 @@ int kafka_start(struct kafka **kafka, uv_loop_t *loop, const struct kafka_option
 		close_the_rest(made);
 		return rc;
 	}
+	uv_timer_start(&made->timer, on_tick, COORDINATOR_IDLE_MS, COORDINATOR_IDLE_MS);
 	*kafka = made;
 	return 0;
 }

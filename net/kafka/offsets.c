@@ -6,6 +6,7 @@
 #include <string.h>
 
 struct offsets {
+	struct coordinator_wait wait;
 	char name[SERVICE_LOG_NAME_SIZE]; /* of the readers */
 };
 
@@ -122,7 +123,8 @@ static int16_t code_of_row(struct request *request, const char *topic, int statu
 	if (status == -EIDRM || status == -EACCES || status == -EKEYREJECTED)
 		return codes_of(status);
 	conn_tell(request->connection, topic, refusal_of(status));
-	return KAFKA_INVALID_COMMIT_OFFSET_SIZE;
+	/* A full disk soon has room for commands again, so the client is to retry. */
+	return status == -ENOSPC ? KAFKA_COORDINATOR_LOAD_IN_PROGRESS : KAFKA_INVALID_COMMIT_OFFSET_SIZE;
 }
 
 static void on_committed(struct service_command *command, void *arg)
@@ -137,6 +139,14 @@ static void on_committed(struct service_command *command, void *arg)
 				topic->partitions.items[k].error = code_of_row(request, topic->name, row++->status);
 	}
 	request_reply(request);
+}
+
+/* Clients reset a group by committing -1 for "latest" or -2 for "earliest". To them any negative offset is none. */
+static uint64_t offset_of(int64_t offset)
+{
+	if (offset >= 0)
+		return (uint64_t)offset;
+	return offset == -2 ? SERVICE_COMMIT_REWIND : SERVICE_COMMIT_RESET;
 }
 
 /* Gives each partition an error, or a row in the command. False without memory. */
@@ -159,27 +169,50 @@ static bool plan_commit(struct request *request, int16_t code)
 		for (uint32_t k = 0; k < from->partitions.count; k++) {
 			const struct commit_partition *partition = &from->partitions.items[k];
 			topic->partitions.items[k] = (struct committed_partition){partition->index, error};
-			/* Kafka's -1 for "none" is SERVICE_COMMIT_NO_OFFSET. */
 			if (error == KAFKA_OK)
 				topic->partitions.items[k].error = add_row(request, from->name, partition->index,
-				                                           (uint64_t)partition->offset);
+				                                           offset_of(partition->offset));
 		}
 	}
 	return true;
+}
+
+static int16_t admit(struct request *request)
+{
+	const struct commit *asked = request->asked;
+	const struct offsets *offsets = request->state;
+	const struct group_claim claim = {offsets->name, asked->member != NULL ? asked->member : "", asked->generation};
+	return group_admit_commit(&request->kafka->coordinator->table, claim, listener_now(request->kafka));
+}
+
+static void commit(struct request *request, int16_t code)
+{
+	if (plan_commit(request, code))
+		give_command(request, ((const struct commit *)request->asked)->generation >= 0, on_committed);
+	else
+		request_reply(request);
+}
+
+static void on_saved(struct request *request, int16_t code)
+{
+	commit(request, code != KAFKA_OK ? code : admit(request));
 }
 
 static void start_commit(struct request *request)
 {
 	const struct commit *asked = request->asked;
 	struct offsets *offsets = request->state;
-	const struct group_claim claim = {offsets->name, asked->member != NULL ? asked->member : "", asked->generation};
+	struct kafka *kafka = request->kafka;
 	int16_t code = coordinator_check_group(request, asked->group, offsets->name);
 	if (code == KAFKA_OK)
-		code = group_admit_commit(&request->kafka->coordinator->table, claim, listener_now(request->kafka));
-	if (plan_commit(request, code))
-		give_command(request, asked->generation >= 0, on_committed);
-	else
-		request_reply(request);
+		code = admit(request);
+	/* Either rests on a member's end. */
+	if (code == KAFKA_UNKNOWN_MEMBER_ID || (code == KAFKA_OK && asked->generation < 0)) {
+		coordinator_await(request, on_saved);
+		coordinator_save(kafka);
+	} else {
+		commit(request, code);
+	}
 }
 
 const struct api offsets_commit_api = {"OffsetCommit",         8,           0, 6, &commit_schema, &committed_schema,

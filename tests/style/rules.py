@@ -73,7 +73,7 @@ SECOND_DOORS = {
         "client": "keeper",
         "log": "crc disk scrub space views",
         "service": "append attribute_text attributes budget command cursor errors flags health logs queue read "
-                   "reader_text readers refresh",
+                   "reader_text readers refresh rosters",
     }.items()
     for part in parts.split()
 }

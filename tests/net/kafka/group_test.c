@@ -1,9 +1,11 @@
 /* Consumer groups' members and rebalances, as traces of requests. */
+#include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <cmocka.h>
@@ -297,6 +299,108 @@ static void groups_members_and_bytes_are_bounded(void **state)
 	assert_int_equal(crowd(8, GROUP_DATA_SIZE_MAX - 100), GROUP_ALL_DATA_SIZE / GROUP_DATA_SIZE_MAX);
 }
 
+/* The next coordinator takes over from the roster. */
+static void fail_over(void)
+{
+	struct service_bytes roster;
+	assert_int_equal(group_encode(group_find(&table, "g"), &roster), 0);
+	group_clear(&table);
+	table.term++;
+	now_ms += 2 * REBALANCE_MS;
+	if (roster.size > 0)
+		assert_int_equal(group_decode(&table, "g", roster, now_ms), 0);
+	free((void *)roster.data);
+	table.unsaved = false;
+}
+
+/* As found, with the assignments "1" and "2". */
+static void found_assigned(struct client *a, struct client *b, struct group_item assignments[2])
+{
+	join(a, "rs");
+	join(b, "sr");
+	pass(GROUP_FIRST_GATHER_MS);
+	assignments[0] = (struct group_item){a->id, {"1", 1}};
+	assignments[1] = (struct group_item){b->id, {"2", 1}};
+	assert_int_equal(sync_with(a, assignments, 2), KAFKA_OK);
+}
+
+static void a_stable_group_goes_on_under_the_next_coordinator(void **state)
+{
+	struct client a = {0}, b = {0};
+	struct group_item assignments[2];
+	found_assigned(&a, &b, assignments);
+	fail_over();
+	pass(SESSION_MS - 1);
+	assert_int_equal(beat(&a) | commit(&a) | join(&b, "sr") | sync_with(&b, NULL, 0), KAFKA_OK);
+	assert_string_equal(b.assignment, "2");
+	assert_string_equal(b.protocol, "r");
+	assert_int_equal(b.generation, 1);
+	assert_false(table.unsaved);
+	pass(SESSION_MS - 1);
+	beat(&a);
+	pass(1);
+	assert_true(table.unsaved);
+	fail_over();
+	assert_int_equal(commit(&b), KAFKA_UNKNOWN_MEMBER_ID);
+	assert_int_equal(beat(&a), KAFKA_REBALANCE_IN_PROGRESS);
+	group_clear(&table);
+}
+
+static void a_leader_that_joins_the_next_coordinator_rebalances_only_with_new_assignments(void **state)
+{
+	struct client a = {0}, b = {0};
+	struct group_item assignments[2];
+	found_assigned(&a, &b, assignments);
+	fail_over();
+	assert_int_equal(join(&a, "rs") | sync_with(&a, assignments, 2) | beat(&b), KAFKA_OK);
+	assert_int_equal(a.generation, 1);
+	fail_over();
+	assignments[1].data.data = "3";
+	assert_int_equal(join(&a, "rs"), KAFKA_OK);
+	assert_int_equal(sync_with(&a, assignments, 2), KAFKA_REBALANCE_IN_PROGRESS);
+	assert_int_equal(beat(&b), KAFKA_REBALANCE_IN_PROGRESS);
+	group_clear(&table);
+}
+
+static void a_rebalance_goes_on_under_the_next_coordinator(void **state)
+{
+	struct client a = {0}, b = {0}, c = {0};
+	found(&a, &b);
+	join(&c, "r");
+	join(&a, "r");
+	fail_over();
+	assert_int_equal(c.code, KAFKA_NOT_COORDINATOR);
+	assert_int_equal(group_find(&table, "g")->count, 2);
+	assert_int_equal(commit(&b), KAFKA_OK);
+	assert_int_equal(join(&c, "r") & join(&a, "r"), WAITS);
+	assert_int_equal(join(&b, "r"), KAFKA_OK);
+	fail_over();
+	assert_int_equal(sync_with(&c, NULL, 0), WAITS);
+	assert_int_equal(join(&a, "r") | sync_with(&a, &(struct group_item){c.id, {"3", 1}}, 1), KAFKA_OK);
+	assert_string_equal(c.assignment, "3");
+	assert_int_equal(c.generation, 2);
+	group_clear(&table);
+}
+
+static void a_roster_that_is_too_large_or_malformed_is_refused(void **state)
+{
+	static struct client clients[GROUP_ROSTER_SIZE_MAX / GROUP_DATA_SIZE_MAX + 1];
+	struct client a = {0}, b = {0};
+	struct service_bytes roster;
+	found(&a, &b);
+	assert_int_equal(group_encode(group_find(&table, "g"), &roster), 0);
+	assert_int_equal(group_decode(&table, "g", roster, now_ms), -EBADMSG);
+	group_clear(&table);
+	for (struct service_bytes part = {roster.data, 0}; part.size < roster.size; part.size++)
+		assert_int_equal(group_decode(&table, "g", part, now_ms), -EBADMSG);
+	free((void *)roster.data);
+	for (size_t i = 0; i < sizeof clients / sizeof clients[0]; i++)
+		join_large(&clients[i], GROUP_DATA_SIZE_MAX - 100);
+	pass(GROUP_FIRST_GATHER_MS);
+	assert_int_equal(group_encode(group_find(&table, "g"), &roster), -EMSGSIZE);
+	group_clear(&table);
+}
+
 /* on_answer sees to it that no request is answered twice. */
 static void whatever_clients_do_each_request_is_answered(void **state)
 {
@@ -309,7 +413,9 @@ static void whatever_clients_do_each_request_is_answered(void **state)
 		const uint64_t roll = dice_next(&dice) % 100;
 		if (client->code == KAFKA_UNKNOWN_MEMBER_ID)
 			*client = (struct client){0};
-		if (roll < 20)
+		if (roll < 1 && table.count > 0)
+			fail_over();
+		else if (roll < 20)
 			pass(dice_next(&dice) % 3000);
 		else if (roll < 23)
 			group_leave(&table, claim(client), now_ms);
@@ -356,6 +462,10 @@ int main(void)
 		TEST(a_member_that_goes_before_it_has_an_id_leaves_no_trace),
 		TEST(joins_that_do_not_fit_are_refused),
 		TEST(groups_members_and_bytes_are_bounded),
+		TEST(a_stable_group_goes_on_under_the_next_coordinator),
+		TEST(a_leader_that_joins_the_next_coordinator_rebalances_only_with_new_assignments),
+		TEST(a_rebalance_goes_on_under_the_next_coordinator),
+		TEST(a_roster_that_is_too_large_or_malformed_is_refused),
 		TEST(whatever_clients_do_each_request_is_answered),
 		TEST(every_id_that_fits_has_a_reader_s_name_of_its_own),
 	};
