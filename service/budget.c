@@ -181,10 +181,8 @@ static void evict(struct service_budget *budget, uint64_t still_ms, size_t size_
 	     share != NULL && size > size_max && budget->clock_ms - share->moved_ms >= still_ms; share = next) {
 		const size_t held = share->size;
 		next = TAILQ_NEXT(share, holder);
-		if (share != spared && held > harmless_size && share->ops->evict(share->arg)) {
+		if (share != spared && held > harmless_size && share->ops->evict(share->arg))
 			size -= MIN(held, size);
-			budget->evictions++;
-		}
 	}
 }
 

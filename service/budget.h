@@ -19,9 +19,9 @@
 #include <stdint.h>
 #include <sys/queue.h>
 
-#define SERVICE_ANSWERS_SIZE (96u << 20)    /* bytes that wait for network clients */
-#define SERVICE_REQUESTS_SIZE (48u << 20)   /* bytes of requests whose senders can be made to wait */
-#define SERVICE_COPIES_SIZE (48u << 20)     /* bytes of records that open files keep between two reads */
+#define SERVICE_ANSWERS_SIZE (72u << 20)    /* bytes that wait for network clients */
+#define SERVICE_REQUESTS_SIZE (36u << 20)   /* bytes of requests whose senders can be made to wait */
+#define SERVICE_COPIES_SIZE (32u << 20)     /* bytes of records that open files keep between two reads */
 #define SERVICE_OVERDRAFT_SIZE (16u << 20)  /* bytes beyond a budget, for what cannot wait */
 #define SERVICE_SHARE_SMALL_SIZE (4u << 10) /* bytes that count as next to nothing */
 #define SERVICE_TURN_SIZE (2u << 20) /* bytes to ask for before a read: the answer with the largest record fits */
@@ -29,21 +29,22 @@
 	(32u << 10)                   /* bytes of records that a cursor fetches in a turn, but at least one record */
 #define SERVICE_MOVE_SIZE (16u << 10) /* bytes that a client must take or send to count as moving */
 #define SERVICE_TURN_MS 1000u         /* after which an unused turn lapses */
-#define SERVICE_JAM_MS 2000u
-#define SERVICE_STALL_MS 20000u
+#define SERVICE_JAM_MS 2000u          /* see above */
+#define SERVICE_STALL_MS 20000u       /* likewise */
 
+/* Why an evicted connection is closed. */
 #define SERVICE_EVICTED "it has stalled, and other clients need the memory that it holds"
 
 /* The budgets of a service. */
 enum service_budget_kind { SERVICE_ANSWERS, SERVICE_REQUESTS, SERVICE_COPIES, SERVICE_BUDGETS };
 
+/* A list of shares. */
 TAILQ_HEAD(service_shares, service_share);
 
 /* All zero at first. */
 struct service_budget {
 	size_t size_max; /* the kind's, unless it is set before the first share begins */
 	size_t size;     /* held and reserved */
-	uint64_t evictions;
 	/* Private. */
 	enum service_budget_kind kind;
 	struct service_shares holders; /* with memory or a turn, the least recently moved first */

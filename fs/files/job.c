@@ -68,6 +68,27 @@ int job_ask(struct job *job, struct service_read read, int (*take)(struct job *j
 	return JOB_BUSY;
 }
 
+/* ---- The copy ---- */
+
+void job_drop_copy(struct job *job)
+{
+	if (job->bytes == NULL)
+		return;
+	free(job->bytes);
+	job->bytes = NULL;
+	job->bytes_size = 0;
+	job->attributes = (struct service_bytes){0};
+	service_share_hold(&job->share, 0);
+}
+
+static bool evict_copy(void *arg)
+{
+	struct job *job = arg;
+	if (job->take_read == NULL || job->read.kind != SERVICE_STREAM)
+		job_drop_copy(job);
+	return job->bytes == NULL;
+}
+
 /* ---- Openings ---- */
 
 /* Ends the job's part in the mount and the service. A read of the service may keep its memory. */
@@ -89,7 +110,7 @@ void job_finish(struct handle *handle)
 		CHAIN_LEAVE(opening, next, place);
 		opening->job = NULL;
 	}
-	free(job->bytes);
+	job_drop_copy(job);
 }
 
 static void finish_opening(struct handle *handle)
@@ -117,6 +138,8 @@ static void join(struct job_opening *opening, struct job *job)
 
 static int enter(struct job *job)
 {
+	static const struct service_share_ops share_ops = {.evict = evict_copy};
+	service_share_init(&job->share, job->handle.fs->service, SERVICE_COPIES, &share_ops, job);
 	job->source = job->handle.type == &handle_take_job ? &job_take_source : &job_pending_source;
 	return job_link_enter(job);
 }

@@ -212,21 +212,20 @@ static int take_bytes(struct job *job)
 	const struct service_read *read = &job->read;
 	if (read->status != 0 || read->data_size == 0)
 		return read->status != 0 ? read->status : -EIO;
+	if (job->bytes == NULL && (job->bytes = malloc(((struct pending_job *)job)->room)) == NULL)
+		return -ENOMEM;
+	service_share_hold(&job->share, ((struct pending_job *)job)->room);
 	memcpy(job->bytes + job->bytes_size, read->data, read->data_size);
 	job->bytes_size += read->data_size;
 	return 0;
 }
 
 /* Begins the copy anew, at the position. */
-static int move_copy(struct pending_job *job, uint64_t position, size_t size)
+static void move_copy(struct pending_job *job, uint64_t position, size_t size)
 {
-	free(job->job.bytes);
+	job_drop_copy(&job->job);
 	job->room = MAX(size, FETCH_SIZE_MIN);
-	job->job.bytes = malloc(job->room);
 	job->job.bytes_position = position;
-	job->job.bytes_size = 0;
-	job->room = job->job.bytes != NULL ? job->room : 0;
-	return job->job.bytes != NULL ? 0 : -ENOMEM;
 }
 
 static int fill(struct job *any, uint64_t position, size_t size)
@@ -238,7 +237,7 @@ static int fill(struct job *any, uint64_t position, size_t size)
 	if (rc == 0 && size > 0 &&
 	    (position < any->bytes_position || position > any->bytes_position + any->bytes_size ||
 	     position + size > any->bytes_position + job->room))
-		rc = move_copy(job, position, size);
+		move_copy(job, position, size);
 	while (rc == 0 && size > 0 && any->bytes_position + any->bytes_size < position + size) {
 		rc = find(job, any->bytes_position + any->bytes_size, &rest);
 		if (rc != 0)

@@ -48,6 +48,7 @@ struct job {
 	uint64_t bytes_position;
 	size_t bytes_size;
 	struct service_bytes attributes; /* of a take's record, in the same allocation */
+	struct service_share share;      /* the copy may be dropped between two requests, unless a read continues it */
 };
 
 struct job_opening {
@@ -59,7 +60,8 @@ struct job_opening {
 struct job_source {
 	/* Gets the records, and sets the size and the offset in keep_job. at_once: nobody will wait for a record. */
 	int (*prepare)(struct job *job, bool at_once);
-	/* Once it is prepared: makes `bytes` cover that part of the file. Also says that the handler is at work. */
+	/* Once it is prepared: makes `bytes` cover that part of the file, which may reach past its end if the job is a take.
+	 * Also says that the handler is at work. */
 	int (*fill)(struct job *job, uint64_t position, size_t size);
 	/* These two are called once the job is shown, and again until they have an answer. ok acknowledges the records that end at or
 	 * before the position. */
@@ -83,6 +85,8 @@ void job_watch(struct job *job);
 /* Starts job->read, for the job's log. `take` gets the answer and returns 0 or an error. Returns that; or JOB_BUSY, and an error
  * to the calls from the job_changed that follows. */
 int job_ask(struct job *job, struct service_read read, int (*take)(struct job *job));
+/* Frees the copy. */
+void job_drop_copy(struct job *job);
 /* The `finish` of a job's handle. */
 void job_finish(struct handle *handle);
 

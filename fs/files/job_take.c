@@ -5,11 +5,17 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
+
+/* A copy that was evicted comes back in pieces, or many handlers with small reads would evict each other's at every read. */
+#define PIECE_SIZE_MIN (32u << 10)
 
 struct take_job {
 	struct job job;
 	struct service_take take;
-	bool asked; /* the service has the take */
+	bool asked;        /* the service has the take */
+	bool fetched;      /* its record was read once */
+	size_t piece_size; /* bytes to copy of the read that is under way */
 };
 
 static bool is_shown(const struct take_job *job)
@@ -37,6 +43,40 @@ static void end(struct job *any)
 	job->asked = false;
 }
 
+/* Copies the record's attributes, and the piece of its value that was asked for. */
+static int take_piece(struct job *job)
+{
+	const struct service_read *read = &job->read;
+	const struct service_bytes attributes = read->record.attributes;
+	if (read->status != 0 || job->bytes_position > read->record.size)
+		return read->status != 0 ? read->status : -EIO;
+	const size_t size = MIN(((struct take_job *)job)->piece_size, read->record.size - job->bytes_position);
+	job->bytes = malloc(size + attributes.size + 1);
+	if (job->bytes == NULL)
+		return -ENOMEM;
+	if (size > 0)
+		memcpy(job->bytes, (const char *)read->data + job->bytes_position, size);
+	if (attributes.size > 0)
+		memcpy(job->bytes + size, attributes.data, attributes.size);
+	job->attributes = (struct service_bytes){job->bytes + size, attributes.size};
+	job->bytes_size = size;
+	((struct take_job *)job)->take.delayed = false;
+	service_share_hold(&job->share, size + attributes.size + 1);
+	return 0;
+}
+
+static int fetch(struct take_job *job, uint64_t position, size_t size, int (*take)(struct job *job))
+{
+	if (job->job.take_read != NULL)
+		return JOB_BUSY;
+	job_drop_copy(&job->job);
+	job->job.bytes_position = position;
+	job->piece_size = size;
+	job->take.delayed = true;
+	return job_ask(&job->job, (struct service_read){.kind = SERVICE_RECORD, .offset = job_kept(&job->job)->offset},
+	               take);
+}
+
 static int take_record(struct job *job)
 {
 	const struct service_read *read = &job->read;
@@ -53,18 +93,10 @@ static int take_record(struct job *job)
 		kept->flags |= JOB_SHOWN; /* a record that cannot be read must not come again at full speed */
 		return read->status;
 	}
-	const struct service_record *record = &read->record;
-	job->bytes = malloc((size_t)record->size + record->attributes.size + 1);
-	if (job->bytes == NULL)
-		return -ENOMEM;
-	if (record->size > 0)
-		memcpy(job->bytes, read->data, record->size);
-	if (record->attributes.size > 0)
-		memcpy(job->bytes + record->size, record->attributes.data, record->attributes.size);
-	job->attributes = (struct service_bytes){job->bytes + record->size, record->attributes.size};
-	kept->size = job->bytes_size = record->size;
-	taking->take.delayed = false;
-	return 0;
+	const int rc = take_piece(job);
+	kept->size = read->record.size;
+	taking->fetched = rc == 0;
+	return rc;
 }
 
 static void changed(struct service_take *take, void *arg)
@@ -83,8 +115,8 @@ static int ask(struct take_job *job, bool at_once)
 	if (job->asked)
 		return 0;
 	if (!is_shown(job)) {
-		free(job->job.bytes);
-		job->job.bytes = NULL;
+		job_drop_copy(&job->job);
+		job->fetched = false;
 		*kept = (struct keep_job){.flags = kept->flags};
 	}
 	const uint32_t reader = (uint32_t)node_log_number(&handle->fs->keep, handle->kept->node);
@@ -94,7 +126,7 @@ static int ask(struct take_job *job, bool at_once)
 	                                  .token = kept->token,
 	                                  .proof = service_token_proof(handle->fs->service, reader, kept->token),
 	                                  .relayed = true,
-	                                  .delayed = job->job.bytes == NULL,
+	                                  .delayed = !job->fetched,
 	                                  .at_once = at_once,
 	                                  .offset = kept->offset,
 	                                  .attempt = kept->attempt};
@@ -135,9 +167,9 @@ static int prepare(struct job *any, bool at_once)
 		ask(job, false);
 	for (;;) {
 		int rc = is_shown(job) ? 0 : find_record(job, at_once);
-		if (rc != 0 || any->bytes != NULL)
+		if (rc != 0 || job->fetched)
 			return rc;
-		rc = job_ask(any, (struct service_read){.kind = SERVICE_RECORD, .offset = kept->offset}, take_record);
+		rc = fetch(job, 0, SIZE_MAX, take_record);
 		if (rc != 0)
 			return rc;
 	}
@@ -145,8 +177,11 @@ static int prepare(struct job *any, bool at_once)
 
 static int fill(struct job *job, uint64_t position, size_t size)
 {
-	(void)job, (void)position, (void)size; /* prepare has copied all of it */
-	return 0;
+	const uint64_t end = MIN(position + size, job_kept(job)->size);
+	if (size == 0 ||
+	    (job->bytes != NULL && position >= job->bytes_position && end <= job->bytes_position + job->bytes_size))
+		return 0;
+	return fetch((struct take_job *)job, position, MAX(size, PIECE_SIZE_MIN), take_piece);
 }
 
 /* Makes the call if the record is in hand. Returns JOB_BUSY until the take is over, or is in hand after the call. */

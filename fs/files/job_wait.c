@@ -139,6 +139,9 @@ static int answer(struct job_wait *wait)
 	}
 	const size_t room = wait->size;
 	if (wait->purpose == LIST || wait->purpose == ATTRIBUTE) {
+		rc = job->bytes == NULL ? job->source->fill(job, 0, 1) : 0; /* the attributes come with any copy */
+		if (rc != 0)
+			return rc;
 		const fuse_req_t req = pending_end(&wait->pending);
 		if (wait->purpose == LIST)
 			xattr_reply_list(req, (struct service_bytes){take_names, sizeof take_names}, job->attributes,

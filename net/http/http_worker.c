@@ -83,6 +83,7 @@ static void deliver(struct http_request *request)
 		return;
 	int rc = service_cursor_peek(&request->cursor, 1);
 	request->pending = rc == SERVICE_PENDING;
+	worker->take.delayed = rc != SERVICE_DONE;
 	if (rc == SERVICE_DONE)
 		rc = send_record(request, &worker->take);
 	else if (rc == SERVICE_CURSOR_NO_ROOM)
@@ -189,7 +190,7 @@ void http_worker_detach(struct http_request *request)
 	worker->request = NULL;
 	request->worker = NULL;
 	worker->until_ms = uv_now(request->http->loop) + worker->lease_ms;
-	if (worker->route == HTTP_READER_TAKE && !request->answered)
+	if (worker->route == HTTP_READER_TAKE && (!request->answered || request->out_sent < request->out_size))
 		destroy(worker, SERVICE_TAKE_UNSEEN);
 }
 

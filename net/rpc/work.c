@@ -135,6 +135,7 @@ static void send_record(struct job *job)
 	response.entry = found.entry;
 	leave_unsent(job);
 	job->seen = true;
+	job->take.delayed = false;
 	reply(job->call, &job->take, response);
 }
 
@@ -243,6 +244,7 @@ static void on_take(struct service_take *take, void *arg)
 		CHAIN_JOIN(*work->unsent_last, job, unsent_next, unsent_place);
 		work->unsent_last = &job->unsent_next;
 		work->unsent_count++;
+		take->delayed = true;
 		send_records(call);
 	}
 	conclude(call);

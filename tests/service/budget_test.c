@@ -13,6 +13,7 @@
 
 static struct service service;
 static uint64_t now_ms;
+static unsigned evictions;
 static struct client {
 	struct service_share share;
 	unsigned woken;
@@ -30,6 +31,7 @@ static bool evict(void *arg)
 	if (client->blameless)
 		return false;
 	client->evicted = true;
+	evictions++;
 	service_share_finish(&client->share);
 	return true;
 }
@@ -38,6 +40,7 @@ static void begin(enum service_budget_kind kind)
 {
 	static const struct service_share_ops ops = {wake, evict};
 	service = (struct service){0};
+	evictions = 0;
 	service.budgets[kind].size_max = UNITS * UNIT;
 	for (struct client *client = clients; client < clients + CLIENTS; client++) {
 		*client = (struct client){0};
@@ -147,12 +150,12 @@ static void a_jam_evicts_only_as_many_stalled_shares_as_it_must(void **state)
 	clients[1].blameless = true;
 	assert_false(answer(8));
 	pass(SERVICE_JAM_MS - 100);
-	assert_int_equal(service.budgets[SERVICE_ANSWERS].evictions, 0);
+	assert_int_equal(evictions, 0);
 	service_share_moved(&clients[0].share, SERVICE_MOVE_SIZE);
 	service_share_moved(&clients[2].share, SERVICE_MOVE_SIZE - 1);
 	pass(100);
 	assert_true(clients[2].evicted);
-	assert_int_equal(service.budgets[SERVICE_ANSWERS].evictions, 1);
+	assert_int_equal(evictions, 1);
 	assert_true(answer(8));
 }
 
@@ -161,12 +164,12 @@ static void long_stalls_are_evicted_only_when_others_need_turns(void **state)
 	fill(6);
 	pass(100);
 	pass(2 * (uint64_t)SERVICE_STALL_MS);
-	assert_int_equal(service.budgets[SERVICE_ANSWERS].evictions, 0);
+	assert_int_equal(evictions, 0);
 	assert_true(answer(6));
 	service_share_hold(&clients[6].share, 0);
 	pass(100);
 	assert_true(clients[0].evicted);
-	assert_int_equal(service.budgets[SERVICE_ANSWERS].evictions, 1);
+	assert_int_equal(evictions, 1);
 }
 
 static void a_loop_that_stood_still_evicts_nobody(void **state)
@@ -175,7 +178,7 @@ static void a_loop_that_stood_still_evicts_nobody(void **state)
 	assert_false(answer(8));
 	now_ms += SERVICE_STALL_MS;
 	pass(100);
-	assert_int_equal(service.budgets[SERVICE_ANSWERS].evictions, 0);
+	assert_int_equal(evictions, 0);
 }
 
 static void what_cannot_wait_may_overdraw_a_little(void **state)
@@ -198,7 +201,7 @@ static void the_least_recently_used_copy_goes_at_once(void **state)
 	service_share_hold(&clients[0].share, UNIT);
 	service_share_hold(&clients[8].share, UNIT);
 	assert_true(clients[1].evicted);
-	assert_int_equal(service.budgets[SERVICE_COPIES].evictions, 1);
+	assert_int_equal(evictions, 1);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)

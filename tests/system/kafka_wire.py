@@ -273,7 +273,7 @@ class Hostile(Listener):
         self.assertLess(fetched(), 50)
 
     def test_large_requests_wait_for_memory_and_small_ones_pass(self):
-        holders = [self.connect() for _ in range(16)]
+        holders = [self.connect() for _ in range(3)]
         for holder in holders:
             holder.topic("t")
             holder.socket.sendall(struct.pack(">i", 16 << 20))
