@@ -43,6 +43,7 @@ struct jobs {
 	bool done;        /* all records below the end are handled */
 	bool child_ended; /* since the jobs were last looked at */
 	uint64_t look_ms; /* when to ask whether it is done */
+	struct service_delivery lent; /* what this process has given the reader on a full disk; attempts 0: nothing */
 	uv_timer_t timer;
 	uv_signal_t signal;
 	size_t count;
@@ -72,9 +73,61 @@ int jobs_check_dead_letter(const struct jobs_source *source)
 	return status;
 }
 
-/* Over a connection of its own: a consumer owns the other one. */
-static int move_aside(const struct jobs_source *source, const struct service_read *read)
+static int find_delivery(struct jobs *jobs, struct service_delivery *delivery)
 {
+	struct service_command command = {.kind = SERVICE_FIND_READERS, .log = jobs->source->reader.log};
+	struct service_reader reader = {0};
+	int rc = remote_command(jobs->source->remote, &command);
+	if (rc == 0)
+		rc = service_reader(jobs->service, jobs->source->reader.id, &reader);
+	*delivery = reader.delivery;
+	return rc;
+}
+
+static int set_delivery(struct jobs *jobs, struct service_delivery delivery)
+{
+	const struct service_reader *reader = &jobs->source->reader;
+	struct service_command command = {
+		.kind = SERVICE_DELIVERY, .log = reader->log, .reader = reader->id, .delivery = delivery};
+	return remote_command(jobs->source->remote, &command);
+}
+
+/* A full disk refuses our append, but takes the dead letters that the cluster makes. Sees to it that the reader has such a log. */
+static int delegate(struct jobs *jobs, uint32_t log)
+{
+	struct service_delivery delivery;
+	int rc = find_delivery(jobs, &delivery);
+	if (rc != 0 || delivery.attempts != 0)
+		return rc;
+	delivery.attempts = (uint32_t)jobs->source->options->attempts;
+	delivery.dead_letter = log;
+	jobs->lent = delivery;
+	rc = set_delivery(jobs, delivery);
+	if (rc == 0)
+		fprintf(stderr,
+		        "clog: the disks are full: until clog ends, the reader has attempts=%" PRIu32
+		        " dead_letter=%s\n",
+		        delivery.attempts, jobs->source->dead_letter.log);
+	return rc;
+}
+
+/* Undoes that, unless somebody has changed the two settings since. */
+static void undelegate(struct jobs *jobs)
+{
+	struct service_delivery delivery;
+	int rc = jobs->lent.attempts == 0 ? -ENOENT : find_delivery(jobs, &delivery);
+	if (rc == 0 && delivery.attempts == jobs->lent.attempts && delivery.dead_letter == jobs->lent.dead_letter) {
+		delivery.attempts = delivery.dead_letter = 0;
+		rc = set_delivery(jobs, delivery);
+	}
+	if (rc != 0 && rc != -ENOENT)
+		fprintf(stderr, "clog: the reader may keep its attempts and dead_letter: %s\n", remote_meaning(rc));
+}
+
+/* Over a connection of its own: a consumer owns the other one. *delegated: the cluster will move it after enough failed attempts. */
+static int move_aside(struct jobs *jobs, const struct service_read *read, bool *delegated)
+{
+	const struct jobs_source *source = jobs->source;
 	struct remote remote;
 	uint64_t offset = 0;
 	int status = remote_open(&remote, &source->dead_letter, 1, source->err);
@@ -85,10 +138,11 @@ static int move_aside(const struct jobs_source *source, const struct service_rea
 	if (rc == 0)
 		rc = remote_append(&remote, SERVICE_ANYWHERE, (struct service_bytes){read->data, read->data_size},
 		                   &attributes, &offset);
+	*delegated = rc == -ENOSPC && source->consumer == NULL && delegate(jobs, remote.log) == 0;
 	if (rc == 0)
 		fprintf(stderr, "clog: record %" PRIu64 " was moved aside to the log %s, at offset %" PRIu64 "\n",
 		        read->record.offset, source->dead_letter.log, offset);
-	else
+	else if (!*delegated)
 		status = remote_fail(&remote, rc, "the record cannot be moved aside, and stays unhandled", source->err);
 	remote_close(&remote);
 	return status;
@@ -264,13 +318,15 @@ static void hand_back(struct job *job, enum service_take_end how)
 /* how: what becomes of the record if that fails. */
 static void set_aside(struct job *job, enum service_take_end how)
 {
-	const int status = move_aside(job->jobs->source, &job->read);
-	if (status == CLOG_OK) {
+	bool delegated = false;
+	const int status = move_aside(job->jobs, &job->read, &delegated);
+	if (status == CLOG_OK && !delegated) {
 		acknowledge(job);
 		return;
 	}
-	job->jobs->status = status;
-	hand_back(job, how);
+	if (status != CLOG_OK)
+		job->jobs->status = status;
+	hand_back(job, delegated ? SERVICE_TAKE_FAILED : how);
 }
 
 /* Whether a result is no fault of the record. If such results counted, all records would be moved aside. */
@@ -421,6 +477,7 @@ int jobs_run(struct jobs_source *source)
 		run(jobs);
 	else
 		run_takes(jobs);
+	undelegate(jobs);
 	const int status = jobs->status;
 	free(jobs);
 	return status;

@@ -6,7 +6,7 @@ import os
 import subprocess
 import unittest
 
-from cluster import ClusterTest
+from cluster import ClusterTest, clog
 from member import MemberTest, main, read, soak
 from wait import until
 
@@ -88,6 +88,27 @@ class FullDisk(MemberTest):
         for record in kept:
             write(member.path("kept/append"), record)
         self.assertTrue(read(member.path("kept/stream")) == 2 * b"".join(kept), "the kept records are whole")
+
+
+class Clog(MemberTest):
+    starts = False
+
+    def test_its_own_dead_letters_do_not_stop_it(self):
+        member = self.new_member("two", "--grpc", "127.0.0.1:8400")
+        mount(member, "-t", "tmpfs", "-o", "size=360m", "none")
+        member.start()
+        for name in ("dead", "log/readers/r"):
+            os.mkdir(member.path(name))
+        write(member.path("append"), b"poison")
+        for size in (1000000, 50000, 1000, 1):
+            fill(member.path("append"), bytes(size))
+        said = subprocess.run([clog(), "--server", "127.0.0.1:8400", "read", "--reader", "r", "--attempts", "1",
+                               "--dead-letter", "dead", "--exec", 'test "$CLOG_OFFSET" != 0'],
+                              capture_output=True, timeout=60, check=False)
+        self.assertEqual(said.returncode, 0, said.stderr)
+        self.assertIn(b"until clog ends, the reader has attempts=1 dead_letter=dead", said.stderr)
+        self.assertEqual((read(member.path("dead/stream")), read(member.path("log/readers/r/lag"))), (b"poison", b"0\n"))
+        self.assertNotIn(b"attempts", read(member.path("log/readers/r/delivery")))
 
 
 class Btrfs(FullDisk):
