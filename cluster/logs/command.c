@@ -272,7 +272,9 @@ static int create_reader(struct cluster *cluster, struct control *control, const
 	int rc = command_prepare(cluster, service_name_level(control->key, control->key_size), value);
 	/* Any consumer may create a reader, and must not use up the room of trims. */
 	if (rc == 0)
-		rc = room_admit(cluster, CONTROL_SIZE + (uint32_t)control->key_size);
+		rc = MUTANT(READERS_WAIT) && room_is_short(cluster)
+		             ? -ENOSPC
+		             : room_admit(cluster, CONTROL_SIZE + (uint32_t)control->key_size);
 	if (rc != 0)
 		return rc;
 	*value = control->reader = readers_free_id(readers, 0, 0);

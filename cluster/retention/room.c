@@ -53,7 +53,7 @@ static bool majority_has(const struct cluster *cluster, enum log_headroom needed
 
 bool room_is_scarce(const struct cluster *cluster)
 {
-	return room_is_short(cluster) && !majority_has(cluster, LOG_HEADROOM_COMMANDS, 0);
+	return room_is_short(cluster) && (MUTANT(FULL_CRAWLS) || !majority_has(cluster, LOG_HEADROOM_COMMANDS, 0));
 }
 
 bool room_is_far_ahead(const struct cluster *cluster)
@@ -99,7 +99,7 @@ int room_admit_copy(struct cluster *cluster, uint32_t size, bool moves)
 {
 	if (!members_full(cluster) && room_for_records(cluster, size))
 		return 0;
-	int rc = room_for_copy(cluster, moves);
+	int rc = MUTANT(COPIES_WAIT) ? -ENOSPC : room_for_copy(cluster, moves);
 	if (rc == 0)
 		rc = room_admit(cluster, size);
 	if (rc == 0)

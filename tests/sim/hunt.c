@@ -2,8 +2,41 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
+#include "cluster/raft/shim.h"
 #include "tests/sim/mutants.h"
+
+const struct mutant *mutant_find(const char *name)
+{
+	for (size_t i = 0; i < mutant_count; i++)
+		if (strcmp(mutants[i].name, name) == 0)
+			return &mutants[i];
+	return NULL;
+}
+
+void mutant_switch_on(const struct mutant *mutant, struct sim_options *options)
+{
+	options->ignored_sync = mutant->ignored_sync;
+	if (options->logs == SIM_BY_SEED)
+		options->logs = mutant->many ? SIM_MANY_LOGS : SIM_ONE_LOG;
+	options->cut = mutant->cut;
+	options->lost_ending = mutant->lost_ending;
+	options->no_resize = mutant->no_resize;
+	options->forced |= mutant->needs;
+	if (mutant->alone) {
+		options->faults = mutant->needs;
+		options->skipped |= 1u << SIM_CHECK_PROGRESS;
+	}
+	shims_off = mutant->shims_off;
+	cluster_mutant = mutant->mutation;
+}
+
+void mutant_switch_off(struct sim_options *options)
+{
+	static const struct mutant none = {0};
+	mutant_switch_on(&none, options);
+}
 
 static void run(struct runner_options *runner, const struct mutant *mutant, struct runner_result *result)
 {

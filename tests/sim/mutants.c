@@ -1,7 +1,5 @@
 #include "tests/sim/mutants.h"
 
-#include <string.h>
-
 #include "cluster/raft/shim.h"
 
 #define INSIDE(NAME) .mutation = MUTANT_##NAME
@@ -415,6 +413,27 @@ const struct mutant mutants[] = {
          .needs = FAULT_BIT(FAULT_TIGHT),
          .seed = 190,
          .bound = 2000},
+	{.name = "copies_wait",
+         .what = "a full disk takes no dead letter",
+         INSIDE(COPIES_WAIT),
+         .many = true,
+         .needs = FAULT_BIT(FAULT_TIGHT),
+         .seed = 0,
+         .bound = 2000},
+	{.name = "readers_wait",
+         .what = "a full disk takes no new reader",
+         INSIDE(READERS_WAIT),
+         .many = true,
+         .needs = FAULT_BIT(FAULT_TIGHT),
+         .seed = 0,
+         .bound = 2000},
+	{.name = "full_crawls",
+         .what = "a full disk spaces out all acknowledgements",
+         INSIDE(FULL_CRAWLS),
+         .many = true,
+         .needs = FAULT_BIT(FAULT_TIGHT),
+         .seed = 0,
+         .bound = 2000},
 	{.name = "no_reserve",
          .what = "a log keeps no reserve for freeing space",
          .no_resize = true,
@@ -466,34 +485,3 @@ const struct mutant mutants[] = {
          .bound = 2000},
 };
 const size_t mutant_count = sizeof mutants / sizeof mutants[0];
-
-const struct mutant *mutant_find(const char *name)
-{
-	for (size_t i = 0; i < mutant_count; i++)
-		if (strcmp(mutants[i].name, name) == 0)
-			return &mutants[i];
-	return NULL;
-}
-
-void mutant_switch_on(const struct mutant *mutant, struct sim_options *options)
-{
-	options->ignored_sync = mutant->ignored_sync;
-	if (options->logs == SIM_BY_SEED)
-		options->logs = mutant->many ? SIM_MANY_LOGS : SIM_ONE_LOG;
-	options->cut = mutant->cut;
-	options->lost_ending = mutant->lost_ending;
-	options->no_resize = mutant->no_resize;
-	options->forced |= mutant->needs;
-	if (mutant->alone) {
-		options->faults = mutant->needs;
-		options->skipped |= 1u << SIM_CHECK_PROGRESS;
-	}
-	shims_off = mutant->shims_off;
-	cluster_mutant = mutant->mutation;
-}
-
-void mutant_switch_off(struct sim_options *options)
-{
-	static const struct mutant none = {0};
-	mutant_switch_on(&none, options);
-}

@@ -24,6 +24,8 @@ struct mutant {
 extern const struct mutant mutants[];
 extern const size_t mutant_count;
 
+/* ---- hunt.c ---- */
+
 /* NULL when there is none of the name. */
 const struct mutant *mutant_find(const char *name);
 /* Makes the code under test, or its machines, so. */
