@@ -36,7 +36,7 @@ void file_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_in
 		follow_open(fs, req, node, file);
 		break;
 	case NODE_STREAM:
-		stream_open(req, file);
+		stream_open(fs, req, node, file);
 		break;
 	case NODE_PART:
 		parts_open(fs, req, node, file);

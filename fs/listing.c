@@ -8,6 +8,7 @@
 
 #include "fs/files/parts.h"
 #include "fs/files/readers.h"
+#include "fs/files/stream_inode.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -31,7 +32,9 @@ struct listing {
 /* Adds an entry. Returns false when there is no room for it. */
 static bool add(struct listing *listing, const char *name, uint64_t node, uint64_t number)
 {
-	const struct stat attr = {.st_ino = node_log_ino(&listing->fs->keep, node),
+	const struct stat attr = {.st_ino = node_kind(node) == NODE_STREAM
+	                                            ? stream_inode(listing->fs, listing->req, node)
+	                                            : node_log_ino(&listing->fs->keep, node),
 	                          .st_mode = node_type(node_kind(node))->mode};
 	size_t left = listing->room - listing->used;
 	size_t size = fuse_add_direntry(listing->req, listing->fs->listing + listing->used, left, name, &attr,
@@ -134,6 +137,9 @@ static void add_named(struct listing *listing, uint64_t folder, uint64_t number)
 		                        of_member ? node_number(folder) : tree_number(listing->fs, kind));
 		if (node_kind(folder) == NODE_READER)
 			node = node_as(folder, kind);
+		if (kind ==
+		    NODE_STREAM) /* its inode number depends on where it begins; a failure shows at the lookup */
+			(void)node_make(&listing->fs->keep, listing->log.id, kind, listing->log.stream_begin, &node);
 		/* Who reads all files of a folder would wait in follow for ever, and consume a reader's records. */
 		if (node_is_follow(node) || kind == NODE_READER_TAKE || kind == NODE_READER_PENDING ||
 		    (kind == NODE_LEADER && node_number(node) == 0))

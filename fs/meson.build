@@ -6,7 +6,7 @@ fs_lib = static_library('fs',
   'members.c', 'mount/mounts.c', 'node.c', 'operations.c', 'pending.c', 'mount/placeholder.c', 'files/records.c', 'refuse.c', 'reply.c', 'files/retention.c',
   'alias.c', 'mount/answers.c', 'files/cursor.c', 'file.c', 'files/parts.c', 'process.c', 'files/readers.c', 'files/since.c',
   'files/holders.c', 'files/job.c', 'files/job_link.c', 'files/job_pending.c', 'files/job_take.c', 'files/job_wait.c', 'files/xattr.c',
-  'mount/session.c', 'settle.c', 'files/stream.c', 'submit.c', 'files/text.c', 'tree.c', 'write.c',
+  'mount/session.c', 'settle.c', 'files/stream.c', 'files/stream_inode.c', 'submit.c', 'files/text.c', 'tree.c', 'write.c',
   'inotify/inotify.c', 'inotify/requests.c', 'inotify/toucher.c', 'inotify/touches.c', 'inotify/watched.c',
   include_directories: root,
   dependencies: [error_dep, service_dep, gate_dep, auth_dep, observe_dep, trace_dep, fuse_dep, uring_dep, dependency('libuv')])

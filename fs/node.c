@@ -123,12 +123,14 @@ uint64_t node_number(uint64_t id)
 static uint64_t ino_of(uint64_t id, uint32_t log, uint64_t number)
 {
 	const enum node_kind kind = node_kind(id);
-	const bool since = id % NODE_KIND_LIMIT == SINCE_KIND;
+	const bool since = node_is_since(id);
 	/* Shippers remember these, so the formula must never change. */
 	if (kind == NODE_PART)
 		return node_id(kind, (log * SPREAD + number) & NODE_NUMBER_MAX);
 	if (since || kind == NODE_RECORD || kind == NODE_CLAIM)
 		number += log * INO_SPREAD + (since ? UINT64_C(1) << 32 : 0); /* past the logs' own streams */
+	else if (kind == NODE_STREAM && number != 0)
+		number += log * INO_SPREAD + INO_NUMBER_MAX / 2; /* far from the log's since/ */
 	else if (kind == NODE_LOG || types[kind].folder == NODE_LOG)
 		number = log;
 	return (number & INO_NUMBER_MAX) << NODE_KIND_BITS | kind;
@@ -172,6 +174,11 @@ uint64_t node_as(uint64_t id, enum node_kind kind)
 uint64_t node_since(uint64_t stream)
 {
 	return stream | SINCE_KIND;
+}
+
+bool node_is_since(uint64_t id)
+{
+	return id % NODE_KIND_LIMIT == SINCE_KIND;
 }
 
 bool node_is_of_reader(uint64_t id)

@@ -106,7 +106,7 @@ uint64_t node_id(enum node_kind kind, uint64_t number);
 enum node_kind node_kind(uint64_t id);
 /* The number of a plain node. */
 uint64_t node_number(uint64_t id);
-/* The st_ino of a plain node: the same for all nodes of append, of lines and of stream. */
+/* The st_ino of a plain node: the same for all nodes of append, and of lines. */
 uint64_t node_ino(uint64_t id);
 
 /* The id of a node of any log; number <= NODE_NUMBER_MAX. Fails as keep_window does. */
@@ -118,6 +118,7 @@ bool node_is_plain(uint64_t id);
 uint64_t node_as(uint64_t id, enum node_kind kind);
 /* The node of a file in since/, made of a stream's. It is of the same kind, and differs only in its st_ino. */
 uint64_t node_since(uint64_t stream);
+bool node_is_since(uint64_t id);
 /* Whether it is a reader's folder or a file in one; whether it is a log's or a reader's follow. */
 bool node_is_of_reader(uint64_t id);
 bool node_is_follow(uint64_t id);

@@ -5,6 +5,7 @@
  * no lseek (there are no holes), no locks (the kernel's own, of this machine). */
 #include "fs/files/job.h"
 #include "fs/files/readers.h"
+#include "fs/files/stream_inode.h"
 #include "fs/inotify/inotify.h"
 #include "fs/mount/connection.h"
 #include "fs/refuse.h"
@@ -67,7 +68,7 @@ static bool opener_allowed_to(fuse_req_t req, fuse_ino_t node, const struct fuse
 		return false;
 	const struct auth_principal opener = has_handle(node_kind(node))
 	                                             ? ((const struct handle *)handle_of(fs_of(req), file))->opener
-	                                             : access_unpack(file->fh);
+	                                             : stream_inode_opener(fs_of(req), node, file->fh);
 	return allowed(req, node, opener, change);
 }
 
@@ -379,6 +380,8 @@ static void on_fsyncdir(fuse_req_t req, fuse_ino_t node, int data_only, struct f
 static void on_release(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *file)
 {
 	struct handle *const handle = has_handle(node_kind(node)) ? handle_of(fs_of(req), file) : NULL;
+	if (node_kind(node) == NODE_STREAM)
+		stream_inode_close(fs_of(req), node, file->fh);
 	if (handle != NULL && draft_is(node_kind(node)))
 		draft_end(fs_of(req), req, file, DRAFT_RELEASED);
 	else if (handle != NULL && node_kind(node) == NODE_LINES)

@@ -130,6 +130,9 @@ struct fs {
 	uint32_t job_slot_count;
 
 	struct stream_ahead aheads[STREAM_AHEAD_COUNT];
+	uint32_t streams[STREAM_OPENS_MAX]; /* of files/stream_inode.c: the numbers of their keep_files */
+	uint32_t stream_count;
+	uint64_t streams_since; /* process_ticks_now when the mount was taken from a version without them; else 0 */
 
 	struct parts_table **parts; /* by the log's slot; NULL until a part is asked for */
 	bool parts_resumed;         /* the request at hand has waited for a border */
@@ -400,7 +403,7 @@ int member_by_name(struct fs *fs, const char *name, struct service_member *membe
 /* Fills in what follows from the id and the service's state alone: all but a file's size, its times and its links. */
 void tree_attr_begin(const struct fs *fs, uint64_t node, uint64_t time_ns, struct stat *attr);
 /* Makes who may append the owner of append and lines, in their own eyes: the kernel lets nobody else set a file's mode and
- * times, which cp -p does after it has appended. */
+ * times, which cp -p does after it has appended. Also gives a stream the inode number that this caller sees. */
 void tree_own(const struct fs *fs, fuse_req_t req, uint64_t node, struct stat *attr);
 /* The number of the node that a kind is reached by now: the leader's id, a new count... Not for a stream. */
 uint64_t tree_number(struct fs *fs, enum node_kind kind);

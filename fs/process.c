@@ -6,12 +6,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #define PATH_SIZE 48u
 #define GUESS_COUNT 256u
 #define STAT_SIZE 2048u
 #define STAT_FLAGS 9         /* the fields of /proc/PID/stat, counted from 1 */
+#define STAT_START_TIME 22
 #define STAT_EXIT_CODE 52    /* shown as 0 to those who may not trace the process */
 #define FLAG_EXITING 0x4u    /* the kernel's PF_EXITING */
 #define FLAG_SIGNALED 0x400u /* the kernel's PF_SIGNALED: a signal has ended this thread */
@@ -85,6 +87,19 @@ pid_t process_of(pid_t caller)
 bool process_is_running(pid_t pid)
 {
 	return kill(pid, 0) == 0 || errno != ESRCH;
+}
+
+uint64_t process_start_ticks(pid_t pid)
+{
+	return read_stat(pid, STAT_START_TIME);
+}
+
+uint64_t process_ticks_now(void)
+{
+	struct timespec now;
+	const uint64_t rate = (uint64_t)sysconf(_SC_CLK_TCK);
+	clock_gettime(CLOCK_BOOTTIME, &now);
+	return (uint64_t)now.tv_sec * rate + (uint64_t)now.tv_nsec * rate / 1000000000u;
 }
 
 bool process_is_dying(pid_t caller)

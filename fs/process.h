@@ -7,6 +7,7 @@
 #define CLOG_FS_PROCESS_H
 
 #include <stdbool.h>
+#include <stdint.h>
 #include <sys/resource.h>
 #include <sys/types.h>
 
@@ -15,6 +16,9 @@ bool process_is_hidden(pid_t caller);
 /* The id of the caller's process, which outlives the thread; the caller's own if that is not known. */
 pid_t process_of(pid_t caller);
 bool process_is_running(pid_t pid);
+/* When a process was started, in clock ticks since the boot; 0 if that is not known. And the present time, likewise. */
+uint64_t process_start_ticks(pid_t pid);
+uint64_t process_ticks_now(void);
 /* Whether a fatal signal is pending for the caller. */
 bool process_is_dying(pid_t caller);
 /* Whether the caller is past the point of exit, where signals do not reach it. */

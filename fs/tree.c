@@ -4,6 +4,7 @@
 #include "fs/files/job.h"
 #include "fs/files/parts.h"
 #include "fs/files/readers.h"
+#include "fs/files/stream_inode.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -155,6 +156,8 @@ static int find(struct fs *fs, uint64_t folder, const char *name, uint64_t *node
 void tree_own(const struct fs *fs, fuse_req_t req, uint64_t node, struct stat *attr)
 {
 	const enum node_kind kind = node_kind(node);
+	if (kind == NODE_STREAM)
+		attr->st_ino = stream_inode(fs, req, node);
 	if (kind != NODE_APPEND && kind != NODE_LINES && kind != NODE_CLAIM)
 		return;
 	const struct auth_principal caller = access_caller(req);

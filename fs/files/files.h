@@ -106,10 +106,11 @@ struct stream_ahead {
 	struct stream_request *request; /* NULL: nothing is */
 };
 #define STREAM_AHEAD_COUNT 8
+#define STREAM_OPENS_MAX 4096u /* open streams of a mount that keep their inode number (stream_inode.h) */
 
 /* Drops what was read ahead and has not been asked for in time; with UINT64_MAX all. Returns whether some is left. */
 bool stream_expire(struct fs *fs, uint64_t now_ms);
-void stream_open(fuse_req_t req, struct fuse_file_info *file);
+void stream_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file);
 void stream_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t position);
 
 /* ---- since.c ---- */

@@ -416,7 +416,7 @@ void parts_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_i
 	if (logs_of(fs, node, &log) != 0 || node_log_number(&fs->keep, node) < log.stream_begin)
 		reply_error(req, -ESTALE);
 	else
-		stream_open(req, file);
+		stream_open(fs, req, node, file);
 }
 
 static void read_part(struct fs *fs, fuse_req_t req, const struct settle *settle)

@@ -2,7 +2,7 @@
  *
  * The kernel does not read ahead in a file with direct_io. So when a large read continues another, the next piece is fetched and
  * checked right after the answer, while the caller wakes up and works on it. */
-#include "fs/private.h"
+#include "fs/files/stream_inode.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -235,12 +235,13 @@ static void begin(struct fs *fs, fuse_req_t req, const struct service_log *log, 
 		step(request);
 }
 
-void stream_open(fuse_req_t req, struct fuse_file_info *file)
+void stream_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file)
 {
-	file->fh = access_pack(access_caller(req));
+	file->fh = stream_inode_open(fs, req, node);
 	file->direct_io = 1; /* the file grows, and position 0 is another one after a trim */
 	file->noflush = 1;
-	reply_open(req, file);
+	if (!reply_open(req, file))
+		stream_inode_close(fs, node, file->fh);
 }
 
 void stream_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t position)

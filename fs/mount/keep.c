@@ -66,7 +66,8 @@ int keep_open(struct keep *keep, int fd)
 		return -EPROTO;
 	}
 	for (uint32_t number = keep->head->file_end; number > 0; number--)
-		if (keep->files[number - 1].type == 0 && keep->files[number - 1].dirty != KEEP_WATCHED)
+		if (keep->files[number - 1].type == 0 && keep->files[number - 1].dirty != KEEP_WATCHED &&
+		    keep->files[number - 1].dirty != KEEP_STREAM)
 			keep_give(keep, number - 1);
 	return 0;
 }

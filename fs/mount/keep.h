@@ -26,6 +26,8 @@ struct clog_error;
 /* In dirty, with type 0: the keep_file is no open file but a node that may have watchers (fs/inotify/). A version that does not
  * know this takes it for a free one. */
 #define KEEP_WATCHED 0x77617463u
+/* Likewise: it belongs to files/stream_inode.h. */
+#define KEEP_STREAM 0x7374726du
 
 /* What a reader of append or lines gets: what was acknowledged last. */
 struct acknowledgement {
@@ -63,6 +65,13 @@ struct keep_shift {
 	uint64_t begin, end, size;
 };
 
+/* An open stream. */
+struct keep_stream {
+	uint64_t handle; /* as the kernel knows it */
+	uint64_t inode;  /* that its process sees */
+	uint32_t pid;
+};
+
 /* An open file. Its place among the others is the number that the kernel knows it by. */
 struct keep_file {
 	uint32_t type;  /* enum handle_kind; 0: the number is free */
@@ -88,6 +97,7 @@ struct keep_file {
 		struct keep_reader reader;
 		struct keep_job job;
 		struct keep_shift shift;
+		struct keep_stream stream;
 	};
 };
 

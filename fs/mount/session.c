@@ -9,6 +9,7 @@
 #include "base/observe/observe.h"
 #include "fs/files/job.h"
 #include "fs/files/parts.h"
+#include "fs/files/stream_inode.h"
 #include "fs/inotify/inotify.h"
 #include "fs/mount/answers.h"
 
@@ -260,6 +261,7 @@ int fs_mount(struct fs **fs_out, struct uv_loop_s *loop, struct service *service
 	}
 	uv_timer_init(loop, &fs->timer);
 	answers_open(fs);
+	stream_inode_start(fs);
 	inotify_start(fs, options->inotify && !options->read_only);
 	submit_set_timeout(fs, options->append_timeout_ms);
 	fs->split_long_lines = options->split_long_lines;

@@ -2,4 +2,5 @@
 test('compat', python, args: ['-B', files('compat.py'), clogd], suite: ['compat', 'system'], priority: 1, depends: clog,
   timeout: 300)
 test('compat_table', python, args: ['-B', files('table.py'), files('../../docs/compatibility.md')], suite: 'compat')
+test('resuming', python, args: ['-B', files('resuming.py'), clogd], suite: ['compat', 'system'], depends: clog, timeout: 300)
 test('outage', python, args: ['-B', files('outage.py'), clogd], suite: ['compat', 'system'], depends: clog, timeout: 300)

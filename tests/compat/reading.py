@@ -89,7 +89,7 @@ def rsync_again(place):
     assert place.shell("rsync -a --itemize-changes --omit-dir-times mnt/records/ copy") == b""
 
 
-@case("rsync", "`rsync --append mnt/log/stream copy`", READ, "copies only what is new")
+@case("rsync", "`rsync --append mnt/log/stream copy`", READ, "copies only what is new, but [not after a trim](#programs-that-resume)")
 def rsync_append(place):
     place.shell("head -c 50000 mnt/log/stream > copy; rsync --append mnt/log/stream copy; cmp mnt/log/stream copy")
 

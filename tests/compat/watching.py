@@ -81,6 +81,14 @@ imfile("stream", True)
 imfile("parts/*.log", False)
 
 
+def syslog_ng_command(folder):
+    """Runs syslog-ng with the folder's cfgfile, and keeps its state there."""
+    modules, = glob.glob(SYSLOG_NG + "/usr/lib/syslog-ng/[0-9]*")
+    files = " ".join(f"--{name} {folder}/{name}" for name in ("cfgfile", "pidfile", "persist-file", "control"))
+    return (f"env LD_LIBRARY_PATH={os.path.dirname(modules)} {SYSLOG_NG}/usr/sbin/syslog-ng --foreground "
+            f"--no-caps --module-path {modules} {files}")
+
+
 @case("syslog-ng", '`wildcard-file(base-dir("mnt/log/parts") filename-pattern("*.log"))`', WATCH,
       "each line once; `flags(no-parse)` if the lines are not in syslog's format")
 def syslog_ng(place):
@@ -89,10 +97,7 @@ source parts {{ wildcard-file(base-dir("{place.mount}/log/parts") filename-patte
 destination out {{ file("/dev/stdout" template("$MESSAGE\\n")); }};
 log {{ source(parts); destination(out); }};
 """.encode())
-    modules, = glob.glob(SYSLOG_NG + "/usr/lib/syslog-ng/[0-9]*")
-    files = " ".join(f"--{name} {place.folder}/{name}" for name in ("cfgfile", "pidfile", "persist-file", "control"))
-    return follow(place, f"env LD_LIBRARY_PATH={os.path.dirname(modules)} {SYSLOG_NG}/usr/sbin/syslog-ng --foreground "
-                  f"--no-caps --module-path {modules} {files}", in_order=False)
+    return follow(place, syslog_ng_command(place.folder), in_order=False)
 
 
 def node(name):

@@ -37,12 +37,12 @@ static void an_id_of_no_kind_is_known_as_none(void **state)
 	assert_int_equal(node_kind(62), NODE_NONE);
 }
 
-static void nodes_of_append_and_stream_share_an_inode_number_and_records_do_not(void **state)
+static void nodes_of_append_share_an_inode_number_and_records_and_streams_do_not(void **state)
 {
 	(void)state;
 	assert_true(node_ino(node_id(NODE_APPEND, 1)) == node_ino(node_id(NODE_APPEND, 2)));
 	assert_true(node_ino(node_id(NODE_LINES, 1)) == node_ino(node_id(NODE_LINES, 9)));
-	assert_true(node_ino(node_id(NODE_STREAM, 0)) == node_ino(node_id(NODE_STREAM, 4096)));
+	assert_true(node_ino(node_id(NODE_STREAM, 0)) != node_ino(node_id(NODE_STREAM, 4096)));
 	assert_true(node_ino(node_id(NODE_APPEND, 1)) != node_ino(node_id(NODE_LINES, 1)));
 	assert_true(node_ino(node_id(NODE_RECORD, 1)) != node_ino(node_id(NODE_RECORD, 2)));
 	assert_true(node_ino(node_id(NODE_MEMBER_ID, 1)) != node_ino(node_id(NODE_MEMBER_ID, 2)));
@@ -100,7 +100,8 @@ static void an_id_of_any_log_and_number_means_the_same_to_the_next_process(void 
 			assert_int_equal(node_kind(id), NODE_STREAM);
 			assert_int_equal(node_log(&next, id), logs[l]);
 			assert_int_equal(node_log_number(&next, id), numbers[n]);
-			assert_int_equal(node_log_ino(&next, id), node_id(NODE_STREAM, logs[l]));
+			assert_int_equal(node_log_ino(&next, id), node_log_ino(&keep, id));
+			assert_int_equal(node_log_ino(&next, id) == node_id(NODE_STREAM, logs[l]), numbers[n] == 0);
 			assert_int_equal(node_make(&next, logs[l], NODE_STREAM, numbers[n], &again), 0);
 			assert_int_equal(again, id);
 			assert_true(logs[l] != 0 || (id == (numbers[n] << 6 | NODE_STREAM) && next.head->version == 1));
@@ -167,7 +168,7 @@ int main(void)
 		cmocka_unit_test(an_id_gives_back_its_kind_and_number),
 		cmocka_unit_test(the_root_has_the_id_that_fuse_gives_it),
 		cmocka_unit_test(an_id_of_no_kind_is_known_as_none),
-		cmocka_unit_test(nodes_of_append_and_stream_share_an_inode_number_and_records_do_not),
+		cmocka_unit_test(nodes_of_append_share_an_inode_number_and_records_and_streams_do_not),
 		cmocka_unit_test(every_kind_is_found_by_its_name_in_its_folder),
 		cmocka_unit_test(what_may_be_written_is_known),
 		cmocka_unit_test(an_id_of_any_log_and_number_means_the_same_to_the_next_process),

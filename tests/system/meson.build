@@ -13,6 +13,7 @@ timeouts = {
   'mount_busy': 120,
   'mount_parts': 120,
   'mount_pending': 180,
+  'stream_inode': 120,
   'mount_queue': 180,
   'mount_readers': 180,
   'mount_workers': 180,

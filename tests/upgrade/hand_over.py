@@ -84,6 +84,22 @@ class HandOver(WritingTest):
             self.assertEqual(read(member.path("orders/retention")), read(self.member.path("orders/retention")))
             self.assertNotIn("event=probation", member.told())
 
+    def test_a_process_from_before_the_upgrade_keeps_the_inode_number_of_stream(self):
+        self.shell("seq 1000 > mnt/log/lines; echo 10 > mnt/log/first")
+        path = self.member.path("log/stream")
+        files = [self.enterContext(open(path, "rb", buffering=0))]
+        before = os.stat(path).st_ino
+        self.member.put("new")
+        self.member.hand_over()
+        self.shell("echo 20 > mnt/log/first")
+        self.assertEqual({os.stat(path).st_ino, os.fstat(files[0].fileno()).st_ino}, {before})
+        until(lambda: int(self.shell("stat -c %i mnt/log/stream")) != before, what="a new process sees the trim")
+        files += [self.enterContext(open(path, "rb", buffering=0)) for _ in range(2)]
+        self.member.put("old")
+        self.member.hand_over()
+        self.assert_told(self.member, "event=mount_continued", 2)
+        self.assertEqual([os.pread(file.fileno(), 3, 30) for file in files], [b"21\n", b"31\n", b"31\n"])
+
     def test_work_queues_wait_for_the_last_upgrade_and_end_the_way_back(self):
         self.shell("mkdir mnt/jobs mnt/jobs/readers/resize && seq 3 > mnt/jobs/lines")
         writers, last = self.writers(self.members), self.members[-1]

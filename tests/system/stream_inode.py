@@ -1,0 +1,128 @@
+"""The inode number of stream: it changes with a trim, except for a process that has the stream open."""
+
+import os
+import resource
+import subprocess
+import unittest
+
+import handover
+import member
+import users
+from cluster import clog
+from keeper import KeptMember
+from users import write
+from wait import until
+
+OPENS_MAX = 4096
+
+
+@member.default_only
+class StreamInode(member.MemberTest):
+    def new_member(self, name="one", *options):
+        self.members.append(KeptMember(name, "--grpc", "127.0.0.1:8400", "--allow-other", "--mode", "0640",
+                                       "--owner", f"0:{users.GROUP}"))
+        return self.members[-1]
+
+    def setUp(self):
+        super().setUp()
+        self.shell("seq 99 >> mnt/log/lines")
+        self.stream, self.first = self.member.path("log/stream"), 0
+
+    def trim(self):
+        self.first += 1
+        write(self.member.path("log/first"), b"%d" % self.first)
+
+    def mine(self):
+        listed, = (entry.inode() for entry in os.scandir(self.member.path("log")) if entry.name == "stream")
+        self.assertEqual(listed, os.stat(self.stream).st_ino)
+        return listed
+
+    def others(self, path="mnt/log/stream"):
+        return int(self.shell("stat -c %i " + path))
+
+    def open(self):
+        return self.enterContext(open(self.stream, "rb", buffering=0))
+
+    def holder(self):
+        """Another process that has the stream open."""
+        process = self.spawn(["tail", "-n", "1", "-f", self.stream], stdout=subprocess.PIPE)
+        self.addCleanup(process.stdout.close)
+        self.assertEqual(process.stdout.readline(), b"99\n")
+        return process
+
+    def test_each_trim_gives_a_new_number_that_is_the_same_on_every_mount(self):
+        self.spawn([clog(), "mount", "far"], stderr=subprocess.DEVNULL)
+        until(lambda: member.mounts(self.member.folder + "/far"))
+        self.shell("mkdir mnt/other; seq 99 >> mnt/other/lines")
+        seen = []
+        for _ in range(4):
+            self.assertEqual(self.others("far/log/stream"), self.mine())
+            seen += [self.mine(), self.others("mnt/other/stream"), self.others("mnt/log/since/1h")]
+            self.trim()
+            write(self.member.path("other/first"), b"%d" % self.first)
+        self.assertEqual(len(set(seen)), len(seen))
+        self.assertLess(max(seen), 1 << 53)
+
+    def test_a_process_keeps_its_number_until_it_has_closed_the_last_file(self):
+        before, old = self.mine(), self.open()
+        self.trim()
+        new = self.open()
+        self.assertEqual({self.mine(), os.fstat(old.fileno()).st_ino, os.fstat(new.fileno()).st_ino}, {before})
+        self.assertNotEqual(self.others(), before)
+        old.close()
+        self.assertEqual(self.mine(), before)
+        new.close()
+        self.assertEqual(self.mine(), self.others())
+
+    def test_processes_of_one_user_are_told_apart(self):
+        for mine_is_first in True, False:
+            file, holder = (self.open(), self.holder()) if mine_is_first else (self.holder(), self.open())[::-1]
+            before, later = self.mine(), self.holder()
+            self.trim()
+            holder.kill()
+            holder.wait()
+            self.assertEqual(self.mine(), before)
+            file.close()
+            self.assertEqual((self.mine(), later.poll()), (self.others(), None))
+
+    def test_each_open_file_has_its_openers_rights(self):
+        def read_twice():
+            with open(self.stream, "rb") as one, open(self.stream, "rb") as two:
+                assert one.read() == two.read()
+        os.chmod(self.member.folder, 0o755)
+        for user in users.IN_GROUP, users.IN_GROUP_BESIDES:
+            self.assertEqual(user.outcomes([(read_twice,)]), [0])
+
+    def test_past_the_limit_files_open_and_their_number_changes(self):
+        limits = resource.getrlimit(resource.RLIMIT_NOFILE)
+        resource.setrlimit(resource.RLIMIT_NOFILE, (limits[1], limits[1]))
+        self.addCleanup(resource.setrlimit, resource.RLIMIT_NOFILE, limits)
+        script = f"import os; [os.open('{self.stream}', 0) for _ in range({OPENS_MAX})]; print(flush=True); input()"
+        crowd = self.spawn(["python3", "-c", script], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        crowd.stdout.readline()
+        self.assertEqual(self.open().read(2), b"1\n")
+        self.trim()
+        self.assertEqual(self.mine(), self.others())
+        crowd.communicate(b"\n")
+
+    def go_on_after(self, restart):
+        self.trim()
+        before, files = self.mine(), [self.open(), self.open()]
+        self.trim()
+        restart()
+        self.assertEqual((self.mine(), os.pread(files[1].fileno(), 2, 2)), (before, b"3\n"))
+        for file in files:
+            file.close()
+        self.assertNotEqual(self.mine(), before)
+        self.assertEqual(self.mine(), self.others())
+
+    def test_a_hand_over_keeps_the_numbers(self):
+        self.go_on_after(self.member.hand_over)
+
+    @unittest.skipUnless(handover.RESENDS, "this kernel does not send requests again")
+    def test_so_does_a_crash_under_systemd(self):
+        self.go_on_after(lambda: (self.member.kill(), self.member.start()))
+
+
+if __name__ == "__main__":
+    member.main()
