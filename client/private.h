@@ -33,6 +33,7 @@
 #define CLIENT_IDLE_PING_MS 20000u  /* and one that owes none after so long. */
 #define CLIENT_PONG_MS 2000u        /* If it says nothing for that long then, it is given up */
 #define CLIENT_TRY_MS 3000u         /* so long one server is waited for before another is asked */
+#define CLIENT_SLOW_RATE 100u /* bytes a millisecond: large calls have the time besides that they take at this rate */
 #define CLIENT_REFRESH_MS 2000u     /* so long a refresh waits for the leader's answer */
 #define CLIENT_REPLACED_MS 3000u    /* see binding.c */
 #define CLIENT_BACKOFF_MIN_MS 50u   /* before a server is connected to again, a random part more or less, */
@@ -171,6 +172,8 @@ struct server {
 	uint64_t since_ms; /* when the connection was begun */
 	uint64_t heard_ms; /* when the last byte came; and when it was asked for one, if it was since */
 	uint64_t pinged_ms;
+	uint64_t slow_ms;      /* when its large calls were last seen to take long, with good reason; 0: never */
+	uint64_t term, leader; /* when it last had no such call */
 	uint64_t again_ms, wait_ms;
 	int error;    /* of the last connection that failed; 0: it did not */
 	bool refuses; /* it does not tell us the state, for who we say to be, or for how we speak */

@@ -240,8 +240,32 @@ static bool owes(const struct server *server)
 	return false;
 }
 
+/* Large requests and answers may be crossing a slow link, to this server or behind it. At another one they would have to begin
+ * again. After an election that is worth it. */
+static void note_slow(struct server *server, uint64_t now_ms)
+{
+	const struct service_state *state = &server->client->view.state;
+	uint64_t size = 0, since_ms = now_ms;
+	for (const struct exchange *exchange = server->exchanges; exchange != NULL; exchange = exchange->next) {
+		const size_t own = exchange->body_size + exchange->input.end - exchange->input.begin;
+		size += own;
+		if (exchange->kind->message == NULL && own > CLIENT_SMALL_SIZE && exchange->begun_ms < since_ms)
+			since_ms = exchange->begun_ms;
+	}
+	if (now_ms < since_ms + CHANNEL_SLOW_MS) {
+		server->term = state->term;
+		server->leader = state->leader;
+	} else if (now_ms < since_ms + size / CLIENT_SLOW_RATE && server->term == state->term &&
+	           server->leader == state->leader) {
+		server->slow_ms = now_ms;
+	}
+}
+
 static void look(struct server *server, uint64_t now_ms)
 {
+	note_slow(server, now_ms);
+	if (server->pinged && channel_delivery(server->channel) == CHANNEL_SLOW) /* the ping is still on its way */
+		server->pinged_ms = now_ms;
 	if (server->going && server->exchanges == NULL) {
 		fail(server, -ECONNRESET, "the server has ended the connection");
 	} else if (server->pinged && now_ms >= server->pinged_ms + CLIENT_PONG_MS) {

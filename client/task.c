@@ -188,10 +188,11 @@ static bool has_other(struct client *client, uint64_t asked)
 }
 
 /* One that does not answer for long: another may. */
-static void turn_away(struct task *task)
+static void turn_away(struct task *task, uint64_t now_ms)
 {
 	struct exchange *exchange = &task->exchange;
-	if (task->kind->once || exchange->server == NULL || !has_other(exchange->client, task->asked))
+	if (task->kind->once || exchange->server == NULL || now_ms <= exchange->server->slow_ms + CLIENT_TRY_MS ||
+	    !has_other(exchange->client, task->asked))
 		return;
 	if (!task->kind->reads && exchange_sent(exchange))
 		task->doubtful = true;
@@ -213,7 +214,7 @@ void tasks_tick(struct client *client, uint64_t now_ms)
 	}
 	for (struct task *task = client->tasks; task != NULL; task = task->next)
 		if (exchange_active(&task->exchange) && now_ms > task->exchange.begun_ms + CLIENT_TRY_MS)
-			turn_away(task);
+			turn_away(task, now_ms);
 }
 
 void tasks_end(struct client *client)

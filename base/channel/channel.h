@@ -112,6 +112,20 @@ int channel_socket(const struct channel *channel);
  * block. */
 int channel_peer_uid(int socket, uid_t *uid);
 
+/* ---- Slow links ---- */
+
+#define CHANNEL_SLOW_MS 250u   /* a backlog that takes so long to cross the link makes it slow */
+#define CHANNEL_STUCK_MS 1000u /* so long without an acknowledgement makes it stuck */
+
+enum channel_delivery {
+	CHANNEL_PROMPT, /* the link holds nothing up; the process at its end may */
+	CHANNEL_SLOW,   /* bytes arrive, but what is written now has to wait */
+	CHANNEL_STUCK,  /* bytes are on their way, and the other machine does not acknowledge them */
+};
+
+/* How the written bytes get on, by what TCP knows. It costs two system calls at most. */
+enum channel_delivery channel_delivery(const struct channel *channel);
+
 /* ---- Addresses ---- */
 
 /* An address as text, and whether it is this machine's own, 127.0.0.0/8 or ::1. */

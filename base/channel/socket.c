@@ -1,8 +1,10 @@
 /* socket: a channel's socket, its address and its options. */
 #include "base/channel/private.h"
 
+#include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <sys/ioctl.h>
 #include <sys/param.h>
 
 #define KEEPALIVE_S 15u /* of silence, after which the other side is asked for */
@@ -32,6 +34,24 @@ void channel_set_options(struct channel *channel)
 	uv_tcp_keepalive(&channel->tcp, 1, KEEPALIVE_S);
 	setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &silence_ms, sizeof silence_ms);
 	setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent, sizeof unsent);
+}
+
+enum channel_delivery channel_delivery(const struct channel *channel)
+{
+	struct tcp_info info;
+	socklen_t size = sizeof info;
+	const int fd = channel_socket(channel);
+	int queued = 0;
+	/* A process that does not read closes its window, and then nothing is on its way. */
+	if (getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) != 0 || info.tcpi_unacked == 0 ||
+	    ioctl(fd, SIOCOUTQ, &queued) != 0)
+		return CHANNEL_PROMPT;
+	if (info.tcpi_last_ack_recv >= CHANNEL_STUCK_MS)
+		return CHANNEL_STUCK;
+	/* A window crosses in each round trip. */
+	const uint64_t backlog = (uint64_t)queued + channel_backlog(channel);
+	const uint64_t window = (uint64_t)info.tcpi_snd_cwnd * info.tcpi_snd_mss;
+	return backlog * info.tcpi_rtt >= window * CHANNEL_SLOW_MS * 1000 ? CHANNEL_SLOW : CHANNEL_PROMPT;
 }
 
 void channel_fit(struct channel *channel)

@@ -140,8 +140,26 @@ void connection_reset(struct connection *connection)
 		connection_refuse(connection, NGHTTP2_ENHANCE_YOUR_CALM, "it resets too many calls");
 }
 
+bool connection_slow(struct connection *connection, uint64_t now_ms)
+{
+	if (now_ms >= connection->gauged_ms + CHANNEL_SLOW_MS) {
+		int32_t upload = 0;
+		for (const struct call *call = connection->calls; call != NULL; call = call->next)
+			upload = !call->taken && !call->paused && !framing_empty(&call->input) ? call->stream : upload;
+		const bool uploads = upload != 0 && upload == connection->upload &&
+		                     connection->used_ms >= connection->gauged_ms;
+		if (uploads || channel_delivery(connection->channel) == CHANNEL_SLOW)
+			connection->slow_ms = now_ms;
+		connection->upload = upload;
+		connection->gauged_ms = now_ms;
+	}
+	return connection->slow_ms != 0 && now_ms < connection->slow_ms + CHANNEL_STUCK_MS;
+}
+
 bool connection_silent(struct connection *connection, uint64_t now_ms)
 {
+	if (connection_slow(connection, now_ms) && connection->probed) /* the ping may still be on its way */
+		connection->probed_ms = now_ms;
 	if (!connection->probed && now_ms >= connection->probed_ms + RPC_PING_MS) {
 		connection->probed = nghttp2_submit_ping(connection->session, NGHTTP2_FLAG_NONE, NULL) == 0;
 		connection->probed_ms = now_ms;
@@ -290,6 +308,8 @@ void connection_destroy(struct connection *connection)
 	struct rpc *rpc = connection->rpc;
 	while (connection->calls != NULL)
 		call_closed(connection->calls);
+	if (connection->holds)
+		hold_forget(connection);
 	CHAIN_LEAVE(connection, next, place);
 	observe_connections(OBSERVE_GRPC, --rpc->connection_count);
 	rpc->stranger_count -= connection->greeted ? 0 : 1;

@@ -18,6 +18,7 @@ struct hold {
 	struct rpc *rpc;
 	struct hold *next, **place;
 	struct call *call; /* that waits; its state points here */
+	struct connection *connection; /* of the last call; NULL: it has ended */
 	uint64_t called_ms;
 	uint64_t grant, acknowledged, progress; /* by the last call, as are the next three */
 	bool release, stay, lazy;
@@ -137,6 +138,8 @@ static void renew(struct call *call, const Clog__V1__HoldRequest *request)
 	reply(hold); /* to a call that its client has given up */
 	call->state = hold;
 	hold->call = call;
+	hold->connection = call->connection;
+	call->connection->holds = true;
 	hold->called_ms = rpc_now(call->rpc);
 	hold->grant = request->grant;
 	hold->acknowledged = request->acknowledged;
@@ -154,13 +157,20 @@ void hold_tick(struct rpc *rpc, uint64_t now_ms)
 {
 	for (struct hold *hold = rpc->holds, *next; hold != NULL; hold = next) {
 		next = hold->next;
-		if (now_ms >= hold->called_ms + LAPSE_MS) {
+		const bool slow = hold->connection != NULL && connection_slow(hold->connection, now_ms);
+		if (now_ms >= hold->called_ms + LAPSE_MS + (slow ? RPC_SLOW_MS : 0)) {
 			reply(hold);
 			drop(hold);
 		} else if (now_ms >= hold->called_ms + WAIT_MS) {
 			answer(hold);
 		}
 	}
+}
+
+void hold_forget(const struct connection *connection)
+{
+	for (struct hold *hold = connection->rpc->holds; hold != NULL; hold = hold->next)
+		hold->connection = hold->connection == connection ? NULL : hold->connection;
 }
 
 static int begin(struct call *call)

@@ -53,6 +53,7 @@
 #define RPC_MESSAGE_SIZE 544 /* bytes of what is said of an error, the NUL included */
 #define RPC_PING_MS 1000u    /* between pings of a client that holds a reader or takes its records */
 #define RPC_PONG_MS 4000u    /* after a ping: that client is gone */
+#define RPC_SLOW_MS 10000u   /* a hold waits so much longer for its renewal over a slow link */
 #define RPC_UNHELD_MS 3000u  /* without a leader or a renewed lease: it had better try another member */
 #define RPC_TELLINGS_MAX 10u /* events of clients that are refused something, each RPC_TELL_MS */
 #define RPC_TELL_MS 1000u
@@ -149,6 +150,9 @@ struct connection {
 	uint64_t since_ms, used_ms, leave_ms, allowed_ms;
 	uint64_t probed_ms; /* when it was last pinged for holding a reader; */
 	bool probed;        /* and nothing has come since */
+	uint64_t gauged_ms, slow_ms; /* when its link was last looked at, and last found slow; 0: never */
+	int32_t upload;              /* the oldest call whose request was incomplete then; 0: none */
+	bool holds;                  /* a HoldReader call has come on it */
 	struct call *calls;
 	size_t call_count;
 	size_t input_size, output_size;
@@ -182,6 +186,8 @@ void connection_chatter(struct connection *connection, bool ping);
 void connection_reset(struct connection *connection);
 /* Pings the client when it is time to, and returns whether it has failed to answer. */
 bool connection_silent(struct connection *connection, uint64_t now_ms);
+/* Whether bulk data holds its other messages up, in either direction. Ask at each tick. */
+bool connection_slow(struct connection *connection, uint64_t now_ms);
 /* Tells the client to go elsewhere. */
 void connection_drain(struct connection *connection);
 void connections_tick(struct rpc *rpc, uint64_t now_ms);
@@ -365,6 +371,8 @@ extern const struct method command_parts, command_readers, command_create_reader
 extern const struct method hold_reader, subscribe_reader;
 /* Answers the HoldReader calls that have waited long enough, and drops the holds that were not renewed; at UINT64_MAX all. */
 void hold_tick(struct rpc *rpc, uint64_t now_ms);
+/* The connection ends. */
+void hold_forget(const struct connection *connection);
 /* Ends the ConsumeReader calls whose clients do not answer pings. */
 void subscribe_tick(struct rpc *rpc, uint64_t now_ms);
 extern const struct method work_queue;
