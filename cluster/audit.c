@@ -19,8 +19,8 @@ static int check_cells(struct log *log, struct log_disk *disk, const char *data,
 	if (rc != 0)
 		return rc;
 	rc = vote_peek(&vote, disk, data, err);
-	/* A new member has none yet. */
-	if (rc == -ENOENT && tail.entry <= 1)
+	/* A new member has none yet, and one that cannot be read is made again. */
+	if ((rc == -ENOENT && tail.entry <= 1) || rc == LOG_CELL_UNREADABLE)
 		return 0;
 	/* Read-only, a log lacks the entries past its mark. */
 	vote.has_log = vote.has_log && stat.segments == 0;
@@ -72,7 +72,8 @@ int cluster_audit(struct log *log, struct log_disk *disk, const char *data, stru
 	struct clog_error refusal = {0};
 	if (data != NULL && check_machine(log, data, &refusal) == 0 && check_cells(log, disk, data, &refusal) == 0)
 		refusal.code = 0;
-	if (refusal.code != 0 && refusal.code != -EBADMSG && refusal.code != -ENOENT)
+	if (refusal.code != 0 && refusal.code != -EBADMSG && refusal.code != -ENOENT &&
+	    refusal.code != LOG_CELL_UNREADABLE)
 		return clog_error_set(err, refusal.code, "%s", refusal.text);
 	if (refusal.code != 0 && findings->refusal_cb != NULL)
 		findings->refusal_cb(findings->arg, refusal.text);

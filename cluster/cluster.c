@@ -251,8 +251,9 @@ static bool has_checks(const struct cluster *cluster)
 	return cluster->members.join_at != 0 || !cluster_alone(cluster) || !append_idle(cluster) ||
 	       !request_idle(cluster) || expiry_wanted(cluster) || chore_lacks_room(cluster) || probation_on(cluster) ||
 	       cluster->retention.reclaim.due_ms != 0 || cluster->logs.holds.count > 0 || !progress_keeps_up(cluster) ||
-	       groups_has_checks(cluster) ||
-	       cluster->writer.since_ms != 0 || cluster->logs.skipped_ms != 0 || cluster->service.rounds.running || queues_busy(cluster);
+	       groups_has_checks(cluster) || cluster->chores.out || cluster->logs.reads_out > 0 ||
+	       cluster->writer.since_ms != 0 || cluster->logs.skipped_ms != 0 || cluster->service.rounds.running ||
+	       queues_busy(cluster);
 }
 
 void cluster_advance(struct cluster *cluster)

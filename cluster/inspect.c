@@ -32,7 +32,9 @@ static int read_machine(struct cluster *cluster, struct clog_error *err)
 
 static int inspect_log(struct cluster *cluster, struct clog_error *err)
 {
-	const int voted = vote_peek(&cluster->vote, cluster->host->disk, cluster->data, err);
+	int voted = vote_peek(&cluster->vote, cluster->host->disk, cluster->data, err);
+	if (voted == LOG_CELL_UNREADABLE)
+		voted = 0;
 	if (voted != 0 && voted != -ENOENT)
 		return voted;
 	int rc = read_machine(cluster, err);

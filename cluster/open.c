@@ -161,9 +161,11 @@ int open_known_identity(struct cluster *cluster, const struct cluster_options *o
 	return 0;
 }
 
-static int open_identity(struct cluster *cluster, const struct cluster_options *options, struct clog_error *err)
+static int open_identity(struct cluster *cluster, const struct cluster_options *options, bool *known,
+                         struct clog_error *err)
 {
 	int rc = open_known_identity(cluster, options, err);
+	*known = rc == 0;
 	if (rc == 0)
 		return identity_load(&cluster->identity, cluster->host->disk, cluster->data, err);
 	if (rc != -ENOENT)
@@ -322,30 +324,35 @@ static int begin_empty(struct cluster *cluster, struct clog_error *err)
 	return vote_save(&cluster->vote, cluster->host->disk, cluster->data, err);
 }
 
-/* A member that has lost the end of its log is like an old copy. Alone it would give offsets twice, so it goes on only if an
- * operator has put that copy there. */
-static int check_end(struct cluster *cluster, bool copied, struct clog_error *err)
+/* Without a vote, a member has promised nothing, unless it has lost the file. If all signs of that are lost too, it must not pass
+ * for the member that it was. */
+static int begin_without_vote(struct cluster *cluster, bool known, struct clog_error *err)
 {
-	struct clog_error lost;
-	const bool whole = log_check_end(cluster->log, &lost) == 0;
-	if (!whole && !copied && cluster_alone(cluster))
-		return clog_error_set(err, lost.code, "%s", lost.text);
-	const int rc = probation_open(cluster, copied || !whole, err);
-	/* If that fails, the next start comes here again. */
-	if (rc == 0 && !whole)
-		log_accept_end(cluster->log);
-	return rc;
+	struct log_tail tail;
+	log_tail(cluster->log, &tail);
+	if (tail.entry <= 1 && birth_generation(cluster->host->disk, cluster->data) != 0)
+		return clog_error_set(
+			err, -EBADMSG,
+			"%s/vote: missing, but the member has run here before: to start anew, empty the folder",
+			cluster->data);
+	if (known && tail.entry == 0) {
+		cluster->identity.id = 0;
+		const int rc = save_identity(cluster, err);
+		if (rc != 0)
+			return rc;
+	}
+	return cluster->members.seed_count > 0 ? begin_empty(cluster, err) : found(cluster, err);
 }
 
 static int open_parts(struct cluster *cluster, const struct cluster_options *options, struct clog_error *err)
 {
 	char path[PATH_MAX];
-	bool copied = false;
+	bool copied = false, known = false;
 	int rc = lock_folder(cluster, err);
 	if (rc == 0)
 		rc = sync_names(cluster, err);
 	if (rc == 0)
-		rc = open_identity(cluster, options, err);
+		rc = open_identity(cluster, options, &known, err);
 	if (rc == 0)
 		rc = birth_check(cluster->host->disk, cluster->data, &copied, err);
 	if (rc == 0)
@@ -362,13 +369,15 @@ static int open_parts(struct cluster *cluster, const struct cluster_options *opt
 	rc = log_open(&cluster->log, &log_options, err);
 	if (rc != 0)
 		return rc;
-	scrub_open(cluster);
-	rc = vote_load(&cluster->vote, cluster->host->disk, cluster->data, err);
+	rc = vote_open(&cluster->vote, cluster->host->disk, cluster->data, cluster->log, err);
 	if (rc == -ENOENT)
-		rc = cluster->members.seed_count > 0 ? begin_empty(cluster, err) : found(cluster, err);
+		rc = begin_without_vote(cluster, known, err);
+	if (rc == 0)
+		rc = identity_keep_copy(&cluster->identity, cluster->host->disk, cluster->data, err);
+	scrub_open(cluster);
 	if (rc == 0)
 		rc = open_machine(cluster, err);
-	return rc == 0 ? check_end(cluster, copied, err) : rc;
+	return rc == 0 ? probation_open(cluster, copied, err) : rc;
 }
 
 int open_create(struct cluster **cluster, const struct cluster_options *options, struct cluster_host *host,

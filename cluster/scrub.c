@@ -6,9 +6,12 @@
 
 #define NS_A_MS 1000000u
 
-enum { CELL_IDENTITY, CELL_VOTE };
-static const struct log_scrub_cell cells[SCRUB_CELLS] = {
-	[CELL_IDENTITY] = {"identity"}, [CELL_VOTE] = {"vote", .busy = true}, {"birth"}, {"stamps"}};
+enum { CELL_IDENTITY, CELL_VOTE, CELL_COPY };
+static const struct log_scrub_cell cells[SCRUB_CELLS] = {[CELL_IDENTITY] = {"identity"},
+                                                         [CELL_VOTE] = {"vote", .busy = true},
+                                                         [CELL_COPY] = {IDENTITY_COPY},
+                                                         {"birth"},
+                                                         {"stamps"}};
 
 void scrub_init(struct log_scrub *scrub, const char *data, bool repairs)
 {
@@ -57,8 +60,8 @@ void scrub_open(struct cluster *cluster)
 	scrub->pass.resumes = true;
 	scrub->pass.cells = memcpy(scrub->cells, cells, sizeof cells);
 	identity_encode(&cluster->identity, scrub->identity);
-	scrub->cells[CELL_IDENTITY].value = scrub->identity;
-	scrub->cells[CELL_IDENTITY].size = sizeof scrub->identity;
+	scrub->cells[CELL_IDENTITY].value = scrub->cells[CELL_COPY].value = scrub->identity;
+	scrub->cells[CELL_IDENTITY].size = scrub->cells[CELL_COPY].size = sizeof scrub->identity;
 	log_scrub_resume(cluster->log, &scrub->pass.place);
 	tell_passed(scrub);
 	/* A pass that seems to have ended in the future is as good as none. */

@@ -21,7 +21,7 @@ struct service_read;
 
 #define SCRUB_READS_TOLD_MAX 10u /* events about corrupt reads */
 #define SCRUB_TELL_MS 10000u     /* in so long */
-#define SCRUB_CELLS 4u           /* cell files beside the log */
+#define SCRUB_CELLS 5u           /* cell files beside the log */
 
 struct scrub {
 	struct log_scrub_cell cells[SCRUB_CELLS];

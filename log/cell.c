@@ -5,6 +5,7 @@
 #include "base/error/error.h"
 #include "log/bytes.h"
 #include "log/crc.h"
+#include "log/pages.h"
 #include "log/repair/scrub_job.h"
 
 #include <assert.h>
@@ -52,10 +53,13 @@ int log_cell_read(struct log_cell *cell, struct log_disk *disk, int handle, uint
 {
 	assert(size <= LOG_CELL_VALUE_SIZE_MAX);
 	unsigned char slots[LOG_CELL_SIZE] = {0};
-	ssize_t count = disk->read(disk, handle, slots, sizeof slots, position, true);
+	ssize_t count = pages_read(disk, handle, slots, sizeof slots, position, true);
 	if (count < 0)
 		return (int)count;
 	uint64_t even = slot_generation(slots, 0, size), odd = slot_generation(slots + LOG_CELL_SLOT_SIZE, 1, size);
+	const int unreadable = even == 0 && odd == 0 ? pages_unreadable(disk, handle, sizeof slots, position) : 0;
+	if (unreadable != 0)
+		return unreadable < 0 ? unreadable : LOG_CELL_UNREADABLE;
 	if (even == 0 && odd == 0)
 		return all_zeros(slots, sizeof slots) && count == sizeof slots ? -ENODATA : -EBADMSG;
 	const unsigned char *newer = even > odd ? slots : slots + LOG_CELL_SLOT_SIZE;
@@ -70,7 +74,7 @@ int log_cell_write(struct log_cell *cell, struct log_disk *disk, int handle, uin
 	unsigned char slot[LOG_CELL_SLOT_SIZE];
 	uint64_t generation = cell->generation + 1;
 	slot_encode(slot, generation, value, size);
-	int rc = disk->write(disk, handle, slot, sizeof slot, position + generation % 2 * LOG_CELL_SLOT_SIZE);
+	int rc = pages_write(disk, handle, slot, sizeof slot, position + generation % 2 * LOG_CELL_SLOT_SIZE);
 	if (rc == 0)
 		cell->generation = generation;
 	return rc;
@@ -99,7 +103,7 @@ static int load(struct log_disk *disk, const char *path, bool durably, struct lo
 	if (corrupt)
 		return clog_error_set(err, -EBADMSG, "%s: corrupt: neither of its two slots is valid", path);
 	if (rc != 0)
-		return clog_error_set(err, rc, "%s: %s", path, strerror(-rc));
+		return clog_error_set(err, rc, "%s: %s", path, strerror(rc == LOG_CELL_UNREADABLE ? EIO : -rc));
 	return 0;
 }
 
@@ -203,7 +207,7 @@ int cell_scrub(struct log_disk *reader, struct log_disk *writer, const char *pat
 	const int handle = reader->open(reader, path, O_RDONLY);
 	if (handle < 0)
 		return handle;
-	const ssize_t count = reader->read(reader, handle, slots, sizeof slots, 0, true);
+	const ssize_t count = pages_read(reader, handle, slots, sizeof slots, 0, true);
 	reader->close(reader, handle);
 	if (count < 0)
 		return (int)count;

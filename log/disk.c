@@ -49,8 +49,9 @@ static ssize_t disk_read(struct log_disk *disk, int handle, void *data, size_t s
 		/* A filesystem that cannot promise not to block says EOPNOTSUPP. */
 		if (count < 0 && !wait && (errno == EAGAIN || errno == EOPNOTSUPP))
 			return done > 0 ? (ssize_t)done : -EAGAIN;
+		/* Direct reads pass on what the device says of a bad sector, or of a wrong checksum. */
 		if (count < 0)
-			return -errno;
+			return errno == ENODATA || errno == EILSEQ ? -EIO : -errno;
 		if (count == 0)
 			break;
 		done += (size_t)count;

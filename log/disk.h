@@ -2,6 +2,7 @@
 #ifndef CLOG_LOG_DISK_H
 #define CLOG_LOG_DISK_H
 
+#include <errno.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -28,7 +29,7 @@ struct log_disk {
 	int (*open)(struct log_disk *disk, const char *path, int flags);
 	void (*close)(struct log_disk *disk, int handle);
 	/* Reads up to size bytes; fewer only at the end of the file or, with !wait, where the rest is not in memory;
-	 * with !wait and nothing of it in memory -EAGAIN. Returns the count. */
+	 * with !wait and nothing of it in memory -EAGAIN. Returns the count; -EIO if a page of it cannot be read. */
 	ssize_t (*read)(struct log_disk *disk, int handle, void *data, size_t size, uint64_t position, bool wait);
 	/* Writes all of size bytes, or fails. */
 	int (*write)(struct log_disk *disk, int handle, const void *data, size_t size, uint64_t position);
@@ -81,8 +82,10 @@ struct log_cell {
 	uint64_t generation; /* of the value last read or written; 0 before the first */
 };
 
+#define LOG_CELL_UNREADABLE (-EBADE) /* the disk cannot read the page that has both slots */
+
 /* Reads the newer valid slot of the cell at the position: the value, which must be size bytes. Returns -ENODATA when
- * both slots are zeros, -EBADMSG when neither is valid, or the disk's error. */
+ * both slots are zeros, -EBADMSG when neither is valid, LOG_CELL_UNREADABLE, or the disk's error. */
 int log_cell_read(struct log_cell *cell, struct log_disk *disk, int handle, uint64_t position, void *value,
                   size_t size);
 /* Writes the value over the older slot; it is durable after the file's next sync. */

@@ -1,4 +1,5 @@
 /* Files that are written once and whole: indexes and packs. */
+#include "log/pages.h"
 #include "log/state.h"
 
 #include <assert.h>
@@ -37,7 +38,7 @@ void log_file_abandon(struct log_disk *disk, const char *path)
 
 int log_file_read(struct log_disk *disk, int handle, void *to, size_t size, uint64_t position)
 {
-	ssize_t count = disk->read(disk, handle, to, size, position, true);
+	ssize_t count = pages_read(disk, handle, to, size, position, true);
 	if (count < 0)
 		return (int)count;
 	return (size_t)count == size ? 0 : -EBADMSG;

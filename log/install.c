@@ -1,6 +1,6 @@
 #include "log/install.h"
 
-#include "log/bytes.h"
+#include "log/base.h"
 #include "log/job.h"
 #include "log/tail.h"
 
@@ -93,18 +93,6 @@ static int is_installed(const struct place *place, const struct log_tail *base, 
 	return rc == 0 || rc == -EBADMSG ? 0 : place_fail(place, "reading " LOG_INSTALL_STORE, rc);
 }
 
-/* The base is in one slot of its cell at least: now it is in both. */
-static int settle_base(struct log *log, const struct place *place, const struct log_tail *base)
-{
-	unsigned char value[LOG_BASE_SIZE];
-	char path[PATH_MAX];
-	log_file_path(path, place->folder, LOG_BASE);
-	tail_encode(value, base);
-	put_u64(value + TAIL_SIZE, log->first_offset);
-	put_u64(value + TAIL_SIZE + 8, log->first_stream);
-	return log_cell_save(log->disk, log->path, path, &log->base, value, sizeof value, place->err);
-}
-
 int install_resume(struct log *log, struct listing *listing, const struct log_tail *base, bool *installing,
                    struct clog_error *err)
 {
@@ -115,7 +103,8 @@ int install_resume(struct log *log, struct listing *listing, const struct log_ta
 	if (rc == 0 && *installing && log->read_only) {
 		listing->count = listing->index_count = 0;
 	} else if (rc == 0 && *installing) {
-		rc = settle_base(log, &place, base);
+		/* The base is in one slot of its cell at least: now it is in both. */
+		rc = base_save(log->disk, log->path, &log->base, base, log->first_offset, log->first_stream, &failure);
 		/* The index has its name already: then all that was old had gone before. */
 		if (rc == 0 && listing->install_index) {
 			rc = delete_files(&place, listing->first_entries, listing->count, LOG_SUFFIX_STORE);
@@ -292,17 +281,6 @@ static int make_index(struct log_job *job)
 	return rc == 0 ? 0 : job_fail(job, path, "writing the state", rc);
 }
 
-static int write_base(struct log_job *job)
-{
-	unsigned char value[LOG_BASE_SIZE];
-	char path[PATH_MAX];
-	log_file_path(path, job->folder, LOG_BASE);
-	tail_encode(value, &job->base);
-	put_u64(value + TAIL_SIZE, job->first_offset);
-	put_u64(value + TAIL_SIZE + 8, job->first_stream);
-	return log_cell_save(job->disk, job->folder, path, &job->cell, value, sizeof value, &job->error);
-}
-
 int job_run_install(struct log_job *job)
 {
 	const struct place place = {
@@ -311,7 +289,8 @@ int job_run_install(struct log_job *job)
 	if (rc == 0)
 		rc = make_index(job);
 	if (rc == 0)
-		rc = write_base(job);
+		rc = base_save(job->disk, job->folder, &job->cell, &job->base, job->first_offset, job->first_stream,
+		               &job->error);
 	if (rc == 0)
 		rc = delete_files(&place, job->old, job->old_count, LOG_SUFFIX_STORE);
 	if (rc == 0)

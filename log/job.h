@@ -74,7 +74,7 @@ struct log_job {
 	struct log_segment **cut; /* wholly cut, highest first; not in the log any more */
 	size_t cut_count;
 	struct log_cell cell;
-	struct store_mark mark; /* the new end */
+	struct store_mark mark; /* the new end; JOB_SCRUB, JOB_MEND: for a store that has lost its first page */
 	int handle;             /* of the store that is cut, opened by the job */
 
 	/* JOB_INSTALL; of the fields above: segment, the new one; footer, the state; handle, of the new store; cell, of

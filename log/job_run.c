@@ -1,6 +1,9 @@
 /* Jobs on whatever thread runs them: files only. */
 #include "log/job.h"
 
+#include "log/end.h"
+#include "log/pages.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -24,7 +27,7 @@ static int write_zeros(struct log_disk *disk, int handle, uint64_t from, uint64_
 	int rc = 0;
 	for (uint64_t position = from; rc == 0 && position < to; position += ZEROS_SIZE) {
 		uint64_t left = to - position;
-		rc = disk->write(disk, handle, zeros, left < ZEROS_SIZE ? left : ZEROS_SIZE, position);
+		rc = pages_write(disk, handle, zeros, left < ZEROS_SIZE ? left : ZEROS_SIZE, position);
 	}
 	return rc;
 }
@@ -116,9 +119,14 @@ static int write_frames(struct log_job *job, struct job_step *step, const struct
 	struct log_disk *disk = step->create ? reserve_disk(&job->reserve) : job->disk;
 	int rc = 0;
 	for (size_t i = 0; rc == 0 && i < step->piece_count; i++)
-		rc = disk->write(disk, step->handle, pieces[i].bytes, pieces[i].size, pieces[i].position);
+		rc = pages_write(disk, step->handle, pieces[i].bytes, pieces[i].size, pieces[i].position);
 	if (rc == 0 && step->marks)
 		rc = store_write_mark(disk, step->handle, &step->cell, &step->mark);
+	/* Only now is it known how large a new store is. */
+	if (rc == 0 && step->create)
+		rc = store_settle_mark(
+			disk, step->handle, &step->cell,
+			&(struct store_mark){.tail = step->base, .position = STORE_FRAMES, .size = step->there});
 	if (rc != 0)
 		return job_fail(job, path, "write", rc);
 	rc = disk->sync(disk, step->handle);
@@ -135,13 +143,49 @@ static void drop_source(struct log_job *job, struct job_step *step, const char *
 		job->disk->remove(job->disk, source);
 }
 
-static int write_step(struct log_job *job, struct job_step *step, const struct job_piece *pieces)
+/* Notes a store that has just got its name in the one before it (end.h). Without room for that, it loses the name again. */
+static int note_store(struct log_job *job, struct job_step *step, const char *path, const char *source)
 {
 	struct log_disk *disk = reserve_disk(&job->reserve);
+	const struct log_tail *base = &step->segment->before;
+	char before[PATH_MAX];
+	segment_path(before, job->folder, base->entry + 1, LOG_SUFFIX_STORE);
+	const int handle = disk->open(disk, before, O_RDWR);
+	/* Somebody has deleted it: the scrub finds that. */
+	if (handle == -ENOENT)
+		return 0;
+	int rc = handle < 0 ? handle : end_note_next(disk, handle, base, true);
+	job->waits = log_lacks(rc) && disk->rename(disk, path, source) == 0 &&
+	             disk->sync_folder(disk, job->folder) == 0;
+	if (rc > 0)
+		rc = disk->sync(disk, handle);
+	if (handle >= 0)
+		disk->close(disk, handle);
+	return rc == 0 ? 0 : job_fail(job, before, "noting the next store", rc);
+}
+
+/* Only now, when it holds what it must, does the store get its name. */
+static int name_store(struct log_job *job, struct job_step *step, const char *path, const char *source)
+{
+	struct log_disk *disk = reserve_disk(&job->reserve);
+	int rc = disk->rename(disk, source, path);
+	job->waits = log_lacks(rc);
+	if (rc != 0)
+		return job_fail(job, path, "rename", rc);
+	rc = disk->sync_folder(disk, job->folder);
+	if (rc != 0)
+		return job_fail(job, job->folder, "fsync of the folder", rc);
+	return step->segment->follows ? note_store(job, step, path, source) : 0;
+}
+
+static int write_step(struct log_job *job, struct job_step *step, const struct job_piece *pieces)
+{
 	char path[PATH_MAX], source[PATH_MAX];
 	const struct job_piece *last = step->piece_count > 0 ? &pieces[step->piece_count - 1] : NULL;
 	uint64_t end = last != NULL ? (uint64_t)last->position + last->size : 0;
 	segment_path(path, job->folder, step->base.entry + 1, LOG_SUFFIX_STORE);
+	/* What the store gains in this step may not outlive a crash that the mark does. */
+	step->mark.size = step->there;
 	int rc = step->create ? open_source(job, step, source) : 0;
 	if (rc == 0)
 		rc = make_room(job, step, end, path);
@@ -150,21 +194,11 @@ static int write_step(struct log_job *job, struct job_step *step, const struct j
 		rc = write_frames(job, step, pieces, path);
 		job->waits = step->create && log_lacks(rc);
 	}
-	if (!step->create)
-		return rc;
-	/* Only now, when it holds what it must, does the store get its name. */
-	if (rc == 0) {
-		rc = disk->rename(disk, source, path);
-		job->waits = log_lacks(rc);
-		if (rc != 0)
-			job_fail(job, path, "rename", rc);
-	}
-	if (job->waits)
+	if (rc == 0 && step->create)
+		rc = name_store(job, step, path, source);
+	if (job->waits && step->create)
 		drop_source(job, step, source);
-	if (rc != 0)
-		return rc;
-	rc = disk->sync_folder(disk, job->folder);
-	return rc == 0 ? 0 : job_fail(job, job->folder, "fsync of the folder", rc);
+	return rc;
 }
 
 /* The steps go in order, each synced before the next: a store is complete on disk before the one after it appears. */

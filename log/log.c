@@ -283,8 +283,11 @@ static int segment_for(struct log *log, const struct log_header *header, struct 
 		segment_destroy(fresh, log->disk);
 		return rc;
 	}
-	if (last != NULL)
+	if (last != NULL) {
 		log->unsealed_count++;
+		fresh->before = last->base;
+		fresh->follows = true;
+	}
 	if (overflows(log)) {
 		fresh->overflow = true;
 		fresh->there = reserve_overflow_size(log->segment_size);

@@ -12,7 +12,8 @@
  * thread), end (memory only).
  *
  * Errors are negative errno. A failed write or sync is final: the log refuses every later append with that same error
- * and its sentence (log_failure); reads of what was durable go on. */
+ * and its sentence (log_failure); reads of what was durable go on. A page that the disk cannot read (EIO) is damage, like a
+ * wrong checksum. */
 #ifndef CLOG_LOG_LOG_H
 #define CLOG_LOG_LOG_H
 

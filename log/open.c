@@ -1,4 +1,5 @@
-#include "log/bytes.h"
+#include "log/base.h"
+#include "log/end.h"
 #include "log/install.h"
 #include "log/listing.h"
 #include "log/recover.h"
@@ -43,26 +44,6 @@ static int remove_file(struct log *log, uint64_t first_entry, const char *suffix
 	segment_path(path, log->path, first_entry, suffix);
 	int rc = log->disk->remove(log->disk, path);
 	return rc == 0 ? 0 : failed(err, path, rc);
-}
-
-/* Reads where the log begins. A log that was never trimmed has no such file, and begins at the beginning. */
-static int load_base(struct log *log, struct log_tail *base, struct clog_error *err)
-{
-	char path[PATH_MAX];
-	unsigned char value[LOG_BASE_SIZE];
-	*base = (struct log_tail){0};
-	log_file_path(path, log->path, LOG_BASE);
-	struct clog_error failure;
-	int rc = (log->read_only ? log_cell_peek : log_cell_load)(log->disk, path, &log->base, value, sizeof value,
-	                                                          &failure);
-	if (rc == -ENOENT)
-		return 0;
-	if (rc != 0)
-		return clog_error_set(err, rc, "%s", failure.text);
-	tail_decode(value, base);
-	log->first_offset = log->kept_first_offset = take_u64(value + TAIL_SIZE);
-	log->first_stream = take_u64(value + TAIL_SIZE + 8);
-	return 0;
 }
 
 /* Deletes what a trim has left: stores below the base, and their indexes but the last one's, whose footer is the state
@@ -246,30 +227,42 @@ static int settle_frame(const void *bytes, size_t size, uint64_t position, void 
 	return settle_add(log->settle, bytes, size, position);
 }
 
+/* Makes the mark durable as it was read, or as it was made in place of a lost one, and wipes the place after the last frame. */
+static int settle_end(struct log *log, struct log_segment *segment, const struct store_mark *mark, bool lost)
+{
+	struct log_disk *disk = log->disk;
+	int rc = lost ? store_write_page(disk, segment->handle, &segment->base, mark, &segment->mark)
+	              : store_settle_mark(disk, segment->handle, &segment->mark, mark);
+	/* The wipe may remove what the mark tells of. */
+	if (rc == 0 && mark->end != STORE_OPEN)
+		rc = disk->sync(disk, segment->handle);
+	if (rc == 0)
+		rc = store_wipe(disk, segment->handle, segment->position);
+	return rc == 0 ? disk->sync(disk, segment->handle) : rc;
+}
+
 /* Reads the last store up to its mark, and on to the first place where no valid frame stands. What is past the mark may
  * not be on the disk, though it is read: it is written again, and so is the mark. */
-static int read_last(struct log *log, struct log_segment *segment, const struct store_mark *mark, const char *path,
+static int read_last(struct log *log, struct log_segment *segment, struct store_mark *mark, bool lost, const char *path,
                      struct clog_error *err)
 {
 	struct settle settle = {.disk = log->disk, .handle = segment->handle};
 	struct recovery recovery = {.handle = segment->handle,
 	                            .goal = mark->tail,
 	                            .goal_position = mark->position,
-	                            .beyond = !log->read_only,
-	                            .beyond_cb = settle_frame};
+	                            .beyond = !log->read_only || lost,
+	                            .beyond_cb = log->read_only ? NULL : settle_frame};
 	log->settle = &settle;
 	int rc = read_store(log, segment, &recovery, path, err);
 	int settled = settle_finish(&settle, rc);
 	log->settle = NULL;
-	if (rc != 0 || log->read_only)
+	if (rc != 0)
 		return rc;
-	rc = settled;
-	if (rc == 0)
-		rc = store_settle_mark(log->disk, segment->handle, &segment->mark, mark);
-	if (rc == 0)
-		rc = store_wipe(log->disk, segment->handle, segment->position);
-	if (rc == 0)
-		rc = log->disk->sync(log->disk, segment->handle);
+	rc = settled == 0 ? end_judge(log, segment, mark, lost) : settled;
+	if (rc == -EBADMSG)
+		return corrupt(err, path, "its first page cannot be read, and frames after it are damaged too");
+	if (rc == 0 && !log->read_only)
+		rc = settle_end(log, segment, mark, lost);
 	return rc == 0 ? 0 : failed(err, path, rc);
 }
 
@@ -286,15 +279,19 @@ static int open_last(struct log *log, struct log_segment *segment, struct clog_e
 		return corrupt(err, path, "shorter than its first page");
 	if (rc == 0)
 		rc = store_read_mark(log->disk, segment->handle, &segment->mark, &mark);
-	if (rc == -EBADMSG)
+	const bool lost = rc == LOG_CELL_UNREADABLE;
+	if (lost)
+		mark = (struct store_mark){.tail = segment->base, .position = STORE_FRAMES, .end = STORE_UNREADABLE};
+	else if (rc == -EBADMSG)
 		return corrupt(err, path, "its durable mark is not valid");
-	if (rc != 0)
+	else if (rc != 0)
 		return failed(err, path, rc);
-	rc = read_last(log, segment, &mark, path, err);
+	rc = read_last(log, segment, &mark, lost, path, err);
 	if (rc != 0)
 		return rc;
 	segment->marked = mark.tail.entry;
 	segment->there = size;
+	log->end = mark.end;
 	log->tail = log->durable = segment->end;
 	return log->read_only ? 0 : drop_index(log, segment, err);
 }
@@ -402,7 +399,7 @@ static int open_folder(struct log *log, struct clog_error *err)
 	if (rc == 0 && !log->read_only)
 		rc = settle_folder(log, &listing, err);
 	if (rc == 0)
-		rc = load_base(log, &base, err);
+		rc = base_load(log, &listing, &base, err);
 	if (rc == 0)
 		rc = install_resume(log, &listing, &base, &installing, err);
 	if (rc == 0)
@@ -414,6 +411,8 @@ static int open_folder(struct log *log, struct clog_error *err)
 		rc = open_segments(log, &base, installing, err);
 	if (rc == 0 && !log->read_only)
 		rc = drop_strays(log, &listing, &base, err);
+	if (rc == 0 && !log->read_only)
+		rc = end_note_all(log, err);
 	if (rc == 0)
 		rc = archive_open(log, &listing, err);
 	log_listing_finish(&listing);

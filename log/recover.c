@@ -4,6 +4,7 @@
 #include "log/tail.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 
 struct walk {
@@ -207,6 +208,24 @@ int recover(struct recovery *recovery)
 	return rc;
 }
 
+/* Where the valid frames of a store end; its base if it cannot be read. */
+static struct log_tail end_of(const struct log *log, const struct log_segment *segment)
+{
+	char path[PATH_MAX];
+	segment_path(path, log->path, segment->base.entry + 1, LOG_SUFFIX_STORE);
+	struct recovery recovery = {.disk = log->disk,
+	                            .handle = log->disk->open(log->disk, path, O_RDONLY),
+	                            .base = segment->base,
+	                            .goal = segment->base,
+	                            .beyond = true};
+	if (recovery.handle < 0)
+		return segment->base;
+	const int rc = recover(&recovery);
+	index_destroy(recovery.index);
+	log->disk->close(log->disk, recovery.handle);
+	return rc == 0 ? recovery.tail : segment->base;
+}
+
 bool recover_head(const struct log *log, const struct log_tail *begin, uint64_t first_entry, struct log_tail *base)
 {
 	const struct log_segment *before = log_last_segment(log);
@@ -215,8 +234,7 @@ bool recover_head(const struct log *log, const struct log_tail *begin, uint64_t 
 	*base = *begin;
 	if (before != NULL) {
 		segment_path(path, log->path, before->base.entry + 1, LOG_SUFFIX_INDEX);
-		if (index_skim_footer(&footer, log->disk, path) == 0)
-			*base = footer.end;
+		*base = index_skim_footer(&footer, log->disk, path) == 0 ? footer.end : end_of(log, before);
 		index_footer_finish(&footer);
 	}
 	return base->entry + 1 == first_entry;

@@ -38,8 +38,8 @@ struct recovery {
  * place in position. */
 int recover(struct recovery *recovery);
 
-/* Finds out what the damaged head of the store after the log's last segment said: where the log begins, or the end that the
- * index before has. False when that is not known. Blocks. */
+/* Finds out what the damaged head of the store after the log's last segment said: where the log begins, or the end of
+ * the segment before, by its index or its frames. False when that is not known. Blocks. */
 bool recover_head(const struct log *log, const struct log_tail *begin, uint64_t first_entry, struct log_tail *base);
 
 #endif

@@ -68,8 +68,7 @@ struct log_scrub {
 };
 
 /* Takes the job for a scrub's place. Gives NULL at LOG_SCRUB_DONE, and while a chore or a job that verifies, mends, cuts or
- * installs is out; none of those may be begun while this one is. A page that the disk answers with EIO counts as damaged. The
- * job's error is not final. -ENOMEM. */
+ * installs is out; none of those may be begun while this one is. The job's error is not final. -ENOMEM. */
 int log_scrub_begin(struct log *log, struct log_scrub *scrub, struct log_job **job);
 /* Gives the place that was last saved, or the beginning. Blocks. */
 void log_scrub_resume(struct log *log, struct log_scrub_place *place);
@@ -84,10 +83,12 @@ bool log_base_lost(const struct log *log);
 /* Reads the checkpoint: the end of the log that it was made at, and the state, which the caller frees. -ENOENT unless there is a
  * whole one, of a durable entry that the log has. Blocks. */
 int log_checkpoint(struct log *log, struct log_tail *end, void **data, size_t *size);
-/* Checks that the log reaches its checkpoint. -EBADMSG, with a sentence, when it has lost entries at its end: its last store was
- * deleted, say. Blocks. */
+/* Checks a log that was just opened. -EBADMSG, with a sentence, when it has lost entries at its end: a last store is missing or
+ * was cut short, or it does not reach its checkpoint. Blocks. */
 int log_check_end(struct log *log, struct clog_error *err);
-/* Deletes the checkpoint, durably, and so accepts such a loss. Returns the disk's error. Blocks. */
+/* Whether its last store may have had more frames, for example in a page that cannot be read. */
+bool log_end_unsure(const struct log *log);
+/* Accepts either, durably, before anything is appended: until then each start finds the same. Returns the disk's error. Blocks. */
 int log_accept_end(struct log *log);
 /* As log_read_frame, but also gives a frame of records of which only items are damaged. Only its header, sessions and runs
  * may be used. */

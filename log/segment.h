@@ -12,6 +12,8 @@
 struct log_segment {
 	struct log_tail base;    /* the log's end before it */
 	struct log_tail end;     /* and after its last frame; of the last segment, appended frames included */
+	struct log_tail before;  /* the base of the segment before it, */
+	bool follows;            /* if it was begun after one */
 	uint32_t position;       /* in the store, after the last frame */
 	bool created;            /* its store is on the disk, under its name */
 	bool overflow;           /* it is made from the overflow store */

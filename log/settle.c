@@ -1,5 +1,7 @@
 #include "log/settle.h"
 
+#include "log/pages.h"
+
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,8 +12,7 @@ static int flush(struct settle *settle)
 {
 	size_t size = settle->filled;
 	settle->filled = 0;
-	return size == 0 ? 0
-	                 : settle->disk->write(settle->disk, settle->handle, settle->buffer, size, settle->position);
+	return size == 0 ? 0 : pages_write(settle->disk, settle->handle, settle->buffer, size, settle->position);
 }
 
 int settle_add(struct settle *settle, const void *bytes, size_t size, uint64_t position)
@@ -22,7 +23,7 @@ int settle_add(struct settle *settle, const void *bytes, size_t size, uint64_t p
 		return -ENOMEM;
 	int rc = settle->filled + size > SETTLE_PIECE ? flush(settle) : 0;
 	if (rc != 0 || size > SETTLE_PIECE)
-		return rc != 0 ? rc : settle->disk->write(settle->disk, settle->handle, bytes, size, position);
+		return rc != 0 ? rc : pages_write(settle->disk, settle->handle, bytes, size, position);
 	if (settle->filled == 0)
 		settle->position = position;
 	memcpy(settle->buffer + settle->filled, bytes, size);

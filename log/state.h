@@ -75,6 +75,7 @@ struct log {
 
 	struct log_tail tail;    /* appended */
 	struct log_tail durable; /* on disk */
+	enum store_end end;      /* of the last store when the log was opened, until log_accept_end */
 
 	/* A queue: pending[pending_first .. pending_end). */
 	struct pending *pending;

@@ -1,6 +1,7 @@
 /* The states of the log's user outside of memory: in the footers of indexes, in copies, and in the checkpoint.
  *
  * Copies and the checkpoint are indexes without rows. A copy is named after its entry. */
+#include "log/end.h"
 #include "log/install.h"
 #include "log/read.h"
 #include "log/repair/scrub_job.h"
@@ -153,38 +154,13 @@ int log_checkpoint(struct log *log, struct log_tail *end, void **data, size_t *s
 	return 0;
 }
 
-/* A log that is only read ends at its mark, and may have frames past it. */
-static bool goes_on(struct log *log)
+uint64_t states_checkpoint(struct log *log, char path[PATH_MAX])
 {
-	const struct log_segment *last = log_last_segment(log);
-	unsigned char bytes[FRAME_HEADER_SIZE];
-	struct frame_header header;
-	return last != NULL && log_file_read(log->disk, last->handle, bytes, sizeof bytes, last->position) == 0 &&
-	       frame_decode_header(bytes, &header) == 0 && frame_follows(&header, &log->tail);
-}
-
-int log_check_end(struct log *log, struct clog_error *err)
-{
-	char path[PATH_MAX];
 	struct index_footer footer;
 	log_file_path(path, log->path, CHECKPOINT);
 	const uint64_t entry = load(&footer, log->disk, path, NULL) == 0 ? footer.end.entry : 0;
 	index_footer_finish(&footer);
-	if (entry <= log->tail.entry || goes_on(log))
-		return 0;
-	return clog_error_set(
-		err, -EBADMSG,
-		"%s: the log ends at entry %llu, but had entry %llu: put its last store back, or delete this "
-		"file to go on without those records",
-		path, (unsigned long long)log->tail.entry, (unsigned long long)entry);
-}
-
-int log_accept_end(struct log *log)
-{
-	char path[PATH_MAX];
-	log_file_path(path, log->path, CHECKPOINT);
-	const int rc = log->disk->remove(log->disk, path);
-	return rc == 0 || rc == -ENOENT ? log->disk->sync_folder(log->disk, log->path) : rc;
+	return entry;
 }
 
 /* ---- Copying ---- */

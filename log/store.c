@@ -2,6 +2,7 @@
 
 #include "log/bytes.h"
 #include "log/crc.h"
+#include "log/pages.h"
 #include "log/tail.h"
 
 #include <errno.h>
@@ -11,6 +12,8 @@
 #define HEAD_SIZE 512u
 #define HEAD_CHECKSUM (HEAD_SIZE - 4)
 #define MARK_SIZE (TAIL_SIZE + 8u)
+#define MARK_END (TAIL_SIZE - 4) /* where a tail has zeros: the file's size, with enum store_end in the lowest bits */
+#define MARK_END_BITS 7u
 #define SCAN_PIECE (1u << 20)
 
 static void encode_head(unsigned char *head, const struct log_tail *base)
@@ -24,6 +27,7 @@ static void encode_head(unsigned char *head, const struct log_tail *base)
 static void encode_mark(unsigned char *value, const struct store_mark *mark)
 {
 	tail_encode(value, &mark->tail);
+	put_u32(value + MARK_END, ((uint32_t)mark->size & ~MARK_END_BITS) | mark->end);
 	put_u64(value + TAIL_SIZE, mark->position);
 }
 
@@ -39,21 +43,34 @@ static int page_write(struct log_disk *disk, int handle, const void *data, size_
 	return 0;
 }
 
-void store_encode_page(unsigned char page[STORE_FRAMES], const struct log_tail *base, struct log_cell *cell)
+static void encode_page(unsigned char page[STORE_FRAMES], const struct log_tail *base, const struct store_mark *mark,
+                        struct log_cell *cell)
 {
 	memset(page, 0, STORE_FRAMES);
 	encode_head(page, base);
 	struct page_disk disk = {.disk = {.write = page_write}, .page = page};
-	struct store_mark mark = {.tail = *base, .position = STORE_FRAMES};
 	cell->generation = 0;
-	store_write_mark(&disk.disk, 0, cell, &mark);
-	store_write_mark(&disk.disk, 0, cell, &mark);
+	store_write_mark(&disk.disk, 0, cell, mark);
+	store_write_mark(&disk.disk, 0, cell, mark);
+}
+
+void store_encode_page(unsigned char page[STORE_FRAMES], const struct log_tail *base, struct log_cell *cell)
+{
+	encode_page(page, base, &(struct store_mark){.tail = *base, .position = STORE_FRAMES}, cell);
+}
+
+int store_write_page(struct log_disk *disk, int handle, const struct log_tail *base, const struct store_mark *mark,
+                     struct log_cell *cell)
+{
+	unsigned char page[STORE_FRAMES];
+	encode_page(page, base, mark, cell);
+	return disk->write(disk, handle, page, sizeof page, 0);
 }
 
 int store_read_head(struct log_disk *disk, int handle, struct log_tail *base)
 {
 	unsigned char head[HEAD_SIZE];
-	ssize_t count = disk->read(disk, handle, head, sizeof head, 0, true);
+	ssize_t count = pages_read(disk, handle, head, sizeof head, 0, true);
 	if (count < 0)
 		return (int)count;
 	if (count < (ssize_t)sizeof head || take_u64(head) != STORE_MAGIC ||
@@ -65,11 +82,15 @@ int store_read_head(struct log_disk *disk, int handle, struct log_tail *base)
 	return 0;
 }
 
-int store_write_head(struct log_disk *disk, int handle, const struct log_tail *base)
+int store_write_head(struct log_disk *disk, int handle, const struct log_tail *base, const struct store_mark *mark)
 {
 	unsigned char head[HEAD_SIZE] = {0};
+	struct log_cell cell;
+	const int rc = store_read_mark(disk, handle, &cell, &(struct store_mark){0});
+	if (rc == -EBADMSG || rc == LOG_CELL_UNREADABLE)
+		return store_write_page(disk, handle, base, mark, &cell);
 	encode_head(head, base);
-	return disk->write(disk, handle, head, sizeof head, 0);
+	return rc == 0 ? pages_write(disk, handle, head, sizeof head, 0) : rc;
 }
 
 int store_read_mark(struct log_disk *disk, int handle, struct log_cell *cell, struct store_mark *mark)
@@ -80,6 +101,8 @@ int store_read_mark(struct log_disk *disk, int handle, struct log_cell *cell, st
 		return rc == -ENODATA ? -EBADMSG : rc;
 	tail_decode(value, &mark->tail);
 	mark->position = take_u64(value + TAIL_SIZE);
+	mark->size = take_u32(value + MARK_END) & ~MARK_END_BITS;
+	mark->end = (enum store_end)(take_u32(value + MARK_END) & MARK_END_BITS);
 	/* Its checksum is right, but no frame can end there: it is not one that was written here. */
 	return mark->position < STORE_FRAMES || mark->position % FRAME_ALIGN != 0 ? -EBADMSG : 0;
 }
@@ -106,7 +129,7 @@ int store_wipe(struct log_disk *disk, int handle, uint64_t position)
 	if (rc != 0 || size <= position)
 		return rc;
 	size -= position;
-	return disk->write(disk, handle, zeros, size < sizeof zeros ? (size_t)size : sizeof zeros, position);
+	return pages_write(disk, handle, zeros, size < sizeof zeros ? (size_t)size : sizeof zeros, position);
 }
 
 int store_scan_begin(struct store_scan *scan, struct log_disk *disk, int handle, const struct log_tail *base,

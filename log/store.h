@@ -12,22 +12,36 @@
 #define STORE_FRAMES 4096u /* position of the first frame */
 #define STORE_MARK 512u    /* position of the mark's cell */
 
+/* What follows the frames of a store (end.h). The values are on the disk. */
+enum store_end {
+	STORE_OPEN,       /* nothing, as far as is known */
+	STORE_CONTINUED,  /* another store */
+	STORE_SHORTENED,  /* the end of a file that was longer */
+	STORE_UNREADABLE, /* a page that could not be read; or the mark's own was such a page */
+};
+
 /* What is known to be durable: the log up to an end, which is at a position of the store. */
 struct store_mark {
 	struct log_tail tail;
 	uint64_t position;
+	uint64_t size; /* that the file has at least */
+	enum store_end end;
 };
 
 /* Fills the first page: the head for a segment that follows base, and a mark that nothing is durable yet. */
 void store_encode_page(unsigned char page[STORE_FRAMES], const struct log_tail *base, struct log_cell *mark);
 
-/* Writes the head anew; the mark stays. */
-int store_write_head(struct log_disk *disk, int handle, const struct log_tail *base);
+/* Writes the whole first page anew, with that mark in both slots. */
+int store_write_page(struct log_disk *disk, int handle, const struct log_tail *base, const struct store_mark *mark,
+                     struct log_cell *cell);
+/* Writes the head anew. The mark stays; if it is lost too, it becomes the one that is given. */
+int store_write_head(struct log_disk *disk, int handle, const struct log_tail *base, const struct store_mark *mark);
 
 /* Reads and checks the head: base. -EBADMSG, -EPROTONOSUPPORT for a newer version, or the disk's error. */
 int store_read_head(struct log_disk *disk, int handle, struct log_tail *base);
 
-/* -EBADMSG when neither slot is valid, or the newer one is of a place where no frame can end. */
+/* -EBADMSG when neither slot is valid, or the newer one is of a place where no frame can end;
+ * LOG_CELL_UNREADABLE. */
 int store_read_mark(struct log_disk *disk, int handle, struct log_cell *cell, struct store_mark *mark);
 int store_write_mark(struct log_disk *disk, int handle, struct log_cell *cell, const struct store_mark *mark);
 /* Writes a mark that was read in its place again, as it is. */

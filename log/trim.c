@@ -2,9 +2,8 @@
  *
  * The file LOG_BASE is durable before a store is deleted: it tells a start where the log begins. Of the last segment
  * that went the index stays: its footer has the state of the log's user where the log begins. */
-#include "log/bytes.h"
+#include "log/base.h"
 #include "log/job.h"
-#include "log/tail.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -162,13 +161,8 @@ static int remove_stale_index(struct log_job *job)
 
 int job_run_trim(struct log_job *job)
 {
-	unsigned char value[LOG_BASE_SIZE];
-	char path[PATH_MAX];
-	log_file_path(path, job->folder, LOG_BASE);
-	tail_encode(value, &job->base);
-	put_u64(value + TAIL_SIZE, job->first_offset);
-	put_u64(value + TAIL_SIZE + 8, job->first_stream);
-	int rc = log_cell_save(job->disk, job->folder, path, &job->cell, value, sizeof value, &job->error);
+	int rc = base_save(job->disk, job->folder, &job->cell, &job->base, job->first_offset, job->first_stream,
+	                   &job->error);
 	if (rc != 0 || job->segment == NULL)
 		return rc;
 	if (remove_store(job) != 0 || remove_stale_index(job) != 0)

@@ -1,9 +1,11 @@
 /* Cutting the tail.
  *
  * On the disk, in an order in which every step leaves a log that opens: the segments after the one that is cut are
- * deleted, the last one first; then the durable mark is lowered, and synced; only then is the first frame that is gone
+ * deleted, the last one first, each after the one before it has stopped naming it (end.h); then the durable mark is lowered, and synced; only then is the first frame that is gone
  * overwritten, so that no start finds it again. */
+#include "log/end.h"
 #include "log/job.h"
+#include "log/pages.h"
 #include "log/tail.h"
 
 #include <errno.h>
@@ -24,7 +26,7 @@ static int tail_after(const struct log *log, const struct log_segment *segment, 
 	unsigned char bytes[FRAME_HEADER_SIZE];
 	struct frame_header header;
 	uint32_t position = segment->index->frames[entry - segment->base.entry - 1];
-	ssize_t count = log->disk->read(log->disk, segment->handle, bytes, sizeof bytes, position, true);
+	ssize_t count = pages_read(log->disk, segment->handle, bytes, sizeof bytes, position, true);
 	if (count < 0)
 		return (int)count;
 	if (count != sizeof bytes || frame_decode_header(bytes, &header) != 0 || header.shown.entry != entry)
@@ -92,7 +94,9 @@ static int load_mark(const struct log *log, struct log_segment *segment)
 	int rc = store_read_mark(log->disk, segment->handle, &segment->mark, &mark);
 	if (rc == 0)
 		segment->marked = mark.tail.entry;
-	return rc == 0 || rc == -EBADMSG ? log->disk->size(log->disk, segment->handle, &segment->there) : rc;
+	if (rc != 0 && rc != -EBADMSG && rc != LOG_CELL_UNREADABLE)
+		return rc;
+	return log->disk->size(log->disk, segment->handle, &segment->there);
 }
 
 static struct log_segment *segment_to_cut(const struct log *log, uint64_t entry)
@@ -129,7 +133,7 @@ static int truncate_log(struct log *log, uint64_t entry, struct log_job *job)
 	drop_pending(log, entry);
 	cut_segment(log, segment, &tail);
 	job->cell = segment->mark;
-	job->mark = (struct store_mark){.tail = tail, .position = segment->position};
+	job->mark = (struct store_mark){.tail = tail, .position = segment->position, .size = segment->there};
 	/* What is only in memory needs nothing of the disk. */
 	if (!written) {
 		segment->pins--;
@@ -177,13 +181,29 @@ static int delete_file(struct log_job *job, uint64_t first_entry, const char *su
 	return rc == 0 || rc == -ENOENT ? 0 : job_fail(job, path, "deleting", rc);
 }
 
+static int forget_next(struct log_job *job, const struct log_segment *segment)
+{
+	struct log_disk *disk = job->disk;
+	char path[PATH_MAX];
+	segment_path(path, job->folder, segment->base.entry + 1, LOG_SUFFIX_STORE);
+	const int handle = disk->open(disk, path, O_RDWR);
+	if (handle < 0)
+		return handle == -ENOENT ? 0 : job_fail(job, path, "open", handle);
+	int rc = end_note_next(disk, handle, &segment->base, false);
+	if (rc >= 0)
+		rc = disk->sync(disk, handle);
+	disk->close(disk, handle);
+	return rc == 0 ? 0 : job_fail(job, path, "lowering the durable mark", rc);
+}
+
 static int delete_segments(struct log_job *job)
 {
 	for (size_t i = 0; i < job->cut_count; i++) {
 		if (!job->cut[i]->created)
 			continue;
 		uint64_t first_entry = job->cut[i]->base.entry + 1;
-		if (delete_file(job, first_entry, LOG_SUFFIX_STORE) != 0 ||
+		if (forget_next(job, i + 1 < job->cut_count ? job->cut[i + 1] : job->segment) != 0 ||
+		    delete_file(job, first_entry, LOG_SUFFIX_STORE) != 0 ||
 		    delete_file(job, first_entry, LOG_SUFFIX_INDEX) != 0)
 			return job->error.code;
 		int rc = job->disk->sync_folder(job->disk, job->folder);
@@ -205,7 +225,7 @@ static int lower_mark(struct log_job *job, const char *path)
 			rc = disk->sync(disk, job->handle);
 	}
 	if (rc == 0)
-		rc = disk->write(disk, job->handle, zeros, sizeof zeros, job->mark.position);
+		rc = pages_write(disk, job->handle, zeros, sizeof zeros, job->mark.position);
 	if (rc == 0)
 		rc = disk->sync(disk, job->handle);
 	return rc == 0 ? 0 : job_fail(job, path, "lowering the durable mark", rc);

@@ -1,5 +1,7 @@
 #include "log/window.h"
 
+#include "log/pages.h"
+
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -54,8 +56,8 @@ int window_at(struct window *window, uint64_t position, size_t need, const unsig
 	window->start = position;
 	window->filled = have;
 	*bytes = *window->buffer + window->head;
-	ssize_t count = window->disk->read(window->disk, window->handle, *window->buffer + window->head + have,
-	                                   size - have, position + have, window->wait);
+	ssize_t count = pages_read(window->disk, window->handle, *window->buffer + window->head + have, size - have,
+	                           position + have, window->wait);
 	if (count < 0)
 		return (int)count;
 	window->filled += (size_t)count;

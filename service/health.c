@@ -28,8 +28,8 @@ static const struct {
 	[SERVICE_DISK_FULL] = {"full", true, "a disk is full, here or at a majority: appends may be refused until there is room",
 	                       "has a full disk"},
 	[SERVICE_ON_PROBATION] = {"probation", true,
-	                          "the data folder is a copy, and may be an old one: this member does not count towards a "
-	                          "majority until a leader has brought it up to date",
+	                          "the data folder is a copy, and may be an old one, or a part of it is lost: this member does "
+	                          "not count towards a majority until a leader has brought it up to date",
 	                          "is on probation"},
 	[SERVICE_DAMAGED] = {"damaged", true, "this member has damage on its disk that is not repaired yet",
 	                     "has damage that is not repaired yet"},

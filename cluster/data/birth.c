@@ -70,7 +70,7 @@ static int look(struct folder *folder)
 
 /* ---- The notes ---- */
 
-/* Reads a cell of 64-bit numbers. */
+/* Reads a cell of 64-bit numbers. -EBADMSG also if the disk cannot read it. */
 static int load(const struct folder *folder, const char *name, struct log_cell *cell, void *value, size_t size)
 {
 	char path[PATH_MAX];
@@ -80,7 +80,7 @@ static int load(const struct folder *folder, const char *name, struct log_cell *
 		rc = log_cell_load(folder->disk, path, cell, value, size, folder->err);
 	for (size_t i = 0; i < size / sizeof *numbers; i++)
 		numbers[i] = le64toh(numbers[i]);
-	return rc;
+	return rc == LOG_CELL_UNREADABLE ? -EBADMSG : rc;
 }
 
 /* Saves such a cell, unless it has that value. */
@@ -152,6 +152,17 @@ int birth_check(struct log_disk *disk, const char *data, bool *copied, struct cl
 	/* Opening writes to the very files whose times have told. */
 	note.witness_born_ns = NEVER_BORN;
 	return update(&folder, "stamps", &note, sizeof note);
+}
+
+uint64_t birth_generation(struct log_disk *disk, const char *data)
+{
+	char path[PATH_MAX];
+	struct log_cell cell;
+	struct note note;
+	if (log_disk_path(path, data, "stamps", NULL) != 0 ||
+	    log_cell_peek(disk, path, &cell, &note, sizeof note, NULL) != 0)
+		return 0;
+	return le64toh(note.vote_generation);
 }
 
 int birth_note(struct log_disk *disk, const char *data, uint64_t generation, struct clog_error *err)

@@ -19,6 +19,8 @@ struct log_disk;
  * birth_note. A damaged note counts as a copy; a missing one, or a filesystem without these times, does not. The disk's error,
  * with a sentence. Blocks. */
 int birth_check(struct log_disk *disk, const char *data, bool *copied, struct clog_error *err);
+/* The generation of the vote at the last start; 0 if the member has never started here, or that is not known. Blocks. */
+uint64_t birth_generation(struct log_disk *disk, const char *data);
 /* Notes, durably, that the folder is the member's own, with a vote of that generation. A disk without room for a first note gets
  * none. Blocks. */
 int birth_note(struct log_disk *disk, const char *data, uint64_t generation, struct clog_error *err);

@@ -1,6 +1,7 @@
 #include "cluster/data/identity.h"
 
 #include "base/error/error.h"
+#include "cluster/data/birth.h"
 
 #include <endian.h>
 #include <errno.h>
@@ -22,13 +23,18 @@ struct vote_value {
 
 enum { HAS_LOG = 1, ON_PROBATION = 2 };
 
-static int read_identity(struct identity *identity, struct log_disk *disk, const char *data, bool durably,
-                         struct clog_error *err)
+static bool is_full(int rc)
+{
+	return rc == -ENOSPC || rc == -EDQUOT;
+}
+
+static int read_identity(struct identity *identity, struct log_disk *disk, const char *data, const char *name,
+                         bool durably, struct clog_error *err)
 {
 	char path[PATH_MAX];
 	struct log_cell cell = {0};
 	struct identity_value value;
-	int rc = log_disk_path(path, data, "identity", err);
+	int rc = log_disk_path(path, data, name, err);
 	if (rc == 0)
 		rc = (durably ? log_cell_load : log_cell_peek)(disk, path, &cell, &value, sizeof value, err);
 	if (rc != 0)
@@ -43,14 +49,25 @@ static int read_identity(struct identity *identity, struct log_disk *disk, const
 	return 0;
 }
 
+/* If the copy is of no use either, the error is that of the original. */
+static int read_copy(struct identity *identity, struct log_disk *disk, const char *data)
+{
+	return read_identity(identity, disk, data, IDENTITY_COPY, false, NULL) == 0 ? 0 : LOG_CELL_UNREADABLE;
+}
+
 int identity_load(struct identity *identity, struct log_disk *disk, const char *data, struct clog_error *err)
 {
-	return read_identity(identity, disk, data, true, err);
+	int rc = read_identity(identity, disk, data, "identity", true, err);
+	if (rc != LOG_CELL_UNREADABLE || read_copy(identity, disk, data) != 0)
+		return rc;
+	rc = identity_save(identity, disk, data, err);
+	return is_full(rc) ? 0 : rc;
 }
 
 int identity_peek(struct identity *identity, struct log_disk *disk, const char *data, struct clog_error *err)
 {
-	return read_identity(identity, disk, data, false, err);
+	const int rc = read_identity(identity, disk, data, "identity", false, err);
+	return rc == LOG_CELL_UNREADABLE ? read_copy(identity, disk, data) : rc;
 }
 
 void identity_encode(const struct identity *identity, unsigned char bytes[IDENTITY_SIZE])
@@ -62,14 +79,29 @@ void identity_encode(const struct identity *identity, unsigned char bytes[IDENTI
 	memcpy(bytes, &value, sizeof value);
 }
 
-int identity_save(const struct identity *identity, struct log_disk *disk, const char *data, struct clog_error *err)
+static int save_as(const struct identity *identity, struct log_disk *disk, const char *data, const char *name,
+                   struct clog_error *err)
 {
 	char path[PATH_MAX];
 	struct log_cell cell = {0};
 	unsigned char value[IDENTITY_SIZE];
 	identity_encode(identity, value);
-	int rc = log_disk_path(path, data, "identity", err);
+	int rc = log_disk_path(path, data, name, err);
 	return rc == 0 ? log_cell_save(disk, data, path, &cell, value, sizeof value, err) : rc;
+}
+
+int identity_save(const struct identity *identity, struct log_disk *disk, const char *data, struct clog_error *err)
+{
+	return save_as(identity, disk, data, "identity", err);
+}
+
+int identity_keep_copy(const struct identity *identity, struct log_disk *disk, const char *data, struct clog_error *err)
+{
+	struct identity copy;
+	if (read_copy(&copy, disk, data) == 0 && memcmp(&copy, identity, sizeof copy) == 0)
+		return 0;
+	const int rc = save_as(identity, disk, data, IDENTITY_COPY, err);
+	return is_full(rc) ? 0 : rc;
 }
 
 static int read_vote(struct vote *vote, struct log_disk *disk, const char *data, bool durably, struct clog_error *err)
@@ -91,6 +123,20 @@ static int read_vote(struct vote *vote, struct log_disk *disk, const char *data,
 int vote_load(struct vote *vote, struct log_disk *disk, const char *data, struct clog_error *err)
 {
 	return read_vote(vote, disk, data, true, err);
+}
+
+int vote_open(struct vote *vote, struct log_disk *disk, const char *data, const struct log *log, struct clog_error *err)
+{
+	struct log_tail tail;
+	const int rc = vote_load(vote, disk, data, err);
+	if (rc != LOG_CELL_UNREADABLE)
+		return rc;
+	log_tail(log, &tail);
+	*vote = (struct vote){.cell.generation = birth_generation(disk, data) + 1,
+	                      .term = tail.term,
+	                      .has_log = tail.entry > 0,
+	                      .rebuilt = true};
+	return 0;
 }
 
 int vote_peek(struct vote *vote, struct log_disk *disk, const char *data, struct clog_error *err)

@@ -12,7 +12,10 @@ struct identity {
 	char cluster[SERVICE_NAME_SIZE];
 };
 
-/* Reads the file "identity" of a data folder. -ENOENT when there is none, -EBADMSG when it is corrupt. */
+#define IDENTITY_COPY "identity.copy"
+
+/* Reads the file "identity" of a data folder; if the disk cannot read that, its copy, and writes it anew. -ENOENT when there is none,
+ * -EBADMSG when it is corrupt. */
 int identity_load(struct identity *identity, struct log_disk *disk, const char *data, struct clog_error *err);
 /* The same, but writes nothing. */
 int identity_peek(struct identity *identity, struct log_disk *disk, const char *data, struct clog_error *err);
@@ -21,6 +24,9 @@ int identity_peek(struct identity *identity, struct log_disk *disk, const char *
 void identity_encode(const struct identity *identity, unsigned char bytes[IDENTITY_SIZE]);
 /* Makes it, durably. */
 int identity_save(const struct identity *identity, struct log_disk *disk, const char *data, struct clog_error *err);
+/* Makes the copy, unless it is right, or the disk is full. */
+int identity_keep_copy(const struct identity *identity, struct log_disk *disk, const char *data,
+                       struct clog_error *err);
 
 /* Raft's term and vote. */
 struct vote {
@@ -29,11 +35,16 @@ struct vote {
 	uint64_t vote; /* a member's id, 0 for none */
 	bool has_log;  /* it has had entries: an empty log is a lost one */
 	bool probation; /* it may have forgotten entries and votes (probation.h) */
+	bool rebuilt;   /* only in memory: vote_open could not read the file */
 };
 
 /* Reads the file "vote" of a data folder. Errors as above. */
 int vote_load(struct vote *vote, struct log_disk *disk, const char *data, struct clog_error *err);
-/* The same without writing anything: the value may not be durable. */
+/* The same for the member with this log. If the disk cannot read the file, gives the oldest vote that fits the log, as an old copy
+ * might have it. */
+int vote_open(struct vote *vote, struct log_disk *disk, const char *data, const struct log *log,
+              struct clog_error *err);
+/* As vote_load without writing anything: the value may not be durable. */
 int vote_peek(struct vote *vote, struct log_disk *disk, const char *data, struct clog_error *err);
 /* Makes term and vote durable. A failure is final. */
 int vote_save(struct vote *vote, struct log_disk *disk, const char *data, struct clog_error *err);

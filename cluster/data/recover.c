@@ -84,7 +84,7 @@ static int open_parts(struct cluster_recovery *recovery, struct clog_error *err)
 		rc = identity_load(&recovery->identity, recovery->disk, recovery->data, err);
 	if (rc == 0)
 		rc = open_log(recovery, err);
-	return rc == 0 ? vote_load(&recovery->vote, recovery->disk, recovery->data, err) : rc;
+	return rc == 0 ? vote_open(&recovery->vote, recovery->disk, recovery->data, recovery->log, err) : rc;
 }
 
 /* ---- Looking ---- */
@@ -145,7 +145,7 @@ static void look(struct cluster_recovery *recovery)
 	                                    .time_ns = last_time(recovery->log, tail.next_offset),
 	                                    .heard_s = heard_load(recovery->disk, recovery->data),
 	                                    .unfinished = tail.term > recovery->vote.term,
-	                                    .probation = recovery->vote.probation ||
+	                                    .probation = recovery->vote.probation || log_end_unsure(recovery->log) ||
 	                                                 log_check_end(recovery->log, NULL) != 0};
 	for (size_t i = 0; i < members->count; i++)
 		if (members->members[i].id == recovery->identity.id)
@@ -315,9 +315,9 @@ int cluster_recovery_finish(struct cluster_recovery *recovery, uint64_t time_ns,
 		                      recovery->data);
 	const uint64_t term = vote->term > remains->last_term ? vote->term : remains->last_term;
 	const struct log_header header = {.term = term + TERMS_APART, .commit = remains->commit, .time_ns = time_ns};
-	int rc = log_check_end(recovery->log, NULL) == 0 ? 0 : log_accept_end(recovery->log);
+	int rc = log_accept_end(recovery->log);
 	if (rc != 0)
-		return clog_error_set(err, rc, "%s/log/checkpoint: %s", recovery->data, strerror(-rc));
+		return clog_error_set(err, rc, "%s/log: %s", recovery->data, strerror(-rc));
 	rc = append_configuration(recovery, header, err);
 	if (rc == 0)
 		rc = append_releases(recovery, header, err);

@@ -32,16 +32,36 @@ static bool votes_alone(const struct cluster *cluster)
 	return self;
 }
 
-int probation_open(struct cluster *cluster, bool copied, struct clog_error *err)
+static int begin_at_start(struct cluster *cluster, const char *reason, struct clog_error *err)
 {
 	const struct vote *vote = &cluster->vote;
-	if (MUTANT(PROBATION_FORGOTTEN))
-		cluster_set_probation(cluster, false, 0);
-	if (!copied || !vote->has_log || MUTANT(NO_PROBATION))
+	if (!vote->has_log || MUTANT(NO_PROBATION))
 		return 0;
-	tell(cluster, "the data folder is a copy, and may be an old one");
+	tell(cluster, reason);
 	cluster_set_probation(cluster, true, vote->cell.generation + PROBATION_STARTS);
 	return cluster_save_vote(cluster, err);
+}
+
+int probation_open(struct cluster *cluster, bool copied, struct clog_error *err)
+{
+	struct clog_error lost;
+	const bool whole = log_check_end(cluster->log, &lost) == 0;
+	const bool sure = whole && !log_end_unsure(cluster->log);
+	/* An only voter would give offsets twice, so it goes on only if an operator has put that copy there. */
+	if (!whole && !copied && votes_alone(cluster))
+		return clog_error_set(err, lost.code, "%s", lost.text);
+	if (MUTANT(PROBATION_FORGOTTEN))
+		cluster_set_probation(cluster, false, 0);
+	const char *reason = copied   ? "the data folder is a copy, and may be an old one"
+	                     : !whole ? "the end of its log is missing"
+	                     : !sure  ? "the end of its log cannot be read, and may have had more records"
+	                     : cluster->vote.rebuilt ? "its term and vote cannot be read"
+	                                             : NULL;
+	const int rc = reason == NULL ? 0 : begin_at_start(cluster, reason, err);
+	/* If that fails, the next start comes here again. */
+	if (rc == 0 && !sure)
+		log_accept_end(cluster->log);
+	return rc;
 }
 
 /* It was started when others knew more of it than it does: what it was about is over. */

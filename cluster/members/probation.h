@@ -2,8 +2,8 @@
  *
  * Raft takes it that a voter never forgets. One whose data folder was put back from an old copy has forgotten entries that
  * it acknowledged and votes that it gave, and two such memories lose what a majority had. A member notices that its folder
- * is a copy (birth.h), or that others know a later start or a longer log of it. From then on, and until a leader that was
- * elected since has brought it up to date, it is on probation:
+ * is a copy (birth.h), that its vote or the end of its log is lost, or that others know a later start or a longer log of it. From
+ * then on, and until a leader that was elected since has brought it up to date, it is on probation:
  * - Its vote is conditional: it counts only for a candidate that every voter votes for. The longest log of all has
  *   everything that was acknowledged; that of a majority, with one that has forgotten in it, may not (ballot.c).
  * - It takes entries, and so counts towards a majority, only from a leader elected since. That is one which got its own
@@ -53,7 +53,8 @@ struct ballot {
 
 /* ---- probation.c ---- */
 
-/* Begins it if the data folder is a copy (birth.h). After the log was opened, before the member starts. Blocks. */
+/* Begins it if the data folder is a copy (birth.h), or may have lost something. -EBADMSG if the only voter has lost the end of its
+ * log. After the log was opened, before the member starts. Blocks. */
 int probation_open(struct cluster *cluster, bool copied, struct clog_error *err);
 bool probation_on(const struct cluster *cluster);
 /* Another member has told what it knows of this one: it may be more than this one knows itself. */

@@ -94,7 +94,7 @@ static void find_doubts(const struct cluster_remains *remains, struct doubts *do
 		snprintf(next_doubt(doubts), DOUBT_SIZE,
 		         "%s is a %s, not a voter: records that were acknowledged may never have reached it",
 		         remains->name, service_role_name(remains->members[remains->self].role));
-	else if (remains->member_count == 1 && !remains->unfinished)
+	else if (remains->member_count == 1 && !remains->unfinished && !remains->probation)
 		snprintf(next_doubt(doubts), DOUBT_SIZE,
 		         "%s is the only member of its cluster already: clogd starts without a recovery",
 		         remains->name);

@@ -1,5 +1,6 @@
 /* Mending, on the owner's thread: what comes is checked as far as memory tells; what it changes is taken in. mend_run.c
  * does the rest. */
+#include "log/end.h"
 #include "log/job.h"
 #include "log/scrub.h"
 #include "log/tail.h"
@@ -154,6 +155,7 @@ static int plan_mend(struct log *log, struct log_segment *segment, const struct 
 	job->goal = segment->end.entry <= log->durable.entry ? segment->end : log->durable;
 	job->goal_position = is_last ? log_durable_position(log, segment) : 0;
 	job->sealed = segment->sealed;
+	end_mark(log, segment, &job->mark);
 	job->data = malloc(size + 1);
 	if (job->data == NULL)
 		return -ENOMEM;

@@ -3,6 +3,7 @@
  * The index goes first: one that is right while the store is still damaged does no harm, and one that is wrong would
  * hide what was mended after a crash. */
 #include "log/job.h"
+#include "log/pages.h"
 #include "log/recover.h"
 #include "log/tail.h"
 
@@ -21,7 +22,7 @@ static ssize_t mended_read(struct log_disk *disk, int handle, void *data, size_t
 {
 	const struct log_job *job = ((struct mended_disk *)disk)->job;
 	uint64_t begin = job->mended.position, end = begin + job->data_size;
-	ssize_t count = job->disk->read(job->disk, handle, data, size, position, wait);
+	ssize_t count = pages_read(job->disk, handle, data, size, position, wait);
 	if (count < 0 || position >= end || position + size <= begin)
 		return count;
 	uint64_t from = position > begin ? position : begin, to = position + size < end ? position + size : end;
@@ -81,12 +82,12 @@ static int check_link(struct log_job *job, const char *path)
 	struct frame_header header;
 	if (job->mended.last_entry == job->goal.entry)
 		return 0;
-	ssize_t count = job->disk->read(job->disk, job->handle, bytes, sizeof bytes,
-	                                job->mended.position + job->data_size, true);
+	ssize_t count = pages_read(job->disk, job->handle, bytes, sizeof bytes, job->mended.position + job->data_size,
+	                           true);
 	if (count == sizeof bytes && frame_decode_header(bytes, &header) == 0 && frame_follows(&header, &job->after))
 		return 0;
 	if (count >= 0)
-		count = job->disk->read(job->disk, job->handle, bytes, sizeof bytes, job->mended.position, true);
+		count = pages_read(job->disk, job->handle, bytes, sizeof bytes, job->mended.position, true);
 	if (count < 0)
 		return job_fail(job, path, "reading", (int)count);
 	bool same = count == sizeof bytes && memcmp(bytes, job->data, sizeof bytes) == 0;
@@ -123,9 +124,9 @@ static int write_frames(struct log_job *job, const char *path)
 	struct log_tail head;
 	int rc = store_read_head(disk, job->handle, &head);
 	if (rc == -EBADMSG || (rc == 0 && !tail_same(&head, &job->segment->base)))
-		rc = store_write_head(disk, job->handle, &job->segment->base);
+		rc = store_write_head(disk, job->handle, &job->segment->base, &job->mark);
 	if (rc == 0)
-		rc = disk->write(disk, job->handle, job->data, job->data_size, job->mended.position);
+		rc = pages_write(disk, job->handle, job->data, job->data_size, job->mended.position);
 	if (rc == 0)
 		rc = disk->sync(disk, job->handle);
 	return rc == 0 ? 0 : job_fail(job, path, "mending", rc);

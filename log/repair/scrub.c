@@ -1,5 +1,6 @@
 /* A scrub's pass over the files, and its steps for cells and segments. */
 #include "log/bytes.h"
+#include "log/end.h"
 #include "log/repair/scrub_job.h"
 #include "log/repair/uncached.h"
 #include "log/tail.h"
@@ -103,6 +104,8 @@ static int plan_segment(struct log *log, struct scrub_job *step)
 	if (!verify_plan(log, step->scrub->place.number, &step->job, &step->next.number) ||
 	    step->next.number > step->next.last_entry)
 		step->next.number = 0;
+	if (step->job.segment != NULL)
+		end_mark(log, step->job.segment, &step->job.mark);
 	return 0;
 }
 
@@ -111,7 +114,7 @@ static int rewrite_head(struct log_job *job, const char *path)
 	const int handle = job->disk->open(job->disk, path, O_RDWR);
 	if (handle < 0)
 		return handle;
-	int rc = store_write_head(job->disk, handle, &job->segment->base);
+	int rc = store_write_head(job->disk, handle, &job->segment->base, &job->mark);
 	if (rc == 0)
 		rc = job->disk->sync(job->disk, handle);
 	job->disk->close(job->disk, handle);
@@ -125,7 +128,8 @@ static int check_page(struct scrub_job *step, int handle, const char *path)
 	struct log_tail head;
 	struct log_cell cell;
 	struct store_mark mark;
-	step->mark_lost = job->goal_position != 0 && store_read_mark(step->reader, handle, &cell, &mark) == -EBADMSG;
+	const int marked = job->goal_position == 0 ? 0 : store_read_mark(step->reader, handle, &cell, &mark);
+	step->mark_lost = marked == -EBADMSG || marked == LOG_CELL_UNREADABLE;
 	const int rc = store_read_head(step->reader, handle, &head);
 	const bool head_lost = rc == -EBADMSG || (rc == 0 && !tail_same(&head, &job->segment->base));
 	if (head_lost || step->mark_lost)
@@ -231,10 +235,8 @@ int job_run_scrub(struct log_job *job)
 	struct log_scrub_place *next = &step->next;
 	struct uncached uncached;
 	step->reader = &uncached.disk;
-	if (uncached_init(&uncached, job->disk) == 0)
-		stages[step->stage].run(step);
-	else
-		job_fail(job, job->folder, "scrubbing", -ENOMEM);
+	uncached_init(&uncached, job->disk);
+	stages[step->stage].run(step);
 	step->scrub->bytes = uncached.bytes;
 	step->reader = NULL;
 	uncached_finish(&uncached);

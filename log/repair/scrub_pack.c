@@ -1,5 +1,6 @@
 /* Scrubbing a pack: its file is compared with the directory that the archive has in memory. */
 #include "log/crc.h"
+#include "log/pages.h"
 #include "log/repair/scrub_job.h"
 
 #include <errno.h>
@@ -42,7 +43,7 @@ static int load(struct log_disk *disk, const char *path, unsigned char *bytes, s
 	const int handle = disk->open(disk, path, O_RDONLY);
 	if (handle < 0)
 		return handle;
-	const ssize_t count = disk->read(disk, handle, bytes, size, 0, true);
+	const ssize_t count = pages_read(disk, handle, bytes, size, 0, true);
 	disk->close(disk, handle);
 	return count < 0 ? (int)count : 0;
 }

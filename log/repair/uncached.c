@@ -31,32 +31,21 @@ static int uncached_size(struct log_disk *disk, int handle, uint64_t *size)
 	return inner->size(inner, handle, size);
 }
 
-/* Some filesystems open a file for direct reads, and refuse the reads. */
-static ssize_t read_pages(struct uncached *uncached, int handle, unsigned char *to, size_t size, uint64_t position)
+/* Reads whole pages into the buffer. Some filesystems open a file for direct reads, and refuse the reads. */
+static ssize_t read_pages(struct uncached *uncached, int handle, size_t size, uint64_t position)
 {
 	struct log_disk *inner = uncached->inner;
+	if (size > uncached->buffer_size) {
+		free(uncached->buffer);
+		uncached->buffer = aligned_alloc(PAGE, size);
+		uncached->buffer_size = uncached->buffer == NULL ? 0 : size;
+	}
+	unsigned char *to = uncached->buffer;
+	if (to == NULL)
+		return -ENOMEM;
 	const ssize_t count = uncached->direct < 0 ? -EINVAL
 	                                           : inner->read(inner, uncached->direct, to, size, position, true);
 	return count == -EINVAL ? inner->read(inner, handle, to, size, position, true) : count;
-}
-
-/* Reads whole pages into the buffer. Returns the count of bytes. */
-static ssize_t fill(struct uncached *uncached, int handle, size_t size, uint64_t position)
-{
-	ssize_t count = read_pages(uncached, handle, uncached->buffer, size, position);
-	if (count != -EIO)
-		return count;
-	size_t done = 0;
-	for (count = PAGE; count == PAGE && done < size; done += (size_t)count) {
-		count = read_pages(uncached, handle, uncached->buffer + done, PAGE, position + done);
-		if (count == -EIO) {
-			memset(uncached->buffer + done, 0, PAGE);
-			count = PAGE;
-		}
-		if (count < 0)
-			return count;
-	}
-	return (ssize_t)done;
 }
 
 static ssize_t uncached_read(struct log_disk *disk, int handle, void *data, size_t size, uint64_t position, bool wait)
@@ -66,8 +55,8 @@ static ssize_t uncached_read(struct log_disk *disk, int handle, void *data, size
 	while (done < size) {
 		const size_t skip = (position + done) % PAGE;
 		const size_t wanted = size - done < BUFFER_SIZE - skip ? size - done : BUFFER_SIZE - skip;
-		const ssize_t count = fill(uncached, handle, (skip + wanted + PAGE - 1) / PAGE * PAGE,
-		                           position + done - skip);
+		const ssize_t count = read_pages(uncached, handle, (skip + wanted + PAGE - 1) / PAGE * PAGE,
+		                                 position + done - skip);
 		if (count < 0)
 			return count;
 		const size_t there = (size_t)count > skip ? (size_t)count - skip : 0;
@@ -81,13 +70,11 @@ static ssize_t uncached_read(struct log_disk *disk, int handle, void *data, size
 	return (ssize_t)done;
 }
 
-int uncached_init(struct uncached *uncached, struct log_disk *inner)
+void uncached_init(struct uncached *uncached, struct log_disk *inner)
 {
 	*uncached = (struct uncached){
 		.disk = {.open = uncached_open, .close = uncached_close, .read = uncached_read, .size = uncached_size},
-		.inner = inner,
-		.buffer = aligned_alloc(PAGE, BUFFER_SIZE)};
-	return uncached->buffer == NULL ? -ENOMEM : 0;
+		.inner = inner};
 }
 
 void uncached_finish(struct uncached *uncached)

@@ -94,6 +94,16 @@ const char *harm_find(size_t at, const char *text)
 	return "";
 }
 
+const char *harm_last_store(size_t at)
+{
+	static struct harm_files files;
+	size_t last = 0;
+	harm_list(at, &files);
+	for (size_t i = 0; i < files.count; i++)
+		last = strstr(files.paths[i], ".store") != NULL && strstr(files.paths[i], "/0") != NULL ? i : last;
+	return files.paths[last];
+}
+
 bool harm_flip(size_t at, const char *path, long position)
 {
 	struct memory_disk *memory = several_member(&several, at)->memory;

@@ -30,6 +30,8 @@ void harm_start_again(void);
 void harm_list(size_t at, struct harm_files *files);
 /* The first file whose path has the text. Valid until the next call. */
 const char *harm_find(size_t at, const char *text);
+/* The path of its last store. Valid until the next call. */
+const char *harm_last_store(size_t at);
 /* Flips a bit; a negative position counts from the end. False when the file has no such byte. */
 bool harm_flip(size_t at, const char *path, long position);
 /* How many things clog verify would find. */

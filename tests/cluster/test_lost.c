@@ -141,44 +141,111 @@ static void voters_that_have_all_lost_an_entry_elect_a_leader(void **state)
 	harm_expect_appends(several_lead(&several));
 }
 
-static void delete_last_store(size_t at)
+static void delete_file(size_t at, const char *path)
 {
 	struct log_disk *disk = memory_disk_door(several_member(&several, at)->memory);
-	struct harm_files files;
-	size_t last = 0;
-	harm_list(at, &files);
-	for (size_t i = 0; i < files.count; i++)
-		last = strstr(files.paths[i], ".store") != NULL && strstr(files.paths[i], "/0") != NULL ? i : last;
-	several_close(&several, at);
-	assert_int_equal(disk->remove(disk, files.paths[last]), 0);
-}
-
-static void a_lone_member_without_its_last_store_starts_only_when_told_to(void **state)
-{
-	char path[HARM_PATH_SIZE];
-	struct clog_error err;
-	harm_found(1, false);
-	(void)snprintf(path, sizeof path, "%s/log/checkpoint", harm_cluster(0)->data);
-	delete_last_store(0);
-	for (int i = 0; i < 2; i++) {
-		assert_int_equal(several_try_open(&several, 0, SEVERAL_NONE, &err), -EBADMSG);
-		assert_non_null(strstr(err.text, "put its last store back"));
-	}
-	struct log_disk *disk = memory_disk_door(several_member(&several, 0)->memory);
 	assert_int_equal(disk->remove(disk, path), 0);
-	several_open(&several, 0);
 }
 
+enum loss { LAST_STORE, AND_CHECKPOINT, SHORTENED, UNREADABLE, LOSSES };
+
+/* The member has just acknowledged a record, which its durable mark does not cover yet. */
+static void lose_end(size_t at, enum loss loss)
+{
+	static unsigned char bytes[LOG_SEGMENT_SIZE_MIN];
+	size_t size;
+	const char *last = harm_last_store(at);
+	if (loss != LAST_STORE)
+		delete_file(at, harm_find(at, "/checkpoint"));
+	(loss == LAST_STORE ? several_close : several_kill)(&several, at);
+	struct memory_disk *memory = several_member(&several, at)->memory;
+	const unsigned char *store = memory_disk_bytes(memory, last, &size);
+	const size_t position = (size_t)((const unsigned char *)memmem(store, size, "precious", 8) - store);
+	if (loss == SHORTENED)
+		memory_disk_put(memory, last, memcpy(bytes, store, position), position);
+	else if (loss == UNREADABLE)
+		assert_true(memory_disk_spoil(memory, last, position));
+	else
+		delete_file(at, last);
+}
+
+static void found_with_checkpoints(size_t count)
+{
+	harm_found(count, false);
+	several_pass(&several, SCRUB_DELAY_MS + 1000);
+}
+
+static void recover(void)
+{
+	struct cluster_recovery *recovery;
+	struct member *member = several_member(&several, 0);
+	assert_int_equal(cluster_recovery_open(&recovery, memory_disk_door(member->memory), MEMBER_DATA, NULL), 0);
+	assert_true(cluster_recovery_remains(recovery)->probation);
+	assert_int_equal(cluster_recovery_finish(recovery, member->host.time_ns, 7, NULL), 0);
+	cluster_recovery_close(recovery);
+}
+
+static void a_lone_member_without_its_end_starts_only_when_told_to(void **state)
+{
+	struct clog_error err;
+	for (enum loss loss = LAST_STORE; loss <= SHORTENED; loss++) {
+		found_with_checkpoints(1);
+		several_append(&several, 0, "precious");
+		lose_end(0, loss);
+		for (int i = 0; i < 2; i++) {
+			assert_int_equal(several_try_open(&several, 0, SEVERAL_NONE, &err), -EBADMSG);
+			assert_non_null(strstr(err.text, "put its last store back"));
+		}
+		recover();
+		several_open(&several, 0);
+		several_append(&several, 0, "next");
+		harm_start_again();
+	}
+}
+
+/* Only the leader and the member have the record. Without the leader, the other two must not go on. */
 static void among_others_it_is_on_probation_and_catches_up(void **state)
 {
+	for (enum loss loss = LAST_STORE; loss < LOSSES; loss++) {
+		found_with_checkpoints(3);
+		harm_note_records(1);
+		several_kill(&several, 2);
+		const uint64_t offset = several_append(&several, 0, "precious");
+		lose_end(1, loss);
+		several_kill(&several, 0);
+		several_open(&several, 1);
+		assert_true(harm_cluster(1)->vote.probation);
+		several_open(&several, 2);
+		several_pass(&several, SEVERAL_LONG_MS);
+		assert_false(cluster_leads(harm_cluster(1)) || cluster_leads(harm_cluster(2)));
+		several_open(&several, 0);
+		several_pass(&several, SEVERAL_LONG_MS);
+		several_agree(&several);
+		assert_int_equal(harm_count_lost(1), 0);
+		many_expect_text(1, 0, offset, "precious");
+		harm_restart(1);
+		assert_false(harm_cluster(1)->vote.probation);
+		harm_start_again();
+	}
+}
+
+static void a_member_that_has_lost_its_vote_and_its_log_is_not_the_one_that_it_was(void **state)
+{
+	struct harm_files files;
+	struct clog_error err;
 	harm_found(3, false);
-	harm_note_records(1);
-	delete_last_store(1);
-	several_open(&several, 1);
-	assert_true(harm_cluster(1)->vote.probation);
-	several_pass(&several, SEVERAL_LONG_MS);
-	several_agree(&several);
-	assert_int_equal(harm_count_lost(1), 0);
+	const uint64_t id = harm_cluster(1)->identity.id;
+	several_kill(&several, 0);
+	harm_list(1, &files);
+	several_kill(&several, 1);
+	for (size_t i = 0; i < files.count; i++)
+		if (strstr(files.paths[i], "/log/") != NULL || strstr(files.paths[i], "/vote") != NULL)
+			delete_file(1, files.paths[i]);
+	assert_int_equal(several_try_open(&several, 1, 2, &err), -EBADMSG);
+	assert_non_null(strstr(err.text, "vote: missing, but the member has run here before"));
+	delete_file(1, MEMBER_DATA "/stamps");
+	several_open_at(&several, 1, 2);
+	assert_int_not_equal(harm_cluster(1)->identity.id, id);
 }
 
 int main(void)
@@ -192,8 +259,9 @@ int main(void)
 		several_test(without_it_a_lone_member_says_that_it_refuses_appends),
 		several_test(a_member_without_the_state_at_its_base_starts_and_can_be_joined),
 		several_test(voters_that_have_all_lost_an_entry_elect_a_leader),
-		several_test(a_lone_member_without_its_last_store_starts_only_when_told_to),
+		several_test(a_lone_member_without_its_end_starts_only_when_told_to),
 		several_test(among_others_it_is_on_probation_and_catches_up),
+		several_test(a_member_that_has_lost_its_vote_and_its_log_is_not_the_one_that_it_was),
 	};
 	member_hush();
 	return cmocka_run_group_tests(tests, NULL, NULL);

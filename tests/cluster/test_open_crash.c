@@ -36,9 +36,12 @@ static void text_of(unsigned i, char text[static 400])
 	text[i % 3 == 0 ? 399 : 20] = '\0';
 }
 
+/* A member has promised nothing before it has a vote, and may still draw another id. */
 static uint64_t id_on(struct memory_disk *disk)
 {
 	struct identity identity;
+	if (memory_disk_bytes(disk, MEMBER_DATA "/vote", &(size_t){0}) == NULL)
+		return 0;
 	return identity_load(&identity, memory_disk_door(disk), MEMBER_DATA, NULL) == 0 ? identity.id : 0;
 }
 

@@ -12,6 +12,7 @@ struct faulty_disk {
 	int error;
 	enum faulty_way way;
 	bool fired;
+	bool read_failed; /* the last call was a read that answered -EIO */
 	enum faulty_call failed;
 	void (*lose)(struct log_disk *inner, int handle);
 };
@@ -36,6 +37,9 @@ static int strike(struct log_disk *door, enum faulty_call call)
 			rc = disk->error;
 		}
 	}
+	if (disk->read_failed && call == FAULTY_SIZE)
+		rc = -EIO;
+	disk->read_failed = call == FAULTY_READ && rc == -EIO;
 	pthread_mutex_unlock(&disk->mutex);
 	return rc;
 }

@@ -1,7 +1,10 @@
 /* faulty: a disk that fails at a chosen call.
  *
  * It passes everything on to another disk, counts the calls, and answers one of them with an error. A test that lets
- * the 1st, 2nd, 3rd... call fail until none fails any more has run every path of unwinding. */
+ * the 1st, 2nd, 3rd... call fail until none fails any more has run every path of unwinding.
+ *
+ * If a read answers -EIO, so does a call for a file's size that comes right after it: the disk has failed, and not just a page,
+ * which the log would take for damage. memory_disk_spoil makes such pages. */
 #ifndef CLOG_TESTS_DISK_FAULTY_H
 #define CLOG_TESTS_DISK_FAULTY_H
 

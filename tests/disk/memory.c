@@ -125,6 +125,8 @@ static ssize_t memory_read(struct log_disk *door, int handle, void *data, size_t
 		if (disk->resident_reads != UINT32_MAX)
 			disk->resident_reads--;
 	}
+	if (memory_file_unreadable(file, position, size))
+		return memory_end(disk, wait ? -EIO : -EAGAIN);
 	memcpy(data, file->data + position, size);
 	memory_end(disk, 0);
 	return (ssize_t)size;
@@ -165,6 +167,12 @@ static int memory_space(struct log_disk *door, const char *path, uint64_t *size)
 	return memory_end(disk, 0);
 }
 
+/* Whether a write that begins or ends at a position needs the rest of a page that cannot be read. */
+static bool splits_unreadable(const struct memory_file *file, uint64_t position)
+{
+	return position % MEMORY_PAGE_SIZE != 0 && memory_file_unreadable(file, position, 1);
+}
+
 static int memory_write(struct log_disk *door, int handle, const void *data, size_t size, uint64_t position)
 {
 	struct memory_handle *open;
@@ -176,6 +184,9 @@ static int memory_write(struct log_disk *door, int handle, const void *data, siz
 	if (position + size > had &&
 	    position + size - had > left_of(disk, disk->room < disk->capacity ? disk->room : disk->capacity))
 		return memory_end(disk, -ENOSPC);
+	if (splits_unreadable(disk->files[open->file], position) ||
+	    splits_unreadable(disk->files[open->file], position + size))
+		return memory_end(disk, -EIO);
 	memory_file_write(disk->files[open->file], data, size, position);
 	memory_times_written(disk, disk->files[open->file]);
 	return memory_end(disk, 0);

@@ -17,6 +17,7 @@
 #include "log/log.h"
 
 #define MEMORY_SECTOR_SIZE 512u
+#define MEMORY_PAGE_SIZE 4096u
 #define MEMORY_PATH_SIZE 256u /* bytes of the longest path, its NUL included */
 
 struct memory_disk;
@@ -117,6 +118,12 @@ unsigned memory_disk_handles_most(const struct memory_disk *disk);
 const unsigned char *memory_disk_bytes(const struct memory_disk *disk, const char *path, size_t *size);
 /* Changes bytes of a file in place, durably, as a failing medium does. They must be within the file. */
 void memory_disk_poke(struct memory_disk *disk, const char *path, size_t position, const void *data, size_t size);
+/* The page of MEMORY_PAGE_SIZE bytes at a position of a file cannot be read any more: reads of it, and writes of a part of it,
+ * fail with -EIO. A write of the whole page mends it, for good once that is synced; a crash before then leaves it unreadable.
+ * False if there is no such page, or if it waits for a sync. memory_disk_bytes still shows its old bytes. */
+bool memory_disk_spoil(struct memory_disk *disk, const char *path, size_t position);
+/* Whether that page is such a page. */
+bool memory_disk_spoiled(const struct memory_disk *disk, const char *path, size_t position);
 /* Gives a file these bytes and this size, durably; makes it when it is not there. */
 void memory_disk_put(struct memory_disk *disk, const char *path, const void *data, size_t size);
 

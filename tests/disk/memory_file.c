@@ -58,7 +58,24 @@ struct memory_file *memory_file_clone(const struct memory_file *file)
 	copy->durable_size = file->durable_size;
 	copy->stamps = file->stamps;
 	copy->link = file->link;
+	memcpy(copy->spoiled, file->spoiled, sizeof file->spoiled);
+	copy->spoiled_count = file->spoiled_count;
 	return copy;
+}
+
+/* Any write to a spoiled page is one of all its sectors. */
+static bool is_rewritten(const struct memory_file *file, size_t page)
+{
+	return page >= file->size || file->dirty[page / MEMORY_SECTOR_SIZE];
+}
+
+bool memory_file_unreadable(const struct memory_file *file, uint64_t position, size_t size)
+{
+	for (size_t i = 0; i < file->spoiled_count; i++)
+		if (file->spoiled[i] < position + size && position < file->spoiled[i] + MEMORY_PAGE_SIZE &&
+		    !is_rewritten(file, file->spoiled[i]))
+			return true;
+	return false;
 }
 
 void memory_file_write(struct memory_file *file, const void *data, size_t size, uint64_t position)
@@ -94,6 +111,9 @@ void memory_file_sync(struct memory_file *file)
 {
 	size_t sector;
 
+	for (size_t i = file->spoiled_count; i > 0; i--)
+		if (is_rewritten(file, file->spoiled[i - 1]))
+			file->spoiled[i - 1] = file->spoiled[--file->spoiled_count];
 	for (sector = 0; sector < file->sectors; sector++) {
 		if (!file->dirty[sector])
 			continue;

@@ -93,6 +93,28 @@ void memory_disk_poke(struct memory_disk *disk, const char *path, size_t positio
 	memcpy(file->durable + position, data, size);
 }
 
+bool memory_disk_spoil(struct memory_disk *disk, const char *path, size_t position)
+{
+	struct memory_file *file = memory_file_at(disk, path);
+	const size_t page = position - position % MEMORY_PAGE_SIZE;
+
+	if (file == NULL || position >= file->durable_size || file->spoiled_count == MEMORY_SPOILED_MAX)
+		return false;
+	for (size_t at = page; at < page + MEMORY_PAGE_SIZE && at < file->size; at += MEMORY_SECTOR_SIZE)
+		if (file->dirty[at / MEMORY_SECTOR_SIZE])
+			return false;
+	if (!memory_file_unreadable(file, position, 1))
+		file->spoiled[file->spoiled_count++] = page;
+	return true;
+}
+
+bool memory_disk_spoiled(const struct memory_disk *disk, const char *path, size_t position)
+{
+	const struct memory_file *file = memory_file_at(disk, path);
+
+	return file != NULL && memory_file_unreadable(file, position, 1);
+}
+
 void memory_disk_put(struct memory_disk *disk, const char *path, const void *data, size_t size)
 {
 	struct log_disk *door = memory_disk_door(disk);

@@ -6,11 +6,15 @@
 
 #include "tests/disk/memory.h"
 
+#define MEMORY_SPOILED_MAX 8u /* pages of one file */
+
 /* A file: what programs see, and what a crash leaves for sure. Both buffers have room for `sectors` sectors and are
  * zeros past their sizes. Where a sector is not dirty, the two are equal, unless a sync failed. */
 struct memory_file {
 	unsigned char *data, *durable;
 	bool *dirty;
+	size_t spoiled[MEMORY_SPOILED_MAX]; /* positions of pages that the medium cannot read */
+	size_t spoiled_count;
 	size_t size, durable_size;
 	size_t sectors;
 	int locked_by; /* a handle, -1 */
@@ -76,6 +80,8 @@ struct memory_file *memory_file_clone(const struct memory_file *file);
 void memory_file_write(struct memory_file *file, const void *data, size_t size, uint64_t position);
 void memory_file_resize(struct memory_file *file, size_t size);
 void memory_file_sync(struct memory_file *file);
+/* Whether a page with any of these bytes cannot be read, and was not written since. */
+bool memory_file_unreadable(const struct memory_file *file, uint64_t position, size_t size);
 size_t memory_file_dirty_sectors(const struct memory_file *file);
 /* What was not synced counts as if it had been, and was not. */
 void memory_file_fail_sync(struct memory_file *file);

@@ -295,7 +295,6 @@ static bool try_nth(const struct operation *operation, unsigned nth, int error, 
 	faulty_disk_fail(stage.faulty, FAULTY_ANY, nth, error, way);
 	int rc = operation->act(&stage, &err);
 	bool fired = faulty_disk_fired(stage.faulty);
-	enum faulty_call call = faulty_disk_failed_call(stage.faulty);
 	faulty_disk_fail(stage.faulty, FAULTY_ANY, 0, 0, FAULTY_ONCE);
 	assert_int_not_equal(rc, -EILSEQ);
 	if (rc != 0) {
@@ -305,8 +304,7 @@ static bool try_nth(const struct operation *operation, unsigned nth, int error, 
 	}
 	if (stage.log != NULL) {
 		bool waits = log_waits(stage.log, NULL) != 0;
-		bool final = operation->writes && fired && (call & (FAULTY_CHANGE | FAULTY_OPEN | FAULTY_SIZE)) &&
-		             !waits;
+		bool final = operation->writes && fired && !waits;
 		assert_true(!waits || error == -ENOSPC);
 		if (waits)
 			script_sync(stage.log);

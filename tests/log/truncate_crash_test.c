@@ -40,7 +40,7 @@ static struct log_disk *disk_of(struct stage *stage)
 static int open_log(struct log_disk *disk, struct log **log, struct clog_error *err)
 {
 	const struct log_options options = {.disk = disk, .path = "log", .segment_size = LOG_SEGMENT_SIZE_MIN};
-	return log_open(log, &options, err);
+	return script_open_after_crash(log, &options, err);
 }
 
 static int check(const struct model *model, struct log *log, uint64_t least, struct clog_error *err)

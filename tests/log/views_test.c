@@ -1,6 +1,8 @@
 /* Many logs in one, without damage. */
 #include <stdio.h>
 
+#include "log/bytes.h"
+#include "log/crc.h"
 #include "tests/log/fixture/many.h"
 #include "tests/log/fixture/script.h"
 
@@ -51,6 +53,15 @@ static void a_lost_index_is_rebuilt_with_the_same_bytes(void **state)
 	many_destroy(many);
 }
 
+/* A store as the first release reads it: without the four bytes of each mark that it ignores. */
+static void clear_ignored(unsigned char *store)
+{
+	for (unsigned char *slot = store + 512; slot < store + 512 + LOG_CELL_SIZE; slot += LOG_CELL_SLOT_SIZE) {
+		put_u32(slot + 16 + 44, 0);
+		put_u32(slot + LOG_CELL_SLOT_SIZE - 4, crc32c(slot, LOG_CELL_SLOT_SIZE - 4));
+	}
+}
+
 /* FNV-1a of a segment's file, without the zeros by which a store grows in advance; 0 if there is none. */
 static uint64_t hash_of(const struct many *many, unsigned entry, const char *suffix)
 {
@@ -58,13 +69,17 @@ static uint64_t hash_of(const struct many *many, unsigned entry, const char *suf
 	size_t size;
 	uint64_t hash = 0xcbf29ce484222325u;
 	snprintf(path, sizeof path, "log/%020u.%s", entry, suffix);
-	const unsigned char *bytes = memory_disk_bytes(many->memory, path, &size);
-	if (bytes == NULL)
+	const unsigned char *file = memory_disk_bytes(many->memory, path, &size);
+	if (file == NULL)
 		return 0;
+	unsigned char *bytes = memcpy(test_malloc(size), file, size);
+	if (strcmp(suffix, "store") == 0)
+		clear_ignored(bytes);
 	while (size > 0 && bytes[size - 1] == 0)
 		size--;
 	for (size_t i = 0; i < size; i++)
 		hash = (hash ^ bytes[i]) * 0x100000001b3u;
+	test_free(bytes);
 	return hash;
 }
 

@@ -86,6 +86,7 @@ static void a_broken_head_is_reported_if_nothing_else_has_its_base(void **state)
 	damage_flip(disk, second, 100);
 	opening_expect_whole();
 	assert_int_equal(door->remove(door, FIRST_INDEX), 0);
+	damage_flip(disk, FIRST_STORE, 4096 + 20);
 	opening_expect_refused(-EBADMSG, second);
 }
 
