@@ -19,7 +19,8 @@ HOST, HTTP_PORT, GRPC_PORT = "127.0.0.1", 8401, 8402
 LISTENERS = ("--kafka", f"{HOST}:{KAFKA_PORT}", "--http", f"{HOST}:{HTTP_PORT}", "--grpc", f"{HOST}:{GRPC_PORT}")
 LARGE = 1_000_000  # bytes of a record
 GREETING = http2.PREFACE + http2.frame(http2.SETTINGS) + http2.frame(http2.SETTINGS, http2.ACK)
-WEBSOCKET = "Upgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Key: " + "A" * 22 + "==\r\n"
+WEBSOCKET = ("Upgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\n"
+             f"Sec-WebSocket-Key: {'A' * 22}==\r\n")
 
 
 def large(offset: int) -> bytes:
@@ -42,7 +43,8 @@ def reading_requests() -> dict[int, list[bytes]]:
         KAFKA_PORT: [kafka_frame(fetch_request("log", [0]))],
         HTTP_PORT: [http_request("/v1/records/0"), http_request("/v1/records"), http_request("/v1/tail?from=0"),
                     http_request("/v1/tail?from=0", headers=WEBSOCKET)],
-        GRPC_PORT: [GREETING + http2.call(1, "/log.v1.Log/Consume"), GREETING + http2.call(1, "/log.v1.Log/ConsumeStream"),
+        GRPC_PORT: [GREETING + http2.call(1, "/log.v1.Log/Consume"),
+                    GREETING + http2.call(1, "/log.v1.Log/ConsumeStream"),
                     GREETING + http2.call(1, "/clog.v1.Clog/Read", b"\x08\x01")],
     }
 

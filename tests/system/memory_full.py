@@ -12,11 +12,11 @@ from kafka.protocol.group import JoinGroupRequest
 
 import cluster
 import http2
-from crowd import (GREETING, GRPC_PORT, HOST, HTTP_PORT, KAFKA_PORT, LARGE, LISTENERS, CrowdTest, http_request, kafka_frame,
-                   large, reading_requests, status_mib)
+from crowd import (GREETING, GRPC_PORT, HOST, HTTP_PORT, KAFKA_PORT, LARGE, LISTENERS, CrowdTest, http_request,
+                   kafka_frame, large, reading_requests, status_mib)
 from http_client import Door, client_context
 from kafka_raw import batch, produce_request, record
-from member import main, read, soak
+from member import main, soak
 from wait import until
 
 VALUES = pathlib.Path(__file__).parents[2] / "deploy/helm/values.yaml"
@@ -38,7 +38,8 @@ class Full(CrowdTest):
         super().setUp()
         folder = self.member.folder
         self.run_program([cluster.clog(), "cert", "init", folder + "/ca", "--cluster", "test"])
-        self.run_program([cluster.clog(), "cert", "member", folder + "/ca", "one", "--host", HOST, "--out", folder + "/one"])
+        self.run_program([cluster.clog(), "cert", "member", folder + "/ca", "one", "--host", HOST,
+                          "--out", folder + "/one"])
         self.run_program([cluster.clog(), "cert", "client", folder + "/ca", "alice", "--out", folder + "/alice"])
         self.tls = client_context(folder + "/alice")
         self.member.options = (*LISTENERS, "--tls", folder + "/one")
@@ -93,16 +94,15 @@ class Full(CrowdTest):
         self.disconnect()
         self.assert_same(Door(f"{HOST}:{HTTP_PORT}", self.tls, 60).get("/v1/records/7").body, large(7), "afterwards")
 
-    def append_and_read_at_once(self, kafka: list[socket.socket], grpc: list[socket.socket], http: list[socket.socket]) -> None:
+    def append_and_read_at_once(self, kafka: list[socket.socket], grpc: list[socket.socket],
+                                http: list[socket.socket]) -> None:
         """Overfills the queue of appends, and the budgets for requests and for answers that nobody reads."""
         requests, before = reading_requests(), self.next()
         produce = kafka_frame(produce_request("log", batch(record(bytes(LARGE)))))
-        path = self.member.folder + "/record"
-        pathlib.Path(path).write_bytes(large(0))
-        writers = [self.spawn(["dd", "of=mnt/append", "bs=1M", "iflag=fullblock", "oflag=append", "conv=notrunc", "status=none"],
-                              stdin=subprocess.PIPE) for _ in range(128)]
+        writers = [self.spawn(["dd", "of=mnt/append", "bs=1M", "iflag=fullblock", "oflag=append", "conv=notrunc",
+                               "status=none"], stdin=subprocess.PIPE) for _ in range(128)]
         for writer in writers:
-            writer.stdin.write(read(path))
+            writer.stdin.write(bytes(LARGE))
             writer.stdin.flush()
         with self.together():
             for writer in writers:
