@@ -78,6 +78,20 @@ size_t channel_backlog(const struct channel *channel)
 	return 0;
 }
 
+size_t channel_memory(const struct channel *channel, size_t more)
+{
+	return channel_backlog(channel);
+}
+
+uint64_t channel_sent(const struct channel *channel)
+{
+	return 0;
+}
+
+void channel_throttle(struct channel *channel, bool throttled)
+{
+}
+
 bool channel_busy(struct channel *channel)
 {
 	return false;

@@ -47,6 +47,8 @@ timeouts = {
   'noticed': 180,
   'seen_elsewhere': 120,
   'limits': 120,
+  'memory': 180,
+  'memory_full': 240,
   'own_name': 120,
   'undecided': 120,
   'copied_disk': 120,
@@ -113,7 +115,7 @@ timeouts = {
 }
 foreach name, timeout_s : timeouts
   test(name, python, args: ['-B', files(name + '.py'), clogd], depends: [clog, expired, client_drive, libclog, page_size],
-    suite: ['system'] + (name in ['dashboard', 'hostile_peers'] ? ['slow'] : []),
+    suite: ['system'] + (name in ['dashboard', 'hostile_peers', 'memory_full'] ? ['slow'] : []),
     timeout: 2 * timeout_s, priority: name == 'kill_under_load' ? 1 : 0) # the longest, so it begins early
 endforeach
 foreach name : ['first_use', 'mount_parts', 'odd_calls', 'undecided']

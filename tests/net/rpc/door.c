@@ -74,6 +74,25 @@ size_t channel_backlog(const struct channel *channel)
 	return channel->door->out_size;
 }
 
+size_t channel_memory(const struct channel *channel, size_t more)
+{
+	return channel_backlog(channel);
+}
+
+uint64_t channel_sent(const struct channel *channel)
+{
+	return 0;
+}
+
+void channel_throttle(struct channel *channel, bool throttled)
+{
+}
+
+enum channel_delivery channel_delivery(const struct channel *channel)
+{
+	return CHANNEL_PROMPT;
+}
+
 bool channel_busy(struct channel *channel)
 {
 	return channel->door->out_size >= channel->door->room;
