@@ -49,6 +49,8 @@ static void end_take(struct worker *worker, enum service_take_end how)
 	worker->node = NULL;
 	if (node == NULL)
 		return;
+	if (how == SERVICE_TAKE_FAILED && worker->take.state == SERVICE_TAKE_IN_HAND)
+		check_failed(worker);
 	service_take_end(node->service, &worker->take, how);
 	node_after(node);
 }
