@@ -189,7 +189,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		assert(i < 100);
 		turn(&member, kafka, 1000);
 	}
-	assert(kafka->request_size == 0);
+	assert(kafka->service->budgets[SERVICE_REQUESTS].size == 0);
 	uv_run(&loop, UV_RUN_DEFAULT);
 	assert(stopped);
 	member_finish(&member);
