@@ -166,7 +166,8 @@ static void propose_barrier(struct cluster *cluster)
 {
 	struct log_tail tail;
 	log_tail(cluster->log, &tail);
-	if (tail.term != cluster->term && !cluster_alone(cluster) && !MUTANT(NO_BARRIER)) {
+	if ((cluster_alone(cluster) ? groups_rosters_need_mark(cluster) : tail.term != cluster->term) &&
+	    !MUTANT(NO_BARRIER)) {
 		int rc = entries_propose(cluster, LOG_BARRIER, NULL, 0);
 		/* Without room for a barrier there is none for anything else. */
 		if (rc == -ENOMEM || rc == -ENOTRECOVERABLE)

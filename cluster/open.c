@@ -27,6 +27,7 @@ static const struct service_ops service_ops = {.append = append_op,
                                                .log_named = served_named_op,
                                                .reader = served_reader_op,
                                                .reader_from = served_reader_from_op,
+                                               .roster = groups_rosters_op,
                                                .take = take_op,
                                                .take_ok = take_ok_op,
                                                .take_working = take_working_op,
@@ -294,6 +295,7 @@ static int open_machine(struct cluster *cluster, struct clog_error *err)
 	if (rc == 0) {
 		force_end(cluster);
 		force_look(cluster);
+		groups_rosters_open(cluster);
 	}
 	if (rc == 0 && tail.entry > 0 && cluster->machine.members.count == 0)
 		rc = clog_error_set(err, -EBADMSG, "%s/log: corrupt: it has no configuration", cluster->data);
@@ -398,6 +400,7 @@ int open_create(struct cluster **cluster, const struct cluster_options *options,
 	made->election_ms = options->election_ms == 0 ? CLUSTER_ELECTION_MS : options->election_ms;
 	made->deadline_ms = options->deadline_ms == 0 ? CLUSTER_DEADLINE_MS : options->deadline_ms;
 	reclaim_init(made, options->segment_size);
+	groups_rosters_init(made, options->groups);
 	append_init(made);
 	queues_init(made);
 	*cluster = made;

@@ -23,7 +23,7 @@ foreach place, more : {'several_allocation': [test_allocation_dep], 'members/joi
     'data/recover': [],
     'members/bootstrap': [],
     'logs/logs': [], 'damage': [], 'unreadable': [], 'lost': [], 'retention/reclaim': [], 'retention/space': [], 'retention/drain': [], 'logs/readers': [],
-    'logs/undecided': [], 'logs/attributes': [], 'queue/takes': [], 'queue/attempts': [], 'queue/reclaims': []}
+    'logs/rosters': [], 'logs/undecided': [], 'logs/attributes': [], 'queue/takes': [], 'queue/attempts': [], 'queue/reclaims': []}
   name = paths.name(place)
   test('cluster_' + name, executable('cluster_test_' + name, paths.parent(place) / 'test_' + name + '.c', '../log/fixture/folder.c', include_directories: root,
     link_with: several_lib, dependencies: [cluster_host_dep] + more),

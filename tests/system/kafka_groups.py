@@ -276,10 +276,10 @@ class Alone(MemberTest, Steps):
         old.join()
         self.member.hand_over()
         until(self.member.leads)
-        new = Group(self, "other")
+        new = Group(self, "third")
         new.join()
         self.assertNotEqual(new.member, old.member)
-        until(lambda: consumer.poll(0.01) is None and Group(self).described()[2] == "Stable", 60, "it has joined again")
+        self.assertEqual([Group(self, name).described()[2] for name in ("g", "other")], ["Stable"] * 2)
         self.fill_topic(2, 1)
         self.assertEqual(self.consume(consumer, 2), [b"0.0\n", b"1.0\n"])
 
@@ -307,7 +307,7 @@ class Three(ClusterTest, Steps):
     def host(self, number):
         return f"{self.net}.{number}"
 
-    def test_an_election_makes_groups_rejoin_at_their_offsets(self):
+    def test_groups_go_on_at_their_offsets_after_an_election(self):
         self.fill_topic(2)
         leader = self.leading()
         hosts = [self.host(number) for number in (1, 2, 3)]
@@ -324,7 +324,7 @@ class Three(ClusterTest, Steps):
         until(lambda: self.leading() is self.member, 30, "the other member leads")
         self.assertEqual([old.heartbeat(), *old.commit(1)], [NOT_COORDINATOR] * 2)
         other.member, other.generation = old.member, old.generation
-        self.assertEqual([other.heartbeat(), *other.commit(1)], [UNKNOWN_MEMBER] * 2)
+        self.assertEqual([other.heartbeat(), *other.commit(1)], [0, 0])
         self.member.kill()
         self.member = self.leading()
         watcher = Group(self, "g", hosts[self.members.index(self.member)])
@@ -333,7 +333,7 @@ class Three(ClusterTest, Steps):
             one = consumer.poll(0.01)
             self.assertTrue(one is None or one.error(), "a committed record came again")
             return watcher.described()[2] == "Stable"
-        until(rejoined, 60, "it has joined again")
+        until(rejoined, 60, "the next leader has the group")
         self.fill_topic(2, 1)
         self.assertEqual(self.consume(consumer, 2), [b"0.0\n", b"1.0\n"])
         consumer.commit(asynchronous=False)

@@ -8,7 +8,9 @@ timeouts = {
   'many_writers': 120,
   'many_logs': 120,
   'long_names': 120,
+  'kafka_failover': 300,
   'kafka_groups': 180,
+  'kafka_rosters': 180,
   'lines': 120,
   'mount_busy': 120,
   'mount_parts': 120,
@@ -115,7 +117,7 @@ timeouts = {
 }
 foreach name, timeout_s : timeouts
   test(name, python, args: ['-B', files(name + '.py'), clogd], depends: [clog, expired, client_drive, libclog, page_size],
-    suite: ['system'] + (name in ['dashboard', 'hostile_peers', 'memory_full'] ? ['slow'] : []),
+    suite: ['system'] + (name in ['kafka_failover', 'dashboard', 'hostile_peers', 'memory_full'] ? ['slow'] : []),
     timeout: 2 * timeout_s, priority: name == 'kill_under_load' ? 1 : 0) # the longest, so it begins early
 endforeach
 foreach name : ['first_use', 'mount_parts', 'odd_calls', 'undecided']
