@@ -152,7 +152,7 @@ struct request {
 	int32_t correlation;
 	bool proceeded, answered, waiting, failed, denied;
 	request_cb then;
-	uint64_t deadline_ms, unconfirmed;
+	uint64_t deadline_ms;
 	struct service_refresh refresh;
 	uint32_t size;
 	unsigned char bytes[];

@@ -252,17 +252,12 @@ const char *request_reason(struct request *request)
 static void on_refreshed(void *arg)
 {
 	struct request *request = arg;
-	struct service_state state;
-	service_state(request->kafka->service, &state);
-	request->confirmed = state.unconfirmed == request->unconfirmed;
+	request->confirmed = request->refresh.freshness == SERVICE_CONFIRMED;
 	request->then(request);
 }
 
 void request_confirm(struct request *request, request_cb then)
 {
-	struct service_state state;
-	service_state(request->kafka->service, &state);
-	request->unconfirmed = state.unconfirmed;
 	request->then = then;
 	if (service_refresh(request->kafka->service, &request->refresh, SERVICE_LOG_LIST, on_refreshed, request) ==
 	    SERVICE_DONE)

@@ -116,7 +116,8 @@ void call_closed(struct call *call)
 		(uint8_t *)(text_name), (uint8_t *)(text_value), sizeof(text_name) - 1, sizeof(text_value) - 1,        \
 			NGHTTP2_NV_FLAG_NO_COPY_NAME | NGHTTP2_NV_FLAG_NO_COPY_VALUE                                   \
 	}
-#define FIELDS_MAX 7
+#define UNCONFIRMED LITERAL("clog-unconfirmed", "true")
+#define FIELDS_MAX 8
 #define DATA_SIZE_MAX ((16u << 10) - 9) /* bytes with which a frame fills one record of TLS, and needs no second one */
 
 /* Submits the status, as trailers or, when there was nothing before it, as all there is. */
@@ -125,7 +126,7 @@ static void submit_status(struct call *call)
 	char code[12], message[3 * RPC_MESSAGE_SIZE];
 	nghttp2_nv fields[FIELDS_MAX];
 	size_t count = 0;
-	if (call->answered && call->status == STATUS_OK) {
+	if (call->answered && call->status == STATUS_OK && !call->unconfirmed) {
 		static const nghttp2_nv ok = LITERAL("grpc-status", "0");
 		connection_check(call->connection,
 		                 nghttp2_submit_trailer(call->connection->session, call->stream, &ok, 1));
@@ -144,6 +145,8 @@ static void submit_status(struct call *call)
 		fields[count++] = (nghttp2_nv)NV("clog-outcome", call->outcome);
 	if (call->error != 0)
 		fields[count++] = (nghttp2_nv)NV("clog-errno", strerrorname_np(-call->error));
+	if (call->unconfirmed)
+		fields[count++] = (nghttp2_nv)UNCONFIRMED;
 	if (call->accept_encoding != NULL && !call->answered)
 		fields[count++] = (nghttp2_nv)NV("grpc-accept-encoding", call->accept_encoding);
 	nghttp2_session *session = call->connection->session;
@@ -186,7 +189,8 @@ ssize_t call_send(nghttp2_session *session, int32_t stream, uint8_t *data, size_
 /* Something has been added to what is to be sent: data, or the status. */
 static void push(struct call *call)
 {
-	static const nghttp2_nv fields[] = {LITERAL(":status", "200"), LITERAL("content-type", "application/grpc")};
+	static const nghttp2_nv fields[] = {LITERAL(":status", "200"), LITERAL("content-type", "application/grpc"),
+	                                    UNCONFIRMED};
 	const nghttp2_data_provider provider = {.source.ptr = call, .read_callback = call_send};
 	nghttp2_session *session = call->connection->session;
 	if (!call->answered && call->done && call->output_end == call->output_begin) {
@@ -195,7 +199,8 @@ static void push(struct call *call)
 		call->answered = true;
 		connection_check(call->connection,
 		                 nghttp2_submit_response(session, call->stream, fields,
-		                                         sizeof fields / sizeof fields[0], &provider));
+		                                         sizeof fields / sizeof fields[0] - !call->unconfirmed,
+		                                         &provider));
 	} else if (call->deferred) {
 		call->deferred = false;
 		connection_check(call->connection, nghttp2_session_resume_data(session, call->stream));

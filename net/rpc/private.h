@@ -271,6 +271,7 @@ struct call {
 	bool answered;     /* the response's headers are submitted */
 	bool done;         /* with the status, and nothing is added to it */
 	bool deferred;     /* nothing was there to be sent */
+	bool unconfirmed;  /* no leader has confirmed the answer */
 	bool wants_room;   /* call_room said no */
 	enum status status;
 	int error;                      /* negative errno that the status stands for; 0: none */

@@ -113,6 +113,8 @@ static bool take(struct call *call, int status)
 	if (call->done)
 		return false;
 	const bool kept = call_may_keep(call);
+	const struct read *read = call->state;
+	call->unconfirmed = read->read.refresh.freshness != SERVICE_CONFIRMED;
 	if (status != 0)
 		call_fail(call, status);
 	else if (kept)

@@ -26,6 +26,7 @@ static void give(struct call *call, uint64_t entry)
 	response.settings = places;
 	response.n_settings = count < SERVICE_SETTINGS_MAX ? count : SERVICE_SETTINGS_MAX;
 	response.settings_entry = entry;
+	call->unconfirmed = true;
 	call_reply(call, &response.base);
 	call_finish(call, STATUS_OK, NULL);
 }

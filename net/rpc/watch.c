@@ -218,6 +218,7 @@ void watch_tell(struct rpc *rpc, bool table_only)
 
 static int begin(struct call *call)
 {
+	call->unconfirmed = true;
 	call->state = calloc(1, sizeof(struct watch));
 	return call->state == NULL ? -ENOMEM : 0;
 }

@@ -13,6 +13,7 @@ import re
 import signal
 import subprocess
 
+import grpc
 from kafka.protocol.metadata import MetadataRequest
 
 import member
@@ -20,12 +21,13 @@ from cluster import ClusterTest, clog
 from http_client import Door, Events
 from kafka_raw import PORT as KAFKA_PORT, Raw
 from member import read
-from stubs import Client, clog_pb2
+from stubs import Client, clog_pb2, log_pb2
 from wait import until
 
 STAT, STREAM, RANGE, SEEK = 0, 2, 3, 6
 ASKING = ("/v1/records/1", "/v1/records", "/v1/records?from=2", "/v1/records?since=1h", "/v1/retention", "/v1/logs",
           "/v1/logs/log", "/v1/logs/log/records", "/v1/logs/log/records/1", "/v1/acl", "/v1/tokens")
+MARK = ("clog-unconfirmed", "true")
 OWN_VIEW = ("/v1/status", "/v1/members", "/metrics")
 
 
@@ -155,6 +157,22 @@ class SeenElsewhere(ClusterTest):
             with concurrent.futures.ThreadPoolExecutor(len(paths)) as pool:
                 self.assertEqual(list(pool.map(read, map(one.path, paths))), [b"x\n"] * len(paths), number)
 
+    def grpc_marks(self, one):
+        """The status of some calls, and whether each says that no leader has confirmed it."""
+        def outcome(method, request):
+            try:
+                call = method.with_call(request, timeout=30)[1]
+            except grpc.RpcError as error:
+                call = error
+            return call.code().name, MARK in call.trailing_metadata()
+        with contextlib.closing(Client(self.host(one) + ":8400")) as client:
+            reads = {"here": {"offset": 0}, "missing": {"offset": 1}, "stream": {"kind": STREAM, "position": 2, "size": 9},
+                     "seek": {"kind": SEEK, "time_ns": 1 << 62}}
+            marks = {name: outcome(client.clog.ReadFrom, clog_pb2.ReadRequest(**asked)) for name, asked in reads.items()}
+            self.assertEqual(outcome(client.log.GetServers, log_pb2.GetServersRequest()), ("OK", True))
+            self.assertIn(MARK, client.clog.Watch(clog_pb2.WatchRequest(), timeout=30).initial_metadata())
+            return marks
+
     def marked(self, one):
         """The requests whose answers say that no leader has confirmed them."""
         door, marks = Door(self.host(one) + ":7480"), set()
@@ -172,10 +190,13 @@ class SeenElsewhere(ClusterTest):
         self.append()
         left = self.leading()
         until(lambda: self.marked(left) == set(OWN_VIEW), 30, "the leader confirms all that asks it")
+        codes = {"here": "OK", "missing": "OUT_OF_RANGE", "stream": "OK", "seek": "OK"}
+        until(lambda: self.grpc_marks(left) == {name: (code, False) for name, code in codes.items()}, 30, "likewise")
         for one in self.members:
             if one is not left:
                 one.kill()
         self.assertEqual(self.marked(left), {*ASKING, *OWN_VIEW, "book", "tail"})
+        self.assertEqual(self.grpc_marks(left), {name: (code, name != "here") for name, code in codes.items()})
 
     def test_a_member_that_has_nothing_yet_refuses_to_deny(self):
         self.append()
@@ -191,6 +212,7 @@ class SeenElsewhere(ClusterTest):
         for path in "/v1/records/0", "/v1/records?from=1":
             answer = Door(self.host(new) + ":7480").get(path)
             self.assertEqual((answer.status, answer.headers["Clog-Unconfirmed"]), (503, "true"), path)
+        self.assertEqual(self.grpc_marks(new)["missing"], ("UNAVAILABLE", True))
         # A consumer that subscribes by a pattern would take an empty list for the truth.
         with contextlib.closing(Raw(self.host(new))) as raw:
             raw.send(MetadataRequest[1](None))
