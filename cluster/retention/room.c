@@ -53,7 +53,7 @@ static bool majority_has(const struct cluster *cluster, enum log_headroom needed
 
 bool room_is_scarce(const struct cluster *cluster)
 {
-	return room_is_short(cluster) && (MUTANT(FULL_CRAWLS) || !majority_has(cluster, LOG_HEADROOM_COMMANDS, 0));
+	return room_is_short(cluster) && !majority_has(cluster, LOG_HEADROOM_COMMANDS, 0);
 }
 
 bool room_is_far_ahead(const struct cluster *cluster)
