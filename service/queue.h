@@ -77,7 +77,7 @@ void service_take_working(struct service *service, struct service_take *take);
 enum service_take_end {
 	SERVICE_TAKE_FAILED, /* a failed attempt */
 	SERVICE_TAKE_UNSEEN, /* no worker has seen it: it comes again at once, under the same attempt */
-	SERVICE_TAKE_STAY,   /* it stays with the token until the lease runs out, after 3 s; then as EXPIRED */
+	SERVICE_TAKE_STAY,   /* it stays with the token until the lease runs out, after 3 s; then as UNSEEN */
 	/* At a member only. These presume that the worker has failed. They count no attempt if the member has lost touch with its
 	 * leader meanwhile, because the worker may have tried to go on elsewhere. */
 	SERVICE_TAKE_EXPIRED,  /* its time has run out */

@@ -442,7 +442,7 @@ static void expire(struct cluster *cluster, struct taking *taking, uint64_t now_
 		watch_worker(cluster, taking, age_ms, step_ms);
 	} else if (kind == NOTE_STAYS) {
 		if (age_ms >= (uint64_t)LEASE_AT_LEADER * cluster->election_ms)
-			change(cluster, taking, NOTE_FAILED);
+			change(cluster, taking, taking->end == SERVICE_TAKE_VANISHED ? NOTE_FAILED : NOTE_UNSEEN);
 	} else if (age_ms >= cluster->deadline_ms) {
 		/* The leader may still count on it. */
 		takes->epoch = taking->told ? 0 : takes->epoch;

@@ -23,7 +23,7 @@ static bool is_shown(const struct take_job *job)
 	return job_kept(&job->job)->flags & JOB_SHOWN;
 }
 
-/* An attempt has failed only if the handler could read its record, and closed the file. */
+/* No attempt has failed if the record could not be read, or the mount ends under its handler. */
 static enum service_take_end outcome(const struct take_job *job)
 {
 	const struct fs *fs = job->job.handle.fs;
@@ -32,7 +32,7 @@ static enum service_take_end outcome(const struct take_job *job)
 		return SERVICE_TAKE_UNSEEN;
 	if ((fs->leaving && !closed) || job->take.delayed)
 		return SERVICE_TAKE_STAY;
-	return closed && (fs->leaving || !fs->draining) ? SERVICE_TAKE_FAILED : SERVICE_TAKE_UNSEEN;
+	return !fs->leaving && (fs->draining || fs->closing) ? SERVICE_TAKE_UNSEEN : SERVICE_TAKE_FAILED;
 }
 
 static void end(struct job *any)

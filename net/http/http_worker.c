@@ -13,8 +13,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <openssl/rand.h>
-
 #define TAKE_MARK (UINT64_C(1) << 63) /* in a receipt's grant, beside the attempt: no hold has such a grant */
 
 struct http_worker {
@@ -83,7 +81,6 @@ static void deliver(struct http_request *request)
 		return;
 	int rc = service_cursor_peek(&request->cursor, 1);
 	request->pending = rc == SERVICE_PENDING;
-	worker->take.delayed = rc != SERVICE_DONE;
 	if (rc == SERVICE_DONE)
 		rc = send_record(request, &worker->take);
 	else if (rc == SERVICE_CURSOR_NO_ROOM)
@@ -138,9 +135,12 @@ static int create(struct http_request *request, const struct service_reader *rea
 	                            .token = target->receipt.token,
 	                            .at_once = target->wait_s == 0,
 	                            .offset = target->receipt.offset,
-	                            .attempt = (uint32_t)target->receipt.grant};
-	if (take.token == 0 && RAND_bytes((unsigned char *)&take.token, sizeof take.token) != 1)
-		return -EAGAIN;
+	                            .attempt = (uint32_t)target->receipt.grant,
+	                            .delayed = true};
+	if (take.token == 0)
+		take.token = service_token(http->service, reader->id);
+	else
+		take.proof = service_token_proof(http->service, reader->id, take.token);
 	struct http_worker *worker = malloc(sizeof *worker);
 	if (worker == NULL)
 		return -ENOMEM;
@@ -190,6 +190,7 @@ void http_worker_detach(struct http_request *request)
 	worker->request = NULL;
 	request->worker = NULL;
 	worker->until_ms = uv_now(request->http->loop) + worker->lease_ms;
+	worker->take.delayed = false;
 	if (worker->route == HTTP_READER_TAKE && (!request->answered || request->out_sent < request->out_size))
 		destroy(worker, SERVICE_TAKE_UNSEEN);
 }
@@ -205,7 +206,7 @@ static void look(struct http_worker *worker)
 	else if (waits && due && !take->at_once)
 		answer(destroy(worker, SERVICE_TAKE_UNSEEN), -ENODATA);
 	else if (leased && (due || !gate_has(&worker->caller, AUTH_CONSUME, worker->log)))
-		destroy(worker, SERVICE_TAKE_FAILED);
+		destroy(worker, SERVICE_TAKE_EXPIRED);
 }
 
 void http_worker_look(struct http *http)

@@ -1,5 +1,6 @@
 /* work: Work of log.v1.Log, which is service_take. One call has any number of takes from one reader, as long as its client answers
- * HTTP/2 pings. When a call breaks, its records stay with their receipts for the rest of the lease, so that another call can go on. */
+ * HTTP/2 pings. When a call breaks, its records stay with their receipts for the rest of the lease, so that another call can go on.
+ * If none does, they count as failed only if the client was the cause. */
 #include "net/rpc/private.h"
 
 #include "base/chain/chain.h"
@@ -30,13 +31,17 @@ struct job {
 
 struct work {
 	uint32_t reader; /* 0 before the first message */
+	uint32_t origin; /* of its receipts */
+	enum service_proof proof; /* of a receipt without that, by what the call names */
 	struct job *jobs, *unsent, **unsent_last;
 	uint32_t count, unsent_count;
 	struct service_cursor cursor;
 	struct service_worker worker;
 	uint64_t token;  /* the last one that was made up here */
 	uint64_t led_ms; /* when the member last had a leader */
-	bool refusals, encoded, draining;
+	bool refusals, encoded, relays, draining;
+	bool slow; /* its link is */
+	bool hung; /* the client's machine has a ping, and the client does not answer it */
 };
 
 /* ---- Jobs ---- */
@@ -88,6 +93,7 @@ static void reply(struct call *call, const struct service_take *take, Log__V1__W
 	receipt.token = take->token;
 	receipt.offset = take->offset;
 	receipt.attempt = take->attempt;
+	receipt.origin = ((const struct work *)call->state)->origin;
 	response.receipt = &receipt;
 	call_reply(call, &response.base);
 }
@@ -135,7 +141,7 @@ static void send_record(struct job *job)
 	response.entry = found.entry;
 	leave_unsent(job);
 	job->seen = true;
-	job->take.delayed = false;
+	job->take.delayed = work->slow;
 	reply(job->call, &job->take, response);
 }
 
@@ -264,6 +270,7 @@ static void begin_job(struct call *call, const struct service_take *take, Log__V
 	*job = (struct job){.take = *take, .call = call, .seen = take->attempt != 0, .action = action};
 	job->take.reader = work->reader;
 	job->take.worker = work->worker;
+	job->take.delayed = !job->seen || work->slow;
 	const int rc = tsearch(job, &call->rpc->job_tree, compare) == NULL
 	                       ? -ENOMEM
 	                       : service_take(call->rpc->service, &job->take, on_take, job);
@@ -281,12 +288,17 @@ static void begin_job(struct call *call, const struct service_take *take, Log__V
 
 static void settle(struct call *call, Log__V1__WorkRequest__ActionCase action, const Log__V1__Receipt *receipt)
 {
-	const struct service_take take = {
-		.token = receipt->token, .offset = receipt->offset, .attempt = receipt->attempt};
+	const struct work *work = call->state;
+	const struct service_take take = {.token = receipt->token,
+	                                  .offset = receipt->offset,
+	                                  .attempt = receipt->attempt,
+	                                  .proof = receipt->origin != 0 ? SERVICE_PROOF_FULL : work->proof};
 	struct job *job = find(call, take.token);
 	const bool own = job != NULL && job->call == call;
 	if (take.token == 0 || (take.attempt == 0 && action != ACTION(UNSEEN)))
 		call_refuse(call, -EINVAL, "a receipt needs a token and an attempt: send it as it came");
+	else if (receipt->origin != 0 && receipt->origin != work->origin)
+		report_end(call, &take, -ECANCELED);
 	else if (take.attempt == 0 && own)
 		act(job, action);
 	else if (own && job->seen && job->take.offset == take.offset && job->take.attempt == take.attempt)
@@ -325,6 +337,11 @@ static bool start(struct call *call, const Log__V1__WorkRequest *request)
 		return false;
 	}
 	work->reader = reader.id;
+	work->origin = service_origin(call->rpc->service, reader.id);
+	work->proof = request->reader_id == 0      ? SERVICE_PROOF_NONE
+	              : call->request.cluster == 0 ? SERVICE_PROOF_READER
+	                                           : SERVICE_PROOF_FULL;
+	work->relays = request->relays;
 	work->refusals = request->refusals;
 	work->encoded = request->encoded;
 	work->led_ms = rpc_now(call->rpc);
@@ -365,6 +382,14 @@ static bool message(struct call *call, const void *data, size_t size)
 
 /* ---- The method ---- */
 
+/* The time that a record or its answer spends on a slow link is not the worker's. */
+static void note_slow(struct work *work, bool slow)
+{
+	for (struct job *job = work->jobs; job != NULL && slow != work->slow; job = job->next)
+		job->take.delayed = slow || !job->seen;
+	work->slow = slow;
+}
+
 void work_tick(struct rpc *rpc, uint64_t now_ms)
 {
 	struct service_state state;
@@ -376,7 +401,10 @@ void work_tick(struct rpc *rpc, uint64_t now_ms)
 		next = call->waiting_next;
 		if (state.leader != 0)
 			work->led_ms = now_ms;
-		if (connection_silent(call->connection, now_ms))
+		note_slow(work, connection_slow(call->connection, now_ms));
+		const bool silent = connection_silent(call->connection, now_ms);
+		work->hung = silent && channel_delivery(call->connection->channel) == CHANNEL_PROMPT;
+		if (silent)
 			call_refuse(call, -EHOSTUNREACH, "the client did not answer a ping: call again");
 		else if (now_ms >= work->led_ms + RPC_UNHELD_MS)
 			call_refuse(call, -EHOSTUNREACH, "this member has no leader: call again");
@@ -408,7 +436,7 @@ static void ended(struct call *call)
 	for (struct job *job = work->jobs, *next; job != NULL; job = next) {
 		next = job->next;
 		if (job->take.state != SERVICE_TAKE_CONFIRMING && job->action == ACTION(_NOT_SET))
-			end(job, SERVICE_TAKE_FAILED);
+			end(job, work->relays ? SERVICE_TAKE_UNSEEN : SERVICE_TAKE_FAILED);
 	}
 	conclude(call);
 }
@@ -423,9 +451,14 @@ static void drain(struct call *call)
 static void stop(struct call *call)
 {
 	struct work *work = call->state;
-	for (struct job *job = work != NULL ? work->jobs : NULL, *next; job != NULL; job = next) {
+	if (work == NULL)
+		return;
+	/* Without an error, the client has cancelled the call or closed the connection. */
+	const bool vanished = (call->error == 0 || call->error == -EACCES || work->hung) && !work->relays &&
+	                      !rpc_stopping(call->rpc);
+	for (struct job *job = work->jobs, *next; job != NULL; job = next) {
 		next = job->next;
-		end(job, SERVICE_TAKE_STAY);
+		end(job, vanished ? SERVICE_TAKE_VANISHED : SERVICE_TAKE_STAY);
 	}
 	if (work != NULL)
 		work->cursor.share = NULL; /* a fetch may outlive the connection */

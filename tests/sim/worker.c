@@ -43,7 +43,7 @@ static void end(struct worker *worker, enum service_take_end how)
 	worker->node = NULL;
 	if (node == NULL)
 		return;
-	if ((how != SERVICE_TAKE_UNSEEN) && worker->take.state == SERVICE_TAKE_IN_HAND)
+	if ((how == SERVICE_TAKE_FAILED || how == SERVICE_TAKE_VANISHED) && worker->take.state == SERVICE_TAKE_IN_HAND)
 		check_failed(worker);
 	service_take_end(node->service, &worker->take, how);
 	node_after(node);

@@ -80,6 +80,8 @@ timeouts = {
   'cluster_admin': 180,
   'dashboard': 120,
   'recovery': 120,
+  'receipts': 120,
+  'slow_links': 180,
   'backup': 180,
   'backup_logs': 180,
   'backup_gaps': 180,
@@ -117,7 +119,7 @@ timeouts = {
 }
 foreach name, timeout_s : timeouts
   test(name, python, args: ['-B', files(name + '.py'), clogd], depends: [clog, expired, client_drive, libclog, page_size],
-    suite: ['system'] + (name in ['kafka_failover', 'dashboard', 'hostile_peers', 'memory_full'] ? ['slow'] : []),
+    suite: ['system'] + (name in ['kafka_failover', 'dashboard', 'hostile_peers', 'slow_links', 'memory_full'] ? ['slow'] : []),
     timeout: 2 * timeout_s, priority: name == 'kill_under_load' ? 1 : 0) # the longest, so it begins early
 endforeach
 foreach name : ['first_use', 'mount_parts', 'odd_calls', 'undecided']

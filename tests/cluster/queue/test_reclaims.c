@@ -111,7 +111,7 @@ static void a_take_goes_on_at_another_member_under_its_token(void **state)
 	assert_int_equal(jobs_outcome(jobs_start(2, (struct service_take){.offset = 0, .attempt = 1})), -ECANCELED);
 	assert_int_equal(jobs_outcome(jobs_start(2, (struct service_take){.offset = 1, .attempt = 1})), -ECANCELED);
 	jobs_end(1, third, SERVICE_TAKE_STAY);
-	jobs_expect(rival, 0, 2);
+	jobs_expect(rival, 0, 1);
 	assert_int_equal(jobs_outcome(resume(1, third)), -ECANCELED);
 }
 

@@ -34,7 +34,7 @@ struct door {
 	size_t take_count;
 	uint64_t taken;
 	int take_failure;                   /* the status that takes end with instead */
-	size_t ends[SERVICE_TAKE_STAY + 1]; /* of takes that had a record in hand */
+	size_t ends[SERVICE_TAKE_VANISHED + 1]; /* of takes that had a record in hand */
 	uint64_t leader;
 	uint32_t full;            /* so many appends are answered -EAGAIN */
 	int failure;              /* the status that appends are answered with */

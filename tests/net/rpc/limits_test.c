@@ -338,7 +338,7 @@ static void a_silent_worker_keeps_only_the_records_that_were_sent(void **state)
 	work_tick(&door->rpc, rpc_now(&door->rpc) + RPC_PING_MS + RPC_PONG_MS - 1);
 	assert_int_equal(door->take_count, 10);
 	work_tick(&door->rpc, rpc_now(&door->rpc) + RPC_PING_MS + RPC_PONG_MS);
-	assert_int_equal(door->ends[SERVICE_TAKE_STAY], 1);
+	assert_int_equal(door->ends[SERVICE_TAKE_VANISHED], 1);
 	assert_int_equal(door->ends[SERVICE_TAKE_UNSEEN], 9);
 	client_exchange(client);
 	assert_string_equal(client->calls[stream].status, "14");
