@@ -226,9 +226,10 @@ void service_budget_look(struct service *service, enum service_budget_kind kind,
 		budget->demanded = budget->demanded || share->wait == SHARE_DRAINING;
 	}
 	give_turns(budget, NULL);
-	if (!TAILQ_EMPTY(&budget->queue) && budget->clock_ms - budget->turn_ms >= SERVICE_JAM_MS)
-		evict(budget, SERVICE_JAM_MS, budget->size_max - MIN(budget->queue_size, budget->size_max), NULL);
+	if (!TAILQ_EMPTY(&budget->queue))
+		evict(budget, budget->clock_ms - budget->turn_ms >= SERVICE_JAM_MS ? SERVICE_JAM_MS : SERVICE_STALL_MS,
+		      budget->size_max - MIN(budget->queue_size, budget->size_max), NULL);
 	else if (budget->demanded)
-		evict(budget, SERVICE_STALL_MS, plenty_size(budget) - 1, NULL);
+		evict(budget, SERVICE_PAUSE_MS, plenty_size(budget) - 1, NULL);
 	budget->demanded = false;
 }

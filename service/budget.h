@@ -7,7 +7,8 @@
  *     answers gets no further ones, and no share waits in the queue while it keeps others out.
  *   - The last quarter of a budget is for turns only, so that stalled clients seldom fill it.
  *   - If they do, and no turn has gone out for SERVICE_JAM_MS, those that have not moved for that long are evicted. So are those that
- *     have not moved for SERVICE_STALL_MS while others need turns. Without demand nobody is evicted.
+ *     have not moved for SERVICE_STALL_MS while others wait, or for SERVICE_PAUSE_MS while others need turns. Without demand
+ *     nobody is evicted: a slow consumer of gRPC may pause its stream for as long as it likes.
  *
  * There is no deadlock, because memory in a budget never waits for that budget: a request waits for room for its answer, and an
  * answer only for its client. Copies wait for nothing: the least recently used ones are evicted at once, and are read again. */
@@ -31,6 +32,7 @@
 #define SERVICE_TURN_MS 1000u         /* after which an unused turn lapses */
 #define SERVICE_JAM_MS 2000u          /* see above */
 #define SERVICE_STALL_MS 20000u       /* likewise */
+#define SERVICE_PAUSE_MS 300000u      /* likewise */
 
 /* Why an evicted connection is closed. */
 #define SERVICE_EVICTED "it has stalled, and other clients need the memory that it holds"

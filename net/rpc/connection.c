@@ -56,8 +56,10 @@ void connection_check(struct connection *connection, int result)
 void connection_count(struct connection *connection)
 {
 	struct channel *channel = connection->channel;
+	/* What the client's window holds back does not reach the channel. */
+	const bool flows = connection->output_size > 0 && nghttp2_session_want_write(connection->session);
 	service_share_hold(&connection->share,
-	                   connection->output_capacity + channel_memory(channel, connection->output_size));
+	                   connection->output_capacity + channel_memory(channel, flows ? connection->output_size : 0));
 	service_share_moved(&connection->share, channel_sent(channel));
 	const bool throttled = service_share_is_overdrawn(&connection->share);
 	if (connection->throttled && !throttled)

@@ -159,11 +159,23 @@ static void a_jam_evicts_only_as_many_stalled_shares_as_it_must(void **state)
 	assert_true(answer(8));
 }
 
-static void long_stalls_are_evicted_only_when_others_need_turns(void **state)
+static void a_long_stall_is_evicted_as_soon_as_another_has_to_wait(void **state)
+{
+	fill(UNITS);
+	pass(SERVICE_STALL_MS + 100);
+	assert_false(answer(8));
+	pass(100);
+	assert_int_equal(evictions, 1);
+	assert_true(answer(8));
+}
+
+static void long_pauses_are_evicted_only_when_others_need_turns(void **state)
 {
 	fill(6);
-	pass(100);
-	pass(2 * (uint64_t)SERVICE_STALL_MS);
+	pass(SERVICE_PAUSE_MS / 2);
+	assert_true(answer(6));
+	service_share_hold(&clients[6].share, 0);
+	pass(SERVICE_PAUSE_MS);
 	assert_int_equal(evictions, 0);
 	assert_true(answer(6));
 	service_share_hold(&clients[6].share, 0);
@@ -215,7 +227,8 @@ int main(void)
 		TEST(a_read_that_others_have_overtaken_is_dropped_unless_it_had_a_turn),
 		TEST(a_turn_passes_on_when_it_is_declined_or_lapses_or_its_share_ends),
 		TEST(a_jam_evicts_only_as_many_stalled_shares_as_it_must),
-		TEST(long_stalls_are_evicted_only_when_others_need_turns),
+		TEST(a_long_stall_is_evicted_as_soon_as_another_has_to_wait),
+		TEST(long_pauses_are_evicted_only_when_others_need_turns),
 		TEST(a_loop_that_stood_still_evicts_nobody),
 		TEST(what_cannot_wait_may_overdraw_a_little),
 		TEST(the_least_recently_used_copy_goes_at_once),

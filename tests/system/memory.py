@@ -121,6 +121,24 @@ class Networks(CrowdTest):
         self.assert_told(self.member, "it has stalled, and other clients need the memory that it holds")
         self.assert_peak(ANSWERS_MIB + SPARE_MIB)
 
+    def test_paused_streams_stay_open_and_go_on_in_turns(self) -> None:
+        self.member.start()
+        self.shell("yes $(printf %0999d 0) | head -n 600 | dd of=mnt/log/lines bs=600000 iflag=fullblock status=none")
+        streams = [http2.Connection(f"{HOST}:{GRPC_PORT}") for _ in range(250)]
+        for stream in streams:
+            self.addCleanup(stream.close)
+            stream.send(http2.call(1, "/log.v1.Log/ConsumeStream"))
+            self.assertTrue(stream.await_frame(http2.HEADERS))
+        more = struct.pack(">I", LARGE)
+        for stream in streams:
+            stream.send(http2.frame(http2.WINDOW_UPDATE, 0, 0, more) + http2.frame(http2.WINDOW_UPDATE, 0, 1, more))
+            size = 0
+            while size < 600_000:
+                data = stream.await_frame(http2.DATA)
+                self.assertIsNotNone(data, "no stream is closed")
+                size += len(data)
+        self.assert_peak(ANSWERS_MIB + SPARE_MIB)
+
     def fetch(self) -> None:
         raw = Raw()
         self.addCleanup(raw.close)
