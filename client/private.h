@@ -15,6 +15,7 @@
 #include "base/error/error.h"
 #include "client/client.h"
 #include "client/outcome.h"
+#include "client/refresh.h"
 #include "client/takes.h"
 #include "service/readers.h"
 
@@ -409,9 +410,6 @@ struct view {
 	uint64_t told_settings; /* the entry of settings that those who watch know of */
 	uint64_t moved_ms;      /* when it was last looked for the leader */
 	uint64_t lost_ms;       /* since when no server tells; 0: one does */
-	uint64_t led_ms;        /* when a leader was last known, and the client was not behind */
-	uint64_t round_ms;      /* when the last round of refreshes began, */
-	size_t questions;       /* and how many of its questions have no answer yet */
 };
 
 void view_turn(struct client *client);
@@ -424,12 +422,6 @@ bool view_lost(const struct client *client);
 void view_learn(struct client *client, uint32_t log, uint64_t offset);
 /* Tells those who watch, if there is something to tell. */
 void view_tell(struct client *client);
-
-/* ---- refresh.c: rounds of refreshes ---- */
-
-int refresh_prepare(struct service *service);
-/* Ends and begins rounds. Answers all refreshes once there is a client_refusal. */
-void refresh_turn(struct client *client);
 
 /* ---- binding.c: the one cluster that a client talks to ---- */
 
@@ -468,6 +460,7 @@ struct client {
 	struct numbers numbers;
 	struct batches batches;
 	struct view view;
+	struct client_refresh refresh;
 	struct binding binding;
 	struct table table;
 	struct known_readers readers;

@@ -23,7 +23,7 @@ int refresh_prepare(struct service *service)
 	struct client *client = client_of(service);
 	/* Its server may just be restarting, or its leader handing over. */
 	if (client_refusal(client) != 0 ||
-	    (leader_of(client) == 0 && client_now(client) >= client->view.led_ms + CLIENT_REFRESH_MS))
+	    (leader_of(client) == 0 && client_now(client) >= client->refresh.led_ms + CLIENT_REFRESH_MS))
 		return -EHOSTUNREACH;
 	client_soon(client);
 	return SERVICE_PENDING;
@@ -34,7 +34,7 @@ static void finish(struct question *question, int status)
 {
 	struct client *client = question->client;
 	if (question->round == client->service.rounds.number && status != -EHOSTUNREACH)
-		client->view.questions--;
+		client->refresh.questions--;
 	free(question);
 	client_soon(client);
 }
@@ -60,7 +60,7 @@ static void ask(struct client *client, uint32_t log)
 	struct service_log known = {0};
 	if (log != SERVICE_LOG_LIST && service_log(&client->service, log, &known) != 0)
 		return;
-	client->view.questions++;
+	client->refresh.questions++;
 	struct question *question = malloc(sizeof *question);
 	if (question == NULL)
 		return;
@@ -79,8 +79,8 @@ static void begin(struct client *client)
 {
 	const struct service_rounds *rounds = &client->service.rounds;
 	service_round_begin(&client->service);
-	client->view.round_ms = client_now(client);
-	client->view.questions = 0;
+	client->refresh.round_ms = client_now(client);
+	client->refresh.questions = 0;
 	/* Anybody may ask for the list, so it also shows whether the leader answers again. */
 	if (rounds->asked == NULL)
 		ask(client, SERVICE_LOG_LIST);
@@ -97,12 +97,12 @@ static void begin(struct client *client)
 void refresh_turn(struct client *client)
 {
 	struct service *service = &client->service;
-	struct view *view = &client->view;
+	struct client_refresh *own = &client->refresh;
 	if (leader_of(client) != 0 && !service->rounds.behind)
-		view->led_ms = client_now(client);
+		own->led_ms = client_now(client);
 	if (service->rounds.running &&
-	    (view->questions == 0 || client_now(client) >= view->round_ms + CLIENT_REFRESH_MS))
-		service_round_end(service, view->questions == 0);
+	    (own->questions == 0 || client_now(client) >= own->round_ms + CLIENT_REFRESH_MS))
+		service_round_end(service, own->questions == 0);
 	if (client_refusal(client) != 0)
 		service_round_end(service, false);
 	else if (service_round_wanted(service, leader_of(client)))
