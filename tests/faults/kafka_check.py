@@ -11,6 +11,7 @@ A line of a history is a kind, the time in ns, and these words:
     committed PARTITION OFFSET
     error SENTENCE                           such as a reset, or a record that a producer gives up
     delayed SENTENCE                         harmless
+    visited 0                                the visitor has found in its topic what it was told
 
 A record is records.payload(CLIENT, NUMBER, PARTITION, SIZE), where NUMBER counts a producer's records in the partition.
 """
@@ -138,7 +139,7 @@ class Checker:
             self.counts[kind] += 1
             if kind == "error":
                 self.complain("error", f"client {client}: {said}")
-            elif kind != "delayed":
+            elif kind not in ("delayed", "visited"):
                 self.take(kind, number, offset, said, client)
         for number, partition in enumerate(self.partitions):
             end = len(partition.digests)

@@ -1,24 +1,29 @@
 """A Kafka client of a fault test. It runs until its stop file is there, and notes all that it learns (kafka_check.py).
 
-    kafka_client.py producer|consumer BROKERS TLS HISTORY CLIENT SEED STOP
+    kafka_client.py producer|consumer|visitor BROKERS TLS HISTORY CLIENT SEED STOP
 
 A producer is idempotent and never gives a record up. A consumer is a member of the group, commits what it has read,
-and now and then leaves and joins again. It has no policy for resets, so a reset is an error.
+and now and then leaves and joins again. It has no policy for resets, so a reset is an error. A visitor is an idempotent
+producer with a topic of its own, which it fills, reads back and removes, again and again.
 """
 
+import itertools
 import os
 import random
 import sys
 import time
 
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
+from confluent_kafka.admin import AdminClient, NewTopic
 
 import records
 from kafka_check import GROUP, PARTITIONS, TOPIC, digest
+from machine import until
 
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
 PAUSE_S = 0.005  # between a producer's records: short enough to keep several requests in flight
 FLUSH_S = 100
+VISITED = "visited"
 COMMIT_S = 0.3
 MEMBERSHIP_S = 60  # at most, until a consumer leaves and joins again
 # What a request for the group's offsets may come to during an election. The rebalance after it asks again.
@@ -75,6 +80,28 @@ class Client:
             offset = message.offset()
             self.note("acknowledged", message.partition(), -1 if offset is None else offset, digest(message.value()))
 
+    def visit(self):
+        """Each round begins without a row in the table of producers, and with several batches in flight."""
+        producer = Producer({**self.settings, "enable.idempotence": True, "message.timeout.ms": 0,
+                             "batch.num.messages": 2, "topic.metadata.propagation.max.ms": 1000 * FLUSH_S})
+        admin = AdminClient(self.settings)
+        consumer = Consumer({**self.settings, "group.id": VISITED, "enable.auto.commit": False,
+                             "enable.partition.eof": True, "fetch.wait.max.ms": 50})
+        for turn in itertools.takewhile(lambda _: not self.stopping(), itertools.count()):
+            insist(lambda: admin.create_topics([NewTopic(VISITED, 1)]), KafkaError.TOPIC_ALREADY_EXISTS)
+            sent, errors, found = [b"%d %d" % (turn, i) for i in range(20)], [], []
+            for value in sent:
+                producer.produce(VISITED, value, partition=0, on_delivery=lambda error, _: errors.append(error))
+            producer.flush(FLUSH_S)
+            consumer.assign([TopicPartition(VISITED, 0, 0)])
+            while not ((message := consumer.poll()).error() and message.error().code() == KafkaError._PARTITION_EOF):
+                found += [] if message.error() else [message.value()]
+            consumer.unassign()
+            if errors != [None] * len(sent) or found != sent:
+                self.note("error", f"the visitor was told {errors}, and its topic has {found}")
+            self.note("visited", 0)
+            insist(lambda: admin.delete_topics([VISITED]), KafkaError.UNKNOWN_TOPIC_OR_PART)
+
     def consume(self):
         """One membership."""
         consumer = Consumer({**self.settings, "group.id": GROUP, "auto.offset.reset": "error",
@@ -119,11 +146,19 @@ class Client:
                 del self.positions[one.partition]
 
 
+def insist(request, done):
+    """Repeats a request about the visited topic until it succeeds, or has the error that says that it has."""
+    def succeeds():
+        error = request()[VISITED].exception()
+        return error is None or error.args[0].code() == done
+    until(succeeds, 10 * FLUSH_S, "the visited topic is created or removed")
+
+
 def main():
     kind, *arguments = sys.argv[1:]
     client = Client(*arguments)
     while not client.stopping():
-        (client.produce if kind == "producer" else client.consume)()
+        {"producer": client.produce, "consumer": client.consume, "visitor": client.visit}[kind]()
 
 
 if __name__ == "__main__":

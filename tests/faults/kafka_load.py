@@ -1,4 +1,5 @@
-"""Kafka's part of a fault test (run.py --kafka): a topic, idempotent producers, and a group of three consumers."""
+"""Kafka's part of a fault test (run.py --kafka): a topic, idempotent producers, a group of three consumers, and a
+visitor that removes topics."""
 
 import os
 import subprocess
@@ -10,7 +11,7 @@ from kafka_check import GROUP, PARTITIONS, log_name
 from machine import KAFKA_PORT, ask, run, until
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-KINDS = ("producer",) * 2 + ("consumer",) * 3
+KINDS = ("producer",) * 2 + ("consumer",) * 3 + ("visitor",)
 STUCK_S = 120
 TAIL_SIZE = 20_000  # bytes of a history that are looked at for progress
 
@@ -42,7 +43,7 @@ class Load:
 
     def idle_since(self, since):
         """The clients and partitions that have not got on since then."""
-        idle = {f"{kind} in partition {partition}" for kind in KINDS for partition in range(PARTITIONS)}
+        idle = {f"{kind} in partition {partition}" for kind in KINDS[:-1] for partition in range(PARTITIONS)}
         for number, (kind, history, process) in enumerate(self.clients, 1):
             if process.poll() is not None:
                 raise AssertionError(f"Kafka's {kind} {number} ended with status {process.returncode}")
@@ -50,7 +51,7 @@ class Load:
                 file.seek(max(0, os.path.getsize(history) - TAIL_SIZE))
                 events = [kafka_check.parse(line.decode()) for line in file.read().split(b"\n")[1:-1]]
             busy = {f"{kind} in partition {partition}" for when, what, partition, *_ in events
-                    if when > since and what in ("acknowledged", "committed")}
+                    if when > since and what in ("acknowledged", "committed", "visited")}
             idle = idle - busy if busy else idle | {f"{kind} {number}"}
         return idle
 
@@ -75,6 +76,7 @@ class Load:
         """The producers end, the group gets to the end, and each member's mount gives its records to the checker."""
         self.await_progress()
         self.end("producer")
+        self.end("visitor")
         for partition in range(PARTITIONS):
             name = log_name(partition)
             for machine in self.harness.members():

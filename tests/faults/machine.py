@@ -14,7 +14,7 @@ import time
 sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "system"))
 from wait import until  # noqa: E402 pylint: disable=wrong-import-position
 
-PORT, GRPC_PORT, CLONE_PORT, KAFKA_PORT = 7400, 8400, 6400, 9092
+PORT, GRPC_PORT, HTTP_PORT, CLONE_PORT, KAFKA_PORT = 7400, 8400, 8080, 6400, 9092
 FAKETIME = "/usr/$LIB/faketime/libfaketimeMT.so.1"
 SHUTDOWN = 0x8004587D  # ioctl of ext4: from here on nothing more gets to the disk
 NO_LOG_FLUSH = struct.pack("I", 2)
@@ -135,7 +135,8 @@ class Machine:
                  "FAKETIME_DONT_FAKE_MONOTONIC=1"] if self.clock else []
         command = ["nsenter", f"--net=/run/netns/{self.name}", *clock, self.clogd, "--data", self.data, "--mount",
                    self.mount, "--name", self.name, "--peer", f"{self.address}:{self.port}", "--tls",
-                   f"{self.folder}/tls", "--grpc", f"{self.address}:{GRPC_PORT}"]
+                   f"{self.folder}/tls", "--grpc", f"{self.address}:{GRPC_PORT}", "--http",
+                   f"{self.address}:{HTTP_PORT}"]
         if self.kafka:
             command += ["--kafka", f"{self.address}:{KAFKA_PORT}"]
         if self.seeds:

@@ -4,6 +4,7 @@ dump_log = executable('dump_log', 'dump_log.c', include_directories: root, impli
   dependencies: [cluster_dep, log_dep, error_dep])
 test('check', python, args: ['-B', files('test_check.py')], suite: 'faults')
 test('kafka_check', python, args: ['-B', files('test_kafka_check.py')], suite: 'faults')
+test('delivery_check', python, args: ['-B', files('test_delivery_check.py')], suite: 'faults')
 seconds = 40 # dev/soak ci runs it for SOAK_S more, with --kafka
 test('faults', python, args: ['-B', files('run.py'), meson.project_build_root(), '--seconds', seconds.to_string(),
   '--trim'], suite: 'faults', priority: 2, timeout: 400, depends: [clogd, clog, dump_log])

@@ -221,7 +221,8 @@ def outrun(harness):
 FAULTS = {"kill": kill_any, "kill_leader": kill_leader, "kill_all": kill_all, "pause": pause, "divide": divide,
           "isolate_leader": isolate_leader, "deafen": deafen, "slow": slow, "cut_power": cut_power,
           "cut_all_power": cut_all_power, "fill_disk": fill_disk, "restart": restart, "join": join, "remove": remove,
-          "transfer": transfer, "outrun": outrun, **operators.FAULTS}
+          "transfer": transfer, "outrun": outrun, "backlog": lambda harness: harness.delivery.backlog(),
+          **operators.FAULTS}
 
 
 def trouble(harness):

@@ -4,8 +4,9 @@
 
 brings up a cluster, lets clients use two logs through all mounts, makes trouble for so many seconds as the seed says, puts
 everything right, waits until appends succeed at each member again, stops all, and gives the history and the members'
-logs to the checker. Prints what was done, and exits 1 when anything was not as it has to be. With --kafka,
-Kafka's producers and a consumer group work beside the other clients (kafka_load.py).
+logs to the checker. Prints what was done, and exits 1 when anything was not as it has to be. Every kind
+of consumer works on a third log (delivery_load.py). With --kafka, Kafka's producers and a consumer group work, too
+(kafka_load.py).
 
 It runs itself in mount, network and process namespaces of its own: whatever becomes of it, the kernel ends its processes
 and takes down its mounts, loops and networks.
@@ -22,6 +23,7 @@ import sys
 import time
 
 import check
+import delivery_load
 import freshness
 import kafka_load
 import nemesis
@@ -55,6 +57,7 @@ class Harness:
         for folder in self.runs.values():
             for name in ("", "/history", "/stores"):
                 os.mkdir(folder + name)
+        self.delivery = delivery_load.Load(self)
         self.kafka = kafka_load.Load(self) if options.kafka else None
         run(self.programs[1], "cert", "init", self.programs[2], "--cluster", "faults")
         run("ip", "link", "add", "bridge", "type", "bridge")
@@ -137,6 +140,7 @@ class Harness:
         for i, kind in enumerate(QUIET_KINDS):
             self.add_clients(self.machines[i % len(self.machines)], (kind,), "quiet")
         until(lambda: int(self.machines[0].ask("quiet/next") or 0), HEAL_S, "the quiet log has records")
+        self.delivery.begin()
         if self.kafka:
             self.kafka.begin()
         self.say(f"{self.options.members} members, {len(self.clients)} clients")
@@ -178,6 +182,7 @@ class Harness:
             if status != 0 and not (machine and machine.departed):
                 place = machine.name if machine else "the network"
                 raise AssertionError(f"client {number} ({kind} on {place}) ended with status {status}")
+        self.delivery.converge()
         if self.kafka:
             self.kafka.converge()
         until(lambda: all(map(self.agree, self.runs)), HEAL_S, "all members show the same logs")
@@ -189,6 +194,7 @@ class Harness:
         for machine in self.members():
             machine.stop()
         broken = sum(self.judge(log, folder) for log, folder in self.runs.items())
+        broken += self.delivery.judge()
         broken += self.kafka.judge() if self.kafka else 0
         verify = [self.programs[1], "verify", *(machine.data for machine in self.members())]
         return broken + (subprocess.run(verify, check=False).returncode != 0)
@@ -267,7 +273,7 @@ class Harness:
             os.makedirs(target, exist_ok=True)
             shutil.copy(f"{machine.folder}/said", target)
             subprocess.run(["cp", "-a", machine.data, target], check=False)
-        for name in ("history", "stores", "lives", "quiet", *(["kafka"] if self.kafka else [])):
+        for name in ("history", "stores", "lives", "quiet", "delivery", *(["kafka"] if self.kafka else [])):
             subprocess.run(["cp", "-a", f"{self.folder}/{name}", self.options.keep], check=False)
 
 
