@@ -103,6 +103,7 @@ struct log_job {
 
 	/* JOB_MEND; of the fields above also: segment, footer, handle. damage is what is left in the segment. */
 	struct log_damage mended;
+	bool front;            /* the damage goes on after mended.last_entry */
 	struct log_tail after; /* the log's end after the frames */
 	unsigned char *data;   /* the frames */
 	size_t data_size;

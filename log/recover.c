@@ -157,7 +157,10 @@ static int pass_over(struct walk *walk)
 	if (rc == 0)
 		rc = tell_damage(walk, &after, position);
 	if (rc == 0)
-		rc = tell_entries(recovery, walk->scan.tail.entry + 1, after.entry, walk->scan.tail.term, LOG_RECORDS);
+		rc = tell_entries(recovery, walk->scan.tail.entry + 1, after.entry - 1, walk->scan.tail.term, LOG_RECORDS);
+	/* The goal knows its term. A log that seemed to end in an earlier one would vote for a candidate that lacks entries. */
+	if (rc == 0)
+		rc = tell_entries(recovery, after.entry, after.entry, after.term, LOG_RECORDS);
 	if (rc != 0)
 		return rc;
 	walk->scan.tail = after;

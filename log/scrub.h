@@ -90,6 +90,10 @@ int log_check_end(struct log *log, struct clog_error *err);
 bool log_end_unsure(const struct log *log);
 /* Accepts either, durably, before anything is appended: until then each start finds the same. Returns the disk's error. Blocks. */
 int log_accept_end(struct log *log);
+/* As log_mend_begin, with the frames of the damage's entries up to last_entry. If that is not its last one, nothing after them can
+ * confirm them, so they must be final. The rest stays damaged, and can then be truncated. */
+int log_mend_front_begin(struct log *log, const struct log_damage *damage, uint64_t last_entry, const void *data,
+                         size_t size, struct log_job **job, struct clog_error *err);
 /* As log_read_frame, but also gives a frame of records of which only items are damaged. Only its header, sessions and runs
  * may be used. */
 int log_read_rows(struct log *log, uint64_t entry, struct log_frame **frame, struct clog_error *err);

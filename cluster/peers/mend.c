@@ -145,13 +145,17 @@ void mend_look(struct cluster *cluster, uint64_t now_ms)
 		return;
 	/* A stretch that nobody has must not keep the others from being repaired. */
 	damage += mend->tries / MEND_TRIES % count;
-	if (mend->first_entry != damage->first_entry || mend->last_entry != damage->last_entry) {
+	/* The leader may want to replace the rest, and the log can be cut only after an entry that is whole. */
+	const bool front = cluster->commit >= damage->first_entry && cluster->commit < damage->last_entry &&
+	                   !cluster_leads(cluster);
+	const uint64_t last_entry = front ? cluster->commit : damage->last_entry;
+	if (mend->first_entry != damage->first_entry || mend->last_entry != last_entry) {
 		forget(mend);
 		mend->first_entry = mend->next_entry = damage->first_entry;
-		mend->last_entry = damage->last_entry;
+		mend->last_entry = last_entry;
 	}
 	/* What is not committed may be another's to overwrite. A leader cannot send it to anybody: another one is to lead. */
-	if (damage->last_entry <= cluster->commit)
+	if (last_entry <= cluster->commit)
 		ask(cluster, now_ms);
 	else if (cluster_leads(cluster))
 		cluster_check(cluster, core_raise(cluster->core, now_ms, core_term(cluster->core) + 1),
@@ -223,8 +227,9 @@ static void start_repair(struct cluster *cluster)
 	size_t count = log_damage(cluster->log, &damage);
 	int rc = -EINVAL;
 	for (size_t i = 0; i < count; i++)
-		if (damage[i].first_entry == mend->first_entry && damage[i].last_entry == mend->last_entry)
-			rc = log_mend_begin(cluster->log, &damage[i], mend->data, mend->size, &job, &err);
+		if (damage[i].first_entry == mend->first_entry && damage[i].last_entry >= mend->last_entry)
+			rc = log_mend_front_begin(cluster->log, &damage[i], mend->last_entry, mend->data, mend->size, &job,
+			                          &err);
 	if (rc != 0)
 		observe_event(OBSERVE_WARNING, "mend_refused", OBSERVE_TEXT("error", err.text));
 	if (rc != 0 || job == NULL) {

@@ -75,7 +75,7 @@ static int check_frames(struct log_job *job)
 			return rc;
 	}
 	job->after = tail;
-	if (tail.entry != job->mended.last_entry || tail.next_offset != job->mended.next_offset)
+	if (tail.entry != job->mended.last_entry || (!job->front && tail.next_offset != job->mended.next_offset))
 		return -EBADMSG;
 	return tail.entry < job->goal.entry || tail_same(&tail, &job->goal) ? 0 : -EBADMSG;
 }
@@ -87,6 +87,8 @@ static bool fills_place(const struct log_job *job, bool is_last)
 	const struct log_damage *mended = &job->mended;
 	const struct log_index *index = job->segment->index;
 	uint64_t end = mended->position + job->data_size, after = mended->last_entry - job->segment->base.entry;
+	if (job->front)
+		return job->data_size < mended->size;
 	if (is_last)
 		return end == (after < index->frame_count ? index->frames[after] : index->end);
 	if (mended->last_entry == job->goal.entry)
@@ -146,12 +148,15 @@ static int join_notes(const struct log *log, const struct log_job *job, struct j
 
 /* ---- Begin and end ------------------------------------------------------------------------------------------------ */
 
-static int plan_mend(struct log *log, struct log_segment *segment, const struct log_damage *damage, const void *data,
-                     size_t size, struct log_job *job)
+static int plan_mend(struct log *log, struct log_segment *segment, const struct log_damage *damage, uint64_t last_entry,
+                     const void *data, size_t size, struct log_job *job)
 {
 	bool is_last = segment == log_last_segment(log);
 	job->segment = segment;
 	job->mended = *damage;
+	job->front = last_entry < damage->last_entry;
+	if (job->front)
+		job->mended.last_entry = last_entry;
 	job->goal = segment->end.entry <= log->durable.entry ? segment->end : log->durable;
 	job->goal_position = is_last ? log_durable_position(log, segment) : 0;
 	job->sealed = segment->sealed;
@@ -185,6 +190,12 @@ static bool is_being_sealed(const struct log *log, const struct log_segment *seg
 int log_mend_begin(struct log *log, const struct log_damage *damage, const void *data, size_t size,
                    struct log_job **job, struct clog_error *err)
 {
+	return log_mend_front_begin(log, damage, damage->last_entry, data, size, job, err);
+}
+
+int log_mend_front_begin(struct log *log, const struct log_damage *damage, uint64_t last_entry, const void *data,
+                         size_t size, struct log_job **job, struct clog_error *err)
+{
 	*job = NULL;
 	int rc = log_failure(log, err);
 	if (rc != 0)
@@ -198,7 +209,7 @@ int log_mend_begin(struct log *log, const struct log_damage *damage, const void 
 	if (log->mend != NULL || is_being_sealed(log, segment))
 		return clog_error_set(err, -EBUSY, "%s: a job is out", log->path);
 	struct log_job *made = job_create(log, JOB_MEND);
-	rc = made == NULL ? -ENOMEM : plan_mend(log, segment, damage, data, size, made);
+	rc = made == NULL ? -ENOMEM : plan_mend(log, segment, damage, last_entry, data, size, made);
 	if (rc != 0) {
 		if (made != NULL)
 			job_destroy(made);

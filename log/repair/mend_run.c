@@ -80,7 +80,7 @@ static int check_link(struct log_job *job, const char *path)
 {
 	unsigned char bytes[FRAME_HEADER_SIZE];
 	struct frame_header header;
-	if (job->mended.last_entry == job->goal.entry)
+	if (job->front || job->mended.last_entry == job->goal.entry)
 		return 0;
 	ssize_t count = pages_read(job->disk, job->handle, bytes, sizeof bytes, job->mended.position + job->data_size,
 	                           true);

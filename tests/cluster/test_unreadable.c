@@ -128,6 +128,61 @@ static void a_member_that_cannot_read_its_vote_is_on_probation_with_a_later_star
 	}
 }
 
+/* Pages from the second of the last store on, up to the end of its frames. */
+static void spoil_end(size_t at)
+{
+	const char *last = harm_last_store(at);
+	several_pass(&several, 2 * CLUSTER_IDLE_MS);
+	several_kill(&several, at);
+	memory_disk_settle(memory_of(at));
+	for (size_t position = MEMORY_PAGE_SIZE; memory_disk_spoil(memory_of(at), last, position);)
+		position += MEMORY_PAGE_SIZE;
+	several_open(&several, at);
+}
+
+static void begin_with_small_last_store(void)
+{
+	several_found_warm(&several, 3);
+	several_fill(&several, 0, 8, 2000);
+	several_append(&several, 0, "first");
+	several_agree(&several);
+}
+
+static void expect_caught_up(void)
+{
+	several_pass(&several, 2 * PASSES_MS);
+	several_append(&several, several_lead(&several), "last");
+	several_agree(&several);
+	several_expect_equal(&several);
+	for (size_t at = 0; at < 3; at++)
+		assert_false(probation_on(harm_cluster(at)) || mend_damaged(harm_cluster(at)));
+}
+
+static void damage_that_hides_an_election_does_not_lower_the_last_term(void **state)
+{
+	begin_with_small_last_store();
+	several_elect(&several, 2);
+	several_append(&several, 2, "second");
+	several_agree(&several);
+	const uint64_t term = harm_cluster(1)->term;
+	spoil_end(1);
+	assert_int_equal(log_term(harm_cluster(1)->log, log_durable(harm_cluster(1)->log)), term);
+	expect_caught_up();
+}
+
+static void damage_that_hides_committed_entries_and_others_to_replace_is_repaired(void **state)
+{
+	struct sent sent;
+	begin_with_small_last_store();
+	several_append(&several, 0, "second");
+	several_isolate(&several, 0, true);
+	member_send_text(several_member(&several, 0), &sent, "never committed");
+	spoil_end(0);
+	several_append(&several, several_lead(&several), "instead");
+	several_isolate(&several, 0, false);
+	expect_caught_up();
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -136,6 +191,8 @@ int main(void)
 		several_test(a_read_that_meets_one_has_it_repaired_at_once),
 		several_test(reclaim_copies_the_records_around_one),
 		several_test(a_member_that_cannot_read_its_vote_is_on_probation_with_a_later_start),
+		several_test(damage_that_hides_an_election_does_not_lower_the_last_term),
+		several_test(damage_that_hides_committed_entries_and_others_to_replace_is_repaired),
 	};
 	member_hush();
 	return cmocka_run_group_tests(tests, NULL, NULL);
