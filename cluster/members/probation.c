@@ -45,8 +45,9 @@ static int begin_at_start(struct cluster *cluster, const char *reason, struct cl
 int probation_open(struct cluster *cluster, bool copied, struct clog_error *err)
 {
 	struct clog_error lost;
-	const bool whole = log_check_end(cluster->log, &lost) == 0;
-	const bool sure = whole && !log_end_unsure(cluster->log);
+	const bool whole = log_check_end(cluster->log, &lost) == 0 || MUTANT(LOST_END_UNNOTICED);
+	const bool sure = whole && (!log_end_unsure(cluster->log) || MUTANT(LOST_END_UNNOTICED) ||
+	                            MUTANT(UNREADABLE_END_TRUSTED));
 	/* An only voter would give offsets twice, so it goes on only if an operator has put that copy there. */
 	if (!whole && !copied && votes_alone(cluster))
 		return clog_error_set(err, lost.code, "%s", lost.text);

@@ -122,6 +122,8 @@ void memory_disk_poke(struct memory_disk *disk, const char *path, size_t positio
  * fail with -EIO. A write of the whole page mends it, for good once that is synced; a crash before then leaves it unreadable.
  * False if there is no such page, or if it waits for a sync. memory_disk_bytes still shows its old bytes. */
 bool memory_disk_spoil(struct memory_disk *disk, const char *path, size_t position);
+/* All such pages can be read again, with their old bytes. */
+void memory_disk_unspoil(struct memory_disk *disk);
 /* Whether that page is such a page. */
 bool memory_disk_spoiled(const struct memory_disk *disk, const char *path, size_t position);
 /* Gives a file these bytes and this size, durably; makes it when it is not there. */

@@ -108,6 +108,13 @@ bool memory_disk_spoil(struct memory_disk *disk, const char *path, size_t positi
 	return true;
 }
 
+void memory_disk_unspoil(struct memory_disk *disk)
+{
+	for (size_t i = 0; i < disk->file_count; i++)
+		if (disk->files[i] != NULL)
+			disk->files[i]->spoiled_count = 0;
+}
+
 bool memory_disk_spoiled(const struct memory_disk *disk, const char *path, size_t position)
 {
 	const struct memory_file *file = memory_file_at(disk, path);

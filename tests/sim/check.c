@@ -410,7 +410,7 @@ void check_member(struct node *node)
 	node->next_offset = shown.next_offset;
 	const uint64_t *faults = sim->counts.faults;
 	if (state.condition == SERVICE_DAMAGED && sim_checks(sim, SIM_CHECK_HEALTH) &&
-	    faults[FAULT_ROT] + faults[FAULT_FLAW] + faults[FAULT_OVERWRITE] == 0)
+	    faults[FAULT_ROT] + faults[FAULT_FLAW] + faults[FAULT_OVERWRITE] + faults[FAULT_UNREADABLE] + faults[FAULT_MISSING] == 0)
 		world_break(&sim->world, "%s says that it is damaged, and nothing has rotted", node->name);
 	check_settings(node);
 	check_logs(node);
@@ -434,8 +434,9 @@ void check_opened(struct node *node)
 	node->opened_term_count = copy_terms(node, &node->opened_terms);
 	node->opened_entry = tail.entry;
 	if (tail.entry > 0 && tail.entry < node->overwritten && !look_probation(node->cluster))
-		world_break(&node->sim->world, "%s does not notice the old copy over its files", node->name);
+		world_break(&node->sim->world, "%s does not notice that it has forgotten entries", node->name);
 	node->overwritten = 0;
+	node->copied = node->copied || (node->lossy && look_probation(node->cluster));
 	if (look_probation(node->cluster) && !node->copied && !node->was_on_probation)
 		world_break(&node->sim->world, "%s starts on probation, and its data folder is no copy", node->name);
 	node->checked = node->logs_checked = node->base_checked = 0;

@@ -37,6 +37,8 @@ const char *fault_name(enum fault fault)
 		[FAULT_FLAW] = "flaw",
 		[FAULT_OVERWRITE] = "overwrite",
 		[FAULT_CHOWN] = "chown",
+		[FAULT_UNREADABLE] = "unreadable",
+		[FAULT_MISSING] = "missing",
 	};
 	return names[fault];
 }

@@ -39,6 +39,8 @@ enum fault {
 	FAULT_FLAW,      /* a byte changes in an index, a state, the head of a store, or another file without records */
 	FAULT_OVERWRITE, /* an old copy is put back over the files of a data folder */
 	FAULT_CHOWN,     /* all of them get another owner, which must cost nothing */
+	FAULT_UNREADABLE, /* a page of any file cannot be read */
+	FAULT_MISSING,    /* the last stores or another file go missing, or the last store is cut short */
 	FAULT_COUNT
 };
 

@@ -216,7 +216,7 @@ static void stay_closed(struct node *node, const struct clog_error *err)
 	node->failure = (struct clog_error){0};
 	leave_disk(node, fired && world_chance(&sim->world, 700) ? NODE_POWER : NODE_KILLED);
 	if (!fired && (err->code != -ENOSPC || !schedule_was_full(sim))) {
-		if (node->mixed)
+		if (node->mixed || schedule_may_refuse(node, err))
 			node_wipe(node);
 		else
 			world_break(&sim->world, "%s cannot be opened: %d, %s", node->name, err->code, err->text);
@@ -289,7 +289,7 @@ void node_change_disk(struct node *node, struct memory_disk *memory)
 	memory_disk_destroy(node->memory);
 	new_disk(node, memory);
 	node->full = false;
-	node->rotted = node->mixed = false;
+	node->rotted = node->mixed = node->lossy = false;
 	node->durable = 0;
 	node->durable_term_count = 0;
 	node->last_count = 0;
@@ -318,8 +318,8 @@ static void fails(struct node *node)
 	struct sim *sim = node->sim;
 	world_trace(&sim->world, "%s fails: %s", node->name, node->failure.text);
 	bool full = node->failure.code == -ENOSPC && schedule_was_full(sim);
-	if (!faulty_disk_fired(node->faulty) && !full && (!schedule_damaged(node) || node->copied) &&
-	    check_is_member(node))
+	const bool damaged = schedule_damaged(node) && (node->lossy ? node->failure.code != -EIO : !node->copied);
+	if (!faulty_disk_fired(node->faulty) && !full && !damaged && check_is_member(node))
 		world_break(&sim->world, "%s fails, and nothing was wrong: %d, %s", node->name, node->failure.code,
 		            node->failure.text);
 	node_die(node, world_chance(&sim->world, 500) ? NODE_POWER : NODE_KILLED);

@@ -60,7 +60,8 @@ struct node {
 	bool copied;             /* its disk has been, and it is on probation, or will be */
 	bool mixed;              /* files that came after the copy are still among those of the copy */
 	bool chowned;
-	uint64_t overwritten;    /* the last durable entry when a copy came over its files; 0 once it was opened */
+	bool lossy;              /* it has lost pages or files, and is not whole again yet */
+	uint64_t overwritten;    /* the last durable entry when its files were overwritten or lost; 0 once it was opened */
 	struct memory_disk *old; /* a copy of its disk; NULL: none was made of this member's */
 	struct node *original;   /* it runs on a copy of that one's disk, and nobody hears it; NULL: it is a member */
 	struct clog_error failure;

@@ -9,6 +9,7 @@
 #include "tests/sim/faults.h"
 #include "tests/sim/net.h"
 
+struct clog_error;
 struct node;
 struct sim;
 
@@ -98,6 +99,13 @@ void schedule_rot(struct sim *sim);
 void schedule_flaw(struct sim *sim);
 /* Whether the node's last flaw is still on its disk. */
 bool schedule_flawed(const struct node *node);
+
+/* ---- schedule_loss.c ---- */
+
+void schedule_unreadable(struct sim *sim);
+void schedule_missing(struct sim *sim);
+/* Whether such a loss is a reason not to start with that error. */
+bool schedule_may_refuse(const struct node *node, const struct clog_error *err);
 
 /* ---- schedule_logs.c ---- */
 

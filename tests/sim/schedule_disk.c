@@ -178,6 +178,9 @@ static void look_after(struct node *node)
 	    node->checked >= sim->schedule.damaged_last[node->index] && check_whole(node) && archive_is_whole(node)) {
 		world_trace(&sim->world, "%s is whole again", node->name);
 		sim->schedule.damaged &= ~(1u << node->index);
+		/* A page that nothing has needed so far must not add to the next fault. */
+		memory_disk_unspoil(node->memory);
+		node->lossy = false;
 	}
 	if (node->id != 0 && check_is_member(node)) {
 		node->joined = true;

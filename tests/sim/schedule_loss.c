@@ -1,0 +1,154 @@
+/* Pages that cannot be read, and files that go missing or are cut short. Both may take entries that the member has acknowledged
+ * without leaving a trace of them: then it must start on probation. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "log/store.h"
+#include "tests/sim/look.h"
+#include "tests/sim/schedule.h"
+#include "tests/sim/sim.h"
+
+/* One of the files of a folder, drawn while they are listed; and its last store. */
+struct files {
+	struct world *world;
+	const char *folder;
+	unsigned count, stores;
+	bool installs;
+	char path[MEMORY_PATH_SIZE], last[MEMORY_PATH_SIZE];
+};
+
+static bool is_store(const char *path)
+{
+	return strstr(path, "/0") != NULL && strcmp(strrchr(path, '.'), ".store") == 0;
+}
+
+static int look_at_file(const char *name, void *arg)
+{
+	struct files *files = arg;
+	char path[MEMORY_PATH_SIZE];
+	(void)snprintf(path, sizeof path, "%s/%s", files->folder, name);
+	files->installs = files->installs || strstr(name, "install") != NULL;
+	if (world_between(files->world, 0, files->count++) == 0)
+		memcpy(files->path, path, sizeof path);
+	files->stores += is_store(path);
+	if (is_store(path) && strcmp(path, files->last) > 0)
+		memcpy(files->last, path, sizeof path);
+	return 0;
+}
+
+/* False during an install, which needs all its files. */
+static bool list(struct node *node, const char *folder, struct files *files)
+{
+	struct log_disk *disk = memory_disk_door(node->memory);
+	*files = (struct files){.world = &node->sim->world, .folder = folder};
+	return disk->list(disk, folder, look_at_file, files) == 0 && files->count > 0 && !files->installs;
+}
+
+/* Where the last bytes of a file are that are not zeros: in a store that was never used before, its last frame. */
+static size_t last_written(const struct node *node, const char *path)
+{
+	size_t size;
+	const unsigned char *bytes = memory_disk_bytes(node->memory, path, &size);
+	while (size > 0 && bytes[size - 1] == 0)
+		size--;
+	return size > 0 ? size - 1 : 0;
+}
+
+/* The states are there twice only once the copies are written, for which a full disk has no room. */
+static struct node *victim(struct sim *sim, bool *has_copies)
+{
+	struct node *node = schedule_victim(sim);
+	if (node == NULL || !node_up(node) || node->troubled)
+		return NULL;
+	*has_copies = look_sealed(node->cluster) && !schedule_was_full(sim);
+	return node;
+}
+
+static void note_loss(struct node *node, enum fault fault)
+{
+	sim_count(node->sim, fault);
+	node->overwritten = node_up(node) ? 0 : node->durable;
+	schedule_mark_damaged(node, node_up(node) ? log_durable(look_log(node->cluster)) : node->durable);
+	node->rotted = node->lossy = true;
+}
+
+void schedule_unreadable(struct sim *sim)
+{
+	struct world *world = &sim->world;
+	struct files files, cells;
+	bool has_copies;
+	size_t size;
+	struct node *node = victim(sim, &has_copies);
+	if (node == NULL)
+		return;
+	if (world_chance(world, 600))
+		node_die(node, NODE_POWER);
+	if (!list(node, NODE_DATA "/log", &files) || !list(node, NODE_DATA, &cells))
+		return;
+	const bool at_end = world_chance(world, 300);
+	const char *path = at_end ? files.last : world_chance(world, 250) ? cells.path : files.path;
+	if ((!has_copies && !is_store(path)) || memory_disk_bytes(node->memory, path, &size) == NULL || size == 0)
+		return;
+	const size_t position = at_end ? last_written(node, path) : world_between(world, 0, size - 1);
+	if (!memory_disk_spoil(node->memory, path, position))
+		return;
+	world_trace(world, "%s: the page of %s at %zu cannot be read", node->name, path, position);
+	note_loss(node, FAULT_UNREADABLE);
+}
+
+static void cut_short(struct node *node, const char *path)
+{
+	struct world *world = &node->sim->world;
+	const size_t last = last_written(node, path);
+	const size_t size = last <= STORE_FRAMES ? STORE_FRAMES : world_between(world, STORE_FRAMES, last);
+	void *bytes = memcpy(world_allocate(NULL, size), memory_disk_bytes(node->memory, path, &(size_t){0}), size);
+	world_trace(world, "%s: %s is cut to %zu bytes", node->name, path, size);
+	memory_disk_put(node->memory, path, bytes, size);
+	free(bytes);
+}
+
+static void lose(struct node *node, const char *path)
+{
+	struct log_disk *disk = memory_disk_door(node->memory);
+	world_trace(&node->sim->world, "%s: %s goes missing", node->name, path);
+	disk->remove(disk, path);
+	memory_disk_settle(node->memory);
+}
+
+void schedule_missing(struct sim *sim)
+{
+	struct world *world = &sim->world;
+	struct files files;
+	bool has_copies;
+	struct node *node = victim(sim, &has_copies);
+	if (node == NULL)
+		return;
+	node_die(node, NODE_POWER);
+	if (!list(node, NODE_DATA "/log", &files) || files.stores == 0)
+		return;
+	const bool spare = has_copies && !is_store(files.path) && strstr(files.path, "/base") == NULL;
+	if (spare && world_chance(world, 400)) {
+		lose(node, files.path);
+	} else if (files.stores == 1 || world_chance(world, 300)) {
+		cut_short(node, files.last);
+	} else {
+		do
+			lose(node, files.last);
+		while (world_chance(world, 300) && list(node, NODE_DATA "/log", &files) && files.stores > 1);
+	}
+	if (world_chance(world, 500))
+		lose(node, NODE_DATA "/log/checkpoint");
+	note_loss(node, FAULT_MISSING);
+}
+
+bool schedule_may_refuse(const struct node *node, const struct clog_error *err)
+{
+	/* By what is left it is the only voter; a trim had begun to delete what is left; a torn round looks like damage. */
+	static const char *const reasons[] = {"put its last store back", "all stores are missing",
+	                                      "frames after it are damaged too"};
+	for (size_t i = 0; node->lossy && i < sizeof reasons / sizeof reasons[0]; i++)
+		if (strstr(err->text, reasons[i]) != NULL)
+			return true;
+	return false;
+}
