@@ -10,6 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define SLOW_RATE 100u /* bytes a millisecond: a large call has the time that it takes at this rate */
+
 static const struct channel_ops channel_ops;
 
 /* ---- Ending ---- */
@@ -255,7 +257,7 @@ static void note_slow(struct server *server, uint64_t now_ms)
 	if (now_ms < since_ms + CHANNEL_SLOW_MS) {
 		server->term = state->term;
 		server->leader = state->leader;
-	} else if (now_ms < since_ms + size / CLIENT_SLOW_RATE && server->term == state->term &&
+	} else if (now_ms < since_ms + size / SLOW_RATE && server->term == state->term &&
 	           server->leader == state->leader) {
 		server->slow_ms = now_ms;
 	}
