@@ -173,8 +173,8 @@ struct server {
 	uint64_t since_ms; /* when the connection was begun */
 	uint64_t heard_ms; /* when the last byte came; and when it was asked for one, if it was since */
 	uint64_t pinged_ms;
-	uint64_t slow_ms;      /* when its large calls were last seen to take long, with good reason; 0: never */
-	uint64_t term, leader; /* when it last had no such call */
+	uint64_t slow_ms, term,
+		leader; /* when large calls last had reason to take long; the cluster's before they did */
 	uint64_t again_ms, wait_ms;
 	int error;    /* of the last connection that failed; 0: it did not */
 	bool refuses; /* it does not tell us the state, for who we say to be, or for how we speak */

@@ -6,6 +6,7 @@ import glob
 import os
 import time
 
+import links
 import losses
 import operators
 from machine import ask, until
@@ -223,7 +224,7 @@ FAULTS = {"kill": kill_any, "kill_leader": kill_leader, "kill_all": kill_all, "p
           "isolate_leader": isolate_leader, "deafen": deafen, "slow": slow, "cut_power": cut_power,
           "cut_all_power": cut_all_power, "fill_disk": fill_disk, "restart": restart, "join": join, "remove": remove,
           "transfer": transfer, "outrun": outrun, "backlog": lambda harness: harness.delivery.backlog(),
-          **operators.FAULTS, **losses.FAULTS}
+          **links.FAULTS, **operators.FAULTS, **losses.FAULTS}
 
 
 def trouble(harness):
