@@ -117,7 +117,12 @@ static int pass_over_damaged(struct cluster *cluster, uint64_t entry, uint64_t l
 	change.data = runs;
 	change.size = count > 0 ? (size_t)count * sizeof *runs : 0;
 	const bool known = count >= 0 && change.header.type != LOG_CONTROL;
-	const int rc = pass_over(cluster, entry, known ? &change : NULL);
+	/* A barrier's note is no part of the machine. */
+	const bool harmless = known && change.header.type == LOG_BARRIER;
+	if (harmless)
+		cluster->machine.entry = entry;
+	const int rc = harmless ? note_change(cluster, entry, &change)
+	                        : pass_over(cluster, entry, known ? &change : NULL);
 	free(runs);
 	return rc;
 }

@@ -102,6 +102,43 @@ static void a_member_that_installs_a_base_gets_the_rosters(void **state)
 	assert_int_equal(size_at(2, "g"), 7);
 }
 
+static void a_follower_keeps_the_segment_of_a_roster_until_the_leader_writes_it_again(void **state)
+{
+	struct log_tail base;
+	found(3, 16 * LOG_SEGMENT_SIZE_MIN);
+	several.options.segment_size = LOG_SEGMENT_SIZE_MIN;
+	restart(1);
+	several_fill(&several, 0, 160, 4000);
+	store(0, "g", 7);
+	const uint64_t entry = several_cluster(&several, 0)->machine.entry;
+	several_fill(&several, 0, 10, 4000);
+	assert_int_equal(several_trim(&several, 0, 170), 0);
+	several_pass(&several, 1000);
+	restart(1);
+	assert_int_equal(size_at(1, "g"), 7);
+	several_fill(&several, 0, 80, 4000);
+	several_pass(&several, 1000);
+	log_base(several_cluster(&several, 1)->log, &base);
+	assert_true(base.entry > entry);
+}
+
+static void a_rotten_note_costs_only_rosters_and_brings_no_old_one_back(void **state)
+{
+	found(1, LOG_SEGMENT_SIZE_MIN);
+	store(0, "g", 1);
+	strcpy(large, "the members");
+	store(0, "g", 20);
+	store(0, "h", 1);
+	several_fill(&several, 0, 3, 10);
+	several_pass(&several, 100);
+	many_rot(0, ".store", large, 0);
+	restart(0);
+	assert_int_equal(size_at(0, "g"), 0);
+	assert_int_equal(size_at(0, "h"), 1);
+	assert_false(several_cluster(&several, 0)->machine_broken);
+	assert_int_equal(store(0, "g", 2), 0);
+}
+
 /* Such a leader writes what an older version does: a plain barrier. */
 static void a_leader_without_the_rosters_ends_them_for_all(void **state)
 {
@@ -126,6 +163,8 @@ int main(void)
 		several_test(a_start_finds_a_roster_behind_more_bytes_than_it_searches),
 		several_test(a_roster_that_is_larger_than_a_segment_is_not_written_again_and_again),
 		several_test(a_member_that_installs_a_base_gets_the_rosters),
+		several_test(a_follower_keeps_the_segment_of_a_roster_until_the_leader_writes_it_again),
+		several_test(a_rotten_note_costs_only_rosters_and_brings_no_old_one_back),
 		several_test(a_leader_without_the_rosters_ends_them_for_all),
 	};
 	member_hush();
