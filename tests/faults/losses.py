@@ -1,5 +1,5 @@
-"""Faults that take a part of a member's data folder: a page that the disk cannot read, and a last store that is gone or cut
-short. Like those of operators.py, each waits until the one before it is repaired."""
+"""Faults that take a part of a member's data folder: a page that the disk cannot read, and a last store that is
+gone or cut short. Like those of operators.py, each waits until the one before it is repaired."""
 
 import fcntl
 import mmap
