@@ -2,7 +2,7 @@
 
     delivery_check.py FOLDER
 
-FOLDER has a file CLIENT.history for each client, and `dead`, the stream of the dead-letter log. A line of a history is a
+FOLDER has a file CLIENT.history for each client, and `dead`, the stream of the dead-letter log. A history's line is a
 kind, the time in ns, and these words:
 
     acknowledged JOB                 to a producer. A job without this line or the next has an unknown outcome
