@@ -334,7 +334,8 @@ static void on_turn(void *arg)
 	}
 	while (!connection->leaving && write_some(connection) && connection->kept_size > 0)
 		take_kept(connection);
-	release_out(connection->request);
+	if (!channel_busy(connection->channel))
+		release_out(connection->request);
 	service_share_decline(&connection->share);
 	http_wire_count(connection);
 	connection->ending |= connection->ended && connection->request == NULL && !connection->leaving;

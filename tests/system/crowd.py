@@ -83,6 +83,8 @@ class CrowdTest(MemberTest):
             client = self.tls.wrap_socket(client, server_hostname=HOST)
         self.sockets.append(client)
         client.sendall(greeting)
+        if port == GRPC_PORT:
+            client.recv(1)  # it is accepted: too many that have not greeted would be closed
         return client
 
     def append_large(self, count: int) -> None:

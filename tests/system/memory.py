@@ -124,8 +124,9 @@ class Networks(CrowdTest):
     def test_paused_streams_stay_open_and_go_on_in_turns(self) -> None:
         self.member.start()
         self.shell("yes $(printf %0999d 0) | head -n 600 | dd of=mnt/log/lines bs=600000 iflag=fullblock status=none")
-        streams = [http2.Connection(f"{HOST}:{GRPC_PORT}") for _ in range(250)]
-        for stream in streams:
+        streams = []
+        for _ in range(250):
+            streams.append(stream := http2.Connection(f"{HOST}:{GRPC_PORT}"))
             self.addCleanup(stream.close)
             stream.send(http2.call(1, "/log.v1.Log/ConsumeStream"))
             self.assertTrue(stream.await_frame(http2.HEADERS))
@@ -168,7 +169,8 @@ class Networks(CrowdTest):
             message += payload if kind == http2.DATA else b""
             if len(message) >= 5 and len(message) >= (size := 5 + int.from_bytes(message[1:5], "big")):
                 self.assertIn(large(0), message)
-                self.assertRegex(message[size - 8:size], rb"(?s)\x18\x01\x20.\Z", "the attempt, and then the entry")
+                receipt = rb"(?s)\x1a.\x08[\x80-\xff]*[\x00-\x7f]\x18\x01"  # a token, no offset, and attempt 1
+                self.assertRegex(message[size - 48:size], receipt)
                 return
         self.fail("the call has ended")
 

@@ -1,4 +1,7 @@
-"""With all its limits reached at once, under TLS, a member stays within the memory that the Helm chart gives it."""
+"""With all its limits reached at once, a member stays within the memory that the Helm chart gives it.
+
+TLS and full indexes take a minute to set up, so they need CLOG_SOAK=1. Otherwise the member must leave them room.
+"""
 
 import contextlib
 import os
@@ -21,6 +24,7 @@ from wait import until
 
 VALUES = pathlib.Path(__file__).parents[2] / "deploy/helm/values.yaml"
 CONNECTIONS = {KAFKA_PORT: 4096, GRPC_PORT: 2048, HTTP_PORT: 1024}
+SOAK_MIB = 256  # what TLS and the indexes add
 CALLS = 13  # on each connection of gRPC: more than 24,576 in all
 
 
@@ -36,6 +40,12 @@ class Full(CrowdTest):
 
     def setUp(self) -> None:
         super().setUp()
+        if soak():
+            self.use_tls()
+        self.member.start()
+        self.append_large(20)
+
+    def use_tls(self) -> None:
         folder = self.member.folder
         self.run_program([cluster.clog(), "cert", "init", folder + "/ca", "--cluster", "test"])
         self.run_program([cluster.clog(), "cert", "member", folder + "/ca", "one", "--host", HOST,
@@ -43,8 +53,6 @@ class Full(CrowdTest):
         self.run_program([cluster.clog(), "cert", "client", folder + "/ca", "alice", "--out", folder + "/alice"])
         self.tls = client_context(folder + "/alice")
         self.member.options = (*LISTENERS, "--tls", folder + "/one")
-        self.member.start()
-        self.append_large(20)
 
     def tell(self, step: str) -> None:
         print(f"{status_mib(self.member.process.pid, 'VmRSS')} MiB after {step}")
@@ -90,7 +98,7 @@ class Full(CrowdTest):
         self.append_and_read_at_once(kafka[70:], grpc[48:], http[16:])
         limit = re.search(r"limits: \{memory: (\d+)Gi\}", VALUES.read_text())
         assert limit
-        self.assert_peak(int(limit[1]) << 10)
+        self.assert_peak((int(limit[1]) << 10) - (0 if soak() else SOAK_MIB))
         self.disconnect()
         self.assert_same(Door(f"{HOST}:{HTTP_PORT}", self.tls, 60).get("/v1/records/7").body, large(7), "afterwards")
 
