@@ -172,11 +172,15 @@ static void damage_that_hides_an_election_does_not_lower_the_last_term(void **st
 
 static void damage_that_hides_committed_entries_and_others_to_replace_is_repaired(void **state)
 {
-	struct sent sent;
+	struct sent sent[2];
 	begin_with_small_last_store();
 	several_append(&several, 0, "second");
 	several_isolate(&several, 0, true);
-	member_send_text(several_member(&several, 0), &sent, "never committed");
+	/* The second round's mark covers the first. */
+	for (size_t i = 0; i < 2; i++) {
+		member_send_text(several_member(&several, 0), &sent[i], "never committed");
+		several_pass(&several, 10);
+	}
 	spoil_end(0);
 	several_append(&several, several_lead(&several), "instead");
 	several_isolate(&several, 0, false);

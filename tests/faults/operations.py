@@ -38,7 +38,8 @@ REFUSED = {
 # Unknown: it may be there.
 UNKNOWN = {errno.ETIMEDOUT, errno.ECONNABORTED, errno.ENOTCONN, errno.EIO}
 # An open may fail with any of these, and nothing was sent. The mount may be off, and its folder guarded.
-NOT_OPENED = {errno.ECONNABORTED, errno.ENOTCONN, errno.ENOENT, errno.EPERM, errno.EIO, errno.EHOSTUNREACH}
+NOT_OPENED = {errno.ECONNABORTED, errno.ENOTCONN, errno.ENOENT, errno.EPERM, errno.EIO, errno.EHOSTUNREACH,
+              errno.EUCLEAN}  # until a repair, damage may hide that a log was created
 # What a read may fail with besides.
 UNREAD = {errno.ECONNABORTED, errno.ENOTCONN, errno.ENOENT, errno.ESTALE, errno.EINTR, errno.EHOSTUNREACH, errno.EIO,
           errno.ETIMEDOUT}
