@@ -34,7 +34,6 @@
 #define CLIENT_IDLE_PING_MS 20000u  /* and one that owes none after so long. */
 #define CLIENT_PONG_MS 2000u        /* If it says nothing for that long then, it is given up */
 #define CLIENT_TRY_MS 3000u         /* so long one server is waited for before another is asked */
-#define CLIENT_SLOW_RATE 100u /* bytes a millisecond: large calls have the time besides that they take at this rate */
 #define CLIENT_REFRESH_MS 2000u     /* so long a refresh waits for the leader's answer */
 #define CLIENT_REPLACED_MS 3000u    /* see binding.c */
 #define CLIENT_BACKOFF_MIN_MS 50u   /* before a server is connected to again, a random part more or less, */

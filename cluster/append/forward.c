@@ -286,7 +286,7 @@ void forward_repeat(struct cluster *cluster)
 	cluster->appends.session.asked = false;
 	if (MUTANT(NO_REPEAT))
 		return;
-	const bool probes = leader != NULL && leader->alive.probes;
+	const bool probes = leader != NULL && leader->alive.probes && !MUTANT(NO_PROBES);
 	const uint64_t grace_ms = leader != NULL && !probes && is_congested(cluster, leader) ? cluster->deadline_ms / 2
 	                                                                                     : 0;
 	for (struct batch *batch = cluster->appends.sent.first; batch != NULL; batch = batch->next) {

@@ -24,7 +24,7 @@ void slow_note(struct cluster *cluster, struct peer *peer, const struct message 
 uint64_t slow_since(const struct cluster *cluster, uint64_t member, uint64_t heard_ms)
 {
 	uint64_t since_ms = heard_ms;
-	for (size_t i = 0; i < cluster->peers.count; i++)
+	for (size_t i = 0; i < cluster->peers.count && !MUTANT(SLOW_IS_SILENT); i++)
 		if (member == 0 || cluster->peers.all[i].id == member)
 			since_ms = MAX(since_ms, cluster->peers.all[i].slow_ms);
 	return MIN(since_ms, heard_ms + cluster->deadline_ms);

@@ -150,9 +150,13 @@ static void check_cancelled(const struct worker *worker)
 {
 	struct sim *sim = worker->sim;
 	const struct check_reader *reader = &sim->check.readers[worker->take.reader];
+	const struct check_log *log = &sim->check.logs[reader->log];
 	/* Clocks differ a little. */
 	if (reader->timed && sim->world.now_us > worker->busy_us + WORKER_TIMEOUT_MS_MIN * WORLD_MS * 3 / 4)
 		check_failed(worker);
+	else if (sim->trial.narrow.on && worker->take.offset >= log->trim_asked && log->least_kept == UINT64_MAX &&
+	         sim->schedule.keep_ns == 0)
+		world_break(&sim->world, "trial narrow: a worker at %s loses its record", worker->node->name);
 }
 
 /* Whether what a worker has says something of its reader as it is now. */

@@ -37,6 +37,7 @@ const char *fault_name(enum fault fault)
 		[FAULT_FLAW] = "flaw",
 		[FAULT_OVERWRITE] = "overwrite",
 		[FAULT_CHOWN] = "chown",
+		[FAULT_NARROW] = "narrow",
 		[FAULT_UNREADABLE] = "unreadable",
 		[FAULT_MISSING] = "missing",
 	};

@@ -41,6 +41,7 @@ enum fault {
 	FAULT_CHOWN,     /* all of them get another owner, which must cost nothing */
 	FAULT_UNREADABLE, /* a page of any file cannot be read */
 	FAULT_MISSING,    /* the last stores or another file go missing, or the last store is cut short */
+	FAULT_NARROW,     /* a link carries few bytes in one direction, so that all messages wait behind a large one */
 	FAULT_COUNT
 };
 

@@ -291,14 +291,25 @@ void host_init(struct node *node)
 	                                   .random = host_random};
 }
 
-void host_receive(struct node *node, const struct message *message)
+static void tell_arriving(struct node *node, const struct message *message)
 {
 	struct message header = *message;
 	header.data = NULL;
 	header.size = 0;
+	cluster_arriving(node->cluster, &header);
+}
+
+void host_arriving(struct node *node, const struct message *message)
+{
+	tell_arriving(node, message);
+	node_after(node);
+}
+
+void host_receive(struct node *node, const struct message *message)
+{
 	/* Any message with data may have come slowly. */
 	if (message->size > 0)
-		cluster_arriving(node->cluster, &header);
+		tell_arriving(node, message);
 	cluster_receive(node->cluster, message);
 	node_after(node);
 }

@@ -108,6 +108,6 @@ unsigned hunt_again(const struct runner_options *runner)
 	}
 	printf("mutants: %u caught, %u not caught\n", hunted - missed, missed);
 	if (left < HUNT_SEEDS_MAX)
-		printf("seeds have moved: `dev/sim --record` writes the new ones into tests/sim/mutants.c\n");
+		printf("seeds have moved: `dev/sim --record` writes the new ones into tests/sim/mutants*\n");
 	return missed;
 }

@@ -9,6 +9,7 @@
 /* A message on its way. */
 struct net_letter {
 	struct net_letter *next, **link; /* of all that are on their way */
+	struct net_letter *behind;       /* on a narrow link */
 	struct sim *sim;
 	unsigned from, to;
 	uint64_t member; /* 0: whoever is there */
@@ -45,7 +46,7 @@ void net_heal(struct sim *sim)
 	for (unsigned from = 0; from < NET_NODES_MAX; from++) {
 		for (unsigned to = 0; to < NET_NODES_MAX; to++) {
 			net->links[from][to].cut = false;
-			net->links[from][to].slow_us = 0;
+			net->links[from][to].slow_us = net->links[from][to].rate = 0;
 		}
 	}
 }
@@ -98,7 +99,7 @@ static void arrive(void *arg, uint64_t token)
 	leave(sim, letter);
 }
 
-static void post(struct sim *sim, struct net_letter *letter)
+static void fly(struct sim *sim, struct net_letter *letter)
 {
 	struct net *net = &sim->net;
 	struct world *world = &sim->world;
@@ -113,6 +114,43 @@ static void post(struct sim *sim, struct net_letter *letter)
 		at_us = at_us > link->last_us ? at_us : link->last_us;
 		link->last_us = at_us;
 	}
+	world_after(world, at_us - world->now_us, arrive, letter, 0);
+}
+
+/* One tick of a narrow link. The receiver hears of the message that is under way, as from the transport. */
+static void carry(void *arg, uint64_t token)
+{
+	struct sim *sim = arg;
+	struct net_link *link = &sim->net.links[token / NET_NODES_MAX][token % NET_NODES_MAX];
+	link->carried += link->rate * NET_NARROW_TICK_MS;
+	for (struct net_letter *letter; (letter = link->first) != NULL;) {
+		if (link->rate != 0 && link->carried < letter->message.size)
+			break;
+		link->carried -= link->rate != 0 ? letter->message.size : 0;
+		link->first = letter->behind;
+		fly(sim, letter);
+	}
+	link->ticks = link->first != NULL;
+	if (link->first == NULL) {
+		link->carried = 0;
+		return;
+	}
+	world_after(&sim->world, NET_NARROW_TICK_MS * WORLD_MS, carry, sim, token);
+	struct node *to = &sim->nodes[link->first->to];
+	if (node_up(to) && !node_asleep(to) && !link->cut && link->first->member == to->id)
+		host_arriving(to, &link->first->message);
+}
+
+void net_narrow(struct sim *sim, unsigned from, unsigned to, uint64_t rate)
+{
+	sim->net.links[from][to].rate = rate;
+}
+
+static void post(struct sim *sim, struct net_letter *letter)
+{
+	struct net *net = &sim->net;
+	struct world *world = &sim->world;
+	struct net_link *link = &net->links[letter->from][letter->to];
 	link->count++;
 	link->bytes += letter->message.size;
 	net->messages++;
@@ -122,7 +160,16 @@ static void post(struct sim *sim, struct net_letter *letter)
 	if (link->bytes > NET_BYTES_MAX || link->count > NET_COUNT_MAX)
 		world_break(world, "%" PRIu64 " messages with %" PRIu64 " bytes are on their way from %s to %s",
 		            link->count, link->bytes, sim->nodes[letter->from].name, sim->nodes[letter->to].name);
-	world_after(world, at_us - world->now_us, arrive, letter, 0);
+	if (link->first == NULL && (link->rate == 0 || letter->message.size == 0)) {
+		fly(sim, letter);
+		return;
+	}
+	*(link->first == NULL ? &link->first : &link->last->behind) = letter;
+	link->last = letter;
+	if (!link->ticks)
+		world_after(world, NET_NARROW_TICK_MS * WORLD_MS, carry, sim,
+		            letter->from * NET_NODES_MAX + letter->to);
+	link->ticks = true;
 }
 
 static struct net_letter *write_letter(struct node *from, struct node *to, uint64_t member,
@@ -151,6 +198,7 @@ void net_send(struct node *from, uint64_t member, const char *address, const str
 		world_break(&sim->world, "%s sends a message of %zu bytes", from->name, message->size);
 	if (to == NULL || to == from || from->original != NULL)
 		return;
+	narrow_check_sent(from, to, message);
 	if (net->links[from->index][to->index].cut)
 		return;
 	if (world_chance(&sim->world, net->loss)) {

@@ -15,16 +15,22 @@ struct sim;
 #define NET_BYTES_MAX (2 * (NET_WINDOW_SIZE + CLUSTER_PIECE_SIZE))
 #define NET_COUNT_MAX 6000u
 
+#define NET_NARROW_TICK_MS 100u /* a narrow link carries a part of a message in this time */
+
+struct net_letter;
+
 struct net_link {
 	bool cut;
+	uint64_t rate;                   /* bytes a millisecond, if it is narrow; else 0 */
+	struct net_letter *first, *last; /* that wait to cross it then, */
+	uint64_t carried;                /* and the bytes of the first that have */
+	bool ticks;
 	uint64_t slow_us;      /* added to each message's way */
 	uint64_t last_us;      /* when the last one arrives: they stay in order */
 	uint64_t bytes, count; /* on their way */
 	bool full;             /* the sender was told so, and waits */
 	uint64_t full_to;      /* the member that it asked about */
 };
-
-struct net_letter;
 
 struct net {
 	struct net_link links[NET_NODES_MAX][NET_NODES_MAX]; /* from, to */
@@ -41,6 +47,8 @@ void net_finish(struct sim *sim);
 /* Sends a copy to the member with the id, or, if that is 0, to whoever is at the address. */
 void net_send(struct node *from, uint64_t member, const char *address, const struct message *message);
 bool net_writable(struct node *from, uint64_t member);
+/* Makes a link narrow, or with rate 0 wide again. */
+void net_narrow(struct sim *sim, unsigned from, unsigned to, uint64_t rate);
 /* Nothing is cut or slow, and nothing is lost any more. */
 void net_heal(struct sim *sim);
 

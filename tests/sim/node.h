@@ -136,6 +136,8 @@ void host_drain(struct node *node);
 void host_drain_reads(struct node *node);
 /* A message has come; it is borrowed. */
 void host_receive(struct node *node, const struct message *message);
+/* A part of it has come. */
+void host_arriving(struct node *node, const struct message *message);
 /* Tells the member that more can be sent. */
 void host_writable(struct node *node, uint64_t member);
 

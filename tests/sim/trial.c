@@ -16,7 +16,7 @@
 #define HANG_US SECONDS(60)   /* longer than any trial of a hung disk */
 
 const enum fault trial_kinds[] = {FAULT_HANG, FAULT_FULL,  FAULT_ONE_WAY, FAULT_REPLACE,
-                                  FAULT_STOP, FAULT_CRAWL, FAULT_TIGHT};
+                                  FAULT_STOP, FAULT_CRAWL, FAULT_TIGHT,   FAULT_NARROW};
 const size_t trial_kind_count = sizeof trial_kinds / sizeof trial_kinds[0];
 
 const char *trial_health(const struct node *node)
@@ -149,7 +149,7 @@ static void crawl(struct sim *sim)
 		stop(chosen);
 }
 
-static void end(struct sim *sim)
+void trial_end(struct sim *sim)
 {
 	world_trace(&sim->world, "the trial is over");
 	sim->counts.trials[sim->trial.fault]++;
@@ -328,7 +328,7 @@ static void fire(void *arg, uint64_t token)
 	if (world_broken(&sim->world))
 		settle_trace(sim);
 	if (why == NULL && all_decided(sim)) {
-		end(sim);
+		trial_end(sim);
 		return;
 	}
 	use(sim);
@@ -340,6 +340,8 @@ static void fire(void *arg, uint64_t token)
 /* Two voters cannot spare one; and a new member votes only if the cluster wants so many voters. */
 static bool bears(const struct sim *sim, enum fault fault)
 {
+	if (fault == FAULT_NARROW)
+		return sim->node_count > 1;
 	return fault == FAULT_CRAWL || (count_voters(sim) >= 3 && (fault != FAULT_REPLACE || sim->voters >= 3));
 }
 
@@ -388,6 +390,10 @@ bool trial_start(struct sim *sim)
 	if (trial->fault == FAULT_COUNT)
 		return false;
 	world_trace(world, "the trial %s begins", fault_name(trial->fault));
+	if (trial->fault == FAULT_NARROW) {
+		narrow_trial(sim);
+		return true;
+	}
 	if (trial->fault == FAULT_CRAWL)
 		crawl(sim);
 	else if (trial->fault == FAULT_TIGHT)

@@ -5,6 +5,7 @@
 #define CLOG_TESTS_SIM_TRIAL_H
 
 #include "tests/sim/faults.h"
+#include "tests/sim/narrow.h"
 #include "tests/sim/net.h"
 #include "tests/sim/worker.h"
 
@@ -46,6 +47,7 @@ struct trial {
 	uint64_t read_entry; /* readers must get past it; 0: it is not chosen yet */
 	bool reached;        /* commands, readers and reclaim have made their progress */
 	struct trial_space space;
+	struct narrow narrow;
 };
 
 /* The faults that there are trials of. */
@@ -54,6 +56,8 @@ extern const size_t trial_kind_count;
 
 /* The cluster has settled. Begins a trial, if this life has one and has not had it; settle_start is called at its end. */
 bool trial_start(struct sim *sim);
+/* Heals the cluster, and lets it settle. */
+void trial_end(struct sim *sim);
 /* What the member says of its health, such as "ok". Static. */
 const char *trial_health(const struct node *node);
 /* A member that runs and is not far behind, by the dice; NULL when the one that was drawn is none. */

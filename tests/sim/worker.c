@@ -71,12 +71,25 @@ static void ask(struct worker *worker, bool again)
 	node_after(node);
 }
 
+/* As a user who sees a record hold its reader back. Only in some lives, because other checks are stricter without moves. */
+static void move_past(struct node *node, const struct service_take *take)
+{
+	struct check_reader *reader = &node->sim->check.readers[take->reader];
+	if (node->sim->options.seed % 16 < 8 || check_acknowledged(reader) == 0 || !holder_knows(node, take->reader))
+		return;
+	check_move_asked(reader, take->offset + 1);
+	client_command(node, &(struct service_command){.kind = SERVICE_MOVE_READER,
+	                                               .log = reader->log,
+	                                               .reader = take->reader,
+	                                               .offset = take->offset + 1});
+}
+
 static void work(struct worker *worker)
 {
 	struct sim *sim = worker->sim;
 	struct node *node = worker->node;
 	const bool poison = worker->take.offset % 13 == 5 && worker->take.attempt < 4;
-	const uint64_t dice = sim->schedule.calm ? 99 : world_between(&sim->world, 0, 99);
+	const uint64_t dice = sim->trial.narrow.on ? 10 : sim->schedule.calm ? 99 : world_between(&sim->world, 0, 99);
 	if (dice < 3) {
 		end(worker, SERVICE_TAKE_UNSEEN);
 	} else if (dice < 5) {
@@ -88,6 +101,8 @@ static void work(struct worker *worker)
 		service_take_working(node->service, &worker->take);
 	} else if (dice < 25 || (poison && dice < 99)) {
 		end(worker, SERVICE_TAKE_FAILED);
+		if (node_up(node))
+			move_past(node, &worker->take);
 	} else {
 		check_worked(worker);
 		service_take_ok(node->service, &worker->take);

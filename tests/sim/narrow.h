@@ -1,0 +1,22 @@
+/* narrow: links that carry few bytes in one direction. In their trial one large append takes most of its deadline to cross the link
+ * between the leader and a follower. It must cross once, and cost no leader its term, no worker its record, no holder its reader. */
+#ifndef CLOG_TESTS_SIM_NARROW_H
+#define CLOG_TESTS_SIM_NARROW_H
+
+#include "tests/sim/net.h"
+
+struct narrow {
+	bool on; /* the trial is under way */
+	unsigned ticks;
+	uint64_t term;
+	uint64_t lapses;                         /* of holders' leases, before it */
+	bool sent[NET_NODES_MAX][NET_NODES_MAX]; /* the large append, from and to */
+};
+
+/* Makes a link narrow for a while. */
+void narrow_trouble(struct sim *sim);
+/* Begins the trial; it calls trial_end. */
+void narrow_trial(struct sim *sim);
+void narrow_check_sent(const struct node *from, const struct node *to, const struct message *message);
+
+#endif
