@@ -60,10 +60,8 @@ void job_destroy(struct log_job *job)
 static void plan_mark(const struct log *log, struct job_step *step, uint32_t position)
 {
 	const struct log_segment *segment = step->segment;
-	if (log->durable.entry <= segment->marked)
-		return;
-	step->marks = true;
-	step->mark = (struct store_mark){.tail = log->durable, .position = position};
+	step->marks = log->durable.entry > segment->marked;
+	step->mark = (struct store_mark){.tail = log->durable, .position = position, .size = segment->there};
 }
 
 static int plan_step(struct log *log, struct log_job *job, struct log_segment *segment, uint32_t position)

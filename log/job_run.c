@@ -57,9 +57,12 @@ static int grow(const struct log_job *job, struct log_disk *disk, struct job_ste
 		step->bare = from;
 	if (rc == 0 && !step->create)
 		rc = disk->sync(disk, step->handle);
-	if (rc == 0)
-		step->there = wanted;
-	return rc;
+	if (rc != 0)
+		return rc;
+	/* The new size is durable, and the mark has to know it before frames rely on it (end.h). */
+	step->there = step->mark.size = wanted;
+	step->marks = !step->create;
+	return 0;
 }
 
 /* Small rounds have reached space that was allocated for large ones: writes zeros ahead of them, under this round's sync. */
@@ -184,8 +187,6 @@ static int write_step(struct log_job *job, struct job_step *step, const struct j
 	const struct job_piece *last = step->piece_count > 0 ? &pieces[step->piece_count - 1] : NULL;
 	uint64_t end = last != NULL ? (uint64_t)last->position + last->size : 0;
 	segment_path(path, job->folder, step->base.entry + 1, LOG_SUFFIX_STORE);
-	/* What the store gains in this step may not outlive a crash that the mark does. */
-	step->mark.size = step->there;
 	int rc = step->create ? open_source(job, step, source) : 0;
 	if (rc == 0)
 		rc = make_room(job, step, end, path);

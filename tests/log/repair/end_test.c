@@ -144,6 +144,23 @@ static void a_cut_that_may_have_taken_frames_is_noticed_and_no_other(void **stat
 	free(bytes);
 }
 
+static void so_is_a_cut_in_space_that_the_last_round_has_added(void **state)
+{
+	size_t size;
+	struct log *log = script_open_sized(memory_disk_door(disk), 8u << 20);
+	script_append_one(log, &model, &dice, 900000);
+	script_mark(log);
+	memory_disk_bytes(disk, last_store(), &size);
+	script_append_one(log, &model, &dice, 900000);
+	log_close(log);
+	const size_t cut = size + PAGE;
+	unsigned char *bytes = damage_copy(disk, last_store(), &size);
+	assert_true(cut < 1800000);
+	memory_disk_put(disk, last_store(), bytes, cut);
+	free(bytes);
+	expect_verdict(LOST);
+}
+
 static void an_unreadable_page_at_the_end_is_noticed_and_written_over(void **state)
 {
 	const size_t end = make_with_room();
@@ -237,6 +254,7 @@ int main(void)
 		end_test(stores_of_an_older_version_get_their_note_at_the_first_start),
 		end_test(a_reader_does_not_miss_a_store_that_was_begun_after_it_opened),
 		end_test(a_cut_that_may_have_taken_frames_is_noticed_and_no_other),
+		end_test(so_is_a_cut_in_space_that_the_last_round_has_added),
 		end_test(an_unreadable_page_at_the_end_is_noticed_and_written_over),
 		end_test(an_unreadable_page_in_unused_space_costs_nothing),
 		end_test(an_unreadable_first_page_costs_no_record_also_before_the_store_before_is_sealed),
