@@ -74,7 +74,7 @@ static void rebuild(struct cluster *cluster)
 	rosters->changed = tail.entry;
 	rosters->next_applied = 0;
 	rosters->next_kept = rosters->kept;
-	const uint64_t last = rosters->wanted ? find_last(cluster, &tail) : 0;
+	const uint64_t last = rosters->wanted && !MUTANT(ROSTERS_NOT_LOADED) ? find_last(cluster, &tail) : 0;
 	for (size_t i = list_notes(cluster, last, &entries); i > 0; i--) {
 		struct log_frame *frame = read_entry(cluster, entries[i - 1]);
 		if (frame != NULL)
@@ -130,7 +130,7 @@ void groups_rosters_cut(struct cluster *cluster, uint64_t first)
 {
 	struct groups_rosters *rosters = &cluster->logs.groups.rosters;
 	rosters->sealed = MIN(rosters->sealed, cluster->machine.entry);
-	if (first <= rosters->changed)
+	if (first <= rosters->changed && !MUTANT(ROSTERS_NOT_CUT))
 		rebuild(cluster);
 }
 

@@ -107,6 +107,7 @@ struct check_reader {
 	uint32_t log;
 	uint64_t placed; /* the entry that created or last moved it; 0: it never existed */
 	bool removed, keep;
+	bool reset;         /* its group has asked to remove it */
 	bool of_group, own; /* a group created it; only that group uses it (coordinator.h) */
 	uint32_t idle_hours;
 	uint64_t used_us; /* by that group, at this time or later */

@@ -100,6 +100,7 @@ void check_logs_take(struct sim *sim, const struct log_frame *frame)
 {
 	struct catalog_change change;
 	struct control control;
+	coordinator_check_note(sim, frame);
 	catalog_change_of(frame, &change);
 	if (change.header.type != LOG_CONTROL || control_decode(change.data, change.size, &control) != 0)
 		return;

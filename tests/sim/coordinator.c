@@ -53,6 +53,8 @@ void coordinator_check_expiry(struct sim *sim, uint32_t id)
 	const struct check_reader *reader = &sim->check.readers[id];
 	/* The members' monotonic clocks run a little fast or slow. */
 	const uint64_t least_us = (uint64_t)GROUPS_IDLE_HOURS_MAX * GROUPS_HOUR_MS * WORLD_MS * 4 / 5;
+	if (reader->reset)
+		return;
 	sim->counts.events[SIM_IDLED]++;
 	if (reader->idle_hours <= GROUPS_IDLE_HOURS_MAX || sim->world.now_us < reader->used_us + least_us)
 		world_break(&sim->world, "reader %u expires early", id);
@@ -73,6 +75,7 @@ static void check_stored(struct sim *sim, const struct service_commit *row)
 	if (service_reader_find(coordinator->node->service, row->log, "g", &shown) != 0)
 		return;
 	struct check_reader *reader = &sim->check.readers[shown.id];
+	/* After SERVICE_COMMIT_RESET there must be none. */
 	if (shown.offset != row->offset || !shown.of_group)
 		world_break(&sim->world, "%s has committed %" PRIu64 " for reader %u, and shows %" PRIu64,
 		            coordinator->node->name, row->offset, shown.id, shown.offset);
@@ -100,6 +103,10 @@ static struct service_commit draw_row(struct node *node, const char *name)
 	const bool exists = service_reader_find(node->service, row.log, name, &reader) == 0;
 	if (sim->coordinator.created < CREATED_MAX && world_chance(&sim->world, 800))
 		row.offset = world_between(&sim->world, 0, client_sees(node, row.log).next_offset + 1);
+	if (exists && strcmp(name, "g") == 0 && world_chance(&sim->world, 20)) {
+		row.offset = SERVICE_COMMIT_RESET;
+		sim->check.readers[reader.id].reset = true;
+	}
 	if (exists)
 		sim->check.readers[reader.id].moves_asked++;
 	return row;
@@ -126,6 +133,14 @@ static void commit(struct sim *sim, struct node *node)
 	node_after(node);
 }
 
+struct node *coordinator_find(struct sim *sim)
+{
+	struct node *node = sim_any_up(sim);
+	for (unsigned i = 0; i < 4 && node != NULL && !look_leads(node->cluster); i++)
+		node = sim_any_up(sim);
+	return node;
+}
+
 static void fire(void *arg, uint64_t token)
 {
 	struct sim *sim = arg;
@@ -134,9 +149,7 @@ static void fire(void *arg, uint64_t token)
 	if (sim->schedule.calm || sim->schedule.hushed)
 		return;
 	const struct node *out = coordinator->node;
-	struct node *node = sim_any_up(sim);
-	for (unsigned i = 0; i < 4 && node != NULL && !look_leads(node->cluster); i++)
-		node = sim_any_up(sim);
+	struct node *node = coordinator_find(sim);
 	if (node != NULL && (out == NULL || !node_up(out) || out->life != coordinator->life))
 		commit(sim, node);
 	coordinator->has_members ^= world_chance(world, 100);
@@ -147,6 +160,7 @@ static void fire(void *arg, uint64_t token)
 void coordinator_start(struct sim *sim)
 {
 	struct world *world = &sim->world;
+	coordinator_start_rosters(sim);
 	if (sim->many && sim_checks(sim, SIM_CHECK_READERS) && world_chance(world, 500))
 		world_after(world, world_between(world, 0, 5 * WORLD_SECOND), fire, sim, 0);
 }

@@ -1,7 +1,7 @@
 # The simulator of whole clusters: dev/sim runs it for long, the tests a few seeds. Its members can be made mutants.
 sim = executable('sim', 'check.c', 'check_answers.c', 'check_end.c', 'check_settings.c', 'client.c', 'client_under.c', 'faults.c', 'host.c', 'hunt.c', 'life.c',
   'look.c', 'mutants.c', 'narrow.c', 'net.c', 'node.c', 'runner.c', 'schedule.c', 'schedule_away.c', 'schedule_clock.c', 'schedule_copy.c', 'schedule_disk.c', 'settle.c', 'sim.c', 'world.c',
-  'check_attributes.c', 'check_logs.c', 'check_readers.c', 'check_workers.c', 'check_producers.c', 'coordinator.c', 'holder.c', 'producer.c', 'worker.c', 'schedule_logs.c', 'schedule_loss.c', 'schedule_rot.c', 'trial.c', 'trial_space.c', 'waits.c', '../cluster/crashes.c',
+  'check_attributes.c', 'check_logs.c', 'check_readers.c', 'check_workers.c', 'check_producers.c', 'coordinator.c', 'coordinator_rosters.c', 'holder.c', 'producer.c', 'worker.c', 'schedule_logs.c', 'schedule_loss.c', 'schedule_rot.c', 'trial.c', 'trial_space.c', 'waits.c', '../cluster/crashes.c',
   include_directories: root, link_with: cluster_mutants_lib, export_dynamic: true,
   dependencies: [raft_dep, uv_dep, log_dep, service_dep, observe_dep, test_disk_dep], c_args: '-DCLOG_MUTANTS')
 

@@ -235,7 +235,8 @@ static int open_member(struct node *node, struct clog_error *err)
 	                                  .deadline_ms = sim->deadline_ms,
 	                                  .voters = sim->voters,
 	                                  .address = node->address,
-	                                  .seeds = seeds};
+	                                  .seeds = seeds,
+	                                  .groups = true};
 	for (unsigned i = 0; i < sim->node_count; i++)
 		if (i != node->index && !node->founder)
 			seeds[options.seed_count++] = sim->nodes[i].address;
@@ -336,6 +337,7 @@ void node_after(struct node *node)
 		fails(node);
 	} else {
 		check_member(node);
+		coordinator_check_member(node);
 		if (node->stopped) {
 			check_stopped(node);
 			check_dies(node);

@@ -173,6 +173,7 @@ static const char *const event_names[SIM_EVENT_COUNT] = {[SIM_RAISED] = "raised"
                                                          [SIM_KEPT] = "kept",
                                                          [SIM_COMMITTED] = "committed",
                                                          [SIM_IDLED] = "idled",
+	[SIM_ROSTER_STORED] = "roster_stored", [SIM_ROSTER_RENEWED] = "roster_renewed",
                                                          [SIM_WORKED] = "worked",
                                                          [SIM_PASSED] = "passed",
                                                          [SIM_FAILED] = "failed",

@@ -41,6 +41,8 @@ enum sim_event {
 	SIM_KEPT,      /* retention stopped at a reader's place */
 	SIM_COMMITTED, /* a group's offset */
 	SIM_IDLED,     /* a group's reader, until it was removed */
+	SIM_ROSTER_STORED,
+	SIM_ROSTER_RENEWED, /* the same one was written again */
 	SIM_WORKED,    /* a worker has acknowledged the record at its reader's place */
 	SIM_PASSED,    /* or one above it */
 	SIM_FAILED,    /* an attempt */

@@ -126,7 +126,7 @@ static void a_rotten_note_costs_only_rosters_and_brings_no_old_one_back(void **s
 {
 	found(1, LOG_SEGMENT_SIZE_MIN);
 	store(0, "g", 1);
-	strcpy(large, "the members");
+	snprintf(large, sizeof large, "the members");
 	store(0, "g", 20);
 	store(0, "h", 1);
 	several_fill(&several, 0, 3, 10);

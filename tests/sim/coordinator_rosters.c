@@ -1,0 +1,163 @@
+/* The coordinator's rosters. The truth is what the committed notes say; each member's table is compared with it. */
+#include "tests/sim/coordinator.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "cluster/machine/machine.h"
+#include "cluster/machine/rosters.h"
+#include "tests/sim/look.h"
+#include "tests/sim/sim.h"
+
+static const char *const names[COORDINATOR_GROUPS] = {"a", "b", "c", "d"};
+
+/* A roster begins with its version, which rises from command to command. */
+static uint64_t version_of(const void *data, size_t size)
+{
+	uint64_t version = 0;
+	if (size >= sizeof version)
+		memcpy(&version, data, sizeof version);
+	return version;
+}
+
+/* Whether something has happened in this life by which a member may miss a roster (service/rosters.h). */
+static bool may_miss(const struct sim *sim)
+{
+	const uint64_t *faults = sim->counts.faults;
+	return sim->coordinator.rosters.excused || faults[FAULT_ROT] + faults[FAULT_FULL] + faults[FAULT_TIGHT] > 0;
+}
+
+/* ---- The truth ---- */
+
+static void lose(struct sim *sim, unsigned group, uint64_t entry)
+{
+	struct coordinator_roster *roster = &sim->coordinator.rosters.truth[group];
+	if (roster->version != 0 && !may_miss(sim))
+		world_break(&sim->world, "entry %" PRIu64 " drops the roster of %s", entry, names[group]);
+	roster->version = 0;
+}
+
+void coordinator_check_note(struct sim *sim, const struct log_frame *frame)
+{
+	struct coordinator_rosters *rosters = &sim->coordinator.rosters;
+	const struct log_header *header = log_frame_header(frame);
+	struct rosters_note note = {0};
+	const bool noted = rosters_decode(frame, &note);
+	if (!noted && header->term == rosters->term)
+		return;
+	rosters->term = header->term;
+	for (unsigned i = 0; i < COORDINATOR_GROUPS; i++) {
+		struct coordinator_roster *roster = &rosters->truth[i];
+		const uint64_t version = version_of(note.data, note.size);
+		if (note.name_size == 0 || note.name[0] != names[i][0]) {
+			if (!noted || roster->entry < note.oldest)
+				lose(sim, i, header->entry);
+			continue;
+		}
+		if (version != 0 && version != roster->version && version <= roster->highest)
+			world_break(&sim->world, "entry %" PRIu64 " brings an old roster of %s back", header->entry,
+			            names[i]);
+		sim->counts.events[SIM_ROSTER_RENEWED] += version != 0 && version == roster->version;
+		*roster = (struct coordinator_roster){header->entry, version, version != 0 ? version : roster->highest};
+	}
+	for (unsigned i = 0; i < sim->node_count; i++)
+		rosters->noted_lives[i] = sim->nodes[i].life;
+}
+
+/* ---- The members ---- */
+
+static uint64_t version_at(const struct node *node, const char *name)
+{
+	struct service_roster roster;
+	for (uint32_t i = 0; service_roster(node->service, i, &roster); i++)
+		if (strcmp(roster.name, name) == 0)
+			return version_of(roster.data, roster.size);
+	return 0;
+}
+
+void coordinator_check_member(struct node *node)
+{
+	struct sim *sim = node->sim;
+	struct coordinator_rosters *rosters = &sim->coordinator.rosters;
+	const struct machine *machine = look_machine(node->cluster);
+	struct log_tail tail;
+	log_tail(look_log(node->cluster), &tail);
+	/* The only voter cannot tell a start that committed nothing from one of an older version. */
+	rosters->excused = rosters->excused || node->full ||
+	                   (machine_voters(&machine->members) == 1 &&
+	                    (node->life > rosters->noted_lives[node->index] + 1 || node->copied));
+	if (rosters->version == 0 || tail.entry != sim->check.last || tail.term != sim->check.entries[tail.entry].term)
+		return;
+	for (unsigned i = 0; i < COORDINATOR_GROUPS; i++) {
+		const uint64_t version = version_at(node, names[i]);
+		if (version != rosters->truth[i].version && (version != 0 || !may_miss(sim)))
+			world_break(&sim->world,
+			            "%s has version %" PRIu64 " of the roster of %s, and %" PRIu64 " is committed",
+			            node->name, version, names[i], rosters->truth[i].version);
+	}
+}
+
+/* ---- Storing ---- */
+
+static void on_stored(struct service_command *command, void *arg)
+{
+	struct sim *sim = arg;
+	struct coordinator_rosters *rosters = &sim->coordinator.rosters;
+	const struct service_roster *row = &rosters->row;
+	const struct coordinator_roster *truth = &rosters->truth[row->name[0] - 'a'];
+	struct node *node = rosters->node;
+	rosters->node = NULL;
+	rosters->excused = rosters->excused || row->status != 0;
+	if (command->status != 0 || node_mute(node))
+		return;
+	check_member(node);
+	/* A deposed leader confirms a removal that needs no entry, while its successor may have stored the roster. */
+	if (row->status != 0 || row->size == 0)
+		return;
+	sim->counts.events[SIM_ROSTER_STORED]++;
+	if (truth->highest != rosters->version)
+		world_break(&sim->world,
+		            "%s has stored version %" PRIu64 " of the roster of %s, and %" PRIu64 " is committed",
+		            node->name, rosters->version, row->name, truth->highest);
+}
+
+static void store(struct sim *sim, struct node *node)
+{
+	struct coordinator_rosters *rosters = &sim->coordinator.rosters;
+	struct world *world = &sim->world;
+	struct service_state state;
+	service_state(node->service, &state);
+	rosters->version++;
+	memcpy(rosters->data, &rosters->version, sizeof rosters->version);
+	/* The later groups change rarely, so their rosters outlive segments. */
+	const uint64_t group = world_between(world, 0, world_chance(world, 800) ? 0 : COORDINATOR_GROUPS - 1);
+	rosters->row = (struct service_roster){names[group], rosters->data};
+	if (world_chance(world, 850))
+		rosters->row.size = (uint32_t)world_between(world, sizeof rosters->version, sizeof rosters->data);
+	rosters->command = (struct service_command){
+		.kind = SERVICE_ROSTERS, .term = state.term, .rosters = &rosters->row, .roster_count = 1};
+	rosters->life = node->life;
+	rosters->node = service_command(node->service, &rosters->command, on_stored, sim) == SERVICE_PENDING ? node
+	                                                                                                     : NULL;
+	node_after(node);
+}
+
+static void fire(void *arg, uint64_t token)
+{
+	struct sim *sim = arg;
+	struct world *world = &sim->world;
+	const struct coordinator_rosters *rosters = &sim->coordinator.rosters;
+	if (sim->schedule.calm || sim->schedule.hushed)
+		return;
+	struct node *node = coordinator_find(sim);
+	if (node != NULL && (rosters->node == NULL || !node_up(rosters->node) || rosters->node->life != rosters->life))
+		store(sim, node);
+	world_after(world, world_between(world, 1, world_chance(world, 50) ? 10 * WORLD_SECOND : 500 * WORLD_MS), fire,
+	            sim, token);
+}
+
+void coordinator_start_rosters(struct sim *sim)
+{
+	if (sim_checks(sim, SIM_CHECK_READERS) && world_chance(&sim->world, 500))
+		world_after(&sim->world, world_between(&sim->world, 0, WORLD_SECOND), fire, sim, 0);
+}
