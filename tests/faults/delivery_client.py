@@ -60,7 +60,7 @@ class Client:
             pause()
 
     def producer(self, mount):
-        place = POISON if self.dice.random() < 0.1 else 0
+        place = POISON if self.dice.random() < (0.03 if self.floods() else 0.1) else 0
         size = 1_000_000 if self.floods() else self.dice.randrange(records.SIZE_MIN, 2000)
         words = (self.client, next(self.numbers), place)
         with open(f"{mount}/jobs/append", "r+b", buffering=0) as file:
@@ -123,7 +123,8 @@ class Client:
         context.load_cert_chain(f"{self.tls}/cert.pem", f"{self.tls}/key.pem")
 
         def post(verb):
-            connection.request("POST", f"/v1/logs/jobs/readers/{self.kind}/{verb}")
+            connection.request("POST", f"/v1/logs/jobs/readers/{self.kind}/{verb}",
+                               headers={"Accept": "application/octet-stream"})
             answer = connection.getresponse()
             body = answer.read()
             if answer.status >= 300:

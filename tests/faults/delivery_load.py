@@ -12,7 +12,7 @@ from machine import GRPC_PORT, HTTP_PORT, ask, run, until
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 STUCK_S = 120
-ROOM_SIZE = 80 << 20  # that a backlog fills, besides the segments that are prepared
+ROOM_SIZE = 148 << 20  # that a backlog fills: one more segment, the space that stays free, and some dead letters
 DELIVERIES = {"take": "in_flight=8 attempts=1 dead_letter=dead", "grpc_take": "in_flight=4", "http_take": "in_flight=4"}
 
 
