@@ -45,8 +45,11 @@ static void take_place(struct sim *sim, struct readers_place place)
 		world_break(&sim->world, "reader %u skips the records from %" PRIu64 " to %" PRIu64, place.reader,
 		            reader->handled, place.offset);
 	sim->counts.events[SIM_ADVANCED] += place.offset > reader->offset;
-	sim->counts.events[SIM_LAPSED] += reader->holder != 0 && place.holder != 0 && place.holder != reader->holder &&
-	                                  reader->holder != READERS_WORKERS;
+	if (reader->holder != 0 && place.holder != 0 && place.holder != reader->holder &&
+	    reader->holder != READERS_WORKERS) {
+		sim->counts.events[SIM_LAPSED]++;
+		narrow_check_lapse(sim, reader->holder);
+	}
 	check_advance(reader, place.offset);
 	if (reader->holder == READERS_GROUP && !moves)
 		world_break(&sim->world, "reader %u is taken from its group", place.reader);

@@ -24,7 +24,8 @@ static uint64_t version_of(const void *data, size_t size)
 static bool may_miss(const struct sim *sim)
 {
 	const uint64_t *faults = sim->counts.faults;
-	return sim->coordinator.rosters.excused || faults[FAULT_ROT] + faults[FAULT_FULL] + faults[FAULT_TIGHT] > 0;
+	const uint64_t damage = faults[FAULT_ROT] + faults[FAULT_UNREADABLE] + faults[FAULT_MISSING];
+	return sim->coordinator.rosters.excused || damage + faults[FAULT_FULL] + faults[FAULT_TIGHT] > 0;
 }
 
 /* ---- The truth ---- */

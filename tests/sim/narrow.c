@@ -39,6 +39,14 @@ void narrow_check_sent(const struct node *from, const struct node *to, const str
 	*sent = true;
 }
 
+void narrow_check_lapse(struct sim *sim, uint64_t token)
+{
+	/* The lease of a process that ended before the trial may run out during it. */
+	for (unsigned i = 0; sim->trial.narrow.on && sim->trial.narrow.ticks > FEED_TICKS && i < sim->holder_count; i++)
+		if (holder_asks(&sim->holders[i]) && sim->holders[i].hold.token == token)
+			world_break(&sim->world, "trial narrow: a holder loses its reader");
+}
+
 static struct node *find_leader(struct sim *sim)
 {
 	for (unsigned i = 0; i < sim->node_count; i++)
@@ -93,10 +101,8 @@ static void fire(void *arg, uint64_t token)
 	struct sim *sim = arg;
 	struct narrow *narrow = &sim->trial.narrow;
 	struct node *leader = find_leader(sim);
-	if (narrow->ticks <= FEED_TICKS && leader != NULL) {
+	if (narrow->ticks <= FEED_TICKS && leader != NULL)
 		narrow->term = look_term(leader->cluster);
-		narrow->lapses = sim->counts.events[SIM_LAPSED];
-	}
 	if (leader == NULL || look_term(leader->cluster) != narrow->term) {
 		/* A leader whose clock is far off hands over. */
 		if (!schedule_happens(sim, FAULT_CLOCK))
@@ -105,8 +111,6 @@ static void fire(void *arg, uint64_t token)
 		trial_end(sim);
 		return;
 	}
-	if (sim->counts.events[SIM_LAPSED] != narrow->lapses)
-		world_break(&sim->world, "trial narrow: a holder loses its reader");
 	if (narrow->ticks < FEED_TICKS - 5)
 		append(leader, 1, CHECK_RECORD_SIZE_MIN);
 	else if (narrow->ticks == FEED_TICKS)

@@ -9,7 +9,6 @@ struct narrow {
 	bool on; /* the trial is under way */
 	unsigned ticks;
 	uint64_t term;
-	uint64_t lapses;                         /* of holders' leases, before it */
 	bool sent[NET_NODES_MAX][NET_NODES_MAX]; /* the large append, from and to */
 };
 
@@ -17,6 +16,8 @@ struct narrow {
 void narrow_trouble(struct sim *sim);
 /* Begins the trial; it calls trial_end. */
 void narrow_trial(struct sim *sim);
+/* The holder with that token has lost its reader to another one. */
+void narrow_check_lapse(struct sim *sim, uint64_t token);
 void narrow_check_sent(const struct node *from, const struct node *to, const struct message *message);
 
 #endif
