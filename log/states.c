@@ -279,6 +279,7 @@ void states_end(struct log *log, struct scrub_job *step)
 	if (step->repairs && step->base.unread && !step->base.lost)
 		log->stale_index = step->base.index;
 	/* The log must not come to begin where it has no state. */
-	if (step->head.lost && head_of(log) != NULL && head_of(log)->end.entry == step->head.end.entry)
-		head_of(log)->has_state = false;
+	struct log_segment *const head = step->head.lost ? head_of(log) : NULL;
+	if (head != NULL && head->end.entry == step->head.end.entry)
+		head->has_state = false;
 }
