@@ -22,6 +22,9 @@ GREETING = http2.PREFACE + http2.frame(http2.SETTINGS) + http2.frame(http2.SETTI
 WEBSOCKET = ("Upgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\n"
              f"Sec-WebSocket-Key: {'A' * 22}==\r\n")
 
+# Meson sets it. It makes the allocator write to all that it hands out, so pages that a member never uses would count.
+os.environ.pop("MALLOC_PERTURB_", None)
+
 
 def large(offset: int) -> bytes:
     """The record at that offset. No two of its pieces are alike."""
@@ -121,5 +124,5 @@ class CrowdTest(MemberTest):
     def assert_peak(self, most_mib: int, member: Optional[Member] = None) -> None:
         peak_mib = status_mib((member or self.member).process.pid, "VmHWM")
         print(f"the peak was {peak_mib} MiB")
-        if "ASAN_OPTIONS" not in os.environ:  # a sanitizer keeps what is freed
+        if b"__asan_init" not in read(os.environ["CLOGD"]):  # a sanitizer keeps what is freed
             self.assertLess(peak_mib, most_mib)
