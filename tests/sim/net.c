@@ -137,7 +137,9 @@ static void carry(void *arg, uint64_t token)
 	}
 	world_after(&sim->world, NET_NARROW_TICK_MS * WORLD_MS, carry, sim, token);
 	struct node *to = &sim->nodes[link->first->to];
-	if (node_up(to) && !node_asleep(to) && !link->cut && link->first->member == to->id)
+	/* Its first bytes do not overtake the messages before it. */
+	if (node_up(to) && !node_asleep(to) && !link->cut && link->first->member == to->id &&
+	    link->last_us < sim->world.now_us)
 		host_arriving(to, &link->first->message);
 }
 
