@@ -24,7 +24,7 @@ from delivery_check import POISON, is_poison, job_of
 from machine import until
 
 REFUSALS = (errno.ENOSPC, errno.EHOSTUNREACH, errno.ESHUTDOWN, errno.EAGAIN)
-PAUSE_S = 0.1  # between jobs, and after an error
+PAUSE_S = 0.3  # between jobs, and after an error. A worker on a busy machine does only a few a second
 HTTP_S = 15
 
 

@@ -32,7 +32,7 @@ class Load:
         script += [f"echo {text} > jobs/readers/{reader}/delivery" for reader, text in DELIVERIES.items()]
         until(lambda: ask("sh", "-ec", "\n".join(script)) is not None, STUCK_S, "the jobs have their readers")
         mounts = [machine.mount for machine in (*harness.machines, harness.elsewhere)]
-        for kind in ("producer", "producer", "take", "take", *READERS):
+        for kind in ("producer", "producer", "take", "take", "http_take", *READERS):
             port = {"grpc": GRPC_PORT, "http": HTTP_PORT}.get(kind[:4])
             where = [f"{machine.address}:{port}" for machine in harness.machines] if port else mounts
             command = [sys.executable, "-B", f"{HERE}/delivery_client.py", kind,
