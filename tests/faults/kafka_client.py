@@ -82,10 +82,12 @@ class Client:
 
     def visit(self):
         """Each round begins without a row in the table of producers, and with several batches in flight."""
-        producer = Producer({**self.settings, "enable.idempotence": True, "message.timeout.ms": 0,
+        # A client that has seen the topic missing would otherwise not look again for five minutes.
+        settings = {**self.settings, "topic.metadata.refresh.interval.ms": 1000}
+        producer = Producer({**settings, "enable.idempotence": True, "message.timeout.ms": 0,
                              "batch.num.messages": 2, "topic.metadata.propagation.max.ms": 1000 * FLUSH_S})
         admin = AdminClient(self.settings)
-        consumer = Consumer({**self.settings, "group.id": VISITED, "enable.auto.commit": False,
+        consumer = Consumer({**settings, "group.id": VISITED, "enable.auto.commit": False,
                              "enable.partition.eof": True, "fetch.wait.max.ms": 50})
         for turn in itertools.takewhile(lambda _: not self.stopping(), itertools.count()):
             insist(lambda: admin.create_topics([NewTopic(VISITED, 1)]), KafkaError.TOPIC_ALREADY_EXISTS)
