@@ -80,17 +80,24 @@ class Client:
             offset = message.offset()
             self.note("acknowledged", message.partition(), -1 if offset is None else offset, digest(message.value()))
 
+    def insist(self, request, done):
+        """Repeats a request about the visited topic until it succeeds, or has the error that says that it has."""
+        def succeeds():
+            admin = AdminClient(self.settings)  # an old one keeps asking the controller that it knew first
+            error = request(admin)[VISITED].exception()
+            return error is None or error.args[0].code() == done
+        until(succeeds, 10 * FLUSH_S, "the visited topic is created or removed")
+
     def visit(self):
         """Each round begins without a row in the table of producers, and with several batches in flight."""
         # A client that has seen the topic missing would otherwise not look again for five minutes.
         settings = {**self.settings, "topic.metadata.refresh.interval.ms": 1000}
         producer = Producer({**settings, "enable.idempotence": True, "message.timeout.ms": 0,
                              "batch.num.messages": 2, "topic.metadata.propagation.max.ms": 1000 * FLUSH_S})
-        admin = AdminClient(self.settings)
         consumer = Consumer({**settings, "group.id": VISITED, "enable.auto.commit": False,
                              "enable.partition.eof": True, "fetch.wait.max.ms": 50})
         for turn in itertools.takewhile(lambda _: not self.stopping(), itertools.count()):
-            insist(lambda: admin.create_topics([NewTopic(VISITED, 1)]), KafkaError.TOPIC_ALREADY_EXISTS)
+            self.insist(lambda admin: admin.create_topics([NewTopic(VISITED, 1)]), KafkaError.TOPIC_ALREADY_EXISTS)
             sent, errors, found = [b"%d %d" % (turn, i) for i in range(20)], [], []
             for value in sent:
                 producer.produce(VISITED, value, partition=0, on_delivery=lambda error, _: errors.append(error))
@@ -102,7 +109,7 @@ class Client:
             if errors != [None] * len(sent) or found != sent:
                 self.note("error", f"the visitor was told {errors}, and its topic has {found}")
             self.note("visited", 0)
-            insist(lambda: admin.delete_topics([VISITED]), KafkaError.UNKNOWN_TOPIC_OR_PART)
+            self.insist(lambda admin: admin.delete_topics([VISITED]), KafkaError.UNKNOWN_TOPIC_OR_PART)
 
     def consume(self):
         """One membership."""
@@ -146,14 +153,6 @@ class Client:
             if one.error is None:
                 self.note("committed", one.partition, one.offset)
                 del self.positions[one.partition]
-
-
-def insist(request, done):
-    """Repeats a request about the visited topic until it succeeds, or has the error that says that it has."""
-    def succeeds():
-        error = request()[VISITED].exception()
-        return error is None or error.args[0].code() == done
-    until(succeeds, 10 * FLUSH_S, "the visited topic is created or removed")
 
 
 def main():
