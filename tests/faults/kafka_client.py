@@ -110,6 +110,7 @@ class Client:
                 self.note("error", f"the visitor was told {errors}, and its topic has {found}")
             self.note("visited", 0)
             self.insist(lambda admin: admin.delete_topics([VISITED]), KafkaError.UNKNOWN_TOPIC_OR_PART)
+        os._exit(0)  # the library can hang when it closes a client whose topic is gone
 
     def consume(self):
         """One membership."""
