@@ -4,6 +4,7 @@ import glob
 import json
 import os
 import shutil
+import signal
 
 from backup import BackupTest
 from member import main, read
@@ -203,10 +204,12 @@ class Logs(BackupTest):
         data = self.member.data
         pack, = glob.glob(data + "/log/*.pack")
         whole = read(pack)
+        self.member.process.send_signal(signal.SIGSTOP)  # its scrub could repair the first flaw before verify sees it
         for position, sentence in (len(whole) - 1, b"1 stretches"), (whole.index(b"last order"), b"5000 of orders"):
             with open(pack, "wb") as file:
                 file.write(whole[:position] + bytes([whole[position] ^ 1]) + whole[position + 1:])
             self.assertIn(sentence + b" are damaged", self.clog("verify", data, status=1))
+        self.member.process.send_signal(signal.SIGCONT)
         self.assertIn(b"3 records in 4 logs", self.clog("backup", self.folder, status=1))
         self.assertIn("record 10 of orders cannot be read", self.complaint)
         self.assertEqual(self.member.stop(), 0)
