@@ -64,25 +64,36 @@ static const char *below(const char *folder, const char *path)
 	                                                                                           : NULL;
 }
 
+/* NULL for the parent of the topmost mounts, which is not listed. */
+static const struct mount *parent_of(const struct table *table, const struct mount *mount)
+{
+	for (size_t i = 0; i < table->count; i++)
+		if (strcmp(table->mounts[i].id, mount->parent) == 0)
+			return &table->mounts[i];
+	return NULL;
+}
+
+/* Whether a path meets a mount on the one with that id, other than the excepted one. A root may be its own parent. */
+static bool is_covered(const struct table *table, const char *id, const char *path, const char *excepted)
+{
+	for (size_t i = 0; i < table->count; i++) {
+		const struct mount *const other = &table->mounts[i];
+		if (strcmp(other->parent, id) == 0 && strcmp(other->id, id) != 0 && strcmp(other->id, excepted) != 0 &&
+		    below(other->point, path) != NULL)
+			return true;
+	}
+	return false;
+}
+
 /* Whether a path leads to the mount: no other mount lies on the way, on it or on one of its ancestors. */
 static bool leads_to(struct table *table, const struct mount *mount, const char *path)
 {
-	const char *id = mount->id;
-	for (const struct mount *child = NULL; table->steps++ < REACH_STEPS_MAX;) {
-		for (const struct mount *other = table->mounts; other < table->mounts + table->count; other++)
-			if (other != child && strcmp(other->parent, id) == 0 && strcmp(other->id, id) != 0 &&
-			    below(other->point, path) != NULL)
-				return false;
-		if (mount == NULL || strcmp(mount->parent, id) == 0)
-			return true;
-		child = mount;
-		path = child->point;
-		id = child->parent;
-		mount = NULL; /* the parent of the topmost ones is not listed */
-		for (size_t i = 0; i < table->count; i++)
-			mount = strcmp(table->mounts[i].id, id) == 0 ? &table->mounts[i] : mount;
-	}
-	return false;
+	if (table->steps++ >= REACH_STEPS_MAX || is_covered(table, mount->id, path, mount->id))
+		return false;
+	for (; mount != NULL && strcmp(mount->parent, mount->id) != 0; mount = parent_of(table, mount))
+		if (table->steps++ >= REACH_STEPS_MAX || is_covered(table, mount->parent, mount->point, mount->id))
+			return false;
+	return true;
 }
 
 /* Whether the table shows a filesystem's folder, given as a mount's root and the rest. */

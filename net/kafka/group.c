@@ -191,7 +191,9 @@ static int16_t assign(struct group_table *table, struct group *group, const stru
 	for (uint32_t i = 0; i < count; i++) {
 		struct group_member *member = group_find_member(group, assignments[i].name);
 		const struct service_bytes from = assignments[i].data;
-		const int16_t code = member != NULL && from.size > 0 ? group_assign(table, member, from) : KAFKA_OK;
+		if (member == NULL || from.size == 0)
+			continue;
+		const int16_t code = group_assign(table, member, from);
 		if (code != KAFKA_OK)
 			return code;
 	}

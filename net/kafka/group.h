@@ -116,10 +116,10 @@ int16_t group_leave(struct group_table *table, struct group_claim claim, uint64_
 int16_t group_admit_commit(struct group_table *table, struct group_claim claim, uint64_t now_ms);
 
 /* Gives a group's roster, which the caller frees. Its size is 0 if there is nothing to keep. -EMSGSIZE, -ENOMEM. */
-int group_encode(const struct group *group, struct service_bytes *roster);
+int group_encode(const struct group *group, struct service_bytes *packed);
 /* Adds the group that a roster describes. Its members' sessions begin now, and so does its rebalance. -EBADMSG, also if the group
  * exists or would break a limit; -ENOMEM. After an error nothing has changed. */
-int group_decode(struct group_table *table, const char *name, struct service_bytes roster, uint64_t now_ms);
+int group_decode(struct group_table *table, const char *name, struct service_bytes packed, uint64_t now_ms);
 
 /* Removes the members whose time is up, and moves rebalances on. */
 void group_tick(struct group_table *table, uint64_t now_ms);

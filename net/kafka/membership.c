@@ -105,7 +105,7 @@ static void refuse_join(struct request *request, int16_t code)
 
 static void on_expulsion_saved(struct request *request, int16_t code)
 {
-	refuse_join(request, code != KAFKA_OK ? code : KAFKA_UNKNOWN_MEMBER_ID);
+	refuse_join(request, (int16_t)(code != KAFKA_OK ? code : KAFKA_UNKNOWN_MEMBER_ID));
 }
 
 /* A new generation need not be stored before it is told: nobody gets a partition by it before SyncGroup. */

@@ -195,7 +195,7 @@ static void commit(struct request *request, int16_t code)
 
 static void on_saved(struct request *request, int16_t code)
 {
-	commit(request, code != KAFKA_OK ? code : admit(request));
+	commit(request, (int16_t)(code != KAFKA_OK ? code : admit(request)));
 }
 
 static void start_commit(struct request *request)

@@ -166,9 +166,10 @@ class SeenElsewhere(ClusterTest):
                 call = error
             return call.code().name, MARK in call.trailing_metadata()
         with contextlib.closing(Client(self.host(one) + ":8400")) as client:
-            reads = {"here": {"offset": 0}, "missing": {"offset": 1}, "stream": {"kind": STREAM, "position": 2, "size": 9},
-                     "seek": {"kind": SEEK, "time_ns": 1 << 62}}
-            marks = {name: outcome(client.clog.ReadFrom, clog_pb2.ReadRequest(**asked)) for name, asked in reads.items()}
+            reads = {"here": {"offset": 0}, "missing": {"offset": 1},
+                     "stream": {"kind": STREAM, "position": 2, "size": 9}, "seek": {"kind": SEEK, "time_ns": 1 << 62}}
+            marks = {name: outcome(client.clog.ReadFrom, clog_pb2.ReadRequest(**asked))
+                     for name, asked in reads.items()}
             self.assertEqual(outcome(client.log.GetServers, log_pb2.GetServersRequest()), ("OK", True))
             self.assertIn(MARK, client.clog.Watch(clog_pb2.WatchRequest(), timeout=30).initial_metadata())
             return marks
