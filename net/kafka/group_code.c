@@ -113,7 +113,7 @@ static int add_member(struct group_table *table, const char *name, const struct 
 	snprintf(member->id, sizeof member->id, "%s", from->id);
 	member->fresh = false;
 	member->heard_ms = now_ms;
-	const int16_t code = from->assignment.size > 0 ? group_assign(table, member, from->assignment) : KAFKA_OK;
+	const int code = from->assignment.size > 0 ? group_assign(table, member, from->assignment) : KAFKA_OK;
 	return code == KAFKA_OK ? 0 : code == KAFKA_COORDINATOR_NOT_AVAILABLE ? -ENOMEM : -EBADMSG;
 }
 
