@@ -84,6 +84,17 @@ static bool take_adopted(struct cluster *cluster)
 	return sealed;
 }
 
+/* The machine is made again without the damage, which may have hidden a change of the members from Raft. */
+static void replay(struct cluster *cluster)
+{
+	const struct machine *machine = &cluster->machine;
+	struct clog_error err;
+	cluster_check(cluster, entries_replay(cluster, &err), err.text);
+	if (cluster->failure == 0)
+		cluster_check(cluster, core_learn_members(cluster->core, &machine->members, &machine->before),
+		              "there is no memory for its configuration");
+}
+
 void chore_done(struct cluster *cluster, struct log_job *job)
 {
 	struct clog_error err;
@@ -114,5 +125,5 @@ void chore_done(struct cluster *cluster, struct log_job *job)
 	                   (catalog_active(&cluster->logs.served) && log_stateless(cluster->log) != 0);
 	if (lacks &&
 	    (take_adopted(cluster) || (cluster->peers.mend.suspect == 0 && log_damage(cluster->log, &damage) == 0)))
-		cluster_check(cluster, entries_replay(cluster, &err), err.text);
+		replay(cluster);
 }

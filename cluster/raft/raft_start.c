@@ -66,6 +66,19 @@ static int fill_configurations(struct core *core, const struct core_state *state
 	return rc;
 }
 
+int core_learn_members(struct core *core, const struct machine_members *last, const struct machine_members *before)
+{
+	const struct raft *raft = &core->raft;
+	/* A leader has a row for each member of the configuration that it was elected in. */
+	if (core_role(core) != CORE_FOLLOWER || last->entry <= raft->configuration_committed_index ||
+	    last->entry <= raft->configuration_uncommitted_index)
+		return 0;
+	const int rc = fill_configurations(core, &(struct core_state){.last = last, .before = before});
+	if (rc == 0)
+		core->ops->commit(core->arg, raft_commit_index(raft));
+	return rc;
+}
+
 /* RAFT_START with the base alone. An only voter must not be elected before the rest is filled in: it is given a base
  * without members first. */
 static int start_at_base(struct core *core, uint64_t now_ms, const struct core_state *state)

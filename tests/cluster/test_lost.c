@@ -248,6 +248,32 @@ static void a_member_that_has_lost_its_vote_and_its_log_is_not_the_one_that_it_w
 	assert_int_not_equal(harm_cluster(1)->identity.id, id);
 }
 
+static void a_member_whose_configurations_are_repaired_leads_all_members(void **state)
+{
+	size_t size, flipped = 0;
+	several_found(&several, 3);
+	several_fill(&several, 0, 3, 10);
+	several_agree(&several);
+	several_pass(&several, 200);
+	const uint64_t third = harm_cluster(2)->identity.id;
+	const char *store = harm_last_store(1);
+	several_kill(&several, 1);
+	struct memory_disk *disk = several_member(&several, 1)->memory;
+	memory_disk_door(disk)->remove(memory_disk_door(disk), MEMBER_DATA "/log/checkpoint");
+	for (const unsigned char *bytes, *at;
+	     bytes = memory_disk_bytes(disk, store, &size), (at = memmem(bytes, size, &third, sizeof third)) != NULL;)
+		flipped += harm_flip(1, store, at - bytes);
+	assert_true(flipped > 0);
+	several_open(&several, 1);
+	assert_true(harm_cluster(1)->machine_broken);
+	several_pass(&several, 10000);
+	assert_false(mend_damaged(harm_cluster(1)));
+	assert_int_equal(several_transfer(&several, 0, 1), 0);
+	several_fill(&several, 1, 3, 10);
+	several_pass(&several, 1000);
+	assert_int_equal(harm_cluster(2)->applied.entry, harm_cluster(1)->applied.entry);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -260,6 +286,7 @@ int main(void)
 		several_test(a_member_without_the_state_at_its_base_starts_and_can_be_joined),
 		several_test(voters_that_have_all_lost_an_entry_elect_a_leader),
 		several_test(a_lone_member_without_its_end_starts_only_when_told_to),
+		several_test(a_member_whose_configurations_are_repaired_leads_all_members),
 		several_test(among_others_it_is_on_probation_and_catches_up),
 		several_test(a_member_that_has_lost_its_vote_and_its_log_is_not_the_one_that_it_was),
 	};
