@@ -14,8 +14,8 @@ struct identity {
 
 #define IDENTITY_COPY "identity.copy"
 
-/* Reads the file "identity" of a data folder; if the disk cannot read that, its copy, and writes it anew. -ENOENT when there is none,
- * -EBADMSG when it is corrupt. */
+/* Reads the file "identity" of a data folder. If the disk cannot read it, reads the copy and writes the file anew.
+ * -ENOENT if the file is missing, -EBADMSG if it is corrupt. */
 int identity_load(struct identity *identity, struct log_disk *disk, const char *data, struct clog_error *err);
 /* The same, but writes nothing. */
 int identity_peek(struct identity *identity, struct log_disk *disk, const char *data, struct clog_error *err);

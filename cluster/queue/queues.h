@@ -115,7 +115,7 @@ void queues_finish(struct cluster *cluster);
 
 /* As leader: answers what is committed, and hands out records. */
 void dispatch_advance(struct cluster *cluster);
-/* A command about the reader is applied. Of a CONTROL_PLACES only the first row is told, which is all that a move has. */
+/* A command about the reader is applied. For a CONTROL_PLACES the caller passes the first row's reader: a move has one row. */
 void dispatch_follow(struct cluster *cluster, uint32_t reader);
 /* As leader: whether a process may begin to hold a reader that no other one holds. If not, it gets its turn by asking again. */
 bool dispatch_admits_hold(struct cluster *cluster, const struct readers_row *row);
