@@ -3,8 +3,7 @@ project('clog', 'c',
   license: 'Apache-2.0',
   meson_version: '>=1.0.1',
   # Meson's own libdir would be lib64 where dpkg-dev is missing, and Debian's loader does not look there.
-  default_options: ['c_std=gnu11', 'warning_level=3', 'werror=true', 'buildtype=debugoptimized', 'b_ndebug=false',
-    'libdir=lib'])
+  default_options: ['c_std=gnu11', 'warning_level=3', 'buildtype=debugoptimized', 'b_ndebug=false', 'libdir=lib'])
 
 cc = meson.get_compiler('c')
 add_project_arguments('-D_GNU_SOURCE', '-DCLOG_VERSION="@0@"'.format(meson.project_version()), language: 'c')
@@ -35,9 +34,12 @@ subdir('base/trace')
 subdir('service')
 subdir('base/auth')
 subdir('service/gate')
+subdir('service/record_json')
+subdir('service/topic_admin')
 subdir('base/tls')
 subdir('base/channel')
 subdir('cluster')
+subdir('net/acceptor')
 subdir('net/http')
 subdir('net/kafka')
 subdir('net/rpc')

@@ -27,7 +27,7 @@ class Load:
     def turn(self, *arguments, seconds):
         """One more."""
         said, cpu = self.run(*arguments, seconds)
-        rate, half, late, latest = map(int, said.split())
+        rate, half, late, latest, _ = map(int, said.split())
         self.cpu_s += cpu
         self.count += rate * seconds
         self.rates.append(rate)

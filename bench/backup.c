@@ -1,4 +1,5 @@
-/* Writes a backup's stream (docs/backup.md) with so many records of so many bytes, for clog restore -, at the speed of memory. */
+/* Writes a backup's stream (docs/internals/formats.md) with so many records of so many bytes, for clog restore -, at
+ * the speed of memory. */
 #include "cluster/cluster.h"
 #include "service/service.h"
 

@@ -1,4 +1,4 @@
-"""Latency against throughput, beside Redis, etcd and NATS: a table, and the chart of docs/performance.md."""
+"""Latency against throughput, beside Redis, etcd and NATS: a table, and the chart of docs/operate/sizing.md."""
 
 import contextlib
 import math
@@ -11,7 +11,7 @@ import peers
 from members import cluster
 from rpc import load_by
 
-PATH = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "docs", "performance.svg")
+PATH = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "docs", "operate", "speed.svg")
 IN_FLIGHT = (1, 4, 16, 64, 256)
 WIDTH, HEIGHT = 760, 420
 LEFT, RIGHT, TOP, BOTTOM = 56, 560, 56, 372  # of the plot
@@ -30,6 +30,7 @@ class Line(NamedTuple):
 LINES = (Line("mount", "clog, the mount", "#2f81f7", "none"), Line("grpc", "clog, gRPC", "#1a9c62", "none"),
          Line("http", "clog, HTTP", "#a06be8", "none"), Line("redis", "Redis, synced, WAIT 1", "#e5484d", "7 4"),
          Line("etcd", "etcd", "#b9820a", "10 3 2 3"), Line("nats", "NATS (does not sync)", GREY, "2 4"))
+SYNCED_NATS = Line("nats", "NATS, always synced", "#d6589f", "2 4")
 
 
 class Axis:
@@ -82,24 +83,27 @@ def draw(points: dict[Line, list[tuple[float, float]]]) -> Iterator[str]:
 
 def chart(table: Any, seconds: float, turns: int) -> None:
     """All run side by side, and are loaded in turns."""
-    loads: dict[Line, dict[int, list[Any]]] = {line: {count: [] for count in IN_FLIGHT} for line in LINES}
+    lines = (*LINES, SYNCED_NATS) if peers.nats_syncs_in_groups() else LINES
+    loads: dict[Line, dict[int, list[Any]]] = {line: {count: [] for count in IN_FLIGHT} for line in lines}
     with contextlib.ExitStack() as stack:
         folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="clog-bench."))
         clog = stack.enter_context(cluster(3, doors=True))[0]
-        others = {start.__name__: stack.enter_context(start(folder))[0]
-                  for start in (peers.redis, peers.etcd, peers.nats)}
+        others = {name: stack.enter_context(getattr(peers, name)(folder))[0] for name in ("redis", "etcd", "nats")}
+        servers = {line: others.get(line.kind, clog) for line in LINES}
+        if SYNCED_NATS in lines:
+            servers[SYNCED_NATS] = stack.enter_context(peers.nats(folder, synced=True))[0]
         for _ in range(turns):
             for count in IN_FLIGHT:
-                for line in LINES:
-                    loads[line][count].append(load_by(line.kind, others.get(line.kind, clog), count, seconds))
+                for line in lines:
+                    loads[line][count].append(load_by(line.kind, servers[line], count, seconds))
 
     def median(line: Line, count: int, field: str) -> float:
         return float(statistics.median(getattr(load, field)[0] for load in loads[line][count]))
     table.title("records/s, and the median / p99 in ms", "in flight", *map(str, IN_FLIGHT))
-    for line in LINES:
+    for line in lines:
         table.row(line.name, *(f"{median(line, count, 'rates'):,.0f} ({median(line, count, 'halves'):.2f} / "
                                f"{median(line, count, 'lates'):.1f})" for count in IN_FLIGHT))
     points = {line: [(median(line, count, "rates"), median(line, count, "halves")) for count in IN_FLIGHT]
-              for line in LINES}
+              for line in lines}
     with open(PATH, "w", encoding="ascii") as file:
         file.writelines(element + "\n" for element in draw(points))

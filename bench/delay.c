@@ -1,10 +1,11 @@
 /* A network with a delay and a bounded rate, for members on one machine. It needs no netem.
  *
- *   bench_delay DEVICE DELAY_US MBIT_S     DELAY_US is for each direction; MBIT_S is for each destination, 0 for no bound
+ *   bench_delay DEVICE DELAY_US MBIT_S     the delay of each direction; the rate to each destination, 0 for no bound
  *
- * It creates a TUN device and prints a line. The caller gives the device the addresses A.B.0.N and a route to A.B.1.0/24.
- * A packet from A.B.0.M to A.B.1.N comes back as one from A.B.1.M to A.B.0.N. That exchange leaves all checksums valid.
- * Unlike a relay it delays TCP's acknowledgements too, so windows and socket buffers matter as they do on a real link. */
+ * It creates a TUN device and prints a line. The caller gives the device the addresses A.B.0.N and a route to
+ * A.B.1.0/24. A packet from A.B.0.M to A.B.1.N comes back as one from A.B.1.M to A.B.0.N. That exchange leaves all
+ * checksums valid. Unlike a relay it delays TCP's acknowledgements too, so windows and socket buffers matter as they do
+ * on a real link. */
 #include "bench/times.h"
 
 #include <fcntl.h>

@@ -15,8 +15,8 @@ struct load_ops {
 	unsigned pause_us; /* at most, at random, between two writes: so that the writers do not fall into step */
 };
 
-/* Writes for so long, and prints one line: records a second, then the times of a record, in microseconds, that half, 99 of
- * 100 and 999 of 1000 stay below. A write that fails ends the program. */
+/* Writes for so long, and prints the line of times_print, with times in microseconds. A write that fails ends the
+ * program. */
 void load_run(const struct load_ops *ops, unsigned writers, double seconds);
 
 #endif

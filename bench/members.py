@@ -48,7 +48,7 @@ def voters(member):
 
 @contextlib.contextmanager
 def cluster(count, doors=False, tls=True, net=None):
-    """Gives so many members that vote, the first one leading; more than one talk by TLS. With doors the first one has
+    """Gives so many members that vote, the first one leading; more than one talk by TLS. With doors each one has
     network doors, under TLS, at its grpc and http, and a client's certificates are in the folder client. With a net of
     network.delayed the members talk over that link."""
     with contextlib.ExitStack() as stack:
@@ -67,11 +67,13 @@ def cluster(count, doors=False, tls=True, net=None):
                            *(("--tls", f"{authority}/n{number}") if tls else ())]
             if number > 1:
                 options += ["--join", f"{far}.1:{PORT}"]
-            elif doors:
-                options += ["--grpc", f"{net}.1:{GRPC_PORT}", "--http", f"{net}.1:{HTTP_PORT}"]
+            grpc, http = f"{net}.{number}:{GRPC_PORT}", f"{net}.{number}:{HTTP_PORT}"
+            if doors:
+                options += ["--grpc", grpc, "--http", http]
             if doors and "--kafka" in say(os.environ["CLOGD"], "--help"):  # an older build may be measured beside it
                 options += ["--kafka", f"{net}.{number}:{KAFKA_PORT}"]
             member = Member(f"n{number}", *options)
+            member.grpc, member.http = grpc, http
             stack.callback(member.close)
             members.append(member)
             if number == 1:
@@ -80,7 +82,6 @@ def cluster(count, doors=False, tls=True, net=None):
                 member.launch()
         until(lambda: all(voters(member) == count for member in members), 30, f"{count} members vote")
         if doors:
-            members[0].grpc, members[0].http = f"{net}.1:{GRPC_PORT}", f"{net}.1:{HTTP_PORT}"
             members[0].kafka = f"{net}.1:{KAFKA_PORT}"
             members[0].client = authority + "/client"
             say(program("clog"), "cert", "client", authority + "/ca", "bench", "--out", members[0].client)

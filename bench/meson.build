@@ -1,4 +1,4 @@
-# Programs that measure; bench/run runs them, and docs/performance.md tells what came out. They are built with all else; no
+# Programs that measure; bench/run runs them, and docs/internals/benchmarks.md tells what came out. They are built with all else; no
 # test asserts on them.
 threads_dep = dependency('threads')
 executable('bench_backup', 'backup.c', include_directories: root, dependencies: [cluster_dep, isal_dep])

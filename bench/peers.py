@@ -1,5 +1,5 @@
 """Others that keep a record on three members, beside clog's three, in turns: Redis that syncs each record and waits for a
-replica, etcd, and NATS JetStream, which does not sync before it answers. Debian's redis-server, etcd and nats-server."""
+replica, etcd, and NATS JetStream, which by default does not sync before it answers. Debian's redis-server, etcd and nats-server."""
 
 import contextlib
 import re
@@ -9,12 +9,13 @@ import tempfile
 import urllib.request
 
 from appends import Load
-from members import program, until
+from members import program, say, until
 
 REDIS_PORT, NATS_PORT, ROUTE_PORT, ETCD_PORT, ETCD_PEER_PORT = 17380, 17390, 17394, 17400, 17404
+SYNCED_APART = 100
 NATS = """server_name: n{number}
 listen: 127.0.0.1:{port}
-jetstream {{ store_dir: "{folder}" }}
+jetstream {{ store_dir: "{folder}"{more} }}
 cluster {{ name: bench, listen: 127.0.0.1:{route}, routes: [{routes}] }}
 """
 STREAM = b'{"name":"bench","subjects":["bench"],"storage":"file","num_replicas":3,"retention":"limits"}'
@@ -97,26 +98,33 @@ def leads(peer):
 
 
 @contextlib.contextmanager
-def nats(folder):
-    """Three servers, and a stream in three copies; its leader is the first of what is given, and has an address."""
-    routes = ", ".join(f"nats://127.0.0.1:{ROUTE_PORT + number}" for number in range(3))
+def nats(folder, synced=False):
+    """Three servers, and a stream in three copies; its leader is the first of what is given, and has an address. Those
+    that sync each record have other ports."""
+    port, route = NATS_PORT + SYNCED_APART * synced, ROUTE_PORT + SYNCED_APART * synced
+    routes = ", ".join(f"nats://127.0.0.1:{route + number}" for number in range(3))
     commands = []
     for number in range(3):
         data = tempfile.mkdtemp(dir=folder)
         with open(data + "/config", "w", encoding="ascii") as file:
-            file.write(NATS.format(number=number, port=NATS_PORT + number, folder=data, route=ROUTE_PORT + number,
-                                   routes=routes))
+            file.write(NATS.format(number=number, port=port + number, folder=data, route=route + number,
+                                   routes=routes, more=", sync_interval: always" * synced))
         commands.append(["nats-server", "-c", data + "/config"])
     with servers(commands) as peers:
         for number, peer in enumerate(peers):
-            peer.address = f"127.0.0.1:{NATS_PORT + number}"
-        peers.insert(0, peers.pop(until(stream_leader, 60, "NATS has a stream with a leader")[0]))
+            peer.address = f"127.0.0.1:{port + number}"
+        peers.insert(0, peers.pop(until(lambda: stream_leader(port), 60, "NATS has a stream with a leader")[0]))
         yield peers
 
 
-def stream_leader():
+def nats_syncs_in_groups():
+    """Whether the installed version is a fair peer with sync_interval: always. Older ones sync each record alone."""
+    return tuple(map(int, re.search(r"(\d+)\.(\d+)", say("nats-server", "--version")).groups())) >= (2, 15)
+
+
+def stream_leader(port):
     """Creates the stream unless it exists. Gives the number of the server that leads it, in a list that may be empty."""
-    with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", NATS_PORT), 2) as server:
+    with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", port), 2) as server:
         server.sendall(b'CONNECT {"verbose":false}\r\nSUB made 1\r\nPUB $JS.API.STREAM.CREATE.bench made %d\r\n%s\r\n'
                        % (len(STREAM), STREAM))
         answer = next((line for line in server.makefile("rb") if line.startswith(b"{")), b"")

@@ -6,7 +6,10 @@
  *       etcd       etcd's Put                 redis     XADD and WAIT 1, as post
  *       nats       into the JetStream stream of the subject "bench"
  *     OUTSTANDING are under way on each connection. Prints a line when all connections are open, and, of what comes then,
- *     what bench/times.h says.
+ *     what bench/times.h says. SIGINT ends it early.
+ *   bench_rpc KIND HOST:PORT TLS SIZE OUTSTANDING CONNECTIONS KEYS SECONDS    the same, in a cycle over so many keys
+ *       put, get   gRPC: PutKey and GetKey, on the log "values"              etcd, etcd-get    etcd's Put and Range
+ *       fill, etcd-fill    as put and etcd, with a number of calls in place of SECONDS
  *   bench_rpc consume HOST:PORT TLS COUNT     ConsumeStream, until so many records have come. The same
  *   bench_rpc kafka HOST:PORT TLS SIZE PARTITIONS 1 SECONDS, bench_rpc fetch HOST:PORT TLS COUNT PARTITIONS    the same by
  *                                             Kafka's protocol (bench/rpc_kafka.c)
@@ -57,10 +60,16 @@ static void on_timer(uv_timer_t *timer)
 	end(timer->data);
 }
 
+static void on_interrupt(uv_signal_t *signal, int number)
+{
+	end(signal->data);
+}
+
 static void start(struct run *run)
 {
 	run->started = true;
 	run->begin_ns = times_now_ns();
+	uv_signal_start(&run->interrupt, on_interrupt, SIGINT);
 	printf("%u\n", run->ready_count);
 	fflush(stdout);
 	if (run->holds)
@@ -189,7 +198,10 @@ static void set_kind(struct run *run, const char *kind, int count)
 		{"kafka", &kafka_producer, 4, false}, {"fetch", &kafka_consumer, 2, false},
 		{"consume", &calls_consume, 1, false}, {"hold", &calls_produce, 1, true},
 		{"hold-post", &text_http, 1, true},    {"refused", &text_refused, 1, false},
-		{"nats", &text_nats, 4, false},
+		{"nats", &text_nats, 4, false},        {"put", &calls_put, 5, false},
+		{"fill", &calls_fill, 5, false},       {"get", &calls_get, 5, false},
+		{"etcd", &calls_etcd, 5, false},       {"etcd-get", &calls_etcd_get, 5, false},
+		{"etcd-fill", &calls_etcd_fill, 5, false},
 	};
 	for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
 		if (strcmp(kinds[i].kind, kind) != 0 || kinds[i].count != count)
@@ -214,11 +226,12 @@ static void set_numbers(struct run *run, char **numbers, int count)
 {
 	run->link_count = 1;
 	run->outstanding = 1;
-	if (count == 4) {
+	if (count >= 4) {
 		run->record_size = number(numbers[0], RECORD_SIZE_MAX);
 		run->outstanding = number(numbers[1], OUTSTANDING_MAX);
 		run->link_count = number(numbers[2], CONNECTIONS_MAX);
-		run->limit = strtod(numbers[3], NULL);
+		run->key_count = count == 5 ? number(numbers[3], UINT32_MAX) : 0;
+		run->limit = strtod(numbers[count - 1], NULL);
 		return;
 	}
 	run->limit = number(numbers[0], UINT32_MAX);
@@ -249,7 +262,8 @@ int main(int argc, char **argv)
 	set_numbers(&run, argv + 4, argc - 4);
 	uv_loop_init(&run.loop);
 	uv_timer_init(&run.loop, &run.timer);
-	run.timer.data = &run;
+	uv_signal_init(&run.loop, &run.interrupt);
+	run.timer.data = run.interrupt.data = &run;
 	if (run.holds && uv_poll_init(&run.loop, &input, STDIN_FILENO) == 0)
 		uv_poll_start(&input, UV_READABLE, on_input);
 	run.links = calloc(run.link_count, sizeof *run.links);

@@ -47,6 +47,7 @@ struct link {
 struct run {
 	uv_loop_t loop;
 	uv_timer_t timer;
+	uv_signal_t interrupt;
 	struct channels *channels;
 	struct tls_context *tls; /* NULL: plain */
 	struct sockaddr_storage address;
@@ -56,6 +57,7 @@ struct run {
 	unsigned link_count, begun_count, ready_count;
 	unsigned outstanding;
 	size_t record_size;
+	unsigned key_count; /* calls go through so many keys, again and again; 0: each has a new one */
 	double limit; /* seconds, or records */
 	bool holds;   /* the connections are opened, and that is all */
 	bool started;
@@ -65,6 +67,7 @@ struct run {
 };
 
 extern const struct protocol calls_produce, calls_stream, calls_consume, calls_read, calls_etcd;
+extern const struct protocol calls_put, calls_fill, calls_get, calls_etcd_fill, calls_etcd_get;
 extern const struct protocol kafka_producer, kafka_consumer;
 extern const struct protocol text_http, text_redis, text_nats, text_refused;
 

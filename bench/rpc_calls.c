@@ -12,6 +12,7 @@
 #define WINDOW_SIZE (1 << 20)             /* of a stream; */
 #define CONNECTION_WINDOW_SIZE (4 << 20)  /* and of all */
 #define READ_OFFSETS 1000u                /* the records that are read one by one */
+#define KEYS_LOG "values"
 
 struct slot;
 
@@ -20,6 +21,7 @@ struct call_kind {
 	/* Makes the body of the request with that number. */
 	void (*make)(struct slot *slot, uint64_t number);
 	bool sends, gives; /* streams of messages, from here and from the server */
+	bool gets;         /* the answer must have a value */
 };
 
 /* A call, and when that is over the next one in its place. */
@@ -27,7 +29,7 @@ struct slot {
 	struct link *link;
 	uint64_t begin_ns;
 	unsigned char body[BODY_SIZE];
-	size_t size, sent;
+	size_t size, sent, received;
 	char status[4], message[128];
 };
 
@@ -94,17 +96,38 @@ static void make_consume(struct slot *slot, uint64_t number)
 	end_body(slot, put_number(at, slot->link->run->protocol->call->gives ? 0 : number % READ_OFFSETS));
 }
 
-/* A PutRequest of etcd's, with a key of its own. */
-static void make_put(struct slot *slot, uint64_t number)
+static unsigned char *put_text(unsigned char *at, unsigned field, const char *text)
 {
-	const size_t size = slot->link->run->record_size;
+	return mempcpy(put_field(at, field, strlen(text)), text, strlen(text));
+}
+
+/* Ends the body with the request's key, and with a value unless it gets one. */
+static void end_keyed(struct slot *slot, unsigned char *at, uint64_t number, unsigned key_field, unsigned value_field)
+{
+	const struct run *run = slot->link->run;
 	char key[32];
-	const int key_size = snprintf(key, sizeof key, "%p.%016lx", (void *)slot->link, number);
-	unsigned char *at = put_field(slot->body + HEAD_SIZE, 1, (size_t)key_size);
-	memcpy(at, key, (size_t)key_size);
-	at = put_field(at + key_size, 2, size);
-	memset(at, 'x', size);
-	end_body(slot, at + size);
+	if (run->key_count > 0)
+		snprintf(key, sizeof key, "key-%012lu", number % run->key_count);
+	else
+		snprintf(key, sizeof key, "%p.%016lx", (void *)slot->link, number);
+	at = put_text(at, key_field, key);
+	if (!run->protocol->call->gets) {
+		at = put_field(at, value_field, run->record_size);
+		at = (unsigned char *)memset(at, 'x', run->record_size) + run->record_size;
+	}
+	end_body(slot, at);
+}
+
+/* A PutKeyRequest or a GetKeyRequest. */
+static void make_key(struct slot *slot, uint64_t number)
+{
+	end_keyed(slot, put_text(slot->body + HEAD_SIZE, 1, KEYS_LOG), number, 3, 5);
+}
+
+/* A PutRequest or a RangeRequest of etcd's. */
+static void make_etcd(struct slot *slot, uint64_t number)
+{
+	end_keyed(slot, slot->body + HEAD_SIZE, number, 1, 2);
 }
 
 /* Counts the messages that end in the bytes. */
@@ -177,7 +200,7 @@ static void begin_call(struct slot *slot)
 	                             FIELD("te", "trailers"),    FIELD("content-type", "application/grpc")};
 	const nghttp2_data_provider provider = {.source.ptr = slot,
 	                                        .read_callback = kind->sends ? give_messages : give_body};
-	slot->sent = 0;
+	slot->sent = slot->received = 0;
 	slot->status[0] = slot->message[0] = '\0';
 	slot->begin_ns = times_now_ns();
 	kind->make(slot, calls->number++);
@@ -210,6 +233,8 @@ static int on_data(nghttp2_session *session, uint8_t flags, int32_t stream, cons
 	struct link *link = arg;
 	struct calls *calls = link->state;
 	const struct call_kind *kind = link->run->protocol->call;
+	if (kind->gets)
+		((struct slot *)nghttp2_session_get_stream_user_data(session, stream))->received += size;
 	if (!kind->gives)
 		return 0;
 	const uint64_t count = count_messages(calls, data, size), now_ns = times_now_ns();
@@ -237,6 +262,8 @@ static int on_close(nghttp2_session *session, int32_t stream, uint32_t error, vo
 	struct slot *slot = nghttp2_session_get_stream_user_data(session, stream);
 	if (slot->link->run->protocol->call->gives || strcmp(slot->status, "0") != 0)
 		run_fail("a call ended: HTTP/2 error %u, status %s, %s", error, slot->status, slot->message);
+	if (slot->link->run->protocol->call->gets && slot->received < slot->link->run->record_size)
+		run_fail("a key has no value");
 	run_count(slot->link->run, 1, slot->begin_ns, times_now_ns());
 	begin_call(slot);
 	return 0;
@@ -330,7 +357,10 @@ static enum after closed_calls(struct link *link)
 
 static const struct call_kind produce_kind = {.path = "/log.v1.Log/Produce", .make = make_produce};
 static const struct call_kind read_kind = {.path = "/log.v1.Log/Consume", .make = make_consume};
-static const struct call_kind etcd_kind = {.path = "/etcdserverpb.KV/Put", .make = make_put};
+static const struct call_kind etcd_kind = {.path = "/etcdserverpb.KV/Put", .make = make_etcd};
+static const struct call_kind etcd_get_kind = {.path = "/etcdserverpb.KV/Range", .make = make_etcd, .gets = true};
+static const struct call_kind put_kind = {.path = "/log.v1.Log/PutKey", .make = make_key};
+static const struct call_kind get_kind = {.path = "/log.v1.Log/GetKey", .make = make_key, .gets = true};
 static const struct call_kind stream_kind = {
 	.path = "/log.v1.Log/ProduceStream", .make = make_produce, .sends = true, .gives = true};
 static const struct call_kind consume_kind = {.path = "/log.v1.Log/ConsumeStream", .make = make_consume, .gives = true};
@@ -338,5 +368,10 @@ static const struct call_kind consume_kind = {.path = "/log.v1.Log/ConsumeStream
 const struct protocol calls_produce = PROTOCOL(produce_kind, false);
 const struct protocol calls_read = PROTOCOL(read_kind, false);
 const struct protocol calls_etcd = PROTOCOL(etcd_kind, false);
+const struct protocol calls_etcd_fill = PROTOCOL(etcd_kind, true);
+const struct protocol calls_etcd_get = PROTOCOL(etcd_get_kind, false);
+const struct protocol calls_put = PROTOCOL(put_kind, false);
+const struct protocol calls_fill = PROTOCOL(put_kind, true);
+const struct protocol calls_get = PROTOCOL(get_kind, false);
 const struct protocol calls_stream = PROTOCOL(stream_kind, false);
 const struct protocol calls_consume = PROTOCOL(consume_kind, true);

@@ -1,7 +1,8 @@
 /* Kafka's protocol, on the topic `log` with one partition or on `many` with link->outstanding.
  *
- * An idempotent producer has five requests of 8,192 records in flight. With many partitions a request has batches of 128 records,
- * about the 16 KiB of Java's client, for the next 64 of them. A consumer has one Fetch for all partitions in flight. */
+ * An idempotent producer has five requests of 8,192 records in flight. With many partitions a request has batches of
+ * 128 records, about the 16 KiB of Java's client, for the next 64 of them. A consumer has one Fetch for all partitions
+ * in flight. */
 #include "bench/rpc.h"
 
 #include <isa-l/crc.h>

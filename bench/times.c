@@ -1,6 +1,7 @@
 #include "bench/times.h"
 
 #include <stdio.h>
+#include <sys/param.h>
 #include <time.h>
 
 uint64_t times_now_ns(void)
@@ -32,6 +33,7 @@ void times_add(struct times *times, uint64_t us)
 {
 	times->bins[bin_of(us)]++;
 	times->count++;
+	times->longest_us = MAX(times->longest_us, us);
 }
 
 void times_join(struct times *times, const struct times *others)
@@ -39,6 +41,7 @@ void times_join(struct times *times, const struct times *others)
 	for (unsigned bin = 0; bin < TIMES_BINS; bin++)
 		times->bins[bin] += others->bins[bin];
 	times->count += others->count;
+	times->longest_us = MAX(times->longest_us, others->longest_us);
 }
 
 uint64_t times_quantile(const struct times *times, uint64_t of_thousand)
@@ -55,6 +58,6 @@ uint64_t times_quantile(const struct times *times, uint64_t of_thousand)
 
 void times_print(const struct times *times, double rate)
 {
-	printf("%.0f %lu %lu %lu\n", rate, times_quantile(times, 500), times_quantile(times, 990),
-	       times_quantile(times, 999));
+	printf("%.0f %lu %lu %lu %lu\n", rate, times_quantile(times, 500), times_quantile(times, 990),
+	       times_quantile(times, 999), times->longest_us);
 }

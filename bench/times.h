@@ -9,7 +9,7 @@
 
 /* All zero at first. */
 struct times {
-	uint64_t count;
+	uint64_t count, longest_us;
 	uint32_t bins[TIMES_BINS];
 };
 
@@ -19,7 +19,7 @@ void times_add(struct times *times, uint64_t us);
 void times_join(struct times *times, const struct times *others);
 /* The time in us that so many of a thousand stay below. */
 uint64_t times_quantile(const struct times *times, uint64_t of_thousand);
-/* Prints a line: things a second, and the times that half, 99 of 100 and 999 of 1000 stay below. */
+/* Prints a line: things a second, the times that half, 99 of 100 and 999 of 1000 stay below, and the longest. */
 void times_print(const struct times *times, double rate);
 
 #endif

@@ -1,7 +1,7 @@
 /* Workers that each take a record, read it, acknowledge it, and wait for that answer before they take the next.
  *
- *   bench_work take FILE WORKERS PAUSE_MS SECONDS           FILE is a reader's take: open, read to the end, write ok, close
- *   bench_work grpc HOST:PORT TLS WORKERS CLIENTS SECONDS   the reader "jobs" of the log "log", over so many connections
+ *   bench_work take FILE WORKERS PAUSE_MS SECONDS           FILE is a reader's take: open, read all, write ok, close
+ *   bench_work grpc HOST:PORT TLS WORKERS CLIENTS SECONDS   the reader "jobs" of "log", over so many connections
  *
  * The log must have enough records. What it prints is in bench/load.h. */
 #include "base/error/error.h"

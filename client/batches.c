@@ -21,6 +21,14 @@
 /* Bytes of the session, its key, the sequence and the expected offset, with their tags. */
 #define NUMBERS_SIZE (2u * (2u + 8u) + 2u * (2u + 10u))
 
+/* Appends share a batch only if their contents are alike, so that none gets the refusal of another: an older cluster
+ * refuses attributes, and a compacted log refuses records without a key. */
+enum content {
+	CONTENT_PLAIN,      /* no record has attributes */
+	CONTENT_ATTRIBUTED, /* some have, but not all have a key */
+	CONTENT_KEYED,
+};
+
 struct batch {
 	struct task task;   /* first */
 	struct batch *next; /* in waiting, or under way */
@@ -29,7 +37,8 @@ struct batch {
 	size_t counted;
 	size_t stream_size; /* bytes that its records take in the log's stream */
 	uint32_t count;     /* records */
-	bool attributed;    /* they have attributes. Plain ones never share the refusal that these may get */
+	enum content content;
+	bool by_key; /* as in service_target */
 	uint32_t log;
 	uint64_t expected;
 	uint64_t session, session_key, sequence, ordinal; /* 0: it was never sent */
@@ -114,11 +123,11 @@ static void add_records(struct batch *batch, const struct service_batch *records
 {
 	const unsigned char *attributes = records->attributes;
 	add_fields(batch, TAG_VALUES, records->data, records->sizes, records->count);
-	if (batch->attributed)
+	if (batch->content != CONTENT_PLAIN)
 		add_fields(batch, TAG_ATTRIBUTES, attributes, records->attribute_sizes, records->count);
 	for (uint32_t i = 0; i < records->count; i++) {
 		batch->stream_size += records->sizes[i];
-		if (!batch->attributed || records->attribute_sizes[i] == 0)
+		if (batch->content == CONTENT_PLAIN || records->attribute_sizes[i] == 0)
 			continue;
 		batch->stream_size += service_attributes_newline(
 			(struct service_bytes){attributes, records->attribute_sizes[i]});
@@ -165,13 +174,14 @@ void batches_init(struct client *client)
 	batches->under_way_last = &batches->under_way;
 }
 
-static struct batch *create(const struct service_append *append, bool attributed)
+static struct batch *create(const struct service_append *append, enum content content)
 {
 	struct batch *batch = calloc(1, sizeof *batch);
 	if (batch == NULL)
 		return NULL;
 	batch->size = FRAMING_HEAD_SIZE;
-	batch->attributed = attributed;
+	batch->content = content;
+	batch->by_key = append->by_key;
 	batch->expected = append->expected;
 	batch->patience = append->patience;
 	batch->last = &batch->first;
@@ -200,6 +210,18 @@ static void answer(struct client *client, struct batch *batch, int status, uint6
 
 /* ---- Gathering ---- */
 
+static enum content content_of(const struct service_batch *records)
+{
+	const char *at = records->attributes;
+	bool null;
+	if (records->attribute_sizes == NULL)
+		return CONTENT_PLAIN;
+	for (uint32_t i = 0; i < records->count; at += records->attribute_sizes[i++])
+		if (service_attributes_key((struct service_bytes){at, records->attribute_sizes[i]}, &null).data == NULL)
+			return CONTENT_ATTRIBUTED;
+	return CONTENT_KEYED;
+}
+
 /* The batch that is open, unless it has enough or cannot take that much more; else NULL. */
 static struct batch *find_open(struct client *client, const struct service_append *append, size_t size,
                                const struct service_batch *records)
@@ -209,8 +231,7 @@ static struct batch *find_open(struct client *client, const struct service_appen
 		return NULL;
 	if (append->expected != SERVICE_ANYWHERE || batch->expected != SERVICE_ANYWHERE)
 		return NULL;
-	if (batch->count + records->count > CLIENT_BATCH_COUNT ||
-	    batch->attributed != (records->attribute_sizes != NULL))
+	if (batch->count + records->count > CLIENT_BATCH_COUNT || batch->content != content_of(records))
 		return NULL;
 	if (batch->size >= CLIENT_BATCH_SIZE || batch->size + size + NUMBERS_SIZE > CLIENT_MESSAGE_SIZE_MAX)
 		return NULL;
@@ -264,7 +285,7 @@ int batches_append(struct service *service, struct service_append *append, const
 	struct batch *batch = find_open(client, append, message_size, records);
 	const bool made = batch == NULL;
 	if (made)
-		batch = create(append, records->attribute_sizes != NULL);
+		batch = create(append, content_of(records));
 	if (batch == NULL)
 		return -ENOMEM;
 	if (reserve(batch, message_size) != 0) {
@@ -303,9 +324,14 @@ static void done(struct task *task, int status);
 		.leader = true, .ordered = true, .prepare = prepare, .done = done                                      \
 	}
 
-/* Each is the oldest method that cannot mistake its batch. */
-static const struct task_kind kinds[] = {KIND("Produce", NULL), KIND("ProduceTo", CLIENT_ONE_LOG),
-                                         KIND("ProduceAttributed", "has no keys and headers")};
+/* The oldest method that cannot mistake the batch. */
+static const struct task_kind *kind_of(const struct batch *batch)
+{
+	static const struct task_kind kinds[] = {KIND("Produce", NULL), KIND("ProduceTo", CLIENT_ONE_LOG),
+	                                         KIND("ProduceAttributed", "has no keys and headers"),
+	                                         KIND("ProduceByKey", CLIENT_NO_COMPACTION)};
+	return &kinds[batch->by_key ? 3 : batch->content != CONTENT_PLAIN ? 2 : batch->log != SERVICE_DEFAULT_LOG];
+}
 
 /* Gives it numbers under the session that there is. */
 static void number(struct client *client, struct batch *batch)
@@ -353,7 +379,7 @@ void batches_turn(struct client *client)
 		number(client, batch);
 		push(&batches->under_way_last, batch);
 		batches->under_way_count++;
-		task_begin(&batch->task, client, &kinds[batch->attributed ? 2 : batch->log != SERVICE_DEFAULT_LOG]);
+		task_begin(&batch->task, client, kind_of(batch));
 	}
 }
 

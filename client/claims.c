@@ -1,8 +1,14 @@
-/* claims: holds on readers. Each has at most one HoldReader call under way, which renews it and carries all acknowledgements since
- * the last one. Any server takes that call, so failover needs nothing more. */
+/* claims: holds on readers. Each has at most one HoldReader call under way, which renews it and carries all
+ * acknowledgements since the last one. Any server takes that call, so failover needs nothing more.
+ *
+ * The end of each call sets a claim's state, whether or not its hold is released:
+ *
+ *     RENEWING <==========> RETRYING (the last call reached no server)
+ *         +------> ENDED <-----+     (a server has refused the hold, or confirmed its release) */
 #include "client/private.h"
 
 #include "base/chain/chain.h"
+#include "base/state/state.h"
 #include "proto/clog.pb-c.h"
 
 #include <errno.h>
@@ -15,7 +21,9 @@
 #define CLOSE_MS 1000u
 #define ANSWER_SIZE_MAX (128u << 10) /* bytes, with 4,096 ranges of handled records */
 
-/* A hold, which outlives its release until a server has heard of that. */
+enum claim_state { CLAIM_RENEWING, CLAIM_RETRYING, CLAIM_ENDED };
+
+/* The record of a hold. It outlives the hold until a server knows of the release. */
 struct claim {
 	struct task task; /* first */
 	struct claim *next, **place;
@@ -27,12 +35,20 @@ struct claim {
 	uint64_t sent_ms, sent_progress, valid_ms;
 	uint64_t awaited;     /* the place whose commit somebody waits for */
 	uint64_t given_up_ms; /* of a released one */
-	bool failed;          /* the last call did */
-	bool over;            /* no server needs to hear of it any more */
+	enum claim_state state;
 	unsigned char body[FRAMING_HEAD_SIZE + 96 + CLIENT_LOG_SIZE];
 };
 
 static void done(struct task *task, int status);
+
+static void move(struct claim *claim, enum claim_state next)
+{
+	static const uint32_t moves[CLAIM_ENDED + 1] = {
+		[CLAIM_RENEWING] = STATE(CLAIM_RENEWING) | STATE(CLAIM_RETRYING) | STATE(CLAIM_ENDED),
+		[CLAIM_RETRYING] = STATE(CLAIM_RENEWING) | STATE(CLAIM_RETRYING) | STATE(CLAIM_ENDED)};
+	STATE_MOVE(moves, claim->state, next);
+	assert(claim->task.place == NULL && (claim->hold == NULL || !claim->request.release));
+}
 
 static void prepare(struct task *task)
 {
@@ -57,11 +73,11 @@ static void ask(struct client *client, struct claim *claim)
 	                                      .reads = true,
 	                                      .prepare = prepare,
 	                                      .done = done};
-	if (claim->task.place != NULL || claim->over)
+	if (claim->task.place != NULL || claim->state == CLAIM_ENDED)
 		return;
 	claim->task.deadline_ms = client_now(client) + VALID_MS;
 	task_begin(&claim->task, client, &kind);
-	claim->task.error = claim->failed ? -EHOSTUNREACH : 0; /* so that another server is asked */
+	claim->task.error = claim->state == CLAIM_RETRYING ? -EHOSTUNREACH : 0; /* so that another server is asked */
 }
 
 static void destroy(struct client *client, struct claim *claim)
@@ -88,6 +104,7 @@ static void take(struct client *client, struct claim *claim, Clog__V1__HoldRespo
 	claim->valid_ms = claim->sent_ms + VALID_MS;
 	/* Grants grow: a lower one comes from a member that lags. */
 	hold->held = response->held && response->grant >= hold->grant && client_now(client) < claim->valid_ms;
+	hold->paused = response->paused;
 	if (hold->held && response->grant != hold->grant) {
 		hold->grant = claim->request.grant = response->grant;
 		hold->offset = claim->request.acknowledged = claim->awaited = 0;
@@ -102,7 +119,8 @@ static void take(struct client *client, struct claim *claim, Clog__V1__HoldRespo
 	if ((hold->held && claim->request.acknowledged > hold->offset) ||
 	    claim->request.progress != claim->sent_progress)
 		ask(client, claim);
-	if (hold->held != before.held || hold->grant != before.grant || hold->offset != before.offset)
+	if (hold->held != before.held || hold->grant != before.grant || hold->offset != before.offset ||
+	    hold->paused != before.paused)
 		hold->cb(hold, hold->arg);
 }
 
@@ -124,11 +142,11 @@ static void done(struct task *task, int status)
 	if (status == 0 && exchange_answer(&task->exchange, &data, &size) == 0)
 		response = clog__v1__hold_response__unpack(NULL, size, data);
 	const bool answered = response != NULL && is_well_formed(response);
-	claim->failed = status == -EHOSTUNREACH;
-	claim->over = !claim->failed && (!answered || claim->request.release);
+	const bool renewed = answered && !claim->request.release;
+	move(claim, status == -EHOSTUNREACH ? CLAIM_RETRYING : renewed ? CLAIM_RENEWING : CLAIM_ENDED);
 	if (status == -EIDRM)
 		known_remove(&client->readers, claim->request.reader_id);
-	if (claim->hold == NULL || claim->failed)
+	if (claim->hold == NULL || claim->state == CLAIM_RETRYING)
 		ask(client, claim);
 	else if (!answered)
 		suspend(claim->hold, status != 0 ? status : -EPROTO);
@@ -152,16 +170,15 @@ int claims_hold(struct service *service, struct service_hold *hold)
 	struct claim *claim = malloc(sizeof *claim);
 	if (claim == NULL)
 		return -ENOMEM;
-	*claim = (struct claim){
-		.next = claims->first, .place = &claims->first, .hold = hold, .request = CLOG__V1__HOLD_REQUEST__INIT};
+	*claim = (struct claim){.hold = hold, .request = CLOG__V1__HOLD_REQUEST__INIT};
 	service_log(service, reader->log, &claim->log);
 	claim->request.log = claim->log.name;
 	claim->request.reader_id = hold->reader;
 	claim->request.token = hold->token;
 	claim->request.pid = hold->worker.pid;
-	if (claim->next != NULL)
-		claim->next->place = &claim->next;
-	hold->state = claims->first = claim;
+	claim->request.pauses = true;
+	CHAIN_JOIN(claims->first, claim, next, place);
+	hold->state = claim;
 	claims->count++;
 	ask(client, claim);
 	return 0;
@@ -185,6 +202,12 @@ void claims_commit(struct service *service, struct service_hold *hold)
 	struct claim *claim = hold->state;
 	if (claim != NULL)
 		claim->awaited = claim->request.acknowledged;
+}
+
+void claims_check(struct service *service, struct service_hold *hold)
+{
+	const struct claim *claim = hold->state;
+	hold->held = claim != NULL && client_now(client_of(service)) < claim->valid_ms;
 }
 
 void claims_busy(struct service *service, struct service_hold *hold, bool busy)
@@ -233,7 +256,7 @@ void claims_tick(struct client *client, uint64_t now_ms)
 		next = claim->next;
 		if (claim->hold != NULL && claim->hold->held && now_ms + CLIENT_TICK_MS >= claim->valid_ms)
 			suspend(claim->hold, 0);
-		if (claim->hold == NULL && (claim->over || now_ms >= claim->given_up_ms))
+		if (claim->hold == NULL && (claim->state == CLAIM_ENDED || now_ms >= claim->given_up_ms))
 			destroy(client, claim);
 		else if (now_ms >= claim->sent_ms + RENEW_MS)
 			ask(client, claim);
@@ -252,7 +275,7 @@ bool claims_close(struct client *client)
 			claims_release(&client->service, hold, false);
 		if (hold != NULL && hold->status == 0)
 			suspend(hold, -ESHUTDOWN);
-		if (claim->over || client_now(client) >= claims->close_ms)
+		if (claim->state == CLAIM_ENDED || client_now(client) >= claims->close_ms)
 			destroy(client, claim);
 	}
 	return claims->first == NULL;

@@ -166,6 +166,11 @@ void client_state(const struct client *client, struct service_state *state)
 	}
 	if (client->binding.replaced)
 		state->failure = -EREMCHG;
+	if (client->credentials.own_until_s != 0 || client->credentials.own_refusal != NULL) {
+		state->certificate_until_s = client->credentials.own_until_s;
+		state->certificate_refusal = client->credentials.own_refusal;
+		state->certificate_of_mount = true;
+	}
 }
 
 static void state_op(struct service *service, struct service_state *state)
@@ -208,14 +213,16 @@ static const struct service_ops service_ops = {.append = batches_append,
                                                .log_named = table_named,
                                                .reader = known_reader,
                                                .reader_from = known_from,
+                                               .activity = known_activity,
                                                .hold = claims_hold,
                                                .acknowledge = claims_acknowledge,
                                                .release = claims_release,
                                                .commit_place = claims_commit,
+                                               .hold_check = claims_check,
                                                .hold_busy = claims_busy,
                                                .unhandled = claims_unhandled,
                                                .take = takes_take,
-                                               .take_ok = takes_ok,
+                                               .take_answer = takes_answer,
                                                .take_working = takes_working,
                                                .take_end = takes_end};
 

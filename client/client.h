@@ -1,9 +1,9 @@
-/* client: the log over the network, by gRPC (docs/grpc.md), behind the interface that a member serves here
+/* client: the log over the network, by gRPC (docs/reference/grpc.md), behind the interface that a member serves here
  * (service/service.h): what works on a member's log works on it from elsewhere.
  *
  * It is given some addresses, finds the others by asking, appends at the leader and reads from all in turn. It keeps a
- * session, under which what it sends again after a connection broke or a leader died is appended once. A record that it has
- * appended, or read, it can read from then on, whichever member it asks.
+ * session, under which what it sends again after a connection broke or a leader died is appended once. A record that it
+ * has appended, or read, it can read from then on, whichever member it asks.
  *
  * Everything happens on the loop's thread. */
 #ifndef CLOG_CLIENT_CLIENT_H
@@ -16,16 +16,20 @@
 struct clog_error;
 struct client;
 struct service;
+struct service_command;
 struct service_log;
 struct service_reader;
 struct service_record;
 struct service_setting;
 struct service_state;
+struct service_topic_request;
 struct tls_expiry;
 struct uv_loop_s;
 
 #define CLIENT_SERVERS_MAX 16u    /* addresses in options, and members */
 #define CLIENT_DEADLINE_MS 10000u /* default */
+/* Before a list of servers: a token may go to these without TLS. It goes to no member that the list does not name. */
+#define CLIENT_PLAINTEXT "plaintext://"
 
 /* What -EREMCHG means. */
 #define CLIENT_REPLACED_SENTENCE                                                                                       \
@@ -36,7 +40,7 @@ enum client_pace {
 	CLIENT_EAGER,     /* at once */
 	CLIENT_FOLLOWING, /* at once for the log that the options name, or else the default one */
 	CLIENT_QUIET,     /* within a second */
-	CLIENT_ADAPTIVE,  /* at once; but within 250 ms at a crowded server, when the service has been unused for 10 s */
+	CLIENT_ADAPTIVE, /* at once; but within 250 ms at a crowded server, when the service has been unused for 10 s */
 };
 
 struct client_options {
@@ -52,70 +56,96 @@ struct client_options {
 	bool impatient; /* client_ready gives -ECONNREFUSED as soon as nothing listens at any address */
 };
 
-/* Opens a client, which begins to connect. -EINVAL, -EACCES or the file system's error with a sentence that names the option
- * or the file. Blocks while it reads the files; names of servers are looked up later, and without blocking. */
+/* Opens a client, which begins to connect. -EINVAL, -EACCES or the file system's error with a sentence that names the
+ * option or the file. Blocks while it reads the files; names of servers are looked up later, and without blocking. */
 int client_open(struct client **client, struct uv_loop_s *loop, const struct client_options *options,
                 struct clog_error *err);
-/* Calls cb(arg, 0, NULL) once, later, when the state of the log is known, from a member; or with an error when the deadline
- * passed first: the sentence says what the last server that was tried had to say: -EHOSTUNREACH, -EACCES, -EPROTO. */
+/* Calls cb(arg, 0, NULL) once, later, when the state of the log is known, from a member; or with an error when the
+ * deadline passed first: the sentence says what the last server that was tried had to say: -EHOSTUNREACH, -EACCES,
+ * -EPROTO. */
 void client_ready(struct client *client, void (*cb)(void *arg, int status, const char *sentence), void *arg);
 /* Its service, valid until client_close. As service/service.h says, and:
  * - an append with a session or a producer of the caller's is -EINVAL: the client keeps its own session;
  * - the state is what a member last told, and its logs_entry is just a number that grows with each such change;
  * - watched logs are known from client_ready on, and kept up to date. Any other is known once SERVICE_FIND_LOG,
  *   SERVICE_CREATE_LOG or client_logs has given it, and as of the last command about it;
- * - readers are known as of the last command about them. A hold goes on at another server when one fails, is suspended a
- *   second after its last renewal, and may also end with -EACCES or -EPROTO. client_close waits up to a second for releases;
- * - a take goes on at another server when one fails. It waits for a server for as long as it would for a record; one with at_once,
- *   or that goes on with a record, ends with -EHOSTUNREACH at the deadline. A SERVICE_RECORD read of its record that is made
- *   within its callback needs no round trip. The server names the worker; only its pid is passed on;
- * - -EREMCHG, refused: another cluster has taken the place of the one that the client first reached. That is final: it is also
- *   the state's failure, watches are called, and holds end with it. Open a new client;
- * - -EPROTONOSUPPORT, refused: the servers run a version that has only the default log, no work queues or no attributes. No member's id comes with it. */
+ * - readers are known as of the last command about them. A hold goes on at another server when one fails, is suspended
+ *   a second after its last renewal, and may also end with -EACCES or -EPROTO. client_close waits up to a second for
+ *   releases;
+ * - a take goes on at another server when one fails. It waits for a server for as long as it would for a record; one
+ *   with at_once, or that goes on with a record, ends with -EHOSTUNREACH at the deadline. A SERVICE_RECORD read of its
+ *   record that is made within its callback needs no round trip. The server names the worker; only its pid is passed
+ *   on;
+ * - a read by key without `fresh` still sees all records that the client knows of, such as its own;
+ * - -EREMCHG, refused: another cluster has taken the place of the one that the client first reached. That is final: it
+ *   is also the state's failure, watches are called, and holds end with it. Open a new client;
+ * - -EPROTONOSUPPORT, refused: the servers run a version that has only the default log, no work queues, no
+ *   attributes or no compaction. No member's id comes with it. */
 struct service *client_service(struct client *client);
 /* Asks for the settings (service/service.h) as of the state's settings_entry; only an administrator gets them. After 0
- * cb(arg, status, settings, count) is called once, later: status is 0, or -EACCES, -EHOSTUNREACH, -EPROTO and the like, and
- * settings are borrowed for the call. After -ENOMEM, -EAGAIN and -ESHUTDOWN it is never called. */
+ * cb(arg, status, settings, count) is called once, later: status is 0, or -EACCES, -EHOSTUNREACH, -EPROTO and the like,
+ * and settings are borrowed for the call. After -ENOMEM, -EAGAIN and -ESHUTDOWN it is never called. */
 typedef void (*client_settings_cb)(void *arg, int status, const struct service_setting *settings, size_t count);
 int client_settings(struct client *client, client_settings_cb cb, void *arg);
-/* Asks for a page of the logs on which the caller has some right, no older than the call. page is 0, then the last answer's
- * next_page, until that is 0. Returns and calls back as client_settings does. */
+/* Asks for a page of the logs on which the caller has some right, no older than the call. page is 0, then the last
+ * answer's next_page, until that is 0. Returns and calls back as client_settings does. */
 typedef void (*client_logs_cb)(void *arg, int status, const struct service_log *logs, size_t count, uint32_t next_page);
 int client_logs(struct client *client, uint32_t page, client_logs_cb cb, void *arg);
-/* The name of a known reader's dead-letter log; empty if it has none, or the caller may not know it. Borrowed until the loop goes on. */
+/* The same for the logs that have readers and that the caller may consume. An older server gives the others, too. */
+int client_logs_with_readers(struct client *client, uint32_t page, client_logs_cb cb, void *arg);
+/* Has a server show or change a topic or a group (service/topics.h). Returns and calls back as client_settings does.
+ * The answer is a JSON document of docs/openapi.yaml; after an error client_sentence says what was changed. */
+typedef void (*client_topics_cb)(void *arg, int status, const char *json);
+int client_topics(struct client *client, const struct service_topic_request *request, client_topics_cb cb, void *arg);
+/* The name of a known reader's dead-letter log; empty if it has none, or the caller may not know it. Borrowed until the
+ * loop goes on. */
 const char *client_dead_letter(const struct client *client, uint32_t reader);
 /* Makes a CLIENT_QUIET client a CLIENT_FOLLOWING one, which takes a round trip. Returns whether it was quiet. */
 bool client_follow(struct client *client);
 /* Whether that round trip is still under way. Watches are called when it ends. */
 bool client_behind(const struct client *client);
-/* The state as its server told it, without what service_state adds about the other members. For periodic checks: it does not
- * count as a use of a CLIENT_ADAPTIVE client. */
+/* The state as its server told it, without what service_state adds about the other members. For periodic checks: it
+ * does not count as a use of a CLIENT_ADAPTIVE client. */
 void client_state(const struct client *client, struct service_state *state);
 /* Whether calls fail with -EREMCHG. */
 bool client_replaced(const struct client *client);
 /* Until when its certificates are good (base/tls/tls.h); NULL without TLS. Borrowed until the loop goes on. */
 const struct tls_expiry *client_expiry(const struct client *client);
-/* What the last error of a call was about, in a sentence for a person: which server, and what it said. Borrowed until the
- * loop goes on; never NULL. */
+/* Why its changed certificates or token were refused, so that the old ones stay in use; NULL: they were not. Borrowed until the
+ * loop goes on. */
+const char *client_stale_reason(const struct client *client);
+/* While one of the two is set, the state has them in place of the member's certificate_until_s and certificate_refusal.
+ * refusal is borrowed until the next call. */
+void client_warn(struct client *client, uint64_t until_s, const char *refusal);
+/* What the last error of a call was about, in a sentence for a person: which server, and what it said. Borrowed until
+ * the loop goes on; never NULL. */
 const char *client_sentence(const struct client *client);
-/* Ends it: what is under way is answered -ECONNABORTED, or -ESHUTDOWN where it was never sent. Calls done(arg), later, when
- * all is freed. */
+/* Ends it: what is under way is answered -ECONNABORTED, or -ESHUTDOWN where it was never sent. Calls done(arg), later,
+ * when all is freed. */
 void client_close(struct client *client, void (*done)(void *arg), void *arg);
+
+/* Gives a SERVICE_COMPACT_NOW, and runs the loop until its pass is over, however long that takes. The service must
+ * watch the log. Returns the command's last status. */
+int client_compact(struct uv_loop_s *loop, struct service *service, struct service_command *command);
 
 /* ---- Consuming through a named reader, with calls that block ---- */
 
-/* From open to close a consumer owns the loop and the service: nobody else may touch them. Between calls a thread of its own
- * runs the loop, so that the hold is renewed however long a record takes. */
+/* From open to close a consumer owns the loop and the service: nobody else may touch them. Between calls a thread of
+ * its own runs the loop, so that the hold is renewed however long a record takes. */
 struct client_consumer;
 
 /* Asks for the reader, for its records below end. As service_hold. */
 int client_consumer_open(struct client_consumer **made, struct uv_loop_s *loop, struct service *service,
                          const struct service_reader *reader, uint64_t end);
-/* Gives the next record, whose bytes are valid until this is called again. Waits for it, for the reader and for servers, for ever
- * if timeout_ms is negative, else -EAGAIN. -ENOENT: the end is reached. -ESTALE: trimmed records were skipped, up to
- * record->offset. -EIDRM, -EACCES, -EIO, -EPROTO. */
+/* Gives the next record, whose bytes are valid until this is called again. Waits for it, for the reader and for
+ * servers, for ever if timeout_ms is negative, else -EAGAIN. -ENOENT: the end is reached, or there is one and the
+ * reader is paused. -ESTALE: trimmed records were skipped, up to record->offset. -EIDRM, -EACCES, -EIO, -EPROTO. */
 int client_consumer_next(struct client_consumer *consumer, int timeout_ms, struct service_record *record,
                          const void **data);
+/* Whether the reader is still held, under the grant of the record that was just given. */
+bool client_consumer_holds(struct client_consumer *consumer);
+/* Restarts the reader's timeout, if that is so. */
+void client_consumer_working(struct client_consumer *consumer);
 /* Takes back the record that was just given. */
 void client_consumer_repeat(struct client_consumer *consumer);
 /* All records given so far are handled. Does no I/O. */

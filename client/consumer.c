@@ -93,7 +93,9 @@ static int try_next(struct client_consumer *consumer, struct service_record *rec
 		consumer->acknowledged = 0;
 	}
 	consumer->cursor.offset = service_hold_unhandled(consumer->service, hold, consumer->cursor.offset, &end);
-	return consumer->cursor.offset >= consumer->end ? -ENOENT : take(consumer, record, data);
+	if (consumer->cursor.offset >= consumer->end || (hold->paused && consumer->end != UINT64_MAX))
+		return -ENOENT;
+	return hold->paused ? -EAGAIN : take(consumer, record, data);
 }
 
 int client_consumer_next(struct client_consumer *consumer, int timeout_ms, struct service_record *record,
@@ -105,6 +107,25 @@ int client_consumer_next(struct client_consumer *consumer, int timeout_ms, struc
 		rc = try_next(consumer, record, data);
 	while (rc == -EAGAIN && keeper_await(consumer->keeper, timeout_ms));
 	return keeper_leave(consumer->keeper, rc);
+}
+
+static bool holds(const struct client_consumer *consumer)
+{
+	return consumer->hold.held && consumer->grant == consumer->hold.grant;
+}
+
+bool client_consumer_holds(struct client_consumer *consumer)
+{
+	keeper_lock(consumer->keeper);
+	return keeper_leave(consumer->keeper, holds(consumer));
+}
+
+void client_consumer_working(struct client_consumer *consumer)
+{
+	keeper_lock(consumer->keeper);
+	if (holds(consumer))
+		set_busy(consumer, true);
+	keeper_leave(consumer->keeper, 0);
 }
 
 void client_consumer_repeat(struct client_consumer *consumer)

@@ -92,8 +92,9 @@ static int load_token(struct credentials *credentials, struct clog_error *err)
 static bool token_changed(const struct credentials *credentials)
 {
 	struct stat found;
-	return credentials->token_file != NULL && stat(credentials->token_file, &found) == 0 &&
-	       (found.st_ino != credentials->token_inode || (uint64_t)found.st_size != credentials->token_size ||
+	return credentials->token_file != NULL &&
+	       (stat(credentials->token_file, &found) != 0 || found.st_ino != credentials->token_inode ||
+	        (uint64_t)found.st_size != credentials->token_size ||
 	        found.st_mtim.tv_sec != credentials->token_time.tv_sec ||
 	        found.st_mtim.tv_nsec != credentials->token_time.tv_nsec);
 }
@@ -103,14 +104,15 @@ static bool token_changed(const struct credentials *credentials)
 static int load_tls(struct credentials *credentials, struct clog_error *err)
 {
 	struct tls_context *tls;
-	const bool certified = tls_folder_certified(credentials->tls_folder);
+	/* Only a client with a token can do without the certificate that it had. */
+	const bool certified = tls_folder_certified(credentials->tls_folder) ||
+	                       (credentials->certified && credentials->token_file == NULL);
 	const uint64_t stamp = tls_folder_stamp(credentials->tls_folder);
 	int rc = certified ? tls_context_load(&tls, credentials->tls_folder, err)
 	                   : tls_context_load_authority(&tls, credentials->tls_folder, err);
-	/* Whether it was good or not, it is not looked at again before it changes. */
-	credentials->tls_stamp = stamp;
 	if (rc != 0)
 		return rc;
+	credentials->tls_stamp = stamp;
 	tls_context_unref(credentials->tls);
 	credentials->tls = tls;
 	credentials->certified = certified;
@@ -136,6 +138,17 @@ const struct tls_expiry *client_expiry(const struct client *client)
 	return client->credentials.tls == NULL ? NULL : tls_context_expiry(client->credentials.tls);
 }
 
+const char *client_stale_reason(const struct client *client)
+{
+	return client->credentials.refusal.code != 0 ? client->credentials.refusal.text : NULL;
+}
+
+void client_warn(struct client *client, uint64_t until_s, const char *refusal)
+{
+	client->credentials.own_until_s = until_s;
+	client->credentials.own_refusal = refusal;
+}
+
 void credentials_finish(struct credentials *credentials)
 {
 	explicit_bzero(credentials->token, sizeof credentials->token);
@@ -151,8 +164,9 @@ void credentials_look(struct credentials *credentials, uint64_t now_ms)
 	if (now_ms < credentials->looked_ms + LOOK_MS)
 		return;
 	credentials->looked_ms = now_ms;
+	credentials->refusal.code = 0;
 	if (credentials->tls_folder != NULL && tls_folder_stamp(credentials->tls_folder) != credentials->tls_stamp)
-		load_tls(credentials, NULL);
+		load_tls(credentials, &credentials->refusal);
 	if (token_changed(credentials))
-		load_token(credentials, NULL);
+		load_token(credentials, &credentials->refusal);
 }

@@ -1,5 +1,5 @@
-/* keeper: calls that block, over a loop that must also run between them, so that leases are renewed however long the caller works.
- * The loop belongs to whoever has the lock: a call, or between calls the keeper's thread. */
+/* keeper: calls that block, over a loop that must also run between them, so that leases are renewed however long the
+ * caller works. The loop belongs to whoever has the lock: a call, or between calls the keeper's thread. */
 #ifndef CLOG_CLIENT_KEEPER_H
 #define CLOG_CLIENT_KEEPER_H
 

@@ -1,7 +1,9 @@
-/* known: the named readers that answers have described. Answers may overtake each other: the entry that comes with each decides. */
+/* known: the named readers that answers have described. Answers may overtake each other: the entry that comes with each
+ * decides. */
 #include "client/private.h"
 
 #include "proto/clog.pb-c.h"
+#include "service/activity.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -12,6 +14,7 @@
 struct known_reader {
 	struct service_reader reader;
 	char dead_letter[SERVICE_LOG_NAME_SIZE];
+	struct service_activity activity; /* as of the last survey */
 	uint64_t entry;
 	uint64_t answer; /* the number of the last answer that had it */
 	bool exists;
@@ -61,6 +64,12 @@ const struct service_reader *known_from(struct service *service, uint32_t log, c
 	return show(service, at(known, log, search(known, log, name, after)));
 }
 
+struct service_activity known_activity(struct service *service, const struct service_reader *reader, bool surveyed)
+{
+	const struct known_reader *row = with_id(&client_of(service)->readers, reader->id);
+	return row != NULL && surveyed ? row->activity : SERVICE_NO_ACTIVITY;
+}
+
 const char *client_dead_letter(const struct client *client, uint32_t reader)
 {
 	const struct known_reader *row = with_id(&client->readers, reader);
@@ -95,7 +104,9 @@ static int insert(struct known_readers *known, uint32_t log, const Clog__V1__Rea
 		return 0;
 	known_remove(known, namesake);
 	known_remove(known, row->reader.id);
-	*row = (struct known_reader){.reader = {.id = info->id, .log = log}, .exists = true};
+	free((void *)row->reader.metadata);
+	*row = (struct known_reader){
+		.reader = {.id = info->id, .log = log}, .activity = SERVICE_NO_ACTIVITY, .exists = true};
 	memcpy(row->reader.name, info->name, size + 1);
 	const size_t i = search(known, log, info->name, false);
 	memmove(&known->sorted[i + 1], &known->sorted[i], (known->count++ - i) * sizeof(void *));
@@ -118,16 +129,31 @@ static void sweep(struct known_readers *known, uint32_t log, uint64_t answers)
 static void describe(struct known_reader *row, const Clog__V1__ReaderInfo *info)
 {
 	static const Clog__V1__Delivery defaults = CLOG__V1__DELIVERY__INIT;
-	const Clog__V1__Delivery *delivery = info->delivery != NULL ? info->delivery : &defaults;
+	const Clog__V1__Delivery *message = info->delivery != NULL ? info->delivery : &defaults;
+	struct service_delivery *delivery = &row->reader.delivery;
 	row->reader.offset = info->offset;
 	row->reader.handled = info->handled;
 	row->reader.skipped = info->skipped;
-	row->reader.delivery = (struct service_delivery){.in_flight = delivery->in_flight,
-	                                                 .attempts = delivery->attempts,
-	                                                 .dead_letter = delivery->dead_letter_id,
-	                                                 .timeout_ns = delivery->timeout_ns};
-	snprintf(row->dead_letter, sizeof row->dead_letter, "%s", delivery->dead_letter);
+	row->reader.failing = info->failing;
+	SERVICE_DELIVERY_FIELDS(SERVICE_DELIVERY_FROM_MESSAGE)
+	snprintf(row->dead_letter, sizeof row->dead_letter, "%s", message->dead_letter);
 	service_reader_set_flags(&row->reader, ~0u, info->flags | info->keep);
+}
+
+static int take_metadata(struct service_reader *reader, ProtobufCBinaryData bytes)
+{
+	free((void *)reader->metadata);
+	char *const copy = bytes.len > 0 ? calloc(1, bytes.len + 1) : NULL;
+	reader->metadata = copy != NULL ? memcpy(copy, bytes.data, bytes.len) : NULL;
+	return bytes.len > 0 && copy == NULL ? -ENOMEM : 0;
+}
+
+static struct service_activity activity_of(const Clog__V1__ReaderInfo *info)
+{
+	const Clog__V1__Activity *told = info->activity;
+	if (told == NULL)
+		return SERVICE_NO_ACTIVITY;
+	return (struct service_activity){told->workers, told->in_flight, info->failing, told->dead, told->age_ms};
 }
 
 int known_take(struct known_readers *known, const struct service_command *command,
@@ -142,10 +168,14 @@ int known_take(struct known_readers *known, const struct service_command *comman
 			return rc;
 		if (row != NULL)
 			row->answer = known->answers;
+		if (row != NULL && command->kind == SERVICE_FIND_READERS && command->survey)
+			row->activity = activity_of(info);
 		if (row == NULL || row->entry > response->commit)
 			continue;
 		row->entry = response->commit;
 		describe(row, info);
+		if (take_metadata(&row->reader, info->metadata) != 0)
+			return -ENOMEM;
 	}
 	if (command->kind == SERVICE_FIND_READERS)
 		sweep(known, command->log, answers);
@@ -156,6 +186,9 @@ int known_take(struct known_readers *known, const struct service_command *comman
 
 void known_finish(struct known_readers *known)
 {
-	for (size_t i = 0; i < SERVICE_READER_SLOTS; i++)
+	for (size_t i = 0; i < SERVICE_READER_SLOTS; i++) {
+		if (known->slots[i] != NULL)
+			free((void *)known->slots[i]->reader.metadata);
 		free(known->slots[i]);
+	}
 }

@@ -1,6 +1,8 @@
 /* order: commands, and what is asked of the settings and the list of logs. */
 #include "client/private.h"
 
+#include "client/changes.h"
+#include "client/redrive.h"
 #include "proto/clog.pb-c.h"
 #include "service/queue.h"
 
@@ -25,7 +27,7 @@ struct order {
 };
 
 /* Bytes of a request without the value that is set. */
-#define REQUEST_SIZE (128u + SERVICE_KEY_SIZE + 2 * CLIENT_LOG_SIZE)
+#define REQUEST_SIZE (128u + SERVICE_KEY_SIZE + 2 * CLIENT_LOG_SIZE + CHANGES_REQUEST_SIZE)
 /* Bytes of all settings, as they are told. */
 #define SETTINGS_ANSWER_SIZE_MAX (SERVICE_SETTINGS_SIZE_MAX + SERVICE_SETTINGS_MAX * 16u + 64u)
 /* Logs in a page, and its bytes. */
@@ -56,6 +58,7 @@ static void begin(struct order *order, struct client *client, size_t size, const
 /* ---- Commands ---- */
 
 #define COMMAND_PATH "/clog.v1.Clog/Command"
+#define NO_JOBS "cannot pause readers, or list and skip failing records"
 
 /* Takes in what an answer says of a log. Gives the command's status. */
 static int take_log(const struct order *order, const Clog__V1__CommandResponse *response)
@@ -70,6 +73,10 @@ static int take_log(const struct order *order, const Clog__V1__CommandResponse *
 		rc = table_take(&client->table, response->log,
 		                response->log->id == SERVICE_DEFAULT_LOG ? response->commit : response->logs_entry,
 		                &log);
+	if (command->kind == SERVICE_RAISE && response->value > client->view.state.level)
+		client->view.state.level = (unsigned)response->value; /* Watch may bring it later */
+	if (command->kind == SERVICE_COMPRESS) /* likewise */
+		view_learn_compression(client, command->on, response->commit);
 	if (client->table.version == 0 && response->logs_entry != 0)
 		client->table.version = 1; /* 0 would say that the cluster has the first format still */
 	if (rc == 0 && service_command_has_readers(order->row))
@@ -95,13 +102,27 @@ static int take_holders(struct service_command *command, const Clog__V1__Command
 		                                  .worker.pid = from->pid};
 		snprintf(holder->worker.name, sizeof holder->worker.name, "%s", from->worker);
 	}
-	command->value = response->n_holders;
+	command->holder_count = response->n_holders;
+	return 0;
+}
+
+static int take_failing(struct service_command *command, const Clog__V1__CommandResponse *response)
+{
+	if (response->n_failing > SERVICE_FAILING_MAX)
+		return -EPROTO;
+	for (size_t i = 0; i < response->n_failing; i++) {
+		const Clog__V1__Failing *from = response->failing[i];
+		command->failing[i] = (struct service_failing){from->offset, from->attempts, from->next_ns};
+		service_failure_copy(command->failing[i].reason, from->reason, strlen(from->reason));
+	}
+	command->failing_count = response->n_failing;
 	return 0;
 }
 
 static int take_marks(struct service_command *command, const Clog__V1__CommandResponse *response)
 {
-	if (response->n_marks % 4 != 0 || response->n_marks / 4 > SERVICE_ALL_MARKS_MAX)
+	if (response->n_marks % 4 != 0 || response->n_marks / 4 > SERVICE_ALL_MARKS_MAX ||
+	    (response->n_pauses != 0 && response->n_pauses != response->n_marks / 4))
 		return -EPROTO;
 	command->mark_count = response->n_marks / 4;
 	for (size_t i = 0; i < command->mark_count; i++) {
@@ -110,6 +131,7 @@ static int take_marks(struct service_command *command, const Clog__V1__CommandRe
 			return -EPROTO;
 		command->marks[i] = (struct service_reader_mark){(uint32_t)from[0],
 		                                                 {from[1], (uint32_t)from[2], (uint32_t)from[3]}};
+		command->marks[i].mark.pause_ns = response->n_pauses != 0 ? response->pauses[i] : 0;
 	}
 	return 0;
 }
@@ -132,9 +154,14 @@ static int take_value(const struct order *order, uint64_t *value)
 		return -EPROTO;
 	*value = response->value;
 	rc = take_log(order, response);
+	changes_take(&order->task.exchange.client->service, order->command, response);
 	if (rc == 0 && order->command->kind == SERVICE_FIND_HOLDERS)
 		rc = take_holders(order->command, response);
-	if (rc == 0 && order->command->marks != NULL)
+	if (rc == 0 && order->command->kind == SERVICE_REDRIVE)
+		rc = redrive_take_answer(order->command->redrive, response->redrive);
+	if (rc == 0 && order->command->kind == SERVICE_FIND_FAILING)
+		rc = take_failing(order->command, response);
+	if (rc == 0 && order->command->kind == SERVICE_FIND_READERS && order->command->marks != NULL)
 		rc = take_marks(order->command, response);
 	clog__v1__command_response__free_unpacked(response, NULL);
 	return rc;
@@ -155,14 +182,19 @@ static void on_command(struct task *task, int status)
 	}
 	if (status == 0)
 		status = take_value(order, &command->value);
-	if (status == 0 && (lists || command->kind == SERVICE_END) && command->value > 0)
-		view_learn(task->exchange.client, command->log, command->value - 1);
+	if (status == 0 && (lists || command->kind == SERVICE_END) && command->next_offset > 0)
+		view_learn(task->exchange.client, command->log, command->next_offset - 1);
 	if (order->row->subject == SERVICE_OF_READER && task->error == -EIDRM)
 		known_remove(&task->exchange.client->readers, command->reader);
 	else if (command->kind == SERVICE_FIND_LOG ? status == -ENOENT : task->error == -EIDRM)
 		table_remove(&task->exchange.client->table, order->log, 0);
 	if (removes && task->doubtful && task->error == -EIDRM)
 		status = 0; /* by the try whose answer was lost */
+	if (order->row->bit > 0 && status == -EINVAL) { /* SetFlag: the server does not know the flag's name */
+		status = -EPROTONOSUPPORT;
+		client_say(task->exchange.client, roster_find(task->exchange.client, task->asked),
+		           "it runs a version of clog that lacks this setting: upgrade it");
+	}
 	if (command->kind == SERVICE_FIND_LOG && status == -EPROTONOSUPPORT)
 		status = strcmp(command->name, SERVICE_DEFAULT_LOG_NAME) == 0 ? 0 : -ENOENT;
 	client_soon(task->exchange.client);
@@ -191,7 +223,12 @@ static struct task_kind kind_of(const struct order *order)
 	const bool many_logs = row->level > 1 || order->log != SERVICE_DEFAULT_LOG;
 	const bool lists = row->read_only && service_command_has_readers(row);
 	const char *const older = kind == SERVICE_DELIVERY || kind == SERVICE_FIND_HOLDERS ? CLIENT_NO_QUEUES
-	                                                                                   : CLIENT_ONE_LOG;
+	                          : kind == SERVICE_RAISE           ? "has no command to raise the level"
+	                          : kind == SERVICE_COMPRESS        ? "has no compression"
+	                          : kind == SERVICE_REDRIVE         ? "cannot redrive dead letters"
+	                          : row->level < SERVICE_JOBS_LEVEL ? CLIENT_ONE_LOG
+	                          : row->subject == SERVICE_OF_LOG  ? CLIENT_NO_COMPACTION
+	                                                            : NO_JOBS;
 	const char *const general = many_logs ? COMMAND_PATH "On" : COMMAND_PATH;
 	return (struct task_kind){.exchange = {.path = row->method != NULL ? row->method : general,
 	                                       .older = many_logs ? older : NULL,
@@ -223,30 +260,26 @@ static size_t lay_out_reader(struct service *service, struct order *order, struc
 {
 	const struct service_command *command = order->command;
 	Clog__V1__ReaderRequest request = CLOG__V1__READER_REQUEST__INIT;
-	Clog__V1__Delivery delivery = CLOG__V1__DELIVERY__INIT;
-	struct service_log dead_letter;
+	Clog__V1__RedriveProgress redrive;
+	const bool moves = command->kind == SERVICE_MOVE_READER;
+	struct changes_parts parts;
 	request.log = log->name;
 	request.log_id = log->id;
 	if (command->kind == SERVICE_CREATE_READER)
 		request.reader = (char *)command->name;
 	request.reader_id = order->row->subject == SERVICE_OF_READER ? command->reader : 0;
-	request.offset = command->offset;
+	if (moves || command->kind == SERVICE_CREATE_READER || command->kind == SERVICE_SKIP)
+		request.offset = command->offset;
 	request.flag = (char *)order->row->flag;
-	request.keep = request.on = command->on;
-	order->forward = command->kind == SERVICE_MOVE_READER && service_moves_forward(service, command);
-	request.with_marks = command->marks != NULL;
+	request.keep = request.on = moves ? command->only_forward : request.flag != NULL && command->on;
+	order->forward = moves && service_moves_forward(service, command);
+	request.with_marks = request.with_pauses = command->kind == SERVICE_FIND_READERS && command->marks != NULL;
+	request.with_activity = command->kind == SERVICE_FIND_READERS && command->survey;
 	request.exist_ok = request.long_names = true;
-	if (command->kind == SERVICE_DELIVERY) {
-		request.delivery = &delivery;
-		delivery.in_flight = command->delivery.in_flight;
-		delivery.timeout_ns = command->delivery.timeout_ns;
-		delivery.attempts = command->delivery.attempts;
-	}
-	if (delivery.attempts != 0) {
-		delivery.dead_letter_id = command->delivery.dead_letter;
-		if (service_log(service, delivery.dead_letter_id, &dead_letter) == 0)
-			delivery.dead_letter = dead_letter.name;
-	}
+	if (command->kind == SERVICE_REDRIVE)
+		request.redrive = redrive_lay_out(command->redrive, &redrive);
+	if (command->kind == SERVICE_DELIVERY)
+		changes_add_delivery(service, command, &parts, &request);
 	return clog__v1__reader_request__pack(&request, order->body + FRAMING_HEAD_SIZE);
 }
 
@@ -255,17 +288,33 @@ static size_t lay_out(struct service *service, struct order *order, struct servi
 	const struct service_command *command = order->command;
 	if (service_command_has_readers(order->row) || order->row->bit > 0)
 		return lay_out_reader(service, order, log);
+	if (changes_method(command) != NULL)
+		return changes_pack_retention(command, log, order->body + FRAMING_HEAD_SIZE);
 	if (command->kind == SERVICE_OPEN_SESSION) {
 		Clog__V1__OpenSessionRequest request = CLOG__V1__OPEN_SESSION_REQUEST__INIT;
 		request.key = command->session_key;
 		return clog__v1__open_session_request__pack(&request, order->body + FRAMING_HEAD_SIZE);
+	}
+	if (command->kind == SERVICE_RAISE) {
+		Clog__V1__RaiseLevelRequest request = CLOG__V1__RAISE_LEVEL_REQUEST__INIT;
+		request.level = (uint32_t)command->level;
+		return clog__v1__raise_level_request__pack(&request, order->body + FRAMING_HEAD_SIZE);
+	}
+	if (command->kind == SERVICE_COMPRESS) {
+		Clog__V1__CompressionRequest request = CLOG__V1__COMPRESSION_REQUEST__INIT;
+		request.codec = (char *)service_compression_name(command->on);
+		return clog__v1__compression_request__pack(&request, order->body + FRAMING_HEAD_SIZE);
 	}
 	if (order->row->method != NULL) {
 		Clog__V1__LogRequest request = CLOG__V1__LOG_REQUEST__INIT;
 		request.log = log->name;
 		request.log_id = log->id;
 		request.exist_ok = true; /* so that the answer has the log */
-		request.whole_parts = command->on;
+		request.whole_parts = command->kind == SERVICE_WHOLE_PARTS && command->on;
+		if (command->kind == SERVICE_COMPACT_NOW) {
+			request.limit_case = CLOG__V1__LOG_REQUEST__LIMIT_BELOW;
+			request.below = command->offset;
+		}
 		return clog__v1__log_request__pack(&request, order->body + FRAMING_HEAD_SIZE);
 	}
 	Clog__V1__CommandRequest request = CLOG__V1__COMMAND_REQUEST__INIT;
@@ -273,16 +322,19 @@ static size_t lay_out(struct service *service, struct order *order, struct servi
 	request.log_id = log->id;
 	if (log->id != SERVICE_DEFAULT_LOG)
 		request.log = log->name;
-	request.offset = command->offset;
-	request.bytes = command->bytes;
-	request.time_ns = command->time_ns;
 	request.member = command->member;
-	request.role = (uint32_t)command->role;
-	if (command->kind == SERVICE_SET) {
-		request.key = (char *)command->key;
-		request.setting.data = (uint8_t *)command->setting;
-		request.setting.len = command->setting_size;
-		request.force = command->force;
+	if (command->kind == SERVICE_TRIM) {
+		request.offset = command->offset;
+	} else if (command->kind == SERVICE_RETAIN) {
+		request.bytes = command->retain.bytes;
+		request.time_ns = command->retain.time_ns;
+	} else if (command->kind == SERVICE_SET_ROLE) {
+		request.role = (uint32_t)command->role;
+	} else if (command->kind == SERVICE_SET) {
+		request.key = (char *)command->set.key;
+		request.setting.data = (uint8_t *)command->set.value;
+		request.setting.len = command->set.size;
+		request.force = command->set.force;
 	}
 	return clog__v1__command_request__pack(&request, order->body + FRAMING_HEAD_SIZE);
 }
@@ -299,7 +351,7 @@ int order_command(struct service *service, struct service_command *command)
 	if (rc != 0)
 		return rc;
 	struct order *order = create(FRAMING_HEAD_SIZE + REQUEST_SIZE +
-	                             (command->kind == SERVICE_SET ? command->setting_size : 0));
+	                             (command->kind == SERVICE_SET ? command->set.size : 0));
 	if (order == NULL)
 		return -ENOMEM;
 	order->command = command;
@@ -307,6 +359,10 @@ int order_command(struct service *service, struct service_command *command)
 	order->answers = client->readers.answers;
 	order->row = service_command_row(command->kind);
 	order->kind = kind_of(order);
+	if (changes_method(command) != NULL) {
+		order->kind.exchange.path = changes_method(command);
+		order->kind.exchange.older = CHANGES_OLDER;
+	}
 	begin(order, client, lay_out(service, order, &log), &order->kind);
 	return SERVICE_PENDING;
 }
@@ -407,7 +463,7 @@ static void on_logs(struct task *task, int status)
 	destroy(order);
 }
 
-int client_logs(struct client *client, uint32_t page, client_logs_cb cb, void *arg)
+static int ask_for_logs(struct client *client, uint32_t page, bool with_readers, client_logs_cb cb, void *arg)
 {
 	static const struct task_kind kind = {.exchange = {.path = "/clog.v1.Clog/ListLogs",
 	                                                   .older = CLIENT_ONE_LOG,
@@ -427,6 +483,17 @@ int client_logs(struct client *client, uint32_t page, client_logs_cb cb, void *a
 	order->logs_cb = cb;
 	order->arg = arg;
 	order->page = request.page = page;
+	request.with_readers = with_readers;
 	begin(order, client, clog__v1__list_logs_request__pack(&request, order->body + FRAMING_HEAD_SIZE), &kind);
 	return 0;
+}
+
+int client_logs(struct client *client, uint32_t page, client_logs_cb cb, void *arg)
+{
+	return ask_for_logs(client, page, false, cb, arg);
+}
+
+int client_logs_with_readers(struct client *client, uint32_t page, client_logs_cb cb, void *arg)
+{
+	return ask_for_logs(client, page, true, cb, arg);
 }

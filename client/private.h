@@ -14,6 +14,7 @@
 #include "base/channel/framing.h"
 #include "base/error/error.h"
 #include "client/client.h"
+#include "client/credentials.h"
 #include "client/outcome.h"
 #include "client/refresh.h"
 #include "client/takes.h"
@@ -52,35 +53,15 @@
 #define CLIENT_HOLDS_MAX 2048u             /* readers held or waited for; past it -EAGAIN */
 #define CLIENT_QUEUES_MAX 64u              /* readers that records are taken from at once; past it -EAGAIN */
 #define CLIENT_TAKES_MAX 4096u             /* that wait or have a record; past it -EAGAIN */
-#define CLIENT_TOKEN_SIZE_MAX 16384u       /* bytes of a token, as many as members accept */
 #define CLIENT_ROSTER_MAX (CLIENT_SERVERS_MAX + SERVICE_MEMBERS_MAX)
 #define CLIENT_LOG_SIZE (SERVICE_LOG_NAME_SIZE + 16u) /* bytes of a log's name and id in a request, with their tags */
 
 #define CLIENT_ONE_LOG "has only one log" /* values of exchange_kind's `older` */
 #define CLIENT_NO_QUEUES "has no work queues"
+#define CLIENT_NO_COMPACTION "has no compaction, and cannot find keys"
 
 struct task;
 struct batch;
-
-/* ---- credentials.c: the files ---- */
-
-struct credentials {
-	char *tls_folder, *token_file; /* NULL: none */
-	struct tls_context *tls;       /* NULL: none */
-	bool certified;                /* it has a certificate of ours */
-	uint64_t tls_stamp;
-	char token[CLIENT_TOKEN_SIZE_MAX + sizeof "Bearer "]; /* as it is sent; empty: none */
-	struct timespec token_time;
-	uint64_t token_inode, token_size;
-	uint64_t looked_ms;
-};
-
-/* Loads the files. -EACCES, -EINVAL or the file system's error, with a sentence that names the file. */
-int credentials_load(struct credentials *credentials, const char *tls_folder, const char *token_file,
-                     struct clog_error *err);
-void credentials_finish(struct credentials *credentials);
-/* Loads those again that have changed; where they are wrong now, the old ones stay. Looks about once a second. */
-void credentials_look(struct credentials *credentials, uint64_t now_ms);
 
 /* ---- exchange.c: one call on one connection ---- */
 
@@ -197,6 +178,7 @@ struct roster {
 	struct server *servers[CLIENT_ROSTER_MAX];
 	size_t count, turn;
 	bool local;     /* all seeds are: the other members are not looked for */
+	bool plaintext; /* the seeds were named with CLIENT_PLAINTEXT */
 	bool impatient; /* as in the options */
 	uint64_t serial;
 	char cluster[SERVICE_NAME_SIZE]; /* by the certificates; empty: not known yet */
@@ -302,6 +284,9 @@ void reading_end(struct service *service, struct service_read *read);
 /* range.c: makes the answer of a SERVICE_RANGE of a server's message, in *range, which is NULL at first and the caller's to free,
  * also after an error: -EPROTO if the message is malformed, -ENOMEM. Gives the offset after its last record. */
 int range_take(struct service_read *read, const unsigned char *data, size_t size, void **range, uint64_t *next_offset);
+/* listing.c: the same for SERVICE_KEYS; and its request, which takes no more room than that of another read. */
+int listing_take(struct service_read *read, const unsigned char *data, size_t size, void **listing);
+size_t listing_pack(const struct service_read *read, struct service_log *log, bool stale, unsigned char *body);
 int order_command(struct service *service, struct service_command *command);
 
 /* ---- table.c: the logs ---- */
@@ -365,6 +350,7 @@ struct known_readers {
 
 const struct service_reader *known_reader(struct service *service, uint32_t id);
 const struct service_reader *known_from(struct service *service, uint32_t log, const char *name, bool after);
+struct service_activity known_activity(struct service *service, const struct service_reader *reader, bool surveyed);
 /* Takes in the answer to a command about readers, which was given after so many answers. -EPROTO, -ENOMEM. */
 int known_take(struct known_readers *known, const struct service_command *command,
                const struct Clog__V1__CommandResponse *response, uint64_t answers);
@@ -382,6 +368,7 @@ struct claims {
 int claims_hold(struct service *service, struct service_hold *hold);
 void claims_acknowledge(struct service *service, struct service_hold *hold, uint64_t offset);
 void claims_commit(struct service *service, struct service_hold *hold);
+void claims_check(struct service *service, struct service_hold *hold);
 void claims_busy(struct service *service, struct service_hold *hold, bool busy);
 uint64_t claims_unhandled(struct service *service, const struct service_hold *hold, uint64_t offset, uint64_t *end);
 void claims_release(struct service *service, struct service_hold *hold, bool stay);
@@ -398,12 +385,15 @@ struct view {
 	bool known;
 	enum client_pace pace, asked_pace; /* by the options; of the Watch that is under way */
 	bool behind;                       /* it has begun to follow, and no state has come since */
+	uint64_t compression_entry;        /* as of which state.compresses is known */
 	uint64_t used_ms;                  /* when a log was last looked at or watched */
 	uint64_t again_ms, wait_ms;
 	uint64_t asked; /* the serial of the server that tells */
 	struct service_state state;
 	char duplicate[SERVICE_ADDRESS_SIZE]; /* what the state's points to */
+	char certificate_refusal[SERVICE_HEALTH_SIZE]; /* likewise */
 	struct service_member members[SERVICE_MEMBERS_MAX];
+	char kafka_fault[SERVICE_HEALTH_SIZE];
 	char rpc_addresses[SERVICE_MEMBERS_MAX][SERVICE_ADDRESS_SIZE];
 	size_t member_count;
 	uint64_t told_settings; /* the entry of settings that those who watch know of */
@@ -419,6 +409,8 @@ void view_end(struct client *client);
 bool view_lost(const struct client *client);
 /* A record with that offset is there. */
 void view_learn(struct client *client, uint32_t log, uint64_t offset);
+/* The switch for compression stood so at that entry. */
+void view_learn_compression(struct client *client, bool on, uint64_t entry);
 /* Tells those who watch, if there is something to tell. */
 void view_tell(struct client *client);
 

@@ -1,5 +1,8 @@
-/* range: many records in the answer to one read. It is decoded here: protobuf-c would allocate memory for every value. */
+/* range: many records in the answer to one read. It is decoded here: protobuf-c would allocate memory for every
+ * value. */
 #include "client/private.h"
+
+#include "base/buffer/buffer.h"
 
 #include <endian.h>
 #include <errno.h>
@@ -89,7 +92,7 @@ static size_t put(unsigned char *to, const struct entry *entry)
 int range_take(struct service_read *read, const unsigned char *data, size_t size, void **range, uint64_t *next_offset)
 {
 	const unsigned char *const end = data + size;
-	size_t used = 0, capacity = 0;
+	struct buffer records = {.data = *range};
 	*next_offset = read->offset;
 	for (struct framing_field field; data < end;) {
 		if (!framing_take_field(&data, end, &field))
@@ -97,19 +100,18 @@ int range_take(struct service_read *read, const unsigned char *data, size_t size
 		if (field.tag != TAG_ENTRIES)
 			continue;
 		struct entry entry = {.begin = field.data, .end = data};
-		if (!measure(&entry) || entry.first.offset != *next_offset)
+		if (!measure(&entry) || entry.first.offset > UINT64_MAX - entry.count ||
+		    (read->kept ? entry.first.offset < *next_offset : entry.first.offset != *next_offset))
 			return -EPROTO;
-		if (used + entry.size > capacity) {
-			capacity = used + entry.size + used / 2 + (size_t)(end - data) * 3 / 2;
-			void *const grown = realloc(*range, capacity);
-			if (grown == NULL)
-				return -ENOMEM;
-			*range = grown;
-		}
-		used += put((unsigned char *)*range + used, &entry);
-		*next_offset += entry.count;
+		/* It grows by an estimate of the entries that follow, so that it seldom grows twice. */
+		if (entry.size > records.capacity - records.size &&
+		    buffer_reserve(&records, entry.size + (size_t)(end - data) * 3 / 2) != 0)
+			return -ENOMEM;
+		*range = records.data;
+		records.size += put(buffer_end(&records), &entry);
+		*next_offset = entry.first.offset + entry.count;
 	}
 	read->data = *range;
-	read->data_size = (uint32_t)used;
-	return used > 0 ? 0 : -EPROTO;
+	read->data_size = (uint32_t)records.size;
+	return records.size > 0 ? 0 : -EPROTO;
 }

@@ -7,30 +7,40 @@
 #include <stdlib.h>
 
 #define TAG_DATA (7u << 3 | 2) /* of ReadResponse's data */
+#define REQUEST_SIZE (FRAMING_HEAD_SIZE + 64u + CLIENT_LOG_SIZE) /* bytes, besides a key and a prefix */
 
 struct reading {
 	struct task task; /* first */
 	struct service_read *read;
 	Clog__V1__ReadResponse *response; /* has the data */
-	void *range;                      /* or this, of a SERVICE_RANGE */
+	void *range;                      /* or this, of a SERVICE_RANGE or SERVICE_KEYS */
 	void *job;                        /* or this, of a record that came with its take */
-	unsigned char body[FRAMING_HEAD_SIZE + 64 + CLIENT_LOG_SIZE];
+	bool stale;                       /* it is by key, and the server need not ask the leader */
+	unsigned char body[];
 };
 
 static void done(struct task *task, int status);
 
-static const struct task_kind kind = {
-	.exchange = {.path = "/clog.v1.Clog/Read", .answer_size_max = CLIENT_ANSWER_SIZE_MAX, .ended = task_ended},
-	.reads = true,
-	.done = done};
-static const struct task_kind named_kind = {.exchange = {.path = "/clog.v1.Clog/ReadFrom",
-                                                         .older = CLIENT_ONE_LOG,
-                                                         .answer_size_max = CLIENT_ANSWER_SIZE_MAX,
-                                                         .ended = task_ended},
-                                            .reads = true,
-                                            .done = done};
+#define KIND(method, feature, size)                                                                                    \
+	{                                                                                                              \
+		.exchange = {.path = (method), .older = (feature), .answer_size_max = (size), .ended = task_ended},    \
+		.reads = true, .done = done                                                                            \
+	}
 
-static void lay_out(struct reading *reading, const struct service_read *read, struct service_log *log)
+/* The oldest method that cannot mistake the read. */
+static const struct task_kind *kind_of(const struct service_read *read)
+{
+	static const struct task_kind kinds[] = {
+		KIND("/clog.v1.Clog/Read", NULL, CLIENT_ANSWER_SIZE_MAX),
+		KIND("/clog.v1.Clog/ReadFrom", CLIENT_ONE_LOG, CLIENT_ANSWER_SIZE_MAX),
+		KIND("/clog.v1.Clog/ReadCompacted", CLIENT_NO_COMPACTION, FRAMING_SIZE_MAX),
+		KIND("/log.v1.Log/ListKeys", CLIENT_NO_COMPACTION, FRAMING_SIZE_MAX)};
+	if (read->kind >= SERVICE_KEY || read->kept)
+		return &kinds[read->kind == SERVICE_KEYS ? 3 : 2];
+	return &kinds[read->log != SERVICE_DEFAULT_LOG || read->kind > SERVICE_RANGE];
+}
+
+static size_t pack(const struct service_read *read, struct service_log *log, bool stale, unsigned char *body)
 {
 	Clog__V1__ReadRequest request = CLOG__V1__READ_REQUEST__INIT;
 	request.kind = (uint32_t)read->kind;
@@ -39,14 +49,26 @@ static void lay_out(struct reading *reading, const struct service_read *read, st
 	request.time_ns = read->kind == SERVICE_SEEK ? read->time_ns : 0;
 	request.size = read->kind == SERVICE_STREAM || read->kind == SERVICE_RANGE ? read->size : 0;
 	request.attributes = read->kind == SERVICE_RANGE;
-	request.least_offset = log->next_offset;
+	request.kept = read->kept;
+	request.stale = stale;
+	if (read->kind >= SERVICE_KEY)
+		request.key = (ProtobufCBinaryData){read->key.size, (uint8_t *)read->key.data};
+	request.least_offset = read->kind < SERVICE_KEY || stale ? log->next_offset : 0;
 	request.log_id = log->id;
 	if (log->id != SERVICE_DEFAULT_LOG)
 		request.log = log->name;
-	const size_t size = clog__v1__read_request__pack(&request, reading->body + FRAMING_HEAD_SIZE);
+	return clog__v1__read_request__pack(&request, body);
+}
+
+static void begin(struct reading *reading, struct client *client, struct service_log *log)
+{
+	const struct service_read *read = reading->read;
+	const size_t size = (read->kind == SERVICE_KEYS ? listing_pack : pack)(read, log, reading->stale,
+	                                                                       reading->body + FRAMING_HEAD_SIZE);
 	framing_head((uint32_t)size, reading->body);
 	reading->task.body = reading->body;
 	reading->task.body_size = FRAMING_HEAD_SIZE + size;
+	task_begin(&reading->task, client, kind_of(read));
 }
 
 static bool matches(const struct service_read *read, const Clog__V1__ReadResponse *response)
@@ -54,6 +76,10 @@ static bool matches(const struct service_read *read, const Clog__V1__ReadRespons
 	switch (read->kind) {
 	case SERVICE_RECORD:
 		return response->offset == read->offset && response->data.len == response->size;
+	case SERVICE_KEY:
+	case SERVICE_KEY_STAT:
+		return response->absent || (response->offset < response->as_of &&
+		                            (read->kind != SERVICE_KEY || response->data.len == response->size));
 	case SERVICE_LOCATE:
 		return response->position <= read->position && read->position - response->position < response->size;
 	default:
@@ -89,6 +115,11 @@ static int take(struct reading *reading, uint64_t *reach)
 		return range_take(read, data, size, &reading->range, reach);
 	if (read->kind == SERVICE_STREAM)
 		return take_stream(read, data, data + size);
+	if (read->kind == SERVICE_KEYS) {
+		rc = listing_take(read, data, size, &reading->range);
+		*reach = read->as_of;
+		return rc;
+	}
 	const Clog__V1__ReadResponse *response = reading->response = clog__v1__read_response__unpack(NULL, size, data);
 	if (response == NULL)
 		return -EPROTO;
@@ -100,13 +131,17 @@ static int take(struct reading *reading, uint64_t *reach)
 	                                       .time_ns = response->time_ns,
 	                                       .size = response->size,
 	                                       .crc32c = response->crc32c};
+	const bool with_value = read->kind == SERVICE_RECORD || read->kind == SERVICE_KEY;
 	service_record_show(&read->record,
 	                    (struct service_bytes){response->attributes.data, (uint32_t)response->attributes.len},
-	                    read->kind == SERVICE_RECORD);
-	*reach = response->offset + (read->kind != SERVICE_SEEK);
+	                    with_value);
+	*reach = read->kind >= SERVICE_KEY ? response->as_of : response->offset + (read->kind != SERVICE_SEEK);
+	read->as_of = response->as_of;
+	if (read->kind >= SERVICE_KEY && response->absent)
+		return -ENOENT;
 	read->record_position = response->position;
 	read->data = response->data.data;
-	read->data_size = read->kind == SERVICE_RECORD ? read->record.size : (uint32_t)response->data.len;
+	read->data_size = with_value ? read->record.size : (uint32_t)response->data.len;
 	return 0;
 }
 
@@ -115,13 +150,21 @@ static void done(struct task *task, int status)
 	struct reading *reading = (struct reading *)task;
 	struct service_read *read = reading->read;
 	struct client *client = task->exchange.client;
+	struct service_log log;
 	uint64_t reach = 0;
+	/* The server may not have the flag yet that this client has seen. */
+	if (status == -EMEDIUMTYPE && reading->stale && client_refusal(client) == 0 &&
+	    service_log(&client->service, read->log, &log) == 0 && log.compact) {
+		reading->stale = false;
+		begin(reading, client, &log);
+		return;
+	}
 	if (status == 0)
 		status = take(reading, &reach);
 	if (read->kind != SERVICE_STREAM)
 		exchange_finish(&task->exchange);
 	read->status = status;
-	if (status == 0 && reach > 0)
+	if ((status == 0 || status == -ENOENT) && reach > 0)
 		view_learn(client, read->log, reach - 1);
 	read->cb(read, read->arg);
 }
@@ -136,16 +179,19 @@ int reading_read(struct service *service, struct service_read *read)
 	struct service_log log;
 	if (service_log(service, read->log, &log) != 0)
 		return -EIDRM;
-	struct reading *reading = calloc(1, sizeof *reading);
+	const bool by_key = read->kind >= SERVICE_KEY;
+	if (by_key && (read->key.size > SERVICE_ATTRIBUTES_SIZE_MAX || read->prefix.size > SERVICE_ATTRIBUTES_SIZE_MAX))
+		return -E2BIG;
+	const size_t keys_size = by_key ? read->key.size + read->prefix.size : 0;
+	struct reading *reading = calloc(1, sizeof *reading + REQUEST_SIZE + keys_size);
 	if (reading == NULL)
 		return -ENOMEM;
 	reading->read = read;
 	read->state = reading;
 	if (takes_read(client, read, &reading->job))
 		return SERVICE_DONE;
-	lay_out(reading, read, &log);
-	task_begin(&reading->task, client,
-	           log.id == SERVICE_DEFAULT_LOG && read->kind <= SERVICE_RANGE ? &kind : &named_kind);
+	reading->stale = by_key && !read->fresh;
+	begin(reading, client, &log);
 	return SERVICE_PENDING;
 }
 

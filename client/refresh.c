@@ -1,5 +1,5 @@
-/* refresh: a client's rounds of service/refresh.h. It looks up each log that somebody waits for, which any right on the log
- * allows, or asks for the list of logs. The answers bring the table up to date. */
+/* refresh: a client's rounds of service/refresh.h. It looks up each log that somebody waits for, which any right on the
+ * log allows, or asks for the list of logs. The answers bring the table up to date. */
 #include "client/private.h"
 
 #include <errno.h>

@@ -60,10 +60,21 @@ static int add_seed(struct client *client, const char *text, size_t size, struct
 
 int roster_init(struct client *client, const struct client_options *options, struct clog_error *err)
 {
+	const size_t prefix = strlen(CLIENT_PLAINTEXT);
 	int rc;
+	client->roster.plaintext = strncmp(options->servers, CLIENT_PLAINTEXT, prefix) == 0;
+	if (client->roster.plaintext && options->tls_folder != NULL)
+		return clog_error_set(err, -EINVAL, CLIENT_PLAINTEXT " excludes TLS, but %s is given as its folder",
+		                      options->tls_folder);
+	if (!client->roster.plaintext && strstr(options->servers, "://") != NULL)
+		return clog_error_set(err, -EINVAL,
+		                      "%.200s: servers are HOST:PORT[,...], with nothing or " CLIENT_PLAINTEXT
+		                      " before the first",
+		                      options->servers);
 	client->roster.local = true;
 	client->roster.impatient = options->impatient;
 	for (const char *at = options->servers;; at++) {
+		at += strncmp(at, CLIENT_PLAINTEXT, prefix) == 0 ? prefix : 0;
 		size_t size = strcspn(at, ",");
 		rc = add_seed(client, at, size, err);
 		at += size;
@@ -112,6 +123,9 @@ static struct server *find_member(struct client *client, size_t place)
 			return client->roster.servers[i];
 	if (client->roster.local)
 		return NULL;
+	/* The user has allowed a token in the clear for the seeds, and the way to another member may be less safe. */
+	if (client->roster.plaintext && client->credentials.token[0] != '\0')
+		return find_address(client, view->rpc_addresses[place]);
 	if (view->rpc_addresses[place][0] != '\0')
 		return add(client, view->rpc_addresses[place], &server) == 0 ? server : NULL;
 	for (size_t i = 0; i < client->roster.count; i++)

@@ -58,8 +58,10 @@ static void dial(struct server *server)
 	struct client *client = server->client;
 	const struct sockaddr *address = (const struct sockaddr *)&server->resolved.addresses[server->turn++];
 	struct tls_context *tls = client->credentials.tls;
-	if (tls == NULL && client->credentials.token[0] != '\0' && !channel_is_loopback(address)) {
-		fail(server, -EACCES, "a token is sent to this machine alone, unless there is TLS");
+	if (tls == NULL && client->credentials.token[0] != '\0' && !client->roster.plaintext &&
+	    !channel_is_loopback(address)) {
+		fail(server, -EACCES,
+		     "a token goes to another machine only under TLS, or if you write " CLIENT_PLAINTEXT "HOST:PORT");
 		return;
 	}
 	server->state = SERVER_CONNECTING;
@@ -179,6 +181,12 @@ static void on_bytes(void *arg, const void *data, size_t size)
 {
 	struct server *server = arg;
 	struct client *client = server->client;
+	if (!server->heard && client->credentials.tls == NULL && size >= strlen(CHANNEL_REFUSED) &&
+	    memcmp(data, CHANNEL_REFUSED, strlen(CHANNEL_REFUSED)) == 0) {
+		fail(server, -EACCES,
+		     "it refuses this address without TLS: clogd's --plaintext-from does not include it");
+		return;
+	}
 	server->heard_ms = client_now(client);
 	server->pinged = false;
 	server->heard = true;

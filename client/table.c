@@ -1,7 +1,7 @@
 /* table: the logs, as far as this client knows them.
  *
- * News comes by the Watch and in answers, from members that may lag behind each other. The logs_entry that comes with it
- * decides which log is in a slot and what its retention is; a log's ends only grow. News of the default log, which
+ * News comes by the Watch and in answers, from members that may lag behind each other. The logs_entry that comes with
+ * it decides which log is in a slot and what its retention is; a log's ends only grow. News of the default log, which
  * also exists while logs_entry is 0, may come with the commit index instead. */
 #include "client/private.h"
 
@@ -12,6 +12,7 @@
 #include <search.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 static int by_name(const void *a, const void *b)
 {
@@ -84,18 +85,27 @@ void table_merge(struct table *table, const struct service_log *log, uint64_t en
 	struct table_row *row = row_of(table, log->id);
 	assert(row != NULL);
 	table_learn(table, log->id, log->next_offset, log->stream_end);
+	/* Both beginnings only grow, but the number of offsets between them may shrink. */
+	uint64_t start = service_log_start(&row->log);
 	bool changed = raise_to(&row->log.first_offset, log->first_offset);
+	changed |= raise_to(&start, service_log_start(log));
+	row->log.compacted = row->log.first_offset - start;
 	table->news |= raise_to(&row->log.stream_begin, log->stream_begin);
 	if (raise_to(&row->time_offset, log->next_offset))
 		row->log.time_ns = log->time_ns;
 	raise_to(&row->entry, entry);
 	if (row->entry == entry &&
 	    (row->log.retain_bytes != log->retain_bytes || row->log.retain_ns != log->retain_ns ||
-	     service_log_flags(&row->log) != service_log_flags(log))) {
+	     row->log.cap != log->cap || service_log_flags(&row->log) != service_log_flags(log))) {
 		service_log_set_flags(&row->log, ~0u, service_log_flags(log));
 		row->log.retain_bytes = log->retain_bytes;
 		row->log.retain_ns = log->retain_ns;
+		row->log.cap = log->cap;
 		changed = true;
+	}
+	if (row->entry == entry && log->first_offset == row->log.first_offset && log->compacted == row->log.compacted) {
+		row->log.kept_count = log->kept_count;
+		row->log.kept_size = log->kept_size;
 	}
 	if (changed && table->version != 0) /* 0 says that the cluster has the first format */
 		note_change(table);
@@ -150,7 +160,11 @@ static int decode(const Clog__V1__LogInfo *info, struct service_log *log)
 	                            .stream_end = info->stream_end,
 	                            .time_ns = info->time_ns,
 	                            .retain_bytes = info->retain_bytes,
-	                            .retain_ns = info->retain_ns};
+	                            .retain_ns = info->retain_ns,
+	                            .cap = info->cap,
+	                            .compacted = MIN(info->compacted, info->first_offset),
+	                            .kept_count = info->kept_count,
+	                            .kept_size = info->kept_size};
 	service_log_set_flags(log, ~0u, info->flags | info->whole_parts); /* older members send only bit 0 */
 	memcpy(log->name, info->name, size + 1);
 	return 0;

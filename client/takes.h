@@ -16,7 +16,7 @@ struct takes {
 };
 
 int takes_take(struct service *service, struct service_take *take);
-void takes_ok(struct service *service, struct service_take *take);
+int takes_answer(struct service *service, struct service_take *take, const struct service_word *word);
 void takes_working(struct service *service, struct service_take *take);
 void takes_end(struct service *service, struct service_take *take, int how);
 /* Answers a read with the record that has just come, if it asks for that one. *memory is then for takes_read_end. */

@@ -110,10 +110,20 @@ static void again(struct task *task, bool at_once)
 }
 
 /* What an answer that is the last one comes to. One that was sent before may have been done at the time, or may yet be: only
- * that an offset is taken can be relied on, for it stays so, and the session would have known of a record of ours. */
+ * that an offset is taken can be relied on, for it stays so, and the session would have known of a record of ours.
+ * The same holds for a condition by key: whatever has refused it once refuses it for good. */
 static int settled(const struct task *task, bool unknown, int error)
 {
 	return unknown || (task->doubtful && error != -EEXIST) ? -ETIMEDOUT : error;
+}
+
+/* Whether another try that takes as long as the last one would be cut off by the deadline. A refusal of what must be
+ * done only once would then turn into an unknown outcome. */
+static bool lacks_time(const struct task *task)
+{
+	const uint64_t now_ms = client_now(task->exchange.client);
+	const uint64_t took_ms = now_ms - task->exchange.begun_ms;
+	return task->kind->once && task->error == -EAGAIN && now_ms + took_ms >= task->deadline_ms;
 }
 
 void task_ended(struct exchange *exchange)
@@ -141,7 +151,7 @@ void task_ended(struct exchange *exchange)
 	task->doubtful = task->doubtful || unknown;
 	if ((too_old || (task->kind->reads && error == -EIO)) && ++task->damaged < exchange->client->roster.count)
 		again(task, true);
-	else if (unknown ? !task->kind->once && (passes || task->kind->ordered) : passes)
+	else if (unknown ? !task->kind->once && (passes || task->kind->ordered) : passes && !lacks_time(task))
 		again(task, outcome->broken && task->wait_ms == 0);
 	else
 		finish(task, settled(task, unknown, error));

@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #define MOVE_MS 1000u              /* how often it is looked whether the leader can be asked */
 #define LOST_MS 1000u              /* after which a cluster that no server tells of is taken to be out of reach */
@@ -36,7 +37,9 @@ static void take_members(struct view *view, const Clog__V1__State *told)
 		                                                    : SERVICE_UNREACHABLE,
 			.condition = service_condition_of(from->condition),
 			.match = from->match,
-			.lag = from->lag};
+			.lag = from->lag,
+			.level = from->level};
+		service_version_copy(member->version, from->version);
 		snprintf(member->name, sizeof member->name, "%s", from->name);
 		snprintf(member->address, sizeof member->address, "%s", from->address);
 		const char *address = from->rpc_address;
@@ -44,6 +47,14 @@ static void take_members(struct view *view, const Clog__V1__State *told)
 		                  channel_split(address, host, port, NULL) == 0;
 		snprintf(view->rpc_addresses[i], SERVICE_ADDRESS_SIZE, "%s", good ? address : "");
 	}
+}
+
+void view_learn_compression(struct client *client, bool on, uint64_t entry)
+{
+	if (entry < client->view.compression_entry)
+		return;
+	client->view.compression_entry = entry;
+	client->view.state.compresses = on;
 }
 
 /* The default log as it is told, if it is not older than what was told before, by another. */
@@ -55,13 +66,18 @@ static void take_log(struct client *client, const Clog__V1__State *told)
 	state->commit = told->commit;
 	state->settings_entry = told->settings_entry;
 	state->settled = !told->unsettled;
+	view_learn_compression(client, told->compresses, told->commit);
 	struct service_log log = {.first_offset = told->first_offset,
 	                          .next_offset = told->next_offset,
 	                          .stream_begin = told->stream_begin,
 	                          .stream_end = told->stream_end,
 	                          .time_ns = told->time_ns,
 	                          .retain_bytes = told->retain_bytes,
-	                          .retain_ns = told->retain_ns};
+	                          .retain_ns = told->retain_ns,
+	                          .cap = told->cap,
+	                          .compacted = MIN(told->compacted, told->first_offset),
+	                          .kept_count = told->kept_count,
+	                          .kept_size = told->kept_size};
 	service_log_set_flags(&log, ~0u, told->flags | told->whole_parts);
 	table_merge(&client->table, &log, told->commit);
 }
@@ -81,10 +97,14 @@ static void take(struct view *view, const Clog__V1__State *told)
 	state->probation = told->probation;
 	snprintf(view->duplicate, sizeof view->duplicate, "%s", told->duplicate);
 	state->duplicate = view->duplicate;
+	snprintf(view->kafka_fault, sizeof view->kafka_fault, "%s", told->kafka_fault);
+	state->kafka_fault = view->kafka_fault[0] != '\0' ? view->kafka_fault : NULL;
 	state->full = told->full;
 	state->level = told->level > state->level ? told->level : state->level;
 	state->condition = service_condition_of(told->condition);
 	state->certificate_until_s = told->certificate_until_s;
+	snprintf(view->certificate_refusal, sizeof view->certificate_refusal, "%s", told->certificate_refusal);
+	state->certificate_refusal = view->certificate_refusal;
 	view->known = true;
 	take_members(view, told);
 }

@@ -16,8 +16,10 @@ void chore_run(struct cluster *cluster, struct log_job *job)
 static void start_logs_own(struct cluster *cluster)
 {
 	struct log_job *job;
-	if (!cluster->chores.out && log_chore_begin(cluster->log, &job) == 0 && job != NULL)
-		chore_run(cluster, job);
+	if (cluster->chores.out || log_chore_begin(cluster->log, &job) != 0 || job == NULL)
+		return;
+	cluster->chores.reclaims_next = true;
+	chore_run(cluster, job);
 }
 
 void chore_start(struct cluster *cluster)
@@ -25,9 +27,13 @@ void chore_start(struct cluster *cluster)
 	if (cluster->chores.out || cluster->stopping || cluster->failure != 0)
 		return;
 	mend_start(cluster);
-	start_logs_own(cluster);
-	if (cluster->chores.out || cluster->retention.reclaim.due_ms == 0)
+	/* The log and reclaim take turns: on a disk that barely keeps up with appends, the log always has a chore. On a
+	 * full disk the log goes first, because its chores delete segments and prepare the next one. */
+	if (!cluster->chores.reclaims_next || chore_lacks_room(cluster) || MUTANT(RECLAIM_STARVES))
+		start_logs_own(cluster);
+	if (cluster->chores.out)
 		return;
+	cluster->chores.reclaims_next = false;
 	reclaim_start(cluster);
 	start_logs_own(cluster);
 }

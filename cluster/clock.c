@@ -31,6 +31,11 @@ void clock_look(struct cluster *cluster)
 		              OBSERVE_TEXT("direction", time_ns > expected_ns ? "forward" : "back"));
 }
 
+bool clock_is_trusted(const struct cluster *cluster)
+{
+	return clock_steady(cluster) && !cluster->clock.far && cluster->clock.time_ns >= CLOCK_SET_NS;
+}
+
 bool clock_steady(const struct cluster *cluster)
 {
 	return cluster_now(cluster) - cluster->clock.steady_ms >= steady_ms(cluster);
@@ -45,9 +50,9 @@ static int clock_of_record(struct cluster *cluster, uint64_t offset, uint64_t *t
 	return rc;
 }
 
-/* Whether all that bears a later time can have been appended since the last record that does not. In a log that has none
- * of these, whether it took no longer than a clock needs to be steady: it was founded by a wrong one just now. False also
- * while the search waits for the disk: then `searches` is set. */
+/* Whether all that bears a later time can have been appended since the last record that does not. In a log that has
+ * none of these, whether it took no longer than a clock needs to be steady: it was founded by a wrong one just now.
+ * False also while the search waits for the disk: then `searches` is set. */
 static bool log_allows(struct cluster *cluster, uint64_t now_ns, const struct log_tail *tail)
 {
 	uint64_t low, stream, since_ns = now_ns - steady_ms(cluster) * 1000000u, later_ns = tail->time_ns, time_ns;
@@ -56,7 +61,7 @@ static bool log_allows(struct cluster *cluster, uint64_t now_ns, const struct lo
 	while (low < high) {
 		uint64_t middle = low + (high - low) / 2;
 		const int rc = clock_of_record(cluster, middle, &time_ns);
-		cluster->clock.searches = rc == -EAGAIN;
+		cluster->clock.searches = rc == VERDICT_WAIT;
 		if (rc != 0)
 			return false;
 		if (time_ns > now_ns) {
@@ -117,6 +122,11 @@ uint64_t clock_stamp(struct cluster *cluster, const struct log_tail *tail)
 static uint64_t apart(uint64_t a, uint64_t b)
 {
 	return a > b ? a - b : b - a;
+}
+
+bool clock_is_off(const struct cluster *cluster, const struct peer *peer, uint64_t time_ns)
+{
+	return peer->clock_ns != 0 && apart(peer->clock_ns + cluster_now(cluster) * 1000000u, time_ns) > CLOCK_FAR_NS;
 }
 
 /* What the voters' clocks show now, of those that are there and tell; the count. */
@@ -182,7 +192,7 @@ void clock_compare(struct cluster *cluster)
 		clock->led_ms = now_ms;
 	if (clock->far && cluster_ready(cluster) && now_ms >= clock->hand_over_ms) {
 		clock->hand_over_ms = now_ms + (uint64_t)CLOCK_YIELDS * cluster->election_ms;
-		members_hand_over(cluster);
+		members_hand_over_by_clock(cluster, others_ns);
 	}
 }
 

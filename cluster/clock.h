@@ -1,20 +1,20 @@
 /* What a member makes of the time of day, which may be wrong, and may leap.
  *
  * **The time of an entry** (log_header.time_ns) is that of its leader's clock. From one entry to the next it never goes
- * back: where the clock does, times stand still. But for one case: a clock was ahead by more than an hour (CLOCK_HOLD_NS),
- * and is right again. Then times follow it, or they would stand still for as long as it was ahead. So a log is a row of
- * runs, nearly always a single one, in each of which times never go back; who looks for a time goes by the last entry
- * that is earlier. Nothing refuses an entry for its time.
+ * back: where the clock does, times stand still. But for one case: a clock was ahead by more than an hour
+ * (CLOCK_HOLD_NS), and is right again. Then times follow it, or they would stand still for as long as it was ahead. So
+ * a log is a row of runs, nearly always a single one, in each of which times never go back; who looks for a time goes
+ * by the last entry that is earlier. Nothing refuses an entry for its time.
  *
- * A clock that is far behind the last entry may just as well be the one that is wrong: dead batteries give years that are
- * long over. It is followed when the log allows for it, that is, when all that bears a later time can have been appended
- * since the last record that does not; or once it has been steady for long. Until then times stand still.
+ * A clock that is far behind the last entry may just as well be the one that is wrong: dead batteries give years that
+ * are long over. It is followed when the log allows for it, that is, when all that bears a later time can have been
+ * appended since the last record that does not; or once it has been steady for long. Until then times stand still.
  *
  * **Age** is told by the clock that never goes back (age.h). The time of day counts for what was there before a start
  * alone, and not before it has been steady for long.
  *
- * **Others' clocks**: members tell each other the time. Whose clock is far from that of a majority, which agree, says so,
- * does not stand for election, and hands leadership over. Where no majority agrees nobody knows better, and all may
+ * **Others' clocks**: members tell each other the time. Whose clock is far from that of a majority, which agree, says
+ * so, does not stand for election, and hands leadership over. Where no majority agrees nobody knows better, and all may
  * lead; and so may one with a wrong clock when the others do not come to a leader. */
 #ifndef CLOG_CLUSTER_CLOCK_H
 #define CLOG_CLUSTER_CLOCK_H
@@ -23,11 +23,12 @@
 #include <stdint.h>
 
 struct cluster;
+struct peer;
 struct log_tail;
 struct peer;
 
-/* Clocks that differ by more than this are not both right, and one that moves by more has leapt. Far more than a message
- * is under way, and than clocks are apart that are set over the network. */
+/* Clocks that differ by more than this are not both right, and one that moves by more has leapt. Far more than a
+ * message is under way, and than clocks are apart that are set over the network. */
 #define CLOCK_FAR_NS (60 * UINT64_C(1000000000))
 /* Times stand still for at most so long. */
 #define CLOCK_HOLD_NS (3600 * UINT64_C(1000000000))
@@ -55,14 +56,19 @@ struct clock {
 void clock_look(struct cluster *cluster);
 /* Whether it has been steady for as long as the time of day needs to count (CLUSTER_CLOCK_STEADY_MS). */
 bool clock_steady(const struct cluster *cluster);
+/* Whether it is also set, and not far from the others'. */
+bool clock_is_trusted(const struct cluster *cluster);
 /* The time for the entry after tail. While clock_waits, times stand still. */
 uint64_t clock_stamp(struct cluster *cluster, const struct log_tail *tail);
-/* Whether the clock is far behind, and the log is being searched to tell which of the two is right: records wait for that. */
+/* Whether the clock is far behind, and the log is being searched to tell which of the two is right: records wait for
+ * that. */
 bool clock_waits(struct cluster *cluster);
 
 /* Compares. A leader whose clock is far from the others' hands over. */
 void clock_compare(struct cluster *cluster);
 /* Whether this member leaves it to others to stand for election. */
 bool clock_yields(const struct cluster *cluster);
+/* Whether another member has told a time of day that is far from that one. */
+bool clock_is_off(const struct cluster *cluster, const struct peer *peer, uint64_t time_ns);
 
 #endif

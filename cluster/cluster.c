@@ -254,12 +254,11 @@ static bool has_checks(const struct cluster *cluster)
 	       cluster->retention.reclaim.due_ms != 0 || cluster->logs.holds.count > 0 || !progress_keeps_up(cluster) ||
 	       groups_has_checks(cluster) || cluster->chores.out || cluster->logs.reads_out > 0 ||
 	       cluster->writer.since_ms != 0 || cluster->logs.skipped_ms != 0 || cluster->service.rounds.running ||
-	       queues_busy(cluster);
+	       queues_busy(cluster) || cluster->logs.served.companions > 0 || !LIST_EMPTY(&cluster->keys.indexes.all);
 }
 
 void cluster_advance(struct cluster *cluster)
 {
-	struct batch_list done;
 	if (cluster->failure != 0)
 		return;
 	look_at_members(cluster);
@@ -268,17 +267,18 @@ void cluster_advance(struct cluster *cluster)
 	/* The end of a delay shows at once; its beginning, at the next look. */
 	if (!progress_keeps_up(cluster))
 		progress_measure(cluster);
-	append_apply(cluster, &done);
-	spacing_note(cluster, &done);
+	append_apply(cluster);
+	spacing_note(cluster, &cluster->appends.lists[BATCH_DONE]);
 	take_advance(cluster);
 	give_on(cluster);
-	append_answer(cluster, &done, 0);
+	append_answer(cluster);
 	reads_answer(cluster);
 	reads_tell_more(cluster);
 	if (cluster->failure != 0)
 		return;
 	request_advance(cluster);
 	dispatch_advance(cluster);
+	pass_advance(cluster, false);
 	flow_resume(cluster);
 	announce_advance(cluster);
 	if (cluster->due.check_at == 0 && has_checks(cluster))
@@ -289,6 +289,8 @@ void cluster_advance(struct cluster *cluster)
 void cluster_turn(struct cluster *cluster)
 {
 	if (cluster->started) {
+		index_turn(cluster);
+		pass_turn(cluster);
 		cluster_advance(cluster);
 		tell_ready(cluster);
 	}
@@ -301,7 +303,7 @@ static void tell_trimmed(struct cluster *cluster)
 	if (cluster->chores.out)
 		return;
 	int rc = entries_trimmed(cluster);
-	if (rc != 0 && rc != -EAGAIN)
+	if (rc != 0 && rc != VERDICT_WAIT)
 		observe_event(OBSERVE_WARNING, "trim_not_told", OBSERVE_NUMBER("error", (uint64_t)-rc));
 }
 
@@ -325,7 +327,9 @@ static void check(struct cluster *cluster, uint64_t now_ms)
 	presence_look(cluster, now_ms);
 	clock_look(cluster);
 	clock_compare(cluster);
+	broker_look(cluster, now_ms);
 	expiry_look(cluster);
+	keys_look(cluster);
 	queues_look(cluster);
 	hold_look(cluster);
 	groups_look(cluster, now_ms);
@@ -348,6 +352,7 @@ void cluster_resume(struct cluster *cluster)
 	if (cluster->failure != 0 || cluster->stopped)
 		return;
 	promise_resume(cluster);
+	dispatch_resume(cluster);
 	peers_pump(cluster);
 	tell_trimmed(cluster);
 	if (cluster->retention.reclaim.due_ms != 0)

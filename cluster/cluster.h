@@ -9,6 +9,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 struct clog_error;
 struct log;
@@ -18,10 +19,12 @@ struct log_read;
 struct log_tail;
 struct message;
 struct service;
+struct service_bytes;
 struct service_log;
 struct service_member;
 struct service_reader;
 struct service_reader_mark;
+struct service_record;
 struct service_setting;
 struct uv_loop_s;
 struct cluster;
@@ -149,10 +152,22 @@ void cluster_writable(struct cluster *cluster, uint64_t member);
 /* The address where others reach it: as it was opened with, else as the cluster knows it; empty when there is none. */
 const char *cluster_address(const struct cluster *cluster);
 
+/* Whether a log below is a *companion*, which stores the kept records of a compacted log (machine/kept.h). Its name is
+ * that log's, perhaps cut, then a slash and more. Each of its records is a *copy* of a kept one. */
+static inline bool cluster_is_companion(const char *name)
+{
+	return strchr(name, '/') != NULL;
+}
+#define CLUSTER_ORIGIN_SIZE 21u /* bytes that a copy's attributes have more than the original's */
+/* Writes the attributes of a record's copy, and returns them. */
+struct service_bytes cluster_copy_encode(const struct service_record *original, void *to);
+/* Turns a copy's attributes into the original's. False if they are not a copy's. */
+bool cluster_copy_decode(struct service_bytes *attributes);
+
 /* What a log's entries say about its cluster. */
 struct cluster_contents {
 	uint64_t id;              /* differs where clusters were founded apart, or one was recovered; 0: not known */
-	struct service_log *logs; /* at the last entry, by id; the caller frees them */
+	struct service_log *logs; /* at the last entry, by id, with companions; the caller frees them */
 	size_t log_count;         /* 0 until the first log is created */
 };
 /* Reads that from a log, which may be open read-only. -EBADMSG when damage hides it, -ENOMEM, or the disk's error; with a
@@ -199,6 +214,7 @@ struct cluster_remains {
 	uint32_t damaged_packs;
 	uint32_t lacking;         /* logs of which records are missing */
 	const char *lacking_name; /* the first of them */
+	bool lacks_kept;          /* that one lacks records that compaction has kept */
 };
 
 /* Opens a stopped member's data folder, and takes its lock: -EBUSY while clogd is running on it. Like any start it cuts a
@@ -224,18 +240,20 @@ int cluster_recovery_finish(struct cluster_recovery *recovery, uint64_t time_ns,
 struct cluster_saved {
 	uint64_t entry;                     /* as of which; not 0 */
 	const struct service_log *logs; /* the default one first; those without a name are skipped */
+	const uint32_t *owners;         /* in the same order: of each companion among them, the id of its log */
 	size_t log_count;
 	const struct service_reader *readers; /* those of other logs are skipped; a place is lowered to its log's end */
 	size_t reader_count;
 	/* Each reader's by offset. Those of other readers, of records that its log lacks, or past the limits are skipped. */
 	const struct service_reader_mark *marks;
 	size_t mark_count;
-	bool queues; /* set by decoding: a reader has marks or a delivery, so the state is at SERVICE_QUEUE_LEVEL */
+	unsigned level; /* set by decoding: the lowest that can store the logs and readers, but at least 2 */
 	const struct service_setting *settings; /* each key once */
 	size_t setting_count;
+	bool compresses; /* the switch of service/compression.h */
 };
 #define CLUSTER_SAVED_SIZE_MAX (12u << 20) /* bytes of the largest, encoded */
-/* Encodes it, as a state machine without members and sessions (docs/format.md). Returns the size, -EINVAL for settings or logs
+/* Encodes it, as a state machine without members and sessions (docs/internals/formats.md). Returns the size, -EINVAL for settings or logs
  * that no cluster can have, or -ENOMEM. */
 int cluster_saved_encode(const struct cluster_saved *saved, unsigned char data[CLUSTER_SAVED_SIZE_MAX]);
 /* Calls cb(arg, saved) with what such bytes hold, the logs by id, and returns what it returns; -EBADMSG when they are invalid,
@@ -297,6 +315,8 @@ struct cluster_network {
  * for an address that is none, -EACCES where others could reach it without certificates, or where these are for another
  * member or cluster; each with a sentence. Blocks: the name to listen at is looked up. */
 int cluster_loop_connect(struct cluster_loop *host, const struct cluster_network *network, struct clog_error *err);
+/* Has the member keep an index of producers' times (service/times.h), also on disk. Blocks. */
+int cluster_loop_index_times(struct cluster_loop *loop, struct clog_error *err);
 struct sockaddr_storage;
 /* Tells whether cluster_open and cluster_loop_connect would accept these options, with their errors, and changes nothing: the
  * member may be running. The lock and the port are not tried. with_log: reads the log's last segment for what it says of the

@@ -168,7 +168,7 @@ static int append(struct cluster *cluster, struct log_frame *frame)
 	if (!cluster_leads(cluster) &&
 	    (!log_frame_follows(frame, &tail) ||
 	     (!cluster->machine_broken && machine_check(&cluster->machine, frame) == -EBADMSG)))
-		return -EPROTO;
+		return VERDICT_IMPOSSIBLE;
 	int rc = reserve_step(cluster);
 	if (rc == 0)
 		rc = log_append(cluster->log, frame, NULL);
@@ -177,6 +177,7 @@ static int append(struct cluster *cluster, struct log_frame *frame)
 	log_tail(cluster->log, &tail);
 	add_step(cluster, &tail, frame);
 	groups_rosters_take(cluster, frame);
+	timeline_take(cluster, frame);
 	/* After the log, which asks for the machine before the entry when it begins a segment. */
 	return entries_take(cluster, frame);
 }
@@ -208,6 +209,7 @@ static int cut(struct cluster *cluster, uint64_t first)
 	rc = entries_load_machine(cluster, first - 1, &err);
 	force_cut(cluster, first);
 	groups_rosters_cut(cluster, first);
+	timeline_cut(cluster);
 	return rc;
 }
 
@@ -221,7 +223,9 @@ int entries_accept(void *arg, struct log_frame *const *frames, size_t count)
 		rc = cut(cluster, log_frame_header(frames[0])->entry);
 	for (size_t i = 0; rc == 0 && i < count; i++)
 		rc = append(cluster, frames[i]);
-	if (rc == 0 && cluster->appends.proposing != NULL) {
+	if (rc == 0 && BATCH_FIRST(cluster, BATCH_GATHERED) != NULL) {
+		/* Nothing else is proposed or received while batches are gathered. */
+		assert(count == 1 && log_frame_header(frames[0])->type == LOG_RECORDS);
 		log_tail(cluster->log, &tail);
 		append_accepted(cluster, &tail);
 	}
@@ -239,7 +243,8 @@ int entries_make(struct cluster *cluster, enum log_type type, const void *data, 
 	struct control control;
 	header.extended = type == LOG_CONTROL && control_decode(data, size, &control) == 0 &&
 	                  control_is_extended(&control);
-	header.newest = header.extended && (control.type == CONTROL_RAISE || catalog_is_newest(&cluster->machine.logs));
+	const bool raises = header.extended && control.type == CONTROL_RAISE;
+	header.version = raises ? (uint8_t)control.level : catalog_frame_version(&cluster->machine.logs);
 	unsigned char mark[ROSTERS_NOTE_SIZE];
 	if (type == LOG_BARRIER && size == 0) {
 		data = mark;
@@ -311,6 +316,7 @@ int entries_install(void *arg)
 	lookup_expire(cluster, UINT64_MAX);
 	reads_cut(cluster);
 	groups_rosters_cut(cluster, 0);
+	timeline_cut(cluster);
 	log_keep_after(cluster->log, cluster->applied.entry);
 	force_end(cluster);
 	cluster->commit = message->install.base.entry;
@@ -348,7 +354,7 @@ static bool hide_trimmed(struct cluster *cluster, const struct step *step)
 	/* Where the record is damaged, entries_trim goes by the index, which that read has brought into memory. */
 	if (rc == 0)
 		log_trim_at(cluster->log, step->offset, first.position, NULL);
-	return rc != -EAGAIN;
+	return rc != VERDICT_WAIT;
 }
 
 void entries_apply(struct cluster *cluster)
@@ -400,6 +406,7 @@ void entries_finish(struct cluster *cluster)
 	machine_finish(&cluster->machine);
 	catalog_finish(&cluster->logs.served);
 	groups_rosters_finish(cluster);
+	service_times_finish(&cluster->service.times);
 	settings_unref(cluster->settings);
 	cut_steps(cluster, 0);
 	if (cluster->machine_code != NULL)

@@ -1,4 +1,5 @@
-/* Whether a member would open and connect: the rules of open.c, loop.c and listen.c, applied without writing anything. */
+/* Whether a member would open and connect: the rules of open.c, loop.c and listen.c, applied without writing
+ * anything. */
 #include "cluster/inspect.h"
 
 #include "cluster/data/origin.h"

@@ -1,5 +1,5 @@
-/* The steps of opening and connecting a member that write nothing, which inspect.c shares with open.c and loop.c. Errors and
- * sentences are those of cluster_open and cluster_loop_connect. */
+/* The steps of opening and connecting a member that write nothing, which inspect.c shares with open.c and loop.c.
+ * Errors and sentences are those of cluster_open and cluster_loop_connect. */
 #ifndef CLOG_CLUSTER_INSPECT_H
 #define CLOG_CLUSTER_INSPECT_H
 

@@ -2,6 +2,8 @@
 #include "base/observe/observe.h"
 #include "base/tls/tls.h"
 #include "cluster/data/heard.h"
+#include "cluster/data/hint.h"
+#include "cluster/gently.h"
 #include "cluster/inspect.h"
 #include "cluster/state.h"
 #include "cluster/transport/transport.h"
@@ -44,6 +46,7 @@ struct cluster_loop {
 
 	struct transport *transport; /* NULL: it has nobody to talk to */
 	struct heard *heard;         /* the same */
+	struct hint *times;          /* NULL without an index of times */
 
 	unsigned open_handles; /* whose close callback has not run */
 };
@@ -54,6 +57,7 @@ struct work {
 	struct cluster_loop *loop;
 	struct log_job *job; /* or */
 	struct log_read *read;
+	bool has_time;
 };
 
 static struct cluster_loop *of(struct cluster_host *host)
@@ -170,13 +174,21 @@ static void loop_run_write(struct cluster_host *host, struct log_job *job)
 
 /* ---- The pool ---- */
 
-static void on_work(uv_work_t *request)
+static void run_work(void *arg)
 {
-	struct work *work = request->data;
+	struct work *work = arg;
 	if (work->job != NULL)
 		log_job_run(work->job);
 	else
 		log_read_run(work->read, true);
+}
+
+static void on_work(uv_work_t *request)
+{
+	if (((const struct work *)request->data)->has_time)
+		gently_run(run_work, request->data);
+	else
+		run_work(request->data);
 }
 
 static void on_work_done(uv_work_t *request, int status)
@@ -198,6 +210,7 @@ static void queue(struct cluster_loop *loop, struct log_job *job, struct log_rea
 	if (work == NULL)
 		abort();
 	*work = (struct work){.loop = loop, .job = job, .read = read};
+	work->has_time = loop->host.cluster != NULL && reclaim_has_time(loop->host.cluster, job, read);
 	work->request.data = work;
 	int rc = uv_queue_work(loop->loop, &work->request, on_work, on_work_done);
 	assert(rc == 0);
@@ -337,6 +350,31 @@ int cluster_loop_connect(struct cluster_loop *loop, const struct cluster_network
 	return rc == 0 ? transport_start(loop->transport, err) : clog_error_set(err, rc, "no memory");
 }
 
+static void load_times(void *arg, const void *data, size_t size)
+{
+	timeline_begin(((struct cluster_loop *)arg)->host.cluster, data, size);
+}
+
+static void *save_times(void *arg, size_t *size)
+{
+	struct cluster *cluster = ((struct cluster_loop *)arg)->host.cluster;
+	return cluster != NULL && cluster->failure == 0 && !room_is_short(cluster) ? timeline_encode(cluster, size) : NULL;
+}
+
+int cluster_loop_index_times(struct cluster_loop *loop, struct clog_error *err)
+{
+	const struct hint_options options = {.disk = loop->host.disk,
+	                                     .data = loop->host.cluster->data,
+	                                     .name = "times",
+	                                     .size_max = TIMELINE_FILE_SIZE_MAX,
+	                                     .look_ms = TIMELINE_SAVE_MS,
+	                                     .load = load_times,
+	                                     .save = save_times,
+	                                     .arg = loop};
+	const int rc = hint_create(&loop->times, loop->loop, &options);
+	return rc == 0 ? 0 : clog_error_set(err, rc, "%s/times: %s", options.data, strerror(-rc));
+}
+
 struct tls_context *cluster_loop_tls(const struct cluster_loop *loop)
 {
 	return loop->transport == NULL ? NULL : transport_tls(loop->transport);
@@ -443,6 +481,7 @@ void cluster_loop_destroy(struct cluster_loop *loop)
 		return;
 	transport_destroy(loop->transport);
 	heard_destroy(loop->heard);
+	hint_destroy(loop->times);
 	atomic_store(&loop->ending, true);
 	uv_sem_post(&loop->wanted);
 	uv_thread_join(&loop->writer);

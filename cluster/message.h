@@ -10,7 +10,7 @@
 #include <stdint.h>
 
 enum message_type {
-	/* Raft's own; docs/protocol.md names what each is in the literature. */
+	/* Raft's own; docs/internals/protocol.md names what each is in the literature. */
 	MESSAGE_VOTE = 1,
 	MESSAGE_VOTE_RESULT,
 	MESSAGE_APPEND, /* data: count whole frames, as they are in the log */
@@ -39,7 +39,7 @@ enum message_type {
 	/* A member asks another one for records for its archive (retention/refill.c has the data). */
 	MESSAGE_REFILL,
 	MESSAGE_REFILL_RESULT,
-	/* A member tells the leader what its takes do, and the leader answers (queue/notes.h has the data). */
+	/* A member tells the leader what its takes do, and the leader answers (queue/updates.h has the data). */
 	MESSAGE_TAKES,
 	MESSAGE_TAKES_RESULT,
 };
@@ -87,7 +87,7 @@ struct message_timeout_now {
 struct message_request {
 	uint64_t number;   /* the sender's */
 	uint64_t session;  /* FORWARD; of a JOIN: the last configuration that the sender has; 0: none, for it is new */
-	uint64_t sequence; /* FORWARD; of a CONTROL that moves a reader, 1: it must not move back */
+	uint64_t sequence; /* FORWARD; of a CONTROL that moves a reader, 1: it must not move back; see logs/change.c */
 	uint64_t expected; /* FORWARD: the offset that it must get; MESSAGE_ANYWHERE: any */
 	uint64_t member;   /* CHANGE */
 	enum message_change change;
@@ -97,6 +97,7 @@ struct message_request {
 	size_t traces_size; /* bytes */
 };
 #define MESSAGE_ANYWHERE UINT64_MAX
+#define MESSAGE_BY_KEY ((uint64_t)1 << 62) /* is added to an expected offset, from level 4 on: see service_target.by_key */
 
 struct message_result {
 	uint64_t number;
@@ -137,6 +138,8 @@ struct message {
 	/* APPEND, INSTALL: the receiver's start when it voted for the sender, if all voters did in this term; else 0. */
 	uint64_t elected;
 	uint32_t level; /* of entries that the sender understands; 0 from versions before level 2 */
+	/* Set by the transport: SERVICE_VERSION_SIZE borrowed bytes with the version in the sender's hello. NULL: it had none. */
+	const char *version;
 	union {
 		struct message_vote vote;
 		struct message_vote_result vote_result;

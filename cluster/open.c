@@ -27,15 +27,17 @@ static const struct service_ops service_ops = {.append = append_op,
                                                .log_named = served_named_op,
                                                .reader = served_reader_op,
                                                .reader_from = served_reader_from_op,
+                                               .activity = survey_activity_op,
                                                .roster = groups_rosters_op,
                                                .take = take_op,
-                                               .take_ok = take_ok_op,
+                                               .take_answer = take_answer_op,
                                                .take_working = take_working_op,
                                                .take_end = take_end_op,
                                                .unhandled = take_unhandled_op,
                                                .hold = hold_op,
                                                .acknowledge = hold_acknowledge_op,
                                                .commit_place = hold_commit_place_op,
+                                               .hold_check = hold_check_op,
                                                .hold_busy = hold_busy_op,
                                                .release = hold_release_op};
 
@@ -401,7 +403,6 @@ int open_create(struct cluster **cluster, const struct cluster_options *options,
 	made->deadline_ms = options->deadline_ms == 0 ? CLUSTER_DEADLINE_MS : options->deadline_ms;
 	reclaim_init(made, options->segment_size);
 	groups_rosters_init(made, options->groups);
-	append_init(made);
 	queues_init(made);
 	*cluster = made;
 	/* Mapped, so that only the pages that are used take memory and time, whatever the allocator does. */
@@ -438,7 +439,9 @@ void cluster_close(struct cluster *cluster)
 	hold_finish(cluster);
 	lease_finish(cluster);
 	lookup_finish(cluster);
+	survey_finish(cluster);
 	queues_finish(cluster);
+	keys_finish(cluster);
 	log_close(cluster->log);
 	reads_finish(cluster);
 	entries_finish(cluster);

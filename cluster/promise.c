@@ -1,16 +1,19 @@
 /* The leader's side of request.c: it carries out what members ask, and answers once the entry is applied. */
 #include "cluster/state.h"
 
+#include "cluster/queue/crews.h"
+
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define AT_THE_END UINT64_MAX /* a promised value: where the log ends when it is told */
+#define AT_THE_END UINT64_MAX /* a promised value: the log's end at the time of the answer */
 
-/* A command that waits for a lookup. Its data follows it. */
+/* A command that waits for a lookup, or a change of members that waits for its turn. Its data follows it. */
 struct parked {
 	struct parked *next;
-	uint64_t origin;
+	uint64_t origin, since_ms;
 	struct message message;
 };
 
@@ -37,14 +40,9 @@ static void deliver(struct cluster *cluster, uint64_t origin, const struct messa
 
 void request_answer(struct cluster *cluster, uint64_t origin, const struct message_result *result)
 {
+	assert(result->status <= 0); /* a verdict is no answer */
 	peer_keep_answer(cluster, origin, result);
 	deliver(cluster, origin, result);
-}
-
-static void refuse(struct cluster *cluster, uint64_t origin, uint64_t number, int status)
-{
-	const struct message_result result = {.number = number, .status = status};
-	request_answer(cluster, origin, &result);
 }
 
 bool promise_add(struct cluster *cluster, struct request **list, const struct request *given)
@@ -79,15 +77,15 @@ void request_promise(struct cluster *cluster, uint64_t origin, uint64_t number, 
 	promise(cluster, &request);
 }
 
-/* Whether a change of the settings can be proposed. One that waited in a queue could undo what came after it was given
- * again: only those of this term are taken, and those are in order. */
+/* Whether a change of the settings can be proposed. A copy that was delayed in a queue could undo a later change, so
+ * the leader takes only those of its own term, which arrive in order. */
 static int admit_setting(struct cluster *cluster, const struct message *message, const struct control *control)
 {
 	int rc = settings_fit(cluster->machine.settings, control);
 	if (rc != 0)
 		return rc;
 	if (message->term != core_term(cluster->core) || force_under_way(cluster) >= SETTINGS_MAX)
-		return -EHOSTUNREACH;
+		return VERDICT_IGNORE;
 	return room_admit_setting(cluster, (uint32_t)message->size);
 }
 
@@ -98,10 +96,16 @@ static int take_control(struct cluster *cluster, const struct message *message, 
 	/* A recovery is appended while the member is stopped, and never asked for. */
 	if (control_decode(message->data, message->size, &control) != 0 || control.type == CONTROL_RECOVER)
 		return -EINVAL;
-	if (control.type == CONTROL_HOLDERS) {
-		holders_answer(cluster, promised->origin, promised->number, control.reader);
-		return -EALREADY;
+	if (control.type == CONTROL_HOLDERS || control.type == CONTROL_FAILING) {
+		holders_answer(cluster, promised->origin, promised->number, &control);
+		return VERDICT_ANSWERED;
 	}
+	if (control.type == CONTROL_CREWS) {
+		crews_answer(cluster, promised->origin, promised->number, control.log);
+		return VERDICT_ANSWERED;
+	}
+	if (change_concerns(&control))
+		return change_take(cluster, message, &control, promised);
 	if (command_concerns(cluster, &control))
 		return command_take(cluster, message, &control, promised);
 	log_tail(cluster->log, &tail);
@@ -117,7 +121,7 @@ static int take_control(struct cluster *cluster, const struct message *message, 
 	return rc;
 }
 
-/* Whether it was asked already, and is answered once its entry is applied. */
+/* Whether the leader has taken this request already, and waits for its entry. */
 static bool is_promised(const struct cluster *cluster, uint64_t origin, uint64_t number)
 {
 	for (const struct request *request = cluster->requests.promised; request != NULL; request = request->next)
@@ -126,29 +130,85 @@ static bool is_promised(const struct cluster *cluster, uint64_t origin, uint64_t
 	return false;
 }
 
-/* What finds no room is asked again. */
-static void park(struct cluster *cluster, uint64_t origin, const struct message *message)
+/* The place of a request in a list of parked ones, or else the list's end. */
+static struct parked **find_parked(struct parked **at, uint64_t origin, uint64_t number)
 {
-	struct parked *parked = cluster->requests.count < REQUESTS_MAX ? malloc(sizeof *parked + message->size) : NULL;
-	struct parked **at = &cluster->requests.parked;
-	while (*at != NULL && ((*at)->origin != origin || (*at)->message.request.number != message->request.number))
+	while (*at != NULL && ((*at)->origin != origin || (*at)->message.request.number != number))
 		at = &(*at)->next;
-	if (parked == NULL || *at != NULL) {
-		free(parked);
+	return at;
+}
+
+/* Adds a copy of a request to a list. Without room it drops the request, and the sender repeats it or times out. */
+static void park(struct cluster *cluster, struct parked **list, uint64_t origin, const struct message *message)
+{
+	struct parked **at = find_parked(list, origin, message->request.number);
+	if (*at != NULL || cluster->requests.count >= REQUESTS_MAX)
 		return;
-	}
-	*parked = (struct parked){.origin = origin, .message = *message};
-	parked->message.data = memcpy(parked + 1, message->data, message->size);
+	struct parked *parked = malloc(sizeof *parked + message->size);
+	if (parked == NULL)
+		return;
+	*parked = (struct parked){.origin = origin, .since_ms = cluster_now(cluster), .message = *message};
+	if (message->size > 0)
+		parked->message.data = memcpy(parked + 1, message->data, message->size);
 	*at = parked;
 	cluster->requests.count++;
+}
+
+/* Promises, refuses or ignores a request, by the outcome of carrying it out. */
+static void conclude(struct cluster *cluster, const struct request *promised, int rc)
+{
+	if (rc == VERDICT_NOT_LEADER || rc == VERDICT_IGNORE || rc == VERDICT_ANSWERED)
+		return;
+	if (rc == -ENOMEM || rc == -ENOTRECOVERABLE)
+		cluster_check(cluster, rc, "an entry could not be proposed");
+	else if (rc != 0)
+		request_answer(cluster, promised->origin,
+		               &(struct message_result){.number = promised->number, .status = rc});
+	else
+		promise(cluster, promised);
+}
+
+/* A change waits for the one before it, and a transfer for a member that is catching up. They are refused after half a
+ * deadline, so that the sender learns the reason before it gives up. */
+static int try_change(struct cluster *cluster, const struct message *message, uint64_t since_ms, uint64_t *entry)
+{
+	const bool transfer = message->request.change == CHANGE_TRANSFER;
+	/* The sender repeats every change but a transfer. */
+	int rc = transfer ? VERDICT_WAIT : VERDICT_NOT_LEADER;
+	if (cluster_ready(cluster))
+		rc = member_change(cluster, message->request.member, message->request.change, entry);
+	const bool late = cluster_now(cluster) - since_ms >= cluster->deadline_ms / 2;
+	if (rc == VERDICT_WAIT && (late || !cluster_leads(cluster) || cluster->stopping))
+		return transfer ? -EAGAIN : -EBUSY;
+	return rc;
+}
+
+static void retry_changes(struct cluster *cluster)
+{
+	for (struct parked **at = &cluster->requests.changes; *at != NULL && cluster->failure == 0;) {
+		struct parked *parked = *at;
+		struct request promised = {.origin = parked->origin, .number = parked->message.request.number};
+		*at = parked->next; /* a failure of the member would free the list */
+		const int rc = try_change(cluster, &parked->message, parked->since_ms, &promised.entry);
+		if (rc == VERDICT_WAIT) {
+			*at = parked;
+			at = &parked->next;
+			continue;
+		}
+		cluster->requests.count--;
+		free(parked);
+		conclude(cluster, &promised, rc);
+		at = &cluster->requests.changes;
+	}
 }
 
 void promise_take(struct cluster *cluster, uint64_t origin, const struct message *message)
 {
 	uint64_t number = message->request.number;
 	struct request promised = {.origin = origin, .number = number};
+	struct parked **list = &cluster->requests.parked;
 	int rc;
-	if (is_promised(cluster, origin, number))
+	if (is_promised(cluster, origin, number) || *find_parked(&cluster->requests.changes, origin, number) != NULL)
 		return;
 	switch (message->type) {
 	case MESSAGE_END:
@@ -159,44 +219,39 @@ void promise_take(struct cluster *cluster, uint64_t origin, const struct message
 		break;
 	case MESSAGE_JOIN:
 		rc = member_join(cluster, message, &promised.entry);
+		rc = rc == VERDICT_WAIT ? -EBUSY : rc; /* a member that joins keeps asking */
 		break;
 	default:
-		rc = member_change(cluster, message->request.member, message->request.change, &promised.entry);
+		list = &cluster->requests.changes;
+		rc = try_change(cluster, message, cluster_now(cluster), &promised.entry);
 		break;
 	}
-	/* It leads no more, or not for long: the next leader is asked. Or it has answered already. */
-	if (rc == -EHOSTUNREACH || rc == -EALREADY)
-		return;
-	/* The member that it is about is not there. */
-	if (rc == -EHOSTDOWN)
-		rc = -EHOSTUNREACH;
-	if (rc == -ENOMEM || rc == -ENOTRECOVERABLE)
-		cluster_check(cluster, rc, "an entry could not be proposed");
-	else if (rc == -EINPROGRESS)
-		park(cluster, origin, message);
-	else if (rc != 0)
-		refuse(cluster, origin, number, rc);
+	if (rc == VERDICT_WAIT)
+		park(cluster, list, origin, message);
 	else
-		promise(cluster, &promised);
+		conclude(cluster, &promised, rc);
 }
 
 void request_receive(struct cluster *cluster, const struct message *message)
 {
 	/* A question that has crossed its answer, or whose answer was lost, gets the same one. */
 	const struct message_result *known = peer_kept_answer(cluster, message->from, message->request.number);
+	/* A transfer may come before a new leader is ready, and would not come again. */
+	const bool takes = message->type == MESSAGE_CHANGE ? cluster_leads(cluster) : cluster_ready(cluster);
 	if (known != NULL)
 		request_send_result(cluster, message->from, known, NULL, 0);
-	else if (cluster_ready(cluster) && !cluster->stopping)
+	else if (takes && !cluster->stopping)
 		promise_take(cluster, message->from, message);
 }
 
 void promise_keep(struct cluster *cluster)
 {
 	struct request *kept = NULL;
+	retry_changes(cluster);
 	bool leads_on = cluster_leads(cluster) && !core_transferring(cluster->core);
 	for (struct request **at = &cluster->requests.promised; *at != NULL;) {
 		struct request *request = *at;
-		/* Handing over has come to nothing, though the other one may stand for election yet. */
+		/* The hand-over has timed out, though the other member may yet stand for election. */
 		if (request->entry == UINT64_MAX && leads_on) {
 			request->entry = 0;
 			request->status = -ETIMEDOUT;
@@ -220,7 +275,8 @@ void promise_keep(struct cluster *cluster)
 			.value = request->value == AT_THE_END ? log.next_offset : request->value,
 			.entry = request->value == AT_THE_END ? cluster->applied.entry : request->entry};
 		cluster->requests.count--;
-		/* Questions for the end are many, and harmless to repeat: they must not push out the commands' answers. */
+		/* Questions for the end are many, and harmless to repeat: they must not push out the commands'
+		 * answers. */
 		if (request->value == AT_THE_END)
 			deliver(cluster, request->origin, &result);
 		else
@@ -229,11 +285,11 @@ void promise_keep(struct cluster *cluster)
 	}
 }
 
-/* Empties the list of parked commands, and takes each of them again if asked to. */
-static void unpark(struct cluster *cluster, bool again)
+/* Empties a list of parked requests, and takes each of them again if asked to. */
+static void unpark(struct cluster *cluster, struct parked **list, bool again)
 {
-	struct parked *next = cluster->requests.parked;
-	cluster->requests.parked = NULL;
+	struct parked *next = *list;
+	*list = NULL;
 	while (next != NULL) {
 		struct parked *parked = next;
 		next = parked->next;
@@ -247,12 +303,12 @@ static void unpark(struct cluster *cluster, bool again)
 
 void promise_resume(struct cluster *cluster)
 {
-	unpark(cluster, true);
+	unpark(cluster, &cluster->requests.parked, true);
 }
 
 void promise_resign(struct cluster *cluster)
 {
-	/* Handing leadership over has come about. */
+	/* A hand-over of leadership has succeeded. */
 	for (struct request *request = cluster->requests.promised; request != NULL; request = request->next)
 		if (request->entry == UINT64_MAX)
 			request->entry = 0;
@@ -263,7 +319,8 @@ void promise_resign(struct cluster *cluster)
 
 void promise_finish(struct cluster *cluster)
 {
-	unpark(cluster, false);
+	unpark(cluster, &cluster->requests.parked, false);
+	unpark(cluster, &cluster->requests.changes, false);
 	while (cluster->requests.promised != NULL)
 		promise_drop(cluster, &cluster->requests.promised);
 }

@@ -37,7 +37,8 @@ bool entries_checkpoint(struct cluster *cluster, uint64_t commit, struct log_tai
 	return end->entry >= commit;
 }
 
-/* Takes the machine past what cannot be read, but not past an entry, nor past what is applied: later entries have steps. */
+/* Takes the machine past what cannot be read, but not past an entry, nor past what is applied: later entries have
+ * steps. */
 static bool take_checkpoint(struct cluster *cluster, uint64_t entry)
 {
 	const uint64_t last = entry < cluster->applied.entry ? entry : cluster->applied.entry;
@@ -170,7 +171,8 @@ int entries_load_machine(struct cluster *cluster, uint64_t entry, struct clog_er
 	return rc;
 }
 
-/* Gives the log the states that it lost: full segments without one could not be trimmed. Leaves the machine at some entry. */
+/* Gives the log the states that it lost: full segments without one could not be trimmed. Leaves the machine at some
+ * entry. */
 static int fill_states(struct cluster *cluster, struct clog_error *err)
 {
 	uint64_t entry = log_stateless(cluster->log);

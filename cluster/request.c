@@ -1,21 +1,39 @@
-/* What is asked of the leader besides appends: the end of the log, control commands, changes of the members. A member
- * keeps its users' commands until they are answered, and asks the leader, and the next leader, again: all but handing
- * leadership over may be done twice without harm. A command keeps its number, by which one leader carries it out only once. */
 #include "cluster/state.h"
 
-#include <errno.h>
-#include <string.h>
+#include "base/state/state.h"
 
-static struct cluster *of(struct service *service)
+#include <errno.h>
+
+#define HERE (STATE(COMMAND_LOCAL) | STATE(COMMAND_PROPOSED))
+#define RESULT (STATE(COMMAND_DECIDED) | STATE(COMMAND_ANSWERED))
+
+static const uint32_t moves[COMMAND_STATES] = {
+	[COMMAND_UNSENT] = STATE(COMMAND_SENT) | STATE(COMMAND_LOCAL) | STATE(COMMAND_ANSWERED),
+	[COMMAND_SENT] = STATE(COMMAND_OVERDUE) | RESULT,
+	[COMMAND_OVERDUE] = STATE(COMMAND_SENT) | RESULT,
+	[COMMAND_LOCAL] = STATE(COMMAND_PROPOSED) | STATE(COMMAND_ANSWERED),
+	[COMMAND_PROPOSED] = RESULT,
+	[COMMAND_DECIDED] = STATE(COMMAND_ANSWERED),
+};
+
+void request_move(struct cluster *cluster, struct service_command *command, enum command_state next)
 {
-	return (struct cluster *)service;
+	struct service_transit *transit = &command->transit;
+	assert(cluster->requests.command_count > 0);
+	assert((transit->number == 0) == (transit->state == COMMAND_UNSENT || transit->state == COMMAND_LOCAL));
+	STATE_MOVE(moves, transit->state, next);
+	if ((next == COMMAND_SENT || next == COMMAND_PROPOSED) && (transit->number == 0 || MUTANT(COMMAND_RENUMBERED)))
+		transit->number = request_number(cluster);
+	assert(next == COMMAND_ANSWERED || (transit->entry != 0) == (next == COMMAND_DECIDED));
+	assert(next != COMMAND_OVERDUE || service_command_row(command->kind)->repeatable);
+	assert(STATE_IN(next, RESULT) || groups_decides(command) == STATE_IN(next, HERE));
 }
 
 /* ---- This member's users ---- */
 
 int command_op(struct service *service, struct service_command *command)
 {
-	struct cluster *cluster = of(service);
+	struct cluster *cluster = (struct cluster *)service;
 	if (!cluster->started || cluster->stopping || cluster->failure != 0)
 		return -ESHUTDOWN;
 	if (cluster->members.removed)
@@ -23,13 +41,14 @@ int command_op(struct service *service, struct service_command *command)
 	if (cluster->requests.command_count >= COMMANDS_MAX)
 		return -EAGAIN;
 	if (command->log != SERVICE_DEFAULT_LOG && !service_command_row(command->kind)->read_only &&
-	    catalog_row(&cluster->logs.served, command->log) == NULL)
+	    catalog_shown(&cluster->logs.served, command->log) == NULL)
 		return served_absence(cluster, command->log);
-	command->token = command->kind == SERVICE_CREATE_LOG || command->kind == SERVICE_CREATE_READER
-	                         ? cluster->host->random(cluster->host)
-	                         : 0;
-	if (command->kind == SERVICE_MOVE_READER) /* whether it is forward */
-		command->token = service_moves_forward(service, command);
+	const bool redrives = command->kind == SERVICE_REDRIVE;
+	const int rc = redrives ? service_redrive_source(service, command, &command->redrive->from) : 0;
+	if (rc != 0)
+		return rc;
+	if (change_begin(cluster, command) != 0)
+		return -EINVAL;
 	request_add(cluster, command, cluster->deadline_ms);
 	if (groups_decides(command))
 		groups_add(cluster, command);
@@ -38,61 +57,75 @@ int command_op(struct service *service, struct service_command *command)
 
 void request_add(struct cluster *cluster, struct service_command *command, uint32_t deadline_ms)
 {
-	command->deadline = cluster_now(cluster) + deadline_ms;
-	command->number = 0;
-	command->entry = 0;
-	command->sent = false;
-	command->wait = cluster->election_ms;
-	command->next = cluster->requests.commands;
+	const bool creates = command->kind == SERVICE_CREATE_LOG || command->kind == SERVICE_CREATE_READER;
+	command->transit = (struct service_transit){
+		.next = cluster->requests.commands,
+		.state = COMMAND_UNSENT,
+		.forward = command->kind == SERVICE_MOVE_READER && service_moves_forward(&cluster->service, command),
+		.token = creates ? cluster->host->random(cluster->host) : 0,
+		.deadline_ms = cluster_now(cluster) + deadline_ms,
+		.resend_wait_ms = cluster->election_ms};
 	cluster->requests.commands = command;
 	cluster->requests.command_count++;
 	cluster->host->wake_soon(cluster->host);
 }
 
-static void answer_command(struct cluster *cluster, struct service_command **at, int status, uint64_t value)
+struct service_command *request_find(const struct cluster *cluster, uint64_t number)
 {
-	struct service_command *command = *at;
-	*at = command->next;
+	struct service_command *command = number != 0 ? cluster->requests.commands : NULL;
+	while (command != NULL && command->transit.number != number)
+		command = command->transit.next;
+	return command;
+}
+
+/* Takes a command out of the list and calls its callback, which may give other commands. */
+static void answer(struct cluster *cluster, struct service_command *command, int status, uint64_t value)
+{
+	struct service_command **at = &cluster->requests.commands;
+	request_move(cluster, command, COMMAND_ANSWERED);
+	while (*at != command)
+		at = &(*at)->transit.next;
+	*at = command->transit.next;
 	cluster->requests.command_count--;
 	command->status = status;
 	command->value = value;
 	command_finish(cluster, command);
+	change_finish(cluster, command);
 	command->cb(command, command->arg);
 }
 
-/* The leader has decided; the answer is given once this member has got there too. */
-static bool decide_command(struct cluster *cluster, const struct message_result *result)
+bool request_has_reached(const struct cluster *cluster, uint64_t entry)
 {
-	for (struct service_command **at = &cluster->requests.commands; *at != NULL; at = &(*at)->next) {
-		struct service_command *command = *at;
-		if (command->number != result->number || command->number == 0 || command->entry != 0)
-			continue;
-		if (result->entry > cluster->applied.entry && !cluster_detached(cluster)) {
-			command->sent = true;
-			command->entry = result->entry;
-			command->status = result->status;
-			command->value = result->value;
-			cluster->host->wake_soon(cluster->host);
-		} else {
-			answer_command(cluster, at, result->status, result->value);
-		}
-		return true;
+	return entry <= cluster->applied.entry || cluster_detached(cluster);
+}
+
+/* A result may come late or twice. Only the first one for a command counts. */
+static void take_result(struct cluster *cluster, const struct message_result *result)
+{
+	struct service_command *command = request_find(cluster, result->number);
+	if (command == NULL || command->transit.state == COMMAND_DECIDED)
+		return;
+	const bool surveys = survey_is_pending(command) && result->status == 0 && result->entry != 0;
+	if (request_has_reached(cluster, result->entry) && !surveys) {
+		answer(cluster, command, result->status, result->value);
+		return;
 	}
-	return false;
+	command->status = result->status;
+	command->value = result->value;
+	command->transit.entry = result->entry;
+	request_move(cluster, command, COMMAND_DECIDED);
+	cluster->host->wake_soon(cluster->host);
 }
 
 static void answer_applied(struct cluster *cluster)
 {
-	struct service_command **at = &cluster->requests.commands;
-	while (*at != NULL) {
-		struct service_command *command = *at;
-		if (command->entry != 0 && (command->entry <= cluster->applied.entry || cluster_detached(cluster))) {
-			answer_command(cluster, at, command->status, command->value);
-			/* The callback may have given another one. */
-			at = &cluster->requests.commands;
-		} else {
-			at = &command->next;
-		}
+	for (struct service_command *command = cluster->requests.commands; command != NULL;) {
+		const struct service_transit *transit = &command->transit;
+		const bool due = transit->state == COMMAND_DECIDED && request_has_reached(cluster, transit->entry) &&
+		                 !survey_is_pending(command);
+		if (due)
+			answer(cluster, command, command->status, command->value);
+		command = due ? cluster->requests.commands : transit->next;
 	}
 }
 
@@ -105,27 +138,29 @@ static enum message_change change_of(const struct service_command *command)
 	return command->kind == SERVICE_TRANSFER ? CHANGE_TRANSFER : changes[command->role];
 }
 
-static void make_message(struct cluster *cluster, const struct service_command *command, struct message *message,
-                         unsigned char code[CONTROL_SIZE_MAX])
+static void make_message(struct cluster *cluster, const struct service_command *command, bool again,
+                         struct message *message, unsigned char code[CONTROL_SIZE_MAX])
 {
 	const struct service_command_row *row = service_command_row(command->kind);
-	struct control control;
 	*message = (struct message){.term = cluster->members.spare ? cluster->members.spare_term
 	                                                           : core_term(cluster->core),
 	                            .from = cluster->identity.id};
 	message->request = (struct message_request){
-		.number = command->number, .member = command->member, .expected = MESSAGE_ANYWHERE};
-	if (row->read_only && command->kind != SERVICE_FIND_HOLDERS) {
+		.number = command->transit.number, .member = command->member, .expected = MESSAGE_ANYWHERE};
+	if (row->read_only && command->kind != SERVICE_FIND_HOLDERS && command->kind != SERVICE_FIND_FAILING) {
 		message->type = MESSAGE_END;
 	} else if (row->subject == SERVICE_OF_MEMBER) {
 		message->type = MESSAGE_CHANGE;
 		message->request.change = change_of(command);
 	} else {
-		command_control(command, &control);
+		const struct control control = command_control(command);
 		message->type = MESSAGE_CONTROL;
 		message->size = control_encode(&control, code);
 		message->data = code;
-		message->request.sequence = command->kind == SERVICE_MOVE_READER && command->on;
+		change_ask(command, &message->request);
+		/* The first try of a forward move may have had effect, so a later one must not take the reader back. */
+		if (command->kind == SERVICE_MOVE_READER)
+			message->request.sequence = command->only_forward || (again && command->transit.forward);
 	}
 }
 
@@ -136,7 +171,7 @@ uint64_t request_number(struct cluster *cluster)
 	return ++cluster->requests.number;
 }
 
-/* The answer tells of a commit before the next heartbeat does. */
+/* A result reports a commit before the next heartbeat does. */
 static void learn_commit(struct cluster *cluster, const struct message_result *result)
 {
 	struct log_tail tail;
@@ -153,7 +188,7 @@ void request_result(struct cluster *cluster, const struct message_result *result
 	if (result->number == 0 || refresh_result(cluster, result))
 		return;
 	if (!join_result(cluster, result) && !probation_result(cluster, result) && !forward_result(cluster, result))
-		decide_command(cluster, result);
+		take_result(cluster, result);
 }
 
 static void send_commands(struct cluster *cluster)
@@ -163,21 +198,21 @@ static void send_commands(struct cluster *cluster)
 	bool here = cluster_ready(cluster);
 	if (!here && (cluster->leader == 0 || cluster->leader == cluster->identity.id || !writer_vote_saved(cluster)))
 		return;
-	for (struct service_command *command = cluster->requests.commands; command != NULL; command = command->next) {
-		if (command->sent)
+	for (struct service_command *command = cluster->requests.commands; command; command = command->transit.next) {
+		struct service_transit *transit = &command->transit;
+		const bool again = transit->state == COMMAND_OVERDUE;
+		if (transit->state != COMMAND_UNSENT && !again)
 			continue;
-		command->sent = true;
-		command->again = cluster_now(cluster) + command->wait;
-		command->wait = (uint64_t)2 * cluster->election_ms;
-		if (command->number == 0 || MUTANT(COMMAND_RENUMBERED))
-			command->number = request_number(cluster);
-		make_message(cluster, command, &message, code);
+		request_move(cluster, command, COMMAND_SENT);
+		transit->resend_ms = cluster_now(cluster) + transit->resend_wait_ms;
+		transit->resend_wait_ms = (uint64_t)2 * cluster->election_ms;
+		make_message(cluster, command, again, &message, code);
 		if (!here) {
 			peer_send(cluster, cluster->leader, &message);
 			continue;
 		}
 		promise_take(cluster, 0, &message);
-		/* It may have been answered, and its neighbours with it: the rest is for the next turn. */
+		/* That may have answered this command and its neighbours, so the others wait for the next turn. */
 		cluster->host->wake_soon(cluster->host);
 		return;
 	}
@@ -186,6 +221,7 @@ static void send_commands(struct cluster *cluster)
 void request_advance(struct cluster *cluster)
 {
 	promise_keep(cluster);
+	survey_advance(cluster);
 	answer_applied(cluster);
 	hold_advance(cluster);
 	groups_advance(cluster);
@@ -196,14 +232,13 @@ void request_advance(struct cluster *cluster)
 
 void request_repeat(struct cluster *cluster, uint64_t now_ms)
 {
-	for (struct service_command *command = cluster->requests.commands; command != NULL; command = command->next) {
-		if (command->entry != 0 || !service_command_row(command->kind)->repeatable || now_ms < command->again)
-			continue;
-		if (command->kind == SERVICE_MOVE_READER && command->sent && command->token != 0)
-			command->on = true;
-		command->sent = false;
-		if (now_ms == UINT64_MAX)
-			command->wait = cluster->election_ms;
+	for (struct service_command *command = cluster->requests.commands; command; command = command->transit.next) {
+		struct service_transit *transit = &command->transit;
+		if (transit->state == COMMAND_SENT && now_ms >= transit->resend_ms &&
+		    service_command_row(command->kind)->repeatable)
+			request_move(cluster, command, COMMAND_OVERDUE);
+		if (now_ms == UINT64_MAX) /* a new leader */
+			transit->resend_wait_ms = cluster->election_ms;
 	}
 }
 
@@ -216,23 +251,20 @@ void request_leader_changed(struct cluster *cluster, bool led)
 
 void request_expire(struct cluster *cluster, uint64_t now_ms)
 {
-	struct service_command **at = &cluster->requests.commands;
-	while (*at != NULL) {
-		struct service_command *command = *at;
-		if (now_ms < command->deadline) {
-			at = &command->next;
-			continue;
-		}
-		bool harmless = command->number == 0 || service_command_row(command->kind)->read_only;
-		answer_command(cluster, at, harmless ? -EHOSTUNREACH : -ETIMEDOUT, 0);
-		at = &cluster->requests.commands;
+	for (struct service_command *command = cluster->requests.commands; command != NULL;) {
+		const bool due = now_ms >= command->transit.deadline_ms;
+		const bool refused = STATE_IN(command->transit.state, STATE(COMMAND_UNSENT) | STATE(COMMAND_LOCAL)) ||
+		                     service_command_row(command->kind)->read_only;
+		if (due)
+			answer(cluster, command, refused ? -EHOSTUNREACH : -ETIMEDOUT, 0);
+		command = due ? cluster->requests.commands : command->transit.next;
 	}
 }
 
 void request_fail(struct cluster *cluster, int status)
 {
 	while (cluster->requests.commands != NULL)
-		answer_command(cluster, &cluster->requests.commands, status, 0);
+		answer(cluster, cluster->requests.commands, status, 0);
 	promise_finish(cluster);
 }
 

@@ -141,8 +141,8 @@ bool scrub_segment(struct cluster *cluster, uint64_t entry)
 	return begin(cluster, &cluster->scrub.step);
 }
 
-/* Only while all entries are applied, so that the checkpoint is final. A member that never gets there fills segments fast, and
- * these have their states. */
+/* Only while all entries are applied, so that the checkpoint is final. A member that never gets there fills segments
+ * fast, and these have their states. */
 static bool begin_checkpoint(struct cluster *cluster)
 {
 	struct scrub *scrub = &cluster->scrub;

@@ -1,7 +1,8 @@
 /* When the member's files are scrubbed (log/scrub.h), and what follows from a finding.
  *
- * A pass runs as chores, one file each, with a pause after every file. Its place is kept on disk, so a member that restarts
- * often still finishes. Files in which a read has met damage go first. The checkpoint is written by the same jobs. */
+ * A pass runs as chores, one file each, with a pause after every file. Its place is kept on disk, so a member that
+ * restarts often still finishes. Files in which a read has met damage go first. The checkpoint is written by the same
+ * jobs. */
 #ifndef CLOG_CLUSTER_SCRUB_H
 #define CLOG_CLUSTER_SCRUB_H
 

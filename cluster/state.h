@@ -4,7 +4,7 @@
  *   replay.c     making the machine anew of the log       force.c   which settings are in force
  *   request.c    what is asked of the leader besides appends       promise.c   the leader's answers
  *   writer.c     the thread that writes       clock.c   the time of day
- * Each group (append/, peers/, members/, logs/, queue/, retention/) has a struct in it, and a header that lists its files. Everyone may
+ * Each group (append/, peers/, members/, logs/, queue/, retention/, keys/) has a struct in it, and a header that lists its files. Everyone may
  * read every field; only the files of its owner change it. */
 #ifndef CLOG_CLUSTER_STATE_H
 #define CLOG_CLUSTER_STATE_H
@@ -14,6 +14,7 @@
 #include "cluster/clock.h"
 #include "cluster/cluster.h"
 #include "cluster/data/identity.h"
+#include "cluster/keys/keys.h"
 #include "cluster/logs/logs.h"
 #include "cluster/machine/control.h"
 #include "cluster/machine/machine.h"
@@ -24,6 +25,7 @@
 #include "cluster/queue/queues.h"
 #include "cluster/raft/raft.h"
 #include "cluster/raft/shim.h"
+#include "cluster/request.h"
 #include "cluster/retention/retention.h"
 #include "cluster/scrub.h"
 #include "cluster/writer.h"
@@ -56,9 +58,10 @@ struct request {
 };
 
 struct chores {
-	bool out;          /* one is with the host */
-	uint64_t again_at; /* one that failed is not tried again before */
-	uint64_t tell_at;  /* what is in told is not told again before */
+	bool out;           /* one is with the host */
+	bool reclaims_next; /* the last one was the log's own */
+	uint64_t again_at;  /* one that failed is not tried again before */
+	uint64_t tell_at;   /* what is in told is not told again before */
 	char told[CLOG_ERROR_TEXT_SIZE];
 };
 
@@ -73,7 +76,8 @@ struct requests {
 	uint32_t command_count;
 	struct request *promised; /* taken as leader */
 	struct parked *parked;    /* and those that wait for a lookup */
-	uint32_t count;           /* of both, and of those that wait for an echo */
+	struct parked *changes;   /* and changes of members that wait for their turn */
+	uint32_t count;           /* of all three, and of those that wait for an echo */
 	uint64_t number;          /* of the last request */
 };
 
@@ -124,6 +128,7 @@ struct cluster {
 	struct logs logs;
 	struct queues queues;
 	struct retention retention;
+	struct keys keys;
 
 	uint64_t start;              /* a number that goes up with each start */
 	uint64_t start_ns, start_ms; /* when it was started: in time of day, and as cluster_now */
@@ -239,41 +244,23 @@ void force_look(struct cluster *cluster);
 bool force_known(const struct cluster *cluster);
 size_t settings_op(struct service *service, struct service_setting *settings, size_t capacity);
 
-/* ---- request.c ---- */
+/* ---- promise.c ---- */
 
-int command_op(struct service *service, struct service_command *command);
-/* Queues a command, unchecked. */
-void request_add(struct cluster *cluster, struct service_command *command, uint32_t deadline_ms);
-/* A new number for a request to another member. */
-uint64_t request_number(struct cluster *cluster);
 /* Asked by a member. */
 void request_receive(struct cluster *cluster, const struct message *message);
-void request_result(struct cluster *cluster, const struct message_result *result);
 /* Answers a request, or the command of this member's own (origin 0). */
 void request_answer(struct cluster *cluster, uint64_t origin, const struct message_result *result);
 void request_send_result(struct cluster *cluster, uint64_t member, const struct message_result *result,
                          const void *data, size_t size);
 /* Takes a request that is answered once the entry is applied. */
 void request_promise(struct cluster *cluster, uint64_t origin, uint64_t number, uint64_t value, uint64_t entry);
-/* What was promised and is applied is answered; commands that wait are sent. */
-void request_advance(struct cluster *cluster);
-/* Lets be asked again what may have been lost by now. */
-void request_repeat(struct cluster *cluster, uint64_t now_ms);
-void request_leader_changed(struct cluster *cluster, bool led);
-void request_expire(struct cluster *cluster, uint64_t now_ms);
-/* Ends all commands. */
-void request_fail(struct cluster *cluster, int status);
-bool request_idle(const struct cluster *cluster);
-
-/* ---- promise.c ---- */
-
 /* As leader: does what a member asks; origin 0 is this one. */
 void promise_take(struct cluster *cluster, uint64_t origin, const struct message *message);
 /* Copies a request to the front of a list. False when there is no room: its sender asks again. */
 bool promise_add(struct cluster *cluster, struct request **list, const struct request *given);
 /* Frees the first request of a list. */
 void promise_drop(struct cluster *cluster, struct request **list);
-/* Answers what was promised and is applied. */
+/* Carries out the changes of members whose turn has come, and answers what was promised and is applied. */
 void promise_keep(struct cluster *cluster);
 /* Takes again what has waited for a lookup. */
 void promise_resume(struct cluster *cluster);

@@ -1,7 +1,7 @@
 /* The member's side of the thread that writes: one job at a time, and how long the disk takes for it.
  *
- * Term and vote are saved there too, so that a disk that hangs does not stop the event loop. They go before any other job, and
- * until they are durable the member sends nothing that depends on them (writer_vote_saved). */
+ * Term and vote are saved there too, so that a disk that hangs does not stop the event loop. They go before any other
+ * job, and until they are durable the member sends nothing that depends on them (writer_vote_saved). */
 #ifndef CLOG_CLUSTER_WRITER_H
 #define CLOG_CLUSTER_WRITER_H
 
@@ -26,8 +26,8 @@ bool writer_vote_saved(const struct cluster *cluster);
 /* For how long something has been waiting for the disk; 0: nothing does. */
 uint64_t writer_waited_ms(const struct cluster *cluster);
 
-/* Begins to save cluster->vote if it has changed, and otherwise to write what was appended. With idle, also to bring the durable
- * mark up to date. Does nothing while a job is out. */
+/* Begins to save cluster->vote if it has changed, and otherwise to write what was appended. With idle, also to bring
+ * the durable mark up to date. Does nothing while a job is out. */
 void writer_start(struct cluster *cluster, bool idle);
 /* Runs a job that cuts the log or installs a base, once the vote is durable. No job may be out. */
 void writer_run(struct cluster *cluster, struct log_job *job);

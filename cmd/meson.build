@@ -2,8 +2,8 @@ cyaml_dep = [dependency('libcyaml'), dependency('yaml-0.1')]
 
 # What clogd is told, apart, so that it can be tested.
 options_lib = static_library('options', 'options/options.c', 'options/options_help.c', 'options/config.c', 'daemon/folders.c', 'options/misread.c', 'options/owner.c', 'options/process.c',
-  'options/options_render.c', 'options/writing.c', include_directories: root,
-  implicit_include_directories: false, dependencies: [error_dep, service_dep, cyaml_dep])
+  'options/options_address.c', 'options/options_render.c', 'options/writing.c', include_directories: root,
+  implicit_include_directories: false, dependencies: [error_dep, service_dep, acceptor_dep, cyaml_dep])
 options_dep = declare_dependency(link_with: options_lib, dependencies: [error_dep, service_dep, cyaml_dep])
 
 access_lib = static_library('access', 'daemon/access.c', include_directories: root, implicit_include_directories: false,
@@ -26,22 +26,32 @@ clogd = executable('clogd', 'daemon/clogd.c', 'daemon/disk.c', 'daemon/leave.c',
 
 # The commands of clog apart from what they ask of a server, so that they can be tested with another one.
 clog_commands_lib = static_library('clog_commands', 'commands/append_lines.c', 'commands/clog_acl.c', 'commands/clog_append.c', 'commands/clog_bench.c',
-  'commands/clog_log.c', 'commands/clog_mount.c', 'commands/clog_read.c', 'commands/clog_status.c', 'commands/clog_token.c', 'commands/histogram.c', 'tool/input.c', 'tool/json_line.c', 'tool/progress.c', 'commands/load.c', 'commands/members_text.c',
-  'tool/numbers.c', 'tool/output.c', 'tool/ranges.c', 'tool/reader.c', 'tool/record_json.c', 'tool/record_text.c', 'tool/refuse.c', 'tool/remote.c', 'tool/settings.c', 'tool/target.c', 'tool/target_file.c', 'tool/nearby.c',
-  'commands/clog_reader.c', 'commands/consume.c', 'commands/handler.c', 'commands/jobs.c', link_with: consumer_lib,
+  'commands/clog_log.c', 'commands/clog_mount.c', 'commands/clog_read.c', 'commands/clog_status.c', 'commands/clog_token.c', 'commands/histogram.c', 'tool/escape.c', 'tool/input.c', 'tool/json_line.c', 'tool/progress.c', 'commands/load.c', 'commands/members_text.c',
+  'tool/numbers.c', 'tool/output.c', 'tool/ranges.c', 'tool/reader.c', 'tool/record_text.c', 'tool/refuse.c', 'tool/remote.c', 'tool/settings.c', 'tool/suggest.c', 'tool/syntax.c', 'tool/target.c', 'tool/target_file.c', 'tool/nearby.c',
+  'commands/fstab.c', 'commands/fstab_origin.c', 'commands/mount_wait.c',
+  'commands/clog_reader.c', 'commands/reader_list.c', 'commands/redrive.c',
+  'commands/clog_key.c', 'commands/key_text.c', 'commands/compaction.c',
+  'commands/clog_group.c', 'commands/topic_text.c', 'tool/topics.c',
+  'consume/consume.c', 'consume/dead_letter.c', 'consume/handler.c', 'consume/handler_input.c', 'consume/input_fs.c', 'consume/job_hold.c',
+  'consume/job_take.c', 'consume/jobs.c', 'consume/outcome.c', 'consume/relay.c', 'consume/sidecar.c', link_with: consumer_lib,
   include_directories: root, implicit_include_directories: false,
-  dependencies: [options_dep, lifecycle_dep, fs_dep, service_dep, auth_dep, channel_dep, error_dep, uv_dep, jansson_dep])
+  dependencies: [options_dep, lifecycle_dep, fs_dep, service_dep, auth_dep, channel_dep, error_dep, uv_dep, jansson_dep, record_json_dep,
+    dependency('libcrypto')])
 clog_commands_dep = declare_dependency(link_with: clog_commands_lib,
   dependencies: [options_dep, fs_dep, service_dep, auth_dep, error_dep, uv_dep, jansson_dep])
 
 backup_lib = static_library('backup', 'backup/backup.c', 'backup/backup_code.c', 'backup/backup_origin.c', 'backup/backup_reader.c', 'backup/fill.c',
   include_directories: root, implicit_include_directories: false,
-  dependencies: [clog_commands_dep, cluster_dep, log_dep, error_dep, isal_dep, dependency('threads')])
+  dependencies: [clog_commands_dep, cluster_dep, log_dep, error_dep, isal_dep, zstd_dep, dependency('threads')])
 backup_dep = declare_dependency(link_with: backup_lib, dependencies: [clog_commands_dep, cluster_dep, log_dep, error_dep])
 
-clog = executable('clog', 'backup/backup_fetch.c', 'backup/backup_gap.c', 'backup/backup_list.c', 'backup/backup_match.c',
-  'commands/clog.c', 'commands/clog_backup.c', 'commands/clog_cert.c', 'commands/clog_cluster.c', 'commands/clog_member.c',
-  'commands/clog_recover.c', 'commands/clog_restore.c', 'commands/clog_verify.c', 'backup/digest.c', 'backup/digest_text.c', 'commands/fstab.c', 'commands/help.c',
+help_texts = custom_target('help_texts', input: ['../docs/commands.py', 'tool/commands.def'], output: 'help_texts.c',
+  command: [find_program('python3'), '-B', '@INPUT0@', '--texts', '@OUTPUT@'])
+
+clog = executable('clog', help_texts, 'backup/backup_fetch.c', 'backup/backup_gap.c', 'backup/backup_kept.c', 'backup/backup_list.c', 'backup/backup_match.c',
+  'commands/client_files.c', 'commands/clog.c', 'commands/clog_backup.c', 'commands/cert_notes.c', 'commands/clog_cert.c', 'commands/clog_cluster.c', 'commands/clog_member.c',
+  'commands/clog_compression.c',
+  'commands/clog_raise.c', 'commands/clog_recover.c', 'commands/clog_restore.c', 'commands/clog_verify.c', 'backup/digest.c', 'backup/digest_text.c', 'commands/help.c',
   include_directories: root, implicit_include_directories: false, install: true,
   dependencies: [backup_dep, clog_commands_dep, client_dep, cluster_dep, tls_dep, log_dep, error_dep, isal_dep])
 

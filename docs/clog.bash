@@ -1,62 +1,172 @@
-# bash completion for clog and clogd: commands, their second words and their options; files and folders for all else.
+# bash completion for clog and clogd: commands, their second words and their options; the names of logs, readers,
+# topics, groups, members and tokens; files and folders for all else.
 
+# _clog_words COMMAND SECOND: prints what may follow these words, which may be empty.
 _clog_words() {
-  local command=$1 second=$2
-  case $command in
-    append) echo --lines --json --at --key --header --time --null ;;
-    read) echo --offsets --json --text --since --until -n -f --follow --reader --exec --jobs --attempts --dead-letter ;;
-    reader) [ -n "$second" ] && echo --json --since first end yes no default in_flight= timeout= attempts= dead_letter= ||
-        echo list create move keep delivery holders remove ;;
-    tail) echo --records -n --from -f --follow --offsets --json --text ;;
-    mount) echo --allow-other --owner --mode --guard --read-only --fsname --check --append-timeout --long-lines --inotify ;;
-    bench) echo --records --seconds --size --outstanding --connections --rate --read --progress --json ;;
-    log) [ -n "$second" ] && echo --json --force || echo list create remove ;;
-    trim) echo --all ;;
-    retain) echo --bytes --age --all --whole-parts ;;
-    status) echo --json ;;
-    member) [ -n "$second" ] && echo --json --mount voter standby spare || echo list remove role --mount ;;
-    transfer) echo --mount ;;
-    token) [ -n "$second" ] && echo --grant --ttl --out --json || echo create list revoke ;;
-    acl) [ -n "$second" ] && echo --force --json || echo show set unset ;;
-    cluster) [ -n "$second" ] && echo --cluster --portable || echo init ;;
-    cert) [ -n "$second" ] && echo --cluster --host --out --days || echo init member client ;;
-    backup) echo --log --records-only --permitted-only --trim --same-cluster ;;
-    restore) echo --log --name --cluster ;;
-    verify) echo --digest --any-cluster --json ;;
-    recover) echo --yes --force --json ;;
-    help) [ -n "$second" ] || _clog_words '' '' | tr ' ' '\n' | grep -v '^-' ;;
-    '') echo append read reader tail mount bench log trim retain status member transfer token acl cluster cert backup restore verify recover help version --log --version ;;
+  local words
+  case $1/$2 in
+    # begin words: made by docs/commands.py
+    /) words='append read tail key mount bench log trim retain reader topic group status member transfer token acl backup compression cluster cert restore verify recover help version --server --tls --token-file --log --version' ;;
+    help/) words='append read tail key mount bench log trim retain reader topic group status member transfer token acl backup compression cluster cert restore verify recover help version' ;;
+    append/*) words='--lines --null --key --header --time --at --json --server --tls --token-file' ;;
+    read/*) words='--since --until --kept -n -f --follow --offsets --json --text --reader --exec --jobs --attempts --dead-letter --server --tls --token-file' ;;
+    tail/*) words='-n --records --from -f --follow --offsets --json --text --server --tls --token-file' ;;
+    key/) words='get list put remove rename --server --tls --token-file' ;;
+    key/*) words='--stale --with-version --json --text --long --null --append --if-version --if-absent --if-present --no-replace --server --tls --token-file' ;;
+    mount/*) words='--allow-other --owner --mode --guard --read-only --fsname --check --wait --append-timeout --long-lines --inotify --server --tls --token-file' ;;
+    bench/*) words='--records --seconds --size --outstanding --connections --rate --read --progress --json --server --tls --token-file' ;;
+    log/) words='list create compact remove --server --tls --token-file' ;;
+    log/*) words='--json --compact --expire-keys --force --server --tls --token-file' ;;
+    trim/*) words='--all --server --tls --token-file' ;;
+    retain/*) words='--bytes --age --cap --change --all --whole-parts --compact --expire-keys --append-time --server --tls --token-file' ;;
+    reader/) words='list create move keep delivery holders failing skip redrive pause resume remove --server --tls --token-file' ;;
+    reader/*) words='--all --json --since --change --dead-letter --unlabelled first end yes no default --server --tls --token-file' ;;
+    topic/) words='list show create retain trim remove --server --tls --token-file' ;;
+    topic/*) words='--json --partitions --bytes --age --cap --change --all --whole-parts --compact --expire-keys --append-time --force --server --tls --token-file' ;;
+    group/) words='list show move keep pause resume remove --server --tls --token-file' ;;
+    group/*) words='--json --since first end yes no --server --tls --token-file' ;;
+    status/*) words='--json --server --tls --token-file' ;;
+    member/) words='list remove role --mount --server --tls --token-file' ;;
+    member/*) words='--json --mount voter standby spare --server --tls --token-file' ;;
+    transfer/*) words='--mount --server --tls --token-file' ;;
+    token/) words='create list revoke --server --tls --token-file' ;;
+    token/*) words='--grant --ttl --out --json --server --tls --token-file' ;;
+    acl/) words='show set unset --server --tls --token-file' ;;
+    acl/*) words='--json --force --server --tls --token-file' ;;
+    backup/*) words='--log --records-only --permitted-only --trim --trim-topic --same-cluster --server --tls --token-file' ;;
+    compression/*) words='zstd none --server --tls --token-file' ;;
+    cluster/) words='init raise' ;;
+    cluster/raise) words='--server --tls --token-file' ;;
+    cluster/*) words='--cluster --portable --kafka --no-dashboard' ;;
+    cert/) words='init member client renew install' ;;
+    cert/*) words='--cluster --days --host --out --new-key' ;;
+    restore/*) words='--log --name --cluster' ;;
+    verify/*) words='--any-cluster --json --digest' ;;
+    recover/*) words='--json --yes --force' ;;
+    help/*) words='' ;;
+    version/*) words='' ;;
+    *) words='--server --tls --token-file' ;;
+    # end words
   esac
-  case $command in
-    cluster | cert | restore | verify | recover | help | version) ;;
-    *) echo --server --tls --token-file ;;
+  echo "$words --help"
+}
+
+# Sets `typed` to the words up to the cursor. Bash also splits them at : = and @, as in n1:8400 and orders@1.
+_clog_split() {
+  local line=${COMP_LINE-} i piece
+  for ((i = 0; i <= COMP_CWORD; i++)); do
+    piece=${COMP_WORDS[i]}
+    if ((i > 0)) && [[ -n $line && $line != [[:space:]]* ]]; then typed[-1]+=$piece; else typed+=("$piece"); fi
+    line=${line#*"$piece"}
+  done
+}
+
+# _clog_keep OPTION VALUE: remembers an option that says whom to ask. Nothing that was typed is evaluated.
+_clog_keep() {
+  local value=${2//[\"\']/}
+  [ -n "$value" ] || return 0
+  [[ $value != \~/* ]] || value=$HOME/${value:2}
+  case $1 in
+    --log) log=("$1" "$value") ;;
+    --mount) mount=("$1" "$value") ;;
+    *) server+=("$1" "$value") ;;
   esac
-  echo --help
+}
+
+# _clog_names KIND [TOPIC]: offers what `clog KIND list` names within a second, if a shell leaves its characters alone.
+_clog_names() {
+  local program=${typed[0]/#\~\//$HOME/} name
+  type -P -- "$program" >/dev/null || program=clog
+  [ "$1" != reader ] || server+=("${log[@]}")
+  [ "$1" != member ] || server+=("${mount[@]}")
+  compopt +o filenames 2>/dev/null
+  COMPREPLY=()
+  while read -r name; do
+    [[ $name != "$word"* ]] || COMPREPLY+=("${name:${#word}-${#replaced}}")
+  done < <(timeout -k 1 1 "$program" "$1" list "${@:2}" --json "${server[@]}" </dev/null 2>/dev/null |
+    LC_ALL=C sed -n 's/^{\("topic":"[^"]*",\)\?"name":"\([A-Za-z0-9._@%-]*\)".*/\2/p')
 }
 
 _clog() {
-  local word=${COMP_WORDS[COMP_CWORD]} before=${COMP_WORDS[COMP_CWORD - 1]} command='' second='' i
-  case $before in
-    --tls | --mount | --token-file | --out) mapfile -t COMPREPLY < <(compgen -f -- "$word"); return ;;
-    --grant) mapfile -t COMPREPLY < <(compgen -W 'produce consume observe admin' -- "$word"); return ;;
-    --long-lines) mapfile -t COMPREPLY < <(compgen -W 'refuse split' -- "$word"); return ;;
-    --guard | --inotify | --whole-parts) mapfile -t COMPREPLY < <(compgen -W 'yes no' -- "$word"); return ;;
-  esac
-  for ((i = 1; i < COMP_CWORD; i++)); do
-    case ${COMP_WORDS[i]} in
-      --server | --tls | --token-file | --log) ((i++)) ;;
+  local typed=() server=() log=() mount=() plain=() i
+  _clog_split
+  local word=${typed[-1]} before=${typed[-2]}
+  if [[ $word == --*=* ]]; then before=${word%%=*} word=${word#*=}; fi
+  # The end of the word, which bash replaces.
+  local replaced=${2-$word}
+  word=${word#[\"\']}
+  [[ $word == *"$replaced" ]] || word=$replaced
+  for ((i = 1; i < ${#typed[@]} - 1; i++)); do
+    case ${typed[i]} in
+    # begin common: made by docs/commands.py
+      --server | --tls | --token-file | --log | --mount) _clog_keep "${typed[i]}" "${typed[i + 1]}"; ((i++)) ;;
+      --server=* | --tls=* | --token-file=* | --log=* | --mount=*) _clog_keep "${typed[i]%%=*}" "${typed[i]#*=}" ;;
+      --key | --header | --time | --at | --since | --until | -n | --reader | --exec | --jobs | --attempts \
+      | --dead-letter | --records | --from | --if-version | --owner | --mode | --guard | --fsname | --wait \
+      | --append-timeout | --long-lines | --inotify | --seconds | --size | --outstanding | --connections | \
+      --rate | --bytes | --age | --cap | --whole-parts | --compact | --expire-keys | --append-time | \
+      --partitions | --grant | --ttl | --out | --cluster | --host | --days | --name) ((i++)) ;;
+    # end common
       -*) ;;
-      *) if [ -z "$command" ]; then command=${COMP_WORDS[i]}; elif [ -z "$second" ]; then second=${COMP_WORDS[i]}; fi ;;
+      *) plain+=("${typed[i]}") ;;
     esac
   done
-  mapfile -t COMPREPLY < <(compgen -W "$(_clog_words "$command" "$second")" -- "$word")
-  if [ -n "$command" ] && [ ${#COMPREPLY[@]} = 0 ]; then mapfile -t COMPREPLY < <(compgen -f -- "$word"); fi
+  case $before in
+    # begin values: made by docs/commands.py
+    --tls | --token-file | --mount | --out) mapfile -t COMPREPLY < <(compgen -f -- "$word"); return ;;
+    --guard | --wait | --inotify | --whole-parts | --compact | --expire-keys | --append-time) mapfile -t COMPREPLY < <(compgen -W 'yes no' -- "$word"); return ;;
+    --long-lines) mapfile -t COMPREPLY < <(compgen -W 'refuse split' -- "$word"); return ;;
+    --grant) mapfile -t COMPREPLY < <(compgen -W 'produce consume observe admin' -- "$word"); return ;;
+    --log) _clog_names log; return ;;
+    --dead-letter) _clog_names log; return ;;
+    --reader) _clog_names reader; return ;;
+    # end values
+  esac
+  [[ $word == -* ]] || case ${plain[*]} in
+    # begin names: made by docs/commands.py
+    'log compact') _clog_names log; return ;;
+    'log remove') _clog_names log; return ;;
+    'reader move') _clog_names reader; return ;;
+    'reader keep') _clog_names reader; return ;;
+    'reader delivery') _clog_names reader; return ;;
+    'reader holders') _clog_names reader; return ;;
+    'reader failing') _clog_names reader; return ;;
+    'reader skip') _clog_names reader; return ;;
+    'reader redrive') _clog_names reader; return ;;
+    'reader pause') _clog_names reader; return ;;
+    'reader resume') _clog_names reader; return ;;
+    'reader remove') _clog_names reader; return ;;
+    'topic show') _clog_names topic; return ;;
+    'topic retain') _clog_names topic; return ;;
+    'topic trim') _clog_names topic; return ;;
+    'topic remove') _clog_names topic; return ;;
+    'group list') _clog_names topic; return ;;
+    'group show') _clog_names topic; return ;;
+    "group show ${plain[2]-}") _clog_names group "${plain[2]}"; return ;;
+    'group move') _clog_names topic; return ;;
+    "group move ${plain[2]-}") _clog_names group "${plain[2]}"; return ;;
+    'group keep') _clog_names topic; return ;;
+    "group keep ${plain[2]-}") _clog_names group "${plain[2]}"; return ;;
+    'group pause') _clog_names topic; return ;;
+    "group pause ${plain[2]-}") _clog_names group "${plain[2]}"; return ;;
+    'group resume') _clog_names topic; return ;;
+    "group resume ${plain[2]-}") _clog_names group "${plain[2]}"; return ;;
+    'group remove') _clog_names topic; return ;;
+    "group remove ${plain[2]-}") _clog_names group "${plain[2]}"; return ;;
+    'member remove') _clog_names member; return ;;
+    'member role') _clog_names member; return ;;
+    'transfer') _clog_names member; return ;;
+    'token revoke') _clog_names token; return ;;
+    # end names
+  esac
+  mapfile -t COMPREPLY < <(compgen -W "$(_clog_words "${plain[0]-}" "${plain[1]-}")" -- "$word")
+  if [ ${#plain[@]} != 0 ] && [ ${#COMPREPLY[@]} = 0 ]; then mapfile -t COMPREPLY < <(compgen -f -- "$word"); fi
 }
 
 _clogd() {
   local word=${COMP_WORDS[COMP_CWORD]}
   mapfile -t COMPREPLY < <(compgen -W '--data --mount --name --peer --advertise --join --bootstrap --tls --tls-min --grpc --http --http-name
-    --kafka --kafka-advertise --kafka-partitions --kafka-auto-create
+    --kafka --kafka-advertise --kafka-partitions --kafka-retention --kafka-auto-create --plaintext-from
     --jwt-keys --jwt-issuer --jwt-audience --jwt-any-audience --trace --trace-sample --guard --allow-other --owner --mode --append-timeout --long-lines --inotify --config --check --reload --help --version' -- "$word")
   if [ ${#COMPREPLY[@]} = 0 ]; then mapfile -t COMPREPLY < <(compgen -f -- "$word"); fi
 }

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Makes the tables of docs/events.md from those that the code has, events.def and metrics.def in base/observe/.
+"""Makes the tables of docs/reference/events.md from events.def and metrics.def in base/observe/.
 
     docs/events.py           writes them
     docs/events.py --check   says how the page differs from what would be written, and fails if it does
@@ -14,7 +14,7 @@ import sys
 from typing import NamedTuple
 
 ROOT = os.path.realpath(os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-PAGE = os.path.join(ROOT, "docs", "events.md")
+PAGE = os.path.join(ROOT, "docs", "reference", "events.md")
 
 
 class Event(NamedTuple):
@@ -104,10 +104,10 @@ def main() -> int:
         with open(PAGE, "w", encoding="utf-8") as file:
             file.write(made)
         return 0
-    difference = list(difflib.unified_diff(text.splitlines(), made.splitlines(), "docs/events.md", "made", n=0))
+    difference = list(difflib.unified_diff(text.splitlines(), made.splitlines(), PAGE, "made", n=0))
     print("\n".join(difference))
     if difference:
-        print("docs/events.md is not what docs/events.py makes of base/observe/*.def: run docs/events.py")
+        print("docs/reference/events.md is not what docs/events.py makes of base/observe/*.def: run docs/events.py")
     return 1 if difference else 0
 
 

@@ -1,4 +1,4 @@
-// Appends records to a log by gRPC, and reads them back. docs/grpc.md has the commands that build it.
+// Appends records to a log by gRPC, and reads them back. docs/reference/grpc.md has the commands that build it.
 //
 //   ./grpc_example HOST:PORT          a server: clogd --grpc HOST:PORT
 #include <grpcpp/grpcpp.h>

@@ -2,10 +2,10 @@ openapi: 3.0.3
 info:
   title: clog
   version: "1"
-  description: A replicated commit log over HTTP. docs/http.md tells more.
+  description: A replicated commit log over HTTP. docs/reference/http.md tells more.
   license: {name: Apache-2.0}
 servers:
-  - {url: "http://127.0.0.1:8080", description: A member without --tls serves its own machine alone.}
+  - {url: "http://127.0.0.1:8080", description: By default a member without --tls serves its own machine alone.}
   - url: "https://{member}"
     description: A member with --tls, or a proxy.
     variables: {member: {default: "log.example.com", description: "HOST or HOST:PORT"}}
@@ -68,9 +68,10 @@ paths:
           application/x-ndjson: {schema: {$ref: "#/components/schemas/Value"}}
           application/json: {schema: {type: array, maxItems: 65536, items: {$ref: "#/components/schemas/Value"}}}
       responses:
-        "201":
+        "201": &appended
           description: They are on disk at a quorum, at this offset and up.
           headers:
+            Clog-Warning: {required: false, schema: {type: string}, description: A record may have been misread.}
             Location: {schema: {type: string}}
             Clog-Offset: {schema: {$ref: "#/components/schemas/Number"}}
           content: {application/json: {schema: {$ref: "#/components/schemas/Appended"}}}
@@ -81,6 +82,25 @@ paths:
         - {name: below, in: query, required: true, schema: {$ref: "#/components/schemas/Number"}}
       responses:
         "200": {description: The records below it are gone., content: {application/json: {schema: {$ref: "#/components/schemas/Trimmed"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/lines:
+    post: &lines
+      summary: Appends each line of the body, or each element of a JSON array, as a record. They are one batch.
+      parameters:
+        - {name: Content-Encoding, in: header, schema: {type: string, enum: [gzip, identity]}}
+        - {name: Clog-Expected-Offset, in: header, schema: {$ref: "#/components/schemas/Number"}}
+        - {name: Clog-Key, in: header, schema: {$ref: "#/components/schemas/ClogKey"}}
+        - {name: Clog-Headers, in: header, schema: {$ref: "#/components/schemas/ClogHeaders"}}
+        - {name: Clog-Producer-Time, in: header, schema: {$ref: "#/components/schemas/ClogProducerTime"}}
+      requestBody:
+        required: true
+        content:
+          text/plain: {schema: {type: string}}
+          application/x-ndjson: {schema: {type: string}}
+          application/octet-stream: {schema: {type: string, format: binary}}
+          application/json: {schema: {}}
+      responses:
+        "201": *appended
         default: {$ref: "#/components/responses/Error"}
   /v1/records/{offset}:
     get: &record
@@ -131,6 +151,39 @@ paths:
       responses:
         "200": {description: The status., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Status"}}}}
         default: {$ref: "#/components/responses/Error"}
+  /v1/history:
+    get:
+      summary: This member's samples of the last five minutes, oldest first.
+      parameters:
+        - {name: log, in: query, description: Counts only this log's records., schema: {type: string}}
+        - {name: topic, in: query, description: Counts only this topic's records., schema: {type: string}}
+      responses:
+        "200": {description: The samples., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/History"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/level:
+    get:
+      summary: The level of the formats that the cluster writes.
+      responses:
+        "200": {description: The level., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Level"}}}}
+        default: {$ref: "#/components/responses/Error"}
+    put:
+      summary: Raises the cluster's level, which ends the way back to older versions. It never lowers it.
+      requestBody: {required: true, content: {application/json: {schema: {type: integer, minimum: 1}}}}
+      responses:
+        "200": {description: The cluster's level now., content: {application/json: {schema: {$ref: "#/components/schemas/Level"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/compression:
+    get:
+      summary: Whether the cluster compresses its older records.
+      responses:
+        "200": {description: The codec., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Compression"}}}}
+        default: {$ref: "#/components/responses/Error"}
+    put:
+      summary: Switches compression on or off. Switching it on raises the cluster's level to 4.
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Compression"}}}}
+      responses:
+        "200": {description: It is in force., content: {application/json: {schema: {$ref: "#/components/schemas/Compression"}}}}
+        default: {$ref: "#/components/responses/Error"}
   /v1/retention:
     get: &retention
       summary: What is kept at most.
@@ -141,7 +194,158 @@ paths:
       summary: Sets what is kept at most, of both kinds.
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Retention"}}}}
       responses:
-        "200": {description: They are in force., content: {application/json: {schema: {$ref: "#/components/schemas/Retention"}}}}
+        "200": {description: They are in force., content: {application/json: {schema: {$ref: "#/components/schemas/Retained"}}}}
+        default: {$ref: "#/components/responses/Error"}
+    patch: &change_retention
+      summary: Sets the bounds that are given, and keeps the other. 0 or null lifts one.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties: {bytes: {type: integer, minimum: 0, nullable: true}, seconds: {type: integer, minimum: 0, nullable: true}, cap: {type: integer, minimum: 0, nullable: true}}
+      responses:
+        "200": {description: The bounds that are in force., content: {application/json: {schema: {$ref: "#/components/schemas/Retained"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/topics:
+    get:
+      summary: The topics on which the client has some right, by name. A plain log is a topic with one partition.
+      parameters:
+        - {name: prefix, in: query, schema: {type: string, maxLength: 255}}
+        - {$ref: "#/components/parameters/FirstRow"}
+        - {$ref: "#/components/parameters/Rows"}
+      responses:
+        "200": {description: What was asked for., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Topics"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/groups:
+    get:
+      summary: The groups of all topics that the client may consume.
+      parameters: [{$ref: "#/components/parameters/FirstRow"}, {$ref: "#/components/parameters/Rows"}]
+      responses:
+        "200": {description: What was asked for., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Groups"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/topics/{topic}:
+    parameters: [{$ref: "#/components/parameters/Topic"}]
+    get:
+      summary: A topic, with its logs and groups.
+      parameters: [{$ref: "#/components/parameters/FirstRow"}, {$ref: "#/components/parameters/Rows"}]
+      responses:
+        "200": {description: What was asked for., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Topic"}}}}
+        default: {$ref: "#/components/responses/Error"}
+    put:
+      summary: Creates a topic, or adds partitions to it.
+      parameters:
+        - {name: partitions, in: query, schema: {type: integer, minimum: 1, maximum: 10000}}
+      responses:
+        "200": {description: All partitions are as requested., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
+        default: {$ref: "#/components/responses/Error"}
+    delete:
+      summary: Removes all logs of a topic. Without force they must be empty.
+      parameters: [{$ref: "#/components/parameters/Force"}]
+      responses:
+        "200": {description: All partitions are as requested., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/topics/{topic}/records:
+    parameters: [{$ref: "#/components/parameters/Topic"}]
+    delete:
+      summary: Drops all records of a topic. It needs force.
+      parameters: [{$ref: "#/components/parameters/Force"}]
+      responses:
+        "200": {description: All partitions are as requested., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/topics/{topic}/retention:
+    parameters: [{$ref: "#/components/parameters/Topic"}]
+    put:
+      summary: Replaces the retention of each partition.
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Retention"}}}}
+      responses:
+        "200": {description: All partitions are as requested., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
+        default: {$ref: "#/components/responses/Error"}
+    patch:
+      summary: Changes the limits that it names in each partition.
+      requestBody: {required: true, content: {application/json: {schema: {type: object, properties: {bytes: {type: integer, minimum: 0, nullable: true}, seconds: {type: integer, minimum: 0, nullable: true}, cap: {type: integer, minimum: 0, nullable: true}}}}}}
+      responses:
+        "200": {description: All partitions are as requested., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/topics/{topic}/whole_parts:
+    parameters: [{$ref: "#/components/parameters/Topic"}]
+    put:
+      summary: Sets whole_parts in each partition.
+      requestBody: {required: true, content: {application/json: {schema: {type: boolean}}}}
+      responses:
+        "200": {description: All partitions are as requested., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/topics/{topic}/compact:
+    parameters: [{$ref: "#/components/parameters/Topic"}]
+    put:
+      summary: Sets compact in each partition.
+      requestBody: {required: true, content: {application/json: {schema: {type: boolean}}}}
+      responses:
+        "200": {description: All partitions are as requested., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/topics/{topic}/expire_keys:
+    parameters: [{$ref: "#/components/parameters/Topic"}]
+    put:
+      summary: Sets expire_keys in each partition.
+      requestBody: {required: true, content: {application/json: {schema: {type: boolean}}}}
+      responses:
+        "200": {description: All partitions are as requested., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/topics/{topic}/append_time:
+    parameters: [{$ref: "#/components/parameters/Topic"}]
+    put:
+      summary: Sets append_time in each partition.
+      requestBody: {required: true, content: {application/json: {schema: {type: boolean}}}}
+      responses:
+        "200": {description: All partitions are as requested., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/topics/{topic}/groups:
+    parameters: [{$ref: "#/components/parameters/Topic"}]
+    get:
+      summary: The groups of a topic.
+      parameters: [{$ref: "#/components/parameters/FirstRow"}, {$ref: "#/components/parameters/Rows"}]
+      responses:
+        "200": {description: What was asked for., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Groups"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/topics/{topic}/groups/{reader}:
+    parameters: [{$ref: "#/components/parameters/Topic"}, {$ref: "#/components/parameters/Reader"}]
+    get:
+      summary: A group, with its members and offsets.
+      parameters: [{$ref: "#/components/parameters/FirstRow"}, {$ref: "#/components/parameters/Rows"}]
+      responses:
+        "200": {description: What was asked for., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Group"}}}}
+        default: {$ref: "#/components/responses/Error"}
+    delete:
+      summary: Removes a group's readers. 409 while it runs.
+      responses:
+        "200": {description: All partitions are as requested., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/topics/{topic}/groups/{reader}/offset:
+    parameters: [{$ref: "#/components/parameters/Topic"}, {$ref: "#/components/parameters/Reader"}]
+    put:
+      summary: Moves a group in each partition. 409 while it runs.
+      parameters: [{$ref: "#/components/parameters/Since"}]
+      requestBody: {required: false, content: {text/plain: {schema: {type: string, enum: [first, end]}}}}
+      responses:
+        "200": {description: All partitions are as requested., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/topics/{topic}/groups/{reader}/keep:
+    parameters: [{$ref: "#/components/parameters/Topic"}, {$ref: "#/components/parameters/Reader"}]
+    put:
+      summary: Sets keep for a group's readers.
+      requestBody: {required: true, content: {application/json: {schema: {type: boolean}}}}
+      responses:
+        "200": {description: All partitions are as requested., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/topics/{topic}/groups/{reader}/paused:
+    parameters: [{$ref: "#/components/parameters/Topic"}, {$ref: "#/components/parameters/Reader"}]
+    put:
+      summary: Pauses or resumes a group's readers. A pause is 409 while it runs.
+      requestBody: {required: true, content: {application/json: {schema: {type: boolean}}}}
+      responses:
+        "200": {description: All partitions are as requested., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/logs:
     get:
@@ -176,6 +380,9 @@ paths:
     get: *range
     post: *append
     delete: *trim
+  /v1/logs/{log}/lines:
+    parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}]
+    post: *lines
   /v1/logs/{log}/records/{offset}:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}]
     get: *record
@@ -186,6 +393,7 @@ paths:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}]
     get: *retention
     put: *retain
+    patch: *change_retention
   /v1/logs/{log}/whole_parts:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}]
     get:
@@ -198,6 +406,115 @@ paths:
       requestBody: {content: {application/json: {schema: {type: boolean}}}}
       responses:
         "200": {description: It is set., content: {application/json: {schema: {$ref: "#/components/schemas/Nothing"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/logs/{log}/compact:
+    parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}]
+    get:
+      summary: Whether the log keeps each key's current value.
+      responses:
+        "200": {description: The setting., content: {application/json: {schema: {type: boolean}}}}
+        default: {$ref: "#/components/responses/Error"}
+    put:
+      summary: Sets whether the log keeps each key's current value.
+      requestBody: {content: {application/json: {schema: {type: boolean}}}}
+      responses:
+        "200": {description: It is set., content: {application/json: {schema: {$ref: "#/components/schemas/Nothing"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/logs/{log}/expire_keys:
+    parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}]
+    get:
+      summary: Whether the retention and trims of a compacted log drop current values, too.
+      responses:
+        "200": {description: The setting., content: {application/json: {schema: {type: boolean}}}}
+        default: {$ref: "#/components/responses/Error"}
+    put:
+      summary: Sets whether the retention and trims of a compacted log drop current values, too.
+      requestBody: {content: {application/json: {schema: {type: boolean}}}}
+      responses:
+        "200": {description: It is set., content: {application/json: {schema: {$ref: "#/components/schemas/Nothing"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/logs/{log}/append_time:
+    parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}]
+    get:
+      summary: Whether Kafka's clients see and search the time of the append, and not the producer's.
+      responses:
+        "200": {description: The setting., content: {application/json: {schema: {type: boolean}}}}
+        default: {$ref: "#/components/responses/Error"}
+    put:
+      summary: Sets whether Kafka's clients see and search the time of the append, and not the producer's.
+      requestBody: {content: {application/json: {schema: {type: boolean}}}}
+      responses:
+        "200": {description: It is set., content: {application/json: {schema: {$ref: "#/components/schemas/Nothing"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/logs/{log}/compaction:
+    parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}]
+    post:
+      summary: Compacts the log now, and waits for the pass.
+      parameters:
+        - {name: below, in: query, schema: {$ref: "#/components/schemas/Number"}, description: The pass stops at this offset at the latest.}
+        - {name: wait, in: query, schema: {type: integer, minimum: 0, maximum: 600, default: 20}, description: Seconds to wait for the pass.}
+      responses:
+        "200": {description: The pass is over., content: {application/json: {schema: {$ref: "#/components/schemas/Pass"}}}}
+        "202": {description: The pass goes on. Ask again with its cut as below., content: {application/json: {schema: {$ref: "#/components/schemas/Pass"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/logs/{log}/keys:
+    parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}]
+    get:
+      summary: A page of the keys of a compacted log, in the order of their bytes.
+      parameters:
+        - {name: prefix, in: query, schema: {type: string}}
+        - {name: after, in: query, schema: {type: string}, description: The page begins after this key.}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1}, description: "A page has at most 1,000 keys."}
+        - {$ref: "#/components/parameters/Stale"}
+      responses:
+        "200": {description: The page., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Keys"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/logs/{log}/keys/{key}:
+    parameters:
+      - {$ref: "#/components/parameters/Log"}
+      - {$ref: "#/components/parameters/LogId"}
+      - {name: key, in: path, required: true, schema: {type: string}, description: "Any bytes. The empty key, . and .. need /keys/?name=KEY, which takes the same requests."}
+      - {name: If-Match, in: header, schema: {type: string, maxLength: 255}}
+      - {name: If-None-Match, in: header, schema: {type: string, maxLength: 255}}
+    get:
+      summary: A key's current value.
+      parameters: [{$ref: "#/components/parameters/Stale"}]
+      responses:
+        "200":
+          description: Its bytes, with the attributes of its record as headers; or JSON when that is accepted.
+          headers:
+            ETag: {schema: {type: string}}
+            Clog-Offset: {schema: {$ref: "#/components/schemas/Number"}, description: The version.}
+            Clog-Time: {schema: {type: string, format: date-time}, description: When the value was set.}
+            Clog-Log-Id: {schema: {$ref: "#/components/schemas/Number"}}
+            Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}
+          content:
+            application/octet-stream: {schema: {type: string, format: binary}}
+            application/json: {schema: {$ref: "#/components/schemas/Record"}}
+        "304": {description: The client has this version.}
+        default: {$ref: "#/components/responses/Error"}
+    put:
+      summary: Sets a key to the body. Without a condition it works on any log.
+      parameters:
+        - {name: Clog-Headers, in: header, schema: {$ref: "#/components/schemas/ClogHeaders"}}
+        - {name: Clog-Producer-Time, in: header, schema: {$ref: "#/components/schemas/ClogProducerTime"}}
+      requestBody: {required: true, content: {"*/*": {schema: {type: string, format: binary}}}}
+      responses:
+        "200": {description: The value is on disk at a quorum., headers: {ETag: {schema: {type: string}}}, content: {application/json: {schema: {$ref: "#/components/schemas/Version"}}}}
+        "201": {description: "The same, and a condition has shown that the key is new.", headers: {ETag: {schema: {type: string}}}, content: {application/json: {schema: {$ref: "#/components/schemas/Version"}}}}
+        default: {$ref: "#/components/responses/Error"}
+    delete:
+      summary: Removes a key by a tombstone, whether it exists or not.
+      responses:
+        "200": {description: The version is the tombstone's offset., content: {application/json: {schema: {$ref: "#/components/schemas/Version"}}}}
+        default: {$ref: "#/components/responses/Error"}
+    post:
+      summary: Renames a key, in one step.
+      parameters:
+        - {name: to, in: query, required: true, schema: {type: string}, description: The new name.}
+        - {name: replace, in: query, schema: {type: boolean, enum: [false]}, description: The answer is 409 if a key has the new name.}
+      responses:
+        "200": {description: The version is that of the new key., content: {application/json: {schema: {$ref: "#/components/schemas/Version"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/logs/{log}/readers:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}]
@@ -255,6 +572,19 @@ paths:
       responses:
         "200": {description: It is set., content: {application/json: {schema: {$ref: "#/components/schemas/Nothing"}}}}
         default: {$ref: "#/components/responses/Error"}
+  /v1/logs/{log}/readers/{reader}/paused:
+    parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
+    get:
+      summary: Whether the reader is paused.
+      responses:
+        "200": {description: The setting., content: {application/json: {schema: {type: boolean}}}}
+        default: {$ref: "#/components/responses/Error"}
+    put:
+      summary: Pauses the reader, so that no consumer gets new records, or resumes it.
+      requestBody: {content: {application/json: {schema: {type: boolean}}}}
+      responses:
+        "200": {description: It is set., content: {application/json: {schema: {$ref: "#/components/schemas/Nothing"}}}}
+        default: {$ref: "#/components/responses/Error"}
   /v1/logs/{log}/readers/{reader}/next:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     post:
@@ -285,10 +615,12 @@ paths:
   /v1/logs/{log}/readers/{reader}/release:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     post:
-      summary: Acknowledges the previous answer, and frees the reader.
+      summary: With ack, acknowledges the previous answer and frees the reader. With receipt, hands a taken record back without counting an attempt.
       parameters:
         - {$ref: "#/components/parameters/Ack"}
+        - {name: receipt, in: query, schema: {type: string}, description: The Clog-Receipt of a take.}
       responses:
+        "204": {description: The taken record is handed back.}
         "200": {description: The reader's place., content: {application/json: {schema: {$ref: "#/components/schemas/Offset"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/logs/{log}/readers/{reader}/skipped:
@@ -307,20 +639,74 @@ paths:
         default: {$ref: "#/components/responses/Error"}
     put:
       summary: Replaces the settings. What is left out gets its default.
-      requestBody:
+      requestBody: &delivery
         required: true
         content:
           application/json: {schema: {$ref: "#/components/schemas/Delivery"}}
-          text/plain: {schema: {type: string, example: in_flight=16 timeout=5m}}
-      responses:
-        "200": {description: They are set., content: {application/json: {schema: {$ref: "#/components/schemas/Nothing"}}}}
+          text/plain: {schema: {type: string, example: in_flight=16 timeout=5m retry=10s..1h}}
+      responses: &delivered
+        "200":
+          description: They are set.
+          content:
+            application/json:
+              schema: {type: object, additionalProperties: false, properties: {lifted: {$ref: "#/components/schemas/Lifted"}}}
         default: {$ref: "#/components/responses/Error"}
+    patch:
+      summary: Sets the settings that are given, and keeps the others. 0 or null lifts one.
+      requestBody: *delivery
+      responses: *delivered
   /v1/logs/{log}/readers/{reader}/holders:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     get:
       summary: Who has which record, or the whole reader.
       responses:
         "200": {description: Sorted by offset., content: {application/json: {schema: {$ref: "#/components/schemas/Holders"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/logs/{log}/readers/{reader}/redrive:
+    parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
+    post:
+      summary: Appends the reader's dead letters to its log again, each once. Safe to repeat.
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                first: {type: integer, minimum: 0, default: 0, description: An offset in the dead-letter log.}
+                last: {type: integer, minimum: 0, description: Likewise. By default the last record that exists now.}
+                dead_letter: {type: string, description: "The log that has the letters; by default the one in the reader's delivery."}
+                unlabelled: {type: boolean, default: false, description: Also send the records that lack the headers clog.log and clog.reader.}
+      responses:
+        "200":
+          description: How many letters were sent, and why others were left.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [sent, foreign, unlabelled, damaged]
+                additionalProperties: false
+                properties:
+                  sent: {$ref: "#/components/schemas/Number"}
+                  foreign: {$ref: "#/components/schemas/Number"}
+                  unlabelled: {$ref: "#/components/schemas/Number"}
+                  damaged: {$ref: "#/components/schemas/Number"}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/logs/{log}/readers/{reader}/failing:
+    parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
+    get:
+      summary: The records that have failed and are not done.
+      responses:
+        "200": {description: Sorted by offset., content: {application/json: {schema: {$ref: "#/components/schemas/Failing"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/logs/{log}/readers/{reader}/skip:
+    parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
+    post:
+      summary: Makes the record at an offset done, also while a worker has it.
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Number"}}}}
+      responses:
+        "200": {description: It is done., content: {application/json: {schema: {$ref: "#/components/schemas/Nothing"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/logs/{log}/readers/{reader}/take:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
@@ -366,12 +752,39 @@ paths:
       responses:
         "204": {description: The record is still this worker's.}
         default: {$ref: "#/components/responses/Error"}
-  /v1/logs/{log}/readers/{reader}/fail:
+  /v1/logs/{log}/readers/{reader}/retry:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     post:
       summary: Hands a taken record back, as a failed attempt.
       parameters:
         - {$ref: "#/components/parameters/Receipt"}
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                reason: {type: string, description: It is cut to one line of 200 bytes.}
+                pause_ms: {type: integer, minimum: 0, maximum: 9223372036854, description: "Before the record comes again; by default the reader's own pause."}
+      responses:
+        "204": {description: A majority has the failed attempt.}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/logs/{log}/readers/{reader}/fail:
+    parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
+    post:
+      summary: Hands a taken record back as a failed attempt, which with final is the last one.
+      parameters:
+        - {$ref: "#/components/parameters/Receipt"}
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                reason: {type: string, description: It is cut to one line of 200 bytes.}
+                final: {type: boolean, default: false, description: "The record goes to the dead-letter log now, if the reader has one."}
       responses:
         "204": {description: It is handed back.}
         default: {$ref: "#/components/responses/Error"}
@@ -438,6 +851,11 @@ paths:
 components:
   parameters:
     Log: {name: log, in: path, required: true, schema: {type: string, maxLength: 255, pattern: "^[A-Za-z0-9_-][A-Za-z0-9._-]*(@[1-9][0-9]{0,4})?$"}}
+    Topic: {name: topic, in: path, required: true, schema: {type: string, maxLength: 255}}
+    FirstRow: {name: from, in: query, schema: {$ref: "#/components/schemas/Number"}, description: "The index of the first of the answer's topics, logs, groups or offsets."}
+    Rows: {name: limit, in: query, schema: {$ref: "#/components/schemas/Number"}, description: How many of these it has at most.}
+    Force: {name: force, in: query, schema: {type: boolean, enum: [true]}, description: Drops the topic's records.}
+    Stale: {name: stale, in: query, schema: {type: boolean, enum: [true]}, description: "The member answers from its own state, without asking the leader."}
     LogId: {name: id, in: query, schema: {$ref: "#/components/schemas/Number"}, description: The answer is 410 unless the log has this id.}
     Reader: {name: reader, in: path, required: true, schema: {type: string, maxLength: 255, pattern: "^(?![.])([A-Za-z0-9._-]|%[0-9A-F]{2})+$"}}
     Since: {name: since, in: query, schema: {type: string, maxLength: 64}, description: "Instead of from: an age such as 1h, ISO 8601, or seconds since 1970."}
@@ -448,7 +866,7 @@ components:
     Unconfirmed:
       required: false
       schema: {type: string, enum: ["true"]}
-      description: No leader has confirmed this answer, so it may lack what other members have acknowledged. See docs/consistency.md.
+      description: No leader has confirmed this answer, so it may lack what other members have acknowledged. See docs/reference/consistency.md.
   securitySchemes:
     token: {type: http, scheme: bearer, description: "A token of clog's, or a JSON Web Token."}
   responses:
@@ -493,14 +911,32 @@ components:
       oneOf:
         - $ref: "#/components/schemas/Base64"
         - type: object
-          required: [value]
+          description: Every line that a range or `clog read --json` prints is valid here. Give bytes in base64 or as text, not both.
+          anyOf: [{required: [value]}, {required: [text, offset]}]
           additionalProperties: false
           properties:
             value: {$ref: "#/components/schemas/Bytes"}
+            text: {type: string, description: Instead of value.}
             key: {$ref: "#/components/schemas/Bytes"}
-            headers: {$ref: "#/components/schemas/Headers"}
+            key_text: {type: string, description: Instead of key.}
+            headers:
+              type: array
+              nullable: true
+              maxItems: 64
+              items:
+                type: object
+                description: A header without value and text has a null value.
+                oneOf: [{required: [name]}, {required: [name_base64]}]
+                additionalProperties: false
+                properties:
+                  name: {type: string}
+                  name_base64: {$ref: "#/components/schemas/Base64"}
+                  value: {$ref: "#/components/schemas/Bytes"}
+                  text: {type: string, description: Instead of value.}
             producer_time: {$ref: "#/components/schemas/ProducerTime"}
             newline: {type: boolean}
+            offset: {type: integer, format: int64, description: Ignored. Clog-Expected-Offset makes an append conditional.}
+            time: {type: string, description: Ignored. The record gets a new append time.}
     Record:
       type: object
       required: [offset, value, time]
@@ -518,13 +954,113 @@ components:
       required: [offset, count]
       additionalProperties: false
       properties: {offset: {$ref: "#/components/schemas/Number"}, count: {$ref: "#/components/schemas/Number"}}
-    Nothing: {type: object, additionalProperties: false}
-    Trimmed: {type: object, required: [first_offset], properties: {first_offset: {$ref: "#/components/schemas/Number"}}, additionalProperties: false}
+    Changed:
+      type: object
+      required: [partitions, changed]
+      additionalProperties: false
+      properties:
+        partitions: {$ref: "#/components/schemas/Number"}
+        changed: {$ref: "#/components/schemas/Number"}
+    Topics:
+      type: object
+      required: [count, topics]
+      additionalProperties: false
+      properties:
+        count: {$ref: "#/components/schemas/Number"}
+        topics: {type: array, items: {$ref: "#/components/schemas/Topic"}}
+    Topic:
+      type: object
+      description: The sum of its partitions, with what compaction has kept. The retention has their highest limits. A list leaves out logs and groups.
+      required: [name, partitions, records, appended, bytes, retention, mixed_retention]
+      additionalProperties: false
+      properties:
+        name: {type: string}
+        partitions: {$ref: "#/components/schemas/Number"}
+        records: {$ref: "#/components/schemas/Number"}
+        appended: {$ref: "#/components/schemas/Number"}
+        bytes: {$ref: "#/components/schemas/Number"}
+        retention: {$ref: "#/components/schemas/Retention"}
+        mixed_retention: {type: boolean}
+        compact: {type: boolean, description: In every partition. This and the next three are absent as for a log.}
+        expire_keys: {type: boolean, description: In every partition.}
+        kept_records: {$ref: "#/components/schemas/Number"}
+        kept_bytes: {$ref: "#/components/schemas/Number"}
+        mixed_compaction: {type: boolean, description: Present if the partitions differ in compact or expire_keys.}
+        readers: {$ref: "#/components/schemas/Log/properties/readers"}
+        logs: {type: array, items: {$ref: "#/components/schemas/Log"}}
+        groups: {type: array, items: {$ref: "#/components/schemas/Group"}}
+    Groups:
+      type: object
+      required: [count, groups]
+      additionalProperties: false
+      properties:
+        count: {$ref: "#/components/schemas/Number"}
+        groups: {type: array, items: {$ref: "#/components/schemas/Group"}}
+    Group:
+      type: object
+      description: The readers of one name in a topic's partitions. A list leaves out members and offsets.
+      required: [topic, name, lag, partitions, failing, paused, kafka, state, member_count]
+      additionalProperties: false
+      properties:
+        topic: {type: string}
+        name: {type: string}
+        lag: {$ref: "#/components/schemas/Number"}
+        partitions: {$ref: "#/components/schemas/Number"}
+        failing: {$ref: "#/components/schemas/Number"}
+        paused: {$ref: "#/components/schemas/Number"}
+        kafka: {type: boolean}
+        state: {type: string, enum: [stable, rebalancing, empty, unknown]}
+        member_count: {$ref: "#/components/schemas/Number"}
+        members: {type: array, items: {$ref: "#/components/schemas/GroupMember"}}
+        offsets: {type: array, items: {$ref: "#/components/schemas/GroupOffset"}}
+    GroupMember:
+      type: object
+      description: Its texts have %XX for bytes that are not plain ASCII.
+      required: [id, client_id, host, partitions]
+      additionalProperties: false
+      properties:
+        id: {type: string}
+        client_id: {type: string}
+        host: {type: string}
+        partitions: {type: array, items: {$ref: "#/components/schemas/Number"}}
+    GroupOffset:
+      type: object
+      description: The offset is null where the group has no reader.
+      required: [partition, log, next_offset, offset, lag]
+      additionalProperties: false
+      properties:
+        partition: {$ref: "#/components/schemas/Number"}
+        log: {type: string}
+        next_offset: {$ref: "#/components/schemas/Number"}
+        offset: {type: integer, format: int64, minimum: 0, nullable: true}
+        lag: {$ref: "#/components/schemas/Number"}
+    Note: {type: string, description: Says that the request has covered only one partition of a topic.}
+    Nothing: {type: object, properties: {note: {$ref: "#/components/schemas/Note"}}, additionalProperties: false}
+    Trimmed: {type: object, required: [first_offset], properties: {note: {$ref: "#/components/schemas/Note"}, first_offset: {$ref: "#/components/schemas/Number"}}, additionalProperties: false}
     Retention:
       type: object
       required: [bytes, seconds]
       additionalProperties: false
-      properties: {bytes: {$ref: "#/components/schemas/Number"}, seconds: {$ref: "#/components/schemas/Number"}}
+      properties: {bytes: {$ref: "#/components/schemas/Number"}, seconds: {$ref: "#/components/schemas/Number"}, cap: {$ref: "#/components/schemas/Cap"}}
+    Cap:
+      type: integer
+      minimum: 0
+      description: The size in bytes at which the log refuses appends. An answer omits this field if the log has no cap. In a request, omit it to keep the cap, or send 0 to remove the cap.
+    Compression: {type: string, enum: [zstd, none]}
+    Retained:
+      type: object
+      required: [bytes, seconds]
+      additionalProperties: false
+      properties:
+        bytes: {$ref: "#/components/schemas/Number"}
+        seconds: {$ref: "#/components/schemas/Number"}
+        cap: {$ref: "#/components/schemas/Cap"}
+        lifted: {$ref: "#/components/schemas/Lifted"}
+        note: {$ref: "#/components/schemas/Note"}
+    Lifted:
+      type: array
+      description: The settings that went back to their defaults, by their names in text. Absent if there are none.
+      items: {type: string, enum: [bytes, age, in_flight, timeout, retry, delay, attempts, dead_letter]}
     Log:
       type: object
       description: Any right on the log shows it. The answer to its creation has only name and id.
@@ -537,15 +1073,56 @@ components:
         next_offset: {$ref: "#/components/schemas/Number"}
         bytes: {$ref: "#/components/schemas/Number"}
         retention: {$ref: "#/components/schemas/Retention"}
+        compact: {type: boolean, description: This and the next three are absent if both flags are off and nothing was compacted.}
+        expire_keys: {type: boolean}
+        kept_records: {type: integer, format: int64, minimum: 0, description: The records below first_offset that compaction has kept.}
+        kept_bytes: {type: integer, format: int64, minimum: 0, description: "Of their values, which bytes does not count."}
+        start_offset: {type: integer, format: int64, minimum: 0, description: "Where the compacted offsets begin, if there are any."}
         readers:
           type: object
           description: Present if the log has readers, and the client may consume it or observe the cluster.
-          required: [count, max_lag, slowest]
+          required: [count, max_lag, slowest, failing, paused]
           additionalProperties: false
           properties:
             count: {type: integer, minimum: 1}
             max_lag: {$ref: "#/components/schemas/Number"}
             slowest: {type: string, description: The name of a reader with that lag.}
+            failing: {type: integer, minimum: 0, description: Records of all its readers that have failed and are not done.}
+            paused: {type: integer, minimum: 0, description: How many of its readers are paused.}
+    Pass:
+      type: object
+      required: [done, cut, kept_records, kept_bytes]
+      additionalProperties: false
+      properties:
+        done: {type: boolean}
+        cut: {type: integer, format: int64, minimum: 0, description: The offset below which the pass compacts.}
+        kept_records: {$ref: "#/components/schemas/Number"}
+        kept_bytes: {$ref: "#/components/schemas/Number"}
+    Version:
+      type: object
+      required: [version]
+      additionalProperties: false
+      properties: {version: {$ref: "#/components/schemas/Number"}}
+    Keys:
+      type: object
+      required: [count, as_of, keys]
+      additionalProperties: false
+      properties:
+        count: {type: integer, minimum: 0, description: "The keys of the whole log, whatever the prefix."}
+        as_of: {type: integer, format: int64, minimum: 0, description: The page reflects all records below this offset.}
+        next: {type: string, description: The path and query of the next page; absent on the last.}
+        keys:
+          type: array
+          items:
+            type: object
+            required: [name, version, size, time, etag]
+            additionalProperties: false
+            properties:
+              name: {type: string, description: Percent-encoded.}
+              version: {$ref: "#/components/schemas/Number"}
+              size: {$ref: "#/components/schemas/Number"}
+              time: {type: string, format: date-time}
+              etag: {type: string}
     Logs:
       type: object
       required: [count, logs]
@@ -555,7 +1132,7 @@ components:
         logs: {type: array, items: {$ref: "#/components/schemas/Log"}}
     Reader:
       type: object
-      required: [name, offset, lag, keep, skipped]
+      required: [name, offset, lag, keep, skipped, paused, workers, in_flight, failing, dead, age_ms]
       additionalProperties: false
       properties:
         name: {type: string}
@@ -563,14 +1140,40 @@ components:
         lag: {$ref: "#/components/schemas/Number"}
         keep: {type: boolean}
         skipped: {$ref: "#/components/schemas/Number"}
+        paused: {type: boolean}
+        workers: {$ref: "#/components/schemas/Activity"}
+        in_flight: {$ref: "#/components/schemas/Activity"}
+        failing: {$ref: "#/components/schemas/Activity"}
+        dead: {$ref: "#/components/schemas/Activity"}
+        age_ms: {$ref: "#/components/schemas/Activity"}
+    Activity: {type: integer, minimum: 0, nullable: true, description: "Null if it is not known. See docs/reference/readers.md#activity."}
     Delivery:
       type: object
       additionalProperties: false
       properties:
-        in_flight: {type: integer, minimum: 1, maximum: 1024, default: 1}
-        timeout_ms: {type: integer, minimum: 0, default: 0, description: 0 is none.}
-        attempts: {type: integer, minimum: 0, default: 0, description: 0 is no limit. Any other needs dead_letter.}
-        dead_letter: {type: string, description: "A log's name; empty if there is none, or the caller has no right on it."}
+        in_flight: {type: integer, minimum: 1, maximum: 1024, default: 1, nullable: true}
+        timeout_ms: {type: integer, minimum: 0, default: 0, nullable: true, description: 0 is none.}
+        retry_ms: {type: integer, minimum: 0, nullable: true, description: "The pause after a first failed attempt, which doubles. Absent or 0 is 0.1 s, up to 30 s."}
+        retry_most_ms: {type: integer, minimum: 0, nullable: true, description: "The longest pause. It goes with retry_ms, which is its default."}
+        delay_ms: {type: integer, minimum: 0, nullable: true, description: A record goes to a worker once it is so old. Absent or 0 is none.}
+        attempts: {type: integer, minimum: 0, default: 0, nullable: true, description: 0 is no limit. Any other needs a dead-letter log.}
+        dead_letter: {type: string, nullable: true, description: "A log's name; empty if there is none, or the caller has no right on it."}
+    Failing:
+      type: object
+      required: [failing]
+      additionalProperties: false
+      properties:
+        failing:
+          type: array
+          items:
+            type: object
+            required: [offset, attempts, next, reason]
+            additionalProperties: false
+            properties:
+              offset: {$ref: "#/components/schemas/Number"}
+              attempts: {type: integer, minimum: 1, description: That have failed.}
+              next: {type: string, format: date-time, nullable: true, description: From when it may come again; null while a worker has it.}
+              reason: {type: string, description: Of the last failure; empty if the leader does not know it.}
     Holders:
       type: object
       required: [holders]
@@ -621,7 +1224,7 @@ components:
       properties: {tokens: {type: array, items: {$ref: "#/components/schemas/Token"}}}
     Member:
       type: object
-      required: [id, name, address, role, pinned, state, match, lag]
+      required: [id, name, address, role, pinned, state, match, lag, version]
       additionalProperties: false
       properties:
         id: {$ref: "#/components/schemas/Number"}
@@ -632,6 +1235,33 @@ components:
         state: {type: string, enum: [leader, follower, candidate, unreachable]}
         match: {$ref: "#/components/schemas/Number"}
         lag: {$ref: "#/components/schemas/Number"}
+        version: {type: string, nullable: true, description: "As of its last message; null if this member has had none since it started."}
+    Level: {type: integer, minimum: 1, nullable: true, description: "Null at a spare that does not know it."}
+    History:
+      type: object
+      required: [samples]
+      additionalProperties: false
+      properties:
+        samples:
+          type: array
+          maxItems: 150
+          items:
+            type: object
+            required: [age_ms, span_ms]
+            additionalProperties: false
+            properties:
+              age_ms: {type: integer, minimum: 0, description: Since the sample ended.}
+              span_ms: {type: integer, minimum: 1}
+              records: {type: integer, minimum: 0, description: Committed in the cluster. Absent if this member could not know.}
+              append_seconds: {$ref: "#/components/schemas/Latency"}
+              sync_seconds: {$ref: "#/components/schemas/Latency"}
+    Latency:
+      type: object
+      required: [median, p99]
+      additionalProperties: false
+      properties:
+        median: {type: number}
+        p99: {type: number}
     Members:
       type: object
       required: [members, leader, self]
@@ -642,14 +1272,16 @@ components:
         self: {type: string, nullable: true}
     Status:
       type: object
-      required: [version, health, health_text, name, id, role, state, leader, term, commit, first_offset, next_offset, bytes, started]
+      required: [version, health, health_text, name, id, role, state, leader, term, commit, first_offset, next_offset, bytes, started,
+                 level, level_text]
       additionalProperties: false
       properties:
         version: {type: string}
         health:
           type: string
           enum: [ok, voter_unreachable, voter_behind, no_leader, catching_up, stalled, damaged, full, clock_far, probation,
-                 behind, duplicate, removed, certificate, failed]
+                 behind, duplicate, removed, kafka, certificate, failed,
+            certificate_refused, compaction]
         name: {type: string, nullable: true}
         id: {$ref: "#/components/schemas/Number"}
         role: {type: string, nullable: true}
@@ -662,6 +1294,8 @@ components:
         bytes: {$ref: "#/components/schemas/Number"}
         started: {type: string, format: date-time}
         health_text: {type: string, description: "What health means, as a sentence."}
+        level: {$ref: "#/components/schemas/Level"}
+        level_text: {type: string, nullable: true, description: "Whether the level can be raised, and what that gains; null at the highest."}
     Error:
       type: object
       required: [error]

@@ -33,10 +33,8 @@ static int work(struct clog_worker *worker)
 		const int good = memchr(job.data, '.', job.size) != NULL;
 		printf("%.*s: attempt %" PRIu32 ", %s\n", (int)job.size, (const char *)job.data, attempt,
 		       good ? "done" : "failed");
-		if (good)
-			error = clog_worker_ok(worker);
-		else
-			clog_worker_hand_back(worker);
+		/* clog_worker_fail would give it up at once, and clog_worker_release would count no attempt. */
+		error = good ? clog_worker_ok(worker) : clog_worker_retry(worker, 0, "the name has no suffix");
 		if (error != 0)
 			return error;
 		done += good;

@@ -1,8 +1,8 @@
 /* alias: hidden names of log/append, which the link at the top rotates through while it is busy.
  *
- * The kernel lets one write at a time into a node, so each lookup of log/append makes a new one; but those lookups take turns,
- * and undo one another. An alias has one node for ever, so the kernel keeps its name; the link names one that
- * is not open. Each use still asks once, which makes the caller the owner (tree_own) of an empty file (ulimit -f). */
+ * The kernel lets one write at a time into a node, so each lookup of log/append makes a new one; but those lookups take
+ * turns, and undo one another. An alias has one node for ever, so the kernel keeps its name; the link names one that is
+ * not open. Each use still asks once, which makes the caller the owner (tree_own) of an empty file (ulimit -f). */
 #ifndef CLOG_FS_ALIAS_H
 #define CLOG_FS_ALIAS_H
 

@@ -46,6 +46,7 @@ void file_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_in
 		file_open_draft(fs, req, node, file);
 		break;
 	case NODE_READER_HOLDERS:
+	case NODE_READER_FAILING:
 		holders_open(fs, req, node, file);
 		break;
 	case NODE_TAKE_JOB:
@@ -88,10 +89,10 @@ void file_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t 
 		job_read(fs, req, size, position, file);
 		break;
 	case NODE_STREAM:
-		stream_read(fs, req, node, size, position);
+		stream_read(fs, req, node, size, position, file);
 		break;
 	case NODE_PART:
-		parts_read(fs, req, node, size, position);
+		parts_read(fs, req, node, size, position, file);
 		break;
 	default:
 		if (!draft_is(node_kind(node)) || !draft_read(fs, req, size, position, file))

@@ -1,6 +1,6 @@
 /* fs: a log as files, by FUSE's low-level interface on the libuv loop.
  *
- * docs/filesystem.md has the tree. One thread: everything here belongs to the loop's. The loop must never touch its own
+ * docs/reference/mount.md has the tree. One thread: everything here belongs to the loop's. The loop must never touch its own
  * mount: what asks for a file in it waits for the loop to answer. */
 #ifndef CLOG_FS_FS_H
 #define CLOG_FS_FS_H
@@ -54,6 +54,9 @@ struct fs_options {
 	/* A mount at the folder to go on with, or NULL. If that cannot be done, it is taken off, and a new one made. The descriptors
 	 * are fs's from here on. */
 	struct fs_left *left;
+	/* Otherwise, unless it is 0: the descriptor of /dev/fuse for a new mount that another program has made at the folder,
+	 * whose path must then be a true one. It is fs's from here on. The folder is neither checked nor guarded. */
+	int device;
 };
 
 /* Mounts the service's log. Dead mounts that earlier clogds left at the folder are taken off first. Blocks; before the

@@ -6,7 +6,8 @@
 static const struct handle_type *const types[] = {&handle_append,      &handle_lines,           &handle_claim,
                                                   &handle_reader,      &handle_follow,          &handle_text,
                                                   &handle_draft,       &handle_seekable_reader, &handle_take_job,
-                                                  &handle_pending_job, &handle_job_opening};
+                                                  &handle_pending_job, &handle_job_opening,     &handle_newer_text,
+                                                  &handle_key,         &handle_keys};
 
 static const struct handle_type *find_type(uint32_t kind)
 {

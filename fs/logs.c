@@ -1,8 +1,8 @@
 /* logs: the folders at the top, one for each log, and requests for logs that this member does not know yet.
  *
- * A name that is unknown here may have been created at another member a moment ago, so the leader is asked. An id that is
- * unknown belongs to a removed log, except just after a restart: until the state is settled the member may not know that
- * the log's creation is committed. Requests for such an id are parked, and served from the start once it knows. */
+ * A name that is unknown here may have been created at another member a moment ago, so the leader is asked. An id that
+ * is unknown belongs to a removed log, except just after a restart: until the state is settled the member may not know
+ * that the log's creation is committed. Requests for such an id are parked, and served from the start once it knows. */
 #include "fs/mount/connection.h"
 
 #include "fs/files/readers.h"
@@ -70,7 +70,8 @@ static void look_up_here(struct fs *fs, fuse_req_t req, const struct settle *set
 		reply_error(req, service_absence(settle->freshness));
 }
 
-/* The leader has not said whether the name exists. A refresh decides how long to wait, and whether this member may deny it. */
+/* The leader has not said whether the name exists. A refresh decides how long to wait, and whether this member may deny
+ * it. */
 static void fall_back(fuse_req_t req, const char *name)
 {
 	if (req != NULL)
@@ -83,7 +84,7 @@ static void found(struct command *command, fuse_req_t req, int status)
 	struct finding *finding = (struct finding *)command;
 	LIST_REMOVE(finding, link);
 	if (req != NULL && status == 0)
-		logs_reply_entry(req, (uint32_t)command->command.value);
+		logs_reply_entry(req, (uint32_t)command->command.id);
 	else
 		reply_error(req, -ENOENT);
 }
@@ -111,7 +112,8 @@ static int ask_leader(struct fs *fs, fuse_req_t req, const char *name)
 void logs_lookup(struct fs *fs, fuse_req_t req, const char *name)
 {
 	struct service_log log;
-	/* For any caller: on a refusal the kernel would drop the name for all users, and break their working directories. */
+	/* For any caller: on a refusal the kernel would drop the name for all users, and break their working
+	 * directories. */
 	if (service_log_find(fs->service, name, &log) == 0) {
 		logs_reply_entry(req, log.id);
 		return;

@@ -24,6 +24,8 @@
 #define PENDING_BLOCK (64u << 10)
 /* Who copies a file to a name that becomes a record writes all of it at once, or is refused for its size. */
 #define RECORD_BLOCK (1u << 20)
+/* Most values are read and written in one piece. */
+#define KEY_BLOCK (64u << 10)
 
 #define OF_LOG (UINT64_C(1) << 63)
 #define WINDOWED (UINT64_C(1) << 62)
@@ -93,6 +95,13 @@ static const struct node_type types[NODE_KIND_LIMIT] = {
 	[NODE_READER_DELIVERY] = {"delivery", NODE_READER, WRITABLE, AUTH_CONSUME, AUTH_CONSUME, false, 1, 0, PAGE},
 	[NODE_READER_HOLDERS] = {"holders", NODE_READER, READABLE, AUTH_CONSUME, AUTH_ADMIN, false, 1, 0, PAGE},
 	[NODE_READER_SKIPPED] = {"skipped", NODE_READER, READABLE, AUTH_CONSUME, AUTH_ADMIN, false, 1, 0, PAGE},
+	[NODE_LEVEL] = {"level", NODE_STATUS, WRITABLE, AUTH_OBSERVE, AUTH_ADMIN, false, 0, 0, PAGE},
+	[NODE_MEMBER_VERSION] = {"version", NODE_MEMBER, READABLE, AUTH_OBSERVE, AUTH_ADMIN, false, 0, 0, PAGE},
+	[NODE_READER_FAILING] = {"failing", NODE_READER, READABLE, AUTH_CONSUME, AUTH_ADMIN, false, 1, 0, PAGE},
+	[NODE_READER_SKIP] = {"skip", NODE_READER, WRITABLE, AUTH_CONSUME, AUTH_CONSUME, false, 1, 0, PAGE},
+	[NODE_KEYS] = {"keys", NODE_LOG, FOLDER, AUTH_CONSUME, AUTH_PRODUCE, true, ALWAYS, 0, PAGE},
+	[NODE_KEY] = {NULL, NODE_KEYS, WRITABLE, AUTH_CONSUME, AUTH_PRODUCE, false, 0, 0, KEY_BLOCK},
+	[NODE_COMPRESSION] = {"compression", NODE_STATUS, WRITABLE, AUTH_OBSERVE, AUTH_ADMIN, false, 0, 0, PAGE},
 	SERVICE_LOG_FLAGS(LOG_FLAG) SERVICE_READER_FLAGS(READER_FLAG)};
 
 const struct node_type *node_type(enum node_kind kind)

@@ -1,7 +1,7 @@
 /* node: the files of the mount, and the ids that the kernel knows them by.
  *
  * A node id is made of a kind and a number, and says by itself which file it is, so that a FORGET has
- * nothing to free. The number is the offset of a record, the id of a member, the position in the joined stream where
+ * nothing to free, except of a key. The number is the offset of a record, the id of a member, the position in the joined stream where
  * an opened stream begins, or, of append and lines, a count that makes each lookup's node a new one.
  *
  *     plain     0  number:57               kind:6    the default log's, and all outside the logs
@@ -75,6 +75,13 @@ enum node_kind {
 	NODE_READER_DELIVERY,
 	NODE_READER_HOLDERS,
 	NODE_READER_SKIPPED,
+	NODE_LEVEL, /* kinds from here on are unknown to 0.3.0: see HANDLE_NEWER_TEXT */
+	NODE_MEMBER_VERSION,
+	NODE_READER_FAILING,
+	NODE_READER_SKIP,
+	NODE_KEYS,
+	NODE_KEY, /* number: a count; keys/nodes.c knows which key it is */
+	NODE_COMPRESSION,
 	NODE_KIND_COUNT
 };
 

@@ -4,6 +4,7 @@
  * files of the mount and for ever; but for those that mean what is true: no access (the kernel checks modes itself),
  * no lseek (there are no holes), no locks (the kernel's own, of this machine). */
 #include "fs/files/job.h"
+#include "fs/files/parts.h"
 #include "fs/files/readers.h"
 #include "fs/files/stream_inode.h"
 #include "fs/inotify/inotify.h"
@@ -49,7 +50,8 @@ static bool caller_may_change(fuse_req_t req, fuse_ino_t node)
 /* Whether open files of that kind have a handle; of the others the number is who opened them. */
 static bool has_handle(enum node_kind kind)
 {
-	return kind != NODE_RECORD && kind != NODE_STREAM && kind != NODE_PART && !S_ISDIR(node_type(kind)->mode);
+	return kind != NODE_NONE && kind != NODE_RECORD && kind != NODE_STREAM && kind != NODE_PART &&
+	       !S_ISDIR(node_type(kind)->mode);
 }
 
 /* Answers and returns false where the request comes by a file that is not open. */
@@ -74,7 +76,7 @@ static bool opener_allowed_to(fuse_req_t req, fuse_ino_t node, const struct fuse
 
 static bool opener_allowed(fuse_req_t req, fuse_ino_t node, const struct fuse_file_info *file)
 {
-	return opener_allowed_to(req, node, file, node_type(node_kind(node))->closed);
+	return opener_allowed_to(req, node, file, node_kind(node) != NODE_NONE && node_type(node_kind(node))->closed);
 }
 
 static bool opener_may_change(fuse_req_t req, fuse_ino_t node, const struct fuse_file_info *file)
@@ -108,7 +110,12 @@ static void on_lookup(fuse_req_t req, fuse_ino_t folder, const char *name)
 
 static void on_getattr(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *file)
 {
-	(void)file;
+	/* Only the kernel's own questions, as before a read from its cache, come with the open file. */
+	if (file != NULL && node_kind(node) == NODE_PART && !settle_shows_end(fs_of(req), node)) {
+		if (opener_allowed(req, node, file))
+			parts_attr_for_read(fs_of(req), req, node);
+		return;
+	}
 	/* For whoever asks, as of any file: who gets to it by a path has passed its folders, and who was given it open may
 	 * do all else with it, too. The kernel does not tell the one from the other. */
 	if (node_kind(node) == NODE_NONE)
@@ -123,7 +130,8 @@ static void on_getattr(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *f
 
 static bool is_writable(enum node_kind kind)
 {
-	return kind == NODE_APPEND || kind == NODE_LINES || kind == NODE_CLAIM || admin_writable(kind);
+	return kind == NODE_APPEND || kind == NODE_LINES || kind == NODE_CLAIM || kind == NODE_READER_SKIP ||
+	       admin_writable(kind);
 }
 
 /* Whether the node lets its caller set modes, owners, times and extended attributes, to no effect. Programs that copy a file
@@ -319,6 +327,8 @@ static void on_write(fuse_req_t req, fuse_ino_t node, const char *data, size_t s
 		reply_error(req, -EFBIG);
 	else if (draft_is(node_kind(node)))
 		draft_write(fs_of(req), &write);
+	else if (node_kind(node) == NODE_READER_SKIP)
+		skip_write(fs_of(req), &write);
 	else if (admin_writable(node_kind(node)))
 		admin_write(fs_of(req), &write, data, size);
 	else
@@ -352,6 +362,8 @@ static void on_flush(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *fil
 		return;
 	if (draft_is(node_kind(node)))
 		draft_end(fs_of(req), req, file, DRAFT_CLOSED);
+	else if (node_is_job(node) && end.closes)
+		job_flush(fs_of(req), req, file);
 	else if (node_kind(node) != NODE_LINES)
 		reply_error(req, 0); /* every write has been answered already, and is durable */
 	else if (is_done_with(req, node, file) || opener_allowed(req, node, file))

@@ -46,6 +46,14 @@ struct write_unlimited {
 };
 #define WRITE_UNLIMITED_COUNT 256
 
+/* A process that opens takes (files/job_callers.c). */
+struct job_opener {
+	pid_t pid;
+	bool delegates;    /* it starts other programs as handlers */
+	uint64_t until_ms; /* of the loop's clock: when to ask again, if it does not */
+};
+#define JOB_OPENER_COUNT 1024
+
 /* Processes that replace acl or retention: one has deleted the file to create it again. */
 struct replacement {
 	pid_t pid;
@@ -62,6 +70,7 @@ struct follow_handle;
 struct handle;
 struct inotify;
 struct job_slot;
+struct keys;
 struct parts_table;
 struct pending;
 struct service_worker;
@@ -119,6 +128,7 @@ struct fs {
 	struct service_patience patience; /* of appends */
 	uint32_t submit_count;            /* appends that the service has not answered, */
 	uint64_t appended_ms;             /* and when it last acknowledged one */
+	uint64_t explain_ms;              /* when an event may next explain a refused append */
 	bool split_long_lines;
 
 	LIST_HEAD(, finding) findings; /* lookups that have asked the leader for a log */
@@ -129,6 +139,10 @@ struct fs {
 	struct job_slot *job_slots; /* of files/job_link.c */
 	uint32_t job_slot_count;
 
+	struct job_opener job_openers[JOB_OPENER_COUNT]; /* by the process's id */
+	pid_t told_starved;                              /* the last process that worker_starved has named */
+	bool told_of_child;                              /* an event has said that an exit status is hidden */
+
 	struct stream_ahead aheads[STREAM_AHEAD_COUNT];
 	uint32_t streams[STREAM_OPENS_MAX]; /* of files/stream_inode.c: the numbers of their keep_files */
 	uint32_t stream_count;
@@ -137,6 +151,7 @@ struct fs {
 	struct parts_table **parts; /* by the log's slot; NULL until a part is asked for */
 	bool parts_resumed;         /* the request at hand has waited for a border */
 	struct inotify *inotify;    /* NULL: watchers get no events */
+	struct keys *keys;          /* of keys/ */
 
 	char *joined; /* where lines.c joins a carried line and a write; in use until the service has taken them */
 	size_t joined_capacity;
@@ -190,6 +205,8 @@ void reply_error(fuse_req_t req, int error);
 /* Answers a lookup, and a question for attributes. */
 void reply_entry(fuse_req_t req, uint64_t node, const struct stat *attr);
 void reply_attr(fuse_req_t req, uint64_t node, const struct stat *attr);
+/* The same, where the kernel may trust them for another time than the node's type says. */
+void reply_attr_for(fuse_req_t req, uint64_t node, const struct stat *attr, uint32_t attr_s);
 /* Answers a read of size bytes at offset of a file that has these bytes from its beginning. */
 void reply_piece(fuse_req_t req, const void *data, size_t data_size, size_t size, off_t offset);
 /* Returns false when the kernel has no more use for the bytes: nobody gets them. */
@@ -220,6 +237,9 @@ enum handle_kind {
 	HANDLE_TAKE_JOB,
 	HANDLE_PENDING_JOB,
 	HANDLE_JOB_OPENING,
+	HANDLE_NEWER_TEXT, /* 0.3.0 must not continue this one: it aborts at a request for an open file of an unknown kind */
+	HANDLE_KEY,
+	HANDLE_KEYS, /* the folder */
 };
 
 struct handle_type;
@@ -242,6 +262,7 @@ struct handle_type {
 	int (*load)(struct handle *handle, const char *bytes, size_t size);
 };
 extern const struct handle_type handle_append, handle_lines, handle_claim, handle_follow, handle_text, handle_draft,
+	handle_newer_text, handle_key, handle_keys,
 	handle_reader, handle_seekable_reader, handle_take_job, handle_pending_job, handle_job_opening;
 
 /* Makes a handle, zeroed but for the struct handle. NULL: there is no room, and the request is answered. */
@@ -402,8 +423,8 @@ int member_by_name(struct fs *fs, const char *name, struct service_member *membe
 
 /* Fills in what follows from the id and the service's state alone: all but a file's size, its times and its links. */
 void tree_attr_begin(const struct fs *fs, uint64_t node, uint64_t time_ns, struct stat *attr);
-/* Makes who may append the owner of append and lines, in their own eyes: the kernel lets nobody else set a file's mode and
- * times, which cp -p does after it has appended. Also gives a stream the inode number that this caller sees. */
+/* Makes who may append the owner of append, lines and keys, in their own eyes: the kernel lets nobody else set a file's mode
+ * and times, which cp -p does after it has appended. Also gives a stream the inode number that this caller sees. */
 void tree_own(const struct fs *fs, fuse_req_t req, uint64_t node, struct stat *attr);
 /* The number of the node that a kind is reached by now: the leader's id, a new count... Not for a stream. */
 uint64_t tree_number(struct fs *fs, enum node_kind kind);

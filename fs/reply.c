@@ -1,6 +1,7 @@
 #include "fs/private.h"
 
 #include "fs/inotify/inotify.h"
+#include "fs/keys/keys.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -28,13 +29,20 @@ void reply_entry(fuse_req_t req, uint64_t node, const struct stat *attr)
 	const struct node_type *type = node_type(node_kind(node));
 	struct fuse_entry_param entry = {
 		.ino = node, .attr = *attr, .entry_timeout = node_entry_s(node), .attr_timeout = type->attr_s};
+	struct fs *fs = fuse_req_userdata(req);
 	inotify_reply(req, &entry);
-	fuse_reply_entry(req, &entry);
+	if (fuse_reply_entry(req, &entry) == 0 && node_kind(node) == NODE_KEY)
+		keys_count_lookup(fs, node);
 }
 
 void reply_attr(fuse_req_t req, uint64_t node, const struct stat *attr)
 {
-	struct fuse_entry_param entry = {.ino = node, .attr = *attr, .attr_timeout = node_type(node_kind(node))->attr_s};
+	reply_attr_for(req, node, attr, node_type(node_kind(node))->attr_s);
+}
+
+void reply_attr_for(fuse_req_t req, uint64_t node, const struct stat *attr, uint32_t attr_s)
+{
+	struct fuse_entry_param entry = {.ino = node, .attr = *attr, .attr_timeout = attr_s};
 	inotify_reply(req, &entry);
 	fuse_reply_attr(req, &entry.attr, entry.attr_timeout);
 }

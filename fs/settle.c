@@ -1,11 +1,12 @@
 /* settle: requests that depend on where the log ends.
  *
- * Another member may have acknowledged more. So these refresh first: lookups of records and parts that are not here, and of stream
- * and since/WHEN; listings of records/, parts/ and the top folder; opening stream, follow, first or the last part; stat of the last
- * part. Reads of an open file, and fstat of stream, do not: programs that poll at the end cause no traffic.
+ * Another member may have acknowledged more. So these refresh first: lookups of records and parts that are not here,
+ * and of stream and since/WHEN; listings of records/, parts/ and the top folder; opening stream, follow, first or the
+ * last part; stat of the last part. Reads of an open file, and fstat of stream, do not: programs that poll at the end
+ * cause no traffic.
  *
- * After a start a member may not know yet whether the last records in its log are committed, though it may have acknowledged
- * them itself: until then its log seems to end too early (service_state.settled). */
+ * After a start a member may not know yet whether the last records in its log are committed, though it may have
+ * acknowledged them itself: until then its log seems to end too early (service_state.settled). */
 #include "fs/private.h"
 
 #include <errno.h>
@@ -107,15 +108,16 @@ static void refreshed(void *arg)
 void settle_fresh(struct fs *fs, fuse_req_t req, const struct settle *settle)
 {
 	const size_t name_size = settle->name != NULL ? strlen(settle->name) : 0;
-	struct refreshing *refreshing = calloc(1, sizeof *refreshing + name_size + 1);
+	/* A mount that stops does not wait for the leader, and its own state may be behind. */
+	const bool refuses = fs->draining && service_refresh_waits(fs->service);
+	struct refreshing *refreshing = refuses ? NULL : calloc(1, sizeof *refreshing + name_size + 1);
 	if (refreshing == NULL) {
-		reply_error(req, -ENOMEM);
+		reply_error(req, refuses ? -ESHUTDOWN : -ENOMEM);
 		return;
 	}
 	const uint32_t log = node_kind(settle->node) == NODE_ROOT ? SERVICE_LOG_LIST
 	                                                          : node_log(&fs->keep, settle->node);
-	if (fs->draining ||
-	    service_refresh(fs->service, &refreshing->refresh, log, refreshed, refreshing) == SERVICE_DONE) {
+	if (service_refresh(fs->service, &refreshing->refresh, log, refreshed, refreshing) == SERVICE_DONE) {
 		struct settle done = *settle;
 		done.freshness = refreshing->refresh.freshness;
 		free(refreshing);

@@ -1,11 +1,14 @@
 #include "fs/private.h"
 
+#include "base/observe/observe.h"
+
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
 /* Appends wait, and none was acknowledged for so long: it may be an outage. */
 #define OUTAGE_MS 250u
+#define EXPLAIN_MS 1000u /* between two events about refused appends */
 
 void submit_set_timeout(struct fs *fs, uint64_t timeout_ms)
 {
@@ -31,6 +34,25 @@ bool submit_refused(int status)
 	return status != 0 && !service_unknown(status);
 }
 
+/* "No data available" and "Disk quota exceeded" do not tell the writer what is wrong. */
+static void explain(struct fs *fs, const struct handle *handle, int status)
+{
+	struct service_log log;
+	if ((status != -ENODATA && status != -EDQUOT) || uv_now(fs->poll.loop) < fs->explain_ms ||
+	    logs_of(fs, handle->kept->node, &log) != 0)
+		return;
+	fs->explain_ms = uv_now(fs->poll.loop) + EXPLAIN_MS;
+	if (status == -EDQUOT)
+		observe_event(OBSERVE_WARNING, "append_capped", OBSERVE_TEXT("log", log.name),
+		              OBSERVE_NUMBER("uid", handle->opener.uid), OBSERVE_NUMBER("cap", log.cap),
+		              OBSERVE_TEXT("advice", service_error(status)->advice));
+	else
+		observe_event(OBSERVE_WARNING, "append_keyless", OBSERVE_TEXT("log", log.name),
+		              OBSERVE_NUMBER("uid", handle->opener.uid),
+		              OBSERVE_TEXT("reason",
+		                           "a compacted log takes only records with a key: write to a file in keys/"));
+}
+
 static void append_answered(struct service_append *append, void *arg)
 {
 	struct submit *submit = arg;
@@ -40,6 +62,7 @@ static void append_answered(struct service_append *append, void *arg)
 	fs->submit_count--;
 	if (status == 0)
 		fs->appended_ms = uv_now(fs->poll.loop);
+	explain(fs, handle, status);
 	if (append->span.context.sampled)
 		trace_add(&(struct trace_span){
 			.scope = append->span,
@@ -66,6 +89,7 @@ int submit_start(struct submit *submit, struct fs *fs, fuse_req_t req, const voi
 	                                      .expected = submit->expected,
 	                                      .patience = fs->patience.timeout_ms != 0 ? &fs->patience : NULL};
 	int rc = service_append_to(fs->service, &submit->append, &target, &batch, append_answered, submit);
+	explain(fs, submit->handle, rc);
 	if (rc < 0)
 		return rc;
 	submit->append.span = span;

@@ -42,6 +42,7 @@ uint64_t tree_number(struct fs *fs, enum node_kind kind)
 	case NODE_APPEND:
 	case NODE_LINES:
 	case NODE_CLAIM:
+	case NODE_KEY:
 		/* A node of its own for each opening: the kernel lets one write at a time into a node. */
 		return fs->keep.head->lookups = (fs->keep.head->lookups + 1) & NODE_NUMBER_MAX;
 	case NODE_LEADER:
@@ -158,7 +159,7 @@ void tree_own(const struct fs *fs, fuse_req_t req, uint64_t node, struct stat *a
 	const enum node_kind kind = node_kind(node);
 	if (kind == NODE_STREAM)
 		attr->st_ino = stream_inode(fs, req, node);
-	if (kind != NODE_APPEND && kind != NODE_LINES && kind != NODE_CLAIM)
+	if (kind != NODE_APPEND && kind != NODE_LINES && kind != NODE_CLAIM && kind != NODE_KEYS && kind != NODE_KEY)
 		return;
 	const struct auth_principal caller = access_caller(req);
 	struct service_log log;
@@ -166,7 +167,7 @@ void tree_own(const struct fs *fs, fuse_req_t req, uint64_t node, struct stat *a
 	    auth_authorize(fs->auth, &caller, AUTH_PRODUCE, log.name) != 0)
 		return;
 	attr->st_uid = caller.uid;
-	attr->st_mode |= 0600;
+	attr->st_mode |= kind == NODE_KEYS ? 0700 : 0600;
 }
 
 static void look_up(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name);

@@ -17,7 +17,7 @@ static uint64_t weight(const struct archive_piece *piece)
 {
 	const struct log_block *block = &piece->file->directory.blocks[piece->block];
 	const struct log_span *span = &piece->span;
-	const uint64_t overhead = block->size - block->stream_size, size = span->next_position - span->position;
+	const uint64_t overhead = block->plain_size - block->stream_size, size = span->next_position - span->position;
 	return 2 * PACK_ROW_SIZE + (size < block->stream_size ? size : block->stream_size) +
 	       overhead * (span->next_offset - span->offset) / block->count;
 }
@@ -70,7 +70,8 @@ static size_t piece_after(const struct archive_log *log, uint64_t asked, bool by
 	return low;
 }
 
-/* Puts a piece, or nothing, in the place of a span's records. The caller has made room for the pieces that this adds. */
+/* Puts a piece, or nothing, in the place of a span's records. The caller has made room for the pieces that this
+ * adds. */
 static void replace(struct archive *archive, struct archive_log *log, const struct log_span *span,
                     const struct archive_piece *piece)
 {
@@ -185,6 +186,7 @@ void archive_finish(struct archive *archive)
 		free(archive->files[i]->directory.blocks);
 		free(archive->files[i]);
 	}
+	unpacked_finish(&archive->unpacked);
 	free(archive->logs);
 	free(archive->files);
 }
@@ -289,8 +291,10 @@ void log_archive_stat(const struct log *log, struct log_archive_stat *stat)
 	const struct archive *archive = &log->archive;
 	*stat = (struct log_archive_stat){.packs = (uint32_t)archive->file_count, .unreadable = archive->unreadable};
 	for (size_t i = 0; i < archive->file_count; i++) {
-		stat->bytes += archive->files[i]->directory.size;
-		stat->alive_bytes += archive->files[i]->alive;
+		const struct log_pack_file *file = archive->files[i];
+		stat->bytes += file->directory.size;
+		stat->plain_bytes += file->directory.plain_size;
+		stat->alive_bytes += file->alive * file->directory.size / file->directory.plain_size;
 	}
 }
 
@@ -302,10 +306,10 @@ static bool is_candidate(const struct log_pack_file *file)
 	return file->alive > 0 && file->damaged == 0;
 }
 
-/* Bytes of it that could be alive. */
+/* Plain bytes of it that could be alive. Merging counts only those: a pack that has shrunk well is not small. */
 static uint64_t capacity_of(const struct log_pack_file *file)
 {
-	return file->directory.size - 2 * PACK_HEAD_SIZE;
+	return file->directory.plain_size - 2 * PACK_HEAD_SIZE;
 }
 
 /* The dead bytes are more than three quarters of the live ones. */
@@ -330,11 +334,11 @@ static int by_size(const void *left, const void *right)
 {
 	const struct log_pack_file *a = *(struct log_pack_file *const *)left,
 				   *b = *(struct log_pack_file *const *)right;
-	return order(a->directory.size, b->directory.size, a, b);
+	return order(a->directory.plain_size, b->directory.plain_size, a, b);
 }
 
-/* Waits until the archive as a whole is sparse: by then most packs have died by themselves, and the sparsest have little to copy.
- * A full disk cannot wait. */
+/* Waits until the archive as a whole is sparse: by then most packs have died by themselves, and the sparsest have
+ * little to copy. A full disk cannot wait. */
 static bool choose(struct archive *archive, size_t pack_size, bool full)
 {
 	uint64_t capacity = 0, alive = 0, chosen_size = 0;

@@ -1,12 +1,13 @@
 /* The archive: which pack has which records (archive.c), and the work on the packs' files (archive_file.c).
  *
- * A pack never changes, and holds only records that are final, so two packs may have the same record: the one with the higher
- * number counts. A pack is deleted when none of its records counts. No step depends on another, and a crash between two loses
- * nothing. */
+ * A pack never changes, and holds only records that are final, so two packs may have the same record: the one with the
+ * higher number counts. A pack is deleted when none of its records counts. No step depends on another, and a crash
+ * between two loses nothing. */
 #ifndef CLOG_LOG_ARCHIVE_H
 #define CLOG_LOG_ARCHIVE_H
 
 #include "log/pack.h"
+#include "log/unpacked.h"
 
 struct listing;
 
@@ -15,7 +16,7 @@ struct listing;
 struct log_pack_file {
 	uint64_t number; /* its name */
 	struct pack_directory directory;
-	uint64_t alive;   /* about so many of its bytes count; 0: none do */
+	uint64_t alive;   /* about so many of its plain bytes count; 0: none do */
 	uint32_t damaged; /* pieces */
 	unsigned pins;    /* reads under way */
 	bool chosen;      /* while a merge is planned */
@@ -43,6 +44,7 @@ struct archive {
 	size_t file_count, file_capacity;
 	uint64_t last_number;
 	uint32_t unreadable;
+	struct unpacked_cache unpacked;
 	bool sweep; /* there may be a file to delete */
 };
 
@@ -61,7 +63,7 @@ void archive_finish(struct archive *archive);
 /* Reads the directories of the listed packs, and deletes the provisional ones. */
 int archive_open(struct log *log, struct listing *listing, struct clog_error *err);
 /* As log_read_begin, log_read_run and log_read_end. */
-void archive_read_begin(struct log_read *read, const struct archive_piece *piece);
+void archive_read_begin(struct log *log, struct log_read *read, const struct archive_piece *piece);
 int archive_read_run(struct log_read *read, bool wait);
 void archive_read_end(struct log *log, struct log_read *read);
 

@@ -134,35 +134,65 @@ int job_run_sweep(struct log_job *job)
 
 /* ---- Reading ---- */
 
-void archive_read_begin(struct log_read *read, const struct archive_piece *piece)
+void archive_read_begin(struct log *log, struct log_read *read, const struct archive_piece *piece)
 {
 	read->pack = piece->file;
 	read->block = &piece->file->directory.blocks[piece->block];
 	read->record = (struct log_record){0};
 	read->pack->pins++;
+	if (read->block->codec == PACK_PLAIN)
+		return;
+	read->compressed_end = read->block->offset + read->block->count;
+	/* Only the disk can show that damage has passed. */
+	if (!piece->damaged)
+		read->unpacked = unpacked_find(&log->archive.unpacked, read->pack->number, read->block->place);
 }
 
-static int load_block(struct log_read *read, struct pack_cursor *cursor)
+static int unpack(struct log_read *read, const unsigned char *stored)
+{
+	struct unpacked *const block = unpacked_create(read->pack->number, read->block->place, read->block->plain_size);
+	const int rc = block == NULL ? -ENOMEM : pack_block_check(read->block, stored, block->bytes);
+	if (rc == 0)
+		read->unpacked = block;
+	else
+		unpacked_unref(block);
+	return rc;
+}
+
+static int load_block(struct log_read *read, const unsigned char **bytes)
 {
 	char path[PATH_MAX];
 	struct window window;
-	const unsigned char *bytes;
 	segment_path(path, read->folder, read->pack->number, LOG_SUFFIX_PACK);
 	read->limit = read->pack->directory.size;
 	read->handle = read->disk->open(read->disk, path, O_RDONLY);
 	if (read->handle < 0)
 		return read->handle == -ENOENT ? -EBADMSG : read->handle;
 	read_open_window(read, &window, 0, true);
-	const int rc = window_at(&window, read->block->place, read->block->size, &bytes);
+	const int rc = window_at(&window, read->block->place, read->block->size, bytes);
 	read->disk->close(read->disk, read->handle);
 	read->handle = -1;
-	return rc == 0 ? pack_cursor_begin(cursor, read->block, bytes) : rc;
+	if (rc != 0)
+		return rc;
+	return read->block->codec == PACK_PLAIN ? pack_block_check(read->block, *bytes, NULL) : unpack(read, *bytes);
+}
+
+/* The answer outlasts the read's reference to an unpacked block, so a single record is copied out of it. */
+static int copy_record(struct log_read *read, struct pack_cursor *cursor)
+{
+	const uint32_t size = read->kind == LOG_READ_RECORD ? cursor->record.size : 0;
+	if (read_reserve_out(read, (size_t)size + cursor->attributes.size + 1) != 0)
+		return -ENOMEM;
+	cursor->data = memcpy(read->out, cursor->data, size);
+	if (cursor->attributes.size > 0)
+		cursor->attributes.data = memcpy(read->out + size, cursor->attributes.data, cursor->attributes.size);
+	return 0;
 }
 
 static int take_stream(struct log_read *read, struct pack_cursor *cursor)
 {
 	uint32_t skip = (uint32_t)(read->position - cursor->position);
-	if (read_reserve_out(read, read->block->size) != 0)
+	if (read_reserve_out(read, read->block->plain_size) != 0)
 		return -ENOMEM;
 	do {
 		const uint32_t left = cursor->record.size - skip, wanted = read->size - read->data_size;
@@ -189,10 +219,12 @@ static int take_records(struct log_read *read, struct pack_cursor *cursor)
 int archive_read_run(struct log_read *read, bool wait)
 {
 	struct pack_cursor cursor;
+	const unsigned char *bytes = NULL;
 	/* No pack is kept open, and opening may block. */
-	const int rc = wait ? load_block(read, &cursor) : -EAGAIN;
+	const int rc = read->unpacked != NULL ? 0 : wait ? load_block(read, &bytes) : -EAGAIN;
 	if (rc != 0)
 		return rc;
+	pack_cursor_begin(&cursor, read->block, read->unpacked != NULL ? read->unpacked->bytes : bytes);
 	do {
 		if (!pack_cursor_next(&cursor))
 			return -EBADMSG;
@@ -202,6 +234,8 @@ int archive_read_run(struct log_read *read, bool wait)
 	read->record_stream = cursor.position;
 	if (read->kind == LOG_READ_STREAM)
 		return take_stream(read, &cursor);
+	if (read->unpacked != NULL && read->kind != LOG_READ_RANGE && copy_record(read, &cursor) != 0)
+		return -ENOMEM;
 	if (read->attributes)
 		read->record_attributes = cursor.attributes;
 	return read->kind == LOG_READ_RECORD || read->kind == LOG_READ_RANGE ? take_records(read, &cursor) : 0;
@@ -212,14 +246,19 @@ void archive_read_end(struct log *log, struct log_read *read)
 	struct archive *archive = &log->archive;
 	struct log_pack_file *file = read->pack;
 	const bool damaged = read->status == -EBADMSG || read->status == -EIO;
-	/* A read checks its whole block, so one that succeeds shows that the error has passed. */
-	struct archive_piece *piece = damaged || read->status == 0 ? archive_find(archive, read) : NULL;
+	const bool loaded = read->status == 0 && (read->unpacked == NULL || !read->unpacked->shared);
+	/* A read from the disk checks its whole block, so one that succeeds shows that the error has passed. */
+	struct archive_piece *piece = damaged || loaded ? archive_find(archive, read) : NULL;
 	if (piece != NULL && piece->file == file) {
 		if (damaged && !piece->damaged)
 			log->scrubbed.suspect_pack = file->number;
 		file->damaged = file->damaged - piece->damaged + damaged;
 		piece->damaged = damaged;
 	}
+	if (loaded && read->unpacked != NULL)
+		unpacked_keep(&archive->unpacked, read->unpacked);
+	unpacked_unref(read->unpacked);
+	read->unpacked = NULL;
 	file->pins--;
 	archive->sweep = archive->sweep || file->alive == 0;
 	read->pack = NULL;

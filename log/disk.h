@@ -14,7 +14,8 @@ struct log_job;
 
 /* ---- Disk ---------------------------------------------------------------------------------------------------- */
 
-/* In ns since 1970; 0 where the filesystem does not keep one. Writing to a file and renaming it set the last two alike. */
+/* In ns since 1970; 0 where the filesystem does not keep one. Writing to a file and renaming it set the last two
+ * alike. */
 struct log_stamps {
 	uint64_t born_ns;    /* when the file was created */
 	uint64_t written_ns; /* when its contents last changed, which programs can set */
@@ -50,8 +51,9 @@ struct log_disk {
 	int (*lock)(struct log_disk *disk, int handle);
 	/* Gives the bytes that can still be written in the folder. NULL: it never fills. */
 	int (*space)(struct log_disk *disk, const char *path, uint64_t *size);
-	/* Cuts the file to size, or extends it with bytes that read as zeros; all of it then has its place on the disk. -EOPNOTSUPP
-	 * if only a write can do that. NULL: no reserve is kept, and stores always get their space by writing zeros. */
+	/* Cuts the file to size, or extends it with bytes that read as zeros; all of it then has its place on the disk.
+	 * -EOPNOTSUPP if only a write can do that. NULL: no reserve is kept, and stores always get their space by
+	 * writing zeros. */
 	int (*resize)(struct log_disk *disk, int handle, uint64_t size);
 	/* Gives the bytes that a file may have for this process. NULL: any number. */
 	int (*largest)(struct log_disk *disk, uint64_t *size);
@@ -94,13 +96,13 @@ int log_cell_write(struct log_cell *cell, struct log_disk *disk, int handle, uin
 
 /* Writes a file's path into PATH_MAX bytes. -ENAMETOOLONG. */
 int log_disk_path(char *path, const char *folder, const char *name, struct clog_error *err);
-/* Opens and locks a file of the folder. The caller closes *handle, if that is not negative, also after a failure. -EBUSY,
- * with the words of `busy`, while another process has it. */
+/* Opens and locks a file of the folder. The caller closes *handle, if that is not negative, also after a failure.
+ * -EBUSY, with the words of `busy`, while another process has it. */
 int log_disk_lock(struct log_disk *disk, const char *folder, const char *name, const char *busy, int *handle,
                   struct clog_error *err);
 
-/* Reads the value of the cell file at path (a file of one cell), and makes it durable by writing it again: its writer may
- * have died before its sync, or of it. -ENOENT when there is none; other errors as above. */
+/* Reads the value of the cell file at path (a file of one cell), and makes it durable by writing it again: its writer
+ * may have died before its sync, or of it. -ENOENT when there is none; other errors as above. */
 int log_cell_load(struct log_disk *disk, const char *path, struct log_cell *cell, void *value, size_t size,
                   struct clog_error *err);
 /* The same, but writes nothing: the value may not be durable, and nothing may rely on it. */
@@ -114,8 +116,8 @@ int log_cell_save(struct log_disk *disk, const char *folder, const char *path, s
 
 #define LOG_CELL_SAVE_GENERATIONS 2u /* that a cell advances by when it is saved */
 
-/* Takes a job for log_job_run that saves a cell which is not new: the file `name` in folder. The folder's path is borrowed until
- * the job ends. *cell advances at once. -ENOMEM. */
+/* Takes a job for log_job_run that saves a cell which is not new: the file `name` in folder. The folder's path is
+ * borrowed until the job ends. *cell advances at once. -ENOMEM. */
 int log_cell_begin(struct log_disk *disk, const char *folder, const char *name, struct log_cell *cell,
                    const void *value, size_t size, struct log_job **job);
 /* Frees that job, and returns its result as log_cell_save does. */

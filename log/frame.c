@@ -264,13 +264,17 @@ uint32_t log_frame_attributes_size(const struct log_frame *frame)
 	return (uint32_t)attributes_size(frame->count, frame->attributed);
 }
 
+struct log_bytes log_frame_notes(const struct log_frame *frame)
+{
+	const size_t place = frame->closed ? frame_notes(&frame->header) + notes_table_size(frame->count) : 0;
+	const void *notes = frame->closed && frame->attributed > 0 ? frame_bytes(frame) + place : frame->notes;
+	return (struct log_bytes){notes, frame->attributed > 0 ? (uint32_t)(frame->noted + frame->attributed) : 0};
+}
+
 /* Copies the notes of records that are about to be added. */
 static void copy_notes(struct log_frame *frame, const struct log_frame *from)
 {
-	const unsigned char *notes = from->closed ? frame_bytes(from) + frame_notes(&from->header) +
-	                                                    notes_table_size(from->count)
-	                                          : from->notes;
-	memcpy(note_up_to(frame, frame->count), notes, (size_t)from->noted + from->attributed);
+	memcpy(note_up_to(frame, frame->count), log_frame_notes(from).data, log_frame_notes(from).size);
 	frame->attributed += from->attributed;
 	frame->noted = frame->count + from->noted;
 }
@@ -378,7 +382,8 @@ void log_frame_close(struct log_frame *frame, const struct log_tail *tail, const
 	shown->size = (uint32_t)padded(size);
 	shown->count = frame->count;
 	shown->extended = frame->run_count > 0 || (header->extended && header->type != LOG_RECORDS);
-	shown->newest = shown->extended && (header->newest || frame->attributed > 0);
+	shown->version = frame_version(&frame->header);
+	assert(shown->version <= FRAME_VERSION);
 	assert(frame->run_count > 0 ? header->type == LOG_RECORDS : frame->attributed == 0);
 	for (uint32_t i = 0; i < frame->run_count; i++)
 		frame_encode_run(bytes, &frame->header, i, &frame->runs[i]);

@@ -1,4 +1,4 @@
-/* The bytes of a frame (docs/format.md): a header of FRAME_HEADER_SIZE, session rows, the items, each with its size and
+/* The bytes of a frame (docs/internals/formats.md): a header of FRAME_HEADER_SIZE, session rows, the items, each with its size and
  * checksum before it, from version 2 on runs, in version 3 attributes (notes.h), and zeros up to a multiple of FRAME_ALIGN. */
 #ifndef CLOG_LOG_FRAME_H
 #define CLOG_LOG_FRAME_H
@@ -8,7 +8,7 @@
 
 #define FRAME_HEADER_SIZE 88u
 #define FRAME_ALIGN 8u
-#define FRAME_VERSION 3u /* the newest */
+#define FRAME_VERSION 4u /* the newest */
 #define SESSION_ROW_SIZE 24u
 #define ITEM_HEADER_SIZE 8u
 
@@ -25,6 +25,8 @@ struct frame_header {
 
 /* Encodes FRAME_HEADER_SIZE bytes; sets shown.chain. */
 void frame_encode_header(unsigned char *bytes, struct frame_header *header);
+/* The lowest version that serves a header: older programs must refuse only what they cannot read. */
+uint8_t frame_version(const struct frame_header *header);
 /* Decodes FRAME_HEADER_SIZE bytes. -EBADMSG when they are not a header (or its sizes cannot be true), -EPROTONOSUPPORT
  * for a newer version whose checksum holds. A header that passes has a size that bounds everything in the frame. */
 int frame_decode_header(const unsigned char *bytes, struct frame_header *header);

@@ -11,17 +11,17 @@
 #define FRAME_MAGIC 0x46474c43u /* "CLGF" */
 #define HEADER_CHECKSUM 84u     /* its place */
 
-/* The lowest that serves: older programs must refuse only what they cannot read. */
-static unsigned char version_of(const struct frame_header *header)
+uint8_t frame_version(const struct frame_header *header)
 {
-	return header->attributes_size > 0 || header->shown.newest ? 3 : header->shown.extended ? 2 : 1;
+	const uint8_t least = header->attributes_size > 0 ? 3 : header->shown.extended ? 2 : 1;
+	return least > 1 && header->shown.version > least ? header->shown.version : least;
 }
 
 void frame_encode_header(unsigned char *bytes, struct frame_header *header)
 {
 	memset(bytes, 0, FRAME_HEADER_SIZE);
 	put_u32(bytes, FRAME_MAGIC);
-	bytes[4] = version_of(header);
+	bytes[4] = frame_version(header);
 	bytes[5] = (unsigned char)header->shown.type;
 	bytes[6] = (unsigned char)header->runs;
 	bytes[7] = (unsigned char)(header->runs >> 8);
@@ -137,7 +137,7 @@ int frame_decode_header(const unsigned char *bytes, struct frame_header *header)
 	                  .chain = take_u32(bytes + HEADER_CHECKSUM),
 	                  .type = (enum log_type)bytes[5],
 	                  .extended = bytes[4] > 1,
-	                  .newest = bytes[4] > 2},
+	                  .version = bytes[4]},
 		.data_size = take_u32(bytes + 64),
 		.sessions = take_u32(bytes + 68),
 		.sessions_checksum = take_u32(bytes + 72),
@@ -146,7 +146,7 @@ int frame_decode_header(const unsigned char *bytes, struct frame_header *header)
 		.attributes_size = take_u32(bytes + 80),
 	};
 	bool reserved = !has_runs(header) && (header->runs != 0 || header->attributes_size != 0);
-	if (bytes[4] != version_of(header) || reserved || !type_is_known(&header->shown) || !sizes_agree(header))
+	if (bytes[4] != frame_version(header) || reserved || !type_is_known(&header->shown) || !sizes_agree(header))
 		return -EBADMSG;
 	return 0;
 }

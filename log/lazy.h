@@ -1,8 +1,9 @@
-/* A lazy index stands in for the index of a sealed segment during one read, and fetches only the rows that the read looks at.
+/* A lazy index stands in for the index of a sealed segment during one read, and fetches only the rows that the read
+ * looks at.
  *
- * One checksum covers all rows of records and frames, so these are hints: the frame's header and the item prove where the read
- * begins, and later items are checked against their serials as always. Each run has its own checksum. Whatever goes wrong, the
- * read falls back on the whole index. */
+ * One checksum covers all rows of records and frames, so these are hints: the frame's header and the item prove where
+ * the read begins, and later items are checked against their serials as always. Each run has its own checksum. Whatever
+ * goes wrong, the read falls back on the whole index. */
 #ifndef CLOG_LOG_LAZY_H
 #define CLOG_LOG_LAZY_H
 

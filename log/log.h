@@ -3,7 +3,7 @@
  * A log is a folder of segments. A segment is a store (frames of records, written once and in order) and an index
  * (where each record is). A frame is what is written, replicated and checked as a whole: one Raft entry, holding a
  * batch of records, or a control command, a barrier or a configuration. Entries are numbered from 1, records from
- * offset 0; only frames of type LOG_RECORDS take offsets. docs/format.md has the bytes, and views.h the calls
+ * offset 0; only frames of type LOG_RECORDS take offsets. docs/internals/formats.md has the bytes, and views.h the calls
  * that keep many logs in one.
  *
  * The library knows neither Raft nor an event loop. Its threads are its owner's: every function here belongs to one
@@ -62,8 +62,9 @@ struct log_header {
 	uint32_t count;   /* items in it: of LOG_RECORDS the records, else 0 or 1 */
 	uint32_t chain;   /* checksum of this header, which the next frame carries */
 	enum log_type type;
-	bool extended; /* it has version 2 or 3: its records have runs (views.h), or older programs must not take it */
-	bool newest;   /* and that is version 3: it has attributes, or programs that know only 2 must not take it */
+	bool extended; /* version 2 or later: its records have runs (views.h), or older programs must not take it */
+	/* The least version of an extended frame, or 0. Attributes need 3; otherwise it only keeps older programs out. */
+	uint8_t version;
 };
 
 /* A frame: first filled with items, then closed, then appended; or read back from a log. Counted references, all
@@ -110,7 +111,7 @@ uint32_t log_frame_sessions(const struct log_frame *frame);
 void log_frame_session(const struct log_frame *frame, uint32_t i, struct log_session *row);
 /* True when count items of size bytes in all would still fit. */
 bool log_frame_fits(const struct log_frame *frame, size_t size, size_t count);
-/* Closes the frame: it becomes the entry after tail. Of header, the term, type, commit, time_ns, extended and newest are
+/* Closes the frame: it becomes the entry after tail. Of header, the term, type, commit, time_ns, extended and version are
  * read. */
 void log_frame_close(struct log_frame *frame, const struct log_tail *tail, const struct log_header *header);
 /* Makes a closed frame of bytes that came from elsewhere: the first whole frame in them, every byte checked. *used gets
@@ -354,6 +355,7 @@ enum log_read_kind {
 
 struct log_segment;
 struct log_index;
+struct unpacked;
 
 /* One read. The caller zeroes it once, sets kind and what it asks for, and may use it again and again: the buffer in it
  * grows as needed and is kept. log_read_finish frees it. */
@@ -368,6 +370,8 @@ struct log_read {
 	bool viewed, attributes;
 	uint32_t log;
 	uint8_t tag; /* the caller's; the library ignores it */
+	void (*done)(void *arg, struct log_read *read); /* likewise: for a read that comes back from another thread */
+	void (*then)(struct log_read *read); /* is called at the end of a run that succeeds, on its thread; or NULL */
 
 	int status;               /* the answer: 0 or an error */
 	struct log_record record; /* the answer (STAT, RECORD) */
@@ -376,10 +380,13 @@ struct log_read {
 	uint32_t record_count;    /* the answer (RANGE): records there */
 	uint64_t record_stream;   /* the answer, if viewed: the position of the first record's first byte */
 	struct log_bytes record_attributes; /* the answer, if asked (STAT, RECORD, LOCATE): borrowed like data */
+	/* From log_read_begin on: if it reads a compressed block of the archive, the offset after that block; else 0. */
+	uint64_t compressed_end;
 
 	/* private */
 	struct log_pack_file *pack; /* with block: it reads from the archive */
 	const struct log_block *block;
+	struct unpacked *unpacked; /* that block, if it is compressed */
 	struct log_extent *extents; /* the plan of a viewed read from a segment */
 	size_t extent_count, extent_capacity;
 	struct log_disk *disk;

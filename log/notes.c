@@ -35,6 +35,15 @@ bool note_take(const unsigned char **at, const unsigned char *end, struct log_by
 	return true;
 }
 
+struct log_bytes log_notes_next(struct log_bytes *notes)
+{
+	const unsigned char *const begin = notes->data, *at = begin;
+	struct log_bytes attributes = {0};
+	const bool found = notes->size > 0 && note_take(&at, begin + notes->size, &attributes);
+	*notes = (struct log_bytes){at, found ? notes->size - (uint32_t)(at - begin) : 0};
+	return attributes;
+}
+
 /* It starts from the first record's serial, so that a group in another's place fails. */
 static uint32_t checksum(const struct frame_header *header, uint32_t group, const unsigned char *bytes, size_t size)
 {

@@ -1,6 +1,6 @@
-/* The attributes in a frame (docs/format.md): a table, then a *note* for each record, which is the size of its attributes and
- * their bytes. The table has the end and the checksum of each group of NOTES_GROUP notes, so a read finds and checks a record's
- * attributes without looking at other groups. */
+/* The attributes in a frame (docs/internals/formats.md): a table, then a *note* for each record, which is the size of
+ * its attributes and their bytes. The table has the end and the checksum of each group of NOTES_GROUP notes, so a read
+ * finds and checks a record's attributes without looking at other groups. */
 #ifndef CLOG_LOG_NOTES_H
 #define CLOG_LOG_NOTES_H
 
@@ -28,8 +28,8 @@ unsigned char *note_put(unsigned char *to, struct log_bytes attributes);
 /* Reads the note at *at, and moves past it. False when it is invalid or passes the end. */
 bool note_take(const unsigned char **at, const unsigned char *end, struct log_bytes *attributes);
 
-/* Moves *at, which is NULL at first, past the next notes of a whole frame, which may be damaged. Returns the bytes of their
- * attributes. */
+/* Moves *at, which is NULL at first, past the next notes of a whole frame, which may be damaged. Returns the bytes of
+ * their attributes. */
 uint32_t notes_pass(const unsigned char *bytes, const struct frame_header *header, const unsigned char **at,
                     uint32_t count);
 /* Fills in the table of a whole frame whose notes are in place. */
@@ -51,8 +51,8 @@ struct notes_reader {
 
 /* Goes to a frame with attributes, whose header is borrowed. The two windows are set. */
 void notes_enter(struct notes_reader *reader, const struct frame_header *header, uint64_t frame_position);
-/* Gives the checked attributes of record i of the frame, borrowed until the next call. The caller expects to ask for all records
- * up to `last`. -EBADMSG, or as window_at. */
+/* Gives the checked attributes of record i of the frame, borrowed until the next call. The caller expects to ask for
+ * all records up to `last`. -EBADMSG, or as window_at. */
 int notes_read(struct notes_reader *reader, uint32_t i, uint32_t last, struct log_bytes *attributes);
 
 #endif

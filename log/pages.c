@@ -50,7 +50,8 @@ int pages_unreadable(struct log_disk *disk, int handle, size_t size, uint64_t po
 	return 0;
 }
 
-/* Writes bytes that lie in one page, as the whole page, if that cannot be read. Returns whether it did, or the disk's error. */
+/* Writes bytes that lie in one page, as the whole page, if that cannot be read. Returns whether it did, or the disk's
+ * error. */
 static int replace(struct log_disk *disk, int handle, const unsigned char *data, size_t size, uint64_t position)
 {
 	unsigned char page[PAGES_SIZE] = {0};

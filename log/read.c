@@ -133,7 +133,7 @@ static int begin_viewed(struct log *log, struct log_read *read)
 	const struct archive_piece *piece = archive_find(&log->archive, read);
 	struct log_segment *segment = piece == NULL || piece->damaged ? view_segment(log, read) : NULL;
 	if (segment == NULL && piece != NULL)
-		archive_read_begin(read, piece);
+		archive_read_begin(log, read, piece);
 	if (segment == NULL)
 		return piece == NULL ? -ENOENT : 0;
 	enter(log, read, segment);
@@ -157,6 +157,7 @@ int log_read_begin(struct log *log, struct log_read *read)
 	read->status = 0;
 	read->data = NULL;
 	read->data_size = read->record_count = 0;
+	read->compressed_end = 0;
 	if (read->kind == LOG_READ_STATE)
 		return read_state_begin(log, read);
 	if (read->viewed)

@@ -19,6 +19,11 @@ int read_frame_header(struct log *log, uint64_t entry, struct frame_header *head
 void read_open_window(struct log_read *read, struct window *window, uint32_t piece, bool wait);
 /* Makes room for an answer of that size. -ENOMEM. */
 int read_reserve_out(struct log_read *read, size_t size);
+/* The same for an answer that grows in many steps. It takes more than is needed, because growing may copy all of it. */
+static inline int read_grow_out(struct log_read *read, size_t size)
+{
+	return size > read->out_size ? read_reserve_out(read, size + size / 2) : 0;
+}
 
 /* In the answer of a range a record is its struct log_record and its bytes; with this bit in its size, also the size of its
  * attributes (4) and these. */

@@ -222,18 +222,35 @@ static int take_record(struct log_read *read, struct stream *stream, const unsig
 	int rc = read_reserve_out(read, read->data_size + read_range_size(size));
 	if (rc != 0)
 		return rc;
-	struct log_record record = {.offset = stream->offset,
-	                            .entry = stream->header.shown.entry,
-	                            .term = stream->header.shown.term,
-	                            .time_ns = stream->header.shown.time_ns,
-	                            .size = size,
-	                            .crc32c = frame_item_crc(bytes, stream->offset)};
-	memcpy(read->out + read->data_size, &record, sizeof record);
-	memcpy(read->out + read->data_size + sizeof record, bytes + ITEM_HEADER_SIZE, size);
+	struct log_record *const record = (struct log_record *)(read->out + read->data_size);
+	*record = (struct log_record){.offset = stream->offset,
+	                              .entry = stream->header.shown.entry,
+	                              .term = stream->header.shown.term,
+	                              .time_ns = stream->header.shown.time_ns,
+	                              .size = size,
+	                              .crc32c = frame_item_crc(bytes, stream->offset)};
+	memcpy(record + 1, bytes + ITEM_HEADER_SIZE, size);
 	read->data_size += (uint32_t)read_range_size(size);
 	read->record_count++;
 	pass_item(stream, size);
 	return 0;
+}
+
+/* Copies the frame's records that lie whole in the window, while they fit. One that does not, or is damaged, is left to
+ * take_item. Returns whether there was any. */
+static bool take_records(struct log_read *read, struct stream *stream)
+{
+	const unsigned char *bytes;
+	const uint64_t first = stream->offset, in_frame = stream->frame_position + stream->header.shown.size - stream->position;
+	size_t left = window_available(&stream->window, stream->position, &bytes);
+	left = left < in_frame ? left : in_frame;
+	for (uint32_t size; stream->left > 0 && left >= ITEM_HEADER_SIZE && take_u32(bytes) <= left - ITEM_HEADER_SIZE &&
+	                    frame_check_item(bytes, left, stream->offset, &size) == 0 &&
+	                    take_record(read, stream, bytes, size) == 0;) {
+		bytes += ITEM_HEADER_SIZE + size;
+		left -= ITEM_HEADER_SIZE + size;
+	}
+	return stream->offset > first;
 }
 
 struct log_bytes log_read_attributes(const void *data)
@@ -317,7 +334,8 @@ static int run_items(struct log_read *read, bool wait)
 		stream.window.piece = piece_for(read, &stream.header);
 		if (stream.left == 0)
 			rc = next_frame(read, &stream);
-		else if (read->kind == LOG_READ_RANGE || read->skip > 0 || !take_items(read, &stream))
+		else if (read->kind == LOG_READ_RANGE ? !take_records(read, &stream)
+		                                      : read->skip > 0 || !take_items(read, &stream))
 			rc = take_item(read, &stream);
 	}
 	/* What was gathered is good, whatever stopped it; the error meets the reader at its own place. */
@@ -348,7 +366,7 @@ static int run_frames(struct log_read *read, bool wait)
 		if (rc == 0)
 			rc = frame_check_body(bytes, &header);
 		if (rc == 0)
-			rc = read_reserve_out(read, read->data_size + header.shown.size);
+			rc = read_grow_out(read, read->data_size + header.shown.size);
 		if (rc != 0)
 			break;
 		memcpy(read->out + read->data_size, bytes, header.shown.size);
@@ -398,5 +416,7 @@ void log_read_run(struct log_read *read, bool wait)
 	if (rc != 0) {
 		read->data = NULL;
 		read->data_size = read->record_count = 0;
+	} else if (read->then != NULL) {
+		read->then(read);
 	}
 }

@@ -30,8 +30,8 @@ uint32_t reserve_overflow_size(uint32_t segment_size)
 	return share >= OVERFLOW_SIZE_MIN ? share : (uint32_t)least(OVERFLOW_SIZE_MIN, segment_size / 2);
 }
 
-/* The floor of a log whose stores have so many bytes, and are not few. The index and the packs of a segment of tiny records are one
- * and a half times its size, and its index outlives it. */
+/* The floor of a log whose stores have so many bytes, and are not few. The index and the packs of a segment of tiny
+ * records are one and a half times its size, and its index outlives it. */
 static uint64_t highest_floor(const struct log *log, uint64_t stores_size)
 {
 	return 2 * (uint64_t)log->segment_size + reserve_overflow_size(log->segment_size) +
@@ -202,8 +202,8 @@ void reserve_watch(struct reserve_use *use)
 	use->starved = use->watched && free_size(use) < use->segment_size / 2;
 }
 
-/* Whether it is whole, or would be with so many bytes that are free. An index or two may be missing from it: a disk that another
- * program keeps full still reuses its segments. */
+/* Whether it is whole, or would be with so many bytes that are free. An index or two may be missing from it: a disk
+ * that another program keeps full still reuses its segments. */
 static bool is_whole(const struct reserve_use *use, uint64_t more)
 {
 	return size_of(use, LOG_RESERVE) + more + reserve_overflow_size(use->segment_size) >= wanted_size(use);

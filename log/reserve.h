@@ -59,7 +59,8 @@ void reserve_learn(struct log *log, const struct reserve_use *use);
 
 /* That chore. It does what it can, and never fails. */
 int reserve_run(struct log_job *job);
-/* The disk for work that may draw on the reserve. It has the calls on open files, and open, rename, remove and sync_folder. */
+/* The disk for work that may draw on the reserve. It has the calls on open files, and open, rename, remove and
+ * sync_folder. */
 struct log_disk *reserve_disk(struct reserve_use *use);
 /* 0 when a segment may be prepared, -ENOSPC, or the disk's error. */
 int reserve_allows_segment(struct reserve_use *use);

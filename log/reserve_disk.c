@@ -1,5 +1,5 @@
-/* The log's disk as a job sees it that may use the reserve: a call that finds no room takes some from there, and is made again.
- * Only calls that can be repeated are: a sync never is. */
+/* The log's disk as a job sees it that may use the reserve: a call that finds no room takes some from there, and is
+ * made again. Only calls that can be repeated are: a sync never is. */
 #include "log/state.h"
 
 #include <errno.h>

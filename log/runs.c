@@ -101,7 +101,8 @@ static int reserve_runs(struct runs *runs, struct view *view, uint32_t capacity)
 	return 0;
 }
 
-/* A run that goes back in its log, or leaps further than a segment reaches, is invalid: its records belong to no log. */
+/* A run that goes back in its log, or leaps further than a segment reaches, is invalid: its records belong to no
+ * log. */
 static int add(struct runs *runs, uint32_t record, const struct log_run *run, uint32_t attributes)
 {
 	if (run->count == 0 || run->offset >= LOG_RUN_VOID || run->position >= LOG_RUN_VOID)
@@ -148,7 +149,8 @@ static int begin(struct log_index *index, uint32_t count, uint64_t first_serial,
 	return rc;
 }
 
-/* The index guesses where lost records begin in the stream. The ends of a run are known, and positions in its log rely on them. */
+/* The index guesses where lost records begin in the stream. The ends of a run are known, and positions in its log rely
+ * on them. */
 static void bound_guesses(struct index_record *records, const struct log_run *run, uint32_t stream)
 {
 	for (uint32_t i = 0; i < run->count; i++) {
@@ -159,8 +161,8 @@ static void bound_guesses(struct index_record *records, const struct log_run *ru
 	}
 }
 
-/* Decodes a frame's runs from first on. Thousands of views, and the ends of their runs, are not in the processor's cache: each
- * pass here lets the misses of one level overlap. */
+/* Decodes a frame's runs from first on. Thousands of views, and the ends of their runs, are not in the processor's
+ * cache: each pass here lets the misses of one level overlap. */
 static void look_ahead(const struct runs *runs, const struct frame_header *header, const unsigned char *bytes,
                        uint32_t first, struct log_run ahead[AHEAD])
 {

@@ -1,5 +1,5 @@
-/* The part of a segment's index that says which records belong to which log. An index has none until the segment gets records
- * in a frame of version 2: all belong to log 0 then, at their serials. */
+/* The part of a segment's index that says which records belong to which log. An index has none until the segment gets
+ * records in a frame of version 2: all belong to log 0 then, at their serials. */
 #ifndef CLOG_LOG_RUNS_H
 #define CLOG_LOG_RUNS_H
 
@@ -53,8 +53,8 @@ void runs_outline(struct runs *runs);
 /* NULL when the segment has no record of the log. */
 const struct view *runs_view(const struct runs *runs, uint32_t log);
 
-/* Notes the runs of the frame whose records are the last ones in the index. Where they are damaged, the records belong to no log.
- * -ENOMEM: some may be noted, until runs_cut. */
+/* Notes the runs of the frame whose records are the last ones in the index. Where they are damaged, the records belong
+ * to no log. -ENOMEM: some may be noted, until runs_cut. */
 int runs_add_frame(struct log_index *index, const struct frame_header *header, const unsigned char *bytes,
                    bool damaged);
 /* Notes the runs that another index of the same segment has from a record on. -ENOMEM. */
@@ -64,7 +64,8 @@ void runs_cut(struct log_index *index);
 
 /* How many runs the views have. */
 uint32_t runs_count(const struct runs *runs);
-/* A run's row in the file. Its checksum also covers the view's beginning, and where the index has the run in the stream. */
+/* A run's row in the file. Its checksum also covers the view's beginning, and where the index has the run in the
+ * stream. */
 struct index_run runs_decode_row(const unsigned char *row);
 bool runs_row_valid(const struct log_index *index, const struct view *view, const unsigned char *row);
 void runs_encode(const struct log_index *index, unsigned char *views_to, unsigned char *runs_to);

@@ -14,8 +14,8 @@
 #define SUFFIX_STATE ".state"
 #define CHECKPOINT "checkpoint"
 
-/* Loads a footer that has a state; one at that end, if an end is given. -ENOENT when the file is missing, damaged, or another
- * one; the footer is then empty. */
+/* Loads a footer that has a state; one at that end, if an end is given. -ENOENT when the file is missing, damaged, or
+ * another one; the footer is then empty. */
 static int load(struct index_footer *footer, struct log_disk *disk, const char *path, const struct log_tail *end)
 {
 	*footer = (struct index_footer){0};

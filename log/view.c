@@ -14,6 +14,7 @@
 #define PLAN_SIZE_MAX (4u << 20)  /* bytes of items in one read, but for the last one */
 #define REACH_SIZE_MAX (1u << 18) /* bytes that one system call reads or gathers for further extents */
 #define PLAN_AHEAD 12u            /* runs: each one's row of the index is a cache miss */
+#define USUAL_ATTRIBUTES_SIZE 48U  /* bytes of attributes that a range reserves for each record */
 #define GATHER_MIN 8u             /* extents */
 #define GATHER_MAX 128u           /* extents in one system call */
 #define GATHER_GAP_MAX (1u << 19) /* mean bytes between them: gathering looks at every page in between */
@@ -77,7 +78,8 @@ static struct log_segment *search(const struct log *log, const struct log_read *
 
 struct log_segment *view_segment(const struct log *log, const struct log_read *read)
 {
-	/* A segment that has lost all its frames looks like one of log 0, at offsets that later segments really have. */
+	/* A segment that has lost all its frames looks like one of log 0, at offsets that later segments really
+	 * have. */
 	struct log_segment *found = log->damage_count == 0 ? search(log, read) : NULL;
 	for (size_t i = log->segment_count; found == NULL && i > 0; i--) {
 		struct log_span span;
@@ -118,7 +120,8 @@ static bool locate(struct log_read *read, const struct log_index *index, const s
 	*record = by_position ? index_record_at(index, stream + (uint32_t)within) : run.record + (uint32_t)within;
 	read->record.offset = view->span.offset + run.offset + (*record - run.record);
 	read->record.size = index_record_size(index, *record);
-	read->record.entry = read->segment->base.entry + 1 + index_frame_at(index, index_record(index, *record).position);
+	read->record.entry = read->segment->base.entry + 1 +
+	                     index_frame_at(index, index_record(index, *record).position);
 	read->record_stream = view->span.position + run.position + (index_record(index, *record).stream - stream);
 	read->skip = by_position ? read->position - read->record_stream : 0;
 	return *record - run.record < run.count;
@@ -139,8 +142,10 @@ static int plan_record(struct log_read *read, const struct log_index *index, uin
 		if (log_reserve((void **)&read->extents, &read->extent_capacity, read->extent_count, sizeof *last) != 0)
 			return -ENOMEM;
 		last = &read->extents[read->extent_count++];
-		*last = (struct log_extent){
-			.position = position, .record = record, .frame = frame, .frame_position = index_frame(index, frame)};
+		*last = (struct log_extent){.position = position,
+		                            .record = record,
+		                            .frame = frame,
+		                            .frame_position = index_frame(index, frame)};
 	}
 	last->size += ITEM_HEADER_SIZE + size;
 	last->count++;
@@ -192,7 +197,8 @@ int view_plan(struct log_read *read, const struct log_index *index)
 	read->extent_count = 0;
 	if (view == NULL || !locate(read, index, view, &k, &record) || index_is_lost(index, record))
 		return -EBADMSG;
-	return index_record(index, record).position < read->limit ? plan_records(read, index, view, k, record) : -ENOENT;
+	return index_record(index, record).position < read->limit ? plan_records(read, index, view, k, record)
+	                                                          : -ENOENT;
 }
 
 uint32_t view_first_record(const struct log_read *read)
@@ -202,7 +208,8 @@ uint32_t view_first_record(const struct log_read *read)
 
 /* ---- Passing over damage ---- */
 
-/* The lowest offset from one on that a segment's span has, and its index does not know to be lost; UINT64_MAX for none. */
+/* The lowest offset from one on that a segment's span has, and its index does not know to be lost; UINT64_MAX for
+ * none. */
 static uint64_t first_kept(const struct log_segment *segment, const struct log_span *span, uint64_t from)
 {
 	const struct log_index *index = segment->index;
@@ -251,7 +258,7 @@ int view_take(struct log_read *read, const struct log_record *record, const void
 	const size_t end = read->data_size + read_range_size(record->size + read_attributes_size(attributes));
 	if (read->data_size > 0 && end > read->size)
 		return -ENODATA;
-	if (end > read->out_size && read_reserve_out(read, end + end / 2) != 0)
+	if (read_grow_out(read, end) != 0)
 		return -ENOMEM;
 	struct log_record head = *record;
 	head.size |= attributes.size > 0 ? READ_HAS_ATTRIBUTES : 0;
@@ -293,8 +300,8 @@ static bool is_gathered(struct log_read *read)
 	return read->scattered == 0;
 }
 
-/* Copies some extents from the first on side by side into the buffer: so few that they stay in the processor's cache until they
- * are joined. Returns how many; 0 when they have to be fetched. */
+/* Copies some extents from the first on side by side into the buffer: so few that they stay in the processor's cache
+ * until they are joined. Returns how many; 0 when they have to be fetched. */
 static size_t gather(struct log_read *read, struct window *window, size_t first)
 {
 	struct iovec pieces[GATHER_MAX];
@@ -420,6 +427,15 @@ static int take_extent(struct log_read *read, struct walk *walk, size_t i)
 	return rc;
 }
 
+/* Makes room for a whole range at once, as far as the index tells its size: growing would copy it again. */
+static int reserve_range(struct log_read *read)
+{
+	size_t size = 0;
+	for (const struct log_extent *extent = read->extents; extent < read->extents + read->extent_count; extent++)
+		size += extent->size + extent->count * read_range_size(USUAL_ATTRIBUTES_SIZE);
+	return read_reserve_out(read, size < read->size ? size : read->size);
+}
+
 int view_run(struct log_read *read, bool wait)
 {
 	struct window window;
@@ -439,6 +455,8 @@ int view_run(struct log_read *read, bool wait)
 		read->record.time_ns = walk.header.shown.time_ns;
 		return rc == 0 ? take_attributes(read, &walk, read->extents, 0, &read->record_attributes) : rc;
 	}
+	if (read->kind == LOG_READ_RANGE)
+		rc = reserve_range(read);
 	for (size_t i = 0; rc == 0 && i < read->extent_count; i++) {
 		rc = enter_frame(read, &walk, i, false);
 		if (rc == 0)

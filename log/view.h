@@ -14,7 +14,8 @@ static inline bool view_by_position(const struct log_read *read)
 int view_compare(const struct log_read *read, const struct log_span *span);
 /* The segment that has what the read asks for, or NULL. */
 struct log_segment *view_segment(const struct log *log, const struct log_read *read);
-/* Notes in the read where its records lie. -EBADMSG when the first one is lost, -ENOENT when it is not durable, -ENOMEM. */
+/* Notes in the read where its records lie. -EBADMSG when the first one is lost, -ENOENT when it is not durable,
+ * -ENOMEM. */
 int view_plan(struct log_read *read, const struct log_index *index);
 /* The first record of a plan, in the index. */
 uint32_t view_first_record(const struct log_read *read);

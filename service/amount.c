@@ -34,8 +34,10 @@ static const struct unit byte_units[] = {
 static const struct unit time_units[] = {
 	{"ns", 1}, {"us", 1000}, {"ms", 1000000},
 	{"s", SECOND}, {"sec", SECOND}, {"secs", SECOND}, {"second", SECOND}, {"seconds", SECOND},
-	{"m", 60 * SECOND}, {"min", 60 * SECOND}, {"mins", 60 * SECOND}, {"minute", 60 * SECOND}, {"minutes", 60 * SECOND},
-	{"h", 3600 * SECOND}, {"hr", 3600 * SECOND}, {"hrs", 3600 * SECOND}, {"hour", 3600 * SECOND}, {"hours", 3600 * SECOND},
+	{"m", 60 * SECOND}, {"min", 60 * SECOND}, {"mins", 60 * SECOND}, {"minute", 60 * SECOND},
+	{"minutes", 60 * SECOND},
+	{"h", 3600 * SECOND}, {"hr", 3600 * SECOND}, {"hrs", 3600 * SECOND}, {"hour", 3600 * SECOND},
+	{"hours", 3600 * SECOND},
 	{"d", DAY}, {"day", DAY}, {"days", DAY}, {"w", 7 * DAY}, {"week", 7 * DAY}, {"weeks", 7 * DAY},
 	{"y", 365 * DAY}, {"year", 365 * DAY}, {"years", 365 * DAY}, {NULL, 0},
 };
@@ -93,6 +95,10 @@ static uint64_t read_unit(struct rest *rest, const struct kind *kind, struct clo
 	const int size = rest->at - name > 32 ? 32 : (int)(rest->at - name);
 	if (size == 0)
 		clog_error_set(err, -EINVAL, "a unit is missing: %s", kind->usual);
+	else if (name[0] == ',' || name[0] == '.' || name[0] == '\'')
+		clog_error_set(err, -EINVAL,
+		               "'%c' in a number is ambiguous: write 1.5 for a fraction, and 1500 ungrouped",
+		               name[0]);
 	else if (kind->bytes && size > 1 && isupper((unsigned char)name[0]) && name[size - 1] == 'b')
 		clog_error_set(err, -EINVAL, "'%.*s' may mean bits: write %.*sB", size, name, size - 1, name);
 	else if (!kind->bytes && size == 1 && name[0] == 'M')

@@ -133,7 +133,27 @@ int service_attributes_decode(struct service_attributes *attributes, struct serv
 	return 0;
 }
 
+struct service_bytes service_attributes_key(struct service_bytes encoded, bool *null)
+{
+	const unsigned flags = encoded.size > 0 ? *(const unsigned char *)encoded.data : 0;
+	uint32_t at = 1 + time_size(flags);
+	struct service_bytes key;
+	*null = flags & NULL_VALUE;
+	return flags & KEY && at < encoded.size && take_field(encoded, &at, false, &key) ? key
+	                                                                                 : (struct service_bytes){0};
+}
+
 bool service_attributes_newline(struct service_bytes encoded)
 {
 	return encoded.size > 0 && *(const unsigned char *)encoded.data & NEWLINE;
+}
+
+uint64_t service_attributes_time(struct service_bytes encoded, uint64_t otherwise_ns)
+{
+	const unsigned char *data = encoded.data;
+	const unsigned size = encoded.size > 0 ? time_size(data[0]) : 0;
+	uint64_t time = 0;
+	for (unsigned i = 0; i < size && size < encoded.size; i++)
+		time |= (uint64_t)data[1 + i] << 8 * i;
+	return time == 0 ? otherwise_ns : data[0] & TIME_MS ? time * MS_NS : time;
 }

@@ -1,7 +1,7 @@
 /* What a record may carry besides its value: a key, headers and the producer's time. A part of service.h.
  *
- * Attributes travel and are stored encoded (docs/format.md). Only the interfaces decode them. A record without any has an
- * encoding of 0 bytes, and costs nothing. */
+ * Attributes travel and are stored encoded (docs/internals/formats.md). Only the interfaces decode them. A record
+ * without any has an encoding of 0 bytes, and costs nothing. */
 #ifndef CLOG_SERVICE_ATTRIBUTES_H
 #define CLOG_SERVICE_ATTRIBUTES_H
 
@@ -27,8 +27,8 @@ struct service_header {
 
 /* Decoded attributes. Headers past header_count are never read, so they need no initialisation. */
 struct service_attributes {
-	/* Joined views (stream, follow, pending, parts, since) show a newline after the value. It counts in stream positions and
-	 * towards SERVICE_RECORD_SIZE_MAX. Views of single records never show it. */
+	/* Joined views (stream, follow, pending, parts, since) show a newline after the value. It counts in stream
+	 * positions and towards SERVICE_RECORD_SIZE_MAX. Views of single records never show it. */
 	bool newline;
 	bool null;        /* the value is null, not just empty: a tombstone. Excludes newline */
 	uint64_t time_ns; /* the producer's, since 1970; 0: none */
@@ -48,7 +48,11 @@ int service_attributes_size(const struct service_attributes *attributes);
 void service_attributes_encode(const struct service_attributes *attributes, void *to);
 /* Decodes them; the result borrows from the bytes. -EBADMSG. */
 int service_attributes_decode(struct service_attributes *attributes, struct service_bytes encoded);
+/* The key of an encoding, without decoding the headers: null if it has none, or is malformed. Sets *null. */
+struct service_bytes service_attributes_key(struct service_bytes encoded, bool *null);
 /* The flag `newline` of an encoding, without decoding the rest. */
 bool service_attributes_newline(struct service_bytes encoded);
+/* The producer's time without decoding the rest, or `otherwise_ns` if there is none. */
+uint64_t service_attributes_time(struct service_bytes encoded, uint64_t otherwise_ns);
 
 #endif

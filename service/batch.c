@@ -2,41 +2,36 @@
 #include "service/service.h"
 
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 
-#define FIRST_CAPACITY 256u
-
-/* Makes room for `more` bytes after the `used` ones. Never leaves the data NULL. */
-static bool reserve(struct service_buffer *buffer, size_t used, size_t more)
-{
-	size_t capacity = buffer->capacity > 0 ? buffer->capacity : FIRST_CAPACITY;
-	while (capacity < used + more)
-		capacity *= 2;
-	void *data = capacity == buffer->capacity ? buffer->data : realloc(buffer->data, capacity);
-	if (data != NULL)
-		*buffer = (struct service_buffer){data, capacity};
-	return data != NULL;
-}
-
-static bool add_attributes(struct service_builder *builder, const struct service_attributes *attributes, uint32_t size)
+/* Makes room for one more record. The batch follows the buffers that move, also after a failure. */
+static bool reserve(struct service_builder *builder, size_t size, size_t attributes_size, bool attributed)
 {
 	struct service_batch *batch = &builder->batch;
-	if (!reserve(&builder->attribute_sizes, batch->count * sizeof size, sizeof size) ||
-	    !reserve(&builder->attributes, builder->attributes_size, size)) {
-		batch->attribute_sizes = batch->attribute_sizes != NULL ? builder->attribute_sizes.data : NULL;
-		return false;
+	/* The first record with attributes brings a size for each record before it. */
+	const size_t lacking = builder->sizes.size - builder->attribute_sizes.size + sizeof(uint32_t);
+	const bool room = buffer_reserve(&builder->data, size) == 0 &&
+	                  buffer_reserve(&builder->sizes, sizeof(uint32_t)) == 0 &&
+	                  (!attributed || (buffer_reserve(&builder->attribute_sizes, lacking) == 0 &&
+	                                   buffer_reserve(&builder->attributes, attributes_size) == 0));
+	batch->data = builder->data.data;
+	batch->sizes = builder->sizes.data;
+	if (batch->attribute_sizes != NULL || (room && attributed)) {
+		batch->attributes = builder->attributes.data;
+		batch->attribute_sizes = builder->attribute_sizes.data;
 	}
-	uint32_t *sizes = builder->attribute_sizes.data;
-	if (batch->attribute_sizes == NULL)
-		memset(sizes, 0, batch->count * sizeof size);
+	return room;
+}
+
+static void add_attributes(struct service_builder *builder, const struct service_attributes *attributes, uint32_t size)
+{
+	if (builder->attribute_sizes.size == 0)
+		memset(builder->attribute_sizes.data, 0, builder->sizes.size);
+	builder->attribute_sizes.size = builder->sizes.size;
+	buffer_add(&builder->attribute_sizes, &size, sizeof size);
 	if (size > 0)
-		service_attributes_encode(attributes, (char *)builder->attributes.data + builder->attributes_size);
-	sizes[batch->count] = size;
-	builder->attributes_size += size;
-	batch->attributes = builder->attributes.data;
-	batch->attribute_sizes = sizes;
-	return true;
+		service_attributes_encode(attributes, buffer_end(&builder->attributes));
+	builder->attributes.size += size;
 }
 
 int service_builder_add(struct service_builder *builder, const void *value, size_t size,
@@ -48,34 +43,31 @@ int service_builder_add(struct service_builder *builder, const void *value, size
 		return encoded;
 	if (size > SERVICE_RECORD_SIZE_MAX - (encoded > 0 && attributes->newline) ||
 	    batch->count == SERVICE_BATCH_COUNT_MAX ||
-	    builder->data_size + builder->attributes_size + size + (size_t)encoded > SERVICE_BATCH_SIZE_MAX)
+	    builder->data.size + builder->attributes.size + size + (size_t)encoded > SERVICE_BATCH_SIZE_MAX)
 		return -EMSGSIZE;
-	const bool room = reserve(&builder->data, builder->data_size, size) &&
-	                  reserve(&builder->sizes, batch->count * sizeof(uint32_t), sizeof(uint32_t));
-	batch->data = builder->data.data;
-	batch->sizes = builder->sizes.data;
-	if (!room || ((encoded > 0 || batch->attribute_sizes != NULL) &&
-	              !add_attributes(builder, attributes, (uint32_t)encoded)))
+	const bool attributed = encoded > 0 || batch->attribute_sizes != NULL;
+	if (!reserve(builder, size, (size_t)encoded, attributed))
 		return -ENOMEM;
-	if (size > 0)
-		memcpy((char *)builder->data.data + builder->data_size, value, size);
-	builder->data_size += size;
-	((uint32_t *)builder->sizes.data)[batch->count++] = (uint32_t)size;
+	if (attributed)
+		add_attributes(builder, attributes, (uint32_t)encoded);
+	buffer_add(&builder->data, value, size);
+	buffer_add(&builder->sizes, &(uint32_t){(uint32_t)size}, sizeof(uint32_t));
+	batch->count++;
 	return 0;
 }
 
 void service_builder_clear(struct service_builder *builder)
 {
 	builder->batch = (struct service_batch){0};
-	builder->data_size = builder->attributes_size = 0;
+	builder->data.size = builder->sizes.size = builder->attributes.size = builder->attribute_sizes.size = 0;
 }
 
 void service_builder_finish(struct service_builder *builder)
 {
-	free(builder->data.data);
-	free(builder->sizes.data);
-	free(builder->attributes.data);
-	free(builder->attribute_sizes.data);
+	buffer_finish(&builder->data);
+	buffer_finish(&builder->sizes);
+	buffer_finish(&builder->attributes);
+	buffer_finish(&builder->attribute_sizes);
 	*builder = (struct service_builder){0};
 }
 
@@ -105,6 +97,7 @@ int service_append_to(struct service *service, struct service_append *append, co
 	const struct service_session *session = target->session;
 	*append = (struct service_append){.log = target->log, .expected = target->expected, .cb = cb, .arg = arg};
 	append->patience = target->patience;
+	append->by_key = target->by_key && target->expected != SERVICE_ANYWHERE;
 	if (session != NULL) {
 		if (session->id == 0 || session->key == 0 || target->sequence == 0 ||
 		    target->sequence > UINT64_MAX - batch->count)

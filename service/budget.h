@@ -1,17 +1,19 @@
 /* budget: bounds the memory that all clients together occupy, whatever their interface.
  *
- * Each connection or open file has a *share* of a budget, and says how much memory it holds. Before it reads records or accepts a
- * request, it asks. While memory is plentiful the answer is yes. Otherwise it waits for a *turn*, which reserves room for one read:
+ * Each connection or open file has a *share* of a budget, and says how much memory it holds. Before it reads records or
+ * accepts a request, it asks. While memory is plentiful the answer is yes. Otherwise it waits for a *turn*, which
+ * reserves room for one read:
  *
- *   - Turns go out first come, first served, and only to shares that hold next to nothing. So a client that does not take its
- *     answers gets no further ones, and no share waits in the queue while it keeps others out.
+ *   - Turns go out first come, first served, and only to shares that hold next to nothing. So a client that does not
+ *     take its answers gets no further ones, and no share waits in the queue while it keeps others out.
  *   - The last quarter of a budget is for turns only, so that stalled clients seldom fill it.
- *   - If they do, and no turn has gone out for SERVICE_JAM_MS, those that have not moved for that long are evicted. So are those that
- *     have not moved for SERVICE_STALL_MS while others wait, or for SERVICE_PAUSE_MS while others need turns. Without demand
- *     nobody is evicted: a slow consumer of gRPC may pause its stream for as long as it likes.
+ *   - If they do, and no turn has gone out for SERVICE_JAM_MS, those that have not moved for that long are evicted. So
+ *     are those that have not moved for SERVICE_STALL_MS while others wait, or for SERVICE_PAUSE_MS while others need
+ *     turns. Without demand nobody is evicted: a slow consumer of gRPC may pause its stream for as long as it likes.
  *
- * There is no deadlock, because memory in a budget never waits for that budget: a request waits for room for its answer, and an
- * answer only for its client. Copies wait for nothing: the least recently used ones are evicted at once, and are read again. */
+ * There is no deadlock, because memory in a budget never waits for that budget: a request waits for room for its
+ * answer, and an answer only for its client. Copies wait for nothing: the least recently used ones are evicted at once,
+ * and are read again. */
 #ifndef CLOG_SERVICE_BUDGET_H
 #define CLOG_SERVICE_BUDGET_H
 
@@ -58,11 +60,13 @@ struct service_budget {
 	uint64_t turn_ms;  /* when the last turn went out, or the queue was empty */
 };
 
-/* What a share's owner is told. Neither call may use the budget, except that evict may lower or finish its own share. */
+/* What a share's owner is told. Neither call may use the budget, except that evict may lower or finish its own
+ * share. */
 struct service_share_ops {
 	/* It has a turn, and is to ask again soon. NULL: it never asks. */
 	void (*wake)(void *arg);
-	/* It is to give up its memory now or soon. Returns false, and does nothing, if that memory is not waiting for its client. */
+	/* It is to give up its memory now or soon. Returns false, and does nothing, if that memory is not waiting for
+	 * its client. */
 	bool (*evict)(void *arg);
 };
 
@@ -94,7 +98,8 @@ bool service_share_ask(struct service_share *share, size_t size);
 bool service_share_keep(struct service_share *share);
 /* Gives back a turn that it has not asked for since wake, if it has one. */
 void service_share_decline(struct service_share *share);
-/* Says how many bytes it holds now, and ends a turn that it has used. Among copies it counts as a use, and evicts others. */
+/* Says how many bytes it holds now, and ends a turn that it has used. Among copies it counts as a use, and evicts
+ * others. */
 void service_share_hold(struct service_share *share, size_t size);
 /* Says how many bytes its client has taken or sent in all. */
 void service_share_moved(struct service_share *share, uint64_t total);

@@ -28,14 +28,19 @@ static const struct service_command_row rows[SERVICE_COMMAND_KINDS] = {
 	ROW(CREATE_LOG, "create_log", RPC "CreateLog", LOG_NAME, ADMIN, false, true, 2),
 	ROW(REMOVE_LOG, "remove_log", RPC "RemoveLog", LOG, ADMIN, false, true, 2),
 	ROW(FIND_LOG, "find_log", RPC "FindLog", LOG_NAME, ANY, true, true, 2),
+	ROW(COMPACT_NOW, "compact_now", RPC "CompactLog", LOG, ADMIN, false, true, 4),
 	ROW(CREATE_READER, "create_reader", RPC "CreateReader", READERS, CONSUME, false, true, 2),
 	ROW(REMOVE_READER, "remove_reader", RPC "RemoveReader", READER, CONSUME, false, true, 2),
 	ROW(MOVE_READER, "move_reader", RPC "MoveReader", READER, CONSUME, false, true, 2),
 	ROW(FIND_READERS, "find_readers", RPC "ListReaders", READERS, CONSUME, true, true, 2),
 	ROW(DELIVERY, "delivery", RPC "SetDelivery", READER, CONSUME, false, true, 3),
 	ROW(FIND_HOLDERS, "find_holders", RPC "ListHolders", READER, CONSUME, true, true, 2),
+	ROW(FIND_FAILING, "find_failing", RPC "ListFailing", READER, CONSUME, true, true, 4),
+	ROW(SKIP, "skip", RPC "SkipRecord", READER, CONSUME, false, true, 4),
+	ROW(REDRIVE, "redrive", RPC "Redrive", READER, CONSUME, false, true, 4), /* gate_judge asks for more */
 	ROW(PLACES, "places", NULL, CLUSTER, NOBODY, false, true, 2),
-	ROW(RAISE, "raise", NULL, CLUSTER, NOBODY, false, true, 3),
+	ROW(RAISE, "raise", RPC "RaiseLevel", CLUSTER, ADMIN, false, true, 3),
+	ROW(COMPRESS, "compression", RPC "SetCompression", CLUSTER, ADMIN, false, true, 4),
 	ROW(NEW_PRODUCER, "new_producer", NULL, CLUSTER, NOBODY, false, true, 3),
 	ROW(COMMIT, "commit", NULL, CLUSTER, NOBODY, false, false, 3), /* gate_commit judges each of its rows */
 	ROW(ROSTERS, "rosters", NULL, CLUSTER, NOBODY, false, false, 1),
@@ -74,17 +79,34 @@ bool service_flag_is_on(const struct service_command_row *row, const struct serv
 	return (row->subject == SERVICE_OF_LOG ? service_log_flags(log) : service_reader_flags(reader)) >> row->bit & 1;
 }
 
+unsigned service_command_level(const struct service_command *command)
+{
+	const struct service_command_row *row = service_command_row(command->kind);
+	if (command->kind == SERVICE_DELIVERY)
+		return service_delivery_level(&command->delivery);
+	if (command->kind == SERVICE_RETAIN && command->retain.cap != 0)
+		return SERVICE_CAP_LEVEL;
+	if (command->kind == SERVICE_REDRIVE) /* only the leader has to know it */
+		return SERVICE_QUEUE_LEVEL;
+	return row->read_only || (row->flag != NULL && !command->on) ? 1 : row->level;
+}
+
 enum service_right service_command_right(struct service *service, const struct service_command *command)
 {
 	const struct service_command_row *row = service_command_row(command->kind);
 	struct service_reader reader;
 	struct service_state state;
+	if (command->kind == SERVICE_REDRIVE) /* it does not change its reader */
+		return service_take_right(service);
 	if (row->subject == SERVICE_OF_READER && service_reader(service, command->reader, &reader) == 0 && reader.keep)
 		return SERVICE_RIGHT_ADMIN;
-	if (command->kind == SERVICE_DELIVERY)
-		return service_take_right(service);
-	if (command->kind != SERVICE_CREATE_READER)
+	if (command->kind != SERVICE_CREATE_READER && command->kind != SERVICE_DELIVERY &&
+	    command->kind != SERVICE_SKIP)
 		return row->right;
 	service_state(service, &state);
+	if (service_command_level(command) == SERVICE_JOBS_LEVEL && state.level < SERVICE_JOBS_LEVEL)
+		return SERVICE_RIGHT_ADMIN;
+	if (command->kind != SERVICE_CREATE_READER)
+		return service_take_right(service);
 	return state.logs_entry == 0 ? SERVICE_RIGHT_ADMIN : row->right;
 }

@@ -2,6 +2,7 @@
 #ifndef CLOG_SERVICE_COMMAND_H
 #define CLOG_SERVICE_COMMAND_H
 
+#include "service/change.h"
 #include "service/errors.h"
 #include "service/flags.h"
 
@@ -13,17 +14,12 @@ struct service;
 struct service_log;
 struct service_reader;
 struct service_holder;
+struct service_failing;
+struct service_word;
 struct service_reader_mark;
+struct service_redrive;
 struct service_commit;
 struct service_roster;
-
-/* How a reader's records are handed out (queue.h). All zeros is the default. */
-struct service_delivery {
-	uint32_t in_flight;   /* records that are out at once by takes; 0 means 1, which keeps the order */
-	uint32_t attempts;    /* after so many failed ones a record is set aside; 0: never */
-	uint32_t dead_letter; /* the id of the log that gets it; counts only with attempts */
-	uint64_t timeout_ns;  /* after which a record in hand goes to somebody else, also from a holder; 0: never */
-};
 
 /* What a member is to the cluster: it votes; it has the log and does not vote; it has neither. */
 enum service_role { SERVICE_VOTER, SERVICE_STANDBY, SERVICE_SPARE };
@@ -31,33 +27,47 @@ enum service_role { SERVICE_VOTER, SERVICE_STANDBY, SERVICE_SPARE };
 struct service_command;
 typedef void (*service_command_cb)(struct service_command *command, void *arg);
 
-/* Each kind has a row in command.c. 0 to 6 are CommandRequest.kind on the wire; the order of the others means nothing. */
+/* Each kind has a row in command.c. 0 to 6 are CommandRequest.kind on the wire; the order of the others means
+ * nothing. */
 enum service_command_kind {
-	SERVICE_END = 0,      /* the log's end, no older than the call: value is the offset of the next record */
-	SERVICE_TRIM = 1,     /* records below the offset go */
-	SERVICE_RETAIN = 2,   /* keep at most so many bytes, and so long */
+	SERVICE_END = 0,      /* finds the log's end, no older than the call */
+	SERVICE_TRIM = 1,     /* drops the records below the offset, kept ones too. -EPERM: service_log_spares_keys */
+	SERVICE_RETAIN = 2,   /* sets how much of a log is kept. -EINVAL: it would overtake a delay (change.h) */
 	SERVICE_SET_ROLE = 3, /* of a member */
 	SERVICE_REMOVE = 4,   /* a member */
 	SERVICE_TRANSFER = 5, /* leadership to a member */
-	SERVICE_SET = 6,      /* a setting; without a value it goes */
-	SERVICE_OPEN_SESSION, /* value is the id of a new session with the key */
-	SERVICE_CREATE_LOG,   /* value is the id of a new log with the name */
-	SERVICE_REMOVE_LOG,   /* one that is trimmed to its end */
-	SERVICE_FIND_LOG, /* value is the id of the log with the name, no older than the call; service_log knows it then */
+	SERVICE_SET = 6,      /* changes or removes a setting */
+	SERVICE_OPEN_SESSION,
+	SERVICE_CREATE_LOG,
+	SERVICE_REMOVE_LOG, /* one that is trimmed to its end */
+	SERVICE_FIND_LOG,   /* finds a log by its name, no older than the call; service_log knows it then */
 	SERVICE_LOG_FLAGS(SERVICE_FLAG_KIND) /* each sets its flag to `on` */
+	/* Has the leader compact the log up to the offset, or as far as it can: to its last record, or to a reader with
+	 * `keep`. It answers at once with that `cut`. The pass is over when the log's first_offset has reached it.
+	 * Until then give the command again, with that offset: a new leader knows nothing of it, and it reports a pass
+	 * that has failed, with -EIO (damage) or -ENOSPC. -EMEDIUMTYPE: the log is not compacted. */
+	SERVICE_COMPACT_NOW,
 	/* Readers (readers.h) of the log. Errors as for logs; -EINVAL for an offset past the end. */
-	SERVICE_CREATE_READER, /* value is the id of a new one with the name, at the offset or at the log's first */
+	SERVICE_CREATE_READER, /* at the offset, or at the log's first if that is higher */
 	SERVICE_REMOVE_READER,
-	/* To the offset, also while it is held. Forward it keeps what workers have done to later records; otherwise it forgets that. With
-	 * `on` it does nothing unless it is forward. That is how a forward move is repeated, since the first one may have had effect. */
+	/* Moves it also while it is held. Only a forward move keeps what workers have done to later records. */
 	SERVICE_MOVE_READER,
 	SERVICE_READER_FLAGS(SERVICE_FLAG_KIND)
 		SERVICE_FIND_READERS, /* as END; then what is known of the log's readers is no older than the call */
-	SERVICE_DELIVERY, /* replaces its delivery. -ENOENT: no such dead-letter log; -EINVAL: that is its own log, or a limit */
-	SERVICE_FIND_HOLDERS, /* value is the number of rows that the leader has, by offset; fills `holders` */
-	SERVICE_PLACES,       /* a member's own: commits the places of the readers that it holds, given in `setting` */
-	SERVICE_RAISE,        /* a member's own: raises the cluster to the level in `offset` */
-	SERVICE_NEW_PRODUCER, /* value is an id for struct service_producer. Raises the level; errors as for CREATE_LOG */
+	/* Sets its delivery. -ENOENT: no such dead-letter log; -EINVAL: service_change_flaw says why. */
+	SERVICE_DELIVERY,
+	SERVICE_FIND_HOLDERS, /* lists who has the reader's records at the leader, by offset */
+	SERVICE_FIND_FAILING, /* lists its records that have failed and are not done, by offset */
+	/* Makes the record at the offset done, also while a worker has it, and counts it in `skipped`; nothing happens
+	 * if it is done. -EINVAL: no such record yet. -EBUSY: a group holds the reader. -EOVERFLOW: no room for a
+	 * mark. */
+	SERVICE_SKIP,
+	SERVICE_REDRIVE,      /* sends its dead letters back to its log (letters.h) */
+	SERVICE_PLACES,       /* a member's own: commits the places of the readers that it holds */
+	/* Raises the cluster's level if that is lower. -EINVAL: no such level. -EPROTONOSUPPORT as for CREATE_LOG. */
+	SERVICE_RAISE,
+	SERVICE_COMPRESS,     /* sets the switch of compression.h to `on`. Raises the level; errors as for RAISE */
+	SERVICE_NEW_PRODUCER, /* issues an id for struct service_producer. Raises the level; errors as for CREATE_LOG */
 	SERVICE_COMMIT,       /* a consumer group's offsets: creates or moves its readers in many logs (readers.h) */
 	SERVICE_ROSTERS,      /* stores the members of consumer groups (rosters.h) */
 	SERVICE_COMMAND_KINDS
@@ -105,69 +115,128 @@ bool service_flag_find(enum service_subject subject, const char *name, enum serv
 bool service_flag_is_on(const struct service_command_row *row, const struct service_log *log,
                         const struct service_reader *reader);
 
+/* How far a member has come with a survey (cluster/logs/survey.h). */
+struct service_survey {
+	uint64_t until_ms; /* 0: it has not begun */
+	uint64_t question; /* the number of its request to the leader; 0: none is open */
+	uint32_t visited;  /* readers of the log */
+	uint32_t awaited;  /* the reader whose record is being read; 0: none */
+	bool finished;
+};
+
+/* The fields that only the service uses, while a command is under way. cluster/request.h has the rules. */
+struct service_transit {
+	struct service_command *next;
+	uint64_t number; /* of its request */
+	unsigned state;
+	bool forward;    /* MOVE_READER: it went forward when it was given */
+	uint64_t token;  /* CREATE_LOG, CREATE_READER: tells a repetition from another command with the same name */
+	uint64_t entry;  /* that this member must apply before it answers */
+	uint64_t deadline_ms;
+	uint64_t resend_ms;      /* when it is sent again if it has no answer */
+	uint64_t resend_wait_ms; /* how long the next try may take */
+	struct service_survey survey;
+};
+
+/* The caller zeroes it, and sets the kind, the subject and that kind's arguments. The service borrows the command, and
+ * all that it points to, until it has answered. */
 struct service_command {
-	/* Asked, set by the caller. */
 	enum service_command_kind kind;
-	uint32_t log; /* see enum service_subject */
+	/* The subject. The kind's row says which of these count (enum service_subject). */
+	uint32_t log;
 	uint32_t reader;
-	bool on;
-	const char *name;        /* CREATE_LOG, FIND_LOG, CREATE_READER, COMMIT; borrowed until it is answered */
-	uint64_t offset;         /* TRIM */
-	uint64_t bytes, time_ns; /* RETAIN; 0: all, for ever */
-	uint64_t member;         /* SET_ROLE, REMOVE, TRANSFER: its id */
-	enum service_role role;  /* SET_ROLE */
-	const char *key;         /* SET; borrowed, as the value is, until it is answered */
-	const void *setting;     /* SET: the value */
-	size_t setting_size;     /* SET: its bytes; 0: the setting goes */
-	bool force;              /* SET: by a client, the access list also where it shuts that client out */
-	uint64_t session_key;    /* OPEN_SESSION: any number but 0, that nobody guesses */
-	struct service_delivery delivery; /* DELIVERY */
-	struct service_holder *holders;   /* FIND_HOLDERS: the caller's room for SERVICE_HOLDERS_MAX */
-	/* FIND_READERS: NULL, or the caller's room for SERVICE_ALL_MARKS_MAX. Gets the marks of the log's readers as of the same entry
-	 * as their places, each reader's together and by offset. */
-	struct service_reader_mark *marks;
-	size_t mark_count;
-	struct service_commit *commits; /* COMMIT; borrowed until it is answered */
-	size_t commit_count;
-	struct service_roster *rosters; /* ROSTERS; borrowed likewise */
-	size_t roster_count;
-	uint64_t term; /* COMMIT, ROSTERS: in which this member leads */
+	uint64_t member;
+	const char *name; /* of a log, a new reader, or the group of a COMMIT */
+	/* The arguments. Check the kind before you read one. The largest is first, so an initializer zeroes all. */
+	union {
+		struct service_delivery delivery; /* DELIVERY */
+		struct {
+			const char *key;
+			const void *value;
+			size_t size; /* 0 removes the setting */
+			bool force;  /* a client may set an access list that shuts it out */
+		} set;
+		struct {
+			uint64_t offset;   /* TRIM, COMPACT_NOW, CREATE_READER, MOVE_READER, SKIP */
+			bool only_forward; /* MOVE_READER does nothing unless it goes forward: safe to repeat */
+		};
+		struct service_retention retain;
+		struct {
+			const void *rows;
+			size_t size; /* in bytes */
+		} places;
+		struct {
+			struct service_commit *rows;
+			size_t count;
+			uint64_t term; /* in which this member leads */
+			bool holds;    /* the group also holds the readers */
+		} commit;
+		struct {
+			struct service_roster *rows;
+			size_t count;
+			uint64_t term; /* in which this member leads */
+		} rosters;
+		bool on;                          /* COMPRESS, and the kinds that set a flag */
+		enum service_role role;           /* SET_ROLE */
+		uint64_t level;                   /* RAISE */
+		uint64_t session_key;             /* OPEN_SESSION: any number but 0, that nobody guesses */
+		struct service_holder *holders;   /* FIND_HOLDERS: the caller's room for SERVICE_HOLDERS_MAX */
+		struct service_failing *failing;  /* FIND_FAILING: likewise, for SERVICE_FAILING_MAX */
+		struct service_redrive *redrive;  /* REDRIVE */
+		struct {
+			/* FIND_READERS: NULL, or the caller's room for SERVICE_ALL_MARKS_MAX. It gets the marks of the
+			 * log's readers as of the same entry as their places, each reader's together and by offset. */
+			struct service_reader_mark *marks;
+			bool survey; /* it also gathers their activity (activity.h) */
+		};
+	};
+	/* RETAIN, DELIVERY: the bits of the settings that stay as they are (change.h). The service fills these in. */
+	unsigned kept;
 	/* The answer. Refused: -EINVAL (past the end; leadership for a member that does not vote), -ENOENT (no such
 	 * member), -EBUSY (another change of the members is under way, or the last voter would go), -ENOSPC (a setting:
 	 * there is no room for it), -EHOSTUNREACH (no leader by the deadline), -ESHUTDOWN. -ETIMEDOUT, -ECONNABORTED:
 	 * unknown. All commands but TRANSFER may be given again without harm.
-	 * CREATE_LOG: -EEXIST (value is the id of that log), -EMLINK (there are SERVICE_LOGS_MAX), -EPROTONOSUPPORT (the
-	 * member whose id is in value runs an older version, or cannot be asked). REMOVE_LOG: -ENOTEMPTY, -EBUSY (it
-	 * is a reader's dead-letter log). FIND_LOG: -ENOENT. -EIDRM and -EUCLEAN as for an append. */
+	 * CREATE_LOG: -EEXIST (id is that log's), -EMLINK (there are SERVICE_LOGS_MAX), -EPROTONOSUPPORT. REMOVE_LOG:
+	 * -ENOTEMPTY, -EBUSY (it is a reader's dead-letter log). FIND_LOG: -ENOENT. -EIDRM and -EUCLEAN as for an
+	 * append. */
 	int status;
-	uint64_t value;
+	union {
+		uint64_t value;         /* any of the following, for code that only passes it on */
+		uint64_t next_offset;   /* END, FIND_READERS */
+		uint64_t id;            /* OPEN_SESSION, CREATE_LOG, FIND_LOG, CREATE_READER, NEW_PRODUCER */
+		uint64_t setting_entry; /* SET */
+		uint64_t holder_count;  /* FIND_HOLDERS */
+		uint64_t failing_count; /* FIND_FAILING */
+		uint64_t cluster_level; /* RAISE */
+		uint64_t cut;           /* COMPACT_NOW */
+		uint64_t old_member;    /* with -EPROTONOSUPPORT: it runs an older version, or cannot be asked */
+	};
+	size_t mark_count; /* FIND_READERS */
+	unsigned lifted;   /* RETAIN, DELIVERY: the bits of the settings that went back to their defaults */
 	/* Private to the service. */
 	service_command_cb cb;
 	void *arg;
-	struct service_command *next;
-	uint64_t deadline;
-	uint64_t number;
-	uint64_t entry;
-	uint64_t again; /* when it may be asked again, and how long that is after the time before */
-	uint64_t wait;
-	uint64_t token; /* tells a repetition of this command from another one like it */
-	bool sent;
+	struct service_transit transit;
 };
 
 /* Always PENDING or an error: -ESHUTDOWN (as for an append), -ENOMEM, -EAGAIN (too many are under way), -EINVAL (a key
- * or a new log's name that is invalid), -EPERM (removing the default log), -EIDRM, -EMSGSIZE (a value of more than SERVICE_VALUE_SIZE_MAX bytes). */
+ * or a new log's name that is invalid), -EPERM (removing the default log), -EIDRM, -EMSGSIZE (a value of more than
+ * SERVICE_VALUE_SIZE_MAX bytes). */
 int service_command(struct service *service, struct service_command *command, service_command_cb cb, void *arg);
 
-/* The right that this command takes now. That is its row's, but admin to change a reader that has `keep`, which decides what
- * retention spares, and for a command that raises the cluster's level. */
+/* The level that the cluster must have before it can carry out a command about a reader; 1 if any will do. */
+unsigned service_command_level(const struct service_command *command);
+
+/* The right that this command takes now. That is its row's, but admin to change a reader that has `keep`, which decides
+ * what retention spares, and for a command that raises the cluster's level. */
 enum service_right service_command_right(struct service *service, const struct service_command *command);
 
-/* Why a command about a member (SET_ROLE, REMOVE, TRANSFER) ended with that status, for a person. NULL: strerror says it,
- * or it is another command. Static. */
+/* Why a command about a member (SET_ROLE, REMOVE, TRANSFER) ended with that status, for a person. NULL: strerror says
+ * it, or it is another command. Static. */
 const char *service_member_reason(enum service_command_kind kind, int status);
 
-/* Why a command failed with that status, for a person, where the cause lies in a log, a reader or a name; else NULL. The sentence is
- * static or in text, and never contains the name. */
+/* Why a command failed with that status, for a person, where the cause lies in a log, a reader, a name or a level; else
+ * NULL. The sentence is static or in text, and never contains the name. */
 #define SERVICE_REASON_SIZE 256u
 const char *service_log_reason(struct service *service, const struct service_command *command, int status,
                                char text[SERVICE_REASON_SIZE]);

@@ -21,9 +21,16 @@ static void fetch(struct service_cursor *cursor, uint64_t wanted)
 	const uint32_t more = last->attributes.size > 0 ? last->newline + 4 + last->attributes.size : 0;
 	const size_t each = service_range_size(last->size + more);
 	*read = (struct service_read){.kind = SERVICE_RECORD, .log = cursor->log, .offset = cursor->offset};
+	struct service_log log;
+	/* Only a range finds kept records. An older server has none, and may have no ranges. */
+	read->kept = cursor->kept && service_log(cursor->service, cursor->log, &log) == 0 &&
+	             (log.compact || log.compacted > 0);
 	if (cursor->seeks) {
 		read->kind = SERVICE_SEEK;
 		read->time_ns = cursor->since_ns;
+	} else if (read->kept && wanted == 1) {
+		read->kind = SERVICE_RANGE;
+		read->size = 1;
 	} else if (wanted > 1 && !cursor->rangeless) {
 		read->kind = SERVICE_RANGE;
 		read->size = wanted < cursor->range_size / each ? (uint32_t)(wanted * each) : cursor->range_size;
@@ -55,9 +62,13 @@ static int find(struct service_cursor *cursor)
 		cursor->record = read->record;
 		cursor->data = read->data;
 	}
-	while (read->kind == SERVICE_RANGE && (cursor->position == 0 || cursor->record.offset < cursor->offset))
+	while (read->kind == SERVICE_RANGE && (cursor->position == 0 || cursor->record.offset < cursor->offset)) {
+		cursor->gap = cursor->position == 0 ? read->offset : cursor->record.offset + 1;
 		if (!service_read_next(read, &cursor->position, &cursor->record, &cursor->data))
 			return SERVICE_CURSOR_EMPTY;
+	}
+	if (read->kept && cursor->offset >= cursor->gap)
+		cursor->offset = cursor->record.offset;
 	return cursor->record.offset == cursor->offset ? SERVICE_DONE : SERVICE_CURSOR_EMPTY;
 }
 
@@ -66,7 +77,8 @@ int service_cursor_peek(struct service_cursor *cursor, uint64_t wanted)
 	while (!cursor->waiting) {
 		const int rc = cursor->answered ? find(cursor) : SERVICE_CURSOR_EMPTY;
 		/* The first record of a damaged range may be intact, and the first release has no ranges. */
-		const bool singly = (rc == -EIO || rc == -EINVAL) && cursor->read.kind == SERVICE_RANGE;
+		const bool singly = (rc == -EIO || rc == -EINVAL) && cursor->read.kind == SERVICE_RANGE &&
+		                    !(cursor->read.kept && cursor->read.size == 1);
 		if (rc != SERVICE_CURSOR_EMPTY && !singly)
 			return rc;
 		service_cursor_drop(cursor);
@@ -94,7 +106,7 @@ uint64_t service_cursor_skip(struct service_cursor *cursor)
 {
 	struct service_log log;
 	const uint64_t before = cursor->offset;
-	if (service_log(cursor->service, cursor->log, &log) == 0 && log.first_offset > before)
-		cursor->offset = log.first_offset;
+	if (service_log(cursor->service, cursor->log, &log) == 0)
+		cursor->offset = MAX(before, cursor->kept ? service_log_start(&log) : log.first_offset);
 	return cursor->offset - before;
 }

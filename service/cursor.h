@@ -1,5 +1,5 @@
-/* cursor: reads a log's records in order. It fetches them in ranges, and singly where a range is damaged or the server has no
- * ranges. The caller decides how to wait at the log's end, and whether a trim is an error. */
+/* cursor: reads a log's records in order. It fetches them in ranges, and singly where a range is damaged or the server
+ * has no ranges. The caller decides how to wait at the log's end, and whether a trim is an error. */
 #ifndef CLOG_SERVICE_CURSOR_H
 #define CLOG_SERVICE_CURSOR_H
 
@@ -16,6 +16,7 @@ struct service_cursor {
 	uint64_t offset;     /* of the current record: the caller moves it, at any time and to any place */
 	bool seeks;          /* the cursor first moves to the first record from since_ns on */
 	uint64_t since_ns;
+	bool kept; /* it also reads what compaction has kept (read.h): a peek then moves offset up, past any gap */
 	void (*cb)(void *arg); /* a fetch has ended: peek again, or drop it */
 	void *arg;
 	struct service_share *share; /* of the answers' budget, to ask before each fetch; NULL: none */
@@ -29,12 +30,13 @@ struct service_cursor {
 	bool answered, borrowed; /* read has a status; it needs service_read_end */
 	bool singly;             /* it repeats a range that has failed, under the same turn */
 	uint32_t position;       /* in a range, after record */
+	uint64_t gap;            /* the range has no record from this offset up to record's */
 };
 
 /* Looks at the record at offset: SERVICE_DONE with record and data, SERVICE_PENDING while it is waiting, or an error of
- * service_read. The result, an error too, stays the same until offset moves or the cursor is dropped. wanted is how many records
- * the caller may still take, and limits a fetch; with 0 the result is SERVICE_CURSOR_EMPTY in place of a new fetch.
- * SERVICE_CURSOR_NO_ROOM: the share was refused, so peek again when that is woken. */
+ * service_read. The result, an error too, stays the same until offset moves or the cursor is dropped. wanted is how
+ * many records the caller may still take, and limits a fetch; with 0 the result is SERVICE_CURSOR_EMPTY in place of a
+ * new fetch. SERVICE_CURSOR_NO_ROOM: the share was refused, so peek again when that is woken. */
 int service_cursor_peek(struct service_cursor *cursor, uint64_t wanted);
 /* Frees what was fetched. Needed before the cursor's memory goes; does nothing while it is waiting. */
 void service_cursor_drop(struct service_cursor *cursor);

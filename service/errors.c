@@ -1,4 +1,4 @@
-/* The table of errors. docs/errors.md has it as users see it, and net/rpc/status.h names gRPC's codes. */
+/* The table of errors. docs/reference/errors.md has it as users see it, and net/rpc/status.h names gRPC's codes. */
 #include "service/errors.h"
 
 #include "service/attributes.h"
@@ -26,6 +26,8 @@ static const struct service_error errors[] = {
 	{CODE(ESTALE), 410, 5, "the record at this offset was trimmed",
          "begin at the log's first_offset, which /v1/logs tells"},
 	{CODE(ENOSPC), 507, 8, "the disks of a majority are full", "trim the log or free space; reading goes on"},
+	{CODE(EDQUOT), 507, 8, "the log has reached its cap",
+         "trim the log, let its readers with keep go on, or raise the cap in its retention"},
 	{CODE(ETIME), 408, 0, "the request did not come in time", "send it again, at 64 KiB a second or faster"},
 	{CODE(EAGAIN), 503, 8, "too much is under way here", "ask again in a moment"},
 	{CODE(EHOSTUNREACH), 503, 14, "no leader could be reached in time", "ask again: nothing has happened"},
@@ -45,10 +47,17 @@ static const struct service_error errors[] = {
 	{CODE(ENOTEMPTY), 409, 9, "the log still has records",
          "DELETE its records below its next_offset, and ask again"},
 	{CODE(EMLINK), 507, 8, "there are too many logs", "remove a log, and ask again"},
+	{CODE(EOVERFLOW), 409, 9, "the reader remembers too many single records",
+         "handle or skip earlier records first, or move the reader"},
 	{CODE(EPROTONOSUPPORT), 409, 9, "a member runs an older version",
          "ask again when all members are upgraded and running"},
 	{CODE(EUCLEAN), 500, 15, "damage on the member's disk hides where the logs end",
          "restore the cluster from a backup"},
+	{CODE(ENODATA), 400, 3, "a compacted log takes only records with a key",
+         "give each record a key, in the header Clog-Key or the JSON field key; or PUT a value to the log's /keys/KEY"},
+	{CODE(EMEDIUMTYPE), 409, 9, "the log is not compacted", "PUT true to the log's /compact first"},
+	{CODE(ENOBUFS), 507, 8, "the log has more keys than a member can index: 1,048,576, in 128 MiB",
+	 "remove keys and compact the log, or read it by offset"},
 	{CODE(EKEYEXPIRED), 0, 10, "the session has ended", NULL},
 	{CODE(ENOSYS), 0, 12, "this member cannot do that", NULL},
 	{CODE(EBADMSG), 0, 15, "the record fails its checksum at this member", NULL},

@@ -1,5 +1,5 @@
 /* figures: a member's state in numbers. */
-#include "service/readers.h"
+#include "service/activity.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -40,6 +40,8 @@ static void add_state(struct figures *figures, const struct service_state *state
 	const bool led = state->leader != 0 && state->failure == 0;
 	add(figures, "has_leader", led);
 	add(figures, "is_leader", led && state->leader == state->self);
+	add(figures, "level", state->level);
+	add(figures, "compression", state->compresses);
 	add(figures, "term", (double)state->term);
 	add(figures, "commit_entry", (double)state->commit);
 	add(figures, "unconfirmed_reads_total", (double)state->unconfirmed);
@@ -65,8 +67,8 @@ static void add_peers(struct figures *figures, const struct service_member *memb
 			add_labelled(figures, "peer_lag_entries", (double)members[i].lag, "peer", members[i].name);
 }
 
-/* Logs and readers are ranked by powers of two, and then as they are listed: by exact amounts, similar ones would change places
- * at each scrape. */
+/* Logs and readers are ranked by powers of two, and then as they are listed: by exact amounts, similar ones would
+ * change places at each scrape. */
 static size_t class_of(uint64_t amount)
 {
 	return amount == 0 ? SIZE_CLASSES - 1 : (size_t)__builtin_clzll(amount); /* the largest first */
@@ -74,7 +76,7 @@ static size_t class_of(uint64_t amount)
 
 static size_t size_class(const struct service_log *log)
 {
-	return class_of(log->stream_end - log->stream_begin);
+	return class_of(service_log_size(log));
 }
 
 /* Cuts the counts of the classes down to a total. */
@@ -93,8 +95,8 @@ static void add_logs(struct figures *figures, struct service *service)
 	uint64_t bytes = 0, records = 0;
 	for (uint32_t slot = 0; service_log_next(service, &slot, &log); count++) {
 		shown[size_class(&log)]++;
-		bytes += log.stream_end - log.stream_begin;
-		records += log.next_offset - log.first_offset;
+		bytes += service_log_size(&log);
+		records += log.next_offset - log.first_offset + log.kept_count;
 	}
 	add(figures, "logs", (double)count);
 	add(figures, "kept_bytes", (double)bytes);
@@ -106,14 +108,42 @@ static void add_logs(struct figures *figures, struct service *service)
 		shown[size_class(&log)]--;
 		add_labelled(figures, "log_first_offset", (double)log.first_offset, "log", log.name);
 		add_labelled(figures, "log_next_offset", (double)log.next_offset, "log", log.name);
-		add_labelled(figures, "log_kept_bytes", (double)(log.stream_end - log.stream_begin), "log", log.name);
+		add_labelled(figures, "log_kept_bytes", (double)service_log_size(&log), "log", log.name);
+	}
+}
+
+/* By 64ths of the cap, the fullest first. */
+static size_t fullness_class(const struct service_log *log)
+{
+	const double share = MIN((double)service_log_size(log) / (double)log->cap, 1);
+	return SIZE_CLASSES - 1 - (size_t)(share * (SIZE_CLASSES - 1));
+}
+
+static void add_caps(struct figures *figures, struct service *service)
+{
+	struct service_log log;
+	size_t shown[SIZE_CLASSES] = {0}, count = 0;
+	for (uint32_t slot = 0; service_log_next(service, &slot, &log); count += log.cap != 0)
+		if (log.cap != 0)
+			shown[fullness_class(&log)]++;
+	ration(shown, SERVICE_FIGURE_LOGS_MAX);
+	for (uint32_t slot = 0; count > 0 && service_log_next(service, &slot, &log);) {
+		if (log.cap == 0 || shown[fullness_class(&log)] == 0)
+			continue;
+		shown[fullness_class(&log)]--;
+		add_labelled(figures, "log_cap_used_ratio", (double)service_log_size(&log) / (double)log.cap, "log",
+		             log.name);
 	}
 }
 
 uint64_t service_reader_lag(const struct service_log *log, const struct service_reader *reader)
 {
 	const uint64_t done = MAX(reader->offset, log->first_offset) + reader->handled;
-	return done < log->next_offset ? log->next_offset - done : 0;
+	/* A Kafka group also reads what compaction has kept. How many of those it has passed is not known. */
+	const uint64_t behind = reader->of_group && reader->offset < log->first_offset
+	                                ? MIN(log->first_offset - reader->offset, log->kept_count)
+	                                : 0;
+	return behind + (done < log->next_offset ? log->next_offset - done : 0);
 }
 
 /* Takes one of the places that a ration has for this amount. */
@@ -125,19 +155,62 @@ static bool is_shown(size_t shown[SIZE_CLASSES], uint64_t amount)
 	return true;
 }
 
-static void add_reader(struct figures *figures, const struct service_log *log, const struct service_reader *reader,
-                       size_t by_lag[SIZE_CLASSES], size_t by_skipped[SIZE_CLASSES])
+/* Each of these picks readers for figures of their own, so that small queues in trouble appear beside large lags. */
+enum ranking { BY_LAG, BY_FAILING, BY_PAUSED, BY_DEAD, BY_SKIPPED, RANKINGS };
+
+/* An amount of 0 keeps a reader out of a ranking, except that by lag. */
+static void rank(struct service *service, const struct service_log *log, const struct service_reader *reader,
+                 uint64_t amounts[RANKINGS])
 {
-	const uint64_t lag = service_reader_lag(log, reader);
-	const bool lags = is_shown(by_lag, lag), lost = reader->skipped > 0 && is_shown(by_skipped, reader->skipped);
+	const int64_t dead = service_dead_letters(service, reader);
+	amounts[BY_LAG] = service_reader_lag(log, reader);
+	amounts[BY_FAILING] = reader->failing;
+	amounts[BY_PAUSED] = reader->paused ? amounts[BY_LAG] + 1 : 0;
+	amounts[BY_DEAD] = dead > 0 ? (uint64_t)dead : 0;
+	amounts[BY_SKIPPED] = reader->skipped;
+}
+
+/* A figure that is not known has no sample. */
+static void add_known(struct figures *figures, const char *name, double value, const char *text)
+{
+	if (value >= 0)
+		add_labelled(figures, name, value, "log reader", text);
+}
+
+static void add_activity(struct figures *figures, struct service *service, const struct service_reader *reader,
+                         const char *text)
+{
+	const struct service_activity activity = service->ops->activity == NULL
+	                                                 ? SERVICE_NO_ACTIVITY
+	                                                 : service->ops->activity(service, reader, false);
+	add_known(figures, "reader_offset", (double)reader->offset, text);
+	add_known(figures, "reader_paused", reader->paused, text);
+	add_known(figures, "reader_workers", (double)activity.workers, text);
+	add_known(figures, "reader_in_flight_records", (double)activity.in_flight, text);
+	add_known(figures, "reader_failing_records", (double)activity.failing, text);
+	add_known(figures, "reader_age_seconds", (double)activity.age_ms / 1000, text);
+	if (reader->delivery.attempts != 0)
+		add_known(figures, "reader_dead_records", (double)activity.dead, text);
+}
+
+static void add_reader(struct figures *figures, struct service *service, const struct service_log *log,
+                       const struct service_reader *reader, size_t shown[RANKINGS][SIZE_CLASSES])
+{
+	uint64_t amounts[RANKINGS];
+	bool picked = false;
+	rank(service, log, reader, amounts);
+	for (enum ranking by = BY_LAG; by < BY_SKIPPED; by++)
+		picked = ((by == BY_LAG || amounts[by] > 0) && is_shown(shown[by], amounts[by])) || picked;
+	const bool lost = reader->skipped > 0 && is_shown(shown[BY_SKIPPED], reader->skipped);
 	char text[sizeof figures->all->text];
-	if (lags || lost)
+	if (picked || lost)
 		snprintf(text, sizeof text, "%s %s", log->name, reader->name);
-	if (lags) {
+	if (picked) {
 		/* A trim adds as much to skipped as it takes from the lag, so it is no progress. */
-		const int64_t progress = (int64_t)(log->next_offset - lag - reader->skipped);
-		add_labelled(figures, "reader_lag_records", (double)lag, "log reader", text);
+		const int64_t progress = (int64_t)(log->next_offset - amounts[BY_LAG] - reader->skipped);
+		add_labelled(figures, "reader_lag_records", (double)amounts[BY_LAG], "log reader", text);
 		add_labelled(figures, "reader_progress_records", (double)progress, "log reader", text);
+		add_activity(figures, service, reader, text);
 	}
 	if (lost)
 		add_labelled(figures, "reader_skipped_records", (double)reader->skipped, "log reader", text);
@@ -146,23 +219,28 @@ static void add_reader(struct figures *figures, const struct service_log *log, c
 static void add_readers(struct figures *figures, struct service *service)
 {
 	struct service_log log;
-	size_t by_lag[SIZE_CLASSES] = {0}, by_skipped[SIZE_CLASSES] = {0}, count = 0;
-	uint64_t most = 0;
+	size_t shown[RANKINGS][SIZE_CLASSES] = {0}, count = 0, paused = 0;
+	uint64_t amounts[RANKINGS], most = 0, failing = 0;
 	for (uint32_t slot = 0; service_log_next(service, &slot, &log);)
 		for (struct service_reader reader = {0}; service_reader_next(service, log.id, reader.name, &reader);) {
-			const uint64_t lag = service_reader_lag(&log, &reader);
-			most = MAX(lag, most);
-			by_lag[class_of(lag)]++;
-			by_skipped[class_of(reader.skipped)]++;
+			rank(service, &log, &reader, amounts);
+			for (enum ranking by = BY_LAG; by < RANKINGS; by++)
+				shown[by][class_of(amounts[by])]++;
+			most = MAX(amounts[BY_LAG], most);
+			failing += reader.failing;
+			paused += reader.paused;
 			count++;
 		}
 	add(figures, "readers", (double)count);
 	add(figures, "readers_max_lag_records", (double)most);
-	ration(by_lag, SERVICE_FIGURE_READERS_MAX);
-	ration(by_skipped, SERVICE_FIGURE_READERS_MAX);
+	add(figures, "readers_failing_records", (double)failing);
+	add(figures, "readers_paused", (double)paused);
+	for (enum ranking by = BY_LAG; by < RANKINGS; by++)
+		ration(shown[by],
+		       by == BY_LAG || by == BY_SKIPPED ? SERVICE_FIGURE_READERS_MAX : SERVICE_FIGURE_QUEUES_MAX);
 	for (uint32_t slot = 0; count > 0 && service_log_next(service, &slot, &log);)
 		for (struct service_reader reader = {0}; service_reader_next(service, log.id, reader.name, &reader);)
-			add_reader(figures, &log, &reader, by_lag, by_skipped);
+			add_reader(figures, service, &log, &reader, shown);
 }
 
 size_t service_figures(struct service *service, struct service_figure figures[SERVICE_FIGURES_MAX])
@@ -178,6 +256,7 @@ size_t service_figures(struct service *service, struct service_figure figures[SE
 	add(&found, "members", (double)count);
 	add_peers(&found, members, count < SERVICE_MEMBERS_MAX ? count : SERVICE_MEMBERS_MAX, state.self);
 	add_logs(&found, service);
+	add_caps(&found, service);
 	add_readers(&found, service);
 	return found.count;
 }

@@ -16,30 +16,34 @@ static const struct {
 	const char *own, *other;
 } conditions[SERVICE_CONDITIONS] = {
 	[SERVICE_WELL] = {"ok", true, "ok", ""},
-	[SERVICE_CATCHING_UP] = {"catching_up", false, "this member is copying entries from the leader: appends here wait",
-	                         "is catching up"},
+	[SERVICE_CATCHING_UP] = {"catching_up", false,
+                                 "this member is copying entries from the leader: appends here wait", "is catching up"},
 	[SERVICE_JOINING] = {"catching_up", true, "this member does not vote yet", "has joined, and does not vote yet"},
-	[SERVICE_STALLED] = {"stalled", false, "this member has entries to apply, and makes no progress: appends here wait",
-	                     "makes no progress"},
+	[SERVICE_STALLED] = {"stalled", false,
+                             "this member has entries to apply, and makes no progress: appends here wait",
+                             "makes no progress"},
 	[SERVICE_DISK_HUNG] = {"stalled", false, "a write to this member's disk does not return: appends here wait",
-	                       "has a disk that hangs"},
+                               "has a disk that hangs"},
 	[SERVICE_CUT_OFF] = {"stalled", false, "the leader does not hear this member: appends here wait",
-	                     "does not hear this member or the leader, or the leader does not hear it"},
-	[SERVICE_DISK_FULL] = {"full", true, "a disk is full, here or at a majority: appends may be refused until there is room",
-	                       "has a full disk"},
-	[SERVICE_ON_PROBATION] = {"probation", true,
-	                          "the data folder is a copy, and may be an old one, or a part of it is lost: this member does "
-	                          "not count towards a majority until a leader has brought it up to date",
-	                          "is on probation"},
+                             "does not hear this member or the leader, or the leader does not hear it"},
+	[SERVICE_DISK_FULL] = {"full", true,
+                               "a disk is full, here or at a majority: appends may be refused until there is room",
+                               "has a full disk"},
+	[SERVICE_ON_PROBATION] =
+		{"probation", true,
+                 "the data folder is a copy, and may be an old one, or a part of it is lost: this member does "
+                 "not count towards a majority until a leader has brought it up to date",
+                 "is on probation"},
 	[SERVICE_DAMAGED] = {"damaged", true, "this member has damage on its disk that is not repaired yet",
-	                     "has damage that is not repaired yet"},
-	[SERVICE_DISABLED] = {"damaged", false, "damage on this member's disk hides where the logs end: appends are refused",
-	                      "has damage that is not repaired yet"},
+                             "has damage that is not repaired yet"},
+	[SERVICE_DISABLED] = {"damaged", false,
+                              "damage on this member's disk hides where the logs end: appends are refused",
+                              "has damage that is not repaired yet"},
 	[SERVICE_SILENT] = {"stalled", false, "this member does not say how it is", "has not said how it is yet"},
 	[SERVICE_READ_HUNG] = {"stalled", true,
-	                       "a read or a background job on this member's disk does not return: trimmed records may "
-	                       "keep their space, and damage is not repaired",
-	                       "has a disk that hangs"},
+                               "a read or a background job on this member's disk does not return: trimmed records may "
+                               "keep their space, and damage is not repaired",
+                               "has a disk that hangs"},
 };
 
 __attribute__((format(printf, 3, 4))) static void say(struct service_health *health, const char *name,
@@ -63,15 +67,27 @@ static void say_clock(struct service_health *health, int64_t ahead_s)
 	    ahead_s > 0 ? (uint64_t)ahead_s : -(uint64_t)ahead_s, ahead_s > 0 ? "ahead of" : "behind");
 }
 
-static void say_certificate(struct service_health *health, uint64_t until_s)
+static const char *certificate_owner(const struct service_state *state)
 {
-	const time_t until = (time_t)until_s;
+	return state->certificate_of_mount ? "mount" : "member";
+}
+
+static void say_refusal(struct service_health *health, const struct service_state *state)
+{
+	say(health, "certificate_refused",
+	    "this %s keeps its old credentials, and will not start again until you correct the new ones: %s",
+	    certificate_owner(state), state->certificate_refusal);
+}
+
+static void say_certificate(struct service_health *health, const struct service_state *state)
+{
+	const time_t until = (time_t)state->certificate_until_s;
 	struct tm utc = {0};
 	char text[32] = "";
 	gmtime_r(&until, &utc);
 	strftime(text, sizeof text, "%Y-%m-%d %H:%M UTC", &utc);
-	say(health, "certificate", "a certificate of this member %s on %s: renew it",
-	    time(NULL) < until ? "expires" : "expired", text);
+	say(health, "certificate", "a certificate of this %s %s on %s: renew it with clog cert renew",
+	    certificate_owner(state), time(NULL) < until ? "expires" : "expired", text);
 }
 
 /* A leader is known, so a majority is there; but from here fewer may be in reach. */
@@ -120,6 +136,7 @@ void service_tell_members(struct service *service)
 			                         members[i].name);
 	}
 	find_weak(service, members, told < SERVICE_MEMBERS_MAX ? told : SERVICE_MEMBERS_MAX);
+	service_judge_brokers(service, members, told < SERVICE_MEMBERS_MAX ? told : SERVICE_MEMBERS_MAX);
 }
 
 enum service_condition service_condition_of(uint32_t number)
@@ -158,10 +175,18 @@ void service_health(const struct service_state *state, struct service_health *he
 	else if (state->weak_condition != SERVICE_WELL)
 		say(health, "voter_behind", "the member %s %s: do not stop another one", state->weak,
 		    conditions[state->weak_condition].other);
+	else if (state->certificate_refusal != NULL && state->certificate_refusal[0] != '\0')
+		say_refusal(health, state);
 	else if (state->clock_ahead_s != 0)
 		say_clock(health, state->clock_ahead_s);
+	else if (state->uncompacted != NULL)
+		say(health, "compaction", "the log %s cannot be compacted: %s", state->uncompacted,
+		    state->compaction_status == -EIO ? "one of its records is damaged"
+		                                     : strerror(-state->compaction_status));
+	else if (state->kafka_fault != NULL)
+		say(health, "kafka", "%s", state->kafka_fault);
 	else if (state->certificate_until_s != 0)
-		say_certificate(health, state->certificate_until_s);
+		say_certificate(health, state);
 	else
 		say(health, "ok", "ok");
 	if (state->failure == 0 && !state->removed && (state->leader == 0 || state->behind)) {

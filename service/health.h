@@ -16,7 +16,7 @@ enum service_condition {
 	SERVICE_JOINING,      /* it is a standby that the leader is going to make a voter */
 	SERVICE_STALLED,      /* it has entries to apply, and applies none */
 	SERVICE_DISK_HUNG,    /* a write does not return */
-	SERVICE_CUT_OFF,      /* messages between it and another member, or the leader, get lost in one direction or both */
+	SERVICE_CUT_OFF, /* messages between it and another member, or the leader, get lost in one direction or both */
 	SERVICE_DISK_FULL,    /* it has no room for the leader's entries */
 	SERVICE_ON_PROBATION, /* as service_state.probation */
 	SERVICE_DAMAGED,      /* it knows of damage that is not repaired */
@@ -29,12 +29,13 @@ enum service_condition {
 enum service_condition service_condition_of(uint32_t number);
 
 struct service_health {
-	const char *name; /* static: "ok", or a word for the worst that is wrong, as docs/operating.md lists them */
+	/* static: "ok", or a word for the worst that is wrong, as docs/reference/health.md lists them */
+	const char *name;
 	bool ready;       /* appends can be sent to the member */
 	char text[SERVICE_HEALTH_SIZE]; /* "ok", or a sentence that says what is wrong */
 };
-/* Judges a state, for all who report a member's health. "ok" means that appends work at this member, and that a cluster of three or
- * more voters goes on when any one of them is stopped. */
+/* Judges a state, for all who report a member's health. "ok" means that appends work at this member, and that a cluster
+ * of three or more voters goes on when any one of them is stopped. */
 void service_health(const struct service_state *state, struct service_health *health);
 
 #endif

@@ -1,4 +1,6 @@
 /* Finding and listing logs, and the rules for the names of logs and readers. */
+#include "service/keys.h"
+#include "service/letters.h"
 #include "service/queue.h"
 
 #include <assert.h>
@@ -59,7 +61,8 @@ static bool is_partition(const char *digits, size_t size)
 
 const char *service_log_name_flaw(const char *name, size_t size)
 {
-	/* Members judge entries by this list: a change of it is a change of the format. The access list reads "Log" as "log". */
+	/* Members judge entries by this list: a change of it is a change of the format. The access list reads "Log" as
+	 * "log". */
 	static const char *const taken[] = {"acl", "append", "cluster", "leader", "log", "records", "self", "status"};
 	const char *const at = memchr(name, '@', size);
 	const size_t stem = at != NULL ? (size_t)(at - name) : size;
@@ -100,8 +103,21 @@ static struct novelty novelty_of(const struct service_command *command)
 {
 	const bool creates = command->kind == SERVICE_CREATE_LOG || command->kind == SERVICE_CREATE_READER;
 	if (creates && service_name_level(command->name, strlen(command->name)) == SERVICE_NAME_LEVEL)
-		return (struct novelty){"name with an @, a % or over 63 bytes", "no names with an @, a % or over 63 bytes"};
-	if (command->kind == SERVICE_DELIVERY || command->kind == SERVICE_RAISE)
+		return (struct novelty){"name with an @, a % or over 63 bytes",
+		                        "no names with an @, a % or over 63 bytes"};
+	if (service_command_row(command->kind)->subject == SERVICE_OF_LOG &&
+	    service_command_row(command->kind)->level == SERVICE_KEYS_LEVEL)
+		return (struct novelty){"compacted log", "no compaction"};
+	if (command->kind == SERVICE_COMPRESS)
+		return (struct novelty){"use of compression", "no compression"};
+	if (command->kind == SERVICE_RETAIN)
+		return (struct novelty){"cap", "no caps"};
+	if (command->kind == SERVICE_REDRIVE)
+		return (struct novelty){"redrive", "no redrive"};
+	if (service_command_row(command->kind)->level == SERVICE_JOBS_LEVEL ||
+	    service_command_level(command) == SERVICE_JOBS_LEVEL)
+		return (struct novelty){"retry=, delay=, pause or skip", "no retries, delays, pauses and skips"};
+	if (command->kind == SERVICE_DELIVERY)
 		return (struct novelty){"work queue", "no work queues"};
 	if (service_command_row(command->kind)->level > 2)
 		return (struct novelty){"Kafka producer or group", "no Kafka producers and groups"};
@@ -115,7 +131,7 @@ static const char *name_old_member(struct service *service, const struct service
 	struct service_member members[SERVICE_MEMBERS_MAX];
 	const size_t count = service_members(service, members, SERVICE_MEMBERS_MAX);
 	for (size_t i = 0; i < count; i++) {
-		if (members[i].id != command->value)
+		if (members[i].id != command->old_member)
 			continue;
 		if (members[i].state == SERVICE_UNREACHABLE)
 			snprintf(text, SERVICE_REASON_SIZE,
@@ -124,7 +140,8 @@ static const char *name_old_member(struct service *service, const struct service
 			         members[i].name, novelty.first);
 		else
 			snprintf(text, SERVICE_REASON_SIZE,
-			         "member %.63s runs a version of clog that has %s: upgrade it", members[i].name, novelty.lack);
+			         "member %.63s runs a version of clog that has %s: upgrade it", members[i].name,
+			         novelty.lack);
 		return text;
 	}
 	snprintf(text, SERVICE_REASON_SIZE, "a member runs a version of clog that has %s: upgrade it", novelty.lack);
@@ -136,8 +153,8 @@ static const char *reader_reason(const struct service_command *command, int stat
 	static_assert(SERVICE_READERS_MAX == 10000, "a sentence names it");
 	const bool creates = command->kind == SERVICE_CREATE_READER;
 	const char *flaw = creates ? service_reader_name_flaw(command->name, strlen(command->name)) : NULL;
-	if (command->kind == SERVICE_DELIVERY)
-		flaw = service_delivery_flaw(&command->delivery, command->log);
+	if (command->kind == SERVICE_DELIVERY || command->kind == SERVICE_KEEP_READER)
+		flaw = "another change came between, and the settings do not go together: look at them, and ask again";
 	switch (status) {
 	case -ENOENT:
 		return command->kind == SERVICE_DELIVERY ? "the dead-letter log does not exist: create it first" : NULL;
@@ -145,7 +162,15 @@ static const char *reader_reason(const struct service_command *command, int stat
 		return service_command_row(command->kind)->subject == SERVICE_OF_READER ? "the reader was removed"
 		                                                                        : NULL;
 	case -EINVAL:
+		if (command->kind == SERVICE_SKIP)
+			return "the log has no record at that offset yet";
 		return flaw != NULL ? flaw : "the offset lies past the end of the log";
+	case -EBUSY:
+		return command->kind == SERVICE_SKIP || command->kind == SERVICE_PAUSE_READER
+		               ? "a Kafka group holds the reader: stop its consumers first"
+		               : NULL;
+	case -EOVERFLOW:
+		return "the reader remembers too many single records: handle or skip earlier ones first";
 	case -EEXIST:
 		return "the log has a reader of that name already";
 	case -EMLINK:
@@ -161,6 +186,12 @@ const char *service_log_reason(struct service *service, const struct service_com
 	static_assert(SERVICE_LOGS_MAX == 10000, "a sentence names it");
 	const struct service_command_row *row = service_command_row(command->kind);
 	const bool creates = command->kind == SERVICE_CREATE_LOG;
+	if (command->kind == SERVICE_RAISE && status != -EUCLEAN)
+		return service_level_reason(service, command, status, text);
+	if (command->kind == SERVICE_REDRIVE && service_redrive_reason(service, command, status) != NULL)
+		return service_redrive_reason(service, command, status);
+	if (status == -EINVAL && service_change_flaw(service, command, text) != NULL)
+		return service_change_flaw(service, command, text);
 	if (service_command_has_readers(row) && reader_reason(command, status) != NULL)
 		return reader_reason(command, status);
 	switch (status) {
@@ -175,16 +206,26 @@ const char *service_log_reason(struct service *service, const struct service_com
 	case -EEXIST:
 		return creates ? "there is a log of that name already" : NULL;
 	case -EMLINK:
-		return "a cluster has at most 10,000 logs besides \"log\": remove one first";
+		return "a cluster has at most 10,000 logs besides \"log\", and a compacted one counts twice: "
+		       "remove one first";
 	case -EPROTONOSUPPORT:
-		return row->level > 1 ? name_old_member(service, command, text) : NULL;
+		return row->level > 1 || service_command_level(command) > 1 ? name_old_member(service, command, text)
+		                                                            : NULL;
 	case -EBUSY:
 		return command->kind == SERVICE_REMOVE_LOG
 		               ? "the log is a reader's dead-letter log: change that reader's delivery first"
 		               : NULL;
 	case -ENOTEMPTY:
 		return "the log still has records: trim it to its end first";
+	case -EMEDIUMTYPE:
+		return "the log is not compacted: turn compact on first";
+	case -EIO:
+		return command->kind == SERVICE_COMPACT_NOW ? "a damaged record stops compaction until it is repaired"
+		                                            : NULL;
 	case -EPERM:
+		if (command->kind == SERVICE_TRIM)
+			return "the log is compacted, and a trim would drop current values: compact it instead, or "
+			       "turn expire_keys on or compact off first";
 		return command->kind == SERVICE_REMOVE_LOG ? "the log \"log\" cannot be removed" : NULL;
 	default:
 		return NULL;

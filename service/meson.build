@@ -1,3 +1,3 @@
-service_lib = static_library('service', 'amount.c', 'attribute_text.c', 'attributes.c', 'batch.c', 'budget.c', 'command.c', 'cursor.c', 'errors.c', 'figures.c', 'health.c', 'logs.c', 'queue.c', 'range.c', 'reader_text.c', 'readers.c', 'refresh.c', 'service.c', 'when.c', include_directories: root,
+service_lib = static_library('service', 'activity.c', 'amount.c', 'attribute_text.c', 'attributes.c', 'batch.c', 'brokers.c', 'budget.c', 'change.c', 'command.c', 'cursor.c', 'delivery.c', 'delivery_text.c', 'errors.c', 'failing_text.c', 'figures.c', 'health.c', 'key_name.c', 'keys.c', 'letters.c', 'levels.c', 'logs.c', 'printable.c', 'queue.c', 'range.c', 'reader_text.c', 'readers.c', 'refresh.c', 'retention.c', 'service.c', 'times.c', 'topics.c', 'typed.c', 'when.c', 'words.c', include_directories: root,
   dependencies: [error_dep, trace_dep])
 service_dep = declare_dependency(link_with: service_lib, include_directories: root, dependencies: [error_dep, trace_dep])

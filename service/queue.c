@@ -15,11 +15,29 @@ int service_take(struct service *service, struct service_take *take, void (*cb)(
 	return service->ops->take == NULL ? -EPROTONOSUPPORT : service->ops->take(service, take);
 }
 
+int service_take_say(struct service *service, struct service_take *take, const struct service_word *word)
+{
+	const enum service_take_state before = take->state;
+	const bool late = word->kind == SERVICE_WORD_OK && take->status == -ECANCELED && take->attempt != 0;
+	assert(before == SERVICE_TAKE_IN_HAND || before == SERVICE_TAKE_OVER);
+	if (before == SERVICE_TAKE_OVER && !late)
+		return take->status != 0 ? take->status : -EALREADY;
+	if (word->kind == SERVICE_WORD_WORKING) {
+		service->ops->take_working(service, take);
+		return 0;
+	}
+	take->state = SERVICE_TAKE_CONFIRMING;
+	const int rc = service->ops->take_answer(service, take, word);
+	assert(rc == 0 || before == SERVICE_TAKE_OVER);
+	if (rc != 0)
+		take->state = before;
+	return rc;
+}
+
 void service_take_ok(struct service *service, struct service_take *take)
 {
 	assert(take->state == SERVICE_TAKE_IN_HAND);
-	take->state = SERVICE_TAKE_CONFIRMING;
-	service->ops->take_ok(service, take);
+	service_take_say(service, take, &(struct service_word){.kind = SERVICE_WORD_OK});
 }
 
 void service_take_working(struct service *service, struct service_take *take)
@@ -31,16 +49,6 @@ void service_take_working(struct service *service, struct service_take *take)
 void service_take_end(struct service *service, struct service_take *take, enum service_take_end how)
 {
 	service->ops->take_end(service, take, (int)how);
-}
-
-const char *service_delivery_flaw(const struct service_delivery *delivery, uint32_t log)
-{
-	static_assert(SERVICE_IN_FLIGHT_MAX == 1024, "a sentence names it");
-	if (delivery->in_flight > SERVICE_IN_FLIGHT_MAX)
-		return "in_flight is at most 1024";
-	if (delivery->attempts != 0 && delivery->dead_letter == log)
-		return "the dead-letter log must be another log than the reader's own";
-	return NULL;
 }
 
 enum service_right service_take_right(struct service *service)

@@ -1,8 +1,8 @@
 /* The answer of a RANGE, and a stored record as the interfaces see it.
  *
- * A range has the layout that log_read_next reads, so that a member passes it on uncopied. Each record is the numbers at the
- * head of struct service_record, and the stored bytes; with HAS_ATTRIBUTES in its size, also the size of its attributes (4) and
- * these. Zeros or other bytes fill it up to a multiple of 8. */
+ * A range has the layout that log_read_next reads, so that a member passes it on uncopied. Each record is the numbers
+ * at the head of struct service_record, and the stored bytes; with HAS_ATTRIBUTES in its size, also the size of its
+ * attributes (4) and these. Zeros or other bytes fill it up to a multiple of 8. */
 #include "service/service.h"
 
 #include <string.h>
@@ -59,7 +59,7 @@ size_t service_range_put(void *to, const struct service_record *record, const vo
 {
 	const struct service_bytes attributes = record->attributes;
 	if (attributes.size == 0 && to != NULL && record->size > 0) {
-		memcpy(mempcpy(to, record, HEAD_SIZE), data, record->size);
+		memmove(mempcpy(to, record, HEAD_SIZE), data, record->size);
 		return padded_size(record->size);
 	}
 	const bool newline = service_attributes_newline(attributes);
@@ -72,11 +72,11 @@ size_t service_range_put(void *to, const struct service_record *record, const vo
 	stored.crc32c = newline ? crc_with_newline(stored.crc32c) : stored.crc32c;
 	char *at = mempcpy(to, &stored, HEAD_SIZE);
 	if (record->size > 0)
-		at = mempcpy(at, data, record->size);
+		at = (char *)memmove(at, data, record->size) + record->size;
 	if (newline)
 		*at++ = '\n';
 	if (attributes.size > 0)
-		memcpy(mempcpy(at, &attributes.size, 4), attributes.data, attributes.size);
+		memmove(mempcpy(at, &attributes.size, 4), attributes.data, attributes.size);
 	return size;
 }
 

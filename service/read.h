@@ -22,7 +22,8 @@ struct service_record {
 	uint32_t crc32c;  /* of its value; 0 from SERVICE_STAT */
 	/* Encoded, and borrowed until service_read_end. Every read that gives a record gives them. */
 	struct service_bytes attributes;
-	/* As in its attributes: it takes size + 1 bytes of the stream. Wherever a read gives its value, that newline follows. */
+	/* As in its attributes: it takes size + 1 bytes of the stream. Wherever a read gives its value, that newline
+	 * follows. */
 	bool newline;
 };
 
@@ -30,10 +31,19 @@ enum service_read_kind {
 	SERVICE_STAT,   /* the record at offset, without its value */
 	SERVICE_RECORD, /* the record at offset, with its value in data */
 	SERVICE_STREAM, /* at most size bytes of all records joined, from the position */
-	SERVICE_RANGE, /* records from the offset on, for service_read_next: about size bytes of them, and at least one */
+	/* records from the offset on, for service_read_next: about size bytes of them, and at least one */
+	SERVICE_RANGE,
 	SERVICE_POSITION, /* as STAT, with record_position */
 	SERVICE_LOCATE,   /* the same, of the record that has the byte at the position */
 	SERVICE_SEEK, /* record.offset and record_position of the first record from time_ns on, or of the log's end */
+	/* Reads by key (keys.h). They also fail with -EMEDIUMTYPE (the log is not compacted) and -ENOBUFS (it has too
+	 * many keys), and with -EIO if any of its records is damaged. The first one waits until the member has read the
+	 * log. */
+	SERVICE_KEY,      /* as RECORD, of the key's current value. The status is -ENOENT if it has none */
+	SERVICE_KEY_STAT, /* the same, but only the record's offset, time_ns and size */
+	/* The keys that begin with `prefix`, after `key`, or from the first if that is null, for service_keys_next:
+	 * about size bytes of them, and at least one if there is any. */
+	SERVICE_KEYS,
 };
 
 struct service_read;
@@ -47,7 +57,14 @@ struct service_read {
 	uint64_t position; /* counted from the log's very first record, trimmed ones too */
 	uint32_t size;     /* up to SERVICE_READ_SIZE_MAX */
 	uint64_t time_ns;  /* since 1970 */
-	bool fresh;        /* a read that finds the log's end refreshes first (refresh.h) */
+	/* A read that finds the log's end refreshes first (refresh.h). One by key always does, and it waits for a
+	 * leader: it is linearizable, or fails with -EHOSTUNREACH. */
+	bool fresh;
+	/* A RANGE or a SEEK also sees the records that compaction has kept, from service_log_start on. Their offsets
+	 * have gaps: a RANGE begins with the first record at or above the offset. Their entry and term are their
+	 * copies', and they have no position. */
+	bool kept;
+	struct service_bytes key, prefix; /* borrowed until the answer */
 	/* The answer. Only committed records are seen: -ENOENT past them (a stream gives 0 bytes), -ESTALE below the
 	 * first kept, -EIO where the bytes fail their checksum, -ENOMEM. A record that the member had when it started
 	 * may be committed, or not: the answer waits until that is known (service_state.settled), else -ETIMEDOUT, or
@@ -55,6 +72,10 @@ struct service_read {
 	int status;
 	struct service_record record;
 	uint64_t record_position; /* of its first byte in the stream */
+	/* Of a read by key, also with -ENOENT: the answer takes in all records below this offset. */
+	uint64_t as_of;
+	uint64_t key_count; /* SERVICE_KEYS: of the whole log */
+	bool more;          /* SERVICE_KEYS: further keys follow */
 	const void *data; /* borrowed until service_read_end */
 	uint32_t data_size;
 	uint32_t memory_size; /* bytes that a member keeps until then */
@@ -70,8 +91,8 @@ struct service_read {
 int service_read(struct service *service, struct service_read *read, service_read_cb cb, void *arg);
 /* Gives back what data points to. */
 void service_read_end(struct service *service, struct service_read *read);
-/* Goes through the answer of a RANGE: *position is 0 at first. Gives the next record and its bytes, which are borrowed from
- * the read; false at the end. */
+/* Goes through the answer of a RANGE: *position is 0 at first. Gives the next record and its bytes, which are borrowed
+ * from the read; false at the end. */
 bool service_read_next(const struct service_read *read, uint32_t *position, struct service_record *record,
                        const void **data);
 
@@ -83,11 +104,11 @@ struct service_watch {
 	struct service_watch *next, **place;
 };
 /* From now on cb(arg) is called, on the loop, each time that there is more to read: some log has a higher next_offset
- * than before, or the state is settled; and when the settings or logs_entry have changed. cb may watch, unwatch, read and
- * append. */
+ * than before, or the state is settled; and when the settings or logs_entry have changed. cb may watch, unwatch, read
+ * and append. */
 void service_watch(struct service *service, struct service_watch *watch, void (*cb)(void *arg), void *arg);
-/* The same for one log, so that many watches cost nothing while their logs are quiet: cb is called at least when that log has
- * grown, was trimmed or removed, and when the state is settled or the settings have changed. */
+/* The same for one log, so that many watches cost nothing while their logs are quiet: cb is called at least when that
+ * log has grown, was trimmed or removed, and when the state is settled or the settings have changed. */
 void service_watch_log(struct service *service, struct service_watch *watch, uint32_t log, void (*cb)(void *arg),
                        void *arg);
 void service_unwatch(struct service *service, struct service_watch *watch);

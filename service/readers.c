@@ -68,6 +68,12 @@ void service_commit_place(struct service *service, struct service_hold *hold)
 		service->ops->commit_place(service, hold);
 }
 
+void service_hold_check(struct service *service, struct service_hold *hold)
+{
+	if (hold->held && service->ops->hold_check != NULL)
+		service->ops->hold_check(service, hold);
+}
+
 void service_hold_busy(struct service *service, struct service_hold *hold, bool busy)
 {
 	if (service->ops->hold_busy != NULL)
@@ -92,13 +98,43 @@ enum service_right service_commit_right(struct service *service, const char *nam
 	const bool found = service_reader_find(service, commit->log, name, &reader) == 0;
 	struct service_log log;
 	const bool rewinds = commit->offset == SERVICE_COMMIT_REWIND && service_log(service, commit->log, &log) == 0;
-	const uint64_t offset = rewinds ? log.first_offset : commit->offset;
+	const uint64_t offset = rewinds ? service_log_start(&log) : commit->offset;
 	return found && reader.keep && offset < reader.offset ? SERVICE_RIGHT_ADMIN : SERVICE_RIGHT_CONSUME;
 }
 
 bool service_roster(struct service *service, uint32_t index, struct service_roster *roster)
 {
 	return service->ops->roster != NULL && service->ops->roster(service, index, roster);
+}
+
+bool service_roster_find(struct service *service, const char *name, struct service_roster *roster)
+{
+	for (uint32_t i = 0; service_roster(service, i, roster); i++)
+		if (strcmp(roster->name, name) == 0)
+			return true;
+	return false;
+}
+
+void service_set_roster_format(struct service *service, service_roster_cb read)
+{
+	service->read_roster = read;
+}
+
+int service_roster_read(struct service *service, const struct service_roster *roster, service_consumer_cb cb, void *arg)
+{
+	return service->read_roster != NULL ? service->read_roster(roster, cb, arg) : -EOPNOTSUPP;
+}
+
+bool service_knows_members(struct service *service)
+{
+	struct service_state state;
+	service_state(service, &state);
+	return service->read_roster != NULL || state.leader == state.self;
+}
+
+bool service_has_members(struct service *service, const char *name)
+{
+	return service->has_members != NULL && service->has_members(service->coordinator, name);
 }
 
 void service_coordinate(struct service *service, bool (*has_members)(void *arg, const char *name), void *arg)
@@ -144,4 +180,10 @@ uint64_t service_token(struct service *service, uint32_t reader)
 enum service_proof service_token_proof(struct service *service, uint32_t reader, uint64_t token)
 {
 	return seal(service, reader, token) == token ? SERVICE_PROOF_FULL : SERVICE_PROOF_READER;
+}
+
+bool service_reader_resets(const struct service_reader *reader)
+{
+	return reader->of_group && !reader->keep && !reader->paused &&
+	       service_delivery_settings(&reader->delivery) == 0;
 }

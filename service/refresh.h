@@ -1,14 +1,17 @@
 /* Bringing what is known of the logs up to date: a part of service.h.
  *
- * An append may be acknowledged at one member before another has heard of it. So an interface refreshes before it says that a
- * record does not exist, and before it shows where a log ends. Records that are here never change, and need no refresh.
+ * An append may be acknowledged at one member before another has heard of it. So an interface refreshes before it says
+ * that a record does not exist, and before it shows where a log ends. Records that are here never change, and need no
+ * refresh.
  *
- * A refresh waits for a *round*: the implementation asks the leader how far the logs reach, and takes in that much. One round
- * is under way at a time. Refreshes that come meanwhile share the next one, since an earlier round may miss a later append.
+ * A refresh waits for a *round*: the implementation asks the leader how far the logs reach, and takes in that much. One
+ * round is under way at a time. Refreshes that come meanwhile share the next one, since an earlier round may miss a
+ * later append.
  *
- * Reads stay available without a leader. A refresh waits for one only briefly, after a start or after the last one was lost;
- * later it is done at once. When a round misses its deadline, the service is *behind* (service_state): refreshes are done at
- * once, and rounds go on in the background until one is in time or the leader changes. Each refresh says how it ended. */
+ * Reads stay available without a leader. A refresh waits for one only briefly, after a start or after the last one was
+ * lost; later it is done at once. When a round misses its deadline, the service is *behind* (service_state): refreshes
+ * are done at once, and rounds go on in the background until one is in time or the leader changes. Each refresh says
+ * how it ended. */
 #ifndef CLOG_SERVICE_REFRESH_H
 #define CLOG_SERVICE_REFRESH_H
 
@@ -22,7 +25,8 @@ struct service;
 enum service_freshness {
 	SERVICE_CONFIRMED,   /* all that was acknowledged before the call is here */
 	SERVICE_UNCONFIRMED, /* no leader has answered: records may be missing */
-	SERVICE_LAGGING, /* the cluster has entries that this member lacks, so it must not say that a record does not exist */
+	/* the cluster has entries that this member lacks, so it must not say that a record does not exist */
+	SERVICE_LAGGING,
 };
 
 /* In the caller's memory, and in place until it is answered. */
@@ -35,8 +39,8 @@ struct service_refresh {
 	struct service_refresh *next;
 };
 
-/* DONE or PENDING; it never fails. Afterwards service_log and service_read show all that was acknowledged for the log before the
- * call, at any member, if the outcome is SERVICE_CONFIRMED. The log may be gone by then. */
+/* DONE or PENDING; it never fails. Afterwards service_log and service_read show all that was acknowledged for the log
+ * before the call, at any member, if the outcome is SERVICE_CONFIRMED. The log may be gone by then. */
 int service_refresh(struct service *service, struct service_refresh *refresh, uint32_t log, void (*cb)(void *arg),
                     void *arg);
 /* Whether a refresh would wait for a leader now. */
@@ -61,7 +65,8 @@ struct service_rounds {
 bool service_round_wanted(struct service *service, uint64_t leader);
 /* A wanted round begins: the implementation asks the leader only after this call. */
 void service_round_begin(struct service *service);
-/* Ends the round, and answers its refreshes. If it was not in time, also all others; this needs no round to be under way. */
+/* Ends the round, and answers its refreshes. If it was not in time, also all others; this needs no round to be under
+ * way. */
 void service_round_end(struct service *service, bool in_time);
 
 #endif

@@ -4,6 +4,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #define SERVICE_SETTING_OVERHEAD 16u /* bytes that each setting counts for besides its key and value */
@@ -34,9 +35,9 @@ const char *service_full_sentence(struct service *service, const struct service_
 	if (command->kind != SERVICE_SET)
 		return "the disks of a majority are full";
 	const size_t found = service_settings(service, all, SERVICE_SETTINGS_MAX);
-	size_t count = 1, sum = strlen(command->key) + command->setting_size + SERVICE_SETTING_OVERHEAD;
+	size_t count = 1, sum = strlen(command->set.key) + command->set.size + SERVICE_SETTING_OVERHEAD;
 	for (size_t i = 0; i < found && i < SERVICE_SETTINGS_MAX; i++) {
-		if (strcmp(all[i].key, command->key) == 0)
+		if (strcmp(all[i].key, command->set.key) == 0)
 			continue;
 		count++;
 		sum += strlen(all[i].key) + all[i].size + SERVICE_SETTING_OVERHEAD;
@@ -71,11 +72,13 @@ const char *service_member_reason(enum service_command_kind kind, int status)
 
 int service_command(struct service *service, struct service_command *command, service_command_cb cb, void *arg)
 {
-	if (command->kind == SERVICE_SET && !service_is_key(command->key, strlen(command->key)))
+	if (command->kind == SERVICE_SET && !service_is_key(command->set.key, strlen(command->set.key)))
 		return -EINVAL;
-	if (command->kind == SERVICE_SET && command->setting_size > SERVICE_VALUE_SIZE_MAX)
+	if (command->kind == SERVICE_SET && command->set.size > SERVICE_VALUE_SIZE_MAX)
 		return -EMSGSIZE;
 	if (command->kind == SERVICE_OPEN_SESSION && command->session_key == 0)
+		return -EINVAL;
+	if (command->kind == SERVICE_RAISE && service_level(command->level) == NULL)
 		return -EINVAL;
 	if (command->kind == SERVICE_CREATE_LOG && service_log_name_flaw(command->name, strlen(command->name)) != NULL)
 		return -EINVAL;
@@ -183,7 +186,7 @@ void service_tell_more(struct service *service)
 static bool finds_end(struct service *service, const struct service_read *read)
 {
 	struct service_log log;
-	if (service_log(service, read->log, &log) != 0)
+	if (read->kind >= SERVICE_KEY || service_log(service, read->log, &log) != 0)
 		return false;
 	if (read->kind == SERVICE_STREAM || read->kind == SERVICE_LOCATE)
 		return read->position >= log.stream_end;
@@ -234,6 +237,9 @@ void service_state(struct service *service, struct service_state *state)
 	service->ops->state(service, state);
 	if (service->certificate_until_s != 0)
 		state->certificate_until_s = service->certificate_until_s;
+	if (service->certificate_refusal[0] != '\0')
+		state->certificate_refusal = service->certificate_refusal;
+	state->certificate_changes = service->certificate_changes;
 	state->behind = service->rounds.behind && !state->spare; /* which asks no more, and so would stay behind */
 	state->unconfirmed = service->rounds.unconfirmed;
 	state->voters = service->voters;
@@ -241,11 +247,19 @@ void service_state(struct service *service, struct service_state *state)
 	state->weak = service->weak;
 	state->weak_condition = state->spare ? SERVICE_WELL : service->weak_condition;
 	state->away = service->away;
+	if (service->kafka_fault[0] != '\0' && !state->spare)
+		state->kafka_fault = service->kafka_fault;
 }
 
-void service_tell_certificate(struct service *service, uint64_t until_s)
+void service_tell_certificate(struct service *service, uint64_t until_s, const char *refusal)
 {
+	const char *const text = refusal != NULL ? refusal : "";
+	if (until_s == service->certificate_until_s && strcmp(text, service->certificate_refusal) == 0)
+		return;
 	service->certificate_until_s = until_s;
+	snprintf(service->certificate_refusal, sizeof service->certificate_refusal, "%s", text);
+	service->certificate_changes++;
+	service_tell_more(service);
 }
 
 size_t service_members(struct service *service, struct service_member *members, size_t capacity)

@@ -12,9 +12,12 @@
 #include "service/append.h"
 #include "service/budget.h"
 #include "service/command.h"
+#include "service/compression.h"
 #include "service/health.h"
+#include "service/levels.h"
 #include "service/logs.h"
 #include "service/read.h"
+#include "service/times.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -30,6 +33,8 @@ struct clog_error;
 enum { SERVICE_PENDING = 0, SERVICE_DONE = 1 };
 
 struct service;
+struct service_activity;
+struct service_consumer;
 struct service_hold;
 struct service_roster;
 struct service_take;
@@ -42,7 +47,8 @@ struct service_state {
 	uint64_t term;
 	uint64_t commit;                  /* entry */
 	uint64_t cluster;                 /* its id, which a restore or a recovery changes; 0: not known yet */
-	unsigned level;                   /* of the formats that the cluster writes (docs/upgrading.md); 0: not known */
+	unsigned level;                   /* of the formats that the cluster writes (levels.h); 0: not known */
+	bool compresses;                  /* the switch of compression.h is on */
 	uint64_t self;                    /* this member's id */
 	uint64_t leader;                  /* its id, 0 while there is none */
 	bool settled; /* it is known what is committed of the records that the member had when it started: until then
@@ -69,6 +75,11 @@ struct service_state {
 	/* When the first of this member's certificates expires, in seconds since 1970, if that is soon, or it has expired; 0: it
 	 * is not soon. */
 	uint64_t certificate_until_s;
+	/* Why its changed certificates were refused, so that the old ones stay in use; empty or NULL: they were not. Borrowed
+	 * until the loop goes on. */
+	const char *certificate_refusal;
+	uint64_t certificate_changes; /* rises when one of the two changes */
+	bool certificate_of_mount; /* the two are about a client's own files, and not the member's */
 	/* How many members vote, and how many of them cannot be reached from this one; their names, separated by commas.
 	 * Borrowed until the loop goes on; NULL: nobody has told of members. */
 	unsigned voters, voters_away;
@@ -77,6 +88,10 @@ struct service_state {
 	/* Another member, by its name, because of whose condition no further one may be stopped; borrowed likewise. */
 	const char *weak;
 	enum service_condition weak_condition; /* SERVICE_WELL: there is none */
+	/* At the leader: the log whose last pass of compaction has failed, borrowed likewise, and its error. NULL: none. */
+	const char *uncompacted;
+	int compaction_status;
+	const char *kafka_fault; /* why Kafka's clients cannot work, as a sentence; borrowed likewise. NULL: they can */
 };
 void service_state(struct service *service, struct service_state *state);
 
@@ -94,6 +109,9 @@ struct service_member {
 	uint64_t match;     /* the last entry known to be durable there */
 	uint64_t lag;       /* entries that it is behind the leader's last; of one that cannot be reached 1 at least */
 	uint64_t silent_ms; /* since it was last heard, 1 at least; 0: not known, or it is the one that tells */
+	/* Its version and the highest level that it understands, as of its last message. Empty and 0: not known. */
+	char version[SERVICE_VERSION_SIZE];
+	unsigned level;
 };
 /* Gives up to capacity members, in the configuration's order. Returns how many there are. */
 size_t service_members(struct service *service, struct service_member *members, size_t capacity);
@@ -103,6 +121,20 @@ size_t service_members(struct service *service, struct service_member *members, 
 const char *service_rpc_address(struct service *service, uint64_t member);
 /* The same for Kafka's protocol, but NULL while that member is not connected. */
 const char *service_kafka_address(struct service *service, uint64_t member);
+/* The bits of a member's id that are its id as a Kafka broker. librdkafka reads the cluster's id up to the next zero
+ * byte, and a broker's id follows it. */
+#define SERVICE_BROKER_ID_MASK ((1u << 24) - 1)
+
+/* How this member serves Kafka's clients. */
+struct service_broker {
+	char address[SERVICE_ADDRESS_SIZE]; /* that they are sent to; empty: it does not serve them */
+	bool loopback;                      /* clients on other machines cannot use that address */
+	bool uncertified;                   /* the member's certificate does not name its host */
+};
+/* From now on service_state judges kafka_fault by this, which is copied. */
+void service_tell_broker(struct service *service, const struct service_broker *broker);
+/* Whether HOST:PORT is a loopback address, or localhost. */
+bool service_is_loopback(const char *address);
 
 /* The words used in files and on the command line: "voter", "leader" and so on. Static. */
 const char *service_role_name(enum service_role role);
@@ -141,8 +173,11 @@ struct service_figure {
 };
 #define SERVICE_FIGURE_LOGS_MAX 100 /* logs with figures of their own: those that keep the most bytes */
 #define SERVICE_FIGURE_READERS_MAX 100 /* and readers: those that lag the most, and those that lost the most */
-#define SERVICE_FIGURES_MAX (23 + 3 * (SERVICE_FIGURE_READERS_MAX + SERVICE_MEMBERS_MAX + SERVICE_FIGURE_LOGS_MAX))
-/* Gives the member's figures; their count. */
+#define SERVICE_FIGURE_QUEUES_MAX 50 /* and so many each of those that fail, are paused, or have dead letters */
+#define SERVICE_FIGURES_MAX                                                                                            \
+	(27 + 3 * SERVICE_MEMBERS_MAX + 4 * SERVICE_FIGURE_LOGS_MAX + 10 * SERVICE_FIGURE_READERS_MAX +                \
+	 9 * 3 * SERVICE_FIGURE_QUEUES_MAX)
+/* Gives the member's figures, which are too large for a stack; their count. */
 size_t service_figures(struct service *service, struct service_figure figures[SERVICE_FIGURES_MAX]);
 
 /* ---- Amounts ---- */
@@ -192,12 +227,16 @@ struct service_ops {
 	void (*acknowledge)(struct service *service, struct service_hold *hold, uint64_t offset);
 	void (*release)(struct service *service, struct service_hold *hold, bool stay);
 	void (*commit_place)(struct service *service, struct service_hold *hold); /* NULL: places never wait */
+	void (*hold_check)(struct service *service, struct service_hold *hold);   /* NULL: holds have no lease */
 	bool (*roster)(struct service *service, uint32_t index, struct service_roster *roster); /* NULL: there are none */
+	/* As of the last survey; or, for metrics, as far as it is known now without waiting. NULL: nothing is known. */
+	struct service_activity (*activity)(struct service *service, const struct service_reader *reader, bool surveyed);
 	/* Work queues (queue.h). All NULL: there are none. */
 	void (*hold_busy)(struct service *service, struct service_hold *hold, bool busy);
 	uint64_t (*unhandled)(struct service *service, const struct service_hold *hold, uint64_t offset, uint64_t *end);
 	int (*take)(struct service *service, struct service_take *take);
-	void (*take_ok)(struct service *service, struct service_take *take);
+	/* Any word but `working`. It can fail only for a late `ok`, whose take has no `inner`. */
+	int (*take_answer)(struct service *service, struct service_take *take, const struct service_word *word);
 	void (*take_working)(struct service *service, struct service_take *take);
 	void (*take_end)(struct service *service, struct service_take *take, int how); /* enum service_take_end */
 };
@@ -212,24 +251,33 @@ struct service {
 	} ready[SERVICE_READY_MAX];
 	size_t ready_count;
 	struct service_rounds rounds;
+	struct service_times times;
 	struct service_budget budgets[SERVICE_BUDGETS];
 	struct service_watch *watches, *next_watch;
 	bool marks_logs; /* set by an implementation that calls service_mark_log: else all logs count as changed */
 	struct service_watch *log_watches[SERVICE_WATCH_LISTS]; /* by id modulo their number */
 	uint64_t marked[SERVICE_WATCH_LISTS / 64];
-	uint64_t certificate_until_s;
+	uint64_t certificate_until_s, certificate_changes;
+	char certificate_refusal[SERVICE_HEALTH_SIZE];
 	unsigned voters, voters_away;
 	char away[SERVICE_AWAY_SIZE];
 	char weak[SERVICE_NAME_SIZE];
 	enum service_condition weak_condition;
+	struct service_broker broker;
+	char kafka_fault[SERVICE_HEALTH_SIZE];
 	bool (*has_members)(void *coordinator, const char *name); /* service_coordinate */
 	void *coordinator;
+	/* service_set_roster_format */
+	int (*read_roster)(const struct service_roster *roster, int (*cb)(void *, const struct service_consumer *),
+	                   void *arg);
 };
 
-/* From now on service_state gives this certificate_until_s. */
-void service_tell_certificate(struct service *service, uint64_t until_s);
+/* From now on service_state gives this certificate_until_s and certificate_refusal. A change calls the watches. */
+void service_tell_certificate(struct service *service, uint64_t until_s, const char *refusal);
 /* The members, or their states, may have changed: from now on service_state gives the voters as service_members has them. */
 void service_tell_members(struct service *service);
+/* Its part that finds kafka_fault. */
+void service_judge_brokers(struct service *service, const struct service_member *members, size_t count);
 
 /* Whether so many bytes are the key of a setting. */
 bool service_is_key(const char *key, size_t size);

@@ -57,8 +57,8 @@ static uint64_t take_fraction(const char **at)
 	return fraction_ns;
 }
 
-/* Passes one of the words, in any letter case and with the blanks and commas after it. Returns its index, or -1. A word of the
- * list may be typed with only its first three letters if `short_too`. */
+/* Passes one of the words, in any letter case and with the blanks and commas after it. Returns its index, or -1. A word
+ * of the list may be typed with only its first three letters if `short_too`. */
 static int take_word(const char **at, const char *const words[], bool short_too)
 {
 	size_t size = 0;

@@ -241,7 +241,7 @@ int access_permits(struct auth_access *access, const struct auth_principal *prin
 	if (kind == AUTH_TOKEN)
 		permitted = token_grants(access, principal, action);
 	else if (access->acl == NULL)
-		permitted = kind != AUTH_JWT;
+		permitted = kind == AUTH_USER || kind == AUTH_CERTIFICATE;
 	else if (kind == AUTH_USER)
 		permitted = user_is_listed(access, principal, action, log);
 	else

@@ -97,6 +97,8 @@ static int read_subject(struct acl *acl, struct rule *rule, const char *text, un
 			rule->name = text + strlen(kinds[i].prefix);
 			found = true;
 		}
+	if (strcmp(text, AUTH_ANONYMOUS_NAME) == 0)
+		rule->kind = AUTH_ANONYMOUS;
 	if (rule->kind == AUTH_TOKEN)
 		return fail(line, "a token is no subject here: it may do what it was granted when it was made", err);
 	if (!found && strchr(text, ':') != NULL)
@@ -146,6 +148,8 @@ static int read_rule(struct acl *acl, char *text, unsigned line, struct clog_err
 			fields[count] = trim(field);
 	if (strcmp(fields[0], "p") != 0)
 		return fail(line, "a rule begins with p and a comma, and a comment with #", err);
+	if (count >= FIELDS && strchr(fields[3], '#') != NULL)
+		return fail(line, "a comment needs a line of its own", err);
 	if (count != FIELDS)
 		return fail(line, "a rule is p, SUBJECT, OBJECT, ACTION", err);
 	if (!is_ascii(fields[1]) || !is_ascii(fields[2]) || !is_ascii(fields[3]))
@@ -267,6 +271,18 @@ static bool has(const struct acl *acl, enum auth_kind kind, const char *name, en
 	return rule != NULL && ((object != NULL ? rule->actions : rule->anywhere) & 1u << action);
 }
 
+/* Earlier versions read the subject `anonymous` as a certificate's name. So they accept a list that has it, and such a
+ * certificate keeps its rights here. */
+static bool has_for(const struct acl *acl, enum auth_kind kind, const char *name, enum auth_action action,
+                    const char *object)
+{
+	if (kind == AUTH_ANONYMOUS)
+		return has(acl, AUTH_ANONYMOUS, AUTH_ANONYMOUS_NAME, action, object);
+	return has(acl, kind, name, action, object) || has(acl, kind, ANY, action, object) ||
+	       has(acl, AUTH_NOBODY, ANY, action, object) ||
+	       (kind == AUTH_CERTIFICATE && has(acl, AUTH_ANONYMOUS, name, action, object));
+}
+
 bool acl_permits(const struct acl *acl, enum auth_kind kind, const char *name, enum auth_action action,
                  const char *object)
 {
@@ -277,8 +293,7 @@ bool acl_permits(const struct acl *acl, enum auth_kind kind, const char *name, e
 	if (at != NULL)
 		snprintf(topic, sizeof topic, "%.*s", (int)(at - object), object);
 	for (size_t i = 0; i < (at != NULL ? 3u : 2u); i++)
-		if (has(acl, kind, name, action, objects[i]) || has(acl, kind, ANY, action, objects[i]) ||
-		    has(acl, AUTH_NOBODY, ANY, action, objects[i]))
+		if (has_for(acl, kind, name, action, objects[i]))
 			return true;
 	return false;
 }
@@ -303,7 +318,7 @@ int auth_acl_keeps(const char *text, size_t size, const struct auth_principal *a
 	char name[AUTH_TEXT_SIZE];
 	struct acl *acl;
 	/* Of users only root and the owner may admin, and no list takes that from them; a token has what it was granted. */
-	if (author->kind != AUTH_CERTIFICATE && author->kind != AUTH_JWT)
+	if (author->kind != AUTH_CERTIFICATE && author->kind != AUTH_JWT && author->kind != AUTH_ANONYMOUS)
 		return 0;
 	bool keeps = author->kind == AUTH_CERTIFICATE;
 	if (size > 0) {

@@ -1,4 +1,4 @@
-/* acl: an access list, ready to be asked. docs/access.md has its form. */
+/* acl: an access list, ready to be asked. docs/reference/rights.md has its form. */
 #ifndef CLOG_BASE_AUTH_ACL_H
 #define CLOG_BASE_AUTH_ACL_H
 

@@ -1,5 +1,5 @@
-/* acl_text: puts an access list into the form that every version reads. Nothing is moved: what goes becomes blanks, so lines
- * keep their numbers, and the text its size. */
+/* acl_text: puts an access list into the form that every version reads. Nothing is moved: what goes becomes blanks, so
+ * lines keep their numbers, and the text its size. */
 #include "base/auth/acl_text.h"
 
 #include "base/auth/auth.h"
@@ -108,6 +108,29 @@ static char *cut_commas(const char *line, char *end)
 	return end;
 }
 
+/* Puts commas where a spreadsheet has tabs, or semicolons. A name may contain a semicolon, so only a line that begins
+ * with "p;" is separated by them. */
+static void put_commas(char *line, const char *end)
+{
+	char *tab = NULL; /* the first since the last word */
+	char last = ','; /* of the bytes that are not blank */
+	size_t count = 0; /* of those */
+	bool semicolons = false;
+	for (char *at = line; at < end; at++) {
+		tab = tab == NULL && *at == '\t' ? at : tab;
+		if (is_space(*at))
+			continue;
+		semicolons = semicolons || (*at == ';' && count <= 1);
+		if (semicolons && *at == ';')
+			*at = ',';
+		if (tab != NULL && last != ',' && *at != ',')
+			*tab = ',';
+		tab = NULL;
+		last = *at;
+		count++;
+	}
+}
+
 static void clean_line(char *line, char *end)
 {
 	bool blank = true; /* up to here */
@@ -119,6 +142,7 @@ static void clean_line(char *line, char *end)
 		blank = blank && (*at == ' ' || *at == '\t');
 		at += size > 0 ? size : 1;
 	}
+	put_commas(line, end);
 	clean_fields(line, cut_commas(line, end));
 }
 

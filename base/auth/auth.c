@@ -56,11 +56,14 @@ char *auth_refusal_on(const struct auth_policy *policy, const struct auth_princi
 	char name[AUTH_TEXT_SIZE];
 	const bool named = log != NULL && strcmp(log, "log") != 0;
 	const char *const here = action == NULL ? " here" : "";
+	const char *advice = "";
+	if (is_shut_out(policy, principal))
+		advice = ": clogd runs without --allow-other, so other users are kept out";
+	else if (principal->kind == AUTH_ANONYMOUS)
+		advice = ": send a token, or name anonymous in the access list";
 	snprintf(text, AUTH_REFUSAL_SIZE, "%s may %s%s%s%.255s%s", auth_text(principal, name),
 	         action != NULL ? "not " : "do nothing", action != NULL ? action : "", named ? " on the log " : here,
-	         named ? log : "",
-	         is_shut_out(policy, principal) ? ": clogd runs without --allow-other, so other users are kept out"
-	                                        : "");
+	         named ? log : "", advice);
 	return text;
 }
 
@@ -79,6 +82,8 @@ char *auth_text(const struct auth_principal *principal, char text[AUTH_TEXT_SIZE
 		[AUTH_USER] = "user", [AUTH_CERTIFICATE] = "cert", [AUTH_TOKEN] = "token", [AUTH_JWT] = "jwt"};
 	if (principal->kind == AUTH_NOBODY)
 		snprintf(text, AUTH_TEXT_SIZE, "nobody");
+	else if (principal->kind == AUTH_ANONYMOUS)
+		snprintf(text, AUTH_TEXT_SIZE, AUTH_ANONYMOUS_NAME);
 	else if (principal->name == NULL)
 		snprintf(text, AUTH_TEXT_SIZE, "user:%u", (unsigned)principal->uid);
 	else

@@ -1,5 +1,5 @@
 /* auth: who may do what. Every door asks the one auth_authorize before it serves anything, and asks again, about once a
- * second, for what goes on for long. docs/access.md has the rules as users see them. */
+ * second, for what goes on for long. docs/reference/rights.md has the rules as users see them. */
 #ifndef CLOG_BASE_AUTH_AUTH_H
 #define CLOG_BASE_AUTH_AUTH_H
 
@@ -24,7 +24,9 @@ enum auth_kind {
 	AUTH_CERTIFICATE, /* who shows a certificate of the cluster's authority, by the name in it */
 	AUTH_TOKEN,       /* who has a token of clog's (clog token create), by its name */
 	AUTH_JWT,         /* who has a JSON Web Token by a key that is configured, by its subject */
+	AUTH_ANONYMOUS,   /* a client without TLS or a token, from a network that may connect so */
 };
+#define AUTH_ANONYMOUS_NAME "anonymous" /* its name, and its subject in an access list */
 
 enum auth_action {
 	AUTH_PRODUCE, /* append */
@@ -53,7 +55,8 @@ struct auth_principal {
  *   the mode's leave;
  * - where there is none, whoever shows a certificate may do everything;
  * - a token may do what it was granted, on every log, whatever the access list;
- * - a JWT may do what the access list permits; where there is none, nothing. */
+ * - a JWT may do what the access list permits, and nothing without a list;
+ * - anonymous may do only what a rule that names it permits: no wildcard includes it. */
 struct auth_policy {
 	uid_t owner;
 	gid_t group;
@@ -79,8 +82,8 @@ int auth_authorize(const struct auth_policy *policy, const struct auth_principal
  * or to see a log in a listing. As above. */
 int auth_authorize_any(const struct auth_policy *policy, const struct auth_principal *principal, const char *log);
 
-/* The principal in words, as the access list has it: "user:1000", "cert:alice", "token:ci", "jwt:bob", "nobody". Returns
- * text. */
+/* The principal in words, as the access list has it: "user:1000", "cert:alice", "token:ci", "jwt:bob", "anonymous",
+ * "nobody". Returns text. */
 #define AUTH_TEXT_SIZE (AUTH_NAME_SIZE + 8u)
 char *auth_text(const struct auth_principal *principal, char text[AUTH_TEXT_SIZE]);
 

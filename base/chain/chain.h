@@ -1,5 +1,5 @@
-/* chain: a list that an item leaves without a search. Its `next` is the one after it, and its `place` is what points to it:
- * NULL while it is in no list. The arguments are evaluated more than once. */
+/* chain: a list that an item leaves without a search. Its `next` is the one after it, and its `place` is what points to
+ * it: NULL while it is in no list. The arguments are evaluated more than once. */
 #ifndef CLOG_BASE_CHAIN_CHAIN_H
 #define CLOG_BASE_CHAIN_CHAIN_H
 

@@ -184,10 +184,10 @@ bool channel_widen(const char *listen, struct sockaddr_storage *address)
 	return true;
 }
 
-int channel_admit(const char *service, const char *listen, bool tls, struct sockaddr_storage *address,
+int channel_admit(const char *service, const char *listen, bool guarded, struct sockaddr_storage *address,
                   struct clog_error *err)
 {
-	if (tls)
+	if (guarded)
 		return channel_widen(listen, address);
 	if (channel_is_loopback((struct sockaddr *)address))
 		return 0;
@@ -197,12 +197,12 @@ int channel_admit(const char *service, const char *listen, bool tls, struct sock
 	                      listen, service);
 }
 
-int channel_listen(uv_tcp_t *listener, const char *service, const char *listen, bool tls, int backlog,
+int channel_listen(uv_tcp_t *listener, const char *service, const char *listen, bool guarded, int backlog,
                    uv_connection_cb cb, struct sockaddr_storage *address, struct clog_error *err)
 {
 	int size = sizeof *address;
 	int rc = channel_look_up(listen, address, err);
-	const int widened = rc == 0 ? channel_admit(service, listen, tls, address, err) : rc;
+	const int widened = rc == 0 ? channel_admit(service, listen, guarded, address, err) : rc;
 	if (widened < 0)
 		return widened;
 	rc = uv_tcp_bind(listener, (struct sockaddr *)address, 0);

@@ -48,7 +48,8 @@ static void on_closed(uv_handle_t *handle)
 /* A plain one that was accepted is open at once. */
 static void tell_open(struct channel *channel)
 {
-	if (channel->state != STATE_SHAKING || (channel->stream != NULL && !tls_stream_ready(channel->stream)))
+	if (channel->state != STATE_SHAKING ||
+	    (channel->stream != NULL ? !tls_stream_ready(channel->stream) : channel->refusal != NULL))
 		return;
 	channel->state = STATE_OPEN;
 	channel->ops->opened(channel->arg);
@@ -98,6 +99,21 @@ const struct tls_identity *channel_identity(const struct channel *channel)
 	return channel->stream == NULL ? NULL : tls_stream_peer(channel->stream);
 }
 
+void channel_allow_plain(struct channel *channel)
+{
+	channel->allows_plain = true;
+}
+
+void channel_refuse_plain(struct channel *channel, const char *sentence)
+{
+	channel->refusal = sentence;
+}
+
+bool channel_is_plain(const struct channel *channel)
+{
+	return channel->stream == NULL;
+}
+
 /* ---- Reading ---- */
 
 static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *buffer)
@@ -123,6 +139,23 @@ static void take_plain(struct channel *channel)
 	}
 }
 
+/* Also true for the preface of HTTP/2. */
+static bool is_http(const unsigned char *data, size_t size)
+{
+	return size > 3 && isupper(data[0]) && isupper(data[1]);
+}
+
+/* HTTP/2 gets this answer, too. gRPC's clients report it as a denial, whereas after SETTINGS and GOAWAY they would
+ * reconnect without a pause. It need not arrive. */
+static void answer_refusal(struct channel *channel)
+{
+	static const char head[] = CHANNEL_REFUSED "Connection: close\r\nContent-Type: text/plain\r\n\r\n";
+	const uv_buf_t answer[] = {uv_buf_init((char *)head, sizeof head - 1),
+	                           uv_buf_init((char *)channel->refusal, (unsigned)strlen(channel->refusal)),
+	                           uv_buf_init((char *)"\n", 1)};
+	(void)uv_try_write((uv_stream_t *)&channel->tcp, answer, sizeof answer / sizeof answer[0]);
+}
+
 /* What a side that accepts says to one that speaks TLS and should not, or should and does not. It need not arrive. */
 static void answer_first(struct channel *channel, const unsigned char *data, size_t size)
 {
@@ -130,14 +163,14 @@ static void answer_first(struct channel *channel, const unsigned char *data, siz
 	static const char https[] = "HTTP/1.1 400 Bad Request\r\nConnection: close\r\nContent-Type: text/plain\r\n\r\n"
 				    "TLS is spoken here: https://\n";
 	static const char plain[] = "TLS is not spoken here\n";
-	const bool http = size > 3 && isupper(data[0]) && isupper(data[1]) && memcmp(data, "PRI", 3) != 0;
+	const bool http = is_http(data, size) && memcmp(data, "PRI", 3) != 0;
 	const uv_buf_t answer = channel->stream == NULL ? uv_buf_init((char *)plain, sizeof plain - 1)
 	                        : http                  ? uv_buf_init((char *)https, sizeof https - 1)
 	                                                : uv_buf_init((char *)alert, sizeof alert);
 	(void)uv_try_write((uv_stream_t *)&channel->tcp, &answer, 1);
 }
 
-/* Whether the first bytes show that both sides speak TLS, or neither. If not, it is over, and both know why. */
+/* Whether the first bytes show that the other side may go on, with TLS or without. If not, it is over, and both know why. */
 static bool take_first(struct channel *channel, const unsigned char *data, size_t size)
 {
 	const bool here = channel->stream != NULL;
@@ -145,6 +178,17 @@ static bool take_first(struct channel *channel, const unsigned char *data, size_
 	const bool there = (data[0] == 21 || data[0] == 22) &&
 	                   (here || (size > 2 && data[1] == 3 && data[2] > 0 && data[2] < 4));
 	channel->heard = true;
+	if (!there && channel->refusal != NULL) {
+		if (is_http(data, size))
+			answer_refusal(channel);
+		channel_fail(channel, -EACCES, channel->refusal);
+		return false;
+	}
+	if (!there && channel->allows_plain) {
+		tls_stream_destroy(channel->stream);
+		channel->stream = NULL;
+		return true;
+	}
 	if (here == there)
 		return true;
 	if (!channel->connects)
@@ -152,7 +196,7 @@ static bool take_first(struct channel *channel, const unsigned char *data, size_
 	channel_fail(channel, -EPROTO,
 	             !here               ? "it speaks TLS: --tls is missing here"
 	             : channel->connects ? "it does not speak TLS: --tls is set here, and not there"
-	                                 : "it does not speak TLS");
+	                                 : CHANNEL_NO_TLS);
 	return false;
 }
 

@@ -1,4 +1,4 @@
-/* channel: TCP connections on a libuv loop, under TLS, or, within one machine, plain. They carry bytes; what these mean is
+/* channel: TCP connections on a libuv loop, under TLS or plain. They carry bytes; what these mean is
  * the owner's. What is written is gathered until the loop waits for input again, and goes out then.
  *
  * Everything happens on the loop's thread. */
@@ -69,6 +69,18 @@ int channel_connect(struct channel **channel, struct channels *channels, const s
  * TLS. */
 int channel_accept(struct channel **channel, struct channels *channels, struct uv_stream_s *listener,
                    struct tls_context *tls, enum tls_side side, const struct channel_ops *ops, void *arg);
+/* The next two decide about a client that does not speak TLS. Call one of them right after channel_accept, or neither: then
+ * a channel under TLS is closed with CHANNEL_NO_TLS, and a plain one serves it.
+ *
+ * Serves such a client, although the channel has TLS. Its first byte tells which it speaks. */
+void channel_allow_plain(struct channel *channel);
+/* Refuses it, even if the channel has no TLS: the channel never opens, and is closed with -EACCES and this static sentence. A
+ * client of HTTP/1 or HTTP/2 gets CHANNEL_REFUSED, with the sentence as its body. */
+void channel_refuse_plain(struct channel *channel, const char *sentence);
+#define CHANNEL_REFUSED "HTTP/1.1 403 Forbidden\r\n" /* the first line of that answer */
+#define CHANNEL_NO_TLS "it does not speak TLS"       /* a sentence of `closed` */
+/* Whether its bytes travel without TLS. Only when opened. */
+bool channel_is_plain(const struct channel *channel);
 /* Ends it: what was written is given to the kernel as far as that takes it, and nothing is called any more. NULL is
  * allowed. May be called in any callback. */
 void channel_destroy(struct channel *channel);
@@ -105,6 +117,8 @@ const struct tls_identity *channel_identity(const struct channel *channel);
 /* The other side's address as text, "1.2.3.4:567", "[::1]:567". */
 #define CHANNEL_ADDRESS_SIZE 64u
 void channel_address(const struct channel *channel, char text[CHANNEL_ADDRESS_SIZE]);
+/* The addresses of the other side and of this one. The family of one that is not known is AF_UNSPEC. */
+void channel_ends(const struct channel *channel, struct sockaddr_storage *there, struct sockaddr_storage *here);
 /* Its socket, to ask the kernel about; -1 when there is none. */
 int channel_socket(const struct channel *channel);
 /* Gives the user whose socket a connected TCP socket on a loopback address is connected to, as the kernel tells it.
@@ -148,13 +162,13 @@ int channel_look_up(const char *listen, struct sockaddr_storage *address, struct
  * the address 127.0.1.1), although the machine has other addresses, the address becomes all of them. Names of the kind of
  * localhost stay. Returns whether it has changed the address. */
 bool channel_widen(const char *listen, struct sockaddr_storage *address);
-/* Applies the rules of all listeners to an address that listen was looked up to: with tls it is widened, without it must be
- * loopback. Returns 1 if it was widened, else 0; or -EACCES with a sentence that names the service. */
-int channel_admit(const char *service, const char *listen, bool tls, struct sockaddr_storage *address,
+/* Applies the rules of all listeners to an address that listen was looked up to. One that is guarded, by TLS or by a list of
+ * networks, is widened. Any other must be loopback. Returns 1 if it was widened, else 0; or -EACCES with a sentence that names the service. */
+int channel_admit(const char *service, const char *listen, bool guarded, struct sockaddr_storage *address,
                   struct clog_error *err);
 /* Looks listen up, admits it, and listens there; address gets what was bound. Returns as channel_admit, or another error with a
  * sentence. Blocks. */
-int channel_listen(struct uv_tcp_s *listener, const char *service, const char *listen, bool tls, int backlog,
+int channel_listen(struct uv_tcp_s *listener, const char *service, const char *listen, bool guarded, int backlog,
                    void (*cb)(struct uv_stream_s *listener, int status), struct sockaddr_storage *address,
                    struct clog_error *err);
 /* Why it was widened. */

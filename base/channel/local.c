@@ -88,11 +88,7 @@ static bool has_ended(int socket)
 int local_peer(int socket, const char *folder, gid_t group, uid_t *uid, gid_t *gid)
 {
 	struct ucred peer;
-	int domain;
-	socklen_t size = sizeof domain;
-	if (getsockopt(socket, SOL_SOCKET, SO_DOMAIN, &domain, &size) != 0 || domain != AF_UNIX)
-		return -EAFNOSUPPORT;
-	size = sizeof peer;
+	socklen_t size = sizeof peer;
 	if (getsockopt(socket, SOL_SOCKET, SO_PEERCRED, &peer, &size) != 0)
 		return -errno;
 	const int rc = peer.pid != 0 ? reach_check(peer.pid, folder) : -EXDEV; /* 0: outside our process namespace */

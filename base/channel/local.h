@@ -1,11 +1,11 @@
 /* local: the Unix socket by which programs reach a member on its own machine, with no port and no certificate.
  *
- * Its name is abstract, so it needs no folder and leaves nothing behind: clog/UID/MEMBER/TLS_PORT/RANDOM. The random part keeps
- * others from taking the name first. Clients find it in /proc/net/unix. Anybody can make up such a name, so a client uses
- * only a socket that, according to the kernel, belongs to a user whom it trusts.
+ * Its name is abstract, so it needs no folder and leaves nothing behind: clog/UID/MEMBER/TLS_PORT/RANDOM. The random
+ * part keeps others from taking the name first. Clients find it in /proc/net/unix. Anybody can make up such a name, so
+ * a client uses only a socket that, according to the kernel, belongs to a user whom it trusts.
  *
- * Every container that shares the network can connect to it, too, and may have a root of its own. So the member believes the
- * caller's user only if that process sees the member's data folder (reach.h). */
+ * Every container that shares the network can connect to it, too, and may have a root of its own. So the member
+ * believes the caller's user only if that process sees the member's data folder (reach.h). */
 #ifndef CLOG_BASE_CHANNEL_LOCAL_H
 #define CLOG_BASE_CHANNEL_LOCAL_H
 
@@ -16,11 +16,12 @@ struct uv_pipe_s;
 #define LOCAL_SERVICE_USER "clog" /* runs the systemd unit */
 #define LOCAL_MEMBERS_MAX 16u     /* that local_list gives */
 
-/* Listens for a member. tls_port is where it also serves gRPC under TLS, or 0. Returns 0 or a negative errno. */
+/* Listens for a member. tls_port is where it also serves gRPC without identifying local users, as under TLS; or 0.
+ * Returns 0 or a negative errno. */
 int local_listen(struct uv_pipe_s *listener, const char *member, unsigned tls_port, int backlog,
                  void (*cb)(struct uv_stream_s *listener, int status));
-/* Gives the user at the other end of such a socket. *gid becomes group if that is among the user's groups, else the primary
- * one. -EAFNOSUPPORT for a socket of another kind. Any other error: the process is not known to see the folder (reach_check). */
+/* Gives the user at the other end of such a socket. *gid becomes group if that is among the user's groups, else the
+ * primary one. An error means that the process is not known to see the folder (reach_check). */
 int local_peer(int socket, const char *folder, gid_t group, uid_t *uid, gid_t *gid);
 /* What a caller with that error of local_peer can do. Static. */
 const char *local_refusal(int status);
@@ -31,8 +32,8 @@ struct local_address {
 	char member[TLS_NAME_SIZE]; /* a name or a process id; empty: any */
 };
 
-/* Reads [USER@]local[/MEMBER]. Without USER it trusts root, the caller and LOCAL_SERVICE_USER. Returns 1, or 0 if the text is
- * another kind of address, or -EINVAL with a sentence. Blocks while it looks users up. */
+/* Reads [USER@]local[/MEMBER]. Without USER it trusts root, the caller and LOCAL_SERVICE_USER. Returns 1, or 0 if the
+ * text is another kind of address, or -EINVAL with a sentence. Blocks while it looks users up. */
 int local_parse(const char *text, struct local_address *address, struct clog_error *err);
 bool local_trusts(const struct local_address *address, uid_t uid);
 

@@ -5,6 +5,7 @@
 #include <linux/netlink.h>
 #include <linux/sock_diag.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <stdint.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -56,7 +57,8 @@ static int pose(int socket, struct question *question)
 	return 0;
 }
 
-/* A socket that nobody has open any more is shown as root's, without an inode. */
+/* A socket that nobody has open any more is shown as root's, without an inode. Where the kernel finds no such
+ * connection, it answers with a socket that listens at that port, which may be anybody's. */
 static int judge(const void *answer, ssize_t size, uid_t *uid)
 {
 	const struct nlmsghdr *header = answer;
@@ -69,7 +71,7 @@ static int judge(const void *answer, ssize_t size, uid_t *uid)
 	const struct inet_diag_msg *found = NLMSG_DATA(header);
 	if (header->nlmsg_type != SOCK_DIAG_BY_FAMILY || header->nlmsg_len < NLMSG_LENGTH(sizeof *found))
 		return -EACCES;
-	if (found->idiag_inode == 0)
+	if (found->idiag_inode == 0 || found->idiag_state == TCP_LISTEN)
 		return -ENOENT;
 	*uid = found->idiag_uid;
 	return 0;

@@ -48,6 +48,8 @@ struct channel {
 	void *arg;
 	enum state state;
 	bool connects, heard; /* it began the connection; the other side has sent something */
+	bool allows_plain;    /* see channel_allow_plain */
+	const char *refusal;  /* see channel_refuse_plain; or NULL */
 	int status;           /* of FAILED */
 	char sentence[CLOG_ERROR_TEXT_SIZE];
 	/* Plain bytes that wait: those from begin to end. Under TLS: small writes, which will share a record. */

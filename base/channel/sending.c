@@ -159,9 +159,30 @@ static void give_early(struct channel *channel)
 	channel->early_size += backlog - channel_backlog(channel);
 }
 
+/* Without TLS, the kernel can take a large piece from where it is. Returns how many bytes it took. After an error
+ * the caller queues the rest, and the next flush reports that error. */
+static size_t give_directly(struct channel *channel, const void *data, size_t size)
+{
+	if (channel->stream != NULL || size < SLICE_SIZE || channel->writing || channel->state != STATE_OPEN ||
+	    channel->shut)
+		return 0;
+	const void *before;
+	const size_t waiting = pending(channel, &before);
+	const uv_buf_t buffers[] = {uv_buf_init((char *)before, (unsigned)waiting),
+	                            uv_buf_init((char *)data, (unsigned)MIN(size, INT32_MAX / 2))};
+	const int rc = waiting < SLICE_SIZE ? uv_try_write((uv_stream_t *)&channel->tcp, buffers, 2) : 0;
+	const size_t given = rc > 0 ? (size_t)rc : 0, early = MIN(given, waiting);
+	sent(channel, early);
+	channel->sent += given - early;
+	channel->early_size += given;
+	channel_touch(channel);
+	return given - early;
+}
+
 void channel_write(struct channel *channel, const void *data, size_t size)
 {
-	for (size_t at = 0; at < size && channel->state == STATE_OPEN && !channel->shut; at += SLICE_SIZE) {
+	size_t at = give_directly(channel, data, size);
+	for (; at < size && channel->state == STATE_OPEN && !channel->shut; at += SLICE_SIZE) {
 		write_slice(channel, (const char *)data + at, MIN(size - at, SLICE_SIZE));
 		give_early(channel);
 		channel_touch(channel);

@@ -18,6 +18,14 @@ void channel_address(const struct channel *channel, char text[CHANNEL_ADDRESS_SI
 	channel_address_text((struct sockaddr *)&address, text);
 }
 
+void channel_ends(const struct channel *channel, struct sockaddr_storage *there, struct sockaddr_storage *here)
+{
+	if (uv_tcp_getpeername(&channel->tcp, (struct sockaddr *)there, &(int){sizeof *there}) != 0)
+		there->ss_family = AF_UNSPEC;
+	if (uv_tcp_getsockname(&channel->tcp, (struct sockaddr *)here, &(int){sizeof *here}) != 0)
+		here->ss_family = AF_UNSPEC;
+}
+
 int channel_socket(const struct channel *channel)
 {
 	uv_os_fd_t fd;

@@ -2,10 +2,12 @@
 
 #include <stdbool.h>
 #include <stdio.h>
+#include <string.h>
 #include <time.h>
 
 #define HOUR_S 3600
 #define DAY_S (24 * HOUR_S)
+#define REASON_SIZE 512u
 #define EARLY_S (OBSERVE_CERTIFICATE_DAYS * DAY_S)
 
 static struct {
@@ -50,4 +52,36 @@ void observe_certificate(const char *file, int64_t begin_s, int64_t end_s)
 		return;
 	certificate.told_s = now_s;
 	tell(left_s);
+}
+
+static struct {
+	char reason[REASON_SIZE]; /* empty: there is none */
+	uint64_t stamp;
+} refusal;
+
+void observe_certificates_loaded(const char *folder)
+{
+	refusal.reason[0] = '\0';
+	observe_event(OBSERVE_INFO, "certificates_loaded", OBSERVE_TEXT("folder", folder));
+}
+
+void observe_certificates_kept(const char *folder, const char *reason, uint64_t stamp)
+{
+	char plain[REASON_SIZE];
+	snprintf(plain, sizeof plain, "%s", reason);
+	/* It goes into JSON, protobuf and a line for systemd, and a path may have any bytes. */
+	for (char *at = plain; *at != '\0'; at++)
+		if (*at < ' ' || *at > '~')
+			*at = '?';
+	if (stamp == refusal.stamp && strcmp(plain, refusal.reason) == 0)
+		return;
+	memcpy(refusal.reason, plain, strlen(plain) + 1);
+	refusal.stamp = stamp;
+	observe_event(OBSERVE_ERROR, "certificates_kept", OBSERVE_TEXT("folder", folder),
+	              OBSERVE_TEXT("reason", reason));
+}
+
+const char *observe_certificates_refusal(void)
+{
+	return refusal.reason[0] != '\0' ? refusal.reason : NULL;
 }

@@ -1,5 +1,7 @@
 #include "base/observe/metrics.h"
 
+#include "base/observe/durations.h"
+
 #include <assert.h>
 #include <errno.h>
 #include <stdbool.h>
@@ -44,12 +46,13 @@ enum reason {
 	DAMAGE,
 	UNKNOWN,
 	OTHER,
+	CAPPED,
 	REASON_COUNT
 };
 static const char *const reasons[] = {
 	[QUEUE_FULL] = "queue_full", [NO_LEADER] = "no_leader", [DISK_FULL] = "disk_full", [TOO_LARGE] = "too_large",
 	[STOPPED] = "stopped",       [CONDITION] = "condition", [SESSION] = "session",     [UNKNOWN] = "unknown",
-	[OTHER] = "other",           [NO_LOG] = "no_log",       [DAMAGE] = "damage",
+	[OTHER] = "other",           [NO_LOG] = "no_log",       [DAMAGE] = "damage",       [CAPPED] = "capped",
 };
 static const char *const listeners[] = {
 	[OBSERVE_GRPC] = "grpc", [OBSERVE_HTTP] = "http", [OBSERVE_KAFKA] = "kafka", [OBSERVE_PEER] = "peer"};
@@ -112,6 +115,8 @@ static enum reason reason_of(int status)
 		return SESSION;
 	case -EIDRM:
 		return NO_LOG;
+	case -EDQUOT:
+		return CAPPED;
 	case -EUCLEAN:
 		return DAMAGE;
 	case -ETIMEDOUT:
@@ -155,7 +160,7 @@ void metrics_count_denied(const char *interface, const char *action)
 /* ---- Histograms ---- */
 
 static const struct metrics_bounds durations = {SECOND_NS,
-                                                17,
+                                                OBSERVE_DURATION_BOUNDS,
                                                 {50000, 100000, 250000, 500000, 1000000, 2500000, 5000000, 10000000,
                                                  25000000, 50000000, 100000000, 250000000, 500000000, 1000000000,
                                                  2500000000, 5000000000, 10000000000}};
@@ -209,6 +214,24 @@ void observe_append(const struct observe_append *append)
 void observe_sync(uint64_t duration_ns)
 {
 	put(syncs, duration_ns);
+}
+
+static struct observe_durations durations_of(const struct metrics_histogram *histogram)
+{
+	static_assert(OBSERVE_DURATION_BOUNDS <= METRICS_BUCKETS_MAX, "a histogram has all the buckets");
+	struct observe_durations copy = {.bounds_ns = durations.bounds};
+	memcpy(copy.counts, histogram->counts, sizeof copy.counts);
+	return copy;
+}
+
+struct observe_durations observe_append_durations(void)
+{
+	return durations_of(append_total);
+}
+
+struct observe_durations observe_sync_durations(void)
+{
+	return durations_of(syncs);
 }
 
 void observe_batch(uint64_t records, uint64_t bytes)

@@ -13,7 +13,8 @@ struct metrics_label {
 	size_t count;
 };
 
-/* The samples of a metric with labels from fixed lists: one for each pair of values, those of the second next to each other. */
+/* The samples of a metric with labels from fixed lists: one for each pair of values, those of the second next to each
+ * other. */
 struct metrics_cells {
 	struct metrics_label labels[2];
 	_Atomic uint64_t *values;
@@ -54,7 +55,8 @@ void metrics_count_event(const char *event);
 /* Counts that somebody was not allowed to do something. */
 void metrics_count_denied(const char *interface, const char *action);
 
-/* What Prometheus' own clients tell of a process. Gives how many there are; what the kernel does not tell is left out. */
+/* What Prometheus' own clients tell of a process. Gives how many there are; what the kernel does not tell is left
+ * out. */
 #define PROCESS_GAUGES_MAX 6u
 size_t process_gauges(struct observe_gauge gauges[PROCESS_GAUGES_MAX]);
 

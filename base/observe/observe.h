@@ -49,6 +49,12 @@ void observe_certificate(const char *file, int64_t begin_s, int64_t end_s);
 const char *observe_certificate_due(void);
 /* How many seconds the certificate has left, due or not; none or less when it has ended. INT64_MAX: there is none. */
 int64_t observe_certificate_left(void);
+/* Report an attempt to load changed certificates, on the loop's thread. certificates_kept is not sent again for the same reason
+ * and stamp, which tells versions of the files apart: so a caller can keep trying. */
+void observe_certificates_loaded(const char *folder);
+void observe_certificates_kept(const char *folder, const char *reason, uint64_t stamp);
+/* The reason, in printable ASCII, if the last attempt failed; else NULL. The buffer is static. */
+const char *observe_certificates_refusal(void);
 
 /* ---- Where events go ---- */
 
@@ -77,6 +83,8 @@ enum observe_metric {
 	OBSERVE_APPENDED_BYTES,
 	OBSERVE_REFUSED_APPENDS, /* kept by observe_refused_appends */
 	OBSERVE_DEAD_LETTERS,
+	OBSERVE_COMPACTIONS,
+	OBSERVE_COMPACTION_BYTES,
 	OBSERVE_READ_RECORDS,
 	OBSERVE_READ_BYTES,
 	OBSERVE_ARCHIVED_BYTES,
@@ -94,6 +102,8 @@ enum observe_metric {
 	OBSERVE_DISK_FREE_BYTES,
 	OBSERVE_DISK_SIZE_BYTES,
 	OBSERVE_DISK_RESERVED_BYTES,
+	OBSERVE_ARCHIVE_PLAIN_BYTES,
+	OBSERVE_ARCHIVE_STORED_BYTES,
 	OBSERVE_TOKEN_SECONDS,
 	OBSERVE_SCRUB_SECONDS,
 	OBSERVE_METRIC_COUNT

@@ -1,4 +1,5 @@
 /* page: all metrics as text. */
+#include "base/buffer/buffer.h"
 #include "base/observe/metrics.h"
 #include "base/observe/writer.h"
 
@@ -11,45 +12,33 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define PAGE_SIZE 32768u /* bytes that there is room for at first; it grows */
 #define OWN_GAUGES_MAX (PROCESS_GAUGES_MAX + 2u)
 
 struct page {
-	char *text;
-	size_t capacity;
-	size_t size;
+	struct buffer text;
 	bool failed; /* there was no memory: nothing more is put */
 };
-
-static void grow(struct page *page, size_t size)
-{
-	while (page->capacity <= page->size + size)
-		page->capacity = page->capacity == 0 ? PAGE_SIZE : 2 * page->capacity;
-	char *const text = realloc(page->text, page->capacity);
-	page->failed = text == NULL;
-	if (text != NULL)
-		page->text = text;
-}
 
 static void put(struct page *page, const char *format, ...) __attribute__((format(printf, 2, 3)));
 static void put(struct page *page, const char *format, ...)
 {
 	for (bool done = false; !done && !page->failed;) {
-		const size_t room = page->capacity - page->size;
+		const size_t room = page->text.capacity - page->text.size;
 		va_list args;
 		va_start(args, format);
-		const int size = vsnprintf(room > 0 ? page->text + page->size : NULL, room, format, args);
+		const int size = vsnprintf(room > 0 ? buffer_end(&page->text) : NULL, room, format, args);
 		va_end(args);
 		assert(size >= 0);
 		done = (size_t)size < room;
 		if (done)
-			page->size += (size_t)size;
+			page->text.size += (size_t)size;
 		else
-			grow(page, (size_t)size);
+			page->failed = buffer_reserve(&page->text, (size_t)size + 1) != 0;
 	}
 }
 
-/* Puts a text with what the format escapes: the end of a line, a backslash and, in a label's value, a quotation mark. */
+/* Puts a text with what the format escapes: the end of a line, a backslash and, in a label's value, a quotation
+ * mark. */
 static void put_escaped(struct page *page, const char *text, bool quoted)
 {
 	for (const char *byte = text; *byte != '\0'; byte++) {
@@ -202,10 +191,10 @@ int observe_render(const struct observe_gauge *gauges, size_t count, char **text
 			put_histogram(&page, row, &row->from.histograms[k]);
 	}
 	if (page.failed) {
-		free(page.text);
+		buffer_finish(&page.text);
 		return -ENOMEM;
 	}
-	*text = page.text; /* the caller's from here */
-	*size = page.size;
+	*text = page.text.data; /* the caller's from here */
+	*size = page.text.size;
 	return 0;
 }

@@ -1,5 +1,5 @@
-/* process: what the kernel tells of this process, under the names that Prometheus' own clients have for it. None of it waits
- * for a disk. */
+/* process: what the kernel tells of this process, under the names that Prometheus' own clients have for it. None of it
+ * waits for a disk. */
 #include "base/observe/metrics.h"
 
 #include <dirent.h>
@@ -32,7 +32,8 @@ static double start_time(void)
 	struct timespec now, up;
 	if (start_s > 0 || !read_file("/proc/self/stat", text, sizeof text))
 		return start_s;
-	/* The program's name, in brackets, may have blanks and brackets in it. What follows begins with the third field. */
+	/* The program's name, in brackets, may have blanks and brackets in it. What follows begins with the third
+	 * field. */
 	const char *const rest = strrchr(text, ')');
 	if (rest == NULL ||
 	    sscanf(rest + 1, "%*s%*s%*s%*s%*s%*s%*s%*s%*s%*s%*s%*s%*s%*s%*s%*s%*s%*s%*s%llu", &ticks) != 1)

@@ -1,7 +1,8 @@
 /* writer: lines on their way to stderr.
  *
- * stderr is often shared with other processes, so it cannot be made non-blocking, and a poll would not tell whether the next
- * write blocks. So a thread of its own does the writing. Senders fill one buffer while the thread writes out the other. */
+ * stderr is often shared with other processes, so it cannot be made non-blocking, and a poll would not tell whether the
+ * next write blocks. So a thread of its own does the writing. Senders fill one buffer while the thread writes out the
+ * other. */
 #include "base/observe/writer.h"
 
 #include "base/observe/event.h"
@@ -81,7 +82,8 @@ static bool write_loss(uint64_t count)
 	return write_line(line, size);
 }
 
-/* Writes line by line: that much a pipe takes in one piece, whoever else writes to it. Returns how many lines failed. */
+/* Writes line by line: that much a pipe takes in one piece, whoever else writes to it. Returns how many lines
+ * failed. */
 static uint64_t write_out(const struct backlog *backlog)
 {
 	uint64_t failed = 0;

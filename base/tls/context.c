@@ -13,7 +13,7 @@
 
 /* ---- When certificates end ---- */
 
-static int64_t seconds_of(const ASN1_TIME *time)
+int64_t tls_seconds_of(const ASN1_TIME *time)
 {
 	struct tm parts;
 	return ASN1_TIME_to_tm(time, &parts) == 1 ? timegm(&parts) : 0;
@@ -21,8 +21,8 @@ static int64_t seconds_of(const ASN1_TIME *time)
 
 static void take_expiry(struct tls_expiry *expiry, const X509 *certificate, const char *folder, enum tls_file file)
 {
-	expiry->begin_s = seconds_of(X509_get0_notBefore(certificate));
-	expiry->end_s = seconds_of(X509_get0_notAfter(certificate));
+	expiry->begin_s = tls_seconds_of(X509_get0_notBefore(certificate));
+	expiry->end_s = tls_seconds_of(X509_get0_notAfter(certificate));
 	snprintf(expiry->file, sizeof expiry->file, "%s/%s", folder, tls_file_name(folder, file));
 }
 
@@ -33,38 +33,49 @@ static void find_expiry(struct tls_expiry *expiry, STACK_OF(X509) * chain, const
 	const int count = sk_X509_num(chain);
 	for (int i = 0; i < count; i++) {
 		const X509 *certificate = sk_X509_value(chain, i);
-		if (i == 0 || seconds_of(X509_get0_notAfter(certificate)) <= expiry->end_s)
+		if (i == 0 || tls_seconds_of(X509_get0_notAfter(certificate)) <= expiry->end_s)
 			take_expiry(expiry, certificate, folder, i == count - 1 ? TLS_CA : TLS_CERTIFICATE);
 	}
 }
 
 /* ---- What is in the files ---- */
 
-static int take_authorities(struct tls_context *context, const char *folder, struct clog_error *err)
+/* Gives a copy of the certificates that take the file's place, or with NULL the file's. */
+static int read_certificates(const char *folder, const char *name, STACK_OF(X509) * given,
+                             STACK_OF(X509) * *certificates, struct clog_error *err)
+{
+	if (given == NULL)
+		return tls_pem_read_certificates(folder, name, certificates, err);
+	*certificates = X509_chain_up_ref(given);
+	return *certificates != NULL ? 0 : clog_error_set(err, -ENOMEM, "no memory");
+}
+
+static int take_authorities(struct tls_context *context, const char *folder, STACK_OF(X509) * given,
+                            struct clog_error *err)
 {
 	SSL_CTX *const ssl = context->ssl;
 	X509_STORE *store = SSL_CTX_get_cert_store(ssl);
 	STACK_OF(X509) * certificates;
 	const char *const name = tls_file_name(folder, TLS_CA);
-	int rc = tls_pem_read_certificates(folder, name, &certificates, err);
+	int rc = read_certificates(folder, name, given, &certificates, err);
 	if (rc != 0)
 		return rc;
 	for (int i = 0; rc == 0 && i < sk_X509_num(certificates); i++) {
 		X509 *certificate = sk_X509_value(certificates, i);
 		if (!X509_STORE_add_cert(store, certificate) || !SSL_CTX_add_client_CA(ssl, certificate))
 			rc = clog_error_set(err, -EBADMSG, "%s/%s: %s", folder, name, tls_reason());
-		if (context->anonymous && seconds_of(X509_get0_notAfter(certificate)) > context->expiry.end_s)
+		if (context->anonymous && tls_seconds_of(X509_get0_notAfter(certificate)) > context->expiry.end_s)
 			take_expiry(&context->expiry, certificate, folder, TLS_CA);
 	}
 	sk_X509_pop_free(certificates, X509_free);
 	return rc;
 }
 
-static int take_certificate(SSL_CTX *ssl, const char *folder, struct clog_error *err)
+static int take_certificate(SSL_CTX *ssl, const char *folder, STACK_OF(X509) * given, struct clog_error *err)
 {
 	STACK_OF(X509) * certificates;
 	const char *const name = tls_file_name(folder, TLS_CERTIFICATE);
-	int rc = tls_pem_read_certificates(folder, name, &certificates, err);
+	int rc = read_certificates(folder, name, given, &certificates, err);
 	if (rc != 0)
 		return rc;
 	int taken = SSL_CTX_use_certificate(ssl, sk_X509_value(certificates, 0));
@@ -75,14 +86,14 @@ static int take_certificate(SSL_CTX *ssl, const char *folder, struct clog_error 
 	return taken ? 0 : clog_error_set(err, -EBADMSG, "%s/%s: %s", folder, name, tls_reason());
 }
 
-static int take_key(SSL_CTX *ssl, const char *folder, struct clog_error *err)
+static int take_key(SSL_CTX *ssl, const char *folder, EVP_PKEY *given, struct clog_error *err)
 {
-	EVP_PKEY *key;
+	EVP_PKEY *key = NULL;
 	const char *const name = tls_file_name(folder, TLS_KEY);
-	int rc = tls_pem_read_key(folder, name, &key, err);
+	int rc = given != NULL ? 0 : tls_pem_read_key(folder, name, &key, err);
 	if (rc != 0)
 		return rc;
-	int taken = SSL_CTX_use_PrivateKey(ssl, key) && SSL_CTX_check_private_key(ssl);
+	int taken = SSL_CTX_use_PrivateKey(ssl, given != NULL ? given : key) && SSL_CTX_check_private_key(ssl);
 	EVP_PKEY_free(key);
 	ERR_clear_error();
 	return taken ? 0
@@ -178,19 +189,21 @@ int tls_set_up(SSL_CTX *ssl)
 	               : -ENOMEM;
 }
 
-static int load_all(struct tls_context *context, const char *folder, struct clog_error *err)
+static int load_all(struct tls_context *context, const char *folder, const struct tls_parts *parts,
+                    struct clog_error *err)
 {
 	ERR_clear_error();
-	int rc = take_authorities(context, folder, err);
+	int rc = take_authorities(context, folder, parts->authorities, err);
 	if (rc != 0 || context->anonymous)
 		return rc;
-	rc = take_certificate(context->ssl, folder, err);
+	rc = take_certificate(context->ssl, folder, parts->chain, err);
 	if (rc == 0)
-		rc = take_key(context->ssl, folder, err);
+		rc = take_key(context->ssl, folder, parts->key, err);
 	return rc == 0 ? check_own(context, folder, err) : rc;
 }
 
-static int load(struct tls_context **context, const char *folder, bool anonymous, struct clog_error *err)
+static int load(struct tls_context **context, const char *folder, const struct tls_parts *parts, bool anonymous,
+                struct clog_error *err)
 {
 	struct tls_context *made = calloc(1, sizeof *made);
 	if (made != NULL)
@@ -206,7 +219,7 @@ static int load(struct tls_context **context, const char *folder, bool anonymous
 	made->anonymous = anonymous;
 	made->protocols = "\x02h2";
 	SSL_CTX_set_alpn_select_cb(made->ssl, choose_protocol, made);
-	int rc = load_all(made, folder, err);
+	int rc = load_all(made, folder, parts, err);
 	if (rc != 0) {
 		tls_context_unref(made);
 		return rc;
@@ -217,12 +230,42 @@ static int load(struct tls_context **context, const char *folder, bool anonymous
 
 int tls_context_load(struct tls_context **context, const char *folder, struct clog_error *err)
 {
-	return load(context, folder, false, err);
+	return load(context, folder, &(struct tls_parts){0}, false, err);
 }
 
 int tls_context_load_authority(struct tls_context **context, const char *folder, struct clog_error *err)
 {
-	return load(context, folder, true, err);
+	return load(context, folder, &(struct tls_parts){0}, true, err);
+}
+
+int tls_context_try(struct tls_context **context, const char *folder, const struct tls_parts *parts,
+                    struct clog_error *err)
+{
+	return load(context, folder, parts, parts->chain == NULL && !tls_folder_certified(folder), err);
+}
+
+int tls_context_check_identity(const struct tls_context *context, const struct tls_identity *wanted, const char *folder,
+                               struct clog_error *err)
+{
+	const struct tls_identity *const found = &context->identity;
+	if (found->kind == wanted->kind && strcmp(found->cluster, wanted->cluster) == 0 &&
+	    strcmp(found->name, wanted->name) == 0)
+		return 0;
+	return clog_error_set(err, -EACCES, "%s: the certificate is for %s of %s now, and not for %s of %s", folder,
+	                      found->name, found->cluster, wanted->name, wanted->cluster);
+}
+
+int tls_context_renew(struct tls_context **context, const char *folder, struct clog_error *err)
+{
+	struct tls_context *loaded = NULL;
+	int rc = tls_context_load(&loaded, folder, err);
+	if (loaded == NULL)
+		return rc;
+	rc = tls_context_check_identity(loaded, &(*context)->identity, folder, err);
+	tls_context_unref(rc == 0 ? *context : loaded);
+	if (rc == 0)
+		*context = loaded;
+	return rc;
 }
 
 struct tls_context *tls_context_ref(struct tls_context *context)

@@ -47,8 +47,8 @@ uint64_t tls_folder_stamp(const char *folder)
 	return stamp;
 }
 
-/* Root's file may be for a group, too: whoever is in it was put there by root. So Kubernetes gives secrets to a pod that does
- * not run as root (fsGroup). */
+/* Root's file may be for a group, too: whoever is in it was put there by root. So Kubernetes gives secrets to a pod
+ * that does not run as root (fsGroup). */
 int tls_secret_check(const struct stat *found, const char *path, struct clog_error *err)
 {
 	const mode_t others = found->st_mode & (S_IRWXG | S_IRWXO);

@@ -19,7 +19,6 @@
 #define BACKDATED_S (-3600L) /* for clocks that are behind */
 #define SERIAL_BITS 127      /* positive, and never twice */
 #define COMMON_NAME_SIZE 65  /* bytes of a common name, which X.509 bounds, its NUL included */
-#define HOST_SIZE 254u       /* bytes of a host's name, its NUL included */
 
 /* ---- Parts of a certificate ---- */
 
@@ -173,14 +172,7 @@ int tls_authority_create(const char *folder, const char *cluster, unsigned days,
 
 /* ---- Those that it vouches for ---- */
 
-struct authority {
-	X509 *certificate;
-	EVP_PKEY *key;
-	char cluster[TLS_NAME_SIZE];
-};
-
-/* The cluster whose authority it is; "" where it is none's. */
-static void find_cluster(const X509 *certificate, char cluster[TLS_NAME_SIZE])
+void tls_issue_cluster(const X509 *certificate, char cluster[TLS_NAME_SIZE])
 {
 	GENERAL_NAMES *names = X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
 	memset(cluster, 0, TLS_NAME_SIZE);
@@ -197,7 +189,7 @@ static void find_cluster(const X509 *certificate, char cluster[TLS_NAME_SIZE])
 	ERR_clear_error();
 }
 
-static int check_times(const struct authority *authority, const char *folder, struct clog_error *err)
+static int check_times(const struct tls_authority *authority, const char *folder, struct clog_error *err)
 {
 	if (X509_cmp_current_time(X509_get0_notAfter(authority->certificate)) <= 0)
 		return clog_error_set(err, -EACCES, "%s/ca.pem has expired: what it issued would be valid nowhere",
@@ -208,7 +200,7 @@ static int check_times(const struct authority *authority, const char *folder, st
 	return 0;
 }
 
-static int load_authority(struct authority *authority, const char *folder, struct clog_error *err)
+int tls_issue_load_authority(struct tls_authority *authority, const char *folder, struct clog_error *err)
 {
 	STACK_OF(X509) * certificates;
 	int rc = tls_pem_read_certificates(folder, "ca.pem", &certificates, err);
@@ -224,7 +216,7 @@ static int load_authority(struct authority *authority, const char *folder, struc
 		ERR_clear_error();
 		rc = clog_error_set(err, -EBADMSG, "%s/ca-key.pem is not the key of ca.pem", folder);
 	}
-	find_cluster(authority->certificate, authority->cluster);
+	tls_issue_cluster(authority->certificate, authority->cluster);
 	if (rc == 0 && !tls_name_ok(authority->cluster))
 		rc = clog_error_set(err, -EBADMSG,
 		                    "%s/ca.pem is no authority of a cluster: it has no name URI:clog://CLUSTER",
@@ -240,15 +232,27 @@ static bool set_times_of_leaf(X509 *certificate, const X509 *authority, unsigned
 	                                        X509_set1_notAfter(certificate, end) == 1);
 }
 
-static bool fill_leaf(X509 *certificate, EVP_PKEY *key, const struct authority *authority,
-                      const struct tls_issue *issue)
+static bool set_names(X509 *certificate, const char *cluster, const struct tls_issue *issue)
 {
 	char uri[2 * TLS_NAME_SIZE + 32];
+	snprintf(uri, sizeof uri, SCHEME "%s/%s/%s", cluster, issue->kind == TLS_MEMBER ? "member" : "client",
+	         issue->name);
+	return set_subject(certificate, issue->name) && add_names(certificate, uri, issue->hosts, issue->host_count);
+}
+
+static bool copy_names(X509 *certificate, const X509 *old)
+{
+	X509_EXTENSION *const names = X509_get_ext(old, X509_get_ext_by_NID(old, NID_subject_alt_name, -1));
+	return X509_set_subject_name(certificate, X509_get_subject_name(old)) && names != NULL &&
+	       X509_add_ext(certificate, names, -1);
+}
+
+static bool fill_leaf(X509 *certificate, EVP_PKEY *key, const struct tls_authority *authority,
+                      const struct tls_issue *issue, const X509 *old)
+{
 	bool member = issue->kind == TLS_MEMBER;
-	snprintf(uri, sizeof uri, SCHEME "%s/%s/%s", authority->cluster, member ? "member" : "client", issue->name);
 	return X509_set_version(certificate, X509_VERSION_3) && set_serial(certificate) &&
 	       set_times_of_leaf(certificate, authority->certificate, issue->days) &&
-	       set_subject(certificate, issue->name) &&
 	       X509_set_issuer_name(certificate, X509_get_subject_name(authority->certificate)) &&
 	       X509_set_pubkey(certificate, key) &&
 	       add_extension(certificate, authority->certificate, NID_basic_constraints, "critical,CA:FALSE") &&
@@ -256,8 +260,22 @@ static bool fill_leaf(X509 *certificate, EVP_PKEY *key, const struct authority *
 	       add_extension(certificate, authority->certificate, NID_ext_key_usage,
 	                     member ? "serverAuth,clientAuth" : "clientAuth") &&
 	       add_extension(certificate, authority->certificate, NID_authority_key_identifier, "keyid") &&
-	       add_names(certificate, uri, issue->hosts, issue->host_count) &&
+	       (old != NULL ? copy_names(certificate, old) : set_names(certificate, authority->cluster, issue)) &&
 	       X509_sign(certificate, authority->key, EVP_sha256()) > 0;
+}
+
+int tls_issue_leaf(struct tls_parts *parts, const struct tls_authority *authority, const struct tls_issue *issue,
+                   const X509 *old, bool new_key, struct clog_error *err)
+{
+	parts->key = new_key ? EVP_EC_gen("P-256") : NULL;
+	parts->chain = sk_X509_new_null();
+	EVP_PKEY *const key = new_key ? parts->key : X509_get0_pubkey(old);
+	X509 *const certificate = X509_new();
+	if (key != NULL && parts->chain != NULL && certificate != NULL &&
+	    fill_leaf(certificate, key, authority, issue, old) && sk_X509_push(parts->chain, certificate) > 0)
+		return 0;
+	X509_free(certificate);
+	return clog_error_set(err, -ENOMEM, "the certificate cannot be made: %s", tls_reason());
 }
 
 static bool is_address_6(const char *host)
@@ -277,19 +295,19 @@ static int check_hosts(const struct tls_issue *issue, struct clog_error *err)
 			return clog_error_set(err, -EINVAL,
 			                      "'%s': a host is given without a port, and an address without brackets",
 			                      issue->hosts[i]);
-		if (size == 0 || size >= HOST_SIZE || strspn(issue->hosts[i], allowed) != size)
+		if (size == 0 || size >= TLS_HOST_SIZE || strspn(issue->hosts[i], allowed) != size)
 			return clog_error_set(err, -EINVAL, "'%s' is no host's name or address", issue->hosts[i]);
 	}
 	return 0;
 }
 
 /* Takes out of what a folder trusts what is not to be kept beside the authority. */
-static void sift(STACK_OF(X509) * trusted, const struct authority *authority)
+static void sift(STACK_OF(X509) * trusted, const struct tls_authority *authority)
 {
 	for (int i = sk_X509_num(trusted) - 1; i >= 0; i--) {
 		X509 *certificate = sk_X509_value(trusted, i);
 		char cluster[TLS_NAME_SIZE];
-		find_cluster(certificate, cluster);
+		tls_issue_cluster(certificate, cluster);
 		if (X509_cmp(certificate, authority->certificate) == 0 ||
 		    X509_cmp_current_time(X509_get0_notAfter(certificate)) <= 0 ||
 		    (cluster[0] != '\0' && strcmp(cluster, authority->cluster) != 0))
@@ -297,24 +315,21 @@ static void sift(STACK_OF(X509) * trusted, const struct authority *authority)
 	}
 }
 
-static int write_leaf(const struct authority *authority, X509 *certificate, EVP_PKEY *key, const char *folder,
+static int write_leaf(const struct tls_authority *authority, struct tls_parts *parts, const char *folder,
                       struct clog_error *err)
 {
 	int locked = tls_folder_make(folder, err);
 	if (locked < 0)
 		return locked;
 	/* What cannot be read is replaced, as what is not there. */
-	STACK_OF(X509) *trusted = NULL;
-	if (tls_pem_read_certificates(folder, tls_file_name(folder, TLS_CA), &trusted, NULL) == 0)
-		sift(trusted, authority);
+	if (tls_pem_read_certificates(folder, tls_file_name(folder, TLS_CA), &parts->authorities, NULL) == 0)
+		sift(parts->authorities, authority);
 	else
-		trusted = NULL;
-	int rc = tls_pem_write(folder, "ca.pem", authority->certificate, trusted, NULL, err);
-	sk_X509_pop_free(trusted, X509_free);
-	if (rc == 0)
-		rc = tls_pem_write(folder, "key.pem", NULL, NULL, key, err);
-	if (rc == 0)
-		rc = tls_pem_write(folder, "cert.pem", certificate, NULL, NULL, err);
+		parts->authorities = sk_X509_new_null();
+	const bool listed = parts->authorities != NULL && X509_add_cert(parts->authorities, authority->certificate,
+	                                                                X509_ADD_FLAG_UP_REF | X509_ADD_FLAG_PREPEND);
+	const int rc = listed ? tls_replace(folder, parts, false, err)
+	                      : clog_error_set(err, -ENOMEM, "%s: %s", folder, tls_reason());
 	close(locked);
 	return rc;
 }
@@ -322,25 +337,19 @@ static int write_leaf(const struct authority *authority, X509 *certificate, EVP_
 int tls_issue(const char *folder_of_authority, const struct tls_issue *issue, const char *folder,
               struct clog_error *err)
 {
-	struct authority authority = {0};
-	EVP_PKEY *key = NULL;
-	X509 *certificate = NULL;
+	struct tls_authority authority = {0};
+	struct tls_parts parts = {0};
 	int rc = check(issue->kind == TLS_MEMBER ? "member" : "client", issue->name, issue->days, err);
 	if (rc == 0)
 		rc = check_hosts(issue, err);
 	ERR_clear_error();
 	if (rc == 0)
-		rc = load_authority(&authority, folder_of_authority, err);
-	if (rc == 0) {
-		key = EVP_EC_gen("P-256");
-		certificate = X509_new();
-		if (key == NULL || certificate == NULL || !fill_leaf(certificate, key, &authority, issue))
-			rc = clog_error_set(err, -ENOMEM, "the certificate cannot be made: %s", tls_reason());
-	}
+		rc = tls_issue_load_authority(&authority, folder_of_authority, err);
 	if (rc == 0)
-		rc = write_leaf(&authority, certificate, key, folder, err);
-	X509_free(certificate);
-	EVP_PKEY_free(key);
+		rc = tls_issue_leaf(&parts, &authority, issue, NULL, true, err);
+	if (rc == 0)
+		rc = write_leaf(&authority, &parts, folder, err);
+	tls_parts_finish(&parts);
 	X509_free(authority.certificate);
 	EVP_PKEY_free(authority.key);
 	return rc;

@@ -12,11 +12,13 @@
 
 #include <openssl/err.h>
 #include <openssl/pem.h>
+#include <openssl/x509v3.h>
 
-static int path_of(char path[PATH_MAX], const char *folder, const char *name, const char *suffix,
-                   struct clog_error *err)
+#define INPUT "the input" /* what sentences call the text of tls_pem_parse */
+
+static int path_of(char path[PATH_MAX], const char *folder, const char *name, struct clog_error *err)
 {
-	if (snprintf(path, PATH_MAX, "%s/%s%s", folder, name, suffix) < PATH_MAX)
+	if (snprintf(path, PATH_MAX, "%s/%s", folder, name) < PATH_MAX)
 		return 0;
 	return clog_error_set(err, -ENAMETOOLONG, "%s: the path is too long", folder);
 }
@@ -25,6 +27,11 @@ int tls_folder_make(const char *folder, struct clog_error *err)
 {
 	if (mkdir(folder, 0700) != 0 && errno != EEXIST)
 		return clog_error_set(err, -errno, "%s: the folder cannot be made: %s", folder, strerror(errno));
+	return tls_folder_lock(folder, err);
+}
+
+int tls_folder_lock(const char *folder, struct clog_error *err)
+{
 	int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (fd < 0)
 		return clog_error_set(err, -errno, "%s: %s", folder, strerror(errno));
@@ -34,75 +41,6 @@ int tls_folder_make(const char *folder, struct clog_error *err)
 	close(fd);
 	return clog_error_set(err, rc, "%s: %s", folder,
 	                      rc == -EBUSY ? "certificates are made there at this moment" : strerror(-rc));
-}
-
-/* ---- Writing ---- */
-
-static int write_all(int fd, BIO *text)
-{
-	char *at;
-	long size = BIO_get_mem_data(text, &at);
-	while (size > 0) {
-		ssize_t count = write(fd, at, (size_t)size);
-		if (count < 0 && errno == EINTR)
-			continue;
-		if (count < 0)
-			return -errno;
-		at += count;
-		size -= count;
-	}
-	return fsync(fd) == 0 ? 0 : -errno;
-}
-
-static int sync_folder(const char *folder)
-{
-	int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	if (fd < 0)
-		return -errno;
-	int rc = fsync(fd) == 0 ? 0 : -errno;
-	close(fd);
-	return rc;
-}
-
-static int replace(const char *folder, const char *name, BIO *text, mode_t mode, struct clog_error *err)
-{
-	char path[PATH_MAX], fresh[PATH_MAX];
-	int rc = path_of(path, folder, name, "", err);
-	if (rc == 0)
-		rc = path_of(fresh, folder, name, ".new", err);
-	if (rc != 0)
-		return rc;
-	unlink(fresh); /* what an earlier try may have left */
-	int fd = open(fresh, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
-	if (fd < 0)
-		return clog_error_set(err, -errno, "%s: %s", fresh, strerror(errno));
-	rc = write_all(fd, text);
-	close(fd);
-	if (rc == 0 && rename(fresh, path) != 0)
-		rc = -errno;
-	if (rc == 0)
-		rc = sync_folder(folder);
-	else
-		unlink(fresh);
-	return rc == 0 ? 0 : clog_error_set(err, rc, "%s: it cannot be written: %s", path, strerror(-rc));
-}
-
-int tls_pem_write(const char *folder, const char *name, X509 *certificate, STACK_OF(X509) * more, EVP_PKEY *key,
-                  struct clog_error *err)
-{
-	BIO *text = BIO_new(BIO_s_secmem());
-	int made = text != NULL && (key != NULL ? PEM_write_bio_PKCS8PrivateKey(text, key, NULL, NULL, 0, NULL, NULL)
-	                                        : PEM_write_bio_X509(text, certificate));
-	for (int i = 0; made == 1 && i < sk_X509_num(more); i++)
-		made = PEM_write_bio_X509(text, sk_X509_value(more, i));
-	int rc = made == 1 ? 0 : clog_error_set(err, -ENOMEM, "%s/%s: %s", folder, name, tls_reason());
-	if (rc == 0 && BIO_pending(text) > (int)TLS_FILE_SIZE_MAX)
-		rc = clog_error_set(err, -EFBIG, "%s/%s would have more than %u bytes", folder, name,
-		                    TLS_FILE_SIZE_MAX);
-	if (rc == 0)
-		rc = replace(folder, name, text, key != NULL ? 0600 : 0644, err);
-	BIO_free(text);
-	return rc;
 }
 
 /* ---- Reading ---- */
@@ -219,7 +157,7 @@ int tls_pem_read_certificates(const char *folder, const char *name, STACK_OF(X50
 {
 	char path[PATH_MAX];
 	BIO *text;
-	int rc = path_of(path, folder, name, "", err);
+	int rc = path_of(path, folder, name, err);
 	if (rc == 0)
 		rc = read_text(path, false, &text, err);
 	if (rc != 0)
@@ -238,7 +176,7 @@ int tls_pem_read_key(const char *folder, const char *name, EVP_PKEY **key, struc
 {
 	char path[PATH_MAX];
 	BIO *text;
-	int rc = path_of(path, folder, name, "", err);
+	int rc = path_of(path, folder, name, err);
 	if (rc == 0)
 		rc = read_text(path, true, &text, err);
 	if (rc != 0)
@@ -249,4 +187,64 @@ int tls_pem_read_key(const char *folder, const char *name, EVP_PKEY **key, struc
 	return *key != NULL ? 0
 	                    : clog_error_set(err, -EBADMSG, "%s has no key in PEM that can be read without a password",
 	                                     path);
+}
+
+/* ---- A text with several parts ---- */
+
+/* A certificate that is no authority's leads the chain, wherever it stands in the text. */
+static int add_certificate(struct tls_parts *parts, X509 *certificate, struct clog_error *err)
+{
+	const bool leaf = X509_check_ca(certificate) == 0;
+	STACK_OF(X509) **const list = !leaf && X509_self_signed(certificate, 0) == 1 ? &parts->authorities
+	                                                                             : &parts->chain;
+	if (*list == NULL)
+		*list = sk_X509_new_null();
+	int rc = 0;
+	if (leaf && sk_X509_num(*list) > 0 && X509_check_ca(sk_X509_value(*list, 0)) == 0)
+		rc = clog_error_set(err, -EBADMSG, INPUT " has more than one certificate of a member or a client");
+	else if (*list == NULL || sk_X509_insert(*list, certificate, leaf ? 0 : -1) <= 0)
+		rc = clog_error_set(err, -ENOMEM, "no memory");
+	if (rc != 0)
+		X509_free(certificate);
+	return rc;
+}
+
+static int take_parts(struct tls_parts *parts, BIO *text, struct clog_error *err)
+{
+	char *data;
+	const long size = BIO_get_mem_data(text, &data);
+	const unsigned bounds = count_bounds(text);
+	BIO *const keys = BIO_new_mem_buf(data, (int)size);
+	if (keys == NULL)
+		return clog_error_set(err, -ENOMEM, "no memory");
+	parts->key = PEM_read_bio_PrivateKey(keys, NULL, no_password, NULL);
+	BIO_free(keys);
+	unsigned count = parts->key != NULL;
+	int rc = 0;
+	for (X509 *one; rc == 0 && (one = PEM_read_bio_X509(text, NULL, no_password, NULL)) != NULL; count++)
+		rc = add_certificate(parts, one, err);
+	if (rc == 0 && bounds != 2 * count)
+		return clog_error_set(err, -EBADMSG,
+		                      INPUT " is cut short or damaged, or has more than certificates and one key");
+	if (rc == 0 && parts->chain == NULL && (parts->key != NULL || parts->authorities == NULL))
+		return clog_error_set(err, -EBADMSG, INPUT " has %s",
+		                      parts->key != NULL ? "a key without its certificate" : "no certificate in PEM");
+	return rc;
+}
+
+int tls_pem_parse(struct tls_parts *parts, const char *text, size_t size, struct clog_error *err)
+{
+	if (size == 0)
+		return clog_error_set(err, -EBADMSG, INPUT " is empty");
+	if (size > TLS_FILE_SIZE_MAX)
+		return clog_error_set(err, -EFBIG, INPUT " has more than %u bytes", TLS_FILE_SIZE_MAX);
+	BIO *copy = BIO_new(BIO_s_mem());
+	int rc = copy != NULL && BIO_write(copy, text, (int)size) == (int)size
+	                 ? clean(&copy, INPUT, err)
+	                 : clog_error_set(err, -ENOMEM, "no memory");
+	if (rc == 0)
+		rc = take_parts(parts, copy, err);
+	BIO_free(copy);
+	ERR_clear_error();
+	return rc;
 }

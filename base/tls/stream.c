@@ -223,6 +223,9 @@ int tls_stream_write(struct tls_stream *stream, const void *data, size_t size, s
 	assert(stream->ready);
 	if (stream->failed != 0)
 		return failed_before(stream, err);
+	/* Growing record by record would copy them all once more. A lack of memory shows below. */
+	if (size > SSL3_RT_MAX_PLAIN_LENGTH)
+		(void)wire_reserve(&stream->wire.out, size + size / 256);
 	while (size > 0) {
 		size_t written = 0;
 		clear_errors();

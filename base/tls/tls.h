@@ -45,6 +45,9 @@ int tls_context_load(struct tls_context **context, const char *folder, struct cl
 /* The same for one that only connects, and has no certificate: ca.pem alone is loaded from the folder. It trusts the members of
  * any cluster of that authority, and has no identity. What is let in so is told who it is by other means, such as a token. */
 int tls_context_load_authority(struct tls_context **context, const char *folder, struct clog_error *err);
+/* Loads a folder in place of a context with a certificate, and drops the reference to that. Errors as for
+ * tls_context_load; also -EACCES if the new certificate is somebody else's. *context then stays. */
+int tls_context_renew(struct tls_context **context, const char *folder, struct clog_error *err);
 /* Of the protocols that who connects offers, where any are, one of these is chosen; without this call "h2". Each has its size
  * before it, as in ALPN: "\x08http/1.1". Static; before the context's first stream. */
 void tls_context_speaks(struct tls_context *context, const char *protocols);
@@ -62,6 +65,11 @@ struct tls_expiry {
 };
 /* Valid as long as the context. */
 const struct tls_expiry *tls_context_expiry(const struct tls_context *context);
+
+#define TLS_FINGERPRINT_SIZE 65 /* bytes of a SHA-256 in hex, its NUL included */
+/* Of a context with a certificate: whether that is valid for a host's name or address, and its SHA-256, as browsers show it. */
+bool tls_context_covers(const struct tls_context *context, const char *host);
+void tls_context_fingerprint(const struct tls_context *context, char text[static TLS_FINGERPRINT_SIZE]);
 
 /* ---- The folder ---- */
 
@@ -122,6 +130,7 @@ size_t tls_stream_memory(const struct tls_stream *stream);
 
 #define TLS_DAYS_MAX 36500u /* that a certificate is valid */
 #define TLS_HOSTS_MAX 64u   /* that a member is reached by */
+#define TLS_HOST_SIZE 254u  /* bytes of a host's name, its NUL included */
 #define TLS_LEAF_DAYS 365u  /* default */
 #define TLS_ROOT_DAYS 3650u /* default */
 
@@ -148,7 +157,43 @@ struct tls_issue {
  * unless they have expired or are another cluster's: while an authority is replaced, both are trusted. It ends with the authority's own certificate
  * when it would be valid for longer. -EINVAL, -ENOENT where there is no authority, -EBADMSG where it is none of a
  * cluster's, -EACCES where it has expired or its key can be read by others, -EBUSY while another issues into that folder,
- * or the file system's error. Blocks. */
+ * or the file system's error. Files keep their owners and modes, and a full disk changes none of them. Blocks. */
 int tls_issue(const char *authority, const struct tls_issue *issue, const char *folder, struct clog_error *err);
+
+/* ---- Changing a folder that is in use ----
+ *
+ * These calls block, and fail with a sentence. They check first, then write all new files, and only then rename them, so a
+ * refusal or a full disk changes nothing. Files keep their names, owners and modes. A symbolic link stays, and its target is
+ * replaced; -EROFS for a secret that Kubernetes has mounted. -EBUSY while another process changes the folder.
+ *
+ * With a new key there are two renames: a crash between them leaves a key that does not fit, until the call is repeated. */
+
+/* What a folder's certificate says. */
+struct tls_summary {
+	struct tls_identity identity; /* of a folder with an authority alone, only the cluster: the name is empty */
+	char hosts[TLS_HOSTS_MAX][TLS_HOST_SIZE];
+	size_t host_count;
+	int64_t end_s; /* in seconds since 1970 */
+};
+/* Reads it without verifying it, and needs no key. -EBADMSG if it is not for clog, or the file system's error. */
+int tls_folder_summary(struct tls_summary *summary, const char *folder, struct clog_error *err);
+
+/* How to renew. */
+struct tls_renewal {
+	unsigned days; /* from now, or until the authority ends */
+	bool new_key;  /* else the certificate is for the old key, which need not be in the folder */
+};
+/* Replaces a folder's certificate, expired or not, with one that has the same names and hosts. Errors as for tls_issue;
+ * -EACCES if the folder is of another cluster or does not trust the authority. Without new_key also -EACCES if another
+ * authority issued the certificate or the key does not fit, and -ERANGE if it ends with the authority already. */
+int tls_renew(const char *authority, const struct tls_renewal *renewal, const char *folder, struct clog_error *err);
+
+/* Puts what a text in PEM has into a folder: self-signed certificates replace ca.pem, the others cert.pem, and a key, which
+ * needs its certificate, key.pem. -EBADMSG for any other text; tls_context_load's error if the result would not load; -EACCES
+ * if it would be somebody else's. */
+int tls_install(const char *folder, const char *text, size_t size, struct clog_error *err);
+
+/* Replaces another file of a folder in the same way. A new one is its owner's alone. It takes no lock. */
+int tls_file_replace(const char *folder, const char *name, const char *text, size_t size, struct clog_error *err);
 
 #endif

@@ -11,7 +11,7 @@
 static CRYPTO_ONCE once = CRYPTO_ONCE_STATIC_INIT;
 static BIO_METHOD *method; /* NULL: there was no memory for it */
 
-int wire_add(struct wire_bytes *bytes, const void *data, size_t size)
+int wire_reserve(struct wire_bytes *bytes, size_t size)
 {
 	if (size > bytes->capacity - bytes->end && bytes->begin > 0) {
 		memmove(bytes->data, bytes->data + bytes->begin, bytes->end - bytes->begin);
@@ -31,6 +31,13 @@ int wire_add(struct wire_bytes *bytes, const void *data, size_t size)
 		bytes->data = grown;
 		bytes->capacity = capacity;
 	}
+	return 0;
+}
+
+int wire_add(struct wire_bytes *bytes, const void *data, size_t size)
+{
+	if (wire_reserve(bytes, size) != 0)
+		return -ENOMEM;
 	memcpy(bytes->data + bytes->end, data, size);
 	bytes->end += size;
 	return 0;

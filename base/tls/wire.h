@@ -23,6 +23,8 @@ BIO *wire_bio(struct wire *wire);
 /* Forgets all bytes. */
 void wire_finish(struct wire *wire);
 
+/* Makes room for so many more bytes. -ENOMEM. */
+int wire_reserve(struct wire_bytes *bytes, size_t size);
 /* Adds bytes behind the others. -ENOMEM. */
 int wire_add(struct wire_bytes *bytes, const void *data, size_t size);
 /* Takes off the first so many, or all when there are not so many. The memory goes with the last: most connections have

@@ -22,7 +22,8 @@ struct encoded {
 	size_t size;
 };
 
-/* Makes room for so many. wake(arg) is called when there are as many as go at once, and when the first one has come. -ENOMEM. */
+/* Makes room for so many. wake(arg) is called when there are as many as go at once, and when the first one has come.
+ * -ENOMEM. */
 int queue_open(uint32_t capacity, uint32_t batch, void (*wake)(void *arg, bool full), void *arg);
 /* Frees it with what is in it, which is lost. */
 void queue_close(void);

@@ -301,8 +301,8 @@ static CURLcode use_authorities(CURL *easy, void *context, void *arg)
 	return CURLE_OK;
 }
 
-/* The system's authorities take tens of milliseconds to read: that is done here, before the loop runs, and not by libcurl
- * for each connection. Without a file for them the collector is not trusted, which is told then. */
+/* The system's authorities take tens of milliseconds to read: that is done here, before the loop runs, and not by
+ * libcurl for each connection. Without a file for them the collector is not trusted, which is told then. */
 static bool load_authorities(void)
 {
 	const char *const path = libcurl.version_info(CURLVERSION_NOW)->cainfo;

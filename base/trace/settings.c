@@ -1,5 +1,5 @@
-/* settings: the OTEL_* variables, as OpenTelemetry's specification has them: a value that is not supported causes a warning,
- * and the variable counts as unset. A wrong option is an error. */
+/* settings: the OTEL_* variables, as OpenTelemetry's specification has them: a value that is not supported causes a
+ * warning, and the variable counts as unset. A wrong option is an error. */
 #include "base/trace/private.h"
 
 #include "base/error/error.h"
@@ -96,8 +96,8 @@ static int hex(char byte)
 	return byte != '\0' && found != NULL ? (int)(found - digits) : -1;
 }
 
-/* Copies a text without the blanks around it, and with what %XX stands for. Returns where it ends; NULL: there is a control
- * byte in it. */
+/* Copies a text without the blanks around it, and with what %XX stands for. Returns where it ends; NULL: there is a
+ * control byte in it. */
 static char *decode(char *to, const char *from, size_t size)
 {
 	while (size > 0 && from[0] == ' ')

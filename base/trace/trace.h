@@ -1,11 +1,11 @@
-/* trace: OpenTelemetry spans of an append's way, sent to a collector by OTLP over HTTP (docs/tracing.md).
+/* trace: OpenTelemetry spans of an append's way, sent to a collector by OTLP over HTTP (docs/reference/tracing.md).
  *
  * A span has a context: the trace it is in, and its own id. A request brings that of its caller's span in a W3C
  * traceparent; whoever takes a request in begins a span under it (trace_enter) and tells how it went at its end
  * (trace_add). The context goes with the request, so that others add what happens below.
  *
- * While tracing is off, or the sampler says no, contexts are all zero: nothing is added, and nothing costs more than a look
- * at them. Finished spans wait in a queue of the process; what it has no room for is dropped and counted
+ * While tracing is off, or the sampler says no, contexts are all zero: nothing is added, and nothing costs more than a
+ * look at them. Finished spans wait in a queue of the process; what it has no room for is dropped and counted
  * (clog_lost_spans_total). Nothing here waits for the collector. Everything belongs to the loop's thread. */
 #ifndef CLOG_BASE_TRACE_TRACE_H
 #define CLOG_BASE_TRACE_TRACE_H
@@ -46,13 +46,13 @@ struct trace_scope {
 
 /* Whether spans are recorded at all. */
 bool trace_on(void);
-/* Begins the span of a request that its caller sent under parent; all 0: it names none, and a new trace begins. All 0 when it
- * is not recorded. */
+/* Begins the span of a request that its caller sent under parent; all 0: it names none, and a new trace begins. All 0
+ * when it is not recorded. */
 struct trace_scope trace_enter(const struct trace_context *parent);
 /* A span under another one, which is recorded; NULL: in a trace of its own. */
 struct trace_scope trace_under(const struct trace_context *parent, uint64_t begun_ns);
-/* The same with an id that follows from its parent's, for the one child that another process has to know of before it has
- * ended: nobody needs to keep the id. */
+/* The same with an id that follows from its parent's, for the one child that another process has to know of before it
+ * has ended: nobody needs to keep the id. */
 struct trace_scope trace_relay(const struct trace_context *parent, uint64_t begun_ns);
 
 /* What it is to who caused it: OTLP's numbers. */
@@ -125,18 +125,19 @@ struct trace_told {
 };
 /* Gives the value of a variable of the environment, or NULL. */
 typedef const char *(*trace_lookup_cb)(const char *variable, void *arg);
-/* Reads the OTEL_* variables (docs/tracing.md), and the options. A variable with an unsupported value counts as unset,
- * and the event trace_setting_ignored names it. -EINVAL, with a sentence, for a wrong option. */
+/* Reads the OTEL_* variables (docs/reference/tracing.md), and the options. A variable with an unsupported value counts
+ * as unset, and the event trace_setting_ignored names it. -EINVAL, with a sentence, for a wrong option. */
 int trace_settings_read(struct trace_settings *settings, const struct trace_told *told, trace_lookup_cb lookup,
                         void *arg, struct clog_error *err);
 
 /* ---- Sending ---- */
 
-/* Checks, as trace_start does, that the settings' files can be read, and loads libcurl. An error comes with a sentence. */
-int trace_check(const struct trace_settings *settings, struct clog_error *err);
-/* Turns tracing on: spans are sent to where the settings say, which stay in place until trace_stop is done. instance: this
- * process among others of its service, borrowed for the call. -ENOMEM, -EINVAL for a file that cannot be read, with a
+/* Checks, as trace_start does, that the settings' files can be read, and loads libcurl. An error comes with a
  * sentence. */
+int trace_check(const struct trace_settings *settings, struct clog_error *err);
+/* Turns tracing on: spans are sent to where the settings say, which stay in place until trace_stop is done. instance:
+ * this process among others of its service, borrowed for the call. -ENOMEM, -EINVAL for a file that cannot be read,
+ * with a sentence. */
 int trace_start(struct uv_loop_s *loop, const struct trace_settings *settings, const char *instance,
                 struct clog_error *err);
 /* Turns it off: what waits is sent, for at most TRACE_STOP_MS; then its handles are closed, and the loop may end. */

@@ -4,7 +4,7 @@
  * several handles are independent. Nothing runs between calls: connections that end meanwhile are made anew by the next one.
  * A handle does not go along to the child of a fork. The process's signals are left alone.
  *
- * Calls return 0 or a negative errno, as docs/errors.md has them. Of an append it is either refused, and nothing was
+ * Calls return 0 or a negative errno, as docs/reference/errors.md has them. Of an append it is either refused, and nothing was
  * appended, or unknown (clog_unknown): then it may yet be found in the log, and is not to be sent again blindly. What breaks
  * on the way is tried again by the library itself, and is appended once.
  *
@@ -30,7 +30,7 @@ extern "C" {
 /* A log that is open. */
 struct clog_log;
 
-/* Copied. */
+/* Copied. Without TLS a token goes only to this machine, unless servers begins with "plaintext://". */
 struct clog_options {
 	const char *servers;    /* HOST:PORT[,HOST:PORT...]: where to begin */
 	const char *tls_folder; /* ca.pem, and cert.pem and key.pem where there are any; NULL: no TLS */
@@ -64,7 +64,9 @@ struct clog_bytes {
 };
 
 /* Appends a record; returns when it is on disk at a quorum, with its offset, if that is not NULL. Refused: -EMSGSIZE, -EACCES,
- * -ENOSPC, -EHOSTUNREACH, -ESHUTDOWN, -ENOMEM. Unknown: -ETIMEDOUT, -ECONNABORTED. */
+ * -ENOSPC, -EHOSTUNREACH, -ESHUTDOWN, -ENOMEM, -ENODATA (the log is compacted, and the record has no key), -EDQUOT
+ * (the log has reached its cap). Unknown:
+ * -ETIMEDOUT, -ECONNABORTED. */
 int clog_append(struct clog_log *log, const void *data, size_t size, uint64_t *offset);
 /* The same if the record gets the offset `expected`. Refused besides: -EEXIST (there is a record), -ENXIO (the log does not
  * reach to there). */
@@ -117,6 +119,9 @@ int clog_read(struct clog_log *log, uint64_t offset, struct clog_record *record)
  * kept. Others leave *offset as it was, and may be tried again: one who follows goes on so over a failure of servers.
  * A handle's first such call may take a round trip, of at most 250 ms, to learn where the log ends. */
 int clog_next(struct clog_log *log, uint64_t *offset, int timeout_ms, struct clog_record *record);
+/* The same, but it also gives the records that compaction has kept below the log's first offset. Their offsets have gaps, so
+ * it gives the first record at or above *offset. */
+int clog_next_kept(struct clog_log *log, uint64_t *offset, int timeout_ms, struct clog_record *record);
 /* The attributes of the record that the last call gave; empty if it gave none. Never NULL, and valid as long as its data. */
 const struct clog_attributes *clog_read_attributes(struct clog_log *log);
 /* Where the log begins, and the offset of the record to come: no older than the call, by the leader. Each may be NULL.
@@ -129,12 +134,28 @@ int clog_seek(struct clog_log *log, uint64_t time_ns, uint64_t *offset);
 
 /* Changes need the right to admin the log (-EACCES). Like an append, one that fails is refused or unknown. */
 
-/* Drops the records below an offset. -EINVAL: it is past the end. */
+/* Drops the records below an offset. -EINVAL: it is past the end; -EPERM: the log is compacted, without expire_keys. */
 int clog_trim(struct clog_log *log, uint64_t offset);
 /* From now on the log keeps at most so many bytes, for at most so long; 0: no limit. */
 int clog_retain(struct clog_log *log, uint64_t bytes, uint64_t age_ns);
+/* These set one limit, or lift it with 0, and keep the other. -EPROTONOSUPPORT: the member needs an upgrade. Like
+ * clog_retain they refuse (-EINVAL) an age that is not longer than the delay of a reader without keep. */
+int clog_retain_bytes(struct clog_log *log, uint64_t bytes);
+int clog_retain_age(struct clog_log *log, uint64_t age_ns);
+/* Sets the size at which the log refuses appends with -EDQUOT; 0 removes the cap. No other call changes it. A cluster's
+ * first cap raises its level (-EPROTONOSUPPORT: a member needs an upgrade). */
+int clog_cap(struct clog_log *log, uint64_t bytes);
 /* Sets whether trims and retention drop only whole parts, as log shippers need. */
 int clog_whole_parts(struct clog_log *log, int on);
+/* Sets whether the log is compacted: it keeps each key's current value, and takes only records with a key. Its retention then
+ * limits only the history. Turning this on raises the cluster's format (-EPROTONOSUPPORT: a member needs an upgrade). */
+int clog_compact(struct clog_log *log, int on);
+/* Sets whether the retention and trims of a compacted log drop current values, too. */
+int clog_expire_keys(struct clog_log *log, int on);
+/* Compacts the log now, up to its last record or to a reader with keep. Waits until that is done, even past the deadline,
+ * and gives the log's new first offset, unless that is NULL. -EMEDIUMTYPE: the log is not compacted; -EIO: a damaged record
+ * stops it; -ENOSPC. It is safe to repeat. */
+int clog_compact_now(struct clog_log *log, uint64_t *first_offset);
 
 /* The next three take any handle of the cluster. clog_open gives one to whoever has a right on some log. */
 
@@ -150,10 +171,61 @@ struct clog_info {
 	uint64_t bytes;                   /* of the records that are kept */
 	uint64_t retain_bytes, retain_ns; /* 0: no limit */
 	int whole_parts;
+	int compact, expire_keys;
+	uint64_t start_offset;           /* where clog_next_kept may begin */
+	uint64_t kept_count, kept_bytes; /* of the records below first_offset that compaction has kept */
+	uint64_t cap;                    /* 0: none */
 };
 /* Calls each(info, arg) for every log on which the caller has some right, in no particular order. info is borrowed for that
  * call, which must not use the handle. A result other than 0 ends the listing and is returned. */
 int clog_list(struct clog_log *log, int (*each)(const struct clog_info *info, void *arg), void *arg);
+
+/* ---- Keys ---- */
+
+/* In a compacted log, a key's value is the last record with that key, and its version is that record's offset. These calls are
+ * linearizable. Reading needs the right to consume, and changing to produce; a condition, an append and a rename need both.
+ * Those that look a key up also fail with -EMEDIUMTYPE (the log is not compacted), -ENOBUFS (it has too many keys) or -EIO. */
+
+enum { CLOG_STALE = 1 /* a read does not ask the leader: it may miss recent changes, but none of this handle's */ };
+
+/* Gives a key's value, with its version as the offset. clog_read_attributes has its headers. -ENOENT: there is no such key. */
+int clog_key_get(struct clog_log *log, struct clog_bytes key, unsigned flags, struct clog_record *record);
+
+/* Later versions may add fields at the end. */
+struct clog_key_info {
+	struct clog_bytes key;
+	uint64_t version;
+	uint64_t time_ns; /* when the value was appended, in ns since 1970 */
+	uint64_t size;    /* bytes of the value */
+	/* The listing has seen all records below this offset. It grows in a long listing, so follow the changes from the
+	 * first key's. */
+	uint64_t as_of;
+};
+/* Calls each(info, arg) for every key that begins with the prefix, in the order of their bytes. info is borrowed for that call,
+ * which may use the handle. A result other than 0 ends the listing and is returned. */
+int clog_key_list(struct clog_log *log, struct clog_bytes prefix, unsigned flags,
+                  int (*each)(const struct clog_key_info *info, void *arg), void *arg);
+
+/* A change has a condition: the version that the key must have (0 is one, too), or one of these. */
+#define CLOG_KEY_ANY UINT64_MAX           /* none */
+#define CLOG_KEY_ABSENT (UINT64_MAX - 1)  /* the key must not exist */
+#define CLOG_KEY_PRESENT (UINT64_MAX - 2) /* it must exist: -ENOENT */
+
+/* Like an append, a change happens once, also over a failover, and one that fails is refused or unknown. It sets *version,
+ * unless that is NULL: to the new version or, with -EEXIST (a condition has failed), to the one that it found, which may be
+ * CLOG_KEY_ABSENT. -EAGAIN: other writers of the key came between too often. */
+
+/* Sets a key's value. attributes may be NULL; their key is ignored. */
+int clog_key_put(struct clog_log *log, struct clog_bytes key, struct clog_bytes value,
+                 const struct clog_attributes *attributes, uint64_t condition, uint64_t *version);
+/* Adds to the end of a key's value, or creates the key. Concurrent calls lose nothing. */
+int clog_key_append(struct clog_log *log, struct clog_bytes key, struct clog_bytes value, uint64_t condition,
+                    uint64_t *version);
+/* Removes a key; the version is that of its tombstone. */
+int clog_key_remove(struct clog_log *log, struct clog_bytes key, uint64_t condition, uint64_t *version);
+/* Moves a value and its headers to another key, atomically. -ENOENT: there is no such key; -EINVAL: the keys are the same. */
+int clog_key_rename(struct clog_log *log, struct clog_bytes key, uint64_t condition, struct clog_bytes new_key,
+                    uint64_t new_condition, uint64_t *version);
 
 /* ---- Named readers ---- */
 
@@ -167,6 +239,12 @@ int clog_reader_create(struct clog_log *log, const char *name, uint64_t offset);
 int clog_reader_move(struct clog_log *log, const char *name, uint64_t offset);
 /* Sets whether retention spares the records that it has not handled. */
 int clog_reader_keep(struct clog_log *log, const char *name, int keep);
+/* Pauses it, or resumes it. While it is paused nobody gets new records; those in hand can still be acknowledged. This needs the
+ * right to admin the log. A cluster's first pause or skip raises its format. -EBUSY: a Kafka group holds the reader. */
+int clog_reader_pause(struct clog_log *log, const char *name, int paused);
+/* Makes one record done without handling it, also while somebody has it. -EINVAL: it is not there yet; -EBUSY likewise;
+ * -EOVERFLOW: the reader remembers too many single records. */
+int clog_reader_skip(struct clog_log *log, const char *name, uint64_t offset);
 /* Removes it, also while it is open. */
 int clog_reader_remove(struct clog_log *log, const char *name);
 
@@ -175,6 +253,15 @@ struct clog_reader_info {
 	const char *name;
 	uint64_t offset;
 	int keep;
+	int paused;
+	uint64_t lag;     /* records that the log keeps and that are not handled */
+	uint64_t skipped; /* records that trims, retention or a skip took before they were handled */
+	/* Each of these is -1 if it is not known, as at a server of an older version. */
+	int64_t workers;   /* that have a record or wait for one, and 1 for a process or group that holds the reader */
+	int64_t in_flight; /* records that workers have */
+	int64_t failing;   /* records that have failed and are not done */
+	int64_t dead;      /* records that wait in its dead-letter log; -1 also if that log is hidden from the caller */
+	int64_t age_ms;    /* of its oldest unhandled record, less its delay; 0: no record is due */
 };
 /* As clog_list, for the log's readers, sorted by name. */
 int clog_reader_list(struct clog_log *log, int (*each)(const struct clog_reader_info *info, void *arg), void *arg);
@@ -212,9 +299,36 @@ struct clog_delivery {
 	uint64_t timeout_ns;     /* after which a record in hand goes to somebody else; 0: never */
 	const char *dead_letter; /* that log's name; NULL without attempts */
 };
-/* Replaces a reader's delivery. -ENOENT also: there is no such dead-letter log; -EACCES also: the caller may not produce to it;
- * -EINVAL: a limit, the reader's own log as dead_letter, or only one of attempts and dead_letter. */
+/* Replaces these four settings of a reader; its retry and delay stay. -ENOENT also: there is no such dead-letter log; -EACCES
+ * also: the caller may not produce to it; -EINVAL: a limit, the reader's own log as dead_letter, or only one of
+ * attempts and dead_letter. */
 int clog_reader_set_delivery(struct clog_log *log, const char *name, const struct clog_delivery *delivery);
+
+/* All settings as text, as in the mount: "in_flight=16 timeout=5m retry=10s..1h delay=1m attempts=20 dead_letter=failed". Errors
+ * as above; -EINVAL also for a text that is malformed, or a delay that the log's retention would overtake. */
+#define CLOG_DELIVERY_TEXT_SIZE 1024
+/* Gives them, no older than the call. A dead-letter log that is hidden from the caller is "?". */
+int clog_reader_delivery(struct clog_log *log, const char *name, char settings[CLOG_DELIVERY_TEXT_SIZE]);
+/* Sets those in the text and keeps the others. "timeout=none" lifts one. */
+int clog_reader_change_delivery(struct clog_log *log, const char *name, const char *settings);
+/* Sets those in the text and lifts the others. "default" lifts all. */
+int clog_reader_replace_delivery(struct clog_log *log, const char *name, const char *settings);
+
+/* Which dead letters to send back. All zeros means all of the reader's. */
+struct clog_redrive {
+	const char *dead_letter; /* the log that has them; NULL: the one in the reader's delivery */
+	uint64_t first, end;     /* offsets in that log; end is the one after the last, and 0 means the log's end */
+	int with_unlabelled;     /* also send the records that lack the headers clog.log and clog.reader */
+	/* Set by the call, also when it fails. */
+	uint64_t sent;
+	uint64_t foreign;    /* left, because they are another reader's */
+	uint64_t unlabelled; /* left for want of with_unlabelled */
+	uint64_t damaged;    /* left, because they cannot be read */
+};
+/* Appends a reader's dead letters to its log again. No letter is sent twice, so after any error it is safe to call this
+ * again. -ENOENT also: there is no such dead-letter log; -EACCES also: the caller may not produce to this log, or not
+ * consume from that one; -EBUSY, -EOVERFLOW: the sentence says what to do. */
+int clog_reader_redrive(struct clog_log *log, const char *name, struct clog_redrive *redrive);
 
 struct clog_reader_status {
 	uint64_t offset;  /* its place */
@@ -240,6 +354,17 @@ struct clog_holder {
 int clog_reader_holders(struct clog_log *log, const char *name,
                         int (*each)(const struct clog_holder *holder, void *arg), void *arg);
 
+/* Later versions may add fields at the end. */
+struct clog_failing {
+	uint64_t offset;
+	uint32_t attempts;  /* that have failed */
+	uint64_t next_ns;   /* from when it may come again, since 1970; 0: a worker has it */
+	const char *reason; /* of the last failure: one line of UTF-8; empty: not known */
+};
+/* As clog_list, for a reader's records that have failed and are not done, by offset. */
+int clog_reader_failing(struct clog_log *log, const char *name,
+                        int (*each)(const struct clog_failing *failing, void *arg), void *arg);
+
 /* A worker has at most one record in hand. Like an open reader it has a thread, which keeps that record between calls, also when
  * a server fails. If the process dies, the record goes to another worker as a failed attempt. */
 struct clog_worker;
@@ -255,8 +380,17 @@ int clog_worker_take(struct clog_worker *worker, int timeout_ms, struct clog_rec
 const struct clog_attributes *clog_worker_attributes(struct clog_worker *worker);
 /* Acknowledges the record in hand, and returns when a majority has that: then it never comes again. After an error the record is
  * not in hand either: -ECANCELED (it was taken from this worker), -ETIMEDOUT (unknown), -EINVAL (there was none), -EIDRM, -EACCES,
- * -EHOSTUNREACH, -ENOSPC. */
+ * -EHOSTUNREACH, -ENOSPC. After the record's timeout it still succeeds, unless another worker has got the record meanwhile. */
 int clog_worker_ok(struct clog_worker *worker);
+/* The next three hand the record back, and wait and fail as clog_worker_ok does. A reason may be NULL, and is cut to one line of
+ * 200 bytes. -EPROTONOSUPPORT: an older member has ignored the pause or the verdict, and counted a plain failed attempt. */
+
+/* The record comes again at once, and no attempt is counted: for a worker that is shutting down. */
+int clog_worker_release(struct clog_worker *worker);
+/* A failed attempt. The record comes again after pause_ns, or after the reader's own pause if that is 0. */
+int clog_worker_retry(struct clog_worker *worker, uint64_t pause_ns, const char *reason);
+/* The record goes to the dead-letter log now. If the reader has none, this is a failed attempt. */
+int clog_worker_fail(struct clog_worker *worker, const char *reason);
 /* Restarts the timeout of the record in hand, without waiting. Errors as for clog_worker_ok, as far as they are known already. */
 int clog_worker_working(struct clog_worker *worker);
 /* Hands the record back as a failed attempt, if there is one, without waiting. It comes again after a delay. */

@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <time.h>
 #include <uv.h>
 
@@ -65,7 +66,7 @@ void lib_enter(struct clog_log *log, struct signals *signals)
 	log->sentence[0] = '\0';
 }
 
-static void wait_done(struct clog_log *log)
+void lib_wait(struct clog_log *log)
 {
 	while (!log->done)
 		uv_run(&log->loop, UV_RUN_ONCE);
@@ -94,7 +95,7 @@ int lib_command(struct clog_log *log, struct service_command *command)
 	lib_enter(log, &signals);
 	log->status = service_command(log->service, command, take_command, log);
 	if (log->status == 0)
-		wait_done(log);
+		lib_wait(log);
 	const int status = lib_leave(log, &signals, log->status);
 	const char *const reason = service_log_reason(log->service, command, status, text);
 	if (reason != NULL && status != -EPROTONOSUPPORT) /* then the server's sentence names the member */
@@ -125,7 +126,7 @@ static int find_log(struct clog_log *log, const char *name)
 	struct service_log found;
 	const bool known = service_log_find(log->service, name, &found) == 0;
 	const int status = known ? 0 : lib_command(log, &command);
-	log->id = known ? found.id : (uint32_t)command.value;
+	log->id = known ? found.id : (uint32_t)command.id;
 	return status;
 }
 
@@ -146,7 +147,7 @@ static int open_client(struct clog_log *log, const struct clog_options *options,
 	}
 	log->service = client_service(log->client);
 	client_ready(log->client, take_ready, log);
-	wait_done(log);
+	lib_wait(log);
 	return log->status != 0 ? log->status : find_log(log, name);
 }
 
@@ -156,7 +157,7 @@ static void close_all(struct clog_log *log)
 	log->done = log->client == NULL;
 	if (log->client != NULL)
 		client_close(log->client, take_closed, log);
-	wait_done(log);
+	lib_wait(log);
 	uv_close((uv_handle_t *)&log->timer, NULL);
 	uv_run(&log->loop, UV_RUN_DEFAULT);
 	uv_loop_close(&log->loop);
@@ -241,11 +242,11 @@ int lib_append(struct clog_log *log, uint64_t expected, const struct service_bat
 	lib_enter(log, &signals);
 	while ((status = service_append_to(log->service, &append, &to, batch, take_append, log)) == -EAGAIN) {
 		service_ready(log->service, take_room, log);
-		wait_done(log);
+		lib_wait(log);
 		log->done = false;
 	}
 	if (status == 0) {
-		wait_done(log);
+		lib_wait(log);
 		status = log->status;
 	}
 	if (status == 0 && first_offset != NULL)
@@ -271,7 +272,7 @@ int lib_read(struct clog_log *log, const struct service_read *read)
 		return status;
 	log->read_open = true;
 	if (status == SERVICE_PENDING)
-		wait_done(log);
+		lib_wait(log);
 	return log->read.status;
 }
 
@@ -331,26 +332,52 @@ static int await(struct clog_log *log, uint64_t offset, int timeout_ms)
 			extended = false;
 		}
 		log->done = false;
-		wait_done(log);
+		lib_wait(log);
 	}
 	service_unwatch(log->service, &watch);
 	uv_timer_stop(&log->timer);
 	return status != 0 || state.next_offset > offset ? status : -EAGAIN;
 }
 
-int clog_next(struct clog_log *log, uint64_t *offset, int timeout_ms, struct clog_record *record)
+/* Reads the first record at or above the offset. */
+static int read_kept(struct clog_log *log, uint64_t offset, struct clog_record *record)
+{
+	const struct service_read read = {
+		.kind = SERVICE_RANGE, .log = log->id, .offset = offset, .size = 1, .kept = true};
+	struct service_record found;
+	const void *data;
+	const int status = lib_read(log, &read);
+	if (status != 0 || !service_read_next(&log->read, &(uint32_t){0}, &found, &data))
+		return status != 0 ? status : -EPROTO;
+	lib_give(log, &found, data, record);
+	return 0;
+}
+
+static int next(struct clog_log *log, uint64_t *offset, int timeout_ms, bool kept, struct clog_record *record)
 {
 	struct signals signals;
 	struct service_log state;
 	lib_enter(log, &signals);
 	int status = await(log, *offset, timeout_ms);
+	/* An older server has no kept records, and cannot be asked for them. */
+	kept = kept && service_log(log->service, log->id, &state) == 0 && (state.compact || state.compacted > 0);
 	if (status == 0)
-		status = read_one(log, *offset, record);
-	if (status == -ESTALE && service_log(log->service, log->id, &state) == 0 && state.first_offset > *offset)
-		*offset = state.first_offset;
+		status = (kept ? read_kept : read_one)(log, *offset, record);
+	if (status == -ESTALE && service_log(log->service, log->id, &state) == 0)
+		*offset = MAX(*offset, kept ? service_log_start(&state) : state.first_offset);
 	else if (status == 0)
-		++*offset;
+		*offset = record->offset + 1;
 	return lib_leave(log, &signals, status);
+}
+
+int clog_next(struct clog_log *log, uint64_t *offset, int timeout_ms, struct clog_record *record)
+{
+	return next(log, offset, timeout_ms, false, record);
+}
+
+int clog_next_kept(struct clog_log *log, uint64_t *offset, int timeout_ms, struct clog_record *record)
+{
+	return next(log, offset, timeout_ms, true, record);
 }
 
 int clog_ends(struct clog_log *log, uint64_t *first_offset, uint64_t *next_offset)
@@ -363,7 +390,7 @@ int clog_ends(struct clog_log *log, uint64_t *first_offset, uint64_t *next_offse
 	if (status == 0 && first_offset != NULL)
 		*first_offset = state.first_offset;
 	if (status == 0 && next_offset != NULL)
-		*next_offset = command.value;
+		*next_offset = command.next_offset;
 	return status;
 }
 
@@ -376,7 +403,7 @@ int clog_trim(struct clog_log *log, uint64_t offset)
 
 int clog_retain(struct clog_log *log, uint64_t bytes, uint64_t age_ns)
 {
-	struct service_command command = {.kind = SERVICE_RETAIN, .log = log->id, .bytes = bytes, .time_ns = age_ns};
+	struct service_command command = {.kind = SERVICE_RETAIN, .log = log->id, .retain = {bytes, age_ns}};
 	return lib_command(log, &command);
 }
 
@@ -389,7 +416,7 @@ int clog_remove(struct clog_log *log, const char *name)
 {
 	struct service_command find = {.kind = SERVICE_FIND_LOG, .name = name};
 	int status = lib_command(log, &find);
-	struct service_command command = {.kind = SERVICE_REMOVE_LOG, .log = (uint32_t)find.value};
+	struct service_command command = {.kind = SERVICE_REMOVE_LOG, .log = (uint32_t)find.id};
 	if (status == 0)
 		status = lib_command(log, &command);
 	return status == -EIDRM ? -ENOENT : status;
@@ -412,7 +439,13 @@ static void take_page(void *arg, int status, const struct service_log *logs, siz
 		                               .bytes = logs[i].stream_end - logs[i].stream_begin,
 		                               .retain_bytes = logs[i].retain_bytes,
 		                               .retain_ns = logs[i].retain_ns,
-		                               .whole_parts = logs[i].whole_parts};
+		                               .whole_parts = logs[i].whole_parts,
+		                               .compact = logs[i].compact,
+		                               .expire_keys = logs[i].expire_keys,
+		                               .start_offset = service_log_start(&logs[i]),
+		                               .kept_count = logs[i].kept_count,
+		                               .kept_bytes = logs[i].kept_size,
+		                               .cap = logs[i].cap};
 		status = listing->each(&info, listing->arg);
 	}
 	listing->page = next_page;
@@ -428,7 +461,7 @@ int clog_list(struct clog_log *log, int (*each)(const struct clog_info *info, vo
 		lib_enter(log, &signals);
 		log->status = client_logs(log->client, listing.page, take_page, &listing);
 		if (log->status == 0)
-			wait_done(log);
+			lib_wait(log);
 	} while (lib_leave(log, &signals, log->status) == 0 && listing.page != 0);
 	return log->status;
 }

@@ -26,8 +26,8 @@ struct clog_log {
 	char sentence[CLOG_SENTENCE_SIZE];
 };
 
-/* A connection that is gone gives SIGPIPE, of which the process shall not know. It is kept from this thread during a call, and
- * what came then is taken off, unless one waited before. */
+/* A connection that is gone gives SIGPIPE, of which the process shall not know. It is kept from this thread during a
+ * call, and what came then is taken off, unless one waited before. */
 struct signals {
 	sigset_t before;
 	bool waited;
@@ -38,8 +38,13 @@ void lib_end_signals(const struct signals *signals);
 /* Begins a call; ends it, and gives its status. */
 void lib_enter(struct clog_log *log, struct signals *signals);
 int lib_leave(struct clog_log *log, const struct signals *signals, int status);
+/* Within a call: runs the loop until log->done. */
+void lib_wait(struct clog_log *log);
 /* Within a call: reads into log->read, whose bytes stay until the next call. */
 int lib_read(struct clog_log *log, const struct service_read *read);
+/* Borrow the caller's bytes and attributes. A size that does not fit stays too large. -EINVAL (the flags), -E2BIG. */
+struct service_bytes lib_bytes(struct clog_bytes bytes);
+int lib_attributes(struct service_attributes *attributes, const struct clog_attributes *from);
 /* Describes a record for the caller, and remembers its attributes, which stay borrowed. */
 void lib_give(struct clog_log *log, const struct service_record *found, const void *data, struct clog_record *record);
 /* A whole call that is one append. */

@@ -1,6 +1,7 @@
 /* readers: libclog's calls for named readers, parts and time. */
 #include "client/lib/private.h"
 
+#include "service/activity.h"
 #include "service/queue.h"
 
 #include <errno.h>
@@ -75,6 +76,16 @@ int clog_reader_keep(struct clog_log *log, const char *name, int keep)
 	return change(log, name, &(struct service_command){.kind = SERVICE_KEEP_READER, .on = keep != 0});
 }
 
+int clog_reader_pause(struct clog_log *log, const char *name, int paused)
+{
+	return change(log, name, &(struct service_command){.kind = SERVICE_PAUSE_READER, .on = paused != 0});
+}
+
+int clog_reader_skip(struct clog_log *log, const char *name, uint64_t offset)
+{
+	return change(log, name, &(struct service_command){.kind = SERVICE_SKIP, .offset = offset});
+}
+
 int clog_reader_remove(struct clog_log *log, const char *name)
 {
 	return change(log, name, &(struct service_command){.kind = SERVICE_REMOVE_READER});
@@ -83,30 +94,27 @@ int clog_reader_remove(struct clog_log *log, const char *name)
 int clog_reader_list(struct clog_log *log, int (*each)(const struct clog_reader_info *info, void *arg), void *arg)
 {
 	struct service_reader reader = {0};
-	int status = refresh(log);
-	while (status == 0 && service_reader_next(log->service, log->id, reader.name, &reader))
-		status = each(&(struct clog_reader_info){reader.name, reader.offset, reader.keep}, arg);
-	return status;
-}
-
-int clog_reader_set_delivery(struct clog_log *log, const char *name, const struct clog_delivery *delivery)
-{
-	struct service_command find = {.kind = SERVICE_FIND_LOG, .name = delivery->dead_letter};
-	if ((delivery->attempts != 0) != (find.name != NULL)) {
-		snprintf(log->sentence, sizeof log->sentence, "attempts and dead_letter must be set together");
-		return -EINVAL;
+	struct service_log found;
+	int status = lib_command(
+		log, &(struct service_command){.kind = SERVICE_FIND_READERS, .log = log->id, .survey = true});
+	if (status == 0)
+		status = service_log(log->service, log->id, &found);
+	while (status == 0 && service_reader_next(log->service, log->id, reader.name, &reader)) {
+		const struct service_activity activity = service_activity(log->service, &reader);
+		const struct clog_reader_info info = {.name = reader.name,
+		                                      .offset = reader.offset,
+		                                      .keep = reader.keep,
+		                                      .paused = reader.paused,
+		                                      .lag = service_reader_lag(&found, &reader),
+		                                      .skipped = reader.skipped,
+		                                      .workers = activity.workers,
+		                                      .in_flight = activity.in_flight,
+		                                      .failing = activity.failing,
+		                                      .dead = activity.dead,
+		                                      .age_ms = activity.age_ms};
+		status = each(&info, arg);
 	}
-	const int status = find.name != NULL ? lib_command(log, &find) : 0;
-	if (status == -ENOENT)
-		snprintf(log->sentence, sizeof log->sentence, "the dead-letter log does not exist: create it first");
-	if (status != 0)
-		return status;
-	struct service_command command = {.kind = SERVICE_DELIVERY,
-	                                  .delivery = {.in_flight = delivery->in_flight,
-	                                               .attempts = delivery->attempts,
-	                                               .dead_letter = (uint32_t)find.value,
-	                                               .timeout_ns = delivery->timeout_ns}};
-	return change(log, name, &command);
+	return status;
 }
 
 int clog_reader_status(struct clog_log *log, const char *name, struct clog_reader_status *status)
@@ -133,11 +141,11 @@ int clog_reader_holders(struct clog_log *log, const char *name,
                         int (*each)(const struct clog_holder *holder, void *arg), void *arg)
 {
 	struct service_member members[SERVICE_MEMBERS_MAX];
-	struct service_holder *holders = malloc(SERVICE_HOLDERS_MAX * sizeof *holders);
+	struct service_holder *holders = calloc(SERVICE_HOLDERS_MAX, sizeof *holders);
 	struct service_command command = {.kind = SERVICE_FIND_HOLDERS, .holders = holders};
 	int status = holders != NULL ? change(log, name, &command) : -ENOMEM;
 	const size_t count = service_members(log->service, members, SERVICE_MEMBERS_MAX);
-	for (uint64_t i = 0; status == 0 && i < command.value; i++) {
+	for (uint64_t i = 0; status == 0 && i < command.holder_count; i++) {
 		const struct service_holder *from = &holders[i];
 		struct clog_holder holder = {from->offset,   from->attempt,     from->worker.pid,
 		                             from->since_ns, from->worker.name, ""};
@@ -147,6 +155,19 @@ int clog_reader_holders(struct clog_log *log, const char *name,
 		status = each(&holder, arg);
 	}
 	free(holders);
+	return status;
+}
+
+int clog_reader_failing(struct clog_log *log, const char *name,
+                        int (*each)(const struct clog_failing *failing, void *arg), void *arg)
+{
+	struct service_failing *rows = calloc(SERVICE_FAILING_MAX, sizeof *rows);
+	struct service_command command = {.kind = SERVICE_FIND_FAILING, .failing = rows};
+	int status = rows != NULL ? change(log, name, &command) : -ENOMEM;
+	for (uint64_t i = 0; status == 0 && i < command.failing_count; i++)
+		status = each(&(struct clog_failing){rows[i].offset, rows[i].attempts, rows[i].next_ns, rows[i].reason},
+		              arg);
+	free(rows);
 	return status;
 }
 

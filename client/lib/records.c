@@ -33,28 +33,32 @@ int clog_append_at(struct clog_log *log, uint64_t expected, const void *data, si
 	               : append_one(log, expected, data, size, NULL);
 }
 
-/* A size that does not fit stays too large. */
-static struct service_bytes bytes_of(struct clog_bytes bytes)
+struct service_bytes lib_bytes(struct clog_bytes bytes)
 {
 	return (struct service_bytes){bytes.data, bytes.size < UINT32_MAX ? (uint32_t)bytes.size : UINT32_MAX};
+}
+
+int lib_attributes(struct service_attributes *attributes, const struct clog_attributes *from)
+{
+	int rc = from->flags > CLOG_NEWLINE ? -EINVAL : 0;
+	service_attributes_init(attributes);
+	attributes->key = lib_bytes(from->key);
+	attributes->time_ns = from->time_ns;
+	attributes->null = from->flags & CLOG_NULL_VALUE;
+	attributes->newline = from->flags & CLOG_NEWLINE;
+	for (size_t i = 0; i < from->header_count && rc == 0; i++)
+		rc = service_attributes_add(attributes, lib_bytes(from->headers[i].name),
+		                            lib_bytes(from->headers[i].value));
+	return rc;
 }
 
 static int add(struct service_builder *builder, struct clog_bytes value, const struct clog_attributes *from)
 {
 	struct service_attributes attributes;
-	int rc = 0;
 	if (from == NULL)
 		return service_builder_add(builder, value.data, value.size, NULL);
-	service_attributes_init(&attributes);
-	attributes.key = bytes_of(from->key);
-	attributes.time_ns = from->time_ns;
-	attributes.null = from->flags & CLOG_NULL_VALUE;
-	attributes.newline = from->flags & CLOG_NEWLINE;
-	if (from->flags > CLOG_NEWLINE || (attributes.null && value.size > 0))
-		return -EINVAL;
-	for (size_t i = 0; i < from->header_count && rc == 0; i++)
-		rc = service_attributes_add(&attributes, bytes_of(from->headers[i].name),
-		                            bytes_of(from->headers[i].value));
+	const int rc = (from->flags & CLOG_NULL_VALUE) != 0 && value.size > 0 ? -EINVAL
+	                                                                      : lib_attributes(&attributes, from);
 	return rc != 0 ? rc : service_builder_add(builder, value.data, value.size, &attributes);
 }
 
@@ -65,9 +69,9 @@ int clog_append_with(struct clog_log *log, uint64_t expected, const struct clog_
 	int status = count == 0 || count > CLOG_BATCH_COUNT_MAX ? -EINVAL : 0;
 	for (size_t i = 0; i < count && status == 0; i++) {
 		status = add(&builder, records[i], attributes != NULL ? &attributes[i] : NULL);
-		const size_t overhead = builder.attributes_size > 0 ? count * ATTRIBUTES_OVERHEAD : 0;
+		const size_t overhead = builder.attributes.size > 0 ? count * ATTRIBUTES_OVERHEAD : 0;
 		if (status == 0 && count > 1 &&
-		    builder.data_size + builder.attributes_size + overhead > CLOG_BATCH_SIZE_MAX)
+		    builder.data.size + builder.attributes.size + overhead > CLOG_BATCH_SIZE_MAX)
 			status = -EMSGSIZE;
 	}
 	snprintf(log->sentence, sizeof log->sentence, "%s", status == -E2BIG ? SERVICE_ATTRIBUTES_TOO_LARGE : "");

@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/random.h>
 #include <unistd.h>
 
@@ -56,7 +57,7 @@ static const char *sentence_of(const struct clog_worker *worker, int status)
 	case -ECANCELED:
 		return "the record was taken from this worker";
 	case -ETIMEDOUT:
-		return "the acknowledgement was not committed in time; it may yet be";
+		return "the worker's answer was not committed in time; it may yet be";
 	case -EIDRM:
 		return "the reader was removed";
 	default:
@@ -157,18 +158,40 @@ const struct clog_attributes *clog_worker_attributes(struct clog_worker *worker)
 	return clog_read_attributes(worker->log);
 }
 
-int clog_worker_ok(struct clog_worker *worker)
+static int say(struct clog_worker *worker, enum service_word_kind kind, uint64_t pause_ns, const char *reason)
 {
+	struct service_word word = {.kind = kind, .pause_ns = pause_ns};
 	struct signals signals;
+	if (reason != NULL)
+		service_failure_copy(word.reason, reason, strlen(reason));
 	enter(worker, &signals);
 	if (!worker->taking)
 		return leave(worker, &signals, -EINVAL);
-	if (worker->take.state == SERVICE_TAKE_IN_HAND)
-		service_take_ok(worker->log->service, &worker->take);
+	const int status = service_take_say(worker->log->service, &worker->take, &word);
 	while (worker->take.state != SERVICE_TAKE_OVER)
 		keeper_await(worker->keeper, -1);
 	end_take(worker, SERVICE_TAKE_FAILED);
-	return leave(worker, &signals, worker->take.status);
+	return leave(worker, &signals, status != 0 ? status : worker->take.status);
+}
+
+int clog_worker_ok(struct clog_worker *worker)
+{
+	return say(worker, SERVICE_WORD_OK, 0, NULL);
+}
+
+int clog_worker_release(struct clog_worker *worker)
+{
+	return say(worker, SERVICE_WORD_RELEASE, 0, NULL);
+}
+
+int clog_worker_retry(struct clog_worker *worker, uint64_t pause_ns, const char *reason)
+{
+	return say(worker, SERVICE_WORD_RETRY, pause_ns, reason);
+}
+
+int clog_worker_fail(struct clog_worker *worker, const char *reason)
+{
+	return say(worker, SERVICE_WORD_FAIL, 0, reason);
 }
 
 int clog_worker_working(struct clog_worker *worker)

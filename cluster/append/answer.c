@@ -4,20 +4,15 @@
 
 #include "base/observe/observe.h"
 
+#include <assert.h>
 #include <errno.h>
-
-static void leave_queue(struct cluster *cluster, const struct batch *batch)
-{
-	cluster->appends.queue_count -= batch->append_count;
-	cluster->appends.queue_size -= batch->size;
-}
 
 void append_settle(struct cluster *cluster, struct batch *batch, int status, uint64_t entry, uint64_t first_offset)
 {
 	batch->status = status;
 	batch->entry = entry;
 	batch->first_offset = first_offset;
-	list_add(&cluster->appends.settled, batch);
+	batch_move(cluster, batch, BATCH_SETTLED, NULL);
 	cluster->host->wake_soon(cluster->host);
 }
 
@@ -26,57 +21,51 @@ void append_doubt(struct cluster *cluster, struct batch *batch, int status, uint
 	batch->status = status;
 	batch->entry = entry;
 	batch->first_offset = first_offset;
-	list_add(&cluster->appends.doubtful_next, batch);
+	batch_move(cluster, batch, BATCH_DOUBTFUL, NULL);
 	echo_begin(cluster);
 }
 
 void append_doubts_begin(struct cluster *cluster)
 {
-	list_prepend(&cluster->appends.doubtful, &cluster->appends.doubtful_next);
+	/* An echo confirms only what was decided before it began. */
+	assert(BATCH_FIRST(cluster, BATCH_CONFIRMING) == NULL);
+	batch_move_all(cluster, BATCH_DOUBTFUL, BATCH_CONFIRMING);
 }
 
 void append_doubts_settle(struct cluster *cluster)
 {
-	while (cluster->appends.doubtful.first != NULL) {
-		struct batch *batch = list_take(&cluster->appends.doubtful);
+	for (struct batch *batch; (batch = BATCH_FIRST(cluster, BATCH_CONFIRMING)) != NULL;)
 		append_settle(cluster, batch, batch->status, batch->entry, batch->first_offset);
-	}
 }
 
 void append_doubts_forget(struct cluster *cluster)
 {
-	list_prepend(&cluster->appends.waiting, &cluster->appends.doubtful_next);
-	list_prepend(&cluster->appends.waiting, &cluster->appends.doubtful);
+	batch_move_all(cluster, BATCH_DOUBTFUL, BATCH_WAITING);
+	batch_move_all(cluster, BATCH_CONFIRMING, BATCH_WAITING);
 }
 
-void append_apply(struct cluster *cluster, struct batch_list *done)
+void append_apply(struct cluster *cluster)
 {
-	struct batch_list left;
-	list_init(done);
-	list_init(&left);
-	while (cluster->appends.proposed.first != NULL &&
-	       (cluster->appends.proposed.first->entry <= cluster->applied.entry || MUTANT(ANSWERED_EARLY))) {
-		struct batch *batch = list_take(&cluster->appends.proposed);
+	struct batch *batch, *next;
+	while ((batch = BATCH_FIRST(cluster, BATCH_PROPOSED)) != NULL &&
+	       (batch->entry <= cluster->applied.entry || MUTANT(ANSWERED_EARLY))) {
 		observe_add(OBSERVE_APPENDED_RECORDS, log_frame_count(batch->frame));
 		observe_add(OBSERVE_APPENDED_BYTES, log_frame_data_size(batch->frame));
-		leave_queue(cluster, batch);
-		list_add(done, batch);
+		batch_move(cluster, batch, BATCH_DONE, NULL);
 	}
-	while (cluster->appends.settled.first != NULL) {
-		struct batch *batch = list_take(&cluster->appends.settled);
+	for (batch = BATCH_FIRST(cluster, BATCH_SETTLED); batch != NULL; batch = next) {
+		next = batch->next;
 		/* A member that gets no log has nothing to wait for. */
-		bool ready = batch->entry <= cluster->applied.entry || cluster_detached(cluster) ||
-		             MUTANT(SETTLED_EARLY);
-		if (ready)
-			leave_queue(cluster, batch);
-		list_add(ready ? done : &left, batch);
+		if (batch->entry <= cluster->applied.entry || cluster_detached(cluster) || MUTANT(SETTLED_EARLY))
+			batch_move(cluster, batch, BATCH_DONE, NULL);
 	}
-	list_prepend(&cluster->appends.settled, &left);
 }
 
 static void answer(struct cluster *cluster, struct batch *batch, int status)
 {
 	uint64_t now_ns = cluster->host->time_ns(cluster->host);
+	/* The callbacks must not find it in a list. */
+	batch_move(cluster, batch, BATCH_NONE, NULL);
 	/* One that fails has nothing to say of another's batch: an earlier leader may have appended it. */
 	if (batch->origin != 0 && cluster->failure == 0)
 		place_answer(cluster, batch, status);
@@ -100,149 +89,128 @@ static void answer(struct cluster *cluster, struct batch *batch, int status)
 			observe_append(&times);
 		append->cb(append, append->arg);
 	}
-	batch_destroy(batch);
+	batch_destroy(cluster, batch);
 }
 
-void append_answer(struct cluster *cluster, struct batch_list *done, int status)
+/* Answers the batches in a state: each with its own status, or all with this one if it is not 0. */
+static void answer_all(struct cluster *cluster, enum batch_state state, int status)
 {
-	while (done->first != NULL) {
-		struct batch *batch = list_take(done);
-		const uint64_t entry = batch->entry;
-		answer(cluster, batch, status == 0 ? batch->status : status);
-		if (trace_on() && (done->first == NULL || done->first->entry != entry))
+	const struct batch_list *list = &cluster->appends.lists[state];
+	while (list->first != NULL) {
+		const uint64_t entry = list->first->entry;
+		answer(cluster, list->first, status == 0 ? list->first->status : status);
+		if (trace_on() && (list->first == NULL || list->first->entry != entry))
 			spans_end_round(cluster, entry, cluster->host->time_ns(cluster->host));
 	}
 }
 
+void append_answer(struct cluster *cluster)
+{
+	answer_all(cluster, BATCH_DONE, 0);
+}
+
 /* ---- When the leader changes, and when time is up ---- */
 
-/* Sorts a list's batches: own ones that may be sent again, or are to wait, to `again`. Of other members' their senders
- * will think. What has neither a session nor producers can be neither sent again nor called refused. */
-static void sort_out(struct cluster *cluster, struct batch_list *list, struct batch_list *again)
+/* Makes a batch wait again, ahead of `before`. Another member's batch is dropped: its sender repeats it. An exposed one
+ * with neither a session nor producers can be neither repeated nor called refused. */
+static void retry(struct cluster *cluster, struct batch *batch, struct batch *before)
 {
-	struct batch_list left;
-	list_init(&left);
-	list_prepend(&left, list);
-	while (left.first != NULL) {
-		struct batch *batch = list_take(&left);
-		if (batch->origin != 0) {
-			leave_queue(cluster, batch);
-			batch_destroy(batch);
-		} else if (batch->sent && batch->session == 0 && !batch->produced) {
-			append_settle(cluster, batch, -ETIMEDOUT, 0, 0);
-		} else {
-			batch->wait = 0;
-			list_add(again, batch);
-		}
+	if (batch->origin != 0) {
+		batch_destroy(cluster, batch);
+	} else if (batch->exposed && batch->session == 0 && !batch->produced) {
+		append_settle(cluster, batch, -ETIMEDOUT, 0, 0);
+	} else {
+		batch->wait = 0;
+		batch_move(cluster, batch, BATCH_WAITING, before);
 	}
 }
 
 /* What was decided by entries past that one is undecided again. */
-static void unsettle(struct cluster *cluster, uint64_t entry, struct batch_list *again)
+static void unsettle(struct cluster *cluster, uint64_t entry, struct batch *before)
 {
-	struct batch_list left, undecided;
-	list_init(&left);
-	list_init(&undecided);
-	while (cluster->appends.settled.first != NULL) {
-		struct batch *batch = list_take(&cluster->appends.settled);
-		list_add(batch->entry > entry && !MUTANT(DECISION_KEPT) ? &undecided : &left, batch);
+	for (struct batch *batch = BATCH_FIRST(cluster, BATCH_SETTLED), *next; batch != NULL; batch = next) {
+		next = batch->next;
+		if (batch->entry > entry && !MUTANT(DECISION_KEPT))
+			retry(cluster, batch, before);
 	}
-	list_prepend(&cluster->appends.settled, &left);
-	sort_out(cluster, &undecided, again);
 }
 
 void append_cut(struct cluster *cluster, uint64_t first)
 {
-	struct batch_list again;
-	list_init(&again);
-	unsettle(cluster, first - 1, &again);
-	list_prepend(&cluster->appends.waiting, &again);
-	produce_sort(&cluster->appends.waiting);
+	unsettle(cluster, first - 1, BATCH_FIRST(cluster, BATCH_WAITING));
+	produce_sort(cluster);
 }
 
 void append_leader_changed(struct cluster *cluster)
 {
-	struct batch_list again;
-	list_init(&again);
+	struct batch *waiting = BATCH_FIRST(cluster, BATCH_WAITING);
 	cluster->appends.session.asked = false;
 	spans_leave(cluster);
-	sort_out(cluster, &cluster->appends.proposed, &again);
-	unsettle(cluster, cluster->commit, &again);
-	sort_out(cluster, &cluster->appends.sent, &again);
-	sort_out(cluster, &cluster->appends.waiting, &again);
-	list_prepend(&cluster->appends.waiting, &again);
-	produce_sort(&cluster->appends.waiting);
+	guard_forget(cluster);
+	while (BATCH_FIRST(cluster, BATCH_PROPOSED) != NULL)
+		retry(cluster, BATCH_FIRST(cluster, BATCH_PROPOSED), waiting);
+	unsettle(cluster, cluster->commit, waiting);
+	while (BATCH_FIRST(cluster, BATCH_FORWARDED) != NULL)
+		retry(cluster, BATCH_FIRST(cluster, BATCH_FORWARDED), waiting);
+	for (struct batch *next; waiting != NULL; waiting = next) {
+		next = waiting->next;
+		retry(cluster, waiting, next);
+	}
+	produce_sort(cluster);
 }
 
-static void expire(struct cluster *cluster, struct batch_list *list, uint64_t now_ms, struct batch_list *done)
+static void expire(struct cluster *cluster, struct batch *batch, uint64_t now_ms)
 {
-	struct batch_list left;
-	list_init(&left);
-	while (list->first != NULL) {
-		struct batch *batch = list_take(list);
-		/* Its patience may have been shortened, and a member that was removed waits for nothing. */
-		const uint64_t latest = service_deadline(cluster->members.removed ? NULL : batch->patience, now_ms,
-		                                         cluster->deadline_ms);
-		if (batch->deadline > latest)
-			batch->deadline = latest;
-		if (batch->origin != 0 || batch->append_count == 0 || now_ms < batch->deadline) {
-			list_add(&left, batch);
-			continue;
-		}
-		batch->status = batch->sent && !MUTANT(SENT_IS_REFUSED) ? -ETIMEDOUT : -EHOSTUNREACH;
-		leave_queue(cluster, batch);
-		list_add(done, batch);
-	}
-	list_prepend(list, &left);
+	/* Its patience may have been shortened, and a member that was removed waits for nothing. */
+	const uint64_t latest =
+		service_deadline(cluster->members.removed ? NULL : batch->patience, now_ms, cluster->deadline_ms);
+	if (batch->deadline > latest)
+		batch->deadline = latest;
+	if (batch->origin != 0 || batch->append_count == 0 || now_ms < batch->deadline)
+		return;
+	batch->status = batch->exposed && !MUTANT(SENT_IS_REFUSED) ? -ETIMEDOUT : -EHOSTUNREACH;
+	batch_move(cluster, batch, BATCH_DONE, NULL);
 }
 
 void append_expire(struct cluster *cluster, uint64_t now_ms)
 {
-	struct batch_list done;
-	struct batch_list *const lists[] = {&cluster->appends.waiting,  &cluster->appends.sent,
-	                                    &cluster->appends.proposed, &cluster->appends.settled,
-	                                    &cluster->appends.doubtful, &cluster->appends.doubtful_next};
-	list_init(&done);
-	for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
-		expire(cluster, lists[i], now_ms, &done);
-	append_answer(cluster, &done, 0);
+	for (enum batch_state state = BATCH_WAITING; state < BATCH_DONE; state++)
+		for (struct batch *batch = BATCH_FIRST(cluster, state), *next; batch != NULL; batch = next) {
+			next = batch->next;
+			expire(cluster, batch, now_ms);
+		}
+	append_answer(cluster);
 }
 
 void append_abandon(struct cluster *cluster)
 {
-	struct batch *const lists[] = {cluster->appends.waiting.first, cluster->appends.sent.first};
 	/* An answer may be on its way. */
 	const uint64_t deadline = cluster_now(cluster) + cluster->election_ms;
-	for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
-		for (struct batch *batch = lists[i]; batch != NULL; batch = batch->next)
+	for (enum batch_state state = BATCH_WAITING; state <= BATCH_FORWARDED; state++)
+		for (struct batch *batch = BATCH_FIRST(cluster, state); batch != NULL; batch = batch->next)
 			if (batch->deadline > deadline)
 				batch->deadline = deadline;
 }
 
 void append_finish(struct cluster *cluster)
 {
-	struct batch_list *const lists[] = {&cluster->appends.waiting,  &cluster->appends.sent,
-	                                    &cluster->appends.proposed, &cluster->appends.settled,
-	                                    &cluster->appends.doubtful, &cluster->appends.doubtful_next};
-	for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
-		while (lists[i]->first != NULL)
-			batch_destroy(list_take(lists[i]));
+	for (enum batch_state state = BATCH_WAITING; state < BATCH_STATES; state++)
+		while (BATCH_FIRST(cluster, state) != NULL)
+			batch_destroy(cluster, BATCH_FIRST(cluster, state));
 	producers_finish(&cluster->appends.gathered);
 }
 
 void append_fail(struct cluster *cluster)
 {
 	/* What was proposed or sent may be on disk, and be found by the next start: unknown. What waited is refused. */
-	append_answer(cluster, &cluster->appends.proposed, -ECONNABORTED);
-	append_answer(cluster, &cluster->appends.sent, -ECONNABORTED);
-	append_answer(cluster, &cluster->appends.settled, -ECONNABORTED);
+	answer_all(cluster, BATCH_GATHERED, -ECONNABORTED);
+	answer_all(cluster, BATCH_PROPOSED, -ECONNABORTED);
+	answer_all(cluster, BATCH_FORWARDED, -ECONNABORTED);
+	answer_all(cluster, BATCH_SETTLED, -ECONNABORTED);
 	echo_forget(cluster);
-	while (cluster->appends.waiting.first != NULL) {
-		struct batch *batch = list_take(&cluster->appends.waiting);
-		answer(cluster, batch, batch->sent ? -ECONNABORTED : -ESHUTDOWN);
-	}
-	cluster->appends.queue_count = 0;
-	cluster->appends.queue_size = 0;
+	for (struct batch *batch; (batch = BATCH_FIRST(cluster, BATCH_WAITING)) != NULL;)
+		answer(cluster, batch, batch->exposed ? -ECONNABORTED : -ESHUTDOWN);
+	assert(append_idle(cluster));
 }
 
 bool append_idle(const struct cluster *cluster)

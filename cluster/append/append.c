@@ -4,7 +4,6 @@
 #include "base/observe/observe.h"
 
 #include <errno.h>
-#include <stddef.h>
 #include <stdlib.h>
 
 /* One deadline is enough for appends that come within so long of each other. */
@@ -17,28 +16,11 @@ static struct cluster *of(struct service *service)
 	return (struct cluster *)service;
 }
 
-void append_init(struct cluster *cluster)
-{
-	struct batch_list *const lists[] = {&cluster->appends.waiting,  &cluster->appends.sent,
-	                                    &cluster->appends.proposed, &cluster->appends.settled,
-	                                    &cluster->appends.doubtful, &cluster->appends.doubtful_next};
-	for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
-		list_init(lists[i]);
-}
-
-static struct batch *last_waiting(struct cluster *cluster)
-{
-	if (cluster->appends.waiting.first == NULL)
-		return NULL;
-	/* The list's end is the last one's member `next`. */
-	return (struct batch *)((char *)cluster->appends.waiting.last - offsetof(struct batch, next));
-}
-
 /* Whether more may go into a batch: it is this member's own, plain, and was never given away. What comes under a caller's
  * session stays by itself: it may come again, and not with its neighbours. */
 static bool is_open(const struct batch *batch)
 {
-	return batch->origin == 0 && batch->expected == SERVICE_ANYWHERE && !batch->sent && !batch->closed &&
+	return batch->origin == 0 && batch->expected == SERVICE_ANYWHERE && !batch->exposed && !batch->frame_closed &&
 	       batch->session == 0;
 }
 
@@ -87,11 +69,11 @@ static bool is_alike(const struct batch *batch, const struct service_append *app
 /* The newest waiting batch that is alike or empty, or NULL. */
 static struct batch *last_alike(struct cluster *cluster, const struct service_append *append)
 {
-	struct batch *found = last_waiting(cluster);
+	struct batch *found = cluster->appends.lists[BATCH_WAITING].last;
 	if (found == NULL || found->run_count == 0 || is_alike(found, append))
 		return found;
 	found = NULL;
-	for (struct batch *batch = cluster->appends.waiting.first; batch != NULL; batch = batch->next)
+	for (struct batch *batch = BATCH_FIRST(cluster, BATCH_WAITING); batch != NULL; batch = batch->next)
 		if (is_alike(batch, append))
 			found = batch;
 	return found;
@@ -112,8 +94,32 @@ static struct batch *open_batch(struct cluster *cluster, const struct service_ap
 		return batch;
 	batch = batch_create();
 	if (batch != NULL)
-		list_add(&cluster->appends.waiting, batch);
+		batch_move(cluster, batch, BATCH_WAITING, NULL);
 	return batch;
+}
+
+static bool has_keys(const struct service_batch *records)
+{
+	const char *encoded = records->attributes;
+	bool null;
+	for (uint32_t i = 0; i < records->count; encoded += records->attribute_sizes[i++])
+		if (records->attribute_sizes == NULL ||
+		    service_attributes_key((struct service_bytes){encoded, records->attribute_sizes[i]}, &null).data == NULL)
+			return false;
+	return true;
+}
+
+/* A batch has the conditions and the session of its first append. */
+static void begin_batch(const struct cluster *cluster, struct batch *batch, const struct service_append *append)
+{
+	batch->deadline = append->deadline;
+	batch->patience = append->patience;
+	batch->expected = append->expected;
+	/* An older leader gets the stricter condition. */
+	batch->by_key = append->by_key && !level_lacks(cluster, SERVICE_KEYS_LEVEL);
+	batch->session = append->session;
+	batch->key = append->session_key;
+	batch->sequence = append->sequence;
 }
 
 static int refused(int status)
@@ -129,9 +135,15 @@ int append_op(struct service *service, struct service_append *append, const stru
 		return refused(-ESHUTDOWN);
 	if (cluster->members.removed)
 		return refused(join_refuse(cluster));
-	if (append->log != SERVICE_DEFAULT_LOG && catalog_row(&cluster->logs.served, append->log) == NULL)
+	const struct catalog_row *row = catalog_shown(&cluster->logs.served, append->log);
+	if (append->log != SERVICE_DEFAULT_LOG && row == NULL)
 		return refused(served_absence(cluster, append->log));
+	if (row != NULL && row->log.compact && !has_keys(records))
+		return refused(-ENODATA);
 	const struct load load = load_of(cluster, append, records);
+	/* An append that may be a repetition is for the leader to judge: the first one may have been appended. */
+	if (row != NULL && append->session == 0 && append->producer.id == 0 && place_is_capped(row, load.size))
+		return refused(-EDQUOT);
 	const size_t counted = load.size + load.attributes_size + (size_t)load.count * RECORD_OVERHEAD;
 	if (cluster->appends.queue_count >= CLUSTER_QUEUE_COUNT_MAX ||
 	    (cluster->appends.queue_count > 0 && cluster->appends.queue_size + counted > CLUSTER_QUEUE_SIZE_MAX))
@@ -154,13 +166,8 @@ int append_op(struct service *service, struct service_append *append, const stru
 	append->begun_ns = cluster->host->time_ns(cluster->host);
 	append->next = NULL;
 	if (batch->append_count == 0) {
-		batch->deadline = append->deadline;
+		begin_batch(cluster, batch, append);
 		batch->level = load.level;
-		batch->patience = append->patience;
-		batch->expected = append->expected;
-		batch->session = append->session;
-		batch->key = append->session_key;
-		batch->sequence = append->sequence;
 	}
 	*batch->last = append;
 	batch->last = &append->next;

@@ -1,8 +1,27 @@
-/* Batches, and lists of them. */
+/* Batches, and their states. batch.h draws the moves. */
 #include "cluster/state.h"
+
+#include "base/state/state.h"
 
 #include <assert.h>
 #include <stdlib.h>
+
+#define QUEUED (STATE(BATCH_DONE) - STATE(BATCH_WAITING))
+/* A batch that has to wait may be tried again, expire, or be given up. */
+#define SETBACKS (STATE(BATCH_WAITING) | STATE(BATCH_DONE) | STATE(BATCH_NONE))
+
+static const uint32_t moves[BATCH_STATES] = {
+	[BATCH_NONE] = STATE(BATCH_WAITING),
+	[BATCH_WAITING] = STATE(BATCH_FORWARDED) | STATE(BATCH_GATHERED) | STATE(BATCH_DOUBTFUL) |
+	                  STATE(BATCH_SETTLED) | SETBACKS,
+	[BATCH_FORWARDED] = STATE(BATCH_SETTLED) | SETBACKS,
+	[BATCH_GATHERED] = STATE(BATCH_PROPOSED) | STATE(BATCH_SETTLED) | STATE(BATCH_WAITING) | STATE(BATCH_NONE),
+	[BATCH_PROPOSED] = STATE(BATCH_DONE) | STATE(BATCH_SETTLED) | SETBACKS,
+	[BATCH_DOUBTFUL] = STATE(BATCH_CONFIRMING) | SETBACKS,
+	[BATCH_CONFIRMING] = STATE(BATCH_SETTLED) | SETBACKS,
+	[BATCH_SETTLED] = STATE(BATCH_DONE) | STATE(BATCH_SETTLED) | SETBACKS,
+	[BATCH_DONE] = STATE(BATCH_NONE),
+};
 
 struct batch *batch_create(void)
 {
@@ -20,8 +39,10 @@ struct batch *batch_create(void)
 	return batch;
 }
 
-void batch_destroy(struct batch *batch)
+void batch_destroy(struct cluster *cluster, struct batch *batch)
 {
+	if (batch->state != BATCH_NONE)
+		batch_move(cluster, batch, BATCH_NONE, NULL);
 	log_frame_unref(batch->frame);
 	if (batch->runs != &batch->only_run)
 		free(batch->runs);
@@ -54,35 +75,59 @@ int batch_add_records(struct batch *batch, const struct service_batch *records, 
 	return rc;
 }
 
-void list_init(struct batch_list *list)
+/* Makes two batches neighbours in a list. NULL stands for the list's beginning or end. */
+static void join(struct batch_list *list, struct batch *earlier, struct batch *later)
 {
-	list->first = NULL;
-	list->last = &list->first;
+	*(earlier != NULL ? &earlier->next : &list->first) = later;
+	*(later != NULL ? &later->previous : &list->last) = earlier;
 }
 
-void list_add(struct batch_list *list, struct batch *batch)
+/* Asserts only what this member has set or checked itself: a SETTLED batch has any answer that a peer cares to send. */
+static void assert_invariants(const struct cluster *cluster, const struct batch *batch)
 {
-	batch->next = NULL;
-	*list->last = batch;
-	list->last = &batch->next;
+	const enum batch_state state = batch->state;
+	assert(batch->next == NULL || batch->next->state == state);
+	assert(batch->exposed || !batch->exposed_before);
+	/* An empty batch gets no further than WAITING. */
+	assert(state == BATCH_WAITING || (batch->origin == 0) == (batch->append_count > 0));
+	if (state == BATCH_FORWARDED)
+		assert(batch->origin == 0 && batch->exposed && !level_lacks(cluster, batch->level));
+	/* Where another member may lead next, that one must be able to recognise a second copy. */
+	if (state == BATCH_GATHERED)
+		assert((batch->session != 0 || batch->produced || cluster_alone(cluster)) &&
+		       !level_lacks(cluster, batch->level));
+	if (state == BATCH_PROPOSED)
+		assert(batch->exposed && batch->status == 0 &&
+		       (batch->previous == NULL || batch->previous->entry <= batch->entry));
+	/* A doubtful batch is refused, unless it has producers' answers in its parts. */
+	if (state == BATCH_DOUBTFUL)
+		assert(batch->status != 0 || batch->produced);
 }
 
-struct batch *list_take(struct batch_list *list)
+void batch_move(struct cluster *cluster, struct batch *batch, enum batch_state state, struct batch *before)
 {
-	struct batch *batch = list->first;
-	list->first = batch->next;
-	if (list->first == NULL)
-		list->last = &list->first;
-	return batch;
-}
-
-void list_prepend(struct batch_list *list, struct batch_list *more)
-{
-	if (more->first == NULL)
+	struct appends *appends = &cluster->appends;
+	struct batch_list *list = &appends->lists[state];
+	if (before == batch)
+		before = batch->next;
+	if (batch->state != BATCH_NONE)
+		join(&appends->lists[batch->state], batch->previous, batch->next);
+	if (STATE_IN(batch->state, QUEUED) && !STATE_IN(state, QUEUED)) {
+		assert(appends->queue_count >= batch->append_count && appends->queue_size >= batch->size);
+		appends->queue_count -= batch->append_count;
+		appends->queue_size -= batch->size;
+	}
+	STATE_MOVE(moves, batch->state, state);
+	if (state == BATCH_NONE)
 		return;
-	*more->last = list->first;
-	if (list->first == NULL)
-		list->last = more->last;
-	list->first = more->first;
-	list_init(more);
+	join(list, before != NULL ? before->previous : list->last, batch);
+	join(list, batch, before);
+	assert_invariants(cluster, batch);
+}
+
+void batch_move_all(struct cluster *cluster, enum batch_state from, enum batch_state to)
+{
+	struct batch *front = BATCH_FIRST(cluster, to);
+	while (BATCH_FIRST(cluster, from) != NULL)
+		batch_move(cluster, BATCH_FIRST(cluster, from), to, front);
 }

@@ -19,23 +19,17 @@ static_assert(FORWARD_SENT_MAX + CALLERS_SENT_MAX + 1 <= OUTGOING_MAX, "there is
 
 /* ---- The session ---- */
 
-static void find_oldest(const struct batch_list *list, uint64_t *oldest)
-{
-	for (const struct batch *batch = list->first; batch != NULL; batch = batch->next)
-		if (batch->origin == 0 && batch->session != 0 && batch->key == 0 && batch->ordinal < *oldest)
-			*oldest = batch->ordinal;
-}
-
 /* The machine keeps so many results of a session: what is unanswered must not reach further back. */
 static bool has_room(const struct cluster *cluster)
 {
 	uint64_t oldest = cluster->appends.session.next_ordinal;
-	find_oldest(&cluster->appends.waiting, &oldest);
-	find_oldest(&cluster->appends.sent, &oldest);
-	find_oldest(&cluster->appends.proposed, &oldest);
-	find_oldest(&cluster->appends.settled, &oldest);
-	find_oldest(&cluster->appends.doubtful, &oldest);
-	find_oldest(&cluster->appends.doubtful_next, &oldest);
+	for (enum batch_state state = BATCH_WAITING; state < BATCH_DONE; state++) {
+		if (state == BATCH_GATHERED)
+			continue;
+		for (const struct batch *batch = BATCH_FIRST(cluster, state); batch != NULL; batch = batch->next)
+			if (batch->origin == 0 && batch->session != 0 && batch->key == 0 && batch->ordinal < oldest)
+				oldest = batch->ordinal;
+	}
 	return cluster->appends.session.next_ordinal - oldest < MACHINE_RESULTS_MAX - 1;
 }
 
@@ -127,6 +121,13 @@ static int make_frame(const struct batch *batch, struct log_frame **frame)
 	return rc;
 }
 
+static uint64_t condition_of(const struct batch *batch)
+{
+	/* No log reaches that far. */
+	const uint64_t offset = batch->expected < MESSAGE_BY_KEY ? batch->expected : MESSAGE_BY_KEY - 1;
+	return batch->expected == SERVICE_ANYWHERE ? MESSAGE_ANYWHERE : offset + (batch->by_key ? MESSAGE_BY_KEY : 0);
+}
+
 static struct message header_of(const struct cluster *cluster, const struct batch *batch)
 {
 	/* A spare hears of terms from the leader alone. */
@@ -136,7 +137,7 @@ static struct message header_of(const struct cluster *cluster, const struct batc
 	                                    .session = batch->session,
 	                                    .key = batch->key,
 	                                    .sequence = batch->sequence,
-	                                    .expected = batch->expected}};
+	                                    .expected = condition_of(batch)}};
 }
 
 static int send_batch(struct cluster *cluster, struct batch *batch)
@@ -149,9 +150,8 @@ static int send_batch(struct cluster *cluster, struct batch *batch)
 			batch->number = request_number(cluster);
 		if (batch->proposed_ns == 0)
 			batch->proposed_ns = cluster->host->time_ns(cluster->host);
-		batch->sent_before = batch->sent;
-		batch->sent = true;
-		batch->lost = false;
+		batch->exposed_before = batch->exposed;
+		batch->exposed = true;
 		batch->wait = batch->wait == 0 ? cluster->election_ms : (uint64_t)2 * cluster->election_ms;
 		batch->again = cluster_now(cluster) + batch->wait;
 		struct message message = header_of(cluster, batch);
@@ -173,7 +173,7 @@ struct sending {
 static void count_sent(const struct cluster *cluster, struct sending *sending)
 {
 	*sending = (struct sending){0};
-	for (const struct batch *batch = cluster->appends.sent.first; batch != NULL; batch = batch->next) {
+	for (const struct batch *batch = BATCH_FIRST(cluster, BATCH_FORWARDED); batch != NULL; batch = batch->next) {
 		sending->produced_held = sending->produced_held || batch->produced;
 		sending->own += batch->key == 0 && !batch->produced;
 		sending->callers += batch->key != 0;
@@ -184,7 +184,7 @@ static void count_sent(const struct cluster *cluster, struct sending *sending)
 /* Whether the same batch, given twice, is at the leader: this one waits for what becomes of that. */
 static bool has_twin(const struct cluster *cluster, const struct batch *batch)
 {
-	for (const struct batch *other = cluster->appends.sent.first; other != NULL; other = other->next)
+	for (const struct batch *other = BATCH_FIRST(cluster, BATCH_FORWARDED); other != NULL; other = other->next)
 		if (other->session == batch->session && other->key == batch->key && other->sequence == batch->sequence)
 			return true;
 	return false;
@@ -230,23 +230,18 @@ static bool send_any(struct cluster *cluster, struct batch *batch, struct sendin
 void forward_send(struct cluster *cluster)
 {
 	struct sending sending;
-	struct batch_list left;
-	if (cluster->leader == 0 || cluster->leader == cluster->identity.id || cluster->appends.waiting.first == NULL ||
+	struct batch *batch = BATCH_FIRST(cluster, BATCH_WAITING), *next;
+	if (cluster->leader == 0 || cluster->leader == cluster->identity.id || batch == NULL ||
 	    !writer_vote_saved(cluster))
 		return;
 	count_sent(cluster, &sending);
-	list_init(&left);
-	while (cluster->appends.waiting.first != NULL && !sending.callers_held &&
-	       !level_awaited(cluster, cluster->appends.waiting.first)) {
-		struct batch *batch = list_take(&cluster->appends.waiting);
+	for (; batch != NULL && !sending.callers_held && !level_awaited(cluster, batch); batch = next) {
+		next = batch->next;
 		if (batch->append_count == 0)
-			batch_destroy(batch);
+			batch_destroy(cluster, batch);
 		else if (send_any(cluster, batch, &sending))
-			list_add(&cluster->appends.sent, batch);
-		else
-			list_add(&left, batch);
+			batch_move(cluster, batch, BATCH_FORWARDED, NULL);
 	}
-	list_prepend(&cluster->appends.waiting, &left);
 }
 
 /* Whether a batch, or the entry that answers it, may still be on its way. A copy would then only delay both. */
@@ -266,73 +261,52 @@ static void probe(struct cluster *cluster, const struct peer *leader, struct bat
 	peer_send(cluster, leader->id, &message);
 }
 
-static void send_lost(struct cluster *cluster)
-{
-	struct batch_list again, left;
-	list_init(&again);
-	list_init(&left);
-	while (cluster->appends.sent.first != NULL) {
-		struct batch *batch = list_take(&cluster->appends.sent);
-		list_add(batch->lost ? &again : &left, batch);
-	}
-	list_prepend(&cluster->appends.sent, &left);
-	list_prepend(&cluster->appends.waiting, &again);
-	forward_send(cluster);
-}
-
 void forward_repeat(struct cluster *cluster)
 {
-	struct peer *leader = cluster->appends.sent.first == NULL ? NULL : peer_find(cluster, cluster->leader, false);
+	struct batch *batch = BATCH_FIRST(cluster, BATCH_FORWARDED), *waiting = BATCH_FIRST(cluster, BATCH_WAITING);
+	struct peer *leader = batch == NULL ? NULL : peer_find(cluster, cluster->leader, false);
 	cluster->appends.session.asked = false;
 	if (MUTANT(NO_REPEAT))
 		return;
 	const bool probes = leader != NULL && leader->alive.probes && !MUTANT(NO_PROBES);
 	const uint64_t grace_ms = leader != NULL && !probes && is_congested(cluster, leader) ? cluster->deadline_ms / 2
 	                                                                                     : 0;
-	for (struct batch *batch = cluster->appends.sent.first; batch != NULL; batch = batch->next) {
+	for (struct batch *next; batch != NULL; batch = next) {
+		next = batch->next;
 		if (cluster_now(cluster) < batch->again + grace_ms)
 			continue;
-		if (probes && batch->append_count > 0)
+		if (probes)
 			probe(cluster, leader, batch);
 		else
-			batch->lost = true;
+			batch_move(cluster, batch, BATCH_WAITING, waiting);
 	}
-	send_lost(cluster);
+	forward_send(cluster);
 }
 
-/* Takes the answer to a probe. */
-static bool probe_result(struct cluster *cluster, const struct message_result *result)
+struct batch *forward_find(const struct cluster *cluster, uint64_t number)
 {
-	struct batch *batch = result->status == NOT_RECEIVED ? cluster->appends.sent.first : NULL;
-	while (batch != NULL && batch->number != result->number)
+	struct batch *batch = BATCH_FIRST(cluster, BATCH_FORWARDED);
+	while (batch != NULL && batch->number != number)
 		batch = batch->next;
-	if (batch != NULL) {
-		batch->lost = true;
-		send_lost(cluster);
-	}
-	return batch != NULL;
+	return batch;
 }
 
 bool forward_result(struct cluster *cluster, const struct message_result *result)
 {
-	struct batch_list left;
-	struct batch *found = NULL;
-	if (session_result(cluster, result) || probe_result(cluster, result))
+	if (session_result(cluster, result))
 		return true;
-	list_init(&left);
-	while (cluster->appends.sent.first != NULL) {
-		struct batch *batch = list_take(&cluster->appends.sent);
-		if (batch->number == result->number)
-			found = batch;
-		else
-			list_add(&left, batch);
-	}
-	list_prepend(&cluster->appends.sent, &left);
+	/* A late or repeated answer finds none: the batch is in another state, or has a new number. */
+	struct batch *found = forward_find(cluster, result->number);
 	if (found == NULL)
 		return false;
+	if (result->status == NOT_RECEIVED) {
+		batch_move(cluster, found, BATCH_WAITING, BATCH_FIRST(cluster, BATCH_WAITING));
+		forward_send(cluster);
+		return true;
+	}
 	int status = result->status;
 	/* An earlier leader may have had it while there was a session. */
-	if (status == -EKEYEXPIRED && found->sent_before && !MUTANT(SENT_HAS_EXPIRED))
+	if (status == -EKEYEXPIRED && found->exposed_before && !MUTANT(SENT_HAS_EXPIRED))
 		status = -ETIMEDOUT;
 	if (status == -ETIMEDOUT)
 		forward_session_ended(cluster, found->session);
@@ -342,9 +316,9 @@ bool forward_result(struct cluster *cluster, const struct message_result *result
 
 /* ---- At the leader ---- */
 
-static bool is_known(const struct batch_list *list, uint64_t origin, const struct message_request *request)
+static bool is_known(struct batch *first, uint64_t origin, const struct message_request *request)
 {
-	for (struct batch *batch = list->first; batch != NULL; batch = batch->next)
+	for (struct batch *batch = first; batch != NULL; batch = batch->next)
 		if (batch->origin == origin && batch->session == request->session && batch->key == request->key &&
 		    (batch->produced ? batch->number == request->number : batch->sequence == request->sequence) &&
 		    !MUTANT(TAKEN_TWICE)) {
@@ -365,12 +339,9 @@ void forward_receive(struct cluster *cluster, const struct message *message)
 	    (request->session == 0) != (request->sequence == 0) || cluster->stopping ||
 	    cluster->appends.queue_size + message->size > CLUSTER_QUEUE_SIZE_MAX)
 		return;
-	if (is_known(&cluster->appends.waiting, message->from, request) ||
-	    is_known(&cluster->appends.proposed, message->from, request) ||
-	    is_known(&cluster->appends.settled, message->from, request) ||
-	    is_known(&cluster->appends.doubtful, message->from, request) ||
-	    is_known(&cluster->appends.doubtful_next, message->from, request))
-		return;
+	for (enum batch_state state = BATCH_WAITING; state < BATCH_DONE; state++)
+		if (is_known(BATCH_FIRST(cluster, state), message->from, request))
+			return;
 	if (message->size == 0) {
 		const struct message_result result = {.number = request->number, .status = NOT_RECEIVED};
 		request_send_result(cluster, message->from, &result, NULL, 0);
@@ -383,17 +354,18 @@ void forward_receive(struct cluster *cluster, const struct message *message)
 	    log_frame_count(frame) == 0) {
 		log_frame_unref(frame);
 		if (batch != NULL)
-			batch_destroy(batch);
+			batch_destroy(cluster, batch);
 		return;
 	}
 	log_frame_unref(batch->frame);
 	batch->frame = frame;
-	batch->expected = request->expected;
+	batch->by_key = request->expected / MESSAGE_BY_KEY == 1 && cluster->machine.logs.level >= SERVICE_KEYS_LEVEL;
+	batch->expected = request->expected - (batch->by_key ? MESSAGE_BY_KEY : 0);
 	if (place_receive(cluster, batch) != 0 || (request->session == 0 && produce_receive(cluster, batch) != 0)) {
-		batch_destroy(batch);
+		batch_destroy(cluster, batch);
 		return;
 	}
-	batch->closed = true;
+	batch->frame_closed = true;
 	batch->origin = message->from;
 	batch->number = request->number;
 	batch->session = request->session;
@@ -403,6 +375,6 @@ void forward_receive(struct cluster *cluster, const struct message *message)
 	if (trace_on())
 		batch->traced = spans_take(request, cluster->host->time_ns(cluster->host));
 	cluster->appends.queue_size += batch->size;
-	list_add(&cluster->appends.waiting, batch);
+	batch_move(cluster, batch, BATCH_WAITING, NULL);
 	cluster->host->wake_soon(cluster->host);
 }

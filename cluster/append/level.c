@@ -1,12 +1,13 @@
-/* A batch may need a level that the cluster does not have yet. It then waits at its own member, and holds up the batches behind
- * it, until that member has applied the entry that raises the level. So it never reaches a member that cannot read it. */
+/* A batch may need a level that the cluster does not have yet. It then waits at its own member, and holds up the
+ * batches behind it, until that member has applied the entry that raises the level. So it never reaches a member that
+ * cannot read it. */
 #include "cluster/state.h"
 
 #include <errno.h>
 
 bool level_lacks(const struct cluster *cluster, uint32_t level)
 {
-	/* A member that gets no log knows only what the leader has answered. */
+	/* A member that gets no log knows the level only from the leader's answers. */
 	return level > cluster->appends.raised && level > catalog_level(&cluster->logs.served);
 }
 
@@ -14,25 +15,20 @@ bool level_lacks(const struct cluster *cluster, uint32_t level)
 static void raised(struct service_command *command, void *arg)
 {
 	struct cluster *cluster = arg;
-	struct batch_list left;
 	const int status = command->status;
 	cluster->appends.raising = false;
 	if (status == 0)
-		cluster->appends.raised = (uint32_t)command->offset;
+		cluster->appends.raised = (uint32_t)command->level;
 	if (status == -ECONNABORTED || status == -ESHUTDOWN)
 		return;
 	cluster->host->wake_soon(cluster->host);
 	if (status == 0 || status == -EHOSTUNREACH || status == -ETIMEDOUT)
 		return;
-	list_init(&left);
-	while (cluster->appends.waiting.first != NULL) {
-		struct batch *batch = list_take(&cluster->appends.waiting);
+	for (struct batch *batch = BATCH_FIRST(cluster, BATCH_WAITING), *next; batch != NULL; batch = next) {
+		next = batch->next;
 		if (level_lacks(cluster, batch->level))
 			append_settle(cluster, batch, status, 0, 0);
-		else
-			list_add(&left, batch);
 	}
-	list_prepend(&cluster->appends.waiting, &left);
 }
 
 bool level_awaited(struct cluster *cluster, const struct batch *batch)
@@ -43,7 +39,7 @@ bool level_awaited(struct cluster *cluster, const struct batch *batch)
 	if (!appends->raising) {
 		appends->raising = true;
 		appends->raise = (struct service_command){
-			.kind = SERVICE_RAISE, .offset = batch->level, .cb = raised, .arg = cluster};
+			.kind = SERVICE_RAISE, .level = batch->level, .cb = raised, .arg = cluster};
 		request_add(cluster, &appends->raise, cluster->deadline_ms);
 	}
 	return true;

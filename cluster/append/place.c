@@ -1,5 +1,6 @@
-/* A batch has records for any number of logs, in runs, so that many logs cost no more entries, messages or results of sessions
- * than one. The leader gives each run its offset. A run whose log was removed meanwhile stays in the entry, and is void. */
+/* A batch has records for any number of logs, in runs, so that many logs cost no more entries, messages or results of
+ * sessions than one. The leader gives each run its offset. A run whose log was removed meanwhile stays in the entry,
+ * and is void. */
 #include "cluster/state.h"
 
 #include "base/observe/observe.h"
@@ -69,6 +70,11 @@ bool place_is_plain(const struct batch *batch)
 	return batch->run_count == 1 && batch->runs[0].log == SERVICE_DEFAULT_LOG;
 }
 
+bool place_is_capped(const struct catalog_row *row, size_t size)
+{
+	return row != NULL && service_log_refuses(&row->log, size) && !MUTANT(CAP_IGNORED);
+}
+
 void place_batch(struct cluster *cluster, struct batch *batch)
 {
 	for (uint32_t i = 0; i < batch->run_count; i++) {
@@ -77,9 +83,9 @@ void place_batch(struct cluster *cluster, struct batch *batch)
 	}
 }
 
-void place_undo(struct cluster *cluster, const struct batch_list *batches)
+void place_undo(struct cluster *cluster)
 {
-	for (const struct batch *batch = batches->first; batch != NULL; batch = batch->next)
+	for (const struct batch *batch = BATCH_FIRST(cluster, BATCH_GATHERED); batch != NULL; batch = batch->next)
 		for (uint32_t i = 0; i < batch->run_count; i++)
 			catalog_unplace(&cluster->machine.logs, &batch->runs[i]);
 }
@@ -142,7 +148,7 @@ void place_answer(struct cluster *cluster, const struct batch *batch, int status
 	uint64_t *offsets = count == 0 ? NULL : malloc(count * sizeof *offsets);
 	if (count > 0 && !batch->produced)
 		reclaim_keep_recent(cluster);
-	/* Its sender asks again. */
+	/* Without memory there is no answer, and the sender asks again. */
 	if (count > 0 && offsets == NULL)
 		return;
 	for (uint32_t i = 0; i < count; i++)
@@ -153,10 +159,8 @@ void place_answer(struct cluster *cluster, const struct batch *batch, int status
 
 bool place_result(struct cluster *cluster, const struct message *message)
 {
-	struct batch *batch = cluster->appends.sent.first;
+	struct batch *batch = forward_find(cluster, message->result.number);
 	uint64_t offset;
-	while (batch != NULL && batch->number != message->result.number)
-		batch = batch->next;
 	if (batch == NULL || message->result.status != 0)
 		return true;
 	if (message->size != (batch->run_count - 1) * sizeof offset)

@@ -1,9 +1,9 @@
-/* Appends of idempotent producers. Those of all producers and logs share batches, in which each is a *part*: a run and a session
- * row. The leader judges each part by itself (machine/producers.h), and makes the run void unless the part is new. So the entry's
- * commit also confirms its refusals. A batch without new parts needs no entry, only an echo.
+/* Appends of idempotent producers. Those of all producers and logs share batches, in which each is a *part*: a run and
+ * a session row. The leader judges each part by itself (machine/producers.h), and makes the run void unless the part is
+ * new. So the entry's commit also confirms its refusals. A batch without new parts needs no entry, only an echo.
  *
- * Such a batch needs no session, since the table recognises its parts when it is sent again. But order matters: a member has one of
- * them at the leader at a time, and those that come back to wait are sorted by age. */
+ * Such a batch needs no session, since the table recognises its parts when it is sent again. But order matters: a
+ * member has one of them at the leader at a time, and those that come back to wait are sorted by age. */
 #include "cluster/state.h"
 
 #include <errno.h>
@@ -68,7 +68,8 @@ static uint64_t place_part(struct cluster *cluster, struct log_run *run, const s
 	uint64_t offset;
 	run->offset = LOG_RUN_VOID;
 	run->position = 0;
-	if (catalog_row(&cluster->machine.logs, run->log) == NULL)
+	const struct catalog_row *const log = catalog_row(&cluster->machine.logs, run->log);
+	if (log == NULL)
 		return LOG_RUN_VOID;
 	const struct producers_row *row = producers_find(gathered, producer->id, run->log);
 	if (row == NULL || MUTANT(GATHERED_NOT_COUNTED))
@@ -76,6 +77,8 @@ static uint64_t place_part(struct cluster *cluster, struct log_run *run, const s
 	const int verdict = producers_judge(table, row, &batch, &offset);
 	if (verdict != PRODUCERS_NEW)
 		return verdict == 0 ? offset : LOG_RUN_VOID + (uint64_t)-verdict;
+	if (place_is_capped(log, run->size))
+		return LOG_RUN_VOID + EDQUOT;
 	catalog_place(&cluster->machine.logs, run);
 	producers_note(gathered, row, &batch, run->offset);
 	return run->offset;
@@ -85,7 +88,7 @@ bool produce_place(struct cluster *cluster, struct batch *batch, bool first)
 {
 	struct producers *const gathered = &cluster->appends.gathered;
 	bool appends = false;
-	batch->sent_before = batch->sent;
+	batch->exposed_before = batch->exposed;
 	if (producers_reserve(gathered, gathered->count + batch->run_count) != 0) {
 		append_settle(cluster, batch, -ENOMEM, 0, 0);
 		return false;
@@ -105,34 +108,29 @@ bool produce_place(struct cluster *cluster, struct batch *batch, bool first)
 int produce_status(const struct batch *batch, int status)
 {
 	/* An earlier copy may have been appended: before its epoch ended, say, or before the disk was full. */
-	const bool unknown = batch->sent_before && status != 0 && status != -EALREADY && status != -ECONNABORTED;
+	const bool unknown = batch->exposed_before && status != 0 && status != -EALREADY && status != -ECONNABORTED;
 	return unknown ? -ETIMEDOUT : status;
 }
 
 /* ---- Order ---- */
 
-void produce_sort(struct batch_list *list)
+void produce_sort(struct cluster *cluster)
 {
-	struct batch_list sorted, others;
-	const struct batch *newest = NULL;
-	list_init(&sorted);
-	list_init(&others);
-	while (list->first != NULL) {
-		struct batch *batch = list_take(list), **at = &sorted.first;
-		if (!batch->produced || batch->origin != 0) {
-			list_add(&others, batch);
-		} else if (newest == NULL || newest->ordinal < batch->ordinal) {
-			list_add(&sorted, batch);
+	const struct batch *newest = NULL; /* the last of the sorted ones, which are at the front */
+	for (struct batch *batch = BATCH_FIRST(cluster, BATCH_WAITING), *next; batch != NULL; batch = next) {
+		struct batch *before = BATCH_FIRST(cluster, BATCH_WAITING);
+		next = batch->next;
+		if (!batch->produced || batch->origin != 0)
+			continue;
+		if (newest == NULL || newest->ordinal < batch->ordinal) {
+			before = newest != NULL ? newest->next : before;
 			newest = batch;
 		} else {
-			while ((*at)->ordinal < batch->ordinal)
-				at = &(*at)->next;
-			batch->next = *at;
-			*at = batch;
+			while (before->ordinal < batch->ordinal)
+				before = before->next;
 		}
+		batch_move(cluster, batch, BATCH_WAITING, before);
 	}
-	list_prepend(list, &others);
-	list_prepend(list, &sorted);
 }
 
 /* ---- Ids ---- */

@@ -3,53 +3,54 @@
 
 #include "base/observe/observe.h"
 
+#include <assert.h>
 #include <errno.h>
 
 /* Batches in one entry: each is compared with those that are gathered already. */
 #define GATHERED_MAX 512u
 
-/* What the disk has no room for is refused, before it becomes an entry. */
+/* Whether the disks have room for a frame. If not, the leader refuses its batches before they become an entry. */
 static bool has_room(struct cluster *cluster, uint32_t size)
 {
 	if (room_for_records(cluster, size))
 		return !members_full(cluster);
-	/* There may be room again by the next time; or another voter has some, and may lead. */
+	/* A chore may free some space for the next attempt, and another voter that has room may lead instead. */
 	chore_retry(cluster);
 	if (!cluster_alone(cluster))
 		members_hand_over(cluster);
 	return false;
 }
 
-/* What the machine knows of a batch under a session. */
+/* Looks up a batch in its session. */
 static enum machine_answer find(const struct cluster *cluster, const struct batch *batch, struct machine_result *result)
 {
-	/* A session from before what is damaged may have more records than it knows of. */
+	/* A session that is older than damaged entries may have records that the machine lacks. */
 	if (cluster->machine_broken && batch->session <= cluster->broken_entry)
 		return MACHINE_ENDED;
 	return machine_find(&cluster->machine, batch->session, batch->key, batch->sequence,
 	                    log_frame_count(batch->frame), result);
 }
 
-/* Whether it is in the log already, and its offsets are being read from there. */
+/* Whether the batch is in the log already, and its offsets are being read from there. */
 static bool awaits_recall(struct cluster *cluster, struct batch *batch)
 {
 	struct machine_result result;
 	return batch->session != 0 && batch->run_count > 1 && find(cluster, batch, &result) == MACHINE_KNOWN &&
-	       place_recall(cluster, batch, result.entry) == -EAGAIN;
+	       place_recall(cluster, batch, result.entry) == VERDICT_WAIT;
 }
 
-/* Its session is not in the machine. Ended: told once what has ended it is committed, since a tail that is cut has ended
- * nothing. Opened behind this log: told once it is sure that this log is the newest. */
+/* Refuses a batch whose session is not in the machine. If the session has ended, the answer waits for the commit of
+ * the log's end, which could still be cut. If it was opened past that end, a newer leader may exist: an echo tells. */
 static void decide_ended(struct cluster *cluster, struct batch *batch)
 {
-	int status = batch->key == 0 || batch->sent ? -ETIMEDOUT : -EKEYEXPIRED;
+	int status = batch->key == 0 || batch->exposed ? -ETIMEDOUT : -EKEYEXPIRED;
 	if (batch->session > cluster->machine.entry)
 		append_doubt(cluster, batch, status, 0, 0);
 	else
 		append_settle(cluster, batch, status, cluster->machine.entry, 0);
 }
 
-/* Decides a batch of which the machine knows. True when it was. */
+/* Decides a batch by its session. Returns false if the batch is new. */
 static bool decide_known(struct cluster *cluster, struct batch *batch)
 {
 	struct machine_result result;
@@ -57,8 +58,8 @@ static bool decide_known(struct cluster *cluster, struct batch *batch)
 	case MACHINE_NEW:
 		return false;
 	case MACHINE_KNOWN:
-		/* By that entry it may be known to later leaders, too. */
-		batch->sent = true;
+		/* Later leaders may have that entry, too. */
+		batch->exposed = true;
 		append_settle(cluster, batch, place_recall(cluster, batch, result.entry) == 0 ? 0 : -ETIMEDOUT,
 		              result.entry, result.offset);
 		return true;
@@ -77,7 +78,7 @@ static bool decide_known(struct cluster *cluster, struct batch *batch)
 	return false;
 }
 
-/* Decides a batch that needs no entry of its own. True when it was. */
+/* Decides a batch that needs no entry of its own. Returns false if it needs one. */
 static bool decide(struct cluster *cluster, struct batch *batch, uint64_t next_offset)
 {
 	struct log_tail tail;
@@ -86,12 +87,17 @@ static bool decide(struct cluster *cluster, struct batch *batch, uint64_t next_o
 		return true;
 	/* An offset that damage hides must not be given again. */
 	if (catalog_active(&cluster->machine.logs) ? cluster->machine.logs.lost : !place_is_plain(batch)) {
-		append_settle(cluster, batch, batch->sent || batch->origin != 0 ? -ETIMEDOUT : -EUCLEAN, 0, 0);
+		append_settle(cluster, batch, batch->exposed || batch->origin != 0 ? -ETIMEDOUT : -EUCLEAN, 0, 0);
+		return true;
+	}
+	if (batch->key != 0 &&
+	    place_is_capped(catalog_row(&cluster->machine.logs, batch->runs[0].log), batch->runs[0].size)) {
+		append_settle(cluster, batch, -EDQUOT, tail.entry, 0);
 		return true;
 	}
 	if (batch->expected == SERVICE_ANYWHERE || batch->expected == next_offset)
 		return false;
-	/* Taken: told once that record is committed. Ahead: told once it is sure that this log is the newest. */
+	/* A record at that offset must commit first. An offset past the end may exist in a newer leader's log. */
 	if (batch->expected < next_offset)
 		append_settle(cluster, batch, -EEXIST, tail.entry, 0);
 	else
@@ -99,16 +105,15 @@ static bool decide(struct cluster *cluster, struct batch *batch, uint64_t next_o
 	return true;
 }
 
-/* The batches that go into one frame. */
+/* The totals of the gathered batches, which go into one frame. */
 struct gathering {
-	struct batch_list batches;
 	size_t data_size, frame_size;
 	uint32_t count; /* records */
 	uint32_t batch_count, run_count, row_count;
 	bool viewed; /* the frame gets runs */
 };
 
-/* The session rows that it takes in a frame that has any. */
+/* The session rows that a batch takes in a frame that has any. */
 static uint32_t rows_of(const struct batch *batch)
 {
 	return batch->produced ? batch->run_count : 1;
@@ -117,7 +122,7 @@ static uint32_t rows_of(const struct batch *batch)
 /* Whether one more batch goes into the frame. */
 static bool fits(const struct gathering *gathering, const struct batch *batch)
 {
-	if (gathering->batches.first == NULL)
+	if (gathering->batch_count == 0)
 		return true;
 	return gathering->batch_count < GATHERED_MAX && gathering->run_count + batch->run_count <= LOG_RUNS_MAX &&
 	       gathering->row_count + rows_of(batch) <= LOG_SESSIONS_MAX &&
@@ -125,10 +130,11 @@ static bool fits(const struct gathering *gathering, const struct batch *batch)
 	       gathering->frame_size + log_frame_size(batch->frame) <= LOG_FRAME_SIZE_MAX / 2;
 }
 
-/* Whether a batch has numbers of one that is gathered: the same one, that came again by another way; or no right sender's. */
-static bool overlaps(const struct gathering *gathering, const struct batch *batch)
+/* Whether a batch shares sequence numbers with a gathered one. It is then a copy that came through another member, or
+ * its sender is faulty. */
+static bool overlaps(const struct cluster *cluster, const struct batch *batch)
 {
-	for (const struct batch *other = gathering->batches.first; other != NULL; other = other->next) {
+	for (const struct batch *other = BATCH_FIRST(cluster, BATCH_GATHERED); other != NULL; other = other->next) {
 		uint32_t count = log_frame_count(batch->frame), other_count = log_frame_count(other->frame);
 		if (batch->session != 0 && batch->session == other->session &&
 		    batch->sequence < other->sequence + other_count && other->sequence < batch->sequence + count)
@@ -137,42 +143,43 @@ static bool overlaps(const struct gathering *gathering, const struct batch *batc
 	return false;
 }
 
-/* The offset that a batch would get. A batch for a removed log
- * meets any condition: it is void. */
-static uint64_t offset_for(const struct cluster *cluster, const struct gathering *gathering, const struct batch *batch)
+/* The offset that a batch would get. A batch for a removed log meets any condition, since it is void. So does one
+ * whose condition is on keys that nobody has written meanwhile. */
+static uint64_t offset_for(struct cluster *cluster, const struct gathering *gathering, const struct batch *batch)
 {
 	const struct catalog_row *row = catalog_row(&cluster->machine.logs, batch->runs[0].log);
 	struct log_tail tail;
 	log_tail(cluster->log, &tail);
 	if (!gathering->viewed)
 		return tail.next_offset + gathering->count;
-	return row != NULL ? row->log.next_offset : batch->expected;
+	if (row == NULL || (batch->by_key && !guard_objects(cluster, batch) && batch->expected <= row->log.next_offset))
+		return batch->expected;
+	return row->log.next_offset;
 }
 
 static void gather(struct cluster *cluster, struct gathering *gathering)
 {
 	*gathering = (struct gathering){.viewed = catalog_active(&cluster->machine.logs)};
-	list_init(&gathering->batches);
+	assert(BATCH_FIRST(cluster, BATCH_GATHERED) == NULL);
 	producers_clear(&cluster->appends.gathered);
-	while (cluster->appends.waiting.first != NULL) {
-		struct batch *batch = cluster->appends.waiting.first;
+	for (struct batch *batch; (batch = BATCH_FIRST(cluster, BATCH_WAITING)) != NULL;) {
 		if (batch->origin == 0 && batch->append_count == 0) {
-			batch_destroy(list_take(&cluster->appends.waiting));
+			batch_destroy(cluster, batch);
 			continue;
 		}
 		uint64_t next_offset = offset_for(cluster, gathering, batch);
 		uint64_t compared = MUTANT(CONDITION_OF_COMMITTED) ? cluster->applied.next_offset : next_offset;
 		/* Its offset may be taken by a record that is only being gathered: that one must be an entry first. */
-		if (batch->expected < next_offset && next_offset - batch->expected <= gathering->count)
+		if (batch->expected < next_offset &&
+		    (batch->by_key ? 1 : next_offset - batch->expected) <= gathering->count)
 			return;
 		if (level_awaited(cluster, batch) || !forward_prepare(cluster, batch) || !fits(gathering, batch) ||
 		    awaits_recall(cluster, batch))
 			return;
-		bool twin = overlaps(gathering, batch);
-		/* That one must be an entry first, and is found then. */
+		bool twin = overlaps(cluster, batch);
+		/* The gathered twin must become an entry first. The session then has its result. */
 		if (twin && !MUTANT(TAKEN_TWICE))
 			return;
-		list_take(&cluster->appends.waiting);
 		if (twin) {
 			append_settle(cluster, batch, -EINVAL, 0, 0);
 			continue;
@@ -183,29 +190,29 @@ static void gather(struct cluster *cluster, struct gathering *gathering)
 			place_batch(cluster, batch);
 		else if (!produce_place(cluster, batch, gathering->batch_count == 0))
 			continue;
+		guard_note(cluster, batch);
 		gathering->row_count += rows_of(batch);
 		gathering->batch_count++;
 		gathering->run_count += batch->run_count;
 		gathering->count += log_frame_count(batch->frame);
 		gathering->data_size += batch_payload(batch);
 		gathering->frame_size += log_frame_size(batch->frame);
-		list_add(&gathering->batches, batch);
+		batch_move(cluster, batch, BATCH_GATHERED, NULL);
 	}
 }
 
-/* A batch that goes alone goes as it is, if its frame is still open. */
-static int join_frames(const struct gathering *gathering, struct log_frame **frame)
+/* Makes the frame of the gathered batches. A single batch lends its own frame, if that is still open. */
+static int join_frames(const struct batch *first, bool viewed, struct log_frame **frame)
 {
-	struct batch *first = gathering->batches.first;
 	int rc = 0;
-	if (first->next == NULL && !first->closed) {
+	if (first->next == NULL && !first->frame_closed) {
 		*frame = log_frame_ref(first->frame);
 	} else {
 		rc = log_frame_create(frame);
 		for (const struct batch *batch = first; rc == 0 && batch != NULL; batch = batch->next)
 			rc = log_frame_add_frame(*frame, batch->frame);
 	}
-	for (const struct batch *batch = first; rc == 0 && gathering->viewed && batch != NULL; batch = batch->next)
+	for (const struct batch *batch = first; rc == 0 && viewed && batch != NULL; batch = batch->next)
 		rc = log_frame_add_runs(*frame, batch->runs, batch->run_count);
 	bool sessions = false;
 	for (const struct batch *batch = first; batch != NULL; batch = batch->next)
@@ -218,7 +225,7 @@ static int join_frames(const struct gathering *gathering, struct log_frame **fra
 	return rc;
 }
 
-static int submit(struct cluster *cluster, struct gathering *gathering, struct log_frame *frame)
+static int submit(struct cluster *cluster, struct log_frame *frame)
 {
 	struct log_tail tail;
 	log_tail(cluster->log, &tail);
@@ -226,72 +233,67 @@ static int submit(struct cluster *cluster, struct gathering *gathering, struct l
 	                            .type = LOG_RECORDS,
 	                            .commit = cluster->commit,
 	                            .time_ns = clock_stamp(cluster, &tail),
-	                            .newest = catalog_is_newest(&cluster->machine.logs)};
+	                            .version = catalog_frame_version(&cluster->machine.logs)};
 	log_frame_close(frame, &tail, &header);
-	if (gathering->batches.first->frame == frame)
-		gathering->batches.first->closed = true;
-	cluster->appends.proposing = &gathering->batches;
-	int rc = core_submit(cluster->core, cluster_now(cluster), frame);
-	cluster->appends.proposing = NULL;
-	return rc;
+	if (BATCH_FIRST(cluster, BATCH_GATHERED)->frame == frame)
+		BATCH_FIRST(cluster, BATCH_GATHERED)->frame_closed = true;
+	return core_submit(cluster->core, cluster_now(cluster), frame);
 }
 
-static void settle_all(struct cluster *cluster, struct batch_list *list, int status)
+static void refuse_gathered(struct cluster *cluster, int status)
 {
-	while (list->first != NULL)
-		append_settle(cluster, list_take(list), status, 0, 0);
+	guard_forget(cluster);
+	while (BATCH_FIRST(cluster, BATCH_GATHERED) != NULL)
+		append_settle(cluster, BATCH_FIRST(cluster, BATCH_GATHERED), status, 0, 0);
 }
 
-static int propose(struct cluster *cluster, struct gathering *gathering)
+/* Proposes or refuses the gathered batches. Otherwise it returns as core_submit, and they may still be gathered. */
+static int propose(struct cluster *cluster, bool viewed)
 {
 	struct log_frame *frame = NULL;
-	int rc = join_frames(gathering, &frame);
+	int rc = join_frames(BATCH_FIRST(cluster, BATCH_GATHERED), viewed, &frame);
 	if (rc == -ENOBUFS) {
-		/* Its sender left no room for the row of its session. */
-		log_frame_unref(frame);
-		settle_all(cluster, &gathering->batches, -EMSGSIZE);
-		return 0;
+		/* The sender left no room for the row of its session. */
+		refuse_gathered(cluster, -EMSGSIZE);
+		rc = 0;
+	} else if (rc == 0 && !has_room(cluster, log_frame_size(frame))) {
+		refuse_gathered(cluster, -ENOSPC);
+	} else if (rc == 0) {
+		rc = submit(cluster, frame);
 	}
-	if (rc == 0 && !has_room(cluster, log_frame_size(frame))) {
-		log_frame_unref(frame);
-		settle_all(cluster, &gathering->batches, -ENOSPC);
-		return 0;
-	}
-	if (rc == 0)
-		rc = submit(cluster, gathering, frame);
 	log_frame_unref(frame);
-	/* Leadership is being handed over. */
-	if (rc == -EHOSTUNREACH)
-		list_prepend(&cluster->appends.waiting, &gathering->batches);
 	return rc;
 }
 
 int append_propose(struct cluster *cluster, struct clog_error *err)
 {
-	int rc = 0;
-	while (rc == 0 && cluster->appends.waiting.first != NULL && !clock_waits(cluster) &&
-	       cluster_ready(cluster) && !room_is_far_ahead(cluster)) {
+	while (BATCH_FIRST(cluster, BATCH_WAITING) != NULL && !clock_waits(cluster) && cluster_ready(cluster) &&
+	       !room_is_far_ahead(cluster)) {
 		struct gathering gathering;
 		gather(cluster, &gathering);
-		place_undo(cluster, &gathering.batches);
-		if (gathering.batches.first == NULL)
+		place_undo(cluster);
+		if (BATCH_FIRST(cluster, BATCH_GATHERED) == NULL)
 			break;
-		rc = propose(cluster, &gathering);
-		if (rc == 0)
-			groups_renew(cluster);
-		if (rc != 0 && rc != -EHOSTUNREACH) {
-			list_prepend(&cluster->appends.proposed, &gathering.batches);
+		const int rc = propose(cluster, gathering.viewed);
+		if (rc == VERDICT_NOT_LEADER) {
+			guard_forget(cluster);
+			batch_move_all(cluster, BATCH_GATHERED, BATCH_WAITING);
+			break;
+		}
+		if (rc != 0) {
 			if (log_failure(cluster->log, err) == 0)
 				clog_error_set(err, rc, "an entry could not be proposed");
+			return rc;
 		}
+		groups_renew(cluster);
 	}
-	return rc == -EHOSTUNREACH ? 0 : rc;
+	return 0;
 }
 
 void append_accepted(struct cluster *cluster, const struct log_tail *after)
 {
 	uint64_t count = 0, size = 0;
-	for (const struct batch *batch = cluster->appends.proposing->first; batch != NULL; batch = batch->next) {
+	for (const struct batch *batch = BATCH_FIRST(cluster, BATCH_GATHERED); batch != NULL; batch = batch->next) {
 		count += log_frame_count(batch->frame);
 		size += log_frame_data_size(batch->frame);
 	}
@@ -300,25 +302,24 @@ void append_accepted(struct cluster *cluster, const struct log_tail *after)
 	const uint64_t now_ns = cluster->host->time_ns(cluster->host);
 	if (trace_on())
 		spans_propose(cluster, after->entry, now_ns);
-	while (cluster->appends.proposing->first != NULL) {
-		struct batch *batch = list_take(cluster->appends.proposing);
-		/* Another decision may have gone before, and was lost with the record that it was made by. */
+	for (struct batch *batch; (batch = BATCH_FIRST(cluster, BATCH_GATHERED)) != NULL;) {
+		/* It may have had another answer, which rested on an entry that was cut since. */
 		batch->status = 0;
 		batch->entry = after->entry;
 		batch->first_offset = catalog_active(&cluster->machine.logs) ? place_outcome(batch, 0) : offset;
-		batch->sent = true;
+		batch->exposed = true;
 		if (batch->proposed_ns == 0)
 			batch->proposed_ns = now_ns;
 		batch->written_ns = 0;
 		offset += log_frame_count(batch->frame);
-		list_add(&cluster->appends.proposed, batch);
+		batch_move(cluster, batch, BATCH_PROPOSED, NULL);
 	}
 }
 
 void append_written(struct cluster *cluster)
 {
 	const uint64_t now_ns = cluster->host->time_ns(cluster->host), durable = log_durable(cluster->log);
-	for (struct batch *batch = cluster->appends.proposed.first; batch != NULL && batch->entry <= durable;
+	for (struct batch *batch = BATCH_FIRST(cluster, BATCH_PROPOSED); batch != NULL && batch->entry <= durable;
 	     batch = batch->next)
 		if (batch->written_ns == 0)
 			batch->written_ns = now_ns;

@@ -24,7 +24,7 @@ static bool is_recorded(const struct batch *batch)
 
 void spans_propose(struct cluster *cluster, uint64_t entry, uint64_t now_ns)
 {
-	const struct batch *batch = cluster->appends.proposing->first;
+	const struct batch *batch = BATCH_FIRST(cluster, BATCH_GATHERED);
 	while (batch != NULL && !is_recorded(batch))
 		batch = batch->next;
 	if (batch == NULL)

@@ -1,5 +1,5 @@
-/* The spans of appends on their way through a member (docs/tracing.md), made when they are answered from the times that
- * batches note anyway. All but spans_leave are called only while tracing is on. */
+/* The spans of appends on their way through a member (docs/reference/tracing.md), made when they are answered from the
+ * times that batches note anyway. All but spans_leave are called only while tracing is on. */
 #ifndef CLOG_CLUSTER_APPEND_SPANS_H
 #define CLOG_CLUSTER_APPEND_SPANS_H
 

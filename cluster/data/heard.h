@@ -1,6 +1,6 @@
-/* When this member last heard a leader, kept for `clog recover`: the file "heard" in its data folder, seconds since 1970
- * in decimal. It is written by the loop's pool, at most once a minute and never synced: it is a hint for a person who has
- * to choose a member, and nothing else reads it. */
+/* When this member last heard a leader, kept for `clog recover`: the file "heard" in its data folder, seconds since
+ * 1970 in decimal. It is written by the loop's pool, at most once a minute and never synced: it is a hint for a person
+ * who has to choose a member, and nothing else reads it. */
 #ifndef CLOG_CLUSTER_DATA_HEARD_H
 #define CLOG_CLUSTER_DATA_HEARD_H
 

@@ -90,6 +90,29 @@ static int by_id(const void *left, const void *right)
 	return a->id < b->id ? -1 : a->id > b->id;
 }
 
+int origin_append(struct log *log, const struct log_header *header, const void *data, size_t size,
+                  struct clog_error *err)
+{
+	struct log_header stamped = *header;
+	struct log_frame *frame;
+	struct log_tail tail;
+	log_tail(log, &tail);
+	if (stamped.time_ns < tail.time_ns)
+		stamped.time_ns = tail.time_ns;
+	int rc = log_frame_create(&frame);
+	if (rc != 0)
+		return clog_error_set(err, rc, "no memory");
+	rc = log_frame_add(frame, data, size);
+	if (rc == 0) {
+		log_frame_close(frame, &tail, &stamped);
+		rc = log_append(log, frame, err);
+	} else {
+		clog_error_set(err, rc, "no memory");
+	}
+	log_frame_unref(frame);
+	return rc;
+}
+
 struct service_log *origin_logs(const struct catalog *table)
 {
 	struct service_log *const logs = calloc(table->count + 1, sizeof *logs);

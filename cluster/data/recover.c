@@ -1,9 +1,10 @@
 /* Making a cluster of one of what a stopped member has, after a majority is gone for good.
  *
- * Entries are appended: the configuration of this member alone, the release of all readers that are held, and then the id of
- * the new cluster. Their term is far above all that the old members can reach, and above the one in the file "vote", which is
- * written last. Until then the member does not start (open.c: no log is ahead of its vote), and the recovery can be run again,
- * whatever a crash has left of it. The entries before these stay as they are, also those that no majority may ever have had. */
+ * Entries are appended: the configuration of this member alone, the release of all readers that are held, and then the
+ * id of the new cluster. Their term is far above all that the old members can reach, and above the one in the file
+ * "vote", which is written last. Until then the member does not start (open.c: no log is ahead of its vote), and the
+ * recovery can be run again, whatever a crash has left of it. The entries before these stay as they are, also those
+ * that no majority may ever have had. */
 #include "cluster/cluster.h"
 
 #include "base/error/error.h"
@@ -21,8 +22,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Terms that are left out: old members that are still there would need as many elections, or 16 probations, to get there.
- * A new member, which begins at term 0, takes no greater leap than 2^32 (validate.c): enough for 256 recoveries. */
+/* Terms that are left out: old members that are still there would need as many elections, or 16 probations, to get
+ * there. A new member, which begins at term 0, takes no greater leap than 2^32 (validate.c): enough for 256
+ * recoveries. */
 #define TERMS_APART (1u << 24)
 
 struct cluster_recovery {
@@ -115,11 +117,11 @@ static uint64_t known_commit(struct log *log, uint64_t entry)
 /* Among many logs the Raft log counts the records of all. */
 static void look_at_logs(struct cluster_remains *remains, const struct catalog *table)
 {
-	remains->log_count = table->count;
+	remains->log_count = table->count - table->companions;
 	for (uint32_t i = 0; i < table->count; i++) {
 		const struct service_log *const log = &table->rows[i]->log;
 		remains->records += log->next_offset - log->first_offset;
-		if (log->time_ns > remains->time_ns)
+		if (log->time_ns > remains->time_ns && !table->rows[i]->is_companion)
 			remains->time_ns = log->time_ns;
 		if (log->id == SERVICE_DEFAULT_LOG)
 			remains->next_offset = log->next_offset;
@@ -226,35 +228,19 @@ int cluster_recovery_check(struct cluster_recovery *recovery, struct clog_error 
 		return rc;
 	remains->damaged_packs = findings.packs;
 	remains->lacking = 0;
-	for (uint32_t i = 0; i < table->count; i++)
-		if (lacks_records(recovery->log, &table->rows[i]->log) && remains->lacking++ == 0)
-			remains->lacking_name = table->rows[i]->log.name;
+	for (uint32_t i = 0; i < table->count; i++) {
+		const struct catalog_row *const row = table->rows[i], *const companion = kept_companion(table, row);
+		const bool lacks_kept = companion != NULL && lacks_records(recovery->log, &companion->log);
+		if (row->is_companion || (!lacks_kept && !lacks_records(recovery->log, &row->log)) ||
+		    remains->lacking++ > 0)
+			continue;
+		remains->lacking_name = row->log.name;
+		remains->lacks_kept = lacks_kept;
+	}
 	return 0;
 }
 
 /* ---- Recovering ---- */
-
-static int append(struct cluster_recovery *recovery, struct log_header *header, const void *data, size_t size,
-                  struct clog_error *err)
-{
-	struct log_frame *frame;
-	struct log_tail tail;
-	log_tail(recovery->log, &tail);
-	if (header->time_ns < tail.time_ns)
-		header->time_ns = tail.time_ns;
-	int rc = log_frame_create(&frame);
-	if (rc != 0)
-		return clog_error_set(err, rc, "no memory");
-	rc = log_frame_add(frame, data, size);
-	if (rc == 0) {
-		log_frame_close(frame, &tail, header);
-		rc = log_append(recovery->log, frame, err);
-	} else {
-		clog_error_set(err, rc, "no memory");
-	}
-	log_frame_unref(frame);
-	return rc;
-}
 
 /* This member is the only one, and votes, whatever it was before. */
 static int append_configuration(struct cluster_recovery *recovery, struct log_header header, struct clog_error *err)
@@ -266,7 +252,7 @@ static int append_configuration(struct cluster_recovery *recovery, struct log_he
 		snprintf(self.address, sizeof self.address, "%s", remains->members[remains->self].address);
 	unsigned char data[CONFIGURATION_SIZE_MAX];
 	header.type = LOG_CONFIGURATION;
-	return append(recovery, &header, data, configuration_encode(&self, 1, data), err);
+	return origin_append(recovery->log, &header, data, configuration_encode(&self, 1, data), err);
 }
 
 /* Holders and workers may have records that are lost, and whose offsets will be given to others. */
@@ -279,7 +265,7 @@ static int append_releases(struct cluster_recovery *recovery, struct log_header 
 	int rc = 0;
 	header.type = LOG_CONTROL;
 	header.extended = true;
-	header.newest = catalog_is_newest(&recovery->machine.logs);
+	header.version = catalog_frame_version(&recovery->machine.logs);
 	for (uint32_t i = 0; i < readers->count && rc == 0 && !recovery->machine.logs.lost; i++) {
 		const struct readers_row *row = readers->rows[i];
 		if (row->holder != 0 && row->holder != READERS_GROUP)
@@ -289,7 +275,7 @@ static int append_releases(struct cluster_recovery *recovery, struct log_header 
 			continue;
 		const struct control control = {
 			.type = CONTROL_PLACES, .value = places, .value_size = count * sizeof places[0]};
-		rc = append(recovery, &header, data, control_encode(&control, data), err);
+		rc = origin_append(recovery->log, &header, data, control_encode(&control, data), err);
 		count = 0;
 	}
 	return rc;
@@ -301,7 +287,7 @@ static int append_cluster(struct cluster_recovery *recovery, struct log_header h
 	const struct control control = {.type = CONTROL_RECOVER, .cluster = cluster};
 	unsigned char data[CONTROL_SIZE];
 	header.type = LOG_CONTROL;
-	return append(recovery, &header, data, control_encode(&control, data), err);
+	return origin_append(recovery->log, &header, data, control_encode(&control, data), err);
 }
 
 int cluster_recovery_finish(struct cluster_recovery *recovery, uint64_t time_ns, uint64_t random,

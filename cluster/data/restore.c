@@ -1,14 +1,15 @@
 /* Making a cluster of one of a backup.
  *
- * With one log, the Raft log begins where the backup does; with many, it begins after all records, which are in the archive. Its
- * state there has the settings, and as the only member this one, whose id is the new cluster's. The file "identity" comes last:
- * without it the folder is no member's, and clogd refuses it. */
+ * With one log, the Raft log begins where the backup does; with many, it begins after all records, which are in the
+ * archive. Its state there has the settings, and as the only member this one, whose id is the new cluster's. The file
+ * "identity" comes last: without it the folder is no member's, and clogd refuses it. */
 #include "cluster/cluster.h"
 
 #include "base/error/error.h"
 #include "cluster/data/identity.h"
 #include "cluster/data/origin.h"
 #include "cluster/machine/control.h"
+#include "service/keys.h"
 
 #include <assert.h>
 #include <endian.h>
@@ -30,6 +31,42 @@ struct cluster_restore {
 	struct log *log;
 	unsigned char state[MACHINE_SIZE_MAX];
 };
+
+/* ---- Kept records ---- */
+
+static_assert(CLUSTER_ORIGIN_SIZE == KEPT_ORIGIN_SIZE, "the same");
+
+struct service_bytes cluster_copy_encode(const struct service_record *original, void *to)
+{
+	kept_encode(original->attributes, &(struct kept_origin){original->offset, original->time_ns, 0}, to);
+	return (struct service_bytes){to, original->attributes.size + KEPT_ORIGIN_SIZE};
+}
+
+bool cluster_copy_decode(struct service_bytes *attributes)
+{
+	struct kept_origin origin;
+	return kept_decode(attributes, &origin);
+}
+
+/* Until kept_add, its owner's row says how much is compacted. */
+static int add_companion(struct catalog *table, const struct service_log *saved, uint32_t owner_id)
+{
+	struct catalog_row *const owner = catalog_shown(table, owner_id);
+	if (owner == NULL || owner->log.compacted > owner->log.first_offset)
+		return -EINVAL;
+	const uint64_t start = service_log_start(&owner->log);
+	const int rc = kept_add(table, owner_id, saved->id);
+	if (rc != 0)
+		return rc;
+	struct catalog_row *const row = kept_companion(table, owner);
+	row->log.first_offset = row->trimmed_offset = saved->first_offset;
+	row->log.next_offset = saved->next_offset;
+	row->log.stream_begin = saved->stream_begin;
+	row->log.stream_end = saved->stream_end;
+	row->kept.start = start;
+	kept_show(table, owner);
+	return 0;
+}
 
 /* ---- What is saved besides records ---- */
 
@@ -67,7 +104,10 @@ static int add_reader(struct catalog *table, const struct service_reader *reader
 		delivery->attempts = delivery->dead_letter = 0;
 	if (service_delivery_flaw(delivery, reader->log) != NULL)
 		return -EINVAL;
-	return readers_add(table, &row);
+	int rc = readers_add(table, &row);
+	if (rc == 0 && row.reader.offset == reader->offset)
+		rc = readers_set_metadata(&table->readers, readers_row(&table->readers, reader->id), reader->metadata);
+	return rc == -EMSGSIZE ? 0 : rc;
 }
 
 /* A mark that is left out only makes its records come again. */
@@ -83,35 +123,57 @@ static int add_mark(struct catalog *table, const struct service_reader_mark *sav
 	return rc == -EBADMSG ? 0 : rc;
 }
 
-static bool has_queues(const struct readers *readers)
+/* The lowest level that can store the readers, apart from their names. */
+static unsigned level_of(const struct readers *readers)
 {
+	unsigned level = CATALOG_LEVEL;
 	for (uint32_t i = 0; i < readers->count; i++) {
-		const struct service_delivery *const delivery = &readers->rows[i]->reader.delivery;
-		if (readers->rows[i]->mark_count > 0 || delivery->in_flight > 1 || delivery->attempts != 0 ||
-		    delivery->timeout_ns != 0 || readers->rows[i]->reader.of_group)
-			return true;
+		const struct readers_row *const row = readers->rows[i];
+		level = MAX(level, service_delivery_level(&row->reader.delivery));
+		level = MAX(level, readers_flags_level(service_reader_flags(&row->reader)));
+		if (row->reader.metadata != NULL)
+			level = MAX(level, SERVICE_METADATA_LEVEL);
+		if (row->mark_count > 0 || row->reader.of_group)
+			level = MAX(level, SERVICE_QUEUE_LEVEL);
+		for (uint32_t k = 0; k < row->mark_count; k++)
+			if (row->marks[k].pause_ns != 0)
+				level = MAX(level, SERVICE_JOBS_LEVEL);
 	}
-	return false;
+	return level;
 }
 
 /* The table gets the lowest level that can hold it. */
 static int add_logs(struct catalog *table, const struct cluster_saved *saved)
 {
+	unsigned flags = 0;
+	bool capped = false;
 	int rc = 0;
+	for (size_t i = 0; rc == 0 && i < saved->log_count; i++) {
+		if (saved->logs[i].name[0] == '\0' || cluster_is_companion(saved->logs[i].name))
+			continue;
+		flags |= service_log_flags(&saved->logs[i]);
+		capped = capped || saved->logs[i].cap != 0;
+		rc = catalog_add(table, &(struct catalog_row){.log = saved->logs[i]});
+	}
 	for (size_t i = 0; rc == 0 && i < saved->log_count; i++)
-		if (saved->logs[i].name[0] != '\0')
-			rc = catalog_add(table, &(struct catalog_row){.log = saved->logs[i]});
+		if (cluster_is_companion(saved->logs[i].name))
+			rc = add_companion(table, &saved->logs[i], saved->owners[i]);
 	for (size_t i = 0; rc == 0 && i < saved->reader_count; i++)
 		rc = add_reader(table, &saved->readers[i]);
 	for (size_t i = 0; rc == 0 && i < saved->mark_count; i++)
 		rc = add_mark(table, &saved->marks[i]);
-	if (has_queues(&table->readers)) {
+	if (level_of(&table->readers) > CATALOG_LEVEL) {
 		catalog_raise(table, SERVICE_QUEUE_LEVEL);
 		/* That moves places up to their logs' beginnings, perhaps past the only marks. */
-		table->level = has_queues(&table->readers) ? SERVICE_QUEUE_LEVEL : CATALOG_LEVEL;
+		table->level = level_of(&table->readers);
 	}
 	if (table->level < SERVICE_NAME_LEVEL && catalog_has_new_names(table))
 		catalog_raise(table, SERVICE_NAME_LEVEL);
+	unsigned level = table->companions > 0 ? SERVICE_KEYS_LEVEL : catalog_flags_level(flags);
+	level = MAX(level, capped ? SERVICE_CAP_LEVEL : saved->compresses ? SERVICE_COMPRESSION_LEVEL : 0);
+	table->compresses = saved->compresses;
+	if (level > MAX(table->level, CATALOG_LEVEL))
+		catalog_raise(table, level);
 	return rc == -EBADMSG ? -EINVAL : rc;
 }
 
@@ -149,6 +211,9 @@ int cluster_saved_decode(const void *data, size_t size, int (*cb)(void *arg, con
 		return rc;
 	const struct settings *const settings = machine.settings;
 	struct service_log *const logs = origin_logs(&machine.logs);
+	uint32_t *const owners = calloc(machine.logs.count + 1, sizeof *owners);
+	for (uint32_t i = 0; logs != NULL && owners != NULL && i < machine.logs.count; i++)
+		owners[i] = catalog_known(&machine.logs, logs[i].id)->kept.owner;
 	struct service_reader *const readers = calloc(machine.logs.readers.count + 1, sizeof *readers);
 	for (uint32_t i = 0; readers != NULL && i < machine.logs.readers.count; i++)
 		readers[i] = machine.logs.readers.rows[i]->reader;
@@ -159,16 +224,19 @@ int cluster_saved_decode(const void *data, size_t size, int (*cb)(void *arg, con
 	const struct cluster_saved saved = {.entry = machine.entry,
 	                                    .marks = marks,
 	                                    .mark_count = mark_count,
-	                                    .queues = machine.logs.level >= SERVICE_QUEUE_LEVEL,
+	                                    .level = machine.logs.level,
+	                                    .compresses = machine.logs.compresses,
 	                                    .readers = readers,
 	                                    .reader_count = machine.logs.readers.count,
 	                                    .logs = logs,
+	                                    .owners = owners,
 	                                    .log_count = machine.logs.count,
 	                                    .settings = settings != NULL ? settings->all : NULL,
 	                                    .setting_count = settings != NULL ? settings->count : 0};
-	rc = logs != NULL && readers != NULL && marks != NULL ? cb(arg, &saved) : -ENOMEM;
+	rc = logs != NULL && owners != NULL && readers != NULL && marks != NULL ? cb(arg, &saved) : -ENOMEM;
 	free(marks);
 	free(readers);
+	free(owners);
 	free(logs);
 	machine_finish(&machine);
 	return rc;
@@ -318,12 +386,42 @@ struct log *cluster_restore_log(struct cluster_restore *restore)
 	return restore->log;
 }
 
+/* Version 0.3.0 would take a state of a later level for damage. It calls the folder newer if the log has a frame of
+ * that level, so this appends a command that changes nothing. */
+static int declare_level(struct cluster_restore *restore, const struct log_tail *tail, struct clog_error *err)
+{
+	const struct catalog *const table = &restore->machine.logs;
+	const struct service_log *const log = &table->slots[SERVICE_DEFAULT_LOG]->log;
+	const struct control control = {
+		.type = CONTROL_RETAIN_LOG, .retain_bytes = log->retain_bytes, .retain_ns = log->retain_ns};
+	const struct log_header header = {.term = tail->term,
+	                                  .type = LOG_CONTROL,
+	                                  .commit = tail->entry,
+	                                  .time_ns = tail->time_ns,
+	                                  .extended = true,
+	                                  .version = catalog_frame_version(table)};
+	unsigned char data[CONTROL_SIZE];
+	struct log_job *job = NULL;
+	int rc = origin_append(restore->log, &header, data, control_encode(&control, data), err);
+	if (rc == 0)
+		rc = log_sync(restore->log, err);
+	if (rc != 0)
+		return rc;
+	rc = log_write_begin(restore->log, true, &job); /* moves the durable mark past it */
+	if (rc != 0 || job == NULL)
+		return rc == 0 ? 0 : clog_error_set(err, rc, "%s/log: %s", restore->data, strerror(-rc));
+	log_job_run(job);
+	return log_job_end(restore->log, job, err);
+}
+
 int cluster_restore_finish(struct cluster_restore *restore, struct clog_error *err)
 {
 	struct log_tail tail;
 	log_tail(restore->log, &tail);
 	struct vote vote = {.term = tail.term, .has_log = true};
-	const int rc = vote_save(&vote, restore->disk, restore->data, err);
+	int rc = catalog_level(&restore->machine.logs) >= SERVICE_JOBS_LEVEL ? declare_level(restore, &tail, err) : 0;
+	if (rc == 0)
+		rc = vote_save(&vote, restore->disk, restore->data, err);
 	return rc == 0 ? identity_save(&restore->identity, restore->disk, restore->data, err) : rc;
 }
 

@@ -4,6 +4,37 @@
 
 #include <stdlib.h>
 
+void claims_move(struct hold_claim *claim, enum claim_state state, enum claim_part part)
+{
+	static const uint32_t moves[CLAIM_ENDED + 1] = {
+		[CLAIM_WAITING] = STATE(CLAIM_HELD) | STATE(CLAIM_RELEASING) | STATE(CLAIM_STAYING),
+		[CLAIM_HELD] = STATE(CLAIM_WAITING) | STATE(CLAIM_EXPIRED) | STATE(CLAIM_RELEASING) |
+	                       STATE(CLAIM_STAYING),
+		[CLAIM_EXPIRED] = STATE(CLAIM_WAITING) | STATE(CLAIM_RELEASING),
+		[CLAIM_RELEASING] = STATE(CLAIM_ENDED),
+		[CLAIM_STAYING] = STATE(CLAIM_ENDED),
+	};
+	if (state != claim->state) {
+		STATE_MOVE(moves, claim->state, state);
+		assert(state != CLAIM_HELD || (claim->grant != 0 && claim->renewed_ms != 0));
+	}
+	assert(part == claim->part || part == CLAIM_UNSENT || claim->part == CLAIM_UNSENT);
+	claim->part = part;
+	assert((claim->hold == NULL) == STATE_IN(state, CLAIM_RELEASED));
+	assert(part != CLAIM_SENT_LAST || !STATE_IN(state, CLAIM_ACTIVE));
+	assert(part == CLAIM_UNSENT || state != CLAIM_ENDED);
+	assert(claim->offered <= claim->acknowledged);
+}
+
+void claims_move_request(struct claims *table, enum claims_request next)
+{
+	static const uint32_t moves[] = {[CLAIMS_IDLE] = STATE(CLAIMS_SENT),
+	                                 [CLAIMS_SENT] = STATE(CLAIMS_IDLE) | STATE(CLAIMS_FAILED),
+	                                 [CLAIMS_FAILED] = STATE(CLAIMS_IDLE)};
+	STATE_MOVE(moves, table->request, next);
+	assert((next == CLAIMS_SENT) == (table->sent_count > 0));
+}
+
 struct claims *claims_create(void)
 {
 	struct claims *table = calloc(1, sizeof *table);
@@ -23,6 +54,7 @@ static struct claims_queue *queue_of(struct claims *table, const struct hold_cla
 struct hold_claim *claims_add(struct claims *table, struct service_hold *hold)
 {
 	struct hold_claim *claim = TAILQ_FIRST(&table->unused);
+	assert(claim != NULL || table->pool_count < SERVICE_HOLDS_MAX);
 	if (claim != NULL)
 		TAILQ_REMOVE(&table->unused, claim, link);
 	else
@@ -36,13 +68,14 @@ struct hold_claim *claims_add(struct claims *table, struct service_hold *hold)
 
 void claims_remove(struct claims *table, struct hold_claim *claim)
 {
+	assert(STATE_IN(claim->state, CLAIM_RELEASED) && claim->part == CLAIM_UNSENT && !claim->noted);
 	TAILQ_REMOVE(queue_of(table, claim), claim, link);
 	CHAIN_LEAVE(claim, next_in_slot, place_in_slot);
 	CHAIN_LEAVE(claim, next_moved, place_moved);
 	TAILQ_INSERT_HEAD(&table->unused, claim, link);
 }
 
-void claims_move(struct claims *table, struct hold_claim *claim, bool urgent, uint64_t due_ms)
+void claims_requeue(struct claims *table, struct hold_claim *claim, bool urgent, uint64_t due_ms)
 {
 	TAILQ_REMOVE(queue_of(table, claim), claim, link);
 	claim->urgent = urgent;

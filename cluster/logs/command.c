@@ -1,92 +1,132 @@
-/* Commands about logs. The leader judges them by the machine's table, which may have entries that are not committed: so a
- * refusal, too, is given only once the log's end is applied. */
+/* Commands about logs and readers. The leader judges them by the machine's table, which includes uncommitted entries.
+ * So it answers even a refusal only after it has applied its whole log. */
 #include "cluster/state.h"
 
 #include "base/observe/observe.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <string.h>
 
 /* ---- The member that is asked ---- */
 
-void command_control(const struct service_command *command, struct control *control)
+#define CONTROL(name, ...) ((struct control){.type = CONTROL_##name, __VA_ARGS__})
+
+struct control command_control(const struct service_command *command)
 {
-	static const enum control_type types[SERVICE_COMMAND_KINDS] = {[SERVICE_TRIM] = CONTROL_TRIM_LOG,
-	                                                               [SERVICE_RETAIN] = CONTROL_RETAIN_LOG,
-	                                                               [SERVICE_SET] = CONTROL_SETTING,
-	                                                               [SERVICE_OPEN_SESSION] = CONTROL_SESSION,
-	                                                               [SERVICE_CREATE_LOG] = CONTROL_CREATE_LOG,
-	                                                               [SERVICE_REMOVE_LOG] = CONTROL_REMOVE_LOG,
-	                                                               [SERVICE_CREATE_READER] = CONTROL_CREATE_READER,
-	                                                               [SERVICE_REMOVE_READER] = CONTROL_REMOVE_READER,
-	                                                               [SERVICE_MOVE_READER] = CONTROL_MOVE_READER,
-	                                                               [SERVICE_DELIVERY] = CONTROL_DELIVERY,
-	                                                               [SERVICE_FIND_HOLDERS] = CONTROL_HOLDERS,
-	                                                               [SERVICE_NEW_PRODUCER] = CONTROL_PRODUCER,
-	                                                               [SERVICE_RAISE] = CONTROL_RAISE,
-	                                                               [SERVICE_PLACES] = CONTROL_PLACES};
 	const struct service_command_row *row = service_command_row(command->kind);
-	const bool creates = command->kind == SERVICE_CREATE_LOG || command->kind == SERVICE_CREATE_READER;
-	const bool sets = command->kind == SERVICE_SET;
-	const char *const key = creates ? command->name : sets ? command->key : NULL;
-	/* control_encode takes only the fields that the type has. */
-	*control = (struct control){.type = types[command->kind],
-	                            .log = command->log,
-	                            .reader = creates ? 0 : command->reader,
-	                            .offset = command->offset,
-	                            .retain_bytes = command->bytes,
-	                            .retain_ns = command->time_ns,
-	                            .session_key = command->session_key,
-	                            .token = command->token,
-	                            .on = command->on,
-	                            .level = (uint32_t)command->offset,
-	                            .delivery = command->delivery,
-	                            .flag = row->bit,
-	                            .key = key,
-	                            .key_size = key != NULL ? strlen(key) : 0,
-	                            .value = command->setting,
-	                            .value_size = creates ? 0 : command->setting_size};
-	if (row->flag != NULL)
-		control->type = row->subject == SERVICE_OF_LOG ? CONTROL_LOG_FLAG : CONTROL_READER_FLAG;
-	/* The leader may be of a version that knows only the default log. */
-	if (command->log == SERVICE_DEFAULT_LOG && command->kind == SERVICE_TRIM)
-		control->type = CONTROL_TRIM;
-	if (command->log == SERVICE_DEFAULT_LOG && command->kind == SERVICE_RETAIN)
-		control->type = CONTROL_RETAIN;
+	const uint32_t log = command->log, reader = command->reader;
+	/* The default log has controls of its own, because the leader may be of a version that knows no other. */
+	const bool first = log == SERVICE_DEFAULT_LOG;
+	switch (command->kind) {
+	case SERVICE_TRIM:
+		return (struct control){first ? CONTROL_TRIM : CONTROL_TRIM_LOG, .log = log, .offset = command->offset};
+	case SERVICE_RETAIN:
+		return (struct control){first && command->retain.cap == 0 ? CONTROL_RETAIN : CONTROL_RETAIN_LOG,
+		                        .log = log, .retain_bytes = command->retain.bytes,
+		                        .retain_ns = command->retain.time_ns, .cap = command->retain.cap};
+	case SERVICE_SET:
+		return CONTROL(SETTING, .key = command->set.key, .key_size = strlen(command->set.key),
+		               .value = command->set.value, .value_size = command->set.size);
+	case SERVICE_OPEN_SESSION:
+		return CONTROL(SESSION, .session_key = command->session_key);
+	case SERVICE_CREATE_LOG:
+		return CONTROL(CREATE_LOG, .log = log, .key = command->name, .key_size = strlen(command->name),
+		               .token = command->transit.token);
+	case SERVICE_REMOVE_LOG:
+		return CONTROL(REMOVE_LOG, .log = log);
+	case SERVICE_COMPACT_NOW:
+		return CONTROL(COMPACT, .log = log, .offset = command->offset);
+	case SERVICE_CREATE_READER:
+		return CONTROL(CREATE_READER, .log = log, .key = command->name, .key_size = strlen(command->name),
+		               .token = command->transit.token, .offset = command->offset);
+	case SERVICE_REMOVE_READER:
+		return CONTROL(REMOVE_READER, .log = log, .reader = reader);
+	case SERVICE_MOVE_READER:
+		return CONTROL(MOVE_READER, .log = log, .reader = reader, .offset = command->offset);
+	case SERVICE_DELIVERY:
+		return CONTROL(DELIVERY, .log = log, .reader = reader, .delivery = command->delivery);
+	case SERVICE_FIND_HOLDERS:
+		return CONTROL(HOLDERS, .log = log, .reader = reader);
+	case SERVICE_FIND_FAILING:
+		return CONTROL(FAILING, .log = log, .reader = reader);
+	case SERVICE_SKIP:
+		return CONTROL(SKIP, .log = log, .reader = reader, .offset = command->offset);
+	case SERVICE_REDRIVE:
+		return CONTROL(REDRIVE, .log = log, .reader = reader, .from = command->redrive->from,
+		               .offset = command->redrive->offset, .end = command->redrive->end,
+		               .on = command->redrive->with_unlabelled);
+	case SERVICE_NEW_PRODUCER:
+		return CONTROL(PRODUCER, .producer = 0);
+	case SERVICE_RAISE:
+		return CONTROL(RAISE, .level = (uint32_t)command->level);
+	case SERVICE_COMPRESS:
+		return CONTROL(COMPRESS, .on = command->on);
+	case SERVICE_PLACES:
+		return CONTROL(PLACES, .value = command->places.rows, .value_size = command->places.size);
+	default:
+		assert(row->flag != NULL);
+		return (struct control){row->subject == SERVICE_OF_LOG ? CONTROL_LOG_FLAG : CONTROL_READER_FLAG,
+		                        .log = log, .reader = reader, .flag = row->bit, .on = command->on};
+	}
+}
+
+/* Turns the leader's verdict into the caller's answer. */
+static void take_verdict(const struct cluster *cluster, struct service_command *command)
+{
+	const uint32_t level = catalog_level(&cluster->logs.served);
+	const struct service_command_row *row = service_command_row(command->kind);
+	const bool unknown = command->status == REFUSAL_UNKNOWN_COMMAND &&
+	                     (row->level > 1 || service_command_level(command) > 1);
+	const bool switches = row->flag != NULL || command->kind == SERVICE_COMPRESS;
+	if (unknown && command->kind == SERVICE_FIND_HOLDERS) {
+		/* A leader that is so old has no takes, and this member knows of a hold. */
+		command->status = 0;
+		command->holder_count = lease_holder(cluster, command->reader, command->holders);
+	} else if (unknown && switches && !command->on && level < row->level) {
+		command->status = 0; /* the flag cannot be on */
+	} else if (unknown) {
+		command->status = -EPROTONOSUPPORT;
+		command->old_member = cluster->leader;
+	} else if (command->status == REFUSAL_BAD_ARGUMENT) {
+		command->status = -EINVAL;
+	}
+	/* An old member is no obstacle if there is nothing to do. */
+	if (command->kind == SERVICE_RAISE &&
+	    (command->status == 0 || (command->status == -EPROTONOSUPPORT && level >= command->level))) {
+		command->status = 0;
+		command->cluster_level = level > command->level ? level : command->level;
+	}
 }
 
 void command_finish(const struct cluster *cluster, struct service_command *command)
 {
 	const struct catalog *table = &cluster->logs.served;
-	const struct service_command_row *kind = service_command_row(command->kind);
 	const bool finds = command->kind == SERVICE_FIND_LOG;
+	const bool ends = command->kind == SERVICE_END || command->kind == SERVICE_FIND_READERS;
 	if (command->kind == SERVICE_FIND_READERS && command->marks != NULL)
 		command->mark_count = marks_list(&table->readers, command->log, command->marks);
-	if (command->kind == SERVICE_FIND_HOLDERS) {
-		holders_finish(cluster, command);
-		return;
-	}
-	/* Names were checked here, and the leader refuses other arguments with -ERANGE: the leader does not know the command. */
-	if (kind->level > 1 && command->status == -EINVAL) {
-		command->status = -EPROTONOSUPPORT;
-		command->value = cluster->leader;
-	}
-	if (command->status == -ERANGE)
-		command->status = -EINVAL;
-	if (command->status != 0 || !kind->read_only || (!finds && command->log == SERVICE_DEFAULT_LOG))
+	take_verdict(cluster, command);
+	if (command->kind == SERVICE_REDRIVE && command->status == 0)
+		redrive_finish(cluster, command);
+	/* The leader reports only the default log's end. The rest comes from the table here, which is now current. */
+	if (command->status != 0 || !(finds || (ends && command->log != SERVICE_DEFAULT_LOG)))
 		return;
 	const struct catalog_row *row = finds ? catalog_named(table, command->name, strlen(command->name))
 	                                      : catalog_row(table, command->log);
+	row = row != NULL && !row->is_companion ? row : NULL;
 	if (finds && strcmp(command->name, SERVICE_DEFAULT_LOG_NAME) == 0)
-		command->value = SERVICE_DEFAULT_LOG;
+		command->id = SERVICE_DEFAULT_LOG;
 	else if (cluster_detached(cluster))
 		command->status = -EHOSTUNREACH;
 	else if (table->lost && catalog_active(table) && (row == NULL || !finds))
 		command->status = -EUCLEAN;
 	else if (row == NULL)
 		command->status = finds ? -ENOENT : -EIDRM;
+	else if (finds)
+		command->id = row->log.id;
 	else
-		command->value = finds ? row->log.id : row->log.next_offset;
+		command->next_offset = row->log.next_offset;
 }
 
 /* ---- The leader ---- */
@@ -103,14 +143,6 @@ int command_propose(struct cluster *cluster, const struct control *control)
 	return entries_propose(cluster, LOG_CONTROL, code, control_encode(control, code));
 }
 
-/* 0, -EIO, or -EINPROGRESS while the answer is read. */
-static int look_up(struct cluster *cluster, enum log_read_kind kind, uint32_t log, uint64_t number,
-                   struct lookup_answer *found)
-{
-	const int rc = lookup(cluster, (struct lookup_question){kind, true, log, number}, found);
-	return rc == 0 ? 0 : rc == -EAGAIN ? -EINPROGRESS : -EIO;
-}
-
 /* Finds where the record at the control's offset begins in its stream, so that no other member has to. */
 static int find_position(struct cluster *cluster, struct control *control, const struct service_log *log)
 {
@@ -122,16 +154,17 @@ static int find_position(struct cluster *cluster, struct control *control, const
 	}
 	/* The record is on its way to disk: the command is asked again. */
 	if (!served_log(cluster, control->log, &served) || control->offset > served.next_offset)
-		return -EHOSTUNREACH;
+		return VERDICT_IGNORE;
 	control->position = served.stream_end;
 	if (control->offset == served.next_offset)
 		return 0;
-	const int rc = look_up(cluster, LOG_READ_STAT, control->log, control->offset, &found);
+	const int rc = lookup_record(cluster, LOG_READ_STAT, control->log, control->offset, &found);
 	control->position = found.position;
 	return rc;
 }
 
-/* Moves a trim back to where its record's part begins. That record itself may reach into the next part, and begin it. */
+/* Moves a trim back to where its record's part begins. That record itself may reach into the next part, and begin
+ * it. */
 static int round_to_part(struct cluster *cluster, struct control *control, const struct service_log *log)
 {
 	struct service_log served = {0};
@@ -141,7 +174,7 @@ static int round_to_part(struct cluster *cluster, struct control *control, const
 		struct lookup_answer found;
 		if (border >= served.stream_end)
 			continue;
-		const int rc = look_up(cluster, LOG_READ_LOCATE, log->id, border, &found);
+		const int rc = lookup_record(cluster, LOG_READ_LOCATE, log->id, border, &found);
 		if (rc != 0)
 			return rc;
 		if (found.record.offset <= control->offset) {
@@ -250,7 +283,9 @@ static int remove_log(struct cluster *cluster, const struct control *control, st
 		return -EBUSY;
 	if (log.first_offset < log.next_offset) /* last: nobody should trim a log that stays anyway */
 		return -ENOTEMPTY;
-	const int rc = command_propose(cluster, control);
+	int rc = pass_drop_copies(cluster, catalog_row(&cluster->machine.logs, log.id));
+	if (rc == 0)
+		rc = command_propose(cluster, control);
 	if (rc == 0)
 		observe_event(OBSERVE_INFO, "log_removed", OBSERVE_TEXT("log", log.name));
 	return rc;
@@ -266,7 +301,7 @@ static int create_reader(struct cluster *cluster, struct control *control, const
 		return row->token == control->token ? 0 : -EEXIST;
 	}
 	if (control->offset > log->next_offset)
-		return -ERANGE;
+		return REFUSAL_BAD_ARGUMENT;
 	if (control->offset < log->first_offset)
 		control->offset = log->first_offset;
 	int rc = command_prepare(cluster, service_name_level(control->key, control->key_size), value);
@@ -281,8 +316,8 @@ static int create_reader(struct cluster *cluster, struct control *control, const
 	return control->reader == 0 ? -EMLINK : command_propose(cluster, control);
 }
 
-/* A CONTROL_MOVE_READER forgets what workers have done. Forward, a place is set instead, which keeps the marks above it in every version.
- * Workers also keep their grant, and so the later records that they have in hand. */
+/* A CONTROL_MOVE_READER forgets what workers have done. Forward, a place is set instead, which keeps the marks above it
+ * in every version. Workers also keep their grant, and so the later records that they have in hand. */
 static int move_reader(struct cluster *cluster, const struct control *control, const struct readers_row *row)
 {
 	const bool forward = control->offset > row->reader.offset, works = row->holder == READERS_WORKERS;
@@ -297,13 +332,53 @@ static int move_reader(struct cluster *cluster, const struct control *control, c
 	return rc == 0 ? command_propose(cluster, keeps ? &set : control) : rc;
 }
 
-static int change_reader(struct cluster *cluster, const struct control *control, const struct service_log *log)
+static int skip(struct cluster *cluster, const struct control *control, const struct readers_row *row,
+                const struct service_log *log, uint64_t *value)
+{
+	const struct catalog *table = &cluster->machine.logs;
+	if (control->offset == log->next_offset)
+		return REFUSAL_BAD_ARGUMENT;
+	if (control->offset < log->first_offset || marks_is_handled(row, control->offset))
+		return 0;
+	if (row->holder == READERS_GROUP)
+		return -EBUSY;
+	if (!marks_can_acknowledge(&table->readers, row, control->offset))
+		return -EOVERFLOW;
+	int rc = table->level >= SERVICE_JOBS_LEVEL ? room_admit(cluster, CONTROL_SIZE)
+	                                            : command_prepare(cluster, SERVICE_JOBS_LEVEL, value);
+	if (rc == 0)
+		rc = command_propose(cluster, control);
+	if (rc == 0)
+		dispatch_skip(cluster, control->reader, control->offset);
+	return rc;
+}
+
+static int set_reader_flag(struct cluster *cluster, const struct control *control, const struct readers_row *row,
+                           uint64_t *value)
+{
+	const unsigned level = readers_flags_level(1U << control->flag);
+	/* Kafka's fetches name no group, so they would go on. */
+	if (control->on && control->flag == service_command_row(SERVICE_PAUSE_READER)->bit &&
+	    row->holder == READERS_GROUP)
+		return -EBUSY;
+	if (!control->on && cluster->machine.logs.level < level)
+		return 0;
+	const int rc = command_prepare(cluster, level, value);
+	return rc == 0 ? command_propose(cluster, control) : rc;
+}
+
+static int change_reader(struct cluster *cluster, const struct control *control, const struct service_log *log,
+                         uint64_t *value)
 {
 	const struct readers_row *row = readers_row(&cluster->machine.logs.readers, control->reader);
 	if (row == NULL || row->reader.log != log->id)
 		return row == NULL && control->type == CONTROL_REMOVE_READER ? 0 : -EIDRM;
 	if (control->offset > log->next_offset)
-		return -ERANGE;
+		return REFUSAL_BAD_ARGUMENT;
+	if (control->type == CONTROL_SKIP)
+		return skip(cluster, control, row, log, value);
+	if (control->type == CONTROL_READER_FLAG)
+		return set_reader_flag(cluster, control, row, value);
 	return control->type == CONTROL_MOVE_READER ? move_reader(cluster, control, row)
 	                                            : command_propose(cluster, control);
 }
@@ -316,33 +391,50 @@ static int set_delivery(struct cluster *cluster, const struct control *control, 
 	if (row == NULL || row->reader.log != control->log)
 		return -EIDRM;
 	if (service_delivery_flaw(delivery, control->log) != NULL)
-		return -ERANGE;
-	if (delivery->attempts != 0 && catalog_row(table, delivery->dead_letter) == NULL)
+		return REFUSAL_BAD_ARGUMENT;
+	if (delivery->attempts != 0 && catalog_shown(table, delivery->dead_letter) == NULL)
 		return -ENOENT;
-	if (table->level >= SERVICE_QUEUE_LEVEL) {
-		const int rc = room_admit(cluster, CONTROL_SIZE + sizeof delivery->dead_letter);
-		return rc == 0 ? command_propose(cluster, control) : rc;
-	}
+	const unsigned level = service_delivery_level(delivery);
 	/* The defaults are no reason to give up the way back. */
-	if (delivery->in_flight <= 1 && delivery->attempts == 0 && delivery->timeout_ns == 0)
+	if (table->level < SERVICE_QUEUE_LEVEL && level < SERVICE_QUEUE_LEVEL)
 		return 0;
-	const int rc = command_prepare(cluster, SERVICE_QUEUE_LEVEL, value);
+	const int rc = table->level >= level ? room_admit(cluster, CONTROL_SIZE + CONTROL_DELIVERY_SIZE_MAX)
+	                                     : command_prepare(cluster, level, value);
 	return rc == 0 ? command_propose(cluster, control) : rc;
+}
+
+static int trim_by_hand(struct cluster *cluster, struct control *control, const struct service_log *log)
+{
+	if (control->offset > log->next_offset)
+		return -EINVAL;
+	if (control->offset <= service_log_start(log))
+		return 0;
+	if (service_log_spares_keys(log))
+		return -EPERM;
+	if (control->offset > log->first_offset)
+		return command_trim(cluster, control, log, false);
+	control->type = CONTROL_TRIM_LOG; /* only kept records go */
+	return command_propose(cluster, control);
 }
 
 static int decide(struct cluster *cluster, struct control *control, uint64_t *value)
 {
 	if (control->type == CONTROL_RAISE)
 		return command_prepare(cluster, control->level, value);
+	if (control->type == CONTROL_COMPRESS)
+		return change_compression(cluster, control, value);
 	if (control->type == CONTROL_PRODUCER)
 		return produce_issue(cluster, value);
 	if (control->type == CONTROL_CREATE_LOG)
 		return create(cluster, control, value);
 	if (control->type == CONTROL_LOG_FLAG && !control->on && !catalog_active(&cluster->machine.logs))
 		return 0;
+	if (control->type == CONTROL_COMPACT)
+		return plan_take(cluster, control, value);
 	const bool adds = control->type == CONTROL_CREATE_READER || (control->type == CONTROL_LOG_FLAG && control->on);
-	const int rc = adds ? command_prepare(cluster, CATALOG_LEVEL, value) : 0;
-	const struct catalog_row *row = catalog_row(&cluster->machine.logs, control->log);
+	const uint32_t level = adds ? CATALOG_LEVEL : 1;
+	const int rc = command_prepare(cluster, control->cap != 0 ? SERVICE_CAP_LEVEL : level, value);
+	const struct catalog_row *row = catalog_shown(&cluster->machine.logs, control->log);
 	if (rc != 0)
 		return rc;
 	/* The member that was asked has seen the log: a removal may be this one, asked again. */
@@ -353,26 +445,30 @@ static int decide(struct cluster *cluster, struct control *control, uint64_t *va
 		return remove_log(cluster, control, row->log);
 	case CONTROL_TRIM:
 	case CONTROL_TRIM_LOG:
-		return control->offset > row->log.next_offset ? -EINVAL
-		                                              : command_trim(cluster, control, &row->log, false);
+		return trim_by_hand(cluster, control, &row->log);
 	case CONTROL_RETAIN:
 	case CONTROL_RETAIN_LOG:
 		control->type = CONTROL_RETAIN_LOG;
 		return command_propose(cluster, control);
 	case CONTROL_LOG_FLAG:
-		return command_propose(cluster, control);
+		return catalog_flags_level(1U << control->flag) == SERVICE_KEYS_LEVEL
+		               ? plan_set_flag(cluster, control, value)
+		               : command_propose(cluster, control);
 	case CONTROL_CREATE_READER:
 		return create_reader(cluster, control, &row->log, value);
 	case CONTROL_REMOVE_READER:
 	case CONTROL_MOVE_READER:
 	case CONTROL_READER_FLAG:
-		return change_reader(cluster, control, &row->log);
+	case CONTROL_SKIP:
+		return change_reader(cluster, control, &row->log, value);
 	case CONTROL_DELIVERY:
 		return set_delivery(cluster, control, value);
+	case CONTROL_REDRIVE:
+		return redrive_take(cluster, control, value);
 	case CONTROL_PLACES:
 		return lease_take(cluster, control);
 	default:
-		return -EINVAL;
+		return REFUSAL_UNKNOWN_COMMAND;
 	}
 }
 
@@ -381,12 +477,11 @@ int command_take(struct cluster *cluster, const struct message *message, struct 
 {
 	/* One of an earlier term may have waited in a queue, and would undo what came after it. */
 	if (message->term != core_term(cluster->core))
-		return -EHOSTUNREACH;
+		return VERDICT_IGNORE;
 	if (control->type == CONTROL_MOVE_READER)
 		control->on = message->request.sequence != 0;
 	const int rc = cluster->machine.logs.lost ? -EUCLEAN : decide(cluster, control, &promise->value);
-	if (rc == -EHOSTUNREACH || rc == -EINPROGRESS || rc == -ENOMEM || rc == -ENOTRECOVERABLE ||
-	    (rc == -ENOSPC && control->type != CONTROL_PLACES))
+	if (rc > 0 || rc == -ENOMEM || rc == -ENOTRECOVERABLE || (rc == -ENOSPC && control->type != CONTROL_PLACES))
 		return rc;
 	promise->status = rc;
 	promise->entry = cluster->machine.entry;

@@ -4,13 +4,17 @@
 
 #include <errno.h>
 #include <string.h>
+#include <sys/param.h>
 
 /* The entry that is being made. */
 struct draft {
 	const char *name;
 	uint32_t count, created, last_id;
 	int failure; /* of a removal, which is an entry of its own */
+	size_t texts_size;
+	size_t shared_size; /* that its texts may add to the readers' shared_metadata */
 	struct commits_row rows[COMMITS_ROWS_MAX];
+	char texts[COMMITS_ROWS_MAX * CONTROL_COMMIT_SIZE];
 };
 
 static void begin_draft(struct draft *draft, const char *name)
@@ -18,6 +22,7 @@ static void begin_draft(struct draft *draft, const char *name)
 	draft->name = name;
 	draft->count = draft->created = draft->last_id = 0;
 	draft->failure = 0;
+	draft->texts_size = draft->shared_size = 0;
 }
 
 static void add_row(struct draft *draft, struct commits_row row)
@@ -29,6 +34,13 @@ static void add_row(struct draft *draft, struct commits_row row)
 	}
 }
 
+/* Whether an entry has room for the draft and any further row. */
+static bool has_room(const struct draft *draft)
+{
+	return (draft->count + 1) * sizeof draft->rows[0] + draft->texts_size + SERVICE_METADATA_SIZE_MAX <
+	       sizeof draft->texts;
+}
+
 /* Proposes the draft, if it has rows, and empties it. As entries_propose. */
 static int propose(struct cluster *cluster, struct draft *draft)
 {
@@ -36,13 +48,16 @@ static int propose(struct cluster *cluster, struct draft *draft)
 	                                .key = draft->name,
 	                                .key_size = draft->created > 0 ? strlen(draft->name) : 0,
 	                                .value = draft->rows,
-	                                .value_size = draft->count * sizeof draft->rows[0]};
+	                                .value_size = draft->count * sizeof draft->rows[0],
+	                                .texts = draft->texts,
+	                                .texts_size = draft->texts_size};
 	begin_draft(draft, draft->name);
 	if (control.value_size == 0)
 		return 0;
 	cluster->logs.groups.watching = true;
 	/* Any consumer may commit, and must not use up the room of trims. */
-	const int rc = room_admit(cluster, (uint32_t)(CONTROL_SIZE + control.key_size + control.value_size));
+	const size_t size = CONTROL_SIZE + control.key_size + control.value_size + control.texts_size;
+	const int rc = room_admit(cluster, (uint32_t)size);
 	return rc == 0 ? command_propose(cluster, &control) : rc;
 }
 
@@ -67,8 +82,10 @@ static int plan_new(struct cluster *cluster, struct draft *draft, struct commits
 static int plan_change(struct cluster *cluster, struct draft *draft, struct commits_row row, struct readers_row *old)
 {
 	const bool held = old->holder == READERS_GROUP, holds = row.flags & COMMITS_HOLDS;
-	const bool moves = row.offset != SERVICE_COMMIT_NO_OFFSET && row.offset != old->reader.offset;
-	if (!held && !lease_is_free(cluster, old, old->holder))
+	const bool moves = (row.offset != SERVICE_COMMIT_NO_OFFSET && row.offset != old->reader.offset) ||
+	                   (row.flags & COMMITS_METADATA);
+	/* A fetch names no group, so a pause can only keep a group from starting. */
+	if (!held && ((holds && old->reader.paused) || !lease_is_free(cluster, old, old->holder)))
 		return -EBUSY;
 	/* The grant tells a sweep whether the group has been seen in this term. */
 	const bool renews = holds ? !held || old->grant <= cluster->ready_entry : old->idle_hours > 0;
@@ -87,11 +104,9 @@ static int plan_change(struct cluster *cluster, struct draft *draft, struct comm
 static int plan_reset(struct cluster *cluster, struct draft *draft, struct commits_row row, struct readers_row *old)
 {
 	const struct service_reader *reader = &old->reader;
-	const struct service_delivery *delivery = &reader->delivery;
-	uint64_t position;
-	const uint64_t first = catalog_floor(&cluster->machine.logs, row.log, &position);
-	if (!reader->of_group || reader->keep || delivery->in_flight > 1 || delivery->attempts != 0 ||
-	    delivery->timeout_ns != 0) {
+	const struct catalog_row *log = catalog_row(&cluster->machine.logs, row.log);
+	const uint64_t first = log != NULL ? service_log_start(&log->log) : 0;
+	if (!service_reader_resets(reader)) {
 		row.offset = row.offset == SERVICE_COMMIT_REWIND || reader->offset < first ? first : reader->offset;
 		return plan_change(cluster, draft, row, old);
 	}
@@ -107,6 +122,27 @@ static bool stores_offset(const struct service_commit *commit)
 	return commit->offset < SERVICE_COMMIT_REWIND;
 }
 
+/* Plans a row that stores an offset. old is NULL for a new reader. */
+static int plan_offset(struct cluster *cluster, struct draft *draft, struct commits_row row, struct readers_row *old,
+                       const char *metadata)
+{
+	const char *const before = old != NULL && old->reader.metadata != NULL ? old->reader.metadata : "";
+	const size_t size = strlen(metadata), shared = readers_shared_size(metadata);
+	const size_t added = shared - MIN(shared, readers_shared_size(before));
+	if (size > SERVICE_METADATA_SIZE_MAX ||
+	    cluster->machine.logs.readers.shared_metadata + draft->shared_size + added > SERVICE_METADATA_SHARED_SIZE)
+		return -EMSGSIZE;
+	if (strcmp(metadata, old != NULL && old->reader.offset == row.offset ? before : "") != 0)
+		row.flags |= COMMITS_METADATA;
+	const int rc = old != NULL ? plan_change(cluster, draft, row, old) : plan_new(cluster, draft, row);
+	if (rc == 0 && (row.flags & COMMITS_METADATA)) {
+		memcpy(draft->texts + draft->texts_size, metadata, size + 1);
+		draft->texts_size += size + 1;
+		draft->shared_size += added;
+	}
+	return rc;
+}
+
 /* Adds to the draft what a row of the command changes. Returns the row's status. */
 static int plan(struct cluster *cluster, struct draft *draft, const struct service_commit *commit, bool holds)
 {
@@ -114,8 +150,10 @@ static int plan(struct cluster *cluster, struct draft *draft, const struct servi
 	const struct commits_row row = {
 		.log = commit->log, .offset = commit->offset, .flags = holds ? COMMITS_HOLDS : 0};
 	struct readers_row *old = readers_named(&table->readers, commit->log, draft->name, strlen(draft->name));
+	if (stores_offset(commit))
+		return plan_offset(cluster, draft, row, old, commit->metadata != NULL ? commit->metadata : "");
 	if (old == NULL)
-		return stores_offset(commit) ? plan_new(cluster, draft, row) : 0;
+		return 0;
 	if (commit->offset == SERVICE_COMMIT_RESET || commit->offset == SERVICE_COMMIT_REWIND)
 		return plan_reset(cluster, draft, row, old);
 	return plan_change(cluster, draft, row, old);
@@ -129,9 +167,9 @@ static bool screen(const struct cluster *cluster, struct service_command *comman
 	struct log_tail tail;
 	bool stores = false;
 	log_tail(cluster->log, &tail);
-	for (size_t i = 0; i < command->commit_count; i++) {
-		struct service_commit *commit = &command->commits[i];
-		const struct catalog_row *row = catalog_row(table, commit->log);
+	for (size_t i = 0; i < command->commit.count; i++) {
+		struct service_commit *commit = &command->commit.rows[i];
+		const struct catalog_row *row = catalog_shown(table, commit->log);
 		const bool has_offset = stores_offset(commit);
 		if (commit->status != 0)
 			continue;
@@ -151,15 +189,16 @@ static bool screen(const struct cluster *cluster, struct service_command *comman
 static void refuse_rows(struct service_command *command, size_t first, size_t end, int status)
 {
 	for (size_t i = first; i < end; i++)
-		if (command->commits[i].status == 0 && command->commits[i].offset != SERVICE_COMMIT_NO_OFFSET)
-			command->commits[i].status = status;
+		if (command->commit.rows[i].status == 0 && command->commit.rows[i].offset != SERVICE_COMMIT_NO_OFFSET)
+			command->commit.rows[i].status = status;
 }
 
-/* In the last room of a full disk a reader moves only now and then. Its commit waits for that, and so slows its consumer. */
+/* In the last room of a full disk a reader moves only now and then. Its commit waits for that, and so slows its
+ * consumer. */
 static bool comes_too_soon(struct cluster *cluster, const struct service_command *command)
 {
-	for (size_t i = 0; i < command->commit_count; i++) {
-		const struct service_commit *commit = &command->commits[i];
+	for (size_t i = 0; i < command->commit.count; i++) {
+		const struct service_commit *commit = &command->commit.rows[i];
 		const struct readers_row *row = readers_named(&cluster->machine.logs.readers, commit->log,
 		                                              command->name, strlen(command->name));
 		if (row != NULL && stores_offset(commit) && commit->offset != row->reader.offset &&
@@ -169,26 +208,45 @@ static bool comes_too_soon(struct cluster *cluster, const struct service_command
 	return false;
 }
 
-/* Sets the results of the rows. -EINPROGRESS: nothing was decided yet. Otherwise as entries_propose. */
+/* Raises the level for the rows' metadata, or takes that out: an offset is worth more. As entries_propose. */
+static int prepare_metadata(struct cluster *cluster, struct service_command *command)
+{
+	struct service_commit *const rows = command->commit.rows;
+	uint64_t member;
+	bool needed = false;
+	for (size_t i = 0; i < command->commit.count; i++)
+		needed = needed || (rows[i].status == 0 && stores_offset(&rows[i]) && !rows[i].incidental &&
+		                    rows[i].metadata != NULL && rows[i].metadata[0] != '\0');
+	const int rc = needed ? command_prepare(cluster, SERVICE_METADATA_LEVEL, &member) : 0;
+	if (rc != 0 && rc != -ENOSPC && rc != -EPROTONOSUPPORT && rc != -EIO)
+		return rc;
+	for (size_t i = 0; i < command->commit.count && cluster->machine.logs.level < SERVICE_METADATA_LEVEL; i++)
+		rows[i].metadata = NULL;
+	return 0;
+}
+
+/* Sets the results of the rows. VERDICT_WAIT: nothing was decided yet. Otherwise as entries_propose. */
 static int decide(struct cluster *cluster, struct service_command *command, uint64_t *member)
 {
 	struct draft draft;
 	if (room_is_scarce(cluster) && comes_too_soon(cluster, command))
-		return -EINPROGRESS;
+		return VERDICT_WAIT;
 	const bool raises = screen(cluster, command) && catalog_level(&cluster->machine.logs) < SERVICE_GROUP_LEVEL;
 	int rc = raises ? command_prepare(cluster, SERVICE_GROUP_LEVEL, member) : 0;
 	if (rc == -ENOSPC || rc == -EPROTONOSUPPORT || rc == -EIO) {
-		refuse_rows(command, 0, command->commit_count, rc);
+		refuse_rows(command, 0, command->commit.count, rc);
 		rc = 0;
 	}
+	if (rc == 0)
+		rc = prepare_metadata(cluster, command);
 	begin_draft(&draft, command->name);
-	for (size_t i = 0, first = 0; rc == 0 && i < command->commit_count; i++) {
-		struct service_commit *commit = &command->commits[i];
+	for (size_t i = 0, first = 0; rc == 0 && i < command->commit.count; i++) {
+		struct service_commit *commit = &command->commit.rows[i];
 		if (commit->status == 0)
-			commit->status = plan(cluster, &draft, commit, command->on);
+			commit->status = plan(cluster, &draft, commit, command->commit.holds);
 		if (draft.failure != 0)
 			return draft.failure;
-		if (draft.count < COMMITS_ROWS_MAX && i + 1 < command->commit_count)
+		if (has_room(&draft) && i + 1 < command->commit.count)
 			continue;
 		rc = propose(cluster, &draft);
 		if (rc == -ENOSPC) {
@@ -207,7 +265,7 @@ bool groups_decides(const struct service_command *command)
 
 void groups_add(struct cluster *cluster, struct service_command *command)
 {
-	command->sent = true; /* to nobody: request.c only waits for the answer */
+	request_move(cluster, command, COMMAND_LOCAL);
 	cluster->logs.groups.busy = true;
 }
 
@@ -217,14 +275,15 @@ static bool take(struct cluster *cluster, struct service_command *command)
 	uint64_t member = 0;
 	const int rc = command->kind == SERVICE_ROSTERS ? groups_rosters_store(cluster, command)
 	                                                : decide(cluster, command, &member);
-	if (rc == -EINPROGRESS || is_fatal(cluster, rc))
+	/* A member that has failed has answered all its commands. */
+	if (rc == VERDICT_WAIT || is_fatal(cluster, rc) || cluster->failure != 0)
 		return false;
-	command->number = request_number(cluster);
+	request_move(cluster, command, COMMAND_PROPOSED);
 	/* A refusal, too, may rest on entries that are not committed yet. */
 	if (rc == 0)
-		request_promise(cluster, 0, command->number, member, cluster->machine.entry);
+		request_promise(cluster, 0, command->transit.number, member, cluster->machine.entry);
 	else
-		command->deadline = 0;
+		command->transit.deadline_ms = 0;
 	return true;
 }
 
@@ -243,15 +302,16 @@ void groups_advance(struct cluster *cluster)
 	if (!groups->busy || cluster->failure != 0)
 		return;
 	groups->busy = false;
-	for (struct service_command *command = cluster->requests.commands; command != NULL; command = command->next) {
+	for (struct service_command *command = cluster->requests.commands; command; command = command->transit.next) {
 		if (!groups_decides(command))
 			continue;
 		groups->busy = true;
-		if (!cluster_leads(cluster) || command->term != core_term(cluster->core))
-			command->deadline = 0;
-		else if (command->number == 0 && count < COMMANDS_MAX)
+		const uint64_t term = command->kind == SERVICE_COMMIT ? command->commit.term : command->rosters.term;
+		if (!cluster_leads(cluster) || term != core_term(cluster->core))
+			command->transit.deadline_ms = 0;
+		else if (command->transit.state == COMMAND_LOCAL && count < COMMANDS_MAX)
 			waiting[count++] = command;
-		over = over || command->deadline == 0;
+		over = over || command->transit.deadline_ms == 0;
 	}
 	/* The list has the newest first. */
 	while (count > 0 && cluster_ready(cluster) && take(cluster, waiting[count - 1]))
@@ -268,7 +328,8 @@ static bool has_members(const struct cluster *cluster, const struct readers_row 
 	return service->has_members != NULL && service->has_members(service->coordinator, row->reader.name);
 }
 
-/* Adds the reader's next state to the draft, if that is another one. rejoined: the groups have had time to come back. */
+/* Adds the reader's next state to the draft, if that is another one. rejoined: the groups have had time to come
+ * back. */
 static void age(struct cluster *cluster, struct draft *draft, const struct readers_row *row, bool rejoined, bool hour)
 {
 	struct commits_row next = {.reader = row->reader.id, .log = row->reader.log, .offset = row->reader.offset};
@@ -280,8 +341,8 @@ static void age(struct cluster *cluster, struct draft *draft, const struct reade
 	if (row->holder != 0 || !row->reader.of_group || (!hour && row->idle_hours == 0))
 		return;
 	if (!has_members(cluster, row))
-		next.idle_hours = row->idle_hours +
-		                  (hour && !row->reader.keep && row->idle_hours <= GROUPS_IDLE_HOURS_MAX);
+		next.idle_hours = row->idle_hours + (hour && !row->reader.keep && !row->reader.paused &&
+		                                     row->idle_hours <= GROUPS_IDLE_HOURS_MAX);
 	if (next.idle_hours != row->idle_hours)
 		add_row(draft, next);
 }
@@ -334,7 +395,7 @@ struct service_holder groups_holder(const struct cluster *cluster, uint32_t read
 	const bool seen = row != NULL && row->group_ns != 0;
 	return (struct service_holder){.member = cluster->leader,
 	                               .since_ns = seen ? row->group_ns : cluster->host->time_ns(cluster->host),
-	                               .worker.name = "kafka"};
+	                               .worker.name = SERVICE_GROUP_WORKER};
 }
 
 bool groups_has_checks(const struct cluster *cluster)

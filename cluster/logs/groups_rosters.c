@@ -267,8 +267,8 @@ static int store(struct cluster *cluster, struct service_roster *roster)
 int groups_rosters_store(struct cluster *cluster, struct service_command *command)
 {
 	int rc = 0;
-	for (size_t i = 0; rc == 0 && i < command->roster_count; i++)
-		rc = store(cluster, &command->rosters[i]);
+	for (size_t i = 0; rc == 0 && i < command->rosters.count; i++)
+		rc = store(cluster, &command->rosters.rows[i]);
 	return rc;
 }
 

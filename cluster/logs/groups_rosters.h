@@ -3,8 +3,8 @@
  *
  * - A member deletes no segment with the note of a current roster, unless its disk is full.
  * - A leader writes the rosters again once their segment is sealed. So they hold back at most that one.
- * - While there are rosters, a leader writes a mark after so many other entries or bytes. A start searches backwards for
- *   the last note, and follows the chain from there. */
+ * - While there are rosters, a leader writes a mark after so many other entries or bytes. A start searches backwards
+ *   for the last note, and follows the chain from there. */
 #ifndef CLOG_CLUSTER_LOGS_GROUPS_ROSTERS_H
 #define CLOG_CLUSTER_LOGS_GROUPS_ROSTERS_H
 

@@ -1,5 +1,5 @@
-/* The processes at this member that hold a reader, or wait for one. Thousands may be idle, so an event visits only the claims that it
- * concerns. */
+/* The processes at this member that hold a reader, or wait for one. Thousands may be idle, so an event visits only the
+ * claims that it concerns. claims.h draws a claim's states. */
 #include "cluster/state.h"
 
 #include "base/chain/chain.h"
@@ -40,8 +40,7 @@ static int member_status(const struct cluster *cluster)
 bool hold_trusts(const struct cluster *cluster, enum service_proof proof)
 {
 	const struct readers *readers = &cluster->machine.logs.readers;
-	const uint32_t unused_ids = readers->last_id -
-	                            readers->count; /* of removed readers, or left out by a restore */
+	const uint32_t unused_ids = readers->last_id - readers->count; /* removed, or left out by a restore */
 	return proof == SERVICE_PROOF_FULL || (!origin_is_recovered(cluster->machine.cluster) &&
 	                                       unused_ids < (proof == SERVICE_PROOF_READER ? READERS_IDS_APART : 1));
 }
@@ -71,14 +70,15 @@ static void offer(struct cluster *cluster, struct hold_claim *claim)
 	if (claim->offered == claim->acknowledged)
 		return;
 	claim->offered = claim->acknowledged;
-	/* The answer to the request that is out does both. */
-	if (!claim->out)
+	/* The answer to a request notes its claims, and wakes the member. */
+	if (claim->part == CLAIM_UNSENT)
 		claims_note(cluster->logs.holds.table, claim);
-	if (!cluster->logs.holds.table->out)
+	if (cluster->logs.holds.table->request != CLAIMS_SENT)
 		wake(cluster);
 }
 
-/* The leader cuts a place down to the log's end. After a pause, that would include records that were appended meanwhile. */
+/* The leader cuts a place down to the log's end. After a pause, that would include records that were appended
+ * meanwhile. */
 static bool is_past_end(const struct cluster *cluster, const struct hold_claim *claim)
 {
 	const struct readers_row *row = row_of(cluster, claim);
@@ -93,10 +93,10 @@ void hold_acknowledge_op(struct service *service, struct service_hold *hold, uin
 	if (offset <= claim->acknowledged)
 		return;
 	claim->acknowledged = offset;
-	claim->moves = claim->place_moved == NULL ? 1 : claim->moves + 1;
+	claim->advances = claim->place_moved == NULL ? 1 : claim->advances + 1;
 	if (claim->place_moved == NULL)
 		CHAIN_JOIN(table->moved, claim, next_moved, place_moved);
-	const bool prompt = table->pause_end_ms == 0 && claim->moves <= HOLD_MOVES_MAX;
+	const bool prompt = table->pause_end_ms == 0 && claim->advances <= HOLD_MOVES_MAX;
 	if (prompt || hold->status != 0 || is_past_end(of(service), claim))
 		offer(of(service), claim);
 }
@@ -109,7 +109,7 @@ void hold_commit_place_op(struct service *service, struct service_hold *hold)
 /* When the claim loses its reader for the records that it has in hand; UINT64_MAX: never. */
 static uint64_t timeout_at(const struct hold_claim *claim, const struct readers_row *row)
 {
-	return row == NULL || claim->busy_ms == 0 || row->reader.delivery.timeout_ns == 0
+	return row == NULL || claim->busy_ms == 0 || row->reader.delivery.timeout_ns == 0 || row->reader.paused
 	               ? UINT64_MAX
 	               : claim->busy_ms + row->reader.delivery.timeout_ns / 1000000 + 1;
 }
@@ -133,10 +133,9 @@ void hold_release_op(struct service *service, struct service_hold *hold, bool st
 	struct cluster *cluster = of(service);
 	struct hold_claim *claim = hold->state;
 	claim->hold = hold->state = NULL;
-	claim->held = false;
-	claim->stay = stay;
 	claim->offered = claim->acknowledged;
 	claim->given_up_ms = cluster_now(cluster) + cluster->deadline_ms;
+	claims_move(claim, stay && claim->state != CLAIM_EXPIRED ? CLAIM_STAYING : CLAIM_RELEASING, claim->part);
 	claims_note(cluster->logs.holds.table, claim);
 	wake(cluster);
 }
@@ -151,7 +150,7 @@ bool hold_describe(const struct cluster *cluster, uint32_t reader, struct servic
 {
 	const struct claims *table = cluster->logs.holds.table;
 	const struct hold_claim *claim = table == NULL ? NULL : table->slots[reader % SERVICE_READER_SLOTS];
-	while (claim != NULL && (claim->reader != reader || !claim->held))
+	while (claim != NULL && (claim->reader != reader || claim->state != CLAIM_HELD))
 		claim = claim->next_in_slot;
 	if (claim != NULL)
 		*holder = label_of(cluster, claim);
@@ -163,9 +162,9 @@ bool hold_describe(const struct cluster *cluster, uint32_t reader, struct servic
 static void expire(struct cluster *cluster, struct hold_claim *claim, const struct readers_row *row)
 {
 	struct service_log log = {0};
-	claim->expired = claim->dormant = true;
-	claim->held = false;
+	claim->dormant = true;
 	claim->busy_ms = 0;
+	claims_move(claim, CLAIM_EXPIRED, claim->part);
 	served_log(cluster, row->reader.log, &log);
 	observe_event(OBSERVE_WARNING, "holder_timed_out", OBSERVE_TEXT("log", log.name),
 	              OBSERVE_TEXT("reader", row->reader.name), OBSERVE_TEXT("holder", claim->hold->worker.name),
@@ -177,8 +176,20 @@ static uint64_t lapse_at(const struct cluster *cluster, const struct hold_claim 
 	return MUTANT(LEASE_KEPT) ? UINT64_MAX : claim->renewed_ms + (uint64_t)LEASE_AT_MEMBER * cluster->election_ms;
 }
 
-/* A member that gets no records lets its leases lapse, so that a process elsewhere can take over. One that waits for a slow link, its
- * own or a majority's, has as long as an append has. */
+void hold_check_op(struct service *service, struct service_hold *hold)
+{
+	struct cluster *cluster = of(service);
+	struct hold_claim *claim = hold->state;
+	if (cluster_now(cluster) < lapse_at(cluster, claim))
+		return;
+	hold->held = false;
+	claims_move(claim, CLAIM_WAITING, claim->part);
+	claims_note(cluster->logs.holds.table, claim);
+	wake(cluster);
+}
+
+/* A member that gets no records lets its leases lapse, so that a process elsewhere can take over. One that waits for a
+ * slow link, its own or a majority's, has as long as an append has. */
 static bool may_renew(const struct cluster *cluster)
 {
 	const struct progress *progress = &cluster->members.progress;
@@ -191,6 +202,7 @@ static bool may_renew(const struct cluster *cluster)
 	        (leader != NULL && leader->slow_ms != 0 && now_ms < leader->slow_ms + lease_ms));
 }
 
+/* Brings a claim and its hold up to date with the reader's row, and tells the process of a change. */
 static void tell(struct cluster *cluster, struct hold_claim *claim, const struct readers_row *row, uint64_t now_ms)
 {
 	struct claims *table = cluster->logs.holds.table;
@@ -198,41 +210,47 @@ static void tell(struct cluster *cluster, struct hold_claim *claim, const struct
 	const struct service_hold before = *hold;
 	const uint64_t lapse_ms = lapse_at(cluster, claim);
 	hold->status = served_reader_status(cluster, claim->reader);
-	claim->held = hold->status == 0 && row != NULL && row->holder == claim->token && row->grant != 0 &&
-	              claim->renewed_ms != 0 && now_ms < lapse_ms && !claim->expired;
-	if (claim->held && row->grant != claim->grant) {
+	hold->paused = row != NULL && row->reader.paused;
+	if (before.paused && claim->busy_ms != 0)
+		claim->busy_ms = now_ms;
+	const bool own = row != NULL && row->holder == claim->token;
+	const bool leased = hold->status == 0 && own && row->grant != 0 && claim->renewed_ms != 0 &&
+	                    now_ms < lapse_ms && claim->state != CLAIM_EXPIRED;
+	if (leased && row->grant != claim->grant) {
 		/* Before its first grant, a process may have records in hand from another member. */
 		claim->busy_ms = claim->grant == 0 && claim->busy_ms != 0 ? now_ms : 0;
 		hold->grant = claim->grant = row->grant;
 		claim->acknowledged = claim->offered = 0;
 	}
-	if (claim->held && now_ms >= timeout_at(claim, row) && !MUTANT(HOLD_TIMEOUT_IGNORED))
+	if (claim->state != CLAIM_EXPIRED)
+		claims_move(claim, leased ? CLAIM_HELD : CLAIM_WAITING, claim->part);
+	if (leased && now_ms >= timeout_at(claim, row) && !MUTANT(HOLD_TIMEOUT_IGNORED))
 		expire(cluster, claim, row);
-	if (claim->held)
+	hold->held = claim->state == CLAIM_HELD;
+	if (hold->held)
 		table->review_ms = MIN(table->review_ms, MIN(lapse_ms, timeout_at(claim, row)));
-	if (claim->expired || hold->status != 0)
+	if (claim->state == CLAIM_EXPIRED || hold->status != 0)
 		claim->offered = claim->acknowledged;
-	hold->held = claim->held;
-	hold->delayed = !claim->held && !claim->expired && row != NULL && row->holder == claim->token &&
-	                cluster->leader != 0 && now_ms < lapse_ms + cluster->deadline_ms && may_renew(cluster);
+	hold->delayed = claim->state == CLAIM_WAITING && own && cluster->leader != 0 &&
+	                now_ms < lapse_ms + cluster->deadline_ms && may_renew(cluster);
 	if (row != NULL && row->grant == claim->grant && claim->grant != 0)
 		hold->offset = row->reader.offset;
 	if (hold->status != 0 || hold->held != before.held || hold->grant != before.grant ||
-	    hold->offset != before.offset)
+	    hold->offset != before.offset || hold->paused != before.paused)
 		hold->cb(hold, hold->arg);
 }
 
-/* What a claim has to ask for; READERS_SET: nothing. due: it is time to renew its lease, or to try for one again. */
+/* Returns the claim's wish, or READERS_SET if it has none. `due`: it is time to renew or to ask for its lease. */
 static enum readers_wish wish_of(const struct hold_claim *claim, const struct readers_row *row, bool due)
 {
-	if (row == NULL)
+	if (row == NULL || claim->state == CLAIM_ENDED)
 		return READERS_SET;
-	if (claim->hold == NULL || claim->expired)
-		return claim->stay && !claim->expired ? READERS_KEEP : READERS_DROP;
+	if (!STATE_IN(claim->state, CLAIM_ACTIVE))
+		return claim->state == CLAIM_STAYING ? READERS_KEEP : READERS_DROP;
 	const bool own = row->holder == claim->token;
 	if (own && row->grant == claim->grant && claim->offered > row->reader.offset)
 		return READERS_KEEP;
-	if (claim->dormant || !(claim->held || claim->hold->status == 0))
+	if (claim->dormant || (claim->state == CLAIM_WAITING && claim->hold->status != 0))
 		return READERS_SET;
 	return due || (row->holder == 0 && !claim->tried) || (own && row->grant == 0) ? READERS_WANT : READERS_SET;
 }
@@ -244,9 +262,9 @@ static void review(struct cluster *cluster, struct hold_claim *claim, uint64_t n
 	claim->tried = claim->tried && row != NULL && row->holder == 0;
 	if (claim->hold != NULL && claim->hold->status == 0)
 		tell(cluster, claim, row, now_ms);
-	if (claim->urgent || claim->out || (claim->hold != NULL && wish_of(claim, row, false) == READERS_SET))
-		return;
-	claims_move(table, claim, true, table->looked_ms);
+	if (!claim->urgent && claim->part == CLAIM_UNSENT &&
+	    (claim->hold == NULL || wish_of(claim, row, false) != READERS_SET))
+		claims_requeue(table, claim, true, table->looked_ms);
 }
 
 void hold_follow(struct cluster *cluster, const struct control *control)
@@ -271,33 +289,35 @@ void hold_follow(struct cluster *cluster, const struct control *control)
 /* Whether the reader's row has the claim as its holder. One that holds it, and is not up for review, need not look. */
 static bool is_own(const struct cluster *cluster, const struct hold_claim *claim)
 {
-	if (claim->held && !claim->noted)
+	if (claim->state == CLAIM_HELD && !claim->noted)
 		return true;
 	const struct readers_row *row = row_of(cluster, claim);
 	return row != NULL && row->holder == claim->token;
 }
 
-static void take_answer(struct cluster *cluster, struct hold_claim *claim, int status)
+static void apply_answer(struct cluster *cluster, struct hold_claim *claim, int status)
 {
 	struct claims *table = cluster->logs.holds.table;
 	const bool own = is_own(cluster, claim);
+	/* A leader whose own lease has lapsed may have been paused while its successor gave the reader away. */
+	const bool doubtful = claim->renewed_ms != 0 && own && table->sent_ms >= lapse_at(cluster, claim) &&
+	                      dispatch_may_be_deposed(cluster);
 	/* Without room for an entry the leader still renews leases. */
-	if (status == 0 || status == -ENOSPC)
+	if ((status == 0 || status == -ENOSPC) && !doubtful)
 		claim->renewed_ms = own ? table->sent_ms : 0;
-	if (!own || (claim->labelled && status == 0))
+	if (!own || (claim->part == CLAIM_SENT_LABEL && status == 0))
 		claim->label_term = own ? table->sent_term : 0;
-	/* It is done with: what lay past the log's end must not count for records to come. */
+	/* The offer is settled. A place past the log's end must not count for records to come. */
 	if (status == 0 && own && claim->offered == claim->sent) {
 		claim->acknowledged = claim->acknowledged == claim->sent ? 0 : claim->acknowledged;
 		claim->offered = 0;
 	}
-	if (claim->last && status == 0) {
-		claim->expired = false;
-		claim->given_up_ms = 0;
-	}
-	claim->out = false;
+	if (claim->part == CLAIM_SENT_LAST && status == 0)
+		claims_move(claim, claim->state == CLAIM_EXPIRED ? CLAIM_WAITING : CLAIM_ENDED, CLAIM_UNSENT);
+	else
+		claims_move(claim, claim->state, CLAIM_UNSENT);
 	claim->tried = claim->tried && status == 0;
-	if (!own || !claim->held || claim->offered != 0)
+	if (!own || claim->state != CLAIM_HELD || claim->offered != 0)
 		claims_note(table, claim);
 }
 
@@ -306,17 +326,16 @@ static void answered(struct service_command *command, void *arg)
 	struct cluster *cluster = arg;
 	struct claims *table = cluster->logs.holds.table;
 	for (size_t i = 0; i < table->sent_count; i++)
-		take_answer(cluster, table->sent[i], command->status);
-	table->out = false;
-	table->failed = command->status != 0;
+		apply_answer(cluster, table->sent[i], command->status);
+	table->sent_count = 0;
+	claims_move_request(table, command->status == 0 ? CLAIMS_IDLE : CLAIMS_FAILED);
 	wake(cluster);
 }
 
 /* Whether the leader should learn who the claim's process is. */
 static bool lacks_label(const struct cluster *cluster, const struct hold_claim *claim)
 {
-	return claim->label_term != cluster->term && claim->hold != NULL && !claim->expired &&
-	       (claim->tried || is_own(cluster, claim));
+	return claim->label_term != cluster->term && (claim->tried || is_own(cluster, claim));
 }
 
 /* Fills the request with the claims whose turn it is. Returns the number of rows. */
@@ -326,9 +345,8 @@ static size_t gather(struct cluster *cluster, uint64_t now_ms)
 	const uint64_t time_ns = cluster->host->time_ns(cluster->host);
 	const uint64_t rest_ms = (cluster->logs.holds.count > READERS_PLACES_MAX ? 2ull : 1) * cluster->election_ms;
 	size_t count = 0, labels = 0;
-	table->sent_count = 0;
 	for (struct hold_claim *claim; count < READERS_PLACES_MAX && (claim = claims_first_due(table)) != NULL;) {
-		const bool renews = claim->held && claim->offered == 0;
+		const bool renews = claim->state == CLAIM_HELD && claim->offered == 0;
 		const struct readers_row *row = renews ? NULL : row_of(cluster, claim);
 		const enum readers_wish wish = renews ? READERS_WANT : wish_of(claim, row, true);
 		if (claim->hold == NULL && (wish == READERS_SET || now_ms >= claim->given_up_ms)) {
@@ -336,28 +354,28 @@ static size_t gather(struct cluster *cluster, uint64_t now_ms)
 			cluster->logs.holds.count--;
 			continue;
 		}
-		claims_move(table, claim, false, now_ms + rest_ms);
+		claims_requeue(table, claim, false, now_ms + rest_ms);
 		if (wish == READERS_SET)
 			continue;
 		table->sent[table->sent_count++] = claim;
 		table->places[count++] = readers_swap(
 			(struct readers_place){claim->reader, wish, claim->token, claim->grant, claim->offered});
 		claim->sent = claim->offered;
-		claim->out = true;
 		claim->tried = row != NULL && row->holder == 0;
-		claim->last = claim->hold == NULL || claim->expired;
 		if (claim->renewed_ms == 0)
 			claim->since_ns = time_ns;
+		enum claim_part part = STATE_IN(claim->state, CLAIM_ACTIVE) ? CLAIM_SENT : CLAIM_SENT_LAST;
 		/* Among many places, labels would cost further entries. */
-		claim->labelled = lacks_label(cluster, claim) && labels < LABELS_MAX &&
-		                  (wish == READERS_WANT || count <= HOLD_PROMPT_MAX) &&
-		                  count + LEASE_LABEL_ROWS <= READERS_PLACES_MAX;
-		if (claim->labelled) {
+		if (part == CLAIM_SENT && lacks_label(cluster, claim) && labels < LABELS_MAX &&
+		    (wish == READERS_WANT || count <= HOLD_PROMPT_MAX) &&
+		    count + LEASE_LABEL_ROWS <= READERS_PLACES_MAX) {
 			const struct service_holder label = label_of(cluster, claim);
 			lease_label_encode(&label, &table->places[count]);
 			count += LEASE_LABEL_ROWS;
 			labels++;
+			part = CLAIM_SENT_LABEL;
 		}
+		claims_move(claim, claim->state, part);
 	}
 	return count;
 }
@@ -380,7 +398,7 @@ static void note_overdue(struct cluster *cluster, uint64_t now_ms)
 	struct claims *table = cluster->logs.holds.table;
 	table->review_ms = now_ms + (uint64_t)LEASE_AT_MEMBER * cluster->election_ms;
 	for (struct hold_claim *claim = table->pool; claim < table->pool + table->pool_count; claim++) {
-		if (claim->held && claim->busy_ms == 0 && now_ms < lapse_at(cluster, claim))
+		if (claim->state == CLAIM_HELD && claim->busy_ms == 0 && now_ms < lapse_at(cluster, claim))
 			table->review_ms = MIN(table->review_ms, lapse_at(cluster, claim));
 		else if (claim->hold != NULL)
 			claims_note(table, claim);
@@ -394,7 +412,8 @@ void hold_look(struct cluster *cluster)
 		return;
 	const uint64_t now_ms = table->looked_ms = cluster_now(cluster);
 	/* A member that stops does not try again. */
-	table->failed = table->failed && cluster->stopping;
+	if (table->request == CLAIMS_FAILED && !cluster->stopping)
+		claims_move_request(table, CLAIMS_IDLE);
 	if (now_ms >= table->pause_end_ms)
 		end_pause(cluster, now_ms);
 	if (now_ms >= table->review_ms)
@@ -410,7 +429,7 @@ void hold_advance(struct cluster *cluster)
 		table->status = member_status(cluster);
 		claims_note_all(table);
 	}
-	if (table->noted == NULL && (table->out || claims_first_due(table) == NULL))
+	if (table->noted == NULL && (table->request == CLAIMS_SENT || claims_first_due(table) == NULL))
 		return;
 	const uint64_t now_ms = cluster_now(cluster);
 	for (struct hold_claim *claim; (claim = table->noted) != NULL;) {
@@ -418,17 +437,16 @@ void hold_advance(struct cluster *cluster)
 		claim->noted = false;
 		review(cluster, claim, now_ms);
 	}
-	if (table->out || table->failed || cluster->stopped || cluster->failure != 0 || !may_renew(cluster))
+	if (table->request != CLAIMS_IDLE || cluster->stopped || cluster->failure != 0 || !may_renew(cluster))
 		return;
 	const size_t count = gather(cluster, now_ms);
 	if (count == 0)
 		return;
 	table->command = (struct service_command){.kind = SERVICE_PLACES,
-	                                          .setting = table->places,
-	                                          .setting_size = count * sizeof table->places[0],
+	                                          .places = {table->places, count * sizeof table->places[0]},
 	                                          .cb = answered,
 	                                          .arg = cluster};
-	table->out = true;
+	claims_move_request(table, CLAIMS_SENT);
 	table->sent_ms = now_ms;
 	table->sent_term = cluster->term;
 	request_add(cluster, &table->command, LEASE_AT_MEMBER * cluster->election_ms);

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #define FULL_MS 2000u /* between two entries for a reader while room is scarce */
 
@@ -63,18 +64,23 @@ static struct service_holder decode_label(const struct label_code *code)
 	return holder;
 }
 
+/* Returns the label of the reader's holder, or NULL if this member has none. */
+static const struct label_code *label_of(const struct lease *lease, const struct readers_row *row)
+{
+	const size_t slot = row->reader.id % SERVICE_READER_SLOTS;
+	return lease->labels != NULL && lease->labels[slot].token == row->holder ? &lease->labels[slot].code : NULL;
+}
+
 bool lease_holder(const struct cluster *cluster, uint32_t reader, struct service_holder *holder)
 {
 	const struct readers_row *row = readers_row(&cluster->logs.served.readers, reader);
-	const struct lease_label *labels = cluster->logs.lease.labels;
-	const size_t slot = reader % SERVICE_READER_SLOTS;
 	if (row == NULL || row->holder == 0 || row->holder == READERS_WORKERS)
 		return false;
+	const struct label_code *label = label_of(&cluster->logs.lease, row);
 	if (row->holder == READERS_GROUP)
 		*holder = groups_holder(cluster, reader);
 	else if (!hold_describe(cluster, reader, holder))
-		*holder = labels != NULL && labels[slot].token == row->holder ? decode_label(&labels[slot].code)
-		                                                              : (struct service_holder){0};
+		*holder = label != NULL ? decode_label(label) : (struct service_holder){0};
 	holder->whole = true;
 	holder->offset = row->reader.offset;
 	return true;
@@ -102,15 +108,11 @@ bool lease_has_lapsed(struct cluster *cluster, const struct readers_row *row)
 	begin_term(cluster);
 	if (row->holder == READERS_GROUP) /* groups.c releases it */
 		return false;
-	const uint64_t heard_ms = row->heard_ms > cluster->logs.lease.since_ms ? row->heard_ms
-	                                                                       : cluster->logs.lease.since_ms;
-	const struct lease_label *labels = cluster->logs.lease.labels;
-	const size_t slot = row->reader.id % SERVICE_READER_SLOTS;
-	const uint64_t member = labels != NULL && labels[slot].token == row->holder ? le64toh(labels[slot].code.member)
-	                                                                            : 0;
+	const struct label_code *label = label_of(&cluster->logs.lease, row);
+	const uint64_t heard_ms = slow_since(cluster, label != NULL ? le64toh(label->member) : 0,
+	                                     MAX(row->heard_ms, cluster->logs.lease.since_ms));
 	return MUTANT(LEASE_IGNORED) ||
-	       cluster_now(cluster) >=
-	               slow_since(cluster, member, heard_ms) + (uint64_t)LEASE_AT_LEADER * cluster->election_ms;
+	       cluster_now(cluster) >= heard_ms + (uint64_t)LEASE_AT_LEADER * cluster->election_ms;
 }
 
 bool lease_is_free(struct cluster *cluster, const struct readers_row *row, uint64_t holder)
@@ -119,7 +121,7 @@ bool lease_is_free(struct cluster *cluster, const struct readers_row *row, uint6
 	       dispatch_admits_hold(cluster, row);
 }
 
-/* Changes a reader's place by a wish. True when it did. */
+/* Applies a wish to a reader's row of the entry that is being made. Returns whether that row has changed. */
 static bool fulfil(struct cluster *cluster, struct readers_row *row, const struct readers_place *wish,
                    struct readers_place *place, uint64_t now_ms)
 {
@@ -135,10 +137,14 @@ static bool fulfil(struct cluster *cluster, struct readers_row *row, const struc
 		place->grant = cluster->machine.entry + 1;
 	} else if ((wish->grant == place->grant || MUTANT(OLD_GRANT_COUNTS)) &&
 	           (wish->offset > place->offset || MUTANT(PLACE_GOES_BACK))) {
-		place->offset = wish->offset < log->log.next_offset ? wish->offset : log->log.next_offset;
+		place->offset = MIN(wish->offset, log->log.next_offset);
 	}
 	if (wish->wish == READERS_DROP)
 		place->holder = place->grant = 0;
+	/* A holder has a grant. Only the present grant moves a place, and never back over a record. */
+	assert((place->holder == 0) == (place->grant == 0));
+	assert(place->offset == before.offset || (own && wish->grant == before.grant));
+	assert(place->offset >= MIN(before.offset, log->log.next_offset));
 	return place->holder != before.holder || place->grant != before.grant || place->offset != before.offset;
 }
 
@@ -151,7 +157,7 @@ bool lease_spends_reserve(struct cluster *cluster, struct readers_row *row)
 	return true;
 }
 
-/* A reader that retention waits for must get on when the disk is full, however busy the others are. */
+/* A reader that retention waits for must make progress when the disk is full, however busy the others are. */
 static int admit(struct cluster *cluster, const struct readers_place *places, uint32_t count)
 {
 	const struct readers *readers = &cluster->machine.logs.readers;
@@ -167,7 +173,7 @@ static int admit(struct cluster *cluster, const struct readers_place *places, ui
 	return due ? room_admit(cluster, size) : -ENOSPC;
 }
 
-/* Thousands of rows are not in the processor's cache: fetches that of a later wish. */
+/* Fetches the row of a later wish, because thousands of rows do not fit in the processor's cache. */
 __attribute__((always_inline)) static inline void prefetch(const struct readers *readers, const struct control *wishes,
                                                            size_t index)
 {
@@ -196,6 +202,7 @@ int lease_take(struct cluster *cluster, const struct control *wishes)
 		struct readers_row *row = readers_row(readers, wish.reader);
 		if (row == NULL)
 			continue;
+		assert(count < READERS_PLACES_MAX && row->planned <= count);
 		places[count] = (struct readers_place){wish.reader, READERS_SET, row->holder, row->grant,
 		                                       row->reader.offset};
 		struct readers_place *place = &places[row->planned > 0 ? row->planned - 1 : count];

@@ -26,10 +26,11 @@ static const struct lookup_kept *keep(struct cluster *cluster, struct log_read *
 	const bool of_record = read->kind == LOG_READ_STAT || read->kind == LOG_READ_LOCATE;
 	const size_t size = status == 0 && !of_record ? read->data_size : 0;
 	free(kept->answer.data);
-	*kept = (struct lookup_kept){.question = *question,
-	                             .answer = {read->record, read->record_stream, size > 0 ? malloc(size) : NULL, size},
-	                             .status = status,
-	                             .until_ms = of_record ? UINT64_MAX : cluster_now(cluster) + LOOKUP_BYTES_MS};
+	*kept = (struct lookup_kept){
+		.question = *question,
+		.answer = {read->record, read->record_stream, size > 0 ? malloc(size) : NULL, size},
+		.status = status,
+		.until_ms = of_record ? UINT64_MAX : cluster_now(cluster) + LOOKUP_BYTES_MS};
 	if (kept->answer.data != NULL) {
 		memcpy(kept->answer.data, read->data, size);
 		lookups->expire_ms = kept->until_ms;
@@ -42,6 +43,21 @@ static const struct lookup_kept *keep(struct cluster *cluster, struct log_read *
 		reads_failed(cluster, read, status);
 	log_read_finish(read);
 	return kept;
+}
+
+static void read_done(void *arg, struct log_read *read)
+{
+	struct cluster *cluster = arg;
+	struct lookups *lookups = &cluster->logs.lookups;
+	lookups->out = false;
+	const int status = log_read_end(cluster->log, read);
+	/* A record whose segment has gone meanwhile may be in the archive. */
+	if (lookups->outdated || status == -ESTALE)
+		log_read_finish(read);
+	else
+		keep(cluster, read, &lookups->asked, status);
+	cluster_resume(cluster);
+	cluster->host->wake_soon(cluster->host);
 }
 
 /* NULL when the answer has to be waited for. */
@@ -61,7 +77,7 @@ static const struct lookup_kept *ask(struct cluster *cluster, const struct looku
 	lookups->asked = *question;
 	lookups->outdated = false;
 	const int rc = log_read_begin(cluster->log, read);
-	lookups->out = rc == 0 && !reads_run(cluster, read);
+	lookups->out = rc == 0 && !reads_run(cluster, read, read_done);
 	return lookups->out ? NULL : keep(cluster, read, question, rc == 0 ? log_read_end(cluster->log, read) : rc);
 }
 
@@ -71,7 +87,14 @@ int lookup(struct cluster *cluster, struct lookup_question question, struct look
 	if (kept == NULL)
 		kept = ask(cluster, &question);
 	*answer = kept != NULL ? kept->answer : (struct lookup_answer){0};
-	return kept != NULL ? kept->status : -EAGAIN;
+	return kept != NULL ? kept->status : VERDICT_WAIT;
+}
+
+int lookup_record(struct cluster *cluster, enum log_read_kind kind, uint32_t log, uint64_t number,
+                  struct lookup_answer *answer)
+{
+	const int rc = lookup(cluster, (struct lookup_question){kind, true, log, number}, answer);
+	return rc < 0 ? -EIO : rc;
 }
 
 int lookup_machine(struct cluster *cluster, uint64_t entry, struct machine *machine)
@@ -80,22 +103,6 @@ int lookup_machine(struct cluster *cluster, uint64_t entry, struct machine *mach
 	machine_init(machine);
 	const int rc = lookup(cluster, (struct lookup_question){.kind = LOG_READ_STATE, .number = entry}, &state);
 	return rc == 0 ? machine_decode(machine, state.data, state.size) : rc;
-}
-
-bool lookup_read_done(struct cluster *cluster, const struct log_read *read)
-{
-	struct lookups *lookups = &cluster->logs.lookups;
-	if (read != &lookups->read)
-		return false;
-	lookups->out = false;
-	const int status = log_read_end(cluster->log, &lookups->read);
-	/* A record whose segment has gone meanwhile may be in the archive. */
-	if (lookups->outdated || status == -ESTALE)
-		log_read_finish(&lookups->read);
-	else
-		keep(cluster, &lookups->read, &lookups->asked, status);
-	cluster_resume(cluster);
-	return true;
 }
 
 void lookup_expire(struct cluster *cluster, uint64_t now_ms)

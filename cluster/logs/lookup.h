@@ -1,8 +1,8 @@
 /* Small reads that the member's decisions need, without waiting for the disk on the event loop.
  *
- * A lookup answers at once from the page cache if it can. Otherwise it returns -EAGAIN, and the read goes to another thread, one
- * at a time. When that is back, the callers ask again (cluster_resume), and the answer is there. So a
- * caller needs no state of its own: even a search by bisection just begins again, and gets one step further. */
+ * A lookup answers at once from the page cache if it can. Otherwise it returns VERDICT_WAIT, and the read goes to
+ * another thread, one at a time. When that is back, the callers ask again (cluster_resume), and the answer is there. So
+ * a caller needs no state of its own: even a search by bisection just begins again, and gets one step further. */
 #ifndef CLOG_CLUSTER_LOGS_LOOKUP_H
 #define CLOG_CLUSTER_LOGS_LOOKUP_H
 
@@ -43,12 +43,13 @@ struct lookups {
 	uint64_t expire_ms; /* of the last answer with bytes that was kept; 0: they are all freed */
 };
 
-/* 0, -EAGAIN, or the error of the read. A record that cannot be read is also reported for repair. */
+/* 0, VERDICT_WAIT, or the error of the read. A record that cannot be read is also reported for repair. */
 int lookup(struct cluster *cluster, struct lookup_question question, struct lookup_answer *answer);
+/* Looks up a log's record by its offset (STAT) or its position (LOCATE). 0, VERDICT_WAIT or -EIO. */
+int lookup_record(struct cluster *cluster, enum log_read_kind kind, uint32_t log, uint64_t number,
+                  struct lookup_answer *answer);
 /* The machine at the log's base, or at the end of a sealed segment. The caller finishes it, also after an error. */
 int lookup_machine(struct cluster *cluster, uint64_t entry, struct machine *machine);
-/* A read is back. True if it was a lookup's. */
-bool lookup_read_done(struct cluster *cluster, const struct log_read *read);
 /* Forgets answers that are too old; with UINT64_MAX all of them, as when the log was cut. */
 void lookup_expire(struct cluster *cluster, uint64_t now_ms);
 void lookup_finish(struct cluster *cluster);

@@ -74,7 +74,7 @@ void reads_finish(struct cluster *cluster)
 	free_all(&cluster->logs.free_reads);
 }
 
-/* What is asked, as far as it is committed. -ENOENT past that, -ENODATA for a stream that is read to its end. */
+/* What is asked, as far as it is committed. -ENOENT past that, SERVICE_DONE for a stream that is read to its end. */
 static int bound(const struct cluster *cluster, struct record_read *whole)
 {
 	const struct service_read *asked = whole->asked;
@@ -101,7 +101,7 @@ static int bound(const struct cluster *cluster, struct record_read *whole)
 	if (asked->kind != SERVICE_STREAM)
 		return asked->offset < log.first_offset ? -ESTALE : 0;
 	if (asked->position >= log.stream_end || asked->size == 0)
-		return -ENODATA;
+		return SERVICE_DONE;
 	if (asked->position < log.stream_begin)
 		return -ESTALE;
 	uint64_t left = log.stream_end - asked->position;
@@ -171,22 +171,35 @@ static void finish(struct cluster *cluster, struct record_read *read, int status
 			asked->kind == SERVICE_RANGE ? cut_range(asked, read->log.record_count, read->next_offset) : 0;
 		observe_add(OBSERVE_READ_RECORDS, range + (asked->kind == SERVICE_RECORD));
 		observe_add(OBSERVE_READ_BYTES, asked->data_size);
+		if (asked->kind == SERVICE_STREAM || (asked->kind == SERVICE_RANGE && range > 1))
+			ahead_follow(cluster, &read->log);
 	}
 }
 
-void reads_send(struct cluster *cluster, struct log_read *read)
+void reads_send(struct cluster *cluster, struct log_read *read, void (*done)(void *, struct log_read *))
 {
+	read->done = done;
 	cluster->logs.reads_out++;
 	progress_read_sent(cluster, read);
 	cluster->host->run_read(cluster->host, read);
 }
 
-bool reads_run(struct cluster *cluster, struct log_read *read)
+void cluster_read_done(struct cluster *cluster, struct log_read *read)
+{
+	assert(cluster->logs.reads_out > 0);
+	cluster->logs.reads_out--;
+	progress_read_done(cluster, read);
+	read->done(cluster, read);
+	if (cluster->stopping)
+		cluster->host->wake_soon(cluster->host);
+}
+
+bool reads_run(struct cluster *cluster, struct log_read *read, void (*done)(void *, struct log_read *))
 {
 	log_read_run(read, false);
 	if (read->status != -EAGAIN)
 		return true;
-	reads_send(cluster, read);
+	reads_send(cluster, read, done);
 	return false;
 }
 
@@ -207,13 +220,15 @@ static int park(struct cluster *cluster, struct record_read *read)
 	return SERVICE_PENDING;
 }
 
+static void back_from_disk(void *arg, struct log_read *log_read);
+
 /* Has a read that is not in the page cache run by the host, now or in its turn. */
 static void go_to_disk(struct cluster *cluster, struct record_read *read)
 {
 	struct logs *logs = &cluster->logs;
-	if (logs->disk_reads < DISK_READS_MAX) {
+	if (logs->disk_reads < DISK_READS_MAX && !ahead_brings(cluster, &read->log)) {
 		logs->disk_reads++;
-		reads_send(cluster, &read->log);
+		reads_send(cluster, &read->log, back_from_disk);
 		return;
 	}
 	log_read_end(cluster->log, &read->log);
@@ -228,7 +243,7 @@ static int begin(struct cluster *cluster, struct record_read *read)
 {
 	int rc = bound(cluster, read);
 	if (rc != 0)
-		return rc == -ENODATA ? SERVICE_DONE : rc;
+		return rc;
 	rc = log_read_begin(cluster->log, &read->log);
 	read->absent = rc == -ENOENT && read->log.viewed;
 	if (read->absent && may_be_trimmed(cluster))
@@ -267,14 +282,8 @@ static bool is_undecided(const struct cluster *cluster, const struct service_rea
 	       asked->position < opened.stream_end;
 }
 
-int read_op(struct service *service, struct service_read *asked)
+static int read_by_offset(struct cluster *cluster, struct service_read *asked)
 {
-	struct cluster *cluster = of(service);
-	if (!cluster->started)
-		return -ESHUTDOWN;
-	/* What a spare has of the log is old, and grows no more. */
-	if (cluster->members.spare)
-		return -EHOSTUNREACH;
 	if (asked->kind == SERVICE_SEEK)
 		return seek_op(cluster, asked);
 	struct record_read *read = take(cluster);
@@ -289,6 +298,30 @@ int read_op(struct service *service, struct service_read *asked)
 		asked->state = NULL;
 	}
 	return rc;
+}
+
+int read_op(struct service *service, struct service_read *asked)
+{
+	struct cluster *cluster = of(service);
+	const struct catalog_row *row = catalog_row(&cluster->logs.served, asked->log);
+	if (!cluster->started)
+		return -ESHUTDOWN;
+	/* What a spare has of the log is old, and grows no more. */
+	if (cluster->members.spare)
+		return -EHOSTUNREACH;
+	if (row != NULL && row->is_companion)
+		return -EIDRM;
+	if (asked->kind >= SERVICE_KEY)
+		return find_op(cluster, asked);
+	const bool has_gaps = asked->kept && (asked->kind == SERVICE_RANGE || asked->kind == SERVICE_SEEK);
+	return has_gaps ? gaps_op(cluster, asked) : read_by_offset(cluster, asked);
+}
+
+int reads_own(struct cluster *cluster, struct service_read *read, service_read_cb cb, void *arg)
+{
+	read->cb = cb;
+	read->arg = arg;
+	return read_by_offset(cluster, read);
 }
 
 /* ---- Records that may be committed ---- */
@@ -344,6 +377,7 @@ void reads_answer(struct cluster *cluster)
 void reads_stop(struct cluster *cluster)
 {
 	refresh_stop(cluster);
+	index_stop(cluster);
 	while (cluster->logs.waiting_reads != NULL) {
 		struct record_read *read = cluster->logs.waiting_reads;
 		cluster->logs.waiting_reads = read->next;
@@ -351,20 +385,9 @@ void reads_stop(struct cluster *cluster)
 	}
 }
 
-void cluster_read_done(struct cluster *cluster, struct log_read *log_read)
+static void back_from_disk(void *arg, struct log_read *log_read)
 {
-	cluster->logs.reads_out--;
-	progress_read_done(cluster, log_read);
-	if (peer_load_done(cluster, log_read)) {
-		if (cluster->stopping)
-			cluster->host->wake_soon(cluster->host);
-		return;
-	}
-	if (lookup_read_done(cluster, log_read) || reclaim_read_done(cluster, log_read) ||
-	    expiry_read_done(cluster, log_read)) {
-		cluster->host->wake_soon(cluster->host);
-		return;
-	}
+	struct cluster *cluster = arg;
 	struct record_read *read = (struct record_read *)log_read;
 	struct service_read *asked = read->asked;
 	const int status = log_read_end(cluster->log, log_read);
@@ -376,17 +399,27 @@ void cluster_read_done(struct cluster *cluster, struct log_read *log_read)
 		finish(cluster, read, status);
 		asked->cb(asked, asked->arg);
 	}
-	while (cluster->logs.disk_reads < DISK_READS_MAX && (read = cluster->logs.queued_reads) != NULL) {
-		cluster->logs.queued_reads = read->next;
+	reads_resume(cluster);
+}
+
+/* One that has to wait again goes to the end, so each gets one try. */
+void reads_resume(struct cluster *cluster)
+{
+	struct logs *logs = &cluster->logs;
+	const struct record_read *const last = logs->last_queued;
+	for (bool more = true; more && logs->disk_reads < DISK_READS_MAX && logs->queued_reads != NULL;) {
+		struct record_read *read = logs->queued_reads;
+		logs->queued_reads = read->next;
+		more = read != last;
 		answer(cluster, read, 0);
 	}
-	if (cluster->stopping)
-		cluster->host->wake_soon(cluster->host);
 }
 
 void read_end_op(struct service *service, struct service_read *asked)
 {
-	if (asked->state != NULL)
+	if (asked->kind >= SERVICE_KEY)
+		find_end(asked);
+	else if (asked->state != NULL)
 		give_back(of(service), asked->state);
 	asked->state = NULL;
 	asked->data = NULL;

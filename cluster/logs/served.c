@@ -65,13 +65,14 @@ bool served_at_op(struct service *service, uint32_t slot, struct service_log *lo
 	const struct cluster *cluster = (const struct cluster *)service;
 	const struct catalog *table = &cluster->logs.served;
 	const struct catalog_row *row = catalog_active(table) ? table->slots[slot] : NULL;
-	return (row != NULL || slot == 0) && served_log(cluster, row != NULL ? row->log.id : SERVICE_DEFAULT_LOG, log);
+	return (row != NULL ? !row->is_companion : slot == 0) &&
+	       served_log(cluster, row != NULL ? row->log.id : SERVICE_DEFAULT_LOG, log);
 }
 
 const struct service_log *served_named_op(struct service *service, const char *name)
 {
 	const struct catalog_row *row = catalog_named(&((struct cluster *)service)->logs.served, name, strlen(name));
-	return row == NULL ? NULL : &row->log;
+	return row == NULL || row->is_companion ? NULL : &row->log;
 }
 
 const struct service_reader *served_reader_op(struct service *service, uint32_t id)
@@ -104,6 +105,7 @@ void served_trim(struct cluster *cluster, const struct catalog *table)
 		struct catalog_row *row = cluster->logs.served.rows[i];
 		const uint64_t offset = catalog_floor(table, row->log.id, &position);
 		catalog_trim(row, offset, position);
+		kept_show(&cluster->logs.served, row);
 	}
 	for (uint64_t id = 0; id <= UINT32_MAX && log_archive_first(cluster->log, (uint32_t)id, &span);
 	     id = span.log + 1ull)
@@ -144,7 +146,8 @@ static void follow_command(struct cluster *cluster, const struct control *contro
 	dispatch_follow(cluster,
 	                control->type == CONTROL_PLACES ? readers_place_of(control, 0).reader : control->reader);
 	skipped_follow(cluster);
-	if (control->type >= CONTROL_CREATE_READER)
+	if (control->type >= CONTROL_CREATE_READER && control->type != CONTROL_PASS &&
+	    control->type != CONTROL_COMPRESS)
 		return;
 	trim_archive(cluster, &cluster->logs.served, control->log);
 	service_mark_log(&cluster->service, control->log);

@@ -3,10 +3,12 @@
 #include "cluster/machine/commits.h"
 #include "cluster/machine/control.h"
 #include "cluster/mutant.h"
+#include "service/keys.h"
 
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 /* ---- Rows ---- */
 
@@ -60,23 +62,38 @@ void catalog_trim(struct catalog_row *row, uint64_t offset, uint64_t position)
 	log->stream_begin = offset < log->next_offset ? position : log->stream_end;
 }
 
+void catalog_take_trim(struct catalog *table, struct catalog_row *row, const struct control *control)
+{
+	const uint64_t offset = MIN(control->offset, row->log.next_offset);
+	marks_trim(table, control->log, row->trimmed_offset, offset, control->type == CONTROL_PASS);
+	row->trimmed_offset = MAX(offset, row->trimmed_offset);
+	catalog_trim(row, control->offset, control->position);
+}
+
 static bool is_retained(const struct catalog_row *row)
 {
 	return row->log.retain_bytes > 0 || row->log.retain_ns > 0;
 }
 
+bool catalog_has_room(const struct catalog *table, uint32_t id)
+{
+	return id < UINT32_MAX && table->count <= SERVICE_LOGS_MAX && table->slots[id % SERVICE_LOG_SLOTS] == NULL;
+}
+
 static bool is_free(const struct catalog *table, uint32_t id, const char *name, size_t size)
 {
-	return id < UINT32_MAX && table->count <= SERVICE_LOGS_MAX && table->slots[id % SERVICE_LOG_SLOTS] == NULL &&
-	       service_log_name_flaw(name, size) == NULL && catalog_named(table, name, size) == NULL;
+	return catalog_has_room(table, id) && service_log_name_flaw(name, size) == NULL &&
+	       catalog_named(table, name, size) == NULL;
 }
 
 int catalog_add(struct catalog *table, const struct catalog_row *row)
 {
 	const struct service_log *log = &row->log;
 	const size_t size = strlen(log->name);
-	if (catalog_active(table) ? !is_free(table, log->id, log->name, size)
-	                          : log->id != SERVICE_DEFAULT_LOG || strcmp(log->name, SERVICE_DEFAULT_LOG_NAME) != 0)
+	const bool is_default = log->id == SERVICE_DEFAULT_LOG && strcmp(log->name, SERVICE_DEFAULT_LOG_NAME) == 0;
+	if (row->is_companion       ? !catalog_active(table) || !catalog_has_room(table, log->id)
+	    : catalog_active(table) ? !is_free(table, log->id, log->name, size)
+	                            : !is_default)
 		return -EBADMSG;
 	if (table->slots == NULL)
 		table->slots = calloc(SERVICE_LOG_SLOTS + SERVICE_LOGS_MAX + 1, sizeof *table->slots);
@@ -92,6 +109,7 @@ int catalog_add(struct catalog *table, const struct catalog_row *row)
 	memmove(table->rows + i + 1, table->rows + i, (table->count++ - i) * sizeof *table->rows);
 	table->rows[i] = table->slots[log->id % SERVICE_LOG_SLOTS] = copy;
 	table->retained += is_retained(copy);
+	table->companions += copy->is_companion;
 	if (log->id >= table->next_id)
 		table->next_id = log->id + 1;
 	return 0;
@@ -103,6 +121,7 @@ static void remove_row(struct catalog *table, struct catalog_row *row)
 	memmove(table->rows + i, table->rows + i + 1, (--table->count - i) * sizeof *table->rows);
 	table->slots[row->log.id % SERVICE_LOG_SLOTS] = NULL;
 	table->retained -= is_retained(row);
+	table->companions -= row->is_companion;
 	readers_remove_of(&table->readers, row->log.id);
 	free(row);
 }
@@ -116,6 +135,15 @@ bool catalog_has_new_names(const struct catalog *table)
 			return true;
 	}
 	return false;
+}
+
+unsigned catalog_flags_level(unsigned flags)
+{
+	static const unsigned levels[] = {SERVICE_LOG_FLAGS(SERVICE_FLAG_LEVEL)};
+	unsigned level = CATALOG_LEVEL;
+	for (size_t bit = 0; bit < sizeof levels / sizeof levels[0]; bit++)
+		level = flags >> bit & 1 ? MAX(level, levels[bit]) : level;
+	return level;
 }
 
 void catalog_finish(struct catalog *table)
@@ -188,7 +216,7 @@ static int apply_runs(struct catalog *table, const struct catalog_change *change
 	if (reader != NULL && marks_reserve(reader, 1) != 0)
 		return -ENOMEM;
 	if (reader != NULL && !MUTANT(ASIDE_NOT_ACKNOWLEDGED))
-		marks_note(&table->readers, reader, change->aside.offset, 0);
+		marks_note(&table->readers, reader, change->aside);
 	for (size_t i = 0; i < change->size / sizeof *runs; i++) {
 		struct catalog_row *row = catalog_row(table, runs[i].log);
 		if (row == NULL || runs[i].offset == LOG_RUN_VOID)
@@ -204,7 +232,7 @@ static int apply_runs(struct catalog *table, const struct catalog_change *change
 
 static bool control_fits(const struct catalog *table, const struct log_header *header, const struct control *control)
 {
-	const struct catalog_row *row = catalog_row(table, control->log);
+	const struct catalog_row *row = catalog_shown(table, control->log);
 	if ((control->type == CONTROL_CREATE_LOG || control->type == CONTROL_CREATE_READER) &&
 	    !has_level(table, service_name_level(control->key, control->key_size)))
 		return false;
@@ -222,20 +250,37 @@ static bool control_fits(const struct catalog *table, const struct log_header *h
 		return row != NULL && (table->lost || (control->offset <= row->log.next_offset &&
 		                                       control->position <= row->log.stream_end));
 	case CONTROL_RETAIN_LOG:
+		return row != NULL && (control->cap == 0 || has_level(table, SERVICE_CAP_LEVEL));
 	case CONTROL_LOG_FLAG:
-		return row != NULL;
+		return row != NULL && has_level(table, catalog_flags_level(1U << control->flag));
+	case CONTROL_COMPANION:
+	case CONTROL_PASS:
+		return has_level(table, SERVICE_KEYS_LEVEL) && kept_fits(table, control);
 	case CONTROL_TRIM:
 	case CONTROL_RETAIN:
 		return !catalog_active(table);
 	case CONTROL_RAISE:
 		return catalog_active(table) && control->level > table->level && control->level <= CATALOG_LEVEL_MAX;
+	case CONTROL_COMPRESS:
+		return has_level(table, SERVICE_COMPRESSION_LEVEL);
+	case CONTROL_READER_FLAG:
+		return has_level(table, readers_flags_level(1U << control->flag)) && readers_fits(table, control);
+	case CONTROL_OUTCOMES:
+	case CONTROL_SKIP:
+		return has_level(table, SERVICE_JOBS_LEVEL) && readers_fits(table, control);
 	case CONTROL_DELIVERY:
+		return has_level(table, MAX(service_delivery_level(&control->delivery), SERVICE_QUEUE_LEVEL)) &&
+		       readers_fits(table, control);
 	case CONTROL_MARKS:
 	case CONTROL_COMMITS:
 		return has_level(table, SERVICE_QUEUE_LEVEL) && readers_fits(table, control);
 	case CONTROL_PRODUCER:
 		return true; /* the machine checks it */
 	case CONTROL_HOLDERS:
+	case CONTROL_FAILING:
+	case CONTROL_CREWS:
+	case CONTROL_REDRIVE:
+	case CONTROL_COMPACT:
 		return false;
 	default:
 		return control->type < CONTROL_CREATE_READER || (catalog_active(table) && readers_fits(table, control));
@@ -283,18 +328,19 @@ static int apply_control(struct catalog *table, const struct log_header *header,
 	if (row == NULL)
 		return -EBADMSG;
 	if (control->type == CONTROL_REMOVE_LOG) {
+		if (row->companion != 0)
+			remove_row(table, kept_companion(table, row));
 		remove_row(table, row);
 	} else if (control->type == CONTROL_TRIM_LOG) {
-		const uint64_t offset = control->offset < row->log.next_offset ? control->offset : row->log.next_offset;
-		marks_trim(table, control->log, row->trimmed_offset, offset);
-		row->trimmed_offset = offset > row->trimmed_offset ? offset : row->trimmed_offset;
-		catalog_trim(row, control->offset, control->position);
+		catalog_take_trim(table, row, control);
+		kept_trim(table, row, control->offset);
 	} else if (control->type == CONTROL_LOG_FLAG) {
 		service_log_set_flags(&row->log, 1u << control->flag, control->on ? ~0u : 0);
 	} else {
 		table->retained -= is_retained(row);
 		row->log.retain_bytes = control->retain_bytes;
 		row->log.retain_ns = control->retain_ns;
+		row->log.cap = service_cap_after(control->cap, row->log.cap);
 		row->look_ms = row->sized_end = 0;
 		table->retained += is_retained(row);
 	}
@@ -350,13 +396,18 @@ int catalog_apply(struct catalog *table, const struct catalog_change *change)
 		return 0;
 	if (control.type == CONTROL_RAISE)
 		catalog_raise(table, control.level);
+	else if (control.type == CONTROL_COMPRESS)
+		table->compresses = control.on;
 	else if (control.type == CONTROL_COMMITS)
 		return commits_apply(table, &control, change->header.entry);
+	else if (control.type == CONTROL_COMPANION || control.type == CONTROL_PASS)
+		rc = kept_apply(table, &control);
 	else if (control.type >= CONTROL_CREATE_READER)
 		return readers_apply(table, &control);
 	else
 		rc = apply_control(table, &change->header, &control);
-	if (rc == 0)
+	/* A pass's steps within the companion are no news to those who list logs. */
+	if (rc == 0 && (control.type != CONTROL_PASS || catalog_shown(table, control.log) != NULL))
 		table->changed = change->header.entry;
 	return rc;
 }

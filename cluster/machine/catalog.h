@@ -1,40 +1,70 @@
-/* The catalog is the table of logs: their names, ends and retentions. A member has two: the machine's, at the log's end, and the one that
- * it serves, at what is applied. Entries of version 2 change both in the same way.
+/* The catalog is the table of logs: their names, ends and retentions. A member has two: the machine's, at the log's
+ * end, and the one that it serves, at what is applied. Entries of version 2 change both in the same way.
  *
- * A table is empty until an entry raises the cluster to CATALOG_LEVEL. Before that there is only the default log, whose offsets
- * are the serials. */
+ * A table is empty until an entry raises the cluster to CATALOG_LEVEL. Before that there is only the default log, whose
+ * offsets are the serials. */
 #ifndef CLOG_CLUSTER_MACHINE_CATALOG_H
 #define CLOG_CLUSTER_MACHINE_CATALOG_H
 
+#include "cluster/machine/kept.h"
 #include "cluster/machine/marks.h"
 #include "log/views.h"
 #include "service/service.h"
 
+#include <assert.h>
+
 #define CATALOG_LEVEL 2u
-#define CATALOG_LEVEL_MAX 3u /* the highest that this version understands */
-/* A frame that sets a record aside has one session row. Its session is this plus the reader's id, which no session's id reaches,
- * and its sequence is the record's offset plus 1. */
+#define CATALOG_LEVEL_MAX SERVICE_LEVEL_MAX
+/* A frame that sets a record aside has one session row. Its session is this plus the reader's id, which no session's id
+ * reaches, and its sequence is the record's offset plus 1. */
 #define CATALOG_ASIDE ((uint64_t)1 << 63)
+
+/* The leader's plan for a compacted log (keys/plan.h). */
+struct catalog_plan {
+	uint64_t term; /* that it is for */
+	bool due;
+	uint64_t cut;
+	uint64_t forced;              /* up to here a user or the retention lets a pass overtake readers */
+	/* Bytes beyond the retention, and the log's start, when they last called for a pass. */
+	uint64_t excess, excess_start;
+	int status; /* of its last pass */
+	uint64_t look_ms, retry_ms, passed_ms;
+};
+
+/* The leader has noted a log's keys from `floor` up to `end` (keys/guard.c). */
+struct catalog_guard {
+	uint64_t epoch, floor, end;
+};
 
 struct catalog_row {
 	struct service_log log;
 	uint64_t token; /* of the command that created it */
-	/* This member's own, and not encoded: when its age is looked at again; and at which end of its stream no trim by size was found. */
+	/* This member's own, and not encoded: when its age is looked at again; and at which end of its stream no trim
+	 * by size was found. */
 	uint64_t look_ms, sized_end;
-	/* The first offset by the entries taken in, which readers go by. A served log may be trimmed ahead of them (served_trim). */
+	/* The first offset by the entries taken in, which readers go by. A served log may be trimmed ahead of them
+	 * (served_trim). */
 	uint64_t trimmed_offset;
+	uint32_t companion; /* of a log that is or was compacted; 0: none */
+	bool is_companion;
+	struct kept kept; /* of a companion */
+	/* This member's own: in the served table, and in the machine's. */
+	struct catalog_plan plan;
+	struct catalog_guard guard;
 };
 
 /* All zeros at first. */
 struct catalog {
 	struct catalog_row **slots; /* by id modulo SERVICE_LOG_SLOTS */
 	struct catalog_row **rows;  /* by name */
-	uint32_t count;             /* the default log included */
+	uint32_t count;             /* the default log and companions included */
+	uint32_t companions;
 	uint32_t level;             /* 0 while it is empty */
 	uint32_t next_id;           /* lower ones are given out */
 	uint32_t retained;          /* logs with a retention */
 	uint64_t changed;           /* the last entry with a command about a log */
 	struct readers readers;
+	bool compresses;            /* the cluster's switch (service/compression.h) */
 	bool lost;                  /* damage kept an entry out of it: a log may be missing, or longer than it says */
 };
 
@@ -57,10 +87,11 @@ static inline uint32_t catalog_level(const struct catalog *table)
 	return catalog_active(table) ? table->level : 1;
 }
 
-/* Whether frames get version 3. Version 0.2.0 would refuse the data folder anyway, but only by these does it say why. */
-static inline bool catalog_is_newest(const struct catalog *table)
+/* The version of the frames of records and of commands about logs: the level. An older version of clog would refuse
+ * the data folder anyway, but only by these does it say why, and not report damage. */
+static inline uint8_t catalog_frame_version(const struct catalog *table)
 {
-	return catalog_level(table) > CATALOG_LEVEL;
+	return (uint8_t)catalog_level(table);
 }
 
 /* NULL when there is no such log. */
@@ -69,15 +100,34 @@ static inline struct catalog_row *catalog_row(const struct catalog *table, uint3
 	struct catalog_row *row = catalog_active(table) ? table->slots[id % SERVICE_LOG_SLOTS] : NULL;
 	return row != NULL && row->log.id == id ? row : NULL;
 }
+/* The same for a log that must be there. */
+static inline struct catalog_row *catalog_known(const struct catalog *table, uint32_t id)
+{
+	struct catalog_row *const row = catalog_row(table, id);
+	assert(row != NULL);
+	return row;
+}
+/* As catalog_row, but also NULL for a companion: for an id that a user has given. */
+static inline struct catalog_row *catalog_shown(const struct catalog *table, uint32_t id)
+{
+	struct catalog_row *row = catalog_row(table, id);
+	return row != NULL && !row->is_companion ? row : NULL;
+}
+/* Whether a new row could have that id. */
+bool catalog_has_room(const struct catalog *table, uint32_t id);
 struct catalog_row *catalog_named(const struct catalog *table, const char *name, size_t size);
 /* The id for the next log; 0 when there can be none. */
 uint32_t catalog_free_id(const struct catalog *table);
-/* The offset below which a log's records are dead: UINT64_MAX of one that was removed, 0 of one that is still to come. */
+/* The offset below which a log's records are dead: UINT64_MAX of one that was removed, 0 of one that is still to
+ * come. */
 uint64_t catalog_floor(const struct catalog *table, uint32_t id, uint64_t *position);
 /* Moves a log's beginning up, at most to its end. */
 void catalog_trim(struct catalog_row *row, uint64_t offset, uint64_t position);
+/* The same by an entry, CONTROL_TRIM_LOG or CONTROL_PASS, which also counts what its readers lose. */
+void catalog_take_trim(struct catalog *table, struct catalog_row *row, const struct control *control);
 
-/* For a pass over runs, at run i: fetches the row of a later one. Thousands of rows are not in the processor's cache. */
+/* For a pass over runs, at run i: fetches the row of a later one. Thousands of rows are not in the processor's
+ * cache. */
 __attribute__((always_inline)) static inline void catalog_prefetch(const struct catalog *table,
                                                                    const struct log_run *runs, size_t i, size_t count)
 {
@@ -102,19 +152,23 @@ void catalog_change_of(const struct log_frame *frame, struct catalog_change *cha
 int catalog_check(struct catalog *table, const struct catalog_change *change);
 /* Takes a change in. -EBADMSG, -ENOMEM: nothing has changed. */
 int catalog_apply(struct catalog *table, const struct catalog_change *change);
-/* Adds a copy of a row; the first one is the default log's. -EBADMSG when its id or name is taken or invalid, -ENOMEM. */
+/* Adds a copy of a row; the first one is the default log's. -EBADMSG when its id or name is taken or invalid,
+ * -ENOMEM. */
 int catalog_add(struct catalog *table, const struct catalog_row *row);
 /* Raises an active table to a level above CATALOG_LEVEL. */
 void catalog_raise(struct catalog *table, uint32_t level);
 /* Whether a log or a reader has a name that needs SERVICE_NAME_LEVEL. */
 bool catalog_has_new_names(const struct catalog *table);
+/* The level that a log with these flags needs. */
+unsigned catalog_flags_level(unsigned flags);
 void catalog_finish(struct catalog *table);
 
 /* ---- catalog_code.c ---- */
 
+/* Bytes, encoded. */
 #define CATALOG_SIZE_MAX                                                                                               \
-	(32u + (SERVICE_LOGS_MAX + 1) * (72u + SERVICE_LOG_NAME_SIZE) + MARKS_SHARED_MAX * MARKS_SIZE +                    \
-	 SERVICE_READERS_MAX * (80u + SERVICE_LOG_NAME_SIZE + MARKS_SIZE)) /* bytes, encoded */
+	(32u + (SERVICE_LOGS_MAX + 1) * (100u + SERVICE_LOG_NAME_SIZE) + MARKS_SHARED_MAX * MARKS_SIZE +               \
+	 SERVICE_ALL_METADATA_SIZE + SERVICE_READERS_MAX * (104u + SERVICE_LOG_NAME_SIZE + MARKS_SIZE))
 
 /* Returns the size: 0 of an empty table. */
 size_t catalog_encode(const struct catalog *table, unsigned char *data);

@@ -1,8 +1,10 @@
-/* The table's bytes, little-endian: a head, then for each log a row and its name: the default log, then the others by name.
- * The readers follow in the same way, by log and name.
+/* The table's bytes, little-endian: a head, then for each log a row and its name: the default log, then the others by
+ * name. The readers follow in the same way, by log and name.
  *
- * Above CATALOG_LEVEL a preamble with the level comes first. It begins with 0, where the head has a count that never is: so an older
- * version refuses the bytes. Each reader's name is then followed by its delivery and its marks. */
+ * Above CATALOG_LEVEL a preamble with the level comes first. It begins with 0, where the head has a count that never
+ * is: so an older version refuses the bytes. Each reader's name is then followed by its delivery and its marks. Both
+ * are longer from SERVICE_JOBS_LEVEL on, and its metadata follows them. A companion's name is followed by its state
+ * (kept.h), and that of a log with a cap by the cap. */
 #include "cluster/machine/catalog.h"
 
 #include <assert.h>
@@ -11,7 +13,9 @@
 #include <string.h>
 
 struct preamble {
-	uint32_t zero, level;
+	uint32_t zero;
+	uint16_t level;
+	uint16_t compresses; /* 0 or 1 */
 };
 
 struct head {
@@ -26,6 +30,14 @@ struct row {
 	uint64_t first_offset, next_offset, stream_begin, stream_end, time_ns, retain_bytes, retain_ns, token;
 };
 
+#define COMPANION_FLAG 0x8000u
+#define CAP_FLAG 0x4000U
+
+struct kept_row {
+	uint32_t owner;
+	uint64_t start, turn, forgotten;
+} __attribute__((packed));
+
 struct reader_row {
 	uint32_t id, log, name_size;
 	uint16_t flags, idle_hours;
@@ -35,24 +47,32 @@ struct reader_row {
 struct delivery_row {
 	uint32_t in_flight, attempts, dead_letter, mark_count;
 	uint64_t timeout_ns, skipped;
+	uint64_t retry_ns, retry_most_ns, delay_ns;
 };
-static_assert(sizeof(struct delivery_row) == 32 && sizeof(struct service_mark) == MARKS_SIZE, "no gaps");
+static_assert(sizeof(struct delivery_row) == 56 && sizeof(struct service_mark) == MARKS_SIZE, "no gaps");
 static_assert(sizeof(struct head) == 24 && sizeof(struct reader_row) == 48 && sizeof(struct row) == 72, "no gaps");
 
 static unsigned char *put_row(unsigned char *at, const struct catalog_row *from)
 {
 	const struct service_log *log = &from->log;
 	const size_t size = strlen(log->name);
+	const uint16_t flags = (uint16_t)(service_log_flags(log) | (from->is_companion ? COMPANION_FLAG : 0) |
+	                                  (log->cap != 0 ? CAP_FLAG : 0));
+	const uint64_t cap = htole64(log->cap);
+	const struct kept_row kept = {htole32(from->kept.owner), htole64(from->kept.start), htole64(from->kept.turn),
+	                              htole64(from->kept.forgotten)};
 	const struct row row = {
-		htole32(log->id),           htole16((uint16_t)size),   htole16((uint16_t)service_log_flags(log)),
+		htole32(log->id),           htole16((uint16_t)size),   htole16(flags),
 		htole64(log->first_offset), htole64(log->next_offset), htole64(log->stream_begin),
 		htole64(log->stream_end),   htole64(log->time_ns),     htole64(log->retain_bytes),
 		htole64(log->retain_ns),    htole64(from->token)};
-	return mempcpy(mempcpy(at, &row, sizeof row), log->name, size);
+	at = mempcpy(mempcpy(at, &row, sizeof row), log->name, size);
+	at = log->cap != 0 ? mempcpy(at, &cap, sizeof cap) : at;
+	return from->is_companion ? mempcpy(at, &kept, sizeof kept) : at;
 }
 
-/* Level 2 has no field for skipped records. Their count takes the place of the token, which has served its purpose by then, and which
- * version 0.2.0 passes on as it is. */
+/* Level 2 has no field for skipped records. Their count takes the place of the token, which has served its purpose by
+ * then, and which version 0.2.0 passes on as it is. */
 #define SKIPPED_TAG 0xd51c9eull /* the high 24 bits */
 #define SKIPPED_BITS 40
 #define SKIPPED_MAX ((1ull << SKIPPED_BITS) - 1)
@@ -78,21 +98,42 @@ static unsigned char *put_reader(unsigned char *at, const struct readers_row *fr
 /* Turns a mark into its bytes, and these back into it. */
 static struct service_mark swap_mark(struct service_mark mark)
 {
-	return (struct service_mark){htole64(mark.offset), htole32(mark.count), htole32(mark.failures)};
+	return (struct service_mark){htole64(mark.offset), htole32(mark.count), htole32(mark.failures),
+	                             htole64(mark.pause_ns)};
 }
 
-static unsigned char *put_delivery(unsigned char *at, const struct readers_row *from)
+static size_t delivery_size(uint32_t level)
+{
+	return level < SERVICE_JOBS_LEVEL ? offsetof(struct delivery_row, retry_ns) : sizeof(struct delivery_row);
+}
+
+static size_t mark_size(uint32_t level)
+{
+	return level < SERVICE_JOBS_LEVEL ? offsetof(struct service_mark, pause_ns) : MARKS_SIZE;
+}
+
+static unsigned char *put_delivery(unsigned char *at, const struct readers_row *from, uint32_t level)
 {
 	const struct service_delivery *delivery = &from->reader.delivery;
 	const struct delivery_row row = {htole32(delivery->in_flight),   htole32(delivery->attempts),
 	                                 htole32(delivery->dead_letter), htole32(from->mark_count),
-	                                 htole64(delivery->timeout_ns),  htole64(from->reader.skipped)};
-	at = mempcpy(at, &row, sizeof row);
+	                                 htole64(delivery->timeout_ns),  htole64(from->reader.skipped),
+	                                 htole64(delivery->retry_ns),    htole64(delivery->retry_most_ns),
+	                                 htole64(delivery->delay_ns)};
+	at = mempcpy(at, &row, delivery_size(level));
 	for (uint32_t i = 0; i < from->mark_count; i++) {
 		const struct service_mark mark = swap_mark(from->marks[i]);
-		at = mempcpy(at, &mark, sizeof mark);
+		at = mempcpy(at, &mark, mark_size(level));
 	}
 	return at;
+}
+
+static unsigned char *put_metadata(unsigned char *at, const char *metadata)
+{
+	const size_t size = metadata != NULL ? strlen(metadata) : 0;
+	const uint16_t stored_size = htole16((uint16_t)size);
+	at = mempcpy(at, &stored_size, sizeof stored_size);
+	return size > 0 ? mempcpy(at, metadata, size) : at;
 }
 
 size_t catalog_encode(const struct catalog *table, unsigned char *data)
@@ -101,7 +142,7 @@ size_t catalog_encode(const struct catalog *table, unsigned char *data)
 	                          htole32(table->readers.count), htole32(table->readers.last_id)};
 	if (!catalog_active(table))
 		return 0;
-	const struct preamble preamble = {.level = htole32(table->level)};
+	const struct preamble preamble = {0, htole16((uint16_t)table->level), htole16(table->compresses)};
 	unsigned char *at = table->level > CATALOG_LEVEL ? mempcpy(data, &preamble, sizeof preamble) : data;
 	at = put_row(mempcpy(at, &head, sizeof head), table->slots[SERVICE_DEFAULT_LOG]);
 	for (uint32_t i = 0; i < table->count; i++)
@@ -110,7 +151,9 @@ size_t catalog_encode(const struct catalog *table, unsigned char *data)
 	for (uint32_t i = 0; i < table->readers.count; i++) {
 		at = put_reader(at, table->readers.rows[i], table->level);
 		if (table->level >= SERVICE_QUEUE_LEVEL)
-			at = put_delivery(at, table->readers.rows[i]);
+			at = put_delivery(at, table->readers.rows[i], table->level);
+		if (table->level >= SERVICE_METADATA_LEVEL)
+			at = put_metadata(at, table->readers.rows[i]->reader.metadata);
 	}
 	return (size_t)(at - data);
 }
@@ -131,6 +174,15 @@ static bool take(struct input *input, void *to, size_t size)
 	return true;
 }
 
+static bool take_cap(struct input *input, const struct catalog *table, struct catalog_row *to)
+{
+	uint64_t cap;
+	if (table->level < SERVICE_CAP_LEVEL || to->is_companion || !take(input, &cap, sizeof cap))
+		return false;
+	to->log.cap = le64toh(cap);
+	return service_cap_after(to->log.cap, 0) != 0;
+}
+
 static int take_row(struct input *input, struct catalog *table)
 {
 	struct row row;
@@ -147,12 +199,18 @@ static int take_row(struct input *input, struct catalog *table)
 	                         .token = le64toh(row.token)};
 	struct service_log *log = &to.log;
 	const size_t size = le16toh(row.name_size);
-	service_log_set_flags(log, ~0u, le16toh(row.flags));
-	if (service_log_flags(log) != le16toh(row.flags) || size >= SERVICE_LOG_NAME_SIZE ||
-	    !take(input, log->name, size) || strlen(log->name) != size || strcmp(log->name, input->last) <= 0 ||
+	const unsigned flags = le16toh(row.flags) & ~(COMPANION_FLAG | CAP_FLAG);
+	struct kept_row kept = {0};
+	to.is_companion = (le16toh(row.flags) & COMPANION_FLAG) != 0;
+	service_log_set_flags(log, ~0u, flags);
+	if (service_log_flags(log) != flags || catalog_flags_level(flags) > table->level ||
+	    size >= SERVICE_LOG_NAME_SIZE || !take(input, log->name, size) || strlen(log->name) != size ||
+	    ((le16toh(row.flags) & CAP_FLAG) != 0 && !take_cap(input, table, &to)) ||
+	    strcmp(log->name, input->last) <= 0 || (to.is_companion && !take(input, &kept, sizeof kept)) ||
 	    log->first_offset > log->next_offset || log->stream_begin > log->stream_end ||
 	    log->next_offset >= LOG_RUN_VOID || log->stream_end >= LOG_RUN_VOID)
 		return -EBADMSG;
+	to.kept = (struct kept){le32toh(kept.owner), le64toh(kept.start), le64toh(kept.turn), le64toh(kept.forgotten)};
 	if (catalog_active(table))
 		memcpy(input->last, log->name, sizeof input->last);
 	return catalog_add(table, &to);
@@ -173,6 +231,8 @@ static int take_reader(struct input *input, struct catalog *table)
 	if (table->level == CATALOG_LEVEL && to.token >> SKIPPED_BITS == SKIPPED_TAG)
 		to.reader.skipped = to.token & SKIPPED_MAX;
 	service_reader_set_flags(&to.reader, ~0u, le16toh(row.flags));
+	if (readers_flags_level(le16toh(row.flags)) > table->level)
+		return -EBADMSG;
 	if (to.reader.of_group ? table->level < SERVICE_GROUP_LEVEL : to.idle_hours != 0)
 		return -EBADMSG;
 	if (service_reader_flags(&to.reader) != le16toh(row.flags) || size >= SERVICE_LOG_NAME_SIZE ||
@@ -187,32 +247,49 @@ static int take_delivery(struct input *input, struct catalog *table)
 {
 	struct readers_row *to = table->readers.rows[table->readers.count - 1];
 	struct service_delivery *delivery = &to->reader.delivery;
-	struct delivery_row row;
+	struct delivery_row row = {0};
 	struct service_mark mark = {0};
-	if (!take(input, &row, sizeof row))
+	if (!take(input, &row, delivery_size(table->level)))
 		return -EBADMSG;
-	*delivery = (struct service_delivery){le32toh(row.in_flight), le32toh(row.attempts), le32toh(row.dead_letter),
-	                                      le64toh(row.timeout_ns)};
+	*delivery = (struct service_delivery){
+		le32toh(row.in_flight), le32toh(row.attempts),      le32toh(row.dead_letter), le64toh(row.timeout_ns),
+		le64toh(row.retry_ns),  le64toh(row.retry_most_ns), le64toh(row.delay_ns)};
 	to->reader.skipped = le64toh(row.skipped);
 	int rc = service_delivery_flaw(delivery, to->reader.log) == NULL ? 0 : -EBADMSG;
 	for (uint32_t i = 0; rc == 0 && i < le32toh(row.mark_count); i++)
-		rc = take(input, &mark, sizeof mark) ? marks_add(&table->readers, to, swap_mark(mark)) : -EBADMSG;
+		rc = take(input, &mark, mark_size(table->level)) ? marks_add(&table->readers, to, swap_mark(mark))
+		                                                 : -EBADMSG;
 	mark = swap_mark(mark);
 	if (rc == 0 && to->mark_count > 0 && !readers_has_record(table, to->reader.id, mark.offset + mark.count - 1))
 		return -EBADMSG;
 	return rc;
 }
 
+/* Likewise. */
+static int take_metadata(struct input *input, struct catalog *table)
+{
+	char text[SERVICE_METADATA_SIZE_MAX + 1];
+	uint16_t size;
+	if (!take(input, &size, sizeof size) || le16toh(size) >= sizeof text || !take(input, text, le16toh(size)))
+		return -EBADMSG;
+	text[le16toh(size)] = '\0';
+	const int rc = readers_set_metadata(&table->readers, table->readers.rows[table->readers.count - 1], text);
+	return rc == -EMSGSIZE || strlen(text) != le16toh(size) ? -EBADMSG : rc;
+}
+
 /* Takes the preamble, if there is one, and the head. */
-static bool take_head(struct input *input, struct head *head, uint32_t *level)
+static bool take_head(struct input *input, struct head *head, uint32_t *level, bool *compresses)
 {
 	struct input behind = *input;
 	struct preamble preamble;
 	*level = CATALOG_LEVEL;
+	*compresses = false;
 	if (take(&behind, &preamble, sizeof preamble) && preamble.zero == 0) {
 		*input = behind;
-		*level = le32toh(preamble.level);
-		if (*level <= CATALOG_LEVEL || *level > CATALOG_LEVEL_MAX)
+		*level = le16toh(preamble.level);
+		*compresses = preamble.compresses != 0;
+		if (*level <= CATALOG_LEVEL || *level > CATALOG_LEVEL_MAX ||
+		    le16toh(preamble.compresses) > (*level >= SERVICE_COMPRESSION_LEVEL))
 			return false;
 	}
 	return take(input, head, sizeof *head);
@@ -223,21 +300,25 @@ int catalog_decode(struct catalog *table, const void *data, size_t size)
 	struct input input = {.at = data, .left = size};
 	struct head head;
 	uint32_t level;
+	bool compresses;
 	int rc = 0;
 	if (size == 0)
 		return 0;
-	if (!take_head(&input, &head, &level))
+	if (!take_head(&input, &head, &level, &compresses))
 		return -EBADMSG;
 	table->level = level;
+	table->compresses = compresses;
 	for (uint32_t i = 0; rc == 0 && i < le32toh(head.count); i++)
 		rc = take_row(&input, table);
 	for (uint32_t i = 0; rc == 0 && i < le32toh(head.reader_count); i++) {
 		rc = take_reader(&input, table);
 		if (rc == 0 && level >= SERVICE_QUEUE_LEVEL)
 			rc = take_delivery(&input, table);
+		if (rc == 0 && level >= SERVICE_METADATA_LEVEL)
+			rc = take_metadata(&input, table);
 	}
 	if (rc == 0 && (input.left > 0 || le32toh(head.last_reader) < table->readers.last_id ||
-	                !catalog_active(table) || le32toh(head.next_id) < table->next_id))
+	                !catalog_active(table) || le32toh(head.next_id) < table->next_id || !kept_link(table)))
 		rc = -EBADMSG;
 	table->next_id = le32toh(head.next_id);
 	table->readers.last_id = le32toh(head.last_reader);

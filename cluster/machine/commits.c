@@ -4,6 +4,7 @@
 
 #include <assert.h>
 #include <endian.h>
+#include <errno.h>
 #include <string.h>
 
 struct commits_row commits_swap(struct commits_row row)
@@ -50,6 +51,19 @@ static bool change_fits(const struct catalog *catalog, const struct commits_row 
 	       (old->reader.of_group || row->idle_hours == 0);
 }
 
+static bool texts_fit(const struct catalog *catalog, const struct control *control)
+{
+	size_t at = 0;
+	for (size_t i = 0; i < commits_count(control); i++) {
+		if (!(commits_row_of(control, i).flags & COMMITS_METADATA))
+			continue;
+		if (at == control->texts_size || strlen(control->texts + at) > SERVICE_METADATA_SIZE_MAX)
+			return false;
+		at += strlen(control->texts + at) + 1;
+	}
+	return at == control->texts_size && (at == 0 || catalog->level >= SERVICE_METADATA_LEVEL || catalog->lost);
+}
+
 bool commits_fit(const struct catalog *catalog, const struct control *control)
 {
 	const struct readers *readers = &catalog->readers;
@@ -58,7 +72,7 @@ bool commits_fit(const struct catalog *catalog, const struct control *control)
 	for (size_t i = 0; i < commits_count(control); i++) {
 		const struct commits_row row = commits_row_of(control, i);
 		const bool creates = row.flags & COMMITS_CREATES;
-		if (row.flags > (COMMITS_CREATES | COMMITS_HOLDS) || row.idle_hours > UINT16_MAX ||
+		if (row.flags > (COMMITS_CREATES | COMMITS_HOLDS | COMMITS_METADATA) || row.idle_hours > UINT16_MAX ||
 		    (!creates && !change_fits(catalog, &row)))
 			return false;
 		if (!creates)
@@ -72,7 +86,7 @@ bool commits_fit(const struct catalog *catalog, const struct control *control)
 			return false;
 		last_id = row.reader;
 	}
-	return true;
+	return texts_fit(catalog, control);
 }
 
 /* Adds all the new readers, or none. */
@@ -97,10 +111,14 @@ static int create(struct catalog *catalog, const struct control *control)
 int commits_apply(struct catalog *catalog, const struct control *control, uint64_t entry)
 {
 	struct readers *readers = &catalog->readers;
-	const int rc = create(catalog, control);
+	const char *texts = control->texts;
+	int rc = create(catalog, control);
 	for (size_t i = 0; rc == 0 && i < commits_count(control); i++) {
 		const struct commits_row row = commits_row_of(control, i);
 		struct readers_row *to = readers_row(readers, row.reader);
+		const char *const metadata = row.flags & COMMITS_METADATA ? texts : NULL;
+		if (metadata != NULL)
+			texts += strlen(metadata) + 1;
 		if (to == NULL)
 			continue;
 		if (row.offset < to->reader.offset)
@@ -109,6 +127,10 @@ int commits_apply(struct catalog *catalog, const struct control *control, uint64
 		to->holder = row.flags & COMMITS_HOLDS ? READERS_GROUP : 0;
 		to->grant = row.flags & COMMITS_HOLDS ? entry : 0;
 		to->idle_hours = to->reader.of_group ? (uint16_t)row.idle_hours : 0;
+		/* Leaders keep to the shared limit. Every member drops what goes beyond it. */
+		if (metadata != NULL && catalog->level >= SERVICE_METADATA_LEVEL &&
+		    readers_set_metadata(readers, to, metadata) == -ENOMEM)
+			rc = -ENOMEM;
 	}
 	return rc;
 }

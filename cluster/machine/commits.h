@@ -1,7 +1,8 @@
-/* CONTROL_COMMITS: the entry that creates, moves, holds, releases and ages the readers of consumer groups (service/readers.h).
+/* CONTROL_COMMITS: the entry that creates, moves, holds, releases and ages the readers of consumer groups
+ * (service/readers.h).
  *
- * A reader's idle time is replicated as a count of hours. Each leader adds the whole hours that it has measured itself, on the
- * monotonic clock. So neither an election nor the time of day can make a reader expire early. */
+ * A reader's idle time is replicated as a count of hours. Each leader adds the whole hours that it has measured itself,
+ * on the monotonic clock. So neither an election nor the time of day can make a reader expire early. */
 #ifndef CLOG_CLUSTER_MACHINE_COMMITS_H
 #define CLOG_CLUSTER_MACHINE_COMMITS_H
 
@@ -10,6 +11,7 @@
 
 #define COMMITS_CREATES 1u /* the reader is new, and gets the control's key as its name */
 #define COMMITS_HOLDS 2u   /* its group holds it from now on; otherwise nobody does */
+#define COMMITS_METADATA 4u /* the control's next text is its metadata. Otherwise it keeps that, unless it moves */
 
 /* The whole new state of a reader. New readers come with rising ids, each in another log. */
 struct commits_row {
@@ -33,7 +35,7 @@ bool commits_logs_add(struct commits_logs *logs, uint32_t log);
 
 /* Whether a correct leader makes that command. */
 bool commits_fit(const struct catalog *catalog, const struct control *control);
-/* Takes in a command that fits. -ENOMEM: nothing has changed. */
+/* Takes in a command that fits. -ENOMEM. */
 int commits_apply(struct catalog *catalog, const struct control *control, uint64_t entry);
 
 #endif

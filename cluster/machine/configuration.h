@@ -1,4 +1,4 @@
-/* The members as an entry of the log holds them. docs/format.md has the bytes. */
+/* The members as an entry of the log holds them. docs/internals/formats.md has the bytes. */
 #ifndef CLOG_CLUSTER_MACHINE_CONFIGURATION_H
 #define CLOG_CLUSTER_MACHINE_CONFIGURATION_H
 

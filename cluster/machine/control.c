@@ -1,7 +1,7 @@
 /* Bytes, little-endian: a version (1) and the type, four bytes each; then three numbers, eight each: of a session its key;
  * of a trim the offset; of a retention, in the second and third, what is kept, in bytes and in nanoseconds; of a setting,
  * in the first and second, the sizes of its key and its value, which follow; of a recovery, in the third, the new cluster's id. What the
- * type does not need is zero. docs/format.md has the commands for the table of logs. */
+ * type does not need is zero. docs/internals/formats.md has the commands for the table of logs. */
 #include "cluster/machine/control.h"
 
 #include "service/queue.h"
@@ -39,9 +39,11 @@ static void fill_for_readers(const struct control *control, struct row *row)
 		break;
 	case CONTROL_REMOVE_READER:
 	case CONTROL_HOLDERS:
+	case CONTROL_FAILING:
 		set(row, both, 0, 0);
 		break;
 	case CONTROL_MOVE_READER:
+	case CONTROL_SKIP:
 		set(row, both, control->offset, 0);
 		break;
 	case CONTROL_READER_FLAG:
@@ -50,8 +52,11 @@ static void fill_for_readers(const struct control *control, struct row *row)
 	case CONTROL_DELIVERY:
 		set(row, both, delivery->in_flight | (uint64_t)delivery->attempts << 32, delivery->timeout_ns);
 		break;
+	case CONTROL_REDRIVE:
+		set(row, both, control->offset, control->from | (uint64_t)control->on << 32);
+		break;
 	case CONTROL_COMMITS:
-		set(row, 0, control->key_size, 0);
+		set(row, 0, control->key_size, control->texts_size);
 		break;
 	default:
 		break;
@@ -87,10 +92,16 @@ static void fill(const struct control *control, struct row *row)
 		set(row, control->log, control->key_size, control->token);
 		break;
 	case CONTROL_REMOVE_LOG:
+	case CONTROL_CREWS:
 		set(row, control->log, 0, 0);
 		break;
 	case CONTROL_TRIM_LOG:
+	case CONTROL_PASS:
 		set(row, control->log, control->offset, control->position);
+		break;
+	case CONTROL_COMPANION:
+	case CONTROL_COMPACT:
+		set(row, control->log, control->type == CONTROL_COMPACT ? control->offset : control->companion, 0);
 		break;
 	case CONTROL_RETAIN_LOG:
 		set(row, control->log, control->retain_bytes, control->retain_ns);
@@ -102,11 +113,26 @@ static void fill(const struct control *control, struct row *row)
 		set(row, 0, control->producer, 0);
 		break;
 	case CONTROL_RAISE:
-		set(row, 0, control->level, 0);
+	case CONTROL_COMPRESS:
+		set(row, 0, control->type == CONTROL_RAISE ? control->level : control->on, 0);
 		break;
 	default:
 		fill_for_readers(control, row);
 	}
+}
+
+/* What follows the numbers of a CONTROL_DELIVERY. The times are left out unless it needs SERVICE_JOBS_LEVEL. */
+struct delivery_rest {
+	uint32_t dead_letter;
+	uint64_t retry_ns, retry_most_ns, delay_ns;
+} __attribute__((packed));
+
+static_assert(sizeof(struct delivery_rest) == CONTROL_DELIVERY_SIZE_MAX, "no gaps");
+
+static size_t rest_size(const struct service_delivery *delivery)
+{
+	const bool timed = (delivery->retry_ns | delivery->retry_most_ns | delivery->delay_ns) != 0;
+	return timed ? sizeof(struct delivery_rest) : sizeof(uint32_t);
 }
 
 size_t control_encode(const struct control *control, unsigned char *data)
@@ -119,20 +145,36 @@ size_t control_encode(const struct control *control, unsigned char *data)
 		memcpy(data + sizeof row, retention, sizeof retention);
 		return sizeof row + sizeof retention;
 	}
+	if (control->type == CONTROL_PASS) {
+		const uint64_t kept[] = {htole64(control->turn), htole64(control->forgotten)};
+		memcpy(data + sizeof row, kept, sizeof kept);
+		return sizeof row + sizeof kept;
+	}
+	if (control->type == CONTROL_REDRIVE || (control->type == CONTROL_RETAIN_LOG && control->cap != 0)) {
+		const uint64_t number = htole64(control->type == CONTROL_REDRIVE ? control->end : control->cap);
+		memcpy(data + sizeof row, &number, sizeof number);
+		return sizeof row + sizeof number;
+	}
 	if (control->type == CONTROL_DELIVERY) {
-		const uint32_t log = htole32(control->delivery.attempts == 0 ? 0 : control->delivery.dead_letter);
-		memcpy(data + sizeof row, &log, sizeof log);
-		return sizeof row + sizeof log;
+		const struct service_delivery *delivery = &control->delivery;
+		const struct delivery_rest rest = {htole32(delivery->attempts == 0 ? 0 : delivery->dead_letter),
+		                                   htole64(delivery->retry_ns), htole64(delivery->retry_most_ns),
+		                                   htole64(delivery->delay_ns)};
+		memcpy(data + sizeof row, &rest, rest_size(delivery));
+		return sizeof row + rest_size(delivery);
 	}
 	if (control->type != CONTROL_SETTING && control->type != CONTROL_CREATE_LOG &&
 	    control->type != CONTROL_CREATE_READER && control->type != CONTROL_PLACES && control->type != CONTROL_MARKS &&
-	    control->type != CONTROL_COMMITS)
+	    control->type != CONTROL_COMMITS && control->type != CONTROL_OUTCOMES)
 		return sizeof row;
 	if (control->key_size > 0)
 		memcpy(data + sizeof row, control->key, control->key_size);
 	if (control->value_size > 0)
 		memcpy(data + sizeof row + control->key_size, control->value, control->value_size);
-	return sizeof row + control->key_size + control->value_size;
+	const size_t size = sizeof row + control->key_size + control->value_size;
+	if (control->texts_size > 0)
+		memcpy(data + size, control->texts, control->texts_size);
+	return size + control->texts_size;
 }
 
 /* Takes the key and the value, which are all that follows. */
@@ -156,11 +198,75 @@ static bool take_rows(const char *at, size_t size, size_t row_size, struct contr
 	return size > 0 && size <= SERVICE_VALUE_SIZE_MAX && size % row_size == 0;
 }
 
-/* Takes a command that came with level 3. */
+static bool take_delivery(const char *at, size_t size, const struct row *row, struct service_delivery *delivery)
+{
+	struct delivery_rest rest = {0};
+	if (size > sizeof rest)
+		return false;
+	memcpy(&rest, at, size);
+	*delivery = (struct service_delivery){.in_flight = (uint32_t)le64toh(row->second),
+	                                      .attempts = (uint32_t)(le64toh(row->second) >> 32),
+	                                      .dead_letter = le32toh(rest.dead_letter),
+	                                      .timeout_ns = le64toh(row->third),
+	                                      .retry_ns = le64toh(rest.retry_ns),
+	                                      .retry_most_ns = le64toh(rest.retry_most_ns),
+	                                      .delay_ns = le64toh(rest.delay_ns)};
+	return size == rest_size(delivery) && (delivery->attempts != 0 || delivery->dead_letter == 0);
+}
+
+static bool take_redrive(const char *at, size_t size, const struct row *row, struct control *control)
+{
+	uint64_t end;
+	if (size != sizeof end)
+		return false;
+	memcpy(&end, at, size);
+	control->offset = le64toh(row->second);
+	control->end = le64toh(end);
+	control->from = (uint32_t)le64toh(row->third);
+	control->on = le64toh(row->third) >> 32 != 0;
+	return true;
+}
+
+static bool take_cap(const char *at, size_t size, struct control *control)
+{
+	if (size != sizeof control->cap)
+		return false;
+	memcpy(&control->cap, at, size);
+	control->cap = le64toh(control->cap);
+	return control->cap != 0;
+}
+
+static bool take_pass(const char *at, size_t size, const struct row *row, struct control *control)
+{
+	uint64_t kept[CONTROL_PASS_SIZE / sizeof(uint64_t)];
+	if (size != sizeof kept)
+		return false;
+	memcpy(kept, at, size);
+	control->offset = le64toh(row->second);
+	control->position = le64toh(row->third);
+	control->turn = le64toh(kept[0]);
+	control->forgotten = le64toh(kept[1]);
+	return true;
+}
+
+static bool take_commits(const char *at, size_t size, const struct row *row, struct control *control)
+{
+	const uint64_t key_size = le64toh(row->second), texts_size = le64toh(row->third);
+	if (size > SERVICE_VALUE_SIZE_MAX || key_size >= size || texts_size >= size - key_size)
+		return false;
+	control->key = at;
+	control->key_size = key_size;
+	control->texts = at + size - texts_size;
+	control->texts_size = texts_size;
+	return (key_size == 0 || service_reader_name_flaw(at, key_size) == NULL) &&
+	       (texts_size == 0 || at[size - 1] == '\0') &&
+	       take_rows(at + key_size, size - key_size - texts_size, CONTROL_COMMIT_SIZE, control);
+}
+
+/* Takes a command that came with level 3 or later. */
 static bool take_newer(const char *at, size_t size, const struct row *row, struct control *control)
 {
 	const uint64_t second = le64toh(row->second);
-	uint32_t log;
 	switch (control->type) {
 	case CONTROL_PRODUCER:
 		control->producer = second;
@@ -168,23 +274,30 @@ static bool take_newer(const char *at, size_t size, const struct row *row, struc
 	case CONTROL_RAISE:
 		control->level = (uint32_t)second;
 		return size == 0;
+	case CONTROL_COMPRESS:
+		control->on = second != 0;
+		return size == 0;
 	case CONTROL_DELIVERY:
-		if (size != sizeof log)
-			return false;
-		memcpy(&log, at, size);
-		control->delivery = (struct service_delivery){(uint32_t)second, (uint32_t)(second >> 32), le32toh(log),
-		                                              le64toh(row->third)};
-		return control->delivery.attempts != 0 || log == 0;
+		return take_delivery(at, size, row, &control->delivery);
+	case CONTROL_REDRIVE:
+		return take_redrive(at, size, row, control);
+	case CONTROL_OUTCOMES:
+		return take_rows(at, size, CONTROL_OUTCOME_SIZE, control);
+	case CONTROL_SKIP:
+	case CONTROL_COMPACT:
+		control->offset = second;
+		return size == 0;
+	case CONTROL_COMPANION:
+		control->companion = (uint32_t)second;
+		return size == 0;
+	case CONTROL_PASS:
+		return take_pass(at, size, row, control);
 	case CONTROL_MARKS:
 		return take_rows(at, size, CONTROL_MARK_SIZE, control);
 	case CONTROL_COMMITS:
-		control->key = at;
-		control->key_size = second;
-		return second < size && size <= SERVICE_VALUE_SIZE_MAX &&
-		       (second == 0 || service_reader_name_flaw(at, second) == NULL) &&
-		       take_rows(at + second, size - second, CONTROL_COMMIT_SIZE, control);
+		return take_commits(at, size, row, control);
 	default:
-		return control->type == CONTROL_HOLDERS && size == 0;
+		return (control->type == CONTROL_HOLDERS || control->type == CONTROL_FAILING) && size == 0;
 	}
 }
 
@@ -236,9 +349,10 @@ static bool take_extended(const char *at, size_t size, const struct row *row, st
 	case CONTROL_RETAIN_LOG:
 		control->retain_bytes = second;
 		control->retain_ns = third;
-		return size == 0;
+		return size == 0 || take_cap(at, size, control);
 	case CONTROL_REMOVE_LOG:
 	case CONTROL_REMOVE_READER:
+	case CONTROL_CREWS:
 		return size == 0;
 	default:
 		return take_newer(at, size, row, control);

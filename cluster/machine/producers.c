@@ -15,7 +15,8 @@
 
 /* ---- Rows ---- */
 
-/* Clients choose ids freely. The table's address keeps them from choosing the buckets, whose order nothing else depends on. */
+/* Clients choose ids freely. The table's address keeps them from choosing the buckets, whose order nothing else depends
+ * on. */
 static uint32_t *bucket_of(const struct producers *table, uint64_t id, uint32_t log)
 {
 	const uint64_t golden = 0x9e3779b97f4a7c15u;
@@ -126,8 +127,8 @@ void producers_remove_log(struct producers *table, uint32_t log)
 
 /* ---- Ids ---- */
 
-/* A recovery, a restore or a copy of the data folder takes the cluster back to before ids that clients still have. The time keeps
- * new ids above these; where the clock is behind, the random step keeps them apart. */
+/* A recovery, a restore or a copy of the data folder takes the cluster back to before ids that clients still have. The
+ * time keeps new ids above these; where the clock is behind, the random step keeps them apart. */
 uint64_t producers_free_id(const struct producers *table, uint64_t time_ns, uint64_t random)
 {
 	const uint64_t id = MAX(table->last_id, MIN(time_ns, ID_TIME_MAX_NS)) + 1 + random % ID_STEP_MAX;
@@ -167,8 +168,8 @@ int producers_judge(const struct producers *table, const struct producers_row *r
 	const int gap = MUTANT(GAP_APPENDED) ? PRODUCERS_NEW : -EILSEQ;
 	if (row == NULL && producer->sequence == 0)
 		return PRODUCERS_NEW;
-	/* Clients take a batch's success as the success of all batches before it. A producer that cannot have lost a row has
-	 * overtaken its own first batch. Any other may have, and only it knows. */
+	/* Clients take a batch's success as the success of all batches before it. A producer that cannot have lost a
+	 * row has overtaken its own first batch. Any other may have, and only it knows. */
 	if (row == NULL && producer->id > table->dropped && producer->id <= table->last_id)
 		return gap;
 	if (row == NULL)

@@ -1,8 +1,8 @@
-/* The table of idempotent producers (service/append.h), a part of the machine: a row for each producer and log, with the results of
- * its last batches.
+/* The table of idempotent producers (service/append.h), a part of the machine: a row for each producer and log, with
+ * the results of its last batches.
  *
- * The leader judges each batch by this table, and the entry has the verdict: a batch that is not to be appended has a void run.
- * Members only note the batches whose runs are not void, so a table never refuses a well-formed entry. */
+ * The leader judges each batch by this table, and the entry has the verdict: a batch that is not to be appended has a
+ * void run. Members only note the batches whose runs are not void, so a table never refuses a well-formed entry. */
 #ifndef CLOG_CLUSTER_MACHINE_PRODUCERS_H
 #define CLOG_CLUSTER_MACHINE_PRODUCERS_H
 
@@ -57,7 +57,8 @@ void producers_finish(struct producers *table);
 int producers_reserve(struct producers *table, uint32_t count);
 /* NULL when there is none. Valid until the table changes. */
 const struct producers_row *producers_find(const struct producers *table, uint64_t id, uint32_t log);
-/* Adds or replaces a row, as the most recently used. If all reserved room is taken, the least recently used row goes. */
+/* Adds or replaces a row, as the most recently used. If all reserved room is taken, the least recently used row
+ * goes. */
 void producers_put(struct producers *table, const struct producers_row *row);
 /* Drops the rows of a log; drops all rows, and keeps their memory. */
 void producers_remove_log(struct producers *table, uint32_t log);
@@ -70,11 +71,12 @@ bool producers_can_issue(const struct producers *table, uint64_t id);
 void producers_issue(struct producers *table, uint64_t id);
 
 #define PRODUCERS_NEW 1
-/* Judges a batch by its row, which is NULL if there is none. PRODUCERS_NEW: it is to be appended. 0: it was, at *offset. Else
- * -EALREADY, -EILSEQ, -EKEYREVOKED or -ENOKEY, as for service_append. */
+/* Judges a batch by its row, which is NULL if there is none. PRODUCERS_NEW: it is to be appended. 0: it was, at
+ * *offset. Else -EALREADY, -EILSEQ, -EKEYREVOKED or -ENOKEY, as for service_append. */
 int producers_judge(const struct producers *table, const struct producers_row *row, const struct producers_batch *batch,
                     uint64_t *offset);
-/* Puts into the table what a row, or NULL, becomes when a batch is appended at the offset. The row may be another table's. */
+/* Puts into the table what a row, or NULL, becomes when a batch is appended at the offset. The row may be another
+ * table's. */
 void producers_note(struct producers *table, const struct producers_row *row, const struct producers_batch *batch,
                     uint64_t offset);
 
@@ -89,8 +91,8 @@ bool producers_of_session(const struct log_session *row, struct service_producer
 
 /* Returns the size. */
 size_t producers_encode(const struct producers *table, unsigned char *data);
-/* Decodes the table that the bytes begin with into an empty one, which the caller finishes also after an error. Returns its size,
- * -EBADMSG or -ENOMEM. */
+/* Decodes the table that the bytes begin with into an empty one, which the caller finishes also after an error. Returns
+ * its size, -EBADMSG or -ENOMEM. */
 int producers_decode(struct producers *table, const void *data, size_t size);
 
 #endif

@@ -1,5 +1,5 @@
-/* The bytes of producers, little-endian (docs/format.md): their session rows in frames, and their table. The table has a head, then
- * the rows, least recently used first, each followed by its results. */
+/* The bytes of producers, little-endian (docs/internals/formats.md): their session rows in frames, and their table. The
+ * table has a head, then the rows, least recently used first, each followed by its results. */
 #include "cluster/machine/producers.h"
 
 #include <assert.h>

@@ -103,18 +103,29 @@ bool readers_set_aside_to(const struct readers *readers, uint32_t log)
 	return false;
 }
 
+unsigned readers_flags_level(unsigned flags)
+{
+	static const unsigned levels[] = {SERVICE_READER_FLAGS(SERVICE_FLAG_LEVEL)};
+	unsigned level = CATALOG_LEVEL;
+	for (size_t bit = 0; bit < sizeof levels / sizeof levels[0]; bit++)
+		if (flags >> bit & 1 && levels[bit] > level)
+			level = levels[bit];
+	return level;
+}
+
 /* ---- Changing ---- */
 
 bool readers_log_reaches(const struct catalog *catalog, uint32_t log, uint64_t offset)
 {
-	const struct catalog_row *row = catalog_row(catalog, log);
+	const struct catalog_row *row = catalog_shown(catalog, log);
 	return row != NULL && (catalog->lost || offset <= row->log.next_offset);
 }
 
 bool readers_has_record(const struct catalog *catalog, uint32_t id, uint64_t offset)
 {
 	const struct readers_row *row = readers_row(&catalog->readers, id);
-	return offset < LOG_RUN_VOID && (row == NULL ? catalog->lost : readers_log_reaches(catalog, row->reader.log, offset + 1));
+	return offset < LOG_RUN_VOID &&
+	       (row == NULL ? catalog->lost : readers_log_reaches(catalog, row->reader.log, offset + 1));
 }
 
 bool readers_can_add(const struct catalog *catalog, const struct service_reader *reader)
@@ -122,7 +133,8 @@ bool readers_can_add(const struct catalog *catalog, const struct service_reader 
 	const struct readers *readers = &catalog->readers;
 	const size_t size = strlen(reader->name);
 	return reader->id != 0 && readers->count < SERVICE_READERS_MAX && in_slot(readers, reader->id) == NULL &&
-	       readers_log_reaches(catalog, reader->log, reader->offset) && service_reader_name_flaw(reader->name, size) == NULL &&
+	       readers_log_reaches(catalog, reader->log, reader->offset) &&
+	       service_reader_name_flaw(reader->name, size) == NULL &&
 	       readers_named(readers, reader->log, reader->name, size) == NULL;
 }
 
@@ -138,7 +150,8 @@ int readers_add(struct catalog *catalog, const struct readers_row *row)
 		return -ENOMEM;
 	*copy = *row;
 	copy->marks = NULL;
-	copy->reader.handled = copy->mark_count = copy->mark_capacity = 0;
+	copy->reader.metadata = NULL;
+	copy->reader.handled = copy->reader.failing = copy->mark_count = copy->mark_capacity = 0;
 	readers->rows = readers->slots + SERVICE_READER_SLOTS;
 	const uint32_t i = search(readers, row->reader.log, row->reader.name, false);
 	memmove(readers->rows + i + 1, readers->rows + i, (readers->count++ - i) * sizeof *readers->rows);
@@ -148,12 +161,34 @@ int readers_add(struct catalog *catalog, const struct readers_row *row)
 	return 0;
 }
 
+size_t readers_shared_size(const char *metadata)
+{
+	const size_t size = metadata != NULL ? strlen(metadata) : 0;
+	return size > SERVICE_METADATA_OWN_SIZE ? size - SERVICE_METADATA_OWN_SIZE : 0;
+}
+
+int readers_set_metadata(struct readers *readers, struct readers_row *row, const char *metadata)
+{
+	readers->shared_metadata -= readers_shared_size(row->reader.metadata);
+	free((void *)row->reader.metadata);
+	row->reader.metadata = NULL;
+	if (metadata == NULL || metadata[0] == '\0')
+		return 0;
+	if (strlen(metadata) > SERVICE_METADATA_SIZE_MAX ||
+	    readers->shared_metadata + readers_shared_size(metadata) > SERVICE_METADATA_SHARED_SIZE)
+		return -EMSGSIZE;
+	row->reader.metadata = strdup(metadata);
+	readers->shared_metadata += readers_shared_size(row->reader.metadata);
+	return row->reader.metadata != NULL ? 0 : -ENOMEM;
+}
+
 static void remove_row(struct readers *readers, uint32_t i)
 {
 	struct readers_row *row = readers->rows[i];
 	memmove(readers->rows + i, readers->rows + i + 1, (--readers->count - i) * sizeof *readers->rows);
 	readers->slots[row->reader.id % SERVICE_READER_SLOTS] = NULL;
 	marks_clear(readers, row);
+	readers_set_metadata(readers, row, NULL);
 	free(row);
 }
 
@@ -173,6 +208,7 @@ void readers_finish(struct readers *readers)
 {
 	for (uint32_t i = 0; i < readers->count; i++) {
 		free(readers->rows[i]->marks);
+		free((void *)readers->rows[i]->reader.metadata);
 		free(readers->rows[i]);
 	}
 	free(readers->slots);
@@ -195,15 +231,18 @@ bool readers_fits(const struct catalog *catalog, const struct control *control)
 		const struct readers_row fresh = created_by(control);
 		return control->reader > catalog->readers.last_id && readers_can_add(catalog, &fresh.reader);
 	}
-	if (control->type == CONTROL_MARKS)
+	if (control->type == CONTROL_MARKS || control->type == CONTROL_OUTCOMES)
 		return marks_fit(catalog, control);
 	if (control->type == CONTROL_COMMITS)
 		return commits_fit(catalog, control);
 	if (control->type == CONTROL_DELIVERY && service_delivery_flaw(&control->delivery, control->log) != NULL)
 		return false;
+	if (control->type == CONTROL_SKIP && !readers_has_record(catalog, control->reader, control->offset))
+		return false;
 	if (control->type != CONTROL_PLACES)
 		return row != NULL && row->reader.log == control->log &&
-		       (control->type != CONTROL_MOVE_READER || readers_log_reaches(catalog, control->log, control->offset));
+		       (control->type != CONTROL_MOVE_READER ||
+		        readers_log_reaches(catalog, control->log, control->offset));
 	for (size_t i = 0; i < control->value_size / CONTROL_PLACE_SIZE; i++) {
 		const struct readers_place place = readers_place_of(control, i);
 		row = readers_row(&catalog->readers, place.reader);
@@ -233,12 +272,14 @@ int readers_apply(struct catalog *catalog, const struct control *control)
 		const struct readers_row fresh = created_by(control);
 		return readers_add(catalog, &fresh);
 	}
-	if (control->type == CONTROL_MARKS)
+	if (control->type == CONTROL_MARKS || control->type == CONTROL_OUTCOMES)
 		return marks_apply(readers, control);
 	for (size_t i = 0; i < control->value_size / CONTROL_PLACE_SIZE; i++)
 		set(readers, readers_place_of(control, i));
 	if (row == NULL)
 		return 0;
+	if (control->type == CONTROL_SKIP)
+		return marks_skip(catalog, row, control->offset);
 	if (control->type == CONTROL_MOVE_READER)
 		marks_clear(readers, row);
 	if (control->type == CONTROL_DELIVERY)

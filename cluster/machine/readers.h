@@ -21,12 +21,14 @@ struct readers_row {
 	struct service_mark *marks; /* marks.h */
 	uint32_t mark_count, mark_capacity, marks_coming;
 	uint16_t idle_hours; /* of a group's reader (commits.h) */
-	/* A leader's own, and not encoded: when it last heard of the holder; 1 + its row in the entry that is being made. */
+	/* A leader's own, and not encoded: when it last heard of the holder; 1 + its row in the entry that is being
+	 * made. */
 	uint64_t heard_ms;
 	uint32_t planned;
 	uint64_t group_ns; /* also its own: when it first saw that a group holds the reader; 0: it has not */
 	uint64_t full_ms; /* also its own: on a full disk this reader causes no entry before */
-	uint64_t unreported, quiet_ms; /* a member's own: skipped records that no event has reported; none does before */
+	/* a member's own: skipped records that no event has reported; none does before */
+	uint64_t unreported, quiet_ms;
 };
 
 struct readers {
@@ -35,6 +37,7 @@ struct readers {
 	uint32_t count;
 	uint32_t last_id; /* the highest that was given out */
 	uint32_t shared_marks; /* that count towards MARKS_SHARED_MAX */
+	size_t shared_metadata; /* bytes that count towards SERVICE_METADATA_SHARED_SIZE */
 	uint64_t newly_skipped; /* not encoded: grows with the readers' skipped, until the metric takes it */
 };
 
@@ -64,15 +67,24 @@ bool readers_log_reaches(const struct catalog *catalog, uint32_t log, uint64_t o
 bool readers_has_record(const struct catalog *catalog, uint32_t id, uint64_t offset);
 /* Whether a log is some reader's dead-letter log. */
 bool readers_set_aside_to(const struct readers *readers, uint32_t log);
-/* The id for a new reader; 0 when there can be none. `count` others are about to be added, the last with the id `after`. */
+/* The id for a new reader; 0 when there can be none. `count` others are about to be added, the last with the id
+ * `after`. */
 uint32_t readers_free_id(const struct readers *readers, uint32_t count, uint32_t after);
 /* The offset from which on a log's retention must keep records; UINT64_MAX when no reader asks for that. */
 uint64_t readers_kept(const struct readers *readers, uint32_t log);
+/* The lowest level that can store a reader with these flags (service/flags.h). */
+unsigned readers_flags_level(unsigned flags);
 
 /* Whether readers_add would take a row with that reader. */
 bool readers_can_add(const struct catalog *catalog, const struct service_reader *reader);
-/* Adds a copy of a row, without its marks. -EBADMSG when its id or name is taken or invalid, or its log is not there; -ENOMEM. */
+/* Adds a copy of a row, without its marks and its metadata. -EBADMSG when its id or name is taken or invalid, or its
+ * log is not there; -ENOMEM. */
 int readers_add(struct catalog *catalog, const struct readers_row *row);
+/* The bytes of a metadata that count towards SERVICE_METADATA_SHARED_SIZE. It may be NULL. */
+size_t readers_shared_size(const char *metadata);
+/* Gives a reader a copy of a metadata; none for NULL or an empty one. After an error it has none: -EMSGSIZE (a limit),
+ * -ENOMEM. */
+int readers_set_metadata(struct readers *readers, struct readers_row *row, const char *metadata);
 /* Whether a correct leader makes that command about readers; and takes it in: -ENOMEM. */
 bool readers_fits(const struct catalog *catalog, const struct control *control);
 int readers_apply(struct catalog *catalog, const struct control *control);

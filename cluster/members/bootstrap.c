@@ -1,6 +1,7 @@
-/* How members that start together found one cluster. All have the same list of addresses, and the member that comes first in
- * it founds, once all others in it have asked to be let in and have no log either. A member with a log never asks like that.
- * So one that has lost its disk, be it the first, founds no second cluster: it joins the others, or waits for them. */
+/* How members that start together found one cluster. All have the same list of addresses, and the member that comes
+ * first in it founds, once all others in it have asked to be let in and have no log either. A member with a log never
+ * asks like that. So one that has lost its disk, be it the first, founds no second cluster: it joins the others, or
+ * waits for them. */
 #include "cluster/state.h"
 
 #include "base/observe/observe.h"

@@ -11,7 +11,6 @@
 
 /* Of a frame as large as appends make one, with what records leave to settings: a member without room for it can be stuck. */
 #define LARGEST_SIZE (CLUSTER_BATCH_SIZE + SERVICE_RECORD_SIZE_MAX)
-#define TRANSFER_LAG_MAX 64u /* entries that a member may lack when it is to lead: it gets them in an election's time */
 
 void state_op(struct service *service, struct service_state *state)
 {
@@ -19,8 +18,12 @@ void state_op(struct service *service, struct service_state *state)
 	/* Until it is a member, it may be copying the log from before a recovery. */
 	const bool joined = cluster->members.removed ||
 	                    machine_members_has(&cluster->machine.members, cluster->identity.id);
-	*state = (struct service_state){.log_count = cluster->logs.served.count - catalog_active(&cluster->logs.served),
-	                                .level = catalog_level(&cluster->logs.served),
+	/* A spare gets no entries, so it would miss a raise. */
+	const unsigned level = catalog_level(&cluster->logs.served);
+	const struct catalog *const served = &cluster->logs.served;
+	*state = (struct service_state){.log_count = served->count - served->companions - catalog_active(served),
+	                                .level = cluster->members.spare && level < SERVICE_LEVEL_MAX ? 0 : level,
+	                                .compresses = served->compresses,
 	                                .logs_entry = cluster->logs.served.changed,
 	                                .start_ns = cluster->start_ns,
 	                                .term = cluster->started ? core_term(cluster->core) : cluster->vote.term,
@@ -40,6 +43,7 @@ void state_op(struct service *service, struct service_state *state)
 	                                .settings_entry = settings_entry(cluster->settings),
 	                                .failure = cluster->failure,
 	                                .clock_ahead_s = cluster->clock.ahead_s};
+	plan_report(cluster, state);
 }
 
 /* A follower is behind what its leader has. Before it has heard how much that is, it may lack as much as it has; and
@@ -67,6 +71,19 @@ static void tell_self(const struct cluster *cluster, const struct log_tail *tail
 	member->match = log_durable(cluster->log);
 	member->lag = own_lag(cluster, tail, member->match);
 	member->condition = SERVICE_WELL;
+	member->level = SERVICE_LEVEL_MAX;
+	memcpy(member->version, CLOG_VERSION, sizeof CLOG_VERSION);
+}
+
+/* Versions before 0.4.0 send no version, but each has a level of its own. 0.1.0 sends no level either. */
+static void tell_version(const struct peer *peer, struct service_member *member)
+{
+	if (peer == NULL || peer->heard_ms == 0)
+		return;
+	member->level = peer->level != 0 ? peer->level : 1;
+	const struct service_level *const release = service_level(member->level);
+	service_version_copy(member->version,
+	                     peer->version[0] == '\0' && release != NULL ? release->since : peer->version);
 }
 
 /* Of another one: what it tells of itself, and what a leader knows of it. */
@@ -76,6 +93,7 @@ static void tell_other(const struct cluster *cluster, const struct log_tail *tai
 	member->state = SERVICE_UNREACHABLE;
 	if (!cluster->started)
 		return;
+	tell_version(peer, member);
 	member->condition = progress_condition_of(cluster, member, peer);
 	member->silent_ms = 1 + cluster_now(cluster) -
 	                    (peer != NULL && peer->heard_ms != 0 ? peer->heard_ms : cluster->start_ms);
@@ -148,7 +166,7 @@ bool members_full(const struct cluster *cluster)
 }
 
 /* It is there, has room on its disk, could lead, and has most of the log. */
-uint64_t members_heir(const struct cluster *cluster)
+static uint64_t heir_by_clock(const struct cluster *cluster, uint64_t time_ns)
 {
 	const struct machine_members *members = &cluster->machine.members;
 	uint64_t heir = 0, most = 0;
@@ -157,7 +175,8 @@ uint64_t members_heir(const struct cluster *cluster)
 		const struct peer *peer = peer_known(cluster, member->id);
 		uint64_t match = core_match(cluster->core, member->id);
 		if (member->role == SERVICE_VOTER && peer != NULL && !peer->full && peer_heard(cluster, member->id) &&
-		    peer->alive.condition != SERVICE_DISK_HUNG && match >= most) {
+		    peer->alive.condition != SERVICE_DISK_HUNG && match >= most &&
+		    (time_ns == 0 || !clock_is_off(cluster, peer, time_ns))) {
 			heir = member->id;
 			most = match;
 		}
@@ -165,9 +184,19 @@ uint64_t members_heir(const struct cluster *cluster)
 	return heir;
 }
 
+uint64_t members_heir(const struct cluster *cluster)
+{
+	return heir_by_clock(cluster, 0);
+}
+
 void members_hand_over(struct cluster *cluster)
 {
-	uint64_t heir = members_heir(cluster);
+	members_hand_over_by_clock(cluster, 0);
+}
+
+void members_hand_over_by_clock(struct cluster *cluster, uint64_t time_ns)
+{
+	uint64_t heir = heir_by_clock(cluster, time_ns);
 	/* What keeps it from being done now may not the next time. */
 	if (heir != 0)
 		core_transfer(cluster->core, cluster_now(cluster), heir);
@@ -196,9 +225,8 @@ static int propose(struct cluster *cluster, const struct machine_members *member
 {
 	unsigned char data[CONFIGURATION_SIZE_MAX];
 	struct log_tail tail;
-	/* With each other change libraft would be asked in vain. */
 	if (!core_settled(cluster->core))
-		return -EBUSY;
+		return VERDICT_WAIT;
 	log_tail(cluster->log, &tail);
 	size_t size = configuration_encode(members->members, members->count, data);
 	int rc = entries_propose(cluster, LOG_CONFIGURATION, data, size);
@@ -212,8 +240,8 @@ static int propose(struct cluster *cluster, const struct machine_members *member
 static int step_aside(struct cluster *cluster)
 {
 	uint64_t heir = members_heir(cluster);
-	int rc = heir == 0 ? -EBUSY : core_transfer(cluster->core, cluster_now(cluster), heir);
-	return rc == 0 || rc == -EBUSY ? -EHOSTUNREACH : rc;
+	int rc = heir == 0 ? 0 : core_transfer(cluster->core, cluster_now(cluster), heir);
+	return rc == 0 || rc == -EBUSY ? VERDICT_IGNORE : rc;
 }
 
 static int propose_without(struct cluster *cluster, size_t i, uint64_t *entry)
@@ -280,7 +308,7 @@ int member_join(struct cluster *cluster, const struct message *message, uint64_t
 	return rc;
 }
 
-/* Nothing is appended while a member is waited for: one that is not there or far behind is not. */
+/* Nothing is appended during a transfer, so it begins only when the member is there and has nearly caught up. */
 static int transfer(struct cluster *cluster, const struct service_member *member, uint64_t *entry)
 {
 	*entry = 0;
@@ -289,9 +317,9 @@ static int transfer(struct cluster *cluster, const struct service_member *member
 	if (member->role != SERVICE_VOTER)
 		return -EINVAL;
 	if (!peer_heard(cluster, member->id))
-		return -EHOSTDOWN;
+		return -EHOSTUNREACH;
 	if (core_match(cluster->core, member->id) + TRANSFER_LAG_MAX < cluster->commit)
-		return -EAGAIN;
+		return VERDICT_WAIT;
 	/* It is answered when this one leads no more, or goes on. */
 	*entry = UINT64_MAX;
 	return core_transfer(cluster->core, cluster_now(cluster), member->id);
@@ -330,7 +358,7 @@ static int set_role(struct cluster *cluster, size_t i, enum service_role role, b
 	/* One that does not even know that it is a member could not vote, and nobody be elected without it: it is asked for
 	 * again, until it has caught up. */
 	if (role == SERVICE_VOTER && !has_caught_up(cluster, member->id))
-		return -EHOSTUNREACH;
+		return VERDICT_IGNORE;
 	member->role = role;
 	member->pinned = pinned && role != SERVICE_VOTER;
 	return propose(cluster, &members, entry);

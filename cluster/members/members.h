@@ -4,16 +4,19 @@
  *   join.c       how this member comes in, and goes
  *   presence.c   which members are there       progress.c   who makes progress, and who steps aside (progress.h)
  *   probation.c  what a member whose memory went back in time may do (probation.h)
+ *   broker.c     how a leader without Kafka finds one with it (broker.h)
  *   twin.c       another process that claims to be this member (twin.h) */
 #ifndef CLOG_CLUSTER_MEMBERS_MEMBERS_H
 #define CLOG_CLUSTER_MEMBERS_MEMBERS_H
 
 #include "cluster/cluster.h"
+#include "cluster/members/broker.h"
 #include "cluster/members/probation.h"
 #include "cluster/members/progress.h"
 #include "cluster/members/twin.h"
 
 #define JOIN_MS 500u /* between two tries to join */
+#define TRANSFER_LAG_MAX 64u /* entries that a member may lack when it is to lead: it gets them in an election's time */
 
 struct presence {
 	uint64_t since_ms; /* since when this member listens without a break; at first a while ahead */
@@ -43,6 +46,7 @@ struct members {
 	struct twin_seen twin;
 	struct presence presence;
 	struct progress progress;
+	struct broker_heir broker;
 };
 
 /* ---- members.c ---- */
@@ -53,13 +57,15 @@ const char *kafka_address_op(struct service *service, uint64_t member);
 size_t members_op(struct service *service, struct service_member *members, size_t capacity);
 /* The place of a member in the configuration in force, or its count. */
 size_t member_index(const struct cluster *cluster, uint64_t id);
-/* As leader: asked to join, or to change a member. Gives what request_promise wants, or an error. */
+/* As leader: asked to join, or to change a member. Gives what request_promise wants, a verdict or an error. */
 int member_join(struct cluster *cluster, const struct message *message, uint64_t *entry);
 int member_change(struct cluster *cluster, uint64_t id, enum message_change change, uint64_t *entry);
 /* As leader: the voter that is best able to take over; 0 when there is none. */
 uint64_t members_heir(const struct cluster *cluster);
 /* As leader whose own disk is full: hands over to a voter whose disk is not, if there is one. */
 void members_hand_over(struct cluster *cluster);
+/* Likewise, but not to one whose clock is far from that time: it would hand the lead back. 0 is any time. */
+void members_hand_over_by_clock(struct cluster *cluster, uint64_t time_ns);
 /* Whether other voters have no room on their disks, and those that have and are there are no majority. */
 bool members_full(const struct cluster *cluster);
 /* Promotes who has caught up. */
@@ -102,7 +108,8 @@ int join_refuse(struct cluster *cluster);
 
 /* This member begins to listen. */
 void presence_start(struct cluster *cluster);
-/* Whether a member is taken to be there: it was heard of lately, or there was no time for it yet since this one runs. */
+/* Whether a member is taken to be there: it was heard of lately, or there was no time for it yet since this one
+ * runs. */
 bool presence_has(const struct cluster *cluster, const struct peer *peer);
 /* Tells of members that are lost or back, and of this one's health when it has changed. */
 void presence_look(struct cluster *cluster, uint64_t now_ms);

@@ -1,5 +1,5 @@
-/* Which members are there. That one is lost, or back, is told once by each member that sees it; so is each change of this
- * member's own health. */
+/* Which members are there. That one is lost, or back, is told once by each member that sees it; so is each change of
+ * this member's own health. */
 #include "cluster/state.h"
 
 #include "base/observe/observe.h"
@@ -59,7 +59,8 @@ void presence_look(struct cluster *cluster, uint64_t now_ms)
 	if (now_ms - presence->looked_ms >= cluster->election_ms && now_ms > presence->since_ms)
 		presence->since_ms = now_ms;
 	presence->looked_ms = now_ms;
-	/* One that stops listens no more. The log of one that is not a member, or is not yet, lists those of long ago. */
+	/* One that stops listens no more. The log of one that is not a member, or is not yet, lists those of long
+	 * ago. */
 	if (cluster->stopping || !machine_members_has(members, cluster->identity.id))
 		return;
 	service_tell_members(&cluster->service);

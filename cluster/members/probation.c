@@ -80,7 +80,8 @@ void probation_told(struct cluster *cluster, const struct message *alive)
 {
 	const struct message_alive *told = &alive->alive;
 	bool later = told->your_start > cluster->start && told->your_start <= STARTS_MAX;
-	/* While this member has a leader's term, or an earlier one, nothing that the leader knows it to have is ever cut. */
+	/* While this member has a leader's term, or an earlier one, nothing that the leader knows it to have is ever
+	 * cut. */
 	bool longer = alive->term >= core_term(cluster->core) && told->your_match > log_durable(cluster->log) &&
 	              !core_installing(cluster->core) && !writer_busy(cluster);
 	if ((!later && !longer) || (probation_on(cluster) && !later) || votes_alone(cluster) || MUTANT(NO_PROBATION))
@@ -194,7 +195,8 @@ void probation_look(struct cluster *cluster)
 	uint64_t after = cluster->members.probation.after;
 	if (!probation_on(cluster))
 		return;
-	/* Another member on probation has leapt nearly as far, and a leader was elected in the very term that this one took. */
+	/* Another member on probation has leapt nearly as far, and a leader was elected in the very term that this one
+	 * took. */
 	if (after != 0 && core_term(cluster->core) == after &&
 	    log_term(cluster->log, log_durable(cluster->log)) == after)
 		cluster_check(cluster, core_raise(cluster->core, cluster_now(cluster), after + 1), "Raft cannot go on");

@@ -1,20 +1,21 @@
 /* Probation: what keeps a member whose memory has gone back in time from doing harm.
  *
- * Raft takes it that a voter never forgets. One whose data folder was put back from an old copy has forgotten entries that
- * it acknowledged and votes that it gave, and two such memories lose what a majority had. A member notices that its folder
- * is a copy (birth.h), that its vote or the end of its log is lost, or that others know a later start or a longer log of it. From
- * then on, and until a leader that was elected since has brought it up to date, it is on probation:
+ * Raft takes it that a voter never forgets. One whose data folder was put back from an old copy has forgotten entries
+ * that it acknowledged and votes that it gave, and two such memories lose what a majority had. A member notices that
+ * its folder is a copy (birth.h), that its vote or the end of its log is lost, or that others know a later start or a
+ * longer log of it. From then on, and until a leader that was elected since has brought it up to date, it is on
+ * probation:
  * - Its vote is conditional: it counts only for a candidate that every voter votes for. The longest log of all has
  *   everything that was acknowledged; that of a majority, with one that has forgotten in it, may not (ballot.c).
  * - It takes entries, and so counts towards a majority, only from a leader elected since. That is one which got its own
- *   conditional vote and those of all others, and says so with each append (message.elected); or one of a later term than
- *   any leader had when a majority was asked. It asks whoever leads for the log's end, which is told only after a majority
- *   has confirmed the term, and then takes a much later term itself, which unseats that leader: nobody can be elected by a
- *   vote that it has forgotten, and the next leader knows nothing of what it has forgotten.
+ *   conditional vote and those of all others, and says so with each append (message.elected); or one of a later term
+ *   than any leader had when a majority was asked. It asks whoever leads for the log's end, which is told only after a
+ *   majority has confirmed the term, and then takes a much later term itself, which unseats that leader: nobody can be
+ *   elected by a vote that it has forgotten, and the next leader knows nothing of what it has forgotten.
  * - Probation ends when its log has an entry of such a leader's term: then it has all that was before it.
  *
- * A cluster of which all disks were moved to new ones elects a leader as soon as all its voters are there. An only voter
- * waits PROBATION_ALONE_MS: its copy may be from before the others came, and they tell it so. */
+ * A cluster of which all disks were moved to new ones elects a leader as soon as all its voters are there. An only
+ * voter waits PROBATION_ALONE_MS: its copy may be from before the others came, and they tell it so. */
 #ifndef CLOG_CLUSTER_MEMBERS_PROBATION_H
 #define CLOG_CLUSTER_MEMBERS_PROBATION_H
 
@@ -53,8 +54,8 @@ struct ballot {
 
 /* ---- probation.c ---- */
 
-/* Begins it if the data folder is a copy (birth.h), or may have lost something. -EBADMSG if the only voter has lost the end of its
- * log. After the log was opened, before the member starts. Blocks. */
+/* Begins it if the data folder is a copy (birth.h), or may have lost something. -EBADMSG if the only voter has lost the
+ * end of its log. After the log was opened, before the member starts. Blocks. */
 int probation_open(struct cluster *cluster, bool copied, struct clog_error *err);
 bool probation_on(const struct cluster *cluster);
 /* Another member has told what it knows of this one: it may be more than this one knows itself. */

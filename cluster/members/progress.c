@@ -166,6 +166,8 @@ void progress_measure(struct cluster *cluster)
 		measure_lag(cluster, now_ms, patience_ms(cluster, PROGRESS_BEHIND, disk_ms));
 	/* A member that is far behind fetches packs before it applies anything. */
 	log_archive_stat(cluster->log, &archive);
+	observe_set(OBSERVE_ARCHIVE_PLAIN_BYTES, (int64_t)archive.plain_bytes);
+	observe_set(OBSERVE_ARCHIVE_STORED_BYTES, (int64_t)archive.bytes);
 	const uint64_t work = cluster->applied.entry + (progress->caught_up ? 0 : archive.bytes);
 	if (work != progress->work || cluster->applied.entry >= progress->target)
 		progress->moved_ms = now_ms;

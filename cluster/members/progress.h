@@ -1,16 +1,17 @@
 /* Whether members make progress, and what follows if one does not.
  *
- * A member watches two things: how long its disk keeps it waiting (writer.h), and whether it applies what the leader has. It tells
- * the others its condition and its disk's time in each MESSAGE_ALIVE, and whether it hears them. Health comes from these, and so do
- * three rules:
- * - A leader resigns when its disk is *outpaced*: it has waited PROGRESS_STALL election timeouts, and PROGRESS_SLOWER times as long
- *   as a majority of the voters takes for a write. Disks that are all slow outpace nobody.
- * - Nobody stands for election while its own disk is at work, or while a voter that is not outpaced saves its vote: that election
- *   is still under way.
- * - A member that cannot keep up stops renewing the leases of its readers, unless it waits for a slow link (logs/hold.c).
+ * A member watches two things: how long its disk keeps it waiting (writer.h), and whether it applies what the leader
+ * has. It tells the others its condition and its disk's time in each MESSAGE_ALIVE, and whether it hears them. Health
+ * comes from these, and so do three rules:
+ * - A leader resigns when its disk is *outpaced*: it has waited PROGRESS_STALL election timeouts, and PROGRESS_SLOWER
+ *   times as long as a majority of the voters takes for a write. Disks that are all slow outpace nobody.
+ * - Nobody stands for election while its own disk is at work, or while a voter that is not outpaced saves its vote:
+ *   that election is still under way.
+ * - A member that cannot keep up stops renewing the leases of its readers, unless it waits for a slow link
+ *   (logs/hold.c).
  *
- * It also watches its reads and chores. One that hangs keeps no append waiting, but it holds up reclaim and repair, so it shows in
- * the member's health. */
+ * It also watches its reads and chores. One that hangs keeps no append waiting, but it holds up reclaim and repair, so
+ * it shows in the member's health. */
 #ifndef CLOG_CLUSTER_MEMBERS_PROGRESS_H
 #define CLOG_CLUSTER_MEMBERS_PROGRESS_H
 
@@ -26,7 +27,8 @@ struct peer;
 #define PROGRESS_SLOWER 4u /* where disks are slow, a stall takes as long as this many writes */
 #define PROGRESS_READ_MS 15000u /* after which a read or a chore counts as hung; a chore may read a whole segment */
 
-/* Reads that are with the host, in two groups. New ones join the young group, which becomes the old one when that is empty. */
+/* Reads that are with the host, in two groups. New ones join the young group, which becomes the old one when that is
+ * empty. */
 struct progress_reads {
 	unsigned counts[2]; /* by log_read.tag */
 	uint8_t young;
@@ -52,7 +54,8 @@ void progress_read_sent(struct cluster *cluster, struct log_read *read);
 void progress_read_done(struct cluster *cluster, const struct log_read *read);
 /* Compares what is applied with what the leader has. */
 void progress_measure(struct cluster *cluster);
-/* Measures, lets a leader resign if it has to, and sends MESSAGE_ALIVE: to all, or only to members for whom there is news. */
+/* Measures, lets a leader resign if it has to, and sends MESSAGE_ALIVE: to all, or only to members for whom there is
+ * news. */
 void progress_look(struct cluster *cluster, bool all);
 
 /* This member's condition. */

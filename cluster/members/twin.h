@@ -1,10 +1,10 @@
-/* Another process that would be this member too, since it runs on a copy of the data folder. The other members admit the one that
- * came first, and tell both (greet.c).
+/* Another process that would be this member too, since it runs on a copy of the data folder. The other members admit
+ * the one that came first, and tell both (greet.c).
  *
- * The one that they refuse *shuts itself out* until it is restarted: if it took over whenever the first one pauses, each of the two
- * would acknowledge entries that the other lacks. A refusal may also be owed to this member's own previous life, whose connection
- * is not known to be dead yet. So only a known copy at another address gives up at once, and any other process when the refusals go
- * on for longer than a dead connection counts. */
+ * The one that they refuse *shuts itself out* until it is restarted: if it took over whenever the first one pauses,
+ * each of the two would acknowledge entries that the other lacks. A refusal may also be owed to this member's own
+ * previous life, whose connection is not known to be dead yet. So only a known copy at another address gives up at
+ * once, and any other process when the refusals go on for longer than a dead connection counts. */
 #ifndef CLOG_CLUSTER_MEMBERS_TWIN_H
 #define CLOG_CLUSTER_MEMBERS_TWIN_H
 

@@ -1,7 +1,7 @@
 /* Telling followers of a commit, so that their readers need not wait for the next heartbeat.
  *
- * Every append carries the commit, so under load no other message is needed. An announcement is a MESSAGE_RESULT without a
- * request number: it needs no reply, and all released versions take the commit from it. */
+ * Every append carries the commit, so under load no other message is needed. An announcement is a MESSAGE_RESULT
+ * without a request number: it needs no reply, and all released versions take the commit from it. */
 #include "cluster/state.h"
 
 void announce_sent(struct peer *peer, const struct message *message)
@@ -17,7 +17,8 @@ void announce_sent(struct peer *peer, const struct message *message)
 		flow->announced = commit;
 }
 
-/* Counts how many entries in a row came before the last one was applied, or right after: that is when its writers go on. */
+/* Counts how many entries in a row came before the last one was applied, or right after: that is when its writers go
+ * on. */
 static void observe_load(struct cluster *cluster, uint64_t now_ms)
 {
 	struct announce *announce = &cluster->peers.announce;

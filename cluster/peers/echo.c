@@ -51,7 +51,7 @@ static void finish_round(struct cluster *cluster)
 void echo_begin(struct cluster *cluster)
 {
 	struct echo *echo = &cluster->peers.echo;
-	while (!echo->out && (echo->next != NULL || cluster->appends.doubtful_next.first != NULL)) {
+	while (!echo->out && (echo->next != NULL || BATCH_FIRST(cluster, BATCH_DOUBTFUL) != NULL)) {
 		echo->round++;
 		echo->out = true;
 		echo->heard_count = 0;

@@ -135,7 +135,7 @@ static bool send_next(struct cluster *cluster, struct peer *peer)
 		send_piece(cluster, peer, &piece);
 	else if (rc == -ESTALE)
 		send_base(cluster, peer);
-	else if (rc != -EAGAIN)
+	else if (rc != VERDICT_WAIT)
 		stop(flow);
 	return rc == 0;
 }

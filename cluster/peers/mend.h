@@ -30,8 +30,9 @@ struct mend {
 bool mend_knows(const struct cluster *cluster, uint64_t entry);
 /* The entry could not be read: all damage around it is found out. */
 void mend_suspect(struct cluster *cluster, uint64_t entry);
-/* Another member needs the entry, or the state before it, and this one cannot read that. If it leads, and no repair comes, it
- * archives its segments up to that entry: then the other gets a later base, and all records that can be read. */
+/* Another member needs the entry, or the state before it, and this one cannot read that. If it leads, and no repair
+ * comes, it archives its segments up to that entry: then the other gets a later base, and all records that can be
+ * read. */
 void mend_needed(struct cluster *cluster, uint64_t entry);
 /* Whether this member has lost what it should have: then it does not stand for election. */
 bool mend_wanted(const struct cluster *cluster);

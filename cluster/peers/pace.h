@@ -1,8 +1,9 @@
 /* How fast a leader sends its log to a member that is far behind: as fast as the latency of current appends allows.
  *
- * After each large piece of committed entries there is a pause. It grows when a round takes twice as long as usual, and shrinks
- * slowly otherwise, so that it settles where about one round in fifty does. There is none while nothing is committed, so none
- * while the majority waits for that member; and a member always gets twice the bytes that are appended, so it does catch up. */
+ * After each large piece of committed entries there is a pause. It grows when a round takes twice as long as usual, and
+ * shrinks slowly otherwise, so that it settles where about one round in fifty does. There is none while nothing is
+ * committed, so none while the majority waits for that member; and a member always gets twice the bytes that are
+ * appended, so it does catch up. */
 #ifndef CLOG_CLUSTER_PEERS_PACE_H
 #define CLOG_CLUSTER_PEERS_PACE_H
 

@@ -210,11 +210,11 @@ static bool send_base(struct cluster *cluster, struct peer *peer)
 	message.install.first_offset = message.install.archived ? message.install.base.next_offset : stat.first_offset;
 	message.install.first_stream = message.install.archived ? message.install.base.stream_size : stat.stream_begin;
 	const struct lookup_question question = {.kind = LOG_READ_STATE, .number = message.install.base.entry};
-	const int rc = question.number >= peer->first->message.install.base.entry ? lookup(cluster, question, &state)
-	                                                                          : -ESTALE;
-	if (rc == -EAGAIN)
+	const bool current = question.number >= peer->first->message.install.base.entry;
+	const int rc = current ? lookup(cluster, question, &state) : 0;
+	if (rc == VERDICT_WAIT)
 		return false;
-	if (rc == 0) {
+	if (current && rc == 0) {
 		message.data = state.data;
 		message.size = state.size;
 		peer_send_now(cluster, peer->id, peer_address(cluster, peer->id), &message);
@@ -233,9 +233,9 @@ static bool send_frames(struct cluster *cluster, struct peer *peer)
 	int rc = piece_find(cluster, peer, entry, frames_wanted(peer), &peer->load, &piece);
 	if (rc == 0)
 		send_piece(cluster, peer, &piece);
-	else if (rc != -EAGAIN)
+	else if (rc != VERDICT_WAIT)
 		take_first(peer);
-	return rc != -EAGAIN;
+	return rc != VERDICT_WAIT;
 }
 
 /* The frames that the first message waited for are there. */
@@ -254,8 +254,9 @@ static void send_loaded(struct cluster *cluster, struct peer *peer)
 	}
 }
 
-bool peer_load_done(struct cluster *cluster, struct log_read *read)
+void peer_load_done(void *arg, struct log_read *read)
 {
+	struct cluster *cluster = arg;
 	for (size_t i = 0; i < cluster->peers.count; i++) {
 		struct peer *peer = &cluster->peers.all[i];
 		bool own = peer->load != NULL && &peer->load->read == read;
@@ -267,9 +268,8 @@ bool peer_load_done(struct cluster *cluster, struct log_read *read)
 			flow_loaded(cluster, peer);
 		if (cluster->failure == 0)
 			peer_pump(cluster, peer);
-		return true;
+		return;
 	}
-	return false;
 }
 
 /* Sends the first message. Returns false when it must wait. */

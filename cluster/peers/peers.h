@@ -87,6 +87,7 @@ struct peer {
 	uint64_t alive_ms;              /* when its last MESSAGE_ALIVE came; 0: never */
 	uint64_t slow_ms;               /* when bulk data was last seen to hold its other messages up; 0: never */
 	uint32_t level;                 /* that it understands, by its last message */
+	char version[SERVICE_VERSION_SIZE]; /* likewise; empty: it sends none */
 	bool full;                      /* its disk is */
 	uint32_t headroom;              /* of that disk, if it is full: an enum log_headroom */
 	bool lost;                      /* it was told that it cannot be reached */
@@ -181,18 +182,20 @@ void peer_send_core(void *arg, uint64_t id, const struct message *message);
 void peer_pump(struct cluster *cluster, struct peer *peer);
 void peers_pump(struct cluster *cluster);
 void peer_mark_lost(struct peer *peer, bool lost);
-/* A read that a peer waited for is back. True if it was one of these. */
-bool peer_load_done(struct cluster *cluster, struct log_read *read);
+/* The callback of a read that a peer waits for (reads_send). */
+void peer_load_done(void *arg, struct log_read *read);
 bool peer_heard(const struct cluster *cluster, uint64_t id);
-/* Remembers an answer to a member's command; and gives it back by its number, or NULL once PEER_ANSWERS_MAX have followed. */
+/* Remembers an answer to a member's command; and gives it back by its number, or NULL once PEER_ANSWERS_MAX have
+ * followed. */
 void peer_keep_answer(struct cluster *cluster, uint64_t id, const struct message_result *result);
 const struct message_result *peer_kept_answer(const struct cluster *cluster, uint64_t id, uint64_t number);
 void peers_finish(struct cluster *cluster);
 
 /* ---- piece.c ---- */
 
-/* Finds frames from the entry on, at most so many and CLUSTER_PIECE_SIZE bytes, but one at least. -EAGAIN: they are read
- * elsewhere, and *waits is set; peer_load_done comes then. -ESTALE: they are trimmed. Else they cannot be read. */
+/* Finds frames from the entry on, at most so many and CLUSTER_PIECE_SIZE bytes, but one at least. VERDICT_WAIT: they
+ * are read elsewhere, and *waits is set; peer_load_done comes then. -ESTALE: they are trimmed. Else they cannot be
+ * read. */
 int piece_find(struct cluster *cluster, struct peer *peer, uint64_t entry, uint32_t count, struct peer_load **waits,
                struct piece *piece);
 /* Takes them from a read that is done, and frees it with the piece, or if there are none. */
@@ -227,8 +230,8 @@ void receive_held(struct cluster *cluster);
 bool slow_is_bulk(enum message_type type);
 /* Takes note of a message, or of a part of one. */
 void slow_note(struct cluster *cluster, struct peer *peer, const struct message *message, bool whole);
-/* From when to count a member's silence about something that was last heard at heard_ms. Time in which its link has held messages up
- * does not count, up to an append's deadline. Member 0 stands for any. */
+/* From when to count a member's silence about something that was last heard at heard_ms. Time in which its link has
+ * held messages up does not count, up to an append's deadline. Member 0 stands for any. */
 uint64_t slow_since(const struct cluster *cluster, uint64_t member, uint64_t heard_ms);
 /* Whether to go on waiting for the records that were asked of a peer, instead of asking again. */
 bool slow_awaits_records(const struct cluster *cluster, uint64_t asked_ms, uint64_t wait_ms);

@@ -1,5 +1,5 @@
-/* Frames of the log that go to a member together. They come from memory while they are written, else from their store: at
- * once where it is cached, else by a read elsewhere, which is waited for. */
+/* Frames of the log that go to a member together. They come from memory while they are written, else from their store:
+ * at once where it is cached, else by a read elsewhere, which is waited for. */
 #include "cluster/state.h"
 
 #include "base/observe/observe.h"
@@ -12,6 +12,7 @@ static bool reserve_bytes(struct peer *peer, size_t size)
 {
 	if (size <= peer->bytes_size)
 		return true;
+	size += size / 2; /* it grows frame by frame, and each time may be copied */
 	unsigned char *bytes = realloc(peer->bytes, size);
 	if (bytes == NULL)
 		return false;
@@ -108,12 +109,10 @@ int piece_find(struct cluster *cluster, struct peer *peer, uint64_t entry, uint3
 		free(load);
 		return rc;
 	}
-	log_read_run(&load->read, false);
-	if (load->read.status != -EAGAIN)
+	if (reads_run(cluster, &load->read, peer_load_done))
 		return piece_take(cluster, load, count, piece);
 	*waits = load;
-	reads_send(cluster, &load->read);
-	return -EAGAIN;
+	return VERDICT_WAIT;
 }
 
 void piece_finish(struct piece *piece)

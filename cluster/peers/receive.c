@@ -153,7 +153,7 @@ static void receive_append(struct cluster *cluster, const struct message *messag
 		if (append.append.commit > append.append.entry + count)
 			append.append.commit = append.append.entry + count;
 		rc = give_frames(cluster, &append, &frames, count);
-		if (rc == -EPROTO) {
+		if (rc == VERDICT_IMPOSSIBLE) {
 			complain(cluster, message, "no leader makes such an entry");
 			rc = 0;
 		}
@@ -307,7 +307,8 @@ static void dispatch(struct cluster *cluster, const struct message *message, str
 		echo_result(cluster, message);
 		break;
 	case MESSAGE_RESULT:
-		if (place_result(cluster, message) && holders_result(cluster, message))
+		if (!survey_result(cluster, message) && place_result(cluster, message) &&
+		    holders_result(cluster, message))
 			request_result(cluster, &message->result);
 		break;
 	case MESSAGE_LEADER:
@@ -350,6 +351,10 @@ void cluster_receive(struct cluster *cluster, const struct message *message)
 		return;
 	peer->heard_ms = cluster_now(cluster);
 	peer->level = message->level;
+	if (message->version != NULL)
+		memcpy(peer->version, message->version, sizeof peer->version);
+	else
+		peer->version[0] = '\0';
 	slow_note(cluster, peer, message, true);
 	if (asks) {
 		member_point(cluster, message);

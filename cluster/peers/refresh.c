@@ -1,5 +1,5 @@
-/* A member's rounds of service/refresh.h: it sends its leader a MESSAGE_END, and applies the log up to the entry in the answer.
- * A leader asks itself, and so confirms its term with a majority (echo.c). */
+/* A member's rounds of service/refresh.h: it sends its leader a MESSAGE_END, and applies the log up to the entry in the
+ * answer. A leader asks itself, and so confirms its term with a majority (echo.c). */
 #include "cluster/state.h"
 
 #include <errno.h>
@@ -10,8 +10,8 @@ static uint64_t patience_ms(const struct cluster *cluster)
 	return (uint64_t)REFRESH_ELECTIONS * cluster->election_ms;
 }
 
-/* Since when the member has had reason to expect a leader. After a start the leader may well be there, and not have found this
- * member yet. */
+/* Since when the member has had reason to expect a leader. After a start the leader may well be there, and not have
+ * found this member yet. */
 static uint64_t expected_ms(const struct cluster *cluster, uint64_t since_ms)
 {
 	const uint64_t found_ms = cluster->peers.refresh.found_ms;
@@ -33,8 +33,8 @@ int refresh_op(struct service *service)
 	return SERVICE_PENDING;
 }
 
-/* A round that follows a commit is free. The others are limited, so that a process that polls in a tight loop cannot keep the
- * whole cluster busy. */
+/* A round that follows a commit is free. The others are limited, so that a process that polls in a tight loop cannot
+ * keep the whole cluster busy. */
 static bool may_begin(struct cluster *cluster, uint64_t now_ms)
 {
 	struct refresh *refresh = &cluster->peers.refresh;
@@ -78,8 +78,8 @@ static void ask(struct cluster *cluster, uint64_t now_ms)
 		peer_send(cluster, cluster->leader, &message);
 }
 
-/* A member that applies entries is waited for longer: once the leader has answered, or while it catches up, because the answer
- * may then be queued behind many entries. */
+/* A member that applies entries is waited for longer: once the leader has answered, or while it catches up, because the
+ * answer may then be queued behind many entries. */
 static bool is_late(const struct cluster *cluster, uint64_t now_ms)
 {
 	const struct refresh *refresh = &cluster->peers.refresh;

@@ -1,5 +1,6 @@
-/* Links that hold messages up. All messages to a member share one connection, so a lease's renewal or an answer may wait for seconds
- * behind records. The receiver can tell that from silence: records keep arriving while the sender's MESSAGE_ALIVE is overdue. */
+/* Links that hold messages up. All messages to a member share one connection, so a lease's renewal or an answer may
+ * wait for seconds behind records. The receiver can tell that from silence: records keep arriving while the sender's
+ * MESSAGE_ALIVE is overdue. */
 #include "cluster/state.h"
 
 #include <sys/param.h>

@@ -1,9 +1,9 @@
 /* Spreading a member's own batches over a long round trip.
  *
- * Only so many of them may be in flight: the machine keeps MACHINE_RESULTS_MAX results of a session, and a follower forwards
- * FORWARD_SENT_MAX at a time. A steady flow of small appends would use up that window in a fraction of the round trip, and
- * later ones would wait for the rest of it. So once a quarter of the window is in flight, the open batch keeps growing until
- * the remaining three quarters would last a whole round trip. */
+ * Only so many of them may be in flight: the machine keeps MACHINE_RESULTS_MAX results of a session, and a follower
+ * forwards FORWARD_SENT_MAX at a time. A steady flow of small appends would use up that window in a fraction of the
+ * round trip, and later ones would wait for the rest of it. So once a quarter of the window is in flight, the open
+ * batch keeps growing until the remaining three quarters would last a whole round trip. */
 #include "cluster/state.h"
 
 #define NS_A_MS 1000000u
@@ -13,9 +13,9 @@ static bool is_own(const struct batch *batch)
 	return batch->origin == 0 && batch->key == 0 && !batch->produced;
 }
 
-static bool has_own(const struct batch_list *list, unsigned count)
+static bool has_own(const struct batch *batch, unsigned count)
 {
-	for (const struct batch *batch = list->first; batch != NULL && count > 0; batch = batch->next)
+	for (; batch != NULL && count > 0; batch = batch->next)
 		count -= is_own(batch);
 	return count == 0;
 }
@@ -38,7 +38,7 @@ void spacing_note(struct cluster *cluster, const struct batch_list *done)
 bool spacing_allows(struct cluster *cluster)
 {
 	struct spacing *spacing = &cluster->peers.spacing;
-	const struct batch *batch = cluster->appends.waiting.first;
+	const struct batch *batch = BATCH_FIRST(cluster, BATCH_WAITING);
 	if (batch == NULL || !is_own(batch) || spacing->round_trip_ns < SPACING_ROUND_TRIP_MS_MIN * NS_A_MS)
 		return true;
 	const bool leads = cluster_leads(cluster);
@@ -47,7 +47,7 @@ bool spacing_allows(struct cluster *cluster)
 	const uint64_t gap_ns = spacing->round_trip_ns / (window - window / 4 - 1);
 	const bool grows = batch->next == NULL && batch->session == 0 && batch->expected == SERVICE_ANYWHERE;
 	if (grows && since_ns < gap_ns &&
-	    has_own(leads ? &cluster->appends.proposed : &cluster->appends.sent, window / 4)) {
+	    has_own(BATCH_FIRST(cluster, leads ? BATCH_PROPOSED : BATCH_FORWARDED), window / 4)) {
 		spacing->due_ms = cluster_now(cluster) + 1 + (gap_ns - since_ns - 1) / NS_A_MS;
 		return false;
 	}

@@ -1,4 +1,5 @@
-/* A reader's lowest `in_flight` unhandled records go to its takes, in the order in which these came. */
+/* A reader's lowest `in_flight` unhandled records go to its takes, in the order in which these came. retry.c says
+ * which records do not count. */
 #include "cluster/queue/ticket.h"
 
 #include <errno.h>
@@ -42,12 +43,16 @@ bool dispatch_is_confirmed(struct cluster *cluster, uint64_t now_ms)
 	return age_ms < timeouts_ms(cluster, DISPATCH_CONFIRMED);
 }
 
+bool dispatch_may_be_deposed(struct cluster *cluster)
+{
+	return queue_leads(cluster) && !dispatch_is_confirmed(cluster, cluster_now(cluster));
+}
+
 /* ---- Takes and holds, in turns ---- */
 
-/* Whether a reader may have records out that this leader does not know of. */
-static bool inherits(const struct cluster *cluster, const struct readers_row *row)
+bool dispatch_inherits(const struct cluster *cluster, const struct readers_row *row)
 {
-	return !cluster->queues.dispatch.reclaimed && row->holder == READERS_WORKERS && row->grant != 0 &&
+	return !cluster->queues.dispatch.adopted && row->holder == READERS_WORKERS && row->grant != 0 &&
 	       row->grant <= cluster->ready_entry && !MUTANT(NO_RECLAIM);
 }
 
@@ -66,7 +71,7 @@ static uint64_t first_kept(const struct queue *queue, const struct readers_row *
 
 static bool has_work(const struct queue *queue, const struct readers_row *row)
 {
-	return queue->stages[TICKET_WAITS] > 0 && first_kept(queue, row) < log_end(queue);
+	return queue->counts[TICKET_WAITING] > 0 && !row->reader.paused && first_kept(queue, row) < log_end(queue);
 }
 
 bool dispatch_admits_hold(struct cluster *cluster, const struct readers_row *row)
@@ -76,7 +81,7 @@ bool dispatch_admits_hold(struct cluster *cluster, const struct readers_row *row
 	const uint64_t now_ms = cluster_now(cluster);
 	struct queue *queue = queue_find(cluster, row->reader.id, NULL);
 	if (queue == NULL)
-		return !inherits(cluster, row);
+		return !dispatch_inherits(cluster, row);
 	queue_refresh(queue);
 	queue_touch(queue);
 	if (row->holder != READERS_WORKERS)
@@ -85,12 +90,12 @@ bool dispatch_admits_hold(struct cluster *cluster, const struct readers_row *row
 		queue->patience_ms = timeouts_ms(cluster, DISPATCH_PATIENCE);
 		queue->turn_ms = queue->turn_ms > now_ms ? queue->turn_ms : now_ms;
 	} else if (now_ms > queue->turn_ms && now_ms - queue->turn_ms >= queue->patience_ms &&
-	           queue->count > queue->stages[TICKET_RESTS]) {
+	           queue->count > queue->counts[TICKET_RESTING]) {
 		queue->turn_ms = now_ms + queue->patience_ms;
 		queue->patience_ms *= 2;
 	}
 	queue->hold_ms = now_ms + timeouts_ms(cluster, DISPATCH_SILENT);
-	return !inherits(cluster, row) && queue->count == queue->stages[TICKET_RESTS] &&
+	return !dispatch_inherits(cluster, row) && queue->count == queue->counts[TICKET_RESTING] &&
 	       (now_ms >= queue->turn_ms || !has_work(queue, row));
 }
 
@@ -118,61 +123,70 @@ static uint32_t in_flight(const struct readers_row *row)
 	return row->reader.delivery.in_flight > 1 ? row->reader.delivery.in_flight : 1;
 }
 
-/* Gives the record to the take that has waited longest. */
-static bool give(struct queue *queue, const struct readers_row *row, uint64_t offset)
+/* Gives the record to the take that has waited longest, whose ticket also gets the reason. */
+static void give(struct queue *queue, const struct readers_row *row, uint64_t offset, char *reason)
 {
 	struct ticket *ticket = TAILQ_FIRST(&queue->waiting);
 	struct cluster_host *host = queue->cluster->host;
 	const uint32_t failures = marks_failures(row, offset);
-	if (ticket_place(ticket, offset) != 0)
-		return false;
-	ticket->note.attempt = failures < UINT32_MAX ? failures + 1 : failures;
-	ticket->note.since_ns = host->time_ns(host);
-	crew_give(ticket);
-	return true;
+	ticket->offset = offset;
+	ticket->reason = reason;
+	queue->retry.went_last = failures > 0;
+	ticket->attempt = failures < UINT32_MAX ? failures + 1 : failures;
+	ticket->since_ns = host->time_ns(host);
+	ticket_move(ticket, TICKET_OUT);
+	sessions_give(ticket);
 }
 
 static bool can_give(const struct queue *queue, const struct readers_row *row)
 {
-	return queue->stages[TICKET_WAITS] > 0 && queue->stages[TICKET_OUT] < in_flight(row);
+	return queue->counts[TICKET_WAITING] > 0 &&
+	       queue->counts[TICKET_OUT] + queue->counts[TICKET_ORPHANED] < in_flight(row);
+}
+
+static uint32_t acked(const struct queue *queue)
+{
+	return queue->counts[TICKET_ACKED] + queue->counts[TICKET_DEFERRED];
 }
 
 /* The records that were handed back and are due come again, or are set aside. */
 static void give_again(struct queue *queue, const struct readers_row *row, uint64_t now_ms, bool gives)
 {
-	const uint32_t limit = in_flight(row) + queue->stages[TICKET_ACKED];
-	if (queue->stages[TICKET_RESTS] == 0 || now_ms < queue->due_ms)
+	const uint32_t limit = in_flight(row) + acked(queue) + retry_waiting(queue, row);
+	if (queue->counts[TICKET_RESTING] == 0 || now_ms < queue->due_ms)
 		return;
 	queue->due_ms = UINT64_MAX;
 	for (uint32_t i = 0; i < queue->count;) {
 		struct ticket *ticket = queue->window[i];
-		const uint64_t offset = ticket->note.offset;
-		const bool due = ticket->stage == TICKET_RESTS && now_ms >= ticket->due_ms;
-		if (due && aside_is_due(row, offset)) {
+		const uint64_t offset = ticket->offset;
+		const bool due = ticket->state == TICKET_RESTING && now_ms >= ticket->due_ms;
+		if (due && retry_is_exhausted(ticket, row)) {
 			aside_begin(ticket);
 			gives = gives && in_flight(row) > 1;
 		} else if (due && gives && i < limit && offset < queue->cursor && can_give(queue, row)) {
-			/* The window has room for the one that takes its place. */
+			char *reason = ticket->reason;
+			ticket->reason = NULL;
 			ticket_end(ticket, 0);
-			give(queue, row, offset);
+			give(queue, row, offset, reason);
 		}
 		/* A record that was set aside has left the window. */
-		if (i == queue->count || queue->window[i]->note.offset != offset)
+		if (i == queue->count || queue->window[i]->offset != offset)
 			continue;
 		ticket = queue->window[i];
-		if (ticket->stage == TICKET_RESTS && ticket->due_ms < queue->due_ms)
+		if (ticket->state == TICKET_RESTING && ticket->due_ms < queue->due_ms)
 			queue->due_ms = ticket->due_ms;
 		i++;
 	}
 }
 
-/* Moves the cursor to the next record that is neither handled nor in the window. Returns how many tickets are below it. */
+/* Moves the cursor to the next record that is neither handled nor in the window. Returns how many tickets are below
+ * it. */
 static uint32_t seek(struct queue *queue, const struct readers_row *row)
 {
 	for (;; queue->cursor++) {
 		queue->cursor = marks_unhandled(row, queue->cursor, NULL);
 		const uint32_t i = queue_search(queue, queue->cursor);
-		if (i == queue->count || queue->window[i]->note.offset != queue->cursor)
+		if (i == queue->count || queue->window[i]->offset != queue->cursor)
 			return i;
 	}
 }
@@ -183,29 +197,21 @@ static bool has_mark_room(const struct queue *queue, const struct readers_row *r
 	const struct cluster *cluster = queue->cluster;
 	return queue->cursor == row->reader.offset ||
 	       (queue->count < 2 * SERVICE_IN_FLIGHT_MAX && row->mark_count + queue->count < SERVICE_MARKS_MAX - 1 &&
-	        cluster->machine.logs.readers.shared_marks + cluster->queues.dispatch.placed < MARKS_SHARED_MAX);
+	        cluster->machine.logs.readers.shared_marks + cluster->queues.dispatch.in_windows < MARKS_SHARED_MAX);
 }
 
-/* A record that used up its attempts under an earlier leader. */
-static bool rest_spent(struct queue *queue)
-{
-	struct ticket *ticket = ticket_create(queue, &(struct note){0});
-	if (ticket != NULL && ticket_place(ticket, queue->cursor) == 0) {
-		ticket_rest(ticket, 0);
-		return true;
-	}
-	if (ticket != NULL)
-		ticket_end(ticket, 0);
-	return false;
-}
-
-static void give_new(struct queue *queue, const struct readers_row *row)
+static enum halt give_new(struct queue *queue, const struct readers_row *row, uint64_t now_ms)
 {
 	const uint64_t end = log_end(queue);
-	while (can_give(queue, row) && seek(queue, row) < in_flight(row) + queue->stages[TICKET_ACKED] &&
-	       queue->cursor < end && has_mark_room(queue, row))
-		if (!(aside_is_due(row, queue->cursor) ? rest_spent(queue) : give(queue, row, queue->cursor)))
-			return;
+	while (can_give(queue, row)) {
+		const uint32_t count = seek(queue, row) + 1, limit = in_flight(row) + acked(queue);
+		const int rc = queue->cursor < end && has_mark_room(queue, row) ? delay_check(queue, row, now_ms)
+		                                                                : -EAGAIN;
+		if (rc != 0 || (count > limit && !retry_admits(queue, row, count - limit, now_ms)))
+			return rc == VERDICT_WAIT ? HALT_MOMENT : HALT_EMPTY;
+		give(queue, row, queue->cursor, NULL);
+	}
+	return HALT_EMPTY;
 }
 
 /* In order, a record waits until what has moved the place to it cannot be lost any more. */
@@ -213,7 +219,7 @@ static bool awaits_order(const struct queue *queue, const struct readers_row *ro
 {
 	const struct readers_row *served = readers_row(&queue->cluster->logs.served.readers, queue->reader);
 	return in_flight(row) == 1 &&
-	       (queue->stages[TICKET_ACKED] > 0 || served == NULL || served->reader.offset != row->reader.offset);
+	       (acked(queue) > 0 || served == NULL || served->reader.offset != row->reader.offset);
 }
 
 static enum halt hand_out(struct queue *queue, const struct readers_row *row, uint64_t now_ms)
@@ -223,26 +229,31 @@ static enum halt hand_out(struct queue *queue, const struct readers_row *row, ui
 		return HALT_MOMENT;
 	if (queue->grant == 0)
 		return acquire(queue, row);
-	if (queue->grant > cluster->applied.entry || inherits(cluster, row) || !dispatch_is_confirmed(cluster, now_ms))
+	if (queue->grant > cluster->applied.entry || dispatch_inherits(cluster, row) ||
+	    !dispatch_is_confirmed(cluster, now_ms))
 		return row->reader.offset < log_end(queue) ? HALT_MOMENT : HALT_EMPTY;
 	if (queue->turn_ms == UINT64_MAX)
 		queue->turn_ms = now_ms + timeouts_ms(cluster, DISPATCH_TURN);
-	const bool yields = now_ms < queue->hold_ms && now_ms >= queue->turn_ms;
+	const bool yields = (now_ms < queue->hold_ms && now_ms >= queue->turn_ms) ||
+	                    (row->reader.paused && !MUTANT(PAUSED_IGNORED));
+	if (!retry_prepare(queue, row))
+		return HALT_MOMENT;
+	/* Retries and new records take turns, or enough failing records would keep all workers busy for ever. */
+	if (!yields && queue->retry.went_last && retry_waiting(queue, row) > 0)
+		give_new(queue, row, now_ms);
 	seek(queue, row);
 	give_again(queue, row, now_ms, !yields && !awaits_order(queue, row));
 	if (awaits_order(queue, row))
 		return HALT_MOMENT;
-	if (!yields)
-		give_new(queue, row);
-	return HALT_EMPTY;
+	return yields ? HALT_EMPTY : give_new(queue, row, now_ms);
 }
 
-static void end_hurried(struct queue *queue)
+static void end_at_once(struct queue *queue)
 {
-	for (struct ticket *ticket = TAILQ_LAST(&queue->waiting, ticket_list), *next; queue->hurried > 0;
+	for (struct ticket *ticket = TAILQ_LAST(&queue->waiting, ticket_list), *next; queue->at_once > 0;
 	     ticket = next) {
 		next = TAILQ_PREV(ticket, ticket_list, link);
-		if (ticket->note.kind == NOTE_WANTS_NOW)
+		if (ticket->at_once)
 			ticket_end(ticket, -ENODATA);
 	}
 }
@@ -256,10 +267,10 @@ static void serve(struct queue *queue, uint64_t now_ms)
 		return;
 	}
 	if (row != NULL && hand_out(queue, row, now_ms) == HALT_EMPTY)
-		end_hurried(queue);
+		end_at_once(queue);
 	if (row != NULL && queue->grant > cluster->applied.entry)
 		queue_touch(queue);
-	queue->idle = row != NULL && first_kept(queue, row) >= log_end(queue) && queue->hurried == 0;
+	queue->idle = row != NULL && first_kept(queue, row) >= log_end(queue) && queue->at_once == 0;
 }
 
 void dispatch_follow(struct cluster *cluster, uint32_t reader)
@@ -267,6 +278,21 @@ void dispatch_follow(struct cluster *cluster, uint32_t reader)
 	struct queue *queue = queue_find(cluster, reader, NULL);
 	if (queue != NULL)
 		queue_touch(queue);
+}
+
+void dispatch_skip(struct cluster *cluster, uint32_t reader, uint64_t offset)
+{
+	struct queue *queue = queue_leads(cluster) ? queue_find(cluster, reader, NULL) : NULL;
+	struct ticket *ticket = queue != NULL ? queue_ticket(queue, offset) : NULL;
+	if (ticket != NULL && !MUTANT(SKIP_KEEPS_TICKET))
+		ticket_end(ticket, -ECANCELED);
+}
+
+void dispatch_resume(struct cluster *cluster)
+{
+	if (cluster->queues.dispatch.awaits_lookup)
+		queue_touch_all(cluster);
+	cluster->queues.dispatch.awaits_lookup = false;
 }
 
 void dispatch_advance(struct cluster *cluster)
@@ -285,7 +311,7 @@ void dispatch_advance(struct cluster *cluster)
 		queue->touched = false;
 		serve(queue, now_ms);
 	}
-	crew_send(cluster);
+	sessions_send(cluster);
 }
 
 /* ---- Time ---- */
@@ -294,12 +320,12 @@ static void look_at_window(struct queue *queue, uint64_t now_ms)
 {
 	for (uint32_t i = 0; i < queue->count; i++) {
 		struct ticket *ticket = queue->window[i];
-		const bool lapsed = ticket->stage == TICKET_OUT && ticket->crew == NULL && now_ms >= ticket->due_ms;
+		const bool lapsed = ticket->state == TICKET_ORPHANED && now_ms >= ticket->due_ms;
 		if (lapsed && MUTANT(SILENCE_COUNTS))
 			ticket_move(ticket, TICKET_FAILED);
 		else if (lapsed && !MUTANT(ORPHANS_KEPT))
 			ticket_rest(ticket, 0);
-		else if (ticket->stage == TICKET_ACKED && ticket->list == NULL)
+		else if (ticket->state == TICKET_DEFERRED)
 			ticket_move(ticket, TICKET_ACKED);
 	}
 }
@@ -309,11 +335,10 @@ void dispatch_look(struct cluster *cluster)
 	const uint64_t now_ms = cluster_now(cluster);
 	if (!queue_leads(cluster) || cluster->machine.logs.level < SERVICE_QUEUE_LEVEL)
 		return;
-	crew_look(cluster);
+	sessions_look(cluster);
 	for (struct queue *queue = TAILQ_FIRST(&cluster->queues.dispatch.all), *next; queue != NULL; queue = next) {
 		next = TAILQ_NEXT(queue, link);
-		if (queue->count + queue->stages[TICKET_WAITS] + queue->stages[TICKET_PROPOSED] == 0 &&
-		    now_ms >= queue->hold_ms) {
+		if (queue->tickets == 0 && now_ms >= queue->hold_ms) {
 			queue_destroy(queue, 0);
 		} else if (!queue->idle) {
 			look_at_window(queue, now_ms);

@@ -1,11 +1,14 @@
-/* Acknowledgements and failed attempts gather while a round is on its way to disk, as appends do, and make one entry. */
+/* Acknowledgements and failed attempts gather while a round is on its way to disk, as appends do, and make one
+ * entry. */
 #include "cluster/queue/ticket.h"
 
-#include <errno.h>
+#include "base/observe/observe.h"
 
-#define FULL_MS 200u /* between two entries while room is scarce */
-#define DELAY_MS 100u /* after the first failed attempt; it doubles with each */
-#define DELAY_MAX_MS 30000u
+#include <errno.h>
+#include <string.h>
+
+#define FULL_MS 200u       /* between two entries while room is scarce */
+#define COMPLAIN_MS 60000u /* between two events */
 
 bool settle_control(struct cluster *cluster, const struct control *control)
 {
@@ -26,25 +29,16 @@ bool settle_control(struct cluster *cluster, const struct control *control)
 	return rc == 0;
 }
 
-static uint64_t delay_ms(uint32_t failures)
-{
-	const uint64_t doubled = (uint64_t)DELAY_MS << (failures < 32 ? failures - 1 : 32);
-	return doubled < DELAY_MAX_MS ? doubled : DELAY_MAX_MS;
-}
-
-/* The ticket's change is in the last entry. */
+/* The ticket's change is in the last entry. It has had no effect if an adopted record found no room among the marks. */
 static void proposed(struct cluster *cluster, struct ticket *ticket)
 {
 	const struct readers_row *row = readers_row(&cluster->machine.logs.readers, ticket->queue->reader);
-	if (ticket->stage == TICKET_FAILED) {
-		ticket_rest(ticket, aside_is_due(row, ticket->note.offset) ? 0 : delay_ms(ticket->note.attempt));
-	} else if (marks_is_handled(row, ticket->note.offset)) {
-		ticket->entry = cluster->machine.entry;
-		ticket_move(ticket, TICKET_PROPOSED);
-	} else {
-		/* A record that was reclaimed has found no room among the marks: the next look tries again. */
-		ticket_unlist(ticket);
+	if (ticket->state != TICKET_FAILED) {
+		ticket_move(ticket, marks_is_handled(row, ticket->offset) ? TICKET_PROPOSED : TICKET_DEFERRED);
+		return;
 	}
+	sessions_promise(ticket);
+	retry_rest(ticket, row);
 }
 
 /* Drops the pending tickets that entries have overtaken. */
@@ -58,11 +52,37 @@ static void refresh_pending(struct dispatch *dispatch)
 		struct queue *queue = ticket->queue;
 		const uint32_t count = queue->count;
 		/* A second refresh of a queue changes nothing, so the ones that were kept stay. */
-		if (queue_refresh(queue) == NULL)
-			ticket_unlist(ticket);
-		else if (queue->count == count)
+		const bool removed = queue_refresh(queue) == NULL;
+		if (removed && ticket->state == TICKET_FAILED) {
+			sessions_answer(ticket, -ECANCELED);
+			ticket_rest(ticket, 0);
+		} else if (removed) {
+			ticket_move(ticket, TICKET_DEFERRED);
+		} else if (queue->count == count) {
 			kept = ticket;
+		}
 	}
+}
+
+/* Whether the entry is to have the workers' pauses. The first one raises the level; while a member prevents that, they
+ * stay in this leader's memory. */
+static bool stores_pauses(struct cluster *cluster)
+{
+	struct dispatch *dispatch = &cluster->queues.dispatch;
+	const struct ticket *ticket = TAILQ_FIRST(&dispatch->pending);
+	uint64_t old_member = 0;
+	while (ticket != NULL && (ticket->state != TICKET_FAILED || ticket->pause_ns == 0))
+		ticket = TAILQ_NEXT(ticket, link);
+	if (ticket == NULL || MUTANT(PAUSE_NOT_STORED))
+		return false;
+	const int rc = command_prepare(cluster, SERVICE_JOBS_LEVEL, &old_member);
+	if (rc == -ENOMEM || rc == -ENOTRECOVERABLE)
+		cluster_check(cluster, rc, "an entry could not be proposed");
+	if (rc == -EPROTONOSUPPORT && cluster_now(cluster) >= dispatch->complain_ms) {
+		dispatch->complain_ms = cluster_now(cluster) + COMPLAIN_MS;
+		observe_event(OBSERVE_WARNING, "pause_not_stored", OBSERVE_NUMBER("member", old_member));
+	}
+	return rc == 0;
 }
 
 void settle_propose(struct cluster *cluster)
@@ -70,15 +90,21 @@ void settle_propose(struct cluster *cluster)
 	struct dispatch *dispatch = &cluster->queues.dispatch;
 	if (TAILQ_EMPTY(&dispatch->pending) || !queue_leads(cluster) || cluster->machine.logs.lost)
 		return;
-	struct marks_change changes[MARKS_CHANGES_MAX];
+	unsigned char rows[SERVICE_VALUE_SIZE_MAX];
 	size_t count = 0;
 	refresh_pending(dispatch);
-	for (const struct ticket *ticket = TAILQ_FIRST(&dispatch->pending); ticket != NULL && count < MARKS_CHANGES_MAX;
-	     ticket = TAILQ_NEXT(ticket, link))
-		changes[count++] = marks_swap((struct marks_change){
-			ticket->queue->reader, ticket->stage == TICKET_FAILED ? ticket->note.attempt : 0,
-			ticket->note.offset});
-	const struct control control = {.type = CONTROL_MARKS, .value = changes, .value_size = count * sizeof *changes};
+	const bool pauses = stores_pauses(cluster);
+	const size_t size = pauses ? CONTROL_OUTCOME_SIZE : CONTROL_MARK_SIZE;
+	for (const struct ticket *ticket = TAILQ_FIRST(&dispatch->pending);
+	     ticket != NULL && count < sizeof rows / size && cluster->failure == 0; ticket = TAILQ_NEXT(ticket, link)) {
+		const bool failed = ticket->state == TICKET_FAILED;
+		const struct marks_change change = marks_swap(
+			(struct marks_change){ticket->queue->reader, failed ? ticket->attempt : 0, ticket->offset,
+		                              failed ? ticket->pause_ns : 0});
+		memcpy(rows + count++ * size, &change, size);
+	}
+	const struct control control = {pauses ? CONTROL_OUTCOMES : CONTROL_MARKS, .value = rows,
+	                                .value_size = count * size};
 	if (count == 0 || !settle_control(cluster, &control))
 		return;
 	for (; count > 0; count--)
@@ -90,9 +116,9 @@ void settle_answer(struct cluster *cluster)
 	for (struct ticket *ticket = TAILQ_FIRST(&cluster->queues.dispatch.proposed), *next;
 	     ticket != NULL && ticket->entry <= cluster->applied.entry; ticket = next) {
 		next = TAILQ_NEXT(ticket, link);
-		if (ticket->aside)
+		if (ticket->state == TICKET_SET_ASIDE)
 			aside_done(ticket);
 		queue_touch(ticket->queue);
-		ticket_end(ticket, ticket->note.status);
+		ticket_end(ticket, ticket->status);
 	}
 }

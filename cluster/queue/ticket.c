@@ -6,17 +6,32 @@
 
 /* ---- Tickets ---- */
 
-static bool is_placed(enum ticket_stage stage)
-{
-	return stage != TICKET_WAITS && stage != TICKET_PROPOSED;
-}
+#define IN_WINDOW (TICKETS_OUT | TICKETS_ACKED | STATE(TICKET_FAILED) | STATE(TICKET_RESTING))
+#define WITH_TAKE (STATE(TICKET_WAITING) | STATE(TICKET_OUT))
+#define BETWEEN_ATTEMPTS (STATE(TICKET_FAILED) | STATE(TICKET_RESTING))
+#define WITHOUT_TAKE (STATE(TICKET_ORPHANED) | STATE(TICKET_RESTING) | STATE(TICKET_SET_ASIDE))
+#define END STATE(TICKET_ENDED)
+
+static const uint32_t moves[TICKET_STATES] = {
+	[TICKET_NEW] = STATE(TICKET_WAITING) | STATE(TICKET_OUT) | STATE(TICKET_PROPOSED) | STATE(TICKET_RESTING),
+	[TICKET_WAITING] = STATE(TICKET_OUT) | END,
+	[TICKET_OUT] = STATE(TICKET_ACKED) | STATE(TICKET_FAILED) | STATE(TICKET_RESTING) | STATE(TICKET_ORPHANED) |
+                       END,
+	[TICKET_ORPHANED] = STATE(TICKET_OUT) | STATE(TICKET_RESTING) | END, /* silence is never a failed attempt */
+	[TICKET_ACKED] = STATE(TICKET_PROPOSED) | STATE(TICKET_DEFERRED) | END,
+	[TICKET_DEFERRED] = STATE(TICKET_ACKED) | END,
+	[TICKET_FAILED] = STATE(TICKET_RESTING) | STATE(TICKET_OUT) | END,
+	[TICKET_RESTING] = STATE(TICKET_SET_ASIDE) | STATE(TICKET_RESTING) | STATE(TICKET_OUT) | END,
+	[TICKET_PROPOSED] = END,
+	[TICKET_SET_ASIDE] = END,
+};
 
 uint32_t queue_search(const struct queue *queue, uint64_t offset)
 {
 	uint32_t low = 0, high = queue->count;
 	while (low < high) {
 		const uint32_t middle = low + (high - low) / 2;
-		if (queue->window[middle]->note.offset < offset)
+		if (queue->window[middle]->offset < offset)
 			low = middle + 1;
 		else
 			high = middle;
@@ -27,89 +42,95 @@ uint32_t queue_search(const struct queue *queue, uint64_t offset)
 struct ticket *queue_ticket(const struct queue *queue, uint64_t offset)
 {
 	const uint32_t i = queue_search(queue, offset);
-	return i < queue->count && queue->window[i]->note.offset == offset ? queue->window[i] : NULL;
+	return i < queue->count && queue->window[i]->offset == offset ? queue->window[i] : NULL;
 }
 
-void ticket_unlist(struct ticket *ticket)
+static struct ticket_list *list_of(struct queue *queue, enum ticket_state state)
 {
-	if (ticket->list != NULL)
-		TAILQ_REMOVE(ticket->list, ticket, link);
-	ticket->list = NULL;
+	if (state == TICKET_ACKED || state == TICKET_FAILED)
+		return &queue->cluster->queues.dispatch.pending;
+	if (state == TICKET_PROPOSED || state == TICKET_SET_ASIDE)
+		return &queue->cluster->queues.dispatch.proposed;
+	return state == TICKET_WAITING ? &queue->waiting : NULL;
 }
 
-static void enter(struct ticket *ticket, enum ticket_stage stage)
+/* Puts the ticket into the window or takes it out, as its new state demands. */
+static void update_window(struct queue *queue, struct ticket *ticket)
 {
-	struct queue *queue = ticket->queue;
-	struct dispatch *dispatch = &queue->cluster->queues.dispatch;
-	struct ticket_list *const lists[TICKET_STAGES] = {[TICKET_WAITS] = &queue->waiting,
-	                                                  [TICKET_ACKED] = &dispatch->pending,
-	                                                  [TICKET_FAILED] = &dispatch->pending,
-	                                                  [TICKET_PROPOSED] = &dispatch->proposed};
-	ticket->stage = stage;
-	ticket->list = lists[stage];
-	queue->stages[stage]++;
-	queue->hurried += stage == TICKET_WAITS && ticket->note.kind == NOTE_WANTS_NOW;
-	if (ticket->list != NULL)
-		TAILQ_INSERT_TAIL(ticket->list, ticket, link);
+	const uint32_t i = queue_search(queue, ticket->offset);
+	if (STATE_IN(ticket->state, IN_WINDOW)) {
+		assert(queue->count < queue->capacity);
+		assert(i == queue->count || queue->window[i]->offset != ticket->offset); /* no record is out twice */
+		memmove(queue->window + i + 1, queue->window + i, (queue->count++ - i) * sizeof(struct ticket *));
+		queue->window[i] = ticket;
+		queue->cluster->queues.dispatch.in_windows++;
+	} else {
+		assert(i < queue->count && queue->window[i] == ticket);
+		memmove(queue->window + i, queue->window + i + 1, (--queue->count - i) * sizeof(struct ticket *));
+		queue->cluster->queues.dispatch.in_windows--;
+	}
 }
 
-/* With `unplace` also the window. */
-static void leave(struct ticket *ticket, bool unplace)
-{
-	struct queue *queue = ticket->queue;
-	ticket_unlist(ticket);
-	queue->stages[ticket->stage]--;
-	queue->hurried -= ticket->stage == TICKET_WAITS && ticket->note.kind == NOTE_WANTS_NOW;
-	if (!unplace || !is_placed(ticket->stage))
-		return;
-	const uint32_t i = queue_search(queue, ticket->note.offset);
-	memmove(queue->window + i, queue->window + i + 1, (--queue->count - i) * sizeof(struct ticket *));
-	queue->cluster->queues.dispatch.placed--;
-}
-
-void ticket_move(struct ticket *ticket, enum ticket_stage stage)
-{
-	leave(ticket, !is_placed(stage));
-	enter(ticket, stage);
-}
-
-struct ticket *ticket_create(struct queue *queue, const struct note *note)
-{
-	struct ticket *ticket = malloc(sizeof *ticket);
-	if (ticket == NULL)
-		return NULL;
-	*ticket = (struct ticket){.queue = queue, .note = *note};
-	ticket->note.status = 0;
-	enter(ticket, TICKET_WAITS);
-	return ticket;
-}
-
-int ticket_place(struct ticket *ticket, uint64_t offset)
+void ticket_move(struct ticket *ticket, enum ticket_state next)
 {
 	struct queue *queue = ticket->queue;
-	if (queue->count == queue->capacity) {
-		const uint32_t capacity = 2 * queue->count + 4;
+	const enum ticket_state last = ticket->state;
+	struct ticket_list *from = list_of(queue, last), *to = list_of(queue, next);
+	STATE_MOVE(moves, ticket->state, next);
+	if (from != NULL)
+		TAILQ_REMOVE(from, ticket, link);
+	if (to != NULL)
+		TAILQ_INSERT_TAIL(to, ticket, link);
+	queue->counts[last]--;
+	queue->counts[next]++;
+	if (ticket->at_once)
+		queue->at_once += (next == TICKET_WAITING) - (last == TICKET_WAITING);
+	if (ticket->pause_ns != 0)
+		queue->retry.postponed += STATE_IN(next, BETWEEN_ATTEMPTS) - STATE_IN(last, BETWEEN_ATTEMPTS);
+	if (STATE_IN(last, IN_WINDOW) != STATE_IN(next, IN_WINDOW))
+		update_window(queue, ticket);
+	if (next == TICKET_PROPOSED || next == TICKET_SET_ASIDE)
+		ticket->entry = queue->cluster->machine.entry;
+	assert(!STATE_IN(next, ticket->session == NULL ? WITH_TAKE : WITHOUT_TAKE));
+	assert(ticket->session == NULL || ticket->session->slots[ticket->id % SERVICE_TAKES_MAX] == ticket);
+	assert(!STATE_IN(next, IN_WINDOW) || queue->grant != 0);
+	assert(queue->retry.postponed <= queue->counts[TICKET_FAILED] + queue->counts[TICKET_RESTING]);
+	/* An entry would read a failure of attempt 0 as an acknowledgement. */
+	assert(!STATE_IN(next, TICKETS_OUT | STATE(TICKET_FAILED)) || ticket->attempt != 0);
+}
+
+struct ticket *ticket_create(struct queue *queue, const struct update *update)
+{
+	if (queue->tickets == queue->capacity) {
+		const uint32_t capacity = 2 * queue->tickets + 4;
 		struct ticket **window = realloc(queue->window, capacity * sizeof(struct ticket *));
 		if (window == NULL)
-			return -ENOMEM;
+			return NULL;
 		queue->window = window;
 		queue->capacity = capacity;
 	}
-	const uint32_t i = queue_search(queue, offset);
-	memmove(queue->window + i + 1, queue->window + i, (queue->count++ - i) * sizeof(struct ticket *));
-	queue->window[i] = ticket;
-	queue->cluster->queues.dispatch.placed++;
-	ticket->note.offset = offset;
-	ticket->note.grant = queue->grant;
-	ticket_move(ticket, TICKET_OUT);
-	return 0;
+	struct ticket *ticket = malloc(sizeof *ticket);
+	if (ticket == NULL)
+		return NULL;
+	*ticket = (struct ticket){.state = TICKET_NEW,
+	                          .queue = queue,
+	                          .attempt = update->attempt,
+	                          .token = update->token,
+	                          .offset = update->offset,
+	                          .since_ns = update->since_ns,
+	                          .worker = update->worker,
+	                          .at_once = update->kind == UPDATE_WANTS_NOW};
+	queue->tickets++;
+	queue->counts[TICKET_NEW]++;
+	return ticket;
 }
 
 void ticket_rest(struct ticket *ticket, uint64_t delay_ms)
 {
 	struct queue *queue = ticket->queue;
-	ticket_move(ticket, TICKET_RESTS);
+	ticket_move(ticket, TICKET_RESTING);
 	ticket->due_ms = cluster_now(queue->cluster) + delay_ms;
+	ticket->failed_ms = 0;
 	if (ticket->due_ms < queue->due_ms)
 		queue->due_ms = ticket->due_ms;
 	queue_touch(queue);
@@ -117,8 +138,10 @@ void ticket_rest(struct ticket *ticket, uint64_t delay_ms)
 
 void ticket_end(struct ticket *ticket, int status)
 {
-	crew_answer(ticket, status);
-	leave(ticket, true);
+	sessions_answer(ticket, status);
+	ticket_move(ticket, TICKET_ENDED);
+	ticket->queue->tickets--;
+	free(ticket->reason);
 	free(ticket);
 }
 
@@ -178,8 +201,10 @@ const struct readers_row *queue_refresh(struct queue *queue)
 	const uint64_t grant = row->holder == READERS_WORKERS ? row->grant : 0;
 	for (uint32_t i = grant == queue->grant ? queue_search(queue, row->reader.offset) : queue->count; i > 0; i--)
 		ticket_end(queue->window[i - 1], -ECANCELED);
-	if (grant != queue->grant)
+	if (grant != queue->grant) {
 		queue->cursor = 0;
+		queue->retry.restored = false;
+	}
 	queue->grant = grant;
 	return row;
 }
@@ -200,8 +225,9 @@ void queue_destroy(struct queue *queue, int status)
 	for (uint32_t i = queue->count; i > 0; i--)
 		ticket_end(queue->window[i - 1], status);
 	end_all(&queue->waiting, queue, status);
-	if (queue->stages[TICKET_PROPOSED] > 0)
+	if (queue->tickets > 0)
 		end_all(&dispatch->proposed, queue, status);
+	assert(queue->tickets == 0);
 	if (queue->touched)
 		TAILQ_REMOVE(&dispatch->touched, queue, touch);
 	TAILQ_REMOVE(&dispatch->all, queue, link);
@@ -220,14 +246,15 @@ void queue_destroy_all(struct cluster *cluster)
 		queue_destroy(queue, -ESHUTDOWN);
 	}
 	for (size_t i = 0; i < SERVICE_MEMBERS_MAX; i++) {
-		free(dispatch->crews[i].slots);
-		notes_finish(&dispatch->crews[i].notes);
-		dispatch->crews[i] = (struct crew){0};
+		assert(dispatch->sessions[i].count == 0);
+		free(dispatch->sessions[i].slots);
+		updates_finish(&dispatch->sessions[i].updates);
+		dispatch->sessions[i] = (struct queue_session){0};
 	}
 	free(dispatch->slots);
 	dispatch->slots = NULL;
 	dispatch->term = dispatch->confirmed_ms = 0;
-	dispatch->reclaimed = false;
+	dispatch->adopted = false;
 }
 
 bool queue_leads(struct cluster *cluster)

@@ -22,7 +22,7 @@ int core_translate(int rv)
 	case RAFT_NOMEM:
 		return -ENOMEM;
 	case RAFT_NOTLEADER:
-		return -EHOSTUNREACH;
+		return VERDICT_NOT_LEADER;
 	case RAFT_NOSPACE:
 		return -ENOSPC;
 	case RAFT_MALFORMED:
@@ -404,7 +404,7 @@ int core_transfer(struct core *core, uint64_t now_ms, uint64_t member)
 {
 	struct raft_event event = {.type = RAFT_TRANSFER};
 	if (raft_state(&core->raft) != RAFT_LEADER)
-		return -EHOSTUNREACH;
+		return VERDICT_NOT_LEADER;
 	if (raft_transferee(&core->raft) != 0)
 		return -EBUSY;
 	event.transfer.server_id = member;

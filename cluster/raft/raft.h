@@ -4,6 +4,8 @@
 #ifndef CLOG_CLUSTER_RAFT_RAFT_H
 #define CLOG_CLUSTER_RAFT_RAFT_H
 
+#include "cluster/verdict.h"
+
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -19,7 +21,7 @@ struct core_ops {
 	/* Term and vote must be durable before anything that follows is written or sent. */
 	int (*vote)(void *arg, uint64_t term, uint64_t vote);
 	/* These frames, of those that were received or submitted, are the entries from the first one's on. If the log
-	 * has that one, it is cut there first. -EPROTO for a received one that cannot be: it is not in the log then. */
+	 * has that one, it is cut there first. VERDICT_IMPOSSIBLE rejects a received one. */
 	int (*accept)(void *arg, struct log_frame *const *frames, size_t count);
 	/* The entry is a barrier of the core's own, to be made and appended. */
 	int (*barrier)(void *arg, uint64_t entry);
@@ -69,16 +71,16 @@ int core_start(struct core *core, uint64_t now_ms, const struct core_state *stat
 int core_learn(struct core *core, const struct log_term *terms, size_t count);
 /* Likewise a follower learns of the log's last two configurations, if the last one was damaged when it started. -ENOMEM. */
 int core_learn_members(struct core *core, const struct machine_members *last, const struct machine_members *before);
-/* Submits one closed frame as the entry after the last. -EHOSTUNREACH when this is not the leader (or hands leadership
- * over just now); for a configuration -EBUSY while another change is under way; else as above. */
+/* Submits one closed frame as the entry after the last. VERDICT_NOT_LEADER, also during a hand-over of leadership;
+ * for a configuration -EBUSY while another change is under way; else as above. */
 int core_submit(struct core *core, uint64_t now_ms, struct log_frame *frame);
 /* Everything up to the entry is durable here. */
 int core_persisted(struct core *core, uint64_t now_ms, uint64_t entry);
 /* The time of core_timeout_at has come. */
 int core_timeout(struct core *core, uint64_t now_ms);
 /* Takes one of Raft's own messages. frames are those of a MESSAGE_APPEND, checked, each following the one before;
- * members are those at the base of a MESSAGE_INSTALL. -EPROTO when ops->accept refused the frame, which must have come
- * alone: it is as if it had not come. */
+ * members are those at the base of a MESSAGE_INSTALL. VERDICT_IMPOSSIBLE when ops->accept rejected the frame, which
+ * must have come alone: it is as if it had not come. */
 int core_receive(struct core *core, uint64_t now_ms, const struct message *message, struct log_frame *const *frames,
                  size_t count, const struct machine_members *members);
 /* The base that ops->install was called for is durable. */
@@ -86,8 +88,8 @@ int core_installed(struct core *core, uint64_t now_ms);
 /* The log begins after this entry now: what was before it is trimmed. */
 int core_trimmed(struct core *core, uint64_t now_ms, uint64_t entry, uint64_t term,
                  const struct machine_members *members);
-/* Leader only: hands leadership to a voter, 0: to whichever has most of the log. -EHOSTUNREACH, -ENOENT when it is no
- * voter, -EBUSY. Nothing can be submitted until the voter leads or an election's time has passed. */
+/* Leader only: hands leadership to a voter, 0: to whichever has most of the log. VERDICT_NOT_LEADER, -ENOENT when it is
+ * no voter, -EBUSY. Nothing can be submitted until the voter leads or an election's time has passed. */
 int core_transfer(struct core *core, uint64_t now_ms, uint64_t member);
 /* Whether this is a leader that hands leadership over. */
 bool core_transferring(const struct core *core);

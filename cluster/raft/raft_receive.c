@@ -85,7 +85,7 @@ int core_submit(struct core *core, uint64_t now_ms, struct log_frame *frame)
 	struct raft *raft = &core->raft;
 	struct entries entries;
 	if (raft_state(raft) != RAFT_LEADER)
-		return -EHOSTUNREACH;
+		return VERDICT_NOT_LEADER;
 	int rc = entries_make(&entries, &frame, 1);
 	if (rc != 0)
 		return rc;
@@ -244,7 +244,7 @@ static int receive_entries(struct core *core, uint64_t now_ms, const struct mess
 		raft_free(batch);
 	else if (rc == -ENOMEM && conflict != 0 && conflict <= held && raft->configuration_uncommitted_index == held)
 		raft_configuration_init(&raft->configuration);
-	if (rc == -EPROTO)
+	if (rc == VERDICT_IMPOSSIBLE)
 		take_back(raft, piece->append.entry + 1, commit);
 	return rc == 0 ? core_confirm_committed(core, now_ms) : rc;
 }

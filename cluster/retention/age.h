@@ -1,7 +1,8 @@
-/* How old records are, as this member has seen it: where the log's end was, and when, by the clock that never goes back.
+/* How old records are, as this member has seen it: where the log's end was, and when, by the clock that never goes
+ * back.
  *
- * So a member tells the age of all that was appended since its start without the time of day, which may be wrong and may
- * leap. What was there before is at least as old as the start. */
+ * So a member tells the age of all that was appended since its start without the time of day, which may be wrong and
+ * may leap. What was there before is at least as old as the start. */
 #ifndef CLOG_CLUSTER_RETENTION_AGE_H
 #define CLOG_CLUSTER_RETENTION_AGE_H
 

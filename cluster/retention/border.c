@@ -1,28 +1,21 @@
-/* The parts of a log that begin by age (service_part_span_ns), as a trim needs them. fs/files/parts.c shows the same ones. */
+/* The parts of a log that begin by age (service_part_span_ns), as a trim needs them. fs/files/parts.c shows the same
+ * ones. */
 #include "cluster/state.h"
-
-#include <errno.h>
 
 #define PARTS_PER_TRIM 256u /* so that the search has a bound; the next trim goes on */
 
-static int look_up(struct cluster *cluster, enum log_read_kind kind, uint32_t log, uint64_t number,
-                   struct lookup_answer *found)
-{
-	const int rc = lookup(cluster, (struct lookup_question){kind, true, log, number}, found);
-	return rc == 0 ? 0 : rc == -EAGAIN ? -EINPROGRESS : -EIO;
-}
-
-/* Moves the trim to the beginning of the next part, if that is below the offset end. Returns 1 if it did, 0, or an error. */
+/* Moves the trim to the beginning of the next part, if that is below the offset end. Returns 1 if it did, else as
+ * lookup_record. */
 static int pass_part(struct cluster *cluster, struct control *trim, uint64_t span_ns, uint64_t end)
 {
 	struct lookup_answer first, probe;
-	int rc = look_up(cluster, LOG_READ_LOCATE, trim->log, trim->position, &first);
+	int rc = lookup_record(cluster, LOG_READ_LOCATE, trim->log, trim->position, &first);
 	if (rc != 0)
 		return rc;
 	uint64_t low = first.record.offset + 1, high = end, position = 0;
 	while (low < high) {
 		const uint64_t middle = low + (high - low) / 2;
-		rc = look_up(cluster, LOG_READ_STAT, trim->log, middle, &probe);
+		rc = lookup_record(cluster, LOG_READ_STAT, trim->log, middle, &probe);
 		if (rc != 0)
 			return rc;
 		if (probe.record.time_ns < first.record.time_ns + span_ns) {
@@ -53,5 +46,5 @@ int border_advance(struct cluster *cluster, struct control *trim, const struct s
 	int rc = 1;
 	for (unsigned i = 0; i < PARTS_PER_TRIM && rc == 1 && trim->position < served.stream_end; i++)
 		rc = pass_part(cluster, trim, span_ns, end);
-	return rc < 0 ? rc : 0;
+	return rc == 1 ? 0 : rc;
 }

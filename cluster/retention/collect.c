@@ -92,7 +92,8 @@ static void miss(struct cluster *cluster, struct collector *collector, int statu
 	reads_failed(cluster, read, status);
 	collector->missed = true;
 	/* EIO is damage in a pack, and in a store once the scrub has met it, too. */
-	if (status == -EBADMSG || (status == -EIO && (read->record.entry == 0 || mend_knows(cluster, read->record.entry)))) {
+	if (status == -EBADMSG ||
+	    (status == -EIO && (read->record.entry == 0 || mend_knows(cluster, read->record.entry)))) {
 		span->offset = log_readable_after(cluster->log, span->log, span->offset);
 		return;
 	}
@@ -100,11 +101,13 @@ static void miss(struct cluster *cluster, struct collector *collector, int statu
 	collector->turn++;
 }
 
+static void read_done(void *arg, struct log_read *read);
+
 static void read_next(struct cluster *cluster, struct collector *collector)
 {
 	struct log_read *read = &collector->read;
-	const size_t pack_size = reclaim_pack_size(cluster);
-	while (collector->turn < collector->wanted.count && log_pack_size(collector->pack) < pack_size &&
+	const size_t pack_size = collector->pack_size;
+	while (collector->turn < collector->wanted.count && log_pack_plain_size(collector->pack) < pack_size &&
 	       !cluster->stopping && cluster->failure == 0) {
 		struct log_span *span = &collector->wanted.all[collector->turn];
 		struct service_log log = {0};
@@ -121,7 +124,7 @@ static void read_next(struct cluster *cluster, struct collector *collector)
 		const int rc = log_read_begin(cluster->log, read);
 		if (rc == 0) {
 			collector->out = true;
-			reads_send(cluster, read);
+			reads_send(cluster, read, read_done);
 			return;
 		}
 		read->record.entry = 0;
@@ -130,35 +133,59 @@ static void read_next(struct cluster *cluster, struct collector *collector)
 	collector->failed = collector->failed || cluster->stopping || cluster->failure != 0;
 }
 
-void collect_start(struct cluster *cluster, struct collector *collector, struct spans *wanted)
+/* On the read's thread. */
+static void add_records(struct log_read *read)
 {
-	*collector = (struct collector){.read = {.kind = LOG_READ_RANGE, .viewed = true, .attributes = true},
-	                                .wanted = *wanted};
-	*wanted = (struct spans){0};
-	if (log_pack_create(&collector->pack) == 0)
-		read_next(cluster, collector);
-	else
-		collect_finish(collector);
-}
-
-void collect_resume(struct cluster *cluster, struct collector *collector)
-{
+	struct collector *collector = (struct collector *)read;
 	struct log_span *span = &collector->wanted.all[collector->turn];
 	struct log_record record;
 	const void *data;
-	int rc = log_read_end(cluster->log, &collector->read);
-	uint64_t position = MUTANT(POSITION_NOT_KEPT) ? span->position : collector->read.record_stream;
-	collector->out = false;
+	uint64_t position = MUTANT(POSITION_NOT_KEPT) ? span->position : read->record_stream;
+	int rc = 0;
+	if (read->compressed_end != 0)
+		log_pack_compress(collector->pack);
 	for (uint32_t at = 0;
-	     rc == 0 && span->offset < span->next_offset && log_read_next(&collector->read, &at, &record, &data);) {
+	     rc == 0 && span->offset < span->next_offset && log_read_next(read, &at, &record, &data);) {
 		rc = log_pack_add(collector->pack, span->log, position, &record, data, log_read_attributes(data));
 		position += record.size;
 		span->offset++;
 	}
+	const bool last = span->offset >= span->next_offset && collector->turn + 1 == collector->wanted.count;
+	if (last || log_pack_plain_size(collector->pack) >= collector->pack_size)
+		log_pack_end_block(collector->pack);
+	collector->status = rc;
+}
+
+void collect_start(struct cluster *cluster, struct collector *collector, struct spans *wanted,
+                   void (*moved)(struct cluster *cluster))
+{
+	*collector = (struct collector){
+		.read = {.kind = LOG_READ_RANGE, .viewed = true, .attributes = true, .then = add_records},
+		.moved = moved,
+		.wanted = *wanted,
+		.pack_size = reclaim_pack_size(cluster)};
+	*wanted = (struct spans){0};
+	if (log_pack_create(&collector->pack) != 0) {
+		collect_finish(collector);
+		return;
+	}
+	if (cluster->logs.served.compresses)
+		log_pack_compress(collector->pack);
+	read_next(cluster, collector);
+}
+
+static void read_done(void *arg, struct log_read *read)
+{
+	struct cluster *cluster = arg;
+	struct collector *collector = (struct collector *)read;
+	const int status = log_read_end(cluster->log, read), rc = status != 0 ? status : collector->status;
+	collector->out = false;
 	/* After -ESTALE the segment has gone, and the records are in the archive. */
 	if (rc != 0 && rc != -ESTALE)
 		miss(cluster, collector, rc);
 	read_next(cluster, collector);
+	collector->moved(cluster);
+	cluster->host->wake_soon(cluster->host);
 }
 
 void collect_finish(struct collector *collector)

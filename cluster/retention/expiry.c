@@ -1,5 +1,5 @@
-/* Trimming what is past a limit. The leader takes the logs in turns, and searches each for its first record to keep, with reads
- * that do not block. */
+/* Trimming what is past a limit. The leader takes the logs in turns, and searches each for its first record to keep,
+ * with reads that do not block. */
 #include "cluster/state.h"
 
 #include "base/observe/observe.h"
@@ -93,7 +93,8 @@ static bool has_grown(const struct service_log *log)
 	return limit > 0 && size > limit && size - limit > limit / SIZE_SLACK;
 }
 
-/* Begins the search of a log, if one is due. By age it looks at the first record first: nothing is past while that one is not. */
+/* Begins the search of a log, if one is due. By age it looks at the first record first: nothing is past while that one
+ * is not. */
 static bool begin(struct cluster *cluster, struct catalog_row *row, uint64_t now_ms)
 {
 	struct expiry *expiry = &cluster->retention.expiry;
@@ -176,6 +177,10 @@ static void propose(struct cluster *cluster)
 		served->look_ms = served->look_ms < soon_ms ? served->look_ms : soon_ms;
 		expiry->trim.offset = kept;
 	}
+	if (service_log_spares_keys(&row->log) && !MUTANT(RETENTION_DROPS_KEYS)) {
+		plan_offer(cluster, row->log.id, expiry->trim.offset);
+		return;
+	}
 	struct control exact = expiry->trim;
 	int rc = room_admit(cluster, CONTROL_SIZE);
 	if (rc == 0)
@@ -187,13 +192,15 @@ static void propose(struct cluster *cluster)
 	check_proposed(cluster, rc);
 }
 
+static void read_done(void *arg, struct log_read *read);
+
 /* Goes on with the search until it ends, or a read has to wait. */
 static void search(struct cluster *cluster)
 {
 	struct expiry *expiry = &cluster->retention.expiry;
 	while (expiry->low < expiry->high) {
 		const int rc = log_read_begin(cluster->log, &expiry->read);
-		expiry->out = rc == 0 && !reads_run(cluster, &expiry->read);
+		expiry->out = rc == 0 && !reads_run(cluster, &expiry->read, read_done);
 		if (expiry->out)
 			return;
 		take(cluster, rc == 0 ? log_read_end(cluster->log, &expiry->read) : rc);
@@ -222,7 +229,8 @@ static void look_at_only(struct cluster *cluster)
 		trim_only(cluster, oldest.next_offset);
 	if (expiry->out || !may_trim(cluster) || !begin(cluster, row, cluster_now(cluster)))
 		return;
-	/* By their times records go one segment after the other, so that a wrong time further on cannot take fresh ones along. */
+	/* By their times records go one segment after the other, so that a wrong time further on cannot take fresh ones
+	 * along. */
 	if (several && first_young(cluster, row->log.retain_ns) == 0 && oldest.next_offset > expiry->low &&
 	    oldest.next_offset < expiry->high)
 		expiry->high = oldest.next_offset;
@@ -277,15 +285,13 @@ bool expiry_awaits(struct cluster *cluster, uint32_t log, const struct service_r
 	       (limit_ns > 0 && judge(cluster, record->entry, record->time_ns, limit_ns) != FRESH);
 }
 
-bool expiry_read_done(struct cluster *cluster, const struct log_read *read)
+static void read_done(void *arg, struct log_read *read)
 {
-	struct expiry *expiry = &cluster->retention.expiry;
-	if (read != &expiry->read)
-		return false;
-	expiry->out = false;
-	take(cluster, log_read_end(cluster->log, &expiry->read));
+	struct cluster *cluster = arg;
+	cluster->retention.expiry.out = false;
+	take(cluster, log_read_end(cluster->log, read));
 	if (may_trim(cluster))
 		search(cluster);
 	go_on(cluster);
-	return true;
+	cluster->host->wake_soon(cluster->host);
 }

@@ -86,10 +86,15 @@ static void write_collected(struct cluster *cluster)
 	reclaim_soon(cluster, CHECK_MS);
 }
 
+static void collected(struct cluster *cluster)
+{
+	reclaim_soon(cluster, 0);
+}
+
 static void collect(struct cluster *cluster, struct spans *wanted, bool merging)
 {
 	cluster->retention.reclaim.merging = merging;
-	collect_start(cluster, &cluster->retention.reclaim.own, wanted);
+	collect_start(cluster, &cluster->retention.reclaim.own, wanted, collected);
 	reclaim_soon(cluster, CHECK_MS);
 }
 
@@ -106,20 +111,6 @@ void reclaim_chore_done(struct cluster *cluster, bool wrote, int status)
 	reclaim_soon(cluster, 0);
 }
 
-bool reclaim_read_done(struct cluster *cluster, const struct log_read *read)
-{
-	if (read == &cluster->retention.reclaim.own.read) {
-		collect_resume(cluster, &cluster->retention.reclaim.own);
-		reclaim_soon(cluster, 0);
-	} else if (read == &cluster->retention.refill.serving.read) {
-		collect_resume(cluster, &cluster->retention.refill.serving);
-		refill_serve(cluster);
-	} else {
-		return false;
-	}
-	return true;
-}
-
 /* ---- The first segment ---- */
 
 /* Makes the spans of the state at an end, unless they are made. False also while the state is looked up. */
@@ -130,7 +121,7 @@ static bool load_spans(struct cluster *cluster, struct spans *spans, const struc
 	if (spans->entry == end->entry)
 		return true;
 	int rc = lookup_machine(cluster, end->entry, &machine);
-	if (rc == -EAGAIN) {
+	if (rc == VERDICT_WAIT) {
 		reclaim_soon(cluster, CHECK_MS);
 		return false;
 	}
@@ -179,10 +170,11 @@ static uint64_t floor_of(const void *table, uint32_t id)
 	return catalog_floor(table, id, &position);
 }
 
-/* Whether to copy the live records of the first segment. Not while less than two segments are dead: the logs that fill it may just
- * be losing it by their retention. Then at once if it has few; else when that frees nearly as much as is copied. A
- * full disk copies whatever lies before its dead records, or before the commands that have used up its overflow stores; and it
- * goes on after the first segment is free, or appends would meet the full disk again and again. */
+/* Whether to copy the live records of the first segment. Not while less than two segments are dead: the logs that fill
+ * it may just be losing it by their retention. Then at once if it has few; else when that frees nearly as much as is
+ * copied. A full disk copies whatever lies before its dead records, or before the commands that have used up its
+ * overflow stores; and it goes on after the first segment is free, or appends would meet the full disk again and
+ * again. */
 static bool is_worth_it(const struct cluster *cluster, const struct log_tail *base, const struct log_tail *head)
 {
 	const struct reclaim *reclaim = &cluster->retention.reclaim;
@@ -210,8 +202,38 @@ static bool is_worth_it(const struct cluster *cluster, const struct log_tail *ba
 	return dead_segments >= 2 && (4 * first_alive < first || 4 * dead > 3 * alive);
 }
 
-/* Whether the archive has damage among these. It is repaired at once: after a restart it would be taken for a good copy, and the
- * segment would go. */
+/* Whether compression calls for the first segment. A disk that is full waits for no other member. */
+static bool is_due_to_shrink(struct cluster *cluster, const struct log_tail *head)
+{
+	const struct machine_members *members = &cluster->machine.members;
+	struct log_stat stat;
+	log_stat(cluster->log, &stat);
+	if (!cluster->logs.served.compresses || stat.segments - 1 <= RECLAIM_PLAIN_SEGMENTS)
+		return false;
+	for (size_t i = 0; i < members->count && !chore_lacks_room(cluster); i++) {
+		const struct peer *peer = peer_known(cluster, members->members[i].id);
+		if (members->members[i].id != cluster->identity.id && members->members[i].role != SERVICE_SPARE &&
+		    presence_has(cluster, peer) && (peer == NULL || peer->alive.match < head->entry)) {
+			reclaim_soon(cluster, CHECK_MS);
+			return false;
+		}
+	}
+	return true;
+}
+
+bool reclaim_has_time(struct cluster *cluster, const struct log_job *job, const struct log_read *read)
+{
+	const struct reclaim *reclaim = &cluster->retention.reclaim;
+	struct log_stat stat;
+	if (!cluster->logs.served.compresses || (job != NULL ? job != reclaim->job : read != &reclaim->own.read))
+		return false;
+	log_stat(cluster->log, &stat);
+	return stat.segments - 1 <= RECLAIM_PLAIN_SEGMENTS + 1 && cluster->retention.refill.install.type == 0 &&
+	       !chore_lacks_room(cluster);
+}
+
+/* Whether the archive has damage among these. It is repaired at once: after a restart it would be taken for a good
+ * copy, and the segment would go. */
 static bool has_holes(const struct cluster *cluster, const struct spans *lacking)
 {
 	struct log_span kept;
@@ -258,7 +280,8 @@ static bool reclaim_head(struct cluster *cluster, const struct log_tail *base)
 		return false;
 	}
 	const bool wanted = lacking.count > 0 && (installs || base->entry < reclaim->given_up ||
-	                                          has_holes(cluster, &lacking) || is_worth_it(cluster, base, &head));
+	                                          has_holes(cluster, &lacking) || is_due_to_shrink(cluster, &head) ||
+	                                          is_worth_it(cluster, base, &head));
 	bool done = false;
 	if (lacking.count == 0 || reclaim->vain >= RECLAIM_TRIES || (wanted && MUTANT(HEAD_NOT_ARCHIVED))) {
 		if (lacking.count > 0 && reclaim->vain >= RECLAIM_TRIES)
@@ -289,9 +312,9 @@ static void merge(struct cluster *cluster)
 	collect_free(&sparse);
 }
 
-/* Installing throws the segments away: what is alive in them is archived first, so that it need not come over the network. Only the
- * leader knows what that is. Nothing may go on the strength of a provisional pack, nor while one may be on its way:
- * it would replace the pack that has the same records for good. */
+/* Installing throws the segments away: what is alive in them is archived first, so that it need not come over the
+ * network. Only the leader knows what that is. Nothing may go on the strength of a provisional pack, nor while one may
+ * be on its way: it would replace the pack that has the same records for good. */
 static void prepare_install(struct cluster *cluster, const struct log_tail *base)
 {
 	const struct spans none = {0};
@@ -327,8 +350,8 @@ static void look(struct cluster *cluster)
 		return;
 	refill->doubt = refill->doubt && !MUTANT(NO_REFILL) && refill_ask(cluster, &cluster->retention.reclaim.base);
 	refill->unsure = refill->unsure && refill->doubt;
-	/* The archive need not have what a read has missed. An index that was made of a damaged store before the start lacks the
-	 * runs that were lost there, and nothing tells which one it is. */
+	/* The archive need not have what a read has missed. An index that was made of a damaged store before the start
+	 * lacks the runs that were lost there, and nothing tells which one it is. */
 	if (refill->missed && !refill->doubt)
 		scrub_hurry(cluster);
 	refill->missed = false;

@@ -1,7 +1,8 @@
 /* Records for the archive from other members: to repair it, and before a base is installed.
  *
- * MESSAGE_REFILL has rows of log, first offset and next offset, 8 bytes each. Its answer has the size of the sender's table (8),
- * that table, which tells what is trimmed by now, and a pack with as many of the records as fit, if there are any. */
+ * MESSAGE_REFILL has rows of log, first offset and next offset, 8 bytes each. Its answer has the size of the sender's
+ * table (8), that table, which tells what is trimmed by now, and a pack with as many of the records as fit, if there
+ * are any. */
 #include "cluster/state.h"
 
 #include "base/observe/observe.h"
@@ -197,8 +198,9 @@ static size_t encode_only_log(struct cluster *cluster)
 
 /* Encodes the served table into machine_code. Returns the size; 0 when there is none.
  *
- * A leader that has restarted may have acted on entries that it no longer knows to be committed, and may need the asker to commit
- * them again. So it adds those that its disk shows were committed: the level, and trims whose records are gone. */
+ * A leader that has restarted may have acted on entries that it no longer knows to be committed, and may need the asker
+ * to commit them again. So it adds those that its disk shows were committed: the level, and trims whose records are
+ * gone. */
 static size_t encode_floors(struct cluster *cluster)
 {
 	struct catalog table = {0};
@@ -215,7 +217,7 @@ static size_t encode_floors(struct cluster *cluster)
 		if (control.type == CONTROL_LEVEL && catalog_apply(&table, change) != 0)
 			break;
 		struct catalog_row *row = catalog_row(&table, control.log);
-		if (control.type == CONTROL_TRIM_LOG && row != NULL &&
+		if ((control.type == CONTROL_TRIM_LOG || control.type == CONTROL_PASS) && row != NULL &&
 		    is_carried_out(cluster, &row->log, control.offset))
 			catalog_trim(row, control.offset, control.position);
 	}
@@ -236,7 +238,8 @@ void refill_serve(struct cluster *cluster)
 	                         .term = core_term(cluster->core),
 	                         .round = refill->asker_number,
 	                         .size = sizeof code + size + log_pack_size(pack)};
-	/* A table that lacks a log would say that it was removed; an answer without records, that they are lost here. */
+	/* A table that lacks a log would say that it was removed; an answer without records, that they are lost
+	 * here. */
 	const bool misleads = cluster->logs.served.lost || (refill->serving.failed && log_pack_size(pack) == 0);
 	void *data = misleads || cluster->failure != 0 ? NULL : malloc(answer.size);
 	if (data != NULL) {
@@ -268,7 +271,7 @@ static void take_question(struct cluster *cluster, const struct message *message
 	}
 	refill->asker = message->from;
 	refill->asker_number = message->round;
-	collect_start(cluster, &refill->serving, &wanted);
+	collect_start(cluster, &refill->serving, &wanted, refill_serve);
 	refill_serve(cluster);
 }
 
@@ -282,8 +285,8 @@ void refill_receive(struct cluster *cluster, const struct message *message)
 
 /* ---- Installing ---- */
 
-/* Also the question that is out and its answer: records from past this member's log must never get into a pack that is kept
- * without their base. */
+/* Also the question that is out and its answer: records from past this member's log must never get into a pack that is
+ * kept without their base. */
 static void forget_install(struct refill *refill)
 {
 	free((void *)refill->install.data);

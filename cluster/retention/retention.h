@@ -1,53 +1,60 @@
-/* Keeping no more than is wanted, getting the space back, and working on a full disk. Files outside this folder may read
- * struct retention, and change it only through these functions.
+/* Keeping no more than is wanted, getting the space back, and working on a full disk. Files outside this folder may
+ * read struct retention, and change it only through these functions.
  *
  * **Limits** (expiry.c). The leader proposes a trim of what is past a limit, and all members trim by that entry.
  *
- * By size, at level 1, whole segments go, and the last one stays. Among many logs, a log keeps its newest records that have so
- * many bytes, and up to an eighth more.
+ * By size, at level 1, whole segments go, and the last one stays. Among many logs, a log keeps its newest records that
+ * have so many bytes, and up to an eighth more.
  *
  * By age each record goes, with all before it: never sooner than the limit says, and at the latest when it is a quarter
  * older, or two seconds where that is more. The age is what the leader has seen (age.h), so that no clock can be wrong
  * about it. What was there when the leader started goes by the records' times once its clock has been steady for
  * CLUSTER_CLOCK_STEADY_MS (clock.h), or when the leader has had it for as long as the limit.
  *
- * Under whole_parts a trim stops at the beginning of a part. Parts also end by the records' times (border.c), so a record may
- * get twice as old as the limit. Where a wrong clock has given the times, the first part is cut once it is four times as old.
+ * Under whole_parts a trim stops at the beginning of a part. Parts also end by the records' times (border.c), so a
+ * record may get twice as old as the limit. Where a wrong clock has given the times, the first part is cut once it is
+ * four times as old.
  *
  * **Space** among many logs comes back through the archive (log/views.h).
  *
- * The rule: **a member has in its archive every live record from before the beginning of its Raft log.** So it archives the
- * live records of its first segment before it deletes that (reclaim.c), and those below a leader's base before it installs that
- * (refill.c). Records that it cannot read itself it asks another member for, by log and offset: members archive independently,
- * and no entry tells of it.
+ * The rule: **a member has in its archive every live record from before the beginning of its Raft log.** So it archives
+ * the live records of its first segment before it deletes that (reclaim.c), and those below a leader's base before it
+ * installs that (refill.c). Records that it cannot read itself it asks another member for, by log and offset: members
+ * archive independently, and no entry tells of it.
  *
- * Records that cannot be read, here or at the leader, hold up neither step for long. The archive then has a hole, which reads as
- * EIO, and the member keeps asking all others for these records until they are trimmed.
+ * **Compression** uses the same steps. While the switch is on, packs are compressed, and the first segment is archived
+ * once more than RECLAIM_PLAIN_SEGMENTS are sealed and every reachable member has it: these would otherwise need an
+ * install. Records from a compressed block are always compressed again, so no merge or refill makes them grow.
  *
- * **A full disk** (room.c) still takes some entries. log/space.h tells why there is always room for commands again; this is
- * who gets it.
+ * Records that cannot be read, here or at the leader, hold up neither step for long. The archive then has a hole, which
+ * reads as EIO, and the member keeps asking all others for these records until they are trimmed.
+ *
+ * **A full disk** (room.c) still takes some entries. log/space.h tells why there is always room for commands again;
+ * this is who gets it.
  *
  *   entry                                          may use
  *   records, new logs                              ordinary segments, without a margin at the end of the last one
- *   dead letters                                   as the row of readers, while a majority has the headroom for them
+ *   dead letters, the copies of a pass             as the row of readers, while a majority has the headroom for them
  *   settings                                       as the next row, but SETTINGS_SIZE at most while the disks stay full
  *   sessions, readers, places, retention's trims   the overflow stores too, without a margin at the end of the last one
  *   levels, other commands, barriers, members      everything
  *
- * So whatever a program can repeat without end leaves room for an operator's trim of every log, also while the overflow stores
- * wait for reclaim. A cluster that has only its default log cannot archive, so there the overflow stores return only with the
- * records before them. They hold over 100,000 commands, and a trim that frees a segment renews them.
+ * So whatever a program can repeat without end leaves room for an operator's trim of every log, also while the overflow
+ * stores wait for reclaim. A cluster that has only its default log cannot archive, so there the overflow stores return
+ * only with the records before them. They hold over 100,000 commands, and a trim that frees a segment renews them.
  *
- * **Consumers** may be the only ones who can free the disk, so they run at full speed. Only in the last overflow store, which has to
- * last until reclaim has made room for another, are their entries spaced out (room_is_scarce). A dead letter is a *move* if
- * retention waits for nothing but that record: the original goes next, and its space returns. Moves may use most of the reserve.
- * Other dead letters stop much earlier, so that they never keep a move from being made.
+ * **Consumers** may be the only ones who can free the disk, so they run at full speed. Only in the last overflow store,
+ * which has to last until reclaim has made room for another, are their entries spaced out (room_is_scarce). A dead
+ * letter is a *move* if retention waits for nothing but that record: the original goes next, and its space returns.
+ * Moves may use most of the reserve. Other dead letters stop much earlier, so that they never keep a move from being
+ * made.
  *
- * **In a cluster** a command commits only after the records before it. So a leader must not get further ahead than the followers
- * can store. A follower reports a full disk while it still has half a segment, a leader has no more than that uncommitted, and it
- * refuses records when the voters that have room are no majority. Records that were on their way even so go into the overflow stores, once it is clear that they cannot
- * commit without this follower. A full follower that the others can do without falls behind and keeps its reserve. It does not get
- * the trims, so it asks the leader what is trimmed, frees that, and catches up. */
+ * **In a cluster** a command commits only after the records before it. So a leader must not get further ahead than the
+ * followers can store. A follower reports a full disk while it still has half a segment, a leader has no more than that
+ * uncommitted, and it refuses records when the voters that have room are no majority. Records that were on their way
+ * even so go into the overflow stores, once it is clear that they cannot commit without this follower. A full follower
+ * that the others can do without falls behind and keeps its reserve. It does not get the trims, so it asks the leader
+ * what is trimmed, frees that, and catches up. */
 #ifndef CLOG_CLUSTER_RETENTION_RETENTION_H
 #define CLOG_CLUSTER_RETENTION_RETENTION_H
 
@@ -59,9 +66,10 @@
 struct cluster;
 struct machine;
 
-#define RECLAIM_PACK_SIZE (8u << 20) /* bytes at which a pack is full, or an eighth of a segment if that is less */
+#define RECLAIM_PACK_SIZE (8u << 20) /* plain bytes of a full pack, or an eighth of a segment if that is less */
 #define RECLAIM_AGAIN_MS 1000u       /* after a failure, or without an answer */
 #define RECLAIM_TRIES 5u             /* in vain, after which a member goes on without the records */
+#define RECLAIM_PLAIN_SEGMENTS 4U    /* sealed ones that compression leaves alone */
 
 #define COMMANDS_SIZE 6144u  /* bytes that the other rows leave to the last one, besides a trim for each log */
 #define SETTINGS_SIZE 40960u /* and records leave these to settings */
@@ -90,12 +98,16 @@ struct spans {
 	uint64_t entry; /* of the state that they were made from; 0: they were not made yet */
 };
 
-/* Reads records into a pack, off the loop's thread. */
+/* Reads records into a pack and compresses them, off the loop's thread. While the read is out, its thread owns the
+ * pack and the spans. */
 struct collector {
-	struct log_read read;
+	struct log_read read;                   /* first: its callback finds the collector by it */
+	void (*moved)(struct cluster *cluster); /* is called after each read */
 	struct spans wanted;
 	size_t turn;
 	struct log_pack *pack; /* NULL while it is idle */
+	size_t pack_size;      /* plain bytes at which it is full */
+	int status;            /* of adding the last read's records to it */
 	bool out;              /* the read is */
 	bool missed;           /* some record could not be read */
 	bool failed;           /* for another reason than damage */
@@ -130,7 +142,8 @@ struct refill {
 	void *pack; /* its answer, until it is written */
 	size_t pack_size;
 	size_t first_row; /* of the stretches that it lacks, where they do not fit into one question */
-	/* What the question was about, as the base and the count of records; and the same of the last one that brought none. */
+	/* What the question was about, as the base and the count of records; and the same of the last one that brought
+	 * none. */
 	struct refill_lack {
 		uint64_t entry, records;
 	} asked, refused;
@@ -163,13 +176,11 @@ void expiry_start(struct cluster *cluster);
 void expiry_look(struct cluster *cluster);
 /* Whether a record of that log is past the log's limits, and the first one that readers with `keep` hold back. */
 bool expiry_awaits(struct cluster *cluster, uint32_t log, const struct service_record *record);
-/* A read is back. True if it was the search's. */
-bool expiry_read_done(struct cluster *cluster, const struct log_read *read);
 
 /* ---- border.c ---- */
 
-/* Moves a trim from the beginning of a part, or from below the log's first record, on to the last part that begins by age at or
- * below the offset limit. -EINPROGRESS while it waits for the disk, -EIO. */
+/* Moves a trim from the beginning of a part, or from below the log's first record, on to the last part that begins by
+ * age at or below the offset limit. VERDICT_WAIT while it waits for the disk, -EIO. */
 int border_advance(struct cluster *cluster, struct control *trim, const struct service_log *log, uint64_t limit);
 
 /* ---- room.c ---- */
@@ -178,16 +189,18 @@ int border_advance(struct cluster *cluster, struct control *trim, const struct s
 bool room_for_records(const struct cluster *cluster, uint32_t size);
 /* As leader: whether this member, or so many others that records cannot commit, have no room for records. */
 bool room_is_short(const struct cluster *cluster);
-/* As leader: whether they are also down to their last overflow store. Entries that consumers repeat must then be spaced out. */
+/* As leader: whether they are also down to their last overflow store. Entries that consumers repeat must then be spaced
+ * out. */
 bool room_is_scarce(const struct cluster *cluster);
 /* As leader: whether records have to wait until earlier ones are committed. */
 bool room_is_far_ahead(const struct cluster *cluster);
 /* As leader: whether a command of the readers' row, or a setting, of so many bytes may be proposed: 0, or -ENOSPC. */
 int room_admit(struct cluster *cluster, uint32_t size);
 int room_admit_setting(struct cluster *cluster, uint32_t size);
-/* As leader: whether the reserves can take a dead letter: 0, -ENOSPC, or -EAGAIN until the last one is applied. */
+/* As leader: whether the reserves can take a dead letter: 0, -ENOSPC, or VERDICT_WAIT until the last is applied. */
 int room_for_copy(const struct cluster *cluster, bool moves);
-/* As leader: whether a dead letter's frame of that size may be the next entry, in a segment or in the reserves. Returns the same. */
+/* As leader: whether a dead letter's frame of that size may be the next entry, in a segment or in the reserves. Returns
+ * the same. */
 int room_admit_copy(struct cluster *cluster, uint32_t size, bool moves);
 /* As follower: how many of an APPEND's frames the disk takes. Notes whether to report it full. */
 size_t room_take(struct cluster *cluster, const struct message *append, struct log_frame *const *frames, size_t count);
@@ -205,10 +218,10 @@ int collect_spans(struct spans *spans, const struct machine *machine, const stru
 /* Gives the stretches of the spans that are alive and that the archive lacks. -ENOMEM. */
 int collect_lacking(const struct cluster *cluster, const struct spans *spans, struct spans *lacking);
 void collect_free(struct spans *spans);
-/* Takes the spans, and begins to read their live records, passing over damage, until the pack is full. It is done when the read is not out. */
-void collect_start(struct cluster *cluster, struct collector *collector, struct spans *wanted);
-/* Its read is back. */
-void collect_resume(struct cluster *cluster, struct collector *collector);
+/* Takes the spans, and begins to read their live records, passing over damage, until the pack is full. It is done when
+ * the read is not out. */
+void collect_start(struct cluster *cluster, struct collector *collector, struct spans *wanted,
+                   void (*moved)(struct cluster *cluster));
 /* Makes one that is done idle. */
 void collect_finish(struct collector *collector);
 
@@ -217,6 +230,8 @@ void collect_finish(struct collector *collector);
 /* segment_size: 0 means the default. */
 void reclaim_init(struct cluster *cluster, uint32_t segment_size);
 size_t reclaim_pack_size(const struct cluster *cluster);
+/* Whether a job or a read is for compression, which keeps up with the appends, and for which nothing waits. */
+bool reclaim_has_time(struct cluster *cluster, const struct log_job *job, const struct log_read *read);
 /* There may be something to do, at the latest after so long. */
 void reclaim_soon(struct cluster *cluster, uint64_t delay_ms);
 /* Damage up to this entry cannot be mended, so its segment is archived and deleted. */
@@ -231,8 +246,6 @@ void reclaim_start(struct cluster *cluster);
 void reclaim_write(struct cluster *cluster, void *data, size_t size, uint64_t base);
 /* A chore has ended with that status; wrote: it was reclaim's job. */
 void reclaim_chore_done(struct cluster *cluster, bool wrote, int status);
-/* A read is back. True if it was a collector's. */
-bool reclaim_read_done(struct cluster *cluster, const struct log_read *read);
 /* Frees all that struct retention holds. */
 void reclaim_finish(struct cluster *cluster);
 
@@ -243,7 +256,8 @@ void refill_loaded(struct cluster *cluster);
 void refill_suspect(struct cluster *cluster);
 /* The scrub has found a damaged pack. */
 void refill_doubt(struct cluster *cluster);
-/* Asks another member for what the archive lacks of the spans, unless a question is out. False when it lacks nothing. */
+/* Asks another member for what the archive lacks of the spans, unless a question is out. False when it lacks
+ * nothing. */
 bool refill_ask(struct cluster *cluster, const struct spans *spans);
 /* Asks a member what is trimmed by now, and drops that; at most once in RECLAIM_AGAIN_MS. */
 void refill_ask_trims(struct cluster *cluster, uint64_t member);

@@ -32,7 +32,8 @@ bool room_is_short(const struct cluster *cluster)
 	return members_full(cluster) || !room_for_records(cluster, 0);
 }
 
-/* Whether this member and enough other voters for a majority have that headroom, and have reported it after storing the entry. */
+/* Whether this member and enough other voters for a majority have that headroom, and have reported it after storing the
+ * entry. */
 static bool majority_has(const struct cluster *cluster, enum log_headroom needed, uint64_t entry)
 {
 	const struct machine_members *members = &cluster->machine.members;
@@ -91,7 +92,7 @@ int room_for_copy(const struct cluster *cluster, bool moves)
 {
 	const uint64_t last = MIN(cluster->retention.copy_entry, cluster->machine.entry);
 	if (last > cluster->applied.entry)
-		return -EAGAIN;
+		return VERDICT_WAIT;
 	return majority_has(cluster, moves ? LOG_HEADROOM_MOVES : LOG_HEADROOM_COPIES, last) ? 0 : -ENOSPC;
 }
 
@@ -123,7 +124,10 @@ static bool is_affordable_copy(const struct cluster *cluster, const struct log_f
 {
 	struct catalog_change change;
 	catalog_change_of(frame, &change);
-	return change.aside.reader != 0 && log_headroom(cluster->log) >= LOG_HEADROOM_MOVES;
+	const struct log_run *runs = change.data;
+	const struct catalog_row *row = change.size > 0 ? catalog_row(&cluster->machine.logs, runs[0].log) : NULL;
+	return (change.aside.reader != 0 || (row != NULL && row->is_companion)) &&
+	       log_headroom(cluster->log) >= LOG_HEADROOM_MOVES;
 }
 
 /* size: of the frame and those before it in the message. */

@@ -62,12 +62,10 @@ static bool is_apart(const struct transport *transport, const struct wire_hello 
 		         hello->name);
 	else if (hello->level < self->needed_level)
 		snprintf(sentence, WIRE_REFUSAL_SIZE,
-		         "%s runs a version of clogd that has %s: it must be "
+		         "%s runs a version of clogd that has %s, and this cluster is at level %u: it must be "
 		         "upgraded to the version that %s runs, " CLOG_VERSION,
-		         hello->name,
-		         hello->level < CATALOG_LEVEL ? "only one log, and this cluster has many"
-		                                      : "no work queues, keys or long names, and this cluster uses them",
-		         self->name);
+		         hello->name, service_level(hello->level < CATALOG_LEVEL ? CATALOG_LEVEL : hello->level + 1)->lack,
+		         self->needed_level, self->name);
 	else
 		return false;
 	return true;
@@ -169,6 +167,7 @@ static int greet(struct guest *guest, const void *header, size_t header_size, si
 		memcpy(guest->address, hello.address, sizeof guest->address);
 		memcpy(guest->rpc_address, hello.rpc_address, sizeof guest->rpc_address);
 		memcpy(guest->kafka_address, hello.kafka_address, sizeof guest->kafka_address);
+		memcpy(guest->release, hello.release, sizeof guest->release);
 		if (hello.member == welcome.member)
 			snprintf(welcome.refused, sizeof welcome.refused, "it is %s itself", welcome.name);
 		else if (!is_refused(guest, &hello, &welcome, welcome.refused))
@@ -206,17 +205,18 @@ static int take_unit(void *arg, const void *header, size_t header_size, const vo
 	struct transport *transport = guest->transport;
 	struct message message;
 	if (guest->leaving)
-		return -ECANCELED;
+		return WIRE_CLOSING;
 	if (guest->member == 0)
 		return greet(guest, header, header_size, data_size);
 	int rc = wire_decode_message(header, header_size, &message);
 	if (rc != 0)
 		return rc;
 	message.from = guest->member;
+	message.version = guest->release[0] != '\0' ? guest->release : NULL;
 	message.data = data;
 	message.size = data_size;
 	if (is_for_other(guest, &message))
-		return -EACCES;
+		return WIRE_IMPOSTOR;
 	transport->ops->receive(transport->arg, &message);
 	return 0;
 }
@@ -249,13 +249,13 @@ static void on_bytes(void *arg, const void *data, size_t size)
 	int rc = wire_reader_take(&guest->reader, data, size, take_unit, guest);
 	if (rc == 0)
 		tell_arriving(guest, size);
-	if (rc == 0 || rc == -ECANCELED)
+	if (rc == 0 || rc == WIRE_CLOSING)
 		return;
-	complain(guest, rc == -EACCES ? OBSERVE_UNTRUSTED : OBSERVE_MALFORMED,
-	         rc == -ENOMEM     ? "there is no memory for what it says"
-	         : rc == -EMSGSIZE ? "a message is larger than any may be"
-	         : rc == -EACCES   ? "it asks to join as another than it is"
-	                           : "it does not keep to the protocol");
+	complain(guest, rc == WIRE_IMPOSTOR ? OBSERVE_UNTRUSTED : OBSERVE_MALFORMED,
+	         rc == -ENOMEM         ? "there is no memory for what it says"
+	         : rc == -EMSGSIZE     ? "a message is larger than any may be"
+	         : rc == WIRE_IMPOSTOR ? "it asks to join as another than it is"
+	                               : "it does not keep to the protocol");
 	destroy(guest);
 }
 

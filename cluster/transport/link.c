@@ -117,7 +117,7 @@ static int take_welcome(void *arg, const void *header, size_t header_size, const
 		take_open(link, &welcome);
 	else
 		fail(link, sentence);
-	return sentence[0] == '\0' ? 0 : -ECANCELED;
+	return sentence[0] == '\0' ? 0 : WIRE_CLOSING;
 }
 
 /* ---- The channel's callbacks ---- */
@@ -138,7 +138,7 @@ static void on_bytes(void *arg, const void *data, size_t size)
 {
 	struct link *link = arg;
 	int rc = wire_reader_take(&link->reader, data, size, take_welcome, link);
-	if (rc != 0 && rc != -ECANCELED)
+	if (rc != 0 && rc != WIRE_CLOSING)
 		fail(link, "it does not keep to the protocol");
 }
 

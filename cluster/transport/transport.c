@@ -15,7 +15,7 @@ uint64_t transport_now(const struct transport *transport)
 
 void transport_self(struct transport *transport, struct wire_hello *hello)
 {
-	*hello = (struct wire_hello){.version = WIRE_VERSION, .level = WIRE_LEVEL};
+	*hello = (struct wire_hello){.version = WIRE_VERSION, .level = WIRE_LEVEL, .release = CLOG_VERSION};
 	transport->ops->self(transport->arg, hello);
 	hello->run = transport->run;
 	memcpy(hello->address, transport->address, sizeof hello->address);
@@ -116,10 +116,9 @@ static void on_reloaded(uv_work_t *work, int status)
 	if (transport->reload_status == 0) {
 		tls_context_unref(transport->tls);
 		transport->tls = transport->reloaded;
-		observe_event(OBSERVE_INFO, "certificates_loaded", OBSERVE_TEXT("folder", transport->tls_folder));
+		observe_certificates_loaded(transport->tls_folder);
 	} else {
-		observe_event(OBSERVE_ERROR, "certificates_kept", OBSERVE_TEXT("folder", transport->tls_folder),
-		              OBSERVE_TEXT("reason", transport->reload_error.text));
+		observe_certificates_kept(transport->tls_folder, transport->reload_error.text, transport->tls_stamp);
 	}
 	transport->reloaded = NULL;
 	if (transport->destroyed)

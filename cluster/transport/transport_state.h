@@ -49,6 +49,7 @@ struct guest {
 	char address[SERVICE_ADDRESS_SIZE];     /* where it listens */
 	char rpc_address[SERVICE_ADDRESS_SIZE]; /* where it serves gRPC */
 	char kafka_address[SERVICE_ADDRESS_SIZE]; /* where it serves Kafka */
+	char release[SERVICE_VERSION_SIZE];
 	char from[CHANNEL_ADDRESS_SIZE];
 };
 

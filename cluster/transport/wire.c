@@ -65,6 +65,7 @@ size_t wire_encode_hello(const struct wire_hello *hello, unsigned char head[WIRE
 	body.run = hello->run;
 	body.copy = hello->copy;
 	body.level = hello->level;
+	body.release = (char *)hello->release;
 	return pack(&body.base, 0, head);
 }
 
@@ -110,6 +111,7 @@ int wire_decode_hello(const void *header, size_t size, struct wire_hello *hello)
 	hello->run = body->run;
 	hello->copy = body->copy;
 	hello->level = body->level;
+	service_version_copy(hello->release, body->release);
 	bool right = take_text(hello->cluster_name, sizeof hello->cluster_name, body->cluster_name) &&
 	             take_text(hello->name, sizeof hello->name, body->name) &&
 	             take_text(hello->address, sizeof hello->address, body->address) &&

@@ -1,4 +1,4 @@
-/* Messages as bytes on the wire. docs/protocol.md has them: a unit is the sizes of its header and of its data, four bytes
+/* Messages as bytes on the wire. docs/internals/protocol.md has them: a unit is the sizes of its header and of its data, four bytes
  * each, little-endian, then the header (proto/peer.proto), then the data, as it is in the message: frames are the same
  * bytes as on disk. Nothing here knows sockets. */
 #ifndef CLOG_CLUSTER_TRANSPORT_WIRE_H
@@ -27,6 +27,7 @@ struct wire_hello {
 	uint64_t run; /* of a hello: random, drawn when the process started; 0: it does not say */
 	bool copy;    /* of a hello: the sender runs on a copy of its data folder */
 	uint32_t level; /* of a hello: the sender's WIRE_LEVEL */
+	char release[SERVICE_VERSION_SIZE]; /* of a hello: the sender's version of clog; empty before 0.4.0 */
 	uint32_t needed_level; /* of this member's own, and not sent: the level that its cluster was raised to, or 0 */
 	char refused[WIRE_REFUSAL_SIZE]; /* of a welcome: why not; empty: welcome */
 	char twin[SERVICE_ADDRESS_SIZE]; /* of a welcome: where another process listens that is here as the same member */
@@ -52,7 +53,13 @@ struct wire_reader {
 	size_t size, capacity;
 };
 
-/* header and data are borrowed for the call. Non-zero ends the reading. */
+/* Why a callback ends the reading of units that are well formed. */
+enum wire_verdict {
+	WIRE_CLOSING = 1, /* the connection is being closed already */
+	WIRE_IMPOSTOR,    /* the peer asks to join as another member than it is */
+};
+
+/* header and data are borrowed for the call. A verdict or an error ends the reading. */
 typedef int (*wire_unit_cb)(void *arg, const void *header, size_t header_size, const void *data, size_t data_size);
 
 /* Takes bytes, and calls cb for each unit that is whole by now. Memory grows with the bytes that have come, not with what

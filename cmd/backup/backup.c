@@ -149,13 +149,14 @@ static int encode_state(struct backup_state *state, const struct cluster_saved *
 {
 	const int rc = backup_state_encode(state, saved);
 	*chunk = (struct backup_chunk){chunk->kind, state->term,   state->data,
-	                               state->size, state->queues, state->attributes};
+	                               state->size, state->level, state->attributes};
 	return rc == 0 ? 0 : clog_error_set(err, rc, "the logs and settings cannot be kept: %s", strerror(-rc));
 }
 
 int backup_begin(struct backup *backup, const struct cluster_saved *saved, struct clog_error *err)
 {
 	struct backup_chunk plan = {.kind = BACKUP_PLAN};
+	backup->fill.compresses = backup->state.compresses;
 	const int rc = encode_state(&backup->state, saved, &plan, err);
 	return rc == 0 && backup->streams ? put(&plan, err) : rc;
 }
@@ -234,10 +235,12 @@ void backup_take_over(struct backup *backup, const struct service_log *log, uint
 
 static int end_chunk(struct backup *backup, struct clog_error *err)
 {
-	const struct backup_chunk chunk = {.kind = BACKUP_RECORDS,
-	                                   .data = backup->chunk,
-	                                   .size = backup->chunk_size,
-	                                   .attributes = backup->chunk_attributes};
+	struct backup_chunk chunk = {.kind = BACKUP_RECORDS,
+	                             .data = backup->chunk,
+	                             .size = backup->chunk_size,
+	                             .attributes = backup->chunk_attributes};
+	if (backup->state.compresses)
+		backup_chunk_compress(&chunk);
 	backup->chunk_size = 0;
 	backup->chunk_attributes = false;
 	return chunk.size == 0 ? 0 : put(&chunk, err);
@@ -259,23 +262,27 @@ int backup_add(struct backup *backup, uint32_t id, const struct service_record *
                struct clog_error *err)
 {
 	const struct service_log *const log = backup_log(&backup->state, id);
-	struct service_record stored = *record;
-	if (stored.newline)
+	struct service_record stored;
+	if (record->newline) {
+		stored = *record;
 		service_record_store(&stored, true);
+		record = &stored;
+	}
 	struct fill_record item = {
 		.log = id,
 		.position = log->stream_end,
-		.record = {record->offset, record->entry, record->term, record->time_ns, stored.size, stored.crc32c},
+		.record = {record->offset, record->entry, record->term, record->time_ns, record->size, record->crc32c},
 		.data = data,
-		.attributes = {record->attributes.data, record->attributes.size}};
+		.attributes = {record->attributes.data, record->attributes.size},
+		.is_copy = record->attributes.size > 0 && cluster_is_companion(log->name)};
 	if (record->offset != log->next_offset)
 		return clog_error_set(err, -EBADMSG, "record %" PRIu64 " of %s came instead of %" PRIu64,
 		                      record->offset, log->name, log->next_offset);
-	if (stored.size > LOG_RECORD_SIZE_MAX || backup_checksum(data, stored.size) != stored.crc32c)
+	if (record->size > LOG_RECORD_SIZE_MAX || backup_checksum(data, record->size) != record->crc32c)
 		return clog_error_set(err, -EBADMSG, "record %" PRIu64 " of %s fails its checksum", record->offset,
 		                      log->name);
 	backup_extend(backup, &item);
-	progress_add(1, stored.size);
+	progress_add(1, record->size);
 	if (!backup->streams) {
 		item.log = backup_origin(&backup->state, log);
 		return fill_archive(&backup->fill, &item, err);

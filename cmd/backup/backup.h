@@ -1,7 +1,8 @@
-/* backup: a copy of a cluster's logs and settings, in a folder or as a stream; docs/backup.md has the bytes.
+/* backup: a copy of a cluster's logs and settings, in a folder or as a stream; docs/internals/formats.md has the bytes.
  *
- * The state says which records a backup has, and is written after them: until then a folder is the backup that it was before.
- * All calls block, and return 0 or an error with a sentence: -EBADMSG for damage, -EPROTONOSUPPORT for a newer version. */
+ * The state says which records a backup has, and is written after them: until then a folder is the backup that it was
+ * before. All calls block, and return 0 or an error with a sentence: -EBADMSG for damage, -EPROTONOSUPPORT for a newer
+ * version. */
 #ifndef CLOG_CMD_BACKUP_BACKUP_H
 #define CLOG_CMD_BACKUP_BACKUP_H
 
@@ -20,8 +21,9 @@ struct cluster_saved;
 
 #define BACKUP_IDS (1u + SERVICE_MEMBERS_MAX)
 
-/* A log has no holes. So records from before a gap, and those of a removed log whose name or slot is needed, are a *fragment*: a
- * log of its own in the state, with a new id and name, and the old offsets. In a folder they stay in the packs of their origin. */
+/* A log has no holes. So records from before a gap, and those of a removed log whose name or slot is needed, are a
+ * *fragment*: a log of its own in the state, with a new id and name, and the old offsets. In a folder they stay in the
+ * packs of their origin. */
 struct backup_fragment {
 	uint32_t id;     /* 0: the slot has no fragment */
 	uint32_t origin; /* the id of the log that the records are from */
@@ -30,14 +32,18 @@ struct backup_fragment {
 struct backup_state {
 	uint64_t ids[BACKUP_IDS];             /* of the cluster and its members, as far as they are known; then 0 */
 	struct backup_fragment *fragments;    /* by slot, as the logs */
+	/* By slot, too: of a companion, the id of the log whose kept records it has (cluster.h). A companion is stored
+	 * like a fragment, but its origin is an id that only the packs know. */
+	uint32_t *owners;
 	uint64_t entry, term;                 /* no record has a higher one */
 	struct service_log *logs;             /* SERVICE_LOG_SLOTS of them, by slot; a vacant one has no name */
 	const struct service_reader *readers; /* to be written; borrowed */
 	size_t reader_count;
 	const struct service_reader_mark *marks; /* theirs; likewise */
 	size_t mark_count;
-	bool queues;         /* data has the state of work queues */
+	unsigned level;      /* that data needs (cluster_saved) */
 	bool attributes;     /* some record has attributes, or had before a trim */
+	bool compresses;     /* the cluster does, and so the backup and its restore */
 	bool many;           /* a cluster needs more than the default log's records for it */
 	unsigned char *data; /* with the settings, as cluster_saved_encode made it last */
 	size_t size;         /* 0: not yet */
@@ -59,17 +65,24 @@ static inline uint32_t backup_origin(const struct backup_state *state, const str
 	return backup_is_fragment(state, log) ? state->fragments[log->id % SERVICE_LOG_SLOTS].origin : log->id;
 }
 
+/* Whether a log needs a companion. */
+static inline bool backup_is_compacted(const struct service_log *log)
+{
+	return log->compact || log->compacted > 0;
+}
+
 /* Says what each fragment holds, in a line that begins with the prefix. */
 void backup_print_fragments(const struct backup_state *state, const char *prefix, FILE *file);
 /* Makes an id for a cluster that is restored from this backup: random, but backup_knows it. */
 uint64_t backup_new_id(const struct backup_state *state, uint64_t random);
 /* Whether a cluster or a member with this id is that of the backup, or was restored from it. */
 bool backup_knows(const struct backup_state *state, uint64_t id);
-/* Whether a log of the state has a name, or is a fragment of the log with that name. */
+/* Whether a log of the state has a name, or is a partition of the topic with that name, or is a fragment or the
+ * companion of either. */
 bool backup_is_of(const struct backup_state *state, const struct service_log *log, const char *name);
 /* Takes all other logs out of a state that was read, with their readers. The default log stays, empty. -ENOMEM. */
 int backup_narrow(struct backup_state *state, const char *name);
-/* Counts the logs, and their records. */
+/* Counts the logs, and their records, including kept ones. */
 uint32_t backup_count(const struct backup_state *state, uint64_t *records);
 
 /* ---- Writing ---- */
@@ -88,8 +101,8 @@ struct backup {
 	struct fill_record last;
 };
 
-/* Begins a stream, or opens a backup's folder, which it makes if need be, and takes its lock. Also -ENOTEMPTY for a folder with
- * other files in it, and -EBUSY. */
+/* Begins a stream, or opens a backup's folder, which it makes if need be, and takes its lock. Also -ENOTEMPTY for a
+ * folder with other files in it, and -EBUSY. */
 int backup_open(struct backup *backup, const char *path, struct clog_error *err);
 /* Takes the settings (NULL: they stay), once the logs are in the state and before the first record. */
 int backup_begin(struct backup *backup, const struct cluster_saved *saved, struct clog_error *err);
@@ -98,7 +111,8 @@ int backup_record(struct backup *backup, const struct service_log *log, uint64_t
                   struct clog_error *err);
 /* The offset up to which an interrupted run has copied a log's records, from its end on. */
 uint64_t backup_reach(const struct backup *backup, const struct service_log *log);
-/* Takes over the records that an interrupted run has copied, up to the offset that backup_reach gave; fewer after damage. */
+/* Takes over the records that an interrupted run has copied, up to the offset that backup_reach gave; fewer after
+ * damage. */
 void backup_take_over(struct backup *backup, const struct service_log *log, uint64_t reach);
 /* Makes a record that is in the backup the last of its log. */
 void backup_extend(struct backup *backup, const struct fill_record *item);
@@ -132,8 +146,9 @@ int backup_reader_open(struct backup_reader *reader, const char *path, struct cl
 /* The same, reading a folder's records through a disk of the caller's. */
 int backup_reader_open_on(struct backup_reader *reader, struct log_disk *disk, const char *path,
                           struct clog_error *err);
-/* Gives all records, every byte checked, each log's in order. With many logs a stream may have some that its final state no
- * longer names; if its state.many becomes true on the way, that holds for all so far. -EBADMSG also where one is missing. */
+/* Gives all records, every byte checked, each log's in order. With many logs a stream may have some that its final
+ * state no longer names; if its state.many becomes true on the way, that holds for all so far. -EBADMSG also where one
+ * is missing. */
 int backup_reader_run(struct backup_reader *reader, backup_cb cb, void *arg, struct clog_error *err);
 /* Gives a span's records from the reader's log, as those of the log with the id. */
 int backup_walk(const struct backup_reader *reader, const struct log_span *span, uint32_t id, backup_cb cb, void *arg,

@@ -2,6 +2,7 @@
 
 #include "base/error/error.h"
 #include "log/crc.h"
+#include "service/topics.h"
 
 #include <assert.h>
 #include <endian.h>
@@ -9,10 +10,12 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
+#include <zstd.h>
 
 #define MAGIC "CLOGBACK"
 #define STAMPED (1u << 31) /* in a record's size: a stamp follows; else it continues the record before */
 #define ATTRIBUTED (1u << 30) /* likewise: the size of its attributes and these follow its bytes */
+#define COPY (1u << 29)       /* likewise: these end with the origin of a kept record */
 
 struct stamp {
 	uint64_t log, offset, position, entry, term, time_ns;
@@ -38,6 +41,12 @@ int backup_fail(const char *path, int rc, struct clog_error *err)
 #define QUEUES_VERSION 3u
 /* Of records with attributes, and of the state of a backup that has some: older versions would lose them. */
 #define ATTRIBUTES_VERSION 4u
+/* Of a state that needs SERVICE_JOBS_LEVEL, without attributes and with them. */
+#define JOBS_VERSION 5u
+#define JOBS_ATTRIBUTES_VERSION 6u
+/* Of compressed records, with attributes or without: the checksum of the plain bytes, then a frame of zstd. */
+#define COMPRESSED_VERSION 7U
+#define ZSTD_LEVEL 1
 
 /* The version that introduced a kind. */
 static uint16_t version_of(enum backup_kind kind)
@@ -45,12 +54,20 @@ static uint16_t version_of(enum backup_kind kind)
 	return kind == BACKUP_ORIGINS ? 2 : 1;
 }
 
+static uint16_t lowest_version(const struct backup_chunk *chunk)
+{
+	if (chunk->compressed)
+		return COMPRESSED_VERSION;
+	if (chunk->level >= SERVICE_JOBS_LEVEL)
+		return chunk->attributes ? JOBS_ATTRIBUTES_VERSION : JOBS_VERSION;
+	if (chunk->attributes)
+		return ATTRIBUTES_VERSION;
+	return chunk->level >= SERVICE_QUEUE_LEVEL ? QUEUES_VERSION : version_of(chunk->kind);
+}
+
 struct backup_head backup_head_of(const struct backup_chunk *chunk)
 {
-	const uint16_t version = chunk->attributes ? ATTRIBUTES_VERSION
-	                         : chunk->queues   ? QUEUES_VERSION
-	                                           : version_of(chunk->kind);
-	struct backup_head head = {.version = htole16(version),
+	struct backup_head head = {.version = htole16(lowest_version(chunk)),
 	                           .kind = htole16((uint16_t)chunk->kind),
 	                           .size = htole32((uint32_t)chunk->size),
 	                           .term = htole64(chunk->term),
@@ -58,6 +75,40 @@ struct backup_head backup_head_of(const struct backup_chunk *chunk)
 	memcpy(head.magic, MAGIC, sizeof head.magic);
 	head.head_checksum = htole32(backup_checksum(&head, offsetof(struct backup_head, head_checksum)));
 	return head;
+}
+
+void backup_chunk_compress(struct backup_chunk *chunk)
+{
+	const uint32_t checksum = htole32(backup_checksum(chunk->data, chunk->size));
+	unsigned char *const to = chunk->data + chunk->size;
+	if (chunk->size <= sizeof checksum)
+		return;
+	const size_t size = ZSTD_compress(to + sizeof checksum, chunk->size - sizeof checksum - 1, chunk->data,
+	                                  chunk->size, ZSTD_LEVEL);
+	if (ZSTD_isError(size))
+		return;
+	chunk->data = memcpy(to, &checksum, sizeof checksum);
+	chunk->size = sizeof checksum + size;
+	chunk->compressed = true;
+}
+
+static int decompress(struct backup_chunk *chunk)
+{
+	uint32_t checksum;
+	if (chunk->size <= sizeof checksum)
+		return -EBADMSG;
+	unsigned char *const stored = malloc(chunk->size);
+	if (stored == NULL)
+		return -ENOMEM;
+	memcpy(stored, chunk->data, chunk->size);
+	memcpy(&checksum, stored, sizeof checksum);
+	const size_t size = ZSTD_decompress(chunk->data, BACKUP_CHUNK_SIZE_MAX, stored + sizeof checksum,
+	                                    chunk->size - sizeof checksum);
+	free(stored);
+	if (ZSTD_isError(size) || backup_checksum(chunk->data, size) != le32toh(checksum))
+		return -EBADMSG;
+	chunk->size = size;
+	return 0;
 }
 
 static int read_all(FILE *file, void *data, size_t size)
@@ -77,13 +128,19 @@ int backup_chunk_read(struct backup_chunk *chunk, FILE *file)
 	chunk->kind = le16toh(head.kind);
 	const bool is_state = chunk->kind == BACKUP_PLAN || chunk->kind == BACKUP_END;
 	const uint16_t version = le16toh(head.version);
-	chunk->attributes = version == ATTRIBUTES_VERSION && chunk->kind != BACKUP_ORIGINS;
-	if (version != version_of(chunk->kind) && !(is_state && version == QUEUES_VERSION) && !chunk->attributes)
+	const bool is_newer_state = is_state && version >= QUEUES_VERSION && version <= JOBS_ATTRIBUTES_VERSION;
+	const bool compressed = chunk->kind == BACKUP_RECORDS && version == COMPRESSED_VERSION;
+	chunk->attributes = version == ATTRIBUTES_VERSION
+	                            ? chunk->kind != BACKUP_ORIGINS
+	                            : compressed || (is_state && version == JOBS_ATTRIBUTES_VERSION);
+	if (version != version_of(chunk->kind) && !is_newer_state && !chunk->attributes)
 		return -EPROTONOSUPPORT;
 	chunk->term = le64toh(head.term);
 	chunk->size = le32toh(head.size);
 	rc = chunk->size > BACKUP_CHUNK_SIZE_MAX ? -EBADMSG : read_all(file, chunk->data, chunk->size);
-	return rc == 0 && backup_checksum(chunk->data, chunk->size) != le32toh(head.checksum) ? -EBADMSG : rc;
+	if (rc == 0 && backup_checksum(chunk->data, chunk->size) != le32toh(head.checksum))
+		return -EBADMSG;
+	return rc == 0 && compressed ? decompress(chunk) : rc;
 }
 
 /* ---- Records ---- */
@@ -93,7 +150,7 @@ size_t backup_record_encode(const struct fill_record *item, const struct fill_re
 	const struct log_record *const record = &item->record;
 	const bool stamped = before == NULL || before->log != item->log || before->record.entry != record->entry ||
 	                     before->record.offset + 1 != record->offset;
-	const uint32_t word = htole32(record->size | (stamped ? STAMPED : 0) |
+	const uint32_t word = htole32(record->size | (stamped ? STAMPED : 0) | (item->is_copy ? COPY : 0) |
 	                              (item->attributes.size > 0 ? ATTRIBUTED : 0));
 	unsigned char *at = mempcpy(data, &word, sizeof word);
 	if (stamped) {
@@ -128,8 +185,8 @@ static int take_attributes(struct fill_record *item, const struct backup_chunk *
 		return -EBADMSG;
 	item->attributes = (struct log_bytes){chunk->data + *at, le32toh(size)};
 	*at += item->attributes.size;
-	if (service_attributes_decode(&decoded, (struct service_bytes){item->attributes.data, item->attributes.size}) !=
-	    0)
+	struct service_bytes own = {item->attributes.data, item->attributes.size};
+	if ((item->is_copy && !cluster_copy_decode(&own)) || service_attributes_decode(&decoded, own) != 0)
 		return -EBADMSG;
 	if (item->record.size == 0)
 		return decoded.newline ? -EBADMSG : 0;
@@ -158,13 +215,16 @@ int backup_record_decode(struct fill_record *item, const struct backup_chunk *ch
 		item->position += item->record.size;
 		item->record.offset++;
 	}
-	item->record.size = le32toh(word) & ~(STAMPED | ATTRIBUTED);
+	item->record.size = le32toh(word) & ~(STAMPED | ATTRIBUTED | COPY);
+	item->is_copy = (le32toh(word) & COPY) != 0;
 	item->attributes = (struct log_bytes){0};
 	item->data = chunk->data + *at;
 	if (item->record.size > LOG_RECORD_SIZE_MAX || item->record.size > chunk->size - *at)
 		return -EBADMSG;
 	*at += item->record.size;
-	return (le32toh(word) & ATTRIBUTED) != 0 ? take_attributes(item, chunk, at) : 0;
+	if ((le32toh(word) & ATTRIBUTED) == 0)
+		return item->is_copy ? -EBADMSG : 0;
+	return take_attributes(item, chunk, at);
 }
 
 /* ---- The state ---- */
@@ -174,14 +234,17 @@ int backup_state_init(struct backup_state *state)
 	*state = (struct backup_state){.entry = 1,
 	                               .term = 1,
 	                               .fragments = calloc(SERVICE_LOG_SLOTS, sizeof *state->fragments),
+	                               .owners = calloc(SERVICE_LOG_SLOTS, sizeof *state->owners),
 	                               .logs = calloc(SERVICE_LOG_SLOTS, sizeof *state->logs),
 	                               .data = malloc(BACKUP_CHUNK_SIZE_MAX)};
-	return state->fragments == NULL || state->logs == NULL || state->data == NULL ? -ENOMEM : 0;
+	return state->fragments == NULL || state->owners == NULL || state->logs == NULL || state->data == NULL ? -ENOMEM
+	                                                                                                       : 0;
 }
 
 void backup_state_finish(struct backup_state *state)
 {
 	free(state->fragments);
+	free(state->owners);
 	free(state->logs);
 	free(state->data);
 }
@@ -191,15 +254,24 @@ uint32_t backup_count(const struct backup_state *state, uint64_t *records)
 	uint32_t count = 0;
 	*records = 0;
 	for (const struct service_log *log = state->logs; log < state->logs + SERVICE_LOG_SLOTS; log++) {
-		count += log->name[0] != '\0';
+		count += log->name[0] != '\0' && !cluster_is_companion(log->name);
 		*records += log->next_offset - log->first_offset;
 	}
 	return count;
 }
 
-static int take_queues(void *arg, const struct cluster_saved *saved)
+/* Whether the first version's formats cannot hold it. */
+static bool needs_table(const struct backup_state *state, const struct cluster_saved *saved)
 {
-	((struct backup_state *)arg)->queues = saved->queues;
+	return saved->log_count > 1 || service_log_flags(state->logs) != 0 || state->logs->cap != 0 ||
+	       saved->compresses;
+}
+
+static int take_level(void *arg, const struct cluster_saved *saved)
+{
+	struct backup_state *const state = arg;
+	state->level = saved->level;
+	state->many = state->reader_count > 0 || needs_table(state, saved);
 	return 0;
 }
 
@@ -207,21 +279,20 @@ static int encode_with(void *arg, const struct cluster_saved *settings)
 {
 	struct backup_state *const state = arg;
 	struct cluster_saved saved = *settings;
-	uint64_t records;
 	saved.entry = state->entry;
 	saved.logs = state->logs;
+	saved.owners = state->owners;
 	saved.log_count = SERVICE_LOG_SLOTS;
 	saved.readers = state->readers;
 	saved.reader_count = state->reader_count;
 	saved.marks = state->marks;
 	saved.mark_count = state->mark_count;
+	saved.compresses = state->compresses;
 	const int size = cluster_saved_encode(&saved, state->data);
 	if (size < 0)
 		return size;
 	state->size = (size_t)size;
-	state->many = backup_count(state, &records) > 1 || saved.reader_count > 0 ||
-	              service_log_flags(state->logs) != 0;
-	return cluster_saved_decode(state->data, state->size, take_queues, state);
+	return cluster_saved_decode(state->data, state->size, take_level, state);
 }
 
 int backup_state_encode(struct backup_state *state, const struct cluster_saved *saved)
@@ -233,9 +304,13 @@ int backup_state_encode(struct backup_state *state, const struct cluster_saved *
 
 bool backup_is_of(const struct backup_state *state, const struct service_log *log, const char *name)
 {
+	if (cluster_is_companion(log->name))
+		log = backup_log(state, state->owners[log->id % SERVICE_LOG_SLOTS]);
+	if (log->name[0] == '\0')
+		return false;
 	const struct service_log *const origin = backup_log(state, backup_origin(state, log));
-	return strcmp(log->name, name) == 0 ||
-	       (origin->id == backup_origin(state, log) && strcmp(origin->name, name) == 0);
+	return service_topic_covers(name, log->name) ||
+	       (origin->id == backup_origin(state, log) && service_topic_covers(name, origin->name));
 }
 
 struct narrowing {
@@ -251,6 +326,7 @@ static int encode_narrowed(void *arg, const struct cluster_saved *whole)
 	if (readers == NULL)
 		return -ENOMEM;
 	saved.logs = to->state->logs;
+	saved.owners = to->state->owners;
 	saved.log_count = SERVICE_LOG_SLOTS;
 	saved.readers = readers;
 	saved.reader_count = 0;
@@ -267,7 +343,7 @@ int backup_narrow(struct backup_state *state, const char *name)
 {
 	struct narrowing to = {state, backup_is_of(state, state->logs, name)};
 	for (uint32_t slot = 1; slot < SERVICE_LOG_SLOTS; slot++) {
-		if (state->logs[slot].name[0] != '\0' && backup_is_of(state, &state->logs[slot], name))
+		if (backup_is_of(state, &state->logs[slot], name))
 			continue;
 		state->logs[slot] = (struct service_log){0};
 		state->fragments[slot] = (struct backup_fragment){0};
@@ -281,11 +357,13 @@ static int take_logs(void *arg, const struct cluster_saved *saved)
 {
 	struct backup_state *const state = arg;
 	memset(state->logs, 0, SERVICE_LOG_SLOTS * sizeof *state->logs);
-	for (size_t i = 0; i < saved->log_count; i++)
+	for (size_t i = 0; i < saved->log_count; i++) {
 		*backup_log(state, saved->logs[i].id) = saved->logs[i];
+		state->owners[saved->logs[i].id % SERVICE_LOG_SLOTS] = saved->owners[i];
+	}
 	state->entry = saved->entry;
-	state->many = state->many || saved->log_count > 1 || saved->reader_count > 0 ||
-	              service_log_flags(state->logs) != 0;
+	state->many = state->many || saved->reader_count > 0 || needs_table(state, saved);
+	state->compresses = saved->compresses;
 	return saved->log_count > 0 ? 0 : -EBADMSG;
 }
 

@@ -25,8 +25,9 @@ struct backup_chunk {
 	uint64_t term; /* of a state */
 	unsigned char *data;
 	size_t size;
-	bool queues;     /* of a state that is to be written: as in backup_state */
+	unsigned level; /* of a state that is written: its data's */
 	bool attributes; /* one of its records has attributes; of a state: one of the backup's */
+	bool compressed; /* records that are written: backup_chunk_compress has made the data */
 };
 
 uint32_t backup_checksum(const void *data, size_t size);
@@ -34,7 +35,11 @@ uint32_t backup_checksum(const void *data, size_t size);
 int backup_fail(const char *path, int rc, struct clog_error *err);
 
 struct backup_head backup_head_of(const struct backup_chunk *chunk);
-/* Reads the next chunk into chunk->data, checked. -EBADMSG also at the file's end, -EPROTONOSUPPORT, or the file's error. */
+/* Compresses a chunk of records, if that makes it smaller. Its data then lies behind the plain bytes, where
+ * there must be room for as many again. */
+void backup_chunk_compress(struct backup_chunk *chunk);
+/* Reads the next chunk into chunk->data, checked and plain. -EBADMSG also at the file's end, -EPROTONOSUPPORT, -ENOMEM,
+ * or the file's error. */
 int backup_chunk_read(struct backup_chunk *chunk, FILE *file);
 
 /* Encodes a record that comes after another (NULL: it is a chunk's first). Returns the size. */

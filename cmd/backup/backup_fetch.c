@@ -1,12 +1,14 @@
 #include "cmd/backup/backup_fetch.h"
 
 #include "base/error/error.h"
+#include "cluster/cluster.h"
 #include "cmd/tool/clog.h"
 #include "cmd/tool/ranges.h"
 #include "cmd/tool/reader.h"
 #include "cmd/tool/remote.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 #define PROBES_MAX 32u          /* records that are tried at once behind a damaged one */
 #define FAILURES_MAX 6u         /* one after the other, each of which takes a client 10 s at most */
@@ -113,7 +115,8 @@ int backup_fetch_records(struct backup_fetch *fetch, const struct service_log *l
 
 /* ---- Damage ---- */
 
-/* Moves *offset past those of the next few records that are damaged. Returns the status of the first other one, or -EIO. */
+/* Moves *offset past those of the next few records that are damaged. Returns the status of the first other one, or
+ * -EIO. */
 static int probe(struct backup_fetch *fetch, uint32_t log, uint64_t *offset, uint64_t end)
 {
 	struct remote_question questions[PROBES_MAX];
@@ -147,4 +150,75 @@ int backup_fetch_damage(struct backup_fetch *fetch, struct log_span *span)
 		return rc;
 	}
 	return 0;
+}
+
+/* ---- Kept records ---- */
+
+/* The caller forgets the question. */
+static int read_kept(struct remote *remote, struct remote_question *question, uint32_t log, uint64_t offset,
+                     uint32_t size)
+{
+	for (unsigned failures = 0;; remote_forget(remote, question)) {
+		*question = (struct remote_question){
+			.read = {.kind = SERVICE_RANGE, .log = log, .offset = offset, .size = size, .kept = true}};
+		remote_begin(remote, question);
+		const int rc = remote_await(remote, question);
+		if (!passes(rc) || ++failures == FAILURES_MAX)
+			return rc;
+	}
+}
+
+/* A copy's own entry and time mean nothing. With the same ones for all, they take no room. */
+static int add_copy(struct backup_fetch *fetch, const struct service_log *companion, struct service_record record,
+                    const void *data)
+{
+	static unsigned char attributes[SERVICE_ATTRIBUTES_SIZE_MAX + CLUSTER_ORIGIN_SIZE];
+	if (record.attributes.size > SERVICE_ATTRIBUTES_SIZE_MAX)
+		return -EBADMSG;
+	record.attributes = cluster_copy_encode(&record, attributes);
+	record.offset = companion->next_offset;
+	record.entry = record.term = record.time_ns = 1;
+	fetch->count++;
+	return backup_add(&fetch->backup, companion->id, &record, data, fetch->err) == 0 ? CLOG_OK : CLOG_FAILED;
+}
+
+/* Damage fails a whole range, as above. */
+int backup_fetch_kept(struct backup_fetch *fetch, uint32_t log, const struct service_log *companion, uint64_t *offset,
+                      uint64_t end)
+{
+	struct remote_question question;
+	struct service_record record;
+	const void *data;
+	for (uint32_t size = RANGES_SIZE; *offset < end;) {
+		int rc = read_kept(fetch->remote, &question, log, *offset, size);
+		for (uint32_t at = 0;
+		     rc == 0 && *offset < end && service_read_next(&question.read, &at, &record, &data);) {
+			rc = record.offset < end ? add_copy(fetch, companion, record, data) : CLOG_OK;
+			*offset = MIN(record.offset + 1, end);
+		}
+		remote_forget(fetch->remote, &question);
+		if (rc != 0 && (rc != -EIO || size == 1))
+			return rc;
+		size = rc == -EIO ? 1 : MIN(2 * size, RANGES_SIZE);
+	}
+	return CLOG_OK;
+}
+
+/* All offsets in the gap before a damaged record fail, too, and they may be millions. So the steps double until one
+ * gets past the damage, and then begin again at the last failure. */
+int backup_fetch_kept_damage(struct backup_fetch *fetch, uint32_t log, uint64_t *offset, uint64_t end)
+{
+	struct remote_question question;
+	for (uint64_t failed = *offset, step = 1;;) {
+		int rc = 0;
+		if (step < end - failed) {
+			rc = read_kept(fetch->remote, &question, log, failed + step, 1);
+			remote_forget(fetch->remote, &question);
+		}
+		*offset = failed + 1;
+		if (rc != -EIO && (rc != 0 || step == 1))
+			return rc;
+		failed += rc == -EIO ? step : 0;
+		step = rc == -EIO ? 2 * step : 1;
+	}
 }

@@ -14,13 +14,20 @@ struct backup_fetch {
 	uint64_t count;      /* records that were copied */
 };
 
-/* Compares a record of the backup with that of its origin: 0, -EEXIST when that is another one, or the status of the read. */
+/* Compares a record of the backup with that of its origin: 0, -EEXIST when that is another one, or the status of the
+ * read. */
 int backup_fetch_compare(struct backup_fetch *fetch, const struct fill_record *item);
-/* Copies records from the end of a log of the backup up to an offset. Returns CLOG_OK, CLOG_FAILED with a sentence, or the
- * negative status of the read that failed; after -EIO the very next record is damaged. */
+/* Copies records from the end of a log of the backup up to an offset. Returns CLOG_OK, CLOG_FAILED with a sentence, or
+ * the negative status of the read that failed; after -EIO the very next record is damaged. */
 int backup_fetch_records(struct backup_fetch *fetch, const struct service_log *log, uint64_t end);
-/* Narrows a span of a cluster's log, which begins with a damaged record, to the damaged ones there. Returns 0, or the status of a
- * read: -EPROTONOSUPPORT from members of the first version. */
+/* Narrows a span of a cluster's log, which begins with a damaged record, to the damaged ones there. Returns 0, or the
+ * status of a read: -EPROTONOSUPPORT from members of the first version. */
 int backup_fetch_damage(struct backup_fetch *fetch, struct log_span *span);
+/* Adds copies of a cluster's log's records, kept ones included, to a companion, from *offset up to the end, and moves
+ * *offset. Returns as backup_fetch_records; after -EIO the first record from *offset on is damaged. */
+int backup_fetch_kept(struct backup_fetch *fetch, uint32_t log, const struct service_log *companion, uint64_t *offset,
+                      uint64_t end);
+/* Then moves *offset past the damage, at most to the end. Returns 0, or the status of a read. */
+int backup_fetch_kept_damage(struct backup_fetch *fetch, uint32_t log, uint64_t *offset, uint64_t end);
 
 #endif

@@ -1,4 +1,5 @@
-/* Copies a log around its gaps. The log goes on behind each one, at its true offsets; what it had until then becomes a fragment. */
+/* Copies a log around its gaps. The log goes on behind each one, at its true offsets; what it had until then becomes a
+ * fragment. */
 #include "cmd/backup/backup_copy.h"
 
 #include "base/error/error.h"
@@ -26,10 +27,18 @@ void backup_gap_report(struct copy *copy, const char *format, ...)
 	copy->reports++;
 }
 
+void backup_gap_report_trim(struct copy *copy, const struct service_log *kept, uint64_t offset)
+{
+	backup_gap_report(copy,
+	                  "the cluster has trimmed records %" PRIu64 " to %" PRIu64 " of %s, which the backup lacks",
+	                  kept->next_offset, offset - 1, kept->name);
+}
+
 /* ---- Fragments ---- */
 
 void backup_gap_drop(struct copy *copy, struct service_log *kept)
 {
+	backup_kept_drop(copy, kept);
 	copy->fetch.backup.state.fragments[kept->id % SERVICE_LOG_SLOTS] = (struct backup_fragment){0};
 	*kept = (struct service_log){0};
 	copy->log_count--;
@@ -44,7 +53,8 @@ static bool has_name(const struct copy *copy, const char *name)
 	return false;
 }
 
-/* Adds a fragment with a log's ends, and without a retention, which would trim it after a restore. NULL: no slot is free. */
+/* Adds a fragment with a log's ends, and without a retention, which would trim it after a restore. NULL: no slot is
+ * free. */
 static struct service_log *add(struct copy *copy, const struct service_log *like, bool rename)
 {
 	struct backup_state *const state = &copy->fetch.backup.state;
@@ -52,7 +62,7 @@ static struct service_log *add(struct copy *copy, const struct service_log *like
 	uint32_t last = 0;
 	for (size_t i = 0; i < SERVICE_LOG_SLOTS; i++)
 		last = copy->sources[i].log.id > last ? copy->sources[i].log.id : last;
-	made.retain_bytes = made.retain_ns = 0;
+	made.retain_bytes = made.retain_ns = made.cap = made.compacted = 0;
 	service_log_set_flags(&made, ~0u, 0);
 	for (uint32_t i = 0; i < SERVICE_LOG_SLOTS; i++) {
 		made.id = (last + IDS_AHEAD + i) % UINT32_MAX;
@@ -76,15 +86,18 @@ static struct service_log *add(struct copy *copy, const struct service_log *like
 struct service_log *backup_gap_move(struct copy *copy, struct service_log *kept, bool rename)
 {
 	struct service_log *const moved = add(copy, kept, rename);
-	if (moved != NULL)
-		backup_gap_drop(copy, kept);
+	uint32_t *const owners = copy->fetch.backup.state.owners;
+	if (moved == NULL)
+		return NULL;
+	owners[moved->id % SERVICE_LOG_SLOTS] = owners[kept->id % SERVICE_LOG_SLOTS];
+	backup_kept_move(copy, kept, moved);
+	backup_gap_drop(copy, kept);
 	return moved;
 }
 
-/* The same for one log more. */
-static struct service_log *add_more(struct copy *copy, const struct service_log *like)
+struct service_log *backup_gap_add(struct copy *copy, const struct service_log *like, bool rename)
 {
-	struct service_log *const made = copy->log_count <= SERVICE_LOGS_MAX ? add(copy, like, true) : NULL;
+	struct service_log *const made = copy->log_count <= SERVICE_LOGS_MAX ? add(copy, like, rename) : NULL;
 	if (made == NULL)
 		backup_gap_report(copy,
 		                  "%s was not copied past a gap: with its history the backup has no room for more "
@@ -116,7 +129,8 @@ static int repeat(struct copy *copy, struct service_log *fragment)
 	return CLOG_OK;
 }
 
-/* Goes on at a higher offset, in *kept: the cluster's log stays that, and a fragment is followed by another. -EMLINK, reported. */
+/* Goes on at a higher offset, in *kept: the cluster's log stays that, and a fragment is followed by another. -EMLINK,
+ * reported. */
 static int skip(struct copy *copy, const struct source *source, struct service_log **kept, uint64_t offset,
                 uint64_t position)
 {
@@ -125,13 +139,17 @@ static int skip(struct copy *copy, const struct source *source, struct service_l
 	if (backup_break(backup, copy->fetch.err) != 0)
 		return CLOG_FAILED;
 	if ((*kept)->first_offset < (*kept)->next_offset) {
-		struct service_log *const made = add_more(copy, fragment ? &source->log : *kept);
+		struct service_log *const made = backup_gap_add(copy, fragment ? &source->log : *kept, true);
 		if (made == NULL)
 			return -EMLINK;
+		if (!fragment)
+			backup_kept_move(copy, *kept, made);
 		if (backup->streams && repeat(copy, made) != CLOG_OK)
 			return CLOG_FAILED;
 		*kept = fragment ? made : *kept;
 	}
+	if (backup_is_compacted(*kept))
+		backup_kept_drop(copy, *kept);
 	begin_at(*kept, offset, position);
 	return CLOG_OK;
 }
@@ -142,10 +160,7 @@ int backup_gap_trimmed(struct copy *copy, struct source *source, struct service_
 {
 	const struct service_log *const log = &source->log;
 	if (source->continues && !copy->trim)
-		backup_gap_report(copy,
-		                  "the cluster has trimmed records %" PRIu64 " to %" PRIu64
-		                  " of %s, which the backup lacks",
-		                  kept->next_offset, log->first_offset - 1, kept->name);
+		backup_gap_report_trim(copy, kept, log->first_offset);
 	else /* no history is asked for: the backup is that of a later moment */
 		begin_at(kept, kept->next_offset, kept->stream_end);
 	const int rc = skip(copy, source, &kept, log->first_offset, log->stream_begin);
@@ -158,9 +173,9 @@ int backup_gap_trimmed(struct copy *copy, struct source *source, struct service_
 
 /* ---- Damaged records ---- */
 
-/* As backup_fetch_records, but skips damage, at most to the end of the limit, and goes on as skip does. -EMLINK and -EIO: it could
- * not, and has reported that. */
-static int copy_around(struct copy *copy, const struct source *source, struct service_log **kept, uint64_t end,
+/* As backup_fetch_records, but skips damage, at most to the end of the limit, and goes on as skip does. -EMLINK and
+ * -EIO: it could not, and has reported that. */
+static int copy_around(struct copy *copy, struct source *source, struct service_log **kept, uint64_t end,
                        const struct log_span *limit)
 {
 	int rc;
@@ -171,6 +186,13 @@ static int copy_around(struct copy *copy, const struct source *source, struct se
 		rc = backup_fetch_damage(&copy->fetch, &lost);
 		if (rc != 0 && rc != -EPROTONOSUPPORT && rc != -EIO)
 			return rc;
+		/* A fragment would take the older keys away from the log. Among kept records a hole does no harm. */
+		if (rc == 0 && backup_is_compacted(&source->log)) {
+			rc = backup_kept_follow(copy, source, *kept, lost.next_offset, lost.next_position);
+			if (rc != CLOG_OK)
+				return rc;
+			continue;
+		}
 		if (rc != 0)
 			snprintf(more, sizeof more, ", and the log's backup ends there");
 		else if (lost.next_offset > lost.offset + 1)
@@ -202,7 +224,7 @@ static struct service_log *find_around(const struct backup_state *state, uint32_
 	return below;
 }
 
-int backup_gap_retry(struct copy *copy, struct source *source, struct service_log *kept)
+static int retry(struct copy *copy, struct source *source, struct service_log *kept)
 {
 	struct service_log start = source->log, *above;
 	int rc = CLOG_OK;
@@ -212,7 +234,7 @@ int backup_gap_retry(struct copy *copy, struct source *source, struct service_lo
 	       kept->first_offset <= source->log.next_offset) {
 		struct service_log *below = find_around(&copy->fetch.backup.state, kept->id, start.first_offset,
 		                                        &above);
-		below = below != NULL ? below : add_more(copy, &start);
+		below = below != NULL ? below : backup_gap_add(copy, &start, true);
 		if (below == NULL)
 			break;
 		const struct log_span limit = {
@@ -222,6 +244,7 @@ int backup_gap_retry(struct copy *copy, struct source *source, struct service_lo
 			above->time_ns = above->first_offset < above->next_offset ? above->time_ns : below->time_ns;
 			above->first_offset = below->first_offset;
 			above->stream_begin = below->stream_begin;
+			backup_kept_move(copy, below, above);
 		}
 		if (rc == CLOG_OK || below->first_offset == below->next_offset)
 			backup_gap_drop(copy, below);
@@ -234,20 +257,55 @@ int backup_gap_retry(struct copy *copy, struct source *source, struct service_lo
 
 /* ---- New records ---- */
 
-/* Retention was faster than the copy. Returns as backup_fetch_records does. */
+/* Retention or a pass was faster than the copy. Returns as backup_kept_follow does. */
 static int overtaken(struct copy *copy, struct source *source, struct service_log *kept)
 {
+	const struct service_log *const log = &source->log;
 	const int rc = backup_list_again(copy, source);
-	if (rc != 0)
+	if (rc != 0 || log->first_offset <= kept->next_offset)
+		return rc != 0 ? rc : -ESTALE;
+	if (backup_is_compacted(log))
+		return backup_kept_follow(copy, source, kept, log->first_offset, log->stream_begin);
+	backup_kept_give_up(copy, source, kept);
+	return backup_gap_trimmed(copy, source, kept);
+}
+
+/* Handles the status with which the copy of a log has ended. */
+static int conclude(struct copy *copy, struct source *source, struct service_log *kept, int rc)
+{
+	char what[2 * SERVICE_LOG_NAME_SIZE];
+	if (rc >= 0)
 		return rc;
-	return source->log.first_offset > kept->next_offset ? backup_gap_trimmed(copy, source, kept) : -ESTALE;
+	source->log.name[0] = '\0';
+	backup_kept_give_up(copy, source, kept);
+	if (rc == -EIDRM && (!source->continues || copy->trim))
+		backup_gap_drop(copy, kept);
+	if (rc == -EIDRM || rc == -EIO || rc == -EMLINK)
+		return CLOG_OK;
+	snprintf(what, sizeof what, "record %" PRIu64 " of %s cannot be read", kept->next_offset, kept->name);
+	if (rc != -ESTALE && rc != -EUCLEAN && rc != -ENODATA)
+		return remote_fail(copy->fetch.remote, rc, what, copy->fetch.err);
+	backup_gap_report(copy, "%s, and the log's backup ends there: %s", what,
+	                  rc == -ESTALE    ? "it was trimmed"
+	                  : rc == -EUCLEAN ? "damage hides the log"
+	                                   : "it is compacted or damaged");
+	return CLOG_OK;
+}
+
+int backup_gap_retry(struct copy *copy, struct source *source, struct service_log *kept)
+{
+	const struct service_log *const log = &source->log;
+	if (!backup_is_compacted(log))
+		return retry(copy, source, kept);
+	if (!backup_kept_is_behind(source, kept))
+		return CLOG_OK;
+	return conclude(copy, source, kept,
+	                backup_kept_follow(copy, source, kept, log->first_offset, log->stream_begin));
 }
 
 int backup_gap_copy(struct copy *copy, struct source *source, struct service_log *kept)
 {
-	struct backup_fetch *const fetch = &copy->fetch;
-	const uint64_t end = fetch->last_entry == UINT64_MAX ? source->early_end : source->log.next_offset;
-	char what[2 * SERVICE_LOG_NAME_SIZE];
+	const uint64_t end = copy->fetch.last_entry == UINT64_MAX ? source->early_end : source->log.next_offset;
 	int rc;
 	do {
 		const struct log_span limit = {.log = kept->id,
@@ -255,17 +313,5 @@ int backup_gap_copy(struct copy *copy, struct source *source, struct service_log
 		                               .next_position = source->log.stream_end};
 		rc = source->log.name[0] == '\0' ? CLOG_OK : copy_around(copy, source, &kept, end, &limit);
 	} while (rc == -ESTALE && (rc = overtaken(copy, source, kept)) == CLOG_OK);
-	if (rc >= 0)
-		return rc;
-	source->log.name[0] = '\0';
-	if (rc == -EIDRM && (!source->continues || copy->trim))
-		backup_gap_drop(copy, kept);
-	if (rc == -EIDRM || rc == -EIO || rc == -EMLINK)
-		return CLOG_OK;
-	snprintf(what, sizeof what, "record %" PRIu64 " of %s cannot be read", kept->next_offset, kept->name);
-	if (rc != -ESTALE && rc != -EUCLEAN)
-		return remote_fail(fetch->remote, rc, what, fetch->err);
-	backup_gap_report(copy, "%s, and the log's backup ends there: %s", what,
-	                  rc == -ESTALE ? "it was trimmed" : "damage hides the log");
-	return CLOG_OK;
+	return conclude(copy, source, kept, rc);
 }

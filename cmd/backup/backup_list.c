@@ -5,6 +5,7 @@
 #include "cluster/cluster.h"
 #include "cmd/tool/clog.h"
 #include "cmd/tool/remote.h"
+#include "service/topics.h"
 
 #include <errno.h>
 #include <string.h>
@@ -14,7 +15,12 @@
 
 bool backup_wants(const struct copy *copy, const char *name)
 {
-	return copy->only == NULL || strcmp(name, copy->only) == 0;
+	return copy->only == NULL || service_topic_covers(copy->only, name);
+}
+
+bool backup_trims(const struct copy *copy, const char *name)
+{
+	return copy->trim_topic || (copy->trim && (copy->only == NULL || strcmp(name, copy->only) == 0));
 }
 
 int backup_each(struct copy *copy, backup_step_cb step)
@@ -75,6 +81,31 @@ static int list_logs(struct copy *copy)
 	return CLOG_OK;
 }
 
+static int list_ends(struct copy *copy)
+{
+	struct service_log first = {0}, log;
+	if (list_default(copy, &first) != CLOG_OK)
+		return CLOG_FAILED;
+	for (struct source *source = copy->sources; source < copy->sources + SERVICE_LOG_SLOTS; source++) {
+		if (source->log.name[0] == '\0')
+			continue;
+		source->early_end = source->log.next_offset;
+		if (source->log.id == SERVICE_DEFAULT_LOG)
+			source->log = first;
+		else if (service_log(copy->fetch.remote->service, source->log.id, &log) == 0)
+			source->log = log;
+		else /* the next read finds out what has become of it */
+			source->early_end = ++source->log.next_offset;
+	}
+	return CLOG_OK;
+}
+
+int backup_list_ends(struct copy *copy)
+{
+	copy->outdated = false;
+	return list_ends(copy) == CLOG_OK ? list_ends(copy) : CLOG_FAILED;
+}
+
 int backup_list_again(struct copy *copy, struct source *source)
 {
 	struct service_command command = {.kind = SERVICE_END, .log = source->log.id};
@@ -86,7 +117,17 @@ int backup_list_again(struct copy *copy, struct source *source)
 
 /* ---- Readers ---- */
 
-/* Before the logs' ends are taken: what a reader's process has written for the records below its place is then in the backup. */
+static void add_reader(struct copy *copy, struct service_reader reader)
+{
+	const size_t size = reader.metadata != NULL ? strlen(reader.metadata) + 1 : 0;
+	const bool fits = size > 0 && size <= sizeof copy->metadata - copy->metadata_size;
+	reader.metadata = fits ? memcpy(copy->metadata + copy->metadata_size, reader.metadata, size) : NULL;
+	copy->metadata_size += fits ? size : 0;
+	copy->readers[copy->fetch.backup.state.reader_count++] = reader;
+}
+
+/* Before the logs' ends are taken: what a reader's process has written for the records below its place is then in the
+ * backup. */
 static int list_readers(struct copy *copy, struct source *source, struct service_log *kept)
 {
 	struct remote *const remote = copy->fetch.remote;
@@ -103,7 +144,7 @@ static int list_readers(struct copy *copy, struct source *source, struct service
 		if (state->reader_count == SERVICE_READERS_MAX)
 			rc = -EAGAIN; /* some were replaced meanwhile */
 		else
-			copy->readers[state->reader_count++] = reader;
+			add_reader(copy, reader);
 	}
 	if (rc == 0 || rc == -EIDRM || rc == -EUCLEAN)
 		return CLOG_OK;
@@ -125,7 +166,7 @@ static int keep_readers(void *arg, const struct cluster_saved *saved)
 		    slots[reader->id % SERVICE_READER_SLOTS] != VACANT)
 			continue;
 		slots[reader->id % SERVICE_READER_SLOTS] = KEPT;
-		copy->readers[state->reader_count++] = *reader;
+		add_reader(copy, *reader);
 	}
 	for (size_t i = 0; i < saved->mark_count; i++)
 		if (slots[saved->marks[i].reader % SERVICE_READER_SLOTS] == KEPT)

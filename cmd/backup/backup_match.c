@@ -1,4 +1,5 @@
-/* Lines up what a folder has with the cluster's logs. Nothing is written yet, so a refusal leaves the folder as it was. */
+/* Lines up what a folder has with the cluster's logs. Nothing is written yet, so a refusal leaves the folder as it
+ * was. */
 #include "cmd/backup/backup_copy.h"
 
 #include "base/error/error.h"
@@ -80,7 +81,9 @@ static int check_cluster(struct copy *copy)
 	const size_t member_count = service_members(copy->fetch.remote->service, members, SERVICE_MEMBERS_MAX);
 	for (size_t i = 0; i < member_count; i++)
 		ids[count++] = members[i].id;
-	copy->log_count = backup_count(state, &records);
+	backup_count(state, &records);
+	for (size_t i = 0; i < SERVICE_LOG_SLOTS; i++)
+		copy->log_count += state->logs[i].name[0] != '\0';
 	/* Folders of older versions have no ids. */
 	bool same = copy->same_cluster || copy->recognized || (state->ids[0] == 0 && (records == 0 || copy->adjoins));
 	for (size_t i = 0; i < count; i++)
@@ -103,7 +106,7 @@ static bool is_removed(struct copy *copy, const struct service_log *kept)
 {
 	struct service_command command = {.kind = SERVICE_FIND_LOG, .name = kept->name};
 	const int rc = remote_command(copy->fetch.remote, &command);
-	return rc == -ENOENT || (rc == 0 && command.value != kept->id);
+	return rc == -ENOENT || (rc == 0 && command.id != kept->id);
 }
 
 /* A log that the cluster has removed stays, as trimmed records do. */
@@ -113,13 +116,16 @@ static int drop_removed(struct copy *copy, struct source *source, struct service
 	    !backup_wants(copy, kept->name))
 		return CLOG_OK;
 	/* With a source it is an empty log that a recovery has undone. */
-	if (source_of(copy, kept) != NULL || ((copy->trim || is_empty(kept)) && is_removed(copy, kept)))
+	if (source_of(copy, kept) != NULL ||
+	    ((backup_trims(copy, kept->name) || is_empty(kept)) && is_removed(copy, kept)))
 		backup_gap_drop(copy, kept);
 	return CLOG_OK;
 }
 
-static void trim_to(struct service_log *kept, const struct service_log *log)
+static void trim_to(struct copy *copy, struct service_log *kept, const struct service_log *log)
 {
+	if (kept->compacted > 0 && log->first_offset >= kept->first_offset)
+		backup_kept_drop(copy, kept);
 	if (log->first_offset <= kept->first_offset)
 		return;
 	kept->first_offset = log->first_offset;
@@ -130,15 +136,15 @@ static int trim_fragment(struct copy *copy, struct source *source, struct servic
 {
 	const struct backup_state *const state = &copy->fetch.backup.state;
 	const uint32_t id = backup_origin(state, kept);
-	if (!copy->trim || !backup_is_fragment(state, kept))
+	if (!copy->trim || !backup_is_fragment(state, kept) || cluster_is_companion(kept->name))
 		return CLOG_OK;
 	source = source_of(copy, kept);
-	if (source == NULL && copy->only != NULL)
+	if (source == NULL ? copy->only != NULL : !backup_trims(copy, source->log.name))
 		return CLOG_OK;
 	if (source != NULL ? source->log.first_offset >= kept->next_offset : backup_log(state, id)->id != id)
 		backup_gap_drop(copy, kept);
 	else if (source != NULL)
-		trim_to(kept, &source->log);
+		trim_to(copy, kept, &source->log);
 	return CLOG_OK;
 }
 
@@ -202,19 +208,28 @@ static int prepare(struct copy *copy, struct source *source, struct service_log 
 		*kept = *log;
 		kept->next_offset = kept->first_offset;
 		kept->stream_end = kept->stream_begin;
+		kept->compacted = 0;
+		kept->compact = false; /* until it has a companion */
 		copy->log_count++;
 	}
 	kept->retain_bytes = log->retain_bytes;
 	kept->retain_ns = log->retain_ns;
-	service_log_set_flags(kept, ~0u, service_log_flags(log));
+	kept->cap = log->cap;
 	resume(copy, source, kept);
+	if (backup_is_compacted(log)) {
+		backup_kept_prepare(copy, source, kept);
+		return CLOG_OK;
+	}
+	if (kept->compact && kept->compacted == 0)
+		backup_kept_drop(copy, kept);
+	service_log_set_flags(kept, ~0u, service_log_flags(log));
 	if (log->first_offset > kept->next_offset) {
 		if (backup_gap_trimmed(copy, source, kept) != CLOG_OK)
 			return CLOG_FAILED;
 		resume(copy, source, kept);
 	}
-	if (copy->trim)
-		trim_to(kept, log);
+	if (backup_trims(copy, log->name))
+		trim_to(copy, kept, log);
 	return CLOG_OK;
 }
 

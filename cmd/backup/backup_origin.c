@@ -32,7 +32,7 @@ bool backup_knows(const struct backup_state *state, uint64_t id)
 void backup_print_fragments(const struct backup_state *state, const char *prefix, FILE *file)
 {
 	for (const struct service_log *log = state->logs; log < state->logs + SERVICE_LOG_SLOTS; log++) {
-		if (!backup_is_fragment(state, log))
+		if (!backup_is_fragment(state, log) || cluster_is_companion(log->name))
 			continue;
 		const uint32_t id = backup_origin(state, log);
 		const struct service_log *const origin = backup_log(state, id);

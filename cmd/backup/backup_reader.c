@@ -25,8 +25,14 @@ static int open_stream(struct backup_reader *reader, struct clog_error *err)
 	return rc == 0 ? 0 : backup_fail(reader->path, rc, err);
 }
 
-/* seen has by slot each log's latest records that came without a gap. */
-static int give_chunk(const struct backup_chunk *chunk, struct log_span *seen, backup_cb cb, void *arg,
+/* A log's latest records that came without a gap. */
+struct seen {
+	struct log_span span;
+	bool copies;
+};
+
+/* seen is by slot. */
+static int give_chunk(const struct backup_chunk *chunk, struct seen *seen, backup_cb cb, void *arg,
                       struct clog_error *err)
 {
 	struct fill_record item = {0};
@@ -34,10 +40,11 @@ static int give_chunk(const struct backup_chunk *chunk, struct log_span *seen, b
 	for (size_t at = 0; rc == 0 && at < chunk->size;) {
 		if (backup_record_decode(&item, chunk, &at) != 0)
 			return backup_fail("stdin", -EBADMSG, err);
-		struct log_span *const span = &seen[item.log % SERVICE_LOG_SLOTS];
+		struct seen *const latest = &seen[item.log % SERVICE_LOG_SLOTS];
+		struct log_span *const span = &latest->span;
 		if (span->log != item.log || span->next_offset != item.record.offset ||
-		    span->next_position != item.position)
-			*span = (struct log_span){.log = item.log, .offset = item.record.offset};
+		    span->next_position != item.position || latest->copies != item.is_copy)
+			*latest = (struct seen){{.log = item.log, .offset = item.record.offset}, item.is_copy};
 		span->next_offset = item.record.offset + 1;
 		span->next_position = item.position + item.record.size;
 		rc = cb(arg, &item, err);
@@ -45,7 +52,7 @@ static int give_chunk(const struct backup_chunk *chunk, struct log_span *seen, b
 	return rc;
 }
 
-static int end_stream(struct backup_reader *reader, const struct backup_chunk *chunk, const struct log_span *seen,
+static int end_stream(struct backup_reader *reader, const struct backup_chunk *chunk, const struct seen *seen,
                       struct clog_error *err)
 {
 	memcpy(reader->state.data, chunk->data, chunk->size);
@@ -55,8 +62,8 @@ static int end_stream(struct backup_reader *reader, const struct backup_chunk *c
 	for (uint32_t slot = 0; slot < SERVICE_LOG_SLOTS; slot++, seen++) {
 		const struct service_log *const log = &reader->state.logs[slot];
 		if (log->first_offset < log->next_offset &&
-		    (seen->log != log->id || seen->offset != log->first_offset ||
-		     seen->next_offset != log->next_offset))
+		    (seen->span.log != log->id || seen->span.offset != log->first_offset ||
+		     seen->span.next_offset != log->next_offset || seen->copies != cluster_is_companion(log->name)))
 			return clog_error_set(err, -EBADMSG, "stdin: records of %s are missing", log->name);
 	}
 	return getchar() == EOF ? 0 : clog_error_set(err, -EBADMSG, "stdin: more follows the end of the backup");
@@ -64,7 +71,7 @@ static int end_stream(struct backup_reader *reader, const struct backup_chunk *c
 
 static int run_stream(struct backup_reader *reader, backup_cb cb, void *arg, struct clog_error *err)
 {
-	struct log_span *const seen = calloc(SERVICE_LOG_SLOTS, sizeof *seen);
+	struct seen *const seen = calloc(SERVICE_LOG_SLOTS, sizeof *seen);
 	struct backup_chunk chunk = {.kind = BACKUP_RECORDS, .data = malloc(BACKUP_CHUNK_SIZE_MAX)};
 	int rc = 0;
 	while (rc == 0 && chunk.kind != BACKUP_END) {

@@ -35,7 +35,7 @@ struct digest {
 	uint64_t damage;         /* stretches and files that fail their checksums, or are missing */
 	uint64_t records;        /* of a folder: all that it keeps, also those not known to be committed */
 	FILE *report;
-	struct digest_log *logs; /* by id: the default one is first */
+	struct digest_log *logs; /* by id, with companions (cluster.h): the default one is first */
 	size_t count;
 	struct backup_fragment *fragments; /* of a backup, by slot; else NULL */
 	bool viewed;     /* records are read by log and offset */

@@ -2,6 +2,7 @@
 #include "cmd/backup/digest.h"
 
 #include "base/error/error.h"
+#include "cluster/cluster.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -53,14 +54,23 @@ static bool read_head(FILE *file, struct digest *digest, uint64_t *logs)
 	       (version == MANY_LOGS && read_number(file, "logs", logs) && *logs <= SERVICE_LOGS_MAX);
 }
 
+/* The name ends with a newline. A companion's is two names with a slash between them, but the first may be cut. */
+static bool is_name(const char *name)
+{
+	const size_t size = strlen(name) - 1, stem = strcspn(name, "/");
+	if (!cluster_is_companion(name))
+		return service_log_name_flaw(name, size) == NULL;
+	return size < SERVICE_LOG_NAME_SIZE && service_log_name_flaw(name + stem + 1, size - stem - 1) == NULL &&
+	       strspn(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._-@") == stem;
+}
+
 static bool read_log_head(FILE *file, struct digest_log *log)
 {
 	char line[LINE_SIZE];
 	const char *const name = line + strlen(NAME_PREFIX);
 	uint64_t id;
 	if (!read_number(file, "log", &id) || id <= log[-1].id || id > UINT32_MAX || !read_line(file, line) ||
-	    strncmp(line, NAME_PREFIX, strlen(NAME_PREFIX)) != 0 ||
-	    service_log_name_flaw(name, strlen(name) - 1) != NULL)
+	    strncmp(line, NAME_PREFIX, strlen(NAME_PREFIX)) != 0 || !is_name(name))
 		return false;
 	log->id = (uint32_t)id;
 	memcpy(log->name, name, strlen(name) - 1);

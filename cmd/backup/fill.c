@@ -112,6 +112,8 @@ int fill_append(struct fill *fill, const struct fill_record *item, struct clog_e
 
 static int end_pack(struct fill *fill, struct clog_error *err)
 {
+	if (fill->pack != NULL)
+		log_pack_end_block(fill->pack);
 	const size_t size = fill->pack == NULL ? 0 : log_pack_size(fill->pack);
 	if (size == 0)
 		return 0;
@@ -131,11 +133,13 @@ static int end_pack(struct fill *fill, struct clog_error *err)
 int fill_archive(struct fill *fill, const struct fill_record *item, struct clog_error *err)
 {
 	int rc = fill->pack == NULL ? log_pack_create(&fill->pack) : 0;
+	if (rc == 0 && fill->compresses)
+		log_pack_compress(fill->pack);
 	if (rc == 0)
 		rc = log_pack_add(fill->pack, item->log, item->position, &item->record, item->data, item->attributes);
 	if (rc != 0)
 		return not_kept(item, rc, err);
-	return log_pack_size(fill->pack) < FILL_PACK_SIZE ? 0 : end_pack(fill, err);
+	return log_pack_plain_size(fill->pack) < FILL_PACK_SIZE ? 0 : end_pack(fill, err);
 }
 
 /* ---- The end ---- */

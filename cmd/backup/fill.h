@@ -10,7 +10,7 @@
 
 struct clog_error;
 
-#define FILL_PACK_SIZE (4u << 20) /* bytes at which a pack is written */
+#define FILL_PACK_SIZE (4u << 20) /* plain bytes at which a pack is written */
 
 /* A record with its place. */
 struct fill_record {
@@ -19,11 +19,13 @@ struct fill_record {
 	struct log_record record;
 	const void *data;            /* the stored bytes, with the newline that the attributes may name */
 	struct log_bytes attributes; /* only packs can have them */
+	bool is_copy;                /* in a stream: of a kept record, with its origin after the attributes */
 };
 
-/* In the caller's memory; all zero but for the log. */
+/* In the caller's memory; all zero but for the first two fields. */
 struct fill {
 	struct log *log; /* opened with `bulk` */
+	bool compresses; /* its packs */
 	/* Private. */
 	struct log_frame *frame; /* that is being filled, with its header */
 	struct log_header header;
@@ -36,8 +38,8 @@ struct fill {
 	} write, chore;
 };
 
-/* Appends the default log's next record under its own entry, after barriers for the entries between. Blocks while the disk is
- * behind. Returns 0, or an error of log_append's or log_job_end's, with a sentence. */
+/* Appends the default log's next record under its own entry, after barriers for the entries between. Blocks while the
+ * disk is behind. Returns 0, or an error of log_append's or log_job_end's, with a sentence. */
 int fill_append(struct fill *fill, const struct fill_record *item, struct clog_error *err);
 /* The same, but puts a record of any log into the archive. */
 int fill_archive(struct fill *fill, const struct fill_record *item, struct clog_error *err);

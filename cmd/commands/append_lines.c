@@ -4,8 +4,8 @@
 #include "cmd/tool/clog.h"
 #include "cmd/tool/input.h"
 #include "cmd/tool/output.h"
-#include "cmd/tool/record_json.h"
 #include "cmd/tool/remote.h"
+#include "service/record_json/record_json.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -156,11 +156,11 @@ static size_t gather_json(struct lines *lines, uint32_t *count)
 	while (*count < APPEND_LINES_COUNT_MAX && find_line(lines, used, &size)) {
 		const char *const line = lines->data + used;
 		if (is_blank(line, size) ||
-		    builder->data_size + builder->attributes_size + (size_t)*count * RECORD_OVERHEAD_SIZE >=
+		    builder->data.size + builder->attributes.size + (size_t)*count * RECORD_OVERHEAD_SIZE >=
 		            JSON_BATCH_SIZE)
 			break;
 		struct clog_error err = {0};
-		const int rc = record_json_read(line, size, builder, &err);
+		const int rc = record_json_read_line(RECORD_JSON_LENIENT, line, size, builder, &err);
 		if (rc != 0 && *count == 0) {
 			lines->too_long = rc == -EMSGSIZE;
 			lines->wrong = !lines->too_long;
@@ -168,10 +168,13 @@ static size_t gather_json(struct lines *lines, uint32_t *count)
 		}
 		if (rc != 0)
 			break;
-		if (err.text[0] != '\0' && !lines->warned)
-			fprintf(stderr, "clog: %s: line %" PRIu64 ": %s. " JSON_HINT "\n", lines->input->name,
-			        lines->line_count + lines->blank_count + *count + 1, err.text);
-		lines->warned = lines->warned || err.text[0] != '\0';
+		if (err.text[0] != '\0' && !lines->warned) {
+			struct clog_error warning;
+			clog_error_set(&warning, 0, "%.200s: line %" PRIu64 ": %s. " JSON_HINT, lines->input->name,
+			               lines->line_count + lines->blank_count + *count + 1, err.text);
+			clog_say(&warning);
+			lines->warned = true;
+		}
 		++*count;
 		used += size;
 	}
@@ -249,6 +252,13 @@ int append_lines_fail(const struct remote *remote, int status, uint64_t expected
 		               status == -EEXIST ? "there is a record already at offset"
 		                                 : "the log does not reach yet to offset",
 		               expected);
+		return CLOG_FAILED;
+	}
+	if (status == -ENODATA) {
+		clog_error_set(err, status,
+		               "%srefused, and not appended: the log is compacted, so every record needs a key. Use "
+		               "--key KEY, --json with a key in each line, or clog key put",
+		               before);
 		return CLOG_FAILED;
 	}
 	snprintf(what, sizeof what, "%s%s", before,

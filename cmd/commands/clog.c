@@ -6,6 +6,7 @@
 #include "cmd/commands/help.h"
 #include "cmd/lifecycle/background.h"
 #include "cmd/options/process.h"
+#include "cmd/tool/suggest.h"
 #include "cmd/tool/target.h"
 
 #include <getopt.h>
@@ -38,11 +39,21 @@ static int print_help(int argc, char *argv[], struct clog_error *err)
 	return help_print(help_find(name), err);
 }
 
+/* If a command has refused its words because the second one is mistyped, says that instead. */
+static int refuse_verb(const char *name, int count, char *const words[], struct clog_error *err)
+{
+	char nearest[SUGGEST_SIZE];
+	const char *const typed = suggest_verb(name, count, words, nearest);
+	if (typed == NULL)
+		return CLOG_USAGE;
+	return clog_refuse(err, "there is no command '%s %s' (did you mean %s %s?)", name, typed, name, nearest);
+}
+
 static int run(int argc, char *argv[], struct clog_error *err)
 {
 	struct target target;
 	if (fstab_called(argc, argv) && help_find(argv[1]) == NULL &&
-	    (fstab_translate(&argc, &argv, err) != 0 || background_begin(err) != 0))
+	    (fstab_translate(&argc, &argv, err) != 0 || background_begin(fstab_device(), err) != 0))
 		return BACKGROUND_FAILED;
 	if (wants_help(argc, argv))
 		return print_help(argc, argv, err);
@@ -53,16 +64,18 @@ static int run(int argc, char *argv[], struct clog_error *err)
 	const char *const name = strcmp(argv[1], "-h") == 0 ? "help" : argv[1];
 	const struct command *const command = help_find(strcmp(name, "--version") == 0 ? "version" : name);
 	if (command == NULL)
-		return clog_refuse(err, "there is no command '%s'", argv[1]);
+		return clog_refuse_command(argv[1], err);
 	/* An alias may put the options in front of every command. */
 	const bool about = strcmp(command->name, "help") == 0 || strcmp(command->name, "version") == 0;
 	clog_command = about ? "" : command->name;
-	if (target.told && command->local && !about)
+	const bool local = command->local &&
+	                   (command->except == NULL || argc < 3 || strcmp(argv[2], command->except) != 0);
+	if (target.told && local && !about)
 		return clog_refuse(err, "clog %s asks no server: --server, --tls and --token-file are not for it",
 		                   name);
 	if (target.log_told && command->logs == COMMAND_NO_LOG && !about)
 		return clog_refuse(err, "clog %s does not take --log", name);
-	if (!command->local && target_complete(&target, look_up, NULL, err) != 0)
+	if (!local && target_complete(&target, look_up, NULL, err) != 0)
 		return CLOG_USAGE;
 	if (command->logs != COMMAND_ONE_LOG)
 		target.log = target.log_told ? target.log : NULL;
@@ -70,7 +83,8 @@ static int run(int argc, char *argv[], struct clog_error *err)
 		target.pace = CLIENT_FOLLOWING;
 	else
 		target.pace = CLIENT_QUIET;
-	return command->run(&target, argc - 1, argv + 1, err);
+	const int status = command->run(&target, argc - 1, argv + 1, err);
+	return status == CLOG_USAGE ? refuse_verb(command->name, argc - 2, argv + 2, err) : status;
 }
 
 int main(int argc, char *argv[])

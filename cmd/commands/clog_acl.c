@@ -1,4 +1,4 @@
-/* The access list: who may do what (docs/access.md). */
+/* The access list: who may do what (docs/operate/access.md). */
 #include "base/auth/auth.h"
 #include "base/error/error.h"
 #include "cmd/tool/clog.h"
@@ -7,15 +7,10 @@
 #include "cmd/tool/output.h"
 #include "cmd/tool/remote.h"
 #include "cmd/tool/settings.h"
+#include "cmd/tool/syntax.h"
 
 #include <errno.h>
-#include <getopt.h>
 #include <string.h>
-
-enum { FORCE = 256, JSON };
-
-static const struct option long_options[] = {
-	{"force", no_argument, NULL, FORCE}, {"json", no_argument, NULL, JSON}, {NULL, 0, NULL, 0}};
 
 static int print(void *arg, const struct service_setting *settings, size_t count, struct clog_error *err)
 {
@@ -50,8 +45,7 @@ static int show(const struct target *target, bool json, struct clog_error *err)
 
 static int write_list(const struct target *target, const char *text, size_t size, bool force, struct clog_error *err)
 {
-	struct service_command command = {
-		.kind = SERVICE_SET, .key = AUTH_ACL_KEY, .setting = text, .setting_size = size, .force = force};
+	struct service_command command = {.kind = SERVICE_SET, .set = {AUTH_ACL_KEY, text, size, force}};
 	struct remote remote;
 	int status = remote_open(&remote, target, 1, err);
 	if (status != CLOG_OK)
@@ -94,11 +88,11 @@ int clog_acl(const struct target *target, int argc, char *argv[], struct clog_er
 {
 	bool force = false, json = false;
 	optind = 0;
-	for (int found; (found = getopt_long(argc, argv, ":", long_options, NULL)) != -1;) {
-		if (found != FORCE && found != JSON)
+	for (int found; (found = syntax_next(COMMAND_ACL, argc, argv)) != -1;) {
+		if (found != OPTION_ACL_FORCE && found != OPTION_ACL_JSON)
 			return clog_refuse_option(found, argv, err);
-		force = force || found == FORCE;
-		json = json || found == JSON;
+		force = force || found == OPTION_ACL_FORCE;
+		json = json || found == OPTION_ACL_JSON;
 	}
 	const char *const command = optind < argc ? argv[optind] : "";
 	const int count = argc - optind;

@@ -6,22 +6,13 @@
 #include "cmd/tool/numbers.h"
 #include "cmd/tool/output.h"
 #include "cmd/tool/remote.h"
+#include "cmd/tool/syntax.h"
 
 #include <errno.h>
-#include <getopt.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-enum { OPTION_LINES = 256, OPTION_AT, OPTION_JSON, OPTION_KEY, OPTION_HEADER, OPTION_TIME, OPTION_NULL };
-
-static const struct option long_options[] = {
-	{"lines", no_argument, NULL, OPTION_LINES},         {"json", no_argument, NULL, OPTION_JSON},
-	{"at", required_argument, NULL, OPTION_AT},         {"key", required_argument, NULL, OPTION_KEY},
-	{"header", required_argument, NULL, OPTION_HEADER}, {"time", required_argument, NULL, OPTION_TIME},
-	{"null", no_argument, NULL, OPTION_NULL},           {NULL, 0, NULL, 0},
-};
 
 struct words {
 	bool lines;
@@ -49,23 +40,23 @@ static int take_header(struct service_attributes *attributes, const char *text, 
 static int take_option(struct words *words, int found, char *argv[], struct clog_error *err)
 {
 	switch (found) {
-	case OPTION_JSON:
-	case OPTION_LINES:
+	case OPTION_APPEND_JSON:
+	case OPTION_APPEND_LINES:
 		words->lines = true;
-		words->json = words->json || found == OPTION_JSON;
+		words->json = words->json || found == OPTION_APPEND_JSON;
 		return CLOG_OK;
-	case OPTION_AT:
+	case OPTION_APPEND_AT:
 		return numbers_read(optarg, UINT64_MAX - 1, &words->at)
 		               ? CLOG_OK
 		               : clog_refuse(err, "--at: '%s' is no offset", optarg);
-	case OPTION_KEY:
+	case OPTION_APPEND_KEY:
 		words->attributes.key = bytes_of(optarg);
 		return CLOG_OK;
-	case OPTION_HEADER:
+	case OPTION_APPEND_HEADER:
 		return take_header(&words->attributes, optarg, err);
-	case OPTION_TIME:
+	case OPTION_APPEND_TIME:
 		return numbers_read_when("--time", optarg, &words->attributes.time_ns, err) ? CLOG_OK : CLOG_USAGE;
-	case OPTION_NULL:
+	case OPTION_APPEND_NULL:
 		words->attributes.null = true;
 		return CLOG_OK;
 	default:
@@ -77,7 +68,7 @@ static int take_words(struct words *words, int argc, char *argv[], struct clog_e
 {
 	*words = (struct words){.at = SERVICE_ANYWHERE};
 	optind = 0;
-	for (int found; (found = getopt_long(argc, argv, ":", long_options, NULL)) != -1;) {
+	for (int found; (found = syntax_next(COMMAND_APPEND, argc, argv)) != -1;) {
 		const int status = take_option(words, found, argv, err);
 		if (status != CLOG_OK)
 			return status;

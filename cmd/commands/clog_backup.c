@@ -1,7 +1,9 @@
-/* A copy of the logs and the settings of a running cluster, into a folder, where a later one adds what is new, or as a stream.
+/* A copy of the logs and the settings of a running cluster, into a folder, where a later one adds what is new, or as a
+ * stream.
  *
- * A listing comes in pages, so it is no snapshot. The logs are therefore listed twice, and copied up to the ends in the first
- * listing. The highest entry met there is the backup's: the second listing has all records up to it, which are copied, too. */
+ * A listing comes in pages, so it is no snapshot. The logs are therefore listed twice, and copied up to the ends in the
+ * first listing. The highest entry met there is the backup's: the second listing has all records up to it, which are
+ * copied, too. Passes of compaction can call for a later moment (backup_kept.c): then another such round follows. */
 #include "cmd/tool/clog.h"
 
 #include "base/error/error.h"
@@ -11,12 +13,16 @@
 #include "cmd/tool/progress.h"
 #include "cmd/tool/remote.h"
 #include "cmd/tool/settings.h"
+#include "cmd/tool/syntax.h"
 #include "cmd/tool/target.h"
+#include "service/topics.h"
 
 #include <errno.h>
-#include <getopt.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <sys/param.h>
+
+#define ROUNDS_MAX 100u
 
 /* ---- Settings ---- */
 
@@ -83,23 +89,47 @@ static uint64_t count_new(const struct copy *copy)
 		const struct service_log *const log = &copy->sources[i].log, *const kept =
 										     &copy->fetch.backup.state.logs[i];
 		if (log->name[0] != '\0' && log->next_offset > kept->next_offset)
-			records += log->next_offset - kept->next_offset;
+			records += log->next_offset - MAX(kept->next_offset, log->first_offset);
+		if (backup_kept_is_behind(&copy->sources[i], kept))
+			records += log->kept_count;
 	}
 	return records;
+}
+
+static int copy_rounds(struct copy *copy)
+{
+	struct backup_fetch *const fetch = &copy->fetch;
+	for (unsigned round = 0; round < ROUNDS_MAX; round++) {
+		fetch->last_entry = UINT64_MAX;
+		if ((copy->outdated && backup_list_ends(copy) != CLOG_OK) ||
+		    backup_each(copy, backup_gap_copy) != CLOG_OK)
+			return CLOG_FAILED;
+		fetch->last_entry = fetch->backup.state.entry;
+		if (fetch->backup.state.many && backup_each(copy, backup_gap_copy) != CLOG_OK)
+			return CLOG_FAILED;
+		if (!copy->outdated)
+			return CLOG_OK;
+	}
+	clog_error_set(
+		fetch->err, -EAGAIN,
+		"compaction has overtaken this backup %u times, so it was not finished: give the busiest compacted "
+		"logs a retention that keeps more history",
+		ROUNDS_MAX);
+	return CLOG_FAILED;
 }
 
 static int run(struct copy *copy)
 {
 	struct backup_fetch *const fetch = &copy->fetch;
+	struct service_state state;
+	service_state(fetch->remote->service, &state);
+	fetch->backup.state.compresses = state.compresses;
 	fetch->last_entry = UINT64_MAX;
 	fetch->backup.state.entry = 1; /* found anew from the records: a restored cluster may be below the old one */
 	if (backup_list(copy) != CLOG_OK || backup_match(copy) != CLOG_OK || begin(copy) != CLOG_OK)
 		return CLOG_FAILED;
 	progress_begin("copying", count_new(copy));
-	if (backup_each(copy, backup_gap_retry) != CLOG_OK || backup_each(copy, backup_gap_copy) != CLOG_OK)
-		return CLOG_FAILED;
-	fetch->last_entry = fetch->backup.state.entry;
-	if (fetch->backup.state.many && backup_each(copy, backup_gap_copy) != CLOG_OK)
+	if (backup_each(copy, backup_gap_retry) != CLOG_OK || copy_rounds(copy) != CLOG_OK)
 		return CLOG_FAILED;
 	return backup_finish(&fetch->backup, fetch->err) == 0 ? tell(copy) : CLOG_FAILED;
 }
@@ -123,30 +153,29 @@ static int open_remote(struct copy *copy, const struct target *target)
 
 int clog_backup(const struct target *target, int argc, char *argv[], struct clog_error *err)
 {
-	enum { OPTION_RECORDS = 256, OPTION_PERMITTED, OPTION_TRIM, OPTION_SAME };
-	static const struct option options[] = {{"records-only", no_argument, NULL, OPTION_RECORDS},
-	                                        {"permitted-only", no_argument, NULL, OPTION_PERMITTED},
-	                                        {"trim", no_argument, NULL, OPTION_TRIM},
-	                                        {"same-cluster", no_argument, NULL, OPTION_SAME},
-	                                        {NULL, 0, NULL, 0}};
 	static struct copy copy; /* large */
 	static struct remote remote;
 	copy.fetch = (struct backup_fetch){.remote = &remote, .err = err};
 	copy.only = target->log;
 	optind = 0;
-	for (int found; (found = getopt_long(argc, argv, ":", options, NULL)) != -1;) {
-		if (found < OPTION_RECORDS)
+	for (int found; (found = syntax_next(COMMAND_BACKUP, argc, argv)) != -1;) {
+		if (found < OPTION_NONE)
 			return clog_refuse_option(found, argv, err);
-		copy.records_only = copy.records_only || found == OPTION_RECORDS;
-		copy.permitted_only = copy.permitted_only || found == OPTION_PERMITTED;
-		copy.trim = copy.trim || found == OPTION_TRIM;
-		copy.same_cluster = copy.same_cluster || found == OPTION_SAME;
+		copy.records_only = copy.records_only || found == OPTION_BACKUP_RECORDS_ONLY;
+		copy.permitted_only = copy.permitted_only || found == OPTION_BACKUP_PERMITTED_ONLY;
+		copy.trim_topic = copy.trim_topic || found == OPTION_BACKUP_TRIM_TOPIC;
+		copy.trim = copy.trim || copy.trim_topic || found == OPTION_BACKUP_TRIM;
+		copy.same_cluster = copy.same_cluster || found == OPTION_BACKUP_SAME_CLUSTER;
 	}
 	if (argc - optind != 1)
 		return clog_refuse(err, "clog backup takes a folder, or - for stdout");
 	int status = open_remote(&copy, target);
 	if (status != CLOG_OK)
 		return status;
+	if (copy.trim && !copy.trim_topic && copy.only != NULL &&
+	    service_topic_partitions(remote.service, copy.only) > 1)
+		fprintf(stderr, "clog: all partitions are copied, but --trim covers only partition 0. For all of them, "
+		                "use --trim-topic\n");
 	status = backup_open(&copy.fetch.backup, argv[optind], err) == 0 ? run(&copy) : CLOG_FAILED;
 	progress_end();
 	backup_close(&copy.fetch.backup);

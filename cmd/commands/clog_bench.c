@@ -5,8 +5,8 @@
 #include "cmd/tool/numbers.h"
 #include "cmd/tool/output.h"
 #include "cmd/tool/remote.h"
+#include "cmd/tool/syntax.h"
 
-#include <getopt.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -20,38 +20,29 @@
 #define RATE_MAX 10000000u
 #define SECOND_NS 1000000000u
 
-enum { RECORDS = 256, SECONDS, SIZE, OUTSTANDING, CONNECTIONS, RATE, READ, PROGRESS, JSON };
-
-static const struct option long_options[] = {
-	{"records", required_argument, NULL, RECORDS},
-	{"seconds", required_argument, NULL, SECONDS},
-	{"size", required_argument, NULL, SIZE},
-	{"outstanding", required_argument, NULL, OUTSTANDING},
-	{"connections", required_argument, NULL, CONNECTIONS},
-	{"rate", required_argument, NULL, RATE},
-	{"read", no_argument, NULL, READ},
-	{"progress", no_argument, NULL, PROGRESS},
-	{"json", no_argument, NULL, JSON},
-	{NULL, 0, NULL, 0},
+/* The most that each option's number may be; 0 for an option without one. */
+static const uint64_t most[OPTION_END] = {
+	[OPTION_BENCH_RECORDS] = COUNT_MAX,
+	[OPTION_BENCH_SECONDS] = SECONDS_MAX,
+	[OPTION_BENCH_SIZE] = SERVICE_RECORD_SIZE_MAX,
+	[OPTION_BENCH_OUTSTANDING] = LOAD_OUTSTANDING_MAX,
+	[OPTION_BENCH_CONNECTIONS] = REMOTE_CLIENTS_MAX,
+	[OPTION_BENCH_RATE] = RATE_MAX,
 };
 
-/* The most that each number may be, in the order of the options. */
-static const uint64_t most[] = {COUNT_MAX,          SECONDS_MAX, SERVICE_RECORD_SIZE_MAX, LOAD_OUTSTANDING_MAX,
-                                REMOTE_CLIENTS_MAX, RATE_MAX};
-
 struct words {
-	uint64_t numbers[RATE - RECORDS + 1]; /* 0: not said */
+	uint64_t numbers[OPTION_END]; /* 0: not said */
 	bool read, progress, json;
 };
 
 /* A size and a span of time may have units. */
 static bool read_number(int option, const char *text, uint64_t *number, struct clog_error *reason)
 {
-	const uint64_t max = most[option - RECORDS];
-	if (option == SIZE && service_parse_bytes(text, strlen(text), number, reason) != 0)
+	const uint64_t max = most[option];
+	if (option == OPTION_BENCH_SIZE && service_parse_bytes(text, strlen(text), number, reason) != 0)
 		return false;
-	if (option != SIZE && !numbers_read(text, UINT64_MAX, number) &&
-	    (option != SECONDS || !numbers_read_span(text, number, reason)))
+	if (option != OPTION_BENCH_SIZE && !numbers_read(text, UINT64_MAX, number) &&
+	    (option != OPTION_BENCH_SECONDS || !numbers_read_span(text, number, reason)))
 		return false;
 	return *number > 0 && *number <= max;
 }
@@ -60,23 +51,22 @@ static int take_words(struct words *words, int argc, char *argv[], struct clog_e
 {
 	*words = (struct words){.progress = isatty(STDERR_FILENO) == 1};
 	optind = 0;
-	for (int found; (found = getopt_long(argc, argv, ":", long_options, NULL)) != -1;) {
-		if (found < RECORDS)
+	for (int found; (found = syntax_next(COMMAND_BENCH, argc, argv)) != -1;) {
+		if (found < OPTION_NONE)
 			return clog_refuse_option(found, argv, err);
-		words->read = words->read || found == READ;
-		words->progress = words->progress || found == PROGRESS;
-		words->json = words->json || found == JSON;
-		if (found > RATE)
+		words->read = words->read || found == OPTION_BENCH_READ;
+		words->progress = words->progress || found == OPTION_BENCH_PROGRESS;
+		words->json = words->json || found == OPTION_BENCH_JSON;
+		if (most[found] == 0)
 			continue;
 		struct clog_error reason = {0};
-		if (!read_number(found, optarg, &words->numbers[found - RECORDS], &reason))
-			return clog_refuse(err, "--%s: '%s' is not 1 to %" PRIu64 "%s%s",
-			                   long_options[found - RECORDS].name, optarg, most[found - RECORDS],
-			                   reason.text[0] != '\0' ? ": " : "", reason.text);
+		if (!read_number(found, optarg, &words->numbers[found], &reason))
+			return clog_refuse(err, "--%s: '%s' is not 1 to %" PRIu64 "%s%s", syntax_name(found),
+			                   optarg, most[found], reason.text[0] != '\0' ? ": " : "", reason.text);
 	}
 	if (optind < argc)
 		return clog_refuse(err, "'%s' is one word too many", argv[optind]);
-	if (words->read && words->numbers[SIZE - RECORDS] != 0)
+	if (words->read && words->numbers[OPTION_BENCH_SIZE] != 0)
 		return clog_refuse(err, "--size is of records to append, and --read appends none");
 	return CLOG_OK;
 }
@@ -112,7 +102,7 @@ static int print(const struct load *load, bool json, struct clog_error *err)
 
 static uint64_t number_of(const struct words *words, int option, uint64_t otherwise)
 {
-	const uint64_t number = words->numbers[option - RECORDS];
+	const uint64_t number = words->numbers[option];
 	return number != 0 ? number : otherwise;
 }
 
@@ -123,15 +113,16 @@ int clog_bench(const struct target *target, int argc, char *argv[], struct clog_
 	struct remote remote;
 	int status = take_words(&words, argc, argv, err);
 	if (status == CLOG_OK)
-		status = remote_open(&remote, target, number_of(&words, CONNECTIONS, 1), err);
+		status = remote_open(&remote, target, number_of(&words, OPTION_BENCH_CONNECTIONS, 1), err);
 	if (status != CLOG_OK)
 		return status;
+	const uint64_t seconds = words.numbers[OPTION_BENCH_RECORDS] != 0 ? 0 : DEFAULT_SECONDS;
 	load = (struct load){
-		.count = number_of(&words, RECORDS, 0),
-		.duration_ns = SECOND_NS * number_of(&words, SECONDS, words.numbers[0] != 0 ? 0 : DEFAULT_SECONDS),
-		.size = (uint32_t)number_of(&words, SIZE, DEFAULT_SIZE),
-		.outstanding = (uint32_t)number_of(&words, OUTSTANDING, DEFAULT_OUTSTANDING),
-		.rate = number_of(&words, RATE, 0),
+		.count = number_of(&words, OPTION_BENCH_RECORDS, 0),
+		.duration_ns = SECOND_NS * number_of(&words, OPTION_BENCH_SECONDS, seconds),
+		.size = (uint32_t)number_of(&words, OPTION_BENCH_SIZE, DEFAULT_SIZE),
+		.outstanding = (uint32_t)number_of(&words, OPTION_BENCH_OUTSTANDING, DEFAULT_OUTSTANDING),
+		.rate = number_of(&words, OPTION_BENCH_RATE, 0),
 		.read = words.read,
 		.progress = words.progress,
 	};

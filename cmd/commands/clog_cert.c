@@ -2,30 +2,26 @@
 
 #include "base/error/error.h"
 #include "base/tls/tls.h"
+#include "cmd/commands/cert_notes.h"
+#include "cmd/commands/client_files.h"
+#include "cmd/tool/syntax.h"
 
 #include <errno.h>
-#include <getopt.h>
+#include <signal.h>
 #include <stdbool.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-enum { OPTION_CLUSTER = 256, OPTION_HOST, OPTION_OUT, OPTION_DAYS };
-
-static const struct option long_options[] = {
-	{"cluster", required_argument, NULL, OPTION_CLUSTER},
-	{"host", required_argument, NULL, OPTION_HOST},
-	{"out", required_argument, NULL, OPTION_OUT},
-	{"days", required_argument, NULL, OPTION_DAYS},
-	{NULL, 0, NULL, 0},
-};
+#include <unistd.h>
 
 /* What is said after "clog cert". */
 struct words {
 	const char *cluster, *out;
 	const char *hosts[TLS_HOSTS_MAX];
 	size_t host_count;
-	unsigned days;         /* 0: not said */
-	const char *others[2]; /* the words that are no options */
+	unsigned days; /* 0: not said */
+	bool new_key;
+	char **others; /* the words that are no options */
 	int other_count;
 };
 
@@ -45,15 +41,18 @@ static int take_days(const char *text, unsigned *days, struct clog_error *err)
 static int take_option(struct words *words, int found, char *const argv[], struct clog_error *err)
 {
 	switch (found) {
-	case OPTION_CLUSTER:
+	case OPTION_CERT_CLUSTER:
 		words->cluster = optarg;
 		return CLOG_OK;
-	case OPTION_OUT:
+	case OPTION_CERT_OUT:
 		words->out = optarg;
 		return CLOG_OK;
-	case OPTION_DAYS:
+	case OPTION_CERT_DAYS:
 		return take_days(optarg, &words->days, err);
-	case OPTION_HOST:
+	case OPTION_CERT_NEW_KEY:
+		words->new_key = true;
+		return CLOG_OK;
+	case OPTION_CERT_HOST:
 		if (words->host_count == TLS_HOSTS_MAX)
 			return clog_refuse(err, "too many --host");
 		words->hosts[words->host_count++] = optarg;
@@ -63,24 +62,36 @@ static int take_option(struct words *words, int found, char *const argv[], struc
 	}
 }
 
-static int take_words(struct words *words, int argc, char *argv[], int wanted, struct clog_error *err)
+/* Takes least to most words beside the options. missing: the sentence for too few. */
+static int take_words(struct words *words, int argc, char *argv[], int least, int most, const char *missing,
+                      struct clog_error *err)
 {
 	optind = 0;
-	for (int found; (found = getopt_long(argc, argv, ":", long_options, NULL)) != -1;) {
+	for (int found; (found = syntax_next(COMMAND_CERT, argc, argv)) != -1;) {
 		const int status = take_option(words, found, argv, err);
 		if (status != CLOG_OK)
 			return status;
 	}
 	words->other_count = argc - optind;
-	if (words->other_count < wanted)
-		return clog_refuse(err, "%s",
-		                   wanted == 1 ? "the authority's folder is missing"
-		                               : "the authority's folder and a name are needed");
-	if (words->other_count > wanted)
-		return clog_refuse(err, "'%s' is one word too many", argv[optind + wanted]);
-	for (int i = 0; i < wanted; i++)
-		words->others[i] = argv[optind + i];
+	words->others = argv + optind;
+	if (words->other_count < least)
+		return clog_refuse(err, "%s", missing);
+	if (words->other_count > most)
+		return clog_refuse(err, "'%s' is one word too many", words->others[most]);
+	if (words->new_key && strcmp(argv[0], "renew") != 0)
+		return clog_refuse(err, "--new-key is for clog cert renew");
 	return CLOG_OK;
+}
+
+/* From here to the end of the process, Ctrl-C or a lost terminal cannot separate a key from its certificate. */
+static void hold_signals(void)
+{
+	sigset_t held;
+	sigemptyset(&held);
+	sigaddset(&held, SIGINT);
+	sigaddset(&held, SIGTERM);
+	sigaddset(&held, SIGHUP);
+	sigprocmask(SIG_BLOCK, &held, NULL);
 }
 
 static int status_of(int rc)
@@ -91,9 +102,11 @@ static int status_of(int rc)
 static int init(int argc, char *argv[], struct clog_error *err)
 {
 	struct words words = {0};
-	const int status = take_words(&words, argc, argv, 1, err);
+	const int status = take_words(&words, argc, argv, 1, 1, "the authority's folder is missing", err);
 	if (status != CLOG_OK)
 		return status;
+	char cluster[TLS_NAME_SIZE];
+	words.cluster = cert_notes_cluster(words.others[0], words.cluster, cluster);
 	if (words.cluster == NULL)
 		return clog_refuse(err, "--cluster NAME is missing: the cluster's name goes into its certificates");
 	if (words.out != NULL || words.host_count > 0)
@@ -105,7 +118,7 @@ static int init(int argc, char *argv[], struct clog_error *err)
 static int issue(int argc, char *argv[], enum tls_kind kind, struct clog_error *err)
 {
 	struct words words = {0};
-	const int status = take_words(&words, argc, argv, 2, err);
+	const int status = take_words(&words, argc, argv, 2, 2, "the authority's folder and a name are needed", err);
 	if (status != CLOG_OK)
 		return status;
 	if (words.out == NULL)
@@ -121,7 +134,82 @@ static int issue(int argc, char *argv[], enum tls_kind kind, struct clog_error *
 	                                 .hosts = words.hosts,
 	                                 .host_count = words.host_count,
 	                                 .days = words.days != 0 ? words.days : TLS_LEAF_DAYS};
-	return status_of(tls_issue(words.others[0], &wanted, words.out, err));
+	struct tls_summary before;
+	const bool had = tls_folder_summary(&before, words.out, NULL) == 0;
+	hold_signals();
+	int rc = tls_issue(words.others[0], &wanted, words.out, err);
+	if (rc == 0)
+		rc = kind == TLS_CLIENT ? client_files_write(words.out, words.others[0], err)
+		                        : client_files_refresh(words.out, err);
+	if (rc == 0)
+		cert_notes_authority(words.others[0], words.out, wanted.days);
+	if (rc == 0 && had) {
+		cert_notes_changes(words.out, &before);
+		cert_notes_configuration(words.out);
+	}
+	return status_of(rc);
+}
+
+/* A folder that fails does not keep the others from being renewed. */
+static int renew(int argc, char *argv[], struct clog_error *err)
+{
+	struct words words = {0};
+	int status = take_words(&words, argc, argv, 2, argc, "the authority's folder and a folder to renew are needed",
+	                        err);
+	if (status != CLOG_OK)
+		return status;
+	if (words.cluster != NULL || words.out != NULL || words.host_count > 0)
+		return clog_refuse(err, "clog cert renew keeps each folder's cluster and hosts: it takes no --cluster, "
+		                        "--host or --out");
+	const struct tls_renewal renewal = {.days = words.days != 0 ? words.days : TLS_LEAF_DAYS,
+	                                    .new_key = words.new_key};
+	const int count = words.other_count - 1;
+	int failed = 0;
+	hold_signals();
+	for (int i = 1; i <= count && status == CLOG_OK; i++) {
+		const char *const folder = words.others[i];
+		if (tls_renew(words.others[0], &renewal, folder, err) == 0 && client_files_refresh(folder, err) == 0) {
+			status = cert_notes_print(folder, err);
+			cert_notes_authority(words.others[0], folder, renewal.days);
+			continue;
+		}
+		failed++;
+		if (count > 1) {
+			fprintf(stderr, "clog: %s\n", err->text);
+			*err = (struct clog_error){0};
+		}
+	}
+	if (failed > 0 && count > 1)
+		clog_error_set(err, -EIO, "%d of %d folders could not be renewed", failed, count);
+	return failed > 0 ? CLOG_FAILED : status;
+}
+
+static int install(int argc, char *argv[], struct clog_error *err)
+{
+	static char text[TLS_FILE_SIZE_MAX + 1];
+	struct words words = {0};
+	const int status = take_words(&words, argc, argv, 1, 1, "the folder to install into is missing", err);
+	if (status != CLOG_OK)
+		return status;
+	if (words.cluster != NULL || words.out != NULL || words.host_count > 0 || words.days != 0)
+		return clog_refuse(err, "clog cert install takes no options");
+	const char *const folder = words.others[0];
+	if (isatty(STDIN_FILENO))
+		return clog_refuse(err, "clog cert install reads stdin, as in: clog cert install %s < cert.pem",
+		                   folder);
+	const size_t size = fread(text, 1, sizeof text, stdin);
+	int rc = ferror(stdin) ? clog_error_set(err, -errno, "stdin: %s", strerror(errno)) : 0;
+	struct tls_summary before;
+	const bool had = tls_folder_summary(&before, folder, NULL) == 0;
+	hold_signals();
+	if (rc == 0)
+		rc = tls_install(folder, text, size, err);
+	explicit_bzero(text, size);
+	if (rc != 0 || client_files_refresh(folder, err) != 0)
+		return CLOG_FAILED;
+	if (had)
+		cert_notes_changes(folder, &before);
+	return cert_notes_print(folder, err);
 }
 
 int clog_cert(const struct target *target, int argc, char *argv[], struct clog_error *err)
@@ -134,5 +222,9 @@ int clog_cert(const struct target *target, int argc, char *argv[], struct clog_e
 		return issue(argc - 1, argv + 1, TLS_MEMBER, err);
 	if (strcmp(command, "client") == 0)
 		return issue(argc - 1, argv + 1, TLS_CLIENT, err);
-	return clog_refuse(err, "clog cert takes init, member or client");
+	if (strcmp(command, "renew") == 0)
+		return renew(argc - 1, argv + 1, err);
+	if (strcmp(command, "install") == 0)
+		return install(argc - 1, argv + 1, err);
+	return clog_refuse(err, "clog cert takes init, member, client, renew or install");
 }

@@ -1,14 +1,16 @@
-/* clog cluster init: writes a folder for each first member of a cluster, one for the authority and one for an administrator. */
+/* clog cluster init: writes a folder for each first member of a cluster, one for the authority and one for an
+ * administrator. */
 #include "cmd/tool/clog.h"
 
 #include "base/channel/channel.h"
 #include "base/error/error.h"
 #include "base/tls/tls.h"
+#include "cmd/commands/client_files.h"
 #include "cmd/options/options.h"
 #include "cmd/tool/output.h"
+#include "cmd/tool/syntax.h"
 
 #include <errno.h>
-#include <getopt.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,25 +20,26 @@
 #define AUTHORITY "ca"
 #define ADMIN "admin"
 #define PEER_PORT "7400"
-#define GRPC_ABOVE 1000u /* gRPC's port is that much above the peers' */
+/* The other ports are so much above the peers'. By default they are 8400, 8443 and 9092. */
+#define GRPC_ABOVE 1000u
+#define HTTP_ABOVE 1043u
+#define KAFKA_ABOVE 1692u
+#define PORT_MIN 1024u /* that any user may listen at */
 
-enum { OPTION_CLUSTER = 256, OPTION_PORTABLE };
-
-static const struct option long_options[] = {
-	{"cluster", required_argument, NULL, OPTION_CLUSTER},
-	{"portable", no_argument, NULL, OPTION_PORTABLE},
-	{NULL, 0, NULL, 0},
-};
+enum port { PEER, GRPC, HTTP, KAFKA, PORT_COUNT };
 
 struct member {
 	char name[TLS_NAME_SIZE];
 	char host[CHANNEL_HOST_SIZE];
-	char peer[CONFIG_ADDRESS_SIZE], grpc[CONFIG_ADDRESS_SIZE];
+	char place[CHANNEL_HOST_SIZE + 2]; /* the host as it stands before a port: IPv6 in brackets */
+	unsigned ports[PORT_COUNT];        /* 0: not chosen yet */
 };
 
 struct plan {
 	const char *cluster;
 	bool portable;
+	bool dashboard;
+	bool kafka;
 	struct member members[OPTIONS_JOIN_MAX];
 	size_t count;
 };
@@ -59,8 +62,9 @@ static int parse_member(struct member *member, const char *word, struct clog_err
 	if (member->host[strspn(member->host, "0.:")] == '\0')
 		return clog_refuse(err, "%s: the others need an address that they can connect to", word);
 	const int size = (int)(strrchr(address, ':') - address);
-	snprintf(member->peer, sizeof member->peer, "%.*s:%u", size, address, number);
-	snprintf(member->grpc, sizeof member->grpc, "%.*s:%u", size, address, number + GRPC_ABOVE);
+	snprintf(member->place, sizeof member->place, "%.*s", size, address);
+	member->ports[PEER] = number;
+	member->ports[GRPC] = number + GRPC_ABOVE;
 	if (equals == NULL && (place[0] == '[' || member->host[strspn(member->host, "0123456789.")] == '\0'))
 		return clog_refuse(err, "%s: an address needs a member's name, as in n1=%s", word, word);
 	const size_t length = strcspn(word, equals != NULL ? "=" : ".:");
@@ -83,28 +87,56 @@ static int add_member(struct plan *plan, const char *word, struct clog_error *er
 	for (const struct member *other = plan->members; status == CLOG_OK && other < member; other++) {
 		if (strcmp(other->name, member->name) == 0)
 			return clog_refuse(err, "two members are named %s: name them with NAME=HOST", member->name);
-		if (strcmp(other->peer, member->peer) == 0 || strcmp(other->peer, member->grpc) == 0 ||
-		    strcmp(other->grpc, member->peer) == 0)
+		if (strcmp(other->place, member->place) == 0 &&
+		    (other->ports[PEER] == member->ports[PEER] || other->ports[PEER] == member->ports[GRPC] ||
+		     other->ports[GRPC] == member->ports[PEER]))
 			return clog_refuse(err, "%s and %s would listen at the same address", other->name,
 			                   member->name);
 	}
 	return status;
 }
 
+/* Two names may be one host's. Only members with the same port for their peers are surely on different ones. */
+static bool is_taken(const struct plan *plan, const struct member *member, unsigned number)
+{
+	for (const struct member *other = plan->members; other < plan->members + plan->count; other++)
+		for (enum port port = PEER; port < PORT_COUNT; port++)
+			if (other->ports[port] == number &&
+			    (other == member || other->ports[PEER] != member->ports[PEER]))
+				return true;
+	return false;
+}
+
+/* Gives each member the first free port from that far above its peers' on. */
+static void choose_ports(struct plan *plan, enum port port, unsigned above)
+{
+	for (struct member *member = plan->members; member < plan->members + plan->count; member++) {
+		unsigned number = member->ports[PEER] + above;
+		while (number > UINT16_MAX || is_taken(plan, member, number))
+			number = number > UINT16_MAX ? number - UINT16_MAX + PORT_MIN : number + 1;
+		member->ports[port] = number;
+	}
+}
+
 static int take_words(struct plan *plan, int argc, char *argv[], struct clog_error *err)
 {
 	optind = 0;
-	for (int found; (found = getopt_long(argc, argv, ":", long_options, NULL)) != -1;) {
-		if (found == OPTION_CLUSTER)
+	for (int found; (found = syntax_next(COMMAND_CLUSTER, argc, argv)) != -1;) {
+		if (found == OPTION_CLUSTER_NAME)
 			plan->cluster = optarg;
-		else if (found == OPTION_PORTABLE)
+		else if (found == OPTION_CLUSTER_PORTABLE)
 			plan->portable = true;
+		else if (found == OPTION_CLUSTER_KAFKA)
+			plan->kafka = true;
+		else if (found == OPTION_CLUSTER_NO_DASHBOARD)
+			plan->dashboard = false;
 		else
 			return clog_refuse_option(found, argv, err);
 	}
 	if (argc - optind < 2 || strcmp(argv[optind], "init") != 0)
 		return clog_refuse(err,
-		                   "clog cluster takes init and the members' hosts, as in: clog cluster init n1 n2 n3");
+		                   "clog cluster takes init and the members' hosts, as in: clog cluster init n1 n2 "
+		                   "n3; or raise [LEVEL]");
 	int status = CLOG_OK;
 	for (int i = optind + 1; i < argc && status == CLOG_OK; i++)
 		status = add_member(plan, argv[i], err);
@@ -113,34 +145,47 @@ static int take_words(struct plan *plan, int argc, char *argv[], struct clog_err
 
 /* ---- The folders ---- */
 
-static void print_addresses(FILE *file, const char *key, const struct plan *plan, bool grpc)
+/* Writes HOST:PORT of each member, with commas between. Returns text. */
+static const char *list_addresses(const struct plan *plan, enum port port, char text[static CLIENT_FILES_BROKERS_SIZE])
 {
-	fprintf(file, "%s: \"", key);
-	for (size_t i = 0; i < plan->count; i++)
-		fprintf(file, "%s%s", i > 0 ? "," : "", grpc ? plan->members[i].grpc : plan->members[i].peer);
-	fputs("\"\n", file);
+	_Static_assert(OPTIONS_JOIN_MAX * (sizeof plan->members->place + sizeof ":65535") <= CLIENT_FILES_BROKERS_SIZE,
+	               "all addresses fit");
+	size_t size = 0;
+	for (const struct member *member = plan->members; member < plan->members + plan->count; member++)
+		size += (size_t)snprintf(text + size, CLIENT_FILES_BROKERS_SIZE - size, "%s%s:%u", size > 0 ? "," : "",
+		                         member->place, member->ports[port]);
+	return text;
+}
+
+static void print_address(FILE *file, const char *key, const struct member *member, enum port port)
+{
+	fprintf(file, "%s: \"%s:%u\"\n", key, member->place, member->ports[port]);
 }
 
 static void print_member(FILE *file, const struct plan *plan, const struct member *member)
 {
 	const char *const name = member->name;
+	char addresses[CLIENT_FILES_BROKERS_SIZE];
 	fprintf(file, "# The member %s of the cluster %s. Each key is an option of clogd(8).\n", name, plan->cluster);
 	if (plan->portable)
 		fprintf(file, "# Start it in the folder above this one.\ndata: %s/data\nmount: %s/mnt\ntls: \"%s\"\n",
 		        name, name, name);
 	else
 		fputs("data: /var/lib/clog\nmount: /mnt/clog\nallow-other: yes\nmode: 660\ntls: /etc/clog\n", file);
-	fprintf(file, "peer: \"%s\"\ngrpc: \"%s\"\n\n", member->peer, member->grpc);
-	fputs("# The first members, the same on each. They found the cluster once all are there and new.\n"
+	print_address(file, "peer", member, PEER);
+	print_address(file, "grpc", member, GRPC);
+	print_address(file, plan->dashboard ? "http" : "#http", member, HTTP);
+	print_address(file, plan->kafka ? "kafka" : "#kafka", member, KAFKA);
+	fputs("\n# The first members, the same on each. They found the cluster once all are there and new.\n"
 	      "bootstrap: yes\n",
 	      file);
-	print_addresses(file, "join", plan, false);
+	fprintf(file, "join: \"%s\"\n", list_addresses(plan, PEER, addresses));
 }
 
 /* Writes the folder of a member, or with NULL the administrator's. */
 static int write_folder(const struct plan *plan, const struct member *member, struct clog_error *err)
 {
-	char path[2 * TLS_NAME_SIZE];
+	char path[2 * TLS_NAME_SIZE], addresses[CLIENT_FILES_BROKERS_SIZE];
 	const char *const host = member != NULL ? member->host : NULL;
 	const struct tls_issue issue = {.kind = member != NULL ? TLS_MEMBER : TLS_CLIENT,
 	                                .name = member != NULL ? member->name : ADMIN,
@@ -158,7 +203,7 @@ static int write_folder(const struct plan *plan, const struct member *member, st
 		print_member(file, plan, member);
 	} else {
 		fputs("# For clog(1), with this folder as ~/.config/clog.\ntls: .\n", file);
-		print_addresses(file, "server", plan, true);
+		fprintf(file, "server: \"%s\"\n", list_addresses(plan, GRPC, addresses));
 	}
 	const int error = fflush(file) != 0 || fsync(fileno(file)) != 0 ? errno : 0;
 	fclose(file);
@@ -174,6 +219,13 @@ static int check_absent(const char *folder, struct clog_error *err)
 	                      folder);
 }
 
+static int write_for_kafka(const struct plan *plan, struct clog_error *err)
+{
+	char brokers[CLIENT_FILES_BROKERS_SIZE];
+	const int rc = client_files_remember(AUTHORITY, list_addresses(plan, KAFKA, brokers), err);
+	return rc == 0 ? client_files_write(ADMIN, AUTHORITY, err) : rc;
+}
+
 static int write_all(const struct plan *plan, struct clog_error *err)
 {
 	int rc = check_absent(AUTHORITY, err);
@@ -186,7 +238,29 @@ static int write_all(const struct plan *plan, struct clog_error *err)
 		rc = tls_authority_create(AUTHORITY, plan->cluster, TLS_ROOT_DAYS, err);
 	for (size_t i = 0; i < plan->count && rc == 0; i++)
 		rc = write_folder(plan, &plan->members[i], err);
-	return rc == 0 ? write_folder(plan, NULL, err) : rc;
+	if (rc == 0)
+		rc = write_folder(plan, NULL, err);
+	return rc == 0 && plan->kafka ? write_for_kafka(plan, err) : rc;
+}
+
+/* A browser does not know the authority, so its user compares the certificate. */
+static int print_dashboards(const struct plan *plan, struct clog_error *err)
+{
+	int status = output_print(err, "Each member has a dashboard. Your browser warns of its certificate: go on if "
+	                               "that has this SHA-256 fingerprint.\n");
+	for (size_t i = 0; i < plan->count && status == CLOG_OK; i++) {
+		const struct member *const member = &plan->members[i];
+		char fingerprint[TLS_FINGERPRINT_SIZE];
+		struct tls_context *tls;
+		if (tls_context_load(&tls, member->name, err) != 0)
+			return CLOG_FAILED;
+		tls_context_fingerprint(tls, fingerprint);
+		tls_context_unref(tls);
+		status = output_print(err, "  https://%s:%u/ui  %s\n", member->place, member->ports[HTTP], fingerprint);
+	}
+	if (status != CLOG_OK)
+		return status;
+	return output_print(err, "It asks for a token: clog token create browser --grant observe,consume --ttl 30d\n");
 }
 
 static int print_steps(const struct plan *plan, struct clog_error *err)
@@ -196,13 +270,17 @@ static int print_steps(const struct plan *plan, struct clog_error *err)
 	                                         : "Copy each member's files and start it");
 	for (size_t i = 0; i < plan->count && status == CLOG_OK; i++) {
 		const struct member *const member = &plan->members[i];
-		const int size = (int)(strrchr(member->peer, ':') - member->peer);
 		status = plan->portable ? output_print(err, "  clogd --config %s/clogd.yaml\n", member->name)
 		                        : output_print(err,
-		                                       "  scp %s/* %.*s:/etc/clog/ && ssh %s 'systemctl enable clogd; "
+		                                       "  scp %s/* %s:/etc/clog/ && ssh %s 'systemctl enable clogd; "
 		                                       "systemctl restart clogd'\n",
-		                                       member->name, size, member->peer, member->host);
+		                                       member->name, member->place, member->host);
 	}
+	if (status == CLOG_OK && plan->dashboard)
+		status = print_dashboards(plan, err);
+	if (status == CLOG_OK && plan->kafka)
+		status = output_print(err, "For Kafka's clients, " ADMIN "/ has librdkafka.json, java.properties and a "
+		                           "script. Try: " ADMIN "/kcat.sh -L\n");
 	if (status == CLOG_OK)
 		status = output_print(
 			err,
@@ -215,11 +293,15 @@ static int print_steps(const struct plan *plan, struct clog_error *err)
 
 int clog_cluster(const struct target *target, int argc, char *argv[], struct clog_error *err)
 {
+	if (argc > 1 && strcmp(argv[1], "raise") == 0)
+		return clog_raise(target, argc - 1, argv + 1, err);
 	/* The name of a cluster that was founded without certificates, so that such a member can be among the first. */
-	struct plan plan = {.cluster = "clog"};
+	struct plan plan = {.cluster = "clog", .dashboard = true};
 	const int status = take_words(&plan, argc, argv, err);
 	if (status != CLOG_OK)
 		return status;
+	choose_ports(&plan, HTTP, HTTP_ABOVE);
+	choose_ports(&plan, KAFKA, KAFKA_ABOVE);
 	const int rc = write_all(&plan, err);
 	return rc == 0 ? print_steps(&plan, err) : rc == -EINVAL ? CLOG_USAGE : CLOG_FAILED;
 }

@@ -1,6 +1,7 @@
 /* The members, by the files of a mount, or by a server (members_text.c). */
 #include "cmd/commands/members_text.h"
 #include "cmd/tool/clog.h"
+#include "cmd/tool/syntax.h"
 #include "cmd/tool/target.h"
 
 #include "base/error/error.h"
@@ -8,7 +9,6 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <getopt.h>
 #include <limits.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -20,11 +20,6 @@
 #define TEXT_SIZE 272     /* bytes that a member's file has at most, and a NUL */
 #define OTHERS_MAX 3      /* words that are no options */
 
-enum { OPTION_MOUNT = 256, OPTION_JSON };
-
-static const struct option long_options[] = {
-	{"mount", required_argument, NULL, OPTION_MOUNT}, {"json", no_argument, NULL, OPTION_JSON}, {NULL, 0, NULL, 0}};
-
 struct words {
 	const struct target *target;
 	const char *mount; /* NULL: by the target */
@@ -35,17 +30,18 @@ struct words {
 
 static int take_words(struct words *words, const struct target *target, int argc, char *argv[], struct clog_error *err)
 {
+	const enum syntax_command command = strcmp(argv[0], "member") == 0 ? COMMAND_MEMBER : COMMAND_TRANSFER;
 	*words = (struct words){.target = target};
 	optind = 0;
-	for (int found; (found = getopt_long(argc, argv, ":", long_options, NULL)) != -1;) {
-		if (found == OPTION_JSON)
+	for (int found; (found = syntax_next(command, argc, argv)) != -1;) {
+		if (found == OPTION_MEMBER_JSON)
 			words->json = true;
-		else if (found == OPTION_MOUNT)
+		else if (found == OPTION_MEMBER_MOUNT)
 			words->mount = optarg;
 		else
 			return clog_refuse_option(found, argv, err);
 	}
-	if (words->json && (strcmp(argv[0], "member") != 0 || argc - optind != 1))
+	if (words->json && (command != COMMAND_MEMBER || argc - optind != 1))
 		return clog_refuse(err, "--json is for clog member list");
 	if (argc - optind > OTHERS_MAX)
 		return clog_refuse(err, "'%s' is one word too many", argv[optind + OTHERS_MAX]);
@@ -100,20 +96,21 @@ static int is_member(const struct dirent *entry)
 
 static int write_member(FILE *out, int folder, const char *member, bool json, struct clog_error *err)
 {
-	static const char *const files[] = {"address", "role", "state", "match", "lag", "id"};
-	char texts[6][TEXT_SIZE], path[NAME_MAX + 32];
-	for (size_t k = 0; k < 6; k++) {
+	static const char *const files[] = {"address", "role", "state", "match", "lag", "id", "version"};
+	char texts[7][TEXT_SIZE], path[NAME_MAX + 32];
+	for (size_t k = 0; k < 7; k++) {
 		snprintf(path, sizeof path, "%s/%s", member, files[k]);
 		const int rc = read_text(folder, path, texts[k], err);
 		if (rc != 0)
 			return rc;
 	}
 	if (!json) {
-		fprintf(out, MEMBERS_TEXT_FORMAT, member, texts[0], texts[1], texts[2], texts[3], texts[4], texts[5]);
+		fprintf(out, MEMBERS_TEXT_FORMAT, member, texts[0], texts[1], texts[2], texts[3], texts[4], texts[5],
+		        texts[6]);
 		return 0;
 	}
 	json_t *const object = members_text_object(
-		(const char *const[]){member, texts[0], texts[1], texts[2], texts[3], texts[4], texts[5]});
+		(const char *const[]){member, texts[0], texts[1], texts[2], texts[3], texts[4], texts[5], texts[6]});
 	const bool written = json_dumpf(object, out, JSON_COMPACT) == 0 && fputc('\n', out) != EOF;
 	json_decref(object);
 	return written ? 0 : clog_error_set(err, -ENOMEM, "no memory");
@@ -129,7 +126,7 @@ static int write_members(FILE *out, const char *path, bool json, struct clog_err
 		rc = clog_error_set(err, -errno, "%s: %s: is the log mounted there (--mount DIR)?", path,
 		                    strerror(errno));
 	if (!json)
-		fprintf(out, MEMBERS_TEXT_FORMAT, "NAME", "ADDRESS", "ROLE", "STATE", "MATCH", "LAG", "ID");
+		fprintf(out, MEMBERS_TEXT_FORMAT, MEMBERS_TEXT_TITLES);
 	for (int i = 0; i < count; i++) {
 		if (rc == 0)
 			rc = write_member(out, folder, members[i]->d_name, json, err);

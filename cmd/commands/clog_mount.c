@@ -6,6 +6,8 @@
 #include "base/observe/observe.h"
 #include "base/tls/tls.h"
 #include "client/client.h"
+#include "cmd/commands/fstab.h"
+#include "cmd/commands/mount_wait.h"
 #include "cmd/lifecycle/background.h"
 #include "cmd/lifecycle/handover.h"
 #include "cmd/lifecycle/notify.h"
@@ -14,32 +16,16 @@
 #include "cmd/options/writing.h"
 #include "cmd/tool/clog.h"
 #include "cmd/tool/remote.h"
+#include "cmd/tool/syntax.h"
 #include "cmd/tool/target.h"
 #include "fs/fs.h"
 
 #include <errno.h>
-#include <getopt.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-
-enum { ALLOW_OTHER = 256, OWNER, MODE, GUARD, READ_ONLY, FSNAME, CHECK, APPEND_TIMEOUT, LONG_LINES, INOTIFY };
-
-static const struct option long_options[] = {
-	{"allow-other", no_argument, NULL, ALLOW_OTHER},
-	{"owner", required_argument, NULL, OWNER},
-	{"mode", required_argument, NULL, MODE},
-	{"guard", required_argument, NULL, GUARD},
-	{"read-only", no_argument, NULL, READ_ONLY},
-	{"fsname", required_argument, NULL, FSNAME},
-	{"check", no_argument, NULL, CHECK},
-	{"append-timeout", required_argument, NULL, APPEND_TIMEOUT},
-	{"long-lines", required_argument, NULL, LONG_LINES},
-	{"inotify", required_argument, NULL, INOTIFY},
-	{NULL, 0, NULL, 0},
-};
 
 #define LOOK_MS 1000u
 #define TARGET_WORDS 6u /* --server, --tls and --token-file, with their values */
@@ -56,7 +42,9 @@ struct mounted {
 	struct remote remote;
 	struct auth_policy auth;
 	struct fs_options options;
+	const char *tls_folder; /* empty: none */
 	bool only_checks;
+	bool waits; /* for its first server, without a limit */
 	struct fs *fs;
 	struct handover handover;
 	_Atomic uint64_t
@@ -74,39 +62,44 @@ static int take_option(struct mounted *mounted, int found, char *const argv[], s
 {
 	int rc = 0;
 	switch (found) {
-	case ALLOW_OTHER:
+	case OPTION_MOUNT_ALLOW_OTHER:
 		mounted->options.allow_other = true;
 		break;
-	case READ_ONLY:
+	case OPTION_MOUNT_READ_ONLY:
 		mounted->options.read_only = true;
 		break;
-	case FSNAME:
+	case OPTION_MOUNT_FSNAME:
 		mounted->options.source = optarg;
 		break;
-	case CHECK:
+	case OPTION_MOUNT_CHECK:
 		mounted->only_checks = true;
 		break;
-	case OWNER:
+	case OPTION_MOUNT_OWNER:
 		rc = owner_parse(optarg, "--owner", &mounted->auth.owner, &mounted->auth.group, err);
 		break;
-	case MODE:
+	case OPTION_MOUNT_MODE:
 		rc = owner_parse_mode(optarg, "--mode", &mounted->auth.mode, err);
 		break;
-	case APPEND_TIMEOUT:
+	case OPTION_MOUNT_APPEND_TIMEOUT:
 		rc = writing_parse_timeout(optarg, "--append-timeout", &mounted->options.append_timeout_ms, err);
 		break;
-	case LONG_LINES:
+	case OPTION_MOUNT_LONG_LINES:
 		rc = writing_parse_long_lines(optarg, "--long-lines", &mounted->options.split_long_lines, err);
 		break;
-	case INOTIFY:
+	case OPTION_MOUNT_INOTIFY:
 		if (strcmp(optarg, "yes") != 0 && strcmp(optarg, "no") != 0)
 			return clog_refuse(err, "--inotify is yes or no, not '%s'", optarg);
 		mounted->options.inotify = optarg[0] == 'y';
 		break;
-	case GUARD:
+	case OPTION_MOUNT_GUARD:
 		if (strcmp(optarg, "yes") != 0 && strcmp(optarg, "no") != 0)
 			return clog_refuse(err, "--guard is yes or no, not '%s'", optarg);
 		mounted->options.guard = optarg[0] == 'y' ? FS_GUARD_YES : FS_GUARD_NO;
+		break;
+	case OPTION_MOUNT_WAIT:
+		if (strcmp(optarg, "yes") != 0 && strcmp(optarg, "no") != 0)
+			return clog_refuse(err, "--wait is yes or no, not '%s'", optarg);
+		mounted->waits = optarg[0] == 'y';
 		break;
 	default:
 		return clog_refuse_option(found, argv, err);
@@ -118,8 +111,10 @@ static int take_words(struct mounted *mounted, int argc, char *argv[], struct cl
 {
 	mounted->auth = (struct auth_policy){.owner = geteuid(), .group = getegid(), .mode = 0644};
 	mounted->options = (struct fs_options){.auth = &mounted->auth, .guard = FS_GUARD_YES, .inotify = true};
+	mounted->options.device = *fstab_device() >= 0 ? *fstab_device() : 0;
+	mounted->waits = mount_wait_is_usual();
 	optind = 0;
-	for (int found; (found = getopt_long(argc, argv, ":", long_options, NULL)) != -1;) {
+	for (int found; (found = syntax_next(COMMAND_MOUNT, argc, argv)) != -1;) {
 		const int status = take_option(mounted, found, argv, err);
 		if (status != CLOG_OK)
 			return status;
@@ -204,13 +199,24 @@ static void report_servers(struct mounted *mounted, const char *reason)
 }
 
 /* The client takes renewed certificates by itself. */
+static void report_credentials(struct client *client, const char *folder)
+{
+	const struct tls_expiry *const expiry = client_expiry(client);
+	if (expiry != NULL)
+		observe_certificate(expiry->file, expiry->begin_s, expiry->end_s);
+	if (client_stale_reason(client) != NULL)
+		observe_certificates_kept(folder, client_stale_reason(client), 0);
+	else if (observe_certificates_refusal() != NULL)
+		observe_certificates_loaded(folder);
+	client_warn(client, expiry != NULL && observe_certificate_due() != NULL ? (uint64_t)expiry->end_s : 0,
+	            observe_certificates_refusal());
+}
+
 static void look(uv_timer_t *timer)
 {
 	struct mounted *const mounted = timer->data;
 	struct service_state state;
-	const struct tls_expiry *const expiry = client_expiry(mounted->remote.clients[0]);
-	if (expiry != NULL)
-		observe_certificate(expiry->file, expiry->begin_s, expiry->end_s);
+	report_credentials(mounted->remote.clients[0], mounted->tls_folder);
 	if (notice_replaced(mounted)) {
 		end(mounted, SEQUEL_NEW_MOUNT);
 		return;
@@ -255,6 +261,7 @@ static int start(struct mounted *mounted, struct clog_error *err)
 		rc = fs_mount(&mounted->fs, &remote->loop, remote->service, &mounted->options, take_end, mounted, err);
 	if (rc != 0)
 		return rc;
+	mounted->options.device = 0;
 	const struct fs_left descriptors = fs_descriptors(mounted->fs);
 	handover_store(0, &descriptors);
 	handover_drop(&mounted->handover, 1);
@@ -303,15 +310,35 @@ static int run(struct mounted *mounted, struct clog_error *err)
 /* A mount that is left to this process outlasts an outage: its users wait with it for a server. */
 static int connect_to(struct mounted *mounted, const struct target *target, struct clog_error *err)
 {
-	for (;;) {
+	const bool waits = left_of(mounted) != NULL || (mounted->waits && !mounted->only_checks);
+	for (const char *reason = target->servers;; reason = err->text) {
+		if (waits)
+			mount_wait_report(reason);
+		*err = (struct clog_error){0};
 		const int status = remote_open(&mounted->remote, target, 1, err);
-		const int cause = mounted->remote.status;
-		if (status == CLOG_OK || left_of(mounted) == NULL || cause == 0 || cause == -EACCES ||
-		    cause == -EPROTO || signals_stop_pending())
+		if (status == CLOG_OK || !waits || !mount_wait_helps(mounted->remote.status) || signals_stop_pending())
 			return status;
 		report_servers(mounted, err->text);
-		*err = (struct clog_error){0};
 	}
+}
+
+/* Connects, and serves one mount to its end. A stop during the wait is no failure. */
+static int connect_and_run(struct mounted *mounted, const struct target *target, struct clog_error *err)
+{
+	/* An unusable folder is reported now, and not when the servers are back. */
+	if (mounted->waits && left_of(mounted) == NULL && mounted->options.device == 0 &&
+	    fs_check(mounted->options.folder, false, err) != 0)
+		return CLOG_FAILED;
+	int status = connect_to(mounted, target, err);
+	if (status == CLOG_OK) {
+		status = run(mounted, err);
+		remote_close(&mounted->remote);
+	} else if (signals_stop_pending()) {
+		*err = (struct clog_error){0};
+		mounted->sequel = left_of(mounted) != NULL && handover_is_restart() ? SEQUEL_RESTART : SEQUEL_NONE;
+		status = CLOG_OK;
+	}
+	return status;
 }
 
 /* Serves until the process is to end, or to become the next program. */
@@ -329,11 +356,8 @@ static int serve(struct mounted *mounted, const struct target *target, char **ar
 		clog_error_set(err, -errno, "no memory to share with the next process: %s", strerror(errno));
 		status = CLOG_FAILED;
 	}
-	while (status == CLOG_OK && mounted->sequel == SEQUEL_NEW_MOUNT &&
-	       (status = connect_to(mounted, target, err)) == CLOG_OK) {
-		status = run(mounted, err);
-		remote_close(&mounted->remote);
-	}
+	while (status == CLOG_OK && mounted->sequel == SEQUEL_NEW_MOUNT)
+		status = connect_and_run(mounted, target, err);
 	observe_finish();
 	if (status == CLOG_OK && mounted->sequel == SEQUEL_RESTART)
 		return status;
@@ -396,7 +420,7 @@ int clog_mount(const struct target *target, int argc, char *argv[], struct clog_
 	char found[NEARBY_SERVERS_SIZE];
 	/* The mount stays with the servers that it finds now, also in the next program. */
 	if (target->search) {
-		status = remote_open(&mounted.remote, target, 1, err);
+		status = connect_to(&mounted, target, err);
 		if (status != CLOG_OK)
 			return status;
 		whole.servers = memcpy(found, mounted.remote.found, sizeof found);
@@ -406,7 +430,9 @@ int clog_mount(const struct target *target, int argc, char *argv[], struct clog_
 	char *const config = config_of(&whole);
 	char **const arguments = arguments_of(&whole, argc, argv);
 	mounted.options.config = config;
+	mounted.tls_folder = whole.tls_folder != NULL ? whole.tls_folder : "";
 	whole.patient = true;
+	whole.gives_up = signals_stop_pending;
 	whole.all_logs = true;
 	whole.pace = CLIENT_ADAPTIVE;
 	if (config == NULL || arguments == NULL) {

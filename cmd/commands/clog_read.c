@@ -1,17 +1,18 @@
 /* Reads records: those that are named, the last ones, and those to come. */
 #include "base/error/error.h"
-#include "cmd/commands/consume.h"
+#include "cmd/consume/consume.h"
 #include "cmd/tool/clog.h"
 #include "cmd/tool/numbers.h"
 #include "cmd/tool/output.h"
 #include "cmd/tool/reader.h"
 #include "cmd/tool/record_text.h"
 #include "cmd/tool/remote.h"
+#include "cmd/tool/syntax.h"
 #include "cmd/tool/target.h"
+#include "cmd/tool/topics.h"
 #include "service/queue.h"
 
 #include <errno.h>
-#include <getopt.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,44 +20,12 @@
 
 #define TAIL_COUNT 10u /* records that tail begins with where nothing is said */
 
-enum {
-	OPTION_JSON = 256,
-	OPTION_TEXT,
-	OPTION_OFFSETS,
-	OPTION_FROM,
-	OPTION_SINCE,
-	OPTION_UNTIL,
-	OPTION_READER,
-	OPTION_EXEC,
-	OPTION_JOBS,
-	OPTION_ATTEMPTS,
-	OPTION_DEAD_LETTER
-};
-
-static const struct option read_options[] = {{"json", no_argument, NULL, OPTION_JSON},
-                                             {"text", no_argument, NULL, OPTION_TEXT},
-                                             {"until", required_argument, NULL, OPTION_UNTIL},
-                                             {"offsets", no_argument, NULL, OPTION_OFFSETS},
-                                             {"follow", no_argument, NULL, 'f'},
-                                             {"since", required_argument, NULL, OPTION_SINCE},
-                                             {"reader", required_argument, NULL, OPTION_READER},
-                                             {"exec", required_argument, NULL, OPTION_EXEC},
-                                             {"jobs", required_argument, NULL, OPTION_JOBS},
-                                             {"attempts", required_argument, NULL, OPTION_ATTEMPTS},
-                                             {"dead-letter", required_argument, NULL, OPTION_DEAD_LETTER},
-                                             {NULL, 0, NULL, 0}};
-static const struct option tail_options[] = {{"json", no_argument, NULL, OPTION_JSON},
-                                             {"offsets", no_argument, NULL, OPTION_OFFSETS},
-                                             {"from", required_argument, NULL, OPTION_FROM},
-                                             {"follow", no_argument, NULL, 'f'},
-                                             {"records", required_argument, NULL, 'n'},
-                                             {"text", no_argument, NULL, OPTION_TEXT},
-                                             {NULL, 0, NULL, 0}};
-
 struct words {
 	enum record_text text;
 	bool as_text;
 	bool follow;
+	bool kept;
+	bool printed; /* some record */
 	bool from_told;
 	uint64_t from;
 	uint64_t count; /* tail: of the last records to begin with; read: of those that are left to print */
@@ -71,6 +40,7 @@ struct words {
 static int give(struct reader *reader, const struct service_read *read)
 {
 	struct words *const words = reader->arg;
+	words->printed = true;
 	if (words->limited && --words->count == 0)
 		reader->end = reader->offset + 1;
 	return record_text_write(words->text, read, reader->err);
@@ -89,49 +59,53 @@ static int flush(struct reader *reader)
 static int take_option(struct words *words, int found, char *const argv[], struct clog_error *err)
 {
 	switch (found) {
-	case OPTION_JSON:
+	case OPTION_READ_JSON:
 		words->text = RECORD_TEXT_JSON;
 		return CLOG_OK;
-	case OPTION_TEXT:
+	case OPTION_READ_TEXT:
 		words->as_text = true;
 		return CLOG_OK;
-	case OPTION_OFFSETS:
+	case OPTION_READ_OFFSETS:
 		words->text = RECORD_TEXT_OFFSETS;
 		return CLOG_OK;
-	case 'f':
+	case OPTION_READ_FOLLOW:
 		words->follow = true;
 		return CLOG_OK;
-	case OPTION_FROM:
+	case OPTION_READ_KEPT:
+		words->kept = true;
+		return CLOG_OK;
+	case OPTION_TAIL_FROM:
 		words->from_told = true;
 		return numbers_read(optarg, UINT64_MAX - 1, &words->from)
 		               ? CLOG_OK
 		               : clog_refuse(err, "--from: '%s' is no offset", optarg);
-	case 'n':
+	case OPTION_READ_COUNT:
+	case OPTION_TAIL_COUNT:
 		words->count_told = true;
 		return numbers_read(optarg, UINT64_MAX - 1, &words->count)
 		               ? CLOG_OK
 		               : clog_refuse(err, "-n: '%s' is no number of records", optarg);
-	case OPTION_SINCE:
+	case OPTION_READ_SINCE:
 		words->since_told = true;
 		return numbers_read_when("--since", optarg, &words->since_ns, err) ? CLOG_OK : CLOG_USAGE;
-	case OPTION_UNTIL:
+	case OPTION_READ_UNTIL:
 		words->until_told = true;
 		return numbers_read_when("--until", optarg, &words->until_ns, err) ? CLOG_OK : CLOG_USAGE;
-	case OPTION_READER:
+	case OPTION_READ_READER:
 		words->consume.reader = optarg;
 		return CLOG_OK;
-	case OPTION_EXEC:
+	case OPTION_READ_EXEC:
 		words->consume.command = optarg;
 		return optarg[0] != '\0' ? CLOG_OK : clog_refuse(err, "--exec: the command is empty");
-	case OPTION_DEAD_LETTER:
+	case OPTION_READ_DEAD_LETTER:
 		words->consume.dead_letter = optarg;
 		return CLOG_OK;
-	case OPTION_JOBS:
+	case OPTION_READ_JOBS:
 		return numbers_read(optarg, SERVICE_IN_FLIGHT_MAX, &words->consume.jobs) && words->consume.jobs > 0
 		               ? CLOG_OK
 		               : clog_refuse(err, "--jobs: '%s' is not a number from 1 to %u", optarg,
 		                             SERVICE_IN_FLIGHT_MAX);
-	case OPTION_ATTEMPTS:
+	case OPTION_READ_ATTEMPTS:
 		return numbers_read(optarg, UINT32_MAX, &words->consume.attempts) && words->consume.attempts > 0
 		               ? CLOG_OK
 		               : clog_refuse(err, "--attempts: '%s' is not a number from 1 up", optarg);
@@ -140,12 +114,12 @@ static int take_option(struct words *words, int found, char *const argv[], struc
 	}
 }
 
-static int take_words(struct words *words, int argc, char *argv[], const char *letters, const struct option *options,
-                      int wanted, struct clog_error *err)
+static int take_words(struct words *words, int argc, char *argv[], enum syntax_command command, int wanted,
+                      struct clog_error *err)
 {
 	*words = (struct words){.count = TAIL_COUNT};
 	optind = 0;
-	for (int found; (found = getopt_long(argc, argv, letters, options, NULL)) != -1;) {
+	for (int found; (found = syntax_next(command, argc, argv)) != -1;) {
 		const int status = take_option(words, found, argv, err);
 		if (status != CLOG_OK)
 			return status;
@@ -187,7 +161,7 @@ static uint64_t ask_end(struct remote *remote, const struct target *target)
 		return remote_log(remote).next_offset;
 	struct service_command command = {.kind = SERVICE_END, .log = remote->log};
 	const int status = remote_command(remote, &command);
-	return status == 0 ? command.value : remote_log(remote).next_offset;
+	return status == 0 ? command.next_offset : remote_log(remote).next_offset;
 }
 
 static int print_range(struct remote *remote, struct words *words, uint64_t first, uint64_t end, struct clog_error *err)
@@ -214,10 +188,12 @@ static int check_read(const struct words *words, struct clog_error *err)
 		return clog_refuse(err, "--exec does not take -n");
 	if (words->until_told && (words->follow || consume->reader != NULL))
 		return clog_refuse(err, "--until takes neither --follow nor --reader");
+	if (words->kept && consume->reader != NULL)
+		return clog_refuse(err, "--reader does not take --kept: a named reader gets only the history");
 	if (words->until_told && words->since_told && words->until_ns < words->since_ns)
 		return clog_refuse(err, "--until is before --since");
 	const int beginnings = (words->range != NULL) + words->since_told + (consume->reader != NULL);
-	if (beginnings > 1 || (beginnings == 0 && !words->until_told && !words->count_told))
+	if (beginnings > 1 || (beginnings == 0 && !words->until_told && !words->count_told && !words->kept))
 		return clog_refuse(err, "clog read takes an offset, or two with .. between them, or else --since WHEN, "
 		                        "or else --reader NAME");
 	return CLOG_OK;
@@ -248,8 +224,7 @@ int clog_read(const struct target *target, int argc, char *argv[], struct clog_e
 	struct words words;
 	struct remote remote;
 	uint64_t first = 0, end = READER_END;
-	if (take_words(&words, argc, argv, ":fn:", read_options, 1, err) != CLOG_OK ||
-	    check_read(&words, err) != CLOG_OK)
+	if (take_words(&words, argc, argv, COMMAND_READ, 1, err) != CLOG_OK || check_read(&words, err) != CLOG_OK)
 		return CLOG_USAGE;
 	if (words.consume.reader != NULL)
 		return read_by_reader(target, &words, err);
@@ -260,19 +235,27 @@ int clog_read(const struct target *target, int argc, char *argv[], struct clog_e
 	int status = remote_open(&remote, target, 1, err);
 	if (status != CLOG_OK)
 		return status;
+	topics_hint(&remote, target, TOPICS_READ);
+	const bool single = words.range != NULL && end == first + 1;
 	if (end == READER_END)
 		end = ask_end(&remote, target);
+	const struct service_log log = remote_log(&remote);
+	remote.kept = words.kept && (log.compact || log.compacted > 0); /* an older server would refuse it */
 	if (words.since_told)
 		status = remote_seek(&remote, words.since_ns, &first, err);
 	else if (words.range == NULL)
-		first = remote_log(&remote).first_offset;
+		first = remote.kept ? service_log_start(&log) : log.first_offset;
 	if (status == CLOG_OK && words.until_told)
 		status = end_at_time(&remote, words.until_ns, &end, err);
 	words.limited = words.count_told;
-	if (words.limited && first < end && end - first > words.count)
+	if (words.limited && !remote.kept && first < end && end - first > words.count)
 		end = first + words.count;
 	if (status == CLOG_OK && (first < end || words.follow) && (!words.limited || words.count > 0))
 		status = print_range(&remote, &words, first, words.follow ? READER_END : end, err);
+	if (status == CLOG_OK && remote.kept && single && first < end && !words.printed && words.count > 0) {
+		clog_error_set(err, -ESTALE, "compaction has dropped record %" PRIu64, first);
+		status = CLOG_FAILED;
+	}
 	remote_close(&remote);
 	return status;
 }
@@ -281,13 +264,14 @@ int clog_tail(const struct target *target, int argc, char *argv[], struct clog_e
 {
 	struct words words;
 	struct remote remote;
-	int status = take_words(&words, argc, argv, ":fn:", tail_options, 0, err);
+	int status = take_words(&words, argc, argv, COMMAND_TAIL, 0, err);
 	if (status == CLOG_OK && words.from_told && words.count_told)
 		return clog_refuse(err, "--from and -n say both where to begin");
 	if (status == CLOG_OK)
 		status = remote_open(&remote, target, 1, err);
 	if (status != CLOG_OK)
 		return status;
+	topics_hint(&remote, target, TOPICS_READ);
 	const uint64_t end = ask_end(&remote, target);
 	uint64_t first = words.from;
 	if (!words.from_told)

@@ -1,192 +1,351 @@
 /* Lists, creates, moves and removes a log's named readers, and shows and sets their settings. */
 #include "base/error/error.h"
 #include "client/client.h"
+#include "cmd/commands/redrive.h"
+#include "cmd/commands/reader_list.h"
 #include "cmd/tool/clog.h"
 #include "cmd/tool/numbers.h"
 #include "cmd/tool/output.h"
 #include "cmd/tool/remote.h"
+#include "cmd/tool/syntax.h"
+#include "cmd/tool/target.h"
+#include "cmd/tool/topics.h"
 #include "service/reader_text.h"
 
-#include <getopt.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
-#define USAGE                                                                                                          \
-	"clog reader takes list [--json], create NAME [PLACE], move NAME PLACE, keep NAME yes|no, delivery NAME "      \
-	"[--json | SETTING...], holders NAME [--json] or remove NAME; a PLACE is an offset, first, end or --since "    \
-	"WHEN"
+struct verb;
 
-#define FLAG_VERB(kind, field, word, ...) {word, SERVICE_##kind},
-
+/* The command line. */
 struct words {
-	struct service_command command;
+	const struct verb *verb;
+	struct service_command command; /* its name is the reader's */
+	int count;                      /* of the arguments: the words after the name */
+	char **arguments;
 	enum { AT_OFFSET, AT_FIRST, AT_END, AT_TIME } place;
 	uint64_t since_ns;
 	bool json;
-	bool shows; /* it changes nothing */
+	bool change; /* --change: the other settings stay */
+	bool all;    /* --all: of every log */
 	char dead_letter[SERVICE_LOG_NAME_SIZE];
+	struct redrive_words redrive;
 };
 
-/* Takes the word after the name, which may be NULL. */
-static bool take_value(struct words *words, const char *value)
+/* One form of the command. A word may have several, which differ in their number of arguments. */
+struct verb {
+	const char *word;
+	const char *usage; /* what follows the word */
+	enum service_command_kind kind;
+	int least, most; /* arguments */
+	bool json;       /* it takes --json */
+	bool since;      /* it takes --since */
+	/* Reads the arguments, before any server is asked; may be NULL. CLOG_USAGE with a sentence. */
+	int (*parse)(struct words *words, struct clog_error *err);
+	/* The reader is all zero if the verb names none, or creates it. */
+	int (*run)(struct remote *remote, struct words *words, const struct service_reader *reader,
+	           struct clog_error *err);
+};
+
+/* ---- Arguments ---- */
+
+static int refuse_usage(const char *word, struct clog_error *err);
+
+static int take_place(struct words *words, struct clog_error *err)
 {
-	const enum service_command_kind kind = words->command.kind;
-	const bool places = kind == SERVICE_CREATE_READER || kind == SERVICE_MOVE_READER;
-	const bool is_flag = service_command_row(kind)->flag != NULL;
-	if (words->place == AT_TIME)
-		return places && value == NULL;
-	if (value == NULL)
-		return kind != SERVICE_MOVE_READER && !is_flag;
-	if (!places) {
-		words->command.on = strcmp(value, "yes") == 0;
-		return is_flag && (words->command.on || strcmp(value, "no") == 0);
+	const char *const value = words->count > 0 ? words->arguments[0] : NULL;
+	bool valid = value == NULL && (words->place == AT_TIME || words->command.kind == SERVICE_CREATE_READER);
+	if (value != NULL && words->place != AT_TIME) {
+		words->place = strcmp(value, "first") == 0 ? AT_FIRST : strcmp(value, "end") == 0 ? AT_END : AT_OFFSET;
+		valid = words->place != AT_OFFSET || numbers_read(value, UINT64_MAX - 1, &words->command.offset);
 	}
-	words->place = strcmp(value, "first") == 0 ? AT_FIRST : strcmp(value, "end") == 0 ? AT_END : AT_OFFSET;
-	return words->place != AT_OFFSET || numbers_read(value, UINT64_MAX - 1, &words->command.offset);
+	return valid ? CLOG_OK : refuse_usage(words->verb->word, err);
 }
 
-static bool take_verb(struct words *words, int count, char *rest[])
+static int take_flag(struct words *words, struct clog_error *err)
 {
-	static const struct {
-		const char *word;
-		enum service_command_kind kind;
-	} verbs[] = {
-		{"list", SERVICE_FIND_READERS},    {"create", SERVICE_CREATE_READER},
-		{"move", SERVICE_MOVE_READER},     {"delivery", SERVICE_DELIVERY},
-		{"holders", SERVICE_FIND_HOLDERS}, SERVICE_READER_FLAGS(FLAG_VERB){"remove", SERVICE_REMOVE_READER}};
-	for (size_t i = 0; count > 0 && i < sizeof verbs / sizeof verbs[0]; i++) {
-		if (strcmp(rest[0], verbs[i].word) != 0)
-			continue;
-		words->command.kind = verbs[i].kind;
-		words->command.name = count > 1 ? rest[1] : NULL;
-		const bool delivery = verbs[i].kind == SERVICE_DELIVERY;
-		words->shows = delivery ? count == 2 : service_command_row(verbs[i].kind)->read_only;
-		return (verbs[i].kind == SERVICE_FIND_READERS ? count == 1 : count > 1) && (count <= 3 || delivery) &&
-		       (words->shows || !words->json) && take_value(words, count > 2 && !delivery ? rest[2] : NULL);
-	}
-	return false;
+	words->command.on = strcmp(words->arguments[0], "yes") == 0;
+	return words->command.on || strcmp(words->arguments[0], "no") == 0 ? CLOG_OK
+	                                                                   : refuse_usage(words->verb->word, err);
 }
 
-static int take_delivery(struct words *words, int count, char *settings[], struct clog_error *err)
+static int switch_on(struct words *words, struct clog_error *err)
+{
+	words->command.on = true;
+	return CLOG_OK;
+}
+
+static int check_offsets(struct words *words, struct clog_error *err)
+{
+	for (int i = 0; i < words->count; i++)
+		if (!numbers_read(words->arguments[i], UINT64_MAX - 1, &words->command.offset))
+			return clog_refuse(err, "'%.32s' is no offset", words->arguments[i]);
+	return CLOG_OK;
+}
+
+static int take_ranges(struct words *words, struct clog_error *err)
+{
+	words->redrive.count = words->count;
+	words->redrive.ranges = words->arguments;
+	words->redrive.json = words->json;
+	return redrive_check(&words->redrive, err);
+}
+
+static int take_delivery(struct words *words, struct clog_error *err)
 {
 	char text[SERVICE_READER_TEXT_SIZE];
 	struct clog_error reason = {0};
 	size_t size = 0;
-	for (int i = 0; i < count && size < sizeof text; i++)
-		size += (size_t)snprintf(text + size, sizeof text - size, "%s%s", i > 0 ? " " : "", settings[i]);
+	for (int i = 0; i < words->count && size < sizeof text; i++)
+		size += (size_t)snprintf(text + size, sizeof text - size, "%s%s", i > 0 ? " " : "",
+		                         words->arguments[i]);
 	if (size >= sizeof text)
 		return clog_refuse(err, "the settings are too long");
-	return service_delivery_parse(&words->command.delivery, words->dead_letter, text, &reason) == 0
+	clog_warn_of_amounts(text);
+	unsigned *const kept = words->change ? &words->command.kept : NULL;
+	return service_delivery_parse(&words->command.delivery, words->dead_letter, kept, text, &reason) == 0
 	               ? CLOG_OK
 	               : clog_refuse(err, "%s; the settings are " SERVICE_DELIVERY_SYNTAX, reason.text);
 }
 
-static int take_words(struct words *words, int argc, char *argv[], struct clog_error *err)
+/* ---- Showing ---- */
+
+static int list(struct remote *remote, struct words *words, const struct service_reader *none, struct clog_error *err)
 {
-	static const struct option options[] = {
-		{"json", no_argument, NULL, 'j'}, {"since", required_argument, NULL, 's'}, {NULL, 0, NULL, 0}};
-	optind = 0;
-	for (int found; (found = getopt_long(argc, argv, ":", options, NULL)) != -1;) {
-		if (found == 'j')
-			words->json = true;
-		else if (found != 's')
-			return clog_refuse_option(found, argv, err);
-		else if (numbers_read_when("--since", optarg, &words->since_ns, err))
-			words->place = AT_TIME;
-		else
-			return CLOG_USAGE;
-	}
-	if (!take_verb(words, argc - optind, argv + optind))
-		return clog_refuse(err, USAGE);
-	const char *const name = words->command.name;
-	const char *const flaw = name == NULL ? NULL : service_reader_name_flaw(name, strlen(name));
-	if (flaw != NULL)
-		return clog_refuse(err, "%s", flaw);
-	return words->command.kind == SERVICE_DELIVERY && !words->shows
-	               ? take_delivery(words, argc - optind - 2, argv + optind + 2, err)
-	               : CLOG_OK;
+	return reader_list(remote, words->all, words->json, err);
 }
 
-static int list(struct remote *remote, bool json, struct clog_error *err)
-{
-	const struct service_log log = remote_log(remote);
-	struct service_reader reader = {0};
-	size_t width = strlen("NAME");
-	while (service_reader_next(remote->service, remote->log, reader.name, &reader))
-		width = strlen(reader.name) > width ? strlen(reader.name) : width;
-	int status = json ? CLOG_OK
-	                  : output_print(err, "%-*s %10s %10s  KEEP %10s\n", (int)width, "NAME", "OFFSET", "LAG",
-	                                 "SKIPPED");
-	reader.name[0] = '\0';
-	while (status == CLOG_OK && service_reader_next(remote->service, remote->log, reader.name, &reader)) {
-		char text[SERVICE_READER_TEXT_SIZE];
-		if (json)
-			service_reader_json(&log, &reader, text);
-		else
-			snprintf(text, sizeof text, "%-*s %10" PRIu64 " %10" PRIu64 "  %-4s %10" PRIu64, (int)width,
-			         reader.name, reader.offset, service_reader_lag(&log, &reader),
-			         reader.keep ? "yes" : "no", reader.skipped);
-		status = output_print(err, "%s\n", text);
-	}
-	return status == CLOG_OK ? output_flush(err) : status;
-}
-
-static int show_delivery(struct remote *remote, const struct service_reader *reader, bool json, struct clog_error *err)
+static int show_delivery(struct remote *remote, struct words *words, const struct service_reader *reader,
+                         struct clog_error *err)
 {
 	char text[SERVICE_READER_TEXT_SIZE];
-	(json ? service_delivery_json
-	      : service_delivery_print)(&reader->delivery, client_dead_letter(remote->clients[0], reader->id), text);
+	const char *const dead_letter = client_dead_letter(remote->clients[0], reader->id);
+	(words->json ? service_delivery_json : service_delivery_print)(&reader->delivery, dead_letter, text);
 	const int status = output_print(err, "%s\n", text);
 	return status == CLOG_OK ? output_flush(err) : status;
 }
 
-static int list_holders(struct remote *remote, struct service_command *command, bool json, struct clog_error *err)
+static int list_holders(struct remote *remote, struct words *words, const struct service_reader *reader,
+                        struct clog_error *err)
 {
 	static struct service_holder holders[SERVICE_HOLDERS_MAX]; /* large */
+	struct service_command *command = &words->command;
 	char text[SERVICE_READER_TEXT_SIZE];
 	command->holders = holders;
 	const int rc = remote_command(remote, command);
 	int status = rc == 0 ? CLOG_OK : remote_fail(remote, rc, "the holders cannot be listed", err);
-	for (size_t i = 0; status == CLOG_OK && i < command->value && i < SERVICE_HOLDERS_MAX; i++) {
-		(json ? service_holder_json : service_holder_print)(remote->service, &holders[i], text);
+	for (size_t i = 0; status == CLOG_OK && i < command->holder_count && i < SERVICE_HOLDERS_MAX; i++) {
+		(words->json ? service_holder_json : service_holder_print)(remote->service, &holders[i], text);
 		status = output_print(err, "%s\n", text);
 	}
 	return status == CLOG_OK ? output_flush(err) : status;
 }
 
-static int carry_out(struct remote *remote, struct words *words, struct clog_error *err)
+static int list_failing(struct remote *remote, struct words *words, const struct service_reader *reader,
+                        struct clog_error *err)
+{
+	static struct service_failing failing[SERVICE_FAILING_MAX]; /* large */
+	struct service_command *command = &words->command;
+	char text[SERVICE_READER_TEXT_SIZE];
+	command->failing = failing;
+	const int rc = remote_command(remote, command);
+	int status = rc == 0 ? CLOG_OK : remote_fail(remote, rc, "the failing records cannot be listed", err);
+	for (size_t i = 0; status == CLOG_OK && i < command->failing_count; i++) {
+		(words->json ? service_failing_json : service_failing_print)(&failing[i], text);
+		status = output_print(err, "%s\n", text);
+	}
+	return status == CLOG_OK ? output_flush(err) : status;
+}
+
+/* ---- Changing ---- */
+
+static int change(struct remote *remote, struct words *words, const struct service_reader *reader,
+                  struct clog_error *err)
+{
+	const int rc = remote_command(remote, &words->command);
+	return rc == 0 ? CLOG_OK : remote_explain(remote, &words->command, rc, err);
+}
+
+static int set_delivery(struct remote *remote, struct words *words, const struct service_reader *reader,
+                        struct clog_error *err)
+{
+	if (words->dead_letter[0] != '\0' &&
+	    remote_find_log(remote, words->dead_letter, &words->command.delivery.dead_letter, err) != CLOG_OK)
+		return CLOG_FAILED;
+	char text[SERVICE_READER_TEXT_SIZE];
+	struct service_delivery merged = words->command.delivery;
+	const int lifted = service_delivery_merge(&merged, words->command.kept, &reader->delivery);
+	service_delivery_print_some(&reader->delivery, client_dead_letter(remote->clients[0], reader->id),
+	                            lifted > 0 ? (unsigned)lifted : 0, text);
+	const bool by_omission = !words->change && strcasecmp(words->arguments[0], "default") != 0;
+	const int status = change(remote, words, reader, err);
+	if (status == CLOG_OK && lifted > 0)
+		fprintf(stderr, "clog: lifted %s%s\n", text,
+		        by_omission ? "; with --change, the settings that you leave out stay" : "");
+	return status;
+}
+
+static int place(struct remote *remote, struct words *words, const struct service_reader *reader,
+                 struct clog_error *err)
 {
 	struct service_command *command = &words->command;
-	struct service_reader reader = {0};
-	if (remote_reader(remote, command->kind == SERVICE_CREATE_READER ? NULL : command->name, &reader, err) !=
-	    CLOG_OK)
-		return CLOG_FAILED;
-	if (command->kind == SERVICE_FIND_READERS)
-		return list(remote, words->json, err);
-	command->log = remote->log;
-	command->reader = reader.id;
-	if (command->kind == SERVICE_FIND_HOLDERS)
-		return list_holders(remote, command, words->json, err);
-	if (words->shows)
-		return show_delivery(remote, &reader, words->json, err);
-	if (words->dead_letter[0] != '\0' &&
-	    remote_find_log(remote, words->dead_letter, &command->delivery.dead_letter, err) != CLOG_OK)
-		return CLOG_FAILED;
 	if (words->place == AT_FIRST)
 		command->offset = remote_log(remote).first_offset;
 	if (words->place == AT_END)
 		command->offset = remote_log(remote).next_offset;
 	if (words->place == AT_TIME && remote_seek(remote, words->since_ns, &command->offset, err) != CLOG_OK)
 		return CLOG_FAILED;
-	const int rc = remote_command(remote, command);
-	const uint64_t first = remote_log(remote).first_offset, was = reader.offset > first ? reader.offset : first;
-	if (rc == 0 && words->place == AT_TIME && command->kind == SERVICE_MOVE_READER && command->offset > was)
+	const int status = change(remote, words, reader, err);
+	const uint64_t first = remote_log(remote).first_offset, was = reader->offset > first ? reader->offset : first;
+	if (status == CLOG_OK && words->place == AT_TIME && command->kind == SERVICE_MOVE_READER &&
+	    command->offset > was)
 		fprintf(stderr,
 		        "clog: reader %s skips the records %" PRIu64 " to %" PRIu64 "; clog reader move %s %" PRIu64
 		        " takes it back\n",
-		        reader.name, was, command->offset - 1, reader.name, was);
-	return rc == 0 ? CLOG_OK : remote_explain(remote, command, rc, err);
+		        reader->name, was, command->offset - 1, reader->name, was);
+	return status;
+}
+
+/* Stops at the first offset that fails. */
+static int skip(struct remote *remote, struct words *words, const struct service_reader *reader, struct clog_error *err)
+{
+	for (int i = 0; i < words->count; i++) {
+		struct clog_error cause = {0};
+		numbers_read(words->arguments[i], UINT64_MAX - 1, &words->command.offset);
+		if (change(remote, words, reader, &cause) == CLOG_OK)
+			continue;
+		clog_error_set(err, cause.code, "%sat offset %" PRIu64 ", %s",
+		               i > 0 ? "the offsets before it were skipped, but " : "", words->command.offset,
+		               cause.text);
+		return CLOG_FAILED;
+	}
+	return CLOG_OK;
+}
+
+static int redrive(struct remote *remote, struct words *words, const struct service_reader *reader,
+                   struct clog_error *err)
+{
+	return redrive_run(remote, &words->redrive, reader->id, err);
+}
+
+/* ---- The verbs ---- */
+
+#define FLAG_VERB(kind, field, word, ...)                                                                              \
+	{word, "NAME yes|no", SERVICE_##kind, 1, 1, .parse = take_flag, .run = change},
+
+/* clang-format off */
+static const struct verb verbs[] = {
+	{"list", "[--all] [--json]", SERVICE_FIND_READERS, 0, 0, .json = true, .run = list},
+	{"create", "NAME [OFFSET | first | end | --since WHEN]", SERVICE_CREATE_READER, 0, 1, .since = true,
+	 .parse = take_place, .run = place},
+	{"move", "NAME OFFSET | first | end | --since WHEN", SERVICE_MOVE_READER, 0, 1, .since = true,
+	 .parse = take_place, .run = place},
+	SERVICE_READER_FLAGS(FLAG_VERB)
+	{"delivery", "NAME [--json]", SERVICE_DELIVERY, 0, 0, .json = true, .run = show_delivery},
+	{"delivery", "NAME [--change] SETTING...", SERVICE_DELIVERY, 1, INT_MAX, .parse = take_delivery,
+	 .run = set_delivery},
+	{"holders", "NAME [--json]", SERVICE_FIND_HOLDERS, 0, 0, .json = true, .run = list_holders},
+	{"failing", "NAME [--json]", SERVICE_FIND_FAILING, 0, 0, .json = true, .run = list_failing},
+	{"skip", "NAME OFFSET...", SERVICE_SKIP, 1, INT_MAX, .parse = check_offsets, .run = skip},
+	{"redrive", "NAME [OFFSET | FIRST..LAST]... [--dead-letter LOG] [--unlabelled] [--json]", SERVICE_REDRIVE, 0,
+	 INT_MAX, .json = true, .parse = take_ranges, .run = redrive},
+	{"pause", "NAME", SERVICE_PAUSE_READER, 0, 0, .parse = switch_on, .run = change},
+	{"resume", "NAME", SERVICE_PAUSE_READER, 0, 0, .run = change},
+	{"remove", "NAME", SERVICE_REMOVE_READER, 0, 0, .run = change},
+};
+/* clang-format on */
+#define VERBS_END (verbs + sizeof verbs / sizeof verbs[0])
+
+/* Names the forms of a verb, or all verbs if the word is none. */
+static int refuse_usage(const char *word, struct clog_error *err)
+{
+	char forms[256] = "", all[256] = "";
+	for (const struct verb *verb = verbs; verb < VERBS_END; verb++) {
+		if (verb == verbs || strcmp(verb->word, verb[-1].word) != 0)
+			snprintf(all + strlen(all), sizeof all - strlen(all), "%s%s",
+			         verb == verbs          ? ""
+			         : verb + 1 < VERBS_END ? ", "
+			                                : " or ",
+			         verb->word);
+		if (strcmp(verb->word, word) == 0)
+			snprintf(forms + strlen(forms), sizeof forms - strlen(forms), "%s%s %s",
+			         forms[0] != '\0' ? ", or " : "", word, verb->usage);
+	}
+	return clog_refuse(err, "clog reader takes %s", forms[0] != '\0' ? forms : all);
+}
+
+/* Finds the form that fits the words after the options, of which there is at least one. */
+static bool take_verb(struct words *words, int count, char *rest[])
+{
+	for (const struct verb *verb = verbs; verb < VERBS_END; verb++) {
+		const int before = verb->kind == SERVICE_FIND_READERS ? 1 : 2; /* the verb, and a name */
+		if (strcmp(rest[0], verb->word) != 0 || count - before < verb->least || count - before > verb->most)
+			continue;
+		words->verb = verb;
+		words->command.kind = verb->kind;
+		words->command.name = before == 2 ? rest[1] : NULL;
+		words->count = count - before;
+		words->arguments = rest + before;
+		if (verb->kind != SERVICE_REDRIVE && (words->redrive.dead_letter != NULL || words->redrive.unlabelled))
+			return false;
+		if (words->change && verb->parse != take_delivery)
+			return false;
+		return (verb->json || !words->json) && (verb->since || words->place != AT_TIME) &&
+		       (verb->kind == SERVICE_FIND_READERS || !words->all);
+	}
+	return false;
+}
+
+static int take_words(struct words *words, int argc, char *argv[], struct clog_error *err)
+{
+	optind = 0;
+	for (int found; (found = syntax_next(COMMAND_READER, argc, argv)) != -1;) {
+		if (found == OPTION_READER_JSON)
+			words->json = true;
+		else if (found == OPTION_READER_CHANGE)
+			words->change = true;
+		else if (found == OPTION_READER_ALL)
+			words->all = true;
+		else if (found == OPTION_READER_DEAD_LETTER)
+			words->redrive.dead_letter = optarg;
+		else if (found == OPTION_READER_UNLABELLED)
+			words->redrive.unlabelled = true;
+		else if (found != OPTION_READER_SINCE)
+			return clog_refuse_option(found, argv, err);
+		else if (numbers_read_when("--since", optarg, &words->since_ns, err))
+			words->place = AT_TIME;
+		else
+			return CLOG_USAGE;
+	}
+	if (optind == argc || !take_verb(words, argc - optind, argv + optind))
+		return refuse_usage(optind < argc ? argv[optind] : "", err);
+	const char *const name = words->command.name;
+	const char *const flaw = name == NULL ? NULL : service_reader_name_flaw(name, strlen(name));
+	if (flaw != NULL)
+		return clog_refuse(err, "%s", flaw);
+	return words->verb->parse != NULL ? words->verb->parse(words, err) : CLOG_OK;
+}
+
+static int carry_out(struct remote *remote, struct words *words, struct clog_error *err)
+{
+	struct service_command *command = &words->command;
+	struct service_reader reader = {0};
+	const char *const name = command->kind == SERVICE_CREATE_READER ? NULL : command->name;
+	if (command->kind != SERVICE_FIND_READERS && remote_reader(remote, name, &reader, err) != CLOG_OK)
+		return CLOG_FAILED;
+	command->log = remote->log;
+	command->reader = reader.id;
+	if (command->kind == SERVICE_MOVE_READER || command->kind == SERVICE_REMOVE_READER)
+		topics_warn_of_members(remote, &reader);
+	return words->verb->run(remote, words, &reader, err);
+}
+
+static bool only_shows(const struct words *words)
+{
+	return service_command_row(words->command.kind)->read_only || words->verb->run == show_delivery;
 }
 
 int clog_reader(const struct target *target, int argc, char *argv[], struct clog_error *err)
@@ -194,10 +353,16 @@ int clog_reader(const struct target *target, int argc, char *argv[], struct clog
 	struct words words = {0};
 	struct remote remote;
 	int status = take_words(&words, argc, argv, err);
+	struct target opened = *target;
+	if (status == CLOG_OK && words.all && target->log_told)
+		status = clog_refuse(err, "give either --all or --log");
+	if (words.all)
+		opened.log = NULL; /* CLOG_LOG does not count */
 	if (status == CLOG_OK)
-		status = remote_open(&remote, target, 1, err);
+		status = remote_open(&remote, &opened, 1, err);
 	if (status != CLOG_OK)
 		return status;
+	topics_hint(&remote, &opened, only_shows(&words) ? TOPICS_READERS : TOPICS_CHANGE_READER);
 	status = carry_out(&remote, &words, err);
 	remote_close(&remote);
 	return status;

@@ -1,15 +1,16 @@
-/* A cluster that has lost a majority of its voters for good: what a stopped member has, and a cluster of one made of it. */
+/* A cluster that has lost a majority of its voters for good: what a stopped member has, and a cluster of one made of
+ * it. */
 #include "cmd/tool/clog.h"
 
 #include "base/error/error.h"
 #include "cluster/cluster.h"
 #include "cmd/tool/json_line.h"
 #include "cmd/tool/output.h"
+#include "cmd/tool/syntax.h"
 #include "log/log.h"
 #include "service/service.h"
 
 #include <errno.h>
-#include <getopt.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -70,8 +71,8 @@ static void find_doubts(const struct cluster_remains *remains, struct doubts *do
 	if (remains->lacking > 0)
 		snprintf(next_doubt(doubts), DOUBT_SIZE,
 		         "records are missing from %" PRIu32
-		         " logs, first from %s: no member will be left to fetch them from",
-		         remains->lacking, remains->lacking_name);
+		         " logs, first from %s%s: no member will be left to fetch them from",
+		         remains->lacking, remains->lacks_kept ? "the kept records of " : "", remains->lacking_name);
 	if (remains->damage > 0 && remains->log_count > 0)
 		snprintf(next_doubt(doubts), DOUBT_SIZE,
 		         "the logs are damaged between entries %" PRIu64 " and %" PRIu64
@@ -84,7 +85,8 @@ static void find_doubts(const struct cluster_remains *remains, struct doubts *do
 		         remains->damage_first_offset, remains->damage_next_offset);
 	if (remains->probation)
 		snprintf(next_doubt(doubts), DOUBT_SIZE,
-		         "the data folder was put back from a copy, or has lost its end: records that %s acknowledged later may be missing",
+		         "the data folder was put back from a copy, or has lost its end: records that %s acknowledged "
+		         "later may be missing",
 		         remains->name);
 	if (remains->self == remains->member_count)
 		snprintf(next_doubt(doubts), DOUBT_SIZE,
@@ -192,20 +194,15 @@ static int recover(struct cluster_recovery *recovery, bool yes, bool force, stru
 int clog_recover(const struct target *target, int argc, char *argv[], struct clog_error *err)
 {
 	(void)target;
-	enum { OPTION_YES = 256, OPTION_FORCE, OPTION_JSON };
-	static const struct option options[] = {{"yes", no_argument, NULL, OPTION_YES},
-	                                        {"force", no_argument, NULL, OPTION_FORCE},
-	                                        {"json", no_argument, NULL, OPTION_JSON},
-	                                        {NULL, 0, NULL, 0}};
 	struct cluster_recovery *recovery;
 	bool yes = false, force = false, json = false;
 	optind = 0;
-	for (int found; (found = getopt_long(argc, argv, ":", options, NULL)) != -1;) {
-		if (found < OPTION_YES)
+	for (int found; (found = syntax_next(COMMAND_RECOVER, argc, argv)) != -1;) {
+		if (found < OPTION_NONE)
 			return clog_refuse_option(found, argv, err);
-		yes = yes || found == OPTION_YES;
-		force = force || found == OPTION_FORCE;
-		json = json || found == OPTION_JSON;
+		yes = yes || found == OPTION_RECOVER_YES;
+		force = force || found == OPTION_RECOVER_FORCE;
+		json = json || found == OPTION_RECOVER_JSON;
 	}
 	if (argc - optind != 1)
 		return clog_refuse(err, "clog recover takes one data folder");

@@ -5,15 +5,16 @@
 #include "cluster/cluster.h"
 #include "cmd/backup/backup.h"
 #include "cmd/backup/fill.h"
+#include "cmd/commands/cert_notes.h"
 #include "cmd/options/options.h"
 #include "cmd/tool/output.h"
 #include "cmd/tool/progress.h"
+#include "cmd/tool/syntax.h"
 #include "cmd/tool/target.h"
 #include "log/log.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <getopt.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <pwd.h>
@@ -31,10 +32,11 @@ struct words {
 	const char *name, *cluster;
 	const char *only; /* the name of the one log to restore; NULL: all */
 	char host_name[CONFIG_NAME_SIZE];
+	struct tls_identity certified;
 };
 
-/* Lets the disk begin while more is written, and not only with the sync, which also tells what came of it. Handles are the operating
- * system's descriptors. */
+/* Lets the disk begin while more is written, and not only with the sync, which also tells what came of it. Handles are
+ * the operating system's descriptors. */
 static int write_early(struct log_disk *disk, int handle, const void *data, size_t size, uint64_t position)
 {
 	const int rc = log_disk_posix()->write(disk, handle, data, size, position);
@@ -86,8 +88,8 @@ static int archive(void *arg, const struct fill_record *item, struct clog_error 
 	return fill_archive(arg, item, err);
 }
 
-/* A single log turns out to have attributes, for which the first version's frames have no room: those so far are copied to the
- * archive, and give way to a new base at the end. */
+/* A single log turns out to have attributes, for which the first version's frames have no room: those so far are copied
+ * to the archive, and give way to a new base at the end. */
 static int leave_frames(struct restoring *to, const struct fill_record *next, struct clog_error *err)
 {
 	const struct log_span span = {.offset = to->base.next_offset, .next_offset = next->record.offset};
@@ -154,7 +156,7 @@ static int fill(struct backup_reader *reader, struct cluster_restore *restore, c
 	struct restoring to = {.restore = restore,
 	                       .state = &reader->state,
 	                       .only = only,
-	                       .fill.log = cluster_restore_log(restore),
+	                       .fill = {cluster_restore_log(restore), reader->state.compresses},
 	                       .many = reader->state.many || reader->state.attributes};
 	uint64_t records;
 	backup_count(&reader->state, &records); /* 0 at a stream's beginning */
@@ -212,7 +214,7 @@ static int tell(const struct backup_state *state, const struct words *words, str
 	if (logs > 1)
 		snprintf(where, sizeof where, "in %" PRIu32 " logs", logs);
 	else
-		snprintf(where, sizeof where, "from offset %" PRIu64 " on", state->logs->first_offset);
+		snprintf(where, sizeof where, "from offset %" PRIu64 " on", service_log_start(state->logs));
 	backup_print_fragments(state, "clog", stderr);
 	warn_of_owner(words->data);
 	const int status = output_print(
@@ -250,15 +252,11 @@ static int restore(struct backup_reader *reader, const struct words *words, stru
 
 static int take_words(struct words *words, int argc, char *argv[], struct clog_error *err)
 {
-	enum { OPTION_NAME = 256, OPTION_CLUSTER };
-	static const struct option options[] = {{"name", required_argument, NULL, OPTION_NAME},
-	                                        {"cluster", required_argument, NULL, OPTION_CLUSTER},
-	                                        {NULL, 0, NULL, 0}};
 	optind = 0;
-	for (int found; (found = getopt_long(argc, argv, ":", options, NULL)) != -1;) {
-		if (found == OPTION_NAME)
+	for (int found; (found = syntax_next(COMMAND_RESTORE, argc, argv)) != -1;) {
+		if (found == OPTION_RESTORE_NAME)
 			words->name = optarg;
-		else if (found == OPTION_CLUSTER)
+		else if (found == OPTION_RESTORE_CLUSTER)
 			words->cluster = optarg;
 		else
 			return clog_refuse_option(found, argv, err);
@@ -267,6 +265,7 @@ static int take_words(struct words *words, int argc, char *argv[], struct clog_e
 		return clog_refuse(err, "clog restore takes a backup, or - for stdin, and the data folder to make");
 	words->backup = argv[optind];
 	words->data = argv[optind + 1];
+	cert_notes_member(words->data, &words->name, &words->cluster, &words->certified);
 	if (words->name != NULL)
 		return CLOG_OK;
 	char host_name[256] = "";

@@ -5,14 +5,13 @@
 #include "cmd/tool/json_line.h"
 #include "cmd/tool/output.h"
 #include "cmd/tool/remote.h"
+#include "cmd/tool/syntax.h"
+#include "cmd/tool/topics.h"
 
 #include <errno.h>
-#include <getopt.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-
-static const struct option long_options[] = {{"json", no_argument, NULL, 'j'}, {NULL, 0, NULL, 0}};
 
 static const char *name_of(const struct service_member *members, size_t count, uint64_t id)
 {
@@ -27,6 +26,41 @@ static json_t *name_or_null(const char *name)
 	return strcmp(name, "-") == 0 ? json_null() : json_line_text(name, strlen(name));
 }
 
+/* The last line before the members. */
+static int print_level(unsigned level, const char *outlook, struct clog_error *err)
+{
+	if (level == 0)
+		return output_print(err, "level    -\n\n");
+	return outlook != NULL ? output_print(err, "level    %u (%s)\n\n", level, outlook)
+	                       : output_print(err, "level    %u\n\n", level);
+}
+
+/* Adds what a compacted log has besides. Returns the object, or NULL without memory. */
+static json_t *add_compaction(json_t *all, const struct service_log *log)
+{
+	if (!log->compact && log->compacted == 0)
+		return all;
+	if (json_object_update_new(all, json_pack("{s:b, s:b, s:I, s:I, s:I}", "compact", log->compact, "expire_keys",
+	                                          log->expire_keys, "start", (json_int_t)service_log_start(log), "kept",
+	                                          (json_int_t)log->kept_count, "kept_bytes",
+	                                          (json_int_t)log->kept_size)) == 0)
+		return all;
+	json_decref(all);
+	return NULL;
+}
+
+static int print_compaction(const struct service_log *log, struct clog_error *err)
+{
+	if (!log->compact && log->compacted == 0)
+		return CLOG_OK;
+	return output_print(
+		err, "compact  %s\nkept     %" PRIu64 " record%s with %" PRIu64 " bytes, from offset %" PRIu64 "\n",
+		!log->compact      ? "no"
+		: log->expire_keys ? "yes, and keys expire"
+				   : "yes",
+		log->kept_count, log->kept_count == 1 ? "" : "s", log->kept_size, service_log_start(log));
+}
+
 static int print(struct remote *remote, bool json, struct clog_error *err)
 {
 	struct service_member members[SERVICE_MEMBERS_MAX];
@@ -36,23 +70,30 @@ static int print(struct remote *remote, bool json, struct clog_error *err)
 	const struct service_log log = remote_log(remote);
 	service_health(&state, &health);
 	const size_t count = service_members(remote->service, members, SERVICE_MEMBERS_MAX);
+	char text[SERVICE_LEVEL_TEXT_SIZE];
+	const char *const outlook = service_level_outlook(remote->service, text);
 	if (json) {
 		json_t *const all = json_pack(
-			"{s:o, s:o, s:I, s:I, s:I, s:I, s:I, s:s, s:o, s:o}", "server",
+			"{s:o, s:o, s:I, s:I, s:I, s:I, s:I, s:s, s:o, s:o, s:o, s:o}", "server",
 			name_or_null(name_of(members, count, state.self)), "leader",
 			name_or_null(name_of(members, count, state.leader)), "first", (json_int_t)log.first_offset,
 			"next", (json_int_t)log.next_offset, "bytes", (json_int_t)(log.stream_end - log.stream_begin),
 			"term", (json_int_t)state.term, "commit", (json_int_t)state.commit, "health", health.name,
 			"health_text", json_line_text(health.text, strlen(health.text)), "members",
-			members_text_json(remote));
-		return json_line_write(all, err) == CLOG_OK ? output_flush(err) : CLOG_FAILED;
+			members_text_json(remote), "level", state.level != 0 ? json_integer(state.level) : json_null(),
+			"level_text", outlook != NULL ? json_line_text(outlook, strlen(outlook)) : json_null());
+		return json_line_write(add_compaction(all, &log), err) == CLOG_OK ? output_flush(err) : CLOG_FAILED;
 	}
 	int status = output_print(err,
 	                          "server   %s\nleader   %s\nfirst    %" PRIu64 "\nnext     %" PRIu64
-	                          "\nbytes    %" PRIu64 "\nterm     %" PRIu64 "\ncommit   %" PRIu64 "\nhealth   %s\n\n",
+	                          "\nbytes    %" PRIu64 "\nterm     %" PRIu64 "\ncommit   %" PRIu64 "\nhealth   %s\n",
 	                          name_of(members, count, state.self), name_of(members, count, state.leader),
 	                          log.first_offset, log.next_offset, log.stream_end - log.stream_begin, state.term,
 	                          state.commit, health.text);
+	if (status == CLOG_OK)
+		status = print_compaction(&log, err);
+	if (status == CLOG_OK)
+		status = print_level(state.level, outlook, err);
 	if (status == CLOG_OK)
 		status = members_text_print(remote, err);
 	if (status == CLOG_OK)
@@ -64,8 +105,8 @@ int clog_status(const struct target *target, int argc, char *argv[], struct clog
 {
 	bool json = false;
 	optind = 0;
-	for (int found; (found = getopt_long(argc, argv, ":", long_options, NULL)) != -1; json = true)
-		if (found != 'j')
+	for (int found; (found = syntax_next(COMMAND_STATUS, argc, argv)) != -1; json = true)
+		if (found != OPTION_STATUS_JSON)
 			return clog_refuse_option(found, argv, err);
 	if (optind < argc)
 		return clog_refuse(err, "'%s' is one word too many", argv[optind]);
@@ -73,6 +114,7 @@ int clog_status(const struct target *target, int argc, char *argv[], struct clog
 	int status = remote_open(&remote, target, 1, err);
 	if (status != CLOG_OK)
 		return status;
+	topics_hint(&remote, target, TOPICS_STATUS);
 	status = print(&remote, json, err);
 	remote_close(&remote);
 	return status;

@@ -1,4 +1,4 @@
-/* Tokens: who has one may do what it grants (docs/access.md). */
+/* Tokens: who has one may do what it grants (docs/operate/access.md). */
 #include "base/auth/auth.h"
 #include "base/error/error.h"
 #include "cmd/tool/clog.h"
@@ -7,27 +7,17 @@
 #include "cmd/tool/output.h"
 #include "cmd/tool/remote.h"
 #include "cmd/tool/settings.h"
+#include "cmd/tool/syntax.h"
 #include "service/service.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <getopt.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
-
-enum { OPTION_GRANT = 256, OPTION_TTL, OPTION_OUT, OPTION_JSON };
-
-static const struct option long_options[] = {
-	{"grant", required_argument, NULL, OPTION_GRANT},
-	{"ttl", required_argument, NULL, OPTION_TTL},
-	{"out", required_argument, NULL, OPTION_OUT},
-	{"json", no_argument, NULL, OPTION_JSON},
-	{NULL, 0, NULL, 0},
-};
 
 /* What is said after "clog token". */
 struct words {
@@ -40,16 +30,16 @@ static int take_option(struct words *words, int found, char *const argv[], struc
 {
 	struct clog_error reason;
 	switch (found) {
-	case OPTION_GRANT:
+	case OPTION_TOKEN_GRANT:
 		words->grant = optarg;
 		return CLOG_OK;
-	case OPTION_JSON:
+	case OPTION_TOKEN_JSON:
 		words->json = true;
 		return CLOG_OK;
-	case OPTION_OUT:
+	case OPTION_TOKEN_OUT:
 		words->out = optarg;
 		return CLOG_OK;
-	case OPTION_TTL:
+	case OPTION_TOKEN_TTL:
 		if (numbers_read_span(optarg, &words->ttl_s, &reason))
 			return CLOG_OK;
 		return clog_refuse(err, "--ttl: '%s' is no span of time such as 30d, 12h or 90s: %s", optarg,
@@ -63,7 +53,7 @@ static int take_words(struct words *words, int argc, char *argv[], struct clog_e
 {
 	*words = (struct words){0};
 	optind = 0;
-	for (int found; (found = getopt_long(argc, argv, ":", long_options, NULL)) != -1;) {
+	for (int found; (found = syntax_next(COMMAND_TOKEN, argc, argv)) != -1;) {
 		const int status = take_option(words, found, argv, err);
 		if (status != CLOG_OK)
 			return status;

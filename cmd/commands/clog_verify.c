@@ -2,14 +2,15 @@
 #include "cmd/tool/clog.h"
 
 #include "base/error/error.h"
+#include "cluster/cluster.h"
 #include "cmd/backup/backup.h"
 #include "cmd/backup/digest.h"
 #include "cmd/tool/json_line.h"
 #include "cmd/tool/output.h"
 #include "cmd/tool/progress.h"
+#include "cmd/tool/syntax.h"
 
 #include <errno.h>
-#include <getopt.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -28,8 +29,9 @@ struct source {
 /* What follows offsets in a sentence: nothing for the default log. Valid until the next call. */
 static const char *of(const struct digest_log *log)
 {
-	static char text[sizeof " of " + SERVICE_LOG_NAME_SIZE];
-	snprintf(text, sizeof text, " of %s", log->name);
+	static char text[sizeof " that compaction has kept of " + SERVICE_LOG_NAME_SIZE];
+	snprintf(text, sizeof text, "%s of %.*s", cluster_is_companion(log->name) ? " that compaction has kept" : "",
+	         (int)strcspn(log->name, "/"), log->name);
 	return log->id == SERVICE_DEFAULT_LOG ? "" : text;
 }
 
@@ -111,6 +113,14 @@ static bool compare_log(const struct source *a, const struct digest_log *log, co
 	return same;
 }
 
+/* The id of the log at *i, after skipping companions if they are not wanted; UINT64_MAX at the end. */
+static uint64_t id_at(const struct digest *digest, size_t *i, bool companions)
+{
+	while (!companions && *i < digest->count && cluster_is_companion(digest->logs[*i].name))
+		++*i;
+	return *i < digest->count ? digest->logs[*i].id : UINT64_MAX;
+}
+
 static bool compare(const struct source *a, const struct source *b, bool any_cluster)
 {
 	bool same = true;
@@ -121,14 +131,18 @@ static bool compare(const struct source *a, const struct source *b, bool any_clu
 		        a->name, b->name, a->digest.cluster, b->digest.cluster);
 		return false;
 	}
-	for (size_t i = 0, j = 0; i < a->digest.count || j < b->digest.count;) {
+	/* Each backup numbers its copies of kept records in its own way. */
+	const bool companions = a->digest.cluster == b->digest.cluster && a->digest.cluster != 0;
+	for (size_t i = 0, j = 0;;) {
+		const uint64_t one = id_at(&a->digest, &i, companions), two = id_at(&b->digest, &j, companions);
 		const struct digest_log *const left = &a->digest.logs[i], *const right = &b->digest.logs[j];
-		const uint64_t one = i < a->digest.count ? left->id : UINT64_MAX;
-		const uint64_t two = j < b->digest.count ? right->id : UINT64_MAX;
-		if (one != two) /* one of the two is behind */
+		if (one == UINT64_MAX && two == UINT64_MAX)
+			break;
+		const char *const name = one < two ? left->name : right->name;
+		if (one != two && !cluster_is_companion(name)) /* one of the two is behind */
 			fprintf(report, "%s and %s: only %s has the log %s\n", a->name, b->name,
-			        one < two ? a->name : b->name, one < two ? left->name : right->name);
-		else if (!compare_log(a, left, b, right, &compared))
+			        one < two ? a->name : b->name, name);
+		else if (one == two && !compare_log(a, left, b, right, &compared))
 			same = false;
 		i += one <= two;
 		j += two <= one;
@@ -139,10 +153,11 @@ static bool compare(const struct source *a, const struct source *b, bool any_clu
 }
 
 /* One source, compared with nothing but its checksums. */
-static void tell_whole(const char *name, uint64_t records, size_t logs, uint64_t first)
+static void tell_whole(const char *name, uint64_t records, size_t logs, bool compacted, uint64_t first)
 {
-	if (logs > 1)
-		fprintf(report, "%s: %" PRIu64 " records in %zu logs, all whole\n", name, records, logs);
+	if (logs > 1 || compacted)
+		fprintf(report, "%s: %" PRIu64 " records in %zu log%s, all whole\n", name, records, logs,
+		        logs > 1 ? "s" : "");
 	else
 		fprintf(report, "%s: %" PRIu64 " records from offset %" PRIu64 " on, all whole\n", name, records,
 		        first);
@@ -174,7 +189,8 @@ static int check_stream(struct source *source, struct clog_error *err)
 	if (whole) {
 		source->logs = backup_count(&reader.state, &source->records);
 		backup_print_fragments(&reader.state, reader.path, stderr);
-		tell_whole(reader.path, source->records, source->logs, reader.state.logs->first_offset);
+		tell_whole(reader.path, source->records, source->logs, backup_is_compacted(reader.state.logs),
+		           reader.state.logs->first_offset);
 	}
 	backup_reader_close(&reader);
 	return whole ? CLOG_OK : CLOG_FAILED;
@@ -189,12 +205,14 @@ static int compare_all(struct source *sources, int count, bool any_cluster, stru
 		if (digest_open(&sources[i].digest, sources[i].name, report, err) < 0)
 			return CLOG_FAILED;
 		sources[i].records = count_records(&sources[i].digest);
-		sources[i].logs = sources[i].digest.count;
+		for (size_t k = 0; k < sources[i].digest.count; k++)
+			sources[i].logs += !cluster_is_companion(sources[i].digest.logs[k].name);
 		if (tell_damage(&sources[i]))
 			same = false;
 	}
 	if (count == 1 && same)
-		tell_whole(sources->name, sources->records, sources->logs, sources->digest.logs->first);
+		tell_whole(sources->name, sources->records, sources->logs, sources->digest.count > 1,
+		           sources->digest.logs->first);
 	for (int i = 1; i < count; i++)
 		if (!compare(&sources[0], &sources[i], any_cluster))
 			same = false;
@@ -241,20 +259,15 @@ static int print_digest(struct source *source, struct clog_error *err)
 int clog_verify(const struct target *target, int argc, char *argv[], struct clog_error *err)
 {
 	(void)target;
-	enum { OPTION_DIGEST = 256, OPTION_ANY_CLUSTER, OPTION_JSON };
-	static const struct option options[] = {{"digest", no_argument, NULL, OPTION_DIGEST},
-	                                        {"any-cluster", no_argument, NULL, OPTION_ANY_CLUSTER},
-	                                        {"json", no_argument, NULL, OPTION_JSON},
-	                                        {NULL, 0, NULL, 0}};
 	struct source sources[SOURCES_MAX] = {0};
 	bool digest = false, any_cluster = false, json = false;
 	optind = 0;
-	for (int found; (found = getopt_long(argc, argv, ":", options, NULL)) != -1;) {
-		if (found < OPTION_DIGEST)
+	for (int found; (found = syntax_next(COMMAND_VERIFY, argc, argv)) != -1;) {
+		if (found < OPTION_NONE)
 			return clog_refuse_option(found, argv, err);
-		digest = digest || found == OPTION_DIGEST;
-		any_cluster = any_cluster || found == OPTION_ANY_CLUSTER;
-		json = json || found == OPTION_JSON;
+		digest = digest || found == OPTION_VERIFY_DIGEST;
+		any_cluster = any_cluster || found == OPTION_VERIFY_ANY_CLUSTER;
+		json = json || found == OPTION_VERIFY_JSON;
 	}
 	const int count = argc - optind;
 	if (digest ? count != 1 || any_cluster || json : count < 1 || count > SOURCES_MAX)

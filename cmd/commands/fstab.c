@@ -1,6 +1,7 @@
 #include "cmd/commands/fstab.h"
 
 #include "base/error/error.h"
+#include "cmd/commands/fstab_origin.h"
 
 #include <errno.h>
 #include <fnmatch.h>
@@ -12,7 +13,22 @@
 
 enum { PROGRAM, SERVERS, FOLDER, DASH_O, OPTIONS, WORD_COUNT };
 
-/* Patterns of the options that are meant for mount(8) or systemd, or that all filesystems accept and that change nothing here. */
+/* An option of the kernel. Without it a read has up to 256 pages, which is too much if they are large. */
+#define MAX_READ "max_read=1048576"
+#define SMALL_PAGE_SIZE 4096
+
+struct translation {
+	struct fstab_origin origin;
+	char folder[PATH_MAX];
+	const char *owner, *user, *group; /* the values of owner=, uid= and gid=, or NULL */
+	char owner_flag[FSTAB_ORIGIN_LINE_SIZE];
+	bool limits_reads;
+};
+
+static int device = -1;
+
+/* Patterns of the options that are meant for mount(8) or systemd, or that all filesystems accept and that change
+ * nothing here. */
 static const char *const ignored[] = {
 	"",          "defaults", "auto",    "noauto", "nofail",   "_netdev",    "[xX]-*",
 	"comment=*", "user",     "user=*",  "nouser", "users",    "owner",      "group",
@@ -31,21 +47,6 @@ static bool is_ignored(const char *option)
 		if (fnmatch(ignored[i], option, 0) == 0)
 			return true;
 	return false;
-}
-
-/* Cuts the first option off a list, as strsep does. Commas between double quotes belong to it; the quotes are dropped. */
-static char *next_option(char **list)
-{
-	char *const option = *list, *to = option, *from = option;
-	for (bool quoted = false; *from != '\0' && (quoted || *from != ','); from++) {
-		if (*from == '"')
-			quoted = !quoted;
-		else
-			*to++ = *from;
-	}
-	*list = *from == ',' ? from + 1 : NULL;
-	*to = '\0';
-	return option;
 }
 
 /* Writes the flag for an option, and returns its size with the NUL. */
@@ -68,37 +69,102 @@ static int make_absolute(char absolute[static PATH_MAX], const char *path)
 	                                                                                                : -ENAMETOOLONG;
 }
 
+/* The descriptor that a word such as /dev/fd/3 names, or -1. */
+static int descriptor_of(const char *word)
+{
+	static const char prefix[] = "/dev/fd/";
+	char *end;
+	if (strncmp(word, prefix, strlen(prefix)) != 0)
+		return -1;
+	const long fd = strtol(word + strlen(prefix), &end, 10);
+	return *end == '\0' && fd > STDERR_FILENO && fd < INT_MAX ? (int)fd : -1;
+}
+
+static int find_folder(struct translation *to, const char *word, struct clog_error *err)
+{
+	const int fd = descriptor_of(word);
+	const int rc = fd >= 0 ? fstab_origin_mounted(&to->origin, to->folder) : make_absolute(to->folder, word);
+	if (rc != 0)
+		return clog_error_set(err, rc, "%s: %s", word, strerror(-rc));
+	device = fd;
+	return 0;
+}
+
+static bool take_value(const char *option, const char *name, const char **value)
+{
+	const bool found = strncmp(option, name, strlen(name)) == 0;
+	*value = found ? option + strlen(name) : *value;
+	return found;
+}
+
+/* Keeps an option that does not become a flag of its own. */
+static bool keep(struct translation *to, const char *option)
+{
+	const bool limits_reads = strcmp(option, MAX_READ) == 0;
+	to->limits_reads = to->limits_reads || limits_reads;
+	return limits_reads || take_value(option, "owner=", &to->owner) || take_value(option, "uid=", &to->user) ||
+	       take_value(option, "gid=", &to->group);
+}
+
+/* The flag for owner=, uid= and gid=, or NULL without them. The last two each replace a part of the first. */
+static char *owner_flag(struct translation *to, const char *servers)
+{
+	char ids[32];
+	const char *owner = to->owner != NULL ? to->owner : fstab_origin_owner(&to->origin, servers, to->folder);
+	if (owner == NULL && to->user == NULL && to->group == NULL)
+		return NULL;
+	snprintf(ids, sizeof ids, "%u:%u", geteuid(), getegid());
+	owner = owner != NULL ? owner : ids;
+	const char *const user = to->user != NULL ? to->user : owner, *const colon = strchr(owner, ':');
+	const char *const group = to->group != NULL ? to->group : colon != NULL ? colon + 1 : NULL;
+	snprintf(to->owner_flag, sizeof to->owner_flag, "--owner=%.*s%s%s",
+	         (int)(to->user != NULL ? strlen(user) : strcspn(user, ":")), user, group != NULL ? ":" : "",
+	         group != NULL ? group : "");
+	return to->owner_flag;
+}
+
 int fstab_translate(int *argc, char ***argv, struct clog_error *err)
 {
 	static char command[] = "mount", server[] = "--server", name[] = "--fsname";
+	static struct translation to;
 	static char **words;
 	char **const given = *argv;
-	static char folder[PATH_MAX];
-	const int rc = make_absolute(folder, given[FOLDER]);
+	fstab_origin_find(&to.origin);
+	const int rc = find_folder(&to, given[FOLDER], err);
 	if (rc != 0)
-		return clog_error_set(err, rc, "%s: %s", given[FOLDER], strerror(-rc));
+		return rc;
 	/* mount -a recognizes a line that is mounted by its source. */
-	char *const first[] = {given[PROGRAM], command, folder, server, given[SERVERS], name, given[SERVERS]};
+	char *const first[] = {given[PROGRAM], command, to.folder, server, given[SERVERS], name, given[SERVERS]};
 	size_t count = sizeof first / sizeof first[0];
-	/* One block: the list, a copy of the options to cut up, and the flags. Each byte of the options makes at most one flag. */
+	/* One block: the list, a copy of the options to cut up, and the flags. Each byte of the options makes at most
+	 * one flag, and the owner another. */
 	const size_t size = strlen(given[OPTIONS]) + 1, flags_size = size * sizeof "--read-only";
-	words = calloc(1, (count + size + 1) * sizeof *words + size + flags_size);
+	words = calloc(1, (count + size + 2) * sizeof *words + size + flags_size);
 	if (words == NULL)
 		return clog_error_set(err, -ENOMEM, "out of memory");
 	memcpy(words, first, sizeof first);
-	char *list = memcpy(words + count + size + 1, given[OPTIONS], size);
+	char *list = memcpy(words + count + size + 2, given[OPTIONS], size);
 	char *const flags = list + size;
 	for (size_t used = 0; list != NULL;) {
-		const char *const option = next_option(&list);
+		const char *const option = fstab_origin_next_option(&list);
 		if (strcmp(option, "remount") == 0)
 			return clog_error_set(err, -EINVAL, "%s: a mount's options cannot change: unmount it first",
-			                      given[FOLDER]);
-		if (is_ignored(option))
+			                      to.folder);
+		if (is_ignored(option) || keep(&to, option))
 			continue;
 		words[count++] = flags + used;
 		used += write_flag(flags + used, flags_size - used, option);
 	}
-	*argc = (int)count;
+	if (device >= 0 && !to.limits_reads && getpagesize() > SMALL_PAGE_SIZE)
+		return clog_error_set(err, -EINVAL,
+		                      "%s: with this kernel's large pages, drop_privileges needs " MAX_READ, to.folder);
+	words[count] = owner_flag(&to, given[SERVERS]);
+	*argc = (int)count + (words[count] != NULL);
 	*argv = words;
 	return 0;
+}
+
+int *fstab_device(void)
+{
+	return &device;
 }

@@ -1,6 +1,9 @@
-/* help: the commands of clog. One table says what each runs, which options it shares with others, and what its help is. */
+/* help: the commands of clog. cmd/tool/commands.def says what each runs, which options it shares with others, and
+ * what its help is. */
 #ifndef CLOG_CMD_COMMANDS_HELP_H
 #define CLOG_CMD_COMMANDS_HELP_H
+
+#include "cmd/tool/syntax.h"
 
 #include <stdbool.h>
 
@@ -11,15 +14,17 @@ struct command {
 	const char *name;
 	int (*run)(const struct target *target, int argc, char *argv[], struct clog_error *err);
 	bool local; /* it asks no server */
+	const char *except; /* a second word with which a local command does ask one, or NULL */
 	enum {
 		COMMAND_NO_LOG,
 		COMMAND_ONE_LOG, /* chosen by --log or CLOG_LOG */
 		COMMAND_ALL_LOGS /* unless --log names one; CLOG_LOG is ignored */
 	} logs;
-	const char *heading; /* of the group that begins with it in the overview, or NULL */
-	const char *summary;
-	const char *usage, *details, *example; /* whole lines */
 };
+
+/* docs/commands.py writes these during the build. */
+extern const char help_overview[];
+extern const char *const help_texts[COMMAND_COUNT];
 
 /* The command with a name, or NULL. */
 const struct command *help_find(const char *name);

@@ -21,7 +21,8 @@ static void fill_row(struct row *row, const struct service_member *member)
 {
 	*row = (struct row){.columns = {member->name, member->address[0] != '\0' ? member->address : "-",
 	                                service_role_name(member->role), service_member_state_name(member->state),
-	                                row->numbers[0], row->numbers[1], row->numbers[2]}};
+	                                row->numbers[0], row->numbers[1], row->numbers[2],
+	                                member->version[0] != '\0' ? member->version : "-"}};
 	snprintf(row->numbers[0], sizeof row->numbers[0], "%" PRIu64, member->match);
 	snprintf(row->numbers[1], sizeof row->numbers[1], "%" PRIu64, member->lag);
 	snprintf(row->numbers[2], sizeof row->numbers[2], "%" PRIu64, member->id);
@@ -31,12 +32,12 @@ int members_text_print(struct remote *remote, struct clog_error *err)
 {
 	struct service_member members[SERVICE_MEMBERS_MAX];
 	const size_t count = service_members(remote->service, members, SERVICE_MEMBERS_MAX);
-	int status = output_print(err, MEMBERS_TEXT_FORMAT, "NAME", "ADDRESS", "ROLE", "STATE", "MATCH", "LAG", "ID");
+	int status = output_print(err, MEMBERS_TEXT_FORMAT, MEMBERS_TEXT_TITLES);
 	for (size_t i = 0; i < count && i < SERVICE_MEMBERS_MAX && status == CLOG_OK; i++) {
 		struct row row;
 		fill_row(&row, &members[i]);
 		status = output_print(err, MEMBERS_TEXT_FORMAT, row.columns[0], row.columns[1], row.columns[2],
-		                      row.columns[3], row.columns[4], row.columns[5], row.columns[6]);
+		                      row.columns[3], row.columns[4], row.columns[5], row.columns[6], row.columns[7]);
 	}
 	return status;
 }
@@ -54,10 +55,11 @@ static json_t *number_or_null(const char *text)
 
 json_t *members_text_object(const char *const columns[MEMBERS_TEXT_COLUMNS])
 {
-	return json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "name", json_line_text(columns[0], strlen(columns[0])),
+	return json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "name", json_line_text(columns[0], strlen(columns[0])),
 	                 "address", text_or_null(columns[1]), "role", text_or_null(columns[2]), "state",
 	                 text_or_null(columns[3]), "match", number_or_null(columns[4]), "lag",
-	                 number_or_null(columns[5]), "id", number_or_null(columns[6]));
+	                 number_or_null(columns[5]), "id", number_or_null(columns[6]), "version",
+	                 text_or_null(columns[7]));
 }
 
 json_t *members_text_json(struct remote *remote)

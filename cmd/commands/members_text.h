@@ -11,8 +11,9 @@ struct clog_error;
 struct remote;
 struct target;
 
-#define MEMBERS_TEXT_COLUMNS 7u
-#define MEMBERS_TEXT_FORMAT "%-16s %-24s %-8s %-12s %12s %8s  %s\n" /* name, address, role, state, match, lag, id */
+#define MEMBERS_TEXT_COLUMNS 8u
+#define MEMBERS_TEXT_FORMAT "%-16s %-24s %-8s %-12s %12s %8s  %-15s  %s\n"
+#define MEMBERS_TEXT_TITLES "NAME", "ADDRESS", "ROLE", "STATE", "MATCH", "LAG", "ID", "VERSION"
 
 /* Print the members, a line for each, behind a line of titles. The first by output_print. */
 int members_text_print(struct remote *remote, struct clog_error *err);

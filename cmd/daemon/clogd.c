@@ -65,10 +65,11 @@ struct clogd {
 	struct cluster_loop *host;
 	struct tls_context *tls; /* NULL: none */
 	uint64_t tls_stamp;      /* of its folder */
+	bool tls_refused;        /* at the last look */
 	struct cluster *cluster;
 	struct places places;
 	struct rpc *rpc;
-	struct http *http; /* NULL: none */
+	struct http *http;   /* NULL: none */
 	struct kafka *kafka; /* likewise */
 	struct leave leave;
 	enum phase phase;
@@ -251,25 +252,31 @@ static struct tls_context *tls_now(void *arg)
 	return renewed != NULL ? renewed : clogd->tls;
 }
 
+static struct acceptor_options accept_at(struct clogd *clogd, const char *listen, const char *address)
+{
+	const bool any_host = options_any_host(&clogd->options, listen, cluster_address(clogd->cluster));
+	return (struct acceptor_options){.listen = listen,
+	                                 .address = address,
+	                                 .auth = &clogd->auth,
+	                                 .tls = clogd->tls,
+	                                 .tls_now = tls_now,
+	                                 .tls_arg = clogd,
+	                                 .tls_1_2 = clogd->options.tls_1_2,
+	                                 .plaintext = clogd->options.plaintext,
+	                                 .any_host = any_host};
+}
+
 static int serve_rpc(struct clogd *clogd, struct clog_error *err)
 {
 	char address[OPTIONS_CLIENTS_SIZE];
-	const struct rpc_options options = {
-		.listen = clogd->options.grpc,
-		.address = options_clients_address(&clogd->options, clogd->options.grpc,
-	                                           cluster_address(clogd->cluster), address),
-		.service = cluster_service(clogd->cluster),
-		.auth = &clogd->auth,
-		.tls = clogd->tls,
-		.tls_now = tls_now,
-		.tls_arg = clogd,
-		.tls_1_2 = clogd->options.tls_1_2,
-	};
+	const char *const listen = clogd->options.grpc;
+	const char *told = options_clients_address(&clogd->options, listen, cluster_address(clogd->cluster), address);
+	const struct rpc_options options = {accept_at(clogd, listen, told), cluster_service(clogd->cluster)};
 	const int status = rpc_start(&clogd->rpc, &clogd->loop, &options, err);
 	const int local = status == 0 ? rpc_listen_locally(clogd->rpc, clogd->options.name, clogd->options.data) : 0;
 	if (local != 0)
 		observe_event(OBSERVE_WARNING, "no_local_socket", OBSERVE_TEXT("error", strerror(-local)));
-	if (status == 0 && options.listen != NULL)
+	if (status == 0 && listen != NULL)
 		observe_event(OBSERVE_INFO, "serving", OBSERVE_TEXT("grpc", rpc_address(clogd->rpc)),
 		              OBSERVE_TEXT("tls", clogd->tls != NULL ? "yes" : "no"));
 	return status;
@@ -281,19 +288,18 @@ static int serve_kafka(struct clogd *clogd, struct clog_error *err)
 	char address[OPTIONS_CLIENTS_SIZE];
 	if (told->kafka == NULL)
 		return 0;
-	const struct kafka_options options = {
-		.listen = told->kafka,
-		.address = options_kafka_address(told, cluster_address(clogd->cluster), address),
+	struct kafka_options options = {
+		.acceptor = accept_at(clogd, told->kafka,
+	                              options_kafka_address(told, cluster_address(clogd->cluster), address)),
 		.service = cluster_service(clogd->cluster),
-		.auth = &clogd->auth,
-		.tls = clogd->tls,
-		.tls_now = tls_now,
-		.tls_arg = clogd,
-		.tls_1_2 = told->tls_1_2,
 		.partitions = told->kafka_partitions,
 		.auto_create = !told->without_auto_create,
+		.retention = told->kafka_retention,
 	};
-	const int status = kafka_start(&clogd->kafka, &clogd->loop, &options, err);
+	options.acceptor.any_host &= told->kafka_advertise == NULL;
+	int status = cluster_loop_index_times(clogd->host, err);
+	if (status == 0)
+		status = kafka_start(&clogd->kafka, &clogd->loop, &options, err);
 	if (status == 0)
 		observe_event(OBSERVE_INFO, "kafka_listening", OBSERVE_TEXT("address", kafka_address(clogd->kafka)),
 		              OBSERVE_TEXT("tls", clogd->tls != NULL ? "yes" : "no"));
@@ -317,12 +323,10 @@ static int connect_member(struct clogd *clogd, struct clog_error *err)
 
 static int serve_http(struct clogd *clogd, struct clog_error *err)
 {
-	const struct http_options options = {.listen = clogd->options.http,
+	const struct http_options options = {.acceptor = accept_at(clogd, clogd->options.http, NULL),
 	                                     .names = clogd->options.http_name,
-	                                     .tls_folder = clogd->options.tls,
-	                                     .tls_1_2 = clogd->options.tls_1_2,
-	                                     .auth = &clogd->auth};
-	return options.listen == NULL
+	                                     .tls_folder = clogd->options.tls};
+	return clogd->options.http == NULL
 	               ? 0
 	               : http_open(&clogd->http, &clogd->loop, cluster_service(clogd->cluster), &options, err);
 }
@@ -354,10 +358,16 @@ static void look_at_files(uv_timer_t *timer)
 		return;
 	if (cluster_loop_tls(clogd->host) == NULL) /* else members' connections have them renewed */
 		renew_look(&clogd->tls, clogd->options.tls, &clogd->tls_stamp);
+	else if (observe_certificates_refusal() != NULL) /* the cause may be outside the files, as with a clock */
+		cluster_loop_reload(clogd->host);
+	const char *const refusal = observe_certificates_refusal();
+	if (clogd->tls_refused && refusal == NULL && clogd->http != NULL)
+		http_reload(clogd->http);
+	clogd->tls_refused = refusal != NULL;
 	const struct tls_expiry *const expiry = tls_context_expiry(tls_now(clogd));
 	observe_certificate(expiry->file, expiry->begin_s, expiry->end_s);
 	service_tell_certificate(cluster_service(clogd->cluster),
-	                         observe_certificate_due() != NULL ? (uint64_t)expiry->end_s : 0);
+	                         observe_certificate_due() != NULL ? (uint64_t)expiry->end_s : 0, refusal);
 }
 
 static int open_member(struct clogd *clogd, struct clog_error *err)
@@ -410,6 +420,10 @@ static int start(struct clogd *clogd, struct clog_error *err)
 	              OBSERVE_TEXT("name", clogd->options.name), OBSERVE_TEXT("data", clogd->options.data));
 	if (clogd->options.mount_count == 0)
 		observe_event(OBSERVE_INFO, "not_mounted", OBSERVE_TEXT("reason", "there is no --mount"));
+	if (clogd->options.plaintext_from != NULL)
+		observe_event(
+			OBSERVE_WARNING, "plaintext_allowed", OBSERVE_TEXT("networks", clogd->options.plaintext_from),
+			OBSERVE_TEXT("reason", "--plaintext-from lets records and tokens cross them unencrypted"));
 	notify_ready(&clogd->notify, cluster_service(clogd->cluster));
 	return 0;
 }

@@ -18,8 +18,8 @@ struct disk {
 
 #define DISK_LOOK_MS 1000u
 
-/* Looks now and every DISK_LOOK_MS, in the loop's pool, since a disk may take its time to answer. The folder's name is borrowed.
- * Keeps no loop running. */
+/* Looks now and every DISK_LOOK_MS, in the loop's pool, since a disk may take its time to answer. The folder's name is
+ * borrowed. Keeps no loop running. */
 void disk_watch(struct disk *disk, uv_loop_t *loop, const char *folder);
 /* Looks no more. A disk that was not watched is allowed. */
 void disk_unwatch(struct disk *disk);

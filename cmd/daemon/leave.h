@@ -16,8 +16,8 @@ struct leave {
 	void *arg;
 };
 
-/* Hands over. True: done(arg) is called once another member leads, or that has come to nothing; within about a second. False:
- * there is nothing to wait for. */
+/* Hands over. True: done(arg) is called once another member leads, or that has come to nothing; within about a second.
+ * False: there is nothing to wait for. */
 bool leave_start(struct leave *leave, uv_loop_t *loop, struct cluster *cluster, void (*done)(void *arg), void *arg);
 
 #endif

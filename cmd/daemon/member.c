@@ -51,6 +51,24 @@ static int take_certificate(const struct tls_context *tls, const char *folder, s
 	return 0;
 }
 
+/* For tests only, and so no option: leases are counted in election timeouts, so all members of a cluster must have the
+ * same. Gives 0, the default, unless the variable holds a number from the default to a minute. */
+static uint32_t election_ms_of_tests(void)
+{
+	const char *const text = getenv("CLOG_TEST_ELECTION_MS");
+	const unsigned long election_ms = text != NULL ? strtoul(text, NULL, 10) : 0;
+	return election_ms >= CLUSTER_ELECTION_MS && election_ms <= 60000 ? (uint32_t)election_ms : 0;
+}
+
+/* For tests only: a new member fills two segments with zeros, and the tests start more than a thousand members. Gives
+ * 0, the default, unless the variable holds a smaller number of MiB. */
+static uint32_t segment_size_of_tests(void)
+{
+	const char *const text = getenv("CLOG_TEST_SEGMENT_MIB");
+	const unsigned long size_mib = text != NULL ? strtoul(text, NULL, 10) : 0;
+	return size_mib < LOG_SEGMENT_SIZE_DEFAULT >> 20 ? (uint32_t)size_mib << 20 : 0;
+}
+
 static int run(const struct options *told, const struct tls_context *tls, step_cb step, void *arg,
                struct clog_error *err)
 {
@@ -60,6 +78,8 @@ static int run(const struct options *told, const struct tls_context *tls, step_c
 		return clog_error_set(err, -ENOMEM, "out of memory");
 	struct cluster_options options = {.data = told->data,
 	                                  .name = told->name,
+	                                  .election_ms = election_ms_of_tests(),
+	                                  .segment_size = segment_size_of_tests(),
 	                                  .address = told->advertise != NULL ? told->advertise : told->peer,
 	                                  .seeds = seeds,
 	                                  .groups = told->kafka != NULL,

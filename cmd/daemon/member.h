@@ -9,8 +9,9 @@ struct options;
 struct sockaddr_storage;
 struct tls_context;
 
-/* Opens the member. tls NULL: it has no certificate. Errors: cluster_open's; -EACCES for a certificate that is not a member's, or
- * another one's; -EINVAL where neither an option nor the host's name gives it one; each with a sentence. */
+/* Opens the member. tls NULL: it has no certificate. Errors: cluster_open's; -EACCES for a certificate that is not a
+ * member's, or another one's; -EINVAL where neither an option nor the host's name gives it one; each with a
+ * sentence. */
 int member_open(struct cluster **cluster, const struct options *told, const struct tls_context *tls,
                 struct cluster_host *host, struct clog_error *err);
 /* Tells whether the member would open and connect, and changes nothing; *listener is as in cluster_inspect. Blocks. */

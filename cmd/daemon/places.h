@@ -31,11 +31,11 @@ struct places {
 	void *arg;
 };
 
-/* Whether the folders may be mounted on, as folders_check_all. Of mounts that are left there it was found out before, and they are
- * not touched: nobody serves them. Those that are left elsewhere are taken off first. */
+/* Whether the folders may be mounted on, as folders_check_all. Of mounts that are left there it was found out before,
+ * and they are not touched: nobody serves them. Those that are left elsewhere are taken off first. */
 int places_check(struct places *places, const struct options *options, struct clog_error *err);
-/* Mounts the log at all folders of the options, or goes on with the mounts that were left there. Errors, with a sentence, as
- * fs_mount's; what is mounted then stays so. auth must outlive the mounts. Blocks. */
+/* Mounts the log at all folders of the options, or goes on with the mounts that were left there. Errors, with a
+ * sentence, as fs_mount's; what is mounted then stays so. auth must outlive the mounts. Blocks. */
 int places_mount(struct places *places, struct uv_loop_s *loop, struct service *service, const struct options *options,
                  const struct auth_policy *auth, struct clog_error *err);
 /* Takes off the mounts that were ended from outside, unless they are the last. True: they are. */

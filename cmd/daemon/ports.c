@@ -47,7 +47,8 @@ static bool collide(const struct endpoint *one, const struct endpoint *other)
 
 /* ---- Who listens now ---- */
 
-/* Reads a line of /proc/net/tcp or tcp6: number, HOST:PORT, remote, state, five more, inode. False unless it is a listener. */
+/* Reads a line of /proc/net/tcp or tcp6: number, HOST:PORT, remote, state, five more, inode. False unless it is a
+ * listener. */
 static bool parse_listener(char *line, struct endpoint *endpoint, const char **inode)
 {
 	char *fields[10], *rest = NULL;

@@ -52,14 +52,20 @@ static int check_keys(const struct options *options, const struct tls_context *t
 	return status;
 }
 
-static int check_listener(const char *service, const char *listen, bool tls, struct port *port, struct clog_error *err)
+static int check_listener(const char *service, const char *listen, const struct options *options, struct port *port,
+                          struct clog_error *err)
 {
+	struct clog_error why = {0};
 	if (listen == NULL)
 		return 0;
 	int status = channel_look_up(listen, &port->address, err);
-	if (status == 0)
-		status = channel_admit(service, listen, tls, &port->address, err);
-	return status < 0 ? status : 0;
+	if (status != 0)
+		return status;
+	status = channel_admit(service, listen, options->tls != NULL || options->plaintext.count > 0, &port->address,
+	                       &why);
+	return status < 0 ? clog_error_set(err, status, "%s, unless --plaintext-from names its clients' networks",
+	                                   why.text)
+	                  : 0;
 }
 
 static int check_mount(const struct options *options, const char *folder, pid_t running, struct clog_error *err)
@@ -110,11 +116,11 @@ int preflight_run(const struct options *options, struct handover *handover, pid_
 	if (status == 0)
 		status = tracing_check(err);
 	if (status == 0)
-		status = check_listener("gRPC", options->grpc, *tls != NULL, &ports[GRPC], err);
+		status = check_listener("gRPC", options->grpc, options, &ports[GRPC], err);
 	if (status == 0)
-		status = check_listener("HTTP", options->http, *tls != NULL, &ports[HTTP], err);
+		status = check_listener("HTTP", options->http, options, &ports[HTTP], err);
 	if (status == 0)
-		status = check_listener("Kafka", options->kafka, *tls != NULL, &ports[KAFKA], err);
+		status = check_listener("Kafka", options->kafka, options, &ports[KAFKA], err);
 	if (status == 0)
 		status = http_check_names(options->http_name, err);
 	if (status == 0)

@@ -84,7 +84,8 @@ static pid_t locker_of(char *line, ino_t inode)
 	return (pid_t)strtol(fields[4], NULL, 10);
 }
 
-/* Calls is(path, arg) with the link of each descriptor of a process until that is true. As running_has_open otherwise. */
+/* Calls is(path, arg) with the link of each descriptor of a process until that is true. As running_has_open
+ * otherwise. */
 static bool any_descriptor(pid_t pid, bool (*is)(const char *link, const void *arg), const void *arg)
 {
 	char folder[PROC_PATH_SIZE], link[PROC_PATH_SIZE + NAME_MAX + 1];

@@ -1,8 +1,8 @@
 /* The tarball's bin/clogd and bin/clog. Linked statically, it starts the real program with the tarball's own loader and
  * libraries, wherever the tarball was unpacked.
  *
- * lib/clog/NAME is the loader, so that ps and pkill see the program's name, and lib/clog/NAME.bin is the program. The program
- * gets the launcher's path as argv[0] (cmd/options/process.h). */
+ * lib/clog/NAME is the loader, so that ps and pkill see the program's name, and lib/clog/NAME.bin is the program. The
+ * program gets the launcher's path as argv[0] (cmd/options/process.h). */
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>

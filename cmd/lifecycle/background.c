@@ -29,10 +29,15 @@ static int await_child(pid_t child, int from)
 	return BACKGROUND_FAILED;
 }
 
-int background_begin(struct clog_error *err)
+int background_begin(int *kept, struct clog_error *err)
 {
-	int ends[2];
-	closefrom(STDERR_FILENO + 1);
+	int ends[2], unused = STDERR_FILENO + 1;
+	if (*kept >= 0) {
+		if (dup2(*kept, unused) < 0 || fcntl(unused, F_SETFD, FD_CLOEXEC) != 0)
+			return clog_error_set(err, -errno, "descriptor %d: %s", *kept, strerror(errno));
+		*kept = unused++;
+	}
+	closefrom(unused);
 	unsetenv("NOTIFY_SOCKET"); /* that of a service which calls mount(8) */
 	const pid_t child = pipe2(ends, O_CLOEXEC) == 0 ? fork() : -1;
 	if (child < 0)
@@ -66,7 +71,8 @@ void background_ready(void)
 {
 	if (parent < 0)
 		return;
-	/* Not earlier: Ctrl-C must end a mount that waits, and an automounter knows its own mounts by their process group. */
+	/* Not earlier: Ctrl-C must end a mount that waits, and an automounter knows its own mounts by their process
+	 * group. */
 	setsid();
 	const int nothing = open("/dev/null", O_RDWR | O_CLOEXEC);
 	dup2(nothing, STDIN_FILENO);

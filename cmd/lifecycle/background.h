@@ -6,12 +6,13 @@ struct clog_error;
 
 #define BACKGROUND_FAILED 32 /* mount(8)'s exit status for a mount that failed */
 
-/* Forks, and returns only in the child, unless the fork fails. An error comes with its sentence. The parent exits with 0 at background_ready, or with BACKGROUND_FAILED if
- * the child ends first. The child works in /, keeps no descriptor above stderr, and sends its events to the journal; without a
- * journal they are dropped. Call it before any thread starts. */
-int background_begin(struct clog_error *err);
-/* Leaves the caller's session and standard streams, and lets the parent exit. stderr is the journal from here on. Does nothing
- * in a process that runs in the foreground, or the second time. */
+/* Forks, and returns only in the child, unless the fork fails. An error comes with its sentence. The parent exits with
+ * 0 at background_ready, or with BACKGROUND_FAILED if the child ends first. The child works in /, keeps no descriptor
+ * above stderr but *kept (-1: none), whose number may change, and sends its events to the journal; without a journal
+ * they are dropped. Call it before any thread starts. */
+int background_begin(int *kept, struct clog_error *err);
+/* Leaves the caller's session and standard streams, and lets the parent exit. stderr is the journal from here on. Does
+ * nothing in a process that runs in the foreground, or the second time. */
 void background_ready(void);
 
 #endif

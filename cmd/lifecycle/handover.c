@@ -256,8 +256,8 @@ void handover_store_applied(const struct handover *handover)
 	notify_send("FDSTORE=1\nFDNAME=" APPLIED, handover->applied, 0);
 }
 
-/* Gives the type of the job that systemd has for a unit, which the caller frees. NULL: there is none, it keeps no descriptors, or
- * that cannot be known. */
+/* Gives the type of the job that systemd has for a unit, which the caller frees. NULL: there is none, it keeps no
+ * descriptors, or that cannot be known. */
 static char *job_of(sd_bus *bus, const char *unit)
 {
 	static const char systemd[] = "org.freedesktop.systemd1";

@@ -49,7 +49,7 @@ static const cyaml_schema_value_t mount_entry = {
 		TEXT("append-timeout", append_timeout), TEXT("long-lines", long_lines), SWITCH("inotify", inotify),    \
 		TEXT("kafka", kafka), TEXT("kafka-advertise", kafka_advertise),                                        \
 		TEXT("kafka-partitions", kafka_partitions), SWITCH("kafka-auto-create", kafka_auto_create),            \
-		CYAML_FIELD_END
+		TEXT("kafka-retention", kafka_retention), TEXT("plaintext-from", plaintext_from), CYAML_FIELD_END
 static const cyaml_schema_field_t fields[] = {FIELDS(TEXT(MOUNTS_KEY, mount[0]))};
 static const cyaml_schema_field_t list_fields[] = {FIELDS(CYAML_FIELD_SEQUENCE(
 	MOUNTS_KEY, CYAML_FLAG_OPTIONAL, struct config, mount, &mount_entry, 1, CONFIG_MOUNTS_MAX))};
@@ -184,7 +184,7 @@ static cyaml_err_t parse_by(const cyaml_schema_value_t *schema, struct config *c
 	return status;
 }
 
-int config_parse(struct config *config, const char *path, const char *text, size_t size, struct clog_error *err)
+static int parse(struct config *config, const char *path, const char *text, size_t size, struct clog_error *err)
 {
 	*config = (struct config){0};
 	struct complaint complaint;
@@ -204,6 +204,24 @@ int config_parse(struct config *config, const char *path, const char *text, size
 	if (status == CYAML_OK && complaint.reason[0] == '\0')
 		return 0;
 	return refuse(status, &complaint, exact_line(status, &complaint, text, size), path, err);
+}
+
+/* clog cluster init writes the key http, and scripts that are older than that append their own. So this key alone
+ * may be given a second time, and the first becomes a comment. */
+int config_parse(struct config *config, const char *path, const char *text, size_t size, struct clog_error *err)
+{
+	static const char line[] = "\nhttp: ";
+	const char *const first = size > 0 ? memmem(text, size, line, strlen(line)) : NULL;
+	if (first == NULL || memmem(first + 1, size - (size_t)(first + 1 - text), line, strlen(line)) == NULL)
+		return parse(config, path, text, size, err);
+	char *const copy = malloc(size);
+	if (copy == NULL)
+		return clog_error_set(err, -ENOMEM, "%s: out of memory", path);
+	memcpy(copy, text, size);
+	copy[first + 1 - text] = '#';
+	const int status = parse(config, path, copy, size, err);
+	free(copy);
+	return status;
 }
 
 static int read_file(int file, char *text, size_t capacity, size_t *size)

@@ -32,10 +32,12 @@ struct config {
 	char http[CONFIG_ADDRESS_SIZE];
 	char tls[CONFIG_PATH_SIZE];
 	char tls_min[CONFIG_TLS_MIN_SIZE];
+	char plaintext_from[CONFIG_PATH_SIZE];
 	char grpc[CONFIG_ADDRESS_SIZE];
 	char kafka[CONFIG_ADDRESS_SIZE];
 	char kafka_advertise[CONFIG_ADDRESS_SIZE];
 	char kafka_partitions[CONFIG_NAME_SIZE];
+	char kafka_retention[CONFIG_ADDRESS_SIZE];
 	enum config_switch kafka_auto_create;
 	char http_name[CONFIG_PATH_SIZE];
 	char jwt_keys[CONFIG_PATH_SIZE];

@@ -4,6 +4,7 @@
 #include "cmd/options/owner.h"
 #include "cmd/options/writing.h"
 #include "net/kafka/kafka.h"
+#include "service/retention.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -17,7 +18,7 @@
 /* clang-format off */
 enum key { DATA, MOUNT, NAME, PEER, ADVERTISE, JOIN, TLS, TLS_MIN, GRPC, HTTP, HTTP_NAME, JWT_KEYS, JWT_ISSUER, JWT_AUDIENCE,
 	JWT_ANY_AUDIENCE, TRACE, TRACE_SAMPLE, BOOTSTRAP, GUARD, ALLOW_OTHER, OWNER, MODE, APPEND_TIMEOUT, LONG_LINES, INOTIFY,
-	KAFKA, KAFKA_ADVERTISE, KAFKA_PARTITIONS, KAFKA_AUTO_CREATE, CONFIG, KEY_COUNT };
+	KAFKA, KAFKA_ADVERTISE, KAFKA_PARTITIONS, KAFKA_RETENTION, KAFKA_AUTO_CREATE, PLAINTEXT_FROM, CONFIG, KEY_COUNT };
 /* clang-format on */
 enum { HELP = KEY_COUNT, VERSION, CHECK, RELOAD };
 
@@ -54,7 +55,9 @@ static const struct option long_options[] = {
 	{"kafka", required_argument, NULL, LONG + KAFKA},
 	{"kafka-advertise", required_argument, NULL, LONG + KAFKA_ADVERTISE},
 	{"kafka-partitions", required_argument, NULL, LONG + KAFKA_PARTITIONS},
+	{"kafka-retention", required_argument, NULL, LONG + KAFKA_RETENTION},
 	{"kafka-auto-create", required_argument, NULL, LONG + KAFKA_AUTO_CREATE},
+	{"plaintext-from", required_argument, NULL, LONG + PLAINTEXT_FROM},
 	{"config", required_argument, NULL, LONG + CONFIG},
 	{"help", no_argument, NULL, LONG + HELP},
 	{"version", no_argument, NULL, LONG + VERSION},
@@ -88,6 +91,8 @@ static const size_t places[KEY_COUNT] = {
 	PLACE(KAFKA, kafka),
 	PLACE(KAFKA_ADVERTISE, kafka_advertise),
 	PLACE(KAFKA_PARTITIONS, kafka_partitions),
+	PLACE(KAFKA_RETENTION, kafka_retention),
+	PLACE(PLAINTEXT_FROM, plaintext_from),
 };
 
 /* The texts that one source gives; NULL where it gives none. The last of MOUNT's is among the texts, too. */
@@ -142,16 +147,21 @@ static int check_join(const char *text, const char *label, struct clog_error *er
 	}
 }
 
-static bool is_everywhere(const char *address)
-{
-	return strncmp(address, "0.0.0.0:", 8) == 0 || strncmp(address, "[::]:", 5) == 0;
-}
-
 /* 0 for a text that is no valid number of partitions. */
 static unsigned partitions_of(const char *text)
 {
 	const unsigned long number = text[strspn(text, "0123456789")] == '\0' ? strtoul(text, NULL, 10) : 0;
 	return number <= KAFKA_PARTITIONS_MAX ? (unsigned)number : 0;
+}
+
+static int retention_of(const char *text, const char *label, struct service_retention *limits, struct clog_error *err)
+{
+	struct retention retention;
+	struct clog_error flaw;
+	if (retention_parse(&retention, text, &flaw) != 0)
+		return clog_error_set(err, -EINVAL, "%s: %s", label, flaw.text);
+	*limits = (struct service_retention){retention.bytes, retention.time_ns, service_cap_after(retention.cap, 0)};
+	return 0;
 }
 
 /* Checks a value that was given under a label, such as "--name" or "CLOG_NAME". */
@@ -174,15 +184,19 @@ static int check(enum key key, const char *text, const char *label, struct clog_
 	if ((key == PEER || key == ADVERTISE || key == GRPC || key == HTTP || key == KAFKA || key == KAFKA_ADVERTISE) &&
 	    !is_address(text, strlen(text)))
 		return clog_error_set(err, -EINVAL, "%s: '%s' is no HOST:PORT", label, text);
-	if (key == KAFKA_ADVERTISE && is_everywhere(text))
+	if (key == KAFKA_ADVERTISE && options_is_everywhere(text))
 		return clog_error_set(err, -EINVAL, "%s: clients cannot connect to '%s': name a host", label, text);
 	if (key == KAFKA_PARTITIONS && partitions_of(text) == 0)
 		return clog_error_set(err, -EINVAL, "%s is a number from 1 to %u, not '%s'", label,
 		                      KAFKA_PARTITIONS_MAX, text);
+	if (key == KAFKA_RETENTION)
+		return retention_of(text, label, &(struct service_retention){0}, err);
 	if (key == HTTP_NAME && strpbrk(text, "/*@ ") != NULL)
 		return clog_error_set(err, -EINVAL, "%s: '%s' is no NAME[:PORT][,...]", label, text);
 	if (key == JOIN)
 		return check_join(text, label, err);
+	if (key == PLAINTEXT_FROM)
+		return acceptor_networks_parse(&(struct acceptor_networks){0}, text, label, err);
 	uid_t uid;
 	gid_t gid;
 	mode_t mode;
@@ -315,21 +329,10 @@ static int take_file(struct source *source, struct config *config, const char *p
 	source->texts[INOTIFY] = switch_words[config->inotify];
 	source->texts[KAFKA_AUTO_CREATE] = switch_words[config->kafka_auto_create];
 	source->texts[ALLOW_OTHER] = switch_words[config->allow_other];
-	static const enum key checked[] = {NAME,
-	                                   PEER,
-	                                   ADVERTISE,
-	                                   JOIN,
-	                                   TLS_MIN,
-	                                   GRPC,
-	                                   HTTP,
-	                                   HTTP_NAME,
-	                                   OWNER,
-	                                   MODE,
-	                                   APPEND_TIMEOUT,
-	                                   LONG_LINES,
-	                                   KAFKA,
-	                                   KAFKA_ADVERTISE,
-	                                   KAFKA_PARTITIONS};
+	/* clang-format off */
+	static const enum key checked[] = {NAME, PEER, ADVERTISE, JOIN, TLS_MIN, GRPC, HTTP, HTTP_NAME, OWNER, MODE,
+		APPEND_TIMEOUT, LONG_LINES, KAFKA, KAFKA_ADVERTISE, KAFKA_PARTITIONS, KAFKA_RETENTION, PLAINTEXT_FROM};
+	/* clang-format on */
 	for (size_t i = 0; i < sizeof checked / sizeof checked[0]; i++) {
 		char label[CLOG_ERROR_TEXT_SIZE];
 		if (source->texts[checked[i]] == NULL)
@@ -386,6 +389,8 @@ static void fill(struct options *options, const char *const texts[KEY_COUNT])
 	options->kafka = texts[KAFKA];
 	options->kafka_advertise = texts[KAFKA_ADVERTISE];
 	options->kafka_partitions = partitions_of(texts[KAFKA_PARTITIONS]);
+	if (texts[KAFKA_RETENTION] != NULL)
+		retention_of(texts[KAFKA_RETENTION], "", &options->kafka_retention, NULL);
 	options->without_auto_create = config_switch_of(texts[KAFKA_AUTO_CREATE]) == CONFIG_NO;
 	options->http_name = texts[HTTP_NAME];
 	options->jwt_keys = texts[JWT_KEYS];
@@ -398,7 +403,10 @@ static void fill(struct options *options, const char *const texts[KEY_COUNT])
 	options->guard = config_switch_of(texts[GUARD]) == CONFIG_YES;
 	options->without_inotify = texts[INOTIFY] != NULL && config_switch_of(texts[INOTIFY]) == CONFIG_NO;
 	options->allow_other = config_switch_of(texts[ALLOW_OTHER]) == CONFIG_YES;
-	/* Both were checked when they were taken. */
+	/* These were checked when they were taken. */
+	options->plaintext_from = texts[PLAINTEXT_FROM];
+	if (texts[PLAINTEXT_FROM] != NULL)
+		acceptor_networks_parse(&options->plaintext, texts[PLAINTEXT_FROM], "", NULL);
 	options->append_timeout = texts[APPEND_TIMEOUT];
 	if (texts[APPEND_TIMEOUT] != NULL)
 		writing_parse_timeout(texts[APPEND_TIMEOUT], "", &options->append_timeout_ms, NULL);
@@ -465,30 +473,4 @@ int options_host_name(const char *host, char name[static CONFIG_NAME_SIZE], stru
 			return 0;
 	}
 	return clog_error_set(err, -EINVAL, "the host's name, '%s', is no name for a member: give one by --name", host);
-}
-
-const char *options_clients_address(const struct options *options, const char *listen, const char *known,
-                                    char text[static OPTIONS_CLIENTS_SIZE])
-{
-	const char *const peers = options->advertise != NULL ? options->advertise
-	                          : options->peer != NULL    ? options->peer
-	                                                     : known;
-	const char *const end = strrchr(peers, ':');
-	if (end == NULL || listen == NULL || !is_everywhere(listen))
-		return NULL;
-	snprintf(text, OPTIONS_CLIENTS_SIZE, "%.*s%s", (int)(end - peers), peers, strrchr(listen, ':'));
-	return text;
-}
-
-const char *options_kafka_address(const struct options *options, const char *known,
-                                  char text[static OPTIONS_CLIENTS_SIZE])
-{
-	char host[HOST_NAME_MAX + 1] = "";
-	if (options->kafka_advertise != NULL || !is_everywhere(options->kafka))
-		return options->kafka_advertise;
-	if (options_clients_address(options, options->kafka, known, text) != NULL)
-		return text;
-	gethostname(host, sizeof host - 1);
-	snprintf(text, OPTIONS_CLIENTS_SIZE, "%s%s", host, strrchr(options->kafka, ':'));
-	return text;
 }

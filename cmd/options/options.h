@@ -8,6 +8,8 @@
 #include <sys/types.h>
 
 #include "cmd/options/config.h"
+#include "net/acceptor/acceptor.h"
+#include "service/service.h"
 
 struct clog_error;
 
@@ -32,10 +34,13 @@ struct options {
 	const char *http;         /* NULL: none */
 	const char *tls;          /* a folder; NULL: none */
 	bool tls_1_2;             /* clients may speak TLS 1.2, too */
+	const char *plaintext_from; /* NULL: not told, and the next is empty */
+	struct acceptor_networks plaintext;
 	const char *grpc;         /* NULL: none */
 	const char *kafka;        /* NULL: none */
 	const char *kafka_advertise; /* NULL: not told */
 	unsigned kafka_partitions;   /* of a new topic */
+	struct service_retention kafka_retention; /* likewise */
 	bool without_auto_create;    /* of topics */
 	const char *http_name;    /* names with commas between them; NULL: none */
 	const char *jwt_keys;     /* a folder; NULL: none */
@@ -86,11 +91,17 @@ const char *options_clients_address(const struct options *options, const char *l
 const char *options_kafka_address(const struct options *options, const char *known,
                                   char text[static OPTIONS_CLIENTS_SIZE]);
 
+/* Whether every member can be reached at any address of this machine, as far as a listener at `listen` can tell: it is a
+ * wildcard, and the member has no TLS or no peers. known is as above. */
+bool options_any_host(const struct options *options, const char *listen, const char *known);
+
 /* Gives the options as lines of a configuration file that says the same, which the caller frees; NULL without memory.
  * Bytes of a path that are not UTF-8 are kept, although YAML has no place for them. */
 char *options_render(const struct options *options);
 
 /* What --help prints. */
 extern const char options_help[];
+/* Whether HOST:PORT stands for all addresses of the machine. */
+bool options_is_everywhere(const char *address);
 
 #endif

@@ -1,6 +1,8 @@
 /* The options as a configuration file. */
 #include "cmd/options/options.h"
 
+#include "service/retention.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -55,11 +57,17 @@ char *options_render(const struct options *options)
 	write_text(stream, "join", options->join);
 	write_text(stream, "tls", options->tls);
 	write_text(stream, "tls-min", options->tls_1_2 ? "1.2" : NULL);
+	write_text(stream, "plaintext-from", options->plaintext_from);
 	write_text(stream, "grpc", options->grpc);
 	write_text(stream, "kafka", options->kafka);
 	write_text(stream, "kafka-advertise", options->kafka_advertise);
 	if (options->kafka_partitions > 1)
 		fprintf(stream, "kafka-partitions: %u\n", options->kafka_partitions);
+	char retention[RETENTION_TEXT_SIZE];
+	const struct service_retention *const limits = &options->kafka_retention;
+	retention_print(&(struct retention){limits->bytes, limits->time_ns, limits->cap}, retention);
+	retention[strcspn(retention, "\n")] = '\0';
+	write_text(stream, "kafka-retention", strcmp(retention, "all") != 0 ? retention : NULL);
 	fputs(options->without_auto_create ? "kafka-auto-create: no\n" : "", stream);
 	write_text(stream, "http", options->http);
 	write_text(stream, "http-name", options->http_name);

@@ -7,11 +7,15 @@ struct target;
 
 /* What a command ends with: main prints the sentence of err, if there is one, and exits. */
 enum { CLOG_OK = 0, CLOG_FAILED = 1, CLOG_USAGE = 2 };
+/* Only of clog key: there is no such key; its condition has failed; the change may yet happen. */
+enum { CLOG_ABSENT = 3, CLOG_MISMATCH = 4, CLOG_UNKNOWN = 5 };
 
 /* A command takes its own words, argv[0] being the command's, and gives one of these. It prints what was asked for to
- * stdout. Uses getopt_long. Those that ask a server are told which. */
+ * stdout. Uses syntax_next. Those that ask a server are told which. */
 int clog_cert(const struct target *target, int argc, char *argv[], struct clog_error *err);
 int clog_cluster(const struct target *target, int argc, char *argv[], struct clog_error *err);
+int clog_raise(const struct target *target, int argc, char *argv[], struct clog_error *err); /* clog cluster raise */
+int clog_compression(const struct target *target, int argc, char *argv[], struct clog_error *err);
 int clog_verify(const struct target *target, int argc, char *argv[], struct clog_error *err);
 int clog_restore(const struct target *target, int argc, char *argv[], struct clog_error *err);
 int clog_recover(const struct target *target, int argc, char *argv[], struct clog_error *err);
@@ -21,7 +25,10 @@ int clog_append(const struct target *target, int argc, char *argv[], struct clog
 int clog_read(const struct target *target, int argc, char *argv[], struct clog_error *err);
 int clog_reader(const struct target *target, int argc, char *argv[], struct clog_error *err);
 int clog_tail(const struct target *target, int argc, char *argv[], struct clog_error *err);
+int clog_key(const struct target *target, int argc, char *argv[], struct clog_error *err);
 int clog_log(const struct target *target, int argc, char *argv[], struct clog_error *err);
+int clog_topic(const struct target *target, int argc, char *argv[], struct clog_error *err);
+int clog_group(const struct target *target, int argc, char *argv[], struct clog_error *err);
 int clog_trim(const struct target *target, int argc, char *argv[], struct clog_error *err);
 int clog_retain(const struct target *target, int argc, char *argv[], struct clog_error *err);
 int clog_status(const struct target *target, int argc, char *argv[], struct clog_error *err);
@@ -31,13 +38,17 @@ int clog_backup(const struct target *target, int argc, char *argv[], struct clog
 int clog_bench(const struct target *target, int argc, char *argv[], struct clog_error *err);
 int clog_mount(const struct target *target, int argc, char *argv[], struct clog_error *err);
 
-/* Prints the sentence to stderr. Its control bytes become question marks. */
+/* Prints the sentence to stderr. Its control bytes become question marks, and a terminal gets the rest escaped. */
 void clog_say(struct clog_error *err);
+/* Warns on stderr if the text has an ambiguous size or time, such as 1.000MB. */
+void clog_warn_of_amounts(const char *text);
 
 /* The name of the command that runs, for hints at its help; "" before one does. */
 extern const char *clog_command;
 /* Says in err what is wrong with the words, and where help is. Gives CLOG_USAGE. */
 int clog_refuse(struct clog_error *err, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* Says in err that there is no such command, and names the nearest. Gives CLOG_USAGE. */
+int clog_refuse_command(const char *word, struct clog_error *err);
 /* Says in err which option getopt_long did not take, when it gave '?' or ':', with opterr 0 and a leading ':' in its
  * short options. Gives CLOG_USAGE. */
 int clog_refuse_option(int found, char *const argv[], struct clog_error *err);

@@ -7,8 +7,8 @@
 
 struct clog_error;
 
-/* Writes a value and a newline by output_write, and frees the value. NULL stands for a lack of memory. Returns CLOG_OK, or
- * CLOG_FAILED with a sentence. */
+/* Writes a value and a newline by output_write, and frees the value. NULL stands for a lack of memory. Returns CLOG_OK,
+ * or CLOG_FAILED with a sentence. */
 int json_line_write(json_t *value, struct clog_error *err);
 /* Makes a string of a text for people, such as a path. If it is not valid UTF-8, its bytes above 127 become '?'. */
 json_t *json_line_text(const char *text, size_t size);

@@ -28,8 +28,8 @@ static void find(struct found *found)
 	found->count = MIN(count, LOCAL_MEMBERS_MAX);
 }
 
-/* Whether a table of /proc/net has a trusted user's listener for TARGET_SERVERS. A line is: number, HOST:PORT, remote, state,
- * three more, uid. The listeners come first. */
+/* Whether a table of /proc/net has a trusted user's listener for TARGET_SERVERS. A line is: number, HOST:PORT, remote,
+ * state, three more, uid. The listeners come first. */
 static bool has_listener(const char *path, const struct local_address *trusted)
 {
 	char line[256], host[33], port[5], state[3], uid[11];

@@ -2,6 +2,7 @@
 
 #include "base/error/error.h"
 #include "cmd/tool/clog.h"
+#include "cmd/tool/escape.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -58,25 +59,45 @@ static int write_all(const char *data, size_t size, struct clog_error *err)
 	return CLOG_OK;
 }
 
+static bool is_terminal(void)
+{
+	static int terminal = -1;
+	if (terminal < 0)
+		terminal = isatty(STDOUT_FILENO);
+	return terminal == 1;
+}
+
+/* Writes the buffer. Unless `all` is true, the beginning of a character that is bound for a terminal stays in it. */
+static int drain(bool all, struct clog_error *err)
+{
+	static char escaped[ESCAPE_GROWTH_MAX * BUFFER_SIZE];
+	size_t used = buffered;
+	const int status = is_terminal() ? write_all(escaped, escape_text(buffer, buffered, all, escaped, &used), err)
+	                                 : write_all(buffer, buffered, err);
+	buffered -= used;
+	memmove(buffer, buffer + used, buffered);
+	return status;
+}
+
 int output_flush(struct clog_error *err)
 {
-	const size_t size = buffered;
-	buffered = 0;
-	return write_all(buffer, size, err);
+	return drain(true, err);
 }
 
 int output_write(const void *data, size_t size, struct clog_error *err)
 {
-	if (size > BUFFER_SIZE - buffered) {
-		const int status = output_flush(err);
-		if (status != CLOG_OK)
-			return status;
+	const char *rest = data;
+	while (size > 0) {
+		if (size > BUFFER_SIZE - buffered && drain(false, err) != CLOG_OK)
+			return CLOG_FAILED;
+		if (size > BUFFER_SIZE && !is_terminal())
+			return write_all(rest, size, err);
+		const size_t step = size < BUFFER_SIZE - buffered ? size : BUFFER_SIZE - buffered;
+		memcpy(buffer + buffered, rest, step);
+		buffered += step;
+		rest += step;
+		size -= step;
 	}
-	if (size > BUFFER_SIZE)
-		return write_all(data, size, err);
-	if (size > 0)
-		memcpy(buffer + buffered, data, size);
-	buffered += size;
 	return CLOG_OK;
 }
 

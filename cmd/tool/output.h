@@ -11,7 +11,8 @@ struct uv_loop_s;
 void output_ignore_sigpipe(void);
 
 /* Writes bytes; they may wait until output_flush. Blocks while nobody reads. Return CLOG_OK, or CLOG_FAILED with a sentence.
- * When the reader of a pipe is gone the process ends as by SIGPIPE, unless it was started with that ignored. */
+ * When the reader of a pipe is gone the process ends as by SIGPIPE, unless it was started with that ignored.
+ * A terminal gets the bytes escaped (escape.h), and anything else gets them exactly. */
 int output_write(const void *data, size_t size, struct clog_error *err);
 int output_flush(struct clog_error *err);
 int output_print(struct clog_error *err, const char *format, ...) __attribute__((format(printf, 2, 3)));

@@ -1,4 +1,5 @@
-/* progress: a line on stderr that shows how far a long job is. Only on a terminal, and only while clog is in its foreground. */
+/* progress: a line on stderr that shows how far a long job is. Only on a terminal, and only while clog is in its
+ * foreground. */
 #ifndef CLOG_CMD_TOOL_PROGRESS_H
 #define CLOG_CMD_TOOL_PROGRESS_H
 

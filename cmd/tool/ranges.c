@@ -72,7 +72,8 @@ static int take_next(struct ranges *ranges, uint32_t size, uint64_t *count)
 	return status;
 }
 
-/* Only its answer tells where a range ends. So the next ones begin where the last answer suggests, and a gap is read on its own. */
+/* Only its answer tells where a range ends. So the next ones begin where the last answer suggests, and a gap is read on
+ * its own. */
 int ranges_run(struct ranges *ranges)
 {
 	struct window window = {0};
@@ -141,8 +142,8 @@ static bool take_piece(struct ranges *ranges, struct window *window, int *status
 	return whole && *status == CLOG_OK;
 }
 
-/* Every piece ends where a record does, so that a failure never leaves a part of one in the output. Those ends are asked for well in
- * advance: each answer waits behind the pieces that are under way. */
+/* Every piece ends where a record does, so that a failure never leaves a part of one in the output. Those ends are
+ * asked for well in advance: each answer waits behind the pieces that are under way. */
 int ranges_run_joined(struct ranges *ranges)
 {
 	struct remote *const remote = ranges->remote;

@@ -1,4 +1,5 @@
-/* ranges: reads many records fast. Several reads are under way, so that the server and the caller work at the same time. */
+/* ranges: reads many records fast. Several reads are under way, so that the server and the caller work at the same
+ * time. */
 #ifndef CLOG_CMD_TOOL_RANGES_H
 #define CLOG_CMD_TOOL_RANGES_H
 
@@ -20,11 +21,11 @@ struct ranges {
 	void *arg;
 };
 
-/* Gives take the records up to the end, as answers of SERVICE_RANGE that begin at offset and may reach past the end. Returns
- * CLOG_OK, take's status, or the negative one of the read at offset; it may then be run again. */
+/* Gives take the records up to the end, as answers of SERVICE_RANGE that begin at offset and may reach past the end.
+ * Returns CLOG_OK, take's status, or the negative one of the read at offset; it may then be run again. */
 int ranges_run(struct ranges *ranges);
-/* Gives take whole records as answers of SERVICE_STREAM, which is faster. Stops before the end, at the last record or at any
- * obstacle: the caller goes on at offset. Returns CLOG_OK or take's status. */
+/* Gives take whole records as answers of SERVICE_STREAM, which is faster. Stops before the end, at the last record or
+ * at any obstacle: the caller goes on at offset. Returns CLOG_OK or take's status. */
 int ranges_run_joined(struct ranges *ranges);
 
 #endif

@@ -9,6 +9,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 static void advance(void *arg);
 
@@ -37,10 +38,15 @@ static void explain(const struct reader *reader, int status)
 {
 	char what[64];
 	const struct service_log log = remote_log(reader->remote);
-	if (status == -ESTALE) {
+	if (status == -ESTALE && reader->offset >= service_log_start(&log) && reader->offset < log.first_offset) {
+		clog_error_set(reader->err, status,
+		               "record %" PRIu64 " was compacted: the history begins at %" PRIu64
+		               ", and clog read --kept also prints the older records that remain",
+		               reader->offset, log.first_offset);
+	} else if (status == -ESTALE) {
 		clog_error_set(reader->err, status,
 		               "record %" PRIu64 " was trimmed: the first that is kept is %" PRIu64, reader->offset,
-		               log.first_offset);
+		               reader->remote->kept ? service_log_start(&log) : log.first_offset);
 	} else if (status == -ENOENT) {
 		clog_error_set(reader->err, status, "there is no record %" PRIu64 " yet: the next one will be %" PRIu64,
 		               reader->offset, log.next_offset);
@@ -77,6 +83,11 @@ static void give(struct reader *reader)
 			fail(reader, rc);
 		if (rc != SERVICE_DONE)
 			return;
+		reader->offset = MIN(cursor->offset, reader->end); /* past a gap between kept records */
+		if (reader->offset == reader->end) {
+			reader->asked = reader->end;
+			return;
+		}
 		const struct service_read one = {
 			.record = cursor->record, .data = cursor->data, .data_size = cursor->record.size};
 		const int status = reader->give(reader, &one);
@@ -215,6 +226,7 @@ int reader_run(struct reader *reader, struct remote *remote)
 		reader->cursors[i] = (struct service_cursor){.service = remote->service,
 		                                             .log = remote->log,
 		                                             .range_size = READER_RANGE_SIZE,
+		                                             .kept = remote->kept,
 		                                             .cb = advance,
 		                                             .arg = reader};
 	uv_timer_init(&remote->loop, &reader->again);

@@ -1,11 +1,16 @@
 #include "cmd/tool/clog.h"
 
 #include "base/error/error.h"
+#include "cmd/tool/escape.h"
+#include "cmd/tool/suggest.h"
+#include "service/typed.h"
 
 #include <errno.h>
 #include <getopt.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <string.h>
+#include <unistd.h>
 
 const char *clog_command = "";
 
@@ -15,7 +20,10 @@ void clog_say(struct clog_error *err)
 	for (char *byte = err->text; *byte != '\0'; byte++)
 		if ((unsigned char)*byte < ' ' || *byte == 0x7f)
 			*byte = '?';
-	fprintf(stderr, "clog: %s\n", err->text);
+	char escaped[ESCAPE_GROWTH_MAX * CLOG_ERROR_TEXT_SIZE];
+	size_t used;
+	escaped[escape_text(err->text, strlen(err->text), true, escaped, &used)] = '\0';
+	fprintf(stderr, "clog: %s\n", isatty(STDERR_FILENO) ? escaped : err->text);
 }
 
 int clog_refuse(struct clog_error *err, const char *format, ...)
@@ -30,11 +38,29 @@ int clog_refuse(struct clog_error *err, const char *format, ...)
 	return CLOG_USAGE;
 }
 
+int clog_refuse_command(const char *word, struct clog_error *err)
+{
+	char nearest[SUGGEST_SIZE];
+	if (suggest_command(word, nearest))
+		return clog_refuse(err, "there is no command '%s' (did you mean %s?)", word, nearest);
+	return clog_refuse(err, "there is no command '%s'", word);
+}
+
+void clog_warn_of_amounts(const char *text)
+{
+	struct clog_error warning;
+	if (service_typed_is_ambiguous(text, &warning))
+		clog_say(&warning);
+}
+
 int clog_refuse_option(int found, char *const argv[], struct clog_error *err)
 {
 	const char *const word = argv[optind - 1];
+	char nearest[SUGGEST_SIZE];
 	if (found == ':')
 		clog_error_set(err, -EINVAL, "%s needs a value", word);
+	else if (optopt == 0 && suggest_option(clog_command, word, nearest))
+		clog_refuse(err, "'%s' is not an option here (did you mean %s?)", word, nearest);
 	else
 		clog_refuse(err, "'%s' is not an option here", word);
 	return CLOG_USAGE;

@@ -51,8 +51,11 @@ static int open_clients(struct remote *remote, const struct target *target, size
 		remote->awaited++;
 		client_ready(remote->clients[i], take_ready, remote);
 	}
-	while (remote->awaited > 0)
+	while (remote->awaited > 0) {
+		if (target->gives_up != NULL && target->gives_up())
+			return -ECANCELED;
 		uv_run(&remote->loop, UV_RUN_ONCE);
+	}
 	return remote->status;
 }
 
@@ -70,7 +73,7 @@ static int find_log(struct remote *remote, struct client *client, const char *na
 		return 0;
 	}
 	const int status = remote_command(remote, &command);
-	*id = (uint32_t)command.value;
+	*id = (uint32_t)command.id;
 	if (status == -ENOENT)
 		return clog_error_set(err, status, "there is no log '%s'; clog log list shows all", name);
 	if (status != 0)
@@ -289,7 +292,7 @@ static void take_read(struct service_read *read, void *arg)
 
 int remote_seek(struct remote *remote, uint64_t time_ns, uint64_t *offset, struct clog_error *err)
 {
-	struct service_read read = {.kind = SERVICE_SEEK, .log = remote->log, .time_ns = time_ns};
+	struct service_read read = {.kind = SERVICE_SEEK, .log = remote->log, .time_ns = time_ns, .kept = remote->kept};
 	bool done = false;
 	int status = service_read(remote->service, &read, take_read, &done);
 	if (status == SERVICE_PENDING)
@@ -326,6 +329,11 @@ void remote_ask(struct remote *remote, struct remote_question *question, enum se
 {
 	*question = (struct remote_question){
 		.read = {.kind = kind, .log = log, .offset = place, .position = place, .size = size}};
+	remote_begin(remote, question);
+}
+
+void remote_begin(struct remote *remote, struct remote_question *question)
+{
 	uv_update_time(&remote->loop);
 	question->status = service_read(remote->service, &question->read, on_read, question);
 	question->done = question->status != SERVICE_PENDING;
@@ -399,6 +407,10 @@ const char *remote_meaning(int status)
 		return CLIENT_REPLACED_SENTENCE;
 	case -EIO:
 		return "its bytes fail their checksum there";
+	case -EDQUOT:
+		return "the log has reached its cap";
+	case -ENODATA:
+		return "a record has no key";
 	default:
 		return strerror(-status);
 	}

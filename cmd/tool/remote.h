@@ -26,6 +26,7 @@ struct remote {
 	struct service_log listed;
 	int status; /* after remote_open: why no server was of use, as client_ready gives it; else 0 */
 	char found[NEARBY_SERVERS_SIZE]; /* the servers, if the target has them searched */
+	bool kept; /* set by the caller: remote_seek and reader_run also see the records that compaction has kept */
 	/* Private. */
 	size_t awaited; /* clients that are not ready yet */
 	size_t open;    /* clients that are not closed yet */
@@ -55,6 +56,8 @@ struct remote_question {
 /* Begins a read at an offset, or for STREAM and LOCATE at a position; waits for its status; and frees its answer, which is needed after an error too. */
 void remote_ask(struct remote *remote, struct remote_question *question, enum service_read_kind kind, uint32_t log,
                 uint64_t place, uint32_t size);
+/* Begins any read, which the caller has put into the question. */
+void remote_begin(struct remote *remote, struct remote_question *question);
 int remote_await(struct remote *remote, struct remote_question *question);
 void remote_forget(struct remote *remote, struct remote_question *question);
 /* Sends what was asked now. Otherwise that happens at the next wait, and the server is idle until then. */

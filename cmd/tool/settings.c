@@ -43,7 +43,7 @@ int settings_read(struct remote *remote,
 
 int settings_write(struct remote *remote, const char *key, const void *value, size_t size, struct clog_error *err)
 {
-	struct service_command command = {.kind = SERVICE_SET, .key = key, .setting = value, .setting_size = size};
+	struct service_command command = {.kind = SERVICE_SET, .set = {key, value, size}};
 	return settings_command(remote, &command, err);
 }
 

@@ -6,10 +6,20 @@
 #include <stddef.h>
 #include <string.h>
 
-enum { SERVER, TLS, TOKEN_FILE, LOG, KEY_COUNT };
+enum {
+#define COMMON(id, ...) id,
+#include "cmd/tool/commands.def"
+	KEY_COUNT
+};
 
-static const char *const names[KEY_COUNT] = {"--server", "--tls", "--token-file", "--log"};
-static const char *const variables[KEY_COUNT] = {"CLOG_SERVER", "CLOG_TLS", "CLOG_TOKEN_FILE", "CLOG_LOG"};
+static const char *const names[KEY_COUNT] = {
+#define COMMON(id, name, ...) "--" name,
+#include "cmd/tool/commands.def"
+};
+static const char *const variables[KEY_COUNT] = {
+#define COMMON(id, name, argument, variable, description) variable,
+#include "cmd/tool/commands.def"
+};
 
 /* Which of them a word is, with its value where that is in the same word. KEY_COUNT: none. */
 static int key_of(const char *word, const char **value)

@@ -26,6 +26,7 @@ struct target {
 	bool servers_told;      /* by the command line, the environment or the file */
 	bool search;            /* no server or credential was given, so clog looks for members on this machine */
 	bool patient;           /* set by a command that waits for a server even where nothing listens */
+	bool (*gives_up)(void); /* asked often during that wait, which fails once this is true; may be NULL */
 };
 
 /* Gives the value of a variable of the environment, or NULL. */

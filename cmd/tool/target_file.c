@@ -117,15 +117,18 @@ int target_complete(struct target *target, target_lookup_cb lookup, void *arg, s
 	file.path = NULL;
 	if (rc != 0)
 		return rc;
+	/* The file's token was not meant to travel in the clear to a server that the file does not name. */
+	const bool foreign = target->servers_told &&
+	                     strncmp(target->servers, CLIENT_PLAINTEXT, strlen(CLIENT_PLAINTEXT)) == 0;
 	if (!target->servers_told && file.values[SERVER][0] != '\0') {
 		target->servers = file.values[SERVER];
 		target->servers_told = true;
 	}
 	/* A local address has no port, and needs no credentials. */
-	const bool local = strchr(target->servers, ':') == NULL;
-	if (!local && target->tls_folder == NULL && file.values[TLS][0] != '\0')
+	const bool applies = !foreign && strchr(target->servers, ':') != NULL;
+	if (applies && target->tls_folder == NULL && file.values[TLS][0] != '\0')
 		target->tls_folder = file.values[TLS];
-	if (!local && target->token_file == NULL && file.values[TOKEN_FILE][0] != '\0')
+	if (applies && target->token_file == NULL && file.values[TOKEN_FILE][0] != '\0')
 		target->token_file = file.values[TOKEN_FILE];
 	target->search = !target->servers_told && target->tls_folder == NULL && target->token_file == NULL;
 	return 0;

@@ -1,6 +1,6 @@
 # With these values, and clog as the release and the namespace, the objects are those of deploy/kubernetes.
 
-image: clog:0.4.0
+image: ""             # by default clog, with the chart's appVersion as its tag
 imagePullSecrets: []
 replicas: 3           # 1, 3 or 5
 removedMembers: []    # to lower replicas: the pods that go, after clog member remove
@@ -15,6 +15,7 @@ jwt:                  # accept JSON Web Tokens
   keysConfigMap: ""   # a ConfigMap with the issuer's public keys, as NAME.jwks or KID.pem
   issuer: ""
   audience: ""        # by default the cluster's name
+plaintextFrom: []     # networks whose clients may connect without TLS, such as 10.244.0.0/16
 args: []              # further options of clogd, such as --tls-min=1.2
 nodeSelector: {}
 tolerations: []

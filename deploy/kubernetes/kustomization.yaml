@@ -1,4 +1,4 @@
-# Three members of a cluster named clog: kubectl apply -k deploy/kubernetes. docs/kubernetes.md explains it.
+# Three members of a cluster named clog: kubectl apply -k deploy/kubernetes. docs/operate/kubernetes.md explains it.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: clog # cert-manager/members.yaml has it, too

@@ -11,7 +11,7 @@ groups:
           summary: "Cluster {{ $labels.cluster }} has no leader"
           description: >-
             Appends wait for one, and fail after 10 s. A majority of the voters must run and reach each other. Reads go on.
-          manual: docs/operating.md#lost-majority
+          manual: docs/operate/disasters.md#lost-majority
 
       - alert: ClogMemberDown
         expr: up{job="clog"} == 0
@@ -21,7 +21,7 @@ groups:
           description: >-
             The member has ended, its machine is down, or Prometheus cannot reach it. The last event of its log says why it ended:
             `failed` means that its disk did.
-          manual: docs/operating.md#failed-disk
+          manual: docs/operate/cluster.md#trouble
 
       - alert: ClogPeerDown
         expr: clog_peer_up == 0 and on (cluster, instance) clog_is_leader == 1
@@ -31,7 +31,7 @@ groups:
           description: >-
             {{ $labels.peer }} has ended, or {{ $labels.instance }} and it cannot reach each other. The event `peer_unreachable`
             there says why.
-          manual: docs/operating.md#trouble
+          manual: docs/operate/cluster.md#trouble
 
       - alert: ClogCutOff
         expr: clog_has_leader == 0 and on (cluster) max by (cluster) (clog_has_leader) == 1
@@ -42,7 +42,7 @@ groups:
           description: >-
             The others have one. Appends through this member fail after 10 s, and it shows nothing new. Its events
             `peer_unreachable` say why.
-          manual: docs/operating.md#trouble
+          manual: docs/operate/cluster.md#trouble
 
       - alert: ClogRestarts
         expr: changes(clog_start_time_seconds[10m]) > 2
@@ -50,7 +50,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} starts again and again"
           description: "{{ $value }} times in 10 minutes. The last events before each start say why."
-          manual: docs/operating.md#trouble
+          manual: docs/operate/cluster.md#trouble
 
       - alert: ClogAppendsFail
         expr: >-
@@ -60,7 +60,7 @@ groups:
         annotations:
           summary: "Appends through {{ $labels.instance }} fail: {{ $labels.reason }}"
           description: "{{ $value | humanize }} in the last minute. `unknown` ones may yet be found in the log."
-          manual: docs/errors.md
+          manual: docs/reference/errors.md
 
       - alert: ClogAppendsSlow
         expr: >-
@@ -72,7 +72,7 @@ groups:
           description: >-
             One in 100 takes more than {{ $value | humanizeDuration }}. clog_append_stage_seconds of the leader says what that time
             goes to: its queue, its disk, or the quorum (the network, and the others' disks).
-          manual: docs/monitoring.md#slow-appends
+          manual: docs/operate/monitoring.md#slow-appends
 
       - alert: ClogPeerBehind
         expr: >-
@@ -85,7 +85,7 @@ groups:
           description: >-
             It lacks {{ $value | humanize }} entries, and cannot replace a member that is lost. A new member catches up; an old one
             has a slow disk or network.
-          manual: docs/operating.md#members
+          manual: docs/reference/health.md
 
       - alert: ClogManyLogs
         expr: max by (cluster) (clog_logs) > 9000
@@ -93,7 +93,23 @@ groups:
         annotations:
           summary: "The cluster has {{ $value }} logs, and refuses new ones past 10,000"
           description: "Remove logs that are not needed, or start a second cluster."
-          manual: docs/monitoring.md#logs
+          manual: docs/operate/monitoring.md#logs
+
+      - alert: ClogLogNearCap
+        expr: max by (cluster, log) (clog_log_cap_used_ratio) >= 0.8 < 1
+        labels: {severity: warning}
+        annotations:
+          summary: "The log {{ $labels.log }} has {{ $value | humanizePercentage }} of its cap"
+          description: "Look for a runaway writer, or a stopped reader with keep. Then trim the log, or raise the cap."
+          manual: docs/operate/disks.md#caps
+
+      - alert: ClogLogAtCap
+        expr: max by (cluster, log) (clog_log_cap_used_ratio) >= 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The log {{ $labels.log }} has reached its cap, and refuses appends"
+          description: "Trim the log, let its readers with keep catch up, or raise the cap. Other logs are not affected."
+          manual: docs/operate/disks.md#caps
 
       - alert: ClogDiskFills
         expr: >-
@@ -104,7 +120,7 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} will be full within 8 hours"
           description: "As it fills now. Trim the log, set a retention, or give it a larger disk."
-          manual: docs/operating.md#disk-space
+          manual: docs/operate/disks.md#disk-space
 
       - alert: ClogDiskFull
         expr: clog_disk_full == 1
@@ -113,7 +129,7 @@ groups:
           summary: "{{ $labels.instance }} has no room for records"
           description: >-
             Its own disk is full, or those of a majority: then appends are refused. Trims and settings still find room.
-          manual: docs/operating.md#disk-space
+          manual: docs/operate/disks.md#full-disk
 
       - alert: ClogDamage
         expr: >-
@@ -126,7 +142,7 @@ groups:
           description: >-
             Nothing wrong was served. It is repaired from another member, which the event `log_mended` tells. A disk that does this
             twice should be replaced.
-          manual: docs/operating.md#failed-disk
+          manual: docs/operate/disks.md#damage
 
       - alert: ClogDamaged
         expr: clog_health{state="damaged"} == 1
@@ -135,7 +151,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot repair its damage"
           description: "No other member has given it the data. The damaged records answer with an I/O error there."
-          manual: docs/damage.md
+          manual: docs/operate/disks.md#damage
 
       - alert: ClogScrubLate
         expr: time() - clog_scrub_timestamp_seconds > 7 * 86400 and time() - clog_start_time_seconds > 7 * 86400
@@ -143,7 +159,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has not checked all its files for a week"
           description: "The scrub cannot read some of them, or the data is too large for its pace. Damage may go unnoticed."
-          manual: docs/damage.md
+          manual: docs/reference/storage.md#the-scrub
 
       - alert: ClogStalled
         expr: clog_health{state="stalled"} == 1
@@ -152,7 +168,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} makes no progress"
           description: "Its disk hangs, or entries do not reach it. Appends through it fail; `status/health` there names the cause."
-          manual: docs/operating.md#hung-or-slow-disk
+          manual: docs/operate/disks.md#hung-or-slow-disk
 
       - alert: ClogCatchingUp
         expr: clog_health{state="catching_up"} == 1
@@ -161,7 +177,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has been catching up for 10 minutes"
           description: "Until it is done, appends through it wait, and no other member may be stopped."
-          manual: docs/operating.md#health
+          manual: docs/reference/health.md
 
       - alert: ClogClockFar
         expr: clog_clock_ahead_seconds != 0
@@ -170,7 +186,7 @@ groups:
         annotations:
           summary: "The clock of {{ $labels.instance }} is wrong"
           description: "By {{ $value | humanizeDuration }}, compared with a majority's. The member does not lead until it is right."
-          manual: docs/operating.md#clocks
+          manual: docs/operate/disasters.md#clocks
 
       - alert: ClogCertificateEnds
         expr: clog_certificate_seconds and on (cluster, instance) clog_health{state="certificate"}
@@ -179,7 +195,7 @@ groups:
         annotations:
           summary: "A certificate of {{ $labels.instance }} ends soon"
           description: "In {{ $value | humanizeDuration }}. After that the others refuse the member."
-          manual: docs/operating.md#certificates
+          manual: docs/operate/cluster.md#certificates
 
       - alert: ClogTokenEnds
         expr: min by (cluster) (clog_token_seconds) < 7 * 86400
@@ -188,7 +204,7 @@ groups:
         annotations:
           summary: "A token of cluster {{ $labels.cluster }} ends soon"
           description: "In {{ $value | humanizeDuration }}. Then who uses it is refused. `clog token list` says which one it is."
-          manual: docs/access.md#tokens
+          manual: docs/operate/access.md#issue-and-revoke-a-token
 
       - alert: ClogUnhealthy
         expr: clog_health{state!~"ok|no_leader|full|clock_far|certificate|damaged|stalled|catching_up|voter_behind"} == 1
@@ -197,7 +213,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is not well: {{ $labels.state }}"
           description: "`status/health` in its mount, or /readyz, has a sentence that says more."
-          manual: docs/operating.md#health
+          manual: docs/reference/health.md
 
       - alert: ClogConnectionsRefused
         expr: sum by (cluster, instance, interface, reason) (rate(clog_refused_connections_total[5m])) > 1
@@ -206,7 +222,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refuses connections: {{ $labels.interface }}, {{ $labels.reason }}"
           description: "{{ $value | humanize }} a second. The events `rpc_refused`, `kafka_refused` and `peer_refused` say whose."
-          manual: docs/limits.md
+          manual: docs/reference/limits.md
 
       - alert: ClogKafkaBrokerUnusable
         expr: increase(clog_events_total{event="kafka_broker_unusable"}[10m]) > 0
@@ -215,7 +231,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot send Kafka's clients to one of the members"
           description: "While that member leads, they wait. The event `kafka_broker_unusable` names it, and the cause."
-          manual: docs/kafka.md
+          manual: docs/operate/monitoring.md#kafka
 
       - alert: ClogEventsLost
         expr: increase(clog_lost_events_total[10m]) > 0
@@ -223,8 +239,9 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot write its events"
           description: "{{ $value | humanize }} were lost in 10 minutes: what reads its stderr is slow, or has no room."
-          manual: docs/events.md
+          manual: docs/operate/monitoring.md#lost-events
 
+      # A skip by hand does not count here.
       - alert: ClogRecordsSkipped
         expr: max by (cluster) (increase(clog_skipped_records_total[10m])) > 0
         labels: {severity: warning}
@@ -232,8 +249,8 @@ groups:
           summary: "Readers of cluster {{ $labels.cluster }} have lost records"
           description: >-
             A trim or retention took about {{ $value | humanize }} in 10 minutes before they were handled. The event
-            `records_skipped` and `clog_reader_skipped_records` name the readers.
-          manual: docs/monitoring.md#readers
+            `records_skipped` names the readers. For `clog.redrive` they were dead letters that nobody had sent back.
+          manual: docs/operate/monitoring.md#readers
 
       - alert: ClogDeadLetters
         expr: sum by (cluster) (increase(clog_dead_letters_total[10m])) > 0
@@ -241,16 +258,51 @@ groups:
         annotations:
           summary: "Workers of cluster {{ $labels.cluster }} have given up on records"
           description: >-
-            About {{ $value | humanize }} went to a dead-letter log in 10 minutes. The leader's event `dead_letter` names each.
-          manual: docs/monitoring.md#readers
+            About {{ $value | humanize }} went to a dead-letter log in 10 minutes. `clog reader list --all` shows whose
+            they are, and each one's header `clog.reason` says why. Fix the cause, then use `clog reader redrive`.
+          manual: docs/operate/monitoring.md#readers
 
+      # At most one of the next three fires for a reader. Only the leader reports workers, and a worker has a gap
+      # between two takes, so these rules look back a few minutes.
       - alert: ClogReaderStuck
         expr: >-
-          min by (cluster, log, reader) (clog_reader_lag_records) > 0
+          min by (cluster, log, reader) (clog_reader_lag_records{reader!="clog.redrive"}) > 0
           and max by (cluster, log, reader) (changes(clog_reader_progress_records[5m])) == 0
+          unless max by (cluster, log, reader) (clog_reader_paused) == 1
+          unless max by (cluster, log, reader) (max_over_time(clog_reader_age_seconds[5m])) == 0
+          unless (
+            min by (cluster, log, reader) (clog_reader_failing_records) > 0
+            and max by (cluster, log, reader) (max_over_time(clog_reader_workers[5m])) > 0
+          )
         for: 25m
         labels: {severity: warning}
         annotations:
           summary: "Reader {{ $labels.reader }} of log {{ $labels.log }} makes no progress"
-          description: "{{ $value | humanize }} records wait, and none was handled in 25 minutes. Its `holders` says who has them."
-          manual: docs/monitoring.md#readers
+          description: >-
+            {{ $value | humanize }} records wait, and none was handled in 25 minutes. If `clog reader list` shows no
+            workers, start one. Otherwise `clog reader holders` names the process that hangs.
+          manual: docs/operate/monitoring.md#readers
+
+      - alert: ClogJobsFailing
+        expr: >-
+          min by (cluster, log, reader) (clog_reader_failing_records) > 0
+          and max by (cluster, log, reader) (changes(clog_reader_offset[5m])) == 0
+          and max by (cluster, log, reader) (max_over_time(clog_reader_workers[5m])) > 0
+          unless max by (cluster, log, reader) (clog_reader_paused) == 1
+        for: 25m
+        labels: {severity: warning}
+        annotations:
+          summary: "Jobs of reader {{ $labels.reader }} of log {{ $labels.log }} keep failing"
+          description: >-
+            {{ $value | humanize }} have failed, and the oldest job has not finished in 25 minutes. `clog reader failing`
+            says why. Skip a job that can never succeed. In an outage skip nothing: the jobs are retried.
+          manual: docs/operate/monitoring.md#readers
+
+      - alert: ClogReaderPaused
+        expr: min by (cluster, log, reader) (clog_reader_paused) == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "Reader {{ $labels.reader }} of log {{ $labels.log }} has been paused for an hour"
+          description: "It hands out nothing until `clog reader resume`. Retention goes on, unless the reader has `keep`."
+          manual: docs/operate/monitoring.md#readers

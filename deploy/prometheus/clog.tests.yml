@@ -155,6 +155,24 @@ tests:
         exp_samples:
           - {labels: 'ALERTS{alertname="ClogManyLogs", alertstate="firing", cluster="c", severity="warning"}', value: 1}
 
+  - name: a log nears its cap, reaches it, and is trimmed
+    interval: 10s
+    input_series:
+      - {series: 'clog_log_cap_used_ratio{cluster="c", instance="n1", log="a"}', values: 0.7 0.8 1 0.1}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 0s, exp_samples: []}
+      - expr: ALERTS
+        eval_time: 10s
+        exp_samples:
+          - labels: 'ALERTS{alertname="ClogLogNearCap", alertstate="firing", cluster="c", log="a", severity="warning"}'
+            value: 1
+      - expr: ALERTS
+        eval_time: 20s
+        exp_samples:
+          - labels: 'ALERTS{alertname="ClogLogAtCap", alertstate="firing", cluster="c", log="a", severity="critical"}'
+            value: 1
+      - {expr: ALERTS, eval_time: 30s, exp_samples: []}
+
   - name: there is no room, and then there is
     interval: 10s
     input_series:
@@ -215,7 +233,7 @@ tests:
             exp_annotations:
               summary: The clock of n1 is wrong
               description: By -1h 0m 0s, compared with a majority's. The member does not lead until it is right.
-              manual: docs/operating.md#clocks
+              manual: docs/operate/disasters.md#clocks
     promql_expr_test:
       - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 20s, exp_samples: [{labels: '{}', value: 1}]}
 
@@ -356,3 +374,132 @@ tests:
           - labels: 'ALERTS{alertname="ClogReaderStuck", alertstate="firing", cluster="c", log="jobs", reader="stuck", severity="warning"}'
             value: 1
       - {expr: ALERTS, eval_time: 45m, exp_samples: []}
+
+  - name: each trouble of a queue has one alert; the log's name says which case a reader belongs to
+    interval: 1m
+    input_series:
+      # A reader without workers is stuck, also if a job has failed before, and so is one whose worker hangs.
+      - {series: 'clog_reader_lag_records{cluster="c", instance="n1", log="stuck", reader="alone"}', values: 5x70}
+      - {series: 'clog_reader_progress_records{cluster="c", instance="n1", log="stuck", reader="alone"}', values: 7x70}
+      - {series: 'clog_reader_offset{cluster="c", instance="n1", log="stuck", reader="alone"}', values: 7x70}
+      - {series: 'clog_reader_age_seconds{cluster="c", instance="n1", log="stuck", reader="alone"}', values: 60+60x70}
+      - {series: 'clog_reader_paused{cluster="c", instance="n1", log="stuck", reader="alone"}', values: 0x70}
+      - {series: 'clog_reader_failing_records{cluster="c", instance="n1", log="stuck", reader="alone"}', values: 0x70}
+      - {series: 'clog_reader_workers{cluster="c", instance="n1", log="stuck", reader="alone"}', values: 0x70}
+      - {series: 'clog_reader_lag_records{cluster="c", instance="n1", log="stuck", reader="left"}', values: 5x70}
+      - {series: 'clog_reader_progress_records{cluster="c", instance="n1", log="stuck", reader="left"}', values: 7x70}
+      - {series: 'clog_reader_offset{cluster="c", instance="n1", log="stuck", reader="left"}', values: 7x70}
+      - {series: 'clog_reader_age_seconds{cluster="c", instance="n1", log="stuck", reader="left"}', values: 60+60x70}
+      - {series: 'clog_reader_failing_records{cluster="c", instance="n1", log="stuck", reader="left"}', values: 1x70}
+      - {series: 'clog_reader_workers{cluster="c", instance="n1", log="stuck", reader="left"}', values: 0x70}
+      - {series: 'clog_reader_lag_records{cluster="c", instance="n1", log="stuck", reader="hung"}', values: 5x70}
+      - {series: 'clog_reader_progress_records{cluster="c", instance="n1", log="stuck", reader="hung"}', values: 7x70}
+      - {series: 'clog_reader_offset{cluster="c", instance="n1", log="stuck", reader="hung"}', values: 7x70}
+      - {series: 'clog_reader_age_seconds{cluster="c", instance="n1", log="stuck", reader="hung"}', values: 60+60x70}
+      - {series: 'clog_reader_failing_records{cluster="c", instance="n1", log="stuck", reader="hung"}', values: 0x70}
+      - {series: 'clog_reader_workers{cluster="c", instance="n1", log="stuck", reader="hung"}', values: 1x70}
+      # A job that fails for ever is reported whether or not others overtake it, and so is an outage.
+      # Its worker is not always there at a scrape, and the leader changes.
+      - {series: 'clog_reader_lag_records{cluster="c", instance="n1", log="failing", reader="blocked"}', values: 5x70}
+      - {series: 'clog_reader_progress_records{cluster="c", instance="n1", log="failing", reader="blocked"}', values: 7x70}
+      - {series: 'clog_reader_offset{cluster="c", instance="n1", log="failing", reader="blocked"}', values: 7x70}
+      - {series: 'clog_reader_failing_records{cluster="c", instance="n1", log="failing", reader="blocked"}', values: 1x70}
+      - {series: 'clog_reader_workers{cluster="c", instance="n1", log="failing", reader="blocked"}', values: 1 0 0 1 0 1 0 0 1 0 1 stale}
+      - {series: 'clog_reader_workers{cluster="c", instance="n2", log="failing", reader="blocked"}', values: _x12 1x58}
+      - {series: 'clog_reader_lag_records{cluster="c", instance="n1", log="failing", reader="overtaken"}', values: 1x70}
+      - {series: 'clog_reader_progress_records{cluster="c", instance="n1", log="failing", reader="overtaken"}', values: 7+50x70}
+      - {series: 'clog_reader_offset{cluster="c", instance="n1", log="failing", reader="overtaken"}', values: 7x70}
+      - {series: 'clog_reader_failing_records{cluster="c", instance="n1", log="failing", reader="overtaken"}', values: 1x70}
+      - {series: 'clog_reader_workers{cluster="c", instance="n1", log="failing", reader="overtaken"}', values: 4x70}
+      - {series: 'clog_reader_lag_records{cluster="c", instance="n1", log="failing", reader="outage"}', values: 5+50x70}
+      - {series: 'clog_reader_progress_records{cluster="c", instance="n1", log="failing", reader="outage"}', values: 7x40 8+99x30}
+      - {series: 'clog_reader_offset{cluster="c", instance="n1", log="failing", reader="outage"}', values: 7x40 8+99x30}
+      - {series: 'clog_reader_failing_records{cluster="c", instance="n1", log="failing", reader="outage"}', values: 5+25x40 0x30}
+      - {series: 'clog_reader_workers{cluster="c", instance="n1", log="failing", reader="outage"}', values: 4x70}
+      # Jobs fail now and then, and succeed later.
+      - {series: 'clog_reader_lag_records{cluster="c", instance="n1", log="failing", reader="flaky"}', values: 900x70}
+      - {series: 'clog_reader_progress_records{cluster="c", instance="n1", log="failing", reader="flaky"}', values: 7+50x70}
+      - {series: 'clog_reader_offset{cluster="c", instance="n1", log="failing", reader="flaky"}', values: 7+50x70}
+      - {series: 'clog_reader_age_seconds{cluster="c", instance="n1", log="failing", reader="flaky"}', values: 3600x70}
+      - {series: 'clog_reader_failing_records{cluster="c", instance="n1", log="failing", reader="flaky"}', values: 3x70}
+      - {series: 'clog_reader_workers{cluster="c", instance="n1", log="failing", reader="flaky"}', values: 4x70}
+      # A paused reader is reported as that, and only after an hour.
+      - {series: 'clog_reader_lag_records{cluster="c", instance="n1", log="paused", reader="paused"}', values: 5x70}
+      - {series: 'clog_reader_progress_records{cluster="c", instance="n1", log="paused", reader="paused"}', values: 7x70}
+      - {series: 'clog_reader_offset{cluster="c", instance="n1", log="paused", reader="paused"}', values: 7x70}
+      - {series: 'clog_reader_age_seconds{cluster="c", instance="n1", log="paused", reader="paused"}', values: 60+60x70}
+      - {series: 'clog_reader_paused{cluster="c", instance="n1", log="paused", reader="paused"}', values: 1x70}
+      - {series: 'clog_reader_lag_records{cluster="c", instance="n1", log="paused", reader="paused-failing"}', values: 5x70}
+      - {series: 'clog_reader_progress_records{cluster="c", instance="n1", log="paused", reader="paused-failing"}', values: 7x70}
+      - {series: 'clog_reader_offset{cluster="c", instance="n1", log="paused", reader="paused-failing"}', values: 7x70}
+      - {series: 'clog_reader_failing_records{cluster="c", instance="n1", log="paused", reader="paused-failing"}', values: 5x70}
+      - {series: 'clog_reader_workers{cluster="c", instance="n1", log="paused", reader="paused-failing"}', values: 4x70}
+      - {series: 'clog_reader_paused{cluster="c", instance="n1", log="paused", reader="paused-failing"}', values: 1x70}
+      # Delayed jobs count only once they are due.
+      - {series: 'clog_reader_lag_records{cluster="c", instance="n1", log="delayed", reader="delayed"}', values: 5x70}
+      - {series: 'clog_reader_progress_records{cluster="c", instance="n1", log="delayed", reader="delayed"}', values: 7x70}
+      - {series: 'clog_reader_offset{cluster="c", instance="n1", log="delayed", reader="delayed"}', values: 7x70}
+      - {series: 'clog_reader_age_seconds{cluster="c", instance="n1", log="delayed", reader="delayed"}', values: 0x35 60+60x35}
+      - {series: 'clog_reader_workers{cluster="c", instance="n1", log="delayed", reader="delayed"}', values: 0x70}
+      # Waiting dead letters, a lock and a skip by hand are no reason for an alert.
+      - {series: 'clog_reader_lag_records{cluster="c", instance="n1", log="calm", reader="clog.redrive"}', values: 5x70}
+      - {series: 'clog_reader_progress_records{cluster="c", instance="n1", log="calm", reader="clog.redrive"}', values: 7x70}
+      - {series: 'clog_reader_offset{cluster="c", instance="n1", log="calm", reader="clog.redrive"}', values: 7x70}
+      - {series: 'clog_reader_age_seconds{cluster="c", instance="n1", log="calm", reader="clog.redrive"}', values: 60+60x70}
+      - {series: 'clog_reader_workers{cluster="c", instance="n1", log="calm", reader="clog.redrive"}', values: 0x70}
+      - {series: 'clog_reader_lag_records{cluster="c", instance="n1", log="calm", reader="lock"}', values: 0x70}
+      - {series: 'clog_reader_progress_records{cluster="c", instance="n1", log="calm", reader="lock"}', values: 7x70}
+      - {series: 'clog_reader_offset{cluster="c", instance="n1", log="calm", reader="lock"}', values: 7x70}
+      - {series: 'clog_reader_age_seconds{cluster="c", instance="n1", log="calm", reader="lock"}', values: 0x70}
+      - {series: 'clog_reader_workers{cluster="c", instance="n1", log="calm", reader="lock"}', values: 1x70}
+      - {series: 'clog_reader_lag_records{cluster="c", instance="n1", log="calm", reader="skipped"}', values: 1x5 0x65}
+      - {series: 'clog_reader_progress_records{cluster="c", instance="n1", log="calm", reader="skipped"}', values: 7x70}
+      - {series: 'clog_reader_offset{cluster="c", instance="n1", log="calm", reader="skipped"}', values: 7x5 8x65}
+      - {series: 'clog_reader_failing_records{cluster="c", instance="n1", log="calm", reader="skipped"}', values: 1x5 0x65}
+      - {series: 'clog_reader_workers{cluster="c", instance="n1", log="calm", reader="skipped"}', values: 1x70}
+      - {series: 'clog_reader_skipped_records{cluster="c", instance="n1", log="calm", reader="skipped"}', values: _x5 1x65}
+      - {series: 'clog_skipped_records_total{cluster="c", instance="n1"}', values: 0x70}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing", log="stuck"}
+        eval_time: 30m
+        exp_samples:
+          - labels: 'ALERTS{alertname="ClogReaderStuck", alertstate="firing", cluster="c", log="stuck", reader="alone", severity="warning"}'
+            value: 1
+          - labels: 'ALERTS{alertname="ClogReaderStuck", alertstate="firing", cluster="c", log="stuck", reader="left", severity="warning"}'
+            value: 1
+          - labels: 'ALERTS{alertname="ClogReaderStuck", alertstate="firing", cluster="c", log="stuck", reader="hung", severity="warning"}'
+            value: 1
+      - {expr: 'ALERTS{alertstate="firing", log="failing"}', eval_time: 20m, exp_samples: []}
+      - expr: ALERTS{alertstate="firing", log="failing"}
+        eval_time: 30m
+        exp_samples:
+          - labels: 'ALERTS{alertname="ClogJobsFailing", alertstate="firing", cluster="c", log="failing", reader="blocked", severity="warning"}'
+            value: 1
+          - labels: 'ALERTS{alertname="ClogJobsFailing", alertstate="firing", cluster="c", log="failing", reader="overtaken", severity="warning"}'
+            value: 1
+          - labels: 'ALERTS{alertname="ClogJobsFailing", alertstate="firing", cluster="c", log="failing", reader="outage", severity="warning"}'
+            value: 1
+      - expr: ALERTS{alertstate="firing", log="failing"}
+        eval_time: 45m
+        exp_samples:
+          - labels: 'ALERTS{alertname="ClogJobsFailing", alertstate="firing", cluster="c", log="failing", reader="blocked", severity="warning"}'
+            value: 1
+          - labels: 'ALERTS{alertname="ClogJobsFailing", alertstate="firing", cluster="c", log="failing", reader="overtaken", severity="warning"}'
+            value: 1
+      - {expr: 'ALERTS{alertstate="firing", log="paused"}', eval_time: 50m, exp_samples: []}
+      - expr: ALERTS{alertstate="firing", log="paused"}
+        eval_time: 65m
+        exp_samples:
+          - labels: 'ALERTS{alertname="ClogReaderPaused", alertstate="firing", cluster="c", log="paused", reader="paused", severity="warning"}'
+            value: 1
+          - labels: 'ALERTS{alertname="ClogReaderPaused", alertstate="firing", cluster="c", log="paused", reader="paused-failing", severity="warning"}'
+            value: 1
+      - {expr: 'ALERTS{alertstate="firing", log="delayed"}', eval_time: 55m, exp_samples: []}
+      - expr: ALERTS{alertstate="firing", log="delayed"}
+        eval_time: 65m
+        exp_samples:
+          - labels: 'ALERTS{alertname="ClogReaderStuck", alertstate="firing", cluster="c", log="delayed", reader="delayed", severity="warning"}'
+            value: 1
+      - {expr: 'ALERTS{alertstate="firing", log="calm"}', eval_time: 10m, exp_samples: []}
+      - {expr: 'ALERTS{alertstate="firing", log="calm"}', eval_time: 65m, exp_samples: []}
+      - {expr: 'ALERTS{log=""}', eval_time: 10m, exp_samples: []}

@@ -1,4 +1,4 @@
-# Scrapes a cluster over TLS. docs/monitoring.md has the steps before it.
+# Scrapes a cluster over TLS. docs/operate/monitoring.md has the steps before it.
 global:
   scrape_interval: 1s # an alert is as late as this and the next one together
   evaluation_interval: 1s

@@ -1,4 +1,5 @@
 # The configuration of clogd, a member of a clog cluster. Each key is an option of clogd(8).
+# docs/reference/clogd.md in the manual describes them. The manual is in /usr/share/doc/clog, or in share/doc/clog of the tarball.
 
 # The member's data, and where the log appears as files.
 data: /var/lib/clog
@@ -28,6 +29,9 @@ mode: 660
 #tls: /etc/clog
 #tls-min: 1.3
 
+# Networks whose clients may connect without TLS. Without a token they are anonymous.
+#plaintext-from: 10.88.0.0/16
+
 # The name of a new member. Default: that of its certificate, else of the machine.
 #name: n1
 
@@ -40,6 +44,7 @@ mode: 660
 #kafka: n1:9092
 #kafka-advertise: n1.example.com:9092
 #kafka-partitions: 1
+#kafka-retention: all
 #kafka-auto-create: yes
 
 # JSON Web Tokens: the folder of public keys, and what the tokens must say.

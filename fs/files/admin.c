@@ -1,15 +1,17 @@
-/* admin: what changes the log and the cluster: written to first, retention, acl and a member's role; a member removed;
+/* admin: what changes the log and the cluster: written to first, retention, acl, level and a member's role; a member removed;
  * a log or a reader created or removed. Programs see an errno of it, and the event log says why. */
 #include "fs/private.h"
 
 #include "base/error/error.h"
 #include "base/observe/observe.h"
 #include "fs/files/readers.h"
-#include "fs/files/retention.h"
+#include "service/retention.h"
 #include "service/gate/gate.h"
 #include "service/reader_text.h"
+#include "service/typed.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -27,7 +29,8 @@ struct admin_command {
 bool admin_writable(enum node_kind kind)
 {
 	return kind == NODE_FIRST || kind == NODE_RETENTION || kind == NODE_MEMBER_ROLE || kind == NODE_ACL ||
-	       kind == NODE_READER_OFFSET || kind == NODE_READER_DELIVERY || node_type(kind)->flag != 0;
+	       kind == NODE_READER_OFFSET || kind == NODE_READER_DELIVERY || kind == NODE_LEVEL ||
+	       kind == NODE_COMPRESSION || (kind != NODE_NONE && node_type(kind)->flag != 0);
 }
 
 static const char *reason_for(const struct admin_command *admin, int status, char text[static SERVICE_REASON_SIZE])
@@ -50,9 +53,9 @@ static void answered(struct command *command, fuse_req_t req, int status)
 	if (status == 0 && admin->size > 0)
 		reply_written(req, admin->size);
 	else if (status == 0 && req != NULL && command->command.kind == SERVICE_CREATE_LOG)
-		logs_reply_entry(req, (uint32_t)command->command.value);
+		logs_reply_entry(req, (uint32_t)command->command.id);
 	else if (status == 0 && req != NULL && command->command.kind == SERVICE_CREATE_READER)
-		readers_reply_entry(req, command->command.log, (uint32_t)command->command.value);
+		readers_reply_entry(req, command->command.log, (uint32_t)command->command.id);
 	else if (status == -EIDRM &&
 	         (command->command.kind == SERVICE_REMOVE_LOG || command->command.kind == SERVICE_REMOVE_READER))
 		reply_error(req, -ENOENT);
@@ -65,7 +68,9 @@ static void name_node(struct fs *fs, uint64_t node, char name[static FS_PATH_SIZ
 {
 	struct service_member member;
 	const char *kind = node_type(node_kind(node))->name;
-	if (node_kind(node) != NODE_MEMBER_ROLE)
+	if (node_type(node_kind(node))->folder == NODE_STATUS)
+		snprintf(name, FS_PATH_SIZE, "status/%s", kind);
+	else if (node_kind(node) != NODE_MEMBER_ROLE)
 		logs_path(fs, node, name);
 	else if (member_by_id(fs, node_number(node), &member) == 0)
 		snprintf(name, FS_PATH_SIZE, "cluster/%s/%s", member.name, kind);
@@ -90,6 +95,10 @@ static void start(struct admin_command *admin, struct fs *fs, fuse_req_t req)
 		command_start(&admin->command, fs, req);
 		return;
 	}
+	if (admin->command.command.kind == SERVICE_DELIVERY && (rc == -EINVAL || rc == -ENOENT))
+		observe_event(OBSERVE_WARNING, "admin_refused", OBSERVE_TEXT("file", admin->file),
+		              OBSERVE_TEXT("text", admin->text), OBSERVE_NUMBER("uid", admin->caller.principal.uid),
+		              OBSERVE_TEXT("reason", admin->caller.refusal));
 	free(admin);
 	reply_error(req, rc == -EAGAIN ? -EACCES : rc);
 }
@@ -120,56 +129,64 @@ static bool parse_role(const char *text, struct service_command *command)
 	return false;
 }
 
-/* Makes one blank of all that stands between words: ends of lines, tabs, byte-order marks, quotation marks. */
+/* Makes one blank of all that stands between words: ends of lines, tabs, byte-order marks, quotation marks, commas
+ * and comments. */
 static void tidy(const char *text, char words[static ADMIN_TEXT_SIZE])
 {
 	size_t size = 0;
-	for (const char *at = text; *at != '\0';) {
-		const size_t blank = strchr(" \t\r\n", *at) != NULL ? 1 : auth_blank(at, strlen(at));
-		if (blank == 0)
+	snprintf(words, ADMIN_TEXT_SIZE, "%s", text);
+	for (char *at = words; *at != '\0'; at++)
+		memset(at, ' ', auth_blank(at, strlen(at)));
+	service_typed_clean(words);
+	for (const char *at = words; *at != '\0'; at++) {
+		if (strchr(" \t\r\n", *at) == NULL)
 			words[size++] = *at;
 		else if (size > 0 && words[size - 1] != ' ')
 			words[size++] = ' ';
-		at += blank > 0 ? blank : 1;
 	}
 	words[size > 0 && words[size - 1] == ' ' ? size - 1 : size] = '\0';
 }
 
-static bool parse_retention(const char *text, struct service_command *command, struct clog_error *err)
+/* `>>` changes the settings that it names, and keeps the others. */
+static bool adds(const struct write *write)
+{
+	return (write->file.flags & O_APPEND) != 0;
+}
+
+static bool parse_retention(const char *text, bool keeps, struct service_command *command, struct clog_error *err)
 {
 	struct retention retention;
-	char words[ADMIN_TEXT_SIZE];
-	tidy(text, words);
-	if (retention_parse(&retention, words, err) != 0)
+	if (retention_parse(&retention, text, err) != 0)
 		return false;
 	command->kind = SERVICE_RETAIN;
-	command->bytes = retention.bytes;
-	command->time_ns = retention.time_ns;
+	command->retain = (struct service_retention){retention.bytes, retention.time_ns, retention.cap};
+	command->kept = keeps ? retention.absent : 0;
 	return true;
 }
 
-static bool parse_delivery(const char *text, struct service_delivery *delivery, char name[SERVICE_LOG_NAME_SIZE],
-                           struct clog_error *err)
+static bool parse_delivery(const char *text, bool keeps, struct service_command *command,
+                           char name[SERVICE_LOG_NAME_SIZE], struct clog_error *err)
 {
-	char words[ADMIN_TEXT_SIZE];
-	tidy(text, words);
-	return service_delivery_parse(delivery, name, words, err) == 0;
+	return service_delivery_parse(&command->delivery, name, keeps ? &command->kept : NULL, text, err) == 0;
 }
 
 /* Completes the command with what its text says, which parse has found valid. Errors as for gate_dead_letter, with a sentence. */
-static int resolve_delivery(struct admin_command *admin, struct clog_error *err)
+static int resolve_delivery(struct admin_command *admin, const char *words, bool keeps, struct clog_error *err)
 {
-	struct service_delivery *settings = &admin->command.command.delivery;
+	struct service_command *command = &admin->command.command;
 	char name[SERVICE_LOG_NAME_SIZE];
-	parse_delivery(admin->text, settings, name, NULL);
-	const int rc = settings->attempts == 0 ? 0 : gate_dead_letter(&admin->caller, name, &settings->dead_letter);
+	if (!parse_delivery(words, keeps, command, name, err))
+		return -ENOMEM;
+	const int rc = name[0] == '\0' ? 0 : gate_dead_letter(&admin->caller, name, &command->delivery.dead_letter);
 	return rc == 0 ? 0 : clog_error_set(err, rc == -EAGAIN ? -EACCES : rc, "%s", admin->caller.refusal);
 }
 
-/* Makes a command of a text. When it is none, gives a sentence of what may be written, and perhaps one of what is wrong. */
-static bool parse(uint64_t node, const char *text, struct service_command *command, const char **allowed,
+/* Makes a command of a tidy text. When it is none, gives a sentence of what may be written, and perhaps one of
+ * what is wrong. */
+static bool parse(const struct write *write, const char *text, struct service_command *command, const char **allowed,
                   struct clog_error *err)
 {
+	const uint64_t node = write->node;
 	command->kind = node_type(node_kind(node))->flag;
 	if (command->kind != 0) {
 		*allowed = "1 or 0";
@@ -185,13 +202,21 @@ static bool parse(uint64_t node, const char *text, struct service_command *comma
 		*allowed = "the offset of the next record to read, in decimal, up to what the log's next says";
 		command->kind = SERVICE_MOVE_READER;
 		return records_offset(text, &command->offset);
+	case NODE_LEVEL:
+		*allowed = "the level to raise the cluster to, in decimal";
+		command->kind = SERVICE_RAISE;
+		return records_offset(text, &command->level);
+	case NODE_COMPRESSION:
+		*allowed = SERVICE_COMPRESSION_WORDS;
+		command->kind = SERVICE_COMPRESS;
+		return service_compression_parse(text, &command->on);
 	case NODE_RETENTION:
 		*allowed = retention_allowed;
-		return parse_retention(text, command, err);
+		return parse_retention(text, adds(write), command, err);
 	case NODE_READER_DELIVERY:
 		*allowed = SERVICE_DELIVERY_SYNTAX;
 		command->kind = SERVICE_DELIVERY;
-		return parse_delivery(text, &command->delivery, (char[SERVICE_LOG_NAME_SIZE]){0}, err);
+		return parse_delivery(text, adds(write), command, (char[SERVICE_LOG_NAME_SIZE]){0}, err);
 	default:
 		*allowed = "voter, standby, spare, or leader";
 		command->member = node_number(node);
@@ -199,12 +224,21 @@ static bool parse(uint64_t node, const char *text, struct service_command *comma
 	}
 }
 
-bool admin_is_valid(uint64_t node, const char *data, size_t size)
+/* A program that writes line by line sends a comment in a write of its own. */
+static bool is_comment(const char *text, const char *words)
+{
+	return words[0] == '\0' && strchr(text, '#') != NULL;
+}
+
+bool admin_is_valid(const struct write *write, const char *data, size_t size)
 {
 	const char *allowed;
 	struct service_command command;
-	char text[ADMIN_TEXT_SIZE];
-	return take_text(data, size, text) && parse(node, text, &command, &allowed, NULL);
+	char text[ADMIN_TEXT_SIZE], words[ADMIN_TEXT_SIZE];
+	if (!take_text(data, size, text))
+		return false;
+	tidy(text, words);
+	return is_comment(text, words) || parse(write, words, &command, &allowed, NULL);
 }
 
 void admin_set_list(struct fs *fs, fuse_req_t req, struct auth_principal principal, const char *text, size_t size)
@@ -218,9 +252,9 @@ void admin_set_list(struct fs *fs, fuse_req_t req, struct auth_principal princip
 	snprintf(admin->text, sizeof admin->text, "%zu bytes", size);
 	memcpy(admin->list, text, size);
 	admin->command.command.kind = SERVICE_SET;
-	admin->command.command.key = AUTH_ACL_KEY;
-	admin->command.command.setting = admin->list;
-	admin->command.command.setting_size = size;
+	admin->command.command.set.key = AUTH_ACL_KEY;
+	admin->command.command.set.value = admin->list;
+	admin->command.command.set.size = size;
 	start(admin, fs, req);
 }
 
@@ -259,9 +293,19 @@ void admin_write(struct fs *fs, const struct write *write, const char *data, siz
 	name_node(fs, write->node, admin->file);
 	admin->command.command.log = node_log(&fs->keep, write->node);
 	bool text = take_text(data, size, admin->text);
-	int rc = parse(write->node, admin->text, &admin->command.command, &allowed, &err) && text ? 0 : -EINVAL;
+	char words[ADMIN_TEXT_SIZE];
+	tidy(admin->text, words);
+	if (text && is_comment(admin->text, words)) {
+		free(admin);
+		if (write->size > 0)
+			reply_written(write->req, write->size);
+		else
+			reply_error(write->req, 0);
+		return;
+	}
+	int rc = parse(write, words, &admin->command.command, &allowed, &err) && text ? 0 : -EINVAL;
 	if (rc == 0 && admin->command.command.kind == SERVICE_DELIVERY)
-		rc = resolve_delivery(admin, &err);
+		rc = resolve_delivery(admin, words, adds(write), &err);
 	if (rc != 0) {
 		const struct observe_field fields[] = {
 			OBSERVE_TEXT("file", admin->file),
@@ -273,6 +317,9 @@ void admin_write(struct fs *fs, const struct write *write, const char *data, siz
 		reply_error(write->req, rc);
 		return;
 	}
+	if (service_typed_is_ambiguous(words, &err))
+		observe_event(OBSERVE_WARNING, "input_ambiguous", OBSERVE_TEXT("file", admin->file),
+		              OBSERVE_TEXT("reason", err.text));
 	admin->size = write->size;
 	if (node_is_of_reader(write->node))
 		admin->command.command.reader = (uint32_t)node_log_number(&fs->keep, write->node);
@@ -305,7 +352,7 @@ void admin_remove_list(struct fs *fs, fuse_req_t req)
 	snprintf(admin->file, sizeof admin->file, AUTH_ACL_KEY);
 	snprintf(admin->text, sizeof admin->text, "rm");
 	admin->command.command.kind = SERVICE_SET;
-	admin->command.command.key = AUTH_ACL_KEY;
+	admin->command.command.set.key = AUTH_ACL_KEY;
 	start(admin, fs, req);
 }
 

@@ -8,7 +8,8 @@
 #include <string.h>
 #include <sys/param.h>
 
-/* A range has a head for each record, so more is fetched than a read takes; and enough for one who reads byte by byte. */
+/* A range has a head for each record, so more is fetched than a read takes; and enough for one who reads byte by
+ * byte. */
 #define FETCH_FACTOR 8u
 #define FETCH_SIZE_MIN (16u << 10)
 #define SEEK_SIZE_MAX (1u << 30) /* bytes that a read may begin past the last answer's start */
@@ -122,8 +123,8 @@ int cursor_seek(struct cursor *cursor, uint64_t request, uint64_t position)
 	} else if (position < kept->answer_position || position - kept->answer_position > SEEK_SIZE_MAX) {
 		return -ESPIPE;
 	} else {
-		/* Only the records' sizes tell which record has that byte, so cursor_answer acknowledges. The stores are in an
-		 * order that lets the next process repeat them after a crash. */
+		/* Only the records' sizes tell which record has that byte, so cursor_answer acknowledges. The stores
+		 * are in an order that lets the next process repeat them after a crash. */
 		if (!has_answer(cursor)) {
 			place->before = place->offset;
 			place->taken_before = place->taken;
@@ -151,7 +152,8 @@ bool cursor_poll(struct cursor *cursor, pid_t caller)
 	static const char *const shells[] = {"bash", "-bash", "ksh", "-ksh", NULL};
 	if (!cursor->hold.held)
 		report_busy(cursor, false);
-	/* A poll does not say where the file stands. But a shell's `read -t 0` comes after it has taken one line of an answer. */
+	/* A poll does not say where the file stands. But a shell's `read -t 0` comes after it has taken one line of an
+	 * answer. */
 	return cursor->handle->type == &handle_seekable_reader && cursor->hold.held && has_answer(cursor) &&
 	       cursor->several_lines && process_runs(caller, shells);
 }
@@ -164,8 +166,8 @@ static void skip_to(struct keep_reader *place, uint64_t offset)
 	place->offset = offset;
 }
 
-/* Follows a new grant, a trim, and the acknowledgements of workers. A record that is begun is finished first: else its head
- * would be joined to another record. */
+/* Follows a new grant, a trim, and the acknowledgements of workers. A record that is begun is finished first: else its
+ * head would be joined to another record. */
 static void catch_up(const struct cursor *cursor, struct keep_reader *place, const struct service_log *log)
 {
 	uint64_t end;
@@ -199,7 +201,7 @@ bool cursor_ready(struct cursor *cursor)
 		drop_range(cursor);
 	if (place_of(cursor)->handled != handled)
 		report_handled(cursor);
-	return place->offset < log.next_offset;
+	return place->offset < log.next_offset && (!cursor->hold.paused || place->taken > 0);
 }
 
 void cursor_unattended(struct cursor *cursor, bool ready)
@@ -237,7 +239,8 @@ int cursor_fill(struct cursor *cursor, const struct service_read *read, int stat
 	return 0;
 }
 
-/* After a seek or a skip: goes to the record that has the next byte, as far as the range reaches. Returns whether it has moved. */
+/* After a seek or a skip: goes to the record that has the next byte, as far as the range reaches. Returns whether it
+ * has moved. */
 static bool find_record(struct cursor *cursor, uint64_t request)
 {
 	const struct service_read range = {.data = cursor->range, .data_size = cursor->range_size};
@@ -264,7 +267,8 @@ static bool find_record(struct cursor *cursor, uint64_t request)
 	return true;
 }
 
-/* Copies whole records, or else one piece of a record, and moves the place and the position past them. Returns the bytes. */
+/* Copies whole records, or else one piece of a record, and moves the place and the position past them. Returns the
+ * bytes. */
 static uint32_t gather(const struct cursor *cursor, struct keep_reader *place, uint32_t *position, char *out,
                        uint32_t room)
 {
@@ -301,8 +305,8 @@ bool cursor_answer(struct cursor *cursor, struct pending *pending, uint64_t requ
 	}
 	if (find_record(cursor, request))
 		return false;
-	/* The kernel cuts a large read(2) into requests that are larger than any record, and sends the next if one is filled.
-	 * That one would acknowledge records that the program has not seen. */
+	/* The kernel cuts a large read(2) into requests that are larger than any record, and sends the next if one is
+	 * filled. That one would acknowledge records that the program has not seen. */
 	const uint32_t room = MIN(size, SERVICE_RECORD_SIZE_MAX);
 	char *out = malloc(MIN(room, cursor->range_size));
 	if (out == NULL) {

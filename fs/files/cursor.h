@@ -1,8 +1,10 @@
-/* cursor: where an open readers/NAME/follow stands. It holds the reader, hands out records and acknowledges them; follow.c
- * queues the reads. All but the buffer lies in the handle's keep_file, so that the next process goes on at the same byte.
+/* cursor: where an open readers/NAME/follow stands. It holds the reader, hands out records and acknowledges them;
+ * follow.c queues the reads. All but the buffer lies in the handle's keep_file, so that the next process goes on at the
+ * same byte.
  *
- * The file can seek, because bash then reads a block for each line and seeks back, where it would read byte by byte. A read
- * may begin anywhere from the start of the last answer on, and acknowledges the records that end at or before its position. */
+ * The file can seek, because bash then reads a block for each line and seeks back, where it would read byte by byte. A
+ * read may begin anywhere from the start of the last answer on, and acknowledges the records that end at or before its
+ * position. */
 #ifndef CLOG_FS_FILES_CURSOR_H
 #define CLOG_FS_FILES_CURSOR_H
 
@@ -30,8 +32,8 @@ void cursor_finish(struct cursor *cursor);
 int cursor_seek(struct cursor *cursor, uint64_t request, uint64_t position);
 /* A process polls. Returns whether it is a shell that has sought back in the last answer. */
 bool cursor_poll(struct cursor *cursor, pid_t caller);
-/* Asks for the reader if need be, and catches up with the hold and the log. Returns whether there are records or an error to
- * answer a read with. */
+/* Asks for the reader if need be, and catches up with the hold and the log. Returns whether there are records or an
+ * error to answer a read with. */
 bool cursor_ready(struct cursor *cursor);
 /* No read waits, so the reader's timeout runs if there is anything to handle: the process may be stopped or hung. */
 void cursor_unattended(struct cursor *cursor, bool ready);
@@ -39,7 +41,8 @@ void cursor_unattended(struct cursor *cursor, bool ready);
 bool cursor_needs(const struct cursor *cursor, uint32_t size, struct service_read *read);
 /* Takes the outcome of that read. Returns 0 or the error to answer with. */
 int cursor_fill(struct cursor *cursor, const struct service_read *read, int status);
-/* Once it is ready and needs nothing: ends the wait and answers the request. False if it has only passed over records. */
+/* Once it is ready and needs nothing: ends the wait and answers the request. False if it has only passed over
+ * records. */
 bool cursor_answer(struct cursor *cursor, struct pending *pending, uint64_t request, uint32_t size);
 
 #endif

@@ -1,17 +1,20 @@
 /* draft: acl, retention and delivery, which programs replace in pieces, and some by deleting the file first.
  *
- * An access list comes into force as a whole: at fsync(2), or when the process that opened the file closes it. Before that
- * each write is answered once its lines are found right and a majority can be reached, because few programs look at what
- * close(2) returns. A retention is set by each write that ends a line, to all that was written since the file was opened: a
- * part of its lines keeps more than the whole, never less. A line without an end may go on, and waits for the close.
- * A delivery is set by every write, since a part of it does no harm, and only a write can tell a shell of a refusal.
+ * An access list comes into force as a whole: at fsync(2), or when the process that opened the file closes it. Before
+ * that each write is answered once its lines are found right and a majority can be reached, because few programs look
+ * at what close(2) returns. A retention is set by each write that ends a line, to all that was written since the file
+ * was opened: a part of its lines keeps more than the whole, never less. A line without an end may go on, and waits for
+ * the close. A delivery is set by every write, since a part of it does no harm, and only a write can tell a shell of a
+ * refusal. With O_APPEND each line changes the settings that it names, and keeps the others.
  *
- * mv, install, cp --remove-destination and tar delete the file and create it again. For them alone it is gone in between: the
- * old text stays in force until the new one is there. */
+ * mv, install, cp --remove-destination and tar delete the file and create it again. For them alone it is gone in
+ * between: the old text stays in force until the new one is there. */
 #include "fs/private.h"
 
+#include "base/buffer/buffer.h"
 #include "base/error/error.h"
 #include "base/observe/observe.h"
+#include "fs/files/writers.h"
 #include "fs/process.h"
 
 #include <errno.h>
@@ -27,9 +30,8 @@ struct draft {
 	struct handle handle;
 	char *shown; /* to its reader: the text as it was when the file was opened */
 	size_t shown_size;
-	char *text; /* what was written since */
-	size_t size;
-	pid_t opener, writer; /* the process that opened it, and the last that wrote */
+	struct buffer text;   /* what was written since */
+	struct writers writers;
 	bool spoiled;         /* a write was refused: what is there is not the whole text */
 	bool lost;            /* likewise, and nobody was told: the text went with the process that had it */
 };
@@ -41,13 +43,6 @@ static pid_t caller(fuse_req_t req)
 	return fuse_req_ctx(req)->pid; /* 0: of another namespace */
 }
 
-/* Whether the caller is one of the programs that delete a file in order to create it again. */
-static bool recreates(pid_t pid)
-{
-	static const char *const programs[] = {"mv", "install", "cp", "tar", NULL};
-	return process_runs(pid, programs);
-}
-
 static const char *name_of(const struct fs *fs, uint64_t node, char path[static FS_PATH_SIZE])
 {
 	if (node_kind(node) == NODE_ACL)
@@ -56,8 +51,8 @@ static const char *name_of(const struct fs *fs, uint64_t node, char path[static 
 	return path;
 }
 
-/* Refuses a caller that /proc hides: nothing would show that it was killed halfway, or that it deletes the file only to create
- * it again. */
+/* Refuses a caller that /proc hides: nothing would show that it was killed halfway, or that it deletes the file only to
+ * create it again. */
 static bool refuses_hidden(const struct fs *fs, fuse_req_t req, uint64_t node, size_t size)
 {
 	char path[FS_PATH_SIZE];
@@ -92,7 +87,7 @@ bool draft_delete(struct fs *fs, fuse_req_t req, uint64_t node)
 		return true;
 	/* mv that has read the file moves it elsewhere. */
 	const bool has_read = pid == replacement->reader && now_ms < replacement->read_ms + RECREATE_MS;
-	const bool only_recreates = pid != 0 && !has_read && recreates(pid);
+	const bool only_recreates = pid != 0 && !has_read && writers_recreate(pid);
 	if (!only_recreates && (pid != 0 || node_kind(node) != NODE_ACL))
 		return false;
 	/* A process of another namespace may be mv: what it creates has to be taken, though the old text is removed. */
@@ -122,7 +117,7 @@ static void finish(struct handle *handle)
 {
 	struct draft *const draft = (struct draft *)handle;
 	free(draft->shown);
-	free(draft->text);
+	buffer_finish(&draft->text);
 }
 
 /* What the next process gets, with both texts after it. */
@@ -136,23 +131,13 @@ static int save(struct handle *handle)
 {
 	const struct draft *const draft = (const struct draft *)handle;
 	const struct saved saved = {.shown_size = draft->shown_size,
-	                            .opener = draft->opener,
-	                            .writer = draft->writer,
+	                            .opener = draft->writers.opener,
+	                            .writer = draft->writers.writer,
 	                            .spoiled = draft->spoiled};
 	int rc = handle_add(handle, &saved, sizeof saved);
 	if (rc == 0)
 		rc = handle_add(handle, draft->shown, draft->shown_size);
-	return rc != 0 ? rc : handle_add(handle, draft->text, draft->size);
-}
-
-static int copy(char **text, size_t *text_size, const char *bytes, size_t size)
-{
-	*text = malloc(size + 1);
-	if (*text == NULL)
-		return -ENOMEM;
-	memcpy(*text, bytes, size);
-	*text_size = size;
-	return 0;
+	return rc != 0 ? rc : handle_add(handle, draft->text.data, draft->text.size);
 }
 
 static int load(struct handle *handle, const char *bytes, size_t size)
@@ -168,13 +153,15 @@ static int load(struct handle *handle, const char *bytes, size_t size)
 	size -= sizeof saved;
 	if (saved.shown_size > size)
 		return -EPROTO;
-	draft->opener = process_of(saved.opener); /* an earlier version saves threads */
-	draft->writer = process_of(saved.writer);
+	draft->writers.opener = process_of(saved.opener); /* an earlier version saves threads */
+	draft->writers.writer = process_of(saved.writer);
 	draft->spoiled = saved.spoiled != 0;
-	const int rc = copy(&draft->shown, &draft->shown_size, bytes + sizeof saved, saved.shown_size);
-	return rc != 0 ? rc
-	               : copy(&draft->text, &draft->size, bytes + sizeof saved + saved.shown_size,
-	                      size - saved.shown_size);
+	draft->shown = malloc(saved.shown_size + 1);
+	if (draft->shown == NULL)
+		return -ENOMEM;
+	memcpy(draft->shown, bytes + sizeof saved, saved.shown_size);
+	draft->shown_size = saved.shown_size;
+	return buffer_add(&draft->text, bytes + sizeof saved + saved.shown_size, size - saved.shown_size);
 }
 
 const struct handle_type handle_draft = {
@@ -206,7 +193,7 @@ static struct draft *create(struct fs *fs, fuse_req_t req, uint64_t node, struct
 		reply_error(req, rc);
 		return NULL;
 	}
-	draft->opener = process_of(caller(req));
+	draft->writers.opener = process_of(caller(req));
 	file->fh = handle_number(&draft->handle);
 	file->direct_io = 1;
 	return draft;
@@ -244,16 +231,15 @@ bool draft_read(struct fs *fs, fuse_req_t req, size_t size, off_t position, cons
 /* Adds a piece to what was written; at the beginning, the text begins anew. */
 static int add(struct draft *draft, const struct write *write, size_t size_max)
 {
-	const size_t before = write->position == 0 ? 0 : draft->size;
-	if (write->size > size_max - before)
+	struct buffer text = draft->text;
+	if (write->position == 0)
+		text.size = 0;
+	if (write->size > size_max - text.size)
 		return -EMSGSIZE;
-	char *const text = realloc(draft->text, before + write->size);
-	if (text == NULL)
+	if (buffer_add(&text, write->data, write->size) != 0)
 		return -ENOMEM;
-	memcpy(text + before, write->data, write->size);
 	draft->text = text;
-	draft->size = before + write->size;
-	draft->writer = process_of(caller(write->req));
+	draft->writers.writer = process_of(caller(write->req));
 	return 0;
 }
 
@@ -272,7 +258,7 @@ static int add_to_list(struct draft *draft, const struct write *write)
 	int rc;
 	if (draft->spoiled)
 		rc = clog_error_set(&err, -EINVAL, "an earlier piece of the list was refused");
-	else if (write->position != 0 && (uint64_t)write->position != draft->size)
+	else if (write->position != 0 && (uint64_t)write->position != draft->text.size)
 		rc = clog_error_set(&err, -EINVAL,
 		                    "a list is written whole, from its beginning, and nothing is added to one");
 	else
@@ -280,14 +266,14 @@ static int add_to_list(struct draft *draft, const struct write *write)
 	if (rc == -EMSGSIZE)
 		clog_error_set(&err, rc, "the access list is larger than %u bytes", AUTH_ACL_SIZE_MAX);
 	if (rc == 0)
-		rc = auth_acl_check_begun(draft->text, draft->size, &err);
+		rc = auth_acl_check_begun(draft->text.data, draft->text.size, &err);
 	if (rc != 0 && rc != -ENOMEM)
 		refuse(draft, (size_t)write->position + write->size, err.text);
 	return rc;
 }
 
-/* A write of what waits for the close. It is answered when a trim to 0 has been committed, which changes nothing, and which
- * needs the same rights and the same majority. */
+/* A write of what waits for the close. It is answered when a trim to 0 has been committed, which changes nothing, and
+ * which needs the same rights and the same majority. */
 struct writing {
 	struct command command;
 	struct draft *draft;
@@ -337,7 +323,7 @@ static void write_list(struct fs *fs, struct draft *draft, const struct write *w
 	draft->spoiled = draft->spoiled || rc != 0;
 	if (rc != 0)
 		reply_error(write->req, rc);
-	else if (draft->size > write->size)
+	else if (draft->text.size > write->size)
 		reply_written(write->req, write->size); /* the first piece has found a majority */
 	else
 		answer_later(fs, draft, write);
@@ -352,18 +338,25 @@ static bool awaits_close(const struct write *write)
 static void write_settings(struct fs *fs, struct draft *draft, const struct write *write)
 {
 	const size_t size_max = ADMIN_TEXT_SIZE - 1;
-	bool right = add(draft, write, size_max) == 0 && admin_is_valid(write->node, draft->text, draft->size);
+	draft->handle.kept->value = (unsigned)write->file.flags & O_APPEND; /* a close does not have the flags */
+	/* A line that was added is done with. To set it again would undo what others have changed since. */
+	const char *const earlier = draft->text.data;
+	if (draft->handle.kept->value != 0 && draft->text.size > 0 && earlier[draft->text.size - 1] == '\n')
+		draft->text.size = 0;
+	bool right = add(draft, write, size_max) == 0 &&
+	             admin_is_valid(write, draft->text.data, draft->text.size);
 	if (!right) {
 		/* The piece alone, as a program writes it that keeps the file open. */
-		draft->size = 0;
-		right = add(draft, write, size_max) == 0 && admin_is_valid(write->node, draft->text, draft->size);
+		draft->text.size = 0;
+		right = add(draft, write, size_max) == 0 &&
+		        admin_is_valid(write, draft->text.data, draft->text.size);
 	}
 	draft->spoiled = false;
 	draft->handle.kept->dirty = right && awaits_close(write);
 	if (draft->handle.kept->dirty)
 		answer_later(fs, draft, write);
 	else
-		admin_write(fs, write, right ? draft->text : write->data, right ? draft->size : write->size);
+		admin_write(fs, write, right ? draft->text.data : write->data, right ? draft->text.size : write->size);
 }
 
 void draft_write(struct fs *fs, const struct write *write)
@@ -384,18 +377,15 @@ void draft_write(struct fs *fs, const struct write *write)
 /* Whether what was written, and is not in force, is the whole text now. */
 static bool is_whole(struct draft *draft, pid_t pid, enum draft_end end)
 {
-	const pid_t process = process_of(pid);
-	const bool opened = process == draft->opener, wrote = process == draft->writer;
-	if (end == DRAFT_CLOSED && !draft->spoiled && (opened || wrote) && process_was_killed(pid)) {
+	if (end == DRAFT_CLOSED && !draft->spoiled && writers_killed(&draft->writers, pid)) {
 		draft->spoiled = true;
 		if (draft->handle.kept->dirty)
-			refuse(draft, draft->size,
+			refuse(draft, draft->text.size,
 			       "the program that wrote it was killed before it had closed the file");
 	}
 	if (!draft->handle.kept->dirty || draft->spoiled)
 		return false;
-	/* A shell's child closes what the shell goes on writing to, and a parent what its child does. */
-	return end != DRAFT_CLOSED || (opened && (wrote || !process_is_running(draft->writer)));
+	return end != DRAFT_CLOSED || writers_done(&draft->writers, pid);
 }
 
 void draft_end(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file, enum draft_end end)
@@ -414,17 +404,18 @@ void draft_end(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file,
 	}
 	draft->handle.kept->dirty = false;
 	if (node_kind(draft->handle.kept->node) == NODE_RETENTION) {
-		const struct write whole = {.req = req, .node = draft->handle.kept->node, .file = *file};
-		admin_write(fs, &whole, draft->text, draft->size);
+		struct write whole = {.req = req, .node = draft->handle.kept->node, .file = *file};
+		whole.file.flags = (int)draft->handle.kept->value;
+		admin_write(fs, &whole, draft->text.data, draft->text.size);
 		return;
 	}
-	const int rc = auth_acl_check(draft->text, draft->size, &err);
+	const int rc = auth_acl_check(draft->text.data, draft->text.size, &err);
 	if (rc == 0) {
-		auth_acl_clean(draft->text, draft->size);
-		admin_set_list(fs, req, draft->handle.opener, draft->text, draft->size);
+		auth_acl_clean(draft->text.data, draft->text.size);
+		admin_set_list(fs, req, draft->handle.opener, draft->text.data, draft->text.size);
 		return;
 	}
 	draft->spoiled = true;
-	refuse(draft, draft->size, err.text);
+	refuse(draft, draft->text.size, err.text);
 	reply_error(req, rc);
 }

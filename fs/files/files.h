@@ -19,8 +19,8 @@ bool admin_writable(enum node_kind kind);
 /* Does what a text says, and answers the write. */
 void admin_write(struct fs *fs, const struct write *write, const char *text, size_t size);
 /* Whether a text can be written to retention, or to a reader's delivery. */
-bool admin_is_valid(uint64_t node, const char *text, size_t size);
-#define ADMIN_TEXT_SIZE 384u /* bytes of what may be written, its NUL included: more is nothing that is understood */
+bool admin_is_valid(const struct write *write, const char *text, size_t size);
+#define ADMIN_TEXT_SIZE 512u /* bytes of what may be written, its NUL included: more is nothing that is understood */
 /* Sets the access list, which is copied, and answers the request. */
 void admin_set_list(struct fs *fs, fuse_req_t req, struct auth_principal principal, const char *text, size_t size);
 /* Removes a member. */
@@ -48,8 +48,8 @@ enum draft_end { DRAFT_CLOSED, DRAFT_SYNCED, DRAFT_RELEASED };
 void draft_end(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file, enum draft_end end);
 /* The caller opens such a file to read. */
 void draft_read_by(struct fs *fs, fuse_req_t req);
-/* Answers and returns true where the text stays: a caller that deletes the file only to create it again finds it gone, and
- * one that /proc hides is refused. */
+/* Answers and returns true where the text stays: a caller that deletes the file only to create it again finds it gone,
+ * and one that /proc hides is refused. */
 bool draft_delete(struct fs *fs, fuse_req_t req, uint64_t node);
 /* Whether the caller was the last to write to such a file. */
 bool draft_is_written_by(const struct fs *fs, fuse_req_t req);
@@ -74,8 +74,8 @@ int append_write(struct fs *fs, const struct write *write);
 
 void lines_open(fuse_req_t req, uint64_t node, struct fuse_file_info *file);
 int lines_write(struct fs *fs, const struct write *write);
-/* An end has come. Returns false if it has nothing to do: there is no unfinished line, or it is the close of a process that
- * did not write it. */
+/* An end has come. Returns false if it has nothing to do: there is no unfinished line, or it is the close of a process
+ * that did not write it. */
 bool lines_begin_end(const struct fs *fs, const struct write *write);
 /* The caller of that end has died before lines_end could take it. */
 void lines_abandon_end(const struct fs *fs, const struct write *write);
@@ -111,7 +111,8 @@ struct stream_ahead {
 /* Drops what was read ahead and has not been asked for in time; with UINT64_MAX all. Returns whether some is left. */
 bool stream_expire(struct fs *fs, uint64_t now_ms);
 void stream_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file);
-void stream_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t position);
+void stream_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t position,
+                 const struct fuse_file_info *file);
 
 /* ---- since.c ---- */
 
@@ -137,7 +138,8 @@ int follow_save(struct fs *fs);
 
 /* ---- text.c: small files that are made when they are asked for ---- */
 
-/* Gives the text of a node, which the caller frees. -ENOENT when its member is gone, -ESTALE when its log is, -ENOMEM. */
+/* Gives the text of a node, which the caller frees. -ENOENT when its member is gone, -ESTALE when its log is,
+ * -ENOMEM. */
 int text_render(struct fs *fs, uint64_t node, char **text, size_t *size);
 /* The same as a principal sees it, from whom the name of a dead-letter log may be hidden. */
 int text_render_for(struct fs *fs, uint64_t node, struct auth_principal principal, char **text, size_t *size);

@@ -1,4 +1,5 @@
-/* holders: a line for each process that has a reader's record or the whole reader, as the leader knows at the opening. */
+/* holders and failing: a line for each process that has a reader's record or the whole reader, or for each record that
+ * has failed, as the leader knows at the opening. */
 #include "fs/files/readers.h"
 
 #include "service/reader_text.h"
@@ -6,19 +7,32 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 struct holders_opening {
 	struct command command;
 	uint64_t node;
 	struct fuse_file_info file;
-	struct service_holder holders[SERVICE_HOLDERS_MAX];
+	union {
+		struct service_holder holders[SERVICE_HOLDERS_MAX];
+		struct service_failing failing[SERVICE_FAILING_MAX];
+	};
 };
 
-static void print_holder(struct fs *fs, FILE *out, const struct service_holder *holder)
+static void print_rows(struct fs *fs, FILE *out, const struct holders_opening *opening)
 {
+	const struct service_command *command = &opening->command.command;
+	const bool failing = command->kind == SERVICE_FIND_FAILING;
+	const uint64_t count = failing ? MIN(command->failing_count, SERVICE_FAILING_MAX)
+	                               : MIN(command->holder_count, SERVICE_HOLDERS_MAX);
 	char line[SERVICE_READER_TEXT_SIZE];
-	service_holder_print(fs->service, holder, line);
-	fprintf(out, "%s\n", line);
+	for (uint64_t i = 0; i < count; i++) {
+		if (failing)
+			service_failing_print(&opening->failing[i], line);
+		else
+			service_holder_print(fs->service, &opening->holders[i], line);
+		fprintf(out, "%s\n", line);
+	}
 }
 
 static void answered(struct command *command, fuse_req_t req, int status)
@@ -34,8 +48,8 @@ static void answered(struct command *command, fuse_req_t req, int status)
 		return;
 	}
 	FILE *out = open_memstream(&text, &size);
-	for (uint64_t i = 0; out != NULL && status == 0 && i < command->command.value && i < SERVICE_HOLDERS_MAX; i++)
-		print_holder(fuse_req_userdata(req), out, &opening->holders[i]);
+	if (out != NULL && status == 0)
+		print_rows(fuse_req_userdata(req), out, opening);
 	if (out != NULL && fclose(out) == 0) {
 		text_show(req, opening->node, access_caller(req), text, size, &opening->file);
 		return;
@@ -57,6 +71,10 @@ void holders_open(struct fs *fs, fuse_req_t req, uint64_t node, const struct fus
 	                                                    .log = node_log(&fs->keep, node),
 	                                                    .reader = (uint32_t)node_log_number(&fs->keep, node),
 	                                                    .holders = opening->holders};
+	if (node_kind(node) == NODE_READER_FAILING) {
+		opening->command.command.kind = SERVICE_FIND_FAILING;
+		opening->command.command.failing = opening->failing;
+	}
 	opening->command.pending.any_signal = true;
 	opening->command.answered = answered;
 	command_start(&opening->command, fs, req);

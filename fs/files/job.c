@@ -12,6 +12,12 @@ struct keep_job *job_kept(const struct job *job)
 	return &job->handle.kept->job;
 }
 
+void job_path(const struct job *job, char path[static FS_PATH_SIZE])
+{
+	const enum node_kind link = job->source == &job_take_source ? NODE_READER_TAKE : NODE_READER_PENDING;
+	logs_path(job->handle.fs, node_as(job->handle.kept->node, link), path);
+}
+
 /* ---- The service ---- */
 
 static void log_changed(void *job)
@@ -111,6 +117,7 @@ void job_finish(struct handle *handle)
 		opening->job = NULL;
 	}
 	job_drop_copy(job);
+	job_callers_finish(job);
 }
 
 static void finish_opening(struct handle *handle)
@@ -170,8 +177,9 @@ static struct job *create(struct fs *fs, fuse_req_t req, uint64_t node, int flag
 	return job;
 }
 
-/* Whether an open of a node that is in use comes by /proc, as for /dev/stdin. A worker may also come by the node's name, if it
- * has resolved the link itself. After ESTALE the kernel tries once more, and a lookup gives that worker another node. */
+/* Whether an open of a node that is in use comes by /proc, as for /dev/stdin. A worker may also come by the node's
+ * name, if it has resolved the link itself. After ESTALE the kernel tries once more, and a lookup gives that worker
+ * another node. */
 static bool reopens(struct job *job, fuse_req_t req, uint64_t node, int flags)
 {
 	const pid_t caller = fuse_req_ctx(req)->pid + 1;
@@ -206,12 +214,21 @@ void job_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_inf
 		return;
 	}
 	join(opening, job);
-	/* Only a file that goes through the page cache can be mapped shared. Its reads do not tell how far a program has come. */
+	/* Only a file that goes through the page cache can be mapped shared. Its reads do not tell how far a program
+	 * has come. */
 	file->direct_io = !joins || node_kind(node) != NODE_TAKE_JOB || (file->flags & O_ACCMODE) != O_RDONLY;
-	file->noflush = 1;
+	file->noflush = joins || node_kind(node) != NODE_TAKE_JOB || !job_callers_open(job);
 	if (!joins && node_kind(node) == NODE_PENDING_JOB)
 		job->source->prepare(job, false); /* asks for the reader */
 	handle_open(req, file, &opening->handle);
+}
+
+void job_flush(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file)
+{
+	const struct job_opening *opening = handle_of(fs, file);
+	if (opening->job->source == &job_take_source)
+		job_callers_closed(opening->job, fuse_req_ctx(req)->pid);
+	reply_error(req, 0);
 }
 
 void job_resume(struct fs *fs)
@@ -239,4 +256,5 @@ void job_resume(struct fs *fs)
 		else
 			job_changed(job);
 	}
+	session_look(fs);
 }

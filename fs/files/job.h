@@ -1,14 +1,16 @@
-/* job: a reader's take and pending. A job is what one opening of them has: some records, shown as a regular file, which are
- * acknowledged when `ok` is written to it.
+/* job: a reader's take and pending. A job is what one opening of them has: some records, shown as a regular file, which
+ * are acknowledged when `ok` is written to it.
  *
- * The kernel does not say by which open file it asks for attributes, so each job needs a node of its own. take and pending are
- * links that name a free one, such as .take.0003; its number has a slot above the reader's id. Unlike a new node from each
- * lookup, these stay in the kernel's cache, and workers do not queue up at the folder. Opening the node again, as /dev/stdin
- * does, joins its job.
+ * The kernel does not say by which open file it asks for attributes, so each job needs a node of its own. take and
+ * pending are links that name a free one, such as .take.0003; its number has a slot above the reader's id. Unlike a new
+ * node from each lookup, these stay in the kernel's cache, and workers do not queue up at the folder. Opening the node
+ * again, as /dev/stdin does, joins its job.
  *
  *     job_link.c     which node an opening gets
  *     job.c          a job's life and its openings
  *     job_wait.c     the requests that wait for a job
+ *     job_words.c    what a write means
+ *     job_callers.c  what the processes around a job are doing
  *     job_take.c     the source of take: one record of a work queue
  *     job_pending.c  the source of pending: all unhandled records, under a hold */
 #ifndef CLOG_FS_FILES_JOB_H
@@ -18,7 +20,8 @@
 
 #define JOB_NAME_SIZE sizeof ".pending.0000"
 
-/* Gives the target of a link. With `offer` it names a free node; without, it only has the right length. -ENFILE, -ENOMEM. */
+/* Gives the target of a link. With `offer` it names a free node; without, it only has the right length. -ENFILE,
+ * -ENOMEM. */
 int job_link(struct fs *fs, uint64_t link, bool offer, char name[static JOB_NAME_SIZE]);
 /* Gives the node of such a name in a reader's folder: another free one if that is in use. -ENOENT, and as job_link. */
 int job_find(struct fs *fs, uint64_t folder, const char *name, uint64_t *node);
@@ -29,14 +32,17 @@ void job_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_inf
 void job_read(struct fs *fs, fuse_req_t req, size_t size, off_t position, const struct fuse_file_info *file);
 void job_write(struct fs *fs, const struct write *write);
 void job_poll(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file);
-/* These wait for the job's records, as a read does. */
+/* A process has closed one of its descriptors. */
+void job_flush(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file);
+/* These wait for the job's records, as a read does, unless the caller only looks at another process's file. */
 void job_attr(struct fs *fs, fuse_req_t req, uint64_t node);
 void job_xattr(struct fs *fs, fuse_req_t req, uint64_t node, const char *name, size_t size);
 void job_list_xattr(struct fs *fs, fuse_req_t req, uint64_t node, size_t size);
 
 /* Goes on with the jobs of the process before this one. Before any request is served. */
 void job_resume(struct fs *fs);
-/* Ends the waits that have lasted too long, and all for records once the mount drains. Returns whether to call it again. */
+/* Ends the waits that have lasted too long, and all for records once the mount drains. Returns whether to call it
+ * again. */
 bool job_expire(struct fs *fs, uint64_t now_ms);
 /* As follow_save. */
 int job_save(struct fs *fs);

@@ -31,7 +31,8 @@ static int make_room(struct fs *fs, uint32_t slot)
 	return 0;
 }
 
-/* Reserves the lowest free slot, so that few nodes are in use; if all are reserved, the one that has been so for longest. */
+/* Reserves the lowest free slot, so that few nodes are in use; if all are reserved, the one that has been so for
+ * longest. */
 static int reserve(struct fs *fs, uint32_t *slot)
 {
 	const uint64_t now_ms = uv_now(fs->poll.loop);
@@ -54,6 +55,13 @@ static int reserve(struct fs *fs, uint32_t *slot)
 static void print_name(enum node_kind link, uint32_t slot, char name[static JOB_NAME_SIZE])
 {
 	snprintf(name, JOB_NAME_SIZE, ".%s.%0*x", node_type(link)->name, DIGITS, slot % JOB_SLOTS_MAX);
+}
+
+void job_link_name(const struct job *job, char name[static JOB_NAME_SIZE])
+{
+	const uint64_t node = job->handle.kept->node;
+	print_name(node_kind(node) == NODE_TAKE_JOB ? NODE_READER_TAKE : NODE_READER_PENDING,
+	           slot_of(job->handle.fs, node), name);
 }
 
 int job_link(struct fs *fs, uint64_t link, bool offer, char name[static JOB_NAME_SIZE])

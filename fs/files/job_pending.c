@@ -1,6 +1,6 @@
-/* The file is made of extents: runs of records that no worker has acknowledged, as pieces of the log's stream. They are found
- * again after a restart, from the committed place on. So they are aligned at the file's end, and what was acknowledged before
- * a restart cannot be read after it. */
+/* The file is made of extents: runs of records that no worker has acknowledged, as pieces of the log's stream. They are
+ * found again after a restart, from the committed place on. So they are aligned at the file's end, and what was
+ * acknowledged before a restart cannot be read after it. */
 #include "fs/files/job_source.h"
 
 #include "fs/files/readers.h"
@@ -185,12 +185,19 @@ static int prepare(struct job *any, bool at_once)
 	if (job->found && (job_kept(any)->flags & JOB_SHOWN))
 		return 0;
 	int rc = hold_reader(job);
+	/* A paused reader gives an empty file, for which `ok` acknowledges nothing. So timers' jobs do not pile up. */
+	struct keep_job *kept = job_kept(any);
+	if (rc == 0 && job->hold.paused && !(kept->flags & JOB_SHOWN) && kept->end > job->hold.offset) {
+		kept->end = job->hold.offset;
+		forget(job);
+	}
 	while (rc == 0 && !job->found)
 		rc = search(job);
 	return rc;
 }
 
-/* Gives the rest of the extent from a position before the file's end. -ESTALE: it was acknowledged or trimmed before a restart. */
+/* Gives the rest of the extent from a position before the file's end. -ESTALE: it was acknowledged or trimmed before a
+ * restart. */
 static int find(const struct pending_job *job, uint64_t position, struct extent *rest)
 {
 	uint64_t start = job_kept(&job->job)->size - job->size;
@@ -281,6 +288,11 @@ static int working(struct job *any)
 	struct pending_job *job = (struct pending_job *)any;
 	if (job_kept(any)->flags & JOB_DONE)
 		return 0;
+	/* Programs that use the reader as a lock take success as proof that they hold it, also after this process was
+	 * paused. */
+	uv_update_time(any->handle.fs->poll.loop);
+	if (job->asked)
+		service_hold_check(any->handle.fs->service, &job->hold);
 	int rc = hold_reader(job);
 	if (rc == 0)
 		rc = prepare(any, false);
@@ -315,8 +327,9 @@ static int ok(struct job *any, uint64_t position)
 
 /* ---- Counting lines ----
  *
- * A line ends wherever a loop may see an end: at a newline, at a lone carriage return (as in Python's text mode and Node's
- * readline), and at the end of a record. So the count may fall behind a loop, which repeats records, but never gets ahead. */
+ * A line ends wherever a loop may see an end: at a newline, at a lone carriage return (as in Python's text mode and
+ * Node's readline), and at the end of a record. So the count may fall behind a loop, which repeats records, but never
+ * gets ahead. */
 
 static void pass_lines(struct job_tally *tally, const char *text, size_t size)
 {

@@ -1,13 +1,12 @@
 #include "fs/files/job_source.h"
 
-#include "service/queue.h"
-
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 
-/* A copy that was evicted comes back in pieces, or many handlers with small reads would evict each other's at every read. */
+/* A copy that was evicted comes back in pieces, or many handlers with small reads would evict each other's at every
+ * read. */
 #define PIECE_SIZE_MIN (32u << 10)
 
 struct take_job {
@@ -28,7 +27,7 @@ static enum service_take_end outcome(const struct take_job *job)
 {
 	const struct fs *fs = job->job.handle.fs;
 	const bool closed = job_kept(&job->job)->flags & JOB_OVER;
-	if (!is_shown(job))
+	if (!is_shown(job) || (closed && job_callers_is_starved(&job->job)))
 		return SERVICE_TAKE_UNSEEN;
 	if ((fs->leaving && !closed) || job->take.delayed)
 		return SERVICE_TAKE_STAY;
@@ -162,8 +161,11 @@ static int prepare(struct job *any, bool at_once)
 {
 	struct take_job *job = (struct take_job *)any;
 	const struct keep_job *kept = job_kept(any);
+	/* A handler must not begin with a record that was handed back, nor get one after it has declined. */
+	if (is_shown(job) ? (kept->flags & (JOB_LOST | JOB_READ)) == JOB_LOST : kept->flags & JOB_DECLINED)
+		return -ECANCELED;
 	/* After a restart. The bytes stay readable whatever comes of it. */
-	if (is_shown(job) && !(kept->flags & JOB_DONE))
+	if (is_shown(job) && !(kept->flags & (JOB_DONE | JOB_LOST)))
 		ask(job, false);
 	for (;;) {
 		int rc = is_shown(job) ? 0 : find_record(job, at_once);
@@ -184,31 +186,62 @@ static int fill(struct job *job, uint64_t position, size_t size)
 	return fetch((struct take_job *)job, position, MAX(size, PIECE_SIZE_MIN), take_piece);
 }
 
-/* Makes the call if the record is in hand. Returns JOB_BUSY until the take is over, or is in hand after the call. */
-static int tell(struct job *any, void (*call)(struct service *service, struct service_take *take))
+/* Passes the word of the write on, once. Returns JOB_BUSY until the take is over, or is in hand after `working`. */
+static int tell(struct job *any)
 {
 	struct take_job *job = (struct take_job *)any;
-	if (job_kept(any)->flags & JOB_DONE)
+	struct keep_job *kept = job_kept(any);
+	const bool accepts = any->word.kind == SERVICE_WORD_OK;
+	if (kept->flags & JOB_DONE)
 		return 0;
-	const int rc = ask(job, false);
-	if (rc != 0)
-		return rc;
-	if (job->take.state == SERVICE_TAKE_IN_HAND)
-		call(any->handle.fs->service, &job->take);
-	if (job->take.state == SERVICE_TAKE_OVER)
-		return job->take.status;
+	int rc = (kept->flags & JOB_LOST) && !accepts ? -ECANCELED : ask(job, false);
+	if (rc == 0 && !any->word_passed &&
+	    (job->take.state == SERVICE_TAKE_IN_HAND || job->take.state == SERVICE_TAKE_OVER)) {
+		any->word_passed = true;
+		rc = service_take_say(any->handle.fs->service, &job->take, &any->word);
+		kept->flags |= accepts && rc == 0 ? JOB_ACCEPTED : 0;
+	}
+	if (rc != 0 || job->take.state == SERVICE_TAKE_OVER)
+		return rc != 0 ? rc : job->take.status;
 	return job->take.state == SERVICE_TAKE_IN_HAND ? 0 : JOB_BUSY;
 }
 
 static int ok(struct job *job, uint64_t position)
 {
 	(void)position; /* a handler need not read all of its record */
-	return tell(job, service_take_ok);
+	return tell(job);
 }
 
-static int working(struct job *job)
+static int decline(struct job *job)
 {
-	return tell(job, service_take_working);
+	const int rc = tell(job);
+	if (rc != -EPROTONOSUPPORT)
+		return rc;
+	return job_words_refuse(job, rc, "a member runs an older version, which knows no such word");
+}
+
+bool job_take_is_unanswered(const struct job *any)
+{
+	const struct take_job *job = (const struct take_job *)any;
+	return job->asked && is_shown(job) && !(job_kept(any)->flags & JOB_LOST) &&
+	       (job->take.state == SERVICE_TAKE_IN_HAND || job->take.state == SERVICE_TAKE_WAITING);
+}
+
+void job_take_extend(struct job *any)
+{
+	struct take_job *job = (struct take_job *)any;
+	if (job->take.state == SERVICE_TAKE_IN_HAND)
+		service_take_say(any->handle.fs->service, &job->take,
+		                 &(struct service_word){.kind = SERVICE_WORD_WORKING});
+}
+
+void job_take_give_up(struct job *any, enum service_take_end how)
+{
+	struct take_job *job = (struct take_job *)any;
+	job_kept(any)->flags |= JOB_LOST;
+	service_take_end(any->handle.fs->service, &job->take, how);
+	job->asked = false;
+	job_changed(any);
 }
 
 /* A worker that a signal has taken out of its wait must not be given a record. */
@@ -220,6 +253,6 @@ static void rest(struct job *any)
 }
 
 const struct job_source job_take_source = {
-	.prepare = prepare, .fill = fill, .ok = ok, .working = working, .rest = rest, .end = end};
+	.prepare = prepare, .fill = fill, .ok = ok, .working = tell, .decline = decline, .rest = rest, .end = end};
 const struct handle_type handle_take_job = {
 	.kind = HANDLE_TAKE_JOB, .size = sizeof(struct take_job), .finish = job_finish};

@@ -4,7 +4,6 @@
 #include "fs/files/xattr.h"
 #include "fs/mount/connection.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -15,8 +14,8 @@
 #include <string.h>
 #include <sys/param.h>
 
-/* The size of a node that is not open. sendfile(2) and splice(2) go by the last size that the kernel has heard of, without
- * asking: it must be no less than any job's, or they would find an early end. */
+/* The size of a node that is not open. sendfile(2) and splice(2) go by the last size that the kernel has heard of,
+ * without asking: it must be no less than any job's, or they would find an early end. */
 #define IDLE_TAKE_SIZE SERVICE_RECORD_SIZE_MAX
 #define IDLE_PENDING_SIZE (UINT64_C(1) << 50)
 #define SEVERAL                                                                                                        \
@@ -27,7 +26,7 @@
 static const char take_names[] = XATTR_OFFSET "\0" XATTR_ATTEMPT;
 
 /* The writes come last. */
-enum purpose { READ, ATTR, OFFSET, ATTEMPT, ATTRIBUTE, LIST, OK, OK_LINES, WORKING };
+enum purpose { READ, ATTR, OFFSET, ATTEMPT, ATTRIBUTE, LIST, OK, OK_LINES, WORKING, DECLINE };
 
 struct job_wait {
 	struct pending pending;
@@ -47,8 +46,9 @@ struct job_wait {
 
 /* ---- Positions ----
  *
- * A write moves the file's position as a read does. A handler that writes `working` must not miss as many bytes of its input. So
- * positions are shifted, for as long as they stay between the end of the last write and the end of the reads since. */
+ * A write moves the file's position as a read does. A handler that writes `working` must not miss as many bytes of its
+ * input. So positions are shifted, for as long as they stay between the end of the last write and the end of the reads
+ * since. */
 
 static uint64_t unshift(struct job_opening *opening, off_t position)
 {
@@ -65,11 +65,12 @@ static void shift_by_write(struct job_opening *opening, uint64_t position, size_
 	shift->begin = shift->end = position + shift->size;
 	if (position >= job_kept(opening->job)->size || (job_kept(opening->job)->flags & JOB_DONE))
 		return;
-	/* The position may now be past the size that the kernel knows, where sendfile(2) would find the end. A byte that is stored far
-	 * out raises that size until the next fstat(2). */
+	/* The position may now be past the size that the kernel knows, where sendfile(2) would find the end. A byte
+	 * that is stored far out raises that size until the next fstat(2). */
 	struct fuse_bufvec byte = FUSE_BUFVEC_INIT(1);
 	byte.buf[0].mem = &(char){0};
-	fuse_lowlevel_notify_store(opening->handle.fs->session, opening->handle.kept->node, IDLE_PENDING_SIZE, &byte, 0);
+	fuse_lowlevel_notify_store(opening->handle.fs->session, opening->handle.kept->node, IDLE_PENDING_SIZE, &byte,
+	                           0);
 }
 
 /* ---- Answering ---- */
@@ -110,12 +111,24 @@ static int answer_read(struct job_wait *wait)
 	const int rc = job->source->fill(job, position, size);
 	if (rc != 0)
 		return rc;
+	if (!(kept->flags & JOB_READ))
+		job_callers_read(job, fuse_req_ctx(wait->pending.req)->pid);
 	kept->flags |= JOB_READ;
 	kept->furthest = size > 0 ? MAX(kept->furthest, position + size) : kept->furthest;
 	if (shift != NULL)
 		shift->end = MAX(shift->end, position + size + shift->size);
 	reply_data(end(wait), size > 0 ? job->bytes + (position - job->bytes_position) : NULL, size);
 	return 0;
+}
+
+static void note_sizer(struct job *job, pid_t caller)
+{
+	struct keep_file *kept = job->handle.kept;
+	const uint64_t value = (uint64_t)caller + 1;
+	/* A shell that waits by `[ -f /dev/stdin ]` does not read for the handler that it starts next. */
+	if (caller != (pid_t)kept->pid || !(kept->job.flags & JOB_OPENER_CLOSED) || kept->job.size == 0)
+		kept->value = kept->value == 0 || kept->value == value ? value : SEVERAL;
+	job_callers_sized(job, caller);
 }
 
 /* Answers a request that needs the job's records. Else returns an error, JOB_BUSY or JOB_IDLE. */
@@ -131,10 +144,8 @@ static int answer(struct job_wait *wait)
 	if (wait->purpose == READ)
 		return answer_read(wait);
 	if (wait->purpose == ATTR) {
-		const uint64_t caller = (uint64_t)fuse_req_ctx(wait->pending.req)->pid + 1, node = job->handle.kept->node;
-		uint64_t *sizer = &job->handle.kept->value;
-		*sizer = *sizer == 0 || *sizer == caller ? caller : SEVERAL;
-		reply_size(job->handle.fs, end(wait), node, kept->size);
+		note_sizer(job, fuse_req_ctx(wait->pending.req)->pid);
+		reply_size(job->handle.fs, end(wait), job->handle.kept->node, kept->size);
 		return 0;
 	}
 	const size_t room = wait->size;
@@ -166,7 +177,7 @@ static void note_ok(const struct job_wait *wait)
 		kept->flags &= ~(uint32_t)JOB_MANY;
 	if (wait->position <= handle->kept->counted && (kept->flags & (JOB_MANY | JOB_WARNED)) == JOB_MANY) {
 		kept->flags |= JOB_WARNED;
-		logs_path(handle->fs, node_as(handle->kept->node, NODE_READER_PENDING), path);
+		job_path(wait->job, path);
 		observe_event(OBSERVE_WARNING, "acknowledged_ahead", OBSERVE_TEXT("file", path),
 		              OBSERVE_NUMBER("pid", handle->kept->pid),
 		              OBSERVE_TEXT("advice",
@@ -182,13 +193,16 @@ static int answer_write(struct job_wait *wait)
 	int rc = wait->purpose == OK_LINES ? job->source->count(job) : 0;
 	if (wait->purpose == OK_LINES)
 		wait->position = job->tally.position;
-	if (rc == 0)
+	if (wait->purpose == DECLINE)
+		rc = job->source->decline(job);
+	else if (rc == 0)
 		rc = wait->purpose == WORKING ? job->source->working(job) : job->source->ok(job, wait->position);
 	if (rc != 0)
 		return rc;
 	shift_by_write(wait->opening, wait->file_position, wait->size);
 	reply_written(pending_end(&wait->pending), wait->size);
-	/* Only now: a program that hears no success, also after a crash of this process, may write the same `ok N` again. */
+	/* Only now: a program that hears no success, also after a crash of this process, may write the same `ok N`
+	 * again. */
 	if (wait->purpose != WORKING && job->source->count != NULL)
 		note_ok(wait);
 	end(wait);
@@ -248,7 +262,8 @@ void job_changed(struct job *job)
 	if (job->handle.fs->closing)
 		return;
 	const int error = obstacle(job);
-	/* After a restart a job must claim its records before their lease runs out, and whether or not a request waits. */
+	/* After a restart a job must claim its records before their lease runs out, and whether or not a request
+	 * waits. */
 	if (error == 0 && (job_kept(job)->flags & JOB_SHOWN || job->source == &job_pending_source))
 		job->source->prepare(job, false);
 	for (struct job_wait *wait = job->waits, *next; wait != NULL; wait = next) {
@@ -261,6 +276,14 @@ void job_changed(struct job *job)
 	}
 	wake(job);
 	rest_if_idle(job);
+}
+
+bool job_wait_is_idle(const struct job *job, pid_t thread)
+{
+	const struct job_wait *wait = job_kept(job)->flags & JOB_SHOWN ? NULL : job->waits;
+	while (wait != NULL && (wait->nonblocking || fuse_req_ctx(wait->pending.req)->pid != thread))
+		wait = wait->next;
+	return wait != NULL;
 }
 
 /* ---- Requests ---- */
@@ -284,6 +307,8 @@ static void start(struct job *job, fuse_req_t req, const struct job_wait *asked)
 	}
 	*wait = *asked;
 	wait->job = job;
+	if (wait->purpose == READ || wait->purpose >= OK)
+		job->callers.user = fuse_req_ctx(req)->pid;
 	wait->request_size = FOLLOW_REQUEST_ROOM(size);
 	if (wait->purpose == ATTRIBUTE)
 		wait->name = wait->request + sizeof(struct fuse_in_header) + sizeof(struct fuse_getxattr_in);
@@ -309,8 +334,8 @@ void job_read(struct fs *fs, fuse_req_t req, size_t size, off_t position, const 
 	const struct keep_job *kept = job_kept(opening->job);
 	const struct keep_shift *shift = &opening->handle.kept->shift;
 	const bool paged = file->lock_owner == 0;
-	/* A read for the page cache cannot be interrupted, holds up every close in the mount while it waits, and knows of no shift.
-	 * After EINVAL, programs that try sendfile(2) or splice(2) use read(2). */
+	/* A read for the page cache cannot be interrupted, holds up every close in the mount while it waits, and knows
+	 * of no shift. After EINVAL, programs that try sendfile(2) or splice(2) use read(2). */
 	if (paged && (!(kept->flags & JOB_SHOWN) || (shift->size > 0 && shift->end - shift->size < kept->size))) {
 		reply_error(req, -EINVAL);
 		return;
@@ -329,6 +354,13 @@ static struct job *job_of(const struct fs *fs, uint64_t node)
 	return job != NULL && job->handle.kept->node == node ? job : NULL;
 }
 
+/* The same, but NULL if the request would make an onlooker wait for the job's records. */
+static struct job *job_for(const struct fs *fs, fuse_req_t req, uint64_t node)
+{
+	struct job *job = job_of(fs, node);
+	return job != NULL && !(job_kept(job)->flags & JOB_SHOWN) && job_callers_only_looks(job, req) ? NULL : job;
+}
+
 static void start_by_node(struct job *job, fuse_req_t req, enum purpose purpose, size_t size)
 {
 	start(job, req,
@@ -339,15 +371,18 @@ static void start_by_node(struct job *job, fuse_req_t req, enum purpose purpose,
 void job_attr(struct fs *fs, fuse_req_t req, uint64_t node)
 {
 	struct job *job = job_of(fs, node);
-	if (job != NULL)
+	const uint32_t flags = job != NULL ? job_kept(job)->flags : 0;
+	if (job != NULL && ((flags & JOB_READ) || !job_callers_only_looks(job, req)))
 		start_by_node(job, req, ATTR, 0);
+	else if (flags & JOB_SHOWN)
+		reply_size(fs, req, node, job_kept(job)->size);
 	else
 		reply_size(fs, req, node, node_kind(node) == NODE_TAKE_JOB ? IDLE_TAKE_SIZE : IDLE_PENDING_SIZE);
 }
 
 void job_xattr(struct fs *fs, fuse_req_t req, uint64_t node, const char *name, size_t size)
 {
-	struct job *job = job_of(fs, node);
+	struct job *job = job_for(fs, req, node);
 	if (job != NULL && strcmp(name, XATTR_OFFSET) == 0)
 		start_by_node(job, req, OFFSET, size);
 	else if (job != NULL && strcmp(name, XATTR_ATTEMPT) == 0 && node_kind(node) == NODE_TAKE_JOB)
@@ -360,76 +395,32 @@ void job_xattr(struct fs *fs, fuse_req_t req, uint64_t node, const char *name, s
 
 void job_list_xattr(struct fs *fs, fuse_req_t req, uint64_t node, size_t size)
 {
-	struct job *job = job_of(fs, node);
+	struct job *job = job_for(fs, req, node);
 	if (job != NULL && node_kind(node) == NODE_TAKE_JOB)
 		start_by_node(job, req, LIST, size);
 	else
 		reply_xattr(req, XATTR_OFFSET, job != NULL ? sizeof XATTR_OFFSET : 0, size);
 }
 
-/* Whether the write is that word, with nothing but white space after it. */
-static bool says(const struct write *write, const char *word)
-{
-	size_t size = write->size;
-	while (size > 0 && isspace((unsigned char)write->data[size - 1]))
-		size--;
-	return size == strlen(word) && memcmp(write->data, word, size) == 0;
-}
-
-/* Whether the write is `ok N`. Gives N. */
-static bool says_lines(const struct write *write, uint64_t *lines)
-{
-	struct write rest = *write;
-	if (rest.size < 2 || memcmp(rest.data, "ok", 2) != 0)
-		return false;
-	size_t digits = 2;
-	while (digits < rest.size && isblank((unsigned char)rest.data[digits]))
-		digits++;
-	size_t at = digits;
-	for (*lines = 0; at < rest.size && isdigit((unsigned char)rest.data[at]) && *lines < UINT64_MAX / 10; at++)
-		*lines = *lines * 10 + (uint64_t)(rest.data[at] - '0');
-	rest.data += at;
-	rest.size -= at;
-	return digits > 2 && at > digits && says(&rest, "");
-}
-
-/* Gives how far the handler has come, or why it cannot acknowledge. The file's position counts, since a shell reads ahead and seeks
- * back. If that is still 0, the handler has used another opening, pread(2) or mmap(2). */
-static int find_progress(const struct job *job, const struct write *write, uint64_t *position)
-{
-	const struct keep_job *kept = job_kept(job);
-	const bool is_take = job->source == &job_take_source;
-	const uint64_t sizer = job->handle.kept->value, writer = (uint64_t)fuse_req_ctx(write->req)->pid + 1;
-	if ((write->file.flags & O_ACCMODE) == O_WRONLY && !is_take)
-		return -EBADF;
-	if (*position == 0 || (write->file.flags & O_APPEND))
-		*position = kept->furthest;
-	/* wc -c only asks for the size. But so does a shell's echo before it writes, which proves nothing. */
-	const bool sized = sizer != 0 && sizer != writer && (is_take || kept->size == 0);
-	return (kept->flags & JOB_READ) || sized || ((kept->flags & JOB_SHOWN) && *position > 0) ? 0 : -ENODATA;
-}
-
 void job_write(struct fs *fs, const struct write *write)
 {
+	static const enum purpose purposes[] = {[JOB_SAYS_OK] = OK,
+	                                        [JOB_SAYS_LINES] = OK_LINES,
+	                                        [JOB_SAYS_WORKING] = WORKING,
+	                                        [JOB_SAYS_DECLINE] = DECLINE};
 	struct job_opening *opening = handle_of(fs, &write->file);
-	struct job *job = opening->job;
-	struct job_wait wait = {.purpose = says(write, "ok") ? OK : WORKING, .opening = opening, .size = write->size};
-	struct job_tally tally = {.position = job->handle.kept->counted};
-	if (job->source->count != NULL && says_lines(write, &tally.lines)) {
-		wait.purpose = OK_LINES;
-		job->tally = tally;
-	}
+	struct job_wait wait = {.opening = opening, .size = write->size};
+	enum job_saying saying;
 	wait.position = wait.file_position = unshift(opening, write->position);
-	int rc = wait.purpose != WORKING || says(write, "working") || says(write, "") ? 0 : -EINVAL;
-	if (wait.purpose != WORKING)
-		rc = find_progress(job, write, &wait.position);
+	const int rc = job_words_read(opening->job, write, &wait.position, &saying);
 	if (rc != 0) {
 		reply_error(write->req, rc);
-	} else if (says(write, "") || !(job_kept(job)->flags & JOB_SHOWN)) {
+	} else if (saying == JOB_SAYS_NOTHING) {
 		shift_by_write(opening, wait.file_position, write->size);
 		reply_written(write->req, write->size);
 	} else {
-		start(job, write->req, &wait);
+		wait.purpose = purposes[saying];
+		start(opening->job, write->req, &wait);
 	}
 }
 
@@ -461,6 +452,7 @@ bool job_expire(struct fs *fs, uint64_t now_ms)
 		}
 		if (changed)
 			job_changed(job);
+		again = (!fs->draining && !fs->leaving && job_callers_look(job, now_ms)) || again;
 	}
 	return again;
 }

@@ -268,8 +268,9 @@ bool parts_next(const struct parts_query *query, uint64_t position, struct parts
 	return true;
 }
 
-/* Where parts end by age, the last one must not grow past a record whose time is not known, and a client may know a log's end
- * before that time. So it is asked for. A request that has waited goes by the answer: the log may never stop growing. */
+/* Where parts end by age, the last one must not grow past a record whose time is not known, and a client may know a
+ * log's end before that time. So it is asked for. A request that has waited goes by the answer: the log may never stop
+ * growing. */
 static bool date_end(struct parts_query *query)
 {
 	struct service_log *log = &query->log;
@@ -402,12 +403,17 @@ static void stat_part(struct fs *fs, fuse_req_t req, const struct settle *settle
 	struct parts_query query;
 	struct stat attr;
 	if (parts_begin(&query, fs, req, settle) && describe(&query, settle->node, &attr))
-		reply_attr(req, settle->node, &attr);
+		reply_attr_for(req, settle->node, &attr, settle->file.keep_cache ? PARTS_TRUST_S : 0);
 }
 
 void parts_attr(struct fs *fs, fuse_req_t req, uint64_t node)
 {
 	stat_part(fs, req, &(struct settle){.again = stat_part, .node = node});
+}
+
+void parts_attr_for_read(struct fs *fs, fuse_req_t req, uint64_t node)
+{
+	stat_part(fs, req, &(struct settle){.again = stat_part, .node = node, .file.keep_cache = 1});
 }
 
 void parts_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file)
@@ -426,10 +432,13 @@ static void read_part(struct fs *fs, fuse_req_t req, const struct settle *settle
 	if (!parts_begin(&query, fs, req, settle) || !describe(&query, settle->node, &attr))
 		return;
 	const size_t left = settle->position < attr.st_size ? (size_t)(attr.st_size - settle->position) : 0;
-	stream_read(fs, req, settle->node, MIN(settle->size, left), settle->position);
+	stream_read(fs, req, settle->node, MIN(settle->size, left), settle->position, &settle->file);
 }
 
-void parts_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t position)
+void parts_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t position,
+                const struct fuse_file_info *file)
 {
-	read_part(fs, req, &(struct settle){.again = read_part, .node = node, .size = size, .position = position});
+	read_part(
+		fs, req,
+		&(struct settle){.again = read_part, .node = node, .size = size, .position = position, .file = *file});
 }

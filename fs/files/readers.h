@@ -10,12 +10,14 @@ int readers_of(const struct fs *fs, uint64_t node, struct service_reader *reader
 /* Answers a lookup or a mkdir with a reader's folder. */
 void readers_reply_entry(fuse_req_t req, uint32_t log, uint32_t reader);
 
-/* These ask the leader first, since another member may just have changed the readers. Without an answer, what this member knows
- * stands. readers_open opens readers/ itself, pending, and a reader's small files. */
+/* These ask the leader first, since another member may just have changed the readers. Without an answer, what this
+ * member knows stands. readers_open opens readers/ itself, pending, and a reader's small files. */
 void readers_lookup(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name);
 void readers_open(struct fs *fs, fuse_req_t req, uint64_t node, const struct fuse_file_info *file);
 
-/* Opens holders, which only the leader knows: -EHOSTUNREACH without one. */
+/* Opens holders or failing, which only the leader knows: -EHOSTUNREACH without one. */
 void holders_open(struct fs *fs, fuse_req_t req, uint64_t node, const struct fuse_file_info *file);
+/* Answers a write to skip, once its records are skipped. */
+void skip_write(struct fs *fs, const struct write *write);
 
 #endif

@@ -22,6 +22,7 @@ struct stream_request {
 	uint32_t size;  /* asked for, cut at the end of the stream */
 	uint32_t found; /* bytes in joined */
 	bool sequential; /* it begins where a large one has ended */
+	bool paged;      /* it fills the kernel's cache, which would take a short answer for the file's end */
 	bool ahead;      /* it has no caller yet, */
 	bool ready;      /* and the service has answered */
 };
@@ -146,8 +147,10 @@ static bool take(struct stream_request *request)
 		request->joined = malloc(request->size);
 		status = request->joined == NULL ? -ENOMEM : 0;
 	}
+	if (status == 0 && size == 0 && request->paged)
+		status = -EIO;
 	/* What follows bytes that were found is answered to the read that begins there. */
-	if (status != 0 && request->found == 0) {
+	if (status != 0 && (request->found == 0 || request->paged)) {
 		reply_error(request->req, status);
 		return true;
 	}
@@ -209,7 +212,8 @@ static void read_answered(struct service_read *read, void *arg)
 	resume(request);
 }
 
-static void begin(struct fs *fs, fuse_req_t req, const struct service_log *log, uint64_t position, uint32_t size)
+static void begin(struct fs *fs, fuse_req_t req, const struct service_log *log, uint64_t position, uint32_t size,
+                  bool paged)
 {
 	bool sequential;
 	struct stream_request *request = take_ahead(fs, log, position, &sequential);
@@ -224,6 +228,7 @@ static void begin(struct fs *fs, fuse_req_t req, const struct service_log *log, 
 	request->req = req;
 	request->size = size;
 	request->sequential = sequential;
+	request->paged = paged;
 	if (ahead && !request->ready) {
 		pending_start(&request->pending, fs, req);
 		return;
@@ -238,13 +243,15 @@ static void begin(struct fs *fs, fuse_req_t req, const struct service_log *log, 
 void stream_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file)
 {
 	file->fh = stream_inode_open(fs, req, node);
-	file->direct_io = 1; /* the file grows, and position 0 is another one after a trim */
+	file->keep_cache = node_kind(node) == NODE_PART && !settle_shows_end(fs, node);
+	file->direct_io = !file->keep_cache; /* the file grows, and position 0 is another one after a trim */
 	file->noflush = 1;
 	if (!reply_open(req, file))
 		stream_inode_close(fs, node, file->fh);
 }
 
-void stream_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t position)
+void stream_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t position,
+                 const struct fuse_file_info *file)
 {
 	struct service_log log;
 	if (logs_of(fs, node, &log) != 0) {
@@ -264,6 +271,7 @@ void stream_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_
 		reply_error(req, -ESHUTDOWN);
 		return;
 	}
+	/* The kernel names a lock owner only where it reads for a process directly. */
 	begin(fs, req, &log, base + (uint64_t)position,
-	      (uint32_t)MIN(MIN(size, SERVICE_READ_SIZE_MAX), length - (uint64_t)position));
+	      (uint32_t)MIN(MIN(size, SERVICE_READ_SIZE_MAX), length - (uint64_t)position), file->lock_owner == 0);
 }

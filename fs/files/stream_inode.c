@@ -1,5 +1,5 @@
-/* Each open stream is a keep_file marked KEEP_STREAM, and fs->streams lists their numbers. One more, without a node, says since
- * when the mount has noted its opens. */
+/* Each open stream is a keep_file marked KEEP_STREAM, and fs->streams lists their numbers. One more, without a node,
+ * says since when the mount has noted its opens. */
 #include "fs/files/stream_inode.h"
 
 #include "fs/process.h"

@@ -3,7 +3,7 @@
 
 #include "base/observe/observe.h"
 #include "fs/files/readers.h"
-#include "fs/files/retention.h"
+#include "service/retention.h"
 #include "service/gate/gate.h"
 #include "service/reader_text.h"
 
@@ -40,7 +40,7 @@ static int render_number(uint64_t number, char **text, size_t *size)
 
 static int render_retention(const struct service_log *log, char **text, size_t *size)
 {
-	const struct retention retention = {.bytes = log->retain_bytes, .time_ns = log->retain_ns};
+	const struct retention retention = {.bytes = log->retain_bytes, .time_ns = log->retain_ns, .cap = log->cap};
 	char line[RETENTION_TEXT_SIZE];
 	retention_print(&retention, line);
 	return print(text, size, "%s\n", line);
@@ -72,13 +72,17 @@ static int render_health(const struct service_state *state, char **text, size_t 
 
 static int render_metrics(struct fs *fs, char **text, size_t *size)
 {
-	struct service_figure figures[SERVICE_FIGURES_MAX];
+	struct service_figure *figures = malloc(SERVICE_FIGURES_MAX * sizeof *figures);
 	struct observe_gauge gauges[SERVICE_FIGURES_MAX];
+	if (figures == NULL)
+		return -ENOMEM;
 	size_t count = service_figures(fs->service, figures);
 	for (size_t i = 0; i < count; i++)
 		gauges[i] = (struct observe_gauge){figures[i].name, figures[i].value, figures[i].label,
 		                                   figures[i].text};
-	return observe_render(gauges, count, text, size);
+	const int rc = observe_render(gauges, count, text, size);
+	free(figures);
+	return rc;
 }
 
 static int render_member(struct fs *fs, uint64_t node, char **text, size_t *size)
@@ -96,6 +100,8 @@ static int render_member(struct fs *fs, uint64_t node, char **text, size_t *size
 		return print(text, size, "%s\n", service_role_name(member.role));
 	case NODE_MEMBER_STATE:
 		return print(text, size, "%s\n", service_member_state_name(member.state));
+	case NODE_MEMBER_VERSION:
+		return print(text, size, "%s\n", member.version);
 	case NODE_MEMBER_MATCH:
 		return render_number(member.match, text, size);
 	default:
@@ -143,6 +149,8 @@ static int render(struct fs *fs, uint64_t node, const struct auth_principal *pri
 	case NODE_READER_DELIVERY:
 		return render_delivery(fs, &reader, principal, text, size);
 	case NODE_READER_HOLDERS: /* only an opening asks the leader */
+	case NODE_READER_FAILING:
+	case NODE_READER_SKIP:
 		return print(text, size, "%s", "");
 	case NODE_HEALTH:
 		return render_health(&state, text, size);
@@ -152,6 +160,10 @@ static int render(struct fs *fs, uint64_t node, const struct auth_principal *pri
 		return print(text, size, "%s\n", CLOG_VERSION);
 	case NODE_CONFIG:
 		return print(text, size, "%s", fs->config);
+	case NODE_LEVEL:
+		return state.level != 0 ? render_number(state.level, text, size) : print(text, size, "\n");
+	case NODE_COMPRESSION:
+		return print(text, size, "%s\n", service_compression_name(state.compresses));
 	case NODE_TERM:
 		return render_number(state.term, text, size);
 	case NODE_COMMIT:
@@ -186,6 +198,8 @@ static int save(struct handle *handle)
 static int load(struct handle *handle, const char *bytes, size_t size)
 {
 	struct text_handle *text = (struct text_handle *)handle;
+	if (node_kind(handle->kept->node) == NODE_NONE) /* a later version's file: it answers ESTALE */
+		return 0;
 	if (bytes == NULL)
 		return render(handle->fs, handle->kept->node, &handle->opener, &text->text, &text->size) == -ENOMEM
 		               ? -ENOMEM
@@ -200,11 +214,14 @@ static int load(struct handle *handle, const char *bytes, size_t size)
 
 const struct handle_type handle_text = {
 	.kind = HANDLE_TEXT, .size = sizeof(struct text_handle), .finish = finish, .save = save, .load = load};
+const struct handle_type handle_newer_text = {
+	.kind = HANDLE_NEWER_TEXT, .size = sizeof(struct text_handle), .finish = finish, .save = save, .load = load};
 
 void text_show(fuse_req_t req, uint64_t node, struct auth_principal opener, char *text, size_t size,
                struct fuse_file_info *file)
 {
-	struct text_handle *handle = handle_create(req, &handle_text, node, opener);
+	const bool newer = node_kind(node) >= NODE_LEVEL;
+	struct text_handle *handle = handle_create(req, newer ? &handle_newer_text : &handle_text, node, opener);
 	if (handle == NULL) {
 		free(text);
 		return;
@@ -231,7 +248,7 @@ static void end_told(struct command *command, fuse_req_t req, int status)
 	if (req == NULL)
 		return;
 	if (status == 0)
-		status = render_number(command->command.value, &text, &size);
+		status = render_number(command->command.next_offset, &text, &size);
 	if (status == 0)
 		text_show(req, node_in(command->command.log, NODE_NEXT, 0), opening->opener, text, size,
 		          &opening->file);

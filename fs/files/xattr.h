@@ -1,4 +1,5 @@
-/* xattr: a record's key, headers, producer's time and flags as extended attributes. docs/keys.md has their names. */
+/* xattr: a record's key, headers, producer's time and flags as extended attributes.
+ * docs/reference/attributes.md has their names. */
 #ifndef CLOG_FS_FILES_XATTR_H
 #define CLOG_FS_FILES_XATTR_H
 

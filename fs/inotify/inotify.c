@@ -1,7 +1,7 @@
 /* inotify: runs the toucher's jobs in rounds, one job at a time.
  *
- * In a round each log that has changed gets one turn, for all its events. The first change after a quiet time begins a round
- * at once; under load the pause between rounds makes one event stand for many appends. */
+ * In a round each log that has changed gets one turn, for all its events. The first change after a quiet time begins a
+ * round at once; under load the pause between rounds makes one event stand for many appends. */
 #include "fs/inotify/private.h"
 
 #include "base/auth/auth.h"
@@ -159,6 +159,9 @@ static void answered(uv_poll_t *poll, int status, int events)
 	if (!inotify->busy)
 		return;
 	inotify->busy = false;
+	/* A node that the kernel has forgotten meanwhile has no watchers. */
+	if (result == -ENOENT && inotify->job.folder == INOTIFY_HIDDEN && node_kind(inotify->job.node) == NODE_KEY)
+		result = 0;
 	if (result != 0) {
 		fail(inotify, result);
 	} else {

@@ -1,7 +1,7 @@
-/* inotify: events for watchers of stream, since/WHEN and parts/.
+/* inotify: events for watchers of stream, since/WHEN, parts/ and keys/.
  *
- * The kernel raises no event for what a FUSE server changes, only for system calls on its mount. So a child process, the
- * toucher, makes such calls, and the mount lets them succeed without any effect:
+ * The kernel raises no event for what a FUSE server changes, only for system calls on its mount. So a child process,
+ * the toucher, makes such calls, and the mount lets them succeed without any effect:
  *
  *     IN_MODIFY   utimensat on the file; on a hidden name if the node has lost its own, or never had a lasting one
  *     IN_CREATE   mknod of a part, whose name the toucher alone does not find
@@ -10,6 +10,7 @@
  *     inotify.c    runs the toucher's jobs in rounds, one job at a time
  *     watched.c    the files that the kernel knows, and so may have watchers; kept for the next process
  *     touches.c    the next job of a log
+ *     changes.c    the same for its keys
  *     requests.c   answers the toucher's requests
  *     toucher.c    the process
  *
@@ -24,8 +25,8 @@ void inotify_start(struct fs *fs, bool wanted);
 /* Ends the toucher and frees everything. Only while the service has nothing to answer. */
 void inotify_stop(struct fs *fs);
 
-/* Sees each entry and all attributes before the kernel gets them: notes files that may get watchers, and amends what the
- * toucher gets. */
+/* Sees each entry and all attributes before the kernel gets them: notes files that may get watchers, and amends what
+ * the toucher gets. */
 void inotify_reply(fuse_req_t req, struct fuse_entry_param *entry);
 /* A valid name in since/ is looked up. */
 void inotify_note_since(struct fs *fs, uint64_t folder, const char *name);
@@ -35,5 +36,7 @@ bool inotify_lookup(fuse_req_t req, uint64_t folder, const char *name);
 bool inotify_attr(fuse_req_t req, uint64_t node); /* getattr and setattr */
 bool inotify_mknod(fuse_req_t req, uint64_t folder, const char *name);
 bool inotify_unlink(fuse_req_t req, uint64_t folder, const char *name);
+/* Whether the request is the toucher's open of a key, which the caller lets succeed. */
+bool inotify_opens(fuse_req_t req, uint64_t node);
 
 #endif

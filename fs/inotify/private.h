@@ -9,6 +9,7 @@
 #define WATCHED_FILES_MAX 1024u /* of a log: its folder, parts/ and streams; further streams get no events */
 #define WATCHED_KEPT_MAX 32768u /* files that the next process learns of; at most half of them are parts */
 #define WATCHED_NAMES_MAX 1024u /* in since/ that wait for their eviction; the kernel keeps further ones */
+#define WATCHED_LAG_MAX 65536u  /* records of a log that the events of keys/ may be behind; then they are skipped */
 
 /* The toucher's hidden folder. */
 #define INOTIFY_HIDDEN node_id(NODE_SINCE, 1)
@@ -17,7 +18,7 @@
 struct watched {
 	TAILQ_ENTRY(watched) link;
 	uint64_t node;
-	uint64_t value;    /* of a part: its first offset. Else the end of the stream that watchers were told of */
+	uint64_t value;    /* of a part: its first offset. Else the end that watchers were told of */
 	uint64_t noted_ms; /* when the kernel last asked for it */
 	uint32_t kept;     /* its keep_file's number plus one; 0: it has none */
 	bool is_new;       /* a part whose IN_CREATE is still to come */
@@ -25,6 +26,16 @@ struct watched {
 	uint64_t span_ns;  /* of parts/: the service_part_span_ns that the parts were found with */
 };
 TAILQ_HEAD(watched_list, watched);
+
+/* A batch of records whose keys' watchers are being told. */
+struct watched_changes {
+	struct service_read read;
+	bool reading;
+	struct buffer rows; /* as the answer of SERVICE_KEYS, but in the log's order */
+	uint64_t end;       /* the offset after the batch */
+	uint32_t position;  /* of the row whose turn it is, */
+	uint64_t touched;   /* and the last of its key's nodes that has had its event; 0: none */
+};
 
 struct watched_log {
 	struct inotify *inotify;
@@ -39,6 +50,8 @@ struct watched_log {
 	uint64_t border;           /* the parts are complete below this position; 0: not walked yet */
 	uint64_t walked;           /* where the last part begins that was found */
 	struct parts_waiter waiter;
+	struct watched *keys; /* keys/, if it is among the files. Its value is an offset */
+	struct watched_changes changes;
 };
 
 /* A name in since/. While the kernel caches it, its node is known although nobody may watch it. */
@@ -113,6 +126,14 @@ void watched_remove(struct watched_log *log, struct watched *known);
 struct watched_name *watched_take_name(struct inotify *inotify);
 /* Forgets the log if it has no files, or is gone. Not while it locates. */
 void watched_tidy(struct watched_log *log, bool gone);
+
+/* ---- changes.c ---- */
+
+/* As touches_next and touches_done, for a log that has `keys`. */
+bool changes_next_job(struct watched_log *log, const struct service_log *now, struct touch *job);
+void changes_done(struct watched_log *log, const struct touch *job);
+/* Drops the batch. */
+void changes_clear(struct watched_changes *changes);
 
 /* ---- touches.c ---- */
 

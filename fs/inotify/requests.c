@@ -1,11 +1,15 @@
 /* requests: answers the toucher's requests.
  *
- * Each is answered at once: a caller whose request was read cannot be killed until it has the answer. Only the call of the
- * job at hand succeeds. The toucher is no user, so the policy does not judge these requests; it never opens or lists anything.
+ * Each is answered at once: a caller whose request was read cannot be killed until it has the answer. Only the call of
+ * the job at hand succeeds. The toucher is no user, so the policy does not judge these requests; it never reads or
+ * lists anything.
  *
- * The kernel caches names and attributes for all users together. What only the toucher is told is valid for no time, so the
- * kernel asks again for anybody else. */
+ * The kernel caches names and attributes for all users together. What only the toucher is told is valid for no time, so
+ * the kernel asks again for anybody else. */
 #include "fs/inotify/private.h"
+
+#include "fs/keys/keys.h"
+#include "service/key_name.h"
 
 #include <errno.h>
 #include <string.h>
@@ -28,9 +32,9 @@ static bool is_named(const struct touch *job, uint64_t folder, const char *name)
 	return folder == job->folder && strcmp(name, job->message.name) == 0;
 }
 
-/* The kernel lets only the owner set a time, and checks a folder's mode itself. Another user's check may see these attributes
- * if it runs at the same moment. It has the same result (see may_lend), except that it may pass on a change of a folder that
- * this process then refuses. The toucher's own user may get a stat through, but no open. */
+/* The kernel lets only the owner set a time, and checks a folder's mode itself. Another user's check may see these
+ * attributes if it runs at the same moment. It has the same result (see may_lend), except that it may pass on a change
+ * of a folder that this process then refuses. The toucher's own user may get a stat through, but no open. */
 static void lend(const struct inotify *inotify, struct fuse_entry_param *entry)
 {
 	struct stat *const attr = &entry->attr;
@@ -70,8 +74,14 @@ static void reply_file(const struct inotify *inotify, fuse_req_t req,
 	const uint64_t begin = node_log_number(&inotify->fs->keep, job->node);
 	struct service_log log;
 	struct stat attr;
-	if (logs_of(inotify->fs, job->node, &log) != 0) {
+	const bool of_key = node_kind(job->node) == NODE_KEY;
+	if (logs_of(inotify->fs, job->node, &log) != 0 || (of_key && !keys_node_attr(inotify->fs, job->node, &attr))) {
 		reply_error(req, -ENOENT);
+		return;
+	}
+	if (of_key) {
+		attr.st_mode |= S_IWUSR;
+		reply(req, job->node, &attr);
 		return;
 	}
 	const uint64_t end = node_kind(job->node) == NODE_PART ? touches_part_end(inotify->log, job->known)
@@ -80,6 +90,18 @@ static void reply_file(const struct inotify *inotify, fuse_req_t req,
 	attr.st_size = end > begin ? (off_t)(end - begin) : 0;
 	attr.st_blocks = (attr.st_size + 511) / 512;
 	reply(req, job->node, &attr);
+}
+
+/* The kernel may have forgotten a key's node since the job began, and the job's own lookup can cause that. */
+static void renew_node(struct inotify *inotify)
+{
+	struct touch *const job = &inotify->job;
+	struct service_key_name name;
+	const uint32_t log = node_log(&inotify->fs->keep, job->folder);
+	const uint64_t node = service_key_name_parse(&name, job->message.name) == 0
+	                              ? keys_some_node(inotify->fs, log, (struct service_bytes){name.key, name.size})
+	                              : 0;
+	job->node = node != 0 ? node : job->node;
 }
 
 static void look_up_named(struct inotify *inotify, fuse_req_t req)
@@ -92,6 +114,8 @@ static void look_up_named(struct inotify *inotify, fuse_req_t req)
 		if (rc == 0)
 			rc = node_make(&inotify->fs->keep, log.id, NODE_STREAM, log.stream_begin, &job->node);
 	}
+	if (rc == 0 && node_kind(job->folder) == NODE_KEYS)
+		renew_node(inotify);
 	if (rc == 0)
 		reply_file(inotify, req, reply_entry);
 	else
@@ -106,9 +130,13 @@ bool inotify_lookup(fuse_req_t req, uint64_t folder, const char *name)
 		return false;
 	struct fs *const fs = inotify->fs;
 	const enum node_kind kind = node_find(node_kind(folder), name);
+	/* A new log may have taken the name of the job's. If the kernel cached its parts/ now, a watcher would need no
+	 * lookup, and would never be noted. */
+	const bool is_own_folder = (kind == NODE_PARTS || kind == NODE_KEYS) &&
+	                          node_in(node_log(&fs->keep, folder), kind, 0) == inotify->job.folder;
 	if (is_named(&inotify->job, folder, name))
 		look_up_named(inotify, req);
-	else if (kind == NODE_PARTS || kind == NODE_SINCE || kind == NODE_LOG)
+	else if (is_own_folder || kind == NODE_SINCE || kind == NODE_LOG)
 		tree_entry(fs, req, node_in(node_log(&fs->keep, folder), kind, 0));
 	else if (node_kind(folder) == NODE_ROOT && strcmp(name, TOUCHER_FOLDER) == 0)
 		tree_entry(fs, req, INOTIFY_HIDDEN);
@@ -142,6 +170,8 @@ static const struct inotify *of_job(fuse_req_t req, enum toucher_call call, uint
 bool inotify_mknod(fuse_req_t req, uint64_t folder, const char *name)
 {
 	const struct inotify *const inotify = of_job(req, TOUCHER_CREATE, folder, name);
+	if (inotify != NULL && node_kind(folder) == NODE_KEYS)
+		renew_node(of_toucher(req));
 	if (inotify != NULL)
 		reply_file(inotify, req, reply_entry);
 	return inotify != NULL;
@@ -153,4 +183,10 @@ bool inotify_unlink(fuse_req_t req, uint64_t folder, const char *name)
 	if (ours)
 		reply_error(req, 0);
 	return ours;
+}
+
+bool inotify_opens(fuse_req_t req, uint64_t node)
+{
+	const struct inotify *const inotify = of_toucher(req);
+	return inotify != NULL && inotify->job.message.call == TOUCHER_WRITE && node == inotify->job.node;
 }

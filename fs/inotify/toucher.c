@@ -52,10 +52,11 @@ static void close_root(struct root *root)
 	root->fd = -1;
 }
 
-/* A call in progress makes umount fail with EBUSY, unless it goes through a copy of the mount. That takes CAP_SYS_ADMIN. */
+/* A call in progress makes umount fail with EBUSY, unless it goes through a copy of the mount. That takes
+ * CAP_SYS_ADMIN. */
 static int open_root(struct root *root, const char *path)
 {
-	root->fd = (int)syscall(SYS_open_tree, AT_FDCWD, path, OPEN_TREE_CLONE | O_CLOEXEC);
+	root->fd = (int)syscall(SYS_open_tree, AT_FDCWD, path, OPEN_TREE_CLONE | AT_NO_AUTOMOUNT | O_CLOEXEC);
 	root->copied = root->fd >= 0;
 	root->until_ms = now_ms() + COPY_MS;
 	if (!root->copied)
@@ -74,9 +75,20 @@ static int check_root(struct root *root)
 	return root->device != 0 && root->device == device_of(root->fd) ? 0 : -EXDEV;
 }
 
+static const struct timespec times[] = {{.tv_nsec = UTIME_OMIT}, {.tv_nsec = UTIME_NOW}};
+
+static int touch_open(int folder, const char *name)
+{
+	const int fd = openat(folder, name, O_WRONLY | O_NOFOLLOW | O_CLOEXEC);
+	if (fd < 0)
+		return -errno;
+	const int rc = futimens(fd, times) == 0 ? 0 : -errno;
+	close(fd);
+	return rc;
+}
+
 static int call(int folder, const struct toucher_job *job, bool again)
 {
-	static const struct timespec times[] = {{.tv_nsec = UTIME_OMIT}, {.tv_nsec = UTIME_NOW}};
 	struct stat attr;
 	switch (job->call) {
 	case TOUCHER_MODIFY:
@@ -84,6 +96,8 @@ static int call(int folder, const struct toucher_job *job, bool again)
 		if (again && fstatat(folder, job->name, &attr, AT_SYMLINK_NOFOLLOW) != 0)
 			return -errno;
 		return utimensat(folder, job->name, times, AT_SYMLINK_NOFOLLOW) == 0 ? 0 : -errno;
+	case TOUCHER_WRITE:
+		return touch_open(folder, job->name);
 	case TOUCHER_CREATE:
 		return mknodat(folder, job->name, S_IFREG, 0) == 0 ? 0 : -errno;
 	case TOUCHER_DELETE:

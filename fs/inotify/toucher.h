@@ -11,7 +11,8 @@
 #include <sys/types.h>
 
 #define TOUCHER_NAME "clog-inotify"
-/* A folder at the top that only the toucher finds. Its size is the toucher's pid, which proves that the mount is ours. */
+/* A folder at the top that only the toucher finds. Its size is the toucher's pid, which proves that the mount is
+ * ours. */
 #define TOUCHER_FOLDER ".inotify"
 
 enum toucher_call {
@@ -19,10 +20,11 @@ enum toucher_call {
 	TOUCHER_CREATE,
 	TOUCHER_DELETE,
 	TOUCHER_EVICT, /* looks the name up and gets ENOENT, so the kernel drops it from its cache */
+	TOUCHER_WRITE, /* TOUCHER_MODIFY while the file is open for writing, which adds IN_CLOSE_WRITE */
 };
 
-/* One message on the socket. The answer is an int: 0 or a negative errno. During an upgrade of the tarball, the toucher may be
- * the next version: that must understand this layout. */
+/* One message on the socket. The answer is an int: 0 or a negative errno. During an upgrade of the tarball, the toucher
+ * may be the next version: that must understand this layout. */
 struct toucher_job {
 	enum toucher_call call;
 	char mount[PATH_MAX];

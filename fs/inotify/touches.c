@@ -19,8 +19,8 @@ static uint64_t position_of(const struct watched_log *log, const struct watched 
 
 static void located(struct parts_waiter *waiter, bool again);
 
-/* Adds the parts that follow the last known one. If it has to wait, the log gets another turn; after an error, with its next
- * change. */
+/* Adds the parts that follow the last known one. If it has to wait, the log gets another turn; after an error, with its
+ * next change. */
 static void locate(struct watched_log *log)
 {
 	struct fs *const fs = log->inotify->fs;
@@ -158,13 +158,16 @@ bool touches_next(struct watched_log *log, struct touch *job)
 {
 	struct service_log now;
 	return service_log(log->inotify->fs->service, log->id, &now) == 0 &&
-	       (next_of_streams(log, &now, job) || (log->folder != NULL && next_of_parts(log, &now, job)));
+	       (next_of_streams(log, &now, job) || (log->folder != NULL && next_of_parts(log, &now, job)) ||
+	        (log->keys != NULL && changes_next_job(log, &now, job)));
 }
 
 void touches_done(struct watched_log *log, const struct touch *job)
 {
 	struct watched *file;
-	if (job->message.call == TOUCHER_DELETE) {
+	if (job->known == log->keys) {
+		changes_done(log, job);
+	} else if (job->message.call == TOUCHER_DELETE) {
 		watched_remove(log, job->known);
 	} else if (job->message.call == TOUCHER_CREATE) {
 		job->known->is_new = false;

@@ -1,7 +1,7 @@
 /* watched: the files that the kernel knows, and so may have watchers.
  *
- * Nobody tells a FUSE server of watches. A file is noted when the kernel asks for it, and removed when a change finds that
- * the kernel has forgotten it. Each has a keep_file, so watchers outlast a hand-over and a crash. */
+ * Nobody tells a FUSE server of watches. A file is noted when the kernel asks for it, and removed when a change finds
+ * that the kernel has forgotten it. Each has a keep_file, so watchers outlast a hand-over and a crash. */
 #include "fs/inotify/private.h"
 
 #include <errno.h>
@@ -87,6 +87,8 @@ static struct watched *add(struct watched_log *log, uint64_t node)
 		log->file_count++;
 		if (node_kind(node) == NODE_PARTS)
 			log->folder = known;
+		if (node_kind(node) == NODE_KEYS)
+			log->keys = known;
 		return known;
 	}
 	struct watched *const before = part_at(log, node_log_number(&log->inotify->fs->keep, node));
@@ -157,6 +159,8 @@ void watched_remove(struct watched_log *log, struct watched *known)
 	const bool is_part = node_kind(known->node) == NODE_PART;
 	TAILQ_REMOVE(is_part ? &log->parts : &log->files, known, link);
 	log->file_count -= !is_part;
+	if (known == log->keys)
+		log->keys = NULL;
 	if (known == log->folder) {
 		release_all(log->inotify, &log->parts, false);
 		log->folder = NULL;
@@ -180,6 +184,7 @@ static void destroy(struct watched_log *log, bool keep)
 	}
 	release_all(inotify, &log->files, keep);
 	release_all(inotify, &log->parts, keep);
+	changes_clear(&log->changes);
 	service_unwatch(inotify->fs->service, &log->watch);
 	inotify->logs[log->id % SERVICE_LOG_SLOTS] = NULL;
 	free(log);
@@ -187,7 +192,7 @@ static void destroy(struct watched_log *log, bool keep)
 
 void watched_tidy(struct watched_log *log, bool gone)
 {
-	if (!log->waiter.waits && (gone || log->file_count == 0))
+	if (!log->waiter.waits && !log->changes.reading && (gone || log->file_count == 0))
 		destroy(log, false);
 }
 
@@ -224,7 +229,7 @@ static void note(struct watched_log *log, uint64_t node)
 	if (file == NULL)
 		return;
 	file->span_ns = service_part_span_ns(&now);
-	watched_set(log->inotify, file, now.stream_end);
+	watched_set(log->inotify, file, file == log->keys ? now.next_offset : now.stream_end);
 	if (file == log->folder) {
 		watched_add_part(log, now.first_offset, now.stream_begin, false);
 		inotify_queue(log); /* to learn the other parts' names before a trim */
@@ -234,13 +239,13 @@ static void note(struct watched_log *log, uint64_t node)
 void watched_note(struct inotify *inotify, uint64_t node)
 {
 	const enum node_kind kind = node_kind(node);
-	struct watched_log *const log = kind == NODE_STREAM || kind == NODE_PARTS || kind == NODE_PART
-	                                        ? log_of(inotify, node)
-	                                        : NULL;
+	const bool watchable = kind == NODE_STREAM || kind == NODE_PARTS || kind == NODE_PART || kind == NODE_KEYS;
+	struct watched_log *const log = watchable ? log_of(inotify, node) : NULL;
 	if (log == NULL)
 		return;
-	note(log, node_in(log->id, kind == NODE_STREAM ? NODE_LOG : NODE_PARTS, 0));
-	if (kind == NODE_STREAM)
+	if (kind != NODE_KEYS)
+		note(log, node_in(log->id, kind == NODE_STREAM ? NODE_LOG : NODE_PARTS, 0));
+	if (kind == NODE_STREAM || kind == NODE_KEYS)
 		note(log, node);
 }
 

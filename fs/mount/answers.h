@@ -1,5 +1,5 @@
-/* answers: those to writes, gathered over a turn of the loop and sent by one system call of io_uring. Where the kernel has no
- * io_uring, forbids it or fails at it, each answer is a write(2). Nothing of this outlives the process. */
+/* answers: those to writes, gathered over a turn of the loop and sent by one system call of io_uring. Where the kernel
+ * has no io_uring, forbids it or fails at it, each answer is a write(2). Nothing of this outlives the process. */
 #ifndef CLOG_FS_MOUNT_ANSWERS_H
 #define CLOG_FS_MOUNT_ANSWERS_H
 

@@ -3,7 +3,9 @@
 #include "base/error/error.h"
 #include "base/observe/observe.h"
 #include "fs/files/job.h"
+#include "fs/keys/keys.h"
 #include "fs/mount/answers.h"
+#include "fs/mount/kernel.h"
 #include "fs/mount/mounts.h"
 
 #include <assert.h>
@@ -19,11 +21,8 @@
 
 #define MOUNT_OPTIONS "subtype=clog,nosuid,nodev,default_permissions,max_read=1048576"
 
-/* Pages that a request may have, whatever their size. Each buffer of a writev takes at least one, and so does the unaligned
- * beginning of a write. */
-#define PIECE_PAGES 256u
-
-/* Since Linux 6.9 the kernel sends again, when it is asked to, what it has had no answer to. Older headers lack both. */
+/* Since Linux 6.9 the kernel sends again, when it is asked to, what it has had no answer to. Older headers lack
+ * both. */
 #define NOTIFY_RESEND 7
 #define RESENT (UINT64_C(1) << 63) /* in the number of such a request */
 
@@ -36,61 +35,6 @@ __attribute__((format(printf, 2, 0))) static void log_line(enum fuse_log_level l
 	complaint[strcspn(complaint, "\n")] = '\0';
 	observe_event(level <= FUSE_LOG_WARNING ? OBSERVE_WARNING : OBSERVE_DEBUG, "libfuse",
 	              OBSERVE_TEXT("text", complaint));
-}
-
-static int check_device(struct clog_error *err)
-{
-	int fd = open("/dev/fuse", O_RDWR | O_CLOEXEC);
-	if (fd >= 0) {
-		close(fd);
-		return 0;
-	}
-	if (errno == ENOENT || errno == ENODEV || errno == ENXIO)
-		return clog_error_set(err, -ENOENT,
-		                      "/dev/fuse is not there: the kernel's module fuse is not loaded, or "
-		                      "the container was not given the device");
-	return clog_error_set(err, -errno, "/dev/fuse: %s", strerror(errno));
-}
-
-/* Gives a setting of the kernel's; 0 where it has none of that name. */
-static unsigned kernel_setting(const char *path)
-{
-	unsigned value;
-	FILE *file = fopen(path, "re");
-	if (file == NULL)
-		return 0;
-	int found = fscanf(file, "%u", &value);
-	fclose(file);
-	return found == 1 ? value : 0;
-}
-
-/* One write is one record only if the kernel passes it on in one piece; an administrator can limit that. */
-static int check_limit(struct clog_error *err)
-{
-	static const char path[] = "/proc/sys/fs/fuse/max_pages_limit";
-	unsigned pages = kernel_setting(path);
-	if (pages != 0 && pages < PIECE_PAGES)
-		return clog_error_set(err, -EINVAL, "%s is %u, so that writes would be cut: at least %u is needed",
-		                      path, pages, PIECE_PAGES);
-	return 0;
-}
-
-/* Since Linux 6.15 an administrator can have the kernel cut off a mount of which one request waits for too long. A read of
- * follow waits for as long as nothing is appended. */
-static void take_timeout(struct fs *fs)
-{
-	static const char of_all[] = "/proc/sys/fs/fuse/default_request_timeout";
-	static const char longest[] = "/proc/sys/fs/fuse/max_request_timeout";
-	unsigned usual_s = kernel_setting(of_all), most_s = kernel_setting(longest);
-	const bool by_most = most_s != 0 && (usual_s == 0 || most_s < usual_s);
-	const unsigned timeout_s = by_most ? most_s : usual_s;
-	if (timeout_s == 0)
-		return;
-	fs->patience_ms = timeout_s * 1000 / 2;
-	observe_event(
-		OBSERVE_WARNING, "requests_time_out", OBSERVE_TEXT("setting", by_most ? longest : of_all),
-		OBSERVE_NUMBER("seconds", timeout_s),
-		OBSERVE_TEXT("effect", "reads of log/follow that wait for half of that end with EINTR; set it to 0"));
 }
 
 /* ---- The kernel's first request ---- */
@@ -120,8 +64,8 @@ static ssize_t send_answer(int fd, struct iovec *pieces, int count, void *userda
 	return (ssize_t)size;
 }
 
-/* libfuse asks for as many pages as make FS_PIECE_SIZE bytes: only 16 of 64 KiB. Returns false if the answer lets the kernel
- * cut records all the same, as one before Linux 4.20 does. */
+/* libfuse asks for as many pages as make FS_PIECE_SIZE bytes: only 16 of 64 KiB. Returns false if the answer lets the
+ * kernel cut records all the same, as one before Linux 4.20 does. */
 static bool raise_pages(char answer[static KEEP_REQUEST_SIZE], uint32_t size)
 {
 	char *const place = answer + sizeof(struct fuse_out_header);
@@ -129,7 +73,7 @@ static bool raise_pages(char answer[static KEEP_REQUEST_SIZE], uint32_t size)
 	if (size < sizeof(struct fuse_out_header) + sizeof init)
 		return false;
 	memcpy(&init, place, sizeof init);
-	init.max_pages = PIECE_PAGES;
+	init.max_pages = KERNEL_PIECE_PAGES;
 	memcpy(place, &init, sizeof init);
 	return (init.flags & FUSE_MAX_PAGES) != 0 && init.max_write == FS_PIECE_SIZE;
 }
@@ -144,8 +88,8 @@ static uint32_t answer_first(struct fs *fs, const struct fuse_buf *request, char
 	return raise_pages(answer, fs->first_answer_size) ? fs->first_answer_size : 0;
 }
 
-/* Lets several lookups into a folder at a time, which libfuse 3.14 never asks for. Otherwise those behind one that waits cannot
- * be killed. The kept answer stays without it, so that an older clogd can go on with the mount. */
+/* Lets several lookups into a folder at a time, which libfuse 3.14 never asks for. Otherwise those behind one that
+ * waits cannot be killed. The kept answer stays without it, so that an older clogd can go on with the mount. */
 static bool send_first(const struct fs *fs)
 {
 	const struct keep_head *const head = fs->keep.head;
@@ -197,7 +141,9 @@ static int new_session(struct fs *fs, const struct fs_options *options)
 	    (!options->read_only || fuse_opt_add_opt(&list, "ro") == 0)) {
 		char *argv[] = {program, option, list, NULL};
 		struct fuse_args args = FUSE_ARGS_INIT(3, argv);
-		fs->session = fuse_session_new(&args, &operations, sizeof operations, fs);
+		struct fuse_lowlevel_ops table = operations;
+		keys_route(&table);
+		fs->session = fuse_session_new(&args, &table, sizeof table, fs);
 		fuse_opt_free_args(&args);
 	}
 	free(list);
@@ -215,7 +161,7 @@ static int mount_session(struct fs *fs, const struct fs_options *options, struct
 	if (new_session(fs, options) != 0)
 		return clog_error_set(err, -ENOMEM, "no session of libfuse can be made: %s", complaint);
 	errno = 0;
-	if (fuse_session_mount(fs->session, fs->folder.path) != 0) {
+	if (options->device == 0 && fuse_session_mount(fs->session, fs->folder.path) != 0) {
 		const int rc = errno != 0 ? -errno : -EPERM;
 		if (geteuid() != 0 && complaint[0] == '\0')
 			return clog_error_set(err, rc, "%s: fusermount3 does not mount there, and has said why",
@@ -223,7 +169,7 @@ static int mount_session(struct fs *fs, const struct fs_options *options, struct
 		return clog_error_set(err, rc, "%s: mounting failed: %s", fs->folder.path,
 		                      complaint[0] != '\0' ? complaint : strerror(-rc));
 	}
-	const int rc = use_descriptor(fs, fuse_session_fd(fs->session));
+	const int rc = use_descriptor(fs, options->device != 0 ? options->device : fuse_session_fd(fs->session));
 	return rc != 0 ? clog_error_set(err, rc, "/dev/fuse: %s", strerror(-rc)) : 0;
 }
 
@@ -245,22 +191,24 @@ static int note_mount(struct fs *fs, const struct fs_options *options)
 
 int fs_check(const char *folder, bool served, struct clog_error *err)
 {
-	int rc = check_device(err);
+	int rc = kernel_check_device(err);
 	if (rc == 0)
-		rc = check_limit(err);
+		rc = kernel_check_limit(err);
 	return rc == 0 ? folder_check(folder, served, err) : rc;
 }
 
 int connection_make(struct fs *fs, const struct fs_options *options, struct clog_error *err)
 {
-	int rc = check_device(err);
+	const bool made = options->device != 0;
+	int rc = made ? 0 : kernel_check_device(err);
 	if (rc == 0)
-		rc = check_limit(err);
+		rc = kernel_check_limit(err);
 	if (rc == 0)
-		rc = folder_prepare(&fs->folder, options->folder, options->guard, err);
+		rc = made ? folder_name(&fs->folder, options->folder, err)
+		          : folder_prepare(&fs->folder, options->folder, options->guard, err);
 	if (rc != 0)
 		return rc;
-	take_timeout(fs);
+	fs->patience_ms = kernel_patience_ms();
 	rc = keep_create(&fs->keep);
 	if (rc == 0)
 		rc = note_mount(fs, options);
@@ -323,6 +271,7 @@ static int ask_again(int device)
 static void give_back(struct fs *fs)
 {
 	handle_destroy_all(fs);
+	keys_table_clear(fs);
 	if (fs->session != NULL) {
 		/* libfuse closes the one that it has. */
 		const int device = fs->left->device;
@@ -344,6 +293,8 @@ int connection_take(struct fs *fs, const struct fs_options *options)
 	fs->left = left;
 	rc = head->flags == flags_of(options) ? take_session(fs, options) : -EPROTO;
 	if (rc == 0)
+		rc = keys_load(fs);
+	if (rc == 0)
 		rc = handle_load_all(fs);
 	if (rc == 0 && head->ended == 0)
 		rc = ask_again(fuse_session_fd(fs->session));
@@ -357,7 +308,7 @@ int connection_take(struct fs *fs, const struct fs_options *options)
 	fs->folder.guarded = head->guarded != 0;
 	fs->folder.placed = head->placed != 0;
 	fs->taken = true;
-	take_timeout(fs);
+	fs->patience_ms = kernel_patience_ms();
 	*left = FS_LEFT_NONE;
 	return 0;
 }
@@ -394,6 +345,8 @@ int connection_save(struct fs *fs, struct fs_left *left)
 	head->waiting_size = head->end - head->waiting;
 	if (rc == 0)
 		rc = handle_save_all(fs);
+	if (rc == 0)
+		rc = keys_save(fs);
 	*left = (struct fs_left){.device = fcntl(fuse_session_fd(fs->session), F_DUPFD_CLOEXEC, 0),
 	                         .kept = fcntl(fs->keep.fd, F_DUPFD_CLOEXEC, 0),
 	                         .folder = fcntl(fs->folder.fd, F_DUPFD_CLOEXEC, 0)};

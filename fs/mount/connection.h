@@ -4,27 +4,28 @@
 
 #include "fs/private.h"
 
-/* Prepares the folder, mounts there and answers the kernel's first request. Errors and sentences as fs_mount's; then nothing is
- * left of the attempt. Blocks. */
+/* Prepares the folder, mounts there and answers the kernel's first request. Errors and sentences as fs_mount's; then
+ * nothing is left of the attempt. Blocks. */
 int connection_make(struct fs *fs, const struct fs_options *options, struct clog_error *err);
-/* Goes on with options->left, and with all that was open in it. An error where this program cannot, such as -EPROTO: the
- * descriptors are the caller's then. */
+/* Goes on with options->left, and with all that was open in it. An error where this program cannot, such as -EPROTO:
+ * the descriptors are the caller's then. */
 int connection_take(struct fs *fs, const struct fs_options *options);
 /* Answers the requests that waited in the process before this one. Once, when the service can be asked. */
 void connection_resume(struct fs *fs);
-/* Adds what the next process needs, and gives the descriptors for it. Nothing is under way any more but reads of follow. An
- * error: something is missing, and the next process will take it for a crash. */
+/* Adds what the next process needs, and gives the descriptors for it. Nothing is under way any more but reads of
+ * follow. An error: something is missing, and the next process will take it for a crash. */
 int connection_save(struct fs *fs, struct fs_left *left);
 /* Takes the mount off and ends the session. */
 void connection_end(struct fs *fs);
 /* Has a request answered. */
 void connection_process(struct fs *fs, const struct fuse_buf *request);
-/* Whether the request at hand was read by a process that crashed before it had answered: what it asks for may be done. */
+/* Whether the request at hand was read by a process that crashed before it had answered: what it asks for may be
+ * done. */
 bool connection_resent(const struct fs *fs);
 /* The number of the request at hand: never 0, and the same when it is sent again. */
 uint64_t connection_request(const struct fs *fs);
-/* Of the poll at hand: the kernel's number for the open file if somebody waits on it, else 0. Unlike libfuse's handle, it is
- * valid in the next process, too. */
+/* Of the poll at hand: the kernel's number for the open file if somebody waits on it, else 0. Unlike libfuse's handle,
+ * it is valid in the next process, too. */
 uint64_t connection_poller(const struct fs *fs);
 /* Makes those who wait on that file poll again. Returns whether the kernel took the notice. */
 bool connection_wake(const struct fs *fs, uint64_t poller);

@@ -22,8 +22,8 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
-#define DEAD_MOUNTS_MAX 64 /* that are taken off one folder */
-#define NAMES_SHOWN 3      /* of what is in a folder that is not empty */
+#define DEAD_MOUNTS_MAX 64         /* that are taken off one folder */
+#define NAMES_SHOWN 3              /* of what is in a folder that is not empty */
 #define MADE_MARK "user.clog.made" /* an extended attribute, which outlives a killed process */
 
 static bool ours(const struct mount *mount)
@@ -157,15 +157,24 @@ static void note_made(struct folder *folder)
 		folder->made = fgetxattr(folder->fd, MADE_MARK, NULL, 0) >= 0;
 }
 
+/* Hand-overs need a descriptor for the folder. This one takes no flags, so nothing is guarded through it by mistake. */
+static int stand_in(struct folder *folder, struct clog_error *err)
+{
+	folder->guard = FS_GUARD_NO;
+	folder->fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
+	return folder->fd < 0 ? clog_error_set(err, -errno, "/dev/null: %s", strerror(errno)) : 0;
+}
+
 static int inspect(struct folder *folder, struct clog_error *err)
 {
 	struct mount mount;
 	int rc = clear(folder->path, err);
 	if (rc != 0)
 		return rc;
-	/* No file can be made in a trigger, and placeholders would disable it. */
+	/* No file can be made in a trigger, and placeholders would disable it. While it is open, the automounter takes the
+	 * mount for busy. */
 	if (mounts_find(folder->path, &mount) == 0 && is_trigger(&mount))
-		folder->guard = FS_GUARD_NO;
+		return stand_in(folder, err);
 	DIR *directory = opendir(folder->path);
 	if (directory == NULL)
 		return clog_error_set(err, -errno, "%s: %s", folder->path, strerror(errno));
@@ -194,6 +203,16 @@ int folder_prepare(struct folder *folder, const char *path, enum fs_guard guard,
 	rc = inspect(folder, err);
 	if (rc != 0)
 		folder_abandon(folder);
+	return rc;
+}
+
+int folder_name(struct folder *folder, const char *path, struct clog_error *err)
+{
+	if (folder_take(folder, path, -1, FS_GUARD_NO) != 0)
+		return clog_error_set(err, -ENOMEM, "out of memory");
+	const int rc = stand_in(folder, err);
+	if (rc != 0)
+		folder_leave(folder);
 	return rc;
 }
 
@@ -229,7 +248,9 @@ int folder_check(const char *path, bool served, struct clog_error *err)
 		               : clog_error_set(err, -error, "%s: %s", path, strerror(error));
 	}
 	if (mounts_find(true_path, &mount) == 0)
-		return ours(&mount) && (served || mounts_dead(true_path)) ? 0 : refuse_mounted(true_path, &mount, err);
+		return is_trigger(&mount) || (ours(&mount) && (served || mounts_dead(true_path)))
+		               ? 0
+		               : refuse_mounted(true_path, &mount, err);
 	DIR *directory = opendir(true_path);
 	if (directory == NULL)
 		return clog_error_set(err, -errno, "%s: %s", true_path, strerror(errno));

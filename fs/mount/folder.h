@@ -10,7 +10,7 @@
 
 struct folder {
 	char *path;          /* absolute, without links in it; NULL while it is not prepared */
-	int fd;              /* the folder itself, whatever is mounted over it; -1: none */
+	int fd;              /* the folder itself, whatever is mounted over it, or /dev/null in its place; -1: none */
 	enum fs_guard guard; /* as it was asked for */
 	bool made;           /* by this process or a killed one: it goes at the end */
 	bool guarded;        /* it was made immutable now, not before */
@@ -21,6 +21,8 @@ struct folder {
  * that it is empty, and guards it. Errors, with a sentence, as fs_mount's; then nothing is changed but for the dead
  * mounts. Blocks. */
 int folder_prepare(struct folder *folder, const char *path, enum fs_guard guard, struct clog_error *err);
+/* Instead, for a true path at which another program has mounted already: only remembers it. Errors have a sentence. */
+int folder_name(struct folder *folder, const char *path, struct clog_error *err);
 /* What folder_prepare would refuse, as fs_check; and a folder in a mount of clog, which may go away with this start. */
 int folder_check(const char *path, bool served, struct clog_error *err);
 /* Goes on with a folder that another process has prepared, at a true path. fd is the folder's from here on, unless that fails: -ENOMEM. */

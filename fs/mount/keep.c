@@ -67,7 +67,7 @@ int keep_open(struct keep *keep, int fd)
 	}
 	for (uint32_t number = keep->head->file_end; number > 0; number--)
 		if (keep->files[number - 1].type == 0 && keep->files[number - 1].dirty != KEEP_WATCHED &&
-		    keep->files[number - 1].dirty != KEEP_STREAM)
+		    keep->files[number - 1].dirty != KEEP_STREAM && keep->files[number - 1].dirty != KEEP_KEYS)
 			keep_give(keep, number - 1);
 	return 0;
 }

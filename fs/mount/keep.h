@@ -1,9 +1,9 @@
-/* keep: what a mount needs to know so that another process can go on serving it. It lies in a file in memory, whose descriptor
- * the next process gets together with the kernel's connection.
+/* keep: what a mount needs to know so that another process can go on serving it. It lies in a file in memory, whose
+ * descriptor the next process gets together with the kernel's connection.
  *
- * What is of a fixed size is written here as it changes, so that it holds after a crash, too. The rest, such as the text of
- * an unfinished line, is added by a process that ends in order. The bytes are in this machine's order, and trusted: no other
- * process can open the file. */
+ * What is of a fixed size is written here as it changes, so that it holds after a crash, too. The rest, such as the
+ * text of an unfinished line, is added by a process that ends in order. The bytes are in this machine's order, and
+ * trusted: no other process can open the file. */
 #ifndef CLOG_FS_MOUNT_KEEP_H
 #define CLOG_FS_MOUNT_KEEP_H
 
@@ -18,16 +18,19 @@ struct clog_error;
 #define KEEP_REQUEST_SIZE 256u      /* bytes of the kernel's first request, and of the answer */
 #define KEEP_PATH_SIZE 4096u
 #define KEEP_WINDOWS_MAX (1u << 20) /* windows (node.h) in the life of a mount */
-/* Set in the version with the first window: their table follows the files. Until then a clogd with one log can take over. */
+/* Set in the version with the first window: their table follows the files. Until then a clogd with one log can take
+ * over. */
 #define KEEP_WINDOWED 0x100u
 /* The mount's options, which hold for its life. */
 #define KEEP_ALLOW_OTHER 1u
 #define KEEP_READ_ONLY 2u
-/* In dirty, with type 0: the keep_file is no open file but a node that may have watchers (fs/inotify/). A version that does not
- * know this takes it for a free one. */
+/* In dirty, with type 0: the keep_file is no open file but a node that may have watchers (fs/inotify/). A version that
+ * does not know this takes it for a free one. */
 #define KEEP_WATCHED 0x77617463u
 /* Likewise: it belongs to files/stream_inode.h. */
 #define KEEP_STREAM 0x7374726du
+/* Likewise: its rest is the table of keys/nodes.c. */
+#define KEEP_KEYS 0x6b657973u
 
 /* What a reader of append or lines gets: what was acknowledged last. */
 struct acknowledgement {
@@ -43,8 +46,8 @@ struct keep_reader {
 	uint64_t handled;      /* the records below are acknowledged; those from here to offset are in hand */
 	uint64_t offset;       /* of the record that is handed out next, */
 	uint32_t taken;        /* and the bytes to pass from its start: more than it has, after a seek */
-	/* Of any follow: the last read that was answered, and the place before it. The place moves before the answer goes out, and
-	 * moves back if the kernel sends that read again after a crash. */
+	/* Of any follow: the last read that was answered, and the place before it. The place moves before the answer
+	 * goes out, and moves back if the kernel sends that read again after a crash. */
 	uint32_t taken_before;
 	uint64_t before, answered;
 };
@@ -52,7 +55,11 @@ _Static_assert(sizeof(struct keep_reader) <= sizeof(struct acknowledgement), "a 
 
 /* The records of an open take or pending (files/job.h). */
 struct keep_job {
-	uint64_t token, grant; /* of its service_take or service_hold */
+	uint64_t token; /* of its service_take or service_hold */
+	union {
+		uint64_t grant;   /* pending: of its hold */
+		uint64_t handler; /* take: a pid, or 0; see files/job_callers.c */
+	};
 	uint64_t offset, end;  /* of its first record; for pending, the log's end at the opening */
 	uint64_t size;         /* of the file */
 	uint64_t furthest;     /* position that a read has reached */
@@ -82,7 +89,8 @@ struct keep_file {
 	};
 	uint64_t node;
 	uint64_t opener;          /* access_pack */
-	uint64_t value;           /* follow: the position in the joined stream, a reader's in the file; claim: the offset */
+	/* follow: the position in the joined stream, a reader's in the file; claim: the offset; draft: O_APPEND or 0 */
+	uint64_t value;
 	union {
 		uint64_t rest;   /* where the bytes are that a process has added at its end */
 		uint64_t poller; /* follow, which adds none: connection_poller while somebody waits by poll */
@@ -128,8 +136,8 @@ struct keep {
 
 /* Makes an empty one. -ENOMEM, -EMFILE and the like. */
 int keep_create(struct keep *keep);
-/* Opens another process's; the descriptor is the keep's from here on, unless it fails: -EPROTO for one of another version, or none
- * of ours. */
+/* Opens another process's; the descriptor is the keep's from here on, unless it fails: -EPROTO for one of another
+ * version, or none of ours. */
 int keep_open(struct keep *keep, int fd);
 /* Frees the memory of what was added, once it is read. */
 void keep_clear(struct keep *keep);
@@ -149,7 +157,8 @@ bool keep_retract(struct keep_file *file, uint64_t *place, uint64_t request);
  * -EOVERFLOW when the table is full. */
 int keep_window(struct keep *keep, uint64_t key, uint32_t *index);
 
-/* Adds bytes, and gives their place; and gives them again, in memory that the caller frees and that has a NUL after them. */
+/* Adds bytes, and gives their place; and gives them again, in memory that the caller frees and that has a NUL after
+ * them. */
 int keep_add(struct keep *keep, const void *bytes, size_t size, uint64_t *place);
 int keep_read(const struct keep *keep, uint64_t place, uint64_t size, char **bytes);
 

@@ -11,6 +11,7 @@
 #include "fs/files/parts.h"
 #include "fs/files/stream_inode.h"
 #include "fs/inotify/inotify.h"
+#include "fs/keys/keys.h"
 #include "fs/mount/answers.h"
 
 #include <assert.h>
@@ -116,8 +117,10 @@ static void look(uv_timer_t *timer)
 	const bool awaits_logs = logs_look(fs, uv_now(timer->loop));
 	const bool awaits_jobs = job_expire(fs, uv_now(timer->loop));
 	const bool reads_ahead = stream_expire(fs, uv_now(timer->loop));
-	if (!awaits_logs && !awaits_jobs && !reads_ahead && !watches && fs->deferred == NULL &&
-	    (fs->patience_ms == 0 || fs->follows == NULL))
+	const bool awaits_room = keys_retry(fs, uv_now(timer->loop));
+	const bool has_temporary = keys_expire(fs, uv_now(timer->loop));
+	if (!awaits_logs && !awaits_jobs && !reads_ahead && !awaits_room && !has_temporary && !watches &&
+	    fs->deferred == NULL && (fs->patience_ms == 0 || fs->follows == NULL))
 		uv_timer_stop(timer);
 }
 
@@ -130,6 +133,7 @@ void session_look(struct fs *fs)
 static void release(struct fs *fs)
 {
 	handle_destroy_all(fs);
+	keys_table_destroy(fs);
 	keep_close(&fs->keep);
 	parts_finish(fs);
 	stream_expire(fs, UINT64_MAX);
@@ -195,6 +199,7 @@ void fs_unmount(struct fs *fs, void (*done)(void *arg), void *arg)
 	assert(!fs->draining);
 	fs->done = done;
 	fs->done_arg = arg;
+	keys_expire(fs, UINT64_MAX);
 	fs->draining = true;
 	submit_hurry(fs);
 	defer_retry(fs); /* to be refused */
@@ -226,8 +231,10 @@ int fs_mount(struct fs **fs_out, struct uv_loop_s *loop, struct service *service
              void (*ended)(void *arg), void *arg, struct clog_error *err)
 {
 	struct fs *fs = calloc(1, sizeof *fs);
-	if (fs == NULL)
+	if (fs == NULL || keys_table_create(fs) != 0) {
+		free(fs);
 		return clog_error_set(err, -ENOMEM, "out of memory");
+	}
 	fs->service = service;
 	uv_update_time(loop);
 	fs->mounted_ms = uv_now(loop);
@@ -244,6 +251,7 @@ int fs_mount(struct fs **fs_out, struct uv_loop_s *loop, struct service *service
 	const bool goes_on = go_on(fs, options);
 	int rc = goes_on ? 0 : connection_make(fs, options, err);
 	if (rc != 0) {
+		keys_table_destroy(fs);
 		free(fs->request.mem);
 		free(fs);
 		return rc;
@@ -266,8 +274,10 @@ int fs_mount(struct fs **fs_out, struct uv_loop_s *loop, struct service *service
 	submit_set_timeout(fs, options->append_timeout_ms);
 	fs->split_long_lines = options->split_long_lines;
 	observe_event(OBSERVE_INFO, goes_on ? "mount_continued" : "mounted", OBSERVE_TEXT("folder", fs->folder.path));
-	if (goes_on)
+	if (goes_on) {
 		connection_resume(fs);
+		session_look(fs); /* for temporary files */
+	}
 	*fs_out = fs;
 	return 0;
 }

@@ -8,7 +8,8 @@ struct fs;
 /* One more, or one fewer, request waits for the service. */
 void session_wait(struct fs *fs);
 void session_answered(struct fs *fs);
-/* Takes nothing more from the kernel. The request at hand stays as it is, so that what is borrowed from it stays valid. */
+/* Takes nothing more from the kernel. The request at hand stays as it is, so that what is borrowed from it stays
+ * valid. */
 void session_stall(struct fs *fs);
 void session_resume(struct fs *fs);
 /* Looks now and then at the requests that wait. */

@@ -1,4 +1,5 @@
-/* What the parts of a scrub share: scrub.c has the pass, cells and segments, scrub_pack.c packs, states.c the states. */
+/* What the parts of a scrub share: scrub.c has the pass, cells and segments, scrub_pack.c packs, states.c the
+ * states. */
 #ifndef CLOG_LOG_REPAIR_SCRUB_JOB_H
 #define CLOG_LOG_REPAIR_SCRUB_JOB_H
 
@@ -52,8 +53,8 @@ int verify_note_whole(struct log_job *job);
 
 /* ---- cell.c ---- */
 
-/* Checks both slots of a cell file, reading through one disk. If one is valid, and there is a disk to write to, the other gets
- * its value, durably. Returns how many were valid, or the disk's error. */
+/* Checks both slots of a cell file, reading through one disk. If one is valid, and there is a disk to write to, the
+ * other gets its value, durably. Returns how many were valid, or the disk's error. */
 int cell_scrub(struct log_disk *reader, struct log_disk *writer, const char *path);
 
 #endif

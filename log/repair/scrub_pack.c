@@ -1,5 +1,4 @@
 /* Scrubbing a pack: its file is compared with the directory that the archive has in memory. */
-#include "log/crc.h"
 #include "log/pages.h"
 #include "log/repair/scrub_job.h"
 
@@ -48,6 +47,20 @@ static int load(struct log_disk *disk, const char *path, unsigned char *bytes, s
 	return count < 0 ? (int)count : 0;
 }
 
+/* Notes for each block whether it is damaged. -ENOMEM. */
+static int check_blocks(struct log_job *job, const struct pack_directory *directory, const unsigned char *bytes)
+{
+	unsigned char *const room = pack_block_room(directory);
+	int rc = room == NULL ? -ENOMEM : 0;
+	for (uint32_t i = 0; rc != -ENOMEM && i < directory->count; i++) {
+		rc = pack_block_check(&directory->blocks[i], bytes + directory->blocks[i].place, room);
+		job->data[i] = rc != 0;
+	}
+	free(room);
+	job->data_size = rc == -ENOMEM ? 0 : directory->count;
+	return rc == -ENOMEM ? rc : 0;
+}
+
 static int check(struct scrub_job *step, const char *path, unsigned char *bytes)
 {
 	struct log_job *job = &step->job;
@@ -56,11 +69,8 @@ static int check(struct scrub_job *step, const char *path, unsigned char *bytes)
 	/* The owner of a log that is only read may have deleted it just now. */
 	if (rc != 0 && (rc != -ENOENT || step->read_only))
 		return rc == -ENOENT ? 0 : rc;
-	for (uint32_t i = 0; i < directory->count; i++) {
-		const struct log_block *block = &directory->blocks[i];
-		job->data[i] = crc32c(bytes + block->place, block->size) != block->checksum;
-	}
-	job->data_size = directory->count;
+	if (check_blocks(job, directory, bytes) != 0)
+		return -ENOMEM;
 	if (rc != 0 || !pack_restore_edges(directory, bytes))
 		return 0;
 	scrub_found(step, LOG_SCRUB_FLAWED, path);

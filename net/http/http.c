@@ -8,31 +8,28 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 /* ---- Certificates ---- */
 
+static struct tls_context *tls_now(void *arg)
+{
+	return ((struct http *)arg)->tls;
+}
+
 static int take_certificates(struct http *http, struct clog_error *err)
 {
-	struct tls_context *tls;
 	if (http->tls_folder == NULL)
 		return 0;
 	http->tls_stamp = tls_folder_stamp(http->tls_folder);
-	int rc = tls_context_load(&tls, http->tls_folder, err);
-	if (rc != 0)
-		return rc;
-	snprintf(http->cluster, sizeof http->cluster, "%s", tls_context_identity(tls)->cluster);
-	tls_context_speaks(tls, "\x08http/1.1\x08http/1.0");
-	tls_context_unref(http->tls);
-	http->tls = tls; /* its reference, too */
-	return 0;
+	const int rc = tls_context_renew(&http->tls, http->tls_folder, err);
+	if (rc == 0)
+		tls_context_speaks(http->tls, "\x08http/1.1\x08http/1.0");
+	return rc;
 }
 
 void http_reload(struct http *http)
 {
 	struct clog_error err = {0};
-	if (http->tls_folder == NULL)
-		return;
 	if (take_certificates(http, &err) != 0)
 		observe_event(OBSERVE_ERROR, "certificates_kept", OBSERVE_TEXT("door", "http"),
 		              OBSERVE_TEXT("reason", err.text));
@@ -44,6 +41,7 @@ static void look(uv_timer_t *timer)
 {
 	struct http *http = timer->data;
 	const uint64_t now_ms = uv_now(http->loop);
+	acceptor_tick(&http->acceptor);
 	for (struct http_connection *connection = http->connections, *next; connection != NULL; connection = next) {
 		next = connection->next;
 		http_wire_look(connection, now_ms);
@@ -51,10 +49,10 @@ static void look(uv_timer_t *timer)
 	service_budget_look(http->service, SERVICE_ANSWERS, now_ms);
 	http_consumer_look(http);
 	http_worker_look(http);
-	http_listen_turn(http);
+	http_history_look(http);
 	if (http->tls_folder != NULL && tls_folder_stamp(http->tls_folder) != http->tls_stamp)
 		http_reload(http);
-	if (!http->stopping || http->connection_count > 0 || http->request_count > 0)
+	if (!http->stopping || http->connections != NULL || http->request_count > 0)
 		return;
 	uv_timer_stop(&http->sweep);
 	http->stopped(http->stopped_arg);
@@ -62,18 +60,27 @@ static void look(uv_timer_t *timer)
 
 /* ---- Opening and closing ---- */
 
-static int open_all(struct http *http, struct clog_error *err)
+int http_check_names(const char *names, struct clog_error *err)
+{
+	return names == NULL ? 0 : http_origin_names(names, err);
+}
+
+static int open_all(struct http *http, struct acceptor_options options, struct clog_error *err)
 {
 	int rc = http_check_names(http->names, err);
 	if (rc == 0)
 		rc = take_certificates(http, err);
+	options.tls = http->tls;
+	options.tls_now = tls_now;
+	options.tls_arg = http;
 	if (rc == 0)
-		rc = http_listen_open(http, err);
+		rc = acceptor_start(&http->acceptor, http->loop, &http_wire_protocol, &options, http, err);
 	if (rc != 0)
 		return rc;
 	uv_timer_start(&http->sweep, look, HTTP_SWEEP_MS, HTTP_SWEEP_MS);
+	const char *const plain = options.plaintext.count > 0 ? "no" : "no: this machine only";
 	observe_event(OBSERVE_INFO, "http_listening", OBSERVE_TEXT("address", http->listen),
-	              OBSERVE_TEXT("tls", http->tls_folder != NULL ? "yes" : "no: this machine only"));
+	              OBSERVE_TEXT("tls", http->tls_folder != NULL ? "yes" : plain));
 	return 0;
 }
 
@@ -83,27 +90,18 @@ int http_open(struct http **made, struct uv_loop_s *loop, struct service *servic
 	struct http *http = calloc(1, sizeof *http);
 	if (http == NULL)
 		return clog_error_set(err, -ENOMEM, "no memory");
-	http->tls_folder = options->tls_folder != NULL ? strdup(options->tls_folder) : NULL;
-	if (options->tls_folder != NULL && http->tls_folder == NULL) {
-		free(http);
-		return clog_error_set(err, -ENOMEM, "no memory");
-	}
+	http->tls_folder = options->tls_folder;
 	http->loop = loop;
 	http->service = service;
-	http->auth = options->auth;
+	http->auth = options->acceptor.auth;
+	if (options->acceptor.tls != NULL)
+		http->tls = tls_context_ref(options->acceptor.tls); /* until it is renewed */
 	http->names = options->names;
-	http->side = options->tls_1_2 ? TLS_ACCEPT_ANYBODY_1_2 : TLS_ACCEPT_ANYBODY;
-	snprintf(http->listen, sizeof http->listen, "%s", options->listen);
-	if (channels_create(&http->channels, loop, HTTP_STALL_MS, err) != 0) {
-		free(http->tls_folder);
-		free(http);
-		return -ENOMEM;
-	}
+	snprintf(http->listen, sizeof http->listen, "%s", options->acceptor.listen);
 	uv_timer_init(loop, &http->sweep);
-	uv_tcp_init(loop, &http->listener);
-	http->sweep.data = http->listener.data = http;
+	http->sweep.data = http;
 	*made = http; /* the caller's, also when it could not be opened: it has handles on the loop */
-	return open_all(http, err);
+	return open_all(http, options->acceptor, err);
 }
 
 void http_stop(struct http *http, void (*stopped)(void *arg), void *arg)
@@ -112,8 +110,7 @@ void http_stop(struct http *http, void (*stopped)(void *arg), void *arg)
 	http->stopping = true;
 	http->stopped = stopped;
 	http->stopped_arg = arg;
-	http->stop_at_ms = uv_now(http->loop) + HTTP_STOP_MS;
-	http_listen_close(http);
+	acceptor_stop(&http->acceptor);
 	for (struct http_connection *connection = http->connections; connection != NULL; connection = connection->next)
 		if (connection->request != NULL && connection->request->watching)
 			http_tail_stop(connection->request);
@@ -128,10 +125,9 @@ void http_close(struct http *http)
 {
 	if (http == NULL)
 		return;
-	assert(http->connection_count == 0 && http->request_count == 0);
-	http_listen_close(http);
+	assert(http->connections == NULL && http->request_count == 0);
 	uv_close((uv_handle_t *)&http->sweep, NULL);
-	channels_destroy(http->channels, on_channels_closed, NULL);
+	acceptor_finish(&http->acceptor, on_channels_closed, NULL);
 }
 
 void http_free(struct http *http)
@@ -139,6 +135,6 @@ void http_free(struct http *http)
 	if (http == NULL)
 		return;
 	tls_context_unref(http->tls);
-	free(http->tls_folder);
+	http_samples_finish(&http->samples);
 	free(http);
 }

@@ -2,6 +2,7 @@
 #include "net/http/private.h"
 
 #include "base/error/error.h"
+#include "service/topics.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -31,7 +32,7 @@ void http_admin_destroy(struct http_admin *admin)
 		OPENSSL_cleanse(admin->answer, strlen(admin->answer)); /* it may have a token in it */
 	if (admin != NULL) {
 		free(admin->answer);
-		free(admin->holders);
+		free(admin->rows);
 	}
 	free(admin);
 }
@@ -42,19 +43,40 @@ static void refuse(struct http_request *request, int status)
 {
 	const struct service_command *command = &request->admin->command;
 	char text[SERVICE_REASON_SIZE];
+	struct service_log log;
 	const char *const reason = service_log_reason(request->http->service, command, status, text);
 	if (status == -EEXIST)
 		http_answer_advice(request, 409, NULL, status, reason, "use it, or choose another name");
 	else if (status == -EMLINK && command->kind == SERVICE_CREATE_READER)
 		http_answer_advice(request, 507, NULL, status, reason, "remove a reader, and ask again");
-	else if (status == -EBUSY && command->kind == SERVICE_REMOVE_LOG)
+	else if (status == -EBUSY && (command->kind == SERVICE_REMOVE_LOG || request->target.route >= HTTP_READERS))
 		http_answer_advice(request, 409, NULL, status, reason, "ask again after that");
+	else if (status == -EPERM && command->kind == SERVICE_TRIM)
+		http_answer_advice(request, 403, NULL, status, reason, HTTP_TRIM_ADVICE);
+	else if (status == -ENOTEMPTY && service_log(request->http->service, command->log, &log) == 0 &&
+	         service_log_spares_keys(&log))
+		http_answer_advice(request, 409, NULL, status, reason,
+		                   "PUT false to its /compact, DELETE its records below its next_offset, "
+		                   "and ask again");
 	else if (status == -EPERM)
 		http_answer_advice(request, 403, NULL, status, reason, "trim it instead");
 	else if (status == -EINVAL && command->kind == SERVICE_TRIM)
 		http_answer_error(request, status, "the log does not reach to that offset");
 	else
 		http_answer_error(request, status, reason);
+}
+
+/* Answers with an object. If the request is about one partition of a topic, adds a note that says so. */
+static void tell(struct http_request *request, int status, const char *object)
+{
+	char topic[SERVICE_LOG_NAME_SIZE], *text;
+	if (request->target.log[0] == '\0' || !service_is_partition(request->http->service, request->target.log, topic))
+		http_answer_text(request, status, "application/json", object);
+	else if (asprintf(&text, "{\"note\":\"this covers only one partition: /v1/topics/%s has all of them\"%s%s",
+	                  topic, object[1] == '}' ? "" : ",", object + 1) < 0)
+		http_answer_break(request);
+	else
+		http_answer(request, status, "application/json", NULL, text, strlen(text));
 }
 
 /* Under whole_parts a trim may stop short of its offset. */
@@ -66,7 +88,32 @@ static void tell_trimmed(struct http_request *request)
 	if (service_log(request->http->service, request->log, &log) == 0 && log.whole_parts)
 		first = log.first_offset;
 	snprintf(text, sizeof text, "{\"first_offset\":%" PRIu64 "}", first);
-	http_answer_text(request, 200, "application/json", text);
+	tell(request, 200, text);
+}
+
+/* Answers with the limits of a retention, or {} for a delivery; and with the settings that were lifted, if any. */
+static void tell_settings(struct http_request *request, const struct service_command *command)
+{
+	char limits[112] = "", keys[SERVICE_CHANGE_TEXT_SIZE], text[sizeof limits + sizeof keys + 32];
+	char cap[SERVICE_CAP_JSON_SIZE];
+	struct service_log log = {0};
+	service_log(request->http->service, request->log, &log);
+	if (command->kind == SERVICE_RETAIN)
+		snprintf(limits, sizeof limits, "\"bytes\":%" PRId64 ",\"seconds\":%" PRIu64 "%s",
+		         (int64_t)command->retain.bytes, command->retain.time_ns / SECOND_NS,
+		         service_cap_json(log.cap, cap));
+	if (command->lifted == 0)
+		snprintf(text, sizeof text, "{%s}%s", limits, limits[0] != '\0' ? "" : "\n");
+	else
+		snprintf(text, sizeof text, "{%s%s\"lifted\":[%s]}\n", limits, limits[0] != '\0' ? "," : "",
+		         service_change_list(command->lifted, "\"", keys));
+	tell(request, 200, text);
+}
+
+static void tell_level(struct http_request *request, uint64_t level)
+{
+	char digits[HTTP_DIGITS_SIZE];
+	http_answer_text(request, 200, "application/json", level != 0 ? http_digits(level, digits) : "null");
 }
 
 static void answer(struct http_request *request, int status)
@@ -83,19 +130,28 @@ static void answer(struct http_request *request, int status)
 		return;
 	}
 	if (request->admin->command.kind == SERVICE_CREATE_LOG) {
-		http_logs_created(request, request->admin->command.value);
+		http_logs_created(request, request->admin->command.id);
 		return;
 	}
 	if (request->admin->command.kind == SERVICE_TRIM) {
 		tell_trimmed(request);
 		return;
 	}
+	if (request->admin->command.kind == SERVICE_RAISE) {
+		tell_level(request, request->admin->command.cluster_level);
+		return;
+	}
+	if (request->admin->command.kind == SERVICE_RETAIN || request->admin->command.kind == SERVICE_DELIVERY) {
+		tell_settings(request, &request->admin->command);
+		return;
+	}
 	if (text == NULL) {
 		http_answer_break(request);
 		return;
 	}
-	const bool creates = request->method == HTTP_POST || request->admin->command.kind == SERVICE_CREATE_READER;
-	http_answer_text(request, creates ? 201 : 200, "application/json", text);
+	const enum service_command_kind kind = request->admin->command.kind;
+	const bool creates = (request->method == HTTP_POST && kind != SERVICE_SKIP) || kind == SERVICE_CREATE_READER;
+	tell(request, creates ? 201 : 200, text);
 }
 
 static void done(struct service_command *command, void *arg)
@@ -187,10 +243,10 @@ static void run_acl(struct http_request *request)
 		return;
 	if (put)
 		auth_acl_clean(request->body, request->body_size);
-	admin->command.key = AUTH_ACL_KEY;
-	admin->command.force = request->target.force;
-	admin->command.setting = put ? request->body : NULL;
-	admin->command.setting_size = put ? request->body_size : 0;
+	admin->command.set.key = AUTH_ACL_KEY;
+	admin->command.set.force = request->target.force;
+	admin->command.set.value = put ? request->body : NULL;
+	admin->command.set.size = put ? request->body_size : 0;
 	start(request, json_object());
 }
 
@@ -209,45 +265,70 @@ static void run_trim(struct http_request *request)
 	http_admin_start(request, NULL);
 }
 
-static json_t *retention(uint64_t bytes, uint64_t time_ns)
-{
-	return json_pack("{s:I, s:I}", "bytes", (json_int_t)bytes, "seconds", (json_int_t)(time_ns / SECOND_NS));
-}
-
 static void run_retention(struct http_request *request)
 {
 	struct service_log log;
 	struct clog_error err = {0};
-	json_t *asked = NULL;
-	json_int_t bytes = 0, seconds = 0;
 	if (!http_logs_state(request, &log))
 		return;
-	if (request->method != HTTP_PUT) {
-		json_t *json = retention(log.retain_bytes, log.retain_ns);
-		char *text = json != NULL ? json_dumps(json, JSON_COMPACT) : NULL;
-		json_decref(json);
-		if (text != NULL)
-			http_answer(request, 200, "application/json", NULL, text, strlen(text));
-		else
-			http_answer_error(request, -ENOMEM, NULL);
-		return;
-	}
-	int rc = http_json_parse(request->body, request->body_size, &asked, &err);
-	/* What is not said is not bounded, and so that nobody sets one and forgets the other, both are said. */
-	if (rc == 0 && (json_unpack(asked, "{s:I, s:I !}", "bytes", &bytes, "seconds", &seconds) != 0 || bytes < 0 ||
-	                seconds < 0 || seconds > INT64_MAX / SECOND_NS))
-		rc = clog_error_set(&err, -EINVAL, "wanted is {\"bytes\":N,\"seconds\":N}, 0 for no bound");
-	json_decref(asked);
-	if (rc != 0) {
-		http_answer_error(request, rc, err.text);
+	if (request->method != HTTP_PUT && request->method != HTTP_PATCH) {
+		tell_settings(request, &(struct service_command){.kind = SERVICE_RETAIN,
+		                                                 .retain = {log.retain_bytes, log.retain_ns}});
 		return;
 	}
 	struct http_admin *admin = http_admin_create(request, SERVICE_RETAIN);
 	if (admin == NULL)
 		return;
-	admin->command.bytes = (uint64_t)bytes;
-	admin->command.time_ns = (uint64_t)seconds * SECOND_NS;
-	start(request, retention((uint64_t)bytes, admin->command.time_ns));
+	const int rc = http_json_retention(request->body, request->body_size, &admin->command.retain,
+	                                   request->method == HTTP_PATCH ? &admin->command.kept : NULL, &err);
+	if (rc == 0)
+		http_admin_start(request, NULL);
+	else
+		http_answer_error(request, rc, err.text);
+}
+
+/* ---- The cluster's level ---- */
+
+static void run_level(struct http_request *request)
+{
+	struct service_state state;
+	uint64_t level;
+	service_state(request->http->service, &state);
+	if (request->method != HTTP_PUT) {
+		tell_level(request, state.level);
+	} else if (http_number(http_readers_word(request), &level) != 0) {
+		http_answer_error(request, -EINVAL, "the body is a level, such as 3");
+	} else if (http_admin_create(request, SERVICE_RAISE) != NULL) {
+		request->admin->command.level = level;
+		http_admin_start(request, NULL);
+	}
+}
+
+/* ---- Compression ---- */
+
+static void run_compression(struct http_request *request)
+{
+	struct service_state state;
+	char word[8] = "", text[16];
+	service_state(request->http->service, &state);
+	bool on = state.compresses;
+	/* The word may be in quotes, as the answer is. */
+	const char *const body = request->method == HTTP_PUT ? http_readers_word(request) : NULL;
+	const size_t size = body != NULL ? strlen(body) : 0;
+	const size_t quotes = size >= 2 && body[0] == '"' && body[size - 1] == '"';
+	if (body != NULL && size < sizeof word)
+		memcpy(word, body + quotes, size - 2 * quotes);
+	if (body != NULL && !service_compression_parse(word, &on)) {
+		http_answer_error(request, -EINVAL, "the body is " SERVICE_COMPRESSION_WORDS);
+		return;
+	}
+	snprintf(text, sizeof text, "\"%s\"", service_compression_name(on));
+	if (body == NULL) {
+		http_answer_text(request, 200, "application/json", text);
+	} else if (http_admin_create(request, SERVICE_COMPRESS) != NULL) {
+		request->admin->command.on = on;
+		http_admin_start(request, strdup(text));
+	}
 }
 
 void http_admin_run(struct http_request *request)
@@ -256,6 +337,10 @@ void http_admin_run(struct http_request *request)
 		run_acl(request);
 	else if (request->target.route == HTTP_RETENTION)
 		run_retention(request);
+	else if (request->target.route == HTTP_LEVEL)
+		run_level(request);
+	else if (request->target.route == HTTP_COMPRESSION)
+		run_compression(request);
 	else
 		run_trim(request);
 }

@@ -24,6 +24,7 @@ static const char *reason_of(int status)
 	} reasons[] = {
 		{200, "OK"},
 		{201, "Created"},
+		{202, "Accepted"},
 		{204, "No Content"},
 		{304, "Not Modified"},
 		{400, "Bad Request"},
@@ -132,6 +133,8 @@ void http_answer(struct http_request *request, int status, const char *type, con
 		return;
 	}
 	int rc = put_head(request, status, type, headers);
+	if (rc == 0 && status < 300 && request->warning != NULL)
+		rc = PUT(request, "Clog-Warning: ", request->warning, "\r\n");
 	if (rc == 0 && status != 304 && status != 204)
 		rc = PUT(request, "Content-Length: ", http_digits(size, digits), "\r\n");
 	if (rc == 0)
@@ -140,6 +143,18 @@ void http_answer(struct http_request *request, int status, const char *type, con
 		rc = put_raw(request, body, size);
 	free(body);
 	settle(request, rc);
+}
+
+void http_answer_warn(struct http_request *request, const char *sentence)
+{
+	struct http *http = request->http;
+	free(request->warning);
+	request->warning = strdup(sentence);
+	if (uv_now(http->loop) < http->quiet_until_ms)
+		return;
+	http->quiet_until_ms = uv_now(http->loop) + HTTP_WARNING_MS;
+	observe_event(OBSERVE_WARNING, "input_ambiguous", OBSERVE_TEXT("log", http_request_log(request)),
+	              OBSERVE_TEXT("reason", sentence));
 }
 
 void http_answer_text(struct http_request *request, int status, const char *type, const char *text)
@@ -185,8 +200,7 @@ void http_answer_error(struct http_request *request, int code, const char *sente
 	const char *headers = known->http == 503 && !service_unknown(code) ? "Retry-After: 1\r\n"
 	                      : known->http == 401 ? "WWW-Authenticate: Bearer realm=\"clog\"\r\n"
 	                                           : NULL;
-	const enum http_route route = request->target.route;
-	if (code == -EMSGSIZE && request->method == HTTP_POST && (route == HTTP_RECORDS || route == HTTP_BOOK))
+	if (code == -EMSGSIZE && http_target_appends(&request->target, request->method))
 		observe_refused_appends(code, 1);
 	http_answer_refusal(request, known->http, headers, code, sentence);
 }

@@ -1,16 +1,18 @@
-/* http_append: POST / and POST /v1/records. */
+/* http_append: POST /, POST /v1/records and POST /v1/lines. */
 #include "net/http/private.h"
 
 #include "base/error/error.h"
+#include "net/http/http_gzip.h"
+#include "net/http/http_lines.h"
 #include "net/http/http_status.h"
 
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <strings.h>
 
 #define PATH_SIZE (SERVICE_LOG_NAME_SIZE + 24)
+#define OWN_JSON "to store your own JSON as it is, POST it to /v1/lines or /v1/logs/NAME/lines"
 
 /* Joins texts that are known to fit. With snprintf this costs more than the append itself. */
 static void join(char *to, const char *const *texts)
@@ -20,11 +22,10 @@ static void join(char *to, const char *const *texts)
 }
 #define JOIN(to, ...) join(to, (const char *const[]){__VA_ARGS__, NULL})
 
-static const char *path_of(const struct http_request *request, char path[PATH_SIZE])
+/* `ending` is /records or /lines. */
+static const char *path_of(const char *log, const char *ending, char path[PATH_SIZE])
 {
-	if (request->target.log[0] == '\0')
-		return request->target.route == HTTP_BOOK ? "/" : "/v1/records";
-	JOIN(path, "/v1/logs/", request->target.log, "/records");
+	JOIN(path, log[0] != '\0' ? "/v1/logs/" : "/v1", log, ending);
 	return path;
 }
 
@@ -39,7 +40,8 @@ static void tell(struct http_request *request, const struct service_append *appe
 	char digits[2][HTTP_DIGITS_SIZE];
 	const char *const offset = http_digits(append->first_offset, digits[0]);
 	const char *const count = http_digits(append->count, digits[1]);
-	JOIN(headers, "Location: ", path_of(request, path), "/", offset, "\r\nClog-Offset: ", offset, "\r\n");
+	JOIN(headers, "Location: ", path_of(request->target.log, "/records/", path), offset,
+	     "\r\nClog-Offset: ", offset, "\r\n");
 	JOIN(text, "{\"offset\":", offset, ",\"count\":", count, "}\n");
 	char *body = strdup(text);
 	if (body == NULL)
@@ -52,9 +54,10 @@ static void end_span(const struct http_request *request, const struct service_ap
                      const struct trace_scope *scope, int status)
 {
 	const bool book = request->target.route == HTTP_BOOK;
-	const char *const name = book                             ? "POST /"
-	                         : request->target.log[0] == '\0' ? "POST /v1/records"
-	                                                          : "POST /v1/logs/{log}/records";
+	const bool lines = request->target.route == HTTP_LINES, named = request->target.log[0] != '\0';
+	const char *const name = book    ? "POST /"
+	                         : lines ? (named ? "POST /v1/logs/{log}/lines" : "POST /v1/lines")
+	                                 : (named ? "POST /v1/logs/{log}/records" : "POST /v1/records");
 	char path[PATH_SIZE];
 	if (scope->context.sampled)
 		trace_add(&(struct trace_span){
@@ -63,8 +66,9 @@ static void end_span(const struct http_request *request, const struct service_ap
 			.name = name,
 			.attributes = {TRACE_TEXT("http.request.method", "POST"),
 		                       TRACE_TEXT("http.route", name + strlen("POST ")),
-		                       TRACE_TEXT("url.path", path_of(request, path)),
-		                       TRACE_TEXT("url.scheme", request->http->tls != NULL ? "https" : "http"),
+		                       TRACE_TEXT("url.path",
+		                                  book ? "/" : path_of(request->target.log, strrchr(name, '/'), path)),
+		                       TRACE_TEXT("url.scheme", request->tls ? "https" : "http"),
 		                       TRACE_NUMBER("http.response.status_code", status != 0
 		                                                                         ? http_status_of(status)->http
 		                                                                 : book ? 200
@@ -103,10 +107,9 @@ static void start(struct http_request *request, const struct service_batch *batc
 }
 
 /* The body is the value, and the request's headers have given the attributes. */
-static void start_one(struct http_request *request)
+static void start_one(struct http_request *request, const char *body, uint32_t size)
 {
-	const uint32_t size = (uint32_t)request->body_size;
-	struct service_batch batch = {.data = request->body, .sizes = &size, .count = 1};
+	struct service_batch batch = {.data = body, .sizes = &size, .count = 1};
 	if (request->attributes != NULL) {
 		struct service_attributes attributes;
 		const struct service_bytes encoded = {request->attributes, request->attributes_size};
@@ -120,34 +123,77 @@ static void start_one(struct http_request *request)
 	start(request, &batch);
 }
 
-static void start_json(struct http_request *request,
-                       int (*decode)(const char *text, size_t size, struct service_builder *batch,
-                                     struct clog_error *err))
+static int decode_lines(const struct http_request *request, char *body, size_t size, struct service_builder *builder,
+                        struct clog_error *err)
 {
+	struct service_attributes attributes;
+	const struct service_bytes encoded = {request->attributes, request->attributes_size};
+	if (encoded.data != NULL &&
+	    (service_attributes_decode(&attributes, encoded) != 0 || attributes.null || attributes.newline))
+		return clog_error_set(err, -EINVAL, "Clog-Null and Clog-Newline do not go with lines");
+	return (http_request_is_type(request, "application/json") ? http_lines_split_json : http_lines_split)(
+		body, size, encoded.data != NULL ? &attributes : NULL, builder, err);
+}
+
+static int decode_records(const struct http_request *request, const char *body, size_t size,
+                          struct service_builder *builder, struct clog_error *err)
+{
+	if (request->attributes != NULL)
+		return clog_error_set(err, -EINVAL,
+		                      "Clog-Key and the like go with application/octet-stream: in JSON each record has "
+		                      "its own key, headers and producer_time");
+	if (request->target.route == HTTP_BOOK)
+		return http_json_produce(body, size, builder, err);
+	return (http_request_is_type(request, "application/json") ? http_json_list : http_json_lines)(body, size,
+	                                                                                              builder, err);
+}
+
+static void start_many(struct http_request *request, char *body, size_t size)
+{
+	const bool lines = request->target.route == HTTP_LINES;
 	struct service_builder builder = {0};
 	struct clog_error err = {0};
-	int rc = request->attributes == NULL
-	                 ? decode(request->body, request->body_size, &builder, &err)
-	                 : clog_error_set(&err, -EINVAL,
-	                                  "Clog-Key and the like go with application/octet-stream: in JSON each "
-	                                  "record has its own key, headers and producer_time");
+	int rc = lines ? decode_lines(request, body, size, &builder, &err)
+	               : decode_records(request, body, size, &builder, &err);
 	if (rc == 0 && builder.batch.count == 0)
 		rc = clog_error_set(&err, -EINVAL, "there is no record in it");
+	if (rc == 0 && err.text[0] != '\0') {
+		struct clog_error warning;
+		clog_error_set(&warning, 0, "%s; " OWN_JSON, err.text);
+		http_answer_warn(request, warning.text);
+	}
 	if (rc == 0)
 		start(request, &builder.batch);
+	else if (rc == -EMEDIUMTYPE)
+		http_answer_refusal(request, 415, "Accept-Encoding: gzip, identity\r\n", -EINVAL, err.text);
+	else if (rc == -EINVAL && !lines)
+		http_answer_advice(request, 400, NULL, rc, err.text, "this path takes records in base64; " OWN_JSON);
 	else
 		http_answer_error(request, rc, err.text);
 	service_builder_finish(&builder);
 }
 
+static void start_body(struct http_request *request, char *body, size_t size)
+{
+	if (request->target.route == HTTP_RECORDS && http_request_is_type(request, "application/octet-stream"))
+		start_one(request, body, (uint32_t)size);
+	else
+		start_many(request, body, size);
+}
+
 void http_append_run(struct http_request *request)
 {
-	if (request->target.route == HTTP_BOOK)
-		start_json(request, http_json_produce);
-	else if (strncasecmp(request->content_type, "application/json", strlen("application/json")) == 0)
-		start_json(request, http_json_list);
-	else if (strncasecmp(request->content_type, "application/x-ndjson", strlen("application/x-ndjson")) == 0)
-		start_json(request, http_json_lines);
+	if (request->encoding != HTTP_GZIP || request->body_size == 0) {
+		start_body(request, request->body, request->body_size);
+		return;
+	}
+	/* The service copies the records before this returns. So at most one body is unpacked at any time. */
+	struct buffer plain = {0};
+	struct clog_error err = {0};
+	const int rc = http_gzip_unpack(request->body, request->body_size, request->body_max, &plain, &err);
+	if (rc == 0)
+		start_body(request, plain.data, plain.size);
 	else
-		start_one(request);
+		http_answer_error(request, rc, err.text);
+	buffer_finish(&plain);
 }

@@ -16,7 +16,7 @@
 
 /* ---- Requests ---- */
 
-int http_attributes_time(const char *text, uint64_t *time_ns, struct clog_error *err)
+static int parse_time(const char *text, uint64_t *time_ns, struct clog_error *err)
 {
 	struct timespec now;
 	clock_gettime(CLOCK_REALTIME, &now);
@@ -90,7 +90,7 @@ static int take_one(struct service_attributes *attributes, const struct http_lin
 		             ? 0
 		             : clog_error_set(err, -EINVAL, "the header Clog-Key has a bare percent sign: write %%25");
 	else if (strcasecmp(name, "producer-time") == 0)
-		rc = http_attributes_time(text, &attributes->time_ns, &cause) == 0
+		rc = parse_time(text, &attributes->time_ns, &cause) == 0
 		             ? 0
 		             : clog_error_set(err, -EINVAL, "the header Clog-Producer-Time: %s", cause.text);
 	else if (strcasecmp(name, "header") == 0 || strncasecmp(name, "header-", strlen("header-")) == 0)

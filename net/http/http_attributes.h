@@ -1,5 +1,5 @@
-/* http_attributes: a record's key, headers, producer's time and flags as headers of HTTP, beside a body that is its value.
- * docs/keys.md has the syntax. */
+/* http_attributes: a record's key, headers, producer's time and flags as headers of HTTP, beside a body that is its
+ * value. docs/reference/attributes.md has the syntax. */
 #ifndef CLOG_NET_HTTP_HTTP_ATTRIBUTES_H
 #define CLOG_NET_HTTP_HTTP_ATTRIBUTES_H
 
@@ -10,12 +10,10 @@
 #define HTTP_ATTRIBUTES_SHOWN_MAX 3072u
 #define HTTP_ATTRIBUTES_TEXT_SIZE (HTTP_ATTRIBUTES_SHOWN_MAX + 192u)
 
-/* Encodes the attributes that a request's headers give. The caller frees *encoded, which is NULL if there are none. -EINVAL or
- * -E2BIG with a sentence; -ENOMEM. */
+/* Encodes the attributes that a request's headers give. The caller frees *encoded, which is NULL if there are none.
+ * -EINVAL or -E2BIG with a sentence; -ENOMEM. */
 int http_attributes_take(const struct http_lines *lines, void **encoded, uint32_t *size, struct clog_error *err);
 /* Writes encoded attributes as headers, each with its line end. -EBADMSG. */
 int http_attributes_print(struct service_bytes encoded, char text[static HTTP_ATTRIBUTES_TEXT_SIZE]);
-/* Reads a producer's time. -EINVAL with a sentence. */
-int http_attributes_time(const char *text, uint64_t *time_ns, struct clog_error *err);
 
 #endif

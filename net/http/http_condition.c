@@ -33,16 +33,20 @@ static bool is_given(const char *text)
 	return text != NULL && text[0] != '\0';
 }
 
-/* Whether a list of tags has one. Tags have no quotes in them, so that what is found is whole. A weak one stands for the same, but
- * not for the same bytes. */
-static bool has(const char *list, const struct http_state *state, bool strong)
+/* Whether a list of tags has one. Tags have no quotes in them, so that what is found is whole. A weak one stands for
+ * the same, but not for the same bytes. */
+static bool lists(const char *list, const char *tag, bool strong)
 {
-	if (strcmp(list, "*") == 0)
-		return state->exists;
-	for (const char *at = list; state->tag != NULL && (at = strstr(at, state->tag)) != NULL; at++)
+	for (const char *at = list; tag != NULL && (at = strstr(at, tag)) != NULL; at++)
 		if (!strong || at < list + 2 || strncmp(at - 2, "W/", 2) != 0)
 			return true;
 	return false;
+}
+
+static bool has(const char *list, const struct http_state *state, bool strong)
+{
+	return strcmp(list, "*") == 0 ? state->exists
+	                              : lists(list, state->tag, strong) || lists(list, state->other_tag, strong);
 }
 
 /* Whether it has changed after a date; a date that is none says nothing. */

@@ -22,10 +22,11 @@ struct http_state {
 	bool exists;
 	const char *tag;    /* a strong one, in quotes; NULL: none */
 	int64_t modified_s; /* 0: not known */
+	const char *other_tag; /* of another form of the same; NULL: none */
 };
 
-/* What becomes of a request: 0, it is done; 304, the client has it already; 412, the condition does not hold. reads: its method is GET
- * or HEAD. */
+/* What becomes of a request: 0, it is done; 304, the client has it already; 412, the condition does not hold. reads:
+ * its method is GET or HEAD. */
 int http_condition_judge(const struct http_condition *condition, const struct http_state *state, bool reads);
 
 #endif

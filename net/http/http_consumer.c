@@ -1,8 +1,8 @@
 /* http_consumer: consuming through a named reader, by POST .../next and .../release.
  *
- * Each answer has a receipt, and only a request that brings it back acknowledges: a lost answer is simply given again. The
- * receipt is all of a consumer's state, so its requests may go to any member. The member that answered last keeps holding the
- * reader while the client handles the records. */
+ * Each answer has a receipt, and only a request that brings it back acknowledges: a lost answer is simply given again.
+ * The receipt is all of a consumer's state, so its requests may go to any member. The member that answered last keeps
+ * holding the reader while the client handles the records. */
 #include "net/http/private.h"
 
 #include "base/chain/chain.h"
@@ -116,13 +116,14 @@ static void serve(struct http_consumer *consumer)
 	const bool due = releases || waited_ms >= 1000 * request->target.wait_s;
 	uint64_t end, first = consumer->hold.offset > log.first_offset ? consumer->hold.offset : log.first_offset;
 	first = service_hold_unhandled(consumer->http->service, &consumer->hold, first, &end);
+	end = consumer->hold.paused ? first : end < log.next_offset ? end : log.next_offset;
 	const int rc = acknowledge(consumer);
 	if (rc != 0 && due && waited_ms >= ACQUIRE_MS)
 		refuse(request, rc);
 	else if (rc == 0 && releases)
 		release(consumer);
-	else if (rc == 0 && (due || first < log.next_offset))
-		deliver(consumer, &log, first, end < log.next_offset ? end : log.next_offset);
+	else if (rc == 0 && (due || first < end))
+		deliver(consumer, &log, first, end);
 }
 
 /* ---- Its life ---- */

@@ -23,26 +23,15 @@ static int copy(const struct http_lines *lines, const char *name, char text[HTTP
 
 /* ---- What is asked ---- */
 
-static int take_query(struct http_request *request, char *query, struct clog_error *err)
-{
-	for (char *parameter; (parameter = strsep(&query, "&")) != NULL;) {
-		if (http_parse_decode(parameter) != 0)
-			return clog_error_set(err, -EINVAL, "the query is malformed");
-		const int rc = http_target_parameter(&request->target, request->method, parameter, err);
-		if (rc != 0)
-			return rc;
-	}
-	return 0;
-}
-
-/* Creating a log and most requests about readers take none, and `curl -X PUT` sends no length. */
+/* Creating a log and most requests about readers and topics take none, and `curl -X PUT` sends no length. */
 static bool needs_body(const struct http_request *request, const struct http_lines *lines)
 {
 	struct http_target target;
 	if (request->method != HTTP_PUT && request->method != HTTP_POST)
 		return false;
 	return http_target_path(&target, lines->path, NULL) == -ENOENT ||
-	       (target.route < HTTP_READERS && !http_target_creates(&target, request->method));
+	       http_target_sets_key(&target, request->method) ||
+	       (target.route < HTTP_TOPICS && !http_target_creates(&target, request->method));
 }
 
 /* A body comes in chunks or has a length, told once, in digits, and never both, since then others might find its end
@@ -90,6 +79,9 @@ static int take_condition(struct http_request *request, const struct http_lines 
 			return clog_error_set(err, rc, "the header %s is there twice, or has more than %d bytes",
 			                      headers[i].name, HTTP_WORD_SIZE - 1);
 		request->conditional |= rc == 0;
+		/* An empty list has no tag that could match. It must not pass for no condition. */
+		if (rc == 0 && headers[i].text == request->if_match && request->if_match[0] == '\0')
+			memcpy(request->if_match, ",", 2);
 	}
 	return 0;
 }
@@ -106,7 +98,13 @@ static int take_words(struct http_request *request, const struct http_lines *lin
 	if (rc != 0)
 		return rc;
 	rc = copy(lines, "content-encoding", text);
-	request->encoded = rc == -EINVAL || (text[0] != '\0' && strcasecmp(text, "identity") != 0);
+	if (strcasecmp(text, "gzip") == 0 || strcasecmp(text, "x-gzip") == 0)
+		request->encoding = HTTP_GZIP;
+	else if (rc == -EINVAL || (text[0] != '\0' && strcasecmp(text, "identity") != 0))
+		request->encoding = HTTP_OTHER_ENCODING;
+	const char *agent;
+	request->browser = http_parse_header(lines, "user-agent", &agent) == 0 &&
+	                   strncmp(agent, "Mozilla/", strlen("Mozilla/")) == 0;
 	rc = copy(lines, "clog-expected-offset", text);
 	if (rc == -EINVAL || (rc == 0 && http_number(text, &request->expected) != 0))
 		return clog_error_set(err, -EINVAL, "the header Clog-Expected-Offset is a number from 0 to 2^63 - 1");
@@ -144,7 +142,7 @@ static int take_host(const struct http_lines *lines, char host[HTTP_WORD_SIZE], 
 static int check_origin(struct http_request *request, const struct http_lines *lines, struct clog_error *err)
 {
 	const struct http *http = request->http;
-	const struct http_place place = {http->listen, http->names, http->tls_folder != NULL};
+	const struct http_place place = {http->listen, http->names, request->tls};
 	char host[HTTP_WORD_SIZE], origin[HTTP_WORD_SIZE], site[HTTP_WORD_SIZE];
 	const int hosts = take_host(lines, host, err), origin_rc = copy(lines, "origin", origin);
 	const int site_rc = copy(lines, "sec-fetch-site", site);
@@ -189,17 +187,14 @@ static int check_cluster(const struct http_request *request, struct clog_error *
 static int take_lines(struct http_request *request, struct http_lines *lines, struct clog_error *err)
 {
 	int rc = check_origin(request, lines, err);
-	if (rc == 0 && http_parse_decode(lines->path) != 0)
-		rc = clog_error_set(err, -EINVAL, "the path is malformed");
 	if (rc == 0)
-		rc = http_target_path(&request->target, lines->path, err);
-	if (rc == 0)
-		rc = take_query(request, lines->query, err);
+		rc = http_target_take(&request->target, request->method, lines->path, lines->query, err);
 	if (rc == 0)
 		rc = take_words(request, lines, err);
-	if (rc == 0 && request->method == HTTP_POST &&
-	    (request->target.route == HTTP_RECORDS || request->target.route == HTTP_BOOK))
+	if (rc == 0 && http_target_appends(&request->target, request->method))
 		rc = http_attributes_take(lines, &request->attributes, &request->attributes_size, err);
+	if (rc == 0 && http_target_is_keys(&request->target))
+		rc = http_keys_take(request, lines, err);
 	if (rc == 0 && request->target.has_cluster)
 		rc = check_cluster(request, err);
 	return rc == 0 ? take_upgrade(request, lines, err) : rc;

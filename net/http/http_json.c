@@ -1,191 +1,56 @@
 #include "net/http/http_json.h"
 
 #include "base/error/error.h"
-#include "net/http/http_attributes.h"
 #include "net/http/http_saved.h"
 #include "service/reader_text.h"
+#include "service/record_json/record_json.h"
 
 #include <errno.h>
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdbool.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include <jansson.h>
-#include <openssl/evp.h>
 
-#define RECORD_FIELDS "value, key, headers, producer_time and newline"
+/* ---- Writing ---- */
 
-/* A batch while it is read. */
-struct reading {
-	struct service_builder *batch;
-	unsigned char *room; /* for the decoded bytes of one record */
-	size_t used;
-	struct clog_error *err;
-};
-
-/* ---- Base64 ---- */
-
-/* Whether OpenSSL, which is lenient, may be asked: only letters of the alphabet, padded to fours. */
-static bool is_base64(const char *text, size_t size)
+char *http_json_record(const struct service_record *record, const void *data, const char *before, const char *after,
+                       size_t *size)
 {
-	static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-	size_t padding = 0;
-	if (size % 4 != 0)
-		return false;
-	while (padding < 2 && padding < size && text[size - 1 - padding] == '=')
-		padding++;
-	for (size_t i = 0; i < size - padding; i++)
-		if (text[i] == '\0' || strchr(letters, text[i]) == NULL)
-			return false;
-	return true;
+	struct record_json_output output;
+	record_json_write(RECORD_JSON_ASCII, record, data, before, after, &output);
+	*size = output.size;
+	return output.text;
 }
 
-static int decode(const char *text, size_t size, unsigned char *bytes, size_t *decoded)
+char *http_json_book(const struct service_record *record, const void *data, size_t *size)
 {
-	unsigned char last[5];
-	*decoded = 0;
-	if (size == 0)
-		return 0;
-	if (!is_base64(text, size))
-		return -EINVAL;
-	int count = EVP_DecodeBlock(bytes, (const unsigned char *)text, (int)size);
-	if (count < 0)
-		return -EINVAL;
-	size_t padding = text[size - 1] != '=' ? 0 : text[size - 2] != '=' ? 1 : 2;
-	/* Bits that stand for nothing are zero, or two texts would be the same bytes. */
-	EVP_EncodeBlock(last, bytes + count - 3, (int)(3 - padding));
-	if (memcmp(last, text + size - 4, 4) != 0)
-		return -EINVAL;
-	*decoded = (size_t)count - padding;
-	return 0;
-}
-
-/* ---- Records ---- */
-
-/* No record of a text of that size needs more room. */
-static int reading_init(struct reading *reading, struct service_builder *batch, size_t size, struct clog_error *err)
-{
-	*reading = (struct reading){.batch = batch, .room = malloc(size / 4 * 3 + 3), .err = err};
-	return reading->room != NULL ? 0 : clog_error_set(err, -ENOMEM, "no memory");
-}
-
-static int refuse(const struct reading *reading, const char *sentence)
-{
-	return clog_error_set(reading->err, -EINVAL, "record %" PRIu32 ": %s", reading->batch->batch.count, sentence);
-}
-
-/* Takes a text in base64, or null. */
-static bool take_bytes(struct reading *reading, const json_t *json, struct service_bytes *bytes)
-{
-	unsigned char *const to = reading->room + reading->used;
-	size_t size;
-	*bytes = (struct service_bytes){0};
-	if (!json_is_string(json) || decode(json_string_value(json), json_string_length(json), to, &size) != 0)
-		return json_is_null(json);
-	*bytes = (struct service_bytes){to, (uint32_t)size};
-	reading->used += size;
-	return true;
-}
-
-static int take_headers(struct reading *reading, const json_t *list, struct service_attributes *attributes)
-{
-	static const char wanted[] = "headers is a list of {\"name\":\"TEXT\",\"value\":\"BASE64\"}";
-	if (!json_is_array(list) && !json_is_null(list))
-		return refuse(reading, wanted);
-	for (size_t i = 0; i < json_array_size(list); i++) {
-		const json_t *header = json_array_get(list, i), *text = json_object_get(header, "name");
-		struct service_bytes name = {json_string_value(text), (uint32_t)json_string_length(text)}, value;
-		if (text == NULL)
-			take_bytes(reading, json_object_get(header, "name_base64"), &name);
-		if (json_object_size(header) != 2 || name.data == NULL ||
-		    !take_bytes(reading, json_object_get(header, "value"), &value))
-			return refuse(reading, wanted);
-		if (service_attributes_add(attributes, name, value) != 0)
-			return clog_error_set(reading->err, -E2BIG, SERVICE_ATTRIBUTES_TOO_LARGE);
-	}
-	return 0;
-}
-
-static int take_time(const struct reading *reading, const json_t *json, uint64_t *time_ns)
-{
-	struct clog_error cause = {0};
-	char digits[24];
-	if (json_is_null(json))
-		return 0;
-	snprintf(digits, sizeof digits, "@%lld", json_integer_value(json));
-	if (!json_is_string(json) && !json_is_integer(json))
-		return refuse(reading, "producer_time is a text such as \"2026-12-18T09:00:00Z\", or a whole number");
-	if (http_attributes_time(json_is_string(json) ? json_string_value(json) : digits, time_ns, &cause) == 0)
-		return 0;
-	return clog_error_set(reading->err, -EINVAL, "record %" PRIu32 ": producer_time: %s",
-	                      reading->batch->batch.count, cause.text);
-}
-
-static int take_field(struct reading *reading, const char *name, const json_t *json,
-                      struct service_attributes *attributes)
-{
-	if (strcmp(name, "value") == 0)
-		return 0;
-	if (strcmp(name, "key") == 0)
-		return take_bytes(reading, json, &attributes->key) ? 0 : refuse(reading, "the key is not base64");
-	if (strcmp(name, "headers") == 0)
-		return take_headers(reading, json, attributes);
-	if (strcmp(name, "producer_time") == 0)
-		return take_time(reading, json, &attributes->time_ns);
-	if (strcmp(name, "newline") != 0)
-		return refuse(reading, "the fields of a record are " RECORD_FIELDS);
-	attributes->newline = json_is_true(json);
-	return json_is_boolean(json) ? 0 : refuse(reading, "newline is true or false");
-}
-
-static int add(const struct reading *reading, struct service_bytes value, const struct service_attributes *attributes)
-{
-	struct service_builder *batch = reading->batch;
-	const uint32_t index = batch->batch.count;
-	if (index >= HTTP_BATCH_COUNT_MAX)
-		return clog_error_set(reading->err, -EMSGSIZE, "a batch has at most %u records", HTTP_BATCH_COUNT_MAX);
-	const int rc = service_builder_add(batch, value.data, value.size, attributes);
-	if (rc == -EMSGSIZE)
-		return clog_error_set(reading->err, rc, "record %" PRIu32 " is larger than %u bytes", index,
-		                      SERVICE_RECORD_SIZE_MAX);
-	if (rc != 0)
-		return clog_error_set(reading->err, rc, rc == -E2BIG ? SERVICE_ATTRIBUTES_TOO_LARGE : "no memory");
-	if (batch->data_size + batch->attributes_size > HTTP_BATCH_SIZE_MAX)
-		return clog_error_set(reading->err, -EMSGSIZE, "a batch has at most %u bytes", HTTP_BATCH_SIZE_MAX);
-	return 0;
-}
-
-static int take_record(struct reading *reading, json_t *json)
-{
-	const json_t *value = json_is_object(json) ? json_object_get(json, "value") : json;
-	struct service_attributes attributes;
-	struct service_bytes bytes;
-	const char *name;
-	json_t *field;
-	reading->used = 0;
-	service_attributes_init(&attributes);
-	attributes.null = json_is_object(json) && json_is_null(value);
-	if (!json_is_string(value) && !attributes.null)
-		return clog_error_set(reading->err, -EINVAL,
-		                      "record %" PRIu32 " is neither \"BASE64\" nor {\"value\":\"BASE64\"}",
-		                      reading->batch->batch.count);
-	if (!take_bytes(reading, value, &bytes))
-		return clog_error_set(reading->err, -EINVAL, "the value of record %" PRIu32 " is not base64",
-		                      reading->batch->batch.count);
-	json_object_foreach(json, name, field)
-	{
-		const int rc = take_field(reading, name, field, &attributes);
-		if (rc != 0)
-			return rc;
-	}
-	return attributes.null && attributes.newline ? refuse(reading, "a null value has no newline")
-	                                             : add(reading, bytes, &attributes);
+	struct record_json_output output;
+	record_json_write(RECORD_JSON_BOOK, record, data, "{\"record\":", "}\n", &output);
+	*size = output.size;
+	return output.text;
 }
 
 /* ---- Reading ---- */
+
+static int take_record(struct record_json_reader *reader, json_t *json, struct service_builder *batch,
+                       struct clog_error *err)
+{
+	const uint32_t index = batch->batch.count;
+	struct clog_error cause;
+	cause.text[0] = '\0';
+	if (index >= HTTP_BATCH_COUNT_MAX)
+		return clog_error_set(err, -EMSGSIZE, "a batch has at most %u records", HTTP_BATCH_COUNT_MAX);
+	const int rc = record_json_read(reader, json, batch, &cause);
+	if (rc != 0)
+		return clog_error_set(err, rc, "record %" PRIu32 ": %s", index, cause.text);
+	if (cause.text[0] != '\0' && err != NULL && err->text[0] == '\0')
+		clog_error_set(err, 0, "record %" PRIu32 ": %s", index, cause.text);
+	if (batch->data.size + batch->attributes.size > HTTP_BATCH_SIZE_MAX)
+		return clog_error_set(err, -EMSGSIZE, "a batch has at most %u bytes", HTTP_BATCH_SIZE_MAX);
+	return 0;
+}
 
 /* Bounds what the parser will build, before it builds anything. */
 static int bound(const char *text, size_t size, struct clog_error *err)
@@ -212,16 +77,21 @@ static int bound(const char *text, size_t size, struct clog_error *err)
 	return 0;
 }
 
-int http_json_parse(const char *text, size_t size, json_t **json, struct clog_error *err)
+static int parse(const char *text, size_t size, size_t flags, json_t **json, struct clog_error *err)
 {
 	struct http_saved saved;
 	int rc = http_saved_take(&saved, text, size, err);
 	if (rc == 0)
 		rc = bound(saved.text, saved.size, err);
 	if (rc == 0)
-		rc = http_saved_parse(saved.text, saved.size, 0, json, err);
+		rc = http_saved_parse(saved.text, saved.size, flags, json, err);
 	http_saved_finish(&saved);
 	return rc;
+}
+
+int http_json_parse(const char *text, size_t size, json_t **json, struct clog_error *err)
+{
+	return parse(text, size, 0, json, err);
 }
 
 /* The value of an object's only key. NULL when it is not so. */
@@ -232,22 +102,21 @@ static json_t *only(const json_t *object, const char *key)
 
 int http_json_produce(const char *text, size_t size, struct service_builder *batch, struct clog_error *err)
 {
-	struct reading reading;
+	struct record_json_reader reader;
 	json_t *json;
-	int rc = http_json_parse(text, size, &json, err);
+	int rc = parse(text, size, JSON_ALLOW_NUL, &json, err);
 	if (rc != 0)
 		return rc;
 	json_t *record = only(json, "record");
-	const json_t *value = json_object_get(record, "value"), *offset = json_object_get(record, "offset");
+	const json_t *value = json_object_get(record, "value");
 	/* Go writes null for a value that was never set, so here a tombstone needs its key. */
 	const bool tombstone = json_is_null(value) && json_is_string(json_object_get(record, "key"));
-	rc = reading_init(&reading, batch, size, err);
-	if ((!json_is_string(value) && !tombstone) || (offset != NULL && !json_is_integer(offset)))
+	rc = record_json_reader_init(&reader, RECORD_JSON_STRICT, size, err);
+	if (!json_is_string(value) && !tombstone)
 		rc = clog_error_set(err, -EINVAL, "wanted is {\"record\":{\"value\":\"BASE64\"}}");
-	json_object_del(record, "offset");
 	if (rc == 0)
-		rc = take_record(&reading, record);
-	free(reading.room);
+		rc = take_record(&reader, record, batch, err);
+	record_json_reader_finish(&reader);
 	json_decref(json);
 	return rc;
 }
@@ -269,18 +138,18 @@ int http_json_consume(const char *text, size_t size, uint64_t *offset, struct cl
 
 int http_json_list(const char *text, size_t size, struct service_builder *batch, struct clog_error *err)
 {
-	struct reading reading;
+	struct record_json_reader reader;
 	json_t *json;
-	int rc = http_json_parse(text, size, &json, err);
+	int rc = parse(text, size, JSON_ALLOW_NUL, &json, err);
 	if (rc != 0)
 		return rc;
-	rc = reading_init(&reading, batch, size, err);
+	rc = record_json_reader_init(&reader, RECORD_JSON_STRICT, size, err);
 	if (!json_is_array(json))
 		rc = clog_error_set(err, -EINVAL,
 		                    "wanted is a list of records, each \"BASE64\" or {\"value\":\"BASE64\"}");
 	for (size_t i = 0; rc == 0 && i < json_array_size(json); i++)
-		rc = take_record(&reading, json_array_get(json, i));
-	free(reading.room);
+		rc = take_record(&reader, json_array_get(json, i), batch, err);
+	record_json_reader_finish(&reader);
 	json_decref(json);
 	return rc;
 }
@@ -293,10 +162,11 @@ static bool is_empty(const char *line, size_t size)
 	return true;
 }
 
-static int take_line(struct reading *reading, const char *line, size_t size)
+static int take_line(struct record_json_reader *reader, const char *line, size_t size, struct service_builder *batch,
+                     struct clog_error *err)
 {
-	const uint32_t index = reading->batch->batch.count;
-	struct clog_error cause = {0}, *err = reading->err;
+	const uint32_t index = batch->batch.count;
+	struct clog_error cause = {0};
 	json_t *json;
 	int rc = bound(line, size, err);
 	if (rc != 0)
@@ -307,10 +177,10 @@ static int take_line(struct reading *reading, const char *line, size_t size)
 	if (first < line + size && *first == '[')
 		return clog_error_set(err, -EINVAL, "record %" PRIu32 " is a list: that is application/json", index);
 	/* A record alone may be a text, which is no document of its own to all parsers. */
-	rc = http_saved_parse(line, size, JSON_DECODE_ANY, &json, &cause);
+	rc = http_saved_parse(line, size, JSON_DECODE_ANY | JSON_ALLOW_NUL, &json, &cause);
 	if (rc != 0)
 		return clog_error_set(err, rc, "record %" PRIu32 ": %s", index, cause.text);
-	rc = take_record(reading, json);
+	rc = take_record(reader, json, batch, err);
 	json_decref(json);
 	return rc;
 }
@@ -318,10 +188,10 @@ static int take_line(struct reading *reading, const char *line, size_t size)
 int http_json_lines(const char *text, size_t size, struct service_builder *batch, struct clog_error *err)
 {
 	struct http_saved saved;
-	struct reading reading = {0};
+	struct record_json_reader reader = {0};
 	int rc = http_saved_take(&saved, text, size, err);
 	if (rc == 0)
-		rc = reading_init(&reading, batch, size, err);
+		rc = record_json_reader_init(&reader, RECORD_JSON_STRICT, size, err);
 	size_t line_size;
 	for (size_t at = 0; rc == 0 && at < saved.size; at += line_size) {
 		const char *const line = saved.text + at;
@@ -330,36 +200,122 @@ int http_json_lines(const char *text, size_t size, struct service_builder *batch
 			line_size++;
 		line_size += at + line_size < saved.size;
 		if (!is_empty(line, line_size))
-			rc = take_line(&reading, line, line_size);
+			rc = take_line(&reader, line, line_size, batch, err);
 	}
-	free(reading.room);
+	record_json_reader_finish(&reader);
 	http_saved_finish(&saved);
 	return rc;
 }
 
-int http_json_delivery(const char *text, size_t size, struct service_delivery *delivery, char *dead_letter,
-                       struct clog_error *err)
+/* Adds a field of a delivery to the text that says the same. False if the value has another type. */
+static bool add_field(const json_t *json, const struct service_delivery_field *field, char *text, size_t room)
 {
-	char settings[SERVICE_READER_TEXT_SIZE], aside[SERVICE_LOG_NAME_SIZE + 64] = "";
-	json_int_t in_flight = 1, timeout_ms = 0, attempts = 0;
-	const char *name = "";
+	const json_t *value = json_object_get(json, field->json);
+	const long long number = json_integer_value(value);
+	const char *const name = json_is_string(value) ? json_string_value(value) : "";
+	const bool is_log = field->form == SERVICE_FORM_LOG;
+	if (value == NULL || !(json_is_null(value) || (is_log ? json_is_string(value) : json_is_integer(value))))
+		return value == NULL;
+	const json_t *const before = field->form >= SERVICE_FORM_MOST ? json_object_get(json, field[-1].json) : NULL;
+	if (field->form == SERVICE_FORM_WIDTH)
+		snprintf(text, room, " %s=%lld", field->key, json_is_null(value) ? 1 : number);
+	else if (field->form == SERVICE_FORM_MOST && number != 0)
+		snprintf(text, room, "..%lldms", number);
+	else if (is_log && (name[0] != '\0' || json_integer_value(before) != 0))
+		snprintf(text, room, " %s=%.256s", field->key, name);
+	else if (is_log && before == NULL)
+		snprintf(text, room, " %s=none", field[-1].key);
+	else if (field->form < SERVICE_FORM_MOST && number == 0)
+		snprintf(text, room, " %s=none", field->key);
+	else if (field->form < SERVICE_FORM_MOST)
+		snprintf(text, room, " %s=%lld%s", field->key, number, field->form == SERVICE_FORM_TIME ? "ms" : "");
+	return strpbrk(name, " \t\r\n=#,;") == NULL && (field->form != SERVICE_FORM_MOST || before != NULL);
+}
+
+int http_json_delivery(const char *text, size_t size, struct service_delivery *delivery, char *dead_letter,
+                       unsigned *kept, struct clog_error *err)
+{
+	char settings[2 * SERVICE_READER_TEXT_SIZE] = "";
+	size_t known = 0;
 	json_t *json = NULL;
 	if (strlen(text) != size)
 		return clog_error_set(err, -EINVAL, "the body has a NUL");
 	if (text[strspn(text, " \t\r\n")] != '{')
-		return service_delivery_parse(delivery, dead_letter, text, err);
+		return service_delivery_parse(delivery, dead_letter, kept, text, err);
 	int rc = http_json_parse(text, size, &json, err);
 	if (rc != 0)
 		return rc;
-	if (json_unpack(json, "{s?I, s?I, s?I, s?s !}", "in_flight", &in_flight, "timeout_ms", &timeout_ms, "attempts",
-	                &attempts, "dead_letter", &name) != 0 ||
-	    strpbrk(name, " \t\r\n=") != NULL)
+	for (size_t i = 0; i < SERVICE_DELIVERY_ROWS; i++) {
+		const size_t used = strlen(settings);
+		known += json_object_get(json, service_delivery_fields[i].json) != NULL &&
+		         add_field(json, &service_delivery_fields[i], settings + used, sizeof settings - used);
+	}
+	if (known != json_object_size(json))
 		rc = clog_error_set(err, -EINVAL,
-		                    "the keys are in_flight, timeout_ms and attempts, which take numbers, and "
-		                    "dead_letter, which takes a log's name");
-	if (attempts != 0 || name[0] != '\0')
-		snprintf(aside, sizeof aside, " attempts=%lld dead_letter=%.256s", attempts, name);
-	snprintf(settings, sizeof settings, "in_flight=%lld timeout=%lldms%s", in_flight, timeout_ms, aside);
+		                    "the keys are in_flight, timeout_ms, retry_ms, retry_most_ms (with retry_ms), "
+		                    "delay_ms and attempts, which take numbers, and dead_letter, which takes a log's "
+		                    "name");
 	json_decref(json);
-	return rc != 0 ? rc : service_delivery_parse(delivery, dead_letter, settings, err);
+	if (rc == 0)
+		rc = service_delivery_parse(delivery, dead_letter, kept, known > 0 ? settings : "default", err);
+	if (known == 0 && kept != NULL)
+		*kept = SERVICE_DELIVERY_ALL;
+	return rc;
+}
+
+/* Reads a limit of a retention, which may be null or absent only in a change. */
+static bool take_limit(const json_t *value, bool changes, uint64_t unit, uint64_t *limit)
+{
+	const json_int_t number = json_integer_value(value);
+	*limit = (uint64_t)number * unit;
+	return json_is_integer(value) ? number >= 0 && (uint64_t)number <= INT64_MAX / unit
+	                              : changes && (value == NULL || json_is_null(value));
+}
+
+int http_json_retention(const char *text, size_t size, struct service_retention *retention, unsigned *kept,
+                        struct clog_error *err)
+{
+	json_t *json, *bytes = NULL, *seconds = NULL, *cap = NULL;
+	int rc = http_json_parse(text, size, &json, err);
+	if (rc != 0)
+		return rc;
+	/* A replacement names both, so that nobody sets one and forgets the other. */
+	if (json_unpack(json, "{s?o, s?o, s?o !}", "bytes", &bytes, "seconds", &seconds, "cap", &cap) != 0 ||
+	    !take_limit(cap, true, 1, &retention->cap) || !take_limit(bytes, kept != NULL, 1, &retention->bytes) ||
+	    !take_limit(seconds, kept != NULL, UINT64_C(1000000000), &retention->time_ns))
+		rc = clog_error_set(err, -EINVAL,
+		                    "wanted is {\"bytes\":N,\"seconds\":N}, 0 for no bound; PATCH takes either alone; "
+		                    "\"cap\":N may be added");
+	if (cap != NULL && retention->cap == 0)
+		retention->cap = SERVICE_CAP_NONE;
+	if (kept != NULL)
+		*kept = (bytes == NULL ? SERVICE_RETAIN_BYTES : 0) | (seconds == NULL ? SERVICE_RETAIN_AGE : 0);
+	json_decref(json);
+	return rc;
+}
+
+int http_json_word(const char *text, size_t size, struct service_word *word, struct clog_error *err)
+{
+	const bool fails = word->kind == SERVICE_WORD_FAIL;
+	json_t *json = NULL, *pause = NULL;
+	const char *reason = "";
+	size_t reason_size = 0;
+	int final = false;
+	int rc = http_json_parse(text, size, &json, err);
+	if (rc != 0)
+		return rc;
+	rc = fails ? json_unpack(json, "{s?s%, s?b !}", "reason", &reason, &reason_size, "final", &final)
+	           : json_unpack(json, "{s?s%, s?o !}", "reason", &reason, &reason_size, "pause_ms", &pause);
+	const json_int_t pause_ms = json_integer_value(pause);
+	if (rc != 0 || (pause != NULL && !json_is_integer(pause)) || pause_ms < 0 || pause_ms > INT64_MAX / 1000000) {
+		rc = clog_error_set(err, -EINVAL, "the keys are reason, which takes a string, and %s",
+		                    fails ? "final, which takes true or false"
+		                          : "pause_ms, which takes a number from 0 to 9223372036854");
+	} else {
+		word->kind = final ? SERVICE_WORD_FAIL : SERVICE_WORD_RETRY;
+		word->pause_ns = pause == NULL ? 0 : pause_ms == 0 ? 1 : (uint64_t)pause_ms * 1000000;
+		service_failure_copy(word->reason, reason, reason_size);
+	}
+	json_decref(json);
+	return rc;
 }

@@ -1,7 +1,8 @@
 /* http_json: what the HTTP door takes and gives as JSON.
  *
- * Bytes of records are in base64 (RFC 4648, with padding, without line ends). A key that is not known or is given twice, a
- * value of another type, nesting or values past the maxima are refused, each with a sentence. */
+ * service/record_json/ reads and writes each record; this has the documents around records, and the other bodies. A key
+ * that is not known or is given twice, a value of another type, nesting or values past the maxima are refused, each
+ * with a sentence. */
 #ifndef CLOG_NET_HTTP_HTTP_JSON_H
 #define CLOG_NET_HTTP_HTTP_JSON_H
 
@@ -13,6 +14,8 @@ struct json_t;
 struct service_builder;
 struct service_delivery;
 struct service_record;
+struct service_retention;
+struct service_word;
 
 #define HTTP_JSON_DEPTH_MAX 4                 /* objects and lists in one another */
 #define HTTP_BATCH_COUNT_MAX (64u << 10)      /* records in a batch */
@@ -20,7 +23,7 @@ struct service_record;
 #define HTTP_OFFSET_MAX ((uint64_t)INT64_MAX) /* JSON has no larger integers for most of its readers */
 
 /* All of these: -EINVAL with a sentence; -EMSGSIZE for a record or a batch that is too large; -E2BIG for its
- * attributes; -ENOMEM. A record is "BASE64", or an object as in docs/keys.md. */
+ * attributes; -ENOMEM. A record is "BASE64", or an object as in docs/reference/attributes.md. */
 
 /* Any JSON within the maxima, as jansson has it; the caller's. */
 int http_json_parse(const char *text, size_t size, struct json_t **json, struct clog_error *err);
@@ -33,10 +36,16 @@ int http_json_consume(const char *text, size_t size, uint64_t *offset, struct cl
 int http_json_list(const char *text, size_t size, struct service_builder *batch, struct clog_error *err);
 /* The same, a record on each line, without the list around them. Empty lines are passed over. */
 int http_json_lines(const char *text, size_t size, struct service_builder *batch, struct clog_error *err);
-/* {"in_flight":N,"timeout_ms":N,"attempts":N,"dead_letter":"LOG"}, each optional; or the text that service_delivery_parse reads,
- * which gives the results. The text has a NUL behind it. */
+/* What service_delivery_json writes, each key optional; or the text that service_delivery_parse reads, which gives the
+ * results. 0, "" and null lift a setting. The text has a NUL behind it. */
 int http_json_delivery(const char *text, size_t size, struct service_delivery *delivery, char *dead_letter,
-                       struct clog_error *err);
+                       unsigned *kept, struct clog_error *err);
+/* {"bytes":N,"seconds":N}. With `kept`, which is as for a delivery, each key is optional and null is 0. */
+int http_json_retention(const char *text, size_t size, struct service_retention *retention, unsigned *kept,
+                        struct clog_error *err);
+/* The arguments of a word whose kind is set. {"reason":"TEXT","pause_ms":N} for SERVICE_WORD_RETRY. For
+ * SERVICE_WORD_FAIL {"reason":"TEXT","final":true}: without "final" it becomes a retry. Each key is optional. */
+int http_json_word(const char *text, size_t size, struct service_word *word, struct clog_error *err);
 
 /* Gives a record as {"offset":N,"value":"BASE64","time":"RFC 3339"}, or as the book's {"record":{"value":..,"offset":N}},
  * each with its attributes. Allocated; NULL without memory. before and after are put around it. */

@@ -3,14 +3,13 @@
 
 #include "base/observe/observe.h"
 #include "net/http/http_status.h"
+#include "service/topic_admin/topic_admin.h"
 
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#define SECOND_NS 1000000000u
 
 /* ---- Finding ---- */
 
@@ -24,7 +23,7 @@ static void refuse(struct http_request *request, int status)
 	status = http_status_of_lookup(status);
 	if (status == -ENOENT && request->target.has_id)
 		status = -EIDRM;
-	if (request->method == HTTP_POST && request->target.route == HTTP_RECORDS)
+	if (http_target_appends(&request->target, request->method))
 		observe_refused_appends(status == -ENOENT ? -EIDRM : status, 1);
 	if (status == -ENOENT)
 		http_answer_advice(request, 404, NULL, status, "there is no such log",
@@ -39,9 +38,9 @@ static void found(struct service_command *command, void *arg)
 	if (!http_request_answered(request))
 		return;
 	int status = request->http->stopping ? -ESHUTDOWN : command->status;
-	if (status == 0 && !is_meant(&request->target, command->value))
+	if (status == 0 && !is_meant(&request->target, command->id))
 		status = -EIDRM;
-	request->log = (uint32_t)command->value;
+	request->log = (uint32_t)command->id;
 	http_admin_destroy(request->admin);
 	request->admin = NULL;
 	if (status == 0)
@@ -79,39 +78,13 @@ bool http_logs_state(struct http_request *request, struct service_log *log)
 
 /* ---- Describing ---- */
 
-/* Sums up a log's readers for a caller who may list them, or who may read their lags in the metrics. */
-static void print_readers(FILE *file, const struct http_request *request, const struct service_log *log)
-{
-	struct service_reader reader = {0}, slowest = {0};
-	size_t count = 0;
-	for (; service_reader_next(request->http->service, log->id, reader.name, &reader); count++)
-		if (count == 0 || service_reader_lag(log, &reader) > service_reader_lag(log, &slowest))
-			slowest = reader;
-	if (count > 0 &&
-	    (gate_has(&request->caller, AUTH_CONSUME, log->name) || gate_has(&request->caller, AUTH_OBSERVE, HTTP_LOG)))
-		fprintf(file, ",\"readers\":{\"count\":%zu,\"max_lag\":%" PRIu64 ",\"slowest\":\"%s\"}", count,
-		        service_reader_lag(log, &slowest), slowest.name);
-}
-
-/* Printed directly, since a tree of JSON for all logs would hold up appends. No valid name needs escaping. */
-static void print_log(FILE *file, const struct http_request *request, const struct service_log *log)
-{
-	fprintf(file,
-	        "{\"name\":\"%s\",\"id\":%" PRIu32 ",\"first_offset\":%" PRIu64 ",\"next_offset\":%" PRIu64
-	        ",\"bytes\":%" PRIu64 ",\"retention\":{\"bytes\":%" PRIu64 ",\"seconds\":%" PRIu64 "}",
-	        log->name, log->id, log->first_offset, log->next_offset, log->stream_end - log->stream_begin,
-	        log->retain_bytes, log->retain_ns / SECOND_NS);
-	print_readers(file, request, log);
-	fputc('}', file);
-}
-
 static void print_list(FILE *file, const struct http_request *request, const struct service_log *logs, size_t count)
 {
 	fprintf(file, "{\"count\":%zu,\"logs\":[", count);
 	for (size_t i = 0; i < count && (!request->target.has_limit || i < request->target.limit); i++) {
 		if (i > 0)
 			fputc(',', file);
-		print_log(file, request, &logs[i]);
+		topic_admin_print_log(file, &request->caller, &logs[i]);
 	}
 	fputs("]}", file);
 }
@@ -128,7 +101,7 @@ static void describe(struct http_request *request, const struct service_log *log
 	if (request->target.route == HTTP_LOGS)
 		print_list(file, request, logs, count);
 	else
-		print_log(file, request, logs);
+		topic_admin_print_log(file, &request->caller, logs);
 	const bool failed = fputc('\n', file) == EOF || ferror(file);
 	if (fclose(file) != 0 || failed || text == NULL) {
 		free(text);

@@ -76,7 +76,8 @@ int http_origin_names(const char *names, struct clog_error *err)
 	}
 }
 
-/* Whether a proxy has the host, and, unless port is 0, at that port; usual: what counts where none stands with the name. */
+/* Whether a proxy has the host, and, unless port is 0, at that port; usual: what counts where none stands with the
+ * name. */
 static bool is_public(const struct http_place *place, const struct authority *host, unsigned port, unsigned usual)
 {
 	for (const char *at = place->names; at != NULL; at = strchr(at, ',')) {
@@ -115,7 +116,7 @@ int http_origin_check(const struct http_place *place, const char *host, const ch
 	    !is_named(&asked, "localhost") && !is_address(&asked))
 		return clog_error_set(err, -EACCES,
 		                      "the header Host has a name that this member is not known by: --http-name gives "
-		                      "it those of proxies");
+		                      "it those of proxies and containers");
 	if (origin != NULL && !is_here(place, host, is_proxy, origin))
 		return clog_error_set(err, -EACCES,
 		                      "a web page of another origin has made this request; --http-name lets in a "

@@ -10,7 +10,7 @@ struct clog_error;
 struct http_place {
 	const char *listen; /* HOST:PORT */
 	const char *names;  /* NAME[:PORT] with commas between: how clients reach it through a proxy; NULL: none */
-	bool tls;           /* it speaks TLS itself */
+	bool tls;           /* this connection has TLS */
 };
 
 /* Checks the form of names. -EINVAL with a sentence. */
@@ -18,11 +18,12 @@ int http_origin_names(const char *names, struct clog_error *err);
 
 /* Whether a web page may have made the request, by its headers; NULL for one that was not sent.
  *
- * Host has to be an address, localhost, the name in listen, one of the names, or, with TLS, whose certificate binds it, any: so
- * that no name which somebody else makes point here is served. Letter case and a dot at the end do not count.
+ * Host has to be an address, localhost, the name in listen, one of the names, or, with TLS, whose certificate binds it,
+ * any: so that no name which somebody else makes point here is served. Letter case and a dot at the end do not count.
  *
- * Origin has to be the very same place. Where a proxy is between, Host may be the proxy's choice, and TLS may end there: then
- * Origin has to be one of the names by http or https, at the port that stands with the name, or else at the scheme's own.
+ * Origin has to be the very same place. Where a proxy is between, Host may be the proxy's choice, and TLS may end
+ * there: then Origin has to be one of the names by http or https, at the port that stands with the name, or else at the
+ * scheme's own.
  *
  * A browser's word that another site is behind a request is believed.
  *

@@ -196,22 +196,22 @@ int http_parse_hex(const char *digits)
 	return low < 0 ? -1 : high << 4 | low;
 }
 
-int http_parse_decode(char *text)
+ssize_t http_parse_decode(char *text)
 {
-	char *to = text;
+	char *const begin = text, *to = text;
 	for (; *text != '\0'; text++) {
 		if (*text != '%') {
 			*to++ = *text;
 			continue;
 		}
 		const int byte = http_parse_hex(text + 1);
-		if (byte <= 0)
+		if (byte < 0)
 			return -EINVAL;
 		*to++ = (char)byte;
 		text += 2;
 	}
 	*to = '\0';
-	return 0;
+	return to - begin;
 }
 
 /* ---- Chunks ---- */

@@ -44,8 +44,9 @@ int http_parse_header(const struct http_lines *lines, const char *name, const ch
 bool http_parse_lists(const struct http_lines *lines, const char *name, const char *word);
 /* The byte that two hexadecimal digits stand for, or -1. */
 int http_parse_hex(const char *digits);
-/* Puts the bytes that stand for %41 and the like in their places. -EINVAL for what stands for none, or for a NUL. */
-int http_parse_decode(char *text);
+/* Decodes %41 and the like in place, and puts a NUL behind the bytes, which may contain others. Returns their number,
+ * or -EINVAL. */
+ssize_t http_parse_decode(char *text);
 
 /* ---- A body in chunks ---- */
 

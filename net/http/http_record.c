@@ -68,15 +68,15 @@ static void tell_book(struct http_request *request)
 
 static void tell(struct http_request *request)
 {
-	if (request->read.status != 0)
+	if (request->keys != NULL)
+		http_keys_tell(request);
+	else if (request->read.status != 0)
 		http_answer_error(request, request->read.status, NULL);
 	else if (request->target.route == HTTP_BOOK)
 		tell_book(request);
 	else
 		tell_record(request);
 }
-
-static void read_record(struct http_request *request);
 
 static void read_done(struct service_read *read, void *arg)
 {
@@ -88,13 +88,13 @@ static void read_done(struct service_read *read, void *arg)
 		tell(request);
 	service_read_end(service, read);
 	if (http_request_answered(request) && !kept)
-		read_record(request);
+		http_record_read(request);
 }
 
-static void read_record(struct http_request *request)
+void http_record_read(struct http_request *request)
 {
 	if (!service_share_ask(&request->connection->share, SERVICE_TURN_SIZE)) {
-		request->retry = read_record;
+		request->retry = http_record_read;
 		return;
 	}
 	request->pending = true;
@@ -114,7 +114,7 @@ static void start(struct http_request *request, uint64_t offset)
 {
 	request->read = (struct service_read){
 		.kind = SERVICE_RECORD, .log = request->log, .offset = offset, .fresh = true};
-	read_record(request);
+	http_record_read(request);
 }
 
 void http_record_run(struct http_request *request)

@@ -1,5 +1,6 @@
-/* http_refresh: requests whose answer shows where a log ends, or which logs exist, first refresh (service/refresh.h). A single
- * record sees to that itself. The access list and the tokens are refreshed, too. An answer without the leader's word says so. */
+/* http_refresh: requests whose answer shows where a log ends, or which logs exist, first refresh (service/refresh.h). A
+ * single record sees to that itself. The access list and the tokens are refreshed, too. An answer without the leader's
+ * word says so. */
 #include "net/http/private.h"
 
 #include <errno.h>
@@ -17,6 +18,8 @@ static bool depends_on_end(const struct http_request *request)
 	struct service_log log;
 	if (request->method != HTTP_GET && request->method != HTTP_HEAD)
 		return false;
+	if (http_target_is_topic(target))
+		return true;
 	/* The leader is asked for an unknown name anyway. */
 	if (service_log_find(request->http->service, http_request_log(request), &log) != 0)
 		return false;
@@ -27,6 +30,8 @@ static bool depends_on_end(const struct http_request *request)
 		return !target->has_from;
 	case HTTP_LOGS:
 	case HTTP_ONE_LOG:
+	case HTTP_LEVEL:
+	case HTTP_COMPRESSION:
 	case HTTP_RETENTION:
 	case HTTP_ACL:
 	case HTTP_TOKENS:
@@ -64,7 +69,8 @@ const char *http_refresh_header(const struct http_request *request)
 {
 	const enum http_route route = request->target.route;
 	/* These must answer at once while the cluster is in trouble, so they never ask. */
-	const bool own_view = route == HTTP_STATUS || route == HTTP_MEMBERS || route == HTTP_METRICS;
+	const bool own_view = route == HTTP_STATUS || route == HTTP_MEMBERS || route == HTTP_METRICS ||
+	                      route == HTTP_HISTORY;
 	return own_view || request->freshness != SERVICE_CONFIRMED ||
 	                       request->read.refresh.freshness != SERVICE_CONFIRMED
 	               ? "Clog-Unconfirmed: true\r\n"

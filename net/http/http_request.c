@@ -19,6 +19,7 @@ struct http_request *http_request_create(struct http_connection *connection)
 	assert(connection->request == NULL);
 	request->http = connection->http;
 	request->connection = connection;
+	request->tls = !channel_is_plain(connection->channel);
 	request->expected = SERVICE_ANYWHERE;
 	connection->request = request;
 	connection->http->request_count++;
@@ -31,7 +32,9 @@ static void release(struct http_request *request)
 	request->http->request_count--;
 	service_cursor_drop(&request->cursor);
 	http_admin_destroy(request->admin);
+	free(request->keys);
 	free(request->attributes);
+	free(request->warning);
 	free(request->body);
 	free(request->out);
 	free(request);
@@ -39,7 +42,7 @@ static void release(struct http_request *request)
 
 void http_request_end(struct http_request *request)
 {
-	if (request->watching)
+	if (request->watching || request->poll != NULL)
 		service_unwatch(request->http->service, &request->watch);
 	request->watching = false;
 	if (request->consumer != NULL)
@@ -73,29 +76,16 @@ const char *http_request_log(const struct http_request *request)
 	return request->target.log[0] != '\0' ? request->target.log : HTTP_LOG;
 }
 
-/* Identifies the connection by its certificate or, without TLS, by the user of the local process. */
-static void identify(struct http_connection *connection)
-{
-	const struct tls_identity *identity = channel_identity(connection->channel);
-	struct auth_principal *principal = &connection->principal;
-	uid_t uid;
-	if (identity != NULL && strcmp(identity->cluster, connection->http->cluster) == 0)
-		*principal = (struct auth_principal){.kind = AUTH_CERTIFICATE, .name = identity->name};
-	else if (connection->http->tls == NULL && channel_peer_uid(channel_socket(connection->channel), &uid) == 0)
-		*principal = (struct auth_principal){.kind = AUTH_USER, .uid = uid, .gid = (gid_t)-1}; /* no groups */
-}
-
 static void take_caller(struct http_request *request, const struct http_lines *lines)
 {
 	struct http_connection *connection = request->connection;
 	const char *token;
 	const int rc = http_parse_header(lines, "authorization", &token);
-	if (connection->from[0] == '\0')
-		channel_address(connection->channel, connection->from);
-	if (rc == -ENOENT && connection->principal.kind == AUTH_NOBODY)
-		identify(connection);
-	gate_init(&request->caller, "http", request->http->service, request->http->auth, &connection->principal,
-	          connection->from);
+	struct acceptor_client *client = &connection->client;
+	if (rc == -ENOENT && client->principal.kind == AUTH_NOBODY)
+		acceptor_identify(client, connection->channel);
+	gate_init(&request->caller, "http", request->http->service, request->http->auth, &client->principal,
+	          client->address);
 	if (rc != -ENOENT)
 		gate_token(&request->caller, rc == 0 ? token : NULL, rc == 0 ? strlen(token) : 0);
 }
@@ -103,19 +93,31 @@ static void take_caller(struct http_request *request, const struct http_lines *l
 /* The right that a route takes. A command is judged again once it is complete. */
 static unsigned action_of(const struct http_request *request)
 {
-	const bool changes = request->method == HTTP_PUT || request->method == HTTP_DELETE;
+	const bool changes = request->method == HTTP_PUT || request->method == HTTP_PATCH ||
+	                     request->method == HTTP_DELETE;
+	if (http_target_is_topic(&request->target))
+		return http_topics_action(request);
 	if (request->target.route >= HTTP_READERS)
-		return changes ? gate_action(http_readers_kind(request)) : AUTH_CONSUME;
+		return changes || request->target.route == HTTP_READER_SKIP ? gate_action(http_readers_kind(request))
+		                                                            : AUTH_CONSUME;
 	switch (request->target.route) {
 	case HTTP_BOOK:
 	case HTTP_RECORDS:
 	case HTTP_RECORD:
+	case HTTP_LINES:
 	case HTTP_TAIL:
 	case HTTP_RETENTION:
 		return changes ? AUTH_ADMIN : request->method == HTTP_POST ? AUTH_PRODUCE : AUTH_CONSUME;
 	case HTTP_LOGS:
 	case HTTP_ONE_LOG:
 		return changes ? AUTH_ADMIN : GATE_ANY;
+	case HTTP_KEYS:
+	case HTTP_KEY: /* a change that looks the key up takes both */
+		return changes || request->method == HTTP_POST ? AUTH_PRODUCE : AUTH_CONSUME;
+	case HTTP_LEVEL:
+	case HTTP_COMPRESSION:
+		return changes ? AUTH_ADMIN : AUTH_OBSERVE;
+	case HTTP_COMPACTION:
 	case HTTP_ACL:
 	case HTTP_TOKENS:
 	case HTTP_TOKEN:
@@ -135,6 +137,9 @@ bool http_allow_verdict(struct http_request *request, int status)
 		snprintf(challenge, sizeof challenge, "WWW-Authenticate: Bearer realm=\"clog\", error=\"%s\"\r\n",
 		         caller->token_flaw);
 		http_answer_refusal(request, 401, challenge, status, caller->refusal);
+	} else if (status == -EKEYREJECTED && !caller->has_token && request->connection != NULL &&
+	           request->connection->client.outsider != NULL) {
+		http_answer_error(request, status, request->connection->client.outsider);
 	} else {
 		http_answer_error(request, status, caller->refusal);
 	}
@@ -144,7 +149,9 @@ bool http_allow_verdict(struct http_request *request, int status)
 bool http_allow(struct http_request *request, unsigned action)
 {
 	/* A right on any log opens the listing, which then judges each log. */
-	const char *log = request->target.route == HTTP_LOGS ? NULL : http_request_log(request);
+	const enum http_route route = request->target.route;
+	const char *log = route == HTTP_LOGS || route == HTTP_TOPICS || route == HTTP_GROUPS ? NULL
+	                                                                                     : http_request_log(request);
 	request->again_ms = uv_now(request->http->loop);
 	return http_allow_verdict(request, gate_check(&request->caller, action, log));
 }
@@ -159,42 +166,72 @@ void http_allow_again(struct http_request *request, uint64_t now_ms)
 		http_answer_break(request);
 }
 
-/* Whether the header Content-Type names a type, whatever its parameters. */
-static bool is_type(const struct http_request *request, const char *type)
+bool http_request_is_type(const struct http_request *request, const char *type)
 {
 	const size_t size = strlen(type);
 	return strncasecmp(request->content_type, type, size) == 0 &&
 	       memchr("\0 \t;", request->content_type[size], 4) != NULL;
 }
 
-/* A form, which any web page may send, and curl says it sends unless it is told otherwise, is not among these. */
+/* Shippers and curl label lines with the types that any web page may send unasked. An old browser does not name that
+ * page in Origin, so browsers have to use another type. */
+static bool is_type_of_lines(const struct http_request *request)
+{
+	static const char *const types[] = {
+		"application/x-ndjson",  "application/ndjson",      "application/json",        "application/jsonl",
+		"application/jsonlines", "application/x-jsonlines", "application/octet-stream"};
+	for (size_t i = 0; i < sizeof types / sizeof types[0]; i++)
+		if (http_request_is_type(request, types[i]))
+			return true;
+	return !request->browser &&
+	       (request->content_type[0] == '\0' || strncasecmp(request->content_type, "text/", strlen("text/")) == 0 ||
+	        http_request_is_type(request, "application/x-www-form-urlencoded"));
+}
+
+/* 0 for a type that the route does not take. A form, which any web page may send, is such a type except for lines. */
 static size_t size_max(const struct http_request *request)
 {
 	if (request->target.route == HTTP_ACL && request->method == HTTP_PUT)
 		return AUTH_ACL_SIZE_MAX;
-	if ((request->method != HTTP_POST && request->method != HTTP_PUT) || request->target.route == HTTP_ONE_LOG)
-		return HTTP_ASK_SIZE_MAX;
-	const bool readers = request->target.route >= HTTP_READERS;
-	if (readers && (request->method == HTTP_PUT || request->content_type[0] == '\0'))
-		return HTTP_ASK_SIZE_MAX;
-	if (readers || request->target.route == HTTP_TOKENS || request->target.route == HTTP_RETENTION)
-		return is_type(request, "application/json") ? HTTP_ASK_SIZE_MAX : 0;
-	if (is_type(request, "application/json"))
-		return request->target.route == HTTP_BOOK ? HTTP_ONE_SIZE_MAX : HTTP_BODY_SIZE_MAX;
-	if (request->target.route == HTTP_RECORDS && is_type(request, "application/octet-stream"))
+	if (http_target_sets_key(&request->target, request->method))
 		return SERVICE_RECORD_SIZE_MAX;
-	if (request->target.route == HTTP_RECORDS && is_type(request, "application/x-ndjson"))
+	if (request->method == HTTP_PATCH) /* which no page can send unasked */
+		return HTTP_ASK_SIZE_MAX;
+	if ((request->method != HTTP_POST && request->method != HTTP_PUT) || request->target.route == HTTP_ONE_LOG ||
+	    request->target.route == HTTP_LEVEL || request->target.route == HTTP_COMPRESSION ||
+	    http_target_is_topic(&request->target))
+		return HTTP_ASK_SIZE_MAX;
+	if (request->target.route == HTTP_LINES)
+		return is_type_of_lines(request) ? HTTP_BODY_SIZE_MAX : 0;
+	const bool commands = request->target.route >= HTTP_KEYS;
+	if (commands && (request->method == HTTP_PUT || request->content_type[0] == '\0'))
+		return HTTP_ASK_SIZE_MAX;
+	if (commands || request->target.route == HTTP_TOKENS || request->target.route == HTTP_RETENTION)
+		return http_request_is_type(request, "application/json") ? HTTP_ASK_SIZE_MAX : 0;
+	if (http_request_is_type(request, "application/json"))
+		return request->target.route == HTTP_BOOK ? HTTP_ONE_SIZE_MAX : HTTP_BODY_SIZE_MAX;
+	if (request->target.route == HTTP_RECORDS && http_request_is_type(request, "application/octet-stream"))
+		return SERVICE_RECORD_SIZE_MAX;
+	if (request->target.route == HTTP_RECORDS && http_request_is_type(request, "application/x-ndjson"))
 		return HTTP_BODY_SIZE_MAX;
 	return 0;
 }
 
 static void refuse_type(struct http_request *request)
 {
-	const bool book = request->target.route != HTTP_RECORDS;
-	http_answer_refusal(request, 415, NULL, -EINVAL,
-	                    book ? "the header Content-Type has to be application/json"
-	                         : "the header Content-Type has to be application/octet-stream for one record, "
-	                           "application/x-ndjson or application/json for many");
+	const char *sentence = "the header Content-Type has to be application/json";
+	if (request->target.route == HTTP_RECORDS)
+		sentence = "the header Content-Type has to be application/octet-stream for one record, "
+			   "application/x-ndjson or application/json for many; "
+			   "plain lines go to /lines instead of /records";
+	else if (request->target.route == HTTP_KEY || request->target.route == HTTP_COMPACTION)
+		sentence = "this request has no body, and no Content-Type";
+	else if (request->target.route == HTTP_LINES && request->browser)
+		sentence = "with a browser's User-Agent the header Content-Type has to be application/octet-stream, "
+			   "application/x-ndjson or application/json";
+	else if (request->target.route == HTTP_LINES)
+		sentence = "the header Content-Type has to be text/plain, application/x-ndjson or application/json";
+	http_answer_refusal(request, 415, NULL, -EINVAL, sentence);
 }
 
 /* Makes room for so many bytes of body. */
@@ -217,18 +254,30 @@ static int make_room(struct http_request *request, size_t size)
 	return 0;
 }
 
+bool http_request_count(struct http_request *request, size_t size)
+{
+	const size_t more = size > request->body_capacity ? size - request->body_capacity : 0;
+	assert(request->whole);
+	if (request->http->bodies_size + more > HTTP_BODIES_SIZE_MAX)
+		return false;
+	request->http->bodies_size += more;
+	request->body_capacity += more;
+	return true;
+}
+
 /* Tells of a body that has no room: more than it may have, or than there is. */
 static void refuse_size(struct http_request *request, int rc)
 {
 	char sentence[96];
-	const enum http_route route = request->target.route;
-	const bool appends = request->method == HTTP_POST && (route == HTTP_BOOK || route == HTTP_RECORDS);
-	if (rc != -EMSGSIZE || appends) {
+	if (rc != -EMSGSIZE) {
 		http_answer_error(request, rc, NULL);
 		return;
 	}
 	snprintf(sentence, sizeof sentence, "the body has more than %zu bytes", request->body_max);
-	http_answer_advice(request, 413, NULL, rc, sentence, "send a shorter one");
+	if (http_target_appends(&request->target, request->method))
+		http_answer_error(request, rc, sentence);
+	else
+		http_answer_advice(request, 413, NULL, rc, sentence, "send a shorter one");
 }
 
 /* Makes room for the body that was announced; for one in chunks as it comes. */
@@ -236,7 +285,14 @@ static void prepare(struct http_request *request)
 {
 	request->body_max = size_max(request);
 	request->begun_ms = uv_now(request->http->loop);
-	if (request->encoded && !request->whole) {
+	const bool appends = http_target_appends(&request->target, request->method) ||
+	                     http_target_sets_key(&request->target, request->method);
+	if (appends && request->encoding == HTTP_OTHER_ENCODING && !request->whole) {
+		http_answer_refusal(request, 415, "Accept-Encoding: gzip, identity\r\n", -EINVAL,
+		                    "the only Content-Encoding is gzip: use that, or send the body as it is");
+		return;
+	}
+	if (!appends && request->encoding != HTTP_IDENTITY && !request->whole) {
 		http_answer_refusal(
 			request, 415, "Accept-Encoding: identity\r\n", -EINVAL,
 			"the body is compressed, or otherwise encoded (Content-Encoding): send it as it is");
@@ -298,24 +354,26 @@ bool http_request_take(struct http_request *request, const void *data, size_t si
 	return true;
 }
 
-/* Whether the request's conditions hold; else it is answered. Records look for themselves: they have tags and dates. */
+/* Whether the request's conditions hold; else it is answered. Records and keys have tags, and look for themselves. */
 static bool may_run(struct http_request *request)
 {
 	const enum http_route route = request->target.route;
 	struct http_state state = {.exists = true};
 	struct service_setting list;
 	struct service_log log;
-	if (!request->conditional || route == HTTP_RECORD)
+	if (!request->conditional || route == HTTP_RECORD || route == HTTP_KEY)
 		return true;
 	const ssize_t lists = route == HTTP_ACL ? http_admin_settings(request, AUTH_ACL_KEY, &list, 1) : 1;
-	state.exists = route == HTTP_ONE_LOG ? service_log_find(request->http->service, request->target.log, &log) == 0
-	                                     : lists > 0;
+	state.exists = route == HTTP_ONE_LOG || route == HTTP_TOPIC
+	                       ? service_log_find(request->http->service, request->target.log, &log) == 0
+	                       : lists > 0;
 	return lists >= 0 && http_answer_condition(request, &state, NULL);
 }
 
 static void find_log(struct http_request *request)
 {
-	if (request->target.log[0] == '\0' || http_target_creates(&request->target, request->method))
+	if (request->target.log[0] == '\0' || http_target_creates(&request->target, request->method) ||
+	    http_target_is_topic(&request->target))
 		http_request_serve(request);
 	else
 		http_logs_find(request);
@@ -336,6 +394,9 @@ void http_request_serve(struct http_request *request)
 		[HTTP_ACL] = http_admin_run,     [HTTP_TOKENS] = http_tokens_run, [HTTP_TOKEN] = http_tokens_run,
 		[HTTP_METRICS] = http_about_run, [HTTP_LIVEZ] = http_about_run,   [HTTP_READYZ] = http_about_run,
 		[HTTP_PAGE] = http_page_run,     [HTTP_LOGS] = http_logs_list,    [HTTP_ONE_LOG] = http_logs_run,
+		[HTTP_LEVEL] = http_admin_run,   [HTTP_HISTORY] = http_history_run,
+		[HTTP_KEYS] = http_keys_run,     [HTTP_KEY] = http_keys_run,
+		[HTTP_COMPACTION] = http_compaction_run, [HTTP_COMPRESSION] = http_admin_run,
 	};
 	const bool records = request->target.route == HTTP_RECORDS;
 	if (request->accept_key[0] != '\0') {
@@ -348,7 +409,9 @@ void http_request_serve(struct http_request *request)
 	}
 	if (!may_run(request))
 		return;
-	if (records && request->method == HTTP_POST)
+	if (http_target_is_topic(&request->target))
+		http_topics_run(request);
+	else if (http_target_appends(&request->target, request->method))
 		http_append_run(request);
 	else if (records && request->method == HTTP_DELETE)
 		http_admin_run(request);

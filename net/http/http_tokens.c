@@ -123,9 +123,9 @@ static void make(struct http_request *request, const struct auth_token *token)
 		                   "delete it first, or take another name");
 		return;
 	}
-	admin->command.key = admin->key;
-	admin->command.setting = admin->value;
-	admin->command.setting_size = strlen(admin->value);
+	admin->command.set.key = admin->key;
+	admin->command.set.value = admin->value;
+	admin->command.set.size = strlen(admin->value);
 	json_t *json = token_of(token);
 	json_object_set_new(json, "token", json_string(text));
 	char *answer = json != NULL ? json_dumps(json, JSON_COMPACT) : NULL;
@@ -162,7 +162,7 @@ static void delete_token(struct http_request *request)
 		                   "/v1/tokens lists those that there are");
 		return;
 	}
-	admin->command.key = admin->key;
+	admin->command.set.key = admin->key;
 	http_admin_start(request, strdup("{}"));
 }
 

@@ -15,7 +15,6 @@
 
 static void destroy(struct http_connection *connection)
 {
-	struct http *http = connection->http;
 	if (connection->request != NULL)
 		http_request_end(connection->request);
 	CHAIN_LEAVE(connection, next, place);
@@ -25,10 +24,9 @@ static void destroy(struct http_connection *connection)
 		channel_reset(connection->channel);
 	else
 		channel_destroy(connection->channel);
-	observe_connections(OBSERVE_HTTP, --http->connection_count);
+	acceptor_leave(&connection->client);
 	free(connection->kept);
 	free(connection);
-	http_listen_turn(http);
 }
 
 /* Destroys one that is to end. */
@@ -346,6 +344,7 @@ static void on_turn(void *arg)
 
 static void on_opened(void *arg)
 {
+	acceptor_welcome(arg);
 }
 
 /* The client sends no more: what it has asked for whole is answered. */
@@ -362,9 +361,8 @@ static void on_ended(void *arg)
 
 static void on_closed(void *arg, int status, const char *sentence)
 {
-	if (status == -EACCES || status == -EPROTO)
-		observe_refused_connection(OBSERVE_HTTP, status == -EACCES ? OBSERVE_UNTRUSTED : OBSERVE_MALFORMED);
-	destroy(arg);
+	if (!acceptor_refuse_failed(arg, status, sentence))
+		destroy(arg);
 }
 
 static const struct channel_ops channel_ops = {.opened = on_opened,
@@ -375,28 +373,43 @@ static const struct channel_ops channel_ops = {.opened = on_opened,
                                                .ended = on_ended,
                                                .closed = on_closed};
 
-void http_wire_accept(struct http *http)
+static void on_accepted(void *owner, void *arg, struct channel *channel)
 {
-	struct http_connection *connection = calloc(1, sizeof *connection);
-	int rc = connection == NULL
-	                 ? -ENOMEM
-	                 : channel_accept(&connection->channel, http->channels, (uv_stream_t *)&http->listener,
-	                                  http->tls, http->side, &channel_ops, connection);
-	/* One that is not taken must be, or the loop listens no more. */
-	http->waiting = rc == -ENOMEM;
-	if (rc == -EMFILE)
-		observe_refused_connection(OBSERVE_HTTP, OBSERVE_FILES);
-	if (rc != 0) {
-		free(connection);
-		return;
-	}
+	struct http *http = owner;
+	struct http_connection *connection = arg;
+	connection->channel = channel;
 	connection->http = http;
 	service_share_init(&connection->share, http->service, SERVICE_ANSWERS, &share_ops, connection);
 	connection->moved_ms = uv_now(http->loop);
 	connection->deadline_ms = connection->moved_ms + HTTP_HEADER_MS;
 	CHAIN_JOIN(http->connections, connection, next, place);
-	observe_connections(OBSERVE_HTTP, ++http->connection_count);
 }
+
+static void on_refused(void *arg, enum observe_refusal refusal, const char *reason)
+{
+	struct acceptor_client *client = arg;
+	if ((refusal == OBSERVE_UNTRUSTED || refusal == OBSERVE_MALFORMED) && acceptor_may_report(client->acceptor))
+		observe_event(OBSERVE_WARNING, "http_refused", OBSERVE_TEXT("address", client->address),
+		              OBSERVE_TEXT("reason", reason));
+	destroy(arg);
+}
+
+const struct acceptor_protocol http_wire_protocol = {
+	.name = "HTTP",
+	.key = "http",
+	.label = OBSERVE_HTTP,
+	.backlog = 1024,
+	.silence_ms = HTTP_STALL_MS,
+	.connections_max = HTTP_CONNECTIONS_MAX,
+	.queues = true, /* connections are short, and many clients do not try again */
+	.strangers_max = HTTP_CONNECTIONS_MAX,
+	.stranger_ms = HTTP_HEADER_MS,
+	.keeps_unidentified = true,
+	.connection_size = sizeof(struct http_connection),
+	.ops = &channel_ops,
+	.accepted = on_accepted,
+	.refused = on_refused,
+};
 
 /* Whether the client takes nothing of what waits for it. */
 static bool is_stalled(struct http_connection *connection, uint64_t now_ms)
@@ -414,7 +427,8 @@ static bool is_late(const struct http_connection *connection, uint64_t now_ms)
 	const struct http *http = connection->http;
 	const uint64_t deadline_ms = connection->request != NULL ? connection->request->deadline_ms
 	                                                         : connection->deadline_ms;
-	return (deadline_ms != 0 && now_ms >= deadline_ms) || (http->stopping && now_ms >= http->stop_at_ms);
+	return (deadline_ms != 0 && now_ms >= deadline_ms) ||
+	       (http->stopping && now_ms >= http->acceptor.stop_ms + ACCEPTOR_DRAIN_MS);
 }
 
 void http_wire_look(struct http_connection *connection, uint64_t now_ms)
@@ -427,6 +441,8 @@ void http_wire_look(struct http_connection *connection, uint64_t now_ms)
 		connection->ending = true;
 	else if (request != NULL && request->answered && request->more != NULL)
 		http_allow_again(request, now_ms);
+	else if (request != NULL && request->poll != NULL)
+		request->poll(request);
 	request = connection->request;
 	if (request != NULL && request->watching && now_ms - request->beat_ms >= HTTP_BEAT_MS)
 		http_tail_beat(request);

@@ -1,10 +1,11 @@
-/* http_worker: work queues, by POST .../take, .../ok, .../working and .../fail.
+/* http_worker: work queues, by POST .../take, and the words .../ok, .../working, .../release, .../retry and .../fail.
  *
- * The receipt names the take, so a worker's requests may go to any member: each resumes the take, and the leader ends it where it
- * was before. Between requests the member that answered last keeps the record, until the lease ends. */
+ * The receipt names the take, so a worker's requests may go to any member: each resumes the take, and the leader ends
+ * it where it was before. Between requests the member that answered last keeps the record, until the lease ends. */
 #include "net/http/private.h"
 
 #include "base/chain/chain.h"
+#include "base/error/error.h"
 #include "service/queue.h"
 
 #include <errno.h>
@@ -21,6 +22,8 @@ struct http_worker {
 	struct http_worker *next, **place;
 	struct service_take take;
 	enum http_route route;
+	struct service_word word;
+	bool says; /* the word is still to be passed on */
 	uint64_t lease_ms;
 	uint64_t until_ms; /* when the wait for a record ends; without a request, the lease */
 	/* Whose lease it is, and on which log. */
@@ -56,7 +59,7 @@ static void answer(struct http_request *request, int status)
 	else if (status == -EIDRM)
 		http_answer_advice(request, 410, NULL, status, "the reader was removed", "create it if need be");
 	else if (status == -ETIMEDOUT)
-		http_answer_advice(request, 504, NULL, status, "the acknowledgement is not known to be committed",
+		http_answer_advice(request, 504, NULL, status, "the worker's answer is not known to be committed",
 		                   "take the next record: an unhandled one comes again");
 	else
 		http_answer_error(request, status, NULL);
@@ -106,12 +109,16 @@ static void changed(struct service_take *take, void *arg)
 {
 	struct http_worker *worker = arg;
 	struct http_request *request = worker->request;
-	const int status = take->status;
+	int status = take->status;
+	if (worker->says) { /* also if the take is over, for a late `ok` */
+		worker->says = false;
+		status = service_take_say(worker->http->service, take, &worker->word);
+		if (status == 0)
+			return;
+	}
 	if (take->state == SERVICE_TAKE_OVER) {
 		const bool empty = worker->route == HTTP_READER_TAKE && status == -ECANCELED;
 		answer(destroy(worker, SERVICE_TAKE_UNSEEN), empty ? -ENODATA : status);
-	} else if (worker->route == HTTP_READER_OK) {
-		service_take_ok(worker->http->service, take);
 	} else if (worker->route == HTTP_READER_FAIL) {
 		answer(destroy(worker, SERVICE_TAKE_FAILED), 0);
 	} else if (worker->route == HTTP_READER_WORKING) {
@@ -127,7 +134,25 @@ static void changed(struct service_take *take, void *arg)
 
 /* ---- Its life ---- */
 
-static int create(struct http_request *request, const struct service_reader *reader)
+/* Returns 1 with the request's word, or an error with a sentence. Returns 0 for a request that only takes or resumes,
+ * and for a /fail without a body, which ends the take without waiting for a majority. */
+static int read_word(const struct http_request *request, struct service_word *word, struct clog_error *err)
+{
+	const enum http_route route = request->target.route;
+	*word = (struct service_word){.kind = route == HTTP_READER_OK       ? SERVICE_WORD_OK
+	                                      : route == HTTP_READER_UNSEEN ? SERVICE_WORD_RELEASE
+	                                      : route == HTTP_READER_RETRY  ? SERVICE_WORD_RETRY
+	                                                                    : SERVICE_WORD_FAIL};
+	if (request->body_size == 0)
+		return word->kind != SERVICE_WORD_FAIL;
+	if (route != HTTP_READER_RETRY && route != HTTP_READER_FAIL)
+		return clog_error_set(err, -EINVAL, "this request has no body");
+	const int rc = http_json_word(request->body, request->body_size, word, err);
+	return rc == 0 ? 1 : rc;
+}
+
+/* word may be NULL. */
+static int create(struct http_request *request, const struct service_reader *reader, const struct service_word *word)
 {
 	struct http *http = request->http;
 	const struct http_target *target = &request->target;
@@ -153,6 +178,9 @@ static int create(struct http_request *request, const struct service_reader *rea
 	                                                   ? reader->delivery.timeout_ns / 1000000
 	                                                   : UINT64_C(1000) * HTTP_TAKE_LEASE_S,
 	                               .until_ms = uv_now(http->loop) + 1000 * target->wait_s};
+	worker->says = word != NULL;
+	if (word != NULL)
+		worker->word = *word;
 	gate_init(&worker->caller, "http", http->service, http->auth, &request->caller.principal, NULL);
 	gate_worker(&worker->caller, 0, &worker->take.worker);
 	snprintf(worker->log, sizeof worker->log, "%s", http_request_log(request));
@@ -170,16 +198,19 @@ void http_worker_run(struct http_request *request, const struct service_reader *
 {
 	const struct http_receipt *receipt = &request->target.receipt;
 	const bool takes = request->target.route == HTTP_READER_TAKE;
+	struct clog_error err = {0};
+	struct service_word word;
+	const int words = read_word(request, &word, &err);
 	int rc = 0;
-	if (request->body_size > 0)
-		http_answer_error(request, -EINVAL, "this request has no body");
+	if (words < 0)
+		http_answer_error(request, words, err.text);
 	else if (!takes && (receipt->grant <= TAKE_MARK || receipt->grant - TAKE_MARK > UINT32_MAX))
 		http_answer_error(request, -EINVAL, "?receipt= must have the header Clog-Receipt of a take");
 	else if (!takes && receipt->reader != reader->id)
 		http_answer_advice(request, 410, NULL, -EIDRM, "the receipt is for another reader, or a removed one",
 		                   "take the next record");
 	else if (http_allow_verdict(request, gate_take(&request->caller, http_request_log(request))))
-		rc = create(request, reader);
+		rc = create(request, reader, words > 0 ? &word : NULL);
 	if (rc != 0)
 		answer(request, rc);
 }

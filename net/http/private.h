@@ -13,9 +13,11 @@
 #include "net/http/http_json.h"
 #include "net/http/http_origin.h"
 #include "net/http/http_parse.h"
+#include "net/http/http_samples.h"
 #include "net/http/http_target.h"
 #include "service/cursor.h"
 #include "service/gate/gate.h"
+#include "service/letters.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -27,6 +29,8 @@
 #define HTTP_LOG SERVICE_DEFAULT_LOG_NAME
 /* The name and id of the last event in a removed log's tail. */
 #define HTTP_REMOVED "removed"
+/* For a trim that a compacted log refuses. */
+#define HTTP_TRIM_ADVICE "POST to a log's /compaction to drop old values; or PUT true to /expire_keys, and ask again"
 
 #define HTTP_CONNECTIONS_MAX 1024         /* at a time; others wait to be accepted */
 #define HTTP_BODY_SIZE_MAX (12u << 20)    /* bytes of the body of a batch */
@@ -41,18 +45,20 @@
 #define HTTP_IDLE_MS 120000               /* between two requests; load balancers keep connections for 60 s */
 #define HTTP_LINGER_MS 2000               /* for who is still sending what was refused already */
 #define HTTP_BEAT_MS 15000                /* between two signs of life in a quiet tail */
-#define HTTP_STOP_MS 5000                 /* for answers to be taken when the door closes */
 #define HTTP_SWEEP_MS 500                 /* between two looks at who is late */
 #define HTTP_AGAIN_MS 1000                /* between two looks at whether a long answer's client still may have it */
+#define HTTP_WARNING_MS 60000             /* between two events about ambiguous input */
 #define HTTP_EARLY_SIZE_MAX (64u << 10)   /* bytes of requests that are sent before their turn */
 #define HTTP_PIECE_SIZE (64u << 10)       /* bytes given to the wire at once */
 #define HTTP_FILL_SIZE (64u << 10)        /* bytes that an answer in pieces makes ready, and one record more */
 #define HTTP_WORD_SIZE 256                /* bytes of a header that is looked at, its NUL included */
 #define HTTP_WEBSOCKET_SIZE 29            /* bytes of a WebSocket's accepted key, its NUL included */
+#define HTTP_KEYS_PAGE_MAX 1000u          /* keys in one answer of a listing */
 #define HTTP_CONTROL_SIZE_MAX 125u        /* bytes of what a WebSocket's ping, pong or close frame says */
 
 struct http_connection;
 struct http_consumer;
+struct http_keys;
 struct http_worker;
 
 /* The door. */
@@ -61,27 +67,23 @@ struct http {
 	struct service *service;
 	const struct auth_policy *auth;
 	char listen[SERVICE_ADDRESS_SIZE];
-	const char *names;  /* of proxies; NULL: none */
-	char *tls_folder;   /* NULL: no TLS */
-	enum tls_side side; /* how connections are accepted under TLS */
-	char cluster[TLS_NAME_SIZE];
+	const char *names;       /* of proxies; NULL: none */
+	const char *tls_folder;  /* NULL: no TLS */
 	struct tls_context *tls; /* NULL: none */
 	uint64_t tls_stamp;
-	struct channels *channels;
-	uv_tcp_t listener;
-	bool waiting; /* a connection waits to be accepted */
+	struct acceptor acceptor;
 	uv_timer_t sweep;
+	struct http_samples samples;
 	struct http_connection *connections;
 	struct http_consumer *consumers;
 	struct http_worker *workers;
-	unsigned connection_count;
 	unsigned request_count; /* those without a connection, too */
 	size_t bodies_size;
+	uint64_t quiet_until_ms; /* for the event input_ambiguous */
 	int64_t date_s; /* of the last answer, and its text */
 	char date[HTTP_DATE_SIZE];
 	/* Closing. */
 	bool stopping;
-	uint64_t stop_at_ms;
 	void (*stopped)(void *arg);
 	void *stopped_arg;
 };
@@ -91,13 +93,15 @@ struct http_request;
 /* A command that a request gives to the cluster, and what it is answered with. */
 struct http_admin {
 	struct service_command command;
+	struct service_redrive redrive;
 	char key[SERVICE_KEY_SIZE];
 	char value[AUTH_TOKEN_VALUE_SIZE]; /* of a token */
 	char *answer;                      /* JSON, once it is done; NULL without memory */
-	struct service_holder *holders;    /* room for the command's, or NULL */
+	void *rows;                        /* room for the command's holders or failing records, or NULL */
 };
 
 struct http_connection {
+	struct acceptor_client client; /* first; a stranger until its TLS handshake is over */
 	struct http *http;
 	struct channel *channel;
 	struct http_request *request; /* NULL: none */
@@ -113,8 +117,6 @@ struct http_connection {
 	uint64_t written, moved; /* bytes given to the channel; those that had left it at the last look */
 	uint64_t moved_ms;
 	struct service_share share; /* of the answers' budget */
-	struct auth_principal principal;
-	char from[CHANNEL_ADDRESS_SIZE]; /* empty until its first request */
 };
 
 struct http_request {
@@ -126,11 +128,13 @@ struct http_request {
 	uint32_t log; /* the id of the target's log, once it is found */
 	bool old; /* HTTP/1.0: no chunks, and the connection is closed */
 	/* Who asks. */
+	bool tls; /* its connection has it */
 	struct gate_caller caller;
 	uint64_t again_ms; /* when that it may was looked at last */
 	char content_type[HTTP_WORD_SIZE];
 	char accept[HTTP_WORD_SIZE];
-	bool encoded;     /* the body is not sent as it is */
+	enum { HTTP_IDENTITY, HTTP_GZIP, HTTP_OTHER_ENCODING } encoding; /* of the body */
+	bool browser;     /* by its User-Agent */
 	bool conditional; /* it has one of these: */
 	char if_match[HTTP_WORD_SIZE];
 	char if_none_match[HTTP_WORD_SIZE];
@@ -153,6 +157,7 @@ struct http_request {
 	bool whole;           /* all of it has come */
 	uint64_t deadline_ms; /* for what is awaited of the client; 0: nothing */
 	/* The answer. */
+	char *warning; /* the header Clog-Warning, for a success; NULL: none */
 	bool answered; /* it has begun */
 	bool close;    /* the connection, afterwards */
 	bool chunked;
@@ -171,6 +176,8 @@ struct http_request {
 	struct service_watch watch;
 	struct http_consumer *consumer;               /* NULL: none */
 	struct http_worker *worker;                   /* NULL: none */
+	struct http_keys *keys;                       /* NULL: the request is not about keys */
+	void (*poll)(struct http_request *request);   /* at each sweep, while `watch` waits for a pass; else NULL */
 	void (*resume)(struct http_request *request); /* after a refresh, or the search for a time */
 	void (*retry)(
 		struct http_request *request); /* in the connection's turn in the budget; NULL: it waits for none */
@@ -193,8 +200,7 @@ struct http_request {
 
 /* ---- http_wire.c ---- */
 
-/* Takes in a connection that waits to be accepted. */
-void http_wire_accept(struct http *http);
+extern const struct acceptor_protocol http_wire_protocol;
 /* There is more of the answer: it is written when the wire takes it. */
 void http_wire_wake(struct http_connection *connection);
 /* Tells the budget what waits for its client. */
@@ -205,13 +211,6 @@ void http_wire_write(struct http_connection *connection, const void *data, size_
 void http_wire_leave(struct http_connection *connection);
 /* What the clock does to a connection, which may not be there any more afterwards. */
 void http_wire_look(struct http_connection *connection, uint64_t now_ms);
-
-/* ---- http_listen.c ---- */
-
-int http_listen_open(struct http *http, struct clog_error *err);
-/* Accepts those who wait, where there is room for them. */
-void http_listen_turn(struct http *http);
-void http_listen_close(struct http *http);
 
 /* ---- http_websocket.c ---- */
 
@@ -261,10 +260,14 @@ bool http_allow(struct http_request *request, unsigned action);
 void http_allow_again(struct http_request *request, uint64_t now_ms);
 /* Takes a piece of the body, whatever its framing; answers where it is too large. False: the connection has to end. */
 bool http_request_take(struct http_request *request, const void *data, size_t size);
+/* Counts `size` bytes in place of the body, if that is more, until the request ends. False: there is no room. */
+bool http_request_count(struct http_request *request, size_t size);
 /* All has come: does what is asked. */
 void http_request_run(struct http_request *request);
 /* The same, once its log is found. */
 void http_request_serve(struct http_request *request);
+/* Whether the header Content-Type names a type, whatever its parameters. */
+bool http_request_is_type(const struct http_request *request, const char *type);
 /* The name of the log that a request is judged on. */
 const char *http_request_log(const struct http_request *request);
 
@@ -274,6 +277,9 @@ const char *http_request_log(const struct http_request *request);
  * end with a line end; NULL for none. */
 void http_answer(struct http_request *request, int status, const char *type, const char *headers, char *body,
                  size_t size);
+/* Says in an event, and in the answer if that is a success, that the input may have been misread. The sentence is
+ * printable ASCII. */
+void http_answer_warn(struct http_request *request, const char *sentence);
 /* Answers with a copy of a text. */
 void http_answer_text(struct http_request *request, int status, const char *type, const char *text);
 /* Answers that it did not go well: a negative errno, and a sentence; NULL for the errno's own. */
@@ -326,6 +332,14 @@ void http_worker_detach(struct http_request *request);
 /* As http_consumer_look. */
 void http_worker_look(struct http *http);
 
+/* ---- http_keys.c ---- */
+
+/* Checks the head of a request about keys, and copies the bytes that its target borrows. Errors have a sentence. */
+int http_keys_take(struct http_request *request, const struct http_lines *lines, struct clog_error *err);
+void http_keys_run(struct http_request *request);
+/* Answers with the outcome of request->read. */
+void http_keys_tell(struct http_request *request);
+
 /* ---- What the routes do ---- */
 
 /* Sets the cursor to the first record of the answer. */
@@ -335,7 +349,10 @@ bool http_pieces_fill(struct http_request *request);
 
 void http_book_run(struct http_request *request);
 void http_append_run(struct http_request *request);
+void http_compaction_run(struct http_request *request);
 void http_record_run(struct http_request *request);
+/* Carries out request->read in the connection's turn in the budget, and answers. */
+void http_record_read(struct http_request *request);
 /* Answers with one record, as JSON or as its value, and with more headers. Else returns -ENOMEM or -EIO, and has not answered. */
 #define HTTP_RECORD_HEADERS_SIZE 512u /* bytes of those headers at most, their NUL included */
 int http_record_send(struct http_request *request, const struct service_record *record, const void *data,
@@ -349,9 +366,16 @@ void http_refresh(struct http_request *request, void (*resume)(struct http_reque
 const char *http_refresh_header(const struct http_request *request);
 /* Sets the target's from by its since, if it has one, and calls resume, now or later; else answers. */
 void http_since_find(struct http_request *request, void (*resume)(struct http_request *request));
+void http_topics_run(struct http_request *request);
+/* The action that a request about topics takes. */
+unsigned http_topics_action(const struct http_request *request);
 void http_readers_run(struct http_request *request);
+/* Serves HTTP_READER_REDRIVE, once http_readers.c has found the reader. */
+void http_redrive_run(struct http_request *request, const struct service_reader *reader);
 /* The command that a PUT or DELETE on one of its routes stands for. */
 enum service_command_kind http_readers_kind(const struct http_request *request);
+/* The body without blanks around it. */
+const char *http_readers_word(struct http_request *request);
 void http_tail_run(struct http_request *request);
 /* The connection is a WebSocket from here on. */
 void http_tail_upgraded(struct http_request *request);
@@ -360,6 +384,9 @@ void http_tail_beat(struct http_request *request);
 /* Ends a tail in order, after what was read for it. */
 void http_tail_stop(struct http_request *request);
 void http_about_run(struct http_request *request);
+void http_history_run(struct http_request *request);
+/* Takes a sample if one is due. */
+void http_history_look(struct http *http);
 void http_page_run(struct http_request *request);
 void http_admin_run(struct http_request *request);
 void http_tokens_run(struct http_request *request);

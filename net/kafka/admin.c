@@ -2,8 +2,6 @@
 
 #include <errno.h>
 
-#define TURN_NS 5000000u /* of work without a command; then others have their turn */
-
 int admin_refuse(struct request *request, int16_t code, const char *sentence)
 {
 	const struct admin_item *now = &((struct admin *)request->state)->now;
@@ -30,7 +28,7 @@ bool admin_begin(struct request *request, unsigned action, bool anywhere)
 {
 	const struct admin *admin = request->state;
 	struct gate_caller *caller = &request->connection->caller;
-	const char *const flaw = topic_flaw(admin->now.name);
+	const char *const flaw = service_topic_flaw(admin->now.name);
 	const int rc = flaw == NULL ? gate_check(caller, action, admin->now.name) : 0;
 	if (flaw != NULL)
 		admin_refuse(request, KAFKA_INVALID_TOPIC, flaw);
@@ -53,10 +51,24 @@ bool admin_find(struct request *request, int32_t partition, struct service_log *
 	return false;
 }
 
+static void resume(struct request *request);
+
 int admin_command(struct request *request, struct service_command command)
 {
 	request->command = command;
-	return request_command(request, admin_resume);
+	return request_command(request, resume);
+}
+
+int admin_configure(struct request *request)
+{
+	struct admin_item *now = &((struct admin *)request->state)->now;
+	struct service_command command;
+	struct service_log log;
+	/* The topic may be hidden by this request, so admin_find would miss it. */
+	if (service_partition(request->kafka->service, now->name, (int32_t)now->partition, &log) != 0)
+		return admin_refuse(request, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, "a partition was removed meanwhile");
+	return admin_cleanup_next(&now->cleanup, &log, &now->phase, &command) ? admin_command(request, command)
+	                                                                      : SERVICE_DONE;
 }
 
 static void end_item(struct request *request)
@@ -72,22 +84,32 @@ static void note_command(struct request *request)
 	struct admin *admin = request->state;
 	const int status = request->command.status;
 	admin->now.commands++;
-	if (status == 0 || status == admin->now.tolerated)
-		return;
-	admin_refuse(request, code_of(admin, status), request_reason(request));
-	end_item(request);
+	if (*admin->now.error == KAFKA_OK && status != 0 && status != admin->now.tolerated)
+		admin_refuse(request, code_of(admin, status), request_reason(request));
+	if (*admin->now.error != KAFKA_OK && admin->now.unfinished == 0)
+		end_item(request);
+}
+
+static int take_step(struct request *request)
+{
+	struct admin *admin = request->state;
+	const uint32_t log = admin->now.unfinished;
+	if (log == 0 || *admin->now.error == KAFKA_OK)
+		return admin->step(request);
+	admin->now.unfinished = 0;
+	return admin_command(request, (struct service_command){.kind = SERVICE_REMOVE_LOG, .log = log});
 }
 
 static void go_on(struct request *request)
 {
 	struct admin *admin = request->state;
-	const uint64_t end_ns = uv_hrtime() + TURN_NS;
+	const uint64_t end_ns = uv_hrtime() + KAFKA_TURN_NS;
 	while (admin->item < admin->item_count && !request->failed) {
 		if (uv_hrtime() > end_ns) {
 			request_wait(request, 0, go_on);
 			return;
 		}
-		const int rc = admin->step(request);
+		const int rc = take_step(request);
 		if (rc == SERVICE_PENDING)
 			return;
 		if (rc == SERVICE_DONE)
@@ -99,10 +121,16 @@ static void go_on(struct request *request)
 	request_reply(request);
 }
 
-void admin_resume(struct request *request)
+static void resume(struct request *request)
 {
 	note_command(request);
 	go_on(request);
+}
+
+int admin_pause(struct request *request)
+{
+	request_wait(request, listener_now(request->kafka) + UINT64_C(2) * KAFKA_TICK_MS, go_on);
+	return SERVICE_PENDING;
 }
 
 void admin_run(struct request *request, uint32_t count, admin_step_cb step, int16_t elsewhere)

@@ -4,20 +4,52 @@
  *   admin.c          the loop over the items
  *   admin_topics.c   CreateTopics, CreatePartitions
  *   admin_delete.c   DeleteTopics, DeleteRecords
- *   admin_configs.c  a topic's settings: DescribeConfigs, AlterConfigs, IncrementalAlterConfigs */
+ *   admin_configs.c  changing a topic's settings: AlterConfigs, IncrementalAlterConfigs
+ *   admin_describe.c showing them: DescribeConfigs
+ *   admin_cleanup.c  those settings as a log's flags and retention */
 #ifndef CLOG_NET_KAFKA_ADMIN_H
 #define CLOG_NET_KAFKA_ADMIN_H
 
 #include "net/kafka/private.h"
 
-/* Gives the next command for the current item, by admin_command or topic_create(..., admin_resume), and returns as they do;
- * or returns SERVICE_DONE when the item is finished. It is not called again for an item whose command has failed. */
+/* Gives the next command for the current item by admin_command, or waits by admin_pause, and returns as they do; or
+ * returns SERVICE_DONE when the item is finished. It is not called again for an item whose command has failed. */
 typedef int (*admin_step_cb)(struct request *request);
 
-/* The retention that a request asks for. A value that is not `named` stays as it is. */
-struct admin_retention {
-	uint64_t bytes, time_ns;
-	bool bytes_named, time_named;
+/* The words of cleanup.policy, as bits. */
+enum { POLICY_DELETE = 1, POLICY_COMPACT = 2, POLICY_BOTH = POLICY_DELETE | POLICY_COMPACT };
+
+#define ADMIN_POLICIES                                                                                                 \
+	{                                                                                                              \
+		[POLICY_DELETE] = "delete", [POLICY_COMPACT] = "compact", [POLICY_BOTH] = "compact,delete"             \
+	}
+#define ADMIN_CREATE_TIME "CreateTime" /* the values of message.timestamp.type */
+#define ADMIN_APPEND_TIME "LogAppendTime"
+enum { ADMIN_OF_TOPIC = 2, ADMIN_OF_BROKER = 4 }; /* types of resources */
+
+#define ADMIN_MS_NS 1000000u
+#define ADMIN_TOMBSTONE_MS 86400000 /* that a tombstone stays at least */
+/* So long a compacted log keeps its history, unless its retention says otherwise. */
+#define ADMIN_LAG_NS UINT64_C(3600000000000)
+
+/* The settings that a request asks for. One that it does not name stays as it is. */
+struct admin_settings {
+	struct service_retention retention;
+	unsigned named;          /* its limits, as SERVICE_RETAIN_BYTES and SERVICE_RETAIN_AGE */
+	unsigned added, removed; /* words of the policy */
+	bool forgets_policy;     /* the request replaces all settings, and does not name the policy */
+	uint64_t lag_ns;         /* min.compaction.lag.ms */
+	bool lag_named;
+	bool append_time, time_named; /* message.timestamp.type */
+	const char *compaction_flaw; /* why a compacted topic cannot have them; static. NULL: it can */
+};
+
+/* What a partition's log is to get. */
+struct admin_cleanup {
+	unsigned policy;
+	struct service_retention retention;
+	unsigned kept; /* as in a command */
+	bool append_time;
 };
 
 /* The state of such a request. */
@@ -34,7 +66,12 @@ struct admin {
 		const char **message;                /* and its sentence there, if the answer has one */
 		int tolerated;                       /* a status of the last command that is no failure */
 		uint32_t partition, partition_count; /* the steps' own, as the rest */
-		struct admin_retention retention;
+		uint32_t first;                      /* the lowest partition that is to be created */
+		char log_name[SERVICE_LOG_NAME_SIZE]; /* of the one that is being created */
+		uint32_t unfinished;                  /* a new log that is removed again if a command fails; 0: none */
+		struct admin_settings settings;
+		struct admin_cleanup cleanup; /* of `partition` */
+		unsigned phase;               /* how far admin_configure has come with it */
 		struct topic_hiding hiding; /* ends with the item */
 	} now;
 };
@@ -43,8 +80,8 @@ struct admin {
 
 /* Brings the logs up to date, works on so many items, and answers. */
 void admin_run(struct request *request, uint32_t count, admin_step_cb step, int16_t elsewhere);
-/* Begins an item: checks that this member may answer, the topic's name, and the caller's right on it. Only the leader may
- * answer, unless `anywhere`. False: the item has failed. */
+/* Begins an item: checks that this member may answer, the topic's name, and the caller's right on it. Only the leader
+ * may answer, unless `anywhere`. False: the item has failed. */
 bool admin_begin(struct request *request, unsigned action, bool anywhere);
 /* Fails the item. The sentence must live as long as the request. Returns SERVICE_DONE. */
 int admin_refuse(struct request *request, int16_t code, const char *sentence);
@@ -52,20 +89,55 @@ int admin_refuse(struct request *request, int16_t code, const char *sentence);
 bool admin_find(struct request *request, int32_t partition, struct service_log *log);
 /* As request_command. */
 int admin_command(struct request *request, struct service_command command);
-void admin_resume(struct request *request);
+/* A step that gives the item's `cleanup` to its `partition`. SERVICE_DONE: it has it, or the item has failed. */
+int admin_configure(struct request *request);
+/* Has the step called again after a tick. Returns SERVICE_PENDING. */
+int admin_pause(struct request *request);
 
 /* ---- admin_configs.c ---- */
 
-enum admin_operation { ADMIN_SET, ADMIN_DELETE, ADMIN_APPEND };
+enum admin_operation { ADMIN_SET, ADMIN_DELETE, ADMIN_APPEND, ADMIN_SUBTRACT };
 
 #define ADMIN_SETTING(F, A, m)                                                                                         \
 	F(m, STRING, name, 0)                                                                                          \
 	F(m, STRING, value, 0, .nullable = true)
 SCHEMA(setting, ADMIN_SETTING);
 
-/* Takes a setting into the item's retention, ignores it, or refuses it. False: the item has failed. */
+/* Adds a setting to the item's, ignores it, or refuses it. False: the item has failed. */
 bool admin_take_setting(struct request *request, const char *name, int operation, const char *value);
-/* A step that gives the item's retention to its partitions, from `partition` up to `partition_count`. */
-int admin_retain(struct request *request);
+
+/* ---- admin_describe.c ---- */
+
+#define ADMIN_ENTRY(F, A, m)                                                                                           \
+	F(m, STRING, name, 0)                                                                                          \
+	F(m, STRING, value, 0, .nullable = true)                                                                       \
+	F(m, INT8, read_only, 0)                                                                                       \
+	F(m, INT8, is_default, 0, .before = 1)                                                                         \
+	F(m, INT8, source, 1)                                                                                          \
+	F(m, INT8, sensitive, 0)                                                                                       \
+	A(m, nothing, synonyms, 1)                                                                                     \
+	F(m, INT8, type, 3)                                                                                            \
+	F(m, STRING, documentation, 3, .nullable = true)
+SCHEMA(entry, ADMIN_ENTRY);
+
+/* Gives the settings that a new topic would show, and their count. They live as long as the request. */
+struct entry *admin_describe_new(struct request *request, const struct admin_cleanup *cleanup, uint32_t *count);
+/* How many members vote. */
+unsigned admin_voters(const struct request *request);
+
+/* ---- admin_cleanup.c ---- */
+
+/* What a log has now. */
+struct admin_cleanup admin_cleanup_of(const struct service_log *log);
+/* For how long its records stay uncompacted at least. */
+uint64_t admin_cleanup_lag_ns(const struct service_log *log);
+/* Works out what the settings make of a log. Returns NULL, or why they are refused, as a static sentence. */
+const char *admin_cleanup_plan(const struct admin_settings *settings, const struct service_log *log,
+                               struct admin_cleanup *cleanup);
+/* The command that sets its retention. */
+struct service_command admin_cleanup_retain(const struct admin_cleanup *cleanup, uint32_t log);
+/* Gives the next command that the log needs. *phase is 0 at first, and again after false: the log needs no more. */
+bool admin_cleanup_next(const struct admin_cleanup *cleanup, const struct service_log *log, unsigned *phase,
+                        struct service_command *command);
 
 #endif

@@ -1,54 +1,19 @@
-/* A topic's settings. Only the retention can be changed; each partition's log has its own, and the first one's is shown. */
+/* Changing a topic's settings. Each is honoured, harmless or refused: clog accepts no promise that it would break. */
 #include "net/kafka/admin.h"
 
 #include <assert.h>
 #include <errno.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
+#include <sys/param.h>
 
-#define MS_NS 1000000u
 #define SENTENCE_SIZE 160u
-#define NUMBER_SIZE 24u
-#define RECORD_SIZE "1044480"
-static_assert(SERVICE_RECORD_SIZE_MAX == 1044480, "RECORD_SIZE says so");
-enum { OF_TOPIC = 2, OF_BROKER = 4 };                       /* types of resources */
-enum { FROM_TOPIC = 1, FROM_BROKER = 4, FROM_DEFAULT = 5 }; /* sources of values */
-
-#define SUBJECT(F, A, m)                                                                                               \
-	F(m, INT8, type, 0)                                                                                            \
-	F(m, STRING, name, 0)                                                                                          \
-	A(m, one_string, names, 0, .nullable = true)
-SCHEMA(subject, SUBJECT);
-
-#define QUESTION(F, A, m)                                                                                              \
-	A(m, subject, subjects, 0)                                                                                     \
-	F(m, INT8, with_synonyms, 1)
-SCHEMA(question, QUESTION);
-
-#define ENTRY(F, A, m)                                                                                                 \
-	F(m, STRING, name, 0)                                                                                          \
-	F(m, STRING, value, 0, .nullable = true)                                                                       \
-	F(m, INT8, read_only, 0)                                                                                       \
-	F(m, INT8, is_default, 0, .before = 1)                                                                         \
-	F(m, INT8, source, 1)                                                                                          \
-	F(m, INT8, sensitive, 0)                                                                                       \
-	F(m, INT32, synonym_count, 1) /* of an array that is always empty */
-SCHEMA(entry, ENTRY);
-
-#define DESCRIPTION(F, A, m)                                                                                           \
-	F(m, INT16, error, 0)                                                                                          \
-	F(m, STRING, message, 0, .nullable = true)                                                                     \
-	F(m, INT8, type, 0)                                                                                            \
-	F(m, STRING, name, 0)                                                                                          \
-	A(m, entry, entries, 0)
-SCHEMA(description, DESCRIPTION);
-
-#define DESCRIBED(F, A, m)                                                                                             \
-	F(m, INT32, throttle_ms, 0)                                                                                    \
-	A(m, description, subjects, 0)
-SCHEMA(described, DESCRIBED);
+/* The values of max.message.bytes that Kafka has had as its default, for a whole batch. clog's limit is among them. */
+#define MESSAGE_SIZE_LEAST 1000000
+#define MESSAGE_SIZE_MOST 1048588
+static_assert(SERVICE_RECORD_SIZE_MAX == 1044480, "a sentence names it");
 
 #define REPLACEMENT(F, A, m)                                                                                           \
 	F(m, INT8, type, 0)                                                                                            \
@@ -90,44 +55,32 @@ SCHEMA(outcome, OUTCOME);
 	A(m, outcome, subjects, 0)
 SCHEMA(altered, ALTERED);
 
-/* The settings of Kafka's topics besides the retention. */
-static const struct {
-	const char *name;
-	const char *value;   /* what clog does; NULL: it is not shown */
-	const char *refusal; /* of any other value; NULL: that only tunes Kafka, and is ignored */
-} others[] = {
-	{"cleanup.policy", "delete", "clog does not compact topics: cleanup.policy can only be delete"},
-	{"message.timestamp.type", "CreateTime",
-         "records keep their producer's time: message.timestamp.type can only be CreateTime"},
-	{"compression.type", "uncompressed"},
-	{"max.message.bytes", RECORD_SIZE},
-	{"delete.retention.ms"},
-	{"file.delete.delay.ms"},
-	{"flush.messages"},
-	{"flush.ms"},
-	{"follower.replication.throttled.replicas"},
-	{"index.interval.bytes"},
-	{"leader.replication.throttled.replicas"},
-	{"max.compaction.lag.ms"},
-	{"message.downconversion.enable"},
-	{"message.format.version"},
-	{"message.timestamp.after.max.ms"},
-	{"message.timestamp.before.max.ms"},
-	{"message.timestamp.difference.max.ms"},
-	{"min.cleanable.dirty.ratio"},
-	{"min.compaction.lag.ms"},
-	{"min.insync.replicas"},
-	{"preallocate"},
-	{"segment.bytes"},
-	{"segment.index.bytes"},
-	{"segment.jitter.ms"},
-	{"segment.ms"},
-	{"unclean.leader.election.enable"},
-};
-#define OTHER_COUNT (sizeof others / sizeof others[0])
-#define ENTRIES_MAX 6u /* that are shown of a topic or a broker */
+static const char *const policies[] = ADMIN_POLICIES;
 
-/* ---- Changing ---- */
+/* These only tune how Kafka stores records, so they are accepted and ignored. */
+static const char *const harmless[] = {"compression.gzip.level",
+                                       "compression.lz4.level",
+                                       "compression.type",
+                                       "compression.zstd.level",
+                                       "file.delete.delay.ms",
+                                       "flush.messages",
+                                       "flush.ms",
+                                       "follower.replication.throttled.replicas",
+                                       "index.interval.bytes",
+                                       "leader.replication.throttled.replicas",
+                                       "local.retention.bytes",
+                                       "local.retention.ms",
+                                       "message.downconversion.enable",
+                                       "message.format.version",
+                                       "min.cleanable.dirty.ratio",
+                                       "preallocate",
+                                       "remote.log.copy.disable",
+                                       "remote.log.delete.on.disable",
+                                       "segment.bytes",
+                                       "segment.index.bytes",
+                                       "segment.jitter.ms",
+                                       "segment.ms",
+                                       "unclean.leader.election.enable"};
 
 static bool refuse_setting(struct request *request, const char *name, const char *flaw)
 {
@@ -137,54 +90,175 @@ static bool refuse_setting(struct request *request, const char *name, const char
 	return false;
 }
 
-/* Kafka's -1, no limit, is 0 in clog; so its 0 becomes 1. NULL is the default. A limit that overflows is none. */
-static bool read_limit(const char *text, uint64_t unit, uint64_t *limit)
+/* NULL leaves the default in *number. */
+static bool read_number(const char *text, long long *number)
 {
 	char *end = NULL;
 	errno = 0;
-	const long long number = text != NULL ? strtoll(text, &end, 10) : -1;
+	if (text != NULL)
+		*number = strtoll(text, &end, 10);
+	return text == NULL || (errno == 0 && end != text && *end == '\0');
+}
+
+/* Kafka's -1, no limit, is 0 in clog; so its 0 becomes 1. NULL is the default. A limit that overflows is none. */
+static bool read_limit(const char *text, uint64_t unit, uint64_t *limit)
+{
+	long long number = -1;
+	const bool valid = read_number(text, &number) && number >= -1;
 	if (number < 0 || __builtin_mul_overflow(number > 0 ? number : 1, unit, limit))
 		*limit = 0;
-	return text == NULL || (errno == 0 && end != text && *end == '\0' && number >= -1);
+	return valid;
+}
+
+/* The bits of a list such as "delete, compact". 0 if it has another word, or none. */
+static unsigned read_policy(const char *text)
+{
+	unsigned policy = 0;
+	while (*(text += strspn(text, ", ")) != '\0') {
+		const size_t size = strcspn(text, ", ");
+		const unsigned word = text[0] == 'd' ? POLICY_DELETE : POLICY_COMPACT;
+		if (size != strlen(policies[word]) || memcmp(text, policies[word], size) != 0)
+			return 0;
+		policy |= word;
+		text += size;
+	}
+	return policy;
+}
+
+static bool take_policy(struct admin_settings *settings, int operation, const char *value)
+{
+	const bool edits = operation == ADMIN_APPEND || operation == ADMIN_SUBTRACT;
+	const unsigned words = value != NULL ? read_policy(value) : edits ? 0 : POLICY_DELETE;
+	const unsigned removed = operation == ADMIN_SUBTRACT ? words : edits ? 0 : POLICY_BOTH;
+	settings->removed |= removed;
+	settings->added = (settings->added & ~removed) | (operation == ADMIN_SUBTRACT ? 0 : words);
+	settings->forgets_policy = false;
+	return words != 0;
+}
+
+/* Takes a setting that matters only to a compacted topic: others accept any value. False: it is no such setting. */
+static bool take_compaction(struct admin_settings *settings, const char *name, const char *value)
+{
+	static_assert(ADMIN_TOMBSTONE_MS == 86400000, "a sentence names it");
+	long long ms;
+	if (strcmp(name, "min.compaction.lag.ms") == 0) {
+		ms = ADMIN_LAG_NS / ADMIN_MS_NS;
+		if (!read_number(value, &ms) || ms < 0)
+			settings->compaction_flaw = "min.compaction.lag.ms is a whole number, from 0 on";
+		settings->lag_ns = MIN((uint64_t)ms, INT64_MAX / ADMIN_MS_NS) * ADMIN_MS_NS;
+		settings->lag_named = true;
+	} else if (strcmp(name, "max.compaction.lag.ms") == 0) {
+		ms = INT64_MAX;
+		if (!read_number(value, &ms) || ms != INT64_MAX)
+			settings->compaction_flaw = "clog promises no deadline for dropping old values: "
+						    "leave max.compaction.lag.ms out";
+	} else if (strcmp(name, "delete.retention.ms") == 0) {
+		ms = ADMIN_TOMBSTONE_MS;
+		if (!read_number(value, &ms) || ms < 0 || ms > ADMIN_TOMBSTONE_MS)
+			settings->compaction_flaw = "tombstones stay for 24 hours: "
+						    "delete.retention.ms is a whole number from 0 to 86400000";
+	} else {
+		return false;
+	}
+	return true;
+}
+
+/* NULL is the default, which is within any range. */
+static bool is_within(const char *value, long long least, long long most)
+{
+	long long number = least;
+	return read_number(value, &number) && number >= least && number <= most;
+}
+
+/* Judges a setting that clog does not store. Returns why it is refused, or NULL. */
+static const char *judge_fixed(const struct request *request, const char *name, const char *value)
+{
+	/* No more members can have a record than there are, and replication factors are ignored. */
+	const unsigned voters = admin_voters(request), majority = voters / 2 + 1;
+	for (size_t i = 0; i < sizeof harmless / sizeof harmless[0]; i++)
+		if (strcmp(name, harmless[i]) == 0)
+			return NULL;
+	if (strcmp(name, "max.message.bytes") == 0)
+		return is_within(value, MESSAGE_SIZE_LEAST, MESSAGE_SIZE_MOST)
+		               ? NULL
+		               : "cannot be changed: a value has at most 1044480 bytes in every topic";
+	if (strcmp(name, "min.insync.replicas") == 0)
+		return is_within(value, 1, voters > majority ? majority : INT32_MAX)
+		               ? NULL
+		               : "can be at most a majority of the voters, since clog waits for no more";
+	if (strcmp(name, "remote.storage.enable") == 0)
+		return value == NULL || strcasecmp(value, "false") == 0 ? NULL : "can only be false";
+	if (strcmp(name, "message.timestamp.after.max.ms") == 0 ||
+	    strcmp(name, "message.timestamp.before.max.ms") == 0 ||
+	    strcmp(name, "message.timestamp.difference.max.ms") == 0)
+		return is_within(value, INT64_MAX, INT64_MAX) ? NULL
+		                                              : "is not enforced: clog takes records of any time";
+	return "is not known to clog, whose topics have cleanup.policy, retention.ms and retention.bytes";
 }
 
 bool admin_take_setting(struct request *request, const char *name, int operation, const char *value)
 {
-	struct admin_retention *retention = &((struct admin *)request->state)->now.retention;
+	struct admin_settings *settings = &((struct admin *)request->state)->now.settings;
+	struct service_retention *retention = &settings->retention;
 	const bool time = strcmp(name, "retention.ms") == 0, bytes = strcmp(name, "retention.bytes") == 0;
-	if (operation < ADMIN_SET || operation > (time || bytes ? ADMIN_DELETE : ADMIN_APPEND))
-		return refuse_setting(request, name, "can only be set or deleted");
 	if (operation == ADMIN_DELETE)
 		value = NULL;
-	retention->time_named |= time;
-	retention->bytes_named |= bytes;
+	if (strcmp(name, "cleanup.policy") == 0 && operation >= ADMIN_SET && operation <= ADMIN_SUBTRACT)
+		return take_policy(settings, operation, value) ||
+		       refuse_setting(request, name, "is delete, compact, or both with a comma");
+	if (operation < ADMIN_SET || operation > (time || bytes ? ADMIN_DELETE : ADMIN_APPEND))
+		return refuse_setting(request, name, "can only be set or deleted");
+	settings->named |= time ? SERVICE_RETAIN_AGE : bytes ? SERVICE_RETAIN_BYTES : 0;
 	if (time || bytes)
-		return read_limit(value, time ? MS_NS : 1, time ? &retention->time_ns : &retention->bytes) ||
+		return read_limit(value, time ? ADMIN_MS_NS : 1, time ? &retention->time_ns : &retention->bytes) ||
 		       refuse_setting(request, name, "is a whole number, or -1 for no limit");
-	for (size_t i = 0; i < OTHER_COUNT; i++) {
-		if (strcmp(name, others[i].name) != 0)
-			continue;
-		if (others[i].refusal == NULL || value == NULL || strcmp(value, others[i].value) == 0)
-			return true;
-		admin_refuse(request, KAFKA_INVALID_CONFIG, others[i].refusal);
-		return false;
+	if (take_compaction(settings, name, value))
+		return true;
+	if (strcmp(name, "message.timestamp.type") == 0) {
+		settings->time_named = true;
+		settings->append_time = value != NULL && strcmp(value, ADMIN_APPEND_TIME) == 0;
+		return settings->append_time || value == NULL || strcmp(value, ADMIN_CREATE_TIME) == 0 ||
+		       refuse_setting(request, name, "is " ADMIN_CREATE_TIME " or " ADMIN_APPEND_TIME);
 	}
-	return refuse_setting(request, name,
-	                      "is not known to clog, whose topics have retention.ms and retention.bytes");
+	const char *const flaw = judge_fixed(request, name, value);
+	return flaw == NULL || refuse_setting(request, name, flaw);
 }
 
-int admin_retain(struct request *request)
+/* Sets the item's `cleanup` to what its settings make of a partition. False: the item has failed. */
+static bool plan(struct request *request, uint32_t partition)
 {
 	struct admin_item *now = &((struct admin *)request->state)->now;
 	struct service_log log;
-	while (now->partition < now->partition_count && admin_find(request, (int32_t)now->partition++, &log)) {
-		const uint64_t bytes = now->retention.bytes_named ? now->retention.bytes : log.retain_bytes;
-		const uint64_t time_ns = now->retention.time_named ? now->retention.time_ns : log.retain_ns;
-		if (bytes != log.retain_bytes || time_ns != log.retain_ns)
-			return admin_command(request, (struct service_command){.kind = SERVICE_RETAIN,
-			                                                       .log = log.id,
-			                                                       .bytes = bytes,
-			                                                       .time_ns = time_ns});
+	char text[SERVICE_REASON_SIZE];
+	if (!admin_find(request, (int32_t)partition, &log))
+		return false;
+	const char *flaw = admin_cleanup_plan(&now->settings, &log, &now->cleanup);
+	const struct service_command command = admin_cleanup_retain(&now->cleanup, log.id);
+	if (flaw == NULL)
+		flaw = service_change_flaw(request->kafka->service, &command, text);
+	if (flaw != NULL)
+		admin_refuse(request, KAFKA_INVALID_CONFIG, request_copy(request, flaw));
+	return flaw == NULL;
+}
+
+/* Looks at all partitions before one is changed. False: the item has failed. */
+static bool check_all(struct request *request)
+{
+	const struct admin_item *now = &((struct admin *)request->state)->now;
+	for (uint32_t i = 0; i < now->partition_count; i++)
+		if (!plan(request, i))
+			return false;
+	return true;
+}
+
+static int change_next(struct request *request)
+{
+	struct admin_item *now = &((struct admin *)request->state)->now;
+	for (; now->partition < now->partition_count; now->partition++) {
+		const int rc = now->phase > 0 || plan(request, now->partition) ? admin_configure(request)
+		                                                               : SERVICE_DONE;
+		if (rc != SERVICE_DONE || *now->error != KAFKA_OK)
+			return rc;
 	}
 	return SERVICE_DONE;
 }
@@ -197,7 +271,7 @@ static bool begin_change(struct request *request, int8_t type, const char *name)
 	struct service_log log;
 	*result = (struct outcome){.type = type, .name = name};
 	admin->now = (struct admin_item){.name = name, .error = &result->error, .message = &result->message};
-	if (type != OF_TOPIC) {
+	if (type != ADMIN_OF_TOPIC) {
 		admin_refuse(request, KAFKA_INVALID_CONFIG,
 		             "only topics have settings that can be changed; a broker's are options of clogd");
 		return false;
@@ -215,13 +289,17 @@ static int step_replacement(struct request *request)
 	const struct replacements *asked = request->asked;
 	const struct replacement *subject = &asked->subjects.items[admin->item];
 	if (admin->now.commands > 0)
-		return admin_retain(request);
+		return change_next(request);
 	bool valid = begin_change(request, subject->type, subject->name);
-	admin->now.retention = (struct admin_retention){.bytes_named = true, .time_named = true};
+	admin->now.settings = (struct admin_settings){.named = SERVICE_RETAIN_ALL,
+	                                              .forgets_policy = true,
+	                                              .lag_ns = ADMIN_LAG_NS,
+	                                              .lag_named = true,
+	                                              .time_named = true};
 	for (uint32_t i = 0; valid && i < subject->settings.count; i++)
 		valid = admin_take_setting(request, subject->settings.items[i].name, ADMIN_SET,
 		                           subject->settings.items[i].value);
-	return valid && !asked->only_check ? admin_retain(request) : SERVICE_DONE;
+	return valid && check_all(request) && !asked->only_check ? change_next(request) : SERVICE_DONE;
 }
 
 static int step_revision(struct request *request)
@@ -230,13 +308,13 @@ static int step_revision(struct request *request)
 	const struct revisions *asked = request->asked;
 	const struct revision *subject = &asked->subjects.items[admin->item];
 	if (admin->now.commands > 0)
-		return admin_retain(request);
+		return change_next(request);
 	bool valid = begin_change(request, subject->type, subject->name);
 	for (uint32_t i = 0; valid && i < subject->edits.count; i++) {
 		const struct edit *edit = &subject->edits.items[i];
 		valid = admin_take_setting(request, edit->name, edit->operation, edit->value);
 	}
-	return valid && !asked->only_check ? admin_retain(request) : SERVICE_DONE;
+	return valid && check_all(request) && !asked->only_check ? change_next(request) : SERVICE_DONE;
 }
 
 static void start_replacements(struct request *request)
@@ -253,87 +331,10 @@ static void start_revisions(struct request *request)
 	admin_run(request, answer->subjects.count, step_revision, KAFKA_REQUEST_TIMED_OUT);
 }
 
-/* ---- Describing ---- */
-
-/* Adds an entry, if it was asked for. No names ask for all. */
-static void show(const struct subject *asked, struct description *result, struct entry entry)
-{
-	bool wanted = asked->names.count == 0;
-	for (uint32_t i = 0; !wanted && i < asked->names.count; i++)
-		wanted = strcmp(asked->names.items[i].value, entry.name) == 0;
-	entry.is_default = (int8_t)(entry.source == FROM_DEFAULT);
-	assert(result->entries.count < ENTRIES_MAX);
-	if (wanted)
-		result->entries.items[result->entries.count++] = entry;
-}
-
-/* 0 is no limit. */
-static struct entry limit_entry(struct request *request, const char *name, uint64_t limit)
-{
-	char text[NUMBER_SIZE];
-	if (limit == 0)
-		return (struct entry){name, "-1", .source = FROM_DEFAULT};
-	snprintf(text, sizeof text, "%" PRIu64, limit < INT64_MAX ? limit : INT64_MAX);
-	return (struct entry){name, request_copy(request, text), .source = FROM_TOPIC};
-}
-
-static void describe_topic(struct request *request, const struct subject *asked, struct description *result)
-{
-	struct service_log log;
-	if (!admin_begin(request, GATE_ANY, true) || !admin_find(request, 0, &log))
-		return;
-	show(asked, result, limit_entry(request, "retention.ms", log.retain_ns / MS_NS + (log.retain_ns % MS_NS != 0)));
-	show(asked, result, limit_entry(request, "retention.bytes", log.retain_bytes));
-	for (size_t i = 0; i < OTHER_COUNT; i++)
-		if (others[i].value != NULL)
-			show(asked, result,
-			     (struct entry){others[i].name, others[i].value, true, .source = FROM_DEFAULT});
-}
-
-static void describe_broker(struct request *request, const struct subject *asked, struct description *result)
-{
-	const struct kafka_options *options = &request->kafka->options;
-	struct gate_caller *caller = &request->connection->caller;
-	if (gate_check(caller, GATE_ANY, NULL) != 0) {
-		admin_refuse(request, KAFKA_CLUSTER_AUTHORIZATION_FAILED, request_copy(request, caller->refusal));
-		return;
-	}
-	const char *const values[ENTRIES_MAX][2] = {
-		{"num.partitions", limit_entry(request, "", options->partitions).value},
-		{"auto.create.topics.enable", options->auto_create ? "true" : "false"},
-		{"message.max.bytes", RECORD_SIZE},
-		{"log.cleanup.policy", "delete"},
-		{"log.retention.ms", "-1"},
-		{"log.retention.bytes", "-1"}};
-	for (size_t i = 0; i < ENTRIES_MAX; i++)
-		show(asked, result, (struct entry){values[i][0], values[i][1], true, .source = FROM_BROKER});
-}
-
-static int step_description(struct request *request)
-{
-	struct admin *admin = request->state;
-	const struct subject *asked = &((const struct question *)request->asked)->subjects.items[admin->item];
-	struct description *result = &((struct described *)request->answer)->subjects.items[admin->item];
-	*result = (struct description){.type = asked->type, .name = asked->name};
-	admin->now = (struct admin_item){.name = asked->name, .error = &result->error, .message = &result->message};
-	if (asked->type != OF_TOPIC && asked->type != OF_BROKER)
-		return admin_refuse(request, KAFKA_INVALID_REQUEST, "only topics and brokers have settings");
-	result->entries.items = request_allocate(request, ENTRIES_MAX * sizeof *result->entries.items);
-	if (result->entries.items != NULL)
-		(asked->type == OF_TOPIC ? describe_topic : describe_broker)(request, asked, result);
-	return SERVICE_DONE;
-}
-
-static void start_question(struct request *request)
-{
-	struct described *answer = request->answer;
-	(void)REQUEST_ARRAY(request, answer->subjects, ((const struct question *)request->asked)->subjects.count);
-	admin_run(request, answer->subjects.count, step_description, KAFKA_REQUEST_TIMED_OUT);
-}
-
-const struct api admin_describe_configs_api = {
-	"DescribeConfigs", 32, 0, 2, &question_schema, &described_schema, sizeof(struct admin), start_question};
+/* sarama 1.60 encodes version 2 wrongly, and takes version 1 if that is the newest that it is offered. */
 const struct api admin_alter_configs_api = {
-	"AlterConfigs", 33, 0, 1, &replacements_schema, &altered_schema, sizeof(struct admin), start_replacements};
+	"AlterConfigs", 33, 0, 2, 2, &replacements_schema, &altered_schema, sizeof(struct admin), start_replacements,
+	.unlisted = 1};
 const struct api admin_revise_configs_api = {
-	"IncrementalAlterConfigs", 44, 0, 0, &revisions_schema, &altered_schema, sizeof(struct admin), start_revisions};
+	"IncrementalAlterConfigs", 44, 0, 1, 1,
+	&revisions_schema, &altered_schema, sizeof(struct admin), start_revisions};

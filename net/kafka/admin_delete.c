@@ -7,14 +7,22 @@
 #define COMMANDS_PER_PARTITION 8u /* on average; more means that somebody else keeps appending */
 #define TO_THE_END (-1)
 
+#define DELETION_TOPIC(F, A, m)                                                                                        \
+	F(m, STRING, name, 0, .nullable = true)                                                                        \
+	F(m, UUID, id, 0)
+SCHEMA(deletion_topic, DELETION_TOPIC);
+
 #define DELETION(F, A, m)                                                                                              \
-	A(m, one_string, topics, 0)                                                                                    \
+	A(m, deletion_topic, topics, 6)                                                                                \
+	A(m, one_string, names, 0, .before = 6)                                                                        \
 	F(m, INT32, timeout_ms, 0)
 SCHEMA(deletion, DELETION);
 
 #define DELETED_TOPIC(F, A, m)                                                                                         \
 	F(m, STRING, name, 0)                                                                                          \
-	F(m, INT16, error, 0)
+	F(m, UUID, id, 6)                                                                                              \
+	F(m, INT16, error, 0)                                                                                          \
+	F(m, STRING, message, 5, .nullable = true)
 SCHEMA(deleted_topic, DELETED_TOPIC);
 
 #define DELETED(F, A, m)                                                                                               \
@@ -55,39 +63,14 @@ SCHEMA(trimmed, TRIMMED);
 
 /* ---- Topics ---- */
 
-static bool sets_aside_to(struct service *service, const struct service_reader *reader, const char *topic)
-{
-	struct service_log log;
-	char its[SERVICE_LOG_NAME_SIZE];
-	if (reader->delivery.attempts == 0 || service_log(service, reader->delivery.dead_letter, &log) != 0)
-		return false;
-	topic_of_log(log.name, its);
-	return strcmp(its, topic) == 0;
-}
-
-/* Why one of the topic's logs cannot be removed, or NULL. A topic that stays must keep all its records. */
-static const char *obstacle(struct service *service, const char *topic)
-{
-	struct service_log log;
-	if (strcmp(topic, SERVICE_DEFAULT_LOG_NAME) == 0)
-		return "the log \"log\" cannot be removed";
-	for (uint32_t slot = 0; service_log_next(service, &slot, &log);)
-		for (struct service_reader reader = {0}; service_reader_next(service, log.id, reader.name, &reader);)
-			if (sets_aside_to(service, &reader, topic))
-				return "the topic is a reader's dead-letter log: change that reader's delivery first";
-	return NULL;
-}
-
-/* Trims and removes the partitions from the last one down. After an interruption the rest is still a topic, which the client
- * deletes again; no log is left that would bring old records into a new topic of that name. */
+/* Trims and removes the partitions from the last one down. After an interruption the rest is still a topic, which the
+ * client deletes again; no log is left that would bring old records into a new topic of that name. */
 static int remove_next(struct request *request)
 {
 	struct admin_item *now = &((struct admin *)request->state)->now;
 	struct service_log log;
-	char name[SERVICE_LOG_NAME_SIZE];
 	while (now->partition > 0 &&
-	       service_log_find(request->kafka->service, topic_log_name(now->name, (int32_t)now->partition - 1, name),
-	                        &log) != 0)
+	       service_partition(request->kafka->service, now->name, (int32_t)now->partition - 1, &log) != 0)
 		now->partition--;
 	if (now->partition == 0)
 		return SERVICE_DONE;
@@ -95,25 +78,33 @@ static int remove_next(struct request *request)
 		return admin_refuse(request, KAFKA_POLICY_VIOLATION,
 		                    "others keep appending to the topic: stop them first");
 	now->tolerated = -ENOTEMPTY;
-	return admin_command(
-		request,
-		(struct service_command){.kind = log.first_offset < log.next_offset ? SERVICE_TRIM : SERVICE_REMOVE_LOG,
-	                                 .log = log.id,
-	                                 .offset = log.next_offset});
+	if (service_log_start(&log) == log.next_offset)
+		return admin_command(request, (struct service_command){.kind = SERVICE_REMOVE_LOG, .log = log.id});
+	if (log.compact)
+		return admin_command(request,
+		                     (struct service_command){.kind = SERVICE_COMPACT, .log = log.id, .on = false});
+	return admin_command(request,
+	                     (struct service_command){.kind = SERVICE_TRIM, .log = log.id, .offset = log.next_offset});
 }
 
 static int step_deletion(struct request *request)
 {
 	struct admin *admin = request->state;
+	const struct deletion *asked = request->asked;
 	struct deleted_topic *result = &((struct deleted *)request->answer)->topics.items[admin->item];
 	struct service_log log;
 	if (admin->now.commands > 0)
 		return remove_next(request);
-	result->name = ((const struct deletion *)request->asked)->topics.items[admin->item].value;
-	admin->now = (struct admin_item){.name = result->name, .error = &result->error};
+	result->name = asked->topics.count > 0 ? asked->topics.items[admin->item].name
+	                                       : asked->names.items[admin->item].value;
+	admin->now = (struct admin_item){.name = result->name,
+	                                 .error = &result->error,
+	                                 .message = request->version >= 5 ? &result->message : NULL};
+	if (result->name == NULL)
+		return admin_refuse(request, KAFKA_UNKNOWN_TOPIC_ID, "topics have no ids in clog: name the topic");
 	if (!admin_begin(request, AUTH_ADMIN, false) || !admin_find(request, 0, &log))
 		return SERVICE_DONE;
-	const char *const reason = obstacle(request->kafka->service, result->name);
+	const char *const reason = service_topic_obstacle(request->kafka->service, result->name);
 	if (reason != NULL)
 		return admin_refuse(request, KAFKA_POLICY_VIOLATION, reason);
 	admin->now.partition = admin->now.partition_count = topic_partitions(request->kafka, result->name);
@@ -125,7 +116,8 @@ static int step_deletion(struct request *request)
 static void start_deletion(struct request *request)
 {
 	struct deleted *answer = request->answer;
-	(void)REQUEST_ARRAY(request, answer->topics, ((const struct deletion *)request->asked)->topics.count);
+	const struct deletion *asked = request->asked;
+	(void)REQUEST_ARRAY(request, answer->topics, asked->topics.count + asked->names.count);
 	admin_run(request, answer->topics.count, step_deletion, KAFKA_NOT_CONTROLLER);
 }
 
@@ -151,7 +143,7 @@ static int step_trim(struct request *request)
 	    !admin_find(request, asked->index, &log))
 		return SERVICE_DONE;
 	if (admin->now.commands > 0) {
-		result->first_offset = (int64_t)log.first_offset;
+		result->first_offset = (int64_t)service_log_start(&log);
 		return SERVICE_DONE;
 	}
 	const uint64_t offset = asked->offset == TO_THE_END ? log.next_offset : (uint64_t)asked->offset;
@@ -177,6 +169,6 @@ static void start_trim(struct request *request)
 }
 
 const struct api admin_delete_topics_api = {
-	"DeleteTopics", 20, 0, 3, &deletion_schema, &deleted_schema, sizeof(struct admin), start_deletion};
-const struct api admin_delete_records_api = {"DeleteRecords",      21,        0, 1, &trim_schema, &trimmed_schema,
-                                             sizeof(struct admin), start_trim};
+	"DeleteTopics", 20, 0, 6, 4, &deletion_schema, &deleted_schema, sizeof(struct admin), start_deletion};
+const struct api admin_delete_records_api = {
+	"DeleteRecords", 21, 0, 2, 2, &trim_schema, &trimmed_schema, sizeof(struct admin), start_trim};

@@ -1,7 +1,9 @@
-/* CreateTopics and CreatePartitions. Every voter has every partition, so replication factors and brokers are ignored. */
+/* CreateTopics and CreatePartitions. Every voter has every partition, so replication factors and brokers are
+ * ignored. */
 #include "net/kafka/admin.h"
 
 #include <assert.h>
+#include <errno.h>
 
 #define ASSIGNMENT(F, A, m)                                                                                            \
 	F(m, INT32, partition, 0)                                                                                      \
@@ -22,10 +24,22 @@ SCHEMA(new_topic, NEW_TOPIC);
 	F(m, INT8, only_check, 1)
 SCHEMA(creation, CREATION);
 
+#define CREATED_ENTRY(F, A, m)                                                                                         \
+	F(m, STRING, name, 0)                                                                                          \
+	F(m, STRING, value, 0, .nullable = true)                                                                       \
+	F(m, INT8, read_only, 0)                                                                                       \
+	F(m, INT8, source, 0)                                                                                          \
+	F(m, INT8, sensitive, 0)
+SCHEMA(created_entry, CREATED_ENTRY);
+
 #define CREATED_TOPIC(F, A, m)                                                                                         \
 	F(m, STRING, name, 0)                                                                                          \
+	F(m, UUID, id, 7)                                                                                              \
 	F(m, INT16, error, 0)                                                                                          \
-	F(m, STRING, message, 1, .nullable = true)
+	F(m, STRING, message, 1, .nullable = true)                                                                     \
+	F(m, INT32, partitions, 5)                                                                                     \
+	F(m, INT16, replicas, 5)                                                                                       \
+	A(m, created_entry, entries, 5)
 SCHEMA(created_topic, CREATED_TOPIC);
 
 #define CREATED(F, A, m)                                                                                               \
@@ -59,7 +73,31 @@ SCHEMA(grown_topic, GROWN_TOPIC);
 	A(m, grown_topic, topics, 0)
 SCHEMA(grown, GROWN);
 
-/* Creates the partitions from `first` up to `count`. The following steps give them the item's retention. */
+static int create_next(struct request *request)
+{
+	struct admin_item *now = &((struct admin *)request->state)->now;
+	service_partition_name(now->name, (int32_t)--now->partition, now->log_name);
+	/* A higher one that exists is left from an attempt that was interrupted, or another client is at the same
+	 * work. */
+	now->tolerated = now->partition > now->first ? -EEXIST : 0;
+	return admin_command(request, (struct service_command){.kind = SERVICE_CREATE_LOG, .name = now->log_name});
+}
+
+/* Each log gets its settings before the next lower one is created, and the lowest makes them all partitions. One that
+ * cannot get them is removed again: the client would find it when it tries again, and take it for finished. */
+static int go_on_creating(struct request *request)
+{
+	struct admin_item *now = &((struct admin *)request->state)->now;
+	if (request->command.kind == SERVICE_CREATE_LOG && request->command.status == 0)
+		now->unfinished = (uint32_t)request->command.id;
+	const int rc = admin_configure(request);
+	if (rc != SERVICE_DONE || *now->error != KAFKA_OK)
+		return rc;
+	now->unfinished = 0;
+	return now->partition > now->first ? create_next(request) : SERVICE_DONE;
+}
+
+/* Begins to create the partitions from `first` up to `count`, with the item's `cleanup`. */
 static int create(struct request *request, uint32_t first, int64_t count, bool only_check)
 {
 	static_assert(KAFKA_PARTITIONS_MAX == 10000, "a sentence names it");
@@ -69,9 +107,30 @@ static int create(struct request *request, uint32_t first, int64_t count, bool o
 	if (count <= first)
 		return admin_refuse(request, KAFKA_INVALID_PARTITIONS,
 		                    "the topic has at least that many partitions already, and cannot lose any");
-	now->partition = first;
-	now->partition_count = (uint32_t)count;
-	return only_check ? SERVICE_DONE : topic_create(request, now->name, first, (uint32_t)count, admin_resume);
+	if (only_check)
+		return SERVICE_DONE;
+	const bool compact = (now->cleanup.policy & POLICY_COMPACT) != 0;
+	const int rc = topic_may_create(request, now->name, first, (uint32_t)count, compact);
+	if (rc != 0)
+		return rc;
+	if (compact && first == 0)
+		topic_hide(request->kafka, &now->hiding, now->name);
+	now->first = first;
+	now->partition = (uint32_t)count;
+	return create_next(request);
+}
+
+/* Newer clients are told what the topic will be like. */
+static void describe(struct request *request, const struct admin_cleanup *cleanup, struct created_topic *result)
+{
+	uint32_t count;
+	const struct entry *const entries = admin_describe_new(request, cleanup, &count);
+	result->replicas = (int16_t)admin_voters(request);
+	if (!REQUEST_ARRAY(request, result->entries, count))
+		return;
+	for (uint32_t i = 0; i < count; i++)
+		result->entries.items[i] = (struct created_entry){entries[i].name, entries[i].value,
+		                                                  entries[i].read_only, entries[i].source};
 }
 
 static int step_creation(struct request *request)
@@ -82,20 +141,32 @@ static int step_creation(struct request *request)
 	struct created_topic *result = &((struct created *)request->answer)->topics.items[admin->item];
 	struct service_log log;
 	if (admin->now.commands > 0)
-		return admin_retain(request);
+		return go_on_creating(request);
 	admin->now = (struct admin_item){.name = topic->name, .error = &result->error, .message = &result->message};
-	result->name = topic->name;
+	*result = (struct created_topic){topic->name, .partitions = -1, .replicas = -1};
+	admin->now.settings.retention = request->kafka->options.retention;
 	if (!admin_begin(request, AUTH_ADMIN, false))
 		return SERVICE_DONE;
+	/* An application's instances all create its topics at once, and then check their settings. */
+	if (topic_is_hidden(request->kafka, topic->name) && !request_is_cut_short(request))
+		return admin_pause(request);
 	if (topic_find(request->kafka, topic->name, 0, &log) == 0)
 		return admin_refuse(request, KAFKA_TOPIC_ALREADY_EXISTS, "the topic exists already");
 	for (uint32_t i = 0; i < topic->settings.count; i++)
 		if (!admin_take_setting(request, topic->settings.items[i].name, ADMIN_SET,
 		                        topic->settings.items[i].value))
 			return SERVICE_DONE;
+	const char *const flaw = admin_cleanup_plan(&admin->now.settings, &(struct service_log){0},
+	                                            &admin->now.cleanup);
+	if (flaw != NULL)
+		return admin_refuse(request, KAFKA_INVALID_CONFIG, flaw);
+	admin->now.cleanup.kept = 0; /* a detached log may have a retention from an earlier attempt */
 	const int64_t usual = topic->assignments.count > 0 ? topic->assignments.count
 	                                                   : request->kafka->options.partitions;
-	return create(request, 0, topic->partitions == -1 ? usual : topic->partitions, asked->only_check);
+	result->partitions = topic->partitions == -1 ? (int32_t)usual : topic->partitions;
+	if (request->version >= 5)
+		describe(request, &admin->now.cleanup, result);
+	return create(request, 0, result->partitions, asked->only_check);
 }
 
 static void start_creation(struct request *request)
@@ -105,7 +176,7 @@ static void start_creation(struct request *request)
 	admin_run(request, answer->topics.count, step_creation, KAFKA_NOT_CONTROLLER);
 }
 
-/* New partitions get the retention of the first one. */
+/* New partitions get the policy and the retention of the first one. */
 static int step_growth(struct request *request)
 {
 	struct admin *admin = request->state;
@@ -114,12 +185,12 @@ static int step_growth(struct request *request)
 	struct grown_topic *result = &((struct grown *)request->answer)->topics.items[admin->item];
 	struct service_log log;
 	if (admin->now.commands > 0)
-		return admin_retain(request);
+		return go_on_creating(request);
 	admin->now = (struct admin_item){.name = topic->name, .error = &result->error, .message = &result->message};
 	result->name = topic->name;
 	if (!admin_begin(request, AUTH_ADMIN, false) || !admin_find(request, 0, &log))
 		return SERVICE_DONE;
-	admin->now.retention = (struct admin_retention){log.retain_bytes, log.retain_ns, true, true};
+	admin->now.cleanup = admin_cleanup_of(&log);
 	return create(request, topic_partitions(request->kafka, topic->name), topic->partitions, asked->only_check);
 }
 
@@ -131,6 +202,6 @@ static void start_growth(struct request *request)
 }
 
 const struct api admin_create_topics_api = {
-	"CreateTopics", 19, 0, 4, &creation_schema, &created_schema, sizeof(struct admin), start_creation};
-const struct api admin_create_partitions_api = {"CreatePartitions",   37,          0, 1, &growth_schema, &grown_schema,
-                                                sizeof(struct admin), start_growth};
+	"CreateTopics", 19, 0, 7, 5, &creation_schema, &created_schema, sizeof(struct admin), start_creation};
+const struct api admin_create_partitions_api = {
+	"CreatePartitions", 37, 0, 3, 2, &growth_schema, &grown_schema, sizeof(struct admin), start_growth};

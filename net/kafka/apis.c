@@ -1,35 +1,55 @@
-/* The requests that are understood, and ApiVersions, which lists them. They are those of Kafka 2.1. Clients infer features
- * from the oldest versions too, so some are listed that no client uses. */
+/* The requests that are understood, and ApiVersions, which lists them. They are those of Kafka 2.8, and the newer
+ * ones that pinned clients send without asking. Clients infer features from the oldest versions too, so some are listed
+ * that no client uses. kafka-python takes ListOffsets 7 or JoinGroup 9 for a sign that all of Kafka 3 is there. */
 #include "net/kafka/coordinator.h"
 
 const struct api *const apis[] = {
 	&produce_api, &fetch_api, &list_offsets_api, &metadata_api, &apis_versions, &produce_init_api,
 	&login_handshake_api, &login_authenticate_api, &admin_create_topics_api, &admin_delete_topics_api,
 	&admin_create_partitions_api, &admin_delete_records_api, &admin_describe_configs_api, &admin_alter_configs_api,
-	&admin_revise_configs_api, COORDINATOR_APIS, NULL,
+	&admin_revise_configs_api, &metadata_cluster_api, &log_dirs_api, COORDINATOR_APIS, NULL,
 };
 
 const struct api *apis_find(int16_t key)
 {
-	const struct api *const *api = apis;
+	const struct api *const *api = apis, *lacked = NULL;
 	while (*api != NULL && (*api)->key != key)
 		api++;
-	return *api;
+	for (size_t i = 0; *api == NULL && (lacked = lacking_at(i)) != NULL && lacked->key != key;)
+		i++;
+	return *api != NULL ? *api : lacked;
 }
 
-/* Version 3 is the only message here with tagged fields. Their count is always 0. */
+int32_t apis_operations(const struct request *request, bool asked, enum apis_resource resource, const char *name)
+{
+	/* clang-format off */
+	enum { READ = 1 << 3, WRITE = 1 << 4, CREATE = 1 << 5, DELETE = 1 << 6, ALTER = 1 << 7, DESCRIBE = 1 << 8,
+		DESCRIBE_CONFIGS = 1 << 10, ALTER_CONFIGS = 1 << 11, IDEMPOTENT_WRITE = 1 << 12 };
+	/* clang-format on */
+	static const struct {
+		unsigned action;
+		int32_t bits[APIS_CLUSTER + 1]; /* by resource */
+	} rights[] = {{GATE_ANY, {DESCRIBE | DESCRIBE_CONFIGS, 0, DESCRIBE | DESCRIBE_CONFIGS}},
+	              {GATE_READERS, {0, READ | DESCRIBE | DELETE, 0}},
+	              {AUTH_CONSUME, {READ, 0, 0}},
+	              {AUTH_PRODUCE, {WRITE, 0, IDEMPOTENT_WRITE}},
+	              {AUTH_ADMIN, {CREATE | DELETE | ALTER | ALTER_CONFIGS, 0, CREATE}}};
+	int32_t bits = 0;
+	for (size_t i = 0; asked && i < sizeof rights / sizeof rights[0]; i++)
+		bits |= gate_has(&request->connection->caller, rights[i].action, name) ? rights[i].bits[resource] : 0;
+	return asked ? bits : INT32_MIN;
+}
+
 #define RANGE(F, A, m)                                                                                                 \
 	F(m, INT16, key, 0)                                                                                            \
 	F(m, INT16, oldest, 0)                                                                                         \
-	F(m, INT16, newest, 0)                                                                                         \
-	F(m, INT8, tags, 3)
+	F(m, INT16, newest, 0)
 SCHEMA(range, RANGE);
 
 #define VERSIONS(F, A, m)                                                                                              \
 	F(m, INT16, error, 0)                                                                                          \
-	A(m, range, ranges, 0, .compact = 3)                                                                           \
-	F(m, INT32, throttle_ms, 1)                                                                                    \
-	F(m, INT8, tags, 3)
+	A(m, range, ranges, 0)                                                                                         \
+	F(m, INT32, throttle_ms, 1)
 SCHEMA(versions, VERSIONS);
 
 static void start(struct request *request)
@@ -42,8 +62,9 @@ static void start(struct request *request)
 	}
 	if (REQUEST_ARRAY(request, answer->ranges, sizeof apis / sizeof apis[0] - 1))
 		for (uint32_t i = 0; i < answer->ranges.count; i++)
-			answer->ranges.items[i] = (struct range){apis[i]->key, apis[i]->oldest, apis[i]->newest};
+			answer->ranges.items[i] = (struct range){apis[i]->key, apis[i]->oldest,
+			                                         (int16_t)(apis[i]->newest - apis[i]->unlisted)};
 	request_reply(request);
 }
 
-const struct api apis_versions = {"ApiVersions", 18, 0, 3, NULL, &versions_schema, 0, start, .open = true};
+const struct api apis_versions = {"ApiVersions", 18, 0, 4, 3, NULL, &versions_schema, 0, start, .open = true};

@@ -24,7 +24,7 @@ enum {
 	AT_SEQUENCE = 53,
 	AT_COUNT = 57,
 };
-enum { MAGIC = 2, CODEC_MASK = 7, TRANSACTIONAL = 16, CONTROL = 32 };
+enum { MAGIC = 2, CODEC_MASK = 7, APPEND_TIME = 8, TRANSACTIONAL = 16, CONTROL = 32 };
 
 #define MS_NS 1000000u
 #define VARINT_SIZE_MAX 10u
@@ -111,6 +111,8 @@ static int16_t unpack_record(struct batch_unpacker *unpacker, struct service_byt
 	attributes.null = value.data == NULL;
 	attributes.newline = !attributes.null &&
 	                     (value.size == 0 || ((const char *)value.data)[value.size - 1] != '\n');
+	if (rc == 0 && unpacker->needs_keys && attributes.key.data == NULL)
+		rc = -ENODATA;
 	if (rc == 0)
 		rc = service_builder_add(&unpacker->records, value.data, value.size, &attributes);
 	if (rc != 0)
@@ -157,11 +159,29 @@ static int decompress(struct batch_unpacker *unpacker, unsigned codec, struct se
 	return rc;
 }
 
+/* Goes on after a bad record, to name the others too. */
+static int16_t unpack_records(struct batch_unpacker *unpacker, struct service_bytes records, int64_t first_ms)
+{
+	struct input input = {records.data, (const unsigned char *)records.data + records.size};
+	int16_t code = KAFKA_OK;
+	for (int32_t i = 0; input.at < input.end && !input.flawed && unpacker->fault_count < BATCH_FAULTS_MAX; i++) {
+		const int16_t own = unpack_record(unpacker, take_bytes(&input), first_ms);
+		if (own == KAFKA_OK)
+			continue;
+		if (code == KAFKA_OK)
+			code = own;
+		unpacker->faults[unpacker->fault_count++] = (struct batch_fault){i, unpacker->flaw};
+	}
+	unpacker->flaw = unpacker->faults[0].flaw;
+	return code;
+}
+
 int16_t batch_unpack(struct batch_unpacker *unpacker, struct service_bytes batch)
 {
 	const unsigned char *const head = batch.data;
 	service_builder_clear(&unpacker->records);
 	unpacker->producer = (struct service_producer){0};
+	unpacker->fault_count = 0;
 	int16_t code = check_head(unpacker, head, batch.size);
 	if (code != KAFKA_OK)
 		return code;
@@ -170,10 +190,8 @@ int16_t batch_unpack(struct batch_unpacker *unpacker, struct service_bytes batch
 	const int rc = codec == CODEC_NONE ? 0 : decompress(unpacker, codec, &records);
 	if (rc != 0)
 		return refuse_for(unpacker, rc);
-	struct input input = {records.data, (const unsigned char *)records.data + records.size};
-	const int64_t first_ms = schema_load(head + AT_FIRST_TIME, 8), count = schema_load(head + AT_COUNT, 4);
-	while (code == KAFKA_OK && input.at < input.end)
-		code = unpack_record(unpacker, take_bytes(&input), first_ms);
+	const int64_t count = schema_load(head + AT_COUNT, 4);
+	code = unpack_records(unpacker, records, schema_load(head + AT_FIRST_TIME, 8));
 	if (code == KAFKA_OK && (count == 0 || count != unpacker->records.batch.count))
 		return refuse(unpacker, KAFKA_INVALID_RECORD, "the batch is empty, or its count of records is wrong");
 	return code;
@@ -224,7 +242,7 @@ static int reserve(struct batch_packer *packer, size_t size, size_t size_max)
 	if (size <= packer->capacity)
 		return 0;
 	/* Growing copies, and pages that stay unused cost nothing. */
-	const size_t capacity = (size < (1u << 18) ? 8 : 2) * size;
+	const size_t capacity = size < (1U << 15) ? 8 * size : size <= packer->most ? packer->most : 2 * size;
 	unsigned char *data = realloc(packer->data, capacity);
 	if (data == NULL)
 		return -ENOMEM;
@@ -238,13 +256,17 @@ int batch_pack(struct batch_packer *packer, const struct service_record *record,
 	struct service_attributes attributes;
 	if (service_attributes_decode(&attributes, record->attributes) != 0)
 		return -EBADMSG;
-	const bool opens = packer->count == 0;
 	const struct service_bytes value = attributes.null ? (struct service_bytes){0}
 	                                                   : (struct service_bytes){data, record->size};
-	const int64_t time_ms = (int64_t)((attributes.time_ns != 0 ? attributes.time_ns : record->time_ns) / MS_NS);
+	const bool has_own = attributes.time_ns != 0 && !packer->append_time;
+	const int64_t time_ms = (int64_t)((has_own ? attributes.time_ns : record->time_ns) / MS_NS);
+	const bool opens = packer->count == 0 || (packer->append_time && time_ms != packer->first_ms);
 	const int64_t delta_ms = opens ? 0 : time_ms - packer->first_ms;
-	size_t size = 1 + varint_size(delta_ms) + varint_size(packer->count) + bytes_size(attributes.key) +
-	              bytes_size(value) + varint_size(attributes.header_count);
+	const int64_t delta = opens ? 0 : (int64_t)(record->offset - packer->first_offset);
+	if (delta > INT32_MAX)
+		return -ENOBUFS;
+	size_t size = 1 + varint_size(delta_ms) + varint_size(delta) + bytes_size(attributes.key) + bytes_size(value) +
+	              varint_size(attributes.header_count);
 	for (uint32_t i = 0; i < attributes.header_count; i++)
 		size += bytes_size(attributes.headers[i].name) + bytes_size(attributes.headers[i].value);
 	const size_t begin = packer->size + (opens ? BATCH_HEAD_SIZE : 0);
@@ -252,17 +274,20 @@ int batch_pack(struct batch_packer *packer, const struct service_record *record,
 	if (rc != 0)
 		return rc;
 	if (opens) {
+		batch_close(packer);
 		packer->begin = packer->size;
 		packer->first_ms = packer->latest_ms = time_ms;
-		schema_store(packer->data + packer->begin + AT_OFFSET, 8, (int64_t)record->offset);
+		packer->first_offset = record->offset;
 	}
 	unsigned char *to = put_varint(packer->data + begin, (int64_t)size);
 	*to++ = 0;
-	to = put_varint(put_varint(to, delta_ms), packer->count++);
+	to = put_varint(put_varint(to, delta_ms), delta);
 	to = put_varint(put_bytes(put_bytes(to, attributes.key), value), attributes.header_count);
 	for (uint32_t i = 0; i < attributes.header_count; i++)
 		to = put_bytes(put_bytes(to, attributes.headers[i].name), attributes.headers[i].value);
 	packer->latest_ms = time_ms > packer->latest_ms ? time_ms : packer->latest_ms;
+	packer->last_offset = record->offset;
+	packer->count++;
 	packer->size = (size_t)(to - packer->data);
 	return 0;
 }
@@ -273,11 +298,12 @@ void batch_close(struct batch_packer *packer)
 		return;
 	unsigned char *const head = packer->data + packer->begin;
 	const size_t size = packer->size - packer->begin;
+	schema_store(head + AT_OFFSET, 8, (int64_t)packer->first_offset);
 	schema_store(head + AT_LENGTH, 4, (int64_t)size - AT_LEADER_EPOCH);
 	schema_store(head + AT_LEADER_EPOCH, 4, -1);
 	head[AT_MAGIC] = MAGIC;
-	schema_store(head + AT_FLAGS, 2, 0);
-	schema_store(head + AT_LAST_DELTA, 4, packer->count - 1);
+	schema_store(head + AT_FLAGS, 2, packer->append_time ? APPEND_TIME : 0);
+	schema_store(head + AT_LAST_DELTA, 4, (int64_t)(packer->last_offset - packer->first_offset));
 	schema_store(head + AT_FIRST_TIME, 8, packer->first_ms);
 	schema_store(head + AT_LATEST_TIME, 8, packer->latest_ms);
 	memset(head + AT_PRODUCER, 0xff, AT_COUNT - AT_PRODUCER);

@@ -7,8 +7,8 @@
 /* As in a batch's attributes. */
 enum codec { CODEC_NONE, CODEC_GZIP, CODEC_SNAPPY, CODEC_LZ4, CODEC_ZSTD };
 
-/* Decompresses all of the input into the *size bytes at `to`, and sets *size to how many it has filled. -EMSGSIZE (they are
- * too few), -EBADMSG, -EOPNOTSUPP (no such codec), -ENOMEM. */
+/* Decompresses all of the input into the *size bytes at `to`, and sets *size to how many it has filled. -EMSGSIZE (they
+ * are too few), -EBADMSG, -EOPNOTSUPP (no such codec), -ENOMEM. */
 int codec_decompress(unsigned codec, struct service_bytes input, void *to, size_t *size);
 
 #endif

@@ -31,6 +31,7 @@ int16_t codes_of(int status)
 	case EPROTONOSUPPORT:
 		return KAFKA_UNSUPPORTED_FOR_MESSAGE_FORMAT;
 	case EMLINK:
+	case EDQUOT:
 		return KAFKA_POLICY_VIOLATION;
 	case EILSEQ:
 		return KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER;
@@ -45,6 +46,7 @@ int16_t codes_of(int status)
 		return KAFKA_STORAGE_ERROR;
 	case E2BIG:
 	case EINVAL:
+	case ENODATA:
 		return KAFKA_INVALID_RECORD;
 	default:
 		return KAFKA_UNKNOWN_SERVER_ERROR;

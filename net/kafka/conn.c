@@ -1,10 +1,10 @@
-/* A client's bytes, cut into requests. Input that cannot be taken yet waits in `unread`, and then in the kernel. Only the
- * timer frees a connection. */
+/* A client's bytes, cut into requests. Input that cannot be taken yet waits in `unread`, and then in the kernel. Only
+ * the timer frees a connection. */
 #include "net/kafka/private.h"
 
 #include "base/chain/chain.h"
+#include "net/kafka/gather.h"
 
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
@@ -15,13 +15,8 @@
 
 void conn_tell(struct connection *connection, const char *topic, const char *reason)
 {
-	struct kafka *kafka = connection->kafka;
 	char principal[AUTH_TEXT_SIZE];
-	if (listener_now(kafka) >= kafka->tell_ms) {
-		kafka->tell_ms = listener_now(kafka) + 1000;
-		kafka->tellings = 0;
-	}
-	if (kafka->tellings++ < KAFKA_TELLINGS_MAX)
+	if (acceptor_may_report(&connection->kafka->acceptor))
 		observe_event(OBSERVE_WARNING, "kafka_refused", OBSERVE_TEXT("address", connection->caller.address),
 		              OBSERVE_TEXT("principal", auth_text(&connection->caller.principal, principal)),
 		              OBSERVE_TEXT("topic", topic != NULL ? topic : ""), OBSERVE_TEXT("reason", reason));
@@ -34,7 +29,7 @@ static void drop_channel(struct connection *connection)
 	channel_destroy(connection->channel);
 	connection->channel = NULL;
 	conn_count(connection);
-	observe_connections(OBSERVE_KAFKA, --connection->kafka->connection_count);
+	acceptor_leave(&connection->client);
 }
 
 void conn_close(struct connection *connection, enum observe_refusal refusal, const char *reason)
@@ -54,8 +49,8 @@ static bool is_blocked(const struct connection *connection);
 void conn_count(struct connection *connection)
 {
 	struct channel *channel = connection->channel;
-	service_share_hold(&connection->answers,
-	                   connection->gathered_size + (channel != NULL ? channel_memory(channel, 0) : 0));
+	service_share_hold(&connection->answers, connection->gathered_size + connection->ahead_size +
+	                                                 (channel != NULL ? channel_memory(channel, 0) : 0));
 	if (channel == NULL)
 		return;
 	service_share_moved(&connection->answers, channel_sent(channel));
@@ -66,6 +61,7 @@ void conn_count(struct connection *connection)
 static void on_flushed(void *arg)
 {
 	conn_count(arg);
+	gather_look_ahead(arg);
 }
 
 static void on_turn(void *arg)
@@ -109,7 +105,7 @@ static bool has_room(struct connection *connection, size_t size)
 	return service_share_ask(share, size) && service_share_keep(share);
 }
 
-static void resize_unread(struct connection *connection, struct service_buffer unread)
+static void resize_unread(struct connection *connection, struct buffer unread)
 {
 	connection->kafka->unread_size += unread.capacity - connection->unread.capacity;
 	connection->unread = unread;
@@ -189,24 +185,24 @@ static bool is_blocked(const struct connection *connection)
 
 static void keep(struct connection *connection, const unsigned char *data, size_t size)
 {
-	struct service_buffer *unread = &connection->unread;
-	if (connection->unread_size + size > unread->capacity) {
-		const size_t capacity = connection->unread_size + size;
+	struct buffer *unread = &connection->unread;
+	if (connection->unread.size + size > unread->capacity) {
+		const size_t capacity = connection->unread.size + size;
 		void *more = realloc(unread->data, capacity);
 		if (more == NULL) {
 			conn_close(connection, OBSERVE_CROWDED, "there is no memory for a request");
 			return;
 		}
-		resize_unread(connection, (struct service_buffer){more, capacity});
+		resize_unread(connection, (struct buffer){more, unread->size, capacity});
 	}
-	memcpy((char *)unread->data + connection->unread_size, data, size);
-	connection->unread_size += size;
+	memcpy(buffer_end(unread), data, size);
+	connection->unread.size += size;
 }
 
 /* A little is read ahead, so that a client's leaving is noticed while its request waits. */
 static void pace(struct connection *connection)
 {
-	const bool pause = connection->unread_size >
+	const bool pause = connection->unread.size >
 	                   (connection->kafka->unread_size < KAFKA_UNREAD_SIZE ? KAFKA_SMALL_SIZE : 0);
 	if (connection->channel != NULL && pause != connection->paused)
 		channel_pause(connection->channel, pause);
@@ -219,13 +215,13 @@ static void advance(void *arg)
 	if (connection->awaits_turn && service_share_has_turn(&connection->answers))
 		connection->last->deadline_ms = 0;
 	request_resume(connection);
-	const size_t taken = take(connection, connection->unread.data, connection->unread_size);
-	connection->unread_size -= taken;
-	if (connection->unread_size == 0) {
+	const size_t taken = take(connection, connection->unread.data, connection->unread.size);
+	connection->unread.size -= taken;
+	if (connection->unread.size == 0) {
 		free(connection->unread.data);
-		resize_unread(connection, (struct service_buffer){0});
+		resize_unread(connection, (struct buffer){0});
 	} else if (taken > 0) {
-		memmove(connection->unread.data, (char *)connection->unread.data + taken, connection->unread_size);
+		memmove(connection->unread.data, (char *)connection->unread.data + taken, connection->unread.size);
 	}
 	pace(connection);
 	service_share_decline(&connection->answers);
@@ -241,51 +237,28 @@ void conn_soon(struct connection *connection)
 
 /* ---- Its channel ---- */
 
-/* By its certificate, or without TLS by the user of its process. Returns why it is refused, or NULL. */
-static const char *identify(const struct connection *connection, struct auth_principal *principal)
+static void set_caller(struct connection *connection)
 {
-	const struct tls_context *tls = connection->kafka->options.tls;
-	const struct tls_identity *identity = channel_identity(connection->channel);
-	if (tls == NULL) {
-		/* The kernel does not tell the user's groups. */
-		*principal = (struct auth_principal){.kind = AUTH_USER, .gid = (gid_t)-1};
-		return channel_peer_uid(channel_socket(connection->channel), &principal->uid) == 0
-		               ? NULL
-		               : "the kernel does not tell whose process it is";
-	}
-	*principal = (struct auth_principal){.kind = AUTH_NOBODY};
-	if (identity == NULL)
-		return NULL;
-	*principal = (struct auth_principal){.kind = AUTH_CERTIFICATE, .name = identity->name};
-	return strcmp(identity->cluster, tls_context_identity(tls)->cluster) == 0
-	               ? NULL
-	               : "its certificate is for another cluster";
-}
-
-static void set_caller(struct connection *connection, const struct auth_principal *principal)
-{
-	char address[CHANNEL_ADDRESS_SIZE];
-	channel_address(connection->channel, address);
-	gate_init(&connection->caller, "kafka", connection->kafka->service, connection->kafka->options.auth, principal,
-	          address);
+	const struct kafka *kafka = connection->kafka;
+	gate_init(&connection->caller, "kafka", kafka->service, kafka->options.acceptor.auth,
+	          &connection->client.principal, connection->client.address);
 }
 
 static void on_opened(void *arg)
 {
 	struct connection *connection = arg;
-	struct auth_principal principal;
-	const char *flaw = identify(connection, &principal);
-	if (flaw != NULL)
-		conn_close(connection, OBSERVE_UNTRUSTED, flaw);
-	else
-		set_caller(connection, &principal);
+	if (!acceptor_identify(&connection->client, connection->channel))
+		return;
+	set_caller(connection);
+	if (!is_stranger(connection))
+		acceptor_welcome(&connection->client);
 }
 
 static void on_bytes(void *arg, const void *data, size_t size)
 {
 	struct connection *connection = arg;
 	connection->arrived_size += size;
-	const size_t taken = connection->unread_size == 0 ? take(connection, data, size) : 0;
+	const size_t taken = connection->unread.size == 0 ? take(connection, data, size) : 0;
 	if (taken < size)
 		keep(connection, (const unsigned char *)data + taken, size - taken);
 	pace(connection);
@@ -295,9 +268,8 @@ static void on_bytes(void *arg, const void *data, size_t size)
 static void on_over(void *arg, int status, const char *sentence)
 {
 	struct connection *connection = arg;
-	if (status == -EACCES || status == -EPROTO)
-		conn_close(connection, status == -EACCES ? OBSERVE_UNTRUSTED : OBSERVE_MALFORMED, sentence);
-	drop_channel(connection);
+	if (!acceptor_refuse_failed(&connection->client, status, sentence))
+		drop_channel(connection);
 }
 
 static const struct channel_ops channel_ops = {.opened = on_opened,
@@ -310,52 +282,42 @@ static const struct channel_ops channel_ops = {.opened = on_opened,
 
 /* ---- Its life ---- */
 
-static void limit_crowd(struct kafka *kafka)
+static void on_accepted(void *owner, void *arg, struct channel *channel)
 {
-	struct connection *oldest = NULL;
-	size_t strangers = 0;
-	if (kafka->connection_count > KAFKA_CONNECTIONS_MAX) {
-		conn_close(kafka->connections, OBSERVE_CROWDED, "there are 4,096 connections");
-		return;
-	}
-	for (struct connection *at = kafka->connections; kafka->options.tls != NULL && at != NULL; at = at->next) {
-		if (at->channel != NULL && is_stranger(at)) {
-			oldest = at;
-			strangers++;
-		}
-	}
-	if (strangers > KAFKA_STRANGERS_MAX)
-		conn_close(oldest, OBSERVE_CROWDED, "256 newer connections have not logged in either");
-}
-
-void conn_accept(struct kafka *kafka)
-{
-	const struct kafka_options *options = &kafka->options;
-	struct tls_context *tls = options->tls != NULL && options->tls_now != NULL ? options->tls_now(options->tls_arg)
-	                                                                           : options->tls;
-	struct connection *connection = calloc(1, sizeof *connection);
-	const int rc = connection == NULL
-	                       ? -ENOMEM
-	                       : channel_accept(&connection->channel, kafka->channels, (uv_stream_t *)&kafka->listener,
-	                                        tls, options->tls_1_2 ? TLS_ACCEPT_ANYBODY_1_2 : TLS_ACCEPT_ANYBODY,
-	                                        &channel_ops, connection);
-	/* The loop listens no more until this one has been accepted. */
-	kafka->accept_again = rc == -ENOMEM;
-	if (rc == -EMFILE)
-		observe_refused_connection(OBSERVE_KAFKA, OBSERVE_FILES);
-	if (rc != 0) {
-		free(connection);
-		return;
-	}
+	struct kafka *kafka = owner;
+	struct connection *connection = arg;
 	connection->kafka = kafka;
+	connection->channel = channel;
 	service_share_init(&connection->requests, kafka->service, SERVICE_REQUESTS, &request_ops, connection);
 	service_share_init(&connection->answers, kafka->service, SERVICE_ANSWERS, &answer_ops, connection);
-	connection->since_ms = connection->used_ms = listener_now(kafka);
-	set_caller(connection, &(struct auth_principal){.kind = AUTH_NOBODY});
+	connection->used_ms = listener_now(kafka);
+	set_caller(connection);
 	CHAIN_JOIN(kafka->connections, connection, next, place);
-	observe_connections(OBSERVE_KAFKA, ++kafka->connection_count);
-	limit_crowd(kafka);
+	if (connection->client.transport == ACCEPTOR_LOOPBACK) /* it needs neither a handshake nor a login */
+		acceptor_welcome(&connection->client);
 }
+
+static void on_refused(void *arg, enum observe_refusal refusal, const char *reason)
+{
+	conn_tell(arg, NULL, reason);
+	conn_close(arg, refusal, NULL);
+}
+
+const struct acceptor_protocol conn_protocol = {
+	.name = "Kafka",
+	.key = "kafka",
+	.label = OBSERVE_KAFKA,
+	.backlog = 1024,
+	.silence_ms = KAFKA_SILENCE_MS,
+	.connections_max = KAFKA_CONNECTIONS_MAX,
+	.strangers_max = KAFKA_STRANGERS_MAX,
+	.stranger_ms = KAFKA_LOGIN_MS,
+	.connection_size = sizeof(struct connection),
+	.ops = &channel_ops,
+	.wake = listener_wake,
+	.accepted = on_accepted,
+	.refused = on_refused,
+};
 
 static void destroy(struct connection *connection)
 {
@@ -365,7 +327,7 @@ static void destroy(struct connection *connection)
 	service_share_finish(&connection->requests);
 	service_share_finish(&connection->answers);
 	free(connection->unread.data);
-	resize_unread(connection, (struct service_buffer){0});
+	resize_unread(connection, (struct buffer){0});
 	free(connection);
 }
 
@@ -375,19 +337,18 @@ static void check_times(struct connection *connection, uint64_t now_ms)
 	const bool idle = connection->first == NULL;
 	if (connection->evicted)
 		conn_close(connection, OBSERVE_CROWDED, SERVICE_EVICTED);
-	else if (is_stranger(connection) && now_ms > connection->since_ms + KAFKA_LOGIN_MS)
-		conn_close(connection, OBSERVE_LATE, "it has not logged in within 10 s");
 	else if (connection->incoming != NULL && !is_blocked(connection) &&
 	         now_ms > connection->used_ms + KAFKA_ARRIVAL_MS)
 		conn_close(connection, OBSERVE_LATE, "a request has not arrived within a minute");
 	else if (listener_stopping(kafka) ? (idle && channel_backlog(connection->channel) == 0) ||
-	                                            now_ms > kafka->stop_ms + KAFKA_DRAIN_MS
+	                                            now_ms > kafka->acceptor.stop_ms + ACCEPTOR_DRAIN_MS
 	                                  : idle && now_ms > connection->used_ms + KAFKA_IDLE_MS)
 		drop_channel(connection);
 }
 
 void conn_tick_all(struct kafka *kafka)
 {
+	acceptor_tick(&kafka->acceptor);
 	service_budget_look(kafka->service, SERVICE_REQUESTS, listener_now(kafka));
 	service_budget_look(kafka->service, SERVICE_ANSWERS, listener_now(kafka));
 	for (struct connection *connection = kafka->connections, *next; connection != NULL; connection = next) {
@@ -396,7 +357,8 @@ void conn_tick_all(struct kafka *kafka)
 			advance(connection);
 		if (connection->channel != NULL)
 			check_times(connection, listener_now(kafka));
-		if (connection->channel == NULL && connection->first == NULL &&
+		gather_look_ahead(connection);
+		if (connection->channel == NULL && connection->first == NULL && connection->ahead == NULL &&
 		    (!is_blocked(connection) || listener_stopping(kafka)))
 			destroy(connection);
 	}

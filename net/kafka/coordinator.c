@@ -184,4 +184,4 @@ static void start(struct request *request)
 	request_reply(request);
 }
 
-const struct api coordinator_find_api = {"FindCoordinator", 10, 0, 2, &asked_schema, &answer_schema, 0, start};
+const struct api coordinator_find_api = {"FindCoordinator", 10, 0, 3, 3, &asked_schema, &answer_schema, 0, start};

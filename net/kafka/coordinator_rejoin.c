@@ -1,5 +1,6 @@
-/* Some clients, such as kafkajs, join again whenever the coordinator changes, and forget their positions. In a partition
- * without a committed offset they then ask for "latest" once more, and would skip what has come since they last read.
+/* Some clients, such as kafkajs, join again whenever the coordinator changes, and forget their positions. In a
+ * partition without a committed offset they then ask for "latest" once more, and would skip what has come since they
+ * last read.
  *
  * So they get the first record since their group began to read. That holds only for a group that this coordinator has
  * just loaded, on the connection that has just had an assignment, and for partitions in which the group has no offset.

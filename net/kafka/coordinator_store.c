@@ -54,7 +54,7 @@ static void wake(const struct coordinator *coordinator, uint64_t save)
 
 static void destroy(struct coordinator_save *save)
 {
-	for (size_t i = 0; i < save->command.roster_count; i++) {
+	for (size_t i = 0; i < save->command.rosters.count; i++) {
 		free((void *)save->rows[i].name);
 		free((void *)save->rows[i].data);
 	}
@@ -73,7 +73,7 @@ static void tell_unstored(struct group *group, int status)
 /* Frees the save. After a failure its groups are saved again with the next tick. */
 static void finish(struct coordinator *coordinator, struct coordinator_save *save, int status)
 {
-	for (size_t i = 0; i < save->command.roster_count; i++) {
+	for (size_t i = 0; i < save->command.rosters.count; i++) {
 		struct group *group = group_find(&coordinator->table, save->rows[i].name);
 		if (group != NULL && status != 0)
 			group->unsaved = true;
@@ -107,12 +107,12 @@ static void on_saved(struct service_command *command, void *arg)
 /* Takes over the bytes. False without memory. */
 static bool add_row(struct coordinator_save *save, const char *name, struct service_bytes bytes)
 {
-	struct service_roster *row = &save->rows[save->command.roster_count++];
+	struct service_roster *row = &save->rows[save->command.rosters.count++];
 	*row = (struct service_roster){.name = strdup(name), .data = bytes.data, .size = bytes.size};
 	if (row->name != NULL)
 		return true;
 	free((void *)bytes.data);
-	save->command.roster_count--;
+	save->command.rosters.count--;
 	return false;
 }
 
@@ -174,7 +174,7 @@ void coordinator_save(struct kafka *kafka)
 	if (save == NULL)
 		return;
 	save->kafka = kafka;
-	save->command = (struct service_command){.kind = SERVICE_ROSTERS, .term = table->term, .rosters = save->rows};
+	save->command = (struct service_command){.kind = SERVICE_ROSTERS, .rosters = {save->rows, 0, table->term}};
 	const int rc = add_rows(kafka, save) ? service_command(kafka->service, &save->command, on_saved, save)
 	                                     : -ENOMEM;
 	if (rc != SERVICE_PENDING) {

@@ -1,12 +1,17 @@
-/* ListGroups, DescribeGroups and DeleteGroups. A group is known while it has members, or readers that it created in logs that the
- * caller may consume. */
+/* ListGroups, DescribeGroups and DeleteGroups. A group is known while it has members, or readers that it created in
+ * logs that the caller may consume. */
 #include "net/kafka/coordinator.h"
 
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
-#define CONSUMER "consumer" /* the protocol type of a group that has only offsets */
+#define CLASSIC "classic" /* the type of all groups here */
+#define EMPTY "Empty"     /* the state of one that has only offsets */
+
+static const char *const states[] = {
+	[GROUP_GATHERING] = "PreparingRebalance", [GROUP_SYNCING] = "CompletingRebalance", [GROUP_STABLE] = "Stable"};
 
 /* A reader that a group created. */
 struct stored {
@@ -99,9 +104,18 @@ static int16_t turn_to(struct survey *survey, const char *id)
 
 /* ---- ListGroups ---- */
 
+#define FILTER_WORDS_MAX 64u /* that are looked at. Kafka has eight states */
+
+#define FILTER(F, A, m)                                                                                                \
+	A(m, one_string, states, 4)                                                                                    \
+	A(m, one_string, types, 5)
+SCHEMA(filter, FILTER);
+
 #define LISTED_GROUP(F, A, m)                                                                                          \
 	F(m, STRING, id, 0)                                                                                            \
-	F(m, STRING, protocol_type, 0)
+	F(m, STRING, protocol_type, 0)                                                                                 \
+	F(m, STRING, state, 4)                                                                                         \
+	F(m, STRING, type, 5)
 SCHEMA(listed_group, LISTED_GROUP);
 
 #define LISTED(F, A, m)                                                                                                \
@@ -110,12 +124,25 @@ SCHEMA(listed_group, LISTED_GROUP);
 	A(m, listed_group, groups, 0)
 SCHEMA(listed, LISTED);
 
-static void add_listed(struct request *request, const char *name, const char *protocol_type)
+/* An empty filter lets all pass. */
+static bool passes(const struct one_string *words, uint32_t count, const char *word)
 {
+	for (uint32_t i = 0; i < count && i < FILTER_WORDS_MAX; i++)
+		if (strcasecmp(words[i].value, word) == 0)
+			return true;
+	return count == 0;
+}
+
+static void add_listed(struct request *request, const char *name, const char *protocol_type, const char *state)
+{
+	const struct filter *asked = request->asked;
 	struct listed *answer = request->answer;
 	char id[SERVICE_LOG_NAME_SIZE];
 	group_name_decode(name, id);
-	answer->groups.items[answer->groups.count++] = (struct listed_group){request_copy(request, id), protocol_type};
+	if (passes(asked->states.items, asked->states.count, state) &&
+	    passes(asked->types.items, asked->types.count, CLASSIC))
+		answer->groups.items[answer->groups.count++] = (struct listed_group){request_copy(request, id),
+		                                                                     protocol_type, state, CLASSIC};
 }
 
 static void list(struct request *request)
@@ -129,11 +156,12 @@ static void list(struct request *request)
 	if (table != NULL && REQUEST_ARRAY(request, answer->groups, table->count + survey->count)) {
 		answer->groups.count = 0;
 		for (uint32_t i = 0; i < table->count; i++)
-			add_listed(request, table->groups[i]->name, table->groups[i]->protocol_type);
+			add_listed(request, table->groups[i]->name, table->groups[i]->protocol_type,
+			           states[GROUP_PHASE(table->groups[i]->state)]);
 		for (uint32_t i = 0; i < survey->count; i++)
 			if ((i == 0 || compare(&survey->stored[i - 1], &survey->stored[i]) != 0) &&
 			    group_find(table, survey->stored[i].name) == NULL)
-				add_listed(request, survey->stored[i].name, CONSUMER);
+				add_listed(request, survey->stored[i].name, GROUP_CONSUMER, EMPTY);
 	}
 	request_reply(request);
 }
@@ -143,16 +171,19 @@ static void start_list(struct request *request)
 	begin_survey(request, list);
 }
 
-const struct api group_admin_list_api = {"ListGroups",          16,        0, 2, NULL, &listed_schema,
-                                         sizeof(struct survey), start_list};
+const struct api group_admin_list_api = {
+	"ListGroups", 16, 0, 5, 3, &filter_schema, &listed_schema, sizeof(struct survey), start_list};
 
 /* ---- DescribeGroups ---- */
 
-#define ASKED(F, A, m) A(m, one_string, groups, 0)
+#define ASKED(F, A, m)                                                                                                 \
+	A(m, one_string, groups, 0)                                                                                    \
+	F(m, INT8, with_operations, 3)
 SCHEMA(asked, ASKED);
 
 #define DESCRIBED_MEMBER(F, A, m)                                                                                      \
 	F(m, STRING, id, 0)                                                                                            \
+	F(m, STRING, instance, 4, .nullable = true)                                                                    \
 	F(m, STRING, client_id, 0)                                                                                     \
 	F(m, STRING, host, 0)                                                                                          \
 	F(m, BYTES, metadata, 0)                                                                                       \
@@ -165,7 +196,8 @@ SCHEMA(described_member, DESCRIBED_MEMBER);
 	F(m, STRING, state, 0)                                                                                         \
 	F(m, STRING, protocol_type, 0)                                                                                 \
 	F(m, STRING, protocol, 0)                                                                                      \
-	A(m, described_member, members, 0)
+	A(m, described_member, members, 0)                                                                             \
+	F(m, INT32, operations, 3)
 SCHEMA(described_group, DESCRIBED_GROUP);
 
 #define DESCRIBED(F, A, m)                                                                                             \
@@ -175,11 +207,8 @@ SCHEMA(described, DESCRIBED);
 
 static void describe_members(struct request *request, const struct group *group, struct described_group *to)
 {
-	static const char *const states[] = {[GROUP_GATHERING] = "PreparingRebalance",
-	                                     [GROUP_SYNCING] = "CompletingRebalance",
-	                                     [GROUP_STABLE] = "Stable"};
-	const bool stable = group->state == GROUP_STABLE;
-	to->state = states[group->state];
+	const bool stable = GROUP_PHASE(group->state) == GROUP_STABLE;
+	to->state = states[GROUP_PHASE(group->state)];
 	to->protocol_type = group->protocol_type;
 	to->protocol = stable ? group_metadata(group, group->members[0])->name : NULL;
 	if (!REQUEST_ARRAY(request, to->members, group->count))
@@ -187,7 +216,7 @@ static void describe_members(struct request *request, const struct group *group,
 	for (uint32_t i = 0; i < group->count; i++) {
 		const struct group_member *member = group->members[i];
 		to->members.items[i] = (struct described_member){
-			member->id, member->client_id, member->host,
+			member->id, coordinator_instance(member), member->client_id, member->host,
 			stable ? group_metadata(group, member)->data : (struct service_bytes){0}, member->assignment};
 	}
 }
@@ -198,10 +227,12 @@ static void describe(struct request *request)
 	struct described *answer = request->answer;
 	struct survey *survey = request->state;
 	const uint32_t count = REQUEST_ARRAY(request, answer->groups, asked->groups.count) ? asked->groups.count : 0;
+	const int32_t operations = apis_operations(request, asked->with_operations, APIS_GROUP, NULL);
 	for (uint32_t i = 0; i < count; i++) {
 		struct described_group *to = &answer->groups.items[i];
 		to->id = asked->groups.items[i].value;
 		to->error = turn_to(survey, to->id);
+		to->operations = operations;
 		struct group *group = to->error == KAFKA_OK
 		                              ? group_find(&request->kafka->coordinator->table, survey->name)
 		                              : NULL;
@@ -212,8 +243,8 @@ static void describe(struct request *request)
 			group->described = true;
 			describe_members(request, group, to);
 		} else if (to->error == KAFKA_OK) {
-			to->state = is_at(survey, survey->next) ? "Empty" : "Dead";
-			to->protocol_type = is_at(survey, survey->next) ? CONSUMER : NULL;
+			to->state = is_at(survey, survey->next) ? EMPTY : "Dead";
+			to->protocol_type = is_at(survey, survey->next) ? GROUP_CONSUMER : NULL;
 		}
 	}
 	for (uint32_t i = 0; survey->code == KAFKA_OK && i < request->kafka->coordinator->table.count; i++)
@@ -227,9 +258,12 @@ static void start_describe(struct request *request)
 }
 
 const struct api group_admin_describe_api = {
-	"DescribeGroups", 15, 0, 2, &asked_schema, &described_schema, sizeof(struct survey), start_describe};
+	"DescribeGroups", 15, 0, 5, 5, &asked_schema, &described_schema, sizeof(struct survey), start_describe};
 
 /* ---- DeleteGroups ---- */
+
+#define DELETION(F, A, m) A(m, one_string, groups, 0)
+SCHEMA_VIEW(deletion, asked, DELETION);
 
 #define DELETED_GROUP(F, A, m)                                                                                         \
 	F(m, STRING, id, 0)                                                                                            \
@@ -314,5 +348,5 @@ static void start_delete(struct request *request)
 		request_reply(request);
 }
 
-const struct api group_admin_delete_api = {"DeleteGroups",        42,          0, 1, &asked_schema, &deleted_schema,
-                                           sizeof(struct survey), start_delete};
+const struct api group_admin_delete_api = {
+	"DeleteGroups", 42, 0, 2, 2, &deletion_schema, &deleted_schema, sizeof(struct survey), start_delete};

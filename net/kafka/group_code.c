@@ -15,6 +15,7 @@
 
 #define MEMBER(F, A, m)                                                                                                \
 	F(m, STRING, id, 0)                                                                                            \
+	F(m, STRING, instance, 0)                                                                                      \
 	F(m, STRING, client_id, 0)                                                                                     \
 	F(m, STRING, host, 0)                                                                                          \
 	F(m, INT32, session_ms, 0)                                                                                     \
@@ -62,8 +63,8 @@ static int pack(const struct roster *roster, struct service_bytes *packed)
 
 int group_encode(const struct group *group, struct service_bytes *packed)
 {
-	struct roster roster = {VERSION, (int8_t)group->state, group->generation, (int64_t)group->reading_ns,
-	                        group->protocol_type};
+	struct roster roster = {VERSION, (int8_t)GROUP_PHASE(group->state), group->generation,
+	                        (int64_t)group->reading_ns, group->protocol_type};
 	*packed = (struct service_bytes){0};
 	roster.members.items = calloc(group->count, sizeof *roster.members.items);
 	if (roster.members.items == NULL)
@@ -73,6 +74,7 @@ int group_encode(const struct group *group, struct service_bytes *packed)
 		if (!from->fresh)
 			roster.members.items[roster.members.count++] = (struct member){
 				.id = from->id,
+				.instance = from->instance,
 				.client_id = from->client_id,
 				.host = from->host,
 				.session_ms = (int32_t)from->session_ms,
@@ -99,10 +101,12 @@ static int add_member(struct group_table *table, const char *name, const struct 
 	                                .session_ms = from->session_ms,
 	                                .rebalance_ms = from->rebalance_ms,
 	                                .protocols = from->protocols.items,
-	                                .protocol_count = from->protocols.count};
+	                                .protocol_count = from->protocols.count,
+	                                .instance = from->instance};
 	struct group *group = group_find(table, name);
 	if (group_judge_join(table, group, NULL, &join) != KAFKA_OK || from->id[0] == '\0' ||
-	    strlen(from->id) >= GROUP_TEXT_SIZE || group_find_member(group, from->id) != NULL)
+	    strlen(from->id) >= GROUP_TEXT_SIZE || group_find_member(group, from->id) != NULL ||
+	    group_find_instance(group, from->instance) != NULL)
 		return -EBADMSG;
 	group = group != NULL ? group : group_add(table, &join, now_ms);
 	struct group_member *member = group != NULL ? group_add_member(table, group, &join) : NULL;
@@ -120,44 +124,177 @@ static int add_member(struct group_table *table, const char *name, const struct 
 static int add_group(struct group_table *table, const char *name, const struct roster *roster, uint64_t now_ms)
 {
 	int rc = 0;
-	if (roster->version != VERSION || roster->state < GROUP_GATHERING || roster->state > GROUP_STABLE ||
-	    roster->generation <= 0 || roster->members.count == 0 || group_find(table, name) != NULL)
+	if (roster->state < GROUP_GATHERING || roster->state > GROUP_STABLE || roster->generation <= 0 ||
+	    roster->members.count == 0 || group_find(table, name) != NULL)
 		return -EBADMSG;
 	for (uint32_t i = 0; rc == 0 && i < roster->members.count; i++)
 		rc = add_member(table, name, roster, &roster->members.items[i], now_ms);
 	struct group *group = group_find(table, name);
 	if (rc == 0) {
-		group->state = (enum group_state)roster->state;
+		group->state = roster->state == GROUP_STABLE ? GROUP_RESUMED : (enum group_state)roster->state;
 		group->generation = roster->generation;
 		group->reading_ns = (uint64_t)roster->reading_ns;
 		group->loaded_ms = now_ms;
 		group->protocol = group_choose_protocol(group);
-		group->resumed = group->state == GROUP_STABLE;
+		group_check(group);
 	} else if (group != NULL) {
-		while (group->count > 0)
-			group_remove_member(table, group, group->members[0]);
 		group_remove(table, group);
 	}
 	return rc;
 }
 
-int group_decode(struct group_table *table, const char *name, struct service_bytes packed, uint64_t now_ms)
+/* The roster borrows from the memory, which the caller frees. */
+static int unpack(struct service_bytes packed, struct schema_memory *memory, struct roster *roster)
 {
 	const unsigned long long size = ZSTD_getFrameContentSize(packed.data, packed.size);
 	if (size == 0 || size > GROUP_ROSTER_SIZE_MAX) /* its errors are large numbers */
 		return -EBADMSG;
-	unsigned char *data = malloc(size);
+	unsigned char *data = schema_allocate(memory, size);
 	if (data == NULL)
 		return -ENOMEM;
+	struct schema_input input = {data, data + size, memory};
+	const int rc = ZSTD_decompress(data, size, packed.data, packed.size) == size
+	                       ? schema_decode(&input, &roster_schema, 0, roster)
+	                       : -EBADMSG;
+	return rc == -E2BIG || (rc == 0 && (input.at != input.end || roster->version != VERSION)) ? -EBADMSG : rc;
+}
+
+int group_decode(struct group_table *table, const char *name, struct service_bytes packed, uint64_t now_ms)
+{
 	struct schema_memory memory = {0};
-	struct schema_input input = {data, data + size, &memory};
 	struct roster roster;
-	int rc = ZSTD_decompress(data, size, packed.data, packed.size) == size
-	                 ? schema_decode(&input, &roster_schema, 0, &roster)
-	                 : -EBADMSG;
+	int rc = unpack(packed, &memory, &roster);
 	if (rc == 0)
-		rc = input.at == input.end ? add_group(table, name, &roster, now_ms) : -EBADMSG;
+		rc = add_group(table, name, &roster, now_ms);
 	schema_free(&memory);
-	free(data);
-	return rc == -E2BIG ? -EBADMSG : rc;
+	return rc;
+}
+
+/* ---- The consumers' own messages. All their versions begin like these. ---- */
+
+#define SHARE(F, A, m)                                                                                                 \
+	F(m, STRING, topic, 0)                                                                                         \
+	A(m, one_int32, partitions, 0)
+SCHEMA(share, SHARE);
+
+#define ASSIGNMENT(F, A, m)                                                                                            \
+	F(m, INT16, version, 0)                                                                                        \
+	A(m, share, shares, 0)
+SCHEMA(assignment, ASSIGNMENT);
+
+/* Nobody has checked these bytes. If they are malformed, the message is empty. */
+static int read_message(struct service_bytes bytes, const struct schema *schema, struct schema_memory *memory,
+                        void *message)
+{
+	const unsigned char *data = bytes.data;
+	int rc = -EBADMSG;
+	if (bytes.size > 0)
+		rc = schema_decode(&(struct schema_input){data, data + bytes.size, memory}, schema, 0, message);
+	if (rc != 0)
+		memset(message, 0, schema->size);
+	return rc == -ENOMEM ? rc : 0;
+}
+
+/* Both kinds of item begin with their topic's name. */
+static int compare_topics(const void *one, const void *other)
+{
+	return strcmp(*(const char *const *)one, *(const char *const *)other);
+}
+
+int group_read_subscription(struct service_bytes metadata, struct schema_memory *memory,
+                            struct group_subscription *subscription)
+{
+	const int rc = read_message(metadata, &group_subscription_schema, memory, subscription);
+	if (subscription->topics.count > 0)
+		qsort(subscription->topics.items, subscription->topics.count, sizeof(struct one_string),
+		      compare_topics);
+	return rc;
+}
+
+bool group_wants_the_same(const struct group_member *member, const struct group_join *join)
+{
+	struct schema_memory memory = {0};
+	struct group_subscription own = {0}, other = {0};
+	bool same = member->protocol_count == join->protocol_count;
+	for (uint32_t i = 0; same && i < join->protocol_count; i++)
+		same = strcmp(member->protocols[i].name, join->protocols[i].name) == 0;
+	if (same && strcmp(join->protocol_type, GROUP_CONSUMER) == 0)
+		same = group_read_subscription(member->protocols[0].data, &memory, &own) == 0 &&
+		       group_read_subscription(join->protocols[0].data, &memory, &other) == 0 &&
+		       own.topics.count == other.topics.count;
+	for (uint32_t i = 0; same && i < own.topics.count; i++)
+		same = compare_topics(&own.topics.items[i], &other.topics.items[i]) == 0;
+	schema_free(&memory);
+	return same;
+}
+
+bool group_reads(const struct group *group, const char *topic)
+{
+	bool reads = false;
+	for (uint32_t i = 0; group != NULL && i < group->count && !reads; i++) {
+		struct schema_memory memory = {0};
+		struct group_subscription wanted;
+		group_read_subscription(group->members[i]->protocols[0].data, &memory, &wanted);
+		reads = wanted.topics.items == NULL ||
+		        bsearch(&topic, wanted.topics.items, wanted.topics.count, sizeof topic, compare_topics) != NULL;
+		schema_free(&memory);
+	}
+	return reads;
+}
+
+size_t group_count_partitions(struct service_bytes assignment)
+{
+	struct schema_memory memory = {0};
+	struct assignment given;
+	size_t count = 0;
+	read_message(assignment, &assignment_schema, &memory, &given);
+	for (uint32_t i = 0; i < given.shares.count; i++)
+		count += given.shares.items[i].partitions.count;
+	schema_free(&memory);
+	return count;
+}
+
+/* ---- Reading a roster, for people ---- */
+
+static int read_member(const struct member *from, bool stable, service_consumer_cb cb, void *arg)
+{
+	struct schema_memory memory = {0};
+	struct group_subscription wanted = {0};
+	struct assignment given = {0};
+	int rc = from->protocols.count > 0 ? group_read_subscription(from->protocols.items[0].data, &memory, &wanted)
+	                                   : 0;
+	if (rc == 0 && stable)
+		rc = read_message(from->assignment, &assignment_schema, &memory, &given);
+	const struct one_string *topics = wanted.topics.items;
+	if (rc == 0 && topics == NULL)
+		rc = cb(arg, &(struct service_consumer){from->id, from->client_id, from->host, .rebalancing = !stable});
+	if (given.shares.count > 0)
+		qsort(given.shares.items, given.shares.count, sizeof *given.shares.items, compare_topics);
+	for (uint32_t i = 0; rc == 0 && topics != NULL && i < wanted.topics.count; i++) {
+		struct service_consumer member = {from->id, from->client_id, from->host, topics[i].value,
+		                                  .rebalancing = !stable};
+		const struct share *share = given.shares.count == 0
+		                                    ? NULL
+		                                    : bsearch(&topics[i], given.shares.items, given.shares.count,
+		                                              sizeof *share, compare_topics);
+		if (share != NULL) {
+			member.partitions = (const int32_t *)share->partitions.items;
+			member.partition_count = share->partitions.count;
+		}
+		if (i == 0 || compare_topics(&topics[i - 1], &topics[i]) != 0)
+			rc = cb(arg, &member);
+	}
+	schema_free(&memory);
+	return rc;
+}
+
+int group_read(const struct service_roster *stored, service_consumer_cb cb, void *arg)
+{
+	struct schema_memory memory = {0};
+	struct roster roster;
+	int rc = unpack((struct service_bytes){stored->data, stored->size}, &memory, &roster);
+	for (uint32_t i = 0; rc == 0 && i < roster.members.count; i++)
+		rc = read_member(&roster.members.items[i], roster.state == GROUP_STABLE, cb, arg);
+	schema_free(&memory);
+	return rc;
 }

@@ -3,6 +3,7 @@
 
 #include "net/kafka/codes.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -36,6 +37,42 @@ struct group_member *group_find_member(const struct group *group, const char *id
 		if (strcmp(group->members[i]->id, id) == 0)
 			return group->members[i];
 	return NULL;
+}
+
+struct group_member *group_find_instance(const struct group *group, const char *instance)
+{
+	for (uint32_t i = 0; group != NULL && instance != NULL && instance[0] != '\0' && i < group->count; i++)
+		if (strcmp(group->members[i]->instance, instance) == 0)
+			return group->members[i];
+	return NULL;
+}
+
+/* When an id was given out: it ends in -TERM-SERIAL. Zeros if it is none of ours. */
+struct id_age {
+	unsigned long long term, serial;
+};
+
+static struct id_age age_of(const char *id)
+{
+	const char *const serial = strrchr(id, '-');
+	const char *const term = serial != NULL ? memrchr(id, '-', (size_t)(serial - id)) : NULL;
+	return term != NULL ? (struct id_age){strtoull(term + 1, NULL, 10), strtoull(serial + 1, NULL, 16)}
+	                    : (struct id_age){0};
+}
+
+int16_t group_identify(const struct group *group, const char *id, const char *instance, struct group_member **member)
+{
+	const struct group_member *const holder = group_find_instance(group, instance);
+	*member = group_find_member(group, id);
+	if (holder == NULL || holder == *member)
+		return *member != NULL ? KAFKA_OK : KAFKA_UNKNOWN_MEMBER_ID;
+	/* A newer id was given out by a coordinator that could not store it any more. Fencing would end that
+	 * process. */
+	const struct id_age own = age_of(id), other = age_of(holder->id);
+	const bool newer = *member == NULL &&
+	                   (own.term != other.term ? own.term > other.term : own.serial > other.serial);
+	*member = NULL;
+	return newer ? KAFKA_UNKNOWN_MEMBER_ID : KAFKA_FENCED_INSTANCE_ID;
 }
 
 /* How much of a client's id is kept within a limit: clients decode it as UTF-8, so no character is cut. */
@@ -146,6 +183,7 @@ void group_offer(struct group_table *table, struct group_member *member, const s
 	member->protocols = protocols;
 	member->protocol_count = join->protocol_count;
 	member->protocols_size = protocols_size(join);
+	snprintf(member->instance, sizeof member->instance, "%s", join->instance != NULL ? join->instance : "");
 	member->session_ms = (uint32_t)join->session_ms;
 	member->rebalance_ms = (uint32_t)(join->rebalance_ms > 0 ? join->rebalance_ms : join->session_ms);
 }
@@ -174,6 +212,15 @@ int16_t group_assign(struct group_table *table, struct group_member *member, str
 	return KAFKA_OK;
 }
 
+void group_rename_member(struct group_table *table, struct group_member *member, const struct group_join *join)
+{
+	snprintf(member->id, sizeof member->id, "%.*s-%" PRIu64 "-%016" PRIx64,
+	         kept_size(join->client_id, GROUP_TEXT_SIZE / 2), join->client_id, table->term, table->serial++);
+	snprintf(member->client_id, sizeof member->client_id, "%.*s", kept_size(join->client_id, GROUP_TEXT_SIZE - 1),
+	         join->client_id);
+	snprintf(member->host, sizeof member->host, "%s", join->host);
+}
+
 struct group_member *group_add_member(struct group_table *table, struct group *group, const struct group_join *join)
 {
 	struct group_member **members = realloc(group->members, (group->count + 1) * sizeof(struct group_member *));
@@ -181,11 +228,7 @@ struct group_member *group_add_member(struct group_table *table, struct group *g
 	group->members = members != NULL ? members : group->members;
 	if (member == NULL)
 		return NULL;
-	snprintf(member->id, sizeof member->id, "%.*s-%" PRIu64 "-%016" PRIx64,
-	         kept_size(join->client_id, GROUP_TEXT_SIZE / 2), join->client_id, table->term, table->serial++);
-	snprintf(member->client_id, sizeof member->client_id, "%.*s", kept_size(join->client_id, GROUP_TEXT_SIZE - 1),
-	         join->client_id);
-	snprintf(member->host, sizeof member->host, "%s", join->host);
+	group_rename_member(table, member, join);
 	member->fresh = true;
 	table->member_count++;
 	return group->members[group->count++] = member;
@@ -193,6 +236,7 @@ struct group_member *group_add_member(struct group_table *table, struct group *g
 
 void group_remove_member(struct group_table *table, struct group *group, struct group_member *member)
 {
+	assert(member->waiter == NULL);
 	uint32_t i = 0;
 	while (group->members[i] != member)
 		i++;
@@ -212,8 +256,8 @@ int16_t group_judge_join(const struct group_table *table, const struct group *gr
 	bool shares = group == NULL;
 	if (join->session_ms < GROUP_SESSION_MIN_MS || join->session_ms > GROUP_SESSION_MAX_MS)
 		return KAFKA_INVALID_SESSION_TIMEOUT;
-	if (member == NULL && join->member[0] != '\0')
-		return KAFKA_UNKNOWN_MEMBER_ID;
+	if (join->instance != NULL && strlen(join->instance) >= GROUP_INSTANCE_SIZE)
+		return KAFKA_INVALID_REQUEST;
 	if (join->protocol_count == 0 || join->protocol_count > GROUP_PROTOCOLS_MAX || join->protocol_type[0] == '\0' ||
 	    strlen(join->protocol_type) >= GROUP_TEXT_SIZE)
 		return KAFKA_INCONSISTENT_GROUP_PROTOCOL;
@@ -247,7 +291,20 @@ struct group *group_add(struct group_table *table, const struct group_join *join
 void group_remove(struct group_table *table, struct group *group)
 {
 	const uint32_t i = search(table, group->name);
+	while (group->count > 0)
+		group_remove_member(table, group, group->members[0]);
 	memmove(table->groups + i, table->groups + i + 1, (--table->count - i) * sizeof(struct group *));
 	free(group->members);
 	free(group);
+	assert(table->count > 0 || (table->member_count == 0 && table->data_size == 0));
+}
+
+void group_check(const struct group *group)
+{
+	const bool formed = group->state != GROUP_GATHERING;
+	assert(!formed || (group->count > 0 && group->generation > 0));
+	for (uint32_t i = 0; i < group->count; i++) {
+		assert(group->members[i]->waiter == NULL);
+		assert(!formed || (!group->members[i]->fresh && group_metadata(group, group->members[i]) != NULL));
+	}
 }

@@ -3,10 +3,7 @@
 #include "base/error/error.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
-
-#define LISTEN_BACKLOG 1024
 
 uint64_t listener_now(const struct kafka *kafka)
 {
@@ -32,27 +29,37 @@ bool listener_is_cut_off(const struct kafka *kafka)
 	return state.leader == 0 && state.voters_away > 0 && 2 * state.voters_away >= state.voters;
 }
 
-const char *kafka_address(const struct kafka *kafka)
+bool listener_is_starting(struct kafka *kafka)
 {
-	return kafka->address;
+	struct service_state state;
+	if (listener_now(kafka) >= kafka->starting_ms)
+		return false;
+	service_state(kafka->service, &state);
+	if (state.leader != 0 &&
+	    (state.leader == state.self || service_kafka_address(kafka->service, state.leader) != NULL))
+		kafka->starting_ms = 0;
+	return kafka->starting_ms != 0 && !listener_is_cut_off(kafka);
 }
 
-static void handle_gone(void *arg)
+const char *kafka_address(const struct kafka *kafka)
+{
+	return kafka->acceptor.address;
+}
+
+static void on_finished(void *arg)
 {
 	struct kafka *kafka = arg;
 	void (*done)(void *arg) = kafka->done;
 	void *done_arg = kafka->done_arg;
-	if (--kafka->open_handles > 0)
-		return;
-	tls_context_unref(kafka->options.tls);
 	free(kafka);
 	if (done != NULL)
 		done(done_arg);
 }
 
-static void on_closed(uv_handle_t *handle)
+static void on_closed(uv_handle_t *timer)
 {
-	handle_gone(handle->data);
+	struct kafka *kafka = timer->data;
+	acceptor_finish(&kafka->acceptor, on_finished, kafka);
 }
 
 static void close_the_rest(struct kafka *kafka)
@@ -60,14 +67,14 @@ static void close_the_rest(struct kafka *kafka)
 	produce_finish(kafka);
 	coordinator_finish(kafka);
 	uv_close((uv_handle_t *)&kafka->timer, on_closed);
-	channels_destroy(kafka->channels, handle_gone, kafka);
 }
 
 static void on_tick(uv_timer_t *timer)
 {
 	struct kafka *kafka = timer->data;
-	if (kafka->accept_again && !listener_stopping(kafka))
-		conn_accept(kafka);
+	/* The certificate may have been renewed. */
+	if (!listener_stopping(kafka) && listener_now(kafka) - kafka->advertised_ms >= COORDINATOR_IDLE_MS)
+		advertise_check(kafka);
 	produce_resume(kafka);
 	const bool has_groups = coordinator_tick(kafka);
 	conn_tick_all(kafka);
@@ -75,72 +82,47 @@ static void on_tick(uv_timer_t *timer)
 		return;
 	if (listener_stopping(kafka)) {
 		close_the_rest(kafka);
-	} else if (!kafka->accept_again && !has_groups) {
+	} else if (!kafka->acceptor.waiting && !has_groups) {
 		produce_finish(kafka);
 		uv_timer_start(timer, on_tick, COORDINATOR_IDLE_MS, COORDINATOR_IDLE_MS);
 	}
 }
 
-static void on_connection(uv_stream_t *listener, int status)
+void listener_wake(void *arg)
 {
-	struct kafka *kafka = listener->data;
+	struct kafka *kafka = arg;
 	if (uv_timer_get_repeat(&kafka->timer) != KAFKA_TICK_MS)
 		uv_timer_start(&kafka->timer, on_tick, KAFKA_TICK_MS, KAFKA_TICK_MS);
-	if (status == 0)
-		conn_accept(kafka);
 }
 
 void kafka_stop(struct kafka *kafka, void (*done)(void *arg), void *arg)
 {
 	kafka->done = done;
 	kafka->done_arg = arg;
-	kafka->stop_ms = listener_now(kafka);
-	uv_close((uv_handle_t *)&kafka->listener, on_closed);
+	acceptor_stop(&kafka->acceptor);
 	uv_timer_start(&kafka->timer, on_tick, 0, KAFKA_TICK_MS);
-}
-
-static int listen_at(struct kafka *kafka, const struct kafka_options *options, struct clog_error *err)
-{
-	struct sockaddr_storage address;
-	char bound[CHANNEL_ADDRESS_SIZE];
-	const int rc = channel_listen(&kafka->listener, "Kafka", options->listen, options->tls != NULL, LISTEN_BACKLOG,
-	                              on_connection, &address, err);
-	if (rc < 0)
-		return rc;
-	const bool widened = rc == 1;
-	if (widened)
-		observe_event(OBSERVE_INFO, "listening_everywhere", OBSERVE_TEXT("kafka", options->listen),
-		              OBSERVE_TEXT("reason", CHANNEL_WIDENED));
-	channel_address_text((struct sockaddr *)&address, bound);
-	snprintf(kafka->address, sizeof kafka->address, "%s",
-	         options->address != NULL ? options->address
-	         : widened                ? options->listen
-	                                  : bound);
-	return 0;
 }
 
 int kafka_start(struct kafka **kafka, uv_loop_t *loop, const struct kafka_options *options, struct clog_error *err)
 {
 	struct kafka *made = calloc(1, sizeof *made);
-	if (made == NULL || channels_create(&made->channels, loop, KAFKA_SILENCE_MS, NULL) != 0) {
-		free(made);
+	if (made == NULL)
 		return clog_error_set(err, -ENOMEM, "no memory");
-	}
 	made->loop = loop;
 	made->service = options->service;
 	made->options = *options;
-	made->options.tls = options->tls != NULL ? tls_context_ref(options->tls) : NULL;
+	service_set_roster_format(made->service, group_read);
+	uv_update_time(loop);
+	made->starting_ms = uv_now(loop) + KAFKA_START_MS;
 	made->stalled_last = &made->stalled;
-	uv_tcp_init(loop, &made->listener);
 	uv_timer_init(loop, &made->timer);
-	made->listener.data = made->timer.data = made;
-	made->open_handles = 3;
-	const int rc = listen_at(made, options, err);
+	made->timer.data = made;
+	const int rc = acceptor_start(&made->acceptor, loop, &conn_protocol, &options->acceptor, made, err);
 	if (rc != 0) {
-		uv_close((uv_handle_t *)&made->listener, on_closed);
 		close_the_rest(made);
 		return rc;
 	}
+	advertise_start(made);
 	uv_timer_start(&made->timer, on_tick, COORDINATOR_IDLE_MS, COORDINATOR_IDLE_MS);
 	*kafka = made;
 	return 0;

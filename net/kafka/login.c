@@ -1,5 +1,5 @@
-/* SaslHandshake and SaslAuthenticate: a token, as PLAIN's password (RFC 4616) or by OAUTHBEARER (RFC 7628). It replaces the
- * connection's certificate or user. A client may log in again, to go on with a newer token. */
+/* SaslHandshake and SaslAuthenticate: a token, as PLAIN's password (RFC 4616) or by OAUTHBEARER (RFC 7628). It replaces
+ * the connection's certificate or user. A client may log in again, to go on with a newer token. */
 #include "net/kafka/private.h"
 
 #include <errno.h>
@@ -81,7 +81,10 @@ static const char *log_in(struct connection *connection, struct service_bytes me
 	connection->bare_token = false;
 	if (flaw != NULL)
 		return flaw;
-	return gate_login(&connection->caller, token.data, token.size) == 0 ? NULL : connection->caller.refusal;
+	if (gate_login(&connection->caller, token.data, token.size) != 0)
+		return connection->caller.refusal;
+	acceptor_welcome(&connection->client);
+	return NULL;
 }
 
 /* ---- Requests ---- */
@@ -136,7 +139,7 @@ void login_take_bare(struct connection *connection, const void *message, uint32_
 		channel_write(connection->channel, empty, sizeof empty);
 }
 
-const struct api login_handshake_api = {"SaslHandshake", 17,          0, 1, &handshake_schema, &offer_schema, 0,
-                                        start_handshake, .open = true};
-const struct api login_authenticate_api = {"SaslAuthenticate", 36,          0, 1, &proof_schema, &verdict_schema, 0,
-                                           start_authenticate, .open = true};
+const struct api login_handshake_api = {
+	"SaslHandshake", 17, 0, 1, SCHEMA_NEVER, &handshake_schema, &offer_schema, 0, start_handshake, .open = true};
+const struct api login_authenticate_api = {
+	"SaslAuthenticate", 36, 0, 2, 2, &proof_schema, &verdict_schema, 0, start_authenticate, .open = true};

@@ -1,4 +1,5 @@
-/* Metadata: the brokers, and the topics that a client asks for. The Raft leader leads every partition. */
+/* Metadata and DescribeCluster: the brokers, and the topics that a client asks for. The Raft leader leads every
+ * partition. */
 #include "net/kafka/private.h"
 
 #include <errno.h>
@@ -7,13 +8,19 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define BROKER_ID_MASK ((1u << 30) - 1)
 #define WARN_AGAIN_MS 60000u
 #define PARTITIONS_LISTED_MAX (2 * SERVICE_LOGS_MAX) /* in an answer: only a request that repeats a topic gets there */
 
+#define ASKED_TOPIC(F, A, m)                                                                                           \
+	F(m, UUID, id, 10)                                                                                             \
+	F(m, STRING, name, 0, .nullable = true)
+SCHEMA(asked_topic, ASKED_TOPIC);
+
 #define ASKED(F, A, m)                                                                                                 \
-	A(m, one_string, topics, 0, .nullable = true)                                                                  \
-	F(m, INT8, may_create, 4, .absent = 1)
+	A(m, asked_topic, topics, 0, .nullable = true)                                                                 \
+	F(m, INT8, may_create, 4, .absent = 1)                                                                         \
+	F(m, INT8, with_cluster_operations, 8, .before = 11)                                                           \
+	F(m, INT8, with_operations, 8)
 SCHEMA(asked, ASKED);
 
 #define PARTITION(F, A, m)                                                                                             \
@@ -29,8 +36,10 @@ SCHEMA(partition, PARTITION);
 #define TOPIC(F, A, m)                                                                                                 \
 	F(m, INT16, error, 0)                                                                                          \
 	F(m, STRING, name, 0)                                                                                          \
+	F(m, UUID, id, 10)                                                                                             \
 	F(m, INT8, internal, 1)                                                                                        \
-	A(m, partition, partitions, 0)
+	A(m, partition, partitions, 0)                                                                                 \
+	F(m, INT32, operations, 8)
 SCHEMA(topic, TOPIC);
 
 #define ANSWER(F, A, m)                                                                                                \
@@ -38,7 +47,8 @@ SCHEMA(topic, TOPIC);
 	A(m, broker, brokers, 0)                                                                                       \
 	F(m, STRING, cluster, 2, .nullable = true)                                                                     \
 	F(m, INT32, controller, 1)                                                                                     \
-	A(m, topic, topics, 0)
+	A(m, topic, topics, 0)                                                                                         \
+	F(m, INT32, operations, 8, .before = 11)
 SCHEMA(answer, ANSWER);
 
 struct metadata {
@@ -55,12 +65,14 @@ bool metadata_broker(struct request *request, uint64_t member, struct broker *br
 {
 	const struct kafka *kafka = request->kafka;
 	struct service_state state;
-	char host[CHANNEL_HOST_SIZE], port[CHANNEL_PORT_SIZE];
+	char host[CHANNEL_HOST_SIZE], port[CHANNEL_PORT_SIZE], text[SERVICE_ADDRESS_SIZE];
 	service_state(kafka->service, &state);
-	const char *address = member == state.self ? kafka->address : service_kafka_address(kafka->service, member);
+	const char *address = member == state.self ? kafka_address(kafka)
+	                                           : service_kafka_address(kafka->service, member);
+	address = acceptor_address_for(&request->connection->client, request->connection->channel, address, text);
 	if (member == 0 || address == NULL || address[0] == '\0' || channel_split(address, host, port, NULL) != 0)
 		return false;
-	*broker = (struct broker){(int32_t)(member & BROKER_ID_MASK), request_copy(request, host),
+	*broker = (struct broker){(int32_t)(member & SERVICE_BROKER_ID_MASK), request_copy(request, host),
 	                          (int32_t)strtol(port, NULL, 10)};
 	return true;
 }
@@ -74,19 +86,18 @@ static void warn(struct kafka *kafka, const struct service_member *member, const
 	              OBSERVE_TEXT("reason", reason));
 }
 
-static void add_broker(struct request *request, const struct service_member *member)
+static void add_broker(struct request *request, struct answer *answer, const struct service_member *member)
 {
-	struct answer *answer = request->answer;
 	struct broker *broker = &answer->brokers.items[answer->brokers.count];
 	if (!metadata_broker(request, member->id, broker)) {
 		if (member->role == SERVICE_VOTER && service_kafka_address(request->kafka->service, member->id) != NULL)
-			warn(request->kafka, member, "it runs without --kafka: while it leads, Kafka's clients wait");
+			warn(request->kafka, member, "it runs without --kafka, so it cannot stand in for the others");
 		return;
 	}
 	for (const struct broker *other = answer->brokers.items; other < broker; other++) {
 		if (other->id == broker->id) {
 			warn(request->kafka, member,
-			     "the low 30 bits of its id are those of another member: replace it");
+			     "the low 24 bits of its id are those of another member: replace it");
 			return;
 		}
 	}
@@ -94,10 +105,9 @@ static void add_broker(struct request *request, const struct service_member *mem
 }
 
 /* A caller without any right sees only the broker that it has reached. */
-static void list_brokers(struct request *request)
+static void list_brokers(struct request *request, struct answer *answer)
 {
 	struct metadata *metadata = request->state;
-	struct answer *answer = request->answer;
 	struct partition *partition = &metadata->partition;
 	struct service_member members[SERVICE_MEMBERS_MAX];
 	struct service_state state;
@@ -110,9 +120,9 @@ static void list_brokers(struct request *request)
 	for (const struct service_member *member = members; member < members + count; member++) {
 		const uint32_t listed = answer->brokers.count;
 		const bool near = member->state != SERVICE_UNREACHABLE || member->id == state.leader;
-		const int32_t id = (int32_t)(member->id & BROKER_ID_MASK);
+		const int32_t id = (int32_t)(member->id & SERVICE_BROKER_ID_MASK);
 		if (member->id == state.self || (sees && near))
-			add_broker(request, member);
+			add_broker(request, answer, member);
 		if (member->role == SERVICE_VOTER)
 			metadata->replicas[partition->replicas.count++].value = id;
 		if (member->role == SERVICE_VOTER && near)
@@ -124,7 +134,9 @@ static void list_brokers(struct request *request)
 	}
 	snprintf(metadata->cluster, sizeof metadata->cluster, "%016" PRIx64, state.cluster);
 	answer->cluster = state.cluster != 0 ? metadata->cluster : NULL;
-	answer->controller = partition->leader;
+	/* Without a leader this member stands in, and refuses: after -1 librdkafka garbles the cluster's id. */
+	answer->controller = partition->leader >= 0 ? partition->leader
+	                                            : (int32_t)(state.self & SERVICE_BROKER_ID_MASK);
 }
 
 /* ---- Topics ---- */
@@ -133,11 +145,15 @@ static void finish(struct request *request)
 {
 	const struct metadata *metadata = request->state;
 	struct answer *answer = request->answer;
+	const struct asked *asked = request->asked;
 	uint32_t listed = 0;
-	list_brokers(request);
+	list_brokers(request, answer);
+	answer->operations = apis_operations(request, asked->with_cluster_operations, APIS_CLUSTER, NULL);
 	for (struct topic *topic = answer->topics.items; topic < answer->topics.items + answer->topics.count; topic++) {
 		if (listed > PARTITIONS_LISTED_MAX)
 			topic->error = KAFKA_INVALID_REQUEST;
+		topic->operations = apis_operations(request, asked->with_operations && topic->error == KAFKA_OK,
+		                                    APIS_TOPIC, topic->name);
 		if (topic->error != KAFKA_OK ||
 		    !REQUEST_ARRAY(request, topic->partitions, topic_partitions(request->kafka, topic->name)))
 			continue;
@@ -179,9 +195,10 @@ static void create_missing(struct request *request)
 	struct service_log log;
 	while (metadata->topic < answer->topics.count && !listener_stopping(request->kafka)) {
 		const struct topic *topic = &answer->topics.items[metadata->topic++];
-		if (topic->error != KAFKA_OK || topic_find(request->kafka, topic->name, 0, &log) == 0)
+		if (topic->error != KAFKA_OK || topic_is_internal(topic->name) ||
+		    topic_find(request->kafka, topic->name, 0, &log) == 0)
 			continue;
-		if (topic_create(request, topic->name, 0, request->kafka->options.partitions, on_created) ==
+		if (topic_create(request, topic->name, request->kafka->options.partitions, on_created) ==
 		    SERVICE_PENDING)
 			return;
 		note_creation(request);
@@ -208,7 +225,7 @@ static void list_all(struct request *request)
 	answer->topics.count = 0;
 	for (uint32_t slot = 0;
 	     answer->topics.count <= state.log_count && service_log_next(request->kafka->service, &slot, &log);) {
-		const bool shown = topic_flaw(log.name) == NULL &&
+		const bool shown = service_topic_flaw(log.name) == NULL &&
 		                   gate_has(&request->connection->caller, GATE_ANY, log.name);
 		const char *name = shown ? request_copy(request, log.name) : NULL;
 		if (name != NULL)
@@ -217,8 +234,8 @@ static void list_all(struct request *request)
 	finish(request);
 }
 
-/* A new member, before it has the table of logs, or one that still catches up. Any answer about a topic would make librdkafka forget it, and tell its
- * application that it is unknown. */
+/* A new member, before it has the table of logs, or one that still catches up. Any answer about a topic would make
+ * librdkafka forget it, and tell its application that it is unknown. */
 static bool is_ignorant(const struct request *request, bool names, bool all)
 {
 	struct service_state state;
@@ -235,7 +252,8 @@ static void on_confirmed(struct request *request)
 	struct answer *answer = request->answer;
 	const bool all = asked->topics.items == NULL || (asked->topics.count == 0 && request->version == 0);
 	if (is_ignorant(request, asked->topics.count > 0, all)) {
-		conn_tell(request->connection, NULL, "this member knows no topics yet, so its clients must try another one");
+		conn_tell(request->connection, NULL,
+		          "this member knows no topics yet, so its clients must try another one");
 		conn_close(request->connection, OBSERVE_LATE, NULL);
 	}
 	if (all) {
@@ -247,8 +265,10 @@ static void on_confirmed(struct request *request)
 		return;
 	}
 	for (uint32_t i = 0; i < asked->topics.count; i++) {
-		const char *name = asked->topics.items[i].value;
-		answer->topics.items[i] = (struct topic){topic_check(request, GATE_ANY, name), name};
+		const char *name = asked->topics.items[i].name;
+		answer->topics.items[i] = (struct topic){KAFKA_UNKNOWN_TOPIC_ID, name};
+		if (name != NULL)
+			answer->topics.items[i].error = topic_check(request, GATE_ANY, name);
 		if (answer->topics.items[i].error == KAFKA_NOT_LEADER_OR_FOLLOWER)
 			answer->topics.items[i].error = KAFKA_LEADER_NOT_AVAILABLE;
 	}
@@ -263,4 +283,65 @@ static void start(struct request *request)
 	request_confirm(request, on_confirmed);
 }
 
-const struct api metadata_api = {"Metadata", 3, 0, 7, &asked_schema, &answer_schema, sizeof(struct metadata), start};
+const struct api metadata_api = {
+	"Metadata", 3, 0, 11, 9, &asked_schema, &answer_schema, sizeof(struct metadata), start};
+
+/* ---- DescribeCluster ---- */
+
+enum { OF_BROKERS = 1 }; /* the type of an endpoint */
+
+#define QUESTION(F, A, m)                                                                                              \
+	F(m, INT8, with_operations, 0)                                                                                 \
+	F(m, INT8, endpoints, 1, .absent = OF_BROKERS)                                                                 \
+	F(m, INT8, with_fenced, 2)
+SCHEMA(question, QUESTION);
+
+#define NODE(F, A, m)                                                                                                  \
+	F(m, INT32, id, 0)                                                                                             \
+	F(m, STRING, host, 0)                                                                                          \
+	F(m, INT32, port, 0)                                                                                           \
+	F(m, STRING, rack, 0, .nullable = true)                                                                        \
+	F(m, INT8, fenced, 2)
+SCHEMA(node, NODE);
+
+#define CLUSTER(F, A, m)                                                                                               \
+	F(m, INT32, throttle_ms, 0)                                                                                    \
+	F(m, INT16, error, 0)                                                                                          \
+	F(m, STRING, message, 0, .nullable = true)                                                                     \
+	F(m, INT8, endpoints, 1)                                                                                       \
+	F(m, STRING, id, 0)                                                                                            \
+	F(m, INT32, controller, 0)                                                                                     \
+	A(m, node, nodes, 0)                                                                                           \
+	F(m, INT32, operations, 0)
+SCHEMA(description, CLUSTER);
+
+static void describe_cluster(struct request *request)
+{
+	const struct question *asked = request->asked;
+	struct description *description = request->answer;
+	struct answer answer = {0};
+	list_brokers(request, &answer);
+	*description = (struct description){
+		.endpoints = asked->endpoints,
+		.id = answer.cluster,
+		.controller = answer.controller,
+		.operations = apis_operations(request, asked->with_operations, APIS_CLUSTER, NULL)};
+	if (asked->endpoints != OF_BROKERS) {
+		description->error = KAFKA_UNSUPPORTED_ENDPOINT_TYPE;
+		description->message = "clog's members are all brokers";
+	} else if (REQUEST_ARRAY(request, description->nodes, answer.brokers.count)) {
+		for (uint32_t i = 0; i < answer.brokers.count; i++) {
+			const struct broker *broker = &answer.brokers.items[i];
+			description->nodes.items[i] = (struct node){broker->id, broker->host, broker->port};
+		}
+	}
+	request_reply(request);
+}
+
+static void start_cluster(struct request *request)
+{
+	request_confirm(request, describe_cluster);
+}
+
+const struct api metadata_cluster_api = {
+	"DescribeCluster", 60, 0, 2, 0, &question_schema, &description_schema, sizeof(struct metadata), start_cluster};

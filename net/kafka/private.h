@@ -3,17 +3,19 @@
  *   listener.c       its life, and its timer
  *   conn.c           a connection: its bytes, cut into requests, and its limits
  *   request.c        a request from decoding to answering, and what it may wait for
- *   apis.c           the table of requests, and ApiVersions
+ *   apis.c           the table of requests, and ApiVersions        lacking.c   refuses those that clog lacks
  *   schema.c         messages as tables        codes.c   error codes
  *   batch.c          record batches            codec.c   their compression
  *   topic.c          topics and partitions as logs
- *   metadata.c, produce.c, fetch.c, list_offsets.c    a request each, with its messages
+ *   metadata.c, produce.c, fetch.c, list_offsets.c, log_dirs.c    a request each, with its messages
+ *   gather.c         the records of a Fetch
  *   rewind.c         lets a forgotten producer go on
  *   coordinator.h    consumer groups
  *   login.c          SASL                      admin*.c  creating, changing and deleting topics (admin.h)
  *
- * A connection works on one request at a time, as a Kafka broker does. Only Produce requests overlap, and they are answered
- * in order. A request always runs to its answer, even if its client has gone: so its connection outlives it. */
+ * A connection works on one request at a time, as a Kafka broker does. Only Produce requests overlap, and they are
+ * answered in order. A request always runs to its answer, even if its client has gone: so its connection outlives
+ * it. */
 #ifndef CLOG_NET_KAFKA_PRIVATE_H
 #define CLOG_NET_KAFKA_PRIVATE_H
 
@@ -45,28 +47,25 @@
 #define KAFKA_FETCH_ROOM_MS 10000u         /* that it waits for memory before it is answered without records */
 #define KAFKA_DECOMPRESS_TICK_SIZE                                                                                     \
 	(16u << 20)            /* bytes; further batches wait for the next tick, so that Raft keeps its turns */
-#define KAFKA_DRAIN_MS 5000u   /* how long clients may take to read their answers at a stop */
+#define KAFKA_MEMORY_SIZE_MAX (64u << 20) /* bytes that a request takes, decoded and with its answer */
+#define KAFKA_START_MS 5000u   /* after a start, requests wait so long for the member to know its leader */
+#define KAFKA_TURN_NS 5000000u /* of work on one request; then others have their turn */
 #define KAFKA_TICK_MS 25u      /* how often times are looked at */
-#define KAFKA_TELLINGS_MAX 10u /* events of refusals in a second */
 
 struct request;
 
 struct kafka {
 	uv_loop_t *loop;
 	struct service *service;
-	struct kafka_options options; /* its texts are not kept; tls is a reference */
-	char address[SERVICE_ADDRESS_SIZE];
-	struct channels *channels;
-	uv_tcp_t listener;
+	struct kafka_options options; /* its texts are not kept */
+	struct acceptor acceptor;
 	uv_timer_t timer;
-	unsigned open_handles;
-	bool accept_again;
 	struct connection *connections; /* newest first */
-	size_t connection_count;
 	size_t unread_size; /* bytes of memory */
-	uint64_t tell_ms;
-	unsigned tellings;
 	uint64_t warn_ms;                /* metadata.c: when brokers may be warned of again */
+	uint64_t starting_ms;            /* until then requests wait for a leader; 0: one was known */
+	uint64_t advertised_ms;          /* when advertise_check last ran */
+	bool uncertified;                /* it found that the certificate lacks the advertised host */
 	uint64_t confirmed_term;         /* fetch.c: in which this leader's ends of the logs were confirmed */
 	struct coordinator *coordinator; /* NULL before the first request about groups */
 	struct topic_hiding *hidden;
@@ -79,40 +78,41 @@ struct kafka {
 	/* Set by kafka_stop. */
 	void (*done)(void *arg);
 	void *done_arg;
-	uint64_t stop_ms;
 };
 
 /* coordinator_rejoin.c: a member has got its assignment again on this connection. */
 struct connection_rejoin {
 	uint64_t until_ms;                /* for so long it counts */
-	uint64_t since_ns, span_ns;       /* how far back "latest" lies at most: in time, and before a log's last record */
+	uint64_t since_ns, span_ns; /* how far back "latest" lies at most: in time, and before a log's last record */
 	char name[SERVICE_LOG_NAME_SIZE]; /* of its group's readers */
 };
 
 struct connection {
+	struct acceptor_client client; /* first; a stranger until it has logged in */
 	struct kafka *kafka;
 	struct connection *next, **place;
 	struct channel *channel;                 /* NULL: closed */
 	struct gate_caller caller;               /* AUTH_NOBODY until it has logged in */
 	const struct login_mechanism *mechanism; /* login.c: of the token that is expected; NULL: none is */
 	bool bare_token;                         /* it comes without a request's header */
-	uint64_t since_ms, used_ms;
+	uint64_t used_ms;
 	/* Input: the size of the next request, that request, and bytes that have to wait. */
 	unsigned char prefix[4];
 	uint32_t received; /* bytes of the prefix, then of the request */
 	struct request *incoming;
-	struct service_buffer unread;
-	size_t unread_size;
+	struct buffer unread; /* grows by exactly what arrives, because its capacity is counted */
 	bool paused;
 	bool dropping;                /* further input is thrown away */
 	struct request *first, *last; /* under way */
 	size_t request_count, request_size;
 	struct service_share requests, answers; /* of those budgets */
 	uint64_t arrived_size;                  /* bytes in all */
-	size_t gathered_size;                   /* fetch.c: bytes of an answer that waits for the disk */
+	size_t gathered_size;                   /* gather.c: bytes of an answer that waits for the disk */
+	struct ahead *ahead;                    /* gather.c: its next answer, or NULL */
+	size_t ahead_size;                      /* and the bytes of that */
 	bool awaits_turn;                       /* fetch.c: its last request does, for its answer */
 	bool evicted;
-	uint32_t fetch_turn;   /* fetch.c: which partition comes first */
+	uint32_t fetch_turn;   /* gather.c: which partition comes first */
 	int16_t produce_error; /* produce.c: the last one that makes a client send a batch again, and when */
 	uint64_t produce_error_ms;
 	struct connection_rejoin rejoin;
@@ -121,12 +121,14 @@ struct connection {
 /* A kind of request. */
 struct api {
 	const char *name;
-	int16_t key, oldest, newest;             /* the versions that are advertised and understood */
+	int16_t key, oldest, newest;             /* the versions that are understood */
+	int16_t flexible;                        /* the first version that is, or SCHEMA_NEVER */
 	const struct schema *request, *response; /* request NULL: its body is not read */
 	size_t state_size;
 	/* Begins the work, which ends with request_reply: now or later. */
 	void (*start)(struct request *request);
-	bool open; /* it may come before the login */
+	bool open;        /* it may come before the login */
+	int16_t unlisted; /* so many of the newest versions are not advertised */
 };
 
 typedef void (*request_cb)(struct request *request);
@@ -162,21 +164,25 @@ struct request {
 
 uint64_t listener_now(const struct kafka *kafka);
 bool listener_stopping(const struct kafka *kafka);
+/* Makes the timer of a struct kafka tick at its full rate. */
+void listener_wake(void *arg);
 bool listener_leads(const struct kafka *kafka);
 /* Whether this member has no leader, and cannot reach a majority that would elect one. */
 bool listener_is_cut_off(const struct kafka *kafka);
+/* Whether it has just started, and does not know the leader yet that the others may have. */
+bool listener_is_starting(struct kafka *kafka);
 
 /* ---- conn.c ---- */
 
-void conn_accept(struct kafka *kafka);
+extern const struct acceptor_protocol conn_protocol;
 /* Has it take further input, and resume a request that is due, before the loop waits. */
 void conn_soon(struct connection *connection);
 /* Tells the budget what waits for its client. */
 void conn_count(struct connection *connection);
 /* Emits kafka_refused, unless there are too many of them. topic may be NULL. */
 void conn_tell(struct connection *connection, const char *topic, const char *reason);
-/* Closes it after what was answered so far, and drops its further input. Requests under way run on. With a reason it also
- * emits an event and counts the refusal. */
+/* Closes it after what was answered so far, and drops its further input. Requests under way run on. With a reason it
+ * also emits an event and counts the refusal. */
 void conn_close(struct connection *connection, enum observe_refusal refusal, const char *reason);
 void conn_tick_all(struct kafka *kafka);
 
@@ -194,8 +200,8 @@ void request_resume(struct connection *connection);
 
 /* ---- request.c: for handlers ---- */
 
-/* Zeroed memory that lives as long as the request. After NULL the handler just calls request_reply, which then closes the
- * connection. */
+/* Zeroed memory that lives as long as the request. After NULL the handler just calls request_reply, which then closes
+ * the connection. */
 void *request_allocate(struct request *request, size_t size);
 /* Gives an array of a message n zeroed items. False as above. */
 #define REQUEST_ARRAY(request, array, n)                                                                               \
@@ -203,60 +209,70 @@ void *request_allocate(struct request *request, size_t size);
 	 ((array).items = request_allocate(request, (array).count * sizeof *(array).items)) != NULL)
 /* A copy of a string in such memory; NULL for NULL, and as above. */
 const char *request_copy(struct request *request, const char *string);
-/* Sends request->answer, and frees the request. The answer may borrow from anything, unless request_proceed was called. It never
- * starts or resumes another request from within. */
+/* Sends request->answer, and frees the request. The answer may borrow from anything, unless request_proceed was called.
+ * It never starts or resumes another request from within. */
 void request_reply(struct request *request);
 /* Lets the next request start meanwhile, if it is of the same kind. */
 void request_proceed(struct request *request);
 
-/* Calls then(request) later from the loop: at most KAFKA_TICK_MS before the deadline, soon after request_wake, or once the
- * request is cut short. */
+/* Calls then(request) later from the loop: at most KAFKA_TICK_MS before the deadline, soon after request_wake, or once
+ * the request is cut short. */
 void request_wait(struct request *request, uint64_t deadline_ms, request_cb then);
 void request_wake(struct request *request);
 /* Whether its client has gone or the listener is stopping: it must not wait any more. */
 bool request_is_cut_short(const struct request *request);
-/* Gives request->command to the gate and the service, and records it. SERVICE_PENDING: then(request) is called later, with the
- * outcome in the command. Otherwise an error, which is also the command's status. */
+/* Gives request->command to the gate and the service, and records it. SERVICE_PENDING: then(request) is called later,
+ * with the outcome in the command. Otherwise an error, which is also the command's status. */
 int request_command(struct request *request, request_cb then);
 /* Why that command failed, for the client to show; it lives as long as the request. NULL if it has not. */
 const char *request_reason(struct request *request);
-/* Brings the logs up to date (service/refresh.h), and calls then(request), now or later. request->confirmed says whether a
- * leader has vouched for them. */
+/* Brings the logs up to date (service/refresh.h), and calls then(request), now or later. request->confirmed says
+ * whether a leader has vouched for them. */
 void request_confirm(struct request *request, request_cb then);
 
 /* ---- apis.c ---- */
 
 /* NULL-terminated. */
 extern const struct api *const apis[];
-/* NULL if there is none. */
+/* Also finds those of lacking.c. NULL if there is none. */
 const struct api *apis_find(int16_t key);
-extern const struct api apis_versions, metadata_api, produce_api, produce_init_api, fetch_api, list_offsets_api;
+extern const struct api apis_versions, metadata_api, metadata_cluster_api, produce_api, produce_init_api, fetch_api,
+	list_offsets_api, log_dirs_api;
+
+/* What the caller may do, as the bits of Kafka's operations; or the value for a client that has not asked. The name is
+ * a topic's, and otherwise NULL. */
+enum apis_resource { APIS_TOPIC, APIS_GROUP, APIS_CLUSTER };
+int32_t apis_operations(const struct request *request, bool asked, enum apis_resource resource, const char *name);
+
+/* ---- lacking.c ---- */
+
+/* The requests that are not advertised, and only refused. NULL behind the last. */
+const struct api *lacking_at(size_t index);
 
 /* ---- topic.c ---- */
 
-/* Why no topic can have that name, as a static sentence; NULL: one can. */
-const char *topic_flaw(const char *topic);
-/* Writes the name of a partition's log, and returns it; NULL if there can be none. */
-const char *topic_log_name(const char *topic, int32_t partition, char name[SERVICE_LOG_NAME_SIZE]);
-/* The reverse: writes a log's topic, and returns its partition. */
-int32_t topic_of_log(const char *name, char topic[SERVICE_LOG_NAME_SIZE]);
 /* Gives a partition's log, as far as this member knows. -ENOENT. */
 int topic_find(const struct kafka *kafka, const char *topic, int32_t partition, struct service_log *log);
 /* How many partitions it has; 0: it does not exist. */
 uint32_t topic_partitions(const struct kafka *kafka, const char *topic);
 /* Checks a topic's name and the caller's right on it (gate_check). Returns Kafka's code. */
 int16_t topic_check(struct request *request, unsigned action, const char *topic);
-/* Creates the partitions from `first` up to `count`, highest first so that they appear together. The topic is borrowed
- * meanwhile. Returns and ends as request_command does; -EEXIST only if partition `first` exists. */
-int topic_create(struct request *request, const char *topic, uint32_t first, uint32_t count, request_cb then);
-/* Makes topic_find miss a topic, and topic_create refuse it with -EAGAIN, until topic_reveal. Both arguments are borrowed
- * meanwhile. Revealing one that is all zeros does nothing. */
+/* Whether the partitions from `first` up to `count` can be created now: 0, or an error as from request_command. */
+int topic_may_create(struct request *request, const char *topic, uint32_t first, uint32_t count, bool compact);
+/* Whether Kafka creates a topic of that name for itself. clog has none of these. */
+bool topic_is_internal(const char *topic);
+/* Creates a topic with the default retention, highest partition first so that all appear together. Its name is
+ * borrowed meanwhile. Returns and ends as request_command does; -EEXIST only if partition 0 exists. */
+int topic_create(struct request *request, const char *topic, uint32_t count, request_cb then);
+/* Makes topic_find miss a topic, and its creation fail with -EAGAIN, until topic_reveal. Both arguments are
+ * borrowed meanwhile. Revealing one that is all zeros does nothing. */
 struct topic_hiding {
 	const char *topic;
 	struct topic_hiding *next, **place;
 };
 void topic_hide(struct kafka *kafka, struct topic_hiding *hiding, const char *topic);
 void topic_reveal(struct topic_hiding *hiding);
+bool topic_is_hidden(const struct kafka *kafka, const char *topic);
 
 /* ---- login.c, admin*.c ---- */
 
@@ -282,5 +298,12 @@ bool metadata_broker(struct request *request, uint64_t member, struct broker *br
 
 void produce_resume(struct kafka *kafka);
 void produce_finish(struct kafka *kafka);
+
+/* ---- advertise.c ---- */
+
+/* Once the acceptor listens: advertises its name in place of an address that the certificate lacks. */
+void advertise_start(struct kafka *kafka);
+/* Tells the service the address, and what is wrong with it. */
+void advertise_check(struct kafka *kafka);
 
 #endif

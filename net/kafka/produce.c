@@ -4,12 +4,13 @@
 #include <errno.h>
 #include <string.h>
 
-/* After an error that makes a client send a batch again, the batches that it sent meanwhile have a gap before them. A client
- * takes a gap for lost data, so for this long they get the same error instead. */
+/* After an error that makes a client send a batch again, the batches that it sent meanwhile have a gap before them. A
+ * client takes a gap for lost data, so for this long they get the same error instead. */
 #define GAP_EXPECTED_MS 5000u
-/* A deposed leader that cannot pass a batch on within this time answers it, so that its producer looks for the next leader. Only
- * idempotent ones: others would append it twice. */
+/* A deposed leader that cannot pass a batch on within this time answers it, so that its producer looks for the next
+ * leader. Only idempotent ones: others would append it twice. */
 #define DEPOSED_WAIT_MS 1000u
+#define MS_NS 1000000u
 
 #define ASKED_PARTITION(F, A, m)                                                                                       \
 	F(m, INT32, index, 0)                                                                                          \
@@ -28,12 +29,19 @@ SCHEMA(asked_topic, ASKED_TOPIC);
 	A(m, asked_topic, topics, 0)
 SCHEMA(asked, ASKED);
 
+#define FAULT(F, A, m)                                                                                                 \
+	F(m, INT32, index, 0)                                                                                          \
+	F(m, STRING, message, 0, .nullable = true)
+SCHEMA(fault, FAULT);
+
 #define PARTITION(F, A, m)                                                                                             \
 	F(m, INT32, index, 0)                                                                                          \
 	F(m, INT16, error, 0)                                                                                          \
 	F(m, INT64, offset, 0)                                                                                         \
 	F(m, INT64, append_time_ms, 2)                                                                                 \
-	F(m, INT64, first_offset, 5)
+	F(m, INT64, first_offset, 5)                                                                                   \
+	A(m, fault, faults, 8)                                                                                         \
+	F(m, STRING, message, 8, .nullable = true)
 SCHEMA(partition, PARTITION);
 
 #define TOPIC(F, A, m)                                                                                                 \
@@ -51,7 +59,9 @@ struct part {
 	struct service_append append; /* first: its callback gets this address */
 	const struct topic *topic;
 	struct partition *answer;
+	struct request *request;
 	struct service_bytes batch;
+	struct service_read *stat; /* for the time of the append, if the answer has that */
 	bool oldest; /* of its producer's unacknowledged batches (rewind.h) */
 };
 
@@ -113,16 +123,43 @@ static struct rewind_batch arrival_of(const struct request *request, const struc
 	                             batch_producer(part->batch)};
 }
 
+static void end_part(struct request *request)
+{
+	struct produce *produce = request->state;
+	if (--produce->pending == 0 && produce->begun == produce->count)
+		finish(request);
+}
+
+static void on_stated(struct service_read *read, void *arg)
+{
+	const struct part *part = arg;
+	if (read->status == 0)
+		part->answer->append_time_ms = (int64_t)(read->record.time_ns / MS_NS);
+	service_read_end(part->request->kafka->service, read);
+	end_part(part->request);
+}
+
+/* Ends a part that is appended, with the time of that. */
+static void end_with_time(struct part *part)
+{
+	part->stat->offset = part->append.first_offset;
+	const int rc = service_read(part->request->kafka->service, part->stat, on_stated, part);
+	if (rc == SERVICE_DONE)
+		on_stated(part->stat, part);
+	else if (rc < 0)
+		end_part(part->request);
+}
+
 static void on_appended(struct service_append *append, void *arg)
 {
 	struct request *request = arg;
-	struct produce *produce = request->state;
-	const struct part *part = (struct part *)append;
+	struct part *part = (struct part *)append;
 	part->answer->error = codes_of(append->status);
+	part->answer->message = append->status != 0 ? service_error(append->status)->message : NULL;
 	part->answer->offset = append->status == 0 ? (int64_t)append->first_offset : -1;
 	if (append->span.context.sampled)
 		end_span(part);
-	if (append->status == -EPROTONOSUPPORT)
+	if (append->status == -EPROTONOSUPPORT || append->status == -ENODATA || append->status == -EDQUOT)
 		conn_tell(request->connection, part->topic->name, service_error(append->status)->message);
 	if (append->status == -ENOKEY) {
 		const struct rewind_batch refused = arrival_of(request, part);
@@ -131,8 +168,10 @@ static void on_appended(struct service_append *append, void *arg)
 			request->connection, part->topic->name,
 			"the producer's earlier batches are not known: it goes on once it has repeated its oldest one");
 	}
-	if (--produce->pending == 0 && produce->begun == produce->count)
-		finish(request);
+	if (append->status == 0 && part->stat != NULL)
+		end_with_time(part);
+	else
+		end_part(request);
 }
 
 /* ---- Appending ---- */
@@ -154,6 +193,19 @@ static struct trace_scope begin_span(const struct service_batch *batch)
 	return trace_enter(&parent);
 }
 
+/* A client fails the records that are named, and may send the others again. */
+static void refuse_batch(struct request *request, const struct part *part)
+{
+	const struct batch_unpacker *unpacker = &request->kafka->unpacker;
+	struct partition *answer = part->answer;
+	observe_refused_appends(answer->error == KAFKA_MESSAGE_TOO_LARGE ? -EMSGSIZE : -EBADMSG, 1);
+	conn_tell(request->connection, part->topic->name, unpacker->flaw);
+	answer->message = unpacker->flaw;
+	if (REQUEST_ARRAY(request, answer->faults, unpacker->fault_count))
+		for (uint32_t i = 0; i < unpacker->fault_count; i++)
+			answer->faults.items[i] = (struct fault){unpacker->faults[i].index, unpacker->faults[i].flaw};
+}
+
 /* Appends a part, or sets its error. -EAGAIN: it has to wait for room; -ENOENT: its log is not known here. */
 static int append_part(struct request *request, struct part *part)
 {
@@ -164,12 +216,16 @@ static int append_part(struct request *request, struct part *part)
 		return -ENOENT;
 	if (unpacker->work >= KAFKA_DECOMPRESS_TICK_SIZE)
 		return -EAGAIN;
+	unpacker->needs_keys = log.compact;
 	part->answer->error = batch_unpack(unpacker, part->batch);
 	if (part->answer->error != KAFKA_OK) {
-		observe_refused_appends(part->answer->error == KAFKA_MESSAGE_TOO_LARGE ? -EMSGSIZE : -EBADMSG, 1);
-		conn_tell(request->connection, part->topic->name, unpacker->flaw);
+		refuse_batch(request, part);
 		return 0;
 	}
+	if (log.append_time && part->stat == NULL)
+		part->stat = request_allocate(request, sizeof *part->stat);
+	if (part->stat != NULL)
+		*part->stat = (struct service_read){.kind = SERVICE_STAT, .log = log.id};
 	const bool idempotent = unpacker->producer.id != 0;
 	unpacker->producer.oldest = part->oldest;
 	const struct service_target target = {log.id, SERVICE_ANYWHERE,
@@ -181,10 +237,12 @@ static int append_part(struct request *request, struct part *part)
 		return rc;
 	if (rc == -EMSGSIZE)
 		observe_refused_appends(rc, 1);
+	if (rc < 0)
+		part->answer->message = service_error(rc)->message;
 	if (rc == SERVICE_PENDING && trace_on())
 		part->append.span = begin_span(&unpacker->records.batch);
 	part->answer->error = codes_of(rc);
-	part->answer->first_offset = (int64_t)log.first_offset;
+	part->answer->first_offset = (int64_t)service_log_start(&log);
 	((struct produce *)request->state)->pending += rc == SERVICE_PENDING;
 	return 0;
 }
@@ -321,8 +379,8 @@ static void start(struct request *request)
 			struct partition *partition = &topic->partitions.items[k];
 			*partition = (struct partition){from->partitions.items[k].index, code, -1, -1, -1};
 			struct part *part = &produce->parts[produce->count++];
-			*part = (struct part){
-				.topic = topic, .answer = partition, .batch = from->partitions.items[k].batch};
+			*part = (struct part){.topic = topic, .answer = partition, .request = request};
+			part->batch = from->partitions.items[k].batch;
 			const struct rewind_batch arrival = arrival_of(request, part);
 			part->oldest = rewind_arrive(&request->kafka->rewinds, &arrival, listener_now(request->kafka));
 		}
@@ -334,13 +392,15 @@ static void start(struct request *request)
 }
 
 /* Versions below 3 carry older message formats, which batch_unpack refuses. */
-const struct api produce_api = {"Produce", 0, 0, 7, &asked_schema, &answer_schema, sizeof(struct produce), start};
+const struct api produce_api = {"Produce", 0, 0, 10, 9, &asked_schema, &answer_schema, sizeof(struct produce), start};
 
 /* ---- InitProducerId ---- */
 
 #define INIT(F, A, m)                                                                                                  \
 	F(m, STRING, transaction, 0, .nullable = true)                                                                 \
-	F(m, INT32, timeout_ms, 0)
+	F(m, INT32, timeout_ms, 0)                                                                                     \
+	F(m, INT64, old_id, 3) /* a producer that asks again gets a new one */                                         \
+	F(m, INT16, old_epoch, 3)
 SCHEMA(init, INIT);
 
 #define PRODUCER(F, A, m)                                                                                              \
@@ -353,7 +413,7 @@ SCHEMA(producer, PRODUCER);
 static void answer_producer(struct request *request, int16_t error)
 {
 	const bool issued = error == KAFKA_OK;
-	*(struct producer *)request->answer = (struct producer){0, error, issued ? (int64_t)request->command.value : -1,
+	*(struct producer *)request->answer = (struct producer){0, error, issued ? (int64_t)request->command.id : -1,
 	                                                        issued ? 0 : -1};
 	request_reply(request);
 }
@@ -384,4 +444,4 @@ static void start_init(struct request *request)
 		                                                              : KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
 }
 
-const struct api produce_init_api = {"InitProducerId", 22, 0, 1, &init_schema, &producer_schema, 0, start_init};
+const struct api produce_init_api = {"InitProducerId", 22, 0, 4, 2, &init_schema, &producer_schema, 0, start_init};

@@ -42,7 +42,8 @@ void request_destroy(struct request *request)
 
 void *request_allocate(struct request *request, size_t size)
 {
-	void *memory = schema_allocate(&request->memory, size);
+	void *memory = request->memory.size + size <= KAFKA_MEMORY_SIZE_MAX ? schema_allocate(&request->memory, size)
+	                                                                    : NULL;
 	request->failed = request->failed || memory == NULL;
 	count(request, sizeof *request + request->size + request->memory.size);
 	return memory;
@@ -60,12 +61,26 @@ bool request_may_start(const struct request *request)
 {
 	const struct connection *connection = request->connection;
 	const struct request *last = connection->last;
-	if (connection->channel != NULL && channel_busy(connection->channel))
+	if (connection->channel != NULL && (channel_busy(connection->channel) || listener_is_starting(request->kafka)))
 		return false;
 	/* Decoding can take many times its size. Requests that have started end this wait. */
 	if (request->size > KAFKA_TINY_SIZE && !service_share_fits(&connection->requests, SERVICE_OVERDRAFT_SIZE / 16))
 		return false;
 	return last == NULL || (last->proceeded && last->api->key == schema_load(request->bytes, 2));
+}
+
+/* Its version as schema.h takes it. */
+static int wire_version(const struct request *request)
+{
+	return request->version + (request->version >= request->api->flexible ? SCHEMA_FLEXIBLE : 0);
+}
+
+static int decode_body(struct request *request, struct schema_input *input)
+{
+	const int version = wire_version(request);
+	/* The header of a flexible version ends in tagged fields. */
+	const int rc = schema_decode(input, &nothing_schema, version & SCHEMA_FLEXIBLE, &(struct nothing){0});
+	return rc != 0 ? rc : schema_decode(input, request->api->request, version, request->asked);
 }
 
 /* Returns why the request is refused, or NULL. */
@@ -80,27 +95,27 @@ static const char *decode(struct request *request, char text[SERVICE_REASON_SIZE
 	request->correlation = header.correlation;
 	request->client_id = header.client_id;
 	if (api == NULL || header.version < api->oldest || (header.version > api->newest && api != &apis_versions)) {
-		snprintf(text, SERVICE_REASON_SIZE, "version %d of request %d is not supported", header.version,
-		         header.key);
+		snprintf(text, SERVICE_REASON_SIZE, "version %d of request %d (%s) is not supported", header.version,
+		         header.key, api != NULL ? api->name : "unknown");
 		return text;
 	}
+	const char *const outsider = request->connection->client.outsider;
 	if (!api->open && request->connection->caller.principal.kind == AUTH_NOBODY)
-		return "it has not logged in: a certificate or SASL is needed";
+		return outsider != NULL ? outsider : "it has not logged in: a certificate or SASL is needed";
 	/* Clients log in only when they connect, and may have a newer token by now. */
 	if (!api->open && gate_token_has_ended(&request->connection->caller))
 		return "its token has expired or was revoked";
 	request->asked = request_allocate(request, api->request != NULL ? api->request->size : 0);
-	int rc = request->failed        ? -ENOMEM
-	         : api->request != NULL ? schema_decode(&input, api->request, header.version, request->asked)
-	                                : 0;
+	const int rc = request->failed ? -ENOMEM : api->request != NULL ? decode_body(request, &input) : 0;
 	request->answer = request_allocate(request, api->response->size);
 	request->state = request_allocate(request, api->state_size);
 	if (rc == 0 && !request->failed)
 		return NULL;
-	snprintf(text, SERVICE_REASON_SIZE, "a request %s %s", api->name,
-	         rc == -EBADMSG ? "is malformed"
+	snprintf(text, SERVICE_REASON_SIZE, "a request %s %s%s", api->name,
+	         rc == -EBADMSG ? "is malformed, at or after its field "
 	         : rc == -E2BIG ? "has over 65,536 items"
-	                        : "finds no memory");
+	                        : "finds no memory",
+	         rc == -EBADMSG ? input.label : "");
 	return text;
 }
 
@@ -149,17 +164,21 @@ static void write_piece(void *arg, const void *data, size_t size)
 static void send_answer(const struct request *request, struct channel *channel)
 {
 	struct connection *connection = request->connection;
-	unsigned char head[8];
-	const size_t size = schema_encode(request->api->response, request->version, request->answer, NULL, NULL);
+	const int version = wire_version(request);
+	/* The header ends in a count of tagged fields, but not where the client may have asked with too new a
+	 * version. */
+	unsigned char head[9] = {0};
+	const size_t head_size = sizeof head - (!(version & SCHEMA_FLEXIBLE) || request->api == &apis_versions);
+	const size_t size = schema_encode(request->api->response, version, request->answer, NULL, NULL);
 	/* A Fetch has asked before it read. */
 	if (request->api != &fetch_api && !service_share_fits(&connection->answers, size)) {
 		conn_close(connection, OBSERVE_CROWDED, "there is no memory for an answer");
 		return;
 	}
-	schema_store(head, 4, (int64_t)size + 4);
+	schema_store(head, 4, (int64_t)(size + head_size - 4));
 	schema_store(head + 4, 4, request->correlation);
-	channel_write(channel, head, sizeof head);
-	schema_encode(request->api->response, request->version, request->answer, write_piece, channel);
+	channel_write(channel, head, head_size);
+	schema_encode(request->api->response, version, request->answer, write_piece, channel);
 	conn_count(connection);
 }
 

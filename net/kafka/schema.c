@@ -6,6 +6,9 @@
 #include <string.h>
 
 #define BLOCK_SIZE 960u /* bytes: malloc keeps blocks of this size at hand */
+#define UUID_SIZE 16u
+#define VARINT_SIZE_MAX 5u
+#define LONG_NUL "\xc0\x80"
 
 /* What SCHEMA_ARRAY_MEMBER declares. */
 struct array {
@@ -48,7 +51,8 @@ void schema_free(struct schema_memory *memory)
 
 static bool is_present(const struct schema_field *field, int version)
 {
-	return version >= field->since && (field->before == 0 || version < field->before);
+	const int number = version & ~SCHEMA_FLEXIBLE;
+	return number >= field->since && (field->before == 0 || number < field->before);
 }
 
 /* Bytes of an integer, or of the length or count that a field begins with. */
@@ -71,14 +75,56 @@ static void set_integer(enum schema_type type, void *member, int64_t value)
 		*(int64_t *)member = value;
 }
 
-static int decode_string(struct schema_input *input, size_t size, const char **string)
+static bool skip(struct schema_input *input, size_t size)
 {
-	if (memchr(input->at, '\0', size) != NULL)
+	const bool has = size <= (size_t)(input->end - input->at);
+	input->at += has ? size : 0;
+	return has;
+}
+
+static bool take_varint(struct schema_input *input, uint64_t *value)
+{
+	*value = 0;
+	for (unsigned i = 0; i < VARINT_SIZE_MAX && input->at < input->end; i++) {
+		const unsigned char digit = *input->at++;
+		*value |= (uint64_t)(digit & 0x7f) << 7 * i;
+		if (digit < 0x80)
+			return true;
+	}
+	return false;
+}
+
+/* Takes an integer, or a length or a count, which is -1 for null. */
+static bool take_head(struct schema_input *input, enum schema_type type, int version, int64_t *head)
+{
+	uint64_t value = 0;
+	const bool varies = type > SCHEMA_INT64 && (version & SCHEMA_FLEXIBLE);
+	if (varies ? !take_varint(input, &value) : !skip(input, head_size(type)))
+		return false;
+	*head = varies ? (int64_t)value - 1 : schema_load(input->at - head_size(type), head_size(type));
+	return true;
+}
+
+static bool skip_tags(struct schema_input *input)
+{
+	uint64_t count, tag, size;
+	bool valid = take_varint(input, &count);
+	for (; valid && count > 0; count--)
+		valid = take_varint(input, &tag) && take_varint(input, &size) && skip(input, size);
+	return valid;
+}
+
+static int decode_string(struct schema_input *input, size_t size, bool binary, const char **string)
+{
+	const bool has_nul = memchr(input->at, '\0', size) != NULL;
+	if (size > INT16_MAX || (has_nul && !binary))
 		return -EBADMSG;
-	char *copy = schema_allocate(input->memory, size + 1);
+	char *copy = schema_allocate(input->memory, (has_nul ? 2 : 1) * size + 1);
 	if (copy == NULL)
 		return -ENOMEM;
-	*string = memcpy(copy, input->at, size);
+	*string = has_nul ? copy : memcpy(copy, input->at, size);
+	for (size_t i = 0; has_nul && i < size; i++)
+		copy = input->at[i] != '\0' ? mempcpy(copy, input->at + i, 1) : stpcpy(copy, LONG_NUL);
 	input->at += size;
 	return 0;
 }
@@ -99,18 +145,19 @@ static int decode_array(struct schema_input *input, const struct schema *schema,
 
 static int decode_field(struct schema_input *input, const struct schema_field *field, int version, void *member)
 {
-	const size_t size = head_size(field->type);
-	if ((size_t)(input->end - input->at) < size)
+	int64_t head;
+	input->label = field->label;
+	if (field->type == SCHEMA_UUID)
+		return skip(input, UUID_SIZE) ? 0 : -EBADMSG;
+	if (!take_head(input, field->type, version, &head))
 		return -EBADMSG;
-	const int64_t head = schema_load(input->at, size);
-	input->at += size;
 	set_integer(field->type, member, head);
 	if (field->type <= SCHEMA_INT64 || (head == -1 && field->nullable))
 		return 0;
 	if (head < 0 || head > input->end - input->at)
 		return -EBADMSG;
 	if (field->type == SCHEMA_STRING)
-		return decode_string(input, (size_t)head, member);
+		return decode_string(input, (size_t)head, field->binary, member);
 	if (field->type == SCHEMA_ARRAY)
 		return decode_array(input, field->items, version, (uint32_t)head, member);
 	*(struct service_bytes *)member = (struct service_bytes){input->at, (uint32_t)head};
@@ -128,7 +175,7 @@ int schema_decode(struct schema_input *input, const struct schema *schema, int v
 		else
 			set_integer(field->type, (char *)message + field->offset, field->absent);
 	}
-	return rc;
+	return rc == 0 && (version & SCHEMA_FLEXIBLE) && !schema->plain && !skip_tags(input) ? -EBADMSG : rc;
 }
 
 /* ---- Encoding ---- */
@@ -170,12 +217,32 @@ static void put_integer(struct output *output, size_t size, int64_t value)
 	put(output, bytes, size);
 }
 
+static void put_varint(struct output *output, uint32_t value)
+{
+	for (; value >= 0x80; value >>= 7)
+		put_integer(output, 1, value | 0x80);
+	put_integer(output, 1, value);
+}
+
 static int64_t integer_of(enum schema_type type, const void *member)
 {
 	return type == SCHEMA_INT8    ? *(const int8_t *)member
 	       : type == SCHEMA_INT16 ? *(const int16_t *)member
 	       : type == SCHEMA_INT32 ? *(const int32_t *)member
 	                              : *(const int64_t *)member;
+}
+
+/* Puts a binary string with its NULs, unless output is NULL. Returns its size on the wire. */
+static size_t put_binary(struct output *output, const char *data, size_t size)
+{
+	size_t count = 0;
+	for (size_t i = 0; i < size; i++, count++) {
+		const bool is_nul = i + 1 < size && memcmp(data + i, LONG_NUL, 2) == 0;
+		if (output != NULL)
+			put(output, is_nul ? "" : data + i, 1);
+		i += is_nul;
+	}
+	return count;
 }
 
 static void encode(struct output *output, const struct schema *schema, int version, const char *message);
@@ -187,17 +254,26 @@ static void encode_field(struct output *output, const struct schema_field *field
 		put_integer(output, size, integer_of(field->type, member));
 		return;
 	}
+	if (field->type == SCHEMA_UUID) {
+		put(output, (unsigned char[UUID_SIZE]){0}, UUID_SIZE);
+		return;
+	}
 	/* Strings, bytes and arrays all begin with a pointer. */
 	const char *const data = *(const char *const *)member;
 	const size_t count = data == NULL                   ? 0
 	                     : field->type == SCHEMA_STRING ? strnlen(data, INT16_MAX)
 	                     : field->type == SCHEMA_BYTES  ? ((const struct service_bytes *)member)->size
 	                                                    : ((const struct array *)member)->count;
-	if (field->compact != 0 && version >= field->compact)
-		put_integer(output, 1, (int64_t)count + 1);
+	const int64_t head = data == NULL && field->nullable ? -1
+	                     : field->binary                 ? (int64_t)put_binary(NULL, data, count)
+	                                                     : (int64_t)count;
+	if (version & SCHEMA_FLEXIBLE)
+		put_varint(output, (uint32_t)(head + 1));
 	else
-		put_integer(output, size, data == NULL && field->nullable ? -1 : (int64_t)count);
-	if (field->type != SCHEMA_ARRAY)
+		put_integer(output, size, head);
+	if (field->binary)
+		put_binary(output, data, count);
+	else if (field->type != SCHEMA_ARRAY)
 		put(output, data, count);
 	for (size_t i = 0; field->type == SCHEMA_ARRAY && i < count; i++)
 		encode(output, field->items, version, data + i * field->items->size);
@@ -208,6 +284,8 @@ static void encode(struct output *output, const struct schema *schema, int versi
 	for (const struct schema_field *field = schema->fields; field->type != SCHEMA_END; field++)
 		if (is_present(field, version))
 			encode_field(output, field, version, message + field->offset);
+	if ((version & SCHEMA_FLEXIBLE) && !schema->plain)
+		put_varint(output, 0);
 }
 /* NOLINTEND(misc-no-recursion) */
 

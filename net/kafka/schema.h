@@ -8,13 +8,18 @@
  *		A(m, partition, partitions, 0)
  *	SCHEMA(topic, TOPIC);
  *
- * That declares `struct topic` and its table `topic_schema`. An array has the members `items` and `count`. */
+ * That declares `struct topic` and its table `topic_schema`. An array has the members `items` and `count`.
+ *
+ * The same table serves a *flexible* version, in which lengths are varints and each structure ends in tagged fields.
+ * clog needs none of these: it skips those that it gets, and sends none. */
 #ifndef CLOG_NET_KAFKA_SCHEMA_H
 #define CLOG_NET_KAFKA_SCHEMA_H
 
 #include "service/attributes.h"
 
 #define SCHEMA_ITEMS_MAX 65536u /* in all arrays of a message that is decoded */
+#define SCHEMA_FLEXIBLE 0x10000  /* added to a version that is */
+#define SCHEMA_NEVER INT16_MAX   /* the first version of a member that is not on the wire */
 
 enum schema_type {
 	SCHEMA_END,
@@ -24,7 +29,8 @@ enum schema_type {
 	SCHEMA_INT64,
 	SCHEMA_STRING,
 	SCHEMA_BYTES,
-	SCHEMA_ARRAY
+	SCHEMA_ARRAY,
+	SCHEMA_UUID /* a topic's id. Topics have none here, so it is skipped, and encoded as zeros */
 };
 
 struct schema_field {
@@ -33,14 +39,16 @@ struct schema_field {
 	const struct schema *items; /* of an array */
 	int16_t since;
 	int16_t before;  /* the first version that lacks it again; 0: none */
-	int16_t compact; /* the first version in which an array's count is one byte; 0: none. Only encoded */
 	int16_t absent;  /* an integer's value in versions that lack it */
 	bool nullable;   /* NULL is null. Otherwise null is malformed, and NULL is encoded as empty */
+	bool binary;     /* a string that may have NULs. In memory each is the bytes C0 80, which UTF-8 never has */
+	const char *label;
 };
 
 struct schema {
 	size_t size;
 	const struct schema_field *fields;
+	bool plain; /* it is one value, and no structure */
 };
 
 #define SCHEMA_C_INT8 int8_t
@@ -49,26 +57,38 @@ struct schema {
 #define SCHEMA_C_INT64 int64_t
 #define SCHEMA_C_STRING const char *
 #define SCHEMA_C_BYTES struct service_bytes
+#define SCHEMA_C_UUID char
 #define SCHEMA_MEMBER(m, type, name, ...) SCHEMA_C_##type name;
 #define SCHEMA_ARRAY_MEMBER(m, item, name, ...)                                                                        \
 	struct {                                                                                                       \
 		struct item *items;                                                                                    \
 		uint32_t count;                                                                                        \
 	} name; /* NOLINT */
-#define SCHEMA_ROW(m, type, name, ...) {SCHEMA_##type, offsetof(struct m, name), NULL, __VA_ARGS__},
-#define SCHEMA_ARRAY_ROW(m, item, name, ...) {SCHEMA_ARRAY, offsetof(struct m, name), &item##_schema, __VA_ARGS__},
-#define SCHEMA(m, FIELDS)                                                                                              \
+#define SCHEMA_ROW(m, type, name, ...) {SCHEMA_##type, offsetof(struct m, name), NULL, __VA_ARGS__, .label = #name},
+#define SCHEMA_ARRAY_ROW(m, item, name, ...)                                                                           \
+	{SCHEMA_ARRAY, offsetof(struct m, name), &item##_schema, __VA_ARGS__, .label = #name},
+#define SCHEMA_TABLE(name, m, FIELDS, is_plain)                                                                        \
+	static const struct schema_field name##_fields[] = {FIELDS(SCHEMA_ROW, SCHEMA_ARRAY_ROW, m){SCHEMA_END}};      \
+	static const struct schema name##_schema = {sizeof(struct m), name##_fields, is_plain}
+#define SCHEMA_DECLARE(m, FIELDS, is_plain)                                                                            \
 	struct m {                                                                                                     \
 		FIELDS(SCHEMA_MEMBER, SCHEMA_ARRAY_MEMBER, m)                                                          \
 	};                                                                                                             \
-	static const struct schema_field m##_fields[] = {FIELDS(SCHEMA_ROW, SCHEMA_ARRAY_ROW, m){SCHEMA_END}};         \
-	static const struct schema m##_schema = {sizeof(struct m), m##_fields}
+	SCHEMA_TABLE(m, m, FIELDS, is_plain)
+#define SCHEMA(m, FIELDS) SCHEMA_DECLARE(m, FIELDS, false)
+/* Declares only the table `name_schema`: another message that has some of the members of `struct m`. */
+#define SCHEMA_VIEW(name, m, FIELDS) SCHEMA_TABLE(name, m, FIELDS, false)
 
 /* The items of arrays of plain values. */
 #define SCHEMA_ONE_INT32(F, A, m) F(m, INT32, value, 0)
-SCHEMA(one_int32, SCHEMA_ONE_INT32);
+SCHEMA_DECLARE(one_int32, SCHEMA_ONE_INT32, true);
+#define SCHEMA_ONE_INT64(F, A, m) F(m, INT64, value, 0)
+SCHEMA_DECLARE(one_int64, SCHEMA_ONE_INT64, true);
 #define SCHEMA_ONE_STRING(F, A, m) F(m, STRING, value, 0)
-SCHEMA(one_string, SCHEMA_ONE_STRING);
+SCHEMA_DECLARE(one_string, SCHEMA_ONE_STRING, true);
+/* The item of an array that is always empty, and a structure without fields. */
+#define SCHEMA_NOTHING(F, A, m) F(m, INT8, unused, SCHEMA_NEVER)
+SCHEMA(nothing, SCHEMA_NOTHING);
 
 /* ---- Memory ---- */
 
@@ -86,10 +106,11 @@ void schema_free(struct schema_memory *memory);
 struct schema_input {
 	const unsigned char *at, *end;
 	struct schema_memory *memory;
-	uint32_t items; /* decoded so far */
+	uint32_t items;    /* decoded so far */
+	const char *label; /* of the last field that was begun */
 };
-/* Takes a message off the front of the input. Strings and arrays are put into its memory, and bytes are borrowed. -EBADMSG
- * (also for a NUL in a string), -E2BIG (SCHEMA_ITEMS_MAX), -ENOMEM. */
+/* Takes a message off the front of the input. Strings and arrays are put into its memory, and bytes are borrowed.
+ * -EBADMSG (also for a NUL in a string that is not binary), -E2BIG (SCHEMA_ITEMS_MAX), -ENOMEM. */
 int schema_decode(struct schema_input *input, const struct schema *schema, int version, void *message);
 
 /* ---- Encoding ---- */

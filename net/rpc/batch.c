@@ -97,7 +97,8 @@ int batch_append(const struct batch *batch, struct service *service, struct serv
 	const struct service_target target = {.log = batch->log,
 	                                      .expected = batch->expected,
 	                                      .session = batch->session.id != 0 ? &batch->session : NULL,
-	                                      .sequence = batch->sequence};
+	                                      .sequence = batch->sequence,
+	                                      .by_key = batch->by_key};
 	return service_append_to(service, append, &target, &batch->records.batch, cb, arg);
 }
 

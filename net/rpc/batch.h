@@ -24,6 +24,7 @@ struct batch {
 	struct service_session session; /* id 0: none */
 	uint64_t sequence;
 	uint32_t log; /* set by the caller */
+	bool by_key;  /* likewise: as in service_target */
 };
 
 static inline uint32_t batch_count(const struct batch *batch)
@@ -34,7 +35,7 @@ static inline uint32_t batch_count(const struct batch *batch)
 /* Bytes of its values and attributes. */
 static inline size_t batch_size(const struct batch *batch)
 {
-	return batch->records.data_size + batch->records.attributes_size;
+	return batch->records.data.size + batch->records.attributes.size;
 }
 
 /* Bytes that it has allocated. */

@@ -22,7 +22,8 @@ int call_create(struct connection *connection, int32_t stream)
 	call->connection = connection;
 	call->stream = stream;
 	call->uses = 1;
-	gate_init(&call->caller, "grpc", call->rpc->service, call->rpc->auth, &connection->principal, connection->from);
+	gate_init(&call->caller, "grpc", call->rpc->service, call->rpc->auth, &connection->client.principal,
+	          connection->client.address);
 	CHAIN_JOIN(connection->calls, call, next, place);
 	connection->call_count++;
 	call->rpc->call_count++;
@@ -42,6 +43,8 @@ void call_release(struct call *call)
 		return;
 	if (call->method != NULL)
 		call->method->finish(call);
+	rpc->input_size -= call->saved_size;
+	pool_free(call->saved, &rpc->pool);
 	free(call->message);
 	free(call->log.command);
 	pool_free(call, &rpc->pool);
@@ -70,7 +73,7 @@ static void set_deadline(struct call *call)
 /* Counts what its input holds, in the connection and in all. */
 static void count_input(struct call *call)
 {
-	const size_t size = call->done ? 0 : call->input.capacity + call->kept_size;
+	const size_t size = call->done ? 0 : call->input.capacity + call->kept_size + call->saved_size;
 	call->connection->input_size += size - call->input_size;
 	call->rpc->input_size += size - call->input_size;
 	call->input_size = size;
@@ -86,6 +89,7 @@ static void stop(struct call *call)
 	call_leave(call);
 	framing_finish(&call->input);
 	count_input(call);
+	call->rpc->input_size += call->saved_size; /* the service may still need it */
 }
 
 void call_closed(struct call *call)

@@ -4,7 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The table is compared with the service's at no more than this rate: a small one after each commit, a full one each tick. */
+/* The table is compared with the service's at no more than this rate: a small one after each commit, a full one each
+ * tick. */
 #define SLOTS_PER_MS 256u
 
 struct changes_table {
@@ -23,7 +24,8 @@ bool changes_same_log(const struct service_log *a, const struct service_log *b)
 {
 	return a->id == b->id && a->first_offset == b->first_offset && a->next_offset == b->next_offset &&
 	       a->stream_begin == b->stream_begin && a->retain_bytes == b->retain_bytes &&
-	       a->retain_ns == b->retain_ns && service_log_flags(a) == service_log_flags(b);
+	       a->retain_ns == b->retain_ns && a->cap == b->cap && service_log_flags(a) == service_log_flags(b) &&
+	       a->compacted == b->compacted && a->kept_count == b->kept_count && a->kept_size == b->kept_size;
 }
 
 /* ---- The shared table ---- */

@@ -1,7 +1,7 @@
 /* changes: what a Watch has yet to report of the logs besides the default one.
  *
- * Watches of all logs share one copy of the table, in which each row has the version of its last change. A watch goes over
- * it in passes, a page per message, and itself keeps only a bit per slot. */
+ * Watches of all logs share one copy of the table, in which each row has the version of its last change. A watch goes
+ * over it in passes, a page per message, and itself keeps only a bit per slot. */
 #ifndef CLOG_NET_RPC_CHANGES_H
 #define CLOG_NET_RPC_CHANGES_H
 

@@ -2,8 +2,10 @@
 #include "net/rpc/private.h"
 
 #include "base/error/error.h"
+#include "net/rpc/change.h"
 #include "net/rpc/list.h"
 #include "proto/clog.pb-c.h"
+#include "service/letters.h"
 #include "service/queue.h"
 
 #include <errno.h>
@@ -14,9 +16,11 @@
 struct command {
 	struct service_command command;
 	char key[SERVICE_LOG_NAME_SIZE + 1]; /* or a new reader's name, with room for one that is too long */
-	void *setting;
+	void *buffer; /* for a setting's value, holders, failing records or marks */
+	struct service_redrive redrive;
 	bool only_asks; /* it changes nothing */
 	bool exist_ok;
+	bool old_backup; /* the client asks for marks, and knows no pauses */
 	bool short_names; /* the client knows no others */
 	bool waits;     /* the service has it */
 };
@@ -54,15 +58,34 @@ static void fail(struct call *call, int error)
 	            reason != NULL ? reason : sentence(call, error));
 }
 
+static Clog__V1__RedriveProgress *describe_redrive(const struct service_redrive *redrive,
+                                                   Clog__V1__RedriveProgress *info)
+{
+	clog__v1__redrive_progress__init(info);
+	if (redrive->from == SERVICE_DEFAULT_LOG) /* its id looks like none */
+		info->dead_letter = (char *)SERVICE_DEFAULT_LOG_NAME;
+	info->dead_letter_id = redrive->from;
+	info->offset = redrive->offset;
+	info->end = redrive->end;
+	info->with_unlabelled = redrive->with_unlabelled;
+	info->sent = redrive->sent;
+	info->foreign = redrive->foreign;
+	info->unlabelled = redrive->unlabelled;
+	info->damaged = redrive->damaged;
+	return info;
+}
+
 static void give(struct call *call, const struct service_command *asked)
 {
 	Clog__V1__CommandResponse response = CLOG__V1__COMMAND_RESPONSE__INIT;
 	Clog__V1__OpenSessionResponse session = CLOG__V1__OPEN_SESSION_RESPONSE__INIT;
 	Clog__V1__LogInfo info;
+	const char *lifted[SERVICE_CHANGE_KEYS_MAX];
+	Clog__V1__RedriveProgress redrive;
 	struct service_state state;
 	struct service_log log;
 	const bool of_readers = service_command_has_readers(service_command_row(asked->kind));
-	const uint32_t id = asked->name != NULL && !of_readers ? (uint32_t)asked->value : asked->log;
+	const uint32_t id = asked->name != NULL && !of_readers ? (uint32_t)asked->id : asked->log;
 	if (call->log.name[0] != '\0' && service_log(call->rpc->service, id, &log) == 0) {
 		list_describe(&log, &info);
 		response.log = &info;
@@ -72,15 +95,20 @@ static void give(struct call *call, const struct service_command *asked)
 	response.existed = asked->status == -EEXIST;
 	response.value = session.session = asked->value;
 	response.commit = state.commit;
+	response.n_lifted = service_change_keys(asked->lifted, lifted);
+	response.lifted = (char **)lifted;
+	if (asked->kind == SERVICE_REDRIVE)
+		response.redrive = describe_redrive(asked->redrive, &redrive);
 	if (of_readers &&
 	    list_readers(&call->caller, asked, !((struct command *)call->state)->short_names, &response) != 0)
 		fail(call, -ECONNABORTED);
-	if ((asked->kind == SERVICE_FIND_HOLDERS ? list_holders : list_marks)(asked, &response) != 0)
+	if (list_rows(asked, &response) != 0)
 		fail(call, -ENOMEM);
 	call_reply(call, call->method == &command_session ? &session.base : &response.base);
 	call_finish(call, STATUS_OK, NULL);
 	free(response.readers);
 	free(response.holders);
+	free(response.failing);
 	free(response.marks);
 }
 
@@ -96,10 +124,13 @@ static void on_answered(struct service_command *asked, void *arg)
 	if (asked->kind == SERVICE_FIND_READERS && asked->status == -EUCLEAN &&
 	    service_log(call->rpc->service, asked->log, &log) == 0) {
 		asked->status = 0;
-		asked->value = log.next_offset;
+		asked->next_offset = log.next_offset;
 	}
+	const char *const loss = command->old_backup ? list_backup_loss(call->rpc->service, asked->log) : NULL;
 	if (!call->done && asked->status != 0 && !(asked->status == -EEXIST && command->exist_ok))
 		fail(call, asked->status);
+	else if (loss != NULL) /* 0.3.0 takes -EPROTONOSUPPORT to mean that there are no readers */
+		call_refuse(call, -EINVAL, loss);
 	else if (!call->done)
 		give(call, asked);
 	call_release(call);
@@ -136,42 +167,68 @@ static int begin(struct call *call)
 	return command == NULL ? -ENOMEM : 0;
 }
 
-/* Takes a setting, which is kept until the service has answered. -EINVAL, -EMSGSIZE, -ENOMEM; and then the call is done. */
-static int take_setting(struct call *call, const Clog__V1__CommandRequest *request)
+static int begin_change(struct call *call)
+{
+	const int rc = begin(call);
+	struct command *command = call->state;
+	if (rc == 0)
+		command->command.kind = call->method == &command_change_delivery ? SERVICE_DELIVERY : SERVICE_RETAIN;
+	return rc;
+}
+
+/* Allocates the command's buffer. NULL: the call has failed. */
+static void *allocate(struct call *call, size_t size)
 {
 	struct command *command = call->state;
-	const size_t key_size = strlen(request->key), size = request->setting.len;
-	if (key_size >= SERVICE_KEY_SIZE) {
-		call_refuse(call, -EINVAL, "a key has at most 95 bytes");
-		return -EINVAL;
-	}
-	if (size > SERVICE_VALUE_SIZE_MAX) {
-		call_refuse(call, -EMSGSIZE, "a setting has at most 32768 bytes");
-		return -EMSGSIZE;
-	}
-	const struct auth_setting setting = {request->key, request->setting.data, size};
-	struct clog_error err = {0};
-	int rc = auth_setting_check(&setting, &err);
-	if (rc != 0) {
-		call_refuse(call, rc, err.text);
-		return rc;
-	}
-	command->command.force = request->force;
-	memcpy(command->key, request->key, key_size);
-	command->command.key = command->key;
-	if (size == 0)
-		return 0;
-	command->setting = malloc(size);
-	if (command->setting == NULL) {
+	command->buffer = malloc(size);
+	if (command->buffer == NULL)
 		call_fail(call, -ENOMEM);
-		return -ENOMEM;
+	return command->buffer;
+}
+
+/* Checks the request's setting, whatever its kind. False: the call is done. */
+static bool check_setting(struct call *call, const Clog__V1__CommandRequest *request)
+{
+	const struct auth_setting setting = {request->key, request->setting.data, request->setting.len};
+	struct clog_error err = {0};
+	int rc;
+	if (strlen(request->key) >= SERVICE_KEY_SIZE)
+		rc = clog_error_set(&err, -EINVAL, "a key has at most 95 bytes");
+	else if (request->setting.len > SERVICE_VALUE_SIZE_MAX)
+		rc = clog_error_set(&err, -EMSGSIZE, "a setting has at most 32768 bytes");
+	else
+		rc = auth_setting_check(&setting, &err);
+	if (rc != 0)
+		call_refuse(call, rc, err.text);
+	return rc == 0;
+}
+
+/* Copies the arguments of the command's kind, and ignores the request's other fields. False: the call is done. */
+static bool take_arguments(struct call *call, const Clog__V1__CommandRequest *request)
+{
+	struct command *command = call->state;
+	struct service_command *asked = &command->command;
+	const size_t size = request->setting.len;
+	if (asked->kind == SERVICE_TRIM) {
+		asked->offset = request->offset;
+	} else if (asked->kind == SERVICE_RETAIN) {
+		asked->retain.bytes = request->bytes;
+		asked->retain.time_ns = request->time_ns;
+	} else if (asked->kind == SERVICE_SET_ROLE) {
+		asked->role = (enum service_role)request->role;
+	} else if (asked->kind == SERVICE_SET) {
+		asked->set.key = memcpy(command->key, request->key, strlen(request->key) + 1);
+		asked->set.size = size;
+		asked->set.force = request->force;
 	}
-	memcpy(command->setting, request->setting.data, size);
+	if (asked->kind != SERVICE_SET || size == 0)
+		return true;
+	if (allocate(call, size) == NULL)
+		return false;
+	asked->set.value = memcpy(command->buffer, request->setting.data, size);
 	if (strcmp(request->key, AUTH_ACL_KEY) == 0)
-		auth_acl_clean(command->setting, size);
-	command->command.setting = command->setting;
-	command->command.setting_size = size;
-	return 0;
+		auth_acl_clean(command->buffer, size);
+	return true;
 }
 
 static bool message(struct call *call, const void *data, size_t size)
@@ -201,12 +258,8 @@ static bool message(struct call *call, const void *data, size_t size)
 	}
 	command->command.kind = (enum service_command_kind)request->kind;
 	command->command.log = call->log.id;
-	command->command.offset = request->offset;
-	command->command.bytes = request->bytes;
-	command->command.time_ns = request->time_ns;
 	command->command.member = request->member;
-	command->command.role = (enum service_role)request->role;
-	if (take_setting(call, request) == 0)
+	if (check_setting(call, request) && take_arguments(call, request))
 		ask(call);
 	return true;
 }
@@ -229,6 +282,34 @@ static bool open_session(struct call *call, const void *data, size_t size)
 	return true;
 }
 
+static bool raise_level(struct call *call, const void *data, size_t size)
+{
+	struct command *command = call->state;
+	const Clog__V1__RaiseLevelRequest *request = arena_unpack(
+		&call->rpc->arena, &clog__v1__raise_level_request__descriptor, data, size);
+	if (request == NULL) {
+		call_refuse(call, -EINVAL, "this is no RaiseLevelRequest");
+		return true;
+	}
+	command->command.level = request->level;
+	ask(call);
+	return true;
+}
+
+static bool set_compression(struct call *call, const void *data, size_t size)
+{
+	struct command *command = call->state;
+	const Clog__V1__CompressionRequest *request = arena_unpack(
+		&call->rpc->arena, &clog__v1__compression_request__descriptor, data, size);
+	if (request == NULL)
+		call_refuse(call, -EINVAL, "this is no CompressionRequest");
+	else if (!service_compression_parse(request->codec, &command->command.on))
+		call_refuse(call, -EINVAL, "the codec is " SERVICE_COMPRESSION_WORDS);
+	else
+		ask(call);
+	return true;
+}
+
 static bool about_log(struct call *call, const void *data, size_t size)
 {
 	struct command *command = call->state;
@@ -242,7 +323,12 @@ static bool about_log(struct call *call, const void *data, size_t size)
 		if (!lookup_log(call, request->log, request->log_id))
 			return false;
 		command->command.log = call->log.id;
-		command->command.on = call->method == &command_parts && request->whole_parts;
+		if (call->method == &command_parts)
+			command->command.on = request->whole_parts;
+		if (call->method == &command_compact)
+			command->command.offset = request->limit_case != 0 ? request->below : UINT64_MAX;
+		if (command->command.kind == SERVICE_RETAIN && !change_take_retention(call, request, &command->command))
+			return true;
 	} else {
 		if (!lookup_name(call, request->log))
 			return true;
@@ -254,19 +340,19 @@ static bool about_log(struct call *call, const void *data, size_t size)
 }
 
 /* False: the call is finished. */
-static bool take_delivery(struct call *call, const Clog__V1__Delivery *given, struct service_delivery *delivery)
+static bool take_redrive(struct call *call, const Clog__V1__RedriveProgress *given)
 {
-	*delivery = (struct service_delivery){.in_flight = given->in_flight,
-	                                      .attempts = given->attempts,
-	                                      .dead_letter = given->dead_letter_id,
-	                                      .timeout_ns = given->timeout_ns};
-	const bool named = given->dead_letter[0] != '\0';
-	if ((given->attempts != 0) != (named || given->dead_letter_id != 0)) {
-		call_refuse(call, -EINVAL, "attempts and dead_letter must be set together");
-		return false;
-	}
-	return !named ||
-	       allow_verdict(call, gate_dead_letter(&call->caller, given->dead_letter, &delivery->dead_letter));
+	struct command *command = call->state;
+	struct service_redrive *redrive = command->command.redrive = &command->redrive;
+	*redrive = (struct service_redrive){.from = SERVICE_REDRIVE_OWN, .end = SERVICE_REDRIVE_ALL};
+	if (given == NULL)
+		return true;
+	redrive->from = given->dead_letter_id != 0 ? given->dead_letter_id : SERVICE_REDRIVE_OWN;
+	redrive->with_unlabelled = given->with_unlabelled;
+	redrive->offset = given->offset;
+	redrive->end = given->end != 0 ? given->end : SERVICE_REDRIVE_ALL;
+	return given->dead_letter[0] == '\0' ||
+	       allow_verdict(call, gate_redrive_source(&call->caller, given->dead_letter, &redrive->from));
 }
 
 /* Fills in a command about one reader, or a flag. False as for lookup_log. */
@@ -284,22 +370,25 @@ static bool take_change(struct call *call, const Clog__V1__ReaderRequest *reques
 		command->exist_ok = request->exist_ok;
 		return true;
 	}
-	asked->on = call->method == &command_flag || asked->kind == SERVICE_MOVE_READER
-	                    ? request->on
-	                    : asked->kind == SERVICE_KEEP_READER && request->keep;
+	if (service_command_row(asked->kind)->flag != NULL)
+		asked->on = call->method == &command_flag ? request->on : request->keep;
 	if (service_command_row(asked->kind)->subject == SERVICE_OF_LOG)
 		return true;
 	if (!lookup_reader(call, request->reader, request->reader_id, &reader))
 		return false;
 	asked->reader = reader.id;
-	asked->offset = asked->kind == SERVICE_MOVE_READER ? request->offset : 0;
-	if (asked->kind == SERVICE_DELIVERY && request->delivery != NULL)
-		return take_delivery(call, request->delivery, &asked->delivery);
-	if (asked->kind == SERVICE_FIND_HOLDERS) {
-		asked->holders = malloc(SERVICE_HOLDERS_MAX * sizeof *asked->holders);
-		if (asked->holders == NULL)
-			call_fail(call, -ENOMEM);
+	if (asked->kind == SERVICE_MOVE_READER || asked->kind == SERVICE_SKIP) {
+		asked->offset = request->offset;
+		asked->only_forward = request->on;
 	}
+	if (asked->kind == SERVICE_DELIVERY)
+		return change_take_delivery(call, request, asked);
+	if (asked->kind == SERVICE_REDRIVE)
+		return take_redrive(call, request->redrive);
+	if (asked->kind == SERVICE_FIND_HOLDERS)
+		asked->holders = allocate(call, SERVICE_HOLDERS_MAX * sizeof *asked->holders);
+	if (asked->kind == SERVICE_FIND_FAILING)
+		asked->failing = allocate(call, SERVICE_FAILING_MAX * sizeof *asked->failing);
 	return !call->done;
 }
 
@@ -327,12 +416,13 @@ static bool about_reader(struct call *call, const void *data, size_t size)
 		return false;
 	command->short_names = command->command.kind == SERVICE_FIND_READERS && request->exist_ok &&
 	                       !request->long_names;
+	if (command->command.kind == SERVICE_FIND_READERS)
+		command->command.survey = request->with_activity;
 	if (command->command.kind == SERVICE_FIND_READERS && request->with_marks) {
-		command->command.marks = malloc(SERVICE_ALL_MARKS_MAX * sizeof *command->command.marks);
-		if (command->command.marks == NULL) {
-			call_fail(call, -ENOMEM);
+		command->old_backup = !request->with_pauses;
+		command->command.marks = allocate(call, SERVICE_ALL_MARKS_MAX * sizeof *command->command.marks);
+		if (command->command.marks == NULL)
 			return true;
-		}
 	}
 	ask(call);
 	return true;
@@ -350,16 +440,14 @@ static void stop(struct call *call)
 static void finish(struct call *call)
 {
 	struct command *command = call->state;
-	if (command == NULL)
-		return;
-	free(command->setting);
-	free(command->command.holders);
-	free(command->command.marks);
+	if (command != NULL)
+		free(command->buffer);
 	free(command);
 }
 
-#define COMMAND(name, take)                                                                                            \
-	.path = "/clog.v1.Clog/" name, .begin = begin, .message = (take), .stop = stop, .finish = finish
+#define METHOD(name, take) .path = "/clog.v1.Clog/" name, .message = (take), .stop = stop, .finish = finish
+#define COMMAND(name, take) METHOD(name, take), .begin = begin
+#define CHANGE(name, take) METHOD(name, take), .begin = begin_change
 
 const struct method command_any = {COMMAND("Command", message), .leave = METHOD_ANY};
 const struct method command_on = {COMMAND("CommandOn", message), .leave = METHOD_ANY};
@@ -367,6 +455,9 @@ const struct method command_session = {COMMAND("OpenSession", open_session), .le
                                        .action = AUTH_PRODUCE};
 const struct method command_create = {COMMAND("CreateLog", about_log), .leave = METHOD_LOG, .action = AUTH_ADMIN};
 const struct method command_remove = {COMMAND("RemoveLog", about_log), .leave = METHOD_LOG, .action = AUTH_ADMIN};
+const struct method command_compact = {COMMAND("CompactLog", about_log), .leave = METHOD_LOG, .action = AUTH_ADMIN};
+const struct method command_raise = {COMMAND("RaiseLevel", raise_level), .leave = METHOD_ANY};
+const struct method command_compression = {COMMAND("SetCompression", set_compression), .leave = METHOD_ANY};
 const struct method command_find = {COMMAND("FindLog", about_log), .leave = METHOD_ANY};
 const struct method command_parts = {COMMAND("SetWholeParts", about_log), .leave = METHOD_LOG, .action = AUTH_ADMIN};
 const struct method command_readers = {COMMAND("ListReaders", about_reader), .leave = METHOD_LOG,
@@ -377,5 +468,12 @@ const struct method command_move_reader = {COMMAND("MoveReader", about_reader), 
 const struct method command_keep_reader = {COMMAND("KeepReader", about_reader), .leave = METHOD_ANY};
 const struct method command_flag = {COMMAND("SetFlag", about_reader), .leave = METHOD_ANY};
 const struct method command_delivery = {COMMAND("SetDelivery", about_reader), .leave = METHOD_ANY};
+const struct method command_change_delivery = {CHANGE("ChangeDelivery", about_reader), .leave = METHOD_ANY};
+const struct method command_change_retention = {CHANGE("ChangeRetention", about_log), .leave = METHOD_LOG,
+                                                .action = AUTH_ADMIN};
 const struct method command_holders = {COMMAND("ListHolders", about_reader), .leave = METHOD_LOG,
                                        .action = AUTH_CONSUME};
+const struct method command_failing = {COMMAND("ListFailing", about_reader), .leave = METHOD_LOG,
+                                       .action = AUTH_CONSUME};
+const struct method command_skip = {COMMAND("SkipRecord", about_reader), .leave = METHOD_ANY};
+const struct method command_redrive = {COMMAND("Redrive", about_reader), .leave = METHOD_ANY};

@@ -3,12 +3,9 @@
 #include "net/rpc/private.h"
 
 #include "base/chain/chain.h"
-#include "base/channel/local.h"
 #include "base/error/error.h"
 #include "base/observe/observe.h"
-#include "base/tls/tls.h"
 
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -92,15 +89,20 @@ static const struct service_share_ops share_ops = {.wake = on_turn, .evict = on_
 
 /* ---- Limits ---- */
 
-/* Tells of one that is refused; of a crowd, not of each. */
+static void report(const struct connection *connection, const char *reason)
+{
+	const struct acceptor_client *client = &connection->client;
+	char principal[AUTH_TEXT_SIZE];
+	if (acceptor_may_report(client->acceptor))
+		observe_event(OBSERVE_WARNING, "rpc_refused", OBSERVE_TEXT("address", client->address),
+		              OBSERVE_TEXT("principal", auth_text(&client->principal, principal)),
+		              OBSERVE_TEXT("reason", reason));
+}
+
 static void tell(const struct connection *connection, enum observe_refusal refusal, const char *reason)
 {
-	char principal[AUTH_TEXT_SIZE];
 	observe_refused_connection(OBSERVE_GRPC, refusal);
-	if (connection->rpc->tellings++ < RPC_TELLINGS_MAX)
-		observe_event(OBSERVE_WARNING, "rpc_refused", OBSERVE_TEXT("address", connection->from),
-		              OBSERVE_TEXT("principal", auth_text(&connection->principal, principal)),
-		              OBSERVE_TEXT("reason", reason));
+	report(connection, reason);
 }
 
 void connection_refuse(struct connection *connection, uint32_t error, const char *reason)
@@ -172,43 +174,11 @@ bool connection_silent(struct connection *connection, uint64_t now_ms)
 
 /* ---- Its channel ---- */
 
-/* Who is there: by its certificate, nobody yet without one; without TLS by the user of the process on this machine. Returns
- * why not, or NULL. */
-static const char *identify(struct connection *connection)
-{
-	const struct tls_identity *identity = channel_identity(connection->channel);
-	uid_t uid;
-	gid_t gid;
-	if (identity != NULL) {
-		connection->principal = (struct auth_principal){.kind = AUTH_CERTIFICATE, .name = identity->name};
-		return strcmp(identity->cluster, connection->rpc->cluster) == 0
-		               ? NULL
-		               : "its certificate is for another cluster";
-	}
-	const struct rpc *const rpc = connection->rpc;
-	const int local = local_peer(channel_socket(connection->channel), rpc->folder, rpc->auth->group, &uid, &gid);
-	if (local == 0)
-		connection->principal = (struct auth_principal){.kind = AUTH_USER, .uid = uid, .gid = gid};
-	else if (local != -EAFNOSUPPORT)
-		connection->outsider = local_refusal(local);
-	if (local != -EAFNOSUPPORT || rpc->tls != NULL)
-		return NULL;
-	if (channel_peer_uid(channel_socket(connection->channel), &uid) != 0)
-		return "the kernel does not tell whose process it is";
-	/* The user's groups are not told. */
-	connection->principal = (struct auth_principal){.kind = AUTH_USER, .uid = uid, .gid = (gid_t)-1};
-	return NULL;
-}
-
 static void on_opened(void *arg)
 {
 	struct connection *connection = arg;
-	const char *reason = identify(connection);
-	if (reason != NULL) {
-		tell(connection, OBSERVE_UNTRUSTED, reason);
-		connection_destroy(connection);
+	if (!acceptor_identify(&connection->client, connection->channel))
 		return;
-	}
 	if (http2_start(connection) != 0) {
 		connection_destroy(connection);
 		return;
@@ -247,9 +217,8 @@ static void on_soon(void *arg)
 static void on_over(void *arg, int status, const char *sentence)
 {
 	struct connection *connection = arg;
-	if (status == -EACCES || status == -EPROTO)
-		tell(connection, status == -EACCES ? OBSERVE_UNTRUSTED : OBSERVE_MALFORMED, sentence);
-	connection_destroy(connection);
+	if (!acceptor_refuse_failed(&connection->client, status, sentence))
+		connection_destroy(connection);
 }
 
 static const struct channel_ops channel_ops = {.opened = on_opened,
@@ -261,60 +230,51 @@ static const struct channel_ops channel_ops = {.opened = on_opened,
 
 /* ---- Its life ---- */
 
-static struct connection *oldest_stranger(struct rpc *rpc)
+static void on_accepted(void *owner, void *arg, struct channel *channel)
 {
-	struct connection *oldest = NULL;
-	for (struct connection *connection = rpc->connections; connection != NULL; connection = connection->next)
-		if (!connection->greeted)
-			oldest = connection;
-	return oldest;
+	struct rpc *rpc = owner;
+	struct connection *connection = arg;
+	connection->rpc = rpc;
+	connection->channel = channel;
+	service_share_init(&connection->share, rpc->service, SERVICE_ANSWERS, &share_ops, connection);
+	connection->used_ms = connection->allowed_ms = rpc_now(rpc);
+	CHAIN_JOIN(rpc->connections, connection, next, place);
 }
 
-void connection_accept(struct rpc *rpc, uv_stream_t *listener)
+static void on_refused(void *arg, enum observe_refusal refusal, const char *reason)
 {
-	struct tls_context *tls = rpc->tls_now != NULL ? rpc->tls_now(rpc->tls_arg) : rpc->tls;
-	if (listener == (uv_stream_t *)&rpc->local)
-		tls = NULL;
-	struct connection *connection = calloc(1, sizeof *connection);
-	int rc = connection == NULL ? -ENOMEM
-	                            : channel_accept(&connection->channel, rpc->channels, listener, tls, rpc->side,
-	                                             &channel_ops, connection);
-	/* One that is not taken must be, or the loop listens no more. */
-	rpc->accept_again = rpc->accept_again || rc == -ENOMEM;
-	if (rc == -EMFILE)
-		observe_refused_connection(OBSERVE_GRPC, OBSERVE_FILES);
-	if (rc != 0) {
-		free(connection);
-		return;
-	}
-	connection->rpc = rpc;
-	service_share_init(&connection->share, rpc->service, SERVICE_ANSWERS, &share_ops, connection);
-	connection->since_ms = connection->used_ms = connection->allowed_ms = rpc_now(rpc);
-	channel_address(connection->channel, connection->from);
-	CHAIN_JOIN(rpc->connections, connection, next, place);
-	observe_connections(OBSERVE_GRPC, ++rpc->connection_count);
-	rpc->stranger_count++;
-	if (rpc->connection_count > RPC_CONNECTIONS_MAX) {
-		rpc->refusals++;
-		observe_refused_connection(OBSERVE_GRPC, OBSERVE_CROWDED);
-		connection_destroy(connection);
-	} else if (rpc->stranger_count > RPC_STRANGERS_MAX) {
-		rpc->refusals++;
-		observe_refused_connection(OBSERVE_GRPC, OBSERVE_CROWDED);
-		connection_destroy(oldest_stranger(rpc));
-	}
+	struct connection *connection = arg;
+	if (refusal == OBSERVE_CROWDED)
+		connection->rpc->refusals++; /* for the event rpc_crowded */
+	else
+		report(connection, reason);
+	connection_destroy(connection);
 }
+
+const struct acceptor_protocol connection_protocol = {
+	.name = "gRPC",
+	.key = "grpc",
+	.label = OBSERVE_GRPC,
+	.backlog = RPC_STRANGERS_MAX, /* a longer burst would push its own first connections out */
+	.silence_ms = RPC_SILENCE_MS,
+	.connections_max = RPC_CONNECTIONS_MAX,
+	.strangers_max = RPC_STRANGERS_MAX,
+	.stranger_ms = RPC_GREET_MS,
+	.connection_size = sizeof(struct connection),
+	.ops = &channel_ops,
+	.wake = rpc_wake,
+	.accepted = on_accepted,
+	.refused = on_refused,
+};
 
 void connection_destroy(struct connection *connection)
 {
-	struct rpc *rpc = connection->rpc;
 	while (connection->calls != NULL)
 		call_closed(connection->calls);
 	if (connection->holds)
 		hold_forget(connection);
 	CHAIN_LEAVE(connection, next, place);
-	observe_connections(OBSERVE_GRPC, --rpc->connection_count);
-	rpc->stranger_count -= connection->greeted ? 0 : 1;
+	acceptor_leave(&connection->client);
 	service_share_finish(&connection->share);
 	nghttp2_session_del(connection->session);
 	channel_destroy(connection->channel);
@@ -349,17 +309,15 @@ static void go_away(struct connection *connection)
 static void tick(struct connection *connection, uint64_t now_ms)
 {
 	const struct rpc *rpc = connection->rpc;
-	if (connection->leaving &&
-	    (channel_backlog(connection->channel) == 0 || now_ms > connection->leave_ms + 1000)) {
+	if (connection->leaving && now_ms > connection->leave_ms + 1000) {
 		connection_destroy(connection);
-	} else if (!connection->greeted && now_ms > connection->since_ms + RPC_GREET_MS) {
-		observe_refused_connection(OBSERVE_GRPC, OBSERVE_LATE);
-		connection_destroy(connection);
-	} else if (rpc_stopping(rpc) && now_ms > rpc->stop_ms + RPC_DRAIN_MS) {
+	} else if (connection->leaving) {
+		connection_soon(connection); /* its GOAWAY may not be written yet; send_all ends it afterwards */
+	} else if (rpc_stopping(rpc) && now_ms > rpc->acceptor.stop_ms + ACCEPTOR_DRAIN_MS) {
 		connection_destroy(connection);
 	} else if (rpc_stopping(rpc) && connection->session == NULL) {
 		connection_destroy(connection);
-	} else if (rpc_stopping(rpc) && now_ms >= rpc->stop_ms + 2 * RPC_TICK_MS) {
+	} else if (rpc_stopping(rpc) && now_ms >= rpc->acceptor.stop_ms + 2 * RPC_TICK_MS) {
 		go_away(connection);
 	} else if (connection->call_count == 0 && now_ms > connection->used_ms + RPC_IDLE_MS) {
 		go_away(connection);
@@ -375,5 +333,6 @@ void connections_tick(struct rpc *rpc, uint64_t now_ms)
 			connection_count(connection);
 		tick(connection, now_ms);
 	}
+	acceptor_tick(&rpc->acceptor);
 	service_budget_look(rpc->service, SERVICE_ANSWERS, now_ms);
 }

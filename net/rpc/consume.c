@@ -48,7 +48,7 @@ static void on_end(struct service_command *command, void *arg)
 	consume->waits = false;
 	if (!call->done && command->status != 0) {
 		call_fail(call, command->status);
-	} else if (!call->done && command->value <= consume->cursor.offset) {
+	} else if (!call->done && command->next_offset <= consume->cursor.offset) {
 		call_fail(call, -ENOENT);
 	} else if (!call->done) {
 		consume->awaited = true;

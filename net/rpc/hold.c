@@ -1,5 +1,5 @@
-/* hold: HoldReader of clog.v1.Clog, which is service_hold. A hold outlives the short calls that renew it, so a client can have
- * more holds than a connection has streams. */
+/* hold: HoldReader of clog.v1.Clog, which is service_hold. A hold outlives the short calls that renew it, so a client
+ * can have more holds than a connection has streams. */
 #include "net/rpc/private.h"
 
 #include "base/chain/chain.h"
@@ -20,8 +20,8 @@ struct hold {
 	struct call *call; /* that waits; its state points here */
 	struct connection *connection; /* of the last call; NULL: it has ended */
 	uint64_t called_ms;
-	uint64_t grant, acknowledged, progress; /* by the last call, as are the next three */
-	bool release, stay, lazy;
+	uint64_t grant, acknowledged, progress; /* by the last call, as are the next four */
+	bool release, stay, lazy, pauses;
 };
 
 static int compare(const void *left, const void *right)
@@ -61,6 +61,14 @@ static int list_handled(struct hold *hold, Clog__V1__HoldResponse *response)
 	return 0;
 }
 
+/* A client that ignores `paused` stops only if it does not hold the reader. On an empty log it keeps its lock. */
+static bool must_stop(const struct hold *hold)
+{
+	struct service_log log;
+	return hold->hold.paused && !hold->pauses && service_log(hold->rpc->service, hold->call->log.id, &log) == 0 &&
+	       log.first_offset < log.next_offset;
+}
+
 static void reply(struct hold *hold)
 {
 	Clog__V1__HoldResponse response = CLOG__V1__HOLD_RESPONSE__INIT;
@@ -73,7 +81,9 @@ static void reply(struct hold *hold)
 		                                        : status_sentence(hold->hold.status));
 		return;
 	}
-	response.held = hold->hold.held && !hold->release;
+	service_hold_check(hold->rpc->service, &hold->hold);
+	response.held = hold->hold.held && !hold->release && !must_stop(hold);
+	response.paused = hold->hold.paused;
 	response.grant = hold->hold.grant;
 	response.offset = hold->hold.offset;
 	if (response.held && response.grant != hold->grant && list_handled(hold, &response) != 0)
@@ -109,7 +119,7 @@ static int create(struct hold **made, struct rpc *rpc, const struct service_hold
 	struct hold *hold = malloc(sizeof *hold);
 	if (hold == NULL)
 		return -ENOMEM;
-	*hold = (struct hold){.hold = *key, .rpc = rpc, .next = rpc->holds, .place = &rpc->holds};
+	*hold = (struct hold){.hold = *key, .rpc = rpc};
 	const int rc = tsearch(hold, &rpc->hold_tree, compare) == NULL
 	                       ? -ENOMEM
 	                       : service_hold(rpc->service, &hold->hold, on_change, hold);
@@ -118,9 +128,8 @@ static int create(struct hold **made, struct rpc *rpc, const struct service_hold
 		free(hold);
 		return rc;
 	}
-	if (hold->next != NULL)
-		hold->next->place = &hold->next;
-	*made = rpc->holds = hold;
+	CHAIN_JOIN(rpc->holds, hold, next, place);
+	*made = hold;
 	return 0;
 }
 
@@ -146,6 +155,7 @@ static void renew(struct call *call, const Clog__V1__HoldRequest *request)
 	hold->release = request->release;
 	hold->stay = request->stay;
 	hold->lazy = request->lazy;
+	hold->pauses = request->pauses;
 	if (request->progress != hold->progress && hold->hold.status == 0)
 		service_hold_busy(call->rpc->service, &hold->hold, request->busy);
 	hold->progress = request->progress;

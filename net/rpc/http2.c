@@ -104,10 +104,8 @@ static int on_frame(nghttp2_session *session, const nghttp2_frame *frame, void *
 {
 	struct connection *connection = arg;
 	/* It knows the limits. */
-	if (frame->hd.type == NGHTTP2_SETTINGS && (frame->hd.flags & NGHTTP2_FLAG_ACK) != 0 && !connection->greeted) {
-		connection->greeted = true;
-		connection->rpc->stranger_count--;
-	}
+	if (frame->hd.type == NGHTTP2_SETTINGS && (frame->hd.flags & NGHTTP2_FLAG_ACK) != 0)
+		acceptor_welcome(&connection->client);
 	if (is_chatter(frame))
 		connection_chatter(connection, frame->hd.type == NGHTTP2_PING);
 	if (frame->hd.type != NGHTTP2_HEADERS && frame->hd.type != NGHTTP2_DATA)

@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 /* Looking for a log brings the member's table up to date, whether or not that log exists. */
 #define ANY_NAME "-"
@@ -21,10 +22,14 @@ void list_describe(struct service_log *log, Clog__V1__LogInfo *info)
 	info->stream_begin = log->stream_begin;
 	info->stream_end = log->stream_end;
 	info->time_ns = log->time_ns;
+	info->cap = log->cap;
 	info->retain_bytes = log->retain_bytes;
 	info->retain_ns = log->retain_ns;
 	info->whole_parts = log->whole_parts;
 	info->flags = service_log_flags(log);
+	info->compacted = log->compacted;
+	info->kept_count = log->kept_count;
+	info->kept_size = log->kept_size;
 }
 
 bool list_shows(const char *name, bool long_names)
@@ -44,7 +49,7 @@ static bool next_reader(struct service *service, const struct service_command *c
 {
 	if (command->kind == SERVICE_FIND_READERS)
 		return service_reader_next(service, command->log, reader->name, reader);
-	const uint32_t id = command->kind == SERVICE_CREATE_READER ? (uint32_t)command->value : command->reader;
+	const uint32_t id = command->kind == SERVICE_CREATE_READER ? (uint32_t)command->id : command->reader;
 	return reader->id == 0 && service_reader(service, id, reader) == 0;
 }
 
@@ -53,6 +58,7 @@ struct row {
 	char dead_letter[SERVICE_LOG_NAME_SIZE];
 	Clog__V1__ReaderInfo info;
 	Clog__V1__Delivery delivery;
+	Clog__V1__Activity activity;
 };
 
 static void describe_reader(const struct gate_caller *caller, const struct service_reader *reader, struct row *row)
@@ -66,15 +72,24 @@ static void describe_reader(const struct gate_caller *caller, const struct servi
 	row->info.flags = service_reader_flags(reader);
 	row->info.handled = reader->handled;
 	row->info.skipped = reader->skipped;
-	if (delivery->in_flight == 0 && delivery->timeout_ns == 0 && delivery->attempts == 0)
+	row->info.failing = reader->failing;
+	if (delivery->in_flight == 0 && service_delivery_settings(delivery) == 0)
 		return;
 	gate_dead_letter_name(caller, delivery, row->dead_letter);
-	row->info.delivery = &row->delivery;
-	row->delivery.in_flight = delivery->in_flight;
-	row->delivery.timeout_ns = delivery->timeout_ns;
-	row->delivery.attempts = delivery->attempts;
-	row->delivery.dead_letter = row->dead_letter;
-	row->delivery.dead_letter_id = delivery->dead_letter;
+	Clog__V1__Delivery *message = row->info.delivery = &row->delivery;
+	SERVICE_DELIVERY_FIELDS(SERVICE_DELIVERY_TO_MESSAGE)
+	message->dead_letter = row->dead_letter;
+}
+
+static void describe_activity(const struct gate_caller *caller, struct row *row)
+{
+	const struct service_activity activity = gate_activity(caller, &row->reader);
+	clog__v1__activity__init(&row->activity);
+	row->activity.workers = activity.workers;
+	row->activity.in_flight = activity.in_flight;
+	row->activity.dead = activity.dead;
+	row->activity.age_ms = activity.age_ms;
+	row->info.activity = &row->activity;
 }
 
 int list_readers(const struct gate_caller *caller, const struct service_command *command, bool long_names,
@@ -96,14 +111,18 @@ int list_readers(const struct gate_caller *caller, const struct service_command 
 		if (!list_shows(reader.name, long_names))
 			continue;
 		describe_reader(caller, &reader, row);
+		if (command->kind == SERVICE_FIND_READERS && command->survey)
+			describe_activity(caller, row);
+		if (command->kind == SERVICE_FIND_READERS && command->marks != NULL && reader.metadata != NULL)
+			row->info.metadata = (ProtobufCBinaryData){strlen(reader.metadata), (uint8_t *)reader.metadata};
 		response->readers[response->n_readers++] = &row->info;
 	}
 	return 0;
 }
 
-int list_holders(const struct service_command *command, Clog__V1__CommandResponse *response)
+static int list_holders(const struct service_command *command, Clog__V1__CommandResponse *response)
 {
-	const size_t count = command->value < SERVICE_HOLDERS_MAX ? command->value : SERVICE_HOLDERS_MAX;
+	const size_t count = MIN(command->holder_count, SERVICE_HOLDERS_MAX);
 	const size_t places_size = count * sizeof(uint64_t); /* as for readers */
 	if (count == 0)
 		return 0;
@@ -125,31 +144,85 @@ int list_holders(const struct service_command *command, Clog__V1__CommandRespons
 	return 0;
 }
 
-int list_marks(const struct service_command *command, Clog__V1__CommandResponse *response)
+static int list_failing(const struct service_command *command, Clog__V1__CommandResponse *response)
 {
-	if (command->mark_count == 0)
+	const size_t count = MIN(command->failing_count, SERVICE_FAILING_MAX);
+	const size_t places_size = count * sizeof(uint64_t); /* as for readers */
+	if (count == 0)
 		return 0;
-	response->marks = malloc(4 * command->mark_count * sizeof *response->marks);
-	if (response->marks == NULL)
+	response->failing = malloc(places_size + count * sizeof(Clog__V1__Failing));
+	if (response->failing == NULL)
 		return -ENOMEM;
-	for (const struct service_reader_mark *row = command->marks; row < command->marks + command->mark_count; row++) {
-		response->marks[response->n_marks++] = row->reader;
-		response->marks[response->n_marks++] = row->mark.offset;
-		response->marks[response->n_marks++] = row->mark.count;
-		response->marks[response->n_marks++] = row->mark.failures;
+	Clog__V1__Failing *row = (void *)((char *)response->failing + places_size);
+	for (struct service_failing *failing = command->failing; response->n_failing < count; failing++, row++) {
+		clog__v1__failing__init(row);
+		row->offset = failing->offset;
+		row->attempts = failing->attempts;
+		row->next_ns = failing->next_ns;
+		row->reason = failing->reason;
+		response->failing[response->n_failing++] = row;
 	}
 	return 0;
 }
 
-static void give(struct call *call, uint32_t slot)
+static int list_marks(const struct service_command *command, Clog__V1__CommandResponse *response)
 {
+	if (command->mark_count == 0)
+		return 0;
+	response->marks = malloc(5 * command->mark_count * sizeof *response->marks);
+	if (response->marks == NULL)
+		return -ENOMEM;
+	response->pauses = response->marks + 4 * command->mark_count;
+	for (const struct service_reader_mark *row = command->marks; row < command->marks + command->mark_count;
+	     row++) {
+		response->marks[response->n_marks++] = row->reader;
+		response->marks[response->n_marks++] = row->mark.offset;
+		response->marks[response->n_marks++] = row->mark.count;
+		response->marks[response->n_marks++] = row->mark.failures;
+		response->pauses[row - command->marks] = row->mark.pause_ns;
+		if (row->mark.pause_ns != 0)
+			response->n_pauses = command->mark_count;
+	}
+	return 0;
+}
+
+const char *list_backup_loss(struct service *service, uint32_t id)
+{
+	struct service_log log;
+	if (service_log(service, id, &log) == 0 && (log.compact || log.kept_count > 0))
+		return "the log is compacted, and this client would lose its kept records: upgrade it";
+	for (struct service_reader reader = {0}; service_reader_next(service, id, reader.name, &reader);)
+		if (reader.paused || service_delivery_level(&reader.delivery) > SERVICE_QUEUE_LEVEL)
+			return "a reader has retry=, delay= or paused, which this client would lose: upgrade it";
+	return NULL;
+}
+
+int list_rows(const struct service_command *command, Clog__V1__CommandResponse *response)
+{
+	if (command->kind == SERVICE_FIND_HOLDERS)
+		return list_holders(command, response);
+	return command->kind == SERVICE_FIND_FAILING ? list_failing(command, response) : list_marks(command, response);
+}
+
+static bool is_listed(const struct call *call, const Clog__V1__ListLogsRequest *request, const struct service_log *log)
+{
+	struct service_reader first;
+	if (!request->with_readers)
+		return gate_has(&call->caller, GATE_ANY, log->name);
+	return service_reader_next(call->rpc->service, log->id, "", &first) &&
+	       gate_has(&call->caller, AUTH_CONSUME, log->name);
+}
+
+static void give(struct call *call, const Clog__V1__ListLogsRequest *request)
+{
+	uint32_t slot = request->page;
 	Clog__V1__ListLogsResponse response = CLOG__V1__LIST_LOGS_RESPONSE__INIT;
 	struct service_state state;
 	struct service_log log;
 	struct list_page page;
 	page.count = 0;
 	for (size_t i = 0; i < LIST_PAGE_COUNT && service_log_next(call->rpc->service, &slot, &log); i++)
-		if (gate_has(&call->caller, GATE_ANY, log.name))
+		if (is_listed(call, request, &log))
 			list_page_add(&page, &log);
 	service_state(call->rpc->service, &state);
 	response.logs = page.places;
@@ -172,7 +245,7 @@ static bool message(struct call *call, const void *data, size_t size)
 	if (request == NULL)
 		call_refuse(call, -EINVAL, "this is no ListLogsRequest");
 	else if (lookup_current(call, ANY_NAME))
-		give(call, request->page);
+		give(call, request);
 	return call->done;
 }
 

@@ -1,5 +1,5 @@
-/* lookup: from the name in a request to a log that the caller may use. Access is judged first, so that nobody learns whether
- * a log exists without a right on it. */
+/* lookup: from the name in a request to a log that the caller may use. Access is judged first, so that nobody learns
+ * whether a log exists without a right on it. */
 #include "net/rpc/private.h"
 
 #include <errno.h>
@@ -31,7 +31,7 @@ static const char *judged_on(const struct call *call, const char *name)
 bool allow_verdict(struct call *call, int status)
 {
 	if (status == -EKEYREJECTED || status == -EAGAIN) {
-		const char *const outsider = call->caller.has_token ? NULL : call->connection->outsider;
+		const char *const outsider = call->caller.has_token ? NULL : call->connection->client.outsider;
 		call->error = status == -EAGAIN ? status : -EACCES;
 		call_finish(call, status == -EAGAIN ? STATUS_UNAVAILABLE : STATUS_UNAUTHENTICATED,
 		            outsider != NULL ? outsider : call->caller.refusal);

@@ -1,5 +1,5 @@
-/* pool: recycles the small blocks that calls and nghttp2 allocate. A round of answers frees hundreds of each size at once, and
- * glibc's fast path keeps only seven. */
+/* pool: recycles the small blocks that calls and nghttp2 allocate. A round of answers frees hundreds of each size at
+ * once, and glibc's fast path keeps only seven. */
 #ifndef CLOG_NET_RPC_POOL_H
 #define CLOG_NET_RPC_POOL_H
 

@@ -1,7 +1,7 @@
 /* private: what the files of rpc/ share.
  *
- * How a call goes: listener.c takes connections, connection.c moves their bytes, http2.c has what nghttp2 makes of them,
- * call.c has one request from its headers to its trailers, and the file of its method answers it.
+ * How a call goes: net/acceptor takes connections, connection.c moves their bytes, http2.c has what nghttp2 makes of
+ * them, call.c has one request from its headers to its trailers, and the file of its method answers it.
  *
  * A stream may end at any time, while the service still owes an answer: the call lives until both are over. */
 #ifndef CLOG_NET_RPC_PRIVATE_H
@@ -45,7 +45,6 @@
 #define RPC_PIPELINE_COUNT 16384u    /* records of a ProduceStream that are not acknowledged */
 #define RPC_PIPELINE_SIZE (4u << 20) /* and their bytes */
 #define RPC_ROOM_MS 10000u           /* how long records wait for room in the service's queue */
-#define RPC_DRAIN_MS 5000u           /* how long calls under way may take when the door closes */
 #define RPC_TICK_MS 50u              /* how often times are looked at */
 #define RPC_ALLOW_MS 1000u           /* and whether who has a call that goes on still may */
 #define RPC_ANSWER_MS                                                                                                  \
@@ -55,8 +54,7 @@
 #define RPC_PONG_MS 4000u    /* after a ping: that client is gone */
 #define RPC_SLOW_MS 10000u   /* a hold waits so much longer for its renewal over a slow link */
 #define RPC_UNHELD_MS 3000u  /* without a leader or a renewed lease: it had better try another member */
-#define RPC_TELLINGS_MAX 10u /* events of clients that are refused something, each RPC_TELL_MS */
-#define RPC_TELL_MS 1000u
+#define RPC_TELL_MS 1000u    /* between two events rpc_crowded */
 /* The log on which rights to the cluster as a whole are judged. */
 #define RPC_LOG SERVICE_DEFAULT_LOG_NAME
 
@@ -78,24 +76,14 @@ struct rpc {
 	uv_loop_t *loop;
 	struct service *service;
 	const struct auth_policy *auth;
-	struct tls_context *tls; /* NULL: none */
-	struct tls_context *(*tls_now)(void *arg);
-	void *tls_arg;
-	enum tls_side side; /* how connections are accepted under TLS */
-	char address[SERVICE_ADDRESS_SIZE];
-	char cluster[SERVICE_NAME_SIZE]; /* by the certificate */
-	struct channels *channels;
-	uv_tcp_t listener;
-	uv_pipe_t local;  /* the listener for this machine */
-	char *folder;     /* the real path of the member's data, which callers there must see */
+	struct acceptor acceptor;
 	uv_timer_t timer; /* without a TCP listener it runs only while there are clients */
-	unsigned open_handles; /* whose close callback has not run */
 	nghttp2_session_callbacks *callbacks;
 	nghttp2_option *option;
 	struct arena arena;
 	struct pool pool;
 	struct connection *connections; /* the newest first */
-	size_t connection_count, stranger_count, call_count;
+	size_t call_count;
 	struct call *timed;    /* that have a deadline */
 	struct call *blocked;  /* whose records wait for room in the service's queue */
 	struct call *watched;  /* of health */
@@ -109,21 +97,21 @@ struct rpc {
 	struct call *working;        /* of Work */
 	void *job_tree;              /* their takes for tsearch, by reader and token */
 	size_t input_size;
-	uint64_t tellings, refusals; /* of the last second or so */
+	uint64_t refusals; /* of the last second or so */
 	uint64_t tell_ms;
-	bool accept_again; /* there was no memory for one that came */
 	bool awaits_room;  /* the service was asked to tell */
 	bool closed;       /* all handles are being closed */
 	/* Once it is being stopped. */
 	void (*done)(void *arg);
 	void *done_arg;
-	uint64_t stop_ms;
 };
 
 /* ---- listener.c ---- */
 
 uint64_t rpc_now(const struct rpc *rpc);
 bool rpc_stopping(const struct rpc *rpc);
+/* Starts the timer of a struct rpc, unless it runs. */
+void rpc_wake(void *arg);
 /* Frees the door, if it is stopped and nothing is left. The last thing that a function does with it. */
 void rpc_end(struct rpc *rpc);
 
@@ -136,18 +124,15 @@ struct allowance {
 };
 
 struct connection {
+	struct acceptor_client client; /* first; a stranger until it has acknowledged the settings */
 	struct rpc *rpc;
 	struct connection *next, **place; /* in rpc->connections */
 	struct channel *channel;
 	nghttp2_session *session; /* NULL until TLS is over */
-	struct auth_principal principal;
-	const char *outsider; /* why a caller at the local socket counts as nobody; or NULL */
-	char from[CHANNEL_ADDRESS_SIZE];
-	bool greeted; /* it has acknowledged the settings */
 	bool leaving; /* nothing more is taken in; it closes once its bytes have gone */
 	bool told;    /* that it is to go elsewhere; */
 	bool gone;    /* and that no new calls are taken */
-	uint64_t since_ms, used_ms, leave_ms, allowed_ms;
+	uint64_t used_ms, leave_ms, allowed_ms;
 	uint64_t probed_ms; /* when it was last pinged for holding a reader; */
 	bool probed;        /* and nothing has come since */
 	uint64_t gauged_ms, slow_ms; /* when its link was last looked at, and last found slow; 0: never */
@@ -170,7 +155,7 @@ struct connection {
 	uint32_t closed_count;
 };
 
-void connection_accept(struct rpc *rpc, uv_stream_t *listener);
+extern const struct acceptor_protocol connection_protocol;
 /* Tells the budget what waits for its client. */
 void connection_count(struct connection *connection);
 /* Something is to be sent. */
@@ -263,6 +248,8 @@ struct call {
 	struct framing input;
 	size_t input_size; /* as it is counted */
 	size_t kept_size;  /* bytes of messages that the method keeps, which count as input */
+	void *saved;       /* call_save's memory, */
+	size_t saved_size; /* which counts as input until the call is freed */
 	size_t unconsumed; /* bytes that the client's window does not have back */
 	bool paused;       /* messages wait in input */
 	bool ended;        /* the client has sent all */
@@ -294,6 +281,10 @@ void call_closed(struct call *call);
 /* One more user, and one fewer: the last one frees it. */
 void call_keep(struct call *call);
 void call_release(struct call *call);
+
+/* Copies fields of the message into memory that lasts as long as the call, and points them there; null ones stay so.
+ * Once for a call. False: the call has failed. */
+bool call_save(struct call *call, struct service_bytes *const *fields, size_t count);
 
 /* Gives a message to the client. Whether there is room for more ought to be asked before: when there is none, method->more
  * is called later. */
@@ -353,12 +344,13 @@ bool lookup_reader(struct call *call, const char *name, uint32_t id, struct serv
 /* NULL: there is none. */
 const struct method *method_find(const char *path);
 
-extern const struct method produce_one, produce_to, produce_attributed, produce_stream;
+extern const struct method produce_one, produce_to, produce_attributed, produce_by_key, produce_stream;
 /* Tries again what waits for room. */
 void produce_tick(struct rpc *rpc, uint64_t now_ms);
 extern const struct method consume_one, consume_stream;
 extern const struct method servers_list;
-extern const struct method read_one, read_from;
+extern const struct method read_one, read_from, read_compacted;
+extern const struct method keys_get, keys_list, key_change_put, key_change_delete, key_change_rename;
 /* Replies with the records of a read of SERVICE_RANGE. A client that knows no attributes gets no record that has any. */
 void range_reply(struct call *call, const struct service_read *read, bool attributes);
 extern const struct method watch_state;
@@ -368,7 +360,10 @@ void watch_tick(struct rpc *rpc);
 void watch_tell(struct rpc *rpc, bool table_only);
 extern const struct method command_any, command_on, command_session, command_create, command_remove, command_find;
 extern const struct method command_parts, command_readers, command_create_reader, command_remove_reader,
-	command_move_reader, command_keep_reader, command_flag, command_delivery, command_holders;
+	command_move_reader, command_keep_reader, command_flag, command_delivery, command_holders, command_raise,
+	command_compression,
+	command_failing, command_skip, command_redrive;
+extern const struct method command_change_delivery, command_change_retention, command_compact;
 extern const struct method hold_reader, subscribe_reader;
 /* Answers the HoldReader calls that have waited long enough, and drops the holds that were not renewed; at UINT64_MAX all. */
 void hold_tick(struct rpc *rpc, uint64_t now_ms);
@@ -379,7 +374,7 @@ void subscribe_tick(struct rpc *rpc, uint64_t now_ms);
 extern const struct method work_queue;
 /* The same for Work. */
 void work_tick(struct rpc *rpc, uint64_t now_ms);
-extern const struct method list_logs;
+extern const struct method list_logs, topics_method;
 extern const struct method settings_list;
 extern const struct method reflect, reflect_alpha;
 extern const struct method health_check, health_watch;

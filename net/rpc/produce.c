@@ -87,7 +87,7 @@ static void acknowledge(struct call *call, const struct sent *sent)
 	Log__V1__ProduceResponse response = LOG__V1__PRODUCE_RESPONSE__INIT;
 	const uint32_t count = sent->answered_once ? 1 : sent->count;
 	struct service_log log;
-	if ((call->method == &produce_to || call->method == &produce_attributed) &&
+	if (call->method != &produce_one && call->method != &produce_stream &&
 	    service_log(call->rpc->service, call->log.id, &log) == 0) {
 		response.next_offset = log.next_offset;
 		response.stream_end = log.stream_end;
@@ -104,6 +104,8 @@ static void take_answer(struct call *call, const struct sent *sent)
 	const int status = sent->append.status;
 	if (status == 0)
 		acknowledge(call, sent);
+	else if (status == -EEXIST && call->method == &produce_by_key)
+		fail(call, status, "a record with one of these keys may have come since the expected offset");
 	else
 		fail(call, status,
 		     status == -EINVAL ? "the session has another key, or other records have some of these numbers"
@@ -292,6 +294,10 @@ static bool message(struct call *call, const void *data, size_t size)
 	if (call->done || call->paused || !(same_log || change_log(call, request)))
 		return false;
 	produce->batch.log = call->log.id;
+	produce->batch.by_key = call->method == &produce_by_key;
+	/* Its refusal tells that a key has changed. */
+	if (produce->batch.by_key && !allow_action(call, AUTH_CONSUME))
+		return false;
 	const int rc = batch_add(&produce->batch, request);
 	if (rc == -EMSGSIZE) {
 		const struct trace_scope span = trace_enter(&call->request.trace);
@@ -377,5 +383,6 @@ static void finish(struct call *call)
 const struct method produce_one = {.path = "/log.v1.Log/Produce", PRODUCE};
 const struct method produce_to = {.path = "/log.v1.Log/ProduceTo", PRODUCE};
 const struct method produce_attributed = {.path = "/log.v1.Log/ProduceAttributed", PRODUCE};
+const struct method produce_by_key = {.path = "/log.v1.Log/ProduceByKey", PRODUCE};
 const struct method produce_stream = {
 	.path = "/log.v1.Log/ProduceStream", .client_streams = true, .lasts = true, PRODUCE};

@@ -1,6 +1,8 @@
-/* range: the answer to Read with many records, by their entries. It is encoded here, straight into the call's output: protobuf-c
- * would need arrays that describe every record, and would go through them twice. */
+/* range: the answer to Read with many records, by their entries. It is encoded here, straight into the call's output:
+ * protobuf-c would need arrays that describe every record, and would go through them twice. */
 #include "net/rpc/private.h"
+
+#include "service/letters.h"
 
 #include <endian.h>
 #include <errno.h>
@@ -17,7 +19,7 @@ enum {
 #define NUMBERS 4u
 #define VARINT_SIZE_MAX 10u
 
-/* The records of one entry. */
+/* Consecutive records of one entry. Kept records share an entry, and may still differ in time and leave gaps. */
 struct entry {
 	uint64_t numbers[NUMBERS];
 	uint32_t count;
@@ -36,6 +38,16 @@ static unsigned char *put_field(unsigned char *at, unsigned tag, const void *dat
 	return size > 0 ? mempcpy(at, data, size) : at;
 }
 
+/* Whether a client that knows no attributes would lose none that a producer has given. */
+static bool is_plain(const struct service_record *record)
+{
+	struct service_attributes attributes;
+	if (service_attributes_decode(&attributes, record->attributes) != 0)
+		return false;
+	service_letter_unlabel(&attributes);
+	return service_attributes_size(&attributes) == 0;
+}
+
 /* Describes the entry at a position. False if there is no record that may be sent. */
 static bool measure(struct entry *entry, const struct service_read *read, uint32_t position, bool attributes)
 {
@@ -44,17 +56,18 @@ static bool measure(struct entry *entry, const struct service_read *read, uint32
 	size_t attributes_size = 0;
 	bool any = false;
 	*entry = (struct entry){0};
-	while (service_read_next(read, &position, &record, &data) && (attributes || record.attributes.size == 0)) {
+	while (service_read_next(read, &position, &record, &data) && (attributes || is_plain(&record))) {
 		if (entry->count == 0)
 			*entry = (struct entry){.numbers = {record.entry, record.term, record.time_ns, record.offset}};
-		else if (record.entry != entry->numbers[0])
+		else if (record.entry != entry->numbers[0] || record.time_ns != entry->numbers[2] ||
+		         record.offset != entry->numbers[3] + entry->count)
 			break;
 		entry->count++;
 		entry->values_size += field_size(record.size);
 		attributes_size += field_size(record.attributes.size);
 		any |= record.attributes.size > 0;
 	}
-	entry->attributes_size = any ? attributes_size : 0;
+	entry->attributes_size = any && attributes ? attributes_size : 0;
 	return entry->count > 0;
 }
 

@@ -1,26 +1,12 @@
 /* read: Read of clog.v1.Clog, which is service_read. */
-#include "net/rpc/private.h"
+#include "net/rpc/read.h"
 
+#include "net/rpc/record.h"
 #include "proto/clog.pb-c.h"
 
 #include <errno.h>
-#include <stdlib.h>
 
-struct read {
-	struct service_read read;
-	struct service_command command;
-	struct service_watch watch;
-	uint64_t least_offset; /* up to where the log has to be here */
-	bool attributes;       /* the client knows them */
-	bool asked;            /* for something */
-	bool waits;            /* for an answer of the service */
-	bool watching;         /* for more records */
-	bool told_end;         /* least_offset is not past the log's end, by the leader's word */
-};
-
-static void serve(struct call *call);
-
-static void leave(struct call *call)
+void read_stop(struct call *call)
 {
 	struct read *read = call->state;
 	if (read != NULL && read->watching)
@@ -33,7 +19,7 @@ static void leave(struct call *call)
 
 static void on_more(void *arg)
 {
-	serve(arg);
+	read_serve(arg);
 }
 
 static void on_end(struct service_command *command, void *arg)
@@ -43,12 +29,12 @@ static void on_end(struct service_command *command, void *arg)
 	read->waits = false;
 	read->told_end = true;
 	/* A log that ends before has no more to wait for. */
-	if (read->least_offset > command->value)
-		read->least_offset = command->value;
+	if (read->least_offset > command->next_offset)
+		read->least_offset = command->next_offset;
 	if (!call->done && command->status != 0)
 		call_fail(call, command->status);
 	else if (!call->done)
-		serve(call);
+		read_serve(call);
 	call_release(call);
 }
 
@@ -82,13 +68,19 @@ static void give(struct call *call)
 	const struct read *own = call->state;
 	const struct service_read *read = &own->read;
 	struct service_record record = read->record;
+	if (read->kind == SERVICE_KEY_STAT)
+		record = (struct service_record){
+			.offset = record.offset, .time_ns = record.time_ns, .size = record.size};
 	Clog__V1__ReadResponse response = CLOG__V1__READ_RESPONSE__INIT;
 	if (read->kind == SERVICE_RANGE) {
 		range_reply(call, read, own->attributes);
 		return;
 	}
-	if (read->kind != SERVICE_STREAM) {
-		service_record_store(&record, read->kind == SERVICE_RECORD);
+	const bool with_value = read->kind == SERVICE_RECORD || read->kind == SERVICE_KEY;
+	response.as_of = read->kind >= SERVICE_KEY ? read->as_of : 0;
+	response.absent = read->status == -ENOENT;
+	if (read->kind != SERVICE_STREAM && !response.absent) {
+		service_record_store(&record, with_value);
 		response.offset = record.offset;
 		response.entry = record.entry;
 		response.term = record.term;
@@ -97,11 +89,11 @@ static void give(struct call *call)
 		response.crc32c = record.crc32c;
 		response.attributes = (ProtobufCBinaryData){record.attributes.size, (uint8_t *)record.attributes.data};
 	}
-	if (read->kind >= SERVICE_POSITION) {
+	if (read->kind >= SERVICE_POSITION && read->kind <= SERVICE_SEEK) {
 		response.position = read->record_position;
-	} else if (read->kind != SERVICE_STAT) {
+	} else if ((with_value || read->kind == SERVICE_STREAM) && !response.absent) {
 		response.data.data = (uint8_t *)read->data;
-		response.data.len = read->kind == SERVICE_RECORD ? record.size : read->data_size;
+		response.data.len = with_value ? record.size : read->data_size;
 	}
 	call_reply(call, &response.base);
 	call_finish(call, STATUS_OK, NULL);
@@ -113,12 +105,13 @@ static bool take(struct call *call, int status)
 	if (call->done)
 		return false;
 	const bool kept = call_may_keep(call);
-	const struct read *read = call->state;
-	call->unconfirmed = read->read.refresh.freshness != SERVICE_CONFIRMED;
-	if (status != 0)
+	struct read *read = call->state;
+	read->read.status = status;
+	call->unconfirmed = !read->read.fresh || read->read.refresh.freshness != SERVICE_CONFIRMED;
+	if (status != 0 && !(status == -ENOENT && read->read.kind >= SERVICE_KEY))
 		call_fail(call, status);
 	else if (kept)
-		give(call);
+		read->give(call);
 	return !call->done;
 }
 
@@ -130,16 +123,16 @@ static void on_read(struct service_read *asked, void *arg)
 	const bool again = take(call, asked->status);
 	service_read_end(call->rpc->service, asked);
 	if (again)
-		serve(call);
+		read_serve(call);
 	call_release(call);
 }
 
-static void serve(struct call *call)
+void read_serve(struct call *call)
 {
 	struct read *read = call->state;
 	if (call->done || read->waits || !is_here(call) || !call_may_read(call))
 		return;
-	leave(call);
+	read_stop(call);
 	int rc = service_read(call->rpc->service, &read->read, on_read, call);
 	if (rc == SERVICE_PENDING) {
 		read->waits = true;
@@ -153,10 +146,23 @@ static void serve(struct call *call)
 
 /* ---- The method ---- */
 
-static int begin(struct call *call)
+int read_begin(struct call *call)
 {
-	call->state = calloc(1, sizeof(struct read));
+	call->state = pool_calloc(1, sizeof(struct read), &call->rpc->pool);
 	return call->state == NULL ? -ENOMEM : 0;
+}
+
+bool read_save_keys(struct call *call)
+{
+	struct service_read *read = &((struct read *)call->state)->read;
+	if (read->key.size > SERVICE_ATTRIBUTES_SIZE_MAX || read->prefix.size > SERVICE_ATTRIBUTES_SIZE_MAX)
+		call_fail(call, -E2BIG);
+	return !call->done && call_save(call, (struct service_bytes *[]){&read->key, &read->prefix}, 2);
+}
+
+static enum service_read_kind last_kind(const struct call *call)
+{
+	return call->method == &read_one ? SERVICE_RANGE : call->method == &read_from ? SERVICE_SEEK : SERVICE_KEY_STAT;
 }
 
 static bool message(struct call *call, const void *data, size_t size)
@@ -166,7 +172,7 @@ static bool message(struct call *call, const void *data, size_t size)
 	                                                    data, size);
 	if (request == NULL) {
 		call_refuse(call, -EINVAL, "this is no ReadRequest");
-	} else if (request->kind > (call->method == &read_from ? SERVICE_SEEK : SERVICE_RANGE)) {
+	} else if (request->kind > last_kind(call)) {
 		call_refuse(call, -EINVAL, "there is no such kind of read");
 	} else if (request->kind >= SERVICE_STREAM && request->size > SERVICE_READ_SIZE_MAX) {
 		call_refuse(call, -EINVAL, "more is asked for than a read gives: 1048576 bytes");
@@ -179,38 +185,39 @@ static bool message(struct call *call, const void *data, size_t size)
 		read->read.position = request->position;
 		read->read.size = request->size;
 		read->read.time_ns = request->time_ns;
-		read->read.fresh = true;
+		read->read.fresh = request->kind < SERVICE_KEY || !request->stale;
+		read->read.kept = request->kept && (request->kind == SERVICE_RANGE || request->kind == SERVICE_SEEK);
 		read->least_offset = request->least_offset;
 		read->attributes = request->attributes;
-		read->asked = true;
-		serve(call);
+		read->give = give;
+		if (request->kind >= SERVICE_KEY)
+			read->read.key = record_bytes(request->key, true);
+		if (request->kind < SERVICE_KEY || read_save_keys(call))
+			read_serve(call);
 	}
 	return true;
 }
 
-static void more(struct call *call)
+void read_more(struct call *call)
 {
 	const struct read *read = call->state;
-	if (read->asked)
-		serve(call);
+	if (read->give != NULL)
+		read_serve(call);
 }
 
 /* One that does not wait for more records has its answer soon. */
-static void drain(struct call *call)
+void read_drain(struct call *call)
 {
 	const struct read *read = call->state;
 	if (read->watching)
 		call_fail(call, -ESHUTDOWN);
 }
 
-static void finish(struct call *call)
+void read_finish(struct call *call)
 {
-	free(call->state);
+	pool_free(call->state, &call->rpc->pool);
 }
 
-#define READ                                                                                                           \
-	.leave = METHOD_LOG, .action = AUTH_CONSUME, .timeout_ms = RPC_ANSWER_MS, .begin = begin, .message = message,  \
-	.more = more, .drain = drain, .stop = leave, .finish = finish
-
-const struct method read_one = {.path = "/clog.v1.Clog/Read", READ};
-const struct method read_from = {.path = "/clog.v1.Clog/ReadFrom", READ};
+const struct method read_one = {.path = "/clog.v1.Clog/Read", .message = message, READ_METHOD};
+const struct method read_from = {.path = "/clog.v1.Clog/ReadFrom", .message = message, READ_METHOD};
+const struct method read_compacted = {.path = "/clog.v1.Clog/ReadCompacted", .message = message, READ_METHOD};

@@ -5,8 +5,7 @@ static ProtobufCBinaryData field_of(struct service_bytes bytes)
 	return (ProtobufCBinaryData){.len = bytes.size, .data = (uint8_t *)bytes.data};
 }
 
-/* protobuf-c has no pointer for empty bytes, which would make them null. */
-static struct service_bytes bytes_of(ProtobufCBinaryData field, bool present)
+struct service_bytes record_bytes(ProtobufCBinaryData field, bool present)
 {
 	if (!present)
 		return (struct service_bytes){0};
@@ -56,14 +55,15 @@ int record_attributes(struct service_attributes *attributes, const Log__V1__Attr
 {
 	int rc = 0;
 	service_attributes_init(attributes);
-	attributes->key = bytes_of(message->key, message->keyed_case == LOG__V1__ATTRIBUTES__KEYED_KEY);
+	attributes->key = record_bytes(message->key, message->keyed_case == LOG__V1__ATTRIBUTES__KEYED_KEY);
 	attributes->time_ns = message->time_ns;
 	attributes->null = message->null_value;
 	attributes->newline = message->newline;
 	for (size_t i = 0; i < message->n_headers && rc == 0; i++) {
 		const Log__V1__Header *const header = message->headers[i];
 		const bool valued = header->valued_case == LOG__V1__HEADER__VALUED_VALUE;
-		rc = service_attributes_add(attributes, bytes_of(header->name, true), bytes_of(header->value, valued));
+		rc = service_attributes_add(attributes, record_bytes(header->name, true),
+		                            record_bytes(header->value, valued));
 	}
 	return rc;
 }

@@ -12,8 +12,11 @@ struct record_message {
 	Log__V1__Header headers[SERVICE_HEADERS_MAX], *places[SERVICE_HEADERS_MAX];
 };
 
-/* Makes the message of a record that was read; it borrows the value and the attributes. -EBADMSG: these are malformed. */
+/* Makes the message of a record that was read; it borrows the value and the attributes. -EBADMSG: these are
+ * malformed. */
 int record_describe(struct record_message *message, const struct service_record *record, const void *value);
+/* Borrows a field, or gives null. protobuf-c has no pointer for empty bytes, which would make them null, too. */
+struct service_bytes record_bytes(ProtobufCBinaryData field, bool present);
 /* Takes the attributes of a message, and borrows from it. -E2BIG: it has too many headers. */
 int record_attributes(struct service_attributes *attributes, const Log__V1__Attributes *message);
 

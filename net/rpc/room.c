@@ -1,5 +1,30 @@
-/* room: whether a call may make more for its client, and whose turn it is when there is room again. */
+/* room: a call's memory: what it keeps of its request, whether it may make more for its client, and whose turn it is
+ * when there is room again. */
 #include "net/rpc/private.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <string.h>
+
+bool call_save(struct call *call, struct service_bytes *const *fields, size_t count)
+{
+	size_t size = 1;
+	assert(call->saved == NULL && !call->done);
+	for (size_t i = 0; i < count; i++)
+		size += fields[i]->size;
+	char *at = call->saved = pool_malloc(size, &call->rpc->pool);
+	if (at == NULL) {
+		call_fail(call, -ENOMEM);
+		return false;
+	}
+	call->saved_size = size;
+	for (size_t i = 0; i < count; i++) {
+		if (fields[i]->data != NULL)
+			fields[i]->data = memcpy(at, fields[i]->data, fields[i]->size);
+		at += fields[i]->size;
+	}
+	return true;
+}
 
 static size_t output_size_max(const struct connection *connection)
 {

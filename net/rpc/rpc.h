@@ -1,29 +1,18 @@
-/* rpc: the log over gRPC (docs/grpc.md): log.v1.Log, clog.v1.Clog and grpc.health.v1.Health on HTTP/2; under TLS, or, within
+/* rpc: the log over gRPC (docs/reference/grpc.md): log.v1.Log, clog.v1.Clog and grpc.health.v1.Health on HTTP/2; under TLS, or, within
  * one machine, plain. Everything happens on the loop's thread. */
 #ifndef CLOG_NET_RPC_RPC_H
 #define CLOG_NET_RPC_RPC_H
 
-#include <stdbool.h>
+#include "net/acceptor/acceptor.h"
 
-struct auth_policy;
 struct clog_error;
 struct rpc;
-struct service;
-struct tls_context;
 struct uv_loop_s;
 
 /* What the door is opened with. */
 struct rpc_options {
-	const char *listen;             /* HOST:PORT; port 0: any that is free; NULL: no TCP */
-	const char *address;            /* HOST:PORT that clients are told; NULL: where it listens */
-	struct service *service;        /* outlives the door */
-	const struct auth_policy *auth; /* outlives the door */
-	struct tls_context *tls; /* NULL: none, and then it listens on this machine alone. A reference is taken */
-	/* Gives the context for a connection that has come, where it changes in time; borrowed for the call. NULL: it does
-	 * not. */
-	struct tls_context *(*tls_now)(void *arg);
-	void *tls_arg;
-	bool tls_1_2; /* clients may speak TLS 1.2, too */
+	struct acceptor_options acceptor;
+	struct service *service; /* outlives the door */
 };
 
 /* Listens. -EADDRINUSE and the like, -EINVAL for an address that is none, -EACCES without certificates where others could

@@ -15,6 +15,8 @@ static bool message(struct call *call, const void *data, size_t size)
 	struct service_member members[SERVICE_MEMBERS_MAX];
 	Log__V1__Server servers[SERVICE_MEMBERS_MAX], *places[SERVICE_MEMBERS_MAX];
 	Log__V1__GetServersResponse response = LOG__V1__GET_SERVERS_RESPONSE__INIT;
+	char addresses[SERVICE_MEMBERS_MAX][SERVICE_ADDRESS_SIZE];
+	const struct connection *connection = call->connection;
 	struct service_state state;
 	if (arena_unpack(&call->rpc->arena, &log__v1__get_servers_request__descriptor, data, size) == NULL) {
 		call_refuse(call, -EINVAL, "this is no GetServersRequest");
@@ -25,9 +27,11 @@ static bool message(struct call *call, const void *data, size_t size)
 	for (size_t i = 0; i < count && i < SERVICE_MEMBERS_MAX; i++) {
 		log__v1__server__init(&servers[i]);
 		servers[i].id = members[i].name;
-		servers[i].rpc_addr = members[i].id == state.self
-		                              ? call->rpc->address
-		                              : (char *)service_rpc_address(call->rpc->service, members[i].id);
+		const char *address = members[i].id == state.self
+		                              ? call->rpc->acceptor.address
+		                              : service_rpc_address(call->rpc->service, members[i].id);
+		servers[i].rpc_addr = (char *)acceptor_address_for(&connection->client, connection->channel, address,
+		                                                   addresses[i]);
 		servers[i].is_leader = members[i].id == state.leader;
 		places[i] = &servers[i];
 	}

@@ -62,7 +62,7 @@ static void advance(struct call *call)
 	if (own->hold.held)
 		pass_handled(call);
 	const uint64_t in_hand = count_in_hand(call);
-	const bool sends = own->hold.held && !call->told_ended && in_hand < own->window;
+	const bool sends = own->hold.held && !own->hold.paused && !call->told_ended && in_hand < own->window;
 	own->consume.credit = sends ? own->window - in_hand : 0;
 	if (call->told_ended && own->hold.offset < own->acknowledged)
 		service_commit_place(call->rpc->service, &own->hold);

@@ -38,14 +38,16 @@ static bool same_state(const struct service_state *a, const struct service_state
 	       a->settings_entry == b->settings_entry && a->failure == b->failure &&
 	       a->clock_ahead_s == b->clock_ahead_s && a->settled == b->settled && a->probation == b->probation &&
 	       has_duplicate(a) == has_duplicate(b) && a->full == b->full &&
-	       a->certificate_until_s == b->certificate_until_s && a->cluster == b->cluster &&
-	       a->condition == b->condition && a->level == b->level;
+	       a->certificate_changes == b->certificate_changes && a->cluster == b->cluster &&
+	       a->condition == b->condition && a->level == b->level && a->compresses == b->compresses &&
+	       (a->kafka_fault == NULL) == (b->kafka_fault == NULL);
 }
 
 static bool same_member(const struct service_member *a, const struct service_member *b)
 {
 	return a->id == b->id && strcmp(a->name, b->name) == 0 && strcmp(a->address, b->address) == 0 &&
-	       a->role == b->role && a->pinned == b->pinned && a->state == b->state && a->condition == b->condition;
+	       a->role == b->role && a->pinned == b->pinned && a->state == b->state && a->condition == b->condition &&
+	       a->level == b->level && strcmp(a->version, b->version) == 0;
 }
 
 /* Looks whether the members have changed. */
@@ -61,7 +63,7 @@ static void look(struct rpc *rpc)
 	count = count < SERVICE_MEMBERS_MAX ? count : SERVICE_MEMBERS_MAX;
 	bool same = known->version != 0 && known->count == count, level = true;
 	for (size_t i = 0; i < count; i++) {
-		const char *address = all[i].id == state.self ? rpc->address
+		const char *address = all[i].id == state.self ? rpc->acceptor.address
 		                                              : service_rpc_address(rpc->service, all[i].id);
 		same = same && same_member(&known->all[i], &all[i]) && strcmp(known->rpc_addresses[i], address) == 0;
 		level = level && known->all[i].match == all[i].match && known->all[i].lag == all[i].lag;
@@ -81,8 +83,10 @@ static void look(struct rpc *rpc)
 /* ---- Telling ---- */
 
 /* Who may not observe the cluster is told no more of its members than GetServers tells. */
-static void put_members(struct call *call, Clog__V1__State *told, Clog__V1__Member *members, Clog__V1__Member **places)
+static void put_members(struct call *call, Clog__V1__State *told, Clog__V1__Member *members, Clog__V1__Member **places,
+                        char addresses[][SERVICE_ADDRESS_SIZE])
 {
+	const struct connection *connection = call->connection;
 	struct watch_members *known = &call->rpc->members;
 	const bool observes = gate_has(&call->caller, AUTH_OBSERVE, RPC_LOG);
 	for (size_t i = 0; i < known->count; i++) {
@@ -90,7 +94,8 @@ static void put_members(struct call *call, Clog__V1__State *told, Clog__V1__Memb
 		clog__v1__member__init(&members[i]);
 		members[i].id = from->id;
 		members[i].name = from->name;
-		members[i].rpc_address = known->rpc_addresses[i];
+		members[i].rpc_address = (char *)acceptor_address_for(&connection->client, connection->channel,
+		                                                      known->rpc_addresses[i], addresses[i]);
 		members[i].state = observes || from->state == SERVICE_LEADER ? from->state : SERVICE_FOLLOWER;
 		if (observes) {
 			members[i].address = from->address;
@@ -99,6 +104,8 @@ static void put_members(struct call *call, Clog__V1__State *told, Clog__V1__Memb
 			members[i].match = from->match;
 			members[i].lag = from->lag;
 			members[i].condition = from->condition;
+			members[i].version = from->version;
+			members[i].level = from->level;
 		}
 		places[i] = &members[i];
 	}
@@ -118,10 +125,12 @@ static void put_state(const struct service_state *state, const struct service_lo
 	told->commit = state->commit;
 	told->cluster = state->cluster;
 	told->level = state->level;
+	told->compresses = state->compresses;
 	told->self = state->self;
 	told->leader = state->leader;
 	told->retain_bytes = log->retain_bytes;
 	told->retain_ns = log->retain_ns;
+	told->cap = log->cap;
 	told->removed = state->removed;
 	told->failure = state->failure;
 	told->clock_ahead_s = state->clock_ahead_s;
@@ -129,11 +138,16 @@ static void put_state(const struct service_state *state, const struct service_lo
 	told->unsettled = !state->settled;
 	told->probation = state->probation;
 	told->duplicate = (char *)(state->duplicate != NULL ? state->duplicate : "");
+	told->kafka_fault = (char *)(state->kafka_fault != NULL ? state->kafka_fault : "");
 	told->full = state->full;
 	told->condition = state->condition;
 	told->whole_parts = log->whole_parts;
 	told->flags = service_log_flags(log);
+	told->compacted = log->compacted;
+	told->kept_count = log->kept_count;
+	told->kept_size = log->kept_size;
 	told->certificate_until_s = state->certificate_until_s;
+	told->certificate_refusal = (char *)(state->certificate_refusal != NULL ? state->certificate_refusal : "");
 }
 
 static void on_more(void *arg);
@@ -144,6 +158,7 @@ static void tell(struct call *call)
 	struct watch *watch = call->state;
 	Clog__V1__State told = CLOG__V1__STATE__INIT;
 	Clog__V1__Member members[SERVICE_MEMBERS_MAX], *places[SERVICE_MEMBERS_MAX];
+	char addresses[SERVICE_MEMBERS_MAX][SERVICE_ADDRESS_SIZE];
 	struct service_state state;
 	struct service_log log = {0};
 	struct changes_report report;
@@ -168,7 +183,7 @@ static void tell(struct call *call)
 	call->wants_room = told.changes != NULL && told.changes->more;
 	put_state(&state, &log, &told);
 	if (new_members)
-		put_members(call, &told, members, places);
+		put_members(call, &told, members, places, addresses);
 	watch->told = state;
 	watch->told_log = log;
 	watch->told.duplicate = has_duplicate(&state) ? "some" : NULL; /* the address was borrowed */

@@ -3,6 +3,7 @@
 
 #include "base/error/error.h"
 #include "base/observe/observe.h"
+#include "service/letters.h"
 #include "service/queue.h"
 
 #include <errno.h>
@@ -153,7 +154,7 @@ static int explain(struct gate_caller *caller, int status, const char *cause)
 	return refuse(caller, status, sentence);
 }
 
-int gate_dead_letter(struct gate_caller *caller, const char *name, uint32_t *id)
+static int find_dead_letter(struct gate_caller *caller, unsigned action, const char *name, uint32_t *id)
 {
 	char sentence[AUTH_REFUSAL_SIZE];
 	struct service_log log;
@@ -163,15 +164,26 @@ int gate_dead_letter(struct gate_caller *caller, const char *name, uint32_t *id)
 		snprintf(sentence, sizeof sentence, "the name of the dead-letter log is invalid: %s", flaw);
 		return refuse(caller, -EINVAL, sentence);
 	}
-	const int rc = gate_check(caller, AUTH_PRODUCE, name);
+	const int rc = gate_check(caller, action, name);
 	if (rc != 0)
 		return explain(caller, rc, "the dead-letter log is forbidden");
 	if (service_log_find(caller->service, name, &log) != 0) {
-		snprintf(sentence, sizeof sentence, "the dead-letter log %.255s does not exist: create it first", name);
+		snprintf(sentence, sizeof sentence, "the dead-letter log %.255s does not exist%s", name,
+		         action == AUTH_PRODUCE ? ": create it first" : "");
 		return refuse(caller, -ENOENT, sentence);
 	}
 	*id = log.id;
 	return 0;
+}
+
+int gate_dead_letter(struct gate_caller *caller, const char *name, uint32_t *id)
+{
+	return find_dead_letter(caller, AUTH_PRODUCE, name, id);
+}
+
+int gate_redrive_source(struct gate_caller *caller, const char *name, uint32_t *id)
+{
+	return find_dead_letter(caller, AUTH_CONSUME, name, id);
 }
 
 const char *gate_dead_letter_name(const struct gate_caller *caller, const struct service_delivery *delivery,
@@ -185,8 +197,17 @@ const char *gate_dead_letter_name(const struct gate_caller *caller, const struct
 	return name;
 }
 
+struct service_activity gate_activity(const struct gate_caller *caller, const struct service_reader *reader)
+{
+	struct service_activity activity = service_activity(caller->service, reader);
+	char name[SERVICE_LOG_NAME_SIZE];
+	if (reader->delivery.attempts != 0 && gate_dead_letter_name(caller, &reader->delivery, name)[0] == '\0')
+		activity.dead = SERVICE_NOT_KNOWN;
+	return activity;
+}
+
 /* An id must not lead a caller to a name that is hidden from it, nor tell such a log from a missing one. */
-static int judge_dead_letter(struct gate_caller *caller, const struct service_delivery *delivery)
+static int judge_dead_letter(struct gate_caller *caller, unsigned action, const struct service_delivery *delivery)
 {
 	char name[SERVICE_LOG_NAME_SIZE];
 	uint32_t id;
@@ -194,7 +215,33 @@ static int judge_dead_letter(struct gate_caller *caller, const struct service_de
 		return 0;
 	if (gate_dead_letter_name(caller, delivery, name)[0] == '\0')
 		return refuse(caller, -ENOENT, "the dead-letter log does not exist, or you have no right on it");
-	return gate_dead_letter(caller, name, &id);
+	return find_dead_letter(caller, action, name, &id);
+}
+
+/* A change that leaves both attempts and dead_letter alone takes no right on that log. */
+static int judge_delivery(struct gate_caller *caller, const struct service_command *command,
+                          const struct service_delivery *old)
+{
+	struct service_delivery merged = command->delivery;
+	char text[SERVICE_REASON_SIZE];
+	if ((command->kept & SERVICE_DELIVERY_ASIDE) == SERVICE_DELIVERY_ASIDE)
+		return 0;
+	if (service_delivery_merge(&merged, command->kept, old) < 0)
+		return refuse(caller, -EINVAL, service_log_reason(caller->service, command, -EINVAL, text));
+	return judge_dead_letter(caller, AUTH_PRODUCE, &merged);
+}
+
+/* A redrive consumes from the dead-letter log, and produces to the reader's. */
+static int judge_redrive(struct gate_caller *caller, const struct service_command *command)
+{
+	struct service_delivery source = {.attempts = 1};
+	char text[SERVICE_REASON_SIZE];
+	int rc = gate_check(caller, AUTH_PRODUCE, caller->log);
+	if (rc != 0)
+		return rc;
+	rc = service_redrive_source(caller->service, command, &source.dead_letter);
+	return rc == 0 ? judge_dead_letter(caller, AUTH_CONSUME, &source)
+	               : refuse(caller, rc, service_log_reason(caller->service, command, rc, text));
 }
 
 int gate_take(struct gate_caller *caller, const char *log)
@@ -208,13 +255,14 @@ int gate_take(struct gate_caller *caller, const char *log)
 void gate_commit(struct gate_caller *caller, struct service_command *command)
 {
 	struct service_log log;
-	for (size_t i = 0; i < command->commit_count; i++) {
-		struct service_commit *commit = &command->commits[i];
+	for (size_t i = 0; i < command->commit.count; i++) {
+		struct service_commit *commit = &command->commit.rows[i];
 		if (commit->status == 0)
 			commit->status = service_log(caller->service, commit->log, &log);
 		if (commit->status == 0)
 			commit->status = gate_check(
-				caller, action_of(service_commit_right(caller->service, command->name, commit)), log.name);
+				caller, action_of(service_commit_right(caller->service, command->name, commit)),
+				log.name);
 	}
 }
 
@@ -233,7 +281,9 @@ int gate_judge(struct gate_caller *caller, const struct service_command *command
 	struct service_reader reader = {0};
 	struct clog_error err = {0};
 	const char *name = row->subject == SERVICE_OF_LOG_NAME ? command->name : log.name;
-	const char *key = row->subject == SERVICE_OF_READERS ? command->name : command->key;
+	const char *key = row->subject == SERVICE_OF_READERS ? command->name : NULL;
+	if (command->kind == SERVICE_SET)
+		key = command->set.key;
 	if (right == SERVICE_RIGHT_NOBODY)
 		return refuse(caller, -EINVAL, "there is no such command");
 	if (service_command_has_log(row) && service_log(caller->service, command->log, &log) != 0)
@@ -246,9 +296,11 @@ int gate_judge(struct gate_caller *caller, const struct service_command *command
 	/* A session serves all logs, so the right on any one opens it. */
 	int rc = gate_check(caller, action_of(right), command->kind == SERVICE_OPEN_SESSION ? NULL : name);
 	if (rc == 0 && command->kind == SERVICE_DELIVERY)
-		return judge_dead_letter(caller, &command->delivery);
-	if (rc != 0 || command->kind != SERVICE_SET || command->force || strcmp(caller->key, AUTH_ACL_KEY) != 0)
+		return judge_delivery(caller, command, &reader.delivery);
+	if (rc == 0 && command->kind == SERVICE_REDRIVE)
+		return judge_redrive(caller, command);
+	if (rc != 0 || command->kind != SERVICE_SET || command->set.force || strcmp(caller->key, AUTH_ACL_KEY) != 0)
 		return rc;
-	rc = auth_acl_keeps(command->setting, command->setting_size, &caller->principal, name, &err);
+	rc = auth_acl_keeps(command->set.value, command->set.size, &caller->principal, name, &err);
 	return rc == 0 ? 0 : refuse(caller, rc, err.text);
 }

@@ -1,11 +1,12 @@
-/* gate: the access rules as every interface applies them. The gate checks tokens, judges requests and commands, words the
- * refusals, and emits the events denied, admin_done and admin_failed. An interface says who is connected, and translates the
- * verdict into its protocol. docs/access.md has the rules as users see them. All calls are made on the loop's thread. */
+/* gate: the access rules as every interface applies them. The gate checks tokens, judges requests and commands, words
+ * the refusals, and emits the events denied, admin_done and admin_failed. An interface says who is connected, and
+ * translates the verdict into its protocol. docs/reference/rights.md has the rules as users see them. All calls are
+ * made on the loop's thread. */
 #ifndef CLOG_SERVICE_GATE_GATE_H
 #define CLOG_SERVICE_GATE_GATE_H
 
 #include "base/auth/auth.h"
-#include "service/readers.h"
+#include "service/activity.h"
 
 /* An action is an enum auth_action, or one of these. */
 #define GATE_ANY AUTH_ACTION_COUNT           /* any right; it also shows a log, with its offsets and retention */
@@ -30,8 +31,8 @@ struct gate_caller {
 /* Starts with the connection's principal. Copies its name and the address, which may be NULL. */
 void gate_init(struct gate_caller *caller, const char *door, struct service *service, const struct auth_policy *policy,
                const struct auth_principal *principal, const char *address);
-/* Takes the value of an authorization header; NULL stands for several. The token replaces the connection's principal, even
- * if it is invalid. */
+/* Takes the value of an authorization header; NULL stands for several. The token replaces the connection's principal,
+ * even if it is invalid. */
 void gate_token(struct gate_caller *caller, const char *text, size_t size);
 /* The same for a bare token that serves a whole connection; it also replaces an earlier one. Returns as gate_check, but
  * does not ask for any right. */
@@ -41,27 +42,35 @@ bool gate_token_has_ended(const struct gate_caller *caller);
 
 /* Whether the caller may do the action on the log with that name; NULL: on some log. Emits nothing. */
 bool gate_has(const struct gate_caller *caller, unsigned action, const char *log);
-/* The same for a request that depends on it. Returns 0, or with a sentence in caller->refusal: -EACCES, -EKEYREJECTED (the
- * caller is not identified), both with the event denied; or -EAGAIN (this member does not know the rules yet). */
+/* The same for a request that depends on it. Returns 0, or with a sentence in caller->refusal: -EACCES, -EKEYREJECTED
+ * (the caller is not identified), both with the event denied; or -EAGAIN (this member does not know the rules yet). */
 int gate_check(struct gate_caller *caller, unsigned action, const char *log);
 
-/* The action to check before looking up a command's log or reader, so that a caller without it learns nothing of them. */
+/* The action to check before looking up a command's log or reader, so that a caller without it learns nothing of
+ * them. */
 unsigned gate_action(enum service_command_kind kind);
-/* Judges a complete command, just before service_command. Errors as for gate_check; also -EIDRM (its log was removed) and
- * -EINVAL (an access list, not forced, that would lock the caller out) and those of gate_dead_letter, each with a sentence. */
+/* Judges a complete command, just before service_command. Errors as for gate_check; also -EIDRM (its log was removed)
+ * and -EINVAL (an access list, not forced, that would lock the caller out) and those of gate_dead_letter, each with a
+ * sentence. */
 int gate_judge(struct gate_caller *caller, const struct service_command *command);
 
-/* Gives the id of a dead-letter log, for SERVICE_DELIVERY. The caller must have the right to produce there, which is checked
- * first, so that a refusal does not reveal whether the log exists. Errors as for gate_check; also -EINVAL (the name) and
- * -ENOENT, each with a sentence. It knows the logs as of the last SERVICE_FIND_LOG or SERVICE_FIND_READERS. */
+/* Gives the id of a dead-letter log, for SERVICE_DELIVERY. The caller must have the right to produce there, which is
+ * checked first, so that a refusal does not reveal whether the log exists. Errors as for gate_check; also -EINVAL (the
+ * name) and -ENOENT, each with a sentence. It knows the logs as of the last SERVICE_FIND_LOG or
+ * SERVICE_FIND_READERS. */
 int gate_dead_letter(struct gate_caller *caller, const char *name, uint32_t *id);
-/* Fills and returns name: that of a delivery's dead-letter log, or "" if it has none or the caller has no right on it. */
+/* The same for SERVICE_REDRIVE, which takes the right to consume there. */
+int gate_redrive_source(struct gate_caller *caller, const char *name, uint32_t *id);
+/* Fills and returns name: that of a delivery's dead-letter log, or "" if it has none or the caller has no right on
+ * it. */
 const char *gate_dead_letter_name(const struct gate_caller *caller, const struct service_delivery *delivery,
                                   char name[SERVICE_LOG_NAME_SIZE]);
+/* As service_activity, but `dead` is not known to a caller who has no right on the dead-letter log. */
+struct service_activity gate_activity(const struct gate_caller *caller, const struct service_reader *reader);
 /* Judges a take from a reader of the log with that name, just before service_take. As gate_check. */
 int gate_take(struct gate_caller *caller, const char *log);
-/* Judges the rows of a SERVICE_COMMIT, just before service_command. A row that is refused gets an error of gate_check, or -EIDRM, as its
- * status. */
+/* Judges the rows of a SERVICE_COMMIT, just before service_command. A row that is refused gets an error of gate_check,
+ * or -EIDRM, as its status. */
 void gate_commit(struct gate_caller *caller, struct service_command *command);
 /* Describes the caller's process for a hold or a take. pid is 0 if it is not known. */
 void gate_worker(const struct gate_caller *caller, uint32_t pid, struct service_worker *worker);
@@ -72,8 +81,8 @@ struct gate_file {
 	int error;          /* the errno that the program gets */
 	const char *reason; /* for a failure, or NULL */
 };
-/* Emits admin_done or admin_failed for the command that gate_judge let pass, unless it only reads or opens a session. To be
- * called once, also if service_command refuses it or the caller has gone. file is NULL outside a mount. */
+/* Emits admin_done or admin_failed for the command that gate_judge let pass, unless it only reads or opens a session.
+ * To be called once, also if service_command refuses it or the caller has gone. file is NULL outside a mount. */
 void gate_record(const struct gate_caller *caller, const struct service_command *command, int status,
                  const struct gate_file *file);
 

@@ -2,11 +2,27 @@
 #include "service/gate/gate.h"
 
 #include "base/observe/observe.h"
+#include "service/letters.h"
+#include "service/topics.h"
 
 #include <string.h>
 
-#define FIELDS_MAX 16 /* 5 of a file, 6 of every command, 4 arguments, the address */
+#define FIELDS_MAX (13 + SERVICE_DELIVERY_ROWS) /* 5 of a file, 6 of every command, lifted, the address; arguments */
 #define SECOND_NS 1000000000u
+
+static struct observe_field *put_delivery(struct observe_field *next, const struct service_delivery *delivery,
+                                          const char *dead_letter)
+{
+	for (size_t i = 0; i < SERVICE_DELIVERY_ROWS; i++) {
+		const struct service_delivery_field *field = &service_delivery_fields[i];
+		uint64_t number;
+		if (field->form == SERVICE_FORM_LOG)
+			*next++ = OBSERVE_TEXT(field->json, dead_letter);
+		else if (service_delivery_number(delivery, field, &number))
+			*next++ = OBSERVE_NUMBER(field->json, number);
+	}
+	return next;
+}
 
 static struct observe_field *put_arguments(struct observe_field *next, const struct gate_caller *caller,
                                            const struct service_command *command, char name[SERVICE_LOG_NAME_SIZE])
@@ -17,24 +33,38 @@ static struct observe_field *put_arguments(struct observe_field *next, const str
 		if (kind == SERVICE_SET_ROLE)
 			*next++ = OBSERVE_TEXT("role", service_role_name(command->role));
 	} else if (kind == SERVICE_RETAIN) {
-		*next++ = OBSERVE_NUMBER("bytes", command->bytes);
-		*next++ = OBSERVE_NUMBER("seconds", command->time_ns / SECOND_NS);
+		*next++ = OBSERVE_NUMBER("bytes", command->retain.bytes);
+		*next++ = OBSERVE_NUMBER("seconds", command->retain.time_ns / SECOND_NS);
 	} else if (kind == SERVICE_DELIVERY) {
-		const struct service_delivery *delivery = &command->delivery;
-		*next++ = OBSERVE_NUMBER("in_flight", delivery->in_flight != 0 ? delivery->in_flight : 1);
-		*next++ = OBSERVE_NUMBER("timeout_ms", delivery->timeout_ns / (SECOND_NS / 1000));
-		*next++ = OBSERVE_NUMBER("attempts", delivery->attempts);
-		*next++ = OBSERVE_TEXT("dead_letter", gate_dead_letter_name(caller, delivery, name));
+		next = put_delivery(next, &command->delivery, gate_dead_letter_name(caller, &command->delivery, name));
+	} else if (kind == SERVICE_REDRIVE) {
+		const struct service_delivery source = {.attempts = 1, .dead_letter = command->redrive->from};
+		*next++ = OBSERVE_TEXT("dead_letter", gate_dead_letter_name(caller, &source, name));
+		*next++ = OBSERVE_NUMBER("offset", command->redrive->offset);
+		*next++ = OBSERVE_NUMBER("sent", command->redrive->sent);
+	} else if (kind == SERVICE_RAISE) {
+		*next++ = OBSERVE_NUMBER("to", command->level);
 	} else if (kind == SERVICE_SET) {
-		*next++ = OBSERVE_NUMBER("size", command->setting_size);
+		*next++ = OBSERVE_NUMBER("size", command->set.size);
 	} else if (kind == SERVICE_REMOVE_READER) {
 		*next++ = OBSERVE_NUMBER("offset", caller->place);
-	} else if (kind == SERVICE_TRIM || kind == SERVICE_CREATE_READER || kind == SERVICE_MOVE_READER) {
+	} else if (kind == SERVICE_TRIM || kind == SERVICE_CREATE_READER || kind == SERVICE_MOVE_READER ||
+	           kind == SERVICE_SKIP) {
 		*next++ = OBSERVE_NUMBER("offset", command->offset);
-	} else if (kind != SERVICE_CREATE_LOG && kind != SERVICE_REMOVE_LOG) {
+	} else if (kind == SERVICE_COMPRESS || service_command_row(kind)->flag != NULL) {
 		*next++ = OBSERVE_NUMBER("on", command->on);
 	}
 	return next;
+}
+
+/* A write to a file has no answer that could say this. */
+static void warn_of_partition(const struct gate_caller *caller, const struct gate_file *file)
+{
+	char topic[SERVICE_LOG_NAME_SIZE];
+	if (service_is_partition(caller->service, caller->log, topic))
+		observe_event(OBSERVE_WARNING, "partition_changed", OBSERVE_TEXT("file", file->path),
+		              OBSERVE_TEXT("log", caller->log), OBSERVE_TEXT("topic", topic),
+		              OBSERVE_TEXT("advice", "this covers only one partition: clog topic changes all of them"));
 }
 
 void gate_record(const struct gate_caller *caller, const struct service_command *command, int status,
@@ -42,7 +72,7 @@ void gate_record(const struct gate_caller *caller, const struct service_command 
 {
 	const struct service_command_row *row = service_command_row(command->kind);
 	struct observe_field fields[FIELDS_MAX], *next = fields;
-	char principal[AUTH_TEXT_SIZE], name[SERVICE_LOG_NAME_SIZE];
+	char principal[AUTH_TEXT_SIZE], name[SERVICE_LOG_NAME_SIZE], lifted[SERVICE_CHANGE_TEXT_SIZE];
 	if (row->read_only || row->right == SERVICE_RIGHT_PRODUCE)
 		return;
 	if (file != NULL) {
@@ -62,8 +92,12 @@ void gate_record(const struct gate_caller *caller, const struct service_command 
 		*next++ = OBSERVE_TEXT("error", strerror(-status));
 	*next++ = OBSERVE_TEXT("log", caller->log);
 	next = put_arguments(next, caller, command, name);
+	if (status == 0 && command->lifted != 0)
+		*next++ = OBSERVE_TEXT("lifted", service_change_list(command->lifted, "", lifted));
 	if (caller->address[0] != '\0')
 		*next++ = OBSERVE_TEXT("address", caller->address);
 	observe_event_fields(status == 0 ? OBSERVE_INFO : OBSERVE_WARNING, status == 0 ? "admin_done" : "admin_failed",
 	                     fields, (size_t)(next - fields));
+	if (status == 0 && file != NULL && row->subject == SERVICE_OF_LOG)
+		warn_of_partition(caller, file);
 }

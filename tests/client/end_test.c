@@ -70,7 +70,7 @@ static void begin_all(struct all *all)
 	count(all, service_read(service, &all->read, on_read, all));
 	all->stream = (struct service_read){.kind = SERVICE_STREAM, .size = 100};
 	count(all, service_read(service, &all->stream, on_read, all));
-	all->command = (struct service_command){.kind = SERVICE_SET, .key = "acl", .setting = "x", .setting_size = 1};
+	all->command = (struct service_command){.kind = SERVICE_SET, .set.key = "acl", .set.value = "x", .set.size = 1};
 	count(all, service_command(service, &all->command, on_command, all));
 	count(all, client_settings(world->client, on_settings, all));
 }

@@ -20,10 +20,16 @@
 void far_start(struct far *far)
 {
 	struct clog_error err = {0};
-	const struct rpc_options options = {.listen = far->address[0] != '\0' ? far->address : "127.0.0.1:0",
-	                                    .service = &far->service,
-	                                    .tls = far->world->tls,
-	                                    .auth = &far->world->auth};
+	/* On an address that other tests use, one of them could take a stopped server's port, and answer for it.
+	 * Certificates name the usual address. */
+	const unsigned pid = (unsigned)getpid();
+	char own[32] = "127.0.0.1:0";
+	if (far->world->tls == NULL)
+		snprintf(own, sizeof own, "127.%u.%u.%u:0", 128 + (pid >> 16), pid >> 8 & 255, pid & 255);
+	const struct rpc_options options = {.acceptor.listen = far->address[0] != '\0' ? far->address : own,
+	                                    .acceptor.tls = far->world->tls,
+	                                    .acceptor.auth = &far->world->auth,
+	                                    .service = &far->service};
 	if (rpc_start(&far->rpc, &far->world->loop, &options, &err) != 0)
 		fail_msg("%s", err.text);
 	snprintf(far->address, sizeof far->address, "%s", rpc_address(far->rpc));
@@ -149,6 +155,29 @@ void far_ready(struct far_world *world)
 	bool known = false;
 	client_ready(world->client, on_ready, &known);
 	far_until(world, is_set, &known);
+}
+
+struct outcome {
+	bool known;
+	int status;
+};
+
+static void on_outcome(void *arg, int status, const char *sentence)
+{
+	*(struct outcome *)arg = (struct outcome){true, status};
+}
+
+void far_reopen_client(struct far_world *world, size_t known, uint32_t deadline_ms)
+{
+	struct outcome outcome = {.status = -1};
+	for (unsigned spent_ms = 0; outcome.status != 0; spent_ms += deadline_ms) {
+		assert_true(spent_ms < PATIENCE_MS);
+		outcome.known = false;
+		far_close_client(world);
+		far_open_client(world, known, deadline_ms);
+		client_ready(world->client, on_outcome, &outcome);
+		far_until(world, is_set, &outcome.known);
+	}
 }
 
 static void on_closed(void *arg)

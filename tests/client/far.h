@@ -95,6 +95,8 @@ void far_close_client(struct far_world *world);
 void far_until(struct far_world *world, bool (*holds)(void *arg), void *arg);
 /* Runs the loop until the client knows the state. */
 void far_ready(struct far_world *world);
+/* Replaces the client by one that is ready. A busy machine may need several tries within a short deadline. */
+void far_reopen_client(struct far_world *world, size_t known, uint32_t deadline_ms);
 /* Cuts all connections of a server. */
 void far_cut(struct far *far);
 /* It serves no more. */

@@ -153,9 +153,9 @@ static int command_op(struct service *service, struct service_command *command)
 	if (command->status == 0 && command->kind == SERVICE_TRIM)
 		log->first = command->offset;
 	if (command->status == 0 && command->kind == SERVICE_SET) {
-		snprintf(log->key, sizeof log->key, "%s", command->key);
-		memcpy(log->value, command->setting, command->setting_size);
-		log->value_size = command->setting_size;
+		snprintf(log->key, sizeof log->key, "%s", command->set.key);
+		memcpy(log->value, command->set.value, command->set.size);
+		log->value_size = command->set.size;
 		log->settings_entry++;
 	}
 	assert(far->command_count < FAR_HELD_MAX);

@@ -1,5 +1,5 @@
-/* What the client makes of answers that are not clogd's own, and of those that clogd gives with few trailers: a server that
- * answers each call as the test says, as a proxy before a member does. */
+/* What the client makes of answers that are not clogd's own, and of those that clogd gives with few trailers: a server
+ * that answers each call as the test says, as a proxy before a member does. */
 #include "base/error/error.h"
 #include "client/client.h"
 #include "service/service.h"
@@ -192,7 +192,7 @@ static int ask(struct asked *asked, bool appends, const struct answer *first)
 	struct client *client;
 	server.first = first;
 	server.changes = 0;
-	*asked = (struct asked){.command = {.kind = SERVICE_SET, .key = "acl", .setting = "x", .setting_size = 1}};
+	*asked = (struct asked){.command = {.kind = SERVICE_SET, .set.key = "acl", .set.value = "x", .set.size = 1}};
 	assert_int_equal(client_open(&client, &server.listen.loop, &options, NULL), 0);
 	struct service *service = client_service(client);
 	assert_int_equal(appends ? service_append(service, &asked->append, "x", &size, 1, on_appended, asked)
@@ -207,8 +207,8 @@ static int ask(struct asked *asked, bool appends, const struct answer *first)
 	return asked->status;
 }
 
-/* By gRPC's codes and HTTP's, from whoever is on the way: what clogd has done nobody knows. That it refuses the same later
- * tells nothing of the first time: the change may have taken the right away to make changes. */
+/* By gRPC's codes and HTTP's, from whoever is on the way: what clogd has done nobody knows. That it refuses the same
+ * later tells nothing of the first time: the change may have taken the right away to make changes. */
 static void without_clogds_own_word_the_outcome_is_unknown(void **state)
 {
 	static const struct answer all[] = {{"200", "14"}, {"200", "8"}, {"200", "7"}, {"200", "13"},

@@ -191,9 +191,7 @@ static void a_server_that_dies_is_not_missed(void **state)
 
 static void a_read_without_a_server_fails_at_its_deadline(void **state)
 {
-	far_close_client(world);
-	far_open_client(world, 3, SHORT_MS);
-	far_ready(world);
+	far_reopen_client(world, 3, SHORT_MS);
 	for (size_t i = 0; i < 3; i++)
 		far_stop(&world->servers[i]);
 	assert_fails((struct service_read){.kind = SERVICE_RECORD, .offset = 5}, -EHOSTUNREACH);
@@ -357,6 +355,30 @@ static void leadership_is_not_handed_over_twice(void **state)
 	                 1);
 }
 
+static bool has_come(void *time_ms)
+{
+	return uv_now(&world->loop) > *(uint64_t *)time_ms;
+}
+
+static void a_late_refusal_of_a_transfer_is_final(void **state)
+{
+	enum { SHORT_DEADLINE_MS = 4000 };
+	bool answered = false;
+	struct service_command transfer = {.kind = SERVICE_TRANSFER, .member = 2};
+	far_reopen_client(world, 1, SHORT_DEADLINE_MS);
+	world->servers[0].mute = true;
+	world->servers[0].command_failure = -EAGAIN;
+	world->servers[0].commands_asked = 0;
+	assert_int_equal(service_command(client_service(world->client), &transfer, on_command, &answered),
+	                 SERVICE_PENDING);
+	far_until(world, all_are_mute, NULL);
+	far_until(world, has_come, &(uint64_t){uv_now(&world->loop) + SHORT_DEADLINE_MS / 2});
+	far_speak(&world->servers[0]);
+	far_until(world, is_set, &answered);
+	assert_int_equal(transfer.status, -EAGAIN);
+	assert_int_equal(world->servers[0].commands_asked, 1);
+}
+
 struct told_settings {
 	bool told;
 	int status;
@@ -380,7 +402,7 @@ static void on_settings(void *arg, int status, const struct service_setting *set
 static void a_setting_is_set_and_told(void **state)
 {
 	struct told_settings told = {0};
-	struct service_command set = {.kind = SERVICE_SET, .key = "note", .setting = "value", .setting_size = 5};
+	struct service_command set = {.kind = SERVICE_SET, .set.key = "note", .set.value = "value", .set.size = 5};
 	assert_int_equal(command_now(&set), 0);
 	assert_int_equal(client_settings(world->client, on_settings, &told), 0);
 	far_until(world, is_set, &told.told);
@@ -411,6 +433,7 @@ int main(void)
 		TEST(commands_are_carried_out),
 		TEST(a_commands_failure_is_told),
 		TEST(leadership_is_not_handed_over_twice),
+		TEST(a_late_refusal_of_a_transfer_is_final),
 		TEST(a_setting_is_set_and_told),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -31,13 +31,6 @@ static int tear_down(void **state)
 	return 0;
 }
 
-static void reopen(size_t known, uint32_t deadline_ms)
-{
-	far_close_client(world);
-	far_open_client(world, known, deadline_ms);
-	far_ready(world);
-}
-
 static bool first_was_asked(void *arg)
 {
 	return world->servers[0].appends_asked > *(unsigned *)arg;
@@ -70,6 +63,47 @@ static void append_patiently(struct far_append *append, const struct service_pat
 	                 SERVICE_PENDING);
 }
 
+/* Appends a record with a newline, and with the key unless that is NULL. */
+static void append_keyed(struct far_append *append, const struct service_target *target, const char *key)
+{
+	const struct service_attributes attributes = {.newline = true, .key = {key, key != NULL ? strlen(key) : 0}};
+	struct service_builder builder = {0};
+	append->answered = 0;
+	assert_int_equal(service_builder_add(&builder, "keyed", 5, &attributes), 0);
+	assert_int_equal(service_append_to(client_service(world->client), &append->append, target, &builder.batch,
+	                                   count_answer, NULL),
+	                 SERVICE_PENDING);
+	service_builder_finish(&builder);
+}
+
+static void a_condition_by_key_that_is_sent_twice_is_met_once(void **state)
+{
+	struct far_append append;
+	assert_int_equal(far_append_one(world, "before"), 0);
+	unsigned before = world->servers[0].appends_asked;
+	world->servers[0].mute = true;
+	append_keyed(&append, &(struct service_target){.expected = 1, .by_key = true}, "k");
+	far_until(world, first_was_asked, &before);
+	assert_true(world->servers[0].appends[world->servers[0].append_count - 1]->by_key);
+	far_cut(&world->servers[0]);
+	assert_int_equal(far_answered(world, &append), 0);
+	assert_int_equal(append.append.first_offset, 1);
+	assert_int_equal(far_find(world, "keyed", 5), 1);
+}
+
+static void a_record_with_a_key_does_not_share_the_refusal_of_one_without(void **state)
+{
+	const struct service_target target = {.expected = SERVICE_ANYWHERE};
+	struct far_append keyless, keyed;
+	assert_int_equal(far_append_one(world, "before"), 0);
+	const unsigned before = world->log.appends;
+	append_keyed(&keyless, &target, NULL);
+	append_keyed(&keyed, &target, "k");
+	assert_int_equal(far_answered(world, &keyless), 0);
+	assert_int_equal(far_answered(world, &keyed), 0);
+	assert_int_equal(world->log.appends, before + 2);
+}
+
 static void set_mute(void)
 {
 	for (size_t i = 0; i < world->count; i++)
@@ -80,7 +114,7 @@ static void a_patient_append_outlasts_the_deadline_until_it_is_hurried(void **st
 {
 	struct service_patience patience = {SERVICE_NEVER};
 	struct far_append append;
-	reopen(3, SHORT_MS);
+	far_reopen_client(world, 3, SHORT_MS);
 	set_mute();
 	append_patiently(&append, &patience, "patient");
 	assert_int_not_equal(far_append_one(world, "usual"), 0);
@@ -108,7 +142,7 @@ static void a_patient_append_after_a_long_pause_does_not_rely_on_the_old_session
 	struct far_append append;
 	if (getenv("CLOG_SOAK") == NULL)
 		skip();
-	reopen(3, SHORT_MS);
+	far_reopen_client(world, 3, SHORT_MS);
 	append_patiently(&append, &patience, "before");
 	assert_int_equal(far_answered(world, &append), 0);
 	far_end_sessions(world);
@@ -212,7 +246,7 @@ static void what_is_refused_for_good_is_told_at_once(void **state)
 static void what_was_never_sent_is_refused_at_its_deadline(void **state)
 {
 	struct far_append append;
-	reopen(3, SHORT_MS);
+	far_reopen_client(world, 3, SHORT_MS);
 	assert_int_equal(far_append_one(world, "before"), 0);
 	for (size_t i = 0; i < 3; i++)
 		far_stop(&world->servers[i]);
@@ -224,7 +258,7 @@ static void what_was_never_sent_is_refused_at_its_deadline(void **state)
 static void what_was_sent_and_not_answered_is_unknown_at_its_deadline(void **state)
 {
 	struct far_append append;
-	reopen(1, 2 * SHORT_MS);
+	far_reopen_client(world, 1, 2 * SHORT_MS);
 	append_in_vain(&append, "mine");
 	for (size_t i = 0; i < 3; i++)
 		world->servers[i].mute = true;
@@ -280,7 +314,7 @@ static void what_was_sent_before_its_session_ended_is_unknown(void **state)
 
 static void a_new_leader_is_found_untold(void **state)
 {
-	reopen(1, DEADLINE_MS);
+	far_reopen_client(world, 1, DEADLINE_MS);
 	assert_int_equal(far_append_one(world, "first"), 0);
 	far_lead(world, 2);
 	far_stop(&world->servers[0]);
@@ -329,6 +363,8 @@ int main(void)
 		TEST(what_was_not_appended_then_is_appended_elsewhere),
 		TEST(a_server_that_does_not_answer_is_left_for_another),
 		TEST(a_conditional_append_that_is_sent_twice_is_not_taken_for_anothers),
+		TEST(a_condition_by_key_that_is_sent_twice_is_met_once),
+		TEST(a_record_with_a_key_does_not_share_the_refusal_of_one_without),
 		TEST(what_is_refused_for_now_is_tried_again),
 		TEST(what_is_unknown_to_a_server_is_asked_for_again),
 		TEST(what_is_refused_for_good_is_told_at_once),

@@ -132,6 +132,34 @@ static void own_records_move_the_stream_end_once_and_only_without_a_gap(void **s
 	assert_int_equal(log->stream_end, 80);
 }
 
+static const struct service_log *tell_kept(uint64_t entry, uint64_t start, uint64_t first, uint64_t count)
+{
+	const Clog__V1__LogInfo info = {.id = 1,
+	                                .name = (char *)"a",
+	                                .first_offset = first,
+	                                .next_offset = 100,
+	                                .compacted = first - start,
+	                                .kept_count = count};
+	struct service_log log;
+	assert_int_equal(table_take(table, &info, entry, &log), 0);
+	return table_named(&client.service, "a");
+}
+
+static void old_news_brings_no_kept_records_back(void **state)
+{
+	tell_kept(10, 0, 20, 5);
+	tell_kept(12, 15, 50, 3);
+	const struct service_log *log = tell_kept(11, 0, 50, 9);
+	assert_int_equal(service_log_start(log), 15);
+	assert_int_equal(log->kept_count, 3);
+	tell_kept(10, 0, 20, 5);
+	assert_int_equal(service_log_start(log), 15);
+	assert_int_equal(log->first_offset, 50);
+	tell_kept(13, 60, 60, 0);
+	assert_int_equal(log->compacted, 0);
+	assert_int_equal(log->kept_count, 0);
+}
+
 static void invalid_names_and_ids_are_refused(void **state)
 {
 	char too_long[SERVICE_LOG_NAME_SIZE + 1] = "";
@@ -154,6 +182,7 @@ int main(void)
 		cmocka_unit_test_setup(ends_never_go_back, reset),
 		cmocka_unit_test_setup(the_default_log_is_merged_like_any_other_and_stays, reset),
 		cmocka_unit_test_setup(own_records_move_the_stream_end_once_and_only_without_a_gap, reset),
+		cmocka_unit_test_setup(old_news_brings_no_kept_records_back, reset),
 		cmocka_unit_test_setup(invalid_names_and_ids_are_refused, reset),
 	};
 	return cmocka_run_group_tests(tests, NULL, reset);

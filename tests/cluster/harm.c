@@ -33,7 +33,7 @@ void harm_found(size_t count, bool many)
 	harm_quiet = many ? many_create(0, "quiet") : 0;
 	busy = many ? many_create(0, "busy") : 0;
 	if (many)
-		assert_int_equal(MANY(0, RETAIN, .log = busy, .bytes = 4000), 0);
+		assert_int_equal(MANY(0, RETAIN, .log = busy, .retain.bytes = 4000), 0);
 	harm_churn(12);
 	if (!many)
 		assert_int_equal(several_trim(&several, 0, 24), 0);

@@ -8,11 +8,12 @@ cluster_host_dep = declare_dependency(link_with: cluster_host_lib,
 foreach place : ['machine/configuration', 'data/identity', 'transport/wire', 'append/append', 'append/queue', 'failure', 'logs/reads', 'logs/ranges', 'open', 'open_crash', 'random', 'clock']
   name = paths.name(place)
   test('cluster_' + name, executable('cluster_test_' + name, paths.parent(place) / 'test_' + name + '.c', include_directories: root,
-    dependencies: cluster_host_dep), suite: ['cluster'] + (name == 'open_crash' ? ['exhaustive'] : []), timeout: 120)
+    dependencies: cluster_host_dep), suite: ['cluster'] + (name == 'open_crash' ? ['exhaustive', 'slow'] : []), timeout: 120)
 endforeach
 
 # Several members, with the links between them in the test's hands.
 several_lib = static_library('several', 'several.c', 'several_ask.c', 'several_fixture.c', 'several_look.c', 'many.c', 'harm.c', 'queue/jobs.c',
+  'keys/keyed.c',
   include_directories: root, dependencies: cluster_host_dep)
 foreach place, more : {'several_allocation': [test_allocation_dep], 'members/join': [], 'several_failure': [], 'awaited': [],
     'peers/sender': [], 'append/deadline': [], 'commands': [], 'machine/settings': [], 'append/under': [], 'peers/malformed': [], 'limits': [], 'peers/mend': [],
@@ -21,13 +22,21 @@ foreach place, more : {'several_allocation': [test_allocation_dep], 'members/joi
     'peers/validate': [], 'peers/flow': [], 'peers/slow_link': [], 'peers/refresh': [], 'members/transfer': [], 'members/presence': [],
     'members/probation': [], 'members/progress': [], 'data/birth': [],
     'data/recover': [],
-    'members/bootstrap': [],
+    'members/bootstrap': [], 'members/broker': [],
     'logs/logs': [], 'damage': [], 'unreadable': [], 'lost': [], 'retention/reclaim': [], 'retention/space': [], 'retention/drain': [], 'logs/readers': [],
-    'logs/rosters': [], 'logs/undecided': [], 'logs/attributes': [], 'queue/takes': [], 'queue/attempts': [], 'queue/reclaims': []}
+    'logs/survey': [],
+    'logs/change': [], 'logs/rosters': [], 'logs/undecided': [], 'logs/attributes': [], 'queue/takes': [], 'queue/attempts': [], 'queue/reclaims': [],
+    'queue/retries': [], 'queue/redrive': [], 'queue/updates': [], 'keys/table': [], 'keys/values': [], 'keys/passes': []}
   name = paths.name(place)
-  test('cluster_' + name, executable('cluster_test_' + name, paths.parent(place) / 'test_' + name + '.c', '../log/fixture/folder.c', include_directories: root,
-    link_with: several_lib, dependencies: [cluster_host_dep] + more),
-    suite: ['cluster'] + (name in ['damage', 'space'] ? ['exhaustive'] : []), timeout: 120)
+  program = executable('cluster_test_' + name, paths.parent(place) / 'test_' + name + '.c', '../log/fixture/folder.c',
+    include_directories: root, link_with: several_lib, dependencies: [cluster_host_dep] + more)
+  if name == 'values'
+    test('cluster_values_limits', program, args: 'limits', suite: ['cluster', 'exhaustive', 'slow'], timeout: 120)
+  endif
+  test('cluster_' + name, program,
+    suite: ['cluster'] + (name in ['damage', 'space', 'several_allocation'] ? ['exhaustive', 'slow'] : []) +
+      (name in ['unreadable', 'drain'] ? ['long'] : []) + (name in ['clock', 'unreadable', 'drain'] ? ['exhaustive'] : []),
+    timeout: 120)
 endforeach
 
 # With mutants, and shims that can be turned off. The simulator finds callers by their names on the stack: hence no tail calls.

@@ -1,5 +1,5 @@
-/* several_fixture: a cluster for each test of a file. No member is open when the test begins, and what it leaves open is
- * closed. */
+/* several_fixture: a cluster for each test of a file. No member is open when the test begins, and what it leaves open
+ * is closed. */
 #ifndef CLOG_TESTS_CLUSTER_SEVERAL_FIXTURE_H
 #define CLOG_TESTS_CLUSTER_SEVERAL_FIXTURE_H
 

@@ -52,7 +52,7 @@ static void on_retained(struct service_command *command, void *arg)
 
 static void retain(uint64_t bytes, uint64_t time_ns)
 {
-	struct service_command command = {.kind = SERVICE_RETAIN, .bytes = bytes, .time_ns = time_ns};
+	struct service_command command = {.kind = SERVICE_RETAIN, .retain.bytes = bytes, .retain.time_ns = time_ns};
 	bool done = false;
 	assert_int_equal(service_command(member.service, &command, on_retained, &done), 0);
 	host_settle(&member.host);

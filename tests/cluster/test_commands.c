@@ -61,7 +61,7 @@ static void a_trim_past_the_end_is_refused(void **state)
 static void retention_is_the_same_on_all_members(void **state)
 {
 	struct told told = {
-		.command = {.kind = SERVICE_RETAIN, .bytes = UINT64_C(1) << 40, .time_ns = UINT64_C(1) << 60}};
+		.command = {.kind = SERVICE_RETAIN, .retain = {UINT64_C(1) << 40, UINT64_C(1) << 60}}};
 	several_found_warm(&several, 3);
 	assert_int_equal(several_command(&several, 1, &told), 0);
 	several_agree(&several);
@@ -171,7 +171,7 @@ static void commands_that_meet_a_change_of_leader_are_done(void **state)
 	several_found_warm(&several, 3);
 	several_isolate(&several, 0, true);
 	for (unsigned i = 0; i < 6; i++) {
-		told[i] = (struct told){.command = {.kind = SERVICE_RETAIN, .bytes = (UINT64_C(1) << 40) + i}};
+		told[i] = (struct told){.command = {.kind = SERVICE_RETAIN, .retain.bytes = (UINT64_C(1) << 40) + i}};
 		several_tell(&several, i % 3, &told[i]);
 	}
 	several_pass(&several, 3000);

@@ -49,7 +49,7 @@ static void commands_past_their_bound_are_refused(void **state)
 static void requests_past_their_bound_are_dropped_and_asked_again(void **state)
 {
 	struct told told = {.command = {.kind = SERVICE_END}},
-		    retain = {.command = {.kind = SERVICE_RETAIN, .bytes = 9}};
+		    retain = {.command = {.kind = SERVICE_RETAIN, .retain.bytes = 9}};
 	struct message message = {.type = MESSAGE_END};
 	several_found_warm(&several, 3);
 	struct cluster *leader = several_cluster(&several, 0);

@@ -206,22 +206,22 @@ static void give_command(struct client *client, void *asked)
 static void set(const struct service_command *command)
 {
 	uint32_t at = 0;
-	while (at < fake.setting_count && strcmp(fake.settings[at].key, command->key) != 0)
+	while (at < fake.setting_count && strcmp(fake.settings[at].key, command->set.key) != 0)
 		at++;
-	if (at == fake.setting_count && command->setting_size == 0)
+	if (at == fake.setting_count && command->set.size == 0)
 		return;
 	if (at == fake.setting_count)
-		snprintf(fake.settings[fake.setting_count++].key, sizeof fake.settings[0].key, "%s", command->key);
+		snprintf(fake.settings[fake.setting_count++].key, sizeof fake.settings[0].key, "%s", command->set.key);
 	free(fake.settings[at].value);
 	fake.settings[at].value = NULL;
-	if (command->setting_size == 0) {
+	if (command->set.size == 0) {
 		fake.settings[at] = fake.settings[--fake.setting_count];
 		fake.settings[fake.setting_count].value = NULL;
 		return;
 	}
-	fake.settings[at].value = malloc(command->setting_size);
-	memcpy(fake.settings[at].value, command->setting, command->setting_size);
-	fake.settings[at].size = (uint32_t)command->setting_size;
+	fake.settings[at].value = malloc(command->set.size);
+	memcpy(fake.settings[at].value, command->set.value, command->set.size);
+	fake.settings[at].size = (uint32_t)command->set.size;
 }
 
 static int take_command(struct service *service, struct service_command *command)
@@ -301,6 +301,16 @@ int client_settings(struct client *client, client_settings_cb cb, void *arg)
 
 /* Other logs are tested with real servers. */
 int client_logs(struct client *client, uint32_t page, client_logs_cb cb, void *arg)
+{
+	return -ESHUTDOWN;
+}
+
+int client_logs_with_readers(struct client *client, uint32_t page, client_logs_cb cb, void *arg)
+{
+	return -ESHUTDOWN;
+}
+
+int client_topics(struct client *client, const struct service_topic_request *request, client_topics_cb cb, void *arg)
 {
 	return -ESHUTDOWN;
 }

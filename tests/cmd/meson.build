@@ -13,18 +13,20 @@ test('access_rules', executable('access_test', 'daemon/access_test.c', '../base/
 
 # The program itself, with real mounts.
 foreach name : ['clogd', 'ends', 'verify']
-  test(name, find_program('/usr/bin/python3'), args: ['-B', files('test_' + name + '.py'), clogd], suite: 'cmd',
-    timeout: 180, depends: clog)
+  test(name, find_program('/usr/bin/python3'), args: ['-B', files('test_' + name + '.py'), clogd],
+    suite: ['cmd', 'system'] + (name == 'verify' ? ['slow'] : []), timeout: 180, depends: clog)
 endforeach
 
-test('clog', find_program('/usr/bin/python3'), args: ['-B', files('test_clog.py'), clogd], suite: 'cmd', timeout: 180,
+test('clog', find_program('/usr/bin/python3'), args: ['-B', files('test_clog.py'), clogd], suite: ['cmd', 'system'],
+  timeout: 180, depends: clog)
+test('clog_cert', find_program('/usr/bin/python3'), args: ['-B', files('test_cert.py'), clogd], suite: 'cmd', timeout: 180,
   depends: clog)
 
 test('backup_files', executable('backup_test', 'backup/backup_test.c', '../log/fixture/folder.c', include_directories: root,
-  dependencies: [backup_dep, isal_dep, dependency('cmocka')]), suite: 'cmd', timeout: 120)
+  dependencies: [backup_dep, isal_dep, dependency('cmocka')]), suite: ['cmd', 'exhaustive', 'slow'], timeout: 300, priority: 1)
 
 # The commands of clog, with a log in memory in the place of the servers.
-foreach place : ['commands/histogram', 'tool/numbers', 'tool/target']
+foreach place : ['commands/histogram', 'tool/numbers', 'tool/target', 'tool/typos']
   name = paths.name(place)
   test(name, executable(name + '_test', place + '_test.c', include_directories: root,
     dependencies: [clog_commands_dep, client_dep, dependency('cmocka')]), suite: 'cmd')

@@ -57,7 +57,10 @@ class Words(ClogTest):
     def test_wrong_words_are_named(self):
         for sentence, *words in (
                 ("a command is missing",), ("there is no command 'sing'", "sing"),
-                ("clog cert takes init, member or client", "cert"), ("takes init, member or client", "cert", "sing"),
+                ("clog cert takes init, member, client, renew or install", "cert"), ("takes init, ", "cert", "sing"),
+                ("a folder to renew are needed", "cert", "renew", "ca"), ("folder to install into", "cert", "install"),
+                ("it takes no --cluster, --host", "cert", "renew", "ca", "n1", "--host", "h"),
+                ("--new-key is for clog cert renew", "cert", "install", "n1", "--new-key"),
                 ("the authority's folder is missing", "cert", "init"), ("--cluster NAME is missing", "cert", "init", "ca"),
                 ("'--sing' is not an option", "cert", "init", "--sing"), ("--cluster needs a value", "cert", "init",
                                                                          "ca", "--cluster"),
@@ -121,11 +124,13 @@ class Members(ClogTest):
                     out.write(text + "\n")
 
     def test_members_are_listed(self):
+        with open(self.path("mount", "cluster", "n1", "version"), "w", encoding="utf-8") as out:
+            out.write("0.4.0\n")
         lines = self.done("member", "list", "--mount", "mount").splitlines()
         self.assertEqual([line.split() for line in lines],
-                         [["NAME", "ADDRESS", "ROLE", "STATE", "MATCH", "LAG", "ID"],
-                          ["n1", "n1:7400", "voter", "up", "17", "0", "5"],
-                          ["n2", "n2:7400", "voter", "up", "17", "0", "5"]])
+                         [["NAME", "ADDRESS", "ROLE", "STATE", "MATCH", "LAG", "ID", "VERSION"],
+                          ["n1", "n1:7400", "voter", "up", "17", "0", "5", "0.4.0"],
+                          ["n2", "n2:7400", "voter", "up", "17", "0", "5", "-"]])
 
     def test_a_member_that_has_just_gone_is_no_failure(self):
         os.unlink(self.path("mount", "cluster", "n2", "match"))

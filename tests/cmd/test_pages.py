@@ -1,4 +1,4 @@
-"""The manual pages, the completion and the example configuration know the options that --help lists, and no others."""
+"""The man pages, the help, the completion and the example configuration describe the options that the programs have."""
 
 import os
 import re
@@ -11,8 +11,11 @@ import unittest
 CLOGD = os.path.abspath(sys.argv[1])
 CLOG = os.path.join(os.path.dirname(CLOGD), "clog")
 DOCS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "docs")
-COMMANDS = ("append", "read", "tail", "mount", "bench", "status", "member", "transfer", "token", "acl", "cert", "backup",
-            "restore", "verify", "recover", "log", "trim", "retain", "reader", "cluster", "help", "version")
+
+sys.path.append(DOCS)
+import commands  # noqa: E402  # it reads the table of clog's commands
+
+COMMANDS = [command.name for command in commands.Table(commands.read(commands.TABLE)).commands]
 
 
 def text(name):
@@ -69,7 +72,6 @@ class Example(unittest.TestCase):
 
 class Pages(unittest.TestCase):
     def test_the_pages_have_the_options_that_help_lists(self):
-        self.assertEqual(listed(CLOG) - described("clog.1"), set())
         self.assertEqual(listed(CLOGD) - described("clogd.8"), set())
 
     def test_each_command_has_its_own_help_with_an_example(self):
@@ -83,14 +85,23 @@ class Pages(unittest.TestCase):
             self.assertEqual(set(re.findall(r"^  clog (\w+)", own, re.M)), {command})
 
     def test_the_pages_have_no_others(self):
-        self.assertEqual(described("clog.1") - listed(CLOG), set())
         self.assertEqual(described("clogd.8") - listed(CLOGD), set())
 
-    def test_the_pages_and_the_manuals_have_all_commands(self):
-        for command in COMMANDS:
-            self.assertIn(f".It Cm {command}", text("clog.1"))
-            self.assertIn(f"    clog {command}", text("clog.md"))
-        self.assertEqual(listed(CLOG) - options(text("clog.md")), set())
+    def test_the_files_that_are_made_from_the_table_of_commands_are_up_to_date(self):
+        done = subprocess.run([sys.executable, "-B", os.path.join(DOCS, "commands.py"), "--check"],
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=30, text=True, check=False)
+        self.assertEqual(done.returncode, 0, done.stdout)
+
+    def test_a_new_option_is_one_row(self):
+        row = 'OPTION(TOKEN_NOTE, "note", \'z\', "old|new", "is remembered")\n'
+        table = commands.Table(commands.read(commands.TABLE).replace("OPTION(TOKEN_TTL,", row + "OPTION(TOKEN_TTL,"))
+        made = {path: make(table, commands.read(path)) for path, make in commands.FILES.items()}
+        self.assertRegex(commands.help_source(table), r"clog token create .*\[-z old\|new \| --note old\|new\]")
+        self.assertRegex(commands.help_source(table), r"-z, --note old\|new +is remembered")
+        self.assertRegex(made["docs/clog.1"], r"\.It Fl z .* Fl -note .*\nIs remembered")
+        self.assertRegex(made["docs/clog.bash"], r"token/\*\) .* -z --note ")
+        self.assertRegex(made["docs/clog.bash"], r"-z \| --note\) .*'old new'")
+        self.assertIn(r"`token create --note old\|new` | is remembered |", made["docs/reference/clog.md"])
 
     @unittest.skipUnless(shutil.which("groff"), "there is no groff")
     def test_the_pages_are_mdoc(self):
@@ -112,6 +123,7 @@ class Pages(unittest.TestCase):
         self.assertEqual(completed("clog", "token", "re"), ["revoke"])
         self.assertEqual(completed("clog", "token", "create", "x", "--grant", "pro"), ["produce"])
         self.assertEqual(completed("clog", "append", "--l"), ["--lines"])
+        self.assertEqual(completed("clog", "tail", "-n"), ["-n"])
 
 
 if __name__ == "__main__":

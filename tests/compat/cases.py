@@ -1,11 +1,11 @@
-"""What is tried with each program, and what comes of it: each case is a row of docs/compatibility.md.
+"""What is tried with each program, and what comes of it: each case is a row of docs/reference/programs.md.
 
 A case runs at a Place (place.py): a folder with a mount in it, `mnt`. In scripts $T is a text that no other case
 writes, `line` a file that holds it as a line, `text` a file of lines and `blob` one of bytes that are this case's own.
 """
 
 # The phases of compat.py, in their order.
-APPEND, READ, GROW, BYTES, TRIM, WATCH = "append", "read", "grow", "bytes", "trim", "watch"
+APPEND, READ, GROW, BYTES, TRIM, WATCH, KEYS = "append", "read", "grow", "bytes", "trim", "watch", "keys"
 
 CASES = []
 

@@ -1,9 +1,9 @@
-"""Real programs at the mounts of a leader and of a follower: every row of docs/compatibility.md, tried.
+"""Real programs at the mounts of a leader and of a follower: every row of docs/reference/programs.md, tried.
 
 One cluster of three members with certificates serves all cases, several at a time. They go by phases: programs that
 append; programs that read, while nobody appends; programs that go on; programs that append bytes of any kind; a
-trim under those that read; and programs that watch. Before the trim every record of the log is some case's, once, and all
-members show the same.
+trim under those that read; programs that watch; and programs in keys/. Before the trim every record of the log is some
+case's, once, and all members show the same.
 """
 
 import os
@@ -19,16 +19,17 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import appending  # noqa: E402,F401
 import cluster  # noqa: E402
 import growing  # noqa: E402,F401
+import keyed  # noqa: E402,F401
 import member  # noqa: E402
 import reading  # noqa: E402,F401
 import trimming  # noqa: E402,F401
 import watching  # noqa: E402,F401
-from cases import APPEND, BYTES, CASES, GROW, READ, TRIM, WATCH  # noqa: E402
+from cases import APPEND, BYTES, CASES, GROW, KEYS, READ, TRIM, WATCH  # noqa: E402
 from place import Ledger, Place, Shown  # noqa: E402
 from users import write  # noqa: E402
 from wait import until  # noqa: E402
 
-AT_ONCE = {APPEND: 4, READ: 4, GROW: 12, BYTES: 4}  # cases that run at the same time
+AT_ONCE = {APPEND: 4, READ: 4, GROW: 12, BYTES: 4, KEYS: 4}  # cases that run at the same time
 PART_SIZE = 16 << 20
 
 
@@ -153,6 +154,7 @@ class Compatibility(cluster.ClusterTest):
         self.assert_accounted()
         self.trim_under_readers()
         self.grow_under_watchers()
+        self.run_phase(KEYS)
         self.assertEqual(self.failures, [], "\n" + "\n".join(self.failures))
 
 

@@ -1,4 +1,4 @@
-"""The tables of docs/compatibility.md, made from the cases.
+"""The tables of docs/reference/programs.md, made from the cases.
 
     table.py [--write] FILE
 
@@ -12,13 +12,15 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 
 import appending  # noqa: E402,F401
 import growing  # noqa: E402,F401
+import keyed  # noqa: E402,F401
 import reading  # noqa: E402,F401
 import trimming  # noqa: E402,F401
 import watching  # noqa: E402,F401
-from cases import CASES, WATCH  # noqa: E402
+from cases import CASES, KEYS, WATCH  # noqa: E402
 
 BEGIN = "<!-- made by tests/compat/table.py -->\n"
 END = "<!-- end -->\n"
+OF_LOGS = [case for case in CASES if case.phase != KEYS]
 
 
 def cell(text):
@@ -44,7 +46,7 @@ COMMON = {
 def common():
     """A row for each common use, with the programs that do it."""
     for result, example in COMMON.items():
-        programs = sorted({case.program for case in CASES if case.works and case.result == result})
+        programs = sorted({case.program for case in OF_LOGS if case.works and case.result == result})
         yield f"| {example} | {result} | {', '.join(programs)} |\n"
 
 
@@ -61,10 +63,13 @@ def tables():
     """What works, and what does not."""
     return ("## What works\n\n| use | result | programs |\n| --- | --- | --- |\n" + "".join(common()) +
             "\n| program | use | result |\n| --- | --- | --- |\n" +
-            "".join(rows(case for case in CASES if case.works and case.result not in COMMON and case.phase != WATCH)) +
-            "\n## Watchers\n\nThese follow a log by [inotify](filesystem.md#inotify) with their default settings, also from one "
+            "".join(rows(case for case in OF_LOGS if case.works and case.result not in COMMON and case.phase != WATCH)) +
+            "\n## Watchers\n\nThese follow a log by [inotify](mount.md#inotify) with their default settings, also from one "
             "part into the next.\n\n| program | use | result, and what it needs |\n| --- | --- | --- |\n" +
             "".join(rows(case for case in CASES if case.phase == WATCH)) +
+            "\n## Keys\n\nHere `keys` is the folder [`keys/`](keys.md) of a compacted log that has the key `a`, unless the "
+            "result names a drop folder.\n\n| program | use | result |\n| --- | --- | --- |\n" +
+            "".join(rows(case for case in CASES if case.phase == KEYS)) +
             "\n## What does not\n\n| program | use | why |\n| --- | --- | --- |\n" +
             "".join(rows(case for case in CASES if not case.works)))
 

@@ -1,4 +1,4 @@
-"""The commands of docs/kubernetes.md against a real API server, with its admission and its controllers but no node.
+"""The commands of docs/operate/kubernetes.md against a real API server, with admission and controllers but no node.
 
     api_server.py BUILD PROGRAMS [TEST...]
 
@@ -6,6 +6,7 @@ PROGRAMS is a folder with etcd, kube-apiserver, kube-controller-manager, kubectl
 mount, network and process namespaces of its own, which the kernel takes down with it, and has its own kubeconfig.
 """
 
+import base64
 import json
 import os
 import re
@@ -19,6 +20,11 @@ import yaml
 from manifests import ROOT, run
 from rehearsal import SPACE, enter, until
 
+sys.path.append(ROOT + "/tests/docs")
+from pages import blocks  # noqa: E402
+
+BLOCKS = [block for place, block in blocks("docs/operate/kubernetes.md") if place == "tests/deploy/api_server.py"]
+UNUSED = set(BLOCKS)
 SERVER = "https://127.0.0.1:6443"
 ISSUER = "https://kubernetes.default.svc.cluster.local"
 WORK = SPACE + "/work"  # where the page's commands run
@@ -53,8 +59,8 @@ def soon(condition, what):
 
 def documented(words):
     """The block of commands on the page that has these words."""
-    with open(ROOT + "/docs/kubernetes.md", encoding="utf-8") as page:
-        (block,) = (block for block in re.findall(r"(?:^    .*\n)+", page.read(), re.M) if words in block)
+    (block,) = (block for block in BLOCKS if words in block)
+    UNUSED.discard(block)
     return block
 
 
@@ -102,7 +108,8 @@ def start_control_plane():
 
 def setUpModule():  # pylint: disable=invalid-name
     os.mkdir(WORK)
-    os.symlink(ROOT + "/deploy", WORK + "/deploy")
+    for folder in ("deploy", "dev"):
+        os.symlink(f"{ROOT}/{folder}", f"{WORK}/{folder}")
     start_control_plane()
     # The operators' kinds, without their schemas, which manifests.py checks.
     for group, kind in (("cert-manager.io", "Certificate"), ("cert-manager.io", "Issuer"),
@@ -112,9 +119,14 @@ def setUpModule():  # pylint: disable=invalid-name
                "metadata": {"name": f"{kind.lower()}s.{group}"},
                "spec": {"group": group, "scope": "Namespaced", "names": {"kind": kind, "plural": kind.lower() + "s"},
                         "versions": [{"name": "v1", "served": True, "storage": True, "schema": schema}]}})
-    must("kubectl wait --for=condition=established crd --all; kubectl create namespace clog\n"
+    must("kubectl wait --for=condition=established crd --all\n" + documented("helm install").splitlines()[0] + "\n"
          "kubectl label namespace clog pod-security.kubernetes.io/enforce=restricted")
     soon(lambda: names("serviceaccounts") == ["default"], "the controllers run")
+
+
+def tearDownModule():  # pylint: disable=invalid-name
+    if UNUSED and not sys.argv[3:-1]:
+        raise AssertionError(f"no test has run these commands of the page: {UNUSED}")
 
 
 class Trial(unittest.TestCase):
@@ -122,8 +134,8 @@ class Trial(unittest.TestCase):
 
     def setUp(self):
         self.addCleanup(must, "helm uninstall clog -n clog\n"
-                              "kubectl -n clog delete cronjobs,jobs,pods,pvc,configmaps --all")
-        must(documented("helm install").strip() + " --set image=own:1,cluster=prod,serviceMonitor=true")
+                              "kubectl -n clog delete cronjobs,jobs,pods,pvc,configmaps,secrets --all")
+        must(documented("helm install").splitlines()[1] + " --set image=own:1,cluster=prod,serviceMonitor=true")
         must(documented("replicas=5"))
         soon(lambda: len(names("pods")) == 5, "the members' pods are admitted")
 
@@ -142,9 +154,9 @@ class Trial(unittest.TestCase):
 
     def test_upgrades_keep_values_and_members(self):
         self.assertEqual(self.members()[1]["image"], "own:1")
-        must(documented("--set image="))
+        must(documented("image=clog"))
         replicas, container = self.members()
-        self.assertEqual((replicas, container["image"]), (5, "clog:0.4.0"))
+        self.assertEqual((replicas, container["image"]), (5, "clog:" + must("dev/version").strip()))
         self.refuse("--set image=own:2", "from 5 members to 3")
         self.refuse("--set replicas=5", "from prod to clog")
         self.refuse("--reuse-values --set replica=3", "replica")
@@ -191,12 +203,35 @@ class Trial(unittest.TestCase):
         privileged = shell("kubectl -n clog apply -f deploy/kubernetes/examples/sidecar.yaml")
         self.assertIn("violates PodSecurity", privileged.stderr)
         must("kubectl -n default apply --dry-run=server -f deploy/kubernetes/examples/sidecar.yaml\n"
-             "kubectl apply --dry-run=server -k deploy/kubernetes\n"
+             + documented("apply -k") + " --dry-run=server\n"
              "kubectl -n clog create -f deploy/kubernetes/examples/token.yaml")
         self.end_job("clog-hello", "Succeeded")
         must(documented("PrometheusRule"))
         with open(ROOT + "/deploy/prometheus/clog.rules.yml", encoding="utf-8") as rules:
             self.assertEqual(get("prometheusrule clog")["spec"], yaml.safe_load(rules))
+
+    def test_a_lost_disk_gets_a_new_claim_and_pod(self):
+        def uids():
+            return {one["metadata"]["uid"] for one in get("pvc/data-clog-1 pod/clog-1")["items"]}
+
+        old = uids()
+        must(documented("delete pod clog-1"))
+        soon(lambda: "data-clog-1" in (claims := names("pvc")) and len(claims) == 5 and len(names("pods")) == 5
+             and not old & uids(), "clog-1 has a new pod and a new claim")
+
+    def test_certificates_by_hand_fill_the_secrets_and_can_be_renewed(self):
+        def secret(name, key):
+            return base64.b64decode(get(f"secret clog-{name}-tls")["data"][key]).decode()
+
+        must(documented("clog cert init"))
+        authority, old = secret("0", "ca.crt"), secret("0", "tls.crt")
+        must("kubectl -n clog delete secret clog-{0,1,2,ops}-tls\n" + documented("clog cert init"))
+        self.assertNotEqual(secret("0", "tls.crt"), old)
+        for name in ("0", "1", "2"):
+            must(f"openssl verify -CAfile <(echo '{authority}') -verify_hostname clog-{name}.clog-peers.clog.svc "
+                 f"<<< '{secret(name, 'tls.crt')}'")
+        must(documented("clog-authority"))
+        self.assertEqual(get("configmap clog-authority")["data"], {"ca.crt": authority})
 
     def test_a_member_accepts_the_token_of_a_service_account(self):
         must(documented("openid/v1/jwks"))

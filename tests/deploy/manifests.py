@@ -122,11 +122,14 @@ class Manifests(unittest.TestCase):
 
     def test_the_chart_names_everything_after_the_release(self):
         text = run(f"{self.tools}/helm", "template", "audit", DEPLOY + "/helm", "--namespace", "logs", "--set",
-                   "replicas=5,cluster=prod,serviceMonitor=true,args={--tls-min=1.2}")
+                   "replicas=5,cluster=prod,serviceMonitor=true,args={--tls-min=1.2},"
+                   "plaintextFrom={10.244.0.0/16,fd00::/64}")
         found = objects(text)
         self.assertEqual({name.split("-")[0] for _, name in found}, {"audit"})
         args = found["StatefulSet", "audit"]["spec"]["template"]["spec"]["containers"][0]["args"]
         self.assertEqual(args[-1], "--tls-min=1.2")
+        self.assertEqual(args[-3], "--plaintext-from=10.244.0.0/16,fd00::/64")
+        self.assertIn(",audit.logs.svc:8443,", args[-2])
         self.assertEqual(next(arg for arg in args if arg.startswith("--join")).count("audit-peers"), 5)
         self.assertEqual(found["Certificate", "audit-4"]["spec"]["uris"], ["clog://prod/member/audit-4"])
 

@@ -94,7 +94,7 @@ class Rehearsal(unittest.TestCase):
         self.clients, self.seen, self.begun = [], 0, time.monotonic()
 
     def issue_token(self):
-        """Makes a service account's token, and the ConfigMaps of docs/kubernetes.md."""
+        """Makes a service account's token, and the ConfigMaps of docs/operate/kubernetes.md."""
         secrets = SPACE + "/secrets"
         key = jwt.Key(SPACE + "/issuer.key", SPACE + "/issuer.public")
         claims = {"iss": "https://kubernetes.default.svc.cluster.local", "aud": ["clog"], "sub": ACCOUNT,

@@ -1,16 +1,25 @@
 """The pages of the manual, and the commands that they show.
 
-A block of commands is run when its first line begins with `$ ` (a transcript: what follows a command is its output),
-or when a comment before it says where: `<!-- run: n1 -->`.
+An indented block holds commands, and a test runs them. Everything else (syntax, output, the text of a file) is fenced.
+A block whose first line begins with `$ ` is a transcript: what follows a command is its output. Transcripts run at one
+member. Every other block has a comment before it that says where it runs:
+
+    <!-- run: member -->                    at the page's member, in order with the transcripts (test_commands.py)
+    <!-- run: n1 -->                        on that machine of the guide's cluster, by MachinesTest.follow (machines.py)
+    <!-- run: tarball -->                   beside the tarball (tests/package/tarball.py)
+    <!-- run: tests/system/proxies.py -->   by that test, which takes it from the page
+    <!-- not run: the reason -->
 """
 
+import glob
 import os
 import re
 
 ROOT = os.path.realpath(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", ".."))
-PAGES = ["README.md", "CONTRIBUTING.md"] + sorted(
-    "docs/" + name for name in os.listdir(os.path.join(ROOT, "docs")) if name.endswith(".md"))
-MARK = re.compile(r"<!-- run: (\w+) -->$")
+PAGES = sorted(glob.glob("*.md", root_dir=ROOT) + glob.glob("docs/**/*.md", root_dir=ROOT, recursive=True))
+MACHINES = ("n1", "n2", "n3", "n4", "admin")
+NOT_RUN = "not run"
+MARK = re.compile(r"<!-- (?:run: (\S+)|not run: .+) -->$")
 
 
 def text(path):
@@ -25,19 +34,25 @@ def headings(page):
     return {re.sub(r"[^\w\- ]", "", line.lower()).replace(" ", "-") for line in lines}
 
 
-def blocks(page):
-    """The indented blocks of a page, each with where it is run (None: nowhere)."""
-    place, lines = None, []
-    for line in text(page).splitlines() + ["end"]:
+def sections(page):
+    """The indented blocks of a page, each with its heading and its place (None where it has no comment)."""
+    heading, place, lines = None, None, []
+    for line in re.sub(r"^```.*?^```", "fenced", text(page), flags=re.S | re.M).splitlines() + ["end"]:
         if line.startswith("    ") or (lines and not line):
             lines.append(line[4:])
             continue
         if lines:
-            yield place, "\n".join(lines).rstrip()
+            yield heading, place, "\n".join(lines).rstrip()
             place, lines = None, []
-        mark = MARK.match(line)
-        if mark:
-            place = mark.group(1)
+        if mark := MARK.match(line):
+            place = mark.group(1) or NOT_RUN
+        elif line.startswith("#"):
+            heading = line.lstrip("# ")
+
+
+def blocks(page, heading=None):
+    """The indented blocks of a page, or those directly under a heading, each with its place."""
+    return [(place, block) for under, place, block in sections(page) if heading in (None, under)]
 
 
 def commands(block):
@@ -54,12 +69,7 @@ def commands(block):
 def at_a_member(page):
     """What a page has done at one member: scripts with the lines that they show, or None where it does not say."""
     for place, block in blocks(page):
-        if block.startswith("$ "):
+        if block.startswith("$ ") and place in (None, "member"):
             yield from commands(block)
         elif place == "member":
             yield block, None
-
-
-def on_machines(page):
-    """The scripts that a page has run on machines, by their names."""
-    return [(place, block) for place, block in blocks(page) if place not in (None, "member", "tarball")]

@@ -9,7 +9,7 @@ import unittest
 from pages import PAGES, ROOT, headings, text
 
 sys.path.append(os.path.join(ROOT, "docs"))
-import events  # noqa: E402  # it makes docs/events.md
+import events  # noqa: E402  # it makes docs/reference/events.md
 
 CLOGD = os.path.abspath(sys.argv[1])
 CLOG = os.path.join(os.path.dirname(CLOGD), "clog")
@@ -35,10 +35,12 @@ STEMS = {folder + "/" + os.path.splitext(os.path.basename(path))[0] for path in 
 # What the code says, the names of files, and those of tests, such as log_crash for tests/log/crash_test.c.
 WORDS = set(re.findall(r"\w+", "\n".join([*CODE.values(), *STEMS]))) | {
     stem.removesuffix("_test").replace("/", "_") for stem in STEMS}
-FOREIGN = {"CMOCKA_TEST_ABORT", "ec_paramgen_curve", "--cpp", "--gdb", "--cert", "--key", "group_wait", "--from-file",
+FOREIGN = {"sys_admin", "linux_immutable",
+           "CMOCKA_TEST_ABORT", "ec_paramgen_curve", "--cpp", "--gdb", "--cert", "--key", "group_wait", "--from-file",
            "--reset-then-reuse-values", "--set-json", "--raw", "--ignore-not-found",
            "--wait", "--replicas", "--for", "--timeout", "--strip-components",
-           "--no-overwrite-dir", "--rm", "--now", "--only-values", "SASL_PLAINTEXT",
+           "--no-overwrite-dir", "--force-confold", "--branch", "--enable-static", "--disable-shared", "--disable-uv",
+           "--subnet", "--network", "--rm", "--now", "--only-values", "SASL_PLAINTEXT",
            "POD_NAME"}  # names of others' programs
 
 
@@ -77,8 +79,18 @@ class Names(unittest.TestCase):
                     if fragment:
                         self.assertIn(fragment, headings(path))
 
+    def test_other_files_cite_pages_that_exist(self):
+        cited = subprocess.run(["grep", "-rIoE", "--exclude-dir=node_modules", "--exclude=test_style.py",
+                                r"docs/[a-z/-]+\.md(#[a-z0-9-]+)?", *MODULES, "dev", "deploy", "debian"],
+                               cwd=ROOT, capture_output=True, check=True, text=True)
+        for line in sorted(set(cited.stdout.splitlines())):
+            page, _, fragment = line.partition(":")[2].partition("#")
+            with self.subTest(line=line):
+                self.assertIn(page, PAGES)
+                self.assertTrue(not fragment or fragment in headings(page), "the page has no such heading")
+
     def test_the_readme_leads_to_all_pages(self):
-        linked = set(re.findall(r"\]\(([\w/]+\.md)\)", text("README.md")))
+        linked = set(re.findall(r"\]\(([\w/-]+\.md)\)", text("README.md")))
         self.assertEqual(set(PAGES) - linked, {"README.md"})
 
     def test_options_are_those_of_the_programs(self):
@@ -89,7 +101,7 @@ class Names(unittest.TestCase):
                 used = re.match(r"(?:\$ )?(?:.*\| )?(clogd?) ", span)
                 with self.subTest(page=page, code=span):
                     self.assertEqual(options(span.split(" #")[0]) - (known[used.group(1)] if used else others), set())
-        described = re.findall(r"^\| (`--.*?) \|", text("docs/clogd.md"), re.M)
+        described = re.findall(r"^\| (`--.*?) \|", text("docs/reference/clogd.md"), re.M)
         self.assertEqual(options(" ".join(described)), known["clogd"])
 
     def test_the_table_of_events_has_those_that_are_sent(self):
@@ -116,11 +128,12 @@ class Names(unittest.TestCase):
         self.assertLessEqual({"clog_" + name for name in told}, table)
 
     def test_the_page_of_events_is_made_from_the_tables(self):
-        self.assertEqual(text("docs/events.md"), events.page(text("docs/events.md")), "run docs/events.py")
+        page = text("docs/reference/events.md")
+        self.assertEqual(page, events.page(page), "run docs/events.py")
 
     def test_constants_have_the_values_that_the_pages_say(self):
         units = {"": 1, "ms": 1, "s": 1000, "KiB": 1 << 10, "MiB": 1 << 20}
-        told = re.findall(r"^\| `([A-Z_]+)` \| ([\d,]+) ?(\w*) \|", text("docs/protocol.md"), re.M)
+        told = re.findall(r"^\| `([A-Z_]+)` \| ([\d,]+) ?(\w*) \|", text("docs/internals/protocol.md"), re.M)
         self.assertGreater(len(told), 15)
         for name, number, unit in told:
             with self.subTest(name=name):

@@ -5,6 +5,9 @@ dump_log = executable('dump_log', 'dump_log.c', include_directories: root, impli
 test('check', python, args: ['-B', files('test_check.py')], suite: 'faults')
 test('kafka_check', python, args: ['-B', files('test_kafka_check.py')], suite: 'faults')
 test('delivery_check', python, args: ['-B', files('test_delivery_check.py')], suite: 'faults')
-seconds = 40 # dev/soak ci runs it for SOAK_S more, with --kafka
+test('keys_check', python, args: ['-B', files('test_keys_check.py')], suite: 'faults')
+seconds = 40 # CLOG_SOAK=1 makes it SOAK_S
 test('faults', python, args: ['-B', files('run.py'), meson.project_build_root(), '--seconds', seconds.to_string(),
-  '--trim'], suite: 'faults', priority: 2, timeout: 400, depends: [clogd, clog, dump_log])
+  '--trim'], suite: ['faults', 'long'], priority: 2, timeout: 400, depends: [clogd, clog, dump_log])
+test('faults_kafka', python, args: ['-B', files('run.py'), meson.project_build_root(), '--seconds', '60', '--trim', '--kafka'],
+  suite: ['faults', 'slow'], priority: 2, timeout: 400, depends: [clogd, clog, dump_log])

@@ -239,6 +239,7 @@ def trouble(harness):
         harness.say(kind)
         FAULTS[kind](harness)
         counts[kind] += 1
+        harness.keys.follow_members()
         # Otherwise the next fault might free a client that is stuck.
         if harness.kafka and harness.dice.random() < 0.5:
             harness.kafka.await_progress()

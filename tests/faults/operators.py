@@ -12,7 +12,7 @@ import struct
 from machine import ask, run, until
 
 WHOLE_S = 180
-# Of a store, as docs/format.md has it.
+# Of a store, as docs/internals/formats.md has it.
 FRAME_SIZE, SESSION_SIZE, ITEM_SIZE = 88, 24, 8  # headers of frames and items, rows of sessions
 STORE_BEGINS = 4096    # where the first frame is
 MARK, SLOT = 512, 512  # where the durable mark is, and the size of each of its two slots

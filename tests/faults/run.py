@@ -5,8 +5,9 @@
 brings up a cluster, lets clients use two logs through all mounts, makes trouble for so many seconds as the seed says, puts
 everything right, waits until appends succeed at each member again, stops all, and gives the history and the members'
 logs to the checker. Prints what was done, and exits 1 when anything was not as it has to be. Every kind
-of consumer works on a third log (delivery_load.py). With --kafka, Kafka's producers and a consumer group work, too
-(kafka_load.py).
+of consumer works on a third log (delivery_load.py), and every interface on the keys of a fourth (keys_load.py). With
+--kafka, Kafka's producers and a consumer group work, too (kafka_load.py). With --compress, compression is on, and
+segments are so small that most records end up in compressed packs.
 
 It runs itself in mount, network and process namespaces of its own: whatever becomes of it, the kernel ends its processes
 and takes down its mounts, loops and networks.
@@ -26,6 +27,7 @@ import check
 import delivery_load
 import freshness
 import kafka_load
+import keys_load
 import nemesis
 import operations
 import stores
@@ -36,6 +38,7 @@ KINDS = ("append", "open", "lines", "at", "read", "probe", "tail")
 NETWORK_KINDS = ("session", "session", "produce", "consume", "follow")
 ELSEWHERE_KINDS = ("append", "lines", "at", "read", "probe")  # at a mount that has the log over the network
 QUIET_KINDS = ("append", "lines", "at", "read", "tail", "probe", "probe")  # of the log "quiet", which is never trimmed
+LIGHT_KINDS = ("append", "probe", "trim", "produce")  # all that --light starts of the kinds above
 WRITERS = ("append", "open", "lines", "session", "produce")
 DISK_SIZE = 1 << 30
 HEAL_S = 120
@@ -58,6 +61,7 @@ class Harness:
             for name in ("", "/history", "/stores"):
                 os.mkdir(folder + name)
         self.delivery = delivery_load.Load(self)
+        self.keys = keys_load.Load(self)
         self.kafka = kafka_load.Load(self) if options.kafka else None
         run(self.programs[1], "cert", "init", self.programs[2], "--cluster", "faults")
         run("ip", "link", "add", "bridge", "type", "bridge")
@@ -85,9 +89,13 @@ class Harness:
         machine.start(seeds)
         return machine
 
+    def chosen(self, kinds):
+        """Those of these kinds of clients that this run has."""
+        return [kind for kind in kinds if kind in LIGHT_KINDS or not self.options.light]
+
     def add_clients(self, machine, kinds=KINDS, log="log"):
         """Clients of its mount, a process each."""
-        for kind in kinds:
+        for kind in self.chosen(kinds):
             number = len(self.clients) + 1
             command = [sys.executable, "-B", f"{HERE}/client.py", kind, f"{machine.mount}/{log}",
                        f"{self.runs[log]}/history/{number:03}.history", str(number), machine.name,
@@ -97,7 +105,7 @@ class Harness:
     def add_network_clients(self):
         """Clients of all members, from a machine of their own that hears all of them."""
         addresses = ",".join(f"{machine.address}:{GRPC_PORT}" for machine in self.machines)
-        for kind in NETWORK_KINDS:
+        for kind in self.chosen(NETWORK_KINDS):
             number = len(self.clients) + 1
             command = [sys.executable, "-B", f"{HERE}/network.py", kind, addresses, f"{self.folder}/app",
                        f"{self.folder}/history/{number:03}.history", str(number), str(self.options.seed), self.stop]
@@ -137,10 +145,14 @@ class Harness:
         # Under load, so that the first segment has frames of both versions.
         until(lambda: ask("mkdir", "-p", f"{self.machines[0].mount}/quiet") is not None, HEAL_S, "there are many logs")
         until(lambda: self.agree("quiet"), HEAL_S, "all members know it")
+        if self.options.compress:
+            switch = f"echo zstd > {self.machines[0].mount}/status/compression"
+            until(lambda: ask("sh", "-c", switch) is not None, HEAL_S, "compression is on")
         for i, kind in enumerate(QUIET_KINDS):
             self.add_clients(self.machines[i % len(self.machines)], (kind,), "quiet")
         until(lambda: int(self.machines[0].ask("quiet/next") or 0), HEAL_S, "the quiet log has records")
         self.delivery.begin()
+        self.keys.begin()
         if self.kafka:
             self.kafka.begin()
         self.say(f"{self.options.members} members, {len(self.clients)} clients")
@@ -148,7 +160,7 @@ class Harness:
     def wanted(self):
         """What acknowledged_since gives when all is well."""
         return ({machine.name for machine in self.members()} | {self.elsewhere.name} |
-                {operations.NETWORK + kind for kind in NETWORK_KINDS if kind in WRITERS})
+                {operations.NETWORK + kind for kind in self.chosen(NETWORK_KINDS) if kind in WRITERS})
 
     def acknowledged_since(self, since):
         """Machines through whose mounts, or clients of the network by which, an append has succeeded that began after
@@ -185,8 +197,12 @@ class Harness:
         self.delivery.converge()
         if self.kafka:
             self.kafka.converge()
+        self.keys.converge()
         until(lambda: all(map(self.agree, self.runs)), HEAL_S, "all members show the same logs")
         self.say(f"all members show {self.members()[0].ask('log/next')} records")
+        if self.options.compress:
+            metrics = (self.members()[0].ask("status/metrics") or "").splitlines()
+            self.say(", ".join(line for line in metrics if line.startswith("clog_archive_")))
 
     def finish(self):
         """Stops the members, and lets the checker judge. Gives the count of broken promises."""
@@ -194,7 +210,7 @@ class Harness:
         for machine in self.members():
             machine.stop()
         broken = sum(self.judge(log, folder) for log, folder in self.runs.items())
-        broken += self.delivery.judge()
+        broken += self.delivery.judge() + self.keys.judge()
         broken += self.kafka.judge() if self.kafka else 0
         verify = [self.programs[1], "verify", *(machine.data for machine in self.members())]
         return broken + (subprocess.run(verify, check=False).returncode != 0)
@@ -273,7 +289,7 @@ class Harness:
             os.makedirs(target, exist_ok=True)
             shutil.copy(f"{machine.folder}/said", target)
             subprocess.run(["cp", "-a", machine.data, target], check=False)
-        for name in ("history", "stores", "lives", "quiet", "delivery", *(["kafka"] if self.kafka else [])):
+        for name in ("history", "stores", "lives", "quiet", "delivery", "keys", *(["kafka"] if self.kafka else [])):
             subprocess.run(["cp", "-a", f"{self.folder}/{name}", self.options.keep], check=False)
 
 
@@ -299,9 +315,11 @@ def main():
     parser.add_argument("--seed", type=int, default=int(drawn))
     parser.add_argument("--members", type=int, default=3)
     parser.add_argument("--writers", type=int, default=0, help="more of them, in turn at the members' mounts")
+    parser.add_argument("--light", action="store_true", help="fewer clients of plain logs, for a busy machine")
     parser.add_argument("--faults", default="")
     parser.add_argument("--trim", action="store_true")
     parser.add_argument("--kafka", action="store_true", help="always with CLOG_SOAK=1")
+    parser.add_argument("--compress", action="store_true")
     parser.add_argument("--keep", type=os.path.abspath)
     parser.add_argument("--inside", action="store_true", help=argparse.SUPPRESS)
     options = parser.parse_args()
@@ -312,6 +330,8 @@ def main():
         print(f"seed {options.seed}", flush=True)
         sys.argv += ["--seed", str(options.seed)]
         return enter()
+    if options.compress:
+        os.environ["CLOG_TEST_SEGMENT_MIB"] = "2"
     run("mount", "--make-rprivate", "/")
     run("mount", "-t", "tmpfs", "run", "/run")
     run("mount", "-t", "tmpfs", "-o", "size=90%", "space", SPACE)

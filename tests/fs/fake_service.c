@@ -118,14 +118,14 @@ static int command(struct service *service, struct service_command *command)
 	if (command->status == 0 && command->kind == SERVICE_TRIM && command->log == fake->log)
 		fake->first = command->offset;
 	if (command->status == 0 && command->kind == SERVICE_RETAIN && command->log == fake->log) {
-		fake->retain_bytes = command->bytes;
-		fake->retain_ns = command->time_ns;
+		fake->retain_bytes = command->retain.bytes;
+		fake->retain_ns = command->retain.time_ns;
 	}
 	if (command->status == 0 && command->kind == SERVICE_SET) {
-		snprintf(fake->setting_key, sizeof fake->setting_key, "%s", command->key);
-		fake->setting_size = command->setting_size;
-		if (command->setting_size > 0)
-			memcpy(fake->setting, command->setting, command->setting_size);
+		snprintf(fake->setting_key, sizeof fake->setting_key, "%s", command->set.key);
+		fake->setting_size = command->set.size;
+		if (command->set.size > 0)
+			memcpy(fake->setting, command->set.value, command->set.size);
 	}
 	hold(fake, (struct fake_held){.command = command});
 	unlock(fake);

@@ -33,8 +33,8 @@ static void an_id_of_no_kind_is_known_as_none(void **state)
 {
 	(void)state;
 	assert_int_equal(node_kind(0), NODE_NONE);
-	assert_int_equal(node_kind(NODE_KIND_COUNT), NODE_NONE);
-	assert_int_equal(node_kind(62), NODE_NONE);
+	assert_int_equal(node_kind(58), NODE_NONE);
+	assert_int_equal(node_kind(60), NODE_NONE);
 }
 
 static void nodes_of_append_share_an_inode_number_and_records_and_streams_do_not(void **state)
@@ -69,10 +69,12 @@ static void what_may_be_written_is_known(void **state)
 	for (enum node_kind kind = NODE_ROOT; kind < NODE_KIND_COUNT; kind++) {
 		const struct node_type *type = node_type(kind);
 		bool writable = S_ISREG(type->mode) && (type->mode & 0222);
-		bool produces = kind == NODE_APPEND || kind == NODE_LINES || kind == NODE_CLAIM;
+		bool produces = kind == NODE_APPEND || kind == NODE_LINES || kind == NODE_CLAIM || kind == NODE_KEY;
 		bool administers = kind == NODE_FIRST || kind == NODE_RETENTION || kind == NODE_MEMBER_ROLE ||
-		                  kind == NODE_ACL || kind == NODE_READER_KEEP || kind == NODE_WHOLE_PARTS;
-		if (kind == NODE_READER_OFFSET || kind == NODE_READER_DELIVERY || node_is_job(kind)) {
+		                  kind == NODE_ACL || kind == NODE_READER_KEEP || kind == NODE_WHOLE_PARTS ||
+		                  kind == NODE_LEVEL || kind == NODE_COMPRESSION;
+		if (kind == NODE_READER_OFFSET || kind == NODE_READER_DELIVERY || kind == NODE_READER_SKIP ||
+		    node_is_job(kind)) {
 			assert_true(writable && type->change == AUTH_CONSUME);
 			continue;
 		}

@@ -1,4 +1,5 @@
-/* Any bytes as a set of keys: what is given of one is a key of a kind that checks signatures, and an error has a sentence. */
+/* Any bytes as a set of keys: what is given of one is a key of a kind that checks signatures, and an error has a
+ * sentence. */
 #include <assert.h>
 #include <errno.h>
 #include <stdint.h>

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cluster/queue/notes.h"
+#include "cluster/queue/updates.h"
 #include "cluster/transport/wire.h"
 
 #define PREFIX_SIZE 8u
@@ -36,25 +36,25 @@ static void try_hello(const void *header, size_t size)
 	}
 }
 
-/* A unit's data as notes about takes. */
-static void try_notes(const void *data, size_t size)
+/* A unit's data as updates about takes. */
+static void try_updates(const void *data, size_t size)
 {
-	struct notes_head head;
-	struct notes notes = {0};
-	struct note note;
-	const int rc = notes_open(data, size, &head);
+	struct updates_head head;
+	struct updates updates = {0};
+	struct update update;
+	const int rc = updates_open(data, size, &head);
 	assert(rc == 0 || rc == -EBADMSG);
 	if (rc != 0)
 		return;
-	for (size_t position = 0; notes_next(data, size, &position, &note);) {
-		assert(note.status <= 0 && memchr(note.worker.name, '\0', sizeof note.worker.name) != NULL);
-		notes_add(&notes, &note);
+	for (size_t position = 0; updates_next(data, size, &position, &update);) {
+		assert(update.status <= 0 && memchr(update.worker.name, '\0', sizeof update.worker.name) != NULL);
+		updates_add(&updates, &update);
 	}
 	/* A name ends at its first NUL. */
-	const size_t again = notes_close(&notes, &head);
-	assert(notes_open(notes.data, again, &head) == 0);
-	assert(again < size || (again == size && memcmp(notes.data, data, size) == 0));
-	notes_finish(&notes);
+	const size_t again = updates_close(&updates, &head);
+	assert(updates_open(updates.bytes.data, again, &head) == 0);
+	assert(again < size || (again == size && memcmp(updates.bytes.data, data, size) == 0));
+	updates_finish(&updates);
 }
 
 static int take(void *arg, const void *header, size_t header_size, const void *data, size_t data_size)
@@ -66,7 +66,7 @@ static int take(void *arg, const void *header, size_t header_size, const void *d
 	for (size_t i = 0; i < data_size; i++)
 		sum = (unsigned char)(sum + ((const unsigned char *)data)[i]);
 	try_hello(header, header_size);
-	try_notes(data, data_size);
+	try_updates(data, data_size);
 	int rc = wire_decode_message(header, header_size, &message);
 	assert(rc == 0 || rc == -EBADMSG);
 	if (rc == 0) {

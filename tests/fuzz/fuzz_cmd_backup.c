@@ -19,6 +19,10 @@ static void try_records(const struct backup_chunk *chunk)
 		assert(at <= chunk->size && item.record.size <= LOG_RECORD_SIZE_MAX);
 		const size_t more = item.attributes.data != NULL ? sizeof(uint32_t) + item.attributes.size : 0;
 		assert((const unsigned char *)item.data + item.record.size + more == chunk->data + at);
+		struct service_bytes own = {item.attributes.data, item.attributes.size};
+		struct service_attributes decoded;
+		assert(!item.is_copy || cluster_copy_decode(&own));
+		assert(service_attributes_decode(&decoded, own) == 0);
 	}
 }
 
@@ -40,7 +44,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	FILE *file = fmemopen(copy, size, "r");
 	assert(file != NULL);
 	rc = backup_chunk_read(&chunk, file);
-	assert(rc == 0 ? chunk.size < size : rc == -EBADMSG || rc == -EPROTONOSUPPORT);
+	assert(rc == 0 ? chunk.size <= BACKUP_CHUNK_SIZE_MAX : rc == -EBADMSG || rc == -EPROTONOSUPPORT);
 	fclose(file);
 	free(copy);
 	return 0;

@@ -1,5 +1,5 @@
-/* Any bytes as JSON from a client. The first byte chooses what it is taken for. What is taken is within its bounds, and is the
- * same records when it is written again. */
+/* Any bytes as the JSON body of a request. The first byte chooses what it is taken for. What is taken is within its
+ * bounds. fuzz_record_json covers the records in it. */
 #include <assert.h>
 #include <errno.h>
 #include <stdint.h>
@@ -11,32 +11,6 @@
 #include "service/reader_text.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
-static void write_again(const struct service_batch *batch)
-{
-	const char *data = batch->data, *attributes = batch->attributes;
-	for (uint32_t i = 0; i < batch->count && i < 16; data += batch->sizes[i++]) {
-		const uint32_t attributes_size = batch->attribute_sizes != NULL ? batch->attribute_sizes[i] : 0;
-		const struct service_record record = {.size = batch->sizes[i],
-		                                      .attributes = {attributes, attributes_size}};
-		struct service_attributes decoded;
-		struct service_builder again = {0};
-		size_t size;
-		char *text = http_json_book(&record, data, &size);
-		assert(text != NULL && service_attributes_decode(&decoded, record.attributes) == 0);
-		if (!decoded.null || decoded.key.data != NULL) {
-			assert(http_json_produce(text, size, &again, NULL) == 0);
-			assert(again.batch.count == 1 && again.data_size == record.size);
-			assert(record.size == 0 || memcmp(again.batch.data, data, record.size) == 0);
-			assert(again.attributes_size == attributes_size);
-			assert(attributes_size == 0 ||
-			       memcmp(again.batch.attributes, attributes, attributes_size) == 0);
-		}
-		attributes = attributes_size > 0 ? attributes + attributes_size : attributes;
-		free(text);
-		service_builder_finish(&again);
-	}
-}
 
 static int decode(uint8_t kind, const char *text, size_t size, struct service_builder *batch)
 {
@@ -61,15 +35,30 @@ static void decode_delivery(const uint8_t *data, size_t size)
 	char *text = calloc(1, size + 1);
 	assert(text != NULL);
 	memcpy(text, data, size);
-	const int rc = http_json_delivery(text, size, &delivery, name, &err);
+	unsigned kept;
+	http_json_retention(text, size, &(struct service_retention){0}, &kept, NULL);
+	const int change_rc = http_json_delivery(text, size, &again, name, &kept, NULL);
+	const int rc = http_json_delivery(text, size, &delivery, name, NULL, &err);
+	assert(rc != 0 || (change_rc == 0 && (kept & service_delivery_settings(&delivery)) == 0));
 	free(text);
 	assert(rc == 0 || (err.code == rc && err.text[0] != '\0'));
 	if (rc != 0)
 		return;
 	service_delivery_print(&delivery, name, printed);
-	assert(service_delivery_parse(&again, same, printed, &err) == 0 && strcmp(name, same) == 0);
+	assert(service_delivery_parse(&again, same, NULL, printed, &err) == 0 && strcmp(name, same) == 0);
 	assert(again.in_flight <= SERVICE_IN_FLIGHT_MAX && again.attempts == delivery.attempts &&
 	       again.timeout_ns == delivery.timeout_ns);
+}
+
+/* Only a body that is meant for /fail can make an attempt the last one, and none becomes another word. */
+static void decode_word(const char *text, size_t size, enum service_word_kind kind)
+{
+	struct service_word word = {.kind = kind};
+	struct clog_error err = {0};
+	const int rc = http_json_word(text, size, &word, &err);
+	assert(rc == 0 || (err.code == rc && err.text[0] != '\0'));
+	assert(word.kind == kind || word.kind == SERVICE_WORD_RETRY);
+	assert(word.pause_ns <= INT64_MAX && strlen(word.reason) < sizeof word.reason);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -82,15 +71,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	char *text = malloc(size > 1 ? size - 1 : 1);
 	assert(text != NULL);
 	memcpy(text, data + 1, size - 1);
+	decode_word(text, size - 1, data[0] % 2 == 0 ? SERVICE_WORD_RETRY : SERVICE_WORD_FAIL);
 	if (decode(data[0], text, size - 1, &batch) == 0) {
 		size_t sum = 0;
 		for (uint32_t i = 0; i < batch.batch.count; i++) {
 			assert(batch.batch.sizes[i] <= SERVICE_RECORD_SIZE_MAX);
 			sum += batch.batch.sizes[i];
 		}
-		assert(batch.batch.count <= HTTP_BATCH_COUNT_MAX && batch.data_size <= HTTP_BATCH_SIZE_MAX &&
-		       sum == batch.data_size);
-		write_again(&batch.batch);
+		assert(batch.batch.count <= HTTP_BATCH_COUNT_MAX && batch.data.size <= HTTP_BATCH_SIZE_MAX &&
+		       sum == batch.data.size);
 	}
 	service_builder_finish(&batch);
 	free(text);

@@ -10,6 +10,7 @@
 #include "base/error/error.h"
 #include "net/http/http_attributes.h"
 #include "net/http/http_parse.h"
+#include "net/http/http_target.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -37,6 +38,23 @@ static void take_attributes(const struct http_lines *lines)
 	free(again);
 }
 
+/* The keys of a URL lie within the request's head. */
+static void take_target(const struct http_lines *lines, struct service_bytes head)
+{
+	struct http_target target;
+	struct clog_error err = {0};
+	const int rc = http_target_take(&target, http_method_of(lines->method), lines->path, lines->query, &err);
+	assert(rc == 0 || err.code == rc);
+	if (rc != 0)
+		return;
+	const struct service_bytes keys[] = {target.key, target.prefix, target.to};
+	for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
+		const char *const key = keys[i].data, *const begin = head.data;
+		assert(key == NULL ? keys[i].size == 0 : http_target_is_keys(&target));
+		assert(key == NULL || (key > begin && key + keys[i].size < begin + head.size));
+	}
+}
+
 static void parse(const char *data, size_t size)
 {
 	struct http_lines lines;
@@ -60,10 +78,8 @@ static void parse(const char *data, size_t size)
 	}
 	if (rc == 0) {
 		take_attributes(&lines);
-		(void)http_parse_decode(lines.path);
+		take_target(&lines, (struct service_bytes){text, (uint32_t)end});
 	}
-	if (rc == 0 && lines.query != NULL)
-		(void)http_parse_decode(lines.query);
 	free(text);
 }
 

@@ -45,8 +45,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	pack_all(&packed, &first.records.batch);
 	/* A record without a time has one afterwards, which may push its attributes or the batch over their limits. */
 	if (batch_unpack(&second, (struct service_bytes){packed.data, (uint32_t)packed.size}) == 0) {
-		assert(second.records.data_size == first.records.data_size);
-		assert(memcmp(second.records.batch.data, first.records.batch.data, first.records.data_size) == 0);
+		assert(second.records.data.size == first.records.data.size);
+		assert(memcmp(second.records.batch.data, first.records.batch.data, first.records.data.size) == 0);
 		pack_all(&again, &second.records.batch);
 		assert(again.size == packed.size && memcmp(again.data, packed.data, packed.size) == 0);
 	} else {

@@ -1,7 +1,8 @@
-/* Any requests of a Kafka client, at a real member on a disk in memory: every answer is whole, and nothing is left after a stop.
+/* Any requests of a Kafka client, at a real member on a disk in memory: every answer is whole, and nothing is left
+ * after a stop.
  *
- * The input: a byte that says whether the client waits for its answers, and whether it leaves before the stop; then requests
- * without their sizes, with SEPARATOR between them. This file stands in for base/channel. */
+ * The input: a byte that says whether the client waits for its answers, and whether it leaves before the stop; then
+ * requests without their sizes, with SEPARATOR between them. This file stands in for base/channel. */
 #include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
@@ -23,6 +24,8 @@ static struct channel {
 	size_t left; /* bytes of the answer that is being written */
 } client;
 
+static void (*on_connection)(uv_stream_t *listener, int status);
+
 int channels_create(struct channels **channels, uv_loop_t *loop, unsigned silence_ms, struct clog_error *err)
 {
 	return 0;
@@ -33,10 +36,11 @@ void channels_destroy(struct channels *channels, void (*closed)(void *arg), void
 	closed(arg);
 }
 
-int channel_listen(uv_tcp_t *listener, const char *service, const char *listen, bool tls, int backlog,
+int channel_listen(uv_tcp_t *listener, const char *service, const char *listen, bool guarded, int backlog,
                    void (*cb)(uv_stream_t *listener, int status), struct sockaddr_storage *address,
                    struct clog_error *err)
 {
+	on_connection = cb;
 	return 0;
 }
 
@@ -100,6 +104,24 @@ bool channel_busy(struct channel *channel)
 const struct tls_identity *channel_identity(const struct channel *channel)
 {
 	return NULL;
+}
+
+void channel_allow_plain(struct channel *channel)
+{
+}
+
+void channel_refuse_plain(struct channel *channel, const char *sentence)
+{
+}
+
+bool channel_is_plain(const struct channel *channel)
+{
+	return true;
+}
+
+void channel_ends(const struct channel *channel, struct sockaddr_storage *there, struct sockaddr_storage *here)
+{
+	there->ss_family = here->ss_family = AF_UNSPEC;
 }
 
 void channel_address(const struct channel *channel, char text[CHANNEL_ADDRESS_SIZE])
@@ -169,9 +191,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		return 0;
 	member_hush();
 	member_found(&member);
-	const struct kafka_options options = {"", "h:1", member.service, &policy, .partitions = 2, .auto_create = true};
+	const struct kafka_options options = {
+		{"", "h:1", &policy}, member.service, .partitions = 2, .auto_create = true};
 	assert(kafka_start(&kafka, &loop, &options, NULL) == 0);
-	conn_accept(kafka);
+	on_connection(kafka->acceptor.tcp, 0);
 	client.ops->opened(client.arg);
 	for (size_t at = 1, count = 0; at < size && client.ops != NULL && count < REQUESTS_MAX; count++) {
 		const uint8_t *end = memmem(data + at, size - at, SEPARATOR, strlen(SEPARATOR));

@@ -39,12 +39,22 @@ static struct service_bytes pass_on(struct service_bytes roster)
 	return next;
 }
 
+static int look_at(void *arg, const struct service_consumer *member)
+{
+	volatile size_t sum = strlen(member->id) + (member->topic != NULL ? strlen(member->topic) : 0);
+	for (uint32_t i = 0; i < member->partition_count; i++)
+		sum += (size_t)member->partitions[i];
+	(void)sum;
+	return 0;
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	take_note(data, size);
 	void *packed = malloc(ZSTD_compressBound(size));
 	assert(packed != NULL);
 	const size_t packed_size = ZSTD_compress(packed, ZSTD_compressBound(size), data, size, 1);
+	group_read(&(struct service_roster){"g", packed, (uint32_t)packed_size}, look_at, NULL);
 	const struct service_bytes first = pass_on((struct service_bytes){packed, (uint32_t)packed_size});
 	if (first.size == 0)
 		return 0;

@@ -1,4 +1,5 @@
-/* Any bytes as a pack, from another member and on the disk: one that passes the check can be read, and any can be trimmed away.
+/* Any bytes as a pack, from another member and on the disk: one that passes the check can be read, and any can be
+ * trimmed away.
  *
  * The input: a byte of flags (1: the checksums are made right), and the pack. */
 #include <assert.h>

@@ -49,6 +49,19 @@ static const char *const paths[] = {
 	"/clog.v1.Clog/SetDelivery",
 	"/clog.v1.Clog/ListHolders",
 	"/log.v1.Log/Work",
+	"/clog.v1.Clog/RaiseLevel",
+	"/clog.v1.Clog/Redrive",
+	"/clog.v1.Clog/Topics",
+	"/log.v1.Log/GetKey",
+	"/log.v1.Log/ListKeys",
+	"/log.v1.Log/PutKey",
+	"/log.v1.Log/DeleteKey",
+	"/log.v1.Log/RenameKey",
+	"/log.v1.Log/ProduceByKey",
+	"/clog.v1.Clog/ReadCompacted",
+	"/clog.v1.Clog/CompactLog",
+	"/clog.v1.Clog/SetFlag",
+	"/clog.v1.Clog/SetCompression",
 };
 #define PATHS (sizeof paths / sizeof paths[0])
 
@@ -133,25 +146,30 @@ static void check(const struct door *door, const char *path)
 		[SERVICE_WHOLE_PARTS] = "SetWholeParts",  [SERVICE_CREATE_READER] = "CreateReader",
 		[SERVICE_REMOVE_READER] = "RemoveReader", [SERVICE_MOVE_READER] = "MoveReader",
 		[SERVICE_KEEP_READER] = "KeepReader",     [SERVICE_DELIVERY] = "SetDelivery",
-		[SERVICE_FIND_HOLDERS] = "ListHolders"};
+		[SERVICE_FIND_HOLDERS] = "ListHolders",   [SERVICE_RAISE] = "RaiseLevel",
+		[SERVICE_COMPACT_NOW] = "CompactLog",     [SERVICE_COMPRESS] = "SetCompression"};
+	const char *const method = strrchr(path, '/') + 1;
 	for (size_t i = 0; i < door->command_count; i++) {
 		const struct service_command *asked = door->commands[i];
-		assert(service_command_row(asked->kind)->right != SERVICE_RIGHT_NOBODY && asked->role <= SERVICE_SPARE);
-		assert(only_by[asked->kind] == NULL || strcmp(strrchr(path, '/') + 1, only_by[asked->kind]) == 0);
+		assert(service_command_row(asked->kind)->right != SERVICE_RIGHT_NOBODY);
+		assert(asked->kind != SERVICE_SET_ROLE || asked->role <= SERVICE_SPARE);
+		assert(only_by[asked->kind] == NULL || strcmp(method, only_by[asked->kind]) == 0 ||
+		       (service_command_row(asked->kind)->flag != NULL && strcmp(method, "SetFlag") == 0));
 		assert((asked->kind == SERVICE_OPEN_SESSION) == (strcmp(path, "/clog.v1.Clog/OpenSession") == 0));
 		assert(asked->kind != SERVICE_OPEN_SESSION || asked->session_key != 0);
 		if (asked->kind == SERVICE_SET)
-			assert(strlen(asked->key) < SERVICE_KEY_SIZE && asked->setting_size <= SERVICE_VALUE_SIZE_MAX);
+			assert(strlen(asked->set.key) < SERVICE_KEY_SIZE && asked->set.size <= SERVICE_VALUE_SIZE_MAX);
 	}
 	for (size_t i = 0; i < door->append_count; i++) {
 		const struct service_append *asked = door->appends[i];
 		assert(asked->session == 0 || (asked->session_key != 0 && asked->sequence != 0));
+		assert(asked->expected == SERVICE_ANYWHERE || asked->by_key == (strstr(method, "Key") != NULL));
 	}
 }
 
 static void call(struct door *door, const uint8_t *data, size_t size)
 {
-	static const int failures[] = {0, 0, -EKEYEXPIRED, -EINVAL, -ETIMEDOUT, -EHOSTUNREACH, -EBUSY, -ENOENT};
+	static const int failures[] = {0, -EEXIST, -EKEYEXPIRED, -EINVAL, -ETIMEDOUT, -EHOSTUNREACH, -EBUSY, -ENOENT};
 	static const int take_failures[] = {0, 0, 0, -ECANCELED, -ETIMEDOUT, -ENODATA, -ENOSPC, -EIDRM};
 	const char *path = paths[(data[0] & 0x7f) % PATHS];
 	const bool is_header = (data[0] & 0x80) != 0;

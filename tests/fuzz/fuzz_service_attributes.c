@@ -1,4 +1,5 @@
-/* Any bytes as a record's attributes: what is taken lies within them, and its own encoding is no longer and stays the same. */
+/* Any bytes as a record's attributes: what is taken lies within them, and its own encoding is no longer and stays the
+ * same. */
 #include <assert.h>
 #include <errno.h>
 #include <string.h>

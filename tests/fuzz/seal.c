@@ -138,10 +138,11 @@ void seal_index(unsigned char *bytes, size_t size)
 
 void seal_pack(unsigned char *bytes, size_t size)
 {
-	uint64_t rows = size < PACK_HEAD ? 0 : (uint64_t)take_u32(bytes + 12) * PACK_ROW, place = PACK_HEAD + rows;
+	const size_t row_size = size >= PACK_HEAD && take_u32(bytes + 8) == 2 ? PACK_ROW + 8 : PACK_ROW;
+	uint64_t rows = size < PACK_HEAD ? 0 : (uint64_t)take_u32(bytes + 12) * row_size, place = PACK_HEAD + rows;
 	if (2 * place > size)
 		return;
-	for (unsigned char *row = bytes + PACK_HEAD; row < bytes + PACK_HEAD + rows; row += PACK_ROW) {
+	for (unsigned char *row = bytes + PACK_HEAD; row < bytes + PACK_HEAD + rows; row += row_size) {
 		if (place + take_u32(row + 28) <= size)
 			put_u32(row + 32, checksum_crc32c(bytes + place, take_u32(row + 28)));
 		place += take_u32(row + 28);

@@ -1,5 +1,5 @@
 /* seal: makes the checksums in a file of a log right, so that a fuzzer gets past them to what they guard.
- * docs/format.md has the places. */
+ * docs/internals/formats.md has the places. */
 #ifndef CLOG_TESTS_FUZZ_SEAL_H
 #define CLOG_TESTS_FUZZ_SEAL_H
 

@@ -13,6 +13,7 @@
 
 #include "tests/disk/allocation.h"
 #include "tests/log/fixture/folder.h"
+#include "tests/log/fixture/parts.h"
 #include "tests/log/fixture/script.h"
 
 static char folder[FOLDER_PATH_SIZE];
@@ -268,6 +269,27 @@ static void reading_survives_every_failed_allocation(void **state)
 	assert_true(nth > 5);
 }
 
+/* Each allocation may copy all that was read before it, so one for each frame would stall a leader's event loop. */
+static void reading_many_frames_takes_few_allocations(void **state)
+{
+	struct log *log = script_open(log_disk_posix());
+	struct log_tail tail;
+	log_tail(log, &tail);
+	for (unsigned i = 0; i < 200; i++)
+		script_append_one(log, &model, &dice, 1);
+	struct log_read read = {.kind = LOG_READ_FRAMES, .size = LOG_READ_SIZE_MAX};
+	uint32_t most = 0;
+	for (read.entry = tail.entry + 1; read.entry <= tail.entry + 200; read.entry++) {
+		allocation_fail(20);
+		assert_int_equal(parts_serve(log, &read), 0);
+		assert_false(allocation_fired());
+		most = read.data_size > most ? read.data_size : most;
+		log_read_finish(&read);
+	}
+	assert_true(most > 50 * model.frames[tail.entry].header.size);
+	log_close(log);
+}
+
 /* What could not begin has changed nothing; a job that fails leaves the log as it was, or the new one. */
 static void beginning_anew_survives_every_failed_allocation(void **state)
 {
@@ -418,6 +440,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(giving_a_state_survives_every_failed_allocation, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(mending_survives_every_failed_allocation, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(reading_survives_every_failed_allocation, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(reading_many_frames_takes_few_allocations, set_up, tear_down),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -149,7 +149,7 @@ static void a_newer_pack_is_refused_and_an_unreadable_one_left_alone(void **stat
 {
 	struct many *many = create();
 	archive(many, 0, 40, 0);
-	damage_reseal(many->memory, MANY_PACK, 0, 40, 8, 2);
+	damage_reseal(many->memory, MANY_PACK, 0, 40, 8, 3);
 	assert_int_equal(many_step(many, 'o'), -EPROTONOSUPPORT);
 	memory_disk_put(many->memory, MANY_PACK, "junk", 4);
 	many_play(many, "orco");

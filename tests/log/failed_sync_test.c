@@ -1,5 +1,5 @@
-/* A sync fails, the program ends of it, and is started again on the same filesystem, which reads back what the disk does not
- * have. Whatever that start calls durable must survive a power cut. */
+/* A sync fails, the program ends of it, and is started again on the same filesystem, which reads back what the disk
+ * does not have. Whatever that start calls durable must survive a power cut. */
 #include <errno.h>
 #include <fcntl.h>
 #include <setjmp.h>

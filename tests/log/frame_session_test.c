@@ -81,7 +81,7 @@ static void rows_come_back_before_and_after_the_frame_is_closed(void **state)
 	log_frame_unref(frame);
 }
 
-/* The bytes are those of docs/format.md. */
+/* The bytes are those of docs/internals/formats.md. */
 static void rows_stand_between_the_header_and_the_items(void **state)
 {
 	struct log_frame *frame = create(words, 3);

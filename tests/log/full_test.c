@@ -1,5 +1,5 @@
-/* No room: the disk or a quota is full, files may not be so large, too many are open. That is told, refused and tried again,
- * and never ends a log. */
+/* No room: the disk or a quota is full, files may not be so large, too many are open. That is told, refused and tried
+ * again, and never ends a log. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -351,7 +351,8 @@ static void small_rounds_after_large_ones_get_zeros_ahead_of_them(void **state)
 	assert_in_range(run_rounds(&stage, 10, 100), 1000, 8192);
 	/* One large round does not end that. */
 	run_rounds(&stage, 1, LARGE_RECORD);
-	/* The rest of this store and a half of the prepared one get their zeros. The segment after that is prepared with them. */
+	/* The rest of this store and a half of the prepared one get their zeros. The segment after that is prepared
+	 * with them. */
 	const uint64_t size = run_rounds(&stage, 50, 32u << 10) - 50 * (32u << 10);
 	assert_in_range(size, 2 * WIDE_SEGMENT - (64u << 10), 2 * WIDE_SEGMENT + (64u << 10));
 	stage_end(&stage);

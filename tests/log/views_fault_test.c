@@ -5,8 +5,8 @@
 #include "tests/log/fixture/many.h"
 #include "tests/log/fixture/outcomes.h"
 
-/* Besides the steps of many.h: T trims most of each log, which makes a merge due; P writes a provisional pack over what is left of
- * log 0; R reads a record. */
+/* Besides the steps of many.h: T trims most of each log, which makes a merge due; P writes a provisional pack over what
+ * is left of log 0; R reads a record. */
 static const char life[] = "paaaafaascoRxafaascrcoRddTmcPcoRrc";
 
 static int take_step(struct many *many, char step)

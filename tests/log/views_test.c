@@ -193,7 +193,7 @@ static void attributes_are_bounded_and_count_against_the_frame(void **state)
 	static const unsigned char code[LOG_ATTRIBUTES_SIZE_MAX + 1];
 	struct log_frame *frame;
 	assert_int_equal(log_frame_create(&frame), 0);
-	for (uint32_t left = LOG_FRAME_SIZE_MAX / LOG_ATTRIBUTES_SIZE_MAX; left > 0; left--) {
+	for (uint32_t left = LOG_FRAME_SIZE_MAX / LOG_ATTRIBUTES_SIZE_MAX + 1; left > 0; left--) {
 		assert_int_equal(log_frame_fits_attributes(frame, 0, 1, LOG_ATTRIBUTES_SIZE_MAX), left > 1);
 		assert_int_equal(log_frame_add(frame, "", 0), 0);
 		assert_int_equal(log_frame_add_attributes(frame, (struct log_bytes){code, LOG_ATTRIBUTES_SIZE_MAX}),

@@ -9,9 +9,10 @@ import sys
 import urllib.request
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, HERE + "/../system")
+sys.path[:0] = [HERE + "/../docs", HERE + "/../system"]
 
 import member  # noqa: E402
+from pages import blocks  # noqa: E402
 from wait import until  # noqa: E402
 
 
@@ -50,7 +51,8 @@ class Run(member.MemberTest):
         return self.shell(f"cd {self.checkout}; set -e\n{script}").decode()
 
     def test_one_member_grows_to_three(self):
-        process = self.start("dev/run")
+        shown, = [block for place, block in blocks("README.md") if place == "tests/package/dev_run.py"]
+        process = self.start("bash", "-c", "exec " + shown)
         self.assertIn("data\n", self.follow_its_advice())
         process.send_signal(signal.SIGINT)
         self.assertEqual(process.wait(60), 0)

@@ -1,4 +1,4 @@
-"""The tarball, in a root folder that has nothing else but busybox: it does what docs/start.md shows.
+"""The tarball, in a root folder that has nothing else but busybox: it does what docs/guide/start.md shows.
 
     tarball.py --build DIR     packs that build
     tarball.py --arch arm64    builds for another processor, which is then emulated
@@ -18,14 +18,16 @@ import unittest
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [HERE + "/../docs", HERE + "/../system"]
 
+import manual  # noqa: E402
 from pages import ROOT, blocks  # noqa: E402
+from scratch import Scratch, recipe  # noqa: E402
 from watcher import Watcher  # noqa: E402
 from wait import until  # noqa: E402
 
 FOLDER = "CLOG_TEST_TARBALL"
 # qemu-user shows its own command line in /proc, which --reload reads, and does not tell whose a TCP connection is.
 EMULATED = "--arch" in sys.argv
-SHOWN = [block for place, block in blocks("docs/start.md") if place == "tarball"]
+SHOWN = [block for place, block in blocks("docs/guide/start.md") if place == "tarball"]
 
 
 def run(*command):
@@ -132,6 +134,37 @@ class Tarball(unittest.TestCase):
                      "licenses/common-licenses/LGPL-2.1"):
             self.assertTrue([found for found in names if found.startswith("./" + name)], name)
         self.assertRegex(self.shell("cat clog-*/share/doc/clog/licenses/SOURCES"), r"\nglibc 2\.\d+")
+
+
+class Installed(unittest.TestCase):
+    """The recipes of docs/guide/install.md and docs/operate/upgrading.md, on a scratch machine."""
+
+    def setUp(self):
+        self.machine = Scratch(self)
+        tarball, = glob.glob(os.environ[FOLDER] + "/*.tar.gz")
+        self.machine.put(tarball)
+        self.name = os.path.basename(tarball)
+        self.install = recipe("docs/guide/install.md", "The tarball", "/usr/local")
+
+    def test_its_name_and_its_programs_have_the_version(self):
+        version = subprocess.getoutput(ROOT + "/dev/version")
+        self.assertEqual(self.name.split("-")[1], version)
+        self.assertEqual(self.machine.shell(recipe("docs/guide/install.md", "The tarball", "--version")),
+                         f"clogd {version}\n")
+
+    def test_it_has_the_manual(self):
+        self.machine.shell(self.install)
+        manual.check(self.machine, "/usr/local")
+
+    @unittest.skipIf(EMULATED, "--reload does not work under qemu-user")
+    def test_its_service_is_upgraded_and_keeps_its_configuration_and_open_files(self):
+        self.machine.shell(f"{self.install}\necho 'name: kept' >> /etc/clog/clogd.yaml\n{self.install}")
+        self.machine.start_service("/usr/local/lib/systemd/system/clogd.service")
+        self.machine.shell(f"""exec 3>> /mnt/clog/append; echo before >&3
+            {recipe("docs/operate/upgrading.md", "One member at a time", "tar ")}
+            echo after >&3""")
+        self.assertEqual(self.machine.shell("cat /mnt/clog/log/stream; ls /mnt/clog/cluster"), "before\nafter\nkept\n")
+        self.assertNotRegex(self.machine.shell("cat /proc/$(pgrep -o -x clogd)/maps"), r"clogd\.bin \(deleted\)")
 
 
 def enter(option, value):

@@ -155,7 +155,7 @@ static void a_builder_adds_nothing_that_is_too_large(void **state)
 		assert_int_equal(service_builder_add(&builder, zeros, SERVICE_RECORD_SIZE_MAX - 1, &line),
 		                 left > 1 ? 0 : -EMSGSIZE);
 	assert_int_equal(builder.batch.count, SERVICE_BATCH_SIZE_MAX / SERVICE_RECORD_SIZE_MAX);
-	assert_int_equal(builder.attributes_size, builder.batch.count);
+	assert_int_equal(builder.attributes.size, builder.batch.count);
 	service_builder_finish(&builder);
 }
 

@@ -1,5 +1,5 @@
 /* The figures of logs, and the bound on their number. */
-#include "service/readers.h"
+#include "service/activity.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -12,6 +12,7 @@
 static struct service_log logs[SERVICE_LOGS_MAX + 1] = {
 	{.name = SERVICE_DEFAULT_LOG_NAME, .next_offset = 1, .stream_end = 5}};
 static uint32_t log_count, reader_count, handled;
+static bool troubled; /* the readers 1001 to 1600 have no lag, and 200 each fail, are paused, or have dead letters */
 static struct service_figure figures[SERVICE_FIGURES_MAX];
 static size_t figure_count;
 
@@ -43,8 +44,19 @@ static const struct service_reader *reader_from(struct service *service, uint32_
 	reader.offset = reader.id == reader_count ? 0 : 6;
 	reader.skipped = reader.id == reader_count ? 3 : reader.id % 2;
 	reader.handled = reader.id == reader_count ? handled : 0;
+	const uint32_t trouble = troubled && reader.id > 1000 ? (reader.id - 1001) / 200 : UINT32_MAX;
+	reader.offset += trouble < 3;
+	reader.failing = trouble == 0 ? 1 + 7 * (reader.id == 1200) : 0;
+	reader.paused = trouble == 1;
+	reader.delivery = (struct service_delivery){.attempts = trouble == 2, .dead_letter = 2};
 	snprintf(reader.name, sizeof reader.name, "%u", reader.id);
 	return log == 1 && reader.id <= reader_count ? &reader : NULL;
+}
+
+static struct service_activity activity_of(struct service *service, const struct service_reader *reader, bool surveyed)
+{
+	return (struct service_activity){SERVICE_NOT_KNOWN, 0, reader->failing, service_dead_letters(service, reader),
+	                                 2000};
 }
 
 static void create(uint32_t count)
@@ -59,8 +71,11 @@ static void create(uint32_t count)
 
 static void scrape(void)
 {
-	static const struct service_ops ops = {
-		.state = state_of, .members = members_of, .log_at = log_at, .reader_from = reader_from};
+	static const struct service_ops ops = {.state = state_of,
+	                                       .members = members_of,
+	                                       .log_at = log_at,
+	                                       .reader_from = reader_from,
+	                                       .activity = activity_of};
 	figure_count = service_figures(&(struct service){.ops = &ops}, figures);
 }
 
@@ -135,6 +150,26 @@ static void readers_that_lost_records_have_figures_and_a_trim_is_no_progress(voi
 	assert_int_equal(value_of("reader_lag_records", "l1 10000"), 2);
 }
 
+static void small_queues_in_trouble_are_not_crowded_out(void **state)
+{
+	size_t shown = 0;
+	create(SERVICE_LOGS_MAX);
+	reader_count = SERVICE_READERS_MAX;
+	troubled = true;
+	scrape();
+	for (size_t i = 0; i < figure_count; i++)
+		shown += strcmp(figures[i].name, "reader_age_seconds") == 0;
+	assert_int_equal(shown, SERVICE_FIGURE_READERS_MAX + 3 * SERVICE_FIGURE_QUEUES_MAX);
+	assert_int_equal(value_of("reader_failing_records", "l1 1200"), 8);
+	assert_int_equal(value_of("reader_paused", "l1 1201"), 1);
+	assert_int_equal(value_of("reader_dead_records", "l1 1401"), 4);
+	assert_int_equal(value_of("reader_age_seconds", "l1 1401"), 2);
+	assert_int_equal(value_of("reader_dead_records", "l1 1201"), -1);
+	assert_int_equal(value_of("reader_workers", "l1 1201"), -1);
+	assert_int_equal(value_of("readers_failing_records", ""), 207);
+	assert_int_equal(value_of("readers_paused", ""), 200);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -142,6 +177,7 @@ int main(void)
 		cmocka_unit_test(of_many_logs_the_largest_have_figures_and_all_are_summed),
 		cmocka_unit_test(of_many_readers_those_that_lag_the_most_have_figures),
 		cmocka_unit_test(readers_that_lost_records_have_figures_and_a_trim_is_no_progress),
+		cmocka_unit_test(small_queues_in_trouble_are_not_crowded_out),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -27,8 +27,15 @@ static void the_worst_is_named_and_only_some_of_it_keeps_appends_away(void **unu
 	assert_string_equal(health.text, "ok");
 	state.certificate_until_s = 1;
 	judge(&state, "certificate", true);
+	state.uncompacted = "cfg";
+	state.compaction_status = -EIO;
+	judge(&state, "compaction", true);
+	assert_string_equal(health.text, "the log cfg cannot be compacted: one of its records is damaged");
 	state.clock_ahead_s = 61;
 	judge(&state, "clock_far", true);
+	state.certificate_refusal = "key.pem is no key";
+	judge(&state, "certificate_refused", true);
+	assert_non_null(strstr(health.text, ": key.pem is no key"));
 	state.voters = 3;
 	state.voters_away = 1;
 	state.away = "n2";
@@ -80,10 +87,15 @@ static void a_certificate_is_told_with_its_day(void **unused)
 	(void)unused;
 	struct service_state state = {.leader = 1, .certificate_until_s = 951782400};
 	judge(&state, "certificate", true);
-	assert_string_equal(health.text, "a certificate of this member expired on 2000-02-29 00:00 UTC: renew it");
+	assert_string_equal(health.text,
+	                    "a certificate of this member expired on 2000-02-29 00:00 UTC: "
+	                    "renew it with clog cert renew");
 	state.certificate_until_s = 32503680000;
+	state.certificate_of_mount = true;
 	judge(&state, "certificate", true);
-	assert_string_equal(health.text, "a certificate of this member expires on 3000-01-01 00:00 UTC: renew it");
+	assert_string_equal(health.text,
+	                    "a certificate of this mount expires on 3000-01-01 00:00 UTC: "
+	                    "renew it with clog cert renew");
 }
 
 /* A service with members alone. */

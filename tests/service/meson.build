@@ -14,3 +14,13 @@ test('service_command', executable('service_command_test', 'command_test.c', inc
   dependencies: [service_dep, dependency('cmocka')]), suite: 'service')
 test('service_attributes', executable('service_attributes_test', 'attributes_test.c', include_directories: root,
   dependencies: [service_dep, dependency('cmocka')]), suite: 'service')
+test('record_json', executable('record_json_test', 'record_json_test.c', include_directories: root,
+  dependencies: [record_json_dep, test_allocation_dep, dependency('cmocka')]), suite: 'service')
+test('service_delivery', executable('service_delivery_test', 'delivery_test.c', include_directories: root,
+  dependencies: [service_dep, dependency('cmocka')]), suite: 'service')
+test('service_words', executable('service_words_test', 'words_test.c', include_directories: root,
+  dependencies: [service_dep, dependency('cmocka')]), suite: 'service')
+test('service_key_name', executable('service_key_name_test', 'key_name_test.c', include_directories: root,
+  dependencies: [service_dep, dependency('cmocka')]), suite: 'service')
+test('service_times', executable('service_times_test', 'times_test.c', include_directories: root,
+  dependencies: [service_dep, dependency('cmocka')]), suite: 'service')

@@ -5,10 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tests/sim/queue/letters.h"
 #include "tests/sim/look.h"
 #include "tests/sim/sim.h"
-
-#define MAGIC 0x6d697320u /* first in each record */
 
 void check_init(struct sim *sim)
 {
@@ -101,19 +100,6 @@ bool check_is_at(const struct check_append *append, uint64_t offset)
 	       log->records[offset].i == 0;
 }
 
-void check_fill(const struct check_append *append, uint32_t i, unsigned char *data)
-{
-	struct dice dice;
-	const uint32_t magic = MAGIC;
-	memcpy(data, &magic, sizeof magic);
-	memcpy(data + 4, &i, sizeof i);
-	memcpy(data + 8, &append->number, sizeof append->number);
-	dice_init(&dice, append->number * CHECK_COUNT_MAX + i);
-	dice_fill(&dice, data + 16, append->sizes[i] - 16);
-	if (check_has_newline(append, i))
-		data[append->sizes[i] - 1] = '\n';
-}
-
 /* ---- The truth ---- */
 
 static uint64_t hash_of(const void *data, size_t size)
@@ -139,7 +125,7 @@ static const struct check_append *recognize(const struct check *check, const uns
 	memcpy(&magic, data, sizeof magic);
 	memcpy(i, data + 4, sizeof *i);
 	memcpy(&number, data + 8, sizeof number);
-	if (magic != MAGIC || number >= check->append_count)
+	if (magic != CHECK_MAGIC || number >= check->append_count)
 		return NULL;
 	const struct check_append *append = check->appends[number];
 	if (*i >= append->count || append->sizes[*i] != size)
@@ -171,26 +157,36 @@ static void place(struct sim *sim, struct check_append *append)
 		world_break(world,
 		            "append %" PRIu64 " is committed at %" PRIu64 ", and was to be at %" PRIu64 " or nowhere",
 		            append->number, offset, append->expected);
+	space_check_placed(append);
 	append->node->committed_us = world->now_us;
 	append->placed = true;
 	append->place = offset;
 }
 
-static void add_record(struct check_log *log, const struct check_record *record)
+void check_add_record(struct sim *sim, struct check_log *log, const struct log_frame *frame, uint32_t item,
+                      struct check_record record)
 {
+	const void *data;
 	if (log->next_offset == log->record_capacity) {
 		log->record_capacity = 2 * log->record_capacity + 1024;
 		log->records = world_allocate(log->records, log->record_capacity * sizeof *log->records);
 	}
-	log->records[log->next_offset++] = *record;
-	log->stream_size += record->size;
+	log_frame_item(frame, item, &data, &record.size);
+	record.entry = log_frame_header(frame)->entry;
+	record.position = log->stream_size;
+	record.time_ns = log_frame_header(frame)->time_ns;
+	record.seen_us = sim->world.now_us;
+	log->records[log->next_offset++] = record;
+	log->stream_size += record.size;
+	keys_store(sim, log, frame, item);
 }
 
 /* It goes to the end of the log that it was sent to, whatever the frame's runs say; to a removed log it is void. Only a
  * producer's may be void otherwise. */
-static void take_record(struct sim *sim, const struct log_header *header, struct check_append *append, uint32_t i,
-                        bool voided)
+static void take_record(struct sim *sim, const struct log_frame *frame, uint32_t item, struct check_append *append,
+                        uint32_t i)
 {
+	const struct log_run *run = check_run(frame, item);
 	struct check_log *log = &sim->check.logs[append->log];
 	sim->check.next_serial++;
 	sim->check.stream_size += append->sizes[i];
@@ -199,50 +195,42 @@ static void take_record(struct sim *sim, const struct log_header *header, struct
 		sim->counts.events[SIM_VOID]++;
 		return;
 	}
-	if (voided && append->stream != NULL)
+	if (run != NULL && run->offset == LOG_RUN_VOID && append->stream != NULL)
 		return;
 	if (i == 0)
 		place(sim, append);
-	add_record(log, &(struct check_record){.entry = header->entry,
-	                                       .append = append->number,
-	                                       .position = log->stream_size,
-	                                       .i = i,
-	                                       .size = append->sizes[i],
-	                                       .time_ns = header->time_ns,
-	                                       .seen_us = sim->world.now_us});
+	check_add_record(sim, log, frame, item, (struct check_record){.append = append->number, .i = i});
 }
 
-/* The frame's only record must be a copy of the one that it sets aside. */
+/* The frame's only record must be a copy of the one that it sets aside, or sends back. */
 static void take_dead_letter(struct sim *sim, const struct log_frame *frame, const struct marks_change *aside)
 {
 	struct check *check = &sim->check;
 	const struct log_header *header = log_frame_header(frame);
-	const struct check_reader *reader = check_set_aside(sim, aside);
-	struct check_log *log = &check->logs[reader->delivery.dead_letter];
-	struct check_record record = check->logs[reader->log].records[aside->offset];
+	struct check_record record;
+	struct check_log *log = &check->logs[letters_take(sim, frame, aside, &record)];
 	const void *data;
-	uint32_t size, i;
+	uint32_t size;
 	log_frame_item(frame, 0, &data, &size);
-	if (header->count != 1 || recognize(check, data, size, &i) != check->appends[record.append] || i != record.i)
+	if (header->count != 1 || size != record.size || memcmp(data, check_bytes(check, &record), size) != 0)
 		world_break(&sim->world, "entry %" PRIu64 " sets another record aside than it says", header->entry);
 	check->next_serial++;
 	check->stream_size += size;
 	check->last_sent_us = 0;
-	record.entry = header->entry;
-	record.position = log->stream_size;
-	record.time_ns = header->time_ns;
-	record.seen_us = sim->world.now_us;
-	add_record(log, &record);
+	check_add_record(sim, log, frame, 0,
+	                 (struct check_record){.append = record.append, .i = record.i, .letter = record.letter});
+	if (log->records[log->next_offset - 1].key != record.key)
+		world_break(&sim->world, "entry %" PRIu64 " sets a record aside under another key", header->entry);
 }
 
-static bool is_void(const struct log_frame *frame, uint32_t item)
+const struct log_run *check_run(const struct log_frame *frame, uint32_t item)
 {
 	const struct log_run *run;
 	if (log_frame_runs(frame, &run) == 0)
-		return false;
+		return NULL;
 	for (; item >= run->count; run++)
 		item -= run->count;
-	return run->offset == LOG_RUN_VOID;
+	return run;
 }
 
 static void take_records(struct sim *sim, const struct log_frame *frame)
@@ -251,7 +239,7 @@ static void take_records(struct sim *sim, const struct log_frame *frame)
 	const struct log_header *header = log_frame_header(frame);
 	const struct check_append *append = NULL;
 	const void *data;
-	uint32_t size, i, next = 0;
+	uint32_t size, i = 0, next = 0;
 	if (header->first_offset != check->next_serial || header->stream_size != check->stream_size)
 		world_break(&sim->world,
 		            "entry %" PRIu64 " begins at offset %" PRIu64 ", and the one before ends at %" PRIu64,
@@ -260,6 +248,8 @@ static void take_records(struct sim *sim, const struct log_frame *frame)
 		log_frame_item(frame, item, &data, &size);
 		const struct check_append *found = recognize(check, data, size, &i);
 		bool goes_on = append != NULL && next < append->count;
+		if (!goes_on && keys_take_item(sim, frame, item, found != NULL))
+			continue;
 		if (found == NULL || i != (goes_on ? next : 0) || (goes_on && found != append)) {
 			world_break(&sim->world, "the record at %" PRIu64 " is none that was to be there",
 			            check->next_serial);
@@ -267,12 +257,13 @@ static void take_records(struct sim *sim, const struct log_frame *frame)
 		}
 		append = found;
 		next = i + 1;
-		take_record(sim, header, check->appends[append->number], i, is_void(frame, item));
+		take_record(sim, frame, item, check->appends[append->number], i);
 	}
 	if (append != NULL && next < append->count)
 		world_break(&sim->world,
 		            "append %" PRIu64 " is committed in part: entry %" PRIu64 " has %u of %u records",
 		            append->number, header->entry, next, append->count);
+	keys_check_changes(sim);
 }
 
 /* The entry is committed, and no member had it so before. */
@@ -409,7 +400,8 @@ void check_member(struct node *node)
 		            node->name, shown.next_offset, node->next_offset, log->next_offset);
 	node->next_offset = shown.next_offset;
 	const uint64_t *faults = sim->counts.faults;
-	if (state.condition == SERVICE_DAMAGED && sim_checks(sim, SIM_CHECK_HEALTH) &&
+	/* A disk that fails every read looks damaged. */
+	if (state.condition == SERVICE_DAMAGED && sim_checks(sim, SIM_CHECK_HEALTH) && !node->troubled &&
 	    faults[FAULT_ROT] + faults[FAULT_FLAW] + faults[FAULT_OVERWRITE] + faults[FAULT_UNREADABLE] + faults[FAULT_MISSING] == 0)
 		world_break(&sim->world, "%s says that it is damaged, and nothing has rotted", node->name);
 	check_settings(node);

@@ -23,6 +23,9 @@ struct worker;
 #define CHECK_ATTRIBUTES_SIZE_MAX 256u
 #define CHECK_LOGS_MAX 64u /* ids in a life, removed logs included */
 #define CHECK_READERS_MAX 64u /* the same */
+#define CHECK_KEYS_MAX 32u    /* their numbers are lower (keys/keys.h) */
+#define CHECK_NO_APPEND UINT64_MAX
+#define CHECK_MAGIC 0x6d697320u /* first in each record of an append */
 
 enum check_fate { CHECK_PENDING, CHECK_DONE, CHECK_REFUSED, CHECK_UNKNOWN };
 
@@ -45,6 +48,7 @@ struct check_append {
 	uint64_t deadline_us;    /* but for what the process is paused */
 	bool patient;            /* it has no deadline */
 	bool attributed;         /* some of its records have attributes */
+	unsigned key_count;      /* its records have one of so many keys; 0: none */
 	bool sure;               /* nothing can keep it from being done */
 	enum check_fate fate;
 	int status;            /* of the answer */
@@ -67,15 +71,42 @@ struct check_entry {
 	uint64_t term;
 };
 
+/* Where a dead letter came from. */
+struct check_letter {
+	uint32_t reader; /* 0: the record is no dead letter */
+	uint32_t attempts;
+	uint64_t offset;
+};
+
 /* A committed record. */
 struct check_record {
 	uint64_t entry;
-	uint64_t append;   /* its number */
+	uint64_t append;   /* its number; CHECK_NO_APPEND: it is of a change of a key, or a copy of a pass */
 	uint64_t position; /* in the joined stream */
 	uint32_t i;        /* of the append's records */
 	uint32_t size;
 	uint64_t time_ns;
 	uint64_t seen_us; /* when it was committed, as far as the checker has seen */
+	struct check_letter letter;
+	/* In a life with keys (keys/keys.h). */
+	unsigned char *bytes; /* its size bytes, and then its attributes */
+	struct service_bytes attributes;
+	unsigned key; /* 0: none */
+	bool null;
+	uint64_t previous;    /* the offset of the key's record before it */
+	uint64_t origin;      /* of a copy: the original's offset */
+	unsigned copies;      /* that are alive in the companion */
+	bool changed;         /* service_key_change has appended it */
+	bool claimed;         /* an acknowledged change explains it, or it is the tombstone of a rename */
+	bool owned;           /* a change was acknowledged with its offset */
+};
+
+/* What decides a key's value besides the records, from an entry on. */
+struct check_era {
+	uint64_t entry;
+	uint64_t start; /* records below it were trimmed, and not compacted */
+	uint64_t first_offset;
+	bool compact;
 };
 
 /* A log, as far as it is committed. */
@@ -88,8 +119,20 @@ struct check_log {
 	uint64_t trim_asked;   /* the highest offset that any trim asked for */
 	uint64_t acknowledged; /* the offset after the highest one that was acknowledged */
 	uint64_t trimmed;      /* an acknowledged trim asked for that */
-	uint64_t retain_bytes, retain_ns;
+	uint64_t retain_bytes, retain_ns, cap;
 	uint64_t least_kept;   /* bytes that any retention asked for left; UINT64_MAX while there was none */
+	uint64_t forgotten;    /* the last entry that moved or removed its SERVICE_REDRIVE_READER */
+	/* Compaction. */
+	struct check_log *owner;     /* of a companion; else NULL */
+	struct check_log *companion; /* NULL: none */
+	struct check_era era, *eras; /* the last one, and all */
+	size_t era_count;
+	uint64_t turn; /* of a companion: where its new part begins */
+	uint64_t stepped; /* of a companion: its next offset when a pass last completed a step */
+	bool expire_keys, compact_asked;
+	uint64_t pass_asked; /* the highest offset that any SERVICE_COMPACT_NOW asked for */
+	uint64_t pass_asked_us;
+	uint64_t key_ends[CHECK_KEYS_MAX]; /* the offset after each key's last record */
 };
 
 /* A record of a work queue. */
@@ -100,10 +143,15 @@ struct check_job {
 	bool target;       /* a user has asked to move the reader here */
 	uint32_t failures;
 	uint32_t failed; /* the last attempt in which a worker has failed, vanished or taken too long */
+	bool given_up;   /* a worker has said `fail` */
+	bool skip_asked;
+	uint32_t postponed; /* the last attempt after which a worker's pause is confirmed, */
+	uint64_t due_us;    /* and when that is over */
 };
 
 /* A named reader, as far as it is committed. */
 struct check_reader {
+	char name[SERVICE_LOG_NAME_SIZE];
 	uint32_t log;
 	uint64_t placed; /* the entry that created or last moved it; 0: it never existed */
 	bool removed, keep;
@@ -117,7 +165,10 @@ struct check_reader {
 	bool for_workers; /* they have a grant */
 	bool timed;       /* a timeout was asked for */
 	bool unordered; /* more than one record in flight was asked for */
+	bool pause_asked, resume_asked;
+	uint64_t paused_us, delayed_us; /* since when it is paused, and has a delay; 0: it is not, and has none */
 	unsigned moves_asked;
+	uint64_t redriven_from, unlabelled_from; /* the logs, as bits, from which runs have asked for such records */
 	uint64_t moved_us;      /* 0: never */
 	struct check_job *jobs; /* by offset */
 	uint64_t job_count;
@@ -158,6 +209,13 @@ struct check_append *check_new_append(struct sim *sim, struct node *node, uint32
 struct check_append *check_again(struct sim *sim, struct node *node, struct check_append *of);
 /* Whether it is committed at the offset. */
 bool check_is_at(const struct check_append *append, uint64_t offset);
+/* The run that an item of a frame belongs to; NULL if the frame has no runs. */
+const struct log_run *check_run(const struct log_frame *frame, uint32_t item);
+/* Adds an item of a committed frame to the end of a log. `record` says whose it is. */
+void check_add_record(struct sim *sim, struct check_log *log, const struct log_frame *frame, uint32_t item,
+                      struct check_record record);
+/* The bytes of a committed record, until the next call. */
+const unsigned char *check_bytes(const struct check *check, const struct check_record *record);
 /* Writes the bytes of a record of it. */
 void check_fill(const struct check_append *append, uint32_t i, unsigned char *data);
 /* The encoded attributes of that record, in `code`. With the flag newline, the last of its bytes is not part of its value. */
@@ -240,7 +298,7 @@ void check_hung(struct holder *holder, uint64_t timeout_us);
 /* What a member says of a reader's holder is of that process. */
 void check_label(const struct node *node, uint32_t reader);
 /* A log is about to be trimmed to the offset: counts what its readers lose. */
-void check_skipped(struct sim *sim, uint32_t log, uint64_t offset);
+void check_skipped(struct sim *sim, uint32_t log, uint64_t offset, bool by_pass);
 void check_handled(const struct holder *holder, uint64_t first);
 /* Whether it holds its reader, at a member that has had time to notice a lapse. */
 bool check_holds(const struct holder *holder);
@@ -251,14 +309,21 @@ bool check_readers_reached(const struct sim *sim, unsigned nodes, uint64_t entry
 
 /* ---- check_workers.c ---- */
 
+/* Valid until the next call. */
+struct check_job *check_job(struct check_reader *reader, uint64_t offset);
 /* Moves a reader's place up to the offset, and over what workers have acknowledged; and counts what they have above it. */
 void check_advance(struct check_reader *reader, uint64_t offset);
 uint64_t check_acknowledged(const struct check_reader *reader);
+uint32_t check_failing(const struct check_reader *reader);
+/* Whether a trim, or a pass, of the log takes records from the reader. Groups also read kept records. */
+bool check_loses(const struct sim *sim, uint32_t id, uint32_t log, bool by_pass);
 /* Each takes a committed entry into the truth: a move; a trim of the log, which places may follow; marks; a dead letter. */
 void check_moved(struct sim *sim, struct check_reader *reader);
-void check_places_follow(struct sim *sim, uint32_t log);
+void check_places_follow(struct sim *sim, uint32_t log, uint64_t offset, bool by_pass);
 void check_marks_take(struct sim *sim, const struct control *control);
 const struct check_reader *check_set_aside(struct sim *sim, const struct marks_change *aside);
+/* A letter is sent back, and acknowledged in that reader. */
+void check_redriven(struct sim *sim, const struct marks_change *letter);
 /* The worker is about to say ok; it was told something. */
 void check_worked(const struct worker *worker);
 /* A worker fails with its record. */

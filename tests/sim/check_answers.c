@@ -4,6 +4,7 @@
 
 #include "tests/sim/check.h"
 #include "tests/sim/client.h"
+#include "tests/sim/queue/letters.h"
 #include "tests/sim/look.h"
 #include "tests/sim/sim.h"
 
@@ -187,6 +188,10 @@ static bool well_refused(const struct check_append *append, int status)
 		return check_absence(append->node, append->log, status);
 	case -EPROTONOSUPPORT:
 		return append->of->attributed && !append->sure;
+	case -ENODATA:
+		return append->of->key_count == 0 && sim->check.logs[append->log].compact_asked;
+	case -EDQUOT:
+		return space_may_refuse(append);
 	case -ENOSPC:
 		return schedule_was_full(sim);
 	case -EHOSTUNREACH:
@@ -242,7 +247,8 @@ void check_answer(struct check_append *append, int status)
 	if (status == 0) {
 		append->node->acknowledged_us = sim->world.now_us;
 		acknowledged(append);
-	} else if (append->sure && append->expected == SERVICE_ANYWHERE && status != -EIDRM) {
+	} else if (append->sure && append->expected == SERVICE_ANYWHERE && status != -EIDRM && status != -ENODATA &&
+	           status != -EDQUOT) {
 		world_break(&sim->world, "append %" PRIu64 " is answered with %d, and hardly a message was lost",
 		            append->number, status);
 	} else if (append->patient && (status == -ETIMEDOUT || status == -EHOSTUNREACH) && !may_give_up(append)) {
@@ -315,8 +321,7 @@ static bool same_stream(const struct check *check, const struct service_read *re
 		const struct check_record *record = &log->records[offset];
 		uint32_t skip = (uint32_t)(position - record->position);
 		uint32_t part = record->size - skip < size ? record->size - skip : size;
-		check_fill(check->appends[record->append], record->i, check->bytes);
-		if (memcmp(check->bytes + skip, data, part) != 0)
+		if (memcmp(check_bytes(check, record) + skip, data, part) != 0)
 			return false;
 		data += part;
 		size -= part;
@@ -331,11 +336,8 @@ static bool same_record(const struct check *check, const struct service_read *re
 	if (read->offset >= log->next_offset)
 		return false;
 	const struct check_record *record = &log->records[read->offset];
-	unsigned char code[CHECK_ATTRIBUTES_SIZE_MAX];
-	const struct service_bytes wanted = check_attributes(check->appends[record->append], record->i, code);
-	const bool newline = service_attributes_newline(wanted);
-	if (read->record.attributes.size != wanted.size || read->record.newline != newline ||
-	    (wanted.size > 0 && memcmp(read->record.attributes.data, code, wanted.size) != 0))
+	const bool newline = service_attributes_newline(read->record.attributes);
+	if (read->record.newline != newline || !letters_same_attributes(check, record, read->record.attributes))
 		return false;
 	if (read->record.offset != read->offset || read->record.size + newline != record->size ||
 	    read->record.entry != record->entry || read->record.time_ns != record->time_ns ||
@@ -343,8 +345,8 @@ static bool same_record(const struct check *check, const struct service_read *re
 		return false;
 	if (read->kind == SERVICE_STAT)
 		return true;
-	check_fill(check->appends[record->append], record->i, check->bytes);
-	return read->data_size + newline == record->size && memcmp(check->bytes, read->data, record->size) == 0;
+	return read->data_size + newline == record->size &&
+	       (record->size == 0 || memcmp(check_bytes(check, record), read->data, record->size) == 0);
 }
 
 static bool same_range(const struct check *check, const struct service_read *read)
@@ -405,7 +407,9 @@ void check_read(struct node *node, const struct service_read *read, int status, 
 		return;
 	switch (status) {
 	case 0:
-		if (read->kind == SERVICE_STREAM)
+		if (check->logs[read->log].owner != NULL)
+			right = false;
+		else if (read->kind == SERVICE_STREAM)
 			right = same_stream(check, read) && (read->data_size > 0 || at >= floor);
 		else
 			right = read->kind == SERVICE_RANGE ? same_range(check, read) : same_record(check, read);

@@ -30,10 +30,13 @@ static bool logs_settled(struct node *node, const char **why)
 		const struct check_log *log = &check->logs[id];
 		struct service_log shown;
 		*why = "a member does not show the logs that exist";
-		if ((service_log(node->service, id, &shown) == 0) != (log->removed == 0))
+		if ((service_log(node->service, id, &shown) == 0) != (log->removed == 0 && log->owner == NULL))
 			return false;
-		if (log->removed != 0)
+		if (log->removed != 0 || log->owner != NULL)
 			continue;
+		*why = "a member does not show what is compacted";
+		if (!keys_shown(check, &shown))
+			return false;
 		*why = "a member does not show all records";
 		if (shown.next_offset != log->next_offset)
 			return false;
@@ -56,11 +59,22 @@ static bool logs_settled(struct node *node, const char **why)
 	return check_reclaimed(node);
 }
 
+/* Whether a leader without Kafka has to hand over. Clocks that disagree, and damage that stays, may prevent it. */
+static bool has_broker_to_lead(const struct sim *sim)
+{
+	for (const struct node *node = sim->nodes; node < sim->nodes + sim->node_count; node++)
+		if (host_serves_kafka(node) && node_up(node) && check_votes(node) && !look_damaged(node->cluster))
+			return sim->counts.faults[FAULT_CLOCK] == 0;
+	return false;
+}
+
 bool check_is_well(const struct node *node)
 {
 	const char *health = trial_health(node);
 	if (strcmp(health, "clock_far") == 0)
 		return node->sim->counts.faults[FAULT_CLOCK] > 0;
+	if (strcmp(health, "kafka") == 0)
+		return !has_broker_to_lead(node->sim);
 	return strcmp(health, "ok") == 0 || (strcmp(health, "damaged") == 0 && look_damaged(node->cluster));
 }
 
@@ -120,6 +134,9 @@ bool check_settled(struct sim *sim, const char **why)
 			return false;
 	*why = "a reader does not get to the end of its log";
 	if (!check_readers_reached(sim, UINT32_MAX, sim->check.last))
+		return false;
+	const uint64_t last = sim->check.last;
+	if (!keys_settled(sim, why) || sim->check.last != last)
 		return false;
 	*why = "a member does not say ok";
 	for (size_t i = 0; i < members->count && sim_checks(sim, SIM_CHECK_HEALTH); i++)
@@ -184,6 +201,8 @@ static void read_all(struct node *node)
 {
 	const struct check *check = &node->sim->check;
 	for (uint32_t id = 0; id < check->log_count; id++) {
+		if (check->logs[id].owner != NULL)
+			continue;
 		read_log(node, id, SERVICE_RECORD);
 		if (!catalog_active(&check->machine.logs))
 			continue;
@@ -230,4 +249,5 @@ void check_finally(struct sim *sim)
 			world_break(&sim->world, "append %" PRIu64 " was refused, and is there", i);
 		check_producer_finally(append);
 	}
+	keys_check_finally(sim);
 }

@@ -1,4 +1,5 @@
-/* Which logs exist and where they begin, by the checker's own account, held against what members show, answer and keep. */
+/* Which logs exist and where they begin, by the checker's own account, held against what members show, answer and
+ * keep. */
 #include <errno.h>
 #include <inttypes.h>
 #include <string.h>
@@ -60,7 +61,9 @@ static void take_trim(struct sim *sim, const struct control *control)
 {
 	struct check_log *log = &sim->check.logs[control->log];
 	const uint64_t position = check_position(log, control->offset);
-	if (control->type != CONTROL_TRIM && control->position != position)
+	/* A trim of kept records alone has no position. */
+	if (control->type != CONTROL_TRIM && (control->offset > log->first_offset || log->companion == NULL) &&
+	    control->position != position)
 		world_break(&sim->world, "log %u is to begin at %" PRIu64 ", with a wrong position", control->log,
 		            control->offset);
 	if (control->type == CONTROL_LEVEL && control->offset != log->first_offset)
@@ -75,10 +78,11 @@ static void take_trim(struct sim *sim, const struct control *control)
 			            control->log, control->offset);
 		sim->counts.events[SIM_KEPT] += control->offset == check_kept(sim, control->log);
 	}
-	check_skipped(sim, control->log, control->offset);
+	check_skipped(sim, control->log, control->offset, false);
 	if (control->offset > log->first_offset)
 		log->first_offset = control->offset;
-	check_places_follow(sim, control->log);
+	keys_take_trim(sim, log, control->offset);
+	check_places_follow(sim, control->log, control->offset, false);
 }
 
 static void take_remove(struct sim *sim, uint32_t id)
@@ -86,6 +90,7 @@ static void take_remove(struct sim *sim, uint32_t id)
 	struct check_log *log = &sim->check.logs[id];
 	if (log->first_offset < log->next_offset)
 		world_break(&sim->world, "log %u is removed with live records", id);
+	keys_take_removal(sim, log);
 	log->removed = sim->check.last;
 	sim->counts.events[SIM_REMOVED]++;
 }
@@ -107,8 +112,12 @@ void check_logs_take(struct sim *sim, const struct log_frame *frame)
 	world_trace(&sim->world, "  it is command %d for log %u, offset %" PRIu64, (int)control.type, control.log,
 	            control.offset);
 	sim->counts.events[SIM_RAISED] += control.type == CONTROL_LEVEL;
+	if (control.log < CHECK_LOGS_MAX)
+		space_take(sim, &control);
 	if (control.log >= CHECK_LOGS_MAX)
 		world_break(&sim->world, "a command names log %u, and not so many were asked for", control.log);
+	else if (keys_take_control(sim, &control, change.header.time_ns))
+		return;
 	else if (control.type == CONTROL_CREATE_LOG)
 		take_create(sim, &control);
 	else if (control.type == CONTROL_REMOVE_LOG)
@@ -130,10 +139,11 @@ static void check_shown(struct node *node, uint32_t id, uint64_t applied)
 	const struct check_log *log = &node->sim->check.logs[id];
 	struct service_log shown = {0};
 	const bool shows = service_log(node->service, id, &shown) == 0;
-	bool right = shows == (log->created <= applied && outlives(log, applied));
+	bool right = shows == (log->owner == NULL && log->created <= applied && outlives(log, applied));
 	if (right && shows)
 		right = strcmp(shown.name, log->name) == 0 && shown.first_offset <= log->first_offset &&
 		        shown.next_offset == check_end_at(log, applied) &&
+		        shown.compact == keys_era(log, applied).compact &&
 		        shown.stream_begin == check_position(log, shown.first_offset) &&
 		        shown.stream_end == check_position(log, shown.next_offset);
 	if (!right)
@@ -170,6 +180,8 @@ void check_logs(struct node *node)
 		check_shown(node, id, applied);
 	for (uint32_t id = 0; id < check->log_count && base.entry != node->base_checked && !harmed; id++)
 		check_archived(node, id, base.entry);
+	if (applied != node->logs_checked && !lost)
+		space_check_shown(node, applied);
 	node->logs_checked = applied;
 	node->base_checked = base.entry;
 }
@@ -216,14 +228,22 @@ bool check_unreadable(struct node *node, struct service_read *found)
 	struct log_read read = {.kind = LOG_READ_RANGE, .viewed = true, .attributes = true, .size = LOG_READ_SIZE_MAX};
 	bool good = true;
 	waits_leave_loop(node);
+	look_drop_unpacked(node->cluster);
 	for (uint32_t id = 0; good && catalog_active(&check->machine.logs) && id < check->log_count; id++) {
-		const struct service_log shown = client_sees(node, id);
+		const struct service_log shown = look_served(node->cluster, id);
 		read.log = id;
 		read.offset = shown.first_offset;
 		while (good && read.offset < shown.next_offset)
 			good = read_on(look_log(node->cluster), &read);
 	}
 	*found = (struct service_read){.kind = SERVICE_RANGE, .log = read.log, .offset = read.offset};
+	const struct check_log *log = &check->logs[read.log];
+	/* Users come to a companion's records only through its owner. */
+	if (!good && log->owner != NULL && read.offset < log->next_offset)
+		*found = (struct service_read){.kind = SERVICE_RANGE,
+		                               .log = (uint32_t)(log->owner - check->logs),
+		                               .offset = log->records[read.offset].origin,
+		                               .kept = true};
 	log_read_finish(&read);
 	waits_enter_loop(node);
 	return !good;
@@ -235,7 +255,8 @@ bool check_absence(const struct node *node, uint32_t id, int status)
 {
 	if (status == -EUCLEAN)
 		return node->rotted && look_logs_lost(node->cluster);
-	return node->sim->check.logs[id].removed != 0 || check_lags(node->sim);
+	const struct check_log *log = &node->sim->check.logs[id];
+	return log->removed != 0 || log->owner != NULL || check_lags(node->sim);
 }
 
 static bool is_right(const struct node *node, const struct service_command *command, int status, uint64_t since)
@@ -246,10 +267,19 @@ static bool is_right(const struct node *node, const struct service_command *comm
 		return true;
 	if (status == -EIDRM || status == -EUCLEAN)
 		return check_absence(node, command->log, status);
+	if (status == 0 && log->owner != NULL)
+		return false;
+	if (command->kind == SERVICE_COMPACT_NOW)
+		return keys_pass_answer_is_right(node, command, status, since);
 	if (command->kind == SERVICE_REMOVE_LOG)
 		return status == 0 ? log->removed != 0 : status != -ENOTEMPTY || log->next_offset > 0;
+	if (command->kind == SERVICE_RAISE)
+		return status == 0 ? command->cluster_level >= command->level &&
+		                             command->cluster_level <= catalog_level(&check->machine.logs)
+		                   : status != -EINVAL;
 	if (command->kind == SERVICE_TRIM)
-		return status == 0 ? log->first_offset >= command->offset : status != -EINVAL;
+		return status == 0 ? log->era.start >= command->offset
+		                   : status != -EINVAL && (status != -EPERM || log->compact_asked);
 	if (command->kind != SERVICE_CREATE_LOG && command->kind != SERVICE_FIND_LOG)
 		return true;
 	if (status != 0 && status != -EEXIST)
@@ -269,4 +299,57 @@ void check_logs_answer(struct node *node, const struct service_command *command,
 		world_break(&node->sim->world,
 		            "%s answers command %d for log %u with %d and %" PRIu64 ", without reason", node->name,
 		            (int)command->kind, command->log, status, command->value);
+}
+
+/* ---- A record's bytes and attributes, which follow from its append's number ---- */
+
+void check_fill(const struct check_append *append, uint32_t i, unsigned char *data)
+{
+	struct dice dice;
+	const uint32_t magic = CHECK_MAGIC;
+	memcpy(data, &magic, sizeof magic);
+	memcpy(data + 4, &i, sizeof i);
+	memcpy(data + 8, &append->number, sizeof append->number);
+	dice_init(&dice, append->number * CHECK_COUNT_MAX + i);
+	const uint32_t size = append->sizes[i] - 16;
+	/* Whole stretches of appends stay random, so that some blocks do not shrink. */
+	const uint32_t random = append->sim->space.compressed && append->number / 64 % 4 != 0 ? size / 8 : size;
+	dice_fill(&dice, data + 16, random);
+	memset(data + 16 + random, 'x', size - random);
+	if (check_has_newline(append, i))
+		data[append->sizes[i] - 1] = '\n';
+}
+
+const unsigned char *check_bytes(const struct check *check, const struct check_record *record)
+{
+	if (record->bytes != NULL)
+		return record->bytes;
+	check_fill(check->appends[record->append], record->i, check->bytes);
+	return check->bytes;
+}
+
+bool check_has_newline(const struct check_append *append, uint32_t i)
+{
+	return append->attributed && (append->number + i) % 4 == 1 && append->sizes[i] > CHECK_RECORD_SIZE_MIN;
+}
+
+struct service_bytes check_attributes(const struct check_append *append, uint32_t i,
+                                      unsigned char code[CHECK_ATTRIBUTES_SIZE_MAX])
+{
+	static const char value[200];
+	const uint64_t number = append->number + i;
+	struct service_attributes attributes;
+	unsigned char name[KEYS_NAME_SIZE_MAX];
+	if (!append->attributed || (number % 4 == 0 && append->key_count == 0))
+		return (struct service_bytes){0};
+	service_attributes_init(&attributes);
+	if (append->key_count > 0)
+		attributes.key = keys_name(2 + 2 * (unsigned)(number * number % 101 % append->key_count), name);
+	attributes.newline = check_has_newline(append, i);
+	attributes.time_ns = append->number * CHECK_COUNT_MAX + i + 1;
+	if (number % 4 == 2)
+		service_attributes_add(&attributes, (struct service_bytes){&number, sizeof number},
+		                       (struct service_bytes){value, number % sizeof value});
+	service_attributes_encode(&attributes, code);
+	return (struct service_bytes){code, (uint32_t)service_attributes_size(&attributes)};
 }

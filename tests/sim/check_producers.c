@@ -1,5 +1,5 @@
-/* Producers' batches are committed once and in order, and each refusal has its reason: by the checker's own account, which
- * does not ask the machine's table. */
+/* Producers' batches are committed once and in order, and each refusal has its reason: by the checker's own account,
+ * which does not ask the machine's table. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>

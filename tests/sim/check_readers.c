@@ -1,8 +1,10 @@
-/* Named readers by the checker's own account: no record is skipped, a place never goes back, one process holds a reader at a
- * time, and retention spares what a reader with `keep` has not handled. */
+/* Named readers by the checker's own account: no record is skipped, a place never goes back, one process holds a reader
+ * at a time, and retention spares what a reader with `keep` has not handled. */
 #include <inttypes.h>
 
 #include "cluster/machine/control.h"
+#include "tests/sim/queue/letters.h"
+#include "tests/sim/queue/jobs.h"
 #include "tests/sim/look.h"
 #include "tests/sim/sim.h"
 
@@ -64,6 +66,7 @@ void check_readers_take(struct sim *sim, const struct control *control)
 		return;
 	}
 	struct check_reader *reader = &sim->check.readers[control->reader];
+	letters_follow(sim, control);
 	switch (control->type) {
 	case CONTROL_CREATE_READER:
 	case CONTROL_MOVE_READER:
@@ -85,12 +88,21 @@ void check_readers_take(struct sim *sim, const struct control *control)
 		coordinator_check_commits(sim, control);
 		break;
 	case CONTROL_READER_FLAG:
-		reader->keep = control->on;
+		if (control->flag == service_command_row(SERVICE_KEEP_READER)->bit)
+			reader->keep = control->on;
+		else
+			reader->paused_us = control->on ? sim->world.now_us : 0;
 		break;
 	case CONTROL_DELIVERY:
+		if (control->delivery.delay_ns != reader->delivery.delay_ns)
+			reader->delayed_us = control->delivery.delay_ns != 0 ? sim->world.now_us : 0;
 		reader->delivery = control->delivery;
 		break;
+	case CONTROL_SKIP:
+		jobs_take_skip(sim, control);
+		break;
 	case CONTROL_MARKS:
+	case CONTROL_OUTCOMES:
 		check_marks_take(sim, control);
 		break;
 	case CONTROL_PLACES:
@@ -102,15 +114,16 @@ void check_readers_take(struct sim *sim, const struct control *control)
 	}
 }
 
-void check_skipped(struct sim *sim, uint32_t log, uint64_t offset)
+void check_skipped(struct sim *sim, uint32_t log, uint64_t offset, bool by_pass)
 {
 	for (uint32_t id = 1; id < CHECK_READERS_MAX; id++) {
 		struct check_reader *reader = &sim->check.readers[id];
-		if (!check_reader_exists(sim, id) || reader->log != log)
+		if (!check_loses(sim, id, log, by_pass))
 			continue;
 		const uint64_t before = reader->skipped;
 		for (uint64_t at = sim->check.logs[log].first_offset; at < offset; at++)
-			reader->skipped += at >= reader->offset && !(at < reader->job_count && reader->jobs[at].acknowledged);
+			reader->skipped += at >= reader->offset &&
+			                   !(at < reader->job_count && reader->jobs[at].acknowledged);
 		sim->counts.events[SIM_SKIPPED] += reader->skipped > before;
 	}
 }
@@ -186,11 +199,13 @@ bool check_readers_shown(const struct node *node)
 		const bool shows = service_reader(node->service, id, &shown) == 0;
 		if (shows != check_reader_exists(node->sim, id))
 			return false;
-		if (shows && (shown.log != reader->log || shown.offset != reader->offset || shown.keep != reader->keep ||
-		              shown.handled != check_acknowledged(reader) || shown.skipped != reader->skipped ||
-		              shown.of_group != reader->of_group ||
-		              shown.delivery.in_flight != reader->delivery.in_flight ||
-		              shown.delivery.attempts != reader->delivery.attempts))
+		if (shows &&
+		    (shown.log != reader->log || shown.offset != reader->offset || shown.keep != reader->keep ||
+		     shown.handled != check_acknowledged(reader) || shown.skipped != reader->skipped ||
+		     shown.of_group != reader->of_group || shown.delivery.in_flight != reader->delivery.in_flight ||
+		     shown.delivery.attempts != reader->delivery.attempts || shown.paused != (reader->paused_us != 0) ||
+		     shown.delivery.retry_most_ns != reader->delivery.retry_most_ns ||
+		     shown.delivery.delay_ns != reader->delivery.delay_ns || shown.failing != check_failing(reader)))
 			return false;
 	}
 	return true;

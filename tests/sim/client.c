@@ -76,9 +76,12 @@ bool client_give(struct node *node, struct client *client, struct check_append *
 	struct sim *sim = node->sim;
 	struct service_builder builder = {0};
 	/* In half of the lives with many logs, and once they have run for a while at the lower levels. */
-	if (append == append->of)
-		append->attributed = client != NULL && sim->many && sim->options.seed % 4 == 3 &&
-		                     append->number > sim->options.seed % 50 && append->number % 3 != 0;
+	if (append == append->of) {
+		keys_dress(append);
+		append->attributed = append->key_count > 0 ||
+		                     (client != NULL && sim->many && sim->options.seed % 4 == 3 &&
+		                      append->number > sim->options.seed % 50 && append->number % 3 != 0);
+	}
 	build(append->of, &builder);
 	/* Raising the level needs every member. */
 	if (append->of->attributed && level_lacks(node->cluster, LEVEL_OF_ATTRIBUTES))
@@ -178,7 +181,10 @@ static void begin_read(struct node *node, struct client *client, const struct se
 
 void client_read(struct node *node, const struct service_read *read)
 {
-	begin_read(node, NULL, read);
+	if (read->kept)
+		keys_read(node, (struct keys_read){.read = *read});
+	else
+		begin_read(node, NULL, read);
 	node_after(node);
 }
 
@@ -251,7 +257,7 @@ static void answer_command(struct request *request, int status)
 	if (hear && sim->many)
 		check_logs_answer(request->node, command, status, request->since);
 	if (command->kind >= SERVICE_SET_ROLE && command->kind <= SERVICE_TRANSFER)
-		schedule_answered(sim);
+		sim->schedule.commands--;
 	if (command->kind == SERVICE_OPEN_SESSION)
 		client_under_opened(request->client, command, hear && status == 0);
 	done(request->client);
@@ -275,18 +281,23 @@ static void send_command(struct node *node, struct client *client, const struct 
 	request->since = sim->check.applied;
 	if (command->kind == SERVICE_TRIM && command->offset > log->trim_asked)
 		log->trim_asked = command->offset;
+	log->compact_asked = log->compact_asked || command->kind == SERVICE_COMPACT;
+	if (command->kind == SERVICE_COMPACT_NOW) {
+		log->pass_asked = command->offset > log->pass_asked ? command->offset : log->pass_asked;
+		log->pass_asked_us = sim->world.now_us;
+	}
 	if (command->kind == SERVICE_SET) {
-		snprintf(request->key, sizeof request->key, "%s", command->key);
-		request->value = world_allocate(NULL, command->setting_size + 1);
-		memcpy(request->value, command->setting, command->setting_size);
-		request->command.key = request->key;
-		request->command.setting = request->value;
+		snprintf(request->key, sizeof request->key, "%s", command->set.key);
+		request->value = world_allocate(NULL, command->set.size + 1);
+		memcpy(request->value, command->set.value, command->set.size);
+		request->command.set.key = request->key;
+		request->command.set.value = request->value;
 	}
 	if (client != NULL)
 		client->out++;
-	if (command->kind == SERVICE_RETAIN && command->bytes != 0 && command->bytes < log->least_kept)
-		log->least_kept = command->bytes;
-	if (command->kind == SERVICE_RETAIN && command->time_ns != 0)
+	if (command->kind == SERVICE_RETAIN && command->retain.bytes != 0 && command->retain.bytes < log->least_kept)
+		log->least_kept = command->retain.bytes;
+	if (command->kind == SERVICE_RETAIN && command->retain.time_ns != 0)
 		log->least_kept = 0;
 	int rc = service_command(node->service, &request->command, on_command, request);
 	if (rc != SERVICE_PENDING)
@@ -314,7 +325,7 @@ static void set(struct client *client)
 	for (size_t i = 0; i < size && i < 8; i++)
 		value[i] = (unsigned char)world_between(world, 0, 255);
 	client_ask(client->node, client,
-	           &(struct service_command){.kind = SERVICE_SET, .key = key, .setting = value, .setting_size = size});
+	           &(struct service_command){.kind = SERVICE_SET, .set.key = key, .set.value = value, .set.size = size});
 }
 
 /* ---- What they do ---- */
@@ -370,7 +381,7 @@ static void fire(void *arg, uint64_t token)
 void client_start(struct sim *sim)
 {
 	struct world *world = &sim->world;
-	sim->client_count = (unsigned)world_between(world, 1, SIM_CLIENTS_MAX);
+	sim->client_count = (unsigned)world_between(world, 1, sim->keyed ? 2 : SIM_CLIENTS_MAX);
 	bool busy = world_chance(world, 40);
 	for (unsigned i = 0; i < sim->client_count; i++) {
 		struct client *client = &sim->clients[i];

@@ -1,6 +1,8 @@
 #include "tests/sim/coordinator.h"
 
 #include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "cluster/logs/groups.h"
@@ -68,6 +70,16 @@ static bool has_members(void *arg, const char *name)
 	return sim->coordinator.has_members && !sim->schedule.calm && !sim->schedule.hushed;
 }
 
+/* Metadata names the offset that it was committed with, so it shows wherever it has outlived that one. */
+static void check_metadata(struct sim *sim, const struct node *node, uint32_t log)
+{
+	struct service_reader shown;
+	if (service_reader_find(node->service, log, "g", &shown) == 0 && shown.metadata != NULL &&
+	    strtoull(shown.metadata, NULL, 10) != shown.offset)
+		world_break(&sim->world, "%s has reader %u at %" PRIu64 ", with the metadata %.20s", node->name,
+		            shown.id, shown.offset, shown.metadata);
+}
+
 static void check_stored(struct sim *sim, const struct service_commit *row)
 {
 	const struct coordinator *coordinator = &sim->coordinator;
@@ -79,6 +91,9 @@ static void check_stored(struct sim *sim, const struct service_commit *row)
 	if (shown.offset != row->offset || !shown.of_group)
 		world_break(&sim->world, "%s has committed %" PRIu64 " for reader %u, and shows %" PRIu64,
 		            coordinator->node->name, row->offset, shown.id, shown.offset);
+	if (strcmp(shown.metadata != NULL ? shown.metadata : "", row->metadata != NULL ? row->metadata : "") != 0)
+		world_break(&sim->world, "%s shows other metadata for reader %u than it has committed",
+		            coordinator->node->name, shown.id);
 	/* A deposed leader may confirm an offset that is stored already. That is no use of the reader. */
 	if (reader->idle_hours == 0)
 		reader->used_us = coordinator->sent_us;
@@ -89,9 +104,9 @@ static void on_committed(struct service_command *command, void *arg)
 	struct sim *sim = arg;
 	struct coordinator *coordinator = &sim->coordinator;
 	const bool stored = command->status == 0 && strcmp(command->name, "g") == 0 && !node_mute(coordinator->node);
-	for (size_t i = 0; stored && i < command->commit_count; i++)
-		if (command->commits[i].status == 0 && command->commits[i].offset != SERVICE_COMMIT_NO_OFFSET)
-			check_stored(sim, &command->commits[i]);
+	for (size_t i = 0; stored && i < command->commit.count; i++)
+		if (command->commit.rows[i].status == 0 && command->commit.rows[i].offset != SERVICE_COMMIT_NO_OFFSET)
+			check_stored(sim, &command->commit.rows[i]);
 	coordinator->node = NULL;
 }
 
@@ -112,6 +127,16 @@ static struct service_commit draw_row(struct node *node, const char *name)
 	return row;
 }
 
+/* It draws nothing, and so leaves each seed's schedule alone. Some texts need the room that all readers share. */
+static void add_metadata(struct service_commit *row, uint64_t salt, char text[COORDINATOR_METADATA_SIZE])
+{
+	if (salt % 3 == 0)
+		return;
+	snprintf(text, COORDINATOR_METADATA_SIZE, "%0*" PRIu64, (int)(salt % COORDINATOR_METADATA_SIZE), row->offset);
+	row->metadata = text;
+	row->incidental = true;
+}
+
 static void commit(struct sim *sim, struct node *node)
 {
 	struct coordinator *coordinator = &sim->coordinator;
@@ -120,12 +145,18 @@ static void commit(struct sim *sim, struct node *node)
 	service_state(node->service, &state);
 	*command = (struct service_command){.kind = SERVICE_COMMIT,
 	                                    .name = world_chance(&sim->world, 600) ? "g" : "r",
-	                                    .on = coordinator->has_members,
-	                                    .term = state.term,
-	                                    .commits = coordinator->rows,
-	                                    .commit_count = world_between(&sim->world, 1, COORDINATOR_ROWS_MAX)};
-	for (size_t i = 0; i < command->commit_count; i++)
+	                                    .commit.holds = coordinator->has_members,
+	                                    .commit.term = state.term,
+	                                    .commit.rows = coordinator->rows,
+	                                    .commit.count = world_between(&sim->world, 1, COORDINATOR_ROWS_MAX)};
+	for (size_t i = 0; i < command->commit.count; i++) {
 		coordinator->rows[i] = draw_row(node, command->name);
+		if (coordinator->rows[i].offset < SERVICE_COMMIT_REWIND)
+			add_metadata(&coordinator->rows[i], sim->world.now_us + i, coordinator->texts[i]);
+		for (unsigned k = 0; k < sim->node_count; k++)
+			if (node_up(&sim->nodes[k]))
+				check_metadata(sim, &sim->nodes[k], coordinator->rows[i].log);
+	}
 	coordinator->life = node->life;
 	coordinator->sent_us = sim->world.now_us;
 	service_coordinate(node->service, has_members, sim);

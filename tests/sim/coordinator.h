@@ -1,5 +1,6 @@
-/* A coordinator of two consumer groups, at whichever member it finds. The readers of "g" are its alone, so it knows what they must
- * show. Those of "r" it shares with holders and workers. It also stores the rosters of four more groups, at every level. */
+/* A coordinator of two consumer groups, at whichever member it finds. The readers of "g" are its alone, so it knows
+ * what they must show. Those of "r" it shares with holders and workers. It also stores the rosters of four more groups,
+ * at every level. */
 #ifndef CLOG_TESTS_SIM_COORDINATOR_H
 #define CLOG_TESTS_SIM_COORDINATOR_H
 
@@ -13,6 +14,7 @@ struct node;
 struct sim;
 
 #define COORDINATOR_ROWS_MAX 3u
+#define COORDINATOR_METADATA_SIZE 200u
 #define COORDINATOR_GROUPS 4u /* with rosters */
 
 struct coordinator_roster {
@@ -37,6 +39,7 @@ struct coordinator {
 	uint64_t life, sent_us;
 	struct service_command command;
 	struct service_commit rows[COORDINATOR_ROWS_MAX];
+	char texts[COORDINATOR_ROWS_MAX][COORDINATOR_METADATA_SIZE];
 	bool has_members;
 	unsigned created; /* readers */
 	struct coordinator_rosters rosters;

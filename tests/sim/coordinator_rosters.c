@@ -116,7 +116,8 @@ static void on_stored(struct service_command *command, void *arg)
 	if (row->status != 0 || row->size == 0)
 		return;
 	sim->counts.events[SIM_ROSTER_STORED]++;
-	if (truth->highest != rosters->version)
+	/* The checker has not seen an entry that has rotted on the only member that has committed it. */
+	if (truth->highest != rosters->version && node->checked >= look_commit(node->cluster))
 		world_break(&sim->world,
 		            "%s has stored version %" PRIu64 " of the roster of %s, and %" PRIu64 " is committed",
 		            node->name, rosters->version, row->name, truth->highest);
@@ -136,7 +137,7 @@ static void store(struct sim *sim, struct node *node)
 	if (world_chance(world, 850))
 		rosters->row.size = (uint32_t)world_between(world, sizeof rosters->version, sizeof rosters->data);
 	rosters->command = (struct service_command){
-		.kind = SERVICE_ROSTERS, .term = state.term, .rosters = &rosters->row, .roster_count = 1};
+		.kind = SERVICE_ROSTERS, .rosters = {&rosters->row, 1, state.term}};
 	rosters->life = node->life;
 	rosters->node = service_command(node->service, &rosters->command, on_stored, sim) == SERVICE_PENDING ? node
 	                                                                                                     : NULL;

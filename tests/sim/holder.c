@@ -104,7 +104,8 @@ static bool hangs(struct holder *holder)
 	struct sim *sim = holder->sim;
 	struct service *service = holder->node->service;
 	struct service_reader reader;
-	const bool may = !sim->schedule.calm && holder->hold.held && holder->hold.reader != sim->trial.space.reader &&
+	const bool may = !sim->schedule.calm && holder->hold.held && !holder->hold.paused &&
+	                 holder->hold.reader != sim->trial.space.reader &&
 	                 service_reader(service, holder->hold.reader, &reader) == 0 && reader.delivery.timeout_ns != 0;
 	if (may && holder->hung_us != 0) {
 		check_hung(holder, reader.delivery.timeout_ns / 1000);
@@ -143,7 +144,7 @@ static void fire(void *arg, uint64_t token)
 		struct node *node = sim_any_up(sim);
 		if (node != NULL && !node_asleep(node))
 			ask(holder, node, holder_any_reader(sim));
-	} else if (holder->hold.held) {
+	} else if (holder->hold.held && !holder->hold.paused) {
 		handle(holder);
 	}
 }

@@ -1,5 +1,6 @@
-/* holder: processes that hold named readers, or wait for them. Each one handles records and acknowledges them at one member.
- * While the trouble lasts they come and go, and users create, move and remove readers. Afterwards they read to the end. */
+/* holder: processes that hold named readers, or wait for them. Each one handles records and acknowledges them at one
+ * member. While the trouble lasts they come and go, and users create, move and remove readers. Afterwards they read to
+ * the end. */
 #ifndef CLOG_TESTS_SIM_HOLDER_H
 #define CLOG_TESTS_SIM_HOLDER_H
 
@@ -30,8 +31,8 @@ void holder_start(struct sim *sim);
 bool holder_asks(const struct holder *holder);
 /* It ends, and another process asks for a reader at the node. */
 void holder_move(struct holder *holder, struct node *node, uint32_t reader);
-/* Mostly the first reader that exists, so that processes compete for it; not the one with which a trial fills the disks. 0: there is
- * none. */
+/* Mostly the first reader that exists, so that processes compete for it; not the one with which a trial fills the
+ * disks. 0: there is none. */
 uint32_t holder_any_reader(struct sim *sim);
 /* Whether the node shows the reader: interfaces give commands about no other. */
 bool holder_knows(const struct node *node, uint32_t id);

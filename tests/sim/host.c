@@ -1,6 +1,7 @@
 /* The host of a member: time, threads and links, all of them events of the world. */
 #include <assert.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "log/job.h"
 #include "tests/sim/sim.h"
@@ -276,6 +277,27 @@ static uint64_t host_random(struct cluster_host *door)
 	return dice_next(&of(door)->sim->world.dice);
 }
 
+bool host_serves_kafka(const struct node *node)
+{
+	const uint64_t seed = node->sim->options.seed;
+	return seed % 11 == 8 && (seed / 11 >> node->index & 1) != 0;
+}
+
+void host_tell_broker(struct node *node)
+{
+	struct service_broker broker = {0};
+	if (!host_serves_kafka(node))
+		return;
+	memcpy(broker.address, node->address, sizeof node->address);
+	service_tell_broker(node->service, &broker);
+}
+
+static const char *host_kafka_address(struct cluster_host *door, uint64_t member)
+{
+	const struct node *other = check_find(((struct node *)door)->sim, member);
+	return other == NULL || !node_up(other) ? NULL : host_serves_kafka(other) ? other->address : "";
+}
+
 void host_init(struct node *node)
 {
 	node->door = (struct cluster_host){.now_ms = host_now_ms,
@@ -288,6 +310,7 @@ void host_init(struct node *node)
 	                                   .send = host_send,
 	                                   .way = host_way,
 	                                   .fail = host_fail,
+	                                   .kafka_address = host_kafka_address,
 	                                   .random = host_random};
 }
 

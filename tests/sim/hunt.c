@@ -19,7 +19,7 @@ void mutant_switch_on(const struct mutant *mutant, struct sim_options *options)
 {
 	options->ignored_sync = mutant->ignored_sync;
 	if (options->logs == SIM_BY_SEED)
-		options->logs = mutant->many ? SIM_MANY_LOGS : SIM_ONE_LOG;
+		options->logs = mutant->keys ? SIM_KEYED_LOGS : mutant->many ? SIM_MANY_LOGS : SIM_ONE_LOG;
 	options->cut = mutant->cut;
 	options->lost_ending = mutant->lost_ending;
 	options->no_resize = mutant->no_resize;

@@ -1,6 +1,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tests/sim/queue/letters.h"
 #include "tests/sim/sim.h"
 
 void sim_count(struct sim *sim, enum fault fault)
@@ -63,7 +64,8 @@ void sim_add(struct sim_counts *total, const struct sim_counts *counts)
 
 static void begin(struct sim *sim)
 {
-	sim->many = sim->options.logs == SIM_BY_SEED ? sim->options.seed % 2 == 1 : sim->options.logs == SIM_MANY_LOGS;
+	sim->many = sim->options.logs == SIM_BY_SEED ? sim->options.seed % 2 == 1 : sim->options.logs != SIM_ONE_LOG;
+	sim->keyed = sim->options.logs == SIM_BY_SEED ? sim->options.seed % 6 == 1 : sim->options.logs == SIM_KEYED_LOGS;
 	draw_size(sim);
 	net_init(sim);
 	check_init(sim);
@@ -74,8 +76,11 @@ static void begin(struct sim *sim)
 	client_start(sim);
 	holder_start(sim);
 	worker_start(sim);
+	letters_start(sim);
 	producer_start(sim);
 	coordinator_start(sim);
+	keys_life_start(sim);
+	space_start(sim);
 }
 
 static void end(struct sim *sim)
@@ -88,6 +93,7 @@ static void end(struct sim *sim)
 	for (unsigned i = 0; i < NET_NODES_MAX; i++)
 		node_finish(&sim->nodes[i]);
 	net_finish(sim);
+	keys_life_finish(sim);
 	check_finish(sim);
 	world_finish(&sim->world);
 }

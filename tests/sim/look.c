@@ -4,6 +4,7 @@
 
 #include "cluster/state.h"
 #include "log/job.h"
+#include "log/state.h"
 
 struct log *look_log(const struct cluster *cluster)
 {
@@ -93,9 +94,20 @@ uint64_t look_clock_steady_ms(const struct cluster *cluster)
 	return cluster->clock.steady_ms;
 }
 
+void look_drop_unpacked(const struct cluster *cluster)
+{
+	unpacked_finish(&cluster->log->archive.unpacked);
+}
+
 bool look_logs_lost(const struct cluster *cluster)
 {
 	return cluster->logs.served.lost;
+}
+
+struct service_log look_served(const struct cluster *cluster, uint32_t id)
+{
+	const struct catalog_row *row = catalog_row(&cluster->logs.served, id);
+	return row != NULL ? row->log : (struct service_log){0};
 }
 
 bool look_refills(const struct cluster *cluster)

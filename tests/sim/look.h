@@ -8,9 +8,12 @@
 struct cluster;
 struct log;
 struct machine;
+struct service_log;
 
 /* Its log. */
 struct log *look_log(const struct cluster *cluster);
+/* Empties its cache of decompressed blocks, which would hide damage on the disk. */
+void look_drop_unpacked(const struct cluster *cluster);
 bool look_leads(const struct cluster *cluster);
 /* Whether it asks for votes. */
 bool look_stands(const struct cluster *cluster);
@@ -39,6 +42,8 @@ void look_queue(const struct cluster *cluster, uint64_t *count, uint64_t *size);
 uint64_t look_clock_steady_ms(const struct cluster *cluster);
 /* Whether damage has kept an entry out of the table of logs that it serves. */
 bool look_logs_lost(const struct cluster *cluster);
+/* A log as it serves it, also a companion; all zeros if it has none with that id. */
+struct service_log look_served(const struct cluster *cluster, uint32_t id);
 /* Whether the pack that it begins to write came from another member; if not, whether it is made of other packs. */
 bool look_refills(const struct cluster *cluster);
 bool look_merges(const struct cluster *cluster);

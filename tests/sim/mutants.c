@@ -297,6 +297,12 @@ const struct mutant mutants[] = {
          .needs = FAULT_BIT(FAULT_FLAW) | FAULT_BIT(FAULT_TRIM),
          .seed = 1,
          .bound = 2000},
+	{.name = "broker_not_sought",
+         .what = "a leader without Kafka stays although a voter has it",
+         INSIDE(BROKER_NOT_SOUGHT),
+         .seed = 74,
+         .bound = 2000},
 #include "tests/sim/mutants_logs.def"
+#include "tests/sim/keys/mutants.def"
 };
 const size_t mutant_count = sizeof mutants / sizeof mutants[0];

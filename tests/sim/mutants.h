@@ -19,6 +19,7 @@ struct mutant {
 	uint64_t needs; /* the kinds of faults that every life has in its hunt */
 	bool alone;     /* and no others, and no trial: that makes a rare catch quick */
 	bool many; /* it is hunted in lives with many logs; else in those with one */
+	bool keys; /* it is hunted in lives with keys */
 };
 
 extern const struct mutant mutants[];

@@ -1,5 +1,6 @@
-/* narrow: links that carry few bytes in one direction. In their trial one large append takes most of its deadline to cross the link
- * between the leader and a follower. It must cross once, and cost no leader its term, no worker its record, no holder its reader. */
+/* narrow: links that carry few bytes in one direction. In their trial one large append takes most of its deadline to
+ * cross the link between the leader and a follower. It must cross once, and cost no leader its term, no worker its
+ * record, no holder its reader. */
 #ifndef CLOG_TESTS_SIM_NARROW_H
 #define CLOG_TESTS_SIM_NARROW_H
 

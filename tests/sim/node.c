@@ -247,6 +247,7 @@ static int open_member(struct node *node, struct clog_error *err)
 	}
 	node->service = cluster_service(node->cluster);
 	node->patience.timeout_ms = SERVICE_NEVER;
+	host_tell_broker(node);
 	rc = cluster_start(node->cluster, err);
 	if (rc == 0)
 		return 0;

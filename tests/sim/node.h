@@ -131,6 +131,10 @@ void node_after(struct node *node);
 
 /* Fills the door. */
 void host_init(struct node *node);
+/* In one life of eleven, some members serve Kafka's clients and the others do not. */
+bool host_serves_kafka(const struct node *node);
+/* Tells that to a member that has just been opened. */
+void host_tell_broker(struct node *node);
 /* Brings back all that is out with other threads; or only the reads. */
 void host_drain(struct node *node);
 void host_drain_reads(struct node *node);

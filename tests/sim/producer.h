@@ -1,5 +1,5 @@
-/* producer: idempotent producers. They pipeline batches to several logs, repeat them at the same or another member, raise their
- * epochs and take new ids. */
+/* producer: idempotent producers. They pipeline batches to several logs, repeat them at the same or another member,
+ * raise their epochs and take new ids. */
 #ifndef CLOG_TESTS_SIM_PRODUCER_H
 #define CLOG_TESTS_SIM_PRODUCER_H
 

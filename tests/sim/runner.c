@@ -66,7 +66,11 @@ static uint64_t shrink(const struct sim_options *options)
 /* The option that a replay needs. */
 static const char *logs_option(const struct sim_options *options)
 {
-	return options->logs == SIM_BY_SEED ? "" : options->logs == SIM_ONE_LOG ? "--logs one " : "--logs many ";
+	static const char *const words[] = {[SIM_BY_SEED] = "",
+	                                    [SIM_ONE_LOG] = "--logs one ",
+	                                    [SIM_MANY_LOGS] = "--logs many ",
+	                                    [SIM_KEYED_LOGS] = "--logs keys "};
+	return words[options->logs];
 }
 
 /* Says it in one piece: other processes speak, too. */
@@ -94,6 +98,10 @@ static void live(struct process *worker, const struct runner_options *options)
 	sim.seed = worker->next;
 	alarm(SEED_S_MAX);
 	bool kept = sim_live(&sim, &worker->result.counts, &broken, &us, &hash);
+	if (options->digests) {
+		printf("digest %" PRIu64 " %016" PRIx64 "\n", sim.seed, hash);
+		fflush(stdout);
+	}
 	if (kept && options->twice) {
 		struct sim_counts counts = {0};
 		kept = sim_live(&sim, &counts, &broken, &us, &again) && again == hash;

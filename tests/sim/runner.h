@@ -14,6 +14,7 @@ struct runner_options {
 	bool quiet; /* tells nothing of failures */
 	bool brief; /* does not search for the kinds of faults that they need */
 	bool twice; /* each seed is lived through twice, and must give the same both times */
+	bool digests; /* prints a digest of each seed's life */
 	/* Only what fails with it and not without counts; NULL: none. */
 	const struct mutant *mutant;
 };

@@ -262,6 +262,11 @@ static void fire_blow(void *arg, uint64_t token)
 	}
 }
 
+void schedule_blow(struct sim *sim, uint64_t most_us)
+{
+	world_after(&sim->world, world_between(&sim->world, 0, most_us), fire_blow, sim, 0);
+}
+
 /* Asks for a change of the members, one at a time. */
 static void change(struct sim *sim, enum fault fault, struct service_command command)
 {
@@ -277,7 +282,7 @@ static void change(struct sim *sim, enum fault fault, struct service_command com
 	/* The moment when the change is in few logs is short. */
 	uint64_t most_us = (world_chance(&sim->world, 500) ? 3 : 50) * WORLD_MS;
 	if (world_chance(&sim->world, 500))
-		world_after(&sim->world, world_between(&sim->world, 0, most_us), fire_blow, sim, 0);
+		schedule_blow(sim, most_us);
 }
 
 static void remove_member(struct sim *sim)
@@ -302,16 +307,16 @@ static void retain(struct sim *sim)
 {
 	struct world *world = &sim->world;
 	struct node *node = sim_any_up(sim);
-	struct service_command command = {.kind = SERVICE_RETAIN, .bytes = world_between(world, 20000, 200000)};
+	struct service_command command = {.kind = SERVICE_RETAIN, .retain.bytes = world_between(world, 20000, 200000)};
 	if (node == NULL)
 		return;
 	if (world_chance(world, 100))
-		command.time_ns = world_between(world, 1, 20) * 1000000000u;
+		command.retain.time_ns = world_between(world, 1, 20) * 1000000000u;
 	if (sim->schedule.keep_ns != 0)
-		command = (struct service_command){.kind = SERVICE_RETAIN, .time_ns = sim->schedule.keep_ns};
+		command = (struct service_command){.kind = SERVICE_RETAIN, .retain.time_ns = sim->schedule.keep_ns};
 	command.log = schedule_log(node);
 	if (sim->many)
-		command.bytes /= 10;
+		command.retain.bytes /= 10;
 	sim_count(sim, FAULT_RETAIN);
 	client_command(node, &command);
 }
@@ -423,7 +428,7 @@ void schedule_opens(struct node *node)
 	struct sim *sim = node->sim;
 	struct world *world = &sim->world;
 	node_disarm(node);
-	memory_disk_set_resident(node->memory, SIZE_MAX, UINT32_MAX);
+	memory_disk_set_resident(node->memory, sim->keys.cold && !sim->schedule.calm ? 0 : SIZE_MAX, UINT32_MAX);
 	if (sim->schedule.calm || sim->check.last == 0)
 		return;
 	if (schedule_happens(sim, FAULT_SLOW) && world_chance(world, 300))
@@ -440,11 +445,6 @@ void schedule_cuts(struct node *node)
 	bool may = schedule_happens(node->sim, FAULT_MIDST) && !node->sim->schedule.calm && !node->troubled;
 	if (may && world_chance(world, 400))
 		node_arm(node, (unsigned)world_between(world, 1, 8), true);
-}
-
-void schedule_answered(struct sim *sim)
-{
-	sim->schedule.commands--;
 }
 
 /* Each life knows some of the kinds: what one kind hides, another life without it shows. */

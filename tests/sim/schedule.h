@@ -52,8 +52,8 @@ void schedule_cuts(struct node *node);
 void schedule_isolate(struct sim *sim, unsigned index, uint64_t us);
 /* All links and disks work again. */
 void schedule_heal(struct sim *sim);
-/* A change of the members was answered. */
-void schedule_answered(struct sim *sim);
+/* Within that time the leader is cut off or dies, if this life has such faults. */
+void schedule_blow(struct sim *sim, uint64_t most_us);
 
 /* ---- schedule_away.c ---- */
 
@@ -65,6 +65,8 @@ void schedule_call_back(struct sim *sim);
 
 /* Says what is to be looked at in this life, if clocks leap in it. */
 void schedule_clocks_start(struct sim *sim);
+/* A clock counts once it has been steady for so long. */
+void schedule_clocks_steady(struct sim *sim, uint64_t ms);
 /* Sets a clock to anything. */
 void schedule_clock(struct sim *sim);
 

@@ -1,6 +1,6 @@
-/* Clocks that leap, by seconds, hours and years, and what must hold all the same. In some of the lives in which they do,
- * records are kept for a time, and trimmed by nothing else: none may go sooner. In the others a clock that runs steadily
- * counts soon, and the times of records must follow it. */
+/* Clocks that leap, by seconds, hours and years, and what must hold all the same. In some of the lives in which they
+ * do, records are kept for a time, and trimmed by nothing else: none may go sooner. In the others a clock that runs
+ * steadily counts soon, and the times of records must follow it. */
 #include <inttypes.h>
 
 #include "cluster/clock.h"
@@ -27,9 +27,14 @@ void schedule_clocks_start(struct sim *sim)
 		schedule->faults = schedule->drawn & sim->options.faults;
 		return;
 	}
-	schedule->steady_ms = 100 + dice_below(&dice, 3000);
+	schedule_clocks_steady(sim, 100 + dice_below(&dice, 3000));
+}
+
+void schedule_clocks_steady(struct sim *sim, uint64_t ms)
+{
+	sim->schedule.steady_ms = ms;
 	for (unsigned i = 0; i < sim->node_count; i++)
-		sim->nodes[i].door.clock_steady_ms = schedule->steady_ms;
+		sim->nodes[i].door.clock_steady_ms = ms;
 }
 
 void schedule_clock(struct sim *sim)
@@ -69,8 +74,8 @@ static struct node *leader_of(struct sim *sim, uint64_t term)
 	return NULL;
 }
 
-/* The last record of an entry was sent when its leader's clock had been steady for as long as it must be: its time is of that
- * clock, but for what it may stand still. */
+/* The last record of an entry was sent when its leader's clock had been steady for as long as it must be: its time is
+ * of that clock, but for what it may stand still. */
 static void check_time(struct sim *sim, const struct log_header *header)
 {
 	const struct check *check = &sim->check;

@@ -17,8 +17,8 @@ static void copy(struct node *node)
 	world_trace(&node->sim->world, "%s's disk is copied", node->name);
 }
 
-/* Sometimes the copy runs already, beside the original. The others keep it out (cluster/transport/greet.c), so that nobody hears it, but
- * it makes its own of what it has. It takes the place after the members', once in a life. */
+/* Sometimes the copy runs already, beside the original. The others keep it out (cluster/transport/greet.c), so that
+ * nobody hears it, but it makes its own of what it has. It takes the place after the members', once in a life. */
 static void run_copy(struct node *node)
 {
 	struct sim *sim = node->sim;

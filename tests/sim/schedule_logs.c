@@ -1,5 +1,5 @@
-/* Lives with many logs. From some moment on logs are created, emptied, removed and created again. One of them is busy and is
- * trimmed often, so that the records of the quiet ones are left in dead segments and have to be archived. */
+/* Lives with many logs. From some moment on logs are created, emptied, removed and created again. One of them is busy
+ * and is trimmed often, so that the records of the quiet ones are left in dead segments and have to be archived. */
 #include "tests/sim/look.h"
 #include "tests/sim/sim.h"
 
@@ -18,8 +18,9 @@ uint32_t schedule_log(struct node *node)
 {
 	struct sim *sim = node->sim;
 	struct world *world = &sim->world;
-	if (!sim->many)
-		return SERVICE_DEFAULT_LOG;
+	uint32_t id = SERVICE_DEFAULT_LOG;
+	if (!sim->many || space_choose(node, &id))
+		return id;
 	/* It may be removed, or not be known there yet. */
 	if (!sim->schedule.calm && world_chance(world, 30))
 		return (uint32_t)world_between(world, 0, sim->check.log_count - 1);
@@ -31,8 +32,9 @@ uint32_t schedule_log(struct node *node)
 static void trim(struct node *node, uint32_t id, uint64_t offset)
 {
 	const uint64_t keep_ns = node->sim->schedule.keep_ns;
-	const struct service_command command = {
-		.kind = keep_ns != 0 ? SERVICE_RETAIN : SERVICE_TRIM, .log = id, .offset = offset, .time_ns = keep_ns};
+	struct service_command command = {.kind = SERVICE_TRIM, .log = id, .offset = offset};
+	if (keep_ns != 0)
+		command = (struct service_command){.kind = SERVICE_RETAIN, .log = id, .retain.time_ns = keep_ns};
 	client_ask(node, NULL, &command);
 }
 
@@ -41,6 +43,9 @@ static void remove_log(struct node *node, struct service_log log)
 	struct sim *sim = node->sim;
 	if (log.id == SERVICE_DEFAULT_LOG)
 		return;
+	/* Seldom, or no key would grow old. */
+	if (log.compact && world_chance(&sim->world, 300))
+		client_ask(node, NULL, &(struct service_command){.kind = SERVICE_COMPACT, .log = log.id});
 	trim(node, log.id, log.next_offset);
 	client_ask(node, NULL, &(struct service_command){.kind = SERVICE_REMOVE_LOG, .log = log.id});
 	/* An append races with it. */
@@ -56,7 +61,12 @@ static void act(struct node *node)
 	const uint64_t dice = sim->check.log_count < 3 ? 0 : world_between(world, 0, 99);
 	const struct service_log busy = find(node, sim->schedule.busy_log);
 	const struct service_log any = find(node, world_between(world, 0, NAME_COUNT - 1));
-	if (dice < 30 && sim->check.log_count < CHECK_LOGS_MAX / 2)
+	/* In few lives, so that in the others the features raise the level. */
+	if (sim->options.seed % 32 == 21 && world_chance(world, 400))
+		client_ask(node, NULL,
+		           &(struct service_command){.kind = SERVICE_RAISE,
+		                                     .level = world_between(world, 1, SERVICE_LEVEL_MAX)});
+	else if (dice < 30 && sim->check.log_count < CHECK_LOGS_MAX / 2)
 		client_ask(node, NULL, &(struct service_command){.kind = SERVICE_CREATE_LOG, .name = names[name]});
 	else if (dice < 40)
 		client_ask(node, NULL, &(struct service_command){.kind = SERVICE_FIND_LOG, .name = names[name]});
@@ -97,8 +107,8 @@ static void fire(void *arg, uint64_t token)
 	world_after(world, world_between(world, 1, 600 * WORLD_MS), fire, sim, token);
 }
 
-/* A member lags; the last entry is a trim, which deletes packs; all restart, and no longer know that it is committed. With a
- * minority away, only the one that lags can help to commit it again, and needs a base first. */
+/* A member lags; the last entry is a trim, which deletes packs; all restart, and no longer know that it is committed.
+ * With a minority away, only the one that lags can help to commit it again, and needs a base first. */
 enum finale { LAG, HUSH, TRIM, RESTART, FINALE_COUNT };
 static const uint64_t finale_ms[FINALE_COUNT] = {8000, 1500, 1000, 1}; /* before the trouble ends */
 
@@ -140,6 +150,9 @@ void schedule_packs(struct node *node, uint64_t base)
 	struct sim *sim = node->sim;
 	const bool refills = look_refills(node->cluster), merges = look_merges(node->cluster);
 	sim->counts.events[base != 0 ? SIM_FETCHED : refills ? SIM_REPAIRED : merges ? SIM_MERGED : SIM_ARCHIVED]++;
+	struct log_archive_stat stat;
+	log_archive_stat(look_log(node->cluster), &stat);
+	sim->counts.events[SIM_COMPRESSED] += stat.plain_bytes > stat.bytes;
 	world_trace(&sim->world, "%s writes a pack of %s", node->name,
 	            refills  ? "another member's records"
 	            : merges ? "packs"

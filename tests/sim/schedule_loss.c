@@ -1,5 +1,5 @@
-/* Pages that cannot be read, and files that go missing or are cut short. Both may take entries that the member has acknowledged
- * without leaving a trace of them: then it must start on probation. */
+/* Pages that cannot be read, and files that go missing or are cut short. Both may take entries that the member has
+ * acknowledged without leaving a trace of them: then it must start on probation. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -144,8 +144,8 @@ void schedule_missing(struct sim *sim)
 
 bool schedule_may_refuse(const struct node *node, const struct clog_error *err)
 {
-	/* By what is left it is the only voter; a trim had begun to delete what is left; a torn round looks like damage;
-	 * all entries that name the members are lost, and so is the checkpoint. */
+	/* By what is left it is the only voter; a trim had begun to delete what is left; a torn round looks like
+	 * damage; all entries that name the members are lost, and so is the checkpoint. */
 	static const char *const reasons[] = {"put its last store back", "all stores are missing",
 	                                      "frames after it are damaged too", "it has no configuration"};
 	for (size_t i = 0; node->lossy && i < sizeof reasons / sizeof reasons[0]; i++)

@@ -1,5 +1,6 @@
-/* Durable bytes that change. Rot in frames and packs costs a member records, which it has to get from the others. A *flaw* is rot
- * in anything else, which a data folder has twice or can make again: it must cost nothing, also in a cluster of one. */
+/* Durable bytes that change. Rot in frames and packs costs a member records, which it has to get from the others. A
+ * *flaw* is rot in anything else, which a data folder has twice or can make again: it must cost nothing, also in a
+ * cluster of one. */
 #include <endian.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -213,7 +214,8 @@ static bool is_cell(const unsigned char *bytes, size_t size)
 	return size >= LOG_CELL_SIZE && memcmp(bytes, "CELL", 4) == 0;
 }
 
-/* How many of the file's first bytes may rot. A cell bears the loss of one slot only while the other is not being written. */
+/* How many of the file's first bytes may rot. A cell bears the loss of one slot only while the other is not being
+ * written. */
 static size_t may_rot(const struct node *node, const char *path, bool *repaired)
 {
 	size_t size;

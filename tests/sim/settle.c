@@ -87,10 +87,11 @@ static void fire(void *arg, uint64_t token)
 	struct sim *sim = arg;
 	const char *why;
 	bool settled = check_settled(sim, &why);
-	/* One record at a time, workers may need longer than that for their backlog, which is finite. */
-	if (sim->counts.events[SIM_WORKED] != sim->settle_worked)
+	/* A few records at a time, workers and passes may need longer than that for their backlog, which is finite. */
+	const uint64_t worked = sim->counts.events[SIM_WORKED] + sim->counts.events[SIM_COMPACTED];
+	if (worked != sim->settle_worked)
 		sim->settle_by_us = sim->world.now_us + SETTLE_US;
-	sim->settle_worked = sim->counts.events[SIM_WORKED];
+	sim->settle_worked = worked;
 	if (sim->world.now_us > sim->settle_by_us)
 		settle_trace(sim);
 	if (!settled && sim->world.now_us > sim->settle_by_us) {
@@ -141,6 +142,7 @@ void settle_start(struct sim *sim)
 {
 	bool away = schedule_send_away(sim);
 	sim->stage = away ? AWAY : WAIT;
+	keys_audit_again(sim);
 	sim->settle_by_us = sim->world.now_us + SETTLE_US;
 	world_after(&sim->world, 100 * WORLD_MS, away ? fire_away : fire, sim, 0);
 }

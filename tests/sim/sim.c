@@ -17,7 +17,8 @@
 static const char usage[] =
 	"usage: sim [OPTIONS] SEEDS [FIRST]\n"
 	"  --members N      clusters of N members; else the seed says\n"
-	"  --logs one|many  else odd seeds have many logs\n"
+	"  --logs KIND      one, many, or many with keys: keys; else the seed says\n"
+	"  --compress       compression in each life with many logs; else the seed says\n"
 	"  --coverage       fails unless each trial, and all that is counted of many logs, has happened\n"
 	"  --faults A,B...  only these kinds of faults, or none\n"
 	"  --without A,B... all kinds but these\n"
@@ -26,6 +27,7 @@ static const char usage[] =
 	"  --processes N    at once; else as many as there are processors\n"
 	"  --brief          does not search for the kinds of faults that a failure needs\n"
 	"  --twice          each seed is lived through twice, and must give the same both times\n"
+	"  --digests        prints a digest of each life: a change that keeps the behaviour keeps them\n"
 	"  --mutant NAME    with one thing wrong in the cluster\n"
 	"  --mutants        each mutant, or the one of --mutant, until it is caught or its bound is reached\n"
 	"  --recorded       each mutant with the seed that is known to catch it, or else until it is\n"
@@ -87,8 +89,10 @@ static uint64_t set_of(const char *text, const char *(*name_at)(unsigned i))
 
 static enum sim_logs logs_of(const char *text)
 {
+	if (strcmp(text, "keys") == 0)
+		return SIM_KEYED_LOGS;
 	if (strcmp(text, "one") != 0 && strcmp(text, "many") != 0)
-		refuse("neither one nor many: ", text);
+		refuse("not one, many or keys: ", text);
 	return strcmp(text, "one") == 0 ? SIM_ONE_LOG : SIM_MANY_LOGS;
 }
 
@@ -110,6 +114,8 @@ static void parse(struct arguments *arguments, int argc, char **argv)
 			runner->sim.members = (unsigned)number(value_of(argc, argv, &i));
 		else if (strcmp(argv[i], "--logs") == 0)
 			runner->sim.logs = logs_of(value_of(argc, argv, &i));
+		else if (strcmp(argv[i], "--compress") == 0)
+			runner->sim.compressed = true;
 		else if (strcmp(argv[i], "--coverage") == 0)
 			arguments->coverage = true;
 		else if (strcmp(argv[i], "--faults") == 0)
@@ -126,6 +132,8 @@ static void parse(struct arguments *arguments, int argc, char **argv)
 			runner->brief = true;
 		else if (strcmp(argv[i], "--twice") == 0)
 			runner->twice = true;
+		else if (strcmp(argv[i], "--digests") == 0)
+			runner->digests = true;
 		else if (strcmp(argv[i], "--mutants") == 0)
 			arguments->mutants = true;
 		else if (strcmp(argv[i], "--recorded") == 0)
@@ -178,7 +186,11 @@ static const char *const event_names[SIM_EVENT_COUNT] = {[SIM_RAISED] = "raised"
                                                          [SIM_PASSED] = "passed",
                                                          [SIM_FAILED] = "failed",
                                                          [SIM_RESUMED] = "resumed",
+                                                         [SIM_POSTPONED] = "postponed",
+                                                         [SIM_LATE_OK] = "late_ok",
+                                                         [SIM_SKIPPED_ONE] = "skipped_one",
                                                          [SIM_SET_ASIDE] = "set_aside",
+                                                         [SIM_REDRIVEN] = "redriven",
                                                          [SIM_MOVED_PAST] = "moved_past",
                                                          [SIM_HUNG] = "hung",
                                                          [SIM_SKIPPED] = "skipped",
@@ -187,7 +199,19 @@ static const char *const event_names[SIM_EVENT_COUNT] = {[SIM_RAISED] = "raised"
                                                          [SIM_TOO_OLD] = "too_old",
                                                          [SIM_GAP] = "gap",
                                                          [SIM_FENCED] = "fenced",
-                                                         [SIM_EVICTED] = "evicted"};
+                                                         [SIM_EVICTED] = "evicted",
+                                                         [SIM_COMPACTED] = "compacted",
+                                                         [SIM_SELF_BEGUN] = "self_begun",
+                                                         [SIM_RECOPIED] = "recopied",
+                                                         [SIM_FORGOTTEN] = "forgotten",
+                                                         [SIM_KEY_EXPIRED] = "key_expired",
+                                                         [SIM_KEPT_VALUE] = "kept_value",
+                                                         [SIM_GAP_READ] = "gap_read",
+                                                         [SIM_SWAPPED] = "swapped",
+                                                         [SIM_CONFLICT] = "conflict",
+                                                         [SIM_RENAMED] = "renamed",
+                                                         [SIM_COMPRESSED] = "compressed",
+                                                         [SIM_CAPPED] = "capped"};
 
 static void check_coverage(struct runner_result *result)
 {

@@ -10,12 +10,14 @@
 #include "tests/sim/faults.h"
 #include "tests/sim/coordinator.h"
 #include "tests/sim/holder.h"
+#include "tests/sim/keys/keys.h"
 #include "tests/sim/net.h"
 #include "tests/sim/node.h"
 #include "tests/sim/producer.h"
 #include "tests/sim/schedule.h"
+#include "tests/sim/space.h"
 #include "tests/sim/trial.h"
-#include "tests/sim/worker.h"
+#include "tests/sim/queue/worker.h"
 #include "tests/sim/world.h"
 
 #define SIM_CLIENTS_MAX 6
@@ -47,7 +49,11 @@ enum sim_event {
 	SIM_PASSED,    /* or one above it */
 	SIM_FAILED,    /* an attempt */
 	SIM_RESUMED,   /* a take, under its token */
+	SIM_POSTPONED, /* a worker's pause was confirmed */
+	SIM_LATE_OK,
+	SIM_SKIPPED_ONE, /* by an operator */
 	SIM_SET_ASIDE,
+	SIM_REDRIVEN,   /* a dead letter went back */
 	SIM_MOVED_PAST, /* a reader was moved forward while records above its place were acknowledged */
 	SIM_PRODUCED,   /* a producer's batch was committed */
 	SIM_REPEATED,   /* one that was acknowledged got its offset again */
@@ -55,6 +61,18 @@ enum sim_event {
 	SIM_GAP,        /* for a gap, */
 	SIM_FENCED,     /* or for its epoch */
 	SIM_EVICTED,    /* so many other rows were used that a producer's may be gone */
+	SIM_COMPACTED,   /* a pass has moved a log's beginning */
+	SIM_SELF_BEGUN,  /* further than anybody has asked */
+	SIM_RECOPIED,    /* a copy was copied */
+	SIM_FORGOTTEN,   /* a tombstone was dropped */
+	SIM_KEY_EXPIRED, /* a trim has dropped kept records */
+	SIM_KEPT_VALUE,  /* a key's value was read from its copy */
+	SIM_GAP_READ,    /* a read with `kept` has passed a gap */
+	SIM_SWAPPED,     /* a change that names a version has succeeded */
+	SIM_CONFLICT,    /* one was refused for its condition */
+	SIM_RENAMED,     /* a key */
+	SIM_COMPRESSED,  /* a pack was written beside compressed ones */
+	SIM_CAPPED,      /* an append was refused for its log's cap */
 	SIM_EVENT_COUNT
 };
 
@@ -71,7 +89,7 @@ struct sim_counts {
 /* How a log is cut on the disk. */
 enum sim_cut { SIM_CUT, SIM_CUT_NOT_SYNCED, SIM_CUT_NOT_DONE };
 
-enum sim_logs { SIM_BY_SEED, SIM_ONE_LOG, SIM_MANY_LOGS };
+enum sim_logs { SIM_BY_SEED, SIM_ONE_LOG, SIM_MANY_LOGS, SIM_KEYED_LOGS };
 
 /* Groups of checks that can be skipped. */
 enum sim_check {
@@ -91,6 +109,7 @@ struct sim_options {
 	uint64_t skipped; /* bits 1 << enum sim_check */
 	unsigned members; /* 0: the seed says */
 	enum sim_logs logs;
+	bool compressed; /* each life with many logs has compression; else the seed says */
 	bool traced;
 	const char *ignored_sync; /* of the disks: see memory_disk_ignore_sync */
 	const char *lost_ending;  /* a file that gets such a name is deleted */
@@ -107,7 +126,10 @@ struct sim {
 	unsigned node_count;
 	uint32_t segment_size, deadline_ms;
 	unsigned voters;
-	bool many; /* logs are created in this life */
+	bool many;  /* logs are created in this life */
+	bool keyed; /* and some are compacted */
+	struct keys_life keys;
+	struct space_life space;
 	struct client clients[SIM_CLIENTS_MAX];
 	unsigned client_count;
 	struct holder holders[HOLDERS_MAX];
@@ -121,7 +143,7 @@ struct sim {
 	struct check check;
 	unsigned stage; /* of settling */
 	uint64_t settle_by_us;
-	uint64_t settle_worked; /* SIM_WORKED at the last look */
+	uint64_t settle_worked; /* SIM_WORKED and SIM_COMPACTED at the last look */
 	uint64_t probes; /* the appends from here on are those that ask for progress */
 	bool over;
 };

@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "tests/sim/look.h"
 #include "tests/sim/sim.h"
@@ -172,7 +173,7 @@ static void append(struct node *node)
 	node_after(node);
 }
 
-/* Trims the logs to where they ended when the trial began. True when that is done. */
+/* Trims or compacts the logs to where they ended when the trial began. True when that is done. */
 static bool trim(struct sim *sim, struct node *node)
 {
 	bool done = true;
@@ -182,7 +183,13 @@ static bool trim(struct sim *sim, struct node *node)
 		const struct check_log *log = &sim->check.logs[id];
 		const struct service_command command = {
 			.kind = SERVICE_TRIM, .log = id, .offset = check_end_at(log, sim->trial.entry)};
-		if (log->removed != 0 || log->first_offset >= command.offset)
+		if (log->era.compact && !log->expire_keys) {
+			/* The steps of a pass are tiny here, and each takes a commit. */
+			done = (keys_compacted(sim, node, id, command.offset) || sim->trial.fault == FAULT_CRAWL) &&
+			       done;
+			continue;
+		}
+		if (log->removed != 0 || log->owner != NULL || log->first_offset >= command.offset)
 			continue;
 		done = false;
 		if (node != NULL && node_up(node))
@@ -208,14 +215,15 @@ static void use(struct sim *sim)
 	if (trial->command_entries == 0) {
 		trial->commands++;
 		client_command(node, &(struct service_command){
-					     .kind = SERVICE_SET, .key = TRIAL_KEY, .setting = "x", .setting_size = 1});
+					     .kind = SERVICE_SET, .set = {TRIAL_KEY, "x", 1}});
 	}
 	trim(sim, node);
 }
 
 /* ---- What must hold ---- */
 
-/* Since when the member has taken no append. On crawling disks deadlines pass, and it is enough that the append commits. */
+/* Since when the member has taken no append. On crawling disks deadlines pass, and it is enough that the append
+ * commits. */
 static uint64_t idle_since_us(const struct node *node)
 {
 	const struct trial *trial = &node->sim->trial;
@@ -282,8 +290,8 @@ static const char *missing(struct sim *sim)
 		return "not all members say ok";
 	if (trial->command_entries == 0 || !trim(sim, NULL))
 		return "a command is not committed";
-	/* Where a commit takes longer than a lease lasts, nobody holds a reader. And packs are tiny here and take two syncs
-	 * each, so that reclaim falls behind. Both must recover when the trial is over. */
+	/* Where a commit takes longer than a lease lasts, nobody holds a reader. And packs are tiny here and take two
+	 * syncs each, so that reclaim falls behind. Both must recover when the trial is over. */
 	if (trial->fault == FAULT_CRAWL)
 		return NULL;
 	if (trial->read_entry == 0)
@@ -308,6 +316,21 @@ static bool all_decided(const struct sim *sim)
 	return true;
 }
 
+/* When the time for the goals began. A pass has few keys and tiny steps here, so each cut towards a goal renews it. */
+static uint64_t goals_since_us(struct sim *sim)
+{
+	struct trial *trial = &sim->trial;
+	uint64_t compacted = 0;
+	for (uint32_t id = 0; id < sim->check.log_count; id++) {
+		const struct check_log *log = &sim->check.logs[id];
+		compacted += log->era.compact ? MIN(log->first_offset, check_end_at(log, trial->entry)) : 0;
+	}
+	if (compacted > trial->compacted)
+		trial->compacted_us = sim->world.now_us;
+	trial->compacted = MAX(trial->compacted, compacted);
+	return MAX(trial->since_us, trial->compacted_us);
+}
+
 static void fire(void *arg, uint64_t token)
 {
 	struct sim *sim = arg;
@@ -322,7 +345,7 @@ static void fire(void *arg, uint64_t token)
 	const char *why = trial->reached ? NULL : missing(sim);
 	trial->reached = why == NULL;
 	if (why != NULL && !trial->space.filling &&
-	    sim->world.now_us > trial->since_us + GOALS_BOUNDS * trial->bound_us)
+	    sim->world.now_us > goals_since_us(sim) + GOALS_BOUNDS * trial->bound_us)
 		world_break(&sim->world, "trial %s: after %" PRIu64 " s %s", fault_name(trial->fault),
 		            GOALS_BOUNDS * trial->bound_us / WORLD_SECOND, why);
 	if (world_broken(&sim->world))
@@ -340,8 +363,9 @@ static void fire(void *arg, uint64_t token)
 /* Two voters cannot spare one; and a new member votes only if the cluster wants so many voters. */
 static bool bears(const struct sim *sim, enum fault fault)
 {
+	/* That trial would take the copies of a pass for an append that is sent twice. */
 	if (fault == FAULT_NARROW)
-		return sim->node_count > 1;
+		return sim->node_count > 1 && !sim->keyed;
 	return fault == FAULT_CRAWL || (count_voters(sim) >= 3 && (fault != FAULT_REPLACE || sim->voters >= 3));
 }
 

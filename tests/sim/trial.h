@@ -1,13 +1,13 @@
-/* trial: liveness. Once a cluster has settled, one fault begins and lasts, while users keep every member busy. The healthy
- * majority must make progress within a bound, and each member's health must agree with what its users get. Then the fault ends,
- * and the cluster has to settle again. */
+/* trial: liveness. Once a cluster has settled, one fault begins and lasts, while users keep every member busy. The
+ * healthy majority must make progress within a bound, and each member's health must agree with what its users get. Then
+ * the fault ends, and the cluster has to settle again. */
 #ifndef CLOG_TESTS_SIM_TRIAL_H
 #define CLOG_TESTS_SIM_TRIAL_H
 
 #include "tests/sim/faults.h"
 #include "tests/sim/narrow.h"
 #include "tests/sim/net.h"
-#include "tests/sim/worker.h"
+#include "tests/sim/queue/worker.h"
 
 struct check_append;
 struct node;
@@ -16,7 +16,7 @@ struct sim;
 #define TRIAL_KEY "trial" /* of the setting that its commands change */
 
 /* How the space of a full disk is freed. */
-enum trial_way { TRIAL_BY_TRIM, TRIAL_BY_RETENTION, TRIAL_BY_READER, TRIAL_BY_WORKERS };
+enum trial_way { TRIAL_BY_TRIM, TRIAL_BY_RETENTION, TRIAL_BY_READER, TRIAL_BY_WORKERS, TRIAL_BY_PASS };
 
 #define TRIAL_WORKERS 4u
 
@@ -41,6 +41,7 @@ struct trial {
 	uint64_t bound_us;           /* a healthy member goes no longer without an append */
 	uint64_t entry, elections;   /* the counts at that time */
 	uint64_t ticks;
+	uint64_t compacted, compacted_us;    /* offsets that passes have cut towards their goals; when that last grew */
 	uint64_t ok_since_us[NET_NODES_MAX]; /* 0: it does not say ok */
 	bool stops;                          /* a voter is stopped as soon as all say ok */
 	unsigned commands, command_entries;
@@ -54,7 +55,8 @@ struct trial {
 extern const enum fault trial_kinds[];
 extern const size_t trial_kind_count;
 
-/* The cluster has settled. Begins a trial, if this life has one and has not had it; settle_start is called at its end. */
+/* The cluster has settled. Begins a trial, if this life has one and has not had it; settle_start is called at its
+ * end. */
 bool trial_start(struct sim *sim);
 /* Heals the cluster, and lets it settle. */
 void trial_end(struct sim *sim);

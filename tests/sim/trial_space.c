@@ -1,6 +1,6 @@
-/* The first half of the trial `tight`: one log fills all disks, among the records of a quiet one. Somebody else may take the last
- * bytes. Then users free the space in one of the ways that there are, which must succeed, also for a reader that starts only then, and
- * for workers that meet poison records. trial.c sees to it that appends go on. */
+/* The first half of the trial `tight`: one log fills all disks, among the records of a quiet one. Somebody else may
+ * take the last bytes. Then users free the space in one of the ways that there are, which must succeed, also for a
+ * reader that starts only then, and for workers that meet poison records. trial.c sees to it that appends go on. */
 #include <errno.h>
 #include <inttypes.h>
 #include <string.h>
@@ -27,7 +27,7 @@ static bool retain(struct sim *sim, uint64_t bytes)
 {
 	const struct check_log *log = &sim->check.logs[sim->trial.space.log];
 	return until(sim, log->retain_bytes == bytes && log->retain_ns == 0,
-	             (struct service_command){.kind = SERVICE_RETAIN, .bytes = bytes});
+	             (struct service_command){.kind = SERVICE_RETAIN, .retain.bytes = bytes});
 }
 
 /* ---- Workers ---- */
@@ -137,7 +137,16 @@ static bool keep(struct sim *sim)
 
 static bool set_retention(struct sim *sim)
 {
-	return retain(sim, has_reader(&sim->trial.space) ? KEPT_SIZE : 0);
+	const struct trial_space *space = &sim->trial.space;
+	return retain(sim, has_reader(space) && space->way != TRIAL_BY_PASS ? KEPT_SIZE : 0);
+}
+
+/* Until the disks are full, a reader with `keep` holds the passes up, or the flag is off. */
+static bool set_compact(struct sim *sim)
+{
+	const struct trial_space *space = &sim->trial.space;
+	return until(sim, space->way != TRIAL_BY_PASS || space->late || sim->check.logs[space->log].era.compact,
+	             (struct service_command){.kind = SERVICE_COMPACT, .on = true});
 }
 
 /* Dead letters go to the default log. */
@@ -215,6 +224,10 @@ static bool free_space(struct sim *sim)
 	struct holder *holder = &sim->holders[0];
 	if (space->way == TRIAL_BY_RETENTION)
 		return retain(sim, KEPT_SIZE) && (freed || !sim->many);
+	if (space->way == TRIAL_BY_PASS)
+		return until(sim, !check_reader_exists(sim, space->reader),
+		             (struct service_command){.kind = SERVICE_REMOVE_READER, .reader = space->reader}) &&
+		       freed;
 	if (space->way == TRIAL_BY_WORKERS)
 		return drain(sim, kept_size(log) < 2 * (uint64_t)KEPT_SIZE);
 	if (space->way != TRIAL_BY_READER)
@@ -235,7 +248,8 @@ static bool trim_dead_letters(struct sim *sim)
 	if (space->way != TRIAL_BY_WORKERS)
 		return true;
 	space->log = SERVICE_DEFAULT_LOG;
-	return until(sim, kept_size(log) < KEPT_SIZE / 4,
+	return until(sim, !log->era.compact, (struct service_command){.kind = SERVICE_COMPACT}) &&
+	       until(sim, kept_size(log) < KEPT_SIZE / 4,
 	             (struct service_command){.kind = SERVICE_TRIM, .offset = log->next_offset});
 }
 
@@ -248,6 +262,7 @@ static const struct {
 	{keep, "keep is not set"},
 	{set_retention, "no retention is set"},
 	{set_delivery, "no delivery is set"},
+	{set_compact, "compact is not set"},
 	{limit, ""},
 	{fill, "appends to full disks are not refused"},
 	{take_the_rest, ""},
@@ -257,6 +272,7 @@ static const struct {
 	{keep, "keep is not set on full disks"},
 	{set_retention, "no retention is set on full disks"},
 	{set_delivery, "no delivery is set on full disks"},
+	{set_compact, "compact is not set on full disks"},
 	{free_space, "what frees space on full disks does not succeed"},
 	{trim_dead_letters, "the dead letters are not trimmed"},
 };
@@ -272,6 +288,8 @@ void trial_space_start(struct sim *sim)
 	                              .full_ticks = world_chance(world, 300) ? 120 : 10};
 	if (sim->holder_count > 0 && sim_checks(sim, SIM_CHECK_WORKERS) && world_chance(world, 400))
 		space->way = TRIAL_BY_WORKERS;
+	if (sim->keyed && world_chance(world, 700))
+		space->way = TRIAL_BY_PASS;
 	space->late = world_chance(world, 300);
 	space->poison = (unsigned)world_between(world, 2, 12);
 	space->delivery.in_flight = world_chance(world, 300) ? 1 : 2 * TRIAL_WORKERS;

@@ -18,7 +18,8 @@ static const char *const callers[] = {
 	"open_founded",                                                /* the end of a start with --bootstrap */
 	"validate_frames",    "log_truncate_begin", "entries_load_machine", /* a follower cuts its log */
 	"groups_rosters_cut", "groups_rosters_mended",                      /* the same two cases, for rosters */
-	"entries_machine_at", "entries_replay",     "log_set_state", "entries_trim", /* damage is repaired, or passed over */
+	/* damage is repaired, or passed over */
+	"entries_machine_at", "entries_replay",     "log_set_state", "entries_trim",
 };
 #define CALLER_COUNT (sizeof callers / sizeof callers[0])
 static_assert(CALLER_COUNT <= WAITS_CALLERS_MAX, "each has a count");

@@ -1,7 +1,8 @@
 /* waits: how long a member waits for its disk, and on which thread.
  *
- * A disk may hang, or crawl: each sync then takes seconds. Jobs and reads on other threads come back late. A call on the event
- * loop blocks the whole member for that long, and is a broken promise unless waits.c lists its caller as an exception. */
+ * A disk may hang, or crawl: each sync then takes seconds. Jobs and reads on other threads come back late. A call on
+ * the event loop blocks the whole member for that long, and is a broken promise unless waits.c lists its caller as an
+ * exception. */
 #ifndef CLOG_TESTS_SIM_WAITS_H
 #define CLOG_TESTS_SIM_WAITS_H
 

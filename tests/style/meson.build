@@ -3,4 +3,4 @@ python = find_program('python3')
 test('tree', python, args: ['-B', files('style.py'), meson.project_source_root()], suite: 'style')
 test('rules', python, args: ['-B', files('test_style.py')], suite: 'style')
 test('names_once', python, suite: 'style', args: ['-B', files('names_once.py'), find_program('nm').full_path(), error_lib, log_lib,
-  service_lib, gate_lib, auth_lib, observe_lib, trace_lib, channel_lib, rpc_lib, cluster_lib, fs_lib, client_lib, options_lib])
+  service_lib, gate_lib, record_json_lib, auth_lib, observe_lib, trace_lib, channel_lib, rpc_lib, cluster_lib, fs_lib, client_lib, options_lib])

@@ -10,10 +10,13 @@ FUNCTION_LINES_MAX = 60
 TOP_FOLDERS_MAX = 15
 FOLDER_SOURCES_MAX = 40
 
-# What a room may include, by doors; everyone may include error/ and chain/. None: everything.
+BASICS = ("error", "buffer", "chain", "state")
+# What a room may include, by doors; everyone may include those of BASICS. None: everything.
 ROOMS = {
     "error": set(),
+    "buffer": set(),
     "chain": set(),
+    "state": set(),
     "log": set(),
     "service": {"trace"},
     "auth": set(),
@@ -24,12 +27,16 @@ ROOMS = {
     "channel": {"tls"},
     "cluster": {"log", "service", "observe", "tls", "proto", "channel", "trace"},
     "fs": {"service", "gate", "auth", "observe", "trace"},
-    "http": {"service", "gate", "auth", "observe", "tls", "channel", "trace"},
-    "rpc": {"service", "gate", "auth", "observe", "tls", "proto", "channel", "trace"},
-    "kafka": {"service", "gate", "auth", "observe", "tls", "channel", "trace"},
+    "acceptor": {"service", "auth", "observe", "tls", "channel"},
+    "http": {"service", "gate", "topic_admin", "acceptor", "record_json", "auth", "observe",
+             "tls", "channel", "trace"},
+    "rpc": {"service", "gate", "topic_admin", "acceptor", "auth", "observe", "tls", "proto", "channel", "trace"},
+    "kafka": {"service", "gate", "acceptor", "auth", "observe", "tls", "channel", "trace"},
     "client": {"service", "tls", "proto", "channel", "trace"},
     "lib": {"service", "client"},
     "gate": {"service", "auth", "observe"},
+    "record_json": {"service"},
+    "topic_admin": {"service", "gate"},
     "cmd": None,
     "bench": None,
     "docs": None,
@@ -37,15 +44,18 @@ ROOMS = {
 }
 # Where the rooms are that are not at the top.
 FOLDERS = {
-    **{room: "base/" + room for room in ("error", "chain", "observe", "trace", "auth", "tls", "channel")},
+    **{room: "base/" + room for room in (*BASICS, "observe", "trace", "auth", "tls", "channel")},
+    "acceptor": "net/acceptor",
     "http": "net/http",
     "rpc": "net/rpc",
     "kafka": "net/kafka",
     "gate": "service/gate",
+    "record_json": "service/record_json",
+    "topic_admin": "service/topic_admin",
     "lib": "client/lib",
 }
 # Layers within a room: what else of that room their files may include, folders and single headers.
-CLUSTER_BASICS = {"cluster/cluster.h", "cluster/message.h", "cluster/mutant.h"}
+CLUSTER_BASICS = {"cluster/cluster.h", "cluster/message.h", "cluster/mutant.h", "cluster/verdict.h"}
 LAYERS = {
     "cluster/machine": CLUSTER_BASICS,
     "cluster/raft": CLUSTER_BASICS | {"cluster/machine"},
@@ -57,23 +67,26 @@ LAYERS = {
     "cmd/lifecycle": {"cmd/options"},
     "cmd/daemon": {"cmd/options", "cmd/lifecycle"},
     "cmd/backup": {"cmd/tool"},
-    "cmd/commands": {"cmd/backup", "cmd/tool", "cmd/options", "cmd/lifecycle"},
+    "cmd/consume": {"cmd/tool"},
+    "cmd/commands": {"cmd/backup", "cmd/consume", "cmd/tool", "cmd/options", "cmd/lifecycle"},
 }
 # The fields of struct cluster that a subfolder owns. The files at the top of cluster/ own all others.
 CLUSTER_OWNERS = {
     "appends": "cluster/append",
     "queues": "cluster/queue",
-    **{group: "cluster/" + group for group in ("peers", "members", "logs", "retention")},
+    **{group: "cluster/" + group for group in ("peers", "members", "logs", "retention", "keys")},
 }
 # Public headers that continue another one.
 SECOND_DOORS = {
     f"{room}/{part}.h": f"{room}/{room.split('/')[-1]}.h"
     for room, parts in {
         "base/channel": "framing local",
+        "base/observe": "durations",
         "client": "keeper",
         "log": "crc disk scrub space views",
-        "service": "append attribute_text attributes budget command cursor errors flags health logs queue read "
-                   "reader_text readers refresh rosters",
+        "service": "activity append attribute_text attributes budget change command compression cursor delivery errors "
+                   "flags health key_name keys levels logs printable queue letters read reader_text readers refresh "
+                   "retention rosters times topics typed words",
     }.items()
     for part in parts.split()
 }
@@ -156,7 +169,7 @@ def _room_include(path, target):
         return None
     if not is_door(target):
         return f"{target} is private to {folder_of(other)}/; a room is entered by its door, {other}.h"
-    if allowed is not None and other not in ("error", "chain") and other not in allowed:
+    if allowed is not None and other not in BASICS and other not in allowed:
         return f"{folder_of(room)}/ may not depend on {folder_of(other)}/"
     return None
 

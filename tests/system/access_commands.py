@@ -15,7 +15,7 @@ import stubs
 import users
 from cluster import clog
 from kafka_raw import PORT, Raw, batch, record
-from stubs import clog_pb2
+from stubs import clog_pb2, log_pb2
 from users import GROUP, OWNER, OWNING, User
 from wait import until
 
@@ -38,6 +38,10 @@ def reader(method, name="", **fields):
     return method, clog_pb2.ReaderRequest(log="a", reader=name, **fields)
 
 
+def key(method, **fields):
+    return method, getattr(log_pb2, method + "Request")(log="a", **fields)
+
+
 def write(text):
     return lambda path: users.write(path, text)
 
@@ -48,6 +52,11 @@ Row = collections.namedtuple("Row", "command rights mount http grpc kafka", defa
 A = "/v1/logs/a"
 DEAD_LETTER = b"attempts=2 dead_letter=log"
 CREATE_READER = ((os.mkdir, "a/readers/new"), ("PUT", A + "/readers/new"), reader("CreateReader", "new"))
+# These reveal something of a key, and so take both produce and consume.
+READ_AND_CHANGE = [key("PutKey", key=b"new", condition={"exists": False}), key("PutKey", key=b"new", append=True),
+                   key("RenameKey", key=b"new", new_key=b"newer"),
+                   key("DeleteKey", key=b"newer", condition={"exists": True}),
+                   ("ProduceByKey", log_pb2.ProduceRequest(log="a", records=[{"attributes": {"key": b"k"}}]))]
 ROWS = [
     Row(None, "consume", (users.read, "a/next"), ("GET", A + "/records?limit=1"), on(END, log="a"),
         ("offset", "a", -1)),
@@ -59,6 +68,8 @@ ROWS = [
         ("delete_records", "a", 0)),
     Row("retain", "admin", (write(b"all\n"), "a/retention"), ("PUT", A + "/retention", b'{"bytes":0,"seconds":0}'),
         on(RETAIN, log="a"), ("edit", "a", ("retention.ms", 0, "3600000"))),
+    Row("retain", "admin", None, ("PATCH", A + "/retention", b'{"bytes":0}'),
+        log("ChangeRetention", "a", lift=["bytes"])),
     Row("whole_parts", "admin", (write(b"1"), "a/whole_parts"), ("PUT", A + "/whole_parts", b"true"),
         log("SetWholeParts", "a", whole_parts=True)),
     Row("create_log", "admin", (os.mkdir, "c"), ("PUT", "/v1/logs/c"), log("CreateLog", "c"),
@@ -77,16 +88,43 @@ ROWS = [
           ("PUT", f"{A}/readers/{name}/delivery", b"in_flight=2"),
           reader("SetDelivery", name, delivery=clog_pb2.Delivery(in_flight=2)))
       for rights, name in (("admin", "r"), ("consume", "r"), ("admin", "k"))),
+    *(Row("delivery", rights, None, ("PATCH", f"{A}/readers/{name}/delivery", b"in_flight=3"),
+          reader("ChangeDelivery", name, delivery={"in_flight": 3}))
+      for rights, name in (("consume", "r"), ("admin", "k"))),
     # A dead-letter log takes produce there besides, so no single right suffices.
     Row("delivery", "", (write(DEAD_LETTER), "a/readers/r/delivery"), ("PUT", A + "/readers/r/delivery", DEAD_LETTER),
         reader("SetDelivery", "r", delivery={"attempts": 2, "dead_letter": "log"})),
+    Row("redrive", "", None, ("POST", A + "/readers/r/redrive"), reader("Redrive", "r")),  # likewise
     Row(None, "consume", (users.read, "a/readers/r/holders"), ("GET", A + "/readers/r/holders"),
         reader("ListHolders", "r")),
     Row(None, "consume", None, ("POST", A + "/readers/r/take?wait=5"), None),
+    Row(None, "consume", (users.read, "a/readers/r/failing"), ("GET", A + "/readers/r/failing"),
+        reader("ListFailing", "r")),
+    # The first skip raises the format again.
+    *(Row("skip", rights, (write(b"2"), f"a/readers/{name}/skip"), ("POST", f"{A}/readers/{name}/skip", b"2"),
+          reader("SkipRecord", name, offset=2)) for rights, name in (("admin", "k"), ("consume", "r"))),
+    Row("paused_reader", "admin", (write(b"1"), "a/readers/r/paused"), ("PUT", A + "/readers/r/paused", b"true"),
+        reader("SetFlag", "r", flag="paused", on=True)),
+    *(Row(flag, "admin", (write(b"1"), "a/" + flag), ("PUT", f"{A}/{flag}", b"true"),
+          reader("SetFlag", flag=flag, on=True)) for flag in ("compact", "expire_keys")),
+    Row(None, "produce", None, ("DELETE", A + "/keys/k"), key("DeleteKey", key=b"k")),
+    Row(None, "produce", None, ("PUT", A + "/keys/k", b"v"), key("PutKey", key=b"k")),
+    *(Row(None, "consume", None, ("GET", A + path), None) for path in ("/keys/k", "/keys")),
+    Row(None, "", None, ("POST", A + "/keys/k?to=new"), None),
+    *(Row(None, "consume", None, None, call)
+      for call in (key("GetKey", key=b"k"), key("ListKeys"), ("ReadCompacted", clog_pb2.ReadRequest(log="a", kind=7)))),
+    *(Row(None, "", None, None, call) for call in READ_AND_CHANGE),
+    Row("compact_now", "admin", None, ("POST", A + "/compaction?below=0"), log("CompactLog", "a", below=0)),
     Row("remove_reader", "consume", (os.rmdir, "a/readers/r"), ("DELETE", A + "/readers/r"),
         reader("RemoveReader", "r")),
     Row("remove_reader", "admin", (os.rmdir, "a/readers/k"), ("DELETE", A + "/readers/k"),
         reader("RemoveReader", "k")),
+    Row(None, "observe", (users.read, "status/level"), ("GET", "/v1/level"), None),
+    Row("raise", "admin", (write(b"3\n"), "status/level"), ("PUT", "/v1/level", b"3"),
+        ("RaiseLevel", clog_pb2.RaiseLevelRequest(level=3))),
+    Row(None, "observe", (users.read, "status/compression"), ("GET", "/v1/compression"), None),
+    Row("compression", "admin", (write(b"zstd\n"), "status/compression"), ("PUT", "/v1/compression", b"zstd"),
+        ("SetCompression", clog_pb2.CompressionRequest(codec="zstd"))),
     Row("set", "admin", (lambda path: users.write(path, LIST, os.O_TRUNC), "acl"), ("PUT", "/v1/acl", LIST),
         on(SET, key="acl", setting=LIST)),
     # The only member refuses these, but only to a caller who passed the gate.
@@ -139,8 +177,9 @@ class Commands(member.MemberTest):
 
     def by_grpc(self, right, method, request):
         metadata = [("authorization", "Bearer " + self.tokens[right])]
+        stub = self.client.clog if hasattr(self.client.clog, method) else self.client.log
         try:
-            getattr(self.client.clog, method)(request, timeout=20, metadata=metadata)
+            getattr(stub, method)(request, timeout=20, metadata=metadata)
             return "done"
         except grpc.RpcError as error:
             return "denied" if error.code() == grpc.StatusCode.PERMISSION_DENIED else error.code()
@@ -163,15 +202,19 @@ class Commands(member.MemberTest):
         self.assertEqual([(event["door"], event["principal"], event["command"]) for event in events],
                          [(door, principal, row.command)])
         event, request = events[0], row.grpc[1]
-        self.assertEqual(event["log"], request.log or "log")
+        self.assertEqual(event["log"], getattr(request, "log", "") or "log")
         self.assertEqual(event["key"], getattr(request, "reader", getattr(request, "key", "")))
         if row.command not in OF_MEMBERS:
             self.assertEqual(event["event"], "admin_done")
         if row.command == "delivery":
             self.assertEqual((event["in_flight"], event["dead_letter"]),
                              (str(request.delivery.in_flight or 1), request.delivery.dead_letter))
+        if row.command == "raise":
+            self.assertEqual(event["to"], "3")
         if row.command in ("move_reader", "remove_reader"):
             self.assertEqual(event["offset"], "1")  # the new place, or the last one
+        if row.command == "skip":
+            self.assertEqual(event["offset"], "2")
 
     def attempt(self, door, row, right):
         """Makes one call, and checks its outcome and its events."""
@@ -210,7 +253,7 @@ class Commands(member.MemberTest):
         for right in RIGHTS if getattr(FIRST_READER, door) else ():
             self.attempt(door, FIRST_READER, right)
         self.as_root(*log("CreateLog", "a"))
-        for _ in range(2):
+        for _ in range(3):
             self.client.produce(b"x", log="a")
         self.prepare()
         for row in ROWS:
@@ -241,6 +284,9 @@ class Commands(member.MemberTest):
 
     def test_grpc(self):
         self.try_all("grpc")
+        self.tokens["both"] = self.run_program([clog(), "token", "create", "both", "--grant", "produce,consume",
+                                                "--server", self.host + ":8400"]).decode().split()[-1]
+        self.assertEqual({self.by_grpc("both", *call) for call in READ_AND_CHANGE}, {"done"})
 
     def test_kafka(self):
         self.try_all("kafka")

@@ -155,11 +155,11 @@ def rows(table):
     return lines[1:]
 
 
-SHOWN = {"who": "unknown", "out": "no connection"}  # as docs/access.md says it
+SHOWN = {"who": "unknown", "out": "no connection"}  # as docs/reference/rights.md says it
 
 
 def summary(table):
-    """A table as docs/access.md has it: a row for all who may do the same, and doors together that agree."""
+    """A table as docs/reference/rights.md has it: a row for all who may do the same, and doors together that agree."""
     outcomes = {}  # who: [[doors], cells]
     for who, door, *cells in rows(table):
         for doors, known in outcomes.setdefault(who, []):
@@ -209,14 +209,14 @@ GRPC_CALLS = {
               ("/clog.v1.Clog/Command", clog_pb2.CommandRequest(kind=RETAIN)),
               ("/clog.v1.Clog/GetSettings", clog_pb2.GetSettingsRequest())],
 }
-APPENDS = {"mount": 2, "gRPC": 2, "HTTP": 3}  # of the calls to produce, the first that append a record each
+APPENDS = {"mount": 2, "gRPC": 2, "HTTP": 4}  # of the calls to produce, the first that append a record each
 BYTES, JSON = "application/octet-stream", "application/json"
 HTTP_CALLS = {
     "produce": [("POST", "/v1/records", b"a", BYTES), ("POST", "/", b'{"record":{"value":"YQ=="}}', JSON),
-                ("POST", "/v1/records", b'["YQ=="]', JSON)],
+                ("POST", "/v1/records", b'["YQ=="]', JSON), ("POST", "/v1/lines", b"a", BYTES)],
     "consume": [("GET", "/v1/records/0"), ("HEAD", "/v1/records/0"), ("GET", "/v1/records?limit=1"), ("HEAD", "/v1/tail"),
                 ("GET", "/", b'{"offset":0}', JSON), ("GET", "/v1/retention")],
-    "observe": [("GET", "/v1/status"), ("GET", "/v1/members"), ("GET", "/metrics")],
+    "observe": [("GET", "/v1/status"), ("GET", "/v1/members"), ("GET", "/v1/history"), ("GET", "/metrics")],
     "admin": [("DELETE", "/v1/records?below=0"), ("PUT", "/v1/retention", b'{"bytes":0,"seconds":0}', JSON),
               ("GET", "/v1/acl"), ("GET", "/v1/tokens")],
 }
@@ -365,7 +365,7 @@ class Table(member.MemberTest):
         self.assertEqual(tried, {(who, door) for who in askers for door in doors}, "each is tried at each door")
 
     def test_the_documentation_says_the_same(self):
-        path = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "docs", "access.md")
+        path = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "docs", "reference", "rights.md")
         with open(path, encoding="utf-8") as file:
             text = file.read()
         for table in (USERS, CLOSED, CERTIFICATES, TOKENS, LISTED, LISTED_USERS):

@@ -125,4 +125,4 @@ class Admin(member.MemberTest):
 
 
 if __name__ == "__main__":
-    member.main()
+    member.main(real_segments=True)

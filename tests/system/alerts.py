@@ -48,7 +48,7 @@ class Alerts(ClusterTest):
         return made
 
     def start_prometheus(self):
-        """As docs/monitoring.md has it, with this test's names."""
+        """As docs/operate/monitoring.md has it, with this test's names."""
         folder, authority = self.member.folder + "/prometheus", self.authority.name
         self.cert("client", authority + "/ca", "ops", "--out", authority + "/ops")
         os.mkdir(folder)
@@ -96,6 +96,9 @@ class Alerts(ClusterTest):
         self.start_prometheus()
         self.wait_for_peace()
         os.mkdir(self.member.path("log/readers/billing"))
+        os.mkdir(self.member.path("failed"))
+        with open(self.member.path("log/readers/billing/delivery"), "wb", buffering=0) as file:
+            file.write(b"attempts=3 dead_letter=failed")
         for one in self.members * 5:
             with open(one.path("append"), "wb", buffering=0) as file:
                 file.write(b"record")

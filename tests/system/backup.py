@@ -64,6 +64,14 @@ class BackupTest(ClusterTest):
         self.wait_for_voters(3)
 
 
+class AllInterfacesTest(BackupTest):
+    """Members also serve HTTP and Kafka's protocol."""
+
+    def add_member(self, number, *more):
+        host = f"{self.net}.{number}"
+        return super().add_member(number, "--http", host + ":7480", "--kafka", host + ":9092", *more)
+
+
 class Backup(BackupTest):
     """One log."""
 
@@ -87,6 +95,7 @@ class Backup(BackupTest):
         self.clog("backup", folder)
         load.kill()
         load.wait(20)
+        self.clog("append", feed=b"last\n", number=2)  # it commits after the appends that were under way
         self.assertIn(b"all whole", self.clog("verify", folder))
         self.clog("backup", folder)
 

@@ -5,12 +5,18 @@ import json
 import os
 import shutil
 import signal
+import time
 
 from backup import BackupTest
 from member import main, read
 from wait import until
 
 LARGE = (b"x" * 999_999 + b"\n") * 10
+
+
+def without_ages(listed):
+    """The rows of a list of readers, with only the part of their ages that time does not change."""
+    return [row | {"age_ms": row["age_ms"] > 0} for row in map(json.loads, listed.splitlines())]
 
 
 class Logs(BackupTest):
@@ -33,7 +39,7 @@ class Logs(BackupTest):
         names = [json.loads(line)["name"] for line in listed.splitlines()]
         return (listed, self.clog("read", "0..", "--json", number=number),
                 self.clog("--log", "orders", "read", "10..", "--json", number=number),
-                self.clog("--log", "orders", "reader", "list", number=number),
+                without_ages(self.clog("--log", "orders", "reader", "list", "--json", number=number)),
                 [os.stat(self.members[number - 1].path(name, "stream")).st_size for name in names])
 
     def restore(self, source, feed=b""):
@@ -130,6 +136,36 @@ class Logs(BackupTest):
         self.assertEqual(self.queue(), before)
         self.assertEqual(sorted(self.take()[1:] for _ in range(4)),
                          [(b"23\n", 1), (b"26\n", 2), (b"27\n", 1), (b"28\n", 1)])
+
+    def test_retries_delays_and_pauses_are_restored_and_only_they_need_the_new_format(self):
+        def version(*steps):
+            for step in steps:
+                self.clog("--log", "orders", *step.split())
+            stream = self.clog("backup", "-")
+            self.clog("verify", "-", feed=stream)
+            return stream[stream.rindex(b"CLOGBACK") + 8]
+
+        self.assertEqual(version("reader pause billing"), 5)
+        self.assertEqual(version("reader resume billing"), 1)
+        self.assertEqual(version("reader delivery billing in_flight=4"), 3)
+        file = self.take()[0]
+        file.write(b"retry 1d")
+        file.close()
+        self.assertEqual(version(), 5)
+        self.assertEqual(version("append --key k --null", "reader pause billing",
+                                 "reader delivery billing --change retry=1ms..1s delay=1ms"), 6)
+        before = self.queue()
+        self.clog("backup", self.folder)
+        old = self.restore(self.folder)
+        self.assertEqual(self.queue(), before)
+        self.assertIn(b'"paused":true', self.clog("--log", "orders", "reader", "list", "--json"))
+        self.clog("--log", "orders", "reader", "resume", "billing")
+        self.assertEqual(self.take()[1:], (b"22\n", 1))
+        failing = json.loads(self.clog("--log", "orders", "reader", "failing", "billing", "--json"))
+        self.assertEqual((failing["offset"], failing["attempts"]), (20, 1))
+        self.assertGreater(failing["next"], time.strftime("%FT%TZ", time.gmtime(time.time() + 12 * 3600)))
+        self.assertIn(b"the same", self.clog("verify", "--any-cluster", old, self.folder))
+        self.assertRegex(self.clog("backup", self.folder), b"^0 records copied")
 
     def test_logs_are_cut_at_one_moment(self):
         """A writer takes turns between two logs that are on different pages of a listing."""
@@ -233,7 +269,7 @@ class Readers(BackupTest):
         shutil.rmtree(self.member.data)
         self.clog("restore", "-", self.member.data, "--name", "n1", feed=stream)
         self.member.start()
-        self.assertEqual(self.clog("reader", "list", "--json"), before)
+        self.assertEqual(without_ages(self.clog("reader", "list", "--json")), without_ages(before))
         self.assertEqual(self.clog("read", "--reader", "billing"), b"4\n5\n")
         self.clog("reader", "create", "new")
 

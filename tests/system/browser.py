@@ -37,10 +37,11 @@ connect();
 """
 
 # In a page of somebody else's: each way to write, and to read, that a browser has. What each came to.
+# Those named in the second argument may stay without an outcome, so the page waits for them only briefly.
 ATTACKS = """
-const door = arguments[0], found = {};
+const [door, brief] = arguments, found = {};
 const attempt = async (name, work) => {
-  const late = new Promise(resolve => setTimeout(() => resolve('nothing came'), 3000));
+  const late = new Promise(resolve => brief.includes(name) && setTimeout(() => resolve('nothing came'), 3000));
   try { found[name] = await Promise.race([work(), late]); } catch (error) { found[name] = 'failed'; }
 };
 const post = (path, type, body, more) => async () => {
@@ -192,14 +193,14 @@ class Pages(member.MemberTest):
         # Another port, and with it another origin of the same site; another host, and with it another site.
         for host, named in ((f"{self.net}.1", f"{self.net}.1"), (f"{self.net}.2", f"{self.net}.2"), ("127.0.0.1", "localhost")):
             self.browser.open(f"http://{named}:{self.serve(host).server_port}/")
-            found = self.browser.run(ATTACKS, self.url)
+            found = self.browser.run(ATTACKS, self.url, list(UNSEEN))
             for name, outcome in found.items():
                 expected = {"opaque", "loaded", "failed", "nothing came"} if name in UNSEEN else {"failed", ""}
                 self.assertIn(outcome, expected, f"{name} from {named}")
         self.assertEqual(self.next(), 2, "nothing was appended")
         # The same against who does not mind: it was the door that refused them.
         careless = self.serve(f"{self.net}.3")
-        found = self.browser.run(ATTACKS, f"http://{self.net}.3:{careless.server_port}")
+        found = self.browser.run(ATTACKS, f"http://{self.net}.3:{careless.server_port}", [])
         self.assertLessEqual({found[name] for name in UNSEEN}, {"opaque", "loaded"}, found)
         self.assertEqual(len(careless.posted), len(UNSEEN) - 1, careless.posted)
 
@@ -213,7 +214,7 @@ class Pages(member.MemberTest):
         post = "return (await fetch('/v1/records', {method: 'POST', headers: {'Content-Type': 'application/octet-stream'}, body: 'x'})).status"
         self.browser.open(f"http://rebound.test:{self.serve(f'{self.net}.1').server_port}/")
         self.assertEqual(self.browser.run("return location.hostname"), "rebound.test")
-        found = self.browser.run(ATTACKS, f"http://rebound.test:{PORT}")
+        found = self.browser.run(ATTACKS, f"http://rebound.test:{PORT}", list(UNSEEN))
         self.assertFalse([name for name, outcome in found.items() if name not in UNSEEN and outcome not in ("failed", "")])
         self.browser.open(f"http://rebound.test:{PORT}/livez")
         self.assertIn("EACCES", self.browser.text("body"))

@@ -20,7 +20,7 @@ def issuer(folder):
 
 
 class Authority(ClusterTest):
-    """As docs/operating.md has it."""
+    """As docs/operate/cluster.md has it."""
 
     limit_s = 120
 
@@ -124,11 +124,25 @@ class OneMember(ClusterTest):
         until(lambda: self.left(client), 20, "the client knows its certificate")
         self.assertTrue(0 < self.left(client) <= 600)
         until(lambda: b"event=certificate_ends" in read(said.name), 20, "the client tells of it")
+        until(lambda: read(client + "/status/health").startswith(b"a certificate of this mount expires on "), 20,
+              "the client's health says so")
         self.put("2", 86400)
         for mount in (self.member.mount, client):
             until(lambda mount=mount: self.left(mount) > 600, 20, "the renewed one is taken")
         until(lambda: read(health) == b"ok\n", 20, "it is healthy again")
         self.assert_told(self.member, "event=certificate_ends", 1)
+
+        # Files that do not load are a warning at both, for as long as they are there.
+        healths = {health: b"member", client + "/status/health": b"mount"}
+        os.rename(self.folder("secret/tls.crt"), self.folder("away"))
+        for path, who in healths.items():
+            until(lambda: re.match(b"this %s keeps its old .*cert.pem: No such file" % who, read(path)), 20, path)
+        with open(client + "/append", "ab", buffering=0) as file:
+            file.write(b"it still works")
+        os.rename(self.folder("away"), self.folder("secret/tls.crt"))
+        until(lambda: all(read(path) == b"ok\n" for path in healths), 20, "both are healthy again")
+        self.assert_told(self.member, "event=certificates_kept", 1)
+        self.assertEqual(read(said.name).count(b"event=certificates_kept"), 1)
 
 
 if __name__ == "__main__":

@@ -244,7 +244,11 @@ class Commands(AttributesTest):
         seen = self.clog("read", "--reader", "handled", "--attempts", "1", "--dead-letter", "dead", "--exec",
                          'printf "%s %s " "${CLOG_KEY-unset}" "${CLOG_NULL-0}"; cat; printf "|"; false')
         self.assertEqual(seen, b"unset 0 plain\n|k\xc3\xa4 0 one| 1 |unset 0 |unset 0 \0\xff|unset 0 |unset 0 last\n|")
-        self.assertEqual(self.stored("dead"), RECORDS)
+        letters = self.stored("dead")
+        for _, attributes in letters:
+            self.assertEqual(attributes.headers[-1], Header(name=b"clog.reason", value=b"status 1"))
+            del attributes.headers[-5:]
+        self.assertEqual(letters, [(value, attributes or Attributes()) for value, attributes in RECORDS])
 
     @member.root_only
     def test_a_remote_mount_shows_the_stream_and_exact_records(self):

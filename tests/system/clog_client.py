@@ -4,7 +4,6 @@ import errno
 import http.client
 import json
 import os
-import re
 import signal
 import subprocess
 
@@ -25,10 +24,10 @@ class ClientTest:
 
     target = ("--server", ADDRESS)
 
-    def clog(self, *words, feed=b"", status=0, target=None):
+    def clog(self, *words, feed=b"", status=0, target=None, quiet=True):
         """Runs it, gives what it printed, and keeps what it said on stderr as self.complaint."""
         return self.run_program([cluster.clog(), *(self.target if target is None else target), *words], feed, status,
-                                env=self.environment())
+                                quiet=quiet, env=self.environment())
 
     def begin(self, *words, **options):
         """Starts it."""
@@ -252,7 +251,9 @@ class Many(ClientTest, cluster.ClusterTest):
         until(lambda: b"leader   n2\n" in self.clog("status"), 20, "n2 leads")
         self.clog("member", "role", "n3", "standby")
         # Each command asks another member, which may hear of it a moment later.
-        until(lambda: re.search(rb"n3 .* standby ", self.clog("member", "list")), 20, "n3 is a standby everywhere")
+        until(lambda: all(read(one.path("cluster/n3/role")) == b"standby\n" for one in self.members), 20,
+              "n3 is a standby everywhere")
+        self.assertRegex(self.clog("member", "list"), rb"n3 .* standby ")
         by_mount = ("--mount", self.members[0].mount)
         self.clog("transfer", "n3", status=1)
         self.assertIn("n3 is a standby, and only a voter can lead: nothing was changed", self.complaint)

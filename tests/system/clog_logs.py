@@ -64,7 +64,7 @@ class Current(LogsTest):
             self.clog("--log", "orders", "bench", "--records", "100", more)
         self.assertEqual(self.logs(), {"log": [0, 1, 5, 0, 0], "orders": [1, 103, 10004, 10**6, 3600 * 10**9]})
         self.assertRegex(self.clog("log", "list"), rb"\norders +1 +103 +10004  bytes=1000000 age=3600s\n")
-        self.clog("--log", "orders", "retain", "--all")
+        self.clog("--log", "orders", "retain", "--all", quiet=False)
         self.assertEqual(self.logs()["orders"][3:], [0, 0])
         self.fails("log remove orders", "trim it to its end first")
         with self.begin("--log", "orders", "tail", "-fn1", stdout=subprocess.PIPE, stderr=subprocess.PIPE) as follower:

@@ -73,7 +73,7 @@ class Readers(LogsTest):
                                 ("reader remove x", "no reader 'x'"), ("read --reader x", "no reader 'x'"),
                                 (run + "true --dead-letter x", "no log 'x'"), (run + "/nowhere", "cannot be run")):
             self.fails(words, sentence)
-        for words, sentence in (("reader", "takes list"), ("reader move r", "PLACE"), ("reader keep r 1", "yes|no"),
+        for words, sentence in (("reader", "takes list"), ("reader move r", "first"), ("reader keep r 1", "yes|no"),
                                 ("reader create a/b", "1 to 255"), ("read --since soon", "--since: "),
                                 ("read 0 --reader r", "or else"), ("read 0 --exec true", "needs --reader"),
                                 ("read 0 -f", "without an end"), ("read --reader r --attempts 1", "need --exec"),
@@ -133,7 +133,8 @@ class Readers(LogsTest):
         self.fails("reader delivery r attempts=1 dead_letter=log", "own")
         self.assertEqual(self.clog("reader", "delivery", "r"),
                          b"in_flight=1024 timeout=90s attempts=5 dead_letter=failed\n")
-        self.clog("reader", "delivery", "r", "default")
+        self.clog("reader", "delivery", "r", "default", quiet=False)
+        self.assertEqual(self.complaint, "clog: lifted in_flight=1024 timeout=90s attempts=5 dead_letter=failed\n")
         self.assertEqual(json.loads(self.clog("reader", "delivery", "r", "--json")),
                          {"in_flight": 1, "timeout_ms": 0, "attempts": 0, "dead_letter": ""})
 
@@ -195,7 +196,8 @@ class Readers(LogsTest):
                                     "{ read -r x; read -r y; } < readers/m/follow; echo $x"),
                          b"a\nb\n$(exit 1)\n" * 2 + b"m\n2\nb\n")
         mount.terminate()
-        self.assertEqual((mount.wait(20), self.readers()), (0, {"m": [2, 1, False]}))
+        self.assertEqual(mount.wait(20), 0)
+        until(lambda: self.readers() == {"m": [2, 1, False]}, what=self.readers)  # the commit may follow
 
     def test_the_library(self):
         path = os.path.join(os.path.dirname(clog()), "../client/lib/libclog.so.0.1.0")

@@ -69,7 +69,8 @@ class Usage(BackupTest):
         self.clog("reader", "move", "r", "--since", "2400-01-01")
         self.assertIn("skips the records 0 to 1; clog reader move r 0 takes it back", self.complaint)
         for words, said in (("--bytes 1MB", r"\A\Z"), ("--age 1h", "1000000 bytes is lifted"),
-                            ("--bytes 1MB", "3600s is lifted"), ("--bytes 2MB --age 1h", r"\A\Z"), ("--all", r"\A\Z")):
+                            ("--bytes 1MB", "3600s is lifted"), ("--bytes 2MB --age 1h", r"\A\Z"),
+                            ("--all", "bytes is lifted\n.*3600s is lifted\n")):
             self.clog("retain", *words.split())
             self.assertRegex(self.complaint, said)
 

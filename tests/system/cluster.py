@@ -1,5 +1,6 @@
 """A cluster under test: members on addresses of this machine's own, 127.0.0.0/8, with or without certificates."""
 
+import errno
 import os
 import random
 import subprocess
@@ -44,6 +45,13 @@ class ClusterTest(MemberTest):
         for member in self.members[1:]:
             member.launch()
         self.wait_for_voters(self.count)
+        until(self.is_committed, 30, "the last promotion is committed, so that the members can be changed again")
+
+    def is_committed(self):
+        """Whether the leader has committed all that it has, and all members have that."""
+        leader = self.leading()
+        marks = {read(leader.path("cluster", name, "match")) for name in os.listdir(leader.path("cluster"))}
+        return marks == {read(leader.path("status/commit"))}
 
     def network(self):
         """What the members' addresses begin with."""
@@ -105,8 +113,24 @@ class ClusterTest(MemberTest):
             return None
         return until(find, 30, "a member leads")
 
+    def let_lead(self, leader):
+        """Makes a member the leader. A transfer times out while a disk stalls, so it is repeated."""
+        def leads():
+            self.shell(f"echo leader > {leader.mount}/cluster/{leader.name}/role 2>/dev/null || :")
+            return all(self.leader(member) == leader.name for member in self.members if member.process)
+
+        until(leads, 90, f"{leader.name} leads")
+
     def wait_for_equal_logs(self, seconds=60):
         """Waits until all running members show as much of the log as the one that leads."""
         running = [member for member in self.members if member.process]
-        until(lambda: len({read(member.path("log/next")) for member in running}) == 1, seconds,
-              "all members show the same log")
+
+        def equal():
+            try:
+                return len({read(member.path("log/next")) for member in running}) == 1
+            except OSError as error:
+                if error.errno != errno.EHOSTUNREACH:  # the answer of a member that knows that it lags
+                    raise
+                return False
+
+        until(equal, seconds, "all members show the same log")

@@ -8,16 +8,16 @@ from member import main, read
 from wait import until
 
 REFUSED = {
-    "log/first": [b"", b"\n", b"x\n", b"-1\n", b" 1\n", b"1 \n", b"01\n", b"1\n\n", b"1\0", b"0x1\n", b"1.0\n",
+    "log/first": [b"", b"\n", b"x\n", b"-1\n", b"1,0\n", b"1 0\n", b"01\n", b"1\n1\n", b"1\0", b"0x1\n", b"1.0\n",
                   b"1" * 21, b"1" * 200, b"18446744073709551615\n", b"5\n"],
-    "log/retention": [b"bytes=10Gb\n", b"bytes=\n", b"bytes=-1\n", b"bytes=1,age=1d\n", b"bytes=1 bytes=2\n", b"none\n",
+    "log/retention": [b"bytes=10Gb\n", b"bytes=\n", b"bytes=-1\n", b"bytes=1,5GB\n", b"bytes=1 bytes=2\n", b"none\n",
                       b"size=1\n", b"age=1M\n", b"bytes=99999999999999999999\n", b"bytes=16384PiB\n", b"bytes=1" * 50],
-    "cluster/n3/role": [b"king\n", b"Voter\n", b"voter \n", b"voter\nvoter\n", b"follower\n", b"voter" * 40],
+    "cluster/n3/role": [b"king\n", b"Voter\n", b"voter#\n", b"voter\nvoter\n", b"follower\n", b"voter" * 40],
 }
 ALLOWED = {
     "log/first": 'allowed="the lowest offset to keep, in decimal, up to what log/next says"',
-    "log/retention": """allowed="bytes=N, such as bytes=10GB, and age=N, such as age=7d, one or both; or all" """
-                     """reason="bytes=: 'Gb' may mean bits: write GB\"""",
+    "log/retention": """allowed="bytes=N, such as bytes=10GB, and age=N, such as age=7d, one or both, """
+                     """or with none for N; or all; cap=N may be added" reason="bytes=: 'Gb' may mean bits: write GB\"""",
     "cluster/n3/role": 'allowed="voter, standby, spare, or leader"',
 }
 
@@ -26,6 +26,7 @@ class ClusterAdmin(ClusterTest):
     """Three members, of which n1 leads."""
 
     limit_s = 120
+    election_ms = 2000  # a transfer must end within this time
 
     def setUp(self):
         super().setUp()
@@ -41,21 +42,6 @@ class ClusterAdmin(ClusterTest):
             return error.errno
         finally:
             os.close(handle)
-
-    def put_unless_busy(self, name, text):
-        """Writes; false while another change of the members is under way."""
-        code = self.put(name, text)
-        self.assertIn(code, (0, errno.EBUSY))
-        return code == 0
-
-    def remove_unless_busy(self, name):
-        """Removes a member; false while another change of the members is under way."""
-        try:
-            os.rmdir(self.follower.path("cluster", name))
-        except OSError as error:
-            self.assertEqual(error.errno, errno.EBUSY)
-            return False
-        return True
 
     def text(self, name):
         return read(self.follower.path(name)).decode()
@@ -107,13 +93,13 @@ class ClusterAdmin(ClusterTest):
         other = next(member for member in self.members if member not in (self.leading(), self.follower))
         role = f"cluster/{other.name}/role"
         for text in ("standby\n", "voter\n", "spare\n", "standby\n", "voter\n"):
-            until(lambda: self.put_unless_busy(role, text.encode()), what=f"{other.name} becomes {text}")
+            self.assertEqual(self.put(role, text.encode()), 0)
             self.see(role, text, [self.leading(), self.follower])
             if text != "voter\n":
                 self.assertEqual(errno.errorcode.get(self.put(role, b"leader\n")), "EINVAL")
         self.assert_told(self.follower, f"event=admin_failed file={role} text=leader uid=0 error=\"Invalid argument\" "
                                         "reason=\"only a voter can lead, and it is a standby or a spare\"", 3)
-        until(lambda: self.put_unless_busy(f"cluster/{self.follower.name}/role", b"leader\n"), what="it gets to lead")
+        self.assertEqual(self.put(f"cluster/{self.follower.name}/role", b"leader\n"), 0)
         until(lambda: all(self.leader(member) == self.follower.name for member in self.members), 30, "it leads")
         self.assertEqual(self.text("self/state"), "leader\n")
 
@@ -134,7 +120,7 @@ class ClusterAdmin(ClusterTest):
         other.kill()
         self.members.remove(other)
         self.addCleanup(other.close)
-        until(lambda: self.remove_unless_busy(other.name), what=f"{other.name} is removed")
+        os.rmdir(self.follower.path("cluster", other.name))
         names = sorted(member.name for member in self.members)
         until(lambda: all(sorted(os.listdir(member.path("cluster"))) == names for member in self.members), 30,
               "it is gone everywhere")
@@ -144,7 +130,7 @@ class ClusterAdmin(ClusterTest):
 
     def test_a_removed_member_refuses_appends_with_the_reason(self):
         other = next(member for member in self.members if member not in (self.leading(), self.follower))
-        until(lambda: self.remove_unless_busy(other.name), what=f"{other.name} is removed")
+        os.rmdir(self.follower.path("cluster", other.name))
         until(lambda: b"removed" in read(other.path("status/health")), 30, "it knows")
         for name in ("append", "log/lines", "records/0"):
             with self.assertRaises(OSError) as failed, open(other.path(name), "xb" if "/0" in name else "ab", 0) as file:

@@ -13,7 +13,7 @@ from typing import Optional
 
 import http2
 from kafka_raw import PORT as KAFKA_PORT, fetch_request
-from member import Member, MemberTest, read
+from member import Member, MemberTest, read, sanitized
 
 HOST, HTTP_PORT, GRPC_PORT = "127.0.0.1", 8401, 8402
 LISTENERS = ("--kafka", f"{HOST}:{KAFKA_PORT}", "--http", f"{HOST}:{HTTP_PORT}", "--grpc", f"{HOST}:{GRPC_PORT}")
@@ -124,5 +124,5 @@ class CrowdTest(MemberTest):
     def assert_peak(self, most_mib: int, member: Optional[Member] = None) -> None:
         peak_mib = status_mib((member or self.member).process.pid, "VmHWM")
         print(f"the peak was {peak_mib} MiB")
-        if b"__asan_init" not in read(os.environ["CLOGD"]):  # a sanitizer keeps what is freed
+        if not sanitized():
             self.assertLess(peak_mib, most_mib)

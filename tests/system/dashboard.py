@@ -3,87 +3,20 @@
 CLOG_PICTURES names a folder for pictures of it.
 """
 
-import itertools
 import json
 import os
 import re
 import shutil
 import signal
+import urllib.parse
 
 import member
-from chromium import Browser
-from cluster import ClusterTest
-from http_client import Door, encode, together
+from dashboard_case import DashboardTest
+from http_client import encode, together
 from wait import until
 
-PORT = 7480
 JSON = "application/json"
-AXE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../node/node_modules/axe-core/axe.min.js")
-WIDTHS = (640, 390, 320)  # the first is also 1280 at a zoom of 200 %
-
-
-class DashboardTest(ClusterTest):
-    """A test with members that serve HTTP, and a browser."""
-
-    certificates = False
-
-    @classmethod
-    def setUpClass(cls):
-        cls.browser = Browser()
-        cls.addClassCleanup(cls.browser.close)
-        with open(AXE, encoding="utf-8") as file:
-            cls.axe = file.read()
-
-    def add_member(self, number, *more):
-        return super().add_member(number, "--http", f"{self.net}.{number}:{PORT}", *more)
-
-    def door(self, one):
-        return Door(f"{self.net}.{one.name[1:]}:{PORT}")
-
-    def open(self, one, path="/ui"):
-        self.browser.open(f"http://{self.net}.{one.name[1:]}:{PORT}{path}")
-
-    def shows(self, selector, *texts):
-        """Waits until an element shows all these texts, and gives what it shows."""
-        script = "const found = document.querySelector(arguments[0]);" \
-                 "return found.checkVisibility() ? found.innerText : ''"
-
-        def found():
-            shown = self.browser.run(script, selector)
-            return shown if all(text in shown for text in texts) else None
-        return until(found, 20, f"{selector} shows {texts}")
-
-    def rows(self, selector):
-        """What a table's body shows, by rows and cells."""
-        return self.browser.run("const rows = [...document.querySelectorAll(arguments[0] + ' tr')];"
-                                "return rows.map(row => [...row.cells].map(cell => cell.innerText))", selector)
-
-    def emulate(self, scheme, width, height=900):
-        self.browser.command("Emulation.setEmulatedMedia", features=[{"name": "prefers-color-scheme", "value": scheme}])
-        self.browser.command("Emulation.setDeviceMetricsOverride", width=width, height=height, deviceScaleFactor=1,
-                             mobile=False)
-
-    def inspect(self, name):
-        """Nothing sticks out of the page, and axe finds no fault, wide and light or narrow and dark."""
-        if not self.browser.run("return Boolean(window.axe)"):
-            self.browser.run(self.axe)
-        for width in WIDTHS:
-            self.emulate("light", width)
-            self.assertLessEqual(self.browser.run("return document.documentElement.scrollWidth"), width, name)
-        for scheme, width in (("light", 1280), ("dark", 390)):
-            self.emulate(scheme, width)
-            found = self.browser.run("const {violations} = await axe.run();"
-                                     "return violations.map(rule => [rule.help, rule.nodes.map(node => node.html)])")
-            self.assertEqual(found, [], f"{name}, {scheme}, {width} px")
-        for scheme, width in itertools.product(("light", "dark"), (1280, 390)):
-            self.picture(f"{name}-{width}-{scheme}", scheme, width)
-        self.emulate("light", 1280)
-
-    def picture(self, name, scheme, width):
-        folder = os.environ.get("CLOG_PICTURES")
-        if folder:
-            self.emulate(scheme, width, self.browser.run("return document.documentElement.scrollHeight"))
-            self.browser.shoot(os.path.join(folder, name + ".png"))
+TAB, ENTER, ESCAPE = "\ue004", "\ue007", "\ue00c"
 
 
 class Watched(DashboardTest):
@@ -91,9 +24,33 @@ class Watched(DashboardTest):
 
     limit_s = 90
 
+    def check_history(self, leader, follower):
+        """A follower counts what the leader takes, and its page shows that on opening."""
+        def counted(query=""):
+            samples = self.door(follower).get("/v1/history" + query).json["samples"]
+            return [sample["records"] for sample in samples if "records" in sample]
+        for name in ("clicks", "clicks@1"):
+            self.door(leader).create_log(name)
+        until(counted, 30, "the follower counts")
+        for name, number in (("clicks", 30), ("clicks@1", 12), ("log", 1)):
+            self.door(leader).post(f"/v1/logs/{name}/records", json.dumps([encode(b"x")] * number), JSON)
+        until(lambda: sum(counted()) == 43, 20, "it has counted all records")
+        self.assertEqual([sum(counted(query)) for query in ("?topic=clicks", "?log=clicks@1")], [42, 12])
+        for query, status in (("topic=none", 404), ("log=none", 404), ("log=log&topic=log", 400),
+                              ("log=" + "x" * 256, 400)):
+            self.assertEqual(self.door(follower).get("/v1/history?" + query).status, status, query)
+        # The browser's clock is a day ahead of the member's.
+        self.open(follower, "/ui#topic=clicks")
+        self.browser.run("const now = Date.now; Date.now = () => now() + 864e5; start()")
+        self.shows("#health", "ok")
+        total = "return Math.round(samples.reduce((sum, s) => sum + s.records * (s.to - s.from) / 1000, 0))"
+        self.assertEqual(self.browser.run(total), 42)
+        self.assertTrue(self.browser.run("return ['throughput', 'syncs'].every(id => at(id).querySelector('.line'))"))
+
     def test_members_that_go_away_and_come_back(self):
         leader = self.leading()
         own, other = [one for one in self.members if one is not leader]
+        self.check_history(leader, own)
         self.open(own)
         self.shows("#health", "ok")
         self.shows("#members", "leader", "follower", "voter")
@@ -104,7 +61,6 @@ class Watched(DashboardTest):
         step_back = ("const plot = document.querySelector('#throughput .plot'); plot.focus();"
                      "plot.dispatchEvent(new KeyboardEvent('keydown', {key: 'ArrowLeft'}));"
                      "const said = plot.getAttribute('aria-valuetext'); plot.blur(); return said")
-        # The overview's first sample has no rate: that takes two listings.
         until(lambda: re.fullmatch(r"[\d.]+ records a second at \d\d:\d\d:\d\d", self.browser.run(step_back)), 20,
               "the graph names an earlier rate")
         self.inspect("healthy")
@@ -115,6 +71,7 @@ class Watched(DashboardTest):
         self.shows("#notice", leader.name, "cannot be reached")
         row = next(line for line in self.rows("#members") if line[0].startswith(leader.name))
         self.assertIn("unreachable", row[1])
+        self.assertIn("voter, version " + self.browser.text("#version"), row[1])
         self.assertRegex(row[2], r"^(unknown|at least [1-9])[^$]*not heard since \d\d:\d\d:\d\d$")
         until(lambda: self.browser.text("#leader") in (own.name, other.name), 20, "the next leader is shown")
         self.inspect("leader-killed")
@@ -143,7 +100,8 @@ class Watched(DashboardTest):
         self.shows("#health", "ok")
         self.assertEqual(self.browser.text("#notice"), "")
         self.assertEqual(self.door(own).post("/v1/records", b"all are back").status, 201)
-        self.browser.click("#logs tbody a")
+        # In one step, because the new record's rate is about to reorder the rows.
+        self.browser.run("document.querySelector(arguments[0]).click()", "#logs tbody a[href='#log=log']")
         self.shows("#records", "all are back")
 
 
@@ -244,6 +202,34 @@ class Alone(DashboardTest):
         until(lambda: self.browser.run("return document.querySelector('#records mark')?.innerText") == "onerror")
         self.assertEqual(self.browser.run("return document.querySelectorAll('img, #records li').length"), 1)
 
+    def test_keys_are_listed_compacted_and_changed_on_condition(self):
+        door, keys, markup = self.door(self.member), "/v1/logs/log/keys/", "<img src=x onerror=alert(1)>"
+        for name in ["..", "..", urllib.parse.quote(markup), *(f"job/{n}" for n in range(10))]:
+            door.ask("PUT", keys + "?name=" + name, markup, Clog_Headers="by=ann")
+        self.open(self.member, "/ui#log=log")
+        self.shows("#flags", "compact")
+        for control, sentence in ("#flag-compact", "compact is on"), ("#compact-now", "11 records (308 B) kept"):
+            self.browser.click(control)
+            self.browser.click("#confirm-yes")
+            self.shows("#keys", sentence, "Page 1. The log has 12 keys.", markup)
+        self.browser.click("#keys td button")
+        self.shows("#key-about", "Version 1,")
+        self.inspect("compacted")
+        door.ask("PUT", keys + "?name=..", "newer", Clog_Headers="by=bob")
+        self.browser.click("#key-save")
+        self.shows("#keys", "The key was not saved. The condition does not hold")
+        self.browser.click("#keys td button")
+        self.shows("#key-about", "Version 13,")
+        self.browser.type("#key-value", " é")
+        self.browser.click("#key-save")
+        self.shows("#keys", "The key was saved.")
+        until(lambda: self.browser.run("return at('key').hidden"), 20, "the form has closed")
+        stored = door.get(keys + "?name=..")
+        self.assertEqual((stored.body.decode(), stored.headers["Clog-Headers"]), ("newer é", "by=bob"))
+        self.browser.click("#keys .pages button[value='1']")
+        self.shows("#keys", "Page 2.", "job/9")
+        self.assertEqual(self.browser.run("return document.images.length"), 0)
+
     def test_one_of_10000_logs_is_chosen(self):
         door = self.door(self.member)
 
@@ -267,9 +253,9 @@ class Alone(DashboardTest):
             self.browser.type(f"#logs th:nth-child({column}) button", "\n")
             return self.rows("#logs tbody")[0]
         self.assertEqual(first_by(5)[:1] + self.rows("#logs tbody")[0][2:],
-                         ["shop-9870", "23 B", "unlimited", "2", "billing"])
+                         ["shop-9870", "23 B", "unlimited", "2", "billing", "–"])
         self.assertEqual(first_by(4)[3], "unlimited")
-        self.assertEqual(first_by(4)[::3], ["shop-5000", "2 h, 2 MB"])
+        self.assertEqual(first_by(4)[:4:3], ["shop-5000", "2 h, 2 MB"])
         self.assertEqual([first_by(column)[0] for column in (3, 1, 1)], ["shop-9870", "log", "shop-9999"])
         self.browser.click("#logs .pages [value='1']")
         self.assertEqual([row[0] for row in self.rows("#logs tbody")], [f"shop-{9984 - n}" for n in range(15)])
@@ -317,10 +303,12 @@ class Alone(DashboardTest):
         until(busy, 20, "the busy log comes first, with its rate")
         end = door.get(orders).json["next_offset"]
         self.browser.type("#logs tbody a", "\n")
-        self.shows("#readers", "1 in flight")
+        self.shows("#readers", "mail")
         billing, mail = self.rows("#readers tbody")
-        self.assertEqual((billing[0], *billing[2:]), ("billing", f"{end - 3:,}", "3", "–"))
-        self.assertEqual(mail, ["mail", "240", f"{end - 240:,}", "0", f"user:{os.getuid()} on n1 1 in flight"])
+        self.assertEqual((billing[0], billing[2], *billing[4:]), ("billing", f"{end - 3:,}", "0", "0", "0", "0", "3"))
+        self.assertEqual(mail[:3] + mail[4:], ["mail", "240", f"{end - 240:,}", "1", "1", "0", "0", "0"])
+        self.browser.click("#readers tbody tr:last-child a")
+        self.shows("#reader", f"user:{os.getuid()} on n1", "no dead-letter log", "No failing records")
 
         # The filter finds records that were not in the list, and new ones.
         self.browser.type("#text", "<B>tea</b> (1+\n")
@@ -343,18 +331,62 @@ class Alone(DashboardTest):
         self.browser.click("#live")
         self.shows("#records", "no match")
 
-    def test_latency_comes_from_the_buckets_that_grew(self):
+    def test_a_queue_is_paused_and_its_jobs_are_skipped_and_redriven(self):
+        door, send = self.door(self.member), "/v1/logs/mail/readers/send"
+        reason = "<img src=x onerror=document.title='owned'> 503 \u202efrom the shop"
+        for name in ("mail", "failed"):
+            door.create_log(name)
+        door.post("/v1/logs/mail/records", json.dumps([encode(b"job %d" % n) for n in range(5)]), JSON)
+        door.ask("PUT", send)
+        door.ask("PUT", send + "/delivery", '{"in_flight":4,"attempts":5,"dead_letter":"failed"}', Content_Type=JSON)
+        receipts = [door.ask("POST", send + "/take?lease=600").headers["Clog-Receipt"] for _ in range(4)]
+        retry = ("retry", {"reason": reason, "pause_ms": 600000})
+        for receipt, (word, body) in zip(receipts, (retry, retry, ("fail", {"final": True}))):
+            self.assertEqual(door.post(f"{send}/{word}?receipt={receipt}", json.dumps(body), JSON).status, 204)
         self.open(self.member)
-        text = 'clog_append_seconds_bucket{le="%s"} %d\n'
-        before = "".join(text % bucket for bucket in (("0.001", 1000), ("0.01", 1000), ("+Inf", 1000)))
-        now = "".join(text % bucket for bucket in (("0.001", 1090), ("0.01", 1100), ("+Inf", 1100)))
-        found = self.browser.run("const read = text => histogram(text, 'clog_append_seconds');"
-                                 "const [before, now] = [...arguments].map(read);"
-                                 "return [.45, .99].map(part => quantile(before, now, part)).concat("
-                                 "quantile(now, now, .5), quantile(new Map(), now, .5))", before, now)
-        self.assertAlmostEqual(found[0], 0.0005)
-        self.assertAlmostEqual(found[1], 0.0091)
-        self.assertEqual(found[2:], [None, None])
+        self.shows("#logs tbody", "2\u00a0failing")
+        self.open(self.member, "/ui#log=mail&reader=send")
+        self.shows("#reader", "1 waiting in failed", "2 failing records")
+        self.assertEqual(self.rows("#readers tbody")[0][4:], ["1", "1", "2", "1", "0"])
+        self.assertEqual([row[:2] + row[3:] for row in self.rows("#failing tbody")],
+                         [[offset, "1", reason.replace("\u202e", ""), "Skip"] for offset in "01"])
+        self.assertEqual(self.browser.run("return document.images.length"), 0)
+        self.inspect("queue")
+
+        # All of it by keys. The dialog begins on Cancel.
+        self.browser.run("document.querySelector('#reader-title').focus()")
+        self.press(TAB, ENTER)
+        self.shows("#readers tbody", "send paused")
+        self.assertIs(door.get(send + "/paused").json, True)
+        self.browser.run("document.querySelector('#failing td button').focus()")
+        for refusal in (ENTER, ESCAPE):
+            self.press(ENTER)
+            self.shows("#confirm", "Skip record 0?")
+            self.press(refusal)
+        self.assertEqual(door.get(send + "/skipped").json, 0)
+        self.press(ENTER)
+        self.inspect("confirm")
+        self.press(TAB, ENTER)
+        self.shows("#reader", "Record 0 was skipped", "1 failing record")
+        self.assertEqual([row["offset"] for row in door.get(send + "/failing").json["failing"]], [1])
+        self.browser.run("document.querySelector('#reader-pause').focus()")
+        self.press(ENTER)
+        self.shows("#reader", "was resumed", "Pause")
+        self.press(TAB, ENTER)
+        self.shows("#confirm", "cannot be undone")
+        self.press(TAB, ENTER)
+        self.shows("#reader", "Sent 1 dead letter back", "0 waiting")
+        self.assertEqual(door.get("/v1/logs/mail/records/5").body, b"job 2")
+
+        # Someone who may only consume.
+        made = door.post("/v1/tokens", '{"name":"viewer","grants":["consume","observe"]}', JSON)
+        self.browser.type("#token", made.json["token"])
+        self.shows("#reader", "1 failing record")
+        self.browser.click("#reader-pause")
+        self.shows("#acted", "The reader was not paused", "admin", "(403)")
+        self.assertIs(door.get(send + "/paused").json, False)
+        door.ask("DELETE", send)
+        self.assertNotIn("Pause", self.shows("#reader", "does not exist"))
 
     def download(self, name):
         """Clicks on the download, and gives the file."""
@@ -366,6 +398,98 @@ class Alone(DashboardTest):
         # The browser holds the name with an empty file until it has all.
         until(lambda: os.path.exists(path) and os.path.getsize(path) > 0, 20, "the download is there")
         return member.read(path)
+
+
+class Topics(DashboardTest):
+    """One member that serves Kafka."""
+
+    count = 1
+
+    def add_member(self, number, *more):
+        return super().add_member(number, "--kafka", f"{self.net}.{number}:9092", *more)
+
+    def test_a_topic_and_its_group_are_shown_and_changed_as_units(self):
+        door, orders, client = self.door(self.member), "/v1/topics/orders", "<img src=x>"
+        self.assertLess(door.ask("PUT", orders + "?partitions=6").status, 300)
+        for number, name in enumerate(["orders"] + [f"orders@{n}" for n in range(1, 6)]):
+            door.post(f"/v1/logs/{name}/records", json.dumps([encode(b"order")] * (number + 1)), JSON)
+            door.ask("PUT", f"/v1/logs/{name}/readers/billing")
+        door.ask("PUT", "/v1/logs/orders@2/retention", '{"bytes":0,"seconds":7200}', Content_Type=JSON)
+        self.spawn(["kcat", "-b", f"{self.net}.1:9092", "-q", "-X", "client.id=" + client, "-G", "live", "orders"])
+        self.open(self.member)
+        self.shows("#logs-count", "2 topics")
+        self.assertIn(["orders 6\u00a0partitions", "105 B", "mixed", "21", "billing", "–"],
+                      [row[:1] + row[2:] for row in self.rows("#logs tbody")])
+        self.browser.type("#log-filter", "orders\n")
+        self.shows("#groups", "billing", "21")
+        self.assertEqual([row[1] for row in self.rows("#partitions tbody")], list("123456"))
+        self.browser.run("location.hash += '&group=live'")
+        self.shows("#group", "stable", client, "0–5", "Stop the group's members")
+        self.assertEqual(self.browser.run("return document.images.length"), 0)
+        self.inspect("topic")
+        self.assertIn("(409)", self.move("1h", "refused"))
+
+        self.browser.type("#groups tbody a[href$=billing]", "\n")
+        self.shows("#group", "Group billing", "total lag 21")
+        self.move(door.get("/v1/logs/orders@4/records/0", Accept=JSON).json["time"], "was moved", "6 partitions")
+        self.shows("#group", "total lag 11")
+        self.assertEqual([row[3] for row in self.rows("#places tbody")], list("000056"))
+        self.move("2001-01-02", "since 2001-01-02 (UTC)")
+        self.shows("#group", "total lag 21")
+        self.check_retention(door, orders)
+
+    def move(self, time, *outcome):
+        self.browser.run("at('move-time').value = ''; at('move-time').focus()")
+        self.press(*time, ENTER)
+        self.shows("#confirm", "Move group")
+        self.press(TAB, ENTER)
+        return self.shows("#moved", *outcome)
+
+    def retain(self, age):
+        """Types an age, in the unit that the dialog offers."""
+        self.shows("#retention-change", "Change")
+        self.browser.run("at('retention-change').focus()")
+        self.press(ENTER)
+        self.shows("#keep", "each of the 6 partitions")
+        self.browser.run("document.activeElement.select()")
+        self.press(*age, ENTER)
+
+    def check_retention(self, door, orders):
+        def ages():
+            return {log["retention"]["seconds"] for log in door.get(orders).json["logs"]}
+        self.retain("7")
+        self.shows("#confirm", "beyond 7 d", "cannot be undone")
+        self.press(ESCAPE)
+        self.assertEqual(ages(), {0, 7200})
+        self.press(ENTER)
+        self.shows("#confirm", "Shorten")
+        self.press(TAB, ENTER)
+        self.shows("#retained", "is now 7 d")
+        self.assertEqual(ages(), {7 * 86400})
+
+        # A partition's page changes the topic, too. A longer retention needs no confirmation.
+        self.browser.type("#partitions tbody tr:last-child a", "\n")
+        self.shows("#log-title", "orders@5", "partition 5 of the topic")
+        self.retain("8")
+        self.shows("#retained", "of orders is now 8 d")
+        made = door.post("/v1/tokens", '{"name":"viewer","grants":["consume"]}', JSON)
+        self.browser.type("#token", made.json["token"])
+        self.shows("#notice", "right to observe")
+        self.retain("9")
+        self.shows("#keep-told", "refused", "admin", "(403)")
+        self.assertEqual(ages(), {8 * 86400})
+
+
+class Space(DashboardTest):
+    count = 1
+
+    def test_compression_and_caps_are_shown(self):
+        self.shell("cd mnt && echo zstd > status/compression && echo cap=1GB > log/retention && "
+                   f"yes $(seq 99) | head -c {6 * (64 if member.soak() else 8)}M >> log/lines")
+        self.open(self.member)
+        self.assertRegex(self.shows("#disk-packs", "compressed"), r"^[\d.]+ MB compressed to [\d.]+ kB$")
+        self.open(self.member, "/ui#log=log")
+        self.shows("#retention", "cap 1")
 
 
 if __name__ == "__main__":

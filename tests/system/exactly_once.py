@@ -1,4 +1,4 @@
-"""The recipes of docs/using.md for an append that timed out: run as the page shows them, they leave one record."""
+"""The recipes of docs/guide/writing.md for an append that timed out: run as shown, they leave one record."""
 
 import os
 import re
@@ -19,7 +19,7 @@ LOCAL = re.compile(r"127\.0\.0\.1:(8400|8080)")
 
 def recipe(mark):
     """The script with these words in it, without its last line, which appends."""
-    found, = [block for place, block in blocks("docs/using.md") if place == "member" and mark in block]
+    found, = [block for place, block in blocks("docs/guide/writing.md") if place == "member" and mark in block]
     return found.rpartition("\n")[0]
 
 

@@ -1,7 +1,6 @@
 """What may be found at a member's address instead of it: the others do not take it for the member, tell of it once, and get
 on without."""
 
-import os
 import re
 import socket
 import ssl
@@ -54,6 +53,7 @@ class FalseServer:
 
 class FalsePeers(WritingTest):
     limit_s = 120
+    election_ms = 3000  # the test compares the terms
 
     def context(self, folder, newest=ssl.TLSVersion.TLSv1_3):
         """A server's, with a folder's certificate. It lets everybody in."""
@@ -84,8 +84,7 @@ class FalsePeers(WritingTest):
         self.cert("client", base + "/ca", "app", "--out", base + "/app")
         expired(base + "/ca", "test", "n3", base + "/expired")
         if self.leading() is self.members[2]:
-            self.run_program([os.path.join(os.path.dirname(os.environ["CLOGD"]), "clog"), "transfer", "n1", "--mount",
-                              self.members[0].mount])
+            self.let_lead(self.members[0])
         self.staying, self.host = self.members[:2], f"{self.net}.3"
         self.assertEqual(self.members[2].stop(), 0)
         self.appending = self.writers(self.staying)

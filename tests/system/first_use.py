@@ -34,7 +34,7 @@ class FirstUse(member.MemberTest):
     def test_the_member_is_shown_in_cluster(self):
         self.assertEqual(self.shell("ls mnt/cluster"), b"one\n")
         self.assertEqual(self.shell("ls mnt/cluster/one").split(),
-                         [b"address", b"id", b"lag", b"match", b"role", b"state"])
+                         [b"address", b"id", b"lag", b"match", b"role", b"state", b"version"])
         self.assertEqual(self.shell("cat mnt/leader/state mnt/self/state mnt/cluster/one/role"),
                          b"leader\nleader\nvoter\n")
         self.assertGreater(int(self.shell("cat mnt/self/id")), 0)
@@ -88,7 +88,7 @@ class FirstUse(member.MemberTest):
     def test_the_status_is_readable(self):
         self.shell("echo data >> mnt/append")
         self.assertEqual(sorted(os.listdir(self.member.path("status"))),
-                         ["commit", "config", "health", "metrics", "term", "version"])
+                         ["commit", "compression", "config", "health", "level", "metrics", "term", "version"])
         self.assertGreater(int(self.shell("cat mnt/status/term")), 0)
         self.assertGreater(int(self.shell("cat mnt/status/commit")), 0)
         self.assertRegex(self.shell("cat mnt/status/version").decode(), r"^(clogd? )?\d+\.\d+\.\d+")

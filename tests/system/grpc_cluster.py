@@ -145,7 +145,8 @@ class Cluster(ServedTest):
         self.assertEqual(next(watched).status, stubs.SERVING)
         self.assertGreaterEqual(self.clients[0].produce(b"again"), 0)
         watched.cancel()
-        self.assertEqual(read(self.members[0].path("cluster/n3/state")), b"unreachable\n")
+        until(lambda: read(self.members[0].path("cluster/n3/state")) == b"unreachable\n",
+              what="the new leader misses n3")
 
 
 if __name__ == "__main__":

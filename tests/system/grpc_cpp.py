@@ -1,4 +1,4 @@
-"""gRPC's client for C++: the program of docs/grpc.md, built by the commands there."""
+"""gRPC's client for C++: the program of docs/reference/grpc.md, built by the commands there."""
 
 import os
 import re
@@ -15,7 +15,7 @@ class Cpp(MemberTest):
     limit_s = 150
 
     def test_the_example_is_built_as_the_page_says_and_works(self):
-        with open(ROOT + "/docs/grpc.md", encoding="utf-8") as page:
+        with open(ROOT + "/docs/reference/grpc.md", encoding="utf-8") as page:
             commands = re.search(r"^## C\+\+$.*?\n\n((?:    [^\n]+\n)+)", page.read(), re.M | re.S)[1]
         for folder in ("docs", "proto"):
             os.symlink(f"{ROOT}/{folder}", f"{self.member.folder}/{folder}")

@@ -2,7 +2,6 @@
 
 import os
 import random
-import re
 import time
 
 import grpc
@@ -42,8 +41,7 @@ class Hostile(MemberTest):
 
     def anonymous(self):
         """KiB of memory that the member has of its own."""
-        with open(f"/proc/{self.member.process.pid}/status", encoding="ascii") as status:
-            return int(re.search(r"^RssAnon:\s*(\d+) kB$", status.read(), re.M)[1])
+        return self.member.anonymous_kib()
 
     def assert_small(self):
         self.assertLess(self.anonymous() - self.resident, GROWTH_MAX, "the member's memory grew")

@@ -1,7 +1,6 @@
 """What connections of gRPC take of a member's memory, under TLS, and that it comes back when they are gone."""
 
 import os
-import re
 import struct
 
 from http2 import ACK, DATA, END_HEADERS, END_STREAM, HEADERS, PREFACE, SETTINGS, Connection, frame, headers
@@ -33,8 +32,7 @@ class Memory(MemberTest):
 
     def anonymous(self):
         """KiB of memory that the member has of its own."""
-        with open(f"/proc/{self.member.process.pid}/status", encoding="ascii") as status:
-            return int(re.search(r"^RssAnon:\s*(\d+) kB$", status.read(), re.M)[1])
+        return self.member.anonymous_kib()
 
     def connect(self):
         """A connection that has greeted, and was greeted."""

@@ -125,7 +125,7 @@ class Work(ServedTest):
         first = worker.next()
         second = worker.next(failed=first.receipt, take=1)
         self.assertEqual((which(first), which(second), worker.event()), ((b"4", 1), (b"4", 2), "LOST"))
-        self.assertEqual(worker.event(ok=second.receipt), "LOST")
+        self.assertEqual(worker.event(working=second.receipt), "LOST")
         self.assertEqual((which(worker.next(take=1)), worker.close()), ((b"4", 3), []))
         worker = Worker(self.clients[0], take=1)
         self.assertEqual(which(worker.next()), (b"5", 1))
@@ -203,7 +203,8 @@ class Work(ServedTest):
         self.assertEqual((lib.clog_reader_holders(log, b"r", each, None), holders),
                          (0, [(0, 1, os.getpid(), b"cert:app", b"n1")]))
         self.members[0].kill()
-        self.assertEqual([lib.clog_worker_working(one), lib.clog_worker_ok(one), take(two)], [0, 0, (b"1", 1)])
+        self.assertEqual([lib.clog_worker_release(one), take(one), lib.clog_worker_working(one),
+                          lib.clog_worker_ok(one), take(two)], [0, (b"0", 1), 0, 0, (b"1", 1)])
         if os.environ.get("CLOG_SOAK"):
             self.members[0].launch()
             self.wait_for_voters(3)
@@ -240,9 +241,11 @@ class Scripted(unittest.TestCase, clog_pb2_grpc.ClogServicer, log_pb2_grpc.LogSe
                 context.abort(StatusCode.UNAVAILABLE, "the member is stopping")
             receipt = getattr(request, action) if action else {"token": request.token, "attempt": 1}
             yield log_pb2.WorkResponse(**{"receipt": receipt, **answer})
+        for _ in requests:  # as a real server: if the call ended with the last answer, the outcome would be unknown
+            pass
 
-    def outcome(self, *scripts):
-        """Takes a record and acknowledges it; gives the first error, its sentence, and what the server heard."""
+    def outcome(self, *scripts, word=("ok",)):
+        """Takes a record and says the word; gives the first error, its sentence, and what the server heard."""
         self.scripts, self.heard = list(scripts), []
         lib, worker = library(), ctypes.c_void_p()
         lib.clog_worker_sentence.restype = ctypes.c_char_p
@@ -254,7 +257,8 @@ class Scripted(unittest.TestCase, clog_pb2_grpc.ClogServicer, log_pb2_grpc.LogSe
         self.addCleanup(server.stop, 0)
         self.assertEqual(lib.clog_worker_open(ctypes.byref(worker), ctypes.byref(options), None, b"r", None), 0)
         self.addCleanup(lib.clog_worker_close, worker)
-        error = -lib.clog_worker_take(worker, 30000, ctypes.byref(Record()), None) or -lib.clog_worker_ok(worker)
+        error = (-lib.clog_worker_take(worker, 30000, ctypes.byref(Record()), None)
+                 or -getattr(lib, "clog_worker_" + word[0])(worker, *word[1:]))
         return error, lib.clog_worker_sentence(worker).decode(), self.heard
 
     def test_a_server_without_work_queues(self):
@@ -268,6 +272,23 @@ class Scripted(unittest.TestCase, clog_pb2_grpc.ClogServicer, log_pb2_grpc.LogSe
                          (0, ["take", "take", "ok", "ok"]))
         self.assertEqual(self.outcome([record, None], [{"event": "LOST"}])[0], errno.ETIMEDOUT)
         self.assertEqual(self.outcome([record, {"event": "LOST"}])[0], errno.ECANCELED)
+
+    def test_a_word_is_repeated_and_never_becomes_an_acknowledgement(self):
+        record, fail = {"record": {"value": b"x"}, "confirms": True}, ("fail", b"why")
+        self.assertEqual(self.outcome([record, None], [{"event": "HANDED_BACK", "confirms": True}], word=fail)[::2],
+                         (0, ["take", "failed", "failed"]))
+        self.assertEqual(self.outcome([record, {"event": "ACKNOWLEDGED"}], word=fail)[0], errno.EPROTO)
+        self.assertEqual(self.outcome([record, {"event": "HANDED_BACK"}])[0], errno.EPROTO)
+
+    def test_a_server_without_confirms_only_hands_back(self):
+        record, resumed = {"record": {"value": b"x"}}, {"event": "RESUMED"}
+        for word, error, action in ((("release",), 0, "unseen"), (("retry", ctypes.c_uint64(0), b"why"), 0, "failed"),
+                                    (("retry", ctypes.c_uint64(1), None), errno.EPROTONOSUPPORT, "failed"),
+                                    (("fail", None), errno.EPROTONOSUPPORT, "failed")):
+            self.assertEqual(self.outcome([record, resumed], word=word)[0], error, word)
+            until(lambda wanted=["take", action]: self.heard == wanted, what="the server hears it")
+        error, sentence, _ = self.outcome([{**record, "confirms": True}, None], [resumed], word=("fail", None))
+        self.assertEqual((error, sentence.split(": ")[-1]), (errno.EPROTONOSUPPORT, "upgrade it"))
 
     def test_refusals_and_malformed_answers(self):
         self.assertEqual(self.outcome([{"event": "REFUSED", "error": "ENOSPC"}])[0], errno.ENOSPC)

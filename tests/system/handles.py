@@ -18,7 +18,7 @@ COUNT = 10_000
 def resident(pid):
     """Bytes of memory that a process has."""
     with open(f"/proc/{pid}/status", encoding="ascii") as status:
-        return next(int(line.split()[1]) << 10 for line in status if line.startswith("VmRSS:"))
+        return next(int(line.split()[1]) << 10 for line in status if line.startswith("RssAnon:"))
 
 
 class Handles(OddCalls):
@@ -53,13 +53,16 @@ class Handles(OddCalls):
     def test_ten_thousand_are_open_at_once_and_leave_nothing_behind(self):
         hard = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
         resource.setrlimit(resource.RLIMIT_NOFILE, (max(COUNT + 100, hard) if os.geteuid() == 0 else hard,) * 2)
+        # The kernel reports a close later, so a round may overlap the one before it. A leak grows in every round.
         sizes = []
-        for _ in range(2):
+        for _ in range(2 if member.sanitized() else 5):
             self.open_many()
             sizes.append(resident(self.member.process.pid))
+            if len(sizes) > 1 and sizes[-1] - sizes[-2] < 1 << 20:
+                break
         print("memory of clogd after each time:", sizes, flush=True)
-        if "ASAN_OPTIONS" not in os.environ:  # a sanitizer keeps for a while what is freed, and tells of leaks itself
-            self.assertLess(sizes[1] - sizes[0], 1 << 20)
+        if not member.sanitized():  # a sanitizer tells of leaks itself
+            self.assertLess(sizes[-1] - sizes[-2], 1 << 20)
 
     def open_many(self):
         """Opens so many, of several files, and uses some."""

@@ -25,7 +25,7 @@ TELLING = re.compile(r'event=peer_refused address="?([0-9.]+):\d+"? name="?([^ "
 
 
 def hello(name, version=1, cluster=b"test", member=0xbad):
-    """A greeting (proto/peer.proto) of a unit's bytes (docs/protocol.md)."""
+    """A greeting (proto/peer.proto) of a unit's bytes (docs/internals/protocol.md)."""
     def text(number, value):
         return bytes([number << 3 | 2, len(value)]) + value
     header = (bytes([1 << 3, version]) + text(3, cluster) + struct.pack("<BQ", 4 << 3 | 1, member) + text(5, name) +
@@ -80,8 +80,7 @@ class Hostile(WritingTest):
 
     def anonymous(self):
         """KiB of memory that the member has of its own."""
-        with open(f"/proc/{self.victim.process.pid}/status", encoding="ascii") as status:
-            return int(re.search(r"^RssAnon:\s*(\d+) kB$", status.read(), re.M)[1])
+        return self.victim.anonymous_kib()
 
     def assert_small(self):
         """The member's memory has not grown by much."""

@@ -50,4 +50,4 @@ class Archive(HttpTest):
 
 
 if __name__ == "__main__":
-    member.main()
+    member.main(real_segments=True)

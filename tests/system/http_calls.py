@@ -229,9 +229,9 @@ class BadInput(HttpTest):
         for kind in ("text/plain", "application/x-www-form-urlencoded", "multipart/form-data", "application/jsonx"):
             self.refuse(self.door.post("/v1/records", b"x", kind), 415, "EINVAL")
         self.refuse(self.door.post("/", b"x"), 415, "EINVAL")
-        encoded = self.door.post("/v1/records", b"x", Content_Encoding="gzip")
+        encoded = self.door.post("/v1/records", b"x", Content_Encoding="br")
         self.refuse(encoded, 415, "EINVAL")
-        self.assertEqual(encoded.headers["Accept-Encoding"], "identity")
+        self.assertEqual(encoded.headers["Accept-Encoding"], "gzip, identity")
         self.refuse(self.door.post("/v1/records", b"x", If_None_Match="*"), 412, "EINVAL")
         self.refuse(self.door.post("/v1/records", b"x", If_Match="x" * 300), 400, "EINVAL")
         self.refuse(self.door.post("/v1/records", bytes(LARGEST + 1)), 413, "EMSGSIZE")
@@ -336,8 +336,7 @@ class Pace(HttpTest):
 
     def anonymous(self):
         """Bytes of memory of its own that the member has."""
-        with open(f"/proc/{self.member.process.pid}/status", encoding="ascii") as lines:
-            return next(int(line.split()[1]) * 1024 for line in lines if line.startswith("RssAnon"))
+        return self.member.anonymous_kib() * 1024
 
     def test_many_at_once_and_what_is_sent_too_early(self):
         def write():

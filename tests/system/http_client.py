@@ -20,7 +20,7 @@ from member import LOG
 
 def on_log(text):
     """A path or a request, aimed at the log under test."""
-    return text if LOG == "log" else re.sub(r"/v1/(?=records|tail|retention)", f"/v1/logs/{LOG}/", text)
+    return text if LOG == "log" else re.sub(r"/v1/(?=records|lines|tail|retention)", f"/v1/logs/{LOG}/", text)
 
 
 class Answer:

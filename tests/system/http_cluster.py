@@ -1,5 +1,6 @@
 """HTTP with TLS at a leader and a follower of three members: certificates, who may ask, and what followers do."""
 
+import itertools
 import json
 import ssl
 import subprocess
@@ -28,6 +29,19 @@ class HttpCluster(ClusterTest):
         """The door of a member."""
         return Door(f"{self.net}.{number}:7480", tls)
 
+    def check_keys(self, doors):
+        """Each member shows at once what another one has changed, under the same tag."""
+        key = "/v1/logs/cfg/keys/a"
+        doors[0].create_log("cfg")
+        doors[0].ask("PUT", "/v1/logs/cfg/compact", "true")
+        tag = doors[1].ask("PUT", key, "first", If_None_Match="*").headers["ETag"]
+        for writer, reader in itertools.permutations(doors, 2):
+            old, tag = tag, writer.ask("PUT", key, tag, If_Match=tag).headers["ETag"]
+            found = reader.get(key)
+            self.assertEqual((found.body.decode(), found.headers["ETag"]), (old, tag))
+            self.assertEqual(reader.ask("DELETE", key, If_Match=old).status, 412)
+        self.assertEqual([door.ask("POST", "/v1/logs/cfg/compaction").json["cut"] for door in doors], [6] * 3)
+
     def test_three_members_with_certificates(self):
         folder = self.authority.name
         self.cert("client", folder + "/ca", "ann", "--out", folder + "/ann")
@@ -46,6 +60,8 @@ class HttpCluster(ClusterTest):
         self.assertEqual([door.get("/v1/status").json["name"] for door in doors], ["n1", "n2", "n3"])
         self.assertEqual(doors[1].post("/v1/records", b"x", Clog_Expected_Offset="1").code, "EEXIST")
 
+        self.check_keys(doors)
+
         # A tail at a follower tells what was appended at the leader.
         follower = next(number for number in (1, 2, 3) if f"n{number}" != leader)
         events = Events(self.door(follower, ann), "/v1/tail?from=3")
@@ -63,7 +79,7 @@ class HttpCluster(ClusterTest):
             described = yaml.safe_load(file)
         for path, methods in described["paths"].items():
             if "get" in methods:
-                answer = stranger.get(path.format(offset=0, log="log", reader="r"))
+                answer = stranger.get(path.format(offset=0, log="log", reader="r", topic="log", key="k"))
                 everybody = methods["get"].get("security", described["security"]) == []
                 self.assertEqual(answer.status, 200 if everybody else 401, path)
                 self.assertTrue(everybody or answer.code == "EKEYREJECTED", path)
@@ -100,9 +116,8 @@ class HttpCluster(ClusterTest):
         door = Door(address + ":7480", client_context(folder + "/ann"))
         grpc = Client(address + ":8400", folder + "/ann")
         self.addCleanup(grpc.close)
-        self.assertEqual((door.get("/readyz").status, grpc.check()), (200, SERVING))
-        until(lambda: subprocess.run([clog(), "member", "remove", gone.name, "--mount", self.leading().mount],
-                                     stderr=subprocess.DEVNULL, timeout=30).returncode == 0, 30, "it is removed")
+        until(lambda: (door.get("/readyz").status, grpc.check()) == (200, SERVING), 30, "it is ready")
+        self.run_program([clog(), "member", "remove", gone.name, "--mount", self.leading().mount])
         until(lambda: door.get("/readyz").status == 503, 30, "it knows")
         sentence = b"this member was removed from the cluster: nothing can be appended here\n"
         self.assertEqual(door.get("/readyz").body, sentence)

@@ -84,6 +84,7 @@ class Described(member.MemberTest):
         self.judge("/", "GET", self.door.ask("GET", "/", '{"offset":7}'))
         self.judge("/v1/records", "POST", self.door.post("/v1/records", b"data"))
         self.judge("/v1/records", "POST", self.door.post("/v1/records", b"data", Clog_Expected_Offset="0"))
+        self.judge("/v1/lines", "POST", self.door.post("/v1/lines", b"a\nb", "text/plain"))
         self.judge("/v1/records", "GET", self.door.get("/v1/records"), lines=True)
         self.judge("/v1/records", "GET", self.door.get("/v1/records", Accept="application/octet-stream"))
         one = self.door.get("/v1/records/0")
@@ -91,11 +92,15 @@ class Described(member.MemberTest):
         self.judge("/v1/records/{offset}", "GET", self.door.get("/v1/records/0", If_None_Match=one.headers["ETag"]))
         self.judge("/v1/records/{offset}", "GET", self.door.get("/v1/records/0", Accept="application/json"))
         self.judge("/v1/records/{offset}", "GET", self.door.get("/v1/records/9"))
-        for path in ("/v1/members", "/v1/status", "/metrics", "/livez", "/readyz", "/ui", "/v1/retention", "/v1/tokens"):
+        for path in ("/v1/members", "/v1/status", "/v1/history", "/metrics", "/livez", "/readyz", "/ui",
+                     "/v1/retention", "/v1/tokens"):
             self.judge(path, "GET", self.door.get(path))
+        for method, body in ("GET", None), ("PUT", "1"), ("PUT", "0"):
+            self.judge("/v1/level", method, self.door.ask(method, "/v1/level", body))
         self.judge("/v1/acl", "GET", self.door.get("/v1/acl"))
         kept = json.dumps({"bytes": 1 << 30, "seconds": 0})
-        self.judge("/v1/retention", "PUT", self.door.ask("PUT", "/v1/retention", kept, Content_Type="application/json"))
+        for method in "PUT", "PATCH":
+            self.judge("/v1/retention", method, self.door.ask(method, "/v1/retention", kept, Content_Type="application/json"))
         token = json.dumps({"name": "ci", "grants": ["produce"], "seconds": 60})
         for _ in ("it is made", "there is one"):
             self.judge("/v1/tokens", "POST", self.door.post("/v1/tokens", token, "application/json"))
@@ -112,19 +117,46 @@ class Described(member.MemberTest):
         self.check(content["text/event-stream"]["schema"], json.loads(events.next()["data"]), "an event")
         events.close()
 
+    def test_answers_about_topics_are_as_they_are_described(self):
+        topic, group = "/v1/topics/{topic}", "/v1/topics/{topic}/groups/{reader}"
+        for method, path, body, status in (
+                ("GET", topic, None, 404), ("PUT", topic + "?partitions=2", None, 200),
+                ("PUT", "/v1/logs/{log}/readers/{reader}", None, 201), ("GET", "/v1/topics", None, 200),
+                ("GET", topic, None, 200), ("GET", "/v1/groups", None, 200), ("GET", topic + "/groups", None, 200),
+                ("GET", group, None, 200), ("PUT", topic + "/retention", '{"bytes":0,"seconds":9000}', 200),
+                ("PUT", topic + "/compact", "true", 200), ("PUT", topic + "/expire_keys", "true", 200),
+                ("PUT", topic + "/append_time", "false", 200),
+                ("GET", topic, None, 200),
+                ("PUT", topic + "/whole_parts", "true", 200), ("PUT", group + "/offset", "7", 400),
+                ("PUT", group + "/offset", "end", 200), ("PUT", group + "/keep", "true", 200),
+                ("PUT", group + "/paused", "true", 200), ("DELETE", group, None, 200),
+                ("DELETE", topic + "/records", None, 400), ("DELETE", topic + "/records?force=true", None, 200),
+                ("DELETE", topic, None, 200)):
+            answer = self.door.ask(method, path.format(topic="t", log="t", reader="g"), body)
+            self.assertEqual(answer.status, status, (method, path, answer.body))
+            self.judge(path.split("?")[0], method, answer)
+
     def test_answers_about_logs_are_as_they_are_described(self):
         for method, rest, body, status in (
                 ("PUT", "", None, 201), ("PUT", "", None, 409), ("POST", "/records", '[""]', 201), ("GET", "", None, 200),
                 ("GET", "/records", None, 200), ("GET", "/records/{offset}", None, 200), ("GET", "/retention", None, 200),
                 ("PUT", "/retention", '{"bytes":0,"seconds":0}', 200), ("DELETE", "/records?below=1", None, 200),
-                ("DELETE", "", None, 200)):
-            answer = self.door.ask(method, "/v1/logs/shop" + rest.format(offset=0), body, Content_Type="application/json")
+                ("PATCH", "/retention", '{"seconds":60}', 200), ("PATCH", "/retention", '{"seconds":null}', 200),
+                ("PUT", "/compact", "true", 200), ("GET", "/compact", None, 200), ("PUT", "/keys/{key}", "1", 200),
+                ("GET", "/keys/{key}", None, 200), ("POST", "/keys/{key}?to=b", None, 200), ("GET", "/keys", None, 200),
+                ("DELETE", "/keys/{key}", None, 200), ("POST", "/compaction", None, 200),
+                ("PUT", "/expire_keys", "true", 200), ("GET", "/expire_keys", None, 200),
+                ("PUT", "/append_time", "false", 200), ("GET", "/append_time", None, 200),
+                ("DELETE", "/records?below=5", None, 200), ("DELETE", "", None, 200)):
+            answer = self.door.ask(method, "/v1/logs/shop" + rest.format(offset=0, key="a"), body,
+                                   Content_Type="application/json")
             self.assertEqual(answer.status, status, answer.body)
             self.judge("/v1/logs/{log}" + rest.partition("?")[0], method, answer)
             self.judge("/v1/logs", "GET", self.door.get("/v1/logs"))
 
     def test_answers_about_readers_are_as_they_are_described(self):
         self.door.post("/v1/logs/log/records", b"data")
+        self.door.ask("PUT", "/v1/logs/failed")
         one, receipt = "/readers/{reader}", ""
         for method, rest, body, status in (
                 ("PUT", one, None, 201), ("GET", one, None, 200), ("GET", "/readers", None, 200),
@@ -133,11 +165,19 @@ class Described(member.MemberTest):
                 ("GET", one + "/offset", None, 200), ("PUT", one + "/keep", "true", 200), ("GET", one + "/keep", None, 200),
                 ("PUT", "/whole_parts", "true", 200), ("GET", "/whole_parts", None, 200),
                 ("PUT", one + "/delivery", "in_flight=2", 200), ("GET", one + "/delivery", None, 200),
+                ("PATCH", one + "/delivery", "retry=1s delay=1s", 200), ("GET", one + "/delivery", None, 200),
+                ("PATCH", one + "/delivery", '{"retry_ms":0,"delay_ms":null}', 200),
                 ("POST", one + "/take", None, 200), ("POST", one + "/fail?receipt={ack}", None, 204),
+                ("POST", one + "/take", None, 200), ("POST", one + "/release?receipt={ack}", None, 204),
+                ("POST", one + "/take", None, 200), ("GET", one + "/failing", None, 200),
+                ("POST", one + "/retry?receipt={ack}", '{"pause_ms":0,"reason":"no"}', 204),
+                ("GET", one + "/failing", None, 200), ("PUT", one + "/paused", "false", 200),
+                ("GET", one + "/paused", None, 200),
                 ("POST", one + "/take", None, 200), ("GET", one + "/holders", None, 200),
                 ("POST", one + "/working?receipt={ack}", None, 204), ("POST", one + "/ok?receipt={ack}", None, 204),
+                ("POST", one + "/skip", "0", 200),
                 ("POST", one + "/take?wait=0", None, 204), ("GET", one + "/skipped", None, 200),
-                ("DELETE", one, None, 200)):
+                ("POST", one + "/redrive", '{"dead_letter":"failed"}', 200), ("DELETE", one, None, 200)):
             answer = self.door.ask(method, "/v1/logs/log" + rest.format(reader="r", ack=receipt), body)
             self.assertEqual(answer.status, status, answer.body)
             self.judge("/v1/logs/{log}" + rest.partition("?")[0], method, answer, lines="/take" not in rest)
@@ -153,7 +193,7 @@ class Described(member.MemberTest):
         for path, described in self.description["paths"].items():
             known = {name.upper() for name in described if name != "parameters"}
             known |= {"HEAD"} & {"HEAD" for name in known if name == "GET"}
-            path = path.format(offset=0, name="none", log="none", reader="none")
+            path = path.format(offset=0, name="none", log="none", reader="none", topic="none", key="none")
             for method in METHODS:
                 if method == "HEAD" or (path, method) == ("/v1/tail", "GET"):
                     continue

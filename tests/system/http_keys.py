@@ -95,6 +95,10 @@ class Http(KeysTest):
         with contextlib.closing(WebSocket(door, "/v1/tail?from=0")) as socket:
             self.assertEqual([fields(json.loads(socket.next()[1])) for _ in expected], expected)
 
+    def test_the_lines_of_a_range_can_be_appended_as_they_are(self):
+        self.assertEqual(self.door.post(RECORDS, self.door.get(RECORDS).body, "application/x-ndjson").status, 201)
+        self.assertEqual([self.get(offset) for offset in range(8)], 2 * SAMPLES)
+
     def test_a_worker_gets_them_and_no_newline(self):
         for offset in range(8):
             sample, as_json = SAMPLES[offset % 4], offset >= 4

@@ -30,12 +30,17 @@ class Logs(HttpTest):
         pin = "?cluster=" + self.door.get("/v1/records").headers["Clog-Cluster"]
         self.assertEqual(self.door.post("/v1/records" + pin, b"old").status, 201)
         self.refuse(self.door.get("/v1/records?cluster=x"), 400, "EINVAL")
+        old = self.door.ask("PUT", "/v1/logs/log/keys/a", "old")
         self.assertEqual(self.member.stop(), 0)
         shutil.rmtree(self.member.data)
         self.member.start()
         self.refuse(self.door.post("/v1/records" + pin, b"old"), 410, "EREMCHG")
         self.refuse(self.door.get("/v1/tail" + pin, Last_Event_ID="0"), 410, "EREMCHG")
         self.assertEqual(self.door.get("/v1/records").body, b"")
+        # A key's tag insists on it, too.
+        self.door.ask("PUT", "/v1/logs/log/compact", "true")
+        self.assertEqual([self.door.ask("PUT", "/v1/logs/log/keys/a", "new").json for _ in "12"][-1], old.json)
+        self.refuse(self.door.ask("DELETE", "/v1/logs/log/keys/a", If_Match=old.headers["ETag"]), 412, "EEXIST")
 
     def test_a_log_has_its_own_records_and_bounds(self):
         door = self.door
@@ -164,9 +169,11 @@ class Members(MembersTest):
         for reader in ("done?from=1", "slow"):
             ops.ask("PUT", "/v1/logs/inbox/readers/" + reader)
         ann.ask("PUT", ORDERS + "/readers/own")
-        self.assertEqual(ops.get("/v1/logs/inbox").json["readers"], {"count": 2, "max_lag": 1, "slowest": "slow"})
+        self.assertEqual(ops.get("/v1/logs/inbox").json["readers"],
+                         {"count": 2, "max_lag": 1, "slowest": "slow", "failing": 0, "paused": 0})
         self.assertEqual([log.get("readers") for log in ann.get("/v1/logs").json["logs"]],
-                         [None, {"count": 1, "max_lag": 0, "slowest": "own"}], "a producer sees no readers")
+                         [None, {"count": 1, "max_lag": 0, "slowest": "own", "failing": 0, "paused": 0}],
+                         "a producer sees no readers")
         for path in ("/v1/acl", "/v1/tokens", "/v1/members", "/v1/status", "/metrics", "/v1/records",
                      "/v1/logs/inbox/records"):
             self.assertEqual(ann.get(path).status, 403, path)

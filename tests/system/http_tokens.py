@@ -8,7 +8,7 @@ import ssl
 import member
 from cluster import PORT, ClusterTest
 from http_client import Door, Events, WebSocket, client_context, encode
-from wait import until
+from wait import stretched, until
 
 JSON = "application/json"
 
@@ -150,7 +150,7 @@ class HttpTokens(ClusterTest):
             def shake():
                 with socket.create_connection((f"{self.net}.1", PORT), 20) as plain:
                     with context.wrap_socket(plain, server_hostname=f"{self.net}.1") as wire:
-                        wire.settimeout(1)
+                        wire.settimeout(1 if let_in else stretched(2))
                         try:
                             return wire.recv(1) != b""
                         except TimeoutError:

@@ -26,9 +26,12 @@ def outcome(futures):
         return error.args[0].name(), error.args[0].str()
 
 
-class Topics(MemberTest):
+class AdminTest(MemberTest):
+    options = ()
+
     def new_member(self, name="one", *options):
-        return super().new_member(name, "--kafka", ADDRESS, "--kafka-partitions", "2", "--kafka-auto-create", "no")
+        return super().new_member(name, "--kafka", ADDRESS, "--kafka-partitions", "2", "--kafka-auto-create", "no",
+                                  *self.options)
 
     def setUp(self):
         super().setUp()
@@ -56,6 +59,8 @@ class Topics(MemberTest):
         self.assertEqual(found[0], code, found)
         self.assertIn(words, found[1])
 
+
+class Topics(AdminTest):
     def test_a_topic_is_created_grown_and_deleted(self):
         self.assertEqual(self.raw.topic("t")[0], 3)
         self.assertIsNone(self.create("t", 3, only_check=True))
@@ -97,7 +102,7 @@ class Topics(MemberTest):
                      "INVALID_CONFIG", "options of clogd")
 
     def test_refusals_say_why_and_change_nothing(self):
-        self.refused(self.create("t", 1, cleanup_policy="compact,delete"), "INVALID_CONFIG", "does not compact")
+        self.refused(self.create("t", 1, cleanup_policy="keep"), "INVALID_CONFIG", "delete, compact, or both")
         self.refused(self.create("t", 1, retention_ms="1h"), "INVALID_CONFIG", "whole number")
         self.refused(self.create("t", 1, colour="red"), "INVALID_CONFIG", "colour is not known")
         self.refused(self.create("t", 10001), "INVALID_PARTITIONS", "1 to 10,000")

@@ -9,7 +9,7 @@ import confluent_kafka
 import kafka
 
 from kafka_raw import ADDRESS
-from member import MemberTest, main, read
+from member import MemberTest, holds, main, read
 from wait import until
 
 HERE = os.path.dirname(os.path.realpath(__file__))
@@ -139,7 +139,7 @@ class Clients(MemberTest):
         self.shell("printf 'one\\ntwo\\n' >> mnt/in/lines")
         for path, text in [(self.member.path("out/stream"), b"<13>sent 0\n<13>sent 1\n<13>sent 2\n"),
                            (folder + "/copied", b"one\ntwo\n")]:
-            until(lambda path=path, text=text: os.path.exists(path) and read(path) == text, 60, f"{path} has {text}")
+            until(lambda path=path, text=text: holds(path, text), 60, f"{path} has {text}")
 
 
 if __name__ == "__main__":

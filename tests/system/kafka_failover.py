@@ -82,9 +82,8 @@ class Failover(ClusterTest):
     def kill(self, leader, _):
         leader.kill()
 
-    def transfer(self, leader, other):
-        with open(leader.path("cluster", other.name, "role"), "w", encoding="utf-8") as file:
-            file.write("leader")
+    def transfer(self, _, other):
+        self.let_lead(other)
 
     def hand_over(self, leader, _):
         leader.hand_over()

@@ -15,7 +15,7 @@ from kafka.protocol.group import HeartbeatRequest, JoinGroupRequest, LeaveGroupR
 from cluster import ClusterTest, clog
 from full_disk import fill
 from kafka_raw import ADDRESS, PORT, Raw
-from member import MemberTest, main, read, root_only, soak
+from member import MemberTest, holds, main, read, root_only, soak
 from users import STRANGER
 from wait import until
 
@@ -54,7 +54,7 @@ class Group:
 
     def commit(self, *offsets, topic="t"):
         """The error of each partition."""
-        rows = [(topic, [(i, offset, "dropped") for i, offset in enumerate(offsets)])]
+        rows = [(topic, [(i, offset, "") for i, offset in enumerate(offsets)])]
         answer = self.raw.ask(OffsetCommitRequest[3](self.name, self.generation, self.member, -1, rows))
         return [error for _, error in answer.topics[0][1]]
 
@@ -86,7 +86,7 @@ class Steps:
 
     def see(self, path, text):
         path = self.member.path(path)
-        until(lambda: os.path.exists(path) and read(path) == text, 30, f"{path} has {text}")
+        until(lambda: holds(path, text), 30, f"{path} has {text}")
 
     def consumer(self, servers=ADDRESS, **settings):
         consumer = confluent_kafka.Consumer({"bootstrap.servers": servers, "group.id": "g", "log_level": 0,
@@ -226,6 +226,18 @@ class Alone(MemberTest, Steps):
         worker.stdin.close()
         self.assertEqual(self.consume(consumer, 1), [b"next\n"])
 
+    def test_a_pause_is_refused_while_a_group_runs_and_keeps_one_from_starting(self):
+        self.fill_topic(1)
+        group = Group(self)
+        self.assertEqual((group.join(), group.commit(1)), (0, [0]))
+        self.assertRaisesRegex(OSError, "busy", self.put, "t/readers/g/paused", "1")
+        group.leave()
+        self.see("t/readers/g/holders", b"")
+        self.put("t/readers/g/paused", "1")
+        self.assertEqual((group.join(), group.offset()), (0, (-1, LOADING)))
+        self.put("t/readers/g/paused", "0")
+        self.assertEqual(group.offset(), (1, 0))
+
     def test_follow_keeps_a_group_from_committing(self):
         self.fill_topic(1)
         os.mkdir(self.member.path("t/readers/g"))
@@ -320,8 +332,7 @@ class Three(ClusterTest, Steps):
         consumer.commit(asynchronous=False)
         old = Group(self, "other", hosts[at])
         self.assertEqual(old.join(), 0)
-        self.put(f"cluster/{self.member.name}/role", "leader")
-        until(lambda: self.leading() is self.member, 30, "the other member leads")
+        self.let_lead(self.member)
         self.assertEqual([old.heartbeat(), *old.commit(1)], [NOT_COORDINATOR] * 2)
         other.member, other.generation = old.member, old.generation
         self.assertEqual([other.heartbeat(), *other.commit(1)], [0, 0])

@@ -17,7 +17,7 @@ async function main() {
     return { key: bytes(key), value: bytes(value), headers: named, timestamp };
   });
   await producer.connect();
-  await producer.send({ topic, messages, compression: CompressionTypes.GZIP });
+  if (messages.length > 0) await producer.send({ topic, messages, compression: CompressionTypes.GZIP });
   await producer.disconnect();
 
   const consumer = kafka.consumer({ groupId: 'js', maxWaitTimeInMs: 100 });

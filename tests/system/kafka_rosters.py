@@ -121,7 +121,10 @@ class Alone(MemberTest, Steps):
         self.assertEqual((group.commit(-2), group.commit(5)), ([0], [0]))
         self.put("t/readers/g/keep", "1")
         os.mkdir(self.member.path("t/readers/own"))
-        for one in group, own:
+        delayed = Group(self, "delayed")
+        self.assertEqual(delayed.commit(5), [0])
+        self.put("t/readers/delayed/delivery", "delay=1s")
+        for one in group, own, delayed:
             seen = [(one.commit(*before), one.commit(reset), one.offset()[0])
                     for before, reset in (([5], -1), ([1], -1), ([5], -2))]
             self.assertEqual(seen, [([0], [0], offset) for offset in (5, 2, 2)])
@@ -150,8 +153,7 @@ class Three(ClusterTest, Steps):
     def transfer(self, *members):
         """Gives the group's members as they reach the next leader."""
         other = self.members[self.members.index(self.leading()) - 1]
-        self.put(f"cluster/{other.name}/role", "leader")
-        until(lambda: self.leading() is other, 30, "the other member leads")
+        self.let_lead(other)
         return [again(self, one, self.host()) for one in members]
 
     def test_a_rebalance_goes_on_and_an_expelled_member_stays_fenced(self):

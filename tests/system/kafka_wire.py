@@ -3,6 +3,7 @@
 import contextlib
 import gzip
 import os
+import random
 import signal
 import struct
 import subprocess
@@ -46,10 +47,10 @@ class Listener(MemberTest):
 
 class Versions(Listener):
     def test_a_newer_client_learns_the_versions_and_stays_connected(self):
-        self.raw.socket.sendall(self.raw.frame(18, 4, b"\0\2c\2v\0"))
+        self.raw.socket.sendall(self.raw.frame(18, 5, b"\0\2c\2v\0"))
         answer = self.raw.receive(self.raw.number, ApiVersionRequest[0].RESPONSE_TYPE)
         self.assertEqual(answer.error_code, 35)
-        for wanted in (0, 0, 7), (1, 4, 10), (2, 0, 4), (3, 0, 7), (18, 0, 3), (22, 0, 1):
+        for wanted in (0, 0, 10), (1, 4, 12), (2, 0, 6), (3, 0, 11), (18, 0, 4), (22, 0, 4):
             self.assertIn(wanted, answer.api_versions)
         self.raw.socket.sendall(self.raw.frame(18, 3, b"\0\2c\2v\0"))
         ranges = b"".join(struct.pack(">hhhx", *one) for one in answer.api_versions)
@@ -208,6 +209,28 @@ class Fetching(Listener):
         self.assertEqual([counts(most=1) for _ in range(4)], [[1, 0, 0], [0, 1, 0], [0, 0, 1], [1, 0, 0]])
         self.assertEqual(read(self.member.path("t@2/next")), b"10\n")
 
+    def test_what_is_gathered_ahead_serves_only_the_fetch_that_fits(self):
+        for partition in range(3):
+            self.raw.produce("t", batch(*[record(b"%d %03d" % (partition, i) + bytes(1000)) for i in range(100)]),
+                             partition=partition)
+        self.assertEqual([len(part[2]) for part in self.raw.fetch("t", 0, each=5000)], [4])
+        until(lambda: int(read(self.member.path("status/metrics")).split(b"\nclog_read_records_total ")[1].split()[0])
+              >= 8, what="it reads the next records unasked")
+        dice, offsets, each = random.Random(1), [0, 0, 0], 5000
+        for _ in range(300):
+            for partition, (error, end, records) in enumerate(self.raw.fetch("t", *offsets, each=each)):
+                self.assertEqual((error, end), (0, 100))
+                self.assertEqual([(one.offset, one.value[:5]) for one in records],
+                                 [(i, b"%d %03d" % (partition, i))
+                                  for i in range(offsets[partition], min(offsets[partition] + each // 1100, 100))])
+                offsets[partition] = offsets[partition] + len(records) if dice.random() < 0.8 else dice.randrange(100)
+            each = dice.choice([5000] * 5 + [2500])
+        for change, error in ("echo 50 > mnt/t/first", 1), ("echo 100 > mnt/t@2/first; rmdir mnt/t@2", 3):
+            self.raw.fetch("t", 60 if error == 3 else 0, 0, 0, each=2500)
+            self.shell(change)
+            answer = self.raw.fetch("t", 62 if error == 3 else 2, 2, 2, each=2500)
+            self.assertEqual(answer[2 if error == 3 else 0], (error, -1, []))
+
     def test_it_waits_for_enough_records(self):
         other = self.connect()
         self.assertEqual(self.raw.fetch("t", 0, wait_ms=30), [(0, 0, [])])
@@ -229,6 +252,7 @@ class Fetching(Listener):
         self.assertTrue(self.raw.is_closed())
 
     def test_offsets_by_time_and_out_of_range(self):
+        self.assertEqual(self.raw.edit("t", ("message.timestamp.type", 0, "LogAppendTime"))[0], 0)
         self.raw.produce("t", batch(record(b"old"), record(b"old")))
         _, appended_ms, _ = self.raw.offset("t", 0)
         self.assertEqual(self.raw.offset("t", appended_ms + 1), (0, -1, -1))
@@ -246,13 +270,13 @@ class Hostile(Listener):
         frame = self.raw.frame
         many = struct.pack(">i", 65537) + b"\0\0" * 65537
         for data in [b"GET / HTTP/1.1\r\n\r\n", struct.pack(">i", -1), struct.pack(">i", 3), b"\1\0\0\1",
-                     frame(999, 0, b""), frame(3, 8, b""), frame(1, 3, b""), frame(3, 1, b"\x7f\xff\xff\xff"),
+                     frame(999, 0, b""), frame(3, 12, b""), frame(1, 3, b""), frame(3, 1, b"\x7f\xff\xff\xff"),
                      frame(3, 1, b"\0\0\0\1\0\5ab"), frame(3, 1, b"\0\0\0\1\0\3a\0b"), frame(3, 1, many)]:
             other = self.connect()
             other.socket.sendall(data)
             self.assertTrue(other.is_closed(), data[:30])
         self.assertEqual(self.raw.topic("t")[0], 0)
-        self.assert_told(self.member, 'reason="version 8 of request 3 is not supported"')
+        self.assert_told(self.member, 'reason="version 12 of request 3 (Metadata) is not supported"')
 
     def test_a_request_may_come_byte_by_byte(self):
         request = produce_request("t", batch(record(b"slow")))

@@ -108,4 +108,4 @@ class Limits(member.MemberTest):
 
 
 if __name__ == "__main__":
-    member.main()
+    member.main(real_segments=True)

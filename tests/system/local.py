@@ -1,6 +1,7 @@
 """clog without options: the member's own socket, the user's file, and the folders of clog cluster init."""
 
 import os
+import re
 import shutil
 import socket
 import subprocess
@@ -155,6 +156,21 @@ class Local(member.MemberTest):
         os.mkdir(self.folder + "/n2")
         self.assertIn("./n2 exists", self.clog("cluster", "init", "n1", "n2", status=1))
         self.assertFalse({"ca", "n1"} & set(os.listdir(self.folder)))
+
+    def test_init_gives_members_on_one_host_ports_of_their_own(self):
+        ports = (7400, 7443, 8092, 64500, 64535)
+        self.clog("cluster", "init", "--kafka", *(f"m{port}=[::1]:{port}" for port in ports))
+        settings = "".join(member.read(f"{self.folder}/m{port}/clogd.yaml").decode() for port in ports)
+        chosen = set(map(int, re.findall(r'^(?:peer|grpc|http|kafka): "\[::1]:(\d+)"$', settings, re.M)))
+        self.assertEqual((len(chosen), min(chosen) >= 1024, max(chosen)), (4 * len(ports), True, 65535))
+        for brokers, fault in (("a:1,b'c:2", "ca/kafka: b'c:2"), ("a:1," * 1100, "more than 4351 bytes"),
+                               (" " * (256 << 10) + "a:1", "ca/kafka: File too large")):
+            with open(self.folder + "/ca/kafka", "w", encoding="ascii") as file:
+                file.write(brokers)
+            self.assertIn(fault, self.clog("cert", "client", "ca", "bob", "--out", "bob", status=1))
+        self.shell("mkdir plain; cd plain; ../clog cluster init --no-dashboard n1")
+        self.assertNotRegex(member.read(self.folder + "/plain/n1/clogd.yaml"), b"\n(http|kafka)")
+        self.assertFalse(os.path.exists(self.folder + "/plain/admin/kcat.sh"))
 
     def test_a_member_that_was_alone_grows_and_a_lost_disk_founds_nothing(self):
         alone = self.clogd("--data", "tried", "--name", "n2")

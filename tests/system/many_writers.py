@@ -96,7 +96,8 @@ class LargeReads(member.MemberTest):
         with open(self.member.path("log/stream"), "rb", buffering=0) as file:
             for _ in range(reads):
                 self.assertEqual(os.pread(file.fileno(), size, 0), b"x" * size)
-        self.assertLess(self.page_faults() - before, reads * size // 4096 // 10)
+        if not member.sanitized():  # which does not reuse freed memory at once
+            self.assertLess(self.page_faults() - before, reads * size // 4096 // 10)
 
 
 if __name__ == "__main__":

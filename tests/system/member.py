@@ -6,10 +6,15 @@ its time has its clogd killed: then the kernel answers, and the test fails.
 
 With CLOG_TEST_LOG=NAME a log of that name is created and its folder bound over log/, so that a test of the mount runs on it.
 With CLOG_TEST_UNIT=1 clogd has the user and the capabilities of its systemd unit, and its mount belongs to root.
+A test that must see no election or lost member but those that it causes sets election_ms.
+
+Members have small segments, which spares the disk most of its work. They have segments of the real size with
+CLOG_SOAK=1, on a filesystem of their own, and in a script that ends with main(real_segments=True).
 """
 
 import contextlib
 import ctypes
+import errno
 import os
 import re
 import shutil
@@ -21,8 +26,9 @@ import threading
 import unittest
 
 import unit_user
-from wait import until
+from wait import STRETCH_MAX, Deadline, stretched, until
 
+SEGMENT_VARIABLE, SMALL_SEGMENT_MIB = "CLOG_TEST_SEGMENT_MIB", 8
 LOG = os.environ.get("CLOG_TEST_LOG", "log")
 default_only = unittest.skipIf(LOG != "log", "it would notice the bind mount of CLOG_TEST_LOG")
 root_only = unittest.skipIf(unit_user.WANTED, "it would notice the user or the options of CLOG_TEST_UNIT")
@@ -31,6 +37,11 @@ root_only = unittest.skipIf(unit_user.WANTED, "it would notice the user or the o
 def soak():
     """True when the tests shall take longer and find more."""
     return os.environ.get("CLOG_SOAK") == "1"
+
+
+def sanitized():
+    """True when the clogd under test is built with AddressSanitizer, which keeps freed memory for a while."""
+    return b"__asan_init" in read(os.environ["CLOGD"])
 
 
 def mounts(folder):
@@ -52,6 +63,16 @@ def read(path):
         return file.read()
 
 
+def holds(path, text):
+    """True when a file has these bytes. It may not be there yet, or be removed meanwhile."""
+    try:
+        return read(path) == text
+    except OSError as error:
+        if error.errno not in (errno.ENOENT, errno.EIDRM):
+            raise
+        return False
+
+
 class Member:
     """One clogd. Its data folder lives as long as the Member, its process from start to kill or stop."""
 
@@ -61,6 +82,7 @@ class Member:
         self.folder = os.path.realpath(tempfile.mkdtemp(prefix="clog-system."))
         self.data = self.folder + "/data"
         self.mount = self.folder + "/mnt"
+        self.election_ms = None  # clogd's own
         self.process = None
         self.said_path = self.folder + "/said"
         self.said = ""
@@ -113,6 +135,10 @@ class Member:
         """Starts the process, without waiting for anything."""
         self.switched = LOG == "log"
         environment = {key: value for key, value in os.environ.items() if not key.startswith("CLOG_")}
+        if self.election_ms:
+            environment["CLOG_TEST_ELECTION_MS"] = str(self.election_ms)
+        if SEGMENT_VARIABLE in os.environ and not os.path.ismount(self.data):
+            environment[SEGMENT_VARIABLE] = os.environ[SEGMENT_VARIABLE]
         command = self.as_unit(self.command()) if unit_user.WANTED else self.command()
         with open(self.said_path, "ab") as said:
             self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=said, stderr=said,
@@ -156,9 +182,14 @@ class Member:
 
     def ended(self):
         """Waits for its end and gives its exit status."""
-        status = self.process.wait(30)
+        status = self.process.wait(stretched(30))
         self.process = None
         return status
+
+    def anonymous_kib(self):
+        """The memory that is the process's own. 0 under AddressSanitizer, where that says nothing about clogd."""
+        status = read(f"/proc/{self.process.pid}/status")
+        return 0 if sanitized() else int(re.search(rb"^RssAnon:\s*(\d+) kB$", status, re.M)[1])
 
     def told(self):
         """All that it wrote to stdout and stderr so far."""
@@ -185,10 +216,11 @@ class Member:
 
 
 class MemberTest(unittest.TestCase):
-    """A test with a member that leads, unless starts is False, for at most limit_s seconds, or twice as many where it shares
-    the processors with other tests."""
+    """A test with a member that leads, unless starts is False, for at most twice limit_s seconds, or longer on an
+    overloaded machine."""
 
     limit_s = 60
+    election_ms = None  # of all its members
     starts = True
 
     def setUp(self):
@@ -196,9 +228,8 @@ class MemberTest(unittest.TestCase):
         self.members = []
         self.children = []
         self.limit_s *= 5 if soak() else 2
-        self.watchdog = threading.Timer(self.limit_s, self.give_up)
-        self.watchdog.daemon = True
-        self.watchdog.start()
+        self.over = threading.Event()
+        threading.Thread(target=self.enforce_limit, daemon=True).start()
         self.addCleanup(self.end)
         self.member = self.new_member()
         self.mount = self.member.mount
@@ -217,6 +248,7 @@ class MemberTest(unittest.TestCase):
     def new_member(self, name="one", *options):
         """A member that is closed with the test."""
         member = Member(name, *options)
+        member.election_ms = self.election_ms
         self.members.append(member)
         return member
 
@@ -224,12 +256,23 @@ class MemberTest(unittest.TestCase):
         """That a member says this, so many times or at all. Its events are written a moment after what they tell of."""
         until(lambda: text in one.told() if times is None else one.told().count(text) == times, what=f"it says {text!r}")
 
+    def enforce_limit(self):
+        """The watchdog."""
+        deadline = Deadline(self.limit_s)
+        while not self.over.wait(1):
+            if deadline.passed():
+                self.give_up()
+                return
+
     def give_up(self):
         """Ends all that the test may wait for."""
         self.late = True
         for process in [member.process for member in self.members] + self.children:
             if process and process.poll() is None:
                 process.kill()
+        # A mount that somebody keeps for the next clogd holds its callers until it is aborted.
+        for place in [place for member in self.members for place in mounts_below(member.folder)]:
+            subprocess.run(["umount", "--force", "--no-canonicalize", place], check=False, capture_output=True)
 
     def end(self):
         """Ends what the test started; the members last, for they answer what the others wait for."""
@@ -237,7 +280,7 @@ class MemberTest(unittest.TestCase):
         with contextlib.ExitStack() as stack:
             stack.callback(self.assertEqual, dead, [], "clogd ended by itself")
             stack.callback(self.assertFalse, self.late, f"the test was not done after {self.limit_s} s")
-            stack.callback(self.watchdog.cancel)
+            stack.callback(self.over.set)
             for member in self.members:
                 stack.callback(member.close)
             for child in self.children:
@@ -254,18 +297,18 @@ class MemberTest(unittest.TestCase):
         self.children.append(child)
         return child
 
-    def run_program(self, command, feed=b"", status=0, seconds=30, **options):
+    def run_program(self, command, feed=b"", status=0, seconds=30, quiet=True, **options):
         """Runs a program in the folder that holds mnt, gives what it wrote to stdout, and fails when its exit status is
-        not the expected one or, with status 0, when it complained."""
+        not the expected one or, with status 0, when it complained although it should be quiet."""
         child = self.spawn(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, **options)
         try:
-            output, complaint = child.communicate(feed, seconds)
+            output, complaint = child.communicate(feed, seconds * STRETCH_MAX)  # or until the watchdog ends it
         except subprocess.TimeoutExpired:
             self.give_up()
             raise
         self.children.remove(child)
         self.assertEqual(child.returncode, status, f"{command}: {complaint.decode(errors='replace')}")
-        if status == 0:
+        if status == 0 and quiet:
             self.assertEqual(complaint, b"", f"{command} complained")
         self.complaint = complaint.decode(errors="replace")
         return output
@@ -318,12 +361,14 @@ def enter_own_network():
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True, timeout=20)
 
 
-def main():
+def main(real_segments=False):
     """Runs the tests of a script. The first argument, or CLOGD in the environment, is the clogd to test."""
     if len(sys.argv) > 1 and os.path.isfile(sys.argv[1]):
         os.environ["CLOGD"] = os.path.realpath(sys.argv.pop(1))
     if not os.path.isfile(os.environ.get("CLOGD", "")):
         sys.exit("say which clogd to test: as the first argument, or as CLOGD in the environment")
+    if not real_segments and not soak():
+        os.environ[SEGMENT_VARIABLE] = str(SMALL_SEGMENT_MIB)
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("ended from outside"))
     if os.geteuid() == 0:
         enter_own_network()

@@ -1,4 +1,4 @@
-"""Many readers at once stay within the memory that docs/limits.md states, and all of them get their records."""
+"""Many readers at once stay within the memory that docs/reference/limits.md states, and all get their records."""
 
 import concurrent.futures
 import os
@@ -176,4 +176,4 @@ class Networks(CrowdTest):
 
 
 if __name__ == "__main__":
-    main()
+    main(real_segments=True)

@@ -129,4 +129,4 @@ class Full(CrowdTest):
 
 
 if __name__ == "__main__":
-    main()
+    main(real_segments=True)

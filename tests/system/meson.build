@@ -11,16 +11,24 @@ timeouts = {
   'kafka_failover': 300,
   'kafka_groups': 180,
   'kafka_rosters': 180,
+  'kafka_teams': 180,
+  'kafka_times': 120,
+  'kafka_versions': 120,
+  'topics': 180,
   'lines': 120,
   'mount_busy': 120,
+  'mount_jobs': 120,
+  'mount_keys': 180,
   'mount_parts': 120,
   'mount_pending': 180,
   'stream_inode': 120,
   'mount_queue': 180,
   'mount_readers': 180,
   'mount_workers': 180,
+  'jobs_outage': 300,
   'mount_service': 120,
   'admin': 120,
+  'settings': 120,
   'odd_names': 120,
   'odd_reads': 120,
   'odd_writes': 120,
@@ -48,6 +56,7 @@ timeouts = {
   'quorum': 120,
   'noticed': 180,
   'seen_elsewhere': 120,
+  'levels': 240,
   'limits': 120,
   'memory': 180,
   'memory_full': 240,
@@ -61,6 +70,7 @@ timeouts = {
   'http_archive': 120,
   'http_calls': 180,
   'http_cluster': 180,
+  'http_compacted': 120,
   'http_described': 120,
   'http_keys': 120,
   'http_logs': 120,
@@ -85,6 +95,10 @@ timeouts = {
   'backup': 180,
   'backup_logs': 180,
   'backup_gaps': 180,
+  'backup_kept': 180,
+  'compaction_disks': 180,
+  'compression': 180,
+  'caps': 120,
   'replaced': 120,
   'permissions': 120,
   'hostile_peers': 180,
@@ -97,40 +111,66 @@ timeouts = {
   'grpc_logs': 120,
   'clog_logs': 120,
   'clog_usage': 120,
+  'input': 120,
   'grpc_readers': 120,
   'grpc_work': 120,
+  'jobs_network': 120,
   'clog_readers': 120,
+  'clog_exec': 120,
+  'reader_list': 60,
+  'redrive': 120,
   'grpc_tls': 120,
+  'listeners': 120,
+  'plaintext': 120,
   'grpc_tokens': 120,
   'grpc_memory': 120,
   'client_attributes': 60,
   'client_failover': 180,
+  'client_keys': 180,
   'false_peers': 180,
   'clog_bulk': 60,
   'clog_client': 180,
   'kafka_access': 120,
   'kafka_admin': 120,
   'kafka_clients': 180,
+  'kafka_compact': 120,
   'kafka_wire': 180,
   'local': 180,
   'notify': 120,
   'tracing': 120,
   'watchers': 180,
 }
+# dev/test quick runs the first list, and only dev/soak the second.
+quick = ['first_use', 'lines', 'quorum', 'restart', 'full_disk', 'mount_workers', 'access', 'backup', 'clog_logs', 'grpc_logs',
+  'http_curl', 'kafka_clients']
+slow = ['kafka_failover', 'dashboard', 'hostile_peers', 'slow_links', 'memory_full', 'handover_state', 'backup_gaps', 'browser',
+  'grpc_cpp', 'compaction_disks']
+longest = ['kill_under_load', 'kafka_wire', 'local', 'watchers', 'noticed', 'mount_readers', 'clog_readers', 'dashboard',
+  'backup_gaps', 'hostile_peers'] # they begin first
 foreach name, timeout_s : timeouts
-  test(name, python, args: ['-B', files(name + '.py'), clogd], depends: [clog, expired, client_drive, libclog, page_size],
-    suite: ['system'] + (name in ['kafka_failover', 'dashboard', 'hostile_peers', 'slow_links', 'memory_full'] ? ['slow'] : []),
-    timeout: 2 * timeout_s, priority: name == 'kill_under_load' ? 1 : 0) # the longest, so it begins early
+  test(name, python, args: ['-B', files(name + '.py'), clogd],
+    depends: [clog, expired, client_drive, libclog, page_size, kafka_tables],
+    suite: ['system'] + (name in quick ? [] : ['long']) + (name in slow ? ['slow'] : []),
+    timeout: 2 * timeout_s, priority: name in longest ? 1 : 0)
 endforeach
 foreach name : ['first_use', 'mount_parts', 'odd_calls', 'undecided']
   test(name + '_other_log', python, args: ['-B', files(name + '.py'), clogd], env: {'CLOG_TEST_LOG': 'orders'},
-    suite: 'system', depends: clog, timeout: 2 * timeouts[name])
+    suite: ['system', 'long', 'variants'], depends: clog, timeout: 2 * timeouts[name])
 endforeach
 foreach name : ['callers', 'first_use', 'handles', 'interrupts', 'permissions']
   test(name + '_unit_user', python, args: ['-B', files(name + '.py'), clogd], env: {'CLOG_TEST_UNIT': '1'},
-    suite: 'system', depends: clog, timeout: 2 * timeouts[name])
+    suite: ['system', 'long', 'variants'], depends: clog, timeout: 2 * timeouts[name])
 endforeach
+test('compression_unit_user', python, args: ['-B', files('compression.py'), clogd, '-k', 'every_view'],
+  env: {'CLOG_TEST_UNIT': '1'}, suite: ['system', 'long', 'variants'], depends: clog, timeout: 2 * timeouts['compression'])
 test('watchers_unit_user', python, args: ['-B', files('watchers.py'), clogd, 'Unprivileged', 'Restarts.test_watchers_outlast_kills'],
-  env: {'CLOG_TEST_UNIT': '1'}, suite: 'system', depends: clog, timeout: 2 * timeouts['watchers'])
+  env: {'CLOG_TEST_UNIT': '1'}, suite: ['system', 'long', 'variants'], depends: clog, timeout: 2 * timeouts['watchers'])
 test('mount_service_unit_user', python, args: ['-B', files('mount_service.py'), clogd, 'Service'],
-  env: {'CLOG_TEST_UNIT': '1'}, suite: 'system', depends: clog, timeout: 2 * timeouts['mount_service'])
+  env: {'CLOG_TEST_UNIT': '1'}, suite: ['system', 'long', 'variants'], depends: clog, timeout: 2 * timeouts['mount_service'])
+test('mount_jobs_unit_user', python, args: ['-B', files('mount_jobs.py'), clogd, 'Waiting'],
+  env: {'CLOG_TEST_UNIT': '1'}, suite: ['system', 'long', 'variants'], depends: clog, timeout: 2 * timeouts['mount_jobs'])
+# The faults wait for many leases to run out.
+foreach name, tests : {'lock': 'WithoutFaults', 'lock_faults': 'Faults', 'lock_safer_forms': 'SaferForms'}
+  test(name, python, args: ['-B', files('lock.py'), clogd, tests], depends: clog,
+    suite: ['system'] + [name == 'lock' ? 'long' : 'slow'], timeout: 900, priority: 1)
+endforeach

@@ -3,6 +3,8 @@
 import contextlib
 import datetime
 import errno
+import glob
+import mmap
 import os
 import subprocess
 
@@ -85,6 +87,41 @@ class Parts(member.MemberTest):
             self.assertEqual(outcome(os.open, path, os.O_RDONLY), errno.ENOENT, path)
         self.trim(600)
         self.assert_parts(600, 600)
+
+    def test_only_full_parts_are_cached_and_mapped(self):
+        def served():
+            return read(self.member.path("status/metrics")).split(b"\nclog_read_bytes_total ")[1].split()[0]
+
+        def is_cached():
+            before = served()
+            self.assert_same(read(self.part(0)), lines(0, 279), "the full part")
+            return served() == before
+        self.grow(270)
+        with open(self.part(0), "rb", buffering=0) as early:
+            self.assertEqual(len(early.read()), 270 * SIZE)
+            self.grow(300)
+            self.assert_same(early.read(), lines(270, 279), "what came after the opening")
+        until(is_cached, what="the kernel serves it")
+        self.assert_parts(0, 279, 300)
+        self.grow(310)
+        self.assert_parts(0, 279, 310)
+        with open(self.part(0), "rb", buffering=0) as part, mmap.mmap(part.fileno(), 0, prot=mmap.PROT_READ) as mapped:
+            self.member.hand_over()
+            self.assert_same(mapped[:], lines(0, 279), "the mapped part")
+            self.trim(1)
+            until(lambda: outcome(os.pread, part.fileno(), 1, 0) == errno.ESTALE, what="it learns of the trim")
+        self.assert_parts(1, 279, 310)
+
+    def test_damage_in_a_full_part_is_an_error_and_not_its_end(self):
+        self.grow(300)
+        self.assertEqual(self.member.stop(), 0)
+        with open(sorted(glob.glob(self.member.data + "/log/*.store"))[0], "r+b") as store:
+            os.pwrite(store.fileno(), b"rot", store.read().index(b"100 x") + 100)
+        self.member.start()
+        for _ in range(2):
+            self.assertEqual(outcome(read, self.part(0)), errno.EIO)
+        with open(self.part(0), "rb", buffering=0) as part:
+            self.assert_same(os.pread(part.fileno(), SIZE, 278 * SIZE), lines(278, 279), "the last record")
 
     def test_a_record_that_ends_at_a_border_begins_no_part(self):
         self.grow(256, PART // 256)

@@ -15,7 +15,7 @@ from mount_queue import PENDING, SHELLS, QueueTest
 from users import outcome, write
 from wait import until
 
-MANUAL = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "docs", "readers.md")
+MANUAL = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "docs", "reference", "readers.md")
 WARNING = "event=acknowledged_ahead"
 # What the manual's loops call: it prints its line, and fails at the one in $FATAL.
 HANDLERS = {

@@ -127,7 +127,7 @@ class Take(QueueTest):
         idle = self.open()
         self.assertEqual([busy.read(), idle.read()], [b"1\n2\n3\n", b"idle"])
         until(lambda: busy.write(b"working") and b"offset=1" not in read(self.path("holders")))
-        self.assertEqual([outcome(file.write, b"ok") for file in (busy, idle)], [0, errno.ECANCELED])
+        self.assertEqual([outcome(file.write, b"working") for file in (busy, idle)], [0, errno.ECANCELED])
 
     def test_a_record_that_always_fails_is_set_aside(self):
         self.shell(f"mkdir mnt/failed; echo in_flight=1 timeout=5m attempts=2 dead_letter=failed > {READER}/delivery")

@@ -22,6 +22,7 @@ from wait import until
 
 ADDRESS = "127.0.0.1:8404"
 UNIT = unit_user.UNIT.with_name("clog-mount@.service.in")
+HELPER = unit_user.UNIT.with_name("mount.fuse.clog")
 
 
 def setUpModule():
@@ -72,7 +73,7 @@ class Fstab(Served):
 
     def test_a_line_is_mounted_once_and_ends_with_umount(self):
         source = f"{ADDRESS},localhost:8404"
-        self.fstab("_netdev,nofail,noatime,x-systemd.mount-timeout=30,allow_other,owner=1234:56,mode=640", source)
+        self.fstab("_netdev,nofail,noatime,x-systemd.mount-timeout=30,allow_other,uid=1234,gid=56,mode=640", source)
         self.shell("mount -T fstab -a && echo one >> far/append && mount -T fstab -a")
         self.assertEqual(len(mounts(self.far)), 1)
         self.assertEqual(self.shell("findmnt -rno SOURCE,FSTYPE far; stat -c '%u:%g %a' far/log/append").decode(),
@@ -92,6 +93,46 @@ class Fstab(Served):
         self.assertFalse(os.path.exists(self.far))
         self.assert_log([b"one\n", b"two\n"])
 
+    def test_the_owner_is_found_where_mount_drops_it(self):
+        os.unlink("/usr/local/bin/clog")
+        self.addCleanup(os.symlink, cluster.clog(), "/usr/local/bin/clog")
+        self.addCleanup(os.unlink, "/usr/local/bin/clog")
+        with open("/usr/local/bin/clog", "w", encoding="utf-8") as file:  # as util-linux 2.39 and later do
+            file.write(f'#!/bin/sh\nexec {cluster.clog()} "$1" "$2" -o "$(echo "$4" | sed "s/,owner=[^,]*//g")"\n')
+        os.chmod(file.name, 0o755)
+        self.fstab("allow_other,owner=1234:56")
+        self.shell(f"mkdir tables; (echo {ADDRESS} /other fuse.clog noauto,owner=7:7; cat fstab) > tables/a.fstab")
+        for words, owner in (("-T fstab -a", "1234:56"), (f"--fstab=tables {self.far} -o gid=9", "1234:9"),
+                             (f"-T fstab {self.far} -o owner=12:34", "12:34"),
+                             (f"-T fstab -t fuse.clog {ADDRESS} far", "0:0"),
+                             (f"{ADDRESS} far -t fuse.clog -o allow_other,owner=5:6", "5:6")):
+            self.assertEqual(self.shell(f"mount {words} && stat -c %u:%g far/log/stream && umount far").decode(),
+                             owner + "\n", words)
+            self.events().read()
+
+    def test_drop_privileges_gives_a_mount_that_keeps_others_out(self):
+        os.mkdir(self.far)
+        os.chmod(self.member.folder, 0o755)
+        nobody = "setpriv --reuid 65534 --regid 65534 --clear-groups"
+        for mount in (f"mount -t fuse.clog {ADDRESS}", f"{HELPER} {ADDRESS}"):
+            self.shell(f"{mount} {self.far} -o drop_privileges,allow_other,mode=644")
+            events = self.events()
+            self.assertIn(b"CapPrm:\t0000000000000000", read(f"/proc/{self.daemon}/status"))
+            with open(self.far + "/append", "wb", buffering=0) as file:
+                os.kill(self.daemon, signal.SIGUSR2)
+                self.assertTrue(any(f"event=mount_continued folder={self.far}".encode() in line for line in events))
+                file.write(b"one\n")
+            self.assertEqual(self.shell(f"{nobody} cat far/records/0"), b"one\n")
+            for change in ("echo two >> far/append", "echo 1 > far/log/first", "mkdir far/orders"):
+                self.shell(f"{nobody} bash -c '{change}'", status=1)
+                self.assertIn("Permission denied", self.complaint)
+            self.shell("umount far")
+            self.assertIn(b"event=unmounted", events.read())
+        self.shell(f"{HELPER} {ADDRESS} {self.far} -o drop_privileges,tls=/nowhere", status=32)
+        self.assertIn("/nowhere", self.complaint)
+        self.assertEqual(mounts(self.far), [])
+        self.assert_log([b"one\n"] * 2)
+
     def test_ro_refuses_changes_and_noauto_waits_to_be_asked(self):
         self.fstab("ro,noauto")
         self.shell("echo one >> mnt/append; mount -T fstab -a")
@@ -109,6 +150,7 @@ class Fstab(Served):
         with open(self.far + "/file", "wb"):
             pass
         for words, cause in ((f"-o colour=red {ADDRESS}", "'--colour=red' is not an option"),
+                             ("-o wait=yes 127.0.0.1:1", "the folder is not empty"),
                              (f"-o guard=maybe {ADDRESS}", "--guard is yes or no"),
                              (f"""-o 'tls="/no,where"' {ADDRESS}""", "/no,where"),
                              ("nonsense", "nonsense"), (ADDRESS, "the folder is not empty")):
@@ -251,6 +293,16 @@ class Service(Served):
             file.write(b"two\n")
         self.assert_log([b"one\n", b"two\n"])
 
+    def test_a_wait_with_a_kept_mount_ends_cleanly_at_a_stop(self):
+        far = self.mounter()
+        far.kill()
+        self.member.stop()
+        far.launch()
+        until(lambda: b"poll" in read(f"/proc/{far.process.pid}/wchan"), what="it waits for a server")
+        self.assertEqual(far.stop(), 0)
+        self.assertNotIn("event=server_lost", far.told())
+        self.assertEqual(mounts(far.mount), [])
+
     def test_the_next_process_does_not_show_another_cluster_in_the_old_mount(self):
         far = self.mounter()
         self.shell("echo old >> mnt/append")
@@ -282,9 +334,12 @@ class Service(Served):
             return [cluster.clog(), *line.replace("$OPTIONS", "").replace("%f", self.far).split()]
 
         environment = os.environ | {"CLOG_SERVER": ADDRESS}
+        self.member.stop()
         with open(self.member.folder + "/events", "wb") as events:
             mount = self.spawn(command("ExecStart"), stderr=events,
                                env=environment | {"NOTIFY_SOCKET": manager.getsockname(), "WATCHDOG_USEC": "2000000"})
+        until(lambda: hears("STATUS=waiting for a server: " + ADDRESS) and hears("EXTEND_TIMEOUT_USEC="))
+        self.member.start()
         until(lambda: hears("READY=1"), what="it is ready")
         self.assertEqual(read(self.far + "/status/health"), b"ok\n")
         self.run_program(command("ExecReload"), env=environment)

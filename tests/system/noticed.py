@@ -1,5 +1,5 @@
 """What the members of a cluster say when one of them is lost, and when it is back: in the mount, over HTTP, in events.
-How long it took is printed, and not judged."""
+How long it took is printed, and not judged; the election timeout is three times clogd's own."""
 
 import os
 import re
@@ -21,9 +21,11 @@ class Watched(ApartTest):
     """Three members that serve HTTP."""
 
     limit_s = 90
+    election_ms = 1500  # each loss is counted
 
     def setUp(self):
         super().setUp()
+        until(lambda: all(read(one.path("status/health")) == b"ok\n" for one in self.members), 30, "all have met")
         self.cert("client", self.authority.name + "/ca", "ann", "--out", self.authority.name + "/ann")
         self.ann = client_context(self.authority.name + "/ann")
 
@@ -53,7 +55,7 @@ class Watched(ApartTest):
                 if name not in seen and sign():
                     seen[name] = time.monotonic() - begin
             return len(seen) == len(signs)
-        until(look, 30, f"{what} is noticed: of {list(signs)} only {seen}")
+        until(look, 30, lambda: f"{what} is noticed by {set(signs) - set(seen)}")
         print(f"{what}: " + ", ".join(f"{name} {1000 * after:.0f} ms" for name, after in seen.items()), flush=True)
 
     def signs_of_loss(self, lost):
@@ -196,7 +198,7 @@ class Full(Watched):
         full_signs = {
             "status/health": lambda: read(full.path("status/health")).startswith(b"a disk is full"),
             "/v1/status": lambda: self.health(full) == "full",
-            "/readyz": lambda: self.ready(full),
+            "/readyz": lambda: not self.ready(full),  # it was ready only while it kept up
             "event": lambda: self.told_since(full, mark, "event=health is=full"),
         }
 

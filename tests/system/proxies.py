@@ -1,4 +1,4 @@
-"""docs/proxies.md: its examples, as they stand there, serve all that the page says by nginx and HAProxy."""
+"""docs/operate/proxies.md: its examples, as they stand there, serve all that the page says by nginx and HAProxy."""
 
 import asyncio
 import contextlib
@@ -18,7 +18,7 @@ import proxy
 from http_client import Door, Events, encode
 from stubs import Client
 
-PAGE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "docs", "proxies.md")
+PAGE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "docs/operate/proxies.md")
 NAME = "log.example.com"
 ORIGIN = "https://" + NAME
 JSON = "application/json"
@@ -43,7 +43,7 @@ class Examples(member.MemberTest):
     def new_member(self, name="one", *options):
         with open(PAGE, encoding="utf-8") as page:
             text = page.read()
-        self.nginx, self.haproxy = re.findall("```\n(.*?)```", text, re.S)
+        self.nginx, self.haproxy = re.findall("```(?:nginx|text)\n(.*?)```", text, re.S)
         words = re.search("(?m)^    (clogd --data /var/lib/clog .*)", text).group(1).split()
         return super().new_member(name, *words[3:], *options)
 

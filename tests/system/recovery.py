@@ -31,6 +31,7 @@ class Recovery(ClusterTest):
     def test_one_that_is_left_goes_on_and_the_others_join_it(self):
         lost, self.left = self.members[0], self.members[-1]
         self.append(lost, b"before\n")
+        self.wait_for_equal_logs()  # the majority that has committed it need not include the one that is left
         until(lambda: os.path.exists(self.left.data + "/heard"), 20, "it is written down that there is a leader")
         self.assertIn("clogd is running on this data folder", self.recover(status=1))
         for member in self.members[:-1]:

@@ -120,7 +120,7 @@ class Reload(member.MemberTest):
         super().setUp()
         self.addCleanup(socket.create_server(TAKEN).close)
         self.shell(f"""set -e; exec >/dev/null
-            {clog()} cert init ca --cluster clog; {clog()} cert init other --cluster other
+            {clog()} cert init ca --cluster clog; {clog()} cert init other --cluster other 2>&1
             for name in n1 n2; do {clog()} cert member ca $name --host 127.0.0.1 --out $name; done
             {clog()} cert member other n1 --host 127.0.0.1 --out foreign; {clog()} cert client ca alice --out client
             mkdir -m 755 roots busy rotten; mount -t tmpfs none busy; echo rot > rotten/identity

@@ -61,7 +61,7 @@ class Unknown(ClusterTest):
         self.assert_closed(last)
         write(self.member.path("cluster/n3/role"), b"voter\n")
         until(lambda: self.consumes(OTHER, last) == [True, True], what="the list is known again")
-        until(lambda: outcome(os.rmdir, self.member.path("cluster/n3")) != errno.EBUSY, what="its promotion is over")
+        os.rmdir(self.member.path("cluster/n3"))
         self.assert_closed(last)
         for one in self.members[:2]:
             one.kill()

@@ -14,6 +14,7 @@ HANDOVERS = 200 if soak() else 12
 
 class Rolling(WritingTest):
     limit_s = 120
+    election_ms = 3000  # a transfer must end within this time, and a test counts the terms
 
     def test_members_restart_in_turn_and_no_write_fails_through_the_others(self):
         everything = []
@@ -36,10 +37,9 @@ class Rolling(WritingTest):
         writers = self.writers([other])
         self.wait_for_more(writers)
         term = int(read(other.path("status/term")))
-        marks = {member: len(member.told()) for member in self.members}
         self.assertEqual(leader.stop(), 0)
-        self.assertTrue(any("event=leading" in member.told()[mark:] for member, mark in marks.items()),
-                        "another one leads before it ends")
+        self.assertIn(b"leader\n", [read(member.path("self/state")) for member in self.members if member.process],
+                      "another one leads before it ends")
         self.wait_for_more(writers)
         self.assertNotEqual(self.leader(other), leader.name)
         # Nobody had to find out that it is gone: the one that it chose began the next term.

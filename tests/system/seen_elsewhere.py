@@ -28,7 +28,7 @@ STAT, STREAM, RANGE, SEEK = 0, 2, 3, 6
 ASKING = ("/v1/records/1", "/v1/records", "/v1/records?from=2", "/v1/records?since=1h", "/v1/retention", "/v1/logs",
           "/v1/logs/log", "/v1/logs/log/records", "/v1/logs/log/records/1", "/v1/acl", "/v1/tokens")
 MARK = ("clog-unconfirmed", "true")
-OWN_VIEW = ("/v1/status", "/v1/members", "/metrics")
+OWN_VIEW = ("/v1/status", "/v1/members", "/v1/history", "/metrics")
 
 
 def unconfirmed(mount):

@@ -39,7 +39,7 @@ import reflection_pb2_grpc  # noqa: E402
 
 SERVING = health_pb2.HealthCheckResponse.SERVING
 NOT_SERVING = health_pb2.HealthCheckResponse.NOT_SERVING
-DEADLINE_S = 30
+DEADLINE_S = 600  # the test's watchdog comes first
 
 
 class Redirected:

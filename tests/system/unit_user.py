@@ -4,6 +4,7 @@ import ctypes
 import os
 import pathlib
 import re
+import secrets
 import stat
 import subprocess
 
@@ -40,7 +41,7 @@ def open_device():
     if ctypes.CDLL(None, use_errno=True).unshare(clone_newns) != 0:
         raise OSError(ctypes.get_errno(), "a test needs a mount namespace of its own, and cannot have it")
     subprocess.run(["mount", "--make-rprivate", "/"], check=True, timeout=20)
-    device, here = os.stat("/dev/fuse"), f"/tmp/clog-fuse.{os.getpid()}"
+    device, here = os.stat("/dev/fuse"), f"/tmp/clog-fuse.{secrets.token_hex(8)}"  # pids repeat across namespaces
     os.mknod(here, stat.S_IFCHR | 0o600, device.st_rdev)
     try:
         os.chmod(here, 0o666)

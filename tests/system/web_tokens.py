@@ -1,4 +1,4 @@
-"""JSON Web Tokens of an identity provider, whose keys the script in docs/jwt.md fetches while a member runs."""
+"""JSON Web Tokens of an identity provider, whose keys the script in docs/operate/access.md fetches for a member."""
 
 import http.server
 import json
@@ -68,9 +68,8 @@ class WebTokens(member.MemberTest):
 
     def fetch(self):
         """Runs the script that the page shows; its exit status."""
-        with open(ROOT + "/docs/jwt.md", encoding="utf-8") as page:
-            script = re.search(r"^    #!/bin/sh -e\n(?:    .*\n)+", page.read(), re.M).group()
-        script = re.sub("^    ", "", script, flags=re.M)
+        with open(ROOT + "/docs/operate/access.md", encoding="utf-8") as page:
+            script = re.search(r"^```sh\n(.*?)^```", page.read(), re.M | re.S).group(1)
         for shown, here in (("https://login.example.com/jwks", "http://127.0.0.1:8181/jwks"),
                             ("/etc/clog/keys", self.folder)):
             self.assertIn(shown, script)

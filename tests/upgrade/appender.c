@@ -1,4 +1,5 @@
-/* A program of a user's: appends the records TAG 0, TAG 1 and so on, until its stdin ends, and prints how many they were.
+/* A program of a user's: appends the records TAG 0, TAG 1 and so on, until its stdin ends, and prints how many they
+ * were.
  *
  *   appender SERVERS TLS TAG */
 #include <clog.h>

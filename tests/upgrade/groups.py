@@ -1,44 +1,27 @@
 """Kafka's groups among members of 0.3.0, which carry their rosters without knowing it, and form groups without them.
 
-    groups.py build/cmd/clogd      keeps that release's build in build-released-0.3.0
+    groups.py build/cmd/clogd
 """
 
 import os
-import sys
 
-sys.path.insert(1, os.path.join(os.path.dirname(os.path.realpath(__file__)), "..", "system"))
-import hand_over  # noqa: E402
-import released  # noqa: E402
-from cluster import ClusterTest  # noqa: E402
-from kafka_groups import UNKNOWN_MEMBER, Group, Steps  # noqa: E402
-from kafka_raw import PORT  # noqa: E402
-from kafka_rosters import again  # noqa: E402
-from member import main, read  # noqa: E402
-from wait import until  # noqa: E402
+import versions  # first: it puts tests/system on the path
+from kafka.protocol.admin import CreateTopicsRequest
+from kafka_groups import UNKNOWN_MEMBER, Group, Steps
+from kafka_raw import PORT
+from kafka_rosters import again
+from versions import NEW, OLD, UpgradeTest
 
 
-class Versions(ClusterTest, Steps):
+class Versions(UpgradeTest, Steps):
     certificates = False
-
-    def new_member(self, name="one", *options):
-        self.members.append(hand_over.Installed(name, *options))
-        return self.members[-1]
 
     def add_member(self, number, *more):
         return super().add_member(number, "--kafka", f"{self.net}.{number}:{PORT}", *more)
 
-    def change(self, member, version):
-        member.put(version)
-        member.hand_over()
-        until(lambda: all(read(one.path("status/health")) == b"ok\n" for one in self.members), 60, "all are ok")
-
     def at(self, number, group):
         """Lets a member lead, and gives the group's member as it reaches that one."""
-        def leads():
-            self.shell(f"echo leader > mnt/cluster/n{number}/role 2>/dev/null || :")
-            return all(self.leader(member) == f"n{number}" for member in self.members)
-
-        until(leads, 60, f"n{number} leads")
+        self.let_lead(self.members[number - 1])
         return again(self, group, f"{self.net}.{number}")
 
     def joined(self, number):
@@ -48,12 +31,21 @@ class Versions(ClusterTest, Steps):
 
 
 class Mixed(Versions):
+    def assert_compacted_topics_are_refused_whole(self, raw):
+        for partitions in 1, 3:
+            asked = CreateTopicsRequest[1]([("c", partitions, 1, [], [("cleanup.policy", "compact")])], 0, False)
+            (_, code, reason), = raw.ask(asked).topic_errors
+            self.assertEqual(code, 44)
+            self.assertIn("member n3 runs a version of clog that has no compaction", reason)
+            self.assertFalse({"c", "c@1", "c@2"} & set(os.listdir(self.members[1].mount)))
+
     def test_rosters_last_among_new_members_and_end_when_an_old_one_leads(self):
         self.fill_topic(1)
         for member in self.members[:2]:
-            self.change(member, "new")
+            self.hand_over(member, NEW)
         group = self.at(2, self.joined(1))
         self.assertEqual(group.commit(2), [0])
+        self.assert_compacted_topics_are_refused_whole(group.raw)
         self.members[2].kill()
         self.members[2].launch()
         self.wait_for_voters(3)
@@ -61,7 +53,7 @@ class Mixed(Versions):
         self.assertEqual(self.at(1, group).commit(3), [UNKNOWN_MEMBER])
         self.joined(1)
         for member in self.members[:2]:
-            self.change(member, "old")
+            self.hand_over(member, OLD)
         self.assertEqual(self.joined(2).offset(), (1, 0))
 
 
@@ -70,18 +62,16 @@ class Alone(Versions):
 
     def test_rosters_end_when_the_old_version_has_run(self):
         self.fill_topic(1)
-        self.change(self.member, "new")
+        self.hand_over(self.member, NEW)
         group = self.joined(1)
-        self.change(self.member, "old")
+        self.hand_over(self.member, OLD)
         self.assertEqual(self.at(1, group).heartbeat(), UNKNOWN_MEMBER)
-        self.change(self.member, "new")
+        self.hand_over(self.member, NEW)
         self.assertEqual(self.at(1, group).heartbeat(), UNKNOWN_MEMBER)
         group = self.joined(1)
-        self.change(self.member, "new")
+        self.hand_over(self.member, NEW)
         self.assertEqual(self.at(1, group).commit(2), [0])
 
 
 if __name__ == "__main__":
-    _, build = released.build(os.path.realpath(released.ROOT) + "/build-released-0.3.0", "70faffe", ["cmd/clogd"])
-    hand_over.PROGRAMS.update(old=build + "/cmd/clogd", new=os.path.realpath(sys.argv[1]))
-    main()
+    versions.main("0.3.0")

@@ -1,55 +1,25 @@
 """A cluster of 0.2.0, with many logs and a reader, is upgraded by hand-overs while all its mounts are in use. One
 member goes back the same way, and leads. Work queues need the last upgrade.
 
-    hand_over.py build/cmd/clogd      keeps that release's build in build-released-0.2.0
+    hand_over.py build/cmd/clogd
 """
 
 import errno
 import os
-import shutil
 import subprocess
-import sys
 
-sys.path.insert(1, os.path.join(os.path.dirname(os.path.realpath(__file__)), "..", "system"))
-import released  # noqa: E402
-from member import Member, main, read  # noqa: E402
-from wait import until  # noqa: E402
-from writing import WritingTest  # noqa: E402
+import versions
+from versions import NEW, OLD, UpgradeTest, read, until
 
-PROGRAMS = {}
 LINES = b"".join(b"%d\n" % i for i in range(1, 1001))
 
 
-class Installed(Member):
-    """A member whose program is replaced at its path, as by a package."""
-
-    def __init__(self, name, *options):
-        super().__init__(name, *options)
-        self.program = self.folder + "/clogd"
-        self.put("old")
-
-    def put(self, version):
-        shutil.copy(PROGRAMS[version], self.program + ".new")
-        os.rename(self.program + ".new", self.program)
-
-    def command(self):
-        return [self.program, *super().command()[1:]]
-
-
-class HandOver(WritingTest):
+class HandOver(UpgradeTest):
     limit_s = 150
 
-    def new_member(self, name="one", *options):
-        self.members.append(Installed(name, *options))
-        return self.members[-1]
-
     def change(self, member, version, writers):
-        continued = member.told().count("event=mount_continued")
-        member.put(version)
-        member.hand_over()
-        self.assert_told(member, "event=mount_continued", continued + 1)
-        self.assertEqual(b"clog_scrubbed_bytes_total" in read(member.path("status/metrics")), version == "new")
-        until(lambda: all(read(one.path("status/health")) == b"ok\n" for one in self.members), 60, "all are ok")
+        self.hand_over(member, version)
+        self.assertEqual(b"clog_scrubbed_bytes_total" in read(member.path("status/metrics")), version == NEW)
         self.wait_for_more(writers, 10)
 
     def test_open_files_writers_and_a_reader_go_on(self):
@@ -62,18 +32,13 @@ class HandOver(WritingTest):
         lines.write(b"10")
         writers, got = self.writers(self.members), b""
         self.wait_for_more(writers, 10)
-        steps = [(one, "new") for one in reversed(self.members)] + [(last, "old")]
+        steps = [(one, NEW) for one in reversed(self.members)] + [(last, OLD)]
         for member, version in steps:
             got += reader.read(3)
             self.change(member, version, writers)
-
-        def leads():
-            self.shell("echo leader > mnt/cluster/n3/role 2>/dev/null || :")
-            return self.leader(self.member) == last.name
-
-        until(leads, 60, "the member of 0.2.0 leads")
+        self.let_lead(last)
         self.wait_for_more(writers, 10)
-        self.change(last, "new", writers)
+        self.change(last, NEW, writers)
         lines.write(b"01\n")
         while not got.endswith(b"1001\n"):
             got += reader.read(1 << 16)
@@ -89,13 +54,13 @@ class HandOver(WritingTest):
         path = self.member.path("log/stream")
         files = [self.enterContext(open(path, "rb", buffering=0))]
         before = os.stat(path).st_ino
-        self.member.put("new")
+        self.member.put(NEW)
         self.member.hand_over()
         self.shell("echo 20 > mnt/log/first")
         self.assertEqual({os.stat(path).st_ino, os.fstat(files[0].fileno()).st_ino}, {before})
         until(lambda: int(self.shell("stat -c %i mnt/log/stream")) != before, what="a new process sees the trim")
         files += [self.enterContext(open(path, "rb", buffering=0)) for _ in range(2)]
-        self.member.put("old")
+        self.member.put(OLD)
         self.member.hand_over()
         self.assert_told(self.member, "event=mount_continued", 2)
         self.assertEqual([os.pread(file.fileno(), 3, 30) for file in files], [b"21\n", b"31\n", b"31\n"])
@@ -110,28 +75,26 @@ class HandOver(WritingTest):
                 file.write(b"in_flight=2\n")
 
         for member in self.members[:-1]:
-            self.change(member, "new", writers)
+            self.change(member, NEW, writers)
         with self.assertRaises(OSError) as refusal:
             set_delivery()
         self.assertEqual(refusal.exception.errno, errno.EPROTONOSUPPORT)
         self.assertEqual(read(self.member.path("jobs/readers/resize/holders")).count(b"\n"), 0)
-        self.change(last, "new", writers)
+        self.change(last, NEW, writers)
         set_delivery()
         with open(last.path("jobs/readers/resize/take"), "r+b", buffering=0) as take:
             self.assertEqual(take.read(), b"1\n")
             take.write(b"ok\n")
         self.assert_written(writers)
         last.stop()
-        last.put("old")
+        last.put(OLD)
         old = subprocess.run(last.command(), capture_output=True, timeout=60, check=False)
         self.assertNotEqual(old.returncode, 0, old.stderr)
         self.assertIn(b"written in a newer format", old.stderr)
-        last.put("new")
+        last.put(NEW)
         last.start()
         until(lambda: read(last.path("jobs/readers/resize/offset")) == b"1\n", what="the place has survived")
 
 
 if __name__ == "__main__":
-    _, build = released.build(os.path.realpath(released.ROOT) + "/build-released-0.2.0", "437e8d9", ["cmd/clogd"])
-    PROGRAMS.update(old=build + "/cmd/clogd", new=os.path.realpath(sys.argv[1]))
-    main()
+    versions.main("0.2.0")

@@ -1,29 +1,20 @@
 """A cluster of 0.2.0 is upgraded one member after the other while it is written to, and the new members serve Kafka's
 clients. Reading leaves the way back open. Keys and Kafka's producers need the last upgrade, and end it.
 
-    level_3.py build/cmd/clogd      keeps that release's build in build-released-0.2.0
+    level_3.py build/cmd/clogd
 """
 
-import os
 import re
 import subprocess
-import sys
 
-sys.path.insert(1, os.path.join(os.path.dirname(os.path.realpath(__file__)), "..", "system"))
-import released  # noqa: E402
-from cluster import clog  # noqa: E402
-from member import Member, main, read  # noqa: E402
-from wait import until  # noqa: E402
-from writing import WritingTest  # noqa: E402
+import versions
+from versions import NEW, NUMBERS, OLD, Installed, UpgradeTest, program, read, until
 
-PROGRAMS = {}
 LINES = b"".join(b"%d\n" % i for i in range(1, 101))
 
 
-class Versioned(Member):
+class Versioned(Installed):
     """A member that has --kafka while it runs today's build."""
-
-    version = "old"
 
     def __init__(self, name, *options):
         super().__init__(name, *options)
@@ -31,49 +22,35 @@ class Versioned(Member):
         self.kafka, self.grpc = f"{host}:9092", f"{host}:8400"
 
     def command(self):
-        more = ["--kafka", self.kafka] if self.version == "new" else []
-        return [PROGRAMS[self.version], *super().command()[1:], "--grpc", self.grpc, *more]
+        more = ["--kafka", self.kafka] if self.version == NEW else []
+        return [*super().command(), "--grpc", self.grpc, *more]
 
 
-class Level3(WritingTest):
+class Level3(UpgradeTest):
     certificates = False
     limit_s = 150
-
-    def new_member(self, name="one", *options):
-        self.members.append(Versioned(name, *options))
-        return self.members[-1]
+    member_class = Versioned
 
     def change(self, member, version):
         """One member gets another version, while there are writers at the others."""
         writers = self.writers([other for other in self.members if other is not member], f".{len(self.written)}")
         self.wait_for_more(writers, 10)
-        self.assertEqual(member.stop(), 0)
-        member.version = version
-        member.launch()
-        self.wait_for_voters(3)
-        until(lambda: all(read(one.path("status/health")) == b"ok\n" for one in self.members), 60, "all are ok")
+        self.restart(member, version)
         self.wait_for_more(writers, 10)
         for writer in writers:
             writer.stop()
         self.written += writers
 
-    def let_lead(self, leader):
-        def leads():
-            self.shell(f"echo leader > mnt/cluster/{leader.name}/role 2>/dev/null || :")
-            return all(self.leader(member) == leader.name for member in self.members)
-
-        until(leads, 60, f"{leader.name} leads")
-
     def kcat(self, *words, **options):
         return self.run_program(["kcat", "-q", "-b", self.member.kafka, "-t", "orders", *words], **options)
 
     def append_key(self, member, **options):
-        return self.run_program([clog(), "--server", member.grpc, "--log", "orders", "append", "--key", "k"],
+        return self.run_program([program(NEW), "--server", member.grpc, "--log", "orders", "append", "--key", "k"],
                                 feed=b"keyed\n", **options)
 
     def assert_kafka_reads(self):
         self.assertEqual(self.kcat("-C", "-e", "-D", ""), LINES)
-        self.assertIn(b"3 brokers" if self.members[2].version == "new" else b"2 brokers", self.kcat("-L"))
+        self.assertIn(b"3 brokers" if self.members[2].version == NEW else b"2 brokers", self.kcat("-L"))
 
     def assert_keys_are_refused(self):
         """The old member must not append the record without its key, either."""
@@ -92,6 +69,18 @@ class Level3(WritingTest):
         waiting.kill()
         waiting.wait(30)
 
+    def assert_held_back(self):
+        """The member of 0.2.0 prevents the higher levels, and not the level that the cluster has."""
+        cause = "member n3 runs 0.2.0, and level 4 needs 0.4.0 or later: upgrade it"
+        status = self.status_at(self.member.grpc)
+        self.assertEqual((status["level"], [one["version"] for one in status["members"] if one["name"] != "n3"]),
+                         (2, [NUMBERS[NEW]] * 2))
+        self.assertRegex(status["level_text"], "^cannot be raised to 4 for work queues.*: " + cause)
+        command = [program(NEW), "--server", self.member.grpc, "cluster", "raise"]
+        self.run_program(command, status=1)
+        self.assertIn(cause, self.complaint)
+        self.assertIn(b"no way back to 0.1.0", self.run_program([*command, "2"]))
+
     def assert_no_way_back(self, member):
         """0.2.0 can neither join nor open a data folder, and harms nothing."""
         late = self.add_member(4)
@@ -101,30 +90,31 @@ class Level3(WritingTest):
         self.members.pop().close()
         self.assertEqual(member.stop(), 0)
         before = self.shell(f"cksum {member.data}/log/0*")
-        member.version = "old"
+        member.put(OLD)
         member.launch()
         self.assertEqual(member.ended(), 1)
         self.assertIn("newer", member.told().splitlines()[-1])
         self.assertEqual(self.shell(f"cksum {member.data}/log/0*"), before)
-        member.version = "new"
+        member.put(NEW)
         member.launch()
         self.wait_for_voters(3)
 
     def test_only_the_first_key_or_producer_ends_the_way_back(self):
         self.shell("mkdir mnt/orders && seq 100 > mnt/orders/lines")
         self.written, last = [], self.members[-1]
+        self.assertIsNone(self.status_at(last.grpc)["level"])  # 0.2.0 does not say
         for member in self.members[:-1]:
-            self.change(member, "new")
-        self.let_lead(last)
-        self.assert_keys_are_refused()
-        self.let_lead(self.member)
-        self.assert_keys_are_refused()
+            self.change(member, NEW)
+        for leader in last, self.member:
+            self.let_lead(leader)
+            self.assert_keys_are_refused()
+            self.assert_held_back()
         self.assert_producers_are_refused()
         self.assert_kafka_reads()
-        self.change(last, "new")
+        self.change(last, NEW)
         self.assert_kafka_reads()
 
-        for version in ("old", "new"):
+        for version in (OLD, NEW):
             for member in self.members:
                 self.change(member, version)
                 self.assertEqual(read(member.path("orders/stream")), LINES)
@@ -141,6 +131,4 @@ class Level3(WritingTest):
 
 
 if __name__ == "__main__":
-    _, build = released.build(os.path.realpath(released.ROOT) + "/build-released-0.2.0", "437e8d9", ["cmd/clogd"])
-    PROGRAMS.update(old=build + "/cmd/clogd", new=os.path.realpath(sys.argv[1]))
-    main()
+    versions.main("0.2.0")

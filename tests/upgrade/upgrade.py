@@ -1,38 +1,26 @@
 """A cluster of the first release is upgraded to today's build, one member after the other, while it is written to; one
 member goes back; and the first new log ends the way back.
 
-    upgrade.py build/cmd/clogd      keeps the first release's build in build-released
+    upgrade.py build/cmd/clogd
 """
 
 import http.client
 import os
 import re
 import subprocess
-import sys
 import time
 
-sys.path.insert(1, os.path.join(os.path.dirname(os.path.realpath(__file__)), "..", "system"))
-import released  # noqa: E402 pylint: disable=wrong-import-position
-from http_client import Door, client_context  # noqa: E402 pylint: disable=wrong-import-position
-from member import Member, MemberTest, main, read  # noqa: E402 pylint: disable=wrong-import-position
-from wait import until  # noqa: E402 pylint: disable=wrong-import-position
-from writing import Writer, WritingTest  # noqa: E402 pylint: disable=wrong-import-position
+import released
+import versions  # before the next ones: it puts tests/system on the path
+from http_client import Door, client_context
+from member import MemberTest
+from versions import BUILDS, NEW, OLD, Installed, UpgradeTest, program, read, until
+from writing import Writer
 
 HERE = os.path.dirname(os.path.realpath(__file__))
-OLD, NEW = "the first release", "today's build"
 LIST = b"p, app, *, *\np, cert:*, log, observe\n"
-PLACES = {}  # of each version's programs
-with open(released.ROOT + "/docs/upgrading.md", encoding="utf-8") as page:
+with open(released.ROOT + "/docs/operate/upgrading.md", encoding="utf-8") as page:
     WAIT = next(line for line in page if line.startswith("    until "))  # for a member that was upgraded
-
-
-class Versioned(Member):
-    """A member whose program changes."""
-
-    version = OLD
-
-    def command(self):
-        return [PLACES[self.version] + "/cmd/clogd", *super().command()[1:]]
 
 
 class HttpWriter(Writer):
@@ -77,7 +65,7 @@ class Program:
         return self.written
 
 
-class Upgrade(WritingTest):
+class Upgrade(UpgradeTest):
     """Three members of the first release, with certificates that it made, an access list, a token and a retention."""
 
     limit_s = 180
@@ -95,13 +83,8 @@ class Upgrade(WritingTest):
             retention.write("bytes=10GiB age=7d\n")
 
     def cert(self, *arguments):
-        subprocess.run([PLACES[OLD] + "/cmd/clog", "cert", *arguments], check=True, timeout=30,
+        subprocess.run([program(OLD), "cert", *arguments], check=True, timeout=30,
                        stdout=subprocess.DEVNULL)
-
-    def new_member(self, name="one", *options):
-        new = Versioned(name, *options)
-        self.members.append(new)
-        return new
 
     def add_member(self, number, *more):
         own = f"{self.net}.{number}"
@@ -117,8 +100,8 @@ class Upgrade(WritingTest):
 
     def clog(self, version, member, *words, **options):
         """What a version's clog says at a member."""
-        program = [PLACES[version] + "/cmd/clog", "--server", self.server(member), "--tls", self.app]
-        return self.run_program([*program, *words], **options)
+        command = [program(version), "--server", self.server(member), "--tls", self.app]
+        return self.run_program([*command, *words], **options)
 
     def everywhere(self, members, tag):
         """Writers through these members' mounts, and over HTTP."""
@@ -150,16 +133,17 @@ class Upgrade(WritingTest):
     # Members
 
     def change(self, member, version):
-        """One member gets another version, as docs/upgrading.md says, while there are writers at the others."""
+        """One member gets another version, as docs/operate/upgrading.md says, while there are writers at the others."""
         others = [other for other in self.members if other is not member]
         writers = self.everywhere(others, f".without.{member.name}.{len(self.written)}")
         self.wait_for_more(writers, 10)
         self.assertEqual(member.stop(), 0)
         self.wait_for_more(writers, 10)
-        member.version = version
+        member.put(version)
         member.launch()
         self.wait_for_voters(3)
         self.shell(WAIT.replace("/mnt/clog", member.mount))
+        self.settle()
         self.end_writers(writers)
 
     def end_writers(self, writers):
@@ -170,16 +154,6 @@ class Upgrade(WritingTest):
         self.written += writers
 
     # Many logs
-
-    def let_lead(self, leader):
-        """Under load a transfer from a leader of the first release may come to nothing, so it is repeated."""
-        def leads():
-            if self.leading() is not leader:
-                subprocess.run([PLACES[NEW] + "/cmd/clog", "--server", self.server(self.member), "--tls", self.app,
-                                "transfer", leader.name], timeout=30, check=False)
-            return all(self.leader(member) == leader.name for member in self.members)
-
-        until(leads, 90, f"{leader.name} leads")
 
     def assert_no_new_log(self, leader):
         """Under this leader the upgraded first member refuses a new log, and names a member of the first release."""
@@ -192,6 +166,8 @@ class Upgrade(WritingTest):
         until(lambda: re.search(sentence, self.member.told()[told:]), 30, "it says why")
         self.clog(NEW, self.member, "log", "create", "orders", status=1)
         self.assertRegex(self.complaint, sentence)
+        self.clog(NEW, self.member, "cluster", "raise", "2", status=1)
+        self.assertRegex(self.complaint, f"member ({names}) runs 0.1.0, and level 2 needs 0.2.0 or later")
 
     def create_first_log(self):
         """Under load. Clients of the first release go on with their log."""
@@ -212,23 +188,23 @@ class Upgrade(WritingTest):
         self.assertNotIn("n4", os.listdir(self.member.path("cluster")))
         self.assertEqual(member.stop(), 0)
         before = self.shell(f"cksum {member.data}/log/0*")
-        member.version = OLD
+        member.put(OLD)
         member.launch()
         self.assertEqual(member.ended(), 1)
         self.assertIn("newer", member.told().splitlines()[-1])
         self.assertEqual(self.shell(f"cksum {member.data}/log/0*"), before)
-        member.version = NEW
+        member.put(NEW)
         member.launch()
         self.wait_for_voters(3)
         self.assertEqual(self.clog(NEW, member, "--log", "orders", "append", feed=b"4\n"), b"3\n")
 
     def test_members_are_upgraded_one_by_one_and_one_goes_back(self):
         self.run_program(["cc", "-o", self.member.folder + "/appender", HERE + "/appender.c",
-                          "-I", PLACES["source"] + "/lib",
-                          PLACES[OLD] + "/lib/libclog.so.0.1.0"])
+                          "-I", released.source("0.1.0") + "/lib",
+                          BUILDS[OLD] + "/lib/libclog.so.0.1.0"])
         servers = ",".join(map(self.server, self.members))
-        self.written = [Program(self, b"old.library", PLACES[OLD] + "/lib", servers),
-                        Program(self, b"new.library", PLACES[NEW] + "/client/lib", servers)]
+        self.written = [Program(self, b"old.library", BUILDS[OLD] + "/lib", servers),
+                        Program(self, b"new.library", BUILDS[NEW] + "/client/lib", servers)]
         before = self.settings(self.member)
         self.assertEqual(before[0], LIST)
         for member in self.members:
@@ -243,7 +219,8 @@ class Upgrade(WritingTest):
         back = self.members[1]
         self.change(back, OLD)
         self.assert_clients()
-        self.clog(NEW, self.member, "transfer", back.name)
+        transfer = [program(NEW), "--server", self.server(self.member), "--tls", self.app, "transfer", back.name]
+        until(lambda: self.spawn(transfer).wait() == 0, 90, "a transfer succeeds")  # it times out while a disk stalls
         until(lambda: all(self.leader(member) == back.name for member in self.members), 30, "it leads")
         self.end_writers(self.everywhere(self.members, ".led.by.old"))
         self.assert_no_new_log(back)
@@ -260,7 +237,7 @@ class Store(MemberTest):
     starts = False
 
     def new_member(self, name="one", *options):
-        new = Versioned(name, *options)
+        new = Installed(name, *options)
         self.members.append(new)
         return new
 
@@ -272,18 +249,18 @@ class Store(MemberTest):
                 append.write(record)
         self.member.kill()
         self.assertEqual(self.digest(OLD), self.digest(NEW))
-        self.member.version = NEW
+        self.member.put(NEW)
         self.member.start()
         self.assert_log(records)
         self.shell("echo more >> mnt/append")
         self.assertEqual(self.member.stop(), 0)
         # And back.
-        self.member.version = OLD
+        self.member.put(OLD)
         self.member.start()
         self.assert_log([*records, b"more\n"])
 
     def test_a_backup_of_the_first_release_is_restored_for_it(self):
-        clog = PLACES[NEW] + "/cmd/clog"
+        clog = program(NEW)
         self.member.options = ("--grpc", "127.0.0.1:8400")
         self.member.start()
         self.shell(f"seq 3 > mnt/log/lines && echo 4 >> mnt/append && {clog} --server 127.0.0.1:8400 backup copy")
@@ -294,10 +271,8 @@ class Store(MemberTest):
         self.assert_log([b"1\n", b"2\n", b"3\n", b"4\n"])
 
     def digest(self, version):
-        return self.run_program([PLACES[version] + "/cmd/clog", "verify", "--digest", self.member.data])
+        return self.run_program([program(version), "verify", "--digest", self.member.data])
 
 
 if __name__ == "__main__":
-    PLACES["source"], PLACES[OLD] = released.build(os.path.realpath(released.ROOT) + "/build-released")
-    PLACES[NEW] = os.path.dirname(os.path.dirname(os.path.realpath(sys.argv[1])))
-    main()
+    versions.main("0.1.0")

@@ -47,7 +47,7 @@ spec:
             matchLabels: {{ include "clog.labels" . }}
       containers:
         - name: clogd
-          image: {{ .Values.image }}
+          image: {{ .Values.image | default (printf "clog:%s" .Chart.AppVersion) }}
           command: [clogd]
           args:
             - --data=/var/lib/clog/data
@@ -70,6 +70,11 @@ spec:
             {{- end }}
             {{- with $jwt.audience }}
             - {{ print "--jwt-audience=" . | quote }}
+            {{- end }}
+            {{- with .Values.plaintextFrom }}
+            - {{ print "--plaintext-from=" (join "," .) | quote }}
+            {{- $service := printf "%s.%s" $.Release.Name $.Release.Namespace }}
+            - --http-name={{ $.Release.Name }}:8443,{{ $service }}:8443,{{ $service }}.svc:8443,{{ $service }}.svc.cluster.local:8443
             {{- end }}
             {{- range .Values.args }}
             - {{ . | quote }}

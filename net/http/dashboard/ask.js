@@ -27,11 +27,11 @@ async function refusal(answer) {
   return new Refusal(answer.status, told.code, [message, advice].filter(Boolean).map(sentence).join(' '));
 }
 
-async function ask(path, signal, {method = 'GET', accept = '*/*', json} = {}) {
-  const headers = {Accept: accept};
+async function ask(path, signal, {method = 'GET', accept = '*/*', json, text, headers: more} = {}) {
+  const headers = {Accept: accept, ...more};
   if (token) headers.Authorization = 'Bearer ' + token;
-  if (json) headers['Content-Type'] = 'application/json';
-  const body = json && JSON.stringify(json);
+  const body = text ?? JSON.stringify(json);
+  if (body) headers['Content-Type'] = text ? 'text/plain' : 'application/json';
   const answer = await fetch(path, {method, headers, body, signal, cache: 'no-store', redirect: 'error'});
   if (!answer.ok) throw await refusal(answer);
   return answer;

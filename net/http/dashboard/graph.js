@@ -1,9 +1,11 @@
-// Two graphs over the same time. A pointer, or the arrow keys, choose a moment, whose values both then tell.
+// Graphs over the same time. A pointer, or the arrow keys, choose a moment, whose values all then tell.
 const [LEFT, RIGHT, TOP, BOTTOM] = [52, 8, 8, 22];  // room around the lines, in pixels
 const charts = [
   {id: 'throughput', scale: linear, words: short, filled: true, lines: [{of: 'records', name: 'records a second'}]},
   {id: 'latency', scale: decades, words: duration, idle: 'no appends through this member',
     lines: [{of: 'median', name: 'median'}, {of: 'slow', name: 'for 99 %'}]},
+  {id: 'syncs', scale: decades, words: duration, idle: 'no syncs',
+    lines: [{of: 'syncMedian', name: 'median'}, {of: 'syncSlow', name: 'for 99 %'}]},
 ];
 const STEPS_MS = [15000, 30000, 60000];  // between two times below a graph
 const LEAST_SPAN_MS = 60000;
@@ -29,7 +31,8 @@ function linear(values) {
 // Each step is ten times the one below: the slowest appends take many times as long as most.
 function decades(values) {
   const low = Math.floor(Math.log10(Math.min(.001, ...values))), high = Math.ceil(Math.log10(Math.max(.01, ...values)));
-  const marks = Array.from({length: high - low + 1}, (_, i) => 10 ** (low + i));
+  const marks = Array.from({length: high - low + 1}, (_, i) => 10 ** (low + i))
+    .filter((_, i) => high - low < 5 || i % 2 === 0);  // more labels would overlap
   return {marks, height: value => (Math.log10(value) - low) / (high - low)};
 }
 
@@ -45,10 +48,15 @@ function runs(key) {
   return found;
 }
 
-// When nothing was measured, though the page was there: [from, to].
-function breaks(now) {
-  const found = samples.slice(1).map((sample, i) => [samples[i].to, sample.from]);
-  if (samples.length && old) found.push([samples.at(-1).to, now]);
+// When nothing was measured: [from, to]. A latency that is missing only means that nothing happened.
+function breaks(chart, now) {
+  const found = [];
+  let until = samples[0]?.from;
+  for (const sample of samples.filter(sample => chart.idle || sample[chart.lines[0].of] !== null)) {
+    found.push([until, sample.from]);
+    until = sample.to;
+  }
+  if (samples.length) found.push([until, old ? now : samples.at(-1).to]);
   return found.filter(([from, to]) => to > from);
 }
 
@@ -84,19 +92,21 @@ function curve(chart, line, i, {x, y, bottom}) {
   });
 }
 
-// The sample at the moment; none where nothing was measured.
-function chosenSample() {
-  if (moment === null) return old ? undefined : samples.at(-1);
+// The sample at the moment; none where nothing was measured. Without a moment, a latency is the last one measured.
+function chosenSample(chart) {
+  if (moment === null && old) return undefined;
+  if (moment === null) return chart.idle && samples.findLast(sample => sample[chart.lines[0].of] !== null) || samples.at(-1);
   return samples.find(({from, to}) => from < moment && moment <= to);
 }
 
 // Writes the values at the moment, and gives them as a sentence.
 function tell(chart, section) {
-  const sample = chosenSample(), time = clock(moment ?? sample?.to ?? Date.now());
+  const sample = chosenSample(chart), time = clock(sample?.to ?? moment ?? Date.now());
   const missing = !sample || sample[chart.lines[0].of] === null;
   const values = chart.lines.map(line => missing ? '–' : chart.words(sample[line.of]));
   chart.lines.forEach((line, i) => { section.querySelector(`[data-of=${line.of}]`).textContent = values[i]; });
-  const when = `at ${time}` + (missing ? ': ' + (sample && chart.idle || 'no data') : '');
+  const why = sample && chart.idle || 'no data', never = missing && moment === null && why === chart.idle;
+  const when = never ? why : `at ${time}` + (missing ? ': ' + why : '');
   section.querySelector('.when').textContent = when;
   return missing ? when : chart.lines.map((line, i) => `${values[i]} ${line.name}`).join(', ') + ' ' + when;
 }
@@ -112,7 +122,7 @@ function draw(chart, plot, now) {
     x: time => +(LEFT + Math.max(1 - (now - time) / span, 0) * (width - LEFT - RIGHT)).toFixed(1),
     y: value => +(bottom - scale.height(value) * (bottom - TOP)).toFixed(1)};
   const svg = shape('svg', {'aria-hidden': true, width, height: plot.clientHeight});
-  svg.append(...grid(chart, place), ...breaks(now).flatMap(pause => gap(pause, place)),
+  svg.append(...grid(chart, place), ...breaks(chart, now).flatMap(pause => gap(pause, place)),
     ...chart.lines.flatMap((line, i) => curve(chart, line, i, place)));
   if (moment !== null) svg.append(shape('path', {class: 'moment', d: `M${place.x(moment)},${TOP}V${bottom}`}));
   plot.replaceChildren(svg);
@@ -130,7 +140,11 @@ function drawAll(reason) {
   if (!still) drawn = now;
   for (const chart of charts) {
     const section = at(chart.id), plot = section.querySelector('.plot'), words = tell(chart, section);
-    if (!still) draw(chart, plot, now);
+    // A graph that would have no line shrinks to its heading, which says why.
+    const empty = Boolean(chart.idle) && samples.every(sample => sample[chart.lines[0].of] === null);
+    const appears = plot.hidden && !empty;
+    plot.hidden = section.querySelector('.values').hidden = empty;
+    if (!empty && (!still || appears)) draw(chart, plot, now);
     // What a screen reader is on is not changed under it by the clock.
     if (document.activeElement !== plot) speak(plot, words, now);
   }
@@ -147,7 +161,8 @@ function step(chart, event) {
   if (!(event.key in steps) || !samples.length) return;
   event.preventDefault();
   const i = moment === null ? samples.length - 1 : samples.findLastIndex(sample => sample.from < moment);
-  choose(samples[Math.min(Math.max(i + steps[event.key], 0), samples.length - 1)].to);
+  const {from, to} = samples[Math.min(Math.max(i + steps[event.key], 0), samples.length - 1)];
+  choose((from + to) / 2);  // each answer shifts the samples by a few ms
   speak(event.target, tell(chart, at(chart.id)), Date.now());
 }
 
@@ -165,4 +180,5 @@ for (const chart of charts) {
   plot.addEventListener('keydown', event => step(chart, event));
   plot.addEventListener('blur', () => choose(null));
 }
-new ResizeObserver(() => drawAll(true)).observe(at('charts'));
+// Not all of #charts: drawing changes its height.
+new ResizeObserver(() => drawAll(true)).observe(at('throughput').querySelector('.plot'));

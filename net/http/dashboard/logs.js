@@ -1,9 +1,12 @@
-// What the page shows, by its address: the overview, or one log (#log=orders).
+// What the page shows, by its address: the overview, one topic (#topic=orders), or one log (#log=orders@1).
 const DEFAULT_LOG = 'log';
-let logName = null;  // null: the overview
+let logName = null;    // null: no log is shown
+let topicName = null;  // likewise; the overview has neither
+let ownTopic = null;   // the topic of the log that is shown; null: not known
 
 const inAddress = key => new URLSearchParams(location.hash.slice(1)).get(key) ?? undefined;
 const addressedLog = () => inAddress('log') || (inAddress('offset') === undefined ? null : DEFAULT_LOG);
+const addressedTopic = () => addressedLog() === null && inAddress('topic') || null;
 const isLogName = name => name.length <= 255 && /^[\w-][\w.-]*(@[1-9]\d{0,4})?$/.test(name);
 
 // The page's address for a log, and for a record in it.
@@ -13,10 +16,18 @@ function address(name, offset) {
   return '#' + parts;
 }
 
+// The same for a topic, and for a group of it.
+const topicAddress = (topic, group) => '#' + new URLSearchParams(group === undefined ? {topic} : {topic, group});
+
 // The path of something in the log that is shown. A browser would resolve a name such as ".." to another log's path.
 function logPath(rest) {
   if (!isLogName(logName)) throw new Refusal(400, 'EINVAL', 'This is not the name of a log.');
   return '/v1/logs/' + logName + rest;
+}
+
+function topicPath(name, rest) {
+  if (!isLogName(name)) throw new Refusal(400, 'EINVAL', 'This is not the name of a topic.');
+  return '/v1/topics/' + name + rest;
 }
 
 // The figures that replace the default log's in the status; undefined where the log is missing or may not be seen.

@@ -1,58 +1,64 @@
-// Every log that the user may see. Rates are the differences between listings.
-const LOGS_PER_MS = 2;  // that the member is asked to list: 10,000 logs every 5 s, up to 2,000 every second
-let listings = [];      // of the last RECENT_MS: {ticks, ends}, with the next offsets by the logs' ids
-let totalRate = null;   // records a second in all logs, between the last two listings; null: not known
+// Every topic that the user may see; a plain log is a topic with one partition. Rates are the differences between listings.
+const LOGS_PER_MS = 2;    // that the member is asked to list: 10,000 logs every 5 s, up to 2,000 every second
+const RECENT_MS = 10000;  // over which a rate is averaged
+let listings = [];        // of the last RECENT_MS: {ticks, ends}, with the records ever appended by the topics' names
 
-const lagOf = log => log.readers?.max_lag ?? -1;
+const addressOf = ({name, partitions}) => partitions > 1 ? topicAddress(name) : address(name);
 const logTable = new Table({id: 'logs', thing: 'log', length: 15, order: 1, columns: [
-  {title: 'Name', key: log => log.name.toLowerCase(), text: log => log.name, link: log => address(log.name)},
-  // Until there are rates, the longest logs come first.
-  {title: 'Records/s', number: true, key: log => log.rate ?? -1 / (log.next_offset + 1),
-    text: log => log.rate === null ? '–' : short(Math.ceil(10 * log.rate) / 10)},
-  {title: 'Size', number: true, key: log => log.bytes, text: log => size(log.bytes)},
-  // By age, then by size; no limit is the longest.
-  {title: 'Retention', number: true, text: log => retention(log.retention),
-    key: ({retention: {seconds, bytes}}) => (BigInt(seconds || 2 ** 64) << 65n) + BigInt(bytes || 2 ** 64)},
-  {title: 'Worst lag', number: true, key: lagOf, text: log => log.readers ? numberWords.format(lagOf(log)) : '–'},
-  {title: 'Slowest reader', text: log => lagOf(log) > 0 ? log.readers.slowest : '–'},
+  {title: 'Name', key: topic => topic.name.toLowerCase(), text: topic => topic.name, link: addressOf,
+    more: ({partitions}) => partitions > 1 && `${figure(partitions)}\u00a0partitions`},
+  // Until there are rates, the longest come first.
+  {title: 'Records/s', number: true, key: topic => topic.rate ?? -1 / (topic.appended + 1),
+    text: topic => topic.rate === null ? '–' : short(Math.ceil(10 * topic.rate) / 10)},
+  sizeColumn(),
+  retentionColumn(),
+  worstLagColumn(),
+  {title: 'Slowest reader', text: topic => lagOf(topic) > 0 ? topic.readers.slowest : '–'},
+  troubleColumn(topic => topic.readers),
 ]});
 
-// Records a second since an earlier listing; null where that does not have the log.
-function rateSince(before, log, ticks) {
-  const end = before?.ends.get(log.id);
-  return end === undefined ? null : 1000 * Math.max(log.next_offset - end, 0) / (ticks - before.ticks);
+// Records a second since an earlier listing; null where that does not have the topic, or had an earlier one of its name.
+function rateSince(before, topic, ticks) {
+  const end = before?.ends.get(topic.name);
+  return end <= topic.appended ? 1000 * (topic.appended - end) / (ticks - before.ticks) : null;
 }
 
-function measureLogs(logs) {
+function measureTopics(topics) {
   const ticks = performance.now(), last = listings.at(-1);
   const recent = listings.filter(listing => ticks - listing.ticks < RECENT_MS);
-  for (const log of logs) log.rate = rateSince(recent[0], log, ticks) ?? rateSince(last, log, ticks);
-  totalRate = last ? logs.reduce((sum, log) => sum + rateSince(last, log, ticks), 0) : null;
-  listings = [...recent, {ticks, ends: new Map(logs.map(log => [log.id, log.next_offset]))}];
+  for (const topic of topics) topic.rate = rateSince(recent[0], topic, ticks) ?? rateSince(last, topic, ticks);
+  listings = [...recent, {ticks, ends: new Map(topics.map(topic => [topic.name, topic.appended]))}];
 }
 
-function showTotals(logs) {
-  const worst = logs.reduce((a, b) => lagOf(b) > lagOf(a) ? b : a, {}), lag = lagOf(worst), known = logs.length > 0;
-  at('all-logs').textContent = known ? numberWords.format(logs.length) : '–';
-  at('all-bytes').textContent = known ? size(logs.reduce((sum, log) => sum + log.bytes, 0)) + ' kept' : '';
-  at('all-lag').textContent = lag < 0 ? '–' : numberWords.format(lag);
-  at('all-slowest').textContent = lag > 0 ? `${worst.readers.slowest} in ${worst.name}`
+const sumOf = (topics, field) => topics.reduce((sum, topic) => sum + topic[field], 0);
+
+// The page speaks of topics only if one has several partitions.
+function showTotals(topics) {
+  const worst = topics.reduce((a, b) => lagOf(b) > lagOf(a) ? b : a, {}), lag = lagOf(worst), known = topics.length > 0;
+  const logs = sumOf(topics, 'partitions'), plain = logs === topics.length, thing = plain ? 'log' : 'topic';
+  logTable.thing = thing;
+  for (const id of ['all-title', 'logs-title']) announce(id, plain ? 'Logs' : 'Topics');
+  at('log-filter').placeholder = at('log-filter').ariaLabel = `Find a ${thing}`;
+  at('all-logs').textContent = known ? figure(topics.length) : '–';
+  at('all-bytes').textContent = known ? size(sumOf(topics, 'bytes')) + (plain ? ' kept' : ` in ${count(logs, 'log')}`) : '';
+  at('all-lag').textContent = lag < 0 ? '–' : figure(lag);
+  at('all-slowest').textContent = at('all-slowest').title = lag > 0 ? `${worst.readers.slowest} in ${worst.name}`
     : lag === 0 ? 'all readers are up to date' : known ? 'no readers' : '';
 }
 
 function watchLogs(signal) {
-  [listings, totalRate] = [[], null];
+  listings = [];
   logTable.update([], 'Loading…');
   showTotals([]);
-  if (logName !== null) return;
+  if (logName !== null || topicName !== null) return;
   poll(signal, async limit => {
-    const {logs} = await askJson('/v1/logs', limit);
-    measureLogs(logs);
-    logTable.update(logs);
-    showTotals(logs);
-    return totalRate === null ? 500 : Math.max(logs.length / LOGS_PER_MS, 1000);
+    const {topics} = await askJson('/v1/topics', limit), first = !listings.length;
+    measureTopics(topics);
+    showTotals(topics);
+    logTable.update(topics);
+    return first ? 500 : Math.max(sumOf(topics, 'partitions') / LOGS_PER_MS, 1000);
   }, error => {
-    [listings, totalRate] = [[], null];
+    listings = [];
     logTable.fail(error, {401: 'The logs appear once you have entered a token.',
       403: 'You have no right on any log.'}[error.status]);
     showTotals(logTable.items);
@@ -63,9 +69,11 @@ at('log-filter').addEventListener('input', () => {
   logTable.wanted = at('log-filter').value.trim().toLowerCase();
   logTable.turn(0);
 });
-// Enter opens the log of that name, or else the first that is shown.
+// Enter opens the topic or partition of that name, or else the first that is shown.
 at('log-search').addEventListener('submit', event => {
   event.preventDefault();
-  const log = logTable.items.find(({name}) => name === at('log-filter').value.trim()) ?? logTable.shown[0];
-  if (log) location.hash = address(log.name);
+  const typed = at('log-filter').value.trim();
+  const topic = logTable.items.find(({name}) => name === typed) ?? logTable.shown[0];
+  if (topic) location.hash = addressOf(topic);
+  else if (typed.includes('@') && isLogName(typed)) location.hash = address(typed);
 });

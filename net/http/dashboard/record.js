@@ -117,6 +117,8 @@ async function explainAbsence(error, offset, signal) {
   if (!(error instanceof Refusal)) return 'There is no answer.';
   const log = ['ESTALE', 'ENOENT'].includes(error.code) && await ends(signal).catch(() => null);
   if (!log) return error.message;
+  if (offset < log.first && offset >= compaction?.start_offset)
+    return `Record ${offset} was compacted. If it is a key's current value, Keys shows it.`;
   if (offset < log.first) return `Record ${offset} was trimmed. The first one kept is ${log.first}.`;
   const last = log.next > log.first ? `The last one is ${log.next - 1}.` : 'The log has none.';
   return `There is no record ${offset} yet. ${last}`;

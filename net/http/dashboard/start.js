@@ -1,15 +1,18 @@
-// Everything begins anew with the page, with each token and with each log.
+// Everything begins anew with the page, with each token, and with each topic or log.
 let life = new AbortController();
 
 function start() {
   life.abort();
   life = new AbortController();
-  [status, answered, old, silent, samples, looks] = [null, 0, false, false, [], []];
+  [status, answered, old, silent, samples, earlier] = [null, 0, false, false, [], []];
   document.body.classList.remove('old', 'unknown');
   heard.clear();
   logName = addressedLog();
-  document.body.classList.toggle('one-log', logName !== null);
-  at('log-name').textContent = isLogName(logName ?? '') ? logName : '(invalid name)';
+  topicName = addressedTopic();
+  document.body.dataset.view = logName !== null ? 'log' : topicName !== null ? 'topic' : 'all';
+  at('log-name').textContent = isLogName(logName ?? topicName ?? '') ? logName ?? topicName : '(invalid name)';
+  at('keep').close();
+  report('retained', true, '');
   announce('log-state', '');
   showLog({});
   miss('');
@@ -19,6 +22,7 @@ function start() {
   watch(life.signal);
   watchLogs(life.signal);
   watchReaders(life.signal);
+  watchTopic(life.signal);
   listRecords();
   openRecord();
 }
@@ -29,11 +33,16 @@ at('token').addEventListener('change', () => {
   start();
 });
 addEventListener('hashchange', () => {
-  if (addressedLog() === logName) return openRecord();
+  if (addressedLog() === logName && addressedTopic() === topicName) {
+    if (topicName !== null) return openGroup();
+    openReader();
+    return openRecord();
+  }
   at('offset').value = at('text').value = at('since').value = since = '';
   start();
-  at(logName === null ? 'logs-title' : 'log-name').focus({preventScroll: true});
-  if (logName !== null) scrollTo(0, 0);
+  const all = document.body.dataset.view === 'all';
+  at(all ? 'logs-title' : 'log-name').focus({preventScroll: true});
+  if (!all) scrollTo(0, 0);
 });
 addEventListener('pagehide', () => {
   token = at('token').value = '';

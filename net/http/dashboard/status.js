@@ -2,7 +2,7 @@
 const heard = new Map();  // when the page last saw a member reachable, by its name
 
 // Words of a health that is a warning: appends work.
-const FAIR = ['voter_unreachable', 'voter_behind', 'clock_far', 'certificate'];
+const FAIR = ['voter_unreachable', 'voter_behind', 'clock_far', 'certificate', 'certificate_refused', 'compaction'];
 
 // The word for the state, its kind, and a sentence. While a voter is away, a member that is fine is not enough.
 function judge(status, members) {
@@ -18,8 +18,9 @@ function showLog(log) {
   const known = log.bytes !== undefined;
   at('next').textContent = log.next_offset ?? '–';
   at('first').textContent = log.first_offset ?? '–';
-  at('bytes').textContent = known ? size(log.bytes) : '–';
-  at('count').textContent = known ? count(log.next_offset - log.first_offset, 'record') : '–';
+  at('bytes').textContent = known ? size(log.bytes + (compaction?.kept_bytes ?? 0)) : '–';
+  at('count').textContent = !known ? '–'
+    : count(log.next_offset - log.first_offset + (compaction?.kept_records ?? 0), 'record');
 }
 
 function showStatus(now) {
@@ -32,7 +33,10 @@ function showStatus(now) {
 }
 
 function showDisk(metrics) {
-  const gauge = name => Number(metrics.match(new RegExp(`^clog_disk_${name} (.+)`, 'm'))?.[1]);
+  const gauge = (name, kind = 'disk') => Number(metrics.match(new RegExp(`^clog_${kind}_${name} (.+)`, 'm'))?.[1]);
+  const [plain, stored] = [gauge('plain_bytes', 'archive'), gauge('stored_bytes', 'archive')];
+  at('disk-packs').hidden = !(stored < plain);
+  at('disk-packs').textContent = stored < plain ? `${size(plain)} compressed to ${size(stored)}` : '';
   const [free, all] = [gauge('free_bytes'), gauge('size_bytes')], known = all > 0 && free >= 0;
   at('disk').textContent = known ? size(free) + ' free' : '–';
   at('disk-size').textContent = known ? 'of ' + size(all) : '';
@@ -69,7 +73,8 @@ function showMembers(told, metrics) {
     if (!away) heard.set(member.name, Date.now());
     const since = heard.get(member.name) ?? lastContact(member.name, metrics);
     cell(row, member.name + (member.name === told.self ? ' (this one)' : ''), 'name', member.address);
-    cell(row, member.state, 'state ' + kinds[member.state], member.role + (member.pinned ? ', by hand' : ''));
+    const role = member.role + (member.pinned ? ', by hand' : '');
+    cell(row, member.state, 'state ' + kinds[member.state], `${role}, version ${member.version ?? 'unknown'}`);
     const silence = away && since && `not heard since ${clock(since)}`;
     cell(row, lag(member), !away && member.lag > 1000 ? 'fair' : '', silence);
     row.lastChild.classList.add('number');

@@ -6,8 +6,10 @@ class Table {
   wanted = '';    // a part of the name, in lower case
   message = '';   // stands in place of the count
 
-  // A column is {title, number, key, text, more, link}; the last four are functions of an item. key gives what it is
-  // sorted by, more a remark after the text, link an address. Numbers sort from the largest down at first.
+  // A column is {title, number, alarm, key, text, more, link, act, label}; all from key on are functions of an item. key gives
+  // what it is sorted by, more a remark after the text, link an address. With act the text is a button that calls it;
+  // label gives the full name of that button or link. Numbers sort from the largest down at first. With alarm, any
+  // figure but 0 stands out.
   constructor({id, thing, length, columns, order}) {
     Object.assign(this, {id, thing, length, columns, table: at(id).querySelector('table')});
     const head = this.table.createTHead().insertRow();
@@ -78,9 +80,11 @@ class Table {
         const [main, more] = cells[j].children, text = column.text(item), remark = column.more?.(item);
         put(main, text);
         put(more, remark ? ' ' + remark : '');
-        main.className = ['0', '–', 'unlimited'].includes(text) ? 'quiet' : '';
+        const quiet = !column.link && ['0', '–', '?', 'none', 'unlimited'].includes(text);
+        main.className = quiet ? 'quiet' : column.alarm ? 'fair' : '';
         cells[j].classList.toggle('empty', text === '–');
         if (column.link) main.href = column.link(item);
+        if (column.label) main.setAttribute('aria-label', column.label(item));
       });
     });
     const from = this.page * this.length, all = count(this.found, this.thing);
@@ -95,7 +99,9 @@ class Table {
       const made = row.insertCell();
       made.className = column.heading.className;
       made.dataset.title = column.title;
-      made.append(document.createElement(column.link ? 'a' : 'span'), document.createElement('span'));
+      made.append(document.createElement(column.link ? 'a' : column.act ? 'button' : 'span'),
+        document.createElement('span'));
+      if (column.act) made.firstChild.addEventListener('click', () => column.act(this.shown[row.sectionRowIndex]));
       made.lastChild.className = 'soft';
     }
     return row;

@@ -54,12 +54,12 @@ async function explain(error, signal) {
   return answer?.status === 503 ? refusal(answer) : error;
 }
 
-function show(asked, [now, told, metrics]) {
+function show([now, told, metrics, fresh]) {
   const back = old;
   old = silent = false;
   answered = Date.now();
+  keepSamples(fresh, status?.started !== now.started);
   status = now;
-  measure(asked, now, metrics);
   showStatus(now);
   showDisk(metrics);
   showMembers(told, metrics);
@@ -80,6 +80,7 @@ async function look(signal) {
     logFigures(signal),
     askJson('/v1/members', signal),
     ask('/metrics', signal).then(answer => answer.text()).catch(() => ''),
+    findSamples(signal),
   ]);
   return [{...now, ...log}, ...rest];
 }
@@ -95,13 +96,13 @@ async function watch(signal) {
   let patience = 2 * PATIENCE_MS;  // a first answer may need a connection
   let missed = 0;                  // requests in a row that were given up
   while (!signal.aborted) {
-    const asked = {time: Date.now(), ticks: performance.now()}, passed = () => performance.now() - asked.ticks;
+    const asked = performance.now(), passed = () => performance.now() - asked;
     const done = expect(patience), limit = AbortSignal.any([signal, AbortSignal.timeout(HOPELESS_MS)]);
     let pause = NOTICE_MS - PATIENCE_MS;
     try {
       const found = await look(limit);
       if (signal.aborted) return done();
-      show(asked, found);
+      show(found);
       // Over a slow line, or from a busy member, answers are late and not missing.
       patience = Math.min(Math.max(PATIENCE_MS, 2 * passed(), .8 * patience), NOTICE_MS);
       pause = NOTICE_MS - patience;
@@ -109,7 +110,6 @@ async function watch(signal) {
     } catch (error) {
       const reason = error instanceof Refusal && await explain(error, limit);
       if (signal.aborted) return done();
-      looks = [];
       if (reason) refuse(reason);
       else if (error.name !== 'TimeoutError' || ++missed > 1) silence();  // once may be the page's own standstill
       if ([401, 403].includes(error.status)) pause = REFUSED_MS;

@@ -31,8 +31,15 @@ function age(seconds) {
   return `${seconds / length} ${unit}`;
 }
 
-function retention({seconds, bytes}) {
-  return [seconds && age(seconds), bytes && size(bytes)].filter(Boolean).join(', ') || 'unlimited';
+// In the largest unit of which it has at least two.
+function roughAge(seconds) {
+  const [length, unit] = [[86400, 'd'], [3600, 'h'], [60, 'min']].find(([length]) => seconds >= 2 * length) ?? [1, 's'];
+  return `${Math.floor(seconds / length)} ${unit}`;
+}
+
+function retention({seconds, bytes, cap}) {
+  const limits = [seconds && age(seconds), bytes && size(bytes), cap && 'cap ' + size(cap)];
+  return limits.filter(Boolean).join(', ') || 'unlimited';
 }
 
 function count(number, thing) {
@@ -41,6 +48,16 @@ function count(number, thing) {
 
 function sentence(text) {
   return text && text[0].toUpperCase() + text.slice(1) + '.';
+}
+
+// Rising numbers, with runs joined: "0–2, 5".
+function ranges(numbers) {
+  const runs = [];
+  for (const number of numbers.toSorted((a, b) => a - b)) {
+    if (runs.at(-1)?.[1] === number - 1) runs.at(-1)[1] = number;
+    else runs.push([number, number]);
+  }
+  return runs.map(([first, last]) => first === last ? first : `${first}–${last}`).join(', ');
 }
 
 function list(names) {

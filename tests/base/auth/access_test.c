@@ -128,6 +128,29 @@ static void without_a_list_certificates_do_all_users_by_their_mode_and_jwts_noth
 	assert_may(&nobody, none);
 }
 
+static void anonymous_may_do_only_what_names_it(void **state)
+{
+	(void)state;
+	static const char list[] = "p, anonymous, log, produce\n";
+	const struct auth_principal anonymous = {.kind = AUTH_ANONYMOUS, .name = AUTH_ANONYMOUS_NAME};
+	const struct auth_principal namesake = {.kind = AUTH_CERTIFICATE, .name = AUTH_ANONYMOUS_NAME};
+	assert_may(&anonymous, waits);
+	assert_int_equal(load(NULL), 0);
+	assert_may(&anonymous, none);
+	assert_int_equal(load("p, *, *, *\np, user:*, *, *\np, cert:*, *, *\np, jwt:*, *, *\np, cert:anonymous, *, *"),
+	                 0);
+	assert_may(&anonymous, none);
+	assert_int_equal(load(list), 0);
+	assert_may(&anonymous, produce);
+	assert_may(&namesake, produce); /* as in earlier versions */
+	assert_may(&alice, none);
+	assert_may(&nobody, none);
+	assert_int_equal(auth_acl_keeps(list, strlen(list), &anonymous, "log", &err), -EINVAL);
+	assert_int_equal(auth_acl_keeps("", 0, &anonymous, "log", &err), -EINVAL);
+	policy.access = NULL;
+	assert_may(&anonymous, none);
+}
+
 static void with_a_list_each_does_what_it_says_and_a_token_what_it_was_granted(void **state)
 {
 	(void)state;
@@ -376,6 +399,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 	const struct CMUnitTest tests[] = {
 		TEST(without_a_list_certificates_do_all_users_by_their_mode_and_jwts_nothing),
+		TEST(anonymous_may_do_only_what_names_it),
 		TEST(with_a_list_each_does_what_it_says_and_a_token_what_it_was_granted),
 		TEST(what_a_list_permits_to_all_a_token_is_not_granted_and_a_user_s_mode_keeps),
 		TEST(while_it_is_not_known_only_root_and_the_owner_get_in),

@@ -148,7 +148,7 @@ static void what_is_wrong_is_told_with_its_line(void **state)
 		{"p, alice, log", "line 1: a rule is p, SUBJECT, OBJECT, ACTION"},
 		{"p, alice, log, produce, allow", "line 1: a rule is p, SUBJECT, OBJECT, ACTION"},
 		{"\n\np, alice, log, write", "line 3: the action is none of"},
-		{"p, alice, log, produce # to", "line 1: the action is none of"},
+		{"p, alice, log, produce # to", "line 1: a comment needs a line of its own"},
 		{"p, alice, log, ", "line 1: the action is none of"},
 		{"p, , log, produce", "line 1: the subject is none"},
 		{"p, cert:, log, produce", "line 1: the subject is none"},
@@ -269,6 +269,8 @@ static void a_list_is_taken_as_people_and_their_programs_save_it(void **state)
 	                                   "p,\xc2\xa0"
 	                                   "alice,\xc2\xa0log,\xe2\x80\xafproduce\xc2\xa0",
 	                                   "p, \"alice\", \"log\", \"produce\"",
+	                                   "\tp\talice \t\tlog,\tproduce\t\r\n",
+	                                   "\"p\";alice;log;produce;;\n;;;",
 	                                   "p, \xe2\x80\x9c"
 	                                   "alice\xe2\x80\x9d, log, \xe2\x80\x98produce\xe2\x80\x99"};
 	for (size_t i = 0; i < sizeof same / sizeof same[0]; i++) {
@@ -299,7 +301,7 @@ static void what_a_list_is_not_clear_about_is_refused_with_its_cause(void **stat
 	             {"#\np, al\xc3\xa9, log, *", 17, "line 2: it has a character that is not ASCII"},
 	             {"p, 'alice', log, *", 18, "line 1: a name is in apostrophes: leave them out"},
 	             {"p, al\"ice, log, *", 17, "line 1: the subject is none"},
-	             {"p;alice;log;*", 13, "line 1: a rule begins with p and a comma"}};
+	             {"p|alice|log|*", 13, "line 1: a rule begins with p and a comma"}};
 	for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
 		struct clog_error err = {0};
 		assert_int_equal(auth_acl_check(lists[i].text, lists[i].size, &err), -EINVAL);

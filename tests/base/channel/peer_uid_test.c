@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -88,12 +89,34 @@ static void who_has_gone_is_nobody(void **state)
 	close(listener);
 }
 
+/* Where it finds no connection, the kernel shows the socket that listens at the other end's address. */
+static void a_listener_at_the_callers_port_is_not_the_caller(void **state)
+{
+	(void)state;
+	const int on = 1;
+	uid_t uid = 1;
+	struct sockaddr_in from;
+	socklen_t size = sizeof from;
+	const int listener = listen_here(), there = connect_there();
+	const int here = accept(listener, (struct sockaddr *)&from, &size), other = socket(AF_INET, SOCK_STREAM, 0);
+	if (setsockopt(there, IPPROTO_TCP, TCP_REPAIR, &on, sizeof on) != 0) /* so that it closes without a trace */
+		skip();
+	close(there);
+	assert_int_equal(bind(other, (struct sockaddr *)&from, sizeof from), 0);
+	assert_int_equal(listen(other, 1), 0);
+	assert_int_equal(channel_peer_uid(here, &uid), -ENOENT);
+	close(other);
+	close(here);
+	close(listener);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(the_kernel_tells_the_user_of_the_other_end),
 		cmocka_unit_test(it_tells_of_other_users_too),
 		cmocka_unit_test(who_has_gone_is_nobody),
+		cmocka_unit_test(a_listener_at_the_callers_port_is_not_the_caller),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

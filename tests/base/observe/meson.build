@@ -10,4 +10,4 @@ test('certificate_ends', executable('certificate_test', 'certificate_test.c', in
   link_args: '-Wl,--wrap=time', dependencies: [observe_dep, dependency('cmocka')]), suite: 'observe')
 test('stages', executable('stages_test', 'stages_test.c', include_directories: root,
   dependencies: [observe_dep, dependency('cmocka')]), suite: 'observe')
-test('deploy', find_program('/usr/bin/python3'), suite: 'observe', args: ['-B', files('test_deploy.py')])
+test('deploy', find_program('/usr/bin/python3'), suite: ['observe', 'long'], timeout: 120, args: ['-B', files('test_deploy.py')])

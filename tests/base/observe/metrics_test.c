@@ -56,6 +56,8 @@ static void counters_begin_at_zero_and_add_up(void **state)
 		[OBSERVE_APPENDED_BYTES] = "clog_appended_bytes_total",
 		[OBSERVE_REFUSED_APPENDS] = "clog_refused_appends_total",
 		[OBSERVE_DEAD_LETTERS] = "clog_dead_letters_total",
+		[OBSERVE_COMPACTIONS] = "clog_compactions_total",
+		[OBSERVE_COMPACTION_BYTES] = "clog_compaction_bytes_total",
 		[OBSERVE_READ_RECORDS] = "clog_read_records_total",
 		[OBSERVE_READ_BYTES] = "clog_read_bytes_total",
 		[OBSERVE_ARCHIVED_BYTES] = "clog_archived_bytes_total",

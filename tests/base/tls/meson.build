@@ -1,5 +1,5 @@
 test('tls_stream', executable('tls_stream_test', 'stream_test.c', include_directories: root,
-  dependencies: [tls_dep, error_dep, dependency('cmocka')]), suite: 'tls', timeout: 600)
+  dependencies: [tls_dep, error_dep, dependency('cmocka')]), suite: ['tls', 'exhaustive', 'slow'], timeout: 600)
 
 tls_parts = static_library('tls_parts', 'certificates.c', 'pair.c', '../../log/fixture/folder.c', include_directories: root,
   implicit_include_directories: false, dependencies: [tls_dep, error_dep])
@@ -17,7 +17,7 @@ test('tls_channel', executable('tls_channel_test', 'channel_test.c', include_dir
 # Memory that runs out, this room's own and OpenSSL's.
 test('tls_memory', executable('tls_memory_test', 'memory_test.c', include_directories: root,
   implicit_include_directories: false, link_with: tls_parts,
-  dependencies: [tls_dep, error_dep, test_allocation_dep, dependency('cmocka')]), suite: 'tls', timeout: 300)
+  dependencies: [tls_dep, error_dep, test_allocation_dep, dependency('cmocka')]), suite: ['tls', 'exhaustive', 'slow'], timeout: 300)
 
 # For the system tests.
 expired = executable('expired', 'expired.c', include_directories: root, implicit_include_directories: false,

@@ -4,6 +4,7 @@ import ctypes
 import errno
 import os
 import re
+import shlex
 import shutil
 import socket
 import subprocess
@@ -12,9 +13,42 @@ import tempfile
 import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "system"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "docs"))
+from pages import blocks, text  # noqa: E402
 from wait import until  # noqa: E402
 
 CLOGD, BUILD, SOURCE, *CC = sys.argv[1:]
+PAGE = "docs/reference/libclog.md"
+# A program around a fragment of that page. It ends at the record "end", and fails at "bad".
+AROUND = r"""
+#include <clog.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+static int handle(const void *data, size_t size)
+{
+    if (size == 4 && memcmp(data, "end\n", 4) == 0)
+        exit(0);
+    fwrite(data, 1, size, stdout);
+    return size == 4 && memcmp(data, "bad\n", 4) == 0;
+}
+int main(int argc, char *argv[])
+{
+    const struct clog_options options = {.servers = argv[1]};
+    char sentence[CLOG_SENTENCE_SIZE];
+    struct clog_log *log;
+    struct clog_record record;
+    struct clog_bytes key = {0};
+    uint64_t offset;
+    if (clog_open(&log, &options, sentence) != 0)
+        return 1;
+    {
+FRAGMENT
+    }
+    return handle(key.data, key.size);
+}
+"""
 
 
 def run(*command, **more):
@@ -48,19 +82,21 @@ class Installed(unittest.TestCase):
         cls.package = cls.find("clog.pc")
         environment = {**os.environ, "PKG_CONFIG_LIBDIR": os.path.dirname(cls.package),
                        "PKG_CONFIG_SYSROOT_DIR": cls.folder}
+        cls.environment = environment
         cls.flags = run("pkg-config", "--cflags", "--libs", "clog", env=environment).split()
 
     @classmethod
     def find(cls, name):
-        """The one file of that name that was installed."""
-        found = [os.path.join(place, name) for place, _, files in os.walk(cls.folder) if name in files]
+        """The one file of that name that was installed, outside the manual."""
+        found = [os.path.join(place, name) for place, _, files in os.walk(cls.folder)
+                 if name in files and "/share/doc/" not in place]
         if len(found) != 1:
             raise AssertionError(f"{name}: {found}")
         return found[0]
 
     def test_the_library_shows_what_the_header_declares_and_nothing_else(self):
         symbols = run("nm", "-D", "--defined-only", self.find("libclog.so.0.1.0")).splitlines()
-        shown = {line.split()[2].split("@")[0] for line in symbols} - {"CLOG_0", "CLOG_1", "CLOG_2"}
+        shown = {line.split()[2].split("@")[0] for line in symbols} - {"CLOG_0", "CLOG_1", "CLOG_2", "CLOG_3"}
         with open(self.find("clog.h"), encoding="utf-8") as header:
             declared = set(re.findall(r"^[a-z][\w \*]*?\b(clog_\w+)\(", header.read(), re.MULTILINE))
         self.assertEqual(shown, declared)
@@ -100,6 +136,34 @@ class Installed(unittest.TestCase):
         said = run(program, address, env={**os.environ, "LD_LIBRARY_PATH": os.path.dirname(self.find("libclog.so.0.1.0"))})
         self.assertEqual(said, "a.png: attempt 1, done\nbroken: attempt 1, failed\nbroken: attempt 2, failed\n"
                                "b.png: attempt 1, done\nlag 0, dead letter: broken\n")
+
+    def test_the_manuals_command_builds_the_example(self):
+        (_, command), = blocks(PAGE)
+        shutil.copy(os.path.join(SOURCE, "docs", "client_example.c"), self.folder)
+        run("bash", "-ec", shlex.join(CC) + command.removeprefix("cc"), cwd=self.folder, env=self.environment)
+        self.assertIn("libclog.so.0", run("objdump", "-p", self.folder + "/client_example"))
+
+    def test_the_manuals_fragments_do_what_they_show(self):
+        address = free_address()
+        self.start("shown", address)
+
+        def clog(*words, **more):
+            return run(os.path.join(os.path.dirname(CLOGD), "clog"), "--server", address, *words, **more)
+
+        clog("log", "create", "failed")
+        clog("retain", "--compact", "yes")
+        for log, reader, lines in (("orders", "billing", "a\nb\nend\n"), ("jobs", "resize", "a\nbad\nend\n")):
+            clog("log", "create", log)
+            clog("--log", log, "reader", "create", reader)
+            clog("--log", log, "append", "--lines", input=lines)
+        clog("--log", "jobs", "reader", "delivery", "resize", "attempts=2", "dead_letter=failed")
+        said, program = [], os.path.join(self.folder, "fragment")
+        environment = {**os.environ, "LD_LIBRARY_PATH": os.path.dirname(self.find("libclog.so.0"))}
+        for fragment in re.findall(r"^```c\n(.*?)^```", text(PAGE), re.M | re.S):
+            run(*CC, "-std=c11", "-x", "c", "-", *self.flags, "-o", program, input=AROUND.replace("FRAGMENT", fragment))
+            said.append(run(program, address, env=environment))
+        self.assertEqual(said, ["customer-7", "", "a\nb\n", "a\nbad\nbad\n"])
+        self.assertEqual(clog("key", "get", "visits").encode(), (1).to_bytes(8, sys.byteorder))
 
     def start(self, name, address):
         """Starts a member, which ends with the test."""

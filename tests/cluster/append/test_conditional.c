@@ -117,9 +117,9 @@ static void a_guess_that_was_wrong_is_forgotten(void **state)
 	member_send_text(several_member(&several, 0), &lost, "lost");
 	several_send_at(&several, 0, &guess, 3, "guess");
 	several_settle(&several);
-	assert_non_null(cluster->appends.settled.first);
-	assert_int_equal(cluster->appends.settled.first->status, -EEXIST);
-	cluster->appends.proposed.first->deadline = 0;
+	assert_non_null(BATCH_FIRST(cluster, BATCH_SETTLED));
+	assert_int_equal(BATCH_FIRST(cluster, BATCH_SETTLED)->status, -EEXIST);
+	BATCH_FIRST(cluster, BATCH_PROPOSED)->deadline = 0;
 	assert_int_equal(several_answer(&several, &lost), -ETIMEDOUT);
 	several_pass(&several, (uint64_t)3 * CLUSTER_ELECTION_MS); /* it steps down */
 	several_elect(&several, 1);
@@ -149,7 +149,7 @@ static void a_guess_is_decided_again_though_another_entry_of_its_number_is_commi
 	member_send_text(several_member(&several, 0), &plain, "plain");
 	several_send_at(&several, 0, &guess, before.next_offset, "guess");
 	several_settle(&several);
-	assert_non_null(cluster->appends.settled.first);
+	assert_non_null(BATCH_FIRST(cluster, BATCH_SETTLED));
 	const struct log_header header = {.term = before.term + 1, .type = LOG_BARRIER, .time_ns = before.time_ns};
 	assert_int_equal(log_frame_create(&frame), 0);
 	log_frame_close(frame, &before, &header);

@@ -319,8 +319,8 @@ static void a_batch_without_a_session_is_unknown_when_its_leader_is_deposed(void
 	send(0, &sent, "x");
 	several_settle(&several);
 	struct cluster *cluster = several_cluster(&several, 0);
-	assert_non_null(cluster->appends.proposed.first);
-	assert_int_equal(cluster->appends.proposed.first->session, 0);
+	assert_non_null(BATCH_FIRST(cluster, BATCH_PROPOSED));
+	assert_int_equal(BATCH_FIRST(cluster, BATCH_PROPOSED)->session, 0);
 	several.stalled[0] = false;
 	append_leader_changed(cluster);
 	several_settle(&several);
@@ -370,6 +370,40 @@ static void numbers_of_a_session_that_overlap_are_refused(void **state)
 	assert_int_equal(several_end(&several, 0), 3 + 1 + 5);
 }
 
+static void forge_result(uint64_t number, int status, uint64_t entry)
+{
+	const struct message message = {.type = MESSAGE_RESULT,
+	                                .term = core_term(several_cluster(&several, 0)->core),
+	                                .result = {.number = number, .status = status, .entry = entry}};
+	several_forge(&several, 0, 1, &message);
+}
+
+static void late_and_repeated_answers_move_no_batch(void **state)
+{
+	struct sent sent = {0};
+	send_in_vain(&sent, 1, MESSAGE_FORWARD, 2);
+	struct cluster *cluster = several_cluster(&several, 1);
+	const struct batch *batch = BATCH_FIRST(cluster, BATCH_FORWARDED);
+	const uint64_t first = batch->number;
+	/* The leader does not have it: it is forwarded again, under a new number. */
+	forge_result(first, -ENOMSG, 0);
+	const uint64_t second = batch->number;
+	assert_int_not_equal(second, first);
+	forge_result(first, -ENOMSG, 0);
+	forge_result(first, 0, 0);
+	assert_int_equal(batch->state, BATCH_FORWARDED);
+	assert_int_equal(batch->number, second);
+	/* The first answer holds, though it waits for an entry that never comes. */
+	forge_result(second, -EEXIST, UINT64_MAX);
+	forge_result(second, -ENOMSG, 0);
+	forge_result(second, 0, 0);
+	assert_int_equal(batch->state, BATCH_SETTLED);
+	assert_int_equal(batch->status, -EEXIST);
+	several_pass(&several, cluster->deadline_ms);
+	assert_int_equal(several_answer(&several, &sent), -ETIMEDOUT);
+	assert_int_equal(cluster->appends.queue_size, 0);
+}
+
 static void batches_of_several_sessions_go_into_one_entry(void **state)
 {
 	struct sent sent[3] = {0};
@@ -377,7 +411,7 @@ static void batches_of_several_sessions_go_into_one_entry(void **state)
 	several.stalled[0] = true;
 	send(0, &sent[0], "a");
 	several_settle(&several);
-	uint64_t entry = several_cluster(&several, 0)->appends.proposed.first->entry;
+	uint64_t entry = BATCH_FIRST(several_cluster(&several, 0), BATCH_PROPOSED)->entry;
 	send(1, &sent[1], "b");
 	send(2, &sent[2], "c");
 	several_settle(&several);
@@ -409,6 +443,7 @@ int main(void)
 		several_test(a_member_alone_needs_no_session),
 		several_test(a_batch_without_a_session_is_unknown_when_its_leader_is_deposed),
 		several_test(numbers_of_a_session_that_overlap_are_refused),
+		several_test(late_and_repeated_answers_move_no_batch),
 		several_test(batches_of_several_sessions_go_into_one_entry),
 	};
 	member_hush();

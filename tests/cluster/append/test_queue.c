@@ -30,7 +30,7 @@ static void open_member(struct member *member, uint32_t segment_size)
 static unsigned waiting_batches(const struct member *member)
 {
 	unsigned count = 0;
-	for (const struct batch *batch = member->cluster->appends.waiting.first; batch != NULL; batch = batch->next)
+	for (const struct batch *batch = BATCH_FIRST(member->cluster, BATCH_WAITING); batch != NULL; batch = batch->next)
 		count++;
 	return count;
 }

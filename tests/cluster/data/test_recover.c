@@ -358,7 +358,8 @@ static void expect_recoverable(struct memory_disk *disk)
 	member_finish(&member);
 }
 
-/* Whatever is left is the old member with its old log, or does not start, or is the new cluster; and can be recovered. */
+/* Whatever is left is the old member with its old log, or does not start, or is the new cluster; and can be
+ * recovered. */
 static void check_end(struct memory_disk *disk, const char *how, void *arg)
 {
 	struct watched *watched = arg;

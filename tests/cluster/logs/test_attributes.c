@@ -220,7 +220,7 @@ static void a_seek_counts_the_newline(void **state)
 	assert_int_equal(read.record_position, strlen("value 0\n"));
 }
 
-static void dead_letters_keep_attributes(void **state)
+static void dead_letters_come_back_with_their_attributes(void **state)
 {
 	jobs_found(3, 0);
 	append_models(0, jobs_log, 5);
@@ -228,7 +228,14 @@ static void dead_letters_keep_attributes(void **state)
 	for (unsigned i = 0; i < 5; i++)
 		jobs_end(1, jobs_take(1, i, 1), SERVICE_TAKE_FAILED);
 	several_agree(&several);
-	expect_models(2, jobs_failed, 5);
+	/* A new log of that name gets them, so that they have their offsets again. */
+	struct service_redrive redrive = {.from = jobs_failed, .end = 5};
+	assert_int_equal(MANY(0, TRIM, .log = jobs_log, .offset = 5), 0);
+	assert_int_equal(MANY(0, REMOVE_LOG, .log = jobs_log), 0);
+	jobs_log = many_create(2, "jobs");
+	jobs_reader = (uint32_t)MANY(2, CREATE_READER, .log = jobs_log, .name = "resize");
+	assert_int_equal(MANY(2, REDRIVE, .log = jobs_log, .reader = jobs_reader, .redrive = &redrive), 0);
+	expect_models(2, jobs_log, 5);
 }
 
 /* ---- Space ---- */
@@ -308,7 +315,7 @@ static void retention_by_bytes_ignores_attributes_and_tombstones_free_their_spac
 {
 	several_found(&several, 1);
 	const uint32_t kept = many_create(0, "kept"), log = many_create(0, "tombstones");
-	assert_int_equal(MANY(0, RETAIN, .log = log, .bytes = 100), 0);
+	assert_int_equal(MANY(0, RETAIN, .log = log, .retain.bytes = 100), 0);
 	for (unsigned i = 0; i < 12; i++) {
 		many_fill(0, kept, 1, 500);
 		append_tombstones(log, 900, 1);
@@ -387,7 +394,7 @@ int main(void)
 		several_test(the_first_attributes_raise_the_level_at_any_member_and_keep_their_place),
 		several_test(an_older_member_sees_no_attributes_and_plain_appends_go_on),
 		several_test(a_seek_counts_the_newline),
-		several_test(dead_letters_keep_attributes),
+		several_test(dead_letters_come_back_with_their_attributes),
 		several_test(dead_attributes_are_reclaimed_and_live_ones_reach_packs_and_new_members),
 		several_test(live_attributes_are_not_copied_for_a_few_dead_bytes),
 		several_test(retention_by_bytes_ignores_attributes_and_tombstones_free_their_space),

@@ -13,7 +13,7 @@ static void the_default_log_goes_on_as_it_was_beside_a_new_one(void **state)
 {
 	several_found_warm(&several, 3);
 	assert_int_equal(several_trim(&several, 0, 1), 0);
-	assert_true(MANY(0, RETAIN, .bytes = 1000) >= 0);
+	assert_true(MANY(0, RETAIN, .retain.bytes = 1000) >= 0);
 	const struct service_log before = many_log(0, 0);
 	const uint32_t orders = many_create(1, "orders");
 	const struct service_log after = many_log(1, 0);
@@ -167,6 +167,7 @@ static void there_are_ten_thousand_logs_at_most_and_each_has_its_slot(void **sta
 		log.id = many_create(0, name);
 	}
 	assert_int_equal(MANY(0, CREATE_LOG, .name = "more"), -EMLINK);
+	assert_int_equal(MANY(0, COMPACT, .log = log.id, .on = true), -EMLINK); /* it would count twice */
 	while (log.id < SERVICE_LOG_SLOTS) {
 		assert_int_equal(MANY(0, REMOVE_LOG, .log = log.id), 0);
 		log.id = many_create(0, "more");
@@ -186,8 +187,8 @@ static void each_log_has_its_own_retention(void **state)
 {
 	several_found(&several, 3);
 	const uint32_t sized = many_create(0, "sized"), aged = many_create(0, "aged");
-	assert_int_equal(MANY(0, RETAIN, .log = sized, .bytes = 950), 0);
-	assert_int_equal(MANY(0, RETAIN, .log = aged, .time_ns = 20000000000u), 0);
+	assert_int_equal(MANY(0, RETAIN, .log = sized, .retain.bytes = 950), 0);
+	assert_int_equal(MANY(0, RETAIN, .log = aged, .retain.time_ns = 20000000000u), 0);
 	for (int round = 0; round < 2; round++) {
 		assert_int_equal(many_log(0, aged).first_offset, 0);
 		many_fill(0, 0, 5, 100);

@@ -95,6 +95,22 @@ static void a_leader_that_is_cut_off_stops_before_another_begins(void **state)
 	cut_off(0);
 }
 
+static void a_leader_that_wakes_from_a_pause_renews_no_lease_by_itself(void **state)
+{
+	found(3);
+	ask(0, &one, 1);
+	several_isolate(&several, 0, true);
+	several_member(&several, 0)->host.now_ms += 10000;
+	for (int i = 0; i < 100; i++) {
+		several_pass(&several, 20);
+		service_hold_check(many_service(0), &one);
+		assert_false(one.held);
+	}
+	several_isolate(&several, 0, false);
+	several_pass(&several, 2000);
+	assert_true(one.held);
+}
+
 static void the_holder_stays_over_a_change_of_leader_and_of_its_member(void **state)
 {
 	found(3);
@@ -381,7 +397,7 @@ static void every_member_counts_skipped_records_alike_without_a_new_level(void *
 	several_open(&several, 2);
 	several_pass(&several, 5000);
 	expect_skipped(7, 2);
-	assert_int_equal(MANY(1, RETAIN, .log = orders, .time_ns = 1), 0);
+	assert_int_equal(MANY(1, RETAIN, .log = orders, .retain.time_ns = 1), 0);
 	several_pass(&several, 5000);
 	expect_skipped(15, 2);
 	assert_int_equal(MANY(0, DELIVERY, .log = orders, .reader = billing, .delivery.in_flight = 2), 0);
@@ -392,7 +408,7 @@ static void retention_keeps_what_a_reader_asks_for(void **state)
 {
 	found(3);
 	assert_int_equal(MANY(1, KEEP_READER, .log = orders, .reader = billing, .on = true), 0);
-	assert_int_equal(MANY(1, RETAIN, .log = orders, .bytes = 100, .time_ns = 1000000000), 0);
+	assert_int_equal(MANY(1, RETAIN, .log = orders, .retain.bytes = 100, .retain.time_ns = 1000000000), 0);
 	ask(1, &one, 1);
 	acknowledge(1, &one, 8);
 	several_pass(&several, 5000);
@@ -436,7 +452,7 @@ static void a_time_is_found_in_segments_and_in_the_archive(void **state)
 	for (uint64_t i = 0; i < 60; i++) {
 		if (i == 30) {
 			orders = many_create(0, "orders");
-			MANY(0, RETAIN, .log = orders, .bytes = 1);
+			MANY(0, RETAIN, .log = orders, .retain.bytes = 1);
 		}
 		many_fill(0, orders, i >= 30 ? 2 : 0, 4000);
 		many_fill(0, 0, 1, 1000);
@@ -458,6 +474,7 @@ int main(void)
 		several_test(one_holds_and_the_next_goes_on_where_it_ended),
 		several_test(a_follower_that_is_cut_off_stops_before_another_begins),
 		several_test(a_leader_that_is_cut_off_stops_before_another_begins),
+		several_test(a_leader_that_wakes_from_a_pause_renews_no_lease_by_itself),
 		several_test(the_holder_stays_over_a_change_of_leader_and_of_its_member),
 		several_test(under_random_faults_one_holds_at_a_time_and_no_record_is_skipped),
 		several_test(a_place_that_is_set_is_not_undone_by_an_earlier_acknowledgement),

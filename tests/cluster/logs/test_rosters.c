@@ -15,8 +15,7 @@ static void found(size_t count, uint32_t segment_size)
 static int store(size_t at, const char *name, uint32_t size)
 {
 	struct service_roster row = {name, large, size};
-	assert_int_equal(
-		MANY(at, ROSTERS, .term = several_cluster(&several, at)->term, .rosters = &row, .roster_count = 1), 0);
+	assert_int_equal(MANY(at, ROSTERS, .rosters = {&row, 1, several_cluster(&several, at)->term}), 0);
 	return row.status;
 }
 
@@ -51,8 +50,7 @@ static void a_roster_beyond_a_limit_is_refused_and_the_old_one_goes(void **state
 		snprintf(names[i], sizeof names[i], "%u", i);
 		rows[i] = (struct service_roster){names[i], large, i < large_count ? SERVICE_ROSTER_SIZE_MAX : 1};
 	}
-	assert_int_equal(MANY(0, ROSTERS, .term = several_cluster(&several, 0)->term, .rosters = rows,
-	                      .roster_count = SERVICE_ROSTERS_MAX),
+	assert_int_equal(MANY(0, ROSTERS, .rosters = {rows, SERVICE_ROSTERS_MAX, several_cluster(&several, 0)->term}),
 	                 0);
 	assert_int_equal(store(0, names[large_count], SERVICE_ROSTER_SIZE_MAX), -EMSGSIZE);
 	assert_int_equal(store(0, names[large_count], 1), 0);

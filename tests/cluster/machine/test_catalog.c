@@ -119,7 +119,7 @@ static void bytes_that_are_cut_or_flipped_are_refused_or_another_catalog(void **
 static int mark(uint32_t reader, uint64_t offset, uint32_t failures)
 {
 	const struct marks_change change = marks_swap((struct marks_change){reader, failures, offset});
-	return COMMAND(MARKS, .value = &change, .value_size = sizeof change);
+	return COMMAND(MARKS, .value = &change, .value_size = CONTROL_MARK_SIZE);
 }
 
 static void grow(uint32_t count)
@@ -140,7 +140,8 @@ static void work_queues_need_level_3(void **state)
 	assert_int_equal(catalog_encode(&catalog, before), size + 8 + 2 * 32);
 	assert_int_equal(COMMAND(RAISE, .level = 3), -EBADMSG);
 	assert_int_equal(COMMAND(HOLDERS, .log = 1, .reader = 2), -EBADMSG);
-	assert_int_equal(COMMAND(DELIVERY, .log = 1, .reader = 2, .delivery = {.attempts = 1, .dead_letter = 1}), -EBADMSG);
+	assert_int_equal(COMMAND(DELIVERY, .log = 1, .reader = 2, .delivery = {.attempts = 1, .dead_letter = 1}),
+	                 -EBADMSG);
 	assert_int_equal(COMMAND(DELIVERY, .log = 1, .reader = 2, .delivery = {4, 5, 3, 6}), 0);
 	assert_int_equal(mark(2, 3, 0), -EBADMSG);
 	assert_int_equal(mark(2, UINT64_MAX, 0), -EBADMSG);
@@ -180,7 +181,8 @@ static void marks_agree_with_a_table_of_all_records(void **state)
 	dice_init(&dice, dice_seed("marks"));
 	grow(MODEL_SIZE - 3);
 	assert_int_equal(COMMAND(MOVE_READER, .log = 1, .reader = 2), 0);
-	const struct readers_place workers = readers_swap((struct readers_place){2, READERS_SET, READERS_WORKERS, 9, 0});
+	const struct readers_place workers = readers_swap(
+		(struct readers_place){2, READERS_SET, READERS_WORKERS, 9, 0});
 	assert_int_equal(COMMAND(PLACES, .value = &workers, .value_size = sizeof workers), 0);
 	while (row->reader.offset < MODEL_SIZE - 50) {
 		const uint64_t offset = row->reader.offset + dice_below(&dice, 20);
@@ -204,13 +206,9 @@ static void marks_agree_with_a_table_of_all_records(void **state)
 /* Acknowledges every other record, which takes a mark for each. */
 static const struct readers_row *scatter(uint32_t id, const char *name)
 {
-	static struct marks_change changes[MARKS_CHANGES_MAX];
 	assert_int_equal(COMMAND(CREATE_READER, .log = 1, .reader = id, .key = name), 0);
-	for (uint64_t offset = 1; offset < 2 * (uint64_t)SERVICE_MARKS_MAX;) {
-		for (size_t i = 0; i < MARKS_CHANGES_MAX; i++, offset += 2)
-			changes[i] = marks_swap((struct marks_change){id, 0, offset});
-		assert_int_equal(COMMAND(MARKS, .value = changes, .value_size = sizeof changes), 0);
-	}
+	for (uint64_t offset = 1; offset < 2 * (uint64_t)SERVICE_MARKS_MAX; offset += 2)
+		assert_int_equal(mark(id, offset, 0), 0);
 	return readers_row(&catalog.readers, id);
 }
 
@@ -261,6 +259,47 @@ static void a_group_s_entry_is_taken_whole_or_not_at_all(void **state)
 	assert_int_equal(row->idle_hours, 0);
 }
 
+/* ---- Level 4 ---- */
+
+static int outcome(uint32_t reader, uint64_t offset, uint32_t failures, uint64_t pause_ns)
+{
+	const struct marks_change change = marks_swap((struct marks_change){reader, failures, offset, pause_ns});
+	return COMMAND(OUTCOMES, .value = &change, .value_size = sizeof change);
+}
+
+static void retries_delays_pauses_and_skips_need_level_4(void **state)
+{
+	const struct service_delivery delivery = {.retry_ns = 1000000, .retry_most_ns = 2000000, .delay_ns = 3000000};
+	catalog_finish(&catalog);
+	set_up(state);
+	assert_int_equal(COMMAND(RAISE, .level = 3), 0);
+	assert_int_equal(mark(2, 0, 1), 0);
+	const size_t size = catalog_encode(&catalog, before);
+	for (int refusal = -EBADMSG; refusal <= 0; refusal += EBADMSG) {
+		assert_int_equal(COMMAND(DELIVERY, .log = 1, .reader = 2, .delivery = delivery), refusal);
+		assert_int_equal(COMMAND(READER_FLAG, .log = 1, .reader = 2, .flag = 1, .on = true), refusal);
+		assert_int_equal(outcome(2, 0, 2, 9), refusal);
+		assert_int_equal(COMMAND(SKIP, .log = 1, .reader = 2, .offset = 2), refusal);
+		assert_int_equal(COMMAND(RAISE, .level = 4), -EBADMSG - refusal);
+	}
+	assert_int_equal(COMMAND(FAILING, .log = 1, .reader = 2), -EBADMSG);
+	assert_int_equal(COMMAND(SKIP, .log = 1, .reader = 2, .offset = 3), -EBADMSG);
+	assert_int_equal(COMMAND(DELIVERY, .log = 1, .reader = 2, .delivery.retry_most_ns = 1000000), -EBADMSG);
+	assert_int_equal(outcome(2, 1, 0, 9), -EBADMSG);
+	/* For each of two readers three times and the size of its metadata; a pause for the old mark; the skip's
+	 * mark. */
+	assert_int_equal(catalog_encode(&catalog, before), size + 2 * 26 + 8 + 24);
+
+	struct catalog copy = {0};
+	assert_int_equal(catalog_decode(&copy, before, catalog_encode(&catalog, before)), 0);
+	const struct readers_row *row = readers_row(&copy.readers, 2);
+	assert_true(row->reader.paused && row->reader.skipped == 1 && row->reader.failing == 1);
+	assert_true(row->reader.delivery.retry_most_ns == 2000000 && row->reader.delivery.delay_ns == 3000000);
+	assert_true(marks_at(row, 0)->pause_ns == 9 && marks_is_handled(row, 2));
+	catalog_finish(&copy);
+	bytes_that_are_cut_or_flipped_are_refused_or_another_catalog(state);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -271,6 +310,7 @@ int main(void)
 		cmocka_unit_test(marks_agree_with_a_table_of_all_records),
 		cmocka_unit_test(marks_are_bounded_and_every_reader_can_go_on_in_order),
 		cmocka_unit_test(a_group_s_entry_is_taken_whole_or_not_at_all),
+		cmocka_unit_test(retries_delays_pauses_and_skips_need_level_4),
 	};
 	return cmocka_run_group_tests(tests, set_up, tear_down);
 }

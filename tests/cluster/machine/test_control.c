@@ -192,6 +192,57 @@ static void every_bit_flipped_is_refused_or_another_number(void **state)
 	}
 }
 
+static void a_delivery_is_longer_only_with_a_retry_or_a_delay(void **state)
+{
+	static const unsigned char rest[CONTROL_DELIVERY_SIZE_MAX] = {3, [4] = 5, [12] = 6, [20] = 7};
+	unsigned char data[2 * CONTROL_SIZE];
+	struct control control = {.type = CONTROL_DELIVERY, .log = 1, .reader = 2, .delivery = {1, 2, 3, 4}}, found;
+	assert_int_equal(control_encode(&control, data), CONTROL_SIZE + 4);
+	control.delivery = (struct service_delivery){1, 2, 3, 4, 5, 6, 7};
+	assert_int_equal(control_encode(&control, data), CONTROL_SIZE + sizeof rest);
+	assert_memory_equal(data + CONTROL_SIZE, rest, sizeof rest);
+	for (size_t size = CONTROL_SIZE; size <= sizeof data; size++)
+		assert_int_equal(check_bytes(data, size), size == CONTROL_SIZE + 4 || size == CONTROL_SIZE + sizeof rest);
+	assert_int_equal(decode(data, CONTROL_SIZE + sizeof rest, &found), 0);
+	assert_true(found.delivery.retry_ns == 5 && found.delivery.retry_most_ns == 6 && found.delivery.delay_ns == 7);
+	memset(data + CONTROL_SIZE + 4, 0, sizeof rest - 4);
+	assert_false(check_bytes(data, CONTROL_SIZE + sizeof rest));
+}
+
+static void outcomes_skips_and_questions_have_exact_sizes(void **state)
+{
+	static const struct control all[] = {{.type = CONTROL_OUTCOMES, .value = value, .value_size = CONTROL_OUTCOME_SIZE},
+	                                     {.type = CONTROL_SKIP, .log = 1, .reader = 2, .offset = 3},
+	                                     {.type = CONTROL_FAILING, .log = 1, .reader = 2}};
+	for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
+		unsigned char data[2 * CONTROL_SIZE] = {0};
+		const size_t whole = control_encode(&all[i], data);
+		expect(&all[i], &all[i]);
+		assert_int_equal(data[4], 25 + i);
+		for (size_t size = 0; size <= sizeof data; size++)
+			assert_int_equal(check_bytes(data, size), size == whole);
+	}
+}
+
+static void the_commands_of_compaction_have_exact_sizes(void **state)
+{
+	static const struct control all[] = {
+		{.type = CONTROL_COMPANION, .log = 1, .companion = 2},
+		{.type = CONTROL_PASS, .log = 1, .offset = 2, .position = 3, .turn = 4, .forgotten = 5},
+		{.type = CONTROL_COMPACT, .log = 1, .offset = UINT64_MAX}};
+	for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
+		unsigned char data[2 * CONTROL_SIZE] = {0};
+		struct control decoded;
+		const size_t whole = control_encode(&all[i], data);
+		assert_int_equal(data[4], 30 + i);
+		assert_int_equal(control_decode(data, whole, &decoded), 0);
+		assert_true(decoded.companion == all[i].companion && decoded.offset == all[i].offset &&
+		            decoded.turn == all[i].turn && decoded.forgotten == all[i].forgotten);
+		for (size_t size = 0; size <= sizeof data; size++)
+			assert_int_equal(check_bytes(data, size), size == whole);
+	}
+}
+
 static void types_that_are_none_are_refused(void **state)
 {
 	const uint32_t bad[] = {0, CONTROL_RECOVER + 1, 0x100 + CONTROL_SESSION, UINT32_MAX};
@@ -239,6 +290,9 @@ int main(void)
 		cmocka_unit_test(the_bytes_are_those_that_are_written_down),
 		cmocka_unit_test(another_size_is_refused),
 		cmocka_unit_test(every_bit_flipped_is_refused_or_another_number),
+		cmocka_unit_test(a_delivery_is_longer_only_with_a_retry_or_a_delay),
+		cmocka_unit_test(outcomes_skips_and_questions_have_exact_sizes),
+		cmocka_unit_test(the_commands_of_compaction_have_exact_sizes),
 		cmocka_unit_test(types_that_are_none_are_refused),
 		cmocka_unit_test(bytes_at_random_decode_only_to_what_they_are),
 	};

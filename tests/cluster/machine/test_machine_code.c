@@ -16,7 +16,7 @@
 #include "tests/disk/allocation.h"
 #include "tests/disk/dice.h"
 
-/* Where things stand, as docs/format.md has it. */
+/* Where things stand, as docs/internals/formats.md has it. */
 enum { VERSION = 8, SESSIONS = 12, ENTRY = 16, CLUSTER = 24, FIRST = 32, RETAIN = 40, MEMBERS = 56, BEFORE = 64 };
 enum { MEMBERS_SIZE = 72, BEFORE_SIZE = 76, SETTINGS = 80, SETTING_COUNT = 88, SETTINGS_SIZE = 92, HEAD = 96 };
 enum { SESSION_ROW = 28, RESULT_ROW = 28, SETTING_ROW = 8 };

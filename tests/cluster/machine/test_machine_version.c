@@ -12,7 +12,7 @@
 
 #include "tests/cluster/machine/history_fixture.h"
 
-/* Where things stand, as docs/format.md has it. */
+/* Where things stand, as docs/internals/formats.md has it. */
 enum { VERSION = 8, MEMBERS_SIZE = 72, HEAD = 96, SESSION_ROW = 28, RESULT_ROW = 28 };
 enum { FIRST_HEAD = 80, FIRST_SESSION_ROW = 20 };
 

@@ -14,9 +14,9 @@
 static struct told setting(const char *key, const char *value)
 {
 	return (struct told){.command = {.kind = SERVICE_SET,
-	                                 .key = key,
-	                                 .setting = value,
-	                                 .setting_size = value == NULL ? 0 : strlen(value)}};
+	                                 .set.key = key,
+	                                 .set.value = value,
+	                                 .set.size = value == NULL ? 0 : strlen(value)}};
 }
 
 static int set(size_t i, const char *key, const char *value)
@@ -93,11 +93,11 @@ static void what_is_no_setting_is_refused(void **state)
 	several_tell(&several, 0, &told);
 	assert_int_equal(told.refused, -EINVAL);
 	told = setting("a", "x");
-	told.command.setting = large;
-	told.command.setting_size = sizeof large;
+	told.command.set.value = large;
+	told.command.set.size = sizeof large;
 	several_tell(&several, 0, &told);
 	assert_int_equal(told.refused, -EMSGSIZE);
-	told.command.setting_size = sizeof large - 1;
+	told.command.set.size = sizeof large - 1;
 	assert_int_equal(several_command(&several, 0, &told), 0);
 }
 
@@ -107,8 +107,8 @@ static void more_settings_than_there_is_room_for_are_refused_and_no_entry(void *
 	several_found(&several, 3);
 	for (size_t i = 0; i < 3; i++) {
 		struct told told = setting(i == 0 ? "a" : i == 1 ? "b" : "c", "");
-		told.command.setting = large;
-		told.command.setting_size = i < 1 ? sizeof large : sizeof large - 100;
+		told.command.set.value = large;
+		told.command.set.size = i < 1 ? sizeof large : sizeof large - 100;
 		uint64_t entry = several_cluster(&several, 0)->machine.entry;
 		assert_int_equal(several_command(&several, 2, &told), i < 2 ? 0 : -ENOSPC);
 		assert_int_equal(several_cluster(&several, 0)->machine.entry, entry + (i < 2));

@@ -1,4 +1,5 @@
-/* Members whose memory went back in time: a data folder that was put back from an old copy, or moved to another disk. */
+/* Members whose memory went back in time: a data folder that was put back from an old copy, or moved to another
+ * disk. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -31,7 +32,8 @@ static bool nobody_leads(void)
 	return true;
 }
 
-/* Three members, of which the last one has an old copy: it lacks three acknowledged records, which the second lacks too. */
+/* Three members, of which the last one has an old copy: it lacks three acknowledged records, which the second lacks
+ * too. */
 static struct memory_disk *found_three(void)
 {
 	several_found(&several, 3);

@@ -168,7 +168,7 @@ static void a_command_on_slow_disks_is_one_entry(void **state)
 	for (size_t i = 0; i < 3; i++)
 		slow_down(i, SLOW_MS);
 	for (size_t i = 0; i < 3; i++) {
-		struct told told = {.command = {.kind = SERVICE_RETAIN, .bytes = (1u << 30) + i}};
+		struct told told = {.command = {.kind = SERVICE_RETAIN, .retain.bytes = (1u << 30) + i}};
 		const uint64_t entry = several_cluster(&several, 0)->machine.entry;
 		several_lose(&several, 0, MESSAGE_RESULT, i == 2);
 		several_tell(&several, i, &told);

@@ -1,4 +1,4 @@
-/* Handing leadership over while the log is written to, and where it cannot be done. */
+/* Handing leadership over while the log is written to, and where it cannot be done; changes that wait their turn. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -70,7 +70,7 @@ static void leadership_moves_to_one_that_is_writing_still(void **state)
 	assert_int_equal(several_lead(&several), 2);
 }
 
-static void leadership_for_one_that_is_away_or_far_behind_is_refused_at_once(void **state)
+static void leadership_waits_for_one_that_is_far_behind_but_not_for_one_that_is_away(void **state)
 {
 	several_found(&several, 3);
 	several_isolate(&several, 2, true);
@@ -87,12 +87,101 @@ static void leadership_for_one_that_is_away_or_far_behind_is_refused_at_once(voi
 	several_isolate(&several, 2, false);
 	several_pass(&several, 1000);
 	several_tell(&several, 1, &told);
+	several_pass(&several, CLUSTER_DEADLINE_MS / 2 - CHECK_MS);
+	several_append(&several, 0, "goes on meanwhile");
+	assert_int_equal(told.answers, 0);
+	several_pass(&several, (uint64_t)2 * CHECK_MS);
+	assert_int_equal(told.answers, 1);
+	assert_int_equal(told.command.status, -EAGAIN);
+	/* It catches up in time. */
+	several_tell(&several, 0, &told);
+	several_pass(&several, 1000);
+	several.stalled[2] = false;
+	several_pass(&several, 1000);
+	assert_int_equal(told.answers, 1);
+	assert_int_equal(told.command.status, 0);
+	assert_int_equal(several_lead(&several), 2);
+}
+
+static void a_transfer_that_waits_is_refused_when_its_leader_goes(void **state)
+{
+	several_found(&several, 3);
+	several.stalled[2] = true;
+	for (size_t i = 0; i < 100; i++)
+		several_append(&several, 0, "x");
+	struct told told = {.command = {.kind = SERVICE_TRANSFER, .member = several.nodes[2].id}};
+	several_tell(&several, 1, &told);
+	several_settle(&several);
+	assert_int_equal(several_transfer(&several, 0, 1), 0);
 	several_settle(&several);
 	assert_int_equal(told.answers, 1);
 	assert_int_equal(told.command.status, -EAGAIN);
 	several.stalled[2] = false;
+}
+
+static bool lose_entries_of_node_1(struct several *all, size_t from, size_t to, struct message *message)
+{
+	return from == 1 && message->type == MESSAGE_APPEND && message->size > 0;
+}
+
+static void a_transfer_waits_for_a_leader_that_is_not_ready(void **state)
+{
+	several_found(&several, 3);
+	several.filter = lose_entries_of_node_1;
+	assert_int_equal(several_transfer(&several, 0, 1), 0);
+	several_pass(&several, (uint64_t)2 * CLUSTER_HEARTBEAT_MS);
+	struct told told = {.command = {.kind = SERVICE_TRANSFER, .member = several.nodes[2].id}};
+	several_tell(&several, 2, &told);
+	several_settle(&several);
+	assert_false(cluster_ready(several_cluster(&several, 1)));
+	assert_non_null(several_cluster(&several, 1)->requests.changes);
+	several.filter = NULL;
+	several_pass(&several, (uint64_t)2 * CLUSTER_ELECTION_MS);
+	assert_int_equal(told.answers, 1);
+	assert_int_equal(told.command.status, 0);
+	assert_int_equal(several_lead(&several), 2);
+}
+
+/* Of five voters, node 4 is to become a standby, and then node 3. The first change cannot commit yet. */
+static void change_two_at_once(struct told told[2], size_t at)
+{
+	several_found(&several, 5);
+	several.stalled[2] = several.stalled[3] = several.stalled[4] = true;
+	for (size_t i = 0; i < 2; i++) {
+		told[i].command = (struct service_command){
+			.kind = SERVICE_SET_ROLE, .member = several.nodes[4 - i].id, .role = SERVICE_STANDBY};
+		several_tell(&several, at, &told[i]);
+		several_settle(&several);
+	}
+}
+
+static void a_change_waits_for_the_one_under_way_and_is_made_once(void **state)
+{
+	struct told told[2] = {0};
+	change_two_at_once(told, 0);
+	several_pass(&several, (uint64_t)4 * CLUSTER_ELECTION_MS); /* it is repeated meanwhile */
+	assert_int_equal(told[0].answers + told[1].answers, 0);
+	memset(several.stalled, 0, sizeof several.stalled);
+	several_settle(&several);
+	for (size_t i = 0; i < 2; i++) {
+		assert_int_equal(told[i].answers, 1);
+		assert_int_equal(told[i].command.status, 0);
+		assert_int_equal(several_role(&several, 0, 4 - i), SERVICE_STANDBY);
+	}
+	assert_int_equal(several_cluster(&several, 0)->requests.count, 0);
+}
+
+static void a_change_that_has_waited_for_half_its_deadline_is_refused_for_good(void **state)
+{
+	struct told told[2] = {0};
+	change_two_at_once(told, 1);
+	several_pass(&several, CLUSTER_DEADLINE_MS / 2 + CHECK_MS);
+	assert_int_equal(told[1].answers, 1);
+	assert_int_equal(told[1].command.status, -EBUSY);
+	memset(several.stalled, 0, sizeof several.stalled);
 	several_pass(&several, 1000);
-	assert_int_equal(several_transfer(&several, 0, 2), 0);
+	assert_int_equal(several_role(&several, 0, 4), SERVICE_STANDBY);
+	assert_int_equal(several_role(&several, 0, 3), SERVICE_VOTER);
 }
 
 static void a_handover_that_comes_to_nothing_is_told_after_an_elections_time(void **state)
@@ -134,7 +223,11 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		several_test(leadership_moves_while_everybody_appends),
 		several_test(leadership_moves_to_one_that_is_writing_still),
-		several_test(leadership_for_one_that_is_away_or_far_behind_is_refused_at_once),
+		several_test(leadership_waits_for_one_that_is_far_behind_but_not_for_one_that_is_away),
+		several_test(a_transfer_that_waits_is_refused_when_its_leader_goes),
+		several_test(a_transfer_waits_for_a_leader_that_is_not_ready),
+		several_test(a_change_waits_for_the_one_under_way_and_is_made_once),
+		several_test(a_change_that_has_waited_for_half_its_deadline_is_refused_for_good),
 		several_test(a_handover_that_comes_to_nothing_is_told_after_an_elections_time),
 		several_test(a_leader_that_is_to_stop_waits_for_the_next_one_and_no_longer),
 	};

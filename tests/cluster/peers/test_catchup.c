@@ -194,7 +194,7 @@ static void entries_that_are_being_written_go_together(void **state)
 	several.stalled[0] = true;
 	several.blocked[0][1] = several.blocked[0][2] = true;
 	for (unsigned i = 0; i < 20; i++) {
-		told[i] = (struct told){.command = {.kind = SERVICE_RETAIN, .bytes = i}};
+		told[i] = (struct told){.command = {.kind = SERVICE_RETAIN, .retain.bytes = i}};
 		several_tell(&several, 0, &told[i]);
 		several_settle(&several);
 	}

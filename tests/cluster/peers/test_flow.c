@@ -177,8 +177,8 @@ static void note_answer(struct sent *sent)
 	append->took_ms = link_ms - append->begun_ms;
 }
 
-/* Appends at a node at a steady pace, each in a turn of its own. Disks take no time. Returns the longest time in ms that
- * one of the second half took. */
+/* Appends at a node at a steady pace, each in a turn of its own. Disks take no time. Returns the longest time in ms
+ * that one of the second half took. */
 static uint64_t slowest_append(size_t node, size_t count, uint32_t size)
 {
 	static char bytes[1000000];

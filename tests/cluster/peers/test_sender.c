@@ -95,11 +95,11 @@ static void a_stranger_does_not_answer_for_the_leader(void **state)
 	struct cluster *cluster = several_cluster(&several, 1);
 	several_send_at(&several, 1, &sent, MESSAGE_ANYWHERE, "mine");
 	several_settle(&several);
-	assert_non_null(cluster->appends.sent.first);
+	assert_non_null(BATCH_FIRST(cluster, BATCH_FORWARDED));
 	const struct message answer = {
 		.type = MESSAGE_RESULT,
 		.term = core_term(cluster->core),
-		.result = {.number = cluster->appends.sent.first->number, .entry = 1, .entry_term = 1}};
+		.result = {.number = BATCH_FIRST(cluster, BATCH_FORWARDED)->number, .entry = 1, .entry_term = 1}};
 	several.filter = NULL;
 	several_forge(&several, STRANGER, 1, &answer);
 	several_settle(&several);

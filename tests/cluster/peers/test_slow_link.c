@@ -159,7 +159,8 @@ static void hold_changed(struct service_hold *hold, void *arg)
 {
 }
 
-/* The member `at` has a worker that is busy, one that finishes meanwhile, and a holder. Rivals wait at the two others. */
+/* The member `at` has a worker that is busy, one that finishes meanwhile, and a holder. Rivals wait at the two
+ * others. */
 static void consume_beside(size_t at, size_t writer, unsigned slow_ways)
 {
 	struct service_hold holds[MEMBERS];

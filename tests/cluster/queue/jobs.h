@@ -16,7 +16,8 @@ void jobs_found(size_t members, unsigned records);
 /* The reader as a node shows it, no older than the call. */
 struct service_reader jobs_seen(size_t at);
 
-/* Starts a take; reader and token may be left 0. It stays in place until the next cluster is founded. Time stands still. */
+/* Starts a take; reader and token may be left 0. It stays in place until the next cluster is founded. Time stands
+ * still. */
 struct service_take *jobs_start(size_t at, struct service_take asked);
 /* The same, and settles. */
 struct service_take *jobs_ask(size_t at);

@@ -265,10 +265,10 @@ static void who_does_not_lead_takes_no_entry(void **state)
 {
 	struct core_host host;
 	start(&host, "vvv", 2);
-	assert_int_equal(core_host_submit(&host, LOG_RECORDS, NULL), -EHOSTUNREACH);
+	assert_int_equal(core_host_submit(&host, LOG_RECORDS, NULL), VERDICT_NOT_LEADER);
 	core_host_wait(&host);
 	assert_int_equal(core_role(host.core), CORE_CANDIDATE);
-	assert_int_equal(core_host_submit(&host, LOG_RECORDS, NULL), -EHOSTUNREACH);
+	assert_int_equal(core_host_submit(&host, LOG_RECORDS, NULL), VERDICT_NOT_LEADER);
 	assert_int_equal(host.accepts, 0);
 	core_host_finish(&host);
 }
@@ -294,7 +294,7 @@ static void who_is_in_no_configuration_stays_follower(void **state)
 	assert_int_equal(core_role(host.core), CORE_FOLLOWER);
 	assert_int_equal(core_term(host.core), 0);
 	assert_int_equal(core_commit(host.core), 0);
-	assert_int_equal(core_submit(host.core, host.now_ms, NULL), -EHOSTUNREACH);
+	assert_int_equal(core_submit(host.core, host.now_ms, NULL), VERDICT_NOT_LEADER);
 	assert_int_equal(host.sends + host.votes + host.accepts, 0);
 	core_host_finish(&host);
 }

@@ -209,7 +209,7 @@ static void a_leader_that_leaves_steps_down_when_it_is_committed(void **state)
 		assert_true(core_settled(host.core));
 		assert_int_equal(core_role(host.core), CORE_FOLLOWER);
 		assert_int_equal(core_leader(host.core), 0);
-		assert_int_equal(core_host_submit(&host, LOG_RECORDS, NULL), -EHOSTUNREACH);
+		assert_int_equal(core_host_submit(&host, LOG_RECORDS, NULL), VERDICT_NOT_LEADER);
 		core_host_forget(&host);
 		for (unsigned j = 0; j < 5; j++)
 			core_host_wait(&host);
@@ -262,7 +262,7 @@ static void who_does_not_lead_hands_nothing_over(void **state)
 	static const uint64_t terms[] = {1, 0};
 	struct core_host host;
 	core_host_open(&host, 1, "vvv", 1, terms);
-	assert_int_equal(core_transfer(host.core, host.now_ms, 2), -EHOSTUNREACH);
+	assert_int_equal(core_transfer(host.core, host.now_ms, 2), VERDICT_NOT_LEADER);
 	core_host_finish(&host);
 }
 
@@ -275,12 +275,12 @@ static void no_entry_is_taken_while_leadership_is_handed_over(void **state)
 	/* The member 2 must have it first. */
 	assert_int_equal(core_transfer(host.core, host.now_ms, 2), 0);
 	assert_null(core_host_sent(&host, 2, MESSAGE_TIMEOUT_NOW));
-	assert_int_equal(core_host_submit(&host, LOG_RECORDS, NULL), -EHOSTUNREACH);
-	assert_int_equal(core_host_submit(&host, LOG_CONFIGURATION, "vv"), -EHOSTUNREACH);
+	assert_int_equal(core_host_submit(&host, LOG_RECORDS, NULL), VERDICT_NOT_LEADER);
+	assert_int_equal(core_host_submit(&host, LOG_CONFIGURATION, "vv"), VERDICT_NOT_LEADER);
 	assert_int_equal(core_transfer(host.core, host.now_ms, 3), -EBUSY);
 	acknowledge(&host, 2, 4);
 	assert_non_null(core_host_sent(&host, 2, MESSAGE_TIMEOUT_NOW));
-	assert_int_equal(core_host_submit(&host, LOG_RECORDS, NULL), -EHOSTUNREACH);
+	assert_int_equal(core_host_submit(&host, LOG_RECORDS, NULL), VERDICT_NOT_LEADER);
 	/* Nothing comes of it: the leader goes on. */
 	for (unsigned i = 0; i < 20; i++) {
 		core_host_wait(&host);

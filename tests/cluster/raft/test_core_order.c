@@ -163,7 +163,7 @@ static void what_libraft_cannot_take_has_a_code(void **state)
 {
 	assert_int_equal(core_translate(0), 0);
 	assert_int_equal(core_translate(RAFT_NOMEM), -ENOMEM);
-	assert_int_equal(core_translate(RAFT_NOTLEADER), -EHOSTUNREACH);
+	assert_int_equal(core_translate(RAFT_NOTLEADER), VERDICT_NOT_LEADER);
 	assert_int_equal(core_translate(RAFT_NOSPACE), -ENOSPC);
 	assert_int_equal(core_translate(RAFT_MALFORMED), -EBADMSG);
 	assert_int_equal(core_translate(RAFT_CANTCHANGE), -EBUSY);

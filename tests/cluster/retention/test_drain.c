@@ -1,4 +1,5 @@
-/* Consumers drain a full disk: at full speed, past records that need a dead letter, and also if they start only then. */
+/* Consumers drain a full disk: at full speed, past records that need a dead letter, and also if they start only
+ * then. */
 #include "log/space.h"
 #include "tests/cluster/many.h"
 #include "tests/disk/memory.h"
@@ -83,7 +84,7 @@ static void create_logs(void)
 {
 	jobs = many_create(0, "jobs");
 	dead = many_create(0, "dead");
-	assert_int_equal(MANY(0, RETAIN, .log = jobs, .bytes = 1), 0);
+	assert_int_equal(MANY(0, RETAIN, .log = jobs, .retain.bytes = 1), 0);
 }
 
 static uint32_t create_reader(const char *name, bool keep)
@@ -231,7 +232,7 @@ static void by_age(void)
 	static struct team team;
 	create_logs();
 	create_team(&team, "work", true, 1);
-	assert_int_equal(MANY(0, RETAIN, .log = jobs, .time_ns = 160000000000u), 0);
+	assert_int_equal(MANY(0, RETAIN, .log = jobs, .retain.time_ns = 160000000000u), 0);
 	fill(jobs);
 	several_pass(&several, 200000);
 	drain(&team, NULL);
@@ -276,7 +277,7 @@ static void twice_the_disk(void)
 	assert_true(place_of(one.reader) < log_of(jobs).next_offset);
 	assert_int_equal(log_of(dead).next_offset, place_of(one.reader) + place_of(other.reader));
 	for (unsigned i = 0; i < SEGMENT_SIZE / 128; i++) {
-		assert_int_equal(AT_LEADER(RETAIN, .log = dead, .bytes = UINT32_MAX), 0);
+		assert_int_equal(AT_LEADER(RETAIN, .log = dead, .retain.bytes = UINT32_MAX), 0);
 		several_pass(&several, i % 32 == 0 ? 300 : 0);
 	}
 	for (unsigned i = 0; i < 3; i++) {
@@ -377,8 +378,7 @@ static void commit_some(void)
 		struct service_commit commit = {.log = jobs, .offset = offset};
 		struct service_state state;
 		service_state(many_service(several_lead(&several)), &state);
-		assert_true(AT_LEADER(COMMIT, .name = "group", .term = state.term, .commits = &commit,
-		                      .commit_count = 1) >= 0);
+		assert_true(AT_LEADER(COMMIT, .name = "group", .commit = {&commit, 1, state.term}) >= 0);
 		assert_int_equal(commit.status, 0);
 	}
 }

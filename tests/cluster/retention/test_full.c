@@ -139,7 +139,7 @@ static void a_member_alone_without_room_refuses_appends_and_takes_a_trim(void **
 static int set(size_t i, uint32_t size)
 {
 	static unsigned char value[SERVICE_VALUE_SIZE_MAX];
-	struct told told = {.command = {.kind = SERVICE_SET, .key = "key", .setting = value, .setting_size = size}};
+	struct told told = {.command = {.kind = SERVICE_SET, .set.key = "key", .set.value = value, .set.size = size}};
 	return several_command(&several, i, &told);
 }
 
@@ -231,7 +231,7 @@ static void a_leader_without_room_hands_over_to_one_that_has_some(void **state)
 
 static void a_new_leader_without_room_for_a_barrier_leads_when_there_is_some(void **state)
 {
-	struct told told = {.command = {.kind = SERVICE_RETAIN, .bytes = 1}};
+	struct told told = {.command = {.kind = SERVICE_RETAIN, .retain.bytes = 1}};
 	several_found_warm(&several, 3);
 	set_room(1, 10 << 20);
 	several_fill(&several, 0, 20, BRIM_SIZE);

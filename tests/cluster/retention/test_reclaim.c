@@ -27,7 +27,7 @@ static void found(size_t count)
 	many_fill(0, 0, 3, 50);
 	quiet = many_create(0, "quiet");
 	busy = many_create(0, "busy");
-	assert_int_equal(MANY(0, RETAIN, .log = busy, .bytes = 4000), 0);
+	assert_int_equal(MANY(0, RETAIN, .log = busy, .retain.bytes = 4000), 0);
 }
 
 static void churn(unsigned rounds)
@@ -164,7 +164,7 @@ static void shape(struct load *load, struct dice *dice)
 		load->logs[i].size = 1000 + (uint32_t)dice_below(dice, 3000);
 		load->weights += load->logs[i].weight = 1u << dice_below(dice, 9);
 		if (!dice_once_in(dice, 4))
-			MANY(0, RETAIN, .log = load->logs[i].id, .bytes = 4096u << dice_below(dice, 9));
+			MANY(0, RETAIN, .log = load->logs[i].id, .retain.bytes = 4096u << dice_below(dice, 9));
 	}
 }
 

@@ -1,4 +1,4 @@
-/* Whatever frees space fits on a full disk, and the space returns: whoever filled it, at both levels, alone and among three. */
+/* Whatever frees space fits on a full disk, and the space returns: whoever filled it, at both levels, alone or not. */
 #include "log/space.h"
 #include "tests/cluster/many.h"
 #include "tests/disk/memory.h"
@@ -98,7 +98,7 @@ static uint64_t end_of(uint32_t log)
 static void expect_room(void)
 {
 	several_pass(&several, 8000);
-	/* What is left free for others is far more than these logs are. It is given back once their own space has returned. */
+	/* What is left free for others is far more than these logs. It is given back once their space has returned. */
 	for (size_t i = 0; i < scene.count; i++) {
 		if (!scene.foreign || !is_limited(i))
 			continue;
@@ -158,7 +158,7 @@ static void a_trim_frees_a_full_disk_also_after_restarts_and_elections(void **st
 static void limit(void)
 {
 	fill_disks();
-	assert_true(AT_LEADER(RETAIN, .log = flood, .bytes = RECORD_SIZE) >= 0);
+	assert_true(AT_LEADER(RETAIN, .log = flood, .retain.bytes = RECORD_SIZE) >= 0);
 }
 
 static void a_new_retention_frees_a_full_disk(void **state)
@@ -170,7 +170,7 @@ static uint32_t fill_behind_a_reader(void)
 {
 	const uint32_t reader = (uint32_t)MANY(0, CREATE_READER, .log = flood, .name = "slow");
 	assert_int_equal(MANY(0, KEEP_READER, .log = flood, .reader = reader, .on = true), 0);
-	assert_int_equal(MANY(0, RETAIN, .log = flood, .bytes = RECORD_SIZE), 0);
+	assert_int_equal(MANY(0, RETAIN, .log = flood, .retain.bytes = RECORD_SIZE), 0);
 	fill_disks();
 	return reader;
 }
@@ -246,7 +246,7 @@ static void command_without_end(void)
 {
 	fill_disks();
 	for (unsigned i = 0; i < 4 * SEGMENT_SIZE / 128; i++) {
-		assert_int_equal(AT_LEADER(RETAIN, .log = kept, .bytes = UINT32_MAX), 0);
+		assert_int_equal(AT_LEADER(RETAIN, .log = kept, .retain.bytes = UINT32_MAX), 0);
 		several_pass(&several, i % 32 == 0 ? 300 : 0);
 	}
 	assert_int_equal(AT_LEADER(TRIM, .log = flood, .offset = end_of(flood)), 0);
@@ -273,7 +273,7 @@ static void retention_leaves_room_for_a_trim(void **state)
 	for (size_t i = 0; i < 40; i++) {
 		const char name[] = {(char)('a' + i / 10), (char)('0' + i % 10), '\0'};
 		logs[i] = many_create(0, name);
-		assert_int_equal(MANY(0, RETAIN, .log = logs[i], .time_ns = 40000000000u), 0);
+		assert_int_equal(MANY(0, RETAIN, .log = logs[i], .retain.time_ns = 40000000000u), 0);
 	}
 	several_kill(&several, 0);
 	several_member(&several, 0)->host.door.disk->resize = NULL;
@@ -319,7 +319,7 @@ static void the_reserve_suffices_for_segments_of_tiny_records(void **state)
 	} while (several_answer(&several, &sent) == 0 && end_of(tiny) < 1000000);
 	assert_in_range(end_of(tiny), SEGMENT_SIZE / 10, 3 * SEGMENT_SIZE / 9);
 	for (unsigned i = 0; i < 4 * SEGMENT_SIZE / 128; i++) {
-		assert_int_equal(MANY(0, RETAIN, .log = kept, .bytes = UINT32_MAX), 0);
+		assert_int_equal(MANY(0, RETAIN, .log = kept, .retain.bytes = UINT32_MAX), 0);
 		several_pass(&several, i % 32 == 0 ? 300 : 0);
 	}
 	struct log_span span = {tiny, 0, end_of(tiny)};
@@ -382,7 +382,7 @@ static void dead_records_in_packs_return_though_most_are_alive(void **state)
 	many_expect_filled(0, kept);
 }
 
-/* The leader, which keeps its segments, sends no base; and the trim lies behind records that the member has no room for. */
+/* The leader, which keeps its segments, sends no base; the trim lies behind records that do not fit the member. */
 static void a_full_member_that_the_others_do_without_learns_of_trims_and_catches_up(void **state)
 {
 	for (unsigned one_log = 0; one_log < 2; one_log++) {

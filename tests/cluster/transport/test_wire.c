@@ -293,6 +293,9 @@ static void the_longest_texts_fit_and_longer_ones_are_refused(void **state)
 	memset(out.address, 'a', sizeof out.address - 1);
 	memset(out.rpc_address, 'r', sizeof out.rpc_address - 1);
 	memset(out.kafka_address, 'r', sizeof out.kafka_address - 1);
+	memset(out.release, '9', sizeof out.release - 1);
+	out.run = UINT64_MAX;
+	out.copy = true;
 	out.cluster = out.member = (UINT64_C(1) << 48) - 1;
 	assert_int_equal(through(&out, &in), 0);
 	/* A name that is one byte too long is another field's as well: the address in its place. */
@@ -302,6 +305,14 @@ static void the_longest_texts_fit_and_longer_ones_are_refused(void **state)
 		if (head[i] == 0x32)    /* the address's tag, field 6 */
 			head[i] = 0x2a; /* the name's, field 5: the last one counts */
 	assert_int_equal(wire_decode_hello(head + PREFIX_SIZE, size - PREFIX_SIZE, &in), -EBADMSG);
+}
+
+static void a_version_arrives_as_one_harmless_word(void **state)
+{
+	struct wire_hello out = hello_example(), in;
+	memcpy(out.release, "1.0 \x1b[2J\n", 10);
+	assert_int_equal(through(&out, &in), 0);
+	assert_string_equal(in.release, "1.0\?\?\?2J?");
 }
 
 static void a_hello_of_somebody_who_cannot_be_is_refused(void **state)
@@ -475,6 +486,7 @@ int main(void)
 		cmocka_unit_test(many_unknown_fields_take_no_memory),
 		cmocka_unit_test(a_hello_and_a_welcome_come_out_as_they_went_in),
 		cmocka_unit_test(the_longest_texts_fit_and_longer_ones_are_refused),
+		cmocka_unit_test(a_version_arrives_as_one_harmless_word),
 		cmocka_unit_test(a_hello_of_somebody_who_cannot_be_is_refused),
 		cmocka_unit_test(another_version_is_told_as_such),
 		cmocka_unit_test(units_come_out_whatever_the_pieces),

@@ -326,6 +326,27 @@ static void one_of_a_newer_version_is_refused_as_such(void **state)
 	assert_non_null(strstr(err.text, "written by a newer version of clog"));
 }
 
+static int decode_copy(struct service_bytes attributes, bool is_copy)
+{
+	unsigned char data[128];
+	struct fill_record item = {.attributes = {attributes.data, attributes.size}, .is_copy = is_copy};
+	const struct backup_chunk chunk = {.kind = BACKUP_RECORDS,
+	                                   .data = data,
+	                                   .size = backup_record_encode(&item, NULL, data),
+	                                   .attributes = true};
+	return backup_record_decode(&item, &chunk, &(size_t){0});
+}
+
+static void a_copy_of_a_kept_record_must_have_its_origin(void **state)
+{
+	unsigned char bytes[CLUSTER_ORIGIN_SIZE];
+	const struct service_bytes origin = cluster_copy_encode(&(struct service_record){.offset = 7}, bytes);
+	assert_int_equal(decode_copy(origin, true), 0);
+	assert_int_equal(decode_copy(origin, false), -EBADMSG);
+	assert_int_equal(decode_copy((struct service_bytes){bytes, origin.size - 1}, true), -EBADMSG);
+	assert_int_equal(decode_copy((struct service_bytes){0}, true), -EBADMSG);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -339,6 +360,7 @@ int main(void)
 		TEST(no_changed_byte_or_lost_chunk_of_a_stream_goes_unseen),
 		TEST(an_interrupted_run_leaves_the_backup_before_it_and_its_full_packs),
 		TEST(a_damaged_record_is_an_error),
+		TEST(a_copy_of_a_kept_record_must_have_its_origin),
 		TEST(one_of_a_newer_version_is_refused_as_such),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

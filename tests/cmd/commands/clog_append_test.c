@@ -268,7 +268,7 @@ static void lines_in_json_are_the_records_that_were_printed(void **state)
 
 static void a_line_that_is_no_record_in_json_is_named(void **state)
 {
-	static const char *const wrong[] = {"{\"value\":\"b25l", "{}", "[]", "\"b25l\"", "{\"value\":1}", "{\"value\":\"b25\"}",
+	static const char *const wrong[] = {"{\"value\":\"b25l", "{}", "[]", "\"b25\"", "{\"value\":1}", "{\"value\":\"b25\"}",
 	                                    "{\"value\":\"b25l====\"}", "{\"value\":\"b=5l\"}", "{\"value\":\"b25 \"}"};
 	(void)state;
 	for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {

@@ -226,6 +226,9 @@ static void a_key_given_twice_is_named(void **state)
 {
 	(void)state;
 	refuse_text("data: /x\nname: a\ndata: /y\n", "c.yaml, line 3: data is given twice");
+	refuse_text("data: /x\nhttp: a:1\nhttp: b:2\nhttp: c:3\n", "c.yaml, line 4: http is given twice");
+	accept_text("data: /x\nhttp: \"a:1\"\nname: a\nhttp: b:2\n");
+	assert_string_equal(config.http, "b:2");
 }
 
 static void what_is_no_mapping_is_refused(void **state)

@@ -169,6 +169,18 @@ static void an_older_tls_is_for_who_asks_for_it(void **state)
 	refuse_words(WORDS("--data=/x"), WORDS("CLOG_TLS_MIN", "TLS1.2"), "CLOG_TLS_MIN is 1.2 or 1.3, not 'TLS1.2'");
 }
 
+static void plaintext_networks_are_off_unless_they_are_named(void **state)
+{
+	(void)state;
+	accept_words(WORDS("--data=/x"), WORDS());
+	assert_int_equal(options.plaintext.count, 0);
+	accept_words(WORDS("--data=/x"), WORDS("CLOG_PLAINTEXT_FROM", "10.0.0.0/8,::1"));
+	assert_int_equal(options.plaintext.count, 2);
+	accept_words(WORDS("--data=/x", "--plaintext-from=::1"), WORDS("CLOG_PLAINTEXT_FROM", "10.0.0.0/8,::1"));
+	assert_int_equal(options.plaintext.count, 1);
+	refuse_words(WORDS("--data=/x", "--plaintext-from=,"), WORDS(), "--plaintext-from names no network");
+}
+
 static void keys_for_web_tokens_are_told_of(void **state)
 {
 	(void)state;
@@ -448,6 +460,7 @@ int main(void)
 		cmocka_unit_test(a_missing_or_needless_value_is_named),
 		cmocka_unit_test(wrong_values_are_named_with_where_they_stand),
 		cmocka_unit_test(an_older_tls_is_for_who_asks_for_it),
+		cmocka_unit_test(plaintext_networks_are_off_unless_they_are_named),
 		cmocka_unit_test(keys_for_web_tokens_are_told_of),
 		cmocka_unit_test(names_that_no_member_has_are_refused),
 		cmocka_unit_test(members_that_start_together_are_told_of_each_other),

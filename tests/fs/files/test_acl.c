@@ -49,7 +49,7 @@ static void rm_takes_the_list_away(void **state)
 	assert_int_equal(put(m, LIST), 0);
 	assert_int_equal(unlink(at(m, "acl")), 0);
 	assert_int_equal(m->fake->last_command.kind, SERVICE_SET);
-	assert_int_equal(m->fake->last_command.setting_size, 0);
+	assert_int_equal(m->fake->last_command.set.size, 0);
 	assert_text(m, "acl", "");
 	assert_true(mounted_told(m, "event=admin_done file=acl text=rm uid=0"));
 	m->fake->command_failure = -ETIMEDOUT;

@@ -120,7 +120,7 @@ static void what_is_malformed_is_refused_and_told(void **state)
 	                                       {"log/first", "-1\n"},
 	                                       {"log/first", "five\n"},
 	                                       {"log/first", "05\n"},
-	                                       {"log/first", "1 \n"},
+	                                       {"log/first", "1 000\n"},
 	                                       {"log/first", "\n"},
 	                                       {"log/first", "99999999999999999999"},
 	                                       {"cluster/one/role", "Leader\n"},

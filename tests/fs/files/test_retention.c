@@ -1,5 +1,6 @@
 #include "base/error/error.h"
-#include "fs/files/retention.h"
+#include "service/change.h"
+#include "service/retention.h"
 
 #include <errno.h>
 #include <setjmp.h>
@@ -46,28 +47,55 @@ static void limits_are_read_with_their_units(void **state)
 	}
 }
 
+static void a_cap_is_set_or_lifted_only_by_name(void **state)
+{
+	(void)state;
+	static const struct {
+		const char *text, *printed;
+		uint64_t cap;
+	} cases[] = {{"age=7d", "age=7d", 0},
+	             {"cap = 2 GiB", "all cap=2GiB", UINT64_C(2) << 30},
+	             {"ALL CAP=1", "all cap=1", 1},
+	             {"cap=none bytes=1", "bytes=1", SERVICE_CAP_NONE},
+	             {"cap=18446744073709551614 bytes=18446744073709551615 age=18446744073709551615ns",
+	              "bytes=18446744073709551615 age=18446744073709551615ns cap=18446744073709551614", UINT64_MAX - 1}};
+	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+		struct retention found;
+		char text[RETENTION_TEXT_SIZE];
+		assert_int_equal(retention_parse(&found, cases[i].text, NULL), 0);
+		assert_int_equal(found.cap, cases[i].cap);
+		retention_print(&found, text);
+		assert_string_equal(text, cases[i].printed);
+	}
+}
+
 static void what_is_not_meant_is_refused(void **state)
 {
 	(void)state;
 	static const struct {
 		const char *text, *reason;
 	} cases[] = {
-		{"", "bytes= or age= is missing"},
-		{"bytes", "bytes= or age= is missing before 'bytes'"},
-		{"10GB", "bytes= or age= is missing before '10GB'"},
-		{"none", "bytes= or age= is missing before 'none'"},
-		{"size=1", "bytes= or age= is missing before 'size=1'"},
-		{"bytes=1 size=1", "bytes= or age= is missing before 'size=1'"},
-		{"all bytes=1", "bytes= or age= is missing before 'all bytes=1'"},
+		{"", "bytes=, age= or cap= is missing"},
+		{"bytes", "bytes=, age= or cap= is missing before 'bytes'"},
+		{"10GB", "bytes=, age= or cap= is missing before '10GB'"},
+		{"none", "bytes=, age= or cap= is missing before 'none'"},
+		{"size=1", "bytes=, age= or cap= is missing before 'size=1'"},
+		{"bytes=1 size=1", "bytes=, age= or cap= is missing before 'size=1'"},
+		{"all bytes=1", "only cap= may follow all, not 'bytes=1'"},
+		{"cap=0", "cap=0 would take nothing"},
+		{"cap=none cap=1", "cap= is there twice"},
+		{"cap=7d", "cap=: 'd' is not a unit"},
 		{"bytes=", "bytes=: an amount is"},
 		{"bytes==1", "bytes=: an amount is"},
 		{"bytes=-1", "bytes=: an amount is"},
+		{"age=none age=1d", "twice"},
+		{"age=nonesuch", "age=: "},
 		{"bytes=0", "bytes=0 would keep nothing"},
 		{"age=0d", "age=0 would keep nothing"},
 		{"bytes=10Gb", "bytes=: 'Gb' may mean bits"},
 		{"bytes=7d", "bytes=: 'd' is not a unit"},
 		{"age=7", "age=: a unit is missing"},
-		{"bytes=1,age=1d", "bytes=: ',' is not a unit"},
+		{"bytes=1,5GB", "bytes=: ',' in a number is ambiguous"},
 		{"bytes=1 all", "bytes=: 'all' is not a unit"},
 		{"bytes=1GB age", "bytes=: an amount is"},
 		{"bytes=1 bytes=2", "bytes= is there twice"},
@@ -116,6 +144,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(limits_are_read_with_their_units),
+		cmocka_unit_test(a_cap_is_set_or_lifted_only_by_name),
 		cmocka_unit_test(what_is_not_meant_is_refused),
 		cmocka_unit_test(what_is_printed_reads_as_the_same),
 	};

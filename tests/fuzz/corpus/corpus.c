@@ -148,6 +148,24 @@ static void save_many(void)
 	many_destroy(many);
 }
 
+static void save_compressed(void)
+{
+	static const char text[] = "the same line again and again\n";
+	unsigned char bytes[1024];
+	struct log_pack *pack;
+	if (log_pack_create(&pack) != 0)
+		exit(1);
+	log_pack_compress(pack);
+	for (uint64_t i = 0; i < 40; i++)
+		if (log_pack_add(pack, i / 20, i % 20 * sizeof text, &(struct log_record){i % 20, 1, 1, 1, sizeof text}, text,
+		                 (struct log_bytes){0}) != 0)
+			exit(1);
+	log_pack_end_block(pack);
+	log_pack_encode(pack, bytes);
+	save("fuzz_log_pack", "compressed", 1, bytes, log_pack_size(pack));
+	log_pack_destroy(pack);
+}
+
 int main(int argc, char **argv)
 {
 	struct model model = {0};
@@ -166,6 +184,7 @@ int main(int argc, char **argv)
 	save_cells(disk);
 	save_frames();
 	save_many();
+	save_compressed();
 	memory_disk_destroy(disk);
 	model_finish(&model);
 	return 0;

@@ -23,9 +23,9 @@ static void take(decode_cb decode, const char *text, const char *data, uint32_t 
 	if (decode(text, strlen(text), &batch, &err) != 0)
 		fail_msg("%s: %s", text, err.text);
 	assert_int_equal(batch.batch.count, count);
-	assert_int_equal(batch.data_size, strlen(data));
-	if (batch.data_size > 0)
-		assert_memory_equal(batch.batch.data, data, batch.data_size);
+	assert_int_equal(batch.data.size, strlen(data));
+	if (batch.data.size > 0)
+		assert_memory_equal(batch.batch.data, data, batch.data.size);
 	service_builder_finish(&batch);
 }
 
@@ -76,10 +76,10 @@ static void other_shapes_are_refused(void **state)
 		refuse(http_json_produce, texts[i], -EINVAL);
 }
 
-static void only_whole_and_canonical_base64_is_taken(void **state)
+static void only_whole_base64_is_taken(void **state)
 {
-	static const char *const values[] = {"Y",    "YQ",    "YQ=",     "YQ===", "=YQ=", "Y=Q=",    "YR==",
-	                                     "YWJ=", "Y Q==", "YQ==\\n", "YQ-_",  "====", "YQ==YQ=="};
+	static const char *const values[] = {"Y",     "YQ",      "YQ=",  "YQ===", "=YQ=",    "Y=Q=",
+	                                     "Y Q==", "YQ==\\n", "YQ-_", "====",  "YQ==YQ=="};
 	char text[128];
 	(void)state;
 	for (size_t i = 0; i < sizeof values / sizeof values[0]; i++) {
@@ -87,6 +87,7 @@ static void only_whole_and_canonical_base64_is_taken(void **state)
 		refuse(http_json_produce, text, -EINVAL);
 	}
 	take(http_json_list, "[\"YQ==\",\"YWI=\",\"YWJj\"]", "aababc", 3);
+	take(http_json_list, "[\"YR==\",\"YWJ=\"]", "aab", 2);
 }
 
 static void a_list_and_lines_are_the_same_records(void **state)
@@ -98,7 +99,8 @@ static void a_list_and_lines_are_the_same_records(void **state)
 	take(http_json_lines, "\n\n", "", 0);
 	refuse(http_json_list, "{\"value\":\"YQ==\"}", -EINVAL);
 	refuse(http_json_list, "[1]", -EINVAL);
-	refuse(http_json_list, "[{\"value\":\"YQ==\",\"offset\":1}]", -EINVAL);
+	take(http_json_list, "[{\"value\":\"YQ==\",\"offset\":1}]", "a", 1);
+	refuse(http_json_list, "[{\"value\":\"YQ==\",\"offset\":\"x\"}]", -EINVAL);
 	refuse(http_json_lines, "\"YQ==\" \"YQ==\"\n", -EINVAL);
 	refuse(http_json_lines, "{\"value\":\n\"YQ==\"}\n", -EINVAL);
 }
@@ -109,7 +111,7 @@ static void malformed_attributes_are_refused(void **state)
 	                                     "\"key\":1",
 	                                     "\"headers\":{}",
 	                                     "\"headers\":[1]",
-	                                     "\"headers\":[{\"name\":\"a\"}]",
+	                                     "\"headers\":[{\"name\":\"a\",\"valeu\":\"\"}]",
 	                                     "\"headers\":[{\"name\":null,\"value\":\"\"}]",
 	                                     "\"headers\":[{\"name_base64\":\"a\",\"value\":\"\"}]",
 	                                     "\"headers\":[{\"name\":\"a\",\"name_base64\":\"\",\"value\":\"\"}]",
@@ -221,6 +223,20 @@ static void a_record_is_written_as_it_is_read_again(void **state)
 	free(text);
 }
 
+static void the_lines_that_http_and_clog_print_are_taken(void **state)
+{
+	static const char text[] = "{\"offset\":7,\"text\":\"a\",\"headers\":[{\"name\":\"\",\"text\":\"\\u0000\"}]}";
+	const struct service_record record = {.offset = 7, .time_ns = 1, .size = 1};
+	char list[sizeof text + 2];
+	size_t size;
+	char *line = http_json_record(&record, "a", "", "\n", &size);
+	take(http_json_lines, line, "a", 1);
+	free(line);
+	take(http_json_lines, text, "a", 1);
+	snprintf(list, sizeof list, "[%s]", text);
+	take(http_json_list, list, "a", 1);
+}
+
 /* Bodies as Windows saves them: with a mark, and in UTF-16 of either order. */
 static void a_text_may_come_from_windows(void **state)
 {
@@ -288,7 +304,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(the_book_appends_one_record),
 		cmocka_unit_test(other_shapes_are_refused),
-		cmocka_unit_test(only_whole_and_canonical_base64_is_taken),
+		cmocka_unit_test(only_whole_base64_is_taken),
 		cmocka_unit_test(a_list_and_lines_are_the_same_records),
 		cmocka_unit_test(malformed_attributes_are_refused),
 		cmocka_unit_test(an_offset_is_a_number_up_to_2_to_the_63),
@@ -298,6 +314,7 @@ int main(void)
 		cmocka_unit_test(values_are_bounded_before_they_are_built),
 		cmocka_unit_test(the_largest_record_is_taken_and_no_larger_one),
 		cmocka_unit_test(a_record_is_written_as_it_is_read_again),
+		cmocka_unit_test(the_lines_that_http_and_clog_print_are_taken),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -151,10 +151,10 @@ static void headers_have_a_size_and_a_number(void **state)
 
 static void a_path_is_decoded_once(void **state)
 {
-	static const char *const bad[] = {"%", "%4", "%4x", "%00", "%x1", "a%"};
+	static const char *const bad[] = {"%", "%4", "%4x", "%x1", "a%"};
 	char text[16] = "/%41%2f%252f+";
 	(void)state;
-	assert_int_equal(http_parse_decode(text), 0);
+	assert_int_equal(http_parse_decode(text), 7);
 	assert_string_equal(text, "/A/%2f+");
 	for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
 		snprintf(text, sizeof text, "%s", bad[i]);

@@ -150,6 +150,66 @@ static void a_path_may_name_a_log(void **state)
 	assert_int_equal(parameter_of(HTTP_GET, "/v1/logs", "prefix=", "prefix=a"), -EINVAL);
 }
 
+/* Takes a URL as it is sent. The target borrows from it until the next call. */
+static int take(struct http_target *target, enum http_method method, const char *url)
+{
+	static char text[128];
+	char *query = text;
+	snprintf(text, sizeof text, "%s", url);
+	char *const path = strsep(&query, "?");
+	return http_target_take(target, method, path, query, NULL);
+}
+
+#define assert_bytes(bytes, literal)                                                                                   \
+	do {                                                                                                           \
+		assert_non_null((bytes).data);                                                                         \
+		assert_int_equal((bytes).size, sizeof(literal) - 1);                                                   \
+		assert_memory_equal((bytes).data, literal, (bytes).size);                                              \
+	} while (0)
+
+static void a_key_has_any_bytes(void **state)
+{
+	struct http_target target;
+	(void)state;
+	assert_int_equal(take(&target, HTTP_GET, "/v1/logs/a/keys/x/%2F..%00%ff+%2541"), 0);
+	assert_int_equal(target.route, HTTP_KEY);
+	assert_bytes(target.key, "x//..\0\xff+%41");
+	assert_int_equal(take(&target, HTTP_GET, "/v1/logs/a/keys/%00"), 0);
+	assert_bytes(target.key, "\0");
+	assert_int_equal(take(&target, HTTP_GET, "/v1/logs/a/keys/"), 0);
+	assert_null(target.key.data);
+	assert_int_equal(take(&target, HTTP_POST, "/v1/logs/a/keys/?name=&to=a+b%2B%00=%26&replace=false"), 0);
+	assert_bytes(target.key, "");
+	assert_bytes(target.to, "a b+\0=&");
+	assert_true(target.spares);
+	assert_int_equal(take(&target, HTTP_GET, "/v1/logs/a/keys?prefix=%00&after=token&limit=2&stale=true&id=1"), 0);
+	assert_int_equal(target.route, HTTP_KEYS);
+	assert_bytes(target.prefix, "\0");
+	assert_bytes(target.key, "token");
+	assert_true(target.stale);
+}
+
+static void only_a_key_may_have_a_nul_and_it_is_named_once(void **state)
+{
+	static const char *const bad[] = {"/v1/status%00",
+	                                  "/v1/logs/a/keys%00/b",
+	                                  "/v1/logs/a%00/keys/b",
+	                                  "/v1/logs/a/keys/%4",
+	                                  "/v1/logs?prefix=%00",
+	                                  "/v1/logs/a/keys?limit=1%00",
+	                                  "/v1/logs/a/keys?stale=true%00",
+	                                  "/v1/logs/a/keys?after=a&after=b",
+	                                  "/v1/logs/a/keys?name=a",
+	                                  "/v1/logs/a/keys/a?name=b",
+	                                  "/v1/logs/a/keys/a?to=b",
+	                                  "/v1/logs/a/compaction?wait=601"};
+	struct http_target target;
+	(void)state;
+	for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++)
+		assert_int_equal(take(&target, HTTP_GET, bad[i]), -EINVAL);
+	assert_int_equal(take(&target, HTTP_PUT, "/v1/logs/a/keys/a?stale=true"), -EINVAL);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -158,6 +218,8 @@ int main(void)
 		cmocka_unit_test(other_paths_lead_nowhere),
 		cmocka_unit_test(a_query_says_what_its_route_knows_and_once),
 		cmocka_unit_test(secrets_in_a_query_are_refused_by_name),
+		cmocka_unit_test(a_key_has_any_bytes),
+		cmocka_unit_test(only_a_key_may_have_a_nul_and_it_is_named_once),
 		cmocka_unit_test(routes_know_their_methods),
 		cmocka_unit_test(only_two_errors_stand_for_what_may_yet_be_found),
 	};

@@ -1,4 +1,12 @@
 test('kafka_group', executable('kafka_group_test', 'group_test.c', include_directories: root,
   implicit_include_directories: false, dependencies: [kafka_dep, test_disk_dep, dependency('cmocka')]), suite: 'kafka')
+test('kafka_group_moves', executable('kafka_group_moves_test', 'group_moves_test.c', include_directories: root,
+  implicit_include_directories: false, dependencies: [kafka_dep, test_disk_dep, dependency('cmocka')]), suite: 'kafka')
 test('kafka_rewind', executable('kafka_rewind_test', 'rewind_test.c', include_directories: root,
   implicit_include_directories: false, dependencies: [kafka_dep, dependency('cmocka')]), suite: 'kafka')
+kafka_tables = executable('tables', 'tables.c', include_directories: root, implicit_include_directories: false,
+  dependencies: kafka_dep)
+foreach name : ['batch', 'cleanup']
+  test('kafka_' + name, executable('kafka_' + name + '_test', name + '_test.c', include_directories: root,
+    implicit_include_directories: false, dependencies: [kafka_dep, dependency('cmocka')]), suite: 'kafka')
+endforeach

@@ -55,7 +55,7 @@ static int set_up(void **state)
 	client->door.records[0].data = calloc(1, 1);
 	client->door.records[client->door.count++].size = 1;
 	/* As behind TLS without a certificate. */
-	client->door.rpc.connections->principal = (struct auth_principal){.kind = AUTH_NOBODY};
+	client->door.rpc.connections->client.principal = (struct auth_principal){.kind = AUTH_NOBODY};
 	return 0;
 }
 
@@ -121,7 +121,7 @@ static void a_token_is_who_asks_whoever_the_connection_is(void **state)
 {
 	struct client *client = *state;
 	struct auth_principal root = {.kind = AUTH_USER, .uid = 0};
-	client->door.rpc.connections->principal = root;
+	client->door.rpc.connections->client.principal = root;
 	command.kind = SERVICE_TRIM;
 	assert_status(client, client_ask_as(client, COMMAND, &command.base, "authorization", bearer, NULL), "7",
 	              "token:ci may not admin");
@@ -135,7 +135,7 @@ static void a_token_that_is_no_good_is_never_passed_over(void **state)
 	static char large[AUTH_BEARER_SIZE_MAX + 16];
 	struct client *client = *state;
 	struct auth_principal root = {.kind = AUTH_USER, .uid = 0};
-	client->door.rpc.connections->principal = root;
+	client->door.rpc.connections->client.principal = root;
 	memset(large, 'x', sizeof large - 1);
 	memcpy(large, "Bearer ", 7);
 	const char *wrong[] = {

@@ -240,9 +240,9 @@ static void a_command_is_answered_when_it_is_done(void **state)
 	request.key = (char *)"other/xx";
 	request.setting.len = 0;
 	int32_t other = client_ask(client, COMMAND, &request.base);
-	assert_string_equal(door->commands[0]->key, "first/ci");
-	assert_memory_equal(door->commands[0]->setting, value, sizeof value);
-	assert_int_equal(door->commands[1]->setting_size, 0);
+	assert_string_equal(door->commands[0]->set.key, "first/ci");
+	assert_memory_equal(door->commands[0]->set.value, value, sizeof value);
+	assert_int_equal(door->commands[1]->set.size, 0);
 	add_record(door, 1);
 	door_answer(door);
 	client_exchange(client);
@@ -251,6 +251,33 @@ static void a_command_is_answered_when_it_is_done(void **state)
 	Clog__V1__CommandResponse *response = client_answer(client, stream, &clog__v1__command_response__descriptor);
 	assert_int_equal(response->value, 1);
 	clog__v1__command_response__free_unpacked(response, NULL);
+}
+
+static void a_command_takes_only_the_fields_of_its_kind(void **state)
+{
+	struct client *client = *state;
+	struct service_command **given = client->door.commands;
+	Clog__V1__CommandRequest request = CLOG__V1__COMMAND_REQUEST__INIT;
+	uint8_t value[] = "value";
+	request.offset = 11;
+	request.bytes = 22;
+	request.time_ns = 33;
+	request.member = 44;
+	request.role = SERVICE_STANDBY;
+	request.key = (char *)"first/ci";
+	request.setting = (ProtobufCBinaryData){sizeof value, value};
+	for (request.kind = SERVICE_END; request.kind <= SERVICE_SET; request.kind++)
+		client_ask(client, COMMAND, &request.base);
+	assert_int_equal(client->door.command_count, SERVICE_SET + 1);
+	assert_int_equal(given[SERVICE_TRIM]->offset, 11);
+	assert_int_equal(given[SERVICE_RETAIN]->retain.bytes, 22);
+	assert_int_equal(given[SERVICE_RETAIN]->retain.time_ns, 33);
+	assert_int_equal(given[SERVICE_SET_ROLE]->role, SERVICE_STANDBY);
+	assert_int_equal(given[SERVICE_REMOVE]->member, 44);
+	assert_string_equal(given[SERVICE_SET]->set.key, "first/ci");
+	assert_memory_equal(given[SERVICE_SET]->set.value, value, sizeof value);
+	door_answer(&client->door);
+	client_exchange(client);
 }
 
 static void each_failure_of_a_command_is_told(void **state)
@@ -428,6 +455,7 @@ int main(void)
 		TEST(who_watches_is_told_at_once_and_of_each_change),
 		TEST(no_more_than_one_state_waits_for_its_client),
 		TEST(a_command_is_answered_when_it_is_done),
+		TEST(a_command_takes_only_the_fields_of_its_kind),
 		TEST(each_failure_of_a_command_is_told),
 		TEST(a_command_under_way_at_its_deadline_is_unknown),
 		TEST(commands_that_are_none_are_refused),

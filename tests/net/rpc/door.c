@@ -1,5 +1,7 @@
 #include "tests/net/rpc/door.h"
 
+#include "service/keys.h"
+
 #include <assert.h>
 #include <errno.h>
 #include <stdalign.h>
@@ -23,11 +25,26 @@ struct channel {
 
 int channels_create(struct channels **channels, struct uv_loop_s *loop, unsigned silence_ms, struct clog_error *err)
 {
-	return -ENOSYS;
+	*channels = (struct channels *)((char *)loop - offsetof(struct door, loop));
+	return 0;
 }
 
 void channels_destroy(struct channels *channels, void (*closed)(void *arg), void *arg)
 {
+}
+
+static uv_connection_cb on_connection;
+
+int channel_listen(uv_tcp_t *listener, const char *service, const char *listen, bool guarded, int backlog,
+                   uv_connection_cb cb, struct sockaddr_storage *address, struct clog_error *err)
+{
+	on_connection = cb;
+	return 0;
+}
+
+void channel_address_text(const struct sockaddr *address, char text[CHANNEL_ADDRESS_SIZE])
+{
+	text[0] = '\0';
 }
 
 int channel_accept(struct channel **channel, struct channels *channels, struct uv_stream_s *listener,
@@ -103,6 +120,24 @@ const struct tls_identity *channel_identity(const struct channel *channel)
 	return NULL;
 }
 
+void channel_allow_plain(struct channel *channel)
+{
+}
+
+void channel_refuse_plain(struct channel *channel, const char *sentence)
+{
+}
+
+bool channel_is_plain(const struct channel *channel)
+{
+	return true;
+}
+
+void channel_ends(const struct channel *channel, struct sockaddr_storage *there, struct sockaddr_storage *here)
+{
+	there->ss_family = here->ss_family = AF_UNSPEC;
+}
+
 void channel_address(const struct channel *channel, char text[CHANNEL_ADDRESS_SIZE])
 {
 	text[0] = '\0';
@@ -150,9 +185,32 @@ static void ready(struct service *service)
 {
 }
 
+/* Every key but the empty one has the first record as its value, and a listing has the prefix as its only key. */
+static int read_by_key(struct door *door, struct service_read *read)
+{
+	static struct buffer listing;
+	assert(read->key.size <= SERVICE_ATTRIBUTES_SIZE_MAX && read->prefix.size <= SERVICE_ATTRIBUTES_SIZE_MAX);
+	read->as_of = door->count;
+	if (read->kind == SERVICE_KEYS) {
+		listing.size = 0;
+		read->status = service_keys_add(&listing, &(struct service_key){.name = read->prefix});
+		read->data = listing.data;
+		read->data_size = (uint32_t)listing.size;
+	} else if (read->key.size == 0 || door->count == 0) {
+		read->status = -ENOENT;
+	} else {
+		read->record = (struct service_record){.size = door->records[0].size};
+		read->data = door->records[0].data;
+		read->data_size = read->kind == SERVICE_KEY ? read->record.size : 0;
+	}
+	return SERVICE_DONE;
+}
+
 static int read_record(struct service *service, struct service_read *read)
 {
 	struct door *door = (struct door *)service;
+	if (read->kind >= SERVICE_KEY)
+		return read_by_key(door, read);
 	if (read->kind != SERVICE_STREAM && read->offset >= door->count - door->behind)
 		return -ENOENT;
 	door->served++;
@@ -239,6 +297,11 @@ static void take_note(struct service *service, struct service_take *asked)
 {
 }
 
+static int take_answer(struct service *service, struct service_take *asked, const struct service_word *word)
+{
+	return 0;
+}
+
 static void take_end(struct service *service, struct service_take *asked, int how)
 {
 	struct door *door = (struct door *)service;
@@ -275,7 +338,7 @@ static const struct service_ops service_ops = {.append = append,
                                                .reader = reader_at,
                                                .reader_from = reader_from,
                                                .take = take,
-                                               .take_ok = take_note,
+                                               .take_answer = take_answer,
                                                .take_working = take_note,
                                                .take_end = take_end,
                                                .command = command};
@@ -322,13 +385,16 @@ void door_open(struct door *door)
 	rpc->loop = &door->loop;
 	rpc->service = &door->service;
 	rpc->auth = &door->rules;
-	rpc->channels = (struct channels *)door;
 	int rc = http2_init(rpc);
 	assert(rc == 0);
 	rc = arena_init(&rpc->arena);
 	assert(rc == 0);
+	uv_timer_init(&door->loop, &rpc->timer);
+	const struct acceptor_options options = {.listen = "", .auth = rpc->auth};
+	rc = acceptor_start(&rpc->acceptor, rpc->loop, &connection_protocol, &options, rpc, NULL);
+	assert(rc == 0);
 	(void)rc;
-	connection_accept(rpc, NULL);
+	on_connection(rpc->acceptor.tcp, 0);
 	door->ops->opened(door->connection);
 	send_all(door);
 }
@@ -363,7 +429,7 @@ void door_close(struct door *door)
 	door_answer(door);
 	door_make_room(door);
 	const struct rpc *rpc = &door->rpc;
-	assert(rpc->connections == NULL && rpc->connection_count == 0 && rpc->stranger_count == 0);
+	assert(rpc->connections == NULL && rpc->acceptor.connection_count == 0 && rpc->acceptor.stranger_count == 0);
 	assert(rpc->call_count == 0 && rpc->input_size == 0 && !rpc->awaits_room);
 	assert(rpc->timed == NULL && rpc->blocked == NULL && rpc->watched == NULL);
 	assert(door->service.watches == NULL && door->take_count == 0 && rpc->working == NULL && rpc->job_tree == NULL);
@@ -372,6 +438,9 @@ void door_close(struct door *door)
 	for (uint64_t i = 0; i < door->count; i++)
 		free(door->records[i].data);
 	free(door->out);
+	acceptor_finish(&door->rpc.acceptor, NULL, NULL);
+	uv_close((uv_handle_t *)&door->rpc.timer, NULL);
+	uv_run(&door->loop, UV_RUN_NOWAIT);
 	int left = uv_loop_close(&door->loop);
 	assert(left == 0);
 	(void)left;

@@ -358,6 +358,17 @@ static void a_member_without_a_leader_sends_its_workers_away(void **state)
 	assert_string_equal(client->calls[stream].error, "EHOSTUNREACH");
 }
 
+static void a_tick_does_not_overtake_the_reason_for_a_refusal(void **state)
+{
+	struct client *client = *state;
+	client_exchange(client);
+	connection_refuse(client->door.connection, NGHTTP2_STREAM_CLOSED, "the reason");
+	door_wait(&client->door, 1);
+	client_exchange(client);
+	assert_int_equal(client->goaway, NGHTTP2_STREAM_CLOSED);
+	assert_true(client->door.destroyed);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -382,6 +393,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(who_resets_too_many_calls_is_told_to_be_calm, client_set_up,
 	                                        client_tear_down),
 		cmocka_unit_test_setup_teardown(who_only_chatters_is_told_to_be_calm, client_set_up, client_tear_down),
+		cmocka_unit_test_setup_teardown(a_tick_does_not_overtake_the_reason_for_a_refusal, client_set_up,
+	                                        client_tear_down),
 		cmocka_unit_test_setup_teardown(who_pings_slowly_stays, client_set_up, client_tear_down),
 		cmocka_unit_test_setup_teardown(a_call_has_no_more_takes_than_it_may, client_set_up, client_tear_down),
 		cmocka_unit_test_setup_teardown(a_silent_worker_keeps_only_the_records_that_were_sent, client_set_up,

@@ -1,0 +1,194 @@
+/* renew: changes to a folder that is in use. Each is checked against what the folder has, before a file is written. */
+#include "base/tls/private.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <openssl/err.h>
+#include <openssl/x509v3.h>
+
+/* ---- What a folder has ---- */
+
+static void add_host(struct tls_summary *summary, const GENERAL_NAME *name)
+{
+	if (name->type != GEN_DNS && name->type != GEN_IPADD)
+		return;
+	const ASN1_STRING *const value = name->type == GEN_DNS ? name->d.dNSName : name->d.iPAddress;
+	const unsigned char *const bytes = ASN1_STRING_get0_data(value);
+	const int size = ASN1_STRING_length(value);
+	char *const host = summary->hosts[summary->host_count++];
+	if (name->type == GEN_DNS)
+		snprintf(host, TLS_HOST_SIZE, "%.*s", size, (const char *)bytes);
+	else if (size == 4 || size == 16)
+		inet_ntop(size == 4 ? AF_INET : AF_INET6, bytes, host, TLS_HOST_SIZE);
+	for (char *at = host; *at != '\0'; at++)
+		if (*at <= ' ' || *at > '~')
+			*at = '?';
+}
+
+static int summarize(struct tls_summary *summary, const X509 *certificate, const char *folder, struct clog_error *err)
+{
+	memset(summary, 0, sizeof *summary);
+	if (tls_identity_of(certificate, &summary->identity) != 0)
+		return clog_error_set(err, -EBADMSG, "%s/%s is not the certificate of a member or a client of clog",
+		                      folder, tls_file_name(folder, TLS_CERTIFICATE));
+	GENERAL_NAMES *names = X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
+	for (int i = 0; i < sk_GENERAL_NAME_num(names) && summary->host_count < TLS_HOSTS_MAX; i++)
+		add_host(summary, sk_GENERAL_NAME_value(names, i));
+	GENERAL_NAMES_free(names);
+	summary->end_s = tls_seconds_of(X509_get0_notAfter(certificate));
+	return 0;
+}
+
+int tls_folder_summary(struct tls_summary *summary, const char *folder, struct clog_error *err)
+{
+	STACK_OF(X509) * certificates;
+	const bool certified = tls_folder_certified(folder);
+	const char *const name = tls_file_name(folder, certified ? TLS_CERTIFICATE : TLS_CA);
+	int rc = tls_pem_read_certificates(folder, name, &certificates, err);
+	if (rc != 0)
+		return rc;
+	const X509 *const first = sk_X509_value(certificates, 0);
+	if (certified) {
+		rc = summarize(summary, first, folder, err);
+	} else {
+		memset(summary, 0, sizeof *summary);
+		summary->end_s = tls_seconds_of(X509_get0_notAfter(first));
+		tls_issue_cluster(first, summary->identity.cluster);
+		if (!tls_name_ok(summary->identity.cluster))
+			rc = clog_error_set(err, -EBADMSG, "%s/%s names no cluster", folder, name);
+	}
+	sk_X509_pop_free(certificates, X509_free);
+	return rc;
+}
+
+/* ---- Renewing ---- */
+
+/* A certificate that the folder's own ca.pem rejects would stop its program at the next start. */
+static int check_trusted(const struct tls_authority *authority, const char *folder, struct clog_error *err)
+{
+	STACK_OF(X509) * trusted;
+	const char *const name = tls_file_name(folder, TLS_CA);
+	const int rc = tls_pem_read_certificates(folder, name, &trusted, err);
+	if (rc != 0)
+		return rc;
+	bool found = false;
+	for (int i = 0; i < sk_X509_num(trusted); i++)
+		found = found || X509_cmp(sk_X509_value(trusted, i), authority->certificate) == 0;
+	sk_X509_pop_free(trusted, X509_free);
+	return found ? 0
+	             : clog_error_set(err, -EACCES, "%s/%s does not have this authority: the folder is another one's",
+	                              folder, name);
+}
+
+/* Whether the authority can vouch for the old certificate's key again, and that gains anything. */
+static int check_kept_key(const struct tls_authority *authority, X509 *old, const char *folder, struct clog_error *err)
+{
+	const char *const name = tls_file_name(folder, TLS_CERTIFICATE), *const key_name = tls_file_name(folder,
+	                                                                                                 TLS_KEY);
+	if (X509_verify(old, X509_get0_pubkey(authority->certificate)) != 1)
+		return clog_error_set(err, -EACCES,
+		                      "%s/%s was issued by another authority: moving it to this one takes --new-key",
+		                      folder, name);
+	if (ASN1_TIME_compare(X509_get0_notAfter(old), X509_get0_notAfter(authority->certificate)) >= 0)
+		return clog_error_set(err, -ERANGE,
+		                      "%s/%s already lasts as long as the authority: replace the authority", folder,
+		                      name);
+	EVP_PKEY *key = NULL;
+	struct clog_error why;
+	int rc = tls_pem_read_key(folder, key_name, &key, &why);
+	if (rc != 0) /* the key may have stayed on another machine */
+		return rc == -ENOENT ? 0 : clog_error_set(err, rc, "%s", why.text);
+	if (X509_check_private_key(old, key) != 1)
+		rc = clog_error_set(err, -EACCES,
+		                    "%s/%s is not the key of the certificate in %s: --new-key replaces both", folder,
+		                    key_name, name);
+	EVP_PKEY_free(key);
+	return rc;
+}
+
+static int renew(const struct tls_authority *authority, const struct tls_renewal *renewal, X509 *old,
+                 const char *folder, struct clog_error *err)
+{
+	struct tls_summary summary;
+	int rc = summarize(&summary, old, folder, err);
+	if (rc != 0)
+		return rc;
+	if (strcmp(summary.identity.cluster, authority->cluster) != 0)
+		return clog_error_set(err, -EACCES, "%s is for the cluster %s, and the authority for the cluster %s",
+		                      folder, summary.identity.cluster, authority->cluster);
+	rc = check_trusted(authority, folder, err);
+	if (rc == 0 && !renewal->new_key)
+		rc = check_kept_key(authority, old, folder, err);
+	if (rc != 0)
+		return rc;
+	const struct tls_issue issue = {.kind = summary.identity.kind, .days = renewal->days};
+	struct tls_parts parts = {0};
+	rc = tls_issue_leaf(&parts, authority, &issue, old, renewal->new_key, err);
+	if (rc == 0)
+		rc = tls_replace(folder, &parts, true, err);
+	tls_parts_finish(&parts);
+	return rc;
+}
+
+int tls_renew(const char *folder_of_authority, const struct tls_renewal *renewal, const char *folder,
+              struct clog_error *err)
+{
+	struct tls_authority authority = {0};
+	STACK_OF(X509) * old;
+	if (renewal->days == 0 || renewal->days > TLS_DAYS_MAX)
+		return clog_error_set(err, -EINVAL, "%u days: it is 1 to %u", renewal->days, TLS_DAYS_MAX);
+	const int locked = tls_folder_lock(folder, err);
+	if (locked < 0)
+		return locked;
+	int rc = tls_issue_load_authority(&authority, folder_of_authority, err);
+	if (rc == 0)
+		rc = tls_pem_read_certificates(folder, tls_file_name(folder, TLS_CERTIFICATE), &old, err);
+	if (rc == 0) {
+		rc = renew(&authority, renewal, sk_X509_value(old, 0), folder, err);
+		sk_X509_pop_free(old, X509_free);
+	}
+	ERR_clear_error();
+	X509_free(authority.certificate);
+	EVP_PKEY_free(authority.key);
+	close(locked);
+	return rc;
+}
+
+/* ---- Installing ---- */
+
+static int check_parts(const struct tls_parts *parts, const char *folder, struct clog_error *err)
+{
+	struct tls_context *context;
+	struct clog_error why;
+	struct tls_summary old;
+	int rc = tls_context_try(&context, folder, parts, &why);
+	if (rc != 0)
+		return clog_error_set(err, rc, "nothing is installed, because the result would not load: %s", why.text);
+	/* A certificate that cannot be read is being repaired. */
+	if (tls_folder_certified(folder) && tls_folder_summary(&old, folder, NULL) == 0)
+		rc = tls_context_check_identity(context, &old.identity, folder, &why);
+	tls_context_unref(context);
+	return rc == 0 ? 0
+	               : clog_error_set(err, rc, "nothing is installed, because the name would change: %s", why.text);
+}
+
+int tls_install(const char *folder, const char *text, size_t size, struct clog_error *err)
+{
+	struct tls_parts parts = {0};
+	const int locked = tls_folder_lock(folder, err);
+	if (locked < 0)
+		return locked;
+	int rc = tls_pem_parse(&parts, text, size, err);
+	if (rc == 0)
+		rc = check_parts(&parts, folder, err);
+	if (rc == 0)
+		rc = tls_replace(folder, &parts, true, err);
+	tls_parts_finish(&parts);
+	close(locked);
+	return rc;
+}

@@ -1,0 +1,54 @@
+"""What the rows of targets.py are made of."""
+
+import contextlib
+import os
+import tempfile
+from typing import Any, Callable, NamedTuple
+
+from appends import make_lines
+from members import cluster
+from reads import timed
+
+MB_A_SECOND = 160  # the size of a turn of bulk writes or of reads, for each second that a turn should take
+
+
+class Site:
+    """What one build of clogd is measured on. A setup adds the members, and whatever its rows need."""
+
+    def __init__(self, clogd: str, seconds: float, stack: contextlib.ExitStack) -> None:
+        self.clogd, self.seconds, self.stack = clogd, seconds, stack
+        self.folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="clog-bench."))
+        self.text = self.folder + "/text"
+        self.members: list[Any] = []
+        self.alone: Any = None
+        self.device = self.net = ""
+
+    def start(self, count: int = 3, clogd: str = "", **options: Any) -> Any:
+        """Starts a cluster, of this build unless another clogd is named, and gives its leader."""
+        os.environ["CLOGD"] = clogd or self.clogd
+        self.members = self.stack.enter_context(cluster(count, **options))
+        return self.members[0]
+
+    def make_text(self, line_size: int) -> None:
+        """The input of one turn."""
+        make_lines(self.text, int(self.seconds * MB_A_SECOND * 1e6 / line_size), line_size)
+
+    def path(self, name: str) -> str:
+        """A file of the log at the leader."""
+        return str(self.members[0].path("log", name))
+
+    def speed(self, script: str) -> float:
+        """MB/s of a script that handles the whole text."""
+        return os.path.getsize(self.text) / 1e6 / float(timed(script))
+
+
+class Row(NamedTuple):
+    """Neighbours with the same setup share their sites."""
+
+    key: str
+    what: str
+    target: str  # "≥ 2", "≤ 2" or ""
+    unit: str
+    setup: Callable[[Site], object]
+    measure: Callable[[Site], float]
+    baseline: Callable[[Site], float] | None

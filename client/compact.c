@@ -1,0 +1,89 @@
+/* compact: runs a pass of compaction to its end, over any service. */
+#include "client/client.h"
+
+#include "service/service.h"
+
+#include <errno.h>
+#include <uv.h>
+
+/* The command is repeated this often: a new leader knows nothing of it, and only its answer tells of a failure. */
+#define REPEAT_MS 1000U
+
+struct wait {
+	uv_loop_t *loop;
+	bool over;
+};
+
+static void take_answer(struct service_command *command, void *arg)
+{
+	((struct wait *)arg)->over = true;
+}
+
+static void take_closed(uv_handle_t *handle)
+{
+	((struct wait *)handle->data)->over = true;
+}
+
+/* Timers and watches are called before the loop waits, and it would. */
+static void take_news(void *arg)
+{
+	uv_stop(((struct wait *)arg)->loop);
+}
+
+static void take_time(uv_timer_t *timer)
+{
+	((struct wait *)timer->data)->over = true;
+	take_news(timer->data);
+}
+
+static void run(struct wait *wait)
+{
+	while (!wait->over)
+		uv_run(wait->loop, UV_RUN_ONCE);
+}
+
+/* 0 once the log is compacted up to the cut; -EINPROGRESS, -EIDRM. */
+static int look(struct service *service, const struct service_command *command)
+{
+	struct service_log log;
+	const int status = service_log(service, command->log, &log);
+	return status == 0 && log.first_offset < command->cut ? -EINPROGRESS : status;
+}
+
+static int await_cut(uv_loop_t *loop, struct service *service, const struct service_command *command)
+{
+	struct wait wait = {.loop = loop};
+	struct service_watch watch;
+	uv_timer_t timer;
+	int status;
+	uv_timer_init(loop, &timer);
+	timer.data = &wait;
+	uv_timer_start(&timer, take_time, REPEAT_MS, 0);
+	service_watch(service, &watch, take_news, &wait);
+	while ((status = look(service, command)) == -EINPROGRESS && !wait.over)
+		uv_run(loop, UV_RUN_ONCE);
+	service_unwatch(service, &watch);
+	wait.over = false;
+	uv_close((uv_handle_t *)&timer, take_closed);
+	run(&wait);
+	return status;
+}
+
+int client_compact(struct uv_loop_s *loop, struct service *service, struct service_command *command)
+{
+	int status = -EINPROGRESS;
+	while (status == -EINPROGRESS) {
+		struct wait wait = {.loop = loop};
+		uv_update_time(loop);
+		status = service_command(service, command, take_answer, &wait);
+		if (status != SERVICE_PENDING)
+			break;
+		run(&wait);
+		status = command->status;
+		if (status == 0) {
+			command->offset = command->cut;
+			status = await_cut(loop, service, command);
+		}
+	}
+	return status;
+}

@@ -1,0 +1,231 @@
+/* Reads that include kept records.
+ *
+ * A read looks for the first copy at or above its offset or time: by bisection in the companion's new part, then in its
+ * old part, and else it goes to the log itself (machine/kept.h). It keeps to the state in which it began, and begins
+ * again if a pass has trimmed what it wanted to read. That can also happen to a log that had no companion at first. */
+#include "cluster/state.h"
+
+#include <errno.h>
+#include <sys/param.h>
+
+/* The two logs as of the applied entries. All zeros without a companion. */
+struct bounds {
+	uint64_t first, turn, next; /* of the companion */
+	uint64_t start, log_first;  /* of the log */
+};
+
+struct gaps_read {
+	LIST_ENTRY(gaps_read) link;
+	struct cluster *cluster;
+	struct service_read *asked, probe;
+	uint32_t companion;
+	struct bounds bounds;
+	enum { IN_NEW_PART, IN_OLD_PART, FETCHING_COPIES, IN_LOG, ANSWERED } stage;
+	uint64_t low, high, end; /* the copy lies from low to high, and does not exist if that is the part's end */
+	uint64_t found;          /* the original offset of the copy at high */
+};
+
+static void find_bounds(struct gaps_read *read, struct bounds *bounds)
+{
+	const struct catalog *const table = &read->cluster->logs.served;
+	const struct catalog_row *const row = catalog_row(table, read->asked->log);
+	const struct catalog_row *const companion = row != NULL ? kept_companion(table, row) : NULL;
+	*bounds = (struct bounds){0};
+	if (companion == NULL)
+		return;
+	read->companion = companion->log.id;
+	*bounds = (struct bounds){companion->trimmed_offset, MAX(companion->kept.turn, companion->trimmed_offset),
+	                          companion->log.next_offset, companion->kept.start, row->trimmed_offset};
+}
+
+static void answer(struct gaps_read *read, int status)
+{
+	read->asked->status = status;
+	read->stage = ANSWERED;
+}
+
+static void begin(struct gaps_read *read)
+{
+	const struct service_read *const asked = read->asked;
+	const struct bounds *const bounds = &read->bounds;
+	const bool seeks = asked->kind == SERVICE_SEEK;
+	find_bounds(read, &read->bounds);
+	read->stage = (seeks ? bounds->start : asked->offset) < bounds->log_first ? IN_NEW_PART : IN_LOG;
+	read->low = bounds->turn;
+	read->high = read->end = bounds->next;
+	/* A table that lacks entries may lack copies. */
+	if (read->stage == IN_NEW_PART && read->cluster->logs.served.lost)
+		answer(read, -EIO);
+	else if (!seeks && asked->offset < bounds->start)
+		answer(read, -ESTALE);
+}
+
+/* The bisection of a part has ended. */
+static void conclude(struct gaps_read *read)
+{
+	if (read->high == read->end && read->stage == IN_NEW_PART && !MUTANT(OLD_PART_NOT_READ)) {
+		read->stage = IN_OLD_PART;
+		read->low = read->bounds.first;
+		read->high = read->end = read->bounds.turn;
+	} else if (read->high == read->end || read->found >= read->bounds.log_first) {
+		read->stage = IN_LOG;
+	} else if (read->asked->kind == SERVICE_SEEK) {
+		read->asked->record = (struct service_record){.offset = MAX(read->found, read->bounds.start)};
+		answer(read, 0);
+	} else {
+		read->stage = FETCHING_COPIES;
+	}
+}
+
+/* Turns a range of copies into one of the originals, in place: each record only shrinks. */
+static int restore_originals(const struct gaps_read *read, struct service_read *range)
+{
+	struct service_record record;
+	struct kept_origin origin;
+	const void *data;
+	uint32_t size = 0;
+	for (uint32_t position = 0; service_read_next(range, &position, &record, &data) && record.offset < read->end;) {
+		if (!kept_decode(&record.attributes, &origin))
+			return -EIO;
+		if (origin.offset >= read->bounds.log_first)
+			break;
+		record.offset = origin.offset;
+		record.time_ns = origin.time_ns;
+		size += (uint32_t)service_range_put((char *)range->data + size, &record, data);
+	}
+	range->data_size = size;
+	return size > 0 ? 0 : -EIO;
+}
+
+/* The caller's read takes the place of the probe, with its memory. */
+static void pass_on(struct gaps_read *read)
+{
+	struct service_read *const asked = read->asked, *const probe = &read->probe;
+	asked->record = probe->record;
+	asked->record_position = probe->record_position;
+	asked->data = probe->data;
+	asked->data_size = probe->data_size;
+	asked->memory_size = probe->memory_size;
+	asked->state = probe->state;
+	probe->state = NULL;
+	answer(read, 0);
+}
+
+static int narrow(struct gaps_read *read)
+{
+	const struct service_read *const asked = read->asked;
+	struct kept_origin origin;
+	if (!kept_decode(&read->probe.record.attributes, &origin))
+		return -EIO;
+	if (asked->kind == SERVICE_SEEK ? origin.time_ns < asked->time_ns : origin.offset < asked->offset) {
+		read->low = read->probe.offset + 1;
+	} else {
+		read->high = read->probe.offset;
+		read->found = origin.offset;
+	}
+	return 0;
+}
+
+/* Whether a pass may have kept records that are trimmed here. A full member trims ahead of its entries, even of the one
+ * that makes the companion. */
+static bool may_have_kept(const struct catalog_row *row)
+{
+	return row != NULL && (row->companion != 0 || row->log.first_offset > row->trimmed_offset);
+}
+
+/* A seek in the log passes over what is trimmed meanwhile, but a pass may have kept some of that. */
+static bool was_overtaken(const struct gaps_read *read)
+{
+	const struct catalog_row *const row = catalog_row(&read->cluster->logs.served, read->asked->log);
+	return may_have_kept(row) && row->log.first_offset > read->bounds.log_first &&
+	       read->probe.record.offset <= row->log.first_offset && !MUTANT(SEEK_OVERTAKEN);
+}
+
+static void take(struct gaps_read *read, int status)
+{
+	const bool searches = read->stage == IN_NEW_PART || read->stage == IN_OLD_PART;
+	struct bounds now;
+	if (status == 0 && searches)
+		status = narrow(read);
+	if (status == 0 && read->stage == FETCHING_COPIES)
+		status = restore_originals(read, &read->probe);
+	if (status == 0 && read->probe.kind == SERVICE_SEEK && was_overtaken(read))
+		status = -ESTALE;
+	if (status == 0 && !searches)
+		pass_on(read);
+	service_read_end(&read->cluster->service, &read->probe);
+	if (status == -ESTALE)
+		find_bounds(read, &now);
+	if (status == -ESTALE && memcmp(&now, &read->bounds, sizeof now) != 0)
+		begin(read);
+	else if (status == -ESTALE && may_have_kept(catalog_row(&read->cluster->logs.served, read->asked->log)))
+		answer(read, -EHOSTUNREACH); /* this member lacks the newer copies */
+	else if (status != 0)
+		answer(read, status);
+}
+
+static void probed(struct service_read *probe, void *arg);
+
+static int ask(struct gaps_read *read)
+{
+	const struct service_read *const asked = read->asked;
+	struct service_read *const probe = &read->probe;
+	*probe = (struct service_read){.kind = SERVICE_STAT,
+	                               .log = read->companion,
+	                               .offset = read->low + (read->high - read->low) / 2,
+	                               .size = asked->size,
+	                               .time_ns = asked->time_ns};
+	if (read->stage == FETCHING_COPIES || read->stage == IN_LOG)
+		probe->kind = asked->kind;
+	if (read->stage == IN_LOG) {
+		probe->log = asked->log;
+		probe->offset = MAX(asked->offset, read->bounds.log_first);
+	}
+	return reads_own(read->cluster, probe, probed, read);
+}
+
+/* DONE, and then it is freed, or PENDING. */
+static int go_on(struct gaps_read *read)
+{
+	while (read->stage != ANSWERED) {
+		if ((read->stage == IN_NEW_PART || read->stage == IN_OLD_PART) && read->low == read->high) {
+			conclude(read);
+			continue;
+		}
+		const int rc = ask(read);
+		if (rc == SERVICE_PENDING)
+			return rc;
+		take(read, rc < 0 ? rc : read->probe.status);
+	}
+	LIST_REMOVE(read, link);
+	free(read);
+	return SERVICE_DONE;
+}
+
+static void probed(struct service_read *probe, void *arg)
+{
+	struct gaps_read *const read = arg;
+	struct service_read *const asked = read->asked;
+	take(read, probe->status);
+	if (go_on(read) == SERVICE_DONE)
+		asked->cb(asked, asked->arg);
+}
+
+int gaps_op(struct cluster *cluster, struct service_read *asked)
+{
+	struct gaps_read *const read = malloc(sizeof *read);
+	if (read == NULL)
+		return -ENOMEM;
+	*read = (struct gaps_read){.cluster = cluster, .asked = asked};
+	LIST_INSERT_HEAD(&cluster->keys.gaps_reads, read, link);
+	begin(read);
+	return go_on(read);
+}
+
+void gaps_finish(struct cluster *cluster)
+{
+	for (struct gaps_read *read = LIST_FIRST(&cluster->keys.gaps_reads), *next; read != NULL; read = next) {
+		next = LIST_NEXT(read, link);
+		free(read);
+	}
+}

@@ -1,0 +1,109 @@
+/* Conditions on keys (service_target.by_key).
+ *
+ * The leader has no index to judge them by, since it must count entries that are not committed. It has a fixed table
+ * instead: a key's slot has the end of the last record that was written to it. Keys that share a slot cause a needless
+ * refusal at worst, and the caller then looks again.
+ *
+ * Each log has a *floor*: the table knows nothing of its records below that. A log's keys are noted only from its first
+ * condition on, and the floor rises whenever a record has come in another way, or another log takes its slot. So
+ * nothing is replicated, and logs without conditions cost nothing. */
+#include "cluster/state.h"
+
+#include "log/crc.h"
+
+#include <sys/param.h>
+
+#ifndef CLOG_MUTANTS
+#define GUARD_SLOTS 65536U
+#else /* In a simulation (mutant.h) keys share slots. */
+#define GUARD_SLOTS 8U
+#endif
+
+struct guard_slot {
+	uint32_t log;
+	uint64_t end; /* the record's offset plus 1 */
+};
+
+static struct guard_slot *slot_of(const struct cluster *cluster, uint32_t log, struct service_bytes key)
+{
+	return &cluster->keys.slots[crc32c_more(log, key.data, key.size) % GUARD_SLOTS];
+}
+
+static struct service_bytes next_key(struct log_bytes *notes)
+{
+	const struct log_bytes attributes = log_notes_next(notes);
+	bool null;
+	return service_attributes_key((struct service_bytes){attributes.data, attributes.size}, &null);
+}
+
+/* A row of zeros is in no epoch. */
+static bool is_noted(const struct cluster *cluster, const struct catalog_row *row)
+{
+	return row != NULL && row->guard.epoch == cluster->keys.guard_epoch + 1;
+}
+
+/* The log ends at this offset. */
+static void catch_up(const struct cluster *cluster, struct catalog_row *row, uint64_t next_offset)
+{
+	if (!is_noted(cluster, row) || row->guard.end != next_offset)
+		row->guard = (struct catalog_guard){cluster->keys.guard_epoch + 1,
+		                                    MUTANT(GUARD_STARTS_EMPTY) ? 0 : next_offset, next_offset};
+}
+
+bool guard_objects(struct cluster *cluster, const struct batch *batch)
+{
+	struct catalog_row *const row = catalog_row(&cluster->machine.logs, batch->runs[0].log);
+	if (cluster->keys.slots == NULL)
+		cluster->keys.slots = calloc(GUARD_SLOTS, sizeof(struct guard_slot));
+	if (row == NULL || cluster->keys.slots == NULL)
+		return true;
+	catch_up(cluster, row, row->log.next_offset);
+	uint64_t end = row->guard.floor;
+	for (struct log_bytes notes = log_frame_notes(batch->frame); notes.size > 0;) {
+		const struct service_bytes key = next_key(&notes);
+		const struct guard_slot *const slot = key.data != NULL ? slot_of(cluster, row->log.id, key) : NULL;
+		if (slot != NULL && slot->log == row->log.id)
+			end = MAX(end, slot->end);
+	}
+	/* A slot may be left from records that never became an entry. */
+	return MIN(end, row->log.next_offset) > batch->expected;
+}
+
+static void note(struct cluster *cluster, uint32_t log, struct service_bytes key, uint64_t offset)
+{
+	struct guard_slot *const slot = slot_of(cluster, log, key);
+	struct catalog_row *const other = slot->log != log ? catalog_row(&cluster->machine.logs, slot->log) : NULL;
+	if (other != NULL && !MUTANT(GUARD_SLOT_STOLEN))
+		other->guard.floor = MAX(other->guard.floor, slot->end);
+	*slot = (struct guard_slot){log, offset + 1};
+}
+
+void guard_note(struct cluster *cluster, const struct batch *batch)
+{
+	if (cluster->keys.slots == NULL)
+		return;
+	struct log_bytes notes = log_frame_notes(batch->frame);
+	for (const struct log_run *run = batch->runs; run < batch->runs + batch->run_count; run++) {
+		struct catalog_row *const row = catalog_row(&cluster->machine.logs, run->log);
+		const bool noted = run->offset != LOG_RUN_VOID && is_noted(cluster, row);
+		if (noted) {
+			catch_up(cluster, row, run->offset);
+			row->guard.end += run->count;
+		}
+		for (uint32_t i = 0; i < run->count && notes.size > 0; i++) {
+			const struct service_bytes key = next_key(&notes);
+			if (noted && key.data != NULL)
+				note(cluster, run->log, key, run->offset + i);
+		}
+	}
+}
+
+void guard_forget(struct cluster *cluster)
+{
+	cluster->keys.guard_epoch++;
+}
+
+void guard_finish(struct cluster *cluster)
+{
+	free(cluster->keys.slots);
+}

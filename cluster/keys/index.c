@@ -1,0 +1,307 @@
+#include "cluster/state.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <sys/param.h>
+
+#ifndef CLOG_MUTANTS
+#define READ_SIZE KEYS_READ_SIZE
+#else /* In a simulation (mutant.h) an index takes many turns, too. */
+#define READ_SIZE 1024U
+#endif
+
+/* Why a log has no index, or 0. */
+static int obstacle(const struct cluster *cluster, uint32_t id)
+{
+	const struct catalog_row *const row = catalog_shown(&cluster->logs.served, id);
+	if (cluster->stopping || cluster->failure != 0)
+		return -ESHUTDOWN;
+	if (MUTANT(REMOVED_READS_KEYS) ? cluster->members.spare : cluster_detached(cluster))
+		return -EHOSTUNREACH;
+	if (cluster->logs.served.lost)
+		return -EIO;
+	if (row == NULL)
+		return id == SERVICE_DEFAULT_LOG ? -EMEDIUMTYPE : served_absence(cluster, id);
+	return row->log.compact && row->companion != 0 ? 0 : -EMEDIUMTYPE;
+}
+
+static const struct catalog_row *row_of(const struct index *index)
+{
+	return catalog_known(&index->cluster->logs.served, index->log);
+}
+
+static void want_turn(struct cluster *cluster)
+{
+	cluster->keys.indexes.due = true;
+	cluster->host->wake_soon(cluster->host);
+}
+
+/* ---- Memory ---- */
+
+/* Takes a table out of the totals before it changes, or puts it back. */
+static void count_table(const struct index *index, bool counts)
+{
+	struct indexes *const indexes = &index->cluster->keys.indexes;
+	indexes->count += counts ? index->table.count : -index->table.count;
+	indexes->size += counts ? index->table.size : -index->table.size;
+}
+
+static void empty(struct index *index)
+{
+	count_table(index, false);
+	table_finish(&index->table);
+	index->offset = 0;
+}
+
+static bool is_busy(const struct index *index)
+{
+	return index->reading || !TAILQ_EMPTY(&index->waits);
+}
+
+static bool is_over_limit(const struct indexes *indexes)
+{
+	return indexes->count > SERVICE_KEYS_MAX || indexes->size > SERVICE_KEYS_SIZE_MAX;
+}
+
+/* Empties other indexes until the limits hold. These then stand still, until their next use. */
+static bool make_room(const struct index *needy)
+{
+	struct cluster *const cluster = needy->cluster;
+	while (is_over_limit(&cluster->keys.indexes)) {
+		struct index *oldest = NULL;
+		for (struct index *index = LIST_FIRST(&cluster->keys.indexes.all); index != NULL;
+		     index = LIST_NEXT(index, link))
+			if (index != needy && index->table.count > 0 && !is_busy(index))
+				oldest = index;
+		if (oldest == NULL || cluster_now(cluster) < oldest->used_ms + INDEX_HOLD_MS)
+			return false;
+		empty(oldest);
+		oldest->status = -ECANCELED;
+	}
+	return true;
+}
+
+/* ---- Following the log ---- */
+
+/* Takes in what trims and passes have done to the log. */
+static void follow_trims(struct index *index)
+{
+	const struct kept *const kept = &kept_companion(&index->cluster->logs.served, row_of(index))->kept;
+	if (kept->forgotten != index->forgotten && kept->forgotten > index->offset && !MUTANT(INDEX_MISSES_TOMBSTONES))
+		empty(index);
+	if (kept->start != index->start) {
+		count_table(index, false);
+		table_remove_below(&index->table, kept->start);
+		count_table(index, true);
+		/* A key that has just gone may have got a new value before that trim. */
+		if (!MUTANT(INDEX_TRUSTS_TRIM))
+			index->right_offset = row_of(index)->log.next_offset;
+	}
+	index->forgotten = kept->forgotten;
+	index->start = kept->start;
+	index->offset = MAX(index->offset, kept->start);
+}
+
+static int take_record(struct table *table, const struct service_record *record)
+{
+	struct table_place place;
+	bool removes;
+	const struct service_bytes key = service_attributes_key(record->attributes, &removes);
+	if (key.data == NULL)
+		return 0;
+	struct table_row *row = table_find(table, key, &place);
+	if (removes && row != NULL)
+		table_remove_at(table, place);
+	if (removes)
+		return 0;
+	row = row != NULL ? row : table_add(table, key, place);
+	if (row == NULL)
+		return -ENOMEM;
+	row->offset = record->offset;
+	row->time_ns = record->time_ns;
+	row->size = record->size;
+	return 0;
+}
+
+static int take_range(struct index *index)
+{
+	struct service_record record;
+	const void *data;
+	int rc = 0;
+	const uint64_t end = MUTANT(INDEX_TRUSTS_GAPS) ? 0 : row_of(index)->log.next_offset;
+	/* A range can end within a batch, and half of a batch must not show. The log's end is that of a batch. */
+	if (index->offset >= index->right_offset)
+		index->right_offset = end;
+	count_table(index, false);
+	for (uint32_t position = 0; rc == 0 && service_read_next(&index->read, &position, &record, &data);) {
+		if (record.offset != index->offset)
+			index->right_offset = end;
+		rc = take_record(&index->table, &record);
+		index->offset = record.offset + (rc == 0);
+		if (index->offset == index->right_offset)
+			break;
+	}
+	count_table(index, true);
+	index->moved_ms = cluster_now(index->cluster);
+	if (rc != 0 || make_room(index))
+		return rc;
+	empty(index);
+	index->refused_ms = cluster_now(index->cluster);
+	index->refused_first = row_of(index)->log.first_offset;
+	return -ENOBUFS;
+}
+
+static void take(struct index *index, int status)
+{
+	/* A trim or a pass may have moved the index since the read began. */
+	if (obstacle(index->cluster, index->log) == 0) {
+		follow_trims(index);
+		if (index->offset == index->read.offset)
+			index->status = status == 0 ? take_range(index) : status;
+	}
+	service_read_end(&index->cluster->service, &index->read);
+}
+
+static void read_done(struct service_read *read, void *arg)
+{
+	struct index *const index = arg;
+	index->reading = false;
+	take(index, read->status);
+	want_turn(index->cluster);
+}
+
+static bool lags(const struct index *index)
+{
+	return index->status == 0 && !index->reading && index->offset < row_of(index)->log.next_offset;
+}
+
+/* Reads one range, if the log has more. */
+static void advance(struct index *index)
+{
+	follow_trims(index);
+	if (!lags(index))
+		return;
+	index->read = (struct service_read){
+		.kind = SERVICE_RANGE, .log = index->log, .offset = index->offset, .size = READ_SIZE, .kept = true};
+	const int rc = service_read(&index->cluster->service, &index->read, read_done, index);
+	index->reading = rc == SERVICE_PENDING;
+	if (!index->reading)
+		take(index, rc < 0 ? rc : index->read.status);
+	if (lags(index))
+		want_turn(index->cluster);
+}
+
+static bool has_reached(const struct index *index, const struct index_wait *wait)
+{
+	return index->offset >= wait->offset && index->offset >= index->right_offset;
+}
+
+/* ---- Users ---- */
+
+/* Finds or makes a log's index, and puts it first. */
+static struct index *use(struct cluster *cluster, uint32_t log)
+{
+	struct index *index = LIST_FIRST(&cluster->keys.indexes.all);
+	while (index != NULL && index->log != log)
+		index = LIST_NEXT(index, link);
+	if (index != NULL) {
+		LIST_REMOVE(index, link);
+	} else if ((index = calloc(1, sizeof *index)) != NULL) {
+		index->cluster = cluster;
+		index->log = log;
+		TAILQ_INIT(&index->waits);
+	} else {
+		return NULL;
+	}
+	LIST_INSERT_HEAD(&cluster->keys.indexes.all, index, link);
+	index->used_ms = cluster_now(cluster);
+	return index;
+}
+
+const struct index *index_await(struct cluster *cluster, uint32_t log, struct index_wait *wait, int *status)
+{
+	*status = obstacle(cluster, log);
+	struct index *const index = *status == 0 ? use(cluster, log) : NULL;
+	if (index == NULL) {
+		*status = *status != 0 ? *status : -ENOMEM;
+		return NULL;
+	}
+	/* If it has stood still for that long, any tombstone below `forgotten` may have gone. */
+	if (index->status != 0 && index->used_ms - index->moved_ms > PASS_TOMBSTONE_S * UINT64_C(1000) / 2)
+		index->forgotten = 0;
+	if (index->status != -ENOBUFS || index->used_ms >= index->refused_ms + INDEX_HOLD_MS ||
+	    index->refused_first != row_of(index)->log.first_offset)
+		index->status = 0;
+	/* While others wait, the turns do the work. */
+	if (TAILQ_EMPTY(&index->waits))
+		advance(index);
+	else
+		follow_trims(index);
+	if (has_reached(index, wait) && index->status != -ENOBUFS)
+		return index;
+	*status = index->status;
+	if (*status == 0) {
+		TAILQ_INSERT_TAIL(&index->waits, wait, link);
+		want_turn(cluster);
+	}
+	return NULL;
+}
+
+/* A callback may wait again, at the end of the list. */
+static void answer(struct index *index)
+{
+	for (struct index_wait *wait; (wait = TAILQ_FIRST(&index->waits)) != NULL;) {
+		int status = obstacle(index->cluster, index->log);
+		if (status == 0 && !has_reached(index, wait) && (status = index->status) == 0)
+			return;
+		TAILQ_REMOVE(&index->waits, wait, link);
+		wait->cb(wait, status == 0 ? index : NULL, status);
+	}
+}
+
+static void destroy(struct index *index)
+{
+	LIST_REMOVE(index, link);
+	empty(index);
+	free(index);
+}
+
+void index_turn(struct cluster *cluster)
+{
+	struct indexes *const indexes = &cluster->keys.indexes;
+	if (!indexes->due)
+		return;
+	indexes->due = false;
+	/* A callback may move an index to the front, and then asks for another turn if that one has work. */
+	for (struct index *index = LIST_FIRST(&indexes->all), *next; index != NULL; index = next) {
+		answer(index); /* before it goes into the next batch */
+		if (obstacle(cluster, index->log) == 0)
+			advance(index);
+		answer(index);
+		next = LIST_NEXT(index, link);
+		if (obstacle(cluster, index->log) != 0 && !is_busy(index))
+			destroy(index);
+	}
+}
+
+void index_look(struct cluster *cluster)
+{
+	if (!LIST_EMPTY(&cluster->keys.indexes.all))
+		want_turn(cluster);
+}
+
+void index_stop(struct cluster *cluster)
+{
+	assert(cluster->stopping || cluster->failure != 0);
+	for (struct index *index = LIST_FIRST(&cluster->keys.indexes.all); index != NULL;
+	     index = LIST_NEXT(index, link))
+		answer(index);
+}
+
+void index_finish(struct cluster *cluster)
+{
+	for (struct index *index = LIST_FIRST(&cluster->keys.indexes.all), *next; index != NULL; index = next) {
+		next = LIST_NEXT(index, link);
+		destroy(index);
+	}
+}

@@ -1,0 +1,69 @@
+/* A member's index of a compacted log: each key's last offset, time and size.
+ *
+ * It is built at the first read by key, from the kept records and the log, a little in each turn of the event loop.
+ * From then on it follows the log. It is only in memory, and goes when another log needs the room.
+ *
+ * It answers only between two entries, so that a batch or a rename shows whole.
+ *
+ * A pass may drop a record ahead of an index, because a later one replaces it. So an index that has read across a gap
+ * is right only once it has reached what was the log's end then. If a tombstone has gone ahead of it, it begins
+ * again. */
+#ifndef CLOG_CLUSTER_KEYS_INDEX_H
+#define CLOG_CLUSTER_KEYS_INDEX_H
+
+#include "cluster/keys/table.h"
+#include "service/keys.h"
+
+#include <sys/queue.h>
+
+struct cluster;
+struct index;
+
+/* For so long after its last use an index does not give way to another, and one that did not fit is not built again
+ * unless its log's beginning moves. */
+#define INDEX_HOLD_MS 60000U
+
+/* In its owner's memory. */
+struct index_wait {
+	uint64_t offset; /* the index must have all records below it */
+	/* Is called once: with an index that is valid during the call, or with an error. */
+	void (*cb)(struct index_wait *wait, const struct index *index, int status);
+	TAILQ_ENTRY(index_wait) link;
+};
+
+struct index {
+	struct table table;
+	uint64_t offset; /* of the next record to take in */
+	/* Private. */
+	struct cluster *cluster;
+	uint32_t log;
+	uint64_t right_offset;     /* from which on it is right again */
+	uint64_t start, forgotten; /* as it has last seen them (machine/kept.h) */
+	struct service_read read;
+	bool reading;
+	int status; /* why it has stopped; 0: it follows the log */
+	uint64_t used_ms, moved_ms;
+	uint64_t refused_ms, refused_first; /* with -ENOBUFS: the time, and the log's first offset */
+	TAILQ_HEAD(, index_wait) waits;
+	LIST_ENTRY(index) link;
+};
+
+/* All zeros at first. */
+struct indexes {
+	LIST_HEAD(, index) all; /* the most recently used first */
+	size_t count, size;     /* of all tables */
+	bool due;               /* one of them has work for the next turn */
+};
+
+/* Asks for a log's index. Returns it if it has reached the wait's offset. Otherwise it returns NULL and sets *status:
+ * to an error of service/read.h, or to SERVICE_PENDING, and then the callback follows. */
+const struct index *index_await(struct cluster *cluster, uint32_t log, struct index_wait *wait, int *status);
+/* Has the indexes follow their logs, and drops those of logs that are gone or no longer compacted. */
+void index_look(struct cluster *cluster);
+/* Does the work of one turn. */
+void index_turn(struct cluster *cluster);
+/* Ends all waits with -ESHUTDOWN. */
+void index_stop(struct cluster *cluster);
+void index_finish(struct cluster *cluster);
+
+#endif

@@ -1,0 +1,74 @@
+/* Compacted logs, and their keys (service/keys.h). machine/kept.h has the replicated state; all else is in memory.
+ *
+ *   plan.c    the leader decides when a log needs a pass, and how far (plan.h)
+ *   pass.c    it makes one (pass.h); sieve.c chooses the records that stay
+ *   guard.c   it judges appends with a condition on their keys
+ *   gaps.c    reads that include kept records, whose offsets have gaps
+ *   index.c   each member's index of a log's keys (index.h)
+ *   find.c    reads by key
+ *   table.c   a sorted table of keys, for passes and indexes (table.h) */
+#ifndef CLOG_CLUSTER_KEYS_KEYS_H
+#define CLOG_CLUSTER_KEYS_KEYS_H
+
+#include "cluster/keys/index.h"
+#include "cluster/keys/pass.h"
+#include "cluster/keys/plan.h"
+
+struct batch;
+
+struct keys {
+	struct plans plans;
+	struct pass pass;
+	struct indexes indexes;
+	LIST_HEAD(, gaps_read) gaps_reads; /* under way */
+	LIST_HEAD(, find) finds;           /* likewise */
+	struct guard_slot *slots;          /* NULL until the first condition */
+	uint64_t guard_epoch;
+};
+
+/* Bytes that a pass or an index reads in one turn of the event loop. */
+#define KEYS_READ_SIZE (128U << 10)
+
+/* Looks at what only time brings about. */
+static inline void keys_look(struct cluster *cluster)
+{
+	plan_look(cluster);
+	pass_advance(cluster, true);
+	index_look(cluster);
+}
+
+/* ---- guard.c ---- */
+
+/* As leader: whether a record with a key of the batch may exist at or above its expected offset, among the entries or
+ * the gathered batches. */
+bool guard_objects(struct cluster *cluster, const struct batch *batch);
+/* Notes the keys of a batch that has just been given its offsets. */
+void guard_note(struct cluster *cluster, const struct batch *batch);
+/* What was noted may never become an entry, or be cut from the log. */
+void guard_forget(struct cluster *cluster);
+void guard_finish(struct cluster *cluster);
+
+/* ---- gaps.c ---- */
+
+/* A RANGE or SEEK with `kept`, of a log that has a companion. As service_read. */
+int gaps_op(struct cluster *cluster, struct service_read *asked);
+void gaps_finish(struct cluster *cluster);
+
+/* ---- find.c ---- */
+
+/* A read by key, as service_read and service_read_end. */
+int find_op(struct cluster *cluster, struct service_read *asked);
+void find_end(struct service_read *asked);
+void find_finish(struct cluster *cluster);
+
+/* Frees all that struct keys holds. */
+static inline void keys_finish(struct cluster *cluster)
+{
+	pass_finish(cluster);
+	index_finish(cluster);
+	find_finish(cluster);
+	gaps_finish(cluster);
+	guard_finish(cluster);
+}
+
+#endif

@@ -1,0 +1,333 @@
+#include "cluster/state.h"
+
+#include "base/observe/observe.h"
+#include "base/state/state.h"
+#include "cluster/queue/aside.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <sys/param.h>
+
+static const uint32_t moves[PASS_STATES] = {
+	[PASS_IDLE] = STATE(PASS_SCANNING_LOG),
+	[PASS_SCANNING_LOG] = STATE(PASS_SCANNING_KEPT) | STATE(PASS_IDLE),
+	[PASS_SCANNING_KEPT] = STATE(PASS_COPYING) | STATE(PASS_IDLE),
+	[PASS_COPYING] = STATE(PASS_PROPOSING) | STATE(PASS_IDLE),
+	[PASS_PROPOSING] = STATE(PASS_COPYING) | STATE(PASS_IDLE),
+};
+
+static void move(struct cluster *cluster, enum pass_state state)
+{
+	struct pass *const pass = &cluster->keys.pass;
+	STATE_MOVE(moves, pass->state, state);
+	assert(state == PASS_IDLE || (pass->at.offset <= pass->end && pass->log.first_offset <= pass->cut));
+	assert(state == PASS_IDLE || state == PASS_PROPOSING || pass->frame == NULL);
+	cluster->host->wake_soon(cluster->host);
+}
+
+bool pass_may_run(const struct cluster *cluster)
+{
+	return cluster->failure == 0 && !cluster->stopping && cluster_ready(cluster) && !cluster->machine.logs.lost &&
+	       !cluster->logs.served.lost;
+}
+
+bool pass_has(const struct cluster *cluster, uint32_t log)
+{
+	return cluster->keys.pass.state != PASS_IDLE && cluster->keys.pass.log.id == log;
+}
+
+uint64_t pass_limit(const struct cluster *cluster, uint32_t log)
+{
+	return MUTANT(PASS_IGNORES_KEEP) ? UINT64_MAX : readers_kept(&cluster->machine.logs.readers, log);
+}
+
+/* ---- Beginning and ending ---- */
+
+static void read_from(struct pass *pass, const struct service_log *source, uint64_t end)
+{
+	pass->source = source->id;
+	pass->at = (struct pass_place){source->first_offset, source->stream_begin};
+	pass->end = end;
+}
+
+void pass_begin(struct cluster *cluster, const struct catalog_row *row, uint64_t cut)
+{
+	struct pass *const pass = &cluster->keys.pass;
+	const struct service_log *const log = &row->log;
+	const struct catalog_row *const companion = kept_companion(&cluster->logs.served, row);
+	const bool whole = companion->kept.turn <= companion->log.first_offset;
+	const uint64_t size = log->kept_size + log->stream_end - log->stream_begin;
+	if (pass->reading)
+		return;
+	*pass = (struct pass){.term = cluster->term,
+	                      .log = *log,
+	                      .copies = companion->log,
+	                      .cut = cut,
+	                      .turn = whole ? companion->log.next_offset : companion->kept.turn,
+	                      .whole = whole,
+	                      .expiring = whole && log->expire_keys,
+	                      .start = companion->kept.start,
+	                      .excess = log->retain_bytes > 0 && size > log->retain_bytes ? size - log->retain_bytes
+	                                                                                  : 0,
+	                      .begun_ms = cluster_now(cluster)};
+	read_from(pass, log, cut);
+	move(cluster, PASS_SCANNING_LOG);
+}
+
+void pass_finish(struct cluster *cluster)
+{
+	struct pass *const pass = &cluster->keys.pass;
+	table_finish(&pass->table);
+	log_frame_unref(pass->frame);
+	pass->frame = NULL;
+}
+
+/* status: 0, an error for the plan, or a verdict if the pass is just given up. */
+static void end(struct cluster *cluster, int status)
+{
+	const struct pass *const pass = &cluster->keys.pass;
+	pass_finish(cluster);
+	move(cluster, PASS_IDLE);
+	if (status <= 0 && cluster->failure == 0)
+		plan_conclude(cluster, pass->log.id, status, pass->log.first_offset);
+	if (status != 0)
+		return;
+	observe_add(OBSERVE_COMPACTIONS, 1);
+	observe_event(OBSERVE_INFO, "log_compacted", OBSERVE_TEXT("log", pass->log.name),
+	              OBSERVE_NUMBER("first_offset", pass->log.first_offset), OBSERVE_NUMBER("read", pass->read_count),
+	              OBSERVE_NUMBER("kept", pass->copy_count),
+	              OBSERVE_NUMBER("took_ms", cluster_now(cluster) - pass->begun_ms));
+}
+
+/* Whether all that the pass relies on is as it was. */
+static bool is_intact(const struct cluster *cluster)
+{
+	const struct pass *const pass = &cluster->keys.pass;
+	const struct catalog_row *const row = catalog_row(&cluster->machine.logs, pass->log.id);
+	return pass_may_run(cluster) && cluster->term == pass->term && row != NULL &&
+	       row->log.compact && row->log.expire_keys == pass->log.expire_keys &&
+	       row->log.first_offset == pass->log.first_offset && row->log.retain_bytes == pass->log.retain_bytes &&
+	       row->log.retain_ns == pass->log.retain_ns;
+}
+
+/* ---- Reading ---- */
+
+/* On a full disk a step has to fit into an overflow store, which is as large as a pack. */
+static bool step_is_full(const struct cluster *cluster)
+{
+	const struct pass *const pass = &cluster->keys.pass;
+	return pass->frame != NULL &&
+	       log_frame_size(pass->frame) >= MIN(PASS_STEP_SIZE, reclaim_pack_size(cluster) / 4);
+}
+
+static int take_record(struct cluster *cluster, struct service_record *record, const void *value)
+{
+	struct pass *const pass = &cluster->keys.pass;
+	const bool is_new_copy = pass->source == pass->copies.id && record->offset >= pass->turn;
+	struct kept_origin origin = {record->offset, record->time_ns, 0};
+	if (pass->source == pass->copies.id && !kept_decode(&record->attributes, &origin))
+		return -EIO;
+	record->offset = origin.offset;
+	record->time_ns = origin.time_ns;
+	if (is_new_copy)
+		pass->copied_end = origin.offset + 1;
+	int rc = 0;
+	if (pass->state == PASS_COPYING) {
+		rc = sieve_take(cluster, record, value, origin.alone_s);
+	} else if (!sieve_note(pass, record) && pass->state == PASS_SCANNING_LOG) {
+		pass->end = pass->cut = pass->at.offset;
+		return pass->table.count > 0 ? 0 : -ENOMEM;
+	}
+	pass->at.offset++;
+	pass->at.position += record->size + record->newline;
+	return rc;
+}
+
+static void take_range(struct cluster *cluster, int status)
+{
+	struct pass *const pass = &cluster->keys.pass;
+	struct service_record record;
+	const void *value;
+	for (uint32_t position = 0; status == 0 && pass->at.offset < pass->end && !step_is_full(cluster) &&
+	                            service_read_next(&pass->read, &position, &record, &value);)
+		status = take_record(cluster, &record, value);
+	if (status == -EIO && MUTANT(PASS_SKIPS_DAMAGE))
+		pass->at.offset++;
+	else if (status != 0)
+		end(cluster, status == -EIO || status == -ENOMEM ? status : VERDICT_IGNORE);
+	cluster->host->wake_soon(cluster->host);
+}
+
+static void read_done(struct service_read *read, void *arg)
+{
+	struct cluster *const cluster = arg;
+	struct pass *const pass = &cluster->keys.pass;
+	pass->reading = false;
+	if (pass->state != PASS_IDLE && is_intact(cluster))
+		take_range(cluster, read->status);
+	service_read_end(&cluster->service, read);
+}
+
+static void read_range(struct cluster *cluster)
+{
+	struct pass *const pass = &cluster->keys.pass;
+	/* It reads nothing beyond the end, so that damage there does not stop it. */
+	const uint64_t size = MIN(KEYS_READ_SIZE, (pass->end - pass->at.offset) * service_range_size(0));
+	pass->read = (struct service_read){
+		.kind = SERVICE_RANGE, .log = pass->source, .offset = pass->at.offset, .size = (uint32_t)size};
+	const int rc = reads_own(cluster, &pass->read, read_done, cluster);
+	pass->reading = rc == SERVICE_PENDING;
+	if (pass->reading)
+		return;
+	take_range(cluster, rc < 0 ? rc : pass->read.status);
+	service_read_end(&cluster->service, &pass->read);
+}
+
+/* ---- Steps ---- */
+
+static int propose(struct cluster *cluster, const struct control *control)
+{
+	int rc = room_admit(cluster, CONTROL_SIZE + CONTROL_PASS_SIZE);
+	if (rc == 0)
+		rc = command_propose(cluster, control);
+	if (rc == -ENOMEM || rc == -ENOTRECOVERABLE)
+		cluster_check(cluster, rc, "a trim could not be proposed");
+	if (rc == 0)
+		cluster->host->wake_soon(cluster->host);
+	return rc;
+}
+
+int pass_drop_copies(struct cluster *cluster, const struct catalog_row *row)
+{
+	const struct catalog_row *const companion = kept_companion(&cluster->machine.logs, row);
+	if (companion == NULL || companion->log.first_offset == companion->log.next_offset)
+		return 0;
+	return propose(cluster, &(struct control){.type = CONTROL_PASS,
+	                                          .log = companion->log.id,
+	                                          .offset = companion->log.next_offset,
+	                                          .position = companion->log.stream_end,
+	                                          .turn = companion->log.next_offset});
+}
+
+static const struct catalog_row *companion_of(const struct cluster *cluster)
+{
+	return catalog_known(&cluster->machine.logs, cluster->keys.pass.copies.id);
+}
+
+/* Proposes to trim the source to a place, unless that changes nothing. */
+static int trim_source(struct cluster *cluster, struct pass_place place)
+{
+	struct pass *const pass = &cluster->keys.pass;
+	if (place.offset == catalog_known(&cluster->machine.logs, pass->source)->log.first_offset &&
+	    pass->turn == companion_of(cluster)->kept.turn)
+		return 0;
+	const int rc = propose(cluster, &(struct control){.type = CONTROL_PASS,
+	                                                  .log = pass->source,
+	                                                  .offset = place.offset,
+	                                                  .position = place.position,
+	                                                  .turn = pass->turn,
+	                                                  .forgotten = pass->forgotten});
+	if (rc == 0 && pass->source == pass->log.id) {
+		pass->log.first_offset = place.offset;
+		pass->log.stream_begin = place.position;
+	}
+	return rc;
+}
+
+static int propose_copies(struct cluster *cluster)
+{
+	struct pass *const pass = &cluster->keys.pass;
+	const struct service_log *const copies = &companion_of(cluster)->log;
+	const struct log_run run = {copies->id, log_frame_count(pass->frame),
+	                            (uint32_t)log_frame_data_size(pass->frame), copies->next_offset,
+	                            copies->stream_end};
+	const int admitted = aside_must_wait(cluster)
+	                             ? VERDICT_WAIT
+	                             : room_admit_copy(cluster, log_frame_size(pass->frame) + LOG_RUN_SIZE, true);
+	/* The new part must begin before its first copy. On a full disk, the records before that may free the room. */
+	const bool turns = pass->turn != companion_of(cluster)->kept.turn;
+	int rc = turns || admitted == -ENOSPC ? trim_source(cluster, pass->first_copy) : 0;
+	if (rc != 0 || admitted != 0)
+		return rc != 0 ? rc : admitted;
+	rc = log_frame_add_runs(pass->frame, &run, 1);
+	if (rc == 0)
+		rc = aside_submit(cluster, pass->frame);
+	observe_add(OBSERVE_COMPACTION_BYTES, rc == 0 ? log_frame_size(pass->frame) : 0);
+	log_frame_unref(pass->frame);
+	pass->frame = NULL;
+	return rc == -ENOSPC ? VERDICT_IGNORE : rc;
+}
+
+/* Proposes what the step still lacks. VERDICT_WAIT and -ENOSPC: it can be tried again. */
+static int propose_step(struct cluster *cluster)
+{
+	struct pass *const pass = &cluster->keys.pass;
+	const struct control expiry = {.type = CONTROL_TRIM_LOG, .log = pass->log.id, .offset = pass->start};
+	const bool expires = pass->start > companion_of(cluster)->kept.start;
+	/* A reader has come meanwhile, or has moved back. */
+	if (pass->source == pass->log.id
+	            ? pass->at.offset > MAX(plan_limit(cluster, pass->log.id), pass->log.first_offset)
+	            : expires && pass->start > pass_limit(cluster, pass->log.id))
+		return VERDICT_IGNORE;
+	int rc = expires ? propose(cluster, &expiry) : 0;
+	if (rc == 0 && MUTANT(PASS_TRIMS_FIRST))
+		rc = trim_source(cluster, pass->at);
+	if (rc == 0 && pass->frame != NULL)
+		rc = propose_copies(cluster);
+	if (rc == 0)
+		rc = trim_source(cluster, pass->at);
+	return rc;
+}
+
+static void conclude_step(struct cluster *cluster)
+{
+	struct pass *const pass = &cluster->keys.pass;
+	const int rc = pass->entry > cluster->applied.entry ? VERDICT_WAIT : propose_step(cluster);
+	if (rc == -ENOSPC && pass->room_ms == 0)
+		pass->room_ms = cluster_now(cluster) + PASS_ROOM_MS;
+	if (rc == VERDICT_WAIT || (rc == -ENOSPC && cluster_now(cluster) < pass->room_ms))
+		return;
+	if (rc != 0 || (pass->source == pass->log.id && pass->at.offset == pass->end)) {
+		end(cluster, rc);
+		return;
+	}
+	pass->entry = cluster->machine.entry;
+	pass->room_ms = 0;
+	if (pass->at.offset == pass->end)
+		read_from(pass, &pass->log, pass->cut);
+	move(cluster, PASS_COPYING);
+}
+
+/* ---- Driving ---- */
+
+void pass_turn(struct cluster *cluster)
+{
+	struct pass *const pass = &cluster->keys.pass;
+	if (pass->state != PASS_IDLE && !is_intact(cluster))
+		end(cluster, VERDICT_IGNORE);
+	if (pass->state == PASS_IDLE || pass->reading)
+		return;
+	if (pass->state == PASS_PROPOSING) {
+		conclude_step(cluster);
+	} else if (pass->at.offset < pass->end && !step_is_full(cluster)) {
+		read_range(cluster);
+	} else if (pass->state == PASS_SCANNING_LOG) {
+		read_from(pass, &pass->copies, pass->copies.next_offset);
+		move(cluster, PASS_SCANNING_KEPT);
+	} else if (pass->state == PASS_SCANNING_KEPT) {
+		read_from(pass, &pass->copies, pass->turn);
+		move(cluster, PASS_COPYING);
+	} else {
+		move(cluster, PASS_PROPOSING);
+	}
+}
+
+void pass_advance(struct cluster *cluster, bool look)
+{
+	struct pass *const pass = &cluster->keys.pass;
+	const bool applied = pass->entry != 0 && pass->entry <= cluster->applied.entry;
+	if (applied)
+		pass->entry = 0;
+	if (pass->state != PASS_IDLE && (applied || look))
+		cluster->host->wake_soon(cluster->host);
+}

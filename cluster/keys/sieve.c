@@ -1,0 +1,108 @@
+/* Which records a pass keeps. pass.h has the rules. */
+#include "cluster/state.h"
+
+#include <errno.h>
+#include <sys/param.h>
+
+#define NS_PER_S 1000000000U
+
+static bool is_full(const struct table *table, unsigned share)
+{
+	return table->count >= PASS_KEYS_MAX / share || table->size >= PASS_TABLE_SIZE_MAX / share;
+}
+
+bool sieve_note(struct pass *pass, const struct service_record *original)
+{
+	struct table_place place;
+	bool removes;
+	const struct service_bytes key = service_attributes_key(original->attributes, &removes);
+	struct table_row *row = key.data != NULL ? table_find(&pass->table, key, &place) : NULL;
+	/* A kept value is seldom replaced by another kept one, so it leaves room for tombstones. */
+	const bool needed = removes || pass->state == PASS_SCANNING_LOG;
+	if (row == NULL && key.data != NULL && !is_full(&pass->table, needed ? 1 : 2))
+		row = table_add(&pass->table, key, place);
+	if (row != NULL)
+		row->offset = MAX(row->offset, original->offset);
+	return row != NULL || key.data == NULL;
+}
+
+/* Under expire_keys the oldest kept records go, as long as they are past the retention. */
+static bool expires(struct cluster *cluster, const struct service_record *original)
+{
+	struct pass *const pass = &cluster->keys.pass;
+	const uint64_t now_ns = cluster->host->time_ns(cluster->host), limit_ns = pass->log.retain_ns;
+	const uint64_t size = original->size + original->newline;
+	const bool is_old = limit_ns > 0 && clock_is_trusted(cluster) && original->time_ns >= CLOCK_SET_NS &&
+	                    original->time_ns < now_ns && now_ns - original->time_ns > limit_ns;
+	const bool is_excess = pass->excess > 0 && size <= pass->excess;
+	pass->expiring = pass->expiring && original->offset < pass->log.first_offset && (is_old || is_excess);
+	if (!pass->expiring)
+		return false;
+	pass->start = MAX(pass->start, MIN(original->offset + 1, pass_limit(cluster, pass->log.id)));
+	pass->excess -= MIN(pass->excess, size);
+	pass->expiring = original->offset < pass->start;
+	return pass->expiring;
+}
+
+/* Whether a tombstone goes. If not, updates since when it is alone. row is its key's, or NULL. */
+static bool is_forgotten(struct cluster *cluster, const struct table_row *row, struct kept_origin *origin)
+{
+	struct pass *const pass = &cluster->keys.pass;
+	const uint64_t now_s = clock_is_trusted(cluster) ? cluster->host->time_ns(cluster->host) / NS_PER_S : 0;
+	const bool alone = pass->whole && row != NULL && !row->replaced;
+	const uint64_t stay_s = MUTANT(TOMBSTONE_GOES_EARLY) ? 0 : PASS_TOMBSTONE_S;
+	if (!alone || origin->alone_s == 0)
+		origin->alone_s = (uint32_t)now_s;
+	if (origin->alone_s == 0 || now_s <= origin->alone_s + stay_s ||
+	    origin->offset >= MIN(pass->log.first_offset, pass_limit(cluster, pass->log.id)))
+		return false;
+	pass->forgotten = origin->offset + 1;
+	return true;
+}
+
+static int add_copy(struct pass *pass, const struct service_record *original, const void *value,
+                    const struct kept_origin *origin)
+{
+	const uint32_t size = original->size + original->newline;
+	const uint32_t attributes_size = original->attributes.size + KEPT_ORIGIN_SIZE;
+	void *const attributes = malloc(attributes_size);
+	int rc = attributes != NULL ? 0 : -ENOMEM;
+	if (rc == 0 && pass->frame == NULL) {
+		pass->first_copy = pass->at;
+		rc = log_frame_create(&pass->frame);
+	}
+	if (rc == 0) {
+		kept_encode(original->attributes, origin, attributes);
+		rc = log_frame_add(pass->frame, size > 0 ? value : "", size);
+	}
+	if (rc == 0)
+		rc = log_frame_add_attributes(pass->frame, (struct log_bytes){attributes, attributes_size});
+	free(attributes);
+	pass->copied_end = original->offset + 1;
+	pass->copy_count++;
+	return rc;
+}
+
+int sieve_take(struct cluster *cluster, const struct service_record *original, const void *value, uint32_t alone_s)
+{
+	struct pass *const pass = &cluster->keys.pass;
+	struct kept_origin origin = {original->offset, original->time_ns, alone_s};
+	struct table_place place;
+	bool removes;
+	const struct service_bytes key = service_attributes_key(original->attributes, &removes);
+	const bool is_copied = original->offset < pass->copied_end && !MUTANT(PASS_COPIES_AGAIN);
+	pass->read_count++;
+	/* The excess counts copies that a trim has ended already. No live one must go in their place. */
+	if (original->offset < pass->start)
+		pass->excess -= MIN(pass->excess, original->size + original->newline);
+	if (original->offset < pass->start || is_copied || expires(cluster, original))
+		return 0;
+	if (key.data == NULL)
+		return MUTANT(PASS_DROPS_KEYLESS) ? 0 : add_copy(pass, original, value, &origin);
+	struct table_row *const row = table_find(&pass->table, key, &place);
+	if (row != NULL && row->offset > original->offset) {
+		row->replaced = true;
+		return 0;
+	}
+	return removes && is_forgotten(cluster, row, &origin) ? 0 : add_copy(pass, original, value, &origin);
+}

@@ -1,0 +1,164 @@
+#include "cluster/keys/table.h"
+
+#include <sys/param.h>
+
+#ifndef CLOG_MUTANTS
+#define LEAF_ROWS 255U
+#else /* In a simulation (mutant.h) leaves split, too. */
+#define LEAF_ROWS 3U
+#endif
+
+/* It is never empty. */
+struct leaf {
+	uint32_t count;
+	struct table_row *rows[LEAF_ROWS];
+};
+
+static struct leaf **leaves_of(const struct table *table)
+{
+	return table->leaves.data;
+}
+
+static size_t leaf_count(const struct table *table)
+{
+	return table->leaves.size / sizeof(void *);
+}
+
+/* What malloc takes for a row. */
+static size_t row_size(uint32_t name_size)
+{
+	return (sizeof(struct table_row) + name_size + sizeof(size_t) + 15) & ~(size_t)15;
+}
+
+static int compare(const struct table_row *row, struct service_bytes key)
+{
+	const int order = key.size > 0 ? memcmp(row->name, key.data, MIN(row->name_size, key.size)) : 0;
+	return order != 0 ? order : (row->name_size > key.size) - (row->name_size < key.size);
+}
+
+struct table_row *table_find(const struct table *table, struct service_bytes key, struct table_place *place)
+{
+	*place = (struct table_place){0};
+	if (table->count == 0)
+		return NULL;
+	for (size_t high = leaf_count(table); high - place->leaf > 1;) {
+		const size_t middle = place->leaf + (high - place->leaf) / 2;
+		if (compare(leaves_of(table)[middle]->rows[0], key) <= 0)
+			place->leaf = middle;
+		else
+			high = middle;
+	}
+	const struct leaf *const leaf = leaves_of(table)[place->leaf];
+	for (uint32_t high = leaf->count; place->row < high;) {
+		const uint32_t middle = place->row + (high - place->row) / 2;
+		if (compare(leaf->rows[middle], key) < 0)
+			place->row = middle + 1;
+		else
+			high = middle;
+	}
+	return place->row < leaf->count && compare(leaf->rows[place->row], key) == 0 ? leaf->rows[place->row] : NULL;
+}
+
+/* Puts a leaf without rows at that index. The caller gives it some. */
+static struct leaf *add_leaf(struct table *table, size_t index)
+{
+	struct leaf *const leaf = buffer_reserve(&table->leaves, sizeof(void *)) == 0 ? malloc(sizeof *leaf) : NULL;
+	if (leaf == NULL)
+		return NULL;
+	memmove(leaves_of(table) + index + 1, leaves_of(table) + index, (leaf_count(table) - index) * sizeof(void *));
+	leaves_of(table)[index] = leaf;
+	table->leaves.size += sizeof(void *);
+	table->size += sizeof *leaf;
+	leaf->count = 0;
+	return leaf;
+}
+
+/* Gives the leaf that has room for a row at the place, and corrects the place. */
+static struct leaf *make_room(struct table *table, struct table_place *place)
+{
+	if (table->count == 0)
+		return add_leaf(table, 0);
+	struct leaf *const leaf = leaves_of(table)[place->leaf];
+	if (leaf->count < LEAF_ROWS)
+		return leaf;
+	struct leaf *const upper = add_leaf(table, place->leaf + 1);
+	if (upper == NULL)
+		return NULL;
+	leaf->count = LEAF_ROWS / 2;
+	upper->count = LEAF_ROWS - leaf->count;
+	memcpy(upper->rows, leaf->rows + leaf->count, upper->count * sizeof(void *));
+	if (place->row <= leaf->count)
+		return leaf;
+	place->row -= leaf->count;
+	return upper;
+}
+
+struct table_row *table_add(struct table *table, struct service_bytes key, struct table_place place)
+{
+	struct table_row *const row = malloc(sizeof *row + key.size);
+	struct leaf *const leaf = row != NULL ? make_room(table, &place) : NULL;
+	if (leaf == NULL) {
+		free(row);
+		return NULL;
+	}
+	*row = (struct table_row){.name_size = key.size};
+	if (key.size > 0)
+		memcpy(row->name, key.data, key.size);
+	memmove(leaf->rows + place.row + 1, leaf->rows + place.row, (leaf->count++ - place.row) * sizeof(void *));
+	leaf->rows[place.row] = row;
+	table->count++;
+	table->size += row_size(key.size);
+	return row;
+}
+
+struct table_row *table_next(const struct table *table, struct table_place *place)
+{
+	if (place->leaf < leaf_count(table) && place->row == leaves_of(table)[place->leaf]->count)
+		*place = (struct table_place){.leaf = place->leaf + 1};
+	return place->leaf < leaf_count(table) ? leaves_of(table)[place->leaf]->rows[place->row++] : NULL;
+}
+
+static void free_row(struct table *table, struct table_row *row)
+{
+	table->count--;
+	table->size -= row_size(row->name_size);
+	free(row);
+}
+
+static void free_leaf(struct table *table, struct leaf *leaf)
+{
+	table->size -= sizeof *leaf;
+	table->leaves.size -= sizeof(void *);
+	free(leaf);
+}
+
+void table_remove_at(struct table *table, struct table_place place)
+{
+	struct leaf **const at = leaves_of(table) + place.leaf, *const leaf = *at;
+	free_row(table, leaf->rows[place.row]);
+	memmove(leaf->rows + place.row, leaf->rows + place.row + 1, (--leaf->count - place.row) * sizeof(void *));
+	if (leaf->count > 0)
+		return;
+	free_leaf(table, leaf);
+	memmove(at, at + 1, (leaf_count(table) - place.leaf) * sizeof(void *));
+}
+
+void table_remove_below(struct table *table, uint64_t offset)
+{
+	const size_t count = leaf_count(table);
+	for (size_t i = 0, left = 0; i < count; i++) {
+		struct leaf *const leaf = leaves_of(table)[i];
+		uint32_t stay = 0;
+		for (uint32_t k = 0; k < leaf->count; k++) {
+			if (offset == UINT64_MAX || leaf->rows[k]->offset < offset)
+				free_row(table, leaf->rows[k]);
+			else
+				leaf->rows[stay++] = leaf->rows[k];
+		}
+		leaf->count = stay;
+		if (stay > 0)
+			leaves_of(table)[left++] = leaf;
+		else
+			free_leaf(table, leaf);
+	}
+}

@@ -1,0 +1,123 @@
+/* Changes of single settings (service/change.h).
+ *
+ * The member that is asked fills in the kept settings as it knows them, and sends a whole control. Beside it, in the
+ * request's sequence, go the bits of the kept settings. A leader of 0.3.0 or before ignores these, and stores the
+ * control as it is. A newer one fills the settings in again, and answers with the bits of those that were lifted. */
+#include "cluster/state.h"
+
+#include <errno.h>
+
+#define KNOWS_CHANGES ((uint64_t)1 << 63) /* beside the bits, in a request's sequence and in a result's value */
+
+/* ---- The member that is asked ---- */
+
+static bool is_change(const struct service_command *command)
+{
+	return command->kind == SERVICE_RETAIN || command->kind == SERVICE_DELIVERY;
+}
+
+int change_begin(struct cluster *cluster, struct service_command *command)
+{
+	const int lifted = service_change_merge(&cluster->service, command);
+	command->lifted = lifted < 0 ? 0 : (unsigned)lifted;
+	return lifted < 0 ? lifted : 0;
+}
+
+void change_ask(const struct service_command *command, struct message_request *request)
+{
+	if (is_change(command))
+		request->sequence = KNOWS_CHANGES | command->kept;
+}
+
+void change_finish(struct cluster *cluster, struct service_command *command)
+{
+	if (command->status != 0)
+		command->lifted = 0;
+	if (command->status != 0 || !is_change(command))
+		return;
+	/* This member's own finding stays: a new leader finds nothing to lift if the first try has had effect. */
+	if ((command->value & KNOWS_CHANGES) != 0)
+		command->lifted |= (unsigned)command->value;
+	command->value = 0;
+	service_change_merge(&cluster->service, command);
+}
+
+/* ---- The leader ---- */
+
+bool change_concerns(const struct control *control)
+{
+	const bool is_keep = control->type == CONTROL_READER_FLAG &&
+	                     control->flag == service_command_row(SERVICE_KEEP_READER)->bit;
+	return is_keep || control->type == CONTROL_RETAIN || control->type == CONTROL_RETAIN_LOG ||
+	       control->type == CONTROL_DELIVERY;
+}
+
+/* These complete the control, and return the bits of what it lifts, or -EINVAL. */
+
+static int merge_retention(const struct machine *machine, struct control *control, unsigned kept)
+{
+	const struct readers *readers = &machine->logs.readers;
+	const struct catalog_row *row = catalog_row(&machine->logs, control->log);
+	struct service_retention old = {machine->retain_bytes, machine->retain_ns};
+	struct service_retention retention = {control->retain_bytes, control->retain_ns};
+	if (row != NULL)
+		old = (struct service_retention){row->log.retain_bytes, row->log.retain_ns};
+	const int lifted = service_retention_merge(&retention, kept, &old);
+	control->retain_bytes = retention.bytes;
+	control->retain_ns = retention.time_ns;
+	for (uint32_t i = 0; i < readers->count; i++) {
+		const struct service_reader *reader = &readers->rows[i]->reader;
+		if (reader->log == control->log &&
+		    service_delay_is_overtaken(reader->delivery.delay_ns, reader->keep, retention.time_ns))
+			return -EINVAL;
+	}
+	return lifted;
+}
+
+static int merge_reader(const struct catalog *table, struct control *control, unsigned kept)
+{
+	const struct readers_row *row = readers_row(&table->readers, control->reader);
+	const struct catalog_row *log = catalog_row(table, control->log);
+	if (row == NULL || log == NULL || row->reader.log != control->log)
+		return 0; /* command_take refuses it */
+	const struct service_reader *reader = &row->reader;
+	const uint64_t retain_ns = log->log.retain_ns;
+	if (control->type == CONTROL_READER_FLAG)
+		return service_delay_is_overtaken(reader->delivery.delay_ns, control->on, retain_ns) ? -EINVAL : 0;
+	const int lifted = service_delivery_merge(&control->delivery, kept, &reader->delivery);
+	return service_delay_is_overtaken(control->delivery.delay_ns, reader->keep, retain_ns) ? -EINVAL : lifted;
+}
+
+int change_take(struct cluster *cluster, const struct message *message, struct control *control,
+                struct request *promise)
+{
+	const bool asks = (message->request.sequence & KNOWS_CHANGES) != 0;
+	const unsigned kept = asks ? (unsigned)message->request.sequence : 0;
+	const bool retains = control->type == CONTROL_RETAIN || control->type == CONTROL_RETAIN_LOG;
+	const int lifted = retains ? merge_retention(&cluster->machine, control, kept)
+	                           : merge_reader(&cluster->machine.logs, control, kept);
+	int rc = 0;
+	/* Lifting a cap that cannot be there is no reason to give up the way back. */
+	if (control->cap == SERVICE_CAP_NONE && catalog_level(&cluster->machine.logs) < SERVICE_CAP_LEVEL) {
+		control->cap = 0;
+		control->type = control->log == SERVICE_DEFAULT_LOG ? CONTROL_RETAIN : CONTROL_RETAIN_LOG;
+	}
+	if (lifted < 0)
+		promise->status = REFUSAL_BAD_ARGUMENT;
+	else if (command_concerns(cluster, control))
+		rc = command_take(cluster, message, control, promise);
+	else
+		rc = command_propose(cluster, control);
+	promise->entry = cluster->machine.entry;
+	if (asks && promise->status == 0)
+		promise->value = KNOWS_CHANGES | (unsigned)lifted;
+	return rc;
+}
+
+int change_compression(struct cluster *cluster, const struct control *control, uint64_t *member)
+{
+	if (cluster->machine.logs.compresses == control->on)
+		return 0;
+	const int rc = command_prepare(cluster, SERVICE_COMPRESSION_LEVEL, member);
+	return rc == 0 ? command_propose(cluster, control) : rc;
+}

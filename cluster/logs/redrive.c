@@ -1,0 +1,273 @@
+#include "cluster/state.h"
+
+#include "cluster/queue/aside.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <string.h>
+#include <sys/param.h>
+
+/* What a command has done. The counts share the one number of the leader's result, the first in its lowest bits. */
+enum count { PASSED, SENT, FOREIGN, UNLABELLED, DAMAGED, COUNTS };
+#define COUNT_BITS 12u
+static_assert(REDRIVE_PASSED_MAX < 1u << COUNT_BITS && COUNTS * COUNT_BITS <= 64, "the counts fit");
+
+/* One command at the leader. The rows are the machine's. */
+struct sweep {
+	struct cluster *cluster;
+	const struct control *control;
+	const struct service_log *log, *letters;
+	const struct service_reader *reader; /* whose letters go back */
+	uint64_t counts[COUNTS];
+	uint64_t old_member; /* with -EPROTONOSUPPORT */
+};
+
+static struct readers_row *find_tracker(const struct catalog *table, uint32_t log)
+{
+	return readers_named(&table->readers, log, SERVICE_REDRIVE_READER, strlen(SERVICE_REDRIVE_READER));
+}
+
+/* The first record of a dead-letter log, from the offset on, that is neither trimmed nor sent back. */
+static uint64_t next_waiting(const struct catalog *table, const struct service_log *letters, uint64_t offset)
+{
+	const struct readers_row *tracker = find_tracker(table, letters->id);
+	offset = MAX(offset, letters->first_offset);
+	return tracker != NULL ? marks_unhandled(tracker, offset, NULL) : offset;
+}
+
+/* ---- The tracker: SERVICE_REDRIVE_READER ---- */
+
+/* Creates it at the log's first record, or moves it up to that if a trim has overtaken it. */
+static int place_tracker(struct sweep *sweep)
+{
+	struct cluster *cluster = sweep->cluster;
+	const struct readers_row *tracker = find_tracker(&cluster->machine.logs, sweep->letters->id);
+	struct control control = {
+		.type = CONTROL_MOVE_READER, .log = sweep->letters->id, .offset = sweep->letters->first_offset};
+	if (tracker != NULL) {
+		control.reader = tracker->reader.id;
+		const bool overtaken = tracker->reader.offset < control.offset && tracker->mark_count == 0;
+		return overtaken ? command_propose(cluster, &control) : 0;
+	}
+	control.type = CONTROL_CREATE_READER;
+	control.key = SERVICE_REDRIVE_READER;
+	control.key_size = strlen(control.key);
+	control.reader = readers_free_id(&cluster->machine.logs.readers, 0, 0);
+	return control.reader == 0 ? -EMLINK : command_propose(cluster, &control);
+}
+
+/* Whether the tracker can remember this letter. Without its mark, the letter would go back again. */
+static bool can_track(const struct cluster *cluster, const struct readers_row *tracker, uint64_t offset)
+{
+	const struct readers *readers = &cluster->machine.logs.readers;
+	const bool joins = offset == tracker->reader.offset || marks_is_handled(tracker, offset - 1) ||
+	                   marks_is_handled(tracker, offset + 1);
+	return marks_can_acknowledge(readers, tracker, offset) &&
+	       (joins || readers->shared_marks + cluster->queues.dispatch.in_windows < REDRIVE_MARKS_MAX);
+}
+
+/* Sees to it that the tracker can acknowledge the letter, and gives its id. */
+static int prepare_tracker(struct sweep *sweep, uint64_t offset, uint32_t *id)
+{
+	struct cluster *cluster = sweep->cluster;
+	const struct readers_row *tracker = find_tracker(&cluster->machine.logs, sweep->letters->id);
+	if (tracker != NULL && tracker->holder != 0 && !lease_is_free(cluster, tracker, tracker->holder))
+		return -EBUSY;
+	int rc = command_prepare(cluster, SERVICE_QUEUE_LEVEL, &sweep->old_member);
+	if (rc == 0)
+		rc = place_tracker(sweep);
+	if (rc != 0)
+		return rc;
+	tracker = find_tracker(&cluster->machine.logs, sweep->letters->id);
+	*id = tracker->reader.id;
+	return can_track(cluster, tracker, offset) ? 0 : -EOVERFLOW;
+}
+
+/* ---- Sending ---- */
+
+/* A copy frees nothing, so it gets only the room of ordinary records. */
+static int admit(struct cluster *cluster, uint32_t size)
+{
+	if (!members_full(cluster) && room_for_records(cluster, size))
+		return 0;
+	chore_retry(cluster);
+	return -ENOSPC;
+}
+
+static int send_back(struct sweep *sweep, struct aside_copy *copy)
+{
+	struct cluster *cluster = sweep->cluster;
+	struct log_frame *frame = NULL;
+	int rc = aside_must_wait(cluster) ? VERDICT_IGNORE : admit(cluster, 0);
+	if (rc == 0)
+		rc = prepare_tracker(sweep, copy->original->offset, &copy->reader);
+	if (rc == 0)
+		rc = aside_frame(cluster, copy, &frame);
+	if (rc == 0)
+		rc = admit(cluster, log_frame_size(frame));
+	if (rc == 0)
+		rc = aside_submit(cluster, frame);
+	log_frame_unref(frame);
+	return rc;
+}
+
+/* Sends a record back, or counts why it stays. */
+static int handle(struct sweep *sweep, const struct service_record *record, const void *value)
+{
+	struct service_attributes attributes;
+	struct aside_copy copy = {.original = record, .value = value, .attributes = &attributes, .log = sweep->log->id};
+	if (next_waiting(&sweep->cluster->machine.logs, sweep->letters, record->offset) != record->offset &&
+	    !MUTANT(REDRIVE_REPEATS))
+		return 0;
+	if (service_attributes_decode(&attributes, record->attributes) != 0) {
+		sweep->counts[DAMAGED]++;
+		return 0;
+	}
+	const enum service_letter_owner owner = service_letter_owner(&attributes, sweep->log->name,
+	                                                             sweep->reader->name);
+	if (owner == SERVICE_LETTER_FOREIGN || (owner == SERVICE_LETTER_UNLABELLED && !sweep->control->on)) {
+		sweep->counts[owner == SERVICE_LETTER_FOREIGN ? FOREIGN : UNLABELLED]++;
+		return 0;
+	}
+	service_letter_unlabel(&attributes);
+	const int rc = send_back(sweep, &copy);
+	sweep->counts[SENT] += rc == 0;
+	return rc;
+}
+
+static int handle_range(struct sweep *sweep, const struct service_read *read)
+{
+	struct service_record record;
+	const void *value;
+	uint32_t position = 0;
+	int rc = 0;
+	while (rc == 0 && sweep->counts[PASSED] < REDRIVE_PASSED_MAX && sweep->counts[SENT] < REDRIVE_SENT_MAX &&
+	       service_read_next(read, &position, &record, &value) && record.offset < sweep->control->end) {
+		rc = handle(sweep, &record, value);
+		sweep->counts[PASSED] += rc == 0;
+	}
+	/* What is done is reported first. The next command meets the obstacle again. */
+	const bool obstacle = rc == VERDICT_IGNORE || rc == -ENOSPC || rc == -EOVERFLOW || rc == -EBUSY ||
+	                      rc == -EMLINK;
+	return obstacle && sweep->counts[PASSED] > 0 ? 0 : rc;
+}
+
+/* ---- Reading ---- */
+
+static void read_done(struct service_read *read, void *arg);
+
+/* Begins to read a range. One that meets damage is read again as its first record alone. DONE or PENDING. */
+static int read_range(struct cluster *cluster, uint32_t log, uint64_t offset, uint32_t size)
+{
+	struct service_read *read = &cluster->logs.redrive.read;
+	for (;; size = 1) {
+		*read = (struct service_read){.kind = SERVICE_RANGE, .log = log, .offset = offset, .size = size};
+		const int rc = service_read(&cluster->service, read, read_done, cluster);
+		if (rc < 0)
+			read->status = rc;
+		if (rc == SERVICE_PENDING || read->status != -EIO || size == 1)
+			return rc == SERVICE_PENDING ? rc : SERVICE_DONE;
+		service_read_end(&cluster->service, read);
+	}
+}
+
+static void read_done(struct service_read *read, void *arg)
+{
+	struct cluster *cluster = arg;
+	struct redrive *redrive = &cluster->logs.redrive;
+	assert(redrive->state == REDRIVE_READING);
+	if (read->status == -EIO && read->size > 1 && !cluster->stopping) {
+		service_read_end(&cluster->service, read);
+		if (read_range(cluster, read->log, read->offset, 1) == SERVICE_PENDING)
+			return;
+	}
+	/* The parked command that asked takes the range. Then the next one may begin its own read. */
+	redrive->state = REDRIVE_READ;
+	promise_resume(cluster);
+	service_read_end(&cluster->service, read);
+	redrive->state = REDRIVE_IDLE;
+	promise_resume(cluster);
+}
+
+static int take_read(struct sweep *sweep, const struct service_read *read)
+{
+	if (read->status == 0)
+		return handle_range(sweep, read);
+	if (read->status != -EIO)
+		return VERDICT_IGNORE; /* as for a letter that is not applied here yet */
+	sweep->counts[PASSED] = sweep->counts[DAMAGED] = 1;
+	return 0;
+}
+
+static int read_and_handle(struct sweep *sweep)
+{
+	struct cluster *cluster = sweep->cluster;
+	struct redrive *redrive = &cluster->logs.redrive;
+	struct service_read *read = &redrive->read;
+	if (redrive->state == REDRIVE_READ && read->log == sweep->letters->id && read->offset == sweep->control->offset)
+		return take_read(sweep, read);
+	if (redrive->state != REDRIVE_IDLE)
+		return VERDICT_WAIT;
+	redrive->state = REDRIVE_READING;
+	if (read_range(cluster, sweep->letters->id, sweep->control->offset, REDRIVE_READ_SIZE) == SERVICE_PENDING)
+		return VERDICT_WAIT;
+	const int rc = take_read(sweep, read);
+	service_read_end(&cluster->service, read);
+	redrive->state = REDRIVE_IDLE;
+	return rc;
+}
+
+/* ---- Commands ---- */
+
+int redrive_take(struct cluster *cluster, const struct control *control, uint64_t *value)
+{
+	const struct catalog *table = &cluster->machine.logs;
+	const struct readers_row *row = readers_row(&table->readers, control->reader);
+	const struct catalog_row *letters = catalog_shown(table, control->from);
+	if (row == NULL || row->reader.log != control->log)
+		return -EIDRM;
+	if (letters == NULL || control->from == control->log)
+		return -ENOENT;
+	if (cluster->stopping)
+		return VERDICT_IGNORE;
+	/* The member corrects such a range by its own table, once it has applied what the leader has now. */
+	if (control->end > letters->log.next_offset || control->offset >= control->end ||
+	    (next_waiting(table, &letters->log, control->offset) != control->offset && !MUTANT(REDRIVE_REPEATS)))
+		return 0;
+	struct sweep sweep = {.cluster = cluster,
+	                      .control = control,
+	                      .log = &catalog_row(table, control->log)->log,
+	                      .letters = &letters->log,
+	                      .reader = &row->reader};
+	const int rc = read_and_handle(&sweep);
+	*value = sweep.old_member;
+	for (unsigned i = 0; rc == 0 && i < COUNTS; i++)
+		*value |= sweep.counts[i] << i * COUNT_BITS;
+	return rc;
+}
+
+static uint64_t count_of(uint64_t value, enum count count)
+{
+	return value >> count * COUNT_BITS & ((1u << COUNT_BITS) - 1);
+}
+
+void redrive_finish(const struct cluster *cluster, struct service_command *command)
+{
+	const struct catalog *table = &cluster->logs.served;
+	struct service_redrive *redrive = command->redrive;
+	const struct catalog_row *letters = catalog_row(table, redrive->from);
+	redrive->offset += count_of(command->value, PASSED);
+	redrive->sent += count_of(command->value, SENT);
+	redrive->foreign += count_of(command->value, FOREIGN);
+	redrive->unlabelled += count_of(command->value, UNLABELLED);
+	redrive->damaged += count_of(command->value, DAMAGED);
+	command->value = 0;
+	if (cluster_detached(cluster)) {
+		command->status = -EHOSTUNREACH;
+	} else if (table->lost || letters == NULL) {
+		command->status = table->lost ? -EUCLEAN : -ENOENT;
+	} else {
+		redrive->end = MIN(redrive->end, letters->log.next_offset);
+		redrive->offset = MIN(redrive->end, next_waiting(table, &letters->log, redrive->offset));
+	}
+}

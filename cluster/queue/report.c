@@ -1,0 +1,204 @@
+/* A member's side of its session with the leader (updates.h): it reports its takes, and applies the answers. */
+#include "cluster/queue/take.h"
+
+#include "cluster/queue/ticket.h"
+
+#include <errno.h>
+#include <string.h>
+
+/* ---- What the leader says ---- */
+
+static bool is_leased(const struct cluster *cluster, unsigned timeouts)
+{
+	const uint64_t renewed_ms = cluster->queues.takes.renewed_ms;
+	return renewed_ms != 0 && cluster_now(cluster) < renewed_ms + (uint64_t)timeouts * cluster->election_ms;
+}
+
+/* Gives workers the records that this member can read by now. */
+static void deliver(struct cluster *cluster)
+{
+	struct takes *takes = &cluster->queues.takes;
+	if (TAILQ_EMPTY(&takes->arriving) || takes->epoch == 0 || takes->term != core_term(cluster->core) ||
+	    !is_leased(cluster, LEASE_AT_MEMBER))
+		return;
+	for (struct take *take; (take = TAILQ_FIRST(&takes->arriving)) != NULL;) {
+		const struct readers_row *row = readers_row(&cluster->logs.served.readers, take->update.reader);
+		const struct catalog_row *log = row == NULL ? NULL
+		                                            : catalog_row(&cluster->logs.served, row->reader.log);
+		struct service_take *caller = take->caller;
+		if (log == NULL) {
+			take_cancel(cluster, take, TAKE_UNSEEN, -EIDRM);
+			continue;
+		}
+		if (take->update.offset >= log->log.next_offset)
+			return;
+		caller->offset = take->update.offset;
+		caller->attempt = take->update.attempt;
+		caller->state = SERVICE_TAKE_IN_HAND;
+		take_move(takes, take, TAKE_IN_HAND);
+		take_restart_timeout(cluster, take);
+		caller->cb(caller, caller->arg);
+	}
+}
+
+/* A word in doubt may have been committed, and the leader cannot tell whose it has. But while the lease has lasted, the
+ * record has not been with another worker. A record that was to be released is so either way. */
+static int status_of(const struct takes *takes, const struct take *take, int status)
+{
+	const bool was_ours = status == -EALREADY && !takes->lapsed && !take->late;
+	if (status == 0 && take->simplified)
+		return -EPROTONOSUPPORT;
+	if (take->state == TAKE_IN_DOUBT)
+		return status == 0 || was_ours || take->update.kind == UPDATE_UNSEEN ? 0 : -ETIMEDOUT;
+	return status == -EALREADY || (status == 0 && take->state != TAKE_CONFIRMING) ? -ECANCELED : status;
+}
+
+/* Ignores an update that does not fit the take's state. */
+static void apply_update(struct takes *takes, const struct update *update)
+{
+	struct take *take = takes->slots == NULL ? NULL : takes->slots[update->id % SERVICE_TAKES_MAX];
+	if (take == NULL || take->update.id != update->id)
+		return;
+	if (update->kind == UPDATE_OVER) {
+		take_destroy(takes, take, status_of(takes, take, update->status));
+	} else if (update->kind == UPDATE_GIVEN && update->attempt != 0 && STATE_IN(take->state, UNDELIVERED)) {
+		take->update.offset = update->offset;
+		take->update.attempt = update->attempt;
+		take->update.grant = update->grant;
+		take->update.since_ns = update->since_ns;
+		take->update.status = 0;
+		take_move(takes, take, TAKE_ARRIVING);
+	}
+}
+
+static void receive_result(struct cluster *cluster, const struct message *message, const struct updates_head *head)
+{
+	struct takes *takes = &cluster->queues.takes;
+	struct update update;
+	if (takes->epoch == 0 || message->round != takes->epoch || message->term != takes->term)
+		return;
+	if (head->number != takes->received + 1 || head->stamp_ms > cluster_now(cluster)) {
+		takes->epoch = 0;
+		cluster->host->wake_soon(cluster->host);
+		return;
+	}
+	takes->received++;
+	takes->lapsed = takes->lapsed || !is_leased(cluster, LEASE_AT_LEADER);
+	if (head->stamp_ms > takes->renewed_ms)
+		takes->renewed_ms = head->stamp_ms;
+	for (size_t position = 0; updates_next(message->data, message->size, &position, &update);)
+		apply_update(takes, &update);
+	takes->lapsed = takes->lapsed && takes->confirming > 0;
+	deliver(cluster);
+}
+
+void queues_receive(struct cluster *cluster, const struct message *message)
+{
+	struct updates_head head;
+	if (updates_open(message->data, message->size, &head) != 0)
+		return;
+	if (message->type == MESSAGE_TAKES)
+		sessions_receive(cluster, message, &head);
+	else
+		receive_result(cluster, message, &head);
+}
+
+/* ---- What this member says ---- */
+
+void queues_send(struct cluster *cluster, uint64_t member, struct message *message, struct updates *updates,
+                 const struct updates_head *head)
+{
+	message->size = updates_close(updates, head);
+	message->data = updates->bytes.data;
+	message->term = cluster->term;
+	message->from = cluster->identity.id;
+	if (message->size == 0)
+		return;
+	if (member == cluster->identity.id)
+		queues_receive(cluster, message);
+	else
+		peer_send(cluster, member, message);
+}
+
+static void begin_epoch(struct cluster *cluster)
+{
+	struct takes *takes = &cluster->queues.takes;
+	takes->epoch = request_number(cluster);
+	takes->term = cluster->term;
+	takes->leader = cluster->leader;
+	takes->sent = takes->received = 0;
+	takes->asks = true;
+	for (struct take *take = TAILQ_FIRST(&takes->all); take != NULL; take = TAILQ_NEXT(take, link)) {
+		take->reported = false;
+		if (take->state == TAKE_ARRIVING || take->state == TAKE_CONFIRMING)
+			take_move(takes, take, take->state == TAKE_ARRIVING ? TAKE_WAITING : TAKE_IN_DOUBT);
+		take_enlist(take, &takes->changed);
+	}
+}
+
+/* Adds the details to an update that hands a record back, if the leader can read them. */
+static void add_details(struct cluster *cluster, struct take *take, struct update *update)
+{
+	const struct peer *leader = peer_find(cluster, cluster->leader, false);
+	if (cluster->leader != cluster->identity.id && (leader == NULL || leader->level < SERVICE_JOBS_LEVEL)) {
+		take->simplified = update->pause_ns != 0;
+		return;
+	}
+	update->reason = take->reason;
+	update->reason_size = strnlen(take->reason, sizeof take->reason - 1);
+}
+
+static void add_update(struct cluster *cluster, struct take *take)
+{
+	struct takes *takes = &cluster->queues.takes;
+	struct update update = take->update;
+	take_enlist(take, NULL);
+	if (take->state == TAKE_UNSEEN && !take->reported && update.attempt == 0) {
+		take_destroy(takes, take, 0);
+		return;
+	}
+	if (takes->stalled && (update.kind == UPDATE_WANTS || update.kind == UPDATE_WANTS_NOW))
+		return;
+	if (take->state == TAKE_EXPIRED && take->epoch != takes->epoch)
+		update.kind = UPDATE_UNSEEN; /* its failure was only presumed */
+	if (update.kind == UPDATE_FAILED || update.kind == UPDATE_UNSEEN)
+		add_details(cluster, take, &update);
+	if (take->reported)
+		update.worker.name[0] = '\0';
+	take->reported = true;
+	if (take->state == TAKE_ANSWERED)
+		take_move(takes, take, TAKE_CONFIRMING);
+	updates_add(&takes->updates, &update);
+}
+
+static void tell_leader(struct cluster *cluster)
+{
+	struct takes *takes = &cluster->queues.takes;
+	if (cluster->leader == 0 || (cluster->leader == cluster->identity.id && !cluster_ready(cluster)))
+		return;
+	if (takes->epoch == 0 || takes->term != cluster->term || takes->leader != cluster->leader)
+		begin_epoch(cluster);
+	for (struct take *take = TAILQ_FIRST(&takes->changed), *next; take != NULL; take = next) {
+		next = TAILQ_NEXT(take, change);
+		add_update(cluster, take);
+	}
+	if (takes->updates.bytes.size == 0 && !takes->updates.failed && !takes->asks)
+		return;
+	const uint64_t now_ms = cluster_now(cluster);
+	const bool complete = now_ms >= cluster->start_ms + (uint64_t)LEASE_AT_LEADER * cluster->election_ms;
+	const struct updates_head head = {++takes->sent, now_ms,
+	                                  (takes->asks ? UPDATES_ASKS : 0) | (complete ? UPDATES_COMPLETE : 0)};
+	struct message message = {.type = MESSAGE_TAKES, .round = takes->epoch};
+	if (takes->asks)
+		takes->asked_ms = now_ms;
+	takes->asks = false;
+	queues_send(cluster, takes->leader, &message, &takes->updates, &head);
+}
+
+void report_advance(struct cluster *cluster)
+{
+	deliver(cluster);
+	tell_leader(cluster);
+	if (cluster->queues.takes.epoch == 0)
+		tell_leader(cluster);
+}

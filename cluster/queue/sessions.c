@@ -1,0 +1,353 @@
+/* The leader's session with each member (updates.h). An update that does not fit its ticket's state moves nothing. */
+#include "cluster/queue/ticket.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/param.h>
+
+/* ---- Tickets and their sessions ---- */
+
+static struct ticket *in_slot(const struct queue_session *session, uint32_t id)
+{
+	return session->slots == NULL ? NULL : session->slots[id % SERVICE_TAKES_MAX];
+}
+
+static void tell_over(struct queue_session *session, uint32_t id, int status)
+{
+	updates_add(&session->updates, &(struct update){.kind = UPDATE_OVER, .id = id, .status = status});
+}
+
+static void part(struct ticket *ticket)
+{
+	ticket->session->slots[ticket->id % SERVICE_TAKES_MAX] = NULL;
+	ticket->session->count--;
+	ticket->session = NULL;
+}
+
+void sessions_answer(struct ticket *ticket, int status)
+{
+	if (ticket->session == NULL)
+		return;
+	/* No `ok`, `retry` or `fail` succeeds before its entry is applied. */
+	assert(status != 0 || ticket->state == TICKET_WAITING || ticket->state == TICKET_OUT ||
+	       (ticket->state == TICKET_PROPOSED && ticket->entry <= ticket->queue->cluster->applied.entry));
+	tell_over(ticket->session, ticket->id, status);
+	part(ticket);
+}
+
+void sessions_give(struct ticket *ticket)
+{
+	assert(ticket->state == TICKET_OUT);
+	updates_add(&ticket->session->updates, &(struct update){.kind = UPDATE_GIVEN,
+	                                                        .id = ticket->id,
+	                                                        .attempt = ticket->attempt,
+	                                                        .offset = ticket->offset,
+	                                                        .grant = ticket->queue->grant,
+	                                                        .since_ns = ticket->since_ns});
+}
+
+static uint64_t silent_since(const struct cluster *cluster, const struct queue_session *session)
+{
+	return slow_since(cluster, session->member, session->heard_ms);
+}
+
+/* Its member no longer speaks for it. A record stays out until the lease is over. */
+static void orphan(struct ticket *ticket)
+{
+	const struct cluster *cluster = ticket->queue->cluster;
+	ticket->due_ms = silent_since(cluster, ticket->session) + (uint64_t)LEASE_AT_LEADER * cluster->election_ms;
+	part(ticket);
+	if (ticket->state == TICKET_WAITING)
+		ticket_end(ticket, 0);
+	else if (ticket->state == TICKET_OUT)
+		ticket_move(ticket, TICKET_ORPHANED);
+}
+
+/* Gives the ticket to the update's take. A take that had it before is over. */
+static void attach(struct queue_session *session, struct ticket *ticket, const struct update *update)
+{
+	assert(in_slot(session, update->id) == NULL);
+	sessions_answer(ticket, -ECANCELED);
+	session->slots[update->id % SERVICE_TAKES_MAX] = ticket;
+	session->count++;
+	ticket->session = session;
+	ticket->member = session->member;
+	ticket->epoch = session->epoch;
+	ticket->id = update->id;
+	if (update->worker.name[0] != '\0')
+		ticket->worker = update->worker;
+	if (ticket->state == TICKET_ORPHANED)
+		ticket_move(ticket, TICKET_OUT);
+}
+
+void sessions_promise(struct ticket *ticket)
+{
+	struct queue_session *session = ticket->session;
+	const struct update take = {.id = ticket->id};
+	struct ticket *promise = session == NULL ? NULL : ticket_create(ticket->queue, &take);
+	if (promise == NULL) {
+		sessions_answer(ticket, -ETIMEDOUT);
+		return;
+	}
+	part(ticket);
+	attach(session, promise, &take);
+	ticket_move(promise, TICKET_PROPOSED);
+}
+
+static void end_epoch(struct queue_session *session)
+{
+	for (uint32_t i = 0; session->count > 0 && i < SERVICE_TAKES_MAX; i++)
+		if (session->slots[i] != NULL)
+			orphan(session->slots[i]);
+	updates_finish(&session->updates);
+	session->epoch = session->sent = session->received = session->renewed_ms = 0;
+	session->asked = session->owed = false;
+}
+
+/* ---- Updates ---- */
+
+/* A take whose connection broke asks again under its token, and must not get a second record. */
+static int want(struct queue_session *session, struct queue *queue, const struct update *update)
+{
+	for (uint32_t i = 0; i < queue->count; i++) {
+		struct ticket *ticket = queue->window[i];
+		if (ticket->token == update->token && STATE_IN(ticket->state, TICKETS_OUT)) {
+			attach(session, ticket, update);
+			sessions_give(ticket);
+			return 0;
+		}
+	}
+	struct ticket *ticket = ticket_create(queue, update);
+	if (ticket == NULL)
+		return -ENOMEM;
+	attach(session, ticket, update);
+	ticket_move(ticket, TICKET_WAITING);
+	return 0;
+}
+
+/* Whether the update's record can be one that an earlier leader gave out, and that nobody has had since. `restored`:
+ * it has a ticket, but only from retry_prepare. */
+static bool is_adoptable(const struct queue *queue, const struct readers_row *row, const struct update *update,
+                         bool restored)
+{
+	const struct cluster *cluster = queue->cluster;
+	return update->status == 0 && queue->grant != 0 && queue->grant <= cluster->ready_entry &&
+	       (restored || update->offset >= queue->cursor) && update->attempt > marks_failures(row, update->offset) &&
+	       queue->count - retry_waiting(queue, row) < SERVICE_IN_FLIGHT_MAX + restored &&
+	       readers_has_record(&cluster->machine.logs, queue->reader, update->offset);
+}
+
+/* Gives a ticket to a take that has its token and attempt. Returns why not. */
+static int resume(struct queue_session *session, struct ticket *ticket, const struct update *update)
+{
+	const bool acks = update->kind == UPDATE_OK;
+	const bool late = acks && !ticket->declined &&
+	                  (ticket->state == TICKET_FAILED || ticket->state == TICKET_RESTING);
+	const uint32_t repeated = acks ? TICKETS_ACKED : update->kind == UPDATE_FAILED ? STATE(TICKET_FAILED) : 0;
+	if (!(late || STATE_IN(ticket->state, TICKETS_OUT | repeated)) || ticket->token != update->token ||
+	    ticket->attempt != update->attempt || (ticket->session != NULL && !acks && update->kind != UPDATE_HAS))
+		return -ECANCELED;
+	attach(session, ticket, update);
+	if (late)
+		ticket_move(ticket, TICKET_OUT);
+	return 0;
+}
+
+/* Finds or makes the ticket of a take that says that it has a record. Returns why there is none. */
+static int adopt(struct queue_session *session, struct queue *queue, const struct readers_row *row,
+                 const struct update *update)
+{
+	struct ticket *known = queue_ticket(queue, update->offset);
+	const bool fails = update->kind == UPDATE_FAILED, handled = marks_is_handled(row, update->offset);
+	/* An entry has the take's word already, or has made it pointless. */
+	const bool settled = handled ? fails || update->kind == UPDATE_OK
+	                             : fails && marks_failures(row, update->offset) >= update->attempt;
+	if (update->attempt == 0 || (update->grant != 0 && update->grant != queue->grant))
+		return -ECANCELED;
+	if (!settled && known != NULL && (known->token != 0 || known->state != TICKET_RESTING))
+		return resume(session, known, update);
+	if (!settled && (handled || !is_adoptable(queue, row, update, known != NULL)))
+		return -ECANCELED;
+	struct ticket *ticket = ticket_create(queue, update);
+	if (ticket == NULL)
+		return -ENOMEM;
+	if (!settled && known != NULL)
+		ticket_end(known, 0);
+	attach(session, ticket, update);
+	/* That entry may not be committed yet. */
+	ticket->status = settled ? -EALREADY : 0;
+	ticket_move(ticket, settled ? TICKET_PROPOSED : TICKET_OUT);
+	return 0;
+}
+
+/* Finds or creates the ticket for the first update about a take in this epoch. Returns why there is none. */
+static int meet(struct cluster *cluster, struct queue_session *session, const struct update *update)
+{
+	const struct readers_row *served = readers_row(&cluster->logs.served.readers, update->reader);
+	const bool wants = update->kind == UPDATE_WANTS || update->kind == UPDATE_WANTS_NOW;
+	if (cluster->machine.logs.lost)
+		return -EUCLEAN;
+	if (served == NULL)
+		return update->reader <= cluster->logs.served.readers.last_id ? -EIDRM : -EHOSTUNREACH;
+	if (session->slots == NULL)
+		session->slots = calloc(SERVICE_TAKES_MAX, sizeof(struct ticket *));
+	struct queue *queue = session->slots == NULL ? NULL : queue_find(cluster, update->reader, served);
+	if (queue == NULL)
+		return -ENOMEM;
+	const struct readers_row *row = queue_refresh(queue);
+	queue_touch(queue);
+	return wants ? want(session, queue, update) : row == NULL ? -ECANCELED : adopt(session, queue, row, update);
+}
+
+static void apply_update(struct cluster *cluster, struct queue_session *session, const struct update *update)
+{
+	struct ticket *ticket = in_slot(session, update->id);
+	if (ticket != NULL && ticket->id != update->id)
+		orphan(ticket);
+	const int rc = in_slot(session, update->id) == NULL ? meet(cluster, session, update) : 0;
+	ticket = in_slot(session, update->id);
+	if (ticket == NULL) {
+		tell_over(session, update->id, rc);
+	} else if (ticket->state == TICKET_WAITING && update->kind == UPDATE_UNSEEN) {
+		ticket_end(ticket, 0);
+	} else if (ticket->state != TICKET_OUT) {
+		return;
+	} else if (update->kind == UPDATE_HAS) {
+		sessions_give(ticket);
+	} else if (update->kind == UPDATE_OK) {
+		ticket_move(ticket, TICKET_ACKED);
+		ticket->queue->retry.credit = ticket->queue->counts[TICKET_WAITING] + 1;
+		queue_touch(ticket->queue);
+		if (MUTANT(OK_EARLY))
+			sessions_answer(ticket, 0);
+	} else if (update->kind == UPDATE_FAILED) {
+		ticket->declined = !update->presumed;
+		retry_note(ticket, update);
+		if (MUTANT(RETRY_EARLY))
+			sessions_answer(ticket, 0);
+		ticket_move(ticket, TICKET_FAILED);
+	} else if (update->kind == UPDATE_UNSEEN) {
+		ticket->declined = !update->presumed;
+		sessions_answer(ticket, 0);
+		ticket_rest(ticket, 0);
+	}
+}
+
+/* A process has described all its takes: the other records that were given to it never arrived. */
+static void take_back_unseen(struct cluster *cluster, const struct queue_session *session)
+{
+	for (struct queue *queue = TAILQ_FIRST(&cluster->queues.dispatch.all); queue != NULL;
+	     queue = TAILQ_NEXT(queue, link))
+		for (uint32_t i = 0; i < queue->count; i++) {
+			struct ticket *ticket = queue->window[i];
+			/* The upper half of an epoch counts the member's starts. */
+			if (ticket->state == TICKET_ORPHANED && ticket->member == session->member &&
+			    ticket->epoch >> 32 == session->epoch >> 32)
+				ticket_rest(ticket, 0);
+		}
+}
+
+/* ---- Messages ---- */
+
+/* Finds or assigns a member's session, and reuses that of a removed member. NULL if none is vacant. */
+static struct queue_session *session_of(struct cluster *cluster, uint64_t member)
+{
+	const struct machine_members *members = &cluster->machine.members;
+	struct queue_session *vacant = NULL;
+	for (size_t i = 0; i < SERVICE_MEMBERS_MAX; i++) {
+		struct queue_session *session = &cluster->queues.dispatch.sessions[i];
+		if (session->member == member)
+			return session;
+		if (vacant == NULL || vacant->member != 0)
+			vacant = machine_members_has(members, session->member) ? vacant : session;
+	}
+	if (vacant == NULL)
+		return NULL;
+	end_epoch(vacant);
+	vacant->member = member;
+	vacant->complete = false;
+	return vacant;
+}
+
+static void check_adopted(struct cluster *cluster)
+{
+	struct dispatch *dispatch = &cluster->queues.dispatch;
+	const struct machine_members *members = &cluster->machine.members;
+	uint64_t due_ms = 0; /* when the leases of all that have not described their takes are over */
+	for (size_t i = 0; !dispatch->adopted && i < members->count; i++) {
+		bool complete = members->members[i].role == SERVICE_SPARE;
+		for (size_t k = 0; k < SERVICE_MEMBERS_MAX; k++)
+			complete = complete || (dispatch->sessions[k].member == members->members[i].id &&
+			                        dispatch->sessions[k].complete);
+		if (!complete)
+			due_ms = MAX(due_ms, slow_since(cluster, members->members[i].id, dispatch->since_ms) +
+			                             (uint64_t)LEASE_AT_LEADER * cluster->election_ms);
+	}
+	if (dispatch->adopted || cluster_now(cluster) < due_ms)
+		return;
+	dispatch->adopted = true;
+	queue_touch_all(cluster);
+}
+
+static void send_to(struct cluster *cluster, struct queue_session *session, uint64_t epoch, uint64_t number)
+{
+	struct message message = {.type = MESSAGE_TAKES_RESULT, .round = epoch};
+	session->asked = false;
+	queues_send(cluster, session->member, &message, &session->updates,
+	            &(struct updates_head){number, session->renewed_ms, 0});
+}
+
+void sessions_receive(struct cluster *cluster, const struct message *message, const struct updates_head *head)
+{
+	struct update update;
+	const bool heard = queue_leads(cluster) && message->term == cluster->term &&
+	                   cluster->machine.logs.level >= SERVICE_QUEUE_LEVEL;
+	struct queue_session *session = heard ? session_of(cluster, message->from) : NULL;
+	if (session == NULL || message->round == 0 || message->round < session->epoch)
+		return;
+	if (message->round != session->epoch || head->number != session->received + 1)
+		end_epoch(session);
+	if (head->number != session->received + 1) {
+		send_to(cluster, session, message->round, 0);
+		return;
+	}
+	session->epoch = message->round;
+	session->received++;
+	session->stamp_ms = head->stamp_ms;
+	session->heard_ms = cluster_now(cluster);
+	session->asked = session->asked || (head->flags & UPDATES_ASKS) != 0;
+	session->complete = (head->flags & UPDATES_COMPLETE) != 0;
+	for (size_t position = 0; updates_next(message->data, message->size, &position, &update);)
+		apply_update(cluster, session, &update);
+	if (head->number == 1)
+		take_back_unseen(cluster, session);
+	check_adopted(cluster);
+}
+
+void sessions_send(struct cluster *cluster)
+{
+	for (size_t i = 0; i < SERVICE_MEMBERS_MAX; i++) {
+		struct queue_session *session = &cluster->queues.dispatch.sessions[i];
+		const bool answers = session->asked || session->updates.bytes.size > 0;
+		if (!answers && !session->owed)
+			continue;
+		/* A leader that may be deposed renews no lease. */
+		session->owed = session->count > 0 && !dispatch_is_confirmed(cluster, cluster_now(cluster));
+		if (!session->owed && session->count > 0)
+			session->renewed_ms = session->stamp_ms;
+		if (answers || !session->owed)
+			send_to(cluster, session, session->epoch, ++session->sent);
+	}
+}
+
+void sessions_look(struct cluster *cluster)
+{
+	const uint64_t now_ms = cluster_now(cluster);
+	for (size_t i = 0; i < SERVICE_MEMBERS_MAX; i++) {
+		struct queue_session *session = &cluster->queues.dispatch.sessions[i];
+		if (session->count > 0 &&
+		    now_ms >= silent_since(cluster, session) + (uint64_t)DISPATCH_SILENT * cluster->election_ms)
+			end_epoch(session);
+	}
+	check_adopted(cluster);
+}

@@ -1,0 +1,222 @@
+/* The backup of a compacted log follows its passes: it has the cluster's kept records, as copies in a companion, and
+ * the log from the cluster's first record on.
+ *
+ * A pass drops a record because of a later one, which may lie past the end that the run meant to stop at. So after it
+ * has read kept records, the run takes the ends of all logs anew (copy.outdated). If a pass then overtakes it, it adds
+ * the further kept records to the companion, like a consumer. It never adds to the companion of an earlier run, because
+ * the tombstones of those values may have gone since. */
+#include "cmd/backup/backup_copy.h"
+
+#include "base/error/error.h"
+#include "cmd/tool/clog.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <sys/param.h>
+#include <time.h>
+
+#define READING_HOURS_MAX 12 /* for a log's kept records: half of the time that tombstones stay */
+
+/* ---- Companions ---- */
+
+static struct service_log *companion_of(const struct copy *copy, const struct service_log *kept)
+{
+	const struct backup_state *const state = &copy->fetch.backup.state;
+	for (size_t slot = 1; slot < SERVICE_LOG_SLOTS; slot++)
+		if (state->owners[slot] == kept->id && cluster_is_companion(state->logs[slot].name))
+			return &state->logs[slot];
+	return NULL;
+}
+
+static uint32_t *origin_of(const struct copy *copy, const struct service_log *companion)
+{
+	return &copy->fetch.backup.state.fragments[companion->id % SERVICE_LOG_SLOTS].origin;
+}
+
+/* An id under which the packs have nothing. It is from the top of the range, which a cluster's ids do not reach. */
+static uint32_t unused_origin(struct copy *copy)
+{
+	const struct backup *const backup = &copy->fetch.backup;
+	struct log_span span;
+	uint32_t id;
+	do
+		id = UINT32_MAX - ++copy->origin_count;
+	while (!backup->streams && log_archive_first(backup->fill.log, id, &span) && span.log == id);
+	return id;
+}
+
+/* Finds or adds the log's companion, and gives the log the flags of its source. NULL, reported: there is no room. */
+static struct service_log *equip(struct copy *copy, const struct source *source, struct service_log *kept)
+{
+	struct service_log *companion = companion_of(copy, kept);
+	if (companion == NULL) {
+		struct service_log like = {.id = unused_origin(copy)};
+		snprintf(like.name, sizeof like.name, "%.200s/kept", kept->name);
+		companion = backup_gap_add(copy, &like, false);
+	}
+	if (companion == NULL)
+		return NULL;
+	copy->fetch.backup.state.owners[companion->id % SERVICE_LOG_SLOTS] = kept->id;
+	service_log_set_flags(kept, ~0U, service_log_flags(&source->log));
+	return companion;
+}
+
+void backup_kept_drop(struct copy *copy, struct service_log *kept)
+{
+	struct service_log *const companion = companion_of(copy, kept);
+	if (companion != NULL)
+		backup_gap_drop(copy, companion);
+	kept->compacted = 0;
+	kept->compact = false;
+}
+
+void backup_kept_move(struct copy *copy, struct service_log *from, struct service_log *to)
+{
+	const struct service_log *const companion = companion_of(copy, from);
+	backup_kept_drop(copy, to);
+	if (companion != NULL)
+		copy->fetch.backup.state.owners[companion->id % SERVICE_LOG_SLOTS] = to->id;
+	to->compacted = from->compacted;
+	to->compact = from->compact;
+	backup_kept_drop(copy, from);
+}
+
+/* ---- Before the records ---- */
+
+static void move_first(struct service_log *kept, uint64_t offset, uint64_t position)
+{
+	if (offset < kept->first_offset || offset > kept->next_offset) {
+		kept->next_offset = offset;
+		kept->stream_end = position;
+	}
+	kept->first_offset = offset;
+	kept->stream_begin = position;
+}
+
+/* The folder keeps what was trimmed from an ordinary log, but those keys must not come back. False: no room. */
+static bool split_history(struct copy *copy, const struct service_log *log, struct service_log *kept)
+{
+	const uint64_t start = service_log_start(log);
+	if (kept->next_offset < start)
+		backup_gap_report_trim(copy, kept, start);
+	if (kept->first_offset >= MIN(kept->next_offset, log->first_offset))
+		return true;
+	struct service_log *const history = backup_gap_add(copy, kept, true);
+	if (history == NULL)
+		return false;
+	backup_kept_move(copy, kept, history);
+	history->next_offset = MIN(kept->next_offset, log->first_offset);
+	history->stream_end = MIN(kept->stream_end, log->stream_begin);
+	move_first(kept, log->first_offset, log->stream_begin);
+	return true;
+}
+
+void backup_kept_prepare(struct copy *copy, struct source *source, struct service_log *kept)
+{
+	const struct service_log *const log = &source->log;
+	const bool splits = source->continues && !kept->compact && !backup_trims(copy, log->name) &&
+	                    service_log_start(kept) < service_log_start(log);
+	if ((splits && !split_history(copy, log, kept)) || equip(copy, source, kept) == NULL)
+		source->log.name[0] = '\0';
+}
+
+bool backup_kept_is_behind(const struct source *source, const struct service_log *kept)
+{
+	const struct service_log *const log = &source->log;
+	/* An unclean member may know of fewer records than the backup has. */
+	return log->name[0] != '\0' && backup_is_compacted(log) && log->next_offset >= kept->next_offset &&
+	       (log->first_offset != kept->first_offset || log->compacted != kept->compacted);
+}
+
+/* ---- Kept records ---- */
+
+static void empty_companion(struct copy *copy, struct source *source, const struct service_log *kept,
+                            struct service_log *companion)
+{
+	source->following = (struct following){FOLLOWING, time(NULL), *kept, *companion, *origin_of(copy, companion)};
+	*origin_of(copy, companion) = unused_origin(copy);
+	companion->first_offset = companion->next_offset = companion->stream_begin = companion->stream_end = 0;
+}
+
+void backup_kept_give_up(struct copy *copy, struct source *source, struct service_log *kept)
+{
+	struct following *const following = &source->following;
+	struct service_log *const companion = companion_of(copy, kept);
+	if (following->stage != FOLLOWING || !source->continues || companion == NULL)
+		return;
+	following->stage = FOLLOWING_GIVEN_UP;
+	*kept = following->log;
+	*companion = following->companion;
+	*origin_of(copy, companion) = following->origin;
+}
+
+/* Moves *offset past damage, unless the folder may have the record from an earlier run: -ECANCELED. */
+static int pass_damage(struct copy *copy, const struct source *source, uint64_t *offset, uint64_t end)
+{
+	const uint64_t damaged = *offset;
+	if (source->continues && damaged < source->following.log.next_offset) {
+		backup_gap_report(
+			copy,
+			"a record of %s cannot be read: no member has an undamaged copy. The backup keeps the "
+			"earlier run's records of that log; a backup into an empty folder skips the damage",
+			source->log.name);
+		return -ECANCELED;
+	}
+	const int rc = backup_fetch_kept_damage(&copy->fetch, source->log.id, offset, end);
+	if (rc == 0)
+		backup_gap_report(
+			copy,
+			"a record of %s at the offsets %" PRIu64 " to %" PRIu64
+			" cannot be read: no member has an undamaged copy. In the backup its key has an older "
+			"value, or none",
+			source->log.name, damaged, *offset - 1);
+	return rc;
+}
+
+/* As backup_fetch_kept, around trims and damage. -ECANCELED: an earlier run's records are the better backup. */
+static int copy_kept(struct copy *copy, struct source *source, const struct service_log *companion, uint64_t offset,
+                     uint64_t end)
+{
+	const struct service_log *const log = &source->log;
+	int rc = 0;
+	while (rc == 0 && (offset = MAX(offset, service_log_start(log))) < end) {
+		copy->outdated = true;
+		rc = backup_fetch_kept(&copy->fetch, log->id, companion, &offset, end);
+		if (rc == -EIO)
+			rc = pass_damage(copy, source, &offset, end);
+		if (rc == -ESTALE && (rc = backup_list_again(copy, source)) == 0 && service_log_start(log) <= offset)
+			rc = -ESTALE;
+	}
+	return rc == 0 && !backup_is_compacted(log) && source->continues ? -ECANCELED : rc;
+}
+
+int backup_kept_follow(struct copy *copy, struct source *source, struct service_log *kept, uint64_t offset,
+                       uint64_t position)
+{
+	const struct following *const following = &source->following;
+	const uint64_t from = following->stage == FOLLOWING ? kept->first_offset : 0;
+	if (following->stage == FOLLOWING_GIVEN_UP)
+		return -ENODATA;
+	if (backup_break(&copy->fetch.backup, copy->fetch.err) != 0)
+		return CLOG_FAILED;
+	struct service_log *const companion = equip(copy, source, kept);
+	if (companion == NULL)
+		return -EMLINK;
+	if (following->stage != FOLLOWING)
+		empty_companion(copy, source, kept, companion);
+	const int rc = copy_kept(copy, source, companion, from, offset);
+	if (rc == -ECANCELED)
+		backup_kept_give_up(copy, source, kept);
+	if (rc != CLOG_OK)
+		return rc == -ECANCELED ? CLOG_OK : rc;
+	move_first(kept, offset, position);
+	kept->compacted = offset - MIN(offset, service_log_start(&source->log));
+	if (time(NULL) - following->since_s < (time_t)READING_HOURS_MAX * 3600)
+		return CLOG_OK;
+	clog_error_set(
+		copy->fetch.err, -ETIMEDOUT,
+		"the kept records of %s took over %d hours to copy, so removed keys might come back: this backup "
+		"was not finished",
+		kept->name, READING_HOURS_MAX);
+	return CLOG_FAILED;
+}

@@ -1,0 +1,181 @@
+#include "cmd/commands/cert_notes.h"
+
+#include "cmd/options/config.h"
+#include "cmd/tool/clog.h"
+#include "cmd/tool/output.h"
+
+#include <libgen.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <time.h>
+#include <unistd.h>
+
+#define CONFIGURATION "clogd.yaml"
+#define SERVICE_CONFIGURATION "/etc/clog/" CONFIGURATION
+#define DAY_S 86400
+#define DATE_SIZE 32u
+
+/* ---- Names from what is there ---- */
+
+/* Gives the path of a name in the folder that holds another path. */
+static bool beside(char result[static PATH_MAX], const char *path, const char *name)
+{
+	char copy[PATH_MAX];
+	return snprintf(copy, sizeof copy, "%s", path) < (int)sizeof copy &&
+	       snprintf(result, PATH_MAX, "%s/%s", dirname(copy), name) < PATH_MAX;
+}
+
+const char *cert_notes_cluster(const char *authority, const char *told, char found[static TLS_NAME_SIZE])
+{
+	static const char *const neighbours[] = {"ca", "old-ca", "admin"}; /* as in the manual */
+	struct tls_summary summary;
+	char folder[PATH_MAX];
+	if (tls_folder_summary(&summary, authority, NULL) == 0) /* it will not be replaced */
+		return told != NULL ? told : memcpy(found, summary.identity.cluster, TLS_NAME_SIZE);
+	for (size_t i = 0; i < sizeof neighbours / sizeof neighbours[0]; i++) {
+		if (!beside(folder, authority, neighbours[i]) || tls_folder_summary(&summary, folder, NULL) != 0)
+			continue;
+		memcpy(found, summary.identity.cluster, TLS_NAME_SIZE);
+		if (told == NULL)
+			fprintf(stderr, "clog: the new authority is for the cluster %s, like %s\n", found, folder);
+		else if (strcmp(told, found) != 0)
+			fprintf(stderr,
+			        "clog: %s is for the cluster %s, whose members will refuse certificates for %s. For a "
+			        "new "
+			        "authority of that cluster, leave out --cluster\n",
+			        folder, found, told);
+		return told != NULL ? told : found;
+	}
+	return told;
+}
+
+/* Resolves a path whose last part may not be there yet. */
+static bool resolve(char result[static PATH_MAX], const char *path)
+{
+	char parent[PATH_MAX], resolved[PATH_MAX], copy[PATH_MAX];
+	if (realpath(path, result) != NULL)
+		return true;
+	snprintf(copy, sizeof copy, "%s", path);
+	return beside(parent, path, "") && realpath(parent, resolved) != NULL &&
+	       snprintf(result, PATH_MAX, "%s/%s", resolved, basename(copy)) < PATH_MAX;
+}
+
+/* The folder of the certificates with which clogd would use a data folder. */
+static bool find_certificates(char folder[static PATH_MAX], const char *data)
+{
+	static struct config config;
+	char configured[PATH_MAX], wanted[PATH_MAX];
+	if (config_load(&config, SERVICE_CONFIGURATION, NULL) == 0 && config.tls[0] == '/' && config.data[0] == '/' &&
+	    resolve(configured, config.data) && resolve(wanted, data) && strcmp(configured, wanted) == 0)
+		return snprintf(folder, PATH_MAX, "%s", config.tls) < PATH_MAX;
+	return beside(folder, data, CONFIGURATION) && access(folder, F_OK) == 0 && beside(folder, data, "");
+}
+
+static void take_name(const char **name, const char *found, const char *what, const char *folder)
+{
+	if (*name == NULL)
+		*name = found;
+	else if (strcmp(*name, found) != 0)
+		fprintf(stderr, "clog: the certificate in %s is for the %s %s, so clogd will refuse it as the %s %s\n",
+		        folder, what, found, what, *name);
+}
+
+void cert_notes_member(const char *data, const char **name, const char **cluster, struct tls_identity *member)
+{
+	struct tls_summary summary;
+	char folder[PATH_MAX];
+	if (!find_certificates(folder, data) || tls_folder_summary(&summary, folder, NULL) != 0 ||
+	    summary.identity.name[0] == '\0' || summary.identity.kind != TLS_MEMBER)
+		return;
+	*member = summary.identity;
+	if (*name == NULL || *cluster == NULL)
+		fprintf(stderr, "clog: the certificate in %s names the member %s of the cluster %s\n", folder,
+		        member->name, member->cluster);
+	take_name(name, member->name, "member", folder);
+	take_name(cluster, member->cluster, "cluster", folder);
+}
+
+/* ---- After a change ---- */
+
+static const char *date_of(char date[static DATE_SIZE], int64_t time_s)
+{
+	struct tm utc = {0};
+	gmtime_r(&(time_t){(time_t)time_s}, &utc);
+	strftime(date, DATE_SIZE, "%Y-%m-%d", &utc);
+	return date;
+}
+
+static const char *kind_of(const struct tls_identity *identity)
+{
+	return identity->kind == TLS_MEMBER ? "member" : "client";
+}
+
+int cert_notes_print(const char *folder, struct clog_error *err)
+{
+	struct tls_summary summary;
+	char date[DATE_SIZE];
+	const struct tls_identity *const identity = &summary.identity;
+	if (tls_folder_summary(&summary, folder, NULL) != 0 || identity->name[0] == '\0')
+		return CLOG_OK;
+	int status = output_print(err, "%s: %s %s of the cluster %s", folder, kind_of(identity), identity->name,
+	                          identity->cluster);
+	for (size_t i = 0; i < summary.host_count && status == CLOG_OK; i++)
+		status = output_print(err, "%s%s", i == 0 ? " at " : ", ", summary.hosts[i]);
+	if (status == CLOG_OK)
+		status = output_print(err, ", until %s\n", date_of(date, summary.end_s));
+	return status == CLOG_OK ? output_flush(err) : status;
+}
+
+static bool has_host(const struct tls_summary *summary, const char *host)
+{
+	for (size_t i = 0; i < summary->host_count; i++)
+		if (strcasecmp(summary->hosts[i], host) == 0)
+			return true;
+	return false;
+}
+
+void cert_notes_changes(const char *folder, const struct tls_summary *before)
+{
+	struct tls_summary after;
+	const struct tls_identity *const old = &before->identity, *const now = &after.identity;
+	if (tls_folder_summary(&after, folder, NULL) != 0)
+		return;
+	if (strcmp(old->cluster, now->cluster) != 0)
+		fprintf(stderr,
+		        "clog: %s was for the cluster %s, and is now for %s: the members of %s will refuse it\n",
+		        folder, old->cluster, now->cluster, old->cluster);
+	if (old->name[0] != '\0' && (old->kind != now->kind || strcmp(old->name, now->name) != 0))
+		fprintf(stderr, "clog: %s was for the %s %s, and is now for the %s %s\n", folder, kind_of(old),
+		        old->name, kind_of(now), now->name);
+	for (size_t i = 0; i < before->host_count; i++)
+		if (!has_host(&after, before->hosts[i]))
+			fprintf(stderr, "clog: the certificate in %s no longer has the host %s\n", folder,
+			        before->hosts[i]);
+}
+
+void cert_notes_authority(const char *authority, const char *folder, unsigned days)
+{
+	struct tls_summary issuer, issued;
+	char date[DATE_SIZE];
+	/* Less than a day is what passes between creating an authority and using it. */
+	if (tls_folder_summary(&issuer, authority, NULL) == 0 && tls_folder_summary(&issued, folder, NULL) == 0 &&
+	    issued.end_s == issuer.end_s && issued.end_s < (int64_t)time(NULL) + ((int64_t)days - 1) * DAY_S)
+		fprintf(stderr,
+		        "clog: the certificate in %s ends on %s, with the authority: replace the authority before "
+		        "then\n",
+		        folder, date_of(date, issued.end_s));
+}
+
+void cert_notes_configuration(const char *folder)
+{
+	char path[PATH_MAX];
+	if (snprintf(path, sizeof path, "%s/" CONFIGURATION, folder) < (int)sizeof path && access(path, F_OK) == 0)
+		fprintf(stderr,
+		        "clog: copy only the .pem files: %s would replace the member's configuration. To renew, use "
+		        "clog "
+		        "cert renew and clog cert install\n",
+		        path);
+}

@@ -1,0 +1,291 @@
+/* Reads, lists and changes the keys of a compacted log. */
+#include "base/error/error.h"
+#include "cmd/commands/key_text.h"
+#include "cmd/tool/clog.h"
+#include "cmd/tool/input.h"
+#include "cmd/tool/numbers.h"
+#include "cmd/tool/output.h"
+#include "cmd/tool/record_text.h"
+#include "cmd/tool/remote.h"
+#include "cmd/tool/syntax.h"
+#include "cmd/tool/topics.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define PAGE_SIZE (256U << 10) /* bytes of a listing that are fetched at once */
+#define BIT(option) (1U << (OPTION_KEY_##option - OPTION_KEY_STALE))
+#define CONDITIONS (BIT(IF_VERSION) | BIT(IF_ABSENT) | BIT(IF_PRESENT))
+#define SHAPES (BIT(WITH_VERSION) | BIT(JSON) | BIT(LONG) | BIT(NULL))
+
+struct words {
+	unsigned given; /* the options, by BIT */
+	struct service_bytes key, second;
+	uint64_t version; /* or a condition */
+};
+
+static bool has(const struct words *words, unsigned bits)
+{
+	return (words->given & bits) != 0;
+}
+
+/* ---- Outcomes ---- */
+
+/* what: that has become of the request. Returns the exit status. */
+static int explain(struct remote *remote, int status, const char *what, struct clog_error *err)
+{
+	if (status == -EMEDIUMTYPE)
+		clog_error_set(err, status,
+		               "%s: the log is not compacted; clog --log %s retain --compact yes turns that on", what,
+		               remote_log(remote).name);
+	else if (status == -E2BIG || status == -EMSGSIZE || status == -ENOBUFS)
+		clog_error_set(err, status, "%s: %s", what, service_error(status)->message);
+	else
+		remote_fail(remote, status, what, err);
+	return CLOG_FAILED;
+}
+
+static int explain_absence(const struct words *words, struct clog_error *err)
+{
+	clog_error_set(err, -ENOENT, "there is no key '%.200s'", (const char *)words->key.data);
+	return CLOG_ABSENT;
+}
+
+static int explain_change(struct remote *remote, const struct words *words, const struct service_key_change *change,
+                          int status, struct clog_error *err)
+{
+	if (status == -ENOENT)
+		return explain_absence(words, err);
+	if (service_unknown(status)) {
+		remote_fail(remote, status, "unknown, and the change may yet happen", err);
+		return CLOG_UNKNOWN;
+	}
+	if (status != -EEXIST)
+		return explain(remote, status, "nothing was changed", err);
+	const char *const key = change->at_target ? words->second.data : words->key.data;
+	if (change->offset == SERVICE_VERSION_NONE)
+		clog_error_set(err, status, "nothing was changed: the key '%.200s' does not exist", key);
+	else
+		clog_error_set(err, status, "nothing was changed: the key '%.200s' exists, with version %" PRIu64, key,
+		               change->offset);
+	return CLOG_MISMATCH;
+}
+
+/* ---- Reading ---- */
+
+static int get(struct remote *remote, const struct words *words, struct clog_error *err)
+{
+	struct remote_question question = {
+		.read = {.kind = SERVICE_KEY, .log = remote->log, .key = words->key, .fresh = !has(words, BIT(STALE))}};
+	const struct service_read *const read = &question.read;
+	remote_begin(remote, &question);
+	const int rc = remote_await(remote, &question);
+	int status = CLOG_OK;
+	if (rc != 0)
+		status = rc == -ENOENT ? explain_absence(words, err)
+		                       : explain(remote, rc, "the key cannot be read", err);
+	else if (has(words, BIT(JSON)))
+		status = record_text_write(has(words, BIT(TEXT)) ? RECORD_TEXT_JSON_TEXT : RECORD_TEXT_JSON, read, err);
+	else if (has(words, BIT(WITH_VERSION)))
+		status = output_print(err, "%" PRIu64 "\n", read->record.offset);
+	if (status == CLOG_OK && !has(words, BIT(JSON)) && read->data_size > 0)
+		status = output_write(read->data, read->data_size, err);
+	remote_forget(remote, &question);
+	return status;
+}
+
+static enum key_text shape_of(const struct words *words)
+{
+	if (has(words, BIT(JSON)))
+		return has(words, BIT(TEXT)) ? KEY_TEXT_JSON_TEXT : KEY_TEXT_JSON;
+	return has(words, BIT(LONG)) ? KEY_TEXT_LONG : has(words, BIT(NULL)) ? KEY_TEXT_EXACT : KEY_TEXT_LINE;
+}
+
+static int list(struct remote *remote, const struct words *words, struct clog_error *err)
+{
+	static char last[SERVICE_ATTRIBUTES_SIZE_MAX]; /* large */
+	struct service_key key = {0};
+	int status = CLOG_OK;
+	for (bool more = true; more && status == CLOG_OK;) {
+		struct remote_question question = {.read = {.kind = SERVICE_KEYS,
+		                                            .log = remote->log,
+		                                            .key = key.name,
+		                                            .prefix = words->key,
+		                                            .size = PAGE_SIZE,
+		                                            .fresh = !has(words, BIT(STALE))}};
+		remote_begin(remote, &question);
+		const int rc = remote_await(remote, &question);
+		if (rc != 0)
+			status = explain(remote, rc, "the keys cannot be listed", err);
+		else if (key.name.data == NULL)
+			status = key_text_begin(shape_of(words), err);
+		for (uint32_t position = 0; status == CLOG_OK && service_keys_next(&question.read, &position, &key);)
+			status = key_text_write(shape_of(words), &key, err);
+		more = status == CLOG_OK && question.read.more;
+		if (more)
+			key.name.data = memcpy(last, key.name.data, key.name.size);
+		remote_forget(remote, &question);
+	}
+	return status;
+}
+
+/* ---- Changing ---- */
+
+static void take_change(struct service_key_change *change, void *arg)
+{
+	*(bool *)arg = true;
+}
+
+static int change_key(struct remote *remote, const struct words *words, struct service_key_change change,
+                      struct clog_error *err)
+{
+	bool done = false;
+	change.log = remote->log;
+	change.key = words->key;
+	change.version = words->version;
+	uv_update_time(&remote->loop);
+	int rc = service_key_change(remote->service, &change, take_change, &done);
+	if (rc == SERVICE_PENDING)
+		remote_wait(remote, &done);
+	rc = rc < 0 ? rc : change.status;
+	if (rc != 0)
+		return explain_change(remote, words, &change, rc, err);
+	const struct service_log log = remote_log(remote);
+	if (!service_key_change_reads(&change) && !log.compact)
+		fprintf(stderr, "clog: the log '%s' is not compacted: it has the record, but cannot look keys up\n",
+		        log.name);
+	return change.action == SERVICE_KEY_REMOVE ? CLOG_OK : output_print(err, "%" PRIu64 "\n", change.offset);
+}
+
+static int put(struct remote *remote, const struct words *words, struct clog_error *err)
+{
+	const enum service_key_action action = has(words, BIT(APPEND)) ? SERVICE_KEY_APPEND : SERVICE_KEY_PUT;
+	return change_key(remote, words, (struct service_key_change){.action = action, .value = words->second}, err);
+}
+
+static int remove_key(struct remote *remote, const struct words *words, struct clog_error *err)
+{
+	return change_key(remote, words, (struct service_key_change){.action = SERVICE_KEY_REMOVE}, err);
+}
+
+static int rename_key(struct remote *remote, const struct words *words, struct clog_error *err)
+{
+	const uint64_t version = has(words, BIT(NO_REPLACE)) ? SERVICE_VERSION_NONE : SERVICE_VERSION_ANY;
+	return change_key(
+		remote, words,
+		(struct service_key_change){.action = SERVICE_KEY_RENAME, .to = words->second, .to_version = version},
+		err);
+}
+
+/* ---- The words ---- */
+
+static const struct verb {
+	const char *name, *operands;
+	int least, most; /* operands */
+	unsigned options;
+	int (*run)(struct remote *remote, const struct words *words, struct clog_error *err);
+} verbs[] = {
+	{"get", "KEY", 1, 1, BIT(STALE) | BIT(WITH_VERSION) | BIT(JSON) | BIT(TEXT), get},
+	{"list", "[PREFIX]", 0, 1, BIT(STALE) | BIT(LONG) | BIT(NULL) | BIT(JSON) | BIT(TEXT), list},
+	{"put", "KEY [VALUE]", 1, 2, CONDITIONS | BIT(APPEND), put},
+	{"remove", "KEY", 1, 1, BIT(IF_VERSION) | BIT(IF_PRESENT), remove_key},
+	{"rename", "KEY NEW", 2, 2, BIT(IF_VERSION) | BIT(NO_REPLACE), rename_key},
+};
+
+static const char *first_option(unsigned bits)
+{
+	return syntax_name((enum syntax_option)(OPTION_KEY_STALE + __builtin_ctz(bits)));
+}
+
+static int take_options(struct words *words, int argc, char *argv[], struct clog_error *err)
+{
+	*words = (struct words){.version = SERVICE_VERSION_ANY};
+	optind = 0;
+	for (int found; (found = syntax_next(COMMAND_KEY, argc, argv)) != -1;) {
+		if (found < OPTION_NONE)
+			return clog_refuse_option(found, argv, err);
+		const unsigned bit = 1U << (found - OPTION_KEY_STALE);
+		const unsigned rivals = words->given & ((bit & CONDITIONS) != 0 ? CONDITIONS
+		                                        : (bit & SHAPES) != 0   ? SHAPES & ~bit
+		                                                                : 0);
+		if (rivals != 0)
+			return clog_refuse(err, "--%s cannot follow --%s", first_option(bit), first_option(rivals));
+		words->given |= bit;
+		if (found == OPTION_KEY_IF_VERSION && !numbers_read(optarg, SERVICE_VERSION_SOME - 1, &words->version))
+			return clog_refuse(err, "--if-version: '%s' is not a version", optarg);
+		if (found == OPTION_KEY_IF_ABSENT || found == OPTION_KEY_IF_PRESENT)
+			words->version = found == OPTION_KEY_IF_ABSENT ? SERVICE_VERSION_NONE : SERVICE_VERSION_SOME;
+	}
+	return has(words, BIT(TEXT)) && !has(words, BIT(JSON)) ? clog_refuse(err, "--text needs --json") : CLOG_OK;
+}
+
+static struct service_bytes bytes_of(const char *text)
+{
+	return (struct service_bytes){text, (uint32_t)strlen(text)};
+}
+
+/* NULL: the words are refused. */
+static const struct verb *take_verb(struct words *words, int count, char *const rest[], struct clog_error *err)
+{
+	const struct verb *verb = NULL;
+	for (size_t i = 0; count > 0 && i < sizeof verbs / sizeof verbs[0]; i++)
+		verb = strcmp(verbs[i].name, rest[0]) == 0 ? &verbs[i] : verb;
+	if (count > 1)
+		words->key = bytes_of(rest[1]);
+	if (count > 2)
+		words->second = bytes_of(rest[2]);
+	if (verb == NULL)
+		clog_refuse(err, "clog key takes get, list, put, remove or rename");
+	else if (count - 1 < verb->least || count - 1 > verb->most)
+		clog_refuse(err, "clog key %s takes %s", verb->name, verb->operands);
+	else if (has(words, ~verb->options))
+		clog_refuse(err, "clog key %s does not take --%s", verb->name,
+		            first_option(words->given & ~verb->options));
+	else if (verb->run == rename_key && count > 2 && strcmp(rest[1], rest[2]) == 0)
+		clog_refuse(err, "the key and the new key are the same");
+	else
+		return verb;
+	return NULL;
+}
+
+/* Empty input is more often a pipeline that has failed than a value, and must not replace one. */
+static int read_value(struct words *words, struct clog_error *err)
+{
+	static char value[SERVICE_RECORD_SIZE_MAX]; /* large */
+	struct input input;
+	input_open(&input, NULL, err);
+	const ssize_t size = input_read_all(&input, value, sizeof value, err);
+	input_close(&input);
+	words->second = (struct service_bytes){value, (uint32_t)size};
+	if (size == 0)
+		clog_error_set(err, -EINVAL,
+		               "stdin is empty: nothing was changed. For an empty value, give '' as VALUE");
+	else if (size > (ssize_t)sizeof value)
+		clog_error_set(err, -EMSGSIZE, "stdin has more than the %u bytes of a value: nothing was changed",
+		               SERVICE_RECORD_SIZE_MAX);
+	return size > 0 && size <= (ssize_t)sizeof value ? CLOG_OK : CLOG_FAILED;
+}
+
+int clog_key(const struct target *target, int argc, char *argv[], struct clog_error *err)
+{
+	struct words words;
+	struct remote remote;
+	if (take_options(&words, argc, argv, err) != CLOG_OK)
+		return CLOG_USAGE;
+	const struct verb *const verb = take_verb(&words, argc - optind, argv + optind, err);
+	if (verb == NULL)
+		return CLOG_USAGE;
+	int status = verb->run == put && words.second.data == NULL ? read_value(&words, err) : CLOG_OK;
+	if (status == CLOG_OK)
+		status = remote_open(&remote, target, 1, err);
+	if (status != CLOG_OK)
+		return status;
+	topics_hint(&remote, target, TOPICS_KEYED);
+	status = verb->run(&remote, &words, err);
+	const int flushed = output_flush(status == CLOG_OK ? err : NULL);
+	remote_close(&remote);
+	return status == CLOG_OK ? flushed : status;
+}

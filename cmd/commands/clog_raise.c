@@ -1,0 +1,42 @@
+/* clog cluster raise: raises the cluster's level. */
+#include "cmd/tool/clog.h"
+
+#include "cmd/tool/numbers.h"
+#include "cmd/tool/output.h"
+#include "cmd/tool/remote.h"
+#include "cmd/tool/syntax.h"
+
+#include <inttypes.h>
+
+static int print(uint64_t level, struct clog_error *err)
+{
+	/* A newer cluster may be at a level that this program does not know. */
+	const struct service_level *const row = service_level(level), *const below = service_level(level - 1);
+	int status = output_print(err, "level %" PRIu64 "%s", level, row != NULL && below != NULL ? ": " : "\n");
+	if (status == CLOG_OK && row != NULL && below != NULL)
+		status = output_print(err, "members need clog %s or later, so there is no way back to %s\n", row->since,
+		                      below->since);
+	return status == CLOG_OK ? output_flush(err) : status;
+}
+
+int clog_raise(const struct target *target, int argc, char *argv[], struct clog_error *err)
+{
+	struct service_command command = {.kind = SERVICE_RAISE, .level = SERVICE_LEVEL_MAX};
+	struct remote remote;
+	optind = 0;
+	const int found = syntax_next(COMMAND_RAISE, argc, argv);
+	if (found != -1)
+		return clog_refuse_option(found, argv, err);
+	if (argc - optind > 1)
+		return clog_refuse(err, "'%s' is one word too many", argv[optind + 1]);
+	if (optind < argc && (!numbers_read(argv[optind], SERVICE_LEVEL_MAX, &command.level) || command.level == 0))
+		return clog_refuse(err, "there is no level '%s': clog " CLOG_VERSION " has 1 to %u", argv[optind],
+		                   SERVICE_LEVEL_MAX);
+	int status = remote_open(&remote, target, 1, err);
+	if (status != CLOG_OK)
+		return status;
+	const int rc = remote_command(&remote, &command);
+	status = rc == 0 ? print(command.cluster_level, err) : remote_explain(&remote, &command, rc, err);
+	remote_close(&remote);
+	return status;
+}

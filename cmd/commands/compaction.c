@@ -1,0 +1,117 @@
+#include "cmd/commands/compaction.h"
+
+#include "base/error/error.h"
+#include "cmd/tool/clog.h"
+#include "cmd/tool/output.h"
+#include "cmd/tool/remote.h"
+#include "cmd/tool/target.h"
+#include "cmd/tool/topics.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+
+static int set_flag(struct remote *remote, uint32_t log, const char *name, enum service_command_kind kind,
+                    struct clog_error *err)
+{
+	char what[SERVICE_LOG_NAME_SIZE + 128];
+	const int rc = remote_command(remote, &(struct service_command){.kind = kind, .log = log, .on = true});
+	if (rc == 0)
+		return CLOG_OK;
+	snprintf(what, sizeof what, "the log was created, but still needs clog --log %s retain --%s yes", name,
+	         service_command_row(kind)->word);
+	return remote_fail(remote, rc, what, err);
+}
+
+int compaction_create(const struct target *target, const char *name, bool expire_keys, struct clog_error *err)
+{
+	struct service_command command = {.kind = SERVICE_CREATE_LOG, .name = name};
+	struct remote remote;
+	int status = remote_open(&remote, target, 1, err);
+	if (status != CLOG_OK)
+		return status;
+	const int rc = remote_command(&remote, &command);
+	status = rc != 0 ? remote_explain(&remote, &command, rc, err)
+	                 : set_flag(&remote, (uint32_t)command.id, name, SERVICE_COMPACT, err);
+	if (status == CLOG_OK && expire_keys)
+		status = set_flag(&remote, (uint32_t)command.id, name, SERVICE_EXPIRE_KEYS, err);
+	remote_close(&remote);
+	return status;
+}
+
+/* ---- A pass ---- */
+
+/* Names on stderr what has kept the pass from reaching the log's last record. */
+static void name_obstacles(struct remote *remote, uint64_t last)
+{
+	const struct service_log log = remote_log(remote);
+	const bool listed = remote_command(remote, &(struct service_command){.kind = SERVICE_FIND_READERS,
+	                                                                     .log = remote->log}) == 0;
+	bool any = false;
+	for (struct service_reader reader = {0};
+	     listed && service_reader_next(remote->service, remote->log, reader.name, &reader);) {
+		if (!reader.keep || reader.offset >= last)
+			continue;
+		fprintf(stderr, "clog: reader %s has keep, and holds compaction up at offset %" PRIu64 "\n",
+		        reader.name, reader.offset);
+		any = true;
+	}
+	if (log.whole_parts)
+		fprintf(stderr, "clog: the log drops only whole parts\n");
+	else if (!any)
+		fprintf(stderr, "clog: a reader with keep has held compaction up at offset %" PRIu64 "\n",
+		        log.first_offset);
+}
+
+static int explain(struct remote *remote, const struct service_command *command, int status, struct clog_error *err)
+{
+	const struct service_log log = remote_log(remote);
+	if (status == -EMEDIUMTYPE)
+		clog_error_set(err, status,
+		               "the log is not compacted; clog --log %s retain --compact yes turns that on", log.name);
+	else if (status == -EIO)
+		clog_error_set(err, status,
+		               "a damaged record stops compaction at offset %" PRIu64
+		               ", and no value was dropped. It goes "
+		               "on once the record is repaired; clog verify on the leader's data folder names it",
+		               log.first_offset);
+	else if (status == -EACCES || status == -EPROTONOSUPPORT)
+		remote_explain(remote, command, status, err);
+	else
+		remote_fail(remote, status, "the pass is not known to be over", err);
+	return CLOG_FAILED;
+}
+
+static int report(struct remote *remote, const struct service_log *before, struct clog_error *err)
+{
+	const struct service_log log = remote_log(remote);
+	const uint64_t count = log.first_offset - before->first_offset;
+	if (output_print(err,
+	                 "compacted %" PRIu64 " record%s; below offset %" PRIu64 " the log keeps %" PRIu64
+	                 " record%s with %" PRIu64 " bytes\n",
+	                 count, count == 1 ? "" : "s", log.first_offset, log.kept_count, log.kept_count == 1 ? "" : "s",
+	                 log.kept_size) != CLOG_OK ||
+	    output_flush(err) != CLOG_OK)
+		return CLOG_FAILED;
+	if (log.first_offset + 1 < before->next_offset)
+		name_obstacles(remote, before->next_offset - 1);
+	return CLOG_OK;
+}
+
+int compaction_run(const struct target *target, const char *name, struct clog_error *err)
+{
+	struct target named = *target;
+	struct remote remote;
+	named.log = name;
+	named.pace = CLIENT_QUIET;
+	int status = remote_open(&remote, &named, 1, err);
+	if (status != CLOG_OK)
+		return status;
+	topics_hint(&remote, &named, TOPICS_KEYED);
+	struct service_command command = {.kind = SERVICE_COMPACT_NOW, .log = remote.log, .offset = UINT64_MAX};
+	const struct service_log before = remote_log(&remote);
+	const int rc = client_compact(&remote.loop, remote.service, &command);
+	status = rc == 0 ? report(&remote, &before, err) : explain(&remote, &command, rc, err);
+	remote_close(&remote);
+	return status;
+}

@@ -1,0 +1,38 @@
+#include "cmd/commands/mount_wait.h"
+
+#include "client/client.h"
+#include "cmd/lifecycle/notify.h"
+
+#include <errno.h>
+#include <fnmatch.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+
+#include <systemd/sd-login.h>
+
+#define EXTENSION_MS (3 * CLIENT_DEADLINE_MS) /* an attempt, with time to spare on a machine that boots */
+
+bool mount_wait_is_usual(void)
+{
+	char *unit = NULL;
+	const bool usual = getenv("NOTIFY_SOCKET") != NULL ||
+	                   (sd_pid_get_unit(0, &unit) >= 0 && fnmatch("*.mount", unit, 0) == 0);
+	free(unit);
+	return usual;
+}
+
+bool mount_wait_helps(int cause)
+{
+	return cause != 0 && cause != -EACCES && cause != -EPROTO;
+}
+
+void mount_wait_report(const char *reason)
+{
+	char lines[SERVICE_HEALTH_SIZE + 128];
+	/* A line's end would begin another message. */
+	snprintf(lines, sizeof lines, "EXTEND_TIMEOUT_USEC=%llu\nSTATUS=waiting for a server: %.*s",
+	         EXTENSION_MS * 1000ULL, (int)strcspn(reason, "\n"), reason);
+	notify_send(lines, -1, MSG_DONTWAIT);
+}

@@ -1,0 +1,18 @@
+/* mount_wait: how long clog mount waits for its first server.
+ *
+ * A person gets an error after 10 s. At boot the servers may be minutes away, and a failure would let the units that
+ * are ordered after the mount start without it. So under systemd the wait goes on until it is stopped, unless the
+ * servers refuse the client. */
+#ifndef CLOG_CMD_COMMANDS_MOUNT_WAIT_H
+#define CLOG_CMD_COMMANDS_MOUNT_WAIT_H
+
+#include <stdbool.h>
+
+/* Whether systemd waits for this process: as a service that reports its readiness, or as part of a mount unit. */
+bool mount_wait_is_usual(void);
+/* Whether waiting may end a failure to connect. cause is the status of a struct remote. */
+bool mount_wait_helps(int cause);
+/* Tells systemd what the service waits for, and asks it for the time of another attempt. */
+void mount_wait_report(const char *reason);
+
+#endif

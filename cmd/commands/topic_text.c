@@ -1,0 +1,178 @@
+/* Scripts rely on the order of the columns: new ones go at the end. */
+#include "cmd/commands/topic_text.h"
+
+#include "cmd/tool/clog.h"
+#include "cmd/tool/json_line.h"
+#include "cmd/tool/output.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/param.h>
+
+#define CELL_SIZE 128u
+#define COLUMNS_MAX 8u
+
+/* ---- Tables ---- */
+
+struct column {
+	const char *heading; /* NULL ends a table's columns */
+	const char *key;     /* in a row's object */
+	bool right;          /* it is aligned to the right */
+};
+
+/* clang-format off */
+static const struct column topic_columns[] = {{"NAME", "name"}, {"PARTITIONS", "partitions", true},
+	{"RECORDS", "records", true}, {"BYTES", "bytes", true}, {"RETENTION", "retention"}, {0}};
+static const struct column log_columns[] = {{"LOG", "name"}, {"FIRST", "first_offset", true},
+	{"NEXT", "next_offset", true}, {"BYTES", "bytes", true}, {"RETENTION", "retention"}, {0}};
+static const struct column group_columns[] = {{"TOPIC", "topic"}, {"GROUP", "name"}, {"LAG", "lag", true},
+	{"PARTITIONS", "partitions", true}, {"MEMBERS", "member_count", true}, {"STATE", "state"}, {0}};
+static const struct column offset_columns[] = {{"PARTITION", "partition", true}, {"LOG", "log"},
+	{"OFFSET", "offset", true}, {"NEXT", "next_offset", true}, {"LAG", "lag", true}, {0}};
+static const struct column member_columns[] = {{"MEMBER", "id"}, {"CLIENT", "client_id"}, {"HOST", "host"},
+	{"PARTITIONS", "partitions"}, {0}};
+/* clang-format on */
+
+static const char *retention_text(const json_t *row, char cell[CELL_SIZE])
+{
+	const json_t *const limits = json_object_get(row, "retention");
+	const uint64_t bytes = topics_number(limits, "bytes"), seconds = topics_number(limits, "seconds");
+	int size = 0;
+	if (json_is_true(json_object_get(row, "mixed_retention")) ||
+	    json_is_true(json_object_get(row, "mixed_compaction")))
+		return "mixed";
+	if (bytes != 0)
+		size += snprintf(cell, CELL_SIZE, " bytes=%" PRIu64, bytes);
+	if (seconds != 0)
+		size += snprintf(cell + size, CELL_SIZE - (size_t)size, " age=%" PRIu64 "s", seconds);
+	if (topics_number(limits, "cap") != 0)
+		size += snprintf(cell + size, CELL_SIZE - (size_t)size, " cap=%" PRIu64, topics_number(limits, "cap"));
+	if (json_is_true(json_object_get(row, "compact")))
+		size += snprintf(cell + size, CELL_SIZE - (size_t)size, " compact%s",
+		                 json_is_true(json_object_get(row, "expire_keys")) ? " expire-keys" : "");
+	return size > 0 ? cell + 1 : "all";
+}
+
+/* An array's numbers are printed by print_cell. */
+static const char *cell_text(const json_t *row, const struct column *column, char cell[CELL_SIZE])
+{
+	const json_t *const value = json_object_get(row, column->key);
+	if (row == NULL)
+		return column->heading;
+	if (json_is_object(value))
+		return retention_text(row, cell);
+	if (json_is_integer(value)) {
+		snprintf(cell, CELL_SIZE, "%" PRIu64, topics_number(row, column->key));
+		return cell;
+	}
+	return json_string_length(value) > 0 ? json_string_value(value) : json_array_size(value) > 0 ? "" : "-";
+}
+
+static int print_cell(const json_t *row, const struct column *column, int width, struct clog_error *err)
+{
+	const json_t *const numbers = json_object_get(row, column->key);
+	const bool last = column[1].heading == NULL;
+	char cell[CELL_SIZE];
+	int status = output_print(err, "%*s", column->right ? width : last ? 0 : -width, cell_text(row, column, cell));
+	for (size_t i = 0; status == CLOG_OK && i < json_array_size(numbers); i++)
+		status = output_print(err, "%s%lld", i > 0 ? "," : "", json_integer_value(json_array_get(numbers, i)));
+	return status == CLOG_OK ? output_print(err, last ? "\n" : "  ") : status;
+}
+
+/* The headings are row 0. */
+static const json_t *row_at(const json_t *rows, size_t i)
+{
+	return i == 0 ? NULL : json_is_array(rows) ? json_array_get(rows, i - 1) : rows;
+}
+
+/* rows is an array of objects, or a single one. */
+static int print_table(const struct column *columns, const json_t *rows, struct clog_error *err)
+{
+	const size_t count = json_is_object(rows) ? 1 : json_array_size(rows);
+	int widths[COLUMNS_MAX] = {0}, status = CLOG_OK;
+	char cell[CELL_SIZE];
+	for (size_t i = 0; i <= count; i++)
+		for (size_t j = 0; columns[j].heading != NULL; j++)
+			widths[j] = MAX(widths[j], (int)strlen(cell_text(row_at(rows, i), &columns[j], cell)));
+	for (size_t i = 0; i <= count; i++)
+		for (size_t j = 0; status == CLOG_OK && columns[j].heading != NULL; j++)
+			status = print_cell(row_at(rows, i), &columns[j], widths[j], err);
+	return status;
+}
+
+/* ---- Answers ---- */
+
+/* An answer's tables. Without a key the answer itself is the only row. */
+static const struct part {
+	const char *key;
+	const struct column *columns;
+} parts[SERVICE_TOPIC_KINDS][4] = {
+	[SERVICE_TOPICS_LIST] = {{"topics", topic_columns}},
+	[SERVICE_TOPIC_SHOW] = {{NULL, topic_columns}, {"logs", log_columns}, {"groups", group_columns}},
+	[SERVICE_GROUPS_LIST] = {{"groups", group_columns}},
+	[SERVICE_GROUP_SHOW] = {{NULL, group_columns}, {"offsets", offset_columns}, {"members", member_columns}},
+};
+
+static int print_tables(const struct part *first, const json_t *answer, struct clog_error *err)
+{
+	int status = CLOG_OK;
+	for (const struct part *part = first; status == CLOG_OK && part->columns != NULL; part++) {
+		const json_t *const rows = part->key != NULL ? json_object_get(answer, part->key) : answer;
+		if (part > first && json_array_size(rows) == 0)
+			continue;
+		if (part > first)
+			status = output_print(err, "\n");
+		if (status == CLOG_OK)
+			status = print_table(part->columns, rows, err);
+	}
+	return status;
+}
+
+static int print_json(const struct part *first, json_t *answer, struct clog_error *err)
+{
+	if (first->key == NULL)
+		return json_line_write(json_incref(answer), err);
+	const json_t *const rows = json_object_get(answer, first->key);
+	int status = CLOG_OK;
+	for (size_t i = 0; status == CLOG_OK && i < json_array_size(rows); i++)
+		status = json_line_write(json_incref(json_array_get(rows, i)), err);
+	return status;
+}
+
+/* A retention that names one limit lifts the other, which is easy to miss. */
+static void warn_of_lifting(const json_t *before, const struct service_topic_request *request)
+{
+	const json_t *const limits = json_object_get(before, "retention");
+	const bool by_age = request->retention.time_ns != 0;
+	if (topics_number(limits, by_age ? "bytes" : "seconds") != 0)
+		fprintf(stderr, "clog: the %s limit is lifted; with --change, a limit that you leave out stays\n",
+		        by_age ? "size" : "age");
+}
+
+int topic_text_run(const struct target *target, const struct service_topic_request *request, bool json,
+                   struct clog_error *err)
+{
+	struct remote remote;
+	json_t *before = NULL, *answer = NULL;
+	int status = remote_open(&remote, target, 1, err);
+	if (status != CLOG_OK)
+		return status;
+	if (request->kind == SERVICE_TOPIC_RETAIN && request->kept == 0 &&
+	    (request->retention.bytes == 0) != (request->retention.time_ns == 0)) {
+		struct service_topic_request show = topics_request(SERVICE_TOPIC_SHOW, request->topic, NULL);
+		show.limit = 1;
+		status = topics_ask(&remote, &show, &before, err);
+	}
+	if (status == CLOG_OK)
+		status = topics_ask(&remote, request, &answer, err);
+	remote_close(&remote);
+	if (status == CLOG_OK && service_topic_changes(request))
+		warn_of_lifting(before, request);
+	else if (status == CLOG_OK)
+		status = json ? print_json(parts[request->kind], answer, err)
+		              : print_tables(parts[request->kind], answer, err);
+	json_decref(before);
+	json_decref(answer);
+	return status == CLOG_OK ? output_flush(err) : status;
+}

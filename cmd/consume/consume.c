@@ -1,0 +1,200 @@
+#include "cmd/consume/consume.h"
+
+#include "base/error/error.h"
+#include "client/client.h"
+#include "cmd/consume/handler.h"
+#include "cmd/consume/jobs.h"
+#include "cmd/tool/clog.h"
+#include "cmd/tool/output.h"
+#include "cmd/tool/remote.h"
+#include "cmd/tool/target.h"
+#include "cmd/tool/topics.h"
+#include "service/queue.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#define FLUSH_SIZE (48u << 10) /* bytes that are printed before they are acknowledged */
+#define ECHO_MS 250            /* a signal that comes again within this time was sent to clog and to its group */
+
+static volatile sig_atomic_t stop_signal;
+
+/* The second signal of a kind ends the process at once. */
+static void note_signal(int number)
+{
+	static int64_t first_ms[NSIG];
+	struct timespec now;
+	clock_gettime(CLOCK_MONOTONIC, &now);
+	const int64_t now_ms = (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+	stop_signal = number;
+	if (first_ms[number] == 0)
+		first_ms[number] = now_ms;
+	if (now_ms - first_ms[number] >= ECHO_MS) {
+		signal(number, SIG_DFL);
+		raise(number);
+	}
+}
+
+static void catch_signals(void)
+{
+	static const int numbers[] = {SIGINT, SIGTERM, SIGHUP};
+	const struct sigaction action = {.sa_handler = note_signal};
+	struct sigaction before;
+	for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++)
+		if (sigaction(numbers[i], NULL, &before) == 0 && before.sa_handler != SIG_IGN)
+			sigaction(numbers[i], &action, NULL);
+}
+
+/* ---- Printing ---- */
+
+static int flush(struct jobs_source *source, size_t *unflushed)
+{
+	const int status = output_flush(source->err);
+	if (status == CLOG_OK)
+		client_consumer_acknowledge(source->consumer);
+	*unflushed = 0;
+	return status;
+}
+
+static int print_all(struct jobs_source *source)
+{
+	struct service_read read = {0};
+	size_t unflushed = 0; /* bytes */
+	int status = CLOG_OK;
+	for (uint64_t left = source->options->count; status == CLOG_OK && stop_signal == 0 && left > 0;) {
+		const int rc = jobs_next_held(source, unflushed > 0 ? 0 : JOBS_LOOK_MS, &read);
+		if (rc == 0) {
+			status = record_text_write(source->options->text, &read, source->err);
+			left--;
+			unflushed += read.data_size + 1;
+			if (status == CLOG_OK && unflushed >= FLUSH_SIZE)
+				status = flush(source, &unflushed);
+		} else if (rc == -ESTALE || (rc == -EAGAIN && unflushed > 0)) {
+			status = flush(source, &unflushed);
+		} else if (rc == -EAGAIN) {
+			status = output_check(source->err);
+		} else {
+			break;
+		}
+	}
+	return status == CLOG_OK && unflushed > 0 ? flush(source, &unflushed) : status;
+}
+
+/* ---- Holding and taking ---- */
+
+static int explain(const struct jobs_source *source, int error)
+{
+	if (error != -EIDRM)
+		return remote_fail(source->remote, error, "the reader's next record cannot be read", source->err);
+	clog_error_set(source->err, error, "the reader or its log was removed");
+	return CLOG_FAILED;
+}
+
+static int hold(struct jobs_source *source)
+{
+	struct remote *remote = source->remote;
+	int rc = client_consumer_open(&source->consumer, &remote->loop, remote->service, &source->reader, source->end);
+	if (rc != 0)
+		return remote_fail(remote, rc, "the reader cannot be held", source->err);
+	const int status = source->options->command != NULL ? jobs_run(source) : print_all(source);
+	rc = client_consumer_commit(source->consumer, CLIENT_DEADLINE_MS);
+	client_consumer_close(source->consumer);
+	if (status != CLOG_OK || (source->error == 0 && rc == 0))
+		return status;
+	if (source->error != 0 || rc == -EIDRM)
+		return explain(source, rc == -EIDRM ? rc : source->error);
+	clog_error_set(source->err, rc, "the last records may come again: %s",
+	               rc == -ECANCELED ? "the reader was moved or taken over" : remote_meaning(rc));
+	return CLOG_FAILED;
+}
+
+static int take(struct jobs_source *source)
+{
+	const uint64_t jobs = source->options->jobs;
+	const uint32_t in_flight = source->reader.delivery.in_flight > 1 ? source->reader.delivery.in_flight : 1;
+	if (jobs > in_flight)
+		fprintf(stderr,
+		        "clog: --jobs %" PRIu64 " exceeds the reader's in_flight=%" PRIu32
+		        ", so some jobs will be idle; clog reader delivery raises it\n",
+		        jobs, in_flight);
+	const int status = jobs_run(source);
+	if (status != CLOG_OK || source->error == 0)
+		return status;
+	if (jobs != 0 || source->begun || service_delivery_level(&source->reader.delivery) >= SERVICE_JOBS_LEVEL ||
+	    (source->error != -EPROTONOSUPPORT && source->error != -EACCES))
+		return explain(source, source->error);
+	fprintf(stderr, "clog: this process counts the attempts, as the cluster cannot: %s\n",
+	        client_sentence(source->remote->clients[0]));
+	source->error = 0;
+	return hold(source);
+}
+
+/* The first take raises the cluster's level, so only what needs takes gets them. */
+static bool needs_takes(const struct jobs_source *source)
+{
+	const struct consume_options *options = source->options;
+	const struct service_delivery *delivery = &source->reader.delivery;
+	return options->command != NULL &&
+	       (options->jobs != 0 || options->dead_letter != NULL || delivery->in_flight > 1 ||
+	        delivery->attempts != 0 || delivery->retry_ns != 0 || delivery->delay_ns != 0);
+}
+
+static int consume(struct jobs_source *source)
+{
+	const struct consume_options *options = source->options;
+	int status = remote_open(source->remote, source->target, 1, source->err);
+	if (status != CLOG_OK)
+		return status;
+	topics_hint(source->remote, source->target, TOPICS_READ);
+	status = remote_reader(source->remote, options->reader, &source->reader, source->err);
+	if (status == CLOG_OK && options->dead_letter != NULL)
+		status = jobs_check_dead_letter(source);
+	source->log = remote_log(source->remote);
+	source->end = options->follow ? UINT64_MAX : source->log.next_offset;
+	if (status == CLOG_OK && source->reader.paused)
+		fprintf(stderr, "clog: the reader %s is paused; clog reader resume lets it go on\n", options->reader);
+	catch_signals();
+	if (status == CLOG_OK && source->reader.offset < source->end)
+		status = needs_takes(source) ? take(source) : hold(source);
+	remote_close(source->remote);
+	return status;
+}
+
+static int consume_with_handlers(struct jobs_source *source)
+{
+	const int rc = handlers_open(source->handlers, source->options->command, (size_t)source->options->jobs);
+	if (rc != 0) {
+		clog_error_set(source->err, rc, "the command cannot be run: %s", strerror(-rc));
+		return CLOG_FAILED;
+	}
+	const int status = consume(source);
+	handlers_close(source->handlers);
+	return status;
+}
+
+int consume_run(const struct target *target, const struct consume_options *options, struct clog_error *err)
+{
+	struct remote remote;
+	struct handlers handlers;
+	struct jobs_source source = {.options = options,
+	                             .target = target,
+	                             .handlers = &handlers,
+	                             .remote = &remote,
+	                             .dead_letter = *target,
+	                             .stop_signal = &stop_signal,
+	                             .err = err};
+	/* Ignored before remote_open, a broken pipe is an error, and the reader can still be released. */
+	const bool pipe_ends = signal(SIGPIPE, SIG_IGN) != SIG_IGN;
+	source.dead_letter.log = options->dead_letter;
+	const int status = options->command != NULL ? consume_with_handlers(&source) : consume(&source);
+	const int ending = status == CLOG_OK ? stop_signal : err->code == -EPIPE && pipe_ends ? SIGPIPE : 0;
+	if (ending != 0) {
+		signal(ending, SIG_DFL);
+		raise(ending);
+	}
+	return status;
+}

@@ -1,0 +1,110 @@
+/* The log of --dead-letter. */
+#include "cmd/consume/job.h"
+
+#include "base/error/error.h"
+#include "cmd/tool/clog.h"
+#include "cmd/tool/remote.h"
+#include "service/letters.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <sys/param.h>
+
+int jobs_check_dead_letter(const struct jobs_source *source)
+{
+	struct remote remote;
+	uint64_t offset;
+	int status = remote_open(&remote, &source->dead_letter, 1, source->err);
+	if (status != CLOG_OK)
+		return status;
+	/* No log reaches that offset: the append only tries the right. */
+	if (remote.log == source->reader.log)
+		status = clog_refuse(source->err, "--dead-letter names the log that is being read");
+	else if (remote_append(&remote, INT64_MAX, (struct service_bytes){0}, NULL, &offset) == -EACCES)
+		status = remote_fail(&remote, -EACCES, "the dead-letter log cannot be used", source->err);
+	remote_close(&remote);
+	return status;
+}
+
+static int set_delivery(struct jobs *jobs, struct service_delivery delivery)
+{
+	const struct service_reader *reader = &jobs->source->reader;
+	struct service_command command = {
+		.kind = SERVICE_DELIVERY, .log = reader->log, .reader = reader->id, .delivery = delivery};
+	return remote_command(jobs->source->remote, &command);
+}
+
+/* A full disk refuses our append, but takes the dead letters that the cluster makes. Sees to it that the reader has
+ * such a log. */
+static int delegate(struct jobs *jobs, uint32_t log)
+{
+	struct service_delivery delivery;
+	int rc = jobs->kind->find_delivery(jobs, &delivery);
+	if (rc != 0 || delivery.attempts != 0)
+		return rc;
+	delivery.attempts = (uint32_t)jobs->source->options->attempts;
+	delivery.dead_letter = log;
+	jobs->lent = delivery;
+	rc = set_delivery(jobs, delivery);
+	if (rc == 0)
+		fprintf(stderr,
+		        "clog: the disks are full: until clog ends, the reader has attempts=%" PRIu32
+		        " dead_letter=%s\n",
+		        delivery.attempts, jobs->source->dead_letter.log);
+	return rc;
+}
+
+/* Undoes delegate, unless somebody has changed the two settings since. */
+void dead_letter_finish(struct jobs *jobs)
+{
+	struct service_delivery delivery;
+	int rc = jobs->lent.attempts == 0 ? -ENOENT : jobs->kind->find_delivery(jobs, &delivery);
+	if (rc == 0 && delivery.attempts == jobs->lent.attempts && delivery.dead_letter == jobs->lent.dead_letter) {
+		delivery.attempts = delivery.dead_letter = 0;
+		rc = set_delivery(jobs, delivery);
+	}
+	if (rc != 0 && rc != -ENOENT)
+		fprintf(stderr, "clog: the reader may keep its attempts and dead_letter: %s\n", remote_meaning(rc));
+}
+
+/* Headers would raise a cluster to the level of takes, which a process that holds the reader must not do. */
+static bool may_label(const struct job *job, const struct remote *remote)
+{
+	struct service_state state;
+	service_state(remote->service, &state);
+	return job->jobs->source->consumer == NULL || state.level >= SERVICE_QUEUE_LEVEL;
+}
+
+/* Over a connection of its own: a consumer owns the other one. */
+int dead_letter_append(struct job *job, uint64_t attempts, bool *delegated)
+{
+	const struct jobs_source *source = job->jobs->source;
+	const struct service_read *read = &job->read;
+	struct service_letter letter = {.log = source->log.name,
+	                                .reader = source->reader.name,
+	                                .offset = read->record.offset,
+	                                .attempts = (uint32_t)MIN(attempts, UINT32_MAX),
+	                                .reason = job->failed == read->record.offset ? job->failure.reason : NULL};
+	struct service_attributes attributes;
+	struct remote remote;
+	uint64_t offset = 0;
+	*delegated = false;
+	int status = remote_open(&remote, &source->dead_letter, 1, source->err);
+	if (status != CLOG_OK)
+		return status;
+	if (service_attributes_decode(&attributes, read->record.attributes) != 0)
+		service_attributes_init(&attributes); /* the value is still worth keeping */
+	if (may_label(job, &remote))
+		service_letter_label(&attributes, &letter);
+	const int rc = remote_append(&remote, SERVICE_ANYWHERE, (struct service_bytes){read->data, read->data_size},
+	                             &attributes, &offset);
+	*delegated = rc == -ENOSPC && source->consumer == NULL && delegate(job->jobs, remote.log) == 0;
+	if (rc == 0)
+		fprintf(stderr, "clog: record %" PRIu64 " was moved aside to the log %s, at offset %" PRIu64 "\n",
+		        read->record.offset, source->dead_letter.log, offset);
+	else if (!*delegated)
+		status = remote_fail(&remote, rc, "the record cannot be moved aside, and stays unhandled", source->err);
+	remote_close(&remote);
+	return status;
+}

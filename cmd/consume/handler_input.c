@@ -1,0 +1,265 @@
+#include "cmd/consume/handler_input.h"
+
+#include "base/chain/chain.h"
+#include "base/error/error.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/inotify.h>
+#include <sys/ioctl.h>
+#include <sys/mman.h>
+#include <sys/param.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+/* ---- Words ---- */
+
+/* The length of the name of a word with which the text begins, or 0. */
+static size_t name_size(const char *text, size_t size, enum service_word_kind *kind)
+{
+	static const char *const names[] = {[SERVICE_WORD_OK] = "ok",
+	                                    [SERVICE_WORD_WORKING] = "working",
+	                                    [SERVICE_WORD_RELEASE] = "release",
+	                                    [SERVICE_WORD_RETRY] = "retry",
+	                                    [SERVICE_WORD_FAIL] = "fail"};
+	for (*kind = SERVICE_WORD_OK; *kind <= SERVICE_WORD_FAIL; (*kind)++)
+		if (size >= strlen(names[*kind]) && memcmp(text, names[*kind], strlen(names[*kind])) == 0)
+			return strlen(names[*kind]);
+	return 0;
+}
+
+/* A handler that tries to say that it has failed must not get its record acknowledged. */
+static void take_line(struct handler_words *words, const char *line, size_t size)
+{
+	struct clog_error err = {0};
+	char sentence[sizeof err.text + 32];
+	enum service_word_kind kind;
+	words->decided = service_word_parse(&words->word, line, size, &err) == 0;
+	if (words->decided)
+		return;
+	words->decided = name_size(line, size, &kind) > 0 && kind >= SERVICE_WORD_RELEASE;
+	words->stray |= !words->decided;
+	words->word = (struct service_word){.kind = SERVICE_WORD_RETRY};
+	snprintf(sentence, sizeof sentence, "invalid word: %s", err.text);
+	service_failure_copy(words->word.reason, sentence, strlen(sentence));
+}
+
+/* Returns how many bytes it has used. `working` needs no newline, as a pipe or a file does not keep writes apart. */
+static size_t take_text(struct handler_words *words, const char *text, size_t size, bool complete)
+{
+	size_t at = 0;
+	while (at < size && !words->decided) {
+		enum service_word_kind kind;
+		const size_t name = name_size(text + at, size - at, &kind);
+		if (isspace((unsigned char)text[at])) {
+			at++;
+		} else if (name > 0 && kind == SERVICE_WORD_WORKING) {
+			words->working = true;
+			at += name;
+		} else {
+			const char *const newline = memchr(text + at, '\n', size - at);
+			const size_t length = newline != NULL ? (size_t)(newline - text) - at : size - at;
+			if (newline == NULL && !complete && length < HANDLER_INPUT_WORD_SIZE_MAX)
+				return at;
+			take_line(words, text + at, length);
+			at += length;
+		}
+	}
+	return size;
+}
+
+static void take_file(struct handler_input *input, uint64_t end, bool ended)
+{
+	char text[HANDLER_INPUT_WORD_SIZE_MAX];
+	for (size_t used = 1; used > 0 && input->position < end && !input->words.decided; input->position += used) {
+		const size_t wanted = MIN(sizeof text, end - input->position);
+		const ssize_t size = pread(input->memory, text, wanted, (off_t)input->position);
+		used = size > 0 ? take_text(&input->words, text, (size_t)size, ended && input->position + wanted == end)
+		                : 0;
+	}
+}
+
+/* Reads only what is there now, because a handler may write without end. */
+static void take_pipe(struct handler_input *input, bool ended)
+{
+	int left = 0;
+	ioctl(input->pipe, FIONREAD, &left);
+	do {
+		const size_t room = sizeof input->piped - input->piped_size;
+		const ssize_t size = left > 0 ? read(input->pipe, input->piped + input->piped_size, room) : 0;
+		left = size > 0 ? left - (int)size : 0;
+		input->piped_size += size > 0 ? (size_t)size : 0;
+		const size_t used = take_text(&input->words, input->piped, input->piped_size, ended && left <= 0);
+		input->piped_size -= used;
+		memmove(input->piped, input->piped + used, input->piped_size);
+	} while (left > 0);
+}
+
+/* ---- A plain input ---- */
+
+static void take_events(struct handler_inputs *inputs)
+{
+	struct {
+		int wd;
+		uint32_t mask, cookie, name_size;
+	} events[256]; /* struct inotify_event, which for a file has no name */
+	for (ssize_t size; (size = read(inputs->inotify, events, sizeof events)) > 0;)
+		for (size_t i = 0; i < (size_t)size / sizeof events[0]; i++)
+			for (struct handler_input *input = inputs->watched; input != NULL; input = input->next) {
+				const uint32_t mask = events[i].wd == input->watch ? events[i].mask : 0;
+				input->read_after |= (input->written && (mask & IN_ACCESS)) ||
+				                     (events[i].mask & IN_Q_OVERFLOW);
+				input->written |= (mask & IN_MODIFY) != 0;
+			}
+}
+
+static bool was_written(const struct handler_input *input)
+{
+	return input->modified.tv_sec != 0;
+}
+
+/* Sets the position to what the handler has written first, and gives the end of what it has written. Returns whether
+ * the record is as it was. A word may have letters in common with the bytes that it has replaced. */
+static bool find_writes(struct handler_input *input, uint64_t *end)
+{
+	char *const copy = malloc(input->size + HANDLER_INPUT_WORD_SIZE_MAX);
+	const ssize_t got = copy != NULL ? pread(input->memory, copy, input->size + HANDLER_INPUT_WORD_SIZE_MAX, 0) : 0;
+	const size_t size = got > 0 ? (size_t)got : 0;
+	size_t first = 0, name = 0;
+	enum service_word_kind kind;
+	while (first < MIN(size, input->size) && copy[first] == input->record[first])
+		first++;
+	const bool intact = first == input->size;
+	while (!intact && size == input->size && *end > first && *end <= size &&
+	       copy[*end - 1] == input->record[*end - 1])
+		(*end)--;
+	input->position = first;
+	for (size_t back = 0; !intact && size > 0 && name == 0 && back <= MIN(first, strlen("working")); back++)
+		if ((name = name_size(copy + first - back, size - first + back, &kind)) > 0)
+			input->position = first - back;
+	*end = MAX(*end, input->position + name);
+	free(copy);
+	return intact;
+}
+
+/* The words are read only at the end, as inotify would report clog's own reads. `working` has done no harm if the
+ * handler had come to the record's end, and has read nothing since. */
+static void judge_plain(struct handler_input *input, uint64_t end)
+{
+	struct handler_words *words = &input->words;
+	const struct handler_words piped = *words;
+	const bool intact = find_writes(input, &end);
+	const bool finished = intact && input->watch >= 0 && lseek(input->memory, 0, SEEK_CUR) >= (off_t)input->size;
+	*words = (struct handler_words){.stray = piped.stray};
+	take_file(input, end, true);
+	words->garbled = (words->working && !finished) || ((words->working || words->decided) && input->read_after);
+	/* A `working` that has replaced the same text leaves no trace. */
+	words->garbled |= intact && end == input->size &&
+	                  memmem(input->record, input->size, "working", strlen("working"));
+	words->stray &= !words->garbled;
+	if (piped.decided) {
+		words->decided = true;
+		words->word = piped.word;
+	}
+}
+
+static void listen_to_plain(struct handler_input *input, const struct stat *status, bool ended)
+{
+	take_events(input->inputs);
+	input->words.working |= memcmp(&status->st_mtim, &input->modified, sizeof input->modified) != 0;
+	input->modified = status->st_mtim;
+	if (ended && was_written(input))
+		judge_plain(input, (uint64_t)status->st_size);
+}
+
+/* It is opened anew, because inotify may ignore the descriptor that memfd_create has given. */
+static int open_plain(struct handler_input *input)
+{
+	char path[32];
+	snprintf(path, sizeof path, "/proc/self/fd/%d", input->memory);
+	input->plain = true;
+	CHAIN_JOIN(input->inputs->watched, input, next, place);
+	if (futimens(input->memory, (const struct timespec[]){{.tv_nsec = UTIME_OMIT}, {0}}) != 0)
+		return -errno;
+	if (input->inputs->inotify < 0)
+		input->inputs->inotify = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
+	const int again = open(path, O_RDWR | O_CLOEXEC);
+	if (again >= 0) {
+		input->watch = inotify_add_watch(input->inputs->inotify, path, IN_ACCESS | IN_MODIFY);
+		close(input->memory);
+		input->memory = again;
+	}
+	const int fd = fcntl(input->memory, F_DUPFD_CLOEXEC, 0);
+	return fd < 0 ? -errno : fd;
+}
+
+/* ---- Any input ---- */
+
+void handler_inputs_open(struct handler_inputs *inputs)
+{
+	*inputs = (struct handler_inputs){.inotify = -1};
+	input_fs_start(&inputs->fs);
+}
+
+void handler_inputs_close(struct handler_inputs *inputs)
+{
+	close(inputs->inotify);
+	input_fs_stop(&inputs->fs);
+}
+
+static int open_stdin(struct handler_input *input)
+{
+	input->memory = memfd_create("record", MFD_CLOEXEC);
+	const ssize_t written = input->memory < 0 ? -1 : pwrite(input->memory, input->record, input->size, 0);
+	if (written != (ssize_t)input->size)
+		return written < 0 ? -errno : -ENOSPC;
+	const int fd = input_fs_open(&input->inputs->fs, input->memory, input->size);
+	return fd >= 0 ? fd : open_plain(input);
+}
+
+int handler_input_open(struct handler_input *input, struct handler_inputs *inputs, const void *record, size_t size,
+                       int *stdin_fd, int *pipe_fd)
+{
+	int ends[2];
+	if (pipe2(ends, O_CLOEXEC) != 0)
+		return -errno;
+	fchmod(ends[1], 0622); /* a handler that changes its user may open it */
+	fcntl(ends[0], F_SETFL, O_NONBLOCK);
+	*input = (struct handler_input){
+		.inputs = inputs, .position = size, .pipe = ends[0], .record = record, .size = size, .watch = -1};
+	*pipe_fd = ends[1];
+	*stdin_fd = open_stdin(input);
+	if (*stdin_fd >= 0)
+		return 0;
+	close(ends[1]);
+	handler_input_close(input);
+	return *stdin_fd;
+}
+
+void handler_input_close(struct handler_input *input)
+{
+	CHAIN_LEAVE(input, next, place);
+	if (input->watch >= 0)
+		inotify_rm_watch(input->inputs->inotify, input->watch);
+	close(input->memory);
+	close(input->pipe);
+}
+
+struct handler_words handler_input_listen(struct handler_input *input, bool ended)
+{
+	struct stat status = {0};
+	input->words.working = false;
+	take_pipe(input, ended);
+	fstat(input->memory, &status);
+	if (input->plain)
+		listen_to_plain(input, &status, ended);
+	else
+		take_file(input, (uint64_t)status.st_size, ended);
+	struct handler_words words = input->words;
+	words.decided &= ended || !was_written(input); /* the run may yet turn out to be garbled */
+	return words;
+}

@@ -1,0 +1,203 @@
+/* What a command's words and exit status mean for its record. */
+#include "cmd/consume/job.h"
+
+#include "base/error/error.h"
+#include "cmd/tool/clog.h"
+#include "cmd/tool/output.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#define STATUS_NOT_EXECUTABLE 126
+#define STATUS_NOT_FOUND 127
+
+static const struct service_word ok = {.kind = SERVICE_WORD_OK};
+static const struct service_word release = {.kind = SERVICE_WORD_RELEASE};
+static const struct service_word retry = {.kind = SERVICE_WORD_RETRY};
+
+static void answer(struct job *job, const struct service_word *word)
+{
+	assert(job->open);
+	job->open = false;
+	job->jobs->kind->say(job, word);
+}
+
+/* ---- Failed attempts ---- */
+
+static bool is_last_attempt(const struct job *job)
+{
+	const uint64_t attempts = job->jobs->source->options->attempts;
+	return attempts != 0 && job->attempt >= attempts;
+}
+
+/* `otherwise` answers for the record if it cannot be moved. */
+static void set_aside(struct job *job, uint64_t attempts, const struct service_word *otherwise)
+{
+	bool delegated;
+	const int status = dead_letter_append(job, attempts, &delegated);
+	if (status != CLOG_OK)
+		job->jobs->status = status;
+	if (delegated && otherwise == &release)
+		otherwise = &retry;
+	answer(job, status == CLOG_OK && !delegated ? &ok : otherwise);
+}
+
+static void count_failure(struct job *job, const struct service_word *word)
+{
+	struct jobs *jobs = job->jobs;
+	const bool moves = jobs->source->options->dead_letter != NULL;
+	job->failed = job->read.record.offset;
+	job->failure = *word;
+	if (moves && (is_last_attempt(job) || word->kind == SERVICE_WORD_FAIL) && jobs->status == CLOG_OK &&
+	    jobs->kind->has_record(job)) {
+		set_aside(job, job->attempt, word);
+		return;
+	}
+	if (!moves && is_last_attempt(job) && !jobs_are_ending(jobs)) {
+		clog_error_set(jobs->source->err, -ECANCELED,
+		               "record %" PRIu64 " has failed all attempts, and stays %s; --dead-letter or clog reader "
+		               "skip gets past it",
+		               job->failed, jobs->count == 1 ? "the reader's next" : "unhandled");
+		jobs->status = CLOG_FAILED;
+	}
+	answer(job, word);
+}
+
+void outcome_of_used_up(struct job *job)
+{
+	set_aside(job, job->attempt - 1, &release);
+}
+
+/* ---- Words ---- */
+
+static void note_run(struct jobs *jobs)
+{
+	jobs->has_run = true;
+	jobs->suspect = JOB_NO_RECORD;
+}
+
+void outcome_of_word(struct job *job, const struct service_word *word)
+{
+	note_run(job->jobs);
+	if (word->kind == SERVICE_WORD_OK || word->kind == SERVICE_WORD_RELEASE) {
+		answer(job, word);
+		return;
+	}
+	fprintf(stderr, "clog: record %" PRIu64 ": attempt %" PRIu64 " failed%s%s\n", job->read.record.offset,
+	        job->attempt, word->reason[0] != '\0' ? ": " : "", word->reason);
+	count_failure(job, word);
+}
+
+void outcome_of_garbled(struct job *job)
+{
+	struct jobs *jobs = job->jobs;
+	const uint64_t offset = job->read.record.offset;
+	if (input_fs_insist(&jobs->source->handlers->inputs.fs)) {
+		fprintf(stderr,
+		        "clog: record %" PRIu64 " runs again, with a stdin that hides words: the command wrote one "
+		        "before it had read the record\n",
+		        offset);
+	} else {
+		clog_error_set(jobs->source->err, -ENOTSUP,
+		               "record %" PRIu64
+		               " stays unhandled: the command wrote a word to its stdin before it had read all, which "
+		               "spoils the input without FUSE; use echo working > \"$CLOG_WORDS\"",
+		               offset);
+		jobs->status = CLOG_FAILED;
+	}
+	answer(job, &release);
+}
+
+/* ---- Exit statuses ---- */
+
+/* Whether the queue goes on past a record that fails for ever. */
+static bool gets_past_failures(const struct jobs_source *source)
+{
+	const struct service_delivery *delivery = &source->reader.delivery;
+	return source->options->dead_letter != NULL ||
+	       (source->consumer == NULL &&
+	        (delivery->attempts != 0 || (source->options->follow && delivery->in_flight > 1)));
+}
+
+/* A shell gives 126 and 127 if a program cannot be run. If that is so for every record, counting it would move all of
+ * them aside. If it is so for one, not counting it would stop the workers for good. So it counts for one record at a
+ * time, and a second one in a row shows that the command is broken. Retries prove nothing, as a quiet queue has only
+ * those. */
+static bool blames_record(struct job *job)
+{
+	struct jobs *jobs = job->jobs;
+	const uint64_t offset = job->read.record.offset;
+	if (!gets_past_failures(jobs->source) || handlers_lack_program(jobs->source->handlers))
+		return false;
+	if (job->attempt > 1 && jobs->has_run)
+		return true;
+	if (jobs->suspect == JOB_NO_RECORD)
+		jobs->suspect = offset;
+	return jobs->suspect == offset;
+}
+
+/* Whether a failure would hit every record. Then it has set the sentence with which clog ends. */
+static bool is_general(struct job *job, int result)
+{
+	struct clog_error *err = job->jobs->source->err;
+	if (result == -EBADMSG || result == -EMSGSIZE)
+		return false;
+	if (result >= 0 && result != STATUS_NOT_EXECUTABLE && result != STATUS_NOT_FOUND) {
+		note_run(job->jobs);
+		return result == 128 + SIGPIPE && output_check(err) != CLOG_OK;
+	}
+	if (result > 0 && blames_record(job))
+		return false;
+	clog_error_set(err, -ENOEXEC, "the command cannot be run: %s",
+	               result == -EPIPE ? "the process exec-stderr, which copies its stderr, has ended"
+	                                : strerror(result < 0                   ? -result
+	                                           : result == STATUS_NOT_FOUND ? ENOENT
+	                                                                        : EACCES));
+	return true;
+}
+
+static void fail_with_result(struct job *job, int result)
+{
+	const char *const line = job->handler.line;
+	struct service_word word = retry;
+	char text[2 * SERVICE_FAILURE_SIZE];
+	if (result < 0)
+		snprintf(text, sizeof text, "%s",
+		         result == -EBADMSG ? "the record's key and headers are damaged"
+		                            : "the record's key does not fit into the command's environment");
+	else
+		snprintf(text, sizeof text, "status %d%s%s", result, line[0] != '\0' ? ": " : "", line);
+	service_failure_copy(word.reason, text, strlen(text));
+	if (result < 0)
+		fprintf(stderr, "clog: record %" PRIu64 ": attempt %" PRIu64 " failed: %s\n", job->read.record.offset,
+		        job->attempt, text);
+	else
+		fprintf(stderr, "clog: record %" PRIu64 ": attempt %" PRIu64 " failed with status %d\n",
+		        job->read.record.offset, job->attempt, result);
+	count_failure(job, &word);
+}
+
+bool outcome_may_be_stop(const struct job *job)
+{
+	const struct jobs_source *source = job->jobs->source;
+	return job->handler.result > 0 && (source->consumer == NULL || is_last_attempt(job));
+}
+
+void outcome_of_result(struct job *job)
+{
+	struct jobs *jobs = job->jobs;
+	const int result = job->handler.result;
+	if (result == 0) {
+		outcome_of_word(job, &ok);
+	} else if (*jobs->source->stop_signal != 0) {
+		answer(job, &release);
+	} else if (is_general(job, result)) {
+		jobs->status = CLOG_FAILED;
+		answer(job, &release);
+	} else {
+		fail_with_result(job, result);
+	}
+}

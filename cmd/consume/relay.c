@@ -1,0 +1,194 @@
+#include "cmd/consume/relay.h"
+
+#include "base/chain/chain.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <sys/epoll.h>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define CHUNK_SIZE (64u << 10) /* all that a pipe holds, so that the lines of two handlers do not mix */
+
+/* ---- The sidecar ----
+ *
+ * A message is a stream's number. With a pipe it begins that stream, and without one it asks for the last line. */
+
+/* Lives until its pipe has ended and clog has asked for its line. */
+struct stream {
+	struct stream *next, **place; /* among those that clog has not asked for */
+	uint64_t number;
+	int pipe;                        /* -1: it has ended */
+	char line[SERVICE_FAILURE_SIZE]; /* the beginning of the last one, from its first visible byte */
+	size_t line_size;
+	bool line_ended;
+};
+
+struct streams {
+	int epoll;
+	size_t open; /* pipes, and the socket */
+	struct stream *unasked;
+};
+
+static void note_line(struct stream *stream, const char *bytes, size_t size)
+{
+	for (size_t i = 0; i < size; i++) {
+		if (stream->line_ended && (unsigned char)bytes[i] <= ' ')
+			continue;
+		if (stream->line_ended)
+			stream->line_size = 0;
+		stream->line_ended = bytes[i] == '\n' || bytes[i] == '\r';
+		if (stream->line_size < sizeof stream->line)
+			stream->line[stream->line_size++] = bytes[i];
+	}
+}
+
+/* What a broken stderr refuses is dropped: that is no reason for a handler to fail. */
+static void write_all(const char *bytes, size_t size)
+{
+	for (size_t done = 0; done < size;) {
+		const ssize_t written = write(STDERR_FILENO, bytes + done, size - done);
+		if (written >= 0)
+			done += (size_t)written;
+		else if (errno == EAGAIN)
+			poll(&(struct pollfd){.fd = STDERR_FILENO, .events = POLLOUT}, 1, -1);
+		else if (errno != EINTR)
+			return;
+	}
+}
+
+/* The pipe must be readable. Returns the number of bytes; 0 at its end. */
+static int copy(struct stream *stream)
+{
+	static char chunk[CHUNK_SIZE];
+	const ssize_t size = read(stream->pipe, chunk, sizeof chunk);
+	if (size <= 0)
+		return 0;
+	note_line(stream, chunk, (size_t)size);
+	write_all(chunk, (size_t)size);
+	return (int)size;
+}
+
+static void unwatch(struct streams *streams, int fd)
+{
+	epoll_ctl(streams->epoll, EPOLL_CTL_DEL, fd, NULL);
+	streams->open--;
+}
+
+static void watch(struct streams *streams, int fd, struct stream *stream)
+{
+	if (epoll_ctl(streams->epoll, EPOLL_CTL_ADD, fd, &(struct epoll_event){EPOLLIN, {.ptr = stream}}) != 0)
+		_exit(1);
+	streams->open++;
+}
+
+static void begin(struct streams *streams, uint64_t number, int pipe)
+{
+	struct stream *stream = malloc(sizeof *stream);
+	if (stream == NULL)
+		_exit(1);
+	*stream = (struct stream){.number = number, .pipe = pipe, .line_ended = true};
+	CHAIN_JOIN(streams->unasked, stream, next, place);
+	watch(streams, pipe, stream);
+}
+
+static void end(struct streams *streams, struct stream *stream)
+{
+	unwatch(streams, stream->pipe);
+	close(stream->pipe);
+	stream->pipe = -1;
+	if (stream->place == NULL)
+		free(stream);
+}
+
+/* Copies only what is in the pipe now, because a background child may write without end. */
+static void answer(struct streams *streams, int socket, uint64_t number)
+{
+	char line[SERVICE_FAILURE_SIZE] = "";
+	int left = 0;
+	struct stream *stream = streams->unasked;
+	while (stream != NULL && stream->number != number)
+		stream = stream->next;
+	if (stream == NULL)
+		_exit(1); /* its pipe did not arrive, for want of descriptors */
+	if (stream->pipe >= 0)
+		ioctl(stream->pipe, FIONREAD, &left);
+	for (int copied = 1; left > 0 && copied > 0; left -= copied)
+		copied = copy(stream);
+	service_failure_copy(line, stream->line, stream->line_size);
+	sidecar_send(socket, line, sizeof line, -1);
+	CHAIN_LEAVE(stream, next, place);
+	if (stream->pipe < 0)
+		free(stream);
+}
+
+static void run(int socket)
+{
+	struct streams streams = {.epoll = epoll_create1(0)};
+	watch(&streams, socket, NULL);
+	while (streams.open > 0) {
+		struct epoll_event event;
+		uint64_t number;
+		int pipe;
+		if (epoll_wait(streams.epoll, &event, 1, -1) != 1)
+			continue;
+		if (event.data.ptr != NULL) {
+			if (copy(event.data.ptr) == 0)
+				end(&streams, event.data.ptr);
+		} else if (sidecar_receive(socket, &number, sizeof number, &pipe, true) != 0) {
+			unwatch(&streams, socket);
+		} else if (pipe >= 0) {
+			begin(&streams, number, pipe);
+		} else {
+			answer(&streams, socket, number);
+		}
+	}
+}
+
+/* ---- In clog ---- */
+
+int relay_start(struct relay *relay)
+{
+	*relay = (struct relay){0};
+	return sidecar_start(&relay->sidecar, "exec-stderr", run, true);
+}
+
+void relay_stop(struct relay *relay)
+{
+	sidecar_stop(&relay->sidecar);
+}
+
+int relay_open(struct relay *relay, uint64_t *stream)
+{
+	int ends[2];
+	if (pipe2(ends, O_CLOEXEC) != 0)
+		return -errno;
+	fchmod(ends[1], 0622); /* a handler that changes its user may open /dev/stderr */
+	*stream = ++relay->count;
+	const int rc = sidecar_send(relay->sidecar.socket, stream, sizeof *stream, ends[0]);
+	close(ends[0]);
+	if (rc != 0)
+		close(ends[1]);
+	return rc != 0 ? rc : ends[1];
+}
+
+/* One question at a time, so that the two processes never both wait for room in the socket. */
+int relay_finish(struct relay *relay, uint64_t stream, char line[SERVICE_FAILURE_SIZE])
+{
+	int rc = 0, none;
+	if (relay->asked == 0) {
+		relay->asked = stream;
+		rc = sidecar_send(relay->sidecar.socket, &stream, sizeof stream, -1);
+	}
+	if (relay->asked != stream)
+		return -EAGAIN;
+	if (rc == 0)
+		rc = sidecar_receive(relay->sidecar.socket, line, SERVICE_FAILURE_SIZE, &none, false);
+	if (rc == -EAGAIN)
+		return rc;
+	relay->asked = 0;
+	return rc == 0 ? 0 : -EPIPE;
+}

@@ -1,0 +1,98 @@
+#include "cmd/consume/sidecar.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define STOP_MS 100 /* that clog waits for a sidecar to end */
+
+union control {
+	struct cmsghdr head;
+	char bytes[CMSG_SPACE(sizeof(int))];
+};
+
+/* Keeps nothing of clog's that another process may wait for: its pipes, its connections, its folder. */
+static void detach(const char *name, int socket, bool keeps_stderr)
+{
+	static const int ignored[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGPIPE};
+	struct rlimit files;
+	for (size_t i = 0; i < sizeof ignored / sizeof ignored[0]; i++)
+		signal(ignored[i], SIG_IGN);
+	prctl(PR_SET_NAME, name);
+	if (dup2(socket, STDIN_FILENO) < 0 || chdir("/") != 0)
+		_exit(1);
+	close(STDOUT_FILENO);
+	closefrom(keeps_stderr ? STDERR_FILENO + 1 : STDERR_FILENO);
+	if (getrlimit(RLIMIT_NOFILE, &files) == 0)
+		setrlimit(RLIMIT_NOFILE, &(struct rlimit){files.rlim_max, files.rlim_max});
+}
+
+int sidecar_start(struct sidecar *sidecar, const char *name, void (*run)(int socket), bool keeps_stderr)
+{
+	int ends[2];
+	*sidecar = (struct sidecar){0};
+	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0)
+		return -errno;
+	const pid_t pid = fork();
+	if (pid == 0) {
+		detach(name, ends[1], keeps_stderr);
+		run(STDIN_FILENO);
+		_exit(0);
+	}
+	const int rc = pid < 0 ? -errno : 0;
+	close(ends[1]);
+	if (rc == 0)
+		*sidecar = (struct sidecar){.pid = pid, .socket = ends[0]};
+	else
+		close(ends[0]);
+	return rc;
+}
+
+void sidecar_stop(struct sidecar *sidecar)
+{
+	if (sidecar->pid == 0)
+		return;
+	shutdown(sidecar->socket, SHUT_WR);
+	if (poll(&(struct pollfd){.fd = sidecar->socket}, 1, STOP_MS) == 1)
+		waitpid(sidecar->pid, NULL, 0);
+	close(sidecar->socket);
+	sidecar->pid = 0;
+}
+
+int sidecar_send(int socket, const void *message, size_t size, int fd)
+{
+	union control control = {
+		.head = {.cmsg_len = CMSG_LEN(sizeof fd), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS}};
+	struct iovec part = {(void *)message, size};
+	const struct msghdr head = {.msg_iov = &part,
+	                            .msg_iovlen = 1,
+	                            .msg_control = &control,
+	                            .msg_controllen = fd < 0 ? 0 : sizeof control};
+	memcpy(CMSG_DATA(&control.head), &fd, sizeof fd);
+	while (sendmsg(socket, &head, MSG_NOSIGNAL) < 0)
+		if (errno != EINTR)
+			return -errno;
+	return 0;
+}
+
+int sidecar_receive(int socket, void *message, size_t size, int *fd, bool waits)
+{
+	union control control;
+	struct iovec part = {message, size};
+	struct msghdr head = {
+		.msg_iov = &part, .msg_iovlen = 1, .msg_control = &control, .msg_controllen = sizeof control};
+	ssize_t received;
+	*fd = -1;
+	while ((received = recvmsg(socket, &head, MSG_CMSG_CLOEXEC | (waits ? 0 : MSG_DONTWAIT))) < 0)
+		if (errno != EINTR)
+			return -errno;
+	if (head.msg_controllen >= CMSG_LEN(sizeof *fd))
+		memcpy(fd, CMSG_DATA(&control.head), sizeof *fd);
+	return received == (ssize_t)size ? 0 : -EPIPE;
+}

@@ -1,0 +1,27 @@
+/* syntax: parses the options of a command of clog as commands.def declares them. */
+#ifndef CLOG_CMD_TOOL_SYNTAX_H
+#define CLOG_CMD_TOOL_SYNTAX_H
+
+#include <getopt.h>
+
+enum syntax_command {
+#define COMMAND(id, ...) COMMAND_##id,
+#define SUBCOMMAND(command, id, word) COMMAND_##id,
+#include "cmd/tool/commands.def"
+	COMMAND_COUNT
+};
+
+enum syntax_option {
+	OPTION_NONE = 256, /* All options are above it, and all that getopt_long returns for a mistake is below. */
+#define OPTION(id, ...) OPTION_##id,
+#include "cmd/tool/commands.def"
+	OPTION_END
+};
+
+/* Calls getopt_long with the command's options; set optind to 0 before the first call. Returns the next option, whether
+ * its name or its letter was used, or -1 after the last. For a mistake it returns what clog_refuse_option takes. */
+int syntax_next(enum syntax_command command, int argc, char *argv[]);
+/* Returns an option's long name without the dashes, or "" if it has only a letter. */
+const char *syntax_name(enum syntax_option option);
+
+#endif

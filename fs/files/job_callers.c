@@ -1,0 +1,294 @@
+/* The kernel says which thread makes a request, but not by which descriptor, and it reports an open file's end only
+ * when the last process has closed it. This file finds out the rest from /proc. Where it cannot, a request waits and a
+ * record stays with its file. It never acknowledges. */
+#include "fs/files/job_source.h"
+
+#include "base/observe/observe.h"
+#include "fs/files/readers.h"
+#include "fs/process.h"
+
+#include <sys/param.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define KNOWN_MS 1000U   /* that a process is trusted not to have become a shell */
+#define STARVED_MS 1000U /* of starving before an event says so; also the longest pause between two looks */
+
+static pid_t opener_of(const struct job *job)
+{
+	return (pid_t)job->handle.kept->pid;
+}
+
+static uint64_t now_of(const struct job *job)
+{
+	return uv_now(job->handle.fs->poll.loop);
+}
+
+/* ---- Onlookers ----
+ *
+ * lsof calls stat(2) on the open files of all processes. The mount sees the same request as for a handler's fstat(2),
+ * which must wait for the true size. */
+
+bool job_callers_only_looks(const struct job *job, fuse_req_t req)
+{
+	static const char *const surveyors[] = {"lsof", "fuser", "lsfd", NULL};
+	static const char *const listers[] = {"ls", "find", "stat", "du", NULL};
+	static const char *const bash[] = {"bash", "-bash", "sh", NULL};
+	const struct fuse_ctx *caller = fuse_req_ctx(req);
+	char name[JOB_NAME_SIZE];
+	if (caller->pid == 0)
+		return opener_of(job) != 0; /* the opener's children are in the mount's PID namespace, too */
+	job_link_name(job, name);
+	/* bash's echo calls fstat(2) on its output. A trap that says `release` must not wait there for a record. */
+	if (!(job_kept(job)->flags & JOB_SHOWN) && process_has_open_as(caller->pid, STDOUT_FILENO, name) &&
+	    process_runs(caller->pid, bash))
+		return true;
+	if (process_of(caller->pid) == opener_of(job))
+		return false;
+	if (process_runs(caller->pid, surveyors))
+		return true;
+	const enum process_answer has_it = process_has_open(caller->pid, name);
+	if (has_it != PROCESS_UNKNOWN)
+		return has_it == PROCESS_NO;
+	/* A stranger may have got the file through a socket, or as a daemon, and a wrong size would mislead it. */
+	const bool supervises = caller->uid == 0 && job->handle.opener.uid != 0;
+	return (supervises || process_runs(caller->pid, listers)) && !process_is_hidden(caller->pid) &&
+	       process_child_towards(opener_of(job), caller->pid) == 0;
+}
+
+/* ---- Children of failed handlers ----
+ *
+ * A handler is the opener or one of its children. One that leaves processes behind and succeeds has passed its job on.
+ * One that leaves processes behind and fails has made a failed attempt, as soon as the opener has moved on. A handler's
+ * exit is seen because it closes the file. keep_job.handler is the last one that has left processes behind.
+ *
+ * A close that the kernel reports waits for the mount, even in a process that is killed. So only the takes of openers
+ * that start handlers ask for that: shells, and programs whose take another process has read. */
+
+static struct job_opener *known_opener(const struct job *job)
+{
+	return &job->handle.fs->job_openers[(size_t)opener_of(job) % JOB_OPENER_COUNT];
+}
+
+bool job_callers_open(struct job *job)
+{
+	static const char *const shells[] = {"sh",  "bash", "dash",  "ash",  "ksh", "mksh",
+	                                     "zsh", "-sh",  "-bash", "-zsh", NULL};
+	struct job_opener *known = known_opener(job);
+	job->callers.opened_ns = uv_hrtime();
+	if (opener_of(job) == 0)
+		return false;
+	if (known->pid != opener_of(job) || (!known->delegates && now_of(job) >= known->until_ms))
+		*known = (struct job_opener){opener_of(job), process_runs(opener_of(job), shells),
+		                             now_of(job) + KNOWN_MS};
+	return known->delegates;
+}
+
+void job_callers_read(const struct job *job, pid_t caller)
+{
+	if (job->source == &job_take_source && caller != opener_of(job) && process_of(caller) != opener_of(job))
+		*known_opener(job) = (struct job_opener){.pid = opener_of(job), .delegates = true};
+}
+
+static void unwatch_exit(struct job *job)
+{
+	if (job->callers.watches_exit)
+		close(job->callers.exit_fd);
+	job->callers.watches_exit = false;
+}
+
+void job_callers_finish(struct job *job)
+{
+	unwatch_exit(job);
+}
+
+static void note_status(struct job *job, int status)
+{
+	/* An opener that a signal ends may be a loop, whose handler is still at work. */
+	const bool is_opener = (pid_t)job_kept(job)->handler == opener_of(job);
+	if (status != 0 && !(is_opener && WIFSIGNALED(status)))
+		job_kept(job)->flags |= JOB_FAILED;
+}
+
+/* The process has closed the file while it has children, which it may leave behind. */
+static void note_parent(struct job *job, pid_t process)
+{
+	struct keep_job *kept = job_kept(job);
+	const pid_t handler = process == opener_of(job) ? process : process_child_towards(opener_of(job), process);
+	if (handler == 0 || handler == (pid_t)kept->handler)
+		return;
+	unwatch_exit(job);
+	kept->handler = (uint64_t)handler;
+	kept->flags &= ~(uint32_t)JOB_FAILED;
+}
+
+void job_callers_closed(struct job *job, pid_t caller)
+{
+	struct keep_job *kept = job_kept(job);
+	int status;
+	if (caller == 0 || (kept->flags & JOB_DONE))
+		return;
+	const pid_t process = process_of(caller);
+	kept->flags |= process == opener_of(job) ? JOB_OPENER_CLOSED : 0;
+	if (!(kept->flags & JOB_SHOWN) || (process == opener_of(job) && !process_is_exiting(caller)))
+		return;
+	if (process_has_children(process))
+		note_parent(job, process);
+	if (process != (pid_t)kept->handler)
+		return;
+	unwatch_exit(job);
+	if (process_is_exiting(caller) && process_exit_status(caller, &status)) {
+		note_status(job, status);
+	} else {
+		job->callers.exit_fd = process_watch(process);
+		job->callers.watches_exit = job->callers.exit_fd >= 0;
+	}
+	session_look(job->handle.fs);
+}
+
+static bool has_ended(pid_t pid)
+{
+	return !process_is_running(pid) || process_is_exiting(pid);
+}
+
+/* A close by the opener alone proves nothing: it may have had several descriptors. */
+static bool opener_has_moved_on(const struct job *job)
+{
+	uint32_t slot = 0;
+	if (!(job_kept(job)->flags & JOB_OPENER_CLOSED))
+		return false;
+	if ((pid_t)job_kept(job)->handler == opener_of(job) || has_ended(opener_of(job)))
+		return true;
+	for (const struct job *other; (other = job_link_next(job->handle.fs, &slot)) != NULL;)
+		if (opener_of(other) == opener_of(job) && other->callers.opened_ns > job->callers.opened_ns)
+			return true;
+	return false;
+}
+
+/* Whether the last process that read or wrote is one of those left behind, and so at work on the job. */
+static bool is_in_use(const struct job *job)
+{
+	if (job->callers.user == 0 || has_ended(job->callers.user))
+		return false;
+	const pid_t process = process_of(job->callers.user);
+	return process != opener_of(job) && process != (pid_t)job_kept(job)->handler;
+}
+
+static void tell_of_child(const struct job *job, const char *effect)
+{
+	char path[FS_PATH_SIZE];
+	job_path(job, path);
+	observe_event(OBSERVE_WARNING, "handler_left_child", OBSERVE_TEXT("file", path),
+	              OBSERVE_NUMBER("offset", job_kept(job)->offset), OBSERVE_NUMBER("pid", job_kept(job)->handler),
+	              OBSERVE_TEXT("effect", effect));
+}
+
+static bool look_at_handler(struct job *job)
+{
+	struct fs *fs = job->handle.fs;
+	int status;
+	if (job->callers.watches_exit) {
+		const enum process_answer ended = process_watched_status(job->callers.exit_fd, &status);
+		if (ended == PROCESS_NO)
+			return true;
+		unwatch_exit(job);
+		if (ended == PROCESS_YES)
+			note_status(job, status);
+		job->callers.status_hidden = ended == PROCESS_UNKNOWN;
+	}
+	const bool failed = job_kept(job)->flags & JOB_FAILED;
+	if (!failed && (!job->callers.status_hidden || fs->told_of_child))
+		return false;
+	if (!opener_has_moved_on(job) || is_in_use(job))
+		return true;
+	if (failed) {
+		tell_of_child(job, "the handler has failed, so the record comes again");
+		job_take_give_up(job, SERVICE_TAKE_FAILED);
+	} else {
+		tell_of_child(job,
+		              "its exit status is hidden, so the child keeps the record: write retry after a failure");
+		fs->told_of_child = true;
+	}
+	return false;
+}
+
+/* ---- Starved thread pools ----
+ *
+ * Node.js runs file calls on four threads. If more loops than that wait in take, the thread that gets a record's size
+ * goes on to wait for another loop, and no thread is left to read the record. Only an error can free a thread, and an
+ * error may end the program. So the record is taken away only at the reader's timeout, which leads to one anyway. */
+
+void job_callers_sized(struct job *job, pid_t caller)
+{
+	if (job->source != &job_take_source || job->callers.sizer != 0 || caller == opener_of(job) ||
+	    (job_kept(job)->flags & JOB_READ) || process_of(caller) != opener_of(job))
+		return;
+	job->callers.sizer = caller;
+	job->callers.sized_ms = now_of(job);
+	session_look(job->handle.fs);
+}
+
+bool job_callers_is_starved(const struct job *job)
+{
+	return job->callers.starved && !(job_kept(job)->flags & JOB_READ);
+}
+
+/* Sets `starved`. Returns whether the process has starved another record for a whole timeout, and still does. */
+static bool find_starvation(struct job *job)
+{
+	bool chronic = false;
+	uint32_t slot = 0;
+	job->callers.starved = false;
+	for (const struct job *other; (other = job_link_next(job->handle.fs, &slot)) != NULL;) {
+		if (opener_of(other) != opener_of(job))
+			continue;
+		job->callers.starved = job->callers.starved || job_wait_is_idle(other, job->callers.sizer);
+		chronic = chronic || (job_callers_is_starved(other) && (job_kept(other)->flags & JOB_LOST));
+	}
+	return chronic;
+}
+
+static void tell_of_starvation(const struct job *job)
+{
+	char path[FS_PATH_SIZE];
+	if (job->handle.fs->told_starved == opener_of(job))
+		return;
+	job->handle.fs->told_starved = opener_of(job);
+	job_path(job, path);
+	observe_event(OBSERVE_WARNING, "worker_starved", OBSERVE_TEXT("file", path),
+	              OBSERVE_NUMBER("pid", (uint64_t)opener_of(job)),
+	              OBSERVE_TEXT("advice", "its threads wait in take, and none is left to read a record that it has "
+	                                     "got: open take with O_NONBLOCK, or raise UV_THREADPOOL_SIZE"));
+}
+
+static bool look_at_pool(struct job *job, uint64_t now_ms)
+{
+	struct job_callers *callers = &job->callers;
+	struct service_reader reader;
+	if (callers->sizer == 0 || (job_kept(job)->flags & JOB_READ) ||
+	    readers_of(job->handle.fs, job->handle.kept->node, &reader) != 0)
+		return false;
+	if (now_ms < callers->look_ms)
+		return true;
+	const uint64_t age_ms = now_ms - callers->sized_ms, timeout_ms = reader.delivery.timeout_ns / 1000000;
+	const bool chronic = find_starvation(job);
+	callers->look_ms = now_ms + MIN(MIN(age_ms, STARVED_MS), timeout_ms != 0 ? timeout_ms / 4 : STARVED_MS);
+	if (!callers->starved)
+		return true;
+	const bool due = chronic || (timeout_ms != 0 && age_ms >= timeout_ms);
+	if (due || age_ms >= STARVED_MS)
+		tell_of_starvation(job);
+	if (due)
+		job_take_give_up(job, SERVICE_TAKE_UNSEEN);
+	else if (timeout_ms != 0)
+		job_take_extend(job); /* the service's own timeout would count an attempt */
+	return !due;
+}
+
+bool job_callers_look(struct job *job, uint64_t now_ms)
+{
+	if (job->source != &job_take_source || !job_take_is_unanswered(job))
+		return false;
+	const bool awaits_opener = look_at_handler(job);
+	return (job_take_is_unanswered(job) && look_at_pool(job, now_ms)) || awaits_opener;
+}

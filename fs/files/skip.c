@@ -1,0 +1,103 @@
+/* skip: each offset that is written becomes a SERVICE_SKIP, one after the other. */
+#include "fs/files/readers.h"
+
+#include "base/observe/observe.h"
+#include "fs/files/skip_text.h"
+#include "service/gate/gate.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#define REFUSED UINT64_MAX /* as keep_file.value, which is otherwise the cut of skip_text_parse */
+
+/* A write, while its offsets are skipped. */
+struct skipping {
+	struct gate_caller caller;
+	uint64_t node;
+	size_t size;
+	uint32_t done;
+	struct skip_list list;
+};
+
+struct skip_step {
+	struct command command;
+	struct skipping *skipping;
+};
+
+static void skip_next(struct fs *fs, fuse_req_t req, struct skipping *skipping);
+
+static void answered(struct command *command, fuse_req_t req, int status)
+{
+	struct skipping *skipping = ((struct skip_step *)command)->skipping;
+	struct fs *fs = command->pending.fs;
+	char path[FS_PATH_SIZE], text[24], reason[SERVICE_REASON_SIZE];
+	logs_path(fs, skipping->node, path);
+	snprintf(text, sizeof text, "%" PRIu64, command->command.offset);
+	gate_record(&skipping->caller, &command->command, status,
+	            &(struct gate_file){path, text, reply_errno(status),
+	                                service_log_reason(fs->service, &command->command, status, reason)});
+	if (status == 0 && req != NULL) {
+		skip_next(fs, req, skipping);
+		return;
+	}
+	free(skipping);
+	reply_error(req, status);
+}
+
+/* Starts the next command, or answers the write and frees `skipping`. */
+static void skip_next(struct fs *fs, fuse_req_t req, struct skipping *skipping)
+{
+	if (skipping->done == skipping->list.count) {
+		reply_written(req, skipping->size);
+		free(skipping);
+		return;
+	}
+	const struct service_command command = {.kind = SERVICE_SKIP,
+	                                        .log = node_log(&fs->keep, skipping->node),
+	                                        .reader = (uint32_t)node_log_number(&fs->keep, skipping->node),
+	                                        .offset = skipping->list.offsets[skipping->done++]};
+	const int rc = gate_judge(&skipping->caller, &command);
+	struct skip_step *step = rc == 0 ? malloc(sizeof *step) : NULL;
+	if (step == NULL) {
+		free(skipping);
+		reply_error(req, rc == 0 ? -ENOMEM : rc == -EAGAIN ? -EACCES : rc);
+		return;
+	}
+	*step = (struct skip_step){.command = {.command = command, .pending.fs = fs, .answered = answered},
+	                           .skipping = skipping};
+	command_start(&step->command, fs, req);
+}
+
+void skip_write(struct fs *fs, const struct write *write)
+{
+	const struct handle *handle = handle_of(fs, &write->file);
+	struct skipping *skipping = calloc(1, sizeof *skipping);
+	char path[FS_PATH_SIZE];
+	if (skipping == NULL) {
+		handle->kept->value = REFUSED;
+		reply_error(write->req, -ENOMEM);
+		return;
+	}
+	const char *flaw = "an earlier write to this open file was refused";
+	if (handle->kept->value != REFUSED)
+		flaw = skip_text_parse(&skipping->list, &handle->kept->value, write->data, write->size);
+	if (flaw == NULL) {
+		gate_init(&skipping->caller, "mount", fs->service, fs->auth, &handle->opener, NULL);
+		skipping->node = write->node;
+		skipping->size = write->size;
+		skip_next(fs, write->req, skipping);
+		return;
+	}
+	static_assert(SKIP_OFFSETS_MAX == 4096, "a sentence names it");
+	logs_path(fs, write->node, path);
+	observe_event(OBSERVE_WARNING, "admin_refused", OBSERVE_TEXT("file", path), OBSERVE_NUMBER("size", write->size),
+	              OBSERVE_NUMBER("uid", handle->opener.uid),
+	              OBSERVE_TEXT("allowed", "up to 4096 offsets, in decimal, with white space between them"),
+	              OBSERVE_TEXT("reason", flaw));
+	handle->kept->value = REFUSED;
+	free(skipping);
+	reply_error(write->req, -EINVAL);
+}

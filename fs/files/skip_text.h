@@ -1,0 +1,20 @@
+/* skip_text: the offsets in what is written to a reader's skip. */
+#ifndef CLOG_FS_FILES_SKIP_TEXT_H
+#define CLOG_FS_FILES_SKIP_TEXT_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#define SKIP_OFFSETS_MAX 4096U /* in one write: all that `failing` can list */
+
+struct skip_list {
+	uint32_t count;
+	uint64_t offsets[SKIP_OFFSETS_MAX];
+};
+
+/* Reads the offsets of one write. A program's buffer may end within a number, whose halves must not be taken for two
+ * offsets. So *cut carries the first half to the next write: it is 1 more than that number, or 0. Returns a static
+ * sentence if the text is invalid, else NULL. */
+const char *skip_text_parse(struct skip_list *list, uint64_t *cut, const char *text, size_t size);
+
+#endif

@@ -1,0 +1,224 @@
+/* calls: reads by key and changes of keys, on their way through the service.
+ *
+ * Some drafts are committed only after their close(2) has returned (close.c). Reads on this mount wait for those, so a
+ * program always finds what it has written. */
+#include "fs/keys/private.h"
+
+#include "base/observe/observe.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+void calls_report(const struct fs *fs, uint32_t log, struct service_bytes key, uid_t uid, int error, const char *reason)
+{
+	struct service_log known;
+	char name[SERVICE_KEY_NAME_MAX + 1];
+	service_key_name_print(key, name); /* or its beginning */
+	reason = reason != NULL ? reason : service_key_reason(error);
+	reason = reason != NULL ? reason : service_error(error)->message;
+	observe_event(OBSERVE_WARNING, "key_failed",
+	              OBSERVE_TEXT("log", service_log(fs->service, log, &known) == 0 ? known.name : "?"),
+	              OBSERVE_TEXT("key", name), OBSERVE_NUMBER("uid", uid),
+	              OBSERVE_TEXT("error", strerror(reply_errno(error))),
+	              OBSERVE_TEXT("reason", reason != NULL ? reason : strerror(-error)));
+}
+
+/* ---- Reads ---- */
+
+/* The outcome of a read, as its caller may know it. */
+static int outcome(const struct fs *fs, const struct key_query *query, int status)
+{
+	struct service_log log;
+	if (service_log(fs->service, query->read.log, &log) != 0 || status == -EIDRM)
+		return -ESTALE; /* the kernel walks the path again, and finds the log that has the name now */
+	/* A member that is too old to read keys has no compacted logs, and a client may lack the right. */
+	const bool declined = status == -EACCES || status == -ENOSYS || status == -EPROTONOSUPPORT;
+	if (declined && !log.compact)
+		return -EMEDIUMTYPE;
+	const bool reveals = status == 0 || status == -ENOENT || status == -ENOBUFS || status == -EIO;
+	return reveals && !query->may_consume ? -EACCES : status;
+}
+
+static void end_query(struct fs *fs, struct key_query *query, int status, bool held)
+{
+	struct handle *const handle = query->handle;
+	fuse_req_t req = pending_end(&query->pending);
+	if (req != NULL)
+		query->answered(fs, req, query, query->reads ? outcome(fs, query, status) : 0);
+	if (held)
+		service_read_end(fs->service, &query->read);
+	free(query);
+	if (handle != NULL)
+		handle_destroy(handle);
+	session_answered(fs);
+}
+
+static void read_answered(struct service_read *read, void *arg)
+{
+	struct key_query *const query = arg;
+	end_query(query->pending.fs, query, read->status, true);
+}
+
+static void go_on(struct fs *fs, struct key_query *query)
+{
+	int rc = -ESHUTDOWN;
+	if (query->reads && !fs->draining && query->pending.req != NULL)
+		rc = service_read(fs->service, &query->read, read_answered, query);
+	if (rc != SERVICE_PENDING)
+		end_query(fs, query, rc == SERVICE_DONE ? query->read.status : rc, rc == SERVICE_DONE);
+}
+
+static void begin_query(struct fs *fs, fuse_req_t req, const struct key_query *question, bool reads,
+                        struct key_change *awaited)
+{
+	const struct service_bytes key = question->read.key;
+	struct key_query *const query = malloc(sizeof *query + key.size + 1);
+	if (query == NULL) {
+		reply_error(req, -ENOMEM);
+		return;
+	}
+	*query = *question;
+	query->reads = reads;
+	if (key.data != NULL)
+		query->read.key.data = memcpy(query->key, key.data, key.size);
+	else if (query->read.kind != SERVICE_KEYS)
+		query->read.key = keys_key(&query->name);
+	if (query->handle != NULL)
+		handle_keep(query->handle);
+	session_wait(fs);
+	pending_start(&query->pending, fs, req);
+	if (awaited != NULL)
+		STAILQ_INSERT_TAIL(&awaited->waiting, query, link);
+	else
+		go_on(fs, query);
+}
+
+static bool is_seen_by(const struct key_change *change, const struct key_query *query)
+{
+	const struct service_key_name *const name = &query->name;
+	return change->change.log == query->read.log &&
+	       (query->read.kind == SERVICE_KEYS ||
+	        (name->size == change->name.size && memcmp(name->key, change->name.key, name->size) == 0));
+}
+
+void calls_ask(struct fs *fs, fuse_req_t req, const struct key_query *question)
+{
+	struct key_change *change = TAILQ_LAST(&fs->keys->changes, key_changes);
+	while (change != NULL && !(change->late && is_seen_by(change, question)))
+		change = TAILQ_PREV(change, key_changes, link);
+	begin_query(fs, req, question, true, change);
+}
+
+void calls_wait(struct fs *fs, fuse_req_t req, const struct key_query *question, struct key_change *change)
+{
+	begin_query(fs, req, question, false, change);
+}
+
+/* ---- Changes ---- */
+
+bool keys_is_own(const struct fs *fs, uint32_t log, uint64_t offset)
+{
+	const size_t place = offset % KEYS_OWN_COUNT;
+	return fs->keys->own[place].end == offset + 1 && fs->keys->own[place].log == log;
+}
+
+static void note_own(struct keys *keys, const struct service_key_change *change)
+{
+	const uint64_t end = change->offset + (change->action == SERVICE_KEY_RENAME ? 2 : 1);
+	for (uint64_t offset = change->offset; offset < end; offset++) {
+		keys->own[offset % KEYS_OWN_COUNT].end = offset + 1;
+		keys->own[offset % KEYS_OWN_COUNT].log = change->log;
+	}
+}
+
+static void end_change(struct fs *fs, struct key_change *change, int status)
+{
+	TAILQ_REMOVE(&fs->keys->changes, change, link);
+	fs->keys->change_count++;
+	fs->submit_count--;
+	if (status == 0)
+		fs->appended_ms = uv_now(fs->poll.loop);
+	if (status == 0 && !change->late)
+		note_own(fs->keys, &change->change);
+	change->answered(fs, pending_end(&change->pending), change, status);
+	for (struct key_query *query; (query = STAILQ_FIRST(&change->waiting)) != NULL;) {
+		STAILQ_REMOVE_HEAD(&change->waiting, link);
+		go_on(fs, query);
+	}
+	if (change->handle != NULL)
+		handle_destroy(change->handle);
+	free(change);
+	session_answered(fs);
+}
+
+static void take_status(struct fs *fs, struct key_change *change, int status)
+{
+	change->queued = status == -EAGAIN;
+	if (change->queued)
+		session_look(fs);
+	else
+		end_change(fs, change, status);
+}
+
+static void changed(struct service_key_change *service_change, void *arg)
+{
+	struct key_change *const change = arg;
+	take_status(change->pending.fs, change, service_change->status);
+}
+
+static void send_change(struct fs *fs, struct key_change *change)
+{
+	change->queued = false;
+	const int rc = fs->draining ? -ESHUTDOWN : service_key_change(fs->service, &change->change, changed, change);
+	if (rc != SERVICE_PENDING)
+		take_status(fs, change, rc == SERVICE_DONE ? change->change.status : rc);
+}
+
+bool keys_retry(struct fs *fs, uint64_t now_ms)
+{
+	bool waits = false;
+	for (struct key_change *change = TAILQ_FIRST(&fs->keys->changes), *next; change != NULL; change = next) {
+		next = TAILQ_NEXT(change, link);
+		waits = waits || change->queued;
+		if (change->queued && service_deadline(&fs->patience, change->since_ms, FS_DEADLINE_MS) <= now_ms)
+			end_change(fs, change, -EHOSTUNREACH);
+		else if (change->queued)
+			send_change(fs, change);
+	}
+	return waits;
+}
+
+struct key_change *calls_prepare(enum service_key_action action, uint32_t log, const void *value, size_t size)
+{
+	struct key_change *const change = calloc(1, sizeof *change + size);
+	if (change == NULL)
+		return NULL;
+	if (size > 0)
+		memcpy(change->value, value, size);
+	change->change = (struct service_key_change){.action = action,
+	                                             .log = log,
+	                                             .version = SERVICE_VERSION_ANY,
+	                                             .to_version = SERVICE_VERSION_ANY,
+	                                             .value = {change->value, (uint32_t)size}};
+	return change;
+}
+
+void calls_change(struct fs *fs, fuse_req_t req, struct key_change *change)
+{
+	change->change.key = keys_key(&change->name);
+	change->change.to = keys_key(&change->to);
+	change->change.patience = fs->patience.timeout_ms != 0 ? &fs->patience : NULL;
+	change->since_ms = uv_now(fs->poll.loop);
+	STAILQ_INIT(&change->waiting);
+	TAILQ_INSERT_TAIL(&fs->keys->changes, change, link);
+	if (change->handle != NULL)
+		handle_keep(change->handle);
+	fs->submit_count++;
+	session_wait(fs);
+	change->pending.fs = fs;
+	if (req != NULL)
+		pending_start(&change->pending, fs, req);
+	send_change(fs, change);
+}

@@ -1,0 +1,300 @@
+/* folder: listings of keys/.
+ *
+ * An open folder holds one page of keys, and asks for the next by the last key. So a key that exists throughout is
+ * listed once, whatever else changes. Entries are numbered as they come: "." is 0, ".." is 1. To go back before the
+ * page, the listing starts again and skips.
+ *
+ * Programs stat the entries while they list. Their lookups are answered from the page, or from the member's own state,
+ * and ask the leader only once in TRUST_MS. */
+#include "fs/keys/private.h"
+
+#include "base/observe/observe.h"
+#include "fs/process.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/param.h>
+
+#define PAGE_SIZE_ASKED (32U << 10) /* bytes */
+#define TRUST_MS 1000U
+#define DOTS 2U
+
+/* What the next process gets, with the page after it. */
+struct folder_state {
+	uint64_t first, end; /* the numbers of the page's entries; 0: there is no page */
+	uint32_t last;       /* the position of its last key */
+	bool more;           /* further pages follow */
+	bool told;           /* an event has said that keys are left out */
+};
+
+struct key_folder {
+	struct handle handle;
+	struct folder_state state;
+	struct buffer page;    /* as the answer of SERVICE_KEYS */
+	uint32_t found;        /* the position of the key that a lookup has found last */
+	pid_t process;         /* that lists it */
+	uint64_t confirmed_ms; /* when the leader was last asked */
+	uint64_t page_ms;      /* when the page was asked for, */
+	uint64_t change_count; /* and this mount's changes by then */
+	bool asking;           /* list_from is reading a page, */
+	bool has_page;         /* and it has come at once */
+	LIST_ENTRY(key_folder) link;
+};
+
+static bool next_key(const struct key_folder *folder, uint32_t *position, struct service_key *key)
+{
+	const struct service_read page = {.data = folder->page.data, .data_size = (uint32_t)folder->page.size};
+	return service_keys_next(&page, position, key);
+}
+
+/* ---- The handle ---- */
+
+static void finish(struct handle *handle)
+{
+	struct key_folder *const folder = (struct key_folder *)handle;
+	LIST_REMOVE(folder, link);
+	nodes_empty(handle->fs, &folder->page);
+}
+
+static int save(struct handle *handle)
+{
+	const struct key_folder *const folder = (const struct key_folder *)handle;
+	const int rc = handle_add(handle, &folder->state, sizeof folder->state);
+	return rc != 0 ? rc : handle_add(handle, folder->page.data, folder->page.size);
+}
+
+static int load(struct handle *handle, const char *bytes, size_t size)
+{
+	struct key_folder *const folder = (struct key_folder *)handle;
+	LIST_INSERT_HEAD(&handle->fs->keys->folders, folder, link);
+	if (bytes == NULL)
+		return 0;
+	if (size < sizeof folder->state)
+		return -EPROTO;
+	memcpy(&folder->state, bytes, sizeof folder->state);
+	return nodes_fill(handle->fs, &folder->page, bytes + sizeof folder->state, size - sizeof folder->state);
+}
+
+const struct handle_type handle_keys = {
+	.kind = HANDLE_KEYS, .size = sizeof(struct key_folder), .finish = finish, .save = save, .load = load};
+
+void folder_keys_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *info)
+{
+	struct key_folder *const folder = handle_create(req, &handle_keys, node, access_caller(req));
+	if (folder == NULL)
+		return;
+	LIST_INSERT_HEAD(&fs->keys->folders, folder, link);
+	handle_open(req, info, &folder->handle);
+}
+
+/* ---- Lookups ---- */
+
+static bool find_between(struct key_folder *folder, uint32_t position, uint32_t end, struct service_bytes name,
+                         struct key_stamp *stamp)
+{
+	struct service_key key;
+	for (uint32_t at = position; at < end && next_key(folder, &position, &key); at = position) {
+		if (key.name.size != name.size || memcmp(key.name.data, name.data, name.size) != 0)
+			continue;
+		*stamp = (struct key_stamp){key.version, key.time_ns, key.size};
+		folder->found = at;
+		return key.version != SERVICE_VERSION_NONE;
+	}
+	return false;
+}
+
+enum key_listing folder_keys_find(struct fs *fs, fuse_req_t req, uint32_t log, struct service_bytes key,
+                                  struct key_stamp *stamp)
+{
+	const uint64_t now_ms = uv_now(fs->poll.loop);
+	const pid_t process = process_of(keys_pid(req));
+	struct key_folder *folder = LIST_FIRST(&fs->keys->folders);
+	while (folder != NULL && (folder->process != process || node_log(&fs->keep, folder->handle.kept->node) != log))
+		folder = LIST_NEXT(folder, link);
+	if (folder == NULL || process == 0)
+		return KEY_UNLISTED;
+	if (now_ms - folder->confirmed_ms >= TRUST_MS) {
+		folder->confirmed_ms = now_ms;
+		return KEY_EXPIRED;
+	}
+	const bool current = now_ms - folder->page_ms < TRUST_MS && folder->change_count == fs->keys->change_count &&
+	                     TAILQ_EMPTY(&fs->keys->changes);
+	return current && (find_between(folder, folder->found, UINT32_MAX, key, stamp) ||
+	                   find_between(folder, 0, folder->found, key, stamp))
+	               ? KEY_FOUND
+	               : KEY_RECENT;
+}
+
+/* ---- Listing ---- */
+
+static bool add_entry(struct fs *fs, fuse_req_t req, size_t *used, size_t room, const char *name, struct stat attr,
+                      uint64_t number)
+{
+	const size_t size = fuse_add_direntry(req, fs->listing + *used, room - *used, name, &attr, (off_t)number + 1);
+	if (size > room - *used)
+		return false;
+	*used += size;
+	return true;
+}
+
+static void tell_unnamed(struct key_folder *folder, const char *beginning)
+{
+	struct service_log log;
+	if (!folder->state.told && logs_of(folder->handle.fs, folder->handle.kept->node, &log) == 0)
+		observe_event(OBSERVE_WARNING, "key_unlisted", OBSERVE_TEXT("log", log.name),
+		              OBSERVE_TEXT("key", beginning));
+	folder->state.told = true;
+}
+
+/* Puts the page's entries from that number on into fs->listing. Returns the bytes used. */
+static size_t list_page(struct key_folder *folder, fuse_req_t req, size_t room, uint64_t from)
+{
+	struct fs *const fs = folder->handle.fs;
+	const uint32_t log = node_log(&fs->keep, folder->handle.kept->node);
+	const uint64_t dots[DOTS] = {folder->handle.kept->node, node_in(log, NODE_LOG, 0)};
+	char name[SERVICE_KEY_NAME_MAX + 1];
+	struct service_key key;
+	uint32_t position = 0;
+	size_t used = 0;
+	for (uint64_t number = from; number < DOTS; number++) {
+		const struct stat attr = {.st_ino = node_log_ino(&fs->keep, dots[number]), .st_mode = S_IFDIR};
+		if (!add_entry(fs, req, &used, room, number == 0 ? "." : "..", attr, number))
+			return used;
+	}
+	for (uint64_t number = folder->state.first; next_key(folder, &position, &key); number++) {
+		if (number < from)
+			continue;
+		const struct stat attr = {.st_ino = names_ino(keys_hash(log, key.name)), .st_mode = S_IFREG};
+		if (!service_key_name_print(key.name, name))
+			tell_unnamed(folder, name);
+		else if (!add_entry(fs, req, &used, room, name, attr, number))
+			break;
+	}
+	return used;
+}
+
+/* The opener's temporary files follow the last key. */
+static int add_temporary(struct key_folder *folder, struct buffer *page)
+{
+	struct fs *const fs = folder->handle.fs;
+	const uint32_t log = node_log(&fs->keep, folder->handle.kept->node);
+	int rc = 0;
+	for (const struct key_node *node = TAILQ_FIRST(&fs->keys->lists[KEY_TEMPORARY]); node != NULL && rc == 0;
+	     node = TAILQ_NEXT(node, link))
+		if (node->state.log == log && temporary_is_visible(node, folder->handle.opener.uid))
+			rc = service_keys_add(page, &(struct service_key){.name = {node->key, node->key_size},
+			                                                  .version = SERVICE_VERSION_NONE});
+	return rc;
+}
+
+static int take_page(struct key_folder *folder, const struct service_read *read, bool empty)
+{
+	struct folder_state *const state = &folder->state;
+	struct buffer page = {0};
+	struct service_key key;
+	const bool more = !empty && read->more;
+	int rc = empty ? 0 : buffer_add(&page, read->data, read->data_size);
+	if (rc == 0 && !more)
+		rc = add_temporary(folder, &page);
+	if (rc == 0)
+		rc = nodes_fill(folder->handle.fs, &folder->page, page.data, page.size);
+	buffer_finish(&page);
+	if (rc != 0)
+		return rc;
+	state->more = more;
+	state->first = state->end = read->key.data != NULL ? state->end : DOTS;
+	folder->found = 0;
+	for (uint32_t at = 0, position = 0; next_key(folder, &position, &key); at = position) {
+		state->last = at;
+		state->end++;
+	}
+	return 0;
+}
+
+static void list_from(struct key_folder *folder, fuse_req_t req, size_t size, uint64_t number);
+
+static void page_read(struct fs *fs, fuse_req_t req, struct key_query *query, int status)
+{
+	struct key_folder *const folder = (struct key_folder *)query->handle;
+	const int rc = status == 0 || status == -EMEDIUMTYPE ? take_page(folder, &query->read, status != 0) : status;
+	(void)fs;
+	if (rc != 0)
+		reply_error(req, rc);
+	else if (folder->asking)
+		folder->has_page = true;
+	else
+		list_from(folder, req, query->size, query->number);
+}
+
+static void read_page(struct key_folder *folder, fuse_req_t req, size_t size, uint64_t number, bool first)
+{
+	struct fs *const fs = folder->handle.fs;
+	const uint32_t log = node_log(&fs->keep, folder->handle.kept->node);
+	struct service_key last = {0};
+	uint32_t position = folder->state.last;
+	if (!first)
+		next_key(folder, &position, &last);
+	folder->page_ms = uv_now(fs->poll.loop);
+	folder->confirmed_ms = first ? folder->page_ms : folder->confirmed_ms;
+	folder->change_count = fs->keys->change_count;
+	calls_ask(fs, req,
+	           &(struct key_query){.read = {.kind = SERVICE_KEYS,
+	                                        .log = log,
+	                                        .size = PAGE_SIZE_ASKED,
+	                                        .key = last.name,
+	                                        .fresh = first},
+	                               .answered = page_read,
+	                               .handle = &folder->handle,
+	                               .number = number,
+	                               .size = size,
+	                               .may_consume = names_may_consume(fs, folder->handle.opener, log)});
+}
+
+static void list_from(struct key_folder *folder, fuse_req_t req, size_t size, uint64_t number)
+{
+	size_t used;
+	while ((used = list_page(folder, req, MIN(size, FS_LISTING_SIZE), number)) == 0 && folder->state.more) {
+		folder->asking = true;
+		folder->has_page = false;
+		read_page(folder, req, size, number, false);
+		folder->asking = false;
+		if (!folder->has_page)
+			return;
+	}
+	reply_data(req, folder->handle.fs->listing, used);
+}
+
+/* A drop folder is listed without a leader, too, as all the rest of its log can be read. */
+static void list_refreshed(struct fs *fs, fuse_req_t req, const struct settle *settle)
+{
+	struct key_folder *const folder = handle_of(fs, &settle->file);
+	struct service_log log;
+	int rc = logs_of(fs, settle->node, &log);
+	if (rc == 0 && !log.compact)
+		rc = take_page(folder, &(struct service_read){0}, true);
+	if (rc != 0)
+		reply_error(req, rc);
+	else if (log.compact)
+		read_page(folder, req, settle->size, (uint64_t)settle->position, true);
+	else
+		list_from(folder, req, settle->size, (uint64_t)settle->position);
+}
+
+void folder_keys_read(struct handle *handle, fuse_req_t req, size_t size, off_t position)
+{
+	struct key_folder *const folder = (struct key_folder *)handle;
+	const uint64_t number = (uint64_t)position;
+	struct service_log log;
+	folder->process = process_of(keys_pid(req));
+	if (number > 0 && folder->state.end > 0 && MAX(number, DOTS) >= folder->state.first)
+		list_from(folder, req, size, number);
+	else if (logs_of(handle->fs, handle->kept->node, &log) == 0 && log.compact)
+		read_page(folder, req, size, number, true);
+	else
+		settle_fresh(handle->fs, req,
+		             &(struct settle){.again = list_refreshed,
+		                              .node = handle->kept->node,
+		                              .size = size,
+		                              .position = position,
+		                              .file = {.fh = handle_number(handle)}});
+}

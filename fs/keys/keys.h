@@ -1,0 +1,58 @@
+/* keys: the folder keys/ of every log, with a file for each key (service/keys.h).
+ *
+ * An open file has its own copy of the value. A reader's never changes. A writer's is a *draft*, which becomes one
+ * record when it is synced or closed. The kernel keeps a size and a page cache for each node, so a lookup gives a node
+ * that is open only to readers of the same version, and otherwise another node of that key.
+ *
+ * A *temporary file* (temporary.c) stays in this mount's memory until it is renamed. A caller is *blind* where it
+ * cannot read keys, because the log is not compacted or the caller may only produce: it finds no key, and creates any.
+ *
+ *     operations.c   takes the requests for these nodes, and checks rights
+ *     nodes.c        the table of nodes
+ *     names.c        lookups and attributes
+ *     folder.c       listings
+ *     open.c         opens, reads, writes and truncates
+ *     close.c        commits drafts
+ *     move.c         unlink and rename
+ *     temporary.c    recognises temporary files, and expires them
+ *     calls.c        reads and changes on their way through the service */
+#ifndef CLOG_FS_KEYS_KEYS_H
+#define CLOG_FS_KEYS_KEYS_H
+
+#include "fs/private.h"
+
+/* Makes fs->keys. -ENOMEM. */
+int keys_table_create(struct fs *fs);
+/* After handle_destroy_all: drops all nodes; and also frees fs->keys. */
+void keys_table_clear(struct fs *fs);
+void keys_table_destroy(struct fs *fs);
+/* Adds the nodes to what the next process gets; and takes them up, before handle_load_all. A crash loses them. */
+int keys_save(struct fs *fs);
+int keys_load(struct fs *fs);
+
+/* Puts the operations of keys/ in front of those in a table, which must be a copy of `operations`. */
+void keys_route(struct fuse_lowlevel_ops *table);
+/* Repeats changes that found the queue full. Returns whether some still wait. */
+bool keys_retry(struct fs *fs, uint64_t now_ms);
+/* Appends the temporary files that were abandoned; with UINT64_MAX, before the mount ends, all that are complete.
+ * Returns whether some are left. */
+bool keys_expire(struct fs *fs, uint64_t now_ms);
+
+/* ---- For inotify/ ---- */
+
+/* Whether this mount has made the record in a system call that raised its own events. */
+bool keys_is_own(const struct fs *fs, uint32_t log, uint64_t offset);
+/* Gives the lowest of a key's nodes above `after`, or 0. */
+uint64_t keys_next_node(const struct fs *fs, uint32_t log, struct service_bytes key, uint64_t after);
+/* Whether watchers know that the key exists, if they were told of the records below that offset. */
+bool keys_is_announced(const struct fs *fs, uint32_t log, struct service_bytes key, uint64_t told);
+void keys_announce(struct fs *fs, uint32_t log, struct service_bytes key, bool exists);
+/* Gives a node of the key, which is made if there is none. 0: no memory. */
+uint64_t keys_some_node(struct fs *fs, uint32_t log, struct service_bytes key);
+/* Gives the attributes of a key's node, with the owner that the kernel has: a user's utimensat(2) may be about to check
+ * that. False if the node is unknown. */
+bool keys_node_attr(const struct fs *fs, uint64_t node, struct stat *attr);
+/* The kernel is given a key's node, and will forget it once more. */
+void keys_count_lookup(struct fs *fs, uint64_t id);
+
+#endif

@@ -1,0 +1,210 @@
+/* names: lookups in keys/, and the attributes of its files.
+ *
+ * The kernel caches neither. A lookup asks the leader, unless its caller is listing the folder (folder.c). */
+#include "fs/keys/private.h"
+
+#include "fs/process.h"
+
+#include <errno.h>
+
+#define INO_BITS 53 /* so that a double holds the st_ino */
+
+/* ---- Callers ---- */
+
+struct key_caller *names_caller(struct fs *fs, pid_t caller, bool update)
+{
+	const pid_t process = process_of(caller);
+	const uint64_t now_ms = uv_now(fs->poll.loop);
+	struct key_caller *const known = &fs->keys->callers[(size_t)process % KEYS_CALLERS];
+	const bool holds = known->process == process && now_ms < known->until_ms;
+	if (!update)
+		return holds ? known : NULL;
+	if (!holds)
+		*known = (struct key_caller){.process = process};
+	known->until_ms = now_ms + KEYS_CALLER_MS;
+	return known;
+}
+
+void names_note_written(struct fs *fs, fuse_req_t req, const struct key_node *node, bool blind, size_t size)
+{
+	struct service_key_name name;
+	if (node->state.list == KEY_TEMPORARY || (!blind && node->state.condition == SERVICE_VERSION_ANY))
+		return;
+	struct key_caller *const caller = names_caller(fs, keys_pid(req), true);
+	nodes_name(node, &name);
+	caller->written = keys_hash_name(node->state.log, &name);
+	caller->size = size;
+}
+
+bool names_may_consume(const struct fs *fs, struct auth_principal principal, uint32_t log)
+{
+	struct service_log known;
+	return service_log(fs->service, log, &known) == 0 &&
+	       auth_authorize(fs->auth, &principal, AUTH_CONSUME, known.name) == 0;
+}
+
+static bool is_inherited(const struct key_file *file, pid_t caller)
+{
+	return file->state.writers.opener != 0 && process_child_towards(file->state.writers.opener, caller) != 0;
+}
+
+struct key_file *names_file(const struct key_node *node, fuse_req_t req)
+{
+	const pid_t process = LIST_EMPTY(&node->files) ? 0 : process_of(keys_pid(req));
+	for (struct key_file *file = LIST_FIRST(&node->files); file != NULL; file = LIST_NEXT(file, link))
+		if (file->state.writers.opener == process)
+			return file;
+	for (struct key_file *file = LIST_FIRST(&node->files); file != NULL; file = LIST_NEXT(file, link))
+		if (file->state.writes && is_inherited(file, keys_pid(req)))
+			return file;
+	return NULL;
+}
+
+struct key_file *names_draft(const struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name)
+{
+	for (const struct key_node *node = NULL; (node = nodes_next(fs, log, keys_key(name), node)) != NULL;) {
+		struct key_file *const file = node->state.condition == name->version ? names_file(node, req) : NULL;
+		if (file != NULL && file->state.writes && !file->state.unlinked)
+			return file;
+	}
+	return NULL;
+}
+
+/* ---- Attributes ---- */
+
+struct key_stamp names_stamp(const struct service_read *read, int status)
+{
+	if (status != 0)
+		return (struct key_stamp){.version = SERVICE_VERSION_NONE};
+	return (struct key_stamp){read->record.offset, read->record.time_ns, read->record.size};
+}
+
+uint64_t names_ino(uint64_t hash)
+{
+	/* It follows the key, not the version: cp and vim give up if it changes between stat(2) and open(2). */
+	return (hash << NODE_KIND_BITS | NODE_KEY) & ((UINT64_C(1) << INO_BITS) - 1);
+}
+
+void names_attr(const struct fs *fs, const struct key_node *node, struct key_file *file, struct stat *attr)
+{
+	const struct key_stamp *const stamp = file != NULL ? &file->state.stamp : &node->state.stamp;
+	uint64_t size = node->state.list == KEY_TEMPORARY ? node->content.size : stamp->size;
+	if (file != NULL)
+		size = keys_content(file)->size;
+	tree_attr_begin(fs, node->state.id, stamp->time_ns, attr);
+	attr->st_ino = names_ino(node->hash);
+	attr->st_size = (off_t)size;
+	attr->st_blocks = (blkcnt_t)((size + 511) / 512);
+}
+
+void names_own_attr(const struct fs *fs, fuse_req_t req, struct key_node *node, struct key_file *file,
+                    struct stat *attr)
+{
+	names_attr(fs, node, file, attr);
+	tree_own(fs, req, node->state.id, attr);
+	node->owner = attr->st_uid;
+}
+
+void names_reply_attr(struct fs *fs, fuse_req_t req, struct key_node *node, struct key_file *file)
+{
+	struct stat attr;
+	names_own_attr(fs, req, node, file, &attr);
+	reply_attr(req, node->state.id, &attr);
+}
+
+/* ---- Lookups ---- */
+
+static void reply_node(struct fs *fs, fuse_req_t req, struct key_node *node, struct key_file *file)
+{
+	struct stat attr;
+	names_own_attr(fs, req, node, file, &attr);
+	reply_entry(req, node->state.id, &attr);
+}
+
+/* Whether a lookup that has found this version may give the node. */
+static bool fits(const struct key_node *node, const struct service_key_name *name, uint64_t version)
+{
+	for (const struct key_file *file = LIST_FIRST(&node->files); file != NULL; file = LIST_NEXT(file, link))
+		if (file->state.writes || file->state.shared || file->state.stamp.version != version)
+			return false;
+	return node->state.condition == name->version && node->state.list != KEY_TEMPORARY;
+}
+
+static void reply_version(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name,
+                          struct key_stamp stamp, bool listed)
+{
+	struct key_node *found = NULL;
+	/* The oldest, which is the one with watchers if any has some. */
+	for (struct key_node *node = NULL; (node = nodes_next(fs, log, keys_key(name), node)) != NULL;)
+		if (fits(node, name, stamp.version) && (found == NULL || node->state.id < found->state.id))
+			found = node;
+	found = found != NULL ? found : nodes_add(fs, log, name);
+	if (found == NULL) {
+		reply_error(req, -ENOMEM);
+		return;
+	}
+	found->state.stamp = stamp;
+	if (!listed && found->state.list <= KEY_NAMED)
+		nodes_move(fs, found, KEY_NAMED);
+	reply_node(fs, req, found, NULL);
+}
+
+/* Answers for a name that is no key, or whose key the caller cannot see. Its writer finds it all the same. */
+static void reply_absent(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name, bool hidden)
+{
+	struct key_file *const draft = names_draft(fs, req, log, name);
+	const struct key_caller *const caller = names_caller(fs, keys_pid(req), false);
+	if (draft != NULL && (hidden || draft->handle.kept->dirty))
+		reply_node(fs, req, draft->node, draft);
+	else if (hidden && caller != NULL && caller->written == keys_hash_name(log, name))
+		reply_version(fs, req, log, name, (struct key_stamp){SERVICE_VERSION_NONE, 0, caller->size}, false);
+	else
+		reply_error(req, -ENOENT);
+}
+
+static void looked_up(struct fs *fs, fuse_req_t req, struct key_query *query, int status)
+{
+	const uint32_t log = query->read.log;
+	if (status == 0) {
+		reply_version(fs, req, log, &query->name, names_stamp(&query->read, 0), query->number != KEY_UNLISTED);
+	} else if (!query->read.fresh) {
+		calls_ask(fs, req,
+		           &(struct key_query){.read = {.kind = SERVICE_KEY_STAT, .log = log, .fresh = true},
+		                               .answered = looked_up,
+		                               .name = query->name,
+		                               .may_consume = query->may_consume});
+	} else if (status == -ENOENT || keys_is_blind(status)) {
+		reply_absent(fs, req, log, &query->name, status != -ENOENT);
+	} else {
+		reply_error(req, status);
+	}
+}
+
+void names_lookup(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name)
+{
+	struct key_node *const temporary = temporary_find(fs, req, log, name);
+	const struct key_caller *const caller = names_caller(fs, keys_pid(req), false);
+	const bool may_consume = names_may_consume(fs, access_caller(req), log);
+	struct key_stamp stamp;
+	if (temporary != NULL) {
+		reply_node(fs, req, temporary, NULL);
+		return;
+	}
+	/* A name with a condition is only ever created: if it could be found, mv would begin by removing the key. */
+	if (name->version != SERVICE_VERSION_ANY || (caller != NULL && caller->deleted == keys_hash_name(log, name))) {
+		reply_absent(fs, req, log, name, name->version != SERVICE_VERSION_ANY);
+		return;
+	}
+	const enum key_listing listing = may_consume ? folder_keys_find(fs, req, log, keys_key(name), &stamp)
+	                                             : KEY_UNLISTED;
+	if (listing == KEY_FOUND)
+		reply_version(fs, req, log, name, stamp, true);
+	else
+		calls_ask(fs, req,
+		           &(struct key_query){
+				   .read = {.kind = SERVICE_KEY_STAT, .log = log, .fresh = listing != KEY_RECENT},
+				   .answered = looked_up,
+				   .name = *name,
+				   .number = listing,
+				   .may_consume = may_consume});
+}

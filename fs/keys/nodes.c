@@ -1,0 +1,342 @@
+/* nodes: the table of keys' nodes, by id and by key, and the memory of their contents.
+ *
+ * Unlike other ids, these say nothing of their file but its log. None is given twice, so one that is not in the table
+ * is stale, and the kernel looks its name up again. */
+#include "fs/keys/private.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define FNV_BASIS UINT64_C(0xcbf29ce484222325)
+#define FNV_PRIME UINT64_C(0x100000001b3)
+#define GOLDEN UINT64_C(0x9e3779b97f4a7c15)
+
+uint64_t keys_hash(uint32_t log, struct service_bytes key)
+{
+	uint64_t hash = FNV_BASIS + log * GOLDEN;
+	for (uint32_t i = 0; i < key.size; i++)
+		hash = (hash ^ ((const unsigned char *)key.data)[i]) * FNV_PRIME;
+	hash = (hash ^ hash >> 32) * GOLDEN;
+	return hash ^ hash >> 32;
+}
+
+uint64_t keys_hash_name(uint32_t log, const struct service_key_name *name)
+{
+	return keys_hash(log, keys_key(name)) + name->version * GOLDEN;
+}
+
+/* ---- Contents ---- */
+
+int nodes_resize(struct fs *fs, struct buffer *content, uint64_t size)
+{
+	const size_t before = content->capacity;
+	if (size > SERVICE_RECORD_SIZE_MAX)
+		return -EMSGSIZE;
+	size_t after = BUFFER_CAPACITY_MIN;
+	while (after < size)
+		after *= 2;
+	if (size > before && fs->keys->memory_size - before + after > KEYS_MEMORY_MAX)
+		return -ENOMEM;
+	if (size > content->size) {
+		if (buffer_reserve(content, size - content->size) != 0)
+			return -ENOMEM;
+		memset(buffer_end(content), 0, size - content->size);
+	}
+	fs->keys->memory_size += content->capacity - before;
+	content->size = size;
+	return 0;
+}
+
+int nodes_fill(struct fs *fs, struct buffer *content, const void *data, size_t size)
+{
+	const int rc = nodes_resize(fs, content, size);
+	if (rc == 0 && size > 0)
+		memcpy(content->data, data, size);
+	return rc;
+}
+
+void nodes_empty(struct fs *fs, struct buffer *content)
+{
+	fs->keys->memory_size -= content->capacity;
+	buffer_finish(content);
+}
+
+/* ---- The table ---- */
+
+struct key_node *nodes_find(const struct fs *fs, uint64_t id)
+{
+	struct key_node *node = LIST_FIRST(&fs->keys->by_id[node_number(id) % KEYS_BUCKETS]);
+	while (node != NULL && node->state.id != id)
+		node = LIST_NEXT(node, by_id);
+	return node;
+}
+
+struct key_node *nodes_next(const struct fs *fs, uint32_t log, struct service_bytes key, const struct key_node *after)
+{
+	struct key_node *node = after != NULL ? LIST_NEXT(after, by_key)
+	                                      : LIST_FIRST(&fs->keys->by_key[keys_hash(log, key) % KEYS_BUCKETS]);
+	while (node != NULL &&
+	       (node->state.log != log || node->key_size != key.size || memcmp(node->key, key.data, key.size) != 0))
+		node = LIST_NEXT(node, by_key);
+	return node;
+}
+
+static void leave_list(struct keys *keys, struct key_node *node)
+{
+	TAILQ_REMOVE(&keys->lists[node->state.list], node, link);
+	keys->counts[node->state.list]--;
+}
+
+static void join_list(struct keys *keys, struct key_node *node, enum key_list list)
+{
+	node->state.list = list;
+	TAILQ_INSERT_TAIL(&keys->lists[list], node, link);
+	keys->counts[list]++;
+}
+
+static void drop(struct fs *fs, struct key_node *node)
+{
+	leave_list(fs->keys, node);
+	LIST_REMOVE(node, by_id);
+	LIST_REMOVE(node, by_key);
+	nodes_empty(fs, &node->content);
+	free(node->key);
+	free(node);
+}
+
+void nodes_move(struct fs *fs, struct key_node *node, enum key_list list)
+{
+	leave_list(fs->keys, node);
+	if (list <= KEY_NAMED && fs->keys->counts[list] >= KEYS_IDLE_MAX)
+		drop(fs, TAILQ_FIRST(&fs->keys->lists[list]));
+	join_list(fs->keys, node, list);
+}
+
+void nodes_tidy(struct fs *fs, struct key_node *node)
+{
+	if (node->state.list == KEY_TEMPORARY)
+		return;
+	if (!LIST_EMPTY(&node->files)) {
+		nodes_move(fs, node, KEY_OPEN);
+	} else if (node->state.lookups == 0) {
+		drop(fs, node);
+	} else if (node->state.list == KEY_OPEN) {
+		nodes_empty(fs, &node->content);
+		nodes_move(fs, node, KEY_NAMED);
+	}
+}
+
+int nodes_rename(struct fs *fs, struct key_node *node, const struct service_key_name *name)
+{
+	char *const key = malloc(name->size + 1);
+	if (key == NULL)
+		return -ENOMEM;
+	if (node->key != NULL)
+		LIST_REMOVE(node, by_key);
+	free(node->key);
+	node->key = memcpy(key, name->key, name->size + 1);
+	node->key_size = name->size;
+	node->state.condition = name->version;
+	node->hash = keys_hash(node->state.log, keys_key(name));
+	LIST_INSERT_HEAD(&fs->keys->by_key[node->hash % KEYS_BUCKETS], node, by_key);
+	return 0;
+}
+
+void nodes_name(const struct key_node *node, struct service_key_name *name)
+{
+	name->version = node->state.condition;
+	name->size = node->key_size;
+	memcpy(name->key, node->key, node->key_size + 1);
+}
+
+static struct key_node *insert(struct fs *fs, const struct key_node_state *state, const struct service_key_name *name)
+{
+	struct key_node *const node = calloc(1, sizeof *node);
+	if (node == NULL)
+		return NULL;
+	node->state = *state;
+	if (nodes_rename(fs, node, name) != 0) {
+		free(node);
+		return NULL;
+	}
+	LIST_INSERT_HEAD(&fs->keys->by_id[node_number(state->id) % KEYS_BUCKETS], node, by_id);
+	join_list(fs->keys, node, state->list);
+	return node;
+}
+
+struct key_node *nodes_add(struct fs *fs, uint32_t log, const struct service_key_name *name)
+{
+	struct key_node_state state = {.log = log, .list = KEY_LISTED, .stamp = {.version = SERVICE_VERSION_NONE}};
+	if (node_make(&fs->keep, log, NODE_KEY, tree_number(fs, NODE_KEY), &state.id) != 0)
+		return NULL;
+	struct key_node *const node = insert(fs, &state, name);
+	if (node != NULL)
+		nodes_move(fs, node, KEY_LISTED);
+	return node;
+}
+
+int keys_table_create(struct fs *fs)
+{
+	fs->keys = calloc(1, sizeof *fs->keys);
+	if (fs->keys == NULL)
+		return -ENOMEM;
+	for (int list = 0; list < KEY_LIST_COUNT; list++)
+		TAILQ_INIT(&fs->keys->lists[list]);
+	TAILQ_INIT(&fs->keys->changes);
+	return 0;
+}
+
+void keys_table_clear(struct fs *fs)
+{
+	for (int list = 0; list < KEY_LIST_COUNT; list++)
+		for (struct key_node *node = TAILQ_FIRST(&fs->keys->lists[list]), *next; node != NULL; node = next) {
+			next = TAILQ_NEXT(node, link);
+			drop(fs, node);
+		}
+}
+
+void keys_table_destroy(struct fs *fs)
+{
+	keys_table_clear(fs);
+	free(fs->keys);
+}
+
+/* ---- From one process to the next: the callers, and then each node with its key and content ---- */
+
+struct saved {
+	struct key_node_state state;
+	uint32_t key_size, content_size;
+};
+
+static int add_saved(struct buffer *all, const struct key_node *node)
+{
+	const struct saved saved = {node->state, node->key_size, (uint32_t)node->content.size};
+	if (buffer_add(all, &saved, sizeof saved) != 0 || buffer_add(all, node->key, node->key_size) != 0)
+		return -ENOMEM;
+	return buffer_add(all, node->content.data, node->content.size);
+}
+
+int keys_save(struct fs *fs)
+{
+	struct buffer all = {0};
+	uint32_t number;
+	uint64_t place;
+	int rc = buffer_add(&all, fs->keys->callers, sizeof fs->keys->callers);
+	for (int list = 0; list < KEY_LIST_COUNT; list++)
+		for (const struct key_node *node = TAILQ_FIRST(&fs->keys->lists[list]); node != NULL && rc == 0;
+		     node = TAILQ_NEXT(node, link))
+			rc = add_saved(&all, node);
+	if (rc == 0 && all.size > sizeof fs->keys->callers) {
+		rc = keep_add(&fs->keep, all.data, all.size, &place);
+		rc = rc != 0 ? rc : keep_take(&fs->keep, &number);
+		if (rc == 0)
+			fs->keep.files[number] = (struct keep_file){
+				.dirty = KEEP_KEYS, .rest = place, .rest_size = all.size};
+	}
+	buffer_finish(&all);
+	return rc;
+}
+
+static int load_nodes(struct fs *fs, const char *bytes, size_t size)
+{
+	struct service_key_name name;
+	struct saved saved;
+	size_t at = sizeof fs->keys->callers;
+	if (size < at)
+		return -EPROTO;
+	memcpy(fs->keys->callers, bytes, at);
+	while (size - at >= sizeof saved) {
+		memcpy(&saved, bytes + at, sizeof saved);
+		at += sizeof saved;
+		if (saved.key_size > SERVICE_KEY_NAME_MAX || saved.state.list >= KEY_LIST_COUNT ||
+		    (size_t)saved.key_size + saved.content_size > size - at)
+			return -EPROTO;
+		name = (struct service_key_name){.version = saved.state.condition, .size = saved.key_size};
+		memcpy(name.key, bytes + at, name.size);
+		struct key_node *const node = insert(fs, &saved.state, &name);
+		if (node == NULL || nodes_fill(fs, &node->content, bytes + at + name.size, saved.content_size) != 0)
+			return -ENOMEM;
+		at += name.size + saved.content_size;
+	}
+	return at == size ? 0 : -EPROTO;
+}
+
+int keys_load(struct fs *fs)
+{
+	int rc = 0;
+	for (uint32_t number = 0; number < fs->keep.head->file_end && rc == 0; number++) {
+		const struct keep_file *const file = &fs->keep.files[number];
+		char *bytes = NULL;
+		if (file->type != 0 || file->dirty != KEEP_KEYS)
+			continue;
+		if (fs->keep.head->ended != 0)
+			rc = keep_read(&fs->keep, file->rest, file->rest_size, &bytes);
+		if (bytes != NULL)
+			rc = load_nodes(fs, bytes, file->rest_size);
+		free(bytes);
+		keep_give(&fs->keep, number);
+	}
+	return rc;
+}
+
+/* ---- For inotify/ ---- */
+
+static bool is_plain(const struct key_node *node)
+{
+	return node->state.condition == SERVICE_VERSION_ANY && node->state.list != KEY_TEMPORARY;
+}
+
+uint64_t keys_next_node(const struct fs *fs, uint32_t log, struct service_bytes key, uint64_t after)
+{
+	uint64_t lowest = 0;
+	for (const struct key_node *node = NULL; (node = nodes_next(fs, log, key, node)) != NULL;)
+		if (is_plain(node) && node->state.id > after && (lowest == 0 || node->state.id < lowest))
+			lowest = node->state.id;
+	return lowest;
+}
+
+bool keys_is_announced(const struct fs *fs, uint32_t log, struct service_bytes key, uint64_t told)
+{
+	for (const struct key_node *node = NULL; (node = nodes_next(fs, log, key, node)) != NULL;)
+		if (is_plain(node) && (node->state.announced || node->state.stamp.version < told))
+			return true;
+	return false;
+}
+
+void keys_announce(struct fs *fs, uint32_t log, struct service_bytes key, bool exists)
+{
+	for (struct key_node *node = NULL; (node = nodes_next(fs, log, key, node)) != NULL;) {
+		node->state.announced = exists;
+		if (!exists && LIST_EMPTY(&node->files))
+			node->state.stamp.version = SERVICE_VERSION_NONE;
+	}
+}
+
+uint64_t keys_some_node(struct fs *fs, uint32_t log, struct service_bytes key)
+{
+	struct service_key_name name = {.version = SERVICE_VERSION_ANY, .size = key.size};
+	const uint64_t id = keys_next_node(fs, log, key, 0);
+	if (id != 0 || key.size > SERVICE_KEY_NAME_MAX)
+		return id;
+	memcpy(name.key, key.data, key.size);
+	const struct key_node *const node = nodes_add(fs, log, &name);
+	return node != NULL ? node->state.id : 0;
+}
+
+bool keys_node_attr(const struct fs *fs, uint64_t id, struct stat *attr)
+{
+	const struct key_node *const node = nodes_find(fs, id);
+	if (node == NULL)
+		return false;
+	names_attr(fs, node, NULL, attr);
+	attr->st_uid = node->owner != 0 ? node->owner : attr->st_uid;
+	return true;
+}
+
+void keys_count_lookup(struct fs *fs, uint64_t id)
+{
+	struct key_node *const node = nodes_find(fs, id);
+	if (node != NULL)
+		node->state.lookups++;
+}

@@ -1,0 +1,300 @@
+/* private: what the files of fs/keys/ share. */
+#ifndef CLOG_FS_KEYS_PRIVATE_H
+#define CLOG_FS_KEYS_PRIVATE_H
+
+#include "fs/files/writers.h"
+#include "fs/keys/keys.h"
+#include "service/key_name.h"
+#include "service/keys.h"
+
+/* Bytes of a mount's open keys and temporary files together; past it -ENOMEM. */
+#define KEYS_MEMORY_MAX (64U << 20)
+#define KEYS_MEMORY_REASON "the open keys and temporary files of this mount take 64 MiB"
+/* Nodes in each of the two lists of idle ones. The oldest is dropped: the kernel looks its name up again, and its
+ * watchers get no more events. */
+#define KEYS_IDLE_MAX 65536U
+#define KEYS_TEMPORARY_MAX 1024U          /* files of a mount; past it -ENFILE */
+#define KEYS_TEMPORARY_MS (3600U * 1000U) /* after its last use, until one is appended */
+#define KEYS_CALLER_MS 10000U             /* how long a key_caller holds */
+#define KEYS_BUCKETS 32768U
+#define KEYS_CALLERS 256U
+#define KEYS_OWN_COUNT 1024U
+
+/* A version of a key. */
+struct key_stamp {
+	uint64_t version; /* SERVICE_VERSION_NONE: there is no record */
+	uint64_t time_ns;
+	uint64_t size;
+};
+
+enum key_list {
+	KEY_LISTED, /* idle, and only looked up by programs that were listing the folder */
+	KEY_NAMED,  /* idle, and so more likely to be watched */
+	KEY_OPEN,
+	KEY_TEMPORARY, /* open or not */
+	KEY_LIST_COUNT
+};
+
+/* What the next process gets of a node, besides its key and content. */
+struct key_node_state {
+	uint64_t id;
+	uint64_t lookups;   /* that the kernel has not forgotten */
+	uint64_t condition; /* in its name */
+	uint64_t used_ms;   /* of a temporary file, by the loop's clock */
+	uint64_t creator;   /* of a temporary file (access_pack): other users do not see it */
+	struct key_stamp stamp;
+	uint32_t log;
+	uint32_t list;  /* enum key_list */
+	bool blind;     /* its creator was */
+	bool of_editor; /* a temporary file that is never appended by itself */
+	bool spoiled;   /* a temporary file that is incomplete */
+	bool announced; /* watchers were told that the key exists */
+};
+
+struct key_node {
+	struct key_node_state state;
+	uint64_t hash; /* of its log and key */
+	char *key;
+	uint32_t key_size;
+	uid_t owner;  /* that a user was last shown, or 0 */
+	bool is_sent; /* a temporary file that is being appended */
+	struct buffer content; /* of a temporary file, and afterwards for as long as that is open */
+	LIST_HEAD(, key_file) files;
+	LIST_ENTRY(key_node) by_id, by_key;
+	TAILQ_ENTRY(key_node) link;
+};
+
+/* What the next process gets of an open file, besides its content. */
+struct key_file_state {
+	struct key_stamp stamp; /* that it was opened at, or has made */
+	uint64_t expected;      /* the condition of its next commit */
+	uint64_t committed;     /* bytes at the beginning that an appending commit leaves out */
+	uint64_t command;       /* process_command of the opener */
+	struct writers writers;
+	int32_t error;  /* of a refused write or a failed commit: nothing is committed any more */
+	bool writes;    /* it was opened to write */
+	bool appends;   /* O_APPEND, and not truncated */
+	bool exclusive; /* its condition was asked for, by O_EXCL or in its name */
+	bool blind;
+	bool shared;   /* its content is the node's */
+	bool written;  /* since it was opened */
+	bool unlinked; /* its commits do nothing */
+	bool lost;     /* with the process that had it, and no close has said so yet */
+};
+
+/* An open file. kept->dirty: it has something to commit. */
+struct key_file {
+	struct handle handle;
+	struct key_file_state state;
+	struct key_node *node; /* NULL after a crash, and for the toucher */
+	struct buffer content;
+	struct key_change *commit; /* under way, or NULL */
+	LIST_ENTRY(key_file) link;
+};
+
+/* What a process has done in the last KEYS_CALLER_MS. Names are given by keys_hash_name. */
+struct key_caller {
+	uint64_t until_ms; /* of the loop's clock */
+	uint64_t written;  /* a name that lookups do not find. It finds it, to set its mode or times after the close, */
+	uint64_t size;     /* with this size */
+	uint64_t deleted;  /* a name that it has deleted only to create it again: the key stays meanwhile */
+	pid_t process;
+	bool has_read; /* so it moves keys elsewhere, and its deletions are real */
+};
+
+struct keys {
+	LIST_HEAD(, key_node) by_id[KEYS_BUCKETS], by_key[KEYS_BUCKETS];
+	TAILQ_HEAD(key_nodes, key_node) lists[KEY_LIST_COUNT]; /* oldest first */
+	uint32_t counts[KEY_LIST_COUNT];
+	size_t memory_size; /* that counts against KEYS_MEMORY_MAX */
+	LIST_HEAD(, key_folder) folders;
+	TAILQ_HEAD(key_changes, key_change) changes; /* under way, oldest first */
+	uint64_t change_count;                       /* that have ended */
+	struct key_caller callers[KEYS_CALLERS];     /* by the process's id */
+	struct {
+		uint64_t end; /* its offset plus one */
+		uint32_t log;
+	} own[KEYS_OWN_COUNT]; /* records for keys_is_own, by their offsets */
+};
+
+static inline struct service_bytes keys_key(const struct service_key_name *name)
+{
+	return (struct service_bytes){name->key, name->size};
+}
+
+static inline pid_t keys_pid(fuse_req_t req)
+{
+	return fuse_req_ctx(req)->pid;
+}
+
+static inline struct buffer *keys_content(struct key_file *file)
+{
+	return file->state.shared ? &file->node->content : &file->content;
+}
+
+/* ---- nodes.c ---- */
+
+uint64_t keys_hash(uint32_t log, struct service_bytes key);
+/* The same with the name's condition. */
+uint64_t keys_hash_name(uint32_t log, const struct service_key_name *name);
+/* NULL if it was dropped, or lost in a crash. */
+struct key_node *nodes_find(const struct fs *fs, uint64_t id);
+/* Goes through the nodes of a key, whatever their conditions: `after` is NULL at first, and the result at the end. */
+struct key_node *nodes_next(const struct fs *fs, uint32_t log, struct service_bytes key, const struct key_node *after);
+/* Makes an idle node, which the kernel does not know yet. NULL: no memory. */
+struct key_node *nodes_add(struct fs *fs, uint32_t log, const struct service_key_name *name);
+void nodes_name(const struct key_node *node, struct service_key_name *name);
+/* -ENOMEM. */
+int nodes_rename(struct fs *fs, struct key_node *node, const struct service_key_name *name);
+/* Puts it at the end of a list. */
+void nodes_move(struct fs *fs, struct key_node *node, enum key_list list);
+/* Puts it in the list that its open files call for, unless it is temporary. Frees it if nobody knows it. */
+void nodes_tidy(struct fs *fs, struct key_node *node);
+/* Sets the size of a content, adding zeros. -EMSGSIZE, -ENOMEM. */
+int nodes_resize(struct fs *fs, struct buffer *content, uint64_t size);
+int nodes_fill(struct fs *fs, struct buffer *content, const void *data, size_t size);
+void nodes_empty(struct fs *fs, struct buffer *content);
+
+/* ---- calls.c ---- */
+
+/* A request that waits for a read by key, or for a change of this mount's. */
+struct key_query {
+	struct pending pending;
+	struct service_read read; /* its key is the name's, unless it is set */
+	/* req is not NULL. status is the read's, but -EMEDIUMTYPE or -EACCES for a caller that is blind. */
+	void (*answered)(struct fs *fs, fuse_req_t req, struct key_query *query, int status);
+	struct handle *handle; /* kept as long as this; may be NULL */
+	struct service_key_name name;
+	struct fuse_file_info file;
+	uint64_t node;
+	uint64_t number; /* for answered() */
+	size_t size;     /* likewise */
+	bool may_consume;
+	/* Private. */
+	bool reads;
+	STAILQ_ENTRY(key_query) link;
+	char key[];
+};
+
+/* A change on its way. It is freed after answered(). */
+struct key_change {
+	struct pending pending;
+	struct service_key_change change; /* its keys are set from the names */
+	/* Answers the request, which may be NULL. */
+	void (*answered)(struct fs *fs, fuse_req_t req, struct key_change *change, int status);
+	struct handle *handle; /* kept as long as this; may be NULL */
+	struct service_key_name name, to;
+	uint64_t node; /* for answered() */
+	bool late;     /* its caller's close(2) has returned, so reads on this mount wait for it */
+	/* Private. */
+	bool queued; /* it waits for room */
+	uint64_t since_ms;
+	STAILQ_HEAD(, key_query) waiting;
+	TAILQ_ENTRY(key_change) link;
+	char value[];
+};
+
+static inline bool keys_is_blind(int status)
+{
+	return status == -EMEDIUMTYPE || status == -EACCES;
+}
+
+/* Reads, with a copy of the question. answered() is called now or later, unless the caller dies. */
+void calls_ask(struct fs *fs, fuse_req_t req, const struct key_query *question);
+/* The same, but waits for a change instead. */
+void calls_wait(struct fs *fs, fuse_req_t req, const struct key_query *question, struct key_change *change);
+/* Makes a change with a copy of the value, to fill in and start. NULL: no memory. */
+struct key_change *calls_prepare(enum service_key_action action, uint32_t log, const void *value, size_t size);
+/* answered() is called now or later. */
+void calls_change(struct fs *fs, fuse_req_t req, struct key_change *change);
+/* Raises the event key_failed. reason may be NULL for that of the error. */
+void calls_report(const struct fs *fs, uint32_t log, struct service_bytes key, uid_t uid, int error,
+                  const char *reason);
+
+/* ---- names.c ---- */
+
+/* What is known of the caller's process. With `update` the entry is made or renewed, and never NULL. */
+struct key_caller *names_caller(struct fs *fs, pid_t caller, bool update);
+/* The caller has written a node. Notes that if lookups would not find its name. */
+void names_note_written(struct fs *fs, fuse_req_t req, const struct key_node *node, bool blind, size_t size);
+/* The caller's draft of a name, or one that an ancestor of it has opened; else NULL. */
+struct key_file *names_draft(const struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name);
+/* The open file of a node that the caller most likely means, or NULL: the kernel does not say. */
+struct key_file *names_file(const struct key_node *node, fuse_req_t req);
+/* Whether the caller may read a log's keys. No event tells of a refusal. */
+bool names_may_consume(const struct fs *fs, struct auth_principal principal, uint32_t log);
+/* The version in the answer to a read of one key that ended with 0 or -ENOENT. */
+struct key_stamp names_stamp(const struct service_read *read, int status);
+/* The st_ino of a key with that keys_hash. */
+uint64_t names_ino(uint64_t hash);
+void names_lookup(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name);
+/* Gives the attributes of a node, as seen through an open file, which may be NULL. */
+void names_attr(const struct fs *fs, const struct key_node *node, struct key_file *file, struct stat *attr);
+/* The same as the caller is to see them (tree_own). */
+void names_own_attr(const struct fs *fs, fuse_req_t req, struct key_node *node, struct key_file *file,
+                    struct stat *attr);
+/* Answers a question for them. */
+void names_reply_attr(struct fs *fs, fuse_req_t req, struct key_node *node, struct key_file *file);
+
+/* ---- folder.c ---- */
+
+void folder_keys_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *info);
+void folder_keys_read(struct handle *handle, fuse_req_t req, size_t size, off_t position);
+enum key_listing {
+	KEY_UNLISTED, /* the caller is not listing the folder */
+	KEY_EXPIRED,  /* it is, and its next lookup asks the leader */
+	KEY_RECENT,   /* the leader was asked a moment ago, so the member's own state will do */
+	KEY_FOUND,    /* and the listing has the key: *stamp is set */
+};
+enum key_listing folder_keys_find(struct fs *fs, fuse_req_t req, uint32_t log, struct service_bytes key,
+                                  struct key_stamp *stamp);
+
+/* ---- open.c ---- */
+
+void open_key(struct fs *fs, fuse_req_t req, struct key_node *node, struct fuse_file_info *info);
+void open_new_key(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name, mode_t mode,
+                 struct fuse_file_info *info);
+void open_write(struct fs *fs, struct key_file *file, const struct write *write);
+/* Truncates through an open file, which may be NULL, and answers with the attributes. */
+void open_truncate(struct fs *fs, fuse_req_t req, struct key_node *node, struct key_file *file, uint64_t size);
+
+/* ---- close.c ---- */
+
+/* Whether the caller is a shell. Shells ignore the errors of close(2). */
+bool close_is_shell(pid_t caller);
+/* Commits a draft that is complete, and answers the request. */
+void close_key(struct fs *fs, fuse_req_t req, struct key_file *file, enum draft_end end);
+/* The file commits nothing any more, and its writes fail. Raises an event the first time. */
+void close_spoil(struct key_file *file, int error, const char *reason);
+
+/* ---- move.c ---- */
+
+void move_unlink(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name);
+void move_rename(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *from,
+                 const struct service_key_name *to, bool replaces);
+
+/* ---- temporary.c ---- */
+
+enum temporary_kind {
+	TEMPORARY_NO,
+	TEMPORARY_YES,
+	TEMPORARY_EDITORS, /* a swap or backup file */
+	TEMPORARY_PROBE, /* vim tests whether it may move the old file away, which would remove the key for a moment */
+};
+/* What a file is that the caller creates with these flags and this mode. */
+enum temporary_kind temporary_judge(pid_t caller, const struct service_key_name *name, int flags, mode_t mode,
+                                    bool blind);
+/* Makes a new node a temporary file. -ENFILE. */
+int temporary_begin(struct fs *fs, struct key_node *node, struct auth_principal creator, bool blind,
+                    enum temporary_kind kind);
+/* It is no temporary file any more. The node may be freed. */
+void temporary_end(struct fs *fs, struct key_node *node);
+/* Removes it: those who have it open keep its content. */
+void temporary_remove(struct fs *fs, struct key_node *node);
+bool temporary_is_visible(const struct key_node *node, uid_t uid);
+/* The caller's temporary file of a name, or NULL. */
+struct key_node *temporary_find(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name);
+/* Whether an open file of the node has writes that are neither synced nor closed. */
+bool temporary_is_incomplete(const struct key_node *node);
+
+#endif

@@ -1,0 +1,160 @@
+/* temporary: files that a program writes in order to rename or remove them.
+ *
+ * In a drop folder a record cannot be renamed, so such a file stays in this mount's memory until its rename appends it.
+ * One that is never renamed is appended under its own name: after KEYS_TEMPORARY_MS, or when the mount ends. In a
+ * compacted log these files are ordinary keys. Only an editor's swap and backup files are never appended anywhere. */
+#include "fs/keys/private.h"
+
+#include "fs/process.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+
+#define VIM_PROBE 4913U /* its first name; if that exists, it adds the step */
+#define VIM_PROBE_STEP 123U
+
+static bool begins(const char *name, const char *prefix)
+{
+	return strncmp(name, prefix, strlen(prefix)) == 0;
+}
+
+static bool ends(const char *name, const char *suffix)
+{
+	const size_t size = strlen(name);
+	return size > strlen(suffix) && strcmp(name + size - strlen(suffix), suffix) == 0;
+}
+
+static bool is_vim(pid_t caller)
+{
+	static const char *const programs[] = {"vi",     "vim",       "view",     "vimdiff", "gvim",     "nvim", "ex",
+	                                       "editor", "vim.basic", "vim.tiny", "vim.nox", "vim.gtk3", NULL};
+	return process_runs(caller, programs);
+}
+
+enum temporary_kind temporary_judge(pid_t caller, const struct service_key_name *name, int flags, mode_t mode,
+                                    bool blind)
+{
+	const char *const key = name->key;
+	uint64_t number;
+	if (name->version != SERVICE_VERSION_ANY)
+		return TEMPORARY_NO;
+	if (records_offset(key, &number) && number >= VIM_PROBE && (number - VIM_PROBE) % VIM_PROBE_STEP == 0 &&
+	    (flags & O_EXCL) && is_vim(caller))
+		return TEMPORARY_PROBE;
+	if ((ends(key, "~") || (begins(key, ".") && strstr(key, ".sw") != NULL)) && is_vim(caller))
+		return TEMPORARY_EDITORS;
+	/* mkstemp(3) and its equals in other languages. cp, tar and shells open for writing only. */
+	const bool unique = (flags & (O_ACCMODE | O_EXCL)) == (O_RDWR | O_EXCL) && (mode & 077) == 0;
+	return blind && (unique || ends(key, ".tmp") || ends(key, ".part")) ? TEMPORARY_YES : TEMPORARY_NO;
+}
+
+int temporary_begin(struct fs *fs, struct key_node *node, struct auth_principal creator, bool blind,
+                    enum temporary_kind kind)
+{
+	if (fs->keys->counts[KEY_TEMPORARY] >= KEYS_TEMPORARY_MAX)
+		return -ENFILE;
+	node->state.creator = access_pack(creator);
+	node->state.of_editor = kind == TEMPORARY_EDITORS;
+	node->state.blind = blind;
+	node->state.used_ms = uv_now(fs->poll.loop);
+	nodes_move(fs, node, KEY_TEMPORARY);
+	session_look(fs);
+	return 0;
+}
+
+void temporary_end(struct fs *fs, struct key_node *node)
+{
+	nodes_move(fs, node, KEY_OPEN);
+	nodes_tidy(fs, node);
+}
+
+void temporary_remove(struct fs *fs, struct key_node *node)
+{
+	for (struct key_file *file = LIST_FIRST(&node->files); file != NULL; file = LIST_NEXT(file, link))
+		file->state.unlinked = true;
+	temporary_end(fs, node);
+}
+
+bool temporary_is_visible(const struct key_node *node, uid_t uid)
+{
+	return uid == access_unpack(node->state.creator).uid || uid == 0;
+}
+
+struct key_node *temporary_find(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name)
+{
+	for (struct key_node *node = NULL; (node = nodes_next(fs, log, keys_key(name), node)) != NULL;)
+		if (node->state.list == KEY_TEMPORARY && name->version == SERVICE_VERSION_ANY &&
+		    temporary_is_visible(node, fuse_req_ctx(req)->uid))
+			return node;
+	return NULL;
+}
+
+/* ---- Files that nobody has renamed ---- */
+
+static void report(const struct fs *fs, const struct key_node *node, int error, const char *reason)
+{
+	calls_report(fs, node->state.log, (struct service_bytes){node->key, node->key_size},
+	             access_unpack(node->state.creator).uid, error, reason);
+}
+
+static void appended(struct fs *fs, fuse_req_t req, struct key_change *change, int status)
+{
+	struct key_node *const node = nodes_find(fs, change->node);
+	(void)req;
+	if (node == NULL || node->state.list != KEY_TEMPORARY)
+		return;
+	node->is_sent = false;
+	if (status != 0)
+		report(fs, node, status, NULL);
+	/* After a refusal that may pass, it gets another turn. */
+	if (status == -EHOSTUNREACH || status == -ENOSPC || status == -EDQUOT || status == -ENOMEM)
+		node->state.used_ms = uv_now(fs->poll.loop);
+	else
+		temporary_remove(fs, node);
+}
+
+static void settle_one(struct fs *fs, struct key_node *node)
+{
+	if (node->state.of_editor || node->state.spoiled) {
+		temporary_remove(fs, node);
+		return;
+	}
+	const int rc = access_ask(fs, access_unpack(node->state.creator), node->state.id, true);
+	if (rc != 0) {
+		report(fs, node, rc, NULL);
+		temporary_remove(fs, node);
+		return;
+	}
+	struct key_change *const change =
+		calls_prepare(SERVICE_KEY_PUT, node->state.log, node->content.data, node->content.size);
+	if (change == NULL)
+		return;
+	nodes_name(node, &change->name);
+	change->node = node->state.id;
+	change->late = true;
+	change->answered = appended;
+	node->is_sent = true;
+	calls_change(fs, NULL, change);
+}
+
+bool temporary_is_incomplete(const struct key_node *node)
+{
+	for (const struct key_file *file = LIST_FIRST(&node->files); file != NULL; file = LIST_NEXT(file, link))
+		if (file->handle.kept->dirty)
+			return true;
+	return false;
+}
+
+bool keys_expire(struct fs *fs, uint64_t now_ms)
+{
+	const bool ends_now = now_ms == UINT64_MAX;
+	for (struct key_node *node = TAILQ_FIRST(&fs->keys->lists[KEY_TEMPORARY]), *next; node != NULL; node = next) {
+		next = TAILQ_NEXT(node, link);
+		const bool abandoned = LIST_EMPTY(&node->files) && now_ms - node->state.used_ms >= KEYS_TEMPORARY_MS &&
+		                       !fs->leaving && !fs->draining && settle_done(fs);
+		if (!node->is_sent && (ends_now ? !temporary_is_incomplete(node) : abandoned))
+			settle_one(fs, node);
+	}
+	return fs->keys->counts[KEY_TEMPORARY] > 0;
+}

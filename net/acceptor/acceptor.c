@@ -1,0 +1,327 @@
+#include "net/acceptor/acceptor.h"
+
+#include "base/chain/chain.h"
+#include "base/channel/local.h"
+#include "base/error/error.h"
+
+#include <arpa/inet.h>
+#include <assert.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <uv.h>
+
+#define EVENTS_PER_S 10u
+#define UNLISTED "clogd's --plaintext-from does not include the client's address, so it may not connect without TLS"
+
+/* ---- Refusing ---- */
+
+static void refuse(struct acceptor_client *client, enum observe_refusal refusal, const char *reason)
+{
+	const struct acceptor_protocol *protocol = client->acceptor->protocol;
+	observe_refused_connection(protocol->label, refusal);
+	protocol->refused(client, refusal, reason);
+}
+
+bool acceptor_refuse_failed(struct acceptor_client *client, int status, const char *sentence)
+{
+	if (status != -EACCES && status != -EPROTO)
+		return false;
+	if (client->acceptor->options.plaintext.count == 0 && strcmp(sentence, CHANNEL_NO_TLS) == 0)
+		sentence = CHANNEL_NO_TLS ", and clogd runs without --plaintext-from";
+	refuse(client, status == -EACCES ? OBSERVE_UNTRUSTED : OBSERVE_MALFORMED, sentence);
+	return true;
+}
+
+bool acceptor_may_report(struct acceptor *acceptor)
+{
+	if (uv_now(acceptor->loop) >= acceptor->events_until_ms) {
+		acceptor->events_until_ms = uv_now(acceptor->loop) + 1000;
+		acceptor->event_count = 0;
+	}
+	return acceptor->event_count++ < EVENTS_PER_S;
+}
+
+/* ---- Identifying ---- */
+
+/* Returns why the client is not trusted, or NULL. Sets the principal only after every check has passed. */
+static const char *identify(struct acceptor_client *client, const struct channel *channel)
+{
+	const struct acceptor *acceptor = client->acceptor;
+	const struct tls_identity *identity = channel_identity(channel);
+	struct auth_principal user = {.kind = AUTH_USER, .uid = (uid_t)-1, .gid = (gid_t)-1}; /* TCP reveals no group */
+	switch (client->transport) {
+	case ACCEPTOR_UNLISTED:
+		client->outsider = "a token is needed: with --plaintext-from, clogd identifies local users only at its "
+				   "local socket and its mount";
+		break;
+	case ACCEPTOR_LISTED:
+	case ACCEPTOR_TLS:
+		if (client->transport == ACCEPTOR_LISTED && channel_is_plain(channel))
+			client->principal = (struct auth_principal){.kind = AUTH_ANONYMOUS,
+			                                            .name = AUTH_ANONYMOUS_NAME};
+		if (identity == NULL)
+			break;
+		if (strcmp(identity->cluster, tls_context_identity(acceptor->options.tls)->cluster) != 0)
+			return "its certificate is for another cluster";
+		client->principal = (struct auth_principal){.kind = AUTH_CERTIFICATE, .name = identity->name};
+		break;
+	case ACCEPTOR_LOOPBACK:
+		if (channel_peer_uid(channel_socket(channel), &user.uid) != 0)
+			return "the kernel does not tell whose process it is";
+		client->principal = user;
+		break;
+	case ACCEPTOR_LOCAL: {
+		const gid_t group = acceptor->options.auth->group;
+		const int rc = local_peer(channel_socket(channel), acceptor->folder, group, &user.uid, &user.gid);
+		if (rc == 0)
+			client->principal = user;
+		else
+			client->outsider = local_refusal(rc);
+	}
+	}
+	return NULL;
+}
+
+bool acceptor_identify(struct acceptor_client *client, const struct channel *channel)
+{
+	assert(client->principal.kind == AUTH_NOBODY);
+	const char *reason = identify(client, channel);
+	if (reason == NULL || client->acceptor->protocol->keeps_unidentified)
+		return true;
+	refuse(client, OBSERVE_UNTRUSTED, reason);
+	return false;
+}
+
+const char *acceptor_address_for(const struct acceptor_client *client, const struct channel *channel,
+                                 const char *address, char text[SERVICE_ADDRESS_SIZE])
+{
+	struct sockaddr_storage there, here;
+	char host[INET6_ADDRSTRLEN];
+	const char *const port = address != NULL ? strrchr(address, ':') : NULL;
+	if (client->principal.kind != AUTH_ANONYMOUS || !client->acceptor->options.any_host || port == NULL ||
+	    channel == NULL)
+		return address;
+	/* Any other host is another member's own choice. */
+	if (strncmp(address, client->acceptor->address, (size_t)(port + 1 - address)) != 0 &&
+	    strncmp(address, "127.", 4) != 0)
+		return address;
+	channel_ends(channel, &there, &here);
+	const struct in6_addr *const six = &((const struct sockaddr_in6 *)&here)->sin6_addr;
+	const bool mapped = here.ss_family == AF_INET6 && IN6_IS_ADDR_V4MAPPED(six);
+	const int family = mapped ? AF_INET : here.ss_family;
+	const void *const bytes = here.ss_family == AF_INET
+	                                  ? (const void *)&((const struct sockaddr_in *)&here)->sin_addr
+	                                  : six->s6_addr + (mapped ? 12 : 0);
+	if (inet_ntop(family, bytes, host, sizeof host) == NULL)
+		return address;
+	snprintf(text, SERVICE_ADDRESS_SIZE, family == AF_INET ? "%s%s" : "[%s]%s", host, port);
+	return text;
+}
+
+/* ---- Accepting ---- */
+
+/* Applies the table in acceptor.h to a TCP connection that was just accepted, if there are plaintext networks. */
+static enum acceptor_transport judge_address(const struct acceptor_options *options, struct channel *channel)
+{
+	static const struct acceptor_networks loopback = {2, {{AF_INET, 8, {127}}, {AF_INET6, 128, {[15] = 1}}}};
+	struct sockaddr_storage there, here;
+	channel_ends(channel, &there, &here);
+	if (acceptor_networks_include(&options->plaintext, &there)) {
+		channel_allow_plain(channel);
+		return ACCEPTOR_LISTED;
+	}
+	if (options->tls != NULL || !acceptor_networks_include(&loopback, &there))
+		channel_refuse_plain(channel, UNLISTED);
+	return options->tls != NULL ? ACCEPTOR_TLS : ACCEPTOR_UNLISTED;
+}
+
+static void admit(struct acceptor *acceptor, struct acceptor_client *client, struct channel *channel)
+{
+	const struct acceptor_protocol *protocol = acceptor->protocol;
+	channel_address(channel, client->address);
+	CHAIN_JOIN(acceptor->strangers, client, next, place);
+	acceptor->stranger_count++;
+	observe_connections(protocol->label, ++acceptor->connection_count);
+	protocol->accepted(acceptor->owner, client, channel);
+	if (acceptor->connection_count > protocol->connections_max) {
+		refuse(client, OBSERVE_CROWDED, "there are too many connections");
+	} else if (acceptor->stranger_count > protocol->strangers_max) {
+		struct acceptor_client *oldest = acceptor->strangers;
+		while (oldest->next != NULL)
+			oldest = oldest->next;
+		refuse(oldest, OBSERVE_CROWDED, "too many newer connections have not logged in either");
+	}
+}
+
+/* libuv reports no further connection at a socket until this one is accepted, so `waiting` must record a delay. */
+static void accept_at(struct acceptor *acceptor, uv_stream_t *socket)
+{
+	const struct acceptor_protocol *protocol = acceptor->protocol;
+	const struct acceptor_options *options = &acceptor->options;
+	const enum acceptor_transport transport = socket == acceptor->local ? ACCEPTOR_LOCAL
+	                                          : options->tls != NULL    ? ACCEPTOR_TLS
+	                                                                    : ACCEPTOR_LOOPBACK;
+	const enum tls_side side = options->tls_1_2 ? TLS_ACCEPT_ANYBODY_1_2 : TLS_ACCEPT_ANYBODY;
+	struct tls_context *tls = NULL;
+	if (transport == ACCEPTOR_TLS)
+		tls = options->tls_now != NULL ? options->tls_now(options->tls_arg) : options->tls;
+	assert((tls != NULL) == (transport == ACCEPTOR_TLS));
+	const bool full = protocol->queues && acceptor->connection_count >= protocol->connections_max;
+	struct acceptor_client *client = full ? NULL : calloc(1, protocol->connection_size);
+	struct channel *channel;
+	const int rc = client == NULL
+	                       ? -ENOMEM
+	                       : channel_accept(&channel, acceptor->channels, socket, tls, side, protocol->ops, client);
+	acceptor->waiting |= rc == -ENOMEM;
+	if (rc == -EMFILE)
+		observe_refused_connection(protocol->label, OBSERVE_FILES);
+	if (rc != 0) {
+		free(client);
+		return;
+	}
+	*client = (struct acceptor_client){acceptor, transport, .since_ms = uv_now(acceptor->loop)};
+	if (transport != ACCEPTOR_LOCAL && options->plaintext.count > 0)
+		client->transport = judge_address(options, channel);
+	admit(acceptor, client, channel);
+}
+
+static void accept_waiting(struct acceptor *acceptor)
+{
+	const bool waited = acceptor->waiting;
+	acceptor->waiting = false;
+	if (waited && acceptor->tcp != NULL)
+		accept_at(acceptor, acceptor->tcp);
+	if (waited && acceptor->local != NULL)
+		accept_at(acceptor, acceptor->local);
+}
+
+static void on_connection(uv_stream_t *socket, int status)
+{
+	struct acceptor *acceptor = socket->data;
+	if (acceptor->protocol->wake != NULL)
+		acceptor->protocol->wake(acceptor->owner);
+	if (status == 0)
+		accept_at(acceptor, socket);
+}
+
+void acceptor_welcome(struct acceptor_client *client)
+{
+	struct acceptor *acceptor = client->acceptor;
+	acceptor->stranger_count -= client->place != NULL;
+	CHAIN_LEAVE(client, next, place);
+	assert((acceptor->stranger_count == 0) == (acceptor->strangers == NULL));
+}
+
+void acceptor_leave(struct acceptor_client *client)
+{
+	struct acceptor *acceptor = client->acceptor;
+	acceptor_welcome(client);
+	assert(acceptor->connection_count > acceptor->stranger_count);
+	observe_connections(acceptor->protocol->label, --acceptor->connection_count);
+	if (acceptor->protocol->queues)
+		accept_waiting(acceptor);
+}
+
+void acceptor_tick(struct acceptor *acceptor)
+{
+	for (struct acceptor_client *client = acceptor->strangers, *next; client != NULL; client = next) {
+		next = client->next;
+		if (uv_now(acceptor->loop) >= client->since_ms + acceptor->protocol->stranger_ms)
+			refuse(client, OBSERVE_LATE, "it has not completed its handshake or login in time");
+	}
+	accept_waiting(acceptor);
+}
+
+/* ---- Starting and stopping ---- */
+
+static bool is_guarded(const struct acceptor_options *options)
+{
+	return options->tls != NULL || options->plaintext.count > 0;
+}
+
+static int listen_at(struct acceptor *acceptor, const struct acceptor_options *options, struct clog_error *err)
+{
+	const struct acceptor_protocol *protocol = acceptor->protocol;
+	struct sockaddr_storage address;
+	char bound[CHANNEL_ADDRESS_SIZE];
+	uv_tcp_t *tcp = malloc(sizeof *tcp);
+	if (tcp == NULL)
+		return clog_error_set(err, -ENOMEM, "no memory");
+	uv_tcp_init(acceptor->loop, tcp);
+	tcp->data = acceptor;
+	acceptor->tcp = (uv_stream_t *)tcp;
+	const int widened = channel_listen(tcp, protocol->name, options->listen, is_guarded(options), protocol->backlog,
+	                                   on_connection, &address, err);
+	if (widened < 0)
+		return widened;
+	if (widened)
+		observe_event(OBSERVE_INFO, "listening_everywhere", OBSERVE_TEXT(protocol->key, options->listen),
+		              OBSERVE_TEXT("reason", CHANNEL_WIDENED));
+	channel_address_text((struct sockaddr *)&address, bound);
+	const char *own = widened ? options->listen : bound;
+	snprintf(acceptor->address, sizeof acceptor->address, "%s", options->address != NULL ? options->address : own);
+	return 0;
+}
+
+int acceptor_start(struct acceptor *acceptor, uv_loop_t *loop, const struct acceptor_protocol *protocol,
+                   const struct acceptor_options *options, void *owner, struct clog_error *err)
+{
+	*acceptor = (struct acceptor){.protocol = protocol, .owner = owner, .loop = loop, .options = *options};
+	if (options->tls != NULL)
+		tls_context_ref(options->tls);
+	int rc = channels_create(&acceptor->channels, loop, protocol->silence_ms, err);
+	if (rc == 0 && options->listen != NULL)
+		rc = listen_at(acceptor, options, err);
+	if (rc != 0)
+		acceptor_stop(acceptor);
+	return rc;
+}
+
+int acceptor_listen_locally(struct acceptor *acceptor, const char *member, const char *folder)
+{
+	acceptor->folder = realpath(folder, NULL);
+	uv_pipe_t *local = acceptor->folder != NULL ? malloc(sizeof *local) : NULL;
+	if (local == NULL)
+		return -errno;
+	uv_pipe_init(acceptor->loop, local, 0);
+	local->data = acceptor;
+	acceptor->local = (uv_stream_t *)local;
+	/* The name tells clog which port does not identify local users. */
+	const char *const port = is_guarded(&acceptor->options) ? strrchr(acceptor->address, ':') : NULL;
+	return local_listen(local, member, port != NULL ? (unsigned)strtoul(port + 1, NULL, 10) : 0,
+	                    acceptor->protocol->backlog, on_connection);
+}
+
+static void free_socket(uv_handle_t *socket)
+{
+	free(socket);
+}
+
+static void close_sockets(struct acceptor *acceptor)
+{
+	if (acceptor->tcp != NULL)
+		uv_close((uv_handle_t *)acceptor->tcp, free_socket);
+	if (acceptor->local != NULL)
+		uv_close((uv_handle_t *)acceptor->local, free_socket);
+	acceptor->tcp = acceptor->local = NULL;
+}
+
+void acceptor_stop(struct acceptor *acceptor)
+{
+	acceptor->stop_ms = acceptor->loop != NULL ? uv_now(acceptor->loop) : 0; /* NULL: it was never started */
+	close_sockets(acceptor);
+}
+
+void acceptor_finish(struct acceptor *acceptor, void (*done)(void *arg), void *arg)
+{
+	assert(acceptor->connection_count == 0);
+	close_sockets(acceptor);
+	tls_context_unref(acceptor->options.tls);
+	free(acceptor->folder);
+	if (acceptor->channels != NULL)
+		channels_destroy(acceptor->channels, done, arg);
+	else
+		done(arg);
+}

@@ -1,0 +1,34 @@
+// What all of the page's changes share: the question before, and the sentence afterwards.
+
+// Resolves to whether the user agrees. Escape and the first button, which has the focus, say no.
+function confirmed(title, text, verb) {
+  const dialog = at('confirm');
+  at('confirm-title').textContent = title;
+  at('confirm-text').textContent = text;
+  at('confirm-yes').textContent = verb;
+  dialog.returnValue = '';
+  dialog.showModal();
+  return new Promise(resolve => dialog.addEventListener('close', () => resolve(dialog.returnValue === 'yes'), {once: true}));
+}
+
+function report(id, good, text) {
+  at(id).className = 'outcome ' + (good ? 'soft' : 'bad');
+  announce(id, text);
+}
+
+// Asks for a change that is safe to repeat, and resolves to whether it was made. done turns the answer into a sentence,
+// and failed begins that of a refusal; tell(good, sentence) shows them.
+async function change({path, doing, done, failed, ...request}, tell) {
+  tell(true, doing);
+  try {
+    tell(true, done(await (await ask(path, AbortSignal.timeout(600000), request)).json()));
+    return true;
+  } catch (error) {
+    // Only a status below 500 says for sure what has happened.
+    tell(false, error.status < 500 ? `${failed} ${error.message}` : `${reasonOf(error)} It may have had effect.`);
+    return false;
+  }
+}
+
+for (const button of at('confirm').querySelectorAll('button'))
+  button.addEventListener('click', () => at('confirm').close(button.value));

@@ -1,0 +1,23 @@
+// Columns that several tables have. Each table gets objects of its own.
+
+// The member gives null for a figure that it does not know, or may not tell.
+const figure = number => number === null ? '?' : numberWords.format(number);
+const figureColumn = (title, field) =>
+  ({title, number: true, key: item => item[field] ?? -1, text: item => figure(item[field])});
+
+// These take a log or a topic.
+const lagOf = owner => owner.readers?.max_lag ?? -1;
+const retentionOf = owner => owner.mixed_retention || owner.mixed_compaction ? 'mixed'
+  : (owner.compact ? 'compacted, ' : '').concat(retention(owner.retention)).replace(', unlimited', '');
+const sizeColumn = () => ({title: 'Size', number: true, key: owner => owner.bytes, text: owner => size(owner.bytes)});
+const worstLagColumn = () =>
+  ({title: 'Worst lag', number: true, key: lagOf, text: owner => owner.readers ? figure(lagOf(owner)) : '–'});
+// By age, then by size; no limit is the longest.
+const retentionColumn = () => ({title: 'Retention', number: true, text: retentionOf,
+  key: ({retention: {seconds, bytes}}) => (BigInt(seconds || 2 ** 64) << 65n) + BigInt(bytes || 2 ** 64)});
+
+// counts gives an item's {failing, paused}, if it has them.
+const troubleColumn = counts => ({title: 'Trouble', number: true, alarm: true,
+  key: item => counts(item) ? counts(item).failing + counts(item).paused : -1,
+  text: item => ['failing', 'paused'].filter(word => counts(item)?.[word])
+    .map(word => `${figure(counts(item)[word])}\u00a0${word}`).join(', ') || '–'});

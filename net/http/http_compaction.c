@@ -1,0 +1,117 @@
+/* http_compaction: runs a pass, and waits for it. The request repeats SERVICE_COMPACT_NOW at each sweep, as that
+ * command asks, and watches the log, to answer as soon as the pass is over. */
+#include "net/http/private.h"
+
+#include "net/http/http_status.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+
+static void stop_waiting(struct http_request *request)
+{
+	if (request->poll != NULL)
+		service_unwatch(request->http->service, &request->watch);
+	request->poll = NULL;
+}
+
+static void refuse(struct http_request *request, int status)
+{
+	char text[SERVICE_REASON_SIZE];
+	stop_waiting(request);
+	if (status == -ENOSPC)
+		http_answer_advice(request, 507, NULL, status,
+		                   "there is no room on disk for the records that a pass keeps",
+		                   "make room, and ask again");
+	else
+		http_answer_error(request, status,
+		                  service_log_reason(request->http->service, &request->admin->command, status, text));
+}
+
+/* Answers if the pass is over, or the wait is. Returns whether it has. */
+static bool tell(struct http_request *request)
+{
+	const uint64_t cut = request->admin->command.offset;
+	const uint64_t waited_ms = uv_now(request->http->loop) - request->begun_ms;
+	struct service_log log;
+	char text[160];
+	const int rc = service_log(request->http->service, request->log, &log);
+	if (rc != 0) {
+		refuse(request, rc);
+		return true;
+	}
+	const bool over = log.first_offset >= cut;
+	if (!over && waited_ms < 1000 * request->target.wait_s && !request->http->stopping)
+		return false;
+	stop_waiting(request);
+	snprintf(text, sizeof text,
+	         "{\"done\":%s,\"cut\":%" PRIu64 ",\"kept_records\":%" PRIu64 ",\"kept_bytes\":%" PRIu64 "}\n",
+	         over ? "true" : "false", cut, log.kept_count, log.kept_size);
+	http_answer_text(request, over ? 200 : 202, "application/json", text);
+	return true;
+}
+
+static void on_log(void *arg)
+{
+	struct http_request *request = arg;
+	if (!request->pending)
+		tell(request);
+}
+
+static void ask(struct http_request *request);
+
+static void on_sweep(struct http_request *request)
+{
+	if (!request->pending && !tell(request))
+		ask(request);
+}
+
+/* The first command is the request's event. A later one may meet an election, and is then simply repeated. */
+static void on_command(struct service_command *command, void *arg)
+{
+	struct http_request *request = arg;
+	const int status = command->status;
+	const bool first = request->poll == NULL;
+	const bool passing = !first && (status == -EHOSTUNREACH || status == -EAGAIN || service_unknown(status));
+	if (first || (status != 0 && !passing))
+		gate_record(&request->caller, command, status, NULL);
+	if (!http_request_answered(request))
+		return;
+	if (status != 0 && !passing) {
+		refuse(request, status);
+		return;
+	}
+	if (status == 0)
+		command->offset = command->cut;
+	if (tell(request) || !first)
+		return;
+	request->poll = on_sweep;
+	service_watch_log(request->http->service, &request->watch, request->log, on_log, request);
+}
+
+static void ask(struct http_request *request)
+{
+	struct service_command *command = &request->admin->command;
+	*command = (struct service_command){
+		.kind = SERVICE_COMPACT_NOW, .log = request->log, .offset = command->offset};
+	if (!http_allow_verdict(request, gate_judge(&request->caller, command))) {
+		stop_waiting(request);
+		return;
+	}
+	request->pending = true;
+	const int rc = service_command(request->http->service, command, on_command, request);
+	if (rc == SERVICE_PENDING)
+		return;
+	command->status = rc;
+	on_command(command, request);
+}
+
+void http_compaction_run(struct http_request *request)
+{
+	if (request->body_size > 0) {
+		http_answer_error(request, -EINVAL, "this request has no body");
+	} else if (http_admin_create(request, SERVICE_COMPACT_NOW) != NULL) {
+		request->admin->command.offset = request->target.has_from ? request->target.from : HTTP_OFFSET_MAX;
+		ask(request);
+	}
+}

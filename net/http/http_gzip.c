@@ -1,0 +1,73 @@
+#include "net/http/http_gzip.h"
+
+#include "base/buffer/buffer.h"
+#include "base/error/error.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <limits.h>
+#include <string.h>
+
+#define ZLIB_CONST
+#include <zlib.h>
+
+#define GZIP_WINDOW (16 + MAX_WBITS) /* zlib's way to ask for gzip's framing */
+#define STEP_SIZE (64u << 10)        /* bytes that are unpacked at once */
+
+/* Returns zlib's last status, which is Z_OK if there are too many bytes. */
+static int inflate_members(z_stream *stream, size_t size_max, struct buffer *plain)
+{
+	int status = Z_OK;
+	while (status == Z_OK && plain->size <= size_max) {
+		const size_t left = size_max + 1 - plain->size, step = left < STEP_SIZE ? left : STEP_SIZE;
+		if (buffer_reserve(plain, step + 1) != 0)
+			return Z_MEM_ERROR;
+		stream->next_out = buffer_end(plain);
+		stream->avail_out = (uInt)step;
+		status = inflate(stream, Z_NO_FLUSH);
+		plain->size += step - stream->avail_out;
+		if (status == Z_STREAM_END && stream->avail_in > 0)
+			status = inflateReset(stream);
+	}
+	return status;
+}
+
+int http_gzip_unpack(const void *data, size_t size, size_t size_max, struct buffer *plain, struct clog_error *err)
+{
+	assert(size <= UINT_MAX && plain->size == 0);
+	z_stream stream = {.next_in = data, .avail_in = (uInt)size};
+	if (inflateInit2(&stream, GZIP_WINDOW) != Z_OK)
+		return clog_error_set(err, -ENOMEM, "no memory");
+	const int status = inflate_members(&stream, size_max, plain);
+	int rc = 0;
+	if (status == Z_MEM_ERROR)
+		rc = clog_error_set(err, -ENOMEM, "no memory");
+	else if (plain->size > size_max)
+		rc = clog_error_set(err, -EMSGSIZE, "the body unpacks to more than %zu bytes", size_max);
+	else if (status != Z_STREAM_END)
+		rc = clog_error_set(err, -EINVAL, "the body is not the gzip that Content-Encoding announces: %s",
+		                    stream.msg != NULL ? stream.msg : "it is cut short");
+	else
+		*(char *)buffer_end(plain) = '\0';
+	inflateEnd(&stream);
+	return rc;
+}
+
+const char *http_gzip_detect(const void *data, size_t size)
+{
+	/* No text in UTF-8 begins with one of these, short of control characters. */
+	static const struct {
+		const char *magic;
+		const char *name;
+	} formats[] = {
+		{"\x1f\x8b", "gzip"},  {"\x28\xb5\x2f\xfd", "zstd"}, {"\x04\x22\x4d\x18", "lz4"}, {"\xfd\x37zXZ", "xz"},
+		{"PK\x03\x04", "zip"}, {"\xff\x06", "snappy"},       {"\x78\x01", "zlib"},        {"\x78\x9c", "zlib"},
+	};
+	const unsigned char *const bytes = data;
+	for (size_t i = 0; i < sizeof formats / sizeof formats[0]; i++)
+		if (size >= strlen(formats[i].magic) && memcmp(data, formats[i].magic, strlen(formats[i].magic)) == 0)
+			return formats[i].name;
+	if (size >= 3 && bytes[0] == 0x78 && bytes[1] == 0xda && bytes[2] >> 6 != 2)
+		return "zlib";
+	return size >= 10 && memcmp(data, "BZh", 3) == 0 && memcmp(bytes + 4, "1AY&SY", 6) == 0 ? "bzip2" : NULL;
+}

@@ -1,0 +1,18 @@
+/* http_gzip: compressed bodies. */
+#ifndef CLOG_NET_HTTP_HTTP_GZIP_H
+#define CLOG_NET_HTTP_HTTP_GZIP_H
+
+#include <stddef.h>
+
+struct buffer;
+struct clog_error;
+
+/* Unpacks one or more members of gzip into an empty buffer, and puts a NUL behind the bytes. It stops as soon as there
+ * are more than size_max. Errors have a sentence: -EINVAL (not gzip, damaged or cut short), -EMSGSIZE, -ENOMEM. The
+ * caller finishes the buffer in any case. */
+int http_gzip_unpack(const void *data, size_t size, size_t size_max, struct buffer *plain, struct clog_error *err);
+
+/* The name of the format of compression that the bytes begin like, or NULL. Static. */
+const char *http_gzip_detect(const void *data, size_t size);
+
+#endif

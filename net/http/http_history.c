@@ -1,0 +1,118 @@
+/* http_history: feeds the member's ring of samples, and serves it as /v1/history. */
+#include "net/http/private.h"
+
+#include "service/topics.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+
+/* Unlike the loop's clock, this one goes on while the machine is suspended. */
+static uint64_t now_ms(void)
+{
+	struct timespec now;
+	clock_gettime(CLOCK_BOOTTIME, &now);
+	return (uint64_t)now.tv_sec * 1000u + (uint64_t)now.tv_nsec / 1000000u;
+}
+
+/* Whether the member's logs grow as the cluster's do. */
+static bool is_current(const struct service_state *state)
+{
+	const enum service_condition condition = state->condition;
+	const bool applies = condition == SERVICE_WELL || condition == SERVICE_JOINING ||
+	                     condition == SERVICE_DAMAGED || condition == SERVICE_READ_HUNG ||
+	                     (condition == SERVICE_DISK_FULL && state->leader == state->self);
+	return applies && state->leader != 0 && state->settled && !state->spare && !state->removed &&
+	       state->failure == 0;
+}
+
+void http_history_look(struct http *http)
+{
+	const uint64_t time_ms = now_ms();
+	struct service_state state;
+	/* The nearest sweep takes the reading, so that sampling needs no timer of its own. */
+	if (http->stopping || time_ms - http->samples.last.time_ms < HTTP_SAMPLE_MS - HTTP_SWEEP_MS / 2)
+		return;
+	service_state(http->service, &state);
+	http_samples_take(&http->samples, http->service,
+	                  &(struct http_reading){time_ms, is_current(&state), observe_append_durations(),
+	                                         observe_sync_durations()});
+}
+
+static void add_log(const struct http_samples *samples, uint32_t log, uint64_t records[HTTP_SAMPLES_MAX])
+{
+	for (size_t i = 0; http_samples_at(samples, i) != NULL; i++)
+		records[i] += http_samples_records(http_samples_at(samples, i), log);
+}
+
+/* Gives each sample's records in the logs that the query names. -ENOENT. */
+static int count_records(const struct http_request *request, uint64_t records[HTTP_SAMPLES_MAX])
+{
+	const struct http_samples *samples = &request->http->samples;
+	const struct http_target *target = &request->target;
+	struct service *service = request->http->service;
+	struct service_log log;
+	if (target->scope == HTTP_OF_CLUSTER) {
+		for (size_t i = 0; http_samples_at(samples, i) != NULL; i++)
+			records[i] = http_samples_at(samples, i)->records;
+		return 0;
+	}
+	if (service_log_find(service, target->name, &log) != 0)
+		return -ENOENT;
+	add_log(samples, log.id, records);
+	if (target->scope == HTTP_OF_LOG)
+		return 0;
+	for (int32_t i = 1; service_partition(service, target->name, i, &log) == 0; i++)
+		add_log(samples, log.id, records);
+	return 0;
+}
+
+static void print_latency(FILE *file, const char *name, struct http_latency latency)
+{
+	if (latency.p99 > 0)
+		fprintf(file, ",\"%s\":{\"median\":%.3g,\"p99\":%.3g}", name, latency.median, latency.p99);
+}
+
+static void print_samples(FILE *file, const struct http_samples *samples, const uint64_t records[HTTP_SAMPLES_MAX])
+{
+	const uint64_t time_ms = now_ms();
+	const struct http_sample *sample;
+	fputs("{\"samples\":[", file);
+	for (size_t i = 0; (sample = http_samples_at(samples, i)) != NULL; i++) {
+		fprintf(file, "%s{\"age_ms\":%" PRIu64 ",\"span_ms\":%" PRIu64, i > 0 ? "," : "",
+		        time_ms - sample->end_ms, sample->end_ms - sample->begin_ms);
+		if (sample->counted)
+			fprintf(file, ",\"records\":%" PRIu64, records[i]);
+		print_latency(file, "append_seconds", sample->appends);
+		print_latency(file, "sync_seconds", sample->syncs);
+		fputc('}', file);
+	}
+	fputs("]}\n", file);
+}
+
+void http_history_run(struct http_request *request)
+{
+	uint64_t records[HTTP_SAMPLES_MAX] = {0};
+	char *text = NULL;
+	size_t size = 0;
+	if (count_records(request, records) != 0) {
+		http_answer_advice(request, 404, NULL, -ENOENT, "this member knows no log or topic of that name",
+		                   "GET /v1/logs lists the logs");
+		return;
+	}
+	FILE *file = open_memstream(&text, &size);
+	if (file == NULL) {
+		http_answer_error(request, -ENOMEM, NULL);
+		return;
+	}
+	print_samples(file, &request->http->samples, records);
+	const bool failed = ferror(file);
+	if (fclose(file) != 0 || failed || text == NULL) {
+		free(text);
+		http_answer_error(request, -ENOMEM, NULL);
+		return;
+	}
+	http_answer(request, 200, "application/json", NULL, text, size);
+}

@@ -1,0 +1,401 @@
+/* http_keys: reads, lists and changes the keys of a log (service/keys.h).
+ *
+ * HTTP's conditions say more than one version can: they are lists, and may exclude tags. So a conditional change looks
+ * the key up, judges what it finds, and asks the service for a change of exactly that version. If another writer came
+ * between, it begins again. The first lookup does not ask the leader, which checks every success; a refusal always
+ * rests on a fresh one. */
+#include "net/http/private.h"
+
+#include "base/error/error.h"
+#include "net/http/http_gzip.h"
+#include "net/http/http_status.h"
+#include "service/attribute_text.h"
+#include "service/keys.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#define TAG_SIZE 64
+#define ROW_SIZE 128u /* bytes that a listing asks the service for, for each key that it wants */
+
+struct http_keys {
+	struct service_key_change change;
+	struct service_attributes attributes;
+	unsigned tries; /* lookups that have been judged */
+	char bytes[];   /* of the target's key, prefix and `to` */
+};
+
+/* ---- The request ---- */
+
+static bool reads(const struct http_request *request)
+{
+	return request->method == HTTP_GET || request->method == HTTP_HEAD;
+}
+
+static char *keep(struct service_bytes *bytes, char *room)
+{
+	if (bytes->data != NULL)
+		bytes->data = memcpy(room, bytes->data, bytes->size);
+	return room + bytes->size;
+}
+
+/* The headers of an answer to GET may be sent back as they are. */
+static int take_attributes(struct http_request *request, const struct http_lines *lines, struct clog_error *err)
+{
+	struct service_attributes *attributes = &request->keys->attributes;
+	const struct service_bytes key = request->target.key;
+	const char *range;
+	if (http_parse_header(lines, "content-range", &range) != -ENOENT)
+		return clog_error_set(err, -EINVAL, "a value is set as a whole: leave Content-Range out");
+	const int rc = http_attributes_take(lines, &request->attributes, &request->attributes_size, err);
+	if (rc != 0)
+		return rc;
+	if (service_attributes_decode(attributes,
+	                              (struct service_bytes){request->attributes, request->attributes_size}) != 0)
+		return clog_error_set(err, -EINVAL, "the record's attributes are malformed");
+	if (attributes->null)
+		return clog_error_set(err, -EINVAL, "Clog-Null does not go with PUT: DELETE removes a key");
+	if (attributes->key.data != NULL &&
+	    (attributes->key.size != key.size || memcmp(attributes->key.data, key.data, key.size) != 0))
+		return clog_error_set(err, -EINVAL, "the header Clog-Key names another key than the URL");
+	return 0;
+}
+
+int http_keys_take(struct http_request *request, const struct http_lines *lines, struct clog_error *err)
+{
+	struct http_target *target = &request->target;
+	if (request->method == HTTP_OPTIONS || !http_target_takes(target->route, request->method))
+		return 0;
+	/* The empty key needs ?name=, so that an unset variable in a script changes nothing. */
+	if (target->route == HTTP_KEY && target->key.data == NULL)
+		return clog_error_set(err, -EINVAL,
+		                      "name a key after /keys/ or with ?name=; /keys without a slash lists them");
+	if (request->method == HTTP_POST && target->to.data == NULL)
+		return clog_error_set(err, -EINVAL, "POST renames a key, and needs ?to=; PUT sets its value");
+	if (request->expected != SERVICE_ANYWHERE)
+		return clog_error_set(err, -EINVAL, "Clog-Expected-Offset does not go with keys: use If-Match");
+	request->keys = calloc(1, sizeof *request->keys + target->key.size + target->prefix.size + target->to.size);
+	if (request->keys == NULL)
+		return clog_error_set(err, -ENOMEM, "no memory");
+	keep(&target->to, keep(&target->prefix, keep(&target->key, request->keys->bytes)));
+	return request->method == HTTP_PUT ? take_attributes(request, lines, err) : 0;
+}
+
+/* ---- Answers ---- */
+
+/* A version recurs in a new log of the same name, and in a restored cluster. So a tag has the ids of both. */
+static const char *tag_of(const struct http_request *request, uint64_t version, bool json, char tag[TAG_SIZE])
+{
+	struct service_state state;
+	service_state(request->http->service, &state);
+	snprintf(tag, TAG_SIZE, "\"%" PRIu64 "-%" PRIu32 "-%" PRIx64 "%s\"", version, request->log, state.cluster,
+	         json ? "-json" : "");
+	return tag;
+}
+
+static void refuse(struct http_request *request, int status)
+{
+	if (status == -ENOENT)
+		http_answer_advice(request, 404, NULL, status, service_key_reason(status),
+		                   "GET /v1/logs/NAME/keys lists the keys, and PUT sets one");
+	else
+		http_answer_error(request, status,
+		                  reads(request) ? NULL : service_reason(request->http->service, status));
+}
+
+/* A value may change twice within a second, so it has no Last-Modified. */
+static void tell_value(struct http_request *request)
+{
+	const struct service_record *record = &request->read.record;
+	char tag[TAG_SIZE], time[SERVICE_TIME_TEXT_SIZE], headers[HTTP_RECORD_HEADERS_SIZE];
+	service_time_print(record->time_ns, time);
+	snprintf(headers, sizeof headers,
+	         "ETag: %s\r\nCache-Control: private, no-cache\r\nVary: Accept, Authorization\r\n"
+	         "Clog-Offset: %" PRIu64 "\r\nClog-Time: %s\r\nClog-Log-Id: %" PRIu32 "\r\n",
+	         tag_of(request, record->offset, http_answer_wanted(request, "application/json"), tag), record->offset,
+	         time, request->log);
+	if (!http_answer_condition(request, &(struct http_state){.exists = true, .tag = tag}, headers))
+		return;
+	const int rc = http_record_send(request, record, request->read.data, headers);
+	if (rc != 0)
+		http_answer_error(request, rc, NULL);
+}
+
+/* ---- Listing ---- */
+
+static uint32_t limit_of(const struct http_target *target)
+{
+	return target->has_limit ? (uint32_t)MIN(target->limit, HTTP_KEYS_PAGE_MAX) : HTTP_KEYS_PAGE_MAX;
+}
+
+/* Percent-encoded, a key is harmless in JSON, in a query and on a terminal. */
+static void print_name(FILE *file, const char *before, struct service_bytes name)
+{
+	enum { STEP = 256 };
+	char text[3 * STEP + 1];
+	fputs(before, file);
+	for (uint32_t at = 0; at < name.size; at += STEP) {
+		service_escape((struct service_bytes){(const char *)name.data + at, MIN(STEP, name.size - at)}, text,
+		               sizeof text);
+		fputs(text, file);
+	}
+}
+
+static void print_next(FILE *file, const struct http_request *request, struct service_bytes last)
+{
+	const struct http_target *target = &request->target;
+	fprintf(file, ",\"next\":\"/v1/logs/%s/keys?id=%" PRIu32 "&limit=%" PRIu32 "%s", target->log, request->log,
+	        limit_of(target), target->stale ? "&stale=true" : "");
+	if (target->has_cluster)
+		fprintf(file, "&cluster=%" PRIu64, target->cluster);
+	if (target->prefix.size > 0)
+		print_name(file, "&prefix=", target->prefix);
+	print_name(file, "&after=", last);
+	fputc('"', file);
+}
+
+static void print_list(FILE *file, const struct http_request *request)
+{
+	const struct service_read *read = &request->read;
+	char tag[TAG_SIZE], time[SERVICE_TIME_TEXT_SIZE];
+	struct service_key key = {0};
+	uint32_t position = 0, count = 0;
+	fprintf(file, "{\"count\":%" PRIu64 ",\"as_of\":%" PRIu64 ",\"keys\":[", read->key_count, read->as_of);
+	while (count < limit_of(&request->target) && service_keys_next(read, &position, &key)) {
+		print_name(file, count++ > 0 ? ",{\"name\":\"" : "{\"name\":\"", key.name);
+		service_time_print(key.time_ns, time);
+		tag_of(request, key.version, false, tag);
+		fprintf(file,
+		        "\",\"version\":%" PRIu64 ",\"size\":%" PRIu32 ",\"time\":\"%s\",\"etag\":\"\\%.*s\\\"\"}",
+		        key.version, key.size, time, (int)strlen(tag) - 1, tag);
+	}
+	fputc(']', file);
+	if (count > 0 && (read->more || position < read->data_size))
+		print_next(file, request, key.name);
+	fputs("}\n", file);
+}
+
+static void tell_list(struct http_request *request)
+{
+	char *text = NULL;
+	size_t size = 0;
+	FILE *file = open_memstream(&text, &size);
+	if (file != NULL)
+		print_list(file, request);
+	const bool failed = file == NULL || ferror(file);
+	if ((file != NULL && fclose(file) != 0) || failed || text == NULL) {
+		free(text);
+		http_answer_error(request, -ENOMEM, NULL);
+		return;
+	}
+	http_answer(request, 200, "application/json", NULL, text, size);
+}
+
+void http_keys_tell(struct http_request *request)
+{
+	if (request->read.status != 0)
+		refuse(request, http_status_of_lookup(request->read.status));
+	else if (request->target.route == HTTP_KEYS)
+		tell_list(request);
+	else
+		tell_value(request);
+}
+
+/* ---- Changing ---- */
+
+static void look_up(struct http_request *request);
+
+static void tell_changed(struct http_request *request)
+{
+	const struct service_key_change *change = &request->keys->change;
+	char tag[TAG_SIZE] = "", headers[TAG_SIZE + 96], *text;
+	/* After a rename the header ETag would describe the old name. */
+	const bool tagged = change->action == SERVICE_KEY_PUT;
+	snprintf(headers, sizeof headers, "%s%s%sClog-Offset: %" PRIu64 "\r\nClog-Log-Id: %" PRIu32 "\r\n",
+	         tagged ? "ETag: " : "", tagged ? tag_of(request, change->offset, false, tag) : "",
+	         tagged ? "\r\n" : "", change->offset, request->log);
+	const int size = asprintf(&text, "{\"version\":%" PRIu64 "}\n", change->offset);
+	if (size < 0)
+		http_answer_break(request);
+	else
+		http_answer(request, tagged && change->version == SERVICE_VERSION_NONE ? 201 : 200, "application/json",
+		            headers, text, (size_t)size);
+}
+
+static void changed(struct service_key_change *change, void *arg)
+{
+	struct http_request *request = arg;
+	if (!http_request_answered(request))
+		return;
+	if (change->status == 0)
+		tell_changed(request);
+	else if (change->status == -EEXIST || change->status == -ENOENT)
+		look_up(request);
+	else
+		refuse(request, change->status);
+}
+
+static void start_change(struct http_request *request, uint64_t version)
+{
+	struct service_key_change *change = &request->keys->change;
+	*change = (struct service_key_change){.action = request->method == HTTP_PUT      ? SERVICE_KEY_PUT
+	                                                : request->method == HTTP_DELETE ? SERVICE_KEY_REMOVE
+	                                                                                 : SERVICE_KEY_RENAME,
+	                                      .log = request->log,
+	                                      .key = request->target.key,
+	                                      .version = version,
+	                                      .value = {request->body, (uint32_t)request->body_size},
+	                                      .attributes = &request->keys->attributes,
+	                                      .to = request->target.to,
+	                                      .to_version = request->target.spares ? SERVICE_VERSION_NONE
+	                                                                           : SERVICE_VERSION_ANY};
+	request->pending = true;
+	const int rc = service_key_change(request->http->service, change, changed, request);
+	if (rc < 0)
+		change->status = rc;
+	if (rc != SERVICE_PENDING)
+		changed(change, request);
+}
+
+/* The tags of both forms of a value stand for its version. */
+static bool holds(const struct http_request *request, uint64_t version)
+{
+	const bool exists = version != SERVICE_VERSION_NONE;
+	char tag[TAG_SIZE], json_tag[TAG_SIZE];
+	const struct http_state state = {.exists = exists,
+	                                 .tag = exists ? tag_of(request, version, false, tag) : NULL,
+	                                 .other_tag = exists ? tag_of(request, version, true, json_tag) : NULL};
+	const struct http_condition condition = {.match = request->if_match, .none_match = request->if_none_match};
+	return http_condition_judge(&condition, &state, false) == 0;
+}
+
+static void refuse_condition(struct http_request *request, uint64_t version)
+{
+	char tag[TAG_SIZE], headers[TAG_SIZE + 64], sentence[TAG_SIZE + 96];
+	if (version == SERVICE_VERSION_NONE) {
+		http_answer_advice(request, 412, NULL, -ENOENT, "the condition does not hold: there is no such key",
+		                   "create it with If-None-Match: *");
+		return;
+	}
+	snprintf(headers, sizeof headers, "ETag: %s\r\nClog-Offset: %" PRIu64 "\r\n",
+	         tag_of(request, version, false, tag), version);
+	snprintf(sentence, sizeof sentence, "the condition does not hold: the key exists, and its ETag is %s", tag);
+	http_answer_advice(request, 412, headers, -EEXIST, sentence, "read the key, and decide again");
+}
+
+/* Goes on with what a lookup has found. */
+static void judge(struct http_request *request, uint64_t version, uint32_t size)
+{
+	struct http_keys *keys = request->keys;
+	const bool renames = request->method == HTTP_POST, missing = renames && version == SERVICE_VERSION_NONE;
+	const bool fresh = keys->tries++ > 0;
+	if (missing || !holds(request, version)) {
+		if (!fresh)
+			look_up(request);
+		else if (missing)
+			refuse(request, -ENOENT);
+		else
+			refuse_condition(request, version);
+	} else if (request->target.spares && keys->change.status == -EEXIST && keys->change.version == version) {
+		/* The key is as it was, so the new name has stopped the rename. */
+		http_answer_advice(request, 409, NULL, -EEXIST, "there is a key with the new name",
+		                   "choose another name, or leave replace=false out");
+	} else if (keys->tries >= SERVICE_KEY_TRIES_MAX) {
+		http_answer_error(request, -EAGAIN, "other writers keep changing the key");
+	} else if (renames && !http_request_count(request, size)) {
+		http_answer_error(request, -EAGAIN, NULL);
+	} else {
+		start_change(request, version);
+	}
+}
+
+static void looked_up(struct service_read *read, void *arg)
+{
+	struct http_request *request = arg;
+	const struct service_record record = read->record;
+	const int status = read->status;
+	service_read_end(request->http->service, read);
+	if (!http_request_answered(request))
+		return;
+	if (status == 0 || status == -ENOENT) {
+		judge(request, status == 0 ? record.offset : SERVICE_VERSION_NONE, record.size);
+	} else if (status == -EMEDIUMTYPE && request->keys->tries++ == 0) {
+		look_up(request); /* this member may not have the flag yet */
+	} else {
+		refuse(request, http_status_of_lookup(status));
+	}
+}
+
+static void look_up(struct http_request *request)
+{
+	request->read = (struct service_read){.kind = SERVICE_KEY_STAT,
+	                                      .log = request->log,
+	                                      .key = request->target.key,
+	                                      .fresh = request->keys->tries > 0};
+	const int rc = service_read(request->http->service, &request->read, looked_up, request);
+	request->pending = rc >= 0;
+	if (rc == SERVICE_DONE)
+		looked_up(&request->read, request);
+	else if (rc < 0)
+		refuse(request, rc);
+}
+
+/* Replaces a compressed body. False once it has refused the request. */
+static bool unpack(struct http_request *request)
+{
+	struct buffer plain = {0};
+	struct clog_error err = {0};
+	int rc = http_gzip_unpack(request->body, request->body_size, request->body_max, &plain, &err);
+	if (rc == 0 && !http_request_count(request, plain.capacity))
+		rc = -EAGAIN;
+	if (rc != 0) {
+		buffer_finish(&plain);
+		http_answer_error(request, rc, rc != -EAGAIN ? err.text : NULL);
+		return false;
+	}
+	free(request->body);
+	request->body = plain.data;
+	request->body_size = plain.size;
+	return true;
+}
+
+static void run_change(struct http_request *request)
+{
+	const struct service_bytes key = request->target.key, to = request->target.to;
+	const bool renames = request->method == HTTP_POST;
+	const bool looks = renames || request->if_match[0] != '\0' || request->if_none_match[0] != '\0';
+	if (looks && !http_allow(request, AUTH_CONSUME))
+		return;
+	if (request->method != HTTP_PUT && request->body_size > 0)
+		http_answer_error(request, -EINVAL, "this request has no body");
+	else if (renames && key.size == to.size && memcmp(key.data, to.data, key.size) == 0)
+		http_answer_error(request, -EINVAL, "the new name is the same as the old one");
+	else if (request->encoding == HTTP_GZIP && request->body_size > 0 && !unpack(request))
+		return;
+	else if (looks)
+		look_up(request);
+	else
+		start_change(request, SERVICE_VERSION_ANY);
+}
+
+void http_keys_run(struct http_request *request)
+{
+	const struct http_target *target = &request->target;
+	if (!reads(request)) {
+		run_change(request);
+		return;
+	}
+	if (target->stale)
+		request->freshness = SERVICE_UNCONFIRMED;
+	request->read = (struct service_read){.kind = target->route == HTTP_KEYS ? SERVICE_KEYS : SERVICE_KEY,
+	                                      .log = request->log,
+	                                      .key = target->key,
+	                                      .prefix = target->prefix,
+	                                      .size = ROW_SIZE * limit_of(target),
+	                                      .fresh = !target->stale};
+	http_record_read(request);
+}

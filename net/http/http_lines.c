@@ -1,0 +1,167 @@
+#include "net/http/http_lines.h"
+
+#include "base/error/error.h"
+#include "net/http/http_gzip.h"
+#include "service/service.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdbool.h>
+#include <string.h>
+
+#define MARK "\xef\xbb\xbf"
+
+struct output {
+	const struct service_attributes *attributes;
+	struct service_builder *batch;
+	struct clog_error *err;
+};
+
+/* Cutting these at the byte 0x0a would give records that nobody can read. */
+static int check_text(const char *text, size_t size, struct clog_error *err)
+{
+	const char *const format = http_gzip_detect(text, size);
+	if (format != NULL)
+		return clog_error_set(err, -EMEDIUMTYPE,
+		                      "the lines are compressed with %s: send them plain, or packed once by gzip with "
+		                      "Content-Encoding: gzip",
+		                      format);
+	if (size >= 4 && (memcmp(text, "\xff\xfe", 2) == 0 || memcmp(text, "\xfe\xff", 2) == 0 ||
+	                  ((text[0] == '\0') != (text[1] == '\0') && (text[0] == '\0') == (text[2] == '\0') &&
+	                   (text[1] == '\0') == (text[3] == '\0'))))
+		return clog_error_set(err, -EMEDIUMTYPE, "the lines are in UTF-16: send UTF-8");
+	return 0;
+}
+
+/* Adds the bytes and a newline, for which it borrows the byte behind them. */
+static int add(const struct output *output, char *line, size_t size)
+{
+	const uint32_t number = output->batch->batch.count + 1;
+	if (number > HTTP_LINES_COUNT_MAX)
+		return clog_error_set(output->err, -EMSGSIZE, "the body has more than %u lines", HTTP_LINES_COUNT_MAX);
+	if (size >= SERVICE_RECORD_SIZE_MAX)
+		return clog_error_set(output->err, -EMSGSIZE,
+		                      "line %" PRIu32 " has more than %u bytes with its newline", number,
+		                      SERVICE_RECORD_SIZE_MAX);
+	const char behind = line[size];
+	line[size] = '\n';
+	const int rc = service_builder_add(output->batch, line, size + 1, output->attributes);
+	line[size] = behind;
+	if (rc == -EMSGSIZE)
+		return clog_error_set(output->err, rc, "the lines and their attributes have more than %u bytes",
+		                      SERVICE_BATCH_SIZE_MAX);
+	return rc == 0 ? 0 : clog_error_set(output->err, rc, rc == -E2BIG ? SERVICE_ATTRIBUTES_TOO_LARGE : "no memory");
+}
+
+int http_lines_split(char *text, size_t size, const struct service_attributes *attributes,
+                     struct service_builder *batch, struct clog_error *err)
+{
+	const struct output output = {attributes, batch, err};
+	int rc = check_text(text, size, err);
+	for (size_t at = 0, length; rc == 0 && at < size; at += length + 1) {
+		const char *const newline = memchr(text + at, '\n', size - at);
+		length = newline != NULL ? (size_t)(newline - text) - at : size - at;
+		rc = add(&output, text + at, length);
+	}
+	return rc;
+}
+
+/* ---- JSON ---- */
+
+static bool is_break(char byte)
+{
+	return byte == '\n' || byte == '\r';
+}
+
+static bool is_blank(char byte)
+{
+	return byte == ' ' || byte == '\t' || is_break(byte);
+}
+
+static char *skip_blanks(char *at, const char *end)
+{
+	while (at < end && is_blank(*at))
+		at++;
+	return at;
+}
+
+/* Returns the closing quote of the string that begins here, or NULL if its line has none. */
+static char *end_of_string(char *at, const char *end)
+{
+	for (bool escaped = false; ++at < end && !is_break(*at); escaped = !escaped && *at == '\\')
+		if (*at == '"' && !escaped)
+			return at;
+	return NULL;
+}
+
+/* Returns the byte behind the value that begins here, or NULL if the value is missing or unfinished. */
+static char *end_of_value(char *begin, const char *end)
+{
+	size_t depth = 0;
+	for (char *at = begin; at < end; at++) {
+		const bool closes = *at == ']' || *at == '}';
+		if (depth == 0 && (closes || *at == ',' || is_blank(*at)))
+			return at > begin ? at : NULL;
+		if (*at == '"' && (at = end_of_string(at, end)) == NULL)
+			return NULL;
+		depth += *at == '[' || *at == '{';
+		if (closes && --depth == 0)
+			return at + 1;
+	}
+	return NULL;
+}
+
+/* Strings contain no line breaks, so each one lies between two tokens. */
+static int add_value(const struct output *output, char *begin, const char *end)
+{
+	char *to = begin;
+	for (char *at = begin; at < end;) {
+		if (is_break(*at))
+			at = skip_blanks(at, end);
+		else
+			*to++ = *at++;
+	}
+	return add(output, begin, (size_t)(to - begin));
+}
+
+static int refuse_json(const struct output *output)
+{
+	return clog_error_set(output->err, -EINVAL,
+	                      "the body is not JSON objects or one array, at value %" PRIu32
+	                      ": send other lines as text/plain",
+	                      output->batch->batch.count + 1);
+}
+
+/* `at` is behind the array's opening bracket, and `last` is its closing one. */
+static int add_elements(const struct output *output, char *at, const char *last)
+{
+	for (at = skip_blanks(at, last); at < last;) {
+		char *const end = end_of_value(at, last + 1);
+		char *const next = end != NULL ? skip_blanks(end, last) : NULL;
+		if (end == NULL || (next < last && *next != ','))
+			return refuse_json(output);
+		const int rc = add_value(output, at, end);
+		if (rc != 0 || next >= last)
+			return rc;
+		at = skip_blanks(next + 1, last);
+	}
+	return 0;
+}
+
+int http_lines_split_json(char *text, size_t size, const struct service_attributes *attributes,
+                          struct service_builder *batch, struct clog_error *err)
+{
+	const struct output output = {attributes, batch, err};
+	const char *const last = text + size;
+	const size_t mark = size >= strlen(MARK) && memcmp(text, MARK, strlen(MARK)) == 0 ? strlen(MARK) : 0;
+	char *const first = skip_blanks(text + mark, last);
+	int rc = check_text(text, size, err);
+	for (char *at = first, *end; rc == 0 && at < last; at = skip_blanks(end, last)) {
+		end = *at == '{' || *at == '[' ? end_of_value(at, last) : NULL;
+		if (end == NULL)
+			return refuse_json(&output);
+		const bool only_array = at == first && *at == '[' && skip_blanks(end, last) == last;
+		rc = only_array ? add_elements(&output, at + 1, end - 1) : add_value(&output, at, end);
+	}
+	return rc;
+}

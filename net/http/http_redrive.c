@@ -1,0 +1,89 @@
+/* http_redrive: sends a reader's dead letters back. One request gives all the commands, and is one event. */
+#include "net/http/private.h"
+
+#include "base/error/error.h"
+#include "net/http/http_status.h"
+
+#include <errno.h>
+
+#include <jansson.h>
+
+static void ask(struct http_request *request);
+
+static void answer(struct http_request *request, int status)
+{
+	struct service *service = request->http->service;
+	const struct http_admin *admin = request->admin;
+	char text[SERVICE_REDRIVE_JSON_SIZE], reason[SERVICE_REASON_SIZE];
+	if (status == 0)
+		http_answer_text(request, 200, "application/json", service_redrive_json(&admin->redrive, text));
+	else
+		http_answer_advice(request, http_status_of(status)->http, NULL, status,
+		                   service_log_reason(service, &admin->command, status, reason),
+		                   "some letters may have been sent; asking again sends none of them twice");
+}
+
+static void done(struct service_command *command, void *arg)
+{
+	struct http_request *request = arg;
+	const bool goes_on = command->status == 0 && command->redrive->offset < command->redrive->end;
+	if (!goes_on || request->connection == NULL)
+		gate_record(&request->caller, command, command->status, NULL);
+	if (!http_request_answered(request))
+		return;
+	if (goes_on)
+		ask(request);
+	else
+		answer(request, command->status);
+}
+
+/* Rights may end during a long run, so each command is judged. */
+static void ask(struct http_request *request)
+{
+	struct service_command *command = &request->admin->command;
+	const int verdict = gate_judge(&request->caller, command);
+	const int rc = verdict != 0 ? verdict : service_command(request->http->service, command, done, request);
+	request->pending = rc == SERVICE_PENDING;
+	if (request->pending)
+		return;
+	if (verdict == 0 || command->redrive->sent > 0)
+		gate_record(&request->caller, command, rc, NULL);
+	if (http_allow_verdict(request, verdict))
+		answer(request, rc);
+}
+
+/* False once it has refused the request. */
+static bool take_body(struct http_request *request, struct service_redrive *redrive)
+{
+	struct clog_error err = {0};
+	json_t *json = NULL;
+	json_int_t first = 0, last = INT64_MAX;
+	const char *name = NULL;
+	int unlabelled = false;
+	int rc = request->body_size == 0 ? 0 : http_json_parse(request->body, request->body_size, &json, &err);
+	if (json != NULL && (json_unpack(json, "{s?I, s?I, s?s, s?b !}", "first", &first, "last", &last, "dead_letter",
+	                                 &name, "unlabelled", &unlabelled) != 0 ||
+	                     first < 0 || last < first))
+		rc = clog_error_set(&err, -EINVAL,
+		                    "the keys are first and last, which take offsets in that order; dead_letter, which "
+		                    "takes a log's name; and unlabelled, which takes true or false");
+	*redrive = (struct service_redrive){.from = SERVICE_REDRIVE_OWN,
+	                                    .with_unlabelled = unlabelled,
+	                                    .offset = (uint64_t)first,
+	                                    .end = (uint64_t)last + 1};
+	if (rc != 0)
+		http_answer_error(request, rc, err.text);
+	else if (name != NULL)
+		rc = gate_redrive_source(&request->caller, name, &redrive->from);
+	json_decref(json);
+	return http_allow_verdict(request, rc);
+}
+
+void http_redrive_run(struct http_request *request, const struct service_reader *reader)
+{
+	struct http_admin *admin = request->admin;
+	admin->command = (struct service_command){
+		.kind = SERVICE_REDRIVE, .log = request->log, .reader = reader->id, .redrive = &admin->redrive};
+	if (take_body(request, &admin->redrive))
+		ask(request);
+}

@@ -1,0 +1,117 @@
+/* http_topics: topics and groups as units. service/topic_admin/ does the work. */
+#include "net/http/private.h"
+
+#include "net/http/http_status.h"
+#include "service/topic_admin/topic_admin.h"
+
+#include <errno.h>
+#include <string.h>
+
+static enum service_topic_kind kind_of(const struct http_request *request)
+{
+	const bool reads = request->method == HTTP_GET || request->method == HTTP_HEAD;
+	switch (request->target.route) {
+	case HTTP_TOPICS:
+		return SERVICE_TOPICS_LIST;
+	case HTTP_TOPIC:
+		return reads                         ? SERVICE_TOPIC_SHOW
+		       : request->method == HTTP_PUT ? SERVICE_TOPIC_CREATE
+		                                     : SERVICE_TOPIC_REMOVE;
+	case HTTP_TOPIC_RECORDS:
+		return SERVICE_TOPIC_TRIM;
+	case HTTP_TOPIC_RETENTION:
+		return SERVICE_TOPIC_RETAIN;
+	case HTTP_TOPIC_FLAG:
+		return SERVICE_TOPIC_FLAG;
+	case HTTP_GROUP:
+		return reads ? SERVICE_GROUP_SHOW : SERVICE_GROUP_REMOVE;
+	case HTTP_GROUP_OFFSET:
+		return SERVICE_GROUP_MOVE;
+	default:
+		return SERVICE_GROUPS_LIST;
+	}
+}
+
+unsigned http_topics_action(const struct http_request *request)
+{
+	return topic_admin_action(
+		&(struct service_topic_request){.kind = kind_of(request), .flag = request->target.flag});
+}
+
+static int take_body(struct http_request *request, struct service_topic_request *asked, struct clog_error *err)
+{
+	if (asked->kind == SERVICE_TOPIC_RETAIN)
+		return http_json_retention(request->body, request->body_size, &asked->retention,
+		                           request->method == HTTP_PATCH ? &asked->kept : NULL, err);
+	const char *const word = http_readers_word(request);
+	if (asked->kind == SERVICE_TOPIC_FLAG) {
+		asked->on = strcmp(word, "true") == 0;
+		return asked->on || strcmp(word, "false") == 0
+		               ? 0
+		               : clog_error_set(err, -EINVAL, "the body is true or false");
+	}
+	if (asked->kind == SERVICE_GROUP_MOVE && !request->target.has_since) {
+		asked->place = strcmp(word, "end") == 0 ? SERVICE_AT_END : SERVICE_AT_FIRST;
+		return asked->place == SERVICE_AT_END || strcmp(word, "first") == 0
+		               ? 0
+		               : clog_error_set(err, -EINVAL, "the body is first or end, or empty with ?since=");
+	}
+	if (asked->kind == SERVICE_TOPIC_TRIM && !asked->force)
+		return clog_error_set(err, -EINVAL,
+		                      "this drops all records of all partitions: confirm it with ?force=true");
+	return request->body_size == 0 || !service_topic_changes(asked)
+	               ? 0
+	               : clog_error_set(err, -EINVAL, "this request has no body");
+}
+
+static void give(struct http_request *request, struct topic_answer *answer)
+{
+	const int code = answer->error.code;
+	const char *const advice = code == -ENOENT         ? "GET /v1/topics and /v1/groups list them"
+	                           : code == -EBUSY        ? "ask again after that"
+	                           : code == -ENOTEMPTY    ? "stop the writers, and ask with ?force=true"
+	                           : code == -EPERM        ? HTTP_TRIM_ADVICE
+	                           : code == -EMSGSIZE     ? "ask for less"
+	                           : service_unknown(code) ? "ask again: the request is safe to repeat"
+	                           : code == -EHOSTUNREACH ? "ask again: the request is safe to repeat"
+	                                                   : NULL;
+	if (code == 0)
+		http_answer(request, 200, "application/json", NULL, answer->json, answer->size);
+	else if (advice != NULL)
+		http_answer_advice(request, http_status_of(code)->http, NULL, code, answer->error.text, advice);
+	else
+		http_answer_error(request, code, answer->error.text);
+}
+
+static void changed(struct topic_answer *answer, void *arg)
+{
+	if (http_request_answered(arg))
+		give(arg, answer);
+	else
+		free(answer->json);
+}
+
+void http_topics_run(struct http_request *request)
+{
+	const struct http_target *target = &request->target;
+	struct topic_answer answer = {0};
+	struct service_topic_request asked = {.kind = kind_of(request),
+	                                      .from = target->from,
+	                                      .limit = target->limit,
+	                                      .partitions = target->partitions,
+	                                      .force = target->force,
+	                                      .flag = target->flag,
+	                                      .place = SERVICE_AT_TIME,
+	                                      .time_ns = target->since_ns};
+	memcpy(asked.topic, target->route == HTTP_TOPICS ? target->name : target->log, sizeof asked.topic);
+	memcpy(asked.group, target->name, sizeof asked.group);
+	if (take_body(request, &asked, &answer.error) == 0) {
+		if (!service_topic_changes(&asked))
+			topic_admin_show(&request->caller, &asked, &answer);
+		else
+			request->pending = topic_admin_change(&request->caller, &asked, changed, request, &answer) ==
+			                   SERVICE_PENDING;
+	}
+	if (!request->pending)
+		give(request, &answer);
+}

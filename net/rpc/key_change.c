@@ -1,0 +1,215 @@
+/* key_change: PutKey, DeleteKey and RenameKey, which are service_key_change. */
+#include "net/rpc/private.h"
+
+#include "base/observe/observe.h"
+#include "net/rpc/record.h"
+#include "service/keys.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+struct key_call {
+	struct service_key_change change;
+	struct service_attributes *attributes; /* NULL: the request has no headers */
+	bool waits;                            /* the service has the change */
+};
+
+/* ---- Answers ---- */
+
+static void fail(struct call *call, int error)
+{
+	const struct key_call *own = call->state;
+	const struct service_key_change *change = &own->change;
+	const char *reason = service_key_reason(error);
+	char text[RPC_MESSAGE_SIZE];
+	if (error == -EEXIST && change->offset != SERVICE_VERSION_NONE) {
+		snprintf(text, sizeof text, "%s: %s has version %" PRIu64, reason, change->at_target ? "new_key" : "it",
+		         change->offset);
+		reason = text;
+	}
+	if (reason == NULL)
+		reason = service_reason(call->rpc->service, error);
+	call->outcome = service_unknown(error) ? "unknown" : "refused";
+	call->error = error;
+	call_finish(call, error == -ENOENT ? STATUS_NOT_FOUND : status_of(error),
+	            reason != NULL ? reason : status_sentence(error));
+}
+
+static void answer(struct call *call, int status)
+{
+	const struct key_call *own = call->state;
+	Log__V1__ChangeKeyResponse response = LOG__V1__CHANGE_KEY_RESPONSE__INIT;
+	if (status == -EMSGSIZE)
+		observe_refused_appends(status, 1);
+	if (call->done)
+		return;
+	if (status != 0) {
+		fail(call, status);
+		return;
+	}
+	response.version = own->change.offset;
+	call_reply(call, &response.base);
+	call_finish(call, STATUS_OK, NULL);
+}
+
+static void on_changed(struct service_key_change *change, void *arg)
+{
+	struct call *call = arg;
+	answer(call, change->status);
+	call_release(call);
+}
+
+/* ---- Requests ---- */
+
+/* False: the call is finished. */
+static bool take_condition(struct call *call, const Log__V1__KeyCondition *condition, uint64_t *version)
+{
+	*version = SERVICE_VERSION_ANY;
+	if (condition == NULL)
+		return true;
+	if (condition->base.n_unknown_fields > 0)
+		call_refuse(call, -EINVAL, "the condition has a test that this member does not know: upgrade it");
+	else if (condition->test_case == LOG__V1__KEY_CONDITION__TEST_EXISTS)
+		*version = condition->exists ? SERVICE_VERSION_SOME : SERVICE_VERSION_NONE;
+	else if (condition->test_case != LOG__V1__KEY_CONDITION__TEST_VERSION)
+		call_refuse(call, -EINVAL, "the condition is empty: set version or exists, or leave it out");
+	else if (condition->version >= SERVICE_VERSION_SOME)
+		call_refuse(call, -EINVAL, "no version is that high");
+	else
+		*version = condition->version;
+	return !call->done;
+}
+
+/* Starts a change whose other fields are set, and still point into the message. */
+static void start(struct call *call, ProtobufCBinaryData key, const Log__V1__KeyCondition *condition)
+{
+	struct key_call *own = call->state;
+	struct service_key_change *change = &own->change;
+	struct service_bytes *fields[3 + 2 * SERVICE_HEADERS_MAX];
+	size_t count = 0;
+	change->log = call->log.id;
+	change->key = record_bytes(key, true);
+	if (!take_condition(call, condition, &change->version) ||
+	    (service_key_change_reads(change) && !allow_action(call, AUTH_CONSUME)))
+		return;
+	fields[count++] = &change->key;
+	fields[count++] = &change->value;
+	fields[count++] = &change->to;
+	for (uint32_t i = 0; own->attributes != NULL && i < own->attributes->header_count; i++) {
+		fields[count++] = &own->attributes->headers[i].name;
+		fields[count++] = &own->attributes->headers[i].value;
+	}
+	if (!call_save(call, fields, count))
+		return;
+	const int rc = service_key_change(call->rpc->service, change, on_changed, call);
+	own->waits = rc == SERVICE_PENDING;
+	if (own->waits)
+		call_keep(call);
+	else if (rc == -EINVAL && change->action == SERVICE_KEY_RENAME)
+		call_refuse(call, rc, "key and new_key are the same");
+	else
+		answer(call, rc < 0 ? rc : change->status);
+}
+
+/* False: the call is finished. */
+static bool take_headers(struct call *call, const Log__V1__PutKeyRequest *request)
+{
+	struct key_call *own = call->state;
+	Log__V1__Attributes message;
+	if (request->append) {
+		call_refuse(call, -EINVAL, "append keeps the key's headers, and takes no others");
+		return false;
+	}
+	log__v1__attributes__init(&message);
+	message.headers = request->headers;
+	message.n_headers = request->n_headers;
+	own->change.attributes = own->attributes = malloc(sizeof *own->attributes);
+	const int rc = own->attributes != NULL ? record_attributes(own->attributes, &message) : -ENOMEM;
+	if (rc != 0)
+		call_fail(call, rc);
+	return rc == 0;
+}
+
+static bool put(struct call *call, const void *data, size_t size)
+{
+	struct key_call *own = call->state;
+	const Log__V1__PutKeyRequest *request = arena_unpack(&call->rpc->arena, &log__v1__put_key_request__descriptor,
+	                                                     data, size);
+	if (request == NULL) {
+		call_refuse(call, -EINVAL, "this is no PutKeyRequest");
+		return true;
+	}
+	if (!lookup_log(call, request->log, request->log_id))
+		return false;
+	own->change.action = request->append ? SERVICE_KEY_APPEND : SERVICE_KEY_PUT;
+	own->change.value = record_bytes(request->value, true);
+	if (request->n_headers == 0 || take_headers(call, request))
+		start(call, request->key, request->condition);
+	return true;
+}
+
+static bool delete_key(struct call *call, const void *data, size_t size)
+{
+	struct key_call *own = call->state;
+	const Log__V1__DeleteKeyRequest *request = arena_unpack(&call->rpc->arena,
+	                                                        &log__v1__delete_key_request__descriptor, data, size);
+	if (request == NULL) {
+		call_refuse(call, -EINVAL, "this is no DeleteKeyRequest");
+		return true;
+	}
+	if (!lookup_log(call, request->log, request->log_id))
+		return false;
+	own->change.action = SERVICE_KEY_REMOVE;
+	start(call, request->key, request->condition);
+	return true;
+}
+
+static bool rename_key(struct call *call, const void *data, size_t size)
+{
+	struct key_call *own = call->state;
+	const Log__V1__RenameKeyRequest *request = arena_unpack(&call->rpc->arena,
+	                                                        &log__v1__rename_key_request__descriptor, data, size);
+	if (request == NULL) {
+		call_refuse(call, -EINVAL, "this is no RenameKeyRequest");
+		return true;
+	}
+	if (!lookup_log(call, request->log, request->log_id))
+		return false;
+	own->change.action = SERVICE_KEY_RENAME;
+	own->change.to = record_bytes(request->new_key, true);
+	if (take_condition(call, request->new_condition, &own->change.to_version))
+		start(call, request->key, request->condition);
+	return true;
+}
+
+/* ---- The methods ---- */
+
+static int begin(struct call *call)
+{
+	call->state = pool_calloc(1, sizeof(struct key_call), &call->rpc->pool);
+	return call->state == NULL ? -ENOMEM : 0;
+}
+
+/* A change that the service has may yet happen, or has happened and finds no room for its answer. */
+static void stop(struct call *call)
+{
+	const struct key_call *own = call->state;
+	if (call->status != STATUS_OK && call->outcome == NULL)
+		call->outcome = own != NULL && own->waits ? "unknown" : "refused";
+}
+
+static void finish(struct call *call)
+{
+	struct key_call *own = call->state;
+	if (own != NULL)
+		free(own->attributes);
+	pool_free(own, &call->rpc->pool);
+}
+
+#define CHANGE .leave = METHOD_LOG, .action = AUTH_PRODUCE, .begin = begin, .stop = stop, .finish = finish
+
+const struct method key_change_put = {.path = "/log.v1.Log/PutKey", .message = put, CHANGE};
+const struct method key_change_delete = {.path = "/log.v1.Log/DeleteKey", .message = delete_key, CHANGE};
+const struct method key_change_rename = {.path = "/log.v1.Log/RenameKey", .message = rename_key, CHANGE};

@@ -1,0 +1,26 @@
+/* The cluster's switch for compression: a part of service.h.
+ *
+ * While it is on, each member moves its older records into compressed packs. No reader sees a difference. */
+#ifndef CLOG_SERVICE_COMPRESSION_H
+#define CLOG_SERVICE_COMPRESSION_H
+
+#include <stdbool.h>
+#include <strings.h>
+
+#define SERVICE_COMPRESSION_LEVEL 4U             /* that switching it on needs */
+#define SERVICE_COMPRESSION_WORDS "zstd or none" /* for sentences */
+
+/* The word for a position of the switch. Static. */
+static inline const char *service_compression_name(bool on)
+{
+	return on ? "zstd" : "none";
+}
+
+/* Reads such a word, in any letter case. False if it is neither. */
+static inline bool service_compression_parse(const char *word, bool *on)
+{
+	*on = strcasecmp(word, service_compression_name(true)) == 0;
+	return *on || strcasecmp(word, service_compression_name(false)) == 0;
+}
+
+#endif

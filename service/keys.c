@@ -1,0 +1,228 @@
+/* Listings of keys, and the loop that changes one. */
+#include "service/keys.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/param.h>
+
+/* ---- Listings ---- */
+
+/* In an answer, the key's name follows this. */
+struct row {
+	uint64_t version, time_ns;
+	uint32_t size, name_size;
+};
+
+int service_keys_add(struct buffer *answer, const struct service_key *key)
+{
+	const struct row row = {key->version, key->time_ns, key->size, key->name.size};
+	if (buffer_reserve(answer, sizeof row + row.name_size) != 0)
+		return -ENOMEM;
+	buffer_add(answer, &row, sizeof row);
+	return buffer_add(answer, key->name.data, key->name.size);
+}
+
+bool service_keys_next(const struct service_read *read, uint32_t *position, struct service_key *key)
+{
+	struct row row;
+	if (*position >= read->data_size)
+		return false;
+	const char *const at = (const char *)read->data + *position;
+	memcpy(&row, at, sizeof row);
+	*key = (struct service_key){{at + sizeof row, row.name_size}, row.version, row.time_ns, row.size};
+	*position += (uint32_t)sizeof row + row.name_size;
+	return true;
+}
+
+/* ---- The records of a change ---- */
+
+static int add_record(struct service_key_change *change, struct service_attributes *attributes,
+                      struct service_bytes key, struct service_bytes value)
+{
+	attributes->key = (struct service_bytes){key.data != NULL ? key.data : "", key.size};
+	return service_builder_add(&change->builder, value.data, value.size, attributes);
+}
+
+static int add_tombstone(struct service_key_change *change)
+{
+	struct service_attributes attributes;
+	service_attributes_init(&attributes);
+	attributes.null = true;
+	return add_record(change, &attributes, change->key, (struct service_bytes){0});
+}
+
+static int add_joined(struct service_key_change *change, struct service_attributes *attributes,
+                      struct service_bytes old)
+{
+	struct buffer joined = {0};
+	if ((size_t)old.size + change->value.size > SERVICE_RECORD_SIZE_MAX)
+		return -EMSGSIZE;
+	int rc = buffer_add(&joined, old.data, old.size);
+	if (rc == 0)
+		rc = buffer_add(&joined, change->value.data, change->value.size);
+	attributes->time_ns = 0;
+	if (rc == 0)
+		rc = add_record(change, attributes, change->key,
+		                (struct service_bytes){joined.data, (uint32_t)joined.size});
+	buffer_finish(&joined);
+	return rc;
+}
+
+/* found: the lookup of the key, or NULL if it has no value or was not looked up. */
+static int build(struct service_key_change *change, const struct service_read *found)
+{
+	struct service_attributes attributes;
+	const struct service_bytes old = {found != NULL ? found->data : NULL, found != NULL ? found->data_size : 0};
+	service_builder_clear(&change->builder);
+	service_attributes_init(&attributes);
+	if (change->action == SERVICE_KEY_REMOVE)
+		return add_tombstone(change);
+	if (change->action == SERVICE_KEY_PUT) {
+		if (change->attributes != NULL)
+			attributes = *change->attributes;
+		attributes.null = false;
+		return add_record(change, &attributes, change->key, change->value);
+	}
+	if (found != NULL && service_attributes_decode(&attributes, found->record.attributes) != 0)
+		return -EIO;
+	if (change->action == SERVICE_KEY_APPEND)
+		return add_joined(change, &attributes, old);
+	const int rc = add_record(change, &attributes, change->to, old);
+	return rc == 0 ? add_tombstone(change) : rc;
+}
+
+/* ---- The loop ---- */
+
+/* Each step returns SERVICE_PENDING, the change's final status, or AGAIN for another lookup. */
+enum { AGAIN = SERVICE_DONE + 1 };
+
+static void looked_up(struct service_read *read, void *arg);
+static void appended(struct service_append *append, void *arg);
+
+static int send_records(struct service_key_change *change)
+{
+	const bool conditional = service_key_change_reads(change);
+	const struct service_target target = {.log = change->log,
+	                                      .expected = conditional ? change->as_of : SERVICE_ANYWHERE,
+	                                      .by_key = conditional,
+	                                      .patience = change->patience};
+	return service_append_to(change->service, &change->append, &target, &change->builder.batch, appended, change);
+}
+
+/* Whether a key that has this version, or SERVICE_VERSION_NONE, meets the condition: 0, or the refusal. */
+static int judge(const struct service_key_change *change, uint64_t found)
+{
+	const uint64_t wanted = change->at_target ? change->to_version : change->version;
+	const bool moves = change->action == SERVICE_KEY_RENAME && !change->at_target;
+	if (found == SERVICE_VERSION_NONE && (wanted == SERVICE_VERSION_SOME || moves))
+		return -ENOENT;
+	return wanted == SERVICE_VERSION_ANY || wanted == SERVICE_VERSION_SOME || wanted == found ? 0 : -EEXIST;
+}
+
+static int begin_again(struct service_key_change *change)
+{
+	change->at_target = false;
+	return ++change->tries < SERVICE_KEY_TRIES_MAX ? AGAIN : -EAGAIN;
+}
+
+static int take_lookup(struct service_key_change *change, int status)
+{
+	const struct service_read *read = &change->read;
+	if (status != 0 && status != -ENOENT)
+		return status;
+	change->offset = status == 0 ? read->record.offset : SERVICE_VERSION_NONE;
+	int rc = judge(change, change->offset);
+	if (rc != 0)
+		return rc;
+	change->as_of = change->at_target ? MIN(change->as_of, read->as_of) : read->as_of;
+	rc = change->at_target ? 0 : build(change, status == 0 ? read : NULL);
+	if (rc != 0)
+		return rc;
+	if (change->action != SERVICE_KEY_RENAME || change->at_target || change->to_version == SERVICE_VERSION_ANY)
+		return send_records(change);
+	change->at_target = true;
+	return AGAIN;
+}
+
+/* The leader's condition sees records, but no trims. So a stale lookup could bring back a value that a trim has
+ * dropped, and a member that is behind does not even know whether the log may be trimmed. */
+static int look_up(struct service_key_change *change)
+{
+	const bool needs_value = !change->at_target &&
+	                         (change->action == SERVICE_KEY_APPEND || change->action == SERVICE_KEY_RENAME);
+	change->read = (struct service_read){.kind = needs_value ? SERVICE_KEY : SERVICE_KEY_STAT,
+	                                     .log = change->log,
+	                                     .key = change->at_target ? change->to : change->key,
+	                                     .fresh = true};
+	const int rc = service_read(change->service, &change->read, looked_up, change);
+	if (rc != SERVICE_DONE)
+		return rc;
+	const int next = take_lookup(change, change->read.status);
+	service_read_end(change->service, &change->read);
+	return next;
+}
+
+/* Looks up until the change has to wait, or has its answer. Returns whether it has. */
+static bool go_on(struct service_key_change *change, int step)
+{
+	while (step == AGAIN)
+		step = look_up(change);
+	if (step == SERVICE_PENDING)
+		return false;
+	change->status = step == SERVICE_DONE ? 0 : step;
+	service_builder_finish(&change->builder);
+	return true;
+}
+
+static void looked_up(struct service_read *read, void *arg)
+{
+	struct service_key_change *change = arg;
+	const int step = take_lookup(change, read->status);
+	service_read_end(change->service, read);
+	if (go_on(change, step))
+		change->cb(change, change->arg);
+}
+
+static void appended(struct service_append *append, void *arg)
+{
+	struct service_key_change *change = arg;
+	change->offset = append->first_offset;
+	const int ended = append->status == 0 ? SERVICE_DONE : append->status;
+	if (go_on(change, append->status == -EEXIST ? begin_again(change) : ended))
+		change->cb(change, change->arg);
+}
+
+bool service_key_change_reads(const struct service_key_change *change)
+{
+	return change->version != SERVICE_VERSION_ANY || change->action == SERVICE_KEY_APPEND ||
+	       change->action == SERVICE_KEY_RENAME;
+}
+
+int service_key_change(struct service *service, struct service_key_change *change, service_key_cb cb, void *arg)
+{
+	const struct service_bytes key = change->key, to = change->to;
+	if (key.size > SERVICE_ATTRIBUTES_SIZE_MAX || to.size > SERVICE_ATTRIBUTES_SIZE_MAX)
+		return -E2BIG;
+	if (change->action == SERVICE_KEY_RENAME && key.size == to.size &&
+	    (key.size == 0 || memcmp(key.data, to.data, key.size) == 0))
+		return -EINVAL;
+	change->service = service;
+	change->cb = cb;
+	change->arg = arg;
+	change->builder = (struct service_builder){0};
+	change->tries = 0;
+	change->at_target = false;
+	int step = AGAIN;
+	if (!service_key_change_reads(change)) {
+		step = build(change, NULL);
+		step = step == 0 ? send_records(change) : step;
+	}
+	return go_on(change, step) ? SERVICE_DONE : SERVICE_PENDING;
+}
+
+const char *service_key_reason(int status)
+{
+	if (status == -ENOENT)
+		return "there is no such key";
+	return status == -EEXIST ? "the key does not have the expected version" : NULL;
+}

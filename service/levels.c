@@ -1,0 +1,103 @@
+/* The table of levels, and the sentences that are made from it. */
+#include "service/service.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+static const struct service_level levels[] = {
+	[1] = {"0.1.0", "one log", "no log", true},
+	[2] = {"0.2.0", "more logs, readers", "only one log", true},
+	[3] = {"0.3.0", "work queues, keys, Kafka's producers and groups", "no work queues, keys or long names", true},
+	[4] = {"0.4.0", "retries, delays and pauses of work queues, compaction, compression, caps",
+               "no retries, delays, pauses, compaction, compression or caps", true},
+};
+static_assert(sizeof levels / sizeof levels[0] == SERVICE_LEVEL_MAX + 1, "each level has a row");
+static_assert(sizeof CLOG_VERSION <= SERVICE_VERSION_SIZE, "other members show all of the version");
+
+const struct service_level *service_level(uint64_t level)
+{
+	return level >= 1 && level <= SERVICE_LEVEL_MAX ? &levels[level] : NULL;
+}
+
+void service_version_copy(char to[SERVICE_VERSION_SIZE], const char *from)
+{
+	static const char safe[] = "0123456789.+~_-abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
+	memset(to, 0, SERVICE_VERSION_SIZE);
+	for (size_t i = 0; i < SERVICE_VERSION_SIZE - 1 && from[i] != '\0'; i++)
+		to[i] = (char)(strchr(safe, from[i]) != NULL ? from[i] : '?');
+}
+
+static bool is_too_old(const struct service_member *member, uint64_t level)
+{
+	return member->level != 0 && member->level < level;
+}
+
+/* Says why a member prevents a level. */
+static const char *blame(const struct service_member *member, unsigned level, char text[SERVICE_REASON_SIZE])
+{
+	if (is_too_old(member, level) && member->state != SERVICE_UNREACHABLE)
+		snprintf(text, SERVICE_REASON_SIZE, "member %s runs %s, and level %u needs %s or later: upgrade it",
+		         member->name, member->version, level, levels[level].since);
+	else if (member->state == SERVICE_LEADER) /* 0.2.0 has level 2, but reaches it only by first use */
+		snprintf(text, SERVICE_REASON_SIZE, "member %s leads, and its version lacks this command: upgrade it",
+		         member->name);
+	else
+		snprintf(text, SERVICE_REASON_SIZE,
+		         "member %s cannot be reached, and raising the level needs every member: start or remove it",
+		         member->name);
+	return text;
+}
+
+/* Lists what the levels above one add. Returns whether all of them come by first use. */
+static bool list_gains(unsigned above, char text[SERVICE_REASON_SIZE])
+{
+	bool automatic = true;
+	text[0] = '\0';
+	for (unsigned level = above + 1; level <= SERVICE_LEVEL_MAX; level++) {
+		const size_t size = strlen(text);
+		snprintf(text + size, SERVICE_REASON_SIZE - size, "%s%s", size > 0 ? ", " : "", levels[level].gains);
+		automatic = automatic && levels[level].automatic;
+	}
+	return automatic;
+}
+
+const char *service_level_outlook(struct service *service, char text[SERVICE_LEVEL_TEXT_SIZE])
+{
+	struct service_member members[SERVICE_MEMBERS_MAX];
+	struct service_state state;
+	char gains[SERVICE_REASON_SIZE], cause[SERVICE_REASON_SIZE];
+	const size_t count = service_members(service, members, SERVICE_MEMBERS_MAX);
+	service_state(service, &state);
+	if (state.level == 0 || state.level >= SERVICE_LEVEL_MAX)
+		return NULL;
+	const bool automatic = list_gains(state.level, gains);
+	bool known = count > 0;
+	for (size_t i = 0; i < count && i < SERVICE_MEMBERS_MAX; i++) {
+		if (members[i].state == SERVICE_UNREACHABLE || is_too_old(&members[i], SERVICE_LEVEL_MAX)) {
+			snprintf(text, SERVICE_LEVEL_TEXT_SIZE, "cannot be raised to %u for %.200s: %s",
+			         SERVICE_LEVEL_MAX, gains, blame(&members[i], SERVICE_LEVEL_MAX, cause));
+			return text;
+		}
+		known = known && members[i].level != 0;
+	}
+	snprintf(text, SERVICE_LEVEL_TEXT_SIZE, "can be raised to %u%s %s", SERVICE_LEVEL_MAX,
+	         automatic ? ", and rises by itself at the first use of" : " with clog cluster raise, for", gains);
+	return known ? text : NULL;
+}
+
+const char *service_level_reason(struct service *service, const struct service_command *command, int status, char *text)
+{
+	struct service_member members[SERVICE_MEMBERS_MAX];
+	if (service_level(command->level) == NULL) {
+		snprintf(text, SERVICE_REASON_SIZE, "there is no such level: clog " CLOG_VERSION " has 1 to %u",
+		         SERVICE_LEVEL_MAX);
+		return status == -EINVAL ? text : NULL;
+	}
+	const size_t count = service_members(service, members, SERVICE_MEMBERS_MAX);
+	for (size_t i = 0; status == -EPROTONOSUPPORT && i < count && i < SERVICE_MEMBERS_MAX; i++)
+		if (members[i].id == command->old_member)
+			return blame(&members[i], (unsigned)command->level, text);
+	return NULL;
+}

@@ -1,0 +1,76 @@
+/* record_json: a record as JSON, for HTTP and for clog. docs/reference/attributes.md has the fields.
+ *
+ * The reader accepts every record that the writer writes, in both of its modes, and gives the same value and
+ * attributes. It ignores "offset" and "time", which the log assigns, if they are as the writer has them. */
+#ifndef CLOG_SERVICE_RECORD_JSON_RECORD_JSON_H
+#define CLOG_SERVICE_RECORD_JSON_RECORD_JSON_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+struct clog_error;
+struct json_t;
+struct service_builder;
+struct service_record;
+
+/* ---- Reading ---- */
+
+#define RECORD_JSON_SIZE_MAX (16u << 20) /* bytes of a document that holds records */
+
+/* How the reader treats a part of the JSON that the record cannot keep: an unknown field, a "time" that is not
+ * the log's, bytes that are given both in base64 and as text, or a producer's time of 0. */
+enum record_json_mode {
+	/* It refuses the record. This is HTTP's mode, where few clients would see a warning. */
+	RECORD_JSON_STRICT,
+	/* It drops that part. An object without an offset that has unknown fields or malformed attributes is the
+	 * user's own JSON, and gives only its value. This is clog's mode. */
+	RECORD_JSON_LENIENT,
+};
+
+/* Reads the records of one document. The fields are private. */
+struct record_json_reader {
+	enum record_json_mode mode;
+	unsigned char *decoded; /* the bytes of the current record that came in base64 */
+	size_t size, capacity;
+};
+
+/* Prepares for the records in a document of `size` bytes. -EMSGSIZE or -ENOMEM, with a sentence: the reader then needs
+ * no finishing, but allows it. */
+int record_json_reader_init(struct record_json_reader *reader, enum record_json_mode mode, size_t size,
+                            struct clog_error *err);
+void record_json_reader_finish(struct record_json_reader *reader);
+
+/* Adds a record of that document to a batch: an object, or a string that is the value in base64. Parse the document
+ * with JSON_ALLOW_NUL, because a text may contain one. Each error has a sentence and adds nothing: -EINVAL, -EMSGSIZE
+ * (the value or the batch), -E2BIG (the attributes), -ENOMEM. With 0, err gets a warning if the record
+ * may be the user's own JSON: a field is dropped, or plain text may have been decoded as base64. In the strict mode a
+ * warning is printable ASCII. */
+int record_json_read(struct record_json_reader *reader, struct json_t *json, struct service_builder *batch,
+                     struct clog_error *err);
+/* Parses a line that holds one record, and reads it likewise. */
+int record_json_read_line(enum record_json_mode mode, const char *line, size_t size, struct service_builder *batch,
+                          struct clog_error *err);
+
+/* ---- Writing ---- */
+
+/* Each form has the record's attributes as further fields. */
+enum record_json_form {
+	RECORD_JSON_UTF8,  /* {"offset":N,"value":"BASE64","time":"RFC 3339"}; names of headers are in UTF-8 */
+	RECORD_JSON_TEXT,  /* the same, but bytes that are valid UTF-8 are in "text" or "key_text" */
+	RECORD_JSON_ASCII, /* like RECORD_JSON_UTF8, but names of headers are escaped to ASCII */
+	RECORD_JSON_BOOK,  /* {"value":"BASE64","offset":N}, in ASCII too */
+};
+
+/* A record that has been written. */
+struct record_json_output {
+	char *text;  /* the caller frees it; a NUL follows it */
+	size_t size; /* without that NUL */
+	bool base64; /* the value is in base64: it is neither text nor null */
+};
+
+/* Writes a record and the record->size bytes of its value, between the texts `before` and `after`. -EBADMSG if its
+ * attributes are malformed, -ENOMEM: the output is all zeros. */
+int record_json_write(enum record_json_form form, const struct service_record *record, const void *data,
+                      const char *before, const char *after, struct record_json_output *output);
+
+#endif

@@ -1,0 +1,79 @@
+/* What the files of topic_admin share. */
+#ifndef CLOG_SERVICE_TOPIC_ADMIN_PRIVATE_H
+#define CLOG_SERVICE_TOPIC_ADMIN_PRIVATE_H
+
+#include "base/buffer/buffer.h"
+#include "service/rosters.h"
+#include "service/topic_admin/topic_admin.h"
+
+/* ---- check.c ---- */
+
+/* Whether a request names a group. */
+bool check_has_group(const struct service_topic_request *request);
+/* Checks a request's names and arguments, and the caller's right on its topic. */
+int check_request(struct gate_caller *caller, const struct service_topic_request *request, struct clog_error *err);
+/* These set the sentence for what was not found, and return -ENOENT. */
+int check_no_topic(const struct service_topic_request *request, struct clog_error *err);
+int check_no_group(const struct service_topic_request *request, struct clog_error *err);
+
+/* ---- listing.c ---- */
+
+/* A topic, or a log that is part of none that the caller sees. */
+struct listed_topic {
+	char name[SERVICE_LOG_NAME_SIZE];
+	struct service_topic sum;
+	bool shows_readers;
+	size_t first_group, group_count; /* its rows among the listing's groups */
+	size_t last_roster;              /* private to listing.c */
+};
+
+struct listed_group {
+	char name[SERVICE_LOG_NAME_SIZE];
+	size_t topic;        /* its index */
+	uint32_t partitions; /* that have its reader */
+	uint32_t members;    /* that read this topic */
+	uint32_t paused;     /* readers */
+	uint64_t lag, failing;
+	bool kafka;       /* a Kafka group has created a reader, or has members */
+	bool rebalancing; /* its members wait for their assignments */
+};
+
+/* All zero at first. */
+struct listing {
+	struct gate_caller *caller;
+	struct buffer topics; /* struct listed_topic, by name */
+	struct buffer groups; /* struct listed_group, by topic and name */
+};
+
+static inline size_t listing_topic_count(const struct listing *listing)
+{
+	return listing->topics.size / sizeof(struct listed_topic);
+}
+
+static inline struct listed_topic *listing_topic(const struct listing *listing, size_t i)
+{
+	return (struct listed_topic *)listing->topics.data + i;
+}
+
+static inline size_t listing_group_count(const struct listing *listing)
+{
+	return listing->groups.size / sizeof(struct listed_group);
+}
+
+static inline struct listed_group *listing_group(const struct listing *listing, size_t i)
+{
+	return (struct listed_group *)listing->groups.data + i;
+}
+
+/* Lists the topics with the prefix that the caller sees; or the one with the name, if it exists. -ENOMEM. */
+int listing_add_all(struct listing *listing, const char *prefix);
+int listing_add_one(struct listing *listing, const char *name);
+/* Then lists the groups of the topics that have shows_readers, or only those with the name unless that is NULL. With
+ * `members` it reads the rosters. -ENOMEM, -EMSGSIZE. */
+int listing_add_groups(struct listing *listing, const char *name, bool members);
+/* Gives a listed topic's partition. */
+bool listing_log(const struct listing *listing, const struct listed_topic *topic, uint32_t partition,
+                 struct service_log *log);
+void listing_finish(struct listing *listing);
+
+#endif

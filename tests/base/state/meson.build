@@ -1,0 +1,2 @@
+test('state', executable('state_test', 'state_test.c', include_directories: root, dependencies: dependency('cmocka')),
+  suite: 'cluster')

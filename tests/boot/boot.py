@@ -1,0 +1,218 @@
+"""The units and the lines of fstab that the manual shows, under a real systemd. dev/boot runs this."""
+
+import re
+import sys
+import unittest
+
+from machine import ROOT, Container, Emulated, set_apart
+from pages import text
+
+CLUSTER, WORKERS = "docs/operate/cluster.md", "docs/guide/workers.md"
+
+
+def fenced(page, language, word):
+    """The one block of a page that is in that language and has the word."""
+    block, = [block for block in re.findall(rf"^```{language}\n(.*?)^```", text(page), re.S | re.M) if word in block]
+    return block
+
+
+LINE = fenced(CLUSTER, "text", "fuse.clog").strip()
+
+# A member without a mount that no boot starts: the servers come back when a script says so.
+SERVER = """
+cd /root
+clog cluster init n1 > /dev/null
+cp n1/*.pem /etc/clog/
+sed '/^mount:/d; /^allow.other:/d' n1/clogd.yaml > /etc/clog/clogd.yaml
+clog cert client ca app --out /etc/clog/client > /dev/null
+chown -R clog /etc/clog/client /etc/clog/*.pem
+printf 'CLOG_SERVER=n1:8400\\nCLOG_TLS=/etc/clog/client\\n' > /etc/clog/mount-mnt-clog.conf
+"""
+# A certificate of another authority. The client trusts both, so it is the server that refuses.
+WRONG_KEY = """
+mkdir other; (cd other; clog cluster init n1; clog cert client ca app --out app) > /dev/null
+cp other/app/{cert,key}.pem /etc/clog/client/
+cat other/app/ca.pem >> /etc/clog/client/ca.pem
+"""
+APPLICATION = """[Unit]
+{}
+[Service]
+Type=oneshot
+RemainAfterExit=yes
+ExecStart=/bin/sh -c 'echo started >> /mnt/clog/append'
+[Install]
+WantedBy=multi-user.target
+"""
+
+
+class Service(Container):
+    UNIT = "clog-mount@mnt-clog.service"
+
+    def boot(self, script):
+        super().boot(f"unit={self.UNIT}\n{script}")
+
+    def test_after_a_power_cut_an_application_waits_for_the_mount(self):
+        self.write("etc/systemd/system/app.service", APPLICATION.format(f"Wants={self.UNIT}\nAfter={self.UNIT}"))
+        # The process has to ask for more time than this.
+        self.write(f"etc/systemd/system/{self.UNIT}.d/short.conf", "[Service]\nTimeoutStartSec=15\n")
+        self.boot(SERVER + "systemctl start clogd; systemctl enable --now $unit app")
+        self.boot("""
+            await logged $unit event=server_lost
+            since=$(property $unit InactiveExitTimestampMonotonic)
+            waited() { [ "$(cut -d. -f1 /proc/uptime)" -gt $((since / 1000000 + 25)) ]; }
+            await waited
+            same "$(property $unit ActiveState) $(property $unit NRestarts)" "activating 0"
+            [[ $(property $unit StatusText) == "waiting for a server: n1:8400"*refused* ]]
+            same "$(property app ExecMainStartTimestampMonotonic)" 0
+            systemctl start clogd
+            await is app active
+            same "$(cat /mnt/clog/log/stream)" $'started\\nstarted'
+            same "$(property $unit NRestarts)" 0""")
+
+    def test_a_wait_is_stopped_and_does_not_hold_up_an_upgrade(self):
+        postinst = (ROOT / "debian/clog.postinst").read_text(encoding="utf-8")
+        self.write("postinst", postinst[postinst.index("#DEBHELPER#"):])
+        self.boot(SERVER + """
+            waits() { [[ $(property $unit StatusText) == waiting* ]]; }
+            stops() { systemctl stop $unit; is $unit inactive; same "$(property $unit Result)" success; }
+            systemctl start --no-block $unit
+            await waits
+            timeout 60 sh -e /postinst configure 0.3.0
+            stops
+
+            systemctl start clogd $unit
+            timeout 60 sh -e /postinst configure 0.3.0
+            await logged $unit event=mount_continued
+            exec 3> /mnt/clog/append
+            systemctl stop clogd
+            systemctl restart --no-block $unit
+            await waits
+            first=$(property $unit MainPID)
+            systemctl restart --no-block $unit
+            await fails test -e /proc/$first
+            systemctl start clogd $unit
+            echo kept >&3
+            same "$(cat /mnt/clog/log/stream)" kept
+
+            systemctl stop clogd
+            systemctl restart --no-block $unit
+            await waits
+            stops
+            fails mounted /mnt/clog""")
+
+    def test_a_refused_key_fails_the_start_and_what_requires_the_mount(self):
+        self.write("etc/systemd/system/app.service", APPLICATION.format(f"Requires={self.UNIT}\nAfter={self.UNIT}"))
+        self.boot(SERVER + WRONG_KEY + """
+            systemctl start clogd
+            fails systemctl start app
+            same "$(property app ExecMainStartTimestampMonotonic)" 0
+            await logged $unit 'clog: n1:8400: '
+            fails logged $unit event=server_lost""")
+
+
+class Fstab(Container):
+    def test_after_a_power_cut_an_application_waits_for_the_mount(self):
+        self.write("etc/systemd/system/app.service", APPLICATION.format("RequiresMountsFor=/mnt/clog"))
+        self.boot(SERVER + f"echo '{LINE}' > /etc/fstab; systemctl enable app")
+        self.boot("""
+            await logged mnt-clog.mount event=server_lost
+            same "$(property mnt-clog.mount ActiveState) $(property mnt-clog.mount TimeoutUSec)" "activating infinity"
+            same "$(property app ExecMainStartTimestampMonotonic)" 0
+            systemctl start clogd
+            await is app active
+            same "$(cat /mnt/clog/log/stream; stat -c '%U:%G %a' /mnt/clog/log/append)" $'started\\nroot:adm 664'
+            systemctl stop mnt-clog.mount clogd
+            systemctl start --no-block mnt-clog.mount
+            await pgrep -x clog
+            systemctl stop mnt-clog.mount
+            await fails pgrep -x clog""")
+
+    def test_a_line_with_owner_keeps_it(self):
+        self.boot(SERVER + f"""
+            echo '{re.sub("gid=adm", "owner=clog:adm", LINE)}' > /etc/fstab
+            systemctl daemon-reload; systemctl start clogd
+            for command in 'systemctl start mnt-clog.mount' 'mount /mnt/clog' 'mount -a'; do
+              $command
+              same "$(stat -c %U:%G /mnt/clog/log/stream)" clog:adm
+              umount /mnt/clog
+              await is mnt-clog.mount inactive
+            done""")
+
+    def test_drop_privileges_gives_a_working_mount_or_none(self):
+        self.boot(SERVER + f"""
+            echo '{LINE.replace("nofail", "nofail,drop_privileges,setuid=clog")}' > /etc/fstab
+            systemctl daemon-reload; systemctl start clogd mnt-clog.mount
+            mount -a
+            same "$(findmnt -no SOURCE /mnt/clog)" n1:8400,n2:8400,n3:8400
+            echo one >> /mnt/clog/append
+            same "$(setpriv --reuid nobody --regid nogroup --clear-groups cat /mnt/clog/log/stream)" one
+            process=/proc/$(pgrep -o -x clog)
+            same "$(stat -c %U $process) $(grep -c '^Cap.*0000000000000000$' $process/status)" "clog 5"
+            systemctl stop mnt-clog.mount
+            await fails pgrep -x clog
+            """ + WRONG_KEY + """
+            fails systemctl start mnt-clog.mount
+            fails mounted /mnt/clog""")
+
+
+class Worker(Container):
+    def test_a_stop_lets_the_job_finish(self):
+        self.write("usr/local/bin/worker", fenced(WORKERS, "bash", "usage: worker"), 0o755)
+        self.write("etc/systemd/system/resize@.service", fenced(WORKERS, "ini", "[Service]"))
+        self.write("usr/local/bin/resize", '#!/bin/sh\njob=$(cat); echo "began $job"; read -r _ < /run/go\n'
+                   'echo "finished $job"\n', 0o755)
+        self.boot("""
+            systemd-sysusers --inline 'u resize -' 'm resize clog'
+            printf 'data: /var/lib/clog\\nmount: /mnt/clog\\nallow-other: true\\nmode: 660\\n' > /etc/clog/clogd.yaml
+            systemctl start clogd
+            reader=/mnt/clog/jobs/readers/resize
+            mkdir /mnt/clog/jobs $reader
+            printf 'a\\nb\\n' >> /mnt/clog/jobs/lines
+            echo timeout=5m > $reader/delivery  # the first use of a queue needs the right admin
+            mkfifo -m 666 /run/go
+            systemctl enable --now resize@1
+            await logged resize@1 'began a'
+            systemctl stop --no-block resize@1
+            await is resize@1 deactivating
+            echo > /run/go
+            await is resize@1 inactive
+            await logged resize@1 'finished a'
+            same "$(property resize@1 Result) $(cat $reader/offset) $(cat $reader/failing)" "success 1 "
+            fails logged resize@1 'began b'
+            systemctl start resize@1
+            await logged resize@1 'began b'
+            echo > /run/go
+            await grep -qx 2 $reader/offset
+            systemctl stop resize@1
+            same "$(property resize@1 Result)" success""")
+
+
+class Automount(Emulated):
+    def test_an_idle_mount_goes_and_comes_back(self):
+        self.write("etc/fstab", "127.0.0.1:8400 /mnt/clog fuse.clog "
+                   "_netdev,x-systemd.automount,x-systemd.idle-timeout=5 0 0\n")
+        self.boot("""
+            systemd-run clogd --data /run/data --grpc 127.0.0.1:8400
+            systemctl start remote-fs.target
+            fails mounted /mnt/clog
+            exec 3> /mnt/clog/append
+            cat /mnt/clog/log/stream
+            echo one >&3
+            await pgrep -x clog-inotify
+            kill -USR2 "$(pgrep -o -x clog)"
+            continued() { journalctl -b -t clog | grep event=mount_continued; }
+            await continued
+            echo two >&3
+            exec 3>&-
+            await fails mounted /mnt/clog
+            await fails pgrep -x 'clog|clog-inotify'
+            same "$(cat /mnt/clog/log/stream)" $'one\\ntwo'
+            await fails mounted /mnt/clog""")
+
+
+if __name__ == "__main__":
+    set_apart()
+    result = unittest.main(exit=False, verbosity=2, catchbreak=True).result
+    failed = len(result.failures) + len(result.errors)
+    print(f"{result.testsRun - failed - len(result.skipped)} passed, {failed} failed")
+    sys.exit(failed > 0)

@@ -1,0 +1,100 @@
+"""The guide's programs work as its pages show them, at the member that docs/guide/start.md starts."""
+
+import json
+import os
+import re
+import signal
+import subprocess
+import unittest
+import urllib.request
+
+import machines
+from machines import member, until
+from pages import ROOT, at_a_member, blocks, text
+
+HERE = "tests/docs/recipes_guide.py"
+START = "docs/guide/start.md"
+WRITING = "docs/guide/writing.md"
+KAFKA = "docs/guide/kafka.md"
+
+
+def program(page, mark):
+    """The fenced program with these words in it."""
+    found, = [source for source in re.findall(r"^```\w+\n(.*?)^```", text(page), re.S | re.M) if mark in source]
+    return found
+
+
+class Guide(member.MemberTest):
+    starts = False
+    limit_s = 120
+
+    def setUp(self):
+        super().setUp()
+        start, = [block for place, block in blocks(START) if place == HERE]
+        with open(self.member.said_path, "wb") as said:
+            clogd = self.spawn(["bash", "-c", "exec " + start.removesuffix("&")], stderr=said)
+        self.addCleanup(clogd.wait, 60)
+        self.addCleanup(clogd.terminate)
+        until(lambda: os.path.exists(self.member.path("leader", "state")), 60, "it is mounted, and leads")
+
+    def follow(self, page, mark):
+        """Runs the page's commands that have these words in them."""
+        for script, _ in at_a_member(page):
+            if mark in script:
+                self.shell(script)
+
+    def python(self, page, mark):
+        return self.run_program(["python3", "-c", program(page, mark)]).decode()
+
+    def test_the_dashboard_is_where_the_page_says(self):
+        address, = re.findall(r"`(http://\S+)`", text(START))
+        with urllib.request.urlopen(address, timeout=30) as page:
+            self.assertIn(b"<title>", page.read())
+
+    def test_python_appends_a_record_for_each_write_and_each_message(self):
+        self.assertEqual(self.python(WRITING, "import logging"), "offset 0\n")
+        self.assert_log([b"order 19 paid\n", b"one record,\neven with several lines\n"])
+
+    def test_node_and_its_loggers_append_a_record_each(self):
+        self.run_program(["node", "-e", program(WRITING, "winston")],
+                         env=os.environ | {"NODE_PATH": ROOT + "/tests/node/node_modules"})
+        self.assertEqual(self.next(), 3)
+        self.assertEqual(self.record(0), b"order 20 paid\n")
+        self.assertEqual(json.loads(self.record(1))["msg"], "from pino")
+        self.assertEqual(json.loads(self.record(2))["message"], "from winston")
+
+    def test_generated_stubs_append(self):
+        os.symlink(ROOT + "/proto", self.member.folder + "/proto")
+        self.follow(WRITING, "protoc ")
+        self.assertEqual(self.python(WRITING, "import grpc"), "0 b'order 11 refunded\\n'\n")
+        self.assert_log([b"order 11 refunded\n"])
+
+    def consume(self, count):
+        """What Kafka's consumer prints for so many records, before Ctrl-C stops it."""
+        consumer = self.spawn(["env", "--default-signal=INT", "python3", "-c", program(KAFKA, "import Consumer")],
+                              stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
+        printed = [consumer.stdout.readline().rstrip() for _ in range(count)]
+        until(lambda: self.shell("cat mnt/orders/readers/shipping/lag 2> /dev/null || true") == b"0\n", 60,
+              "it has committed")
+        consumer.send_signal(signal.SIGINT)
+        self.assertEqual(consumer.communicate(timeout=60)[0], "")
+        return printed
+
+    def test_kafkas_consumer_gets_what_was_produced_and_resumes_after_its_commits(self):
+        self.follow(KAFKA, "orders")
+        self.assertEqual(self.python(KAFKA, "import Producer"), "offset 3\n")
+        self.assertEqual(self.consume(4),
+                         ["0 None b'tea'", "1 None b'coffee'", "2 None b'cake'", "3 b'customer-7' b'scone'"])
+        self.shell("echo jam >> mnt/orders/append")
+        self.assertEqual(self.consume(1), [r"4 None b'jam\n'"])
+
+
+class Readme(unittest.TestCase):
+    def test_it_starts_the_tarball_by_the_commands_that_the_tarballs_test_runs(self):
+        shown, tested = ([block for place, block in blocks(page) if place == "tarball"]
+                         for page in ("README.md", START))
+        self.assertEqual(shown, tested[:1])
+
+
+if __name__ == "__main__":
+    machines.main()

@@ -1,0 +1,301 @@
+"""The tables of the reference agree with those of the code: paths, routes, calls, errors and limits."""
+
+import glob
+import re
+import unittest
+
+import yaml
+
+from pages import ROOT, text
+
+UNITS = {"": 1, "KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30, "ms": 1, "s": 1000, "minutes": 60000}
+# For each section of limits.md: how a row begins, and the constants that it states.
+LIMITS = {
+    "Records and logs": {
+        "record": "SERVICE_RECORD_SIZE_MAX",
+        "a record's key": "SERVICE_HEADERS_MAX SERVICE_ATTRIBUTES_SIZE_MAX",
+        "logs besides": "SERVICE_LOGS_MAX",
+        "name of a log": "SERVICE_LOG_NAME_SIZE-1",
+        "time for an append": "CLUSTER_DEADLINE_MS",
+        "time that a read": "REFRESH_ELECTIONS CLIENT_REFRESH_MS",
+        "a member's requests": "REFRESH_BURST 1000/REFRESH_GAP_MS",
+    },
+    "Readers and producers": {
+        "named readers": "SERVICE_READERS_MAX",
+        "processes that hold": "SERVICE_HOLDS_MAX",
+        "takes": "SERVICE_TAKES_MAX",
+        "`in_flight`": "SERVICE_IN_FLIGHT_MAX",
+        "acknowledged ranges": "SERVICE_MARKS_MAX MARKS_SHARED_MAX",
+        "sessions": "MACHINE_SESSIONS_MAX SERVICE_SESSION_BATCHES",
+        "idempotent": "PRODUCERS_MAX SERVICE_PRODUCER_BATCHES",
+        "forgotten": "REWIND_WATCHES_MAX",
+    },
+    "The cluster": {
+        "voters": "CLUSTER_VOTERS_MAX",
+        "members": "SERVICE_MEMBERS_MAX",
+        "networks in": "ACCEPTOR_NETWORKS_MAX",
+        "members promoted": "CLUSTER_VOTERS",
+        "appends waiting": "CLUSTER_QUEUE_SIZE_MAX CLUSTER_QUEUE_COUNT_MAX",
+        "commands": "COMMANDS_MAX",
+        "records that a leader": "ROOM_AHEAD_SIZE_MAX",
+        "settings": "SERVICE_SETTINGS_MAX SERVICE_VALUE_SIZE_MAX SERVICE_SETTINGS_SIZE_MAX",
+        "keys for": "KEYS_MAX KEYS_FILE_SIZE_MAX",
+    },
+    "The disk": {
+        "disk kept free": "CLUSTER_RESERVE_SIZE",
+        "disk held": "PACK_GROWTH_SHARE",
+    },
+    "A mount": {
+        "mounts": "CONFIG_MOUNTS_MAX",
+        "writes waiting": "COUNT_MAX_DEFERRED SIZE_MAX_DEFERRED SIZE_MAX_DEFERRED*LONG_TIMEOUT_FACTOR",
+        "files open": "KEEP_FILES_MAX",
+        "open `stream`": "STREAM_OPENS_MAX",
+        "open `take`": "JOB_SLOTS_MAX",
+        "readers of": "STREAM_AHEAD_COUNT AHEAD_MS",
+        "versions of": "WATCHED_FILES_MAX-2",
+        "watched files": "WATCHED_KEPT_MAX WATCHED_KEPT_MAX/2",
+        "a seek": "SEEK_SIZE_MAX",
+        "[ranges": "KEEP_WINDOWS_MAX",
+    },
+    "The process": {
+        "open files": "WANTED",
+        "mounts of a caller": "REACH_MOUNTS_MAX",
+        "logs with": "SERVICE_FIGURE_LOGS_MAX",
+        "events": "OBSERVE_BACKLOG_SIZE",
+    },
+    "HTTP": {
+        "connections": "HTTP_CONNECTIONS_MAX",
+        "request line": "HTTP_HEADER_SIZE_MAX HTTP_HEADERS_MAX HTTP_HEADER_MS",
+        "batch": "HTTP_BATCH_COUNT_MAX HTTP_BATCH_SIZE_MAX HTTP_BODY_SIZE_MAX",
+        "`POST /v1/lines`": "HTTP_LINES_COUNT_MAX HTTP_BODY_SIZE_MAX SERVICE_BATCH_SIZE_MAX",
+        "body of": "HTTP_ONE_SIZE_MAX",
+        "`Clog-Key`": "HTTP_ATTRIBUTES_SHOWN_MAX",
+        "all bodies": "HTTP_BODIES_SIZE_MAX",
+        "time for a body": "HTTP_BODY_MS HTTP_BODY_RATE",
+        "JSON": "HTTP_JSON_DEPTH_MAX",
+        "client that": "HTTP_STALL_MS",
+        "idle": "HTTP_IDLE_MS",
+        "chunk": "HTTP_CHUNKS_EXTRA_MAX",
+        "pipelined": "HTTP_EARLY_SIZE_MAX",
+        "a consumer's": "HTTP_CONSUMER_S_MAX*1000",
+    },
+    "gRPC": {
+        "connections": "RPC_CONNECTIONS_MAX RPC_STRANGERS_MAX",
+        "handshake": "RPC_GREET_MS",
+        "calls at once": "RPC_STREAMS_MAX RPC_CALLS_MAX RPC_CALLS_SURE",
+        "message": "FRAMING_SIZE_MAX REQUEST_HEADERS_SIZE_MAX",
+        "incomplete": "RPC_CONNECTION_INPUT_SIZE_MAX RPC_INPUT_SIZE_MAX RPC_CALL_SIZE",
+        "unacknowledged": "RPC_PIPELINE_COUNT RPC_PIPELINE_SIZE SERVICE_SESSION_BATCHES",
+        "takes": "WORK_TAKES_MAX",
+        "`values`": "BATCH_VALUES_MAX",
+        "bytes from": "SERVICE_READ_SIZE_MAX",
+        "answers waiting": "RPC_OUTPUT_SIZE",
+        "client that": "RPC_SILENCE_MS",
+        "idle": "RPC_IDLE_MS",
+        "stream resets": "RPC_RESETS_MAX RPC_RESETS_PER_S",
+        "frames": "RPC_CHATTER_MAX RPC_CHATTER_PER_S",
+        "`Consume`": "RPC_ANSWER_MS",
+        "bearer": "AUTH_BEARER_SIZE_MAX",
+    },
+    "Kafka": {
+        "connections": "KAFKA_CONNECTIONS_MAX KAFKA_STRANGERS_MAX",
+        "handshake": "KAFKA_LOGIN_MS",
+        "a topic": "SERVICE_PARTITIONS_MAX SERVICE_TOPIC_SIZE_MAX",
+        "request": "KAFKA_REQUEST_SIZE_MAX KAFKA_SMALL_SIZE SCHEMA_ITEMS_MAX KAFKA_ARRIVAL_MS",
+        "batch": "SERVICE_BATCH_SIZE_MAX",
+        "decompression": "KAFKA_DECOMPRESS_TICK_SIZE KAFKA_TICK_MS",
+        "Produce": "KAFKA_PIPELINE_COUNT KAFKA_PIPELINE_SIZE",
+        "records in": "KAFKA_FETCH_SIZE_MAX",
+        "a Fetch's": "KAFKA_FETCH_WAIT_MAX_MS",
+        "client that": "KAFKA_SILENCE_MS",
+        "idle": "KAFKA_IDLE_MS",
+    },
+    "Consumer groups": {
+        "consumer groups": "GROUP_COUNT_MAX",
+        "members": "GROUP_MEMBERS_MAX GROUP_ALL_MEMBERS_MAX",
+        "a member's subscriptions": "GROUP_DATA_SIZE_MAX GROUP_ALL_DATA_SIZE",
+        "groups that": "GROUP_ROSTER_SIZE_MAX SERVICE_ROSTER_SIZE_MAX SERVICE_ROSTERS_SIZE_MAX",
+        "a member's assignment": "GROUP_PROTOCOLS_MAX",
+        "`session.timeout.ms`": "GROUP_SESSION_MIN_MS GROUP_SESSION_MAX_MS",
+        "one listing": "TOPIC_ADMIN_GROUPS_MAX",
+        "committed": "SERVICE_READERS_MAX",
+    },
+    "Client": {
+        "server": "CLIENT_SERVERS_MAX",
+        "`config.yaml`": "TARGET_FILE_SIZE_MAX",
+        "a call": "CLIENT_DEADLINE_MS",
+        "unanswered appends": "CLIENT_QUEUE_SIZE_MAX CLIENT_QUEUE_COUNT_MAX",
+        "unanswered reads": "CLIENT_TASKS_MAX",
+        "readers": "CLIENT_HOLDS_MAX",
+        "takes": "CLIENT_TAKES_MAX CLIENT_QUEUES_MAX",
+        "batch": "CLOG_BATCH_COUNT_MAX CLOG_BATCH_SIZE_MAX CLIENT_BATCH_SIZE",
+        "an answer": "SERVICE_READ_SIZE_MAX CLIENT_ANSWER_SIZE_MAX-SERVICE_READ_SIZE_MAX",
+        "connecting": "CLIENT_CONNECT_MS",
+    },
+    "Memory": {
+        "answers": "SERVICE_ANSWERS_SIZE>>20 SERVICE_OVERDRAFT_SIZE>>20",
+        "copies": "SERVICE_COPIES_SIZE>>20",
+        "HTTP's": "HTTP_BODIES_SIZE_MAX>>20",
+        "gRPC's": "RPC_INPUT_SIZE_MAX>>20 ARENA_SIZE>>20",
+        "Kafka's requests": "SERVICE_REQUESTS_SIZE>>20 SERVICE_OVERDRAFT_SIZE>>20 KAFKA_UNREAD_SIZE>>20",
+        "Kafka's consumer": "GROUP_ALL_DATA_SIZE>>20 SERVICE_ROSTERS_SIZE_MAX>>20 GROUP_ROSTER_SIZE_MAX>>20",
+        "appends": "CLUSTER_QUEUE_SIZE_MAX>>20",
+        "writes": "SIZE_MAX_DEFERRED>>20 PARKED_SIZE_MAX>>20",
+        "entries": "FLOW_WINDOW_SIZE>>20",
+        "indexes": "LOG_INDEX_MEMORY_MAX>>20",
+    },
+}
+
+
+def sources(*patterns):
+    """The files that match, joined."""
+    paths = [path for pattern in patterns for path in sorted(glob.glob(pattern, root_dir=ROOT, recursive=True))]
+    return "\n".join(text(path) for path in paths)
+
+
+def definitions():
+    """The constants of the product. Of two definitions the first counts: the second is the simulator's."""
+    code = sources(*(f"{folder}/**/*.[ch]" for folder in "base client cluster cmd fs log net service".split()))
+    return dict(reversed(re.findall(r"^#define (\w+) +(.*?)(?:/\*|$)", code.replace("\\\n", " "), re.M)))
+
+
+DEFINITIONS = definitions()
+
+
+def value(expression):
+    """What an expression of constants comes to."""
+    plain = re.sub(r"(?<=\d)u\b|\(size_t\)", "", expression)
+    plain = re.sub(r"[A-Z]\w+", lambda name: str(value(DEFINITIONS[name[0]])), plain)
+    return int(eval(plain, {"__builtins__": {}}))
+
+
+def quantities(cell):
+    """The numbers in a text, in bytes or milliseconds where they have a unit."""
+    found = re.findall(r"(\d[\d,]*)(?: (KiB|MiB|GiB|ms|s|minutes)\b)?", cell)
+    return {int(number.replace(",", "")) * UNITS[unit] for number, unit in found}
+
+
+def page(name):
+    return text(f"docs/reference/{name}.md")
+
+
+def rows(name, heading):
+    """The cells of the tables directly under a heading, without their heads."""
+    section = re.search(rf"^#+ {re.escape(heading)}\n(.*?)(?=^#|\Z)", page(name), re.M | re.S)[1]
+    body = re.sub(r"^\|.*\n\| --- .*\n", "", section, flags=re.M)
+    return [[cell.strip() for cell in line.split("|")[1:-1]] for line in body.splitlines() if line.startswith("|")]
+
+
+def quoted(name):
+    """The words between backticks in a page's tables."""
+    tables = "\n".join(line for line in page(name).splitlines() if line.startswith("|"))
+    return {word for span in re.findall(r"`([^`]+)`", tables) for word in re.findall(r"\w+", span)}
+
+
+class Limits(unittest.TestCase):
+    def test_each_limit_is_that_of_its_constant(self):
+        for heading, limits in LIMITS.items():
+            for start, expressions in limits.items():
+                with self.subTest(section=heading, row=start):
+                    row = next(row for row in rows("limits", heading) if row[0].startswith(start))
+                    self.assertLessEqual({value(one) for one in expressions.split()}, quantities(row[1]))
+
+    def test_the_pools_add_up(self):
+        total = sum(int(number) for row in rows("limits", "Memory") for number in re.findall(r"\d+", row[1]))
+        second_follower = value("FLOW_WINDOW_SIZE>>20")
+        self.assertIn(f"add up to {total + second_follower:,} MiB", " ".join(page("limits").split()))
+
+
+class Interfaces(unittest.TestCase):
+    def test_the_mount_has_the_files_of_its_page(self):
+        nodes = re.findall(r'\[NODE_\w+\] = \{"(\w+)", NODE_(\w+)', text("fs/node.c"))
+        flags = re.findall(r"^\s*\w+\([A-Z_]+, (\w+), \"", text("service/flags.h"), re.M)
+        self.assertIn("whole_parts", flags)
+        names = {name for name, _ in nodes} | set(flags) | {"acl"}
+        shown = {word for row in rows("mount", "The mount") for span in re.findall(r"`([^`]+)`", " ".join(row))
+                 for word in re.findall(r"[a-z_]+", span)}
+        self.assertEqual(shown, names)
+
+    def test_http_has_the_requests_of_its_page(self):
+        """tests/system/http_described.py compares openapi.yaml with the server."""
+        def plain(path):
+            path = re.sub(r"\{\w+\}|\b(?:NAME|KEY|R|N)\b", "*", path.split("?")[0])
+            return re.sub(r"^/v1/logs/\*/(?=records|lines|tail|retention)", "/v1/", path)
+
+        paths = yaml.safe_load(text("docs/openapi.yaml"))["paths"]
+        served = {(method.upper(), plain(path)) for path in paths for method in paths[path] if method != "parameters"}
+        shown = set()
+        for heading, below in {"Requests": "", "Logs": "", "Topics and groups": "", "Readers": "/v1/logs/NAME",
+                               "Keys": "/v1/logs/NAME", "Work queues": "/v1/logs/NAME/readers/R"}.items():
+            for row in rows("http", heading):
+                methods = []
+                for method, path in re.findall(r"`(GET|PUT|PATCH|POST|DELETE)(?: (/[^`]*))?`", row[0]):
+                    methods.append(method)
+                    while path and methods:
+                        shown.add((methods.pop(), plain(below + path)))
+        self.assertEqual(shown, served)
+
+    def test_the_page_of_grpc_has_every_call(self):
+        calls = set(re.findall(r"^ *rpc (\w+)\(", sources("proto/log.proto", "proto/clog.proto"), re.M))
+        self.assertIn("Produce", calls)
+        self.assertEqual(calls - quoted("grpc"), set())
+
+    def test_the_page_of_libclog_has_the_functions_of_the_header(self):
+        declared = set(re.findall(r"^[a-z][\w *]*?\b(clog_\w+)\(", text("client/lib/clog.h"), re.M))
+        shown = set()
+        for row in rows("libclog", "libclog, the client library"):
+            names = re.findall(r"`(\w+)`", row[0])
+            stem = "_".join(names[0].split("_")[:2])
+            shown |= {stem + name if name.startswith("_") else name for name in names}
+        self.assertEqual(shown, declared)
+
+    def test_kafka_has_the_requests_and_versions_of_its_page(self):
+        found = re.findall(r'struct api \w+ = \{\s*"(\w+)",\s*\d+,\s*(\d+),\s*(\d+)', sources("net/kafka/*.c"))
+        served = {name: (int(oldest), int(newest)) for name, oldest, newest in found}
+        served["Produce"] = (3, served["Produce"][1])  # the older ones are only advertised
+        shown = {}
+        for row in rows("kafka", "Requests"):
+            for names, oldest, newest in re.findall(r"((?:[A-Za-z]+, )*[A-Za-z]+) (\d+)(?:–(\d+))?", row[1]):
+                shown |= {name: (int(oldest), int(newest or oldest)) for name in names.split(", ")}
+        self.assertEqual(shown, served)
+
+
+class Errors(unittest.TestCase):
+    """Each row names its errno's codes in service/errors.c and net/kafka/codes.c, unless its situation has its own."""
+
+    def setUp(self):
+        self.table = {name: (http, int(grpc)) for name, http, grpc in
+                      re.findall(r"CODE\((\w+)\), (\d+), (\d+)", text("service/errors.c"))}
+        self.rows = [(heading, row[0].split(",")[0], row) for heading in ("Appends", "Everything else")
+                     for row in rows("errors", heading)]
+
+    def test_the_page_has_every_errno(self):
+        self.assertIn("EIO", self.table)
+        self.assertEqual(set(self.table) - set(re.findall(r"\w+", page("errors"))), set())
+
+    def test_the_codes_of_http_and_grpc(self):
+        statuses = {int(number): name for name, number in re.findall(r"STATUS_(\w+) = (\d+)", text("net/rpc/status.h"))}
+        own = {("Everything else", "EEXIST"): ("409", 6), ("Everything else", "EKEYREJECTED"): ("401", 16),
+               ("Everything else", "ENODATA"): ("0", 0)}
+        for heading, errno, row in self.rows:
+            http, grpc = own.get((heading, errno)) or self.table.get(errno, ("0", 0))
+            with self.subTest(section=heading, errno=errno):
+                self.assertEqual(row[1:3], ["" if http == "0" else http, f"`{statuses[grpc]}`" if grpc else ""])
+
+    def test_the_codes_of_kafka(self):
+        cases = re.findall(r"((?:\tcase E\w+:.*\n)+)\t\treturn KAFKA_(\w+);", text("net/kafka/codes.c"))
+        codes = {errno: code for labels, code in cases for errno in re.findall(r"case (\w+)", labels)}
+        # A Fetch past the end and a login have codes of their own, and so have the requests of net/kafka/admin.c.
+        own = {"ENOENT": "OFFSET_OUT_OF_RANGE", "EKEYREJECTED": "SASL_AUTHENTICATION_FAILED",
+               "EINVAL": "INVALID_REQUEST",
+               **dict.fromkeys(("EPROTONOSUPPORT", "ENOTEMPTY", "EPERM"), "POLICY_VIOLATION")}
+        shown = [(heading, errno, row[3]) for heading, errno, row in self.rows if row[3]]
+        self.assertGreater(len(shown), 20)
+        for heading, errno, cell in shown:
+            with self.subTest(section=heading, errno=errno):
+                wanted = (codes if heading == "Appends" else codes | own)[errno]
+                self.assertEqual(cell.split(",")[0].removeprefix("KAFKA_"), wanted)
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)

@@ -1,0 +1,110 @@
+/* The words of workers, and what becomes of the bytes of a reason. */
+#include <errno.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "base/error/error.h"
+#include "service/reader_text.h"
+#include "service/words.h"
+
+#define SECOND_NS UINT64_C(1000000000)
+
+static void words_are_read_with_their_arguments(void **state)
+{
+	static const struct {
+		const char *text;
+		struct service_word word;
+	} cases[] = {
+		{"ok", {SERVICE_WORD_OK}},
+		{" working\r\n", {SERVICE_WORD_WORKING}},
+		{"release\n", {SERVICE_WORD_RELEASE}},
+		{"retry", {SERVICE_WORD_RETRY}},
+		{"retry later 503", {SERVICE_WORD_RETRY, 0, "503"}},
+		{"retry 0", {SERVICE_WORD_RETRY, 1}},
+		{"retry 1m30s  the shop is down\n", {SERVICE_WORD_RETRY, 90 * SECOND_NS, "the shop is down"}},
+		{"fail", {SERVICE_WORD_FAIL}},
+		{"fail 5s is no price\nin line 2\n", {SERVICE_WORD_FAIL, 0, "5s is no price in line 2"}},
+	};
+	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+		struct service_word word;
+		assert_int_equal(service_word_parse(&word, cases[i].text, strlen(cases[i].text), NULL), 0);
+		assert_int_equal(word.kind, cases[i].word.kind);
+		assert_int_equal(word.pause_ns, cases[i].word.pause_ns);
+		assert_string_equal(word.reason, cases[i].word.reason);
+	}
+}
+
+static void other_texts_are_refused_with_the_cause(void **state)
+{
+	static const char *const cases[][2] = {{"", "a worker writes"},
+	                                       {"okay", "a worker writes"},
+	                                       {"failed", "a worker writes"},
+	                                       {"ok 1", "follow the word ok"},
+	                                       {"release now", "word release"},
+	                                       {"retry tomorrow", "such as 30s"},
+	                                       {"retry 503 from the shop", "such as 30s"}};
+	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+		struct service_word word;
+		struct clog_error err = {0};
+		assert_int_equal(service_word_parse(&word, cases[i][0], strlen(cases[i][0]), &err), -EINVAL);
+		assert_non_null(strstr(err.text, cases[i][1]));
+	}
+}
+
+static void a_reason_is_one_line_of_valid_text(void **state)
+{
+	static const char *const cases[][2] = {
+		{"\x1b[31mred\x1b[0m\r\n", "[31mred [0m"},
+		{"gr\xc3\xbc\xc3\x9f \xf0\x9f\x98\x80", "gr\xc3\xbc\xc3\x9f \xf0\x9f\x98\x80"},
+		{"gr\xfc\xdf", "gr??"},
+		{"\xc0\x80 \xed\xa0\x80 \xf4\x90\x80\x80 \xe2\x82", "?? ??? ???? ??"},
+		{"x\xc2\x9by\xe2\x80\xa8z\x7f", "x y z"}};
+	char reason[SERVICE_FAILURE_SIZE];
+	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+		service_failure_copy(reason, cases[i][0], strlen(cases[i][0]));
+		assert_string_equal(reason, cases[i][1]);
+	}
+	service_failure_copy(reason, "a\0b", 3);
+	assert_string_equal(reason, "a b");
+}
+
+static void a_long_reason_is_cut_between_characters(void **state)
+{
+	char text[2 * SERVICE_FAILURE_SIZE], reason[SERVICE_FAILURE_SIZE];
+	memset(text, 'x', sizeof text);
+	service_failure_copy(reason, text, sizeof text);
+	assert_int_equal(strlen(reason), SERVICE_FAILURE_SIZE - 1);
+	text[SERVICE_FAILURE_SIZE - 2] = '\xc3';
+	text[SERVICE_FAILURE_SIZE - 1] = '\xbc';
+	service_failure_copy(reason, text, sizeof text);
+	assert_int_equal(strlen(reason), SERVICE_FAILURE_SIZE - 2);
+}
+
+static void the_longest_failing_record_fits_its_text(void **state)
+{
+	struct service_failing failing = {UINT64_MAX, UINT32_MAX, UINT64_MAX, ""};
+	char text[SERVICE_READER_TEXT_SIZE];
+	memset(failing.reason, '"', sizeof failing.reason - 1);
+	assert_in_range(service_failing_print(&failing, text), 400, sizeof text - 1);
+	assert_in_range(service_failing_json(&failing, text), 400, sizeof text - 1);
+	failing = (struct service_failing){17, 3, 0, "a\\\"\nb"};
+	service_failing_print(&failing, text);
+	assert_string_equal(text, "offset=17 attempts=3 next=running reason=\"a\\\\\\\" b\"");
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(words_are_read_with_their_arguments),
+		cmocka_unit_test(other_texts_are_refused_with_the_cause),
+		cmocka_unit_test(a_reason_is_one_line_of_valid_text),
+		cmocka_unit_test(a_long_reason_is_cut_between_characters),
+		cmocka_unit_test(the_longest_failing_record_fits_its_text),
+	};
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

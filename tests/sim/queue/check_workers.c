@@ -1,0 +1,273 @@
+/* Work queues by the checker's own account: only a record that a worker has handled is acknowledged, an `ok` that
+ * succeeded is committed and final, a record is with one process at a time, one at a time means in order, and a dead
+ * letter has used up its attempts. An attempt counts only if a worker has failed in it, and only a move that is not
+ * forward undoes an `ok`. */
+#include <errno.h>
+#include <inttypes.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "cluster/machine/control.h"
+#include "tests/sim/queue/jobs.h"
+#include "tests/sim/look.h"
+#include "tests/sim/sim.h"
+
+/* For so long after a move, records may still be given out by the place before it. */
+#define MOVING_US (5 * (uint64_t)WORLD_SECOND)
+
+struct check_job *check_job(struct check_reader *reader, uint64_t offset)
+{
+	if (offset >= reader->job_count) {
+		const uint64_t count = 2 * offset + 64;
+		reader->jobs = world_allocate(reader->jobs, count * sizeof *reader->jobs);
+		memset(reader->jobs + reader->job_count, 0, (count - reader->job_count) * sizeof *reader->jobs);
+		reader->job_count = count;
+	}
+	return &reader->jobs[offset];
+}
+
+/* ---- The truth ---- */
+
+void check_advance(struct check_reader *reader, uint64_t offset)
+{
+	reader->offset = offset > reader->offset ? offset : reader->offset;
+	while (reader->offset < reader->job_count && reader->jobs[reader->offset].acknowledged)
+		reader->offset++;
+	reader->handled = reader->offset > reader->handled ? reader->offset : reader->handled;
+}
+
+uint64_t check_acknowledged(const struct check_reader *reader)
+{
+	uint64_t count = 0;
+	for (uint64_t offset = reader->offset; offset < reader->job_count; offset++)
+		count += reader->jobs[offset].acknowledged;
+	return count;
+}
+
+uint32_t check_failing(const struct check_reader *reader)
+{
+	uint32_t count = 0;
+	for (uint64_t offset = reader->offset; offset < reader->job_count; offset++)
+		count += !reader->jobs[offset].acknowledged && reader->jobs[offset].failures > 0;
+	return count;
+}
+
+void check_moved(struct sim *sim, struct check_reader *reader)
+{
+	reader->moved_us = sim->world.now_us;
+	for (uint64_t offset = 0; offset < reader->job_count; offset++)
+		reader->jobs[offset] = (struct check_job){.worked = reader->jobs[offset].worked,
+		                                          .target = reader->jobs[offset].target,
+		                                          .failed = reader->jobs[offset].failed,
+		                                          .given_up = reader->jobs[offset].given_up,
+		                                          .skip_asked = reader->jobs[offset].skip_asked};
+}
+
+void check_move_asked(struct check_reader *reader, uint64_t offset)
+{
+	reader->moves_asked++;
+	check_job(reader, offset)->target = true;
+}
+
+bool check_is_target(const struct check_reader *reader, uint64_t offset)
+{
+	return offset < reader->job_count && reader->jobs[offset].target;
+}
+
+static bool has_marks(const struct check_reader *reader)
+{
+	for (uint64_t offset = reader->offset; offset < reader->job_count; offset++)
+		if (reader->jobs[offset].acknowledged || reader->jobs[offset].failures > 0)
+			return true;
+	return false;
+}
+
+bool check_loses(const struct sim *sim, uint32_t id, uint32_t log, bool by_pass)
+{
+	const struct check_reader *reader = &sim->check.readers[id];
+	const bool only_group = reader->holder == READERS_GROUP || (reader->of_group && reader->holder == 0);
+	return check_reader_exists(sim, id) && reader->log == log && !(by_pass && only_group && !has_marks(reader));
+}
+
+void check_places_follow(struct sim *sim, uint32_t log, uint64_t offset, bool by_pass)
+{
+	for (uint32_t id = 1; id < CHECK_READERS_MAX; id++) {
+		struct check_reader *reader = &sim->check.readers[id];
+		if (check_loses(sim, id, log, by_pass) && (reader->for_workers || has_marks(reader)))
+			check_advance(reader, offset);
+	}
+}
+
+static struct check_job *open_job(struct sim *sim, const struct marks_change *change)
+{
+	struct check_reader *reader = &sim->check.readers[change->reader];
+	struct check_job *job = check_job(reader, change->offset);
+	world_trace(&sim->world, "  record %" PRIu64 " of reader %u: %u failures", change->offset, change->reader,
+	            change->failures);
+	if (job->acknowledged || change->offset < reader->offset)
+		world_break(&sim->world, "record %" PRIu64 " of reader %u is settled twice", change->offset,
+		            change->reader);
+	return job;
+}
+
+static void take_mark(struct sim *sim, struct marks_change change)
+{
+	struct check_reader *reader = &sim->check.readers[change.reader];
+	struct check_job *job = open_job(sim, &change);
+	if (change.failures == 0 ? !job->worked : change.failures <= job->failures)
+		world_break(&sim->world, "record %" PRIu64 " of reader %u is %s", change.offset, change.reader,
+		            change.failures == 0 ? "acknowledged, and no worker has handled it" : "counted backwards");
+	if (change.failures > job->failed)
+		world_break(&sim->world,
+		            "attempt %u counts against record %" PRIu64 " of reader %u, and no worker failed in it",
+		            change.failures, change.offset, change.reader);
+	sim->counts.events[change.failures != 0             ? SIM_FAILED
+	                   : change.offset > reader->offset ? SIM_PASSED
+	                                                    : SIM_WORKED]++;
+	job->failures = change.failures;
+	job->acknowledged = change.failures == 0;
+	check_advance(reader, 0);
+}
+
+void check_marks_take(struct sim *sim, const struct control *control)
+{
+	for (size_t i = 0; i < marks_change_count(control); i++)
+		take_mark(sim, marks_change_of(control, i));
+}
+
+const struct check_reader *check_set_aside(struct sim *sim, const struct marks_change *aside)
+{
+	struct check_reader *reader = &sim->check.readers[aside->reader];
+	struct check_job *job = open_job(sim, aside);
+	if (reader->delivery.attempts == 0 || (job->failures < reader->delivery.attempts && !job->given_up))
+		world_break(&sim->world, "record %" PRIu64 " of reader %u is set aside after %u of %u attempts",
+		            aside->offset, aside->reader, job->failures, reader->delivery.attempts);
+	sim->counts.events[SIM_SET_ASIDE]++;
+	job->acknowledged = true;
+	check_advance(reader, 0);
+	return reader;
+}
+
+void check_redriven(struct sim *sim, const struct marks_change *letter)
+{
+	open_job(sim, letter)->acknowledged = true;
+	sim->counts.events[SIM_REDRIVEN]++;
+	check_advance(&sim->check.readers[letter->reader], 0);
+}
+
+/* ---- The processes ---- */
+
+void check_worked(const struct worker *worker)
+{
+	check_job(&worker->sim->check.readers[worker->take.reader], worker->take.offset)->worked = true;
+}
+
+void check_failed(const struct worker *worker)
+{
+	struct check_job *job = check_job(&worker->sim->check.readers[worker->take.reader], worker->take.offset);
+	job->failed = MAX(job->failed, worker->take.attempt);
+}
+
+/* A worker hears that its record was taken away. */
+static void check_cancelled(const struct worker *worker)
+{
+	struct sim *sim = worker->sim;
+	const struct check_reader *reader = &sim->check.readers[worker->take.reader];
+	const struct check_log *log = &sim->check.logs[reader->log];
+	/* Clocks differ a little. */
+	if (reader->timed && sim->world.now_us > worker->busy_us + WORKER_TIMEOUT_MS_MIN * WORLD_MS * 3 / 4)
+		check_failed(worker);
+	else if (sim->trial.narrow.on && worker->take.offset >= log->trim_asked && log->least_kept == UINT64_MAX &&
+	         sim->schedule.keep_ns == 0)
+		world_break(&sim->world, "trial narrow: a worker at %s loses its record", worker->node->name);
+}
+
+/* Whether what a worker has says something of its reader as it is now. */
+static bool is_current(const struct worker *worker)
+{
+	const struct check_reader *reader = &worker->sim->check.readers[worker->take.reader];
+	return reader->moved_us == 0 || worker->asked_us > reader->moved_us + MOVING_US;
+}
+
+bool check_has_record(const struct worker *worker)
+{
+	const struct sim *sim = worker->sim;
+	struct check_reader *reader = &worker->sim->check.readers[worker->take.reader];
+	const struct check_log *log = &sim->check.logs[reader->log];
+	/* A trim or a skip takes its record before it is committed. */
+	const bool trimmed = worker->take.offset < log->trim_asked || log->least_kept != UINT64_MAX ||
+	                     (worker->take.offset < reader->job_count && reader->jobs[worker->take.offset].skip_asked);
+	return worker_asks(worker) && !node_mute(worker->node) && worker->take.state == SERVICE_TAKE_IN_HAND &&
+	       is_current(worker) && !trimmed && sim->check.readers[worker->take.reader].moves_asked == 0 &&
+	       look_takes_leased(worker->node->cluster);
+}
+
+static void check_alone(const struct worker *worker)
+{
+	struct sim *sim = worker->sim;
+	const struct service_take *take = &worker->take;
+	for (unsigned i = 0; i < sim->worker_count; i++) {
+		const struct worker *other = &sim->workers[i];
+		if (other != worker && other->take.reader == take->reader && other->take.offset == take->offset &&
+		    check_has_record(other))
+			world_break(&sim->world, "two workers have record %" PRIu64 " of reader %u, at %s and at %s",
+			            take->offset, take->reader, worker->node->name, other->node->name);
+	}
+	for (unsigned i = 0; i < sim->holder_count; i++)
+		if (sim->holders[i].hold.reader == take->reader && check_holds(&sim->holders[i]))
+			world_break(&sim->world, "a worker gets a record of reader %u, which is held", take->reader);
+}
+
+void check_take(const struct worker *worker)
+{
+	struct sim *sim = worker->sim;
+	const struct service_take *take = &worker->take;
+	struct check_reader *reader = &sim->check.readers[take->reader];
+	check_member(worker->node);
+	if (take->status == -ECANCELED && take->attempt != 0)
+		check_cancelled(worker);
+	if (take->status != 0 || check_lags(sim) || !is_current(worker) || !check_reader_exists(sim, take->reader))
+		return;
+	struct check_job *job = check_job(reader, take->offset);
+	if (take->state == SERVICE_TAKE_OVER && worker->word.kind != SERVICE_WORD_OK) {
+		jobs_check_word(worker);
+		return;
+	}
+	if (take->state == SERVICE_TAKE_OVER) {
+		sim->counts.events[SIM_LATE_OK] += worker->late;
+		if (!job->acknowledged && take->offset >= reader->offset)
+			world_break(&sim->world,
+			            "%s confirms record %" PRIu64 " of reader %u, and that is not committed",
+			            worker->node->name, take->offset, take->reader);
+		job->confirmed = true;
+		return;
+	}
+	sim->counts.events[SIM_RESUMED] += worker->resumes;
+	if (job->confirmed)
+		world_break(&sim->world, "record %" PRIu64 " of reader %u comes again after its ok", take->offset,
+		            take->reader);
+	if (!reader->unordered && take->offset > reader->offset)
+		world_break(&sim->world, "record %" PRIu64 " of reader %u passes record %" PRIu64, take->offset,
+		            take->reader, reader->offset);
+	if (take->offset >= client_sees(worker->node, reader->log).next_offset)
+		world_break(&sim->world, "%s hands out a record that it does not have", worker->node->name);
+	else
+		jobs_check_given(worker);
+	if (check_has_record(worker))
+		check_alone(worker);
+}
+
+bool check_workers_reached(const struct sim *sim, unsigned nodes, uint64_t entry)
+{
+	for (unsigned i = 0; i < sim->worker_count; i++) {
+		const struct worker *worker = &sim->workers[i];
+		const struct check_reader *reader = &sim->check.readers[worker->take.reader];
+		const struct check_log *log = &sim->check.logs[reader->log];
+		if (worker->node != NULL && (nodes & 1u << worker->node->index) && check_has_log(worker->node) &&
+		    sim->check.machine.logs.level >= SERVICE_QUEUE_LEVEL &&
+		    check_reader_exists(sim, worker->take.reader) &&
+		    MAX(reader->offset, log->first_offset) < check_end_at(log, entry))
+			return false;
+	}
+	return true;
+}

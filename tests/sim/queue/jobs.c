@@ -1,0 +1,197 @@
+#include "tests/sim/queue/jobs.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <sys/param.h>
+
+#include "cluster/machine/control.h"
+#include "tests/sim/sim.h"
+
+#define US_NS 1000U
+#define SECOND_US ((uint64_t)WORLD_SECOND)
+/* For so long after a commit, a leader that is deposed may still hand records out. */
+#define STALE_US (3 * SECOND_US)
+
+bool jobs_exist(const struct sim *sim)
+{
+	return sim->worker_count > 0 && sim->options.seed % 64 < 48;
+}
+
+/* ---- Workers and operators ---- */
+
+void jobs_add_times(const struct sim *sim, uint32_t reader, struct service_delivery *delivery)
+{
+	const uint64_t kind = jobs_exist(sim) ? (sim->options.seed / 16 + reader) % 4 : 0;
+	if (kind % 2 == 1) {
+		delivery->retry_ns = SECOND_US * US_NS;
+		delivery->retry_most_ns = 2 * delivery->retry_ns;
+	}
+	/* Retention by age would refuse it. */
+	if (kind >= 2 && sim->schedule.keep_ns == 0)
+		delivery->delay_ns = 2 * SECOND_US * US_NS;
+}
+
+static void say(struct worker *worker, struct service_word word)
+{
+	struct node *node = worker->node;
+	if (service_take_say(node->service, &worker->take, &word) == 0)
+		worker->word = word;
+	worker->said_us = worker->sim->world.now_us;
+	worker->stored = worker->sim->check.machine.logs.level >= SERVICE_JOBS_LEVEL;
+	node_after(node);
+}
+
+static void skip(struct worker *worker)
+{
+	const struct service_take *take = &worker->take;
+	struct check_reader *reader = &worker->sim->check.readers[take->reader];
+	const uint64_t offset = take->offset + world_between(&worker->sim->world, 0, 1);
+	if (!holder_knows(worker->node, take->reader))
+		return;
+	check_job(reader, offset)->skip_asked = true;
+	client_command(worker->node,
+	               &(struct service_command){
+			       .kind = SERVICE_SKIP, .log = reader->log, .reader = take->reader, .offset = offset});
+}
+
+bool jobs_answer(struct worker *worker)
+{
+	struct world *world = &worker->sim->world;
+	const uint64_t dice = jobs_exist(worker->sim) ? world_between(world, 0, 99) : 99;
+	struct service_word word = {.kind = SERVICE_WORD_RETRY, .reason = "it is so"};
+	if (dice >= 85)
+		return false;
+	if (dice >= 70) {
+		skip(worker);
+		return true;
+	}
+	if (dice < 35)
+		word.pause_ns = world_between(world, SECOND_US, 8 * SECOND_US) * US_NS;
+	else if (dice < 60)
+		word.kind = dice < 45 ? SERVICE_WORD_RELEASE : SERVICE_WORD_FAIL;
+	if (word.kind != SERVICE_WORD_RELEASE)
+		check_failed(worker);
+	if (word.kind == SERVICE_WORD_FAIL)
+		check_job(&worker->sim->check.readers[worker->take.reader], worker->take.offset)->given_up = true;
+	say(worker, word);
+	return true;
+}
+
+bool jobs_say_late_ok(struct worker *worker)
+{
+	const struct service_take *take = &worker->take;
+	if (!jobs_exist(worker->sim) || take->status != -ECANCELED || take->attempt == 0 || worker->said_us != 0)
+		return false;
+	worker->late = true;
+	check_worked(worker);
+	say(worker, (struct service_word){.kind = SERVICE_WORD_OK});
+	return true;
+}
+
+/* Pauses each reader once, and resumes it after a while. */
+static void operate(void *arg, uint64_t token)
+{
+	struct sim *sim = arg;
+	struct world *world = &sim->world;
+	const bool quiet = sim->schedule.calm || sim->schedule.hushed;
+	struct node *node = sim_any_up(sim);
+	for (uint32_t id = 1; node != NULL && node_up(node) && id < CHECK_READERS_MAX; id++) {
+		struct check_reader *reader = &sim->check.readers[id];
+		if (!check_reader_exists(sim, id) || reader->own || !holder_knows(node, id))
+			continue;
+		const bool resumes = reader->paused_us != 0 &&
+		                     (quiet || world->now_us > reader->paused_us + 2 * STALE_US);
+		const bool pauses = !quiet && !reader->pause_asked && world_chance(world, 30);
+		reader->pause_asked = reader->pause_asked || pauses;
+		reader->resume_asked = reader->resume_asked || resumes;
+		if (pauses || resumes)
+			client_command(node, &(struct service_command){.kind = SERVICE_PAUSE_READER,
+			                                               .log = reader->log,
+			                                               .reader = id,
+			                                               .on = pauses && !resumes});
+	}
+	world_after(world, world_between(world, 1, SECOND_US), operate, sim, token);
+}
+
+void jobs_start(struct sim *sim)
+{
+	if (jobs_exist(sim))
+		world_after(&sim->world, SECOND_US, operate, sim, 0);
+}
+
+/* ---- Checks ---- */
+
+void jobs_take_skip(struct sim *sim, const struct control *control)
+{
+	struct check_reader *reader = &sim->check.readers[control->reader];
+	struct check_job *job = check_job(reader, control->offset);
+	check_advance(reader, sim->check.logs[reader->log].first_offset);
+	if (!job->skip_asked || job->acknowledged || control->offset < reader->offset)
+		world_break(&sim->world, "record %" PRIu64 " of reader %u is skipped %s", control->offset,
+		            control->reader, job->skip_asked ? "although it is done" : "unasked");
+	job->acknowledged = true;
+	reader->skipped++;
+	sim->counts.events[SIM_SKIPPED_ONE]++;
+	check_advance(reader, 0);
+}
+
+void jobs_check_word(const struct worker *worker)
+{
+	struct sim *sim = worker->sim;
+	const struct service_take *take = &worker->take;
+	struct check_reader *reader = &sim->check.readers[take->reader];
+	struct check_job *job = check_job(reader, take->offset);
+	if (worker->word.kind == SERVICE_WORD_RELEASE || job->acknowledged || take->offset < reader->offset)
+		return;
+	if (job->failures < take->attempt)
+		world_break(&sim->world,
+		            "%s confirms attempt %u of record %" PRIu64 " of reader %u, and that is not committed",
+		            worker->node->name, take->attempt, take->offset, take->reader);
+	if (worker->word.pause_ns == 0 || !worker->stored)
+		return;
+	job->postponed = take->attempt;
+	/* Clocks differ a little. */
+	job->due_us = worker->said_us + worker->word.pause_ns / US_NS * 3 / 4;
+	sim->counts.events[SIM_POSTPONED]++;
+}
+
+/* How long a delay takes at least. The next leader's time of day may be ahead of the one that a record has got. */
+static uint64_t least_delay_us(const struct sim *sim, uint64_t delay_ns)
+{
+	uint64_t low_ns = UINT64_MAX, high_ns = 0;
+	for (unsigned i = 0; i < sim->node_count; i++) {
+		low_ns = MIN(low_ns, sim->nodes[i].time_shift_ns);
+		high_ns = MAX(high_ns, sim->nodes[i].time_shift_ns);
+	}
+	return (delay_ns - MIN(delay_ns, MAX(delay_ns / 2, high_ns - low_ns))) / US_NS;
+}
+
+/* Why a worker must not have got its record yet, or NULL. */
+static const char *why_early(const struct worker *worker, struct check_reader *reader)
+{
+	const struct sim *sim = worker->sim;
+	const struct service_take *take = &worker->take;
+	const struct check_job *job = check_job(reader, take->offset);
+	const struct check_record *record = &sim->check.logs[reader->log].records[take->offset];
+	const uint64_t sent_us = record->append == CHECK_NO_APPEND ? 0
+	                                                           : sim->check.appends[record->append]->of->sent_us;
+	const uint64_t now_us = sim->world.now_us;
+	if (job->postponed != 0 && take->attempt == job->postponed + 1 && now_us < job->due_us)
+		return "before the pause that a worker has asked for is over";
+	if (reader->paused_us != 0 && !reader->resume_asked && worker->asked_us > reader->paused_us + STALE_US)
+		return "while the reader is paused";
+	if (reader->delayed_us != 0 && worker->asked_us > reader->delayed_us + STALE_US && take->attempt == 1 &&
+	    !schedule_happens(sim, FAULT_CLOCK) &&
+	    now_us < sent_us + least_delay_us(sim, reader->delivery.delay_ns))
+		return "before its delay is over";
+	return NULL;
+}
+
+void jobs_check_given(const struct worker *worker)
+{
+	struct sim *sim = worker->sim;
+	const char *why = worker->resumes ? NULL : why_early(worker, &sim->check.readers[worker->take.reader]);
+	if (why != NULL)
+		world_break(&sim->world, "record %" PRIu64 " of reader %u comes %s", worker->take.offset,
+		            worker->take.reader, why);
+}

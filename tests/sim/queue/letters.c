@@ -1,0 +1,247 @@
+#include "tests/sim/queue/letters.h"
+
+#include <assert.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "cluster/machine/control.h"
+#include "cluster/machine/marks.h"
+#include "service/letters.h"
+#include "tests/sim/sim.h"
+
+#define TRACKERS_MAX 6u /* in a life: they take readers' ids */
+
+/* An operator's redrive, which stays at one member. */
+struct run {
+	struct service_command command;
+	struct service_redrive redrive;
+	struct node *node;
+	uint64_t life;
+	uint64_t first; /* of its range */
+	uint64_t since; /* the last entry that was committed when it began */
+};
+
+/* ---- The truth ---- */
+
+static bool is_tracker(const struct check_reader *reader)
+{
+	return strcmp(reader->name, SERVICE_REDRIVE_READER) == 0;
+}
+
+void letters_follow(struct sim *sim, const struct control *control)
+{
+	const struct check_reader *reader = &sim->check.readers[control->reader];
+	if ((control->type == CONTROL_MOVE_READER || control->type == CONTROL_REMOVE_READER) && is_tracker(reader))
+		sim->check.logs[reader->log].forgotten = sim->check.last;
+	/* A group's commit creates readers, too. */
+	for (uint32_t i = 0; i < sim->check.machine.logs.readers.count; i++) {
+		const struct service_reader *known = &sim->check.machine.logs.readers.rows[i]->reader;
+		memcpy(sim->check.readers[known->id % CHECK_READERS_MAX].name, known->name, sizeof known->name);
+	}
+}
+
+/* Whether a record is a letter of that reader, or of an earlier one with the same names. */
+static bool is_letter_of(const struct check *check, const struct check_record *record, uint32_t id)
+{
+	const struct check_reader *origin = &check->readers[record->letter.reader], *reader = &check->readers[id];
+	return record->letter.reader != 0 && strcmp(origin->name, reader->name) == 0 &&
+	       strcmp(check->logs[origin->log].name, check->logs[reader->log].name) == 0;
+}
+
+/* Whether some run has asked to send the record to the log. */
+static bool was_asked_for(const struct check *check, uint32_t from, const struct check_record *record, uint32_t log)
+{
+	for (uint32_t id = 1; id < CHECK_READERS_MAX; id++) {
+		const struct check_reader *reader = &check->readers[id];
+		const uint64_t asked = record->letter.reader == 0 ? reader->unlabelled_from : reader->redriven_from;
+		if (reader->log == log && asked >> from & 1 &&
+		    (record->letter.reader == 0 || is_letter_of(check, record, id)))
+			return true;
+	}
+	return false;
+}
+
+static uint32_t take_redriven(struct sim *sim, const struct log_frame *frame, const struct marks_change *aside,
+                              struct check_record *copy)
+{
+	const struct log_run *run;
+	const uint32_t from = sim->check.readers[aside->reader].log;
+	log_frame_runs(frame, &run);
+	check_redriven(sim, aside);
+	/* A change of a key may have taken a letter's headers along. */
+	if (!copy->changed && !was_asked_for(&sim->check, from, copy, run->log))
+		world_break(&sim->world,
+		            "record %" PRIu64 " of log %u is sent to log %u, and nobody has asked for that",
+		            aside->offset, from, run->log);
+	copy->letter = (struct check_letter){0};
+	return run->log;
+}
+
+uint32_t letters_take(struct sim *sim, const struct log_frame *frame, const struct marks_change *aside,
+                      struct check_record *copy)
+{
+	struct check_reader *reader = &sim->check.readers[aside->reader];
+	size_t size;
+	const void *bytes = log_frame_bytes(frame, &size);
+	*copy = sim->check.logs[reader->log].records[aside->offset];
+	/* Workers may set a tracker's records aside, too. */
+	if (is_tracker(reader) && memmem(bytes, size, "clog.reader", strlen("clog.reader")) == NULL)
+		return take_redriven(sim, frame, aside, copy);
+	check_set_aside(sim, aside);
+	copy->letter = (struct check_letter){aside->reader, reader->jobs[aside->offset].failures, aside->offset};
+	return reader->delivery.dead_letter;
+}
+
+static void add_header(struct service_attributes *attributes, const char *name, const char *value)
+{
+	service_attributes_add(attributes, (struct service_bytes){name, (uint32_t)strlen(name)},
+	                       (struct service_bytes){value, (uint32_t)strlen(value)});
+}
+
+bool letters_same_attributes(const struct check *check, const struct check_record *record, struct service_bytes given)
+{
+	unsigned char own[CHECK_ATTRIBUTES_SIZE_MAX], code[CHECK_ATTRIBUTES_SIZE_MAX + 3 * SERVICE_LOG_NAME_SIZE];
+	if (record->bytes != NULL && !keys_same(given, record->attributes))
+		return false;
+	if (record->append == CHECK_NO_APPEND)
+		return true;
+	struct service_bytes wanted = check_attributes(check->appends[record->append], record->i, own);
+	if (record->letter.reader == 0)
+		return given.size == wanted.size && (given.size == 0 || memcmp(given.data, own, given.size) == 0);
+	const struct check_reader *origin = &check->readers[record->letter.reader];
+	struct service_attributes attributes, found;
+	char offset[24], attempts[12];
+	snprintf(offset, sizeof offset, "%" PRIu64, record->letter.offset);
+	snprintf(attempts, sizeof attempts, "%u", record->letter.attempts);
+	service_attributes_decode(&attributes, wanted);
+	add_header(&attributes, "clog.log", check->logs[origin->log].name);
+	add_header(&attributes, "clog.reader", origin->name);
+	add_header(&attributes, "clog.offset", offset);
+	add_header(&attributes, "clog.attempts", attempts);
+	service_attributes_encode(&attributes, code);
+	const uint32_t size = (uint32_t)service_attributes_size(&attributes);
+	/* A reason may follow, if the leader knew it. */
+	return given.size >= size && memcmp(given.data, code, size) == 0 &&
+	       service_attributes_decode(&found, given) == 0 && found.header_count <= attributes.header_count + 1;
+}
+
+/* ---- Runs ---- */
+
+/* The last tracker that a log has had, or NULL. */
+static const struct check_reader *tracker_of(const struct check *check, uint32_t log)
+{
+	for (uint32_t id = CHECK_READERS_MAX - 1; id > 0; id--)
+		if (check->readers[id].log == log && is_tracker(&check->readers[id]))
+			return &check->readers[id];
+	return NULL;
+}
+
+/* A run has succeeded: none of its reader's letters in its range waits. */
+static void check_complete(struct sim *sim, const struct run *run)
+{
+	const struct check *check = &sim->check;
+	const struct check_log *log = &check->logs[run->redrive.from];
+	const struct check_reader *tracker = tracker_of(check, run->redrive.from);
+	/* A user who moves the tracker back, or removes it, makes letters wait again. */
+	if (check_lags(sim) || run->redrive.damaged > 0 || log->forgotten > run->since)
+		return;
+	for (uint64_t at = MAX(run->first, log->first_offset); at < run->redrive.end; at++) {
+		const bool done = tracker != NULL && !tracker->removed &&
+		                  (at < tracker->offset || (at < tracker->job_count && tracker->jobs[at].acknowledged));
+		if (!done && is_letter_of(check, &log->records[at], run->command.reader))
+			world_break(&sim->world, "%s ends a redrive, and letter %" PRIu64 " of log %u still waits",
+			            run->node->name, at, run->redrive.from);
+	}
+}
+
+static void answered(struct service_command *command, void *arg);
+
+static void ask(struct run *run)
+{
+	if (service_command(run->node->service, &run->command, answered, run) != SERVICE_PENDING)
+		free(run);
+}
+
+static void answered(struct service_command *command, void *arg)
+{
+	struct run *run = arg;
+	struct node *node = run->node;
+	const bool succeeded = !node_mute(node) && node->life == run->life && command->status == 0;
+	world_trace(&node->sim->world, "%s answers a redrive with %d: %" PRIu64 " sent, at %" PRIu64 " of %" PRIu64,
+	            node->name, command->status, run->redrive.sent, run->redrive.offset, run->redrive.end);
+	if (succeeded && run->redrive.offset < run->redrive.end) {
+		ask(run);
+		return;
+	}
+	if (succeeded) {
+		check_member(node);
+		check_complete(node->sim, run);
+	}
+	free(run);
+}
+
+static void begin(struct node *node, uint32_t id, uint32_t from)
+{
+	struct sim *sim = node->sim;
+	struct check_reader *reader = &sim->check.readers[id];
+	struct run *run = world_allocate(NULL, sizeof *run);
+	*run = (struct run){
+		.command = {.kind = SERVICE_REDRIVE, .log = reader->log, .reader = id, .redrive = &run->redrive},
+		.redrive = {.from = from, .end = SERVICE_REDRIVE_ALL},
+		.node = node,
+		.life = node->life,
+		.since = sim->check.last};
+	if (world_chance(&sim->world, 300)) {
+		run->redrive.offset = run->first = world_between(&sim->world, 0, sim->check.logs[from].next_offset);
+		run->redrive.end = run->first + world_between(&sim->world, 1, 8);
+		run->redrive.with_unlabelled = world_chance(&sim->world, 300);
+	}
+	reader->redriven_from |= (uint64_t)1 << from;
+	reader->unlabelled_from |= (uint64_t)run->redrive.with_unlabelled << from;
+	ask(run);
+	node_after(node);
+}
+
+/* Picks a log whose last letters include one of an existing reader. False if there is none. */
+static bool pick(struct sim *sim, uint32_t *reader, uint32_t *from)
+{
+	const struct check *check = &sim->check;
+	const uint32_t start = (uint32_t)world_between(&sim->world, 0, check->log_count - 1);
+	for (uint32_t i = 0; i < check->log_count; i++) {
+		*from = (start + i) % check->log_count;
+		const struct check_log *log = &check->logs[*from];
+		for (uint64_t at = log->next_offset; at > log->first_offset; at--) {
+			*reader = log->records[at - 1].letter.reader;
+			if (*reader != 0 && check_reader_exists(sim, *reader))
+				return true;
+		}
+	}
+	return false;
+}
+
+static void fire(void *arg, uint64_t token)
+{
+	struct sim *sim = arg;
+	uint32_t reader, from, trackers = 0;
+	if (sim->schedule.calm || sim->schedule.hushed)
+		return;
+	for (uint32_t id = 1; id < CHECK_READERS_MAX; id++)
+		trackers += is_tracker(&sim->check.readers[id]);
+	const bool wanted = trackers < TRACKERS_MAX && pick(sim, &reader, &from);
+	for (uint64_t runs = wanted ? world_between(&sim->world, 1, 2) : 0; runs > 0; runs--) {
+		struct node *node = sim_any_up(sim);
+		if (node != NULL && !node_asleep(node) && holder_knows(node, reader))
+			begin(node, reader, from);
+	}
+	world_after(&sim->world, world_between(&sim->world, 1, 3 * WORLD_SECOND), fire, sim, token);
+}
+
+void letters_start(struct sim *sim)
+{
+	static_assert(CHECK_LOGS_MAX <= 64, "a set of logs is one word");
+	if (sim->worker_count > 0)
+		world_after(&sim->world, WORLD_SECOND, fire, sim, 0);
+}

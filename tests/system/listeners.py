@@ -1,0 +1,111 @@
+"""What HTTP, gRPC and Kafka share (net/acceptor): whom they trust, and how they report those whom they refuse."""
+
+import os
+import re
+import resource
+import shutil
+import signal
+import socket
+import ssl
+import subprocess
+import tempfile
+
+from cluster import clog
+from http_client import Door, client_context
+from member import MemberTest, main, read
+from wait import until
+
+HOST = "127.0.0.1"
+PORTS = {"grpc": 8402, "http": 7480, "kafka": 9092}
+
+
+class Listeners(MemberTest):
+    """A member of the cluster `test` that also trusts the authority of the cluster `other`."""
+
+    starts = False
+
+    def setUp(self):
+        super().setUp()
+        authority = tempfile.TemporaryDirectory(prefix="clog-authority.")
+        self.addCleanup(authority.cleanup)
+        self.authority = authority.name
+        for cluster in "test", "other":
+            self.cert("init", self.folder(cluster), "--cluster", cluster)
+            self.cert("client", self.folder(cluster), "app", "--out", self.folder(cluster + "-app"))
+            self.cert("member", self.folder(cluster), "one", "--host", HOST, "--out", self.folder(cluster + "-one"))
+        both = read(self.folder("test/ca.pem")) + read(self.folder("other/ca.pem"))
+        for name in "test-app", "test-one", "other-app", "other-one":
+            with open(self.folder(name + "/ca.pem"), "wb") as file:
+                file.write(both)
+        listen = [word for name, port in PORTS.items() for word in ("--" + name, f"{HOST}:{port}")]
+        self.member.options = (*listen, "--tls", self.folder("test-one"))
+        self.member.start()
+        self.own, self.foreign = (Door(f"{HOST}:{PORTS['http']}", client_context(self.folder(name)))
+                                  for name in ("test-app", "other-app"))
+
+    def cert(self, *arguments):
+        subprocess.run([clog(), "cert", *arguments], check=True, timeout=30, stdout=subprocess.DEVNULL)
+
+    def folder(self, name):
+        return os.path.join(self.authority, name)
+
+    def connect(self, name):
+        made = socket.create_connection((HOST, PORTS[name]), 30)
+        self.addCleanup(made.close)
+        return made
+
+    def refused(self, reason):
+        """The metric's counts, by interface."""
+        pattern = r'^clog_refused_connections_total\{interface="(\w+)",reason="%s"\} ([1-9]\d*)$' % reason
+        return {name: int(count) for name, count in re.findall(pattern, self.own.get("/metrics").body.decode(), re.M)}
+
+    def await_event(self, pattern):
+        until(lambda: re.search(pattern, self.member.told()), 20, pattern)
+
+    def test_a_certificate_of_another_cluster_is_nobodys(self):
+        context = ssl.create_default_context(cafile=self.folder("other-app/ca.pem"))
+        context.load_cert_chain(self.folder("other-app/cert.pem"), self.folder("other-app/key.pem"))
+        for name, event in ("grpc", "rpc_refused"), ("kafka", "kafka_refused"):
+            with context.wrap_socket(self.connect(name), server_hostname=HOST) as connection:
+                self.assertEqual(connection.recv(1), b"")
+            self.await_event(f"event={event} .*principal=nobody .*its certificate is for another cluster")
+        # HTTP keeps the connection, for health checks and tokens.
+        self.assertEqual(self.foreign.post("/v1/records", b"x").status, 401)
+        self.assertEqual(self.foreign.get("/livez").status, 200)
+        self.assertEqual(self.refused("untrusted"), {"grpc": 1, "kafka": 1})
+
+    def test_http_does_not_take_the_certificate_of_another_cluster_for_its_own(self):
+        for name in "cert.pem", "key.pem":
+            shutil.copy(self.folder("other-one/" + name), self.folder("test-one/" + name))
+        self.member.process.send_signal(signal.SIGHUP)
+        self.await_event("event=certificates_kept door=http .*is for one of other now, and not for one of test")
+        self.assertEqual(self.foreign.post("/v1/records", b"x").status, 401)
+        self.assertEqual(self.own.post("/v1/records", b"x").status, 201)
+
+    def test_a_late_handshake_is_counted_everywhere(self):
+        idle = self.own.socket()  # as browsers open them in advance: it is closed, but is no refusal
+        self.addCleanup(idle.close)
+        for connection in [idle] + [self.connect(name) for name in PORTS]:
+            self.assertEqual(connection.recv(1), b"")
+        self.assertEqual(self.refused("late"), dict.fromkeys(PORTS, 1))
+        for event in "rpc_refused", "kafka_refused":
+            self.await_event(f"event={event} .*handshake or login in time")
+
+    def test_a_crowd_pushes_out_the_oldest_strangers(self):
+        for name, limit in ("grpc", 128), ("kafka", 256):
+            crowd = [self.connect(name) for _ in range(limit + 1)]
+            self.assertEqual(crowd[0].recv(1), b"")
+        self.assertEqual(self.refused("crowded"), {"grpc": 1, "kafka": 1})
+
+    def test_http_lets_further_connections_wait(self):
+        resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+        crowd = [self.connect("http") for _ in range(1024)]
+        last = self.connect("http")
+        last.sendall(b"GET / HTTP/1.0\r\n\r\n")
+        crowd.pop().close()
+        self.assertIn(b"TLS is spoken here", last.recv(1024))
+        self.assertEqual(self.refused("crowded"), {})
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,6 @@
+# Upgrades from the releases. The first test that needs a release builds it from the repository's history, while others wait for it
+# (released.py). The timeouts allow for that; a test that hangs is ended earlier by its own watchdog.
+foreach name : ['upgrade', 'level_3', 'level_4', 'hand_over', 'groups', 'under_load']
+  test(name == 'upgrade' ? name : 'upgrade_' + name, python, args: ['-B', files(name + '.py'), clogd], depends: [clog, libclog],
+    suite: ['upgrade', 'slow'], timeout: 3600)
+endforeach
