@@ -307,8 +307,8 @@ void catalog_raise(struct catalog *table, uint32_t level)
 	for (uint32_t i = 0; i < table->readers.count; i++) {
 		struct readers_row *row = table->readers.rows[i];
 		const struct catalog_row *log = catalog_row(table, row->reader.log);
-		if (log != NULL && row->mark_count > 0 && row->reader.offset < log->log.first_offset)
-			marks_advance(&table->readers, row, log->log.first_offset);
+		if (log != NULL && row->mark_count > 0 && row->reader.offset < log->trimmed_offset)
+			marks_advance(&table->readers, row, log->trimmed_offset);
 		/* A member that has loaded a state of level 2 has lost this token (catalog_code.c). */
 		if (row->reader.skipped > 0)
 			row->token = 0;

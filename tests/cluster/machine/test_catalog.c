@@ -300,6 +300,21 @@ static void retries_delays_pauses_and_skips_need_level_4(void **state)
 	bytes_that_are_cut_or_flipped_are_refused_or_another_catalog(state);
 }
 
+static void a_trim_ahead_of_the_entries_moves_no_reader_when_the_level_rises(void **state)
+{
+	tear_down(state);
+	set_up(state);
+	const struct marks_change failure = marks_swap((struct marks_change){.reader = 2, .failures = 1});
+	assert_int_equal(COMMAND(RAISE, .level = 3), 0);
+	assert_int_equal(COMMAND(MARKS, .value = &failure, .value_size = CONTROL_MARK_SIZE), 0);
+	catalog_trim(catalog_row(&catalog, 1), 2, 20);
+	assert_int_equal(COMMAND(RAISE, .level = 4), 0);
+	const struct readers_row *row = readers_row(&catalog.readers, 2);
+	assert_true(row->reader.offset == 0 && row->reader.failing == 1);
+	assert_int_equal(COMMAND(TRIM_LOG, .log = 1, .offset = 2, .position = 20), 0);
+	assert_true(row->reader.offset == 2 && row->reader.skipped == 2);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -311,6 +326,7 @@ int main(void)
 		cmocka_unit_test(marks_are_bounded_and_every_reader_can_go_on_in_order),
 		cmocka_unit_test(a_group_s_entry_is_taken_whole_or_not_at_all),
 		cmocka_unit_test(retries_delays_pauses_and_skips_need_level_4),
+		cmocka_unit_test(a_trim_ahead_of_the_entries_moves_no_reader_when_the_level_rises),
 	};
 	return cmocka_run_group_tests(tests, set_up, tear_down);
 }
