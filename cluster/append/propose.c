@@ -78,6 +78,13 @@ static bool decide_known(struct cluster *cluster, struct batch *batch)
 	return false;
 }
 
+/* Whether a client's session appends to a log that is at its cap, counting the gathered batches. */
+static bool meets_cap(const struct cluster *cluster, const struct batch *batch)
+{
+	return batch->key != 0 &&
+	       place_is_capped(catalog_row(&cluster->machine.logs, batch->runs[0].log), batch->runs[0].size);
+}
+
 /* Decides a batch that needs no entry of its own. Returns false if it needs one. */
 static bool decide(struct cluster *cluster, struct batch *batch, uint64_t next_offset)
 {
@@ -90,8 +97,7 @@ static bool decide(struct cluster *cluster, struct batch *batch, uint64_t next_o
 		append_settle(cluster, batch, batch->exposed || batch->origin != 0 ? -ETIMEDOUT : -EUCLEAN, 0, 0);
 		return true;
 	}
-	if (batch->key != 0 &&
-	    place_is_capped(catalog_row(&cluster->machine.logs, batch->runs[0].log), batch->runs[0].size)) {
+	if (meets_cap(cluster, batch)) {
 		append_settle(cluster, batch, -EDQUOT, tail.entry, 0);
 		return true;
 	}
@@ -172,6 +178,9 @@ static void gather(struct cluster *cluster, struct gathering *gathering)
 		/* Its offset may be taken by a record that is only being gathered: that one must be an entry first. */
 		if (batch->expected < next_offset &&
 		    (batch->by_key ? 1 : next_offset - batch->expected) <= gathering->count)
+			return;
+		/* So must the records that fill its log. */
+		if (gathering->count > 0 && meets_cap(cluster, batch))
 			return;
 		if (level_awaited(cluster, batch) || !forward_prepare(cluster, batch) || !fits(gathering, batch) ||
 		    awaits_recall(cluster, batch))
