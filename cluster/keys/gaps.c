@@ -126,19 +126,29 @@ static int narrow(struct gaps_read *read)
 	return 0;
 }
 
-/* Whether a pass may have kept records that are trimmed here. A full member trims ahead of its entries, even of the one
- * that makes the companion. */
-static bool may_have_kept(const struct catalog_row *row)
+static uint64_t first_offset_now(const struct gaps_read *read)
 {
-	return row != NULL && (row->companion != 0 || row->log.first_offset > row->trimmed_offset);
+	struct service_log log;
+	return served_log(read->cluster, read->asked->log, &log) ? log.first_offset : 0;
+}
+
+/* Whether a pass may have kept records that are trimmed here. A member that is full or far behind trims ahead of its
+ * entries, even of those that make the catalog and the companion. */
+static bool may_have_kept(const struct gaps_read *read)
+{
+	const struct cluster *const cluster = read->cluster;
+	const struct catalog_row *const row = catalog_row(&cluster->logs.served, read->asked->log);
+	if (row == NULL)
+		return !progress_keeps_up(cluster) && first_offset_now(read) > cluster->machine.first_offset;
+	return row->companion != 0 || row->log.first_offset > row->trimmed_offset;
 }
 
 /* A seek in the log passes over what is trimmed meanwhile, but a pass may have kept some of that. */
 static bool was_overtaken(const struct gaps_read *read)
 {
-	const struct catalog_row *const row = catalog_row(&read->cluster->logs.served, read->asked->log);
-	return may_have_kept(row) && row->log.first_offset > read->bounds.log_first &&
-	       read->probe.record.offset <= row->log.first_offset && !MUTANT(SEEK_OVERTAKEN);
+	const uint64_t first = first_offset_now(read);
+	return may_have_kept(read) && first > read->bounds.log_first && read->probe.record.offset <= first &&
+	       !MUTANT(SEEK_OVERTAKEN);
 }
 
 static void take(struct gaps_read *read, int status)
@@ -158,7 +168,7 @@ static void take(struct gaps_read *read, int status)
 		find_bounds(read, &now);
 	if (status == -ESTALE && memcmp(&now, &read->bounds, sizeof now) != 0)
 		begin(read);
-	else if (status == -ESTALE && may_have_kept(catalog_row(&read->cluster->logs.served, read->asked->log)))
+	else if (status == -ESTALE && may_have_kept(read))
 		answer(read, -EHOSTUNREACH); /* this member lacks the newer copies */
 	else if (status != 0)
 		answer(read, status);

@@ -290,6 +290,21 @@ static void damage_stops_a_pass_and_shows_in_health(void **state)
 	keyed_expect_records(0, "1:a=rotten 2:b=1");
 }
 
+/* It has learnt the log's first offset from the leader, but not yet that the log is compacted. */
+static void a_member_that_is_far_behind_does_not_call_kept_records_trimmed(void **state)
+{
+	struct service_read kept = {.kind = SERVICE_RANGE, .kept = true}, plain = {.kind = SERVICE_RANGE};
+	struct service_read seek = {.kind = SERVICE_SEEK, .kept = true};
+	several_found(&several, 3);
+	several_fill(&several, 0, 3, 10);
+	several_expect_equal(&several);
+	entries_trim(several_cluster(&several, 2), 2);
+	several_cluster(&several, 2)->members.progress.caught_up = false;
+	assert_int_equal(many_read(2, &kept), -EHOSTUNREACH);
+	assert_int_equal(many_read(2, &seek), -EHOSTUNREACH);
+	assert_int_equal(many_read(2, &plain), -ESTALE);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -304,6 +319,7 @@ int main(void)
 		several_test(with_expire_keys_a_retention_drops_the_oldest_values),
 		several_test(a_pass_that_an_election_interrupts_goes_on_and_loses_nothing),
 		several_test(damage_stops_a_pass_and_shows_in_health),
+		several_test(a_member_that_is_far_behind_does_not_call_kept_records_trimmed),
 	};
 	member_hush();
 	return cmocka_run_group_tests(tests, NULL, NULL);
