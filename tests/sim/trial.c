@@ -316,19 +316,25 @@ static bool all_decided(const struct sim *sim)
 	return true;
 }
 
-/* When the time for the goals began. A pass has few keys and tiny steps here, so each cut towards a goal renews it. */
+/* When the time for the goals began. A pass has few keys and tiny steps here, and workers may have a long backlog, so
+ * each step towards a goal renews it. */
 static uint64_t goals_since_us(struct sim *sim)
 {
 	struct trial *trial = &sim->trial;
-	uint64_t compacted = 0;
+	uint64_t passed = 0;
 	for (uint32_t id = 0; id < sim->check.log_count; id++) {
 		const struct check_log *log = &sim->check.logs[id];
-		compacted += log->era.compact ? MIN(log->first_offset, check_end_at(log, trial->entry)) : 0;
+		passed += log->era.compact ? MIN(log->first_offset, check_end_at(log, trial->entry)) : 0;
 	}
-	if (compacted > trial->compacted)
-		trial->compacted_us = sim->world.now_us;
-	trial->compacted = MAX(trial->compacted, compacted);
-	return MAX(trial->since_us, trial->compacted_us);
+	for (uint32_t id = 1; id < CHECK_READERS_MAX && trial->read_entry != 0; id++) {
+		const struct check_reader *reader = &sim->check.readers[id];
+		if (reader->for_workers)
+			passed += MIN(reader->offset, check_end_at(&sim->check.logs[reader->log], trial->read_entry));
+	}
+	if (passed > trial->passed)
+		trial->passed_us = sim->world.now_us;
+	trial->passed = MAX(trial->passed, passed);
+	return MAX(trial->since_us, trial->passed_us);
 }
 
 static void fire(void *arg, uint64_t token)

@@ -41,7 +41,7 @@ struct trial {
 	uint64_t bound_us;           /* a healthy member goes no longer without an append */
 	uint64_t entry, elections;   /* the counts at that time */
 	uint64_t ticks;
-	uint64_t compacted, compacted_us;    /* offsets that passes have cut towards their goals; when that last grew */
+	uint64_t passed, passed_us;          /* offsets that passes and workers have gained; when that last grew */
 	uint64_t ok_since_us[NET_NODES_MAX]; /* 0: it does not say ok */
 	bool stops;                          /* a voter is stopped as soon as all say ok */
 	unsigned commands, command_entries;
