@@ -94,8 +94,7 @@ static void follow_trims(struct index *index)
 		table_remove_below(&index->table, kept->start);
 		count_table(index, true);
 		/* A key that has just gone may have got a new value before that trim. */
-		if (!MUTANT(INDEX_TRUSTS_TRIM))
-			index->right_offset = row_of(index)->log.next_offset;
+		index->right_offset = row_of(index)->log.next_offset;
 	}
 	index->forgotten = kept->forgotten;
 	index->start = kept->start;

@@ -129,6 +129,35 @@ static void a_member_that_is_cut_off_gives_no_fresh_read(void **state)
 	assert_int_equal(many_read(0, &read), -EHOSTUNREACH);
 }
 
+static void count_answer(struct service_read *read, void *arg)
+{
+	++*(unsigned *)arg;
+}
+
+static void a_key_that_is_replaced_and_trimmed_while_the_index_is_built_never_seems_gone(void **state)
+{
+	struct service_read read = {.kind = SERVICE_KEY_STAT, .key = TEXT("a")};
+	unsigned answers = 0;
+	keyed_found(1);
+	assert_int_equal(MANY(0, EXPIRE_KEYS, .log = keyed_log, .on = true), 0);
+	keyed_put(0, "a", "old");
+	keyed_put_many(0, 0, 500, 200, 'x');
+	read.log = keyed_log;
+	assert_int_equal(service_read(many_service(0), &read, count_answer, &answers), SERVICE_PENDING);
+	struct index *const index = LIST_FIRST(&several_cluster(&several, 0)->keys.indexes.all);
+	assert_false(index->reading);
+	index->reading = true; /* as if it waited for a slow disk */
+	const uint64_t version = keyed_put(0, "a", "new");
+	assert_int_equal(MANY(0, TRIM, .log = keyed_log, .offset = 1), 0);
+	assert_int_equal(answers, 0);
+	index->reading = false;
+	several_pass(&several, 1000);
+	assert_int_equal(answers, 1);
+	assert_int_equal(read.status, 0);
+	assert_int_equal(read.record.offset, version);
+	service_read_end(many_service(0), &read);
+}
+
 static void only_a_compacted_log_has_keys_and_it_takes_nothing_else(void **state)
 {
 	struct service_read read = {.kind = SERVICE_KEY, .key = TEXT("a")};
@@ -207,6 +236,7 @@ int main(int argc, char **argv)
 		several_test(a_rename_moves_the_value_in_one_batch),
 		several_test(listings_are_sorted_and_have_pages_and_prefixes),
 		several_test(a_member_that_is_cut_off_gives_no_fresh_read),
+		several_test(a_key_that_is_replaced_and_trimmed_while_the_index_is_built_never_seems_gone),
 		several_test(only_a_compacted_log_has_keys_and_it_takes_nothing_else),
 	};
 	const struct CMUnitTest limits[] = {
