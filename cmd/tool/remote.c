@@ -408,7 +408,7 @@ const char *remote_meaning(int status)
 	case -EIO:
 		return "its bytes fail their checksum there";
 	case -EDQUOT:
-		return "the log has reached its cap";
+		return "the log has reached its cap. Trim it, or raise the cap with clog retain --cap";
 	case -ENODATA:
 		return "a record has no key";
 	default:
@@ -418,7 +418,8 @@ const char *remote_meaning(int status)
 
 int remote_fail(const struct remote *remote, int status, const char *what, struct clog_error *err)
 {
-	const char *const sentence = status == -EIDRM || status == -EREMCHG ? "" : client_sentence(remote->clients[0]);
+	const bool says_all = status == -EIDRM || status == -EREMCHG || status == -EDQUOT;
+	const char *const sentence = says_all ? "" : client_sentence(remote->clients[0]);
 	clog_error_set(err, status, "%s: %s%s%s", what, remote_meaning(status), sentence[0] != '\0' ? ": " : "",
 	               sentence);
 	return CLOG_FAILED;
