@@ -24,3 +24,5 @@ test('service_key_name', executable('service_key_name_test', 'key_name_test.c', 
   dependencies: [service_dep, dependency('cmocka')]), suite: 'service')
 test('service_times', executable('service_times_test', 'times_test.c', include_directories: root,
   dependencies: [service_dep, dependency('cmocka')]), suite: 'service')
+test('service_logs', executable('service_logs_test', 'logs_test.c', include_directories: root,
+  dependencies: [service_dep, dependency('cmocka')]), suite: 'service')
