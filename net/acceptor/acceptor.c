@@ -67,11 +67,14 @@ static const char *identify(struct acceptor_client *client, const struct channel
 			return "its certificate is for another cluster";
 		client->principal = (struct auth_principal){.kind = AUTH_CERTIFICATE, .name = identity->name};
 		break;
-	case ACCEPTOR_LOOPBACK:
-		if (channel_peer_uid(channel_socket(channel), &user.uid) != 0)
-			return "the kernel does not tell whose process it is";
+	case ACCEPTOR_LOOPBACK: {
+		const int rc = channel_peer_uid(channel_socket(channel), &user.uid);
+		if (rc != 0)
+			return rc == -ENOENT ? "it has already closed its connection, or is not on this machine"
+			                     : "the kernel does not tell whose process it is";
 		client->principal = user;
 		break;
+	}
 	case ACCEPTOR_LOCAL: {
 		const gid_t group = acceptor->options.auth->group;
 		const int rc = local_peer(channel_socket(channel), acceptor->folder, group, &user.uid, &user.gid);

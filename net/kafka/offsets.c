@@ -145,7 +145,8 @@ static void on_committed(struct service_command *command, void *arg)
 			if (*error != KAFKA_OK)
 				continue;
 			*error = code_of_row(request, topic->name, row->status);
-			if (row++->metadata == NULL && has_metadata(asked, &asked->topics.items[i].partitions.items[k]))
+			const bool stored_bare = row++->metadata == NULL && *error == KAFKA_OK;
+			if (stored_bare && has_metadata(asked, &asked->topics.items[i].partitions.items[k]))
 				conn_tell(request->connection, topic->name,
 				          "a commit's metadata is dropped until every member is upgraded and running");
 		}

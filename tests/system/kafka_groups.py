@@ -205,6 +205,7 @@ class Alone(MemberTest, Steps):
                                             logger=logging.Logger("none"))
         with self.assertRaisesRegex(confluent_kafka.KafkaException, "clog has no transactions"):
             producer.init_transactions(30)
+        self.assert_told(self.member, 'reason="clog has no transactions')
 
     def test_a_group_and_workers_wait_for_each_other(self):
         self.fill_topic(1)

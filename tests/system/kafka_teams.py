@@ -2,6 +2,7 @@
 and the requests of administrators' tools."""
 
 import os
+import signal
 import struct
 import subprocess
 
@@ -141,6 +142,21 @@ class Alone(MemberTest, Steps):
         self.assertEqual((commit(self.raw, 2, "y" * 4097), committed(self.raw)), (METADATA_TOO_LARGE, (1, "x" * 4096)))
         self.put("t/readers/g/offset", "2")
         self.assertEqual(committed(self.raw), (2, ""))
+
+    def test_a_refused_commit_does_not_blame_old_members_for_its_metadata(self):
+        self.assertNotEqual(commit(self.raw, 4200, "state"), 0)
+        self.member.stop()
+        self.assertIn("past the end", self.member.told())
+        self.assertNotIn("upgraded", self.member.told())
+
+    def test_a_client_that_left_before_it_was_identified_is_reported_so(self):
+        self.member.process.send_signal(signal.SIGSTOP)
+        try:
+            os.waitid(os.P_PID, self.member.process.pid, os.WSTOPPED)
+            Raw("127.0.0.1").close()
+        finally:
+            self.member.process.send_signal(signal.SIGCONT)
+        self.assert_told(self.member, "it has already closed its connection")
 
     def test_long_metadata_shares_a_mebibyte(self):
         codes = [commit(self.raw, 1, "x" * 4096, f"g{i}") for i in range(263)]
