@@ -119,7 +119,9 @@ static void conclude(struct ticket *ticket, const struct readers_row *row, int s
 		ticket_move(ticket, TICKET_SET_ASIDE);
 	if (status == 0 || status == VERDICT_WAIT)
 		return;
+	const uint64_t failed_ms = ticket->failed_ms; /* its pause still counts if the reader gets more attempts */
 	ticket_rest(ticket, RETRY_MS);
+	ticket->failed_ms = failed_ms;
 	if (now_ms < queue->complain_ms)
 		return;
 	queue->complain_ms = now_ms + COMPLAIN_MS;

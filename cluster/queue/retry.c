@@ -115,12 +115,14 @@ bool retry_prepare(struct queue *queue, const struct readers_row *row)
 {
 	const struct service_delivery *delivery = &row->reader.delivery;
 	const bool changed = delivery->retry_ns != queue->retry.first_ns ||
-	                     delivery->retry_most_ns != queue->retry.most_ns;
+	                     delivery->retry_most_ns != queue->retry.most_ns ||
+	                     delivery->attempts != queue->retry.attempts;
 	for (uint32_t i = 0; changed && i < queue->count; i++)
 		if (queue->window[i]->state == TICKET_RESTING && queue->window[i]->failed_ms != 0)
 			schedule(queue->window[i], row, queue->window[i]->failed_ms);
 	queue->retry.first_ns = delivery->retry_ns;
 	queue->retry.most_ns = delivery->retry_most_ns;
+	queue->retry.attempts = delivery->attempts;
 	queue->retry.restored = queue->retry.restored || restore(queue, row);
 	return queue->retry.restored;
 }

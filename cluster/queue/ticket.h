@@ -84,6 +84,7 @@ struct queue {
 		uint32_t credit;    /* new records that may go out although too many wait, since one has succeeded */
 		uint64_t probe_ms;  /* one may go out then in any case */
 		uint64_t first_ns, most_ns; /* the reader's retry=, by which the pauses were set */
+		uint32_t attempts;          /* likewise, since no pause follows the last attempt */
 	} retry;
 	struct {
 		uint64_t offset, time_ns; /* of the record that was looked up last; time_ns 0: none was */

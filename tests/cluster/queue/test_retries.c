@@ -57,6 +57,30 @@ static void a_shorter_retry_setting_shortens_the_pauses_under_way(void **state)
 	expect_after(jobs_ask(0), 1000, 0, 2);
 }
 
+static void a_record_that_gets_more_attempts_before_it_is_set_aside_keeps_its_pause(void **state)
+{
+	struct sent sent;
+	jobs_found(1, 0);
+	many_send_text(0, &sent, jobs_log, "rotten");
+	JOBS_DELIVER(.attempts = 1, .dead_letter = jobs_failed);
+	struct service_take *take = jobs_take(0, 0, 1);
+	many_rot(0, ".store", "rotten", 0); /* so that its copy has to wait */
+	assert_int_equal(say(0, take, "retry 20s"), 0);
+	JOBS_DELIVER(.attempts = 2, .dead_letter = jobs_failed);
+	many_rot(0, ".store", "sotten", 0);
+	assert_int_equal(many_log(0, jobs_failed).next_offset, 0);
+	expect_after(jobs_ask(0), 20000, 0, 2);
+}
+
+static void fewer_attempts_end_the_pause_of_a_record_that_has_none_left(void **state)
+{
+	jobs_found(1, 1);
+	assert_int_equal(say(0, jobs_take(0, 0, 1), "retry 1h"), 0);
+	JOBS_DELIVER(.attempts = 1, .dead_letter = jobs_failed);
+	several_pass(&several, SLACK_MS);
+	assert_int_equal(many_log(0, jobs_failed).next_offset, 1);
+}
+
 static void release_counts_no_attempt_and_needs_no_new_level(void **state)
 {
 	jobs_found(3, 1);
@@ -361,6 +385,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		several_test(the_pause_doubles_up_to_the_most),
 		several_test(a_shorter_retry_setting_shortens_the_pauses_under_way),
+		several_test(a_record_that_gets_more_attempts_before_it_is_set_aside_keeps_its_pause),
+		several_test(fewer_attempts_end_the_pause_of_a_record_that_has_none_left),
 		several_test(release_counts_no_attempt_and_needs_no_new_level),
 		several_test(a_workers_pause_outlasts_its_leader),
 		several_test(a_word_that_is_under_way_reaches_the_next_leader),
