@@ -90,7 +90,7 @@ static bool catches(const struct runner_options *options, const struct mutant *m
 	if (without.failures > 0)
 		printf("%s: seed %" PRIu64 " fails without it, too: %s\n", mutant->name, mutant->seed,
 		       without.sentence);
-	if (with.failures > 0)
+	if (with.failures > 0 || without.failures > 0)
 		return without.failures == 0;
 	printf("%s: seed %" PRIu64 " does not catch it any more\n", mutant->name, mutant->seed);
 	return hunt(options, mutant, left);

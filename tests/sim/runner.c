@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/time.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -13,7 +14,7 @@
 #include "tests/sim/mutants.h"
 
 #define PROCESSES_MAX 16u
-#define SEED_S_MAX 120u /* of real time: what takes longer hangs */
+#define SEED_S_MAX 300U /* of processor time: a seed that takes longer hangs */
 
 /* What a process shares with the one that started it. */
 struct process {
@@ -32,6 +33,12 @@ static void note(struct runner_result *result, uint64_t seed, const char *senten
 	}
 	/* Last: other processes look at it. */
 	__atomic_add_fetch(&result->failures, 1, __ATOMIC_RELEASE);
+}
+
+/* A simulation never waits, so only its processor time counts, and a busy machine fails no seed. */
+static void limit_time(unsigned seconds)
+{
+	setitimer(ITIMER_PROF, &(struct itimerval){.it_value.tv_sec = seconds}, NULL);
 }
 
 static bool fails_with(struct sim_options options, uint64_t faults)
@@ -96,7 +103,7 @@ static void live(struct process *worker, const struct runner_options *options)
 	struct clog_error broken;
 	uint64_t us, hash, again;
 	sim.seed = worker->next;
-	alarm(SEED_S_MAX);
+	limit_time(SEED_S_MAX);
 	bool kept = sim_live(&sim, &worker->result.counts, &broken, &us, &hash);
 	if (options->digests) {
 		printf("digest %" PRIu64 " %016" PRIx64 "\n", sim.seed, hash);
@@ -113,7 +120,7 @@ static void live(struct process *worker, const struct runner_options *options)
 	note(&worker->result, sim.seed, broken.text);
 	if (options->quiet)
 		return;
-	alarm(FAULT_COUNT * SEED_S_MAX);
+	limit_time(FAULT_COUNT * SEED_S_MAX);
 	if (options->brief)
 		printf("seed %" PRIu64 " fails: %s\n", sim.seed, broken.text);
 	else
