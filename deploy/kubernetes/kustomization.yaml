@@ -10,4 +10,4 @@ components:
   # - mount      # the log as files on each node; privileged
   # - jwt        # tokens of service accounts or another issuer
 # images:
-#   - {name: clog, newName: images.example.com/clog, newTag: 0.4.0}
+#   - {name: clog, newName: images.example.com/clog, newTag: 0.5.0}

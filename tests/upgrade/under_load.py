@@ -1,11 +1,10 @@
-"""A cluster of 0.3.0 is upgraded member by member and goes back, by restarts and by hand-overs, while it has writers,
-a work queue, records with keys, and Kafka's producer and group.
+"""A cluster of the last release is upgraded member by member and goes back, by restarts and by hand-overs, while it has
+writers, a work queue, records with keys, and Kafka's producer and group.
 
     under_load.py build/cmd/clogd
 """
 
 import errno
-import json
 import os
 import subprocess
 import threading
@@ -127,7 +126,7 @@ class Worker(Load):
         self.written.append(job)
 
 
-class From030(UpgradeTest):
+class Serving(UpgradeTest):
     certificates = False
     limit_s = 300
 
@@ -139,10 +138,12 @@ class From030(UpgradeTest):
         return ",".join(f"{self.net}.{member.name[1:]}:{port}" for member in members or self.members)
 
 
-class UnderLoad(From030):
+class UnderLoad(Serving):
+    delivery = "in_flight=4 retry=1ms"  # it needs the release's highest level
+
     def setUp(self):
         super().setUp()
-        self.shell("mkdir mnt/jobs mnt/jobs/readers/crew && echo in_flight=4 > mnt/jobs/readers/crew/delivery")
+        self.shell(f"cd mnt && mkdir jobs jobs/readers/crew && echo {self.delivery} > jobs/readers/crew/delivery")
         until(lambda: all(os.path.exists(one.path("jobs/readers/crew")) for one in self.members), 30, "all have it")
         self.seen, self.done, self.all_writers = set(), set(), []
         self.sources = {b"kafka": Producer(self.servers(9092)),
@@ -160,22 +161,17 @@ class UnderLoad(From030):
         self.wait_for_more(loads + self.clients, 3)
         return loads
 
+    def assert_status(self, status):
+        self.assertEqual({one["name"]: one["version"] for one in status["members"]},
+                         {one.name: NUMBERS[one.version] for one in self.members})
+        self.assertEqual(status["level"], 4)
+
     def assert_going_on(self, loads):
         """Everybody gets on, and each version's clog shows what it can at each member."""
         self.wait_for_more(loads + self.clients, 3)
         for member in self.members:
             server = self.servers(8400, [member])
-            status = self.status_at(server)
-            answering = next(one for one in self.members if one.name == status["server"])
-            self.assertEqual({one["name"]: one["version"] for one in status["members"]},
-                             {one.name: NUMBERS[one.version] if answering.version == NEW else None
-                              for one in self.members})
-            self.assertEqual(status["level"], 3)
-            old = "|".join(one.name for one in self.members if one.version == OLD)
-            if answering.version == NEW and old:
-                self.assertRegex(status["level_text"], f"^cannot be raised to 4 .*: member ({old}) runs 0.3.0")
-            else:
-                self.assertNotIn("cannot", status["level_text"] or "")
+            self.assert_status(self.status_at(server))
             self.assertEqual(self.run_program([program(OLD), "--server", server, "status"]).count(b" voter "), 3)
 
     def assert_nothing_lost_or_repeated(self):
@@ -223,38 +219,5 @@ class UnderLoad(From030):
         self.assert_nothing_lost_or_repeated()
 
 
-class Levels(From030):
-    def test_one_upgraded_member_raises_the_level_and_can_go_back(self):
-        last = self.members[-1]
-        command = [program(NEW), "--server", self.servers(8400, [last])]
-        self.assertIn(b"\nlevel    1\n", self.run_program([*command, "status"]))
-        self.run_program([*command, "cluster", "raise"], status=1)
-        self.assertIn("has no command to raise the level: upgrade it", self.complaint)
-        self.hand_over(last, NEW)
-        self.assertIs(self.leading(), self.member)
-        self.run_program([*command, "cluster", "raise"], status=1)
-        self.assertIn("nothing was changed", self.complaint)
-        self.assertIn(b"no way back to 0.2.0", self.run_program([*command, "cluster", "raise", "3"]))
-        self.assertEqual(read(last.path("status/level")), b"3\n")
-        listed = self.run_program([program(NEW), "member", "list", "--json", "--mount", self.member.mount])
-        self.assertEqual([json.loads(line)["version"] for line in listed.splitlines()], [None] * 3)
-        self.hand_over(last, OLD)
-        self.assertFalse(os.path.exists(last.path("status/level")))
-        self.assertEqual(self.status_at(self.servers(8400, [last]))["level"], 3)
-
-    def test_an_open_file_that_is_new_makes_the_old_version_replace_the_mount(self):
-        """If it kept the mount, 0.3.0 would abort at the file's next read or at its close."""
-        last = self.members[-1]
-        for name in "status/level", "self/version":
-            self.hand_over(last, NEW)
-            with open(last.path(name), "rb", buffering=0) as file:
-                last.put(OLD)
-                last.hand_over()
-                self.wait_for_voters(3)
-                self.assertRaises(OSError, file.read)
-            self.settle()
-            self.assertIsNone(last.process.poll())
-
-
 if __name__ == "__main__":
-    versions.main("0.3.0")
+    versions.main("0.4.0")

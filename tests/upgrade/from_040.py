@@ -1,0 +1,149 @@
+"""What 0.4.0 has stored opens whole, and its clients go on working: with every feature of level 4.
+
+    from_040.py build/cmd/clogd
+"""
+
+import glob
+import os
+import shutil
+
+import released
+import versions  # before the next one: it puts tests/system on the path
+from member import MemberTest, mounts
+from versions import BUILDS, NEW, OLD, Installed, program, read, until
+
+SERVER = "127.0.0.1:8400"
+LINES = b"".join(b"%0999d\n" % i for i in range(16000))  # eight segments
+# A user's commands, whose output scripts may rely on.
+SESSION = """
+    clog log create --compact cfg
+    for colour in red blue; do clog --log cfg key put colour $colour; done
+    clog --log cfg key put gone 1; clog --log cfg key remove gone; clog --log cfg key put size 9
+    clog --log cfg key put size 10 --if-absent || echo refused with $?
+    clog log compact cfg
+    clog --log cfg key list; clog --log cfg key get colour
+    clog log create jobs; clog log create dead
+    clog --log jobs retain --age 9d --cap 1GiB
+    printf '%s\\n' hopeless later good untouched | clog --log jobs append --lines --key k --header h=v
+    clog --log jobs reader create crew
+    clog --log jobs reader delivery crew in_flight=4 retry=1h attempts=5 dead_letter=dead
+    clog --log jobs reader create idle; clog --log jobs reader skip idle 0; clog --log jobs reader pause idle
+    clog --log jobs read 0..
+    clog compression zstd
+"""
+STATE = """
+    for log in cfg jobs dead; do clog --log $log read 0.. --kept --json; done
+    cd mnt
+    grep '' cfg/keys/* {cfg,jobs}/{first,next,compact,retention} jobs/readers/*/{offset,delivery,paused}
+    grep '' status/compression
+"""
+
+
+class From040(MemberTest):
+    starts = False
+    limit_s = 150
+
+    def new_member(self, name="one", *options):
+        self.members.append(Installed(name, "--grpc", SERVER, *options))
+        return self.members[-1]
+
+    def script(self, version, text):
+        return self.shell(f'set -e; clog() {{ {program(version)} --server {SERVER} "$@"; }}\n{text}', quiet=False)
+
+    def start(self, version):
+        self.member.put(version)
+        self.member.start()
+
+    def wipe(self):
+        self.assertEqual(self.member.stop(), 0)
+        shutil.rmtree(self.member.data)
+
+    def take(self, job, answer):
+        with open(self.member.path("jobs/readers/crew/take"), "r+b", buffering=0) as take:
+            self.assertEqual(take.read(), job + b"\n")
+            take.write(answer + b"\n")
+
+
+class Data(From040):
+    def setUp(self):
+        super().setUp()
+        self.start(OLD)
+        self.script(OLD, SESSION)
+        for job, answer in (b"hopeless", b"fail"), (b"later", b"retry 1d"), (b"good", b"ok"):
+            self.take(job, answer)
+        until(lambda: read(self.member.path("dead/stream")) == b"hopeless\n", what="there is a dead letter")
+        self.shell("cat > mnt/log/lines", feed=LINES)
+        until(lambda: glob.glob(self.member.data + "/log/*.pack") and
+              not glob.glob(self.member.data + f"/log/{1:020}.store"), 60, "the first segment is compressed")
+        self.state = self.script(OLD, STATE)
+        self.assertIn(b"cfg/keys/colour:blue\n", self.state)
+
+    def assert_whole(self):
+        self.assertEqual(self.script(OLD, STATE), self.state)
+        self.assert_same(read(self.member.path("log/stream")), LINES, "log/stream")
+
+    def work_on(self):
+        """The job that is put off goes on waiting, and the one that is done does not come again."""
+        self.take(b"untouched", b"ok")
+        self.script(NEW, "clog --log cfg key put size 11; clog log compact cfg")
+        self.state = self.script(NEW, STATE)
+
+    def test_its_data_folder_opens_after_a_crash_and_can_go_back(self):
+        self.member.kill()
+        self.assertEqual(*(self.run_program([program(one), "verify", "--digest", "data"]) for one in (OLD, NEW)))
+        self.start(NEW)
+        self.assert_whole()
+        self.work_on()
+        self.assertEqual(self.member.stop(), 0)
+        self.start(OLD)
+        self.assert_whole()
+
+    def restore(self, taker, restorer):
+        self.script(taker, f"clog backup {taker}")
+        self.wipe()
+        self.run_program([program(restorer), "restore", taker, "data", "--name", "one"], quiet=False)
+        self.start(restorer)
+        self.assert_whole()
+
+    def test_each_version_restores_the_backup_of_the_other(self):
+        self.restore(OLD, NEW)
+        self.work_on()
+        self.restore(NEW, OLD)
+
+
+class Clients(From040):
+    def test_commands_print_the_same_with_any_client_and_member(self):
+        printed = []
+        for client, member in (OLD, OLD), (OLD, NEW), (NEW, OLD), (NEW, NEW):
+            self.start(member)
+            printed.append(self.script(client, SESSION))
+            self.wipe()
+        self.assertIn(b"hopeless\nlater\n", printed[0])
+        self.assertEqual(printed, printed[:1] * 4)
+
+    def test_its_clog_mount_works_at_a_new_member(self):
+        self.start(NEW)
+        self.script(NEW, SESSION)
+        self.spawn([program(OLD), "--server", SERVER, "mount", "far"])
+        until(lambda: mounts(self.member.folder + "/far"), 60, "clog has mounted")
+        self.assertEqual(self.shell("echo green > far/cfg/keys/colour; cat mnt/cfg/keys/colour;"
+                                    "{ cat; echo ok >&0; } <> far/jobs/readers/crew/take;"
+                                    "cat mnt/jobs/readers/crew/offset"), b"green\nhopeless\n1\n")
+
+    def test_a_program_that_was_built_for_its_library_runs_with_either(self):
+        source, printed, symbols = released.source("0.4.0"), [], []
+        self.run_program(["cc", "-o", "example", source + "/docs/client_example.c", "-I", source + "/client/lib",
+                          BUILDS[OLD] + "/client/lib/libclog.so.0"])
+        for folder in BUILDS[OLD] + "/client/lib", BUILDS[NEW] + "/client/lib":
+            self.start(NEW)
+            printed.append(self.run_program(["./example", SERVER], env={"LD_LIBRARY_PATH": folder}))
+            symbols.append(set(self.run_program(["nm", "-Dj", "--defined-only", folder + "/libclog.so.0"]).split()))
+            self.assertGreater(self.next(), 0)
+            self.wipe()
+        self.assertEqual(*printed)
+        self.assertLessEqual(*symbols)
+
+
+if __name__ == "__main__":
+    os.environ["CLOG_TEST_SEGMENT_MIB"] = "2"
+    versions.main("0.4.0")
