@@ -129,7 +129,7 @@ void chore_done(struct cluster *cluster, struct log_job *job)
 	/* Among many logs no segment goes while the first one has lost its state. */
 	const bool lacks = cluster->machine_broken || cluster->logs.served.lost ||
 	                   (catalog_active(&cluster->logs.served) && log_stateless(cluster->log) != 0);
-	if (lacks &&
-	    (take_adopted(cluster) || (cluster->peers.mend.suspect == 0 && log_damage(cluster->log, &damage) == 0)))
+	if (lacks && (take_adopted(cluster) || mend_take_untried(cluster) ||
+	              (cluster->peers.mend.suspect == 0 && log_damage(cluster->log, &damage) == 0)))
 		replay(cluster);
 }

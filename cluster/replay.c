@@ -42,7 +42,9 @@ bool entries_checkpoint(struct cluster *cluster, uint64_t commit, struct log_tai
 static bool take_checkpoint(struct cluster *cluster, uint64_t entry)
 {
 	const uint64_t last = entry < cluster->applied.entry ? entry : cluster->applied.entry;
-	if (!origin_checkpoint(cluster->log, last, &cluster->machine))
+	const struct mend_base *base = &cluster->peers.mend.base;
+	if (!origin_checkpoint(cluster->log, last, &cluster->machine) &&
+	    !origin_skip_to(&cluster->machine, last, base->entry, base->state.data, base->state.size))
 		return false;
 	force_note(cluster);
 	return true;

@@ -18,21 +18,27 @@ bool origin_agrees(struct origin_side self, struct origin_side other)
 
 /* ---- Of a log ---- */
 
-bool origin_checkpoint(struct log *log, uint64_t last, struct machine *machine)
+bool origin_skip_to(struct machine *machine, uint64_t last, uint64_t entry, const void *state, size_t size)
 {
 	struct machine later;
+	machine_init(&later);
+	const bool fits = entry > machine->entry && entry <= last && machine_decode(&later, state, size) == 0 &&
+	                  later.entry == entry;
+	machine_finish(fits ? machine : &later);
+	if (fits)
+		*machine = later;
+	return fits;
+}
+
+bool origin_checkpoint(struct log *log, uint64_t last, struct machine *machine)
+{
 	struct log_tail end;
 	void *data;
 	size_t size;
 	if (log_checkpoint(log, &end, &data, &size) != 0)
 		return false;
-	machine_init(&later);
-	const bool fits = end.entry > machine->entry && end.entry <= last && machine_decode(&later, data, size) == 0 &&
-	                  later.entry == end.entry;
+	const bool fits = origin_skip_to(machine, last, end.entry, data, size);
 	free(data);
-	machine_finish(fits ? machine : &later);
-	if (fits)
-		*machine = later;
 	return fits;
 }
 

@@ -18,7 +18,9 @@ bool origin_agrees(struct origin_side self, struct origin_side other);
  * some entries could not be read, and the machine lacks them. The machine was made by machine_init, and is the caller's
  * to finish, also after an error: -EBADMSG, -ENOMEM, or the disk's error. Blocks. */
 int origin_machine(struct log *log, struct machine *machine, bool *damaged, struct clog_error *err);
-/* Replaces a machine with the log's checkpoint, if that is ahead of it, and not past the last entry. Blocks. */
+/* Replaces a machine with the encoded state at an entry, if that is ahead of it, and not past the last entry. */
+bool origin_skip_to(struct machine *machine, uint64_t last, uint64_t entry, const void *state, size_t size);
+/* The same with the log's checkpoint. Blocks. */
 bool origin_checkpoint(struct log *log, uint64_t last, struct machine *machine);
 /* Appends an entry of one item to such a log, as log_append. Its time is raised to that of the last one. */
 int origin_append(struct log *log, const struct log_header *header, const void *data, size_t size,

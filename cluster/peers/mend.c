@@ -8,23 +8,24 @@
 #include <stdlib.h>
 #include <string.h>
 
-bool mend_wanted(const struct cluster *cluster)
-{
-	const struct log_damage *damage;
-	const bool repairable = log_damage(cluster->log, &damage) > 0 && cluster->peers.mend.vain < MEND_VAIN;
-	return !cluster_alone(cluster) && (repairable || cluster->machine_broken);
-}
-
-/* Others may need any entry. Among many logs, the damage does not tell whose records it has. */
+/* Others may need any entry that they have not deleted. Among many logs, the damage does not tell whose records it
+ * has. */
 static bool has_live_damage(const struct cluster *cluster)
 {
 	const struct log_damage *damage;
 	uint64_t first_offset, stream_begin;
 	log_begin(cluster->log, &first_offset, &stream_begin);
 	for (size_t count = log_damage(cluster->log, &damage); count > 0; count--, damage++)
-		if (damage->next_offset > first_offset || !cluster_alone(cluster))
+		if (damage->next_offset > first_offset ||
+		    (!cluster_alone(cluster) && damage->first_entry > cluster->peers.mend.base.entry))
 			return true;
 	return false;
+}
+
+bool mend_wanted(const struct cluster *cluster)
+{
+	const bool repairable = has_live_damage(cluster) && cluster->peers.mend.vain < MEND_VAIN;
+	return !cluster_alone(cluster) && (repairable || cluster->machine_broken);
 }
 
 bool mend_damaged(const struct cluster *cluster)
@@ -85,12 +86,23 @@ static void abandon(struct cluster *cluster, uint64_t entry)
 static void forget(struct mend *mend)
 {
 	free(mend->data);
-	*mend = (struct mend){.turn = mend->turn, .suspect = mend->suspect, .tries = mend->tries, .vain = mend->vain};
+	*mend = (struct mend){.turn = mend->turn,
+	                      .suspect = mend->suspect,
+	                      .tries = mend->tries,
+	                      .vain = mend->vain,
+	                      .base = mend->base};
+}
+
+static void forget_base(struct mend *mend)
+{
+	buffer_finish(&mend->base.state);
+	mend->base = (struct mend_base){0};
 }
 
 void mend_finish(struct cluster *cluster)
 {
 	forget(&cluster->peers.mend);
+	forget_base(&cluster->peers.mend);
 }
 
 uint64_t mend_next_peer(const struct cluster *cluster, size_t *turn)
@@ -138,8 +150,10 @@ void mend_look(struct cluster *cluster, uint64_t now_ms)
 		abandon(cluster, mend->needed);
 	mend->needed = 0;
 	const size_t count = log_damage(cluster->log, &damage);
-	if (count == 0)
+	if (count == 0) {
 		mend->tries = mend->vain = 0;
+		forget_base(mend);
+	}
 	if (cluster_alone(cluster) || count == 0 || mend->out || cluster->failure != 0 ||
 	    slow_awaits_records(cluster, mend->asked_ms, FETCH_MS))
 		return;
@@ -188,7 +202,7 @@ static void give(struct cluster *cluster, const struct message *message)
 	if (first == 0 || first > last || last > cluster->commit || last > log_durable(cluster->log) ||
 	    last - first >= UINT32_MAX)
 		return;
-	if (served_by_views(cluster) && first <= core_base(cluster->core)) {
+	if (first <= core_base(cluster->core)) {
 		give_state(cluster, message->from, answer);
 		return;
 	}
@@ -281,6 +295,26 @@ static void take(struct cluster *cluster, const struct message *message)
 		mend_start(cluster);
 }
 
+static void keep_base(struct cluster *cluster, uint64_t entry, const struct message *message)
+{
+	struct mend *mend = &cluster->peers.mend;
+	struct buffer state = {0};
+	if (entry <= mend->base.entry || buffer_add(&state, message->data, message->size) != 0)
+		return;
+	forget_base(mend);
+	mend->base = (struct mend_base){.entry = entry, .state = state, .untried = true};
+	/* A replay reads on the loop, so it only follows a chore, which shows that the disk answers. */
+	if (cluster->machine_broken && mend->suspect == 0)
+		mend->suspect = mend->first_entry;
+}
+
+bool mend_take_untried(struct cluster *cluster)
+{
+	const bool untried = cluster->peers.mend.base.untried;
+	cluster->peers.mend.base.untried = false;
+	return untried;
+}
+
 /* The damaged segment goes here, too, and what is lost of its live records comes by log and offset. Where the damage
  * has left later segments without a state, the one that ends at the other member's base takes its state. */
 static void give_up(struct cluster *cluster, const struct message *message)
@@ -289,9 +323,12 @@ static void give_up(struct cluster *cluster, const struct message *message)
 		return;
 	struct machine machine;
 	machine_init(&machine);
-	if (machine_decode(&machine, message->data, message->size) == 0 && machine.entry <= cluster->applied.entry &&
-	    log_set_state(cluster->log, machine.entry, message->data, message->size) == 0)
-		reclaim_adopt(cluster, machine.entry);
+	if (machine_decode(&machine, message->data, message->size) == 0 && machine.entry <= cluster->applied.entry) {
+		if (log_set_state(cluster->log, machine.entry, message->data, message->size) == 0)
+			reclaim_adopt(cluster, machine.entry);
+		else if (cluster->retention.reclaim.adopted != machine.entry)
+			keep_base(cluster, machine.entry, message);
+	}
 	machine_finish(&machine);
 	reclaim_give_up(cluster, cluster->peers.mend.next_entry);
 }
@@ -314,6 +351,7 @@ bool mend_done(struct cluster *cluster, const struct log_job *job)
 	/* The job has read the page cache, which may hide other damage on the disk. */
 	if (mend->suspect == 0)
 		mend->suspect = mend->first_entry;
+	mend->base.untried = mend->base.entry != 0;
 	forget(mend);
 	return true;
 }

@@ -2,6 +2,7 @@
 #ifndef CLOG_CLUSTER_PEERS_MEND_H
 #define CLOG_CLUSTER_PEERS_MEND_H
 
+#include "base/buffer/buffer.h"
 #include "cluster/message.h"
 
 struct cluster;
@@ -10,6 +11,14 @@ struct cluster;
 #define FETCH_MS 1000u            /* after that long without an answer another peer is asked */
 #define MEND_TRIES 8u             /* questions, after which a member that needs the damaged entries waits no longer */
 #define MEND_VAIN 30u             /* questions to all others, after which the entries count as lost everywhere */
+
+/* The state machine at the base of another member, which has deleted entries that are damaged here. It is kept for as
+ * long as there is damage, and serves like a checkpoint: the segments of two members may end at different entries. */
+struct mend_base {
+	uint64_t entry; /* 0: there is none */
+	struct buffer state;
+	bool untried; /* the machine has not been replayed since it came, or since a repair */
+};
 
 struct mend {
 	uint64_t first_entry, last_entry; /* that are being fetched; 0: none are */
@@ -24,6 +33,7 @@ struct mend {
 	uint64_t needed;  /* the entry of mend_needed, until the next look; 0: none */
 	bool out;         /* the job is */
 	const struct log_job *job;
+	struct mend_base base;
 };
 
 /* Whether the entry is known to be damaged. */
@@ -48,6 +58,8 @@ void mend_receive(struct cluster *cluster, const struct message *message);
 void mend_start(struct cluster *cluster);
 /* The job is done. True if it was one of these. */
 bool mend_done(struct cluster *cluster, const struct log_job *job);
+/* Whether a replay may now get past damage, by another member's base. True once for each such chance. */
+bool mend_take_untried(struct cluster *cluster);
 void mend_finish(struct cluster *cluster);
 
 #endif

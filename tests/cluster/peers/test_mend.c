@@ -369,6 +369,65 @@ static void damage_on_two_members_is_mended_from_each_other(void **state)
 	several_expect_equal(&several);
 }
 
+/* ---- Damage that the others have trimmed away ---- */
+
+/* Restarts a member with rot at a text, and keeps it from being repaired until the others have deleted that segment. */
+static void trim_before_the_repair(uint32_t segment_size, const char *text)
+{
+	fill();
+	struct told setting = {.command = {.kind = SERVICE_SET, .set = {"key", "a setting", 9}}};
+	assert_int_equal(several_command(&several, 0, &setting), 0);
+	several_fill(&several, 0, 2, 100);
+	several_pass(&several, 1000);
+	several_kill(&several, 2);
+	memory_disk_settle(several_member(&several, 2)->memory);
+	rot(2, text);
+	several.filter = lose_frames;
+	lost = UINT32_MAX;
+	several.options.segment_size = segment_size;
+	several_open(&several, 2);
+	several_fill(&several, 0, 40, 2000);
+	assert_int_equal(several_trim(&several, 0, 58), 0);
+	several_pass(&several, 1000);
+	assert_true(core_base(several_cluster(&several, 0)->core) > 40);
+	lost = 0;
+}
+
+static void expect_recovery(void)
+{
+	several_pass(&several, SEVERAL_LONG_MS);
+	assert_false(mend_damaged(several_cluster(&several, 2)));
+	several_expect_equal(&several);
+	several_elect(&several, 2);
+	assert_int_equal(several_append(&several, 2, "it leads"), 62);
+}
+
+static void a_lost_command_that_the_others_have_trimmed_is_replaced_by_their_state(void **state)
+{
+	trim_before_the_repair(LOG_SEGMENT_SIZE_MIN, "a setting");
+	expect_recovery();
+}
+
+static void their_state_also_serves_where_segments_end_at_other_entries(void **state)
+{
+	trim_before_the_repair(LOG_SEGMENT_SIZE_MIN * 5 / 2, "a setting");
+	expect_recovery();
+	/* The damaged segment goes with the next one that has a state, and a restart needs nobody's help. */
+	several_fill(&several, 0, 40, 2000);
+	assert_int_equal(several_trim(&several, 0, 100), 0);
+	await_mended(2);
+	several_kill(&several, 2);
+	several_open(&several, 2);
+	assert_false(mend_damaged(several_cluster(&several, 2)));
+	several_expect_equal(&several);
+}
+
+static void a_trimmed_record_that_nobody_has_is_no_damage(void **state)
+{
+	trim_before_the_repair(LOG_SEGMENT_SIZE_MIN * 16, "record 5 of them");
+	expect_recovery();
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -387,6 +446,9 @@ int main(void)
 		several_test(what_is_not_there_is_not_given),
 		several_test(damage_in_many_places_is_mended_place_by_place),
 		several_test(damage_on_two_members_is_mended_from_each_other),
+		several_test(a_lost_command_that_the_others_have_trimmed_is_replaced_by_their_state),
+		several_test(their_state_also_serves_where_segments_end_at_other_entries),
+		several_test(a_trimmed_record_that_nobody_has_is_no_damage),
 	};
 	member_hush();
 	return cmocka_run_group_tests(tests, NULL, NULL);
