@@ -165,6 +165,13 @@ bool members_full(const struct cluster *cluster)
 	return full > 0 && full + away >= voters - voters / 2;
 }
 
+/* A member with damage or on probation may refuse to stand, however often it is asked. So it comes last. */
+static uint64_t rank_of_heir(const struct cluster *cluster, const struct peer *peer)
+{
+	const bool doubtful = peer->alive.condition == SERVICE_DAMAGED || peer->alive.condition == SERVICE_ON_PROBATION;
+	return core_match(cluster->core, peer->id) + (doubtful ? 0 : cluster->machine.entry + 1);
+}
+
 /* It is there, has room on its disk, could lead, and has most of the log. */
 static uint64_t heir_by_clock(const struct cluster *cluster, uint64_t time_ns)
 {
@@ -173,12 +180,11 @@ static uint64_t heir_by_clock(const struct cluster *cluster, uint64_t time_ns)
 	for (size_t i = 0; i < members->count; i++) {
 		const struct service_member *member = &members->members[i];
 		const struct peer *peer = peer_known(cluster, member->id);
-		uint64_t match = core_match(cluster->core, member->id);
 		if (member->role == SERVICE_VOTER && peer != NULL && !peer->full && peer_heard(cluster, member->id) &&
-		    peer->alive.condition != SERVICE_DISK_HUNG && match >= most &&
+		    peer->alive.condition != SERVICE_DISK_HUNG && rank_of_heir(cluster, peer) >= most &&
 		    (time_ns == 0 || !clock_is_off(cluster, peer, time_ns))) {
 			heir = member->id;
-			most = match;
+			most = rank_of_heir(cluster, peer);
 		}
 	}
 	return heir;

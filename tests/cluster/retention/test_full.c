@@ -11,7 +11,7 @@
 #include <cmocka.h>
 
 #include "base/observe/observe.h"
-#include "tests/cluster/several_fixture.h"
+#include "tests/cluster/many.h"
 
 /* Each of these fills a segment to the brim, and past it: then there is no room for even the smallest entry. */
 #define BRIM_SIZE 20000u
@@ -245,6 +245,26 @@ static void a_new_leader_without_room_for_a_barrier_leads_when_there_is_some(voi
 	several_elect(&several, 1);
 }
 
+static bool lose_repairs(struct several *all, size_t from, size_t to, struct message *message)
+{
+	return message->type == MESSAGE_FETCH_RESULT;
+}
+
+static void a_leader_without_room_passes_over_a_member_that_would_not_stand(void **state)
+{
+	several_found_warm(&several, 3);
+	several_pass(&several, 1000);
+	several.filter = lose_repairs;
+	many_rot(2, ".store", "warm", 0);
+	assert_int_equal(many_read(2, &(struct service_read){.kind = SERVICE_RECORD}), -EIO);
+	several_pass(&several, 1000);
+	set_room(0, 10 << 20);
+	assert_int_equal(fill_up(0), -ENOSPC);
+	several_pass(&several, 1000);
+	assert_int_equal(several_lead(&several), 1);
+	several_fill(&several, 1, 1, BRIM_SIZE);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -258,6 +278,7 @@ int main(void)
 		several_test(a_disk_that_stays_full_is_told_of_once_in_a_while),
 		several_test(a_leader_without_room_hands_over_to_one_that_has_some),
 		several_test(a_new_leader_without_room_for_a_barrier_leads_when_there_is_some),
+		several_test(a_leader_without_room_passes_over_a_member_that_would_not_stand),
 	};
 	member_hush();
 	return cmocka_run_group_tests(tests, NULL, NULL);
