@@ -6,8 +6,8 @@ test('check', python, args: ['-B', files('test_check.py')], suite: 'faults')
 test('kafka_check', python, args: ['-B', files('test_kafka_check.py')], suite: 'faults')
 test('delivery_check', python, args: ['-B', files('test_delivery_check.py')], suite: 'faults')
 test('keys_check', python, args: ['-B', files('test_keys_check.py')], suite: 'faults')
-seconds = 40 # CLOG_SOAK=1 makes it SOAK_S
-test('faults', python, args: ['-B', files('run.py'), meson.project_build_root(), '--seconds', seconds.to_string(),
-  '--trim'], suite: ['faults', 'long'], priority: 2, timeout: 400, depends: [clogd, clog, dump_log])
-test('faults_kafka', python, args: ['-B', files('run.py'), meson.project_build_root(), '--seconds', '60', '--trim', '--kafka'],
-  suite: ['faults', 'slow'], priority: 2, timeout: 400, depends: [clogd, clog, dump_log])
+faults_run = ['-B', files('run.py'), meson.project_build_root(), '--trim']
+test('faults', python, args: [faults_run, '--faults', 'outrun,kill_leader,divide,cut_all_power'], suite: ['faults', 'long'],
+  priority: 2, timeout: 400, depends: [clogd, clog, dump_log])
+test('faults_all', python, args: [faults_run, '--kafka'], suite: ['faults', 'slow'], priority: 2, timeout: 800,
+  depends: [clogd, clog, dump_log])

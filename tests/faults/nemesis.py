@@ -4,6 +4,7 @@ before the next one; so that a majority is able to work again and again."""
 import collections
 import glob
 import os
+import random
 import time
 
 import links
@@ -154,9 +155,12 @@ def join(harness):
 
 def remove(harness):
     """A member is removed while it runs; its clogd is ended then."""
+    if len(harness.members()) <= 3 and len(harness.machines) < MACHINES_MAX:
+        join(harness)
+        operators.all_whole(harness)
     members = harness.members()
     if len(members) <= 3:
-        (join if len(harness.machines) < MACHINES_MAX else restart)(harness)
+        restart(harness)
         return
     machine = harness.dice.choice(members[1:])
     others = [other for other in members if other is not machine]
@@ -227,15 +231,27 @@ FAULTS = {"kill": kill_any, "kill_leader": kill_leader, "kill_all": kill_all, "p
           **links.FAULTS, **operators.FAULTS, **losses.FAULTS}
 
 
-def trouble(harness):
-    """Faults for as long as the harness's options say. Gives the count of each kind."""
-    kinds = harness.options.faults.split(",") if harness.options.faults else list(FAULTS)
-    counts = collections.Counter()
-    end = time.monotonic() + harness.options.seconds
-    while time.monotonic() < end:
-        wait(harness.dice.uniform(0.5, 2))
+def schedule(options):
+    """Yields the kinds of faults: each of them once in a round, in an order that only the seed decides. There is one
+    round, unless the options give a time."""
+    kinds = options.faults.split(",") if options.faults else list(FAULTS)
+    dice, begin = random.Random(options.seed), time.monotonic()
+    while True:
+        dice.shuffle(kinds)
         # First, so that all other faults meet members with archives.
-        kind = "outrun" if "outrun" in kinds and not counts else harness.dice.choice(kinds)
+        for kind in sorted(kinds, key=lambda kind: kind != "outrun"):
+            yield kind
+            if options.seconds and time.monotonic() - begin > options.seconds:
+                return
+        if not options.seconds:
+            return
+
+
+def trouble(harness):
+    """Makes the faults that the harness's options ask for. Gives the count of each kind."""
+    counts = collections.Counter()
+    for kind in schedule(harness.options):
+        wait(harness.dice.uniform(0.5, 2))
         harness.say(kind)
         FAULTS[kind](harness)
         counts[kind] += 1

@@ -2,7 +2,7 @@
 
     run.py BUILD [--seconds N] [--seed S] [--members N] [--writers N] [--faults KIND,...] [--kafka] [--keep FOLDER]
 
-brings up a cluster, lets clients use two logs through all mounts, makes trouble for so many seconds as the seed says, puts
+brings up a cluster, lets clients use two logs through all mounts, makes each kind of fault in the order that the seed says, puts
 everything right, waits until appends succeed at each member again, stops all, and gives the history and the members'
 logs to the checker. Prints what was done, and exits 1 when anything was not as it has to be. Every kind
 of consumer works on a third log (delivery_load.py), and every interface on the keys of a fourth (keys_load.py). With
@@ -42,7 +42,6 @@ LIGHT_KINDS = ("append", "probe", "trim", "produce")  # all that --light starts 
 WRITERS = ("append", "open", "lines", "session", "produce")
 DISK_SIZE = 1 << 30
 HEAL_S = 120
-SOAK_S = 160
 SPACE = "/mnt"  # a disk in memory goes there, in the test's own namespace
 
 
@@ -310,7 +309,7 @@ def enter():
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("build")
-    parser.add_argument("--seconds", type=int, default=60, help="of trouble; at least 160 s with CLOG_SOAK=1")
+    parser.add_argument("--seconds", type=int, help="of trouble; without it, each kind of fault comes once")
     drawn = os.environ.get("CLOG_SEED", random.SystemRandom().getrandbits(31))
     parser.add_argument("--seed", type=int, default=int(drawn))
     parser.add_argument("--members", type=int, default=3)
@@ -325,7 +324,7 @@ def main():
     options = parser.parse_args()
     options.build = os.path.abspath(options.build)
     if os.environ.get("CLOG_SOAK") == "1":
-        options.seconds, options.kafka = max(options.seconds, SOAK_S), True
+        options.kafka = True
     if not options.inside:
         print(f"seed {options.seed}", flush=True)
         sys.argv += ["--seed", str(options.seed)]
