@@ -26,7 +26,8 @@ foreach place, more : {'several_allocation': [test_allocation_dep], 'members/joi
     'logs/logs': [], 'damage': [], 'unreadable': [], 'lost': [], 'retention/reclaim': [], 'retention/space': [], 'retention/drain': [], 'logs/readers': [],
     'logs/survey': [],
     'logs/change': [], 'logs/rosters': [], 'logs/undecided': [], 'logs/attributes': [], 'queue/takes': [], 'queue/attempts': [], 'queue/reclaims': [],
-    'queue/retries': [], 'queue/redrive': [], 'queue/updates': [], 'keys/table': [], 'keys/values': [], 'keys/passes': []}
+    'queue/retries': [], 'queue/redrive': [], 'queue/updates': [], 'keys/table': [], 'keys/values': [], 'keys/passes': [],
+    'keys/races': [], 'logs/places': [], 'durability': []}
   name = paths.name(place)
   program = executable('cluster_test_' + name, paths.parent(place) / 'test_' + name + '.c', '../log/fixture/folder.c',
     include_directories: root, link_with: several_lib, dependencies: [cluster_host_dep] + more)

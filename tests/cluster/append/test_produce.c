@@ -255,6 +255,38 @@ static void producers_need_every_member_to_understand_them(void **state)
 	assert_int_equal(produce(1, 0, 7, 0, 5), 0);
 }
 
+static void batches_do_not_overtake_one_that_is_lost(void **state)
+{
+	static struct sent sent[4];
+	several_found_warm(&several, 3);
+	const uint64_t id = new_producer(1);
+	several_lose(&several, 1, MESSAGE_FORWARD, 1);
+	/* They are too large to share a batch, and wait side by side. */
+	static const char record[CLUSTER_BATCH_SIZE * 2 / 3];
+	for (uint32_t i = 0; i < 4; i++) {
+		const struct service_producer producer = {id, 0, i};
+		many_send(1, &sent[i], (struct service_target){0, SERVICE_ANYWHERE, .producer = &producer}, record,
+		          sizeof record);
+	}
+	for (uint32_t i = 0; i < 4; i++) {
+		several_answer(&several, &sent[i]);
+		member_expect_done(&sent[i], 3 + i);
+	}
+}
+
+static void a_cap_refuses_new_batches_and_still_answers_repeated_ones(void **state)
+{
+	several_found(&several, 3);
+	const uint64_t id = new_producer(1);
+	assert_int_equal(produce(1, 0, id, 0, 0), 0);
+	several_fill(&several, 0, 1, 2000);
+	assert_int_equal(MANY(1, RETAIN, .retain.cap = 2000), 0);
+	assert_int_equal(produce(1, 0, id, 0, 1), -EDQUOT);
+	assert_int_equal(produce(1, 0, id, 0, 0), 0);
+	assert_int_equal(several_trim(&several, 1, 2), 0);
+	assert_int_equal(produce(1, 0, id, 0, 1), 2);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -269,6 +301,8 @@ int main(void)
 		several_test(the_table_comes_with_a_base_and_outlasts_restarts),
 		several_test(no_id_is_issued_again_after_a_recovery_that_loses_it),
 		several_test(producers_need_every_member_to_understand_them),
+		several_test(batches_do_not_overtake_one_that_is_lost),
+		several_test(a_cap_refuses_new_batches_and_still_answers_repeated_ones),
 	};
 	member_hush();
 	return cmocka_run_group_tests(tests, NULL, NULL);

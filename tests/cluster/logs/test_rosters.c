@@ -154,6 +154,23 @@ static void a_leader_without_the_rosters_ends_them_for_all(void **state)
 	assert_int_equal(size_at(2, "g"), 0);
 }
 
+static void a_roster_goes_when_its_note_is_cut(void **state)
+{
+	static struct service_roster row = {"g", large, 9};
+	static struct told told = {.command = {.kind = SERVICE_ROSTERS, .rosters = {&row, 1}}};
+	found(3, LOG_SEGMENT_SIZE_MIN);
+	store(0, "g", 1);
+	several_agree(&several);
+	several_isolate(&several, 0, true);
+	told.command.rosters.term = several_cluster(&several, 0)->term;
+	several_tell(&several, 0, &told);
+	several_pass(&several, 3000);
+	several_isolate(&several, 0, false);
+	several_agree(&several);
+	several_elect(&several, 0);
+	assert_int_equal(size_at(0, "g"), 1);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -164,6 +181,7 @@ int main(void)
 		several_test(a_follower_keeps_the_segment_of_a_roster_until_the_leader_writes_it_again),
 		several_test(a_rotten_note_costs_only_rosters_and_brings_no_old_one_back),
 		several_test(a_leader_without_the_rosters_ends_them_for_all),
+		several_test(a_roster_goes_when_its_note_is_cut),
 	};
 	member_hush();
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -279,6 +279,19 @@ static void a_setting_of_another_term_is_given_again(void **state)
 	expect(1, "a", "1");
 }
 
+static void a_setting_that_is_cut_ends_although_no_other_follows(void **state)
+{
+	struct told told = setting("a", "new");
+	propose_alone(&told);
+	several_kill(&several, 0);
+	several_open(&several, 0);
+	expect(0, "a", "new");
+	several_lead(&several);
+	several_isolate(&several, 0, false);
+	several_agree(&several);
+	expect(0, "a", "old");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -291,6 +304,7 @@ int main(void)
 		several_test(a_joiner_does_not_know_them_before_it_has_come_to_where_it_came_in),
 		several_test(many_changes_at_once_are_all_made),
 		several_test(a_setting_of_another_term_is_given_again),
+		several_test(a_setting_that_is_cut_ends_although_no_other_follows),
 	};
 	member_hush();
 	return cmocka_run_group_tests(tests, NULL, NULL);

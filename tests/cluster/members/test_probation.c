@@ -210,6 +210,22 @@ static void a_candidate_that_knows_no_conditions_gets_no_conditional_vote(void *
 	finish(4);
 }
 
+static void a_restart_does_not_end_a_probation(void **state)
+{
+	struct memory_disk *copy = found_three();
+	several_kill(&several, 0);
+	several_restore(&several, 2, copy, false);
+	several_open(&several, 2);
+	several_pass(&several, 1000);
+	several_close(&several, 2);
+	several_open(&several, 2);
+	several_open(&several, 1);
+	several_pass(&several, SEVERAL_LONG_MS);
+	assert_true(nobody_leads());
+	several_open(&several, 0);
+	finish(4);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -222,6 +238,7 @@ int main(void)
 		several_test(a_cluster_of_one_can_be_copied),
 		several_test(a_copy_from_when_the_member_was_alone_joins_the_others_again),
 		several_test(a_candidate_that_knows_no_conditions_gets_no_conditional_vote),
+		several_test(a_restart_does_not_end_a_probation),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -349,6 +349,17 @@ static void a_read_that_hangs_shows_in_health_and_a_stream_of_short_ones_does_no
 	expect_health(0, "ok", true);
 }
 
+static void a_new_member_that_is_always_a_little_behind_gets_its_vote(void **state)
+{
+	found(2);
+	several_open_at(&several, 2, 0);
+	slow_down(2, 5 * STEP_MS);
+	for (unsigned ms = 0; ms < SEVERAL_LONG_MS && several_role(&several, 0, 2) != SERVICE_VOTER; ms += STEP_MS)
+		assert_int_equal(append(0), 0);
+	several.stalled[2] = false;
+	assert_int_equal(several_role(&several, 0, 2), SERVICE_VOTER);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -369,6 +380,7 @@ int main(void)
 		several_test(a_standby_that_is_not_needed_leaves_the_others_ok),
 		several_test(a_refusal_for_a_previous_life_is_outlived),
 		several_test(lasting_refusals_shut_a_process_out_until_it_restarts),
+		several_test(a_new_member_that_is_always_a_little_behind_gets_its_vote),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -223,6 +223,55 @@ static void the_disk_holds_twice_what_is_alive_at_most_and_old_bytes_are_copied_
 	assert_true(most_copied <= 1 && all_copied > 0);
 }
 
+/* Lets the stalled follower write all that it has, but do only one chore. */
+static void do_one_chore(size_t at)
+{
+	struct host *host = &several_member(&several, at)->host;
+	several_pass(&several, 200);
+	while ((host_run_write(host) && host_end_write(host)) || (host_run_read(host, 0) && host_end_read(host, 0)))
+		several_settle(&several);
+	if (host_run_chore(host))
+		host_end_chore(host);
+}
+
+static void a_disk_that_always_has_a_segment_to_seal_still_archives(void **state)
+{
+	found(3);
+	churn(2);
+	assert_int_equal(archive_of(2).packs, 0);
+	several.stalled[2] = true;
+	for (unsigned i = 0; i < 40; i++) {
+		many_fill(0, busy, 1, i % 2 == 0 ? several.options.segment_size : 1);
+		do_one_chore(2);
+	}
+	several.stalled[2] = false;
+	assert_int_not_equal(archive_of(2).packs, 0);
+}
+
+static bool is_fetching(struct several *all, void *arg)
+{
+	return all->nodes[2].received[MESSAGE_REFILL_RESULT] > 0;
+}
+
+/* Nothing on the leader's disk says that its last entry is committed, and it needs the other member to find out. */
+static void a_restarted_leader_does_not_offer_records_that_its_last_trim_has_deleted(void **state)
+{
+	found(3);
+	several_kill(&several, 2);
+	churn(20);
+	assert_int_equal(MANY(0, TRIM, .log = quiet, .offset = 20), 0);
+	several_pass(&several, 1000);
+	several_kill(&several, 1);
+	several_kill(&several, 0);
+	several_open(&several, 0);
+	several_open(&several, 2);
+	several_await(&several, is_fetching, NULL, "the leader's answer about its archive");
+	several_pass(&several, RECLAIM_AGAIN_MS);
+	assert_true(cluster_ready(several_cluster(&several, 0)));
+	assert_false(mend_damaged(several_cluster(&several, 2)));
+	expect_all(2);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -231,6 +280,8 @@ int main(void)
 		several_test(damage_is_repaired_from_the_archive_of_another_member),
 		several_test(a_reader_that_has_filled_the_disks_frees_them_by_reading),
 		several_test(the_disk_holds_twice_what_is_alive_at_most_and_old_bytes_are_copied_about_once),
+		several_test(a_disk_that_always_has_a_segment_to_seal_still_archives),
+		several_test(a_restarted_leader_does_not_offer_records_that_its_last_trim_has_deleted),
 	};
 	member_hush();
 	return cmocka_run_group_tests(tests, NULL, NULL);
