@@ -7,7 +7,7 @@ if cc.compute_int('RAFT_VERSION_NUMBER', prefix: '#include <raft.h>', guess: 220
   error('libraft 0.22.1 is needed (dev/deps installs it)')
 endif
 
-# Built once more for the simulator, with what may be wrong in it (mutant.h).
+# Built again for the simulator and the mutants, with what may be wrong in it (mutant.h).
 cluster_sources = files(
   'audit.c', 'chore.c', 'clock.c', 'cluster.c', 'entries.c', 'force.c', 'gently.c', 'inspect.c', 'loop.c', 'open.c',
   'promise.c', 'replay.c', 'request.c', 'scrub.c', 'writer.c',

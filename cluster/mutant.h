@@ -1,5 +1,6 @@
-/* mutant: a member with one thing wrong, for the simulator (tests/sim), which must find out. Programs are built without
- * CLOG_MUTANTS: there no member has anything wrong, and nothing of this is left in them. */
+/* mutant: a member with one thing wrong, which the tests must notice (tests/mutants). Programs are built without
+ * CLOG_MUTANTS: there no member has anything wrong, and nothing of this is left in them. The simulator (tests/sim) is also
+ * built with CLOG_SIMULATED, which makes some limits small enough to be reached. */
 #ifndef CLOG_CLUSTER_MUTANT_H
 #define CLOG_CLUSTER_MUTANT_H
 
@@ -7,7 +8,7 @@
 
 #ifdef CLOG_MUTANTS
 
-/* What each one does wrong is said in tests/sim/mutants.c. */
+/* What each one does wrong is said in tests/mutants/mutants.c. */
 enum mutation {
 	MUTANT_NONE,
 	MUTANT_LEADER_COUNTS_EARLY,

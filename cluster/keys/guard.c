@@ -13,7 +13,7 @@
 
 #include <sys/param.h>
 
-#ifndef CLOG_MUTANTS
+#ifndef CLOG_SIMULATED
 #define GUARD_SLOTS 65536U
 #else /* In a simulation (mutant.h) keys share slots. */
 #define GUARD_SLOTS 8U

@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <sys/param.h>
 
-#ifndef CLOG_MUTANTS
+#ifndef CLOG_SIMULATED
 #define READ_SIZE KEYS_READ_SIZE
 #else /* In a simulation (mutant.h) an index takes many turns, too. */
 #define READ_SIZE 1024U

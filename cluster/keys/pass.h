@@ -22,7 +22,7 @@ struct catalog_row;
 struct cluster;
 struct log_frame;
 
-#ifndef CLOG_MUTANTS
+#ifndef CLOG_SIMULATED
 #define PASS_KEYS_MAX (1U << 20)     /* in its table, */
 #define PASS_STEP_SIZE (512U << 10)  /* bytes of copies from which on a step ends */
 #define PASS_TOMBSTONE_S 86400U

@@ -21,7 +21,7 @@ struct cluster;
 struct control;
 struct service_state;
 
-#ifndef CLOG_MUTANTS
+#ifndef CLOG_SIMULATED
 #define PLAN_HISTORY_MS 3600000U
 #define PLAN_WEIGHT_MIN (1U << 20) /* bytes */
 #define PLAN_LOOK_MS 5000U         /* between two looks at a log, and two tries of a pass that fails */

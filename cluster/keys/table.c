@@ -2,7 +2,7 @@
 
 #include <sys/param.h>
 
-#ifndef CLOG_MUTANTS
+#ifndef CLOG_SIMULATED
 #define LEAF_ROWS 255U
 #else /* In a simulation (mutant.h) leaves split, too. */
 #define LEAF_ROWS 3U

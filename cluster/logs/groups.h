@@ -9,7 +9,7 @@
 
 struct cluster;
 
-#ifndef CLOG_MUTANTS
+#ifndef CLOG_SIMULATED
 #define GROUPS_HOUR_MS 3600000u
 #define GROUPS_IDLE_HOURS_MAX (7u * 24u) /* a reader that is idle for longer is removed */
 #define GROUPS_REJOIN 30u                /* election timeouts for which a new leader waits for the members of groups */

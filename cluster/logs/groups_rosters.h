@@ -12,7 +12,7 @@
 
 struct cluster;
 
-#ifndef CLOG_MUTANTS
+#ifndef CLOG_SIMULATED
 #define GROUPS_MARK_ENTRIES 1024u
 #define GROUPS_SEARCH_ENTRIES 4096u /* the search allows for what one turn of a leader proposes */
 #else                               /* In a simulation (mutant.h) searches end, too. */

@@ -11,7 +11,7 @@
 #include "log/log.h"
 #include "service/service.h"
 
-#ifndef CLOG_MUTANTS
+#ifndef CLOG_SIMULATED
 #define MACHINE_SESSIONS_MAX 512u /* a session that is opened past this ends one */
 /* Sessions of members' own that clients' give way to when there are too many; of more than that, members have ended. */
 #define MACHINE_OWN_SESSIONS_MAX 128u

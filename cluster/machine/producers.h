@@ -10,7 +10,7 @@
 #include "service/service.h"
 
 #define PRODUCERS_LEVEL 3u
-#ifndef CLOG_MUTANTS
+#ifndef CLOG_SIMULATED
 #define PRODUCERS_MAX 16384u /* rows; one more evicts the least recently used */
 #else                        /* In a simulation (mutant.h) rows are evicted, too. */
 #define PRODUCERS_MAX 16u

@@ -4,11 +4,14 @@ cluster_host_lib = static_library('cluster_host', 'crashes.c', 'host.c', 'ledger
   include_directories: root, dependencies: [cluster_dep, log_dep, service_dep, observe_dep, test_disk_dep, cmocka_dep])
 cluster_host_dep = declare_dependency(link_with: cluster_host_lib,
   dependencies: [cluster_dep, log_dep, service_dep, observe_dep, test_disk_dep, cmocka_dep])
+cluster_tests = {} # those that may catch mutants (tests/mutants)
 
 foreach place : ['machine/configuration', 'data/identity', 'transport/wire', 'append/append', 'append/queue', 'failure', 'logs/reads', 'logs/ranges', 'open', 'open_crash', 'random', 'clock']
   name = paths.name(place)
-  test('cluster_' + name, executable('cluster_test_' + name, paths.parent(place) / 'test_' + name + '.c', include_directories: root,
-    dependencies: cluster_host_dep), suite: ['cluster'] + (name == 'open_crash' ? ['exhaustive', 'slow'] : []), timeout: 120)
+  program = executable('cluster_test_' + name, paths.parent(place) / 'test_' + name + '.c', include_directories: root,
+    dependencies: cluster_host_dep)
+  cluster_tests += {name: program}
+  test('cluster_' + name, program, suite: ['cluster'] + (name == 'open_crash' ? ['exhaustive', 'slow'] : []), timeout: 120)
 endforeach
 
 # Several members, with the links between them in the test's hands.
@@ -31,6 +34,7 @@ foreach place, more : {'several_allocation': [test_allocation_dep], 'members/joi
   name = paths.name(place)
   program = executable('cluster_test_' + name, paths.parent(place) / 'test_' + name + '.c', '../log/fixture/folder.c',
     include_directories: root, link_with: several_lib, dependencies: [cluster_host_dep] + more)
+  cluster_tests += more.length() == 0 ? {name: program} : {}
   if name == 'values'
     test('cluster_values_limits', program, args: 'limits', suite: ['cluster', 'exhaustive', 'slow'], timeout: 120)
   endif
@@ -40,18 +44,21 @@ foreach place, more : {'several_allocation': [test_allocation_dep], 'members/joi
     timeout: 120)
 endforeach
 
-# With mutants, and shims that can be turned off. The simulator finds callers by their names on the stack: hence no tail calls.
-cluster_mutants_lib = static_library('cluster_mutants', cluster_sources, 'switches.c', include_directories: root,
-  implicit_include_directories: false, c_args: ['-DCLOG_MUTANTS', '-fno-optimize-sibling-calls'],
+# For the simulator: with small limits, mutants, and shims that can be turned off. It finds callers by their names on the stack:
+# hence no tail calls.
+simulated = ['-DCLOG_MUTANTS', '-DCLOG_SIMULATED']
+cluster_switches = files('switches.c')
+cluster_mutants_lib = static_library('cluster_mutants', cluster_sources, cluster_switches, include_directories: root,
+  implicit_include_directories: false, c_args: [simulated, '-fno-optimize-sibling-calls'],
   dependencies: cluster_needs)
 
 # The core alone, with libraft's memory counted.
-core_host_lib = static_library('core_host', 'raft/core_host.c', include_directories: root, c_args: '-DCLOG_MUTANTS',
+core_host_lib = static_library('core_host', 'raft/core_host.c', include_directories: root, c_args: simulated,
   dependencies: [raft_dep, log_dep, service_dep, cmocka_dep])
 foreach place : ['raft/core', 'raft/core_order', 'raft/shim', 'raft/shim_core', 'raft/core_start', 'raft/core_receive', 'raft/core_members', 'raft/core_memory']
   name = paths.name(place)
   test('cluster_' + name, executable('cluster_test_' + name, paths.parent(place) / 'test_' + name + '.c', include_directories: root,
-    link_with: [core_host_lib, cluster_mutants_lib], c_args: '-DCLOG_MUTANTS',
+    link_with: [core_host_lib, cluster_mutants_lib], c_args: simulated,
     dependencies: [raft_dep, log_dep, service_dep, cmocka_dep, test_allocation_dep]),
     suite: 'cluster')
 endforeach

@@ -128,23 +128,12 @@ static void fire_write_done(void *arg, uint64_t token)
 	node_after(node);
 }
 
-static uint64_t run_write(struct node *node)
-{
-	const struct sim_options *options = &node->sim->options;
-	bool cuts = node->write->kind == JOB_TRUNCATE;
-	if (cuts && options->cut == SIM_CUT_NOT_SYNCED)
-		memory_disk_ignore_sync(node->memory, "");
-	const uint64_t us = cuts && options->cut == SIM_CUT_NOT_DONE ? 0 : run_job(node, node->write);
-	memory_disk_ignore_sync(node->memory, options->ignored_sync);
-	return us;
-}
-
 static void fire_write(void *arg, uint64_t token)
 {
 	struct node *node = arg;
 	if (!node_up(node) || node->life != token || held_up(node, fire_write, token))
 		return;
-	const uint64_t us = run_write(node);
+	const uint64_t us = run_job(node, node->write);
 	node->write_ran = true;
 	world_after(&node->sim->world, us + disk_us(node) / 2, fire_write_done, node, token);
 	node_after(node);

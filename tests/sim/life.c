@@ -14,6 +14,17 @@ bool sim_checks(const struct sim *sim, enum sim_check check)
 	return !(sim->options.skipped & 1u << check);
 }
 
+const char *sim_check_name(unsigned i)
+{
+	static const char *const names[SIM_CHECK_COUNT + 1] = {[SIM_CHECK_READERS] = "readers",
+	                                                       [SIM_CHECK_PROGRESS] = "progress",
+	                                                       [SIM_CHECK_HEALTH] = "health",
+	                                                       [SIM_CHECK_LOOP] = "loop",
+	                                                       [SIM_CHECK_WORKERS] = "workers",
+	                                                       [SIM_CHECK_PRODUCERS] = "producers"};
+	return names[i];
+}
+
 struct node *sim_any_up(struct sim *sim)
 {
 	unsigned first = (unsigned)world_between(&sim->world, 0, sim->node_count - 1);
@@ -104,6 +115,7 @@ bool sim_live(const struct sim_options *options, struct sim_counts *counts, stru
 	struct sim *sim = world_allocate(NULL, sizeof *sim);
 	memset(sim, 0, sizeof *sim);
 	sim->options = *options;
+	mutant_switch(options->mutant);
 	world_init(&sim->world, options->seed, options->traced);
 	begin(sim);
 	while (!sim->over && !world_broken(&sim->world) && world_step(&sim->world))

@@ -1,11 +1,13 @@
 # The simulator of whole clusters: dev/sim runs it for long, the tests a few seeds. Its members can be made mutants.
-sim = executable('sim', 'check.c', 'check_answers.c', 'check_end.c', 'check_settings.c', 'client.c', 'client_under.c', 'faults.c', 'host.c', 'hunt.c', 'life.c',
-  'look.c', 'mutants.c', 'narrow.c', 'net.c', 'node.c', 'runner.c', 'schedule.c', 'schedule_away.c', 'schedule_clock.c', 'schedule_copy.c', 'schedule_disk.c', 'settle.c', 'sim.c', 'space.c', 'world.c',
+sim_needs = [raft_dep, uv_dep, log_dep, service_dep, observe_dep, test_disk_dep]
+sim_lib = static_library('sim', 'check.c', 'check_answers.c', 'check_end.c', 'check_settings.c', 'client.c', 'client_under.c', 'faults.c', 'host.c', 'hunt.c', 'life.c',
+  'look.c', 'narrow.c', 'net.c', 'node.c', 'runner.c', 'schedule.c', 'schedule_away.c', 'schedule_clock.c', 'schedule_copy.c', 'schedule_disk.c', 'settle.c', 'space.c', 'world.c',
   'check_logs.c', 'check_readers.c', 'queue/check_workers.c', 'check_producers.c', 'coordinator.c', 'coordinator_rosters.c', 'holder.c', 'queue/jobs.c', 'queue/letters.c', 'producer.c', 'queue/worker.c', 'schedule_logs.c', 'schedule_loss.c', 'schedule_rot.c', 'trial.c', 'trial_space.c', 'waits.c',
   'keys/check_changes.c', 'keys/check_passes.c', 'keys/check_reads.c', 'keys/truth.c', 'keys/users.c', '../cluster/crashes.c',
-  include_directories: root, link_with: cluster_mutants_lib, export_dynamic: true,
-  dependencies: [raft_dep, uv_dep, log_dep, service_dep, observe_dep, test_disk_dep], c_args: '-DCLOG_MUTANTS')
+  include_directories: root, dependencies: sim_needs, c_args: simulated)
+sim_dep = declare_dependency(link_whole: sim_lib, link_with: cluster_mutants_lib, include_directories: root,
+  dependencies: [sim_needs, mutants_dep], compile_args: simulated)
+sim = executable('sim', 'sim.c', dependencies: sim_dep, export_dynamic: true)
 
-test('sim', sim, args: ['--coverage', '180'], suite: 'sim', timeout: 300)
+test('sim', sim, args: '180', suite: 'sim', timeout: 300)
 test('sim_replays', sim, args: ['--twice', '20', '1000'], suite: ['sim', 'replays'], timeout: 120)
-test('sim_mutants', sim, args: ['--recorded'], suite: ['sim', 'mutants', 'slow'], timeout: 300)

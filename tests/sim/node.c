@@ -40,13 +40,10 @@ static void new_disk(struct node *node, struct memory_disk *memory)
 {
 	node->memory = memory;
 	memory_disk_set_clock(memory, disk_time_ns, node);
-	memory_disk_ignore_sync(node->memory, node->sim->options.ignored_sync);
 	node->faulty = faulty_disk_create(memory_disk_door(node->memory));
 	node->door.disk = faulty_disk_door(node->faulty);
 	node->door.disk->space = node_space;
 	waits_watch(node);
-	if (node->sim->options.no_resize)
-		node->door.disk->resize = NULL;
 }
 
 void node_init(struct node *node, struct sim *sim, unsigned index)

@@ -11,7 +11,6 @@
 #include <unistd.h>
 
 #include "base/observe/observe.h"
-#include "tests/sim/mutants.h"
 
 #define PROCESSES_MAX 16u
 #define SEED_S_MAX 300U /* of processor time: a seed that takes longer hangs */
@@ -50,16 +49,6 @@ static bool fails_with(struct sim_options options, uint64_t faults)
 	return !sim_live(&options, &counts, &broken, &us, &hash);
 }
 
-/* Whether it is not the mutant's fault. */
-static bool fails_without(const struct sim_options *options, const struct mutant *mutant)
-{
-	struct sim_options sim = *options;
-	mutant_switch_off(&sim);
-	bool fails = fails_with(sim, sim.faults);
-	mutant_switch_on(mutant, &sim);
-	return fails;
-}
-
 /* Which kinds of faults the failure needs: tries without each. */
 static uint64_t shrink(const struct sim_options *options)
 {
@@ -70,31 +59,52 @@ static uint64_t shrink(const struct sim_options *options)
 	return faults;
 }
 
-/* The option that a replay needs. */
-static const char *logs_option(const struct sim_options *options)
+/* Prints an option with the kinds of faults as its value. */
+static void print_faults(const char *option, uint64_t faults)
 {
-	static const char *const words[] = {[SIM_BY_SEED] = "",
-	                                    [SIM_ONE_LOG] = "--logs one ",
-	                                    [SIM_MANY_LOGS] = "--logs many ",
-	                                    [SIM_KEYED_LOGS] = "--logs keys "};
-	return words[options->logs];
-}
-
-/* Says it in one piece: other processes speak, too. */
-static void tell(const struct sim_options *options, const struct clog_error *broken, uint64_t us)
-{
-	char names[512] = "";
-	size_t size = 0;
-	uint64_t faults = shrink(options);
+	printf(" %s %s", option, faults == 0 ? "none" : "");
 	for (unsigned i = 0; i < FAULT_COUNT; i++)
 		if (faults & FAULT_BIT(i))
-			size += (size_t)snprintf(names + size, sizeof names - size, "%s%s", size > 0 ? "," : "",
-			                         fault_name((enum fault)i));
-	printf("seed %" PRIu64 " fails at %" PRIu64 ".%06" PRIu64 " s: %s\n"
-	       "  replay: CLOG_TRACE=1 dev/sim %s1 %" PRIu64 "\n"
-	       "  it fails already with --faults %s\n",
-	       options->seed, us / WORLD_SECOND, us % WORLD_SECOND, broken->text, logs_option(options), options->seed,
-	       faults == 0 ? "none" : names);
+			printf("%s%s", fault_name((enum fault)i), faults >> i > 1 ? "," : "");
+}
+
+/* Prints the command that lives through the same life again. */
+static void print_replay(const struct sim_options *options, uint64_t seed)
+{
+	static const char *const logs[] = {[SIM_BY_SEED] = "",
+	                                   [SIM_ONE_LOG] = " --logs one",
+	                                   [SIM_MANY_LOGS] = " --logs many",
+	                                   [SIM_KEYED_LOGS] = " --logs keys"};
+	printf("  replay: CLOG_TRACE=1 dev/sim%s%s", logs[options->logs], options->compressed ? " --compress" : "");
+	if (options->mutant != NULL)
+		printf(" --mutant %s", options->mutant->name);
+	if (options->members != 0)
+		printf(" --members %u", options->members);
+	if (options->faults != FAULTS_ALL)
+		print_faults("--faults", options->faults);
+	if (options->forced != 0)
+		print_faults("--force", options->forced);
+	for (unsigned i = 0; i < SIM_CHECK_COUNT; i++)
+		if (options->skipped & 1U << i)
+			printf(" --skip %s", sim_check_name(i));
+	printf(" 1 %" PRIu64 "\n", seed);
+}
+
+static void tell_failure(const struct sim_options *options, const struct clog_error *broken, uint64_t us)
+{
+	printf("seed %" PRIu64 " fails at %" PRIu64 ".%06" PRIu64 " s: %s\n", options->seed, us / WORLD_SECOND,
+	       us % WORLD_SECOND, broken->text);
+	print_replay(options, options->seed);
+	fflush(stdout);
+}
+
+static void tell_needs(const struct sim_options *options)
+{
+	const uint64_t faults = shrink(options);
+	printf("  seed %" PRIu64 " fails already with", options->seed);
+	print_faults("--faults", faults);
+	printf("\n");
+	fflush(stdout);
 }
 
 static void live(struct process *worker, const struct runner_options *options)
@@ -115,17 +125,15 @@ static void live(struct process *worker, const struct runner_options *options)
 		if (!kept)
 			clog_error_set(&broken, -1, "the second time it is another life");
 	}
-	if (kept || (options->mutant != NULL && fails_without(&sim, options->mutant)))
+	if (kept)
 		return;
 	note(&worker->result, sim.seed, broken.text);
 	if (options->quiet)
 		return;
+	tell_failure(&sim, &broken, us);
 	limit_time(FAULT_COUNT * SEED_S_MAX);
-	if (options->brief)
-		printf("seed %" PRIu64 " fails: %s\n", sim.seed, broken.text);
-	else
-		tell(&sim, &broken, us);
-	fflush(stdout);
+	if (!options->brief)
+		tell_needs(&sim);
 }
 
 /* Whether any process has found a failure below the worker's next seed. */
@@ -178,11 +186,12 @@ static void finish(struct process *worker, const struct runner_options *options)
 		         WIFSIGNALED(status) ? "signal" : "status",
 		         WIFSIGNALED(status) ? WTERMSIG(status) : WEXITSTATUS(status));
 		note(&worker->result, worker->next, sentence);
-		if (!options->quiet)
-			printf("seed %" PRIu64 " fails: %s\n  replay: CLOG_TRACE=1 dev/sim %s1 %" PRIu64 "\n",
-			       worker->next, sentence, logs_option(&options->sim), worker->next);
+		if (!options->quiet) {
+			printf("seed %" PRIu64 " fails: %s\n", worker->next, sentence);
+			print_replay(&options->sim, worker->next);
+		}
 		worker->next += worker->step;
-		if (options->stops)
+		if (options->stops || worker->next >= worker->end)
 			return;
 		start(worker, options);
 	}
@@ -241,7 +250,8 @@ bool runner_trace(const struct runner_options *options)
 		return kept;
 	observe_output(nowhere, OBSERVE_ERROR);
 	sim.traced = false;
-	tell(&sim, &broken, us);
+	tell_failure(&sim, &broken, us);
+	tell_needs(&sim);
 	observe_output(stderr, OBSERVE_INFO);
 	fclose(nowhere);
 	return false;

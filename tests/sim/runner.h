@@ -4,8 +4,6 @@
 
 #include "tests/sim/sim.h"
 
-struct mutant;
-
 struct runner_options {
 	struct sim_options sim; /* but for the seed */
 	uint64_t first, count;
@@ -15,8 +13,6 @@ struct runner_options {
 	bool brief; /* does not search for the kinds of faults that they need */
 	bool twice; /* each seed is lived through twice, and must give the same both times */
 	bool digests; /* prints a digest of each seed's life */
-	/* Only what fails with it and not without counts; NULL: none. */
-	const struct mutant *mutant;
 };
 
 struct runner_result {

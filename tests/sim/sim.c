@@ -11,7 +11,6 @@
 
 #include "base/observe/observe.h"
 #include "tests/sim/hunt.h"
-#include "tests/sim/mutants.h"
 #include "tests/sim/runner.h"
 
 static const char usage[] =
@@ -30,13 +29,12 @@ static const char usage[] =
 	"  --digests        prints a digest of each life: a change that keeps the behaviour keeps them\n"
 	"  --mutant NAME    with one thing wrong in the cluster\n"
 	"  --mutants        each mutant, or the one of --mutant, until it is caught or its bound is reached\n"
-	"  --recorded       each mutant with the seed that is known to catch it, or else until it is\n"
 	"SEEDS is not needed for mutants; it bounds them further.\n";
 
 struct arguments {
 	struct runner_options runner;
 	const struct mutant *mutant;
-	bool mutants, recorded, coverage;
+	bool mutants, coverage;
 };
 
 static void refuse(const char *why, const char *what)
@@ -57,17 +55,6 @@ static uint64_t number(const char *text)
 static const char *fault_at(unsigned i)
 {
 	return i < FAULT_COUNT ? fault_name((enum fault)i) : NULL;
-}
-
-static const char *check_at(unsigned i)
-{
-	static const char *const names[SIM_CHECK_COUNT + 1] = {[SIM_CHECK_READERS] = "readers",
-	                                                       [SIM_CHECK_PROGRESS] = "progress",
-	                                                       [SIM_CHECK_HEALTH] = "health",
-	                                                       [SIM_CHECK_LOOP] = "loop",
-	                                                       [SIM_CHECK_WORKERS] = "workers",
-	                                                       [SIM_CHECK_PRODUCERS] = "producers"};
-	return names[i];
 }
 
 /* Reads names between commas, as bits by their numbers. */
@@ -125,7 +112,7 @@ static void parse(struct arguments *arguments, int argc, char **argv)
 		else if (strcmp(argv[i], "--force") == 0)
 			runner->sim.forced = set_of(value_of(argc, argv, &i), fault_at);
 		else if (strcmp(argv[i], "--skip") == 0)
-			runner->sim.skipped = set_of(value_of(argc, argv, &i), check_at);
+			runner->sim.skipped |= set_of(value_of(argc, argv, &i), sim_check_name);
 		else if (strcmp(argv[i], "--processes") == 0)
 			runner->processes = (unsigned)number(value_of(argc, argv, &i));
 		else if (strcmp(argv[i], "--brief") == 0)
@@ -136,8 +123,6 @@ static void parse(struct arguments *arguments, int argc, char **argv)
 			runner->digests = true;
 		else if (strcmp(argv[i], "--mutants") == 0)
 			arguments->mutants = true;
-		else if (strcmp(argv[i], "--recorded") == 0)
-			arguments->recorded = true;
 		else if (strcmp(argv[i], "--mutant") == 0)
 			arguments->mutant = mutant_find(value_of(argc, argv, &i));
 		else if (argv[i][0] == '-')
@@ -149,7 +134,7 @@ static void parse(struct arguments *arguments, int argc, char **argv)
 		if (strcmp(argv[i - 1], "--mutant") == 0 && arguments->mutant == NULL)
 			refuse("no mutant: ", argv[i]);
 	}
-	if (numbers == 0 && (arguments->mutants || arguments->recorded))
+	if (numbers == 0 && arguments->mutants)
 		runner->count = UINT64_MAX;
 	else if (numbers == 0)
 		refuse("how many seeds?", "");
@@ -271,10 +256,8 @@ int main(int argc, char **argv)
 		observe_output(nowhere, OBSERVE_ERROR);
 	if (arguments.mutants)
 		return hunt_all(&arguments.runner, arguments.mutant) > 0;
-	if (arguments.recorded)
-		return hunt_again(&arguments.runner) > 0;
 	if (arguments.mutant != NULL)
-		mutant_switch_on(arguments.mutant, &arguments.runner.sim);
+		hunt_prepare(arguments.mutant, &arguments.runner.sim);
 	if (traced)
 		return !runner_trace(&arguments.runner);
 	double begun = seconds();

@@ -5,6 +5,7 @@
 #ifndef CLOG_TESTS_SIM_SIM_H
 #define CLOG_TESTS_SIM_SIM_H
 
+#include "tests/mutants/mutants.h"
 #include "tests/sim/check.h"
 #include "tests/sim/client.h"
 #include "tests/sim/faults.h"
@@ -86,9 +87,6 @@ struct sim_counts {
 	uint64_t waits[WAITS_CALLERS_MAX]; /* for the disk on the event loop, by caller */
 };
 
-/* How a log is cut on the disk. */
-enum sim_cut { SIM_CUT, SIM_CUT_NOT_SYNCED, SIM_CUT_NOT_DONE };
-
 enum sim_logs { SIM_BY_SEED, SIM_ONE_LOG, SIM_MANY_LOGS, SIM_KEYED_LOGS };
 
 /* Groups of checks that can be skipped. */
@@ -111,10 +109,7 @@ struct sim_options {
 	enum sim_logs logs;
 	bool compressed; /* each life with many logs has compression; else the seed says */
 	bool traced;
-	const char *ignored_sync; /* of the disks: see memory_disk_ignore_sync */
-	const char *lost_ending;  /* a file that gets such a name is deleted */
-	bool no_resize;           /* the disks lack that call */
-	enum sim_cut cut;
+	const struct mutant *mutant; /* NULL: none */
 };
 
 struct sim {
@@ -166,6 +161,8 @@ void settle_trace(struct sim *sim);
 /* A fault has happened. */
 void sim_count(struct sim *sim, enum fault fault);
 bool sim_checks(const struct sim *sim, enum sim_check check);
+/* The name of check i, or NULL for SIM_CHECK_COUNT. */
+const char *sim_check_name(unsigned i);
 /* A node that is up, by the dice; NULL when there is none. */
 struct node *sim_any_up(struct sim *sim);
 

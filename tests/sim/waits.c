@@ -138,8 +138,7 @@ static int on_resize(struct log_disk *disk, int handle, uint64_t size)
 static int on_rename(struct log_disk *disk, const char *from, const char *to)
 {
 	wait_for(disk, CHANGES, "rename");
-	const char *lost = node_of_disk(disk)->sim->options.lost_ending;
-	return lost != NULL && strstr(to, lost) != NULL ? inner.remove(disk, from) : inner.rename(disk, from, to);
+	return inner.rename(disk, from, to);
 }
 
 static int on_remove(struct log_disk *disk, const char *path)

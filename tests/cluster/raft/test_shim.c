@@ -219,7 +219,7 @@ static void leadership_is_not_handed_to_one_that_lacks_entries(void **state)
 	assert_false(shim_hold_timeout_now(&other, 6));
 }
 
-#define SHIM_TEST(name) cmocka_unit_test_setup_teardown(name, shims_on, shims_on)
+#define SHIM_TEST(name) cmocka_unit_test_teardown(name, shims_on)
 
 int main(void)
 {

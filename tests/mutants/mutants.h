@@ -1,0 +1,45 @@
+/* mutants: the cluster with one thing wrong. They test the tests.
+ *
+ * Each mutant names a unit test that passes without it and fails with it; catch.py checks that, and needs no seed. The
+ * simulator has to find most of them, too (tests/sim/hunt.h), but that is a search. */
+#ifndef CLOG_TESTS_MUTANTS_MUTANTS_H
+#define CLOG_TESTS_MUTANTS_MUTANTS_H
+
+#include <stddef.h>
+
+#include "cluster/mutant.h"
+#include "tests/sim/faults.h"
+
+/* How a log is cut on the disk. */
+enum mutant_cut { CUT_DURABLY, CUT_NOT_SYNCED, CUT_NOT_DONE };
+
+struct mutant {
+	const char *name;
+	const char *what; /* is wrong */
+	const char *test; /* that catches it: "NAME/CASE" is that case in a test_NAME.c of tests/cluster/ */
+
+	enum mutation mutation;   /* in the cluster's code */
+	unsigned shims_off;       /* of cluster/raft/shim.h */
+	const char *ignored_sync; /* the disk forgets the syncs of what ends so */
+	const char *lost_ending;  /* it loses the files that end so */
+	bool no_resize;           /* it lacks that call */
+	enum mutant_cut cut;
+
+	uint64_t bound; /* the simulator catches it within so many seeds; 0: too rarely for a hunt */
+	uint64_t needs; /* the kinds of faults that every life has in its hunt */
+	bool alone;     /* and no others, and no trial: that makes a rare catch quick */
+	bool many;      /* it is hunted in lives with many logs; else in those with one */
+	bool keys;      /* it is hunted in lives with keys */
+};
+
+extern const struct mutant mutants[];
+extern const size_t mutant_count;
+
+/* ---- switch.c ---- */
+
+/* NULL when there is none of the name. */
+const struct mutant *mutant_find(const char *name);
+/* Gives this process's members the fault, and the disks in memory that it creates from now on. NULL: no fault. */
+void mutant_switch(const struct mutant *mutant);
+
+#endif
