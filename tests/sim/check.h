@@ -304,8 +304,8 @@ void check_handled(const struct holder *holder, uint64_t first);
 bool check_holds(const struct holder *holder);
 /* Whether the member shows the readers as they are. */
 bool check_readers_shown(const struct node *node);
-/* Whether each reader that a process at these nodes (bits 1 << index) asks for is past the records up to an entry. */
-bool check_readers_reached(const struct sim *sim, unsigned nodes, uint64_t entry);
+/* Whether a process or a worker at these nodes (bits 1 << index) asks for the reader, which is not past the entry. */
+bool check_reader_lags(const struct sim *sim, uint32_t id, unsigned nodes, uint64_t entry);
 
 /* ---- check_workers.c ---- */
 
@@ -334,8 +334,8 @@ bool check_is_target(const struct check_reader *reader, uint64_t offset);
 void check_take(const struct worker *worker);
 /* Whether it has a record that no other process may have. */
 bool check_has_record(const struct worker *worker);
-/* As check_readers_reached, which calls it. */
-bool check_workers_reached(const struct sim *sim, unsigned nodes, uint64_t entry);
+/* As check_reader_lags, which calls it. */
+bool check_workers_lag(const struct sim *sim, uint32_t id, unsigned nodes, uint64_t entry);
 
 /* ---- check_producers.c ---- */
 
@@ -370,6 +370,8 @@ bool check_answered(struct sim *sim);
 /* Whether all members of the configuration have come to the same end and every append is answered; else *why says what
  * is missing. */
 bool check_settled(struct sim *sim, const char **why);
+/* The part of that which needs no quiet cluster: the member is there, off probation, and repaired. */
+bool check_recovered(struct sim *sim, const struct service_member *member, const char **why);
 /* What must hold at the end, once all has settled. */
 void check_finally(struct sim *sim);
 

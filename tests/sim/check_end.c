@@ -23,6 +23,19 @@ static bool others_have_it(const struct sim *sim, const struct node *node)
 	return false;
 }
 
+static bool others_trimmed_it(const struct sim *sim, const struct node *node)
+{
+	for (const struct node *other = sim->nodes; other < sim->nodes + sim->node_count; other++) {
+		struct log_tail base;
+		if (other == node || !node_up(other) || !check_has_log(other))
+			continue;
+		log_base(look_log(other->cluster), &base);
+		if (base.entry >= look_last_damage(node->cluster))
+			return true;
+	}
+	return false;
+}
+
 static bool logs_settled(struct node *node, const char **why)
 {
 	const struct check *check = &node->sim->check;
@@ -78,10 +91,9 @@ bool check_is_well(const struct node *node)
 	return strcmp(health, "ok") == 0 || (strcmp(health, "damaged") == 0 && look_damaged(node->cluster));
 }
 
-static bool member_settled(struct sim *sim, const struct service_member *member, const char **why)
+bool check_recovered(struct sim *sim, const struct service_member *member, const char **why)
 {
 	struct node *node = check_find(sim, member->id);
-	struct log_tail tail;
 	*why = "a member of the configuration is not there";
 	if (node == NULL || !node_up(node))
 		return false;
@@ -99,6 +111,18 @@ static bool member_settled(struct sim *sim, const struct service_member *member,
 	*why = "damage is not mended";
 	if ((catalog_active(&sim->check.machine.logs) || others_have_it(sim, node)) && look_damaged(node->cluster))
 		return false;
+	*why = "a member stays damaged by entries that the others have trimmed";
+	return strcmp(trial_health(node), "damaged") != 0 || !others_trimmed_it(sim, node);
+}
+
+static bool member_settled(struct sim *sim, const struct service_member *member, const char **why)
+{
+	struct node *node = check_find(sim, member->id);
+	struct log_tail tail;
+	if (!check_recovered(sim, member, why))
+		return false;
+	if (member->role == SERVICE_SPARE)
+		return true;
 	log_tail(look_log(node->cluster), &tail);
 	*why = "a member has not all that is committed, or more";
 	if (tail.entry != sim->check.last || look_commit(node->cluster) != sim->check.last)
@@ -133,8 +157,9 @@ bool check_settled(struct sim *sim, const char **why)
 		if (!member_settled(sim, &members->members[i], why))
 			return false;
 	*why = "a reader does not get to the end of its log";
-	if (!check_readers_reached(sim, UINT32_MAX, sim->check.last))
-		return false;
+	for (uint32_t id = 1; id < CHECK_READERS_MAX; id++)
+		if (check_reader_lags(sim, id, UINT32_MAX, sim->check.last))
+			return false;
 	const uint64_t last = sim->check.last;
 	if (!keys_settled(sim, why) || sim->check.last != last)
 		return false;

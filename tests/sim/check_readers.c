@@ -211,15 +211,16 @@ bool check_readers_shown(const struct node *node)
 	return true;
 }
 
-bool check_readers_reached(const struct sim *sim, unsigned nodes, uint64_t entry)
+bool check_reader_lags(const struct sim *sim, uint32_t id, unsigned nodes, uint64_t entry)
 {
+	const struct check_reader *reader = &sim->check.readers[id];
+	if (!check_reader_exists(sim, id))
+		return false;
 	for (unsigned i = 0; i < sim->holder_count; i++) {
 		const struct holder *holder = &sim->holders[i];
-		const struct check_reader *reader = &sim->check.readers[holder->hold.reader];
-		if (holder_asks(holder) && (nodes & 1u << holder->node->index) &&
-		    check_reader_exists(sim, holder->hold.reader) &&
+		if (holder->hold.reader == id && holder_asks(holder) && (nodes & 1u << holder->node->index) &&
 		    reader->offset < check_end_at(&sim->check.logs[reader->log], entry))
-			return false;
+			return true;
 	}
-	return check_workers_reached(sim, nodes, entry);
+	return check_workers_lag(sim, id, nodes, entry);
 }

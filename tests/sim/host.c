@@ -2,12 +2,14 @@
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "log/job.h"
 #include "tests/sim/sim.h"
 
 #define START_NS 1700000000000000000u
 #define HUNG_LOOK_US (500 * (uint64_t)WORLD_MS) /* between two looks whether a disk is back */
+#define CRAWL_LOOK_US (10 * (uint64_t)WORLD_SECOND) /* and whether it still crawls */
 
 static struct node *of(struct cluster_host *door)
 {
@@ -101,6 +103,21 @@ static bool held_up(struct node *node, world_cb cb, uint64_t token)
 	return true;
 }
 
+static void await_syncs(struct node *node, uint64_t due_us, world_cb cb, uint64_t token)
+{
+	struct world *world = &node->sim->world;
+	world_after(world, MIN(due_us - world->now_us, CRAWL_LOOK_US), cb, node, token);
+}
+
+/* As held_up, for a job that has run. Its remaining syncs take no time once the disk is fast again. */
+static bool syncing(struct node *node, uint64_t due_us, world_cb cb, uint64_t token)
+{
+	if (node->sim->world.now_us >= MIN(due_us, node->waits.crawl_until_us))
+		return held_up(node, cb, token);
+	await_syncs(node, due_us, cb, token);
+	return true;
+}
+
 /* Returns how long the job's syncs take on a disk that crawls. */
 static uint64_t run_job(struct node *node, struct log_job *job)
 {
@@ -120,7 +137,7 @@ static void run_read(struct node *node, struct log_read *read)
 static void fire_write_done(void *arg, uint64_t token)
 {
 	struct node *node = arg;
-	if (!node_up(node) || node->life != token || held_up(node, fire_write_done, token))
+	if (!node_up(node) || node->life != token || syncing(node, node->write_due_us, fire_write_done, token))
 		return;
 	struct log_job *job = node->write;
 	node->write = NULL;
@@ -135,7 +152,8 @@ static void fire_write(void *arg, uint64_t token)
 		return;
 	const uint64_t us = run_job(node, node->write);
 	node->write_ran = true;
-	world_after(&node->sim->world, us + disk_us(node) / 2, fire_write_done, node, token);
+	node->write_due_us = node->sim->world.now_us + us + disk_us(node) / 2;
+	await_syncs(node, node->write_due_us, fire_write_done, token);
 	node_after(node);
 }
 
@@ -155,7 +173,7 @@ static void host_run_write(struct cluster_host *door, struct log_job *job)
 static void fire_chore_done(void *arg, uint64_t token)
 {
 	struct node *node = arg;
-	if (!node_up(node) || node->life != token || held_up(node, fire_chore_done, token))
+	if (!node_up(node) || node->life != token || syncing(node, node->chore_due_us, fire_chore_done, token))
 		return;
 	struct log_job *job = node->chore;
 	node->chore = NULL;
@@ -170,7 +188,8 @@ static void fire_chore(void *arg, uint64_t token)
 		return;
 	const uint64_t us = run_job(node, node->chore);
 	node->chore_ran = true;
-	world_after(&node->sim->world, us + disk_us(node) / 2, fire_chore_done, node, token);
+	node->chore_due_us = node->sim->world.now_us + us + disk_us(node) / 2;
+	await_syncs(node, node->chore_due_us, fire_chore_done, token);
 	node_after(node);
 }
 
@@ -180,6 +199,7 @@ static void host_run_chore(struct cluster_host *door, struct log_job *job)
 	assert(!log_job_writes(job) && node->chore == NULL);
 	node->chore = job;
 	node->chore_ran = false;
+	goals_chore_begins(node, job);
 	if (job->kind == JOB_ARCHIVE)
 		schedule_packs(node, job->base.entry);
 	world_after(&node->sim->world, disk_us(node) / 2, fire_chore, node, node->life);

@@ -57,6 +57,15 @@ uint64_t look_first_damage(const struct cluster *cluster)
 	return log_damage(cluster->log, &damage) > 0 ? damage->first_entry : log_durable(cluster->log);
 }
 
+uint64_t look_last_damage(const struct cluster *cluster)
+{
+	const struct log_damage *damage;
+	uint64_t last = 0;
+	for (size_t count = log_damage(cluster->log, &damage); count > 0; count--, damage++)
+		last = damage->last_entry > last ? damage->last_entry : last;
+	return last;
+}
+
 bool look_lost(const struct cluster *cluster, uint64_t entry)
 {
 	const struct log_damage *damage;
@@ -119,6 +128,14 @@ bool look_refills(const struct cluster *cluster)
 bool look_merges(const struct cluster *cluster)
 {
 	return cluster->retention.reclaim.merging;
+}
+
+bool look_reclaim_ready(const struct cluster *cluster)
+{
+	const struct reclaim *reclaim = &cluster->retention.reclaim;
+	const uint64_t now_ms = cluster_now(cluster);
+	return reclaim->due_ms != 0 && now_ms > reclaim->due_ms && now_ms >= reclaim->pause_ms && !reclaim->own.out &&
+	       !core_installing(cluster->core) && !chore_lacks_room(cluster);
 }
 
 bool look_sealed(const struct cluster *cluster)

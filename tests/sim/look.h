@@ -30,6 +30,8 @@ uint64_t look_applied(const struct cluster *cluster);
 const struct machine *look_machine(const struct cluster *cluster);
 /* The first entry that it has lost, or the last one that it has. */
 uint64_t look_first_damage(const struct cluster *cluster);
+/* The last entry that it has lost; 0 if it knows of none. */
+uint64_t look_last_damage(const struct cluster *cluster);
 /* Whether it knows that it has lost the entry. */
 bool look_lost(const struct cluster *cluster, uint64_t entry);
 /* Whether it has lost something, or may have. */
@@ -47,6 +49,8 @@ struct service_log look_served(const struct cluster *cluster, uint32_t id);
 /* Whether the pack that it begins to write came from another member; if not, whether it is made of other packs. */
 bool look_refills(const struct cluster *cluster);
 bool look_merges(const struct cluster *cluster);
+/* Whether reclaim waits for nothing but its turn among the chores. On a full disk the log's own chores go first. */
+bool look_reclaim_ready(const struct cluster *cluster);
 /* Whether no index and no copy of a state is still to be written. Until then some bytes exist only once. */
 bool look_sealed(const struct cluster *cluster);
 /* Gives the token of a reader's holder, and the process that the member names for it. False if it names none. */

@@ -1,6 +1,6 @@
 # The simulator of whole clusters: dev/sim runs it for long, the tests a few seeds. Its members can be made mutants.
 sim_needs = [raft_dep, uv_dep, log_dep, service_dep, observe_dep, test_disk_dep]
-sim_lib = static_library('sim', 'check.c', 'check_answers.c', 'check_end.c', 'check_settings.c', 'client.c', 'client_under.c', 'faults.c', 'host.c', 'hunt.c', 'life.c',
+sim_lib = static_library('sim', 'check.c', 'check_answers.c', 'check_end.c', 'check_settings.c', 'client.c', 'client_under.c', 'faults.c', 'goals.c', 'host.c', 'hunt.c', 'life.c',
   'look.c', 'narrow.c', 'net.c', 'node.c', 'runner.c', 'schedule.c', 'schedule_away.c', 'schedule_clock.c', 'schedule_copy.c', 'schedule_disk.c', 'settle.c', 'space.c', 'world.c',
   'check_logs.c', 'check_readers.c', 'queue/check_workers.c', 'check_producers.c', 'coordinator.c', 'coordinator_rosters.c', 'holder.c', 'queue/jobs.c', 'queue/letters.c', 'producer.c', 'queue/worker.c', 'schedule_logs.c', 'schedule_loss.c', 'schedule_rot.c', 'trial.c', 'trial_space.c', 'waits.c',
   'keys/check_changes.c', 'keys/check_passes.c', 'keys/check_reads.c', 'keys/truth.c', 'keys/users.c', '../cluster/crashes.c',
@@ -11,3 +11,5 @@ sim = executable('sim', 'sim.c', dependencies: sim_dep, export_dynamic: true)
 
 test('sim', sim, args: '180', suite: 'sim', timeout: 300)
 test('sim_replays', sim, args: ['--twice', '20', '1000'], suite: ['sim', 'replays'], timeout: 120)
+test('sim_checks', executable('sim_test_checks', 'test_checks.c', dependencies: [sim_dep, cmocka_dep],
+  link_args: ['-Wl,--wrap=sim_live', '-Wl,--wrap=check_reader_lags']), suite: 'sim')

@@ -75,6 +75,8 @@ struct node {
 	bool turn_wanted;
 	struct log_job *write, *chore; /* out */
 	bool write_ran, chore_ran;
+	unsigned reclaim_overtaken;          /* by so many chores in a row */
+	uint64_t write_due_us, chore_due_us; /* when the job ends, if the disk goes on crawling */
 	struct log_read *reads[NODE_READS_MAX];
 	size_t read_count;
 

@@ -82,17 +82,33 @@ static bool probes_succeeded(const struct sim *sim)
 	return sim->check.append_count > sim->probes;
 }
 
+static void await_goals(struct sim *sim)
+{
+	const struct machine_members *members = &sim->check.machine.members;
+	const char *why;
+	goals_readers(sim, UINT32_MAX, sim->check.last);
+	for (uint32_t id = 0; id < sim->check.log_count; id++)
+		goals_pass(sim, id, sim->check.logs[id].pass_asked);
+	for (size_t i = 0; i < members->count; i++) {
+		const struct node *node = check_find(sim, members->members[i].id);
+		if (node != NULL && !check_recovered(sim, &members->members[i], &why))
+			goals_wait(sim, &sim->goals.members[node->index], 0, "%s (%s)", why, node->name);
+	}
+}
+
 static void fire(void *arg, uint64_t token)
 {
 	struct sim *sim = arg;
 	const char *why;
 	bool settled = check_settled(sim, &why);
-	/* A few records at a time, workers and passes may need longer than that for their backlog, which is finite. */
+	if (!settled)
+		await_goals(sim);
+	/* Members can only come to the same end once workers and passes are through their backlog, which is finite. */
 	const uint64_t worked = sim->counts.events[SIM_WORKED] + sim->counts.events[SIM_COMPACTED];
 	if (worked != sim->settle_worked)
 		sim->settle_by_us = sim->world.now_us + SETTLE_US;
 	sim->settle_worked = worked;
-	if (sim->world.now_us > sim->settle_by_us)
+	if (sim->world.now_us > sim->settle_by_us || world_broken(&sim->world))
 		settle_trace(sim);
 	if (!settled && sim->world.now_us > sim->settle_by_us) {
 		world_break(&sim->world, "long after the trouble is over: %s", why);
@@ -111,7 +127,7 @@ static void fire(void *arg, uint64_t token)
 		sim->stage = PROBE;
 		probe(sim);
 	}
-	world_after(&sim->world, 100 * WORLD_MS, fire, sim, token);
+	world_after(&sim->world, GOALS_TICK_US, fire, sim, token);
 }
 
 /* A minority is away: the others must do without it before it comes back. */
@@ -143,6 +159,7 @@ void settle_start(struct sim *sim)
 	bool away = schedule_send_away(sim);
 	sim->stage = away ? AWAY : WAIT;
 	keys_audit_again(sim);
+	goals_start(sim, "settling", SETTLE_US);
 	sim->settle_by_us = sim->world.now_us + SETTLE_US;
 	world_after(&sim->world, 100 * WORLD_MS, away ? fire_away : fire, sim, 0);
 }

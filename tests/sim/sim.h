@@ -10,6 +10,7 @@
 #include "tests/sim/client.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/coordinator.h"
+#include "tests/sim/goals.h"
 #include "tests/sim/holder.h"
 #include "tests/sim/keys/keys.h"
 #include "tests/sim/net.h"
@@ -135,6 +136,7 @@ struct sim {
 	struct producer producers[PRODUCER_COUNT_MAX];
 	struct schedule schedule;
 	struct trial trial;
+	struct goals goals;
 	struct check check;
 	unsigned stage; /* of settling */
 	uint64_t settle_by_us;

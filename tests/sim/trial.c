@@ -2,13 +2,11 @@
 
 #include <inttypes.h>
 #include <string.h>
-#include <sys/param.h>
 
 #include "tests/sim/look.h"
 #include "tests/sim/sim.h"
 
 #define SECONDS(n) ((n) * (uint64_t)WORLD_SECOND)
-#define TICK_US (100 * (uint64_t)WORLD_MS)
 #define APPEND_US SECONDS(10) /* without an append, at a member that is healthy or says so */
 #define GOALS_BOUNDS 3u       /* commands, readers and reclaim have that many times as long */
 #define CRAWL_SYNCS 15u       /* on crawling disks the time of so many syncs is added */
@@ -68,6 +66,11 @@ struct node *trial_any_member(struct sim *sim)
 	return node != NULL && check_has_log(node) && node->checked + LAG_MAX >= sim->check.last ? node : NULL;
 }
 
+static void start_goals(struct sim *sim)
+{
+	goals_start(sim, fault_name(sim->trial.fault), GOALS_BOUNDS * sim->trial.bound_us);
+}
+
 /* From now on all members have to make progress. */
 static void count_all_healthy(struct sim *sim)
 {
@@ -75,6 +78,7 @@ static void count_all_healthy(struct sim *sim)
 	trial->healthy = (1u << sim->node_count) - 1;
 	trial->since_us = sim->world.now_us;
 	trial->least_us = trial->since_us + SECONDS(2);
+	start_goals(sim);
 }
 
 /* ---- The faults ---- */
@@ -169,33 +173,39 @@ static void append(struct node *node)
 	/* A full disk shows only when the last segment is used up. */
 	if (sim->trial.fault == FAULT_FULL && sim->trial.ticks < 30)
 		append->sizes[0] = CHECK_RECORD_SIZE_MAX;
+	/* A new segment costs three syncs. With usual records each slow round would overflow these tiny segments, and so
+	 * gather even more for the next round. */
+	if (sim->trial.fault == FAULT_CRAWL) {
+		append->count = 1;
+		append->sizes[0] = CHECK_RECORD_SIZE_MIN;
+	}
 	client_give(node, NULL, append);
 	node_after(node);
 }
 
-/* Trims or compacts the logs to where they ended when the trial began. True when that is done. */
-static bool trim(struct sim *sim, struct node *node)
+/* The offset up to which users trim or compact a log: its end when the trial began. 0: they leave it alone. */
+static uint64_t trim_target(const struct sim *sim, const struct check_log *log)
 {
-	bool done = true;
-	if (sim->schedule.keep_ns != 0 || sim->trial.fault == FAULT_TIGHT)
-		return true;
+	if (sim->schedule.keep_ns != 0 || sim->trial.fault == FAULT_TIGHT || log->removed != 0 || log->owner != NULL)
+		return 0;
+	return check_end_at(log, sim->trial.entry);
+}
+
+static bool needs_pass(const struct check_log *log)
+{
+	return log->era.compact && !log->expire_keys;
+}
+
+static void trim(struct sim *sim, struct node *node)
+{
 	for (uint32_t id = 0; id < sim->check.log_count; id++) {
 		const struct check_log *log = &sim->check.logs[id];
-		const struct service_command command = {
-			.kind = SERVICE_TRIM, .log = id, .offset = check_end_at(log, sim->trial.entry)};
-		if (log->era.compact && !log->expire_keys) {
-			/* The steps of a pass are tiny here, and each takes a commit. */
-			done = (keys_compacted(sim, node, id, command.offset) || sim->trial.fault == FAULT_CRAWL) &&
-			       done;
-			continue;
-		}
-		if (log->removed != 0 || log->owner != NULL || log->first_offset >= command.offset)
-			continue;
-		done = false;
-		if (node != NULL && node_up(node))
+		const struct service_command command = {.kind = SERVICE_TRIM, .log = id, .offset = trim_target(sim, log)};
+		if (needs_pass(log))
+			keys_compacted(sim, node, id, command.offset);
+		else if (log->first_offset < command.offset && node_up(node))
 			client_command(node, &command);
 	}
-	return done;
 }
 
 static void use(struct sim *sim)
@@ -207,7 +217,7 @@ static void use(struct sim *sim)
 			append(node);
 	}
 	/* Commands are given again when their time is up. */
-	if (trial->ticks++ % (sim->deadline_ms * WORLD_MS / TICK_US + 1) != 0)
+	if (trial->ticks++ % (sim->deadline_ms * WORLD_MS / GOALS_TICK_US + 1) != 0)
 		return;
 	struct node *node = any_healthy(sim, false);
 	if (node == NULL)
@@ -280,38 +290,70 @@ static void stop_if_all_ok(struct sim *sim)
 		stop(any_healthy(sim, true));
 }
 
-/* A replacement's slow disk frees these tiny segments hardly faster than they fill. So there it is enough to have freed
- * all that existed when the goals were set. The rest must follow after the trial. */
-static bool has_reclaimed(const struct node *node)
+static bool await_commands(struct sim *sim)
 {
-	const struct trial *trial = &node->sim->trial;
-	struct log_tail base;
-	log_base(look_log(node->cluster), &base);
-	return check_reclaimed(node) || (trial->fault == FAULT_REPLACE && base.entry >= trial->read_entry);
+	bool done = sim->trial.command_entries > 0;
+	for (const struct check_log *log = sim->check.logs; log < sim->check.logs + sim->check.log_count; log++)
+		done = done && (needs_pass(log) || log->first_offset >= trim_target(sim, log));
+	if (!done)
+		goals_wait(sim, &sim->goals.command, 0, "a command is not committed");
+	return done;
 }
 
-/* What has not happened yet; NULL when all has. */
-static const char *missing(struct sim *sim)
+static bool await_passes(struct sim *sim)
+{
+	bool done = true;
+	for (uint32_t id = 0; id < sim->check.log_count; id++)
+		if (needs_pass(&sim->check.logs[id]))
+			done = goals_pass(sim, id, trim_target(sim, &sim->check.logs[id])) && done;
+	return done;
+}
+
+/* A replacement's slow disk may free these tiny segments no faster than they fill. So for that member it is enough to
+ * have freed all that existed at the trim. The rest must follow after the trial. */
+static bool has_reclaimed(const struct node *node)
+{
+	const uint64_t entry = node->sim->trial.read_entry;
+	const bool slow = node->waits.crawl_until_us > node->sim->world.now_us;
+	struct log_tail base;
+	log_base(look_log(node->cluster), &base);
+	return check_reclaimed(node) || (slow && entry != 0 && base.entry >= entry);
+}
+
+/* trimmed: the trial's trims and passes are done. */
+static bool await_reclaim(struct node *node, bool trimmed)
+{
+	struct sim *sim = node->sim;
+	struct goal *goal = &sim->goals.members[node->index];
+	if (!is_healthy(node) || has_reclaimed(node)) {
+		*goal = (struct goal){0};
+		sim->trial.reclaimed |= trimmed ? 1u << node->index : 0;
+	} else {
+		goals_wait(sim, goal, 0, "%s is healthy, and keeps dead records", node->name);
+	}
+	return sim->trial.reclaimed & 1u << node->index;
+}
+
+/* Lets the clocks of the open goals run. True when there is none. */
+static bool await_goals(struct sim *sim)
 {
 	struct trial *trial = &sim->trial;
-	if (trial->space.filling)
-		return "the space is not freed";
 	if (trial->stops)
-		return "not all members say ok";
-	if (trial->command_entries == 0 || !trim(sim, NULL))
-		return "a command is not committed";
-	/* Where a commit takes longer than a lease lasts, nobody holds a reader. And packs are tiny here and take two
-	 * syncs each, so that reclaim falls behind. Both must recover when the trial is over. */
+		goals_wait(sim, &sim->goals.health, 0, "not all members say ok");
+	if (trial->stops || trial->space.filling)
+		return false;
+	const bool commanded = await_commands(sim);
+	/* Where a commit takes longer than a lease lasts, nobody holds a reader. And the steps of passes and reclaim are
+	 * tiny here, and each takes its syncs. All must recover when the trial is over. */
 	if (trial->fault == FAULT_CRAWL)
-		return NULL;
-	if (trial->read_entry == 0)
+		return commanded;
+	if (commanded && trial->read_entry == 0)
 		trial->read_entry = sim->check.last;
-	if (!check_readers_reached(sim, trial->healthy, trial->read_entry))
-		return "a reader makes no progress";
+	const bool trimmed = await_passes(sim) && commanded;
+	bool done = goals_readers(sim, trial->healthy, commanded ? trial->read_entry : sim->check.last) && trimmed;
 	for (unsigned i = 0; i < sim->node_count; i++)
-		if (is_healthy(&sim->nodes[i]) && !has_reclaimed(&sim->nodes[i]))
-			return "a healthy member keeps dead records";
-	return NULL;
+		done = await_reclaim(&sim->nodes[i], trimmed) && done;
+	return done;
 }
 
 /* Whether no member is on its way to break a promise of check_appends. */
@@ -326,27 +368,6 @@ static bool all_decided(const struct sim *sim)
 	return true;
 }
 
-/* When the time for the goals began. A pass has few keys and tiny steps here, and workers may have a long backlog, so
- * each step towards a goal renews it. */
-static uint64_t goals_since_us(struct sim *sim)
-{
-	struct trial *trial = &sim->trial;
-	uint64_t passed = 0;
-	for (uint32_t id = 0; id < sim->check.log_count; id++) {
-		const struct check_log *log = &sim->check.logs[id];
-		passed += log->era.compact ? MIN(log->first_offset, check_end_at(log, trial->entry)) : 0;
-	}
-	for (uint32_t id = 1; id < CHECK_READERS_MAX && trial->read_entry != 0; id++) {
-		const struct check_reader *reader = &sim->check.readers[id];
-		if (reader->for_workers)
-			passed += MIN(reader->offset, check_end_at(&sim->check.logs[reader->log], trial->read_entry));
-	}
-	if (passed > trial->passed)
-		trial->passed_us = sim->world.now_us;
-	trial->passed = MAX(trial->passed, passed);
-	return MAX(trial->since_us, trial->passed_us);
-}
-
 static void fire(void *arg, uint64_t token)
 {
 	struct sim *sim = arg;
@@ -358,20 +379,15 @@ static void fire(void *arg, uint64_t token)
 		stop_if_all_ok(sim);
 	if (trial->space.filling && trial_space_tick(sim))
 		count_all_healthy(sim);
-	const char *why = trial->reached ? NULL : missing(sim);
-	trial->reached = why == NULL;
-	if (why != NULL && !trial->space.filling &&
-	    sim->world.now_us > goals_since_us(sim) + GOALS_BOUNDS * trial->bound_us)
-		world_break(&sim->world, "trial %s: after %" PRIu64 " s %s", fault_name(trial->fault),
-		            GOALS_BOUNDS * trial->bound_us / WORLD_SECOND, why);
+	trial->reached = trial->reached || await_goals(sim);
 	if (world_broken(&sim->world))
 		settle_trace(sim);
-	if (why == NULL && all_decided(sim)) {
+	if (trial->reached && all_decided(sim)) {
 		trial_end(sim);
 		return;
 	}
 	use(sim);
-	world_after(&sim->world, TICK_US, fire, sim, token);
+	world_after(&sim->world, GOALS_TICK_US, fire, sim, token);
 }
 
 /* ---- Beginning ---- */
@@ -440,6 +456,7 @@ bool trial_start(struct sim *sim)
 		trial_space_start(sim);
 	else
 		impair_minority(sim);
+	start_goals(sim);
 	/* Those who wait for a reader do so at healthy members. */
 	for (unsigned i = 0; i < sim->holder_count; i++)
 		if (holder_asks(&sim->holders[i]) && !sim->holders[i].hold.held && trial->healthy != 0)

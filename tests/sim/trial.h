@@ -41,11 +41,11 @@ struct trial {
 	uint64_t bound_us;           /* a healthy member goes no longer without an append */
 	uint64_t entry, elections;   /* the counts at that time */
 	uint64_t ticks;
-	uint64_t passed, passed_us;          /* offsets that passes and workers have gained; when that last grew */
 	uint64_t ok_since_us[NET_NODES_MAX]; /* 0: it does not say ok */
 	bool stops;                          /* a voter is stopped as soon as all say ok */
 	unsigned commands, command_entries;
 	uint64_t read_entry; /* readers must get past it; 0: it is not chosen yet */
+	unsigned reclaimed;  /* nodes that have freed what the trial has trimmed, as in `healthy` */
 	bool reached;        /* commands, readers and reclaim have made their progress */
 	struct trial_space space;
 	struct narrow narrow;

@@ -257,17 +257,16 @@ void check_take(const struct worker *worker)
 		check_alone(worker);
 }
 
-bool check_workers_reached(const struct sim *sim, unsigned nodes, uint64_t entry)
+bool check_workers_lag(const struct sim *sim, uint32_t id, unsigned nodes, uint64_t entry)
 {
+	const struct check_reader *reader = &sim->check.readers[id];
+	const struct check_log *log = &sim->check.logs[reader->log];
 	for (unsigned i = 0; i < sim->worker_count; i++) {
 		const struct worker *worker = &sim->workers[i];
-		const struct check_reader *reader = &sim->check.readers[worker->take.reader];
-		const struct check_log *log = &sim->check.logs[reader->log];
-		if (worker->node != NULL && (nodes & 1u << worker->node->index) && check_has_log(worker->node) &&
-		    sim->check.machine.logs.level >= SERVICE_QUEUE_LEVEL &&
-		    check_reader_exists(sim, worker->take.reader) &&
+		if (worker->take.reader == id && worker->node != NULL && (nodes & 1u << worker->node->index) &&
+		    check_has_log(worker->node) && sim->check.machine.logs.level >= SERVICE_QUEUE_LEVEL &&
 		    MAX(reader->offset, log->first_offset) < check_end_at(log, entry))
-			return false;
+			return true;
 	}
-	return true;
+	return false;
 }
