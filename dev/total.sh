@@ -1,6 +1,8 @@
 # shellcheck shell=bash
 # Adds up the last lines, "N passed, N failed", of several test commands. For .ci/run and dev/soak.
 passed=0 failed=0 incomplete=''
+# shellcheck disable=SC2034 # their CLOG_SEED: what a new seed finds is no fault of the change
+usual_seed=20261218
 output=$(mktemp)
 # The outermost command repeats the end of each failure's log at its own end, since that may be all that CI keeps.
 export TOTAL_FAILURES=${TOTAL_FAILURES:-$output.failures}
@@ -20,7 +22,7 @@ total_note() {
     END { if (name == "") name = "..."; show() }' "$output"
 } >>"$TOTAL_FAILURES"
 
-# total_run TITLE COMMAND...: a command that does not end with such a line counts as one test.
+# total_run TITLE COMMAND...: a command that does not end with such a line counts as one test. Returns its status.
 total_run() {
   local begin=$SECONDS status
   printf '\n==== %s\n' "$1"
@@ -34,6 +36,7 @@ total_run() {
   fi
   [ "$status" = 0 ] || total_note "$1"
   echo "==== $1: $((SECONDS - begin)) s"
+  return "$status"
 }
 
 # Prints the sums, and succeeds if all tests ran and passed.
