@@ -309,7 +309,7 @@ def enter():
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("build")
-    parser.add_argument("--seconds", type=int, help="of trouble; without it, each kind of fault comes once")
+    parser.add_argument("--seconds", type=int, default=0, help="of trouble; without it, each kind of fault comes once")
     drawn = os.environ.get("CLOG_SEED", random.SystemRandom().getrandbits(31))
     parser.add_argument("--seed", type=int, default=int(drawn))
     parser.add_argument("--members", type=int, default=3)
