@@ -272,6 +272,21 @@ static void a_restarted_leader_does_not_offer_records_that_its_last_trim_has_del
 	expect_all(2);
 }
 
+static void a_full_disk_frees_a_mostly_dead_segment_that_has_ended_early(void **state)
+{
+	several.options.segment_size = 1 << 20;
+	found(1);
+	churn(10);
+	struct cluster *cluster = several_cluster(&several, 0);
+	struct memory_disk *disk = several_member(&several, 0)->memory;
+	const uint64_t entry = cluster->machine.entry;
+	memory_disk_set_capacity(disk, memory_disk_used(disk));
+	assert_true(log_roll(cluster->log, entry));
+	churn(1);
+	assert_int_equal(stores_of(0).first_entry, entry + 1);
+	expect_all(0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -282,6 +297,7 @@ int main(void)
 		several_test(the_disk_holds_twice_what_is_alive_at_most_and_old_bytes_are_copied_about_once),
 		several_test(a_disk_that_always_has_a_segment_to_seal_still_archives),
 		several_test(a_restarted_leader_does_not_offer_records_that_its_last_trim_has_deleted),
+		several_test(a_full_disk_frees_a_mostly_dead_segment_that_has_ended_early),
 	};
 	member_hush();
 	return cmocka_run_group_tests(tests, NULL, NULL);
