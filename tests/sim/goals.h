@@ -16,7 +16,7 @@ struct goal {
 struct goals {
 	const char *stage; /* the name of the trial, or "settling" */
 	uint64_t bound_us; /* for which a goal may wait */
-	struct goal health, command;
+	struct goal health, command, space;
 	struct goal logs[CHECK_LOGS_MAX];
 	struct goal readers[CHECK_READERS_MAX];
 	struct goal members[NET_NODES_MAX];

@@ -11,7 +11,6 @@
 #define KEPT_SIZE 20000u    /* bytes, by the retention that frees the space */
 #define REFUSALS 5u         /* in a row: the disks are full */
 #define AGAIN_TICKS 10u     /* until a command is given again */
-#define STAGE_TICKS_MAX 300 /* 30 s */
 
 /* Gives the command, now and then, unless it is done. Returns `done`. */
 static bool until(struct sim *sim, bool done, struct service_command command)
@@ -304,8 +303,12 @@ bool trial_space_tick(struct sim *sim)
 		            space->way);
 		space->stage++;
 		space->ticks = 0;
-	} else if (++space->ticks > STAGE_TICKS_MAX) {
-		world_break(&sim->world, "trial tight: %s (way %d)", stages[space->stage].failure, space->way);
+		sim->goals.space = (struct goal){0};
+	} else {
+		/* Workers take a backlog record by record, and compression lets hundreds of them fit on the disks. */
+		const uint64_t worked = space->way == TRIAL_BY_WORKERS ? sim->check.readers[space->reader].offset : 0;
+		space->ticks++;
+		goals_wait(sim, &sim->goals.space, worked, "%s (way %d)", stages[space->stage].failure, space->way);
 	}
 	space->filling = space->stage < sizeof stages / sizeof stages[0];
 	return !space->filling;
