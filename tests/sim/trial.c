@@ -173,8 +173,8 @@ static void append(struct node *node)
 	/* A full disk shows only when the last segment is used up. */
 	if (sim->trial.fault == FAULT_FULL && sim->trial.ticks < 30)
 		append->sizes[0] = CHECK_RECORD_SIZE_MAX;
-	/* A new segment costs three syncs. With usual records each slow round would overflow these tiny segments, and so
-	 * gather even more for the next round. */
+	/* A new segment costs three syncs. With usual records each slow round would overflow these tiny segments,
+	 * and so gather even more for the next round. */
 	if (sim->trial.fault == FAULT_CRAWL) {
 		append->count = 1;
 		append->sizes[0] = CHECK_RECORD_SIZE_MIN;
@@ -200,7 +200,8 @@ static void trim(struct sim *sim, struct node *node)
 {
 	for (uint32_t id = 0; id < sim->check.log_count; id++) {
 		const struct check_log *log = &sim->check.logs[id];
-		const struct service_command command = {.kind = SERVICE_TRIM, .log = id, .offset = trim_target(sim, log)};
+		const struct service_command command = {
+			.kind = SERVICE_TRIM, .log = id, .offset = trim_target(sim, log)};
 		if (needs_pass(log))
 			keys_compacted(sim, node, id, command.offset);
 		else if (log->first_offset < command.offset && node_up(node))
@@ -343,8 +344,8 @@ static bool await_goals(struct sim *sim)
 	if (trial->stops || trial->space.filling)
 		return false;
 	const bool commanded = await_commands(sim);
-	/* Where a commit takes longer than a lease lasts, nobody holds a reader. And the steps of passes and reclaim are
-	 * tiny here, and each takes its syncs. All must recover when the trial is over. */
+	/* Where a commit takes longer than a lease lasts, nobody holds a reader. And the steps of passes and reclaim
+	 * are tiny here, and each takes its syncs. All must recover when the trial is over. */
 	if (trial->fault == FAULT_CRAWL)
 		return commanded;
 	if (commanded && trial->read_entry == 0)
