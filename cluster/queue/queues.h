@@ -11,7 +11,7 @@
  * Who has which record is only in the leader's memory. The catalog has what workers have done (machine/marks.h), and
  * that a reader belongs to them: its holder is READERS_WORKERS. That entry is committed before the first record goes
  * out, so a new leader knows which readers may have records in hand. For these it waits until every member has
- * described its takes, or for a whole lease.
+ * described its takes, or for a whole lease. It also waits for the lease of a member that has just left.
  *
  * No record goes out twice at once, and none after its acknowledgement, because of three times (lease.h). A leader
  * hands out only within DISPATCH_CONFIRMED of asking a majority for its term. A member accepts a record only within
@@ -93,6 +93,7 @@ struct dispatch {
 struct queues {
 	struct takes takes;
 	struct dispatch dispatch;
+	uint64_t leaver_due_ms; /* when the lease of a member that was removed or became a spare is over */
 };
 
 /* ---- take.c ---- */
@@ -108,6 +109,8 @@ uint64_t take_unhandled_op(struct service *service, const struct service_hold *h
 void take_advance(struct cluster *cluster);
 /* Applies the timeouts, of takes and of tickets. */
 void queues_look(struct cluster *cluster);
+/* The members have changed. Call it at each turn until that is applied, and then once more. */
+void queues_note_members(struct cluster *cluster);
 /* Whether queues_look has anything to watch. */
 bool queues_busy(const struct cluster *cluster);
 void queues_finish(struct cluster *cluster);

@@ -269,11 +269,26 @@ static struct queue_session *session_of(struct cluster *cluster, uint64_t member
 	return vacant;
 }
 
+void queues_note_members(struct cluster *cluster)
+{
+	const struct machine_members *before = &cluster->machine.before, *members = &cluster->machine.members;
+	const uint64_t lease_ms = (uint64_t)LEASE_AT_LEADER * cluster->election_ms;
+	for (size_t i = 0; i < before->count; i++) {
+		const size_t k = member_index(cluster, before->members[i].id);
+		const bool out = k == members->count || members->members[k].role == SERVICE_SPARE;
+		if (out && before->members[i].role != SERVICE_SPARE)
+			cluster->queues.leaver_due_ms = cluster_now(cluster) + lease_ms;
+	}
+}
+
 static void check_adopted(struct cluster *cluster)
 {
 	struct dispatch *dispatch = &cluster->queues.dispatch;
 	const struct machine_members *members = &cluster->machine.members;
-	uint64_t due_ms = 0; /* when the leases of all that have not described their takes are over */
+	if (members->entry != cluster->told_entry)
+		queues_note_members(cluster);
+	/* When the leases of all that have not described their takes are over. */
+	uint64_t due_ms = cluster->queues.leaver_due_ms;
 	for (size_t i = 0; !dispatch->adopted && i < members->count; i++) {
 		bool complete = members->members[i].role == SERVICE_SPARE;
 		for (size_t k = 0; k < SERVICE_MEMBERS_MAX; k++)

@@ -229,6 +229,30 @@ static void a_new_member_gets_the_marks_with_the_base(void **state)
 	assert_int_equal(harm_audit(1), 0);
 }
 
+/* A member leaves without learning of it, while a worker there has the only record. Then the leader changes. */
+static void expect_lease_of_leaver_to_count(bool removed)
+{
+	jobs_found(3, 1);
+	jobs_take(2, 0, 1);
+	several_isolate(&several, 2, true);
+	assert_int_equal(removed ? several_remove(&several, 0, 2) : several_set_role(&several, 0, 2, SERVICE_SPARE), 0);
+	several_elect(&several, 1);
+	struct service_take *next = jobs_ask(0);
+	several_pass(&several, lease_ms(0) / 2);
+	assert_int_equal(next->state, SERVICE_TAKE_WAITING);
+	jobs_expect(next, 0, 1);
+}
+
+static void a_new_leader_waits_for_the_lease_of_a_removed_member(void **state)
+{
+	expect_lease_of_leaver_to_count(true);
+}
+
+static void a_new_leader_waits_for_the_lease_of_a_new_spare(void **state)
+{
+	expect_lease_of_leaver_to_count(false);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -246,6 +270,8 @@ int main(void)
 		several_test(on_a_full_disk_acknowledgements_and_dead_letters_go_on),
 		several_test(an_unreadable_record_is_not_set_aside),
 		several_test(a_new_member_gets_the_marks_with_the_base),
+		several_test(a_new_leader_waits_for_the_lease_of_a_removed_member),
+		several_test(a_new_leader_waits_for_the_lease_of_a_new_spare),
 	};
 	member_hush();
 	return cmocka_run_group_tests(tests, NULL, NULL);
