@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cluster/machine/control.h"
+#include "log/job.h"
 #include "tests/sim/look.h"
 #include "tests/sim/sim.h"
 
@@ -154,15 +155,32 @@ static void check_shown(struct node *node, uint32_t id, uint64_t applied)
 		            log->first_offset, check_end_at(log, applied));
 }
 
+/* Whether the member has its base from a leader that has lost this record to a fault, and so could not send it. */
+static bool inherits_hole(const struct node *node, uint32_t id, uint64_t offset)
+{
+	const struct node *leader = check_find(node->sim, look_leader(node->cluster));
+	struct log_span record = {.log = id, .offset = offset, .next_offset = offset + 1};
+	const bool installs = node->write != NULL && node->write->kind == JOB_INSTALL;
+	return installs && leader != NULL && node_up(leader) && schedule_damaged(leader) &&
+	       log_archive_lacks(look_log(leader->cluster), &record);
+}
+
 static void check_archived(struct node *node, uint32_t id, uint64_t base)
 {
 	const struct check_log *log = &node->sim->check.logs[id];
 	struct log_span span = {.log = id, .offset = log->first_offset, .next_offset = check_end_at(log, base)};
-	if (log_archive_lacks(look_log(node->cluster), &span))
+	if (!log_archive_lacks(look_log(node->cluster), &span))
+		return;
+	/* That is damage like any other, and must be repaired by the end. */
+	if (inherits_hole(node, id, span.offset)) {
+		node->rotted = true;
+		schedule_mark_damaged(node, 0);
+	} else {
 		world_break(&node->sim->world,
 		            "%s begins after entry %" PRIu64 ", and its archive lacks %" PRIu64 " to %" PRIu64
 		            " of log %u",
 		            node->name, base, span.offset, span.next_offset, id);
+	}
 }
 
 void check_logs(struct node *node)

@@ -36,6 +36,11 @@ uint64_t look_term(const struct cluster *cluster)
 	return cluster->started ? core_term(cluster->core) : cluster->vote.term;
 }
 
+uint64_t look_leader(const struct cluster *cluster)
+{
+	return cluster->leader;
+}
+
 uint64_t look_commit(const struct cluster *cluster)
 {
 	return cluster->commit;

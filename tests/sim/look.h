@@ -22,6 +22,8 @@ bool look_probation(const struct cluster *cluster);
 /* Whether it is so, or its disk may still say so. */
 bool look_probation_saved(const struct cluster *cluster);
 uint64_t look_term(const struct cluster *cluster);
+/* The member that it takes for the leader; 0: none. */
+uint64_t look_leader(const struct cluster *cluster);
 /* The last entry that it holds for committed. */
 uint64_t look_commit(const struct cluster *cluster);
 /* The last entry that it has applied. */

@@ -31,6 +31,9 @@ void narrow_check_sent(const struct node *from, const struct node *to, const str
 {
 	struct narrow *narrow = &from->sim->trial.narrow;
 	bool *sent = &narrow->sent[from->index][to->index];
+	/* The leader has deleted entries whose acknowledgements are still on the link. A base restarts the stream. */
+	if (message->type == MESSAGE_INSTALL)
+		*sent = false;
 	if (!narrow->on || message->term != narrow->term || message->size < LARGE_SIZE ||
 	    (message->type != MESSAGE_FORWARD && message->type != MESSAGE_APPEND))
 		return;
