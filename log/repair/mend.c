@@ -151,7 +151,8 @@ static int join_notes(const struct log *log, const struct log_job *job, struct j
 static int plan_mend(struct log *log, struct log_segment *segment, const struct log_damage *damage, uint64_t last_entry,
                      const void *data, size_t size, struct log_job *job)
 {
-	bool is_last = segment == log_last_segment(log);
+	/* On the disk, that is: the segments after it may exist only in memory so far. */
+	bool is_last = segment == log_last_segment(log) || segment->end.entry > log->durable.entry;
 	job->segment = segment;
 	job->mended = *damage;
 	job->front = last_entry < damage->last_entry;

@@ -18,7 +18,7 @@ bool verify_plan(struct log *log, uint64_t entry, struct log_job *job, uint64_t 
 	struct log_segment *segment = log->segments[i - 1];
 	bool whole = segment->end.entry <= log->durable.entry;
 	job->goal = whole ? segment->end : log->durable;
-	job->goal_position = i < log->segment_count ? 0 : log_durable_position(log, segment);
+	job->goal_position = whole && i < log->segment_count ? 0 : log_durable_position(log, segment);
 	job->sealed = segment->sealed;
 	job->segment = segment;
 	job->mends = segment->mends;

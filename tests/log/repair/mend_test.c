@@ -384,6 +384,39 @@ static void a_log_that_is_read_only_is_not_mended(void **state)
 	scene_finish(&scene);
 }
 
+/* The store is read, by a repair or a check, when its segment is full in memory but not yet on the disk. */
+static void damage_at_the_durable_end_keeps_its_size_while_frames_wait(void **state)
+{
+	/* Not every seed gives the last segment a record to harm. */
+	scene_finish(&whole);
+	scene_begin(&whole, 1);
+	for (unsigned checks = 0; checks < 2; checks++) {
+		struct scene scene;
+		const struct log_damage *damage;
+		struct log_tail tail;
+		struct log_job *job;
+		scene_copy(&scene, &whole);
+		for (uint64_t entry = whole.first[SCENE_SEGMENTS - 1]; !scene_harm(&scene, HARM_BYTES, entry); entry++)
+			assert_true(entry + 1 < whole.last);
+		struct log *log = script_open(memory_disk_door(scene.memory));
+		assert_int_equal(log_damage(log, &damage), 1);
+		assert_true(scene_harm(&scene, HARM_REST, whole.last));
+		log_tail(log, &tail);
+		for (uint32_t size = 1; size <= LOG_SEGMENT_SIZE_MIN; size *= LOG_SEGMENT_SIZE_MIN)
+			script_append(log, NULL, script_frame(log, &scene.dice, tail.term, &size, 1));
+		if (checks)
+			assert_int_equal(log_verify_begin(log, whole.last, &job, &(uint64_t){0}), 0);
+		else
+			job = mender_begin(&whole, log, damage);
+		log_job_run(job);
+		assert_int_equal(log_job_end(log, job, NULL), 0);
+		script_sync(log);
+		assert_int_equal(mender_mend(&whole, log, true), 1 + checks);
+		log_close(log);
+		scene_finish(&scene);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -395,6 +428,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(frames_that_do_not_belong_there_are_refused, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(what_is_not_damaged_is_not_mended, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(a_log_that_is_read_only_is_not_mended, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(damage_at_the_durable_end_keeps_its_size_while_frames_wait, set_up,
+	                                        tear_down),
 	};
 	seed = dice_seed("mend");
 	return cmocka_run_group_tests(tests, NULL, NULL);
