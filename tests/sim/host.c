@@ -205,9 +205,9 @@ static void host_run_chore(struct cluster_host *door, struct log_job *job)
 	world_after(&node->sim->world, disk_us(node) / 2, fire_chore, node, node->life);
 }
 
-bool host_mends(const struct node *node)
+bool host_rewrites(const struct node *node)
 {
-	return node->chore != NULL && node->chore->kind == JOB_MEND;
+	return node->chore != NULL && (node->chore->kind == JOB_MEND || node->chore->kind == JOB_ARCHIVE);
 }
 
 static void fire_read(void *arg, uint64_t token)

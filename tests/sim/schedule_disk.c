@@ -174,7 +174,7 @@ static void look_after(struct node *node)
 	    strcmp(trial_health(node), "full") == 0)
 		node_die(node, NODE_KILLED);
 	/* What was lost is there again: the next damage may come. */
-	if (schedule_damaged(node) && !node->copied && node_up(node) && check_votes(node) && !host_mends(node) &&
+	if (schedule_damaged(node) && !node->copied && node_up(node) && check_votes(node) && !host_rewrites(node) &&
 	    node->checked >= sim->schedule.damaged_last[node->index] && check_whole(node) && archive_is_whole(node)) {
 		world_trace(&sim->world, "%s is whole again", node->name);
 		sim->schedule.damaged &= ~(1u << node->index);
