@@ -231,8 +231,12 @@ static int run_close(struct log_job *job)
 static int plan_chore(struct log *log, struct log_job **job)
 {
 	struct log_segment *segment = unsealed(log);
+	/* Appends must not wait behind a backlog of deletions to learn that the disk has had room for long. */
+	log->space_untried = log->no_space && (log->space_untried || log->prepared);
+	int rc = log->space_untried ? plan_prepare(log, job) : 0;
 	/* Sealing needs room, and trimming makes some. */
-	int rc = segment == NULL || log->no_space ? job_plan_trim(log, job) : 0;
+	if (rc == 0 && *job == NULL && (segment == NULL || log->no_space))
+		rc = job_plan_trim(log, job);
 	if (rc == 0 && *job == NULL)
 		rc = job_plan_sweep(log, job);
 	if (rc == 0 && *job == NULL)
@@ -362,6 +366,8 @@ static void end_chore(struct log *log, struct log_job *job)
 	} else if (job->kind == JOB_TRIM) {
 		job_end_trim(log, job);
 	} else {
+		log->chore_failed = log->chore_failed && !log->space_untried;
+		log->space_untried = false;
 		log->prepared = job->error.code == 0;
 		log->prepared_bare = job->bare;
 		log->no_space = log_lacks(job->error.code);

@@ -121,9 +121,13 @@ enum log_headroom log_headroom(const struct log *log)
 	if (!log->reserve.overflow || log->waits.code != 0)
 		return LOG_HEADROOM_NONE;
 	log_stat(log, &stat);
-	if (log->reserve.size < OVERFLOWS_LEFT * overflow + stat.bytes / PACK_GROWTH_SHARE)
+	const uint64_t left_size = OVERFLOWS_LEFT * overflow + stat.bytes / PACK_GROWTH_SHARE;
+	if (log->reserve.size < left_size)
 		return LOG_HEADROOM_COMMANDS;
-	return log->reserve.size < highest_floor(log, stat.bytes) ? LOG_HEADROOM_MOVES : LOG_HEADROOM_COPIES;
+	/* With small segments the floor alone would keep nothing back for moves. */
+	const bool ample = log->reserve.size >= highest_floor(log, stat.bytes) &&
+	                   log->reserve.size >= left_size + overflow;
+	return ample ? LOG_HEADROOM_COPIES : LOG_HEADROOM_MOVES;
 }
 
 /* ---- Any thread ---- */

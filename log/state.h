@@ -102,6 +102,7 @@ struct log {
 	uint32_t round_size;       /* bytes: a moving average of recent rounds */
 	bool chore_failed;         /* tried in vain; again when there is a new reason */
 	bool no_space;             /* the disk's reserve is reached, or a chore found no room */
+	bool space_untried; /* that may be over: a store was at hand meanwhile, so no chore has tried to prepare one */
 	struct clog_error waits;   /* why what was appended cannot be written for now; code 0: it can */
 	bool write_again;          /* it may be tried all the same */
 	struct clog_error failure; /* code 0 while the log can be written */
