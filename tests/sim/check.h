@@ -281,6 +281,8 @@ bool check_absence(const struct node *node, uint32_t id, int status);
 void check_logs_answer(struct node *node, const struct service_command *command, int status, uint64_t since);
 /* Whether the member has given back the space of dead records: of all in its archive, and of most in its segments. */
 bool check_reclaimed(const struct node *node);
+/* Whether its archive has no damage that reads would not show yet. */
+bool check_archive_whole(const struct node *node);
 /* Finds a live record that the member shows and cannot read, without letting it notice. False when there is none. */
 bool check_unreadable(struct node *node, struct service_read *found);
 

@@ -204,6 +204,30 @@ void check_logs(struct node *node)
 	node->base_checked = base.entry;
 }
 
+/* Reads do not show known damage in a pack while a segment has the same records. And one that is under way may
+ * have begun with a pack that was replaced since. */
+bool check_archive_whole(const struct node *node)
+{
+	const struct log *log = look_log(node->cluster);
+	struct log_span span;
+	struct log_archive_stat archive;
+	struct log_stat stat;
+	struct log_tail base;
+	log_archive_stat(log, &archive);
+	log_stat(log, &stat);
+	log_base(log, &base);
+	/* A segment that is about to be deleted still stands in for a lost pack. */
+	if (archive.unreadable > 0 && base.next_offset < stat.first_offset)
+		return false;
+	for (size_t i = 0; i < node->read_count; i++)
+		if (node->reads[i]->pack != NULL)
+			return false;
+	for (uint32_t id = 0; log_archive_first(log, id, &span); id = span.log + 1)
+		if (log_archive_lacks(log, &span))
+			return false;
+	return true;
+}
+
 bool check_reclaimed(const struct node *node)
 {
 	const struct check *check = &node->sim->check;

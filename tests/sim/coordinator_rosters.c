@@ -28,6 +28,13 @@ static bool may_miss(const struct sim *sim)
 	return sim->coordinator.rosters.excused || damage + faults[FAULT_FULL] + faults[FAULT_TIGHT] > 0;
 }
 
+/* The only voter cannot tell a start that committed nothing from one of an older version. */
+static bool has_started_twice(const struct node *node)
+{
+	return node_up(node) && machine_voters(&look_machine(node->cluster)->members) == 1 &&
+	       (node->life > node->sim->coordinator.rosters.noted_lives[node->index] + 1 || node->copied);
+}
+
 /* ---- The truth ---- */
 
 static void lose(struct sim *sim, unsigned group, uint64_t entry)
@@ -61,8 +68,11 @@ void coordinator_check_note(struct sim *sim, const struct log_frame *frame)
 		sim->counts.events[SIM_ROSTER_RENEWED] += version != 0 && version == roster->version;
 		*roster = (struct coordinator_roster){header->entry, version, version != 0 ? version : roster->highest};
 	}
-	for (unsigned i = 0; i < sim->node_count; i++)
+	/* A note of an earlier life may be committed only by this start. */
+	for (unsigned i = 0; i < sim->node_count; i++) {
+		rosters->excused = rosters->excused || (noted && has_started_twice(&sim->nodes[i]));
 		rosters->noted_lives[i] = sim->nodes[i].life;
+	}
 }
 
 /* ---- The members ---- */
@@ -80,13 +90,9 @@ void coordinator_check_member(struct node *node)
 {
 	struct sim *sim = node->sim;
 	struct coordinator_rosters *rosters = &sim->coordinator.rosters;
-	const struct machine *machine = look_machine(node->cluster);
 	struct log_tail tail;
 	log_tail(look_log(node->cluster), &tail);
-	/* The only voter cannot tell a start that committed nothing from one of an older version. */
-	rosters->excused = rosters->excused || node->full ||
-	                   (machine_voters(&machine->members) == 1 &&
-	                    (node->life > rosters->noted_lives[node->index] + 1 || node->copied));
+	rosters->excused = rosters->excused || node->full || has_started_twice(node);
 	if (rosters->version == 0 || tail.entry != sim->check.last || tail.term != sim->check.entries[tail.entry].term)
 		return;
 	for (unsigned i = 0; i < COORDINATOR_GROUPS; i++) {

@@ -149,21 +149,6 @@ void schedule_replace(struct sim *sim)
 
 /* ---- Looking after ---- */
 
-/* Reads do not show known damage in a pack while a segment has the same records. And one that is under way may
- * have begun with a pack that was replaced since. */
-static bool archive_is_whole(const struct node *node)
-{
-	const struct log *log = look_log(node->cluster);
-	struct log_span span;
-	for (size_t i = 0; i < node->read_count; i++)
-		if (node->reads[i]->pack != NULL)
-			return false;
-	for (uint32_t id = 0; log_archive_first(log, id, &span); id = span.log + 1)
-		if (log_archive_lacks(log, &span))
-			return false;
-	return true;
-}
-
 static void look_after(struct node *node)
 {
 	struct sim *sim = node->sim;
@@ -175,7 +160,8 @@ static void look_after(struct node *node)
 		node_die(node, NODE_KILLED);
 	/* What was lost is there again: the next damage may come. */
 	if (schedule_damaged(node) && !node->copied && node_up(node) && check_votes(node) && !host_rewrites(node) &&
-	    node->checked >= sim->schedule.damaged_last[node->index] && check_whole(node) && archive_is_whole(node)) {
+	    node->checked >= sim->schedule.damaged_last[node->index] && check_whole(node) &&
+	    check_archive_whole(node)) {
 		world_trace(&sim->world, "%s is whole again", node->name);
 		sim->schedule.damaged &= ~(1u << node->index);
 		/* A page that nothing has needed so far must not add to the next fault. */
