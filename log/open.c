@@ -246,7 +246,7 @@ static int settle_end(struct log *log, struct log_segment *segment, const struct
 static int read_last(struct log *log, struct log_segment *segment, struct store_mark *mark, bool lost, const char *path,
                      struct clog_error *err)
 {
-	struct settle settle = {.disk = log->disk, .handle = segment->handle};
+	struct settle settle = {.disk = log->disk, .handle = segment->handle, .cell = &segment->mark, .mark = mark};
 	struct recovery recovery = {.handle = segment->handle,
 	                            .goal = mark->tail,
 	                            .goal_position = mark->position,

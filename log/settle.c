@@ -8,11 +8,25 @@
 
 #define SETTLE_PIECE (64u << 10) /* bytes */
 
+/* A frame that ends with zeros stays valid if its last page cannot be read. But later frames in that page are lost, and
+ * the write would hide that. */
+static int rewrite(struct settle *settle, const void *bytes, size_t size, uint64_t position)
+{
+	struct log_disk *disk = settle->disk;
+	int rc = settle->mark->end == STORE_OPEN ? pages_unreadable(disk, settle->handle, 1, position + size - 1) : 0;
+	if (rc > 0) {
+		settle->mark->end = STORE_UNREADABLE;
+		rc = store_settle_mark(disk, settle->handle, settle->cell, settle->mark);
+		rc = rc == 0 ? disk->sync(disk, settle->handle) : rc;
+	}
+	return rc == 0 ? pages_write(disk, settle->handle, bytes, size, position) : rc;
+}
+
 static int flush(struct settle *settle)
 {
 	size_t size = settle->filled;
 	settle->filled = 0;
-	return size == 0 ? 0 : pages_write(settle->disk, settle->handle, settle->buffer, size, settle->position);
+	return size == 0 ? 0 : rewrite(settle, settle->buffer, size, settle->position);
 }
 
 int settle_add(struct settle *settle, const void *bytes, size_t size, uint64_t position)
@@ -23,7 +37,7 @@ int settle_add(struct settle *settle, const void *bytes, size_t size, uint64_t p
 		return -ENOMEM;
 	int rc = settle->filled + size > SETTLE_PIECE ? flush(settle) : 0;
 	if (rc != 0 || size > SETTLE_PIECE)
-		return rc != 0 ? rc : pages_write(settle->disk, settle->handle, bytes, size, position);
+		return rc != 0 ? rc : rewrite(settle, bytes, size, position);
 	if (settle->filled == 0)
 		settle->position = position;
 	memcpy(settle->buffer + settle->filled, bytes, size);

@@ -5,12 +5,14 @@
 #ifndef CLOG_LOG_SETTLE_H
 #define CLOG_LOG_SETTLE_H
 
-#include "log/log.h"
+#include "log/store.h"
 
 /* Frames on their way back to the store that they were read from, gathered to write them in large pieces. */
 struct settle {
 	struct log_disk *disk;
 	int handle;
+	struct log_cell *cell;   /* of the store's mark */
+	struct store_mark *mark; /* gets STORE_UNREADABLE, durably, before such a page is overwritten (end.h) */
 	unsigned char *buffer;
 	size_t filled;
 	uint64_t position; /* of the first byte gathered */

@@ -246,6 +246,25 @@ static void only_a_page_that_fails_twice_reads_as_zeros(void **state)
 
 #define end_test(test) cmocka_unit_test_setup_teardown(test, set_up, subject_end)
 
+/* Such a page reads as zeros, so that frame stays valid, and the start writes it again. */
+static void an_unreadable_page_is_noticed_although_a_record_of_zeros_ends_in_it(void **state)
+{
+	static const unsigned char zeros[2 * PAGE];
+	struct log_tail tail;
+	struct log_frame *frame;
+	subject_open();
+	log_tail(log_under_test, &tail);
+	assert_int_equal(log_frame_create(&frame), 0);
+	assert_int_equal(log_frame_add(frame, zeros, sizeof zeros), 0);
+	log_frame_close(frame, &tail, &(struct log_header){.term = 1, .type = LOG_RECORDS});
+	script_append(log_under_test, &model, frame);
+	subject_append(&(uint32_t){10}, 1);
+	log_close(log_under_test);
+	log_under_test = NULL;
+	assert_true(memory_disk_spoil(disk, last_store(), 3 * PAGE));
+	expect_verdict(UNSURE);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -260,6 +279,7 @@ int main(void)
 		end_test(an_unreadable_first_page_costs_no_record_also_before_the_store_before_is_sealed),
 		end_test(without_a_mark_damage_is_not_taken_for_a_torn_tail),
 		end_test(only_a_page_that_fails_twice_reads_as_zeros),
+		end_test(an_unreadable_page_is_noticed_although_a_record_of_zeros_ends_in_it),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
