@@ -243,6 +243,8 @@ int plan_take(struct cluster *cluster, const struct control *control, uint64_t *
 {
 	const struct catalog_row *const ahead = catalog_row(&cluster->machine.logs, control->log);
 	struct catalog_row *const row = catalog_row(&cluster->logs.served, control->log);
+	if (ahead == NULL && control->log != SERVICE_DEFAULT_LOG)
+		return -EIDRM;
 	if (ahead == NULL || !ahead->log.compact)
 		return -EMEDIUMTYPE;
 	if (row == NULL || !row->log.compact)

@@ -152,6 +152,16 @@ static void a_pass_that_loses_its_leader_after_any_entry_keeps_each_record_once(
 	}
 }
 
+static void a_pass_for_a_log_that_is_being_removed_is_refused_for_that_reason(void **state)
+{
+	static struct told removal = {.command.kind = SERVICE_REMOVE_LOG}, pass = {.command.kind = SERVICE_COMPACT_NOW};
+	keyed_found(3);
+	removal.command.log = pass.command.log = keyed_log;
+	several_tell(&several, 0, &removal);
+	assert_int_equal(several_command(&several, 1, &pass), -EIDRM);
+	assert_int_equal(pass.refused, 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -161,6 +171,7 @@ int main(void)
 		several_test(a_key_whose_old_value_a_pass_drops_ahead_of_the_index_never_seems_gone),
 		several_test(a_removed_member_reads_no_key),
 		several_test(a_pass_that_loses_its_leader_after_any_entry_keeps_each_record_once),
+		several_test(a_pass_for_a_log_that_is_being_removed_is_refused_for_that_reason),
 	};
 	member_hush();
 	return cmocka_run_group_tests(tests, NULL, NULL);
