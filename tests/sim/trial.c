@@ -174,8 +174,8 @@ static void append(struct node *node)
 	if (sim->trial.fault == FAULT_FULL && sim->trial.ticks < 30)
 		append->sizes[0] = CHECK_RECORD_SIZE_MAX;
 	/* A new segment costs three syncs. With usual records each slow round would overflow these tiny segments,
-	 * and so gather even more for the next round. */
-	if (sim->trial.fault == FAULT_CRAWL) {
+	 * and so gather even more for the next round. They would also fill a freed disk again. */
+	if (sim->trial.fault == FAULT_CRAWL || (sim->trial.fault == FAULT_TIGHT && !sim->trial.space.filling)) {
 		append->count = 1;
 		append->sizes[0] = CHECK_RECORD_SIZE_MIN;
 	}
