@@ -197,8 +197,8 @@ static bool is_worth_it(const struct cluster *cluster, const struct log_tail *ba
 	                            head->stream_size - base->stream_size + first_attributes.bytes);
 	const double first_alive = alive_in(table, &reclaim->head) + (double)first_attributes.alive_bytes;
 	const double dead = all - alive, dead_segments = dead / all * (double)stat.bytes / reclaim->segment_size;
-	/* A segment that has ended early holds few bytes, but takes the space of a whole one. */
-	const bool half_dead = dead_segments >= 0.5 || 2 * first_alive < first;
+	/* Commands, and the unused rest of a segment that has ended early, take space like dead records. */
+	const bool half_dead = dead_segments >= 0.5 || 2 * first_alive < reclaim->segment_size;
 	if (base->entry < reclaim->full_entry && (half_dead || log_overflow_spent(cluster->log)))
 		return true;
 	return dead_segments >= 2 && (4 * first_alive < first || 4 * dead > 3 * alive);

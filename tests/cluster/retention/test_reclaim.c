@@ -272,11 +272,11 @@ static void a_restarted_leader_does_not_offer_records_that_its_last_trim_has_del
 	expect_all(2);
 }
 
-static void a_full_disk_frees_a_mostly_dead_segment_that_has_ended_early(void **state)
+static void a_full_disk_frees_a_segment_with_few_records_although_none_is_dead(void **state)
 {
 	several.options.segment_size = 1 << 20;
 	found(1);
-	churn(10);
+	many_fill(0, quiet, 10, 2000);
 	struct cluster *cluster = several_cluster(&several, 0);
 	struct memory_disk *disk = several_member(&several, 0)->memory;
 	const uint64_t entry = cluster->machine.entry;
@@ -297,7 +297,7 @@ int main(void)
 		several_test(the_disk_holds_twice_what_is_alive_at_most_and_old_bytes_are_copied_about_once),
 		several_test(a_disk_that_always_has_a_segment_to_seal_still_archives),
 		several_test(a_restarted_leader_does_not_offer_records_that_its_last_trim_has_deleted),
-		several_test(a_full_disk_frees_a_mostly_dead_segment_that_has_ended_early),
+		several_test(a_full_disk_frees_a_segment_with_few_records_although_none_is_dead),
 	};
 	member_hush();
 	return cmocka_run_group_tests(tests, NULL, NULL);
