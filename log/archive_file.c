@@ -236,7 +236,8 @@ int archive_read_run(struct log_read *read, bool wait)
 		return take_stream(read, &cursor);
 	if (read->unpacked != NULL && read->kind != LOG_READ_RANGE && copy_record(read, &cursor) != 0)
 		return -ENOMEM;
-	if (read->attributes)
+	/* A range has its attributes among its data. These would point into a block that may go before the answer. */
+	if (read->attributes && read->kind != LOG_READ_RANGE)
 		read->record_attributes = cursor.attributes;
 	return read->kind == LOG_READ_RECORD || read->kind == LOG_READ_RANGE ? take_records(read, &cursor) : 0;
 }
