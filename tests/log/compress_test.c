@@ -254,6 +254,28 @@ static void packs_that_have_shrunk_well_do_not_count_as_small(void **state)
 	many_destroy(many);
 }
 
+/* Both reads unpack the block, and the second copy is freed when its read ends. */
+static void two_ranges_of_one_block_borrow_nothing_from_it(void **state)
+{
+	const struct source source = {BLOCK_COUNT, UINT32_MAX};
+	struct many *const many = create(&source);
+	struct log_read reads[2];
+	for (unsigned i = 0; i < 2; i++) {
+		reads[i] = (struct log_read){.kind = LOG_READ_RANGE, .viewed = true, .attributes = true, .size = 5000};
+		assert_int_equal(log_read_begin(many->log, &reads[i]), 0);
+	}
+	for (unsigned i = 0; i < 2; i++) {
+		log_read_run(&reads[i], true);
+		assert_int_equal(log_read_end(many->log, &reads[i]), 0);
+		assert_int_equal(reads[i].record_count, 4);
+		assert_null(reads[i].record_attributes.data);
+	}
+	assert_memory_equal(reads[0].data, reads[1].data, reads[0].data_size);
+	log_read_finish(&reads[0]);
+	log_read_finish(&reads[1]);
+	many_destroy(many);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -266,6 +288,7 @@ int main(void)
 		cmocka_unit_test(a_cached_block_does_not_hide_damage_that_the_scrub_has_found),
 		cmocka_unit_test(an_unknown_codec_or_a_huge_plain_size_is_refused),
 		cmocka_unit_test(packs_that_have_shrunk_well_do_not_count_as_small),
+		cmocka_unit_test(two_ranges_of_one_block_borrow_nothing_from_it),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
