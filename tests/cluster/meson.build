@@ -11,7 +11,8 @@ foreach place : ['machine/configuration', 'data/identity', 'transport/wire', 'ap
   program = executable('cluster_test_' + name, paths.parent(place) / 'test_' + name + '.c', include_directories: root,
     dependencies: cluster_host_dep)
   cluster_tests += {name: program}
-  test('cluster_' + name, program, suite: ['cluster'] + (name == 'open_crash' ? ['exhaustive', 'slow'] : []), timeout: 120)
+  test('cluster_' + name, program, timeout: 120,
+    suite: ['cluster'] + {'open_crash': ['exhaustive', 'slow'], 'clock': ['long']}.get(name, []))
 endforeach
 
 # Several members, with the links between them in the test's hands.
@@ -40,7 +41,7 @@ foreach place, more : {'several_allocation': [test_allocation_dep], 'members/joi
   endif
   test('cluster_' + name, program,
     suite: ['cluster'] + (name in ['damage', 'space', 'several_allocation'] ? ['exhaustive', 'slow'] : []) +
-      (name in ['unreadable', 'drain'] ? ['long'] : []) + (name in ['clock', 'unreadable', 'drain'] ? ['exhaustive'] : []),
+      (name in ['unreadable', 'drain'] ? ['long', 'exhaustive'] : []),
     timeout: 120)
 endforeach
 

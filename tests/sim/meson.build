@@ -9,7 +9,8 @@ sim_dep = declare_dependency(link_whole: sim_lib, link_with: cluster_mutants_lib
   dependencies: [sim_needs, mutants_dep], compile_args: simulated)
 sim = executable('sim', 'sim.c', dependencies: sim_dep, export_dynamic: true)
 
-test('sim', sim, args: '180', suite: 'sim', timeout: 300)
+test('sim', sim, args: '36', suite: 'sim', timeout: 120)
+test('sim_more', sim, args: ['144', '36'], suite: ['sim', 'long'], timeout: 300)
 test('sim_replays', sim, args: ['--twice', '20', '1000'], suite: ['sim', 'replays'], timeout: 120)
 test('sim_checks', executable('sim_test_checks', 'test_checks.c', dependencies: [sim_dep, cmocka_dep],
   link_args: ['-Wl,--wrap=sim_live', '-Wl,--wrap=check_reader_lags']), suite: 'sim')
