@@ -58,7 +58,7 @@ def released(version):
     run("git", "archive", "--output", source / "tar", OLD[version],
         "debian", "deploy", "meson_options.txt", "LICENSE", "NOTICE", cwd=ROOT)
     run("tar", "-xf", "tar", cwd=source)
-    (source / "meson.build").write_text("project('clog')\nsubdir('deploy/systemd')\n")
+    (source / "meson.build").write_text("project('clog')\nmanual_dir = 'share/doc/clog'\nsubdir('deploy/systemd')\n")
     run("dpkg-buildpackage", "--build=binary", "--no-sign", "--no-check-builddeps", "--no-pre-clean", cwd=source)
     package, = source.parent.glob("*.deb")
     return str(package)
