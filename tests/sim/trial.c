@@ -11,6 +11,7 @@
 #define GOALS_BOUNDS 3u       /* commands, readers and reclaim have that many times as long */
 #define CRAWL_SYNCS 15u       /* on crawling disks the time of so many syncs is added */
 #define ELECTIONS_MAX 3u      /* in a trial, besides one for each impaired member */
+#define SEGMENT_SYNCS 5u      /* to create, fill and seal one */
 #define LAG_MAX 5u            /* entries */
 #define HANG_US SECONDS(60)   /* longer than any trial of a hung disk */
 
@@ -109,10 +110,15 @@ static void stop(struct node *node)
 static void replace(struct node *node)
 {
 	struct world *world = &node->sim->world;
+	struct log_stat stat;
+	log_stat(look_log(node->cluster), &stat);
+	/* Its disk can write the segments that exist now in half of the time that it has to catch up. */
+	const uint64_t most_us = GOALS_BOUNDS * APPEND_US / 2 / SEGMENT_SYNCS / (stat.segments + 1);
 	sim_count(node->sim, FAULT_REPLACE);
 	node_wipe(node);
 	schedule_mark_damaged(node, 0);
-	waits_crawl(node, world_between(world, 1, 80) * WORLD_MS, HANG_US);
+	const uint64_t sync_us = world_between(world, 1, 80) * WORLD_MS;
+	waits_crawl(node, sync_us < most_us ? sync_us : most_us, HANG_US);
 	node->sim->trial.stops = true;
 }
 
