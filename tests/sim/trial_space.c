@@ -161,13 +161,15 @@ static bool set_delivery(struct sim *sim)
 			     .kind = SERVICE_DELIVERY, .reader = space->reader, .delivery = space->delivery});
 }
 
-/* Often one disk is smaller than the others. */
+/* Often one disk is smaller than the others. Every voter is impaired from now on, and may hand over when it is full. */
 static bool limit(struct sim *sim)
 {
 	const uint64_t segment = sim->segment_size, size = world_between(&sim->world, 5 * segment, 7 * segment);
 	const uint64_t smaller = world_between(&sim->world, 0, 2 * (uint64_t)sim->node_count);
-	for (unsigned i = 0; i < sim->node_count; i++)
+	for (unsigned i = 0; i < sim->node_count; i++) {
 		schedule_limit(&sim->nodes[i], i == smaller ? size - 2 * segment : size);
+		sim->trial.elections += check_votes(&sim->nodes[i]);
+	}
 	return true;
 }
 
