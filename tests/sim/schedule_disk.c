@@ -158,10 +158,10 @@ static void look_after(struct node *node)
 	if (sim->schedule.calm && node_up(node) && faulty_disk_fired(node->faulty) &&
 	    strcmp(trial_health(node), "full") == 0)
 		node_die(node, NODE_KILLED);
-	/* What was lost is there again: the next damage may come. */
+	/* What was lost is there again, and replayed: the next damage may come. */
 	if (schedule_damaged(node) && !node->copied && node_up(node) && check_votes(node) && !host_rewrites(node) &&
 	    node->checked >= sim->schedule.damaged_last[node->index] && check_whole(node) &&
-	    check_archive_whole(node)) {
+	    check_archive_whole(node) && !look_logs_lost(node->cluster)) {
 		world_trace(&sim->world, "%s is whole again", node->name);
 		sim->schedule.damaged &= ~(1u << node->index);
 		/* A page that nothing has needed so far must not add to the next fault. */
