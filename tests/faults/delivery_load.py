@@ -26,11 +26,13 @@ class Load:
 
     def begin(self):
         harness = self.harness
-        script = [f"cd {harness.machines[0].mount}", "mkdir -p jobs dead", "echo bytes=1MiB > jobs/retention"]
+        script = ["mkdir -p jobs dead", "echo bytes=1MiB > jobs/retention"]
         for reader in READERS:
             script += [f"mkdir -p jobs/readers/{reader}", f"echo 1 > jobs/readers/{reader}/keep"]
         script += [f"echo {text} > jobs/readers/{reader}/delivery" for reader, text in DELIVERIES.items()]
-        until(lambda: ask("sh", "-ec", "\n".join(script)) is not None, STUCK_S, "the jobs have their readers")
+        for step in script:  # one by one: on a busy machine they take longer together than ask() waits
+            line = f"cd {harness.machines[0].mount}; {step}"
+            until(lambda line=line: ask("sh", "-ec", line) is not None, STUCK_S, step)
         mounts = [machine.mount for machine in (*harness.machines, harness.elsewhere)]
         for kind in ("producer", "producer", "take", "take", "http_take", *READERS):
             port = {"grpc": GRPC_PORT, "http": HTTP_PORT}.get(kind[:4])
