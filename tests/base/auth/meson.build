@@ -1,6 +1,7 @@
 auth_parts = static_library('auth_parts', 'clock.c', 'issuer.c', '../../log/fixture/folder.c', include_directories: root,
   implicit_include_directories: false, dependencies: [auth_dep, dependency('libcrypto')])
-auth_parts_dep = declare_dependency(link_with: auth_parts, link_args: ['-Wl,--wrap=time'],
+# Whole, because a sanitizer defines time() weakly, and lld then does not look for its wrapper in an archive.
+auth_parts_dep = declare_dependency(link_whole: auth_parts, link_args: ['-Wl,--wrap=time'],
   dependencies: [auth_dep, error_dep, dependency('libcrypto')])
 
 test('auth', executable('auth_test', 'auth_test.c', include_directories: root,
