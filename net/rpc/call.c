@@ -121,7 +121,7 @@ void call_closed(struct call *call)
 			NGHTTP2_NV_FLAG_NO_COPY_NAME | NGHTTP2_NV_FLAG_NO_COPY_VALUE                                   \
 	}
 #define UNCONFIRMED LITERAL("clog-unconfirmed", "true")
-#define FIELDS_MAX 8
+#define FIELDS_MAX 10
 #define DATA_SIZE_MAX ((16u << 10) - 9) /* bytes with which a frame fills one record of TLS, and needs no second one */
 
 /* Submits the status, as trailers or, when there was nothing before it, as all there is. */
@@ -149,6 +149,13 @@ static void submit_status(struct call *call)
 		fields[count++] = (nghttp2_nv)NV("clog-outcome", call->outcome);
 	if (call->error != 0)
 		fields[count++] = (nghttp2_nv)NV("clog-errno", strerrorname_np(-call->error));
+	/* clog's client takes the last errno that it knows. Before 0.4.0 it does not know EDQUOT, and would take
+	 * the bare status for "busy" and hold back its appends to all logs. For any other client without a user-agent,
+	 * the true errno is both the first and the last. */
+	if (call->error == -EDQUOT && !call->request.has_agent) {
+		fields[count++] = (nghttp2_nv)NV("clog-errno", "ENOSPC");
+		fields[count++] = (nghttp2_nv)NV("clog-errno", "EDQUOT");
+	}
 	if (call->unconfirmed)
 		fields[count++] = (nghttp2_nv)UNCONFIRMED;
 	if (call->accept_encoding != NULL && !call->answered)

@@ -140,7 +140,7 @@ static void renew(struct call *call, const Clog__V1__HoldRequest *request)
 	struct hold *const *found = tfind(&key, &call->rpc->hold_tree, compare);
 	struct hold *hold = found != NULL ? *found : NULL;
 	const int rc = hold != NULL ? 0 : create(&hold, call->rpc, &key);
-	if (rc != 0) {
+	if (hold == NULL) {
 		call_fail(call, rc);
 		return;
 	}
@@ -188,6 +188,13 @@ static int begin(struct call *call)
 	return 0;
 }
 
+/* Only takes obey a delay. Before 0.4.0 `clog read --exec` cannot see that setting, so it asks for a hold. */
+static bool would_run_early(const struct call *call, const Clog__V1__HoldRequest *request,
+                            const struct service_reader *reader)
+{
+	return reader->delivery.delay_ns != 0 && !request->pauses && !request->release && !call->request.has_agent;
+}
+
 static bool message(struct call *call, const void *data, size_t size)
 {
 	const Clog__V1__HoldRequest *request = arena_unpack(&call->rpc->arena, &clog__v1__hold_request__descriptor,
@@ -195,10 +202,13 @@ static bool message(struct call *call, const void *data, size_t size)
 	struct service_reader reader;
 	if (request == NULL || request->token == 0 || request->reader_id == 0)
 		call_refuse(call, -EINVAL, "this is no HoldRequest with a reader_id and a token");
-	else if (lookup_log(call, request->log, 0) && lookup_reader(call, "", request->reader_id, &reader))
-		renew(call, request);
-	else
+	else if (!lookup_log(call, request->log, 0) || !lookup_reader(call, "", request->reader_id, &reader))
 		return false;
+	else if (would_run_early(call, request, &reader))
+		call_refuse(call, -EINVAL,
+		            "the reader has a delay, which this client would ignore: upgrade it, or add --jobs 1");
+	else
+		renew(call, request);
 	return true;
 }
 

@@ -80,6 +80,8 @@ void request_header(struct request *request, const void *name, size_t name_size,
 	} else if (is(name, name_size, "clog-cluster")) {
 		request->cluster = parse_cluster(value, value_size);
 		request->bad_cluster = request->cluster == 0;
+	} else if (is(name, name_size, "user-agent")) {
+		request->has_agent = true;
 	} else if (is(name, name_size, "traceparent")) {
 		if (request->traced || trace_parse((const char *)value, value_size, &request->trace) != 0)
 			request->trace = (struct trace_context){0};

@@ -82,6 +82,8 @@ class Alone(Capped):
         with self.assertRaises(grpc.RpcError) as refusal:
             client.log.ProduceTo(stubs.request(b"x", log="a"), timeout=20)
         self.assertEqual(refusal.exception.code(), grpc.StatusCode.RESOURCE_EXHAUSTED)
+        self.assertEqual([text for key, text in refusal.exception.trailing_metadata() if key == "clog-errno"],
+                         ["EDQUOT"])
         producer = raw.producer()
         for who in (-1, -1, -1), (producer, 0, 0):
             self.assertEqual(raw.produce("a", batch(record(b"x"), producer=who))[0], POLICY_VIOLATION)
