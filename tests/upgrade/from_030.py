@@ -49,7 +49,7 @@ class Levels(under_load.Serving):
     def test_an_open_file_that_is_new_makes_the_old_version_replace_the_mount(self):
         """If it kept the mount, 0.3.0 would abort at the file's next read or at its close."""
         last = self.members[-1]
-        for name in "status/level", "self/version":
+        for name in "status/level", "self/version", "status/compression":
             self.hand_over(last, NEW)
             with open(last.path(name), "rb", buffering=0) as file:
                 last.put(OLD)
