@@ -2,7 +2,10 @@
  *
  * A name that is unknown here may have been created at another member a moment ago, so the leader is asked. An id that
  * is unknown belongs to a removed log, except just after a restart: until the state is settled the member may not know
- * that the log's creation is committed. Requests for such an id are parked, and served from the start once it knows. */
+ * that the log's creation is committed. Requests for such an id are parked, and served from the start once it knows.
+ *
+ * A client learns of readers only by asking. After a hand-over the kernel still has nodes of readers that the last
+ * process knew, such as a worker's current folder. So a request for an unknown reader is parked while we ask. */
 #include "fs/mount/connection.h"
 
 #include "fs/files/readers.h"
@@ -27,6 +30,10 @@ struct parked {
 	struct pending pending;
 	STAILQ_ENTRY(parked) link;
 	uint64_t deadline_ms;
+	uint64_t node;
+	int absence;                     /* the answer if its reader does not exist */
+	struct service_command question; /* for the readers of its log */
+	bool asking;                     /* the service has the question */
 	size_t size;
 	char request[]; /* as the kernel sent it */
 };
@@ -127,7 +134,25 @@ void logs_lookup(struct fs *fs, fuse_req_t req, const char *name)
 
 /* ---- Unknown ids ---- */
 
-static int park(struct fs *fs, fuse_req_t req)
+static void readers_found(struct service_command *question, void *arg)
+{
+	struct parked *parked = arg;
+	struct service_reader reader;
+	const bool answered = question->status == 0 || question->status == -EIDRM;
+	parked->asking = false;
+	if (readers_of(parked->pending.fs, parked->node, &reader) != 0)
+		reply_error(pending_end(&parked->pending), answered ? parked->absence : question->status);
+}
+
+static int ask_for_readers(struct fs *fs, struct parked *parked)
+{
+	parked->question.kind = SERVICE_FIND_READERS;
+	parked->question.log = node_log(&fs->keep, parked->node);
+	parked->asking = true;
+	return service_command(fs->service, &parked->question, readers_found, parked);
+}
+
+static int park(struct fs *fs, fuse_req_t req, uint64_t node, int absence, bool asks)
 {
 	const size_t size = ((const struct fuse_in_header *)fs->at_hand)->len;
 	if (fs->draining)
@@ -137,6 +162,13 @@ static int park(struct fs *fs, fuse_req_t req)
 	struct parked *parked = calloc(1, sizeof *parked + size);
 	if (parked == NULL)
 		return -ENOMEM;
+	parked->node = node;
+	parked->absence = absence;
+	const int rc = asks ? ask_for_readers(fs, parked) : 0;
+	if (rc < 0) {
+		free(parked);
+		return rc;
+	}
 	parked->deadline_ms = uv_now(fs->poll.loop) + FS_DEADLINE_MS;
 	parked->size = size;
 	memcpy(parked->request, fs->at_hand, size);
@@ -152,10 +184,11 @@ bool logs_present(struct fs *fs, fuse_req_t req, uint64_t node, int error)
 {
 	struct service_log log;
 	struct service_reader reader;
-	if ((node_is_plain(node) || logs_of(fs, node, &log) == 0) &&
-	    (!node_is_of_reader(node) || readers_of(fs, node, &reader) == 0))
+	const bool has_log = node_is_plain(node) || logs_of(fs, node, &log) == 0;
+	if (has_log && (!node_is_of_reader(node) || readers_of(fs, node, &reader) == 0))
 		return true;
-	const int rc = settle_done(fs) ? error : park(fs, req);
+	const bool asks = has_log && fs->taken && settle_done(fs) && !settle_leaderless(fs);
+	const int rc = settle_done(fs) && !asks ? error : park(fs, req, node, error, asks);
 	if (rc != 0)
 		reply_error(req, rc);
 	return false;
@@ -184,7 +217,7 @@ bool logs_look(struct fs *fs, uint64_t now_ms)
 	for (struct finding *finding = LIST_FIRST(&fs->findings); finding != NULL; finding = LIST_NEXT(finding, link))
 		if (finding->deadline_ms <= now_ms)
 			fall_back(pending_end(&finding->command.pending), finding->name);
-	while (!STAILQ_EMPTY(&fs->parked) && !fs->stalled) {
+	while (!STAILQ_EMPTY(&fs->parked) && !STAILQ_FIRST(&fs->parked)->asking && !fs->stalled) {
 		const bool settled = settle_done(fs);
 		if (!settled && !fs->draining && now_ms < STAILQ_FIRST(&fs->parked)->deadline_ms)
 			break;

@@ -261,6 +261,40 @@ class Service(Served):
         self.assertFalse(os.path.exists(far.mount))
         until(lambda: not far.keeper.kept, what="it takes its descriptors back")
 
+    def test_every_folder_outlasts_a_hand_over(self):
+        """Like a current folder, a descriptor with O_PATH is no open file that the next process would know of."""
+        self.shell("cd mnt; mkdir jobs jobs/readers/r; echo 1 > jobs/compact; echo v > jobs/keys/k")
+        far, folders = self.mounter(), {}
+        for path, _, names in os.walk(far.mount):
+            folders[path] = os.open(path, os.O_PATH), sorted(names)
+            self.addCleanup(os.close, folders[path][0])
+        self.assertIn(far.path("jobs/readers/r"), folders)
+        far.hand_over()
+        for path, (folder, names) in reversed(folders.items()):  # a parent would find its children
+            self.assertEqual(sorted(next(os.walk(f"/proc/self/fd/{folder}/"), [[]])[-1]), names, path)
+
+    def test_readers_are_found_again_after_a_hand_over(self):
+        far, opened = self.mounter(), {}
+        for log, name, flags in (("worked", "", os.O_PATH), ("removed", "", os.O_PATH), ("listed", "", os.O_RDONLY),
+                                 ("named", "lag", os.O_PATH), ("read", "lag", os.O_RDONLY),
+                                 ("moved", "offset", os.O_WRONLY), ("skipped", "skip", os.O_WRONLY),
+                                 ("taken", "take", os.O_RDWR), ("held", "pending", os.O_RDWR)):
+            self.shell(f"cd mnt; mkdir {log} {log}/readers/r; echo job >> {log}/append")
+            opened[log] = os.open(far.path(log, "readers/r", name), flags)
+            self.addCleanup(os.close, opened[log])
+        os.rmdir(self.member.path("removed/readers/r"))
+        far.hand_over()
+        take = os.open("take", os.O_RDWR, dir_fd=opened["worked"])
+        self.addCleanup(os.close, take)
+        for job in take, opened["taken"], opened["held"]:
+            self.assertEqual((os.read(job, 9), os.write(job, b"ok\n")), (b"job\n", 3))
+        self.assertIn("lag", os.listdir(opened["listed"]))
+        self.assertEqual([read(f"/proc/self/fd/{opened['named']}"), os.read(opened["read"], 9)], [b"1\n"] * 2)
+        self.assertEqual([os.write(opened[log], b"0\n") for log in ("moved", "skipped")], [2, 2])
+        with self.assertRaises(OSError) as raised:
+            os.stat("lag", dir_fd=opened["removed"])
+        self.assertEqual(raised.exception.errno, errno.ESTALE)
+
     def test_a_program_that_does_not_start_is_refused(self):
         far = self.mounter()
         os.unlink(far.program)
