@@ -40,6 +40,7 @@ static int summarize(struct tls_summary *summary, const X509 *certificate, const
 	for (int i = 0; i < sk_GENERAL_NAME_num(names) && summary->host_count < TLS_HOSTS_MAX; i++)
 		add_host(summary, sk_GENERAL_NAME_value(names, i));
 	GENERAL_NAMES_free(names);
+	summary->begin_s = tls_seconds_of(X509_get0_notBefore(certificate));
 	summary->end_s = tls_seconds_of(X509_get0_notAfter(certificate));
 	return 0;
 }

@@ -173,7 +173,8 @@ struct tls_summary {
 	struct tls_identity identity; /* of a folder with an authority alone, only the cluster: the name is empty */
 	char hosts[TLS_HOSTS_MAX][TLS_HOST_SIZE];
 	size_t host_count;
-	int64_t end_s; /* in seconds since 1970 */
+	int64_t end_s;   /* in seconds since 1970 */
+	int64_t begin_s; /* likewise; 0 for an authority alone */
 };
 /* Reads it without verifying it, and needs no key. -EBADMSG if it is not for clog, or the file system's error. */
 int tls_folder_summary(struct tls_summary *summary, const char *folder, struct clog_error *err);

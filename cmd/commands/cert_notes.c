@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/param.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -98,6 +99,19 @@ void cert_notes_member(const char *data, const char **name, const char **cluster
 	take_name(cluster, member->cluster, "cluster", folder);
 }
 
+/* Rounded down, because a certificate begins a little before it is issued. */
+static int64_t lifetime_days(const struct tls_summary *summary)
+{
+	return (summary->end_s - summary->begin_s) / DAY_S;
+}
+
+unsigned cert_notes_days(const struct tls_summary *old)
+{
+	const int64_t left = (old->end_s - (int64_t)time(NULL) + DAY_S - 1) / DAY_S;
+	const int64_t days = MAX(lifetime_days(old), left);
+	return days < TLS_LEAF_DAYS ? TLS_LEAF_DAYS : (unsigned)MIN(days, TLS_DAYS_MAX);
+}
+
 /* ---- After a change ---- */
 
 static const char *date_of(char date[static DATE_SIZE], int64_t time_s)
@@ -154,6 +168,20 @@ void cert_notes_changes(const char *folder, const struct tls_summary *before)
 		if (!has_host(&after, before->hosts[i]))
 			fprintf(stderr, "clog: the certificate in %s no longer has the host %s\n", folder,
 			        before->hosts[i]);
+}
+
+void cert_notes_lifetime(const char *folder, const struct tls_summary *before)
+{
+	struct tls_summary after;
+	char was[DATE_SIZE], now[DATE_SIZE];
+	if (before->identity.name[0] == '\0' || tls_folder_summary(&after, folder, NULL) != 0)
+		return;
+	if (after.end_s + DAY_S <= before->end_s)
+		fprintf(stderr, "clog: the certificate in %s now ends on %s, and the old one only on %s\n", folder,
+		        date_of(now, after.end_s), date_of(was, before->end_s));
+	else if (after.identity.kind == TLS_CLIENT && lifetime_days(&after) > lifetime_days(before) + 1)
+		fprintf(stderr, "clog: the certificate in %s now lasts %d days instead of %d: --days sets that\n",
+		        folder, (int)lifetime_days(&after), (int)lifetime_days(before));
 }
 
 void cert_notes_authority(const char *authority, const char *folder, unsigned days)

@@ -22,4 +22,9 @@ void cert_notes_authority(const char *authority, const char *folder, unsigned da
 /* Warns if a folder with a new certificate has a clogd.yaml, which a copy of the whole folder would put back. */
 void cert_notes_configuration(const char *folder);
 
+/* For how many days to renew a certificate by default: its old lifetime, and at least TLS_LEAF_DAYS. */
+unsigned cert_notes_days(const struct tls_summary *old);
+/* Warns if the folder's certificate ends sooner than before, or gives a client a longer lifetime. */
+void cert_notes_lifetime(const char *folder, const struct tls_summary *before);
+
 #endif

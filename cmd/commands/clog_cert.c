@@ -143,6 +143,8 @@ static int issue(int argc, char *argv[], enum tls_kind kind, struct clog_error *
 		                        : client_files_refresh(words.out, err);
 	if (rc == 0)
 		cert_notes_authority(words.others[0], words.out, wanted.days);
+	if (rc == 0 && had && words.days == 0)
+		cert_notes_lifetime(words.out, &before);
 	if (rc == 0 && had) {
 		cert_notes_changes(words.out, &before);
 		cert_notes_configuration(words.out);
@@ -161,16 +163,20 @@ static int renew(int argc, char *argv[], struct clog_error *err)
 	if (words.cluster != NULL || words.out != NULL || words.host_count > 0)
 		return clog_refuse(err, "clog cert renew keeps each folder's cluster and hosts: it takes no --cluster, "
 		                        "--host or --out");
-	const struct tls_renewal renewal = {.days = words.days != 0 ? words.days : TLS_LEAF_DAYS,
-	                                    .new_key = words.new_key};
 	const int count = words.other_count - 1;
 	int failed = 0;
 	hold_signals();
 	for (int i = 1; i <= count && status == CLOG_OK; i++) {
 		const char *const folder = words.others[i];
+		struct tls_summary before = {0};
+		(void)tls_folder_summary(&before, folder, NULL); /* tls_renew reports an unreadable one */
+		const struct tls_renewal renewal = {.days = words.days != 0 ? words.days : cert_notes_days(&before),
+		                                    .new_key = words.new_key};
 		if (tls_renew(words.others[0], &renewal, folder, err) == 0 && client_files_refresh(folder, err) == 0) {
 			status = cert_notes_print(folder, err);
 			cert_notes_authority(words.others[0], folder, renewal.days);
+			if (words.days == 0)
+				cert_notes_lifetime(folder, &before);
 			continue;
 		}
 		failed++;

@@ -5,6 +5,7 @@ import os
 import resource
 import shutil
 import signal
+import ssl
 import struct
 import subprocess
 import sys
@@ -116,7 +117,7 @@ class Renew(CertTest):
         self.openssl("x509 -req -in csr -CA ca/ca.pem -CAkey ca/ca-key.pem -copy_extensions copy -set_serial 1 -days 0 "
                      "-out app/cert.pem")
         self.assertRaises(subprocess.CalledProcessError, self.openssl, "x509 -in app/cert.pem -noout -checkend 1")
-        self.done("cert", "renew", "ca", "app")
+        self.assertIn("now lasts 365 days", self.warned("cert", "renew", "ca", "app"))
         self.assert_usable("app")
 
     def test_a_full_disk_changes_nothing(self):
@@ -154,6 +155,20 @@ class Renew(CertTest):
         self.assert_replaced("n1", before)
         self.done("cert", "renew", "new", "n1", "--new-key")
         self.openssl("verify -CAfile new/ca.pem n1/cert.pem")
+
+    def test_a_lifetime_is_shortened_only_on_request(self):
+        def days(folder):
+            lines = self.openssl(f"x509 -in {folder}/cert.pem -noout -dates").splitlines()
+            begin, end = (ssl.cert_time_to_seconds(line.split("=")[1]) for line in lines)
+            return (end - begin) // 86400
+
+        self.done("cert", "renew", "ca", "n1", "--days", "1825")
+        self.done("cert", "renew", "ca", "app", "--days", "7")
+        self.assertEqual(self.warned("cert", "renew", "ca", "n1", "app"),
+                         "clog: the certificate in app now lasts 365 days instead of 7: --days sets that\n")
+        self.done("cert", "renew", "ca", "n1", "app", "--new-key")
+        self.assertEqual((days("n1"), days("app")), (1825, 365))
+        self.assertIn("and the old one only on", self.warned(*"cert member ca n1 --host n1 --out n1".split()))
 
     def test_an_authority_that_ends_sooner_is_named(self):
         self.warned("cert", "init", "short", "--days", "30")
