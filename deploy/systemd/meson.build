@@ -1,7 +1,7 @@
 # What a machine needs to run clogd or clog mount as a service: units, their user, folders and examples of configurations.
 systemd_dir = get_option('prefix') / 'lib'
 examples_dir = manual_dir / 'examples'
-foreach unit : ['clogd.service', 'clog-mount@.service']
+foreach unit : ['clogd.service', 'clog-mount@.service', 'clog-mount-settings@.service']
   configure_file(input: unit + '.in', output: unit,
     configuration: {'bindir': get_option('prefix') / get_option('bindir'), 'manual': get_option('prefix') / manual_dir},
     install_dir: systemd_dir / 'systemd' / 'system')

@@ -100,6 +100,22 @@ class Service(Container):
             stops
             fails mounted /mnt/clog""")
 
+    def test_a_folder_whose_name_is_escaped_finds_its_settings(self):
+        self.boot(SERVER + r"""
+            systemctl start clogd
+            for folder in /mnt/clog-prod '/mnt/a b-[c]' /mnt/by-hand; do
+                install -d -o clog "$folder"
+                name=$(systemd-escape --path "$folder")
+                fails systemctl start "clog-mount@$name"
+                systemctl stop "clog-mount@$name"
+                file=/etc/clog/mount-$name.conf
+                [ "$folder" != /mnt/by-hand ] || file=${file//\\/}  # the only name that 0.4.0 finds
+                cp /etc/clog/mount-mnt-clog.conf "$file"
+                for verb in start restart reload; do systemctl $verb "clog-mount@$name"; done
+                grep -qx 'server: n1:8400' "$folder/status/config"
+                same "$(property "clog-mount-settings@$name" Result)" success
+            done""")
+
     def test_a_refused_key_fails_the_start_and_what_requires_the_mount(self):
         self.write("etc/systemd/system/app.service", APPLICATION.format(f"Requires={self.UNIT}\nAfter={self.UNIT}"))
         self.boot(SERVER + WRONG_KEY + """

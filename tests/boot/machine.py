@@ -116,7 +116,7 @@ class Machine(unittest.TestCase):
             shutil.copy(BUILD / "cmd" / name, self.root / "usr/bin")
         source = ROOT / "deploy/systemd"
         shutil.copy(source / "mount.fuse.clog", self.root / "usr/sbin")
-        for name in ("clogd.service", "clog-mount@.service"):
+        for name in ("clogd.service", "clog-mount@.service", "clog-mount-settings@.service"):
             unit = (source / f"{name}.in").read_text(encoding="utf-8")
             self.write(f"usr/lib/systemd/system/{name}",
                        unit.replace("@bindir@", "/usr/bin").replace("@manual@", "/usr/share/doc/clog"))

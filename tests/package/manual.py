@@ -27,7 +27,7 @@ def citing(top, prefix, shell):
                     "share/doc/clog/examples/mount.conf"):
         path, = Path(top + prefix).glob(pattern)
         texts[pattern] = read(path)
-    for unit in ("clogd.service", "clog-mount@.service"):
+    for unit in ("clogd.service", "clog-mount@.service", "clog-mount-settings@.service"):
         places = [Path(top + place, "lib/systemd/system", unit) for place in (prefix, "")]
         texts[unit] = read(next(filter(Path.exists, places)))
     return texts
