@@ -59,7 +59,9 @@ def commands(block):
     """The commands of a transcript, each with the lines that it shows."""
     shown = []
     for line in block.splitlines():
-        if line.startswith("$ "):
+        if line.startswith("$ ") and shown and re.fullmatch(r"\w+=\$\(.*\)", shown[-1][0]):
+            shown[-1] = (f"{shown[-1][0]}\n{line[2:]}", [])  # each command gets a new shell, which lacks the variable
+        elif line.startswith("$ "):
             shown.append((line[2:], []))
         else:
             shown[-1][1].append(line)

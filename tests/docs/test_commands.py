@@ -39,6 +39,15 @@ class Member(member.MemberTest):
             self.assertEqual(self.member.stop(), 0)
         self.assertGreater(tried, 0)
 
+    def test_compare_and_set_changes_nothing_if_it_got_no_tag(self):
+        script, = [script for script, _ in at_a_member("docs/reference/http.md") if "If-Match" in script]
+        get, put = script.splitlines()
+        self.member = self.new_member("myhost", "--http", "127.0.0.1:8080")
+        self.member.start()
+        key = "mnt/cfg/keys/theme%2Fcolour"
+        self.assertEqual(self.shell(f"mkdir mnt/cfg; echo 1 > mnt/cfg/compact; {get}; echo theirs > {key}\n"
+                                    f"{put} > /dev/null; cat {key}"), b"theirs\n")
+
 
 if __name__ == "__main__":
     machines.main()
