@@ -326,7 +326,7 @@ int loop_check_certificates(const struct identity *own, const struct cluster_net
 		return 0;
 	return clog_error_set(err, -EACCES,
 	                      "%s: the certificate is for %s %s of the cluster %s, and this is the member %s of %s"
-	                      ": to keep its records, make the certificates with --cluster %s; else empty its data folder",
+	                      ": to keep its records, make the certificates with --cluster %s; else move its data aside",
 	                      network->tls_folder, identity->kind == TLS_MEMBER ? "the member" : "the client",
 	                      identity->name, identity->cluster, own->name, own->cluster, own->cluster);
 }

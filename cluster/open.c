@@ -159,7 +159,7 @@ int open_known_identity(struct cluster *cluster, const struct cluster_options *o
 	if (options->name != NULL && strcmp(options->name, cluster->identity.name) != 0)
 		return clog_error_set(err, -EINVAL,
 		                      "%s: the data folder is of the member \"%s\", not \"%s\": to keep its records, keep "
-		                      "its name (clog cluster init %s=HOST ...); else empty the folder",
+		                      "its name (clog cluster init %s=HOST ...); else move the folder aside",
 		                      cluster->data, cluster->identity.name, options->name, cluster->identity.name);
 	return 0;
 }
@@ -275,8 +275,9 @@ int open_check_membership(const struct cluster *cluster, struct clog_error *err)
 	if (cluster->members.seed_count > 0 && !cluster->members.bootstrap && machine->cluster == id &&
 	    machine->members.count == 1)
 		return clog_error_set(err, -EINVAL,
-		                      "%s: it holds a cluster that was founded here, with no other member: to join "
-		                      "another cluster the data folder must be empty",
+		                      "%s: it holds the only copy of a cluster that was restored or founded here. To "
+		                      "serve its records, remove the setting join until another member has joined. To "
+		                      "join another cluster instead, move the folder aside",
 		                      cluster->data);
 	if (machine->members.count > 0 && !machine_members_has(&machine->members, id))
 		observe_event(OBSERVE_WARNING, "not_in_cluster", OBSERVE_TEXT("name", cluster->identity.name),
@@ -337,7 +338,7 @@ static int begin_without_vote(struct cluster *cluster, bool known, struct clog_e
 	if (tail.entry <= 1 && birth_generation(cluster->host->disk, cluster->data) != 0)
 		return clog_error_set(
 			err, -EBADMSG,
-			"%s/vote: missing, but the member has run here before: to start anew, empty the folder",
+			"%s/vote: missing, but the member has run here before: to start anew, move the folder aside",
 			cluster->data);
 	if (known && tail.entry == 0) {
 		cluster->identity.id = 0;

@@ -53,7 +53,7 @@ static bool is_apart(const struct transport *transport, const struct wire_hello 
 		snprintf(sentence, WIRE_REFUSAL_SIZE,
 		         "%s and %s were founded apart, or separated by clog recover: their logs belong to two "
 		         "clusters, and cannot become one; the one that is to join the other needs an empty data "
-		         "folder, and --join",
+		         "folder, and --join. Keep its old folder",
 		         hello->name, self->name);
 	else if (origin_is_recovered(self->cluster) && hello->level == 0)
 		snprintf(sentence, WIRE_REFUSAL_SIZE,

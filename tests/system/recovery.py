@@ -67,6 +67,38 @@ class Recovery(ClusterTest):
         self.assertEqual(done.returncode, 0)
 
 
+class Restore(ClusterTest):
+    count = 2
+    certificates = False
+
+    def test_a_member_that_had_joined_is_told_how_to_keep_the_records(self):
+        first, added = self.members
+        self.shell("echo saved >> mnt/append")
+        self.assertEqual(first.stop(), 0)
+        first.options += ("--grpc", f"{self.net}.1:8400")
+        first.start()
+        self.run_program([clog(), "--server", first.options[-1], "backup", added.folder + "/copy"])
+        for member in self.members:
+            member.kill()
+            shutil.rmtree(member.data)
+        self.run_program([clog(), "restore", added.folder + "/copy", added.data, "--name", added.name])
+        added.launch()
+        self.assertNotEqual(added.process.wait(20), 0)
+        self.assertIn("To serve its records, remove the setting join", added.told())
+        self.assertNotIn("empty", added.told())
+
+        usual, at = added.options, added.options.index("--join")
+        added.options = usual[:at] + usual[at + 2:]
+        added.start()
+        first.options += ("--join", self.address(2))
+        first.launch()
+        self.wait_for_voters(2)
+        self.assertEqual(added.stop(), 0)
+        added.options = usual
+        added.start()
+        self.assertEqual([read(one.path("log/stream")) for one in self.members], [b"saved\n"] * 2)
+
+
 class OneOfThree(Recovery):
     """Two of three are lost."""
 
