@@ -73,7 +73,6 @@ static int build(struct service_key_change *change, const struct service_read *f
 {
 	struct service_attributes attributes;
 	const struct service_bytes old = {found != NULL ? found->data : NULL, found != NULL ? found->data_size : 0};
-	service_builder_clear(&change->builder);
 	service_attributes_init(&attributes);
 	if (change->action == SERVICE_KEY_REMOVE)
 		return add_tombstone(change);
@@ -99,56 +98,71 @@ enum { AGAIN = SERVICE_DONE + 1 };
 static void looked_up(struct service_read *read, void *arg);
 static void appended(struct service_append *append, void *arg);
 
-static int send_records(struct service_key_change *change)
+/* found: as for build. */
+static int send_records(struct service_key_change *change, const struct service_read *found)
 {
 	const bool conditional = service_key_change_reads(change);
 	const struct service_target target = {.log = change->log,
 	                                      .expected = conditional ? change->as_of : SERVICE_ANYWHERE,
 	                                      .by_key = conditional,
 	                                      .patience = change->patience};
-	return service_append_to(change->service, &change->append, &target, &change->builder.batch, appended, change);
+	int rc = build(change, found);
+	if (rc == 0)
+		rc = service_append_to(change->service, &change->append, &target, &change->builder.batch, appended,
+		                       change);
+	service_builder_finish(&change->builder);
+	return rc;
 }
 
 /* Whether a key that has this version, or SERVICE_VERSION_NONE, meets the condition: 0, or the refusal. */
-static int judge(const struct service_key_change *change, uint64_t found)
+static int judge(uint64_t wanted, uint64_t found)
 {
-	const uint64_t wanted = change->at_target ? change->to_version : change->version;
-	const bool moves = change->action == SERVICE_KEY_RENAME && !change->at_target;
-	if (found == SERVICE_VERSION_NONE && (wanted == SERVICE_VERSION_SOME || moves))
-		return -ENOENT;
-	return wanted == SERVICE_VERSION_ANY || wanted == SERVICE_VERSION_SOME || wanted == found ? 0 : -EEXIST;
+	if (wanted == SERVICE_VERSION_SOME)
+		return found == SERVICE_VERSION_NONE ? -ENOENT : 0;
+	return wanted == SERVICE_VERSION_ANY || wanted == found ? 0 : -EEXIST;
 }
 
-static int begin_again(struct service_key_change *change)
+static int judge_target(const struct service_key_change *change)
 {
-	change->at_target = false;
-	return ++change->tries < SERVICE_KEY_TRIES_MAX ? AGAIN : -EAGAIN;
+	return change->action == SERVICE_KEY_RENAME ? judge(change->to_version, change->to_found) : 0;
 }
 
+static int begin_try(struct service_key_change *change)
+{
+	change->at_target = change->action == SERVICE_KEY_RENAME && change->to_version != SERVICE_VERSION_ANY;
+	change->as_of = UINT64_MAX;
+	return change->tries < SERVICE_KEY_TRIES_MAX ? AGAIN : -EAGAIN;
+}
+
+/* A rename looks its target up first, but a refusal for its source takes precedence. */
 static int take_lookup(struct service_key_change *change, int status)
 {
 	const struct service_read *read = &change->read;
 	if (status != 0 && status != -ENOENT)
 		return status;
 	change->offset = status == 0 ? read->record.offset : SERVICE_VERSION_NONE;
-	int rc = judge(change, change->offset);
+	change->as_of = MIN(change->as_of, read->as_of);
+	if (change->at_target) {
+		change->to_found = change->offset;
+		change->at_target = false;
+		return AGAIN;
+	}
+	int rc = status != 0 && change->action == SERVICE_KEY_RENAME ? status : judge(change->version, change->offset);
 	if (rc != 0)
 		return rc;
-	change->as_of = change->at_target ? MIN(change->as_of, read->as_of) : read->as_of;
-	rc = change->at_target ? 0 : build(change, status == 0 ? read : NULL);
-	if (rc != 0)
-		return rc;
-	if (change->action != SERVICE_KEY_RENAME || change->at_target || change->to_version == SERVICE_VERSION_ANY)
-		return send_records(change);
+	rc = judge_target(change);
+	if (rc == 0)
+		return send_records(change, status == 0 ? read : NULL);
 	change->at_target = true;
-	return AGAIN;
+	change->offset = change->to_found;
+	return rc;
 }
 
 /* The leader's condition sees records, but no trims. So a stale lookup could bring back a value that a trim has
  * dropped, and a member that is behind does not even know whether the log may be trimmed. */
 static int look_up(struct service_key_change *change)
 {
-	const bool needs_value = !change->at_target &&
+	const bool needs_value = !change->at_target && judge_target(change) == 0 &&
 	                         (change->action == SERVICE_KEY_APPEND || change->action == SERVICE_KEY_RENAME);
 	change->read = (struct service_read){.kind = needs_value ? SERVICE_KEY : SERVICE_KEY_STAT,
 	                                     .log = change->log,
@@ -170,7 +184,6 @@ static bool go_on(struct service_key_change *change, int step)
 	if (step == SERVICE_PENDING)
 		return false;
 	change->status = step == SERVICE_DONE ? 0 : step;
-	service_builder_finish(&change->builder);
 	return true;
 }
 
@@ -188,7 +201,8 @@ static void appended(struct service_append *append, void *arg)
 	struct service_key_change *change = arg;
 	change->offset = append->first_offset;
 	const int ended = append->status == 0 ? SERVICE_DONE : append->status;
-	if (go_on(change, append->status == -EEXIST ? begin_again(change) : ended))
+	change->tries += append->status == -EEXIST;
+	if (go_on(change, append->status == -EEXIST ? begin_try(change) : ended))
 		change->cb(change, change->arg);
 }
 
@@ -212,11 +226,7 @@ int service_key_change(struct service *service, struct service_key_change *chang
 	change->builder = (struct service_builder){0};
 	change->tries = 0;
 	change->at_target = false;
-	int step = AGAIN;
-	if (!service_key_change_reads(change)) {
-		step = build(change, NULL);
-		step = step == 0 ? send_records(change) : step;
-	}
+	const int step = service_key_change_reads(change) ? begin_try(change) : send_records(change, NULL);
 	return go_on(change, step) ? SERVICE_DONE : SERVICE_PENDING;
 }
 

@@ -7,7 +7,10 @@
  * A conditional change looks the key up, and appends on condition that no record with that key has come since
  * (service_target.by_key). If one has, it looks again. So other keys' writers do not make it fail, and a session makes
  * it happen once, like any append. All changes, their refusals, and fresh reads are linearizable. The condition
- * does not see a trim that commits during a change: the value that was found still counts then. */
+ * does not see a trim that commits during a change: the value that was found still counts then.
+ *
+ * A change keeps no copy of a value while it waits, since no budget would count it. It reads the value last, and passes
+ * it straight to the queue of appends. */
 #ifndef CLOG_SERVICE_KEYS_H
 #define CLOG_SERVICE_KEYS_H
 
@@ -79,7 +82,8 @@ struct service_key_change {
 	struct service_read read;
 	struct service_append append;
 	struct service_builder builder;
-	uint64_t as_of; /* of the oldest lookup of this try */
+	uint64_t as_of;    /* of the oldest lookup of this try */
+	uint64_t to_found; /* the version that this try has found of `to` */
 	unsigned tries;
 };
 

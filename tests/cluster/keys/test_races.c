@@ -48,6 +48,31 @@ static void a_condition_holds_when_another_log_takes_the_slot_of_its_key(void **
 	expect_late_change_fails();
 }
 
+static void a_rename_keeps_no_copy_of_the_value_while_it_waits(void **state)
+{
+	keyed_found(3);
+	keyed_put(0, "a", "value");
+	keyed_begin(2, &late,
+	            (struct service_key_change){.action = SERVICE_KEY_RENAME,
+	                                        .key = TEXT("a"),
+	                                        .version = SERVICE_VERSION_ANY,
+	                                        .to = TEXT("b"),
+	                                        .to_version = SERVICE_VERSION_NONE});
+	several_lose(&several, 2, MESSAGE_FORWARD, UINT32_MAX);
+	for (unsigned ms = 0; ms < 100; ms++) {
+		several_pass(&several, 1);
+		assert_null(late.change.builder.data.data);
+	}
+	assert_int_not_equal(several.lost_count, UINT32_MAX);
+	const uint64_t rival = keyed_put(0, "b", "rival");
+	several.filter = NULL;
+	assert_int_equal(keyed_answer(&late), -EEXIST);
+	assert_true(late.change.at_target && late.change.offset == rival);
+	assert_int_equal(CHANGE(2, RENAME, "none", .version = SERVICE_VERSION_ANY, .to = TEXT("b"),
+	                        .to_version = SERVICE_VERSION_NONE),
+	                 -ENOENT);
+}
+
 /* ---- Indexes ---- */
 
 /* As if it waited for a slow disk. */
@@ -167,6 +192,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		several_test(a_condition_holds_against_a_change_under_the_leader_before),
 		several_test(a_condition_holds_when_another_log_takes_the_slot_of_its_key),
+		several_test(a_rename_keeps_no_copy_of_the_value_while_it_waits),
 		several_test(an_index_that_has_missed_a_tombstone_forgets_the_key),
 		several_test(a_key_whose_old_value_a_pass_drops_ahead_of_the_index_never_seems_gone),
 		several_test(a_removed_member_reads_no_key),
