@@ -57,3 +57,9 @@ enum service_right service_take_right(struct service *service)
 	service_state(service, &state);
 	return state.level < SERVICE_QUEUE_LEVEL ? SERVICE_RIGHT_ADMIN : SERVICE_RIGHT_CONSUME;
 }
+
+union service_rows *service_shared_rows(void)
+{
+	static union service_rows rows;
+	return &rows;
+}

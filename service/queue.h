@@ -126,4 +126,14 @@ struct service_failing {
 };
 #define SERVICE_FAILING_MAX SERVICE_MARKS_MAX /* rows of that answer, which so has all such records */
 
+/* Room for the rows of one command's answer. */
+union service_rows {
+	struct service_holder holders[SERVICE_HOLDERS_MAX];
+	struct service_failing failing[SERVICE_FAILING_MAX];
+	struct service_reader_mark marks[SERVICE_ALL_MARKS_MAX];
+};
+/* A service writes a command's rows just before it calls the callback. So all commands on a server's loop share this
+ * room, however many wait, and each uses its rows only in that callback. Not for libclog, which has several loops. */
+union service_rows *service_shared_rows(void);
+
 #endif

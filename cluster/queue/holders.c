@@ -111,7 +111,8 @@ bool holders_result(struct cluster *cluster, const struct message *message)
 	size_t count = 0;
 	if (command == NULL || (command->kind != SERVICE_FIND_HOLDERS && command->kind != SERVICE_FIND_FAILING))
 		return true;
-	if (updates_open(message->data, message->size, &head) != 0)
+	/* A result with an entry could wait for it, while others overwrite its rows (service_shared_rows). */
+	if (message->result.entry != 0 || updates_open(message->data, message->size, &head) != 0)
 		return false;
 	const size_t room = command->kind == SERVICE_FIND_HOLDERS ? SERVICE_HOLDERS_MAX : SERVICE_FAILING_MAX;
 	for (size_t position = 0; count < room && updates_next(message->data, message->size, &position, &update);)

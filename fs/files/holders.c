@@ -13,10 +13,6 @@ struct holders_opening {
 	struct command command;
 	uint64_t node;
 	struct fuse_file_info file;
-	union {
-		struct service_holder holders[SERVICE_HOLDERS_MAX];
-		struct service_failing failing[SERVICE_FAILING_MAX];
-	};
 };
 
 static void print_rows(struct fs *fs, FILE *out, const struct holders_opening *opening)
@@ -28,9 +24,9 @@ static void print_rows(struct fs *fs, FILE *out, const struct holders_opening *o
 	char line[SERVICE_READER_TEXT_SIZE];
 	for (uint64_t i = 0; i < count; i++) {
 		if (failing)
-			service_failing_print(&opening->failing[i], line);
+			service_failing_print(&command->failing[i], line);
 		else
-			service_holder_print(fs->service, &opening->holders[i], line);
+			service_holder_print(fs->service, &command->holders[i], line);
 		fprintf(out, "%s\n", line);
 	}
 }
@@ -70,10 +66,10 @@ void holders_open(struct fs *fs, fuse_req_t req, uint64_t node, const struct fus
 	opening->command.command = (struct service_command){.kind = SERVICE_FIND_HOLDERS,
 	                                                    .log = node_log(&fs->keep, node),
 	                                                    .reader = (uint32_t)node_log_number(&fs->keep, node),
-	                                                    .holders = opening->holders};
+	                                                    .holders = service_shared_rows()->holders};
 	if (node_kind(node) == NODE_READER_FAILING) {
 		opening->command.command.kind = SERVICE_FIND_FAILING;
-		opening->command.command.failing = opening->failing;
+		opening->command.command.failing = service_shared_rows()->failing;
 	}
 	opening->command.pending.any_signal = true;
 	opening->command.answered = answered;

@@ -30,10 +30,8 @@ void http_admin_destroy(struct http_admin *admin)
 {
 	if (admin != NULL && admin->answer != NULL)
 		OPENSSL_cleanse(admin->answer, strlen(admin->answer)); /* it may have a token in it */
-	if (admin != NULL) {
+	if (admin != NULL)
 		free(admin->answer);
-		free(admin->rows);
-	}
 	free(admin);
 }
 

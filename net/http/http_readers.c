@@ -91,18 +91,16 @@ static void rows_found(struct service_command *command, void *arg)
 /* Lists the reader's holders, or its failing records. */
 static void find_rows(struct http_request *request, const struct service_reader *reader)
 {
-	struct http_admin *admin = request->admin;
-	struct service_command *command = &admin->command;
+	struct service_command *command = &request->admin->command;
 	const bool holders = request->target.route == HTTP_READER_HOLDERS;
 	*command = (struct service_command){.kind = holders ? SERVICE_FIND_HOLDERS : SERVICE_FIND_FAILING,
 	                                    .log = request->log,
 	                                    .reader = reader->id};
 	if (holders)
-		admin->rows = command->holders = calloc(SERVICE_HOLDERS_MAX, sizeof *command->holders);
+		command->holders = service_shared_rows()->holders;
 	else
-		admin->rows = command->failing = calloc(SERVICE_FAILING_MAX, sizeof *command->failing);
-	const int rc = admin->rows == NULL ? -ENOMEM
-	                                   : service_command(request->http->service, command, rows_found, request);
+		command->failing = service_shared_rows()->failing;
+	const int rc = service_command(request->http->service, command, rows_found, request);
 	request->pending = rc == SERVICE_PENDING;
 	if (rc < 0)
 		http_answer_error(request, rc, NULL);

@@ -97,7 +97,6 @@ struct http_admin {
 	char key[SERVICE_KEY_SIZE];
 	char value[AUTH_TOKEN_VALUE_SIZE]; /* of a token */
 	char *answer;                      /* JSON, once it is done; NULL without memory */
-	void *rows;                        /* room for the command's holders or failing records, or NULL */
 };
 
 struct http_connection {

@@ -16,7 +16,7 @@
 struct command {
 	struct service_command command;
 	char key[SERVICE_LOG_NAME_SIZE + 1]; /* or a new reader's name, with room for one that is too long */
-	void *buffer; /* for a setting's value, holders, failing records or marks */
+	void *buffer; /* for a setting's value */
 	struct service_redrive redrive;
 	bool only_asks; /* it changes nothing */
 	bool exist_ok;
@@ -176,16 +176,6 @@ static int begin_change(struct call *call)
 	return rc;
 }
 
-/* Allocates the command's buffer. NULL: the call has failed. */
-static void *allocate(struct call *call, size_t size)
-{
-	struct command *command = call->state;
-	command->buffer = malloc(size);
-	if (command->buffer == NULL)
-		call_fail(call, -ENOMEM);
-	return command->buffer;
-}
-
 /* Checks the request's setting, whatever its kind. False: the call is done. */
 static bool check_setting(struct call *call, const Clog__V1__CommandRequest *request)
 {
@@ -223,8 +213,11 @@ static bool take_arguments(struct call *call, const Clog__V1__CommandRequest *re
 	}
 	if (asked->kind != SERVICE_SET || size == 0)
 		return true;
-	if (allocate(call, size) == NULL)
+	command->buffer = malloc(size);
+	if (command->buffer == NULL) {
+		call_fail(call, -ENOMEM);
 		return false;
+	}
 	asked->set.value = memcpy(command->buffer, request->setting.data, size);
 	if (strcmp(request->key, AUTH_ACL_KEY) == 0)
 		auth_acl_clean(command->buffer, size);
@@ -386,9 +379,9 @@ static bool take_change(struct call *call, const Clog__V1__ReaderRequest *reques
 	if (asked->kind == SERVICE_REDRIVE)
 		return take_redrive(call, request->redrive);
 	if (asked->kind == SERVICE_FIND_HOLDERS)
-		asked->holders = allocate(call, SERVICE_HOLDERS_MAX * sizeof *asked->holders);
+		asked->holders = service_shared_rows()->holders;
 	if (asked->kind == SERVICE_FIND_FAILING)
-		asked->failing = allocate(call, SERVICE_FAILING_MAX * sizeof *asked->failing);
+		asked->failing = service_shared_rows()->failing;
 	return !call->done;
 }
 
@@ -420,9 +413,7 @@ static bool about_reader(struct call *call, const void *data, size_t size)
 		command->command.survey = request->with_activity;
 	if (command->command.kind == SERVICE_FIND_READERS && request->with_marks) {
 		command->old_backup = !request->with_pauses;
-		command->command.marks = allocate(call, SERVICE_ALL_MARKS_MAX * sizeof *command->command.marks);
-		if (command->command.marks == NULL)
-			return true;
+		command->command.marks = service_shared_rows()->marks;
 	}
 	ask(call);
 	return true;

@@ -38,7 +38,6 @@ static void finish(struct change *change)
 	}
 	change->cb(&answer, change->arg);
 	buffer_finish(&change->partitions);
-	free(change->holders);
 	free(change);
 }
 
@@ -215,7 +214,7 @@ static void on_holders(struct service_command *command, void *arg)
 {
 	struct change *change = arg;
 	if (is_answered(change) && command->holder_count > 0 &&
-	    strcmp(change->holders[0].worker.name, SERVICE_GROUP_WORKER) == 0)
+	    strcmp(command->holders[0].worker.name, SERVICE_GROUP_WORKER) == 0)
 		judge_refuse_running(change);
 	work(change);
 }
@@ -232,16 +231,11 @@ static void ask_holders(struct change *change)
 	for (int32_t i = 0; asks && service_partition(change->service, change->request.topic, i, &log) == 0; i++) {
 		if (service_reader_find(change->service, log.id, change->request.group, &reader) != 0)
 			continue;
-		change->holders = calloc(SERVICE_HOLDERS_MAX, sizeof *change->holders);
-		if (change->holders == NULL) {
-			clog_error_set(&change->failure, -ENOMEM, "no memory");
-			break;
-		}
 		ask(change,
 		    (struct service_command){.kind = SERVICE_FIND_HOLDERS,
 		                             .log = log.id,
 		                             .reader = reader.id,
-		                             .holders = change->holders},
+		                             .holders = service_shared_rows()->holders},
 		    on_holders);
 		return;
 	}

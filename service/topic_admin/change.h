@@ -30,7 +30,6 @@ struct change {
 	topic_admin_cb cb;
 	void *arg;
 	struct service_command command; /* of the stages around the work */
-	struct service_holder *holders;
 	struct buffer partitions; /* int32_t: their numbers, highest first */
 	size_t count, begun, done, changed;
 	unsigned busy;                      /* lanes */
