@@ -374,7 +374,7 @@ static int remove_expired(struct cluster *cluster)
 	int rc = 0;
 	for (uint32_t i = table->readers.count, left = GROUPS_REMOVALS_MAX; rc == 0 && i > 0 && left > 0; i--) {
 		const struct readers_row *row = table->readers.rows[i - 1];
-		if (row->idle_hours <= GROUPS_IDLE_HOURS_MAX || row->reader.keep)
+		if (row->idle_hours <= GROUPS_IDLE_HOURS_MAX || row->reader.keep || row->reader.paused)
 			continue;
 		const struct service_reader reader = row->reader;
 		rc = command_propose(

@@ -58,11 +58,25 @@ static void a_groups_reader_expires_after_an_idle_week_and_no_sooner(void **stat
 	assert_int_equal(place(), -ENOENT);
 }
 
+static void a_pause_saves_a_reader_that_is_about_to_expire(void **state)
+{
+	struct service_commit row = {.offset = 7};
+	found(1);
+	struct cluster *cluster = several_cluster(&several, 0);
+	assert_int_equal(MANY(0, COMMIT, .name = "r", .commit = {.term = cluster->term, .rows = &row, .count = 1}), 0);
+	struct readers_row *reader = cluster->machine.logs.readers.rows[0];
+	assert_int_equal(MANY(0, PAUSE_READER, .reader = reader->reader.id, .on = true), 0);
+	reader->idle_hours = GROUPS_IDLE_HOURS_MAX + 1; /* as if a sweep had left it for the next one */
+	pass_hours(1);
+	assert_int_equal(place(), 7);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		several_test(an_acknowledgement_from_before_a_move_does_not_undo_it),
 		several_test(a_groups_reader_expires_after_an_idle_week_and_no_sooner),
+		several_test(a_pause_saves_a_reader_that_is_about_to_expire),
 	};
 	member_hush();
 	return cmocka_run_group_tests(tests, NULL, NULL);
