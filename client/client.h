@@ -91,7 +91,7 @@ int client_settings(struct client *client, client_settings_cb cb, void *arg);
  * answer's next_page, until that is 0. Returns and calls back as client_settings does. */
 typedef void (*client_logs_cb)(void *arg, int status, const struct service_log *logs, size_t count, uint32_t next_page);
 int client_logs(struct client *client, uint32_t page, client_logs_cb cb, void *arg);
-/* The same for the logs that have readers and that the caller may consume. An older server gives the others, too. */
+/* The same for the logs that have readers that the caller may see. An older server gives the others, too. */
 int client_logs_with_readers(struct client *client, uint32_t page, client_logs_cb cb, void *arg);
 /* Has a server show or change a topic or a group (service/topics.h). Returns and calls back as client_settings does.
  * The answer is a JSON document of docs/openapi.yaml; after an error client_sentence says what was changed. */

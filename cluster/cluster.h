@@ -274,9 +274,9 @@ int cluster_restore_open(struct cluster_restore **restore, const struct cluster_
                          struct clog_error *err);
 /* Lets the log begin at a base, once, with a state that cluster_saved_encode has made. many: the state's logs exist, and their
  * records are in the archive. Otherwise there is only the default log, whose records the caller appends next. No job may be out.
- * attributes: some of many's records have them. -EBADMSG for a corrupt state, or the disk's error; with a sentence. Blocks. */
+ * level: what many's records and settings need. -EBADMSG for a corrupt state, or the disk's error; with a sentence. Blocks. */
 int cluster_restore_begin(struct cluster_restore *restore, const struct log_tail *base, const void *state, size_t size,
-                          bool many, bool attributes, struct clog_error *err);
+                          bool many, unsigned level, struct clog_error *err);
 /* The log, to which the caller adds frames or packs; valid until cluster_restore_close. */
 struct log *cluster_restore_log(struct cluster_restore *restore);
 /* Makes a member of the folder, once all frames are durable. clogd does not start on a folder for which this has not returned

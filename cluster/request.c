@@ -49,6 +49,8 @@ int command_op(struct service *service, struct service_command *command)
 		return rc;
 	if (change_begin(cluster, command) != 0)
 		return -EINVAL;
+	if (command->kind == SERVICE_SET && command->set.level <= catalog_level(&cluster->logs.served))
+		command->set.level = 0;
 	request_add(cluster, command, cluster->deadline_ms);
 	if (groups_decides(command))
 		groups_add(cluster, command);
@@ -87,6 +89,14 @@ static void answer(struct cluster *cluster, struct service_command *command, int
 		at = &(*at)->transit.next;
 	*at = command->transit.next;
 	cluster->requests.command_count--;
+	/* That was only the raise. It is a request of its own, because an older leader would store any setting. */
+	if (status == 0 && command->kind == SERVICE_SET && command->set.level != 0) {
+		const uint64_t deadline_ms = command->transit.deadline_ms;
+		command->set.level = 0;
+		request_add(cluster, command, 0);
+		command->transit.deadline_ms = deadline_ms;
+		return;
+	}
 	command->status = status;
 	command->value = value;
 	command_finish(cluster, command);

@@ -116,7 +116,7 @@ _clog() {
     --tls | --token-file | --mount | --out) mapfile -t COMPREPLY < <(compgen -f -- "$word"); return ;;
     --guard | --wait | --inotify | --whole-parts | --compact | --expire-keys | --append-time) mapfile -t COMPREPLY < <(compgen -W 'yes no' -- "$word"); return ;;
     --long-lines) mapfile -t COMPREPLY < <(compgen -W 'refuse split' -- "$word"); return ;;
-    --grant) mapfile -t COMPREPLY < <(compgen -W 'produce consume observe admin' -- "$word"); return ;;
+    --grant) mapfile -t COMPREPLY < <(compgen -W 'produce read consume observe admin' -- "$word"); return ;;
     --log) _clog_names log; return ;;
     --dead-letter) _clog_names log; return ;;
     --reader) _clog_names reader; return ;;

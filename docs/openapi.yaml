@@ -221,7 +221,7 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /v1/groups:
     get:
-      summary: The groups of all topics that the client may consume.
+      summary: The groups of all topics that the client may read or administer.
       parameters: [{$ref: "#/components/parameters/FirstRow"}, {$ref: "#/components/parameters/Rows"}]
       responses:
         "200": {description: What was asked for., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Groups"}}}}
@@ -1080,7 +1080,7 @@ components:
         start_offset: {type: integer, format: int64, minimum: 0, description: "Where the compacted offsets begin, if there are any."}
         readers:
           type: object
-          description: Present if the log has readers, and the client may consume it or observe the cluster.
+          description: Present if the log has readers, and the client may read or administer it, or observe the cluster.
           required: [count, max_lag, slowest, failing, paused]
           additionalProperties: false
           properties:
@@ -1198,7 +1198,7 @@ components:
       additionalProperties: false
       properties: {readers: {type: array, items: {$ref: "#/components/schemas/Reader"}}}
     TokenName: {type: string, pattern: "^[A-Za-z0-9_-][A-Za-z0-9._-]{0,62}$"}
-    Grants: {type: array, items: {type: string, enum: [produce, consume, observe, admin]}}
+    Grants: {type: array, items: {type: string, enum: [produce, read, consume, observe, admin]}}
     NewToken:
       type: object
       required: [name, grants]

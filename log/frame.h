@@ -8,7 +8,7 @@
 
 #define FRAME_HEADER_SIZE 88u
 #define FRAME_ALIGN 8u
-#define FRAME_VERSION 4u /* the newest */
+#define FRAME_VERSION 5u /* the newest */
 #define SESSION_ROW_SIZE 24u
 #define ITEM_HEADER_SIZE 8u
 

@@ -17,7 +17,7 @@
 
 static const struct service_command_row rows[SERVICE_COMMAND_KINDS] = {
 	/* kind, name, method, subject, right, read-only, repeatable, level */
-	ROW(END, "end", NULL, LOG, CONSUME, true, true, 1),
+	ROW(END, "end", NULL, LOG, READ, true, true, 1),
 	ROW(TRIM, "trim", NULL, LOG, ADMIN, false, true, 1),
 	ROW(RETAIN, "retain", NULL, LOG, ADMIN, false, true, 1),
 	ROW(SET_ROLE, "set_role", NULL, MEMBER, ADMIN, false, true, 1),
@@ -32,10 +32,10 @@ static const struct service_command_row rows[SERVICE_COMMAND_KINDS] = {
 	ROW(CREATE_READER, "create_reader", RPC "CreateReader", READERS, CONSUME, false, true, 2),
 	ROW(REMOVE_READER, "remove_reader", RPC "RemoveReader", READER, CONSUME, false, true, 2),
 	ROW(MOVE_READER, "move_reader", RPC "MoveReader", READER, CONSUME, false, true, 2),
-	ROW(FIND_READERS, "find_readers", RPC "ListReaders", READERS, CONSUME, true, true, 2),
+	ROW(FIND_READERS, "find_readers", RPC "ListReaders", READERS, READ_OR_ADMIN, true, true, 2),
 	ROW(DELIVERY, "delivery", RPC "SetDelivery", READER, CONSUME, false, true, 3),
-	ROW(FIND_HOLDERS, "find_holders", RPC "ListHolders", READER, CONSUME, true, true, 2),
-	ROW(FIND_FAILING, "find_failing", RPC "ListFailing", READER, CONSUME, true, true, 4),
+	ROW(FIND_HOLDERS, "find_holders", RPC "ListHolders", READER, READ, true, true, 2),
+	ROW(FIND_FAILING, "find_failing", RPC "ListFailing", READER, READ, true, true, 4),
 	ROW(SKIP, "skip", RPC "SkipRecord", READER, CONSUME, false, true, 4),
 	ROW(REDRIVE, "redrive", RPC "Redrive", READER, CONSUME, false, true, 4), /* gate_judge asks for more */
 	ROW(PLACES, "places", NULL, CLUSTER, NOBODY, false, true, 2),
@@ -86,6 +86,8 @@ unsigned service_command_level(const struct service_command *command)
 		return service_delivery_level(&command->delivery);
 	if (command->kind == SERVICE_RETAIN && command->retain.cap != 0)
 		return SERVICE_CAP_LEVEL;
+	if (command->kind == SERVICE_SET && command->set.level != 0)
+		return command->set.level;
 	if (command->kind == SERVICE_REDRIVE) /* only the leader has to know it */
 		return SERVICE_QUEUE_LEVEL;
 	return row->read_only || (row->flag != NULL && !command->on) ? 1 : row->level;
@@ -96,9 +98,12 @@ enum service_right service_command_right(struct service *service, const struct s
 	const struct service_command_row *row = service_command_row(command->kind);
 	struct service_reader reader;
 	struct service_state state;
+	if (row->read_only)
+		return row->right;
 	if (command->kind == SERVICE_REDRIVE) /* it does not change its reader */
 		return service_take_right(service);
-	if (row->subject == SERVICE_OF_READER && service_reader(service, command->reader, &reader) == 0 && reader.keep)
+	if (row->subject == SERVICE_OF_READER && service_reader(service, command->reader, &reader) == 0 &&
+	    (reader.keep || (reader.paused && command->kind == SERVICE_REMOVE_READER)))
 		return SERVICE_RIGHT_ADMIN;
 	if (command->kind != SERVICE_CREATE_READER && command->kind != SERVICE_DELIVERY &&
 	    command->kind != SERVICE_SKIP)

@@ -88,6 +88,8 @@ enum service_right {
 	SERVICE_RIGHT_NOBODY, /* no interface may give it */
 	SERVICE_RIGHT_ANY,    /* any of the others, or observe */
 	SERVICE_RIGHT_PRODUCE,
+	SERVICE_RIGHT_READ,
+	SERVICE_RIGHT_READ_OR_ADMIN, /* an administrator has to find a reader before changing it */
 	SERVICE_RIGHT_CONSUME,
 	SERVICE_RIGHT_ADMIN,
 };
@@ -155,6 +157,9 @@ struct service_command {
 			const void *value;
 			size_t size; /* 0 removes the setting */
 			bool force;  /* a client may set an access list that shuts it out */
+			/* The cluster is raised to this level first, with the errors of RAISE; 0: any will do.
+			 * gate_judge sets it, and the service clears it once the level is reached. */
+			unsigned level;
 		} set;
 		struct {
 			uint64_t offset;   /* TRIM, COMPACT_NOW, CREATE_READER, MOVE_READER, SKIP */
@@ -224,11 +229,12 @@ struct service_command {
  * SERVICE_VALUE_SIZE_MAX bytes). */
 int service_command(struct service *service, struct service_command *command, service_command_cb cb, void *arg);
 
-/* The level that the cluster must have before it can carry out a command about a reader; 1 if any will do. */
+/* The level that the cluster must have before it can carry out a command; 1 if any will do. */
 unsigned service_command_level(const struct service_command *command);
 
 /* The right that this command takes now. That is its row's, but admin to change a reader that has `keep`, which decides
- * what retention spares, and for a command that raises the cluster's level. */
+ * what retention spares; to remove a paused reader, since a new one of its name would run; and for a command that
+ * raises the cluster's level. */
 enum service_right service_command_right(struct service *service, const struct service_command *command);
 
 /* Why a command about a member (SET_ROLE, REMOVE, TRANSFER) ended with that status, for a person. NULL: strerror says

@@ -2,7 +2,7 @@
  *
  * A row makes the field of struct service_log or service_reader, the command SERVICE_<KIND> that sets it to `on`, the
  * file of the mount and the path of HTTP (both named as the field), the word of `clog`, and the bit in gRPC's messages,
- * in checkpoints and in backups. Reading a flag takes consume, and changing it admin. Bits are stored: never reuse
+ * in checkpoints and in backups. Reading a flag takes read, and changing it admin. Bits are stored: never reuse
  * one. */
 #ifndef CLOG_SERVICE_FLAGS_H
 #define CLOG_SERVICE_FLAGS_H

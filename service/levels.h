@@ -11,7 +11,7 @@
 
 struct service;
 
-#define SERVICE_LEVEL_MAX 4u         /* the highest level of this version; levels.c has a row for each */
+#define SERVICE_LEVEL_MAX 5u         /* the highest level of this version; levels.c has a row for each */
 #define SERVICE_VERSION_SIZE 32u     /* bytes of a member's version, the NUL included */
 #define SERVICE_LEVEL_TEXT_SIZE 512u /* bytes of service_level_outlook's text, likewise */
 

@@ -110,6 +110,8 @@ static struct novelty novelty_of(const struct service_command *command)
 		return (struct novelty){"compacted log", "no compaction"};
 	if (command->kind == SERVICE_COMPRESS)
 		return (struct novelty){"use of compression", "no compression"};
+	if (command->kind == SERVICE_SET)
+		return (struct novelty){"grant of the right read", "no read-only right"};
 	if (command->kind == SERVICE_RETAIN)
 		return (struct novelty){"cap", "no caps"};
 	if (command->kind == SERVICE_REDRIVE)

@@ -147,6 +147,26 @@ int auth_setting_check(const struct auth_setting *setting, struct clog_error *er
 	return clog_error_set(err, -EINVAL, "this is not what is kept of a token");
 }
 
+int auth_setting_level(const struct auth_setting *setting)
+{
+	struct token token;
+	struct acl *acl = NULL;
+	const size_t prefix = strlen(AUTH_TOKEN_KEY);
+	bool names_read = false;
+	if (setting->size == 0)
+		return 0;
+	if (strcmp(setting->key, AUTH_ACL_KEY) == 0) {
+		if (acl_create(&acl, setting->value, setting->size, NULL) == -ENOMEM)
+			return -ENOMEM;
+		names_read = acl != NULL && acl_names_read(acl);
+		acl_destroy(acl);
+	} else if (strncmp(setting->key, AUTH_TOKEN_KEY, prefix) == 0) {
+		names_read = token_decode(&token, setting->key + prefix, setting->value, setting->size) == 0 &&
+		             token.granted[AUTH_READ];
+	}
+	return names_read ? (int)AUTH_READ_LEVEL : 0;
+}
+
 /* ---- Who has a bearer token ---- */
 
 static int check_token(const struct auth_access *access, const char *text, size_t size, char name[AUTH_NAME_SIZE],

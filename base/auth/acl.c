@@ -29,6 +29,7 @@ struct acl {
 	struct rule *rules;
 	size_t count;
 	bool names_users;
+	bool names_read;
 	bool strict; /* refuse what was taken once, and means something else than it seems to */
 	char text[]; /* what the rules point into */
 };
@@ -122,7 +123,7 @@ static int read_action(struct rule *rule, const char *text, unsigned line, struc
 			rule->actions = 1u << action;
 			return 0;
 		}
-	return fail(line, "the action is none of produce, consume, observe, admin and *", err);
+	return fail(line, "the action is none of produce, read, consume, observe, admin and *", err);
 }
 
 /* Whether a name is in apostrophes, which it may have. */
@@ -165,6 +166,7 @@ static int read_rule(struct acl *acl, char *text, unsigned line, struct clog_err
 		status = read_action(&rule, fields[3], line, err);
 	if (status == 0)
 		acl->rules[acl->count++] = rule;
+	acl->names_read = acl->names_read || rule.actions == 1u << AUTH_READ;
 	return status;
 }
 
@@ -301,6 +303,11 @@ bool acl_permits(const struct acl *acl, enum auth_kind kind, const char *name, e
 bool acl_names_users(const struct acl *acl)
 {
 	return acl->names_users;
+}
+
+bool acl_names_read(const struct acl *acl)
+{
+	return acl->names_read;
 }
 
 int auth_acl_check(const char *text, size_t size, struct clog_error *err)

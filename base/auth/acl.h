@@ -16,6 +16,8 @@ bool acl_permits(const struct acl *acl, enum auth_kind kind, const char *name, e
                  const char *object);
 /* Whether a rule names a user by a name, so that it is worth to find out what a user is called. */
 bool acl_names_users(const struct acl *acl);
+/* Whether a rule's action is the word `read`. */
+bool acl_names_read(const struct acl *acl);
 
 /* Whether the text can be a principal's or an object's name in a list: 1 to AUTH_NAME_SIZE - 1 bytes of ASCII without
  * blanks, controls, commas, quotes and stars. */

@@ -11,6 +11,7 @@ mode_t auth_classes(const struct auth_policy *policy, enum auth_action action)
 	switch (action) {
 	case AUTH_PRODUCE:
 		return policy->mode >> 1 & 0111;
+	case AUTH_READ:
 	case AUTH_CONSUME:
 	case AUTH_OBSERVE:
 		return policy->mode >> 2 & 0111;
@@ -39,6 +40,8 @@ int auth_authorize(const struct auth_policy *policy, const struct auth_principal
 		if (owns)
 			return 0;
 	}
+	if (action == AUTH_READ && access_permits(policy->access, principal, AUTH_CONSUME, log) == 0)
+		return 0;
 	return access_permits(policy->access, principal, action, log);
 }
 
@@ -70,6 +73,7 @@ char *auth_refusal_on(const struct auth_policy *policy, const struct auth_princi
 const char *auth_action_name(enum auth_action action)
 {
 	static const char *const names[AUTH_ACTION_COUNT] = {[AUTH_PRODUCE] = "produce",
+	                                                     [AUTH_READ] = "read",
 	                                                     [AUTH_CONSUME] = "consume",
 	                                                     [AUTH_OBSERVE] = "observe",
 	                                                     [AUTH_ADMIN] = "admin"};

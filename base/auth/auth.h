@@ -30,12 +30,13 @@ enum auth_kind {
 
 enum auth_action {
 	AUTH_PRODUCE, /* append */
-	AUTH_CONSUME, /* read records, list them, ask for offsets */
+	AUTH_READ,    /* read records, keys, offsets and the state of readers; it changes nothing */
+	AUTH_CONSUME, /* use and change readers; it includes AUTH_READ */
 	AUTH_OBSERVE, /* read cluster/ and status/ */
 	AUTH_ADMIN,   /* create, remove and trim a log, set its retention; change the members, tokens and the access list */
 };
-#define AUTH_ACTION_COUNT 4u /* actions that there are */
-/* "produce", "consume", "observe", "admin". Static. */
+#define AUTH_ACTION_COUNT 5u /* actions that there are */
+/* "produce", "read", "consume", "observe", "admin". Static. */
 const char *auth_action_name(enum auth_action action);
 
 /* Who asks. */
@@ -49,7 +50,7 @@ struct auth_principal {
 };
 
 /* The rules. For users they are those of a file with that owner, group and mode: who may write it may produce, who may
- * read it may consume and observe. To admin is for the owner alone, whatever the mode. Root and the owner may do everything
+ * read it may read, consume and observe. Only the owner may admin, whatever the mode. Root and the owner may do everything
  * that these say, whatever the access list. Other users may do nothing where the policy is closed. For all others:
  * - where there is an access list, a user and a certificate may do what it permits, and nothing else; a user besides needs
  *   the mode's leave;
@@ -108,6 +109,10 @@ struct auth_setting {
 /* Whether a setting can be read, so that a door can refuse what would permit nothing: -EINVAL, -EMSGSIZE, with a sentence.
  * Without bytes it goes, and can; so can what others keep. */
 int auth_setting_check(const struct auth_setting *setting, struct clog_error *err);
+
+#define AUTH_READ_LEVEL 5u /* of a cluster whose list or tokens name the right `read`: older members cannot parse them */
+/* The level that a cluster needs for a setting; 0 if any will do, or the setting is invalid. -ENOMEM. */
+int auth_setting_level(const struct auth_setting *setting);
 
 /* Knows nothing at first: as after auth_access_forget. -ENOMEM. */
 int auth_access_create(struct auth_access **access);

@@ -48,7 +48,7 @@ int auth_grants_read(const char *text, bool granted[AUTH_ACTION_COUNT], struct c
 		if (grant(word, size, granted) < 0)
 			return clog_error_set(
 				err, -EINVAL,
-				"what is granted is one or more of produce, consume, observe and admin, with "
+				"what is granted is one or more of produce, read, consume, observe and admin, with "
 				"commas between them");
 		word += size;
 		if (*word == '\0')

@@ -62,7 +62,7 @@ static const char *const refusals[] = {[OBSERVE_CROWDED] = "crowded",
                                        [OBSERVE_MALFORMED] = "malformed",
                                        [OBSERVE_LATE] = "late"};
 static const char *const interfaces[] = {"mount", "grpc", "http", "kafka"};
-static const char *const actions[] = {"produce", "consume", "observe", "admin", "any"};
+static const char *const actions[] = {"produce", "read", "consume", "observe", "admin", "any"};
 static const char *const watched[] = {
 #define WATCH(name, levels, fields, meaning) (name),
 #define EVENT(name, levels, fields, meaning)

@@ -183,7 +183,7 @@ int clog_list(struct clog_log *log, int (*each)(const struct clog_info *info, vo
 /* ---- Keys ---- */
 
 /* In a compacted log, a key's value is the last record with that key, and its version is that record's offset. These calls are
- * linearizable. Reading needs the right to consume, and changing to produce; a condition, an append and a rename need both.
+ * linearizable. Reading needs the right to read, and changing to produce; a condition, an append and a rename need both.
  * Those that look a key up also fail with -EMEDIUMTYPE (the log is not compacted), -ENOBUFS (it has too many keys) or -EIO. */
 
 enum { CLOG_STALE = 1 /* a read does not ask the leader: it may miss recent changes, but none of this handle's */ };
@@ -229,9 +229,8 @@ int clog_key_rename(struct clog_log *log, struct clog_bytes key, uint64_t condit
 
 /* ---- Named readers ---- */
 
-/* A reader remembers its place in a log: the offset of the first record that is not handled yet. These calls need the right to
- * consume the log. Setting keep, moving or removing a reader that has it, and creating the first reader of a cluster that has
- * never had another log need the right to admin it, too. -ENOENT: there is no such reader. */
+/* A reader remembers its place in a log: the offset of the first record that is not handled yet.
+ * docs/reference/rights.md says which right each of these calls needs. -ENOENT: there is no such reader. */
 
 /* Creates one at the offset, or at the log's first if that is higher. As clog_create; -EINVAL also past the end. */
 int clog_reader_create(struct clog_log *log, const char *name, uint64_t offset);

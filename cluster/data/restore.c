@@ -323,7 +323,7 @@ static void found_machine(struct cluster_restore *restore, const struct log_tail
 }
 
 int cluster_restore_begin(struct cluster_restore *restore, const struct log_tail *base, const void *state, size_t size,
-                          bool many, bool attributes, struct clog_error *err)
+                          bool many, unsigned level, struct clog_error *err)
 {
 	struct log_job *job;
 	machine_finish(&restore->machine); /* it may begin anew, at a higher base */
@@ -331,8 +331,8 @@ int cluster_restore_begin(struct cluster_restore *restore, const struct log_tail
 	int rc = decode_saved(&restore->machine, state, size);
 	if (rc != 0 || base->entry == 0 || !catalog_active(&restore->machine.logs))
 		return clog_error_set(err, rc != 0 ? rc : -EBADMSG, "the backup's state cannot be read");
-	if (attributes && restore->machine.logs.level < SERVICE_QUEUE_LEVEL)
-		catalog_raise(&restore->machine.logs, SERVICE_QUEUE_LEVEL);
+	if (restore->machine.logs.level < level)
+		catalog_raise(&restore->machine.logs, level);
 	found_machine(restore, base, many);
 	const struct log_install install = {.base = *base,
 	                                    .first_offset = base->next_offset,

@@ -26,6 +26,8 @@ struct control command_control(const struct service_command *command)
 		                        .log = log, .retain_bytes = command->retain.bytes,
 		                        .retain_ns = command->retain.time_ns, .cap = command->retain.cap};
 	case SERVICE_SET:
+		if (command->set.level != 0) /* request.c asks for the setting afterwards */
+			return CONTROL(RAISE, .level = command->set.level);
 		return CONTROL(SETTING, .key = command->set.key, .key_size = strlen(command->set.key),
 		               .value = command->set.value, .value_size = command->set.size);
 	case SERVICE_OPEN_SESSION:

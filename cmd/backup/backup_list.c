@@ -43,7 +43,7 @@ static int check_rights(struct copy *copy)
 	if (rc != -EACCES)
 		return remote_fail(copy->fetch.remote, rc, "the logs cannot be listed", copy->fetch.err);
 	clog_error_set(copy->fetch.err, rc,
-	               "logs may be hidden from this client, and nothing was copied: let it consume all logs (*) in "
+	               "logs may be hidden from this client, and nothing was copied: let it read all logs (*) in "
 	               "the access list, or use --permitted-only");
 	return CLOG_FAILED;
 }

@@ -260,7 +260,7 @@ static int print_dashboards(const struct plan *plan, struct clog_error *err)
 	}
 	if (status != CLOG_OK)
 		return status;
-	return output_print(err, "It asks for a token: clog token create browser --grant observe,consume --ttl 30d\n");
+	return output_print(err, "It asks for a token: clog token create browser --grant observe,read --ttl 30d\n");
 }
 
 static int print_steps(const struct plan *plan, struct clog_error *err)

@@ -35,7 +35,11 @@ int clog_raise(const struct target *target, int argc, char *argv[], struct clog_
 	int status = remote_open(&remote, target, 1, err);
 	if (status != CLOG_OK)
 		return status;
-	const int rc = remote_command(&remote, &command);
+	int rc = remote_command(&remote, &command);
+	while (rc == -EINVAL && optind == argc && command.level > 1) { /* an older server has fewer levels */
+		command = (struct service_command){.kind = SERVICE_RAISE, .level = command.level - 1};
+		rc = remote_command(&remote, &command);
+	}
 	status = rc == 0 ? print(command.cluster_level, err) : remote_explain(&remote, &command, rc, err);
 	remote_close(&remote);
 	return status;

@@ -1,6 +1,7 @@
 /* A new cluster with the records and the settings of a backup: the data folder of its first member. */
 #include "cmd/tool/clog.h"
 
+#include "base/auth/auth.h"
 #include "base/error/error.h"
 #include "cluster/cluster.h"
 #include "cmd/backup/backup.h"
@@ -20,6 +21,7 @@
 #include <pwd.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/random.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -63,14 +65,29 @@ struct restoring {
 	bool begun; /* the log has its base: */
 	struct log_tail base;
 	bool attributes; /* a restored record has them */
+	unsigned level;  /* that the settings need; 0: any */
 };
+
+static int take_level(void *arg, const struct cluster_saved *saved)
+{
+	struct restoring *const to = arg;
+	for (size_t i = 0; i < saved->setting_count; i++) {
+		const struct service_setting *const one = &saved->settings[i];
+		const int level = auth_setting_level(&(struct auth_setting){one->key, one->value, one->size});
+		if (level < 0)
+			return level;
+		to->level = MAX(to->level, (unsigned)level);
+	}
+	to->many = to->many || to->level != 0;
+	return 0;
+}
 
 static int begin(struct restoring *to, const struct log_tail *base, struct clog_error *err)
 {
 	to->begun = true;
 	to->base = *base;
-	return cluster_restore_begin(to->restore, base, to->state->data, to->state->size, to->many, to->attributes,
-	                             err);
+	const unsigned level = MAX(to->level, to->attributes ? SERVICE_QUEUE_LEVEL : 0);
+	return cluster_restore_begin(to->restore, base, to->state->data, to->state->size, to->many, level, err);
 }
 
 /* A stream of a single log has met a gap: the frames so far give way to a new base at the end. */
@@ -159,9 +176,12 @@ static int fill(struct backup_reader *reader, struct cluster_restore *restore, c
 	                       .fill = {cluster_restore_log(restore), reader->state.compresses},
 	                       .many = reader->state.many || reader->state.attributes};
 	uint64_t records;
+	int rc = cluster_saved_decode(to.state->data, to.state->size, take_level, &to);
+	if (rc != 0)
+		return clog_error_set(err, rc, "%s: %s", reader->path, strerror(-rc));
 	backup_count(&reader->state, &records); /* 0 at a stream's beginning */
 	progress_begin("restoring", records);
-	int rc = backup_reader_run(reader, take_record, &to, err);
+	rc = backup_reader_run(reader, take_record, &to, err);
 	if (rc == 0 && reader->log == NULL)
 		rc = select_log(reader, only, true, err);
 	if (rc == 0)

@@ -70,7 +70,8 @@ static int take_words(struct words *words, int argc, char *argv[], struct clog_e
 		return clog_refuse(err, "--json is for clog token list");
 	if (creates && words->grant == NULL)
 		return clog_refuse(err,
-		                   "--grant is missing: produce, consume, observe or admin, with commas between them");
+		                   "--grant is missing: produce, read, consume, observe or admin, with commas between "
+		                   "them");
 	if (!creates && (words->grant != NULL || words->out != NULL || words->ttl_s != 0))
 		return clog_refuse(err, "--grant, --ttl and --out are for clog token create");
 	return CLOG_OK;
@@ -143,6 +144,11 @@ static int register_token(const struct target *target, struct words *words, cons
 	status = settings_read(&remote, refuse_taken, words, err);
 	if (status == CLOG_OK)
 		status = settings_write(&remote, key, value, strlen(value), err);
+	/* An older server only says that the token is malformed. */
+	if (status != CLOG_OK && err->code == -EINVAL &&
+	    auth_setting_level(&(struct auth_setting){key, value, strlen(value)}) > 0)
+		clog_error_set(err, -EPROTONOSUPPORT,
+		               "the server runs a version of clog that has no read-only right: upgrade it");
 	remote_close(&remote);
 	return status;
 }

@@ -65,7 +65,7 @@ static int find_logs(struct listing *listing)
 }
 
 /* A log may have been removed since it was listed. And an older server also lists those that the caller may not
- * consume. */
+ * read. */
 static void take_status(struct listing *listing, int status)
 {
 	listing->answered++;

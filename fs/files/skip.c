@@ -55,10 +55,10 @@ static void skip_next(struct fs *fs, fuse_req_t req, struct skipping *skipping)
 		free(skipping);
 		return;
 	}
-	const struct service_command command = {.kind = SERVICE_SKIP,
-	                                        .log = node_log(&fs->keep, skipping->node),
-	                                        .reader = (uint32_t)node_log_number(&fs->keep, skipping->node),
-	                                        .offset = skipping->list.offsets[skipping->done++]};
+	struct service_command command = {.kind = SERVICE_SKIP,
+	                                  .log = node_log(&fs->keep, skipping->node),
+	                                  .reader = (uint32_t)node_log_number(&fs->keep, skipping->node),
+	                                  .offset = skipping->list.offsets[skipping->done++]};
 	const int rc = gate_judge(&skipping->caller, &command);
 	struct skip_step *step = rc == 0 ? malloc(sizeof *step) : NULL;
 	if (step == NULL) {

@@ -40,7 +40,7 @@ bool names_may_consume(const struct fs *fs, struct auth_principal principal, uin
 {
 	struct service_log known;
 	return service_log(fs->service, log, &known) == 0 &&
-	       auth_authorize(fs->auth, &principal, AUTH_CONSUME, known.name) == 0;
+	       auth_authorize(fs->auth, &principal, AUTH_READ, known.name) == 0;
 }
 
 static bool is_inherited(const struct key_file *file, pid_t caller)

@@ -368,7 +368,7 @@ static void run_change(struct http_request *request)
 	const struct service_bytes key = request->target.key, to = request->target.to;
 	const bool renames = request->method == HTTP_POST;
 	const bool looks = renames || request->if_match[0] != '\0' || request->if_none_match[0] != '\0';
-	if (looks && !http_allow(request, AUTH_CONSUME))
+	if (looks && !http_allow(request, AUTH_READ))
 		return;
 	if (request->method != HTTP_PUT && request->body_size > 0)
 		http_answer_error(request, -EINVAL, "this request has no body");

@@ -90,6 +90,17 @@ static void take_caller(struct http_request *request, const struct http_lines *l
 		gate_token(&request->caller, rc == 0 ? token : NULL, rc == 0 ? strlen(token) : 0);
 }
 
+static unsigned action_on_readers(const struct http_request *request)
+{
+	const enum http_route route = request->target.route;
+	const bool shows = request->method == HTTP_GET || request->method == HTTP_HEAD;
+	if (route >= HTTP_READER_REDRIVE)
+		return AUTH_CONSUME;
+	if (route == HTTP_READER_HOLDERS || route == HTTP_READER_FAILING)
+		return gate_action(route == HTTP_READER_HOLDERS ? SERVICE_FIND_HOLDERS : SERVICE_FIND_FAILING);
+	return gate_action(shows ? SERVICE_FIND_READERS : http_readers_kind(request));
+}
+
 /* The right that a route takes. A command is judged again once it is complete. */
 static unsigned action_of(const struct http_request *request)
 {
@@ -98,8 +109,7 @@ static unsigned action_of(const struct http_request *request)
 	if (http_target_is_topic(&request->target))
 		return http_topics_action(request);
 	if (request->target.route >= HTTP_READERS)
-		return changes || request->target.route == HTTP_READER_SKIP ? gate_action(http_readers_kind(request))
-		                                                            : AUTH_CONSUME;
+		return action_on_readers(request);
 	switch (request->target.route) {
 	case HTTP_BOOK:
 	case HTTP_RECORDS:
@@ -107,13 +117,13 @@ static unsigned action_of(const struct http_request *request)
 	case HTTP_LINES:
 	case HTTP_TAIL:
 	case HTTP_RETENTION:
-		return changes ? AUTH_ADMIN : request->method == HTTP_POST ? AUTH_PRODUCE : AUTH_CONSUME;
+		return changes ? AUTH_ADMIN : request->method == HTTP_POST ? AUTH_PRODUCE : AUTH_READ;
 	case HTTP_LOGS:
 	case HTTP_ONE_LOG:
 		return changes ? AUTH_ADMIN : GATE_ANY;
 	case HTTP_KEYS:
 	case HTTP_KEY: /* a change that looks the key up takes both */
-		return changes || request->method == HTTP_POST ? AUTH_PRODUCE : AUTH_CONSUME;
+		return changes || request->method == HTTP_POST ? AUTH_PRODUCE : AUTH_READ;
 	case HTTP_LEVEL:
 	case HTTP_COMPRESSION:
 		return changes ? AUTH_ADMIN : AUTH_OBSERVE;

@@ -72,7 +72,7 @@ static void more(struct http_request *request)
 {
 	struct service_log log = {0};
 	/* A right that was taken away ends what it allowed. */
-	if (!http_allow(request, AUTH_CONSUME)) {
+	if (!http_allow(request, AUTH_READ)) {
 		request->close_code = HTTP_CLOSE_POLICY;
 		http_answer_finish(request);
 		return;

@@ -30,8 +30,9 @@ int32_t apis_operations(const struct request *request, bool asked, enum apis_res
 		unsigned action;
 		int32_t bits[APIS_CLUSTER + 1]; /* by resource */
 	} rights[] = {{GATE_ANY, {DESCRIBE | DESCRIBE_CONFIGS, 0, DESCRIBE | DESCRIBE_CONFIGS}},
-	              {GATE_READERS, {0, READ | DESCRIBE | DELETE, 0}},
-	              {AUTH_CONSUME, {READ, 0, 0}},
+	              {GATE_SEE_READERS, {0, DESCRIBE, 0}},
+	              {GATE_READERS, {0, READ | DELETE, 0}},
+	              {AUTH_READ, {READ, 0, 0}},
 	              {AUTH_PRODUCE, {WRITE, 0, IDEMPOTENT_WRITE}},
 	              {AUTH_ADMIN, {CREATE | DELETE | ALTER | ALTER_CONFIGS, 0, CREATE}}};
 	int32_t bits = 0;

@@ -94,9 +94,17 @@ int16_t coordinator_code(int status)
 	}
 }
 
+unsigned coordinator_action(const struct request *request)
+{
+	const struct api *api = request->api;
+	const bool shows = api == &coordinator_find_api || api == &offsets_fetch_api || api == &group_admin_list_api ||
+	                   api == &group_admin_describe_api;
+	return shows ? GATE_SEE_READERS : GATE_READERS;
+}
+
 static int16_t check_right(struct request *request)
 {
-	return coordinator_code(gate_check(&request->connection->caller, GATE_READERS, NULL));
+	return coordinator_code(gate_check(&request->connection->caller, coordinator_action(request), NULL));
 }
 
 int16_t coordinator_check(struct request *request)

@@ -51,7 +51,9 @@ bool coordinator_tick(struct kafka *kafka);
 /* Once no request is under way. */
 void coordinator_finish(struct kafka *kafka);
 
-/* Checks the caller's right to use groups, and that this member is the coordinator. Returns Kafka's code; with
+/* The gate's action for a request about groups or their offsets. */
+unsigned coordinator_action(const struct request *request);
+/* Checks that action on some log, and that this member is the coordinator. Returns Kafka's code; with
  * KAFKA_OK, kafka->coordinator exists. */
 int16_t coordinator_check(struct request *request);
 /* The same for one group; writes the name of its readers. */

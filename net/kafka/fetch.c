@@ -239,7 +239,7 @@ static void look(struct request *request)
 	request->connection->awaits_turn = false;
 	for (struct part *part = fetch->parts; part < fetch->parts + fetch->count; part++) {
 		if (part == fetch->parts || part[-1].topic != part->topic)
-			error = topic_check(request, AUTH_CONSUME, part->topic->name);
+			error = topic_check(request, AUTH_READ, part->topic->name);
 		if (error == KAFKA_OK && !current)
 			error = KAFKA_NOT_LEADER_OR_FOLLOWER;
 		sure = look_at(request, part, error) && sure;

@@ -43,7 +43,7 @@ static bool collect(struct request *request, struct survey *survey)
 		return false;
 	for (uint32_t slot = 0; service_log_next(service, &slot, &log);) {
 		struct service_reader reader = {0};
-		if (!gate_has(&request->connection->caller, GATE_READERS, log.name))
+		if (!gate_has(&request->connection->caller, coordinator_action(request), log.name))
 			continue;
 		while (survey->count < SERVICE_READERS_MAX &&
 		       service_reader_next(service, log.id, reader.name, &reader)) {

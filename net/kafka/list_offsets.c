@@ -231,7 +231,7 @@ static void go_on(struct request *request)
 		struct topic *topic = &answer->topics.items[listing->topic];
 		if (listing->partition == 0) {
 			topic->name = from->name;
-			listing->error = topic_check(request, AUTH_CONSUME, from->name);
+			listing->error = topic_check(request, AUTH_READ, from->name);
 			if (listing->error == KAFKA_OK && !(request->confirmed && listener_leads(request->kafka)))
 				listing->error = KAFKA_NOT_LEADER_OR_FOLLOWER;
 			if (!REQUEST_ARRAY(request, topic->partitions, from->partitions.count))

@@ -20,7 +20,7 @@ int16_t offsets_check_topic(struct request *request, int16_t code, const char *t
 {
 	if (code != KAFKA_OK)
 		return code;
-	return topic_check(request, GATE_READERS, topic);
+	return topic_check(request, coordinator_action(request), topic);
 }
 
 int16_t offsets_add(struct request *request, const char *topic, int32_t partition, struct service_commit row)

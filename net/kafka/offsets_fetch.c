@@ -114,7 +114,7 @@ static void list_all(struct request *request, struct result *result)
 		fetching->all_topics = request_allocate(request, (SERVICE_LOGS_MAX + 1) * sizeof(struct topic));
 	for (uint32_t slot = 0; !request->failed && service_log_next(request->kafka->service, &slot, &log);)
 		count += service_topic_flaw(log.name) == NULL &&
-		         gate_has(&request->connection->caller, GATE_READERS, log.name) &&
+		         gate_has(&request->connection->caller, GATE_SEE_READERS, log.name) &&
 		         list_topic(request, log.name, &fetching->all_topics[count]);
 	if (REQUEST_ARRAY(request, result->topics, count) && count > 0)
 		memcpy(result->topics.items, fetching->all_topics, count * sizeof(struct topic));

@@ -217,7 +217,7 @@ static void finish(struct call *call)
 
 /* What both have alike. */
 #define CONSUME                                                                                                        \
-	.action = AUTH_CONSUME, .begin = begin, .message = message, .more = consume_serve, .drain = drain,             \
+	.action = AUTH_READ, .begin = begin, .message = message, .more = consume_serve, .drain = drain,                \
 	.stop = consume_stop, .leave = METHOD_LOG, .finish = finish
 
 const struct method consume_one = {.path = "/log.v1.Log/Consume", .timeout_ms = RPC_ANSWER_MS, CONSUME};

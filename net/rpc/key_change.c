@@ -92,7 +92,7 @@ static void start(struct call *call, ProtobufCBinaryData key, const Log__V1__Key
 	change->log = call->log.id;
 	change->key = record_bytes(key, true);
 	if (!take_condition(call, condition, &change->version) ||
-	    (service_key_change_reads(change) && !allow_action(call, AUTH_CONSUME)))
+	    (service_key_change_reads(change) && !allow_action(call, AUTH_READ)))
 		return;
 	fields[count++] = &change->key;
 	fields[count++] = &change->value;

@@ -210,7 +210,7 @@ static bool is_listed(const struct call *call, const Clog__V1__ListLogsRequest *
 	if (!request->with_readers)
 		return gate_has(&call->caller, GATE_ANY, log->name);
 	return service_reader_next(call->rpc->service, log->id, "", &first) &&
-	       gate_has(&call->caller, AUTH_CONSUME, log->name);
+	       gate_has(&call->caller, GATE_SEE_READERS, log->name);
 }
 
 static void give(struct call *call, const Clog__V1__ListLogsRequest *request)

@@ -296,7 +296,7 @@ static bool message(struct call *call, const void *data, size_t size)
 	produce->batch.log = call->log.id;
 	produce->batch.by_key = call->method == &produce_by_key;
 	/* Its refusal tells that a key has changed. */
-	if (produce->batch.by_key && !allow_action(call, AUTH_CONSUME))
+	if (produce->batch.by_key && !allow_action(call, AUTH_READ))
 		return false;
 	const int rc = batch_add(&produce->batch, request);
 	if (rc == -EMSGSIZE) {

@@ -28,7 +28,7 @@ void read_serve(struct call *call);
 
 /* All of a method but its path and its message. */
 #define READ_METHOD                                                                                                    \
-	.leave = METHOD_LOG, .action = AUTH_CONSUME, .timeout_ms = RPC_ANSWER_MS, .begin = read_begin,                 \
+	.leave = METHOD_LOG, .action = AUTH_READ, .timeout_ms = RPC_ANSWER_MS, .begin = read_begin,                    \
 	.more = read_more, .drain = read_drain, .stop = read_stop, .finish = read_finish
 int read_begin(struct call *call);
 void read_more(struct call *call);

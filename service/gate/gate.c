@@ -90,15 +90,21 @@ bool gate_token_has_ended(const struct gate_caller *caller)
 	                                       auth_authorize_any(caller->policy, &caller->principal, NULL) == -EACCES);
 }
 
+/* For an action that admin also allows, the other right that does. */
+static unsigned least_right(unsigned action)
+{
+	return action == GATE_READERS ? AUTH_CONSUME : action == GATE_SEE_READERS ? AUTH_READ : action;
+}
+
 static int authorize(const struct gate_caller *caller, unsigned action, const char *log)
 {
 	if (caller->token_status != 0)
 		return caller->token_status;
 	if (action == GATE_ANY)
 		return auth_authorize_any(caller->policy, &caller->principal, log);
-	if (action == GATE_READERS && auth_authorize(caller->policy, &caller->principal, AUTH_ADMIN, log) == 0)
+	if (action != least_right(action) && auth_authorize(caller->policy, &caller->principal, AUTH_ADMIN, log) == 0)
 		return 0;
-	return auth_authorize(caller->policy, &caller->principal, action == GATE_READERS ? AUTH_CONSUME : action, log);
+	return auth_authorize(caller->policy, &caller->principal, least_right(action), log);
 }
 
 bool gate_has(const struct gate_caller *caller, unsigned action, const char *log)
@@ -113,7 +119,7 @@ int gate_check(struct gate_caller *caller, unsigned action, const char *log)
 	const int rc = authorize(caller, action, log);
 	if (rc == 0)
 		return 0;
-	const char *name = action == GATE_ANY ? NULL : auth_action_name(action == GATE_READERS ? AUTH_CONSUME : action);
+	const char *name = action == GATE_ANY ? NULL : auth_action_name(least_right(action));
 	if (rc != -EAGAIN)
 		observe_denied(caller->door, auth_text(principal, text), name != NULL ? name : "any",
 		               log != NULL ? log : SERVICE_DEFAULT_LOG_NAME,
@@ -132,16 +138,18 @@ int gate_check(struct gate_caller *caller, unsigned action, const char *log)
 
 static unsigned action_of(enum service_right right)
 {
-	return right == SERVICE_RIGHT_ANY       ? GATE_ANY
-	       : right == SERVICE_RIGHT_PRODUCE ? AUTH_PRODUCE
-	       : right == SERVICE_RIGHT_CONSUME ? AUTH_CONSUME
-	                                        : AUTH_ADMIN;
+	return right == SERVICE_RIGHT_ANY             ? GATE_ANY
+	       : right == SERVICE_RIGHT_PRODUCE       ? AUTH_PRODUCE
+	       : right == SERVICE_RIGHT_READ          ? AUTH_READ
+	       : right == SERVICE_RIGHT_READ_OR_ADMIN ? GATE_SEE_READERS
+	       : right == SERVICE_RIGHT_CONSUME       ? AUTH_CONSUME
+	                                              : AUTH_ADMIN;
 }
 
 unsigned gate_action(enum service_command_kind kind)
 {
 	const struct service_command_row *row = service_command_row(kind);
-	return row->right == SERVICE_RIGHT_CONSUME && !row->read_only ? GATE_READERS : action_of(row->right);
+	return row->right == SERVICE_RIGHT_CONSUME ? GATE_READERS : action_of(row->right);
 }
 
 /* Puts the cause before the sentence of a failed check. */
@@ -244,6 +252,20 @@ static int judge_redrive(struct gate_caller *caller, const struct service_comman
 	               : refuse(caller, rc, service_log_reason(caller->service, command, rc, text));
 }
 
+static int judge_setting(struct gate_caller *caller, struct service_command *command)
+{
+	const struct auth_setting setting = {command->set.key, command->set.value, command->set.size};
+	struct clog_error err = {0};
+	const int level = auth_setting_level(&setting);
+	if (level < 0)
+		return refuse(caller, level, "out of memory");
+	command->set.level = (unsigned)level;
+	if (command->set.force || strcmp(setting.key, AUTH_ACL_KEY) != 0)
+		return 0;
+	const int rc = auth_acl_keeps(setting.value, setting.size, &caller->principal, caller->log, &err);
+	return rc == 0 ? 0 : refuse(caller, rc, err.text);
+}
+
 int gate_take(struct gate_caller *caller, const char *log)
 {
 	const int rc = gate_check(caller, AUTH_CONSUME, log);
@@ -273,13 +295,12 @@ void gate_worker(const struct gate_caller *caller, uint32_t pid, struct service_
 	memccpy(worker->name, auth_text(&caller->principal, text), '\0', sizeof worker->name - 1);
 }
 
-int gate_judge(struct gate_caller *caller, const struct service_command *command)
+int gate_judge(struct gate_caller *caller, struct service_command *command)
 {
 	const struct service_command_row *row = service_command_row(command->kind);
 	const enum service_right right = service_command_right(caller->service, command);
 	struct service_log log = {.name = SERVICE_DEFAULT_LOG_NAME};
 	struct service_reader reader = {0};
-	struct clog_error err = {0};
 	const char *name = row->subject == SERVICE_OF_LOG_NAME ? command->name : log.name;
 	const char *key = row->subject == SERVICE_OF_READERS ? command->name : NULL;
 	if (command->kind == SERVICE_SET)
@@ -294,13 +315,10 @@ int gate_judge(struct gate_caller *caller, const struct service_command *command
 	snprintf(caller->key, sizeof caller->key, "%s", key != NULL ? key : "");
 	caller->place = reader.offset;
 	/* A session serves all logs, so the right on any one opens it. */
-	int rc = gate_check(caller, action_of(right), command->kind == SERVICE_OPEN_SESSION ? NULL : name);
+	const int rc = gate_check(caller, action_of(right), command->kind == SERVICE_OPEN_SESSION ? NULL : name);
 	if (rc == 0 && command->kind == SERVICE_DELIVERY)
 		return judge_delivery(caller, command, &reader.delivery);
 	if (rc == 0 && command->kind == SERVICE_REDRIVE)
 		return judge_redrive(caller, command);
-	if (rc != 0 || command->kind != SERVICE_SET || command->set.force || strcmp(caller->key, AUTH_ACL_KEY) != 0)
-		return rc;
-	rc = auth_acl_keeps(command->set.value, command->set.size, &caller->principal, name, &err);
-	return rc == 0 ? 0 : refuse(caller, rc, err.text);
+	return rc == 0 && command->kind == SERVICE_SET ? judge_setting(caller, command) : rc;
 }

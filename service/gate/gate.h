@@ -11,6 +11,7 @@
 /* An action is an enum auth_action, or one of these. */
 #define GATE_ANY AUTH_ACTION_COUNT           /* any right; it also shows a log, with its offsets and retention */
 #define GATE_READERS (AUTH_ACTION_COUNT + 1) /* consume or admin: which one a change takes depends on the reader */
+#define GATE_SEE_READERS (AUTH_ACTION_COUNT + 2) /* read or admin: lists readers and groups, with their settings */
 
 /* The caller of one request. Must not be copied: the principal's name points into it. */
 struct gate_caller {
@@ -51,8 +52,8 @@ int gate_check(struct gate_caller *caller, unsigned action, const char *log);
 unsigned gate_action(enum service_command_kind kind);
 /* Judges a complete command, just before service_command. Errors as for gate_check; also -EIDRM (its log was removed)
  * and -EINVAL (an access list, not forced, that would lock the caller out) and those of gate_dead_letter, each with a
- * sentence. */
-int gate_judge(struct gate_caller *caller, const struct service_command *command);
+ * sentence; -ENOMEM. It gives a SERVICE_SET the level that its value needs. */
+int gate_judge(struct gate_caller *caller, struct service_command *command);
 
 /* Gives the id of a dead-letter log, for SERVICE_DELIVERY. The caller must have the right to produce there, which is
  * checked first, so that a refusal does not reveal whether the log exists. Errors as for gate_check; also -EINVAL (the

@@ -13,10 +13,12 @@ bool check_has_group(const struct service_topic_request *request)
 unsigned topic_admin_action(const struct service_topic_request *request)
 {
 	if (request->kind == SERVICE_GROUPS_LIST || request->kind == SERVICE_GROUP_SHOW)
-		return AUTH_CONSUME;
+		return GATE_SEE_READERS;
 	if (!service_topic_changes(request))
 		return GATE_ANY;
-	return check_has_group(request) && request->kind != SERVICE_TOPIC_FLAG ? GATE_READERS : AUTH_ADMIN;
+	if (request->kind == SERVICE_TOPIC_FLAG)
+		return gate_action(request->flag);
+	return check_has_group(request) ? GATE_READERS : AUTH_ADMIN;
 }
 
 /* A list also has the logs that are part of no topic, so these can be shown, too. */

@@ -131,7 +131,7 @@ static void judge_partitions(struct change *change)
 		plan_lane(change, lane, i);
 		if (!plan_command(lane))
 			continue;
-		const struct service_command *command = &lane->command;
+		struct service_command *command = &lane->command;
 		const int rc = gate_judge(change->caller, command);
 		if (command->kind == SERVICE_CREATE_LOG)
 			new_logs += change->first.compact ? 2 : 1;

@@ -30,7 +30,7 @@ static void sort_topics(struct listing *listing)
 /* A right on a topic's name covers all its partitions. */
 static int add_topic(struct listing *listing, const struct service_log *log)
 {
-	struct listed_topic topic = {.shows_readers = gate_has(listing->caller, AUTH_CONSUME, log->name)};
+	struct listed_topic topic = {.shows_readers = gate_has(listing->caller, GATE_SEE_READERS, log->name)};
 	memcpy(topic.name, log->name, strlen(log->name) + 1);
 	if (service_topic_flaw(log->name) == NULL)
 		topic.sum = service_topic(listing->caller->service, log->name);

@@ -79,7 +79,7 @@ void topic_admin_print_log(FILE *file, const struct gate_caller *caller, const s
 		fprintf(file, ",\"start_offset\":%" PRIu64, service_log_start(log));
 	for (struct service_reader reader = {0}; service_reader_next(caller->service, log->id, reader.name, &reader);)
 		add_reader(&sum, reader.name, service_reader_lag(log, &reader), reader.failing, reader.paused);
-	if (sum.count > 0 && (gate_has(caller, AUTH_CONSUME, log->name) || observes(caller)))
+	if (sum.count > 0 && (gate_has(caller, GATE_SEE_READERS, log->name) || observes(caller)))
 		print_readers(file, &sum);
 	fputc('}', file);
 }

@@ -96,7 +96,8 @@ class Pages(unittest.TestCase):
         row = 'OPTION(TOKEN_NOTE, "note", \'z\', "old|new", "is remembered")\n'
         table = commands.Table(commands.read(commands.TABLE).replace("OPTION(TOKEN_TTL,", row + "OPTION(TOKEN_TTL,"))
         made = {path: make(table, commands.read(path)) for path, make in commands.FILES.items()}
-        self.assertRegex(commands.help_source(table), r"clog token create .*\[-z old\|new \| --note old\|new\]")
+        self.assertRegex(commands.help_source(table),
+                         r"clog token create .*(\n.*)?\[-z old\|new \| --note old\|new\]")
         self.assertRegex(commands.help_source(table), r"-z, --note old\|new +is remembered")
         self.assertRegex(made["docs/clog.1"], r"\.It Fl z .* Fl -note .*\nIs remembered")
         self.assertRegex(made["docs/clog.bash"], r"token/\*\) .* -z --note ")

@@ -78,7 +78,7 @@ static int mounted_for_producers(void **state)
 
 static int mounted_for_consumers(void **state)
 {
-	return mounted_to_all_of(state, 1u << AUTH_CONSUME);
+	return mounted_to_all_of(state, 1u << AUTH_READ);
 }
 
 static int mounted_for_observers(void **state)

@@ -324,8 +324,11 @@ static void set(struct client *client)
 	                                       : world_between(world, 1, world_chance(world, 50) ? sizeof value : 100);
 	for (size_t i = 0; i < size && i < 8; i++)
 		value[i] = (unsigned char)world_between(world, 0, 255);
+	/* In few lives, so that in the others the level rises step by step. */
+	const bool raises = client->sim->many && client->sim->options.seed % 32 == 5;
 	client_ask(client->node, client,
-	           &(struct service_command){.kind = SERVICE_SET, .set.key = key, .set.value = value, .set.size = size});
+	           &(struct service_command){.kind = SERVICE_SET,
+	                                     .set = {key, value, size, .level = raises ? SERVICE_LEVEL_MAX : 0}});
 }
 
 /* ---- What they do ---- */

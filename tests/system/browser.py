@@ -289,7 +289,7 @@ class Pages(member.MemberTest):
             value = f"clog-token/1 grants={rights} created=1 until=0 sha256={hashlib.sha256(token.encode()).hexdigest()}"
             stubs.clog_pb2_grpc.ClogStub(ops.channel).Command(stubs.clog_pb2.CommandRequest(
                 kind=6, key="token/page", setting=value.encode()), timeout=20)
-        grant("consume,observe")
+        grant("read,observe")
         url = f"https://{self.address}/"
         self.browser.open(url)
         until(lambda: "401" in (self.browser.text("#notice") or ""), 20, "it says that a token is needed")

@@ -378,13 +378,18 @@ class Alone(DashboardTest):
         self.shows("#reader", "Sent 1 dead letter back", "0 waiting")
         self.assertEqual(door.get("/v1/logs/mail/records/5").body, b"job 2")
 
-        # Someone who may only consume.
-        made = door.post("/v1/tokens", '{"name":"viewer","grants":["consume","observe"]}', JSON)
+        # Someone who may only read.
+        made = door.post("/v1/tokens", '{"name":"viewer","grants":["read","observe"]}', JSON)
         self.browser.type("#token", made.json["token"])
         self.shows("#reader", "1 failing record")
         self.browser.click("#reader-pause")
         self.shows("#acted", "The reader was not paused", "admin", "(403)")
         self.assertIs(door.get(send + "/paused").json, False)
+        self.browser.click("#failing td button")
+        self.shows("#confirm", "Skip record 1?")
+        self.press(TAB, ENTER)
+        self.shows("#acted", "may not consume", "(403)")
+        self.assertEqual(door.get(send + "/skipped").json, 1)
         door.ask("DELETE", send)
         self.assertNotIn("Pause", self.shows("#reader", "does not exist"))
 
@@ -472,7 +477,7 @@ class Topics(DashboardTest):
         self.shows("#log-title", "orders@5", "partition 5 of the topic")
         self.retain("8")
         self.shows("#retained", "of orders is now 8 d")
-        made = door.post("/v1/tokens", '{"name":"viewer","grants":["consume"]}', JSON)
+        made = door.post("/v1/tokens", '{"name":"viewer","grants":["read"]}', JSON)
         self.browser.type("#token", made.json["token"])
         self.shows("#notice", "right to observe")
         self.retain("9")

@@ -14,8 +14,8 @@ from member import MemberTest, main, mounts, read
 from stubs import clog_pb2
 from wait import until
 
-RAISED = b"level 4: members need clog 0.4.0 or later, so there is no way back to 0.3.0\n"
-JOBS = "retries, delays and pauses of work queues, compaction, compression, caps"
+RAISED = b"level 5: members need clog 0.5.0 or later, so there is no way back to 0.4.0\n"
+JOBS = "retries, delays and pauses of work queues, compaction, compression, caps, the read-only right"
 GAINS = "more logs, readers, work queues, keys, Kafka's producers and groups, " + JOBS
 
 
@@ -59,7 +59,7 @@ class Alone(Steps, MemberTest):
     def test_a_new_cluster_needs_no_command(self):
         self.member.start()
         self.assert_level(1)
-        self.assertIn(f"\nhealth   ok\nlevel    1 (can be raised to 4, and rises by itself at the first use of {GAINS})"
+        self.assertIn(f"\nhealth   ok\nlevel    1 (can be raised to 5, and rises by itself at the first use of {GAINS})"
                       "\n\nNAME ", self.clog("status").decode())
         self.assertEqual(self.clog("cluster", "raise", "1"), b"level 1\n")
         os.mkdir(self.member.path("orders"))
@@ -69,8 +69,11 @@ class Alone(Steps, MemberTest):
         self.assert_level(3)
         self.assertIn(f"first use of {JOBS})", self.clog("status").decode())
         self.shell("mkdir mnt/log/readers/r && echo retry=1s > mnt/log/readers/r/delivery")
+        self.shell("echo 'p, read, *, *' > mnt/acl")
         self.assert_level(4)
-        self.assertIn(b"\nlevel    4\n\n", self.clog("status"))
+        self.shell("echo 'p, ann, *, read' > mnt/acl")
+        self.assert_level(5)
+        self.assertIn(b"\nlevel    5\n\n", self.clog("status"))
 
     def test_raising_keeps_the_records_never_lowers_and_lasts(self):
         self.member.start()
@@ -80,33 +83,33 @@ class Alone(Steps, MemberTest):
         self.assertEqual(self.clog("cluster", "raise"), RAISED)
         commit = read(self.member.path("status/commit"))
         self.assertEqual(self.clog("cluster", "raise", "2"), RAISED)
-        self.assertEqual(self.door.ask("PUT", "/v1/level", "3").json, 4)
+        self.assertEqual(self.door.ask("PUT", "/v1/level", "3").json, 5)
         self.shell("echo 1 > mnt/status/level")
         self.assertEqual(read(self.member.path("status/commit")), commit)
         with open(self.member.path("status/level"), "r+b", buffering=0) as file:
             self.member.hand_over()
-            self.assertEqual((file.read(), file.write(b"3\n")), (b"4\n", 2))
+            self.assertEqual((file.read(), file.write(b"3\n")), (b"5\n", 2))
         self.member.kill()
         self.member.start()
         self.assert_log([b"1\n", b"2\n", b"3\n"])
-        self.assert_level(4)
+        self.assert_level(5)
 
     def test_a_level_that_does_not_exist_is_refused(self):
         self.member.start()
         client = stubs.Client(self.server)
         self.addCleanup(client.close)
-        for word in "0", "5", "4294967299", "-1", "three", "":
+        for word in "0", "6", "4294967299", "-1", "three", "":
             self.clog("cluster", "raise", "--", word, status=2)
-            self.assertIn("has 1 to 4", self.complaint)
+            self.assertIn("has 1 to 5", self.complaint)
             self.assertEqual(self.refusal(self.member.path("status/level"), word.encode() + b"\n"), errno.EINVAL)
             self.assertEqual(self.door.ask("PUT", "/v1/level", word).status, 400)
-        self.assert_told(self.member, 'file=status/level text=5 uid=0 error="Invalid argument" reason="there is no')
-        self.assertIn(b"has 1 to 4", self.door.ask("PUT", "/v1/level", "5").body)
-        for level in 0, 5:
+        self.assert_told(self.member, 'file=status/level text=6 uid=0 error="Invalid argument" reason="there is no')
+        self.assertIn(b"has 1 to 5", self.door.ask("PUT", "/v1/level", "6").body)
+        for level in 0, 6:
             with self.assertRaises(grpc.RpcError) as raised:
                 client.clog.RaiseLevel(clog_pb2.RaiseLevelRequest(level=level), timeout=60)
             self.assertEqual(raised.exception.code(), grpc.StatusCode.INVALID_ARGUMENT)
-            self.assertIn("has 1 to 4", raised.exception.details())
+            self.assertIn("has 1 to 5", raised.exception.details())
         self.assert_level(1)
         self.assertEqual(client.clog.RaiseLevel(clog_pb2.RaiseLevelRequest(level=2), timeout=60).value, 2)
 
@@ -120,12 +123,13 @@ class Alone(Steps, MemberTest):
         self.assertEqual(self.clog("cluster", "raise"), RAISED)
         self.member.kill()
         self.member.start()
-        self.assert_level(4)
+        self.assert_level(5)
 
     def test_a_restored_cluster_has_the_level_that_its_data_needs_and_can_be_raised(self):
         self.member.start()
         for level, step in ((1, "echo x >> mnt/append"), (2, "mkdir mnt/a"), (3, f"{clog()} append --key k --null"),
-                            (4, f"{clog()} reader create r && {clog()} reader pause r")):
+                            (4, f"{clog()} reader create r && {clog()} reader pause r"),
+                            (5, "echo 'p, ann, *, read' > mnt/acl")):
             self.clog("cluster", "raise")
             self.shell(step, env={**os.environ, "CLOG_SERVER": self.server})
             self.clog("backup", f"copy{level}")
@@ -176,7 +180,7 @@ class Three(Steps, ClusterTest):
         cause = "member n3 cannot be reached, and raising the level needs every member"
         until(lambda: all(read(one.path("cluster/n3/state")) == b"unreachable\n" for one in (first, second)), 60,
               "n3 is missed")
-        self.assertIn(f"level    1 (cannot be raised to 4 for {GAINS}: {cause}", self.clog("status").decode())
+        self.assertIn(f"level    1 (cannot be raised to 5 for {GAINS}: {cause}", self.clog("status").decode())
         self.clog("cluster", "raise", status=1)
         self.assertIn("nothing was changed: ", self.complaint)
         self.assertIn(cause, self.complaint)
@@ -190,10 +194,10 @@ class Three(Steps, ClusterTest):
         self.wait_for_voters(3)
         until(lambda: all(b"can be raised" in self.clog("status", server=f"{self.net}.{n}:8400") for n in (1, 2)), 60,
               "n3 is back")
-        self.assertEqual(self.shell("echo 4 > far/status/level; cat far/status/level"), b"4\n")
+        self.assertEqual(self.shell("echo 5 > far/status/level; cat far/status/level"), b"5\n")
         leader = self.leading()
         leader.kill()
-        until(lambda: all(self.level(one) == b"4\n" for one in self.members if one.process), 60, "all have it")
+        until(lambda: all(self.level(one) == b"5\n" for one in self.members if one.process), 60, "all have it")
         self.leading()
         self.assertEqual(self.clog("cluster", "raise", server=f"{self.net}.{1 if leader is third else 3}:8400"), RAISED)
 

@@ -71,11 +71,11 @@ class Level3(UpgradeTest):
 
     def assert_held_back(self):
         """The member of 0.2.0 prevents the higher levels, and not the level that the cluster has."""
-        cause = "member n3 runs 0.2.0, and level 4 needs 0.4.0 or later: upgrade it"
+        cause = "member n3 runs 0.2.0, and level 5 needs 0.5.0 or later: upgrade it"
         status = self.status_at(self.member.grpc)
         self.assertEqual((status["level"], [one["version"] for one in status["members"] if one["name"] != "n3"]),
                          (2, [NUMBERS[NEW]] * 2))
-        self.assertRegex(status["level_text"], "^cannot be raised to 4 for work queues.*: " + cause)
+        self.assertRegex(status["level_text"], "^cannot be raised to 5 for work queues.*: " + cause)
         command = [program(NEW), "--server", self.member.grpc, "cluster", "raise"]
         self.run_program(command, status=1)
         self.assertIn(cause, self.complaint)

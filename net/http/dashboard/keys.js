@@ -70,7 +70,7 @@ async function findKeys(signal) {
     keyTable.update(keys, `${page}${all && !keys.length ? 'Nothing found. ' : ''}The log has ${count(all, 'key')}.`);
   } catch (error) {
     if (asked === query() && signal.reason?.name !== 'AbortError')
-      keyTable.fail(error, error.status === 403 ? 'You may not see keys: it takes the right to consume.' : undefined);
+      keyTable.fail(error, error.status === 403 ? 'You may not see keys: it takes the right to read.' : undefined);
   }
 }
 

@@ -43,7 +43,7 @@ function watchReaders(signal) {
     if (gone) showRetention();
     if (gone) forgetKeys();
     readerTable.fail(error, gone ? 'No readers.'
-      : error.status === 403 ? 'You may not see readers: it takes the right to consume.' : undefined);
+      : error.status === 403 ? 'You may not see readers: it takes the right to read.' : undefined);
     drawReader();
   });
 }

@@ -177,7 +177,7 @@ async function tail(signal) {
           announce('log-state', 'id' in place ? 'was removed' : 'does not exist');
           forget(place);
         } else if (error instanceof Refusal) pause = REFUSED_MS;
-        announce('tail', error.status === 403 ? 'You may not read records: it takes the right to consume.' : '');
+        announce('tail', error.status === 403 ? 'You may not read records: it takes the right to read.' : '');
       }
     }
     if (paused) announce('tail', 'paused');

@@ -39,7 +39,7 @@ async function findTopic(signal) {
   partitionTable.update(topic.logs.map((log, partition) =>
     ({...log, partition, records: log.next_offset - log.first_offset + (log.kept_records ?? 0),
       bytes: log.bytes + (log.kept_bytes ?? 0)})));
-  groupTable.update(topic.groups ?? [], topic.groups ? '' : 'You may not see groups: it takes the right to consume.');
+  groupTable.update(topic.groups ?? [], topic.groups ? '' : 'You may not see groups: it takes the right to read.');
   await findGroup(signal);
 }
 

@@ -97,7 +97,7 @@ static int may(const struct auth_principal *principal, enum auth_action action)
 	return auth_authorize(&policy, principal, action, "log");
 }
 
-/* What each may of produce, consume, observe and admin. */
+/* What each may of produce, read, consume, observe and admin. */
 static void assert_may(const struct auth_principal *principal, const int expected[AUTH_ACTION_COUNT])
 {
 	int any = -EACCES;
@@ -111,8 +111,8 @@ static void assert_may(const struct auth_principal *principal, const int expecte
 
 #define NO (-EACCES)
 #define WAIT (-EAGAIN)
-static const int all[] = {0, 0, 0, 0}, none[] = {NO, NO, NO, NO}, waits[] = {WAIT, WAIT, WAIT, WAIT};
-static const int all_but_admin[] = {0, 0, 0, NO}, produce[] = {0, NO, NO, NO}, consume[] = {NO, 0, NO, NO};
+static const int all[] = {0, 0, 0, 0, 0}, none[] = {NO, NO, NO, NO, NO}, waits[] = {WAIT, WAIT, WAIT, WAIT, WAIT};
+static const int all_but_admin[] = {0, 0, 0, 0, NO}, produce[] = {0, NO, NO, NO, NO}, consume[] = {NO, 0, 0, NO, NO};
 
 static void without_a_list_certificates_do_all_users_by_their_mode_and_jwts_nothing(void **state)
 {
@@ -178,10 +178,10 @@ static void what_a_list_permits_to_all_a_token_is_not_granted_and_a_user_s_mode_
 	assert_may(&bob, all);
 	assert_may(&stranger, all_but_admin);
 	policy.mode = 0664;
-	assert_may(&stranger, (const int[]){NO, 0, 0, NO});
+	assert_may(&stranger, (const int[]){NO, 0, 0, 0, NO});
 	policy.mode = 0000;
 	assert_may(&stranger, none);
-	assert_may(&owner, (const int[]){NO, NO, NO, 0});
+	assert_may(&owner, (const int[]){NO, NO, NO, NO, 0});
 	assert_may(&root, all);
 }
 
@@ -194,7 +194,7 @@ static void while_it_is_not_known_only_root_and_the_owner_get_in(void **state)
 	for (unsigned i = 0; i < 2; i++) {
 		assert_may(&root, all);
 		assert_may(&owner, all);
-		assert_may(&stranger, (const int[]){WAIT, WAIT, WAIT, NO});
+		assert_may(&stranger, (const int[]){WAIT, WAIT, WAIT, WAIT, NO});
 		assert_may(&alice, waits);
 		assert_may(&bob, waits);
 		assert_may(&early, waits);
@@ -226,7 +226,8 @@ static void a_list_that_cannot_be_read_permits_nothing_and_is_told(void **state)
 {
 	(void)state;
 	assert_int_equal(load("p, *, *, *\np, alice, log, write"), -EBADMSG);
-	assert_string_equal(err.text, "acl: line 2: the action is none of produce, consume, observe, admin and *");
+	assert_string_equal(err.text,
+	                    "acl: line 2: the action is none of produce, read, consume, observe, admin and *");
 	const struct auth_principal ci = bearer();
 	assert_may(&root, all);
 	assert_may(&owner, all);
@@ -292,7 +293,8 @@ static void a_token_ends_when_it_expires_and_when_it_is_revoked(void **state)
 static void another_token_of_the_same_name_is_another_one(void **state)
 {
 	(void)state;
-	const struct auth_token again = {.name = "ci", .granted = {true, true, true, true}, .created_s = CLOCK_START};
+	const struct auth_token again = {
+		.name = "ci", .granted = {true, true, true, true, true}, .created_s = CLOCK_START};
 	assert_int_equal(load(NULL), 0);
 	const struct auth_principal old = bearer();
 	assert_int_equal(auth_token_create(&again, token_text, token_value, NULL), 0);
@@ -365,7 +367,7 @@ static void nobody_is_asked_for_where_the_list_has_no_names_of_users(void **stat
 {
 	(void)state;
 	assert_int_equal(load("p, user:300, log, consume\np, user:*, log, observe"), 0);
-	assert_may(&stranger, (const int[]){NO, 0, 0, NO});
+	assert_may(&stranger, (const int[]){NO, 0, 0, 0, NO});
 	assert_int_equal(lookups, 0);
 }
 
@@ -394,12 +396,32 @@ static void principals_in_words(void **state)
 	assert_string_equal(auth_text(&nobody, text), "nobody");
 }
 
+static int level_of(const char *key, const char *text)
+{
+	return auth_setting_level(&(struct auth_setting){key, text, strlen(text)});
+}
+
+static void only_the_word_read_needs_a_level(void **state)
+{
+	char text[AUTH_TOKEN_SIZE], kept[AUTH_TOKEN_VALUE_SIZE];
+	assert_int_equal(level_of("acl", "p,a,b,consume\nP; a; b; \"Read\"\np,a,b,*"), AUTH_READ_LEVEL);
+	assert_int_equal(level_of("acl", "# p,a,b,read\np,read,read,consume\np,a,b,*"), 0);
+	assert_int_equal(level_of("other", "p,a,b,read"), 0);
+	for (unsigned action = 0; action < AUTH_ACTION_COUNT; action++) {
+		struct auth_token one = {.name = "read"};
+		one.granted[action] = true;
+		assert_int_equal(auth_token_create(&one, text, kept, NULL), 0);
+		assert_int_equal(level_of("token/read", kept), action == AUTH_READ ? AUTH_READ_LEVEL : 0);
+	}
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 	const struct CMUnitTest tests[] = {
 		TEST(without_a_list_certificates_do_all_users_by_their_mode_and_jwts_nothing),
 		TEST(anonymous_may_do_only_what_names_it),
+		TEST(only_the_word_read_needs_a_level),
 		TEST(with_a_list_each_does_what_it_says_and_a_token_what_it_was_granted),
 		TEST(what_a_list_permits_to_all_a_token_is_not_granted_and_a_user_s_mode_keeps),
 		TEST(while_it_is_not_known_only_root_and_the_owner_get_in),

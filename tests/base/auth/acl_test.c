@@ -39,7 +39,7 @@ static void no_object_asks_for_a_right_on_at_least_one_log(void **state)
 {
 	(void)state;
 	struct acl *const acl = list_of("p,ann,a,produce\np,ann,b,admin\np,ann,c,consume\np,bob,b,observe\n"
-	                                "p,jwt:*,Orders,consume\n");
+	                                "p,ann,d,read\np,jwt:*,Orders,consume\n");
 	for (unsigned i = 0; i < AUTH_ACTION_COUNT; i++) {
 		const enum auth_action action = (enum auth_action)i;
 		assert_int_equal(acl_permits(acl, AUTH_CERTIFICATE, "ann", action, NULL), action != AUTH_OBSERVE);

@@ -70,7 +70,8 @@ static void the_largest_fits(void **state)
 	memset(name, 'n', sizeof name);
 	name[sizeof name - 1] = '\0';
 	const struct auth_token largest = {
-		.name = name, .granted = {true, true, true, true}, .created_s = UINT64_MAX - 1, .until_s = UINT64_MAX};
+		.name = name, .granted = {true, true, true, true, true}, .created_s = UINT64_MAX - 1,
+		.until_s = UINT64_MAX};
 	struct auth_token read;
 	assert_int_equal(auth_token_create(&largest, text, value, NULL), 0);
 	assert_int_equal(auth_token_read(&read, name, value, strlen(value)), 0);
@@ -149,7 +150,7 @@ static void grants_are_words_with_commas(void **state)
 	assert_false(granted[AUTH_CONSUME] || granted[AUTH_OBSERVE]);
 	for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++)
 		assert_int_equal(auth_grants_read(wrong[i], granted, &err), -EINVAL);
-	assert_non_null(strstr(err.text, "produce, consume, observe and admin"));
+	assert_non_null(strstr(err.text, "produce, read, consume, observe and admin"));
 }
 
 static void base64url_is_read_in_one_way_only(void **state)

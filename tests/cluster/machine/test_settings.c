@@ -292,9 +292,28 @@ static void a_setting_that_is_cut_ends_although_no_other_follows(void **state)
 	expect(0, "a", "old");
 }
 
+static void a_setting_that_needs_a_level_is_stored_only_after_the_raise(void **state)
+{
+	struct told told = setting("key", "new");
+	several_found(&several, 3);
+	several_kill(&several, 2);
+	several_pass(&several, SEVERAL_LONG_MS);
+	told.command.set.level = SERVICE_LEVEL_MAX;
+	struct told again = told;
+	assert_int_equal(several_command(&several, 1, &told), -EPROTONOSUPPORT);
+	assert_true(value_of(0, "key") == NULL && state_of(0).level == 1);
+	several_open(&several, 2);
+	several_pass(&several, SEVERAL_LONG_MS);
+	assert_int_equal(several_command(&several, 1, &again), 0);
+	assert_string_equal(value_of(1, "key"), "new");
+	assert_int_equal(state_of(1).level, SERVICE_LEVEL_MAX);
+	assert_int_equal(state_of(1).settings_entry, again.command.setting_entry);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		several_test(a_setting_that_needs_a_level_is_stored_only_after_the_raise),
 		several_test(a_setting_is_in_force_where_it_was_answered_and_then_everywhere),
 		several_test(what_is_no_setting_is_refused),
 		several_test(more_settings_than_there_is_room_for_are_refused_and_no_entry),

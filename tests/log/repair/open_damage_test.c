@@ -70,7 +70,7 @@ static void a_newer_format_is_refused(void **state)
 	damage_reseal(disk, FIRST_INDEX, size - 160, 160, size - 160 + 8, 1);
 	/* Of a frame, in its header of 88 bytes. */
 	frame = damage_find(disk, last, "CLGF", 4, 0);
-	damage_reseal(disk, last, frame, 88, frame + 4, 5);
+	damage_reseal(disk, last, frame, 88, frame + 4, 6);
 	opening_expect_refused(-EPROTONOSUPPORT, last);
 	damage_reseal(disk, last, frame, 88, frame + 4, 1);
 	opening_expect_whole();

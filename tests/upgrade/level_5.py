@@ -1,0 +1,90 @@
+"""The right `read` beside 0.4.0, which cannot parse a list or a token that names it.
+
+    level_5.py build/cmd/clogd
+"""
+
+import errno
+
+import from_040
+import under_load
+import versions  # before the next one: it puts tests/system on the path
+from member import mounts
+from users import outcome, write
+from versions import NEW, OLD, program, read, until
+
+BEFORE, AFTER = b"p, user:61001, *, *\n", b"p, user:61001, *, *\np, user:61002, *, read\n"
+
+
+class Members(under_load.Serving):
+    def clog(self, member, words, **options):
+        return self.run_program([program(NEW), "--server", self.servers(8400, [member]), *words.split()], **options)
+
+    def assert_all_show(self, name, text):
+        until(lambda: all(read(one.path(name)) == text for one in self.members), what=f"{name} is {text}")
+
+    def test_only_the_first_grant_of_read_ends_the_way_back(self):
+        self.assertIn(b"level 4:", self.clog(self.member, "cluster raise"))
+        _, new, last = self.members
+        for member in self.member, new:
+            self.hand_over(member, NEW)
+        for leader in last, self.member:
+            self.let_lead(leader)
+            self.assertEqual(outcome(write, new.path("acl"), BEFORE), 0)
+            self.assertEqual(outcome(write, new.path("acl"), AFTER), errno.EPROTONOSUPPORT)
+            for words in "acl set -", "token create viewer --grant read":
+                self.clog(leader, words, feed=AFTER, status=1)
+                self.assertRegex(self.complaint, "the action is none of|upgrade it")
+            self.assert_all_show("acl", BEFORE)
+        self.assert_told(new, "member n3 runs a version of clog that has no read-only right: upgrade it", 2)
+        self.assertNotIn("access_failed", last.told())
+
+        for version in NEW, OLD, NEW:
+            self.restart(last, version)
+        self.assertEqual(outcome(write, new.path("acl"), AFTER), 0)
+        self.assert_all_show("acl", AFTER)
+        self.assert_all_show("status/level", b"5\n")
+        self.assertEqual(last.stop(), 0)
+        last.put(OLD)
+        self.run_program(last.command(), status=1)
+        self.assertIn("newer", self.complaint)
+        last.put(NEW)
+        last.launch()
+        self.wait_for_voters(3)
+
+
+class Clients(from_040.From040):
+    def setUp(self):
+        super().setUp()
+        self.start(NEW)
+        write(self.member.path("acl"), AFTER)
+        self.script(NEW, "echo x >> mnt/append; clog token create viewer --grant read --out token")
+
+    def test_its_clients_read_with_such_a_token(self):
+        self.spawn([program(OLD), "--server", from_040.SERVER, "--token-file", "token", "mount", "far"])
+        until(lambda: mounts(self.member.folder + "/far"), 60, "clog has mounted")
+        self.assertEqual(self.script(OLD, "cat far/log/stream; clog --token-file token read 0; clog acl show"),
+                         b"x\nx\n" + AFTER)
+        self.assertEqual(outcome(write, self.member.folder + "/far/acl", AFTER), errno.EINVAL)
+        self.assertIn(b"damaged", self.script(OLD, "clog token list"))
+
+    def test_a_restore_gives_level_5_and_one_by_the_old_version_denies_access(self):
+        self.script(OLD, "clog backup - > old")
+        self.script(NEW, "clog backup new")
+        self.wipe()
+        for source in "- < old", "new":
+            self.shell(f"{program(NEW)} restore {source} data --name one", quiet=False)
+            self.member.put(OLD)
+            self.run_program(self.member.command(), status=1)
+            self.assertIn("newer", self.complaint)
+            self.start(NEW)
+            self.assertEqual(self.script(NEW, "cat mnt/status/level; clog --token-file token read 0"), b"5\nx\n")
+            self.wipe()
+        self.shell(f"{program(OLD)} restore new data --name one", quiet=False)
+        self.start(OLD)
+        self.assert_told(self.member, "event=access_failed")
+        self.assertEqual(self.script(OLD, "clog --token-file token read 0 || echo denied; clog read 0"), b"denied\nx\n")
+        self.assertEqual(outcome(write, self.member.path("acl"), BEFORE), 0)
+
+
+if __name__ == "__main__":
+    versions.main("0.4.0")
