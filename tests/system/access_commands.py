@@ -1,295 +1,398 @@
-"""Every command, tried with every right on the mount, over HTTP, gRPC and Kafka's protocol."""
+"""The manual's tables of rights, tried with every right on every interface. access_calls.py has the calls."""
 
-import collections
 import contextlib
 import errno
 import http.client
 import os
-import random
+import pathlib
+import queue
+import re
+import select
 import shlex
+import struct
+import subprocess
+import unittest
 
 import grpc
+import yaml
+from kafka.protocol.admin import ApiVersionRequest
 
 import member
 import stubs
 import users
+from access_calls import DEAD_LETTER, DELIVERY, GIVEN, LOG_FLAGS, R, RAISING, ROWS, SET, commit_at
 from cluster import clog
-from kafka_raw import PORT, Raw, batch, record
+from kafka_raw import ADDRESS, InitProducerRequest, Raw
 from stubs import clog_pb2, log_pb2
 from users import GROUP, OWNER, OWNING, User
 from wait import until
 
-RIGHTS = ("produce", "consume", "observe", "admin")
-USERS = {right: User(61100 + number, GROUP) for number, right in enumerate(RIGHTS[:3])}
-LIST = "".join(f"p, user:{user.uid}, *, {right}\n" for right, user in USERS.items()).encode()
-END, TRIM, RETAIN, SET_ROLE, REMOVE, TRANSFER, SET = range(7)
-NO_MEMBER = 7
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+SERVER, HTTP = "127.0.0.1:8400", "127.0.0.1:7480"
+OLD_RIGHTS = ("produce", "consume", "observe", "admin")  # a grant of these leaves the level alone
+PAIRS = ("produce,read", "produce,consume", "read,admin")
+METHODS = {method.name: method for module in (log_pb2, clog_pb2)
+           for service in module.DESCRIPTOR.services_by_name.values() for method in service.methods}
+STREAMING = ("ProduceStream", "ConsumeReader", "Work")
+OF_MEMBERS = ROWS["change the members or the leader"]
+# clog mount answers these from what the server tells every client, as the manual says.
+KNOWN_TO_CLIENTS = re.compile(r"cat (status|cluster)/.*|ls (leader|self|LOG/(records|parts|readers))|poll LOG/follow|"
+                              f"cat LOG/(first|retention|{'|'.join(LOG_FLAGS)})")
 
 
-def on(kind, **fields):
-    return "CommandOn", clog_pb2.CommandRequest(kind=kind, **fields)
+def found_in(path, pattern):
+    found = re.findall(pattern, (ROOT / path).read_text(), re.MULTILINE)
+    assert found, f"{path} has nothing like {pattern}"
+    return found
 
 
-def log(method, name, **fields):
-    return method, clog_pb2.LogRequest(log=name, **fields)
+NEEDS = {to: need for table in found_in("docs/reference/rights.md", r"^\| to \| you need.*\n.*\n((?:\|.*\n)+)")
+         for to, need in re.findall(r"\| (.*) \| (.*) \|", table)}
 
 
-def reader(method, name="", **fields):
-    return method, clog_pb2.ReaderRequest(log="a", reader=name, **fields)
+def allows(need, grants):
+    rights = grants.replace("consume", "consume,read").split(",")
+    return need == "any right" or any(set(re.findall(r"`(\w+)`", way)) <= set(rights) for way in need.split(" or "))
 
 
-def key(method, **fields):
-    return method, getattr(log_pb2, method + "Request")(log="a", **fields)
+def filled(value, words):
+    """A call with the words in place of their placeholders."""
+    if isinstance(value, str):
+        return words[value] if value in words else re.sub("LOG|RULES", lambda found: words[found[0]], value)
+    if isinstance(value, dict):
+        return {key: filled(part, words) for key, part in value.items()}
+    return type(value)(filled(part, words) for part in value) if isinstance(value, (list, tuple)) else value
 
 
-def write(text):
-    return lambda path: users.write(path, text)
+def calls_of(interface):
+    return [call for row in ROWS.values() for call in getattr(row, interface)]
 
 
-# command: its name in events; None if it changes nothing. rights: each of them suffices. mount, http, grpc, kafka: the
-# call, or None if that interface has none. The log a has the reader r, and the reader k with keep; the log b is empty.
-Row = collections.namedtuple("Row", "command rights mount http grpc kafka", defaults=[None])
-A = "/v1/logs/a"
-DEAD_LETTER = b"attempts=2 dead_letter=log"
-CREATE_READER = ((os.mkdir, "a/readers/new"), ("PUT", A + "/readers/new"), reader("CreateReader", "new"))
-# These reveal something of a key, and so take both produce and consume.
-READ_AND_CHANGE = [key("PutKey", key=b"new", condition={"exists": False}), key("PutKey", key=b"new", append=True),
-                   key("RenameKey", key=b"new", new_key=b"newer"),
-                   key("DeleteKey", key=b"newer", condition={"exists": True}),
-                   ("ProduceByKey", log_pb2.ProduceRequest(log="a", records=[{"attributes": {"key": b"k"}}]))]
-ROWS = [
-    Row(None, "consume", (users.read, "a/next"), ("GET", A + "/records?limit=1"), on(END, log="a"),
-        ("offset", "a", -1)),
-    Row(None, "produce", None, None, None, ("produce", "a", batch(record(b"x")))),
-    Row(None, "consume", (os.listdir, "a/readers"), ("GET", A + "/readers"), reader("ListReaders")),
-    Row(None, "produce", None, None, ("OpenSession", clog_pb2.OpenSessionRequest(key=7))),
-    Row(None, "produce consume observe admin", (os.listdir, "a"), None, log("FindLog", "a"), ("topic", "a")),
-    Row("trim", "admin", (write(b"0"), "a/first"), ("DELETE", A + "/records?below=0"), on(TRIM, log="a"),
-        ("delete_records", "a", 0)),
-    Row("retain", "admin", (write(b"all\n"), "a/retention"), ("PUT", A + "/retention", b'{"bytes":0,"seconds":0}'),
-        on(RETAIN, log="a"), ("edit", "a", ("retention.ms", 0, "3600000"))),
-    Row("retain", "admin", None, ("PATCH", A + "/retention", b'{"bytes":0}'),
-        log("ChangeRetention", "a", lift=["bytes"])),
-    Row("whole_parts", "admin", (write(b"1"), "a/whole_parts"), ("PUT", A + "/whole_parts", b"true"),
-        log("SetWholeParts", "a", whole_parts=True)),
-    Row("create_log", "admin", (os.mkdir, "c"), ("PUT", "/v1/logs/c"), log("CreateLog", "c"),
-        ("create_topic", "c")),
-    Row("remove_log", "admin", (os.rmdir, "b"), ("DELETE", "/v1/logs/b"), log("RemoveLog", "b"),
-        ("delete_topic", "b")),
-    Row("create_reader", "consume", *CREATE_READER),
-    Row("move_reader", "consume", (write(b"1"), "a/readers/r/offset"), ("PUT", A + "/readers/r/offset", b"1"),
-        reader("MoveReader", "r", offset=1)),
-    Row("move_reader", "admin", (write(b"1"), "a/readers/k/offset"), ("PUT", A + "/readers/k/offset", b"1"),
-        reader("MoveReader", "k", offset=1)),
-    Row("keep_reader", "admin", (write(b"0"), "a/readers/r/keep"), ("PUT", A + "/readers/r/keep", b"false"),
-        reader("KeepReader", "r")),
-    # The first delivery raises the cluster's format.
-    *(Row("delivery", rights, (write(b"in_flight=2\n"), f"a/readers/{name}/delivery"),
-          ("PUT", f"{A}/readers/{name}/delivery", b"in_flight=2"),
-          reader("SetDelivery", name, delivery=clog_pb2.Delivery(in_flight=2)))
-      for rights, name in (("admin", "r"), ("consume", "r"), ("admin", "k"))),
-    *(Row("delivery", rights, None, ("PATCH", f"{A}/readers/{name}/delivery", b"in_flight=3"),
-          reader("ChangeDelivery", name, delivery={"in_flight": 3}))
-      for rights, name in (("consume", "r"), ("admin", "k"))),
-    # A dead-letter log takes produce there besides, so no single right suffices.
-    Row("delivery", "", (write(DEAD_LETTER), "a/readers/r/delivery"), ("PUT", A + "/readers/r/delivery", DEAD_LETTER),
-        reader("SetDelivery", "r", delivery={"attempts": 2, "dead_letter": "log"})),
-    Row("redrive", "", None, ("POST", A + "/readers/r/redrive"), reader("Redrive", "r")),  # likewise
-    Row(None, "consume", (users.read, "a/readers/r/holders"), ("GET", A + "/readers/r/holders"),
-        reader("ListHolders", "r")),
-    Row(None, "consume", None, ("POST", A + "/readers/r/take?wait=5"), None),
-    Row(None, "consume", (users.read, "a/readers/r/failing"), ("GET", A + "/readers/r/failing"),
-        reader("ListFailing", "r")),
-    # The first skip raises the format again.
-    *(Row("skip", rights, (write(b"2"), f"a/readers/{name}/skip"), ("POST", f"{A}/readers/{name}/skip", b"2"),
-          reader("SkipRecord", name, offset=2)) for rights, name in (("admin", "k"), ("consume", "r"))),
-    Row("paused_reader", "admin", (write(b"1"), "a/readers/r/paused"), ("PUT", A + "/readers/r/paused", b"true"),
-        reader("SetFlag", "r", flag="paused", on=True)),
-    *(Row(flag, "admin", (write(b"1"), "a/" + flag), ("PUT", f"{A}/{flag}", b"true"),
-          reader("SetFlag", flag=flag, on=True)) for flag in ("compact", "expire_keys")),
-    Row(None, "produce", None, ("DELETE", A + "/keys/k"), key("DeleteKey", key=b"k")),
-    Row(None, "produce", None, ("PUT", A + "/keys/k", b"v"), key("PutKey", key=b"k")),
-    *(Row(None, "consume", None, ("GET", A + path), None) for path in ("/keys/k", "/keys")),
-    Row(None, "", None, ("POST", A + "/keys/k?to=new"), None),
-    *(Row(None, "consume", None, None, call)
-      for call in (key("GetKey", key=b"k"), key("ListKeys"), ("ReadCompacted", clog_pb2.ReadRequest(log="a", kind=7)))),
-    *(Row(None, "", None, None, call) for call in READ_AND_CHANGE),
-    Row("compact_now", "admin", None, ("POST", A + "/compaction?below=0"), log("CompactLog", "a", below=0)),
-    Row("remove_reader", "consume", (os.rmdir, "a/readers/r"), ("DELETE", A + "/readers/r"),
-        reader("RemoveReader", "r")),
-    Row("remove_reader", "admin", (os.rmdir, "a/readers/k"), ("DELETE", A + "/readers/k"),
-        reader("RemoveReader", "k")),
-    Row(None, "observe", (users.read, "status/level"), ("GET", "/v1/level"), None),
-    Row("raise", "admin", (write(b"3\n"), "status/level"), ("PUT", "/v1/level", b"3"),
-        ("RaiseLevel", clog_pb2.RaiseLevelRequest(level=3))),
-    Row(None, "observe", (users.read, "status/compression"), ("GET", "/v1/compression"), None),
-    Row("compression", "admin", (write(b"zstd\n"), "status/compression"), ("PUT", "/v1/compression", b"zstd"),
-        ("SetCompression", clog_pb2.CompressionRequest(codec="zstd"))),
-    Row("set", "admin", (lambda path: users.write(path, LIST, os.O_TRUNC), "acl"), ("PUT", "/v1/acl", LIST),
-        on(SET, key="acl", setting=LIST)),
-    # The only member refuses these, but only to a caller who passed the gate.
-    Row("set_role", "admin", (write(b"spare"), "cluster/one/role"), None, on(SET_ROLE, member=NO_MEMBER)),
-    Row("transfer", "admin", (write(b"leader"), "cluster/one/role"), None, on(TRANSFER, member=NO_MEMBER)),
-    Row("remove_member", "admin", (os.rmdir, "cluster/one"), None, on(REMOVE, member=NO_MEMBER)),
-]
-OF_MEMBERS = ("set_role", "transfer", "remove_member")
-# The first reader raises the cluster's format.
-FIRST_READER = Row("create_reader", "admin", (os.mkdir, "log/readers/new"), ("PUT", "/v1/logs/log/readers/new"),
-                   ("CreateReader", clog_pb2.ReaderRequest(reader="new")))
+def use_file(verb, path, text=""):
+    if verb in ("echo", "create"):
+        users.write(path, text.encode() + b"\n", os.O_CREAT | os.O_TRUNC if verb == "create" else 0)
+    elif verb in ("cat", "poll"):
+        with open(path, "rb", buffering=0) as file:
+            # A follower that has lost its right is woken, although there is no new record.
+            if verb == "poll" and select.select([file], [], [], 0)[0]:
+                raise OSError(errno.EACCES, "woken")
+            file.read(1 if verb == "cat" else 0)
+    elif verb == "mv":
+        os.rename(path, path + "2")
+    else:
+        {"ls": os.listdir, "mkdir": os.mkdir, "rmdir": os.rmdir}[verb](path)
 
 
-class Commands(member.MemberTest):
-    """Each right has a token and a user of the mount. The user for admin is the owner, who has all rights."""
+class Kafka(Raw):
+    """Gives only the error codes."""
+
+    keys = set()  # of the requests that were sent
+
+    def frame(self, key, version, body):
+        self.keys.add(key)
+        return super().frame(key, version, body)
+
+    def by_hand(self, key, version, body):
+        self.socket.sendall(self.frame(key, version, body))
+        return self.receive(self.number)
+
+    def log_dirs(self):
+        return 0 if self.by_hand(35, 0, struct.pack(">i", -1))[4:8] != bytes(4) else 31
+
+    def describe_cluster(self):
+        return struct.unpack_from(">h", self.by_hand(60, 0, bytes(3)), 5)
+
+    def new_producer(self):
+        return self.ask(InitProducerRequest(None, 0)).error
+
+    def delete_offset(self, group, topic):
+        group, topic = (struct.pack(">h", len(name)) + name.encode() for name in (group, topic))
+        answer = self.by_hand(47, 0, group + struct.pack(">i", 1) + topic + struct.pack(">ii", 1, 0))
+        return max(struct.unpack(">hh", answer[:2] + answer[-2:]))
+
+    def code(self, kind, *arguments):
+        if not isinstance(kind, str):
+            return max(map(int, re.findall(r"error_code=(-?\d+)", repr(self.ask(kind(*arguments))))), key=abs)
+        found = getattr(self, kind)(*arguments)
+        while not isinstance(found, int):
+            found = found[0]
+        return found
+
+
+class Rights(member.MemberTest):
+    """Each set of grants has a token, a clog mount with that token, and a user of the member's mount. The user for
+    admin is the owner, who has all rights."""
 
     starts = False
-    limit_s = 90
+    limit_s = 110
 
     def setUp(self):
         super().setUp()
-        self.host = f"127.{random.randint(1, 254)}.{random.randint(0, 254)}.1"
-        self.member.options = ("--grpc", self.host + ":8400", "--http", self.host + ":7480",
-                               "--kafka", f"{self.host}:{PORT}",
+        self.member.options = ("--grpc", SERVER, "--http", HTTP, "--kafka", ADDRESS,
                                "--owner", f"{OWNER}:{GROUP}", "--mode", "0660", "--allow-other")
         os.chmod(self.member.folder, 0o755)
         self.member.start()
-        self.client = stubs.Client(self.host + ":8400")
+        self.client = stubs.Client(SERVER)
         self.addCleanup(self.client.close)
-        self.tokens = {right: self.run_program([clog(), "token", "create", right, "--grant", right, "--server",
-                                                self.host + ":8400"]).decode().split()[-1] for right in RIGHTS}
-        self.as_root(*on(SET, key="acl", setting=LIST))
+        self.client.produce(b"x")
+        self.tokens, self.users, self.rules = {}, {}, ""
+        self.logs, self.log_count, self.interface = {"default": {"LOG": "log"}}, 0, None
+        self.grant(*OLD_RIGHTS)
 
-    def as_root(self, method, request):
-        return getattr(self.client.clog, method)(request, timeout=20)
+    # ---- Preparing ----
 
-    def by_mount(self, right, call, path):
-        code, = USERS.get(right, OWNING).outcomes([(call, self.member.path(path))])
-        return {0: "done", errno.EACCES: "denied"}.get(code, errno.errorcode.get(code))
+    def grant(self, *sets):
+        for grants in sets:
+            self.run_program([clog(), "--server", SERVER, "token", "create", grants.replace(",", "-"),
+                              "--grant", grants, "--out", grants + ".token"], quiet=False)
+            self.tokens[grants] = member.read(f"{self.member.folder}/{grants}.token").decode().strip()
+            user = self.users[grants] = OWNING if "admin" in grants else User(61100 + len(self.users), GROUP)
+            self.rules += "".join(f"p, user:{user.uid}, *, {right}\n" for right in grants.split(","))
+        self.call("Command", kind=SET, key="acl", setting=self.rules.encode())
 
-    def by_http(self, right, method, path, body=None):
-        connection = http.client.HTTPConnection(self.host, 7480, timeout=20)
+    def call(self, method, metadata=(), **fields):
+        """A call of gRPC, by default as root. Of a stream it gives the first answer."""
+        stub, module = (self.client.clog, clog_pb2) if hasattr(self.client.clog, method) else (self.client.log, log_pb2)
+        request, requests = getattr(module, METHODS[method].input_type.name)(**fields), queue.Queue()
+        requests.put(request)
+        answer = getattr(stub, method)(iter(requests.get, None) if method in STREAMING else request, timeout=60,
+                                       metadata=metadata)
+        if not isinstance(answer, grpc.Call):
+            return answer
         try:
-            connection.request(method, path, body, {"Authorization": "Bearer " + self.tokens[right],
-                                                    "Content-Type": "application/json"})
-            status = connection.getresponse().status
-            return {200: "done", 201: "done", 403: "denied"}.get(status, status)
+            return next(answer)
         finally:
-            connection.close()
+            requests.put(None)
+            answer.cancel()
 
-    def by_grpc(self, right, method, request):
-        metadata = [("authorization", "Bearer " + self.tokens[right])]
-        stub = self.client.clog if hasattr(self.client.clog, method) else self.client.log
+    def prepare(self, given):
+        """Gives the placeholders of a log in that state, which no call has changed yet."""
+        if given in self.logs:
+            return self.logs[given]
+        self.log_count += 1
+        name = f"a{self.log_count}"
+        words = self.logs[given] = {"LOG": name, "r": name if self.interface == "kafka" else "r"}  # groups span logs
+        self.call("CreateLog", log=name)
+        if given == "empty":
+            return words
+        attributes = None if given == "early" else {"key": b"k"}  # which would raise the level
+        self.call("ProduceAttributed", log=name, records=[{"value": b"x", "attributes": attributes}] * 3)
+        if self.interface == "kafka":
+            self.assertEqual(self.by_kafka("consume", filled(commit_at(1), words)), "done")
+        else:
+            words["ID"] = self.call("CreateReader", log=name, reader="r", offset=1).value
+        if given in ("compact", "keep", "paused"):
+            self.call("SetFlag", log=name, reader="" if given == "compact" else words["r"], flag=given, on=True)
+        if given == "dead_letter":
+            self.call("SetDelivery", log=name, reader=words["r"], delivery={"attempts": 2, "dead_letter": "log"})
+        return words
+
+    # ---- The interfaces: each gives "done", "denied" or another outcome ----
+
+    def in_folder(self, folder, user, verb, path, *text):
+        call = (use_file, verb, f"{folder}/{path}", *text)
+        code, = user.outcomes([call]) if user else [users.outcome(*call)]
+        hidden = code == errno.ENOENT and "/keys/" in path  # a producer sees an empty folder
+        return "denied" if code == errno.EACCES or hidden else errno.errorcode.get(code, "done")
+
+    def by_mount(self, grants, call):
+        return self.in_folder(self.member.path(), self.users[grants], *call)
+
+    def by_clog_mount(self, grants, call):
+        folder = f"{self.member.folder}/{grants}"
+        if not member.mounts(folder):
+            self.spawn([clog(), "--server", SERVER, "--token-file", grants + ".token", "mount", folder],
+                       stderr=subprocess.DEVNULL)
+            until(lambda: member.mounts(folder), 60, "clog has mounted")
+        outcome = self.in_folder(folder, None, *call)
+        return "denied" if outcome == "ENOENT" and "/readers/" in call[1] else outcome  # that folder looks empty
+
+    def request(self, grants, method, path, body=None):
+        with contextlib.closing(http.client.HTTPConnection(HTTP, timeout=60)) as connection:
+            headers = {"Content-Type": "application/json"} if body else {}
+            connection.request(method, path, body, {"Authorization": "Bearer " + self.tokens[grants], **headers})
+            with connection.getresponse() as response:
+                return response
+
+    def by_http(self, grants, call):
+        status = self.request(grants, *call.split(" ", 2)).status
+        return "done" if status < 300 else "denied" if status == 403 else status
+
+    def by_grpc(self, grants, call):
         try:
-            getattr(stub, method)(request, timeout=20, metadata=metadata)
+            self.call(call[0], [("authorization", "Bearer " + self.tokens[grants])], **call[1])
             return "done"
         except grpc.RpcError as error:
-            return "denied" if error.code() == grpc.StatusCode.PERMISSION_DENIED else error.code()
+            return "denied" if error.code() == grpc.StatusCode.PERMISSION_DENIED else error.details()
 
-    def by_kafka(self, right, method, *arguments):
-        with contextlib.closing(Raw(self.host)) as raw:
-            self.assertEqual(raw.log_in("PLAIN", "\0any\0" + self.tokens[right])[0], 0)
-            found = getattr(raw, method)(*arguments)
-        error = found if isinstance(found, int) else found[0]
-        return {0: "done", 29: "denied"}.get(error, error)
+    def by_kafka(self, grants, call):
+        with contextlib.closing(Kafka()) as kafka:
+            self.assertEqual(kafka.log_in("PLAIN", "\0any\0" + self.tokens[grants])[0], 0)
+            code = kafka.code(*call)
+        # 25: the group has no such member. 29 to 31: no right on the topic, the group or the cluster.
+        return "done" if code in (0, 25) else "denied" if code in (29, 30, 31) else code
+
+    def by_clog(self, grants, call):
+        ended = subprocess.run([clog(), "--server", SERVER, "--token-file", grants + ".token", *call.split()],
+                               cwd=self.member.folder, input=self.rules.encode(), capture_output=True, check=False)
+        return "done" if ended.returncode == 0 else "denied" if b" may not " in ended.stderr else ended.stderr
+
+    # ---- Trying ----
 
     def events(self, start, name):
         """The fields of the events since a position in the member's output whose names begin so."""
         lines = [line for line in self.member.told()[start:].splitlines() if " event=" + name in line]
         return [dict(field.split("=", 1) for field in shlex.split(line)) for line in lines]
 
-    def check_event(self, door, row, right, events):
+    def check_events(self, row, grants, words, events):
         """A change has one event, which says who did what."""
-        principal = f"user:{USERS.get(right, OWNING).uid}" if door == "mount" else "token:" + right
-        self.assertEqual([(event["door"], event["principal"], event["command"]) for event in events],
-                         [(door, principal, row.command)])
-        event, request = events[0], row.grpc[1]
-        self.assertEqual(event["log"], getattr(request, "log", "") or "log")
-        self.assertEqual(event["key"], getattr(request, "reader", getattr(request, "key", "")))
-        if row.command not in OF_MEMBERS:
-            self.assertEqual(event["event"], "admin_done")
-        if row.command == "delivery":
-            self.assertEqual((event["in_flight"], event["dead_letter"]),
-                             (str(request.delivery.in_flight or 1), request.delivery.dead_letter))
-        if row.command == "raise":
-            self.assertEqual(event["to"], "3")
-        if row.command in ("move_reader", "remove_reader"):
-            self.assertEqual(event["offset"], "1")  # the new place, or the last one
-        if row.command == "skip":
-            self.assertEqual(event["offset"], "2")
+        door = "grpc" if self.interface.startswith("clog") else self.interface
+        principal = f"user:{self.users[grants].uid}" if door == "mount" else "token:" + grants.replace(",", "-")
+        if door != self.interface:  # a client may need several commands
+            events = events[-1:]
+        self.assertEqual([(event["door"], event["principal"]) for event in events], [(door, principal)])
+        event, command = events[0], events[0]["command"]
+        self.assertIn(command, row.events.split())
+        of_cluster = row is OF_MEMBERS or command in ("set", "raise", "compression")
+        self.assertRegex(event["log"], "^log$" if of_cluster else f"^{words['LOG']}(-new|@1)?$")
+        fields = {"create_reader": {"key": "new"}, "move_reader": {"offset": "0"}, "remove_reader": {"offset": "1"},
+                  "skip": {"offset": "2"}, "raise": {"to": "3"}}.get(command, {})
+        if command.endswith("_reader") or command in ("skip", "delivery", "redrive"):
+            fields = {"key": words.get("r")} | fields
+        if command == "delivery":
+            aside = DEAD_LETTER in row.clog[0]
+            fields |= {"in_flight": "1" if aside else "2", "dead_letter": "log" if aside else ""}
+        if row is not OF_MEMBERS:
+            fields["event"] = "admin_done"
+        self.assertEqual(event, event | fields)
 
-    def attempt(self, door, row, right):
+    def attempt(self, row, call, need, grants):
         """Makes one call, and checks its outcome and its events."""
+        allowed = allows(need, grants) or (self.interface == "mount" and "admin" in grants)
+        words = self.prepare(row.given)
+        call = filled(call, words | {"RULES": self.rules})
+        if allowed and not (allows(need, "read,observe") or row.given == "default"):
+            del self.logs[row.given]
+        for word, route in ("HELD", "/next"), ("TAKEN", "/take"):
+            if word in call:
+                call = call.replace(word, self.receipt(route, words) if allowed else "1" * 56)
         start = len(self.member.told())
-        allowed = right in row.rights.split() or (door, right) == ("mount", "admin")
-        outcome = getattr(self, "by_" + door)(right, *getattr(row, door))
-        with self.subTest(door=door, call=getattr(row, door), right=right):
-            if allowed and row.command in OF_MEMBERS:
-                self.assertNotEqual(outcome, "denied")
-            else:
-                self.assertEqual(outcome, "done" if allowed else "denied")
-            if allowed and row.command:
-                self.check_event(door, row, right, self.events(start, "admin_"))
-            elif (door, right, row.rights) == ("mount", "consume", ""):  # its errno cannot name the cause
-                self.assertIn("dead-letter log is forbidden", self.events(start, "admin_refused")[0]["reason"])
-            else:
-                self.assertEqual(self.events(start, "admin_"), [])
-        return outcome
+        outcome = getattr(self, "by_" + self.interface)(grants, call)
+        if allowed and row is OF_MEMBERS:
+            self.assertNotEqual(outcome, "denied")
+        else:
+            self.assertEqual(outcome, "done" if allowed else "denied")
+        events = self.events(start, "admin_")
+        if allowed and row.events and call[0] not in (commit_at(0)[0], "delete_offset"):
+            self.check_events(row, grants, words, events)
+        elif (self.interface, grants) == ("mount", "consume") and DEAD_LETTER in call:  # its errno cannot say why
+            self.assertIn("dead-letter log is forbidden", events[0]["reason"])
+        else:
+            self.assertEqual(events, [])
+        if row.given == "paused" and "admin" not in grants:
+            self.assertEqual(member.read(self.member.path(words["LOG"], "readers", words["r"], "paused")), b"1\n")
 
-    def prepare(self):
-        """Undoes what the rows change."""
-        for name in "ab":
-            self.as_root(*log("CreateLog", name, exist_ok=True))
-        for name in "rk":
-            self.as_root(*reader("CreateReader", name, offset=1, exist_ok=True))
-        self.as_root(*reader("KeepReader", "k", keep=True))
-        for method, request in log("RemoveLog", "c"), reader("RemoveReader", "new"):
-            try:
-                self.as_root(method, request)
-            except grpc.RpcError as error:
-                self.assertEqual(error.code(), grpc.StatusCode.NOT_FOUND)
-        until(lambda: not any(os.path.exists(self.member.path(path)) for path in ("c", "a/readers/new")),
-              what="they are gone")
+    def receipt(self, route, words):
+        return self.request("consume", "POST", filled(R + route, words)).headers["Clog-Receipt"]
 
-    def try_all(self, door):
-        for right in RIGHTS if getattr(FIRST_READER, door) else ():
-            self.attempt(door, FIRST_READER, right)
-        self.as_root(*log("CreateLog", "a"))
-        for _ in range(3):
-            self.client.produce(b"x", log="a")
-        self.prepare()
-        for row in ROWS:
-            for right in RIGHTS if getattr(row, door) else ():
-                if self.attempt(door, row, right) == "done" and (row.command or "").startswith(("create_", "remove_")):
-                    self.prepare()
+    def try_rows(self, rows, sets):
+        for to, row in rows.items():
+            for call in getattr(row, self.interface.removeprefix("clog_")):
+                far = self.interface == "clog_mount"
+                need = "any right" if far and KNOWN_TO_CLIENTS.fullmatch(" ".join(call)) else NEEDS[to]
+                for grants in () if far and call == ("cat", "acl") else sets:  # it is write-only there
+                    with self.subTest(to=to, call=call, grants=grants):
+                        self.attempt(row, call, need, grants)
 
-    def test_denials_are_recorded_alike(self):
-        row = next(row for row in ROWS if row.command == "create_log")
-        for door in ("http", "grpc"):
-            self.attempt(door, row, "consume")
-        self.tokens["none"] = "invalid"
-        for path in ("/v1/logs/c", "/v1/logs"):
-            self.assertEqual(self.by_http("none", "GET", path), 401)
-        self.assertEqual(self.by_mount("consume", write(b"x"), "append"), "denied")
-        found = [(event["door"], event["principal"], event["action"], event["log"], "address" in event)
-                 for event in self.events(0, "denied")]
-        self.assertEqual(found, [("http", "token:consume", "admin", "c", True),
-                                 ("grpc", "token:consume", "admin", "log", True),
-                                 ("http", "nobody", "any", "c", True), ("http", "nobody", "any", "log", True),
-                                 ("mount", f"user:{USERS['consume'].uid}", "produce", "log", False)])
+    def try_all(self, interface):
+        self.interface = interface
+        self.try_rows(RAISING, OLD_RIGHTS)
+        self.grant("read", *PAIRS)
+        for given in GIVEN:
+            self.prepare(given)
+        commit = member.read(self.member.path("status/commit"))
+        self.try_rows(ROWS, ["read"])
+        self.assertEqual(member.read(self.member.path("status/commit")), commit, "read has changed something")
+        self.try_rows({to: row for to, row in ROWS.items() if " and " in NEEDS[to]}, PAIRS)
+        self.try_rows(ROWS, OLD_RIGHTS)
 
     def test_the_mount(self):
         self.try_all("mount")
+
+    def test_clog_mount(self):
+        self.try_all("clog_mount")
 
     def test_http(self):
         self.try_all("http")
 
     def test_grpc(self):
         self.try_all("grpc")
-        self.tokens["both"] = self.run_program([clog(), "token", "create", "both", "--grant", "produce,consume",
-                                                "--server", self.host + ":8400"]).decode().split()[-1]
-        self.assertEqual({self.by_grpc("both", *call) for call in READ_AND_CHANGE}, {"done"})
+        changing = found_in("service/command.c", r'^\tROW\(\w+, "(\w+)", .*, (?!NOBODY|PRODUCE)[A-Z_]+, false,')
+        self.assertLessEqual(set(changing), {event["command"] for event in self.events(0, "admin_")})
 
     def test_kafka(self):
         self.try_all("kafka")
+        with contextlib.closing(Kafka()) as kafka:
+            self.assertEqual({key for key, _, _ in kafka.ask(ApiVersionRequest[0]()).api_versions}, Kafka.keys)
+
+    def test_clog(self):
+        self.try_all("clog")
+
+    def test_denials_are_recorded_alike(self):
+        self.assertEqual(self.by_http("consume", "PUT /v1/logs/c"), "denied")
+        self.assertEqual(self.by_grpc("consume", ("CreateLog", {"log": "c"})), "denied")
+        self.tokens["none"] = "invalid"
+        for path in ("/v1/logs/c", "/v1/logs"):
+            self.assertEqual(self.by_http("none", "GET " + path), 401)
+        self.assertEqual(self.by_mount("consume", ("echo", "append")), "denied")
+        self.assertEqual(self.by_http("produce", "GET /v1/records"), "denied")
+        found = [(event["door"], event["principal"], event["action"], event["log"], "address" in event)
+                 for event in self.events(0, "denied")]
+        self.assertEqual(found, [("http", "token:consume", "admin", "c", True),
+                                 ("grpc", "token:consume", "admin", "log", True),
+                                 ("http", "nobody", "any", "c", True), ("http", "nobody", "any", "log", True),
+                                 ("mount", f"user:{self.users['consume'].uid}", "produce", "log", False),
+                                 ("http", "token:produce", "read", "log", True)])
+        self.assertIn(b'clog_denied_total{interface="http",action="read"} 1\n',
+                      member.read(self.member.path("status/metrics")))
+
+
+class Completeness(unittest.TestCase):
+    """What an interface offers has a call in some row. Rights.test_grpc and test_kafka check theirs as they go."""
+
+    def test_the_rows_are_those_of_the_manual(self):
+        self.assertEqual({*RAISING, *ROWS}, set(NEEDS))
+
+    def test_every_setting_is_changed(self):
+        written = {os.path.basename(call[1]) for call in calls_of("mount") if call[0] == "echo"}
+        self.assertEqual(set(found_in("service/flags.h", r"^\tFLAG\(\w+, (\w+),")) - written, set())
+        self.assertEqual(set(found_in("service/delivery.h", r'^\t\w+\(.*?"(\w+)"')),
+                         set(re.findall(r"(\w+)=", f"{DELIVERY} {DEAD_LETTER}")))
+
+    def test_every_file_of_the_mount_is_used(self):
+        used = {name for call in calls_of("mount") for name in call[1].lower().split("/")}
+        self.assertEqual(set(found_in("fs/node.c", r'^\t\[NODE_\w+\] = \{"(\w+)"')) - used, set())
+
+    def test_every_route_of_http_is_asked(self):
+        asked = [re.match(r"\w+ [^ ?]+", call)[0] for call in calls_of("http")]
+        asked += [call.replace("/logs/LOG/", "/") for call in asked]  # the default log's short paths
+        paths = yaml.safe_load((ROOT / "docs/openapi.yaml").read_text())["paths"]
+        routes = [f"{method.upper()} {path}" for path in paths for method in paths[path] if method != "parameters"]
+        missing = {route for route in routes
+                   if not any(re.fullmatch(re.sub(r"{\w+}", "[^/]+", route), call) for call in asked)}
+        self.assertEqual(missing, {"GET /ui", "GET /livez", "GET /readyz"})  # which are open to all
+
+    def test_every_method_of_grpc_is_called(self):
+        self.assertEqual({method for method, _ in calls_of("grpc")}, set(METHODS))
+        self.assertEqual({fields["kind"] for method, fields in calls_of("grpc") if method == "Topics"},
+                         set(clog_pb2.TopicRequest.Kind.keys()))
+
+    def test_every_command_of_clog_is_run(self):
+        run = [call.removeprefix("--log LOG ") + " " for call in calls_of("clog")]
+        commands = found_in("cmd/tool/commands.def", r'^COMMAND\(\w+, "(\w+)", \w+, REMOTE.*\n((?:(?!COMMAND).*\n)*)')
+        forms = {f"{name} {verb}".strip() for name, rest in commands for verb in re.findall(r'FORM\("([a-z]*)', rest)}
+        missing = {form for form in forms if not any(call.startswith(form + " ") for call in run)}
+        self.assertEqual(missing, {"mount", "bench"})  # the one has its own test, and the other appends for seconds
 
 
 if __name__ == "__main__":
