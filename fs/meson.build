@@ -9,7 +9,7 @@ fs_lib = static_library('fs',
   'files/job_callers.c', 'files/job_words.c', 'files/skip.c', 'files/skip_text.c',
   'mount/session.c', 'settle.c', 'files/stream.c', 'files/stream_inode.c', 'submit.c', 'files/text.c', 'tree.c', 'write.c',
   'files/writers.c', 'keys/calls.c', 'keys/close.c', 'keys/folder.c', 'keys/move.c', 'keys/names.c', 'keys/nodes.c',
-  'keys/open.c', 'keys/operations.c', 'keys/temporary.c',
+  'keys/open.c', 'keys/operations.c', 'keys/temporary.c', 'quota.c', 'inotify/audience.c',
   'inotify/changes.c', 'inotify/inotify.c', 'inotify/requests.c', 'inotify/toucher.c', 'inotify/touches.c', 'inotify/watched.c',
   include_directories: root,
   dependencies: [error_dep, service_dep, gate_dep, auth_dep, observe_dep, trace_dep, fuse_dep, uring_dep, dependency('libuv')])

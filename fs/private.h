@@ -13,6 +13,7 @@
 #include "fs/mount/keep.h"
 #include "fs/mount/session.h"
 #include "fs/node.h"
+#include "fs/quota.h"
 #include "service/service.h"
 
 #include <stdbool.h>
@@ -152,6 +153,7 @@ struct fs {
 	bool parts_resumed;         /* the request at hand has waited for a border */
 	struct inotify *inotify;    /* NULL: watchers get no events */
 	struct keys *keys;          /* of keys/ */
+	struct quota quota;
 
 	char *joined; /* where lines.c joins a carried line and a write; in use until the service has taken them */
 	size_t joined_capacity;

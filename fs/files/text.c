@@ -14,11 +14,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define UNCOUNTED_SIZE 512u /* bytes of a text that is too small for the quota to refuse */
+
 /* An open one: its reader sees one text, however many reads that takes. */
 struct text_handle {
 	struct handle handle;
 	char *text;
 	size_t size;
+	struct quota_charge charge;
 };
 
 __attribute__((format(printf, 3, 4))) static int print(char **text, size_t *size, const char *format, ...)
@@ -185,7 +188,9 @@ int text_render_for(struct fs *fs, uint64_t node, struct auth_principal principa
 
 static void finish(struct handle *handle)
 {
-	free(((struct text_handle *)handle)->text);
+	struct text_handle *text = (struct text_handle *)handle;
+	quota_set(&handle->fs->quota, &text->charge, 0);
+	free(text->text);
 }
 
 static int save(struct handle *handle)
@@ -195,7 +200,7 @@ static int save(struct handle *handle)
 }
 
 /* After a crash its reader goes on with the text as it is now. */
-static int load(struct handle *handle, const char *bytes, size_t size)
+static int load_text(struct handle *handle, const char *bytes, size_t size)
 {
 	struct text_handle *text = (struct text_handle *)handle;
 	if (node_kind(handle->kept->node) == NODE_NONE) /* a later version's file: it answers ESTALE */
@@ -210,6 +215,19 @@ static int load(struct handle *handle, const char *bytes, size_t size)
 	memcpy(text->text, bytes, size);
 	text->size = size;
 	return 0;
+}
+
+static size_t counted_size(const struct text_handle *text)
+{
+	return text->size > UNCOUNTED_SIZE ? text->size : 0;
+}
+
+static int load(struct handle *handle, const char *bytes, size_t size)
+{
+	struct text_handle *text = (struct text_handle *)handle;
+	const int rc = load_text(handle, bytes, size);
+	text->charge = (struct quota_charge){.uid = handle->opener.uid, .use = QUOTA_TEXTS};
+	return rc != 0 ? rc : quota_set(&handle->fs->quota, &text->charge, counted_size(text));
 }
 
 const struct handle_type handle_text = {
@@ -228,6 +246,12 @@ void text_show(fuse_req_t req, uint64_t node, struct auth_principal opener, char
 	}
 	handle->text = text; /* the handle's from here on */
 	handle->size = size;
+	handle->charge = (struct quota_charge){.uid = opener.uid, .use = QUOTA_TEXTS};
+	if (quota_ask(&handle->handle.fs->quota, &handle->charge, counted_size(handle)) != 0) {
+		handle_destroy(&handle->handle);
+		reply_error(req, -ENOMEM);
+		return;
+	}
 	file->direct_io = 1;
 	file->noflush = 1;
 	handle_open(req, file, &handle->handle);

@@ -4,6 +4,9 @@
  * watchers know it, and then opens, touches and closes the file. For a tombstone it unlinks it. Further nodes of the
  * key, which an open file or a watch keeps alive, are reached by hidden names.
  *
+ * Where a name could reach a user who may not list the keys (audience.c), the toucher touches the folder itself, once
+ * for a batch, and reaches all nodes by hidden names.
+ *
  * For a change through this mount the kernel has raised the events itself, but its IN_MODIFY came before the commit. */
 #include "fs/inotify/private.h"
 
@@ -96,15 +99,20 @@ static bool is_superseded(const struct watched_changes *changes, uint32_t positi
 	return false;
 }
 
-static bool named_job(struct watched_log *log, const struct service_log *now, const struct service_key *row,
-                      enum toucher_call call, struct touch *job)
+/* Without a row the job is for the folder itself. */
+static bool folder_job(struct watched_log *log, const struct service_log *now, const struct service_key *row,
+                       enum toucher_call call, struct touch *job)
 {
 	job->message.call = call;
 	snprintf(job->message.folder, sizeof job->message.folder, "%s/%s", now->name, node_type(NODE_KEYS)->name);
-	service_key_name_print(row->name, job->message.name);
-	job->folder = log->keys->node;
-	job->node = keys_some_node(log->inotify->fs, log->id, row->name);
+	job->folder = job->node = log->keys->node;
 	job->known = log->keys;
+	if (row == NULL) {
+		snprintf(job->message.name, sizeof job->message.name, ".");
+		return true;
+	}
+	service_key_name_print(row->name, job->message.name);
+	job->node = keys_some_node(log->inotify->fs, log->id, row->name);
 	return job->node != 0;
 }
 
@@ -114,12 +122,17 @@ static bool next_of_row(struct watched_log *log, const struct service_log *now, 
 {
 	struct fs *const fs = log->inotify->fs;
 	const bool own = keys_is_own(fs, log->id, row->version), removes = row->size == TOMBSTONE;
-	if (log->changes.touched == 0 && removes)
-		return !own && named_job(log, now, row, TOUCHER_DELETE, job);
-	if (log->changes.touched == 0 && !own && !keys_is_announced(fs, log->id, row->name, log->keys->value))
-		return named_job(log, now, row, TOUCHER_CREATE, job);
-	if (log->changes.touched == 0)
-		return named_job(log, now, row, own ? TOUCHER_MODIFY : TOUCHER_WRITE, job);
+	const bool first = log->changes.touched == 0;
+	/* The kernel has already told all watchers the name of a local change. */
+	const bool named = first && (keys_is_local(fs, log->id, row->version) || audience_gets_names(log, now));
+	if (named && removes)
+		return !own && folder_job(log, now, row, TOUCHER_DELETE, job);
+	if (named && !own && !keys_is_announced(fs, log->id, row->name, log->keys->value))
+		return folder_job(log, now, row, TOUCHER_CREATE, job);
+	if (named)
+		return folder_job(log, now, row, own ? TOUCHER_MODIFY : TOUCHER_WRITE, job);
+	if (first && !log->changes.folder_touched)
+		return folder_job(log, now, NULL, TOUCHER_MODIFY, job);
 	job->node = keys_next_node(fs, log->id, row->name, log->changes.touched);
 	job->message.call = removes ? TOUCHER_DELETE : TOUCHER_WRITE;
 	job->folder = INOTIFY_HIDDEN;
@@ -150,6 +163,7 @@ void changes_clear(struct watched_changes *changes)
 	changes->position = 0;
 	changes->touched = 0;
 	changes->end = 0;
+	changes->folder_touched = false;
 }
 
 bool changes_next_job(struct watched_log *log, const struct service_log *now, struct touch *job)
@@ -182,7 +196,9 @@ void changes_done(struct watched_log *log, const struct touch *job)
 {
 	struct service_key row;
 	uint32_t position = log->changes.position;
-	if (job->message.call != TOUCHER_CREATE)
+	if (job->node == job->folder)
+		log->changes.folder_touched = true;
+	else if (job->message.call != TOUCHER_CREATE)
 		log->changes.touched = job->node;
 	else if (row_at(&log->changes, &position, &row))
 		keys_announce(log->inotify->fs, log->id, row.name, true);

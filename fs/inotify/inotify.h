@@ -11,16 +11,18 @@
  *     watched.c    the files that the kernel knows, and so may have watchers; kept for the next process
  *     touches.c    the next job of a log
  *     changes.c    the same for its keys
+ *     audience.c   who may watch a folder, and whether its events may have names
  *     requests.c   answers the toucher's requests
  *     toucher.c    the process
  *
- * All functions here do nothing on a mount without inotify. */
+ * On a mount without inotify these functions only check who may watch, for the kernel raises events of its own. */
 #ifndef CLOG_FS_INOTIFY_INOTIFY_H
 #define CLOG_FS_INOTIFY_INOTIFY_H
 
 #include "fs/private.h"
 
-/* Begins, before the first request is served, with what the previous process has kept. A failure is only an event. */
+/* Begins, before the first request is served, with what the previous process has kept. A failure is only an event.
+ * It may wait for the user directory, so the loop must not be serving anything yet. */
 void inotify_start(struct fs *fs, bool wanted);
 /* Ends the toucher and frees everything. Only while the service has nothing to answer. */
 void inotify_stop(struct fs *fs);
@@ -28,12 +30,15 @@ void inotify_stop(struct fs *fs);
 /* Sees each entry and all attributes before the kernel gets them: notes files that may get watchers, and amends what
  * the toucher gets. */
 void inotify_reply(fuse_req_t req, struct fuse_entry_param *entry);
+/* Checks a getattr, which may be the kernel's check of a new watch. False: it has refused the request. */
+bool inotify_admits(fuse_req_t req, uint64_t node);
 /* A valid name in since/ is looked up. */
 void inotify_note_since(struct fs *fs, uint64_t folder, const char *name);
 
 /* These answer a request of the toucher at once. They return false for all others, which are still to be answered. */
 bool inotify_lookup(fuse_req_t req, uint64_t folder, const char *name);
 bool inotify_attr(fuse_req_t req, uint64_t node); /* getattr and setattr */
+bool inotify_touch_folder(fuse_req_t req, uint64_t node);
 bool inotify_mknod(fuse_req_t req, uint64_t folder, const char *name);
 bool inotify_unlink(fuse_req_t req, uint64_t folder, const char *name);
 /* Whether the request is the toucher's open of a key, which the caller lets succeed. */

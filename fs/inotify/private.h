@@ -10,6 +10,7 @@
 #define WATCHED_KEPT_MAX 32768u /* files that the next process learns of; at most half of them are parts */
 #define WATCHED_NAMES_MAX 1024u /* in since/ that wait for their eviction; the kernel keeps further ones */
 #define WATCHED_LAG_MAX 65536u  /* records of a log that the events of keys/ may be behind; then they are skipped */
+#define WATCHED_AUDIENCE_MAX 256u /* users of a keys/; the loss of a further one's right goes unnoticed */
 
 /* The toucher's hidden folder. */
 #define INOTIFY_HIDDEN node_id(NODE_SINCE, 1)
@@ -24,6 +25,7 @@ struct watched {
 	bool is_new;       /* a part whose IN_CREATE is still to come */
 	bool is_gone;      /* a part that was not found again since the borders moved */
 	uint64_t span_ns;  /* of parts/: the service_part_span_ns that the parts were found with */
+	uint64_t blind_user; /* of keys/: the last of its audience that could not list it (access_pack); 0: none */
 };
 TAILQ_HEAD(watched_list, watched);
 
@@ -35,6 +37,7 @@ struct watched_changes {
 	uint64_t end;       /* the offset after the batch */
 	uint32_t position;  /* of the row whose turn it is, */
 	uint64_t touched;   /* and the last of its key's nodes that has had its event; 0: none */
+	bool folder_touched; /* an event without a name has reported the batch */
 };
 
 struct watched_log {
@@ -52,6 +55,8 @@ struct watched_log {
 	struct parts_waiter waiter;
 	struct watched *keys; /* keys/, if it is among the files. Its value is an offset */
 	struct watched_changes changes;
+	struct buffer audience; /* uint64_t: the users who may be watching keys/ (access_pack) */
+	bool told_nameless;     /* a warning has said that its events have no names */
 };
 
 /* A name in since/. While the kernel caches it, its node is known although nobody may watch it. */
@@ -134,6 +139,15 @@ bool changes_next_job(struct watched_log *log, const struct service_log *now, st
 void changes_done(struct watched_log *log, const struct touch *job);
 /* Drops the batch. */
 void changes_clear(struct watched_changes *changes);
+
+/* ---- audience.c ---- */
+
+/* Whether watches of this node are checked. The kernel must not cache its attributes then. */
+bool audience_is_checked(const struct fs *fs, uint64_t node);
+/* A user asks for the attributes of such a node: 0, or the refusal. */
+int audience_admit(struct fs *fs, struct auth_principal caller, uint64_t node);
+/* Whether all who may be watching the log's keys/ may list it. Warns when that ends. */
+bool audience_gets_names(struct watched_log *log, const struct service_log *now);
 
 /* ---- touches.c ---- */
 

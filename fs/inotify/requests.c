@@ -50,6 +50,8 @@ void inotify_reply(fuse_req_t req, struct fuse_entry_param *entry)
 {
 	const struct fs *const fs = fuse_req_userdata(req);
 	const struct inotify *const inotify = of_toucher(req);
+	if (audience_is_checked(fs, entry->ino))
+		entry->attr_timeout = 0;
 	if (inotify == NULL) {
 		if (fs->inotify != NULL)
 			watched_note(fs->inotify, entry->ino);
@@ -64,6 +66,17 @@ void inotify_reply(fuse_req_t req, struct fuse_entry_param *entry)
 	    (entry->ino == inotify->job.node && inotify->job.message.call == TOUCHER_DELETE))
 		entry->entry_timeout = 0;
 	lend(inotify, entry);
+}
+
+bool inotify_admits(fuse_req_t req, uint64_t node)
+{
+	struct fs *const fs = fuse_req_userdata(req);
+	if (!audience_is_checked(fs, node) || of_toucher(req) != NULL)
+		return true;
+	const int rc = audience_admit(fs, access_caller(req), node);
+	if (rc != 0)
+		reply_error(req, rc);
+	return rc == 0;
 }
 
 /* Answers with the file of the job. */
@@ -157,6 +170,15 @@ bool inotify_attr(fuse_req_t req, uint64_t node)
 	else
 		reply_error(req, NOT_NOW);
 	return true;
+}
+
+bool inotify_touch_folder(fuse_req_t req, uint64_t node)
+{
+	const struct inotify *const inotify = of_toucher(req);
+	const bool ours = inotify != NULL && node == inotify->job.node;
+	if (ours)
+		tree_attr(inotify->fs, req, node);
+	return ours;
 }
 
 /* NULL unless the request is that call of the toucher. */

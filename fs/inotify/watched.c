@@ -40,6 +40,7 @@ void watched_set(struct inotify *inotify, struct watched *known, uint64_t value)
 	file->node = known->node;
 	file->value = value;
 	file->rest = known->span_ns;
+	file->opener = known->blind_user;
 	atomic_signal_fence(memory_order_seq_cst); /* the process may die between any two stores */
 	file->dirty = KEEP_WATCHED;
 }
@@ -159,8 +160,10 @@ void watched_remove(struct watched_log *log, struct watched *known)
 	const bool is_part = node_kind(known->node) == NODE_PART;
 	TAILQ_REMOVE(is_part ? &log->parts : &log->files, known, link);
 	log->file_count -= !is_part;
-	if (known == log->keys)
+	if (known == log->keys) {
 		log->keys = NULL;
+		buffer_finish(&log->audience);
+	}
 	if (known == log->folder) {
 		release_all(log->inotify, &log->parts, false);
 		log->folder = NULL;
@@ -185,6 +188,7 @@ static void destroy(struct watched_log *log, bool keep)
 	release_all(inotify, &log->files, keep);
 	release_all(inotify, &log->parts, keep);
 	changes_clear(&log->changes);
+	buffer_finish(&log->audience);
 	service_unwatch(inotify->fs->service, &log->watch);
 	inotify->logs[log->id % SERVICE_LOG_SLOTS] = NULL;
 	free(log);
@@ -294,6 +298,7 @@ void watched_load(struct fs *fs)
 		}
 		known->value = file->value;
 		known->span_ns = file->rest;
+		known->blind_user = file->opener;
 		if (node_kind(known->node) == NODE_PART)
 			log->walked = MAX(log->walked, node_log_number(&fs->keep, known->node));
 		known->kept = number + 1;

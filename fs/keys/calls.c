@@ -118,18 +118,24 @@ void calls_wait(struct fs *fs, fuse_req_t req, const struct key_query *question,
 
 /* ---- Changes ---- */
 
-bool keys_is_own(const struct fs *fs, uint32_t log, uint64_t offset)
+bool keys_is_local(const struct fs *fs, uint32_t log, uint64_t offset)
 {
 	const size_t place = offset % KEYS_OWN_COUNT;
 	return fs->keys->own[place].end == offset + 1 && fs->keys->own[place].log == log;
 }
 
-static void note_own(struct keys *keys, const struct service_key_change *change)
+bool keys_is_own(const struct fs *fs, uint32_t log, uint64_t offset)
+{
+	return keys_is_local(fs, log, offset) && !fs->keys->own[offset % KEYS_OWN_COUNT].late;
+}
+
+static void note_own(struct keys *keys, const struct service_key_change *change, bool late)
 {
 	const uint64_t end = change->offset + (change->action == SERVICE_KEY_RENAME ? 2 : 1);
 	for (uint64_t offset = change->offset; offset < end; offset++) {
 		keys->own[offset % KEYS_OWN_COUNT].end = offset + 1;
 		keys->own[offset % KEYS_OWN_COUNT].log = change->log;
+		keys->own[offset % KEYS_OWN_COUNT].late = late;
 	}
 }
 
@@ -138,10 +144,10 @@ static void end_change(struct fs *fs, struct key_change *change, int status)
 	TAILQ_REMOVE(&fs->keys->changes, change, link);
 	fs->keys->change_count++;
 	fs->submit_count--;
-	if (status == 0)
+	if (status == 0) {
 		fs->appended_ms = uv_now(fs->poll.loop);
-	if (status == 0 && !change->late)
-		note_own(fs->keys, &change->change);
+		note_own(fs->keys, &change->change, change->late);
+	}
 	change->answered(fs, pending_end(&change->pending), change, status);
 	for (struct key_query *query; (query = STAILQ_FIRST(&change->waiting)) != NULL;) {
 		STAILQ_REMOVE_HEAD(&change->waiting, link);
@@ -149,6 +155,7 @@ static void end_change(struct fs *fs, struct key_change *change, int status)
 	}
 	if (change->handle != NULL)
 		handle_destroy(change->handle);
+	quota_set(&fs->quota, &change->charge, 0);
 	free(change);
 	session_answered(fs);
 }

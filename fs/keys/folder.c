@@ -38,6 +38,7 @@ struct key_folder {
 	uint64_t change_count; /* and this mount's changes by then */
 	bool asking;           /* list_from is reading a page, */
 	bool has_page;         /* and it has come at once */
+	struct quota_charge charge; /* for the page */
 	LIST_ENTRY(key_folder) link;
 };
 
@@ -49,11 +50,17 @@ static bool next_key(const struct key_folder *folder, uint32_t *position, struct
 
 /* ---- The handle ---- */
 
+static void begin(struct fs *fs, struct key_folder *folder)
+{
+	folder->charge = (struct quota_charge){.uid = folder->handle.opener.uid, .use = QUOTA_KEYS};
+	LIST_INSERT_HEAD(&fs->keys->folders, folder, link);
+}
+
 static void finish(struct handle *handle)
 {
 	struct key_folder *const folder = (struct key_folder *)handle;
 	LIST_REMOVE(folder, link);
-	nodes_empty(handle->fs, &folder->page);
+	nodes_empty(handle->fs, &folder->page, &folder->charge);
 }
 
 static int save(struct handle *handle)
@@ -66,13 +73,14 @@ static int save(struct handle *handle)
 static int load(struct handle *handle, const char *bytes, size_t size)
 {
 	struct key_folder *const folder = (struct key_folder *)handle;
-	LIST_INSERT_HEAD(&handle->fs->keys->folders, folder, link);
+	begin(handle->fs, folder);
 	if (bytes == NULL)
 		return 0;
 	if (size < sizeof folder->state)
 		return -EPROTO;
 	memcpy(&folder->state, bytes, sizeof folder->state);
-	return nodes_fill(handle->fs, &folder->page, bytes + sizeof folder->state, size - sizeof folder->state);
+	return nodes_restore(handle->fs, &folder->page, &folder->charge, bytes + sizeof folder->state,
+	                     size - sizeof folder->state);
 }
 
 const struct handle_type handle_keys = {
@@ -83,7 +91,7 @@ void folder_keys_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_
 	struct key_folder *const folder = handle_create(req, &handle_keys, node, access_caller(req));
 	if (folder == NULL)
 		return;
-	LIST_INSERT_HEAD(&fs->keys->folders, folder, link);
+	begin(fs, folder);
 	handle_open(req, info, &folder->handle);
 }
 
@@ -197,7 +205,7 @@ static int take_page(struct key_folder *folder, const struct service_read *read,
 	if (rc == 0 && !more)
 		rc = add_temporary(folder, &page);
 	if (rc == 0)
-		rc = nodes_fill(folder->handle.fs, &folder->page, page.data, page.size);
+		rc = nodes_fill(folder->handle.fs, &folder->page, &folder->charge, page.data, page.size);
 	buffer_finish(&page);
 	if (rc != 0)
 		return rc;

@@ -40,7 +40,8 @@ bool keys_expire(struct fs *fs, uint64_t now_ms);
 
 /* ---- For inotify/ ---- */
 
-/* Whether this mount has made the record in a system call that raised its own events. */
+/* Whether this mount has made the record; and whether it did so in a system call that raised its own events. */
+bool keys_is_local(const struct fs *fs, uint32_t log, uint64_t offset);
 bool keys_is_own(const struct fs *fs, uint32_t log, uint64_t offset);
 /* Gives the lowest of a key's nodes above `after`, or 0. */
 uint64_t keys_next_node(const struct fs *fs, uint32_t log, struct service_bytes key, uint64_t after);

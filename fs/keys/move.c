@@ -136,6 +136,9 @@ static void publish(struct fs *fs, fuse_req_t req, struct key_node *node, const 
 		reply_error(req, -ENOMEM);
 		return;
 	}
+	/* The copy outlasts the file if the caller is killed and the file is removed. */
+	change->charge = (struct quota_charge){.uid = node->charge.uid, .use = QUOTA_TEMPORARY};
+	quota_set(&fs->quota, &change->charge, node->content.size);
 	change->change.version = expected;
 	change->name = *to;
 	change->node = node->state.id;

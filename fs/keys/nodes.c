@@ -28,37 +28,43 @@ uint64_t keys_hash_name(uint32_t log, const struct service_key_name *name)
 
 /* ---- Contents ---- */
 
-int nodes_resize(struct fs *fs, struct buffer *content, uint64_t size)
+int nodes_resize(struct fs *fs, struct buffer *content, struct quota_charge *charge, uint64_t size)
 {
-	const size_t before = content->capacity;
 	if (size > SERVICE_RECORD_SIZE_MAX)
 		return -EMSGSIZE;
-	size_t after = BUFFER_CAPACITY_MIN;
-	while (after < size)
-		after *= 2;
-	if (size > before && fs->keys->memory_size - before + after > KEYS_MEMORY_MAX)
+	size_t capacity = BUFFER_CAPACITY_MIN;
+	while (capacity < size)
+		capacity *= 2;
+	if (size > content->capacity && quota_ask(&fs->quota, charge, capacity) != 0)
 		return -ENOMEM;
 	if (size > content->size) {
 		if (buffer_reserve(content, size - content->size) != 0)
 			return -ENOMEM;
 		memset(buffer_end(content), 0, size - content->size);
 	}
-	fs->keys->memory_size += content->capacity - before;
 	content->size = size;
 	return 0;
 }
 
-int nodes_fill(struct fs *fs, struct buffer *content, const void *data, size_t size)
+int nodes_fill(struct fs *fs, struct buffer *content, struct quota_charge *charge, const void *data, size_t size)
 {
-	const int rc = nodes_resize(fs, content, size);
+	const int rc = nodes_resize(fs, content, charge, size);
 	if (rc == 0 && size > 0)
 		memcpy(content->data, data, size);
 	return rc;
 }
 
-void nodes_empty(struct fs *fs, struct buffer *content)
+int nodes_restore(struct fs *fs, struct buffer *content, struct quota_charge *charge, const void *data, size_t size)
 {
-	fs->keys->memory_size -= content->capacity;
+	if (size > SERVICE_RECORD_SIZE_MAX)
+		return -EMSGSIZE;
+	const int rc = size > 0 ? buffer_add(content, data, size) : 0;
+	return rc != 0 ? rc : quota_set(&fs->quota, charge, content->capacity);
+}
+
+void nodes_empty(struct fs *fs, struct buffer *content, struct quota_charge *charge)
+{
+	quota_set(&fs->quota, charge, 0);
 	buffer_finish(content);
 }
 
@@ -82,10 +88,17 @@ struct key_node *nodes_next(const struct fs *fs, uint32_t log, struct service_by
 	return node;
 }
 
+/* How many nodes of that node's log each list has. */
+static uint32_t *log_counts(struct keys *keys, const struct key_node *node)
+{
+	return keys->log_counts[node->state.log % SERVICE_LOG_SLOTS];
+}
+
 static void leave_list(struct keys *keys, struct key_node *node)
 {
 	TAILQ_REMOVE(&keys->lists[node->state.list], node, link);
 	keys->counts[node->state.list]--;
+	log_counts(keys, node)[node->state.list]--;
 }
 
 static void join_list(struct keys *keys, struct key_node *node, enum key_list list)
@@ -93,6 +106,7 @@ static void join_list(struct keys *keys, struct key_node *node, enum key_list li
 	node->state.list = list;
 	TAILQ_INSERT_TAIL(&keys->lists[list], node, link);
 	keys->counts[list]++;
+	log_counts(keys, node)[list]++;
 }
 
 static void drop(struct fs *fs, struct key_node *node)
@@ -100,16 +114,28 @@ static void drop(struct fs *fs, struct key_node *node)
 	leave_list(fs->keys, node);
 	LIST_REMOVE(node, by_id);
 	LIST_REMOVE(node, by_key);
-	nodes_empty(fs, &node->content);
+	nodes_empty(fs, &node->content, &node->charge);
 	free(node->key);
 	free(node);
+}
+
+/* Chooses the node of a full list that gives way to a new one. */
+static struct key_node *displaced_by(struct keys *keys, const struct key_node *node, enum key_list list)
+{
+	struct key_node *oldest = TAILQ_FIRST(&keys->lists[list]);
+	while (log_counts(keys, node)[list] >= KEYS_IDLE_MAX / 2 && log_counts(keys, oldest)[list] <= KEYS_IDLE_FEW) {
+		leave_list(keys, oldest);
+		join_list(keys, oldest, list);
+		oldest = TAILQ_FIRST(&keys->lists[list]);
+	}
+	return oldest;
 }
 
 void nodes_move(struct fs *fs, struct key_node *node, enum key_list list)
 {
 	leave_list(fs->keys, node);
 	if (list <= KEY_NAMED && fs->keys->counts[list] >= KEYS_IDLE_MAX)
-		drop(fs, TAILQ_FIRST(&fs->keys->lists[list]));
+		drop(fs, displaced_by(fs->keys, node, list));
 	join_list(fs->keys, node, list);
 }
 
@@ -122,7 +148,7 @@ void nodes_tidy(struct fs *fs, struct key_node *node)
 	} else if (node->state.lookups == 0) {
 		drop(fs, node);
 	} else if (node->state.list == KEY_OPEN) {
-		nodes_empty(fs, &node->content);
+		nodes_empty(fs, &node->content, &node->charge);
 		nodes_move(fs, node, KEY_NAMED);
 	}
 }
@@ -156,6 +182,7 @@ static struct key_node *insert(struct fs *fs, const struct key_node_state *state
 	if (node == NULL)
 		return NULL;
 	node->state = *state;
+	node->charge = (struct quota_charge){.uid = access_unpack(state->creator).uid, .use = QUOTA_TEMPORARY};
 	if (nodes_rename(fs, node, name) != 0) {
 		free(node);
 		return NULL;
@@ -255,7 +282,8 @@ static int load_nodes(struct fs *fs, const char *bytes, size_t size)
 		name = (struct service_key_name){.version = saved.state.condition, .size = saved.key_size};
 		memcpy(name.key, bytes + at, name.size);
 		struct key_node *const node = insert(fs, &saved.state, &name);
-		if (node == NULL || nodes_fill(fs, &node->content, bytes + at + name.size, saved.content_size) != 0)
+		if (node == NULL ||
+		    nodes_restore(fs, &node->content, &node->charge, bytes + at + name.size, saved.content_size) != 0)
 			return -ENOMEM;
 		at += name.size + saved.content_size;
 	}

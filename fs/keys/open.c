@@ -19,6 +19,7 @@
 static void attach(struct fs *fs, struct key_file *file, struct key_node *node)
 {
 	file->node = node;
+	file->charge = (struct quota_charge){.uid = file->handle.opener.uid, .use = QUOTA_KEYS};
 	LIST_INSERT_HEAD(&node->files, file, link);
 	nodes_tidy(fs, node);
 }
@@ -26,7 +27,7 @@ static void attach(struct fs *fs, struct key_file *file, struct key_node *node)
 static void finish(struct handle *handle)
 {
 	struct key_file *const file = (struct key_file *)handle;
-	nodes_empty(handle->fs, &file->content);
+	nodes_empty(handle->fs, &file->content, &file->charge);
 	if (file->node == NULL)
 		return;
 	LIST_REMOVE(file, link);
@@ -52,7 +53,8 @@ static int load(struct handle *handle, const char *bytes, size_t size)
 		return -EPROTO;
 	memcpy(&file->state, bytes, sizeof file->state);
 	attach(handle->fs, file, node);
-	return nodes_fill(handle->fs, &file->content, bytes + sizeof file->state, size - sizeof file->state);
+	return nodes_restore(handle->fs, &file->content, &file->charge, bytes + sizeof file->state,
+	                     size - sizeof file->state);
 }
 
 const struct handle_type handle_key = {
@@ -142,9 +144,9 @@ static void begin(struct fs *fs, fuse_req_t req, struct opening *opening)
 		node->state.spoiled = false;
 	}
 	const bool copies = !file->state.shared && !truncates;
-	if (copies && nodes_fill(fs, &file->content, opening->value, opening->stamp.size) != 0) {
+	if (copies && nodes_fill(fs, &file->content, &file->charge, opening->value, opening->stamp.size) != 0) {
 		calls_report(fs, node->state.log, (struct service_bytes){node->key, node->key_size},
-		             fuse_req_ctx(req)->uid, -ENOMEM, KEYS_MEMORY_REASON);
+		             fuse_req_ctx(req)->uid, -ENOMEM, QUOTA_REASON);
 		handle_destroy(&file->handle);
 		reply_error(req, -ENOMEM);
 		return;
@@ -323,9 +325,10 @@ void open_new_key(struct fs *fs, fuse_req_t req, uint32_t log, const struct serv
 
 static int resize(struct fs *fs, struct key_file *file, uint64_t size)
 {
-	const int rc = file->state.error != 0 ? file->state.error : nodes_resize(fs, keys_content(file), size);
+	struct quota_charge *const charge = file->state.shared ? &file->node->charge : &file->charge;
+	const int rc = file->state.error != 0 ? file->state.error : nodes_resize(fs, keys_content(file), charge, size);
 	if (rc != 0)
-		close_spoil(file, rc, rc == -ENOMEM ? KEYS_MEMORY_REASON : "a value has at most 1,044,480 bytes");
+		close_spoil(file, rc, rc == -ENOMEM ? QUOTA_REASON : "a value has at most 1,044,480 bytes");
 	else
 		file->handle.kept->dirty = true;
 	return rc;
@@ -367,13 +370,15 @@ static void truncated(struct fs *fs, fuse_req_t req, struct key_change *change, 
 static void truncate_value(struct fs *fs, fuse_req_t req, struct key_query *query, int status)
 {
 	struct buffer value = {0};
+	struct quota_charge charge = {.uid = fuse_req_ctx(req)->uid, .use = QUOTA_KEYS};
 	struct key_change *change = NULL;
-	int rc = status != 0 ? status : nodes_fill(fs, &value, query->read.data, query->read.record.size);
+	int rc = status != 0 ? status : nodes_fill(fs, &value, &charge, query->read.data, query->read.record.size);
 	if (rc == 0)
-		rc = nodes_resize(fs, &value, query->number);
+		rc = nodes_resize(fs, &value, &charge, query->number);
 	if (rc == 0)
 		change = calls_prepare(SERVICE_KEY_PUT, query->read.log, value.data, value.size);
-	nodes_empty(fs, &value);
+	buffer_finish(&value);
+	quota_set(&fs->quota, &charge, change != NULL ? query->number : 0);
 	if (change == NULL) {
 		reply_error(req, rc != 0 ? rc : -ENOMEM);
 		return;
@@ -381,6 +386,7 @@ static void truncate_value(struct fs *fs, fuse_req_t req, struct key_query *quer
 	change->change.version = query->read.record.offset;
 	change->name = query->name;
 	change->node = query->node;
+	change->charge = charge;
 	change->answered = truncated;
 	calls_change(fs, req, change);
 }
@@ -393,7 +399,7 @@ void open_truncate(struct fs *fs, fuse_req_t req, struct key_node *node, struct 
 		ask(fs, req, node->state.log, &question);
 		return;
 	}
-	const int rc = file != NULL ? resize(fs, file, size) : nodes_resize(fs, &node->content, size);
+	const int rc = file != NULL ? resize(fs, file, size) : nodes_resize(fs, &node->content, &node->charge, size);
 	if (rc != 0) {
 		reply_error(req, rc);
 		return;

@@ -164,7 +164,7 @@ static void on_getattr(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *inf
 static void on_setattr(fuse_req_t req, fuse_ino_t id, struct stat *attr, int set, struct fuse_file_info *info)
 {
 	if (is_folder(id)) {
-		if (caller_may(req, id, true))
+		if (!inotify_touch_folder(req, id) && caller_may(req, id, true))
 			tree_attr(fs_of(req), req, id);
 		return;
 	}

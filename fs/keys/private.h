@@ -7,13 +7,12 @@
 #include "service/key_name.h"
 #include "service/keys.h"
 
-/* Bytes of a mount's open keys and temporary files together; past it -ENOMEM. */
-#define KEYS_MEMORY_MAX (64U << 20)
-#define KEYS_MEMORY_REASON "the open keys and temporary files of this mount take 64 MiB"
 /* Nodes in each of the two lists of idle ones. The oldest is dropped: the kernel looks its name up again, and its
  * watchers get no more events. */
 #define KEYS_IDLE_MAX 65536U
-#define KEYS_TEMPORARY_MAX 1024U          /* files of a mount; past it -ENFILE */
+/* A log that fills half of such a list displaces no nodes of a log that has at most so many in it. */
+#define KEYS_IDLE_FEW 1024U
+#define KEYS_TEMPORARY_MAX 2048U          /* files of a mount, divided by quota_is_fair; past that -ENFILE */
 #define KEYS_TEMPORARY_MS (3600U * 1000U) /* after its last use, until one is appended */
 #define KEYS_CALLER_MS 10000U             /* how long a key_caller holds */
 #define KEYS_BUCKETS 32768U
@@ -59,6 +58,7 @@ struct key_node {
 	uid_t owner;  /* that a user was last shown, or 0 */
 	bool is_sent; /* a temporary file that is being appended */
 	struct buffer content; /* of a temporary file, and afterwards for as long as that is open */
+	struct quota_charge charge;
 	LIST_HEAD(, key_file) files;
 	LIST_ENTRY(key_node) by_id, by_key;
 	TAILQ_ENTRY(key_node) link;
@@ -88,6 +88,7 @@ struct key_file {
 	struct key_file_state state;
 	struct key_node *node; /* NULL after a crash, and for the toucher */
 	struct buffer content;
+	struct quota_charge charge;
 	struct key_change *commit; /* under way, or NULL */
 	LIST_ENTRY(key_file) link;
 };
@@ -106,7 +107,7 @@ struct keys {
 	LIST_HEAD(, key_node) by_id[KEYS_BUCKETS], by_key[KEYS_BUCKETS];
 	TAILQ_HEAD(key_nodes, key_node) lists[KEY_LIST_COUNT]; /* oldest first */
 	uint32_t counts[KEY_LIST_COUNT];
-	size_t memory_size; /* that counts against KEYS_MEMORY_MAX */
+	uint32_t log_counts[SERVICE_LOG_SLOTS][KEY_LIST_COUNT];
 	LIST_HEAD(, key_folder) folders;
 	TAILQ_HEAD(key_changes, key_change) changes; /* under way, oldest first */
 	uint64_t change_count;                       /* that have ended */
@@ -114,7 +115,8 @@ struct keys {
 	struct {
 		uint64_t end; /* its offset plus one */
 		uint32_t log;
-	} own[KEYS_OWN_COUNT]; /* records for keys_is_own, by their offsets */
+		bool late;
+	} own[KEYS_OWN_COUNT]; /* records for keys_is_local, by their offsets */
 };
 
 static inline struct service_bytes keys_key(const struct service_key_name *name)
@@ -150,10 +152,12 @@ int nodes_rename(struct fs *fs, struct key_node *node, const struct service_key_
 void nodes_move(struct fs *fs, struct key_node *node, enum key_list list);
 /* Puts it in the list that its open files call for, unless it is temporary. Frees it if nobody knows it. */
 void nodes_tidy(struct fs *fs, struct key_node *node);
-/* Sets the size of a content, adding zeros. -EMSGSIZE, -ENOMEM. */
-int nodes_resize(struct fs *fs, struct buffer *content, uint64_t size);
-int nodes_fill(struct fs *fs, struct buffer *content, const void *data, size_t size);
-void nodes_empty(struct fs *fs, struct buffer *content);
+/* Sets the size of a content, adding zeros, and charges its memory. -EMSGSIZE, -ENOMEM. */
+int nodes_resize(struct fs *fs, struct buffer *content, struct quota_charge *charge, uint64_t size);
+int nodes_fill(struct fs *fs, struct buffer *content, struct quota_charge *charge, const void *data, size_t size);
+/* Fills an empty content with what the previous process had, whatever its user's share. */
+int nodes_restore(struct fs *fs, struct buffer *content, struct quota_charge *charge, const void *data, size_t size);
+void nodes_empty(struct fs *fs, struct buffer *content, struct quota_charge *charge);
 
 /* ---- calls.c ---- */
 
@@ -186,6 +190,7 @@ struct key_change {
 	struct service_key_name name, to;
 	uint64_t node; /* for answered() */
 	bool late;     /* its caller's close(2) has returned, so reads on this mount wait for it */
+	struct quota_charge charge; /* for the value, unless the handle's content stands for it */
 	/* Private. */
 	bool queued; /* it waits for room */
 	uint64_t since_ms;

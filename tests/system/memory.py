@@ -1,6 +1,8 @@
 """Many readers at once stay within the memory that docs/reference/limits.md states, and all get their records."""
 
 import concurrent.futures
+import contextlib
+import errno
 import os
 import selectors
 import socket
@@ -9,13 +11,14 @@ import struct
 import cluster
 import http2
 from crowd import (GREETING, GRPC_PORT, HOST, HTTP_PORT, KAFKA_PORT, LARGE, CrowdTest, http_request, kafka_frame, large,
-                   reading_requests)
+                   reading_requests, status_mib)
 from http_client import Door
 from kafka_raw import Raw, fetch_request
-from member import Member, main, mounts, read
+from member import Member, main, mounts, read, sanitized
+from users import outcome
 from wait import until
 
-ANSWERS_MIB, COPIES_MIB = 72 + 16, 32
+ANSWERS_MIB, COPIES_MIB, USER_MIB = 72 + 16, 32, 64
 SPARE_MIB = 64  # for the reads at the disk, the connections and the member itself
 
 
@@ -173,6 +176,43 @@ class Networks(CrowdTest):
                 self.assertRegex(message[size - 48:size], receipt)
                 return
         self.fail("the call has ended")
+
+
+class SmallRequests(CrowdTest):
+    """Requests of a few bytes that can have large answers."""
+
+    def test_lists_of_failing_records_take_no_memory_while_they_wait(self) -> None:
+        leader = self.new_member("leader", "--peer", f"{HOST}:7001")
+        leader.start()
+        self.member.options = ("--http", f"{HOST}:{HTTP_PORT}", "--grpc", f"{HOST}:{GRPC_PORT}",
+                               "--peer", f"{HOST}:7002", "--join", f"{HOST}:7001")
+        self.member.launch()
+        until(lambda: outcome(read, self.member.path("log/next")) == 0, 30, "the member has joined")
+        read(self.member.path(self.create_reader("r"), "failing"))
+        clients = [self.connect(HTTP_PORT) for _ in range(300)]
+        connections = [http2.Connection(f"{HOST}:{GRPC_PORT}") for _ in range(3)]
+        calls = b"".join(http2.call(stream, "/clog.v1.Clog/ListFailing", b"\x1a\x01r") for stream in range(1, 200, 2))
+        before = status_mib(self.member.process.pid, "VmPeak")  # also counts what only long lists would fill
+        with self.together():
+            for client in clients:
+                client.sendall(http_request("/v1/logs/log/readers/r/failing"))
+            for connection in connections:
+                self.addCleanup(connection.close)
+                connection.send(calls)
+        self.assertEqual({client.recv(12) for client in clients}, {b"HTTP/1.1 200"})
+        self.assertEqual({connection.await_trailers(199)["grpc-status"] for connection in connections}, {"0"})
+        if not sanitized():
+            self.assertLess(status_mib(self.member.process.pid, "VmPeak") - before, SPARE_MIB)
+
+    def test_open_texts_have_a_limit(self) -> None:
+        self.member.start()
+        rules, acl = b"p, user:61011, log, produce\n" * 1100, self.member.path("acl")
+        self.shell("cat > mnt/acl", feed=rules)
+        with contextlib.ExitStack() as files:
+            for _ in range(USER_MIB * 2**20 // len(rules)):
+                files.callback(os.close, os.open(acl, os.O_RDONLY))
+            self.assertEqual((outcome(read, acl), outcome(read, self.member.path("status/health"))), (errno.ENOMEM, 0))
+        until(lambda: outcome(read, acl) == 0)
 
 
 if __name__ == "__main__":

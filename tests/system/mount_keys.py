@@ -263,6 +263,91 @@ class AtAMember(member.MemberTest, Uses):
         self.assertEqual(set(producer.outcomes((calls[4:5] + calls[5:6] * 20) * 200)), {0})
 
 
+class SeveralUsers(member.MemberTest):
+    """No user takes what belongs to all, or learns names from events."""
+
+    starts = False
+    producer, consumer = users.User(61011, 61011), users.User(61012, 61012)
+
+    def new_member(self, name="one", *options):
+        self.members.append(KeptMember(name, *options))
+        return self.members[-1]
+
+    def setUp(self):
+        super().setUp()
+        self.member.options = ("--grpc", ADDRESS, "--allow-other", "--mode", "666")
+        os.chmod(self.member.folder, 0o755)
+        self.member.start()
+        self.keys = Keys(self.mount, "cfg").create()
+        self.elsewhere("put", "a", "1")  # before the kernel knows the folder, so without events
+
+    def grant(self, *rules):
+        self.shell("cat > mnt/acl", feed="".join(f"p, user:{user.uid}, *, {right}\n" for user, right in rules).encode())
+
+    def elsewhere(self, *words):
+        self.run_program([cluster.clog(), "--server", ADDRESS, "--log", "cfg", "key", *words])
+
+    def test_temporary_files_leave_memory_for_others_also_after_a_hand_over(self):
+        jobs = Keys(self.mount, "jobs").create(compact=False)
+        puts = [(jobs.put, f"{number}.part", bytes(600_000)) for number in range(66)]
+        self.assertEqual(self.producer.outcomes(puts[:65]), [0] * 64 + [errno.ENOMEM])
+        self.assertEqual(self.consumer.outcomes(puts[:33]), [0] * 32 + [errno.ENOMEM])
+        self.assert_told(self.member, "its whole share of the mount's memory")
+        self.member.hand_over()
+        self.assertEqual((self.keys.get("a"), len(jobs.names())), (b"1", 98))
+        self.assertEqual(self.producer.outcomes([puts[65], (self.keys.get, "a"), (jobs.names,)]), [errno.ENOMEM, 0, 0])
+        for name in jobs.names():
+            os.unlink(jobs.path(name))
+        self.assertEqual(self.producer.outcomes(puts[:1]), [0])
+
+    def test_one_user_cannot_take_all_temporary_files_or_all_open_keys(self):
+        jobs = Keys(self.mount, "jobs").create(compact=False)
+        puts = [(jobs.put, f"{number}.part", b"") for number in range(TEMPORARY_MAX + 1)]
+        self.assertEqual(self.producer.outcomes(puts), [0] * TEMPORARY_MAX + [errno.ENFILE])
+        self.keys.put("big", bytes(VALUE_MAX))
+        for _ in range(MEMORY_MAX >> 20):
+            self.enterContext(open(self.keys.path("big"), "rb"))
+        self.assertEqual(self.consumer.outcomes([puts[0], (self.keys.get, "big"), (self.keys.names,)]), [0, 0, 0])
+
+    def test_a_watch_takes_a_right(self):
+        self.grant((self.producer, "produce"), (self.consumer, "consume"))
+        for name, refused in ("keys", users.OTHER), ("parts", self.producer), ("readers", self.producer):
+            folder = f"{self.keys.log}/{name}"
+            os.stat(folder)  # so that the kernel knows it
+            self.assertEqual(refused.outcomes([(Watcher, folder)]), [errno.EACCES], name)
+            self.assertEqual(self.consumer.outcomes([(Watcher, folder)]), [0], name)
+        with Watcher(self.keys.folder) as folder:
+            self.elsewhere("put", "b", "1")
+            self.assertEqual(folder.wait_for("modify b"), ["create b", "modify b"])
+
+    def test_events_have_no_names_while_a_producer_may_be_watching(self):
+        self.grant((self.producer, "produce"))
+        with Watcher(self.keys.folder) as folder:
+            self.assertEqual(self.producer.outcomes([(Watcher, self.keys.folder)]), [0])
+            self.keys.put("own", b"")  # the kernel names it anyway
+            folder.wait_for("modify own")
+            with Watcher(self.keys.path("a")) as file:
+                self.elsewhere("put", "a", "2")
+                file.wait_for("modify")
+            self.assertEqual(set(folder.take()) - {"modify own"}, {"modify"})
+            self.assert_told(self.member, "events of cfg/keys have no names, because user 61011")
+            self.member.hand_over()
+            self.elsewhere("put", "secret", "1")
+            self.assertEqual(folder.wait_for("modify"), ["modify"])
+            self.grant((self.producer, "*"))
+            self.elsewhere("put", "b", "1")
+            folder.wait_for("create b")
+
+    def test_events_have_no_names_once_a_watcher_has_lost_its_right(self):
+        with Watcher(self.keys.folder) as folder:
+            self.assertEqual(self.consumer.outcomes([(Watcher, self.keys.folder)]), [0])
+            self.elsewhere("put", "b", "1")
+            folder.wait_for("modify b")
+            self.grant((self.producer, "produce"))
+            self.elsewhere("remove", "b")
+            self.assertEqual(folder.wait_for(""), ["modify"])
+
+
 class AtAFollower(cluster.ClusterTest, Uses):
     certificates = False
 

@@ -6,6 +6,7 @@ import select
 import struct
 
 KINDS = {0x2: "modify", 0x100: "create", 0x200: "delete"}
+IN_ISDIR = 0x40000000
 HEAD = struct.Struct("iIII")
 LIBC = ctypes.CDLL(None, use_errno=True)
 
@@ -33,6 +34,8 @@ class Watcher:
             _, mask, _, size = HEAD.unpack_from(data, position)
             position += HEAD.size + size
             name = data[position - size:position].rstrip(b"\0").decode()
+            if not name:  # it may be the folder's own event
+                mask &= ~IN_ISDIR
             if mask in KINDS:
                 events.append(f"{KINDS[mask]} {name}".strip())
         return events

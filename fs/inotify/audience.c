@@ -1,0 +1,89 @@
+/* audience: keeps the names in a folder's events from users who may not list it.
+ *
+ * The kernel checks a watch by the mode alone, and gives each event to all watchers. But if a folder's attributes are
+ * not cached, it first asks for them in the watcher's name, and an error refuses the watch. That keeps out the users
+ * who may not enter the folder.
+ *
+ * A producer must enter keys/, and the kernel's question is the same for a path as for a watch. So every user who has
+ * asked may have a watch, until the kernel forgets the folder. These users are the folder's audience. */
+#include "fs/inotify/private.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+bool audience_is_checked(const struct fs *fs, uint64_t node)
+{
+	const enum node_kind kind = node_kind(node);
+	/* The mode of keys/ admits producers. The others' modes admit too many only under an access list. */
+	return kind == NODE_KEYS ||
+	       ((kind == NODE_PARTS || kind == NODE_READERS) && !fs->auth->closed && fs->auth->access != NULL);
+}
+
+static bool may_list(const struct fs *fs, uint64_t user, uint32_t log)
+{
+	const struct auth_principal principal = access_unpack(user);
+	struct service_log known;
+	return service_log(fs->service, log, &known) == 0 &&
+	       auth_authorize(fs->auth, &principal, node_type(NODE_KEYS)->action, known.name) == 0;
+}
+
+/* Remembers a user who may not list the keys, also for the next process. */
+static void set_blind(struct watched_log *log, uint64_t user)
+{
+	log->keys->blind_user = user;
+	watched_set(log->inotify, log->keys, log->keys->value);
+}
+
+static int join(struct inotify *inotify, uint64_t node, uint64_t user)
+{
+	const uint32_t id = node_log(&inotify->fs->keep, node);
+	const bool blind = !may_list(inotify->fs, user, id);
+	watched_note(inotify, node);
+	struct watched_log *const log = inotify->logs[id % SERVICE_LOG_SLOTS];
+	if (log == NULL || log->id != id || log->keys == NULL)
+		return blind ? -ESTALE : 0;
+	if (blind)
+		set_blind(log, user);
+	const uint64_t *const users = log->audience.data;
+	const size_t count = log->audience.size / sizeof user;
+	for (size_t i = 0; i < count; i++)
+		if (users[i] == user)
+			return 0;
+	return count < WATCHED_AUDIENCE_MAX ? buffer_add(&log->audience, &user, sizeof user) : 0;
+}
+
+int audience_admit(struct fs *fs, struct auth_principal caller, uint64_t node)
+{
+	const int rc = access_ask(fs, caller, node, false);
+	if (rc != 0 || fs->inotify == NULL || node_kind(node) != NODE_KEYS || caller.uid == 0)
+		return rc;
+	return join(fs->inotify, node, access_pack(caller));
+}
+
+static bool has_blind_user(struct watched_log *log)
+{
+	const uint64_t *const users = log->audience.data;
+	if (log->keys->blind_user != 0 && !may_list(log->inotify->fs, log->keys->blind_user, log->id))
+		return true;
+	for (size_t i = 0; i < log->audience.size / sizeof *users; i++)
+		if (!may_list(log->inotify->fs, users[i], log->id)) {
+			set_blind(log, users[i]);
+			return true;
+		}
+	return false;
+}
+
+bool audience_gets_names(struct watched_log *log, const struct service_log *now)
+{
+	const bool hides = has_blind_user(log);
+	if (hides && !log->told_nameless) {
+		char reason[SERVICE_LOG_NAME_SIZE + 160];
+		snprintf(reason, sizeof reason,
+		         "events of %s/keys have no names, because user %u may be watching and may not list the keys: "
+		         "give that user another mount",
+		         now->name, (unsigned)access_unpack(log->keys->blind_user).uid);
+		inotify_warn(log->inotify->fs, reason);
+	}
+	log->told_nameless = hides;
+	return !hides;
+}
