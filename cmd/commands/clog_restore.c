@@ -240,7 +240,8 @@ static int tell(const struct backup_state *state, const struct words *words, str
 	const int status = output_print(
 		err,
 		"%" PRIu64 " records restored, %s. %s is the data folder of %s, the only member of a "
-		"new cluster.\nStart its clogd; the others join it with an empty data folder and --join.\n",
+		"new cluster.\nStart its clogd; the others join it with an empty data folder and --join.\n"
+		"If its own configuration has join but not bootstrap, remove join until they have joined.\n",
 		records, where, words->data, words->name);
 	return status == CLOG_OK ? output_flush(err) : status;
 }
