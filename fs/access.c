@@ -112,9 +112,10 @@ int access_ask(const struct fs *fs, struct auth_principal principal, uint64_t no
 
 bool access_is_revoked(const struct handle *handle)
 {
+	const enum auth_action action = node_type(node_kind(handle->kept->node))->action;
 	struct service_log log;
 	return logs_of(handle->fs, handle->kept->node, &log) == 0 &&
-	       auth_authorize(handle->fs->auth, &handle->opener, AUTH_CONSUME, log.name) != 0;
+	       auth_authorize(handle->fs->auth, &handle->opener, action, log.name) != 0;
 }
 
 int access_take(const struct fs *fs, struct auth_principal principal, uint64_t node)

@@ -187,9 +187,9 @@ struct auth_principal access_unpack(uint64_t packed);
 int access_ask(const struct fs *fs, struct auth_principal principal, uint64_t node, bool change);
 /* The same for an action on the log of a name. */
 int access_named(const struct fs *fs, struct auth_principal principal, enum auth_action action, const char *log);
-/* Whether the principal may produce, consume or observe on that log (NULL: any). No event tells of a refusal. */
+/* Whether the principal has a right other than admin on that log (NULL: any). No event tells of a refusal. */
 bool access_any(const struct fs *fs, struct auth_principal principal, const char *log);
-/* Whether the opener of a file has lost the right to consume its log. No event tells of it. */
+/* Whether the opener of a file has lost the right to read it. No event tells of it. */
 bool access_is_revoked(const struct handle *handle);
 /* As access_named, for a take from the reader of the node. */
 int access_take(const struct fs *fs, struct auth_principal principal, uint64_t node);

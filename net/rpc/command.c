@@ -451,8 +451,7 @@ const struct method command_raise = {COMMAND("RaiseLevel", raise_level), .leave 
 const struct method command_compression = {COMMAND("SetCompression", set_compression), .leave = METHOD_ANY};
 const struct method command_find = {COMMAND("FindLog", about_log), .leave = METHOD_ANY};
 const struct method command_parts = {COMMAND("SetWholeParts", about_log), .leave = METHOD_LOG, .action = AUTH_ADMIN};
-const struct method command_readers = {COMMAND("ListReaders", about_reader), .leave = METHOD_LOG,
-                                       .action = AUTH_CONSUME};
+const struct method command_readers = {COMMAND("ListReaders", about_reader), .leave = METHOD_ANY};
 const struct method command_create_reader = {COMMAND("CreateReader", about_reader), .leave = METHOD_ANY};
 const struct method command_remove_reader = {COMMAND("RemoveReader", about_reader), .leave = METHOD_ANY};
 const struct method command_move_reader = {COMMAND("MoveReader", about_reader), .leave = METHOD_ANY};
@@ -462,9 +461,7 @@ const struct method command_delivery = {COMMAND("SetDelivery", about_reader), .l
 const struct method command_change_delivery = {CHANGE("ChangeDelivery", about_reader), .leave = METHOD_ANY};
 const struct method command_change_retention = {CHANGE("ChangeRetention", about_log), .leave = METHOD_LOG,
                                                 .action = AUTH_ADMIN};
-const struct method command_holders = {COMMAND("ListHolders", about_reader), .leave = METHOD_LOG,
-                                       .action = AUTH_CONSUME};
-const struct method command_failing = {COMMAND("ListFailing", about_reader), .leave = METHOD_LOG,
-                                       .action = AUTH_CONSUME};
+const struct method command_holders = {COMMAND("ListHolders", about_reader), .leave = METHOD_ANY};
+const struct method command_failing = {COMMAND("ListFailing", about_reader), .leave = METHOD_ANY};
 const struct method command_skip = {COMMAND("SkipRecord", about_reader), .leave = METHOD_ANY};
 const struct method command_redrive = {COMMAND("Redrive", about_reader), .leave = METHOD_ANY};

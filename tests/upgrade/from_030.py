@@ -22,7 +22,7 @@ class UnderLoad(under_load.UnderLoad):
         self.assertEqual(status["level"], 3)
         old = "|".join(one.name for one in self.members if one.version == OLD)
         if answering.version == NEW and old:
-            self.assertRegex(status["level_text"], f"^cannot be raised to 4 .*: member ({old}) runs 0.3.0")
+            self.assertRegex(status["level_text"], f"^cannot be raised to 5 .*: member ({old}) runs 0.3.0")
         else:
             self.assertNotIn("cannot", status["level_text"] or "")
 
