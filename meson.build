@@ -27,6 +27,8 @@ endif
 root = include_directories('.')
 
 subdir('base/error')
+subdir('base/errand')
+subdir('base/fileset')
 subdir('log')
 subdir('base/observe')
 subdir('proto')

@@ -1,0 +1,76 @@
+#include "base/fileset/avoid.h"
+
+#include <stdio.h>
+#include <unistd.h>
+
+#define LINKS_MAX 40U /* in a path, as in the kernel */
+
+static struct avoid_list list;
+
+struct avoid_list *avoid_list(void)
+{
+	return &list;
+}
+
+static bool is_listed(const char *path)
+{
+	for (size_t at = 0; at < list.size; at += strlen(list.paths + at) + 1)
+		if (strcmp(list.paths + at, path) == 0)
+			return true;
+	return false;
+}
+
+static void go_up(char *path)
+{
+	char *const slash = strrchr(path, '/');
+	if (slash != NULL)
+		*slash = '\0';
+}
+
+/* As realpath(3), but names need not exist, the root is "", and it stops at a listed folder. False: the path is too
+ * long or has a cycle. */
+static bool resolve(const char *path, char done[static PATH_MAX])
+{
+	char rest[PATH_MAX], link[PATH_MAX] = "";
+	unsigned links = 0;
+	done[0] = '\0';
+	if ((path[0] != '/' && getcwd(link, sizeof link) == NULL) ||
+	    snprintf(rest, sizeof rest, "%s/%s", link, path) >= (int)sizeof rest)
+		return false;
+	for (char *next = rest; next != NULL;) {
+		const char *const name = strsep(&next, "/");
+		const size_t size = strlen(done);
+		if (strcmp(name, "..") == 0)
+			go_up(done);
+		if (name[0] == '\0' || strcmp(name, ".") == 0 || strcmp(name, "..") == 0)
+			continue;
+		if (snprintf(done + size, PATH_MAX - size, "/%s", name) >= (int)(PATH_MAX - size))
+			return false;
+		if (is_listed(done))
+			return true;
+		const ssize_t length = readlink(done, link, sizeof link - 1);
+		if (length <= 0)
+			continue;
+		const size_t room = sizeof link - (size_t)length;
+		if (++links > LINKS_MAX || snprintf(link + length, room, "/%s", next != NULL ? next : "") >= (int)room)
+			return false;
+		done[link[0] == '/' ? 0 : size] = '\0';
+		next = memcpy(rest, link, sizeof rest);
+	}
+	return true;
+}
+
+bool avoid_includes(const char *path)
+{
+	char resolved[PATH_MAX];
+	return list.size > 0 && resolve(path, resolved) && is_listed(resolved);
+}
+
+void fileset_avoid(const char *folder)
+{
+	char resolved[PATH_MAX];
+	if (!resolve(folder, resolved) || is_listed(resolved) || strlen(resolved) >= sizeof list.paths - list.size)
+		return;
+	memcpy(list.paths + list.size, resolved, strlen(resolved) + 1);
+	list.size += strlen(resolved) + 1;
+}
