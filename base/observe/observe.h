@@ -64,7 +64,8 @@ void observe_output(FILE *stream, enum observe_level least);
 /* From here on a thread writes what goes to stderr, so that a pipe or terminal that nobody reads stops nobody else. At most
  * OBSERVE_BACKLOG_SIZE bytes wait. Lines past that, and those whose write fails, are lost and counted
  * (clog_lost_events_total); once a write succeeds again, the event events_lost says how many. Without memory for a thread
- * each sender goes on writing its own lines; and so it is where stderr is a file, which has no reader. */
+ * each sender goes on writing its own lines. Where stderr is a file, senders wait for the thread, but for no more than a
+ * quarter of each second, and not at all while it hangs. */
 void observe_start(void);
 #define OBSERVE_BACKLOG_SIZE (128u << 10)
 /* Waits until all lines are written, at most OBSERVE_FINISH_S seconds: to be called before the process exits. */

@@ -2,7 +2,10 @@
  *
  * stderr is often shared with other processes, so it cannot be made non-blocking, and a poll would not tell whether the
  * next write blocks. So a thread of its own does the writing. Senders fill one buffer while the thread writes out the
- * other. */
+ * other.
+ *
+ * Scripts expect an event in a file by the time that they get their answer, and a crash should lose none. So if stderr
+ * is a file, a sender gives the thread a moment. It gives up on a filesystem that hangs or is slow. */
 #include "base/observe/writer.h"
 
 #include "base/observe/event.h"
@@ -20,6 +23,9 @@
 #include <time.h>
 #include <unistd.h>
 
+#define SECOND_NS INT64_C(1000000000)
+#define GRACE_NS (SECOND_NS / 4) /* that senders wait for a file, in each second */
+
 /* Lines that wait, and how many found no room behind them. */
 struct backlog {
 	char text[OBSERVE_BACKLOG_SIZE];
@@ -36,6 +42,8 @@ static bool started; /* the thread runs */
 static bool writing; /* it has a backlog in hand */
 static uint64_t lost;
 static bool journal; /* stderr leads to it; fixed once the thread runs */
+static bool to_file; /* likewise */
+static bool behind;  /* a sender has given up, and the thread has not caught up since */
 
 static bool is_journal(void)
 {
@@ -101,7 +109,7 @@ static void *run(void *arg)
 	pthread_mutex_lock(&lock);
 	for (;;) {
 		while (filling->size == 0) {
-			writing = false;
+			writing = behind = false;
 			pthread_cond_broadcast(&written);
 			pthread_cond_wait(&wanted, &lock);
 		}
@@ -121,6 +129,35 @@ static void *run(void *arg)
 	return arg;
 }
 
+static int64_t now_ns(void)
+{
+	struct timespec now;
+	clock_gettime(CLOCK_MONOTONIC, &now);
+	return now.tv_sec * SECOND_NS + now.tv_nsec;
+}
+
+/* With the lock. Returns whether all lines were written by then. */
+static bool await_written(int64_t deadline_ns)
+{
+	const struct timespec deadline = {deadline_ns / SECOND_NS, deadline_ns % SECOND_NS};
+	int status = 0;
+	while ((writing || filling->size > 0) && status == 0)
+		status = pthread_cond_timedwait(&written, &lock, &deadline);
+	return !writing && filling->size == 0;
+}
+
+static void await_file(void)
+{
+	static int64_t second, waited_ns;
+	const int64_t begin_ns = now_ns();
+	waited_ns = begin_ns / SECOND_NS == second ? waited_ns : 0;
+	second = begin_ns / SECOND_NS;
+	if (behind || waited_ns >= GRACE_NS)
+		return;
+	behind = !await_written(begin_ns + GRACE_NS - waited_ns);
+	waited_ns += now_ns() - begin_ns;
+}
+
 void writer_put(const char *line, size_t size)
 {
 	pthread_mutex_lock(&lock);
@@ -134,6 +171,8 @@ void writer_put(const char *line, size_t size)
 		memcpy(filling->text + filling->size, line, size);
 		filling->size += size;
 		pthread_cond_signal(&wanted);
+		if (to_file)
+			await_file();
 	}
 	pthread_mutex_unlock(&lock);
 }
@@ -146,7 +185,6 @@ uint64_t writer_lost(void)
 	return count;
 }
 
-/* A file has no reader who might keep anybody waiting: what is told is there at once. */
 static bool is_file(void)
 {
 	struct stat stat;
@@ -155,8 +193,6 @@ static bool is_file(void)
 
 void observe_start(void)
 {
-	if (is_file())
-		return;
 	pthread_condattr_t clock;
 	pthread_attr_t detached;
 	pthread_t thread;
@@ -171,6 +207,7 @@ void observe_start(void)
 	pthread_sigmask(SIG_SETMASK, &all, &before); /* signals are the other threads' */
 	pthread_mutex_lock(&lock);
 	journal = is_journal();
+	to_file = is_file();
 	started = pthread_create(&thread, &detached, run, NULL) == 0;
 	pthread_mutex_unlock(&lock);
 	pthread_sigmask(SIG_SETMASK, &before, NULL);
@@ -179,13 +216,8 @@ void observe_start(void)
 
 void observe_finish(void)
 {
-	struct timespec deadline;
-	clock_gettime(CLOCK_MONOTONIC, &deadline);
-	deadline.tv_sec += OBSERVE_FINISH_S;
 	pthread_mutex_lock(&lock);
-	int status = 0;
-	while (started && (writing || filling->size > 0) && status == 0)
-		status = pthread_cond_timedwait(&written, &lock, &deadline);
+	await_written(now_ns() + OBSERVE_FINISH_S * SECOND_NS);
 	pthread_mutex_unlock(&lock);
 }
 
