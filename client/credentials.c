@@ -4,15 +4,10 @@
 #include "base/tls/tls.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/statfs.h>
-#include <sys/statvfs.h>
-#include <unistd.h>
 
 #define LOOK_MS 1000u
 #define BEARER "Bearer "
@@ -21,19 +16,11 @@
 
 /* Kubernetes gives a container its tokens on a read-only tmpfs, with mode 640 or 644. The mount is what keeps others out, and
  * the container cannot change the mode. */
-static bool is_mounted_secret(int fd)
+static int check_file(const struct fileset_file *file, const char *path, struct clog_error *err)
 {
-	struct statfs mount;
-	return fstatfs(fd, &mount) == 0 && mount.f_type == TMPFS_MAGIC && (mount.f_flags & ST_RDONLY) != 0;
-}
-
-static int check_file(int fd, const struct stat *found, const char *path, struct clog_error *err)
-{
-	if (!S_ISREG(found->st_mode))
-		return clog_error_set(err, -EINVAL, "%s: is no file", path);
-	if ((found->st_mode & (S_IWGRP | S_IWOTH)) == 0 && is_mounted_secret(fd))
+	if ((file->attr.st_mode & (S_IWGRP | S_IWOTH)) == 0 && file->read_only_tmpfs)
 		return 0;
-	return tls_secret_check(found, path, err);
+	return tls_secret_check(&file->attr, path, err);
 }
 
 /* Takes the first line, without what editors and people put around it. */
@@ -63,63 +50,46 @@ static int take_token(struct credentials *credentials, char *text, size_t read_s
 	return 0;
 }
 
-static int load_token(struct credentials *credentials, struct clog_error *err)
+static void load_token(void *arg, const struct fileset *files)
 {
+	struct credentials *const credentials = arg;
+	struct clog_error *const err = &credentials->token_refusal;
 	const char *path = credentials->token_file;
 	char text[CLIENT_TOKEN_SIZE_MAX + 6]; /* with a mark before it, and a line end */
-	struct stat found;
-	/* One that waits for a writer is no file, and is not waited for. */
-	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
-	if (fd < 0)
-		return clog_error_set(err, -errno, "%s: %s", path, strerror(errno));
-	int rc = fstat(fd, &found) != 0 ? clog_error_set(err, -errno, "%s: %s", path, strerror(errno))
-	                                : check_file(fd, &found, path, err);
-	if (rc == 0) {
-		const ssize_t size = read(fd, text, sizeof text);
-		rc = size < 0 ? clog_error_set(err, -errno, "%s: %s", path, strerror(errno))
-		              : take_token(credentials, text, (size_t)size, err);
+	const struct fileset_file *file;
+	const int rc = fileset_find(files, "", &file);
+	err->code = 0;
+	if (rc != 0) {
+		clog_error_set(err, rc, "%s: %s", path, rc == -EINVAL ? "is no file" : fileset_reason(rc));
+	} else if (check_file(file, path, err) == 0) {
+		const size_t size = file->size < sizeof text ? file->size : sizeof text;
+		take_token(credentials, memcpy(text, file->text, size), size, err);
+		explicit_bzero(text, sizeof text);
 	}
-	if (rc == 0) {
-		credentials->token_time = found.st_mtim;
-		credentials->token_inode = found.st_ino;
-		credentials->token_size = (uint64_t)found.st_size;
-	}
-	explicit_bzero(text, sizeof text);
-	close(fd);
-	return rc;
-}
-
-static bool token_changed(const struct credentials *credentials)
-{
-	struct stat found;
-	return credentials->token_file != NULL &&
-	       (stat(credentials->token_file, &found) != 0 || found.st_ino != credentials->token_inode ||
-	        (uint64_t)found.st_size != credentials->token_size ||
-	        found.st_mtim.tv_sec != credentials->token_time.tv_sec ||
-	        found.st_mtim.tv_nsec != credentials->token_time.tv_nsec);
 }
 
 /* ---- Certificates ---- */
 
-static int load_tls(struct credentials *credentials, struct clog_error *err)
+static void load_tls(void *arg, const struct fileset *files)
 {
+	struct credentials *const credentials = arg;
 	struct tls_context *tls;
 	/* Only a client with a token can do without the certificate that it had. */
-	const bool certified = tls_folder_certified(credentials->tls_folder) ||
-	                       (credentials->certified && credentials->token_file == NULL);
-	const uint64_t stamp = tls_folder_stamp(credentials->tls_folder);
-	int rc = certified ? tls_context_load(&tls, credentials->tls_folder, err)
-	                   : tls_context_load_authority(&tls, credentials->tls_folder, err);
-	if (rc != 0)
-		return rc;
-	credentials->tls_stamp = stamp;
+	const bool optional = !credentials->certified || credentials->token_file != NULL;
+	credentials->tls_refusal.code = 0;
+	if (tls_context_parse(&tls, credentials->tls_folder, files, optional, &credentials->tls_refusal) != 0)
+		return;
 	tls_context_unref(credentials->tls);
 	credentials->tls = tls;
-	credentials->certified = certified;
-	return 0;
+	credentials->certified = tls_context_identity(tls) != NULL;
 }
 
 /* ---- Both ---- */
+
+static const struct clog_error *refusal_of(const struct credentials *credentials)
+{
+	return credentials->tls_refusal.code != 0 ? &credentials->tls_refusal : &credentials->token_refusal;
+}
 
 int credentials_load(struct credentials *credentials, const char *tls_folder, const char *token_file,
                      struct clog_error *err)
@@ -127,10 +97,12 @@ int credentials_load(struct credentials *credentials, const char *tls_folder, co
 	if ((tls_folder != NULL && (credentials->tls_folder = strdup(tls_folder)) == NULL) ||
 	    (token_file != NULL && (credentials->token_file = strdup(token_file)) == NULL))
 		return clog_error_set(err, -ENOMEM, "no memory");
-	int rc = tls_folder == NULL ? 0 : load_tls(credentials, err);
-	if (rc == 0 && token_file != NULL)
-		rc = load_token(credentials, err);
-	return rc;
+	credentials->tls_watch = (struct fileset_watch){credentials->tls_folder, TLS_FILES, load_tls, credentials};
+	credentials->token_watch = (struct fileset_watch){credentials->token_file, "", load_token, credentials};
+	fileset_load(&credentials->tls_watch);
+	fileset_load(&credentials->token_watch);
+	const struct clog_error *const refusal = refusal_of(credentials);
+	return refusal->code == 0 ? 0 : clog_error_set(err, refusal->code, "%s", refusal->text);
 }
 
 const struct tls_expiry *client_expiry(const struct client *client)
@@ -140,7 +112,8 @@ const struct tls_expiry *client_expiry(const struct client *client)
 
 const char *client_stale_reason(const struct client *client)
 {
-	return client->credentials.refusal.code != 0 ? client->credentials.refusal.text : NULL;
+	const struct clog_error *const refusal = refusal_of(&client->credentials);
+	return refusal->code != 0 ? refusal->text : NULL;
 }
 
 void client_warn(struct client *client, uint64_t until_s, const char *refusal)
@@ -151,6 +124,8 @@ void client_warn(struct client *client, uint64_t until_s, const char *refusal)
 
 void credentials_finish(struct credentials *credentials)
 {
+	fileset_unwatch(&credentials->tls_watch);
+	fileset_unwatch(&credentials->token_watch);
 	explicit_bzero(credentials->token, sizeof credentials->token);
 	tls_context_unref(credentials->tls);
 	credentials->tls = NULL;
@@ -164,9 +139,6 @@ void credentials_look(struct credentials *credentials, uint64_t now_ms)
 	if (now_ms < credentials->looked_ms + LOOK_MS)
 		return;
 	credentials->looked_ms = now_ms;
-	credentials->refusal.code = 0;
-	if (credentials->tls_folder != NULL && tls_folder_stamp(credentials->tls_folder) != credentials->tls_stamp)
-		load_tls(credentials, &credentials->refusal);
-	if (token_changed(credentials))
-		load_token(credentials, &credentials->refusal);
+	fileset_look(&credentials->tls_watch, credentials->tls_refusal.code != 0);
+	fileset_look(&credentials->token_watch, credentials->token_refusal.code != 0);
 }

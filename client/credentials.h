@@ -3,9 +3,8 @@
 #define CLOG_CLIENT_CREDENTIALS_H
 
 #include "base/error/error.h"
+#include "base/fileset/fileset.h"
 #include "client/client.h"
-
-#include <time.h>
 
 #define CLIENT_TOKEN_SIZE_MAX 16384u       /* bytes of a token, as many as members accept */
 
@@ -13,12 +12,10 @@ struct credentials {
 	char *tls_folder, *token_file; /* NULL: none */
 	struct tls_context *tls;       /* NULL: none */
 	bool certified;                /* it has a certificate of ours */
-	uint64_t tls_stamp;
 	char token[CLIENT_TOKEN_SIZE_MAX + sizeof "Bearer "]; /* as it is sent; empty: none */
-	struct timespec token_time;
-	uint64_t token_inode, token_size;
+	struct fileset_watch tls_watch, token_watch;
 	uint64_t looked_ms;
-	struct clog_error refusal; /* of the files as they were last seen; code 0: they are in use */
+	struct clog_error tls_refusal, token_refusal; /* of the files as they were last seen; code 0: they are in use */
 	uint64_t own_until_s;      /* client_warn's */
 	const char *own_refusal;
 };

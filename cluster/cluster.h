@@ -323,12 +323,8 @@ struct sockaddr_storage;
  * members. network->listen NULL: where the cluster knows the member. *listener is set if it listens at a known address. Blocks. */
 int cluster_inspect(const struct cluster_options *options, const struct cluster_network *network, struct log_disk *disk,
                     bool with_log, struct sockaddr_storage *listener, struct clog_error *err);
-/* The certificates that are used on new connections to members; NULL: there are none, or it is not connected. Borrowed until
- * the loop goes on. */
-struct tls_context *cluster_loop_tls(const struct cluster_loop *host);
-/* Takes the certificates from their files anew, without breaking a connection; if they are wrong, the old ones are kept,
- * and an event says why. */
-void cluster_loop_reload(struct cluster_loop *host);
+/* Takes a reference to other certificates of this member, for new connections to members. */
+void cluster_loop_renew(struct cluster_loop *host, struct tls_context *tls);
 
 /* Ends the thread and closes the handles; the memory is freed once the loop has run their close callbacks. After
  * cluster_close. */

@@ -337,7 +337,6 @@ int cluster_loop_connect(struct cluster_loop *loop, const struct cluster_network
 	                                          .address = network->address,
 	                                          .rpc_address = network->rpc_address,
 	                                          .kafka_address = network->kafka_address,
-	                                          .tls_folder = network->tls_folder,
 	                                          .tls = network->tls};
 	int rc = loop_check_certificates(&loop->host.cluster->identity, network, err);
 	if (rc == 0)
@@ -375,15 +374,10 @@ int cluster_loop_index_times(struct cluster_loop *loop, struct clog_error *err)
 	return rc == 0 ? 0 : clog_error_set(err, rc, "%s/times: %s", options.data, strerror(-rc));
 }
 
-struct tls_context *cluster_loop_tls(const struct cluster_loop *loop)
-{
-	return loop->transport == NULL ? NULL : transport_tls(loop->transport);
-}
-
-void cluster_loop_reload(struct cluster_loop *loop)
+void cluster_loop_renew(struct cluster_loop *loop, struct tls_context *tls)
 {
 	if (loop->transport != NULL)
-		transport_reload(loop->transport);
+		transport_renew(loop->transport, tls);
 }
 
 static void loop_fail(struct cluster_host *host, int status, const char *sentence)

@@ -50,7 +50,7 @@ static void clear(struct auth_access *access)
 	access->tokens = NULL;
 	access->token_count = 0;
 	access->known = false;
-	access->users = (struct users){0};
+	users_doubt(&access->users);
 }
 
 void auth_access_destroy(struct auth_access *access)
@@ -58,6 +58,7 @@ void auth_access_destroy(struct auth_access *access)
 	if (access == NULL)
 		return;
 	clear(access);
+	users_finish(&access->users);
 	keys_destroy(access->keys);
 	free(access);
 }
@@ -129,6 +130,7 @@ int auth_access_load(struct auth_access *access, const struct auth_setting *sett
 	}
 	loaded.keys = access->keys;
 	clear(access);
+	loaded.users = access->users;
 	*access = loaded;
 	return first.code == 0 ? 0 : clog_error_set(err, first.code, "%s", first.text);
 }
@@ -224,17 +226,39 @@ int auth_access_bearer(const struct auth_access *access, const char *text, size_
 
 /* ---- What they may ---- */
 
-static bool user_is_listed(struct auth_access *access, const struct auth_principal *principal, enum auth_action action,
-                           const char *log)
+bool auth_names_matter(const struct auth_policy *policy)
 {
+	return !policy->closed && policy->access != NULL && policy->access->acl != NULL &&
+	       acl_names_users(policy->access->acl);
+}
+
+bool auth_name_is_awaited(const struct auth_policy *policy, uid_t uid)
+{
+	return uid != 0 && uid != policy->owner && auth_names_matter(policy) &&
+	       users_is_awaited(&policy->access->users, uid, now_s());
+}
+
+void auth_wait_start(struct auth_wait *wait, const struct auth_policy *policy, uid_t uid, void (*over)(void *arg),
+                     void *arg)
+{
+	*wait = (struct auth_wait){.over = over, .arg = arg};
+	users_wait(&policy->access->users, uid, wait);
+}
+
+static int judge_user(struct auth_access *access, const struct auth_principal *principal, enum auth_action action,
+                      const char *log)
+{
+	const char *name;
 	char number[16];
 	snprintf(number, sizeof number, "%u", (unsigned)principal->uid);
 	if (acl_permits(access->acl, AUTH_USER, number, action, log))
-		return true;
+		return 0;
 	if (!acl_names_users(access->acl))
-		return false;
-	const char *const name = users_name(&access->users, principal->uid, now_s());
-	return name != NULL && acl_permits(access->acl, AUTH_USER, name, action, log);
+		return -EACCES;
+	const int rc = users_name(&access->users, principal->uid, now_s(), &name);
+	if (rc != 0)
+		return rc;
+	return name[0] != '\0' && acl_permits(access->acl, AUTH_USER, name, action, log) ? 0 : -EACCES;
 }
 
 static bool token_grants(const struct auth_access *access, const struct auth_principal *principal,
@@ -256,6 +280,8 @@ int access_permits(struct auth_access *access, const struct auth_principal *prin
 		return -EACCES;
 	if (access == NULL)
 		return kind == AUTH_USER || kind == AUTH_CERTIFICATE ? 0 : -EACCES;
+	if (kind == AUTH_USER)
+		users_meet(&access->users, principal->uid, now_s());
 	if (!access->known)
 		return -EAGAIN;
 	if (kind == AUTH_TOKEN)
@@ -263,7 +289,7 @@ int access_permits(struct auth_access *access, const struct auth_principal *prin
 	else if (access->acl == NULL)
 		permitted = kind == AUTH_USER || kind == AUTH_CERTIFICATE;
 	else if (kind == AUTH_USER)
-		permitted = user_is_listed(access, principal, action, log);
+		return judge_user(access, principal, action, log);
 	else
 		permitted = acl_permits(access->acl, kind, principal->name, action, log);
 	return permitted ? 0 : -EACCES;

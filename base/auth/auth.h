@@ -10,6 +10,7 @@
 
 struct clog_error;
 struct auth_access;
+struct fileset;
 
 #define AUTH_NAME_SIZE 256u         /* bytes of a principal's name, the NUL included: OpenID allows a subject 255 */
 #define AUTH_BEARER_SIZE_MAX 16384u /* bytes of a bearer token: a JWT that lists groups can have 10 KiB */
@@ -95,6 +96,28 @@ char *auth_text(const struct auth_principal *principal, char text[AUTH_TEXT_SIZE
 char *auth_refusal_on(const struct auth_policy *policy, const struct auth_principal *principal, const char *action,
                       const char *log, char text[AUTH_REFUSAL_SIZE]);
 
+/* ---- Users' names ----
+ *
+ * They are looked up outside the loop. Until a user's first answer, auth_authorize returns -EAGAIN where the name would
+ * decide. So an interface lets a local user's request or connection wait for it. */
+
+/* Whether any user's name can decide. */
+bool auth_names_matter(const struct auth_policy *policy);
+/* Whether to wait for this user's. Starts the lookup: once for a user, and again after the settings have changed. */
+bool auth_name_is_awaited(const struct auth_policy *policy, uid_t uid);
+
+/* In the caller's memory; private. */
+struct auth_wait {
+	void (*over)(void *arg);
+	void *arg;
+	struct auth_wait *next, **place;
+};
+/* Only while the name is awaited. Calls over(arg) once, later, also if the lookup fails. */
+void auth_wait_start(struct auth_wait *wait, const struct auth_policy *policy, uid_t uid, void (*over)(void *arg),
+                     void *arg);
+/* over() is not called. A wait that is over, or of zeros, is allowed. */
+void auth_wait_stop(struct auth_wait *wait);
+
 /* ---- Tokens, the access list, keys: what the cluster keeps of them, and what a member is told ---- */
 
 /* A setting of the cluster (service/service.h): "acl" has the access list, "token/NAME" a token. Others are passed over. */
@@ -124,6 +147,8 @@ int auth_access_load(struct auth_access *access, const struct auth_setting *sett
 /* The settings are not known: only root and the owner may do anything. */
 void auth_access_forget(struct auth_access *access);
 
+/* A folder's files of keys, for fileset_read. Single keys come first: of two with one id, all members use the same. */
+#define AUTH_KEY_FILES "*.pem *.jwks"
 /* What JSON Web Tokens are checked by. */
 struct auth_issuer {
 	const char
@@ -131,16 +156,15 @@ struct auth_issuer {
 	const char *name; /* that the tokens must have as their issuer; NULL: any */
 	const char *audience; /* that they must name, */
 	bool any_audience;    /* unless they name none */
-	/* Gets the reason for each unusable key of a set; the set's other keys are used. NULL is allowed. */
+	const struct fileset *files; /* the folder's AUTH_KEY_FILES; NULL: they are read now, which blocks */
+	/* Gets the reason for each unusable key of a set, and each file in this process's own mount. The other keys are
+	 * used. NULL is allowed. */
 	void (*skipped)(const char *sentence);
 };
 /* Takes the keys in place of those before: RSA of 2048 bits and up for RS256, P-256 for ES256. Other keys in an
  * issuer's set are ignored. -EINVAL, -EBADMSG or the file system's error, with a sentence that names the file; then nothing
- * has changed. Blocks. */
+ * has changed. */
 int auth_access_keys(struct auth_access *access, const struct auth_issuer *issuer, struct clog_error *err);
-/* A number that changes when one of the folder's files of keys does, also by a symbolic link. 0 where there is no folder.
- * Looks at names, times and sizes only. */
-uint64_t auth_keys_stamp(const char *folder);
 
 /* Who has a bearer token, clog's or a JWT; the principal's name is put into name. -EACCES with a sentence that may be told to
  * who asks, and has nothing of the token: it is none, or not known, or its time is over or has not come. -EAGAIN: tokens are

@@ -2,17 +2,14 @@
 
 #include "base/auth/key_set.h"
 #include "base/error/error.h"
+#include "base/fileset/fileset.h"
 
-#include <dirent.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <limits.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include <openssl/bio.h>
 #include <openssl/err.h>
@@ -112,32 +109,10 @@ static int take_key(struct reading *reading, const char *kid, const char *text, 
 
 /* ---- Files ---- */
 
-/* Reads a file of at most capacity bytes. */
-static ssize_t read_file(int folder, const char *name, char *text, size_t capacity)
-{
-	struct stat attr;
-	const int file = openat(folder, name, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
-	if (file < 0)
-		return -errno;
-	ssize_t size = 0, count = fstat(file, &attr) < 0 ? -errno : S_ISREG(attr.st_mode) ? 1 : -EINVAL;
-	while (count > 0 && (size_t)size < capacity) {
-		count = read(file, text + size, capacity - (size_t)size);
-		count = count < 0 ? -errno : count;
-		size += count > 0 ? count : 0;
-	}
-	close(file);
-	return count < 0 ? count : size;
-}
-
 static bool ends_with(const char *name, const char *suffix)
 {
 	const size_t size = strlen(name);
 	return name[0] != '.' && size > strlen(suffix) && strcmp(name + size - strlen(suffix), suffix) == 0;
-}
-
-static bool has_keys(const char *name)
-{
-	return ends_with(name, KEY_SUFFIX) || ends_with(name, SET_SUFFIX);
 }
 
 static int take_text(struct reading *reading, const char *name, char *text, ssize_t size, struct clog_error *err)
@@ -145,7 +120,7 @@ static int take_text(struct reading *reading, const char *name, char *text, ssiz
 	char kid[NAME_MAX + 1] = "";
 	if (size < 0)
 		return clog_error_set(err, (int)size, "%s: the key cannot be read: %s", reading->path,
-		                      size == -EINVAL ? "it is no file" : strerror((int)-size));
+		                      fileset_reason((int)size));
 	if (size > (ssize_t)KEYS_FILE_SIZE_MAX)
 		return clog_error_set(err, -EBADMSG, "%s: larger than a file of keys may be, %u bytes", reading->path,
 		                      KEYS_FILE_SIZE_MAX);
@@ -158,41 +133,37 @@ static int take_text(struct reading *reading, const char *name, char *text, ssiz
 	return take_key(reading, kid, text, (size_t)size, err);
 }
 
-static int take_file(struct keys *keys, int folder, const struct auth_issuer *issuer, const char *name,
+static int take_file(struct keys *keys, const struct auth_issuer *issuer, const struct fileset_file *file,
                      struct clog_error *err)
 {
-	char file[4096];
-	struct reading reading = {.keys = keys, .folder = issuer->folder, .path = file, .skipped = issuer->skipped};
-	snprintf(file, sizeof file, "%s/%s", issuer->folder, name);
-	char *const text = malloc(KEYS_FILE_SIZE_MAX + 1);
-	if (text == NULL)
+	char path[PATH_MAX];
+	struct reading reading = {.keys = keys, .folder = issuer->folder, .path = path, .skipped = issuer->skipped};
+	struct clog_error why = {0};
+	struct buffer text = {0};
+	snprintf(path, sizeof path, "%s/%s", issuer->folder, file->name);
+	if (buffer_add(&text, file->text, file->size) != 0)
 		return clog_error_set(err, -ENOMEM, "out of memory");
-	const int status = take_text(&reading, name, text, read_file(folder, name, text, KEYS_FILE_SIZE_MAX + 1), err);
-	free(text);
-	return status;
-}
-
-/* Single keys before sets, then by name: of two keys with one id, every member uses the same. */
-static int compare_files(const struct dirent **one, const struct dirent **other)
-{
-	const int order = ends_with((*one)->d_name, SET_SUFFIX) - ends_with((*other)->d_name, SET_SUFFIX);
-	return order != 0 ? order : strcmp((*one)->d_name, (*other)->d_name);
+	const bool skips = file->error == FILESET_OWN_MOUNT; /* or the link would keep the member from starting */
+	const int status = take_text(&reading, file->name, text.data, file->error != 0 ? file->error : (ssize_t)text.size,
+	                             skips ? &why : err);
+	buffer_finish(&text);
+	if (skips && issuer->skipped != NULL)
+		issuer->skipped(why.text);
+	return skips ? 0 : status;
 }
 
 static int take_folder(struct keys *keys, const struct auth_issuer *issuer, struct clog_error *err)
 {
-	struct dirent **entries = NULL;
-	const int folder = open(issuer->folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	const int count = folder < 0 ? -1 : scandirat(folder, ".", &entries, NULL, compare_files);
-	int status = count < 0 ? clog_error_set(err, -errno, "%s: %s", issuer->folder, strerror(errno)) : 0;
-	for (int i = 0; i < count; i++) {
-		if (status == 0 && has_keys(entries[i]->d_name))
-			status = take_file(keys, folder, issuer, entries[i]->d_name, err);
-		free(entries[i]);
-	}
-	free(entries);
-	if (folder >= 0)
-		close(folder);
+	struct fileset own = {0};
+	const struct fileset *const set = issuer->files != NULL ? issuer->files : &own;
+	if (issuer->files == NULL)
+		fileset_read(&own, issuer->folder, AUTH_KEY_FILES);
+	int status = set->error;
+	if (status != 0)
+		clog_error_set(err, status, "%s: %s", issuer->folder, fileset_reason(status));
+	for (const struct fileset_file *file = NULL; status == 0 && (file = fileset_next(set, file)) != NULL;)
+		status = take_file(keys, issuer, file, err);
+	fileset_finish(&own);
 	return status;
 }
 
@@ -215,31 +186,6 @@ int keys_create(struct keys **out, const struct auth_issuer *issuer, struct clog
 	else
 		*out = keys;
 	return status;
-}
-
-uint64_t auth_keys_stamp(const char *folder)
-{
-	uint64_t stamp = 0;
-	DIR *const directory = opendir(folder);
-	if (directory == NULL)
-		return 0;
-	for (const struct dirent *entry; (entry = readdir(directory)) != NULL;) {
-		struct stat found = {0};
-		if (!has_keys(entry->d_name))
-			continue;
-		(void)!fstatat(dirfd(directory), entry->d_name, &found, 0);
-		uint64_t file = 14695981039346656037u;
-		for (const char *byte = entry->d_name; *byte != '\0'; byte++)
-			file = (file ^ (unsigned char)*byte) * 1099511628211u;
-		const uint64_t parts[] = {(uint64_t)found.st_ino,         (uint64_t)found.st_size,
-		                          (uint64_t)found.st_mtim.tv_sec, (uint64_t)found.st_mtim.tv_nsec,
-		                          (uint64_t)found.st_ctim.tv_sec, (uint64_t)found.st_ctim.tv_nsec};
-		for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++)
-			file = (file ^ parts[i]) * 1099511628211u;
-		stamp += file; /* in whatever order they come */
-	}
-	closedir(directory);
-	return stamp + 1;
 }
 
 const struct key *keys_find(const struct keys *keys, const char *kid)

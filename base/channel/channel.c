@@ -48,7 +48,7 @@ static void on_closed(uv_handle_t *handle)
 /* A plain one that was accepted is open at once. */
 static void tell_open(struct channel *channel)
 {
-	if (channel->state != STATE_SHAKING ||
+	if (channel->state != STATE_SHAKING || channel->held ||
 	    (channel->stream != NULL ? !tls_stream_ready(channel->stream) : channel->refusal != NULL))
 		return;
 	channel->state = STATE_OPEN;
@@ -251,6 +251,16 @@ void channel_pause(struct channel *channel, bool paused)
 }
 
 /* ---- Beginning ---- */
+
+void channel_hold(struct channel *channel, bool held)
+{
+	uv_stream_t *stream = (uv_stream_t *)&channel->tcp;
+	if (channel->state != STATE_SHAKING || channel->held == held)
+		return;
+	channel->held = held;
+	(void)(held ? uv_read_stop(stream) : uv_read_start(stream, on_alloc, on_read));
+	channel_touch(channel);
+}
 
 int channel_begin(struct channel *channel)
 {

@@ -79,6 +79,8 @@ void channel_allow_plain(struct channel *channel);
 void channel_refuse_plain(struct channel *channel, const char *sentence);
 #define CHANNEL_REFUSED "HTTP/1.1 403 Forbidden\r\n" /* the first line of that answer */
 #define CHANNEL_NO_TLS "it does not speak TLS"       /* a sentence of `closed` */
+/* Right after channel_accept: keeps a plain one from opening and from reading. Later: lets it. */
+void channel_hold(struct channel *channel, bool held);
 /* Whether its bytes travel without TLS. Only when opened. */
 bool channel_is_plain(const struct channel *channel);
 /* Ends it: what was written is given to the kernel as far as that takes it, and nothing is called any more. NULL is
@@ -176,7 +178,7 @@ int channel_listen(struct uv_tcp_s *listener, const char *service, const char *l
 
 /* ---- Names ----
  *
- * Looked up without blocking, by c-ares. Callbacks come from the loop, one at a time, and may call anything here,
+ * Looked up by c-ares, as an errand where there are any. Callbacks come from the loop, one at a time, and may call anything here,
  * resolver_destroy included. /etc/hosts, /etc/resolv.conf and /etc/nsswitch.conf are read anew for each lookup, so that
  * a process that lives for months follows the network it is in; search domains count. */
 

@@ -85,15 +85,19 @@ static bool has_ended(int socket)
 	return ended;
 }
 
-int local_peer(int socket, const char *folder, gid_t group, uid_t *uid, gid_t *gid)
+int local_sees(pid_t pid, const char *folder)
+{
+	return pid != 0 ? reach_check(pid, folder) : -EXDEV; /* 0: outside our process namespace */
+}
+
+int local_peer(int socket, gid_t group, uid_t *uid, gid_t *gid)
 {
 	struct ucred peer;
 	socklen_t size = sizeof peer;
 	if (getsockopt(socket, SOL_SOCKET, SO_PEERCRED, &peer, &size) != 0)
 		return -errno;
-	const int rc = peer.pid != 0 ? reach_check(peer.pid, folder) : -EXDEV; /* 0: outside our process namespace */
-	if (rc != 0 || has_ended(socket))
-		return rc != 0 ? rc : -ESRCH;
+	if (has_ended(socket))
+		return -ESRCH;
 	*uid = peer.uid;
 	*gid = is_in_group(socket, group) ? group : peer.gid;
 	return 0;

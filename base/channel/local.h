@@ -20,10 +20,12 @@ struct uv_pipe_s;
  * Returns 0 or a negative errno. */
 int local_listen(struct uv_pipe_s *listener, const char *member, unsigned tls_port, int backlog,
                  void (*cb)(struct uv_stream_s *listener, int status));
-/* Gives the user at the other end of such a socket. *gid becomes group if that is among the user's groups, else the
- * primary one. An error means that the process is not known to see the folder (reach_check). */
-int local_peer(int socket, const char *folder, gid_t group, uid_t *uid, gid_t *gid);
-/* What a caller with that error of local_peer can do. Static. */
+/* Returns 0 if a process is known to see the folder (reach_check). Blocks. */
+int local_sees(pid_t pid, const char *folder);
+/* After that: gives the user at the other end of such a socket. *gid becomes group if that is among the user's groups,
+ * else the primary one. -ESRCH: the process has ended, so local_sees may have looked at another. */
+int local_peer(int socket, gid_t group, uid_t *uid, gid_t *gid);
+/* What a caller with that error of these two can do. Static. */
 const char *local_refusal(int status);
 
 /* Which members an address means. */

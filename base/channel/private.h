@@ -60,6 +60,7 @@ struct channel {
 	size_t chunk_size;
 	size_t early_size; /* bytes that the kernel has got since the last flush */
 	uint64_t sent;     /* and in all, with the chunk */
+	bool held; /* see channel_hold */
 	bool throttled;
 	bool writing;
 	bool busy; /* and the owner was told */

@@ -6,6 +6,7 @@
 #include <assert.h>
 #include <errno.h>
 #include <netinet/in.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -62,6 +63,7 @@ static void discard(struct lookup *lookup)
 		place = &(*place)->next;
 	*place = lookup->next;
 	lookup->resolver->count--;
+	errand_cancel(&lookup->errand);
 	if (lookup->channel != NULL)
 		ares_destroy(lookup->channel);
 	uv_close((uv_handle_t *)&lookup->timer, on_timer_closed);
@@ -159,6 +161,69 @@ static void on_socket_state(void *arg, ares_socket_t fd, int readable, int writa
 	}
 }
 
+/* ---- As an errand: c-ares reads /etc/hosts and others, which may be links into the mount ---- */
+
+struct outcome {
+	struct resolved resolved;
+	struct clog_error err;
+};
+
+static void note_outcome(void *arg, int status, const struct resolved *resolved, const char *sentence)
+{
+	struct outcome *const outcome = arg;
+	if (status == 0)
+		outcome->resolved = *resolved;
+	else
+		clog_error_set(&outcome->err, status, "%s", sentence);
+}
+
+static int run(const void *question, size_t size, struct buffer *answer)
+{
+	const struct delegated *const delegated = question;
+	struct outcome outcome = {0};
+	uv_loop_t loop;
+	struct resolver resolver = {.loop = &loop, .timeout_ms = delegated->timeout_ms};
+	int rc = ares_library_init(ARES_LIB_INIT_ALL) == ARES_SUCCESS ? uv_loop_init(&loop) : -ENOMEM;
+	if (rc != 0)
+		return rc;
+	rc = (delegated->service ? resolve_service : resolve_address)(&resolver, delegated->address, note_outcome,
+	                                                              &outcome);
+	uv_run(&loop, UV_RUN_DEFAULT);
+	uv_loop_close(&loop);
+	ares_library_cleanup();
+	return rc != 0 ? rc : buffer_add(answer, &outcome, sizeof outcome);
+}
+
+ERRAND_KIND(resolve_name, RESOLVE_TIMEOUT_MS + 1000, run);
+
+static void answered(void *arg, int status, const struct buffer *answer)
+{
+	struct lookup *const lookup = arg;
+	struct outcome outcome = {0};
+	if (status == 0)
+		memcpy(&outcome, answer->data, sizeof outcome);
+	else
+		clog_error_set(&outcome.err, status == -ETIMEDOUT ? status : -EAGAIN, "%s cannot be looked up: %s",
+		               lookup->delegated.address, strerror(-status));
+	discard(lookup);
+	lookup->cb(lookup->arg, outcome.err.code, outcome.err.code == 0 ? &outcome.resolved : NULL, outcome.err.text);
+}
+
+/* The name is the owner, so that one without an answer does not hold up the others. */
+static void delegate(struct lookup *lookup, const char *address, bool service)
+{
+	lookup->delegated = (struct delegated){.service = service, .timeout_ms = lookup->resolver->timeout_ms};
+	snprintf(lookup->delegated.address, sizeof lookup->delegated.address, "%s", address);
+	lookup->errand = (struct errand){.kind = &resolve_name,
+	                                 .question = &lookup->delegated,
+	                                 .size = sizeof lookup->delegated,
+	                                 .done = answered,
+	                                 .arg = lookup};
+	for (; *address != '\0'; address++)
+		lookup->errand.owner = lookup->errand.owner * 31 + (unsigned char)*address;
+	errand_start(&lookup->errand);
+}
+
 /* ---- Lookups ---- */
 
 static int open_channel(ares_channel *channel, const struct resolver *resolver, struct lookup *lookup)
@@ -206,7 +271,8 @@ static int start(struct resolver *resolver, const char *address, bool service, r
 	int rc = channel_split(address, host, port_text, NULL);
 	uint16_t port = (uint16_t)strtoul(port_text, NULL, 10);
 	bool literal = rc == 0 && add_literal(lookup, host, port);
-	if (rc == 0 && !literal) {
+	const bool delegates = !literal && resolver->servers == NULL && errand_is_open();
+	if (rc == 0 && !literal && !delegates) {
 		int status = open_channel(&lookup->channel, resolver, lookup);
 		rc = status == ARES_SUCCESS ? 0 : resolve_query_error(status);
 	}
@@ -220,6 +286,10 @@ static int start(struct resolver *resolver, const char *address, bool service, r
 	lookup->next = resolver->lookups;
 	resolver->lookups = lookup;
 	resolver->count++;
+	if (delegates) {
+		delegate(lookup, address, service);
+		return 0;
+	}
 	if (!literal)
 		resolve_query_start(lookup, host, port, service);
 	go_on(lookup);

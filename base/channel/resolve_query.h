@@ -3,6 +3,7 @@
 #define CLOG_BASE_CHANNEL_RESOLVE_QUERY_H
 
 #include "base/channel/channel.h"
+#include "base/errand/errand.h"
 #include "base/error/error.h"
 
 #include <stdbool.h>
@@ -27,6 +28,13 @@ struct found {
 	struct sockaddr_storage address;
 };
 
+/* A whole lookup, as the question of an errand. */
+struct delegated {
+	char address[CHANNEL_HOST_SIZE + CHANNEL_PORT_SIZE + 2];
+	bool service;
+	unsigned timeout_ms;
+};
+
 /* Each has a channel of its own, for c-ares ends queries by the channel only. Its callbacks run inside of calls of
  * c-ares, where a channel must not be destroyed: they only note what came. finish() is called by a handle, after. */
 struct lookup {
@@ -35,7 +43,10 @@ struct lookup {
 	resolve_cb cb;
 	void *arg;
 
-	ares_channel channel; /* NULL for a literal address */
+	struct errand errand;
+	struct delegated delegated;
+
+	ares_channel channel; /* NULL for a literal address, and for an errand */
 	uv_timer_t timer;
 	struct watch *watches;
 	unsigned open_handles; /* whose close callback has not run */

@@ -19,63 +19,63 @@ int64_t tls_seconds_of(const ASN1_TIME *time)
 	return ASN1_TIME_to_tm(time, &parts) == 1 ? timegm(&parts) : 0;
 }
 
-static void take_expiry(struct tls_expiry *expiry, const X509 *certificate, const char *folder, enum tls_file file)
+static void take_expiry(struct tls_expiry *expiry, const X509 *certificate, const struct tls_source *source, enum tls_file file)
 {
 	expiry->begin_s = tls_seconds_of(X509_get0_notBefore(certificate));
 	expiry->end_s = tls_seconds_of(X509_get0_notAfter(certificate));
-	snprintf(expiry->file, sizeof expiry->file, "%s/%s", folder, tls_file_name(folder, file));
+	snprintf(expiry->file, sizeof expiry->file, "%s/%s", source->folder, tls_source_name(source, file));
 }
 
 /* Takes the one that ends first of a chain, up from one's own. Of two that end at once it is the upper one: to renew the other
  * would not help. */
-static void find_expiry(struct tls_expiry *expiry, STACK_OF(X509) * chain, const char *folder)
+static void find_expiry(struct tls_expiry *expiry, STACK_OF(X509) * chain, const struct tls_source *source)
 {
 	const int count = sk_X509_num(chain);
 	for (int i = 0; i < count; i++) {
 		const X509 *certificate = sk_X509_value(chain, i);
 		if (i == 0 || tls_seconds_of(X509_get0_notAfter(certificate)) <= expiry->end_s)
-			take_expiry(expiry, certificate, folder, i == count - 1 ? TLS_CA : TLS_CERTIFICATE);
+			take_expiry(expiry, certificate, source, i == count - 1 ? TLS_CA : TLS_CERTIFICATE);
 	}
 }
 
 /* ---- What is in the files ---- */
 
 /* Gives a copy of the certificates that take the file's place, or with NULL the file's. */
-static int read_certificates(const char *folder, const char *name, STACK_OF(X509) * given,
+static int read_certificates(const struct tls_source *source, const char *name, STACK_OF(X509) * given,
                              STACK_OF(X509) * *certificates, struct clog_error *err)
 {
 	if (given == NULL)
-		return tls_pem_read_certificates(folder, name, certificates, err);
+		return tls_pem_read_certificates(source, name, certificates, err);
 	*certificates = X509_chain_up_ref(given);
 	return *certificates != NULL ? 0 : clog_error_set(err, -ENOMEM, "no memory");
 }
 
-static int take_authorities(struct tls_context *context, const char *folder, STACK_OF(X509) * given,
+static int take_authorities(struct tls_context *context, const struct tls_source *source, STACK_OF(X509) * given,
                             struct clog_error *err)
 {
 	SSL_CTX *const ssl = context->ssl;
 	X509_STORE *store = SSL_CTX_get_cert_store(ssl);
 	STACK_OF(X509) * certificates;
-	const char *const name = tls_file_name(folder, TLS_CA);
-	int rc = read_certificates(folder, name, given, &certificates, err);
+	const char *const name = tls_source_name(source, TLS_CA);
+	int rc = read_certificates(source, name, given, &certificates, err);
 	if (rc != 0)
 		return rc;
 	for (int i = 0; rc == 0 && i < sk_X509_num(certificates); i++) {
 		X509 *certificate = sk_X509_value(certificates, i);
 		if (!X509_STORE_add_cert(store, certificate) || !SSL_CTX_add_client_CA(ssl, certificate))
-			rc = clog_error_set(err, -EBADMSG, "%s/%s: %s", folder, name, tls_reason());
+			rc = clog_error_set(err, -EBADMSG, "%s/%s: %s", source->folder, name, tls_reason());
 		if (context->anonymous && tls_seconds_of(X509_get0_notAfter(certificate)) > context->expiry.end_s)
-			take_expiry(&context->expiry, certificate, folder, TLS_CA);
+			take_expiry(&context->expiry, certificate, source, TLS_CA);
 	}
 	sk_X509_pop_free(certificates, X509_free);
 	return rc;
 }
 
-static int take_certificate(SSL_CTX *ssl, const char *folder, STACK_OF(X509) * given, struct clog_error *err)
+static int take_certificate(SSL_CTX *ssl, const struct tls_source *source, STACK_OF(X509) * given, struct clog_error *err)
 {
 	STACK_OF(X509) * certificates;
-	const char *const name = tls_file_name(folder, TLS_CERTIFICATE);
-	int rc = read_certificates(folder, name, given, &certificates, err);
+	const char *const name = tls_source_name(source, TLS_CERTIFICATE);
+	int rc = read_certificates(source, name, given, &certificates, err);
 	if (rc != 0)
 		return rc;
 	int taken = SSL_CTX_use_certificate(ssl, sk_X509_value(certificates, 0));
@@ -83,22 +83,22 @@ static int take_certificate(SSL_CTX *ssl, const char *folder, STACK_OF(X509) * g
 	for (int i = 1; taken && i < sk_X509_num(certificates); i++)
 		taken = SSL_CTX_add1_chain_cert(ssl, sk_X509_value(certificates, i)) != 0;
 	sk_X509_pop_free(certificates, X509_free);
-	return taken ? 0 : clog_error_set(err, -EBADMSG, "%s/%s: %s", folder, name, tls_reason());
+	return taken ? 0 : clog_error_set(err, -EBADMSG, "%s/%s: %s", source->folder, name, tls_reason());
 }
 
-static int take_key(SSL_CTX *ssl, const char *folder, EVP_PKEY *given, struct clog_error *err)
+static int take_key(SSL_CTX *ssl, const struct tls_source *source, EVP_PKEY *given, struct clog_error *err)
 {
 	EVP_PKEY *key = NULL;
-	const char *const name = tls_file_name(folder, TLS_KEY);
-	int rc = given != NULL ? 0 : tls_pem_read_key(folder, name, &key, err);
+	const char *const name = tls_source_name(source, TLS_KEY);
+	int rc = given != NULL ? 0 : tls_pem_read_key(source, name, &key, err);
 	if (rc != 0)
 		return rc;
 	int taken = SSL_CTX_use_PrivateKey(ssl, given != NULL ? given : key) && SSL_CTX_check_private_key(ssl);
 	EVP_PKEY_free(key);
 	ERR_clear_error();
 	return taken ? 0
-	             : clog_error_set(err, -EACCES, "%s/%s is not the key of the certificate in %s", folder, name,
-	                              tls_file_name(folder, TLS_CERTIFICATE));
+	             : clog_error_set(err, -EACCES, "%s/%s is not the key of the certificate in %s", source->folder, name,
+	                              tls_source_name(source, TLS_CERTIFICATE));
 }
 
 /* Whether a certificate may be used on the sides that its kind is seen on: others refuse it else. */
@@ -109,7 +109,7 @@ static bool has_purpose(X509 *certificate, enum tls_kind kind)
 }
 
 /* Of one's own certificate what the other side will look at, so that it is said here and not there. */
-static int check_own(struct tls_context *context, const char *folder, struct clog_error *err)
+static int check_own(struct tls_context *context, const struct tls_source *source, struct clog_error *err)
 {
 	X509 *certificate = SSL_CTX_get0_certificate(context->ssl);
 	STACK_OF(X509) *chain = NULL;
@@ -120,24 +120,24 @@ static int check_own(struct tls_context *context, const char *folder, struct clo
 		ERR_clear_error();
 		return clog_error_set(err, -ENOMEM, "no memory");
 	}
-	const char *const name = tls_file_name(folder, TLS_CERTIFICATE);
+	const char *const name = tls_source_name(source, TLS_CERTIFICATE);
 	int right = X509_verify_cert(check);
 	int reason = X509_STORE_CTX_get_error(check);
 	if (right == 1)
-		find_expiry(&context->expiry, X509_STORE_CTX_get0_chain(check), folder);
+		find_expiry(&context->expiry, X509_STORE_CTX_get0_chain(check), source);
 	X509_STORE_CTX_free(check);
 	ERR_clear_error();
 	if (right != 1)
-		return clog_error_set(err, -EACCES, "%s/%s: %s, by the authority in %s", folder, name,
-		                      X509_verify_cert_error_string(reason), tls_file_name(folder, TLS_CA));
+		return clog_error_set(err, -EACCES, "%s/%s: %s, by the authority in %s", source->folder, name,
+		                      X509_verify_cert_error_string(reason), tls_source_name(source, TLS_CA));
 	if (tls_identity_of(certificate, &context->identity) != 0)
 		return clog_error_set(err, -EACCES,
 		                      "%s/%s does not say who it is for: it has no name "
 		                      "URI:clog://CLUSTER/member/NAME, or more than one",
-		                      folder, name);
+		                      source->folder, name);
 	if (!has_purpose(certificate, context->identity.kind))
 		return clog_error_set(
-			err, -EACCES, "%s/%s is not for this use: its extended key usage must have %s", folder, name,
+			err, -EACCES, "%s/%s is not for this use: its extended key usage must have %s", source->folder, name,
 			context->identity.kind == TLS_MEMBER ? "serverAuth and clientAuth" : "clientAuth");
 	return 0;
 }
@@ -189,20 +189,20 @@ int tls_set_up(SSL_CTX *ssl)
 	               : -ENOMEM;
 }
 
-static int load_all(struct tls_context *context, const char *folder, const struct tls_parts *parts,
+static int load_all(struct tls_context *context, const struct tls_source *source, const struct tls_parts *parts,
                     struct clog_error *err)
 {
 	ERR_clear_error();
-	int rc = take_authorities(context, folder, parts->authorities, err);
+	int rc = take_authorities(context, source, parts->authorities, err);
 	if (rc != 0 || context->anonymous)
 		return rc;
-	rc = take_certificate(context->ssl, folder, parts->chain, err);
+	rc = take_certificate(context->ssl, source, parts->chain, err);
 	if (rc == 0)
-		rc = take_key(context->ssl, folder, parts->key, err);
-	return rc == 0 ? check_own(context, folder, err) : rc;
+		rc = take_key(context->ssl, source, parts->key, err);
+	return rc == 0 ? check_own(context, source, err) : rc;
 }
 
-static int load(struct tls_context **context, const char *folder, const struct tls_parts *parts, bool anonymous,
+static int load(struct tls_context **context, const struct tls_source *source, const struct tls_parts *parts, bool anonymous,
                 struct clog_error *err)
 {
 	struct tls_context *made = calloc(1, sizeof *made);
@@ -219,7 +219,7 @@ static int load(struct tls_context **context, const char *folder, const struct t
 	made->anonymous = anonymous;
 	made->protocols = "\x02h2";
 	SSL_CTX_set_alpn_select_cb(made->ssl, choose_protocol, made);
-	int rc = load_all(made, folder, parts, err);
+	int rc = load_all(made, source, parts, err);
 	if (rc != 0) {
 		tls_context_unref(made);
 		return rc;
@@ -228,20 +228,37 @@ static int load(struct tls_context **context, const char *folder, const struct t
 	return 0;
 }
 
+static int load_folder(struct tls_context **context, const char *folder, bool anonymous, struct clog_error *err)
+{
+	struct fileset files;
+	fileset_read(&files, folder, TLS_FILES);
+	const int rc = load(context, &(struct tls_source){folder, &files}, &(struct tls_parts){0}, anonymous, err);
+	fileset_finish(&files);
+	return rc;
+}
+
 int tls_context_load(struct tls_context **context, const char *folder, struct clog_error *err)
 {
-	return load(context, folder, &(struct tls_parts){0}, false, err);
+	return load_folder(context, folder, false, err);
 }
 
 int tls_context_load_authority(struct tls_context **context, const char *folder, struct clog_error *err)
 {
-	return load(context, folder, &(struct tls_parts){0}, true, err);
+	return load_folder(context, folder, true, err);
+}
+
+int tls_context_parse(struct tls_context **context, const char *folder, const struct fileset *files, bool optional,
+                      struct clog_error *err)
+{
+	const struct tls_source source = {folder, files};
+	return load(context, &source, &(struct tls_parts){0}, optional && !tls_source_certified(&source), err);
 }
 
 int tls_context_try(struct tls_context **context, const char *folder, const struct tls_parts *parts,
                     struct clog_error *err)
 {
-	return load(context, folder, parts, parts->chain == NULL && !tls_folder_certified(folder), err);
+	const struct tls_source source = {folder};
+	return load(context, &source, parts, parts->chain == NULL && !tls_source_certified(&source), err);
 }
 
 int tls_context_check_identity(const struct tls_context *context, const struct tls_identity *wanted, const char *folder,
@@ -255,10 +272,11 @@ int tls_context_check_identity(const struct tls_context *context, const struct t
 	                      found->name, found->cluster, wanted->name, wanted->cluster);
 }
 
-int tls_context_renew(struct tls_context **context, const char *folder, struct clog_error *err)
+int tls_context_renew(struct tls_context **context, const char *folder, const struct fileset *files,
+                      struct clog_error *err)
 {
 	struct tls_context *loaded = NULL;
-	int rc = tls_context_load(&loaded, folder, err);
+	int rc = tls_context_parse(&loaded, folder, files, false, err);
 	if (loaded == NULL)
 		return rc;
 	rc = tls_context_check_identity(loaded, &(*context)->identity, folder, err);

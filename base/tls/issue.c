@@ -203,7 +203,7 @@ static int check_times(const struct tls_authority *authority, const char *folder
 int tls_issue_load_authority(struct tls_authority *authority, const char *folder, struct clog_error *err)
 {
 	STACK_OF(X509) * certificates;
-	int rc = tls_pem_read_certificates(folder, "ca.pem", &certificates, err);
+	int rc = tls_pem_read_certificates(&(struct tls_source){folder}, "ca.pem", &certificates, err);
 	if (rc != 0)
 		return rc;
 	const int count = sk_X509_num(certificates);
@@ -211,7 +211,7 @@ int tls_issue_load_authority(struct tls_authority *authority, const char *folder
 	sk_X509_pop_free(certificates, X509_free);
 	if (count > 1)
 		return clog_error_set(err, -EBADMSG, "%s/ca.pem has %d certificates: which one issues?", folder, count);
-	rc = tls_pem_read_key(folder, "ca-key.pem", &authority->key, err);
+	rc = tls_pem_read_key(&(struct tls_source){folder}, "ca-key.pem", &authority->key, err);
 	if (rc == 0 && X509_check_private_key(authority->certificate, authority->key) != 1) {
 		ERR_clear_error();
 		rc = clog_error_set(err, -EBADMSG, "%s/ca-key.pem is not the key of ca.pem", folder);
@@ -322,7 +322,7 @@ static int write_leaf(const struct tls_authority *authority, struct tls_parts *p
 	if (locked < 0)
 		return locked;
 	/* What cannot be read is replaced, as what is not there. */
-	if (tls_pem_read_certificates(folder, tls_file_name(folder, TLS_CA), &parts->authorities, NULL) == 0)
+	if (tls_pem_read_certificates(&(struct tls_source){folder}, tls_file_name(folder, TLS_CA), &parts->authorities, NULL) == 0)
 		sift(parts->authorities, authority);
 	else
 		parts->authorities = sk_X509_new_null();

@@ -51,27 +51,6 @@ static int no_password(char *buffer, int size, int writing, void *arg)
 	return -1;
 }
 
-static int read_all(int fd, size_t size, const char *path, BIO *text, struct clog_error *err)
-{
-	char bytes[4096];
-	int rc = 0;
-	while (rc == 0 && size > 0) {
-		ssize_t count = read(fd, bytes, size < sizeof bytes ? size : sizeof bytes);
-		if (count < 0 && errno == EINTR)
-			continue;
-		if (count < 0)
-			rc = clog_error_set(err, -errno, "%s: %s", path, strerror(errno));
-		else if (count == 0)
-			break;
-		else if (BIO_write(text, bytes, (int)count) != count)
-			rc = clog_error_set(err, -ENOMEM, "no memory");
-		else
-			size -= (size_t)count;
-	}
-	OPENSSL_cleanse(bytes, sizeof bytes);
-	return rc;
-}
-
 /* Puts the text without what editors add to it in the place of the one that was read. */
 static int clean(BIO **text, const char *path, struct clog_error *err)
 {
@@ -90,32 +69,37 @@ static int clean(BIO **text, const char *path, struct clog_error *err)
 	return 0;
 }
 
-/* Reads a file that may be somebody's mistake: a pipe, or without an end. */
-static int read_text(const char *path, bool secret, BIO **text, struct clog_error *err)
+static int take_text(const struct fileset *files, const char *name, const char *path, bool secret, BIO **text,
+                     struct clog_error *err)
 {
-	struct stat stat;
-	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
-	if (fd < 0)
-		return clog_error_set(err, -errno, "%s: %s", path, strerror(errno));
-	int rc = 0;
+	const struct fileset_file *file;
+	int rc = fileset_find(files, name, &file);
+	if (rc == -EINVAL)
+		return clog_error_set(err, -EBADMSG, "%s is no file", path);
+	if (rc != 0)
+		return clog_error_set(err, rc, "%s: %s", path, fileset_reason(rc));
+	if (file->attr.st_size > TLS_FILE_SIZE_MAX)
+		return clog_error_set(err, -EFBIG, "%s has more than %u bytes", path, TLS_FILE_SIZE_MAX);
+	rc = secret ? tls_secret_check(&file->attr, path, err) : 0;
+	if (rc != 0)
+		return rc;
 	*text = BIO_new(BIO_s_mem());
-	if (*text == NULL)
-		rc = clog_error_set(err, -ENOMEM, "no memory");
-	else if (fstat(fd, &stat) != 0)
-		rc = clog_error_set(err, -errno, "%s: %s", path, strerror(errno));
-	else if (!S_ISREG(stat.st_mode))
-		rc = clog_error_set(err, -EBADMSG, "%s is no file", path);
-	else if (stat.st_size > TLS_FILE_SIZE_MAX)
-		rc = clog_error_set(err, -EFBIG, "%s has more than %u bytes", path, TLS_FILE_SIZE_MAX);
-	else if (secret)
-		rc = tls_secret_check(&stat, path, err);
-	if (rc == 0)
-		rc = read_all(fd, (size_t)stat.st_size, path, *text, err);
-	if (rc == 0)
-		rc = clean(text, path, err);
-	close(fd);
+	rc = *text != NULL && BIO_write(*text, file->text, (int)file->size) == (int)file->size
+	             ? clean(text, path, err)
+	             : clog_error_set(err, -ENOMEM, "no memory");
 	if (rc != 0)
 		BIO_free(*text);
+	return rc;
+}
+
+static int read_text(const struct tls_source *source, const char *name, const char *path, bool secret, BIO **text,
+                     struct clog_error *err)
+{
+	struct fileset own = {0};
+	if (source->files == NULL)
+		fileset_read(&own, source->folder, name);
+	const int rc = take_text(source->files != NULL ? source->files : &own, name, path, secret, text, err);
+	fileset_finish(&own);
 	return rc;
 }
 
@@ -152,14 +136,14 @@ static int take_all(STACK_OF(X509) * certificates, const char *path, BIO *text, 
 	return count > 0 ? 0 : clog_error_set(err, -EBADMSG, "%s has no certificate in PEM", path);
 }
 
-int tls_pem_read_certificates(const char *folder, const char *name, STACK_OF(X509) * *certificates,
+int tls_pem_read_certificates(const struct tls_source *source, const char *name, STACK_OF(X509) * *certificates,
                               struct clog_error *err)
 {
 	char path[PATH_MAX];
-	BIO *text;
-	int rc = path_of(path, folder, name, err);
+	BIO *text = NULL;
+	int rc = path_of(path, source->folder, name, err);
 	if (rc == 0)
-		rc = read_text(path, false, &text, err);
+		rc = read_text(source, name, path, false, &text, err);
 	if (rc != 0)
 		return rc;
 	*certificates = sk_X509_new_null();
@@ -172,13 +156,13 @@ int tls_pem_read_certificates(const char *folder, const char *name, STACK_OF(X50
 	return rc;
 }
 
-int tls_pem_read_key(const char *folder, const char *name, EVP_PKEY **key, struct clog_error *err)
+int tls_pem_read_key(const struct tls_source *source, const char *name, EVP_PKEY **key, struct clog_error *err)
 {
 	char path[PATH_MAX];
-	BIO *text;
-	int rc = path_of(path, folder, name, err);
+	BIO *text = NULL;
+	int rc = path_of(path, source->folder, name, err);
 	if (rc == 0)
-		rc = read_text(path, true, &text, err);
+		rc = read_text(source, name, path, true, &text, err);
 	if (rc != 0)
 		return rc;
 	*key = PEM_read_bio_PrivateKey(text, NULL, no_password, NULL);

@@ -5,6 +5,7 @@
 #include "base/tls/tls.h"
 
 #include "base/error/error.h"
+#include "base/fileset/fileset.h"
 
 #include <openssl/ssl.h>
 
@@ -30,6 +31,15 @@ enum tls_file { TLS_CA, TLS_CERTIFICATE, TLS_KEY };
 /* What the file is called in a folder: as clog names it, or, where there is none of that name, as Kubernetes and cert-manager
  * do. Static. */
 const char *tls_file_name(const char *folder, enum tls_file file);
+
+/* Where files are taken from. */
+struct tls_source {
+	const char *folder;
+	const struct fileset *files; /* copies of them; NULL: the folder itself */
+};
+/* As tls_file_name and tls_folder_certified. */
+const char *tls_source_name(const struct tls_source *source, enum tls_file file);
+bool tls_source_certified(const struct tls_source *source);
 
 /* ---- context.c, identity.c ---- */
 
@@ -90,10 +100,10 @@ int tls_folder_make(const char *folder, struct clog_error *err);
 /* The same for a folder that must be there. */
 int tls_folder_lock(const char *folder, struct clog_error *err);
 /* Reads all certificates of a file, at least one; the caller frees them. A file is refused as tls_context_load says. */
-int tls_pem_read_certificates(const char *folder, const char *name, STACK_OF(X509) * *certificates,
+int tls_pem_read_certificates(const struct tls_source *source, const char *name, STACK_OF(X509) * *certificates,
                               struct clog_error *err);
 /* Reads a key, which the caller frees; a file that others can read is refused. */
-int tls_pem_read_key(const char *folder, const char *name, EVP_PKEY **key, struct clog_error *err);
+int tls_pem_read_key(const struct tls_source *source, const char *name, EVP_PKEY **key, struct clog_error *err);
 /* Takes a text apart as tls_install says. The caller finishes the parts, also after an error. */
 int tls_pem_parse(struct tls_parts *parts, const char *text, size_t size, struct clog_error *err);
 

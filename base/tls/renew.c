@@ -50,7 +50,7 @@ int tls_folder_summary(struct tls_summary *summary, const char *folder, struct c
 	STACK_OF(X509) * certificates;
 	const bool certified = tls_folder_certified(folder);
 	const char *const name = tls_file_name(folder, certified ? TLS_CERTIFICATE : TLS_CA);
-	int rc = tls_pem_read_certificates(folder, name, &certificates, err);
+	int rc = tls_pem_read_certificates(&(struct tls_source){folder}, name, &certificates, err);
 	if (rc != 0)
 		return rc;
 	const X509 *const first = sk_X509_value(certificates, 0);
@@ -74,7 +74,7 @@ static int check_trusted(const struct tls_authority *authority, const char *fold
 {
 	STACK_OF(X509) * trusted;
 	const char *const name = tls_file_name(folder, TLS_CA);
-	const int rc = tls_pem_read_certificates(folder, name, &trusted, err);
+	const int rc = tls_pem_read_certificates(&(struct tls_source){folder}, name, &trusted, err);
 	if (rc != 0)
 		return rc;
 	bool found = false;
@@ -101,7 +101,7 @@ static int check_kept_key(const struct tls_authority *authority, X509 *old, cons
 		                      name);
 	EVP_PKEY *key = NULL;
 	struct clog_error why;
-	int rc = tls_pem_read_key(folder, key_name, &key, &why);
+	int rc = tls_pem_read_key(&(struct tls_source){folder}, key_name, &key, &why);
 	if (rc != 0) /* the key may have stayed on another machine */
 		return rc == -ENOENT ? 0 : clog_error_set(err, rc, "%s", why.text);
 	if (X509_check_private_key(old, key) != 1)
@@ -148,7 +148,7 @@ int tls_renew(const char *folder_of_authority, const struct tls_renewal *renewal
 		return locked;
 	int rc = tls_issue_load_authority(&authority, folder_of_authority, err);
 	if (rc == 0)
-		rc = tls_pem_read_certificates(folder, tls_file_name(folder, TLS_CERTIFICATE), &old, err);
+		rc = tls_pem_read_certificates(&(struct tls_source){folder}, tls_file_name(folder, TLS_CERTIFICATE), &old, err);
 	if (rc == 0) {
 		rc = renew(&authority, renewal, sk_X509_value(old, 0), folder, err);
 		sk_X509_pop_free(old, X509_free);

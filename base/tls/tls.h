@@ -16,6 +16,7 @@
 #include <sys/types.h>
 
 struct clog_error;
+struct fileset;
 
 #define TLS_NAME_SIZE 64               /* bytes of a name, its NUL included */
 #define TLS_FILE_SIZE_MAX (256u << 10) /* bytes in a file of certificates or a key */
@@ -45,9 +46,16 @@ int tls_context_load(struct tls_context **context, const char *folder, struct cl
 /* The same for one that only connects, and has no certificate: ca.pem alone is loaded from the folder. It trusts the members of
  * any cluster of that authority, and has no identity. What is let in so is told who it is by other means, such as a token. */
 int tls_context_load_authority(struct tls_context **context, const char *folder, struct clog_error *err);
-/* Loads a folder in place of a context with a certificate, and drops the reference to that. Errors as for
- * tls_context_load; also -EACCES if the new certificate is somebody else's. *context then stays. */
-int tls_context_renew(struct tls_context **context, const char *folder, struct clog_error *err);
+/* The files of a folder that count, for fileset_read. */
+#define TLS_FILES "ca.pem ca.crt cert.pem tls.crt key.pem tls.key"
+/* As tls_context_load, from copies of the folder's TLS_FILES, so it does not block. With `optional`, a folder without a
+ * certificate is loaded as by tls_context_load_authority. */
+int tls_context_parse(struct tls_context **context, const char *folder, const struct fileset *files, bool optional,
+                      struct clog_error *err);
+/* The same in place of a context with a certificate, whose reference it drops. With files NULL it reads them, which
+ * blocks. Also -EACCES if the new certificate is somebody else's. After an error *context stays. */
+int tls_context_renew(struct tls_context **context, const char *folder, const struct fileset *files,
+                      struct clog_error *err);
 /* Of the protocols that who connects offers, where any are, one of these is chosen; without this call "h2". Each has its size
  * before it, as in ALPN: "\x08http/1.1". Static; before the context's first stream. */
 void tls_context_speaks(struct tls_context *context, const char *protocols);
@@ -75,8 +83,6 @@ void tls_context_fingerprint(const struct tls_context *context, char text[static
 
 /* Whether there is a certificate, and not an authority alone. */
 bool tls_folder_certified(const char *folder);
-/* A number that changes when one of the folder's three files does. Looks at their times and sizes only. */
-uint64_t tls_folder_stamp(const char *folder);
 struct stat;
 /* Whether a file can have a secret, such as a key or a token: -EACCES with a sentence where others than its owner may read or
  * write it. Only what is root's may be readable for its group. */

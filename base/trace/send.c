@@ -2,6 +2,7 @@
 #include "base/trace/private.h"
 
 #include "base/error/error.h"
+#include "base/fileset/fileset.h"
 #include "base/observe/observe.h"
 #include "base/trace/libcurl.h"
 
@@ -20,6 +21,8 @@
 #define WAIT_MS 1000u      /* after a first failure; then twice as long each time, */
 #define WAIT_MAX_MS 16000u /* up to that */
 #define TELL_MS 60000u     /* between two events about lost spans */
+#define LOOK_MS 1000u      /* between two looks at the files */
+#define FILE_COUNT 3u      /* the collector's authority, and the certificate and key for it */
 
 static struct {
 	uv_loop_t *loop;
@@ -29,6 +32,8 @@ static struct {
 	CURL *easy;
 	struct curl_slist *headers;
 	X509_STORE *authorities; /* the system's; NULL: others sign the collector's certificate, or it has none */
+	struct fileset_watch files[FILE_COUNT];
+	uv_timer_t look;         /* at those */
 	uv_timer_t curl;         /* libcurl's */
 	uv_timer_t timer;        /* for the next batch, or the next try */
 	struct encoded body;     /* of the batch under way; NULL: there is none */
@@ -125,6 +130,9 @@ static void finish(void)
 	libcurl.slist_free_all(sender.headers);
 	X509_STORE_free(sender.authorities);
 	libcurl.global_cleanup();
+	for (size_t i = 0; i < FILE_COUNT; i++)
+		fileset_unwatch(&sender.files[i]);
+	uv_close((uv_handle_t *)&sender.look, NULL);
 	uv_close((uv_handle_t *)&sender.curl, NULL);
 	uv_close((uv_handle_t *)&sender.timer, NULL);
 	sender.multi = NULL;
@@ -312,8 +320,38 @@ static bool load_authorities(void)
 	if (path != NULL)
 		X509_STORE_load_file(sender.authorities, path);
 	ERR_clear_error();
-	libcurl.easy_setopt(sender.easy, CURLOPT_CAINFO, NULL);
 	return libcurl.easy_setopt(sender.easy, CURLOPT_SSL_CTX_FUNCTION, use_authorities) == CURLE_OK;
+}
+
+/* libcurl gets copies: it would read the files on the loop, for each connection. */
+static void take_file(void *arg, const struct fileset *set)
+{
+	static const CURLoption options[FILE_COUNT] = {CURLOPT_CAINFO_BLOB, CURLOPT_SSLCERT_BLOB, CURLOPT_SSLKEY_BLOB};
+	struct fileset_watch *const watch = arg;
+	const struct fileset_file *file;
+	if (sender.posted)
+		watch->stamp = 0; /* libcurl is using the old copy: the next look brings this one again */
+	else if (fileset_find(set, "", &file) == 0)
+		libcurl.easy_setopt(sender.easy, options[watch - sender.files],
+		                    &(struct curl_blob){(void *)file->text, file->size, CURL_BLOB_COPY});
+}
+
+static void look_at_files(uv_timer_t *timer)
+{
+	for (size_t i = 0; i < FILE_COUNT; i++)
+		fileset_look(&sender.files[i], false);
+}
+
+static void watch_files(const struct trace_settings *settings)
+{
+	const char *const paths[FILE_COUNT] = {settings->certificate, settings->client_certificate, settings->client_key};
+	for (size_t i = 0; i < FILE_COUNT; i++) {
+		sender.files[i] = (struct fileset_watch){paths[i][0] != '\0' ? paths[i] : NULL, "", take_file,
+		                                         &sender.files[i]};
+		fileset_load(&sender.files[i]);
+	}
+	uv_timer_start(&sender.look, look_at_files, LOOK_MS, LOOK_MS);
+	uv_unref((uv_handle_t *)&sender.look);
 }
 
 static bool set_options(const struct trace_settings *settings)
@@ -326,14 +364,10 @@ static bool set_options(const struct trace_settings *settings)
 	        libcurl.easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "http,https") == CURLE_OK &&
 	        libcurl.easy_setopt(easy, CURLOPT_USERAGENT, "clogd/" CLOG_VERSION) == CURLE_OK &&
 	        libcurl.easy_setopt(easy, CURLOPT_PROXY, "") == CURLE_OK;
-	if (settings->certificate[0] != '\0')
-		right = right && libcurl.easy_setopt(easy, CURLOPT_CAINFO, settings->certificate) == CURLE_OK;
-	else if (strncasecmp(settings->url, "https", 5) == 0)
+	if (settings->certificate[0] == '\0' && strncasecmp(settings->url, "https", 5) == 0)
 		right = right && load_authorities();
-	if (settings->client_certificate[0] != '\0')
-		right = right && libcurl.easy_setopt(easy, CURLOPT_SSLCERT, settings->client_certificate) == CURLE_OK;
-	if (settings->client_key[0] != '\0')
-		right = right && libcurl.easy_setopt(easy, CURLOPT_SSLKEY, settings->client_key) == CURLE_OK;
+	watch_files(settings);
+	libcurl.easy_setopt(easy, CURLOPT_CAINFO, NULL);
 	libcurl.easy_setopt(easy, CURLOPT_CAPATH, NULL); /* the same authorities again, in Debian */
 	libcurl.easy_setopt(easy, CURLOPT_HTTPHEADER, sender.headers);
 	libcurl.easy_setopt(easy, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
@@ -350,10 +384,18 @@ static bool set_options(const struct trace_settings *settings)
 int trace_check(const struct trace_settings *settings, struct clog_error *err)
 {
 	const char *const paths[] = {settings->certificate, settings->client_certificate, settings->client_key};
-	for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++)
-		if (paths[i][0] != '\0' && access(paths[i], R_OK) != 0)
-			return clog_error_set(err, -errno, "%s: the file for the collector cannot be read: %s",
-			                      paths[i], strerror(errno));
+	for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
+		const struct fileset_file *file;
+		struct fileset set;
+		if (paths[i][0] == '\0')
+			continue;
+		fileset_read(&set, paths[i], "");
+		const int rc = fileset_find(&set, "", &file);
+		fileset_finish(&set);
+		if (rc != 0 && rc != -EINVAL)
+			return clog_error_set(err, rc, "%s: the file for the collector cannot be read: %s", paths[i],
+			                      fileset_reason(rc));
+	}
 	return libcurl_load(err);
 }
 
@@ -370,6 +412,7 @@ int trace_start(struct uv_loop_s *loop, const struct trace_settings *settings, c
 	sender.loop = loop;
 	sender.settings = settings;
 	snprintf(sender.instance, sizeof sender.instance, "%s", instance);
+	uv_timer_init(loop, &sender.look);
 	uv_timer_init(loop, &sender.curl);
 	uv_timer_init(loop, &sender.timer);
 	sender.multi = libcurl.multi_init();

@@ -1,7 +1,5 @@
 #include "cluster/transport/transport_state.h"
 
-#include "base/observe/observe.h"
-
 #include <assert.h>
 #include <errno.h>
 #include <stdio.h>
@@ -76,70 +74,10 @@ enum cluster_way transport_way(struct transport *transport, uint64_t member, con
 	return channel_busy(link->channel) ? CLUSTER_WAY_BUSY : CLUSTER_WAY_FREE;
 }
 
-/* ---- Certificates ---- */
-
-struct tls_context *transport_tls(const struct transport *transport)
+void transport_renew(struct transport *transport, struct tls_context *tls)
 {
-	return transport->tls;
-}
-
-static void on_reload(uv_work_t *work)
-{
-	struct transport *transport = work->data;
-	transport->reload_status = tls_context_load(&transport->reloaded, transport->tls_folder,
-	                                            &transport->reload_error);
-}
-
-static void finish_closing(struct transport *transport);
-
-/* The new ones must be for this member, too. */
-static int check_reloaded(struct transport *transport)
-{
-	const struct tls_identity *before = tls_context_identity(transport->tls);
-	const struct tls_identity *after = tls_context_identity(transport->reloaded);
-	if (after->kind == before->kind && strcmp(after->cluster, before->cluster) == 0 &&
-	    strcmp(after->name, before->name) == 0)
-		return 0;
-	return clog_error_set(&transport->reload_error, -EACCES,
-	                      "%s: the certificate is for %s of %s now, and not for %s of %s", transport->tls_folder,
-	                      after->name, after->cluster, before->name, before->cluster);
-}
-
-static void on_reloaded(uv_work_t *work, int status)
-{
-	struct transport *transport = work->data;
-	transport->reloading = false;
-	if (transport->reload_status == 0 && check_reloaded(transport) != 0) {
-		tls_context_unref(transport->reloaded);
-		transport->reload_status = -EACCES;
-	}
-	if (transport->reload_status == 0) {
-		tls_context_unref(transport->tls);
-		transport->tls = transport->reloaded;
-		observe_certificates_loaded(transport->tls_folder);
-	} else {
-		observe_certificates_kept(transport->tls_folder, transport->reload_error.text, transport->tls_stamp);
-	}
-	transport->reloaded = NULL;
-	if (transport->destroyed)
-		finish_closing(transport);
-}
-
-void transport_reload(struct transport *transport)
-{
-	if (transport->tls == NULL || transport->reloading || transport->destroyed)
-		return;
-	transport->reload.data = transport;
-	transport->reloading = uv_queue_work(transport->loop, &transport->reload, on_reload, on_reloaded) == 0;
-}
-
-static void watch_certificates(struct transport *transport)
-{
-	uint64_t stamp = transport->tls_folder == NULL ? 0 : tls_folder_stamp(transport->tls_folder);
-	if (stamp == transport->tls_stamp || transport->reloading)
-		return;
-	transport->tls_stamp = stamp;
-	transport_reload(transport);
+	tls_context_unref(transport->tls);
+	transport->tls = tls_context_ref(tls);
 }
 
 /* ---- Time ---- */
@@ -174,10 +112,6 @@ static void on_tick(uv_timer_t *timer)
 		transport->look_ms = now_ms + LOOK_MS;
 		look_for_members(transport);
 	}
-	if (now_ms >= transport->watch_ms) {
-		transport->watch_ms = now_ms + TRANSPORT_WATCH_MS;
-		watch_certificates(transport);
-	}
 }
 
 /* ---- Its life ---- */
@@ -189,10 +123,9 @@ void transport_withdraw(struct transport *transport)
 
 static void finish_closing(struct transport *transport)
 {
-	if (transport->open_handles > 0 || transport->reloading)
+	if (transport->open_handles > 0)
 		return;
 	tls_context_unref(transport->tls);
-	free(transport->tls_folder);
 	free(transport);
 }
 
@@ -230,19 +163,6 @@ void transport_destroy(struct transport *transport)
 	channels_destroy(transport->channels, on_channels_closed, transport);
 }
 
-static int take_certificates(struct transport *transport, const struct transport_options *options,
-                             struct clog_error *err)
-{
-	if (options->tls == NULL)
-		return 0;
-	transport->tls_folder = strdup(options->tls_folder);
-	if (transport->tls_folder == NULL)
-		return clog_error_set(err, -ENOMEM, "no memory");
-	transport->tls_stamp = tls_folder_stamp(options->tls_folder);
-	transport->tls = tls_context_ref(options->tls);
-	return 0;
-}
-
 int transport_create(struct transport **made, struct uv_loop_s *loop, const struct transport_options *options,
                      const struct transport_ops *ops, void *arg, struct clog_error *err)
 {
@@ -257,9 +177,8 @@ int transport_create(struct transport **made, struct uv_loop_s *loop, const stru
 	         options->rpc_address != NULL ? options->rpc_address : "");
 	snprintf(transport->kafka_address, sizeof transport->kafka_address, "%s",
 	         options->kafka_address != NULL ? options->kafka_address : "");
-	int rc = take_certificates(transport, options, err);
-	if (rc == 0)
-		rc = resolver_create(&transport->resolver, loop, options->servers, err);
+	transport->tls = options->tls != NULL ? tls_context_ref(options->tls) : NULL;
+	int rc = resolver_create(&transport->resolver, loop, options->servers, err);
 	if (rc == 0)
 		rc = channels_create(&transport->channels, loop, TRANSPORT_SILENCE_MS, err);
 	if (rc != 0) {

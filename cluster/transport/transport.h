@@ -28,7 +28,6 @@ struct transport;
 #define TRANSPORT_EARLY_SIZE_MAX (64u << 10)   /* bytes that wait until a link is open */
 #define TRANSPORT_BACKLOG_SIZE_MAX (64u << 20) /* bytes that wait on an open one; past it messages are dropped */
 #define TRANSPORT_PART_SIZE (32u << 10)        /* bytes of a message that count as a sign of life */
-#define TRANSPORT_WATCH_MS 2000u               /* how often it is looked whether the certificates' files have changed */
 
 /* What it asks of the member. */
 struct transport_ops {
@@ -51,10 +50,7 @@ struct transport_options {
 	const char *address;     /* HOST:PORT where others reach this member; NULL: where it listens */
 	const char *rpc_address; /* HOST:PORT where it serves gRPC; NULL: it does not */
 	const char *kafka_address; /* the same for Kafka */
-	/* The folder of the certificates, and what was loaded from it; NULL: none, and then both sides must be on this
-	 * machine. */
-	const char *tls_folder;
-	struct tls_context *tls;
+	struct tls_context *tls; /* NULL: none, and then both sides must be on this machine */
 	const char *servers; /* of names, for tests; NULL: the system's */
 };
 
@@ -70,8 +66,6 @@ int transport_start(struct transport *transport, struct clog_error *err);
 /* Closes all; the memory is freed once the loop has run the close callbacks. NULL is allowed. */
 void transport_destroy(struct transport *transport);
 
-/* The certificates that are used now; NULL: none. Borrowed until the loop goes on. */
-struct tls_context *transport_tls(const struct transport *transport);
 /* Where a member serves gRPC, as it says when it connects; empty where it does not, or is not here. Borrowed until the loop
  * goes on. */
 const char *transport_rpc_address(const struct transport *transport, uint64_t member);
@@ -90,8 +84,7 @@ enum cluster_way transport_way(struct transport *transport, uint64_t member, con
 /* Closes all connections soon, and makes or keeps none from then on. May be called from ops. */
 void transport_withdraw(struct transport *transport);
 
-/* Takes the certificates from their files anew, for connections to come; the ones there are stay. What is wrong with
- * them is told by an event, and the old ones are kept. */
-void transport_reload(struct transport *transport);
+/* Takes a reference to other certificates of this member, for connections to come; the ones there are stay. */
+void transport_renew(struct transport *transport, struct tls_context *tls);
 
 #endif

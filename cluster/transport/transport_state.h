@@ -70,14 +70,7 @@ struct transport {
 	struct channels *channels;
 	struct resolver *resolver;
 	struct tls_context *tls; /* NULL: none */
-	char *tls_folder;
-	uint64_t tls_stamp;         /* of the files that were last looked at */
-	uint64_t watch_ms, look_ms; /* when these are due */
-	bool reloading;
-	uv_work_t reload;
-	struct tls_context *reloaded;
-	struct clog_error reload_error;
-	int reload_status;
+	uint64_t look_ms;        /* when to look for members again */
 	char address[SERVICE_ADDRESS_SIZE];
 	char rpc_address[SERVICE_ADDRESS_SIZE]; /* that others are told */
 	char kafka_address[SERVICE_ADDRESS_SIZE];

@@ -3,6 +3,7 @@
  * It is stopped, replaced and watched as clogd is (cmd/lifecycle/). */
 #include "base/auth/auth.h"
 #include "base/error/error.h"
+#include "base/fileset/fileset.h"
 #include "base/observe/observe.h"
 #include "base/tls/tls.h"
 #include "client/client.h"
@@ -296,12 +297,14 @@ static int run(struct mounted *mounted, struct clog_error *err)
 	notify_init(&mounted->notify, &remote->loop);
 	uv_timer_init(&remote->loop, &mounted->timer);
 	mounted->timer.data = mounted;
+	errand_open(&remote->loop);
 	const int rc = start(mounted, err);
 	if (rc == 0) {
 		remote_wait(remote, &mounted->ending);
 		stop(mounted);
 	}
 	signals_close(&mounted->signals);
+	errand_close();
 	notify_close(&mounted->notify);
 	uv_close((uv_handle_t *)&mounted->timer, NULL);
 	return rc == 0 ? CLOG_OK : CLOG_FAILED;
@@ -416,6 +419,7 @@ int clog_mount(const struct target *target, int argc, char *argv[], struct clog_
 	int status = take_words(&mounted, argc, argv, err);
 	if (status != CLOG_OK)
 		return status;
+	fileset_avoid(mounted.options.folder);
 	struct target whole = *target;
 	char found[NEARBY_SERVERS_SIZE];
 	/* The mount stays with the servers that it finds now, also in the next program. */

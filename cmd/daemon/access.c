@@ -86,10 +86,25 @@ static void look(void *arg)
 	}
 }
 
+static void renew_keys(void *arg, const struct fileset *files)
+{
+	struct access *const access = arg;
+	struct auth_issuer issuer = access->issuer;
+	struct clog_error err = {0};
+	issuer.files = files;
+	if (auth_access_keys(access->rules, &issuer, &err) < 0)
+		observe_event(OBSERVE_ERROR, "jwt_keys_kept", OBSERVE_TEXT("folder", issuer.folder),
+		              OBSERVE_TEXT("reason", err.text));
+	else
+		observe_event(OBSERVE_INFO, "jwt_keys_loaded", OBSERVE_TEXT("folder", issuer.folder));
+}
+
 /* The stamp is older than what is read, so that no change is missed. */
 static int take_keys(struct access *access, struct clog_error *err)
 {
-	access->keys_stamp = auth_keys_stamp(access->issuer.folder);
+	const char *const folder = access->issuer.folder;
+	access->keys = (struct fileset_watch){folder, AUTH_KEY_FILES, renew_keys, access,
+	                                      fileset_stamp(folder, AUTH_KEY_FILES)};
 	return auth_access_keys(access->rules, &access->issuer, err);
 }
 
@@ -116,14 +131,7 @@ int access_init(struct access *access, struct service *service, const struct aut
 
 void access_reload(struct access *access)
 {
-	struct clog_error err = {0};
-	if (access->issuer.folder == NULL)
-		return;
-	if (take_keys(access, &err) < 0)
-		observe_event(OBSERVE_ERROR, "jwt_keys_kept", OBSERVE_TEXT("folder", access->issuer.folder),
-		              OBSERVE_TEXT("reason", err.text));
-	else
-		observe_event(OBSERVE_INFO, "jwt_keys_loaded", OBSERVE_TEXT("folder", access->issuer.folder));
+	fileset_look(&access->keys, true);
 }
 
 void access_look(struct access *access)
@@ -132,14 +140,14 @@ void access_look(struct access *access)
 	if (access->until_s != 0 && (int64_t)access->until_s <= now_s)
 		look_at_tokens(access);
 	observe_set(OBSERVE_TOKEN_SECONDS, access->until_s == 0 ? OBSERVE_UNKNOWN : (int64_t)access->until_s - now_s);
-	if (access->issuer.folder != NULL && auth_keys_stamp(access->issuer.folder) != access->keys_stamp)
-		access_reload(access);
+	fileset_look(&access->keys, false);
 }
 
 void access_finish(struct access *access)
 {
 	if (access->rules == NULL)
 		return;
+	fileset_unwatch(&access->keys);
 	service_unwatch(access->service, &access->watch);
 	auth_access_destroy(access->rules);
 	access->rules = NULL;

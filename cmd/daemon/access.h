@@ -3,6 +3,7 @@
 #define CLOG_CMD_DAEMON_ACCESS_H
 
 #include "base/auth/auth.h"
+#include "base/fileset/fileset.h"
 #include "cmd/options/config.h"
 #include "service/service.h"
 
@@ -16,7 +17,7 @@ struct access {
 	struct service_watch watch;
 	struct auth_issuer issuer; /* its folder NULL: none */
 	char audience[CONFIG_AUDIENCE_SIZE];
-	uint64_t keys_stamp; /* of the files that were looked at last */
+	struct fileset_watch keys;
 	bool known;          /* the rules are the cluster's, */
 	uint64_t entry;      /* as of this one */
 	uint64_t until_s;    /* when the next token ends that was made for long; 0: none will */

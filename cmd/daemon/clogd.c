@@ -5,6 +5,7 @@
  * stack, looks at the facts and takes the next step. */
 #include "base/auth/auth.h"
 #include "base/channel/channel.h"
+#include "base/errand/errand.h"
 #include "base/error/error.h"
 #include "base/observe/observe.h"
 #include "base/tls/tls.h"
@@ -42,7 +43,7 @@
 
 #include <uv.h>
 
-#define FILES_LOOK_MS 2000u
+#define FILES_LOOK_MS 1000u
 
 enum phase {
 	PHASE_RUNNING,
@@ -63,9 +64,7 @@ struct clogd {
 	struct disk disk;
 	struct signals signals;
 	struct cluster_loop *host;
-	struct tls_context *tls; /* NULL: none */
-	uint64_t tls_stamp;      /* of its folder */
-	bool tls_refused;        /* at the last look */
+	struct renew renew;
 	struct cluster *cluster;
 	struct places places;
 	struct rpc *rpc;
@@ -123,12 +122,10 @@ static void take_signal(void *arg, int number)
 	}
 	const char *const name = number == SIGTERM ? "SIGTERM" : number == SIGINT ? "SIGINT" : "SIGHUP";
 	if (number == SIGHUP && (clogd->options.tls != NULL || clogd->options.jwt_keys != NULL)) {
+		if (!clogd->up)
+			return;
 		access_reload(&clogd->access);
-		cluster_loop_reload(clogd->host);
-		if (clogd->tls != NULL && cluster_loop_tls(clogd->host) == NULL)
-			renew(&clogd->tls, clogd->options.tls, &clogd->tls_stamp);
-		if (clogd->http != NULL)
-			http_reload(clogd->http);
+		renew_look(&clogd->renew, true);
 		return;
 	}
 	if (number == SIGTERM && clogd->cause == NULL && clogd->up)
@@ -200,7 +197,8 @@ static void close_all(struct clogd *clogd)
 	cluster_close(clogd->cluster);
 	if (clogd->host != NULL)
 		cluster_loop_destroy(clogd->host);
-	tls_context_unref(clogd->tls);
+	renew_finish(&clogd->renew);
+	errand_close();
 	signals_close(&clogd->signals);
 	uv_close((uv_handle_t *)&clogd->memory, NULL);
 	uv_close((uv_handle_t *)&clogd->files, NULL);
@@ -241,15 +239,14 @@ static int open_loop(struct clogd *clogd, struct clog_error *err)
 	uv_timer_init(&clogd->loop, &clogd->files);
 	clogd->files.data = clogd;
 	notify_init(&clogd->notify, &clogd->loop);
+	errand_open(&clogd->loop);
 	return 0;
 }
 
 /* Members' certificates are taken anew when their files change. */
 static struct tls_context *tls_now(void *arg)
 {
-	const struct clogd *const clogd = arg;
-	struct tls_context *const renewed = cluster_loop_tls(clogd->host);
-	return renewed != NULL ? renewed : clogd->tls;
+	return ((const struct clogd *)arg)->renew.tls;
 }
 
 static struct acceptor_options accept_at(struct clogd *clogd, const char *listen, const char *address)
@@ -258,7 +255,7 @@ static struct acceptor_options accept_at(struct clogd *clogd, const char *listen
 	return (struct acceptor_options){.listen = listen,
 	                                 .address = address,
 	                                 .auth = &clogd->auth,
-	                                 .tls = clogd->tls,
+	                                 .tls = clogd->renew.tls,
 	                                 .tls_now = tls_now,
 	                                 .tls_arg = clogd,
 	                                 .tls_1_2 = clogd->options.tls_1_2,
@@ -278,7 +275,7 @@ static int serve_rpc(struct clogd *clogd, struct clog_error *err)
 		observe_event(OBSERVE_WARNING, "no_local_socket", OBSERVE_TEXT("error", strerror(-local)));
 	if (status == 0 && listen != NULL)
 		observe_event(OBSERVE_INFO, "serving", OBSERVE_TEXT("grpc", rpc_address(clogd->rpc)),
-		              OBSERVE_TEXT("tls", clogd->tls != NULL ? "yes" : "no"));
+		              OBSERVE_TEXT("tls", clogd->renew.tls != NULL ? "yes" : "no"));
 	return status;
 }
 
@@ -302,7 +299,7 @@ static int serve_kafka(struct clogd *clogd, struct clog_error *err)
 		status = kafka_start(&clogd->kafka, &clogd->loop, &options, err);
 	if (status == 0)
 		observe_event(OBSERVE_INFO, "kafka_listening", OBSERVE_TEXT("address", kafka_address(clogd->kafka)),
-		              OBSERVE_TEXT("tls", clogd->tls != NULL ? "yes" : "no"));
+		              OBSERVE_TEXT("tls", clogd->renew.tls != NULL ? "yes" : "no"));
 	return status;
 }
 
@@ -316,7 +313,7 @@ static int connect_member(struct clogd *clogd, struct clog_error *err)
 		.rpc_address = told->grpc != NULL ? rpc_address(clogd->rpc) : NULL,
 		.kafka_address = clogd->kafka != NULL ? kafka_address(clogd->kafka) : NULL,
 		.tls_folder = told->tls,
-		.tls = clogd->tls,
+		.tls = clogd->renew.tls,
 	};
 	return network.listen[0] == '\0' ? 0 : cluster_loop_connect(clogd->host, &network, err);
 }
@@ -335,7 +332,7 @@ static int serve_http(struct clogd *clogd, struct clog_error *err)
 static int take_rules(struct clogd *clogd, struct clog_error *err)
 {
 	const struct options *const told = &clogd->options;
-	const struct auth_issuer issuer = preflight_issuer(told, clogd->tls);
+	const struct auth_issuer issuer = preflight_issuer(told, clogd->renew.tls);
 	const int status = access_init(&clogd->access, cluster_service(clogd->cluster), &issuer, err);
 	clogd->auth = (struct auth_policy){.owner = told->uid,
 	                                   .group = told->gid,
@@ -354,20 +351,7 @@ static void look_at_files(uv_timer_t *timer)
 	if (clogd->places.handover.postponed && !places_await_outage_end(&clogd->places))
 		handover_check(&clogd->places.handover, &clogd->loop, hand_over, clogd);
 	access_look(&clogd->access);
-	if (clogd->tls == NULL)
-		return;
-	if (cluster_loop_tls(clogd->host) == NULL) /* else members' connections have them renewed */
-		renew_look(&clogd->tls, clogd->options.tls, &clogd->tls_stamp);
-	else if (observe_certificates_refusal() != NULL) /* the cause may be outside the files, as with a clock */
-		cluster_loop_reload(clogd->host);
-	const char *const refusal = observe_certificates_refusal();
-	if (clogd->tls_refused && refusal == NULL && clogd->http != NULL)
-		http_reload(clogd->http);
-	clogd->tls_refused = refusal != NULL;
-	const struct tls_expiry *const expiry = tls_context_expiry(tls_now(clogd));
-	observe_certificate(expiry->file, expiry->begin_s, expiry->end_s);
-	service_tell_certificate(cluster_service(clogd->cluster),
-	                         observe_certificate_due() != NULL ? (uint64_t)expiry->end_s : 0, refusal);
+	renew_look(&clogd->renew, false);
 }
 
 static int open_member(struct clogd *clogd, struct clog_error *err)
@@ -376,7 +360,7 @@ static int open_member(struct clogd *clogd, struct clog_error *err)
 	host->applied = handover_applied(&clogd->places.handover);
 	if (host->applied == NULL)
 		return clog_error_set(err, -errno, "no memory to share with the next clogd: %s", strerror(errno));
-	return member_open(&clogd->cluster, &clogd->options, clogd->tls, host, err);
+	return member_open(&clogd->cluster, &clogd->options, clogd->renew.tls, host, err);
 }
 
 static int start(struct clogd *clogd, struct clog_error *err)
@@ -384,10 +368,9 @@ static int start(struct clogd *clogd, struct clog_error *err)
 	int status = signals_open(&clogd->signals, &clogd->loop, take_signal, clogd, err);
 	if (status == 0)
 		status = cluster_loop_create(&clogd->host, &clogd->loop, take_failure, clogd, err);
-	if (clogd->options.tls != NULL)
-		clogd->tls_stamp = tls_folder_stamp(clogd->options.tls);
+	renew_init(&clogd->renew, clogd->options.tls);
 	if (status == 0)
-		status = preflight_run(&clogd->options, &clogd->places.handover, 0, &clogd->tls, err);
+		status = preflight_run(&clogd->options, &clogd->places.handover, 0, &clogd->renew.tls, err);
 	if (status == 0)
 		status = open_member(clogd, err);
 	if (status == 0)
@@ -413,6 +396,9 @@ static int start(struct clogd *clogd, struct clog_error *err)
 	if (status < 0)
 		return status;
 	clogd->up = true;
+	clogd->renew.host = clogd->host;
+	clogd->renew.service = cluster_service(clogd->cluster);
+	clogd->renew.http = clogd->http;
 	uv_timer_start(&clogd->files, look_at_files, 0, FILES_LOOK_MS);
 	uv_unref((uv_handle_t *)&clogd->files);
 	disk_watch(&clogd->disk, &clogd->loop, clogd->options.data);

@@ -2,6 +2,7 @@
 
 #include "base/channel/channel.h"
 #include "base/error/error.h"
+#include "base/fileset/fileset.h"
 #include "base/observe/observe.h"
 #include "base/tls/tls.h"
 #include "cmd/daemon/fusermount.h"
@@ -98,6 +99,8 @@ static int check_successor(const struct options *options, pid_t asker, pid_t run
 
 int preflight_read(const struct options *options, struct places *places, struct clog_error *err)
 {
+	for (size_t i = 0; i < options->mount_count; i++)
+		fileset_avoid(options->mounts[i]);
 	const int status = tracing_read(options, err);
 	return status == 0 ? places_check(places, options, err) : status;
 }

@@ -3,19 +3,51 @@
 #include "base/error/error.h"
 #include "base/observe/observe.h"
 #include "base/tls/tls.h"
+#include "cluster/cluster.h"
+#include "net/http/http.h"
+#include "service/service.h"
 
-void renew(struct tls_context **tls, const char *folder, uint64_t *stamp)
+static void report(const struct renew *renew)
 {
-	struct clog_error err = {0};
-	*stamp = tls_folder_stamp(folder);
-	if (tls_context_renew(tls, folder, &err) == 0)
-		observe_certificates_loaded(folder);
-	else
-		observe_certificates_kept(folder, err.text, *stamp);
+	const struct tls_expiry *const expiry = tls_context_expiry(renew->tls);
+	observe_certificate(expiry->file, expiry->begin_s, expiry->end_s);
+	service_tell_certificate(renew->service, observe_certificate_due() != NULL ? (uint64_t)expiry->end_s : 0,
+	                         observe_certificates_refusal());
 }
 
-void renew_look(struct tls_context **tls, const char *folder, uint64_t *stamp)
+static void take_files(void *arg, const struct fileset *files)
 {
-	if (tls_folder_stamp(folder) != *stamp || observe_certificates_refusal() != NULL)
-		renew(tls, folder, stamp);
+	struct renew *const renew = arg;
+	struct clog_error err = {0};
+	if (tls_context_renew(&renew->tls, renew->watch.path, files, &err) != 0) {
+		observe_certificates_kept(renew->watch.path, err.text, files->stamp);
+		report(renew);
+		return;
+	}
+	cluster_loop_renew(renew->host, renew->tls);
+	if (renew->http != NULL)
+		http_reload(renew->http, files);
+	observe_certificates_loaded(renew->watch.path);
+	report(renew);
+}
+
+void renew_init(struct renew *renew, const char *folder)
+{
+	*renew = (struct renew){
+		.watch = {folder, TLS_FILES, take_files, renew, folder != NULL ? fileset_stamp(folder, TLS_FILES) : 0}};
+}
+
+void renew_look(struct renew *renew, bool force)
+{
+	const char *const refusal = observe_certificates_refusal();
+	if (renew->tls == NULL)
+		return;
+	fileset_look(&renew->watch, force || refusal != NULL); /* the cause may be outside the files, as with a clock */
+	report(renew);
+}
+
+void renew_finish(struct renew *renew)
+{
+	fileset_unwatch(&renew->watch);
+	tls_context_unref(renew->tls);
 }

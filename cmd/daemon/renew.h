@@ -1,15 +1,29 @@
-/* renew: the certificates of a member that other members do not know: nobody else looks at their files. */
+/* renew: a member's certificates, which others replace while it runs. */
 #ifndef CLOG_CMD_DAEMON_RENEW_H
 #define CLOG_CMD_DAEMON_RENEW_H
 
-#include <stdint.h>
+#include "base/fileset/fileset.h"
 
+struct cluster_loop;
+struct http;
+struct service;
 struct tls_context;
 
-/* Takes what the folder's files have now in place of *tls, if it is for the same member; else that stays, and an event says
- * why. *stamp is tls_folder_stamp's from before, kept by the caller. Blocks. */
-void renew(struct tls_context **tls, const char *folder, uint64_t *stamp);
-/* The same if the files have changed since the stamp, or were refused: to be called every few seconds. */
-void renew_look(struct tls_context **tls, const char *folder, uint64_t *stamp);
+/* In place from renew_init until renew_finish. The caller sets the first four fields before the first look. */
+struct renew {
+	struct tls_context *tls; /* those in use; NULL: there are none */
+	struct cluster_loop *host;
+	struct service *service;
+	struct http *http; /* NULL: none */
+	struct fileset_watch watch;
+};
+
+/* Before the certificates are first loaded. The folder is borrowed, and may be NULL. Blocks. */
+void renew_init(struct renew *renew, const char *folder);
+/* Has the files take the place of the certificates in use if they have changed or were refused, or with `force`. If
+ * they are not valid for this member, an event says why. Also tells the service when the certificates end. To be
+ * called every second or so. */
+void renew_look(struct renew *renew, bool force);
+void renew_finish(struct renew *renew);
 
 #endif

@@ -1,28 +1,20 @@
 #include "cmd/options/process.h"
 
-#include <errno.h>
+#include "base/errand/errand.h"
+
 #include <fcntl.h>
 #include <malloc.h>
-#include <nss.h>
 #include <signal.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/auxv.h>
 #include <unistd.h>
 
 #define MAPPED_SIZE (4 << 20) /* bytes from which a block is mapped by itself */
 #define KEPT_SIZE (16 << 20)  /* free bytes at the heap's end */
 
-/* The tarball's launcher runs the loader as the program, so the kernel has loaded no interpreter. */
-static bool is_from_tarball(void)
-{
-	return getauxval(AT_BASE) == 0;
-}
-
 char *process_path(void)
 {
-	return realpath(is_from_tarball() ? program_invocation_name : "/proc/self/exe", NULL);
+	return realpath(errand_program(), NULL);
 }
 
 void process_drop_loader(char **words)
@@ -39,12 +31,7 @@ void process_drop_loader(char **words)
 
 void process_occupy(void)
 {
-	if (is_from_tarball()) {
-		const char *const databases[] = {"passwd", "group", "initgroups", "services"};
-		for (size_t i = 0; i < sizeof databases / sizeof databases[0]; i++)
-			__nss_configure_lookup(databases[i], "files");
-		__nss_configure_lookup("hosts", "files dns");
-	}
+	errand_limit_lookups();
 	/* What is opened instead can be neither read from nor written to. */
 	for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++)
 		if (fcntl(fd, F_GETFD) < 0 && open("/dev/null", fd == STDIN_FILENO ? O_WRONLY : O_RDONLY) < 0)

@@ -3,6 +3,7 @@
 #include "base/chain/chain.h"
 #include "base/channel/local.h"
 #include "base/error/error.h"
+#include "net/acceptor/vetting.h"
 
 #include <arpa/inet.h>
 #include <assert.h>
@@ -77,7 +78,8 @@ static const char *identify(struct acceptor_client *client, const struct channel
 	}
 	case ACCEPTOR_LOCAL: {
 		const gid_t group = acceptor->options.auth->group;
-		const int rc = local_peer(channel_socket(channel), acceptor->folder, group, &user.uid, &user.gid);
+		const int rc = client->sight != 0 ? client->sight
+		                                  : local_peer(channel_socket(channel), group, &user.uid, &user.gid);
 		if (rc == 0)
 			client->principal = user;
 		else
@@ -147,6 +149,7 @@ static void admit(struct acceptor *acceptor, struct acceptor_client *client, str
 	CHAIN_JOIN(acceptor->strangers, client, next, place);
 	acceptor->stranger_count++;
 	observe_connections(protocol->label, ++acceptor->connection_count);
+	vetting_start(client, channel);
 	protocol->accepted(acceptor->owner, client, channel);
 	if (acceptor->connection_count > protocol->connections_max) {
 		refuse(client, OBSERVE_CROWDED, "there are too many connections");
@@ -220,6 +223,7 @@ void acceptor_welcome(struct acceptor_client *client)
 void acceptor_leave(struct acceptor_client *client)
 {
 	struct acceptor *acceptor = client->acceptor;
+	vetting_stop(client);
 	acceptor_welcome(client);
 	assert(acceptor->connection_count > acceptor->stranger_count);
 	observe_connections(acceptor->protocol->label, --acceptor->connection_count);

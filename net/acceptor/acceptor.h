@@ -72,6 +72,8 @@ struct acceptor_client {
 	const char *outsider;            /* why a caller on this machine counts as nobody; or NULL */
 	char address[CHANNEL_ADDRESS_SIZE];
 	uint64_t since_ms;
+	struct vetting *vetting;               /* while its channel is held back */
+	int sight;                             /* of one at the local socket: the result of local_sees */
 	struct acceptor_client *next, **place; /* among the strangers; place is NULL for other clients */
 };
 
@@ -117,7 +119,7 @@ struct acceptor {
 /* Listens. Errors as those of channel_listen, or -ENOMEM, each with a sentence. Blocks: the name is looked up. */
 int acceptor_start(struct acceptor *acceptor, struct uv_loop_s *loop, const struct acceptor_protocol *protocol,
                    const struct acceptor_options *options, void *owner, struct clog_error *err);
-/* Also listens at the member's local socket. Returns 0 or a negative errno. Blocks. */
+/* Also listens at the member's local socket, which needs errands. Returns 0 or a negative errno. Blocks. */
 int acceptor_listen_locally(struct acceptor *acceptor, const char *member, const char *folder);
 /* Refuses the strangers that are late, and accepts a connection that had to wait. */
 void acceptor_tick(struct acceptor *acceptor);

@@ -16,21 +16,20 @@ static struct tls_context *tls_now(void *arg)
 	return ((struct http *)arg)->tls;
 }
 
-static int take_certificates(struct http *http, struct clog_error *err)
+static int take_certificates(struct http *http, const struct fileset *files, struct clog_error *err)
 {
 	if (http->tls_folder == NULL)
 		return 0;
-	http->tls_stamp = tls_folder_stamp(http->tls_folder);
-	const int rc = tls_context_renew(&http->tls, http->tls_folder, err);
+	const int rc = tls_context_renew(&http->tls, http->tls_folder, files, err);
 	if (rc == 0)
 		tls_context_speaks(http->tls, "\x08http/1.1\x08http/1.0");
 	return rc;
 }
 
-void http_reload(struct http *http)
+void http_reload(struct http *http, const struct fileset *files)
 {
 	struct clog_error err = {0};
-	if (take_certificates(http, &err) != 0)
+	if (take_certificates(http, files, &err) != 0)
 		observe_event(OBSERVE_ERROR, "certificates_kept", OBSERVE_TEXT("door", "http"),
 		              OBSERVE_TEXT("reason", err.text));
 }
@@ -50,8 +49,6 @@ static void look(uv_timer_t *timer)
 	http_consumer_look(http);
 	http_worker_look(http);
 	http_history_look(http);
-	if (http->tls_folder != NULL && tls_folder_stamp(http->tls_folder) != http->tls_stamp)
-		http_reload(http);
 	if (!http->stopping || http->connections != NULL || http->request_count > 0)
 		return;
 	uv_timer_stop(&http->sweep);
@@ -69,7 +66,7 @@ static int open_all(struct http *http, struct acceptor_options options, struct c
 {
 	int rc = http_check_names(http->names, err);
 	if (rc == 0)
-		rc = take_certificates(http, err);
+		rc = take_certificates(http, NULL, err);
 	options.tls = http->tls;
 	options.tls_now = tls_now;
 	options.tls_arg = http;

@@ -23,9 +23,10 @@ int http_open(struct http **http, struct uv_loop_s *loop, struct service *servic
               struct clog_error *err);
 /* Checks http_options.names as http_open does. -EINVAL with a sentence. */
 int http_check_names(const char *names, struct clog_error *err);
-/* Takes the certificates from their files anew, for the connections to come; if they are wrong, the old ones are kept,
- * and an event says why. */
-void http_reload(struct http *http);
+struct fileset;
+/* Takes the certificates from copies of their files, for the connections to come; if they are wrong, the old ones are
+ * kept, and an event says why. */
+void http_reload(struct http *http, const struct fileset *files);
 /* Takes no more requests; once those under way are answered and all connections have ended, calls stopped(arg),
  * later. */
 void http_stop(struct http *http, void (*stopped)(void *arg), void *arg);

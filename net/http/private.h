@@ -70,7 +70,6 @@ struct http {
 	const char *names;       /* of proxies; NULL: none */
 	const char *tls_folder;  /* NULL: no TLS */
 	struct tls_context *tls; /* NULL: none */
-	uint64_t tls_stamp;
 	struct acceptor acceptor;
 	uv_timer_t sweep;
 	struct http_samples samples;

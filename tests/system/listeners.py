@@ -78,7 +78,7 @@ class Listeners(MemberTest):
         for name in "cert.pem", "key.pem":
             shutil.copy(self.folder("other-one/" + name), self.folder("test-one/" + name))
         self.member.process.send_signal(signal.SIGHUP)
-        self.await_event("event=certificates_kept door=http .*is for one of other now, and not for one of test")
+        self.await_event("event=certificates_kept .*is for one of other now, and not for one of test")
         self.assertEqual(self.foreign.post("/v1/records", b"x").status, 401)
         self.assertEqual(self.own.post("/v1/records", b"x").status, 201)
 

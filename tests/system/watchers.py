@@ -37,7 +37,8 @@ def state(pid):
 
 
 def children(process):
-    return [int(pid) for pid in read(f"/proc/{process.pid}/task/{process.pid}/children").split()]
+    """All but the server of errands, which is the first."""
+    return [int(pid) for pid in read(f"/proc/{process.pid}/task/{process.pid}/children").split()][1:]
 
 
 class Watching(member.MemberTest):

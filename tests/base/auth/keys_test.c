@@ -3,6 +3,7 @@
 
 #include "base/auth/auth.h"
 #include "base/error/error.h"
+#include "base/fileset/fileset.h"
 #include "tests/base/auth/issuer.h"
 #include "tests/log/fixture/folder.h"
 
@@ -211,25 +212,24 @@ static void marks_and_line_ends_of_editors_do_not_matter(void **state)
 static void the_stamp_changes_with_the_files_of_keys(void **state)
 {
 	(void)state;
-	assert_int_equal(auth_keys_stamp("./nowhere"), 0);
-	uint64_t before = auth_keys_stamp(".");
-	assert_true(before != 0);
+	uint64_t before = fileset_stamp(".", AUTH_KEY_FILES);
+	assert_true(before != fileset_stamp("./nowhere", AUTH_KEY_FILES));
 	issuer_write(".", "README", "no key", 6);
-	assert_true(auth_keys_stamp(".") == before);
+	assert_true(fileset_stamp(".", AUTH_KEY_FILES) == before);
 	/* As Kubernetes changes a secret: the files are links through a link to a folder, which is replaced. */
 	assert_int_equal(
 		mkdir("1", 0700) | mkdir("2", 0700) | symlink("1", "..data") | symlink("..data/k.pem", "k.pem"), 0);
 	issuer_write("1", "k.pem", "one", 3);
 	issuer_write("2", "k.pem", "two", 3);
-	uint64_t after = auth_keys_stamp(".");
+	uint64_t after = fileset_stamp(".", AUTH_KEY_FILES);
 	assert_true(after != before);
 	before = after;
 	assert_int_equal(symlink("2", "..fresh") | rename("..fresh", "..data"), 0);
-	after = auth_keys_stamp(".");
+	after = fileset_stamp(".", AUTH_KEY_FILES);
 	assert_true(after != before);
 	before = after;
 	assert_int_equal(rename("k.pem", "other.pem"), 0);
-	assert_true(auth_keys_stamp(".") != before);
+	assert_true(fileset_stamp(".", AUTH_KEY_FILES) != before);
 }
 
 static void there_are_so_many_keys_and_no_more(void **state)

@@ -17,6 +17,7 @@
 #include <openssl/pem.h>
 
 #include "base/tls/private.h"
+#include "base/fileset/fileset.h"
 #include "tests/base/tls/certificates.h"
 #include "tests/log/fixture/folder.h"
 
@@ -192,14 +193,14 @@ static void the_names_of_secrets_are_known_and_come_second(void **state)
 {
 	fresh();
 	name_as_secrets();
-	const uint64_t before = tls_folder_stamp("t");
+	const uint64_t before = fileset_stamp("t", TLS_FILES);
 	struct tls_context *context = certificates_load("t");
 	assert_string_equal(tls_context_identity(context)->name, "n1");
 	assert_string_equal(tls_context_expiry(context)->file, "t/tls.crt");
 	tls_context_unref(context);
 	assert_true(tls_folder_certified("t"));
 	certificates_put("t/tls.key", "x", 1);
-	assert_true(tls_folder_stamp("t") != before);
+	assert_true(fileset_stamp("t", TLS_FILES) != before);
 	expect("t", -EBADMSG, "t/tls.key has no key in PEM");
 	/* With both there, clog's own count. */
 	certificates_issue("ca", TLS_MEMBER, "n2", "t");
@@ -349,23 +350,23 @@ static void the_stamp_changes_with_each_file(void **state)
 {
 	static const char *const names[] = {"t/ca.pem", "t/cert.pem", "t/key.pem"};
 	fresh();
-	uint64_t before = tls_folder_stamp("t");
-	assert_int_equal(tls_folder_stamp("t"), before);
+	uint64_t before = fileset_stamp("t", TLS_FILES);
+	assert_int_equal(fileset_stamp("t", TLS_FILES), before);
 	for (size_t i = 0; i < 3; i++) {
 		size_t size;
 		char *text = certificates_read(names[i], &size);
 		certificates_put("fresh", text, size);
 		free(text);
 		assert_int_equal(rename("fresh", names[i]), 0);
-		uint64_t after = tls_folder_stamp("t");
+		uint64_t after = fileset_stamp("t", TLS_FILES);
 		assert_true(after != before);
 		before = after;
 		assert_int_equal(unlink(names[i]), 0);
-		after = tls_folder_stamp("t");
+		after = fileset_stamp("t", TLS_FILES);
 		assert_true(after != before);
 		before = after;
 	}
-	assert_int_equal(tls_folder_stamp("nowhere"), before);
+	assert_int_equal(fileset_stamp("nowhere", TLS_FILES), before);
 }
 
 int main(void)

@@ -20,6 +20,7 @@
 #include <openssl/x509v3.h>
 
 #include "base/tls/private.h"
+#include "base/fileset/fileset.h"
 #include "tests/base/tls/certificates.h"
 #include "tests/log/fixture/folder.h"
 
@@ -206,9 +207,9 @@ static void hosts_are_names_and_addresses_without_a_port(void **state)
 static void what_is_issued_is_replaced_at_once(void **state)
 {
 	expect_issue("ca", "n1", 0, "");
-	uint64_t before = tls_folder_stamp("out");
+	uint64_t before = fileset_stamp("out", TLS_FILES);
 	expect_issue("ca", "n1", 0, "");
-	assert_true(tls_folder_stamp("out") != before);
+	assert_true(fileset_stamp("out", TLS_FILES) != before);
 	expect_mode("out/key.pem", 0600);
 	tls_context_unref(certificates_load("out"));
 	assert_int_not_equal(access("out/key.pem.new", F_OK), 0);
@@ -238,7 +239,7 @@ static void put_authority(const char *in, long from_s, long to_s)
 static int authorities_of(const char *in)
 {
 	STACK_OF(X509) * certificates;
-	assert_int_equal(tls_pem_read_certificates(in, "ca.pem", &certificates, NULL), 0);
+	assert_int_equal(tls_pem_read_certificates(&(struct tls_source){in}, "ca.pem", &certificates, NULL), 0);
 	const int count = sk_X509_num(certificates);
 	sk_X509_pop_free(certificates, X509_free);
 	return count;

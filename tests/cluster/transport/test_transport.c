@@ -218,28 +218,19 @@ static void seeds_are_found_by_service_records(void **state)
 
 /* ---- Certificates that change ---- */
 
-static void new_certificates_are_used_and_bad_ones_are_not(void **state)
+static void new_certificates_are_used_for_new_connections(void **state)
 {
 	connect_ends();
-	issue("ca", "n1", rig.ends[0].folder);
-	RUN_UNTIL(was_told("event=certificates_loaded"));
+	issue("ca", "n3", rig.ends[0].folder);
+	tls_context_unref(rig.ends[0].tls);
+	assert_int_equal(tls_context_load(&rig.ends[0].tls, rig.ends[0].folder, NULL), 0);
+	transport_renew(rig.ends[0].transport, rig.ends[0].tls);
 	say(5);
 	RUN_UNTIL(rig.ends[1].received == 1);
 
-	issue("ca", "n3", rig.ends[1].folder);
-	transport_reload(rig.ends[1].transport);
-	RUN_UNTIL(was_told("the certificate is for n3 of test now, and not for n2 of test"));
-	FILE *file = fopen("tls-n1/cert.pem", "w");
-	assert_non_null(file);
-	assert_int_equal(fclose(file), 0);
-	RUN_UNTIL(was_told("tls-n1/cert.pem has no certificate in PEM"));
-	say(5);
-	RUN_UNTIL(rig.ends[1].received == 2);
-	/* The ones that are kept still serve. */
 	stop(&rig.ends[1]);
-	issue("ca", "n2", rig.ends[1].folder);
 	start(&rig.ends[1], "127.0.0.1:0");
-	RUN_UNTIL(way() == CLUSTER_WAY_FREE);
+	RUN_UNTIL(way() != CLUSTER_WAY_FREE && was_told("it says that it is n1, and its certificate is n3's"));
 }
 
 /* ---- Ending ---- */
@@ -285,7 +276,7 @@ int main(void)
 		PLAIN(a_seed_is_found_by_the_name_of_all),
 		PLAIN(seeds_behind_a_name_are_tried_in_turn),
 		PLAIN(seeds_are_found_by_service_records),
-		SECRET(new_certificates_are_used_and_bad_ones_are_not),
+		SECRET(new_certificates_are_used_for_new_connections),
 		PLAIN(it_can_be_ended_at_every_stage),
 		SECRET(it_can_be_ended_at_every_stage),
 	};
