@@ -114,8 +114,11 @@ bool access_is_revoked(const struct handle *handle)
 {
 	const enum auth_action action = node_type(node_kind(handle->kept->node))->action;
 	struct service_log log;
-	return logs_of(handle->fs, handle->kept->node, &log) == 0 &&
-	       auth_authorize(handle->fs->auth, &handle->opener, action, log.name) != 0;
+	if (logs_of(handle->fs, handle->kept->node, &log) != 0)
+		return false;
+	const int rc = auth_authorize(handle->fs->auth, &handle->opener, action, log.name);
+	/* A hand-over must not end a job. Its next request waits for the name. */
+	return rc == -EAGAIN ? !auth_name_is_awaited(handle->fs->auth, handle->opener.uid) : rc != 0;
 }
 
 int access_take(const struct fs *fs, struct auth_principal principal, uint64_t node)

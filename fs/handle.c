@@ -122,6 +122,12 @@ void handle_open(fuse_req_t req, struct fuse_file_info *file, struct handle *han
 		handle_destroy(handle);
 }
 
+bool handle_is_used_by(enum node_kind kind)
+{
+	return kind != NODE_NONE && kind != NODE_RECORD && kind != NODE_STREAM && kind != NODE_PART &&
+	       (kind == NODE_KEYS || !S_ISDIR(node_type(kind)->mode));
+}
+
 void *handle_of(const struct fs *fs, const struct fuse_file_info *file)
 {
 	return file->fh >= 1 && file->fh <= fs->handle_capacity ? fs->handles[file->fh - 1] : NULL;

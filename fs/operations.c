@@ -47,17 +47,10 @@ static bool caller_may_change(fuse_req_t req, fuse_ino_t node)
 	return is_present(req, node) && allowed(req, node, access_caller(req), true);
 }
 
-/* Whether open files of that kind have a handle; of the others the number is who opened them. */
-static bool has_handle(enum node_kind kind)
-{
-	return kind != NODE_NONE && kind != NODE_RECORD && kind != NODE_STREAM && kind != NODE_PART &&
-	       !S_ISDIR(node_type(kind)->mode);
-}
-
 /* Answers and returns false where the request comes by a file that is not open. */
 static bool is_open(fuse_req_t req, fuse_ino_t node, const struct fuse_file_info *file)
 {
-	const bool open = !has_handle(node_kind(node)) || handle_of(fs_of(req), file) != NULL;
+	const bool open = !handle_is_used_by(node_kind(node)) || handle_of(fs_of(req), file) != NULL;
 	if (!open)
 		reply_error(req, -EBADF);
 	return open;
@@ -68,7 +61,7 @@ static bool opener_allowed_to(fuse_req_t req, fuse_ino_t node, const struct fuse
 {
 	if (!is_open(req, node, file) || !logs_present(fs_of(req), req, node, -EIDRM))
 		return false;
-	const struct auth_principal opener = has_handle(node_kind(node))
+	const struct auth_principal opener = handle_is_used_by(node_kind(node))
 	                                             ? ((const struct handle *)handle_of(fs_of(req), file))->opener
 	                                             : stream_inode_opener(fs_of(req), node, file->fh);
 	return allowed(req, node, opener, change);
@@ -392,7 +385,7 @@ static void on_fsyncdir(fuse_req_t req, fuse_ino_t node, int data_only, struct f
 
 static void on_release(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *file)
 {
-	struct handle *const handle = has_handle(node_kind(node)) ? handle_of(fs_of(req), file) : NULL;
+	struct handle *const handle = handle_is_used_by(node_kind(node)) ? handle_of(fs_of(req), file) : NULL;
 	if (node_kind(node) == NODE_STREAM)
 		stream_inode_close(fs_of(req), node, file->fh);
 	if (handle != NULL && draft_is(node_kind(node)))

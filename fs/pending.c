@@ -7,7 +7,7 @@
 #include "fs/private.h"
 
 #include "base/chain/chain.h"
-#include "fs/process.h"
+#include "fs/inquiry.h"
 
 #include <errno.h>
 
@@ -21,8 +21,21 @@ static void give_up(struct pending *pending, int error)
 		pending->gave_up(pending);
 }
 
+/* Of a caller that is exiting. Facts from before that time have a command, and a later look finds newer ones. */
+static bool was_killed(struct pending *pending)
+{
+	const struct process_facts *const facts = process_facts(pending->pid);
+	if (facts->learnt_ms > pending->since_ms && facts->command == 0)
+		return facts->killed;
+	if (!pending->probed)
+		inquiry_renew(pending->fs, pending->pid, fuse_req_ctx(pending->req)->uid);
+	pending->look_ms = pending->probed ? pending->look_ms : 0;
+	pending->probed = true;
+	return false;
+}
+
 /* The error that ends the wait now, or 0. */
-static int verdict(const struct pending *pending, uint64_t now_ms)
+static int verdict(struct pending *pending, uint64_t now_ms)
 {
 	const bool overdue = now_ms - pending->since_ms >= FS_DEADLINE_MS;
 	if (process_is_dying(pending->pid))
@@ -31,7 +44,7 @@ static int verdict(const struct pending *pending, uint64_t now_ms)
 		return 0;
 	/* No signal reaches a process that exits by itself, so its wait needs a limit. */
 	if (process_is_exiting(pending->pid))
-		return overdue || process_was_killed(pending->pid) ? -EINTR : 0;
+		return overdue || was_killed(pending) ? -EINTR : 0;
 	/* It may be dying unseen. Not EINTR: a program that lives would send the write again. */
 	const bool suspect = overdue && (pending->signalled || pending->closes);
 	return suspect && (pending->pid == 0 || process_is_hidden(pending->pid)) ? -ETIMEDOUT : 0;
@@ -79,6 +92,7 @@ void pending_start(struct pending *pending, struct fs *fs, fuse_req_t req)
 	pending->req = req;
 	pending->pid = fuse_req_ctx(req)->pid;
 	pending->signalled = false;
+	pending->probed = false;
 	pending->since_ms = uv_now(fs->poll.loop);
 	pending->look_ms = pending->since_ms + LOOK_AFTER_MS;
 	CHAIN_JOIN(fs->pendings, pending, next, place);

@@ -137,6 +137,11 @@ struct fs {
 	size_t parked_size;            /* bytes that they hold */
 	struct parked *unparked;       /* the last one served: a stalled write borrows from it */
 
+	TAILQ_HEAD(, inquiry) inquiries; /* requests that wait for an errand */
+	size_t inquiries_size;           /* bytes that they hold */
+	struct inquiry *inquired;        /* as unparked */
+	uint64_t tell_unknown_ms;        /* when caller_unknown may next be reported */
+
 	struct job_slot *job_slots; /* of files/job_link.c */
 	uint32_t job_slot_count;
 
@@ -267,6 +272,8 @@ extern const struct handle_type handle_append, handle_lines, handle_claim, handl
 	handle_newer_text, handle_key, handle_keys,
 	handle_reader, handle_seekable_reader, handle_take_job, handle_pending_job, handle_job_opening;
 
+/* Whether open files of that kind have a handle; of the others the number is who opened them. */
+bool handle_is_used_by(enum node_kind kind);
 /* Makes a handle, zeroed but for the struct handle. NULL: there is no room, and the request is answered. */
 void *handle_create(fuse_req_t req, const struct handle_type *type, uint64_t node, struct auth_principal opener);
 /* One more use; each is ended by handle_destroy, and with the last one the handle. */
@@ -296,6 +303,7 @@ struct pending {
 	struct fs *fs;
 	pid_t pid;
 	bool signalled;
+	bool probed; /* inquiry_renew was called */
 	uint64_t since_ms, look_ms; /* of the loop's clock */
 	struct pending *next, **place;
 };

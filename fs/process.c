@@ -13,16 +13,13 @@
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
+#include <uv.h>
 
 #define PATH_SIZE 48u
 #define GUESS_COUNT 256u
-#define STAT_SIZE 2048u
-#define STAT_FLAGS 9         /* the fields of /proc/PID/stat, counted from 1 */
-#define STAT_START_TIME 22
-#define STAT_EXIT_CODE 52    /* shown as 0 to those who may not trace the process */
-#define FLAG_EXITING 0x4u    /* the kernel's PF_EXITING */
-#define FLAG_SIGNALED 0x400u /* the kernel's PF_SIGNALED: a signal has ended this thread */
-#define DESCRIPTORS_MAX 1024U /* of a process, that are searched for a file */
+#define KNOWN_SETS 256U
+#define KNOWN_WAYS 8U  /* callers in a set */
+#define KNOWN_MS 1000U /* for which facts are trusted: an id may be given to another process */
 #define ANCESTORS_MAX 64U
 
 /* The kernel's struct pidfd_info, which older headers lack. */
@@ -41,8 +38,7 @@ static const char *path_of(pid_t pid, const char *name, char path[static PATH_SI
 	return path;
 }
 
-/* Reads the beginning of a file, and puts a NUL after it. Returns the bytes read; 0 if there is no such file. */
-static size_t read_file(pid_t pid, const char *name, char *text, size_t size)
+size_t process_read(pid_t pid, const char *name, char *text, size_t size)
 {
 	char path[PATH_SIZE];
 	const int fd = open(path_of(pid, name, path), O_RDONLY | O_CLOEXEC);
@@ -68,21 +64,10 @@ static bool read_status(pid_t pid, const char *label, int base, unsigned long lo
 	return found;
 }
 
-/* Gives a field of stat after the second, which is a name and may contain anything. 0 if there is none. */
-static unsigned long read_stat(pid_t pid, int field)
-{
-	char text[STAT_SIZE];
-	read_file(pid, "stat", text, sizeof text);
-	const char *at = strrchr(text, ')');
-	for (int before = 2; before < field && at != NULL; before++)
-		at = strchr(at + 1, ' ');
-	return at != NULL ? strtoul(at, NULL, 10) : 0;
-}
-
 bool process_is_hidden(pid_t caller)
 {
 	char text[2];
-	return caller != 0 && read_file(caller, "comm", text, sizeof text) == 0;
+	return caller != 0 && process_read(caller, "comm", text, sizeof text) == 0;
 }
 
 static bool has_thread(pid_t process, pid_t thread)
@@ -106,11 +91,6 @@ bool process_is_running(pid_t pid)
 	return kill(pid, 0) == 0 || errno != ESRCH;
 }
 
-uint64_t process_start_ticks(pid_t pid)
-{
-	return read_stat(pid, STAT_START_TIME);
-}
-
 uint64_t process_ticks_now(void)
 {
 	struct timespec now;
@@ -126,53 +106,13 @@ bool process_is_dying(pid_t caller)
 	return read_status(caller, "SigPnd:", 16, &pending) && (pending & 1u << (SIGKILL - 1)) != 0;
 }
 
-static bool may_trace(pid_t pid)
-{
-	char path[PATH_SIZE], target[1];
-	return readlink(path_of(pid, "cwd", path), target, sizeof target) >= 0;
-}
-
 bool process_is_exiting(pid_t caller)
 {
-	unsigned long long size;
-	/* A process that ends loses its memory before its files. Of any other, stat must not be read: during execve(2),
-	 * which closes files, that waits for the process while the process waits for us. */
-	return !read_status(caller, "VmSize:", 10, &size) && (read_stat(caller, STAT_FLAGS) & FLAG_EXITING) != 0;
-}
-
-bool process_was_killed(pid_t caller)
-{
-	if (!process_is_exiting(caller))
-		return false;
-	if (may_trace(caller))
-		return (read_stat(caller, STAT_EXIT_CODE) & 0x7f) != 0;
-	/* exit(3) ends all other threads by a signal, too. The main thread stays until the last has gone; if another
-	 * one has called exit, this errs on the safe side. */
-	return (read_stat(caller, STAT_FLAGS) & read_stat(process_of(caller), STAT_FLAGS) & FLAG_SIGNALED) != 0;
-}
-
-bool process_runs(pid_t caller, const char *const programs[])
-{
-	char text[256];
-	const size_t size = read_file(caller, "cmdline", text, sizeof text);
-	const char *const slash = strrchr(text, '/');
-	const char *name = slash != NULL ? slash + 1 : text;
-	if (strcmp(name, "busybox") == 0 && strlen(text) + 1 < size)
-		name = text + strlen(text) + 1;
-	for (; *programs != NULL; programs++)
-		if (strcmp(name, *programs) == 0)
-			return true;
-	return false;
-}
-
-uint64_t process_command(pid_t caller)
-{
-	char text[256];
-	const size_t size = read_file(caller, "cmdline", text, sizeof text);
-	uint64_t hash = 0;
-	for (size_t i = 0; i < size; i++)
-		hash = hash * 1099511628211u + (unsigned char)text[i];
-	return size == 0 ? 0 : hash << 1 | 1;
+	unsigned long long size, ignored;
+	/* A process that ends loses its memory before its files. A thread of the kernel has none either, and only that
+	 * can ignore SIGKILL. */
+	return !read_status(caller, "VmSize:", 10, &size) && read_status(caller, "SigIgn:", 16, &ignored) &&
+	       (ignored & 1U << (SIGKILL - 1)) == 0;
 }
 
 bool process_file_limit(pid_t caller, rlim_t *limit)
@@ -187,81 +127,13 @@ bool process_file_limit(pid_t caller, rlim_t *limit)
 		*limit = both.rlim_cur;
 		return true;
 	}
-	read_file(caller, "limits", text, sizeof text);
+	process_read(caller, "limits", text, sizeof text);
 	const char *const line = strstr(text, label);
 	if (line == NULL)
 		return false;
 	const rlim_t bytes = strtoull(line + strlen(label), &end, 10);
 	*limit = end != line + strlen(label) ? bytes : RLIM_INFINITY; /* "unlimited" */
 	return true;
-}
-
-/* Only reads the link: to follow it would be a request to the mount. */
-static enum process_answer links_to(int folder, const char *link, const void *wanted)
-{
-	const char *const name = wanted;
-	char target[PATH_MAX];
-	const ssize_t size = readlinkat(folder, link, target, sizeof target - 1);
-	if (size < 0)
-		return errno == ENOENT ? PROCESS_NO : PROCESS_UNKNOWN;
-	target[size] = '\0';
-	const char *const slash = strrchr(target, '/');
-	/* " (deleted)" may follow. */
-	return slash != NULL && strncmp(slash + 1, name, strlen(name)) == 0 ? PROCESS_YES : PROCESS_NO;
-}
-
-/* Linux shows the inode number since 5.14. */
-static enum process_answer describes_writer(int folder, const char *entry, const void *inode)
-{
-	char text[256];
-	const int fd = openat(folder, entry, O_RDONLY | O_CLOEXEC);
-	if (fd < 0)
-		return errno == ENOENT ? PROCESS_NO : PROCESS_UNKNOWN;
-	const ssize_t size = read(fd, text, sizeof text - 1);
-	close(fd);
-	text[size > 0 ? size : 0] = '\0';
-	const char *const flags = strstr(text, "\nflags:"), *const number = strstr(text, "\nino:");
-	if (flags == NULL || number == NULL)
-		return PROCESS_UNKNOWN;
-	const bool writes = (strtoul(flags + strlen("\nflags:"), NULL, 8) & O_ACCMODE) != O_RDONLY;
-	return writes && strtoull(number + strlen("\nino:"), NULL, 10) == *(const uint64_t *)inode ? PROCESS_YES
-	                                                                                           : PROCESS_NO;
-}
-
-/* Tests the caller's descriptors, in its folder fd or fdinfo, until one gives another answer than no. */
-static enum process_answer search(pid_t caller, const char *name,
-                                  enum process_answer (*test)(int folder, const char *entry, const void *wanted),
-                                  const void *wanted)
-{
-	char path[PATH_SIZE];
-	DIR *const folder = opendir(path_of(caller, name, path));
-	if (folder == NULL)
-		return PROCESS_UNKNOWN;
-	enum process_answer answer = PROCESS_NO;
-	unsigned count = 0;
-	for (const struct dirent *entry; answer == PROCESS_NO && (entry = readdir(folder)) != NULL;)
-		if (entry->d_name[0] != '.')
-			answer = ++count > DESCRIPTORS_MAX ? PROCESS_UNKNOWN
-			                                   : test(dirfd(folder), entry->d_name, wanted);
-	closedir(folder);
-	return answer;
-}
-
-enum process_answer process_has_open(pid_t caller, const char *name)
-{
-	return search(caller, "fd", links_to, name);
-}
-
-enum process_answer process_writes_to(pid_t caller, uint64_t inode)
-{
-	return search(caller, "fdinfo", describes_writer, &inode);
-}
-
-bool process_has_open_as(pid_t caller, int fd, const char *name)
-{
-	char path[PATH_SIZE];
-	snprintf(path, sizeof path, "/proc/%d/fd/%d", (int)caller, fd);
-	return links_to(AT_FDCWD, path, name) == PROCESS_YES;
 }
 
 pid_t process_child_towards(pid_t ancestor, pid_t caller)
@@ -285,17 +157,10 @@ bool process_has_children(pid_t pid)
 		return false;
 	for (const struct dirent *entry; !found && (entry = readdir(threads)) != NULL;) {
 		snprintf(name, sizeof name, "task/%.10s/children", entry->d_name);
-		found = entry->d_name[0] != '.' && read_file(pid, name, text, sizeof text) > 0;
+		found = entry->d_name[0] != '.' && process_read(pid, name, text, sizeof text) > 0;
 	}
 	closedir(threads);
 	return found;
-}
-
-bool process_exit_status(pid_t caller, int *status)
-{
-	const bool shown = may_trace(caller);
-	*status = shown ? (int)read_stat(caller, STAT_EXIT_CODE) : SIGKILL;
-	return shown || process_was_killed(caller);
 }
 
 int process_watch(pid_t pid)
@@ -312,4 +177,100 @@ enum process_answer process_watched_status(int fd, int *status)
 		return PROCESS_UNKNOWN;
 	*status = info.status;
 	return info.mask & EXIT_INFO_STATUS ? PROCESS_YES : PROCESS_NO;
+}
+
+/* ---- Facts ---- */
+
+static struct process_facts known[KNOWN_SETS][KNOWN_WAYS];
+
+/* The caller's place, or else the oldest of its set. */
+static struct process_facts *place_of(pid_t caller)
+{
+	struct process_facts *const set = known[(size_t)caller % KNOWN_SETS], *oldest = set;
+	for (struct process_facts *facts = set; facts < set + KNOWN_WAYS; facts++) {
+		if (facts->caller == caller)
+			return facts;
+		oldest = facts->learnt_ms < oldest->learnt_ms ? facts : oldest;
+	}
+	return oldest;
+}
+
+void process_name(pid_t caller, char name[static PROCESS_NAME_SIZE])
+{
+	const size_t size = process_read(caller, "comm", name, PROCESS_NAME_SIZE);
+	if (size > 0)
+		name[size - 1] = '\0'; /* a newline */
+}
+
+void process_guess(pid_t caller, struct process_facts *facts)
+{
+	static uint64_t count;
+	unsigned long long threads, caught;
+	*facts = (struct process_facts){.caller = caller, .has_file = PROCESS_UNKNOWN, .exit_status = -1};
+	process_name(caller, facts->name);
+	facts->killed = process_is_exiting(caller);
+	if (facts->killed || caller == 0)
+		return;
+	facts->command = ++count << 1; /* true ones are odd */
+	/* A script's process is named after the script. */
+	const bool shell = read_status(caller, "Threads:", 10, &threads) && threads == 1 &&
+	                   read_status(caller, "SigCgt:", 16, &caught) && (caught & 1U << (SIGCHLD - 1)) != 0;
+	snprintf(facts->program, sizeof facts->program, "%s", shell ? "sh" : facts->name);
+}
+
+void process_learn(const struct process_facts *facts)
+{
+	struct process_facts *const place = place_of(facts->caller);
+	*place = *facts;
+	place->learnt_ms = uv_hrtime() / 1000000;
+}
+
+const struct process_facts *process_facts(pid_t caller)
+{
+	static struct process_facts guessed;
+	if (caller != 0 && place_of(caller)->caller == caller)
+		return place_of(caller);
+	process_guess(caller, &guessed);
+	return &guessed;
+}
+
+bool process_is_known(pid_t caller)
+{
+	char name[PROCESS_NAME_SIZE];
+	struct process_facts *const facts = place_of(caller);
+	if (facts->caller != caller)
+		return false;
+	process_name(caller, name);
+	facts->has_file = PROCESS_UNKNOWN;
+	facts->has_file_as_output = false;
+	if (facts->command == 0 || uv_hrtime() / 1000000 - facts->learnt_ms >= KNOWN_MS || strcmp(name, facts->name) != 0)
+		*facts = (struct process_facts){0};
+	return facts->caller != 0;
+}
+
+bool process_learn_name(pid_t caller)
+{
+	struct process_facts facts = {.caller = caller, .has_file = PROCESS_UNKNOWN, .exit_status = -1};
+	process_name(caller, facts.program);
+	process_learn(&facts);
+	return strcmp(facts.program, "busybox") != 0;
+}
+
+bool process_runs(pid_t caller, const char *const programs[])
+{
+	const char *const program = process_facts(caller)->program;
+	for (; *programs != NULL; programs++)
+		if (strcmp(program, *programs) == 0)
+			return true;
+	return false;
+}
+
+uint64_t process_command(pid_t caller)
+{
+	return process_facts(caller)->command;
+}
+
+bool process_was_killed(pid_t caller)
+{
+	return process_facts(caller)->killed && process_is_exiting(caller);
 }

@@ -5,7 +5,7 @@
 
 #include "base/observe/observe.h"
 #include "fs/files/readers.h"
-#include "fs/process.h"
+#include "fs/probe.h"
 
 #include <sys/param.h>
 #include <sys/wait.h>
@@ -29,25 +29,39 @@ static uint64_t now_of(const struct job *job)
  * lsof calls stat(2) on the open files of all processes. The mount sees the same request as for a handler's fstat(2),
  * which must wait for the true size. */
 
+/* bash's echo calls fstat(2) on its output. A trap that says `release` must not wait there for a record. */
+static bool may_echo(const struct job *job, pid_t caller)
+{
+	static const char *const bash[] = {"bash", "-bash", "sh", NULL};
+	return !(job_kept(job)->flags & JOB_SHOWN) && process_of(caller) == caller && process_runs(caller, bash);
+}
+
+bool job_look_asks(const struct fs *fs, uint64_t node, struct probe_question *question)
+{
+	const struct job *const job = job_link_user(fs, node);
+	const pid_t caller = question->caller;
+	if (job == NULL || (job_kept(job)->flags & JOB_READ))
+		return false;
+	job_link_name(job, question->name);
+	if (caller != opener_of(job))
+		return process_of(caller) != opener_of(job);
+	return !(job_kept(job)->flags & JOB_SHOWN) && (!process_is_known(caller) || may_echo(job, caller));
+}
+
 bool job_callers_only_looks(const struct job *job, fuse_req_t req)
 {
 	static const char *const surveyors[] = {"lsof", "fuser", "lsfd", NULL};
 	static const char *const listers[] = {"ls", "find", "stat", "du", NULL};
-	static const char *const bash[] = {"bash", "-bash", "sh", NULL};
 	const struct fuse_ctx *caller = fuse_req_ctx(req);
-	char name[JOB_NAME_SIZE];
 	if (caller->pid == 0)
 		return opener_of(job) != 0; /* the opener's children are in the mount's PID namespace, too */
-	job_link_name(job, name);
-	/* bash's echo calls fstat(2) on its output. A trap that says `release` must not wait there for a record. */
-	if (!(job_kept(job)->flags & JOB_SHOWN) && process_has_open_as(caller->pid, STDOUT_FILENO, name) &&
-	    process_runs(caller->pid, bash))
+	if (may_echo(job, caller->pid) && process_facts(caller->pid)->has_file_as_output)
 		return true;
 	if (process_of(caller->pid) == opener_of(job))
 		return false;
 	if (process_runs(caller->pid, surveyors))
 		return true;
-	const enum process_answer has_it = process_has_open(caller->pid, name);
+	const enum process_answer has_it = process_facts(caller->pid)->has_file;
 	if (has_it != PROCESS_UNKNOWN)
 		return has_it == PROCESS_NO;
 	/* A stranger may have got the file through a socket, or as a daemon, and a wrong size would mislead it. */
@@ -70,6 +84,27 @@ static struct job_opener *known_opener(const struct job *job)
 	return &job->handle.fs->job_openers[(size_t)opener_of(job) % JOB_OPENER_COUNT];
 }
 
+static bool is_current(const struct job_opener *known, pid_t opener, uint64_t now_ms)
+{
+	return known->pid == opener && (known->delegates || now_ms < known->until_ms);
+}
+
+bool job_open_asks(const struct fs *fs, uint64_t node, pid_t caller)
+{
+	return !job_is_open(fs, node) &&
+	       !is_current(&fs->job_openers[(size_t)caller % JOB_OPENER_COUNT], caller, uv_now(fs->poll.loop)) &&
+	       process_of(caller) == caller && !process_is_known(caller);
+}
+
+bool job_close_asks(const struct fs *fs, uint64_t node, pid_t caller)
+{
+	const struct job *const job = job_link_user(fs, node);
+	if (job == NULL || (job_kept(job)->flags & (JOB_SHOWN | JOB_DONE)) != JOB_SHOWN)
+		return false;
+	const pid_t process = process_of(caller);
+	return (process == (pid_t)job_kept(job)->handler || process_has_children(process)) && process_is_exiting(caller);
+}
+
 bool job_callers_open(struct job *job)
 {
 	static const char *const shells[] = {"sh",  "bash", "dash",  "ash",  "ksh", "mksh",
@@ -78,7 +113,7 @@ bool job_callers_open(struct job *job)
 	job->callers.opened_ns = uv_hrtime();
 	if (opener_of(job) == 0)
 		return false;
-	if (known->pid != opener_of(job) || (!known->delegates && now_of(job) >= known->until_ms))
+	if (!is_current(known, opener_of(job), now_of(job)))
 		*known = (struct job_opener){opener_of(job), process_runs(opener_of(job), shells),
 		                             now_of(job) + KNOWN_MS};
 	return known->delegates;
@@ -125,7 +160,6 @@ static void note_parent(struct job *job, pid_t process)
 void job_callers_closed(struct job *job, pid_t caller)
 {
 	struct keep_job *kept = job_kept(job);
-	int status;
 	if (caller == 0 || (kept->flags & JOB_DONE))
 		return;
 	const pid_t process = process_of(caller);
@@ -137,8 +171,8 @@ void job_callers_closed(struct job *job, pid_t caller)
 	if (process != (pid_t)kept->handler)
 		return;
 	unwatch_exit(job);
-	if (process_is_exiting(caller) && process_exit_status(caller, &status)) {
-		note_status(job, status);
+	if (process_is_exiting(caller) && process_facts(caller)->exit_status >= 0) {
+		note_status(job, process_facts(caller)->exit_status);
 	} else {
 		job->callers.exit_fd = process_watch(process);
 		job->callers.watches_exit = job->callers.exit_fd >= 0;

@@ -54,7 +54,7 @@ uint64_t stream_inode(const struct fs *fs, fuse_req_t req, uint64_t node)
 			return entry->stream.inode;
 	}
 	/* It may have opened the stream under a version that noted nothing, and showed one number for good. */
-	const uint64_t started = fs->streams_since != 0 ? process_start_ticks(pid) : 0;
+	const uint64_t started = fs->streams_since != 0 ? process_facts(fuse_req_ctx(req)->pid)->start_ticks : 0;
 	return node_log_ino(keep, started != 0 && started <= fs->streams_since ? node_in(log, NODE_STREAM, 0) : node);
 }
 

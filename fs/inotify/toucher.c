@@ -1,24 +1,22 @@
 #include "fs/inotify/toucher.h"
 
+#include "base/errand/errand.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/mount.h>
 #include <poll.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdbool.h>
 #include <string.h>
-#include <sys/auxv.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
-#include <sys/wait.h>
 #include <unistd.h>
 #include <uv.h>
 
 #define OPTION "--inotify-toucher"
-#define STOP_MS 1000
 #define COPY_MS 100 /* how long a copy of the mount is used: it delays the end of the session after an umount */
 #define ATTEMPTS 16 /* of a call that is denied because another user's request has replaced lent attributes */
 
@@ -168,56 +166,15 @@ __attribute__((constructor)) static void become_toucher(int count, char **argume
 
 /* ---- In the parent ---- */
 
-static int spawn(pid_t *pid, int socket)
-{
-	char name[] = TOUCHER_NAME, option[] = OPTION;
-	char *const arguments[] = {name, option, NULL};
-	/* In the tarball the process's file is the loader, and its name is the launcher's path. */
-	const char *const program = getauxval(AT_BASE) != 0 ? "/proc/self/exe" : program_invocation_name;
-	posix_spawn_file_actions_t actions;
-	posix_spawnattr_t attributes;
-	sigset_t all; /* signals for the process group or the unit are meant for the parent */
-	sigfillset(&all);
-	posix_spawnattr_init(&attributes);
-	posix_spawnattr_setsigmask(&attributes, &all);
-	posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK);
-	posix_spawn_file_actions_init(&actions);
-	int error = posix_spawn_file_actions_adddup2(&actions, socket, STDIN_FILENO);
-	if (error == 0)
-		error = posix_spawn_file_actions_addclosefrom_np(&actions, STDIN_FILENO + 1);
-	if (error == 0)
-		error = posix_spawn(pid, program, &actions, &attributes, arguments, environ);
-	posix_spawn_file_actions_destroy(&actions);
-	posix_spawnattr_destroy(&attributes);
-	return -error;
-}
-
 int toucher_start(struct toucher *toucher)
 {
-	int sockets[2];
-	pid_t pid = 0;
-	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, sockets) != 0)
-		return -errno;
-	const int rc = spawn(&pid, sockets[1]);
-	close(sockets[1]);
-	if (rc == 0)
-		*toucher = (struct toucher){.pid = pid, .socket = sockets[0]};
-	else
-		close(sockets[0]);
-	return rc;
+	return errand_spawn(TOUCHER_NAME, OPTION, &toucher->pid, &toucher->socket);
 }
 
 void toucher_stop(struct toucher *toucher)
 {
-	struct pollfd end = {.fd = toucher->socket};
-	int rc;
-	kill(toucher->pid, SIGKILL);
 	/* The signal withdraws its request. But it may wait for a lock whose holder waits for this thread. */
-	do
-		rc = poll(&end, 1, STOP_MS);
-	while (rc < 0 && errno == EINTR);
-	while (rc > 0 && waitpid(toucher->pid, NULL, 0) < 0 && errno == EINTR)
-		;
-	close(toucher->socket);
+	kill(toucher->pid, SIGKILL);
+	errand_reap(toucher->pid, toucher->socket);
 	toucher->pid = 0;
 }

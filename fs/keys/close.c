@@ -6,9 +6,10 @@
  * the right moment, but the close has returned by then, and only the event reports a failure. */
 #include "fs/keys/private.h"
 
-#include "fs/process.h"
+#include "fs/probe.h"
 
 #include <errno.h>
+#include <fcntl.h>
 
 bool close_is_shell(pid_t caller)
 {
@@ -31,14 +32,34 @@ void close_spoil(struct key_file *file, int error, const char *reason)
 
 /* ---- Which close ---- */
 
-static enum process_answer is_still_open(const struct key_file *file, pid_t caller, uint64_t command)
+bool keys_open_asks(pid_t caller, int flags)
+{
+	const bool known = process_is_known(caller);
+	if ((flags & O_ACCMODE) == O_RDONLY)
+		return !known && !process_learn_name(caller);
+	return !known || close_is_shell(caller); /* it may have executed another script */
+}
+
+bool keys_close_asks(const struct handle *handle, struct probe_question *question)
+{
+	const struct key_file *const file = (const struct key_file *)handle;
+	const pid_t caller = question->caller;
+	if (file->node == NULL || !(handle->kept->dirty || file->commit != NULL))
+		return false;
+	question->inode = names_ino(file->node->hash);
+	if (!process_is_known(caller) || process_is_exiting(caller))
+		return true;
+	return process_of(caller) == file->state.writers.opener && (!file->state.written || close_is_shell(caller));
+}
+
+static enum process_answer is_still_open(pid_t caller, uint64_t command)
 {
 	if (caller == 0)
 		return PROCESS_UNKNOWN;
 	/* Without a command line it exits, or it is in execve(2), where its descriptors must not be read. */
 	if (command == 0)
 		return process_is_exiting(caller) ? PROCESS_NO : PROCESS_YES;
-	return process_writes_to(caller, names_ino(file->node->hash));
+	return process_facts(caller)->has_file;
 }
 
 static bool completes(const struct key_file *file, pid_t caller)
@@ -50,7 +71,7 @@ static bool completes(const struct key_file *file, pid_t caller)
 	if (state->written && !shell)
 		return true;
 	const uint64_t command = process_command(caller);
-	const enum process_answer open = is_still_open(file, caller, command);
+	const enum process_answer open = is_still_open(caller, command);
 	if (open == PROCESS_YES)
 		return false;
 	/* The loser of a race for a lock file must hear of it. Otherwise a child may be about to write. */

@@ -3,6 +3,7 @@
 #include "base/error/error.h"
 #include "base/observe/observe.h"
 #include "fs/files/job.h"
+#include "fs/inquiry.h"
 #include "fs/keys/keys.h"
 #include "fs/mount/answers.h"
 #include "fs/mount/kernel.h"
@@ -357,6 +358,12 @@ int connection_save(struct fs *fs, struct fs_left *left)
 /* ---- Requests ---- */
 
 void connection_process(struct fs *fs, const struct fuse_buf *request)
+{
+	if (!inquiry_holds(fs, request))
+		connection_serve(fs, request);
+}
+
+void connection_serve(struct fs *fs, const struct fuse_buf *request)
 {
 	fs->at_hand = request->mem;
 	fuse_session_process_buf(fs->session, request);

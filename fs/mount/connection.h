@@ -19,6 +19,8 @@ int connection_save(struct fs *fs, struct fs_left *left);
 void connection_end(struct fs *fs);
 /* Has a request answered. */
 void connection_process(struct fs *fs, const struct fuse_buf *request);
+/* The same for one that inquiry.c has let through. */
+void connection_serve(struct fs *fs, const struct fuse_buf *request);
 /* Whether the request at hand was read by a process that crashed before it had answered: what it asks for may be
  * done. */
 bool connection_resent(const struct fs *fs);

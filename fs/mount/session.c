@@ -11,6 +11,7 @@
 #include "fs/files/parts.h"
 #include "fs/files/stream_inode.h"
 #include "fs/inotify/inotify.h"
+#include "fs/inquiry.h"
 #include "fs/keys/keys.h"
 #include "fs/mount/answers.h"
 
@@ -110,6 +111,7 @@ void session_resume(struct fs *fs)
 static void look(uv_timer_t *timer)
 {
 	struct fs *fs = timer->data;
+	inquiry_look(fs, uv_now(timer->loop));
 	const bool watches = pending_look(fs, uv_now(timer->loop));
 	defer_expire(fs, uv_now(timer->loop));
 	if (fs->patience_ms != 0)
@@ -120,7 +122,7 @@ static void look(uv_timer_t *timer)
 	const bool awaits_room = keys_retry(fs, uv_now(timer->loop));
 	const bool has_temporary = keys_expire(fs, uv_now(timer->loop));
 	if (!awaits_logs && !awaits_jobs && !reads_ahead && !awaits_room && !has_temporary && !watches &&
-	    fs->deferred == NULL && (fs->patience_ms == 0 || fs->follows == NULL))
+	    TAILQ_EMPTY(&fs->inquiries) && fs->deferred == NULL && (fs->patience_ms == 0 || fs->follows == NULL))
 		uv_timer_stop(timer);
 }
 
@@ -140,6 +142,7 @@ static void release(struct fs *fs)
 	free(fs->job_slots);
 	free(fs->request.mem);
 	free(fs->unparked);
+	free(fs->inquired);
 	free(fs->joined);
 	free(fs->sizes);
 	free(fs);
@@ -246,6 +249,7 @@ int fs_mount(struct fs **fs_out, struct uv_loop_s *loop, struct service *service
 	fs->timer.data = fs;
 	fs->deferred_last = &fs->deferred;
 	STAILQ_INIT(&fs->parked);
+	TAILQ_INIT(&fs->inquiries);
 	fs->keep.fd = -1;
 
 	const bool goes_on = go_on(fs, options);

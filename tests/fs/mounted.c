@@ -1,5 +1,6 @@
 #include "tests/fs/mounted.h"
 
+#include "base/errand/errand.h"
 #include "base/auth/auth.h"
 #include "base/observe/observe.h"
 #include "tests/fs/dead_mount.h"
@@ -45,6 +46,7 @@ static void unmounted(void *arg)
 {
 	struct server *server = arg;
 	uv_close((uv_handle_t *)&server->commands, NULL);
+	errand_close();
 	fake_stop(server->fake);
 	report(server, 'd');
 }
@@ -104,6 +106,7 @@ static void serve(struct mounted *m, const struct fs_options *options, int comma
 	server.fake = m->fake;
 	server.reports = reports;
 	uv_loop_init(&server.loop);
+	errand_open(&server.loop);
 	fake_start(m->fake, &server.loop);
 	uv_pipe_init(&server.loop, &server.commands, 0);
 	server.commands.data = &server;
@@ -114,6 +117,7 @@ static void serve(struct mounted *m, const struct fs_options *options, int comma
 		report(&server, 'm');
 	} else {
 		uv_close((uv_handle_t *)&server.commands, NULL);
+		errand_close();
 		fake_stop(m->fake);
 	}
 	uv_run(&server.loop, UV_RUN_DEFAULT);

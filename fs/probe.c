@@ -1,0 +1,142 @@
+#include "fs/probe.h"
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <signal.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#define PATH_SIZE 64U
+#define STAT_SIZE 2048U
+#define STAT_FLAGS 9         /* the fields of /proc/PID/stat, counted from 1 */
+#define STAT_START_TIME 22
+#define STAT_EXIT_CODE 52    /* shown as 0 to those who may not trace the process */
+#define FLAG_SIGNALED 0x400U /* the kernel's PF_SIGNALED: a signal has ended this thread */
+#define DESCRIPTORS_MAX 1024U /* of a process, that are searched for a file */
+
+/* Gives a field of stat after the second, which is a name and may contain anything. 0 if there is none. */
+static unsigned long read_stat(pid_t pid, int field)
+{
+	char text[STAT_SIZE];
+	process_read(pid, "stat", text, sizeof text);
+	const char *at = strrchr(text, ')');
+	for (int before = 2; before < field && at != NULL; before++)
+		at = strchr(at + 1, ' ');
+	return at != NULL ? strtoul(at, NULL, 10) : 0;
+}
+
+/* Only reads the link: to follow it would be a request to the mount. Returns 0 or a negative errno. */
+static int read_link(pid_t pid, const char *folder, const char *name, char target[static PATH_MAX])
+{
+	char path[PATH_SIZE];
+	snprintf(path, sizeof path, "/proc/%d/%s%.16s", (int)pid, folder, name);
+	const ssize_t size = readlink(path, target, PATH_MAX - 1);
+	target[size > 0 ? size : 0] = '\0';
+	return size < 0 ? -errno : 0;
+}
+
+static void find_program(struct process_facts *facts)
+{
+	char text[256];
+	const size_t size = process_read(facts->caller, "cmdline", text, sizeof text);
+	const char *const slash = strrchr(text, '/');
+	const char *name = slash != NULL ? slash + 1 : text;
+	uint64_t hash = 0;
+	if (strcmp(name, "busybox") == 0 && strlen(text) + 1 < size)
+		name = text + strlen(text) + 1;
+	memcpy(facts->program, name, strnlen(name, sizeof facts->program - 1));
+	for (size_t i = 0; i < size; i++)
+		hash = hash * 1099511628211U + (unsigned char)text[i];
+	facts->command = size == 0 ? 0 : hash << 1 | 1;
+}
+
+static void find_exit(struct process_facts *facts)
+{
+	char target[PATH_MAX];
+	const pid_t caller = facts->caller;
+	const bool may_trace = read_link(caller, "", "cwd", target) == 0;
+	/* exit(3) ends all other threads by a signal, too. The main thread stays until the last has gone; if another
+	 * one has called exit, the flags err on the safe side. */
+	if (may_trace)
+		facts->exit_status = (int)read_stat(caller, STAT_EXIT_CODE);
+	else if (read_stat(caller, STAT_FLAGS) & read_stat(process_of(caller), STAT_FLAGS) & FLAG_SIGNALED)
+		facts->exit_status = SIGKILL;
+	facts->killed = facts->exit_status > 0 && (facts->exit_status & 0x7f) != 0;
+}
+
+/* Linux shows the inode number since 5.14. */
+static enum process_answer writes_to(const struct probe_question *question, const char *descriptor)
+{
+	char name[PATH_SIZE], text[256];
+	snprintf(name, sizeof name, "fdinfo/%.16s", descriptor);
+	errno = 0;
+	if (process_read(question->caller, name, text, sizeof text) == 0 && errno == ENOENT)
+		return PROCESS_NO;
+	const char *const flags = strstr(text, "\nflags:"), *const number = strstr(text, "\nino:");
+	if (flags == NULL || number == NULL)
+		return PROCESS_UNKNOWN;
+	const bool writes = (strtoul(flags + strlen("\nflags:"), NULL, 8) & O_ACCMODE) != O_RDONLY;
+	return writes && strtoull(number + strlen("\nino:"), NULL, 10) == question->inode ? PROCESS_YES : PROCESS_NO;
+}
+
+static enum process_answer is_wanted(const struct probe_question *question, const char *descriptor)
+{
+	char target[PATH_MAX];
+	const int rc = read_link(question->caller, "fd/", descriptor, target);
+	const char *const slash = strrchr(target, '/');
+	/* This spares the fdinfo of epoll and the like, where not even SIGKILL ends the wait. */
+	if (rc == -ENOENT || (rc == 0 && slash == NULL))
+		return PROCESS_NO;
+	if (question->inode != 0)
+		return writes_to(question, descriptor);
+	if (slash == NULL)
+		return PROCESS_UNKNOWN;
+	/* " (deleted)" may follow. */
+	return strncmp(slash + 1, question->name, strlen(question->name)) == 0 ? PROCESS_YES : PROCESS_NO;
+}
+
+/* Tests the caller's descriptors until one gives another answer than no. */
+static enum process_answer search(const struct probe_question *question)
+{
+	char path[PATH_SIZE];
+	snprintf(path, sizeof path, "/proc/%d/%s", (int)question->caller, question->inode != 0 ? "fdinfo" : "fd");
+	DIR *const folder = opendir(path);
+	if (folder == NULL)
+		return PROCESS_UNKNOWN;
+	enum process_answer answer = PROCESS_NO;
+	unsigned count = 0;
+	for (const struct dirent *entry; answer == PROCESS_NO && (entry = readdir(folder)) != NULL;)
+		if (entry->d_name[0] != '.')
+			answer = ++count > DESCRIPTORS_MAX ? PROCESS_UNKNOWN : is_wanted(question, entry->d_name);
+	closedir(folder);
+	return answer;
+}
+
+static int run(const void *data, size_t size, struct buffer *answer)
+{
+	const struct probe_question *const question = data;
+	struct process_facts facts = {
+		.caller = question->caller, .has_start = question->start, .has_file = PROCESS_UNKNOWN, .exit_status = -1};
+	process_name(facts.caller, facts.name);
+	find_program(&facts);
+	/* Without a command line it may be in execve(2), and hold its lock until this probe has answered. */
+	if (facts.command == 0) {
+		if (process_is_exiting(facts.caller))
+			find_exit(&facts);
+		return buffer_add(answer, &facts, sizeof facts);
+	}
+	if (question->start)
+		facts.start_ticks = read_stat(process_of(facts.caller), STAT_START_TIME);
+	if (question->inode != 0 || question->name[0] != '\0')
+		facts.has_file = search(question);
+	facts.has_file_as_output = question->name[0] != '\0' && is_wanted(question, "1") == PROCESS_YES;
+	return buffer_add(answer, &facts, sizeof facts);
+}
+
+ERRAND_KIND(probe_caller, PROBE_DEADLINE_MS, run);
+
+const struct errand_kind *probe_kind(void)
+{
+	return &probe_caller;
+}

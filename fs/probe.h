@@ -1,0 +1,24 @@
+/* probe: reads the parts of /proc that may wait for their process. It runs as an errand, never on the loop.
+ *
+ *   cmdline              waits for the memory lock, which a thread holds during a fault in a mapped file
+ *   fdinfo               for epoll's mutex, which a thread holds during a poll
+ *   stat, fd, cwd        for the lock of execve(2), which closes files */
+#ifndef CLOG_FS_PROBE_H
+#define CLOG_FS_PROBE_H
+
+#include "base/errand/errand.h"
+#include "fs/process.h"
+
+#define PROBE_DEADLINE_MS 5000U
+
+struct probe_question {
+	pid_t caller;
+	bool start;                   /* asks for start_ticks */
+	uint64_t inode;               /* asks whether it has this file open for writing; 0: does not */
+	char name[PROCESS_NAME_SIZE]; /* asks whether it has a file of this name open, in any folder; empty: does not */
+};
+
+/* Its answer is a struct process_facts. */
+const struct errand_kind *probe_kind(void);
+
+#endif
