@@ -110,8 +110,7 @@ static void on_getattr(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *f
 		return;
 	}
 	/* For whoever asks, as of any file: who gets to it by a path has passed its folders, and who was given it open may
-	 * do all else with it, too. The kernel does not tell the one from the other. Folders whose
-	 * events have names are the exception. */
+	 * do all else with it, too. The kernel does not tell the one from the other. keys/ is the exception. */
 	if (node_kind(node) == NODE_NONE)
 		reply_error(req, -ESTALE);
 	else if (inotify_attr(req, node) || !is_present(req, node) || !inotify_admits(req, node))

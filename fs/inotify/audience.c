@@ -1,7 +1,7 @@
-/* audience: keeps the names in a folder's events from users who may not list it.
+/* audience: keeps the names in the events of keys/ from users who may not list it.
  *
- * The kernel checks a watch by the mode alone, and gives each event to all watchers. But if a folder's attributes are
- * not cached, it first asks for them in the watcher's name, and an error refuses the watch. That keeps out the users
+ * The kernel checks a watch by the mode alone, and gives each event to all watchers. But this folder's attributes are
+ * not cached, so it first asks for them in the watcher's name, and an error refuses the watch. That keeps out the users
  * who may not enter the folder.
  *
  * A producer must enter keys/, and the kernel's question is the same for a path as for a watch. So every user who has
@@ -10,14 +10,6 @@
 
 #include <errno.h>
 #include <stdio.h>
-
-bool audience_is_checked(const struct fs *fs, uint64_t node)
-{
-	const enum node_kind kind = node_kind(node);
-	/* The mode of keys/ admits producers. The others' modes admit too many only under an access list. */
-	return kind == NODE_KEYS ||
-	       ((kind == NODE_PARTS || kind == NODE_READERS) && !fs->auth->closed && fs->auth->access != NULL);
-}
 
 static bool may_list(const struct fs *fs, uint64_t user, uint32_t log)
 {
@@ -55,7 +47,7 @@ static int join(struct inotify *inotify, uint64_t node, uint64_t user)
 int audience_admit(struct fs *fs, struct auth_principal caller, uint64_t node)
 {
 	const int rc = access_ask(fs, caller, node, false);
-	if (rc != 0 || fs->inotify == NULL || node_kind(node) != NODE_KEYS || caller.uid == 0)
+	if (rc != 0 || fs->inotify == NULL || caller.uid == 0)
 		return rc;
 	return join(fs->inotify, node, access_pack(caller));
 }

@@ -142,9 +142,7 @@ void changes_clear(struct watched_changes *changes);
 
 /* ---- audience.c ---- */
 
-/* Whether watches of this node are checked. The kernel must not cache its attributes then. */
-bool audience_is_checked(const struct fs *fs, uint64_t node);
-/* A user asks for the attributes of such a node: 0, or the refusal. */
+/* A user asks for the attributes of a keys/: 0, or the refusal. */
 int audience_admit(struct fs *fs, struct auth_principal caller, uint64_t node);
 /* Whether all who may be watching the log's keys/ may list it. Warns when that ends. */
 bool audience_gets_names(struct watched_log *log, const struct service_log *now);

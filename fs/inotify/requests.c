@@ -50,8 +50,6 @@ void inotify_reply(fuse_req_t req, struct fuse_entry_param *entry)
 {
 	const struct fs *const fs = fuse_req_userdata(req);
 	const struct inotify *const inotify = of_toucher(req);
-	if (audience_is_checked(fs, entry->ino))
-		entry->attr_timeout = 0;
 	if (inotify == NULL) {
 		if (fs->inotify != NULL)
 			watched_note(fs->inotify, entry->ino);
@@ -71,7 +69,7 @@ void inotify_reply(fuse_req_t req, struct fuse_entry_param *entry)
 bool inotify_admits(fuse_req_t req, uint64_t node)
 {
 	struct fs *const fs = fuse_req_userdata(req);
-	if (!audience_is_checked(fs, node) || of_toucher(req) != NULL)
+	if (node_kind(node) != NODE_KEYS || of_toucher(req) != NULL)
 		return true;
 	const int rc = audience_admit(fs, access_caller(req), node);
 	if (rc != 0)

@@ -311,11 +311,11 @@ class SeveralUsers(member.MemberTest):
 
     def test_a_watch_takes_a_right(self):
         self.grant((self.producer, "produce"), (self.consumer, "consume"))
-        for name, refused in ("keys", users.OTHER), ("parts", self.producer), ("readers", self.producer):
-            folder = f"{self.keys.log}/{name}"
-            os.stat(folder)  # so that the kernel knows it
-            self.assertEqual(refused.outcomes([(Watcher, folder)]), [errno.EACCES], name)
-            self.assertEqual(self.consumer.outcomes([(Watcher, folder)]), [0], name)
+        os.stat(self.keys.folder)  # so that the kernel knows it
+        self.assertEqual(users.OTHER.outcomes([(Watcher, self.keys.folder)]), [errno.EACCES])
+        self.assertEqual(self.consumer.outcomes([(Watcher, self.keys.folder)]), [0])
+        looks = [(os.stat, f"{self.keys.log}/{name}") for name in ("parts", "readers")]
+        self.assertEqual(self.producer.outcomes(looks), [0, 0])  # as `ls -l` does
         with Watcher(self.keys.folder) as folder:
             self.elsewhere("put", "b", "1")
             self.assertEqual(folder.wait_for("modify b"), ["create b", "modify b"])
