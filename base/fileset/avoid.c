@@ -1,5 +1,7 @@
 #include "base/fileset/avoid.h"
 
+#include <fcntl.h>
+#include <mntent.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -66,11 +68,46 @@ bool avoid_includes(const char *path)
 	return list.size > 0 && resolve(path, resolved) && is_listed(resolved);
 }
 
+static void add(const char *path)
+{
+	const size_t size = strlen(path) + 1;
+	if (size > sizeof list.paths - list.size)
+		return;
+	memcpy(list.paths + list.size, path, size);
+	list.size += size;
+}
+
+/* Does not ask the filesystem. 0: unknown. */
+static uint64_t device_of(const char *path)
+{
+	struct statx attr;
+	if (statx(AT_FDCWD, path, AT_STATX_DONT_SYNC | AT_NO_AUTOMOUNT, 0, &attr) != 0)
+		return 0;
+	return (uint64_t)attr.stx_dev_major << 32 | attr.stx_dev_minor;
+}
+
+/* Adds the bind mounts of a mount that is there already. They are younger, so the table has them after it. */
+static void add_binds(const char *path)
+{
+	FILE *const table = setmntent("/proc/self/mounts", "re");
+	const struct mntent *mount;
+	if (table == NULL)
+		return;
+	while ((mount = getmntent(table)) != NULL && strcmp(mount->mnt_dir, path) != 0)
+		;
+	const uint64_t device = mount != NULL ? device_of(path) : 0;
+	while (device != 0 && (mount = getmntent(table)) != NULL)
+		if (strcmp(mount->mnt_type, "fuse.clog") == 0 && !avoid_includes(mount->mnt_dir) &&
+		    device_of(mount->mnt_dir) == device)
+			add(mount->mnt_dir);
+	endmntent(table);
+}
+
 void fileset_avoid(const char *folder)
 {
 	char resolved[PATH_MAX];
-	if (!resolve(folder, resolved) || is_listed(resolved) || strlen(resolved) >= sizeof list.paths - list.size)
+	if (!resolve(folder, resolved) || is_listed(resolved))
 		return;
-	memcpy(list.paths + list.size, resolved, strlen(resolved) + 1);
-	list.size += strlen(resolved) + 1;
+	add(resolved);
+	add_binds(resolved);
 }

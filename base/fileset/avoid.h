@@ -13,7 +13,7 @@ struct avoid_list {
 };
 struct avoid_list *avoid_list(void);
 
-/* Goes by names and symbolic links, so it does not see through a bind mount. Blocks. */
+/* Goes by names and symbolic links. Blocks. */
 bool avoid_includes(const char *path);
 
 #endif

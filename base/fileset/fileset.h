@@ -51,8 +51,8 @@ int fileset_find(const struct fileset *set, const char *name, const struct files
 /* A file's or a set's error in words. Static. */
 const char *fileset_reason(int error);
 
-/* Names a folder where this process mounts. From now on no path is followed into it: at a start or a hand-over nobody
- * would answer. Before other threads use this module. Blocks. */
+/* Names a folder where this process mounts. From now on no path is followed into it, or into the bind mounts that
+ * it has now: at a start or a hand-over nobody would answer. Before other threads use this module. Blocks. */
 void fileset_avoid(const char *folder);
 
 /* In the caller's memory, and in place until fileset_unwatch. The texts are borrowed until then. */
