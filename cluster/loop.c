@@ -324,11 +324,12 @@ int loop_check_certificates(const struct identity *own, const struct cluster_net
 	if (identity == NULL || (identity->kind == TLS_MEMBER && strcmp(identity->name, own->name) == 0 &&
 	                         strcmp(identity->cluster, own->cluster) == 0))
 		return 0;
-	return clog_error_set(err, -EACCES,
-	                      "%s: the certificate is for %s %s of the cluster %s, and this is the member %s of %s"
-	                      ": to keep its records, make the certificates with --cluster %s; else move its data aside",
-	                      network->tls_folder, identity->kind == TLS_MEMBER ? "the member" : "the client",
-	                      identity->name, identity->cluster, own->name, own->cluster, own->cluster);
+	return clog_error_set(
+		err, -EACCES,
+		"%s: the certificate is for %s %s of the cluster %s, and this is the member %s of %s"
+		": to keep its records, make the certificates with --cluster %s; else move its data aside",
+		network->tls_folder, identity->kind == TLS_MEMBER ? "the member" : "the client", identity->name,
+		identity->cluster, own->name, own->cluster, own->cluster);
 }
 
 int cluster_loop_connect(struct cluster_loop *loop, const struct cluster_network *network, struct clog_error *err)

@@ -188,7 +188,8 @@ static void answered(void *arg, int status, const struct buffer *answer)
 	} else {
 		process_guess(inquiry->question.caller, &inquiry->facts);
 		report(inquiry->fs, inquiry->question.caller, inquiry->user,
-		       status == -ETIMEDOUT ? "/proc has not answered in time" : "no process can be started to read /proc");
+		       status == -ETIMEDOUT ? "/proc has not answered in time"
+		                            : "no process can be started to read /proc");
 	}
 	inquiry->state = ANSWERED;
 	advance(inquiry);

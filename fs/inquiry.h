@@ -1,8 +1,8 @@
 /* inquiry: holds a request back until errands have found out what serving it takes.
  *
- * That is the name of its user, if the access list has names, and the facts of process.h. The request waits as the kernel
- * has sent it, before libfuse sees it, so it has had no effect yet and libfuse keeps its interrupt. Other requests
- * overtake it. If an answer is late, the request is served without it. */
+ * That is the name of its user, if the access list has names, and the facts of process.h. The request waits as the
+ * kernel has sent it, before libfuse sees it, so it has had no effect yet and libfuse keeps its interrupt. Other
+ * requests overtake it. If an answer is late, the request is served without it. */
 #ifndef CLOG_FS_INQUIRY_H
 #define CLOG_FS_INQUIRY_H
 

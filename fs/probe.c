@@ -116,8 +116,10 @@ static enum process_answer search(const struct probe_question *question)
 static int run(const void *data, size_t size, struct buffer *answer)
 {
 	const struct probe_question *const question = data;
-	struct process_facts facts = {
-		.caller = question->caller, .has_start = question->start, .has_file = PROCESS_UNKNOWN, .exit_status = -1};
+	struct process_facts facts = {.caller = question->caller,
+	                              .has_start = question->start,
+	                              .has_file = PROCESS_UNKNOWN,
+	                              .exit_status = -1};
 	process_name(facts.caller, facts.name);
 	find_program(&facts);
 	/* Without a command line it may be in execve(2), and hold its lock until this probe has answered. */

@@ -243,7 +243,8 @@ bool process_is_known(pid_t caller)
 	process_name(caller, name);
 	facts->has_file = PROCESS_UNKNOWN;
 	facts->has_file_as_output = false;
-	if (facts->command == 0 || uv_hrtime() / 1000000 - facts->learnt_ms >= KNOWN_MS || strcmp(name, facts->name) != 0)
+	if (facts->command == 0 || uv_hrtime() / 1000000 - facts->learnt_ms >= KNOWN_MS ||
+	    strcmp(name, facts->name) != 0)
 		*facts = (struct process_facts){0};
 	return facts->caller != 0;
 }

@@ -133,7 +133,8 @@ struct auth_setting {
  * Without bytes it goes, and can; so can what others keep. */
 int auth_setting_check(const struct auth_setting *setting, struct clog_error *err);
 
-#define AUTH_READ_LEVEL 5u /* of a cluster whose list or tokens name the right `read`: older members cannot parse them */
+#define AUTH_READ_LEVEL                                                                                                \
+	5u /* of a cluster whose list or tokens name the right `read`: older members cannot parse them */
 /* The level that a cluster needs for a setting; 0 if any will do, or the setting is invalid. -ENOMEM. */
 int auth_setting_level(const struct auth_setting *setting);
 

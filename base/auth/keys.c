@@ -144,8 +144,8 @@ static int take_file(struct keys *keys, const struct auth_issuer *issuer, const 
 	if (buffer_add(&text, file->text, file->size) != 0)
 		return clog_error_set(err, -ENOMEM, "out of memory");
 	const bool skips = file->error == FILESET_OWN_MOUNT; /* or the link would keep the member from starting */
-	const int status = take_text(&reading, file->name, text.data, file->error != 0 ? file->error : (ssize_t)text.size,
-	                             skips ? &why : err);
+	const int status = take_text(&reading, file->name, text.data,
+	                             file->error != 0 ? file->error : (ssize_t)text.size, skips ? &why : err);
 	buffer_finish(&text);
 	if (skips && issuer->skipped != NULL)
 		issuer->skipped(why.text);

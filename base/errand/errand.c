@@ -107,6 +107,7 @@ static bool dispatch(struct errand *errand)
 {
 	struct errand_runner *runner, *idle = NULL;
 	unsigned busy = 0, of_kind = 0, of_owner = 0;
+	assert(errand->kind != NULL);
 	if (errand->runner != NULL || errand->failures >= FAILURES_MAX)
 		return false;
 	LIST_FOREACH (runner, &all.runners, link) {

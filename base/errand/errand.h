@@ -2,8 +2,8 @@
  *
  * An errand is a function that turns a question into an answer, both plain bytes. It runs in a *runner*, which is a
  * process: a thread that waits for its own process's mount survives SIGKILL, and blocks exit and exec. Runners are
- * forked by a *server*, which is this program executed again under the name ERRAND_NAME. They have the user, the working
- * directory and the environment of this process, but none of its memory or descriptors, and they end with it.
+ * forked by a *server*, which is this program executed again under the name ERRAND_NAME. They have the user, the
+ * working directory and the environment of this process, but none of its memory or descriptors, and they end with it.
  *
  * A runner that is stuck counts against the limits below until it ends, so one owner cannot hold up the others.
  *

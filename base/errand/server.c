@@ -28,7 +28,8 @@ static struct cmsghdr *init_order(struct order *order)
 	                                    .msg_iovlen = 1,
 	                                    .msg_control = rights,
 	                                    .msg_controllen = sizeof order->rights}};
-	*rights = (struct cmsghdr){.cmsg_len = CMSG_LEN(sizeof(int)), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS};
+	*rights = (struct cmsghdr){
+		.cmsg_len = CMSG_LEN(sizeof(int)), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS};
 	return rights;
 }
 

@@ -1,7 +1,7 @@
 /* fileset: copies in memory of files that the operator has configured, such as certificates and keys.
  *
- * Such a path may lead to any filesystem, so a loop that serves others must not touch it. A watch has an errand read the
- * files, and the loop parses the copies. */
+ * Such a path may lead to any filesystem, so a loop that serves others must not touch it. A watch has an errand read
+ * the files, and the loop parses the copies. */
 #ifndef CLOG_BASE_FILESET_FILESET_H
 #define CLOG_BASE_FILESET_FILESET_H
 

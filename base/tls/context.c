@@ -19,7 +19,8 @@ int64_t tls_seconds_of(const ASN1_TIME *time)
 	return ASN1_TIME_to_tm(time, &parts) == 1 ? timegm(&parts) : 0;
 }
 
-static void take_expiry(struct tls_expiry *expiry, const X509 *certificate, const struct tls_source *source, enum tls_file file)
+static void take_expiry(struct tls_expiry *expiry, const X509 *certificate, const struct tls_source *source,
+                        enum tls_file file)
 {
 	expiry->begin_s = tls_seconds_of(X509_get0_notBefore(certificate));
 	expiry->end_s = tls_seconds_of(X509_get0_notAfter(certificate));
@@ -71,7 +72,8 @@ static int take_authorities(struct tls_context *context, const struct tls_source
 	return rc;
 }
 
-static int take_certificate(SSL_CTX *ssl, const struct tls_source *source, STACK_OF(X509) * given, struct clog_error *err)
+static int take_certificate(SSL_CTX *ssl, const struct tls_source *source, STACK_OF(X509) * given,
+                            struct clog_error *err)
 {
 	STACK_OF(X509) * certificates;
 	const char *const name = tls_source_name(source, TLS_CERTIFICATE);
@@ -97,8 +99,8 @@ static int take_key(SSL_CTX *ssl, const struct tls_source *source, EVP_PKEY *giv
 	EVP_PKEY_free(key);
 	ERR_clear_error();
 	return taken ? 0
-	             : clog_error_set(err, -EACCES, "%s/%s is not the key of the certificate in %s", source->folder, name,
-	                              tls_source_name(source, TLS_CERTIFICATE));
+	             : clog_error_set(err, -EACCES, "%s/%s is not the key of the certificate in %s", source->folder,
+	                              name, tls_source_name(source, TLS_CERTIFICATE));
 }
 
 /* Whether a certificate may be used on the sides that its kind is seen on: others refuse it else. */
@@ -137,8 +139,8 @@ static int check_own(struct tls_context *context, const struct tls_source *sourc
 		                      source->folder, name);
 	if (!has_purpose(certificate, context->identity.kind))
 		return clog_error_set(
-			err, -EACCES, "%s/%s is not for this use: its extended key usage must have %s", source->folder, name,
-			context->identity.kind == TLS_MEMBER ? "serverAuth and clientAuth" : "clientAuth");
+			err, -EACCES, "%s/%s is not for this use: its extended key usage must have %s", source->folder,
+			name, context->identity.kind == TLS_MEMBER ? "serverAuth and clientAuth" : "clientAuth");
 	return 0;
 }
 
@@ -202,8 +204,8 @@ static int load_all(struct tls_context *context, const struct tls_source *source
 	return rc == 0 ? check_own(context, source, err) : rc;
 }
 
-static int load(struct tls_context **context, const struct tls_source *source, const struct tls_parts *parts, bool anonymous,
-                struct clog_error *err)
+static int load(struct tls_context **context, const struct tls_source *source, const struct tls_parts *parts,
+                bool anonymous, struct clog_error *err)
 {
 	struct tls_context *made = calloc(1, sizeof *made);
 	if (made != NULL)

@@ -322,7 +322,8 @@ static int write_leaf(const struct tls_authority *authority, struct tls_parts *p
 	if (locked < 0)
 		return locked;
 	/* What cannot be read is replaced, as what is not there. */
-	if (tls_pem_read_certificates(&(struct tls_source){folder}, tls_file_name(folder, TLS_CA), &parts->authorities, NULL) == 0)
+	if (tls_pem_read_certificates(&(struct tls_source){folder}, tls_file_name(folder, TLS_CA), &parts->authorities,
+	                              NULL) == 0)
 		sift(parts->authorities, authority);
 	else
 		parts->authorities = sk_X509_new_null();

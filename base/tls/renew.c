@@ -148,7 +148,8 @@ int tls_renew(const char *folder_of_authority, const struct tls_renewal *renewal
 		return locked;
 	int rc = tls_issue_load_authority(&authority, folder_of_authority, err);
 	if (rc == 0)
-		rc = tls_pem_read_certificates(&(struct tls_source){folder}, tls_file_name(folder, TLS_CERTIFICATE), &old, err);
+		rc = tls_pem_read_certificates(&(struct tls_source){folder}, tls_file_name(folder, TLS_CERTIFICATE),
+		                               &old, err);
 	if (rc == 0) {
 		rc = renew(&authority, renewal, sk_X509_value(old, 0), folder, err);
 		sk_X509_pop_free(old, X509_free);

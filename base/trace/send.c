@@ -344,7 +344,8 @@ static void look_at_files(uv_timer_t *timer)
 
 static void watch_files(const struct trace_settings *settings)
 {
-	const char *const paths[FILE_COUNT] = {settings->certificate, settings->client_certificate, settings->client_key};
+	const char *const paths[FILE_COUNT] = {settings->certificate, settings->client_certificate,
+	                                       settings->client_key};
 	for (size_t i = 0; i < FILE_COUNT; i++) {
 		sender.files[i] = (struct fileset_watch){paths[i][0] != '\0' ? paths[i] : NULL, "", take_file,
 		                                         &sender.files[i]};

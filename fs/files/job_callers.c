@@ -102,7 +102,8 @@ bool job_close_asks(const struct fs *fs, uint64_t node, pid_t caller)
 	if (job == NULL || (job_kept(job)->flags & (JOB_SHOWN | JOB_DONE)) != JOB_SHOWN)
 		return false;
 	const pid_t process = process_of(caller);
-	return (process == (pid_t)job_kept(job)->handler || process_has_children(process)) && process_is_exiting(caller);
+	return (process == (pid_t)job_kept(job)->handler || process_has_children(process)) &&
+	       process_is_exiting(caller);
 }
 
 bool job_callers_open(struct job *job)

@@ -66,8 +66,8 @@ static void shift_by_write(struct job_opening *opening, uint64_t position, size_
 	if (position >= job_kept(opening->job)->size || (job_kept(opening->job)->flags & JOB_DONE))
 		return;
 	/* The position may now be past the size that the kernel knows, where sendfile(2) would find the end. Storing
-	 * far out raises that size until the next fstat(2). To store a byte would wait for the lock of its page, which a
-	 * reader may hold while it waits for the loop. */
+	 * far out raises that size until the next fstat(2). To store a byte would wait for the lock of its page, which
+	 * a reader may hold while it waits for the loop. */
 	struct fuse_bufvec nothing = FUSE_BUFVEC_INIT(0);
 	fuse_lowlevel_notify_store(opening->handle.fs->session, opening->handle.kept->node, IDLE_PENDING_SIZE, &nothing,
 	                           0);

@@ -78,7 +78,8 @@ void vetting_start(struct acceptor_client *client, struct channel *channel)
 {
 	struct ucred peer = {0};
 	client->sight = -EAGAIN;
-	struct vetting *const vetting = find_peer(client, channel_socket(channel), &peer) ? malloc(sizeof *vetting) : NULL;
+	struct vetting *const vetting = find_peer(client, channel_socket(channel), &peer) ? malloc(sizeof *vetting)
+	                                                                                  : NULL;
 	if (vetting == NULL)
 		return;
 	*vetting = (struct vetting){.channel = channel, .user = peer.uid, .question.pid = peer.pid};
