@@ -35,6 +35,8 @@ timeouts = {
   'odd_calls': 120,
   'sending': 120,
   'callers': 120,
+  'loop_calls': 240,
+  'loop_waits': 120,
   'large_pages': 120,
   'revoked': 120,
   'handles': 120,

@@ -1,6 +1,7 @@
 /* Who may do what: each kind of principal, with a list, without one, and while it is not known. */
 #include "base/auth/auth.h"
 
+#include "base/auth/users.h"
 #include "base/error/error.h"
 #include "tests/base/auth/clock.h"
 
@@ -363,6 +364,22 @@ static void who_has_no_name_is_asked_for_now_and_then(void **state)
 	assert_int_equal(lookups, 2);
 }
 
+static void the_user_who_was_seen_longest_ago_is_forgotten(void **state)
+{
+	(void)state;
+	struct auth_principal other = stranger;
+	assert_int_equal(load("p, user:stranger, log, consume"), 0);
+	for (unsigned i = 1; i <= USERS_WAYS; i++) {
+		other.uid = STRANGER + i * USERS_SETS;
+		assert_may(&other, consume);
+		assert_may(&stranger, consume);
+	}
+	assert_int_equal(lookups, USERS_WAYS + 1);
+	other.uid = STRANGER + USERS_SETS;
+	assert_may(&other, consume);
+	assert_int_equal(lookups, USERS_WAYS + 2);
+}
+
 static void nobody_is_asked_for_where_the_list_has_no_names_of_users(void **state)
 {
 	(void)state;
@@ -435,6 +452,7 @@ int main(void)
 		TEST(what_is_no_token_is_malformed),
 		TEST(users_go_by_what_the_machine_calls_them_and_it_is_asked_once),
 		TEST(who_has_no_name_is_asked_for_now_and_then),
+		TEST(the_user_who_was_seen_longest_ago_is_forgotten),
 		TEST(nobody_is_asked_for_where_the_list_has_no_names_of_users),
 		TEST(a_user_who_is_called_by_a_number_is_not_that_number_s),
 		TEST(principals_in_words),

@@ -120,6 +120,11 @@ const struct tls_identity *channel_identity(const struct channel *channel)
 	return NULL;
 }
 
+void channel_hold(struct channel *channel, bool held)
+{
+	abort(); /* no client here has to wait for an errand */
+}
+
 void channel_allow_plain(struct channel *channel)
 {
 }
