@@ -10,6 +10,7 @@
  *     job.c          a job's life and its openings
  *     job_wait.c     the requests that wait for a job
  *     job_words.c    what a write means
+ *     job_size.c     the size that the kernel goes by after a write
  *     job_callers.c  what the processes around a job are doing
  *     job_take.c     the source of take: one record of a work queue
  *     job_pending.c  the source of pending: all unhandled records, under a hold */

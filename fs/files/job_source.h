@@ -56,6 +56,7 @@ struct job {
 	struct job_opening *openings;
 	struct job_wait *waits; /* the first one first */
 	pid_t reopener;         /* see job.c */
+	bool raised; /* the kernel has a size beyond JOB_FAR_SIZE */
 	struct job_callers callers;
 
 	struct job_tally tally;
@@ -172,5 +173,12 @@ int job_link_enter(struct job *job);
 void job_link_leave(struct job *job);
 /* Goes through all jobs: *slot is 0 at first. NULL at the end. */
 struct job *job_link_next(const struct fs *fs, uint32_t *slot);
+
+/* ---- job_size.c ---- */
+
+#define JOB_FAR_SIZE (UINT64_C(1) << 50) /* bytes: more than any job has */
+
+/* For a write at that position in the job's bytes. True: the write waits, and comes to job_write again. */
+bool job_size_raises(struct job *job, const struct write *write, uint64_t position);
 
 #endif

@@ -17,7 +17,7 @@
 /* The size of a node that is not open. sendfile(2) and splice(2) go by the last size that the kernel has heard of,
  * without asking: it must be no less than any job's, or they would find an early end. */
 #define IDLE_TAKE_SIZE SERVICE_RECORD_SIZE_MAX
-#define IDLE_PENDING_SIZE (UINT64_C(1) << 50)
+#define IDLE_PENDING_SIZE JOB_FAR_SIZE
 #define SEVERAL                                                                                                        \
 	UINT64_MAX /* as keep_file.value, which is otherwise 1 more than the pid that has asked for the size, or 0 */
 #define XATTR_OFFSET "user.clog.offset"
@@ -63,14 +63,6 @@ static void shift_by_write(struct job_opening *opening, uint64_t position, size_
 	struct keep_shift *shift = &opening->handle.kept->shift;
 	shift->size += size;
 	shift->begin = shift->end = position + shift->size;
-	if (position >= job_kept(opening->job)->size || (job_kept(opening->job)->flags & JOB_DONE))
-		return;
-	/* The position may now be past the size that the kernel knows, where sendfile(2) would find the end. Storing
-	 * far out raises that size until the next fstat(2). To store a byte would wait for the lock of its page, which
-	 * a reader may hold while it waits for the loop. */
-	struct fuse_bufvec nothing = FUSE_BUFVEC_INIT(0);
-	fuse_lowlevel_notify_store(opening->handle.fs->session, opening->handle.kept->node, IDLE_PENDING_SIZE, &nothing,
-	                           0);
 }
 
 /* ---- Answering ---- */
@@ -92,12 +84,15 @@ static fuse_req_t end(struct job_wait *wait)
 
 static void reply_size(const struct fs *fs, fuse_req_t req, uint64_t node, uint64_t size)
 {
+	struct job *const job = job_link_user(fs, node);
 	struct service_state state;
 	struct stat attr;
 	service_state(fs->service, &state);
 	tree_attr_begin(fs, node, state.start_ns, &attr);
 	attr.st_size = (off_t)size;
-	attr.st_blocks = job_is_open(fs, node) ? (blkcnt_t)((size + 511) / 512) : 0;
+	if (job != NULL)
+		job->raised = false;
+	attr.st_blocks = job != NULL ? (blkcnt_t)((size + 511) / 512) : 0;
 	reply_attr(req, node, &attr);
 }
 
@@ -117,6 +112,8 @@ static int answer_read(struct job_wait *wait)
 	kept->furthest = size > 0 ? MAX(kept->furthest, position + size) : kept->furthest;
 	if (shift != NULL)
 		shift->end = MAX(shift->end, position + size + shift->size);
+	else
+		job->raised = false; /* a short read for the page cache sets the size */
 	reply_data(end(wait), size > 0 ? job->bytes + (position - job->bytes_position) : NULL, size);
 	return 0;
 }
@@ -412,6 +409,8 @@ void job_write(struct fs *fs, const struct write *write)
 	struct job_wait wait = {.opening = opening, .size = write->size};
 	enum job_saying saying;
 	wait.position = wait.file_position = unshift(opening, write->position);
+	if (job_size_raises(opening->job, write, wait.position))
+		return;
 	const int rc = job_words_read(opening->job, write, &wait.position, &saying);
 	if (rc != 0) {
 		reply_error(write->req, rc);

@@ -50,6 +50,9 @@ static ssize_t receive(int fd, void *buffer, size_t size, void *userdata)
 static ssize_t send_answer(int fd, struct iovec *pieces, int count, void *userdata)
 {
 	struct fs *const fs = userdata;
+	/* A notice may come from another thread. */
+	if (((const struct fuse_out_header *)pieces[0].iov_base)->unique == 0 && fs->first_answer == NULL)
+		return writev(fd, pieces, count);
 	if (fs->answers_write && answers_add(fs, pieces, count))
 		return (ssize_t)(pieces[0].iov_len + pieces[1].iov_len);
 	if (fs->first_answer == NULL)

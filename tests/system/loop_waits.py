@@ -30,7 +30,7 @@ sys.stdin.read()
 for file in files:
     threading.Thread(target=os.write, args=(file, bytes(1000000))).start()
 """
-# `working` makes the kernel take the file for this long.
+# `working` makes the kernel take the file for longer than that.
 FAR_READER = """
 import os, threading
 take = os.open("mnt/log/readers/r/take", os.O_RDWR)
@@ -40,7 +40,9 @@ def read_far():
         for advice in os.POSIX_FADV_DONTNEED, os.POSIX_FADV_WILLNEED:
             os.posix_fadvise(take, 1 << 50, 4096, advice)
 threading.Thread(target=read_far, daemon=True).start()
-for _ in range(2000):
+for _ in range(1000):
+    os.fstat(take)
+    os.write(take, b"working")
     os.write(take, b"working")
 """
 

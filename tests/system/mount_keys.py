@@ -315,7 +315,8 @@ class SeveralUsers(member.MemberTest):
         self.assertEqual(users.OTHER.outcomes([(Watcher, self.keys.folder)]), [errno.EACCES])
         self.assertEqual(self.consumer.outcomes([(Watcher, self.keys.folder)]), [0])
         looks = [(os.stat, f"{self.keys.log}/{name}") for name in ("parts", "readers")]
-        self.assertEqual(self.producer.outcomes(looks), [0, 0])  # as `ls -l` does
+        for user in self.consumer, self.producer:  # as `ls -l` does
+            self.assertEqual(user.outcomes(looks), [0, 0])
         with Watcher(self.keys.folder) as folder:
             self.elsewhere("put", "b", "1")
             self.assertEqual(folder.wait_for("modify b"), ["create b", "modify b"])
