@@ -76,8 +76,7 @@ static bool may_label(const struct job *job, const struct remote *remote)
 	return job->jobs->source->consumer == NULL || state.level >= SERVICE_QUEUE_LEVEL;
 }
 
-/* Over a connection of its own: a consumer owns the other one. */
-int dead_letter_append(struct job *job, uint64_t attempts, bool *delegated)
+static int append(struct job *job, struct remote *remote, uint64_t attempts, bool *delegated)
 {
 	const struct jobs_source *source = job->jobs->source;
 	const struct service_read *read = &job->read;
@@ -87,24 +86,55 @@ int dead_letter_append(struct job *job, uint64_t attempts, bool *delegated)
 	                                .attempts = (uint32_t)MIN(attempts, UINT32_MAX),
 	                                .reason = job->failed == read->record.offset ? job->failure.reason : NULL};
 	struct service_attributes attributes;
-	struct remote remote;
 	uint64_t offset = 0;
-	*delegated = false;
-	int status = remote_open(&remote, &source->dead_letter, 1, source->err);
-	if (status != CLOG_OK)
-		return status;
 	if (service_attributes_decode(&attributes, read->record.attributes) != 0)
 		service_attributes_init(&attributes); /* the value is still worth keeping */
-	if (may_label(job, &remote))
+	if (may_label(job, remote))
 		service_letter_label(&attributes, &letter);
-	const int rc = remote_append(&remote, SERVICE_ANYWHERE, (struct service_bytes){read->data, read->data_size},
+	const int rc = remote_append(remote, SERVICE_ANYWHERE, (struct service_bytes){read->data, read->data_size},
 	                             &attributes, &offset);
-	*delegated = rc == -ENOSPC && source->consumer == NULL && delegate(job->jobs, remote.log) == 0;
+	*delegated = rc == -ENOSPC && source->consumer == NULL && delegate(job->jobs, remote->log) == 0;
 	if (rc == 0)
 		fprintf(stderr, "clog: record %" PRIu64 " was moved aside to the log %s, at offset %" PRIu64 "\n",
 		        read->record.offset, source->dead_letter.log, offset);
 	else if (!*delegated)
-		status = remote_fail(&remote, rc, "the record cannot be moved aside, and stays unhandled", source->err);
+		return remote_fail(remote, rc, "the record cannot be moved aside, and stays unhandled", source->err);
+	return CLOG_OK;
+}
+
+/* A consumer owns the connection of a held reader, and keeps its lease in another thread. */
+static int append_beside_hold(struct job *job, uint64_t attempts, bool *delegated)
+{
+	const struct jobs_source *source = job->jobs->source;
+	struct remote remote;
+	int status = remote_open(&remote, &source->dead_letter, 1, source->err);
+	if (status != CLOG_OK)
+		return status;
+	status = append(job, &remote, attempts, delegated);
 	remote_close(&remote);
 	return status;
+}
+
+/* Over the connection of the takes, which keep their leases only while its loop runs. The log is looked up each time,
+ * because it may have been created again. */
+static int append_beside_takes(struct job *job, uint64_t attempts, bool *delegated)
+{
+	const struct jobs_source *source = job->jobs->source;
+	struct remote *remote = source->remote;
+	struct service_command find = {.kind = SERVICE_FIND_LOG, .name = source->dead_letter.log};
+	const int rc = remote_command(remote, &find);
+	if (rc != 0)
+		return remote_fail(remote, rc, "the dead-letter log cannot be found, and the record stays unhandled",
+		                   source->err);
+	remote->log = (uint32_t)find.id;
+	const int status = append(job, remote, attempts, delegated);
+	remote->log = source->reader.log;
+	return status;
+}
+
+int dead_letter_append(struct job *job, uint64_t attempts, bool *delegated)
+{
+	*delegated = false;
+	return (job->jobs->source->consumer != NULL ? append_beside_hold : append_beside_takes)(job, attempts,
+	                                                                                        delegated);
 }

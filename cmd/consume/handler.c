@@ -82,36 +82,25 @@ bool handlers_take_news(struct handlers *handlers)
 	return eventfd_read(child_events, &count) == 0;
 }
 
-/* As handler_ended, for any child. Returns false if it is still running. */
-static bool reap(pid_t child, int options, int *result)
-{
-	int status = 0;
-	pid_t ended;
-	do
-		ended = waitpid(child, &status, options);
-	while (ended < 0 && errno == EINTR);
-	*result = ended < 0 ? -errno : WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
-	return ended != 0;
-}
-
-bool handlers_lack_program(const struct handlers *handlers)
+/* Starts a shell that fails if the program that the command begins with is missing or not executable. It may wait for
+ * any file system in PATH, so it takes the handler's place, and clog goes on meanwhile. */
+static void look_for_program(struct handler *handler, const struct handlers *handlers)
 {
 	static const char test[] =
 		"case $0 in */*) test -f \"$0\" && test -x \"$0\";; *) command -v -- \"$0\";; esac >/dev/null";
 	const char *begin = handlers->command + strspn(handlers->command, " \t\n"), *end;
 	char program[PATH_MAX];
-	pid_t child;
-	int result = 0;
 	if (strncmp(begin, "exec ", strlen("exec ")) == 0)
 		begin += strlen("exec ");
 	for (end = begin; isalnum((unsigned char)*end) || (*end != '\0' && strchr("/._+-", *end) != NULL);)
 		end++;
 	if (end == begin || strchr(" \t\n;|&<", *end) == NULL)
-		return false;
+		return;
 	snprintf(program, sizeof program, "%.*s", (int)(end - begin), begin);
 	char *const words[] = {(char *)"sh", (char *)"-c", (char *)test, program, NULL};
-	return posix_spawn(&child, "/bin/sh", NULL, NULL, words, environ) != 0 ||
-	       (reap(child, 0, &result) && result != 0);
+	handler->lacks_program = true;
+	if (posix_spawn(&handler->child, "/bin/sh", NULL, NULL, words, environ) != 0)
+		handler->child = 0;
 }
 
 /* ---- Starting one ---- */
@@ -216,31 +205,47 @@ int handler_start(struct handler *handler, struct handlers *handlers, const stru
 
 /* ---- Its end ---- */
 
+static void reap(struct handler *handler, const struct handlers *handlers)
+{
+	int status = 0;
+	const pid_t ended = waitpid(handler->child, &status, WNOHANG);
+	if (ended == 0)
+		return;
+	const int result = ended < 0 ? -errno : WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+	handler->child = 0;
+	if (handler->lacks_program) {
+		handler->lacks_program = result != 0;
+		return;
+	}
+	handler->result = result;
+	if (result == HANDLER_NOT_EXECUTABLE || result == HANDLER_NOT_FOUND)
+		look_for_program(handler, handlers);
+}
+
 bool handler_ended(struct handler *handler, struct handlers *handlers, bool reaps)
 {
-	if (handler->child != 0 && !(reaps && reap(handler->child, WNOHANG, &handler->result)))
+	if (handler->child != 0 && reaps)
+		reap(handler, handlers);
+	if (handler->child != 0)
 		return false;
-	handler->child = 0;
 	const int rc = relay_finish(&handlers->relay, handler->stream, handler->line);
 	if (rc == -EPIPE && handler->result != 0)
 		handler->result = rc; /* it may have failed because its stderr broke */
 	return rc != -EAGAIN;
 }
 
-/* The parent of the process with that name in /proc; 0 if there is none. */
+/* The parent of the process with that name in /proc; 0 if there is none. Its `stat` would wait for its execve. */
 static pid_t parent_of(const char *name)
 {
-	char text[NAME_MAX + 32];
-	snprintf(text, sizeof text, "/proc/%s/stat", name);
+	char text[512];
+	snprintf(text, sizeof text, "/proc/%s/status", name);
 	FILE *file = isdigit((unsigned char)name[0]) ? fopen(text, "re") : NULL;
 	if (file == NULL)
 		return 0;
 	text[fread(text, 1, sizeof text - 1, file)] = '\0';
 	fclose(file);
-	const char *const name_end = strrchr(text, ')');
-	return name_end != NULL && strlen(name_end) > strlen(") S ")
-	               ? (pid_t)strtol(name_end + strlen(") S "), NULL, 10)
-	               : 0;
+	const char *const line = strstr(text, "\nPPid:");
+	return line != NULL ? (pid_t)strtol(line + strlen("\nPPid:"), NULL, 10) : 0;
 }
 
 /* Handlers stay in clog's process group, so that they get Ctrl-C and can use the terminal. A process that is stopped

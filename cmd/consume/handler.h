@@ -5,6 +5,10 @@
 #include "cmd/consume/handler_input.h"
 #include "cmd/consume/relay.h"
 
+/* A shell's statuses for a program that it cannot run. */
+#define HANDLER_NOT_EXECUTABLE 126
+#define HANDLER_NOT_FOUND 127
+
 struct service_read;
 
 /* What all handlers share. A process has one, because it catches SIGCHLD. */
@@ -20,9 +24,6 @@ int handlers_open(struct handlers *handlers, const char *command, size_t count);
 void handlers_close(struct handlers *handlers);
 /* Resets `news`. Returns whether a child has ended since the last call. */
 bool handlers_take_news(struct handlers *handlers);
-/* Whether the program that the command begins with is missing or not executable. False if only a shell can tell which
- * program that is. */
-bool handlers_lack_program(const struct handlers *handlers);
 
 struct handler {
 	struct handler_input input;
@@ -30,6 +31,9 @@ struct handler {
 	int result;                      /* then: its status as a shell shows it, or a negative errno */
 	char line[SERVICE_FAILURE_SIZE]; /* once it has ended: the last one on its stderr */
 	uint64_t stream;                 /* at the relay */
+	/* With one of the two statuses above: the program that the command begins with is missing or not executable.
+	 * False if only a shell can tell which program that is. */
+	bool lacks_program;
 };
 
 /* Starts sh -c COMMAND with the record's value as stdin. Its environment has CLOG_OFFSET, CLOG_ATTEMPT, CLOG_WORDS,

@@ -245,6 +245,8 @@ void handler_input_close(struct handler_input *input)
 	CHAIN_LEAVE(input, next, place);
 	if (input->watch >= 0)
 		inotify_rm_watch(input->inputs->inotify, input->watch);
+	if (!input->plain && input->memory >= 0)
+		input_fs_close(&input->inputs->fs, input->memory);
 	close(input->memory);
 	close(input->pipe);
 }
@@ -260,6 +262,8 @@ struct handler_words handler_input_listen(struct handler_input *input, bool ende
 	else
 		take_file(input, (uint64_t)status.st_size, ended);
 	struct handler_words words = input->words;
-	words.decided &= ended || !was_written(input); /* the run may yet turn out to be garbled */
+	const bool doubted = (status.st_mode & INPUT_FS_DOUBTED) != 0;
+	words.garbled |= ended && doubted;
+	words.decided &= ended || !(was_written(input) || doubted); /* the run may yet turn out to be garbled */
 	return words;
 }

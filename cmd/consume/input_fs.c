@@ -1,46 +1,44 @@
 /* It speaks the kernel's protocol itself: libfuse mounts only on a folder, and Debian 12's has no FUSE_TMPFILE. */
 #include "cmd/consume/input_fs.h"
 
-#include "cmd/consume/handler_input.h"
+#include "base/chain/chain.h"
+#include "cmd/consume/input_file.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/fuse.h>
+#include <poll.h>
 #include <sched.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/param.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/uio.h>
-#include <time.h>
 #include <unistd.h>
 
 #define TRANSFER_SIZE_MAX (128u << 10) /* bytes of one read or write: FUSE's default of 32 pages */
 #define ALLOW_MMAP (1u << (36 - 32))   /* FUSE_DIRECT_IO_ALLOW_MMAP in flags2, which older headers lack */
+#define TRUSTED_S 3600u                /* for which the kernel may keep attributes */
 
-/* A node. Its address is its id. */
-struct file {
-	int memory;
-	uint64_t size;    /* of the record */
-	uint64_t end;     /* of the words behind it */
-	uint64_t created; /* in seconds since 1970 */
-};
-
-/* An open file. Its address is its handle. A write moves the kernel's position as a read does, and the handler must not
- * miss as many bytes. So positions are shifted, by the same rule as for `take`: for as long as they stay between the
- * end of the last write and the end of the reads since. */
-struct opening {
-	uint64_t shift;
-	uint64_t begin, end;
+/* From clog, about one file. */
+struct message {
+	enum {
+		MESSAGE_MEMORY, /* with the memory file, before clog creates the file */
+		MESSAGE_STDIN,  /* with the file, after that */
+		MESSAGE_END,    /* its handler has ended */
+	} kind;
+	int name; /* clog's descriptor of the memory file */
+	uint64_t size;
 };
 
 struct request {
 	struct fuse_in_header head;
 	union {
 		struct fuse_init_in init;
+		struct fuse_open_in open;
+		struct fuse_getattr_in getattr;
 		struct fuse_read_in read;
 		struct fuse_release_in release;
 		struct {
@@ -50,20 +48,29 @@ struct request {
 	};
 };
 
+/* The address of a file is its node's id, and that of an opening its handle. */
 struct server {
-	int device, socket;
+	int device;
+	int socket; /* -1: clog has ended */
+	bool caching;
+	struct input_file *newest; /* from MESSAGE_MEMORY to MESSAGE_STDIN */
+	struct input_file *copied; /* those that have a copy of stdin */
 	struct request request;
 };
 
 /* ---- Requests ---- */
 
-static void reply(const struct server *server, int error, const void *data, size_t size)
+static void send_to_kernel(const struct server *server, uint64_t unique, int code, const void *data, size_t size)
 {
-	struct fuse_out_header head = {
-		.len = (uint32_t)(sizeof head + size), .error = error, .unique = server->request.head.unique};
+	struct fuse_out_header head = {.len = (uint32_t)(sizeof head + size), .error = code, .unique = unique};
 	const struct iovec parts[] = {{&head, sizeof head}, {(void *)data, size}};
 	if (writev(server->device, parts, 2) < 0 && errno != ENOENT && errno != ENODEV)
 		_exit(1); /* the caller would wait for ever */
+}
+
+static void reply(const struct server *server, int error, const void *data, size_t size)
+{
+	send_to_kernel(server, server->request.head.unique, error, data, error == 0 ? size : 0);
 }
 
 static void *address(uint64_t number)
@@ -71,14 +78,16 @@ static void *address(uint64_t number)
 	return (void *)(uintptr_t)number; /* NOLINT(performance-no-int-to-ptr): the kernel returns what we gave it */
 }
 
+/* Another mtime makes the kernel drop its pages. It does that in the caller: the sidecar would wait for their locks. */
 static struct fuse_attr attributes(uint64_t node)
 {
-	const struct file *file = node == FUSE_ROOT_ID ? &(struct file){0} : address(node);
+	const struct input_file *file = node == FUSE_ROOT_ID ? &(struct input_file){0} : address(node);
 	return (struct fuse_attr){.ino = (uint64_t)file->memory + 1,
 	                          .size = file->size,
 	                          .blocks = (file->size + 511) / 512,
 	                          .atime = file->created,
 	                          .mtime = file->created,
+	                          .mtimensec = file->overwritten,
 	                          .ctime = file->created,
 	                          .mode = node == FUSE_ROOT_ID ? S_IFDIR | 0700 : S_IFREG | 0777,
 	                          .nlink = 1,
@@ -86,95 +95,73 @@ static struct fuse_attr attributes(uint64_t node)
 	                          .gid = getegid()};
 }
 
-static struct fuse_open_out new_opening(void)
+static void show_attributes(const struct server *server, uint64_t node)
 {
-	return (struct fuse_open_out){.fh = (uintptr_t)calloc(1, sizeof(struct opening)),
-	                              .open_flags = FOPEN_DIRECT_IO | FOPEN_NOFLUSH};
+	const struct request *request = &server->request;
+	const bool opened = request->head.opcode == FUSE_GETATTR && (request->getattr.getattr_flags & FUSE_GETATTR_FH);
+	struct fuse_attr_out shown = {.attr = attributes(node)};
+	if (node != FUSE_ROOT_ID) {
+		shown.attr.size = input_file_size(address(node), opened ? address(request->getattr.fh) : NULL,
+		                                  request->head.pid);
+		shown.attr_valid = input_file_size_varies(address(node)) ? 0 : TRUSTED_S;
+	}
+	reply(server, 0, &shown, sizeof shown);
 }
 
-static void open_again(const struct server *server)
+static struct fuse_open_out handle_of(const struct input_opening *opening, bool cached)
 {
-	const struct fuse_open_out opened = new_opening();
-	reply(server, opened.fh == 0 ? -ENOMEM : 0, &opened, opened.fh == 0 ? 0 : sizeof opened);
+	return (struct fuse_open_out){.fh = (uintptr_t)opening,
+	                              .open_flags = FOPEN_NOFLUSH | (cached ? 0 : FOPEN_DIRECT_IO)};
 }
 
-/* clog has sent the memory file first. */
+static void open_again(const struct server *server, struct input_file *file)
+{
+	bool cached;
+	const struct input_opening *opening = input_file_open(file, server->request.open.flags, &cached);
+	const struct fuse_open_out opened = handle_of(opening, cached);
+	reply(server, opening == NULL ? -ENOMEM : 0, &opened, sizeof opened);
+}
+
 static void create(const struct server *server)
 {
+	const struct input_file *file = server->newest;
 	struct {
 		struct fuse_entry_out entry;
 		struct fuse_open_out opened;
-	} made = {.opened = new_opening()};
-	struct file *file = calloc(1, sizeof *file);
-	if (file == NULL || made.opened.fh == 0 ||
-	    sidecar_receive(server->socket, &file->size, sizeof file->size, &file->memory, false) != 0 ||
-	    file->memory < 0) {
-		free(file);
-		free(address(made.opened.fh));
-		reply(server, -ENOMEM, NULL, 0);
-		return;
+	} made = {.entry.nodeid = (uintptr_t)file};
+	if (file != NULL) {
+		made.entry.attr = attributes(made.entry.nodeid);
+		made.opened = handle_of(&file->first, file->cacheable);
 	}
-	file->end = file->size;
-	file->created = (uint64_t)time(NULL);
-	made.entry = (struct fuse_entry_out){.nodeid = (uintptr_t)file, .attr = attributes((uintptr_t)file)};
-	reply(server, 0, &made, sizeof made);
+	reply(server, file == NULL ? -ENOMEM : 0, &made, sizeof made);
 }
 
-static uint64_t unshift(struct opening *opening, uint64_t position)
-{
-	if (position < opening->begin || position > opening->end)
-		*opening = (struct opening){0};
-	return position - opening->shift;
-}
-
-static void read_record(const struct server *server, const struct file *file)
+static void read_record(struct server *server, struct input_file *file)
 {
 	static char bytes[TRANSFER_SIZE_MAX];
-	const struct fuse_read_in *read = &server->request.read;
-	/* A read without an owner fills the page cache, for a mapping. */
-	struct opening *opening = read->read_flags & FUSE_READ_LOCKOWNER ? address(read->fh) : &(struct opening){0};
-	const uint64_t wanted = unshift(opening, read->offset), position = MIN(wanted, file->size);
-	const size_t size = MIN(MIN(read->size, sizeof bytes), file->size - position);
-	const bool whole = pread(file->memory, bytes, size, (off_t)position) == (ssize_t)size;
-	opening->end = MAX(opening->end, read->offset + size);
-	reply(server, whole ? 0 : -EIO, bytes, whole ? size : 0);
+	struct fuse_read_in *read = &server->request.read;
+	const struct fuse_notify_inval_inode_out only_attributes = {.ino = (uintptr_t)file, .off = -1};
+	const bool varied = input_file_size_varies(file);
+	read->size = MIN(read->size, sizeof bytes);
+	const ssize_t size = input_file_read(file, address(read->fh), read, server->request.head.pid, bytes);
+	if (!varied && input_file_size_varies(file))
+		send_to_kernel(server, 0, FUSE_NOTIFY_INVAL_INODE, &only_attributes, sizeof only_attributes);
+	reply(server, (int)MIN(size, 0), bytes, (size_t)size);
 }
 
-/* Makes one line of a write. */
-static bool append_word(struct server *server, struct file *file)
-{
-	const struct fuse_write_in *write = &server->request.write.head;
-	char *const line = server->request.write.bytes;
-	const size_t size = MIN(write->size, HANDLER_INPUT_WORD_SIZE_MAX - 1);
-	for (char *at = line; (at = memchr(at, '\n', size - (size_t)(at - line))) != NULL;)
-		*at = ' ';
-	line[size] = '\n';
-	if (pwrite(file->memory, line, size + 1, (off_t)file->end) != (ssize_t)size + 1)
-		return false;
-	file->end += size + 1;
-	struct opening *opening = address(write->fh);
-	unshift(opening, write->offset);
-	opening->shift += write->size;
-	opening->begin = opening->end = write->offset + write->size;
-	return true;
-}
-
-/* A write from the page cache is no word: the handler has changed its shared mapping. */
-static void write_word(struct server *server, struct file *file)
+static void write_word(struct server *server, struct input_file *file)
 {
 	const struct fuse_write_in *write = &server->request.write.head;
 	const struct fuse_write_out written = {.size = write->size};
-	const bool taken = (write->write_flags & FUSE_WRITE_CACHE) || append_word(server, file);
-	reply(server, taken ? 0 : -ENOSPC, &written, taken ? sizeof written : 0);
+	const int rc = input_file_write(file, address(write->fh), write, server->request.write.bytes);
+	reply(server, rc, &written, sizeof written);
 }
 
 /* A file is looked up once, when it is created, so the first FORGET is its end. */
 static void forget(uint64_t node)
 {
-	if (node == FUSE_ROOT_ID)
-		return;
-	close(((struct file *)address(node))->memory);
-	free(address(node));
+	if (node != FUSE_ROOT_ID)
+		input_file_destroy(address(node));
 }
 
 static void forget_many(const struct request *request)
@@ -193,11 +180,11 @@ static void serve(struct server *server)
 		create(server);
 		break;
 	case FUSE_OPEN:
-		open_again(server);
+		open_again(server, address(node));
 		break;
 	case FUSE_GETATTR:
 	case FUSE_SETATTR: /* `> /dev/stdin` truncates nothing */
-		reply(server, 0, &(struct fuse_attr_out){.attr = attributes(node)}, sizeof(struct fuse_attr_out));
+		show_attributes(server, node);
 		break;
 	case FUSE_STATFS:
 		reply(server, 0, &(struct fuse_statfs_out){.st.bsize = 4096}, sizeof(struct fuse_statfs_out));
@@ -209,7 +196,7 @@ static void serve(struct server *server)
 		write_word(server, address(node));
 		break;
 	case FUSE_RELEASE:
-		free(address(server->request.release.fh));
+		input_file_close(address(node), address(server->request.release.fh));
 		reply(server, 0, NULL, 0);
 		break;
 	case FUSE_FORGET:
@@ -222,6 +209,40 @@ static void serve(struct server *server)
 		break;
 	default:
 		reply(server, server->request.head.opcode == FUSE_IOCTL ? -ENOTTY : -ENOSYS, NULL, 0);
+	}
+}
+
+/* ---- Messages ---- */
+
+/* Of all files if the name is -1. */
+static void drop_copies(struct server *server, int name)
+{
+	for (struct input_file *file = server->copied; file != NULL; file = file->next)
+		if (name < 0 || file->name == name) {
+			CHAIN_LEAVE(file, next, place);
+			input_file_drop_copy(file);
+		}
+}
+
+static void take_message(struct server *server)
+{
+	struct input_file *file = server->newest;
+	struct message message;
+	int fd;
+	server->newest = NULL;
+	if (sidecar_receive(server->socket, &message, sizeof message, &fd, false) != 0) {
+		server->socket = -1;
+		drop_copies(server, -1);
+	} else if (message.kind == MESSAGE_END) {
+		drop_copies(server, message.name);
+	} else if (message.kind == MESSAGE_MEMORY && fd >= 0) {
+		server->newest = input_file_create(fd, message.size, &server->caching);
+	} else if (fd >= 0 && file != NULL && file->cacheable) {
+		file->copy = fd;
+		file->name = message.name;
+		CHAIN_JOIN(server->copied, file, next, place);
+	} else if (fd >= 0) {
+		close(fd);
 	}
 }
 
@@ -259,7 +280,7 @@ static int mount_nowhere(struct server *server, bool *for_all)
 	*for_all = privileged || (geteuid() != 0 && prctl(PR_GET_NO_NEW_PRIVS, 0, 0, 0, 0) == 1);
 	if (!privileged && enter_user_namespace())
 		context = fsopen("fuse", 0);
-	server->device = context >= 0 ? open("/dev/fuse", O_RDWR) : -1;
+	server->device = context >= 0 ? open("/dev/fuse", O_RDWR | O_NONBLOCK) : -1;
 	if (server->device >= 0 && set_number(context, "fd", (unsigned)server->device) &&
 	    set_number(context, "user_id", geteuid()) && set_number(context, "group_id", getegid()) &&
 	    fsconfig(context, FSCONFIG_SET_STRING, "rootmode", "40700", 0) == 0 &&
@@ -270,13 +291,21 @@ static int mount_nowhere(struct server *server, bool *for_all)
 	return root;
 }
 
-/* False once the file system has ended. */
+/* False once the file system has ended. poll(2) looks at the socket last, so no request overtakes a message. */
 static bool receive(struct server *server)
 {
-	while (read(server->device, &server->request, sizeof server->request) < 0)
-		if (errno != EINTR && errno != ENOENT)
+	for (;;) {
+		struct pollfd sources[] = {{.fd = server->device, .events = POLLIN},
+		                           {.fd = server->socket, .events = POLLIN}};
+		if (poll(sources, 2, -1) < 0)
+			continue;
+		if (sources[1].revents != 0)
+			take_message(server);
+		else if (read(server->device, &server->request, sizeof server->request) >= 0)
+			return true;
+		else if (errno != EINTR && errno != ENOENT && errno != EAGAIN)
 			return false;
-	return true;
+	}
 }
 
 static void run(int socket)
@@ -291,10 +320,11 @@ static void run(int socket)
 	const struct fuse_init_out choice = {.major = FUSE_KERNEL_VERSION,
 	                                     .minor = FUSE_KERNEL_MINOR_VERSION,
 	                                     .max_readahead = TRANSFER_SIZE_MAX,
-	                                     .flags = FUSE_INIT_EXT,
+	                                     .flags = FUSE_INIT_EXT | FUSE_AUTO_INVAL_DATA | FUSE_BIG_WRITES,
 	                                     .flags2 = offer->flags2 & ALLOW_MMAP,
 	                                     .max_write = TRANSFER_SIZE_MAX};
 	as_good &= choice.flags2 != 0;
+	server.caching = as_good; /* otherwise it serves only handlers that read after a word */
 	reply(&server, 0, &choice, sizeof choice);
 	sidecar_send(socket, &as_good, sizeof as_good, root);
 	close(root);
@@ -328,15 +358,28 @@ bool input_fs_insist(struct input_fs *fs)
 	return fs->root >= 0;
 }
 
+static int tell(const struct input_fs *fs, struct message message, int fd)
+{
+	return sidecar_send(fs->sidecar.socket, &message, sizeof message, fd);
+}
+
 /* Without O_DIRECT, sendfile(2) would read the page cache, where positions are not shifted. */
 int input_fs_open(struct input_fs *fs, int memory, uint64_t size)
 {
 	if (fs->root < 0 || !fs->used)
 		return -ENODEV;
-	int rc = sidecar_send(fs->sidecar.socket, &size, sizeof size, memory);
+	int rc = tell(fs, (struct message){MESSAGE_MEMORY, memory, size}, memory);
 	if (rc == 0 && (rc = openat(fs->root, ".", O_TMPFILE | O_RDWR | O_DIRECT | O_CLOEXEC, 0600)) < 0)
 		rc = -errno;
 	if (rc < 0)
 		input_fs_stop(fs); /* the next file must not get a memory file that is left in the socket */
+	else
+		tell(fs, (struct message){MESSAGE_STDIN, memory, size}, rc);
 	return rc;
+}
+
+void input_fs_close(struct input_fs *fs, int memory)
+{
+	if (fs->root >= 0)
+		tell(fs, (struct message){MESSAGE_END, memory, 0}, -1);
 }

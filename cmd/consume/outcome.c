@@ -11,9 +11,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#define STATUS_NOT_EXECUTABLE 126
-#define STATUS_NOT_FOUND 127
-
 static const struct service_word ok = {.kind = SERVICE_WORD_OK};
 static const struct service_word release = {.kind = SERVICE_WORD_RELEASE};
 static const struct service_word retry = {.kind = SERVICE_WORD_RETRY};
@@ -130,7 +127,7 @@ static bool blames_record(struct job *job)
 {
 	struct jobs *jobs = job->jobs;
 	const uint64_t offset = job->read.record.offset;
-	if (!gets_past_failures(jobs->source) || handlers_lack_program(jobs->source->handlers))
+	if (!gets_past_failures(jobs->source) || job->handler.lacks_program)
 		return false;
 	if (job->attempt > 1 && jobs->has_run)
 		return true;
@@ -145,7 +142,7 @@ static bool is_general(struct job *job, int result)
 	struct clog_error *err = job->jobs->source->err;
 	if (result == -EBADMSG || result == -EMSGSIZE)
 		return false;
-	if (result >= 0 && result != STATUS_NOT_EXECUTABLE && result != STATUS_NOT_FOUND) {
+	if (result >= 0 && result != HANDLER_NOT_EXECUTABLE && result != HANDLER_NOT_FOUND) {
 		note_run(job->jobs);
 		return result == 128 + SIGPIPE && output_check(err) != CLOG_OK;
 	}
@@ -153,9 +150,9 @@ static bool is_general(struct job *job, int result)
 		return false;
 	clog_error_set(err, -ENOEXEC, "the command cannot be run: %s",
 	               result == -EPIPE ? "the process exec-stderr, which copies its stderr, has ended"
-	                                : strerror(result < 0                   ? -result
-	                                           : result == STATUS_NOT_FOUND ? ENOENT
-	                                                                        : EACCES));
+	                                : strerror(result < 0                    ? -result
+	                                           : result == HANDLER_NOT_FOUND ? ENOENT
+	                                                                         : EACCES));
 	return true;
 }
 

@@ -40,7 +40,7 @@ def write(path, data):
     pathlib.Path(path).write_bytes(data)
 
 
-class Exec(LogsTest):
+class ExecTest(LogsTest):
     def setUp(self):
         super().setUp()
         self.member.options = ("--grpc", ADDRESS)
@@ -89,6 +89,8 @@ class Exec(LogsTest):
         os.mkfifo(path)
         return path
 
+
+class Exec(ExecTest):
     @root_only
     def test_stdin_is_a_file_with_exactly_the_record(self):
         records = [RECORD, b"x" * 1044480]

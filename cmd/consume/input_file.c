@@ -1,0 +1,236 @@
+#include "cmd/consume/input_file.h"
+
+#include "cmd/consume/handler_input.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#define UNCACHED_SIZE_MAX 64u /* bytes of a record that are cheap to read one by one */
+#define UNCACHED_READS 16u    /* before stdin is cached, beside one for each page */
+#define PAGE 4096u
+
+/* ---- The page cache ---- */
+
+static bool has_words(const struct input_file *file)
+{
+	return file->end > file->size;
+}
+
+static void set_cached(struct input_file *file, bool cached)
+{
+	const int flags = file->copy >= 0 ? fcntl(file->copy, F_GETFL) : -1;
+	file->reads_left = 0;
+	file->cached = cached;
+	if (flags >= 0)
+		fcntl(file->copy, F_SETFL, cached ? flags & ~O_DIRECT : flags | O_DIRECT);
+}
+
+static void tell_clog(const struct input_file *file)
+{
+	*file->caching = false;
+	struct stat status = {0};
+	fstat(file->memory, &status); /* its other bits may be sealed */
+	fchmod(file->memory, (status.st_mode & ACCESSPERMS) | (file->doubted || file->raised ? INPUT_FS_DOUBTED : 0));
+}
+
+static void doubt_if(struct input_file *file, bool overlap)
+{
+	if (overlap && file->cacheable) {
+		file->doubted = true;
+		tell_clog(file);
+	}
+}
+
+/* An appended word raises the kernel's size until it asks again. A read that ends in that moment goes on in the last
+ * page of the cache, and may find zeros there. */
+static void note_fill(struct input_file *file, bool last_page, uint32_t thread)
+{
+	const bool continues_read = file->extended && thread == file->finisher && thread != file->checker;
+	const bool beside_writer = file->writers > 0 && (file->cached_readers > 0 || file->finisher != 0);
+	file->reads_left = 0; /* a mapping would show a word that goes through the cache */
+	doubt_if(file, file->overwritten || (last_page && (continues_read || beside_writer)));
+}
+
+static void note_stdin_read(struct input_file *file, bool finished, uint32_t thread)
+{
+	if (finished)
+		file->finisher = thread;
+	if (file->raised) {
+		file->raised = false;
+		doubt_if(file, file->first.shift == 0); /* it was a pread(2) elsewhere */
+		tell_clog(file);
+	}
+	if (file->reads_left > 0 && --file->reads_left == 0)
+		set_cached(file, true);
+}
+
+/* A mapping sends no request if its pages are cached, but the stat(2) before it does. */
+static void note_stat(struct input_file *file)
+{
+	if (file->cached) {
+		set_cached(file, false);
+		file->reads_left = UNCACHED_READS;
+	}
+}
+
+/* The cache may split a word at the end of a page. */
+static void note_stdin_write(struct input_file *file, const struct fuse_write_in *write, const char *bytes)
+{
+	const bool cached = file->cacheable && !(write->flags & O_DIRECT);
+	const uint64_t end = write->offset + write->size;
+	file->overwritten |= cached && write->offset < file->size;
+	doubt_if(file, cached && end % PAGE == 0 && memchr(bytes, '\n', write->size) == NULL);
+	doubt_if(file, file->cached_readers > 0 && (cached || end > file->size));
+}
+
+/* ---- The size ---- */
+
+bool input_file_size_varies(const struct input_file *file)
+{
+	return file->cacheable && file->first.shift > 0 && file->first.end >= file->size;
+}
+
+/* lseek(2) would wait for the call that is being served. The fdinfo of a regular file of one's own waits for nobody. */
+static bool find_position(int fd, uint64_t *position)
+{
+	char path[40], text[32] = "";
+	snprintf(path, sizeof path, "/proc/self/fdinfo/%d", fd);
+	const int info = fd >= 0 ? open(path, O_RDONLY) : -1;
+	if (info < 0)
+		return false;
+	const bool found = read(info, text, sizeof text - 1) > 0;
+	close(info);
+	*position = strtoull(text + strlen("pos:"), NULL, 10);
+	return found;
+}
+
+/* The kernel asks in the same way for a read and for SEEK_END, and a stat(2) may overtake the answer. So the run is in
+ * doubt until the read has come. sendfile(2) asks once more before it moves the position. */
+uint64_t input_file_size(struct input_file *file, const struct input_opening *opening, uint32_t thread)
+{
+	uint64_t position;
+	file->checker = file->writers == 0 ? thread : 0;
+	if (opening == NULL)
+		note_stat(file);
+	if (opening != &file->first || !input_file_size_varies(file))
+		return file->size;
+	const uint64_t begin = MAX(opening->begin, file->size), end = file->size + opening->shift;
+	if (!find_position(file->copy, &position))
+		return begin < end ? end : file->size;
+	if (position < begin || position > opening->end || position >= end)
+		return file->size;
+	doubt_if(file, file->raised || file->cached_readers > 0);
+	file->raised = position != opening->last;
+	tell_clog(file);
+	return end;
+}
+
+/* ---- Any file ---- */
+
+struct input_file *input_file_create(int memory, uint64_t size, bool *caching)
+{
+	struct input_file *file = malloc(sizeof *file);
+	if (file == NULL)
+		return NULL;
+	*file = (struct input_file){.memory = memory,
+	                            .size = size,
+	                            .end = size,
+	                            .created = (uint64_t)time(NULL),
+	                            .cacheable = *caching && size > UNCACHED_SIZE_MAX,
+	                            .copy = -1,
+	                            .reads_left = UNCACHED_READS + size / PAGE};
+	file->caching = caching;
+	return file;
+}
+
+void input_file_destroy(struct input_file *file)
+{
+	close(file->memory);
+	free(file);
+}
+
+/* FOPEN_NOFLUSH keeps the sidecar from waiting for itself here. */
+void input_file_drop_copy(struct input_file *file)
+{
+	set_cached(file, false);
+	close(file->copy);
+	file->copy = -1;
+}
+
+struct input_opening *input_file_open(struct input_file *file, uint32_t flags, bool *cached)
+{
+	struct input_opening *opening = calloc(1, sizeof *opening);
+	const bool writes = (flags & O_ACCMODE) != O_RDONLY;
+	*cached = file->cacheable && !writes && !has_words(file) && file->writers == 0;
+	if (opening != NULL && (writes || *cached)) {
+		opening->count = writes ? &file->writers : &file->cached_readers;
+		++*opening->count;
+	}
+	if (writes)
+		set_cached(file, false);
+	return opening;
+}
+
+void input_file_close(struct input_file *file, struct input_opening *opening)
+{
+	if (opening->count != NULL)
+		--*opening->count;
+	if (opening != &file->first)
+		free(opening);
+}
+
+static uint64_t unshift(struct input_opening *opening, uint64_t position)
+{
+	if (position < opening->begin || position > opening->end)
+		opening->shift = opening->begin = opening->end = 0;
+	return position - opening->shift;
+}
+
+ssize_t input_file_read(struct input_file *file, struct input_opening *opening, const struct fuse_read_in *read,
+                        uint32_t thread, char *bytes)
+{
+	const bool fills_cache = !(read->read_flags & FUSE_READ_LOCKOWNER);
+	const uint64_t wanted = fills_cache ? read->offset : unshift(opening, read->offset);
+	const uint64_t position = MIN(wanted, file->size);
+	const size_t size = MIN(read->size, file->size - position);
+	*file->caching &= !has_words(file);
+	if (fills_cache) {
+		note_fill(file, size < read->size, thread);
+	} else {
+		opening->last = read->offset;
+		opening->end = MAX(opening->end, read->offset + size);
+		if (opening == &file->first)
+			note_stdin_read(file, size < read->size, thread);
+	}
+	return pread(file->memory, bytes, size, (off_t)position) == (ssize_t)size ? (ssize_t)size : -EIO;
+}
+
+int input_file_write(struct input_file *file, struct input_opening *opening, const struct fuse_write_in *write,
+                     char *bytes)
+{
+	const size_t size = MIN(write->size, HANDLER_INPUT_WORD_SIZE_MAX - 1);
+	if (write->write_flags & FUSE_WRITE_CACHE)
+		return 0; /* no word: the handler has changed its shared mapping */
+	if (opening == &file->first)
+		note_stdin_write(file, write, bytes);
+	file->extended |= write->offset + write->size > file->size;
+	file->checker = 0;
+	set_cached(file, false);
+	for (char *at = bytes; (at = memchr(at, '\n', size - (size_t)(at - bytes))) != NULL;)
+		*at = ' ';
+	bytes[size] = '\n';
+	if (pwrite(file->memory, bytes, size + 1, (off_t)file->end) != (ssize_t)size + 1)
+		return -ENOSPC;
+	file->end += size + 1;
+	unshift(opening, write->offset);
+	opening->shift += write->size;
+	opening->begin = opening->end = write->offset + write->size;
+	return 0;
+}

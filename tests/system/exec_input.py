@@ -1,0 +1,146 @@
+"""clog read --exec: small reads of stdin are cached, words stay hidden, and no handler makes the worker wait."""
+
+import os
+import re
+import signal
+import sys
+import unittest
+
+from clog_exec import HAS_INPUT_FS, ExecTest, write
+from loop_trace import LoopTrace
+from member import main, read, soak
+from wait import until
+
+LINES = b"".join(b"%d\n" % number for number in range(2000))
+THREADS = f"{sys.executable} -IS {os.path.dirname(os.path.abspath(__file__))}/exec_threads.py record"
+ALL = "maps,maps,polls,stats,reopens,forks,writes,appends"
+COPY = "while read -r line; do echo $line; done"
+WORD = "echo working >&0"
+
+
+def sidecar(worker):
+    """The pid of its exec-stdin."""
+    children = read(f"/proc/{worker.pid}/task/{worker.pid}/children").decode().split()
+    return next(int(pid) for pid in children if read(f"/proc/{pid}/comm") == b"exec-stdin\n")
+
+
+def replies(pid):
+    return int(re.search(rb"syscw: (\d+)", read(f"/proc/{pid}/io"))[1])
+
+
+def has_ended(pid):
+    try:
+        return b"State:\tZ" in read(f"/proc/{pid}/status")
+    except (FileNotFoundError, ProcessLookupError):
+        return True
+
+
+def python(code):
+    return f"{sys.executable} -ISc 'import mmap, os; {code}'"
+
+
+@unittest.skipUnless(HAS_INPUT_FS, "workers begin with a plain file on this kernel")
+class Input(ExecTest):
+    def setUp(self):
+        super().setUp()
+        write(self.member.folder + "/record", LINES)
+
+    def test_small_reads_are_not_requests(self):
+        for command in (f"dash -c '{COPY}'", f"bash -c '{COPY}'", f"{COPY} < /dev/stdin", f"{COPY}; echo ok >&0",
+                        f"echo working > $CLOG_WORDS; {COPY}"):
+            self.queue(LINES, LINES)
+            worker = self.start(command, "-f")
+            self.assert_same(worker.stdout.read(2 * len(LINES)), 2 * LINES, command)
+            until(lambda: self.lag() == 0)
+            pid = sidecar(worker)
+            isatty = 2 * LINES.count(b"\n") if "bash" in command else 0  # the kernel caches no ioctl
+            self.assertLess(replies(pid), 100 + isatty, command)
+            until(lambda: len(os.listdir(f"/proc/{pid}/fd")) == 2, what="the sidecar keeps no file of a finished job")
+
+    def test_a_word_is_hidden_wherever_it_comes(self):
+        for before in 0, 100, len(LINES) - 9, len(LINES) - 3, len(LINES):
+            for word in WORD, f"{WORD}; echo working >> /dev/stdin; {WORD}; echo working > /dev/stdin":
+                for rest in "cat", "busybox cat", "dd bs=7 status=none", f"bash -c '{COPY}'":
+                    command = (f"dd bs=1 count={before} status=none; {word}; stat -L -c %s /dev/stdin >&2; {rest};"
+                               "cat /dev/stdin")
+                    self.queue(LINES)
+                    self.assert_same(self.work(command), 2 * LINES, command)
+                    self.assertEqual(self.said, b"%d\n" % len(LINES), command)
+
+    def test_a_handler_can_rewind_and_map_after_words(self):
+        again = python("size = os.lseek(0, 0, 2); os.lseek(0, 0, 0); value = os.read(0, 99999);"
+                       "assert len(value) == size and value == mmap.mmap(0, 0)[:]; os.write(1, value)")
+        for first in WORD, f"{WORD}; cat", f"cat; {WORD}", f"{COPY}; {WORD}", "cat; echo working >> /dev/stdin":
+            self.queue(LINES)
+            self.assert_same(self.work(f"({first}) > /dev/null; {again}"), LINES, first)
+            self.assertEqual(self.said, b"", first)
+
+    def test_a_word_after_each_line_is_hidden_also_after_clog_has_died(self):
+        for shell in "dash", "bash":
+            for first, status in ("true", 0), ("kill -KILL $PPID", -signal.SIGKILL):
+                self.queue(LINES[:290])
+                command = f"{first}; {shell} -c 'while read -r line; do echo $line; {WORD}; done'"
+                self.assertEqual((self.work(command, status=status), self.said), (LINES[:290], b""), command)
+
+    def test_a_run_that_may_have_seen_a_word_is_repeated_without_the_cache(self):
+        small = "[os.read(0, 1) for _ in range(100)]"
+        for code in (f'os.read(0, {len(LINES) - 1}); os.write(0, b"working"); print(os.lseek(0, 0, 2) == {len(LINES)})',
+                     f'{small}; view = mmap.mmap(0, 0); os.write(0, b"working"); print(b"work" not in view[:])'):
+            self.queue(LINES)
+            self.assertEqual(self.work(python(code) + "; echo $CLOG_ATTEMPT").split()[-2:], [b"True", b"1"], code)
+
+    def test_threads_read_the_record_in_the_run_that_counts(self):
+        mixes = "appends", "writes,stats", "appends,reopens", "appends,maps", ALL
+        for actions in mixes * (50 if soak() else 1):
+            self.queue(LINES)
+            self.assertEqual(self.work(f"{THREADS} 50 {actions}").split()[-1], b"right", actions)
+        for actions in "maps,polls,stats,reopens,forks", "writes":
+            self.queue(LINES)
+            self.assertEqual((self.work(f"{THREADS} 50 {actions}"), self.said), (b"right\n", b""), actions)
+
+    def test_sigkill_ends_the_worker_and_its_sidecar(self):
+        for whole_group in False, True:
+            self.queue(LINES)
+            worker = self.start(f"echo; exec {THREADS} 1000000000 maps,maps,polls,forks", start_new_session=True)
+            worker.stdout.readline()
+            pid = sidecar(worker)
+            try:
+                until(lambda: replies(pid) > 200)
+                for victim in () if whole_group else (pid, worker.pid):
+                    os.kill(victim, signal.SIGKILL)
+                    until(lambda: has_ended(victim))
+            finally:
+                os.killpg(worker.pid, signal.SIGKILL)
+            worker.communicate()
+            until(lambda: has_ended(pid))
+
+    def test_the_worker_and_its_sidecar_wait_for_no_handler(self):
+        self.queue(LINES, delivery="in_flight=2")
+        worker = self.start(f"""true; case $CLOG_OFFSET in
+            1) dd bs=1 count={len(LINES) - 1} of=/dev/null; {WORD}; cat;;
+            2) {THREADS} 50 {ALL};;
+            3) exit 127;;
+            4) echo ok >&0; echo timeout=1s >> mnt/{self.log}/readers/r/delivery
+               {THREADS} 1000000000 maps,polls,forks;;
+            esac""", "-f", "--jobs=2", "--attempts=1", "--dead-letter=dead")
+        until(lambda: self.lag() == 0)
+        raw = "-e", "raw=recvmsg,fcntl,close"  # to name the sidecar's copy of stdin, strace would wait for the sidecar
+        with LoopTrace(self, worker.pid) as leases, LoopTrace(self, sidecar(worker), options=raw) as files:
+            for _ in range(4):
+                write(self.member.path(self.log, "append"), LINES)
+                until(lambda: self.lag() == 0)
+            self.assertTrue(any(b"is killed" in line for line in worker.stderr))
+            until(lambda: len(read(f"/proc/{worker.pid}/task/{worker.pid}/children").split()) == 2)
+        self.assertEqual([offset for offset, *_ in self.letters()], [3])
+        stdin = r"\d+<(//|/#\d+)>\(deleted\)"  # closing it sends no request that anybody waits for
+        self.assertEqual(files.breaches([
+            r"poll\(", r"close\(", r"fcntl\(\w+, 0x[34],", r"fchmod\(\d+</memfd:",
+            rf"(openat|read)\(.*</proc/{files.pid}/fdinfo/\d+>"]), [])
+        self.assertEqual(leases.breaches([
+            r"openat\(\d+</>, \"\.\", .*O_TMPFILE",  # the sidecar answers, which waits for nobody
+            r"clone3?\(.*CLONE_VFORK",  # until the execve of /bin/sh
+            rf"close\({stdin}\)", r"fchmod\(\d+<pipe:", r"(openat|newfstatat|fstat|getdents64|close)\(.*</proc>"]), [])
+
+
+if __name__ == "__main__":
+    main()
