@@ -252,6 +252,7 @@ def trouble(harness):
     counts = collections.Counter()
     for kind in schedule(harness.options):
         wait(harness.dice.uniform(0.5, 2))
+        harness.threads.before_fault()
         harness.say(kind)
         FAULTS[kind](harness)
         counts[kind] += 1

@@ -5,9 +5,10 @@
 brings up a cluster, lets clients use two logs through all mounts, makes each kind of fault in the order that the seed says, puts
 everything right, waits until appends succeed at each member again, stops all, and gives the history and the members'
 logs to the checker. Prints what was done, and exits 1 when anything was not as it has to be. Every kind
-of consumer works on a third log (delivery_load.py), and every interface on the keys of a fourth (keys_load.py). With
---kafka, Kafka's producers and a consumer group work, too (kafka_load.py). With --compress, compression is on, and
-segments are so small that most records end up in compressed packs.
+of consumer works on a third log (delivery_load.py), and every interface on the keys of a fourth (keys_load.py).
+Programs with threads use every kind of file (threads_load.py). With --kafka, Kafka's producers and a consumer group
+work, too (kafka_load.py). With --compress, compression is on, and segments are so small that most records end up in
+compressed packs.
 
 It runs itself in mount, network and process namespaces of its own: whatever becomes of it, the kernel ends its processes
 and takes down its mounts, loops and networks.
@@ -31,6 +32,7 @@ import keys_load
 import nemesis
 import operations
 import stores
+import threads_load
 from machine import GRPC_PORT, Elsewhere, Machine, ask, run, until
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -61,6 +63,7 @@ class Harness:
                 os.mkdir(folder + name)
         self.delivery = delivery_load.Load(self)
         self.keys = keys_load.Load(self)
+        self.threads = threads_load.Load(self)
         self.kafka = kafka_load.Load(self) if options.kafka else None
         run(self.programs[1], "cert", "init", self.programs[2], "--cluster", "faults")
         run("ip", "link", "add", "bridge", "type", "bridge")
@@ -152,6 +155,7 @@ class Harness:
         until(lambda: int(self.machines[0].ask("quiet/next") or 0), HEAL_S, "the quiet log has records")
         self.delivery.begin()
         self.keys.begin()
+        self.threads.begin()
         if self.kafka:
             self.kafka.begin()
         self.say(f"{self.options.members} members, {len(self.clients)} clients")
@@ -196,6 +200,7 @@ class Harness:
         self.delivery.converge()
         if self.kafka:
             self.kafka.converge()
+        self.threads.converge()
         self.keys.converge()
         until(lambda: all(map(self.agree, self.runs)), HEAL_S, "all members show the same logs")
         self.say(f"all members show {self.members()[0].ask('log/next')} records")
@@ -268,6 +273,7 @@ class Harness:
         finally:
             if status != 0:
                 self.tell_all()
+                self.threads.abort()
             if self.options.keep:
                 self.keep()
         return status

@@ -1,6 +1,7 @@
 """clog read --exec: a handler's stdin, words and stderr, records that must not stop it, and orderly stops."""
 
 import base64
+import itertools
 import json
 import os
 import pathlib
@@ -113,11 +114,12 @@ class Exec(ExecTest):
             token.write(self.clog("token", "create", "worker", "--grant", "consume"))
             os.chown(token.name, 65534, 65534)
             # A user whose command might use sudo begins with a plain file.
-            for prefix, at_once in ((), HAS_INPUT_FS), ((*USER, "--no-new-privs"), HAS_INPUT_FS), (USER, False):
-                self.queue(RECORD)
+            users = ((), HAS_INPUT_FS), ((*USER, "--no-new-privs"), HAS_INPUT_FS), (USER, False)
+            for (prefix, at_once), record in itertools.product(users, (RECORD, 10 * RECORD)):
+                self.queue(record)
                 printed = self.work(command, "--token-file", token.name, prefix=prefix, preexec_fn=open_device,
                                     program=f"/dev/fd/{program.fileno()}", pass_fds=[program.fileno()])
-                self.assertTrue(printed.endswith(2 * RECORD + b"17\n1\n"), printed)
+                self.assertTrue(printed.endswith(2 * record + b"%d\n1\n" % len(record)), printed)
                 self.assertRegex(self.said, b"^$" if at_once else b"^clog: record 0 runs again[^\n]*\n$")
 
     @root_only
