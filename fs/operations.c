@@ -332,6 +332,7 @@ static void on_poll(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *file
 {
 	if (poll != NULL)
 		fuse_pollhandle_destroy(poll);
+	write_note_poller(fs_of(req), file);
 	if (node_is_follow(node) && handle_of(fs_of(req), file) != NULL)
 		follow_poll(fs_of(req), req, file);
 	else if (node_is_job(node) && handle_of(fs_of(req), file) != NULL)

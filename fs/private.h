@@ -85,6 +85,7 @@ struct fs {
 	struct access_known known[ACCESS_KNOWN_COUNT];           /* by the process's id */
 	struct write_unlimited unlimited[WRITE_UNLIMITED_COUNT]; /* likewise */
 	bool told_hidden;                                        /* an event has said that /proc hides a writer */
+	bool owes_wakeup;                                        /* see write_look */
 	struct replacement replacement;
 	struct aliases aliases;
 	void (*ended)(void *arg);
@@ -256,6 +257,7 @@ struct handle {
 	struct keep_file *kept;       /* what the next process gets of it */
 	struct auth_principal opener; /* what is done by the handle is done in that name */
 	uint32_t uses;                /* the kernel's, and those of requests that wait */
+	uint64_t write_poller;        /* see write_look; 0: none */
 };
 
 /* What a kind of handle has besides. NULL for nothing to do. */
@@ -368,6 +370,11 @@ struct write {
 bool write_is_cut(const struct write *write);
 /* Answers it, at once or later. */
 void write_start(struct fs *fs, const struct write *write);
+/* After EAGAIN, a writer with an edge-triggered epoll, such as any Go program, waits for a wakeup. write_look sends it
+ * once there is a leader, and returns whether it is still owed. write_wake sends it now. */
+void write_note_poller(struct fs *fs, const struct fuse_file_info *file);
+bool write_look(struct fs *fs);
+void write_wake(struct fs *fs);
 /* Returns 0 when it is answered, or will be; else the error to answer it with, and nothing has changed. */
 int write_try(struct fs *fs, const struct write *write);
 

@@ -2,6 +2,7 @@
 #include "fs/private.h"
 
 #include "base/observe/observe.h"
+#include "fs/mount/connection.h"
 #include "fs/process.h"
 
 #include <errno.h>
@@ -63,6 +64,29 @@ static bool leaderless(const struct fs *fs)
 	return state.leader == 0;
 }
 
+void write_note_poller(struct fs *fs, const struct fuse_file_info *file)
+{
+	struct handle *const handle = handle_of(fs, file);
+	if (handle != NULL && connection_poller(fs) != 0 &&
+	    (handle->type == &handle_append || handle->type == &handle_lines || handle->type == &handle_claim))
+		handle->write_poller = connection_poller(fs);
+}
+
+void write_wake(struct fs *fs)
+{
+	fs->owes_wakeup = false;
+	for (uint32_t i = 0; i < fs->handle_capacity; i++)
+		if (fs->handles[i] != NULL && fs->handles[i]->write_poller != 0)
+			connection_wake(fs, fs->handles[i]->write_poller);
+}
+
+bool write_look(struct fs *fs)
+{
+	if (fs->owes_wakeup && !leaderless(fs))
+		write_wake(fs);
+	return fs->owes_wakeup;
+}
+
 void write_start(struct fs *fs, const struct write *write)
 {
 	if (write->data == NULL && !lines_begin_end(fs, write)) {
@@ -75,6 +99,10 @@ void write_start(struct fs *fs, const struct write *write)
 	int rc = must_wait ? -EAGAIN : write_try(fs, write);
 	if (rc == -EMSGSIZE)
 		observe_refused_appends(rc, 1);
+	if (rc == -EAGAIN && !waits(write)) {
+		fs->owes_wakeup = true;
+		session_look(fs);
+	}
 	if (rc == -EAGAIN && waits(write))
 		defer_start(fs, write);
 	else if (rc != 0)

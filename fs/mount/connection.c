@@ -342,6 +342,7 @@ void connection_resume(struct fs *fs)
 int connection_save(struct fs *fs, struct fs_left *left)
 {
 	struct keep_head *const head = fs->keep.head;
+	write_wake(fs); /* they poll again, and so the next process learns of them */
 	head->waiting = head->end;
 	int rc = follow_save(fs);
 	const int jobs_rc = job_save(fs);

@@ -121,8 +121,10 @@ static void look(uv_timer_t *timer)
 	const bool reads_ahead = stream_expire(fs, uv_now(timer->loop));
 	const bool awaits_room = keys_retry(fs, uv_now(timer->loop));
 	const bool has_temporary = keys_expire(fs, uv_now(timer->loop));
+	const bool owes_wakeup = write_look(fs);
 	if (!awaits_logs && !awaits_jobs && !reads_ahead && !awaits_room && !has_temporary && !watches &&
-	    TAILQ_EMPTY(&fs->inquiries) && fs->deferred == NULL && (fs->patience_ms == 0 || fs->follows == NULL))
+	    !owes_wakeup && TAILQ_EMPTY(&fs->inquiries) && fs->deferred == NULL &&
+	    (fs->patience_ms == 0 || fs->follows == NULL))
 		uv_timer_stop(timer);
 }
 

@@ -5,6 +5,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/epoll.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -144,6 +145,27 @@ static void who_does_not_want_to_wait_for_a_leader_is_refused(void **state)
 	assert_true(fake_has(m->fake, 2, "c", 1));
 }
 
+static void a_refused_writer_is_woken_once_there_is_a_leader(void **state)
+{
+	static const char *const paths[] = {"log/records/0", "log/append", "log/lines"};
+	struct mounted *m = *state;
+	const uint64_t leader = m->fake->leader;
+	for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
+		struct epoll_event event = {.events = EPOLLOUT | EPOLLET};
+		const int fd = open_at(m, paths[i], O_WRONLY | O_NONBLOCK | (i == 0 ? O_CREAT | O_EXCL : 0));
+		const int epoll = epoll_create1(EPOLL_CLOEXEC);
+		assert_int_equal(epoll_ctl(epoll, EPOLL_CTL_ADD, fd, &event), 0);
+		assert_int_equal(epoll_wait(epoll, &event, 1, 0), 1);
+		m->fake->leader = 0;
+		assert_int_equal(ERRNO(write(fd, "x\n", 2)), EAGAIN);
+		m->fake->leader = leader;
+		assert_int_equal(epoll_wait(epoll, &event, 1, 20000), 1);
+		assert_int_equal(write(fd, "x\n", 2), 2);
+		close(epoll);
+		close(fd);
+	}
+}
+
 static void what_waited_learns_of_a_failure(void **state)
 {
 	struct mounted *m = *state;
@@ -281,6 +303,7 @@ int main(void)
 		TEST(lines_and_their_carry_wait_too),
 		TEST(who_does_not_want_to_wait_is_refused),
 		TEST(who_does_not_want_to_wait_for_a_leader_is_refused),
+		TEST(a_refused_writer_is_woken_once_there_is_a_leader),
 		TEST(what_waited_learns_of_a_failure),
 		TEST(a_large_write_that_waited_keeps_its_bytes),
 		TEST(a_reader_of_stream_that_waits_can_be_killed),
