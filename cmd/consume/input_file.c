@@ -16,6 +16,8 @@
 #define UNCACHED_READS 16u    /* before stdin is cached, beside one for each page */
 #define PAGE 4096u
 
+static bool bytewise; /* a handler has made many small reads. Until then, records of up to a page are uncached */
+
 /* ---- The page cache ---- */
 
 static bool has_words(const struct input_file *file)
@@ -67,8 +69,10 @@ static void note_stdin_read(struct input_file *file, bool finished, uint32_t thr
 		doubt_if(file, file->first.shift == 0); /* it was a pread(2) elsewhere */
 		tell_clog(file);
 	}
-	if (file->reads_left > 0 && --file->reads_left == 0)
+	if (file->reads_left > 0 && --file->reads_left == 0) {
+		bytewise = true;
 		set_cached(file, true);
+	}
 }
 
 /* A mapping sends no request if its pages are cached, but the stat(2) before it does. */
@@ -143,7 +147,7 @@ struct input_file *input_file_create(int memory, uint64_t size, bool *caching)
 	                            .size = size,
 	                            .end = size,
 	                            .created = (uint64_t)time(NULL),
-	                            .cacheable = *caching && size > UNCACHED_SIZE_MAX,
+	                            .cacheable = *caching && size > (bytewise ? UNCACHED_SIZE_MAX : PAGE),
 	                            .copy = -1,
 	                            .reads_left = UNCACHED_READS + size / PAGE};
 	file->caching = caching;

@@ -57,6 +57,16 @@ class Input(ExecTest):
             self.assertLess(replies(pid), 100 + isatty, command)
             until(lambda: len(os.listdir(f"/proc/{pid}/fd")) == 2, what="the sidecar keeps no file of a finished job")
 
+    def test_small_records_are_cached_only_for_a_handler_that_needs_it(self):
+        small = LINES[:290]
+        self.queue(small)
+        code = 'os.read(0, 289); os.write(0, b"working"); print(os.lseek(0, 0, 2))'
+        self.assertEqual(self.work(python(code)), b"290\n")
+        self.queue(*[small] * 10)
+        worker = self.start(f"dash -c '{COPY}'", "-f")
+        self.assertEqual(worker.stdout.read(10 * len(small)), 10 * small)
+        self.assertLess(replies(sidecar(worker)), 3 * len(small))
+
     def test_a_word_is_hidden_wherever_it_comes(self):
         for before in 0, 100, len(LINES) - 9, len(LINES) - 3, len(LINES):
             for word in WORD, f"{WORD}; echo working >> /dev/stdin; {WORD}; echo working > /dev/stdin":
@@ -78,9 +88,9 @@ class Input(ExecTest):
     def test_a_word_after_each_line_is_hidden_also_after_clog_has_died(self):
         for shell in "dash", "bash":
             for first, status in ("true", 0), ("kill -KILL $PPID", -signal.SIGKILL):
-                self.queue(LINES[:290])
+                self.queue(LINES[:4390])
                 command = f"{first}; {shell} -c 'while read -r line; do echo $line; {WORD}; done'"
-                self.assertEqual((self.work(command, status=status), self.said), (LINES[:290], b""), command)
+                self.assertEqual((self.work(command, status=status), self.said), (LINES[:4390], b""), command)
 
     def test_a_run_that_may_have_seen_a_word_is_repeated_without_the_cache(self):
         small = "[os.read(0, 1) for _ in range(100)]"

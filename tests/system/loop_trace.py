@@ -57,7 +57,8 @@ def breaches(lines, pid, allowed=()):
 class LoopTrace:
     """strace on one thread, by default the first of its process. `test` is a member.MemberTest."""
 
-    def __init__(self, test, pid, thread=None):
+    def __init__(self, test, pid, thread=None, options=()):
+        self.options = options  # more of them for strace
         self.test, self.pid, self.thread = test, pid, thread or pid
         self.path = tempfile.mkdtemp(dir=test.member.folder) + "/trace"
         self.strace = None
@@ -69,7 +70,7 @@ class LoopTrace:
 
     def __enter__(self):
         self.strace = self.test.spawn(["strace", "-qq", "-y", "-s", "0", "-e", "signal=none", "-o", self.path,
-                                       "-p", str(self.thread)], stderr=subprocess.DEVNULL)
+                                       *self.options, "-p", str(self.thread)], stderr=subprocess.DEVNULL)
         until(self.is_attached, what="strace attaches")
         return self
 

@@ -119,6 +119,8 @@ timeouts = {
   'jobs_network': 120,
   'clog_readers': 120,
   'clog_exec': 120,
+  'exec_input': 120,
+  'mount_threads': 120,
   'reader_list': 60,
   'redrive': 120,
   'grpc_tls': 120,
