@@ -117,10 +117,11 @@ void chore_done(struct cluster *cluster, struct log_job *job)
 	if (cluster->failure != 0)
 		return;
 	reclaim_chore_done(cluster, pack, rc);
-	if (mend && rc == 0) {
+	if (mend && rc == 0)
+		observe_event(OBSERVE_INFO, "log_mended", OBSERVE_NUMBER("durable", log_durable(cluster->log)));
+	if (rc == 0 && (mend || (cluster->scrub.out != NULL && cluster->scrub.out->recovered))) {
 		const struct log_term *terms;
 		size_t count = log_terms(cluster->log, &terms);
-		observe_event(OBSERVE_INFO, "log_mended", OBSERVE_NUMBER("durable", log_durable(cluster->log)));
 		cluster_check(cluster, core_learn(cluster->core, terms, count),
 		              "there is no memory for the terms of its entries");
 		groups_rosters_mended(cluster);

@@ -56,6 +56,7 @@ void scrub_open(struct cluster *cluster)
 	if (archive.unreadable > 0)
 		observe_event(OBSERVE_ERROR, "pack_unreadable", OBSERVE_NUMBER("count", archive.unreadable));
 	scrub_init(&scrub->step, cluster->data, true);
+	scrub_init(&scrub->retry, cluster->data, true);
 	scrub_init(&scrub->pass, cluster->data, true);
 	scrub->pass.resumes = true;
 	scrub->pass.cells = memcpy(scrub->cells, cells, sizeof cells);
@@ -97,6 +98,24 @@ static void take_finding(struct cluster *cluster, const struct log_scrub *done)
 		refill_doubt(cluster);
 }
 
+/* Returns whether the file is still unreadable. */
+static bool take_retry(struct cluster *cluster)
+{
+	struct scrub *scrub = &cluster->scrub;
+	struct log_scrub_place next = scrub->at;
+	scrub->retry.place = scrub->at;
+	scrub->retry.place.number++;
+	if (scrub->retry.finding != LOG_SCRUB_DAMAGED || !log_scrub_unreadable(cluster->log, &next) ||
+	    next.stage != scrub->at.stage || next.number != scrub->at.number)
+		return false;
+	tell_damage(cluster);
+	observe_event(OBSERVE_ERROR, "file_unreadable", OBSERVE_TEXT("path", scrub->retry.path),
+	              OBSERVE_TEXT("advice", "the file is kept, and may stop disk space from being freed. Check the "
+	                                     "disk. If this lasts, stop clogd and replace the file by a copy made with "
+	                                     "dd bs=4096 conv=noerror,sync, which gives up the unreadable pages"));
+	return true;
+}
+
 void scrub_look(struct cluster *cluster)
 {
 	struct scrub *scrub = &cluster->scrub;
@@ -105,7 +124,8 @@ void scrub_look(struct cluster *cluster)
 		return;
 	scrub->out = NULL;
 	observe_add(OBSERVE_SCRUBBED_BYTES, done->bytes);
-	take_finding(cluster, done);
+	if (done != &scrub->retry || !take_retry(cluster))
+		take_finding(cluster, done);
 	scrub->told_base = scrub->told_base && log_base_lost(cluster->log);
 	if (done != &scrub->pass)
 		return;
@@ -169,6 +189,35 @@ static void begin_pass(struct scrub *scrub)
 	scrub->checkpoint_entry = 0; /* it is written again instead of being checked */
 }
 
+/* Goes on with a round over the unreadable files. False at its end. */
+static bool begin_retry(struct cluster *cluster, uint64_t now_ms)
+{
+	struct scrub *scrub = &cluster->scrub;
+	if (log_scrub_unreadable(cluster->log, &scrub->retry.place))
+		return begin(cluster, &scrub->retry);
+	scrub->retry.place = (struct log_scrub_place){0};
+	if (!log_scrub_unreadable(cluster->log, &(struct log_scrub_place){0}))
+		scrub->unreadable_ms = 0;
+	else if (scrub->unreadable_ms == 0)
+		scrub->unreadable_ms = now_ms;
+	const uint64_t pause_ms = SCRUB_RETRY_MS + (scrub->unreadable_ms == 0 ? 0 : now_ms - scrub->unreadable_ms) / 4;
+	scrub->retry_ms = now_ms + (pause_ms < SCRUB_RETRY_MS_MAX ? pause_ms : SCRUB_RETRY_MS_MAX);
+	return false;
+}
+
+bool scrub_awaits_disk(const struct cluster *cluster)
+{
+	const uint64_t since_ms = cluster->scrub.unreadable_ms;
+	return (since_ms == 0 || cluster_now(cluster) < since_ms + LOG_PATIENCE_MS) &&
+	       log_scrub_unreadable(cluster->log, &(struct log_scrub_place){0});
+}
+
+bool scrub_unreadable(const struct cluster *cluster, uint64_t entry)
+{
+	struct log_scrub_place place = {.stage = LOG_SCRUB_SEGMENTS};
+	return log_scrub_unreadable(cluster->log, &place) && place.stage == LOG_SCRUB_SEGMENTS && place.number <= entry;
+}
+
 void scrub_start(struct cluster *cluster)
 {
 	struct scrub *scrub = &cluster->scrub;
@@ -177,6 +226,8 @@ void scrub_start(struct cluster *cluster)
 		return;
 	}
 	const uint64_t now_ms = cluster_now(cluster);
+	if (now_ms >= scrub->retry_ms && !MUTANT(UNREADABLE_NOT_RETRIED) && begin_retry(cluster, now_ms))
+		return;
 	if ((now_ms >= scrub->checkpoint_ms && begin_checkpoint(cluster)) || now_ms < scrub->due_ms || MUTANT(NO_SCRUB))
 		return;
 	if (scrub->pass.place.stage == LOG_SCRUB_DONE)

@@ -19,6 +19,7 @@ struct log_pack_file {
 	uint64_t alive;   /* about so many of its plain bytes count; 0: none do */
 	uint32_t damaged; /* pieces */
 	unsigned pins;    /* reads under way */
+	bool unreadable;  /* the disk has failed to read it: those may be whole */
 	bool chosen;      /* while a merge is planned */
 };
 

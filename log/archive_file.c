@@ -49,6 +49,11 @@ int archive_open(struct log *log, struct listing *listing, struct clog_error *er
 			                              ? "written in a newer format than this version knows"
 			                              : strerror(-rc));
 	}
+	/* A segment that was trimmed because its records were archived may now be their only copy. */
+	if (log->archive.unreadable > 0 && log->segment_count > 0 && !log->read_only) {
+		log->first_offset = log->segments[0]->base.next_offset;
+		log->first_stream = log->segments[0]->base.stream_size;
+	}
 	return 0;
 }
 
@@ -255,6 +260,7 @@ void archive_read_end(struct log *log, struct log_read *read)
 			log->scrubbed.suspect_pack = file->number;
 		file->damaged = file->damaged - piece->damaged + damaged;
 		piece->damaged = damaged;
+		file->unreadable = file->unreadable || read->unreadable;
 	}
 	if (loaded && read->unpacked != NULL)
 		unpacked_keep(&archive->unpacked, read->unpacked);

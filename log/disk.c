@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/uio.h>
+#include <time.h>
 #include <unistd.h>
 
 #define CACHE_LINE_SIZE 64u
@@ -260,6 +261,13 @@ static bool disk_gather(struct log_disk *disk, void *data, size_t size, const st
 	return are_resident(pieces, count) && process_vm_writev(getpid(), pieces, count, &to, 1, 0) == (ssize_t)size;
 }
 
+static void disk_pause(struct log_disk *disk, unsigned ms)
+{
+	struct timespec left = {.tv_sec = ms / 1000, .tv_nsec = ms % 1000 * 1000000L};
+	while (nanosleep(&left, &left) != 0 && errno == EINTR)
+		continue;
+}
+
 struct log_disk *log_disk_posix(void)
 {
 	static struct log_disk disk = {
@@ -283,6 +291,7 @@ struct log_disk *log_disk_posix(void)
 		.map = disk_map,
 		.unmap = disk_unmap,
 		.gather = disk_gather,
+		.pause = disk_pause,
 	};
 	return &disk;
 }

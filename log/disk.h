@@ -66,7 +66,12 @@ struct log_disk {
 	void (*unmap)(struct log_disk *disk, void *map, size_t size);
 	/* Copies ascending pieces of one map, size bytes in all. False unless they are all in memory and readable. */
 	bool (*gather)(struct log_disk *disk, void *data, size_t size, const struct iovec *pieces, size_t count);
+	/* Sleeps before a read that has failed is tried again. NULL: nothing waits for the disk to come back. */
+	void (*pause)(struct log_disk *disk, unsigned ms);
 };
+
+/* How long log_open, or a write of frames, waits for pages that it cannot read before it may overwrite them. */
+#define LOG_PATIENCE_MS 20000u
 
 /* The operating system's files. It is static and never freed. */
 struct log_disk *log_disk_posix(void);

@@ -109,6 +109,7 @@ int end_judge(const struct log *log, const struct log_segment *segment, struct s
 	struct store_scan scan;
 	unsigned char *buffer = NULL;
 	size_t buffer_size = 0;
+	const uint64_t missed = pages_missed();
 	int rc = store_scan_begin(&scan, log->disk, segment->handle, &segment->end, &buffer, &buffer_size);
 	scan.position = segment->position;
 	if (!lost)
@@ -118,7 +119,7 @@ int end_judge(const struct log *log, const struct log_segment *segment, struct s
 	if (rc == 0 && lost)
 		rc = expect_no_later(&scan);
 	free(buffer);
-	return rc;
+	return rc == 0 && lost && pages_missed() != missed ? -EIO : rc;
 }
 
 /* ---- Asking ---- */

@@ -20,8 +20,8 @@ int end_note_next(struct log_disk *disk, int handle, const struct log_tail *base
  * disk does without. */
 int end_note_all(struct log *log, struct clog_error *err);
 /* The last store was read up to the segment's end: updates mark->end. -EIO if the store does not read as it did before.
- * With `lost`, there was no mark to go by: -EBADMSG if a later frame shows that the log does not end there. -ENOMEM, or
- * the disk's error. */
+ * With `lost`, there was no mark to go by: -EBADMSG if a later frame shows that the log does not end there, and -EIO if
+ * a page that could show it cannot be read. -ENOMEM, or the disk's error. */
 int end_judge(const struct log *log, const struct log_segment *segment, struct store_mark *mark, bool lost);
 /* The mark for a store whose first page has to be written anew. */
 void end_mark(const struct log *log, const struct log_segment *segment, struct store_mark *mark);

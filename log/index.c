@@ -129,6 +129,19 @@ int index_add_damaged(struct log_index *index, const struct frame_header *header
 	return runs_add_frame(index, header, bytes, true);
 }
 
+uint32_t index_count_lost(const struct log_index *index)
+{
+	uint32_t count = 0;
+	for (uint32_t i = 0, frame = 0; i < index->record_count; i++) {
+		while (frame < index->frame_count && index->frames[frame] < index->records[i].position)
+			frame++;
+		count += frame < index->frame_count && index->frames[frame] == index->records[i].position;
+	}
+	for (uint32_t i = 1; i < index->frame_count; i++)
+		count += index->frames[i] == index->frames[i - 1] + 1;
+	return count;
+}
+
 int index_add_lost(struct log_index *index, uint32_t frames, uint32_t records, uint32_t stream_size, uint32_t position)
 {
 	int rc = index_reserve(index, frames, records);

@@ -56,6 +56,9 @@ int index_add_damaged(struct log_index *index, const struct frame_header *header
 /* Adds entries and records that are lost, from index->end to a position. -ENOMEM. */
 int index_add_lost(struct log_index *index, uint32_t frames, uint32_t records, uint32_t stream_size, uint32_t position);
 
+/* Counts the records and frames whose places it does not know. */
+uint32_t index_count_lost(const struct log_index *index);
+
 /* Rows of an index that may be lazy. */
 static inline struct index_record index_record(const struct log_index *index, uint32_t record)
 {

@@ -121,8 +121,11 @@ static int write_frames(struct log_job *job, struct job_step *step, const struct
 	/* Into a store that has its name, a failed write is final. */
 	struct log_disk *disk = step->create ? reserve_disk(&job->reserve) : job->disk;
 	int rc = 0;
+	/* The first page may hold acknowledged records. */
+	pages_set_patience(LOG_PATIENCE_MS);
 	for (size_t i = 0; rc == 0 && i < step->piece_count; i++)
 		rc = pages_write(disk, step->handle, pieces[i].bytes, pieces[i].size, pieces[i].position);
+	pages_set_patience(0);
 	if (rc == 0 && step->marks)
 		rc = store_write_mark(disk, step->handle, &step->cell, &step->mark);
 	/* Only now is it known how large a new store is. */

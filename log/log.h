@@ -12,8 +12,8 @@
  * thread), end (memory only).
  *
  * Errors are negative errno. A failed write or sync is final: the log refuses every later append with that same error
- * and its sentence (log_failure); reads of what was durable go on. A page that the disk cannot read (EIO) is damage, like a
- * wrong checksum. */
+ * and its sentence (log_failure); reads of what was durable go on. A page that the disk cannot read (EIO) is reported and
+ * repaired like a wrong checksum, but is no proof that anything is lost (scrub.h). */
 #ifndef CLOG_LOG_LOG_H
 #define CLOG_LOG_LOG_H
 
@@ -160,7 +160,7 @@ struct log;
  * can be read. -EBADMSG, with the file and the place in err, when a file is missing or so damaged that not even that is
  * known: nothing is changed. -EPROTONOSUPPORT for a newer format, -EINVAL for a bad option, -ENAMETOOLONG, -EFBIG when the
  * process may not write files as large as a segment's (ulimit -f), or the disk's error.
- * Blocks. */
+ * Blocks, for up to LOG_PATIENCE_MS longer if a page cannot be read. */
 int log_open(struct log **log, const struct log_options *options, struct clog_error *err);
 /* Frees the log. Every job and read has ended before. Does not sync: what was not durable may be lost. NULL allowed. */
 void log_close(struct log *log);
@@ -374,6 +374,7 @@ struct log_read {
 	void (*then)(struct log_read *read); /* is called at the end of a run that succeeds, on its thread; or NULL */
 
 	int status;               /* the answer: 0 or an error */
+	bool unreadable;          /* with an error: the disk has failed to read, so the bytes may be whole */
 	struct log_record record; /* the answer (STAT, RECORD) */
 	const void *data;         /* the answer (but STAT): borrowed from the read until its next use */
 	uint32_t data_size;       /* bytes there; fewer than asked where a segment or what is in memory ends */

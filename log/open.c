@@ -2,6 +2,7 @@
 #include "log/end.h"
 #include "log/install.h"
 #include "log/listing.h"
+#include "log/pages.h"
 #include "log/recover.h"
 #include "log/settle.h"
 #include "log/state.h"
@@ -139,6 +140,7 @@ static int read_store(struct log *log, struct log_segment *segment, struct recov
 	segment->index = recovery->index;
 	segment->position = recovery->index->end;
 	segment->end = recovery->tail;
+	segment->unreadable = recovery->unreadable;
 	return 0;
 }
 
@@ -463,8 +465,10 @@ int log_open(struct log **log, const struct log_options *options, struct clog_er
 	made->state_cb = options->state_cb;
 	made->arg = options->arg;
 	int rc = check_largest(made, err);
+	pages_set_patience(made->read_only ? 0 : LOG_PATIENCE_MS);
 	if (rc == 0)
 		rc = open_folder(made, err);
+	pages_set_patience(0);
 	if (rc != 0) {
 		log_close(made);
 		return rc;

@@ -3,6 +3,40 @@
 #include <errno.h>
 #include <string.h>
 
+#define PAUSE_MS 250U
+
+static _Thread_local uint64_t missed;
+static _Thread_local unsigned patience_ms;
+
+uint64_t pages_missed(void)
+{
+	return missed;
+}
+
+void pages_set_patience(unsigned ms)
+{
+	patience_ms = ms;
+}
+
+/* Returns whether it has waited, so that another try is due. */
+static bool pause_once(struct log_disk *disk)
+{
+	if (patience_ms < PAUSE_MS || disk->pause == NULL)
+		return false;
+	patience_ms -= PAUSE_MS;
+	disk->pause(disk, PAUSE_MS);
+	return true;
+}
+
+static ssize_t read_patiently(struct log_disk *disk, int handle, void *data, size_t size, uint64_t position)
+{
+	ssize_t count;
+	do
+		count = disk->read(disk, handle, data, size, position, true);
+	while (count == -EIO && pause_once(disk));
+	return count;
+}
+
 /* How many of so many bytes from a position on are in its page. */
 static size_t in_page(size_t size, uint64_t position)
 {
@@ -23,7 +57,8 @@ ssize_t pages_read(struct log_disk *disk, int handle, void *data, size_t size, u
 	while (done < size && position + done < file_size) {
 		const uint64_t at = position + done;
 		const size_t piece = in_page(size - done < file_size - at ? size - done : (size_t)(file_size - at), at);
-		count = disk->read(disk, handle, (unsigned char *)data + done, piece, at, true);
+		count = read_patiently(disk, handle, (unsigned char *)data + done, piece, at);
+		missed += count == -EIO;
 		if (count == -EIO)
 			memset((unsigned char *)data + done, 0, piece);
 		else if (count != (ssize_t)piece)
@@ -43,7 +78,7 @@ int pages_unreadable(struct log_disk *disk, int handle, size_t size, uint64_t po
 		if (rc != 0)
 			return rc;
 		if (count == -EIO)
-			count = disk->read(disk, handle, &byte, 1, at, true);
+			count = read_patiently(disk, handle, &byte, 1, at);
 		if (count < 0)
 			return count == -EIO ? 1 : (int)count;
 	}
@@ -55,7 +90,14 @@ int pages_unreadable(struct log_disk *disk, int handle, size_t size, uint64_t po
 static int replace(struct log_disk *disk, int handle, const unsigned char *data, size_t size, uint64_t position)
 {
 	unsigned char page[PAGES_SIZE] = {0};
-	if (size == 0 || size == PAGES_SIZE || pages_unreadable(disk, handle, size, position) != 1)
+	if (size == 0 || size == PAGES_SIZE)
+		return 0;
+	/* A patient write is at the log's end, so only bytes before it are worth waiting for. */
+	const unsigned saved_ms = position % PAGES_SIZE == 0 ? patience_ms : 0;
+	patience_ms -= saved_ms;
+	const int unreadable = pages_unreadable(disk, handle, size, position);
+	patience_ms += saved_ms;
+	if (unreadable != 1)
 		return 0;
 	memcpy(page + position % PAGES_SIZE, data, size);
 	const int rc = disk->write(disk, handle, page, sizeof page, position - position % PAGES_SIZE);
@@ -67,11 +109,13 @@ int pages_write(struct log_disk *disk, int handle, const void *data, size_t size
 	const int rc = disk->write(disk, handle, data, size, position);
 	if (rc != -EIO)
 		return rc;
+	const unsigned before_ms = patience_ms;
 	const unsigned char *bytes = data;
 	const size_t head = in_page(size, position), tail = (size - head) % PAGES_SIZE;
 	const int first = replace(disk, handle, bytes, head, position);
 	const int last = first < 0 ? first : replace(disk, handle, bytes + size - tail, tail, position + size - tail);
 	if (last < 0)
 		return last;
-	return first + last == 0 ? rc : disk->write(disk, handle, data, size, position);
+	const bool was_unreadable = first + last > 0 || patience_ms < before_ms;
+	return was_unreadable ? disk->write(disk, handle, data, size, position) : rc;
 }

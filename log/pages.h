@@ -3,6 +3,9 @@
  * All reads of the log's files come through here. Such a page reads as zeros, so the checksums find it like any other
  * damage, and the pages around it are not affected.
  *
+ * But the disk may read it again later, so damage that was found in such zeros proves nothing. Code that would delete
+ * or replace something because of it compares pages_missed() before and after its reads.
+ *
  * A write to a part of such a page fails too, because the kernel first reads the rest. Only a write of the whole page
  * makes it usable again. So all writes into existing bytes come through here as well. */
 #ifndef CLOG_LOG_PAGES_H
@@ -11,6 +14,11 @@
 #include "log/disk.h"
 
 #define PAGES_SIZE 4096u /* bytes of a page */
+
+/* Counts the pages that have read as zeros on this thread. */
+uint64_t pages_missed(void);
+/* From now on this thread's calls wait for such pages, for so long in all. It begins with 0. */
+void pages_set_patience(unsigned ms);
 
 /* As the disk's read, but a page that fails with EIO twice, in a file whose size the disk can still tell, gives zeros.
  * Without `wait` such a page is -EAGAIN, like any that is not cached. */

@@ -155,6 +155,7 @@ int log_read_begin(struct log *log, struct log_read *read)
 	read->disk = log->disk;
 	read->folder = log->path;
 	read->status = 0;
+	read->unreadable = false;
 	read->data = NULL;
 	read->data_size = read->record_count = 0;
 	read->compressed_end = 0;
@@ -210,6 +211,11 @@ int read_load_index(struct log_read *read)
 	struct recovery recovery = {
 		.disk = read->disk, .handle = read->handle, .base = segment->base, .goal = segment->end};
 	rc = recover(&recovery);
+	/* Such an index would go on hiding records when the disk reads them again. */
+	if (rc == 0 && recovery.unreadable) {
+		index_destroy(recovery.index);
+		return -EBADMSG;
+	}
 	read->index = recovery.index;
 	return rc;
 }
@@ -307,6 +313,7 @@ int log_read_end(struct log *log, struct log_read *read)
 		archive_read_end(log, read);
 		return read->status;
 	}
+	segment->unreadable = segment->unreadable || read->unreadable;
 	lazy_charge(read);
 	keep(log, read);
 	keep_header(log, read);

@@ -1,5 +1,6 @@
 /* The part of a read that may block: files only, on any thread. */
 #include "log/join.h"
+#include "log/pages.h"
 #include "log/read.h"
 #include "log/view.h"
 
@@ -408,11 +409,13 @@ void log_read_run(struct log_read *read, bool wait)
 {
 	read->data_size = read->record_count = 0;
 	read->record_attributes = (struct log_bytes){0};
+	const uint64_t missed = pages_missed();
 	int rc = read->kind == LOG_READ_STATE ? read_state_run(read, wait)
 	         : read->viewed               ? run_viewed(read, wait)
 	                                      : run_plain(read, wait);
 	/* A store that ends before what is durable in it is as damaged as one whose bytes changed. */
 	read->status = rc == -ENODATA ? -EBADMSG : rc;
+	read->unreadable = rc == -EIO || (rc != 0 && pages_missed() != missed);
 	if (rc != 0) {
 		read->data = NULL;
 		read->data_size = read->record_count = 0;

@@ -1,5 +1,6 @@
 #include "log/recover.h"
 
+#include "log/pages.h"
 #include "log/state.h"
 #include "log/tail.h"
 
@@ -12,6 +13,7 @@ struct walk {
 	struct store_scan scan;
 	unsigned char *buffer;
 	size_t buffer_size;
+	bool damaged;
 };
 
 static int tell_entries(struct recovery *recovery, uint64_t first, uint64_t last, uint64_t term, enum log_type type)
@@ -32,6 +34,7 @@ static int tell_damage(struct walk *walk, const struct log_tail *after, uint64_t
 	                            .last_entry = after->entry,
 	                            .first_offset = before->next_offset,
 	                            .next_offset = after->next_offset};
+	walk->damaged = true;
 	return walk->recovery->damage_cb == NULL ? 0 : walk->recovery->damage_cb(&damage, walk->recovery->arg);
 }
 
@@ -192,6 +195,7 @@ static int step(struct walk *walk)
 int recover(struct recovery *recovery)
 {
 	struct walk walk = {.recovery = recovery};
+	const uint64_t missed = pages_missed();
 	recovery->index = index_create(STORE_FRAMES);
 	int rc = recovery->index == NULL ? -ENOMEM
 	                                 : store_scan_begin(&walk.scan, recovery->disk, recovery->handle,
@@ -204,6 +208,7 @@ int recover(struct recovery *recovery)
 	if (rc == -ENODATA && walk.scan.tail.entry <= recovery->goal.entry &&
 	    !tail_same(&walk.scan.tail, &recovery->goal))
 		rc = -EBADMSG;
+	recovery->unreadable = (walk.damaged || rc == -EBADMSG) && pages_missed() != missed;
 	if (rc == -ENODATA)
 		return 0;
 	index_destroy(recovery->index);

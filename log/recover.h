@@ -31,6 +31,7 @@ struct recovery {
 	struct log_index *index; /* the caller's, on success */
 	struct log_tail tail;    /* the end that was reached */
 	uint64_t position;       /* of it */
+	bool unreadable;         /* it has met damage, which may be only pages that the disk could not read */
 };
 
 /* Does it. Blocks. -EBADMSG when damage cannot be passed over: what it hides cannot be what the goal says;

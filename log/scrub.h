@@ -3,6 +3,9 @@
  * A *scrub* reads every file of a log, one file per job, past the page cache where the disk allows that. It repairs
  * what the folder has twice, and notes other damage where a read would: in log_damage and log_archive_lacks.
  *
+ * A file is *unreadable* while its damage may be only a disk that has failed to read. It can be repaired from a checked
+ * copy, but nothing is made of it, and the next scrub that reads it whole withdraws the damage.
+ *
  * The user's state at the log's base cannot be made again from entries, so the log keeps a *copy* of it, and of the
  * state that will be the next base. A *checkpoint* is the state after a recent entry, for when an entry before it
  * cannot be read. */
@@ -64,6 +67,7 @@ struct log_scrub {
 	/* The answer of the last job. */
 	enum log_scrub_finding finding;
 	bool failed;         /* then a finding may not be repaired */
+	bool recovered;      /* a store is whole, and the log has taken its entries' terms from it, as after a mend */
 	uint64_t bytes;      /* that it read */
 	char path[PATH_MAX]; /* of the file that the finding is about */
 };
@@ -76,6 +80,8 @@ void log_scrub_resume(struct log *log, struct log_scrub_place *place);
 /* Gives a place that should not wait for its turn, and is to be scrubbed before the next chore: a pack in which a read
  * has found damage, or the states, when a copy is due. False when there is none. */
 bool log_scrub_urgent(const struct log *log, struct log_scrub_place *place);
+/* Moves a place on to the first unreadable file at or after it. False when there is none. */
+bool log_scrub_unreadable(const struct log *log, struct log_scrub_place *place);
 
 /* ---- Living with damage -------------------------------------------------------------------------------------- */
 

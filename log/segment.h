@@ -21,6 +21,7 @@ struct log_segment {
 	uint64_t bare;           /* from this position on they are allocated, but were never written; 0: all were */
 	bool rolled;             /* it takes no more frames, as long as the next store is prepared */
 	bool sealed;             /* its index is on the disk, with a footer */
+	bool unreadable;         /* the disk has failed to read it: its damage and its index may be wrong */
 	struct log_index *index; /* NULL when sealed and not in memory */
 	struct runs *outline;    /* of the index's runs, while that is not in memory */
 	uint32_t lazy_credit;    /* left, until a read loads the index */

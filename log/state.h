@@ -48,6 +48,7 @@ struct scrubbed {
 	struct log_cell note;            /* of the file with its place */
 	uint64_t base_entry, head_entry; /* of the states that were last copied */
 	bool base_lost;
+	bool base_unreadable, head_unreadable; /* the disk has failed to read that state and its copy */
 	uint64_t suspect_pack; /* in which a read has found damage; 0: none */
 };
 

@@ -3,6 +3,7 @@
  * Copies and the checkpoint are indexes without rows. A copy is named after its entry. */
 #include "log/end.h"
 #include "log/install.h"
+#include "log/pages.h"
 #include "log/read.h"
 #include "log/repair/scrub_job.h"
 #include "log/tail.h"
@@ -229,11 +230,13 @@ static int keep_twice(struct scrub_job *step, struct scrub_state *state)
 	struct index_footer index, copy;
 	segment_path(index_path, step->job.folder, state->index, LOG_SUFFIX_INDEX);
 	segment_path(copy_path, step->job.folder, state->end.entry, SUFFIX_STATE);
+	const uint64_t missed = pages_missed();
 	const int in_index = load(&index, step->reader, index_path, &state->end);
 	const int in_copy = load(&copy, step->reader, copy_path, &state->end);
 	int rc = in_index != 0 && in_index != -ENOENT ? in_index : in_copy == -ENOENT ? 0 : in_copy;
 	state->unread = in_index == -ENOENT;
 	state->lost = state->unread && in_copy == -ENOENT;
+	state->unreadable = state->lost && pages_missed() != missed;
 	if (state->unread && state == &step->base)
 		scrub_found(step, state->lost ? LOG_SCRUB_DAMAGED : LOG_SCRUB_FLAWED, index_path);
 	if (rc == 0 && step->repairs && in_index == 0 && in_copy != 0)
@@ -276,10 +279,16 @@ void states_end(struct log *log, struct scrub_job *step)
 	log->scrubbed.base_entry = step->base.end.entry;
 	log->scrubbed.head_entry = step->head.end.entry;
 	log->scrubbed.base_lost = step->base.lost;
+	log->scrubbed.base_unreadable = step->base.unreadable;
+	log->scrubbed.head_unreadable = step->head.unreadable;
 	if (step->repairs && step->base.unread && !step->base.lost)
 		log->stale_index = step->base.index;
 	/* The log must not come to begin where it has no state. */
 	struct log_segment *const head = step->head.lost ? head_of(log) : NULL;
-	if (head != NULL && head->end.entry == step->head.end.entry)
+	if (head == NULL || head->end.entry != step->head.end.entry)
+		return;
+	if (step->head.unreadable)
+		head->unreadable = true;
+	else
 		head->has_state = false;
 }

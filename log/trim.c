@@ -109,7 +109,8 @@ int job_plan_trim(struct log *log, struct log_job **job)
 	/* The state at its end is what the log then begins with. And the next store must be there: a log whose stores are all
 	 * gone has lost them. */
 	const struct log_segment *last = first_with_state(log);
-	bool goes = last != NULL && is_trimmed(log, last) && log->durable.entry > last->end.entry;
+	bool goes = last != NULL && is_trimmed(log, last) && log->durable.entry > last->end.entry &&
+	            !log->scrubbed.head_unreadable;
 	if (!goes && log->first_offset == log->kept_first_offset)
 		return 0;
 	struct log_job *made = job_create(log, JOB_TRIM);

@@ -135,7 +135,7 @@ struct log_archive_stat {
 	uint64_t bytes, alive_bytes; /* of the packs */
 	uint64_t plain_bytes;        /* that they would have without compression */
 	uint32_t packs;
-	uint32_t unreadable; /* packs that log_open could make nothing of, and left alone */
+	uint32_t unreadable; /* packs that log_open could not read. It keeps them, and undoes log_trim where it can */
 };
 /* Gives it. */
 void log_archive_stat(const struct log *log, struct log_archive_stat *stat);

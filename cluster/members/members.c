@@ -159,7 +159,7 @@ bool members_full(const struct cluster *cluster)
 		    peer->id == cluster->identity.id)
 			continue;
 		full += peer->full;
-		away += !peer->full && !presence_has(cluster, peer);
+		away += !peer->full && (!presence_has(cluster, peer) || peer->alive.condition == SERVICE_DISK_HUNG);
 	}
 	size_t voters = machine_voters(members);
 	return full > 0 && full + away >= voters - voters / 2;

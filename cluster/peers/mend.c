@@ -57,13 +57,24 @@ void mend_suspect(struct cluster *cluster, uint64_t entry)
 	cluster->host->wake_soon(cluster->host);
 }
 
+bool mend_allows_cut(struct cluster *cluster, uint64_t entry)
+{
+	struct log_frame *frame = NULL;
+	const int rc = mend_knows(cluster, entry) ? -EBADMSG : log_read_rows(cluster->log, entry, &frame, NULL);
+	log_frame_unref(frame);
+	if (rc == -EBADMSG)
+		mend_suspect(cluster, entry);
+	return rc != -EBADMSG;
+}
+
 void mend_needed(struct cluster *cluster, uint64_t entry)
 {
 	struct log_tail base;
 	log_base(cluster->log, &base);
 	const bool lost = cluster->peers.mend.tries >= MEND_TRIES ||
 	                  (entry == base.entry + 1 && log_base_lost(cluster->log));
-	if (!lost || !cluster_ready(cluster) || cluster->machine_broken || entry > cluster->applied.entry + 1)
+	if (!lost || !cluster_ready(cluster) || cluster->machine_broken || entry > cluster->applied.entry + 1 ||
+	    scrub_awaits_disk(cluster))
 		return;
 	cluster->peers.mend.needed = entry;
 }

@@ -40,6 +40,8 @@ struct mend {
 bool mend_knows(const struct cluster *cluster, uint64_t entry);
 /* The entry could not be read: all damage around it is found out. */
 void mend_suspect(struct cluster *cluster, uint64_t entry);
+/* Whether the log can be cut after the entry: it must be readable, or where it ends is not known. Blocks. */
+bool mend_allows_cut(struct cluster *cluster, uint64_t entry);
 /* Another member needs the entry, or the state before it, and this one cannot read that. If it leads, and no repair
  * comes, it archives its segments up to that entry: then the other gets a later base, and all records that can be
  * read. */

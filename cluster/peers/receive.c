@@ -138,8 +138,7 @@ static void receive_append(struct cluster *cluster, const struct message *messag
 	int rc = frames_make(&frames, message, message->append.entry, message->append.count);
 	const char *flaw = rc == 0 ? validate_frames(cluster, message, frames.frames, frames.count) : NULL;
 	uint64_t cut = rc == 0 && flaw == NULL ? would_cut(cluster, &frames) : 0;
-	/* The log cannot be cut behind an entry that is damaged: where it ends is not known. */
-	bool damaged = cut != 0 && mend_knows(cluster, cut - 1);
+	bool damaged = cut != 0 && !mend_allows_cut(cluster, cut - 1);
 	if (flaw != NULL) {
 		complain(cluster, message, flaw);
 	} else if (cut != 0 && !damaged && cluster_log_busy(cluster)) {

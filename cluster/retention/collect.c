@@ -91,7 +91,8 @@ static void miss(struct cluster *cluster, struct collector *collector, int statu
 	const struct log_read *read = &collector->read;
 	reads_failed(cluster, read, status);
 	collector->missed = true;
-	/* EIO is damage in a pack, and in a store once the scrub has met it, too. */
+	collector->unreadable = collector->unreadable || read->unreadable;
+	/* EIO is passed over in a pack, and in a store once the scrub has met it, too. */
 	if (status == -EBADMSG ||
 	    (status == -EIO && (read->record.entry == 0 || mend_knows(cluster, read->record.entry)))) {
 		span->offset = log_readable_after(cluster->log, span->log, span->offset);

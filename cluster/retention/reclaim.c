@@ -75,14 +75,20 @@ static void write_collected(struct cluster *cluster)
 	if (data != NULL)
 		log_pack_encode(reclaim->own.pack, data);
 	collect_finish(&reclaim->own);
-	if (!reclaim->merging)
-		reclaim->vain = size == 0 && reclaim->own.missed && !reclaim->own.failed ? reclaim->vain + 1 : 0;
+	if (!reclaim->merging) {
+		const struct collector *own = &reclaim->own;
+		reclaim->unproven = own->missed && !MUTANT(UNREADABLE_ABANDONED) &&
+		                    (own->unreadable || scrub_unreadable(cluster, reclaim->head.entry));
+		reclaim->vain = size == 0 && own->missed && !own->failed && !reclaim->unproven ? reclaim->vain + 1 : 0;
+	}
 	if (size > 0) {
 		reclaim_write(cluster, data, size, 0);
 		return;
 	}
 	if (!reclaim->merging)
 		reclaim->stuck_ms = cluster_now(cluster) + RECLAIM_AGAIN_MS;
+	if (reclaim->unproven && reclaim->stuck_ms < cluster->scrub.retry_ms)
+		reclaim->stuck_ms = cluster->scrub.retry_ms;
 	reclaim_soon(cluster, CHECK_MS);
 }
 
@@ -118,7 +124,8 @@ static bool load_spans(struct cluster *cluster, struct spans *spans, const struc
                        const struct spans *before)
 {
 	struct machine machine;
-	if (spans->entry == end->entry)
+	/* The state at the base may have become readable since they were made without it. */
+	if (spans->entry == end->entry && (spans->all != NULL || end->entry == 0 || log_base_lost(cluster->log)))
 		return true;
 	int rc = lookup_machine(cluster, end->entry, &machine);
 	if (rc == VERDICT_WAIT) {
@@ -126,6 +133,7 @@ static bool load_spans(struct cluster *cluster, struct spans *spans, const struc
 		return false;
 	}
 	cluster->retention.reclaim.vain = 0;
+	cluster->retention.reclaim.unproven = false;
 	/* The segment may have gone without some of its records. */
 	cluster->retention.refill.doubt = cluster->retention.refill.doubt || before == NULL;
 	/* Without the state at the base, the first segment's spans begin where their logs do. */
@@ -204,6 +212,15 @@ static bool is_worth_it(const struct cluster *cluster, const struct log_tail *ba
 	return dead_segments >= 2 && (4 * first_alive < first || 4 * dead > 3 * alive);
 }
 
+/* Whether a member lacks an entry, and can be expected to get it. */
+static bool is_on_its_way(const struct cluster *cluster, const struct peer *peer, uint64_t entry)
+{
+	if (!presence_has(cluster, peer))
+		return false;
+	return peer == NULL || (peer->alive.match < entry && peer->alive.condition != SERVICE_DISK_HUNG &&
+	                        peer->alive.condition != SERVICE_STALLED && !peer->alive.deaf);
+}
+
 /* Whether compression calls for the first segment. A disk that is full waits for no other member. */
 static bool is_due_to_shrink(struct cluster *cluster, const struct log_tail *head)
 {
@@ -212,10 +229,12 @@ static bool is_due_to_shrink(struct cluster *cluster, const struct log_tail *hea
 	log_stat(cluster->log, &stat);
 	if (!cluster->logs.served.compresses || stat.segments - 1 <= RECLAIM_PLAIN_SEGMENTS)
 		return false;
-	for (size_t i = 0; i < members->count && !chore_lacks_room(cluster); i++) {
+	if (stat.segments - 1 > RECLAIM_WAIT_SEGMENTS || chore_lacks_room(cluster))
+		return true;
+	for (size_t i = 0; i < members->count; i++) {
 		const struct peer *peer = peer_known(cluster, members->members[i].id);
 		if (members->members[i].id != cluster->identity.id && members->members[i].role != SERVICE_SPARE &&
-		    presence_has(cluster, peer) && (peer == NULL || peer->alive.match < head->entry)) {
+		    is_on_its_way(cluster, peer, head->entry)) {
 			reclaim_soon(cluster, CHECK_MS);
 			return false;
 		}
@@ -288,6 +307,7 @@ static bool reclaim_head(struct cluster *cluster, const struct log_tail *base)
 	if (lacking.count == 0 || reclaim->vain >= RECLAIM_TRIES || (wanted && MUTANT(HEAD_NOT_ARCHIVED))) {
 		if (lacking.count > 0 && reclaim->vain >= RECLAIM_TRIES)
 			observe_event(OBSERVE_ERROR, "records_abandoned", OBSERVE_NUMBER("entry", head.entry));
+		reclaim->unproven = false;
 		done = log_trim(cluster->log, head.next_offset, NULL) == 0;
 		reclaim_soon(cluster, CHECK_MS);
 	} else if (wanted && cluster_now(cluster) >= reclaim->stuck_ms) {

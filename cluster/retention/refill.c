@@ -305,7 +305,8 @@ static bool would_install(const struct cluster *cluster, const struct message *i
 	       core_term_of(cluster->core, base->entry) != base->term;
 }
 
-/* Whether the archive has all that is wanted, but for records that the leader, asked again and again, cannot give. */
+/* Whether the archive has all that is wanted, but for records that the leader, asked again and again, cannot give. Not
+ * while the segments here may have these. */
 static bool has_all(const struct cluster *cluster)
 {
 	const struct refill *refill = &cluster->retention.refill;
@@ -315,7 +316,7 @@ static bool has_all(const struct cluster *cluster)
 	const struct refill_lack lack = lack_of(&lacking);
 	collect_free(&lacking);
 	return lack.records == 0 || (refill->vain >= RECLAIM_TRIES && lack.entry == refill->refused.entry &&
-	                             lack.records <= refill->refused.records);
+	                             lack.records <= refill->refused.records && !cluster->retention.reclaim.unproven);
 }
 
 bool refill_admits(struct cluster *cluster, const struct message *install, const struct machine *machine)

@@ -23,11 +23,12 @@
  * archive independently, and no entry tells of it.
  *
  * **Compression** uses the same steps. While the switch is on, packs are compressed, and the first segment is archived
- * once more than RECLAIM_PLAIN_SEGMENTS are sealed and every reachable member has it: these would otherwise need an
- * install. Records from a compressed block are always compressed again, so no merge or refill makes them grow.
+ * once more than RECLAIM_PLAIN_SEGMENTS are sealed and every member that makes progress has it: these would otherwise
+ * need an install. Records from a compressed block are always compressed again, so no merge or refill makes them grow.
  *
- * Records that cannot be read, here or at the leader, hold up neither step for long. The archive then has a hole, which
- * reads as EIO, and the member keeps asking all others for these records until they are trimmed.
+ * Damaged records, here or at the leader, hold up neither step for long. The archive then has a hole, which reads as
+ * EIO, and the member keeps asking all others for these records until they are trimmed. But records that its own disk
+ * fails to read may be whole: their segment stays until they are read, fetched or trimmed.
  *
  * **A full disk** (room.c) still takes some entries. log/space.h tells why there is always room for commands again;
  * this is who gets it.
@@ -70,6 +71,7 @@ struct machine;
 #define RECLAIM_AGAIN_MS 1000u       /* after a failure, or without an answer */
 #define RECLAIM_TRIES 5u             /* in vain, after which a member goes on without the records */
 #define RECLAIM_PLAIN_SEGMENTS 4U    /* sealed ones that compression leaves alone */
+#define RECLAIM_WAIT_SEGMENTS 16U    /* and while another member still needs the first one */
 
 #define COMMANDS_SIZE 6144u  /* bytes that the other rows leave to the last one, besides a trim for each log */
 #define SETTINGS_SIZE 40960u /* and records leave these to settings */
@@ -111,6 +113,7 @@ struct collector {
 	bool out;              /* the read is */
 	bool missed;           /* some record could not be read */
 	bool failed;           /* for another reason than damage */
+	bool unreadable;       /* the disk has failed to read it */
 };
 
 struct reclaim {
@@ -123,6 +126,7 @@ struct reclaim {
 	uint64_t adopted;   /* the entry of a state from that member, until the machine is made of it; 0: none */
 	uint64_t full_entry; /* the last one that was applied while the disk was full */
 	unsigned vain;      /* tries to archive the first segment that found only damage */
+	bool unproven;      /* the last one has missed records that may be whole */
 	struct spans base; /* the records from before the Raft log */
 	struct spans head; /* and those of its first segment */
 	struct collector own;

@@ -1,8 +1,7 @@
 /* Mending, on the owner's thread: what comes is checked as far as memory tells; what it changes is taken in. mend_run.c
  * does the rest. */
 #include "log/end.h"
-#include "log/job.h"
-#include "log/scrub.h"
+#include "log/repair/scrub_job.h"
 #include "log/tail.h"
 
 #include <assert.h>
@@ -29,20 +28,20 @@ static struct log_segment *find_damaged(const struct log *log, const struct log_
 
 /* ---- What comes --------------------------------------------------------------------------------------------------- */
 
-/* Notes what the log must know of an entry besides its frame. */
-static int note_entry(struct log_job *job, const struct log_header *header)
+int mend_note_entry(uint64_t entry, uint64_t term, enum log_type type, void *arg)
 {
+	struct log_job *job = arg;
 	int rc = log_reserve((void **)&job->terms, &job->term_capacity, job->term_count, sizeof *job->terms);
 	if (rc == 0)
 		rc = log_reserve((void **)&job->configurations, &job->configuration_capacity, job->configuration_count,
 		                 sizeof *job->configurations);
 	if (rc != 0)
 		return rc;
-	if (job->term_count == 0 || job->terms[job->term_count - 1].term != header->term)
-		job->terms[job->term_count++].term = header->term;
-	job->terms[job->term_count - 1].last_entry = header->entry;
-	if (header->type == LOG_CONFIGURATION)
-		job->configurations[job->configuration_count++] = header->entry;
+	if (job->term_count == 0 || job->terms[job->term_count - 1].term != term)
+		job->terms[job->term_count++].term = term;
+	job->terms[job->term_count - 1].last_entry = entry;
+	if (type == LOG_CONFIGURATION)
+		job->configurations[job->configuration_count++] = entry;
 	return 0;
 }
 
@@ -70,7 +69,7 @@ static int check_frames(struct log_job *job)
 			return -EBADMSG;
 		frame_advance(&header, &tail);
 		position += header.shown.size;
-		int rc = note_entry(job, &header.shown);
+		int rc = mend_note_entry(header.shown.entry, header.shown.term, header.shown.type, job);
 		if (rc != 0)
 			return rc;
 	}
@@ -267,7 +266,7 @@ static void take_damage(struct log *log, const struct log_job *job)
 	log->damage_count = kept;
 }
 
-static int take_mended(struct log *log, struct log_job *job)
+int mend_take(struct log *log, struct log_job *job)
 {
 	struct log_segment *segment = job->segment;
 	struct job_notes notes;
@@ -284,12 +283,15 @@ static int take_mended(struct log *log, struct log_job *job)
 		return rc;
 	take_notes(log, &notes);
 	take_damage(log, job);
-	index_destroy(segment->index);
-	segment->index = job->index;
-	job->index = NULL;
-	segment->position = segment->index->end;
+	if (!job->unreadable || (segment->index != NULL && index_count_lost(segment->index) > 0)) {
+		index_destroy(segment->index);
+		segment->index = job->index;
+		job->index = NULL;
+		segment->position = segment->index->end;
+	}
 	if (job->sealed && segment->sealed)
 		segment->has_state = job->footer.state_size > 0;
+	segment->unreadable = job->unreadable;
 	segment->mends++;
 	log_let_go(log);
 	return 0;
@@ -306,7 +308,7 @@ void job_end_mend(struct log *log, struct log_job *job)
 		log_drop_segment(log, segment);
 		return;
 	}
-	if (job->error.code == 0 && take_mended(log, job) != 0)
+	if (job->error.code == 0 && mend_take(log, job) != 0)
 		clog_error_set(&job->error, -ENOMEM, "no memory for what was mended");
 }
 

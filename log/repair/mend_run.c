@@ -67,6 +67,7 @@ static int read_mended(struct log_job *job, const char *path)
 	                            .arg = job};
 	int rc = recover(&recovery);
 	job->index = recovery.index;
+	job->unreadable = recovery.unreadable;
 	if (rc == -EBADMSG)
 		return clog_error_set(&job->error, rc, "%s: entries %llu to %llu: these are not their frames", path,
 		                      (unsigned long long)job->mended.first_entry,
@@ -103,7 +104,13 @@ static int write_index(struct log_job *job)
 	char path[PATH_MAX];
 	struct index_footer before = {0};
 	segment_path(path, job->folder, job->segment->base.entry + 1, LOG_SUFFIX_INDEX);
+	const uint64_t missed = pages_missed();
 	int rc = index_load_footer(&before, job->disk, path);
+	/* It may be whole. If it stays unreadable, the scrub replaces it. */
+	if (rc == -EBADMSG && pages_missed() != missed) {
+		job->sealed = false;
+		return 0;
+	}
 	/* One that cannot be read for another reason than damage must not lose the state that is in it. */
 	if (rc != 0 && rc != -ENOENT && rc != -EBADMSG)
 		return job_fail(job, path, "reading the index", rc);
@@ -156,6 +163,8 @@ int job_run_mend(struct log_job *job)
 	int rc = read_mended(job, path);
 	if (rc == 0)
 		rc = check_link(job, path);
+	/* The old index may know the records in pages that could not be read. */
+	job->sealed = job->sealed && !job->unreadable;
 	if (rc == 0 && job->sealed)
 		rc = write_index(job);
 	if (rc == 0)

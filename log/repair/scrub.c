@@ -157,7 +157,7 @@ static int run_segment(struct scrub_job *step)
 	const int rc = check_page(step, handle, path);
 	if (verify_frames(job, step->reader, handle, path) != 0)
 		return job->error.code;
-	if (job->index != NULL)
+	if (job->index_flawed)
 		scrub_found(step, LOG_SCRUB_FLAWED, index);
 	if (job->damage_count > 0)
 		scrub_found(step, LOG_SCRUB_DAMAGED, path);
@@ -171,7 +171,7 @@ static void end_segment(struct log *log, struct scrub_job *step)
 		return;
 	if (step->mark_lost)
 		segment->marked = 0;
-	job_end_verify(log, &step->job);
+	step->scrub->recovered = verify_end(log, &step->job);
 }
 
 /* ---- The pass ---- */
@@ -194,6 +194,28 @@ bool log_scrub_urgent(const struct log *log, struct log_scrub_place *place)
 		return true;
 	*place = (struct log_scrub_place){.stage = LOG_SCRUB_PACKS, .number = log->scrubbed.suspect_pack};
 	return place->number != 0;
+}
+
+bool log_scrub_unreadable(const struct log *log, struct log_scrub_place *place)
+{
+	const struct log_scrub_place from = *place;
+	*place = (struct log_scrub_place){.stage = LOG_SCRUB_STATES};
+	if (from.stage <= LOG_SCRUB_STATES && from.number == 0 &&
+	    (log->scrubbed.base_unreadable || log->scrubbed.head_unreadable))
+		return true;
+	for (size_t i = 0; from.stage <= LOG_SCRUB_SEGMENTS && i < log->segment_count; i++) {
+		*place = (struct log_scrub_place){.stage = LOG_SCRUB_SEGMENTS, .number = log->segments[i]->base.entry + 1};
+		if (log->segments[i]->unreadable && (from.stage < LOG_SCRUB_SEGMENTS || place->number >= from.number))
+			return true;
+	}
+	*place = (struct log_scrub_place){.stage = LOG_SCRUB_PACKS, .number = UINT64_MAX};
+	for (size_t i = 0; i < log->archive.file_count; i++) {
+		const struct log_pack_file *file = log->archive.files[i];
+		if (file->unreadable && file->alive > 0 && file->number < place->number &&
+		    (from.stage < LOG_SCRUB_PACKS || file->number >= from.number))
+			place->number = file->number;
+	}
+	return place->number != UINT64_MAX;
 }
 
 int log_scrub_begin(struct log *log, struct log_scrub *scrub, struct log_job **job)
@@ -225,6 +247,7 @@ int log_scrub_begin(struct log *log, struct log_scrub *scrub, struct log_job **j
 	}
 	step->next.stage += step->next.number == 0;
 	scrub->finding = LOG_SCRUB_WHOLE;
+	scrub->recovered = false;
 	*job = log->verify = &step->job;
 	return 0;
 }

@@ -12,6 +12,7 @@ struct scrub_state {
 	uint64_t index;      /* the number in its name */
 	bool unread;         /* the index does not give the state */
 	bool lost;           /* nor does the copy */
+	bool unreadable;     /* and that may be because the disk has failed to read */
 };
 
 struct scrub_job {
@@ -25,7 +26,7 @@ struct scrub_job {
 
 	bool base_cell;                /* LOG_SCRUB_CELLS: it is the log's own */
 	bool mark_lost;                /* LOG_SCRUB_SEGMENTS */
-	struct log_pack_file *pack;    /* LOG_SCRUB_PACKS, pinned; job.data has a byte for each block: it is damaged */
+	struct log_pack_file *pack;    /* LOG_SCRUB_PACKS, pinned; job.data has a byte of flags for each block */
 	struct scrub_state base, head; /* LOG_SCRUB_STATES; job.footer is the checkpoint */
 };
 
@@ -50,6 +51,17 @@ bool verify_plan(struct log *log, uint64_t entry, struct log_job *job, uint64_t 
 int verify_frames(struct log_job *job, struct log_disk *reader, int handle, const char *path);
 /* Notes that all of the store is damaged. -ENOMEM. */
 int verify_note_whole(struct log_job *job);
+
+/* Ends such a job. Returns whether it has withdrawn what the log knew of the segment, because the store is whole. */
+bool verify_end(struct log *log, struct log_job *job);
+
+/* ---- mend.c ---- */
+
+/* Notes an entry's term and type in the job that is `arg`. -ENOMEM. */
+int mend_note_entry(uint64_t entry, uint64_t term, enum log_type type, void *arg);
+/* Takes the job's index and damage for its segment, and its notes for the entries of job->mended. A complete index is not
+ * replaced by one of an unreadable store. -ENOMEM. */
+int mend_take(struct log *log, struct log_job *job);
 
 /* ---- cell.c ---- */
 

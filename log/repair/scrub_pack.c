@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+enum { BLOCK_NEEDED = 1, BLOCK_DAMAGED = 2 };
+
 /* The pack with live records that has the lowest number at or above this one, or NULL. */
 static struct log_pack_file *pack_from(const struct archive *archive, uint64_t number)
 {
@@ -17,6 +19,18 @@ static struct log_pack_file *pack_from(const struct archive *archive, uint64_t n
 			lowest = file;
 	}
 	return lowest;
+}
+
+/* Whether any records of a block count. */
+static bool is_alive(const struct archive *archive, const struct log_pack_file *file, uint32_t number)
+{
+	const struct log_block *block = &file->directory.blocks[number];
+	size_t count;
+	const struct archive_piece *piece = archive_pieces_from(archive, block->log, block->offset, &count);
+	for (; count > 0 && piece->span.offset < block->offset + block->count; piece++, count--)
+		if (piece->file == file && piece->block == number)
+			return true;
+	return false;
 }
 
 int scrub_pack_plan(struct log *log, struct scrub_job *step)
@@ -30,6 +44,10 @@ int scrub_pack_plan(struct log *log, struct scrub_job *step)
 	step->job.data = calloc(file->directory.count, 1);
 	if (step->job.data == NULL)
 		return -ENOMEM;
+	/* A provisional pack that has replaced a block may yet be deleted. */
+	const bool provisional = log_archive_provisional(log) != 0;
+	for (uint32_t i = 0; i < file->directory.count; i++)
+		step->job.data[i] = provisional || is_alive(&log->archive, file, i) ? BLOCK_NEEDED : 0;
 	step->pack = file;
 	file->pins++;
 	step->next.number = file->number < step->next.last_pack ? file->number + 1 : 0;
@@ -54,7 +72,7 @@ static int check_blocks(struct log_job *job, const struct pack_directory *direct
 	int rc = room == NULL ? -ENOMEM : 0;
 	for (uint32_t i = 0; rc != -ENOMEM && i < directory->count; i++) {
 		rc = pack_block_check(&directory->blocks[i], bytes + directory->blocks[i].place, room);
-		job->data[i] = rc != 0;
+		job->data[i] |= rc != 0 ? BLOCK_DAMAGED : 0;
 	}
 	free(room);
 	job->data_size = rc == -ENOMEM ? 0 : directory->count;
@@ -65,13 +83,17 @@ static int check(struct scrub_job *step, const char *path, unsigned char *bytes)
 {
 	struct log_job *job = &step->job;
 	const struct pack_directory *directory = &step->pack->directory;
+	const uint64_t missed = pages_missed();
 	const int rc = load(step->reader, path, bytes, directory->size);
 	/* The owner of a log that is only read may have deleted it just now. */
 	if (rc != 0 && (rc != -ENOENT || step->read_only))
 		return rc == -ENOENT ? 0 : rc;
 	if (check_blocks(job, directory, bytes) != 0)
 		return -ENOMEM;
-	if (rc != 0 || !pack_restore_edges(directory, bytes))
+	/* A new file would have zeros in the place of records that the old one may still give. */
+	job->unreadable = pages_missed() != missed &&
+	                  memchr(job->data, BLOCK_NEEDED | BLOCK_DAMAGED, directory->count) != NULL;
+	if (rc != 0 || job->unreadable || !pack_restore_edges(directory, bytes))
 		return 0;
 	scrub_found(step, LOG_SCRUB_FLAWED, path);
 	const int saved = step->repairs ? log_file_save(job->disk, job->folder, path, bytes, directory->size) : 0;
@@ -113,7 +135,9 @@ void scrub_pack_end(struct log *log, struct scrub_job *step)
 	if (file == NULL)
 		return;
 	for (uint32_t i = 0; i < step->job.data_size; i++)
-		mark(&log->archive, file, i, step->job.data[i] != 0);
+		mark(&log->archive, file, i, (step->job.data[i] & BLOCK_DAMAGED) != 0);
+	if (step->job.data_size > 0)
+		file->unreadable = step->job.unreadable;
 	segment_path(path, log->path, file->number, LOG_SUFFIX_PACK);
 	if (file->damaged > 0)
 		scrub_found(step, LOG_SCRUB_DAMAGED, path);

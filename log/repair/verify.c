@@ -77,9 +77,12 @@ static int check_index(struct log_job *job, struct log_disk *reader)
 	bool fits = rc == 0 && tail_same(&footer.base, &job->segment->base) && tail_same(&footer.end, &job->goal);
 	if (rc == 0)
 		rc = fits ? index_load(&index, reader, path) : -EBADMSG;
-	if (rc == 0)
+	if (rc == 0) {
+		/* It may have been made while the disk could not read the store. */
+		rc = index_count_lost(index) > index_count_lost(job->index) ? -EBADMSG : 0;
 		index_destroy(index);
-	if (fits && rc == -EBADMSG && footer.state_size > 0)
+	}
+	if (fits && footer.state_size > 0)
 		job->footer = footer;
 	else
 		index_footer_finish(&footer);
@@ -93,21 +96,20 @@ int verify_frames(struct log_job *job, struct log_disk *reader, int handle, cons
 	                            .base = job->segment->base,
 	                            .goal = job->goal,
 	                            .goal_position = job->goal_position,
+	                            .entry_cb = mend_note_entry,
 	                            .damage_cb = note,
 	                            .arg = job};
 	int rc = recover(&recovery);
 	reader->close(reader, handle);
+	job->index = recovery.index;
+	job->unreadable = recovery.unreadable;
 	if (rc == -EBADMSG) {
 		rc = verify_note_whole(job);
-	} else if (rc == 0 && job->sealed) {
+	} else if (rc == 0 && job->sealed && !job->unreadable) {
 		rc = check_index(job, reader);
-		if (rc == -EBADMSG) {
-			job->index = recovery.index;
-			recovery.index = NULL;
-			rc = 0;
-		}
+		job->index_flawed = rc == -EBADMSG;
+		rc = job->index_flawed ? 0 : rc;
 	}
-	index_destroy(recovery.index);
 	return rc == 0 ? 0 : job_fail(job, path, "verifying", rc);
 }
 
@@ -128,36 +130,77 @@ int job_run_verify(struct log_job *job)
 	return rc == 0 ? 0 : job_fail(job, path, "verifying", rc);
 }
 
-void job_end_verify(struct log *log, struct log_job *job)
+/* Has the index in memory sealed in the place of the one on the disk, with the state that this one had. */
+static void unseal(struct log *log, struct log_job *job)
 {
-	log->verify = NULL;
 	struct log_segment *segment = job->segment;
+	free(segment->state);
+	segment->state = job->footer.state;
+	segment->state_size = job->footer.state_size;
+	segment->has_state = segment->state_size > 0;
+	job->footer.state = NULL;
+	segment->sealed = false;
+	log->unsealed_count++;
+	log->chore_failed = false;
+}
+
+/* Whether the store is whole, although the log has damage or a flawed index for it. Only a scrub reads past the page
+ * cache, and has no chore beside it. */
+static bool has_recovered(const struct log *log, const struct log_job *job)
+{
+	bool doubted = job->index_flawed;
+	for (size_t i = 0; job->segment->unreadable && i < log->damage_count; i++)
+		doubted = doubted || log->damage[i].segment == job->segment->base.entry + 1;
+	return doubted && job->kind == JOB_SCRUB && job->damage_count == 0;
+}
+
+/* Takes in the result of a job that has succeeded. -ENOMEM. */
+static int take_result(struct log *log, struct log_job *job, bool recovered)
+{
+	struct log_segment *segment = job->segment;
+	const bool sealed = segment->sealed && segment != log_last_segment(log);
+	int rc = 0;
+	if (recovered) {
+		const uint64_t first = segment->base.entry + 1;
+		job->mended = (struct log_damage){.segment = first, .first_entry = first, .last_entry = job->goal.entry};
+		rc = mend_take(log, job);
+	} else if (job->index_flawed && sealed) {
+		index_destroy(segment->index);
+		segment->index = job->index;
+		segment->position = job->index->end;
+		job->index = NULL;
+	}
+	if (rc != 0)
+		return rc;
+	if (sealed && (recovered || job->index_flawed))
+		unseal(log, job);
+	const bool hides = segment->unreadable && segment->index != NULL && job->index != NULL &&
+	                   index_count_lost(segment->index) > index_count_lost(job->index);
+	segment->unreadable = job->unreadable || hides;
+	for (size_t i = 0; i < job->damage_count && rc == 0; i++)
+		rc = log_note_damage(log, &job->damage[i]);
+	return rc;
+}
+
+bool verify_end(struct log *log, struct log_job *job)
+{
+	struct log_segment *segment = job->segment;
+	/* What was mended meanwhile may have been read before. */
+	const bool counts = !segment->gone && segment->mends == job->mends && job->error.code == 0;
+	const bool recovered = counts && has_recovered(log, job);
+	if (counts && take_result(log, job, recovered) != 0)
+		clog_error_set(&job->error, -ENOMEM, "no memory to note damage");
+	log->verify = NULL;
 	segment->pins--;
 	if (segment->gone) {
 		/* It was trimmed meanwhile: what is wrong with it is of no matter. */
 		job->error.code = 0;
 		log_drop_segment(log, segment);
-		return;
 	}
-	/* What was mended meanwhile may have been read before. */
-	if (segment->mends != job->mends)
-		return;
-	/* An index that is damaged is no loss: the one that was just made is sealed in its place. */
-	if (job->index != NULL && segment->sealed && segment != log_last_segment(log)) {
-		index_destroy(segment->index);
-		segment->index = job->index;
-		free(segment->state);
-		segment->state = job->footer.state;
-		segment->state_size = job->footer.state_size;
-		segment->has_state = segment->state_size > 0;
-		job->footer.state = NULL;
-		segment->position = job->index->end;
-		segment->sealed = false;
-		log->unsealed_count++;
-		log->chore_failed = false;
-		job->index = NULL;
-	}
-	for (size_t i = 0; i < job->damage_count && job->error.code == 0; i++)
-		if (log_note_damage(log, &job->damage[i]) != 0)
-			clog_error_set(&job->error, -ENOMEM, "no memory to note damage");
+	return recovered && job->error.code == 0;
+}
+
+void job_end_verify(struct log *log, struct log_job *job)
+{
+	verify_end(log, job);
 }

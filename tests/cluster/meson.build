@@ -31,7 +31,7 @@ foreach place, more : {'several_allocation': [test_allocation_dep], 'members/joi
     'logs/survey': [],
     'logs/change': [], 'logs/rosters': [], 'logs/undecided': [], 'logs/attributes': [], 'queue/takes': [], 'queue/attempts': [], 'queue/reclaims': [],
     'queue/retries': [], 'queue/redrive': [], 'queue/updates': [], 'keys/table': [], 'keys/values': [], 'keys/passes': [],
-    'keys/races': [], 'logs/places': [], 'durability': []}
+    'keys/races': [], 'logs/places': [], 'durability': [], 'outage': []}
   name = paths.name(place)
   program = executable('cluster_test_' + name, paths.parent(place) / 'test_' + name + '.c', '../log/fixture/folder.c',
     include_directories: root, link_with: several_lib, dependencies: [cluster_host_dep] + more)

@@ -1,4 +1,5 @@
 /* Each page of each file of a data folder becomes unreadable in turn, on one member and on three. */
+#include "base/observe/observe.h"
 #include "tests/cluster/harm.h"
 
 #define PASSES_MS 8000u /* for a probation, a whole pass, and the repairs that follow */
@@ -100,12 +101,37 @@ static void a_read_that_meets_one_has_it_repaired_at_once(void **state)
 	assert_false(memory_disk_spoiled(memory_of(1), last, MEMORY_PAGE_SIZE));
 }
 
-static void reclaim_copies_the_records_around_one(void **state)
+static void expect_advice(const char *path)
 {
+	char *events, line[2 * HARM_PATH_SIZE];
+	size_t size;
+	FILE *file = open_memstream(&events, &size);
+	observe_output(file, OBSERVE_ERROR);
+	several_pass(&several, SCRUB_RETRY_MS_MAX);
+	member_hush();
+	assert_int_equal(fclose(file), 0);
+	(void)snprintf(line, sizeof line, "event=file_unreadable path=%s advice=", path);
+	assert_non_null(strstr(events, line));
+	free(events);
+}
+
+static void reclaim_copies_the_records_around_one_once_the_operator_gives_it_up(void **state)
+{
+	static const unsigned char zeros[MEMORY_PAGE_SIZE];
 	struct log_stat stat;
 	harm_found(1, true);
 	harm_note_records(0);
-	assert_true(memory_disk_spoil(memory_of(0), harm_last_store(0), MEMORY_PAGE_SIZE));
+	const char *path = harm_last_store(0);
+	/* Appends would replace a page in which the log ends. */
+	many_fill(0, harm_quiet, 3, 2000);
+	assert_true(memory_disk_spoil(memory_of(0), path, MEMORY_PAGE_SIZE));
+	harm_churn(20);
+	expect_advice(path);
+	assert_true(memory_disk_spoiled(memory_of(0), path, MEMORY_PAGE_SIZE) && mend_damaged(harm_cluster(0)));
+	several_close(&several, 0);
+	memory_disk_unspoil(memory_of(0));
+	memory_disk_poke(memory_of(0), path, MEMORY_PAGE_SIZE, zeros, sizeof zeros);
+	harm_restart(0);
 	harm_churn(80);
 	log_stat(harm_cluster(0)->log, &stat);
 	assert_in_range(stat.segments, 1, 5);
@@ -193,7 +219,7 @@ int main(void)
 		several_test(on_one_member_each_page_costs_at_most_its_records),
 		several_test(on_three_members_each_page_is_repaired),
 		several_test(a_read_that_meets_one_has_it_repaired_at_once),
-		several_test(reclaim_copies_the_records_around_one),
+		several_test(reclaim_copies_the_records_around_one_once_the_operator_gives_it_up),
 		several_test(a_member_that_cannot_read_its_vote_is_on_probation_with_a_later_start),
 		several_test(damage_that_hides_an_election_does_not_lower_the_last_term),
 		several_test(damage_that_hides_committed_entries_and_others_to_replace_is_repaired),

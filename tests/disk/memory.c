@@ -125,7 +125,8 @@ static ssize_t memory_read(struct log_disk *door, int handle, void *data, size_t
 		if (disk->resident_reads != UINT32_MAX)
 			disk->resident_reads--;
 	}
-	if (memory_file_unreadable(file, position, size))
+	if (memory_file_unreadable(file, position, size) ||
+	    (disk->failed_reads != NULL && strstr(open->path, disk->failed_reads) != NULL))
 		return memory_end(disk, wait ? -EIO : -EAGAIN);
 	memcpy(data, file->data + position, size);
 	memory_end(disk, 0);

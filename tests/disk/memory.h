@@ -124,6 +124,8 @@ void memory_disk_poke(struct memory_disk *disk, const char *path, size_t positio
 bool memory_disk_spoil(struct memory_disk *disk, const char *path, size_t position);
 /* All such pages can be read again, with their old bytes. */
 void memory_disk_unspoil(struct memory_disk *disk);
+/* Reads of files whose path contains the text fail with -EIO, and writes still work. "" means all, NULL none. Borrowed. */
+void memory_disk_fail_reads(struct memory_disk *disk, const char *text);
 /* Whether that page is such a page. */
 bool memory_disk_spoiled(const struct memory_disk *disk, const char *path, size_t position);
 /* Gives a file these bytes and this size, durably; makes it when it is not there. */

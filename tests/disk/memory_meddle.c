@@ -108,6 +108,11 @@ bool memory_disk_spoil(struct memory_disk *disk, const char *path, size_t positi
 	return true;
 }
 
+void memory_disk_fail_reads(struct memory_disk *disk, const char *text)
+{
+	disk->failed_reads = text;
+}
+
 void memory_disk_unspoil(struct memory_disk *disk)
 {
 	for (size_t i = 0; i < disk->file_count; i++)

@@ -62,6 +62,7 @@ struct memory_disk {
 	memory_watch_cb watch;
 	void *watch_arg;
 	const char *ignored_sync;
+	const char *failed_reads;
 	size_t resident;
 	unsigned resident_reads;
 	uint64_t room, capacity;

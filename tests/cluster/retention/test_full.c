@@ -87,6 +87,20 @@ static void a_member_that_is_stuck_for_want_of_room_says_so(void **state)
 	assert_false(is_full(2));
 }
 
+static void a_full_disk_and_a_hung_one_of_three_refuse_appends(void **state)
+{
+	struct sent sent = {0};
+	several_found_warm(&several, 3);
+	set_room(1, 10 << 20);
+	several_fill(&several, 0, 20, BRIM_SIZE);
+	several.stalled[2] = true;
+	assert_int_equal(fill_up(0), 1);
+	several_pass(&several, 5000);
+	member_send_text(several_member(&several, 0), &sent, "x");
+	assert_int_equal(several_answer(&several, &sent), -ENOSPC);
+	several.stalled[2] = false;
+}
+
 static void a_majority_of_full_disks_refuses_appends_and_reads_go_on(void **state)
 {
 	struct sent sent = {0};
@@ -270,6 +284,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		several_test(one_full_disk_of_three_keeps_nobody_from_appending),
 		several_test(a_member_that_is_stuck_for_want_of_room_says_so),
+		several_test(a_full_disk_and_a_hung_one_of_three_refuse_appends),
 		several_test(a_majority_of_full_disks_refuses_appends_and_reads_go_on),
 		several_test(a_former_leader_does_not_go_on_reporting_the_disks_of_others),
 		several_test(a_member_alone_without_room_refuses_appends_and_takes_a_trim),
