@@ -334,10 +334,12 @@ bool check_entry(struct node *node, uint64_t entry)
 	}
 	struct clog_error err;
 	waits_leave_loop(node);
+	node->waits.checker_reads = true;
 	int rc = log_read_frame(log, entry, &frame, &err);
 	/* The call that the disk was to fail may have been this one. */
 	if (rc == -EIO && node->troubled)
 		rc = log_read_frame(log, entry, &frame, &err);
+	node->waits.checker_reads = false;
 	waits_enter_loop(node);
 	if (rc == 0) {
 		compare(node, entry, frame);
@@ -402,6 +404,7 @@ void check_member(struct node *node)
 	const uint64_t *faults = sim->counts.faults;
 	/* A disk that fails every read looks damaged. */
 	if (state.condition == SERVICE_DAMAGED && sim_checks(sim, SIM_CHECK_HEALTH) && !node->troubled &&
+	    !waits_outage(node) && !node->rotted &&
 	    faults[FAULT_ROT] + faults[FAULT_FLAW] + faults[FAULT_OVERWRITE] + faults[FAULT_UNREADABLE] + faults[FAULT_MISSING] == 0)
 		world_break(&sim->world, "%s says that it is damaged, and nothing has rotted", node->name);
 	check_settings(node);

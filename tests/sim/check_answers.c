@@ -429,7 +429,7 @@ void check_read(struct node *node, const struct service_read *read, int status, 
 		right = may_be_trimmed(check, read) || check_lags(sim);
 		break;
 	case -EIO:
-		right = node->troubled || schedule_damaged(node);
+		right = node->troubled || waits_outage(node) || schedule_damaged(node);
 		break;
 	case -ESHUTDOWN:
 	case -EHOSTUNREACH:

@@ -161,14 +161,25 @@ static bool inherits_hole(const struct node *node, uint32_t id, uint64_t offset)
 	const struct node *leader = check_find(node->sim, look_leader(node->cluster));
 	struct log_span record = {.log = id, .offset = offset, .next_offset = offset + 1};
 	const bool installs = node->write != NULL && node->write->kind == JOB_INSTALL;
-	return installs && leader != NULL && node_up(leader) && schedule_damaged(leader) &&
+	return installs && leader != NULL && node_up(leader) && (schedule_damaged(leader) || waits_outage(leader)) &&
 	       log_archive_lacks(look_log(leader->cluster), &record);
+}
+
+/* Moves a span's beginning past the records that packs have, even if the member holds them for damaged. */
+static void pass_packed(const struct log *log, struct log_span *span)
+{
+	size_t count;
+	const struct archive_piece *piece = archive_pieces_from(&log->archive, span->log, span->offset, &count);
+	for (; count > 0 && piece->span.offset <= span->offset; piece++, count--)
+		span->offset = piece->span.next_offset;
 }
 
 static void check_archived(struct node *node, uint32_t id, uint64_t base)
 {
 	const struct check_log *log = &node->sim->check.logs[id];
 	struct log_span span = {.log = id, .offset = log->first_offset, .next_offset = check_end_at(log, base)};
+	if (waits_outage(node))
+		pass_packed(look_log(node->cluster), &span);
 	if (!log_archive_lacks(look_log(node->cluster), &span))
 		return;
 	/* That is damage like any other, and must be repaired by the end. */
@@ -258,6 +269,7 @@ static bool read_on(struct log *log, struct log_read *read)
 	log_read_run(read, true);
 	const bool good = read->status == 0;
 	read->status = 0; /* or the log would note the damage */
+	read->unreadable = false;
 	log_read_end(log, read);
 	for (uint32_t at = 0; good && log_read_next(read, &at, &record, &data);)
 		read->offset++;
@@ -270,6 +282,7 @@ bool check_unreadable(struct node *node, struct service_read *found)
 	struct log_read read = {.kind = LOG_READ_RANGE, .viewed = true, .attributes = true, .size = LOG_READ_SIZE_MAX};
 	bool good = true;
 	waits_leave_loop(node);
+	node->waits.checker_reads = true;
 	look_drop_unpacked(node->cluster);
 	for (uint32_t id = 0; good && catalog_active(&check->machine.logs) && id < check->log_count; id++) {
 		const struct service_log shown = look_served(node->cluster, id);
@@ -287,6 +300,7 @@ bool check_unreadable(struct node *node, struct service_read *found)
 		                               .offset = log->records[read.offset].origin,
 		                               .kept = true};
 	log_read_finish(&read);
+	node->waits.checker_reads = false;
 	waits_enter_loop(node);
 	return !good;
 }

@@ -40,6 +40,7 @@ const char *fault_name(enum fault fault)
 		[FAULT_NARROW] = "narrow",
 		[FAULT_UNREADABLE] = "unreadable",
 		[FAULT_MISSING] = "missing",
+		[FAULT_OUTAGE] = "outage",
 	};
 	return names[fault];
 }

@@ -42,6 +42,7 @@ enum fault {
 	FAULT_UNREADABLE, /* a page of any file cannot be read */
 	FAULT_MISSING,    /* the last stores or another file go missing, or the last store is cut short */
 	FAULT_NARROW,     /* a link carries few bytes in one direction, so that all messages wait behind a large one */
+	FAULT_OUTAGE,     /* reads of a disk fail for seconds, which must cost nothing */
 	FAULT_COUNT
 };
 

@@ -202,6 +202,12 @@ void node_open_later(struct node *node, uint64_t us)
 	world_after(&node->sim->world, us, fire_open, node, node->life);
 }
 
+/* A member cannot start, or cut its log, while its disk gives it none of the saved states. */
+static bool lacks_state(const struct node *node, const struct clog_error *err)
+{
+	return err->code == -ENOENT && node->waits.outage_until_us > node->sim->world.now_us;
+}
+
 /* It could not be opened. */
 static void stay_closed(struct node *node, const struct clog_error *err)
 {
@@ -212,7 +218,7 @@ static void stay_closed(struct node *node, const struct clog_error *err)
 	node->wake++;
 	node->failure = (struct clog_error){0};
 	leave_disk(node, fired && world_chance(&sim->world, 700) ? NODE_POWER : NODE_KILLED);
-	if (!fired && (err->code != -ENOSPC || !schedule_was_full(sim))) {
+	if (!fired && !lacks_state(node, err) && (err->code != -ENOSPC || !schedule_was_full(sim))) {
 		if (node->mixed || schedule_may_refuse(node, err))
 			node_wipe(node);
 		else
@@ -318,7 +324,8 @@ static void fails(struct node *node)
 	world_trace(&sim->world, "%s fails: %s", node->name, node->failure.text);
 	bool full = node->failure.code == -ENOSPC && schedule_was_full(sim);
 	const bool damaged = schedule_damaged(node) && (node->lossy ? node->failure.code != -EIO : !node->copied);
-	if (!faulty_disk_fired(node->faulty) && !full && !damaged && check_is_member(node))
+	if (!faulty_disk_fired(node->faulty) && !full && !damaged && !lacks_state(node, &node->failure) &&
+	    check_is_member(node))
 		world_break(&sim->world, "%s fails, and nothing was wrong: %d, %s", node->name, node->failure.code,
 		            node->failure.text);
 	node_die(node, world_chance(&sim->world, 500) ? NODE_POWER : NODE_KILLED);

@@ -357,6 +357,7 @@ static void (*const troubles[FAULT_COUNT])(struct sim *sim) = {
 	[FAULT_CRAWL] = schedule_crawl,
 	[FAULT_ONE_WAY] = cut_one_way,
 	[FAULT_NARROW] = narrow_trouble,
+	[FAULT_OUTAGE] = schedule_outage,
 };
 
 /* Which kind is next: those that are turned off have their turns, too, so that the others keep theirs. */

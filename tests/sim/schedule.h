@@ -77,6 +77,7 @@ void schedule_full(struct sim *sim);
 void schedule_tight(struct sim *sim);
 void schedule_hang(struct sim *sim);
 void schedule_crawl(struct sim *sim);
+void schedule_outage(struct sim *sim);
 void schedule_replace(struct sim *sim);
 /* The node's disk is full until it is healed. */
 void schedule_fill(struct node *node);

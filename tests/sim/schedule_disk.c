@@ -94,6 +94,16 @@ void schedule_crawl(struct sim *sim)
 			waits_crawl(&sim->nodes[i], sync_us, us);
 }
 
+/* It harms nothing, so it may befall any member, also the only one. */
+void schedule_outage(struct sim *sim)
+{
+	static const char *const files[] = {"/log/", "/log/", ".store", ".store", ".pack", ".index"};
+	struct node *node = sim_any_up(sim);
+	const char *which = files[world_between(&sim->world, 0, sizeof files / sizeof files[0] - 1)];
+	if (node != NULL && schedule_may_last(sim))
+		waits_fail_reads(node, which, world_between(&sim->world, 1, 15) * WORLD_SECOND);
+}
+
 /* ---- Damage ---- */
 
 void schedule_mark_damaged(struct node *node, uint64_t durable)

@@ -11,12 +11,14 @@
 #include "tests/sim/sim.h"
 
 #define FRAMES_MAX 40
+#define RECOVERY_US (30 * (uint64_t)WORLD_SECOND) /* after an outage, while other faults go on */
 #define NAMES_MAX 1024u /* of code addresses, in the cache */
 
 /* The functions below which the event loop still waits for the disk. They must have external linkage. */
 static const char *const callers[] = {
 	"open_founded",                                                /* the end of a start with --bootstrap */
 	"validate_frames",    "log_truncate_begin", "entries_load_machine", /* a follower cuts its log */
+	"mend_allows_cut",
 	"groups_rosters_cut", "groups_rosters_mended",                      /* the same two cases, for rosters */
 	/* damage is repaired, or passed over */
 	"entries_machine_at", "entries_replay",     "log_set_state", "entries_trim",
@@ -102,7 +104,24 @@ static ssize_t on_read(struct log_disk *disk, int handle, void *data, size_t siz
 		wait_for(disk, READS, "read");
 	else if (node->waits.cold && waits_hangs(node))
 		return -EAGAIN;
-	return inner.read(disk, handle, data, size, position, wait);
+	if (node->waits.outage_until_us > node->sim->world.now_us && !node->waits.checker_reads)
+		memory_disk_fail_reads(node->memory, node->waits.outage_files);
+	const ssize_t count = inner.read(disk, handle, data, size, position, wait);
+	memory_disk_fail_reads(node->memory, NULL);
+	return count;
+}
+
+static void end_outage(struct node *node)
+{
+	if (node->waits.outage_until_us > node->sim->world.now_us)
+		node->waits.outage_until_us = node->sim->world.now_us;
+}
+
+/* No outage is longer than a member's patience, and no time passes within a call. */
+static void on_pause(struct log_disk *disk, unsigned ms)
+{
+	wait_for(disk, READS, "pause");
+	end_outage(node_of_disk(disk));
 }
 
 static int on_write(struct log_disk *disk, int handle, const void *data, size_t size, uint64_t position)
@@ -166,6 +185,7 @@ void waits_watch(struct node *node)
 	disk->remove = on_remove;
 	disk->sync_folder = on_sync_folder;
 	disk->list = on_list;
+	disk->pause = on_pause;
 }
 
 /* ---- The disk's state ---- */
@@ -188,8 +208,23 @@ void waits_crawl(struct node *node, uint64_t sync_us, uint64_t us)
 	world_trace(world, "%s's disk takes %u ms for a sync", node->name, (unsigned)(sync_us / WORLD_MS));
 }
 
+void waits_fail_reads(struct node *node, const char *files, uint64_t us)
+{
+	struct world *world = &node->sim->world;
+	sim_count(node->sim, FAULT_OUTAGE);
+	node->waits.outage_until_us = world->now_us + us;
+	node->waits.outage_files = files;
+	world_trace(world, "%s cannot read *%s* for %u ms", node->name, files, (unsigned)(us / WORLD_MS));
+}
+
+bool waits_outage(const struct node *node)
+{
+	return node->waits.outage_until_us != 0 && node->sim->world.now_us < node->waits.outage_until_us + RECOVERY_US;
+}
+
 void waits_end(struct node *node)
 {
+	end_outage(node);
 	node->waits.hung_until_us = node->waits.crawl_until_us = 0;
 }
 

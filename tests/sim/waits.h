@@ -17,6 +17,9 @@ struct waits {
 	uint64_t hung_until_us;
 	bool cold; /* while it hangs, reads do too: nothing is cached */
 	uint64_t crawl_until_us, sync_us;
+	uint64_t outage_until_us; /* reads fail until then; 0: they never have */
+	const char *outage_files; /* of the files whose paths contain this */
+	bool checker_reads;       /* but not for the checker */
 	uint64_t blocked_until_us; /* the event loop is in a call of the disk */
 	unsigned off_loop;         /* not 0: the calls are those of another thread, of a start, or of the checker */
 	uint64_t owed_us;          /* what the syncs of those calls take */
@@ -27,6 +30,10 @@ void waits_watch(struct node *node);
 /* The disk hangs, or crawls, for at most so long. */
 void waits_hang(struct node *node, uint64_t us);
 void waits_crawl(struct node *node, uint64_t sync_us, uint64_t us);
+/* It fails the reads of those files for at most so long. */
+void waits_fail_reads(struct node *node, const char *files, uint64_t us);
+/* Whether it does, or did so lately that the member need not know better yet. */
+bool waits_outage(const struct node *node);
 /* It works again. A blocked event loop still waits as long as it was told. */
 void waits_end(struct node *node);
 bool waits_hangs(const struct node *node);

@@ -185,7 +185,7 @@ static bool well_refused(const struct keys_change *call, const struct check_log 
 	case -EUCLEAN:
 		return check_absence(node, call->change.log, status);
 	case -EIO:
-		return node->troubled || schedule_damaged(node);
+		return node->troubled || waits_outage(node) || schedule_damaged(node);
 	case -ENOSPC:
 		return schedule_was_full(node->sim);
 	case -EPROTONOSUPPORT:

@@ -133,7 +133,7 @@ static bool is_found_by_time(const struct keys_read *asked, const struct check_l
 			return false;
 	/* A search that meets a record which cannot be read ends too early (cluster/logs/seek.c). */
 	return found >= check_end_at(log, asked->since) || log->records[found].time_ns >= time_ns ||
-	       asked->node->troubled || schedule_damaged(asked->node);
+	       asked->node->troubled || waits_outage(asked->node) || schedule_damaged(asked->node);
 }
 
 /* ---- Answers ---- */
@@ -159,7 +159,7 @@ static bool is_right(const struct keys_read *asked, const struct check_log *log,
 	case -EUCLEAN:
 		return check_absence(node, read->log, status);
 	case -EIO:
-		return node->troubled || schedule_damaged(node);
+		return node->troubled || waits_outage(node) || schedule_damaged(node);
 	default:
 		return status == -ETIMEDOUT || status == -ESHUTDOWN || status == -EHOSTUNREACH;
 	}
