@@ -174,6 +174,29 @@ static void a_flipped_bit_costs_its_block_until_that_is_replaced(void **state)
 	many_destroy(many);
 }
 
+static void a_flipped_bit_anywhere_costs_at_most_256_kib_of_consecutive_records(void **state)
+{
+	const struct source source = {3 * BLOCK_COUNT, UINT32_MAX};
+	uint32_t most = 0;
+	size_t size;
+	free(encode(&source, &size));
+	for (size_t step = 0; step <= 16; step++) {
+		struct many *const many = create(&source);
+		uint32_t lost = 0, last = 0;
+		damage_flip(many->memory, MANY_PACK, (size - 1) * step / 16);
+		for (uint32_t offset = 0; offset < source.count; offset++) {
+			if (read_record(many, &source, offset, true) == 0)
+				continue;
+			assert_true(lost == 0 || offset == last + 1);
+			last = offset;
+			lost++;
+		}
+		most = lost > most ? lost : most;
+		many_destroy(many);
+	}
+	assert_in_range(most * RECORD_SIZE, 250 << 10, 256 << 10);
+}
+
 static void scrub(struct many *many)
 {
 	struct log_scrub pass = {0};
@@ -284,6 +307,7 @@ int main(void)
 		cmocka_unit_test(the_stream_has_the_plain_bytes_at_their_positions),
 		cmocka_unit_test(the_cache_keeps_the_latest_blocks_and_an_answer_outlasts_them),
 		cmocka_unit_test(a_flipped_bit_costs_its_block_until_that_is_replaced),
+		cmocka_unit_test(a_flipped_bit_anywhere_costs_at_most_256_kib_of_consecutive_records),
 		cmocka_unit_test(a_block_that_unpacks_wrongly_is_damage_to_reads_and_to_the_scrub),
 		cmocka_unit_test(a_cached_block_does_not_hide_damage_that_the_scrub_has_found),
 		cmocka_unit_test(an_unknown_codec_or_a_huge_plain_size_is_refused),
