@@ -111,8 +111,8 @@ static bool take_retry(struct cluster *cluster)
 	tell_damage(cluster);
 	observe_event(OBSERVE_ERROR, "file_unreadable", OBSERVE_TEXT("path", scrub->retry.path),
 	              OBSERVE_TEXT("advice", "the file is kept, and may stop disk space from being freed. Check the "
-	                                     "disk. If this lasts, stop clogd and replace the file by a copy made with "
-	                                     "dd bs=4096 conv=noerror,sync, which gives up the unreadable pages"));
+	                                     "disk. For a bad sector that no other member repairs, trim its records or "
+	                                     "follow 'Unreadable files' in the manual's operate/disks.md"));
 	return true;
 }
 
@@ -140,11 +140,18 @@ void scrub_look(struct cluster *cluster)
 
 /* ---- Jobs ---- */
 
+static bool has_patience(const struct cluster *cluster)
+{
+	const uint64_t since_ms = cluster->scrub.unreadable_ms;
+	return since_ms == 0 || cluster_now(cluster) < since_ms + LOG_PATIENCE_MS;
+}
+
 static bool begin(struct cluster *cluster, struct log_scrub *which)
 {
 	struct scrub *scrub = &cluster->scrub;
 	const struct log_damage *damage;
 	struct log_job *job;
+	which->patient = has_patience(cluster);
 	which->time_ns = cluster->host->time_ns(cluster->host);
 	if (log_scrub_begin(cluster->log, which, &job) != 0 || job == NULL)
 		return false;
@@ -207,9 +214,7 @@ static bool begin_retry(struct cluster *cluster, uint64_t now_ms)
 
 bool scrub_awaits_disk(const struct cluster *cluster)
 {
-	const uint64_t since_ms = cluster->scrub.unreadable_ms;
-	return (since_ms == 0 || cluster_now(cluster) < since_ms + LOG_PATIENCE_MS) &&
-	       log_scrub_unreadable(cluster->log, &(struct log_scrub_place){0});
+	return has_patience(cluster) && log_scrub_unreadable(cluster->log, &(struct log_scrub_place){0});
 }
 
 bool scrub_unreadable(const struct cluster *cluster, uint64_t entry)

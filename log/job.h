@@ -96,9 +96,10 @@ struct log_job {
 	struct log_tail goal;
 	uint64_t goal_position;
 	bool sealed;             /* when it began: the index on the disk is checked too */
-	struct log_index *index; /* made anew from the store */
-	bool index_flawed;       /* the one on the disk is damaged, or lacks records that the store has */
+	bool index_flawed;       /* that is damaged, or lacks records that the store has */
 	bool unreadable;         /* as in struct recovery */
+	bool patient;            /* as in struct log_scrub */
+	struct log_index *index; /* made anew from the store */
 	struct log_damage *damage;
 	size_t damage_count, damage_capacity;
 	uint64_t mends; /* of the segment, when it began */

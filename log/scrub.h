@@ -54,6 +54,7 @@ struct log_scrub_cell {
 struct log_scrub {
 	struct log_scrub_place place; /* each job moves it on, also one that fails */
 	bool repairs;                 /* else nothing is written */
+	bool patient;                 /* an index whose state the disk fails to read is kept, not rebuilt without it */
 	bool resumes;                 /* each job saves the place for log_scrub_resume, without a sync */
 	uint64_t time_ns;             /* now, since 1970 */
 	const char *folder;           /* of the user's cells; one that is missing is passed over */

@@ -104,6 +104,7 @@ static int plan_segment(struct log *log, struct scrub_job *step)
 	if (!verify_plan(log, step->scrub->place.number, &step->job, &step->next.number) ||
 	    step->next.number > step->next.last_entry)
 		step->next.number = 0;
+	step->job.patient = step->scrub->patient;
 	if (step->job.segment != NULL)
 		end_mark(log, step->job.segment, &step->job.mark);
 	return 0;
@@ -204,7 +205,8 @@ bool log_scrub_unreadable(const struct log *log, struct log_scrub_place *place)
 	    (log->scrubbed.base_unreadable || log->scrubbed.head_unreadable))
 		return true;
 	for (size_t i = 0; from.stage <= LOG_SCRUB_SEGMENTS && i < log->segment_count; i++) {
-		*place = (struct log_scrub_place){.stage = LOG_SCRUB_SEGMENTS, .number = log->segments[i]->base.entry + 1};
+		place->stage = LOG_SCRUB_SEGMENTS;
+		place->number = log->segments[i]->base.entry + 1;
 		if (log->segments[i]->unreadable && (from.stage < LOG_SCRUB_SEGMENTS || place->number >= from.number))
 			return true;
 	}

@@ -59,8 +59,8 @@ bool verify_end(struct log *log, struct log_job *job);
 
 /* Notes an entry's term and type in the job that is `arg`. -ENOMEM. */
 int mend_note_entry(uint64_t entry, uint64_t term, enum log_type type, void *arg);
-/* Takes the job's index and damage for its segment, and its notes for the entries of job->mended. A complete index is not
- * replaced by one of an unreadable store. -ENOMEM. */
+/* Takes the job's index and damage for its segment, and its notes for the entries of job->mended. A complete index
+ * is not replaced by one of an unreadable store. -ENOMEM. */
 int mend_take(struct log *log, struct log_job *job);
 
 /* ---- cell.c ---- */

@@ -1,4 +1,5 @@
 /* Verifying: a segment is read from its beginning, as if its index had to be made anew. */
+#include "log/pages.h"
 #include "log/recover.h"
 #include "log/repair/scrub_job.h"
 #include "log/tail.h"
@@ -73,7 +74,9 @@ static int check_index(struct log_job *job, struct log_disk *reader)
 	struct index_footer footer = {0};
 	struct log_index *index;
 	segment_path(path, job->folder, job->segment->base.entry + 1, LOG_SUFFIX_INDEX);
+	const uint64_t missed = pages_missed();
 	int rc = index_load_footer(&footer, reader, path);
+	job->unreadable = job->patient && rc == -EBADMSG && pages_missed() != missed;
 	bool fits = rc == 0 && tail_same(&footer.base, &job->segment->base) && tail_same(&footer.end, &job->goal);
 	if (rc == 0)
 		rc = fits ? index_load(&index, reader, path) : -EBADMSG;
@@ -107,8 +110,8 @@ int verify_frames(struct log_job *job, struct log_disk *reader, int handle, cons
 		rc = verify_note_whole(job);
 	} else if (rc == 0 && job->sealed && !job->unreadable) {
 		rc = check_index(job, reader);
-		job->index_flawed = rc == -EBADMSG;
-		rc = job->index_flawed ? 0 : rc;
+		job->index_flawed = rc == -EBADMSG && !job->unreadable;
+		rc = rc == -EBADMSG ? 0 : rc;
 	}
 	return rc == 0 ? 0 : job_fail(job, path, "verifying", rc);
 }
@@ -151,7 +154,7 @@ static bool has_recovered(const struct log *log, const struct log_job *job)
 	bool doubted = job->index_flawed;
 	for (size_t i = 0; job->segment->unreadable && i < log->damage_count; i++)
 		doubted = doubted || log->damage[i].segment == job->segment->base.entry + 1;
-	return doubted && job->kind == JOB_SCRUB && job->damage_count == 0;
+	return doubted && job->kind == JOB_SCRUB && job->damage_count == 0 && !job->unreadable;
 }
 
 /* Takes in the result of a job that has succeeded. -ENOMEM. */
@@ -162,7 +165,8 @@ static int take_result(struct log *log, struct log_job *job, bool recovered)
 	int rc = 0;
 	if (recovered) {
 		const uint64_t first = segment->base.entry + 1;
-		job->mended = (struct log_damage){.segment = first, .first_entry = first, .last_entry = job->goal.entry};
+		job->mended = (struct log_damage){
+			.segment = first, .first_entry = first, .last_entry = job->goal.entry};
 		rc = mend_take(log, job);
 	} else if (job->index_flawed && sealed) {
 		index_destroy(segment->index);

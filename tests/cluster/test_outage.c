@@ -58,6 +58,7 @@ static void scrub_during(const char *files, size_t count, bool many)
 	harm_churn(8);
 	const unsigned lost = harm_count_lost(0);
 	several_pass(&several, OUTAGE_MS);
+	assert_int_equal(log_stateless(harm_cluster(0)->log), 0);
 	if (count == 1 && lost > 0)
 		assert_int_equal(progress_condition(harm_cluster(0)), SERVICE_DAMAGED);
 	memory_disk_fail_reads(memory_of(0), NULL);

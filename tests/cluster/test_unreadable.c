@@ -37,7 +37,7 @@ static bool spoil_one(size_t count, const char *path, size_t position, enum way 
 		return false;
 	if (way != RUNNING)
 		several_open(&several, 0);
-	several_pass(&several, PASSES_MS);
+	several_pass(&several, PASSES_MS + (strstr(path, ".index") != NULL ? LOG_PATIENCE_MS : 0));
 	several_lead(&several);
 	/* A running member cannot know what these said. */
 	const bool stays = way == RUNNING && (strstr(path, "/birth") != NULL || strstr(path, "/stamps") != NULL);

@@ -100,7 +100,7 @@ void schedule_outage(struct sim *sim)
 	static const char *const files[] = {"/log/", "/log/", ".store", ".store", ".pack", ".index"};
 	struct node *node = sim_any_up(sim);
 	const char *which = files[world_between(&sim->world, 0, sizeof files / sizeof files[0] - 1)];
-	if (node != NULL && schedule_may_last(sim))
+	if (node != NULL && !waits_outage(node) && schedule_may_last(sim))
 		waits_fail_reads(node, which, world_between(&sim->world, 1, 15) * WORLD_SECOND);
 }
 
