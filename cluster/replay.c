@@ -209,6 +209,8 @@ int entries_replay(struct cluster *cluster, struct clog_error *err)
 	/* What a trim has hidden is hidden again. */
 	if (cluster->machine.first_offset > 0 && !MUTANT(TRIM_FORGOTTEN))
 		entries_trim(cluster, cluster->machine.first_offset);
-	rc = served_load(cluster);
+	/* A replay that could not read some entries may know less than the table that is served. */
+	if (!cluster->machine.logs.lost || !catalog_active(&cluster->logs.served))
+		rc = served_load(cluster);
 	return rc == 0 ? extend(cluster, tail.entry, err) : clog_error_set(err, rc, "no memory for the table of logs");
 }
