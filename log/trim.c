@@ -172,8 +172,7 @@ int job_run_trim(struct log_job *job)
 	return rc == 0 ? 0 : job_fail(job, job->folder, "fsync of the folder", rc);
 }
 
-/* Damage in a segment that is gone is of no matter. */
-static void forget_damage(struct log *log, const struct log_segment *segment)
+void log_forget_damage(struct log *log, const struct log_segment *segment)
 {
 	size_t kept = 0;
 	for (size_t i = 0; i < log->damage_count; i++)
@@ -191,7 +190,7 @@ void job_end_trim(struct log *log, struct log_job *job)
 		log->reserve.copied = false;
 		log->reserve.due = log->reserve.due || !log->reserve.overflow;
 		segment->pins--;
-		forget_damage(log, segment);
+		log_forget_damage(log, segment);
 		log_drop_segment(log, segment);
 		/* Entries of terms and configurations below the base are not asked for any more; they are few and
 		 * stay. */

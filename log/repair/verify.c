@@ -180,6 +180,10 @@ static int take_result(struct log *log, struct log_job *job, bool recovered)
 		unseal(log, job);
 	const bool hides = segment->unreadable && segment->index != NULL && job->index != NULL &&
 	                   index_count_lost(segment->index) > index_count_lost(job->index);
+	/* Less may be damaged than was unreadable. A complete index shows that no term was guessed. */
+	if (segment->unreadable && job->damage_count > 0 && !job->unreadable && segment->index != NULL &&
+	    index_count_lost(segment->index) == 0)
+		log_forget_damage(log, segment);
 	segment->unreadable = job->unreadable || hides;
 	for (size_t i = 0; i < job->damage_count && rc == 0; i++)
 		rc = log_note_damage(log, &job->damage[i]);
