@@ -180,6 +180,7 @@ paths:
         default: {$ref: "#/components/responses/Error"}
     put:
       summary: Switches compression on or off. Switching it on raises the cluster's level to 4.
+      description: Damage that no other member can repair costs a block of up to 256 KiB of compressed records.
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Compression"}}}}
       responses:
         "200": {description: It is in force., content: {application/json: {schema: {$ref: "#/components/schemas/Compression"}}}}
