@@ -80,8 +80,8 @@ static int spare_young(struct cluster *cluster, const struct service_log *log, u
 		const int rc = lookup_record(cluster, LOG_READ_STAT, log->id, middle, &found);
 		if (rc == VERDICT_WAIT)
 			return rc;
-		/* Damage counts as old: the pass then meets it, and reports it. */
-		if (rc != 0 || found.record.time_ns + (uint64_t)PLAN_HISTORY_MS * NS_PER_MS <= now_ns ||
+		/* An unreadable record is old only if a later one is. The pass then meets it, and reports it. */
+		if ((rc == 0 && found.record.time_ns + (uint64_t)PLAN_HISTORY_MS * NS_PER_MS <= now_ns) ||
 		    MUTANT(PASS_TAKES_YOUNG))
 			low = middle + 1;
 		else

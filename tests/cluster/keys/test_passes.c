@@ -181,6 +181,20 @@ static void history_stays_for_an_hour_and_for_named_readers(void **state)
 	assert_int_equal(log_now().first_offset, 300);
 }
 
+static void history_that_cannot_be_read_for_a_while_is_not_taken_for_old(void **state)
+{
+	keyed_found(1);
+	for (unsigned i = 0; i < 30; i++)
+		keyed_put_many(0, 0, 10, 10000, 'a');
+	memory_disk_fail_reads(several_member(&several, 0)->memory, ".store");
+	several_pass(&several, 15000);
+	memory_disk_fail_reads(several_member(&several, 0)->memory, NULL);
+	several_pass(&several, 15000);
+	assert_int_equal(log_now().first_offset, 0);
+	skip_time(PLAN_HISTORY_MS / 1000);
+	assert_int_equal(log_now().first_offset, 299);
+}
+
 static void a_pass_that_was_asked_for_stops_only_at_a_reader_with_keep(void **state)
 {
 	struct service_reader plain;
@@ -314,6 +328,7 @@ int main(void)
 		several_test(a_trim_drops_current_values_only_where_the_flags_say_so),
 		several_test(a_tombstone_goes_a_day_after_the_last_older_value),
 		several_test(history_stays_for_an_hour_and_for_named_readers),
+		several_test(history_that_cannot_be_read_for_a_while_is_not_taken_for_old),
 		several_test(a_pass_that_was_asked_for_stops_only_at_a_reader_with_keep),
 		several_test(a_retention_limits_the_history_and_spares_current_values),
 		several_test(with_expire_keys_a_retention_drops_the_oldest_values),
