@@ -164,6 +164,16 @@ static bool may_have_ended(const struct check_append *append)
 	return false;
 }
 
+/* The checker cannot know a committed entry that only a member with a bad sector has shown so far. */
+static uint64_t committed_end(const struct check_append *append)
+{
+	struct service_log shown;
+	if (look_commit(append->node->cluster) > append->sim->check.last &&
+	    service_log(append->node->service, append->log, &shown) == 0)
+		return shown.next_offset;
+	return append->sim->check.logs[append->log].next_offset;
+}
+
 /* Whether the reason to refuse it is one. */
 static bool well_refused(const struct check_append *append, int status)
 {
@@ -171,7 +181,7 @@ static bool well_refused(const struct check_append *append, int status)
 	bool conditional = append->expected != SERVICE_ANYWHERE;
 	switch (status) {
 	case -EEXIST:
-		return conditional && sim->check.logs[append->log].next_offset > append->expected;
+		return conditional && committed_end(append) > append->expected;
 	case -ENXIO:
 		return conditional && append->floor < append->expected;
 	case -EKEYEXPIRED:
