@@ -158,6 +158,8 @@ static void place(struct sim *sim, struct check_append *append)
 		            "append %" PRIu64 " is committed at %" PRIu64 ", and was to be at %" PRIu64 " or nowhere",
 		            append->number, offset, append->expected);
 	space_check_placed(append);
+	if (append->stream != NULL || append->attributed)
+		pairs_use(sim, append->log, append->stream != NULL ? FEATURE_PRODUCERS : FEATURE_ATTRIBUTES);
 	append->node->committed_us = world->now_us;
 	append->placed = true;
 	append->place = offset;
@@ -179,6 +181,7 @@ void check_add_record(struct sim *sim, struct check_log *log, const struct log_f
 	log->records[log->next_offset++] = record;
 	log->stream_size += record.size;
 	keys_store(sim, log, frame, item);
+	pairs_note(sim, log);
 }
 
 /* It goes to the end of the log that it was sent to, whatever the frame's runs say; to a removed log it is void. Only a

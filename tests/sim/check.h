@@ -120,6 +120,10 @@ struct check_log {
 	uint64_t acknowledged; /* the offset after the highest one that was acknowledged */
 	uint64_t trimmed;      /* an acknowledged trim asked for that */
 	uint64_t retain_bytes, retain_ns, cap;
+	uint64_t least_cap;     /* that was asked for; 0: none */
+	unsigned flags;         /* by their bits in service/flags.h */
+	bool whole_parts_asked;
+	uint64_t features_used; /* those that are events, as FEATURE_BIT */
 	uint64_t least_kept;   /* bytes that any retention asked for left; UINT64_MAX while there was none */
 	uint64_t forgotten;    /* the last entry that moved or removed its SERVICE_REDRIVE_READER */
 	/* Compaction. */
@@ -269,6 +273,12 @@ void check_end_answer(struct node *node, uint32_t id, uint64_t value, uint64_t f
 uint64_t check_position(const struct check_log *log, uint64_t offset);
 /* The log's next offset after an entry. */
 uint64_t check_end_at(const struct check_log *log, uint64_t entry);
+/* Whether the flag that this command sets is on. */
+bool check_has_flag(const struct check_log *log, enum service_command_kind kind);
+/* Whether a log is shown with its flags, its retention and its cap. */
+bool check_same_settings(const struct check_log *log, const struct service_log *shown);
+/* Whether the retention that is in force may drop the records below the offset. */
+bool check_retention_allows(const struct check_log *log, uint64_t offset);
 /* Whether rot hides entries from the checker that some member holds for committed. */
 bool check_lags(const struct sim *sim);
 /* Takes a committed command into the truth's logs. */
@@ -289,6 +299,7 @@ bool check_unreadable(struct node *node, struct service_read *found);
 /* ---- check_readers.c ---- */
 
 bool check_reader_exists(const struct sim *sim, uint32_t id);
+bool check_same_delivery(const struct service_delivery *a, const struct service_delivery *b);
 /* The lowest place of the log's readers with `keep`; UINT64_MAX when it has none. */
 uint64_t check_kept(const struct sim *sim, uint32_t log);
 /* Takes a committed command into the truth's readers. */
@@ -299,7 +310,7 @@ void check_hold(const struct holder *holder);
 void check_hung(struct holder *holder, uint64_t timeout_us);
 /* What a member says of a reader's holder is of that process. */
 void check_label(const struct node *node, uint32_t reader);
-/* A log is about to be trimmed to the offset: counts what its readers lose. */
+/* A log is about to be trimmed to the offset: counts what its readers lose. A pass needs a limit as its reason. */
 void check_skipped(struct sim *sim, uint32_t log, uint64_t offset, bool by_pass);
 void check_handled(const struct holder *holder, uint64_t first);
 /* Whether it holds its reader, at a member that has had time to notice a lapse. */

@@ -201,7 +201,7 @@ static bool well_refused(const struct check_append *append, int status)
 	case -ENODATA:
 		return append->of->key_count == 0 && sim->check.logs[append->log].compact_asked;
 	case -EDQUOT:
-		return space_may_refuse(append);
+		return space_may_refuse(append->sim, &sim->check.logs[append->log]);
 	case -ENOSPC:
 		return schedule_was_full(sim);
 	case -EHOSTUNREACH:

@@ -50,11 +50,17 @@ static bool logs_settled(struct node *node, const char **why)
 		*why = "a member does not show what is compacted";
 		if (!keys_shown(check, &shown))
 			return false;
+		*why = "a member does not show the settings of a log";
+		if (!check_same_settings(log, &shown))
+			return false;
+		*why = "a compacted log stays at its cap, although few of its bytes are current values";
+		if (log->cap != 0)
+			return false;
 		*why = "a member does not show all records";
 		if (shown.next_offset != log->next_offset)
 			return false;
 		*why = "a member shows what was trimmed";
-		if (shown.first_offset < log->trimmed)
+		if (shown.first_offset < parts_floor(log, log->trimmed))
 			return false;
 	}
 	*why = "a member does not show the readers as they are";
@@ -275,4 +281,5 @@ void check_finally(struct sim *sim)
 		check_producer_finally(append);
 	}
 	keys_check_finally(sim);
+	refusals_check_finally(sim);
 }

@@ -22,6 +22,24 @@ uint64_t check_end_at(const struct check_log *log, uint64_t entry)
 	return offset;
 }
 
+bool check_has_flag(const struct check_log *log, enum service_command_kind kind)
+{
+	return log->flags >> service_command_row(kind)->bit & 1;
+}
+
+bool check_same_settings(const struct check_log *log, const struct service_log *shown)
+{
+	return service_log_flags(shown) == log->flags && shown->retain_bytes == log->retain_bytes &&
+	       shown->retain_ns == log->retain_ns && shown->cap == log->cap;
+}
+
+/* schedule_clock.c judges ages. */
+bool check_retention_allows(const struct check_log *log, uint64_t offset)
+{
+	return log->retain_ns != 0 ||
+	       (log->retain_bytes != 0 && log->stream_size - check_position(log, offset) >= log->retain_bytes);
+}
+
 static bool outlives(const struct check_log *log, uint64_t entry)
 {
 	return log->removed == 0 || log->removed > entry;
@@ -71,7 +89,7 @@ static void take_trim(struct sim *sim, const struct control *control)
 		world_break(&sim->world, "raising the level moves the log's beginning to %" PRIu64, control->offset);
 	if (control->type == CONTROL_TRIM_LOG && control->offset > log->trim_asked) {
 		sim->counts.events[SIM_EXPIRED]++;
-		if (log->stream_size - position < log->least_kept)
+		if (!check_retention_allows(log, control->offset))
 			world_break(&sim->world, "log %u is trimmed to %" PRIu64 " without reason", control->log,
 			            control->offset);
 		if (control->offset > check_kept(sim, control->log))
@@ -102,6 +120,18 @@ static void take_retention(struct check_log *log, const struct control *control)
 	log->retain_ns = control->retain_ns;
 }
 
+static void take_settings(struct sim *sim, const struct control *control)
+{
+	struct check_log *log = &sim->check.logs[control->log];
+	if (control->type == CONTROL_LOG_FLAG)
+		log->flags = (log->flags & ~(1U << control->flag)) | (unsigned)control->on << control->flag;
+	for (uint32_t id = 0; control->type == CONTROL_RAISE && id < sim->check.log_count; id++)
+		if (features_on(sim, FEATURE_LEVELS))
+			pairs_use(sim, id, FEATURE_LEVELS);
+	space_take(sim, control);
+	refusals_take(sim, control);
+}
+
 void check_logs_take(struct sim *sim, const struct log_frame *frame)
 {
 	struct catalog_change change;
@@ -114,7 +144,7 @@ void check_logs_take(struct sim *sim, const struct log_frame *frame)
 	            control.offset);
 	sim->counts.events[SIM_RAISED] += control.type == CONTROL_LEVEL;
 	if (control.log < CHECK_LOGS_MAX)
-		space_take(sim, &control);
+		take_settings(sim, &control);
 	if (control.log >= CHECK_LOGS_MAX)
 		world_break(&sim->world, "a command names log %u, and not so many were asked for", control.log);
 	else if (keys_take_control(sim, &control, change.header.time_ns))
@@ -334,7 +364,7 @@ static bool is_right(const struct node *node, const struct service_command *comm
 		                             command->cluster_level <= catalog_level(&check->machine.logs)
 		                   : status != -EINVAL;
 	if (command->kind == SERVICE_TRIM)
-		return status == 0 ? log->era.start >= command->offset
+		return status == 0 ? log->era.start >= parts_floor(log, command->offset)
 		                   : status != -EINVAL && (status != -EPERM || log->compact_asked);
 	if (command->kind != SERVICE_CREATE_LOG && command->kind != SERVICE_FIND_LOG)
 		return true;
@@ -369,7 +399,8 @@ void check_fill(const struct check_append *append, uint32_t i, unsigned char *da
 	dice_init(&dice, append->number * CHECK_COUNT_MAX + i);
 	const uint32_t size = append->sizes[i] - 16;
 	/* Whole stretches of appends stay random, so that some blocks do not shrink. */
-	const uint32_t random = append->sim->space.compressed && append->number / 64 % 4 != 0 ? size / 8 : size;
+	const bool shrinks = features_on(append->sim, FEATURE_COMPRESSION) && append->number / 64 % 4 != 0;
+	const uint32_t random = shrinks ? size / 8 : size;
 	dice_fill(&dice, data + 16, random);
 	memset(data + 16 + random, 'x', size - random);
 	if (check_has_newline(append, i))

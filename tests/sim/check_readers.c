@@ -17,6 +17,17 @@ bool check_reader_exists(const struct sim *sim, uint32_t id)
 	return reader->placed != 0 && !reader->removed && sim->check.logs[reader->log].removed == 0;
 }
 
+bool check_same_delivery(const struct service_delivery *a, const struct service_delivery *b)
+{
+	const unsigned set = service_delivery_settings(a);
+	for (size_t i = 0; i < SERVICE_DELIVERY_ROWS; i++) {
+		const struct service_delivery_field *field = &service_delivery_fields[i];
+		if ((set & field->mask) != 0 && service_delivery_value(a, field) != service_delivery_value(b, field))
+			return false;
+	}
+	return set == service_delivery_settings(b);
+}
+
 uint64_t check_kept(const struct sim *sim, uint32_t log)
 {
 	uint64_t least = UINT64_MAX;
@@ -116,15 +127,21 @@ void check_readers_take(struct sim *sim, const struct control *control)
 
 void check_skipped(struct sim *sim, uint32_t log, uint64_t offset, bool by_pass)
 {
+	const struct check_log *from = &sim->check.logs[log];
+	const bool limited = check_retention_allows(from, offset) || space_is_short(sim, from);
+	parts_check_cut(sim, from, offset, by_pass);
 	for (uint32_t id = 1; id < CHECK_READERS_MAX; id++) {
 		struct check_reader *reader = &sim->check.readers[id];
 		if (!check_loses(sim, id, log, by_pass))
 			continue;
 		const uint64_t before = reader->skipped;
-		for (uint64_t at = sim->check.logs[log].first_offset; at < offset; at++)
+		for (uint64_t at = from->first_offset; at < offset; at++)
 			reader->skipped += at >= reader->offset &&
 			                   !(at < reader->job_count && reader->jobs[at].acknowledged);
 		sim->counts.events[SIM_SKIPPED] += reader->skipped > before;
+		if (by_pass && !limited && reader->skipped > before)
+			world_break(&sim->world, "a pass of log %u drops jobs of reader %u, and no limit asks for that",
+			            log, id);
 	}
 }
 
@@ -202,10 +219,8 @@ bool check_readers_shown(const struct node *node)
 		if (shows &&
 		    (shown.log != reader->log || shown.offset != reader->offset || shown.keep != reader->keep ||
 		     shown.handled != check_acknowledged(reader) || shown.skipped != reader->skipped ||
-		     shown.of_group != reader->of_group || shown.delivery.in_flight != reader->delivery.in_flight ||
-		     shown.delivery.attempts != reader->delivery.attempts || shown.paused != (reader->paused_us != 0) ||
-		     shown.delivery.retry_most_ns != reader->delivery.retry_most_ns ||
-		     shown.delivery.delay_ns != reader->delivery.delay_ns || shown.failing != check_failing(reader)))
+		     shown.of_group != reader->of_group || shown.paused != (reader->paused_us != 0) ||
+		     !check_same_delivery(&shown.delivery, &reader->delivery) || shown.failing != check_failing(reader)))
 			return false;
 	}
 	return true;

@@ -24,6 +24,7 @@ struct request {
 	struct node *node;
 	uint64_t life;
 	uint64_t floor;
+	size_t call; /* of a command: its number in refusals.c */
 	uint64_t since; /* the last entry that was applied anywhere */
 };
 
@@ -75,11 +76,11 @@ bool client_give(struct node *node, struct client *client, struct check_append *
 {
 	struct sim *sim = node->sim;
 	struct service_builder builder = {0};
-	/* In half of the lives with many logs, and once they have run for a while at the lower levels. */
+	/* Only once the life has run for a while at the lower levels. */
 	if (append == append->of) {
 		keys_dress(append);
 		append->attributed = append->key_count > 0 ||
-		                     (client != NULL && sim->many && sim->options.seed % 4 == 3 &&
+		                     (client != NULL && features_on(sim, FEATURE_ATTRIBUTES) &&
 		                      append->number > sim->options.seed % 50 && append->number % 3 != 0);
 	}
 	build(append->of, &builder);
@@ -250,6 +251,8 @@ static void answer_command(struct request *request, int status)
 	}
 	if (hear && status == 0 && command->kind == SERVICE_TRIM && command->offset > log->trimmed)
 		log->trimmed = command->offset;
+	if (hear)
+		refusals_answer(sim, request->call, status);
 	if (hear && status == 0 && command->kind == SERVICE_SET) {
 		check_member(request->node);
 		check_set(request->node, command->value);
@@ -279,6 +282,8 @@ static void send_command(struct node *node, struct client *client, const struct 
 		.sim = sim, .client = client, .node = node, .life = node->life, .floor = log->acknowledged};
 	request->command = *command;
 	request->since = sim->check.applied;
+	request->call = refusals_ask(sim, command);
+	log->whole_parts_asked = log->whole_parts_asked || command->kind == SERVICE_WHOLE_PARTS;
 	if (command->kind == SERVICE_TRIM && command->offset > log->trim_asked)
 		log->trim_asked = command->offset;
 	log->compact_asked = log->compact_asked || command->kind == SERVICE_COMPACT;
@@ -324,8 +329,7 @@ static void set(struct client *client)
 	                                       : world_between(world, 1, world_chance(world, 50) ? sizeof value : 100);
 	for (size_t i = 0; i < size && i < 8; i++)
 		value[i] = (unsigned char)world_between(world, 0, 255);
-	/* In few lives, so that in the others the level rises step by step. */
-	const bool raises = client->sim->many && client->sim->options.seed % 32 == 5;
+	const bool raises = features_on(client->sim, FEATURE_LEVELS) && world_chance(world, 100);
 	client_ask(client->node, client,
 	           &(struct service_command){.kind = SERVICE_SET,
 	                                     .set = {key, value, size, .level = raises ? SERVICE_LEVEL_MAX : 0}});
@@ -384,7 +388,7 @@ static void fire(void *arg, uint64_t token)
 void client_start(struct sim *sim)
 {
 	struct world *world = &sim->world;
-	sim->client_count = (unsigned)world_between(world, 1, sim->keyed ? 2 : SIM_CLIENTS_MAX);
+	sim->client_count = (unsigned)world_between(world, 1, features_on(sim, FEATURE_COMPACT) ? 2 : SIM_CLIENTS_MAX);
 	bool busy = world_chance(world, 40);
 	for (unsigned i = 0; i < sim->client_count; i++) {
 		struct client *client = &sim->clients[i];

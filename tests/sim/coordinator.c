@@ -192,6 +192,6 @@ void coordinator_start(struct sim *sim)
 {
 	struct world *world = &sim->world;
 	coordinator_start_rosters(sim);
-	if (sim->many && sim_checks(sim, SIM_CHECK_READERS) && world_chance(world, 500))
+	if (features_on(sim, FEATURE_GROUPS))
 		world_after(world, world_between(world, 0, 5 * WORLD_SECOND), fire, sim, 0);
 }

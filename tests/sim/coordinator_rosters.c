@@ -166,6 +166,6 @@ static void fire(void *arg, uint64_t token)
 
 void coordinator_start_rosters(struct sim *sim)
 {
-	if (sim_checks(sim, SIM_CHECK_READERS) && world_chance(&sim->world, 500))
+	if (sim->many ? features_on(sim, FEATURE_GROUPS) : world_chance(&sim->world, 500))
 		world_after(&sim->world, world_between(&sim->world, 0, WORLD_SECOND), fire, sim, 0);
 }

@@ -1,8 +1,8 @@
 #include "tests/sim/faults.h"
 
-const char *fault_name(enum fault fault)
+const char *fault_name(unsigned fault)
 {
-	static const char *const names[FAULT_COUNT] = {
+	static const char *const names[FAULT_COUNT + 1] = {
 		[FAULT_LOSS] = "loss",
 		[FAULT_DUPLICATE] = "duplicate",
 		[FAULT_DISORDER] = "disorder",

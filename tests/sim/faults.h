@@ -46,8 +46,8 @@ enum fault {
 	FAULT_COUNT
 };
 
-/* "loss", "duplicate" and so on. Static. */
-const char *fault_name(enum fault fault);
+/* "loss", "duplicate" and so on; NULL for FAULT_COUNT. Static. */
+const char *fault_name(unsigned fault);
 #define FAULT_BIT(fault) (UINT64_C(1) << (fault))
 #define FAULTS_ALL (FAULT_BIT(FAULT_COUNT) - 1)
 

@@ -176,7 +176,7 @@ static void command(struct node *node)
 		check_move_asked(&sim->check.readers[id], asked.offset);
 	} else {
 		asked.kind = SERVICE_KEEP_READER;
-		asked.on = world_chance(world, 700);
+		asked.on = features_on(sim, FEATURE_KEEP) && world_chance(world, 700);
 	}
 	if (asked.kind == SERVICE_CREATE_READER || holder_knows(node, id))
 		client_command(node, &asked);
@@ -196,7 +196,7 @@ static void fire_command(void *arg, uint64_t token)
 void holder_start(struct sim *sim)
 {
 	struct world *world = &sim->world;
-	if (!sim->many || !sim_checks(sim, SIM_CHECK_READERS) || !world_chance(world, 700))
+	if (!features_on(sim, FEATURE_READERS))
 		return;
 	sim->holder_count = (unsigned)world_between(world, 2, HOLDERS_MAX);
 	for (unsigned i = 0; i < sim->holder_count; i++) {

@@ -1,6 +1,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tests/sim/queue/jobs.h"
 #include "tests/sim/queue/letters.h"
 #include "tests/sim/sim.h"
 
@@ -16,12 +17,8 @@ bool sim_checks(const struct sim *sim, enum sim_check check)
 
 const char *sim_check_name(unsigned i)
 {
-	static const char *const names[SIM_CHECK_COUNT + 1] = {[SIM_CHECK_READERS] = "readers",
-	                                                       [SIM_CHECK_PROGRESS] = "progress",
-	                                                       [SIM_CHECK_HEALTH] = "health",
-	                                                       [SIM_CHECK_LOOP] = "loop",
-	                                                       [SIM_CHECK_WORKERS] = "workers",
-	                                                       [SIM_CHECK_PRODUCERS] = "producers"};
+	static const char *const names[SIM_CHECK_COUNT + 1] = {
+		[SIM_CHECK_PROGRESS] = "progress", [SIM_CHECK_HEALTH] = "health", [SIM_CHECK_LOOP] = "loop"};
 	return names[i];
 }
 
@@ -71,12 +68,15 @@ void sim_add(struct sim_counts *total, const struct sim_counts *counts)
 		total->waits[i] += counts->waits[i];
 	for (unsigned i = 0; i < SIM_EVENT_COUNT; i++)
 		total->events[i] += counts->events[i];
+	for (unsigned i = 0; i < FEATURE_COUNT; i++)
+		for (unsigned k = 0; k < FEATURE_COUNT; k++)
+			total->pairs[i][k] += counts->pairs[i][k];
 }
 
 static void begin(struct sim *sim)
 {
-	sim->many = sim->options.logs == SIM_BY_SEED ? sim->options.seed % 2 == 1 : sim->options.logs != SIM_ONE_LOG;
-	sim->keyed = sim->options.logs == SIM_BY_SEED ? sim->options.seed % 6 == 1 : sim->options.logs == SIM_KEYED_LOGS;
+	sim->many = features_many_logs(&sim->options);
+	sim->features.on = features_draw(&sim->options);
 	draw_size(sim);
 	net_init(sim);
 	check_init(sim);
@@ -87,11 +87,15 @@ static void begin(struct sim *sim)
 	client_start(sim);
 	holder_start(sim);
 	worker_start(sim);
+	jobs_start(sim);
 	letters_start(sim);
 	producer_start(sim);
 	coordinator_start(sim);
 	keys_life_start(sim);
 	space_start(sim);
+	operator_start(sim);
+	refusals_start(sim);
+	backups_start(sim);
 }
 
 static void end(struct sim *sim)
@@ -104,6 +108,7 @@ static void end(struct sim *sim)
 	for (unsigned i = 0; i < NET_NODES_MAX; i++)
 		node_finish(&sim->nodes[i]);
 	net_finish(sim);
+	refusals_finish(sim);
 	keys_life_finish(sim);
 	check_finish(sim);
 	world_finish(&sim->world);

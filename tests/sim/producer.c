@@ -119,7 +119,7 @@ static void fire(void *arg, uint64_t token)
 void producer_start(struct sim *sim)
 {
 	struct world *world = &sim->world;
-	if (!sim->many || sim->options.seed % 4 != 3 || !sim_checks(sim, SIM_CHECK_PRODUCERS))
+	if (!features_on(sim, FEATURE_PRODUCERS))
 		return;
 	const unsigned fickle = world_chance(world, 400) ? 100 : 5;
 	for (uint64_t i = world_between(world, 1, PRODUCER_COUNT_MAX); i-- > 0;) {

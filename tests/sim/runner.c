@@ -40,32 +40,38 @@ static void limit_time(unsigned seconds)
 	setitimer(ITIMER_PROF, &(struct itimerval){.it_value.tv_sec = seconds}, NULL);
 }
 
-static bool fails_with(struct sim_options options, uint64_t faults)
+static bool fails(const struct sim_options *options)
 {
 	struct sim_counts counts = {0};
 	struct clog_error broken;
 	uint64_t us, hash;
-	options.faults = faults;
-	return !sim_live(&options, &counts, &broken, &us, &hash);
+	limit_time(SEED_S_MAX);
+	return !sim_live(options, &counts, &broken, &us, &hash);
 }
 
-/* Which kinds of faults the failure needs: tries without each. */
-static uint64_t shrink(const struct sim_options *options)
+void runner_shrink(struct sim_options *options)
 {
-	uint64_t faults = options->faults;
-	for (unsigned i = 0; i < FAULT_COUNT; i++)
-		if ((faults & FAULT_BIT(i)) && fails_with(*options, faults & ~FAULT_BIT(i)))
-			faults &= ~FAULT_BIT(i);
-	return faults;
+	for (unsigned i = 0; i < FAULT_COUNT; i++) {
+		struct sim_options fewer = *options;
+		fewer.faults &= ~FAULT_BIT(i);
+		if (fewer.faults != options->faults && fails(&fewer))
+			*options = fewer;
+	}
+	for (unsigned i = 0; i < FEATURE_COUNT; i++) {
+		struct sim_options fewer = *options;
+		fewer.features_off |= FEATURE_BIT(i);
+		if (!(features_draw(options) & FEATURE_BIT(i)) || fails(&fewer))
+			*options = fewer;
+	}
 }
 
-/* Prints an option with the kinds of faults as its value. */
-static void print_faults(const char *option, uint64_t faults)
+/* Prints an option whose value is a set of faults or features. */
+static void print_set(const char *option, uint64_t set, const char *(*name_at)(unsigned i))
 {
-	printf(" %s %s", option, faults == 0 ? "none" : "");
-	for (unsigned i = 0; i < FAULT_COUNT; i++)
-		if (faults & FAULT_BIT(i))
-			printf("%s%s", fault_name((enum fault)i), faults >> i > 1 ? "," : "");
+	printf(" %s %s", option, set == 0 ? "none" : "");
+	for (unsigned i = 0; name_at(i) != NULL; i++)
+		if (set >> i & 1)
+			printf("%s%s", name_at(i), set >> i > 1 ? "," : "");
 }
 
 /* Prints the command that lives through the same life again. */
@@ -75,15 +81,19 @@ static void print_replay(const struct sim_options *options, uint64_t seed)
 	                                   [SIM_ONE_LOG] = " --logs one",
 	                                   [SIM_MANY_LOGS] = " --logs many",
 	                                   [SIM_KEYED_LOGS] = " --logs keys"};
-	printf("  replay: CLOG_TRACE=1 dev/sim%s%s", logs[options->logs], options->compressed ? " --compress" : "");
+	printf("  replay: CLOG_TRACE=1 dev/sim%s", logs[options->logs]);
 	if (options->mutant != NULL)
 		printf(" --mutant %s", options->mutant->name);
 	if (options->members != 0)
 		printf(" --members %u", options->members);
 	if (options->faults != FAULTS_ALL)
-		print_faults("--faults", options->faults);
+		print_set("--faults", options->faults, fault_name);
 	if (options->forced != 0)
-		print_faults("--force", options->forced);
+		print_set("--force", options->forced, fault_name);
+	if (options->features_off != 0)
+		print_set("--features", FEATURES_ALL & ~options->features_off, features_name);
+	if (options->features_forced != 0)
+		print_set("--force", options->features_forced, features_name);
 	for (unsigned i = 0; i < SIM_CHECK_COUNT; i++)
 		if (options->skipped & 1U << i)
 			printf(" --skip %s", sim_check_name(i));
@@ -100,9 +110,11 @@ static void tell_failure(const struct sim_options *options, const struct clog_er
 
 static void tell_needs(const struct sim_options *options)
 {
-	const uint64_t faults = shrink(options);
+	struct sim_options least = *options;
+	runner_shrink(&least);
 	printf("  seed %" PRIu64 " fails already with", options->seed);
-	print_faults("--faults", faults);
+	print_set("--faults", least.faults, fault_name);
+	print_set("--features", features_draw(&least), features_name);
 	printf("\n");
 	fflush(stdout);
 }
@@ -131,7 +143,6 @@ static void live(struct process *worker, const struct runner_options *options)
 	if (options->quiet)
 		return;
 	tell_failure(&sim, &broken, us);
-	limit_time(FAULT_COUNT * SEED_S_MAX);
 	if (!options->brief)
 		tell_needs(&sim);
 }

@@ -10,7 +10,7 @@ struct runner_options {
 	unsigned processes;
 	bool stops; /* at the first failure */
 	bool quiet; /* tells nothing of failures */
-	bool brief; /* does not search for the kinds of faults that they need */
+	bool brief; /* does not search for the faults and features that they need */
 	bool twice; /* each seed is lived through twice, and must give the same both times */
 	bool digests; /* prints a digest of each seed's life */
 };
@@ -23,6 +23,8 @@ struct runner_result {
 };
 
 void runner_run(const struct runner_options *options, struct runner_result *result);
+/* Turns off each kind of fault, and each feature, without which the life still fails. */
+void runner_shrink(struct sim_options *options);
 /* Lives through the first seed in this process, telling what happens. Returns whether every promise was kept. */
 bool runner_trace(const struct runner_options *options);
 

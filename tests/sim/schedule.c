@@ -310,7 +310,8 @@ static void retain(struct sim *sim)
 	struct service_command command = {.kind = SERVICE_RETAIN, .retain.bytes = world_between(world, 20000, 200000)};
 	if (node == NULL)
 		return;
-	if (world_chance(world, 100))
+	command.retain.bytes *= features_on(sim, FEATURE_BYTES);
+	if (world_chance(world, 100) && features_on(sim, FEATURE_AGE))
 		command.retain.time_ns = world_between(world, 1, 20) * 1000000000u;
 	if (sim->schedule.keep_ns != 0)
 		command = (struct service_command){.kind = SERVICE_RETAIN, .retain.time_ns = sim->schedule.keep_ns};

@@ -20,7 +20,7 @@ void schedule_clocks_start(struct sim *sim)
 	dice_init(&dice, sim->options.seed ^ 0xc10c);
 	if (!schedule_happens(sim, FAULT_CLOCK))
 		return;
-	if (dice_below(&dice, 2) == 0) {
+	if (dice_below(&dice, 2) == 0 && features_on(sim, FEATURE_AGE)) {
 		schedule->keep_ns = (2 + dice_below(&dice, 8)) * SECOND_NS;
 		schedule->drawn |= FAULT_BIT(FAULT_RETAIN);
 		schedule->drawn &= ~FAULT_BIT(FAULT_TRIM);

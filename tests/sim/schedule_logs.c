@@ -18,9 +18,8 @@ uint32_t schedule_log(struct node *node)
 {
 	struct sim *sim = node->sim;
 	struct world *world = &sim->world;
-	uint32_t id = SERVICE_DEFAULT_LOG;
-	if (!sim->many || space_choose(node, &id))
-		return id;
+	if (!sim->many)
+		return SERVICE_DEFAULT_LOG;
 	/* It may be removed, or not be known there yet. */
 	if (!sim->schedule.calm && world_chance(world, 30))
 		return (uint32_t)world_between(world, 0, sim->check.log_count - 1);
@@ -61,12 +60,7 @@ static void act(struct node *node)
 	const uint64_t dice = sim->check.log_count < 3 ? 0 : world_between(world, 0, 99);
 	const struct service_log busy = find(node, sim->schedule.busy_log);
 	const struct service_log any = find(node, world_between(world, 0, NAME_COUNT - 1));
-	/* In few lives, so that in the others the features raise the level. */
-	if (sim->options.seed % 32 == 21 && world_chance(world, 400))
-		client_ask(node, NULL,
-		           &(struct service_command){.kind = SERVICE_RAISE,
-		                                     .level = world_between(world, 1, SERVICE_LEVEL_MAX)});
-	else if (dice < 30 && sim->check.log_count < CHECK_LOGS_MAX / 2)
+	if (dice < 30 && sim->check.log_count < CHECK_LOGS_MAX / 2)
 		client_ask(node, NULL, &(struct service_command){.kind = SERVICE_CREATE_LOG, .name = names[name]});
 	else if (dice < 40)
 		client_ask(node, NULL, &(struct service_command){.kind = SERVICE_FIND_LOG, .name = names[name]});

@@ -17,14 +17,14 @@ static const char usage[] =
 	"usage: sim [OPTIONS] SEEDS [FIRST]\n"
 	"  --members N      clusters of N members; else the seed says\n"
 	"  --logs KIND      one, many, or many with keys: keys; else the seed says\n"
-	"  --compress       compression in each life with many logs; else the seed says\n"
-	"  --coverage       fails unless each trial, and all that is counted of many logs, has happened\n"
+	"  --coverage       fails unless each trial, each counted event and each pair of features has happened\n"
 	"  --faults A,B...  only these kinds of faults, or none\n"
-	"  --without A,B... all kinds but these\n"
-	"  --force A,B...   these kinds in every life; else the seed says\n"
-	"  --skip A,B...    without the checks of readers, workers, producers, progress, health or loop\n"
+	"  --features A,... only these features, or none\n"
+	"  --without A,B... all faults and features but these\n"
+	"  --force A,B...   these faults in every life, and these features in each with many logs\n"
+	"  --skip A,B...    without the checks of progress, health or loop\n"
 	"  --processes N    at once; else as many as there are processors\n"
-	"  --brief          does not search for the kinds of faults that a failure needs\n"
+	"  --brief          does not search for the faults and features that a failure needs\n"
 	"  --twice          each seed is lived through twice, and must give the same both times\n"
 	"  --digests        prints a digest of each life: a change that keeps the behaviour keeps them\n"
 	"  --mutant NAME    with one thing wrong in the cluster\n"
@@ -52,23 +52,27 @@ static uint64_t number(const char *text)
 	return value;
 }
 
-static const char *fault_at(unsigned i)
+/* The bit of a name with so many bytes, by its number; 0 if there is no such name. */
+static uint64_t bit_of(const char *text, size_t size, const char *(*name_at)(unsigned i))
 {
-	return i < FAULT_COUNT ? fault_name((enum fault)i) : NULL;
+	for (unsigned i = 0; name_at(i) != NULL; i++)
+		if (strlen(name_at(i)) == size && strncmp(name_at(i), text, size) == 0)
+			return UINT64_C(1) << i;
+	return 0;
 }
 
-/* Reads names between commas, as bits by their numbers. */
-static uint64_t set_of(const char *text, const char *(*name_at)(unsigned i))
+/* Reads names between commas, as bits. Unless `features` is NULL, those may be among them, and are added there. */
+static uint64_t set_of(const char *text, const char *(*name_at)(unsigned i), uint64_t *features)
 {
 	uint64_t set = 0;
 	while (*text != '\0' && strcmp(text, "none") != 0) {
-		size_t size = strcspn(text, ",");
-		unsigned i = 0;
-		while (name_at(i) != NULL && (strlen(name_at(i)) != size || strncmp(name_at(i), text, size) != 0))
-			i++;
-		if (name_at(i) == NULL)
+		const size_t size = strcspn(text, ",");
+		if (bit_of(text, size, name_at) != 0)
+			set |= bit_of(text, size, name_at);
+		else if (features != NULL && bit_of(text, size, features_name) != 0)
+			*features |= bit_of(text, size, features_name);
+		else
 			refuse("unknown name: ", text);
-		set |= UINT64_C(1) << i;
 		text += text[size] == ',' ? size + 1 : size;
 	}
 	return set;
@@ -101,18 +105,18 @@ static void parse(struct arguments *arguments, int argc, char **argv)
 			runner->sim.members = (unsigned)number(value_of(argc, argv, &i));
 		else if (strcmp(argv[i], "--logs") == 0)
 			runner->sim.logs = logs_of(value_of(argc, argv, &i));
-		else if (strcmp(argv[i], "--compress") == 0)
-			runner->sim.compressed = true;
+		else if (strcmp(argv[i], "--features") == 0)
+			runner->sim.features_off |= ~set_of(value_of(argc, argv, &i), features_name, NULL);
 		else if (strcmp(argv[i], "--coverage") == 0)
 			arguments->coverage = true;
 		else if (strcmp(argv[i], "--faults") == 0)
-			runner->sim.faults = set_of(value_of(argc, argv, &i), fault_at);
+			runner->sim.faults = set_of(value_of(argc, argv, &i), fault_name, NULL);
 		else if (strcmp(argv[i], "--without") == 0)
-			runner->sim.faults &= ~set_of(value_of(argc, argv, &i), fault_at);
+			runner->sim.faults &= ~set_of(value_of(argc, argv, &i), fault_name, &runner->sim.features_off);
 		else if (strcmp(argv[i], "--force") == 0)
-			runner->sim.forced = set_of(value_of(argc, argv, &i), fault_at);
+			runner->sim.forced |= set_of(value_of(argc, argv, &i), fault_name, &runner->sim.features_forced);
 		else if (strcmp(argv[i], "--skip") == 0)
-			runner->sim.skipped |= set_of(value_of(argc, argv, &i), sim_check_name);
+			runner->sim.skipped |= set_of(value_of(argc, argv, &i), sim_check_name, NULL);
 		else if (strcmp(argv[i], "--processes") == 0)
 			runner->processes = (unsigned)number(value_of(argc, argv, &i));
 		else if (strcmp(argv[i], "--brief") == 0)
@@ -196,6 +200,8 @@ static const char *const event_names[SIM_EVENT_COUNT] = {[SIM_RAISED] = "raised"
                                                          [SIM_CONFLICT] = "conflict",
                                                          [SIM_RENAMED] = "renamed",
                                                          [SIM_COMPRESSED] = "compressed",
+                                                         [SIM_PART_TRIMMED] = "part_trimmed",
+                                                         [SIM_PART_COMPACTED] = "part_compacted",
                                                          [SIM_CAPPED] = "capped"};
 
 static void check_coverage(struct runner_result *result)
@@ -262,8 +268,11 @@ int main(int argc, char **argv)
 		return !runner_trace(&arguments.runner);
 	double begun = seconds();
 	runner_run(&arguments.runner, &result);
-	if (arguments.coverage)
+	const unsigned unmet = pairs_report(&result.counts, arguments.coverage);
+	if (arguments.coverage) {
+		result.failures += unmet;
 		check_coverage(&result);
+	}
 	report(&result, seconds() - begun);
 	if (nowhere != NULL)
 		fclose(nowhere);

@@ -9,6 +9,7 @@
 #include "tests/sim/check.h"
 #include "tests/sim/client.h"
 #include "tests/sim/faults.h"
+#include "tests/sim/features/features.h"
 #include "tests/sim/coordinator.h"
 #include "tests/sim/goals.h"
 #include "tests/sim/holder.h"
@@ -75,6 +76,8 @@ enum sim_event {
 	SIM_RENAMED,     /* a key */
 	SIM_COMPRESSED,  /* a pack was written beside compressed ones */
 	SIM_CAPPED,      /* an append was refused for its log's cap */
+	SIM_PART_TRIMMED,   /* a trim has stopped at the beginning of a part */
+	SIM_PART_COMPACTED, /* a pass has */
 	SIM_EVENT_COUNT
 };
 
@@ -84,6 +87,7 @@ struct sim_counts {
 		failures;
 	uint64_t faults[FAULT_COUNT];
 	uint64_t events[SIM_EVENT_COUNT];
+	uint64_t pairs[FEATURE_COUNT][FEATURE_COUNT]; /* lives in which two features have met */
 	uint64_t trials[FAULT_COUNT];      /* that were passed */
 	uint64_t waits[WAITS_CALLERS_MAX]; /* for the disk on the event loop, by caller */
 };
@@ -92,12 +96,9 @@ enum sim_logs { SIM_BY_SEED, SIM_ONE_LOG, SIM_MANY_LOGS, SIM_KEYED_LOGS };
 
 /* Groups of checks that can be skipped. */
 enum sim_check {
-	SIM_CHECK_READERS,  /* there are none then */
 	SIM_CHECK_PROGRESS, /* there is no trial then */
 	SIM_CHECK_HEALTH,
 	SIM_CHECK_LOOP, /* the event loop does not wait for the disk */
-	SIM_CHECK_WORKERS, /* there are none then */
-	SIM_CHECK_PRODUCERS, /* the same */
 	SIM_CHECK_COUNT
 };
 
@@ -108,7 +109,7 @@ struct sim_options {
 	uint64_t skipped; /* bits 1 << enum sim_check */
 	unsigned members; /* 0: the seed says */
 	enum sim_logs logs;
-	bool compressed; /* each life with many logs has compression; else the seed says */
+	uint64_t features_off, features_forced; /* as FEATURE_BIT; the seed decides about the others */
 	bool traced;
 	const struct mutant *mutant; /* NULL: none */
 };
@@ -123,7 +124,7 @@ struct sim {
 	uint32_t segment_size, deadline_ms;
 	unsigned voters;
 	bool many;  /* logs are created in this life */
-	bool keyed; /* and some are compacted */
+	struct features features;
 	struct keys_life keys;
 	struct space_life space;
 	struct client clients[SIM_CLIENTS_MAX];

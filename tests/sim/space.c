@@ -1,67 +1,82 @@
 #include "tests/sim/space.h"
 
 #include <inttypes.h>
-#include <string.h>
+#include <sys/param.h>
 
 #include "cluster/machine/control.h"
 #include "tests/sim/sim.h"
 
-#define CAPPED_NAME "c"
 #define CAP_MIN 500U /* bytes */
-#define CAP_MAX 8000U
+#define CAP_MAX 60000U
 
-bool space_choose(struct node *node, uint32_t *id)
+static uint64_t history_size(const struct check_log *log)
 {
-	struct sim *sim = node->sim;
-	struct service_log log;
-	if (!sim->space.capped || sim->schedule.calm || !world_chance(&sim->world, 300) ||
-	    service_log_find(node->service, CAPPED_NAME, &log) != 0)
+	return log->stream_size - check_position(log, log->first_offset);
+}
+
+/* Whether the log is at its cap, although passes could free more than half of it. */
+static bool awaits_pass(const struct sim *sim, uint32_t id)
+{
+	const struct check_log *log = &sim->check.logs[id];
+	const uint64_t kept = check_kept(sim, id);
+	uint64_t needed = 0;
+	if (!log->era.compact || history_size(log) < log->cap)
 		return false;
-	*id = log.id;
-	return true;
+	const uint64_t cut = MAX(log->first_offset, MIN(kept, log->next_offset - 1));
+	for (uint64_t at = log->era.start; at < log->next_offset; at++) {
+		const struct check_record *record = &log->records[at];
+		if (at >= cut || record->key == 0 || keys_last_below(log, record->key, cut) == at)
+			needed += record->size;
+	}
+	return needed < log->cap / 2;
 }
 
-static struct service_command command_for_cap(struct node *node)
+static void set_cap(struct node *node, uint32_t id, uint64_t cap)
 {
-	struct world *world = &node->sim->world;
-	struct service_log log;
-	if (service_log_find(node->service, CAPPED_NAME, &log) != 0)
-		return (struct service_command){.kind = SERVICE_CREATE_LOG, .name = CAPPED_NAME};
-	if (log.cap != 0 && world_chance(world, 700))
-		return (struct service_command){.kind = SERVICE_TRIM,
-		                                .log = log.id,
-		                                .offset = world_between(world, log.first_offset, log.next_offset)};
-	return (struct service_command){
-		.kind = SERVICE_RETAIN,
-		.log = log.id,
-		.retain.cap = world_chance(world, 100) ? SERVICE_CAP_NONE : world_between(world, CAP_MIN, CAP_MAX),
-		.kept = SERVICE_RETAIN_ALL};
+	struct check_log *log = &node->sim->check.logs[id];
+	if (cap != SERVICE_CAP_NONE && (log->least_cap == 0 || cap < log->least_cap))
+		log->least_cap = cap;
+	client_command(node, &(struct service_command){
+				     .kind = SERVICE_RETAIN, .log = id, .retain.cap = cap, .kept = SERVICE_RETAIN_ALL});
 }
 
-static void fire(void *arg, uint64_t token)
+/* It goes on for ever, since a command from the time of trouble may come late. */
+static void fire_cap(void *arg, uint64_t token)
+{
+	struct sim *sim = arg;
+	struct world *world = &sim->world;
+	struct node *node = sim_any_up(sim);
+	const bool calm = sim->schedule.calm;
+	world_after(world, world_between(world, 1, (calm ? 1 : 5) * (uint64_t)WORLD_SECOND), fire_cap, sim, token);
+	for (uint32_t id = 0; calm && node != NULL && node_up(node) && id < sim->check.log_count; id++)
+		if (sim->check.logs[id].cap != 0 && sim->check.logs[id].removed == 0 && !awaits_pass(sim, id))
+			set_cap(node, id, SERVICE_CAP_NONE);
+	if (node == NULL || calm || sim->schedule.hushed)
+		return;
+	const uint32_t id = schedule_log(node);
+	const uint64_t cap = world_between(world, CAP_MIN, world_chance(world, 500) ? CAP_MAX / 8 : CAP_MAX);
+	set_cap(node, id, world_chance(world, 150) ? SERVICE_CAP_NONE : cap);
+}
+
+static void fire_compression(void *arg, uint64_t token)
 {
 	struct sim *sim = arg;
 	struct world *world = &sim->world;
 	if (sim->schedule.calm || sim->schedule.hushed)
 		return;
 	struct node *node = sim_any_up(sim);
-	if (node != NULL && sim->space.compressed && (!sim->space.compresses || world_chance(world, 30)))
+	if (node != NULL && (!sim->space.compresses || world_chance(world, 30)))
 		client_command(node, &(struct service_command){.kind = SERVICE_COMPRESS, .on = !sim->space.compresses});
-	if (node != NULL && node_up(node) && sim->space.capped) {
-		const struct service_command command = command_for_cap(node);
-		client_command(node, &command);
-	}
-	world_after(world, world_between(world, 1, 2 * (uint64_t)WORLD_SECOND), fire, sim, token);
+	world_after(world, world_between(world, 1, 2 * (uint64_t)WORLD_SECOND), fire_compression, sim, token);
 }
 
 void space_start(struct sim *sim)
 {
-	const uint64_t seed = sim->options.seed;
-	sim->space.compressed = sim->many && (sim->options.compressed || seed % 10 == 9);
-	/* The checker does not model the early passes of a compacted log at its cap, and room is made by trims. */
-	sim->space.capped = sim->many && !sim->keyed && sim->schedule.keep_ns == 0 && seed % 14 == 11;
-	if (sim->space.compressed || sim->space.capped)
-		world_after(&sim->world, world_between(&sim->world, 0, 3 * (uint64_t)WORLD_SECOND), fire, sim, 0);
+	struct world *world = &sim->world;
+	if (features_on(sim, FEATURE_COMPRESSION))
+		world_after(world, world_between(world, 0, 3 * (uint64_t)WORLD_SECOND), fire_compression, sim, 0);
+	if (features_on(sim, FEATURE_CAP))
+		world_after(world, world_between(world, 0, 3 * (uint64_t)WORLD_SECOND), fire_cap, sim, 0);
 }
 
 /* ---- Checks ---- */
@@ -86,8 +101,10 @@ void space_check_shown(const struct node *node, uint64_t applied)
 	if (sim->space.changed == 0 || applied < sim->space.changed)
 		return;
 	service_state(node->service, &state);
-	const bool has_log = service_log_find(node->service, CAPPED_NAME, &shown) == 0;
-	if (state.compresses != sim->space.compresses || (has_log && shown.cap != sim->check.logs[shown.id].cap))
+	bool right = state.compresses == sim->space.compresses;
+	for (uint32_t id = 0; right && id < sim->check.log_count; id++)
+		right = service_log(node->service, id, &shown) != 0 || shown.cap == sim->check.logs[id].cap;
+	if (!right)
 		world_break(&sim->world, "at entry %" PRIu64 " %s shows compression or a cap wrongly", applied,
 		            node->name);
 }
@@ -95,16 +112,25 @@ void space_check_shown(const struct node *node, uint64_t applied)
 void space_check_placed(const struct check_append *append)
 {
 	const struct check_log *log = &append->sim->check.logs[append->log];
-	const uint64_t size = log->stream_size - check_position(log, log->first_offset);
+	const uint64_t size = history_size(log);
 	if (log->cap != 0 && size >= log->cap && (append->session.id != 0 || append->stream != NULL))
 		world_break(&append->sim->world, "append %" PRIu64 " is committed to a log that has %" PRIu64
 		            " bytes, with a cap of %" PRIu64, append->number, size, log->cap);
 }
 
-bool space_may_refuse(const struct check_append *append)
+/* A pass under way has some values twice. */
+static bool may_have(const struct check_log *log, uint64_t size)
 {
-	struct sim *sim = append->sim;
-	const struct check_log *log = &sim->check.logs[append->log];
+	return log->stream_size * (log->companion != NULL ? 2 : 1) >= size;
+}
+
+bool space_may_refuse(struct sim *sim, const struct check_log *log)
+{
 	sim->counts.events[SIM_CAPPED]++;
-	return check_lags(sim) || (strcmp(log->name, CAPPED_NAME) == 0 && log->stream_size >= CAP_MIN);
+	return check_lags(sim) || (log->least_cap != 0 && may_have(log, log->least_cap));
+}
+
+bool space_is_short(const struct sim *sim, const struct check_log *log)
+{
+	return schedule_was_full(sim) || (log->cap != 0 && may_have(log, log->cap));
 }

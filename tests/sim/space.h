@@ -1,4 +1,6 @@
-/* Lives in which compression is switched on and off, and in which the writers of the log "c" keep meeting a cap. */
+/* Lives in which compression is switched on and off, and in which writers keep meeting caps.
+ *
+ * The operator lifts the caps after the trouble, but only once compaction has made the room that it can make. */
 #ifndef CLOG_TESTS_SIM_SPACE_H
 #define CLOG_TESTS_SIM_SPACE_H
 
@@ -6,19 +8,17 @@
 #include <stdint.h>
 
 struct check_append;
+struct check_log;
 struct control;
 struct node;
 struct sim;
 
 struct space_life {
-	bool compressed, capped; /* the kind of life */
 	bool compresses;         /* the switch, as far as it is committed */
 	uint64_t changed;        /* the last entry that set it, or a cap */
 };
 
 void space_start(struct sim *sim);
-/* Now and then gives the capped log as the one to use. */
-bool space_choose(struct node *node, uint32_t *id);
 
 /* Takes a committed command into the truth. */
 void space_take(struct sim *sim, const struct control *control);
@@ -26,7 +26,9 @@ void space_take(struct sim *sim, const struct control *control);
 void space_check_shown(const struct node *node, uint64_t applied);
 /* An append has come to stand at the end of the truth: one that the leader judges is below the cap. */
 void space_check_placed(const struct check_append *append);
-/* Whether -EDQUOT is a possible answer to it. */
-bool space_may_refuse(const struct check_append *append);
+/* Whether -EDQUOT is a possible answer to a writer of the log. */
+bool space_may_refuse(struct sim *sim, const struct check_log *log);
+/* Whether the log's cap or a full disk may have stopped its writers. */
+bool space_is_short(const struct sim *sim, const struct check_log *log);
 
 #endif

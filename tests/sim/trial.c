@@ -301,7 +301,7 @@ static bool await_commands(struct sim *sim)
 {
 	bool done = sim->trial.command_entries > 0;
 	for (const struct check_log *log = sim->check.logs; log < sim->check.logs + sim->check.log_count; log++)
-		done = done && (needs_pass(log) || log->first_offset >= trim_target(sim, log));
+		done = done && (needs_pass(log) || log->first_offset >= parts_floor(log, trim_target(sim, log)));
 	if (!done)
 		goals_wait(sim, &sim->goals.command, 0, "a command is not committed");
 	return done;
@@ -404,7 +404,7 @@ static bool bears(const struct sim *sim, enum fault fault)
 {
 	/* That trial would take the copies of a pass for an append that is sent twice. */
 	if (fault == FAULT_NARROW)
-		return sim->node_count > 1 && !sim->keyed;
+		return sim->node_count > 1 && !features_on(sim, FEATURE_COMPACT);
 	return fault == FAULT_CRAWL || (count_voters(sim) >= 3 && (fault != FAULT_REPLACE || sim->voters >= 3));
 }
 

@@ -287,9 +287,9 @@ void trial_space_start(struct sim *sim)
 	*space = (struct trial_space){.filling = true,
 	                              .way = (enum trial_way)world_between(world, 0, last),
 	                              .full_ticks = world_chance(world, 300) ? 120 : 10};
-	if (sim->holder_count > 0 && sim_checks(sim, SIM_CHECK_WORKERS) && world_chance(world, 400))
+	if (features_on(sim, FEATURE_WORKERS) && world_chance(world, 650))
 		space->way = TRIAL_BY_WORKERS;
-	if (sim->keyed && world_chance(world, 700))
+	if (features_on(sim, FEATURE_COMPACT) && world_chance(world, 700))
 		space->way = TRIAL_BY_PASS;
 	space->late = world_chance(world, 300);
 	space->poison = (unsigned)world_between(world, 2, 12);

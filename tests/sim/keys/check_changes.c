@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "tests/sim/look.h"
 #include "tests/sim/sim.h"
 
 /* How a condition is refused if a key has this version; 0 if it holds. */
@@ -186,6 +187,10 @@ static bool well_refused(const struct keys_change *call, const struct check_log 
 		return check_absence(node, call->change.log, status);
 	case -EIO:
 		return node->troubled || waits_outage(node) || schedule_damaged(node);
+	case -EDQUOT:
+		return space_may_refuse(node->sim, log) &&
+		       (call->change.action != SERVICE_KEY_REMOVE || keys_was_off(log, look_applied(node->cluster)) ||
+		        keys_was_off(log, call->since));
 	case -ENOSPC:
 		return schedule_was_full(node->sim);
 	case -EPROTONOSUPPORT:

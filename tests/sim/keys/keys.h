@@ -48,7 +48,6 @@ struct keys_audit {
 
 struct keys_life {
 	unsigned count; /* of keys; 0: this life has none */
-	bool expire;    /* operators use expire_keys */
 	bool cold;      /* every read has to wait for the disk, so that passes overtake it */
 	unsigned blows; /* of 1000: after a copy is committed, the leader fails in the next step */
 	uint64_t pause_us;

@@ -228,16 +228,16 @@ static struct service_command draw_command(struct node *node)
 	if (dice < 10) {
 		command.log = schedule_log(node);
 		command.on = true;
-	} else if (dice < 25 && sim->keys.expire) {
+	} else if (dice < 25 && features_on(sim, FEATURE_EXPIRE_KEYS)) {
 		command.kind = SERVICE_EXPIRE_KEYS;
 		command.on = world_chance(world, 700);
 	} else if (dice < 40 && log->expire_keys && sim->schedule.keep_ns == 0) {
 		command.kind = SERVICE_TRIM;
 		command.offset = world_between(world, log->era.start, log->first_offset);
-	} else if (dice < 50 && sim->schedule.keep_ns == 0) {
+	} else if (dice < 50 && features_on(sim, FEATURE_BYTES) && sim->schedule.keep_ns == 0) {
 		command.kind = SERVICE_RETAIN;
 		command.retain.bytes = world_chance(world, 500) ? 0 : world_between(world, 500, 20000);
-	} else if (dice >= 55) {
+	} else if (dice < 50 || dice >= 55) {
 		command.kind = SERVICE_COMPACT_NOW;
 		command.offset = world_between(world, log->first_offset, log->next_offset + 5);
 	}
@@ -342,10 +342,9 @@ bool keys_settled(struct sim *sim, const char **why)
 void keys_life_start(struct sim *sim)
 {
 	struct world *world = &sim->world;
-	if (!sim->keyed)
+	if (!features_on(sim, FEATURE_COMPACT))
 		return;
 	sim->keys.count = (unsigned)world_between(world, 3, world_chance(world, 500) ? 7 : CHECK_KEYS_MAX - 1);
-	sim->keys.expire = world_chance(world, 400);
 	sim->keys.cold = world_chance(world, 400) && schedule_happens(sim, FAULT_SLOW);
 	sim->keys.blows = world_chance(world, 400) && !sim->schedule.mild ? 30 : 0;
 	sim->keys.pause_us = world_between(world, 15, 100) * WORLD_MS;

@@ -12,22 +12,15 @@
 /* For so long after a commit, a leader that is deposed may still hand records out. */
 #define STALE_US (3 * SECOND_US)
 
-bool jobs_exist(const struct sim *sim)
-{
-	return sim->worker_count > 0 && sim->options.seed % 64 < 48;
-}
-
 /* ---- Workers and operators ---- */
 
 void jobs_add_times(const struct sim *sim, uint32_t reader, struct service_delivery *delivery)
 {
-	const uint64_t kind = jobs_exist(sim) ? (sim->options.seed / 16 + reader) % 4 : 0;
-	if (kind % 2 == 1) {
+	if (features_on(sim, FEATURE_RETRY) && reader % 4 != 2) {
 		delivery->retry_ns = SECOND_US * US_NS;
 		delivery->retry_most_ns = 2 * delivery->retry_ns;
 	}
-	/* Retention by age would refuse it. */
-	if (kind >= 2 && sim->schedule.keep_ns == 0)
+	if (features_on(sim, FEATURE_DELAY) && reader % 4 != 3)
 		delivery->delay_ns = 2 * SECOND_US * US_NS;
 }
 
@@ -57,7 +50,7 @@ static void skip(struct worker *worker)
 bool jobs_answer(struct worker *worker)
 {
 	struct world *world = &worker->sim->world;
-	const uint64_t dice = jobs_exist(worker->sim) ? world_between(world, 0, 99) : 99;
+	const uint64_t dice = features_on(worker->sim, FEATURE_WORDS) ? world_between(world, 0, 99) : 99;
 	struct service_word word = {.kind = SERVICE_WORD_RETRY, .reason = "it is so"};
 	if (dice >= 85)
 		return false;
@@ -80,7 +73,8 @@ bool jobs_answer(struct worker *worker)
 bool jobs_say_late_ok(struct worker *worker)
 {
 	const struct service_take *take = &worker->take;
-	if (!jobs_exist(worker->sim) || take->status != -ECANCELED || take->attempt == 0 || worker->said_us != 0)
+	if (!features_on(worker->sim, FEATURE_WORDS) || take->status != -ECANCELED || take->attempt == 0 ||
+	    worker->said_us != 0)
 		return false;
 	worker->late = true;
 	check_worked(worker);
@@ -101,7 +95,7 @@ static void operate(void *arg, uint64_t token)
 			continue;
 		const bool resumes = reader->paused_us != 0 &&
 		                     (quiet || world->now_us > reader->paused_us + 2 * STALE_US);
-		const bool pauses = !quiet && !reader->pause_asked && world_chance(world, 30);
+		const bool pauses = !quiet && !reader->pause_asked && world_chance(world, 50);
 		reader->pause_asked = reader->pause_asked || pauses;
 		reader->resume_asked = reader->resume_asked || resumes;
 		if (pauses || resumes)
@@ -115,7 +109,7 @@ static void operate(void *arg, uint64_t token)
 
 void jobs_start(struct sim *sim)
 {
-	if (jobs_exist(sim))
+	if (features_on(sim, FEATURE_PAUSED))
 		world_after(&sim->world, SECOND_US, operate, sim, 0);
 }
 
@@ -141,6 +135,7 @@ void jobs_check_word(const struct worker *worker)
 	const struct service_take *take = &worker->take;
 	struct check_reader *reader = &sim->check.readers[take->reader];
 	struct check_job *job = check_job(reader, take->offset);
+	pairs_use(sim, reader->log, FEATURE_WORDS);
 	if (worker->word.kind == SERVICE_WORD_RELEASE || job->acknowledged || take->offset < reader->offset)
 		return;
 	if (job->failures < take->attempt)

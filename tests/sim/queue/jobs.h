@@ -1,4 +1,4 @@
-/* jobs: what work queues have from SERVICE_JOBS_LEVEL on, in most of the lives with workers. These say `release`,
+/* jobs: what work queues have from SERVICE_JOBS_LEVEL on, each in the lives with its feature. Workers say `release`,
  * `retry`, `fail` and late `ok`s, readers have retry= and delay=, and operators pause them and skip records.
  *
  * The checks: a word that succeeded is committed, no record comes before its pause or delay is over, none comes from a
@@ -10,9 +10,7 @@
 
 struct control;
 
-/* Whether this is such a life. */
-bool jobs_exist(const struct sim *sim);
-/* Starts the operator, if it is. */
+/* Starts the operator who pauses readers. */
 void jobs_start(struct sim *sim);
 /* Adds a reader's retry= and delay=, which are the same each time. */
 void jobs_add_times(const struct sim *sim, uint32_t reader, struct service_delivery *delivery);

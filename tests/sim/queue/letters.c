@@ -64,6 +64,21 @@ static bool was_asked_for(const struct check *check, uint32_t from, const struct
 	return false;
 }
 
+/* A key's value changes only by a user's write, so a letter that goes back to a compacted log has the current one. */
+static void check_value_stays(struct sim *sim, uint32_t id, const struct check_record *copy)
+{
+	const struct check_log *log = &sim->check.logs[id];
+	if (!log->era.compact || copy->key == 0 || copy->letter.reader == 0)
+		return;
+	const uint64_t version = keys_version(log, copy->key, log->era.start, log->next_offset);
+	const struct check_record *current = version != SERVICE_VERSION_NONE ? &log->records[version] : NULL;
+	if (copy->null != (current == NULL) ||
+	    (current != NULL && !keys_same((struct service_bytes){current->bytes, current->size},
+	                                   (struct service_bytes){copy->bytes, copy->size})))
+		world_break(&sim->world, "a redrive %s key %u of log %u",
+		            current == NULL ? "brings back the removed" : "overwrites", copy->key, id);
+}
+
 static uint32_t take_redriven(struct sim *sim, const struct log_frame *frame, const struct marks_change *aside,
                               struct check_record *copy)
 {
@@ -76,6 +91,8 @@ static uint32_t take_redriven(struct sim *sim, const struct log_frame *frame, co
 		world_break(&sim->world,
 		            "record %" PRIu64 " of log %u is sent to log %u, and nobody has asked for that",
 		            aside->offset, from, run->log);
+	check_value_stays(sim, run->log, copy);
+	pairs_use(sim, run->log, FEATURE_REDRIVE);
 	copy->letter = (struct check_letter){0};
 	return run->log;
 }
@@ -91,6 +108,7 @@ uint32_t letters_take(struct sim *sim, const struct log_frame *frame, const stru
 	if (is_tracker(reader) && memmem(bytes, size, "clog.reader", strlen("clog.reader")) == NULL)
 		return take_redriven(sim, frame, aside, copy);
 	check_set_aside(sim, aside);
+	pairs_use(sim, reader->log, FEATURE_DEAD_LETTERS);
 	copy->letter = (struct check_letter){aside->reader, reader->jobs[aside->offset].failures, aside->offset};
 	return reader->delivery.dead_letter;
 }
@@ -242,6 +260,6 @@ static void fire(void *arg, uint64_t token)
 void letters_start(struct sim *sim)
 {
 	static_assert(CHECK_LOGS_MAX <= 64, "a set of logs is one word");
-	if (sim->worker_count > 0)
+	if (features_on(sim, FEATURE_REDRIVE))
 		world_after(&sim->world, WORLD_SECOND, fire, sim, 0);
 }

@@ -9,7 +9,7 @@
 
 struct marks_change;
 
-/* Operators begin, in the lives with workers. Their runs overlap, and end at the first error. */
+/* Operators begin, in the lives with redrives. Their runs overlap, and end at the first error. */
 void letters_start(struct sim *sim);
 /* A command about readers is committed, and the checker's machine has it: notes names, and moved trackers. */
 void letters_follow(struct sim *sim, const struct control *control);

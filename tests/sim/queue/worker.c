@@ -36,7 +36,7 @@ static void on_take(struct service_take *take, void *arg)
 	worker->busy_us = sim->world.now_us;
 	if (sim->schedule.calm && take->status == 0)
 		plan(worker, WORLD_MS);
-	else if (take->status == -ECANCELED && jobs_exist(sim))
+	else if (take->status == -ECANCELED && features_on(sim, FEATURE_WORDS))
 		plan(worker, 300 * (uint64_t)WORLD_MS); /* its `ok` is only just too late */
 }
 
@@ -101,12 +101,12 @@ static void work(struct worker *worker)
 		end(worker, SERVICE_TAKE_UNSEEN);
 	} else if (dice < 5) {
 		end(worker, dice == 3 ? SERVICE_TAKE_STAY : SERVICE_TAKE_VANISHED);
-	} else if (dice < 8 || (dice > 90 && dice < 99 && jobs_exist(sim))) {
+	} else if (dice < 8 || (dice > 90 && dice < 99 && features_on(sim, FEATURE_WORDS))) {
 		plan(worker, 8 * (uint64_t)WORLD_SECOND);
 	} else if (dice < 20) {
 		worker->busy_us = sim->world.now_us;
 		service_take_working(node->service, &worker->take);
-	} else if (dice < (jobs_exist(sim) ? 40 : 25) || (poison && dice < 99)) {
+	} else if (dice < (features_on(sim, FEATURE_WORDS) ? 40 : 25) || (poison && dice < 99)) {
 		if (jobs_answer(worker))
 			return;
 		end(worker, SERVICE_TAKE_FAILED);
@@ -153,11 +153,14 @@ static void deliver(struct node *node, uint32_t id)
 	struct world *world = &sim->world;
 	struct service_command asked = {.kind = SERVICE_DELIVERY, .log = sim->check.readers[id].log, .reader = id};
 	/* Every third reader stays in order. */
-	asked.delivery = (struct service_delivery){
-		.in_flight = id % 3 == 0 ? 1 : (uint32_t)world_between(world, 1, 8),
-		.attempts = (uint32_t)world_between(world, 0, 3),
-		.dead_letter = (uint32_t)world_between(world, 0, sim->check.log_count - 1),
-		.timeout_ns = world_chance(world, 500) ? 0 : world_between(world, WORKER_TIMEOUT_MS_MIN, 3000) * MS_NS};
+	if (features_on(sim, FEATURE_IN_FLIGHT))
+		asked.delivery.in_flight = id % 3 == 0 ? 1 : (uint32_t)world_between(world, 1, 8);
+	if (features_on(sim, FEATURE_DEAD_LETTERS)) {
+		asked.delivery.attempts = (uint32_t)world_between(world, 0, 3);
+		asked.delivery.dead_letter = (uint32_t)world_between(world, 0, sim->check.log_count - 1);
+	}
+	if (features_on(sim, FEATURE_TIMEOUT) && world_chance(world, 700))
+		asked.delivery.timeout_ns = world_between(world, WORKER_TIMEOUT_MS_MIN, 3000) * MS_NS;
 	jobs_add_times(sim, id, &asked.delivery);
 	sim->check.readers[id].timed = sim->check.readers[id].timed || asked.delivery.timeout_ns != 0;
 	sim->check.readers[id].unordered = sim->check.readers[id].unordered || asked.delivery.in_flight > 1;
@@ -179,7 +182,7 @@ static void fire_command(void *arg, uint64_t token)
 void worker_start(struct sim *sim)
 {
 	struct world *world = &sim->world;
-	if (sim->holder_count == 0 || !sim_checks(sim, SIM_CHECK_WORKERS) || sim->options.seed % 8 < 4)
+	if (!features_on(sim, FEATURE_WORKERS))
 		return;
 	sim->worker_count = (unsigned)world_between(world, 2, WORKERS_MAX);
 	for (unsigned i = 0; i < sim->worker_count; i++) {
@@ -187,5 +190,4 @@ void worker_start(struct sim *sim)
 		plan(&sim->workers[i], WORLD_SECOND);
 	}
 	world_after(world, world_between(world, 0, 5 * WORLD_SECOND), fire_command, sim, 0);
-	jobs_start(sim);
 }

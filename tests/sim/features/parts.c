@@ -1,0 +1,53 @@
+/* A shipper knows a part by its first offset. If a log comes to begin in the middle of a part, the rest of that part is
+ * a new file, and is sent again. */
+#include <inttypes.h>
+
+#include "tests/sim/sim.h"
+
+static bool begins_by_size(const struct check_record *record)
+{
+	const uint64_t border = (record->position + SERVICE_PART_SIZE - 1) / SERVICE_PART_SIZE * SERVICE_PART_SIZE;
+	return border < record->position + record->size;
+}
+
+static bool begins_part(const struct check_log *log, uint64_t offset)
+{
+	const uint64_t span_ns = service_part_span_ns(
+		&(struct service_log){.whole_parts = true, .retain_ns = log->retain_ns});
+	const struct check_record *head = NULL; /* has the part's first byte */
+	bool begins = false;
+	for (uint64_t at = log->first_offset; at <= offset; at++) {
+		const struct check_record *record = &log->records[at];
+		begins = begins_by_size(record) ||
+		         (span_ns != 0 && head != NULL && record->time_ns >= head->time_ns + span_ns);
+		if (begins || head == NULL)
+			head = record->size > 0 ? record : NULL;
+	}
+	return begins;
+}
+
+uint64_t parts_floor(const struct check_log *log, uint64_t offset)
+{
+	if (!log->whole_parts_asked || offset > log->next_offset)
+		return offset;
+	/* The record at the offset may have come after the trim. */
+	offset -= offset > 0;
+	while (offset > 0 && (!begins_by_size(&log->records[offset]) || log->records[offset].position == 0))
+		offset--;
+	return offset;
+}
+
+void parts_check_cut(struct sim *sim, const struct check_log *log, uint64_t offset, bool by_pass)
+{
+	if (!check_has_flag(log, SERVICE_WHOLE_PARTS) || offset <= log->first_offset || offset >= log->next_offset)
+		return;
+	if (begins_part(log, offset)) {
+		sim->counts.events[by_pass ? SIM_PART_COMPACTED : SIM_PART_TRIMMED]++;
+		return;
+	}
+	/* A wrong clock may hide the end of a part. And a pass that writers wait for cannot wait for that end. */
+	if ((log->retain_ns != 0 && sim->counts.faults[FAULT_CLOCK] > 0) || (by_pass && space_is_short(sim, log)))
+		return;
+	world_break(&sim->world, "a %s cuts a part of log %td at %" PRIu64 ", so a shipper sends the rest twice",
+	            by_pass ? "pass" : "trim", log - sim->check.logs, offset);
+}
