@@ -95,7 +95,11 @@ static inline void service_log_set_flags(struct service_log *owner, unsigned mas
 
 /* Part k of a log begins with the record that has byte k * SERVICE_PART_SIZE of its stream, or with its first
  * record. */
+#ifndef CLOG_SIMULATED
 #define SERVICE_PART_SIZE (16u << 20)
+#else /* A simulation (cluster/mutant.h) has few and small records. */
+#define SERVICE_PART_SIZE (16u << 10)
+#endif
 /* Under whole_parts with an age limit, parts also end by age, so that a slow log expires: the next one begins with the
  * first record that is at least this much newer than the one with the part's first byte. 0: they end by size alone. */
 static inline uint64_t service_part_span_ns(const struct service_log *log)

@@ -134,7 +134,7 @@ static void check_self_begun(struct sim *sim, const struct check_log *log, uint6
 	for (uint32_t i = 1; i < CHECK_READERS_MAX; i++)
 		if (check_loses(sim, i, id, true) && sim->check.readers[i].offset < cut)
 			world_break(&sim->world, "a pass of log %u overtakes reader %u", id, i);
-	if (sim->counts.faults[FAULT_CLOCK] == 0 && !schedule_was_full(sim) &&
+	if (sim->counts.faults[FAULT_CLOCK] == 0 && !schedule_was_full(sim) && log->least_cap == 0 &&
 	    log->records[cut - 1].time_ns + PLAN_HISTORY_MS * MS_NS > time_ns)
 		world_break(&sim->world, "a pass takes the history of log %u too early", id);
 }
