@@ -9,18 +9,26 @@
 #include <sys/param.h>
 
 static const uint32_t moves[PASS_STATES] = {
-	[PASS_IDLE] = STATE(PASS_SCANNING_LOG),
-	[PASS_SCANNING_LOG] = STATE(PASS_SCANNING_KEPT) | STATE(PASS_IDLE),
-	[PASS_SCANNING_KEPT] = STATE(PASS_COPYING) | STATE(PASS_IDLE),
+	[PASS_IDLE] = STATE(PASS_STARTING),
+	[PASS_STARTING] = STATE(PASS_SCANNING) | STATE(PASS_IDLE),
+	[PASS_SCANNING] = STATE(PASS_COPYING) | STATE(PASS_IDLE),
 	[PASS_COPYING] = STATE(PASS_PROPOSING) | STATE(PASS_IDLE),
-	[PASS_PROPOSING] = STATE(PASS_COPYING) | STATE(PASS_IDLE),
+	[PASS_PROPOSING] = STATE(PASS_COPYING) | STATE(PASS_SCANNING) | STATE(PASS_IDLE),
 };
+
+/* The offset up to which it reads the source in this state. */
+static uint64_t source_end(const struct pass *pass)
+{
+	if (pass->state == PASS_STARTING)
+		return pass->copies.next_offset;
+	return pass->at.source == pass->log.id ? pass->cut : pass->turn;
+}
 
 static void move(struct cluster *cluster, enum pass_state state)
 {
 	struct pass *const pass = &cluster->keys.pass;
 	STATE_MOVE(moves, pass->state, state);
-	assert(state == PASS_IDLE || (pass->at.offset <= pass->end && pass->log.first_offset <= pass->cut));
+	assert(state == PASS_IDLE || (pass->at.offset <= source_end(pass) && pass->log.first_offset <= pass->cut));
 	assert(state == PASS_IDLE || state == PASS_PROPOSING || pass->frame == NULL);
 	cluster->host->wake_soon(cluster->host);
 }
@@ -43,11 +51,10 @@ uint64_t pass_limit(const struct cluster *cluster, uint32_t log)
 
 /* ---- Beginning and ending ---- */
 
-static void read_from(struct pass *pass, const struct service_log *source, uint64_t end)
+static void read_from(struct pass *pass, const struct service_log *source)
 {
-	pass->source = source->id;
-	pass->at = (struct pass_place){source->first_offset, source->stream_begin};
-	pass->end = end;
+	const uint64_t number = source == &pass->log ? pass->turn - pass->copies.first_offset : 0;
+	pass->at = (struct pass_place){source->id, source->first_offset, source->stream_begin, number};
 }
 
 void pass_begin(struct cluster *cluster, const struct catalog_row *row, uint64_t cut)
@@ -65,21 +72,29 @@ void pass_begin(struct cluster *cluster, const struct catalog_row *row, uint64_t
 	                      .cut = cut,
 	                      .turn = whole ? companion->log.next_offset : companion->kept.turn,
 	                      .whole = whole,
+	                      .distinct = whole && row->plan.distinct_end == companion->log.next_offset,
 	                      .expiring = whole && log->expire_keys,
 	                      .start = companion->kept.start,
 	                      .excess = log->retain_bytes > 0 && size > log->retain_bytes ? size - log->retain_bytes
 	                                                                                  : 0,
 	                      .begun_ms = cluster_now(cluster)};
-	read_from(pass, log, cut);
-	move(cluster, PASS_SCANNING_LOG);
+	/* The last copy of an interrupted pass tells how far that has come. */
+	pass->at.source = pass->copies.id;
+	pass->at.offset = pass->turn < pass->copies.next_offset ? pass->copies.next_offset - 1 : pass->turn;
+	move(cluster, PASS_STARTING);
 }
 
 void pass_finish(struct cluster *cluster)
 {
 	struct pass *const pass = &cluster->keys.pass;
-	table_finish(&pass->table);
+	newest_finish(&pass->newest);
 	log_frame_unref(pass->frame);
 	pass->frame = NULL;
+}
+
+static const struct catalog_row *companion_of(const struct cluster *cluster)
+{
+	return catalog_known(&cluster->machine.logs, cluster->keys.pass.copies.id);
 }
 
 /* status: 0, an error for the plan, or a verdict if the pass is just given up. */
@@ -92,10 +107,12 @@ static void end(struct cluster *cluster, int status)
 		plan_conclude(cluster, pass->log.id, status, pass->log.first_offset);
 	if (status != 0)
 		return;
+	struct catalog_plan *const plan = &catalog_known(&cluster->logs.served, pass->log.id)->plan;
+	plan->distinct_end = pass->whole ? companion_of(cluster)->log.next_offset : 0;
 	observe_add(OBSERVE_COMPACTIONS, 1);
 	observe_event(OBSERVE_INFO, "log_compacted", OBSERVE_TEXT("log", pass->log.name),
 	              OBSERVE_NUMBER("first_offset", pass->log.first_offset), OBSERVE_NUMBER("read", pass->read_count),
-	              OBSERVE_NUMBER("kept", pass->copy_count),
+	              OBSERVE_NUMBER("kept", pass->copy_count), OBSERVE_NUMBER("scanned", pass->scan_count),
 	              OBSERVE_NUMBER("took_ms", cluster_now(cluster) - pass->begun_ms));
 }
 
@@ -120,24 +137,31 @@ static bool step_is_full(const struct cluster *cluster)
 	       log_frame_size(pass->frame) >= MIN(PASS_STEP_SIZE, reclaim_pack_size(cluster) / 4);
 }
 
+static bool has_more_to_read(const struct cluster *cluster)
+{
+	const struct pass *const pass = &cluster->keys.pass;
+	/* If the kept records are distinct, only the log can replace those in the table. */
+	const bool looks_ahead = pass->state != PASS_COPYING && (!pass->distinct || pass->at.source == pass->log.id);
+	return pass->at.offset < source_end(pass) && (looks_ahead || pass->at.number < pass->newest.end) &&
+	       !step_is_full(cluster);
+}
+
 static int take_record(struct cluster *cluster, struct service_record *record, const void *value)
 {
 	struct pass *const pass = &cluster->keys.pass;
-	const bool is_new_copy = pass->source == pass->copies.id && record->offset >= pass->turn;
 	struct kept_origin origin = {record->offset, record->time_ns, 0};
-	if (pass->source == pass->copies.id && !kept_decode(&record->attributes, &origin))
+	if (pass->at.source == pass->copies.id && !kept_decode(&record->attributes, &origin))
 		return -EIO;
 	record->offset = origin.offset;
 	record->time_ns = origin.time_ns;
-	if (is_new_copy)
-		pass->copied_end = origin.offset + 1;
 	int rc = 0;
-	if (pass->state == PASS_COPYING) {
+	if (pass->state == PASS_STARTING)
+		pass->copied_end = origin.offset + 1;
+	else if (pass->state == PASS_SCANNING)
+		sieve_note(pass, record);
+	else
 		rc = sieve_take(cluster, record, value, origin.alone_s);
-	} else if (!sieve_note(pass, record) && pass->state == PASS_SCANNING_LOG) {
-		pass->end = pass->cut = pass->at.offset;
-		return pass->table.count > 0 ? 0 : -ENOMEM;
-	}
+	pass->at.number++;
 	pass->at.offset++;
 	pass->at.position += record->size + record->newline;
 	return rc;
@@ -148,8 +172,8 @@ static void take_range(struct cluster *cluster, int status)
 	struct pass *const pass = &cluster->keys.pass;
 	struct service_record record;
 	const void *value;
-	for (uint32_t position = 0; status == 0 && pass->at.offset < pass->end && !step_is_full(cluster) &&
-	                            service_read_next(&pass->read, &position, &record, &value);)
+	for (uint32_t position = 0;
+	     status == 0 && has_more_to_read(cluster) && service_read_next(&pass->read, &position, &record, &value);)
 		status = take_record(cluster, &record, value);
 	if (status == -EIO && MUTANT(PASS_SKIPS_DAMAGE))
 		pass->at.offset++;
@@ -172,15 +196,35 @@ static void read_range(struct cluster *cluster)
 {
 	struct pass *const pass = &cluster->keys.pass;
 	/* It reads nothing beyond the end, so that damage there does not stop it. */
-	const uint64_t size = MIN(KEYS_READ_SIZE, (pass->end - pass->at.offset) * service_range_size(0));
+	const uint64_t size = MIN(KEYS_READ_SIZE, (source_end(pass) - pass->at.offset) * service_range_size(0));
 	pass->read = (struct service_read){
-		.kind = SERVICE_RANGE, .log = pass->source, .offset = pass->at.offset, .size = (uint32_t)size};
+		.kind = SERVICE_RANGE, .log = pass->at.source, .offset = pass->at.offset, .size = (uint32_t)size};
 	const int rc = reads_own(cluster, &pass->read, read_done, cluster);
 	pass->reading = rc == SERVICE_PENDING;
 	if (pass->reading)
 		return;
 	take_range(cluster, rc < 0 ? rc : pass->read.status);
 	service_read_end(&cluster->service, &pass->read);
+}
+
+static void begin_round(struct cluster *cluster)
+{
+	struct pass *const pass = &cluster->keys.pass;
+	pass->round = pass->at;
+	pass->noted_end = MAX(pass->copied_end, pass->start);
+	move(cluster, PASS_SCANNING);
+}
+
+static void begin_first_round(struct cluster *cluster)
+{
+	struct pass *const pass = &cluster->keys.pass;
+	const uint64_t count = pass->turn - pass->copies.first_offset + pass->cut - pass->log.first_offset;
+	const int rc = newest_init(&pass->newest, count, cluster->host->random(cluster->host));
+	read_from(pass, &pass->copies);
+	if (rc == 0)
+		begin_round(cluster);
+	else
+		end(cluster, rc);
 }
 
 /* ---- Steps ---- */
@@ -209,25 +253,20 @@ int pass_drop_copies(struct cluster *cluster, const struct catalog_row *row)
 	                                          .turn = companion->log.next_offset});
 }
 
-static const struct catalog_row *companion_of(const struct cluster *cluster)
-{
-	return catalog_known(&cluster->machine.logs, cluster->keys.pass.copies.id);
-}
-
 /* Proposes to trim the source to a place, unless that changes nothing. */
 static int trim_source(struct cluster *cluster, struct pass_place place)
 {
 	struct pass *const pass = &cluster->keys.pass;
-	if (place.offset == catalog_known(&cluster->machine.logs, pass->source)->log.first_offset &&
+	if (place.offset == catalog_known(&cluster->machine.logs, pass->at.source)->log.first_offset &&
 	    pass->turn == companion_of(cluster)->kept.turn)
 		return 0;
 	const int rc = propose(cluster, &(struct control){.type = CONTROL_PASS,
-	                                                  .log = pass->source,
+	                                                  .log = pass->at.source,
 	                                                  .offset = place.offset,
 	                                                  .position = place.position,
 	                                                  .turn = pass->turn,
 	                                                  .forgotten = pass->forgotten});
-	if (rc == 0 && pass->source == pass->log.id) {
+	if (rc == 0 && pass->at.source == pass->log.id) {
 		pass->log.first_offset = place.offset;
 		pass->log.stream_begin = place.position;
 	}
@@ -265,7 +304,7 @@ static int propose_step(struct cluster *cluster)
 	const struct control expiry = {.type = CONTROL_TRIM_LOG, .log = pass->log.id, .offset = pass->start};
 	const bool expires = pass->start > companion_of(cluster)->kept.start;
 	/* A reader has come meanwhile, or has moved back. */
-	if (pass->source == pass->log.id
+	if (pass->at.source == pass->log.id
 	            ? pass->at.offset > MAX(plan_limit(cluster, pass->log.id), pass->log.first_offset)
 	            : expires && pass->start > pass_limit(cluster, pass->log.id))
 		return VERDICT_IGNORE;
@@ -287,15 +326,20 @@ static void conclude_step(struct cluster *cluster)
 		pass->room_ms = cluster_now(cluster) + PASS_ROOM_MS;
 	if (rc == VERDICT_WAIT || (rc == -ENOSPC && cluster_now(cluster) < pass->room_ms))
 		return;
-	if (rc != 0 || (pass->source == pass->log.id && pass->at.offset == pass->end)) {
+	if (rc != 0 || (pass->at.source == pass->log.id && pass->at.offset == pass->cut)) {
 		end(cluster, rc);
 		return;
 	}
 	pass->entry = cluster->machine.entry;
 	pass->room_ms = 0;
-	if (pass->at.offset == pass->end)
-		read_from(pass, &pass->log, pass->cut);
-	move(cluster, PASS_COPYING);
+	if (pass->at.offset == source_end(pass))
+		read_from(pass, &pass->log);
+	if (pass->at.number < pass->newest.end) {
+		move(cluster, PASS_COPYING);
+		return;
+	}
+	newest_next_round(&pass->newest);
+	begin_round(cluster);
 }
 
 /* ---- Driving ---- */
@@ -309,16 +353,18 @@ void pass_turn(struct cluster *cluster)
 		return;
 	if (pass->state == PASS_PROPOSING) {
 		conclude_step(cluster);
-	} else if (pass->at.offset < pass->end && !step_is_full(cluster)) {
+	} else if (has_more_to_read(cluster)) {
 		read_range(cluster);
-	} else if (pass->state == PASS_SCANNING_LOG) {
-		read_from(pass, &pass->copies, pass->copies.next_offset);
-		move(cluster, PASS_SCANNING_KEPT);
-	} else if (pass->state == PASS_SCANNING_KEPT) {
-		read_from(pass, &pass->copies, pass->turn);
-		move(cluster, PASS_COPYING);
-	} else {
+	} else if (pass->state == PASS_STARTING) {
+		begin_first_round(cluster);
+	} else if (pass->state == PASS_COPYING) {
 		move(cluster, PASS_PROPOSING);
+	} else if (pass->at.source == pass->copies.id) {
+		read_from(pass, &pass->log);
+		cluster->host->wake_soon(cluster->host);
+	} else {
+		pass->at = pass->round;
+		move(cluster, PASS_COPYING);
 	}
 }
 

@@ -6,24 +6,18 @@
 
 #define NS_PER_S 1000000000U
 
-static bool is_full(const struct table *table, unsigned share)
+void sieve_note(struct pass *pass, const struct service_record *original)
 {
-	return table->count >= PASS_KEYS_MAX / share || table->size >= PASS_TABLE_SIZE_MAX / share;
-}
-
-bool sieve_note(struct pass *pass, const struct service_record *original)
-{
-	struct table_place place;
 	bool removes;
 	const struct service_bytes key = service_attributes_key(original->attributes, &removes);
-	struct table_row *row = key.data != NULL ? table_find(&pass->table, key, &place) : NULL;
-	/* A kept value is seldom replaced by another kept one, so it leaves room for tombstones. */
-	const bool needed = removes || pass->state == PASS_SCANNING_LOG;
-	if (row == NULL && key.data != NULL && !is_full(&pass->table, needed ? 1 : 2))
-		row = table_add(&pass->table, key, place);
-	if (row != NULL)
-		row->offset = MAX(row->offset, original->offset);
-	return row != NULL || key.data == NULL;
+	pass->scan_count++;
+	/* An interrupted step leaves records in the input twice. An original must not replace its own copy. */
+	if (original->offset < pass->noted_end)
+		return;
+	pass->noted_end = original->offset + 1;
+	const bool replaces = key.data != NULL && newest_note(&pass->newest, pass->at.number, key);
+	if (replaces && removes && pass->at.source == pass->copies.id)
+		pass->hiding_end = MAX(pass->hiding_end, original->offset + 1);
 }
 
 /* Under expire_keys the oldest kept records go, as long as they are past the retention. */
@@ -44,12 +38,12 @@ static bool expires(struct cluster *cluster, const struct service_record *origin
 	return pass->expiring;
 }
 
-/* Whether a tombstone goes. If not, updates since when it is alone. row is its key's, or NULL. */
-static bool is_forgotten(struct cluster *cluster, const struct table_row *row, struct kept_origin *origin)
+/* Whether a tombstone goes. If not, updates since when it is alone. */
+static bool is_forgotten(struct cluster *cluster, struct kept_origin *origin)
 {
 	struct pass *const pass = &cluster->keys.pass;
 	const uint64_t now_s = clock_is_trusted(cluster) ? cluster->host->time_ns(cluster->host) / NS_PER_S : 0;
-	const bool alone = pass->whole && row != NULL && !row->replaced;
+	const bool alone = pass->whole && origin->offset >= pass->hiding_end;
 	const uint64_t stay_s = MUTANT(TOMBSTONE_GOES_EARLY) ? 0 : PASS_TOMBSTONE_S;
 	if (!alone || origin->alone_s == 0)
 		origin->alone_s = (uint32_t)now_s;
@@ -78,7 +72,6 @@ static int add_copy(struct pass *pass, const struct service_record *original, co
 	if (rc == 0)
 		rc = log_frame_add_attributes(pass->frame, (struct log_bytes){attributes, attributes_size});
 	free(attributes);
-	pass->copied_end = original->offset + 1;
 	pass->copy_count++;
 	return rc;
 }
@@ -87,10 +80,10 @@ int sieve_take(struct cluster *cluster, const struct service_record *original, c
 {
 	struct pass *const pass = &cluster->keys.pass;
 	struct kept_origin origin = {original->offset, original->time_ns, alone_s};
-	struct table_place place;
 	bool removes;
 	const struct service_bytes key = service_attributes_key(original->attributes, &removes);
 	const bool is_copied = original->offset < pass->copied_end && !MUTANT(PASS_COPIES_AGAIN);
+	pass->copied_end = MAX(pass->copied_end, original->offset + 1);
 	pass->read_count++;
 	/* The excess counts copies that a trim has ended already. No live one must go in their place. */
 	if (original->offset < pass->start)
@@ -99,10 +92,7 @@ int sieve_take(struct cluster *cluster, const struct service_record *original, c
 		return 0;
 	if (key.data == NULL)
 		return MUTANT(PASS_DROPS_KEYLESS) ? 0 : add_copy(pass, original, value, &origin);
-	struct table_row *const row = table_find(&pass->table, key, &place);
-	if (row != NULL && row->offset > original->offset) {
-		row->replaced = true;
+	if (newest_is_replaced(&pass->newest, pass->at.number, key))
 		return 0;
-	}
-	return removes && is_forgotten(cluster, row, &origin) ? 0 : add_copy(pass, original, value, &origin);
+	return removes && is_forgotten(cluster, &origin) ? 0 : add_copy(pass, original, value, &origin);
 }

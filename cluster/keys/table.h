@@ -11,10 +11,7 @@
 struct table_row {
 	uint64_t offset; /* of the key's last record */
 	uint64_t time_ns;
-	union {
-		uint32_t size; /* in an index: of the value */
-		bool replaced; /* in a pass: it has dropped an older record of the key */
-	};
+	uint32_t size; /* of the value */
 	uint32_t name_size;
 	char name[];
 };

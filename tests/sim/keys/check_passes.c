@@ -61,6 +61,22 @@ bool keys_may_lack(const struct sim *sim, const struct check_log *log, uint64_t 
 
 /* ---- Copies ---- */
 
+/* Whether the pass has taken an older record of the key from the log, too. Then it has missed this one in its scan. */
+static bool has_copied_older(const struct check_log *log, const struct check_record *original)
+{
+	const struct check_log *companion = log->companion;
+	for (uint64_t older = original->previous; original->key != 0 && older != KEYS_NO_RECORD;
+	     older = log->records[older].previous) {
+		uint64_t first_copy = 0;
+		if (log->records[older].copies == 0)
+			continue;
+		while (companion->records[first_copy].origin != older)
+			first_copy++;
+		return first_copy >= companion->turn;
+	}
+	return false;
+}
+
 void keys_take_copy(struct sim *sim, struct check_log *companion)
 {
 	struct check_record *copy = &companion->records[companion->next_offset - 1];
@@ -85,6 +101,9 @@ void keys_take_copy(struct sim *sim, struct check_log *companion)
 	if (companion->next_offset - 1 > companion->turn && copy[-1].origin >= origin.offset)
 		world_break(&sim->world, "record %" PRIu64 " of log %u is copied out of order", origin.offset,
 		            id_of(sim, log));
+	if (has_copied_older(log, original))
+		world_break(&sim->world, "a pass copies record %" PRIu64 " of log %u, and one that it replaces",
+		            origin.offset, id_of(sim, log));
 	if (world_chance(&sim->world, sim->keys.blows))
 		schedule_blow(sim, 3 * (uint64_t)WORLD_MS);
 	copy->origin = origin.offset;
