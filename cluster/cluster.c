@@ -291,8 +291,7 @@ void cluster_advance(struct cluster *cluster)
 void cluster_turn(struct cluster *cluster)
 {
 	if (cluster->started) {
-		index_turn(cluster);
-		pass_turn(cluster);
+		keys_turn(cluster);
 		cluster_advance(cluster);
 		tell_ready(cluster);
 	}

@@ -14,6 +14,7 @@ cluster_sources = files(
   'append/answer.c', 'append/append.c', 'append/batch.c', 'append/forward.c', 'append/level.c', 'append/place.c',
   'append/produce.c', 'append/propose.c', 'append/spans.c',
   'data/birth.c', 'data/heard.c', 'data/hint.c', 'data/identity.c', 'data/origin.c', 'data/recover.c', 'data/restore.c',
+  'keys/estimate.c',
   'keys/find.c', 'keys/gaps.c', 'keys/guard.c', 'keys/index.c', 'keys/pass.c', 'keys/plan.c', 'keys/sieve.c', 'keys/table.c',
   'logs/change.c', 'logs/command.c', 'logs/claims.c', 'logs/groups.c', 'logs/hold.c', 'logs/lease.c', 'logs/lookup.c', 'logs/reads.c', 'logs/redrive.c', 'logs/seek.c', 'logs/served.c', 'logs/skipped.c',
   'logs/ahead.c', 'logs/timeline.c', 'logs/survey.c', 'queue/crews.c',

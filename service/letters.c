@@ -55,6 +55,38 @@ void service_letter_label(struct service_attributes *attributes, struct service_
 	}
 }
 
+#define KEY_HEADER "clog.key"
+
+int service_letter_hide_key(struct service_attributes *attributes)
+{
+	const int rc = service_attributes_add(attributes, bytes_of(KEY_HEADER), attributes->key);
+	attributes->key = (struct service_bytes){0};
+	return rc == 0 && service_attributes_size(attributes) >= 0 ? 0 : -E2BIG;
+}
+
+void service_letter_restore_key(struct service_attributes *attributes)
+{
+	const uint32_t count = attributes->header_count;
+	if (attributes->key.data == NULL && count > 0 && equals(attributes->headers[count - 1].name, KEY_HEADER))
+		attributes->key = attributes->headers[--attributes->header_count].value;
+}
+
+bool service_letter_offset(const struct service_attributes *attributes, uint64_t *offset)
+{
+	struct service_bytes text = {0};
+	for (uint32_t i = 0; i < attributes->header_count; i++)
+		if (label_of(&attributes->headers[i]) == OFFSET)
+			text = attributes->headers[i].value;
+	*offset = 0;
+	for (uint32_t i = 0; i < text.size; i++) {
+		const unsigned digit = ((const unsigned char *)text.data)[i] - (unsigned)'0';
+		if (digit > 9 || *offset >= UINT64_MAX / 10)
+			return false;
+		*offset = *offset * 10 + digit;
+	}
+	return text.size > 0;
+}
+
 enum service_letter_owner service_letter_owner(const struct service_attributes *attributes, const char *log,
                                                const char *reader)
 {
@@ -98,6 +130,9 @@ const char *service_redrive_reason(struct service *service, const struct service
 		return "the dead-letter log must be another than the reader's own log";
 	case -EBUSY:
 		return "a consumer is using the dead-letter log's reader " SERVICE_REDRIVE_READER ": stop it first";
+	case -ENOBUFS:
+		return "the log has too many keys for the leader's index, so a letter might replace a newer value: "
+		       "read the letters, and put those that you still want";
 	case -EOVERFLOW:
 		return "too many records that wait in the dead-letter log lie between letters that were sent: redrive "
 		       "the "
@@ -110,7 +145,8 @@ const char *service_redrive_reason(struct service *service, const struct service
 const char *service_redrive_json(const struct service_redrive *redrive, char text[SERVICE_REDRIVE_JSON_SIZE])
 {
 	snprintf(text, SERVICE_REDRIVE_JSON_SIZE,
-	         "{\"sent\":%" PRIu64 ",\"foreign\":%" PRIu64 ",\"unlabelled\":%" PRIu64 ",\"damaged\":%" PRIu64 "}\n",
-	         redrive->sent, redrive->foreign, redrive->unlabelled, redrive->damaged);
+	         "{\"sent\":%" PRIu64 ",\"foreign\":%" PRIu64 ",\"unlabelled\":%" PRIu64 ",\"damaged\":%" PRIu64
+	         ",\"outdated\":%" PRIu64 "}\n",
+	         redrive->sent, redrive->foreign, redrive->unlabelled, redrive->damaged, redrive->outdated);
 	return text;
 }

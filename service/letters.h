@@ -3,7 +3,8 @@
  *   clog.log, clog.reader   the names of the log and the reader that gave the record up
  *   clog.offset             the record's offset in that log, in decimal
  *   clog.attempts           how many attempts have failed, in decimal
- *   clog.reason             why the last one did; left out if that is not known */
+ *   clog.reason             why the last one did; left out if that is not known
+ *   clog.key                the record's key, if the letter must not have it (service_letter_hide_key) */
 #ifndef CLOG_SERVICE_LETTERS_H
 #define CLOG_SERVICE_LETTERS_H
 
@@ -31,6 +32,13 @@ void service_letter_label(struct service_attributes *attributes, struct service_
 /* Removes the headers with the five names. */
 void service_letter_unlabel(struct service_attributes *attributes);
 
+/* Moves the key into a last header, clog.key, so that the letter replaces no value in a compacted log. -E2BIG. */
+int service_letter_hide_key(struct service_attributes *attributes);
+/* Undoes that, if the letter has no key. */
+void service_letter_restore_key(struct service_attributes *attributes);
+/* Gives the header clog.offset. False if there is none, or it is no offset. */
+bool service_letter_offset(const struct service_attributes *attributes, uint64_t *offset);
+
 /* Whose a record in a dead-letter log is. */
 enum service_letter_owner {
 	SERVICE_LETTER_OWN,        /* its headers name this log and this reader */
@@ -49,13 +57,17 @@ enum service_letter_owner service_letter_owner(const struct service_attributes *
  * copy, without the five headers, and acknowledges the letter in SERVICE_REDRIVE_READER. So each letter goes back once,
  * however often the command is repeated.
  *
+ * In a compacted log that copy would be its key's new value, so a letter with a key goes back only while it is the
+ * current value. A removal goes back only while the key does not exist.
+ *
  * A command does a bounded part of the work, and updates this struct. The caller gives it again until it fails or
  * `offset` reaches `end`. An `end` past the dead-letter log's is lowered before anything is sent, so a run never meets
  * the letters that its own copies become.
  *
  * Errors: -ENOENT (no such dead-letter log), -EINVAL (it is the reader's own log), -EIDRM, -ENOSPC (as for an append),
  * -EBUSY (a consumer has SERVICE_REDRIVE_READER), -EMLINK (that reader cannot be created), -EOVERFLOW (it has no room
- * for another mark), -EPROTONOSUPPORT (the leader is older), and those of every command. */
+ * for another mark), -ENOBUFS (the log has too many keys to look them up), -EPROTONOSUPPORT (the leader is older), and
+ * those of every command. */
 struct service_redrive {
 	uint32_t from;        /* the id of the dead-letter log */
 	bool with_unlabelled; /* also send the records that do not say whose they are */
@@ -65,6 +77,7 @@ struct service_redrive {
 	uint64_t foreign;    /* left, because they are another reader's */
 	uint64_t unlabelled; /* left for want of with_unlabelled */
 	uint64_t damaged;    /* left, because they cannot be read */
+	uint64_t outdated;   /* left, because their key has changed since */
 };
 
 struct service;
@@ -73,8 +86,8 @@ struct service_command;
 int service_redrive_source(struct service *service, const struct service_command *command, uint32_t *log);
 /* Why a SERVICE_REDRIVE has failed, and the way out, for service_log_reason; NULL: no cause of its own. Static. */
 const char *service_redrive_reason(struct service *service, const struct service_command *command, int status);
-/* Fills and returns text: the four counts as a line of JSON. */
-#define SERVICE_REDRIVE_JSON_SIZE 160u
+/* Fills and returns text: the counts as a line of JSON. */
+#define SERVICE_REDRIVE_JSON_SIZE 192u
 const char *service_redrive_json(const struct service_redrive *redrive, char text[SERVICE_REDRIVE_JSON_SIZE]);
 
 #endif

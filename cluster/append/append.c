@@ -79,6 +79,21 @@ static struct batch *last_alike(struct cluster *cluster, const struct service_ap
 	return found;
 }
 
+/* Whether this member's disk is nearly full, or another says that its own is. */
+static bool any_is_full(const struct cluster *cluster)
+{
+	for (size_t i = 0; i < cluster->peers.count; i++)
+		if (cluster->peers.all[i].alive.condition == SERVICE_DISK_FULL)
+			return true;
+	return room_is_filling(cluster);
+}
+
+/* A full disk takes removals of keys, which have no bytes, but not in a batch with other records. */
+static bool mixes_removals(const struct cluster *cluster, const struct batch *batch, const struct load *load)
+{
+	return (load->size == 0) != (log_frame_data_size(batch->frame) == 0) && any_is_full(cluster);
+}
+
 /* The batch that is open, unless it has enough, or cannot take that much more; else a new one. An empty one is as good
  * as new: those who ask for more than any can take leave no more than one behind. */
 static struct batch *open_batch(struct cluster *cluster, const struct service_append *append, const struct load *load)
@@ -90,7 +105,7 @@ static struct batch *open_batch(struct cluster *cluster, const struct service_ap
 	     (plain && batch->patience == append->patience && append->deadline < batch->deadline + JOINED_MS &&
 	      batch->level == load->level && batch_payload(batch) < CLUSTER_BATCH_SIZE &&
 	      batch->run_count < (batch->produced ? LOG_SESSIONS_MAX : PLACE_RUNS_MAX) &&
-	      fits_with_runs(batch, append, load))))
+	      fits_with_runs(batch, append, load) && !mixes_removals(cluster, batch, load))))
 		return batch;
 	batch = batch_create();
 	if (batch != NULL)

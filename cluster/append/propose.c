@@ -117,6 +117,7 @@ struct gathering {
 	uint32_t count; /* records */
 	uint32_t batch_count, run_count, row_count;
 	bool viewed; /* the frame gets runs */
+	bool removes; /* they only remove keys, which a full disk still allows */
 };
 
 /* The session rows that a batch takes in a frame that has any. */
@@ -134,6 +135,15 @@ static bool fits(const struct gathering *gathering, const struct batch *batch)
 	       gathering->row_count + rows_of(batch) <= LOG_SESSIONS_MAX &&
 	       gathering->data_size + batch_payload(batch) <= CLUSTER_BATCH_SIZE &&
 	       gathering->frame_size + log_frame_size(batch->frame) <= LOG_FRAME_SIZE_MAX / 2;
+}
+
+/* Whether a batch has to wait for the next frame because of the room on disk. Removals get frames of their own there,
+ * one at a time, so that they are not refused with other records. */
+static bool awaits_room(const struct cluster *cluster, const struct gathering *gathering, bool removes)
+{
+	if (gathering->batch_count == 0)
+		return removes && room_for_copy(cluster, false) == VERDICT_WAIT;
+	return removes != gathering->removes && room_is_filling(cluster);
 }
 
 /* Whether a batch shares sequence numbers with a gathered one. It is then a copy that came through another member, or
@@ -182,8 +192,9 @@ static void gather(struct cluster *cluster, struct gathering *gathering)
 		/* So must the records that fill its log. */
 		if (gathering->count > 0 && meets_cap(cluster, batch))
 			return;
+		const bool removes = room_is_removal(cluster, batch->frame, batch->runs, batch->run_count);
 		if (level_awaited(cluster, batch) || !forward_prepare(cluster, batch) || !fits(gathering, batch) ||
-		    awaits_recall(cluster, batch))
+		    awaits_recall(cluster, batch) || awaits_room(cluster, gathering, removes))
 			return;
 		bool twin = overlaps(cluster, batch);
 		/* The gathered twin must become an entry first. The session then has its result. */
@@ -200,6 +211,7 @@ static void gather(struct cluster *cluster, struct gathering *gathering)
 		else if (!produce_place(cluster, batch, gathering->batch_count == 0))
 			continue;
 		guard_note(cluster, batch);
+		gathering->removes = removes && (gathering->removes || gathering->batch_count == 0);
 		gathering->row_count += rows_of(batch);
 		gathering->batch_count++;
 		gathering->run_count += batch->run_count;
@@ -257,15 +269,16 @@ static void refuse_gathered(struct cluster *cluster, int status)
 }
 
 /* Proposes or refuses the gathered batches. Otherwise it returns as core_submit, and they may still be gathered. */
-static int propose(struct cluster *cluster, bool viewed)
+static int propose(struct cluster *cluster, const struct gathering *gathering)
 {
 	struct log_frame *frame = NULL;
-	int rc = join_frames(BATCH_FIRST(cluster, BATCH_GATHERED), viewed, &frame);
+	int rc = join_frames(BATCH_FIRST(cluster, BATCH_GATHERED), gathering->viewed, &frame);
 	if (rc == -ENOBUFS) {
 		/* The sender left no room for the row of its session. */
 		refuse_gathered(cluster, -EMSGSIZE);
 		rc = 0;
-	} else if (rc == 0 && !has_room(cluster, log_frame_size(frame))) {
+	} else if (rc == 0 && !has_room(cluster, log_frame_size(frame)) &&
+	           (!gathering->removes || room_admit_copy(cluster, log_frame_size(frame), false) != 0)) {
 		refuse_gathered(cluster, -ENOSPC);
 	} else if (rc == 0) {
 		rc = submit(cluster, frame);
@@ -283,7 +296,7 @@ int append_propose(struct cluster *cluster, struct clog_error *err)
 		place_undo(cluster);
 		if (BATCH_FIRST(cluster, BATCH_GATHERED) == NULL)
 			break;
-		const int rc = propose(cluster, gathering.viewed);
+		const int rc = propose(cluster, &gathering);
 		if (rc == VERDICT_NOT_LEADER) {
 			guard_forget(cluster);
 			batch_move_all(cluster, BATCH_GATHERED, BATCH_WAITING);

@@ -50,23 +50,27 @@ static void catch_up(const struct cluster *cluster, struct catalog_row *row, uin
 		                                    MUTANT(GUARD_STARTS_EMPTY) ? 0 : next_offset, next_offset};
 }
 
-bool guard_objects(struct cluster *cluster, const struct batch *batch)
+bool guard_objects_to_key(struct cluster *cluster, uint32_t log, struct service_bytes key, uint64_t expected)
 {
-	struct catalog_row *const row = catalog_row(&cluster->machine.logs, batch->runs[0].log);
+	struct catalog_row *const row = catalog_row(&cluster->machine.logs, log);
 	if (cluster->keys.slots == NULL)
 		cluster->keys.slots = calloc(GUARD_SLOTS, sizeof(struct guard_slot));
 	if (row == NULL || cluster->keys.slots == NULL)
 		return true;
 	catch_up(cluster, row, row->log.next_offset);
-	uint64_t end = row->guard.floor;
-	for (struct log_bytes notes = log_frame_notes(batch->frame); notes.size > 0;) {
-		const struct service_bytes key = next_key(&notes);
-		const struct guard_slot *const slot = key.data != NULL ? slot_of(cluster, row->log.id, key) : NULL;
-		if (slot != NULL && slot->log == row->log.id)
-			end = MAX(end, slot->end);
-	}
+	const struct guard_slot *const slot = key.data != NULL ? slot_of(cluster, log, key) : NULL;
+	const uint64_t end = MAX(row->guard.floor, slot != NULL && slot->log == log ? slot->end : 0);
 	/* A slot may be left from records that never became an entry. */
-	return MIN(end, row->log.next_offset) > batch->expected;
+	return MIN(end, row->log.next_offset) > expected;
+}
+
+bool guard_objects(struct cluster *cluster, const struct batch *batch)
+{
+	const uint32_t log = batch->runs[0].log;
+	bool objects = guard_objects_to_key(cluster, log, (struct service_bytes){0}, batch->expected);
+	for (struct log_bytes notes = log_frame_notes(batch->frame); !objects && notes.size > 0;)
+		objects = guard_objects_to_key(cluster, log, next_key(&notes), batch->expected);
+	return objects;
 }
 
 static void note(struct cluster *cluster, uint32_t log, struct service_bytes key, uint64_t offset)
@@ -96,6 +100,18 @@ void guard_note(struct cluster *cluster, const struct batch *batch)
 				note(cluster, run->log, key, run->offset + i);
 		}
 	}
+}
+
+void guard_note_key(struct cluster *cluster, uint32_t log, struct service_bytes key)
+{
+	struct catalog_row *const row = catalog_row(&cluster->machine.logs, log);
+	if (!is_noted(cluster, row))
+		return;
+	const uint64_t offset = row->log.next_offset - 1;
+	catch_up(cluster, row, offset);
+	row->guard.end++;
+	if (key.data != NULL)
+		note(cluster, log, key, offset);
 }
 
 void guard_forget(struct cluster *cluster)

@@ -1,15 +1,17 @@
 /* Compacted logs, and their keys (service/keys.h). machine/kept.h has the replicated state; all else is in memory.
  *
- *   plan.c    the leader decides when a log needs a pass, and how far (plan.h)
- *   pass.c    it makes one (pass.h); sieve.c chooses the records that stay
- *   guard.c   it judges appends with a condition on their keys
- *   gaps.c    reads that include kept records, whose offsets have gaps
- *   index.c   each member's index of a log's keys (index.h)
- *   find.c    reads by key
- *   table.c   a sorted table of keys, for passes and indexes (table.h) */
+ *   plan.c      the leader decides when a log needs a pass, and how far (plan.h)
+ *   estimate.c  it finds out how much room a pass would make (estimate.h)
+ *   pass.c      it makes one (pass.h); sieve.c chooses the records that stay
+ *   guard.c     it judges appends with a condition on their keys
+ *   gaps.c      reads that include kept records, whose offsets have gaps
+ *   index.c     each member's index of a log's keys (index.h)
+ *   find.c      reads by key
+ *   table.c     a sorted table of keys, for passes and indexes (table.h) */
 #ifndef CLOG_CLUSTER_KEYS_KEYS_H
 #define CLOG_CLUSTER_KEYS_KEYS_H
 
+#include "cluster/keys/estimate.h"
 #include "cluster/keys/index.h"
 #include "cluster/keys/pass.h"
 #include "cluster/keys/plan.h"
@@ -18,6 +20,7 @@ struct batch;
 
 struct keys {
 	struct plans plans;
+	struct estimate estimate;
 	struct pass pass;
 	struct indexes indexes;
 	LIST_HEAD(, gaps_read) gaps_reads; /* under way */
@@ -37,6 +40,14 @@ static inline void keys_look(struct cluster *cluster)
 	index_look(cluster);
 }
 
+/* Does the work of one turn of the event loop. */
+static inline void keys_turn(struct cluster *cluster)
+{
+	index_turn(cluster);
+	estimate_turn(cluster);
+	pass_turn(cluster);
+}
+
 /* ---- guard.c ---- */
 
 /* As leader: whether a record with a key of the batch may exist at or above its expected offset, among the entries or
@@ -44,6 +55,9 @@ static inline void keys_look(struct cluster *cluster)
 bool guard_objects(struct cluster *cluster, const struct batch *batch);
 /* Notes the keys of a batch that has just been given its offsets. */
 void guard_note(struct cluster *cluster, const struct batch *batch);
+/* The same two for a single record that the leader appends by itself. It notes the key right after the proposal. */
+bool guard_objects_to_key(struct cluster *cluster, uint32_t log, struct service_bytes key, uint64_t expected);
+void guard_note_key(struct cluster *cluster, uint32_t log, struct service_bytes key);
 /* What was noted may never become an entry, or be cut from the log. */
 void guard_forget(struct cluster *cluster);
 void guard_finish(struct cluster *cluster);
@@ -64,6 +78,7 @@ void find_finish(struct cluster *cluster);
 /* Frees all that struct keys holds. */
 static inline void keys_finish(struct cluster *cluster)
 {
+	estimate_finish(cluster);
 	pass_finish(cluster);
 	index_finish(cluster);
 	find_finish(cluster);

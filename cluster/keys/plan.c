@@ -5,9 +5,11 @@
 #include <errno.h>
 #include <sys/param.h>
 
-#define RECORD_WEIGHT 64U /* bytes that a record counts for besides its value */
 #define AGE_PASSES 4U     /* within the time of a retention */
 #define SIZE_SLACK 8U     /* as for a retention of any log */
+#define FILLING_FACTOR 8U /* a pass on a disk that is filling copies so many times its history, at most */
+#define CAP_SHARE 16U     /* overtaking must free this part of the cap, and spares readers that lag by no more */
+#define REST_FACTOR 2U    /* after a try to make room, the next one waits so many times as long as it took */
 #define NS_PER_MS 1000000U
 
 /* What an earlier term has planned may be wrong by now. */
@@ -18,11 +20,28 @@ static struct catalog_plan *plan_of(const struct cluster *cluster, struct catalo
 	return &row->plan;
 }
 
-static void want(struct catalog_plan *plan, uint64_t cut, bool forced)
+static void want(struct catalog_plan *plan, const struct service_log *log, uint64_t cut)
 {
-	plan->forced = MAX(plan->due ? plan->forced : 0, forced ? cut : 0);
+	plan->to_last = (plan->due && plan->to_last) || cut + 1 == log->next_offset;
 	plan->cut = plan->due ? MAX(plan->cut, cut) : cut;
 	plan->due = true;
+}
+
+/* How far a pass may overtake readers. A user who changes the log's limits takes that permission back. */
+static uint64_t forced_cut(const struct catalog_plan *plan, const struct service_log *log)
+{
+	const struct service_retention *const limits = &plan->limits;
+	const bool same = limits->bytes == log->retain_bytes && limits->time_ns == log->retain_ns &&
+	                  limits->cap == log->cap;
+	return same ? plan->forced : 0;
+}
+
+static void force(struct catalog_plan *plan, const struct service_log *log, uint64_t cut)
+{
+	plan->forced = MAX(forced_cut(plan, log), cut);
+	plan->limits = (struct service_retention){
+		.bytes = log->retain_bytes, .time_ns = log->retain_ns, .cap = log->cap};
+	want(plan, log, cut);
 }
 
 /* Whether the machine has a log's passes and trims as they are served, so that none of them is under way. */
@@ -46,21 +65,37 @@ static uint64_t limit_cut(const struct cluster *cluster, const struct service_lo
 	return MAX(log->first_offset, MIN(MIN(cut, last), pass_limit(cluster, log->id)));
 }
 
-/* The lowest place of the readers that would not see kept records. */
-static uint64_t first_needed(const struct readers *readers, uint32_t log)
+/* The lowest place, from an offset on, of the readers that would not see kept records. */
+static uint64_t first_needed(const struct cluster *cluster, uint32_t log, uint64_t from)
 {
+	const struct readers *const readers = &cluster->machine.logs.readers;
 	uint64_t least = UINT64_MAX;
 	const struct readers_row *row;
 	for (uint32_t i = readers_first(readers, log); (row = readers_of_log(readers, i, log)) != NULL; i++)
-		if (!marks_reads_kept(row) && !MUTANT(PASS_OVERTAKES_READERS))
+		if (row->reader.offset >= from && !marks_reads_kept(row) && !MUTANT(PASS_OVERTAKES_READERS))
 			least = MIN(least, row->reader.offset);
 	return least;
 }
 
+/* The highest cut that overtakes no reader. */
+static uint64_t harmless_cut(const struct cluster *cluster, const struct service_log *log)
+{
+	return limit_cut(cluster, log, first_needed(cluster, log->id, 0));
+}
+
 uint64_t plan_limit(const struct cluster *cluster, uint32_t log)
 {
-	const uint64_t forced = catalog_known(&cluster->logs.served, log)->plan.forced;
-	return MIN(pass_limit(cluster, log), MAX(forced, first_needed(&cluster->machine.logs.readers, log)));
+	const struct catalog_row *const ahead = catalog_row(&cluster->machine.logs, log);
+	const struct catalog_plan *const plan = &catalog_known(&cluster->logs.served, log)->plan;
+	const uint64_t forced = ahead != NULL ? forced_cut(plan, &ahead->log) : 0;
+	return MIN(pass_limit(cluster, log), MAX(forced, first_needed(cluster, log, 0)));
+}
+
+uint64_t plan_horizon(const struct catalog_row *row, uint64_t cut)
+{
+	if (row->plan.thorough)
+		return row->log.next_offset;
+	return row->plan.to_last && cut == row->plan.cut && !MUTANT(LAST_RECORD_UNSEEN) ? cut + 1 : cut;
 }
 
 /* The cut that is due, as far as the readers allow it now. */
@@ -94,35 +129,43 @@ static int spare_young(struct cluster *cluster, const struct service_log *log, u
 
 static double weight(uint64_t count, uint64_t size)
 {
-	return (double)count * RECORD_WEIGHT + (double)size;
+	return (double)count * PLAN_RECORD_WEIGHT + (double)size;
 }
 
-/* The disk is full, or nearly. Its last bytes may never be taken, since large records no longer fit. So this is the
- * measure by which a follower reports a full disk, which also lets a pass begin before appends are refused. The
- * same goes for a log that has three quarters of its cap. */
-static bool is_filling(const struct cluster *cluster, const struct service_log *log)
+static bool is_near_cap(const struct service_log *log)
 {
-	return room_is_short(cluster) || !room_for_records(cluster, cluster->retention.reclaim.segment_size / 2) ||
-	       (log->cap != 0 && service_log_size(log) >= log->cap - log->cap / 4);
+	return log->cap != 0 && service_log_size(log) >= log->cap - log->cap / 4;
 }
 
-/* The weight of history below which no pass is worth it. At its cap a log has nothing else to wait for. */
+static bool is_at_cap(const struct service_log *log)
+{
+	return log->cap != 0 && service_log_size(log) >= log->cap;
+}
+
+static bool retains_history(const struct service_log *log)
+{
+	return !log->expire_keys && (log->retain_bytes > 0 || log->retain_ns > 0);
+}
+
+/* The weight of history below which no pass is worth it. */
 static double least_weight(const struct service_log *log)
 {
-	if (log->cap == 0)
-		return PLAN_WEIGHT_MIN;
-	return service_log_size(log) >= log->cap ? 0 : MIN(PLAN_WEIGHT_MIN, (double)log->cap / SIZE_SLACK);
+	return log->cap == 0 ? PLAN_WEIGHT_MIN : MIN(PLAN_WEIGHT_MIN, (double)log->cap / SIZE_SLACK);
 }
 
 /* Whether the records below the cut are worth a pass. They count as of average size. */
 static bool outweighs(const struct cluster *cluster, const struct service_log *log, uint64_t cut, double least)
 {
-	const uint64_t count = log->next_offset - log->first_offset;
+	const uint64_t count = log->next_offset - log->first_offset, size = log->stream_end - log->stream_begin;
 	if (cut <= log->first_offset)
 		return false;
-	const double history = weight(count, log->stream_end - log->stream_begin) *
-	                       ((double)(cut - log->first_offset) / (double)count);
-	return history >= least && (history >= weight(log->kept_count, log->kept_size) || is_filling(cluster, log));
+	const double share = (double)(cut - log->first_offset) / (double)count, history = weight(count, size) * share;
+	/* Half of the room is used. Waiting for the rest would save only every other pass, and make writers fail. */
+	const bool crowds = is_near_cap(log) && !is_at_cap(log) &&
+	                    ((double)size * share >= (double)(log->cap - service_log_size(log)) ||
+	                     MUTANT(PASS_FOR_EACH_MIB));
+	const double factor = room_is_filling(cluster) ? FILLING_FACTOR : 1;
+	return history >= least && (crowds || history * factor >= weight(log->kept_count, log->kept_size));
 }
 
 static bool age_calls(const struct cluster *cluster, const struct service_log *log, const struct catalog_plan *plan)
@@ -157,25 +200,114 @@ void plan_offer(struct cluster *cluster, uint32_t log, uint64_t offset)
 	const uint64_t cut = limit_cut(cluster, &row->log, offset);
 	if (row->log.compact && cut > row->log.first_offset && is_at_rest(cluster, row) &&
 	    (outweighs(cluster, &row->log, cut, 0) || age_calls(cluster, &row->log, plan)))
-		want(plan, cut, true);
+		force(plan, &row->log, cut);
 }
 
 /* Plans by the reasons that no retention offers. Returns as lookup_record. */
 static int consider(struct cluster *cluster, const struct service_log *log, struct catalog_plan *plan)
 {
 	if (kept_expire(cluster, log, plan))
-		want(plan, log->first_offset, false);
-	if (!log->expire_keys && (log->retain_bytes > 0 || log->retain_ns > 0))
+		want(plan, log, log->first_offset);
+	if (retains_history(log))
 		return 0;
-	uint64_t cut = limit_cut(cluster, log, first_needed(&cluster->machine.logs.readers, log->id));
-	const bool searches = outweighs(cluster, log, cut, least_weight(log)) && !is_filling(cluster, log);
+	uint64_t cut = harmless_cut(cluster, log);
+	const bool searches = outweighs(cluster, log, cut, least_weight(log)) && !is_near_cap(log) &&
+	                      !room_is_filling(cluster);
 	const int rc = searches ? spare_young(cluster, log, &cut) : 0;
 	if (rc == 0 && outweighs(cluster, log, cut, least_weight(log)))
-		want(plan, cut, false);
+		want(plan, log, cut);
 	return rc;
 }
 
+/* ---- Making room ---- */
+
+/* Whether the disks refuse large records. A leader whose followers have room hands over instead. */
+static bool disk_is_full(const struct cluster *cluster)
+{
+	const uint32_t size = MIN(LOG_RECORD_SIZE_MAX, cluster->retention.reclaim.segment_size / 2);
+	return members_full(cluster) || (machine_voters(&cluster->machine.members) == 1 &&
+	                                 !room_for_records(cluster, size));
+}
+
+/* What a pass should free. False if the log accepts appends. */
+static bool find_goal(const struct cluster *cluster, const struct service_log *log, struct estimate_goal *goal)
+{
+	const uint64_t segment = cluster->retention.reclaim.segment_size;
+	const bool full = disk_is_full(cluster);
+	/* A disk gets its room back in segments, but the gains of many logs add up. */
+	*goal = (struct estimate_goal){.useful = retains_history(log) ? segment / 2 : MIN(PLAN_WEIGHT_MIN, segment / 2),
+	                               .least = segment,
+	                               .ample = 2 * segment,
+	                               .lag = segment / CAP_SHARE,
+	                               .on_disk = true};
+	if (!is_at_cap(log))
+		return full;
+	const uint64_t excess = service_log_size(log) - log->cap + 1;
+	*goal = (struct estimate_goal){.useful = full ? MIN(goal->useful, excess) : excess,
+	                               .least = MAX(excess, log->cap / CAP_SHARE),
+	                               .ample = excess + log->cap / 2,
+	                               .lag = log->cap / CAP_SHARE};
+	return true;
+}
+
+static void rest(const struct cluster *cluster, struct catalog_plan *plan, uint64_t begun_ms)
+{
+	plan->rest_ms = cluster_now(cluster) + REST_FACTOR * (cluster_now(cluster) - begun_ms);
+}
+
+void plan_take_estimate(struct cluster *cluster, uint32_t log, const struct catalog_estimate *estimate,
+                        uint64_t begun_ms)
+{
+	struct catalog_plan *const plan = plan_of(cluster, catalog_known(&cluster->logs.served, log));
+	plan->estimate = *estimate;
+	rest(cluster, plan, begun_ms);
+}
+
+static void make_room(struct cluster *cluster, const struct service_log *log, struct catalog_plan *plan)
+{
+	const struct catalog_estimate *const estimate = &plan->estimate;
+	const uint64_t now_ms = cluster_now(cluster);
+	struct estimate_goal goal;
+	if (!find_goal(cluster, log, &goal)) {
+		plan->overtake_ms = plan->estimate.needed = 0;
+		return;
+	}
+	if (plan->overtake_ms == 0)
+		plan->overtake_ms = now_ms + PLAN_GRACE_MS;
+	const bool valid = estimate->needed == goal.useful && estimate->first_offset == log->first_offset &&
+	                   estimate->kept_size == log->kept_size;
+	const uint64_t cut = harmless_cut(cluster, log);
+	if (valid && estimate->useful <= cut) {
+		want(plan, log, cut);
+	} else if (!valid || estimate->next_offset != log->next_offset) {
+		/* The removals since the last estimate may have made overtaking needless. */
+		if (now_ms >= plan->rest_ms)
+			estimate_begin(cluster, log, &goal);
+	} else if (estimate->least <= limit_cut(cluster, log, UINT64_MAX) && now_ms >= plan->overtake_ms &&
+	           !MUTANT(READER_BLOCKS_WRITERS)) {
+		force(plan, log, MIN(estimate->ample, first_needed(cluster, log->id, estimate->least)));
+	}
+	plan->thorough = plan->due;
+}
+
 /* ---- Looking ---- */
+
+static void begin(struct cluster *cluster, struct catalog_row *row)
+{
+	const struct catalog_row *const companion = kept_companion(&cluster->logs.served, row);
+	const int rc = redrive_protect(cluster, row->log.id);
+	if (rc == -ENOMEM || rc == -ENOTRECOVERABLE)
+		cluster_check(cluster, rc, "a reader could not be proposed");
+	else if (rc < 0)
+		plan_conclude(cluster, row->log.id, rc, 0);
+	if (rc != 0)
+		return;
+	const uint64_t cut = due_cut(cluster, row);
+	/* A resumed pass leaves the copies that are made already. It stops short, so that nobody takes it for the end. */
+	row->plan.again = companion->kept.turn > companion->log.first_offset && plan_horizon(row, cut) > cut;
+	cluster->keys.plans.begun_ms = cluster_now(cluster);
+	pass_begin(cluster, row, cut - (row->plan.again && cut > row->log.first_offset));
+}
 
 static void look_at(struct cluster *cluster, struct catalog_row *row)
 {
@@ -192,8 +324,10 @@ static void look_at(struct cluster *cluster, struct catalog_row *row)
 		return;
 	if (log->compact && now_ms >= plan->look_ms && consider(cluster, log, plan) == 0)
 		plan->look_ms = now_ms + PLAN_LOOK_MS;
+	if (log->compact && !plan->due)
+		make_room(cluster, log, plan);
 	if (plan->due && now_ms >= plan->retry_ms && cluster->keys.pass.state == PASS_IDLE) {
-		pass_begin(cluster, row, due_cut(cluster, row));
+		begin(cluster, row);
 		cluster->keys.plans.turn++;
 	}
 }
@@ -225,7 +359,15 @@ void plan_conclude(struct cluster *cluster, uint32_t log, int status, uint64_t f
 		return;
 	}
 	plan->passed_ms = cluster_now(cluster);
-	plan->due = due_cut(cluster, row) > first_offset;
+	plan->due = plan->again || due_cut(cluster, row) > first_offset;
+	if (plan->due)
+		return;
+	if (plan->thorough) {
+		plan->estimate.useful = plan->estimate.least = ESTIMATE_NONE;
+		rest(cluster, plan, cluster->keys.plans.begun_ms);
+	}
+	plan->thorough = false;
+	plan->forced = plan->overtake_ms = 0;
 }
 
 void plan_report(const struct cluster *cluster, struct service_state *state)
@@ -250,10 +392,15 @@ int plan_take(struct cluster *cluster, const struct control *control, uint64_t *
 	if (row == NULL || !row->log.compact)
 		return VERDICT_IGNORE; /* the flag is not applied yet */
 	struct catalog_plan *const plan = plan_of(cluster, row);
-	*value = limit_cut(cluster, &row->log, control->offset);
+	const int rc = redrive_protect(cluster, control->log);
+	if (rc != 0)
+		return rc;
+	if (MUTANT(COMMAND_OVERTAKES_READERS) && limit_cut(cluster, &row->log, control->offset) > ahead->log.first_offset)
+		force(plan, &row->log, limit_cut(cluster, &row->log, control->offset));
+	*value = limit_cut(cluster, &row->log, MIN(control->offset, plan_limit(cluster, control->log)));
 	if (*value <= ahead->log.first_offset)
 		return 0;
-	want(plan, *value, true);
+	want(plan, &row->log, *value);
 	return plan->status;
 }
 

@@ -1,5 +1,6 @@
 #include "cluster/state.h"
 
+#include "base/observe/observe.h"
 #include "cluster/queue/aside.h"
 
 #include <assert.h>
@@ -8,9 +9,10 @@
 #include <sys/param.h>
 
 /* What a command has done. The counts share the one number of the leader's result, the first in its lowest bits. */
-enum count { PASSED, SENT, FOREIGN, UNLABELLED, DAMAGED, COUNTS };
+enum count { PASSED, SENT, FOREIGN, UNLABELLED, DAMAGED, OUTDATED, COUNTS };
 #define COUNT_BITS 12u
-static_assert(REDRIVE_PASSED_MAX < 1u << COUNT_BITS && COUNTS * COUNT_BITS <= 64, "the counts fit");
+static_assert(REDRIVE_PASSED_MAX < 1u << COUNT_BITS && REDRIVE_OUTDATED_MAX < 1U << (64 - OUTDATED * COUNT_BITS),
+              "the counts fit");
 
 /* One command at the leader. The rows are the machine's. */
 struct sweep {
@@ -54,6 +56,22 @@ static int place_tracker(struct sweep *sweep)
 	control.key_size = strlen(control.key);
 	control.reader = readers_free_id(&cluster->machine.logs.readers, 0, 0);
 	return control.reader == 0 ? -EMLINK : command_propose(cluster, &control);
+}
+
+int redrive_protect(struct cluster *cluster, uint32_t log)
+{
+	const struct catalog *table = &cluster->machine.logs;
+	struct sweep sweep = {.cluster = cluster, .letters = &catalog_known(table, log)->log};
+	if (find_tracker(table, log) != NULL || !readers_set_aside_to(&table->readers, log) || MUTANT(PASS_HIDES_LETTERS))
+		return 0;
+	int rc = room_admit(cluster, CONTROL_SIZE + sizeof SERVICE_REDRIVE_READER);
+	if (rc == 0)
+		rc = place_tracker(&sweep);
+	if (rc == 0)
+		observe_event(OBSERVE_WARNING, "compaction_held", OBSERVE_TEXT("log", sweep.letters->name),
+		              OBSERVE_TEXT("reader", SERVICE_REDRIVE_READER));
+	cluster->host->wake_soon(cluster->host);
+	return rc;
 }
 
 /* Whether the tracker can remember this letter. Without its mark, the letter would go back again. */
@@ -107,8 +125,29 @@ static int send_back(struct sweep *sweep, struct aside_copy *copy)
 		rc = admit(cluster, log_frame_size(frame));
 	if (rc == 0)
 		rc = aside_submit(cluster, frame);
+	if (rc == 0)
+		guard_note_key(cluster, copy->log, copy->attributes->key);
 	log_frame_unref(frame);
 	return rc;
+}
+
+/* Whether the next letter would leave its key's value as it is: 0, or as in struct redrive_key. VERDICT_WAIT: the
+ * lookup may have missed a change. */
+static int judge_key(const struct sweep *sweep, struct service_bytes key)
+{
+	const struct redrive *redrive = &sweep->cluster->logs.redrive;
+	if (!sweep->log->compact || key.data == NULL || MUTANT(REDRIVE_ROLLS_BACK))
+		return 0;
+	if (sweep->counts[PASSED] >= redrive->key_count)
+		return VERDICT_WAIT;
+	const struct redrive_key *found = &redrive->keys[sweep->counts[PASSED]];
+	if (found->status == -EEXIST || found->status == -EIO || found->status == -ENOBUFS)
+		return found->status;
+	if (found->status != 0)
+		return VERDICT_IGNORE;
+	const bool changed = found->version < service_log_start(sweep->log) ||
+	                     guard_objects_to_key(sweep->cluster, sweep->log->id, key, found->as_of);
+	return changed && !MUTANT(REDRIVE_UNGUARDED) ? VERDICT_WAIT : 0;
 }
 
 /* Sends a record back, or counts why it stays. */
@@ -129,8 +168,15 @@ static int handle(struct sweep *sweep, const struct service_record *record, cons
 		sweep->counts[owner == SERVICE_LETTER_FOREIGN ? FOREIGN : UNLABELLED]++;
 		return 0;
 	}
+	service_letter_restore_key(&attributes);
 	service_letter_unlabel(&attributes);
-	const int rc = send_back(sweep, &copy);
+	int rc = judge_key(sweep, attributes.key);
+	if (rc == -EEXIST || rc == -EIO) {
+		sweep->counts[rc == -EEXIST ? OUTDATED : DAMAGED]++;
+		return 0;
+	}
+	if (rc == 0)
+		rc = send_back(sweep, &copy);
 	sweep->counts[SENT] += rc == 0;
 	return rc;
 }
@@ -142,14 +188,102 @@ static int handle_range(struct sweep *sweep, const struct service_read *read)
 	uint32_t position = 0;
 	int rc = 0;
 	while (rc == 0 && sweep->counts[PASSED] < REDRIVE_PASSED_MAX && sweep->counts[SENT] < REDRIVE_SENT_MAX &&
+	       sweep->counts[OUTDATED] < REDRIVE_OUTDATED_MAX &&
 	       service_read_next(read, &position, &record, &value) && record.offset < sweep->control->end) {
 		rc = handle(sweep, &record, value);
 		sweep->counts[PASSED] += rc == 0;
 	}
+	/* The answer waits for the entries that the lookup has missed, and the next command looks again. */
+	if (rc == VERDICT_WAIT)
+		return 0;
 	/* What is done is reported first. The next command meets the obstacle again. */
 	const bool obstacle = rc == VERDICT_IGNORE || rc == -ENOSPC || rc == -EOVERFLOW || rc == -EBUSY ||
-	                      rc == -EMLINK;
+	                      rc == -EMLINK || rc == -ENOBUFS;
 	return obstacle && sweep->counts[PASSED] > 0 ? 0 : rc;
+}
+
+/* ---- Looking up keys ---- */
+
+struct letter {
+	struct service_record record;
+	const void *value;
+	struct service_attributes attributes;
+};
+
+/* As service_read_next, with the original's key. */
+static bool next_letter(const struct service_read *read, uint32_t *position, struct letter *letter)
+{
+	if (read->status != 0 || !service_read_next(read, position, &letter->record, &letter->value))
+		return false;
+	if (service_attributes_decode(&letter->attributes, letter->record.attributes) != 0)
+		service_attributes_init(&letter->attributes);
+	service_letter_restore_key(&letter->attributes);
+	return true;
+}
+
+/* The offset alone would not do: a letter may lack it, or come from an earlier log with this name. */
+static bool is_current(const struct letter *letter, const struct service_read *found)
+{
+	uint64_t offset;
+	if (letter->attributes.null ||
+	    (service_letter_offset(&letter->attributes, &offset) && offset != found->record.offset))
+		return false;
+	return letter->record.size == found->data_size &&
+	       (found->data_size == 0 || memcmp(letter->value, found->data, found->data_size) == 0);
+}
+
+static void take_lookup(struct cluster *cluster, int status)
+{
+	struct redrive *redrive = &cluster->logs.redrive;
+	struct service_read *lookup = &redrive->lookup;
+	struct redrive_key found = {status, status == 0 ? lookup->record.offset : SERVICE_VERSION_NONE, lookup->as_of};
+	struct letter letter;
+	if (next_letter(&redrive->read, &redrive->position, &letter) && (status == 0 || status == -ENOENT))
+		found.status = (status == 0 ? is_current(&letter, lookup) : letter.attributes.null) ? 0 : -EEXIST;
+	redrive->keys[redrive->key_count++] = found;
+	service_read_end(&cluster->service, lookup);
+}
+
+static void lookup_done(struct service_read *read, void *arg);
+
+/* Goes on with the keys of the range that was read. DONE or PENDING. */
+static int look_up_keys(struct cluster *cluster)
+{
+	struct redrive *redrive = &cluster->logs.redrive;
+	struct letter letter;
+	for (uint32_t next = redrive->position; redrive->compacted && redrive->key_count < REDRIVE_KEYS_MAX &&
+	                                        !cluster->stopping && next_letter(&redrive->read, &next, &letter);) {
+		redrive->lookup = (struct service_read){
+			.kind = SERVICE_KEY, .log = redrive->log, .key = letter.attributes.key};
+		const int rc = letter.attributes.key.data != NULL
+		                       ? service_read(&cluster->service, &redrive->lookup, lookup_done, cluster)
+		                       : -ENODATA;
+		if (rc == SERVICE_PENDING)
+			return rc;
+		take_lookup(cluster, rc < 0 ? rc : redrive->lookup.status);
+	}
+	return SERVICE_DONE;
+}
+
+/* Goes on after a read that had to wait. */
+static void resume(struct cluster *cluster)
+{
+	struct redrive *redrive = &cluster->logs.redrive;
+	assert(redrive->state == REDRIVE_READING);
+	if (look_up_keys(cluster) == SERVICE_PENDING)
+		return;
+	/* The parked command that asked takes the range. Then the next one may begin its own read. */
+	redrive->state = REDRIVE_READ;
+	promise_resume(cluster);
+	service_read_end(&cluster->service, &redrive->read);
+	redrive->state = REDRIVE_IDLE;
+	promise_resume(cluster);
+}
+
+static void lookup_done(struct service_read *read, void *arg)
+{
+	take_lookup(arg, read->status);
+	resume(arg);
 }
 
 /* ---- Reading ---- */
@@ -174,19 +308,12 @@ static int read_range(struct cluster *cluster, uint32_t log, uint64_t offset, ui
 static void read_done(struct service_read *read, void *arg)
 {
 	struct cluster *cluster = arg;
-	struct redrive *redrive = &cluster->logs.redrive;
-	assert(redrive->state == REDRIVE_READING);
 	if (read->status == -EIO && read->size > 1 && !cluster->stopping) {
 		service_read_end(&cluster->service, read);
 		if (read_range(cluster, read->log, read->offset, 1) == SERVICE_PENDING)
 			return;
 	}
-	/* The parked command that asked takes the range. Then the next one may begin its own read. */
-	redrive->state = REDRIVE_READ;
-	promise_resume(cluster);
-	service_read_end(&cluster->service, read);
-	redrive->state = REDRIVE_IDLE;
-	promise_resume(cluster);
+	resume(cluster);
 }
 
 static int take_read(struct sweep *sweep, const struct service_read *read)
@@ -204,12 +331,18 @@ static int read_and_handle(struct sweep *sweep)
 	struct cluster *cluster = sweep->cluster;
 	struct redrive *redrive = &cluster->logs.redrive;
 	struct service_read *read = &redrive->read;
-	if (redrive->state == REDRIVE_READ && read->log == sweep->letters->id && read->offset == sweep->control->offset)
+	if (redrive->state == REDRIVE_READ && redrive->log == sweep->log->id && read->log == sweep->letters->id &&
+	    read->offset == sweep->control->offset)
 		return take_read(sweep, read);
 	if (redrive->state != REDRIVE_IDLE)
 		return VERDICT_WAIT;
 	redrive->state = REDRIVE_READING;
-	if (read_range(cluster, sweep->letters->id, sweep->control->offset, REDRIVE_READ_SIZE) == SERVICE_PENDING)
+	redrive->log = sweep->log->id;
+	redrive->compacted = sweep->log->compact;
+	redrive->position = redrive->key_count = 0;
+	const uint32_t size = redrive->compacted ? KEYS_READ_SIZE : REDRIVE_READ_SIZE;
+	if (read_range(cluster, sweep->letters->id, sweep->control->offset, size) == SERVICE_PENDING ||
+	    look_up_keys(cluster) == SERVICE_PENDING)
 		return VERDICT_WAIT;
 	const int rc = take_read(sweep, read);
 	service_read_end(&cluster->service, read);
@@ -261,6 +394,7 @@ void redrive_finish(const struct cluster *cluster, struct service_command *comma
 	redrive->foreign += count_of(command->value, FOREIGN);
 	redrive->unlabelled += count_of(command->value, UNLABELLED);
 	redrive->damaged += count_of(command->value, DAMAGED);
+	redrive->outdated += count_of(command->value, OUTDATED);
 	command->value = 0;
 	if (cluster_detached(cluster)) {
 		command->status = -EHOSTUNREACH;

@@ -19,12 +19,28 @@
  * reaches, and its sequence is the record's offset plus 1. */
 #define CATALOG_ASIDE ((uint64_t)1 << 63)
 
+/* Where a pass would have to cut a log to make room (keys/estimate.h). */
+struct catalog_estimate {
+	uint64_t first_offset, next_offset, kept_size; /* of the log that was read */
+	uint64_t needed;                               /* bytes that `useful` had to free; 0: there is no estimate */
+	uint64_t useful;                               /* the lowest cut that is worth a pass */
+	uint64_t least;                                /* the lowest that is worth overtaking a reader */
+	uint64_t ample;                                /* with `least`: the highest that is */
+};
+
 /* The leader's plan for a compacted log (keys/plan.h). */
 struct catalog_plan {
 	uint64_t term; /* that it is for */
 	bool due;
 	uint64_t cut;
-	uint64_t forced;              /* up to here a user or the retention lets a pass overtake readers */
+	uint64_t forced;                 /* up to here a pass may overtake readers, */
+	struct service_retention limits; /* as long as the log has these limits */
+	bool to_last;                    /* the cut was at the log's last record, so the horizon is behind that */
+	bool thorough;                   /* the pass has to make room, so its horizon is the log's end */
+	bool again;                      /* the pass only resumes another, and a whole one has to follow */
+	struct catalog_estimate estimate;
+	uint64_t overtake_ms; /* from when a log that refuses appends may overtake readers; 0: it accepts them */
+	uint64_t rest_ms;     /* until when no estimate of it begins */
 	/* Bytes beyond the retention, and the log's start, when they last called for a pass. */
 	uint64_t excess, excess_start;
 	int status; /* of its last pass */

@@ -78,6 +78,23 @@ int aside_submit(struct cluster *cluster, struct log_frame *frame)
 
 /* ---- Setting a record aside ---- */
 
+/* In a compacted log a letter may replace another letter, but no value of a user. If in doubt it loses its key.
+ * VERDICT_WAIT: the lookup may have missed a change. */
+static int protect_value(struct cluster *cluster, uint32_t log, struct service_attributes *attributes)
+{
+	const struct service_read *found = &cluster->queues.dispatch.aside_key;
+	const struct catalog_row *row = catalog_row(&cluster->machine.logs, log);
+	struct service_attributes current;
+	uint64_t offset;
+	if (row == NULL || !row->log.compact || attributes->key.data == NULL || MUTANT(LETTER_REPLACES_VALUE))
+		return 0;
+	const bool is_letter = found->status == 0 && service_attributes_decode(&current, found->record.attributes) == 0 &&
+	                       service_letter_offset(&current, &offset);
+	if (found->log != log || (found->status != -ENOENT && !is_letter))
+		return service_letter_hide_key(attributes);
+	return guard_objects_to_key(cluster, log, attributes->key, found->as_of) ? VERDICT_WAIT : 0;
+}
+
 /* VERDICT_WAIT: in a moment. */
 static int propose(const struct ticket *ticket, const struct readers_row *row, const struct service_read *read)
 {
@@ -96,13 +113,17 @@ static int propose(const struct ticket *ticket, const struct readers_row *row, c
 	int rc = service_attributes_decode(&attributes, read->record.attributes);
 	if (rc == 0) {
 		service_letter_label(&attributes, &letter);
-		rc = aside_frame(cluster, &copy, &frame);
+		rc = protect_value(cluster, copy.log, &attributes);
 	}
+	if (rc == 0)
+		rc = aside_frame(cluster, &copy, &frame);
 	if (rc == 0)
 		rc = room_admit_copy(cluster, log_frame_size(frame),
 		                     row->reader.keep && expiry_awaits(cluster, row->reader.log, &read->record));
 	if (rc == 0)
 		rc = aside_submit(cluster, frame);
+	if (rc == 0)
+		guard_note_key(cluster, copy.log, attributes.key);
 	log_frame_unref(frame);
 	return rc == VERDICT_NOT_LEADER ? VERDICT_WAIT : rc;
 }
@@ -130,10 +151,38 @@ static void conclude(struct ticket *ticket, const struct readers_row *row, int s
 	              OBSERVE_TEXT("error", strerror(-status)));
 }
 
-static void read_done(struct service_read *read, void *arg)
+static void end_reads(struct cluster *cluster)
+{
+	struct dispatch *dispatch = &cluster->queues.dispatch;
+	service_read_end(&cluster->service, &dispatch->aside_key);
+	service_read_end(&cluster->service, &dispatch->aside);
+	dispatch->aside_reader = 0;
+}
+
+static void read_done(struct service_read *done, void *arg);
+
+/* Looks up the key of the record that was read, if the dead-letter log is compacted. Returns whether that is pending. */
+static bool look_up_key(struct cluster *cluster)
+{
+	struct dispatch *dispatch = &cluster->queues.dispatch;
+	struct service_read *read = &dispatch->aside_key;
+	const struct catalog_row *row = catalog_row(&cluster->logs.served, read->log);
+	bool null;
+	if (dispatch->aside.status == 0 && row != NULL && row->log.compact)
+		read->key = service_attributes_key(dispatch->aside.record.attributes, &null);
+	const int rc = read->key.data != NULL ? service_read(&cluster->service, read, read_done, cluster) : -ENODATA;
+	if (rc < 0)
+		read->status = rc;
+	return rc == SERVICE_PENDING;
+}
+
+static void read_done(struct service_read *done, void *arg)
 {
 	struct cluster *cluster = arg;
 	struct dispatch *dispatch = &cluster->queues.dispatch;
+	const struct service_read *read = &dispatch->aside;
+	if (done == read && look_up_key(cluster))
+		return;
 	/* A member may fail, and end this read, in the midst of its work on the queues. */
 	const bool leads = cluster->failure == 0 && queue_leads(cluster);
 	struct queue *queue = leads ? queue_find(cluster, dispatch->aside_reader, NULL) : NULL;
@@ -141,8 +190,7 @@ static void read_done(struct service_read *read, void *arg)
 	struct ticket *ticket = row != NULL ? queue_ticket(queue, read->offset) : NULL;
 	if (ticket != NULL && ticket->state == TICKET_RESTING && retry_is_exhausted(ticket, row) && !cluster->stopping)
 		conclude(ticket, row, read->status);
-	service_read_end(&cluster->service, read);
-	dispatch->aside_reader = 0;
+	end_reads(cluster);
 }
 
 /* On a full disk: whether the record need not even be read yet. It stays due, so it goes as soon as it is the reader's
@@ -162,14 +210,15 @@ void aside_begin(struct ticket *ticket)
 		return;
 	dispatch->aside = (struct service_read){
 		.kind = SERVICE_RECORD, .log = ticket->queue->log, .offset = ticket->offset};
+	dispatch->aside_key = (struct service_read){.kind = SERVICE_KEY, .log = row->reader.delivery.dead_letter};
 	const int rc = service_read(&cluster->service, &dispatch->aside, read_done, cluster);
-	if (rc == SERVICE_PENDING) {
+	if (rc == SERVICE_PENDING || (rc == SERVICE_DONE && look_up_key(cluster))) {
 		dispatch->aside_reader = row->reader.id;
 		return;
 	}
 	conclude(ticket, row, rc == SERVICE_DONE ? dispatch->aside.status : rc);
 	if (rc == SERVICE_DONE)
-		service_read_end(&cluster->service, &dispatch->aside);
+		end_reads(cluster);
 }
 
 void aside_done(const struct ticket *ticket)

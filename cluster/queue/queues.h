@@ -87,6 +87,7 @@ struct dispatch {
 	struct service_command confirm;
 	bool awaits_lookup;        /* delay.c does, for some queue */
 	struct service_read aside; /* of a record that is to be set aside, */
+	struct service_read aside_key; /* and then of its key, in a compacted dead-letter log, */
 	uint32_t aside_reader;     /* for this reader; 0: there is none */
 };
 

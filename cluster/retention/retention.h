@@ -35,7 +35,7 @@
  *
  *   entry                                          may use
  *   records, new logs                              ordinary segments, without a margin at the end of the last one
- *   dead letters, the copies of a pass             as the row of readers, while a majority has the headroom for them
+ *   dead letters, copies of a pass, removed keys   as the row of readers, while a majority has the headroom for them
  *   settings                                       as the next row, but SETTINGS_SIZE at most while the disks stay full
  *   sessions, readers, places, retention's trims   the overflow stores too, without a margin at the end of the last one
  *   levels, other commands, barriers, members      everything
@@ -49,6 +49,9 @@
  * letter is a *move* if retention waits for nothing but that record: the original goes next, and its space returns.
  * Moves may use most of the reserve. Other dead letters stop much earlier, so that they never keep a move from being
  * made.
+ *
+ * **Removing keys** may be the only way to free a compacted log. A removal need not free anything, so it counts as a
+ * copy that is no move, and leaves the room for the pass that follows.
  *
  * **In a cluster** a command commits only after the records before it. So a leader must not get further ahead than the
  * followers can store. A follower reports a full disk while it still has half a segment, a leader has no more than that
@@ -193,6 +196,12 @@ int border_advance(struct cluster *cluster, struct control *trim, const struct s
 bool room_for_records(const struct cluster *cluster, uint32_t size);
 /* As leader: whether this member, or so many others that records cannot commit, have no room for records. */
 bool room_is_short(const struct cluster *cluster);
+/* The same, or nearly. A disk's last bytes may never be taken, since large records no longer fit. So this is the measure
+ * by which a follower reports a full disk. */
+bool room_is_filling(const struct cluster *cluster);
+/* Whether a frame with these runs only removes keys from compacted logs. */
+bool room_is_removal(const struct cluster *cluster, const struct log_frame *frame, const struct log_run *runs,
+                     size_t count);
 /* As leader: whether they are also down to their last overflow store. Entries that consumers repeat must then be spaced
  * out. */
 bool room_is_scarce(const struct cluster *cluster);

@@ -25,11 +25,35 @@ static bool has_room_above_margin(const struct cluster *cluster, uint32_t size)
 	return log_room_with_overflow(cluster->log, size + margin_size(cluster)) != -ENOSPC;
 }
 
+bool room_is_removal(const struct cluster *cluster, const struct log_frame *frame, const struct log_run *runs,
+                     size_t count)
+{
+	if (log_frame_data_size(frame) > 0 || MUTANT(REMOVALS_REFUSED))
+		return false;
+	for (size_t i = 0; i < count; i++) {
+		const struct catalog_row *row = catalog_row(&cluster->machine.logs, runs[i].log);
+		if (row == NULL || !row->log.compact)
+			return false;
+	}
+	uint32_t removals = 0;
+	for (struct log_bytes notes = log_frame_notes(frame); notes.size > 0;) {
+		const struct log_bytes note = log_notes_next(&notes);
+		bool null;
+		removals += service_attributes_key((struct service_bytes){note.data, note.size}, &null).data != NULL && null;
+	}
+	return removals > 0 && removals == log_frame_count(frame);
+}
+
 /* ---- The leader ---- */
 
 bool room_is_short(const struct cluster *cluster)
 {
 	return members_full(cluster) || !room_for_records(cluster, 0);
+}
+
+bool room_is_filling(const struct cluster *cluster)
+{
+	return room_is_short(cluster) || !room_for_records(cluster, cluster->retention.reclaim.segment_size / 2);
 }
 
 /* Whether this member and enough other voters for a majority have that headroom, and have reported it after storing the
@@ -126,7 +150,8 @@ static bool is_affordable_copy(const struct cluster *cluster, const struct log_f
 	catalog_change_of(frame, &change);
 	const struct log_run *runs = change.data;
 	const struct catalog_row *row = change.size > 0 ? catalog_row(&cluster->machine.logs, runs[0].log) : NULL;
-	return (change.aside.reader != 0 || (row != NULL && row->is_companion)) &&
+	return (change.aside.reader != 0 || (row != NULL && row->is_companion) ||
+	        room_is_removal(cluster, frame, runs, change.size / sizeof *runs)) &&
 	       log_headroom(cluster->log) >= LOG_HEADROOM_MOVES;
 }
 

@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <sys/param.h>
 
 static int set_flag(struct remote *remote, uint32_t log, const char *name, enum service_command_kind kind,
                     struct clog_error *err)
@@ -50,17 +51,17 @@ static void name_obstacles(struct remote *remote, uint64_t last)
 	bool any = false;
 	for (struct service_reader reader = {0};
 	     listed && service_reader_next(remote->service, remote->log, reader.name, &reader);) {
-		if (!reader.keep || reader.offset >= last)
+		/* A Kafka group reads kept records. Its reader is in the way only if something else uses it. */
+		if (reader.offset >= last || (reader.of_group && !reader.keep && reader.offset != log.first_offset))
 			continue;
-		fprintf(stderr, "clog: reader %s has keep, and holds compaction up at offset %" PRIu64 "\n",
-		        reader.name, reader.offset);
+		fprintf(stderr, "clog: reader %s %s, and holds compaction up at offset %" PRIu64 "\n", reader.name,
+		        reader.keep ? "has keep" : "has records to handle", MAX(reader.offset, log.first_offset));
 		any = true;
 	}
-	if (log.whole_parts)
-		fprintf(stderr, "clog: the log drops only whole parts\n");
-	else if (!any)
-		fprintf(stderr, "clog: a reader with keep has held compaction up at offset %" PRIu64 "\n",
-		        log.first_offset);
+	if (!any)
+		fprintf(stderr, "clog: a reader has held compaction up at offset %" PRIu64 "\n", log.first_offset);
+	fprintf(stderr, "clog: values that were replaced or removed from there on can still be read. Let the readers catch "
+	                "up, or move or remove them, and run this again\n");
 }
 
 static int explain(struct remote *remote, const struct service_command *command, int status, struct clog_error *err)

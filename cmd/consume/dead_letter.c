@@ -23,6 +23,11 @@ int jobs_check_dead_letter(const struct jobs_source *source)
 		status = clog_refuse(source->err, "--dead-letter names the log that is being read");
 	else if (remote_append(&remote, INT64_MAX, (struct service_bytes){0}, NULL, &offset) == -EACCES)
 		status = remote_fail(&remote, -EACCES, "the dead-letter log cannot be used", source->err);
+	else if (remote_log(&remote).compact)
+		fprintf(stderr,
+		        "clog: warning: the log %s is compacted, so a dead letter replaces the value of its key there. Use "
+		        "an ordinary log, or dead_letter in the reader's delivery\n",
+		        source->dead_letter.log);
 	remote_close(&remote);
 	return status;
 }

@@ -85,8 +85,9 @@ async function skipRecord({name: offset}) {
   if (document.activeElement === document.body) at('reader-title').focus();  // its button has gone
 }
 
-function redriven({sent, foreign, unlabelled, damaged}) {
-  const left = [[foreign, 'of other readers'], [unlabelled, 'without the name of a reader'], [damaged, 'that cannot be read']]
+function redriven({sent, foreign, unlabelled, damaged, outdated}) {
+  const left = [[foreign, 'of other readers'], [unlabelled, 'without the name of a reader'], [damaged, 'that cannot be read'],
+    [outdated, 'whose key has changed since']]
     .filter(([number]) => number > 0).map(([number, words]) => `${numberWords.format(number)} ${words}`);
   return `Sent ${count(sent, 'dead letter')} back.` + (left.length ? ` Left ${list(left)}.` : '');
 }
