@@ -310,6 +310,7 @@ int entries_install(void *arg)
 	machine_finish(&cluster->machine);
 	rc = MUTANT(BASE_ALONE) ? 0 : machine_decode(&cluster->machine, message->data, message->size);
 	cluster->machine_broken = false;
+	cluster->hidden_level.entry = 0;
 	cut_steps(cluster, 0);
 	cluster->steps.first = cluster->steps.end = 0;
 	cluster->applied = message->install.base;
@@ -357,6 +358,15 @@ static bool hide_trimmed(struct cluster *cluster, const struct step *step)
 	return rc != VERDICT_WAIT;
 }
 
+/* Applying it would count the records of all logs as the default log's. So the member stays behind while it can expect a
+ * repair. */
+static bool awaits_repair(const struct cluster *cluster, const struct step *step)
+{
+	const uint64_t entry = cluster->hidden_level.entry;
+	return step->lost && step->after.entry == entry && !cluster_alone(cluster) && !cluster_leads(cluster) &&
+	       cluster->peers.mend.tries < MEND_TRIES && cluster->retention.reclaim.given_up < entry;
+}
+
 void entries_apply(struct cluster *cluster)
 {
 	uint64_t durable = log_durable(cluster->log);
@@ -371,7 +381,7 @@ void entries_apply(struct cluster *cluster)
 	while (cluster->steps.first < cluster->steps.end &&
 	       cluster->steps.all[cluster->steps.first].after.entry <= last) {
 		struct step *step = &cluster->steps.all[cluster->steps.first];
-		if (step->trim && !hide_trimmed(cluster, step))
+		if (awaits_repair(cluster, step) || (step->trim && !hide_trimmed(cluster, step)))
 			break;
 		cluster->steps.first++;
 		uint64_t time_ns = step->records ? step->after.time_ns : cluster->applied.time_ns;

@@ -108,6 +108,23 @@ static int pass_over(struct cluster *cluster, uint64_t entry, const struct catal
 	return note_change(cluster, entry, change);
 }
 
+static void note_hidden_level(struct cluster *cluster, uint64_t entry)
+{
+	struct hidden_level *hidden = &cluster->hidden_level;
+	struct log_frame *frame = NULL;
+	if (hidden->entry != 0 || catalog_active(&cluster->machine.logs))
+		return;
+	hidden->entry = entry;
+	log_base(cluster->log, &hidden->before);
+	while (--entry > hidden->before.entry) {
+		if (log_read_frame(cluster->log, entry, &frame, NULL) != 0)
+			continue;
+		entries_tail_after(frame, &hidden->before);
+		log_frame_unref(frame);
+		return;
+	}
+}
+
 /* A configuration, say, leaves the table of logs as it is. */
 static int pass_over_damaged(struct cluster *cluster, uint64_t entry, uint64_t last)
 {
@@ -120,6 +137,8 @@ static int pass_over_damaged(struct cluster *cluster, uint64_t entry, uint64_t l
 	change.data = runs;
 	change.size = count > 0 ? (size_t)count * sizeof *runs : 0;
 	const bool known = count >= 0 && change.header.type != LOG_CONTROL;
+	if (count < 0 || change.header.extended)
+		note_hidden_level(cluster, entry);
 	/* A barrier's note is no part of the machine. */
 	const bool harmless = known && change.header.type == LOG_BARRIER;
 	if (harmless)
@@ -134,6 +153,9 @@ int entries_take(struct cluster *cluster, const struct log_frame *frame)
 {
 	struct catalog_change change;
 	catalog_change_of(frame, &change);
+	/* Records without runs prove that there is still only one log. */
+	if (change.header.type == LOG_RECORDS && !change.header.extended)
+		cluster->hidden_level.entry = 0;
 	const int rc = machine_apply(&cluster->machine, frame);
 	if (rc != 0)
 		return rc == -EBADMSG && cluster->machine_broken ? pass_over(cluster, change.header.entry, &change)
@@ -165,6 +187,7 @@ int entries_load_machine(struct cluster *cluster, uint64_t entry, struct clog_er
 	uint64_t at;
 	machine_finish(&cluster->machine);
 	cluster->machine_broken = false;
+	cluster->hidden_level.entry = 0;
 	int rc = load_state(cluster, entry, &at, err);
 	if (rc == 0)
 		rc = extend(cluster, entry, err);

@@ -88,6 +88,12 @@ struct due {
 	uint64_t repeat_at; /* when unanswered requests are sent again */
 };
 
+/* Damage that may hide the entry which allowed many logs. Its records may belong to any log. */
+struct hidden_level {
+	uint64_t entry;         /* its first one; 0: there is no such damage */
+	struct log_tail before; /* the records up to here are the default log's */
+};
+
 struct cluster {
 	struct service service; /* what cluster_service gives */
 	struct cluster_host *host;
@@ -102,6 +108,7 @@ struct cluster {
 	struct machine machine;      /* at the log's end */
 	bool machine_broken;         /* damage kept an entry out of it: it is made again when that is mended */
 	uint64_t broken_entry;       /* the last one that it lacks */
+	struct hidden_level hidden_level;
 	unsigned char *machine_code; /* where it is encoded */
 	struct steps steps;
 	struct log_tail applied;   /* committed and durable here; its time_ns is the last record's */

@@ -274,6 +274,54 @@ static void a_member_whose_configurations_are_repaired_leads_all_members(void **
 	assert_int_equal(harm_cluster(2)->applied.entry, harm_cluster(1)->applied.entry);
 }
 
+/* The default log has 2 records, and another one 5. A follower loses the entries from the one that allowed many logs
+ * on: all of them, or all but the last three. It starts again, and nobody repairs them yet. */
+static void hide_the_level(bool to_the_end)
+{
+	static unsigned char bytes[LOG_SEGMENT_SIZE_MIN];
+	struct log_stat before, after;
+	size_t size;
+	several_found(&several, 3);
+	several_fill(&several, 0, 2, 10);
+	several_agree(&several);
+	log_stat(harm_cluster(1)->log, &before);
+	const uint32_t other = many_create(0, "other");
+	many_fill(0, other, to_the_end ? 5 : 2, 10);
+	several_agree(&several);
+	log_stat(harm_cluster(1)->log, &after);
+	many_fill(0, other, to_the_end ? 0 : 3, 10);
+	several_pass(&several, 2 * CLUSTER_IDLE_MS);
+	const char *store = harm_last_store(1);
+	several_kill(&several, 1);
+	struct memory_disk *disk = several_member(&several, 1)->memory;
+	memory_disk_door(disk)->remove(memory_disk_door(disk), MEMBER_DATA "/log/checkpoint");
+	const unsigned char *whole = memory_disk_bytes(disk, store, &size);
+	assert_in_range(size, after.bytes, sizeof bytes);
+	memcpy(bytes, whole, size);
+	memset(bytes + before.bytes, 'x', after.bytes - before.bytes);
+	memory_disk_put(disk, store, bytes, size);
+	several_lose(&several, 1, MESSAGE_FETCH, 2);
+	several_open(&several, 1);
+	assert_true(harm_cluster(1)->machine.logs.lost);
+}
+
+static bool is_repaired(struct several *all, void *arg)
+{
+	assert_in_range(many_log(1, SERVICE_DEFAULT_LOG).next_offset, 0, 2);
+	return !mend_damaged(harm_cluster(1));
+}
+
+static void damage_that_hides_the_level_does_not_lengthen_the_default_log(void **state)
+{
+	for (int to_the_end = 0; to_the_end < 2; to_the_end++) {
+		hide_the_level(to_the_end);
+		several_await(&several, is_repaired, NULL, "the repair");
+		assert_int_equal(several_append(&several, 1, "next"), 2);
+		several_expect_equal(&several);
+		harm_start_again();
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -286,6 +334,7 @@ int main(void)
 		several_test(a_member_without_the_state_at_its_base_starts_and_can_be_joined),
 		several_test(voters_that_have_all_lost_an_entry_elect_a_leader),
 		several_test(a_lone_member_without_its_end_starts_only_when_told_to),
+		several_test(damage_that_hides_the_level_does_not_lengthen_the_default_log),
 		several_test(a_member_whose_configurations_are_repaired_leads_all_members),
 		several_test(among_others_it_is_on_probation_and_catches_up),
 		several_test(a_member_that_has_lost_its_vote_and_its_log_is_not_the_one_that_it_was),
