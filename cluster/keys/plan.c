@@ -10,6 +10,7 @@
 #define FILLING_FACTOR 8U /* a pass on a disk that is filling copies so many times its history, at most */
 #define CAP_SHARE 16U     /* overtaking must free this part of the cap, and spares readers that lag by no more */
 #define REST_FACTOR 2U    /* after a try to make room, the next one waits so many times as long as it took */
+#define REST_MS_MIN (PLAN_LOOK_MS / 5)
 #define NS_PER_MS 1000000U
 
 /* What an earlier term has planned may be wrong by now. */
@@ -252,7 +253,7 @@ static bool find_goal(const struct cluster *cluster, const struct service_log *l
 
 static void rest(const struct cluster *cluster, struct catalog_plan *plan, uint64_t begun_ms)
 {
-	plan->rest_ms = cluster_now(cluster) + REST_FACTOR * (cluster_now(cluster) - begun_ms);
+	plan->rest_ms = cluster_now(cluster) + MAX(REST_MS_MIN, REST_FACTOR * (cluster_now(cluster) - begun_ms));
 }
 
 void plan_take_estimate(struct cluster *cluster, uint32_t log, const struct catalog_estimate *estimate,
@@ -302,6 +303,9 @@ static void begin(struct cluster *cluster, struct catalog_row *row)
 		plan_conclude(cluster, row->log.id, rc, 0);
 	if (rc != 0)
 		return;
+	/* Room may have come in another way, while the pass waited for its turn or failed. */
+	if (row->plan.thorough && !is_at_cap(&row->log) && !disk_is_full(cluster))
+		row->plan.forced = 0;
 	const uint64_t cut = due_cut(cluster, row);
 	/* A resumed pass leaves the copies that are made already. It stops short, so that nobody takes it for the end. */
 	row->plan.again = companion->kept.turn > companion->log.first_offset && plan_horizon(row, cut) > cut;

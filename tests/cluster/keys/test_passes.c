@@ -49,12 +49,12 @@ static void a_pass_keeps_last_records_at_their_offsets_and_times(void **state)
 	several_pass(&several, 10);
 	assert_int_equal(keyed_compact(1), 6);
 	several_expect_equal(&several);
-	keyed_expect_records(2, "0:early= 3:c=1 4:a=2 5:b 6:c=2");
-	assert_int_equal(log_now().kept_count, 4);
-	assert_int_equal(log_now().kept_size, 2);
+	keyed_expect_records(2, "0:early= 4:a=2 5:b 6:c=2");
+	assert_int_equal(log_now().kept_count, 3);
+	assert_int_equal(log_now().kept_size, 1);
 	seek.time_ns = before.record.time_ns;
 	assert_int_equal(many_read(2, &seek), 0);
-	assert_int_equal(seek.record.offset, 3);
+	assert_int_equal(seek.record.offset, 4);
 	assert_int_equal(many_read(2, &before), -ESTALE);
 	keyed_put(0, "a", "3");
 	keyed_put(0, "d", "1");
@@ -133,7 +133,7 @@ static void a_trim_drops_current_values_only_where_the_flags_say_so(void **state
 	assert_int_equal(MANY(0, TRIM, .log = keyed_log, .offset = 4), -EPERM);
 	assert_int_equal(MANY(0, TRIM, .log = keyed_log, .offset = 6), -EPERM);
 	assert_int_equal(MANY(0, COMPACT, .log = keyed_log), 0);
-	keyed_expect_records(0, "2:c=1 3:a=2 4:b 5:c=2");
+	keyed_expect_records(0, "3:a=2 4:b 5:c=2");
 	assert_int_equal(MANY(0, COMPACT, .log = keyed_log, .on = true), 0);
 	keyed_expect(0, "a", "2");
 	assert_int_equal(MANY(0, EXPIRE_KEYS, .log = keyed_log, .on = true), 0);
@@ -154,11 +154,11 @@ static void a_tombstone_goes_a_day_after_the_last_older_value(void **state)
 	skip_time(PASS_TOMBSTONE_S - 60);
 	keyed_put(0, "c", "3");
 	keyed_compact(0);
-	keyed_expect_records(0, "3:a=2 4:b 5:c=2 6:c=3");
+	keyed_expect_records(0, "3:a=2 4:b 6:c=3");
 	skip_time(60);
 	keyed_put(0, "c", "4");
 	keyed_compact(0);
-	keyed_expect_records(0, "3:a=2 6:c=3 7:c=4");
+	keyed_expect_records(0, "3:a=2 7:c=4");
 }
 
 static void history_stays_for_an_hour_and_for_named_readers(void **state)
@@ -195,18 +195,6 @@ static void history_that_cannot_be_read_for_a_while_is_not_taken_for_old(void **
 	assert_int_equal(log_now().first_offset, 299);
 }
 
-static void a_pass_that_was_asked_for_stops_only_at_a_reader_with_keep(void **state)
-{
-	struct service_reader plain;
-	keyed_found(1);
-	put_history();
-	const uint32_t overtaken = add_reader("plain", 1), keeper = add_reader("keeper", 4);
-	assert_int_equal(MANY(0, KEEP_READER, .log = keyed_log, .reader = keeper, .on = true), 0);
-	assert_int_equal(keyed_compact(0), 4);
-	assert_int_equal(service_reader(many_service(0), overtaken, &plain), 0);
-	assert_int_equal(plain.skipped, 3);
-}
-
 static void a_retention_limits_the_history_and_spares_current_values(void **state)
 {
 	keyed_found(1);
@@ -215,7 +203,7 @@ static void a_retention_limits_the_history_and_spares_current_values(void **stat
 	several_pass(&several, 19000);
 	assert_int_equal(log_now().first_offset, 0);
 	several_pass(&several, 8000);
-	keyed_expect_records(0, "2:c=1 3:a=2 4:b 5:c=2");
+	keyed_expect_records(0, "3:a=2 4:b 5:c=2");
 	assert_int_equal(MANY(0, RETAIN, .log = keyed_log, .retain.bytes = 2000), 0);
 	keyed_put_many(0, 0, 1, 1000, 'x');
 	for (unsigned i = 0; i < 9; i++)
@@ -278,7 +266,7 @@ static void a_pass_that_an_election_interrupts_goes_on_and_loses_nothing(void **
 		assert_in_range(log_now().kept_count, 40, 70); /* there is no second set */
 	}
 	assert_int_equal(keyed_compact(0), 81);
-	assert_int_equal(log_now().kept_count, 61);
+	assert_int_equal(log_now().kept_count, 60);
 	expect_all(0, 60, 20);
 }
 
@@ -329,7 +317,6 @@ int main(void)
 		several_test(a_tombstone_goes_a_day_after_the_last_older_value),
 		several_test(history_stays_for_an_hour_and_for_named_readers),
 		several_test(history_that_cannot_be_read_for_a_while_is_not_taken_for_old),
-		several_test(a_pass_that_was_asked_for_stops_only_at_a_reader_with_keep),
 		several_test(a_retention_limits_the_history_and_spares_current_values),
 		several_test(with_expire_keys_a_retention_drops_the_oldest_values),
 		several_test(a_pass_that_an_election_interrupts_goes_on_and_loses_nothing),

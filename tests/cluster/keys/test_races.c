@@ -93,7 +93,7 @@ static void an_index_that_has_missed_a_tombstone_forgets_the_key(void **state)
 		keyed_put(0, "b", "1");
 		keyed_compact(0);
 	}
-	keyed_expect_records(0, "2:b=1 3:b=1");
+	keyed_expect_records(0, "3:b=1");
 	hold_index(false);
 	struct service_read read = {.kind = SERVICE_KEY_STAT, .log = keyed_log, .key = TEXT("a")};
 	assert_int_equal(many_read(0, &read), -ENOENT);
