@@ -28,5 +28,6 @@ int redrive_take_answer(struct service_redrive *redrive, const Clog__V1__Redrive
 	redrive->foreign += answer->foreign;
 	redrive->unlabelled += answer->unlabelled;
 	redrive->damaged += answer->damaged;
+	redrive->outdated += answer->outdated;
 	return 0;
 }

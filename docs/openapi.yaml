@@ -686,12 +686,13 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [sent, foreign, unlabelled, damaged]
+                required: [sent, foreign, unlabelled, damaged, outdated]
                 additionalProperties: false
                 properties:
                   sent: {$ref: "#/components/schemas/Number"}
                   foreign: {$ref: "#/components/schemas/Number"}
                   unlabelled: {$ref: "#/components/schemas/Number"}
+                  outdated: {$ref: "#/components/schemas/Number"}
                   damaged: {$ref: "#/components/schemas/Number"}
         default: {$ref: "#/components/responses/Error"}
   /v1/logs/{log}/readers/{reader}/failing:

@@ -42,8 +42,8 @@ enum service_command_kind {
 	SERVICE_REMOVE_LOG, /* one that is trimmed to its end */
 	SERVICE_FIND_LOG,   /* finds a log by its name, no older than the call; service_log knows it then */
 	SERVICE_LOG_FLAGS(SERVICE_FLAG_KIND) /* each sets its flag to `on` */
-	/* Has the leader compact the log up to the offset, or as far as it can: to its last record, or to a reader with
-	 * `keep`. It answers at once with that `cut`. The pass is over when the log's first_offset has reached it.
+	/* Has the leader compact the log up to the offset, or as far as it can: to its last record, or to its slowest
+	 * reader. It answers at once with that `cut`. The pass is over when the log's first_offset has reached it.
 	 * Until then give the command again, with that offset: a new leader knows nothing of it, and it reports a pass
 	 * that has failed, with -EIO (damage) or -ENOSPC. -EMEDIUMTYPE: the log is not compacted. */
 	SERVICE_COMPACT_NOW,

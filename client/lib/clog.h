@@ -152,7 +152,7 @@ int clog_whole_parts(struct clog_log *log, int on);
 int clog_compact(struct clog_log *log, int on);
 /* Sets whether the retention and trims of a compacted log drop current values, too. */
 int clog_expire_keys(struct clog_log *log, int on);
-/* Compacts the log now, up to its last record or to a reader with keep. Waits until that is done, even past the deadline,
+/* Compacts the log now, up to its last record or to its slowest reader. Waits until that is done, even past the deadline,
  * and gives the log's new first offset, unless that is NULL. -EMEDIUMTYPE: the log is not compacted; -EIO: a damaged record
  * stops it; -ENOSPC. It is safe to repeat. */
 int clog_compact_now(struct clog_log *log, uint64_t *first_offset);
@@ -328,6 +328,9 @@ struct clog_redrive {
  * again. -ENOENT also: there is no such dead-letter log; -EACCES also: the caller may not produce to this log, or not
  * consume from that one; -EBUSY, -EOVERFLOW: the sentence says what to do. */
 int clog_reader_redrive(struct clog_log *log, const char *name, struct clog_redrive *redrive);
+/* The same, with one more count. In a compacted log both calls leave a letter whose key was changed or removed since, and
+ * this one sets *outdated to their number. -ENOBUFS from both: the log has too many keys to look them up. */
+int clog_reader_redrive_keys(struct clog_log *log, const char *name, struct clog_redrive *redrive, uint64_t *outdated);
 
 struct clog_reader_status {
 	uint64_t offset;  /* its place */

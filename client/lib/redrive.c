@@ -8,6 +8,12 @@
 
 int clog_reader_redrive(struct clog_log *log, const char *name, struct clog_redrive *redrive)
 {
+	uint64_t outdated;
+	return clog_reader_redrive_keys(log, name, redrive, &outdated);
+}
+
+int clog_reader_redrive_keys(struct clog_log *log, const char *name, struct clog_redrive *redrive, uint64_t *outdated)
+{
 	struct service_command find = {.kind = SERVICE_FIND_LOG, .name = redrive->dead_letter};
 	struct service_reader reader = {0};
 	int status = lib_find_reader(log, name, &reader);
@@ -25,5 +31,6 @@ int clog_reader_redrive(struct clog_log *log, const char *name, struct clog_redr
 	redrive->foreign = run.foreign;
 	redrive->unlabelled = run.unlabelled;
 	redrive->damaged = run.damaged;
+	*outdated = run.outdated;
 	return status;
 }

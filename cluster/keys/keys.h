@@ -3,11 +3,12 @@
  *   plan.c      the leader decides when a log needs a pass, and how far (plan.h)
  *   estimate.c  it finds out how much room a pass would make (estimate.h)
  *   pass.c      it makes one (pass.h); sieve.c chooses the records that stay
+ *   newest.c    finds the newest record of each key, for a pass (newest.h)
  *   guard.c     it judges appends with a condition on their keys
  *   gaps.c      reads that include kept records, whose offsets have gaps
  *   index.c     each member's index of a log's keys (index.h)
  *   find.c      reads by key
- *   table.c     a sorted table of keys, for passes and indexes (table.h) */
+ *   table.c     a sorted table of keys, for estimates and indexes (table.h) */
 #ifndef CLOG_CLUSTER_KEYS_KEYS_H
 #define CLOG_CLUSTER_KEYS_KEYS_H
 

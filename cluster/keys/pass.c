@@ -21,7 +21,9 @@ static uint64_t source_end(const struct pass *pass)
 {
 	if (pass->state == PASS_STARTING)
 		return pass->copies.next_offset;
-	return pass->at.source == pass->log.id ? pass->cut : pass->turn;
+	if (pass->at.source != pass->log.id)
+		return pass->turn;
+	return pass->state == PASS_SCANNING ? pass->horizon : pass->cut;
 }
 
 static void move(struct cluster *cluster, enum pass_state state)
@@ -70,6 +72,7 @@ void pass_begin(struct cluster *cluster, const struct catalog_row *row, uint64_t
 	                      .log = *log,
 	                      .copies = companion->log,
 	                      .cut = cut,
+	                      .horizon = plan_horizon(row, cut),
 	                      .turn = whole ? companion->log.next_offset : companion->kept.turn,
 	                      .whole = whole,
 	                      .distinct = whole && row->plan.distinct_end == companion->log.next_offset,
@@ -218,7 +221,7 @@ static void begin_round(struct cluster *cluster)
 static void begin_first_round(struct cluster *cluster)
 {
 	struct pass *const pass = &cluster->keys.pass;
-	const uint64_t count = pass->turn - pass->copies.first_offset + pass->cut - pass->log.first_offset;
+	const uint64_t count = pass->turn - pass->copies.first_offset + pass->horizon - pass->log.first_offset;
 	const int rc = newest_init(&pass->newest, count, cluster->host->random(cluster->host));
 	read_from(pass, &pass->copies);
 	if (rc == 0)

@@ -53,6 +53,7 @@ struct pass {
 	struct service_log log;    /* as the machine must have it; the pass moves its beginning */
 	struct service_log copies; /* the companion, when the pass began */
 	uint64_t cut, turn, forgotten;
+	uint64_t horizon; /* up to which it scans the log (plan.h) */
 	bool whole; /* it reads all kept records, and does not resume an interrupted pass */
 	bool distinct; /* no two kept records have the same key */
 	struct newest newest;

@@ -31,6 +31,8 @@ struct catalog_estimate {
 /* The leader's plan for a compacted log (keys/plan.h). */
 struct catalog_plan {
 	uint64_t term; /* that it is for */
+	/* The companion's end after a pass that has left no two kept records with the same key. */
+	uint64_t distinct_end;
 	bool due;
 	uint64_t cut;
 	uint64_t forced;                 /* up to here a pass may overtake readers, */

@@ -72,6 +72,7 @@ static Clog__V1__RedriveProgress *describe_redrive(const struct service_redrive 
 	info->foreign = redrive->foreign;
 	info->unlabelled = redrive->unlabelled;
 	info->damaged = redrive->damaged;
+	info->outdated = redrive->outdated;
 	return info;
 }
 

@@ -19,6 +19,8 @@ endforeach
 several_lib = static_library('several', 'several.c', 'several_ask.c', 'several_fixture.c', 'several_look.c', 'many.c', 'harm.c', 'queue/jobs.c',
   'keys/keyed.c',
   include_directories: root, dependencies: cluster_host_dep)
+small_rounds_dep = declare_dependency(link_whole: static_library('small_rounds', '../../cluster/keys/newest.c',
+  include_directories: root, c_args: '-DCLOG_SIMULATED'))
 foreach place, more : {'several_allocation': [test_allocation_dep], 'members/join': [], 'several_failure': [], 'awaited': [],
     'peers/sender': [], 'append/deadline': [], 'commands': [], 'machine/settings': [], 'append/under': [], 'peers/malformed': [], 'limits': [], 'peers/mend': [],
     'retention/full': [], 'peers/catchup': [], 'append/conditional': [], 'append/forward': [], 'append/produce': [], 'members/roles': [],
@@ -28,7 +30,7 @@ foreach place, more : {'several_allocation': [test_allocation_dep], 'members/joi
     'data/recover': [],
     'members/bootstrap': [], 'members/broker': [],
     'logs/logs': [], 'damage': [], 'unreadable': [], 'lost': [], 'retention/reclaim': [], 'retention/space': [], 'retention/drain': [], 'logs/readers': [],
-    'logs/survey': [], 'keys/room': [], 'keys/letters': [],
+    'logs/survey': [], 'keys/room': [], 'keys/letters': [], 'keys/newest': [], 'keys/rounds': [small_rounds_dep],
     'logs/change': [], 'logs/rosters': [], 'logs/undecided': [], 'logs/attributes': [], 'queue/takes': [], 'queue/attempts': [], 'queue/reclaims': [],
     'queue/retries': [], 'queue/redrive': [], 'queue/updates': [], 'keys/table': [], 'keys/values': [], 'keys/passes': [],
     'keys/races': [], 'logs/places': [], 'durability': [], 'outage': []}

@@ -11,6 +11,8 @@
 #define KEPT_SIZE 20000u    /* bytes, by the retention that frees the space */
 #define REFUSALS 5u         /* in a row: the disks are full */
 #define AGAIN_TICKS 10u     /* until a command is given again */
+#define DISK_SEGMENTS_MIN 7u /* two, the reserve and overflow store of four, and one that stays free */
+#define RECORD_OVERHEAD 32u  /* bytes in a pack, about */
 
 /* Gives the command, now and then, unless it is done. Returns `done`. */
 static bool until(struct sim *sim, bool done, struct service_command command)
@@ -254,6 +256,27 @@ static bool trim_dead_letters(struct sim *sim)
 	             (struct service_command){.kind = SERVICE_TRIM, .offset = log->next_offset});
 }
 
+/* A member needs room for its live records, besides two segments, the reserve and what it leaves free (log/space.h). The
+ * smaller disk may have less: if somebody took its last bytes, or if its reserve was not whole when it got its limit.
+ * Then the member is right to stay full, so that disk grows to this size and no further. */
+static bool grow_small_disks(struct sim *sim)
+{
+	uint64_t needed = DISK_SEGMENTS_MIN * (uint64_t)sim->segment_size;
+	for (uint32_t id = 0; id < sim->check.log_count; id++) {
+		const struct check_log *log = &sim->check.logs[id];
+		for (uint64_t at = log->first_offset; at < log->next_offset; at++)
+			needed += log->records[at].size + log->records[at].attributes.size + RECORD_OVERHEAD;
+	}
+	for (unsigned i = 0; sim->many && i < sim->node_count; i++) {
+		struct memory_disk *memory = sim->nodes[i].memory;
+		struct log_disk *disk = memory_disk_door(memory);
+		uint64_t left;
+		if (disk->space(disk, ".", &left) == 0 && left < needed && memory_disk_used(memory) < needed - left)
+			schedule_limit(&sim->nodes[i], needed - memory_disk_used(memory));
+	}
+	return true;
+}
+
 static const struct {
 	bool (*run)(struct sim *sim);
 	const char *failure;
@@ -276,6 +299,7 @@ static const struct {
 	{set_compact, "compact is not set on full disks"},
 	{free_space, "what frees space on full disks does not succeed"},
 	{trim_dead_letters, "the dead letters are not trimmed"},
+	{grow_small_disks, ""},
 };
 
 void trial_space_start(struct sim *sim)

@@ -79,7 +79,7 @@ class Alone(Queue, LogsTest):
                          b"clog: left 1 record without .* --unlabelled")
         self.assert_told(self.member, "command=redrive key=r log=jobs dead_letter=failed offset=3 sent=1")
         self.assertEqual(json.loads(self.shell(command + " 0..1 2 --unlabelled --json 2> /dev/null")),
-                         {"sent": 1, "foreign": 1, "unlabelled": 0, "damaged": 0})
+                         {"sent": 1, "foreign": 1, "unlabelled": 0, "damaged": 0, "outdated": 0})
         self.assertEqual(self.jobs(), b"tea\ntea\nold\n")
         self.assertEqual(self.shell("cat mnt/failed/readers/clog.redrive/lag"), b"1\n")
 
@@ -98,7 +98,8 @@ class Alone(Queue, LogsTest):
 
     def test_the_other_interfaces(self):
         self.add_letters(600)
-        self.assertEqual(self.post({"last": 1}), (200, {"sent": 2, "foreign": 0, "unlabelled": 0, "damaged": 0}))
+        self.assertEqual(self.post({"last": 1}),
+                         (200, {"sent": 2, "foreign": 0, "unlabelled": 0, "damaged": 0, "outdated": 0}))
         bodies = {"first": -1}, {"first": 2, "last": 1}, {"all": True}, {"dead_letter": "jobs"}, {"dead_letter": "no"}
         self.assertEqual([self.post(body)[0] for body in bodies], [400, 400, 400, 400, 404])
 
@@ -122,6 +123,29 @@ class Alone(Queue, LogsTest):
             self.assertEqual(lib.clog_reader_redrive(log, b"r", ref(Redrive(b"none"))), -errno.ENOENT)
         self.assertEqual(self.post(None)[0], 200)
         self.assertEqual(self.jobs(), b"".join(b"%d\n" % number for number in range(600)))
+
+    def test_every_interface_counts_outdated_letters(self):
+        self.shell("cd mnt/jobs && echo 1 > compact")
+        for value in "old", "new":
+            self.clog("--log", "jobs", "key", "put", "price", value)
+        self.clog("log", "compact", "jobs", quiet=False)
+        self.assertIn("reader r has records to handle, and holds compaction up at offset 0", self.complaint)
+        self.shell("{ cat > /dev/null; echo fail >&0; } <> mnt/jobs/readers/r/take")
+        self.assert_told(self.member, "offset=0 attempts=1 dead_letter=failed")
+        self.assertIn(b"sent 0 ", self.redrive("r", quiet=False))
+        self.assertIn("left 1 outdated dead letter", self.complaint)
+        self.assertEqual(self.post(None)[1]["outdated"], 1)
+        if not sanitized():
+            lib = ctypes.CDLL(os.path.join(os.path.dirname(clog()), "../client/lib/libclog.so.0.1.0"))
+            log, outdated, ref = ctypes.c_void_p(), U64(), ctypes.byref
+            self.assertEqual(lib.clog_open_log(ref(log), ref(Options(ADDRESS.encode())), b"jobs", None), 0)
+            self.addCleanup(lib.clog_close, log)
+            self.assertEqual(lib.clog_reader_redrive_keys(log, b"r", ref(Redrive()), ref(outdated)), 0)
+            self.assertEqual(outdated.value, 1)
+        self.assertEqual(self.clog("--log", "jobs", "key", "get", "price"), b"new")
+        self.clog("--log", "failed", "reader", "create", "own")
+        self.clog(*"--log failed read --reader own --attempts 1 --dead-letter jobs --exec cat".split(), quiet=False)
+        self.assertIn("the log jobs is compacted", self.complaint)
 
     def test_it_takes_rights_on_both_logs(self):
         self.add_letters(1)
