@@ -222,8 +222,7 @@ static void take_dead_letter(struct sim *sim, const struct log_frame *frame, con
 	check->last_sent_us = 0;
 	check_add_record(sim, log, frame, 0,
 	                 (struct check_record){.append = record.append, .i = record.i, .letter = record.letter});
-	if (log->records[log->next_offset - 1].key != record.key)
-		world_break(&sim->world, "entry %" PRIu64 " sets a record aside under another key", header->entry);
+	letters_check_key(sim, log, &record);
 }
 
 const struct log_run *check_run(const struct log_frame *frame, uint32_t item)

@@ -92,6 +92,7 @@ struct check_record {
 	unsigned char *bytes; /* its size bytes, and then its attributes */
 	struct service_bytes attributes;
 	unsigned key; /* 0: none */
+	unsigned hidden_key; /* of a dead letter that has it in a header instead */
 	bool null;
 	uint64_t previous;    /* the offset of the key's record before it */
 	uint64_t origin;      /* of a copy: the original's offset */

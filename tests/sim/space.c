@@ -132,5 +132,5 @@ bool space_may_refuse(struct sim *sim, const struct check_log *log)
 
 bool space_is_short(const struct sim *sim, const struct check_log *log)
 {
-	return schedule_was_full(sim) || (log->cap != 0 && may_have(log, log->cap));
+	return schedule_was_full(sim) || (log->cap != 0 && may_have(log, log->cap - log->cap / 4));
 }

@@ -28,7 +28,7 @@ void space_check_shown(const struct node *node, uint64_t applied);
 void space_check_placed(const struct check_append *append);
 /* Whether -EDQUOT is a possible answer to a writer of the log. */
 bool space_may_refuse(struct sim *sim, const struct check_log *log);
-/* Whether the log's cap or a full disk may have stopped its writers. */
+/* Whether the log's cap or a full disk may have stopped its writers, or be about to. */
 bool space_is_short(const struct sim *sim, const struct check_log *log);
 
 #endif

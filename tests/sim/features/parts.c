@@ -45,8 +45,9 @@ void parts_check_cut(struct sim *sim, const struct check_log *log, uint64_t offs
 		sim->counts.events[by_pass ? SIM_PART_COMPACTED : SIM_PART_TRIMMED]++;
 		return;
 	}
-	/* A wrong clock may hide the end of a part. And a pass that writers wait for cannot wait for that end. */
-	if ((log->retain_ns != 0 && sim->counts.faults[FAULT_CLOCK] > 0) || (by_pass && space_is_short(sim, log)))
+	/* A wrong clock may hide the end of a part. And writers who are refused cannot wait for that end. */
+	if ((log->retain_ns != 0 && sim->counts.faults[FAULT_CLOCK] > 0) ||
+	    ((by_pass || (log->retain_bytes != 0 && log->cap != 0)) && space_is_short(sim, log)))
 		return;
 	world_break(&sim->world, "a %s cuts a part of log %td at %" PRIu64 ", so a shipper sends the rest twice",
 	            by_pass ? "pass" : "trim", log - sim->check.logs, offset);

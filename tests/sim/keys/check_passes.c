@@ -143,16 +143,13 @@ static void take_companion_step(struct sim *sim, struct check_log *companion, ui
 		              is_due(sim, &companion->records[at], time_ns));
 }
 
-/* Only a user or a retention lets a pass overtake readers, or take recent history. */
+/* Only a user or a retention lets a pass take recent history, unless room is short. */
 static void check_self_begun(struct sim *sim, const struct check_log *log, uint64_t cut, uint64_t time_ns)
 {
 	const uint32_t id = id_of(sim, log);
 	if (cut <= log->pass_asked || log->stream_size - check_position(log, cut) >= log->least_kept)
 		return;
 	sim->counts.events[SIM_SELF_BEGUN]++;
-	for (uint32_t i = 1; i < CHECK_READERS_MAX; i++)
-		if (check_loses(sim, i, id, true) && sim->check.readers[i].offset < cut)
-			world_break(&sim->world, "a pass of log %u overtakes reader %u", id, i);
 	if (sim->counts.faults[FAULT_CLOCK] == 0 && !schedule_was_full(sim) && log->least_cap == 0 &&
 	    log->records[cut - 1].time_ns + PLAN_HISTORY_MS * MS_NS > time_ns)
 		world_break(&sim->world, "a pass takes the history of log %u too early", id);

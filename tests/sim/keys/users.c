@@ -260,8 +260,11 @@ static void operate(void *arg, uint64_t token)
 bool keys_compacted(struct sim *sim, struct node *node, uint32_t id, uint64_t offset)
 {
 	struct check_log *log = &sim->check.logs[id];
-	const uint64_t last = log->next_offset - (log->next_offset > 0);
-	if (log->removed != 0 || !log->era.compact || log->first_offset >= MIN(offset, MIN(last, check_kept(sim, id))))
+	uint64_t cut = MIN(offset, MIN(log->next_offset - (log->next_offset > 0), check_kept(sim, id)));
+	for (uint32_t reader = 1; reader < CHECK_READERS_MAX; reader++)
+		if (check_loses(sim, reader, id, true))
+			cut = MIN(cut, sim->check.readers[reader].offset);
+	if (log->removed != 0 || !log->era.compact || log->first_offset >= parts_floor(log, cut))
 		return true;
 	if (node != NULL && node_up(node) && sim->world.now_us >= log->pass_asked_us + AGAIN_US)
 		client_command(node,

@@ -64,21 +64,6 @@ static bool was_asked_for(const struct check *check, uint32_t from, const struct
 	return false;
 }
 
-/* A key's value changes only by a user's write, so a letter that goes back to a compacted log has the current one. */
-static void check_value_stays(struct sim *sim, uint32_t id, const struct check_record *copy)
-{
-	const struct check_log *log = &sim->check.logs[id];
-	if (!log->era.compact || copy->key == 0 || copy->letter.reader == 0)
-		return;
-	const uint64_t version = keys_version(log, copy->key, log->era.start, log->next_offset);
-	const struct check_record *current = version != SERVICE_VERSION_NONE ? &log->records[version] : NULL;
-	if (copy->null != (current == NULL) ||
-	    (current != NULL && !keys_same((struct service_bytes){current->bytes, current->size},
-	                                   (struct service_bytes){copy->bytes, copy->size})))
-		world_break(&sim->world, "a redrive %s key %u of log %u",
-		            current == NULL ? "brings back the removed" : "overwrites", copy->key, id);
-}
-
 static uint32_t take_redriven(struct sim *sim, const struct log_frame *frame, const struct marks_change *aside,
                               struct check_record *copy)
 {
@@ -91,7 +76,6 @@ static uint32_t take_redriven(struct sim *sim, const struct log_frame *frame, co
 		world_break(&sim->world,
 		            "record %" PRIu64 " of log %u is sent to log %u, and nobody has asked for that",
 		            aside->offset, from, run->log);
-	check_value_stays(sim, run->log, copy);
 	pairs_use(sim, run->log, FEATURE_REDRIVE);
 	copy->letter = (struct check_letter){0};
 	return run->log;
@@ -111,6 +95,40 @@ uint32_t letters_take(struct sim *sim, const struct log_frame *frame, const stru
 	pairs_use(sim, reader->log, FEATURE_DEAD_LETTERS);
 	copy->letter = (struct check_letter){aside->reader, reader->jobs[aside->offset].failures, aside->offset};
 	return reader->delivery.dead_letter;
+}
+
+/* Whether a record leaves its key's value, or its absence, as it was. */
+static bool keeps_value(const struct check_log *log, const struct check_record *record, uint64_t version)
+{
+	if (version == SERVICE_VERSION_NONE || record->null)
+		return version == SERVICE_VERSION_NONE && record->null;
+	const struct check_record *old = &log->records[version];
+	return keys_same((struct service_bytes){old->bytes, old->size - service_attributes_newline(old->attributes)},
+	                 (struct service_bytes){record->bytes, record->size - service_attributes_newline(record->attributes)});
+}
+
+/* A change of a key may have taken a letter's headers along. */
+static bool has_labels(const struct check_record *record)
+{
+	return memmem(record->attributes.data, record->attributes.size, "clog.offset", strlen("clog.offset")) != NULL;
+}
+
+void letters_check_key(struct sim *sim, struct check_log *log, const struct check_record *original)
+{
+	struct check_record *copy = &log->records[log->next_offset - 1];
+	const bool goes_back = copy->letter.reader == 0;
+	const unsigned key = original->key != 0 ? original->key : original->hidden_key;
+	if (copy->key == 0 && !goes_back && (log->era.compact || original->key == 0))
+		copy->hidden_key = key;
+	else if (copy->key != key)
+		world_break(&sim->world, "entry %" PRIu64 " copies a record under another key", sim->check.last);
+	if (!log->era.compact || copy->key == 0)
+		return;
+	const uint64_t version = keys_version(log, key, log->era.start, log->next_offset - 1);
+	if (goes_back ? !keeps_value(log, copy, version)
+	              : version != SERVICE_VERSION_NONE && !has_labels(&log->records[version]))
+		world_break(&sim->world, "a %s changes the value of key %u in log %td",
+		            goes_back ? "redrive" : "dead letter", key, log - sim->check.logs);
 }
 
 static void add_header(struct service_attributes *attributes, const char *name, const char *value)
@@ -135,15 +153,18 @@ bool letters_same_attributes(const struct check *check, const struct check_recor
 	snprintf(offset, sizeof offset, "%" PRIu64, record->letter.offset);
 	snprintf(attempts, sizeof attempts, "%u", record->letter.attempts);
 	service_attributes_decode(&attributes, wanted);
+	if (record->hidden_key != 0)
+		attributes.key = (struct service_bytes){0};
 	add_header(&attributes, "clog.log", check->logs[origin->log].name);
 	add_header(&attributes, "clog.reader", origin->name);
 	add_header(&attributes, "clog.offset", offset);
 	add_header(&attributes, "clog.attempts", attempts);
 	service_attributes_encode(&attributes, code);
 	const uint32_t size = (uint32_t)service_attributes_size(&attributes);
-	/* A reason may follow, if the leader knew it. */
+	/* A reason may follow, if the leader knew it, and a hidden key. */
 	return given.size >= size && memcmp(given.data, code, size) == 0 &&
-	       service_attributes_decode(&found, given) == 0 && found.header_count <= attributes.header_count + 1;
+	       service_attributes_decode(&found, given) == 0 &&
+	       found.header_count <= attributes.header_count + 1 + (record->hidden_key != 0);
 }
 
 /* ---- Runs ---- */
@@ -157,7 +178,7 @@ static const struct check_reader *tracker_of(const struct check *check, uint32_t
 	return NULL;
 }
 
-/* A run has succeeded: none of its reader's letters in its range waits. */
+/* A run has succeeded: none of its reader's letters in its range waits, but those that it has counted. */
 static void check_complete(struct sim *sim, const struct run *run)
 {
 	const struct check *check = &sim->check;
@@ -166,10 +187,11 @@ static void check_complete(struct sim *sim, const struct run *run)
 	/* A user who moves the tracker back, or removes it, makes letters wait again. */
 	if (check_lags(sim) || run->redrive.damaged > 0 || log->forgotten > run->since)
 		return;
+	uint64_t outdated = run->redrive.outdated;
 	for (uint64_t at = MAX(run->first, log->first_offset); at < run->redrive.end; at++) {
 		const bool done = tracker != NULL && !tracker->removed &&
 		                  (at < tracker->offset || (at < tracker->job_count && tracker->jobs[at].acknowledged));
-		if (!done && is_letter_of(check, &log->records[at], run->command.reader))
+		if (!done && is_letter_of(check, &log->records[at], run->command.reader) && outdated-- == 0)
 			world_break(&sim->world, "%s ends a redrive, and letter %" PRIu64 " of log %u still waits",
 			            run->node->name, at, run->redrive.from);
 	}
