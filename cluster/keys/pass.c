@@ -127,7 +127,7 @@ static bool is_intact(const struct cluster *cluster)
 	return pass_may_run(cluster) && cluster->term == pass->term && row != NULL &&
 	       row->log.compact && row->log.expire_keys == pass->log.expire_keys &&
 	       row->log.first_offset == pass->log.first_offset && row->log.retain_bytes == pass->log.retain_bytes &&
-	       row->log.retain_ns == pass->log.retain_ns;
+	       row->log.retain_ns == pass->log.retain_ns && row->log.whole_parts == pass->log.whole_parts;
 }
 
 /* ---- Reading ---- */
@@ -164,9 +164,13 @@ static int take_record(struct cluster *cluster, struct service_record *record, c
 		sieve_note(pass, record);
 	else
 		rc = sieve_take(cluster, record, value, origin.alone_s);
+	const uint64_t next_position = pass->at.position + record->size + record->newline;
+	if (pass->state == PASS_COPYING && pass->at.source == pass->log.id &&
+	    roundup(pass->at.position, SERVICE_PART_SIZE) < next_position)
+		pass->part = pass->at;
 	pass->at.number++;
 	pass->at.offset++;
-	pass->at.position += record->size + record->newline;
+	pass->at.position = next_position;
 	return rc;
 }
 
@@ -256,10 +260,23 @@ int pass_drop_copies(struct cluster *cluster, const struct catalog_row *row)
 	                                          .turn = companion->log.next_offset});
 }
 
+/* Under whole_parts the steps trim the log only where a part begins. A full disk has no room for a part's copies. */
+static struct pass_place spare_part(const struct cluster *cluster, struct pass_place place)
+{
+	const struct pass *const pass = &cluster->keys.pass;
+	if (!pass->log.whole_parts || place.source != pass->log.id || place.offset == pass->cut ||
+	    room_is_filling(cluster) || MUTANT(STEP_CUTS_PARTS))
+		return place;
+	if (pass->part.offset > pass->log.first_offset && pass->part.offset <= place.offset)
+		return pass->part;
+	return (struct pass_place){.offset = pass->log.first_offset, .position = pass->log.stream_begin};
+}
+
 /* Proposes to trim the source to a place, unless that changes nothing. */
 static int trim_source(struct cluster *cluster, struct pass_place place)
 {
 	struct pass *const pass = &cluster->keys.pass;
+	place = spare_part(cluster, place);
 	if (place.offset == catalog_known(&cluster->machine.logs, pass->at.source)->log.first_offset &&
 	    pass->turn == companion_of(cluster)->kept.turn)
 		return 0;

@@ -59,6 +59,7 @@ struct pass {
 	struct newest newest;
 	struct pass_place at;    /* what it reads next */
 	struct pass_place round; /* where the round began */
+	struct pass_place part;  /* where the last part begins that the steps have reached */
 	/* Original offsets. */
 	uint64_t noted_end;  /* the scan has come so far */
 	uint64_t copied_end; /* those below it are dealt with */

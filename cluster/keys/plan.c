@@ -105,6 +105,19 @@ static uint64_t due_cut(const struct cluster *cluster, const struct catalog_row 
 	return limit_cut(cluster, &row->log, MIN(row->plan.cut, plan_limit(cluster, row->log.id)));
 }
 
+/* Under whole_parts, lowers a cut to the beginning of its part. Returns as border_find_position. */
+static int spare_part(struct cluster *cluster, const struct service_log *log, uint64_t *cut)
+{
+	struct control trim = {.log = log->id, .offset = *cut};
+	if (!log->whole_parts || *cut == log->first_offset || MUTANT(PASS_CUTS_PARTS))
+		return 0;
+	int rc = border_find_position(cluster, &trim, log);
+	if (rc == 0)
+		rc = border_round(cluster, &trim, log);
+	*cut = trim.offset;
+	return rc;
+}
+
 /* Lowers a cut to the first record that is not old. Returns as lookup_record. A wrong clock only changes how much
  * history stays, so the records' times will do. */
 static int spare_young(struct cluster *cluster, const struct service_log *log, uint64_t *cut)
@@ -207,8 +220,10 @@ void plan_offer(struct cluster *cluster, uint32_t log, uint64_t offset)
 /* Plans by the reasons that no retention offers. Returns as lookup_record. */
 static int consider(struct cluster *cluster, const struct service_log *log, struct catalog_plan *plan)
 {
-	if (kept_expire(cluster, log, plan))
+	if (kept_expire(cluster, log, plan)) {
+		plan->expires = true;
 		want(plan, log, log->first_offset);
+	}
 	if (retains_history(log))
 		return 0;
 	uint64_t cut = harmless_cut(cluster, log);
@@ -293,10 +308,32 @@ static void make_room(struct cluster *cluster, const struct service_log *log, st
 
 /* ---- Looking ---- */
 
+/* Lowers the cut that is due to the beginning of a part, unless writers cannot wait for one. VERDICT_IGNORE if that
+ * leaves no reason for a pass; else as spare_part. */
+static int fit_to_parts(struct cluster *cluster, struct catalog_row *row)
+{
+	struct catalog_plan *const plan = &row->plan;
+	const uint64_t wanted = due_cut(cluster, row);
+	uint64_t cut = wanted;
+	const int rc = spare_part(cluster, &row->log, &cut);
+	if (rc != 0 || cut == wanted)
+		return rc;
+	if (cut == row->log.first_offset && (plan->thorough || border_is_beyond_cap(&row->log))) {
+		border_report_cut(&row->log, wanted);
+		return 0;
+	}
+	plan->cut = cut;
+	plan->to_last = false;
+	plan->due = cut > row->log.first_offset || plan->expires || plan->status != 0;
+	return plan->due ? 0 : VERDICT_IGNORE;
+}
+
 static void begin(struct cluster *cluster, struct catalog_row *row)
 {
 	const struct catalog_row *const companion = kept_companion(&cluster->logs.served, row);
-	const int rc = redrive_protect(cluster, row->log.id);
+	int rc = redrive_protect(cluster, row->log.id);
+	if (rc == 0)
+		rc = fit_to_parts(cluster, row);
 	if (rc == -ENOMEM || rc == -ENOTRECOVERABLE)
 		cluster_check(cluster, rc, "a reader could not be proposed");
 	else if (rc < 0)
@@ -310,7 +347,7 @@ static void begin(struct cluster *cluster, struct catalog_row *row)
 	/* A resumed pass leaves the copies that are made already. It stops short, so that nobody takes it for the end. */
 	row->plan.again = companion->kept.turn > companion->log.first_offset && plan_horizon(row, cut) > cut;
 	cluster->keys.plans.begun_ms = cluster_now(cluster);
-	pass_begin(cluster, row, cut - (row->plan.again && cut > row->log.first_offset));
+	pass_begin(cluster, row, cut - (row->plan.again && cut > row->log.first_offset && !row->log.whole_parts));
 }
 
 static void look_at(struct cluster *cluster, struct catalog_row *row)
@@ -370,7 +407,7 @@ void plan_conclude(struct cluster *cluster, uint32_t log, int status, uint64_t f
 		plan->estimate.useful = plan->estimate.least = ESTIMATE_NONE;
 		rest(cluster, plan, cluster->keys.plans.begun_ms);
 	}
-	plan->thorough = false;
+	plan->thorough = plan->expires = false;
 	plan->forced = plan->overtake_ms = 0;
 }
 
@@ -396,14 +433,15 @@ int plan_take(struct cluster *cluster, const struct control *control, uint64_t *
 	if (row == NULL || !row->log.compact)
 		return VERDICT_IGNORE; /* the flag is not applied yet */
 	struct catalog_plan *const plan = plan_of(cluster, row);
-	const int rc = redrive_protect(cluster, control->log);
+	int rc = redrive_protect(cluster, control->log);
 	if (rc != 0)
 		return rc;
 	if (MUTANT(COMMAND_OVERTAKES_READERS) && limit_cut(cluster, &row->log, control->offset) > ahead->log.first_offset)
 		force(plan, &row->log, limit_cut(cluster, &row->log, control->offset));
 	*value = limit_cut(cluster, &row->log, MIN(control->offset, plan_limit(cluster, control->log)));
-	if (*value <= ahead->log.first_offset)
-		return 0;
+	rc = spare_part(cluster, &row->log, value);
+	if (rc != 0 || *value <= ahead->log.first_offset)
+		return rc;
 	want(plan, &row->log, *value);
 	return plan->status;
 }

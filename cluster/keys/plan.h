@@ -14,6 +14,8 @@
  *   the cap or the disk refuses appends    all that no named reader lacks        if that makes room (estimate.h)
  *   the same, for PLAN_GRACE_MS            past as few readers as possible       if only that makes room, and much
  *
+ * Under whole_parts a cut moves back to the beginning of its part, unless writers wait and no whole part can go.
+ *
  * An age calls for a pass four times within its limit. Kafka's groups read kept records, so they hold up no pass. A
  * redrive does not, so a dead-letter log gets its SERVICE_REDRIVE_READER before a pass. */
 #ifndef CLOG_CLUSTER_KEYS_PLAN_H

@@ -11,6 +11,9 @@ void sieve_note(struct pass *pass, const struct service_record *original)
 	bool removes;
 	const struct service_bytes key = service_attributes_key(original->attributes, &removes);
 	pass->scan_count++;
+	/* The excess has counted this value twice, since its original is not trimmed yet. */
+	if (pass->at.source == pass->copies.id && original->offset >= pass->log.first_offset)
+		pass->excess -= MIN(pass->excess, original->size + original->newline);
 	/* An interrupted step leaves records in the input twice. An original must not replace its own copy. */
 	if (original->offset < pass->noted_end)
 		return;

@@ -7,6 +7,7 @@
 #include <assert.h>
 #include <errno.h>
 #include <string.h>
+#include <sys/param.h>
 
 /* ---- The member that is asked ---- */
 
@@ -145,63 +146,16 @@ int command_propose(struct cluster *cluster, const struct control *control)
 	return entries_propose(cluster, LOG_CONTROL, code, control_encode(control, code));
 }
 
-/* Finds where the record at the control's offset begins in its stream, so that no other member has to. */
-static int find_position(struct cluster *cluster, struct control *control, const struct service_log *log)
-{
-	struct lookup_answer found;
-	struct service_log served;
-	if (control->offset == log->first_offset || control->offset == log->next_offset) {
-		control->position = control->offset == log->first_offset ? log->stream_begin : log->stream_end;
-		return 0;
-	}
-	/* The record is on its way to disk: the command is asked again. */
-	if (!served_log(cluster, control->log, &served) || control->offset > served.next_offset)
-		return VERDICT_IGNORE;
-	control->position = served.stream_end;
-	if (control->offset == served.next_offset)
-		return 0;
-	const int rc = lookup_record(cluster, LOG_READ_STAT, control->log, control->offset, &found);
-	control->position = found.position;
-	return rc;
-}
-
-/* Moves a trim back to where its record's part begins. That record itself may reach into the next part, and begin
- * it. */
-static int round_to_part(struct cluster *cluster, struct control *control, const struct service_log *log)
-{
-	struct service_log served = {0};
-	served_log(cluster, log->id, &served);
-	uint64_t border = (control->position + SERVICE_RECORD_SIZE_MAX) / SERVICE_PART_SIZE * SERVICE_PART_SIZE;
-	for (; border > log->stream_begin; border -= SERVICE_PART_SIZE) {
-		struct lookup_answer found;
-		if (border >= served.stream_end)
-			continue;
-		const int rc = lookup_record(cluster, LOG_READ_LOCATE, log->id, border, &found);
-		if (rc != 0)
-			return rc;
-		if (found.record.offset <= control->offset) {
-			control->offset = found.record.offset;
-			control->position = found.position;
-			return 0;
-		}
-	}
-	control->offset = 0;
-	return 0;
-}
-
 int command_trim(struct cluster *cluster, struct control *control, const struct service_log *log, bool found)
 {
 	if (control->offset <= log->first_offset)
 		return 0;
 	control->type = CONTROL_TRIM_LOG;
-	int rc = found ? 0 : find_position(cluster, control, log);
-	const uint64_t asked = control->offset;
-	if (rc == 0 && log->whole_parts && asked < log->next_offset) {
-		rc = round_to_part(cluster, control, log);
-		if (rc == 0)
-			rc = border_advance(cluster, control, log, asked);
-	}
-	return rc == 0 && control->offset > log->first_offset ? command_propose(cluster, control) : rc;
+	int rc = found ? 0 : border_find_position(cluster, control, log);
+	if (rc == 0)
+		rc = border_round(cluster, control, log);
+	/* If no whole part can go, the kept records before the first one still do. */
+	return rc == 0 && control->offset > service_log_start(log) ? command_propose(cluster, control) : rc;
 }
 
 /* A member that is not known to understand a level, or 0. One that is away may have gone back to an older version. */
@@ -233,7 +187,7 @@ static int activate(struct cluster *cluster)
 	for (size_t i = cluster->steps.first; i < cluster->steps.end; i++)
 		if (cluster->steps.all[i].records)
 			control.time_ns = cluster->steps.all[i].after.time_ns;
-	const int rc = find_position(cluster, &control, &log);
+	const int rc = border_find_position(cluster, &control, &log);
 	return rc == 0 ? command_propose(cluster, &control) : rc;
 }
 
@@ -293,29 +247,35 @@ static int remove_log(struct cluster *cluster, const struct control *control, st
 	return rc;
 }
 
-static int create_reader(struct cluster *cluster, struct control *control, const struct service_log *log,
-                         uint64_t *value)
+static int create_reader(struct cluster *cluster, struct control *control, uint64_t *value)
 {
-	const struct readers *readers = &cluster->machine.logs.readers;
-	const struct readers_row *row = readers_named(readers, log->id, control->key, control->key_size);
+	const struct catalog *table = &cluster->machine.logs;
+	const struct catalog_row *of = catalog_shown(table, control->log);
+	const struct readers_row *row = readers_named(&table->readers, control->log, control->key, control->key_size);
+	if (of == NULL && control->log != SERVICE_DEFAULT_LOG)
+		return -EIDRM;
 	if (row != NULL) {
 		*value = row->reader.id;
 		return row->token == control->token ? 0 : -EEXIST;
 	}
-	if (control->offset > log->next_offset)
+	struct log_tail tail;
+	log_tail(cluster->log, &tail);
+	if (control->offset > (of != NULL ? of->log.next_offset : tail.next_offset))
 		return REFUSAL_BAD_ARGUMENT;
-	if (control->offset < log->first_offset)
-		control->offset = log->first_offset;
-	int rc = command_prepare(cluster, service_name_level(control->key, control->key_size), value);
+	control->reader = readers_free_id(&table->readers, 0, 0);
+	if (control->reader == 0)
+		return -EMLINK;
 	/* Any consumer may create a reader, and must not use up the room of trims. */
+	int rc = MUTANT(READERS_WAIT) && room_is_short(cluster)
+	                 ? -ENOSPC
+	                 : room_admit(cluster, CONTROL_SIZE + (uint32_t)control->key_size);
 	if (rc == 0)
-		rc = MUTANT(READERS_WAIT) && room_is_short(cluster)
-		             ? -ENOSPC
-		             : room_admit(cluster, CONTROL_SIZE + (uint32_t)control->key_size);
+		rc = command_prepare(cluster, service_name_level(control->key, control->key_size), value);
 	if (rc != 0)
 		return rc;
-	*value = control->reader = readers_free_id(readers, 0, 0);
-	return control->reader == 0 ? -EMLINK : command_propose(cluster, control);
+	control->offset = MAX(control->offset, catalog_known(table, control->log)->log.first_offset);
+	*value = control->reader;
+	return command_propose(cluster, control);
 }
 
 /* A CONTROL_MOVE_READER forgets what workers have done. Forward, a place is set instead, which keeps the marks above it
@@ -419,6 +379,18 @@ static int trim_by_hand(struct cluster *cluster, struct control *control, const 
 	return command_propose(cluster, control);
 }
 
+/* The level to reach before a command is judged. A command that is then refused must not have ended the way back. So
+ * this is all that it needs, and only where nothing else can refuse it. */
+static uint32_t level_first(const struct cluster *cluster, const struct control *control)
+{
+	const struct catalog *table = &cluster->machine.logs;
+	if (control->log != SERVICE_DEFAULT_LOG && catalog_shown(table, control->log) == NULL)
+		return 1;
+	if (control->type == CONTROL_LOG_FLAG && !catalog_active(table))
+		return catalog_flags_level(1U << control->flag);
+	return control->cap != 0 ? SERVICE_CAP_LEVEL : 1;
+}
+
 static int decide(struct cluster *cluster, struct control *control, uint64_t *value)
 {
 	if (control->type == CONTROL_RAISE)
@@ -433,9 +405,9 @@ static int decide(struct cluster *cluster, struct control *control, uint64_t *va
 		return 0;
 	if (control->type == CONTROL_COMPACT)
 		return plan_take(cluster, control, value);
-	const bool adds = control->type == CONTROL_CREATE_READER || (control->type == CONTROL_LOG_FLAG && control->on);
-	const uint32_t level = adds ? CATALOG_LEVEL : 1;
-	const int rc = command_prepare(cluster, control->cap != 0 ? SERVICE_CAP_LEVEL : level, value);
+	if (control->type == CONTROL_CREATE_READER)
+		return create_reader(cluster, control, value);
+	const int rc = command_prepare(cluster, level_first(cluster, control), value);
 	const struct catalog_row *row = catalog_shown(&cluster->machine.logs, control->log);
 	if (rc != 0)
 		return rc;
@@ -456,8 +428,6 @@ static int decide(struct cluster *cluster, struct control *control, uint64_t *va
 		return catalog_flags_level(1U << control->flag) == SERVICE_KEYS_LEVEL
 		               ? plan_set_flag(cluster, control, value)
 		               : command_propose(cluster, control);
-	case CONTROL_CREATE_READER:
-		return create_reader(cluster, control, &row->log, value);
 	case CONTROL_REMOVE_READER:
 	case CONTROL_MOVE_READER:
 	case CONTROL_READER_FLAG:

@@ -38,6 +38,7 @@ struct catalog_plan {
 	uint64_t forced;                 /* up to here a pass may overtake readers, */
 	struct service_retention limits; /* as long as the log has these limits */
 	bool to_last;                    /* the cut was at the log's last record, so the horizon is behind that */
+	bool expires;                    /* the pass has to drop kept records, whatever its cut is */
 	bool thorough;                   /* the pass has to make room, so its horizon is the log's end */
 	bool again;                      /* the pass only resumes another, and a whole one has to follow */
 	struct catalog_estimate estimate;

@@ -1,8 +1,52 @@
-/* The parts of a log that begin by age (service_part_span_ns), as a trim needs them. fs/files/parts.c shows the same
- * ones. */
+/* Where a trim or a pass may make a log begin. fs/files/parts.c shows the same parts. */
 #include "cluster/state.h"
 
+#include "base/observe/observe.h"
+
 #define PARTS_PER_TRIM 256u /* so that the search has a bound; the next trim goes on */
+
+int border_find_position(struct cluster *cluster, struct control *control, const struct service_log *log)
+{
+	struct lookup_answer found;
+	struct service_log served;
+	if (control->offset == log->first_offset || control->offset == log->next_offset) {
+		control->position = control->offset == log->first_offset ? log->stream_begin : log->stream_end;
+		return 0;
+	}
+	/* The record is on its way to disk: the command is asked again. */
+	if (!served_log(cluster, control->log, &served) || control->offset > served.next_offset)
+		return VERDICT_IGNORE;
+	control->position = served.stream_end;
+	if (control->offset == served.next_offset)
+		return 0;
+	const int rc = lookup_record(cluster, LOG_READ_STAT, control->log, control->offset, &found);
+	control->position = found.position;
+	return rc;
+}
+
+/* Moves a trim back to where its record's part begins. That record itself may reach into the next part, and begin
+ * it. */
+static int round_to_part(struct cluster *cluster, struct control *control, const struct service_log *log)
+{
+	struct service_log served = {0};
+	served_log(cluster, log->id, &served);
+	uint64_t border = (control->position + SERVICE_RECORD_SIZE_MAX) / SERVICE_PART_SIZE * SERVICE_PART_SIZE;
+	for (; border > log->stream_begin; border -= SERVICE_PART_SIZE) {
+		struct lookup_answer found;
+		if (border >= served.stream_end)
+			continue;
+		const int rc = lookup_record(cluster, LOG_READ_LOCATE, log->id, border, &found);
+		if (rc != 0)
+			return rc;
+		if (found.record.offset <= control->offset) {
+			control->offset = found.record.offset;
+			control->position = found.position;
+			return 0;
+		}
+	}
+	control->offset = 0;
+	return 0;
+}
 
 /* Moves the trim to the beginning of the next part, if that is below the offset end. Returns 1 if it did, else as
  * lookup_record. */
@@ -32,19 +76,41 @@ static int pass_part(struct cluster *cluster, struct control *trim, uint64_t spa
 	return 1;
 }
 
-int border_advance(struct cluster *cluster, struct control *trim, const struct service_log *log, uint64_t limit)
+/* Moves a trim from the beginning of a part on to the last part that begins by age at or below the limit. */
+static int advance(struct cluster *cluster, struct control *trim, const struct service_log *log, uint64_t limit)
 {
 	const uint64_t span_ns = service_part_span_ns(log);
 	struct service_log served;
 	if (span_ns == 0 || !served_log(cluster, log->id, &served))
 		return 0;
-	if (trim->offset <= log->first_offset) {
-		trim->offset = log->first_offset;
-		trim->position = log->stream_begin;
-	}
 	const uint64_t end = limit < served.next_offset ? limit + 1 : served.next_offset;
 	int rc = 1;
 	for (unsigned i = 0; i < PARTS_PER_TRIM && rc == 1 && trim->position < served.stream_end; i++)
 		rc = pass_part(cluster, trim, span_ns, end);
 	return rc == 1 ? 0 : rc;
+}
+
+int border_round(struct cluster *cluster, struct control *trim, const struct service_log *log)
+{
+	const uint64_t asked = trim->offset;
+	if (!log->whole_parts || asked >= log->next_offset)
+		return 0;
+	const int rc = round_to_part(cluster, trim, log);
+	if (trim->offset <= log->first_offset) {
+		trim->offset = log->first_offset;
+		trim->position = log->stream_begin;
+	}
+	return rc == 0 ? advance(cluster, trim, log, asked) : rc;
+}
+
+bool border_is_beyond_cap(const struct service_log *log)
+{
+	/* Where that is certain in advance, writers need not meet the cap first. */
+	const bool certain = log->retain_ns == 0 && log->cap <= SERVICE_PART_SIZE + log->retain_bytes + log->kept_size;
+	return log->cap != 0 && service_log_size(log) >= log->cap - (certain ? log->cap / 4 : 0);
+}
+
+void border_report_cut(const struct service_log *log, uint64_t offset)
+{
+	observe_event(OBSERVE_WARNING, "part_cut", OBSERVE_TEXT("log", log->name), OBSERVE_NUMBER("offset", offset));
 }

@@ -158,6 +158,16 @@ static void propose_only(struct cluster *cluster)
 	trim_only(cluster, all ? cluster->applied.next_offset : expiry->trim.offset);
 }
 
+static int cut_part(struct cluster *cluster, struct control *trim, const struct service_log *log, bool found)
+{
+	int rc = found ? 0 : border_find_position(cluster, trim, log);
+	if (rc == 0)
+		rc = command_propose(cluster, trim);
+	if (rc == 0)
+		border_report_cut(log, trim->offset);
+	return rc;
+}
+
 static void propose(struct cluster *cluster)
 {
 	struct expiry *expiry = &cluster->retention.expiry;
@@ -185,10 +195,12 @@ static void propose(struct cluster *cluster)
 	int rc = room_admit(cluster, CONTROL_SIZE);
 	if (rc == 0)
 		rc = command_trim(cluster, &expiry->trim, &row->log, found);
-	/* No whole part can go, and the records' times have failed to end this one. */
-	if (rc == 0 && found && expiry->overdue && expiry->trim.offset <= expiry->log.first_offset &&
-	    row->log.first_offset == expiry->log.first_offset && exact.offset > row->log.first_offset)
-		rc = command_propose(cluster, &exact);
+	/* No whole part can go. The records' times have failed to end this one, or the cap keeps it from ending. */
+	const bool urgent = expiry->read.kind == LOG_READ_LOCATE
+	                            ? border_is_beyond_cap(&row->log) && !MUTANT(PART_BLOCKS_WRITERS)
+	                            : found && expiry->overdue;
+	if (rc == 0 && urgent && row->log.first_offset == expiry->log.first_offset && exact.offset > row->log.first_offset)
+		rc = cut_part(cluster, &exact, &row->log, found);
 	check_proposed(cluster, rc);
 }
 

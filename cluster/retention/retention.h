@@ -186,9 +186,16 @@ bool expiry_awaits(struct cluster *cluster, uint32_t log, const struct service_r
 
 /* ---- border.c ---- */
 
-/* Moves a trim from the beginning of a part, or from below the log's first record, on to the last part that begins by
- * age at or below the offset limit. VERDICT_WAIT while it waits for the disk, -EIO. */
-int border_advance(struct cluster *cluster, struct control *trim, const struct service_log *log, uint64_t limit);
+/* Finds where the record at the control's offset begins in its stream, so that no other member has to. VERDICT_IGNORE if
+ * it is not on disk yet, VERDICT_WAIT while it is read, -EIO. */
+int border_find_position(struct cluster *cluster, struct control *control, const struct service_log *log);
+/* Under whole_parts, moves a trim with its position back to where its part begins, unless it empties the log.
+ * VERDICT_WAIT, -EIO. */
+int border_round(struct cluster *cluster, struct control *trim, const struct service_log *log);
+/* Whether the log's cap would stop its writers before a whole part can go. */
+bool border_is_beyond_cap(const struct service_log *log);
+/* Warns that a part is cut in spite of whole_parts. */
+void border_report_cut(const struct service_log *log, uint64_t offset);
 
 /* ---- room.c ---- */
 

@@ -58,10 +58,13 @@ static void name_obstacles(struct remote *remote, uint64_t last)
 		        reader.keep ? "has keep" : "has records to handle", MAX(reader.offset, log.first_offset));
 		any = true;
 	}
-	if (!any)
+	if (log.whole_parts)
+		fprintf(stderr, "clog: the log drops only whole parts; clog --log %s retain --whole-parts no lifts that\n",
+		        log.name);
+	else if (!any)
 		fprintf(stderr, "clog: a reader has held compaction up at offset %" PRIu64 "\n", log.first_offset);
-	fprintf(stderr, "clog: values that were replaced or removed from there on can still be read. Let the readers catch "
-	                "up, or move or remove them, and run this again\n");
+	fprintf(stderr, "clog: values that were replaced or removed from there on can still be read%s\n",
+	        any ? ". Let the readers catch up, or move or remove them, and run this again" : "");
 }
 
 static int explain(struct remote *remote, const struct service_command *command, int status, struct clog_error *err)
