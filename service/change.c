@@ -93,6 +93,13 @@ bool service_retention_differs(const struct service_retention *retention, unsign
 	       service_cap_after(retention->cap, log->cap) != log->cap;
 }
 
+unsigned service_retention_exposed(const struct service_log *log)
+{
+	if (!service_log_spares_keys(log) || service_log_start(log) == log->next_offset)
+		return 0;
+	return (log->retain_bytes != 0 ? SERVICE_RETAIN_BYTES : 0) | (log->retain_ns != 0 ? SERVICE_RETAIN_AGE : 0);
+}
+
 int service_change_merge(struct service *service, struct service_command *command)
 {
 	struct service_reader reader = {0};
@@ -104,7 +111,30 @@ int service_change_merge(struct service *service, struct service_command *comman
 	if (command->kind == SERVICE_RETAIN && service_log(service, command->log, &log) == 0)
 		return service_retention_merge(&command->retain, command->kept,
 		                               &(struct service_retention){log.retain_bytes, log.retain_ns});
+	if (command->kind == SERVICE_COMPACT && !command->on && service_log(service, command->log, &log) == 0)
+		return (int)(service_retention_exposed(&log) & ~command->kept);
 	return 0;
+}
+
+/* ---- Warning ---- */
+
+const char *service_change_warning(struct service *service, const struct service_command *command)
+{
+	const bool switches = command->kind == SERVICE_COMPACT;
+	const bool limits = command->kind == SERVICE_RETAIN || (command->kind == SERVICE_EXPIRE_KEYS && command->on);
+	struct service_log log;
+	if (switches && command->lifted != 0)
+		return "the retention is lifted, because without compact it would drop the current values of keys. "
+		       "Set it again if they may go";
+	if (!(switches || limits) || command->kept == SERVICE_RETAIN_ALL ||
+	    service_log(service, command->log, &log) != 0 || service_log_spares_keys(&log) ||
+	    (log.retain_bytes == 0 && log.retain_ns == 0))
+		return NULL;
+	if (log.compact)
+		return log.next_offset > 0 ? "under expire_keys the retention drops the current values of keys, too"
+		                           : NULL;
+	return switches || log.kept_count > 0 ? "without compact the retention drops the current values of keys, too"
+	                                      : NULL;
 }
 
 /* ---- Refusing ---- */

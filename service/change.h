@@ -2,7 +2,9 @@
  *
  * SERVICE_RETAIN and SERVICE_DELIVERY replace all settings but those in the command's `kept`. The leader fills these
  * in, so concurrent changes of different settings all hold. Under a leader of 0.3.0 or before, the member that is asked
- * does. A setting that goes back to its default is *lifted*, and the command's `lifted` reports it. */
+ * does. A setting that goes back to its default is *lifted*, and the command's `lifted` reports it.
+ *
+ * Turning `compact` off is such a change, too: see service_retention_exposed. */
 #ifndef CLOG_SERVICE_CHANGE_H
 #define CLOG_SERVICE_CHANGE_H
 
@@ -55,8 +57,14 @@ int service_retention_merge(struct service_retention *retention, unsigned kept, 
 int service_delivery_merge(struct service_delivery *delivery, unsigned kept, const struct service_delivery *old);
 /* Whether a change would leave a log's retention or cap other than they are. */
 bool service_retention_differs(const struct service_retention *retention, unsigned kept, const struct service_log *log);
+/* The bits of the limits that bound only the log's history, and would drop its current values without `compact`.
+ * SERVICE_COMPACT lifts them before it turns the flag off, unless its `kept` is SERVICE_RETAIN_ALL. */
+unsigned service_retention_exposed(const struct service_log *log);
 /* The same merge for a command's arguments, with the settings as this service knows them. 0 for other kinds. */
 int service_change_merge(struct service *service, struct service_command *command);
+
+/* What the author of a command that has succeeded should know about its log's retention and keys; else NULL. Static. */
+const char *service_change_warning(struct service *service, const struct service_command *command);
 
 /* Whether retention by age would drop a reader's records before their delay is over. The leader refuses any change of
  * a delivery, a retention or `keep` that leads to this. */

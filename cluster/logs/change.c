@@ -2,7 +2,10 @@
  *
  * The member that is asked fills in the kept settings as it knows them, and sends a whole control. Beside it, in the
  * request's sequence, go the bits of the kept settings. A leader of 0.3.0 or before ignores these, and stores the
- * control as it is. A newer one fills the settings in again, and answers with the bits of those that were lifted. */
+ * control as it is. A newer one fills the settings in again, and answers with the bits of those that were lifted.
+ *
+ * Turning `compact` off lifts limits only if both run 0.5.0 or later. An older member does not say whether it asks for
+ * a Kafka client, whose retention must stay. */
 #include "cluster/state.h"
 
 #include <errno.h>
@@ -13,7 +16,8 @@
 
 static bool is_change(const struct service_command *command)
 {
-	return command->kind == SERVICE_RETAIN || command->kind == SERVICE_DELIVERY;
+	return command->kind == SERVICE_RETAIN || command->kind == SERVICE_DELIVERY ||
+	       (command->kind == SERVICE_COMPACT && !command->on);
 }
 
 int change_begin(struct cluster *cluster, struct service_command *command)
@@ -38,6 +42,8 @@ void change_finish(struct cluster *cluster, struct service_command *command)
 	/* This member's own finding stays: a new leader finds nothing to lift if the first try has had effect. */
 	if ((command->value & KNOWS_CHANGES) != 0)
 		command->lifted |= (unsigned)command->value;
+	else if (command->kind == SERVICE_COMPACT)
+		command->lifted = 0;
 	command->value = 0;
 	service_change_merge(&cluster->service, command);
 }
@@ -48,7 +54,9 @@ bool change_concerns(const struct control *control)
 {
 	const bool is_keep = control->type == CONTROL_READER_FLAG &&
 	                     control->flag == service_command_row(SERVICE_KEEP_READER)->bit;
-	return is_keep || control->type == CONTROL_RETAIN || control->type == CONTROL_RETAIN_LOG ||
+	const bool uncompacts = control->type == CONTROL_LOG_FLAG && !control->on &&
+	                        control->flag == service_command_row(SERVICE_COMPACT)->bit;
+	return is_keep || uncompacts || control->type == CONTROL_RETAIN || control->type == CONTROL_RETAIN_LOG ||
 	       control->type == CONTROL_DELIVERY;
 }
 
@@ -88,9 +96,27 @@ static int merge_reader(const struct catalog *table, struct control *control, un
 	return service_delay_is_overtaken(control->delivery.delay_ns, reader->keep, retain_ns) ? -EINVAL : lifted;
 }
 
+/* The limits go first, so that no entry leaves the values exposed. */
+static int end_compaction(struct cluster *cluster, const struct message *message, struct control *control,
+                          struct request *promise)
+{
+	const struct catalog_row *row = catalog_shown(&cluster->machine.logs, control->log);
+	const bool may_lift = row != NULL && message->request.sequence == KNOWS_CHANGES;
+	const unsigned lifted = may_lift ? service_retention_exposed(&row->log) : 0;
+	struct control lift = {.type = CONTROL_RETAIN_LOG, .log = control->log};
+	int rc = lifted != 0 ? command_take(cluster, message, &lift, promise) : 0;
+	if (rc == 0 && promise->status == 0)
+		rc = command_take(cluster, message, control, promise);
+	if (may_lift && promise->status == 0)
+		promise->value = KNOWS_CHANGES | lifted;
+	return rc;
+}
+
 int change_take(struct cluster *cluster, const struct message *message, struct control *control,
                 struct request *promise)
 {
+	if (control->type == CONTROL_LOG_FLAG)
+		return end_compaction(cluster, message, control, promise);
 	const bool asks = (message->request.sequence & KNOWS_CHANGES) != 0;
 	const unsigned kept = asks ? (unsigned)message->request.sequence : 0;
 	const bool retains = control->type == CONTROL_RETAIN || control->type == CONTROL_RETAIN_LOG;

@@ -127,6 +127,9 @@ static void answer(struct http_request *request, int status)
 		refuse(request, status);
 		return;
 	}
+	const char *const warning = service_change_warning(request->http->service, &request->admin->command);
+	if (warning != NULL && request->warning == NULL)
+		request->warning = strdup(warning);
 	if (request->admin->command.kind == SERVICE_CREATE_LOG) {
 		http_logs_created(request, request->admin->command.id);
 		return;

@@ -100,4 +100,8 @@ void gate_record(const struct gate_caller *caller, const struct service_command 
 	                     fields, (size_t)(next - fields));
 	if (status == 0 && file != NULL && row->subject == SERVICE_OF_LOG)
 		warn_of_partition(caller, file);
+	const char *const warning = status == 0 ? service_change_warning(caller->service, command) : NULL;
+	if (warning != NULL)
+		observe_event(OBSERVE_WARNING, "retention_meets_keys", OBSERVE_TEXT("log", caller->log),
+		              OBSERVE_TEXT("reason", warning));
 }

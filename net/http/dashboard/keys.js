@@ -167,7 +167,7 @@ at('keys-show').addEventListener('click', () => {
 
 // What turning each flag off and on does.
 const FLAG_EFFECTS = {
-  compact: ['The retention and trims will drop records whatever their keys, current values too.',
+  compact: ['Trims will drop current values, too. A retention that has spared them so far is lifted.',
     'It will refuse records without a key, and drop values that newer ones have replaced.'],
   expire_keys: ['Current values will stay for ever. The retention will only limit the history.',
     'The retention and trims will drop current values, too. That cannot be undone.'],

@@ -116,6 +116,38 @@ static void retention_cannot_overtake_a_delay_whichever_is_set_first(void **stat
 	                       "age=1s would drop records before the delay=1m of reader"));
 }
 
+/* Gives what turning compact off has lifted of a retention with all limits. */
+static unsigned uncompact(unsigned kept)
+{
+	struct told off = {.command = {SERVICE_COMPACT, .log = jobs_log, .kept = kept}};
+	struct told limits = {
+		.command = {SERVICE_RETAIN, .log = jobs_log, .retain = {1 << 20, 3600 * SECOND_NS, 1 << 30}}};
+	assert_int_equal(RETAIN(1, .retain.bytes = 0), 0);
+	assert_int_equal(MANY(1, COMPACT, .log = jobs_log, .on = true), 0);
+	assert_int_equal(race(&limits, &off), 0);
+	const struct service_log log = many_log(2, jobs_log);
+	assert_true(!log.compact && log.cap == 1 << 30);
+	assert_int_equal(log.retain_bytes == 0, off.command.lifted != 0);
+	assert_int_equal(log.retain_ns == 0, off.command.lifted != 0);
+	assert_int_equal(service_change_warning(many_service(1), &off.command) != NULL, kept == 0);
+	return off.command.lifted;
+}
+
+static void turning_compact_off_lifts_only_a_retention_that_has_spared_keys(void **state)
+{
+	jobs_found(3, 2);
+	assert_int_equal(uncompact(0), SERVICE_RETAIN_ALL);
+	assert_int_equal(uncompact(SERVICE_RETAIN_ALL), 0);
+	several.filter = as_to_an_old_leader;
+	assert_int_equal(uncompact(0), 0);
+	several.filter = NULL;
+	assert_int_equal(MANY(1, EXPIRE_KEYS, .log = jobs_log, .on = true), 0);
+	assert_int_equal(uncompact(0), 0);
+	assert_int_equal(MANY(1, TRIM, .log = jobs_log, .offset = 2), 0);
+	assert_int_equal(MANY(1, EXPIRE_KEYS, .log = jobs_log, .on = false), 0);
+	assert_int_equal(uncompact(0), 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -125,6 +157,7 @@ int main(void)
 		several_test(attempts_are_refused_if_the_dead_letter_log_was_lifted_meanwhile),
 		several_test(under_an_old_leader_the_member_merges),
 		several_test(retention_cannot_overtake_a_delay_whichever_is_set_first),
+		several_test(turning_compact_off_lifts_only_a_retention_that_has_spared_keys),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
