@@ -206,6 +206,7 @@ struct cluster_remains {
 	uint64_t records;     /* that these logs keep */
 	uint64_t time_ns; /* of the last record; 0: not known */
 	uint64_t heard_s; /* when it last heard a leader, within a minute, in seconds since 1970; 0: not known */
+	bool has_keys;    /* a log is compacted */
 	bool unfinished;  /* a recovery of it was interrupted */
 	bool probation;   /* it was put back from an old copy, and no leader has brought it up to date since */
 	size_t damage;    /* stretches of the log that cannot be read */

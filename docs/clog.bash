@@ -8,11 +8,11 @@ _clog_words() {
     # begin words: made by docs/commands.py
     /) words='append read tail key mount bench log trim retain reader topic group status member transfer token acl backup compression cluster cert restore verify recover help version --server --tls --token-file --log --version' ;;
     help/) words='append read tail key mount bench log trim retain reader topic group status member transfer token acl backup compression cluster cert restore verify recover help version' ;;
-    append/*) words='--lines --null --key --header --time --at --json --server --tls --token-file' ;;
+    append/*) words='--lines --split --null --key --header --time --at --json --server --tls --token-file' ;;
     read/*) words='--since --until --kept -n -f --follow --offsets --json --text --reader --exec --jobs --attempts --dead-letter --server --tls --token-file' ;;
     tail/*) words='-n --records --from -f --follow --offsets --json --text --server --tls --token-file' ;;
     key/) words='get list put remove rename --server --tls --token-file' ;;
-    key/*) words='--stale --with-version --json --text --long --null --append --if-version --if-absent --if-present --no-replace --server --tls --token-file' ;;
+    key/*) words='--stale --with-version --print-tag --json --text --long --null --append --if-version --if-absent --if-present --no-replace --server --tls --token-file' ;;
     mount/*) words='--allow-other --owner --mode --guard --read-only --fsname --check --wait --append-timeout --long-lines --inotify --server --tls --token-file' ;;
     bench/*) words='--records --seconds --size --outstanding --connections --rate --read --progress --json --server --tls --token-file' ;;
     log/) words='list create compact remove --server --tls --token-file' ;;

@@ -34,6 +34,24 @@ bool service_keys_next(const struct service_read *read, uint32_t *position, stru
 	return true;
 }
 
+/* ---- Conditions ---- */
+
+#define TAG_FACTOR UINT64_C(0x9e3779b97f4a7c15) /* odd, so records of the same time have different tags */
+
+uint64_t service_key_tag(uint64_t version, uint64_t time_ns)
+{
+	return SERVICE_TAG_BASE + (version * TAG_FACTOR + time_ns) % SERVICE_TAG_BASE;
+}
+
+int service_key_judge(uint64_t condition, uint64_t version, uint64_t time_ns)
+{
+	if (condition == SERVICE_VERSION_ANY || condition == version)
+		return 0;
+	if (version == SERVICE_VERSION_NONE)
+		return condition == SERVICE_VERSION_SOME ? -ENOENT : -EEXIST;
+	return condition == SERVICE_VERSION_SOME || condition == service_key_tag(version, time_ns) ? 0 : -EEXIST;
+}
+
 /* ---- The records of a change ---- */
 
 static int add_record(struct service_key_change *change, struct service_attributes *attributes,
@@ -114,17 +132,11 @@ static int send_records(struct service_key_change *change, const struct service_
 	return rc;
 }
 
-/* Whether a key that has this version, or SERVICE_VERSION_NONE, meets the condition: 0, or the refusal. */
-static int judge(uint64_t wanted, uint64_t found)
-{
-	if (wanted == SERVICE_VERSION_SOME)
-		return found == SERVICE_VERSION_NONE ? -ENOENT : 0;
-	return wanted == SERVICE_VERSION_ANY || wanted == found ? 0 : -EEXIST;
-}
-
 static int judge_target(const struct service_key_change *change)
 {
-	return change->action == SERVICE_KEY_RENAME ? judge(change->to_version, change->to_found) : 0;
+	return change->action == SERVICE_KEY_RENAME
+	               ? service_key_judge(change->to_version, change->to_found, change->to_time_ns)
+	               : 0;
 }
 
 static int begin_try(struct service_key_change *change)
@@ -144,10 +156,13 @@ static int take_lookup(struct service_key_change *change, int status)
 	change->as_of = MIN(change->as_of, read->as_of);
 	if (change->at_target) {
 		change->to_found = change->offset;
+		change->to_time_ns = read->record.time_ns;
 		change->at_target = false;
 		return AGAIN;
 	}
-	int rc = status != 0 && change->action == SERVICE_KEY_RENAME ? status : judge(change->version, change->offset);
+	int rc = status != 0 && change->action == SERVICE_KEY_RENAME
+	                 ? status
+	                 : service_key_judge(change->version, change->offset, read->record.time_ns);
 	if (rc != 0)
 		return rc;
 	rc = judge_target(change);

@@ -44,6 +44,17 @@ int service_keys_add(struct buffer *answer, const struct service_key *key);
 #define SERVICE_VERSION_NONE (UINT64_MAX - 1) /* the key must not exist */
 #define SERVICE_VERSION_SOME (UINT64_MAX - 2) /* it must exist; no offset is this high */
 
+/* Versions recur after a restore or a recovery, and in a new log of the same name. A value's *tag* does not, because it
+ * includes the time of the append. It is a condition wherever a version is one. It lies between 2^52 and 2^53: above
+ * every offset, and exact in a double. Users store tags, so the formula must never change. */
+uint64_t service_key_tag(uint64_t version, uint64_t time_ns);
+#define SERVICE_TAG_BASE (UINT64_C(1) << 52) /* the lowest tag, and their number */
+/* Whether a key with this version, or SERVICE_VERSION_NONE, and time meets a condition: 0, -EEXIST or -ENOENT. */
+int service_key_judge(uint64_t condition, uint64_t version, uint64_t time_ns);
+#define SERVICE_VERSIONS_RECUR                                                                                         \
+	"old versions of keys can recur for other values. Programs that remember a version must read the key again, "  \
+	"or use its tag (clog key get --print-tag)"
+
 enum service_key_action {
 	SERVICE_KEY_PUT,    /* sets the key to the value */
 	SERVICE_KEY_APPEND, /* adds the value to the key's, or to nothing if there is no such key */
@@ -60,7 +71,7 @@ struct service_key_change {
 	enum service_key_action action;
 	uint32_t log;
 	struct service_bytes key;
-	uint64_t version; /* that the key must have, or a condition; 0 is a version */
+	uint64_t version; /* that the key must have, or a tag or a condition; 0 is a version */
 	struct service_bytes value;                  /* PUT, APPEND */
 	const struct service_attributes *attributes; /* PUT: its headers and time; NULL: none */
 	struct service_bytes to;                     /* RENAME: another key, */
@@ -84,6 +95,7 @@ struct service_key_change {
 	struct service_builder builder;
 	uint64_t as_of;    /* of the oldest lookup of this try */
 	uint64_t to_found; /* the version that this try has found of `to` */
+	uint64_t to_time_ns;
 	unsigned tries;
 };
 

@@ -211,6 +211,11 @@ int clog_key_list(struct clog_log *log, struct clog_bytes prefix, unsigned flags
 #define CLOG_KEY_ABSENT (UINT64_MAX - 1)  /* the key must not exist */
 #define CLOG_KEY_PRESENT (UINT64_MAX - 2) /* it must exist: -ENOENT */
 
+/* The tag of the value with this version and time, as in clog_record or clog_key_info. It is a condition like the
+ * version, but does not recur after a restore or a recovery, or in a new log of the same name. Use it if it may
+ * outlive the handle. */
+uint64_t clog_key_tag(uint64_t version, uint64_t time_ns);
+
 /* Like an append, a change happens once, also over a failover, and one that fails is refused or unknown. It sets *version,
  * unless that is NULL: to the new version or, with -EEXIST (a condition has failed), to the one that it found, which may be
  * CLOG_KEY_ABSENT. -EAGAIN: other writers of the key came between too often. */

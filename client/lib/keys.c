@@ -84,6 +84,11 @@ int clog_key_list(struct clog_log *log, struct clog_bytes prefix, unsigned flags
 
 /* ---- Changing ---- */
 
+uint64_t clog_key_tag(uint64_t version, uint64_t time_ns)
+{
+	return service_key_tag(version, time_ns);
+}
+
 static void take_change(struct service_key_change *change, void *arg)
 {
 	struct clog_log *const log = arg;

@@ -121,6 +121,7 @@ static void look_at_logs(struct cluster_remains *remains, const struct catalog *
 	for (uint32_t i = 0; i < table->count; i++) {
 		const struct service_log *const log = &table->rows[i]->log;
 		remains->records += log->next_offset - log->first_offset;
+		remains->has_keys = remains->has_keys || log->compact;
 		if (log->time_ns > remains->time_ns && !table->rows[i]->is_companion)
 			remains->time_ns = log->time_ns;
 		if (log->id == SERVICE_DEFAULT_LOG)

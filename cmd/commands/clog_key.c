@@ -19,7 +19,7 @@
 #define PAGE_SIZE (256U << 10) /* bytes of a listing that are fetched at once */
 #define BIT(option) (1U << (OPTION_KEY_##option - OPTION_KEY_STALE))
 #define CONDITIONS (BIT(IF_VERSION) | BIT(IF_ABSENT) | BIT(IF_PRESENT))
-#define SHAPES (BIT(WITH_VERSION) | BIT(JSON) | BIT(LONG) | BIT(NULL))
+#define SHAPES (BIT(WITH_VERSION) | BIT(PRINT_TAG) | BIT(JSON) | BIT(LONG) | BIT(NULL))
 
 struct words {
 	unsigned given; /* the options, by BIT */
@@ -91,6 +91,8 @@ static int get(struct remote *remote, const struct words *words, struct clog_err
 		status = record_text_write(has(words, BIT(TEXT)) ? RECORD_TEXT_JSON_TEXT : RECORD_TEXT_JSON, read, err);
 	else if (has(words, BIT(WITH_VERSION)))
 		status = output_print(err, "%" PRIu64 "\n", read->record.offset);
+	else if (has(words, BIT(PRINT_TAG)))
+		status = output_print(err, "%" PRIu64 "\n", service_key_tag(read->record.offset, read->record.time_ns));
 	if (status == CLOG_OK && !has(words, BIT(JSON)) && read->data_size > 0)
 		status = output_write(read->data, read->data_size, err);
 	remote_forget(remote, &question);
@@ -188,7 +190,7 @@ static const struct verb {
 	unsigned options;
 	int (*run)(struct remote *remote, const struct words *words, struct clog_error *err);
 } verbs[] = {
-	{"get", "KEY", 1, 1, BIT(STALE) | BIT(WITH_VERSION) | BIT(JSON) | BIT(TEXT), get},
+	{"get", "KEY", 1, 1, BIT(STALE) | BIT(WITH_VERSION) | BIT(PRINT_TAG) | BIT(JSON) | BIT(TEXT), get},
 	{"list", "[PREFIX]", 0, 1, BIT(STALE) | BIT(LONG) | BIT(NULL) | BIT(JSON) | BIT(TEXT), list},
 	{"put", "KEY [VALUE]", 1, 2, CONDITIONS | BIT(APPEND), put},
 	{"remove", "KEY", 1, 1, BIT(IF_VERSION) | BIT(IF_PRESENT), remove_key},

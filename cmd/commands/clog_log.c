@@ -10,12 +10,14 @@
 #include "cmd/tool/syntax.h"
 #include "cmd/tool/target.h"
 #include "cmd/tool/topics.h"
+#include "service/keys.h"
 
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define FORCE_ROUNDS 5u /* of trimming and removing, while others append */
 #define FLAG_OPTION(kind, ...) {OPTION_RETAIN_##kind, SERVICE_##kind},
@@ -281,6 +283,9 @@ static int change(const struct target *target, struct service_command command, b
 		status = check_trim(&remote, command.offset, before.first_offset, err);
 	else if (command.kind == SERVICE_RETAIN)
 		warn_of_lifting(&before, &command);
+	const char *const warning = rc == 0 ? service_change_warning(remote.service, &command) : NULL;
+	if (warning != NULL)
+		fprintf(stderr, "clog: %s\n", warning);
 	remote_close(&remote);
 	return status;
 }
@@ -308,7 +313,9 @@ static int remove_with_records(struct remote *remote, struct clog_error *err)
 		rc = remote_command(remote, &command);
 	}
 	if (rc != 0 && uncompacted && !remote_log(remote).compact)
-		fprintf(stderr, "clog: the log is no longer compacted\n");
+		fprintf(stderr, "clog: the log is no longer compacted, and its retention may be lifted\n");
+	if (rc == 0 && uncompacted && isatty(STDERR_FILENO))
+		fprintf(stderr, "clog: in a new log of this name, " SERVICE_VERSIONS_RECUR "\n");
 	if (rc == 0 || !trimmed)
 		return rc == 0 ? CLOG_OK : remote_explain(remote, &command, rc, err);
 	if (rc != -ENOTEMPTY)

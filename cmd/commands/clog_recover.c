@@ -9,6 +9,7 @@
 #include "cmd/tool/syntax.h"
 #include "log/log.h"
 #include "service/service.h"
+#include "service/keys.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -164,6 +165,8 @@ static int finish(struct cluster_recovery *recovery, struct clog_error *err)
 	const uint64_t time_ns = (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
 	if (cluster_recovery_finish(recovery, time_ns, random, err) != 0)
 		return CLOG_FAILED;
+	if (remains->has_keys)
+		fprintf(stderr, "clog: " SERVICE_VERSIONS_RECUR "\n");
 	const int status = output_print(
 		err,
 		"\n%s is the only member of a new cluster now, which has all of the above. Start its "

@@ -13,6 +13,7 @@
 #include "cmd/tool/syntax.h"
 #include "cmd/tool/target.h"
 #include "log/log.h"
+#include "service/keys.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -226,6 +227,15 @@ static void warn_of_owner(const char *data)
 	        name, name, user != NULL ? ":" : "", data);
 }
 
+static void warn_of_versions(const struct backup_state *state)
+{
+	bool has_keys = false;
+	for (size_t i = 0; i < SERVICE_LOG_SLOTS; i++)
+		has_keys = has_keys || state->logs[i].compact;
+	if (has_keys)
+		fprintf(stderr, "clog: " SERVICE_VERSIONS_RECUR "\n");
+}
+
 static int tell(const struct backup_state *state, const struct words *words, struct clog_error *err)
 {
 	char where[64];
@@ -236,6 +246,7 @@ static int tell(const struct backup_state *state, const struct words *words, str
 	else
 		snprintf(where, sizeof where, "from offset %" PRIu64 " on", service_log_start(state->logs));
 	backup_print_fragments(state, "clog", stderr);
+	warn_of_versions(state);
 	warn_of_owner(words->data);
 	const int status = output_print(
 		err,
@@ -244,6 +255,26 @@ static int tell(const struct backup_state *state, const struct words *words, str
 		"If its own configuration has join but not bootstrap, remove join until they have joined.\n",
 		records, where, words->data, words->name);
 	return status == CLOG_OK ? output_flush(err) : status;
+}
+
+static int remove_file(const char *name, void *folder)
+{
+	char path[PATH_MAX];
+	if (log_disk_path(path, folder, name, NULL) == 0)
+		remove(path);
+	return 0;
+}
+
+/* Removes what a failed restore has written, while it still has the lock. The folder had no log before. */
+static void discard(const char *data, bool existed)
+{
+	char path[PATH_MAX];
+	if (log_disk_path(path, data, "log", NULL) == 0)
+		log_disk_posix()->list(log_disk_posix(), path, remove_file, path);
+	remove_file("log", (void *)data);
+	remove_file("lock", (void *)data);
+	if (!existed)
+		rmdir(data);
 }
 
 static int restore(struct backup_reader *reader, const struct words *words, struct clog_error *err)
@@ -259,6 +290,7 @@ static int restore(struct backup_reader *reader, const struct words *words, stru
 		return CLOG_FAILED;
 	}
 	options.random = backup_new_id(&reader->state, options.random) << 16; /* the upper 48 bits are the id */
+	const bool existed = access(words->data, F_OK) == 0;
 	if (select_log(reader, words->only, reader->log != NULL, err) != 0 ||
 	    cluster_restore_open(&restore, &options, err) != 0)
 		return CLOG_FAILED;
@@ -267,6 +299,8 @@ static int restore(struct backup_reader *reader, const struct words *words, stru
 		rc = sync_parent(words->data, err);
 	if (rc == 0)
 		rc = cluster_restore_finish(restore, err);
+	else
+		discard(words->data, existed);
 	cluster_restore_close(restore);
 	return rc == 0 ? tell(&reader->state, words, err) : CLOG_FAILED;
 }

@@ -169,7 +169,7 @@ static int check(const struct key_query *query, const struct opening *opening, i
 	/* A producer cannot start from a value that it may not read. */
 	if (status == -EACCES && (flags & (O_TRUNC | O_EXCL)) == 0)
 		return status;
-	return opening->expected == SERVICE_VERSION_ANY || opening->expected == opening->stamp.version ? 0 : -EEXIST;
+	return service_key_judge(opening->expected, opening->stamp.version, opening->stamp.time_ns);
 }
 
 static struct opening opening_of(const struct key_query *query, int status, bool creates)

@@ -11,7 +11,8 @@
 #include <stdio.h>
 #include <string.h>
 
-static const char version_xattr[] = "user.clog.offset";
+#define VERSION_XATTR "user.clog.offset"
+#define TAG_XATTR "user.clog.tag"
 
 static struct fs *fs_of(fuse_req_t req)
 {
@@ -194,36 +195,50 @@ static void on_setxattr(fuse_req_t req, fuse_ino_t id, const char *name, const c
 		reply_error(req, 0);
 }
 
-/* Gives the version that the caller sees of a node, which is SERVICE_VERSION_NONE for a producer. */
-static bool version_of(fuse_req_t req, fuse_ino_t id, uint64_t *version)
+/* Gives the version and the tag that the caller sees of a node, or SERVICE_VERSION_NONE. A producer sees neither. A
+ * writer sees no tag, because a commit does not report its record's time. */
+static bool version_of(fuse_req_t req, fuse_ino_t id, uint64_t *version, uint64_t *tag)
 {
 	const struct key_node *const node = node_of(req, id);
 	if (node == NULL)
 		return false;
 	const struct key_file *const file = names_file(node, req);
-	*version = file != NULL ? file->state.stamp.version : node->state.stamp.version;
-	if (!names_may_consume(fs_of(req), access_caller(req), node->state.log))
-		*version = SERVICE_VERSION_NONE;
+	const struct key_stamp stamp = file != NULL ? file->state.stamp : node->state.stamp;
+	*version = *tag = SERVICE_VERSION_NONE;
+	if (names_may_consume(fs_of(req), access_caller(req), node->state.log))
+		*version = stamp.version;
+	if (*version != SERVICE_VERSION_NONE && (file == NULL || !file->state.writes))
+		*tag = service_key_tag(stamp.version, stamp.time_ns);
 	return true;
+}
+
+static void reply_condition(fuse_req_t req, uint64_t condition, size_t size)
+{
+	char text[24];
+	if (passes(req, condition == SERVICE_VERSION_NONE ? -ENODATA : 0))
+		reply_xattr(req, text, (size_t)snprintf(text, sizeof text, "%" PRIu64, condition), size);
 }
 
 static void on_getxattr(fuse_req_t req, fuse_ino_t id, const char *name, size_t size)
 {
-	char text[24];
-	uint64_t version;
-	if (!is_key(id) || strcmp(name, version_xattr) != 0)
+	const bool wants_tag = strcmp(name, TAG_XATTR) == 0;
+	uint64_t version, tag;
+	if (!is_key(id) || (!wants_tag && strcmp(name, VERSION_XATTR) != 0))
 		operations.getxattr(req, id, name, size);
-	else if (version_of(req, id, &version) && passes(req, version == SERVICE_VERSION_NONE ? -ENODATA : 0))
-		reply_xattr(req, text, (size_t)snprintf(text, sizeof text, "%" PRIu64, version), size);
+	else if (version_of(req, id, &version, &tag))
+		reply_condition(req, wants_tag ? tag : version, size);
 }
 
 static void on_listxattr(fuse_req_t req, fuse_ino_t id, size_t size)
 {
-	uint64_t version;
+	uint64_t version, tag;
 	if (!is_key(id))
 		operations.listxattr(req, id, size);
-	else if (version_of(req, id, &version))
-		reply_xattr(req, version_xattr, version == SERVICE_VERSION_NONE ? 0 : sizeof version_xattr, size);
+	else if (version_of(req, id, &version, &tag))
+		reply_xattr(req, VERSION_XATTR "\0" TAG_XATTR,
+		            (version != SERVICE_VERSION_NONE ? sizeof VERSION_XATTR : 0) +
+		                    (tag != SERVICE_VERSION_NONE ? sizeof TAG_XATTR : 0),
+		            size);
 }
 
 /* ---- Open files ---- */

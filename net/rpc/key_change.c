@@ -73,8 +73,12 @@ static bool take_condition(struct call *call, const Log__V1__KeyCondition *condi
 		call_refuse(call, -EINVAL, "the condition has a test that this member does not know: upgrade it");
 	else if (condition->test_case == LOG__V1__KEY_CONDITION__TEST_EXISTS)
 		*version = condition->exists ? SERVICE_VERSION_SOME : SERVICE_VERSION_NONE;
+	else if (condition->test_case == LOG__V1__KEY_CONDITION__TEST_TAG && condition->tag / SERVICE_TAG_BASE != 1)
+		call_refuse(call, -EINVAL, "this is no tag: take it from GetKey or ListKeys, of 0.5.0 or later");
+	else if (condition->test_case == LOG__V1__KEY_CONDITION__TEST_TAG)
+		*version = condition->tag;
 	else if (condition->test_case != LOG__V1__KEY_CONDITION__TEST_VERSION)
-		call_refuse(call, -EINVAL, "the condition is empty: set version or exists, or leave it out");
+		call_refuse(call, -EINVAL, "the condition is empty: set version, tag or exists, or leave it out");
 	else if (condition->version >= SERVICE_VERSION_SOME)
 		call_refuse(call, -EINVAL, "no version is that high");
 	else

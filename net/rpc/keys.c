@@ -27,6 +27,7 @@ static void give_value(struct call *call)
 		return;
 	}
 	response.record = &message.record;
+	response.tag = service_key_tag(read->record.offset, read->record.time_ns);
 	response.as_of = read->as_of;
 	call_reply(call, &response.base);
 	call_finish(call, STATUS_OK, NULL);
@@ -81,6 +82,7 @@ static void give_keys(struct call *call)
 		row->key = (ProtobufCBinaryData){key.name.size, (uint8_t *)key.name.data};
 		row->version = key.version;
 		row->time_ns = key.time_ns;
+		row->tag = service_key_tag(key.version, key.time_ns);
 		row->size = key.size;
 		response.keys[i] = row;
 	}
