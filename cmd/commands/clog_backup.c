@@ -18,9 +18,11 @@
 #include "service/topics.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <sys/param.h>
+#include <unistd.h>
 
 #define ROUNDS_MAX 100u
 
@@ -151,6 +153,29 @@ static int open_remote(struct copy *copy, const struct target *target)
 	return remote_open(remote, &watching, 1, err);
 }
 
+/* Removes the folder that a refused run has made, while it still has the lock. */
+static void discard(const char *path)
+{
+	const int folder = open(path, O_DIRECTORY | O_CLOEXEC);
+	if (folder < 0)
+		return;
+	if (unlinkat(folder, BACKUP_LOG, AT_REMOVEDIR) == 0 && unlinkat(folder, BACKUP_LOCK, 0) == 0)
+		rmdir(path);
+	close(folder);
+}
+
+static int run_into(struct copy *copy, const char *path)
+{
+	const bool existed = access(path, F_OK) == 0;
+	if (backup_open(&copy->fetch.backup, path, copy->fetch.err) != 0)
+		return CLOG_FAILED;
+	const int status = run(copy);
+	/* Once the state is encoded, writing may have begun. */
+	if (status != CLOG_OK && !existed && !copy->fetch.backup.streams && copy->fetch.backup.state.size == 0)
+		discard(path);
+	return status;
+}
+
 int clog_backup(const struct target *target, int argc, char *argv[], struct clog_error *err)
 {
 	static struct copy copy; /* large */
@@ -176,7 +201,7 @@ int clog_backup(const struct target *target, int argc, char *argv[], struct clog
 	    service_topic_partitions(remote.service, copy.only) > 1)
 		fprintf(stderr, "clog: all partitions are copied, but --trim covers only partition 0. For all of them, "
 		                "use --trim-topic\n");
-	status = backup_open(&copy.fetch.backup, argv[optind], err) == 0 ? run(&copy) : CLOG_FAILED;
+	status = run_into(&copy, argv[optind]);
 	progress_end();
 	backup_close(&copy.fetch.backup);
 	remote_close(&remote);

@@ -164,6 +164,19 @@ static int make(struct words *words, char text[AUTH_TOKEN_SIZE], char value[AUTH
 	return status == 0 ? CLOG_OK : status == -EINVAL ? CLOG_USAGE : CLOG_FAILED;
 }
 
+static bool take_back(const struct target *target, const char *name)
+{
+	struct clog_error ignored = {0};
+	struct remote remote;
+	char key[SERVICE_KEY_SIZE];
+	if (remote_open(&remote, target, 1, &ignored) != CLOG_OK)
+		return false;
+	set_key(key, name);
+	const int status = settings_write(&remote, key, NULL, 0, &ignored);
+	remote_close(&remote);
+	return status == CLOG_OK;
+}
+
 static int create(const struct target *target, struct words *words, struct clog_error *err)
 {
 	char text[AUTH_TOKEN_SIZE], value[AUTH_TOKEN_VALUE_SIZE];
@@ -183,8 +196,12 @@ static int create(const struct target *target, struct words *words, struct clog_
 		return status;
 	if (output_print(NULL, "%s\n", text) == CLOG_OK && output_flush(NULL) == CLOG_OK)
 		return CLOG_OK;
-	clog_error_set(err, -EIO, "the token was made, and cannot be printed: clog token revoke %s takes it away",
-	               words->name);
+	if (take_back(target, words->name))
+		clog_error_set(err, -EIO, "the token cannot be printed, so it was revoked");
+	else
+		clog_error_set(err, -EIO,
+		               "the token was made, and cannot be printed: clog token revoke %s takes it away",
+		               words->name);
 	return CLOG_FAILED;
 }
 
