@@ -15,6 +15,14 @@ size_t service_character_decode(const unsigned char *at, size_t left, uint32_t *
 	return *character < least[size] || *character > 0x10ffff || *character >> 11 == 0x1b ? 0 : size;
 }
 
+size_t service_character_border(const char *text, size_t most)
+{
+	for (size_t size = most; size > 0 && most - size < SERVICE_CHARACTER_SIZE_MAX; size--)
+		if ((unsigned char)text[size] >> 6 != 2)
+			return size;
+	return most;
+}
+
 bool service_character_is_printable(uint32_t character)
 {
 	const bool control = character < ' ' || (character >= 0x7f && character < 0xa0);

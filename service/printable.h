@@ -12,6 +12,9 @@
  * invalid or incomplete. `left` is at least 1. */
 size_t service_character_decode(const unsigned char *at, size_t left, uint32_t *character);
 
+/* Where to cut a text that has more than `most` bytes: as late as possible, but not within a UTF-8 character. */
+size_t service_character_border(const char *text, size_t most);
+
 /* False for control characters, tab and newline among them, for line separators, and for the marks that change the
  * direction of text. */
 bool service_character_is_printable(uint32_t character);

@@ -5,6 +5,7 @@
 #include "cmd/tool/input.h"
 #include "cmd/tool/output.h"
 #include "cmd/tool/remote.h"
+#include "service/printable.h"
 #include "service/record_json/record_json.h"
 
 #include <ctype.h>
@@ -31,11 +32,13 @@ struct lines {
 	struct input *input;
 	uint64_t expected; /* offset of the next batch; SERVICE_ANYWHERE: any */
 	bool json;
+	bool cuts; /* long lines into several records */
 	const struct service_attributes *attributes; /* of every line; NULL: none */
 	struct service_builder builder;              /* the batch, unless it is of plain lines */
 	struct clog_error *err;
 	struct service_append append; /* the batch under way */
 	uint32_t count;               /* lines in it; 0: there is none */
+	bool is_piece;                /* it is one record that does not end its line */
 	uint64_t line_count;          /* lines that were appended */
 	uint32_t unknown_count;       /* lines behind them that may have been */
 	uint64_t run_first, run_count;
@@ -81,7 +84,7 @@ static void take_answer(struct service_append *append, void *arg)
 		if (lines->run_count == 0)
 			lines->run_first = append->first_offset;
 		lines->run_count += count;
-		lines->line_count += count;
+		lines->line_count += lines->is_piece ? 0 : count;
 		if (lines->expected != SERVICE_ANYWHERE)
 			lines->expected += count;
 	}
@@ -105,9 +108,12 @@ static size_t gather(struct lines *lines, uint32_t *count)
 	while (used < lines->size && *count < APPEND_LINES_COUNT_MAX) {
 		const char *const line = lines->data + used;
 		const char *const newline = memchr(line, '\n', lines->size - used);
-		if (newline == NULL && !lines->at_end)
+		size_t size = newline != NULL ? (size_t)(newline - line) + 1 : lines->size - used;
+		const bool is_cut = lines->cuts && size > SERVICE_RECORD_SIZE_MAX;
+		if (is_cut)
+			size = service_character_border(line, SERVICE_RECORD_SIZE_MAX);
+		else if (newline == NULL && !lines->at_end)
 			break;
-		const size_t size = newline != NULL ? (size_t)(newline - line) + 1 : lines->size - used;
 		cost += size + attributes_size + RECORD_OVERHEAD_SIZE;
 		if (size > SERVICE_RECORD_SIZE_MAX || (*count > 0 && cost > SERVICE_RECORD_SIZE_MAX))
 			break;
@@ -116,6 +122,7 @@ static size_t gather(struct lines *lines, uint32_t *count)
 		if (lines->failure != 0)
 			break;
 		lines->sizes[(*count)++] = (uint32_t)size;
+		lines->is_piece = is_cut;
 		used += size;
 	}
 	lines->too_long = *count == 0 && lines->size > SERVICE_RECORD_SIZE_MAX;
@@ -293,13 +300,14 @@ static int conclude(struct lines *lines)
 		return append_lines_fail(lines->remote, lines->failure, lines->expected, before, lines->err);
 	clog_error_set(lines->err, -EMSGSIZE,
 	               "%s: %" PRIu64 " lines were appended; the next has more than the %u bytes that a record may "
-	               "have, and it and what comes after it are not",
-	               lines->input->name, lines->line_count, SERVICE_RECORD_SIZE_MAX);
+	               "have, and it and what comes after it are not%s",
+	               lines->input->name, lines->line_count, SERVICE_RECORD_SIZE_MAX,
+	               lines->json || remote_log(lines->remote).compact ? "" : ". --split takes such lines");
 	return CLOG_FAILED;
 }
 
-int append_lines(struct remote *remote, struct input *input, bool json, const struct service_attributes *attributes,
-                 uint64_t at, struct clog_error *err)
+int append_lines(struct remote *remote, struct input *input, bool json, bool cuts,
+                 const struct service_attributes *attributes, uint64_t at, struct clog_error *err)
 {
 	struct lines *const lines = malloc(sizeof *lines);
 	if (lines == NULL) {
@@ -312,6 +320,7 @@ int append_lines(struct remote *remote, struct input *input, bool json, const st
 	lines->err = err;
 	lines->expected = at;
 	lines->json = json;
+	lines->cuts = cuts && !remote_log(remote).compact;
 	lines->attributes = attributes;
 	lines->capacity = json ? JSON_BUFFER_SIZE : BUFFER_SIZE;
 	advance(lines);

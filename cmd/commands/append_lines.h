@@ -18,9 +18,10 @@ struct service_attributes;
  * appends meanwhile. With `at`, unless that is SERVICE_ANYWHERE, the first line gets that offset and the others those behind
  * it, or the rest is not appended. All get the attributes, which may be NULL. With json each line describes a record
  * (record_json.h). Returns CLOG_OK, or CLOG_FAILED with a sentence that says up to which line they were appended,
- * and what became of the rest. */
-int append_lines(struct remote *remote, struct input *input, bool json, const struct service_attributes *attributes,
-                 uint64_t at, struct clog_error *err);
+ * and what became of the rest. With `cuts` a line that is too long becomes several records, unless the log is
+ * compacted. */
+int append_lines(struct remote *remote, struct input *input, bool json, bool cuts,
+                 const struct service_attributes *attributes, uint64_t at, struct clog_error *err);
 
 /* Sets the sentence for an append that failed; expected is the offset that it was to get, or SERVICE_ANYWHERE, and before
  * comes first. Returns CLOG_FAILED. */

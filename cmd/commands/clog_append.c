@@ -17,6 +17,7 @@
 struct words {
 	bool lines;
 	bool json; /* lines, each with a record */
+	bool cuts; /* --split */
 	uint64_t at; /* SERVICE_ANYWHERE: not said */
 	const char *path;
 	struct service_attributes attributes;
@@ -44,6 +45,9 @@ static int take_option(struct words *words, int found, char *argv[], struct clog
 	case OPTION_APPEND_LINES:
 		words->lines = true;
 		words->json = words->json || found == OPTION_APPEND_JSON;
+		return CLOG_OK;
+	case OPTION_APPEND_SPLIT:
+		words->cuts = true;
 		return CLOG_OK;
 	case OPTION_APPEND_AT:
 		return numbers_read(optarg, UINT64_MAX - 1, &words->at)
@@ -81,6 +85,8 @@ static int take_words(struct words *words, int argc, char *argv[], struct clog_e
 		return clog_refuse(err, SERVICE_ATTRIBUTES_TOO_LARGE);
 	if (words->json && attributes_size > 0)
 		return clog_refuse(err, "--json takes no --key, --header, --time or --null: each line has its own");
+	if (words->cuts && (!words->lines || words->json))
+		return clog_refuse(err, "--split needs --lines, and does not go with --json");
 	if (words->attributes.null && (words->lines || words->path != NULL))
 		return clog_refuse(err, "--null takes neither --lines nor a file: the record has no value");
 	return CLOG_OK;
@@ -143,7 +149,8 @@ int clog_append(const struct target *target, int argc, char *argv[], struct clog
 	status = remote_open(&remote, target, 1, err);
 	if (status == CLOG_OK) {
 		const bool plain = service_attributes_size(&words.attributes) == 0;
-		status = append_lines(&remote, &input, words.json, plain ? NULL : &words.attributes, words.at, err);
+		status = append_lines(&remote, &input, words.json, words.cuts, plain ? NULL : &words.attributes,
+		                      words.at, err);
 		input_close(&input);
 		remote_close(&remote);
 	}

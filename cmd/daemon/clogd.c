@@ -322,6 +322,7 @@ static int serve_http(struct clogd *clogd, struct clog_error *err)
 {
 	const struct http_options options = {.acceptor = accept_at(clogd, clogd->options.http, NULL),
 	                                     .names = clogd->options.http_name,
+	                                     .split_long_lines = clogd->options.split_long_lines,
 	                                     .tls_folder = clogd->options.tls};
 	return clogd->options.http == NULL
 	               ? 0

@@ -44,7 +44,7 @@ const char options_help[] =
 	"  --mode OCTAL            who may append (w) and read (r); default: 644\n"
 	"  --append-timeout TIME|never  how long a write to the mount waits for a majority; default: 10s\n"
 	"  --long-lines refuse|split    what a line too long for a record does: fail its write, or become\n"
-	"                          several records; default: refuse\n"
+	"                          several records, also over HTTP; default: refuse\n"
 	"  --inotify yes|no        raise inotify events for stream, since/ and parts/; default: yes\n"
 	"  --config FILE           a YAML file with the same keys, such as data: /var/lib/clog\n"
 	"  --check                 only check whether a start would work, also beside the running member\n"

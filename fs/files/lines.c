@@ -9,6 +9,8 @@
  * no /proc. It is kept as the handle's value. */
 #include "fs/private.h"
 
+#include "service/printable.h"
+
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -163,15 +165,6 @@ static int add_record(struct fs *fs, struct cut *cut, size_t size)
 	return 0;
 }
 
-/* The size of the first record of a line that is too long: as large as may be, without cutting a UTF-8 character. */
-static size_t piece_size(const char *line)
-{
-	for (size_t size = SERVICE_RECORD_SIZE_MAX; size > SERVICE_RECORD_SIZE_MAX - 4; size--)
-		if (((unsigned char)line[size] & 0xc0) != 0x80)
-			return size;
-	return SERVICE_RECORD_SIZE_MAX;
-}
-
 /* As cut_lines, for a write that makes a line too long: that line becomes several records. */
 static int split_lines(struct fs *fs, const struct lines_handle *handle, const struct write *write, struct cut *cut)
 {
@@ -184,7 +177,8 @@ static int split_lines(struct fs *fs, const struct lines_handle *handle, const s
 		const char *newline = memchr(data, '\n', MIN(left, SERVICE_RECORD_SIZE_MAX));
 		if (newline == NULL && left <= SERVICE_RECORD_SIZE_MAX)
 			break;
-		const size_t size = newline != NULL ? (size_t)(newline + 1 - data) : piece_size(data);
+		const size_t size = newline != NULL ? (size_t)(newline + 1 - data)
+		                                    : service_character_border(data, SERVICE_RECORD_SIZE_MAX);
 		if (add_record(fs, cut, size) != 0)
 			return -ENOMEM;
 		data += size;

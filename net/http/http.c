@@ -93,6 +93,7 @@ int http_open(struct http **made, struct uv_loop_s *loop, struct service *servic
 	http->auth = options->acceptor.auth;
 	if (options->acceptor.tls != NULL)
 		http->tls = tls_context_ref(options->acceptor.tls); /* until it is renewed */
+	http->split_long_lines = options->split_long_lines;
 	http->names = options->names;
 	snprintf(http->listen, sizeof http->listen, "%s", options->acceptor.listen);
 	uv_timer_init(loop, &http->sweep);

@@ -14,6 +14,7 @@ struct http_options {
 	struct acceptor_options acceptor; /* HTTP renews the TLS context itself, to offer its own protocols */
 	const char *names;      /* NAME[:PORT],... by which clients reach it through a proxy; NULL: none; borrowed */
 	const char *tls_folder; /* from which the TLS context was loaded; NULL without one; borrowed */
+	bool split_long_lines;  /* a line that is too long for a record becomes several */
 };
 
 /* Opens the door over a service. -EADDRINUSE and the like, -EINVAL for an address that is none, -EACCES where others

@@ -166,6 +166,20 @@ void http_answer_text(struct http_request *request, int status, const char *type
 		http_answer(request, status, type, NULL, body, strlen(body));
 }
 
+/* Shippers rarely show an answer to anybody. Denials and outages have events of their own. */
+static void report_lines(const struct http_request *request, int status, const char *sentence)
+{
+	struct http *http = request->http;
+	const bool lasts = status == 400 || status == 404 || status == 410 || status == 413 || status == 415 ||
+	                   status == 507;
+	if (!lasts || request->target.route != HTTP_LINES || uv_now(http->loop) < http->lines_quiet_until_ms)
+		return;
+	http->lines_quiet_until_ms = uv_now(http->loop) + HTTP_WARNING_MS;
+	observe_event(OBSERVE_WARNING, "lines_refused", OBSERVE_TEXT("log", http_request_log(request)),
+	              OBSERVE_TEXT("address", request->caller.address), OBSERVE_NUMBER("status", status),
+	              OBSERVE_TEXT("reason", sentence));
+}
+
 void http_answer_advice(struct http_request *request, int status, const char *headers, int code, const char *sentence,
                         const char *advice)
 {
@@ -173,6 +187,7 @@ void http_answer_advice(struct http_request *request, int status, const char *he
 	char *body = NULL;
 	if (advice == NULL)
 		advice = known->advice;
+	report_lines(request, status, sentence != NULL ? sentence : known->message);
 	/* The sentence may have bytes of the request in it: what is not UTF-8 is left out. */
 	json_t *error = json_pack("{s:{s:s, s:s, s:s, s:b}}", "error", "code", known->name, "message",
 	                          sentence != NULL ? sentence : known->message, "advice", advice, "unknown",

@@ -131,8 +131,12 @@ static int decode_lines(const struct http_request *request, char *body, size_t s
 	if (encoded.data != NULL &&
 	    (service_attributes_decode(&attributes, encoded) != 0 || attributes.null || attributes.newline))
 		return clog_error_set(err, -EINVAL, "Clog-Null and Clog-Newline do not go with lines");
+	/* In a compacted log the last piece of a line would pass for the key's value. */
+	struct service_log log;
+	const bool cuts = request->http->split_long_lines &&
+	                  !(service_log(request->http->service, request->log, &log) == 0 && log.compact);
 	return (http_request_is_type(request, "application/json") ? http_lines_split_json : http_lines_split)(
-		body, size, encoded.data != NULL ? &attributes : NULL, builder, err);
+		body, size, cuts, encoded.data != NULL ? &attributes : NULL, builder, err);
 }
 
 static int decode_records(const struct http_request *request, const char *body, size_t size,

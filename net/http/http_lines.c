@@ -2,6 +2,7 @@
 
 #include "base/error/error.h"
 #include "net/http/http_gzip.h"
+#include "service/printable.h"
 #include "service/service.h"
 
 #include <errno.h>
@@ -15,6 +16,8 @@ struct output {
 	const struct service_attributes *attributes;
 	struct service_builder *batch;
 	struct clog_error *err;
+	bool cuts;
+	uint32_t line_count;
 };
 
 /* Cutting these at the byte 0x0a would give records that nobody can read. */
@@ -34,18 +37,25 @@ static int check_text(const char *text, size_t size, struct clog_error *err)
 }
 
 /* Adds the bytes and a newline, for which it borrows the byte behind them. */
-static int add(const struct output *output, char *line, size_t size)
+static int add(struct output *output, char *line, size_t size)
 {
-	const uint32_t number = output->batch->batch.count + 1;
+	const uint32_t number = ++output->line_count;
 	if (number > HTTP_LINES_COUNT_MAX)
 		return clog_error_set(output->err, -EMSGSIZE, "the body has more than %u lines", HTTP_LINES_COUNT_MAX);
-	if (size >= SERVICE_RECORD_SIZE_MAX)
+	if (size >= SERVICE_RECORD_SIZE_MAX && !output->cuts)
 		return clog_error_set(output->err, -EMSGSIZE,
-		                      "line %" PRIu32 " has more than %u bytes with its newline", number,
-		                      SERVICE_RECORD_SIZE_MAX);
+		                      "line %" PRIu32 " has more than %u bytes with its newline; clogd takes such "
+		                      "lines with --long-lines split, unless the log is compacted",
+		                      number, SERVICE_RECORD_SIZE_MAX);
 	const char behind = line[size];
 	line[size] = '\n';
-	const int rc = service_builder_add(output->batch, line, size + 1, output->attributes);
+	int rc = 0;
+	for (size_t at = 0, piece; rc == 0 && at <= size; at += piece) {
+		piece = size + 1 - at;
+		if (piece > SERVICE_RECORD_SIZE_MAX)
+			piece = service_character_border(line + at, SERVICE_RECORD_SIZE_MAX);
+		rc = service_builder_add(output->batch, line + at, piece, output->attributes);
+	}
 	line[size] = behind;
 	if (rc == -EMSGSIZE)
 		return clog_error_set(output->err, rc, "the lines and their attributes have more than %u bytes",
@@ -53,10 +63,10 @@ static int add(const struct output *output, char *line, size_t size)
 	return rc == 0 ? 0 : clog_error_set(output->err, rc, rc == -E2BIG ? SERVICE_ATTRIBUTES_TOO_LARGE : "no memory");
 }
 
-int http_lines_split(char *text, size_t size, const struct service_attributes *attributes,
+int http_lines_split(char *text, size_t size, bool cuts, const struct service_attributes *attributes,
                      struct service_builder *batch, struct clog_error *err)
 {
-	const struct output output = {attributes, batch, err};
+	struct output output = {attributes, batch, err, cuts, 0};
 	int rc = check_text(text, size, err);
 	for (size_t at = 0, length; rc == 0 && at < size; at += length + 1) {
 		const char *const newline = memchr(text + at, '\n', size - at);
@@ -112,7 +122,7 @@ static char *end_of_value(char *begin, const char *end)
 }
 
 /* Strings contain no line breaks, so each one lies between two tokens. */
-static int add_value(const struct output *output, char *begin, const char *end)
+static int add_value(struct output *output, char *begin, const char *end)
 {
 	char *to = begin;
 	for (char *at = begin; at < end;) {
@@ -129,11 +139,11 @@ static int refuse_json(const struct output *output)
 	return clog_error_set(output->err, -EINVAL,
 	                      "the body is not JSON objects or one array, at value %" PRIu32
 	                      ": send other lines as text/plain",
-	                      output->batch->batch.count + 1);
+	                      output->line_count + 1);
 }
 
 /* `at` is behind the array's opening bracket, and `last` is its closing one. */
-static int add_elements(const struct output *output, char *at, const char *last)
+static int add_elements(struct output *output, char *at, const char *last)
 {
 	for (at = skip_blanks(at, last); at < last;) {
 		char *const end = end_of_value(at, last + 1);
@@ -148,10 +158,10 @@ static int add_elements(const struct output *output, char *at, const char *last)
 	return 0;
 }
 
-int http_lines_split_json(char *text, size_t size, const struct service_attributes *attributes,
+int http_lines_split_json(char *text, size_t size, bool cuts, const struct service_attributes *attributes,
                           struct service_builder *batch, struct clog_error *err)
 {
-	const struct output output = {attributes, batch, err};
+	struct output output = {attributes, batch, err, cuts, 0};
 	const char *const last = text + size;
 	const size_t mark = size >= strlen(MARK) && memcmp(text, MARK, strlen(MARK)) == 0 ? strlen(MARK) : 0;
 	char *const first = skip_blanks(text + mark, last);

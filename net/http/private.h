@@ -47,7 +47,7 @@
 #define HTTP_BEAT_MS 15000                /* between two signs of life in a quiet tail */
 #define HTTP_SWEEP_MS 500                 /* between two looks at who is late */
 #define HTTP_AGAIN_MS 1000                /* between two looks at whether a long answer's client still may have it */
-#define HTTP_WARNING_MS 60000             /* between two events about ambiguous input */
+#define HTTP_WARNING_MS 60000             /* between two events about ambiguous input, or refused lines */
 #define HTTP_EARLY_SIZE_MAX (64u << 10)   /* bytes of requests that are sent before their turn */
 #define HTTP_PIECE_SIZE (64u << 10)       /* bytes given to the wire at once */
 #define HTTP_FILL_SIZE (64u << 10)        /* bytes that an answer in pieces makes ready, and one record more */
@@ -79,6 +79,8 @@ struct http {
 	unsigned request_count; /* those without a connection, too */
 	size_t bodies_size;
 	uint64_t quiet_until_ms; /* for the event input_ambiguous */
+	uint64_t lines_quiet_until_ms; /* for lines_refused */
+	bool split_long_lines;
 	int64_t date_s; /* of the last answer, and its text */
 	char date[HTTP_DATE_SIZE];
 	/* Closing. */

@@ -26,7 +26,7 @@ static void assert_split(bool json, const char *text, size_t size, int status, c
 	char *const copy = memcpy(malloc(size + 1), text, size);
 	char shown[256], *end = shown;
 	copy[size] = '\0';
-	const int rc = (json ? http_lines_split_json : http_lines_split)(copy, size, NULL, &builder, &err);
+	const int rc = (json ? http_lines_split_json : http_lines_split)(copy, size, false, NULL, &builder, &err);
 	if (rc != status || (rc != 0 && strstr(err.text, expected) == NULL))
 		fail_msg("%.40s: %d, %s", text, rc, err.text);
 	for (size_t i = 0, at = 0; rc == 0 && expected != NULL && i < builder.batch.count;
