@@ -252,7 +252,7 @@ static int look_at(const char *name, void *arg)
 	return 0;
 }
 
-static int take_folder(struct cluster_restore *restore, struct clog_error *err)
+static int expect_empty(struct cluster_restore *restore, struct clog_error *err)
 {
 	struct log_disk *const disk = restore->disk;
 	char found[NAME_MAX + 1] = "";
@@ -267,7 +267,16 @@ static int take_folder(struct cluster_restore *restore, struct clog_error *err)
 			"%s is not empty: it holds \"%s\". A backup is restored into an empty folder, also after "
 			"a restore that was interrupted",
 			restore->data, found);
-	return log_disk_lock(disk, restore->data, "lock", "the folder is in use", &restore->lock, err);
+	return 0;
+}
+
+/* Only the second look proves that all files to come are ours: another process may have had the lock until now. */
+static int take_folder(struct cluster_restore *restore, struct clog_error *err)
+{
+	int rc = expect_empty(restore, err);
+	if (rc == 0)
+		rc = log_disk_lock(restore->disk, restore->data, "lock", "the folder is in use", &restore->lock, err);
+	return rc == 0 ? expect_empty(restore, err) : rc;
 }
 
 static int name_member(struct cluster_restore *restore, const struct cluster_restore_options *options,

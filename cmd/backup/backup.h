@@ -80,7 +80,11 @@ bool backup_knows(const struct backup_state *state, uint64_t id);
 /* Whether a log of the state has a name, or is a partition of the topic with that name, or is a fragment or the
  * companion of either. */
 bool backup_is_of(const struct backup_state *state, const struct service_log *log, const char *name);
-/* Takes all other logs out of a state that was read, with their readers. The default log stays, empty. -ENOMEM. */
+/* Puts an empty log without settings into the vacant slot of a dead-letter log that is left out, so that its readers
+ * keep their delivery. Says so on stderr. */
+void backup_stand_in(struct backup_state *state, const struct service_log *log);
+/* Takes all other logs out of a state that was read, with their readers. The default log stays, empty, and so do the
+ * dead-letter logs of the remaining readers. -ENOMEM. */
 int backup_narrow(struct backup_state *state, const char *name);
 /* Counts the logs, and their records, including kept ones. */
 uint32_t backup_count(const struct backup_state *state, uint64_t *records);

@@ -313,6 +313,25 @@ bool backup_is_of(const struct backup_state *state, const struct service_log *lo
 	       (origin->id == backup_origin(state, log) && service_topic_covers(name, origin->name));
 }
 
+void backup_stand_in(struct backup_state *state, const struct service_log *log)
+{
+	struct service_log *const empty = backup_log(state, log->id);
+	*empty = (struct service_log){.id = log->id,
+	                              .first_offset = log->first_offset,
+	                              .next_offset = log->first_offset,
+	                              .stream_begin = log->stream_begin,
+	                              .stream_end = log->stream_begin};
+	memcpy(empty->name, log->name, sizeof empty->name);
+	fprintf(stderr, "clog: the dead-letter log %s is included without its records and settings\n", log->name);
+}
+
+static void keep_dead_letter(struct backup_state *state, const struct cluster_saved *whole, uint32_t id)
+{
+	for (size_t i = 0; i < whole->log_count && backup_log(state, id)->name[0] == '\0'; i++)
+		if (whole->logs[i].id == id)
+			backup_stand_in(state, &whole->logs[i]);
+}
+
 struct narrowing {
 	struct backup_state *state;
 	bool keeps_default;
@@ -330,9 +349,14 @@ static int encode_narrowed(void *arg, const struct cluster_saved *whole)
 	saved.log_count = SERVICE_LOG_SLOTS;
 	saved.readers = readers;
 	saved.reader_count = 0;
-	for (size_t i = 0; i < whole->reader_count; i++)
-		if (to->keeps_default || whole->readers[i].log != SERVICE_DEFAULT_LOG)
+	for (size_t i = 0; i < whole->reader_count; i++) {
+		const uint32_t log = whole->readers[i].log;
+		if (log == SERVICE_DEFAULT_LOG ? to->keeps_default : backup_log(to->state, log)->id == log)
 			readers[saved.reader_count++] = whole->readers[i];
+	}
+	for (size_t i = 0; i < saved.reader_count; i++)
+		if (readers[i].delivery.attempts != 0)
+			keep_dead_letter(to->state, whole, readers[i].delivery.dead_letter);
 	const int size = cluster_saved_encode(&saved, to->state->data);
 	free(readers);
 	to->state->size = size < 0 ? 0 : (size_t)size;

@@ -233,6 +233,42 @@ static int prepare(struct copy *copy, struct source *source, struct service_log 
 	return CLOG_OK;
 }
 
+/* Sees to it that the state has a reader's dead-letter log, or an earlier log of that name. False if it cannot. */
+static bool add_dead_letter(struct copy *copy, struct service_delivery *delivery)
+{
+	struct backup_state *const state = &copy->fetch.backup.state;
+	const struct service_log *const kept = backup_log(state, delivery->dead_letter);
+	struct service_log log;
+	if (delivery->attempts == 0 || kept->id == delivery->dead_letter)
+		return true;
+	if (service_log(copy->fetch.remote->service, delivery->dead_letter, &log) != 0)
+		return false;
+	for (size_t i = 0; i < SERVICE_LOG_SLOTS; i++) {
+		if (strcmp(state->logs[i].name, log.name) == 0) {
+			delivery->dead_letter = state->logs[i].id;
+			return true;
+		}
+	}
+	if (kept->name[0] != '\0' || copy->log_count > SERVICE_LOGS_MAX)
+		return false;
+	backup_stand_in(state, &log);
+	copy->log_count++;
+	return true;
+}
+
+static void add_dead_letters(struct copy *copy)
+{
+	const struct backup_state *const state = &copy->fetch.backup.state;
+	for (struct service_reader *reader = copy->readers; reader < copy->readers + state->reader_count; reader++) {
+		const struct service_log *const log = backup_log(state, reader->log);
+		if (log->id == reader->log && !add_dead_letter(copy, &reader->delivery))
+			fprintf(stderr,
+			        "clog: reader %s of %s is saved without attempts and dead_letter: the backup lacks its "
+			        "dead-letter log. Back up all logs, with the right to read them\n",
+			        reader->name, log->name);
+	}
+}
+
 int backup_match(struct copy *copy)
 {
 	static const backup_step_cb steps[] = {drop_removed, trim_fragment, make_way, prepare};
@@ -245,5 +281,6 @@ int backup_match(struct copy *copy)
 	for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++)
 		if (backup_each(copy, steps[i]) != CLOG_OK)
 			return CLOG_FAILED;
+	add_dead_letters(copy);
 	return CLOG_OK;
 }

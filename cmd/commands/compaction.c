@@ -21,7 +21,14 @@ static int set_flag(struct remote *remote, uint32_t log, const char *name, enum 
 		return CLOG_OK;
 	snprintf(what, sizeof what, "the log was created, but still needs clog --log %s retain --%s yes", name,
 	         service_command_row(kind)->word);
-	return remote_fail(remote, rc, what, err);
+	remote_fail(remote, rc, what, err);
+	/* The removal replaces the server's sentence. It fails if somebody has appended meanwhile. */
+	struct clog_error undone = {0};
+	remote_fail(remote, rc, "the log was not created, because it cannot be compacted", &undone);
+	if (!service_unknown(rc) &&
+	    remote_command(remote, &(struct service_command){.kind = SERVICE_REMOVE_LOG, .log = log}) == 0)
+		*err = undone;
+	return CLOG_FAILED;
 }
 
 int compaction_create(const struct target *target, const char *name, bool expire_keys, struct clog_error *err)

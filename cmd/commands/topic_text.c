@@ -150,6 +150,38 @@ static void warn_of_lifting(const json_t *before, const struct service_topic_req
 		        by_age ? "size" : "age");
 }
 
+/* The first partition of a topic whose flags or retention the request changes. It has no name if there is none. */
+static struct service_log find_first(struct remote *remote, const struct service_topic_request *request)
+{
+	struct service_command find = {.kind = SERVICE_FIND_LOG, .name = request->topic};
+	struct service_log log = {0};
+	if ((request->kind == SERVICE_TOPIC_FLAG || request->kind == SERVICE_TOPIC_RETAIN) &&
+	    remote_command(remote, &find) == 0)
+		service_log(remote->service, (uint32_t)find.id, &log);
+	return log;
+}
+
+/* As topics_ask, and warns as `clog retain` does for the first partition. */
+static int ask_and_warn(struct remote *remote, const struct service_topic_request *request, json_t **answer,
+                        struct clog_error *err)
+{
+	const struct service_log before = find_first(remote, request);
+	const int status = topics_ask(remote, request, answer, err);
+	if (status != CLOG_OK || before.name[0] == '\0')
+		return status;
+	const struct service_log after = find_first(remote, request);
+	const struct service_command command = {
+		.kind = request->kind == SERVICE_TOPIC_FLAG ? request->flag : SERVICE_RETAIN,
+		.log = before.id,
+		.on = request->on,
+		.kept = request->kept,
+		.lifted = after.retain_bytes == 0 && after.retain_ns == 0 ? service_retention_exposed(&before) : 0};
+	const char *const warning = after.name[0] != '\0' ? service_change_warning(remote->service, &command) : NULL;
+	if (warning != NULL)
+		fprintf(stderr, "clog: %s\n", warning);
+	return CLOG_OK;
+}
+
 int topic_text_run(const struct target *target, const struct service_topic_request *request, bool json,
                    struct clog_error *err)
 {
@@ -165,7 +197,7 @@ int topic_text_run(const struct target *target, const struct service_topic_reque
 		status = topics_ask(&remote, &show, &before, err);
 	}
 	if (status == CLOG_OK)
-		status = topics_ask(&remote, request, &answer, err);
+		status = ask_and_warn(&remote, request, &answer, err);
 	remote_close(&remote);
 	if (status == CLOG_OK && service_topic_changes(request))
 		warn_of_lifting(before, request);

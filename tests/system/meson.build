@@ -98,6 +98,10 @@ timeouts = {
   'backup_logs': 180,
   'backup_gaps': 180,
   'backup_kept': 180,
+  'backup_settings': 120,
+  'key_safety': 120,
+  'long_lines': 120,
+  'refusals': 120,
   'compaction_disks': 180,
   'compression': 180,
   'caps': 120,
@@ -147,7 +151,7 @@ timeouts = {
 # dev/test quick runs the first list, and only dev/soak the second.
 quick = ['first_use', 'lines', 'quorum', 'restart', 'full_disk', 'mount_workers', 'access', 'backup', 'clog_logs', 'grpc_logs',
   'http_curl', 'kafka_clients']
-slow = ['kafka_failover', 'dashboard', 'hostile_peers', 'slow_links', 'memory_full', 'handover_state', 'backup_gaps', 'browser',
+slow = ['refusals', 'kafka_failover', 'dashboard', 'hostile_peers', 'slow_links', 'memory_full', 'handover_state', 'backup_gaps', 'browser',
   'grpc_cpp', 'compaction_disks']
 longest = ['kill_under_load', 'kafka_wire', 'local', 'watchers', 'noticed', 'mount_readers', 'clog_readers', 'dashboard',
   'backup_gaps', 'hostile_peers'] # they begin first
