@@ -316,12 +316,10 @@ static int fit_to_parts(struct cluster *cluster, struct catalog_row *row)
 	const uint64_t wanted = due_cut(cluster, row);
 	uint64_t cut = wanted;
 	const int rc = spare_part(cluster, &row->log, &cut);
-	if (rc != 0 || cut == wanted)
+	const bool urgent = (plan->thorough && disk_is_full(cluster)) || border_is_beyond_cap(&row->log);
+	plan->cuts_part = urgent && cut < wanted && cut == row->log.first_offset;
+	if (rc != 0 || cut == wanted || plan->cuts_part)
 		return rc;
-	if (cut == row->log.first_offset && (plan->thorough || border_is_beyond_cap(&row->log))) {
-		border_report_cut(&row->log, wanted);
-		return 0;
-	}
 	plan->cut = cut;
 	plan->to_last = false;
 	plan->due = cut > row->log.first_offset || plan->expires || plan->status != 0;
@@ -399,6 +397,8 @@ void plan_conclude(struct cluster *cluster, uint32_t log, int status, uint64_t f
 		cluster->keys.plans.stuck = log;
 		return;
 	}
+	if (plan->cuts_part)
+		border_report_cut(&row->log, first_offset);
 	plan->passed_ms = cluster_now(cluster);
 	plan->due = plan->again || due_cut(cluster, row) > first_offset;
 	if (plan->due)

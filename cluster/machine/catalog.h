@@ -39,6 +39,7 @@ struct catalog_plan {
 	struct service_retention limits; /* as long as the log has these limits */
 	bool to_last;                    /* the cut was at the log's last record, so the horizon is behind that */
 	bool expires;                    /* the pass has to drop kept records, whatever its cut is */
+	bool cuts_part;                  /* the pass does, in spite of whole_parts */
 	bool thorough;                   /* the pass has to make room, so its horizon is the log's end */
 	bool again;                      /* the pass only resumes another, and a whole one has to follow */
 	struct catalog_estimate estimate;

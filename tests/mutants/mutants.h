@@ -9,6 +9,7 @@
 
 #include "cluster/mutant.h"
 #include "tests/sim/faults.h"
+#include "tests/sim/features/table.h"
 
 /* How a log is cut on the disk. */
 enum mutant_cut { CUT_DURABLY, CUT_NOT_SYNCED, CUT_NOT_DONE };
@@ -30,6 +31,7 @@ struct mutant {
 	bool alone;     /* and no others, and no trial: that makes a rare catch quick */
 	bool many;      /* it is hunted in lives with many logs; else in those with one */
 	bool keys;      /* it is hunted in lives with keys */
+	uint64_t features; /* that all these lives have */
 };
 
 extern const struct mutant mutants[];

@@ -9,6 +9,7 @@ void hunt_prepare(const struct mutant *mutant, struct sim_options *options)
 	if (options->logs == SIM_BY_SEED)
 		options->logs = mutant->keys ? SIM_KEYED_LOGS : mutant->many ? SIM_MANY_LOGS : SIM_ONE_LOG;
 	options->forced |= mutant->needs;
+	options->features_forced |= mutant->features;
 	if (mutant->alone) {
 		options->faults = mutant->needs;
 		options->skipped |= 1u << SIM_CHECK_PROGRESS;

@@ -71,6 +71,24 @@ static void only_the_first_log_needs_every_member_to_understand_it(void **state)
 	many_create(1, "more");
 }
 
+static bool make_level_3(struct several *all, size_t from, size_t to, struct message *message)
+{
+	if (from == 2 && message->level > 3)
+		message->level = 3;
+	return false;
+}
+
+static void a_refused_command_raises_no_level(void **state)
+{
+	several.filter = make_level_3;
+	several_found(&several, 3);
+	several_pass(&several, 1000);
+	assert_int_equal(MANY(1, CREATE_READER, .name = "far", .offset = 1000), -EINVAL);
+	assert_int_equal(MANY(1, COMPACT, .on = true), -EPROTONOSUPPORT);
+	assert_false(catalog_active(&several_cluster(&several, 0)->machine.logs));
+	assert_int_equal(MANY(1, WHOLE_PARTS, .on = true), 0);
+}
+
 static void a_creation_that_is_asked_again_succeeds_and_another_does_not(void **state)
 {
 	several_found(&several, 3);
@@ -259,6 +277,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		several_test(the_default_log_goes_on_as_it_was_beside_a_new_one),
 		several_test(only_the_first_log_needs_every_member_to_understand_it),
+		several_test(a_refused_command_raises_no_level),
 		several_test(a_creation_that_is_asked_again_succeeds_and_another_does_not),
 		several_test(a_log_is_removed_when_it_is_empty_and_never_comes_back),
 		several_test(one_batch_for_many_logs_is_one_entry_also_when_it_is_sent_again),

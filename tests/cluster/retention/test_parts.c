@@ -1,0 +1,90 @@
+/* Whole parts where they meet compaction and caps. Parts begin at the offsets 16 and 33. */
+#include "tests/cluster/keys/keyed.h"
+
+#define VALUE_SIZE 1000000U
+
+static void found(void)
+{
+	keyed_found(1);
+	assert_int_equal(MANY(0, WHOLE_PARTS, .log = keyed_log, .on = true), 0);
+}
+
+static void put(unsigned count, unsigned keys)
+{
+	for (unsigned i = 0; i < count; i++)
+		keyed_put_many(0, i % keys, 1, VALUE_SIZE, 'v');
+}
+
+static uint64_t first(void)
+{
+	return many_log(0, keyed_log).first_offset;
+}
+
+static void every_step_of_a_pass_stops_where_a_part_begins(void **state)
+{
+	bool part_by_part = false;
+	found();
+	put(35, 20);
+	assert_int_equal(MANY(0, COMPACT_NOW, .log = keyed_log, .offset = 15), 0);
+	assert_int_equal(MANY(0, COMPACT_NOW, .log = keyed_log, .offset = UINT64_MAX), 33);
+	for (unsigned steps = 0; first() < 33 && steps < 100000; steps++) {
+		assert_true(first() == 0 || first() == 16);
+		part_by_part = part_by_part || first() == 16;
+		if (!several_step(&several))
+			several_tick(&several, CHECK_MS);
+	}
+	assert_int_equal(first(), 33);
+	assert_true(part_by_part);
+	assert_int_equal(many_log(0, keyed_log).kept_count, 20);
+}
+
+static void a_retention_compacts_no_piece_of_a_part(void **state)
+{
+	found();
+	put(5, 1);
+	assert_int_equal(MANY(0, RETAIN, .log = keyed_log, .retain.bytes = 1), 0);
+	several_pass(&several, PLAN_LOOK_MS);
+	assert_int_equal(first(), 0);
+	put(15, 1);
+	several_pass(&several, PLAN_LOOK_MS);
+	assert_int_equal(first(), 16);
+}
+
+static void a_trim_within_the_first_part_drops_the_kept_records(void **state)
+{
+	keyed_found(1);
+	keyed_put_many(0, 0, 3, 1, 'v');
+	keyed_compact(0);
+	keyed_put(0, "a", "1");
+	assert_int_equal(MANY(0, WHOLE_PARTS, .log = keyed_log, .on = true), 0);
+	assert_int_equal(MANY(0, EXPIRE_KEYS, .log = keyed_log, .on = true), 0);
+	assert_int_equal(MANY(0, TRIM, .log = keyed_log, .offset = 3), 0);
+	keyed_expect_records(0, "2:k2=v 3:a=1");
+}
+
+static void a_cap_below_a_part_stops_no_writer(void **state)
+{
+	found();
+	assert_int_equal(MANY(0, WHOLE_PARTS, .on = true), 0);
+	assert_int_equal(MANY(0, RETAIN, .retain = {.bytes = 1000, .cap = 8000}), 0);
+	assert_int_equal(MANY(0, RETAIN, .log = keyed_log, .retain.cap = 8000), 0);
+	for (unsigned i = 0; i < 12; i++) {
+		many_fill(0, SERVICE_DEFAULT_LOG, 1, 1000);
+		keyed_put_many(0, 0, 1, 1000, 'v');
+		several_pass(&several, PLAN_LOOK_MS + 1000);
+		assert_int_equal(first() > 0, i >= 5);
+		assert_int_equal(many_log(0, SERVICE_DEFAULT_LOG).first_offset > 0, i >= 5);
+	}
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		several_test(every_step_of_a_pass_stops_where_a_part_begins),
+		several_test(a_retention_compacts_no_piece_of_a_part),
+		several_test(a_trim_within_the_first_part_drops_the_kept_records),
+		several_test(a_cap_below_a_part_stops_no_writer),
+	};
+	member_hush();
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
