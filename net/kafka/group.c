@@ -68,7 +68,37 @@ static void rebalance(struct group_table *table, struct group *group, uint64_t n
 		move(table, group, GROUP_GATHERING, now_ms);
 }
 
-/* Frees a group without members, and begins the next generation of one whose members have all joined. */
+static bool is_overdue(const struct group *group, uint64_t now_ms)
+{
+	for (uint32_t i = 0; i < group->count; i++)
+		if (now_ms < group->since_ms + group->members[i]->rebalance_ms)
+			return false;
+	return GROUP_PHASE(group->state) != GROUP_STABLE;
+}
+
+/* Whether a gathering group may go on. Once its time is up it does so without the static members that are away, and
+ * the first member that has joined becomes its leader. */
+static bool close_gathering(struct group *group, uint64_t now_ms)
+{
+	const bool overdue = is_overdue(group, now_ms);
+	uint32_t first = group->count;
+	for (uint32_t i = group->count; i > 0; i--) {
+		if (group->members[i - 1]->waiter != NULL)
+			first = i - 1;
+		else if (!overdue || group->members[i - 1]->instance[0] == '\0')
+			return false;
+	}
+	if (first == group->count) {
+		group->since_ms = now_ms; /* all are away, and may come back together */
+		return false;
+	}
+	struct group_member *const leader = group->members[first];
+	group->members[first] = group->members[0];
+	group->members[0] = leader;
+	return true;
+}
+
+/* Frees a group without members, and begins the next generation of one whose members have joined. */
 static void advance(struct group_table *table, struct group *group, uint64_t now_ms)
 {
 	if (group->count == 0) {
@@ -76,30 +106,26 @@ static void advance(struct group_table *table, struct group *group, uint64_t now
 		return;
 	}
 	if (group->state != GROUP_GATHERING ||
-	    (group->generation == 0 && now_ms < group->since_ms + GROUP_FIRST_GATHER_MS))
+	    (group->generation == 0 && now_ms < group->since_ms + GROUP_FIRST_GATHER_MS) ||
+	    !close_gathering(group, now_ms))
 		return;
-	for (uint32_t i = 0; i < group->count; i++)
-		if (group->members[i]->waiter == NULL)
-			return;
 	group->generation = group->generation % INT32_MAX + 1;
 	group->protocol = group_choose_protocol(group);
 	move(table, group, GROUP_SYNCING, now_ms);
 }
 
+/* Only the end of its session removes a static member. */
 static void expire(struct group_table *table, struct group *group, uint64_t now_ms)
 {
 	const uint32_t count = group->count;
-	uint32_t rebalance_ms = 0;
-	for (uint32_t i = 0; i < count; i++)
-		if (group->members[i]->rebalance_ms > rebalance_ms)
-			rebalance_ms = group->members[i]->rebalance_ms;
-	const bool overdue = GROUP_PHASE(group->state) != GROUP_STABLE && now_ms >= group->since_ms + rebalance_ms;
+	const bool overdue = is_overdue(group, now_ms);
 	for (uint32_t i = count; i > 0; i--) {
 		struct group_member *member = group->members[i - 1];
-		if (member->waiter == NULL && (overdue || now_ms >= member->heard_ms + member->session_ms))
+		const bool late = overdue && member->instance[0] == '\0';
+		if (member->waiter == NULL && (late || now_ms >= member->heard_ms + member->session_ms))
 			remove_member(table, group, member, KAFKA_UNKNOWN_MEMBER_ID);
 	}
-	if (group->count < count)
+	if (group->count < count || overdue)
 		rebalance(table, group, now_ms);
 	advance(table, group, now_ms);
 }

@@ -10,7 +10,8 @@
  *     STABLE ------ a static leader returns ---------------^
  *
  * A *static* member has an instance's id. A process that joins with that id takes its place and its assignment, under a
- * new member's id, and without a rebalance if it reads the same topics. The old id is then *fenced*.
+ * new member's id, and without a rebalance if it reads the same topics. The old id is then *fenced*. A static member
+ * that misses a rebalance stays in the group, and gets an assignment, until its session ends.
  *
  * What the next coordinator needs of a group is its *roster*: phase, generation, and the members that know their ids,
  * with their protocols and assignments. group_code.c has its bytes. The owner stores `unsaved` groups.
@@ -92,7 +93,7 @@ struct group {
 		char id[GROUP_TEXT_SIZE], name[AUTH_NAME_SIZE];
 		struct auth_principal principal;
 	} leader;
-	struct group_member **members; /* oldest first; that one is the leader */
+	struct group_member **members; /* the leader first */
 	uint32_t count;
 };
 

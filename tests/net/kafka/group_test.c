@@ -449,6 +449,32 @@ static void every_id_that_fits_has_a_reader_s_name_of_its_own(void **state)
 	assert_false(group_name_encode(id, name));
 }
 
+static int16_t join_static(struct client *client)
+{
+	const struct group_item one = {"r", {"topics", 6}};
+	const struct group_join ask = {.protocols = &one, .protocol_count = 1, .session_ms = 600000, .instance = "pod"};
+	return join_with(client, ask);
+}
+
+static void a_static_member_that_misses_rebalances_stays_until_its_session_ends(void **state)
+{
+	struct client away = {0}, other = {0}, back = {0};
+	join_static(&away);
+	pass(GROUP_FIRST_GATHER_MS);
+	pass(REBALANCE_MS); /* it leads, and never assigns */
+	pass(REBALANCE_MS);
+	assert_int_equal(join(&other, "r"), WAITS);
+	pass(REBALANCE_MS);
+	assert_true(other.code == KAFKA_OK && other.leads && other.members == 2);
+	assert_int_equal(sync_with(&other, &(struct group_item){away.id, {"its", 3}}, 1), KAFKA_OK);
+	assert_int_equal(join_static(&back), KAFKA_OK);
+	assert_int_equal(sync_with(&back, NULL, 0), KAFKA_OK);
+	assert_string_equal(back.assignment, "its");
+	pass(600000 - 1);
+	assert_int_equal(table.member_count, 1);
+	pass(1);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -460,6 +486,7 @@ int main(void)
 		TEST(silent_members_expire_and_waiting_ones_do_not),
 		TEST(a_leader_that_never_assigns_is_replaced),
 		TEST(a_member_that_goes_before_it_has_an_id_leaves_no_trace),
+		TEST(a_static_member_that_misses_rebalances_stays_until_its_session_ends),
 		TEST(joins_that_do_not_fit_are_refused),
 		TEST(groups_members_and_bytes_are_bounded),
 		TEST(a_stable_group_goes_on_under_the_next_coordinator),
