@@ -167,11 +167,12 @@ static struct answer find(struct request *request)
 	char name[SERVICE_LOG_NAME_SIZE];
 	struct service_state state;
 	struct broker broker;
-	/* Clients retry most other codes for ever. Java's client hides the message, so the event has it too. */
+	/* librdkafka gives up only on this code and on TRANSACTIONAL_ID_AUTHORIZATION_FAILED, for which Java's client
+	 * hides the message. */
 	if (asked->kind == OF_TRANSACTION) {
 		const char *reason = "clog has no transactions: remove transactional.id from the producer's settings";
 		conn_tell(request->connection, NULL, reason);
-		return refusal(KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED, reason);
+		return refusal(KAFKA_CLUSTER_AUTHORIZATION_FAILED, reason);
 	}
 	if (asked->kind != OF_GROUP)
 		return refusal(KAFKA_INVALID_REQUEST, "only consumer groups have a coordinator");
