@@ -4,6 +4,7 @@
 
 #include "proto/clog.pb-c.h"
 #include "service/activity.h"
+#include "service/configs.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -148,6 +149,15 @@ static int take_metadata(struct service_reader *reader, ProtobufCBinaryData byte
 	return bytes.len > 0 && copy == NULL ? -ENOMEM : 0;
 }
 
+static int take_configs(char text[SERVICE_CONFIGS_SIZE], ProtobufCBinaryData bytes)
+{
+	struct service_configs configs;
+	if (!service_configs_decode(&configs, (const char *)bytes.data, bytes.len))
+		return -EPROTO;
+	service_configs_encode(configs.values, text);
+	return 0;
+}
+
 static struct service_activity activity_of(const Clog__V1__ReaderInfo *info)
 {
 	const Clog__V1__Activity *told = info->activity;
@@ -181,6 +191,8 @@ int known_take(struct known_readers *known, const struct service_command *comman
 		sweep(known, command->log, answers);
 	if (command->kind == SERVICE_REMOVE_READER)
 		known_remove(known, command->reader);
+	if (command->kind == SERVICE_FIND_READERS && command->marks != NULL && command->configs != NULL)
+		return take_configs(command->configs, response->configs);
 	return 0;
 }
 

@@ -988,6 +988,17 @@ components:
         kept_records: {$ref: "#/components/schemas/Number"}
         kept_bytes: {$ref: "#/components/schemas/Number"}
         mixed_compaction: {type: boolean, description: Present if the partitions differ in compact or expire_keys.}
+        settings:
+          type: array
+          description: What Kafka's clients have stored. Absent in a list, and if there is nothing.
+          items:
+            type: object
+            required: [name, value, effect]
+            additionalProperties: false
+            properties:
+              name: {type: string}
+              value: {type: string}
+              effect: {type: string, description: '"enforced", or "none: " and the reason.'}
         readers: {$ref: "#/components/schemas/Log/properties/readers"}
         logs: {type: array, items: {$ref: "#/components/schemas/Log"}}
         groups: {type: array, items: {$ref: "#/components/schemas/Group"}}

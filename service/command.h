@@ -70,6 +70,9 @@ enum service_command_kind {
 	SERVICE_NEW_PRODUCER, /* issues an id for struct service_producer. Raises the level; errors as for CREATE_LOG */
 	SERVICE_COMMIT,       /* a consumer group's offsets: creates or moves its readers in many logs (readers.h) */
 	SERVICE_ROSTERS,      /* stores the members of consumer groups (rosters.h) */
+	/* Stores configs (configs.h) with the log, at a member. If that changes any it raises the level, with the
+	 * errors of RAISE. -EINVAL: they are malformed. -EOVERFLOW: SERVICE_ALL_CONFIGS_SIZE. -ENOSPC. */
+	SERVICE_CONFIGURE,
 	SERVICE_COMMAND_KINDS
 };
 
@@ -96,7 +99,7 @@ enum service_right {
 
 struct service_command_row {
 	const char *name;   /* in events */
-	const char *method; /* its path in gRPC; NULL: it travels in a CommandRequest */
+	const char *method; /* its path in gRPC; NULL: it travels in a CommandRequest; empty: gRPC lacks it */
 	enum service_subject subject;
 	enum service_right right; /* the least: service_command_right has the whole rule */
 	bool read_only;
@@ -181,6 +184,10 @@ struct service_command {
 			size_t count;
 			uint64_t term; /* in which this member leads */
 		} rosters;
+		struct {
+			const char *text;
+			uint64_t kept; /* the bits of the configs that stay as they are */
+		} configure;
 		bool on;                          /* COMPRESS, and the kinds that set a flag */
 		enum service_role role;           /* SET_ROLE */
 		uint64_t level;                   /* RAISE */
@@ -193,6 +200,8 @@ struct service_command {
 			 * log's readers as of the same entry as their places, each reader's together and by offset. */
 			struct service_reader_mark *marks;
 			bool survey; /* it also gathers their activity (activity.h) */
+			/* With marks, at a client: NULL, or room for SERVICE_CONFIGS_SIZE. It gets the log's. */
+			char *configs;
 		};
 	};
 	/* RETAIN, DELIVERY: the bits of the settings that stay as they are (change.h). The service fills these in. */

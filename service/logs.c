@@ -112,6 +112,8 @@ static struct novelty novelty_of(const struct service_command *command)
 		return (struct novelty){"use of compression", "no compression"};
 	if (command->kind == SERVICE_SET)
 		return (struct novelty){"grant of the right read", "no read-only right"};
+	if (command->kind == SERVICE_CONFIGURE)
+		return (struct novelty){"stored setting of a topic", "no stored settings of topics"};
 	if (command->kind == SERVICE_RETAIN)
 		return (struct novelty){"cap", "no caps"};
 	if (command->kind == SERVICE_REDRIVE)
@@ -217,6 +219,9 @@ const char *service_log_reason(struct service *service, const struct service_com
 		return command->kind == SERVICE_REMOVE_LOG
 		               ? "the log is a reader's dead-letter log: change that reader's delivery first"
 		               : NULL;
+	case -EOVERFLOW:
+		return command->kind == SERVICE_CONFIGURE ? "the room for topics' settings is used up: delete some"
+		                                          : NULL;
 	case -ENOTEMPTY:
 		return "the log still has records: trim it to its end first";
 	case -EMEDIUMTYPE:

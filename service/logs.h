@@ -38,6 +38,9 @@ struct service_log {
 	 * values of kept_size bytes in all, for reads with `kept` (read.h). They outlast the flag, until the next
 	 * trim. */
 	uint64_t compacted, kept_count, kept_size;
+	/* Its topic's (configs.h), or NULL. Only a member shows them. Borrowed until the loop goes on. */
+	const char *configs;
+	bool counts_twice; /* towards SERVICE_LOGS_MAX, since it is or was compacted. Only a member shows it */
 	SERVICE_LOG_FLAGS(SERVICE_FLAG_FIELD)
 	char name[SERVICE_LOG_NAME_SIZE]; /* last, so that a copy can end with it */
 };

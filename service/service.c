@@ -1,6 +1,7 @@
 #include "service/readers.h"
 
 #include "base/chain/chain.h"
+#include "service/configs.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -70,6 +71,13 @@ const char *service_member_reason(enum service_command_kind kind, int status)
 	}
 }
 
+static bool has_valid_configs(const struct service_command *command)
+{
+	struct service_configs configs;
+	return command->configure.kept <= SERVICE_CONFIGS_ALL &&
+	       service_configs_decode(&configs, command->configure.text, service_configs_size(command->configure.text));
+}
+
 int service_command(struct service *service, struct service_command *command, service_command_cb cb, void *arg)
 {
 	if (command->kind == SERVICE_SET && !service_is_key(command->set.key, strlen(command->set.key)))
@@ -84,6 +92,8 @@ int service_command(struct service *service, struct service_command *command, se
 		return -EINVAL;
 	if ((command->kind == SERVICE_CREATE_READER || command->kind == SERVICE_COMMIT) &&
 	    service_reader_name_flaw(command->name, strlen(command->name)) != NULL)
+		return -EINVAL;
+	if (command->kind == SERVICE_CONFIGURE && !has_valid_configs(command))
 		return -EINVAL;
 	if (command->kind == SERVICE_REMOVE_LOG && command->log == SERVICE_DEFAULT_LOG)
 		return -EPERM;

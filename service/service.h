@@ -69,6 +69,7 @@ struct service_state {
 	bool settings_known;              /* see service_settings */
 	uint64_t settings_entry;          /* that last changed the settings; 0: none has */
 	uint32_t log_count;               /* logs besides the default one */
+	uint32_t log_room;                /* at a member: how many more there can be. Compacting one takes another */
 	uint64_t logs_entry;              /* that last created, removed or trimmed a log, or set its retention; 0: none has been created */
 	int failure;                      /* 0, or the negative errno of the failure that stopped appends here */
 	int64_t clock_ahead_s; /* how far this member's clock is ahead (or, negative, behind) of the others'; 0: it is not far */

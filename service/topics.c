@@ -57,6 +57,23 @@ bool service_is_partition(struct service *service, const char *name, char topic[
 	return service_topic_of(name, topic) > 0 || service_partition(service, topic, 1, &second) == 0;
 }
 
+/* Without `compact` and `whole_parts` the retention would drop what these protect, so it comes last. */
+bool service_partition_inherit(const struct service_log *first, const struct service_log *log,
+                               struct service_command *command)
+{
+	static const enum service_command_kind flags[] = {SERVICE_LOG_FLAGS(SERVICE_FLAG_KIND)};
+	for (size_t i = 0; i < sizeof flags / sizeof flags[0]; i++) {
+		const struct service_command_row *const row = service_command_row(flags[i]);
+		*command = (struct service_command){.kind = flags[i], .log = log->id, .on = true};
+		if (service_flag_is_on(row, first, NULL) && !service_flag_is_on(row, log, NULL))
+			return true;
+	}
+	*command = (struct service_command){
+		.kind = SERVICE_RETAIN, .log = log->id, .retain = {first->retain_bytes, first->retain_ns, first->cap}};
+	return (log->retain_bytes | log->retain_ns | log->cap) == 0 &&
+	       service_retention_differs(&command->retain, 0, log);
+}
+
 /* 0 is no limit. */
 static uint64_t higher_limit(uint64_t one, uint64_t other)
 {

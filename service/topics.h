@@ -29,6 +29,10 @@ uint32_t service_topic_partitions(struct service *service, const char *topic);
 bool service_is_partition(struct service *service, const char *name, char topic[SERVICE_LOG_NAME_SIZE]);
 /* Why the topic cannot be removed even when it is empty, as a static sentence; NULL: it can. Ask before trimming it. */
 const char *service_topic_obstacle(struct service *service, const char *topic);
+/* Gives the next command that makes a new partition like its topic's first one: each flag that it lacks, and then the
+ * retention, unless it has one. False: it needs no more. */
+bool service_partition_inherit(const struct service_log *first, const struct service_log *log,
+                               struct service_command *command);
 
 /* The sum of a topic's partitions. */
 struct service_topic {

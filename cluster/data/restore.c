@@ -142,6 +142,16 @@ static unsigned level_of(const struct readers *readers)
 	return level;
 }
 
+/* A backup also has logs that the cluster has removed, so their configs may not all fit. */
+static int add_log(struct catalog *table, const struct service_log *log)
+{
+	const size_t size = service_configs_size(log->configs);
+	const int rc = catalog_add(table, &(struct catalog_row){.log = *log});
+	if (rc != 0 || !configs_fit(table, catalog_known(table, log->id), size))
+		return rc;
+	return configs_set(table, catalog_known(table, log->id), log->configs, size);
+}
+
 /* The table gets the lowest level that can hold it. */
 static int add_logs(struct catalog *table, const struct cluster_saved *saved)
 {
@@ -153,7 +163,7 @@ static int add_logs(struct catalog *table, const struct cluster_saved *saved)
 			continue;
 		flags |= service_log_flags(&saved->logs[i]);
 		capped = capped || saved->logs[i].cap != 0;
-		rc = catalog_add(table, &(struct catalog_row){.log = saved->logs[i]});
+		rc = add_log(table, &saved->logs[i]);
 	}
 	for (size_t i = 0; rc == 0 && i < saved->log_count; i++)
 		if (cluster_is_companion(saved->logs[i].name))
@@ -171,6 +181,7 @@ static int add_logs(struct catalog *table, const struct cluster_saved *saved)
 		catalog_raise(table, SERVICE_NAME_LEVEL);
 	unsigned level = table->companions > 0 ? SERVICE_KEYS_LEVEL : catalog_flags_level(flags);
 	level = MAX(level, capped ? SERVICE_CAP_LEVEL : saved->compresses ? SERVICE_COMPRESSION_LEVEL : 0);
+	level = MAX(level, table->configs_size > 0 ? SERVICE_CONFIGS_LEVEL : 0);
 	table->compresses = saved->compresses;
 	if (level > MAX(table->level, CATALOG_LEVEL))
 		catalog_raise(table, level);

@@ -13,6 +13,14 @@
 
 #define CONTROL(name, ...) ((struct control){.type = CONTROL_##name, __VA_ARGS__})
 
+static struct control setting_control(const struct service_command *command)
+{
+	if (command->set.level != 0) /* request.c asks for the setting afterwards */
+		return CONTROL(RAISE, .level = command->set.level);
+	return CONTROL(SETTING, .key = command->set.key, .key_size = strlen(command->set.key),
+	               .value = command->set.value, .value_size = command->set.size);
+}
+
 struct control command_control(const struct service_command *command)
 {
 	const struct service_command_row *row = service_command_row(command->kind);
@@ -27,10 +35,7 @@ struct control command_control(const struct service_command *command)
 		                        .log = log, .retain_bytes = command->retain.bytes,
 		                        .retain_ns = command->retain.time_ns, .cap = command->retain.cap};
 	case SERVICE_SET:
-		if (command->set.level != 0) /* request.c asks for the setting afterwards */
-			return CONTROL(RAISE, .level = command->set.level);
-		return CONTROL(SETTING, .key = command->set.key, .key_size = strlen(command->set.key),
-		               .value = command->set.value, .value_size = command->set.size);
+		return setting_control(command);
 	case SERVICE_OPEN_SESSION:
 		return CONTROL(SESSION, .session_key = command->session_key);
 	case SERVICE_CREATE_LOG:
@@ -65,6 +70,9 @@ struct control command_control(const struct service_command *command)
 		return CONTROL(RAISE, .level = (uint32_t)command->level);
 	case SERVICE_COMPRESS:
 		return CONTROL(COMPRESS, .on = command->on);
+	case SERVICE_CONFIGURE:
+		return CONTROL(CONFIGS, .log = log, .kept = command->configure.kept, .value = command->configure.text,
+		               .value_size = service_configs_size(command->configure.text));
 	case SERVICE_PLACES:
 		return CONTROL(PLACES, .value = command->places.rows, .value_size = command->places.size);
 	default:
@@ -207,27 +215,6 @@ int command_prepare(struct cluster *cluster, uint32_t level, uint64_t *member)
 		rc = command_propose(cluster, &raise);
 	if (rc == 0)
 		observe_event(OBSERVE_INFO, "level_raised", OBSERVE_NUMBER("to", level));
-	return rc;
-}
-
-static int create(struct cluster *cluster, struct control *control, uint64_t *value)
-{
-	const struct catalog *table = &cluster->machine.logs;
-	const struct catalog_row *row = catalog_named(table, control->key, control->key_size);
-	if (row != NULL) {
-		*value = row->log.id;
-		return row->token == control->token ? 0 : -EEXIST;
-	}
-	if (room_is_short(cluster))
-		return -ENOSPC;
-	int rc = command_prepare(cluster, service_name_level(control->key, control->key_size), value);
-	if (rc != 0)
-		return rc;
-	*value = control->log = catalog_free_id(table);
-	rc = control->log == 0 ? -EMLINK : command_propose(cluster, control);
-	row = catalog_row(table, control->log);
-	if (rc == 0 && row != NULL)
-		observe_event(OBSERVE_INFO, "log_created", OBSERVE_TEXT("log", row->log.name));
 	return rc;
 }
 
@@ -400,7 +387,9 @@ static int decide(struct cluster *cluster, struct control *control, uint64_t *va
 	if (control->type == CONTROL_PRODUCER)
 		return produce_issue(cluster, value);
 	if (control->type == CONTROL_CREATE_LOG)
-		return create(cluster, control, value);
+		return creation_take(cluster, control, value);
+	if (control->type == CONTROL_CONFIGS)
+		return creation_configure(cluster, control, value);
 	if (control->type == CONTROL_LOG_FLAG && !control->on && !catalog_active(&cluster->machine.logs))
 		return 0;
 	if (control->type == CONTROL_COMPACT)

@@ -101,6 +101,7 @@ int catalog_add(struct catalog *table, const struct catalog_row *row)
 	if (copy == NULL)
 		return -ENOMEM;
 	*copy = *row;
+	copy->log.configs = NULL;
 	copy->trimmed_offset = log->first_offset;
 	if (table->level < CATALOG_LEVEL)
 		table->level = CATALOG_LEVEL;
@@ -123,6 +124,7 @@ static void remove_row(struct catalog *table, struct catalog_row *row)
 	table->retained -= is_retained(row);
 	table->companions -= row->is_companion;
 	readers_remove_of(&table->readers, row->log.id);
+	configs_set(table, row, NULL, 0);
 	free(row);
 }
 
@@ -148,8 +150,10 @@ unsigned catalog_flags_level(unsigned flags)
 
 void catalog_finish(struct catalog *table)
 {
-	for (uint32_t i = 0; i < table->count; i++)
+	for (uint32_t i = 0; i < table->count; i++) {
+		free((void *)table->rows[i]->log.configs);
 		free(table->rows[i]);
+	}
 	free(table->slots);
 	readers_finish(&table->readers);
 	*table = (struct catalog){0};
@@ -253,6 +257,9 @@ static bool control_fits(const struct catalog *table, const struct log_header *h
 		return row != NULL && (control->cap == 0 || has_level(table, SERVICE_CAP_LEVEL));
 	case CONTROL_LOG_FLAG:
 		return row != NULL && has_level(table, catalog_flags_level(1U << control->flag));
+	case CONTROL_CONFIGS:
+		return row != NULL && has_level(table, SERVICE_CONFIGS_LEVEL) && control->kept == 0 &&
+		       configs_fit(table, row, control->value_size);
 	case CONTROL_COMPANION:
 	case CONTROL_PASS:
 		return has_level(table, SERVICE_KEYS_LEVEL) && kept_fits(table, control);
@@ -394,6 +401,10 @@ int catalog_apply(struct catalog *table, const struct catalog_change *change)
 	control_decode(change->data, change->size, &control);
 	if (control.type == CONTROL_PRODUCER)
 		return 0;
+	/* Where damage hides the raise, the table's level has no bytes for them. */
+	if (control.type == CONTROL_CONFIGS)
+		return configs_set(table, catalog_known(table, control.log), control.value,
+		                   table->level >= SERVICE_CONFIGS_LEVEL ? control.value_size : 0);
 	if (control.type == CONTROL_RAISE)
 		catalog_raise(table, control.level);
 	else if (control.type == CONTROL_COMPRESS)

@@ -4,7 +4,7 @@
  * Above CATALOG_LEVEL a preamble with the level comes first. It begins with 0, where the head has a count that never
  * is: so an older version refuses the bytes. Each reader's name is then followed by its delivery and its marks. Both
  * are longer from SERVICE_JOBS_LEVEL on, and its metadata follows them. A companion's name is followed by its state
- * (kept.h), and that of a log with a cap by the cap. */
+ * (kept.h), and a log's by its cap and its configs, if it has any. */
 #include "cluster/machine/catalog.h"
 
 #include <assert.h>
@@ -32,6 +32,7 @@ struct row {
 
 #define COMPANION_FLAG 0x8000u
 #define CAP_FLAG 0x4000U
+#define CONFIGS_FLAG 0x2000U
 
 struct kept_row {
 	uint32_t owner;
@@ -52,12 +53,20 @@ struct delivery_row {
 static_assert(sizeof(struct delivery_row) == 56 && sizeof(struct service_mark) == MARKS_SIZE, "no gaps");
 static_assert(sizeof(struct head) == 24 && sizeof(struct reader_row) == 48 && sizeof(struct row) == 72, "no gaps");
 
+static unsigned char *put_text(unsigned char *at, const char *text)
+{
+	const size_t size = text != NULL ? strlen(text) : 0;
+	const uint16_t stored_size = htole16((uint16_t)size);
+	at = mempcpy(at, &stored_size, sizeof stored_size);
+	return size > 0 ? mempcpy(at, text, size) : at;
+}
+
 static unsigned char *put_row(unsigned char *at, const struct catalog_row *from)
 {
 	const struct service_log *log = &from->log;
 	const size_t size = strlen(log->name);
 	const uint16_t flags = (uint16_t)(service_log_flags(log) | (from->is_companion ? COMPANION_FLAG : 0) |
-	                                  (log->cap != 0 ? CAP_FLAG : 0));
+	                                  (log->cap != 0 ? CAP_FLAG : 0) | (log->configs != NULL ? CONFIGS_FLAG : 0));
 	const uint64_t cap = htole64(log->cap);
 	const struct kept_row kept = {htole32(from->kept.owner), htole64(from->kept.start), htole64(from->kept.turn),
 	                              htole64(from->kept.forgotten)};
@@ -68,6 +77,7 @@ static unsigned char *put_row(unsigned char *at, const struct catalog_row *from)
 		htole64(log->retain_ns),    htole64(from->token)};
 	at = mempcpy(mempcpy(at, &row, sizeof row), log->name, size);
 	at = log->cap != 0 ? mempcpy(at, &cap, sizeof cap) : at;
+	at = log->configs != NULL ? put_text(at, log->configs) : at;
 	return from->is_companion ? mempcpy(at, &kept, sizeof kept) : at;
 }
 
@@ -128,14 +138,6 @@ static unsigned char *put_delivery(unsigned char *at, const struct readers_row *
 	return at;
 }
 
-static unsigned char *put_metadata(unsigned char *at, const char *metadata)
-{
-	const size_t size = metadata != NULL ? strlen(metadata) : 0;
-	const uint16_t stored_size = htole16((uint16_t)size);
-	at = mempcpy(at, &stored_size, sizeof stored_size);
-	return size > 0 ? mempcpy(at, metadata, size) : at;
-}
-
 size_t catalog_encode(const struct catalog *table, unsigned char *data)
 {
 	const struct head head = {htole32(table->count), htole32(table->next_id), htole64(table->changed),
@@ -153,7 +155,7 @@ size_t catalog_encode(const struct catalog *table, unsigned char *data)
 		if (table->level >= SERVICE_QUEUE_LEVEL)
 			at = put_delivery(at, table->readers.rows[i], table->level);
 		if (table->level >= SERVICE_METADATA_LEVEL)
-			at = put_metadata(at, table->readers.rows[i]->reader.metadata);
+			at = put_text(at, table->readers.rows[i]->reader.metadata);
 	}
 	return (size_t)(at - data);
 }
@@ -183,6 +185,16 @@ static bool take_cap(struct input *input, const struct catalog *table, struct ca
 	return service_cap_after(to->log.cap, 0) != 0;
 }
 
+static int take_configs(struct input *input, struct catalog *table, struct catalog_row *to)
+{
+	char text[SERVICE_CONFIGS_SIZE];
+	uint16_t size;
+	if (table->level < SERVICE_CONFIGS_LEVEL || to->is_companion || !take(input, &size, sizeof size) || size == 0 ||
+	    le16toh(size) >= sizeof text || !take(input, text, le16toh(size)))
+		return -EBADMSG;
+	return configs_set(table, to, text, le16toh(size));
+}
+
 static int take_row(struct input *input, struct catalog *table)
 {
 	struct row row;
@@ -199,7 +211,7 @@ static int take_row(struct input *input, struct catalog *table)
 	                         .token = le64toh(row.token)};
 	struct service_log *log = &to.log;
 	const size_t size = le16toh(row.name_size);
-	const unsigned flags = le16toh(row.flags) & ~(COMPANION_FLAG | CAP_FLAG);
+	const unsigned flags = le16toh(row.flags) & ~(COMPANION_FLAG | CAP_FLAG | CONFIGS_FLAG);
 	struct kept_row kept = {0};
 	to.is_companion = (le16toh(row.flags) & COMPANION_FLAG) != 0;
 	service_log_set_flags(log, ~0u, flags);
@@ -213,7 +225,10 @@ static int take_row(struct input *input, struct catalog *table)
 	to.kept = (struct kept){le32toh(kept.owner), le64toh(kept.start), le64toh(kept.turn), le64toh(kept.forgotten)};
 	if (catalog_active(table))
 		memcpy(input->last, log->name, sizeof input->last);
-	return catalog_add(table, &to);
+	const int rc = catalog_add(table, &to);
+	if (rc != 0 || (le16toh(row.flags) & CONFIGS_FLAG) == 0)
+		return rc;
+	return take_configs(input, table, catalog_known(table, log->id));
 }
 
 static int take_reader(struct input *input, struct catalog *table)

@@ -4,6 +4,7 @@
  * type does not need is zero. docs/internals/formats.md has the commands for the table of logs. */
 #include "cluster/machine/control.h"
 
+#include "service/configs.h"
 #include "service/queue.h"
 
 #include <assert.h>
@@ -109,6 +110,9 @@ static void fill(const struct control *control, struct row *row)
 	case CONTROL_LOG_FLAG:
 		set(row, control->log, control->on, control->flag);
 		break;
+	case CONTROL_CONFIGS:
+		set(row, control->log, control->kept, 0);
+		break;
 	case CONTROL_PRODUCER:
 		set(row, 0, control->producer, 0);
 		break;
@@ -164,8 +168,9 @@ size_t control_encode(const struct control *control, unsigned char *data)
 		return sizeof row + rest_size(delivery);
 	}
 	if (control->type != CONTROL_SETTING && control->type != CONTROL_CREATE_LOG &&
-	    control->type != CONTROL_CREATE_READER && control->type != CONTROL_PLACES && control->type != CONTROL_MARKS &&
-	    control->type != CONTROL_COMMITS && control->type != CONTROL_OUTCOMES)
+	    control->type != CONTROL_CREATE_READER && control->type != CONTROL_PLACES &&
+	    control->type != CONTROL_MARKS && control->type != CONTROL_COMMITS && control->type != CONTROL_OUTCOMES &&
+	    control->type != CONTROL_CONFIGS)
 		return sizeof row;
 	if (control->key_size > 0)
 		memcpy(data + sizeof row, control->key, control->key_size);
@@ -263,6 +268,15 @@ static bool take_commits(const char *at, size_t size, const struct row *row, str
 	       take_rows(at + key_size, size - key_size - texts_size, CONTROL_COMMIT_SIZE, control);
 }
 
+static bool take_configs(const char *at, size_t size, const struct row *row, struct control *control)
+{
+	struct service_configs configs;
+	control->kept = le64toh(row->second);
+	control->value = at;
+	control->value_size = size;
+	return control->kept <= SERVICE_CONFIGS_ALL && service_configs_decode(&configs, at, size);
+}
+
 /* Takes a command that came with level 3 or later. */
 static bool take_newer(const char *at, size_t size, const struct row *row, struct control *control)
 {
@@ -296,6 +310,8 @@ static bool take_newer(const char *at, size_t size, const struct row *row, struc
 		return take_rows(at, size, CONTROL_MARK_SIZE, control);
 	case CONTROL_COMMITS:
 		return take_commits(at, size, row, control);
+	case CONTROL_CONFIGS:
+		return take_configs(at, size, row, control);
 	default:
 		return (control->type == CONTROL_HOLDERS || control->type == CONTROL_FAILING) && size == 0;
 	}

@@ -43,6 +43,7 @@ enum control_type {
 	CONTROL_PASS = 31,      /* trims a compacted log or its companion, and loses no current value */
 	CONTROL_COMPACT = 32,   /* a request to the leader, and never an entry */
 	CONTROL_COMPRESS = 33,  /* sets the cluster's switch for compression to `on` */
+	CONTROL_CONFIGS = 40,   /* value is the text of a log's configs (machine/configs.h) */
 };
 
 struct control {
@@ -71,6 +72,7 @@ struct control {
 	uint64_t end;      /* and the end of its range from the offset on */
 	uint32_t companion;       /* CONTROL_COMPANION: its id */
 	uint64_t turn, forgotten; /* CONTROL_PASS: as in struct kept */
+	uint64_t kept;            /* CONTROL_CONFIGS: as in SERVICE_CONFIGURE; 0 in an entry */
 	struct service_delivery delivery;
 };
 

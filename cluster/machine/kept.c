@@ -74,6 +74,7 @@ void kept_show(const struct catalog *table, struct catalog_row *owner)
 	const struct catalog_row *const companion = kept_companion(table, owner);
 	struct service_log *const log = &owner->log;
 	log->compacted = companion != NULL ? log->first_offset - MIN(companion->kept.start, log->first_offset) : 0;
+	log->counts_twice = companion != NULL;
 	log->kept_count = log->kept_size = 0;
 	if (companion == NULL || log->compacted == 0)
 		return;

@@ -22,6 +22,7 @@ void state_op(struct service *service, struct service_state *state)
 	const unsigned level = catalog_level(&cluster->logs.served);
 	const struct catalog *const served = &cluster->logs.served;
 	*state = (struct service_state){.log_count = served->count - served->companions - catalog_active(served),
+	                                .log_room = SERVICE_LOGS_MAX + catalog_active(served) - served->count,
 	                                .level = cluster->members.spare && level < SERVICE_LEVEL_MAX ? 0 : level,
 	                                .compresses = served->compresses,
 	                                .logs_entry = cluster->logs.served.changed,

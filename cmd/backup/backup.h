@@ -37,6 +37,7 @@ struct backup_state {
 	uint32_t *owners;
 	uint64_t entry, term;                 /* no record has a higher one */
 	struct service_log *logs;             /* SERVICE_LOG_SLOTS of them, by slot; a vacant one has no name */
+	char *configs;                        /* the texts of the logs that were decoded */
 	const struct service_reader *readers; /* to be written; borrowed */
 	size_t reader_count;
 	const struct service_reader_mark *marks; /* theirs; likewise */

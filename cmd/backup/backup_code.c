@@ -2,7 +2,7 @@
 
 #include "base/error/error.h"
 #include "log/crc.h"
-#include "service/topics.h"
+#include "service/configs.h"
 
 #include <assert.h>
 #include <endian.h>
@@ -46,6 +46,9 @@ int backup_fail(const char *path, int rc, struct clog_error *err)
 #define JOBS_ATTRIBUTES_VERSION 6u
 /* Of compressed records, with attributes or without: the checksum of the plain bytes, then a frame of zstd. */
 #define COMPRESSED_VERSION 7U
+/* Of a state that needs SERVICE_CONFIGS_LEVEL, without attributes and with them. */
+#define CONFIGS_VERSION 8U
+#define CONFIGS_ATTRIBUTES_VERSION 9U
 #define ZSTD_LEVEL 1
 
 /* The version that introduced a kind. */
@@ -58,6 +61,8 @@ static uint16_t lowest_version(const struct backup_chunk *chunk)
 {
 	if (chunk->compressed)
 		return COMPRESSED_VERSION;
+	if (chunk->level >= SERVICE_CONFIGS_LEVEL)
+		return chunk->attributes ? CONFIGS_ATTRIBUTES_VERSION : CONFIGS_VERSION;
 	if (chunk->level >= SERVICE_JOBS_LEVEL)
 		return chunk->attributes ? JOBS_ATTRIBUTES_VERSION : JOBS_VERSION;
 	if (chunk->attributes)
@@ -128,11 +133,13 @@ int backup_chunk_read(struct backup_chunk *chunk, FILE *file)
 	chunk->kind = le16toh(head.kind);
 	const bool is_state = chunk->kind == BACKUP_PLAN || chunk->kind == BACKUP_END;
 	const uint16_t version = le16toh(head.version);
-	const bool is_newer_state = is_state && version >= QUEUES_VERSION && version <= JOBS_ATTRIBUTES_VERSION;
+	const bool is_newer_state = is_state && version >= QUEUES_VERSION && version <= CONFIGS_ATTRIBUTES_VERSION &&
+	                            version != COMPRESSED_VERSION;
 	const bool compressed = chunk->kind == BACKUP_RECORDS && version == COMPRESSED_VERSION;
 	chunk->attributes = version == ATTRIBUTES_VERSION
 	                            ? chunk->kind != BACKUP_ORIGINS
-	                            : compressed || (is_state && version == JOBS_ATTRIBUTES_VERSION);
+	                            : compressed || (is_state && (version == JOBS_ATTRIBUTES_VERSION ||
+	                                                          version == CONFIGS_ATTRIBUTES_VERSION));
 	if (version != version_of(chunk->kind) && !is_newer_state && !chunk->attributes)
 		return -EPROTONOSUPPORT;
 	chunk->term = le64toh(head.term);
@@ -236,9 +243,10 @@ int backup_state_init(struct backup_state *state)
 	                               .fragments = calloc(SERVICE_LOG_SLOTS, sizeof *state->fragments),
 	                               .owners = calloc(SERVICE_LOG_SLOTS, sizeof *state->owners),
 	                               .logs = calloc(SERVICE_LOG_SLOTS, sizeof *state->logs),
+	                               .configs = malloc(SERVICE_ALL_CONFIGS_SIZE + SERVICE_LOG_SLOTS),
 	                               .data = malloc(BACKUP_CHUNK_SIZE_MAX)};
-	return state->fragments == NULL || state->owners == NULL || state->logs == NULL || state->data == NULL ? -ENOMEM
-	                                                                                                       : 0;
+	const bool has_tables = state->fragments != NULL && state->owners != NULL && state->logs != NULL;
+	return has_tables && state->configs != NULL && state->data != NULL ? 0 : -ENOMEM;
 }
 
 void backup_state_finish(struct backup_state *state)
@@ -246,6 +254,7 @@ void backup_state_finish(struct backup_state *state)
 	free(state->fragments);
 	free(state->owners);
 	free(state->logs);
+	free(state->configs);
 	free(state->data);
 }
 
@@ -264,7 +273,7 @@ uint32_t backup_count(const struct backup_state *state, uint64_t *records)
 static bool needs_table(const struct backup_state *state, const struct cluster_saved *saved)
 {
 	return saved->log_count > 1 || service_log_flags(state->logs) != 0 || state->logs->cap != 0 ||
-	       saved->compresses;
+	       state->logs->configs != NULL || saved->compresses;
 }
 
 static int take_level(void *arg, const struct cluster_saved *saved)
@@ -380,10 +389,15 @@ int backup_narrow(struct backup_state *state, const char *name)
 static int take_logs(void *arg, const struct cluster_saved *saved)
 {
 	struct backup_state *const state = arg;
+	char *configs = state->configs;
 	memset(state->logs, 0, SERVICE_LOG_SLOTS * sizeof *state->logs);
 	for (size_t i = 0; i < saved->log_count; i++) {
 		*backup_log(state, saved->logs[i].id) = saved->logs[i];
 		state->owners[saved->logs[i].id % SERVICE_LOG_SLOTS] = saved->owners[i];
+		if (saved->logs[i].configs == NULL)
+			continue;
+		backup_log(state, saved->logs[i].id)->configs = configs;
+		configs = stpcpy(configs, saved->logs[i].configs) + 1;
 	}
 	state->entry = saved->entry;
 	state->many = state->many || saved->reader_count > 0 || needs_table(state, saved);

@@ -8,6 +8,7 @@
 
 #include "cluster/cluster.h"
 #include "cmd/backup/backup_fetch.h"
+#include "service/configs.h"
 
 #include <time.h>
 
@@ -27,6 +28,7 @@ struct source {
 	uint64_t early_end; /* in the one before */
 	bool continues;     /* an earlier backup has it */
 	bool has_readers;   /* they were listed */
+	const char *configs; /* that came with them, or NULL */
 	struct following following;
 };
 
@@ -47,6 +49,8 @@ struct copy {
 	struct service_reader readers[SERVICE_READERS_MAX];
 	char metadata[2 * SERVICE_ALL_METADATA_SIZE]; /* of those: the cluster's, and the folder's that stay */
 	size_t metadata_size;
+	char configs[2 * SERVICE_ALL_CONFIGS_SIZE]; /* of the sources, which may change while they are listed */
+	size_t configs_size;
 	struct service_reader_mark
 		marks[2 * SERVICE_ALL_MARKS_MAX]; /* behind those that are kept, an answer has room */
 };

@@ -63,6 +63,7 @@ static struct service_log *add(struct copy *copy, const struct service_log *like
 	for (size_t i = 0; i < SERVICE_LOG_SLOTS; i++)
 		last = copy->sources[i].log.id > last ? copy->sources[i].log.id : last;
 	made.retain_bytes = made.retain_ns = made.cap = made.compacted = 0;
+	made.configs = NULL;
 	service_log_set_flags(&made, ~0u, 0);
 	for (uint32_t i = 0; i < SERVICE_LOG_SLOTS; i++) {
 		made.id = (last + IDS_AHEAD + i) % UINT32_MAX;

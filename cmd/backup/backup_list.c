@@ -126,20 +126,35 @@ static void add_reader(struct copy *copy, struct service_reader reader)
 	copy->readers[copy->fetch.backup.state.reader_count++] = reader;
 }
 
+static int add_configs(struct copy *copy, struct source *source, const char *text)
+{
+	const size_t size = strlen(text) + 1;
+	if (size > sizeof copy->configs - copy->configs_size)
+		return -EAGAIN;
+	source->configs = memcpy(copy->configs + copy->configs_size, text, size);
+	copy->configs_size += size;
+	return 0;
+}
+
 /* Before the logs' ends are taken: what a reader's process has written for the records below its place is then in the
  * backup. */
 static int list_readers(struct copy *copy, struct source *source, struct service_log *kept)
 {
 	struct remote *const remote = copy->fetch.remote;
 	struct backup_state *const state = &copy->fetch.backup.state;
-	struct service_command command = {
-		.kind = SERVICE_FIND_READERS, .log = source->log.id, .marks = copy->marks + state->mark_count};
+	char configs[SERVICE_CONFIGS_SIZE] = "";
+	struct service_command command = {.kind = SERVICE_FIND_READERS,
+	                                  .log = source->log.id,
+	                                  .marks = copy->marks + state->mark_count,
+	                                  .configs = configs};
 	struct service_reader reader = {0};
 	char what[2 * SERVICE_LOG_NAME_SIZE];
 	int rc = source->log.name[0] == '\0' ? -EIDRM : remote_command(remote, &command);
 	source->has_readers = rc == 0;
 	if (rc == 0)
 		state->mark_count = MIN(state->mark_count + command.mark_count, SERVICE_ALL_MARKS_MAX);
+	if (rc == 0 && configs[0] != '\0')
+		rc = add_configs(copy, source, configs);
 	while (rc == 0 && service_reader_next(remote->service, command.log, reader.name, &reader)) {
 		if (state->reader_count == SERVICE_READERS_MAX)
 			rc = -EAGAIN; /* some were replaced meanwhile */

@@ -215,6 +215,8 @@ static int prepare(struct copy *copy, struct source *source, struct service_log 
 	kept->retain_bytes = log->retain_bytes;
 	kept->retain_ns = log->retain_ns;
 	kept->cap = log->cap;
+	if (source->has_readers)
+		kept->configs = source->configs;
 	resume(copy, source, kept);
 	if (backup_is_compacted(log)) {
 		backup_kept_prepare(copy, source, kept);

@@ -32,6 +32,7 @@ static const struct column offset_columns[] = {{"PARTITION", "partition", true},
 	{"OFFSET", "offset", true}, {"NEXT", "next_offset", true}, {"LAG", "lag", true}, {0}};
 static const struct column member_columns[] = {{"MEMBER", "id"}, {"CLIENT", "client_id"}, {"HOST", "host"},
 	{"PARTITIONS", "partitions"}, {0}};
+static const struct column setting_columns[] = {{"SETTING", "name"}, {"VALUE", "value"}, {"EFFECT", "effect"}, {0}};
 /* clang-format on */
 
 static const char *retention_text(const json_t *row, char cell[CELL_SIZE])
@@ -107,9 +108,12 @@ static int print_table(const struct column *columns, const json_t *rows, struct 
 static const struct part {
 	const char *key;
 	const struct column *columns;
-} parts[SERVICE_TOPIC_KINDS][4] = {
+} parts[SERVICE_TOPIC_KINDS][5] = {
 	[SERVICE_TOPICS_LIST] = {{"topics", topic_columns}},
-	[SERVICE_TOPIC_SHOW] = {{NULL, topic_columns}, {"logs", log_columns}, {"groups", group_columns}},
+	[SERVICE_TOPIC_SHOW] = {{NULL, topic_columns},
+                                {"logs", log_columns},
+                                {"groups", group_columns},
+                                {"settings", setting_columns}},
 	[SERVICE_GROUPS_LIST] = {{"groups", group_columns}},
 	[SERVICE_GROUP_SHOW] = {{NULL, group_columns}, {"offsets", offset_columns}, {"members", member_columns}},
 };

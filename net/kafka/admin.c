@@ -15,7 +15,8 @@ int admin_refuse(struct request *request, int16_t code, const char *sentence)
 
 static int16_t code_of(const struct admin *admin, int status)
 {
-	if (status == -EPROTONOSUPPORT || status == -ENOTEMPTY || status == -EBUSY || status == -EPERM)
+	if (status == -EPROTONOSUPPORT || status == -ENOTEMPTY || status == -EBUSY || status == -EPERM ||
+	    status == -EOVERFLOW)
 		return KAFKA_POLICY_VIOLATION;
 	if (status == -EINVAL)
 		return KAFKA_INVALID_REQUEST;
@@ -67,8 +68,10 @@ int admin_configure(struct request *request)
 	/* The topic may be hidden by this request, so admin_find would miss it. */
 	if (service_partition(request->kafka->service, now->name, (int32_t)now->partition, &log) != 0)
 		return admin_refuse(request, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, "a partition was removed meanwhile");
-	return admin_cleanup_next(&now->cleanup, &log, &now->phase, &command) ? admin_command(request, command)
-	                                                                      : SERVICE_DONE;
+	if (admin_cleanup_next(&now->cleanup, &log, &now->phase, &command) ||
+	    service_partition_inherit(&now->model, &log, &command))
+		return admin_command(request, command);
+	return SERVICE_DONE;
 }
 
 static void end_item(struct request *request)
@@ -79,25 +82,30 @@ static void end_item(struct request *request)
 	admin->now = (struct admin_item){0};
 }
 
+static bool is_tolerated(const struct admin_item *now, const struct service_command *command)
+{
+	const int status = command->status;
+	if (command->kind == SERVICE_CONFIGURE && now->storing == ADMIN_OPTIONAL &&
+	    (status == -EPROTONOSUPPORT || status == -EOVERFLOW || status == -ENOSPC))
+		return true;
+	return status == 0 || status == now->tolerated;
+}
+
 static void note_command(struct request *request)
 {
 	struct admin *admin = request->state;
-	const int status = request->command.status;
 	admin->now.commands++;
-	if (*admin->now.error == KAFKA_OK && status != 0 && status != admin->now.tolerated)
-		admin_refuse(request, code_of(admin, status), request_reason(request));
-	if (*admin->now.error != KAFKA_OK && admin->now.unfinished == 0)
+	if (*admin->now.error == KAFKA_OK && !is_tolerated(&admin->now, &request->command))
+		admin_refuse(request, code_of(admin, request->command.status), request_reason(request));
+	if (*admin->now.error != KAFKA_OK && admin->now.first_created == 0)
 		end_item(request);
 }
 
 static int take_step(struct request *request)
 {
-	struct admin *admin = request->state;
-	const uint32_t log = admin->now.unfinished;
-	if (log == 0 || *admin->now.error == KAFKA_OK)
-		return admin->step(request);
-	admin->now.unfinished = 0;
-	return admin_command(request, (struct service_command){.kind = SERVICE_REMOVE_LOG, .log = log});
+	const struct admin *admin = request->state;
+	const bool undoes = admin->now.first_created != 0 && *admin->now.error != KAFKA_OK;
+	return undoes ? admin_undo_creation(request) : admin->step(request);
 }
 
 static void go_on(struct request *request)

@@ -6,40 +6,34 @@
  *   admin_delete.c   DeleteTopics, DeleteRecords
  *   admin_configs.c  changing a topic's settings: AlterConfigs, IncrementalAlterConfigs
  *   admin_describe.c showing them: DescribeConfigs
+ *   admin_settings.c reading them from a request, and storing them
  *   admin_cleanup.c  those settings as a log's flags and retention */
 #ifndef CLOG_NET_KAFKA_ADMIN_H
 #define CLOG_NET_KAFKA_ADMIN_H
 
 #include "net/kafka/private.h"
+#include "service/configs.h"
 
 /* Gives the next command for the current item by admin_command, or waits by admin_pause, and returns as they do; or
  * returns SERVICE_DONE when the item is finished. It is not called again for an item whose command has failed. */
 typedef int (*admin_step_cb)(struct request *request);
 
-/* The words of cleanup.policy, as bits. */
-enum { POLICY_DELETE = 1, POLICY_COMPACT = 2, POLICY_BOTH = POLICY_DELETE | POLICY_COMPACT };
-
-#define ADMIN_POLICIES                                                                                                 \
-	{                                                                                                              \
-		[POLICY_DELETE] = "delete", [POLICY_COMPACT] = "compact", [POLICY_BOTH] = "compact,delete"             \
-	}
-#define ADMIN_CREATE_TIME "CreateTime" /* the values of message.timestamp.type */
-#define ADMIN_APPEND_TIME "LogAppendTime"
-enum { ADMIN_OF_TOPIC = 2, ADMIN_OF_BROKER = 4 }; /* types of resources */
-
-#define ADMIN_MS_NS 1000000u
-#define ADMIN_TOMBSTONE_MS 86400000 /* that a tombstone stays at least */
-/* So long a compacted log keeps its history, unless its retention says otherwise. */
-#define ADMIN_LAG_NS UINT64_C(3600000000000)
+enum { ADMIN_OF_TOPIC = 2, ADMIN_OF_BROKER = 4 };                             /* types of resources */
+enum { ADMIN_FROM_TOPIC = 1, ADMIN_FROM_BROKER = 4, ADMIN_FROM_DEFAULT = 5 }; /* sources of values */
 
 /* The settings that a request asks for. One that it does not name stays as it is. */
 struct admin_settings {
+	uint64_t given;                      /* the bits of the configs that it sets or deletes */
+	const char *values[SERVICE_CONFIGS]; /* of those; NULL: it is deleted */
+	unsigned list_edits;                 /* so far */
+	/* What they mean. */
 	struct service_retention retention;
 	unsigned named;          /* its limits, as SERVICE_RETAIN_BYTES and SERVICE_RETAIN_AGE */
 	unsigned added, removed; /* words of the policy */
 	bool forgets_policy;     /* the request replaces all settings, and does not name the policy */
 	uint64_t lag_ns;         /* min.compaction.lag.ms */
 	bool lag_named;
+	uint64_t tombstone_ns;        /* delete.retention.ms */
 	bool append_time, time_named; /* message.timestamp.type */
 	const char *compaction_flaw; /* why a compacted topic cannot have them; static. NULL: it can */
 };
@@ -68,7 +62,10 @@ struct admin {
 		uint32_t partition, partition_count; /* the steps' own, as the rest */
 		uint32_t first;                      /* the lowest partition that is to be created */
 		char log_name[SERVICE_LOG_NAME_SIZE]; /* of the one that is being created */
-		uint32_t unfinished;                  /* a new log that is removed again if a command fails; 0: none */
+		uint32_t first_created;   /* the id of its first new log, while a failure would remove them; 0: none */
+		struct service_log model; /* the first partition of a topic that grows; else all zero */
+		/* How admin_store has given its command. */
+		enum { ADMIN_UNSTORED, ADMIN_OPTIONAL, ADMIN_REQUIRED } storing;
 		struct admin_settings settings;
 		struct admin_cleanup cleanup; /* of `partition` */
 		unsigned phase;               /* how far admin_configure has come with it */
@@ -89,12 +86,18 @@ int admin_refuse(struct request *request, int16_t code, const char *sentence);
 bool admin_find(struct request *request, int32_t partition, struct service_log *log);
 /* As request_command. */
 int admin_command(struct request *request, struct service_command command);
-/* A step that gives the item's `cleanup` to its `partition`. SERVICE_DONE: it has it, or the item has failed. */
+/* A step that gives the item's `cleanup`, and the other flags of its `model`, to its `partition`. SERVICE_DONE: it has
+ * them, or the item has failed. */
 int admin_configure(struct request *request);
 /* Has the step called again after a tick. Returns SERVICE_PENDING. */
 int admin_pause(struct request *request);
 
-/* ---- admin_configs.c ---- */
+/* ---- admin_topics.c ---- */
+
+/* A step for an item that has failed: removes the logs that it has created. */
+int admin_undo_creation(struct request *request);
+
+/* ---- admin_settings.c ---- */
 
 enum admin_operation { ADMIN_SET, ADMIN_DELETE, ADMIN_APPEND, ADMIN_SUBTRACT };
 
@@ -103,8 +106,25 @@ enum admin_operation { ADMIN_SET, ADMIN_DELETE, ADMIN_APPEND, ADMIN_SUBTRACT };
 	F(m, STRING, value, 0, .nullable = true)
 SCHEMA(setting, ADMIN_SETTING);
 
-/* Adds a setting to the item's, ignores it, or refuses it. False: the item has failed. */
+/* Adds a setting to the item's, or refuses it. False: the item has failed. */
 bool admin_take_setting(struct request *request, const char *name, int operation, const char *value);
+/* Before the settings of a request that replaces all: deletes each. */
+void admin_reset_settings(struct request *request);
+/* Before and after those of a request that edits some. Lists begin as the topic has them, and a long
+ * min.compaction.lag.ms is carried into a new policy. */
+void admin_begin_edits(struct request *request, const struct service_configs_view *view);
+void admin_end_edits(struct request *request, const struct service_configs_view *view);
+
+/* Whether the cluster has the level for configs. */
+bool admin_stores_configs(const struct request *request);
+/* Whether the topic, with the item's `cleanup`, keeps the records that the settings ask for only if they are stored. */
+bool admin_must_store(const struct request *request);
+/* The settings as configs, which live as long as the request. NULL: they are not to be stored. */
+const char *admin_text_to_store(struct request *request);
+/* A step that stores them, once. If it is optional, the lack of the level or of room does not fail the item. */
+int admin_store(struct request *request, bool optional);
+/* An item's last step: the same, optionally, and then an event if a setting does not read back. */
+int admin_store_last(struct request *request);
 
 /* ---- admin_describe.c ---- */
 
@@ -122,6 +142,9 @@ SCHEMA(entry, ADMIN_ENTRY);
 
 /* Gives the settings that a new topic would show, and their count. They live as long as the request. */
 struct entry *admin_describe_new(struct request *request, const struct admin_cleanup *cleanup, uint32_t *count);
+/* Gives one setting of a topic, which lives as long as the request. Without a value it is not shown. */
+struct entry admin_describe_one(struct request *request, const struct service_configs_view *view,
+                                enum service_config config);
 /* How many members vote. */
 unsigned admin_voters(const struct request *request);
 
@@ -129,8 +152,6 @@ unsigned admin_voters(const struct request *request);
 
 /* What a log has now. */
 struct admin_cleanup admin_cleanup_of(const struct service_log *log);
-/* For how long its records stay uncompacted at least. */
-uint64_t admin_cleanup_lag_ns(const struct service_log *log);
 /* Works out what the settings make of a log. Returns NULL, or why they are refused, as a static sentence. */
 const char *admin_cleanup_plan(const struct admin_settings *settings, const struct service_log *log,
                                struct admin_cleanup *cleanup);

@@ -2,6 +2,7 @@
  * and retention.
  *
  *   policy           flags                  the log's retention is
+ *   (empty)                                 none
  *   delete                                  retention.ms and retention.bytes
  *   compact,delete   compact, expire_keys   the same
  *   compact          compact                min.compaction.lag.ms. As in Kafka, retention.* have no effect
@@ -13,41 +14,32 @@ enum { TIME, EXPIRY_OFF, COMPACT_ON, RETAIN, EXPIRY_ON, COMPACT_OFF, PHASES };
 
 struct admin_cleanup admin_cleanup_of(const struct service_log *log)
 {
-	const unsigned policy = !log->compact ? POLICY_DELETE : log->expire_keys ? POLICY_BOTH : POLICY_COMPACT;
-	return (struct admin_cleanup){
-		policy, {log->retain_bytes, log->retain_ns, log->cap}, .append_time = log->append_time};
-}
-
-uint64_t admin_cleanup_lag_ns(const struct service_log *log)
-{
-	if (!service_log_spares_keys(log))
-		return ADMIN_LAG_NS;
-	return log->retain_bytes != 0 ? 0 : log->retain_ns != 0 ? log->retain_ns : ADMIN_LAG_NS;
+	return (struct admin_cleanup){service_log_policy(log),
+	                              {log->retain_bytes, log->retain_ns, log->cap},
+	                              .append_time = log->append_time};
 }
 
 const char *admin_cleanup_plan(const struct admin_settings *settings, const struct service_log *log,
                                struct admin_cleanup *cleanup)
 {
-	const unsigned old = admin_cleanup_of(log).policy, policy = (old & ~settings->removed) | settings->added;
-	const uint64_t old_lag_ns = admin_cleanup_lag_ns(log);
+	const unsigned old = service_log_policy(log), policy = (old & ~settings->removed) | settings->added;
+	const uint64_t old_lag_ns = service_log_lag_ns(log);
 	const uint64_t lag_ns = settings->lag_named ? settings->lag_ns : old_lag_ns;
 	*cleanup = (struct admin_cleanup){policy, .append_time = settings->time_named ? settings->append_time
 	                                                                              : log->append_time};
-	if (policy == POLICY_COMPACT) {
+	if (policy == SERVICE_POLICY_COMPACT) {
 		cleanup->retention.cap = settings->retention.cap;
-		cleanup->retention.time_ns = lag_ns > ADMIN_LAG_NS ? lag_ns : 0;
-		cleanup->kept = old == POLICY_COMPACT && lag_ns == old_lag_ns ? SERVICE_RETAIN_ALL : 0;
+		cleanup->retention.time_ns = lag_ns > SERVICE_LAG_NS ? lag_ns : 0;
+		cleanup->kept = old == SERVICE_POLICY_COMPACT && lag_ns == old_lag_ns ? SERVICE_RETAIN_ALL : 0;
+	} else if (policy == 0) {
+		cleanup->retention.cap = settings->retention.cap;
 	} else {
 		cleanup->retention = settings->retention;
-		cleanup->kept = old == POLICY_COMPACT ? 0 : SERVICE_RETAIN_ALL & ~settings->named;
+		cleanup->kept = old == SERVICE_POLICY_COMPACT ? 0 : SERVICE_RETAIN_ALL & ~settings->named;
 	}
-	if (policy == 0)
-		return "cleanup.policy cannot be empty";
 	if (settings->forgets_policy && log->compact)
 		return "the topic is compacted, and AlterConfigs resets what it does not name: name cleanup.policy";
-	if (policy == POLICY_BOTH && lag_ns > ADMIN_LAG_NS)
-		return "with cleanup.policy=compact,delete, min.compaction.lag.ms can be at most 3600000";
-	return (policy & POLICY_COMPACT) != 0 ? settings->compaction_flaw : NULL;
+	return (policy & SERVICE_POLICY_COMPACT) != 0 ? settings->compaction_flaw : NULL;
 }
 
 struct service_command admin_cleanup_retain(const struct admin_cleanup *cleanup, uint32_t log)
@@ -62,7 +54,8 @@ struct service_command admin_cleanup_retain(const struct admin_cleanup *cleanup,
 static bool plan_phase(unsigned phase, const struct admin_cleanup *cleanup, const struct service_log *log,
                        struct service_command *command)
 {
-	const bool compact = (cleanup->policy & POLICY_COMPACT) != 0, expires = cleanup->policy == POLICY_BOTH;
+	const bool compact = (cleanup->policy & SERVICE_POLICY_COMPACT) != 0;
+	const bool expires = cleanup->policy == SERVICE_POLICY_BOTH;
 	*command = (struct service_command){.kind = phase == COMPACT_ON || phase == COMPACT_OFF ? SERVICE_COMPACT
 	                                                                                        : SERVICE_EXPIRE_KEYS,
 	                                    .log = log->id,
@@ -82,6 +75,7 @@ static bool plan_phase(unsigned phase, const struct admin_cleanup *cleanup, cons
 	case EXPIRY_ON:
 		return expires && !log->expire_keys;
 	default:
+		command->kept = SERVICE_RETAIN_ALL; /* the retention is the requested one by now */
 		return !compact && log->compact;
 	}
 }

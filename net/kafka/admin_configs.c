@@ -1,19 +1,7 @@
-/* Changing a topic's settings. Each is honoured, harmless or refused: clog accepts no promise that it would break. */
+/* AlterConfigs and IncrementalAlterConfigs: changing a topic's settings. */
 #include "net/kafka/admin.h"
 
 #include <assert.h>
-#include <errno.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#include <strings.h>
-#include <sys/param.h>
-
-#define SENTENCE_SIZE 160u
-/* The values of max.message.bytes that Kafka has had as its default, for a whole batch. clog's limit is among them. */
-#define MESSAGE_SIZE_LEAST 1000000
-#define MESSAGE_SIZE_MOST 1048588
-static_assert(SERVICE_RECORD_SIZE_MAX == 1044480, "a sentence names it");
 
 #define REPLACEMENT(F, A, m)                                                                                           \
 	F(m, INT8, type, 0)                                                                                            \
@@ -55,173 +43,11 @@ SCHEMA(outcome, OUTCOME);
 	A(m, outcome, subjects, 0)
 SCHEMA(altered, ALTERED);
 
-static const char *const policies[] = ADMIN_POLICIES;
-
-/* These only tune how Kafka stores records, so they are accepted and ignored. */
-static const char *const harmless[] = {"compression.gzip.level",
-                                       "compression.lz4.level",
-                                       "compression.type",
-                                       "compression.zstd.level",
-                                       "file.delete.delay.ms",
-                                       "flush.messages",
-                                       "flush.ms",
-                                       "follower.replication.throttled.replicas",
-                                       "index.interval.bytes",
-                                       "leader.replication.throttled.replicas",
-                                       "local.retention.bytes",
-                                       "local.retention.ms",
-                                       "message.downconversion.enable",
-                                       "message.format.version",
-                                       "min.cleanable.dirty.ratio",
-                                       "preallocate",
-                                       "remote.log.copy.disable",
-                                       "remote.log.delete.on.disable",
-                                       "segment.bytes",
-                                       "segment.index.bytes",
-                                       "segment.jitter.ms",
-                                       "segment.ms",
-                                       "unclean.leader.election.enable"};
-
-static bool refuse_setting(struct request *request, const char *name, const char *flaw)
+static const char *retention_flaw(struct request *request, uint32_t log, char text[SERVICE_REASON_SIZE])
 {
-	char sentence[SENTENCE_SIZE];
-	snprintf(sentence, sizeof sentence, "%.64s %s", name, flaw);
-	admin_refuse(request, KAFKA_INVALID_CONFIG, request_copy(request, sentence));
-	return false;
-}
-
-/* NULL leaves the default in *number. */
-static bool read_number(const char *text, long long *number)
-{
-	char *end = NULL;
-	errno = 0;
-	if (text != NULL)
-		*number = strtoll(text, &end, 10);
-	return text == NULL || (errno == 0 && end != text && *end == '\0');
-}
-
-/* Kafka's -1, no limit, is 0 in clog; so its 0 becomes 1. NULL is the default. A limit that overflows is none. */
-static bool read_limit(const char *text, uint64_t unit, uint64_t *limit)
-{
-	long long number = -1;
-	const bool valid = read_number(text, &number) && number >= -1;
-	if (number < 0 || __builtin_mul_overflow(number > 0 ? number : 1, unit, limit))
-		*limit = 0;
-	return valid;
-}
-
-/* The bits of a list such as "delete, compact". 0 if it has another word, or none. */
-static unsigned read_policy(const char *text)
-{
-	unsigned policy = 0;
-	while (*(text += strspn(text, ", ")) != '\0') {
-		const size_t size = strcspn(text, ", ");
-		const unsigned word = text[0] == 'd' ? POLICY_DELETE : POLICY_COMPACT;
-		if (size != strlen(policies[word]) || memcmp(text, policies[word], size) != 0)
-			return 0;
-		policy |= word;
-		text += size;
-	}
-	return policy;
-}
-
-static bool take_policy(struct admin_settings *settings, int operation, const char *value)
-{
-	const bool edits = operation == ADMIN_APPEND || operation == ADMIN_SUBTRACT;
-	const unsigned words = value != NULL ? read_policy(value) : edits ? 0 : POLICY_DELETE;
-	const unsigned removed = operation == ADMIN_SUBTRACT ? words : edits ? 0 : POLICY_BOTH;
-	settings->removed |= removed;
-	settings->added = (settings->added & ~removed) | (operation == ADMIN_SUBTRACT ? 0 : words);
-	settings->forgets_policy = false;
-	return words != 0;
-}
-
-/* Takes a setting that matters only to a compacted topic: others accept any value. False: it is no such setting. */
-static bool take_compaction(struct admin_settings *settings, const char *name, const char *value)
-{
-	static_assert(ADMIN_TOMBSTONE_MS == 86400000, "a sentence names it");
-	long long ms;
-	if (strcmp(name, "min.compaction.lag.ms") == 0) {
-		ms = ADMIN_LAG_NS / ADMIN_MS_NS;
-		if (!read_number(value, &ms) || ms < 0)
-			settings->compaction_flaw = "min.compaction.lag.ms is a whole number, from 0 on";
-		settings->lag_ns = MIN((uint64_t)ms, INT64_MAX / ADMIN_MS_NS) * ADMIN_MS_NS;
-		settings->lag_named = true;
-	} else if (strcmp(name, "max.compaction.lag.ms") == 0) {
-		ms = INT64_MAX;
-		if (!read_number(value, &ms) || ms != INT64_MAX)
-			settings->compaction_flaw = "clog promises no deadline for dropping old values: "
-						    "leave max.compaction.lag.ms out";
-	} else if (strcmp(name, "delete.retention.ms") == 0) {
-		ms = ADMIN_TOMBSTONE_MS;
-		if (!read_number(value, &ms) || ms < 0 || ms > ADMIN_TOMBSTONE_MS)
-			settings->compaction_flaw = "tombstones stay for 24 hours: "
-						    "delete.retention.ms is a whole number from 0 to 86400000";
-	} else {
-		return false;
-	}
-	return true;
-}
-
-/* NULL is the default, which is within any range. */
-static bool is_within(const char *value, long long least, long long most)
-{
-	long long number = least;
-	return read_number(value, &number) && number >= least && number <= most;
-}
-
-/* Judges a setting that clog does not store. Returns why it is refused, or NULL. */
-static const char *judge_fixed(const struct request *request, const char *name, const char *value)
-{
-	/* No more members can have a record than there are, and replication factors are ignored. */
-	const unsigned voters = admin_voters(request), majority = voters / 2 + 1;
-	for (size_t i = 0; i < sizeof harmless / sizeof harmless[0]; i++)
-		if (strcmp(name, harmless[i]) == 0)
-			return NULL;
-	if (strcmp(name, "max.message.bytes") == 0)
-		return is_within(value, MESSAGE_SIZE_LEAST, MESSAGE_SIZE_MOST)
-		               ? NULL
-		               : "cannot be changed: a value has at most 1044480 bytes in every topic";
-	if (strcmp(name, "min.insync.replicas") == 0)
-		return is_within(value, 1, voters > majority ? majority : INT32_MAX)
-		               ? NULL
-		               : "can be at most a majority of the voters, since clog waits for no more";
-	if (strcmp(name, "remote.storage.enable") == 0)
-		return value == NULL || strcasecmp(value, "false") == 0 ? NULL : "can only be false";
-	if (strcmp(name, "message.timestamp.after.max.ms") == 0 ||
-	    strcmp(name, "message.timestamp.before.max.ms") == 0 ||
-	    strcmp(name, "message.timestamp.difference.max.ms") == 0)
-		return is_within(value, INT64_MAX, INT64_MAX) ? NULL
-		                                              : "is not enforced: clog takes records of any time";
-	return "is not known to clog, whose topics have cleanup.policy, retention.ms and retention.bytes";
-}
-
-bool admin_take_setting(struct request *request, const char *name, int operation, const char *value)
-{
-	struct admin_settings *settings = &((struct admin *)request->state)->now.settings;
-	struct service_retention *retention = &settings->retention;
-	const bool time = strcmp(name, "retention.ms") == 0, bytes = strcmp(name, "retention.bytes") == 0;
-	if (operation == ADMIN_DELETE)
-		value = NULL;
-	if (strcmp(name, "cleanup.policy") == 0 && operation >= ADMIN_SET && operation <= ADMIN_SUBTRACT)
-		return take_policy(settings, operation, value) ||
-		       refuse_setting(request, name, "is delete, compact, or both with a comma");
-	if (operation < ADMIN_SET || operation > (time || bytes ? ADMIN_DELETE : ADMIN_APPEND))
-		return refuse_setting(request, name, "can only be set or deleted");
-	settings->named |= time ? SERVICE_RETAIN_AGE : bytes ? SERVICE_RETAIN_BYTES : 0;
-	if (time || bytes)
-		return read_limit(value, time ? ADMIN_MS_NS : 1, time ? &retention->time_ns : &retention->bytes) ||
-		       refuse_setting(request, name, "is a whole number, or -1 for no limit");
-	if (take_compaction(settings, name, value))
-		return true;
-	if (strcmp(name, "message.timestamp.type") == 0) {
-		settings->time_named = true;
-		settings->append_time = value != NULL && strcmp(value, ADMIN_APPEND_TIME) == 0;
-		return settings->append_time || value == NULL || strcmp(value, ADMIN_CREATE_TIME) == 0 ||
-		       refuse_setting(request, name, "is " ADMIN_CREATE_TIME " or " ADMIN_APPEND_TIME);
-	}
-	const char *const flaw = judge_fixed(request, name, value);
-	return flaw == NULL || refuse_setting(request, name, flaw);
+	const struct service_command command = admin_cleanup_retain(&((struct admin *)request->state)->now.cleanup,
+	                                                            log);
+	return service_change_flaw(request->kafka->service, &command, text);
 }
 
 /* Sets the item's `cleanup` to what its settings make of a partition. False: the item has failed. */
@@ -233,9 +59,12 @@ static bool plan(struct request *request, uint32_t partition)
 	if (!admin_find(request, (int32_t)partition, &log))
 		return false;
 	const char *flaw = admin_cleanup_plan(&now->settings, &log, &now->cleanup);
-	const struct service_command command = admin_cleanup_retain(&now->cleanup, log.id);
+	/* The default age gives way to a reader's delay. */
+	if (now->settings.values[SERVICE_CONFIG_RETENTION_MS] == NULL &&
+	    now->cleanup.policy != SERVICE_POLICY_COMPACT && retention_flaw(request, log.id, text) != NULL)
+		now->cleanup.retention.time_ns = 0;
 	if (flaw == NULL)
-		flaw = service_change_flaw(request->kafka->service, &command, text);
+		flaw = retention_flaw(request, log.id, text);
 	if (flaw != NULL)
 		admin_refuse(request, KAFKA_INVALID_CONFIG, request_copy(request, flaw));
 	return flaw == NULL;
@@ -245,10 +74,20 @@ static bool plan(struct request *request, uint32_t partition)
 static bool check_all(struct request *request)
 {
 	const struct admin_item *now = &((struct admin *)request->state)->now;
-	for (uint32_t i = 0; i < now->partition_count; i++)
-		if (!plan(request, i))
+	static_assert(SERVICE_LOGS_MAX == 10000, "a sentence names it");
+	struct service_state state;
+	struct service_log log;
+	service_state(request->kafka->service, &state);
+	uint32_t new_logs = 0;
+	for (uint32_t i = 0; i < now->partition_count; i++) {
+		if (!plan(request, i) || !admin_find(request, (int32_t)i, &log))
 			return false;
-	return true;
+		new_logs += (now->cleanup.policy & SERVICE_POLICY_COMPACT) != 0 && !log.counts_twice;
+	}
+	if (new_logs > state.log_room)
+		admin_refuse(request, KAFKA_POLICY_VIOLATION,
+		             "a cluster has at most 10,000 logs, and a compacted partition counts twice");
+	return new_logs <= state.log_room;
 }
 
 static int change_next(struct request *request)
@@ -260,7 +99,15 @@ static int change_next(struct request *request)
 		if (rc != SERVICE_DONE || *now->error != KAFKA_OK)
 			return rc;
 	}
-	return SERVICE_DONE;
+	return admin_store_last(request);
+}
+
+/* Configs that protect records come first, so that their refusal changes nothing. */
+static int change_first(struct request *request, bool only_check)
+{
+	if (!check_all(request) || only_check || request->failed)
+		return SERVICE_DONE;
+	return admin_must_store(request) ? admin_store(request, false) : change_next(request);
 }
 
 /* False: the item has failed. */
@@ -291,15 +138,11 @@ static int step_replacement(struct request *request)
 	if (admin->now.commands > 0)
 		return change_next(request);
 	bool valid = begin_change(request, subject->type, subject->name);
-	admin->now.settings = (struct admin_settings){.named = SERVICE_RETAIN_ALL,
-	                                              .forgets_policy = true,
-	                                              .lag_ns = ADMIN_LAG_NS,
-	                                              .lag_named = true,
-	                                              .time_named = true};
+	admin_reset_settings(request);
 	for (uint32_t i = 0; valid && i < subject->settings.count; i++)
 		valid = admin_take_setting(request, subject->settings.items[i].name, ADMIN_SET,
 		                           subject->settings.items[i].value);
-	return valid && check_all(request) && !asked->only_check ? change_next(request) : SERVICE_DONE;
+	return valid ? change_first(request, asked->only_check) : SERVICE_DONE;
 }
 
 static int step_revision(struct request *request)
@@ -309,12 +152,18 @@ static int step_revision(struct request *request)
 	const struct revision *subject = &asked->subjects.items[admin->item];
 	if (admin->now.commands > 0)
 		return change_next(request);
-	bool valid = begin_change(request, subject->type, subject->name);
-	for (uint32_t i = 0; valid && i < subject->edits.count; i++) {
+	if (!begin_change(request, subject->type, subject->name))
+		return SERVICE_DONE;
+	struct service_configs_view view;
+	service_configs_view(request->kafka->service, subject->name, &view);
+	admin_begin_edits(request, &view);
+	for (uint32_t i = 0; i < subject->edits.count; i++) {
 		const struct edit *edit = &subject->edits.items[i];
-		valid = admin_take_setting(request, edit->name, edit->operation, edit->value);
+		if (!admin_take_setting(request, edit->name, edit->operation, edit->value))
+			return SERVICE_DONE;
 	}
-	return valid && check_all(request) && !asked->only_check ? change_next(request) : SERVICE_DONE;
+	admin_end_edits(request, &view);
+	return change_first(request, asked->only_check);
 }
 
 static void start_replacements(struct request *request)

@@ -1,17 +1,15 @@
-/* DescribeConfigs. Each partition's log has its own settings. Where they differ, a tool must not take a setting for
- * made while a partition lacks it. So it sees the highest limits, and a flag only if all partitions have it. */
+/* DescribeConfigs. A topic shows its configs, and for the rest what its logs have. */
 #include "net/kafka/admin.h"
 
-#include <assert.h>
+#include "net/kafka/group.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/param.h>
 
 #define NUMBER_SIZE 24u
-#define ENTRIES_MAX 10u /* that are shown of a topic or a broker */
-enum { FROM_TOPIC = 1, FROM_BROKER = 4, FROM_DEFAULT = 5 }; /* sources of values */
-enum { IS_BOOLEAN = 1, IS_STRING = 2, IS_LONG = 5 };        /* their types */
+#define HOUR_NS UINT64_C(3600000000000)
+enum { IS_BOOLEAN = 1, IS_STRING = 2, IS_LONG = 5 }; /* types of values */
 
 #define SUBJECT(F, A, m)                                                                                               \
 	F(m, INT8, type, 0)                                                                                            \
@@ -52,21 +50,33 @@ static int8_t type_of(const char *value)
 {
 	if (strcmp(value, "true") == 0 || strcmp(value, "false") == 0)
 		return IS_BOOLEAN;
-	return value[strspn(value, "-0123456789")] == '\0' ? IS_LONG : IS_STRING;
+	return value[0] != '\0' && value[strspn(value, "-0123456789")] == '\0' ? IS_LONG : IS_STRING;
 }
 
-/* Adds an entry, if it was asked for. No names ask for all. */
-static void show(const struct subject *asked, struct description *result, struct entry entry)
+/* No names ask for all. */
+static bool is_wanted(const struct subject *asked, const char *name)
 {
 	bool wanted = asked->names.count == 0;
 	for (uint32_t i = 0; !wanted && i < asked->names.count; i++)
-		wanted = strcmp(asked->names.items[i].value, entry.name) == 0;
-	entry.is_default = (int8_t)(entry.source == FROM_DEFAULT);
-	assert(result->entries.count < ENTRIES_MAX);
-	if (!wanted || entry.value == NULL)
-		return;
-	entry.type = type_of(entry.value);
-	result->entries.items[result->entries.count++] = entry;
+		wanted = strcmp(asked->names.items[i].value, name) == 0;
+	return wanted;
+}
+
+/* Gives the result those of the entries that have a value and were asked for. */
+static void show(struct request *request, const struct subject *asked, struct description *result,
+                 struct entry *entries, size_t count)
+{
+	size_t shown = 0;
+	for (size_t i = 0; i < count; i++) {
+		if (entries[i].value == NULL || !is_wanted(asked, entries[i].name))
+			continue;
+		entries[i].type = type_of(entries[i].value);
+		entries[shown++] = entries[i];
+	}
+	if (REQUEST_ARRAY(request, result->entries, shown))
+		memcpy(result->entries.items, entries, shown * sizeof *entries);
+	else
+		result->entries.count = 0;
 }
 
 static const char *number_text(struct request *request, uint64_t number)
@@ -82,86 +92,119 @@ static const char *limit_text(struct request *request, uint64_t limit, uint64_t 
 	return limit == 0 ? "-1" : number_text(request, limit / unit + (limit % unit != 0));
 }
 
-static struct entry changeable(const char *name, const char *value, bool is_default)
-{
-	return (struct entry){name, value, .source = is_default ? FROM_DEFAULT : FROM_TOPIC};
-}
-
-static struct entry fixed(const char *name, const char *value)
-{
-	return (struct entry){name, value, true, .source = FROM_DEFAULT};
-}
-
 /* ---- Topics ---- */
 
-/* The partitions of a topic together. */
-struct summary {
-	struct service_topic topic; /* with the retention that applies to current values */
-	unsigned policy;
-	uint64_t lag_ns;
-	bool append_time;
-};
-#define NO_PARTITIONS ((struct summary){.policy = POLICY_COMPACT, .lag_ns = UINT64_MAX, .append_time = true})
-
-static void add_partition(struct summary *sum, struct service_log *log)
+static struct entry valued(const char *value, bool is_default)
 {
-	const unsigned policy = admin_cleanup_of(log).policy;
-	sum->policy = (sum->policy & policy & POLICY_COMPACT) | ((sum->policy | policy) & POLICY_DELETE);
-	sum->lag_ns = MIN(sum->lag_ns, admin_cleanup_lag_ns(log));
-	sum->append_time = sum->append_time && log->append_time;
-	if (policy == POLICY_COMPACT)
-		log->retain_bytes = log->retain_ns = 0;
-	service_topic_add(&sum->topic, log);
+	return (struct entry){.value = value, .source = is_default ? ADMIN_FROM_DEFAULT : ADMIN_FROM_TOPIC};
 }
 
-static void show_summary(struct request *request, const struct subject *asked, struct description *result,
-                         const struct summary *sum)
+/* A limit that differs from the broker's is the topic's own. So is any other while the cluster cannot store that a
+ * client has named it. */
+static struct entry describe_limit(struct request *request, const struct service_configs_view *view, bool time)
 {
-	static const char *const policies[] = ADMIN_POLICIES;
-	const struct service_retention limits = sum->topic.retention;
-	const bool compact = (sum->policy & POLICY_COMPACT) != 0;
-	show(asked, result,
-	     changeable("retention.ms", limit_text(request, limits.time_ns, ADMIN_MS_NS), limits.time_ns == 0));
-	show(asked, result, changeable("retention.bytes", limit_text(request, limits.bytes, 1), limits.bytes == 0));
-	if (sum->topic.mixed || sum->topic.mixed_flags)
-		show(asked, result, fixed("clog.retention.mixed", "true"));
-	show(asked, result, changeable("cleanup.policy", policies[sum->policy], !compact));
-	if (compact) {
-		show(asked, result,
-		     changeable("min.compaction.lag.ms", number_text(request, sum->lag_ns / ADMIN_MS_NS),
-		                sum->lag_ns == ADMIN_LAG_NS));
-		show(asked, result, fixed("delete.retention.ms", number_text(request, ADMIN_TOMBSTONE_MS)));
+	const struct service_retention *const own = &view->topic.retention, *const usual =
+										    &request->kafka->options.retention;
+	const uint64_t limit = time ? own->time_ns : own->bytes;
+	const bool is_usual = limit == (time ? usual->time_ns : usual->bytes);
+	struct entry entry = valued(limit_text(request, limit, time ? SERVICE_MS_NS : 1),
+	                            limit == 0 && (is_usual || (view->policy & SERVICE_POLICY_DELETE) == 0));
+	if (limit != 0 && is_usual && admin_stores_configs(request))
+		entry.source = ADMIN_FROM_BROKER;
+	return entry;
+}
+
+static struct entry describe_unstored(struct request *request, const struct service_configs_view *view,
+                                      enum service_config config)
+{
+	static const char *const policies[] = {
+		"", [SERVICE_POLICY_DELETE] = "delete", [SERVICE_POLICY_COMPACT] = "compact",
+		[SERVICE_POLICY_BOTH] = "compact,delete"};
+	const bool compact = (view->policy & SERVICE_POLICY_COMPACT) != 0;
+	switch (config) {
+	case SERVICE_CONFIG_RETENTION_MS:
+	case SERVICE_CONFIG_RETENTION_BYTES:
+		return describe_limit(request, view, config == SERVICE_CONFIG_RETENTION_MS);
+	case SERVICE_CONFIG_POLICY:
+		return valued(policies[view->policy], !compact);
+	case SERVICE_CONFIG_LAG_MS:
+		return valued(compact ? number_text(request, view->lag_ns / SERVICE_MS_NS) : NULL,
+		              view->lag_ns == SERVICE_LAG_NS);
+	case SERVICE_CONFIG_TOMBSTONE_MS:
+		return valued(compact ? number_text(request, SERVICE_TOMBSTONE_NS / SERVICE_MS_NS) : NULL, true);
+	case SERVICE_CONFIG_TIME_TYPE:
+		return valued(view->append_time ? SERVICE_APPEND_TIME_WORD : SERVICE_CREATE_TIME_WORD,
+		              !view->append_time);
+	case SERVICE_CONFIG_COMPRESSION:
+		return valued("uncompressed", true);
+	case SERVICE_CONFIG_MESSAGE_SIZE:
+		return valued(number_text(request, SERVICE_RECORD_SIZE_MAX), true);
+	case SERVICE_CONFIG_INSYNC_REPLICAS:
+		return valued(number_text(request, admin_voters(request) / 2 + 1), true);
+	default:
+		return valued(NULL, true);
 	}
-	show(asked, result,
-	     changeable("message.timestamp.type", sum->append_time ? ADMIN_APPEND_TIME : ADMIN_CREATE_TIME,
-	                !sum->append_time));
-	show(asked, result, fixed("compression.type", "uncompressed"));
-	show(asked, result, fixed("max.message.bytes", number_text(request, SERVICE_RECORD_SIZE_MAX)));
-	show(asked, result, fixed("min.insync.replicas", number_text(request, admin_voters(request) / 2 + 1)));
+}
+
+struct entry admin_describe_one(struct request *request, const struct service_configs_view *view,
+                                enum service_config config)
+{
+	const char *const own = view->own.values[config];
+	struct entry entry = own != NULL ? valued(request_copy(request, own), false)
+	                                 : describe_unstored(request, view, config);
+	entry.name = service_config_name(config);
+	return entry;
+}
+
+static const char *document(struct request *request, const char *no_effect)
+{
+	char text[SERVICE_REASON_SIZE];
+	if (no_effect == NULL)
+		return NULL;
+	snprintf(text, sizeof text, "Has no effect in clog: %s.", no_effect);
+	return request_copy(request, text);
+}
+
+static void show_view(struct request *request, const struct subject *asked, struct description *result,
+                      const struct service_configs_view *view, bool documented)
+{
+	const bool mixed = view->topic.mixed || view->topic.mixed_flags;
+	struct entry entries[SERVICE_CONFIGS + 1] = {[SERVICE_CONFIGS] = {"clog.retention.mixed", mixed ? "true" : NULL,
+	                                                                  true, .source = ADMIN_FROM_DEFAULT}};
+	for (enum service_config config = 0; config < SERVICE_CONFIGS; config++) {
+		entries[config] = admin_describe_one(request, view, config);
+		if (documented && entries[config].value != NULL)
+			entries[config].documentation = document(request,
+			                                         service_config_no_effect(config, view->policy));
+	}
+	show(request, asked, result, entries, SERVICE_CONFIGS + 1);
 }
 
 static void describe_topic(struct request *request, const struct subject *asked, struct description *result)
 {
-	struct summary sum = NO_PARTITIONS;
+	struct service_configs_view view;
 	struct service_log log;
 	if (!admin_begin(request, GATE_ANY, true) || !admin_find(request, 0, &log))
 		return;
-	while (service_partition(request->kafka->service, asked->name, (int32_t)sum.topic.partitions, &log) == 0)
-		add_partition(&sum, &log);
-	show_summary(request, asked, result, &sum);
+	service_configs_view(request->kafka->service, asked->name, &view);
+	show_view(request, asked, result, &view, ((const struct question *)request->asked)->with_documentation != 0);
+	/* Version 0 has no sources, and calls all that is not the topic's own a default. */
+	for (uint32_t i = 0; i < result->entries.count; i++)
+		result->entries.items[i].is_default = (int8_t)(result->entries.items[i].source != ADMIN_FROM_TOPIC);
 }
 
 struct entry *admin_describe_new(struct request *request, const struct admin_cleanup *cleanup, uint32_t *count)
 {
-	struct description result = {.entries.items = request_allocate(request, ENTRIES_MAX * sizeof(struct entry))};
-	struct summary sum = NO_PARTITIONS;
-	add_partition(&sum, &(struct service_log){.compact = (cleanup->policy & POLICY_COMPACT) != 0,
-	                                          .expire_keys = cleanup->policy == POLICY_BOTH,
-	                                          .append_time = cleanup->append_time,
-	                                          .retain_bytes = cleanup->retention.bytes,
-	                                          .retain_ns = cleanup->retention.time_ns});
-	if (result.entries.items != NULL)
-		show_summary(request, &(struct subject){0}, &result, &sum);
+	const struct service_log log = {.compact = (cleanup->policy & SERVICE_POLICY_COMPACT) != 0,
+	                                .expire_keys = cleanup->policy == SERVICE_POLICY_BOTH,
+	                                .append_time = cleanup->append_time,
+	                                .retain_bytes = cleanup->retention.bytes,
+	                                .retain_ns = cleanup->retention.time_ns,
+	                                .configs = admin_text_to_store(request)};
+	struct description result = {0};
+	struct service_configs_view view;
+	service_configs_preview(&log, &view);
+	show_view(request, &(struct subject){0}, &result, &view, false);
 	*count = result.entries.count;
 	return result.entries.items;
 }
@@ -172,19 +215,36 @@ static void describe_broker(struct request *request, const struct subject *asked
 {
 	const struct kafka_options *options = &request->kafka->options;
 	struct gate_caller *caller = &request->connection->caller;
+	const unsigned voters = admin_voters(request);
 	if (gate_check(caller, GATE_ANY, NULL) != 0) {
 		admin_refuse(request, KAFKA_CLUSTER_AUTHORIZATION_FAILED, request_copy(request, caller->refusal));
 		return;
 	}
-	const char *const values[][2] = {
+	struct entry entries[] = {
 		{"num.partitions", number_text(request, options->partitions)},
 		{"auto.create.topics.enable", options->auto_create ? "true" : "false"},
 		{"message.max.bytes", number_text(request, SERVICE_RECORD_SIZE_MAX)},
 		{"log.cleanup.policy", "delete"},
-		{"log.retention.ms", limit_text(request, options->retention.time_ns, ADMIN_MS_NS)},
-		{"log.retention.bytes", limit_text(request, options->retention.bytes, 1)}};
-	for (size_t i = 0; i < sizeof values / sizeof values[0]; i++)
-		show(asked, result, (struct entry){values[i][0], values[i][1], true, .source = FROM_BROKER});
+		{"log.retention.ms", limit_text(request, options->retention.time_ns, SERVICE_MS_NS)},
+		{"log.retention.bytes", limit_text(request, options->retention.bytes, 1)},
+		{"log.retention.hours", limit_text(request, options->retention.time_ns, HOUR_NS)},
+		{"log.message.timestamp.type", SERVICE_CREATE_TIME_WORD},
+		{"log.cleaner.enable", "true"},
+		{"log.cleaner.delete.retention.ms", number_text(request, SERVICE_TOMBSTONE_NS / SERVICE_MS_NS)},
+		{"log.cleaner.min.compaction.lag.ms", number_text(request, SERVICE_LAG_NS / SERVICE_MS_NS)},
+		{"compression.type", "uncompressed"},
+		{"default.replication.factor", number_text(request, voters)},
+		{"offsets.topic.replication.factor", number_text(request, voters)},
+		{"min.insync.replicas", number_text(request, voters / 2 + 1)},
+		{"unclean.leader.election.enable", "false"},
+		{"delete.topic.enable", "true"},
+		{"group.min.session.timeout.ms", number_text(request, GROUP_SESSION_MIN_MS)},
+		{"group.max.session.timeout.ms", number_text(request, GROUP_SESSION_MAX_MS)}};
+	for (size_t i = 0; i < sizeof entries / sizeof entries[0]; i++) {
+		entries[i].read_only = true;
+		entries[i].source = ADMIN_FROM_BROKER;
+	}
+	show(request, asked, result, entries, sizeof entries / sizeof entries[0]);
 }
 
 static int step_description(struct request *request)
@@ -196,9 +256,7 @@ static int step_description(struct request *request)
 	admin->now = (struct admin_item){.name = asked->name, .error = &result->error, .message = &result->message};
 	if (asked->type != ADMIN_OF_TOPIC && asked->type != ADMIN_OF_BROKER)
 		return admin_refuse(request, KAFKA_INVALID_REQUEST, "only topics and brokers have settings");
-	result->entries.items = request_allocate(request, ENTRIES_MAX * sizeof *result->entries.items);
-	if (result->entries.items != NULL)
-		(asked->type == ADMIN_OF_TOPIC ? describe_topic : describe_broker)(request, asked, result);
+	(asked->type == ADMIN_OF_TOPIC ? describe_topic : describe_broker)(request, asked, result);
 	return SERVICE_DONE;
 }
 

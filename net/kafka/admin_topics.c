@@ -83,18 +83,39 @@ static int create_next(struct request *request)
 	return admin_command(request, (struct service_command){.kind = SERVICE_CREATE_LOG, .name = now->log_name});
 }
 
-/* Each log gets its settings before the next lower one is created, and the lowest makes them all partitions. One that
- * cannot get them is removed again: the client would find it when it tries again, and take it for finished. */
+/* Each log gets its settings before the next lower one is created, and the lowest makes them all partitions. Configs
+ * are optional here: after a refusal a producer would create the topic without any of its settings. */
 static int go_on_creating(struct request *request)
 {
 	struct admin_item *now = &((struct admin *)request->state)->now;
-	if (request->command.kind == SERVICE_CREATE_LOG && request->command.status == 0)
-		now->unfinished = (uint32_t)request->command.id;
+	if (request->command.kind == SERVICE_CREATE_LOG && request->command.status == 0 && now->first_created == 0)
+		now->first_created = (uint32_t)request->command.id;
 	const int rc = admin_configure(request);
 	if (rc != SERVICE_DONE || *now->error != KAFKA_OK)
 		return rc;
-	now->unfinished = 0;
-	return now->partition > now->first ? create_next(request) : SERVICE_DONE;
+	return now->partition > now->first ? create_next(request) : admin_store_last(request);
+}
+
+/* The client would find these logs when it tries again, and might take them for finished. The lowest goes first. If it
+ * cannot, or may still come, or is another client's, then the topic needs the higher ones. */
+int admin_undo_creation(struct request *request)
+{
+	struct admin_item *now = &((struct admin *)request->state)->now;
+	struct service *const service = request->kafka->service;
+	const struct service_command *const last = &request->command;
+	const bool reached_lowest = now->partition == now->first && last->kind != SERVICE_CREATE_LOG;
+	struct service_log log;
+	if (last->kind == SERVICE_REMOVE_LOG ? last->status != 0
+	                                     : last->kind == SERVICE_CREATE_LOG && service_unknown(last->status))
+		return SERVICE_DONE;
+	if (!reached_lowest && service_partition(service, now->name, (int32_t)now->first, &log) == 0)
+		return SERVICE_DONE;
+	while (now->partition < now->partition_count)
+		if (service_partition(service, now->name, (int32_t)now->partition++, &log) == 0 &&
+		    log.id >= now->first_created)
+			return admin_command(request,
+			                     (struct service_command){.kind = SERVICE_REMOVE_LOG, .log = log.id});
+	return SERVICE_DONE;
 }
 
 /* Begins to create the partitions from `first` up to `count`, with the item's `cleanup`. */
@@ -109,14 +130,14 @@ static int create(struct request *request, uint32_t first, int64_t count, bool o
 		                    "the topic has at least that many partitions already, and cannot lose any");
 	if (only_check)
 		return SERVICE_DONE;
-	const bool compact = (now->cleanup.policy & POLICY_COMPACT) != 0;
+	const bool compact = (now->cleanup.policy & SERVICE_POLICY_COMPACT) != 0;
 	const int rc = topic_may_create(request, now->name, first, (uint32_t)count, compact);
 	if (rc != 0)
 		return rc;
-	if (compact && first == 0)
+	if (now->settings.given != 0)
 		topic_hide(request->kafka, &now->hiding, now->name);
 	now->first = first;
-	now->partition = (uint32_t)count;
+	now->partition = now->partition_count = (uint32_t)count;
 	return create_next(request);
 }
 
@@ -176,7 +197,7 @@ static void start_creation(struct request *request)
 	admin_run(request, answer->topics.count, step_creation, KAFKA_NOT_CONTROLLER);
 }
 
-/* New partitions get the policy and the retention of the first one. */
+/* New partitions get the flags and the retention of the first one. */
 static int step_growth(struct request *request)
 {
 	struct admin *admin = request->state;
@@ -191,6 +212,7 @@ static int step_growth(struct request *request)
 	if (!admin_begin(request, AUTH_ADMIN, false) || !admin_find(request, 0, &log))
 		return SERVICE_DONE;
 	admin->now.cleanup = admin_cleanup_of(&log);
+	admin->now.model = log;
 	return create(request, topic_partitions(request->kafka, topic->name), topic->partitions, asked->only_check);
 }
 

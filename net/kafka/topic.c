@@ -105,9 +105,7 @@ int topic_may_create(struct request *request, const char *topic, uint32_t first,
 	for (uint32_t i = first; i < count; i++)
 		needed += topic_find(request->kafka, topic, (int32_t)i, &log) != 0 ? 1U + compact : 0;
 	service_state(request->kafka->service, &state);
-	const int rc = topic_is_hidden(request->kafka, topic)        ? -EAGAIN
-	               : state.log_count + needed > SERVICE_LOGS_MAX ? -EMLINK
-	                                                             : 0;
+	const int rc = topic_is_hidden(request->kafka, topic) ? -EAGAIN : needed > state.log_room ? -EMLINK : 0;
 	request->command = (struct service_command){.kind = SERVICE_CREATE_LOG, .name = topic, .status = rc};
 	request->denied = false;
 	return rc;

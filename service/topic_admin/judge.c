@@ -135,11 +135,14 @@ static void judge_partitions(struct change *change)
 		const int rc = gate_judge(change->caller, command);
 		if (command->kind == SERVICE_CREATE_LOG)
 			new_logs += change->first.compact ? 2 : 1;
+		if (command->kind == SERVICE_COMPACT && command->on &&
+		    service_log(change->service, command->log, &log) == 0)
+			new_logs += !log.counts_twice;
 		if (rc != 0)
 			judge_fail(lane, rc, change->caller->refusal);
 		else if (service_change_flaw(change->service, command, text) != NULL)
 			judge_fail(lane, -EINVAL, NULL);
-		else if (state.log_count + new_logs > SERVICE_LOGS_MAX)
+		else if (new_logs > state.log_room)
 			judge_fail(lane, -EMLINK, NULL);
 		else if (service_log_find(change->service, lane->name, &log) != 0)
 			continue;

@@ -1,10 +1,9 @@
 /* What a partition needs next. */
 #include "service/topic_admin/change.h"
 
-/* A new partition becomes like the first one. `compact` comes before the retention, which would drop current values. */
+/* A new partition becomes like the first one. */
 static bool plan_creation(const struct lane *lane, const struct service_log *log, struct service_command *command)
 {
-	const struct service_log *first = &lane->change->first;
 	if (log == NULL) {
 		*command = (struct service_command){.kind = SERVICE_CREATE_LOG, .name = lane->name};
 		return true;
@@ -12,19 +11,7 @@ static bool plan_creation(const struct lane *lane, const struct service_log *log
 	/* A detached log that becomes a partition again keeps its records, and its settings. */
 	if (lane->commands == 0 && log->next_offset > 0)
 		return false;
-	*command = (struct service_command){.kind = SERVICE_COMPACT, .log = log->id, .on = true};
-	if (first->compact && !log->compact)
-		return true;
-	command->kind = SERVICE_EXPIRE_KEYS;
-	if (first->expire_keys && !log->expire_keys)
-		return true;
-	command->kind = SERVICE_APPEND_TIME;
-	if (first->append_time && !log->append_time)
-		return true;
-	*command = (struct service_command){
-		.kind = SERVICE_RETAIN, .log = log->id, .retain = {first->retain_bytes, first->retain_ns, first->cap}};
-	return (log->retain_bytes | log->retain_ns | log->cap) == 0 &&
-	       service_retention_differs(&command->retain, 0, log);
+	return service_partition_inherit(&lane->change->first, log, command);
 }
 
 static bool plan_for_log(const struct lane *lane, const struct service_log *log, struct service_command *command)

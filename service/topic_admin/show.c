@@ -2,6 +2,8 @@
  * or a reader needs escaping. */
 #include "service/topic_admin/private.h"
 
+#include "service/configs.h"
+
 #include <inttypes.h>
 
 #define SECOND_NS 1000000000u
@@ -103,6 +105,25 @@ static void print_topic(FILE *file, const struct listing *listing, const struct 
 			add_reader(&readers, group->name, group->lag, group->failing, group->paused > 0);
 	}
 	print_readers(file, &readers);
+}
+
+static void print_configs(FILE *file, struct service *service, const char *topic)
+{
+	struct service_configs_view view;
+	size_t count = 0;
+	service_configs_view(service, topic, &view);
+	for (enum service_config config = 0; config < SERVICE_CONFIGS; config++) {
+		const char *const no_effect = service_config_no_effect(config, view.policy);
+		if (view.own.values[config] == NULL)
+			continue;
+		fprintf(file, "%s{\"name\":\"%s\",\"value\":\"", count++ > 0 ? "," : ",\"settings\":[",
+		        service_config_name(config));
+		for (const char *at = view.own.values[config]; *at != '\0'; at++)
+			fprintf(file, "%s%c", *at == '"' || *at == '\\' ? "\\" : "", *at);
+		fprintf(file, "\",\"effect\":\"%s%s\"}", no_effect != NULL ? "none: " : "enforced",
+		        no_effect != NULL ? no_effect : "");
+	}
+	fputs(count > 0 ? "]" : "", file);
 }
 
 /* ---- Groups ---- */
@@ -223,6 +244,7 @@ static int show_topic(FILE *file, struct listing *listing, const struct service_
 	if (rc != 0)
 		return rc;
 	print_topic(file, listing, topic);
+	print_configs(file, listing->caller->service, topic->name);
 	fputs(",\"logs\":[", file);
 	for (size_t i = page.first; i < page.end && listing_log(listing, topic, (uint32_t)i, &log); i++) {
 		fputs(i > page.first ? "," : "", file);

@@ -101,6 +101,8 @@ LIMITS = {
         "connections": "KAFKA_CONNECTIONS_MAX KAFKA_STRANGERS_MAX",
         "handshake": "KAFKA_LOGIN_MS",
         "a topic": "SERVICE_PARTITIONS_MAX SERVICE_TOPIC_SIZE_MAX",
+        "a topic's": "SERVICE_CONFIG_SIZE_MAX SERVICE_CONFIG_LIST_SIZE_MAX LIST_EDITS_MAX",
+        "stored settings": "SERVICE_ALL_CONFIGS_SIZE",
         "request": "KAFKA_REQUEST_SIZE_MAX KAFKA_SMALL_SIZE SCHEMA_ITEMS_MAX KAFKA_ARRIVAL_MS",
         "batch": "SERVICE_BATCH_SIZE_MAX",
         "decompression": "KAFKA_DECOMPRESS_TICK_SIZE KAFKA_TICK_MS",
@@ -164,7 +166,7 @@ DEFINITIONS = definitions()
 
 def value(expression):
     """What an expression of constants comes to."""
-    plain = re.sub(r"(?<=\d)u\b|\(size_t\)", "", expression)
+    plain = re.sub(r"(?<=\d)[uU]\b|\(size_t\)", "", expression)
     plain = re.sub(r"[A-Z]\w+", lambda name: str(value(DEFINITIONS[name[0]])), plain)
     return int(eval(plain, {"__builtins__": {}}))
 

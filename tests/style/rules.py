@@ -88,7 +88,7 @@ SECOND_DOORS = {
         "log": "crc disk scrub space views",
         "service": "activity append attribute_text attributes budget change command compression cursor delivery errors "
                    "flags health key_name keys levels logs printable queue letters read reader_text readers refresh "
-                   "retention rosters times topics typed words",
+                   "configs retention rosters times topics typed words",
     }.items()
     for part in parts.split()
 }

@@ -139,7 +139,7 @@ ROWS = {
         grpc=[log("CommandOn", kind=TRIM, offset=1), topic("TRIM")], kafka=[("delete_records", "LOG", 1)],
         clog=["--log LOG trim 1", "topic trim LOG --all"]),
     "use `clog trim --all`": Row("trim", clog=on_log("trim --all")),
-    "set the retention or the cap": Row(
+    "set the retention, the cap, or a topic's settings": Row(
         "retain", mount=[("echo", "LOG/retention", "all")],
         http=[f'{method} {start}/retention {{"bytes":0,"seconds":3600}}'
               for method in ("PUT", "PATCH") for start in (L, T)],

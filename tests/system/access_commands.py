@@ -246,6 +246,8 @@ class Rights(member.MemberTest):
 
     def check_events(self, row, grants, words, events):
         """A change has one event, which says who did what."""
+        if self.interface == "kafka" and [event["command"] for event in events[1:]] == ["configure"]:
+            self.check_events(row._replace(events="configure"), grants, words, [events.pop()])  # it is stored, too
         door = "grpc" if self.interface.startswith("clog") else self.interface
         principal = f"user:{self.users[grants].uid}" if door == "mount" else "token:" + grants.replace(",", "-")
         if door != self.interface:  # a client may need several commands
@@ -328,10 +330,11 @@ class Rights(member.MemberTest):
     def test_grpc(self):
         self.try_all("grpc")
         changing = found_in("service/command.c", r'^\tROW\(\w+, "(\w+)", .*, (?!NOBODY|PRODUCE)[A-Z_]+, false,')
-        self.assertLessEqual(set(changing), {event["command"] for event in self.events(0, "admin_")})
+        self.assertEqual(set(changing) - {event["command"] for event in self.events(0, "admin_")}, {"configure"})
 
     def test_kafka(self):
         self.try_all("kafka")
+        self.assert_told(self.member, "command=configure")
         with contextlib.closing(Kafka()) as kafka:
             self.assertEqual({key for key, _, _ in kafka.ask(ApiVersionRequest[0]()).api_versions}, Kafka.keys)
 

@@ -86,7 +86,7 @@ class Topics(AdminTest):
             self.assertEqual(len(set(self.retentions())), 1)
             return found["retention.ms"], found["retention.bytes"]
         self.create("t", 2, retention_ms="5000", retention_bytes="0")
-        self.assertEqual(limits(), ("5000", "1"))
+        self.assertEqual(limits(), ("5000", "0"))
         self.assertEqual(self.raw.edit("t", ("retention.bytes", 0, "4096")), (0, None))
         self.assertEqual(limits(), ("5000", "4096"))
         self.assertIsNone(outcome(self.admin.alter_configs([ConfigResource("topic", "t", self.settings())])))
@@ -95,7 +95,8 @@ class Topics(AdminTest):
                          (40, "retention.ms can only be set or deleted"))
         self.assertEqual(limits(), ("-1", "4096"))
         outcome(self.admin.alter_configs([ConfigResource("topic", "t", {"retention.ms": str(2 ** 63 - 1)})]))
-        self.assertEqual(limits(), ("-1", "-1"))
+        self.assertEqual(limits(), (str(2 ** 63 - 1), "-1"))
+        self.assertEqual(self.retentions(), [b"all\n"] * 2)
         broker = str(self.admin.list_topics(timeout=30).controller_id)
         self.assertEqual(self.settings("broker", broker)["num.partitions"], "2")
         self.refused(outcome(self.admin.alter_configs([ConfigResource("broker", broker, {"a": "b"})])),

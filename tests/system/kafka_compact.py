@@ -50,23 +50,22 @@ class Compacted(AdminTest):
         # As Quix Streams sends them. Under plain compact they have no effect in Kafka.
         self.assertIsNone(self.create("t", 1, cleanup_policy="compact", retention_ms="1", retention_bytes="1"))
         self.assertIsNone(outcome(self.admin.create_partitions([NewPartitions("t", 2)])))
-        self.assertEqual((self.logs_have(), self.shown()), (["1", "0", none], ("compact", -1, HOUR)))
-        self.assertEqual(self.edit((LAG, SET, str(DAY)), ("segment.ms", SET, "1")), ("compact", -1, DAY))
+        self.assertEqual((self.logs_have(), self.shown()), (["1", "0", none], ("compact", 1, HOUR)))
+        self.assertEqual(self.edit((LAG, SET, str(DAY)), ("segment.ms", SET, "1")), ("compact", 1, DAY))
         self.assertIsNone(outcome(self.admin.alter_configs([ConfigResource("topic", "t", self.settings())])))
-        for edit, words in [((POLICY, APPEND, "delete"), "at most 3600000"), ((POLICY, SUBTRACT, "compact"), "empty"),
-                            ((POLICY, SET, "compacted"), "or both"), ((POLICY, SET, ""), "or both"),
-                            ((LAG, SET, "-1"), "whole number"), (("max.compaction.lag.ms", SET, "1"), "no deadline"),
-                            (("delete.retention.ms", SET, str(DAY + 1)), "24 hours")]:
+        for edit, words in [((POLICY, SET, "compacted"), "or both"), ((LAG, SET, "-1"), "whole number"),
+                            (("delete.retention.ms", SET, "1d"), "whole number")]:
             self.refused(self.raw.edit("t", edit), 40, words)
         self.refused(outcome(self.admin.alter_configs([ConfigResource("topic", "t", {"retention.ms": "1"})])),
                      "INVALID_CONFIG", "name cleanup.policy")
         self.assertEqual(self.logs_have(), ["1", "0", "age=1d"])
-        self.assertEqual(self.edit((POLICY, DELETE, None), ("max.compaction.lag.ms", SET, "1")), ("delete", -1, -1))
+        self.assertEqual(self.edit((POLICY, DELETE, None), (LAG, DELETE, None)), ("delete", -1, -1))
         self.assertEqual(self.logs_have(), ["0", "0", none])
         self.assertEqual(self.edit(("retention.ms", SET, str(DAY))), ("delete", DAY, -1))
-        self.assertEqual(self.edit((POLICY, APPEND, "compact")), ("compact,delete", DAY, HOUR))
+        self.assertEqual(self.edit((POLICY, APPEND, "compact")), ("delete,compact", DAY, HOUR))
         self.assertEqual(self.logs_have(), ["1", "1", "age=1d"])
-        self.assertEqual(self.edit((POLICY, SUBTRACT, "delete")), ("compact", -1, HOUR))
+        self.assertEqual(self.edit((POLICY, SUBTRACT, "delete")), ("compact", DAY, HOUR))
+        self.assertEqual(self.logs_have(), ["1", "0", none])
         write(self.member.path("t@1/compact"), b"0")
         self.assertEqual((self.shown()[0], self.settings()["clog.retention.mixed"]), ("delete", "true"))
         # As Kafka Streams sends them for a window, but in the other order.
@@ -74,8 +73,6 @@ class Compacted(AdminTest):
                                       message_timestamp_type="CreateTime", delete_retention_ms=str(DAY)))
         self.assertIsNone(outcome(self.admin.create_partitions([NewPartitions("tw", 2)])))
         self.assertEqual(self.logs_have("tw"), ["1", "1", "age=1d"])
-        self.refused(self.create("tx", 1, cleanup_policy="compact", max_compaction_lag_ms="1"), "INVALID_CONFIG",
-                     "no deadline")
         self.refused(self.create("tx", 5000, cleanup_policy="compact"), "POLICY_VIOLATION", "counts twice")
         self.assertEqual(self.logs(), ["t", "t@1", "tw", "tw@1"])
         self.check_creators_wait_for_each_other()

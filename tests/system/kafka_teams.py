@@ -17,7 +17,7 @@ from member import MemberTest, main, read, root_only
 from users import STRANGER
 from wait import until
 
-METADATA_TOO_LARGE, REBALANCING, INVALID_CONFIG, FENCED, SUBSCRIBED, INVALID_RECORD = 12, 27, 40, 82, 86, 87
+METADATA_TOO_LARGE, REBALANCING, FENCED, SUBSCRIBED, INVALID_RECORD = 12, 27, 82, 86, 87
 SUBSCRIPTION = Schema(("version", Int16), ("topics", Array(String())))
 ASSIGNMENT = Schema(("version", Int16), ("shares", Array(("topic", String()), ("partitions", Array(Int32)))))
 
@@ -228,15 +228,6 @@ class Alone(MemberTest, Steps):
         self.assertEqual(self.raw.topic("__consumer_offsets")[0], UNKNOWN_TOPIC)
         self.assertNotIn("__consumer_offsets", os.listdir(self.mount))
 
-    def test_a_setting_is_harmless_or_refused(self):
-        for name, value in (("compression.zstd.level", "3"), ("remote.storage.enable", "false"),
-                            ("max.message.bytes", "1048588"), ("min.insync.replicas", "2")):
-            self.assertEqual(self.raw.edit("t", (name, 0, value))[0], 0, name)
-        for name, value in (("remote.storage.enable", "true"), ("max.message.bytes", "10000000"),
-                            ("max.message.bytes", "1000"), ("message.timestamp.after.max.ms", "1000")):
-            code, reason = self.raw.edit("t", (name, 0, value))
-            self.assertEqual((code, reason.split()[0]), (INVALID_CONFIG, name))
-
 
 class DefaultRetention(MemberTest):
     def new_member(self, name="one", *options):
@@ -294,11 +285,6 @@ class Three(ClusterTest, Steps):
         partition, = until(first_answer).topics[0].partitions
         self.assertEqual(partition.error, 0)
         self.assertGreaterEqual(partition.leader, 0)
-
-    def test_more_copies_than_a_majority_are_refused(self):
-        self.fill_topic(1)
-        raw = connect(self, self.host(self.leading()))
-        self.assertEqual([raw.edit("t", ("min.insync.replicas", 0, count))[0] for count in "23"], [0, INVALID_CONFIG])
 
 
 if __name__ == "__main__":

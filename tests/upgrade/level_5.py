@@ -1,13 +1,16 @@
-"""The right `read` beside 0.4.0, which cannot parse a list or a token that names it.
+"""Beside 0.4.0: the right `read`, which it cannot parse, and topics' settings, which it cannot store.
 
     level_5.py build/cmd/clogd
 """
 
 import errno
 
+from kafka.protocol.admin import CreateTopicsRequest
+
 import from_040
 import under_load
 import versions  # before the next one: it puts tests/system on the path
+from kafka_raw import Raw
 from member import mounts
 from users import outcome, write
 from versions import NEW, OLD, program, read, until
@@ -50,6 +53,31 @@ class Members(under_load.Serving):
         last.put(NEW)
         last.launch()
         self.wait_for_voters(3)
+
+    def test_topics_take_settings_during_the_upgrade_and_keep_the_way_back(self):
+        first, second, last = self.members
+        large, week = ("max.message.bytes", 0, "2097152"), ("delete.retention.ms", 0, "604800000")
+        for member in first, second:
+            self.hand_over(member, NEW)
+        self.let_lead(first)
+        raw = Raw(f"{self.net}.1")
+        self.addCleanup(raw.close)
+        topic = ("t", 2, 1, [], [("cleanup.policy", "compact"), week[::2]])
+        self.assertEqual(raw.ask(CreateTopicsRequest[0]([topic], 0)).topic_errors, [("t", 0)])
+        self.assert_told(first, "delete.retention.ms was accepted, but not stored: member n3 runs a version")
+        for leader in last, first:
+            self.let_lead(leader)
+            self.assertEqual(raw.edit("t", large), (0, None))
+            self.assertIn("upgrade it", raw.edit("t", week, ("cleanup.policy", 2, "delete"))[1])
+        self.assert_all_show("t/compact", b"1\n")
+        self.assert_all_show("t/expire_keys", b"0\n")
+        write(first.path("append"), b"x")
+        for version in NEW, OLD, NEW:
+            self.restart(last, version)
+            self.assertEqual(raw.edit("t", large), (0, None))
+        self.assertEqual(raw.edit("t", week), (0, None))
+        self.assert_all_show("status/level", b"5\n")
+        self.assertIn(b"604800000", self.clog(last, "topic show t"))
 
 
 class Clients(from_040.From040):

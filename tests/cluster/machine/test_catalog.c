@@ -315,6 +315,23 @@ static void a_trim_ahead_of_the_entries_moves_no_reader_when_the_level_rises(voi
 	assert_true(row->reader.offset == 2 && row->reader.skipped == 2);
 }
 
+static void configs_need_level_5_and_go_with_their_log(void **state)
+{
+	tear_down(state);
+	set_up(state);
+	assert_int_equal(COMMAND(RAISE, .level = 4), 0);
+	assert_int_equal(COMMAND(CONFIGS, .log = 3, .value = "A1\nC\n", .value_size = 5), -EBADMSG);
+	assert_int_equal(COMMAND(RAISE, .level = 5), 0);
+	assert_int_equal(COMMAND(CONFIGS, .log = 3, .value = "A1\nC\n", .value_size = 5), 0);
+	assert_int_equal(COMMAND(CONFIGS, .log = 3, .value = "A1\nC\n", .value_size = 4), -EBADMSG);
+	assert_int_equal(COMMAND(CONFIGS, .log = 3, .kept = 1), -EBADMSG);
+	assert_int_equal(COMMAND(CONFIGS, .log = 2), -EBADMSG);
+	assert_int_equal(catalog.configs_size, 5);
+	bytes_that_are_cut_or_flipped_are_refused_or_another_catalog(state);
+	assert_int_equal(COMMAND(REMOVE_LOG, .log = 3), 0);
+	assert_int_equal(catalog.configs_size, 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -327,6 +344,7 @@ int main(void)
 		cmocka_unit_test(a_group_s_entry_is_taken_whole_or_not_at_all),
 		cmocka_unit_test(retries_delays_pauses_and_skips_need_level_4),
 		cmocka_unit_test(a_trim_ahead_of_the_entries_moves_no_reader_when_the_level_rises),
+		cmocka_unit_test(configs_need_level_5_and_go_with_their_log),
 	};
 	return cmocka_run_group_tests(tests, set_up, tear_down);
 }

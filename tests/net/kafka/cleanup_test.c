@@ -46,9 +46,9 @@ static void check_change(struct service_log old, const struct admin_settings *se
 {
 	const uint64_t named_ns = settings->retention.time_ns != 0 ? settings->retention.time_ns : UINT64_MAX;
 	const uint64_t before_ns = lifetime_ns(&old);
-	const uint64_t after_ns = settings->added == POLICY_COMPACT ? UINT64_MAX
-	                          : settings->named != 0            ? named_ns
-	                                                            : before_ns;
+	const uint64_t after_ns = settings->added == SERVICE_POLICY_COMPACT ? UINT64_MAX
+	                          : settings->named != 0                    ? named_ns
+	                                                                    : before_ns;
 	for (unsigned count = 0; count <= COMMANDS_MAX; count++) {
 		struct service_log log = old;
 		change(&log, settings, count, before_ns < after_ns ? before_ns : after_ns);
@@ -66,8 +66,8 @@ static void no_step_drops_a_value_that_the_old_and_the_new_settings_keep(void **
 	static const uint64_t ages_ns[] = {0, SHORT_NS, LONG_NS};
 	for (unsigned i = 0; i < 4 * 3; i++) {
 		const struct service_log old = {.compact = i & 1, .expire_keys = i & 2, .retain_ns = ages_ns[i / 4]};
-		for (unsigned policy = POLICY_DELETE; policy <= POLICY_BOTH; policy++) {
-			struct admin_settings settings = {.added = policy, .removed = POLICY_BOTH};
+		for (unsigned policy = SERVICE_POLICY_DELETE; policy <= SERVICE_POLICY_BOTH; policy++) {
+			struct admin_settings settings = {.added = policy, .removed = SERVICE_POLICY_BOTH};
 			check_change(old, &settings);
 			settings.named = SERVICE_RETAIN_AGE;
 			for (unsigned k = 0; k < 3; k++) {
