@@ -123,6 +123,7 @@ static int spare_part(struct cluster *cluster, const struct service_log *log, ui
 static int spare_young(struct cluster *cluster, const struct service_log *log, uint64_t *cut)
 {
 	const uint64_t now_ns = cluster->host->time_ns(cluster->host);
+	const uint64_t lag_ns = MAX((uint64_t)PLAN_HISTORY_MS * NS_PER_MS, configs_lag_ns(&cluster->machine.logs, log));
 	for (uint64_t low = log->first_offset; low < *cut;) {
 		const uint64_t middle = low + (*cut - low) / 2;
 		struct lookup_answer found;
@@ -130,8 +131,7 @@ static int spare_young(struct cluster *cluster, const struct service_log *log, u
 		if (rc == VERDICT_WAIT)
 			return rc;
 		/* An unreadable record is old only if a later one is. The pass then meets it, and reports it. */
-		if ((rc == 0 && found.record.time_ns + (uint64_t)PLAN_HISTORY_MS * NS_PER_MS <= now_ns) ||
-		    MUTANT(PASS_TAKES_YOUNG))
+		if ((rc == 0 && found.record.time_ns + lag_ns <= now_ns) || MUTANT(PASS_TAKES_YOUNG))
 			low = middle + 1;
 		else
 			*cut = middle;

@@ -47,7 +47,8 @@ static bool is_forgotten(struct cluster *cluster, struct kept_origin *origin)
 	struct pass *const pass = &cluster->keys.pass;
 	const uint64_t now_s = clock_is_trusted(cluster) ? cluster->host->time_ns(cluster->host) / NS_PER_S : 0;
 	const bool alone = pass->whole && origin->offset >= pass->hiding_end;
-	const uint64_t stay_s = MUTANT(TOMBSTONE_GOES_EARLY) ? 0 : PASS_TOMBSTONE_S;
+	const uint64_t asked_s = howmany(configs_tombstone_ns(&cluster->machine.logs, &pass->log), NS_PER_S);
+	const uint64_t stay_s = MUTANT(TOMBSTONE_GOES_EARLY) ? 0 : MAX(asked_s, PASS_TOMBSTONE_S);
 	if (!alone || origin->alone_s == 0)
 		origin->alone_s = (uint32_t)now_s;
 	if (origin->alone_s == 0 || now_s <= origin->alone_s + stay_s ||

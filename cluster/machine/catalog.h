@@ -6,6 +6,7 @@
 #ifndef CLOG_CLUSTER_MACHINE_CATALOG_H
 #define CLOG_CLUSTER_MACHINE_CATALOG_H
 
+#include "cluster/machine/configs.h"
 #include "cluster/machine/kept.h"
 #include "cluster/machine/marks.h"
 #include "log/views.h"
@@ -83,6 +84,7 @@ struct catalog {
 	uint32_t next_id;           /* lower ones are given out */
 	uint32_t retained;          /* logs with a retention */
 	uint64_t changed;           /* the last entry with a command about a log */
+	size_t configs_size;        /* bytes of all logs' configs */
 	struct readers readers;
 	bool compresses;            /* the cluster's switch (service/compression.h) */
 	bool lost;                  /* damage kept an entry out of it: a log may be missing, or longer than it says */
@@ -172,8 +174,8 @@ void catalog_change_of(const struct log_frame *frame, struct catalog_change *cha
 int catalog_check(struct catalog *table, const struct catalog_change *change);
 /* Takes a change in. -EBADMSG, -ENOMEM: nothing has changed. */
 int catalog_apply(struct catalog *table, const struct catalog_change *change);
-/* Adds a copy of a row; the first one is the default log's. -EBADMSG when its id or name is taken or invalid,
- * -ENOMEM. */
+/* Adds a copy of a row, without its configs; the first one is the default log's. -EBADMSG when its id or name is taken
+ * or invalid, -ENOMEM. */
 int catalog_add(struct catalog *table, const struct catalog_row *row);
 /* Raises an active table to a level above CATALOG_LEVEL. */
 void catalog_raise(struct catalog *table, uint32_t level);
@@ -188,7 +190,8 @@ void catalog_finish(struct catalog *table);
 /* Bytes, encoded. */
 #define CATALOG_SIZE_MAX                                                                                               \
 	(32u + (SERVICE_LOGS_MAX + 1) * (100u + SERVICE_LOG_NAME_SIZE) + MARKS_SHARED_MAX * MARKS_SIZE +               \
-	 SERVICE_ALL_METADATA_SIZE + SERVICE_READERS_MAX * (104u + SERVICE_LOG_NAME_SIZE + MARKS_SIZE))
+	 SERVICE_ALL_CONFIGS_SIZE + SERVICE_ALL_METADATA_SIZE +                                                        \
+	 SERVICE_READERS_MAX * (104u + SERVICE_LOG_NAME_SIZE + MARKS_SIZE))
 
 /* Returns the size: 0 of an empty table. */
 size_t catalog_encode(const struct catalog *table, unsigned char *data);

@@ -90,6 +90,8 @@ static void give(struct call *call, const struct service_command *asked)
 	if (call->log.name[0] != '\0' && service_log(call->rpc->service, id, &log) == 0) {
 		list_describe(&log, &info);
 		response.log = &info;
+		if (asked->kind == SERVICE_FIND_READERS && asked->marks != NULL && log.configs != NULL)
+			response.configs = (ProtobufCBinaryData){strlen(log.configs), (uint8_t *)log.configs};
 	}
 	service_state(call->rpc->service, &state);
 	response.logs_entry = state.logs_entry;

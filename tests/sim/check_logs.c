@@ -157,6 +157,8 @@ void check_logs_take(struct sim *sim, const struct log_frame *frame)
 		take_trim(sim, &control);
 	else if (control.type == CONTROL_RETAIN || control.type == CONTROL_RETAIN_LOG)
 		take_retention(&sim->check.logs[control.log], &control);
+	else if (control.type == CONTROL_CONFIGS)
+		configs_take(sim, &control);
 	else if (control.type == CONTROL_SETTING)
 		sim->trial.command_entries += control.key_size == strlen(TRIAL_KEY);
 	else

@@ -28,6 +28,7 @@ void configs_take(struct sim *sim, const struct control *control)
 		truth[i] = value;
 		sim->configs.committed = sim->configs.committed || value == sim->configs.value;
 	}
+	pairs_use(sim, control->log, FEATURE_CONFIGS);
 	if (changed != 1)
 		world_break(&sim->world, "a change of one config of log %u changes %u", control->log, changed);
 }
@@ -95,6 +96,6 @@ static void fire(void *arg, uint64_t token)
 
 void configs_start(struct sim *sim)
 {
-	if (sim->many && world_chance(&sim->world, 300))
+	if (features_on(sim, FEATURE_CONFIGS))
 		world_after(&sim->world, world_between(&sim->world, 0, 10 * WORLD_SECOND), fire, sim, 0);
 }

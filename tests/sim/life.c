@@ -91,6 +91,7 @@ static void begin(struct sim *sim)
 	letters_start(sim);
 	producer_start(sim);
 	coordinator_start(sim);
+	configs_start(sim);
 	keys_life_start(sim);
 	space_start(sim);
 	operator_start(sim);

@@ -10,6 +10,7 @@
 #include "tests/sim/client.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/features/features.h"
+#include "tests/sim/configs.h"
 #include "tests/sim/coordinator.h"
 #include "tests/sim/goals.h"
 #include "tests/sim/holder.h"
@@ -132,6 +133,7 @@ struct sim {
 	struct holder holders[HOLDERS_MAX];
 	unsigned holder_count;
 	struct coordinator coordinator;
+	struct configs configs;
 	struct worker workers[WORKERS_MAX];
 	unsigned worker_count;
 	struct producer producers[PRODUCER_COUNT_MAX];

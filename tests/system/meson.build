@@ -11,6 +11,7 @@ timeouts = {
   'kafka_failover': 300,
   'kafka_groups': 180,
   'kafka_rosters': 180,
+  'kafka_settings': 180,
   'kafka_teams': 180,
   'kafka_times': 120,
   'kafka_versions': 120,

@@ -35,6 +35,8 @@ static bool has_reader(const struct catalog *table, uint32_t id, struct check_re
 static void check_restored(struct sim *sim, const struct catalog *table)
 {
 	struct check *check = &sim->check;
+	if (table->configs_size != check->machine.logs.configs_size)
+		world_break(&sim->world, "a backup loses configs");
 	if (table->compresses != sim->space.compresses || table->level > check->machine.logs.level)
 		world_break(&sim->world, "a backup changes compression, or raises the level");
 	for (uint32_t id = 0; id < check->log_count; id++) {

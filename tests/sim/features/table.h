@@ -28,6 +28,7 @@
 	FEATURE(DELAY, "delay", 500, WORKERS, 4)                                                                       \
 	FEATURE(DEAD_LETTERS, "dead_letters", 800, WORKERS, 3)                                                         \
 	FEATURE(REDRIVE, "redrive", 800, DEAD_LETTERS, 4)                                                              \
+	FEATURE(CONFIGS, "configs", 250, CONFIGS, 5) /* of topics */                                                   \
 	FEATURE(BACKUPS, "backups", 500, BACKUPS, 1)                                                                   \
 	FEATURE(LEVELS, "levels", 250, LEVELS, SERVICE_LEVEL_MAX) /* they are also raised by command */                \
 	FEATURE(MISTAKES, "mistakes", 400, MISTAKES, 1)           /* commands that must be refused */
