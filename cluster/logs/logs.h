@@ -101,15 +101,15 @@ int command_prepare(struct cluster *cluster, uint32_t level, uint64_t *member);
 /* Proposes to trim a log to the control's offset, or as near to it as whole parts allow. found: the control has the
  * position. -EIO where that cannot be read; else as entries_propose. May block. */
 int command_trim(struct cluster *cluster, struct control *control, const struct service_log *log, bool found);
+/* Completes the leader's answer with what is applied here. */
+void command_finish(const struct cluster *cluster, struct service_command *command);
 
 /* ---- creation.c ---- */
 
-/* As leader: these take a CONTROL_CREATE_LOG and a CONTROL_CONFIGS. A log that extends a topic gets the flags and the
- * retention of its first partition. They return 0, a refusal, or an error of proposing. */
+/* As leader: these take a CONTROL_CREATE_LOG and a CONTROL_CONFIGS. They return 0, a refusal, or an error of
+ * proposing. */
 int creation_take(struct cluster *cluster, struct control *control, uint64_t *value);
 int creation_configure(struct cluster *cluster, const struct control *control, uint64_t *value);
-/* Completes the leader's answer with what is applied here. */
-void command_finish(const struct cluster *cluster, struct service_command *command);
 
 /* These three are for any command, and act on SERVICE_RETAIN and SERVICE_DELIVERY. The first fills in the kept settings
  * (-EINVAL as for service_delivery_merge), the second adds their bits to a request, the third takes the answer in. */

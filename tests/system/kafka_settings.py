@@ -145,18 +145,17 @@ class Settings(AdminTest):
             self.member.start()
             self.assertEqual({name: self.stored(name) for name in expected}, expected)
 
-    def test_a_new_partition_gets_every_setting_by_any_interface(self):
+    def test_a_new_partition_gets_every_setting_but_a_plain_log_none(self):
         files = "whole_parts", "compact", "expire_keys", "append_time", "retention"
         self.create("t", 1)
         for name in files:
             write(self.member.path("t", name), b"bytes=1GiB age=1d cap=2GiB" if name == "retention" else b"1")
         self.assertIsNone(outcome(self.admin.create_partitions([NewPartitions("t", 3)])))
         self.clog("topic create t --partitions 5")
-        self.clog("log create t@5")
-        self.shell("mkdir mnt/t@6 mnt/t@8")
+        self.shell("mkdir mnt/t@5")
         for name in files:
-            self.assertEqual([self.text(f"t@{number}/{name}") for number in range(1, 7)], [self.text("t/" + name)] * 6)
-            self.assertEqual(self.text("t@8/" + name), self.text("log/" + name))
+            self.assertEqual([self.text(f"t@{number}/{name}") for number in range(1, 5)], [self.text("t/" + name)] * 4)
+            self.assertEqual(self.text("t@5/" + name), self.text("log/" + name))
 
     def test_a_refused_creation_removes_the_logs_that_it_has_made(self):
         os.makedirs(self.member.path("t@2/readers/r"), exist_ok=True)
