@@ -143,6 +143,8 @@ static int add_provisional(struct archive *archive, struct archive_piece rest)
 			return add_piece(archive, &rest);
 		const struct archive_piece old = log->pieces[i];
 		offset = old.span.next_offset;
+		if (old.damaged && old.file->unreadable && old.file->kept_until < rest.file->directory.base)
+			old.file->kept_until = rest.file->directory.base;
 		if (old.damaged || old.file->directory.base >= rest.file->directory.base)
 			continue;
 		struct archive_piece before = rest;

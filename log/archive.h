@@ -20,6 +20,7 @@ struct log_pack_file {
 	uint32_t damaged; /* pieces */
 	unsigned pins;    /* reads under way */
 	bool unreadable;  /* the disk has failed to read it: those may be whole */
+	uint64_t kept_until; /* a provisional pack for this base has displaced them, and may yet be deleted */
 	bool chosen;      /* while a merge is planned */
 };
 

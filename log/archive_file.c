@@ -111,10 +111,17 @@ void job_end_archive(struct log *log, struct log_job *job)
 int job_plan_sweep(struct log *log, struct log_job **job)
 {
 	struct archive *archive = &log->archive;
+	bool waits = false;
 	for (size_t i = 0; archive->sweep && i < archive->file_count; i++) {
 		struct log_pack_file *file = archive->files[i];
 		if (file->alive > 0 || file->pins > 0)
 			continue;
+		struct log_tail base;
+		log_base(log, &base);
+		if (file->kept_until > base.entry) {
+			waits = true;
+			continue;
+		}
 		*job = job_create(log, JOB_SWEEP);
 		if (*job == NULL)
 			return -ENOMEM;
@@ -124,7 +131,7 @@ int job_plan_sweep(struct log *log, struct log_job **job)
 		free(file);
 		return 0;
 	}
-	archive->sweep = false;
+	archive->sweep = waits;
 	return 0;
 }
 

@@ -180,6 +180,31 @@ static void a_provisional_pack_takes_no_other_records_with_it(void **state)
 	}
 }
 
+static void an_unreadable_pack_outlives_a_provisional_copy(void **state)
+{
+	const struct log_install install = {.base = {BASE, 2, 5000, 90000}, .state = "s", .state_size = 1};
+	for (unsigned installs = 0; installs < 2; installs++) {
+		struct many *many = create();
+		struct log_job *job;
+		archive(many, 0, 1, 0);
+		memory_disk_fail_reads(many->memory, ".pack");
+		many_check_read(many, 0, 0, LOG_READ_RECORD);
+		expect_lack(many, 0, 40);
+		archive(many, 0, 40, BASE);
+		assert_int_equal(stat_of(many).packs, 2);
+		memory_disk_fail_reads(many->memory, NULL);
+		if (installs) {
+			assert_int_equal(log_install_begin(many->log, &install, &job, NULL), 0);
+			assert_int_equal(many_run(many, job), 0);
+		} else {
+			many_play(many, "o");
+			expect_lack(many, 1, 40);
+		}
+		assert_int_equal(stat_of(many).packs, 1);
+		many_destroy(many);
+	}
+}
+
 static void a_provisional_pack_is_not_merged(void **state)
 {
 	struct many *many = create();
@@ -287,6 +312,7 @@ int main(void)
 		cmocka_unit_test(errors_of_the_disk_leave_no_trace),
 		cmocka_unit_test(a_newer_pack_is_refused_and_an_unreadable_one_left_alone),
 		cmocka_unit_test(a_provisional_pack_takes_no_other_records_with_it),
+		cmocka_unit_test(an_unreadable_pack_outlives_a_provisional_copy),
 		cmocka_unit_test(a_provisional_pack_is_not_merged),
 		cmocka_unit_test(a_provisional_pack_survives_a_crash_only_with_its_base),
 		cmocka_unit_test(a_pack_with_damaged_attributes_is_refused),
