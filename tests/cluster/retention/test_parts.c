@@ -26,14 +26,16 @@ static void every_step_of_a_pass_stops_where_a_part_begins(void **state)
 	found();
 	put(35, 20);
 	assert_int_equal(MANY(0, COMPACT_NOW, .log = keyed_log, .offset = 15), 0);
-	assert_int_equal(MANY(0, COMPACT_NOW, .log = keyed_log, .offset = UINT64_MAX), 33);
+	struct told told = {.command = {.kind = SERVICE_COMPACT_NOW, .log = keyed_log, .offset = UINT64_MAX}};
+	several_tell(&several, 0, &told);
 	for (unsigned steps = 0; first() < 33 && steps < 100000; steps++) {
 		assert_true(first() == 0 || first() == 16);
 		part_by_part = part_by_part || first() == 16;
 		if (!several_step(&several))
-			several_tick(&several, CHECK_MS);
+			host_pass(&several.nodes[0].member.host, CHECK_MS);
 	}
 	assert_int_equal(first(), 33);
+	assert_int_equal(told.command.cut, 33);
 	assert_true(part_by_part);
 	assert_int_equal(many_log(0, keyed_log).kept_count, 20);
 }
