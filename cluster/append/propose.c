@@ -139,10 +139,11 @@ static bool fits(const struct gathering *gathering, const struct batch *batch)
 
 /* Whether a batch has to wait for the next frame because of the room on disk. Removals get frames of their own there,
  * one at a time, so that they are not refused with other records. */
-static bool awaits_room(const struct cluster *cluster, const struct gathering *gathering, bool removes)
+static bool awaits_room(struct cluster *cluster, const struct gathering *gathering, const struct batch *batch,
+                        bool removes)
 {
 	if (gathering->batch_count == 0)
-		return removes && room_for_copy(cluster, false) == VERDICT_WAIT;
+		return removes && room_delays_removal(cluster, log_frame_size(batch->frame));
 	return removes != gathering->removes && room_is_filling(cluster);
 }
 
@@ -194,7 +195,7 @@ static void gather(struct cluster *cluster, struct gathering *gathering)
 			return;
 		const bool removes = room_is_removal(cluster, batch->frame, batch->runs, batch->run_count);
 		if (level_awaited(cluster, batch) || !forward_prepare(cluster, batch) || !fits(gathering, batch) ||
-		    awaits_recall(cluster, batch) || awaits_room(cluster, gathering, removes))
+		    awaits_recall(cluster, batch) || awaits_room(cluster, gathering, batch, removes))
 			return;
 		bool twin = overlaps(cluster, batch);
 		/* The gathered twin must become an entry first. The session then has its result. */
@@ -278,9 +279,11 @@ static int propose(struct cluster *cluster, const struct gathering *gathering)
 		refuse_gathered(cluster, -EMSGSIZE);
 		rc = 0;
 	} else if (rc == 0 && !has_room(cluster, log_frame_size(frame)) &&
-	           (!gathering->removes || room_admit_copy(cluster, log_frame_size(frame), false) != 0)) {
+	           (!gathering->removes || room_admit_removal(cluster, log_frame_size(frame)) != 0)) {
 		refuse_gathered(cluster, -ENOSPC);
 	} else if (rc == 0) {
+		if (!gathering->removes)
+			room_note_records(cluster);
 		rc = submit(cluster, frame);
 	}
 	log_frame_unref(frame);

@@ -50,8 +50,9 @@
  * Moves may use most of the reserve. Other dead letters stop much earlier, so that they never keep a move from being
  * made.
  *
- * **Removing keys** may be the only way to free a compacted log. A removal need not free anything, so it counts as a
- * copy that is no move, and leaves the room for the pass that follows.
+ * **Removing keys** may be the only way to free a compacted log. Removals count as moves, since a pass or reclaim may
+ * have borrowed the rest of the reserve. But they need not free anything, and must leave room for the pass that follows.
+ * So once a leader has admitted an overflow store of them, they count as other copies.
  *
  * **In a cluster** a command commits only after the records before it. So a leader must not get further ahead than the
  * followers can store. A follower reports a full disk while it still has half a segment, a leader has no more than that
@@ -172,6 +173,8 @@ struct retention {
 	bool full;        /* there was no room for an entry of the leader's */
 	size_t full_size; /* bytes of settings proposed while there is no room for records */
 	uint64_t copy_entry; /* the last dead letter that this member has proposed while there was none */
+	uint64_t removed_size; /* bytes of removals since the disks last took other records */
+	uint64_t removal_ms;   /* until when removals wait for headroom; 0: the last one found it */
 };
 
 /* ---- expiry.c ---- */
@@ -222,6 +225,11 @@ int room_for_copy(const struct cluster *cluster, bool moves);
 /* As leader: whether a dead letter's frame of that size may be the next entry, in a segment or in the reserves. Returns
  * the same. */
 int room_admit_copy(struct cluster *cluster, uint32_t size, bool moves);
+/* Whether a frame of removals should wait for a moment; and admits it to a full disk: 0, or as room_admit_copy. */
+bool room_delays_removal(struct cluster *cluster, uint32_t size);
+int room_admit_removal(struct cluster *cluster, uint32_t size);
+/* Ordinary records have found room, so removals get their share of the reserve anew. */
+void room_note_records(struct cluster *cluster);
 /* As follower: how many of an APPEND's frames the disk takes. Notes whether to report it full. */
 size_t room_take(struct cluster *cluster, const struct message *append, struct log_frame *const *frames, size_t count);
 /* As follower: tells the leader of its disk. */

@@ -135,6 +135,37 @@ int room_admit_copy(struct cluster *cluster, uint32_t size, bool moves)
 	return rc;
 }
 
+/* An overflow store is as large as a pack. */
+static bool removals_move(const struct cluster *cluster)
+{
+	return cluster->retention.removed_size < reclaim_pack_size(cluster);
+}
+
+bool room_delays_removal(struct cluster *cluster, uint32_t size)
+{
+	struct retention *retention = &cluster->retention;
+	const bool fits = !members_full(cluster) && room_for_records(cluster, size + FRAME_OVERHEAD);
+	const int rc = fits ? 0 : room_for_copy(cluster, removals_move(cluster));
+	if (rc == 0)
+		retention->removal_ms = 0;
+	/* The headroom is gone until reclaim has made room for the next overflow store. */
+	if (rc == -ENOSPC && retention->removal_ms == 0)
+		retention->removal_ms = cluster_now(cluster) + cluster->deadline_ms / 2;
+	return rc == VERDICT_WAIT || cluster_now(cluster) < retention->removal_ms;
+}
+
+int room_admit_removal(struct cluster *cluster, uint32_t size)
+{
+	const int rc = room_admit_copy(cluster, size, removals_move(cluster));
+	cluster->retention.removed_size += rc == 0 ? size : 0;
+	return rc;
+}
+
+void room_note_records(struct cluster *cluster)
+{
+	cluster->retention.removed_size = cluster->retention.removal_ms = 0;
+}
+
 /* ---- A follower ---- */
 
 /* Whether an entry was on the leader's disk when it last said how far it is, and is still not committed. */

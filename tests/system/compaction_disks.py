@@ -5,8 +5,10 @@ import json
 import os
 import unittest
 
+from backup import AllInterfacesTest
 from compacted import CompactedTest, rot
 from full_disk import MIB, fill, mount
+from http_client import Door
 from member import main, read, soak
 from wait import until
 
@@ -77,7 +79,7 @@ class FullTest(CompactedTest):
         self.overwrite_until_full(cold)
         self.take_the_rest()
         if by_hand:
-            self.cfg("reader", "keep", "slow", "no")  # it still holds up the passes that nobody has asked for
+            self.cfg("reader", "move", "slow", "end")
             self.compact()
         self.cfg("reader", "remove", "slow")
         self.go_on(self.size_mib)
@@ -118,6 +120,34 @@ class ThreeLargeKeptSets(FullTest):
 
     def test_they_are_larger_than_the_reserve(self):
         self.run_through(cold=600, by_hand=True)
+
+
+class RemovedKeys(FullTest, AllInterfacesTest):
+    count = 1
+
+    def test_every_interface_removes_keys_and_the_room_comes_back(self):
+        self.hold_passes_up()
+        while self.set(f"cold-{self.written}"):
+            pass
+        for size in 4096, 1:
+            fill(self.member.path("append"), bytes(size))
+        self.cfg("reader", "remove", "slow")
+        keys = list(self.values)[-150:]
+        for number in range(1, self.count + 1):
+            host = f"{self.net}.{number}"
+            self.cfg("key", "remove", keys.pop(), number=number)
+            self.assertEqual(Door(host + ":7480").ask("DELETE", "/v1/logs/cfg/keys/" + keys.pop()).status, 200)
+            self.run_program(["kcat", "-b", host + ":9092", "-P", "-t", "cfg", "-K:", "-Z", "-X", "retries=1", "-X",
+                              "enable.idempotence=true"], feed=keys.pop().encode() + b":\n")
+        for number, key in enumerate(keys):
+            os.unlink(self.members[number % self.count].path("cfg/keys", key))
+        self.values = dict(list(self.values.items())[:-150])
+        self.go_on(20)
+
+
+@long_test
+class RemovedKeysOnThree(RemovedKeys):
+    count = 3
 
 
 def large(mark):

@@ -1,5 +1,4 @@
 /* Passes that meet readers, caps and full disks. */
-#include "log/space.h"
 #include "service/readers.h"
 #include "tests/cluster/keys/keyed.h"
 #include "tests/disk/memory.h"
@@ -232,8 +231,14 @@ static void removals_free_a_full_disk(void **state)
 {
 	for (size_t scene = 0; scene < 3; scene++) {
 		fill(scene == 0 ? 1 : 3, scene == 2, UINT_MAX, NULL);
-		for (unsigned i = 0; i < 70; i++)
+		for (size_t i = scene == 2; i < several.count; i++) { /* another program takes the rest */
+			struct memory_disk *disk = several_member(&several, i)->memory;
+			memory_disk_set_capacity(disk, memory_disk_used(disk));
+		}
+		for (unsigned i = 0; i < 100; i++) {
 			assert_int_equal(change(i % several.count, i, 0), 0);
+			several_pass(&several, CHECK_MS); /* so that passes run in between */
+		}
 		expect_room();
 		several_finish(&several);
 		several_init(&several);
@@ -258,7 +263,9 @@ static void endless_removals_leave_the_room_for_a_pass(void **state)
 {
 	static char key[4000];
 	int64_t rc = 0;
-	fill(1, 0, UINT_MAX, NULL);
+	uint32_t keeper;
+	fill(1, 0, UINT_MAX, &keeper);
+	assert_int_equal(MANY(0, KEEP_READER, .log = keyed_log, .reader = keeper, .on = true), 0);
 	for (unsigned i = 0; i < 90; i++)
 		assert_int_equal(change(0, i, 0), 0);
 	for (unsigned i = 0; rc >= 0; i++) {
@@ -267,6 +274,7 @@ static void endless_removals_leave_the_room_for_a_pass(void **state)
 		rc = CHANGE(0, REMOVE, key, .version = SERVICE_VERSION_ANY);
 	}
 	assert_int_equal(rc, -ENOSPC);
+	assert_int_equal(MANY(0, REMOVE_READER, .log = keyed_log, .reader = keeper), 0);
 	expect_room();
 }
 
