@@ -24,7 +24,7 @@
  *    by 2 leaves 3 true. Their space need not come back, so they must leave enough for 4. There only the last overflow
  *    store is left, and the floor, which is at most twice the stores, has fallen to two of them. The next store
  *    therefore fits if the reserve holds three. Copies go on only while it holds five (log_headroom), and then take at
- *    most one.
+ *    most one. A record that lets others go, such as the removal of a key, counts as a copy.
  *
  * A user that never archives has no step 4 while it keeps old records; cluster/retention/retention.h has the rules for
  * it.

@@ -342,7 +342,7 @@ static void begin(struct cluster *cluster, struct catalog_row *row)
 	if (row->plan.thorough && !is_at_cap(&row->log) && !disk_is_full(cluster))
 		row->plan.forced = 0;
 	const uint64_t cut = due_cut(cluster, row);
-	/* A resumed pass leaves the copies that are made already. It stops short, so that nobody takes it for the end. */
+	/* A resumed pass leaves its earlier copies as they are. It stops short, so that callers keep waiting. */
 	row->plan.again = companion->kept.turn > companion->log.first_offset && plan_horizon(row, cut) > cut;
 	cluster->keys.plans.begun_ms = cluster_now(cluster);
 	pass_begin(cluster, row, cut - (row->plan.again && cut > row->log.first_offset && !row->log.whole_parts));
@@ -436,7 +436,8 @@ int plan_take(struct cluster *cluster, const struct control *control, uint64_t *
 	int rc = redrive_protect(cluster, control->log);
 	if (rc != 0)
 		return rc;
-	if (MUTANT(COMMAND_OVERTAKES_READERS) && limit_cut(cluster, &row->log, control->offset) > ahead->log.first_offset)
+	if (MUTANT(COMMAND_OVERTAKES_READERS) &&
+	    limit_cut(cluster, &row->log, control->offset) > ahead->log.first_offset)
 		force(plan, &row->log, limit_cut(cluster, &row->log, control->offset));
 	*value = limit_cut(cluster, &row->log, MIN(control->offset, plan_limit(cluster, control->log)));
 	rc = spare_part(cluster, &row->log, value);

@@ -62,7 +62,8 @@ int redrive_protect(struct cluster *cluster, uint32_t log)
 {
 	const struct catalog *table = &cluster->machine.logs;
 	struct sweep sweep = {.cluster = cluster, .letters = &catalog_known(table, log)->log};
-	if (find_tracker(table, log) != NULL || !readers_set_aside_to(&table->readers, log) || MUTANT(PASS_HIDES_LETTERS))
+	if (find_tracker(table, log) != NULL || !readers_set_aside_to(&table->readers, log) ||
+	    MUTANT(PASS_HIDES_LETTERS))
 		return 0;
 	int rc = room_admit(cluster, CONTROL_SIZE + sizeof SERVICE_REDRIVE_READER);
 	if (rc == 0)

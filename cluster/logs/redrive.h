@@ -46,8 +46,8 @@ struct redrive {
 int redrive_take(struct cluster *cluster, const struct control *control, uint64_t *value);
 /* Updates the command's argument with the leader's answer. */
 void redrive_finish(const struct cluster *cluster, struct service_command *command);
-/* As leader, before a pass: gives a dead-letter log its SERVICE_REDRIVE_READER, so that the pass spares the letters that
- * wait. -EMLINK, or as entries_propose. */
+/* As leader, before a pass: gives a dead-letter log its SERVICE_REDRIVE_READER, so that the pass spares the letters
+ * that wait. -EMLINK, or as entries_propose. */
 int redrive_protect(struct cluster *cluster, uint32_t log);
 
 #endif

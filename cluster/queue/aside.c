@@ -88,7 +88,8 @@ static int protect_value(struct cluster *cluster, uint32_t log, struct service_a
 	uint64_t offset;
 	if (row == NULL || !row->log.compact || attributes->key.data == NULL || MUTANT(LETTER_REPLACES_VALUE))
 		return 0;
-	const bool is_letter = found->status == 0 && service_attributes_decode(&current, found->record.attributes) == 0 &&
+	const bool is_letter = found->status == 0 &&
+	                       service_attributes_decode(&current, found->record.attributes) == 0 &&
 	                       service_letter_offset(&current, &offset);
 	if (found->log != log || (found->status != -ENOENT && !is_letter))
 		return service_letter_hide_key(attributes);
@@ -161,7 +162,7 @@ static void end_reads(struct cluster *cluster)
 
 static void read_done(struct service_read *done, void *arg);
 
-/* Looks up the key of the record that was read, if the dead-letter log is compacted. Returns whether that is pending. */
+/* Looks up the key of the record that was read, if the dead-letter log is compacted. True if that is pending. */
 static bool look_up_key(struct cluster *cluster)
 {
 	struct dispatch *dispatch = &cluster->queues.dispatch;

@@ -51,7 +51,7 @@
  * made.
  *
  * **Removing keys** may be the only way to free a compacted log. Removals count as moves, since a pass or reclaim may
- * have borrowed the rest of the reserve. But they need not free anything, and must leave room for the pass that follows.
+ * have borrowed the rest of the reserve. But they need not free anything, and must leave room for the next pass.
  * So once a leader has admitted an overflow store of them, they count as other copies.
  *
  * **In a cluster** a command commits only after the records before it. So a leader must not get further ahead than the
@@ -206,8 +206,8 @@ void border_report_cut(const struct service_log *log, uint64_t offset);
 bool room_for_records(const struct cluster *cluster, uint32_t size);
 /* As leader: whether this member, or so many others that records cannot commit, have no room for records. */
 bool room_is_short(const struct cluster *cluster);
-/* The same, or nearly. A disk's last bytes may never be taken, since large records no longer fit. So this is the measure
- * by which a follower reports a full disk. */
+/* The same, or nearly. A disk's last bytes may never be taken, since large records no longer fit. So this is the
+ * measure by which a follower reports a full disk. */
 bool room_is_filling(const struct cluster *cluster);
 /* Whether a frame with these runs only removes keys from compacted logs. */
 bool room_is_removal(const struct cluster *cluster, const struct log_frame *frame, const struct log_run *runs,

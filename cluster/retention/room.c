@@ -39,7 +39,8 @@ bool room_is_removal(const struct cluster *cluster, const struct log_frame *fram
 	for (struct log_bytes notes = log_frame_notes(frame); notes.size > 0;) {
 		const struct log_bytes note = log_notes_next(&notes);
 		bool null;
-		removals += service_attributes_key((struct service_bytes){note.data, note.size}, &null).data != NULL && null;
+		removals += service_attributes_key((struct service_bytes){note.data, note.size}, &null).data != NULL &&
+		            null;
 	}
 	return removals > 0 && removals == log_frame_count(frame);
 }

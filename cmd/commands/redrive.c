@@ -88,7 +88,8 @@ static int report(const struct remote *remote, const struct service_redrive *red
 		fprintf(stderr, "clog: left %" PRIu64 " dead letter%s of other readers\n", redrive->foreign,
 		        plural(redrive->foreign));
 	if (redrive->outdated > 0)
-		fprintf(stderr, "clog: left %" PRIu64 " outdated dead letter%s, whose key was changed or removed since\n",
+		fprintf(stderr,
+		        "clog: left %" PRIu64 " outdated dead letter%s, whose key was changed or removed since\n",
 		        redrive->outdated, plural(redrive->outdated));
 	if (redrive->unlabelled > 0)
 		fprintf(stderr,

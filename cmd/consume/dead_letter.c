@@ -25,8 +25,8 @@ int jobs_check_dead_letter(const struct jobs_source *source)
 		status = remote_fail(&remote, -EACCES, "the dead-letter log cannot be used", source->err);
 	else if (remote_log(&remote).compact)
 		fprintf(stderr,
-		        "clog: warning: the log %s is compacted, so a dead letter replaces the value of its key there. Use "
-		        "an ordinary log, or dead_letter in the reader's delivery\n",
+		        "clog: warning: the log %s is compacted, so a dead letter replaces the value of its key there. "
+		        "Use an ordinary log, or dead_letter in the reader's delivery\n",
 		        source->dead_letter.log);
 	remote_close(&remote);
 	return status;

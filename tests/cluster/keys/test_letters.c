@@ -94,7 +94,8 @@ static void a_put_at_any_step_of_a_redrive_wins(void **state)
 		struct told told = {
 			.command = {.kind = SERVICE_REDRIVE, .log = jobs_log, .reader = jobs_reader, .redrive = &run}};
 		keyed_begin(2, &put,
-		            (struct service_key_change){.key = TEXT("a"), .version = SERVICE_VERSION_ANY, .value = TEXT("new")});
+		            (struct service_key_change){
+				    .key = TEXT("a"), .version = SERVICE_VERSION_ANY, .value = TEXT("new")});
 		for (unsigned i = 0; i < round / 2 * 3; i++)
 			several_step(&several);
 		several_tell(&several, 1, &told);

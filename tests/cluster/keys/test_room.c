@@ -236,7 +236,7 @@ static void removals_free_a_full_disk(void **state)
 			memory_disk_set_capacity(disk, memory_disk_used(disk));
 		}
 		for (unsigned i = 0; i < 100; i++) {
-			assert_int_equal(change(i % several.count, i, 0), 0);
+			assert_int_equal(change(scene == 0 ? 0 : i % 3, i, 0), 0);
 			several_pass(&several, CHECK_MS); /* so that passes run in between */
 		}
 		expect_room();
