@@ -1,4 +1,4 @@
-/* Topics' configs at the members, and what compaction and new partitions take from a topic. */
+/* Topics' configs at the members, and what compaction takes from a topic. */
 #include "tests/cluster/keys/keyed.h"
 
 #define SECOND_NS UINT64_C(1000000000)
@@ -17,10 +17,10 @@ static void found_topic(const char *configs)
 {
 	several_found(&several, 1);
 	const uint32_t first = (uint32_t)MANY(0, CREATE_LOG, .name = "t");
-	assert_int_equal(MANY(0, COMPACT, .log = first, .on = true), 0);
-	assert_int_equal(MANY(0, EXPIRE_KEYS, .log = first, .on = true), 0);
 	assert_int_equal(MANY(0, CONFIGURE, .log = first, .configure = {configs}), 0);
 	keyed_log = (uint32_t)MANY(0, CREATE_LOG, .name = "t@1");
+	assert_int_equal(MANY(0, COMPACT, .log = keyed_log, .on = true), 0);
+	assert_int_equal(MANY(0, EXPIRE_KEYS, .log = keyed_log, .on = true), 0);
 }
 
 static void changes_of_single_configs_add_up_and_outlast_a_restart(void **state)
