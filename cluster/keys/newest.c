@@ -56,7 +56,8 @@ static uint32_t hash_of(uint32_t seed, struct service_bytes key)
 	const uint8_t *const bytes = key.data;
 	uint64_t sum = key.size + 1;
 	for (uint32_t i = 0; i < key.size; i += 3) {
-		const uint32_t second = i + 1 < key.size ? bytes[i + 1] : 0, third = i + 2 < key.size ? bytes[i + 2] : 0;
+		const uint32_t second = i + 1 < key.size ? bytes[i + 1] : 0;
+		const uint32_t third = i + 2 < key.size ? bytes[i + 2] : 0;
 		sum = sum * seed + (bytes[i] | second << 8 | third << 16);
 		sum = (sum & PRIME) + (sum >> 31); /* stays below 2^33, since the seed is at most 2^30 */
 	}

@@ -41,8 +41,8 @@ static void each_current_value_is_copied_once(void **state)
 	compact_all(0);
 	assert_int_equal(copies_made(0), KEYS);
 	assert_true(last_scanned() > KEYS); /* it took several rounds */
-	for (char fill = 'b'; fill <= 'f'; fill++)
-		keyed_put_many(0, KEYS / 2, KEYS, 1, fill);
+	for (int fill = 'b'; fill <= 'f'; fill++)
+		keyed_put_many(0, KEYS / 2, KEYS, 1, (char)fill);
 	compact_all(0);
 	assert_int_equal(copies_made(0) - KEYS, KEYS / 2 + KEYS + 1);
 	expect_values(0, 0, KEYS / 2, "a");

@@ -287,6 +287,25 @@ static void a_full_disk_frees_a_segment_with_few_records_although_none_is_dead(v
 	expect_all(0);
 }
 
+static void a_follower_without_room_for_the_live_records_is_full_until_its_disk_grows(void **state)
+{
+	const unsigned size = 10000, count = 80;
+	several.options.segment_size = 4 * SEGMENT_SIZE;
+	found(3);
+	several_pass(&several, 200);
+	struct memory_disk *disk = several_member(&several, 2)->memory;
+	const uint64_t least = memory_disk_used(disk) + several.options.segment_size + CLUSTER_RESERVE_SIZE;
+	memory_disk_set_capacity(disk, least);
+	many_fill(0, busy, 2 * count, size);
+	many_fill(0, quiet, count, size);
+	several_pass(&several, 8000);
+	assert_true(several_cluster(&several, 2)->retention.full);
+	assert_true(many_log(2, quiet).next_offset < count);
+	memory_disk_set_capacity(disk, least + (uint64_t)count * size);
+	several_agree(&several);
+	many_expect_filled(2, quiet);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -298,6 +317,7 @@ int main(void)
 		several_test(a_disk_that_always_has_a_segment_to_seal_still_archives),
 		several_test(a_restarted_leader_does_not_offer_records_that_its_last_trim_has_deleted),
 		several_test(a_full_disk_frees_a_segment_with_few_records_although_none_is_dead),
+		several_test(a_follower_without_room_for_the_live_records_is_full_until_its_disk_grows),
 	};
 	member_hush();
 	return cmocka_run_group_tests(tests, NULL, NULL);

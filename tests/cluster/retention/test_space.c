@@ -398,25 +398,6 @@ static void a_full_member_that_the_others_do_without_learns_of_trims_and_catches
 	}
 }
 
-/* The trimmed records were in its segments, and the live ones take their place. */
-static void a_member_without_room_for_its_live_records_is_full_until_its_disk_grows(void **state)
-{
-	const unsigned count = 3 * SEGMENT_SIZE / RECORD_SIZE;
-	found((struct scene){3});
-	several_pass(&several, 200);
-	const uint64_t least = memory_disk_used(disk_of(2)) + SEGMENT_SIZE + CLUSTER_RESERVE_SIZE;
-	memory_disk_set_capacity(disk_of(2), least);
-	many_fill(0, flood, 2 * count, RECORD_SIZE);
-	many_fill(0, kept, count, RECORD_SIZE);
-	assert_int_equal(MANY(0, TRIM, .log = flood, .offset = end_of(flood)), 0);
-	several_pass(&several, 8000);
-	assert_true(several_cluster(&several, 2)->retention.full);
-	assert_true(many_log(2, kept).next_offset < count);
-	memory_disk_set_capacity(disk_of(2), least + (uint64_t)count * RECORD_SIZE);
-	several_agree(&several);
-	many_expect_filled(2, kept);
-}
-
 static void a_leader_that_is_full_alone_frees_its_disk_as_a_follower(void **state)
 {
 	found((struct scene){3, 1});
@@ -509,7 +490,6 @@ int main(void)
 		several_test(sessions_leave_room_for_a_trim_of_the_only_log),
 		several_test(dead_records_in_packs_return_though_most_are_alive),
 		several_test(a_full_member_that_the_others_do_without_learns_of_trims_and_catches_up),
-		several_test(a_member_without_room_for_its_live_records_is_full_until_its_disk_grows),
 		several_test(a_leader_that_is_full_alone_frees_its_disk_as_a_follower),
 		several_test(records_that_cannot_commit_otherwise_go_into_the_overflow_store),
 		several_test(a_full_member_and_one_that_is_away_are_a_majority_without_room),
