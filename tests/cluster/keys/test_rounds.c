@@ -44,7 +44,7 @@ static void each_current_value_is_copied_once(void **state)
 	for (int fill = 'b'; fill <= 'f'; fill++)
 		keyed_put_many(0, KEYS / 2, KEYS, 1, (char)fill);
 	compact_all(0);
-	assert_int_equal(copies_made(0) - KEYS, KEYS / 2 + KEYS + 1);
+	assert_int_equal(copies_made(0) - KEYS, KEYS / 2 + KEYS);
 	expect_values(0, 0, KEYS / 2, "a");
 	expect_values(0, KEYS / 2, KEYS / 2 + KEYS, "f");
 }
@@ -55,7 +55,7 @@ static void overwrites_need_no_further_rounds(void **state)
 	for (unsigned i = 0; i < 8; i++)
 		keyed_put_many(0, 0, 2 * ROUND_KEYS, 1, 'a');
 	compact_all(0);
-	assert_int_equal(last_scanned(), 2 * 8 * 2 * ROUND_KEYS - ROUND_KEYS);
+	assert_int_equal(last_scanned(), 2 * (8 * 2 * ROUND_KEYS + 1) - ROUND_KEYS);
 }
 
 static void kept_records_are_not_scanned_in_every_round(void **state)
@@ -105,7 +105,7 @@ static void an_election_in_any_round_loses_no_value_and_leaves_no_old_one(void *
 		keyed_put_many(1, 0, 2, 1, 'c');
 		compact_all(1);
 		compact_all(1);
-		assert_int_equal(many_log(1, keyed_log).kept_count, 19);
+		assert_int_equal(many_log(1, keyed_log).kept_count, 18);
 		expect_values(1, 0, 2, "c");
 		expect_values(1, 2, 10, "a");
 		expect_values(1, 10, 18, "b");
@@ -120,7 +120,11 @@ static void compact_after_two_days(void)
 		several_member(&several, i)->host.time_ns += 2 * SECOND_NS * PASS_TOMBSTONE_S;
 	}
 	several_pass(&several, PLAN_LOOK_MS);
-	compact_all(1);
+	/* Short of the last record, or a whole pass would follow the resumed one. */
+	const uint64_t cut = keyed_put(1, "z", "");
+	keyed_put(1, "z", "");
+	assert_int_equal(MANY(1, COMPACT_NOW, .log = keyed_log, .offset = cut), cut);
+	several_pass(&several, PLAN_LOOK_MS);
 }
 
 static void a_tombstone_outlasts_a_value_that_an_interrupted_pass_has_kept(void **state)
