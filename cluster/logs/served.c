@@ -128,11 +128,14 @@ void served_trim(struct cluster *cluster, const struct catalog *table)
 
 int served_load(struct cluster *cluster)
 {
-	struct catalog table = {.lost = cluster->machine.logs.lost};
-	const int rc = catalog_decode(&table, cluster->machine_code,
-	                              catalog_encode(&cluster->machine.logs, cluster->machine_code));
+	struct catalog source = cluster->machine.logs, table = {.lost = source.lost};
+	/* Where damage hides a raise, the table has settings that its own level cannot encode. */
+	if (source.lost)
+		source.level = CATALOG_LEVEL_MAX;
+	const int rc = catalog_decode(&table, cluster->machine_code, catalog_encode(&source, cluster->machine_code));
 	if (rc != 0)
 		return rc;
+	table.level = cluster->machine.logs.level;
 	catalog_finish(&cluster->logs.served);
 	cluster->logs.served = table;
 	cluster->logs.lease.term = 0; /* the machine was made anew, without the times of leases */

@@ -276,7 +276,7 @@ static void a_member_whose_configurations_are_repaired_leads_all_members(void **
 
 /* The default log has 2 records, and another one 5. A follower loses the entries from the one that allowed many logs
  * on: all of them, or all but the last three. It starts again, and nobody repairs them yet. */
-static void hide_the_level(bool to_the_end)
+static void hide_the_level(bool to_the_end, bool capped)
 {
 	static unsigned char bytes[LOG_SEGMENT_SIZE_MIN];
 	struct log_stat before, after;
@@ -286,9 +286,11 @@ static void hide_the_level(bool to_the_end)
 	several_agree(&several);
 	log_stat(harm_cluster(1)->log, &before);
 	const uint32_t other = many_create(0, "other");
+	assert_true(!capped || MANY(0, RAISE, .level = SERVICE_CAP_LEVEL) > 0);
 	many_fill(0, other, to_the_end ? 5 : 2, 10);
 	several_agree(&several);
 	log_stat(harm_cluster(1)->log, &after);
+	assert_true(!capped || MANY(0, RETAIN, .retain.cap = 1000) == 0);
 	many_fill(0, other, to_the_end ? 0 : 3, 10);
 	several_pass(&several, 2 * CLUSTER_IDLE_MS);
 	const char *store = harm_last_store(1);
@@ -314,12 +316,19 @@ static bool is_repaired(struct several *all, void *arg)
 static void damage_that_hides_the_level_does_not_lengthen_the_default_log(void **state)
 {
 	for (int to_the_end = 0; to_the_end < 2; to_the_end++) {
-		hide_the_level(to_the_end);
+		hide_the_level(to_the_end, false);
 		several_await(&several, is_repaired, NULL, "the repair");
 		assert_int_equal(several_append(&several, 1, "next"), 2);
 		several_expect_equal(&several);
 		harm_start_again();
 	}
+}
+
+static void a_member_starts_with_settings_above_the_level_that_it_can_read(void **state)
+{
+	hide_the_level(false, true);
+	several_await(&several, is_repaired, NULL, "the repair");
+	assert_int_equal(many_log(1, SERVICE_DEFAULT_LOG).cap, 1000);
 }
 
 int main(void)
@@ -335,6 +344,7 @@ int main(void)
 		several_test(voters_that_have_all_lost_an_entry_elect_a_leader),
 		several_test(a_lone_member_without_its_end_starts_only_when_told_to),
 		several_test(damage_that_hides_the_level_does_not_lengthen_the_default_log),
+		several_test(a_member_starts_with_settings_above_the_level_that_it_can_read),
 		several_test(a_member_whose_configurations_are_repaired_leads_all_members),
 		several_test(among_others_it_is_on_probation_and_catches_up),
 		several_test(a_member_that_has_lost_its_vote_and_its_log_is_not_the_one_that_it_was),
