@@ -124,10 +124,10 @@ static bool is_intact(const struct cluster *cluster)
 {
 	const struct pass *const pass = &cluster->keys.pass;
 	const struct catalog_row *const row = catalog_row(&cluster->machine.logs, pass->log.id);
-	return pass_may_run(cluster) && cluster->term == pass->term && row != NULL &&
-	       row->log.compact && row->log.expire_keys == pass->log.expire_keys &&
-	       row->log.first_offset == pass->log.first_offset && row->log.retain_bytes == pass->log.retain_bytes &&
-	       row->log.retain_ns == pass->log.retain_ns && row->log.whole_parts == pass->log.whole_parts &&
+	return pass_may_run(cluster) && cluster->term == pass->term && row != NULL && row->log.compact &&
+	       row->log.expire_keys == pass->log.expire_keys && row->log.first_offset == pass->log.first_offset &&
+	       row->log.retain_bytes == pass->log.retain_bytes && row->log.retain_ns == pass->log.retain_ns &&
+	       row->log.whole_parts == pass->log.whole_parts &&
 	       (!row->log.whole_parts || row->log.cap == pass->log.cap);
 }
 

@@ -30,7 +30,7 @@ struct log_frame;
 #define PASS_STEP_SIZE (512U << 10)  /* bytes of copies from which on a step ends */
 #define PASS_TOMBSTONE_S 86400U
 #define PASS_ROOM_MS 30000U /* for which it waits for room on the disk, before other logs get their turn */
-#else /* A simulation (mutant.h) has seconds, and few records. */
+#else                       /* A simulation (mutant.h) has seconds, and few records. */
 #define PASS_STEP_SIZE 256U
 #define PASS_TOMBSTONE_S 1U
 #define PASS_ROOM_MS 1000U

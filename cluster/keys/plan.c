@@ -241,8 +241,8 @@ static int consider(struct cluster *cluster, const struct service_log *log, stru
 static bool disk_is_full(const struct cluster *cluster)
 {
 	const uint32_t size = MIN(LOG_RECORD_SIZE_MAX, cluster->retention.reclaim.segment_size / 2);
-	return members_full(cluster) || (machine_voters(&cluster->machine.members) == 1 &&
-	                                 !room_for_records(cluster, size));
+	return members_full(cluster) ||
+	       (machine_voters(&cluster->machine.members) == 1 && !room_for_records(cluster, size));
 }
 
 /* What a pass should free. False if the log accepts appends. */

@@ -160,7 +160,7 @@ int command_trim(struct cluster *cluster, struct control *control, const struct 
 		return 0;
 	control->type = CONTROL_TRIM_LOG;
 	int rc = found ? 0 : border_find_position(cluster, control, log);
-	if (rc == 0)
+	if (rc == 0 && control->position < log->stream_end) /* else no byte is left to send twice */
 		rc = border_round(cluster, control, log);
 	/* If no whole part can go, the kept records before the first one still do. */
 	return rc == 0 && control->offset > service_log_start(log) ? command_propose(cluster, control) : rc;

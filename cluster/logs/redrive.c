@@ -189,8 +189,8 @@ static int handle_range(struct sweep *sweep, const struct service_read *read)
 	uint32_t position = 0;
 	int rc = 0;
 	while (rc == 0 && sweep->counts[PASSED] < REDRIVE_PASSED_MAX && sweep->counts[SENT] < REDRIVE_SENT_MAX &&
-	       sweep->counts[OUTDATED] < REDRIVE_OUTDATED_MAX &&
-	       service_read_next(read, &position, &record, &value) && record.offset < sweep->control->end) {
+	       sweep->counts[OUTDATED] < REDRIVE_OUTDATED_MAX && service_read_next(read, &position, &record, &value) &&
+	       record.offset < sweep->control->end) {
 		rc = handle(sweep, &record, value);
 		sweep->counts[PASSED] += rc == 0;
 	}

@@ -19,8 +19,8 @@ struct cluster;
 #define REDRIVE_READ_SIZE (1u << 20) /* bytes that it reads, about */
 #define REDRIVE_PASSED_MAX 2048u     /* records that it looks at */
 #define REDRIVE_SENT_MAX 256u        /* letters that it sends */
-#define REDRIVE_KEYS_MAX 64U          /* records that it looks at, for a compacted log */
-#define REDRIVE_OUTDATED_MAX 15U      /* letters that it leaves as outdated: the answer has four bits for them */
+#define REDRIVE_KEYS_MAX 64U         /* records that it looks at, for a compacted log */
+#define REDRIVE_OUTDATED_MAX 15U     /* letters that it leaves as outdated: the answer has four bits for them */
 /* A redrive begins no new mark once all readers have so many, so that it never takes the marks that workers need. */
 #define REDRIVE_MARKS_MAX (MARKS_SHARED_MAX / 2)
 

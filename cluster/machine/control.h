@@ -30,7 +30,8 @@ enum control_type {
 	CONTROL_MARKS = 19,   /* value has rows of CONTROL_MARK_SIZE bytes */
 	CONTROL_HOLDERS = 20, /* a question to the leader, and never an entry */
 	/* For consumer groups (machine/commits.h). */
-	CONTROL_COMMITS = 21, /* key is the name of new readers, or empty; value has rows of CONTROL_COMMIT_SIZE bytes */
+	CONTROL_COMMITS =
+		21, /* key is the name of new readers, or empty; value has rows of CONTROL_COMMIT_SIZE bytes */
 	CONTROL_PRODUCER = 24, /* issues a producer's id (machine/producers.h) */
 	/* For work queues at SERVICE_JOBS_LEVEL. */
 	CONTROL_OUTCOMES = 25, /* as CONTROL_MARKS, with pauses: rows of CONTROL_OUTCOME_SIZE bytes */

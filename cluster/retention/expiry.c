@@ -73,7 +73,7 @@ static void take(struct cluster *cluster, int status)
 	const enum verdict verdict = status == 0 ? judge(cluster, read->record.entry, read->record.time_ns, limit_ns)
 	                                         : WRONG;
 	const uint64_t overdue_ns = PART_AGE_FACTOR * service_part_span_ns(&expiry->log);
-	if (verdict == PAST && overdue_ns != 0 &&
+	if (verdict == PAST && overdue_ns != 0 && read->record.size > 0 &&
 	    judge(cluster, read->record.entry, read->record.time_ns, overdue_ns) == PAST)
 		expiry->overdue = true;
 	if (verdict == FRESH)
@@ -199,7 +199,8 @@ static void propose(struct cluster *cluster)
 	const bool urgent = expiry->read.kind == LOG_READ_LOCATE
 	                            ? border_is_beyond_cap(&row->log) && !MUTANT(PART_BLOCKS_WRITERS)
 	                            : found && expiry->overdue;
-	if (rc == 0 && urgent && row->log.first_offset == expiry->log.first_offset && exact.offset > row->log.first_offset)
+	if (rc == 0 && urgent && row->log.first_offset == expiry->log.first_offset &&
+	    exact.offset > row->log.first_offset)
 		rc = cut_part(cluster, &exact, &row->log, found);
 	check_proposed(cluster, rc);
 }

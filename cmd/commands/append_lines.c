@@ -32,7 +32,7 @@ struct lines {
 	struct input *input;
 	uint64_t expected; /* offset of the next batch; SERVICE_ANYWHERE: any */
 	bool json;
-	bool cuts; /* long lines into several records */
+	bool cuts;                                   /* long lines into several records */
 	const struct service_attributes *attributes; /* of every line; NULL: none */
 	struct service_builder builder;              /* the batch, unless it is of plain lines */
 	struct clog_error *err;

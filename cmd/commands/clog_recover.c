@@ -8,8 +8,8 @@
 #include "cmd/tool/output.h"
 #include "cmd/tool/syntax.h"
 #include "log/log.h"
-#include "service/service.h"
 #include "service/keys.h"
+#include "service/service.h"
 
 #include <errno.h>
 #include <inttypes.h>

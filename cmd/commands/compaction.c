@@ -66,7 +66,8 @@ static void name_obstacles(struct remote *remote, uint64_t last)
 		any = true;
 	}
 	if (log.whole_parts)
-		fprintf(stderr, "clog: the log drops only whole parts; clog --log %s retain --whole-parts no lifts that\n",
+		fprintf(stderr,
+		        "clog: the log drops only whole parts; clog --log %s retain --whole-parts no lifts that\n",
 		        log.name);
 	else if (!any)
 		fprintf(stderr, "clog: a reader has held compaction up at offset %" PRIu64 "\n", log.first_offset);

@@ -179,6 +179,8 @@ static bool fill(struct sim *sim)
 {
 	struct trial_space *space = &sim->trial.space;
 	struct node *node = trial_any_member(sim);
+	for (unsigned i = 0; node == NULL && i < sim->node_count; i++) /* most members may be spares */
+		node = trial_any_member(sim);
 	/* A command from the time of trouble may come late. */
 	if (!set_retention(sim) || node == NULL || (space->append != NULL && space->append->fate == CHECK_PENDING))
 		return false;

@@ -79,12 +79,31 @@ static void a_cap_below_a_part_stops_no_writer(void **state)
 	}
 }
 
+/* Removals have no bytes, so they end no part and make none overdue. */
+static void removals_expire_unless_a_value_shares_their_part(void **state)
+{
+	found();
+	assert_int_equal(MANY(0, EXPIRE_KEYS, .log = keyed_log, .on = true), 0);
+	keyed_put(0, "a", NULL);
+	keyed_put(0, "b", NULL);
+	assert_int_equal(MANY(0, TRIM, .log = keyed_log, .offset = 1), 0);
+	assert_int_equal(first(), 1);
+	several_pass(&several, 60000);
+	keyed_put(0, "c", "1");
+	assert_int_equal(MANY(0, RETAIN, .log = keyed_log, .retain.time_ns = UINT64_C(5000000000)), 0);
+	several_pass(&several, 3000);
+	assert_int_equal(first(), 1);
+	several_pass(&several, 10000);
+	assert_int_equal(first(), 3);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		several_test(every_step_of_a_pass_stops_where_a_part_begins),
 		several_test(a_retention_compacts_no_piece_of_a_part),
 		several_test(a_trim_within_the_first_part_drops_the_kept_records),
+		several_test(removals_expire_unless_a_value_shares_their_part),
 		several_test(a_cap_below_a_part_stops_no_writer),
 	};
 	member_hush();

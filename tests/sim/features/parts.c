@@ -39,7 +39,8 @@ uint64_t parts_floor(const struct check_log *log, uint64_t offset)
 
 void parts_check_cut(struct sim *sim, const struct check_log *log, uint64_t offset, bool by_pass)
 {
-	if (!check_has_flag(log, SERVICE_WHOLE_PARTS) || offset <= log->first_offset || offset >= log->next_offset)
+	if (!check_has_flag(log, SERVICE_WHOLE_PARTS) || offset <= log->first_offset ||
+	    check_position(log, offset) == log->stream_size)
 		return;
 	if (begins_part(log, offset)) {
 		sim->counts.events[by_pass ? SIM_PART_COMPACTED : SIM_PART_TRIMMED]++;

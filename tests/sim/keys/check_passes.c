@@ -171,7 +171,8 @@ static void take_log_step(struct sim *sim, struct check_log *log, uint64_t cut, 
 	check_places_follow(sim, id, cut, true);
 	for (uint64_t at = first; at < cut; at++)
 		check_dropped(sim, log, at, false);
-	if (cut + 1 == log->next_offset && log->records[cut].key != 0 && !log->whole_parts_asked && has_older_alive(log, cut))
+	if (cut + 1 == log->next_offset && log->records[cut].key != 0 && !log->whole_parts_asked &&
+	    has_older_alive(log, cut))
 		world_break(&sim->world, "a pass of log %u keeps a value that the last record has replaced", id);
 	sim->counts.events[SIM_COMPACTED]++;
 }
@@ -214,7 +215,8 @@ static void take_flag(struct sim *sim, const struct control *control)
 	else if (control->flag == service_command_row(SERVICE_COMPACT)->bit)
 		log->era.compact = control->on;
 	if (spared && !log->era.compact && (log->retain_bytes != 0 || log->retain_ns != 0))
-		world_break(&sim->world, "turning compact off leaves the keys of log %u to its retention", control->log);
+		world_break(&sim->world, "turning compact off leaves the keys of log %u to its retention",
+		            control->log);
 	keys_new_era(sim, log);
 }
 

@@ -32,7 +32,9 @@ static uint32_t any_compacted(struct sim *sim)
 void keys_dress(struct check_append *append)
 {
 	struct sim *sim = append->sim;
-	if (sim->keys.count == 0)
+	/* With a member away the level cannot rise, and appends after the trouble must succeed. */
+	if (sim->keys.count == 0 ||
+	    (sim->schedule.calm && !sim->trial.begun && catalog_level(&sim->check.machine.logs) < SERVICE_KEYS_LEVEL))
 		return;
 	if (sim->trial.space.filling && append->log == sim->trial.space.log)
 		append->key_count = sim->trial.space.way == TRIAL_BY_PASS ? 2 : 0;

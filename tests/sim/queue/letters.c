@@ -103,8 +103,9 @@ static bool keeps_value(const struct check_log *log, const struct check_record *
 	if (version == SERVICE_VERSION_NONE || record->null)
 		return version == SERVICE_VERSION_NONE && record->null;
 	const struct check_record *old = &log->records[version];
-	return keys_same((struct service_bytes){old->bytes, old->size - service_attributes_newline(old->attributes)},
-	                 (struct service_bytes){record->bytes, record->size - service_attributes_newline(record->attributes)});
+	return keys_same(
+		(struct service_bytes){old->bytes, old->size - service_attributes_newline(old->attributes)},
+		(struct service_bytes){record->bytes, record->size - service_attributes_newline(record->attributes)});
 }
 
 /* A change of a key may have taken a letter's headers along. */
