@@ -118,7 +118,7 @@ int service_change_merge(struct service *service, struct service_command *comman
 
 /* ---- Warning ---- */
 
-const char *service_change_warning(struct service *service, const struct service_command *command)
+static const char *warning_of_keys(struct service *service, const struct service_command *command)
 {
 	const bool switches = command->kind == SERVICE_COMPACT;
 	const bool limits = command->kind == SERVICE_RETAIN || (command->kind == SERVICE_EXPIRE_KEYS && command->on);
@@ -135,6 +135,25 @@ const char *service_change_warning(struct service *service, const struct service
 		                           : NULL;
 	return switches || log.kept_count > 0 ? "without compact the retention drops the current values of keys, too"
 	                                      : NULL;
+}
+
+/* A retention keeps whole records, and at least its bytes. */
+static bool may_stay_at_cap(const struct service_log *log)
+{
+	return log->cap != 0 && log->retain_bytes != 0 && log->retain_ns == 0 && !log->compact &&
+	       (log->cap <= log->retain_bytes || log->cap - log->retain_bytes < SERVICE_RECORD_SIZE_MAX);
+}
+
+const char *service_change_warning(struct service *service, const struct service_command *command)
+{
+	const char *const warning = warning_of_keys(service, command);
+	struct service_log log;
+	if (warning == NULL && command->kind == SERVICE_RETAIN && service_log(service, command->log, &log) == 0 &&
+	    may_stay_at_cap(&log))
+		return "the retention may keep the log at its cap, and appends then fail until you trim it. Set the "
+		       "cap "
+		       "at least 1 MiB above bytes=";
+	return warning;
 }
 
 /* ---- Refusing ---- */

@@ -63,7 +63,7 @@ unsigned service_retention_exposed(const struct service_log *log);
 /* The same merge for a command's arguments, with the settings as this service knows them. 0 for other kinds. */
 int service_change_merge(struct service *service, struct service_command *command);
 
-/* What the author of a command that has succeeded should know about its log's retention and keys; else NULL. Static. */
+/* What the author of a command that has succeeded should know about its log's retention; else NULL. Static. */
 const char *service_change_warning(struct service *service, const struct service_command *command);
 
 /* Whether retention by age would drop a reader's records before their delay is over. The leader refuses any change of

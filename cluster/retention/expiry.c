@@ -7,7 +7,7 @@
 #include <errno.h>
 
 #define SEARCHES_MAX 256u    /* in one look */
-#define SIZE_SLACK 8u        /* a log is trimmed to its limit when it has an eighth more */
+#define SIZE_SLACK 8u        /* a log is trimmed to its limit at an eighth more, or at its cap */
 #define STEP_MS_MIN 1000u    /* between two searches by age there is a sixteenth of the limit, but at least this */
 #define STEP_MS_MAX 3600000u /* and at most this */
 #define PART_AGE_FACTOR 4u   /* under whole_parts a part is cut when it has a record of so many times the limit */
@@ -90,7 +90,7 @@ static void take(struct cluster *cluster, int status)
 static bool has_grown(const struct service_log *log)
 {
 	const uint64_t size = log->stream_end - log->stream_begin, limit = log->retain_bytes;
-	return limit > 0 && size > limit && size - limit > limit / SIZE_SLACK;
+	return limit > 0 && size > limit && (size - limit > limit / SIZE_SLACK || (log->cap != 0 && size >= log->cap));
 }
 
 /* Begins the search of a log, if one is due. By age it looks at the first record first: nothing is past while that one

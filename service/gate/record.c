@@ -102,6 +102,6 @@ void gate_record(const struct gate_caller *caller, const struct service_command 
 		warn_of_partition(caller, file);
 	const char *const warning = status == 0 ? service_change_warning(caller->service, command) : NULL;
 	if (warning != NULL)
-		observe_event(OBSERVE_WARNING, "retention_meets_keys", OBSERVE_TEXT("log", caller->log),
+		observe_event(OBSERVE_WARNING, "retention_warning", OBSERVE_TEXT("log", caller->log),
 		              OBSERVE_TEXT("reason", warning));
 }

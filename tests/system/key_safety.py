@@ -62,7 +62,7 @@ class Retention(KeysTest):
             self.assertEqual(self.said("--log cfg retain --bytes 1 --age 1s --cap 1000000"), "")
             switch_off()
             self.assertEqual(self.limits(), {"bytes": 0, "seconds": 0, "cap": 1000000})
-            self.assert_told(self.member, 'event=retention_meets_keys log=cfg reason="' + LIFTED, count)
+            self.assert_told(self.member, 'event=retention_warning log=cfg reason="' + LIFTED, count)
             self.assertEqual(self.said("--log cfg retain --compact yes"), "")
             self.assertEqual(self.cfg("key", "get", "steady"), b"value")
 
@@ -74,7 +74,7 @@ class Retention(KeysTest):
                              ("--expire-keys no", False)):
             self.assertEqual(EXPOSED in self.said("--log cfg retain " + words), warns, words)
             self.assertNotEqual(self.limits()["seconds"], 0)
-        self.assert_told(self.member, "event=retention_meets_keys", 5)
+        self.assert_told(self.member, "event=retention_warning", 5)
         self.assertIn(EXPOSED, self.said("topic retain cfg --expire-keys yes"))
 
     def test_the_policy_delete_keeps_kafkas_meaning(self):

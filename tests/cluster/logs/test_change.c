@@ -133,6 +133,19 @@ static unsigned uncompact(unsigned kept)
 	return off.command.lifted;
 }
 
+static void a_cap_just_above_the_retention_warns_and_stops_no_trim(void **state)
+{
+	const struct service_command retain = {.kind = SERVICE_RETAIN, .retain = {.bytes = 10000, .cap = 11000}};
+	several_found(&several, 1);
+	assert_int_equal(many_command(0, retain), 0);
+	assert_non_null(strstr(service_change_warning(many_service(0), &retain), "at its cap"));
+	many_fill(0, SERVICE_DEFAULT_LOG, 11, 1000);
+	several_pass(&several, 2000);
+	assert_int_equal(many_log(0, SERVICE_DEFAULT_LOG).first_offset, 1);
+	assert_int_equal(MANY(0, RETAIN, .retain = {.bytes = 10000, .cap = 10000 + (1 << 20)}), 0);
+	assert_null(service_change_warning(many_service(0), &retain));
+}
+
 static void turning_compact_off_lifts_only_a_retention_that_has_spared_keys(void **state)
 {
 	jobs_found(3, 2);
@@ -157,6 +170,7 @@ int main(void)
 		several_test(attempts_are_refused_if_the_dead_letter_log_was_lifted_meanwhile),
 		several_test(under_an_old_leader_the_member_merges),
 		several_test(retention_cannot_overtake_a_delay_whichever_is_set_first),
+		several_test(a_cap_just_above_the_retention_warns_and_stops_no_trim),
 		several_test(turning_compact_off_lifts_only_a_retention_that_has_spared_keys),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
