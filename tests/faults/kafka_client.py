@@ -30,6 +30,12 @@ MEMBERSHIP_S = 60  # at most, until a consumer leaves and joins again
 PASSING = (KafkaError._TIMED_OUT, KafkaError._TIMED_OUT_QUEUE, KafkaError._TRANSPORT, KafkaError.NOT_COORDINATOR)
 
 
+def connection_settings(brokers, tls):
+    return {"bootstrap.servers": brokers, "security.protocol": "ssl", "ssl.ca.location": f"{tls}/ca.pem",
+            "ssl.certificate.location": f"{tls}/cert.pem", "ssl.key.location": f"{tls}/key.pem",
+            "reconnect.backoff.max.ms": 500, "log_level": 2}
+
+
 class Client:
     """Its settings, its history, its dice."""
 
@@ -37,9 +43,7 @@ class Client:
         self.client, self.stop = int(client), stop
         self.dice = random.Random(f"{seed} kafka {client}")
         self.history = open(history, "w", encoding="utf-8", buffering=1)
-        self.settings = {"bootstrap.servers": brokers, "security.protocol": "ssl", "ssl.ca.location": f"{tls}/ca.pem",
-                         "ssl.certificate.location": f"{tls}/cert.pem", "ssl.key.location": f"{tls}/key.pem",
-                         "reconnect.backoff.max.ms": 500, "error_cb": self.on_error, "log_level": 2}
+        self.settings = {**connection_settings(brokers, tls), "error_cb": self.on_error}
         self.positions = {}  # partition -> the next offset, where that is not committed yet
 
     def note(self, kind, *words):

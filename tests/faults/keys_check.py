@@ -12,11 +12,14 @@ and keeps every state that some legal order of them can have reached. It is exac
   right before an operation that is illegal without it. That loses no order, because a ghost can always come later.
 
 Versions are offsets, so the order must also be that of the versions, as far as anybody has learnt them.
+
+Where keys expire, a value may also vanish, at any time from its expiry on.
 """
 
 import collections
 import glob
 import json
+import math
 import sys
 from typing import NamedTuple
 
@@ -53,8 +56,9 @@ class State(NamedTuple):
 class Search:
     """For one key."""
 
-    def __init__(self, versions):
+    def __init__(self, versions, expiries):
         self.versions = versions  # value -> version
+        self.expiries = expiries
         self.states = {State()}
         self.running = set()
         self.ghosts = collections.defaultdict(list)  # (value, condition) -> those that have started, which are alike
@@ -69,12 +73,19 @@ class Search:
             return one.value == value
         return self.holds(one.condition, value) == (one.outcome == "ok")
 
+    def allows_expired(self, one, value):
+        return self.expiries.get(value, math.inf) <= one.end and self.allows(one, None)
+
     def prepared(self, state, one):
-        """The states in which an operation is legal: this one, or what a ghost makes of it."""
+        """The states in which an operation is legal: this one, or what expiry or a ghost makes of it."""
         if self.allows(one, state.value):
             yield state
             return
+        if self.allows_expired(one, state.value):
+            yield state._replace(value=None)
+            return
         for (value, condition), alike in self.ghosts.items():
+            value = None if self.allows_expired(one, value) else value
             if self.holds(condition, state.value) and self.allows(one, value):
                 if ghost := next((ghost for ghost in alike if ghost not in state.ghosts), None):
                     yield state._replace(value=value, ghosts=state.ghosts | {ghost})
@@ -119,8 +130,9 @@ def events(operations):
 class Checker:
     """One run."""
 
-    def __init__(self, operations):
+    def __init__(self, operations, expiries=None):
         self.operations = operations
+        self.expiries = expiries or {}  # value, or UNSEEN -> the earliest time at which it may expire
         self.complaints = collections.defaultdict(list)
         self.versions = {}
         self.late_count = 0  # of puts that happened although their outcome was unknown
@@ -160,7 +172,7 @@ class Checker:
                 self.complaints["order"].append(f"{one} started after version {highest} was known")
 
     def check_key(self, operations):
-        search = Search(self.versions)
+        search = Search(self.versions, self.expiries)
         for is_end, one in events(operations):
             if not is_end:
                 search.start(one)

@@ -10,6 +10,7 @@ FOLDER/cuts gets a line for each pass, and FOLDER/surprises one for each error t
 
 import contextlib
 import errno
+import functools
 import glob
 import http.client
 import itertools
@@ -39,13 +40,20 @@ def failure(code):
     return OSError(code, os.strerror(code))
 
 
+@functools.cache
+def tls_context(tls):
+    context = ssl.create_default_context(cafile=f"{tls}/ca.pem")
+    context.load_cert_chain(f"{tls}/cert.pem", f"{tls}/key.pem")
+    return context
+
+
 class Mount:
     """A way to the keys. Its methods raise OSError, or give the version if they learn it; get adds the value."""
 
     removals = (SOME,)  # the conditions that it has for them
 
-    def __init__(self, place, _):
-        self.path = f"{place}/{LOG}/keys"
+    def __init__(self, place, _, log):
+        self.path = f"{place}/{log}/keys"
 
     @contextlib.contextmanager
     def folder(self):
@@ -85,20 +93,14 @@ class Http:
     removals = (ANY, SOME, KNOWN)
     tags = {}  # version -> ETag, of all members
 
-    def __init__(self, place, tls):
-        context = ssl.create_default_context(cafile=f"{tls}/ca.pem")
-        context.load_cert_chain(f"{tls}/cert.pem", f"{tls}/key.pem")
-        self.connection = http.client.HTTPSConnection(place, timeout=CALL_S, context=context)
-        self.close = self.connection.close
+    def __init__(self, place, tls, log):
+        self.connection = http.client.HTTPSConnection(place, timeout=CALL_S, context=tls_context(tls))
+        self.log, self.close = log, self.connection.close
 
-    def call(self, method, path, condition=ANY, body=None):
-        headers = {"Accept": "application/octet-stream"}
-        if body:
-            headers["Content-Type"] = "application/octet-stream"
-        if condition != ANY:
-            headers["If-None-Match" if condition == NONE else "If-Match"] = self.tags.get(condition, "*")
+    def request(self, method, path, body, headers):
+        """Gives the answer and its body. The path lies below the log's, unless it begins with a slash."""
         try:
-            self.connection.request(method, f"/v1/logs/{LOG}/{path}", body, headers)
+            self.connection.request(method, os.path.join("/v1/logs", self.log, path).rstrip("/"), body, headers)
             answer = self.connection.getresponse()
             body = answer.read()
         except ConnectionRefusedError:
@@ -107,6 +109,15 @@ class Http:
             raise failure(errno.ECONNABORTED) from None
         if answer.status >= 300:
             raise OSError(getattr(errno, json.loads(body)["error"]["code"]), body)
+        return answer, body
+
+    def call(self, method, path, condition=ANY, body=None):
+        headers = {"Accept": "application/octet-stream"}
+        if body:
+            headers["Content-Type"] = "application/octet-stream"
+        if condition != ANY:
+            headers["If-None-Match" if condition == NONE else "If-Match"] = self.tags.get(condition, "*")
+        answer, body = self.request(method, path, body, headers)
         version = int(answer.getheader("Clog-Offset", -1))
         self.tags[version] = answer.getheader("ETag")
         return version, body
@@ -124,15 +135,15 @@ class Http:
 class Grpc:
     removals = (ANY, SOME, KNOWN)
 
-    def __init__(self, place, tls):
+    def __init__(self, place, tls, log):
         import stubs  # which takes a second, and only this kind needs
         self.stubs, self.client = stubs, stubs.Client(place, tls)
-        self.close = self.client.channel.close
+        self.log, self.close = log, self.client.channel.close
 
     def call(self, method, key, condition=ANY, **fields):
         if condition != ANY:
             fields["condition"] = {"exists": condition == SOME} if condition in (SOME, NONE) else {"version": condition}
-        request = getattr(self.stubs.log_pb2, f"{method}Request")(log=LOG, key=key.encode(), **fields)
+        request = getattr(self.stubs.log_pb2, f"{method}Request")(log=self.log, key=key.encode(), **fields)
         try:
             return getattr(self.client.log, method)(request, timeout=CALL_S)
         except self.stubs.grpc.RpcError as error:
@@ -154,6 +165,8 @@ WAYS = {"mount": Mount, "elsewhere": Mount, "audit": Mount, "http": Http, "passe
 
 
 class Client:
+    log, refusals = LOG, REFUSED
+
     def __init__(self, kind, folder, client, seed, tls):
         self.kind, self.folder, self.client, self.tls = kind, folder, int(client), tls
         self.dice = random.Random(f"{seed} keys {client}")
@@ -173,7 +186,7 @@ class Client:
     def move(self, place):
         if self.way:
             self.way.close()
-        self.place, self.way = place, WAYS[self.kind](place, self.tls)
+        self.place, self.way = place, WAYS[self.kind](place, self.tls, self.log)
 
     def size(self):
         roll = self.dice.random()
@@ -181,17 +194,20 @@ class Client:
             return records.SIZE_MAX
         return self.dice.randrange(records.SIZE_MIN, 50_000 if roll < 0.05 else 400)
 
-    def do(self, action, key, condition=ANY):
+    def value(self):
+        return records.payload(self.client, next(self.numbers), 0, self.size())
+
+    def do(self, action, key, condition=ANY, data=None):
         """Makes one operation, and notes and gives it."""
-        data = records.payload(self.client, next(self.numbers), 0, self.size()) if action == "put" else None
+        data = data or self.value() if action == "put" else None
         arguments = {"get": (), "put": (condition, data), "remove": (condition,)}[action]
         start, outcome, version = time.monotonic_ns(), "ok", None
         try:
             answer = getattr(self.way, action)(key, *arguments)
             version, data = answer if action == "get" else (answer, data)
         except OSError as error:
-            if error.errno in REFUSED + UNKNOWN:
-                outcome = "refused" if error.errno in REFUSED else "unknown"
+            if error.errno in self.refusals + UNKNOWN:
+                outcome = "refused" if error.errno in self.refusals else "unknown"
             elif error.errno in (errno.EEXIST, errno.ENOENT) and condition != ANY:
                 outcome = "mismatch"
             elif (action, error.errno) != ("get", errno.ENOENT):

@@ -1,7 +1,7 @@
 """A machine for a member: a network namespace on the test's bridge, a small disk on a loop image, and a clogd.
 
-Everything lies in the mount, network and process namespaces of the test's own (run.py), which the kernel takes down with
-it. The harness's process never touches a mount of a log: it asks by children, with a time to give up.
+Everything lies in the mount, network and process namespaces of the test's own (harness.py), which the kernel takes down
+with it. The harness's process never touches a mount of a log: it asks by children, with a time to give up.
 """
 
 import fcntl
@@ -79,6 +79,7 @@ class Machine:
         self.clogd, self.clog, self.authority = programs
         self.port = PORT
         self.kafka = kafka    # whether it serves Kafka's clients
+        self.options = []     # more for clogd
         self.seeds = ()       # machines to join at; kept for later starts, as a configuration file would
         self.clock = None     # a file that says how far its clock is off
         self.process = None
@@ -136,7 +137,7 @@ class Machine:
         command = ["nsenter", f"--net=/run/netns/{self.name}", *clock, self.clogd, "--data", self.data, "--mount",
                    self.mount, "--name", self.name, "--peer", f"{self.address}:{self.port}", "--tls",
                    f"{self.folder}/tls", "--grpc", f"{self.address}:{GRPC_PORT}", "--http",
-                   f"{self.address}:{HTTP_PORT}"]
+                   f"{self.address}:{HTTP_PORT}", *self.options]
         if self.kafka:
             command += ["--kafka", f"{self.address}:{KAFKA_PORT}"]
         if self.seeds:

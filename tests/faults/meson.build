@@ -6,8 +6,17 @@ test('check', python, args: ['-B', files('test_check.py')], suite: 'faults')
 test('kafka_check', python, args: ['-B', files('test_kafka_check.py')], suite: 'faults')
 test('delivery_check', python, args: ['-B', files('test_delivery_check.py')], suite: 'faults')
 test('keys_check', python, args: ['-B', files('test_keys_check.py')], suite: 'faults')
+test('mixed_check', python, args: ['-B', files('test_mixed_check.py')], suite: 'faults')
 faults_run = ['-B', files('run.py'), meson.project_build_root(), '--trim']
 test('faults', python, args: [faults_run, '--faults', 'outrun,kill_leader,divide,cut_all_power'], suite: ['faults', 'long'],
   priority: 2, timeout: 400, depends: [clogd, clog, dump_log])
 test('faults_all', python, args: [faults_run, '--kafka'], suite: ['faults', 'slow'], priority: 2, timeout: 800,
   depends: [clogd, clog, dump_log])
+mixed_run = ['-B', files('mixed.py'), meson.project_build_root()]
+test('faults_mixed', python, args: [mixed_run, '--faults', 'kill_leader',
+    '--only', 'compact,dead_letter,redrive,passes,log_backup,recreate',
+    '--only', 'compact,age,whole_parts,keep,passes,shipper,partitions,compact_off',
+    '--only', 'bytes,in_flight,retry,pause,group,backup,long_lines'],
+  suite: ['faults', 'long'], priority: 2, timeout: 400, depends: [clogd, clog])
+test('faults_pairs', python, args: [mixed_run, '--pairs', '--shrink'], suite: ['faults', 'slow'], priority: 2,
+  timeout: 1800, depends: [clogd, clog])

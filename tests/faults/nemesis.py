@@ -234,9 +234,9 @@ FAULTS = {"kill": kill_any, "kill_leader": kill_leader, "kill_all": kill_all, "p
 def schedule(options):
     """Yields the kinds of faults: each of them once in a round, in an order that only the seed decides. There is one
     round, unless the options give a time."""
-    kinds = options.faults.split(",") if options.faults else list(FAULTS)
+    kinds = list(options.faults)
     dice, begin = random.Random(options.seed), time.monotonic()
-    while True:
+    while kinds:
         dice.shuffle(kinds)
         # First, so that all other faults meet members with archives.
         for kind in sorted(kinds, key=lambda kind: kind != "outrun"):
@@ -252,12 +252,9 @@ def trouble(harness):
     counts = collections.Counter()
     for kind in schedule(harness.options):
         wait(harness.dice.uniform(0.5, 2))
-        harness.threads.before_fault()
+        harness.before_fault(kind)
         harness.say(kind)
-        FAULTS[kind](harness)
+        harness.faults[kind](harness)
         counts[kind] += 1
-        harness.keys.follow_members()
-        # Otherwise the next fault might free a client that is stuck.
-        if harness.kafka and harness.dice.random() < 0.5:
-            harness.kafka.await_progress()
+        harness.after_fault()
     return counts

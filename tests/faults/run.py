@@ -9,16 +9,9 @@ of consumer works on a third log (delivery_load.py), and every interface on the 
 Programs with threads use every kind of file (threads_load.py). With --kafka, Kafka's producers and a consumer group
 work, too (kafka_load.py). With --compress, compression is on, and segments are so small that most records end up in
 compressed packs.
-
-It runs itself in mount, network and process namespaces of its own: whatever becomes of it, the kernel ends its processes
-and takes down its mounts, loops and networks.
 """
 
-import argparse
 import os
-import random
-import shutil
-import signal
 import statistics
 import subprocess
 import sys
@@ -27,13 +20,14 @@ import time
 import check
 import delivery_load
 import freshness
+import harness
 import kafka_load
 import keys_load
 import nemesis
 import operations
 import stores
 import threads_load
-from machine import GRPC_PORT, Elsewhere, Machine, ask, run, until
+from machine import GRPC_PORT, Elsewhere, ask, until
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 KINDS = ("append", "open", "lines", "at", "read", "probe", "tail")
@@ -42,54 +36,24 @@ ELSEWHERE_KINDS = ("append", "lines", "at", "read", "probe")  # at a mount that 
 QUIET_KINDS = ("append", "lines", "at", "read", "tail", "probe", "probe")  # of the log "quiet", which is never trimmed
 LIGHT_KINDS = ("append", "probe", "trim", "produce")  # all that --light starts of the kinds above
 WRITERS = ("append", "open", "lines", "session", "produce")
-DISK_SIZE = 1 << 30
 HEAL_S = 120
-SPACE = "/mnt"  # a disk in memory goes there, in the test's own namespace
 
 
-class Harness:
+class Harness(harness.Harness):
     """The cluster and its clients."""
 
     def __init__(self, options):
-        self.options = options
-        self.dice = random.Random(options.seed)
-        self.folder = f"{SPACE}/run"
-        self.programs = (f"{options.build}/cmd/clogd", f"{options.build}/cmd/clog", f"{self.folder}/ca")
-        self.machines, self.clients, self.elsewhere = [], [], None
+        super().__init__(options)
         self.stop = f"{self.folder}/stop"
         self.runs = {"log": self.folder, "quiet": f"{self.folder}/quiet"}  # each log is checked by itself
         for folder in self.runs.values():
-            for name in ("", "/history", "/stores"):
-                os.mkdir(folder + name)
+            for name in ("history", "stores"):
+                os.makedirs(f"{folder}/{name}")
         self.delivery = delivery_load.Load(self)
         self.keys = keys_load.Load(self)
         self.threads = threads_load.Load(self)
         self.kafka = kafka_load.Load(self) if options.kafka else None
-        run(self.programs[1], "cert", "init", self.programs[2], "--cluster", "faults")
-        run("ip", "link", "add", "bridge", "type", "bridge")
-        run("ip", "link", "set", "bridge", "up")
-        run("ip", "address", "add", "10.99.0.254/24", "dev", "bridge")
-        run(self.programs[1], "cert", "client", self.programs[2], "app", "--out", f"{self.folder}/app")
-
-    def say(self, text):
-        """With the time since the beginning."""
-        print(f"{time.monotonic() - self.begun:7.2f} {text}", flush=True)
-
-    def wait(self, seconds):
-        """Lets time pass."""
-        nemesis.wait(seconds)
-
-    def members(self):
-        """Machines whose member is, or is meant to be, in the cluster."""
-        return [machine for machine in self.machines if not machine.departed]
-
-    def add_machine(self):
-        """A machine more, whose member joins."""
-        machine = Machine(len(self.machines) + 1, self.folder, self.programs, DISK_SIZE, self.options.kafka)
-        seeds = self.members()
-        self.machines.append(machine)
-        machine.start(seeds)
-        return machine
+        self.results = ["history", "stores", "lives", "quiet", "delivery", "keys", *(["kafka"] if self.kafka else [])]
 
     def chosen(self, kinds):
         """Those of these kinds of clients that this run has."""
@@ -115,27 +79,10 @@ class Harness:
         self.elsewhere = Elsewhere(self.folder, self.programs, addresses)
         self.add_clients(self.elsewhere, ELSEWHERE_KINDS)
 
-    def voters(self):
-        """How many vote by what a member says that can be asked."""
-        for machine in self.members():
-            roles = [machine.ask(f"cluster/{other.name}/role") for other in self.members()]
-            if None not in roles:
-                return roles.count("voter")
-        return 0
-
-    def leader(self):
-        """The machine whose member leads by its own word, or None."""
-        for machine in self.members():
-            if machine.process and not machine.stopped and machine.ask(f"cluster/{machine.name}/state") == "leader":
-                return machine
-        return None
-
     def begin(self):
         """The cluster and its clients, all of which have begun."""
-        self.begun, since = time.monotonic(), time.monotonic_ns()
-        for _ in range(self.options.members):
-            self.add_machine()
-        until(lambda: self.voters() == self.options.members, 120, "all members vote")
+        since = time.monotonic_ns()
+        self.start_members()
         for machine in self.machines:
             self.add_clients(machine)
         for i in range(self.options.writers):
@@ -160,6 +107,15 @@ class Harness:
             self.kafka.begin()
         self.say(f"{self.options.members} members, {len(self.clients)} clients")
 
+    def before_fault(self, kind):
+        self.threads.before_fault()
+
+    def after_fault(self):
+        self.keys.follow_members()
+        # Otherwise the next fault might free a client that is stuck.
+        if self.kafka and self.dice.random() < 0.5:
+            self.kafka.await_progress()
+
     def wanted(self):
         """What acknowledged_since gives when all is well."""
         return ({machine.name for machine in self.members()} | {self.elsewhere.name} |
@@ -179,11 +135,6 @@ class Harness:
             if any(one.status == "ok" and one.start > since for one in done[-50:] if one.kind in operations.WRITES):
                 found.add(machine.name if machine else operations.NETWORK + kind)
         return found
-
-    def agree(self, log):
-        """Whether all members show the same end of a log."""
-        ends = {machine.ask(f"{log}/next") for machine in self.members()}
-        return len(ends) == 1 and None not in ends
 
     def converge(self):
         """Appends succeed at each member, and all show the same log once the clients have stopped."""
@@ -216,8 +167,7 @@ class Harness:
         broken = sum(self.judge(log, folder) for log, folder in self.runs.items())
         broken += self.delivery.judge() + self.keys.judge()
         broken += self.kafka.judge() if self.kafka else 0
-        verify = [self.programs[1], "verify", *(machine.data for machine in self.members())]
-        return broken + (subprocess.run(verify, check=False).returncode != 0)
+        return broken + (not self.verify())
 
     def judge(self, log, folder):
         """The count of promises that were broken in one log."""
@@ -260,86 +210,25 @@ class Harness:
                   f"{statistics.median(times):.0f} ms (p50), {times[min(len(times) - 1, len(times) * 99 // 100)]:.0f} ms "
                   f"(p99), {times[-1]:.0f} ms (most)")
 
-    def go(self):
-        """All of it. Gives the exit status."""
-        self.failovers = []  # (when, the leader's name)
-        status = 1
-        try:
-            self.begin()
-            counts = nemesis.trouble(self)
-            self.say("trouble is over: " + ", ".join(f"{kind} {count}" for kind, count in sorted(counts.items())))
-            self.converge()
-            status = 1 if self.finish() else 0
-        finally:
-            if status != 0:
-                self.tell_all()
-                self.threads.abort()
-            if self.options.keep:
-                self.keep()
-        return status
-
-    def tell_all(self):
-        """What the members said last."""
-        for machine in [*self.machines, *([self.elsewhere] if self.elsewhere else [])]:
-            path = f"{machine.folder}/said"
-            if os.path.exists(path):
-                print(f"---- {machine.name} said:")
-                subprocess.run(["tail", "-n", "40", path], check=False)
-                sys.stdout.flush()
-
-    def keep(self):
-        """Copies what there is for who wants to look."""
-        for machine in self.machines:
-            target = f"{self.options.keep}/{machine.name}"
-            os.makedirs(target, exist_ok=True)
-            shutil.copy(f"{machine.folder}/said", target)
-            subprocess.run(["cp", "-a", machine.data, target], check=False)
-        for name in ("history", "stores", "lives", "quiet", "delivery", "keys", *(["kafka"] if self.kafka else [])):
-            subprocess.run(["cp", "-a", f"{self.folder}/{name}", self.options.keep], check=False)
-
-
-def enter():
-    """Runs this script again, in namespaces of its own, and gives its status."""
-    command = ["unshare", "--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc", sys.executable, "-B",
-               *sys.argv, "--inside"]
-    child = subprocess.Popen(command)
-
-    def end(*_):
-        child.kill()
-
-    signal.signal(signal.SIGTERM, end)
-    signal.signal(signal.SIGINT, end)
-    return child.wait()
+    def abort(self):
+        self.threads.abort()
 
 
 def main():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("build")
-    parser.add_argument("--seconds", type=int, default=0, help="of trouble; without it, each kind of fault comes once")
-    drawn = os.environ.get("CLOG_SEED", random.SystemRandom().getrandbits(31))
-    parser.add_argument("--seed", type=int, default=int(drawn))
-    parser.add_argument("--members", type=int, default=3)
+    parser = harness.parser(__doc__, nemesis.FAULTS)
     parser.add_argument("--writers", type=int, default=0, help="more of them, in turn at the members' mounts")
     parser.add_argument("--light", action="store_true", help="fewer clients of plain logs, for a busy machine")
-    parser.add_argument("--faults", default="")
     parser.add_argument("--trim", action="store_true")
     parser.add_argument("--kafka", action="store_true", help="always with CLOG_SOAK=1")
     parser.add_argument("--compress", action="store_true")
-    parser.add_argument("--keep", type=os.path.abspath)
-    parser.add_argument("--inside", action="store_true", help=argparse.SUPPRESS)
     options = parser.parse_args()
-    options.build = os.path.abspath(options.build)
     if os.environ.get("CLOG_SOAK") == "1":
         options.kafka = True
     if not options.inside:
         print(f"seed {options.seed}", flush=True)
-        sys.argv += ["--seed", str(options.seed)]
-        return enter()
+        return harness.enter([*sys.argv, "--seed", str(options.seed)]).wait()
     if options.compress:
         os.environ["CLOG_TEST_SEGMENT_MIB"] = "2"
-    run("mount", "--make-rprivate", "/")
-    run("mount", "-t", "tmpfs", "run", "/run")
-    run("mount", "-t", "tmpfs", "-o", "size=90%", "space", SPACE)
     return Harness(options).go()
 
 
