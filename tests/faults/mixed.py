@@ -79,10 +79,10 @@ class Harness(harness.Harness):
         for user in self.users:
             user.event(*event)
 
-    def add_ballast(self):
-        """Appends a megabyte that cannot be compressed, and gives the errno or 0."""
+    def add_ballast(self, size=1_000_000):
+        """Appends a record that cannot be compressed, and gives the errno or 0."""
         try:
-            self.users[0].way.call("POST", f"{BALLAST}/records", body=self.dice.randbytes(1_000_000))
+            self.users[0].way.call("POST", f"{BALLAST}/records", body=self.dice.randbytes(size))
         except OSError as error:
             self.users[0].leave()
             return error.errno
@@ -106,10 +106,11 @@ class Harness(harness.Harness):
         """A fault: records fill all disks. Keys can still be removed, since that is how their users make room."""
         users = [user for user in self.users if user.has("compact")]
         for user in users:
-            user.surely("put", "spare")
+            user.do("put", "spare", data=user.value())
         for machine in self.members():
             machine.fill(ROOM_SIZE)
-        until(lambda: self.add_ballast() == errno.ENOSPC, STUCK_S, "the disks are full")
+        for size in (10**power for power in range(6, -1, -1)):
+            until(lambda: self.add_ballast(size) == errno.ENOSPC, STUCK_S, "the disks are full")
         for user in users:
             try:
                 user.insist(lambda: user.do("remove", "spare").outcome == "ok", "a key is removed on a full disk")

@@ -29,6 +29,7 @@ from mixed_user import STUCK_S, WORK, Ended, Stuck, User, name_of
 TURNS, REST_S = 2, 0.5
 KEYS, LAG_MAX = 5, 12  # writers wait for the workers, so that a slow machine builds no backlog
 FILL_COUNT = 8  # values that fill a cap
+PART_COUNT = 17  # values of the largest size that fill a part
 CONSUMERS = ("http_worker", "mount_worker", "shipper", "group")
 
 
@@ -39,7 +40,7 @@ class Role(User):
 
     def __init__(self, name, *arguments):
         super().__init__(*arguments)
-        self.name, self.turns = name, 0
+        self.name, self.turns, self.bulk_count = name, 0, 0
         self.positions = {}  # part -> how much of it is shipped
         self.consumer = self.mounted = None
 
@@ -68,6 +69,14 @@ class Role(User):
         """Its turns together write more than the limits hold, and leave one current value."""
         self.await_room()
         return [self.surely("put", "large", size=CAP_SIZE // FILL_COUNT) for _ in range(FILL_COUNT // TURNS + 1)]
+
+    def play_bulk(self):
+        """Writes past the end of the first part, for a shipper of parts that do not end by age."""
+        while self.bulk_count < PART_COUNT:
+            self.surely("put", "bulk", size=records.SIZE_MAX)
+            self.bulk_count += 1
+            self.pause(REST_S if self.in_trouble() else 0)
+        return self.surely("put", "bulk")
 
     def play_long_lines(self):
         """A shipper's batch. A compacted log refuses it, because a piece of a line would become the key's value."""
@@ -194,6 +203,8 @@ class Team:
         self.chief = Ending(folder, 1, seed, self.failed)
         names = ["writer", "http_worker", "mount_worker", *(["filler"] if self.chief.has("bytes", "cap") else []),
                  *sorted(name for name in effective(self.chief.features) if hasattr(Role, f"play_{name}"))]
+        if self.chief.features & {"whole_parts", "shipper", "age"} == {"whole_parts", "shipper"}:
+            names.append("bulk")
         self.roles = [Role(name, folder, number, seed, self.consumers_end if name in CONSUMERS else self.writers_end)
                       for number, name in enumerate(names, 3)]
         self.roles[0].mounted = User(folder, 2, seed, self.writers_end, "mount")

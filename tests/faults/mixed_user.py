@@ -22,7 +22,7 @@ from wait import Deadline
 
 WORK = "readers/work"
 PASSING = (*REFUSED, *UNKNOWN, errno.EPROTONOSUPPORT)  # the last: a member is away while the level has to rise
-STUCK_S, PAUSE_S = 40, 0.1
+STUCK_S, PAUSE_S, PAUSE_MAX_S = 40, 0.1, 1
 
 
 class Stuck(Exception):
@@ -87,7 +87,7 @@ class User(keys_client.Client):
 
     def insist(self, attempt, what, seconds=STUCK_S):
         """Gives the first true result. The time for it begins when the faults are over."""
-        deadline, last = Deadline(seconds), ""
+        deadline, last, pause_s = Deadline(seconds), "", PAUSE_S / 4
         while not deadline.passed():
             try:
                 if result := attempt():
@@ -97,7 +97,7 @@ class User(keys_client.Client):
                     raise
                 last = f"; the last error was {error}"
                 self.leave()
-            self.pause()
+            self.pause(pause_s := min(1.3 * pause_s, PAUSE_MAX_S))
             if self.in_trouble():
                 deadline = Deadline(seconds)
         raise Stuck(f"waited in vain until {what}{last}")
