@@ -14,11 +14,13 @@ import re
 import subprocess
 import sys
 import threading
+import time
 
 import features
 import harness
 import mixed_check
 import nemesis
+import operators
 from machine import GRPC_PORT, HTTP_PORT, KAFKA_PORT, Elsewhere, run, until
 from mixed_user import STUCK_S, Stuck, User
 
@@ -52,7 +54,7 @@ class Harness(harness.Harness):
     def begin(self):
         self.start_members()
         self.elsewhere = Elsewhere(self.folder, self.programs, ",".join(self.addresses(GRPC_PORT)))
-        self.after_fault()
+        self.follow_members()
         for log, chosen in self.logs.items():
             os.mkdir(f"{self.home}/{log}")
             with open(f"{self.home}/{log}/features", "w", encoding="ascii") as file:
@@ -119,16 +121,22 @@ class Harness(harness.Harness):
                 break
         for machine in self.members():
             machine.empty()
-        self.drop_ballast()
 
     def add_clients(self, *_):
         """A new member gets none of its own."""
 
     def before_fault(self, kind):
-        if kind in ("fill_disk", "overflow"):
-            self.tell_logs("full")
+        self.full_since = kind in ("fill_disk", "overflow") and time.monotonic_ns()
 
     def after_fault(self):
+        self.follow_members()
+        if self.full_since:
+            operators.all_whole(self)
+            self.users[0].insist(lambda: not self.add_ballast(), "the disks have room again")
+            self.drop_ballast()
+            self.tell_logs("full", self.full_since)
+
+    def follow_members(self):
         """Tells the users where the members are now, and to rest longer the more logs there are."""
         with open(f"{self.home}/places.new", "w", encoding="utf-8") as file:
             json.dump({"mount": [one.mount for one in (*self.members(), self.elsewhere)],
@@ -150,6 +158,10 @@ class Harness(harness.Harness):
         """Gives the count of broken promises, and of missing pairs if those are demanded."""
         for server in (self.elsewhere, *self.members()):
             server.stop()
+        said = run("cat", *(f"{machine.folder}/said" for machine in self.machines))
+        for user in self.users:
+            if re.search(rf"event=part_cut .*\b{user.log}\b", said):
+                user.event("part_cut")
         broken, met = not self.verify(), set()
         for log, chosen in self.logs.items():
             checker = mixed_check.load(f"{self.home}/{log}")

@@ -12,13 +12,14 @@ array of a kind, the time in ns, and these fields. A VALUE is a record's name, o
 
     sent START SIZE OUTCOME            an append has ended
     first OFFSET                       the log began there
-    full                               a disk is about to be filled
+    full SINCE                         a disk may have been full from that time until now
     taken OFFSET VALUE ASKED           by a worker, which had asked at that time
     handled OFFSET                     it is about to say ok
     done OFFSET                        that has succeeded
     dead OFFSET VALUE SIZE             a letter in the dead-letter log
     drained NEXT SKIPPED               the workers' reader is at the log's end
-    shipped PART VALUE
+    shipped PART VALUE                 from the part that begins at that offset
+    part_cut                           a member has logged this event for the log
     consumed OFFSET VALUE              by the Kafka group
     compared KIND WHAT EXPECTED FOUND  two states that must be the same, as before and after a refused command
     failed KIND SENTENCE               a user is stuck, or has got an error that no fault explains
@@ -73,15 +74,19 @@ class Checker:
                 return min(start, by_age)
         return by_age
 
+    def born(self, offset):
+        """A time before the record's append."""
+        return max((one.start for version, one in self.changes.items() if version <= offset), default=0)
+
+    def needed_room(self, offset, gone):
+        """Whether a pass may have had to make room for writers while the record was there."""
+        return "compact" in self.features and ("cap" in self.features or any(
+            since < gone and self.born(offset) < end for end, since in self.events["full"]))
+
     def may_drop(self, offset):
         """Whether a limit explains that a reader without keep has lost this record."""
         gone = min((when for when, first in self.events["first"] if first > offset), default=None)
-        if gone is None:
-            return False
-        if "compact" in self.features and ("cap" in self.features or any(when < gone for when, in self.events["full"])):
-            return True
-        born = max((one.start for version, one in self.changes.items() if version <= offset), default=0)
-        return self.expiry(born) <= gone
+        return gone is not None and (self.needed_room(offset, gone) or self.expiry(self.born(offset)) <= gone)
 
     def check_jobs(self):
         dead = collections.Counter(offset for _, offset, *_ in self.events["dead"])
@@ -125,7 +130,11 @@ class Checker:
             self.complain("key_changed", sentence)
 
     def check_shipper(self):
-        counts = collections.Counter(value for *_, value in self.events["shipped"] if value != LINE)
+        """A part may be cut only to let writers go on, and clog must say so."""
+        def was_cut(when, part):
+            return self.events["part_cut"] and ("cap" in self.features or self.needed_room(part - 1, when))
+        counts = collections.Counter(value for when, part, value in self.events["shipped"]
+                                     if value != LINE and not was_cut(when, part))
         if "redrive" in self.features:  # each letter that went back is a new record
             counts.subtract(value for _, _, value, _ in self.events["dead"])
         for value, count in counts.items():

@@ -71,7 +71,7 @@ class Role(User):
         return [self.surely("put", "large", size=CAP_SIZE // FILL_COUNT) for _ in range(FILL_COUNT // TURNS + 1)]
 
     def play_bulk(self):
-        """Writes past the end of the first part, for a shipper of parts that do not end by age."""
+        """Writes past the end of the first part, for a shipper of parts that neither an age nor a cap ends."""
         while self.bulk_count < PART_COUNT:
             self.surely("put", "bulk", size=records.SIZE_MAX)
             self.bulk_count += 1
@@ -147,7 +147,7 @@ class Role(User):
                 with open(f"{folder}/{part}", "rb") as file:
                     file.seek(self.positions.get(part, 0))
                     for line in itertools.takewhile(lambda line: line.endswith(b"\n"), file):
-                        self.event("shipped", part, name_of(line))
+                        self.event("shipped", int(part.split(".")[0]), name_of(line))
                         self.positions[part] = file.tell()
             return bool(self.positions)
 
@@ -203,7 +203,7 @@ class Team:
         self.chief = Ending(folder, 1, seed, self.failed)
         names = ["writer", "http_worker", "mount_worker", *(["filler"] if self.chief.has("bytes", "cap") else []),
                  *sorted(name for name in effective(self.chief.features) if hasattr(Role, f"play_{name}"))]
-        if self.chief.features & {"whole_parts", "shipper", "age"} == {"whole_parts", "shipper"}:
+        if self.chief.features & {"whole_parts", "shipper", "age", "cap"} == {"whole_parts", "shipper"}:
             names.append("bulk")
         self.roles = [Role(name, folder, number, seed, self.consumers_end if name in CONSUMERS else self.writers_end)
                       for number, name in enumerate(names, 3)]

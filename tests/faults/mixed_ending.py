@@ -58,7 +58,7 @@ class Ending(User):
         self.confirm_settings()
         self.audit()
         self.try_refusals(self.conflicting_commands(), self.state)
-        if self.has("compact") and self.has("passes"):
+        if self.has("compact") and self.has("passes") and not self.has("whole_parts"):  # which spares the last part
             self.forget_secret()
         for role in filter(self.has, ("backup", "log_backup")):
             self.restore(role)
@@ -95,7 +95,7 @@ class Ending(User):
             except OSError as error:
                 if error.errno not in (errno.EDQUOT, errno.ENOENT):  # the value may have expired already
                     raise
-            return self.make_room()
+            return None
         return self.insist(attempt, "a lock is written and read")[0]
 
     def try_old_condition(self, condition, where):
@@ -150,6 +150,7 @@ class Ending(User):
         if self.has("age", "bytes", "cap"):  # both clusters go on trimming
             first = max(first, self.look()["first_offset"])
             for state in (expected, found):
+                state["place"] = max(state["place"], first)
                 state["records"] = {offset: row for offset, row in state["records"].items() if offset >= first}
         self.event("compared", "restore_differs", f"restored from the {role}", expected, found)
 

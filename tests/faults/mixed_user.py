@@ -162,11 +162,11 @@ class User(keys_client.Client):
         return one
 
     def make_room(self):
-        """After a refusal. The user raises a cap only if no setting promises to free the log."""
-        frees = self.has("age") or self.has("compact", "bytes") and not self.has("whole_parts")
+        """After a refusal. The user raises a cap only if no setting promises to free the log. A limit on bytes keeps
+        the record that crosses it, and a long line alone exceeds the cap."""
+        frees = self.has("age", "compact") or self.has("bytes") and not self.has("long_lines")
         if self.has("cap") and not frees:
-            shown = self.look()
-            self.ask("PATCH", "retention", {"cap": shown["bytes"] + shown.get("kept_bytes", 0) + CAP_SIZE})
+            self.ask("PATCH", "retention", {"cap": self.look()["bytes"] + CAP_SIZE})
 
     def surely(self, action, key, place=0, size=0):
         """An operation on a key, until it succeeds."""

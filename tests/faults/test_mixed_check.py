@@ -15,7 +15,7 @@ def complaints(names="", more=(), less=(), operations=()):
     """In the good run a key is set twice and removed. The second job is a dead letter, and the others are done."""
     events = [("sent", 1, 0, 100, "ok"), ("sent", 3, 2, 100, "ok"), ("taken", 10, 0, "a", 9), LOST,
               ("taken", 12, 1, "b", 9), ("dead", 13, 1, "b", 100), ("taken", 14, 2, None, 9), ("handled", 15, 2),
-              ("done", 16, 2), ("shipped", 17, "0", "a"), ("shipped", 18, "0", "b"), ("consumed", 19, 0, "a"),
+              ("done", 16, 2), ("shipped", 17, 0, "a"), ("shipped", 18, 0, "b"), ("consumed", 19, 0, "a"),
               ("consumed", 19, 1, "b"), ("consumed", 19, 2, None), ("drained", 30, 3, 0),
               ("compared", 31, "left_behind", "a refusal", {"level": 2}, {"level": 2}), *more]
     for event in less:
@@ -36,15 +36,16 @@ class Promises(unittest.TestCase):
 
     def test_only_a_limit_drops_a_job_and_never_under_keep(self):
         for names, when, *more in (("age", AGED), ("bytes", 9, ("sent", 8, 7, BYTES_SIZE, "ok")), ("compact cap", 9),
-                                   ("compact", 9, ("full", 8))):
+                                   ("compact", 9, ("full", 8, 7))):
             self.assertEqual(dropping(names, when, *more), "")
             self.assertEqual(dropping(f"{names} keep", when, *more), "job_lost")
         self.assertEqual(dropping("compact passes", AGED), "job_lost")
-        self.assertEqual(dropping("cap", AGED, ("full", 8)), "job_lost")
+        self.assertEqual(dropping("cap", AGED, ("full", 8, 7)), "job_lost")
 
     def test_a_limit_that_was_not_reached_excuses_nothing(self):
         for names, *more in (("age",), ("bytes",), ("bytes", ("sent", 8, 7, BYTES_SIZE, "refused")),
-                             ("bytes", ("sent", 11, 10, BYTES_SIZE, "ok")), ("compact", ("full", 10))):
+                             ("bytes", ("sent", 11, 10, BYTES_SIZE, "ok")), ("compact", ("full", 11, 10)),
+                             ("compact", ("full", -1, -2))):
             self.assertEqual(dropping(names, 9, *more), "job_lost")
 
     def test_dropped_jobs_are_counted(self):
@@ -70,11 +71,17 @@ class Promises(unittest.TestCase):
             self.assertEqual(complaints(f"compact {names}", operations=[put(6, 7, "c", 3), *reads]), found)
 
     def test_a_shipper_of_whole_parts_sends_nothing_twice(self):
-        again = ("shipped", 20, "1", "b")
+        again = ("shipped", 20, 1, "b")
         self.assertEqual(complaints("", [again]), "")
         self.assertEqual(complaints("whole_parts", [again]), "shipped_twice")
         self.assertEqual(complaints("whole_parts redrive", [again]), "")
         self.assertEqual(complaints("whole_parts redrive", [again, again]), "shipped_twice")
+
+    def test_a_part_is_cut_only_for_room_and_with_a_warning(self):
+        again, warned, full = ("shipped", 20, 1, "b"), ("part_cut", 40), ("full", 8, 7)
+        for names, more, found in (("cap", [warned], ""), ("compact", [warned, full], ""), ("cap", [], "shipped_twice"),
+                                   ("compact", [warned], "shipped_twice")):
+            self.assertEqual(complaints(f"whole_parts {names}", [again, *more]), found)
 
     def test_a_refused_command_leaves_nothing_behind(self):
         changed = ("compared", 32, "left_behind", "a refusal", {"readers": {}}, {"readers": {"new": {}}})
