@@ -95,12 +95,12 @@ class Harness(harness.Harness):
 
     def compress(self):
         """Pushes all that the logs have now into compressed packs."""
-        last = max(nemesis.segments(machine)[-1] for machine in self.members())
+        last = max(first for machine in self.members() for first in nemesis.segments(machine))
 
         def push():
             self.add_ballast()
             self.drop_ballast()
-            return all(nemesis.segments(machine)[0] > last for machine in self.members())
+            return all(min(nemesis.segments(machine), default=0) > last for machine in self.members())
         self.users[0].insist(push, "the members have compressed their segments")
         self.tell_logs("used", "compression")
 
