@@ -354,6 +354,7 @@ void cluster_resume(struct cluster *cluster)
 		return;
 	promise_resume(cluster);
 	dispatch_resume(cluster);
+	mend_resume(cluster);
 	peers_pump(cluster);
 	tell_trimmed(cluster);
 	if (cluster->retention.reclaim.due_ms != 0)

@@ -191,18 +191,31 @@ void mend_look(struct cluster *cluster, uint64_t now_ms)
 
 /* The frames are deleted here, though among many logs their records may be alive. An answer without a last entry says so, and has
  * the state where this log begins. */
-static void give_state(struct cluster *cluster, uint64_t member, struct message answer)
+static void give_state(struct cluster *cluster, struct peer *peer, uint64_t entry)
 {
 	struct log_tail base;
 	struct lookup_answer state;
 	log_base(cluster->log, &base);
-	/* The member asks again. */
-	if (lookup(cluster, (struct lookup_question){.kind = LOG_READ_STATE, .number = base.entry}, &state) != 0)
+	const int rc = lookup(cluster, (struct lookup_question){.kind = LOG_READ_STATE, .number = base.entry}, &state);
+	/* The member asks all others before it asks here again, and by then the lookup may have expired. */
+	peer->fetch_entry = rc == VERDICT_WAIT ? entry : 0;
+	if (rc != 0)
 		return;
-	answer.fetch.last_entry = answer.fetch.count = 0;
-	answer.data = state.data;
-	answer.size = state.size;
-	peer_send(cluster, member, &answer);
+	const struct message answer = {.type = MESSAGE_FETCH_RESULT,
+	                               .term = core_term(cluster->core),
+	                               .fetch = {.first_entry = entry},
+	                               .data = state.data,
+	                               .size = state.size};
+	peer_send(cluster, peer->id, &answer);
+}
+
+void mend_resume(struct cluster *cluster)
+{
+	for (size_t i = 0; i < cluster->peers.count; i++) {
+		struct peer *peer = &cluster->peers.all[i];
+		if (peer->fetch_entry != 0)
+			give_state(cluster, peer, peer->fetch_entry);
+	}
 }
 
 static void give(struct cluster *cluster, const struct message *message)
@@ -214,7 +227,9 @@ static void give(struct cluster *cluster, const struct message *message)
 	    last - first >= UINT32_MAX)
 		return;
 	if (first <= core_base(cluster->core)) {
-		give_state(cluster, message->from, answer);
+		struct peer *peer = peer_find(cluster, message->from, false);
+		if (peer != NULL)
+			give_state(cluster, peer, first);
 		return;
 	}
 	/* The frames are loaded as it is sent, in pieces, each a message. */

@@ -56,6 +56,8 @@ bool mend_refuses_appends(const struct cluster *cluster);
 uint64_t mend_next_peer(const struct cluster *cluster, size_t *turn);
 void mend_look(struct cluster *cluster, uint64_t now_ms);
 void mend_receive(struct cluster *cluster, const struct message *message);
+/* Answers the members whose questions have waited for a lookup. */
+void mend_resume(struct cluster *cluster);
 /* Begins a repair whose frames have all come, or else what the scrub has to do; unless a chore is under way. */
 void mend_start(struct cluster *cluster);
 /* The job is done. True if it was one of these. */

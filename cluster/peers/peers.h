@@ -96,6 +96,7 @@ struct peer {
 	uint64_t alive_start;           /* its start when it did */
 	struct message_alive told;      /* what it was last sent of this member */
 	uint64_t clock_ns;              /* its time of day less this member's now_ms; 0: not known */
+	uint64_t fetch_entry;           /* the deleted entry that it asked for, while the answer is read; 0: none */
 	struct outgoing *first, **last; /* what waits to be sent, in order */
 	size_t outgoing_count, outgoing_size;
 	struct peer_load *load; /* the read that the first of these waits for */

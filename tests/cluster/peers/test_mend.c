@@ -428,6 +428,21 @@ static void a_trimmed_record_that_nobody_has_is_no_damage(void **state)
 	expect_recovery();
 }
 
+static void one_question_gets_a_state_that_has_to_be_read_from_disk(void **state)
+{
+	trim_before_the_repair(LOG_SEGMENT_SIZE_MIN, "a setting");
+	/* In a large cluster, a member's turn comes again only after it has forgotten what it read. */
+	several_lose(&several, 2, MESSAGE_FETCH, UINT32_MAX);
+	several_pass(&several, LOOKUP_BYTES_MS + FETCH_MS);
+	const struct mend *mend = &several_cluster(&several, 2)->peers.mend;
+	const struct message question = {.type = MESSAGE_FETCH,
+	                                 .term = core_term(several_cluster(&several, 2)->core),
+	                                 .fetch = {.first_entry = mend->next_entry, .last_entry = mend->last_entry}};
+	several_forge(&several, 2, 1, &question);
+	expect_recovery();
+	assert_int_equal(several.nodes[2].received[MESSAGE_FETCH_RESULT], 1);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -449,6 +464,7 @@ int main(void)
 		several_test(a_lost_command_that_the_others_have_trimmed_is_replaced_by_their_state),
 		several_test(their_state_also_serves_where_segments_end_at_other_entries),
 		several_test(a_trimmed_record_that_nobody_has_is_no_damage),
+		several_test(one_question_gets_a_state_that_has_to_be_read_from_disk),
 	};
 	member_hush();
 	return cmocka_run_group_tests(tests, NULL, NULL);
