@@ -161,12 +161,12 @@ void append_leader_changed(struct cluster *cluster)
 
 static void expire(struct cluster *cluster, struct batch *batch, uint64_t now_ms)
 {
-	/* Its patience may have been shortened, and a member that was removed waits for nothing. */
-	const uint64_t latest =
-		service_deadline(cluster->members.removed ? NULL : batch->patience, now_ms, cluster->deadline_ms);
+	/* Its patience may have been shortened. */
+	const uint64_t latest = service_deadline(batch->patience, now_ms, cluster->deadline_ms);
 	if (batch->deadline > latest)
 		batch->deadline = latest;
-	if (batch->origin != 0 || batch->append_count == 0 || now_ms < batch->deadline)
+	const bool abandoned = cluster->members.removed && now_ms >= batch->removed_deadline;
+	if (batch->origin != 0 || batch->append_count == 0 || (now_ms < batch->deadline && !abandoned))
 		return;
 	batch->status = batch->exposed && !MUTANT(SENT_IS_REFUSED) ? -ETIMEDOUT : -EHOSTUNREACH;
 	batch_move(cluster, batch, BATCH_DONE, NULL);
@@ -184,12 +184,12 @@ void append_expire(struct cluster *cluster, uint64_t now_ms)
 
 void append_abandon(struct cluster *cluster)
 {
-	/* An answer may be on its way. */
-	const uint64_t deadline = cluster_now(cluster) + cluster->election_ms;
-	for (enum batch_state state = BATCH_WAITING; state <= BATCH_FORWARDED; state++)
+	for (enum batch_state state = BATCH_WAITING; state < BATCH_DONE; state++) {
+		/* An answer may be on its way, and a batch that has one may yet be applied. */
+		const uint64_t wait_ms = state <= BATCH_FORWARDED ? cluster->election_ms : cluster->deadline_ms;
 		for (struct batch *batch = BATCH_FIRST(cluster, state); batch != NULL; batch = batch->next)
-			if (batch->deadline > deadline)
-				batch->deadline = deadline;
+			batch->removed_deadline = cluster_now(cluster) + wait_ms;
+	}
 }
 
 void append_finish(struct cluster *cluster)

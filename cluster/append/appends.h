@@ -80,7 +80,7 @@ void append_leader_changed(struct cluster *cluster);
 /* Answers the batches that are past their deadlines. */
 void append_expire(struct cluster *cluster, uint64_t now_ms);
 /* The member was removed: nobody answers it any more, so its appends end soon, refused or unknown as at their
- * deadlines. */
+ * deadlines. If a leader admits it again before that, they keep their own deadlines. */
 void append_abandon(struct cluster *cluster);
 /* Answers all batches, when the member has failed. */
 void append_fail(struct cluster *cluster);

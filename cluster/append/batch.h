@@ -70,6 +70,7 @@ struct batch {
 	uint64_t expected;                       /* offset of its first record, or SERVICE_ANYWHERE */
 	bool by_key;                             /* as in service_target */
 	uint64_t deadline;                       /* ms */
+	uint64_t removed_deadline;               /* ms; also applies, but only while this member is removed */
 	const struct service_patience *patience; /* that all its appends have, or NULL */
 
 	/* Its identity. */

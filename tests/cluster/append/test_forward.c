@@ -9,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include "cluster/machine/configuration.h"
 #include "tests/cluster/several_fixture.h"
 
 static void send(size_t i, struct sent *sent, const char *text)
@@ -293,6 +294,31 @@ static void a_patient_batch_gets_a_new_session_when_the_old_one_has_expired(void
 	}
 }
 
+static void a_patient_batch_waits_on_when_its_removed_member_is_admitted_again(void **state)
+{
+	const struct service_patience patience = {SERVICE_NEVER};
+	struct sent sent;
+	unsigned char data[CONFIGURATION_SIZE_MAX];
+	several_found_warm(&several, 3);
+	const struct cluster *cluster = several_cluster(&several, 2);
+	const struct message late = {.type = MESSAGE_JOIN,
+	                             .request = {.number = 1},
+	                             .data = data,
+	                             .size = configuration_encode(&cluster->machine.members.members[2], 1, data)};
+	several_lose(&several, 2, MESSAGE_FORWARD, UINT32_MAX);
+	send_patiently(2, &sent, &patience);
+	assert_int_equal(several_remove(&several, 0, 2), 0);
+	several_pass(&several, cluster->election_ms / 2);
+	assert_true(cluster->members.removed);
+	several_forge(&several, 2, 0, &late);
+	several_pass(&several, 2 * cluster->deadline_ms);
+	assert_false(cluster->members.removed);
+	assert_int_equal(sent.answers, 0);
+	several.lost_count = 0;
+	assert_int_equal(several_answer(&several, &sent), 0);
+	assert_int_equal(several_end(&several, 0), 4);
+}
+
 static void the_answer_to_a_wish_for_a_session_may_be_lost(void **state)
 {
 	several_found(&several, 3);
@@ -438,6 +464,7 @@ int main(void)
 		several_test(forwarded_batches_of_a_deposed_leader_find_the_next_one),
 		several_test(a_session_spans_no_more_batches_than_the_machine_knows_results_of),
 		several_test(a_patient_batch_gets_a_new_session_when_the_old_one_has_expired),
+		several_test(a_patient_batch_waits_on_when_its_removed_member_is_admitted_again),
 		several_test(a_batch_of_an_expired_session_is_unknown_and_the_next_gets_a_new_one),
 		several_test(the_answer_to_a_wish_for_a_session_may_be_lost),
 		several_test(a_member_alone_needs_no_session),
