@@ -179,7 +179,8 @@ void mend_look(struct cluster *cluster, uint64_t now_ms)
 		mend->first_entry = mend->next_entry = damage->first_entry;
 		mend->last_entry = last_entry;
 	}
-	/* What is not committed may be another's to overwrite. A leader cannot send it to anybody: another one is to lead. */
+	/* What is not committed may be another's to overwrite. A leader cannot send it to anybody: another one
+	 * is to lead. */
 	if (last_entry <= cluster->commit)
 		ask(cluster, now_ms);
 	else if (cluster_leads(cluster))
@@ -189,8 +190,8 @@ void mend_look(struct cluster *cluster, uint64_t now_ms)
 
 /* ---- The one that is asked ---- */
 
-/* The frames are deleted here, though among many logs their records may be alive. An answer without a last entry says so, and has
- * the state where this log begins. */
+/* The frames are deleted here, though among many logs their records may be alive. An answer without a last entry
+ * says so, and has the state where this log begins. */
 static void give_state(struct cluster *cluster, struct peer *peer, uint64_t entry)
 {
 	struct log_tail base;
@@ -268,8 +269,8 @@ static void start_repair(struct cluster *cluster)
 	int rc = -EINVAL;
 	for (size_t i = 0; i < count; i++)
 		if (damage[i].first_entry == mend->first_entry && damage[i].last_entry >= mend->last_entry)
-			rc = log_mend_front_begin(cluster->log, &damage[i], mend->last_entry, mend->data, mend->size, &job,
-			                          &err);
+			rc = log_mend_front_begin(cluster->log, &damage[i], mend->last_entry, mend->data, mend->size,
+			                          &job, &err);
 	if (rc != 0)
 		observe_event(OBSERVE_WARNING, "mend_refused", OBSERVE_TEXT("error", err.text));
 	if (rc != 0 || job == NULL) {
