@@ -369,6 +369,7 @@ static int open_parts(struct cluster *cluster, const struct cluster_options *opt
 	                                  .segment_size = options->segment_size,
 	                                  .reserve_size = options->reserve_size != 0 ? options->reserve_size
 	                                                                             : CLUSTER_RESERVE_SIZE,
+	                                  .copied = copied,
 	                                  .state_cb = entries_state,
 	                                  .arg = cluster};
 	rc = log_open(&cluster->log, &log_options, err);

@@ -3,6 +3,7 @@
 #include "log/listing.h"
 #include "log/pages.h"
 #include "log/scrub.h"
+#include "log/tail.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -34,10 +35,64 @@ int end_note_next(struct log_disk *disk, int handle, const struct log_tail *base
 	return rc == 0 ? 1 : rc;
 }
 
+/* Whether frames that end at `tail` are certainly part of the log that the next store continues. */
+static bool is_prefix(const struct log *log, const struct log_segment *segment, const struct log_tail *tail)
+{
+	if (tail->entry >= segment->end.entry)
+		return tail_same(tail, &segment->end);
+	/* A leader never replaces its own entries. Without an index, only the term at the segment's end is known. */
+	return tail->term == (segment->sealed ? log_term(log, tail->entry) : segment->end.term);
+}
+
+/* Returns whether the store may hold replaced entries, -ENOMEM, or the disk's error. */
+static int is_stale(const struct log *log, const struct log_segment *segment, int handle)
+{
+	struct log_cell cell;
+	struct store_mark mark;
+	int rc = store_read_mark(log->disk, handle, &cell, &mark);
+	if (rc != 0 || mark.end == STORE_CONTINUED)
+		return rc == -EBADMSG || rc == LOG_CELL_UNREADABLE ? 0 : rc;
+	struct store_scan scan;
+	unsigned char *buffer = NULL;
+	size_t buffer_size = 0;
+	rc = store_scan_begin(&scan, log->disk, handle, &mark.tail, &buffer, &buffer_size);
+	scan.position = mark.position;
+	while (rc == 0 && scan.tail.entry < segment->end.entry) {
+		struct frame_header header;
+		const unsigned char *bytes;
+		rc = store_scan_header(&scan, &header, &bytes);
+		if (rc == 0)
+			store_scan_step(&scan, &header);
+	}
+	free(buffer);
+	return rc == 0 || rc == -ENODATA ? !is_prefix(log, segment, &scan.tail) : rc;
+}
+
+static int find_stale(struct log *log, struct clog_error *err)
+{
+	char path[PATH_MAX];
+	for (size_t i = 0; i + 1 < log->segment_count && log->stale_store == 0; i++) {
+		const struct log_segment *segment = log->segments[i];
+		segment_path(path, log->path, segment->base.entry + 1, LOG_SUFFIX_STORE);
+		const int handle = log->disk->open(log->disk, path, O_RDONLY);
+		const int rc = handle < 0 ? handle : is_stale(log, segment, handle);
+		if (handle >= 0)
+			log->disk->close(log->disk, handle);
+		if (rc < 0)
+			return clog_error_set(err, rc, "%s: %s", path, strerror(-rc));
+		if (rc > 0)
+			log->stale_store = segment->base.entry + 1;
+	}
+	return 0;
+}
+
 int end_note_all(struct log *log, struct clog_error *err)
 {
 	struct log_disk *disk = log->disk;
 	char path[PATH_MAX];
+	const int status = log->copied ? find_stale(log, err) : 0;
+	if (status != 0 || log->stale_store != 0)
+		return status;
 	for (size_t i = 0; i + 1 < log->segment_count; i++) {
 		const struct log_tail *base = &log->segments[i]->base;
 		segment_path(path, log->path, base->entry + 1, LOG_SUFFIX_STORE);
@@ -178,6 +233,18 @@ bool log_end_unsure(const struct log *log)
 	return log->end != STORE_OPEN;
 }
 
+int log_check_mixed(const struct log *log, struct clog_error *err)
+{
+	char path[PATH_MAX];
+	if (log->stale_store == 0)
+		return 0;
+	segment_path(path, log->path, log->stale_store, LOG_SUFFIX_STORE);
+	return clog_error_set(err, -EBADMSG,
+	                      "%s: an old copy among newer stores, which may hold records that were never committed: "
+	                      "move the data folder aside, and start with an empty one or with the copy alone",
+	                      path);
+}
+
 static int clear_note(struct log *log)
 {
 	struct log_segment *last = log_last_segment(log);
@@ -198,6 +265,11 @@ int log_accept_end(struct log *log)
 {
 	char path[PATH_MAX];
 	int rc = log->end == STORE_OPEN ? 0 : clear_note(log);
+	log->copied = false;
+	if (rc == 0 && log->stale_store != 0) {
+		log->stale_store = 0;
+		rc = end_note_all(log, NULL);
+	}
 	if (rc != 0 || states_checkpoint(log, path) <= log->tail.entry)
 		return rc;
 	rc = log->disk->remove(log->disk, path);

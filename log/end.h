@@ -7,7 +7,11 @@
  *   does, and however many files are lost, the last store that remains has it.
  * - A start that finds the frames ending at an unreadable page, or where the file was cut short, notes that in the mark
  *   before it overwrites the place.
- * The note stays until log_accept_end. */
+ * The note stays until log_accept_end.
+ *
+ * The mark also reveals an old copy that was put over the folder while newer stores stayed: the copy's last store lacks
+ * STORE_CONTINUED. Its last entries may never have been committed, but the newer stores say that entries with those
+ * numbers were. No chain of checksums crosses the gap, so only terms can prove that both belong to one log. */
 #ifndef CLOG_LOG_END_H
 #define CLOG_LOG_END_H
 
@@ -17,7 +21,7 @@
  * wrote, or the disk's error. */
 int end_note_next(struct log_disk *disk, int handle, const struct log_tail *base, bool exists);
 /* While a log is opened: sets it in all stores but the last, where a crash or an older version has left it out. A full
- * disk does without. */
+ * disk does without. If a copied folder has a stale store, sets log->stale_store instead, and keeps the evidence. */
 int end_note_all(struct log *log, struct clog_error *err);
 /* The last store was read up to the segment's end: updates mark->end. -EIO if the store does not read as it did before.
  * With `lost`, there was no mark to go by: -EBADMSG if a later frame shows that the log does not end there, and -EIO if

@@ -146,6 +146,8 @@ struct log_options {
 	bool bulk;
 	/* Nothing is written, and only what the durable mark names is seen: for a log that may be in use elsewhere. */
 	bool read_only;
+	/* Old files may have been copied over the folder: log_open looks for signs of that (log_check_mixed). */
+	bool copied;
 	/* Asked when a segment is full, for the state of the log's user just then, which goes into the segment's
 	 * footer: at most LOG_STATE_SIZE_MAX bytes, borrowed until it is next asked. NULL allowed. */
 	void (*state_cb)(void *arg, const void **data, size_t *size);

@@ -461,6 +461,7 @@ int log_open(struct log **log, const struct log_options *options, struct clog_er
 	made->reserve_size = options->reserve_size;
 	made->bulk = options->bulk;
 	made->read_only = options->read_only;
+	made->copied = options->copied;
 	made->final_entry = UINT64_MAX;
 	made->state_cb = options->state_cb;
 	made->arg = options->arg;

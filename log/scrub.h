@@ -96,8 +96,11 @@ int log_checkpoint(struct log *log, struct log_tail *end, void **data, size_t *s
 int log_check_end(struct log *log, struct clog_error *err);
 /* Whether its last store may have had more frames, for example in a page that cannot be read. */
 bool log_end_unsure(const struct log *log);
-/* Accepts either, durably, before anything is appended: until then each start finds the same. Returns the disk's error.
- * Blocks. */
+/* Checks a log that was just opened as `copied`. -EBADMSG, with a sentence, when an old store lies among newer ones
+ * and may hold entries that a later leader has replaced. */
+int log_check_mixed(const struct log *log, struct clog_error *err);
+/* Accepts all three, durably, before anything is appended: until then each start finds the same. Returns the disk's
+ * error. Blocks. */
 int log_accept_end(struct log *log);
 /* As log_mend_begin, with the frames of the damage's entries up to last_entry. If that is not its last one, nothing
  * after them can confirm them, so they must be final. The rest stays damaged, and can then be truncated. */

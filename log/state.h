@@ -59,6 +59,7 @@ struct log {
 	uint64_t reserve_size;
 	bool bulk;
 	bool read_only;
+	bool copied; /* as in log_options, until log_accept_end */
 	void (*state_cb)(void *arg, const void **data, size_t *size);
 	void *arg;
 
@@ -77,6 +78,7 @@ struct log {
 	struct log_tail tail;    /* appended */
 	struct log_tail durable; /* on disk */
 	enum store_end end;      /* of the last store when the log was opened, until log_accept_end */
+	uint64_t stale_store;    /* first entry of the store that log_check_mixed names; 0: none */
 
 	/* A queue: pending[pending_first .. pending_end). */
 	struct pending *pending;

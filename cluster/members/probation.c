@@ -44,7 +44,11 @@ static int begin_at_start(struct cluster *cluster, const char *reason, struct cl
 
 int probation_open(struct cluster *cluster, bool copied, struct clog_error *err)
 {
-	struct clog_error lost;
+	struct clog_error lost, stale;
+	const bool mixed = log_check_mixed(cluster->log, &stale) != 0;
+	/* Probation would not help: the leader compares only the log's end. Nobody replaces an only voter's entries. */
+	if (mixed && !votes_alone(cluster))
+		return clog_error_set(err, stale.code, "%s", stale.text);
 	const bool whole = log_check_end(cluster->log, &lost) == 0 || MUTANT(LOST_END_UNNOTICED);
 	const bool sure = whole && (!log_end_unsure(cluster->log) || MUTANT(LOST_END_UNNOTICED) ||
 	                            MUTANT(UNREADABLE_END_TRUSTED));
@@ -60,7 +64,7 @@ int probation_open(struct cluster *cluster, bool copied, struct clog_error *err)
 	                                             : NULL;
 	const int rc = reason == NULL ? 0 : begin_at_start(cluster, reason, err);
 	/* If that fails, the next start comes here again. */
-	if (rc == 0 && !sure)
+	if (rc == 0 && (!sure || mixed))
 		log_accept_end(cluster->log);
 	return rc;
 }

@@ -226,6 +226,88 @@ static void a_restart_does_not_end_a_probation(void **state)
 	finish(4);
 }
 
+#define FIRST_INDEX MEMBER_DATA "/log/00000000000000000001.index"
+
+/* The first member goes on into later stores. Then the copy is put over its files, and those stores stay. So does the
+ * vote, as if the member had heard of the last term before it was copied: an older vote is refused anyway. */
+static void mix(struct memory_disk *copy, bool indexed)
+{
+	several_fill(&several, 0, 6, LOG_SEGMENT_SIZE_MIN / 4);
+	several_agree(&several);
+	several_kill(&several, 0);
+	struct memory_disk *memory = several_member(&several, 0)->memory;
+	assert_int_equal(memory_disk_door(copy)->remove(memory_disk_door(copy), MEMBER_DATA "/vote"), 0);
+	memory_disk_put_back(memory, copy, MEMORY_CP, false);
+	/* This disk has no clock that would reveal the copy. */
+	memory_disk_recreate_files(memory);
+	memory_disk_destroy(copy);
+	if (!indexed)
+		assert_int_equal(memory_disk_door(memory)->remove(memory_disk_door(memory), FIRST_INDEX), 0);
+}
+
+static void expect_replaced_entries_refused(bool indexed)
+{
+	static struct sent sent;
+	several_found_warm(&several, 3);
+	several_isolate(&several, 0, true);
+	member_send_text(several_member(&several, 0), &sent, "never committed");
+	several_settle(&several);
+	several_kill(&several, 0);
+	struct memory_disk *copy = several_copy(&several, 0);
+	several_append(&several, several_lead(&several), "in its place");
+	several_isolate(&several, 0, false);
+	several_open(&several, 0);
+	mix(memory_disk_clone(copy), indexed);
+	for (int start = 0; start < 2; start++) {
+		struct clog_error err;
+		assert_int_equal(several_try_open(&several, 0, SEVERAL_NONE, &err), -EBADMSG);
+		assert_non_null(strstr(err.text, "01.store: an old copy among newer stores"));
+	}
+	several_restore(&several, 0, copy, false);
+	several_open(&several, 0);
+	finish(10);
+}
+
+static void replaced_entries_before_newer_stores_are_refused(void **state)
+{
+	expect_replaced_entries_refused(false);
+}
+
+static void replaced_entries_under_a_newer_index_are_refused(void **state)
+{
+	expect_replaced_entries_refused(true);
+}
+
+static void an_old_store_of_the_same_term_is_repaired(void **state)
+{
+	several_found_warm(&several, 3);
+	mix(several_copy(&several, 0), false);
+	several_open(&several, 0);
+	several_pass(&several, SEVERAL_LONG_MS);
+	finish(9);
+}
+
+static void an_old_store_that_a_newer_index_confirms_is_accepted(void **state)
+{
+	several_found_warm(&several, 3);
+	struct memory_disk *copy = several_copy(&several, 0);
+	several_elect(&several, 1);
+	mix(copy, true);
+	several_open(&several, 0);
+	member_expect_text(several_member(&several, 0), 2, "warm");
+}
+
+static void an_only_voter_starts_with_an_old_store_among_newer_ones(void **state)
+{
+	several_found_warm(&several, 1);
+	struct memory_disk *copy = several_copy(&several, 0);
+	several_restore(&several, 0, several_copy(&several, 0), false);
+	several_open(&several, 0);
+	mix(copy, false);
+	several_open(&several, 0);
+	member_expect_text(several_member(&several, 0), 0, "warm");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -239,6 +321,11 @@ int main(void)
 		several_test(a_copy_from_when_the_member_was_alone_joins_the_others_again),
 		several_test(a_candidate_that_knows_no_conditions_gets_no_conditional_vote),
 		several_test(a_restart_does_not_end_a_probation),
+		several_test(replaced_entries_before_newer_stores_are_refused),
+		several_test(replaced_entries_under_a_newer_index_are_refused),
+		several_test(an_old_store_of_the_same_term_is_repaired),
+		several_test(an_old_store_that_a_newer_index_confirms_is_accepted),
+		several_test(an_only_voter_starts_with_an_old_store_among_newer_ones),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
