@@ -240,7 +240,8 @@ void refill_serve(struct cluster *cluster)
 	                         .size = sizeof code + size + log_pack_size(pack)};
 	/* A table that lacks a log would say that it was removed; an answer without records, that they are lost
 	 * here. */
-	const bool misleads = cluster->logs.served.lost || (refill->serving.failed && log_pack_size(pack) == 0);
+	const bool unsure = refill->serving.failed || (refill->serving.missed && scrub_awaits_disk(cluster));
+	const bool misleads = cluster->logs.served.lost || (unsure && log_pack_size(pack) == 0);
 	void *data = misleads || cluster->failure != 0 ? NULL : malloc(answer.size);
 	if (data != NULL) {
 		log_pack_encode(pack, mempcpy(mempcpy(data, &code, sizeof code), cluster->machine_code, size));

@@ -77,6 +77,27 @@ static void the_scrub_replaces_no_file_by_what_it_could_not_read(void **state)
 	}
 }
 
+static void a_follower_installs_no_base_without_records_that_may_come_back(void **state)
+{
+	struct log_tail leaders, followers;
+	several.options.voters = 1;
+	harm_found(2, true);
+	several_close(&several, 1);
+	many_fill(0, harm_quiet, 3, 100);
+	harm_churn(40);
+	several_pass(&several, OUTAGE_MS);
+	log_base(harm_cluster(0)->log, &leaders);
+	memory_disk_fail_reads(memory_of(0), ".pack");
+	several_open(&several, 1);
+	several_pass(&several, OUTAGE_MS);
+	log_base(harm_cluster(1)->log, &followers);
+	assert_true(followers.entry < leaders.entry);
+	memory_disk_fail_reads(memory_of(0), NULL);
+	several_pass(&several, RECOVERY_MS);
+	assert_int_equal(many_log(1, harm_quiet).next_offset, many_log(0, harm_quiet).next_offset);
+	many_expect_filled(1, harm_quiet);
+}
+
 static void a_leader_does_not_give_up_entries_that_a_follower_needs(void **state)
 {
 	several.options.voters = 1;
@@ -289,6 +310,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		several_test(reclaim_keeps_a_segment_that_it_cannot_read),
 		several_test(the_scrub_replaces_no_file_by_what_it_could_not_read),
+		several_test(a_follower_installs_no_base_without_records_that_may_come_back),
 		several_test(a_leader_does_not_give_up_entries_that_a_follower_needs),
 		several_test(a_follower_cuts_its_log_once_it_can_read_again),
 		several_test(a_start_waits_for_each_kind_of_file),
