@@ -13,8 +13,8 @@
  *         (2)          (1)                                     (3)
  *
  * The numbers give the order of the original offsets. Between passes the old part is empty. So a pass needs no room for
- * a second set, and one that is interrupted loses no work. Its last steps may have left copies without their trim. These
- * are true records in their true order, and the next pass goes on after them. */
+ * a second set, and one that is interrupted loses no work. Its last steps may have left copies without their trim.
+ * These are true records in their true order, and the next pass goes on after them. */
 #ifndef CLOG_CLUSTER_MACHINE_KEPT_H
 #define CLOG_CLUSTER_MACHINE_KEPT_H
 

@@ -189,8 +189,8 @@ bool expiry_awaits(struct cluster *cluster, uint32_t log, const struct service_r
 
 /* ---- border.c ---- */
 
-/* Finds where the record at the control's offset begins in its stream, so that no other member has to. VERDICT_IGNORE if
- * it is not on disk yet, VERDICT_WAIT while it is read, -EIO. */
+/* Finds where the record at the control's offset begins in its stream, so that no other member has to. VERDICT_IGNORE
+ * if it is not on disk yet, VERDICT_WAIT while it is read, -EIO. */
 int border_find_position(struct cluster *cluster, struct control *control, const struct service_log *log);
 /* Under whole_parts, moves a trim with its position back to where its part begins, unless it empties the log.
  * VERDICT_WAIT, -EIO. */

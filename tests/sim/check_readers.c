@@ -220,7 +220,8 @@ bool check_readers_shown(const struct node *node)
 		    (shown.log != reader->log || shown.offset != reader->offset || shown.keep != reader->keep ||
 		     shown.handled != check_acknowledged(reader) || shown.skipped != reader->skipped ||
 		     shown.of_group != reader->of_group || shown.paused != (reader->paused_us != 0) ||
-		     !check_same_delivery(&shown.delivery, &reader->delivery) || shown.failing != check_failing(reader)))
+		     !check_same_delivery(&shown.delivery, &reader->delivery) ||
+		     shown.failing != check_failing(reader)))
 			return false;
 	}
 	return true;

@@ -258,9 +258,9 @@ static bool trim_dead_letters(struct sim *sim)
 	             (struct service_command){.kind = SERVICE_TRIM, .offset = log->next_offset});
 }
 
-/* A member needs room for its live records, besides two segments, the reserve and what it leaves free (log/space.h). The
- * smaller disk may have less: if somebody took its last bytes, or if its reserve was not whole when it got its limit.
- * Then the member is right to stay full, so that disk grows to this size and no further. */
+/* A member needs room for its live records, besides two segments, the reserve and what it leaves free (log/space.h).
+ * The smaller disk may have less: if somebody took its last bytes, or if its reserve was not whole when it got its
+ * limit. Then the member is right to stay full, so that disk grows to this size and no further. */
 static bool grow_small_disks(struct sim *sim)
 {
 	uint64_t needed = DISK_SEGMENTS_MIN * (uint64_t)sim->segment_size;

@@ -17,7 +17,7 @@ void letters_follow(struct sim *sim, const struct control *control);
  * the log that gets it. */
 uint32_t letters_take(struct sim *sim, const struct log_frame *frame, const struct marks_change *aside,
                       struct check_record *copy);
-/* The copy is now the log's last record. It has the original's key, and has changed no value that a user has written. */
+/* The copy is now the log's last record. It has the original's key, and has changed no value that a user wrote. */
 void letters_check_key(struct sim *sim, struct check_log *log, const struct check_record *original);
 /* Whether a read has given the right attributes for a record. */
 bool letters_same_attributes(const struct check *check, const struct check_record *record, struct service_bytes given);
