@@ -130,9 +130,6 @@ const char *service_redrive_reason(struct service *service, const struct service
 		return "the dead-letter log must be another than the reader's own log";
 	case -EBUSY:
 		return "a consumer is using the dead-letter log's reader " SERVICE_REDRIVE_READER ": stop it first";
-	case -ENOBUFS:
-		return "the log has too many keys for the leader's index, so a letter might replace a newer value: "
-		       "read the letters, and put those that you still want";
 	case -EOVERFLOW:
 		return "too many records that wait in the dead-letter log lie between letters that were sent: redrive "
 		       "the "

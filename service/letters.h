@@ -66,8 +66,7 @@ enum service_letter_owner service_letter_owner(const struct service_attributes *
  *
  * Errors: -ENOENT (no such dead-letter log), -EINVAL (it is the reader's own log), -EIDRM, -ENOSPC (as for an append),
  * -EBUSY (a consumer has SERVICE_REDRIVE_READER), -EMLINK (that reader cannot be created), -EOVERFLOW (it has no room
- * for another mark), -ENOBUFS (the log has too many keys to look them up), -EPROTONOSUPPORT (the leader is older), and
- * those of every command. */
+ * for another mark), -EPROTONOSUPPORT (the leader is older), and those of every command. */
 struct service_redrive {
 	uint32_t from;        /* the id of the dead-letter log */
 	bool with_unlabelled; /* also send the records that do not say whose they are */

@@ -334,7 +334,7 @@ struct clog_redrive {
  * consume from that one; -EBUSY, -EOVERFLOW: the sentence says what to do. */
 int clog_reader_redrive(struct clog_log *log, const char *name, struct clog_redrive *redrive);
 /* The same, with one more count. In a compacted log both calls leave a letter whose key was changed or removed since, and
- * this one sets *outdated to their number. -ENOBUFS from both: the log has too many keys to look them up. */
+ * this one sets *outdated to their number. */
 int clog_reader_redrive_keys(struct clog_log *log, const char *name, struct clog_redrive *redrive, uint64_t *outdated);
 
 struct clog_reader_status {

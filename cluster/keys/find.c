@@ -124,6 +124,8 @@ static int go_on(struct find *find, int step)
 		int status;
 		served_log(find->cluster, find->asked->log, &log);
 		find->wait = (struct index_wait){.offset = log.next_offset, .cb = index_ready};
+		if (find->asked->kind != SERVICE_KEYS)
+			find->wait.key = find->asked->key;
 		const struct index *const index = index_await(find->cluster, find->asked->log, &find->wait, &status);
 		step = take_index(find, index, status);
 	}

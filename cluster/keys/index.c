@@ -36,12 +36,25 @@ static void want_turn(struct cluster *cluster)
 	cluster->host->wake_soon(cluster->host);
 }
 
+static bool is_narrow(const struct index *index)
+{
+	return index->only.count > 0;
+}
+
+static bool covers(const struct index *index, struct service_bytes key)
+{
+	struct table_place place;
+	return !is_narrow(index) || (key.data != NULL && table_find(&index->only, key, &place) != NULL);
+}
+
 /* ---- Memory ---- */
 
 /* Takes a table out of the totals before it changes, or puts it back. */
 static void count_table(const struct index *index, bool counts)
 {
 	struct indexes *const indexes = &index->cluster->keys.indexes;
+	if (is_narrow(index))
+		return;
 	indexes->count += counts ? index->table.count : -index->table.count;
 	indexes->size += counts ? index->table.size : -index->table.size;
 }
@@ -71,7 +84,7 @@ static bool make_room(const struct index *needy)
 		struct index *oldest = NULL;
 		for (struct index *index = LIST_FIRST(&cluster->keys.indexes.all); index != NULL;
 		     index = LIST_NEXT(index, link))
-			if (index != needy && index->table.count > 0 && !is_busy(index))
+			if (index != needy && index->table.count > 0 && !is_narrow(index) && !is_busy(index))
 				oldest = index;
 		if (oldest == NULL || cluster_now(cluster) < oldest->used_ms + INDEX_HOLD_MS)
 			return false;
@@ -101,12 +114,13 @@ static void follow_trims(struct index *index)
 	index->offset = MAX(index->offset, kept->start);
 }
 
-static int take_record(struct table *table, const struct service_record *record)
+static int take_record(struct index *index, const struct service_record *record)
 {
+	struct table *const table = &index->table;
 	struct table_place place;
 	bool removes;
 	const struct service_bytes key = service_attributes_key(record->attributes, &removes);
-	if (key.data == NULL)
+	if (key.data == NULL || !covers(index, key))
 		return 0;
 	struct table_row *row = table_find(table, key, &place);
 	if (removes && row != NULL)
@@ -135,14 +149,14 @@ static int take_range(struct index *index)
 	for (uint32_t position = 0; rc == 0 && service_read_next(&index->read, &position, &record, &data);) {
 		if (record.offset != index->offset)
 			index->right_offset = end;
-		rc = take_record(&index->table, &record);
+		rc = take_record(index, &record);
 		index->offset = record.offset + (rc == 0);
 		if (index->offset == index->right_offset)
 			break;
 	}
 	count_table(index, true);
 	index->moved_ms = cluster_now(index->cluster);
-	if (rc != 0 || make_room(index))
+	if (rc != 0 || is_narrow(index) || make_room(index))
 		return rc;
 	empty(index);
 	index->refused_ms = cluster_now(index->cluster);
@@ -197,30 +211,57 @@ static bool has_reached(const struct index *index, const struct index_wait *wait
 
 /* ---- Users ---- */
 
-/* Finds or makes a log's index, and puts it first. */
-static struct index *use(struct cluster *cluster, uint32_t log)
+static struct index *create(struct cluster *cluster, uint32_t log)
+{
+	struct index *const index = calloc(1, sizeof *index);
+	if (index == NULL)
+		return NULL;
+	index->cluster = cluster;
+	index->log = log;
+	index->used_ms = cluster_now(cluster);
+	TAILQ_INIT(&index->waits);
+	LIST_INSERT_HEAD(&cluster->keys.indexes.all, index, link);
+	return index;
+}
+
+static struct index *find(const struct cluster *cluster, uint32_t log, bool narrow)
 {
 	struct index *index = LIST_FIRST(&cluster->keys.indexes.all);
-	while (index != NULL && index->log != log)
+	while (index != NULL && (index->log != log || is_narrow(index) != narrow || index->replaced))
 		index = LIST_NEXT(index, link);
-	if (index != NULL) {
-		LIST_REMOVE(index, link);
-	} else if ((index = calloc(1, sizeof *index)) != NULL) {
-		index->cluster = cluster;
-		index->log = log;
-		TAILQ_INIT(&index->waits);
-	} else {
-		return NULL;
-	}
+	return index;
+}
+
+/* Finds or makes an index that has the key, and puts it first. */
+static struct index *use(struct cluster *cluster, uint32_t log, struct service_bytes key)
+{
+	struct index *index = find(cluster, log, true);
+	if (index == NULL || !covers(index, key))
+		index = find(cluster, log, false);
+	if (index == NULL)
+		return create(cluster, log);
+	LIST_REMOVE(index, link);
 	LIST_INSERT_HEAD(&cluster->keys.indexes.all, index, link);
 	index->used_ms = cluster_now(cluster);
 	return index;
 }
 
+int index_narrow(struct cluster *cluster, uint32_t log, const struct table *keys)
+{
+	assert(keys->count > 0);
+	struct index *const older = find(cluster, log, true), *const index = create(cluster, log);
+	if (index == NULL)
+		return -ENOMEM;
+	index->only = *keys;
+	if (older != NULL)
+		older->replaced = true;
+	return 0;
+}
+
 const struct index *index_await(struct cluster *cluster, uint32_t log, struct index_wait *wait, int *status)
 {
 	*status = obstacle(cluster, log);
-	struct index *const index = *status == 0 ? use(cluster, log) : NULL;
+	struct index *const index = *status == 0 ? use(cluster, log, wait->key) : NULL;
 	if (index == NULL) {
 		*status = *status != 0 ? *status : -ENOMEM;
 		return NULL;
@@ -254,14 +295,22 @@ static void answer(struct index *index)
 		if (status == 0 && !has_reached(index, wait) && (status = index->status) == 0)
 			return;
 		TAILQ_REMOVE(&index->waits, wait, link);
+		index->used_ms = cluster_now(index->cluster);
 		wait->cb(wait, status == 0 ? index : NULL, status);
 	}
+}
+
+static bool is_needless(const struct index *index)
+{
+	return obstacle(index->cluster, index->log) != 0 || index->replaced ||
+	       (is_narrow(index) && cluster_now(index->cluster) >= index->used_ms + INDEX_HOLD_MS);
 }
 
 static void destroy(struct index *index)
 {
 	LIST_REMOVE(index, link);
 	empty(index);
+	table_finish(&index->only);
 	free(index);
 }
 
@@ -278,7 +327,7 @@ void index_turn(struct cluster *cluster)
 			advance(index);
 		answer(index);
 		next = LIST_NEXT(index, link);
-		if (obstacle(cluster, index->log) != 0 && !is_busy(index))
+		if (is_needless(index) && !is_busy(index))
 			destroy(index);
 	}
 }

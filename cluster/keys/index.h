@@ -7,7 +7,9 @@
  *
  * A pass may drop a record ahead of an index, because a later one replaces it. So an index that has read across a gap
  * is right only once it has reached what was the log's end then. If a tombstone has gone ahead of it, it begins
- * again. */
+ * again.
+ *
+ * A *narrow* index has only some given keys of a log, and does not count towards the limits. */
 #ifndef CLOG_CLUSTER_KEYS_INDEX_H
 #define CLOG_CLUSTER_KEYS_INDEX_H
 
@@ -25,7 +27,8 @@ struct index;
 
 /* In its owner's memory. */
 struct index_wait {
-	uint64_t offset; /* the index must have all records below it */
+	uint64_t offset;          /* the index must have all records below it */
+	struct service_bytes key; /* the only one that is needed; NULL: all */
 	/* Is called once: with an index that is valid during the call, or with an error. */
 	void (*cb)(struct index_wait *wait, const struct index *index, int status);
 	TAILQ_ENTRY(index_wait) link;
@@ -37,6 +40,8 @@ struct index {
 	/* Private. */
 	struct cluster *cluster;
 	uint32_t log;
+	struct table only;         /* the keys of a narrow one; else empty */
+	bool replaced;             /* by a newer narrow one */
 	uint64_t right_offset;     /* from which on it is right again */
 	uint64_t start, forgotten; /* as it has last seen them (machine/kept.h) */
 	struct service_read read;
@@ -58,6 +63,9 @@ struct indexes {
 /* Asks for a log's index. Returns it if it has reached the wait's offset. Otherwise it returns NULL and sets *status:
  * to an error of service/read.h, or to SERVICE_PENDING, and then the callback follows. */
 const struct index *index_await(struct cluster *cluster, uint32_t log, struct index_wait *wait, int *status);
+/* Makes a narrow index for these keys, at least one, and takes the table over unless it fails. It lasts until the log's
+ * next one, or for INDEX_HOLD_MS after its last use. -ENOMEM. */
+int index_narrow(struct cluster *cluster, uint32_t log, const struct table *keys);
 /* Has the indexes follow their logs, and drops those of logs that are gone or no longer compacted. */
 void index_look(struct cluster *cluster);
 /* Does the work of one turn. */

@@ -142,7 +142,7 @@ static int judge_key(const struct sweep *sweep, struct service_bytes key)
 	if (sweep->counts[PASSED] >= redrive->key_count)
 		return VERDICT_WAIT;
 	const struct redrive_key *found = &redrive->keys[sweep->counts[PASSED]];
-	if (found->status == -EEXIST || found->status == -EIO || found->status == -ENOBUFS)
+	if (found->status == -EEXIST || found->status == -EIO)
 		return found->status;
 	if (found->status != 0)
 		return VERDICT_IGNORE;
@@ -199,7 +199,7 @@ static int handle_range(struct sweep *sweep, const struct service_read *read)
 		return 0;
 	/* What is done is reported first. The next command meets the obstacle again. */
 	const bool obstacle = rc == VERDICT_IGNORE || rc == -ENOSPC || rc == -EOVERFLOW || rc == -EBUSY ||
-	                      rc == -EMLINK || rc == -ENOBUFS;
+	                      rc == -EMLINK;
 	return obstacle && sweep->counts[PASSED] > 0 ? 0 : rc;
 }
 
@@ -233,12 +233,37 @@ static bool is_current(const struct letter *letter, const struct service_read *f
 	       (found->data_size == 0 || memcmp(letter->value, found->data, found->data_size) == 0);
 }
 
+/* For a log with too many keys: has only those of the range's remaining letters indexed. */
+static int narrow_index(struct cluster *cluster)
+{
+	const struct redrive *redrive = &cluster->logs.redrive;
+	struct table keys = {0};
+	struct table_place place;
+	struct letter letter;
+	int rc = 0;
+	for (uint32_t next = redrive->position; rc == 0 && next_letter(&redrive->read, &next, &letter);) {
+		const struct service_bytes key = letter.attributes.key;
+		if (key.data != NULL && table_find(&keys, key, &place) == NULL && table_add(&keys, key, place) == NULL)
+			rc = -ENOMEM;
+	}
+	if (rc == 0)
+		rc = index_narrow(cluster, redrive->log, &keys);
+	if (rc != 0)
+		table_finish(&keys);
+	return rc;
+}
+
+/* Moves on to the next letter, unless this one has to be looked up again. */
 static void take_lookup(struct cluster *cluster, int status)
 {
 	struct redrive *redrive = &cluster->logs.redrive;
 	struct service_read *lookup = &redrive->lookup;
 	struct redrive_key found = {status, status == 0 ? lookup->record.offset : SERVICE_VERSION_NONE, lookup->as_of};
 	struct letter letter;
+	if (status == -ENOBUFS && narrow_index(cluster) == 0) {
+		service_read_end(&cluster->service, lookup);
+		return;
+	}
 	if (next_letter(&redrive->read, &redrive->position, &letter) && (status == 0 || status == -ENOENT))
 		found.status = (status == 0 ? is_current(&letter, lookup) : letter.attributes.null) ? 0 : -EEXIST;
 	redrive->keys[redrive->key_count++] = found;
@@ -252,8 +277,8 @@ static int look_up_keys(struct cluster *cluster)
 {
 	struct redrive *redrive = &cluster->logs.redrive;
 	struct letter letter;
-	for (uint32_t next = redrive->position; redrive->compacted && redrive->key_count < REDRIVE_KEYS_MAX &&
-	                                        !cluster->stopping && next_letter(&redrive->read, &next, &letter);) {
+	while (redrive->compacted && redrive->key_count < REDRIVE_KEYS_MAX && !cluster->stopping &&
+	       next_letter(&redrive->read, &(uint32_t){redrive->position}, &letter)) {
 		redrive->lookup = (struct service_read){
 			.kind = SERVICE_KEY, .log = redrive->log, .key = letter.attributes.key};
 		const int rc = letter.attributes.key.data != NULL

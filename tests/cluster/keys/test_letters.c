@@ -71,6 +71,27 @@ static void a_run_counts_more_letters_than_one_command_can(void **state)
 	expect_redrive(0, current, outdated);
 }
 
+static void a_log_with_too_many_keys_for_an_index_takes_letters_back(void **state)
+{
+	const unsigned outdated = 5, letters = 3 * REDRIVE_KEYS_MAX;
+	several.options.segment_size = 16U << 20;
+	found_queue(1, 0);
+	/* They fill more than one range. */
+	keyed_put_many(0, 0, letters, KEYS_READ_SIZE / (2 * REDRIVE_KEYS_MAX), 'a');
+	fail_all();
+	for (unsigned first = 0; first < SERVICE_KEYS_MAX; first += 1U << 16)
+		keyed_put_many(0, letters - outdated + first, 1U << 16, 0, 0);
+	keyed_put(0, "k0", NULL);
+	expect_redrive(0, letters - outdated - 1, outdated + 1);
+
+	struct service_read read = {.kind = SERVICE_KEYS, .log = keyed_log, .key = TEXT("k190")};
+	assert_int_equal(many_read(0, &read), -ENOBUFS);
+	several_pass(&several, INDEX_HOLD_MS + 1000);
+	const struct index *left = LIST_FIRST(&several_cluster(&several, 0)->keys.indexes.all);
+	assert_int_equal(left->only.count, 0);
+	assert_null(LIST_NEXT(left, link));
+}
+
 static void a_letter_without_an_offset_is_judged_by_its_value(void **state)
 {
 	found_queue(1, 0);
@@ -149,6 +170,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		several_test(only_current_letters_go_back),
 		several_test(a_run_counts_more_letters_than_one_command_can),
+		several_test(a_log_with_too_many_keys_for_an_index_takes_letters_back),
 		several_test(a_letter_without_an_offset_is_judged_by_its_value),
 		several_test(a_put_at_any_step_of_a_redrive_wins),
 		several_test(a_letter_replaces_no_value_of_a_user),
