@@ -47,6 +47,7 @@ static bool save_vote(struct cluster *cluster)
 	writer->job_saves_vote = true;
 	writer->vote_damaged = false;
 	give(cluster, job);
+	progress_vote_sent(cluster);
 	return true;
 }
 

@@ -242,11 +242,16 @@ static bool is_news(const struct message_alive *told, const struct message_alive
 	       told->your_start != now->your_start;
 }
 
+static bool saves_vote_slowly(const struct cluster *cluster)
+{
+	return !writer_vote_saved(cluster) && own_disk_ms(cluster) >= CHECK_MS;
+}
+
 /* It passes what waits for the vote, and so has the term that is durable. */
 static void tell_alive(struct cluster *cluster, bool all)
 {
 	const struct machine_members *members = &cluster->machine.members;
-	const bool saves = !writer_vote_saved(cluster) && writer_waited_ms(cluster) >= CHECK_MS;
+	const bool saves = saves_vote_slowly(cluster);
 	struct message message = {.type = MESSAGE_ALIVE,
 	                          .term = cluster->writer.saved.term,
 	                          .alive = {.match = log_durable(cluster->log),
@@ -273,6 +278,12 @@ static void tell_alive(struct cluster *cluster, bool all)
 		message.size = message.data == NULL ? 0 : strlen(message.data);
 		peer_send_now(cluster, id, peer_address(cluster, id), &message);
 	}
+}
+
+void progress_vote_sent(struct cluster *cluster)
+{
+	if (saves_vote_slowly(cluster) && !cluster_drains(cluster))
+		tell_alive(cluster, false);
 }
 
 void progress_look(struct cluster *cluster, bool all)

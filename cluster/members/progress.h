@@ -57,6 +57,9 @@ void progress_measure(struct cluster *cluster);
 /* Measures, lets a leader resign if it has to, and sends MESSAGE_ALIVE: to all, or only to members for whom there is
  * news. */
 void progress_look(struct cluster *cluster, bool all);
+/* The vote is on its way to the disk. If that is known to be slow, the others hear of it at once: by the next look one
+ * of them would often stand for election, too. */
+void progress_vote_sent(struct cluster *cluster);
 
 /* This member's condition. */
 enum service_condition progress_condition(const struct cluster *cluster);

@@ -140,6 +140,23 @@ static void disks_that_are_all_slow_cause_no_election(void **state)
 	}
 }
 
+/* Every vote is needed, so a second candidate would spoil the term. */
+static void nobody_stands_against_a_candidate_whose_disk_is_known_to_be_slow(void **state)
+{
+	found(3);
+	const struct cluster *one = several_cluster(&several, 1), *two = several_cluster(&several, 2);
+	for (size_t i = 0; i < 3; i++)
+		slow_down(i, SLOW_MS);
+	assert_int_equal(append(0), 0);
+	pass(2 * SLOW_MS);
+	several_kill(&several, 0);
+	for (unsigned ms = 0; writer_vote_saved(one) && writer_vote_saved(two); ms++) {
+		assert_in_range(ms, 0, SEVERAL_LONG_MS);
+		several_pass(&several, 1);
+	}
+	assert_true(progress_defers_election(one) && progress_defers_election(two));
+}
+
 static void elect_with_slow(size_t count, size_t first_slow)
 {
 	found(count);
@@ -370,6 +387,7 @@ int main(void)
 		several_test(a_read_that_hangs_shows_in_health_and_a_stream_of_short_ones_does_not),
 		several_test(nothing_is_said_in_a_term_that_is_not_durable),
 		several_test(disks_that_are_all_slow_cause_no_election),
+		several_test(nobody_stands_against_a_candidate_whose_disk_is_known_to_be_slow),
 		several_test(slow_disks_elect_a_leader),
 		several_test(a_fast_candidate_waits_for_the_slow_voters_that_it_needs),
 		several_test(a_command_on_slow_disks_is_one_entry),
