@@ -15,8 +15,10 @@ int configs_set(struct catalog *table, struct catalog_row *row, const char *text
 	struct service_configs configs;
 	if (!service_configs_decode(&configs, text, size) || !configs_fit(table, row, size))
 		return -EBADMSG;
-	char *const copy = size > 0 ? strndup(text, size) : NULL;
-	if (size > 0 && copy == NULL)
+	char *const copy = size > 0 ? calloc(1, size + 1) : NULL;
+	if (copy != NULL)
+		memcpy(copy, text, size);
+	else if (size > 0)
 		return -ENOMEM;
 	table->configs_size = table->configs_size - service_configs_size(row->log.configs) + size;
 	free((void *)row->log.configs);
