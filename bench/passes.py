@@ -51,10 +51,11 @@ def measure(table: Any, key_count: int, automatic: bool) -> None:
         used_s, memory_mb = cpu_s([member]), peak_mb(member)
         member.stop()  # so that all events are written
         made, appended = events(member), 2 * key_count
-    if made[-1]["kept"] != key_count:
-        raise AssertionError(f"the last pass has kept {made[-1]['kept']} records, and not {key_count}")
-    # Version 0.4.0 does not report its scan, which reads each record once.
-    reads = sum(event["read"] + event.get("scanned", event["read"]) for event in made)
+    kept = made[-1]["kept"]
+    # The last record stays in the history, and the value that it replaces is gone.
+    if kept != key_count - 1:
+        raise AssertionError(f"the last pass has kept {kept} records, and not {key_count - 1}")
+    reads = sum(event["read"] + event["scanned"] for event in made)
     table.row(f"{key_count:,}", f"`{HISTORY}`" if automatic else "command", len(made),
               f"{sum(event['kept'] for event in made) / appended:.2f}", f"{reads / appended:.1f}",
               f"{used_s / appended * 1e6:.1f}", f"{memory_mb:.0f}")
