@@ -2,11 +2,15 @@ isal_dep = dependency('libisal')
 zstd_dep = dependency('libzstd')
 
 log_lib = static_library('log',
-  'archive.c', 'archive_file.c', 'file.c', 'lazy.c', 'notes.c', 'pack.c', 'runs.c', 'unpacked.c', 'view.c',
-  'cell.c', 'cell_job.c', 'crc.c', 'disk.c', 'frame.c', 'frame_code.c', 'index.c', 'index_file.c', 'install.c', 'job.c',
-  'job_run.c', 'join.c', 'listing.c', 'log.c', 'base.c', 'end.c', 'pages.c', 'repair/mend.c', 'repair/mend_run.c', 'open.c', 'read.c', 'read_run.c', 'recover.c',
-  'reserve.c', 'reserve_disk.c',
-  'repair/salvage.c', 'segment.c', 'settle.c', 'store.c', 'tail.c', 'trim.c', 'truncate.c', 'repair/verify.c', 'window.c',
-  'repair/scrub.c', 'repair/scrub_pack.c', 'states.c', 'repair/uncached.c',
+  'cell.c', 'crc.c', 'disk.c', 'file.c', 'listing.c', 'log.c', 'open.c', 'pages.c',
+  'archive/archive.c', 'archive/archive_file.c', 'archive/pack.c', 'archive/unpacked.c',
+  'frame/frame.c', 'frame/frame_code.c', 'frame/join.c', 'frame/notes.c',
+  'reading/read.c', 'reading/read_run.c', 'reading/view.c',
+  'repair/mend.c', 'repair/mend_run.c', 'repair/salvage.c', 'repair/scrub.c', 'repair/scrub_pack.c',
+  'repair/uncached.c', 'repair/verify.c',
+  'segment/end.c', 'segment/index.c', 'segment/index_file.c', 'segment/lazy.c', 'segment/recover.c', 'segment/runs.c',
+  'segment/segment.c', 'segment/settle.c', 'segment/store.c', 'segment/tail.c', 'segment/window.c',
+  'writing/base.c', 'writing/cell_job.c', 'writing/install.c', 'writing/job.c', 'writing/job_run.c',
+  'writing/reserve.c', 'writing/reserve_disk.c', 'writing/states.c', 'writing/trim.c', 'writing/truncate.c',
   include_directories: root, dependencies: [error_dep, isal_dep, zstd_dep])
 log_dep = declare_dependency(link_with: log_lib, dependencies: error_dep)

@@ -1,12 +1,12 @@
-#include "log/base.h"
-#include "log/end.h"
-#include "log/install.h"
 #include "log/listing.h"
 #include "log/pages.h"
-#include "log/recover.h"
-#include "log/settle.h"
+#include "log/segment/end.h"
+#include "log/segment/recover.h"
+#include "log/segment/settle.h"
+#include "log/segment/tail.h"
 #include "log/state.h"
-#include "log/tail.h"
+#include "log/writing/base.h"
+#include "log/writing/install.h"
 
 #include <errno.h>
 #include <fcntl.h>

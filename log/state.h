@@ -4,9 +4,9 @@
 #define CLOG_LOG_STATE_H
 
 #include "base/error/error.h"
-#include "log/archive.h"
-#include "log/reserve.h"
-#include "log/segment.h"
+#include "log/archive/archive.h"
+#include "log/segment/segment.h"
+#include "log/writing/reserve.h"
 
 struct settle;
 

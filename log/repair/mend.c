@@ -1,8 +1,8 @@
 /* Mending, on the owner's thread: what comes is checked as far as memory tells; what it changes is taken in. mend_run.c
  * does the rest. */
-#include "log/end.h"
 #include "log/repair/scrub_job.h"
-#include "log/tail.h"
+#include "log/segment/end.h"
+#include "log/segment/tail.h"
 
 #include <assert.h>
 #include <errno.h>

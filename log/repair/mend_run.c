@@ -2,10 +2,10 @@
  *
  * The index goes first: one that is right while the store is still damaged does no harm, and one that is wrong would
  * hide what was mended after a crash. */
-#include "log/job.h"
 #include "log/pages.h"
-#include "log/recover.h"
-#include "log/tail.h"
+#include "log/segment/recover.h"
+#include "log/segment/tail.h"
+#include "log/writing/job.h"
 
 #include <errno.h>
 #include <fcntl.h>

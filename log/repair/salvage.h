@@ -7,7 +7,7 @@
 #ifndef CLOG_LOG_REPAIR_SALVAGE_H
 #define CLOG_LOG_REPAIR_SALVAGE_H
 
-#include "log/frame.h"
+#include "log/frame/frame.h"
 
 /* Gives the places of the items, counted from the frame, and after them the end of the last one: count + 1 numbers. 0
  * where a place is not known. An item that has its place need not be whole. */

@@ -1,9 +1,9 @@
 /* A scrub's pass over the files, and its steps for cells and segments. */
 #include "log/bytes.h"
-#include "log/end.h"
 #include "log/repair/scrub_job.h"
 #include "log/repair/uncached.h"
-#include "log/tail.h"
+#include "log/segment/end.h"
+#include "log/segment/tail.h"
 
 #include <errno.h>
 #include <fcntl.h>

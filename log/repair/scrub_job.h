@@ -3,8 +3,8 @@
 #ifndef CLOG_LOG_REPAIR_SCRUB_JOB_H
 #define CLOG_LOG_REPAIR_SCRUB_JOB_H
 
-#include "log/job.h"
 #include "log/scrub.h"
+#include "log/writing/job.h"
 
 /* The segment's end that a state belongs to, and the index that has it. */
 struct scrub_state {

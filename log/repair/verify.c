@@ -1,8 +1,8 @@
 /* Verifying: a segment is read from its beginning, as if its index had to be made anew. */
 #include "log/pages.h"
-#include "log/recover.h"
 #include "log/repair/scrub_job.h"
-#include "log/tail.h"
+#include "log/segment/recover.h"
+#include "log/segment/tail.h"
 
 #include <errno.h>
 #include <fcntl.h>

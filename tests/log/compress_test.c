@@ -1,8 +1,8 @@
 /* Packs with compressed blocks. */
+#include "log/archive/unpacked.h"
 #include "log/bytes.h"
 #include "log/crc.h"
 #include "log/scrub.h"
-#include "log/unpacked.h"
 #include "tests/log/fixture/damage.h"
 #include "tests/log/fixture/many.h"
 

@@ -12,7 +12,7 @@
 
 #include <cmocka.h>
 
-#include "log/store.h"
+#include "log/segment/store.h"
 #include "tests/disk/faulty.h"
 #include "tests/disk/memory.h"
 #include "tests/log/fixture/parts.h"

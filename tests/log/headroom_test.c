@@ -7,8 +7,8 @@
 
 #include <cmocka.h>
 
-#include "log/job.h"
 #include "log/space.h"
+#include "log/writing/job.h"
 #include "tests/log/fixture/subject.h"
 
 #define SEGMENT_SIZE (128U << 10)

@@ -1,5 +1,5 @@
 /* Items joined, by each of the ways that there are to do it. */
-#include "log/join.h"
+#include "log/frame/join.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-#include "log/frame.h"
+#include "log/frame/frame.h"
 #include "log/log.h"
 
 #define FIRST_OFFSET 7u

@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "cluster/raft/shim.h"
-#include "log/job.h"
+#include "log/writing/job.h"
 #include "tests/disk/memory.h"
 #include "tests/mutants/mutants.h"
 

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "cluster/machine/control.h"
-#include "log/job.h"
+#include "log/writing/job.h"
 #include "tests/sim/look.h"
 #include "tests/sim/sim.h"
 

@@ -4,7 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "log/job.h"
+#include "log/writing/job.h"
 #include "tests/sim/look.h"
 #include "tests/sim/sim.h"
 

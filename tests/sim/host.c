@@ -4,7 +4,7 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "log/job.h"
+#include "log/writing/job.h"
 #include "tests/sim/sim.h"
 
 #define START_NS 1700000000000000000u

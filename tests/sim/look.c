@@ -3,8 +3,8 @@
 #include <errno.h>
 
 #include "cluster/state.h"
-#include "log/job.h"
 #include "log/state.h"
+#include "log/writing/job.h"
 
 struct log *look_log(const struct cluster *cluster)
 {

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "log/store.h"
+#include "log/segment/store.h"
 #include "tests/sim/look.h"
 #include "tests/sim/schedule.h"
 #include "tests/sim/sim.h"

@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "log/crc.h"
-#include "log/index.h"
-#include "log/store.h"
+#include "log/segment/index.h"
+#include "log/segment/store.h"
 #include "tests/sim/look.h"
 #include "tests/sim/schedule.h"
 #include "tests/sim/sim.h"

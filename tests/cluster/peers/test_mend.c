@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "log/store.h"
+#include "log/segment/store.h"
 #include "tests/cluster/several_fixture.h"
 
 /* Changes a byte of the record with this text, in whichever store holds it. */

@@ -11,7 +11,7 @@
 
 #include "log/pages.h"
 #include "log/scrub.h"
-#include "log/segment.h"
+#include "log/segment/segment.h"
 #include "tests/log/fixture/damage.h"
 #include "tests/log/fixture/opening.h"
 

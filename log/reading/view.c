@@ -1,0 +1,467 @@
+#include "log/reading/view.h"
+
+#include "log/frame/join.h"
+#include "log/frame/notes.h"
+#include "log/reading/read.h"
+#include "log/scrub.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/uio.h>
+
+#define NEAR 4096u                /* bytes: copying so many costs less than another system call */
+#define EXTENTS_MAX 4096u         /* in one read */
+#define PLAN_SIZE_MAX (4u << 20)  /* bytes of items in one read, but for the last one */
+#define REACH_SIZE_MAX (1u << 18) /* bytes that one system call reads or gathers for further extents */
+#define PLAN_AHEAD 12u            /* runs: each one's row of the index is a cache miss */
+#define USUAL_ATTRIBUTES_SIZE 48U  /* bytes of attributes that a range reserves for each record */
+#define GATHER_MIN 8u             /* extents */
+#define GATHER_MAX 128u           /* extents in one system call */
+#define GATHER_GAP_MAX (1u << 19) /* mean bytes between them: gathering looks at every page in between */
+
+/* Items of the log that lie side by side in a store. */
+struct log_extent {
+	uint32_t position, size;
+	uint32_t record, count;         /* in the index */
+	uint32_t frame, frame_position; /* a stream needs no headers, and has them for its first extent only */
+};
+
+/* ---- Finding the segment ---- */
+
+int view_compare(const struct log_read *read, const struct log_span *span)
+{
+	if (view_by_position(read))
+		return read->position < span->position ? -1 : read->position >= span->next_position;
+	return read->offset < span->offset ? -1 : read->offset >= span->next_offset;
+}
+
+static bool span_of(const struct log_segment *segment, uint32_t log, struct log_span *span)
+{
+	const struct runs *runs = segment_runs(segment);
+	if (runs == NULL) {
+		*span = (struct log_span){0, segment->base.next_offset, segment->end.next_offset,
+		                          segment->base.stream_size, segment->end.stream_size};
+		return log == 0 && span->offset < span->next_offset;
+	}
+	const struct view *view = runs_view(runs, log);
+	if (view != NULL)
+		*span = view->span;
+	return view != NULL;
+}
+
+/* Whether a segment may lack runs only because of damage, of which a log that was just opened knows nothing. */
+static bool is_doubtful(const struct log *log, size_t i)
+{
+	return segment_runs(log->segments[i]) == NULL &&
+	       ((i > 0 && segment_runs(log->segments[i - 1]) != NULL) ||
+	        (i + 1 < log->segment_count && segment_runs(log->segments[i + 1]) != NULL));
+}
+
+static struct log_segment *search(const struct log *log, const struct log_read *read)
+{
+	size_t low = 0, high = log->segment_count;
+	while (low < high) {
+		struct log_span span;
+		size_t middle = low + (high - low) / 2, i = middle;
+		while (i < high && !span_of(log->segments[i], read->log, &span))
+			i++;
+		const int order = i < high ? view_compare(read, &span) : -1;
+		if (order == 0)
+			return is_doubtful(log, i) ? NULL : log->segments[i];
+		if (order < 0)
+			high = middle;
+		else
+			low = i + 1;
+	}
+	return NULL;
+}
+
+struct log_segment *view_segment(const struct log *log, const struct log_read *read)
+{
+	/* A segment that has lost all its frames looks like one of log 0, at offsets that later segments really
+	 * have. */
+	struct log_segment *found = log->damage_count == 0 ? search(log, read) : NULL;
+	for (size_t i = log->segment_count; found == NULL && i > 0; i--) {
+		struct log_span span;
+		if (span_of(log->segments[i - 1], read->log, &span) && view_compare(read, &span) == 0)
+			found = log->segments[i - 1];
+	}
+	return found;
+}
+
+/* ---- Planning ---- */
+
+static struct index_run run_at(const struct log_index *index, const struct view *view, uint32_t k, bool checked)
+{
+	return view->runs != NULL ? view->runs[k] : lazy_run(index->lazy, view, k, checked);
+}
+
+/* Finds the record that is asked for, and its run k. False where the view has a hole. */
+static bool locate(struct log_read *read, const struct log_index *index, const struct view *view, uint32_t *k,
+                   uint32_t *record)
+{
+	const bool by_position = view_by_position(read);
+	const uint64_t asked = by_position ? read->position - view->span.position : read->offset - view->span.offset;
+	uint32_t low = 0, high = view->count;
+	while (high - low > 1) {
+		const uint32_t middle = low + (high - low) / 2;
+		const struct index_run probe = run_at(index, view, middle, false);
+		if ((by_position ? probe.position : probe.offset) <= asked)
+			low = middle;
+		else
+			high = middle;
+	}
+	*k = low;
+	const struct index_run run = run_at(index, view, low, true);
+	const uint32_t stream = index_stream_at(index, run.record);
+	const uint64_t within = asked - (by_position ? run.position : run.offset);
+	if (within >= (by_position ? index_stream_at(index, run.record + run.count) - stream : run.count))
+		return false;
+	*record = by_position ? index_record_at(index, stream + (uint32_t)within) : run.record + (uint32_t)within;
+	read->record.offset = view->span.offset + run.offset + (*record - run.record);
+	read->record.size = index_record_size(index, *record);
+	read->record.entry = read->segment->base.entry + 1 +
+	                     index_frame_at(index, index_record(index, *record).position);
+	read->record_stream = view->span.position + run.position + (index_record(index, *record).stream - stream);
+	read->skip = by_position ? read->position - read->record_stream : 0;
+	return *record - run.record < run.count;
+}
+
+/* Adds a record to the plan. -ENODATA when the plan has to end before it. */
+static int plan_record(struct log_read *read, const struct log_index *index, uint32_t record, uint32_t size)
+{
+	const uint32_t position = index_record(index, record).position;
+	if (size > LOG_RECORD_SIZE_MAX || (uint64_t)position + ITEM_HEADER_SIZE + size > read->limit)
+		return -ENODATA;
+	struct log_extent *last = read->extent_count > 0 ? &read->extents[read->extent_count - 1] : NULL;
+	if (last == NULL || last->position + last->size != position || last->record + last->count != record) {
+		if (read->extent_count == EXTENTS_MAX)
+			return -ENODATA;
+		const uint32_t frame = last == NULL || read->kind == LOG_READ_RANGE ? index_frame_at(index, position)
+		                                                                    : 0;
+		if (log_reserve((void **)&read->extents, &read->extent_capacity, read->extent_count, sizeof *last) != 0)
+			return -ENOMEM;
+		last = &read->extents[read->extent_count++];
+		*last = (struct log_extent){.position = position,
+		                            .record = record,
+		                            .frame = frame,
+		                            .frame_position = index_frame(index, frame)};
+	}
+	last->size += ITEM_HEADER_SIZE + size;
+	last->count++;
+	return 0;
+}
+
+static int plan_records(struct log_read *read, const struct log_index *index, const struct view *view,
+                        uint32_t k, uint32_t record)
+{
+	struct index_run run = run_at(index, view, k, true);
+	const bool stream = read->kind == LOG_READ_STREAM, range = read->kind == LOG_READ_RANGE;
+	uint64_t answer = 0, planned = 0;
+	for (;;) {
+		const uint32_t size = index_record_size(index, record);
+		answer += range ? read_range_size(size) : size;
+		if (range && planned > 0 && answer > read->size)
+			return 0;
+		const int rc = plan_record(read, index, record, size);
+		if (rc != 0)
+			return planned > 0 ? 0 : rc == -ENODATA ? -EBADMSG : rc;
+		planned += ITEM_HEADER_SIZE + size;
+		if ((!stream && !range) || answer >= read->skip + read->size || planned >= PLAN_SIZE_MAX)
+			return 0;
+		if (++record < run.record + run.count)
+			continue;
+		if (++k == view->count)
+			return 0;
+		if (index->lazy == NULL && k + PLAN_AHEAD < view->count)
+			__builtin_prefetch(&index->records[view->runs[k + PLAN_AHEAD].record]);
+		const uint32_t offset = run.offset + run.count;
+		run = run_at(index, view, k, true);
+		if (run.offset != offset)
+			return 0;
+		record = run.record;
+	}
+}
+
+int view_plan(struct log_read *read, const struct log_index *index)
+{
+	const struct log_tail *base = &read->segment->base;
+	struct index_run all = {.count = index->record_count};
+	const struct view plain = {
+		.span = {.offset = base->next_offset, .position = base->stream_size}, .runs = &all, .count = 1};
+	const struct view *view = index->runs != NULL ? runs_view(index->runs, read->log)
+	                          : read->log == 0    ? &plain
+	                                              : NULL;
+	uint32_t k, record;
+	read->record = (struct log_record){.entry = base->entry + 1};
+	read->extent_count = 0;
+	if (view == NULL || !locate(read, index, view, &k, &record) || index_is_lost(index, record))
+		return -EBADMSG;
+	return index_record(index, record).position < read->limit ? plan_records(read, index, view, k, record)
+	                                                          : -ENOENT;
+}
+
+uint32_t view_first_record(const struct log_read *read)
+{
+	return read->extents[0].record;
+}
+
+/* ---- Passing over damage ---- */
+
+/* The lowest offset from one on that a segment's span has, and its index does not know to be lost; UINT64_MAX for
+ * none. */
+static uint64_t first_kept(const struct log_segment *segment, const struct log_span *span, uint64_t from)
+{
+	const struct log_index *index = segment->index;
+	from = from > span->offset ? from : span->offset;
+	if (index == NULL)
+		return from;
+	const struct index_run all = {.count = index->record_count};
+	const struct view *view = index->runs == NULL ? NULL : runs_view(index->runs, span->log);
+	const struct index_run *run = view == NULL ? &all : view->runs;
+	for (uint32_t left = view == NULL ? 1 : view->count; left > 0; left--, run++) {
+		const uint64_t first = span->offset + run->offset;
+		for (uint64_t i = from > first ? from - first : 0; i < run->count; i++)
+			if (!index_is_lost(index, run->record + (uint32_t)i))
+				return first + i;
+	}
+	return UINT64_MAX;
+}
+
+uint64_t log_readable_after(const struct log *log, uint32_t id, uint64_t offset)
+{
+	struct log_span span = {.log = id, .offset = offset + 1, .next_offset = UINT64_MAX};
+	if (!log_archive_lacks(log, &span) || span.offset > offset + 1)
+		return offset + 1;
+	uint64_t lowest = span.next_offset;
+	for (size_t i = 0; i < log->segment_count; i++) {
+		if (!span_of(log->segments[i], id, &span) || span.next_offset <= offset + 1 || span.offset >= lowest)
+			continue;
+		const uint64_t kept = first_kept(log->segments[i], &span, offset + 1);
+		lowest = kept < lowest ? kept : lowest;
+	}
+	return lowest;
+}
+
+/* ---- Reading ---- */
+
+int view_take(struct log_read *read, const struct log_record *record, const void *data, struct log_bytes attributes)
+{
+	if (read->data_size == 0)
+		read->record = *record;
+	if (read->kind != LOG_READ_RANGE) {
+		read->data = data;
+		read->data_size = record->size;
+		read->record_attributes = attributes;
+		return 0;
+	}
+	const size_t end = read->data_size + read_range_size(record->size + read_attributes_size(attributes));
+	if (read->data_size > 0 && end > read->size)
+		return -ENODATA;
+	if (read_grow_out(read, end) != 0)
+		return -ENOMEM;
+	struct log_record head = *record;
+	head.size |= attributes.size > 0 ? READ_HAS_ATTRIBUTES : 0;
+	unsigned char *to = mempcpy(mempcpy(read->out + read->data_size, &head, sizeof head), data, record->size);
+	if (attributes.size > 0)
+		memcpy(mempcpy(to, &attributes.size, sizeof attributes.size), attributes.data, attributes.size);
+	read->data = read->out;
+	read->data_size = (uint32_t)end;
+	read->record_count++;
+	return 0;
+}
+
+/* Gives bytes at or before an extent. If they have to be read, so are the extents that follow closely. */
+static int fetch(const struct log_read *read, struct window *window, size_t i, uint32_t position, uint32_t size,
+                 const unsigned char **bytes)
+{
+	if (window_available(window, position, bytes) >= size)
+		return 0;
+	uint32_t end = position + size;
+	for (; i < read->extent_count && end - position < REACH_SIZE_MAX; i++) {
+		const struct log_extent *extent = &read->extents[i];
+		if (extent->position > end + NEAR || extent->position < position)
+			break;
+		end = extent->position + extent->size;
+	}
+	window->piece = end - position;
+	return window_at(window, position, size, bytes);
+}
+
+/* Whether the extents are so scattered that the map serves better than fetching each, and there is one. */
+static bool is_gathered(struct log_read *read)
+{
+	const size_t count = read->extent_count;
+	const size_t gap = (read->extents[count - 1].position - read->extents[0].position) / count;
+	if (count < GATHER_MIN || gap <= NEAR || gap > GATHER_GAP_MAX)
+		return false;
+	if (read->extents[count - 1].position + read->extents[count - 1].size > read->map_size)
+		read->scattered = (uint32_t)count;
+	return read->scattered == 0;
+}
+
+/* Copies some extents from the first on side by side into the buffer: so few that they stay in the processor's cache
+ * until they are joined. Returns how many; 0 when they have to be fetched. */
+static size_t gather(struct log_read *read, struct window *window, size_t first)
+{
+	struct iovec pieces[GATHER_MAX];
+	size_t count = 0, size = 0, end = 0;
+	for (; count < GATHER_MAX && first + count < read->extent_count && size < REACH_SIZE_MAX; count++) {
+		const struct log_extent *extent = &read->extents[first + count];
+		if (extent->position < end || extent->position + extent->size > read->map_size)
+			return 0;
+		end = extent->position + extent->size;
+		pieces[count] = (struct iovec){read->map + extent->position, extent->size};
+		size += extent->size;
+	}
+	return window_grow(window, size) == 0 && read->disk->gather(read->disk, read->buffer, size, pieces, count)
+	               ? count
+	               : 0;
+}
+
+static int run_stream(struct log_read *read, struct window *window)
+{
+	size_t room = 0, size = 0;
+	for (size_t i = 0; i < read->extent_count; i++)
+		room += read->extents[i].size;
+	int rc = read_reserve_out(read, room);
+	bool gathered = is_gathered(read);
+	for (size_t i = 0, at = 0, held = 0; rc == 0 && i < read->extent_count; i++) {
+		const struct log_extent *extent = &read->extents[i];
+		struct join join = {.size = extent->size,
+		                    .offset = read->segment->base.next_offset + extent->record,
+		                    .left = extent->count,
+		                    .to = read->out + size,
+		                    .room = room - size};
+		if (gathered && i == held) {
+			held += gather(read, window, i);
+			gathered = held > i;
+			at = 0;
+		}
+		if (gathered)
+			join.bytes = read->buffer + at;
+		else
+			rc = fetch(read, window, i, extent->position, extent->size, &join.bytes);
+		at += extent->size;
+		/* Zeros look like an empty record at serial 0; the index knows better. */
+		if (rc == 0 && i == 0 && take_u32(join.bytes) != read->record.size)
+			rc = -EBADMSG;
+		if (rc == 0 && (join_items(&join) < extent->count || join.size > 0))
+			rc = -EBADMSG;
+		size = room - join.room;
+	}
+	if (size <= read->skip)
+		return rc;
+	read->data = read->out + read->skip;
+	read->data_size = size - read->skip < read->size ? (uint32_t)(size - read->skip) : read->size;
+	return 0;
+}
+
+/* Where a read of records is in the store. */
+struct walk {
+	struct window *window;
+	struct frame_header header; /* of the frame that it is in */
+	struct notes_reader *notes;
+	bool attributed; /* that frame has attributes, and they are asked for */
+	uint64_t offset;
+};
+
+static int enter_frame(struct log_read *read, struct walk *walk, size_t i, bool alone)
+{
+	const struct log_extent *extent = &read->extents[i];
+	const struct log_header *shown = &walk->header.shown;
+	const uint64_t entry = read->segment->base.entry + 1 + extent->frame;
+	const unsigned char *bytes;
+	if (shown->entry == entry)
+		return 0;
+	int rc = fetch(read, walk->window, alone ? read->extent_count : i, extent->frame_position, FRAME_HEADER_SIZE,
+	               &bytes);
+	if (rc == 0)
+		rc = frame_decode_header(bytes, &walk->header);
+	if (rc == 0 && shown->entry != entry)
+		rc = -EBADMSG;
+	walk->attributed = rc == 0 && read->attributes && walk->header.attributes_size > 0;
+	if (walk->attributed)
+		notes_enter(walk->notes, &walk->header, extent->frame_position);
+	return rc;
+}
+
+/* Gives the attributes of record k of an extent in the walk's frame. */
+static int take_attributes(const struct log_read *read, struct walk *walk, const struct log_extent *extent, uint32_t k,
+                           struct log_bytes *attributes)
+{
+	const uint32_t first = (uint32_t)(read->segment->base.next_offset + extent->record -
+	                                  walk->header.shown.first_offset);
+	*attributes = (struct log_bytes){0};
+	return walk->attributed ? notes_read(walk->notes, first + k, first + extent->count - 1, attributes) : 0;
+}
+
+static int take_extent(struct log_read *read, struct walk *walk, size_t i)
+{
+	const struct log_extent *extent = &read->extents[i];
+	const struct log_header *shown = &walk->header.shown;
+	const unsigned char *bytes = NULL;
+	const uint32_t before = extent->position - extent->frame_position;
+	if (before >= shown->size)
+		return -EBADMSG;
+	/* A lost record has the place of its frame, so it may seem to continue the frame before. */
+	const uint32_t size = extent->size < shown->size - before ? extent->size : shown->size - before;
+	int rc = fetch(read, walk->window, i, extent->position, size, &bytes);
+	for (uint32_t k = 0, at = 0; rc == 0 && k < extent->count; k++) {
+		const uint64_t serial = read->segment->base.next_offset + extent->record + k;
+		struct log_record record = {.offset = walk->offset++,
+		                            .entry = shown->entry,
+		                            .term = shown->term,
+		                            .time_ns = shown->time_ns};
+		/* Zeros look like an empty record at serial 0; the index knows better. */
+		if (frame_check_item(bytes + at, size - at, serial, &record.size) != 0 ||
+		    (i + k == 0 && record.size != read->record.size))
+			return -EBADMSG;
+		record.crc32c = frame_item_crc(bytes + at, serial);
+		struct log_bytes attributes;
+		rc = take_attributes(read, walk, extent, k, &attributes);
+		if (rc == 0)
+			rc = view_take(read, &record, bytes + at + ITEM_HEADER_SIZE, attributes);
+		at += ITEM_HEADER_SIZE + record.size;
+	}
+	return rc;
+}
+
+/* Makes room for a whole range at once, as far as the index tells its size: growing would copy it again. */
+static int reserve_range(struct log_read *read)
+{
+	size_t size = 0;
+	for (const struct log_extent *extent = read->extents; extent < read->extents + read->extent_count; extent++)
+		size += extent->size + extent->count * read_range_size(USUAL_ATTRIBUTES_SIZE);
+	return read_reserve_out(read, size < read->size ? size : read->size);
+}
+
+int view_run(struct log_read *read, bool wait)
+{
+	struct window window;
+	struct notes_reader notes;
+	struct walk walk = {.window = &window, .notes = &notes, .offset = read->record.offset};
+	int rc = 0;
+	read_open_window(read, &window, 0, wait);
+	if (read->kind == LOG_READ_STREAM)
+		return run_stream(read, &window);
+	notes.items = &window;
+	notes.window = window;
+	notes.window.buffer = &read->notes;
+	notes.window.buffer_size = &read->notes_size;
+	if (read->kind == LOG_READ_STAT || read->kind == LOG_READ_LOCATE) {
+		rc = enter_frame(read, &walk, 0, true);
+		read->record.term = walk.header.shown.term;
+		read->record.time_ns = walk.header.shown.time_ns;
+		return rc == 0 ? take_attributes(read, &walk, read->extents, 0, &read->record_attributes) : rc;
+	}
+	if (read->kind == LOG_READ_RANGE)
+		rc = reserve_range(read);
+	for (size_t i = 0; rc == 0 && i < read->extent_count; i++) {
+		rc = enter_frame(read, &walk, i, false);
+		if (rc == 0)
+			rc = take_extent(read, &walk, i);
+	}
+	/* The error meets the reader at its own place. */
+	return read->data_size > 0 ? 0 : rc;
+}

@@ -1,0 +1,277 @@
+#include "log/segment/end.h"
+
+#include "log/listing.h"
+#include "log/pages.h"
+#include "log/scrub.h"
+#include "log/segment/tail.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* ---- Stores that another one follows ---- */
+
+/* The frames of such a store end where the next one begins, so its mark need not say more. */
+static struct store_mark at_base(const struct log_tail *base, bool continued)
+{
+	return (struct store_mark){
+		.tail = *base, .position = STORE_FRAMES, .end = continued ? STORE_CONTINUED : STORE_OPEN};
+}
+
+int end_note_next(struct log_disk *disk, int handle, const struct log_tail *base, bool exists)
+{
+	const struct store_mark wanted = at_base(base, exists);
+	struct log_cell cell;
+	struct store_mark mark;
+	int rc = store_read_mark(disk, handle, &cell, &mark);
+	if (rc == 0 && mark.end == wanted.end)
+		return 0;
+	mark.end = wanted.end;
+	if (rc == 0)
+		rc = store_settle_mark(disk, handle, &cell, &mark);
+	else if (rc == -EBADMSG || rc == LOG_CELL_UNREADABLE)
+		rc = store_write_page(disk, handle, base, &wanted, &cell);
+	return rc == 0 ? 1 : rc;
+}
+
+/* Whether frames that end at `tail` are certainly part of the log that the next store continues. */
+static bool is_prefix(const struct log *log, const struct log_segment *segment, const struct log_tail *tail)
+{
+	if (tail->entry >= segment->end.entry)
+		return tail_same(tail, &segment->end);
+	/* A leader never replaces its own entries. Without an index, only the term at the segment's end is known. */
+	return tail->term == (segment->sealed ? log_term(log, tail->entry) : segment->end.term);
+}
+
+/* Returns whether the store may hold replaced entries, -ENOMEM, or the disk's error. */
+static int is_stale(const struct log *log, const struct log_segment *segment, int handle)
+{
+	struct log_cell cell;
+	struct store_mark mark;
+	int rc = store_read_mark(log->disk, handle, &cell, &mark);
+	if (rc != 0 || mark.end == STORE_CONTINUED)
+		return rc == -EBADMSG || rc == LOG_CELL_UNREADABLE ? 0 : rc;
+	struct store_scan scan;
+	unsigned char *buffer = NULL;
+	size_t buffer_size = 0;
+	rc = store_scan_begin(&scan, log->disk, handle, &mark.tail, &buffer, &buffer_size);
+	scan.position = mark.position;
+	while (rc == 0 && scan.tail.entry < segment->end.entry) {
+		struct frame_header header;
+		const unsigned char *bytes;
+		rc = store_scan_header(&scan, &header, &bytes);
+		if (rc == 0)
+			store_scan_step(&scan, &header);
+	}
+	free(buffer);
+	return rc == 0 || rc == -ENODATA ? !is_prefix(log, segment, &scan.tail) : rc;
+}
+
+static int find_stale(struct log *log, struct clog_error *err)
+{
+	char path[PATH_MAX];
+	for (size_t i = 0; i + 1 < log->segment_count && log->stale_store == 0; i++) {
+		const struct log_segment *segment = log->segments[i];
+		segment_path(path, log->path, segment->base.entry + 1, LOG_SUFFIX_STORE);
+		const int handle = log->disk->open(log->disk, path, O_RDONLY);
+		const int rc = handle < 0 ? handle : is_stale(log, segment, handle);
+		if (handle >= 0)
+			log->disk->close(log->disk, handle);
+		if (rc < 0)
+			return clog_error_set(err, rc, "%s: %s", path, strerror(-rc));
+		if (rc > 0)
+			log->stale_store = segment->base.entry + 1;
+	}
+	return 0;
+}
+
+int end_note_all(struct log *log, struct clog_error *err)
+{
+	struct log_disk *disk = log->disk;
+	char path[PATH_MAX];
+	const int status = log->copied ? find_stale(log, err) : 0;
+	if (status != 0 || log->stale_store != 0)
+		return status;
+	for (size_t i = 0; i + 1 < log->segment_count; i++) {
+		const struct log_tail *base = &log->segments[i]->base;
+		segment_path(path, log->path, base->entry + 1, LOG_SUFFIX_STORE);
+		const int handle = disk->open(disk, path, O_RDWR);
+		int rc = handle < 0 ? handle : end_note_next(disk, handle, base, true);
+		/* After an upgrade there may be thousands, and only the loss of many stores would need the others. */
+		if (log_lacks(rc) && handle >= 0)
+			rc = 0;
+		else if (rc > 0)
+			rc = i + 2 == log->segment_count ? disk->sync(disk, handle) : 0;
+		if (handle >= 0)
+			disk->close(disk, handle);
+		if (rc != 0)
+			return clog_error_set(err, rc, "%s: %s", path, strerror(-rc));
+	}
+	return 0;
+}
+
+void end_mark(const struct log *log, const struct log_segment *segment, struct store_mark *mark)
+{
+	*mark = at_base(&segment->base, true);
+	if (log->durable.entry <= segment->end.entry)
+		*mark = (struct store_mark){
+			.tail = log->durable, .position = log_durable_position(log, segment), .size = segment->there};
+}
+
+/* ---- The last store ---- */
+
+/* A frame that was made after the next entry was committed is neither torn nor left from a truncation. */
+static int expect_no_later(struct store_scan *scan)
+{
+	for (uint64_t position = scan->position;; position += FRAME_ALIGN) {
+		struct frame_header header;
+		const unsigned char *bytes;
+		const int rc = window_at(&scan->window, position, FRAME_HEADER_SIZE, &bytes);
+		if (rc != 0)
+			return rc == -ENODATA ? 0 : rc;
+		if (frame_decode_header(bytes, &header) == 0 && header.shown.commit > scan->tail.entry)
+			return -EBADMSG;
+	}
+}
+
+static int judge(struct store_scan *scan, bool read_only, struct store_mark *mark)
+{
+	const struct window *file = &scan->window;
+	struct frame_header header;
+	const unsigned char *bytes;
+	int rc = store_scan_header(scan, &header, &bytes);
+	const uint32_t size = rc == 0 ? header.shown.size : FRAME_HEADER_SIZE;
+	if (rc == 0)
+		rc = store_scan_next(scan, &header, &bytes);
+	/* A log that is only read ends at its mark. In another one, this frame could not be read a moment ago. */
+	if (rc == 0 || rc == -EPROTONOSUPPORT)
+		return read_only ? 0 : -EIO;
+	if (rc != -ENODATA && rc != -EBADMSG)
+		return rc;
+	if (mark->end != STORE_OPEN)
+		return 0;
+	rc = pages_unreadable(file->disk, file->handle, size, scan->position);
+	if (file->limit < mark->size && file->limit < scan->position + size)
+		mark->end = STORE_SHORTENED;
+	else if (rc > 0)
+		mark->end = STORE_UNREADABLE;
+	return rc < 0 ? rc : 0;
+}
+
+int end_judge(const struct log *log, const struct log_segment *segment, struct store_mark *mark, bool lost)
+{
+	struct store_scan scan;
+	unsigned char *buffer = NULL;
+	size_t buffer_size = 0;
+	const uint64_t missed = pages_missed();
+	int rc = store_scan_begin(&scan, log->disk, segment->handle, &segment->end, &buffer, &buffer_size);
+	scan.position = segment->position;
+	if (!lost)
+		scan.window.piece = 0;
+	if (rc == 0)
+		rc = judge(&scan, log->read_only, mark);
+	if (rc == 0 && lost)
+		rc = expect_no_later(&scan);
+	free(buffer);
+	return rc == 0 && lost && pages_missed() != missed ? -EIO : rc;
+}
+
+/* ---- Asking ---- */
+
+/* A log that is only read ends at its mark, and may have frames past it. */
+static bool goes_on(struct log *log)
+{
+	const struct log_segment *last = log_last_segment(log);
+	unsigned char bytes[FRAME_HEADER_SIZE];
+	struct frame_header header;
+	return last != NULL && log_file_read(log->disk, last->handle, bytes, sizeof bytes, last->position) == 0 &&
+	       frame_decode_header(bytes, &header) == 0 && frame_follows(&header, &log->tail);
+}
+
+/* The owner of such a log may also have begun a store since the folder was listed. */
+static bool has_later_store(struct log *log)
+{
+	struct listing listing;
+	bool later = false;
+	if (log_listing_read(&listing, log->disk, log->path, NULL) == 0)
+		for (size_t i = 0; i < listing.count; i++)
+			later = later || listing.first_entries[i] > log_last_segment(log)->base.entry + 1;
+	log_listing_finish(&listing);
+	return later;
+}
+
+static int fail_last(const struct log *log, const char *what, struct clog_error *err)
+{
+	char path[PATH_MAX];
+	segment_path(path, log->path, log_last_segment(log)->base.entry + 1, LOG_SUFFIX_STORE);
+	return clog_error_set(err, -EBADMSG,
+	                      "%s: %s: put its last store back, or run clog recover to go on without those records",
+	                      path, what);
+}
+
+int log_check_end(struct log *log, struct clog_error *err)
+{
+	char path[PATH_MAX];
+	const uint64_t entry = states_checkpoint(log, path);
+	if (log->end == STORE_CONTINUED && !has_later_store(log))
+		return fail_last(log, "the log went on in a later store, which is missing", err);
+	/* A member writes its checkpoint when it stops. */
+	if (log->end == STORE_SHORTENED && entry < log->tail.entry)
+		return fail_last(log, "the file was cut short, and the log may have lost its last records", err);
+	if (entry <= log->tail.entry || goes_on(log))
+		return 0;
+	return clog_error_set(
+		err, -EBADMSG,
+		"%s: the log ends at entry %llu, but had entry %llu: put its last store back, or delete this "
+		"file to go on without those records",
+		path, (unsigned long long)log->tail.entry, (unsigned long long)entry);
+}
+
+bool log_end_unsure(const struct log *log)
+{
+	return log->end != STORE_OPEN;
+}
+
+int log_check_mixed(const struct log *log, struct clog_error *err)
+{
+	char path[PATH_MAX];
+	if (log->stale_store == 0)
+		return 0;
+	segment_path(path, log->path, log->stale_store, LOG_SUFFIX_STORE);
+	return clog_error_set(err, -EBADMSG,
+	                      "%s: an old copy among newer stores, which may hold records that were never committed: "
+	                      "move the data folder aside, and start with an empty one or with the copy alone",
+	                      path);
+}
+
+static int clear_note(struct log *log)
+{
+	struct log_segment *last = log_last_segment(log);
+	struct store_mark mark;
+	int rc = store_read_mark(log->disk, last->handle, &last->mark, &mark);
+	mark.end = STORE_OPEN;
+	mark.size = last->there;
+	if (rc == 0)
+		rc = store_settle_mark(log->disk, last->handle, &last->mark, &mark);
+	if (rc == 0)
+		rc = log->disk->sync(log->disk, last->handle);
+	if (rc == 0)
+		log->end = STORE_OPEN;
+	return rc;
+}
+
+int log_accept_end(struct log *log)
+{
+	char path[PATH_MAX];
+	int rc = log->end == STORE_OPEN ? 0 : clear_note(log);
+	log->copied = false;
+	if (rc == 0 && log->stale_store != 0) {
+		log->stale_store = 0;
+		rc = end_note_all(log, NULL);
+	}
+	if (rc != 0 || states_checkpoint(log, path) <= log->tail.entry)
+		return rc;
+	rc = log->disk->remove(log->disk, path);
+	return rc == 0 ? log->disk->sync_folder(log->disk, log->path) : rc;
+}

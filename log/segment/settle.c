@@ -1,0 +1,54 @@
+#include "log/segment/settle.h"
+
+#include "log/pages.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define SETTLE_PIECE (64u << 10) /* bytes */
+
+/* A frame that ends with zeros stays valid if its last page cannot be read. But later frames in that page are lost, and
+ * the write would hide that. */
+static int rewrite(struct settle *settle, const void *bytes, size_t size, uint64_t position)
+{
+	struct log_disk *disk = settle->disk;
+	int rc = settle->mark->end == STORE_OPEN ? pages_unreadable(disk, settle->handle, 1, position + size - 1) : 0;
+	if (rc > 0) {
+		settle->mark->end = STORE_UNREADABLE;
+		rc = store_settle_mark(disk, settle->handle, settle->cell, settle->mark);
+		rc = rc == 0 ? disk->sync(disk, settle->handle) : rc;
+	}
+	return rc == 0 ? pages_write(disk, settle->handle, bytes, size, position) : rc;
+}
+
+static int flush(struct settle *settle)
+{
+	size_t size = settle->filled;
+	settle->filled = 0;
+	return size == 0 ? 0 : rewrite(settle, settle->buffer, size, settle->position);
+}
+
+int settle_add(struct settle *settle, const void *bytes, size_t size, uint64_t position)
+{
+	if (settle->buffer == NULL)
+		settle->buffer = malloc(SETTLE_PIECE);
+	if (settle->buffer == NULL)
+		return -ENOMEM;
+	int rc = settle->filled + size > SETTLE_PIECE ? flush(settle) : 0;
+	if (rc != 0 || size > SETTLE_PIECE)
+		return rc != 0 ? rc : rewrite(settle, bytes, size, position);
+	if (settle->filled == 0)
+		settle->position = position;
+	memcpy(settle->buffer + settle->filled, bytes, size);
+	settle->filled += size;
+	return 0;
+}
+
+int settle_finish(struct settle *settle, int rc)
+{
+	rc = rc == 0 ? flush(settle) : rc;
+	free(settle->buffer);
+	settle->buffer = NULL;
+	return rc;
+}
