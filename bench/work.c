@@ -8,7 +8,7 @@
 #include "bench/load.h"
 #include "bench/times.h"
 #include "client/client.h"
-#include "service/queue.h"
+#include "service/readers/queue.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,6 +1,6 @@
 #include "client/changes.h"
 
-#include "service/queue.h"
+#include "service/readers/queue.h"
 
 const char *changes_method(const struct service_command *command)
 {

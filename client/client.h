@@ -93,7 +93,7 @@ typedef void (*client_logs_cb)(void *arg, int status, const struct service_log *
 int client_logs(struct client *client, uint32_t page, client_logs_cb cb, void *arg);
 /* The same for the logs that have readers that the caller may see. An older server gives the others, too. */
 int client_logs_with_readers(struct client *client, uint32_t page, client_logs_cb cb, void *arg);
-/* Has a server show or change a topic or a group (service/topics.h). Returns and calls back as client_settings does.
+/* Has a server show or change a topic or a group (service/topics/topics.h). Returns and calls back as client_settings does.
  * The answer is a JSON document of docs/openapi.yaml; after an error client_sentence says what was changed. */
 typedef void (*client_topics_cb)(void *arg, int status, const char *json);
 int client_topics(struct client *client, const struct service_topic_request *request, client_topics_cb cb, void *arg);

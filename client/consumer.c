@@ -3,7 +3,7 @@
 
 #include "client/keeper.h"
 #include "service/cursor.h"
-#include "service/readers.h"
+#include "service/readers/readers.h"
 
 #include <errno.h>
 #include <stdlib.h>

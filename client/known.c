@@ -3,8 +3,8 @@
 #include "client/private.h"
 
 #include "proto/clog.pb-c.h"
-#include "service/activity.h"
-#include "service/configs.h"
+#include "service/readers/activity.h"
+#include "service/topics/configs.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -4,7 +4,7 @@
 #include "client/changes.h"
 #include "client/redrive.h"
 #include "proto/clog.pb-c.h"
-#include "service/queue.h"
+#include "service/readers/queue.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -18,7 +18,7 @@
 #include "client/outcome.h"
 #include "client/refresh.h"
 #include "client/takes.h"
-#include "service/readers.h"
+#include "service/readers/readers.h"
 
 #include <nghttp2/nghttp2.h>
 #include <stdbool.h>

@@ -3,7 +3,7 @@
 #define CLOG_CLIENT_REDRIVE_H
 
 #include "proto/clog.pb-c.h"
-#include "service/letters.h"
+#include "service/readers/letters.h"
 
 /* Fills and returns the message. */
 Clog__V1__RedriveProgress *redrive_lay_out(const struct service_redrive *redrive, Clog__V1__RedriveProgress *message);

@@ -1,8 +1,8 @@
-/* takes: work queues (service/queue.h) over log.v1.Log/Work. A part of private.h. */
+/* takes: work queues (service/readers/queue.h) over log.v1.Log/Work. A part of private.h. */
 #ifndef CLOG_CLIENT_TAKES_H
 #define CLOG_CLIENT_TAKES_H
 
-#include "service/queue.h"
+#include "service/readers/queue.h"
 
 struct client;
 

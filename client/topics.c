@@ -2,7 +2,7 @@
 #include "client/private.h"
 
 #include "proto/clog.pb-c.h"
-#include "service/topics.h"
+#include "service/topics/topics.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /* Merges a change of single settings with the present ones, and explains why one is refused. */
-#include "service/reader_text.h"
+#include "service/text/reader_text.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -8,7 +8,7 @@
 #ifndef CLOG_SERVICE_CHANGE_H
 #define CLOG_SERVICE_CHANGE_H
 
-#include "service/delivery.h"
+#include "service/readers/delivery.h"
 
 struct service;
 struct service_command;

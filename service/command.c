@@ -1,5 +1,5 @@
 /* The table of commands. */
-#include "service/queue.h"
+#include "service/readers/queue.h"
 
 #include <assert.h>
 #include <string.h>

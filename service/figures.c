@@ -1,5 +1,5 @@
 /* figures: a member's state in numbers. */
-#include "service/activity.h"
+#include "service/readers/activity.h"
 
 #include <assert.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /* Finding and listing logs, and the rules for the names of logs and readers. */
 #include "service/keys.h"
-#include "service/letters.h"
-#include "service/queue.h"
+#include "service/readers/letters.h"
+#include "service/readers/queue.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -1,3 +1,11 @@
-service_lib = static_library('service', 'activity.c', 'amount.c', 'attribute_text.c', 'attributes.c', 'batch.c', 'brokers.c', 'budget.c', 'change.c', 'command.c', 'configs.c', 'configs_view.c', 'cursor.c', 'delivery.c', 'delivery_text.c', 'errors.c', 'failing_text.c', 'figures.c', 'health.c', 'key_name.c', 'keys.c', 'letters.c', 'levels.c', 'logs.c', 'printable.c', 'queue.c', 'range.c', 'reader_text.c', 'readers.c', 'refresh.c', 'retention.c', 'service.c', 'times.c', 'topics.c', 'typed.c', 'when.c', 'words.c', include_directories: root,
+service_lib = static_library('service',
+  'attributes.c', 'batch.c', 'budget.c', 'change.c', 'command.c', 'cursor.c', 'errors.c', 'figures.c', 'health.c',
+  'keys.c', 'levels.c', 'logs.c', 'range.c', 'refresh.c', 'service.c', 'times.c',
+  'readers/activity.c', 'readers/delivery.c', 'readers/letters.c', 'readers/queue.c', 'readers/readers.c',
+  'readers/words.c',
+  'text/amount.c', 'text/attribute_text.c', 'text/delivery_text.c', 'text/failing_text.c', 'text/key_name.c',
+  'text/printable.c', 'text/reader_text.c', 'text/retention.c', 'text/typed.c', 'text/when.c',
+  'topics/brokers.c', 'topics/configs.c', 'topics/configs_view.c', 'topics/topics.c',
+  include_directories: root,
   dependencies: [error_dep, trace_dep])
 service_dep = declare_dependency(link_with: service_lib, include_directories: root, dependencies: [error_dep, trace_dep])

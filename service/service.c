@@ -1,7 +1,7 @@
-#include "service/readers.h"
+#include "service/readers/readers.h"
 
 #include "base/chain/chain.h"
-#include "service/configs.h"
+#include "service/topics/configs.h"
 
 #include <assert.h>
 #include <errno.h>

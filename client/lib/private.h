@@ -4,7 +4,7 @@
 
 #include "client/client.h"
 #include "client/lib/clog.h"
-#include "service/readers.h"
+#include "service/readers/readers.h"
 
 #include <signal.h>
 #include <uv.h>

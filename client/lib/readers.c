@@ -1,8 +1,8 @@
 /* readers: libclog's calls for named readers, parts and time. */
 #include "client/lib/private.h"
 
-#include "service/activity.h"
-#include "service/queue.h"
+#include "service/readers/activity.h"
+#include "service/readers/queue.h"
 
 #include <errno.h>
 #include <limits.h>

@@ -1,7 +1,7 @@
 /* redrive: libclog's call that sends dead letters back. */
 #include "client/lib/private.h"
 
-#include "service/letters.h"
+#include "service/readers/letters.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -2,7 +2,7 @@
 #include "client/lib/private.h"
 
 #include "base/error/error.h"
-#include "service/reader_text.h"
+#include "service/text/reader_text.h"
 
 #include <assert.h>
 #include <errno.h>

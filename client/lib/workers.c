@@ -3,7 +3,7 @@
 
 #include "client/keeper.h"
 #include "service/cursor.h"
-#include "service/queue.h"
+#include "service/readers/queue.h"
 
 #include <errno.h>
 #include <stdio.h>

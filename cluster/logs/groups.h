@@ -1,4 +1,4 @@
-/* The leader's side of consumer groups (service/readers.h): it decides SERVICE_COMMIT and SERVICE_ROSTERS
+/* The leader's side of consumer groups (service/readers/readers.h): it decides SERVICE_COMMIT and SERVICE_ROSTERS
  * (groups_rosters.h), and sweeps the readers once a second. A sweep releases the readers of groups without members,
  * counts their idle hours (machine/commits.h), and removes those that have expired. */
 #ifndef CLOG_CLUSTER_LOGS_GROUPS_H

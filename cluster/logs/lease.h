@@ -14,7 +14,7 @@
 #define CLOG_CLUSTER_LOGS_LEASE_H
 
 #include "cluster/machine/readers.h"
-#include "service/queue.h"
+#include "service/readers/queue.h"
 
 struct cluster;
 

@@ -1,4 +1,4 @@
-/* SERVICE_REDRIVE (service/letters.h): sends dead letters back to their log.
+/* SERVICE_REDRIVE (service/readers/letters.h): sends dead letters back to their log.
  *
  * The leader keeps nothing between two commands. For each it reads one range of the dead-letter log, proposes an entry
  * for each letter there that waits (queue/aside.h), and answers with counts. It judges by the machine, which includes
@@ -11,7 +11,7 @@
 #define CLOG_CLUSTER_LOGS_REDRIVE_H
 
 #include "cluster/machine/marks.h"
-#include "service/letters.h"
+#include "service/readers/letters.h"
 
 struct cluster;
 

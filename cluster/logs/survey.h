@@ -1,4 +1,4 @@
-/* The activity of readers (service/activity.h) at a member.
+/* The activity of readers (service/readers/activity.h) at a member.
  *
  * A SERVICE_FIND_READERS with `survey` stays DECIDED while two things happen side by side. A follower asks the leader
  * once for its counts of workers (queue/crews.h). And the member reads the time of each reader's oldest record: a few
@@ -7,7 +7,7 @@
 #ifndef CLOG_CLUSTER_LOGS_SURVEY_H
 #define CLOG_CLUSTER_LOGS_SURVEY_H
 
-#include "service/activity.h"
+#include "service/readers/activity.h"
 
 struct cluster;
 struct message;

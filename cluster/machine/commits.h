@@ -1,5 +1,5 @@
 /* CONTROL_COMMITS: the entry that creates, moves, holds, releases and ages the readers of consumer groups
- * (service/readers.h).
+ * (service/readers/readers.h).
  *
  * A reader's idle time is replicated as a count of hours. Each leader adds the whole hours that it has measured itself,
  * on the monotonic clock. So neither an election nor the time of day can make a reader expire early. */

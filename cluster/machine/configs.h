@@ -1,8 +1,8 @@
-/* Topics' configs (service/configs.h) in the table of logs. A row owns its text. */
+/* Topics' configs (service/topics/configs.h) in the table of logs. A row owns its text. */
 #ifndef CLOG_CLUSTER_MACHINE_CONFIGS_H
 #define CLOG_CLUSTER_MACHINE_CONFIGS_H
 
-#include "service/configs.h"
+#include "service/topics/configs.h"
 
 struct catalog;
 struct catalog_row;

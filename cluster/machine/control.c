@@ -4,8 +4,8 @@
  * type does not need is zero. docs/internals/formats.md has the commands for the table of logs. */
 #include "cluster/machine/control.h"
 
-#include "service/configs.h"
-#include "service/queue.h"
+#include "service/readers/queue.h"
+#include "service/topics/configs.h"
 
 #include <assert.h>
 #include <endian.h>

@@ -2,7 +2,7 @@
 #ifndef CLOG_CLUSTER_MACHINE_READERS_H
 #define CLOG_CLUSTER_MACHINE_READERS_H
 
-#include "service/queue.h"
+#include "service/readers/queue.h"
 
 struct catalog;
 struct control;

@@ -1,6 +1,6 @@
 #include "cluster/machine/rosters.h"
 
-#include "service/readers.h"
+#include "service/readers/readers.h"
 
 #include <assert.h>
 #include <endian.h>

@@ -1,4 +1,4 @@
-/* The table of rosters (service/rosters.h), and the *notes* that change it.
+/* The table of rosters (service/readers/rosters.h), and the *notes* that change it.
  *
  * A note is the item of a barrier. Older versions replicate barriers without looking into them, so notes need no level.
  * For the same reason the table is not part of the encoded machine: a member rebuilds it from the notes in its log,
@@ -13,7 +13,7 @@
 #define CLOG_CLUSTER_MACHINE_ROSTERS_H
 
 #include "log/log.h"
-#include "service/rosters.h"
+#include "service/readers/rosters.h"
 
 #define ROSTERS_NOTE_SIZE 32u /* bytes without the name and the data */
 

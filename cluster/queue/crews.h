@@ -3,7 +3,7 @@
 #ifndef CLOG_CLUSTER_QUEUE_CREWS_H
 #define CLOG_CLUSTER_QUEUE_CREWS_H
 
-#include "service/activity.h"
+#include "service/readers/activity.h"
 
 struct cluster;
 

@@ -1,4 +1,4 @@
-/* Work queues (service/queue.h) in a member. docs/internals/design.md follows a take through these files:
+/* Work queues (service/readers/queue.h) in a member. docs/internals/design.md follows a take through these files:
  *   take.c       this member's takes (take.h)        report.c   its updates about them to the leader (updates.h)
  *   sessions.c   as leader: the updates from and to each member
  *   ticket.c     as leader: tickets, its memory of takes and records (ticket.h)

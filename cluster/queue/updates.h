@@ -8,7 +8,7 @@
 #define CLOG_CLUSTER_QUEUE_UPDATES_H
 
 #include "base/buffer/buffer.h"
-#include "service/queue.h"
+#include "service/readers/queue.h"
 
 enum {
 	UPDATES_ASKS = 1,     /* the member wants an answer, also an empty one */

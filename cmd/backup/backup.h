@@ -7,7 +7,7 @@
 #define CLOG_CMD_BACKUP_BACKUP_H
 
 #include "cmd/backup/fill.h"
-#include "service/queue.h"
+#include "service/readers/queue.h"
 
 #include <stdio.h>
 

@@ -2,7 +2,7 @@
 
 #include "base/error/error.h"
 #include "log/crc.h"
-#include "service/configs.h"
+#include "service/topics/configs.h"
 
 #include <assert.h>
 #include <endian.h>

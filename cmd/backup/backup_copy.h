@@ -8,7 +8,7 @@
 
 #include "cluster/cluster.h"
 #include "cmd/backup/backup_fetch.h"
-#include "service/configs.h"
+#include "service/topics/configs.h"
 
 #include <time.h>
 

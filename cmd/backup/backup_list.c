@@ -5,7 +5,7 @@
 #include "cluster/cluster.h"
 #include "cmd/tool/clog.h"
 #include "cmd/tool/remote.h"
-#include "service/topics.h"
+#include "service/topics/topics.h"
 
 #include <errno.h>
 #include <string.h>

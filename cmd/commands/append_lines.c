@@ -5,8 +5,8 @@
 #include "cmd/tool/input.h"
 #include "cmd/tool/output.h"
 #include "cmd/tool/remote.h"
-#include "service/printable.h"
 #include "service/record_json/record_json.h"
+#include "service/text/printable.h"
 
 #include <ctype.h>
 #include <errno.h>

@@ -15,7 +15,7 @@
 #include "cmd/tool/settings.h"
 #include "cmd/tool/syntax.h"
 #include "cmd/tool/target.h"
-#include "service/topics.h"
+#include "service/topics/topics.h"
 
 #include <errno.h>
 #include <fcntl.h>

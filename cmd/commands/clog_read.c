@@ -10,7 +10,7 @@
 #include "cmd/tool/syntax.h"
 #include "cmd/tool/target.h"
 #include "cmd/tool/topics.h"
-#include "service/queue.h"
+#include "service/readers/queue.h"
 
 #include <errno.h>
 #include <inttypes.h>

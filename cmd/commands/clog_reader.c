@@ -10,7 +10,7 @@
 #include "cmd/tool/syntax.h"
 #include "cmd/tool/target.h"
 #include "cmd/tool/topics.h"
-#include "service/reader_text.h"
+#include "service/text/reader_text.h"
 
 #include <inttypes.h>
 #include <limits.h>

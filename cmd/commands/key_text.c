@@ -3,7 +3,7 @@
 #include "cmd/tool/clog.h"
 #include "cmd/tool/json_line.h"
 #include "cmd/tool/output.h"
-#include "service/attribute_text.h"
+#include "service/text/attribute_text.h"
 
 #include <inttypes.h>
 #include <openssl/evp.h>

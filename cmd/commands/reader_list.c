@@ -4,7 +4,7 @@
 #include "client/client.h"
 #include "cmd/tool/clog.h"
 #include "cmd/tool/output.h"
-#include "service/reader_text.h"
+#include "service/text/reader_text.h"
 
 #include <inttypes.h>
 #include <stdio.h>

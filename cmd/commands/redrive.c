@@ -7,7 +7,7 @@
 #include "cmd/tool/output.h"
 #include "cmd/tool/progress.h"
 #include "cmd/tool/remote.h"
-#include "service/letters.h"
+#include "service/readers/letters.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -4,7 +4,7 @@
 #include "base/error/error.h"
 #include "cmd/tool/clog.h"
 #include "cmd/tool/remote.h"
-#include "service/letters.h"
+#include "service/readers/letters.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -12,7 +12,7 @@
 #define CLOG_CMD_CONSUME_HANDLER_INPUT_H
 
 #include "cmd/consume/input_fs.h"
-#include "service/words.h"
+#include "service/readers/words.h"
 
 #include <time.h>
 

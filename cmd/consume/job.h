@@ -14,7 +14,7 @@
 #include "cmd/consume/handler.h"
 #include "cmd/consume/jobs.h"
 #include "service/cursor.h"
-#include "service/queue.h"
+#include "service/readers/queue.h"
 
 #include <uv.h>
 

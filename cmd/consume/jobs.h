@@ -5,7 +5,7 @@
 
 #include "cmd/consume/consume.h"
 #include "cmd/tool/target.h"
-#include "service/readers.h"
+#include "service/readers/readers.h"
 
 #include <signal.h>
 

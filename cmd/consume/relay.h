@@ -6,7 +6,7 @@
 #define CLOG_CMD_CONSUME_RELAY_H
 
 #include "cmd/consume/sidecar.h"
-#include "service/words.h"
+#include "service/readers/words.h"
 
 #include <stdint.h>
 

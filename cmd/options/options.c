@@ -4,7 +4,7 @@
 #include "cmd/options/owner.h"
 #include "cmd/options/writing.h"
 #include "net/kafka/kafka.h"
-#include "service/retention.h"
+#include "service/text/retention.h"
 
 #include <ctype.h>
 #include <errno.h>

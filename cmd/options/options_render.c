@@ -1,7 +1,7 @@
 /* The options as a configuration file. */
 #include "cmd/options/options.h"
 
-#include "service/retention.h"
+#include "service/text/retention.h"
 
 #include <stdio.h>
 #include <stdlib.h>

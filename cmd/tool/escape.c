@@ -1,6 +1,6 @@
 #include "cmd/tool/escape.h"
 
-#include "service/printable.h"
+#include "service/text/printable.h"
 
 #include <stdint.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 #include "cmd/tool/numbers.h"
 
 #include "base/error/error.h"
-#include "service/readers.h"
+#include "service/readers/readers.h"
 
 #include <errno.h>
 #include <stddef.h>

@@ -3,7 +3,7 @@
 #include "base/error/error.h"
 #include "cmd/tool/escape.h"
 #include "cmd/tool/suggest.h"
-#include "service/typed.h"
+#include "service/text/typed.h"
 
 #include <errno.h>
 #include <getopt.h>

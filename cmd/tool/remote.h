@@ -3,7 +3,7 @@
 #define CLOG_CMD_TOOL_REMOTE_H
 
 #include "cmd/tool/nearby.h"
-#include "service/readers.h"
+#include "service/readers/readers.h"
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -3,7 +3,7 @@
 #define CLOG_CMD_TOOL_TOPICS_H
 
 #include "cmd/tool/remote.h"
-#include "service/topics.h"
+#include "service/topics/topics.h"
 
 #include <jansson.h>
 

@@ -5,10 +5,10 @@
 #include "base/error/error.h"
 #include "base/observe/observe.h"
 #include "fs/files/readers.h"
-#include "service/retention.h"
+#include "service/text/retention.h"
 #include "service/gate/gate.h"
-#include "service/reader_text.h"
-#include "service/typed.h"
+#include "service/text/reader_text.h"
+#include "service/text/typed.h"
 
 #include <errno.h>
 #include <fcntl.h>

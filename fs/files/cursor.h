@@ -9,7 +9,7 @@
 #define CLOG_FS_FILES_CURSOR_H
 
 #include "fs/private.h"
-#include "service/readers.h"
+#include "service/readers/readers.h"
 
 struct cursor {
 	struct handle *handle;

@@ -2,7 +2,7 @@
  * has failed, as the leader knows at the opening. */
 #include "fs/files/readers.h"
 
-#include "service/reader_text.h"
+#include "service/text/reader_text.h"
 
 #include <errno.h>
 #include <stdio.h>

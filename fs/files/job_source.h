@@ -3,7 +3,7 @@
 #define CLOG_FS_FILES_JOB_SOURCE_H
 
 #include "fs/files/job.h"
-#include "service/queue.h"
+#include "service/readers/queue.h"
 
 #define JOB_SLOTS_MAX 16384u /* jobs of one mount; past it -ENFILE */
 

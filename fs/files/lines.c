@@ -9,7 +9,7 @@
  * no /proc. It is kept as the handle's value. */
 #include "fs/private.h"
 
-#include "service/printable.h"
+#include "service/text/printable.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -3,7 +3,7 @@
 #define CLOG_FS_FILES_READERS_H
 
 #include "fs/private.h"
-#include "service/readers.h"
+#include "service/readers/readers.h"
 
 /* Gives the reader of its folder or of a file in it. -EIDRM. */
 int readers_of(const struct fs *fs, uint64_t node, struct service_reader *reader);

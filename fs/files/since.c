@@ -2,7 +2,7 @@
 #include "fs/private.h"
 
 #include "fs/inotify/inotify.h"
-#include "service/readers.h"
+#include "service/readers/readers.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -3,9 +3,9 @@
 
 #include "base/observe/observe.h"
 #include "fs/files/readers.h"
-#include "service/retention.h"
+#include "service/text/retention.h"
 #include "service/gate/gate.h"
-#include "service/reader_text.h"
+#include "service/text/reader_text.h"
 
 #include <errno.h>
 #include <inttypes.h>

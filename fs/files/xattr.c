@@ -1,6 +1,6 @@
 #include "fs/files/xattr.h"
 
-#include "service/attribute_text.h"
+#include "service/text/attribute_text.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -11,8 +11,8 @@
 #include "fs/inotify/private.h"
 
 #include "fs/keys/keys.h"
-#include "service/key_name.h"
 #include "service/keys.h"
+#include "service/text/key_name.h"
 
 #include <errno.h>
 #include <inttypes.h>

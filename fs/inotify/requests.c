@@ -9,7 +9,7 @@
 #include "fs/inotify/private.h"
 
 #include "fs/keys/keys.h"
-#include "service/key_name.h"
+#include "service/text/key_name.h"
 
 #include <errno.h>
 #include <string.h>

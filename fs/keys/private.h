@@ -4,8 +4,8 @@
 
 #include "fs/files/writers.h"
 #include "fs/keys/keys.h"
-#include "service/key_name.h"
 #include "service/keys.h"
+#include "service/text/key_name.h"
 
 /* Nodes in each of the two lists of idle ones. The oldest is dropped: the kernel looks its name up again, and its
  * watchers get no more events. */

@@ -2,7 +2,7 @@
 #include "net/http/private.h"
 
 #include "base/observe/observe.h"
-#include "service/attribute_text.h"
+#include "service/text/attribute_text.h"
 
 #include <errno.h>
 #include <stdio.h>

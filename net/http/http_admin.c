@@ -2,7 +2,7 @@
 #include "net/http/private.h"
 
 #include "base/error/error.h"
-#include "service/topics.h"
+#include "service/topics/topics.h"
 
 #include <errno.h>
 #include <inttypes.h>

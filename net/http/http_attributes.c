@@ -1,8 +1,8 @@
 #include "net/http/http_attributes.h"
 
 #include "base/error/error.h"
-#include "service/attribute_text.h"
-#include "service/readers.h"
+#include "service/readers/readers.h"
+#include "service/text/attribute_text.h"
 
 #include <ctype.h>
 #include <errno.h>

@@ -2,8 +2,8 @@
 
 #include "base/error/error.h"
 #include "net/http/http_saved.h"
-#include "service/reader_text.h"
 #include "service/record_json/record_json.h"
+#include "service/text/reader_text.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -9,8 +9,8 @@
 #include "base/error/error.h"
 #include "net/http/http_gzip.h"
 #include "net/http/http_status.h"
-#include "service/attribute_text.h"
 #include "service/keys.h"
+#include "service/text/attribute_text.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -2,8 +2,8 @@
 
 #include "base/error/error.h"
 #include "net/http/http_gzip.h"
-#include "service/printable.h"
 #include "service/service.h"
+#include "service/text/printable.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -3,8 +3,8 @@
 
 #include "base/error/error.h"
 #include "net/http/http_status.h"
-#include "service/reader_text.h"
-#include "service/typed.h"
+#include "service/text/reader_text.h"
+#include "service/text/typed.h"
 
 #include <ctype.h>
 #include <errno.h>

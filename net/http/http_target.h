@@ -3,7 +3,7 @@
 #define CLOG_NET_HTTP_HTTP_TARGET_H
 
 #include "net/http/http_receipt.h"
-#include "service/readers.h"
+#include "service/readers/readers.h"
 
 #include <stdbool.h>
 #include <stdint.h>

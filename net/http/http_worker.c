@@ -6,7 +6,7 @@
 
 #include "base/chain/chain.h"
 #include "base/error/error.h"
-#include "service/queue.h"
+#include "service/readers/queue.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -17,7 +17,7 @@
 #include "net/http/http_target.h"
 #include "service/cursor.h"
 #include "service/gate/gate.h"
-#include "service/letters.h"
+#include "service/readers/letters.h"
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -12,7 +12,7 @@
 #define CLOG_NET_KAFKA_ADMIN_H
 
 #include "net/kafka/private.h"
-#include "service/configs.h"
+#include "service/topics/configs.h"
 
 /* Gives the next command for the current item by admin_command, or waits by admin_pause, and returns as they do; or
  * returns SERVICE_DONE when the item is finished. It is not called again for an item whose command has failed. */

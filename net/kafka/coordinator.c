@@ -1,6 +1,6 @@
 #include "net/kafka/coordinator.h"
 
-#include "service/rosters.h"
+#include "service/readers/rosters.h"
 
 #include <errno.h>
 #include <stdio.h>

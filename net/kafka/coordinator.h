@@ -1,11 +1,11 @@
 /* Consumer groups. The Raft leader is the coordinator of all of them.
  *
  *   coordinator.c    its life, FindCoordinator, and the checks that all requests about groups share
- *   coordinator_store.c   keeps the groups' rosters in the cluster (service/rosters.h)
+ *   coordinator_store.c   keeps the groups' rosters in the cluster (service/readers/rosters.h)
  *   group.c          members and rebalances, without I/O (group.h); group_table.c and group_code.c belong to it
  *   membership.c     JoinGroup, SyncGroup, Heartbeat, LeaveGroup
  *   coordinator_rejoin.c  what "latest" means to a member that joins again because the coordinator has changed
- *   offsets.c        OffsetCommit, OffsetDelete: offsets are named readers (service/readers.h)
+ *   offsets.c        OffsetCommit, OffsetDelete: offsets are named readers (service/readers/readers.h)
  *   offsets_fetch.c  OffsetFetch
  *   group_admin.c    ListGroups, DescribeGroups, DeleteGroups */
 #ifndef CLOG_NET_KAFKA_COORDINATOR_H

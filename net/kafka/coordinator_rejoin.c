@@ -7,7 +7,7 @@
  * A group that never commits would read everything again, so it goes back by a rebalance timeout at most. */
 #include "net/kafka/coordinator.h"
 
-#include "service/readers.h"
+#include "service/readers/readers.h"
 
 #include <stdio.h>
 #include <sys/param.h>

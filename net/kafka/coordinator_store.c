@@ -4,7 +4,7 @@
 #include "net/kafka/coordinator.h"
 
 #include "base/chain/chain.h"
-#include "service/rosters.h"
+#include "service/readers/rosters.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -22,7 +22,7 @@
 
 #include "base/auth/auth.h"
 #include "net/kafka/schema.h"
-#include "service/rosters.h"
+#include "service/readers/rosters.h"
 
 #define GROUP_COUNT_MAX 4096u           /* groups with members */
 #define GROUP_MEMBERS_MAX 1024u         /* of one group */

@@ -4,7 +4,7 @@
 #define CLOG_NET_KAFKA_KAFKA_H
 
 #include "net/acceptor/acceptor.h"
-#include "service/topics.h"
+#include "service/topics/topics.h"
 
 struct clog_error;
 struct kafka;

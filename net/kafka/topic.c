@@ -1,4 +1,4 @@
-/* Topics (service/topics.h) as Kafka's clients see them, and their creation. */
+/* Topics (service/topics/topics.h) as Kafka's clients see them, and their creation. */
 #include "net/kafka/private.h"
 
 #include "base/chain/chain.h"

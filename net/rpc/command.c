@@ -5,8 +5,8 @@
 #include "net/rpc/change.h"
 #include "net/rpc/list.h"
 #include "proto/clog.pb-c.h"
-#include "service/letters.h"
-#include "service/queue.h"
+#include "service/readers/letters.h"
+#include "service/readers/queue.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -4,7 +4,7 @@
 
 #include "base/chain/chain.h"
 #include "proto/clog.pb-c.h"
-#include "service/queue.h"
+#include "service/readers/queue.h"
 
 #include <errno.h>
 #include <search.h>

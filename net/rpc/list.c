@@ -2,7 +2,7 @@
 #include "net/rpc/list.h"
 
 #include "net/rpc/private.h"
-#include "service/queue.h"
+#include "service/readers/queue.h"
 
 #include <errno.h>
 #include <stdlib.h>

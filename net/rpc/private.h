@@ -15,7 +15,7 @@
 #include "net/rpc/rpc.h"
 #include "net/rpc/status.h"
 #include "service/gate/gate.h"
-#include "service/readers.h"
+#include "service/readers/readers.h"
 
 #include <nghttp2/nghttp2.h>
 #include <stdbool.h>

@@ -2,7 +2,7 @@
  * protobuf-c would need arrays that describe every record, and would go through them twice. */
 #include "net/rpc/private.h"
 
-#include "service/letters.h"
+#include "service/readers/letters.h"
 
 #include <endian.h>
 #include <errno.h>

@@ -5,7 +5,7 @@
 #include "net/rpc/private.h"
 #include "proto/log.pb-c.h"
 #include "service/cursor.h"
-#include "service/queue.h"
+#include "service/readers/queue.h"
 
 #define WORK_TAKES_MAX 4096u /* of one call */
 #define ACTION(name) LOG__V1__WORK_REQUEST__ACTION_##name

@@ -3,8 +3,8 @@
 
 #include "base/error/error.h"
 #include "base/observe/observe.h"
-#include "service/letters.h"
-#include "service/queue.h"
+#include "service/readers/letters.h"
+#include "service/readers/queue.h"
 
 #include <errno.h>
 #include <stdio.h>

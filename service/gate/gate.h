@@ -6,7 +6,7 @@
 #define CLOG_SERVICE_GATE_GATE_H
 
 #include "base/auth/auth.h"
-#include "service/activity.h"
+#include "service/readers/activity.h"
 
 /* An action is an enum auth_action, or one of these. */
 #define GATE_ANY AUTH_ACTION_COUNT           /* any right; it also shows a log, with its offsets and retention */

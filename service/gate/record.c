@@ -2,8 +2,8 @@
 #include "service/gate/gate.h"
 
 #include "base/observe/observe.h"
-#include "service/letters.h"
-#include "service/topics.h"
+#include "service/readers/letters.h"
+#include "service/topics/topics.h"
 
 #include <string.h>
 

@@ -2,7 +2,7 @@
 #include "service/record_json/record_json.h"
 
 #include "base/error/error.h"
-#include "service/readers.h"
+#include "service/readers/readers.h"
 #include "service/service.h"
 
 #include <assert.h>

@@ -1,8 +1,8 @@
 /* write: a record as JSON. The user's bytes become base64, or go through jansson. */
 #include "service/record_json/record_json.h"
 
-#include "service/attribute_text.h"
 #include "service/service.h"
+#include "service/text/attribute_text.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -2,7 +2,7 @@
 #ifndef CLOG_SERVICE_TOPIC_ADMIN_CHANGE_H
 #define CLOG_SERVICE_TOPIC_ADMIN_CHANGE_H
 
-#include "service/queue.h"
+#include "service/readers/queue.h"
 #include "service/topic_admin/private.h"
 
 #define CREATES(change) ((change)->request.kind == SERVICE_TOPIC_CREATE)

@@ -3,7 +3,7 @@
 #define CLOG_SERVICE_TOPIC_ADMIN_PRIVATE_H
 
 #include "base/buffer/buffer.h"
-#include "service/rosters.h"
+#include "service/readers/rosters.h"
 #include "service/topic_admin/topic_admin.h"
 
 /* ---- check.c ---- */

@@ -2,7 +2,7 @@
  * or a reader needs escaping. */
 #include "service/topic_admin/private.h"
 
-#include "service/configs.h"
+#include "service/topics/configs.h"
 
 #include <inttypes.h>
 

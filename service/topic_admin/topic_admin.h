@@ -1,4 +1,4 @@
-/* topic_admin: shows and changes topics and groups as units (service/topics.h), for HTTP and gRPC. It judges the caller
+/* topic_admin: shows and changes topics and groups as units (service/topics/topics.h), for HTTP and gRPC. It judges the caller
  * itself. Answers are the JSON documents of docs/openapi.yaml. All calls are made on a member's loop.
  *
  *   check.c     names and rights, which all requests share
@@ -13,7 +13,7 @@
 
 #include "base/error/error.h"
 #include "service/gate/gate.h"
-#include "service/topics.h"
+#include "service/topics/topics.h"
 
 #include <stdio.h>
 

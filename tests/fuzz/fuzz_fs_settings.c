@@ -7,9 +7,9 @@
 #include <string.h>
 
 #include "base/error/error.h"
-#include "service/retention.h"
+#include "service/text/retention.h"
 #include "fs/files/skip_text.h"
-#include "service/reader_text.h"
+#include "service/text/reader_text.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -8,7 +8,7 @@
 
 #include "base/error/error.h"
 #include "net/http/http_json.h"
-#include "service/reader_text.h"
+#include "service/text/reader_text.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,7 +1,7 @@
 /* Any bytes as a topic's configs: they are refused, or are their only encoding, and have a meaning for any log. */
 #include <assert.h>
 
-#include "service/configs.h"
+#include "service/topics/configs.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

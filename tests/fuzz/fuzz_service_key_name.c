@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "service/key_name.h"
 #include "service/keys.h"
+#include "service/text/key_name.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,5 +1,5 @@
 /* The tables of commands, flags and errors. */
-#include "service/readers.h"
+#include "service/readers/readers.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

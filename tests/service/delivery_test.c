@@ -1,5 +1,5 @@
 /* The table of delivery settings: their text, their JSON, and changes of single ones. */
-#include "service/reader_text.h"
+#include "service/text/reader_text.h"
 
 #include "base/error/error.h"
 

@@ -1,5 +1,5 @@
 /* The figures of logs, and the bound on their number. */
-#include "service/activity.h"
+#include "service/readers/activity.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -8,8 +8,8 @@
 
 #include <cmocka.h>
 
-#include "service/key_name.h"
 #include "service/keys.h"
+#include "service/text/key_name.h"
 
 static void assert_parses(const char *name, const char *key, uint64_t version)
 {

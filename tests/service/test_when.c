@@ -1,6 +1,6 @@
 /* Points in time as people type them. */
 #include "base/error/error.h"
-#include "service/readers.h"
+#include "service/readers/readers.h"
 
 #include <errno.h>
 #include <setjmp.h>

@@ -9,8 +9,8 @@
 #include <cmocka.h>
 
 #include "base/error/error.h"
-#include "service/reader_text.h"
-#include "service/words.h"
+#include "service/readers/words.h"
+#include "service/text/reader_text.h"
 
 #define SECOND_NS UINT64_C(1000000000)
 

@@ -2,7 +2,7 @@
 #ifndef CLOG_TESTS_SIM_CONFIGS_H
 #define CLOG_TESTS_SIM_CONFIGS_H
 
-#include "service/configs.h"
+#include "service/topics/configs.h"
 #include "tests/sim/check.h"
 
 struct control;

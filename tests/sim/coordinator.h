@@ -4,8 +4,8 @@
 #ifndef CLOG_TESTS_SIM_COORDINATOR_H
 #define CLOG_TESTS_SIM_COORDINATOR_H
 
-#include "service/readers.h"
-#include "service/rosters.h"
+#include "service/readers/readers.h"
+#include "service/readers/rosters.h"
 #include "tests/sim/net.h"
 
 struct control;

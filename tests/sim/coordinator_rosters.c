@@ -20,7 +20,7 @@ static uint64_t version_of(const void *data, size_t size)
 	return version;
 }
 
-/* Whether something has happened in this life by which a member may miss a roster (service/rosters.h). */
+/* Whether something has happened in this life by which a member may miss a roster (service/readers/rosters.h). */
 static bool may_miss(const struct sim *sim)
 {
 	const uint64_t *faults = sim->counts.faults;

@@ -4,7 +4,7 @@
 #ifndef CLOG_TESTS_SIM_HOLDER_H
 #define CLOG_TESTS_SIM_HOLDER_H
 
-#include "service/readers.h"
+#include "service/readers/readers.h"
 
 struct node;
 struct sim;

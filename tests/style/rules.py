@@ -86,9 +86,11 @@ SECOND_DOORS = {
         "base/observe": "durations",
         "client": "keeper",
         "log": "crc disk scrub space views",
-        "service": "activity append attribute_text attributes budget change command compression cursor delivery errors "
-                   "flags health key_name keys levels logs printable queue letters read reader_text readers refresh "
-                   "configs retention rosters times topics typed words",
+        "service": "append attributes budget change command compression cursor errors flags health keys levels logs "
+                   "read refresh times topics/configs topics/topics "
+                   "readers/activity readers/delivery readers/letters readers/queue readers/readers readers/rosters "
+                   "readers/words text/attribute_text text/key_name text/printable text/reader_text text/retention "
+                   "text/typed",
     }.items()
     for part in parts.split()
 }

@@ -369,7 +369,7 @@ class Completeness(unittest.TestCase):
     def test_every_setting_is_changed(self):
         written = {os.path.basename(call[1]) for call in calls_of("mount") if call[0] == "echo"}
         self.assertEqual(set(found_in("service/flags.h", r"^\tFLAG\(\w+, (\w+),")) - written, set())
-        self.assertEqual(set(found_in("service/delivery.h", r'^\t\w+\(.*?"(\w+)"')),
+        self.assertEqual(set(found_in("service/readers/delivery.h", r'^\t\w+\(.*?"(\w+)"')),
                          set(re.findall(r"(\w+)=", f"{DELIVERY} {DEAD_LETTER}")))
 
     def test_every_file_of_the_mount_is_used(self):

@@ -1,5 +1,5 @@
 /* Dead letters that come from a compacted log, or go into one. */
-#include "service/letters.h"
+#include "service/readers/letters.h"
 #include "tests/cluster/keys/keyed.h"
 #include "tests/cluster/queue/jobs.h"
 #include "tests/disk/memory.h"

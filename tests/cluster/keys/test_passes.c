@@ -1,5 +1,5 @@
 /* Passes of compaction, and when they are made. */
-#include "service/readers.h"
+#include "service/readers/readers.h"
 #include "tests/cluster/keys/keyed.h"
 #include "tests/disk/memory.h"
 

@@ -1,5 +1,5 @@
 /* Passes that meet readers, caps and full disks. */
-#include "service/readers.h"
+#include "service/readers/readers.h"
 #include "tests/cluster/keys/keyed.h"
 #include "tests/disk/memory.h"
 

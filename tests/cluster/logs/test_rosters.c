@@ -1,5 +1,5 @@
 /* The rosters of consumer groups: their limits, and how a member finds them in its log. */
-#include "service/rosters.h"
+#include "service/readers/rosters.h"
 #include "tests/cluster/many.h"
 
 static char large[SERVICE_ROSTER_SIZE_MAX + 1];

@@ -1,6 +1,6 @@
 /* The activity of readers, as each member tells it. */
 #include "cluster/queue/crews.h"
-#include "service/letters.h"
+#include "service/readers/letters.h"
 #include "tests/cluster/queue/jobs.h"
 
 #include <limits.h>

@@ -1,5 +1,5 @@
 /* The headers of dead letters, and sending the letters back. */
-#include "service/letters.h"
+#include "service/readers/letters.h"
 #include "tests/cluster/queue/jobs.h"
 
 #define TEXT(text) ((struct service_bytes){text, (uint32_t)strlen(text)})

@@ -1,6 +1,6 @@
 #include "base/error/error.h"
 #include "service/change.h"
-#include "service/retention.h"
+#include "service/text/retention.h"
 
 #include <errno.h>
 #include <setjmp.h>

@@ -12,7 +12,7 @@
 
 #include "net/kafka/codes.h"
 #include "net/kafka/group.h"
-#include "service/readers.h"
+#include "service/readers/readers.h"
 #include "tests/disk/dice.h"
 
 #define WAITS INT16_MAX

@@ -4,7 +4,7 @@
 #define CLOG_TESTS_NET_RPC_DOOR_H
 
 #include "net/rpc/private.h"
-#include "service/queue.h"
+#include "service/readers/queue.h"
 
 #define DOOR_RECORDS_MAX 4096u
 #define DOOR_HELD_MAX 4096u

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "cluster/machine/control.h"
-#include "service/letters.h"
+#include "service/readers/letters.h"
 #include "tests/sim/sim.h"
 
 #define FAR_OFFSET (UINT64_C(1) << 40)

@@ -9,7 +9,7 @@
 
 #include "cluster/machine/control.h"
 #include "cluster/machine/marks.h"
-#include "service/letters.h"
+#include "service/readers/letters.h"
 #include "tests/sim/sim.h"
 
 #define TRACKERS_MAX 6u /* in a life: they take readers' ids */

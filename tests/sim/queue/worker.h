@@ -3,7 +3,7 @@
 #ifndef CLOG_TESTS_SIM_QUEUE_WORKER_H
 #define CLOG_TESTS_SIM_QUEUE_WORKER_H
 
-#include "service/queue.h"
+#include "service/readers/queue.h"
 
 struct node;
 struct sim;

@@ -1,0 +1,21 @@
+#include "service/readers/activity.h"
+
+#include "service/readers/letters.h"
+
+struct service_activity service_activity(struct service *service, const struct service_reader *reader)
+{
+	return service->ops->activity == NULL ? SERVICE_NO_ACTIVITY : service->ops->activity(service, reader, true);
+}
+
+int64_t service_dead_letters(struct service *service, const struct service_reader *reader)
+{
+	struct service_reader redrive;
+	struct service_log log;
+	if (reader->delivery.attempts == 0)
+		return 0;
+	if (service_log(service, reader->delivery.dead_letter, &log) != 0)
+		return SERVICE_NOT_KNOWN;
+	if (service_reader_find(service, log.id, SERVICE_REDRIVE_READER, &redrive) != 0)
+		return (int64_t)(log.next_offset - log.first_offset);
+	return (int64_t)service_reader_lag(&log, &redrive);
+}

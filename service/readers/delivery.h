@@ -1,0 +1,88 @@
+/* The table of a reader's delivery settings: a part of service.h.
+ *
+ * A row makes the setting's text (reader_text.h), its key in JSON and in events, its field in gRPC's Delivery, and its
+ * bit in a change of single settings (change.h). Members send each other the bits: never reuse one. A new setting also
+ * needs its bytes in the control, the catalog and backups (docs/internals/formats.md). */
+#ifndef CLOG_SERVICE_READERS_DELIVERY_H
+#define CLOG_SERVICE_READERS_DELIVERY_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/* How a reader's records are handed out (queue.h). All zeros is the default. */
+struct service_delivery {
+	uint32_t in_flight;   /* records that are out at once by takes; 0 means 1, which keeps the order */
+	uint32_t attempts;    /* after so many failed ones a record is set aside; 0: never */
+	uint32_t dead_letter; /* the id of the log that gets it; counts only with attempts */
+	uint64_t timeout_ns;  /* after which a record in hand goes to somebody else, also from a holder; 0: never */
+	/* These count for takes only. */
+	uint64_t retry_ns;      /* the pause after a first failed attempt, which doubles; 0: 0.1 s, up to 30 s */
+	uint64_t retry_most_ns; /* the longest pause; 0 without retry_ns */
+	uint64_t delay_ns;      /* a record goes out once it is so old */
+};
+
+#define SERVICE_DELIVERY_TIME_MIN_NS UINT64_C(1000000)                 /* of a time that is set: 1 ms */
+#define SERVICE_DELIVERY_TIME_MAX_NS (UINT64_C(86400000000000) * 3650) /* of retry= and delay=: 10 years */
+
+/* FIELD(NAME, key in text, bit, form, field, field in gRPC, key in JSON, level), in the order of printing */
+#define SERVICE_DELIVERY_FIELDS(FIELD)                                                                                 \
+	FIELD(IN_FLIGHT, "in_flight", 0, WIDTH, in_flight, in_flight, "in_flight", 3)                                  \
+	FIELD(TIMEOUT, "timeout", 1, TIME, timeout_ns, timeout_ns, "timeout_ms", 3)                                    \
+	FIELD(RETRY, "retry", 4, TIME, retry_ns, retry_ns, "retry_ms", 4)                                              \
+	FIELD(RETRY_MOST, "retry", 4, MOST, retry_most_ns, retry_most_ns, "retry_most_ms", 4)                          \
+	FIELD(DELAY, "delay", 5, TIME, delay_ns, delay_ns, "delay_ms", 4)                                              \
+	FIELD(ATTEMPTS, "attempts", 2, COUNT, attempts, attempts, "attempts", 3)                                       \
+	FIELD(DEAD_LETTER, "dead_letter", 3, LOG, dead_letter, dead_letter_id, "dead_letter", 3)
+
+/* How a field is written. */
+enum service_form {
+	SERVICE_FORM_WIDTH, /* a number from 1, which is the default; always shown */
+	SERVICE_FORM_COUNT, /* a number from 1, or none */
+	SERVICE_FORM_TIME,  /* a time, or none; milliseconds in JSON */
+	SERVICE_FORM_MOST,  /* the end of a range FIRST..MOST that the row above begins; FIRST if it is left out */
+	SERVICE_FORM_LOG,   /* a log's name, of which the field has the id */
+};
+
+/* The settings as bits: SERVICE_DELIVERY_TIMEOUT and so on. */
+#define SERVICE_DELIVERY_BIT(name, key, bit, ...) SERVICE_DELIVERY_##name = 1 << (bit),
+#define SERVICE_DELIVERY_MASK(name, ...) | SERVICE_DELIVERY_##name
+#define SERVICE_DELIVERY_ROW(name, ...) SERVICE_DELIVERY_ROW_##name,
+enum {
+	SERVICE_DELIVERY_FIELDS(SERVICE_DELIVERY_BIT)
+		SERVICE_DELIVERY_ALL = 0 SERVICE_DELIVERY_FIELDS(SERVICE_DELIVERY_MASK),
+	SERVICE_DELIVERY_ASIDE = SERVICE_DELIVERY_ATTEMPTS | SERVICE_DELIVERY_DEAD_LETTER, /* set and lifted together */
+};
+enum { SERVICE_DELIVERY_FIELDS(SERVICE_DELIVERY_ROW) SERVICE_DELIVERY_ROWS };
+
+/* Statements that copy the fields between the pointers `delivery` and `message`, a Delivery of gRPC. */
+#define SERVICE_DELIVERY_TO_MESSAGE(name, key, bit, form, field, wire, ...) message->wire = delivery->field;
+#define SERVICE_DELIVERY_FROM_MESSAGE(name, key, bit, form, field, wire, ...) delivery->field = message->wire;
+
+struct service_delivery_field {
+	const char *key, *json;
+	unsigned mask; /* the setting's bit */
+	enum service_form form;
+	unsigned level;        /* of the first format that stores it */
+	size_t position, size; /* in struct service_delivery */
+};
+/* The rows, in the table's order. */
+extern const struct service_delivery_field service_delivery_fields[SERVICE_DELIVERY_ROWS];
+
+/* Reads a field, as it is stored; and writes it. */
+uint64_t service_delivery_value(const struct service_delivery *delivery, const struct service_delivery_field *field);
+void service_delivery_set(struct service_delivery *delivery, const struct service_delivery_field *field,
+                          uint64_t value);
+/* Whether JSON and events have the field, and its number there. A field above level 3 is there only while it is set,
+ * so older versions can read the JSON of all that they can store. */
+bool service_delivery_number(const struct service_delivery *delivery, const struct service_delivery_field *field,
+                             uint64_t *number);
+
+/* The bits of the settings that differ from their defaults. */
+unsigned service_delivery_settings(const struct service_delivery *delivery);
+/* The lowest level of a cluster that can store a delivery; 1 for the defaults. */
+unsigned service_delivery_level(const struct service_delivery *delivery);
+/* What is wrong with a delivery for a reader of that log, for a person; NULL: nothing. Static. */
+const char *service_delivery_flaw(const struct service_delivery *delivery, uint32_t log);
+
+#endif

@@ -1,0 +1,149 @@
+#include "service/readers/letters.h"
+
+#include "service/readers/readers.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+/* In the order of their importance, for a record that has room for only some. */
+enum label { LOG, READER, OFFSET, ATTEMPTS, REASON, LABELS };
+static const char *const names[LABELS] = {"clog.log", "clog.reader", "clog.offset", "clog.attempts", "clog.reason"};
+
+static struct service_bytes bytes_of(const char *text)
+{
+	return (struct service_bytes){text, (uint32_t)strlen(text)};
+}
+
+static bool equals(struct service_bytes bytes, const char *text)
+{
+	return bytes.data != NULL && bytes.size == strlen(text) && memcmp(bytes.data, text, bytes.size) == 0;
+}
+
+/* LABELS for any other header. */
+static enum label label_of(const struct service_header *header)
+{
+	enum label label = LOG;
+	while (label < LABELS && !equals(header->name, names[label]))
+		label++;
+	return label;
+}
+
+void service_letter_unlabel(struct service_attributes *attributes)
+{
+	uint32_t kept = 0;
+	for (uint32_t i = 0; i < attributes->header_count; i++)
+		if (label_of(&attributes->headers[i]) == LABELS)
+			attributes->headers[kept++] = attributes->headers[i];
+	attributes->header_count = kept;
+}
+
+void service_letter_label(struct service_attributes *attributes, struct service_letter *letter)
+{
+	const char *const values[LABELS] = {letter->log, letter->reader, letter->offset_text, letter->attempts_text,
+	                                    letter->reason};
+	snprintf(letter->offset_text, sizeof letter->offset_text, "%" PRIu64, letter->offset);
+	snprintf(letter->attempts_text, sizeof letter->attempts_text, "%" PRIu32, letter->attempts);
+	service_letter_unlabel(attributes);
+	for (enum label label = LOG; label < LABELS; label++) {
+		if (values[label] == NULL || values[label][0] == '\0')
+			continue;
+		if (service_attributes_add(attributes, bytes_of(names[label]), bytes_of(values[label])) == 0 &&
+		    service_attributes_size(attributes) < 0)
+			attributes->header_count--;
+	}
+}
+
+#define KEY_HEADER "clog.key"
+
+int service_letter_hide_key(struct service_attributes *attributes)
+{
+	const int rc = service_attributes_add(attributes, bytes_of(KEY_HEADER), attributes->key);
+	attributes->key = (struct service_bytes){0};
+	return rc == 0 && service_attributes_size(attributes) >= 0 ? 0 : -E2BIG;
+}
+
+void service_letter_restore_key(struct service_attributes *attributes)
+{
+	const uint32_t count = attributes->header_count;
+	if (attributes->key.data == NULL && count > 0 && equals(attributes->headers[count - 1].name, KEY_HEADER))
+		attributes->key = attributes->headers[--attributes->header_count].value;
+}
+
+bool service_letter_offset(const struct service_attributes *attributes, uint64_t *offset)
+{
+	struct service_bytes text = {0};
+	for (uint32_t i = 0; i < attributes->header_count; i++)
+		if (label_of(&attributes->headers[i]) == OFFSET)
+			text = attributes->headers[i].value;
+	*offset = 0;
+	for (uint32_t i = 0; i < text.size; i++) {
+		const unsigned digit = ((const unsigned char *)text.data)[i] - (unsigned)'0';
+		if (digit > 9 || *offset >= UINT64_MAX / 10)
+			return false;
+		*offset = *offset * 10 + digit;
+	}
+	return text.size > 0;
+}
+
+enum service_letter_owner service_letter_owner(const struct service_attributes *attributes, const char *log,
+                                               const char *reader)
+{
+	const char *const own[] = {[LOG] = log, [READER] = reader};
+	bool named[] = {[LOG] = false, [READER] = false};
+	for (uint32_t i = 0; i < attributes->header_count; i++) {
+		const enum label label = label_of(&attributes->headers[i]);
+		if (label > READER)
+			continue;
+		if (!equals(attributes->headers[i].value, own[label]))
+			return SERVICE_LETTER_FOREIGN;
+		named[label] = true;
+	}
+	return named[LOG] && named[READER] ? SERVICE_LETTER_OWN : SERVICE_LETTER_UNLABELLED;
+}
+
+/* ---- Redriving ---- */
+
+int service_redrive_source(struct service *service, const struct service_command *command, uint32_t *log)
+{
+	struct service_reader reader;
+	const bool own = command->redrive->from == SERVICE_REDRIVE_OWN;
+	const int rc = service_reader(service, command->reader, &reader);
+	if (rc != 0)
+		return rc;
+	if (own && reader.delivery.attempts == 0)
+		return -ENOENT;
+	*log = own ? reader.delivery.dead_letter : command->redrive->from;
+	return *log == command->log ? -EINVAL : 0;
+}
+
+const char *service_redrive_reason(struct service *service, const struct service_command *command, int status)
+{
+	uint32_t log;
+	switch (status) {
+	case -ENOENT:
+		return service_redrive_source(service, command, &log) == -ENOENT
+		               ? "the reader's delivery has no dead_letter: name the log that has its dead letters"
+		               : "the dead-letter log does not exist, or you have no right on it";
+	case -EINVAL:
+		return "the dead-letter log must be another than the reader's own log";
+	case -EBUSY:
+		return "a consumer is using the dead-letter log's reader " SERVICE_REDRIVE_READER ": stop it first";
+	case -EOVERFLOW:
+		return "too many records that wait in the dead-letter log lie between letters that were sent: redrive "
+		       "the "
+		       "earlier ones, or discard them by moving its reader " SERVICE_REDRIVE_READER ", and ask again";
+	default:
+		return NULL;
+	}
+}
+
+const char *service_redrive_json(const struct service_redrive *redrive, char text[SERVICE_REDRIVE_JSON_SIZE])
+{
+	snprintf(text, SERVICE_REDRIVE_JSON_SIZE,
+	         "{\"sent\":%" PRIu64 ",\"foreign\":%" PRIu64 ",\"unlabelled\":%" PRIu64 ",\"damaged\":%" PRIu64
+	         ",\"outdated\":%" PRIu64 "}\n",
+	         redrive->sent, redrive->foreign, redrive->unlabelled, redrive->damaged, redrive->outdated);
+	return text;
+}

@@ -1,0 +1,65 @@
+#include "service/readers/queue.h"
+
+#include <assert.h>
+#include <errno.h>
+
+int service_take(struct service *service, struct service_take *take, void (*cb)(struct service_take *take, void *arg),
+                 void *arg)
+{
+	take->state = SERVICE_TAKE_WAITING;
+	take->status = 0;
+	take->cb = cb;
+	take->arg = arg;
+	if (take->token == 0)
+		return -EINVAL;
+	return service->ops->take == NULL ? -EPROTONOSUPPORT : service->ops->take(service, take);
+}
+
+int service_take_say(struct service *service, struct service_take *take, const struct service_word *word)
+{
+	const enum service_take_state before = take->state;
+	const bool late = word->kind == SERVICE_WORD_OK && take->status == -ECANCELED && take->attempt != 0;
+	assert(before == SERVICE_TAKE_IN_HAND || before == SERVICE_TAKE_OVER);
+	if (before == SERVICE_TAKE_OVER && !late)
+		return take->status != 0 ? take->status : -EALREADY;
+	if (word->kind == SERVICE_WORD_WORKING) {
+		service->ops->take_working(service, take);
+		return 0;
+	}
+	take->state = SERVICE_TAKE_CONFIRMING;
+	const int rc = service->ops->take_answer(service, take, word);
+	assert(rc == 0 || before == SERVICE_TAKE_OVER);
+	if (rc != 0)
+		take->state = before;
+	return rc;
+}
+
+void service_take_ok(struct service *service, struct service_take *take)
+{
+	assert(take->state == SERVICE_TAKE_IN_HAND);
+	service_take_say(service, take, &(struct service_word){.kind = SERVICE_WORD_OK});
+}
+
+void service_take_working(struct service *service, struct service_take *take)
+{
+	assert(take->state == SERVICE_TAKE_IN_HAND);
+	service->ops->take_working(service, take);
+}
+
+void service_take_end(struct service *service, struct service_take *take, enum service_take_end how)
+{
+	service->ops->take_end(service, take, (int)how);
+}
+
+enum service_right service_take_right(struct service *service)
+{
+	struct service_state state;
+	service_state(service, &state);
+	return state.level < SERVICE_QUEUE_LEVEL ? SERVICE_RIGHT_ADMIN : SERVICE_RIGHT_CONSUME;
+}
+
+union service_rows *service_shared_rows(void)
+{
+	static union service_rows rows;
+	return &rows;
+}

@@ -1,0 +1,36 @@
+/* The words with which a worker answers for a record, alike in every interface. A part of queue.h. */
+#ifndef CLOG_SERVICE_READERS_WORDS_H
+#define CLOG_SERVICE_READERS_WORDS_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+struct clog_error;
+
+#define SERVICE_FAILURE_SIZE 201u /* bytes of a failure's reason, the NUL included; a longer one is cut */
+/* What service_word_parse reads, for a person. */
+#define SERVICE_WORDS_SYNTAX "ok, working, release, retry TIME [REASON], retry later [REASON] or fail [REASON]"
+
+enum service_word_kind {
+	SERVICE_WORD_OK,      /* the record is handled */
+	SERVICE_WORD_WORKING, /* restarts the timeout */
+	SERVICE_WORD_RELEASE, /* the record comes again at once, and no attempt is counted */
+	SERVICE_WORD_RETRY,   /* a failed attempt */
+	SERVICE_WORD_FAIL,    /* a failed attempt, and the last one if the reader has a dead-letter log */
+};
+
+struct service_word {
+	enum service_word_kind kind;
+	uint64_t pause_ns;                 /* RETRY: before the record comes again; 0: the reader's own pause */
+	char reason[SERVICE_FAILURE_SIZE]; /* RETRY, FAIL: from service_failure_copy; may be empty */
+};
+
+/* Reads one word with its arguments. White space may surround it, and a reason is all the rest of the text. `retry`
+ * alone means `retry later`, and `retry 0` gives a pause of 1 ns. -EINVAL with a sentence. */
+int service_word_parse(struct service_word *word, const char *text, size_t size, struct clog_error *err);
+
+/* Makes a reason of any bytes. The result is one line of valid UTF-8 without control characters, and without white
+ * space at its ends. It still needs quoting for JSON or HTML. */
+void service_failure_copy(char reason[SERVICE_FAILURE_SIZE], const void *text, size_t size);
+
+#endif

@@ -1,0 +1,44 @@
+#include "service/text/attribute_text.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <time.h>
+
+#define SECOND_NS 1000000000u
+
+static bool is_plain(unsigned char byte)
+{
+	return (byte >= 'a' && byte <= 'z') || (byte >= '@' && byte <= 'Z') || (byte >= '-' && byte <= '9') ||
+	       byte == '_' || byte == '~';
+}
+
+int service_escape(struct service_bytes bytes, char *text, size_t room)
+{
+	static const char digits[] = "0123456789ABCDEF";
+	const unsigned char *data = bytes.data;
+	size_t size = 0;
+	if (room == 0)
+		return -ENOBUFS;
+	for (uint32_t i = 0; i < bytes.size; i++) {
+		const bool plain = is_plain(data[i]);
+		if (size + (plain ? 1 : 3) >= room)
+			return -ENOBUFS;
+		text[size++] = (char)(plain ? data[i] : '%');
+		if (!plain) {
+			text[size++] = digits[data[i] >> 4];
+			text[size++] = digits[data[i] & 15];
+		}
+	}
+	text[size] = '\0';
+	return (int)size;
+}
+
+void service_time_print(uint64_t time_ns, char text[static SERVICE_TIME_TEXT_SIZE])
+{
+	const time_t seconds = (time_t)(time_ns / SECOND_NS);
+	struct tm parts;
+	char whole[24];
+	gmtime_r(&seconds, &parts);
+	strftime(whole, sizeof whole, "%Y-%m-%dT%H:%M:%S", &parts);
+	snprintf(text, SERVICE_TIME_TEXT_SIZE, "%s.%09uZ", whole, (unsigned)(time_ns % SECOND_NS));
+}

@@ -1,0 +1,51 @@
+/* The records of a reader that have failed, as text and as JSON. */
+#include "service/text/reader_text.h"
+
+#include <assert.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#define SECOND_NS UINT64_C(1000000000)
+
+struct fields {
+	char next[24];                         /* empty while a worker has the record */
+	char reason[2 * SERVICE_FAILURE_SIZE]; /* escaped for double quotes */
+};
+static_assert(sizeof(struct fields) + 80 <= SERVICE_READER_TEXT_SIZE, "the names and numbers take at most 80 bytes");
+
+static struct fields fields_of(const struct service_failing *failing)
+{
+	struct fields fields = {0};
+	const time_t next_s = (time_t)(failing->next_ns / SECOND_NS);
+	char reason[SERVICE_FAILURE_SIZE], *to = fields.reason;
+	struct tm next;
+	if (failing->next_ns != 0)
+		strftime(fields.next, sizeof fields.next, "%Y-%m-%dT%H:%M:%SZ", gmtime_r(&next_s, &next));
+	service_failure_copy(reason, failing->reason, strnlen(failing->reason, sizeof failing->reason));
+	for (const char *from = reason; *from != '\0'; from++) {
+		if (*from == '"' || *from == '\\')
+			*to++ = '\\';
+		*to++ = *from;
+	}
+	return fields;
+}
+
+size_t service_failing_print(const struct service_failing *failing, char text[SERVICE_READER_TEXT_SIZE])
+{
+	const struct fields fields = fields_of(failing);
+	return (size_t)snprintf(text, SERVICE_READER_TEXT_SIZE,
+	                        "offset=%" PRIu64 " attempts=%" PRIu32 " next=%s reason=\"%s\"", failing->offset,
+	                        failing->attempts, failing->next_ns != 0 ? fields.next : "running", fields.reason);
+}
+
+size_t service_failing_json(const struct service_failing *failing, char text[SERVICE_READER_TEXT_SIZE])
+{
+	const struct fields fields = fields_of(failing);
+	const bool waits = failing->next_ns != 0;
+	return (size_t)snprintf(text, SERVICE_READER_TEXT_SIZE,
+	                        "{\"offset\":%" PRIu64 ",\"attempts\":%" PRIu32 ",\"next\":%s%s%s,\"reason\":\"%s\"}",
+	                        failing->offset, failing->attempts, waits ? "\"" : "null", fields.next,
+	                        waits ? "\"" : "", fields.reason);
+}

@@ -1,0 +1,99 @@
+#include "service/text/key_name.h"
+
+#include "service/keys.h"
+#include "service/text/printable.h"
+
+#include <errno.h>
+#include <string.h>
+
+#define EMPTY "@"      /* the name of the empty key */
+#define DIGITS_MAX 19U /* of a version: it stays below the conditions of keys.h */
+
+static int hex_value(char digit)
+{
+	if (digit >= '0' && digit <= '9')
+		return digit - '0';
+	const char lower = (char)(digit | 0x20);
+	return lower >= 'a' && lower <= 'f' ? lower - 'a' + 10 : -1;
+}
+
+/* The byte of the escape that a text begins with, or -1. */
+static int escaped(const char *text, size_t size)
+{
+	if (size < 3 || text[0] != '%' || hex_value(text[1]) < 0 || hex_value(text[2]) < 0)
+		return -1;
+	return hex_value(text[1]) * 16 + hex_value(text[2]);
+}
+
+/* The condition that a whole text is, with its @; else SERVICE_VERSION_ANY. */
+static uint64_t condition(const char *text, size_t size)
+{
+	uint64_t version = 0;
+	if (size == strlen("@none") && memcmp(text, "@none", size) == 0)
+		return SERVICE_VERSION_NONE;
+	if (size < 2 || size > 1 + DIGITS_MAX || text[0] != '@' || (text[1] == '0' && size > 2))
+		return SERVICE_VERSION_ANY;
+	for (size_t i = 1; i < size; i++) {
+		if (text[i] < '0' || text[i] > '9')
+			return SERVICE_VERSION_ANY;
+		version = version * 10 + (uint64_t)(text[i] - '0');
+	}
+	return version;
+}
+
+int service_key_name_parse(struct service_key_name *parsed, const char *name)
+{
+	size_t size = strlen(name);
+	if (size > SERVICE_KEY_NAME_MAX)
+		return -ENAMETOOLONG;
+	const char *const sign = strrchr(name, '@');
+	parsed->version = sign != NULL ? condition(sign, strlen(sign)) : SERVICE_VERSION_ANY;
+	if (parsed->version != SERVICE_VERSION_ANY)
+		size = (size_t)(sign - name);
+	/* KEY@$v with an unset variable must not become another key. */
+	if (size == 0 || (sign != NULL && sign != name && sign[1] == '\0'))
+		return -EINVAL;
+	if (size == strlen(EMPTY) && memcmp(name, EMPTY, size) == 0)
+		size = 0;
+	parsed->size = 0;
+	for (size_t at = 0; at < size;) {
+		const int byte = escaped(name + at, size - at);
+		parsed->key[parsed->size++] = (char)(byte >= 0 ? byte : name[at]);
+		at += byte >= 0 ? 3 : 1;
+	}
+	parsed->key[parsed->size] = '\0';
+	return 0;
+}
+
+/* How many bytes of a key, from `at` on, stand for themselves: one character, or none. */
+static size_t plain_size(struct service_bytes key, size_t at)
+{
+	const char *const text = (const char *)key.data + at;
+	const size_t left = key.size - at;
+	uint32_t character;
+	const bool reserved = (at == 0 && left <= 2 && memcmp(text, "..", left) == 0) || (left == 1 && *text == '@');
+	if (reserved || *text == '/' || escaped(text, left) >= 0 || condition(text, left) != SERVICE_VERSION_ANY)
+		return 0;
+	const size_t size = service_character_decode((const unsigned char *)text, left, &character);
+	return size > 0 && service_character_is_printable(character) ? size : 0;
+}
+
+bool service_key_name_print(struct service_bytes key, char name[static SERVICE_KEY_NAME_MAX + 1])
+{
+	static const char digits[] = "0123456789ABCDEF";
+	const unsigned char *const bytes = key.data;
+	size_t size = 0;
+	memcpy(name, EMPTY, sizeof EMPTY);
+	for (size_t at = 0; at < key.size;) {
+		const size_t plain = plain_size(key, at);
+		const char escape[] = {'%', digits[bytes[at] >> 4], digits[bytes[at] & 15]};
+		const size_t added = plain > 0 ? plain : sizeof escape;
+		if (size + added > SERVICE_KEY_NAME_MAX)
+			return false;
+		memcpy(name + size, plain > 0 ? (const char *)bytes + at : escape, added);
+		size += added;
+		name[size] = '\0';
+		at += plain > 0 ? plain : 1;
+	}
+	return true;
+}

@@ -1,0 +1,55 @@
+/* A reader, its delivery and its holders as text and as JSON, alike in every interface. Continues queue.h. */
+#ifndef CLOG_SERVICE_TEXT_READER_TEXT_H
+#define CLOG_SERVICE_TEXT_READER_TEXT_H
+
+#include "service/readers/activity.h"
+#include "service/readers/queue.h"
+
+#define SERVICE_READER_TEXT_SIZE 640u /* bytes of the longest text that is made here, its NUL included */
+/* What service_delivery_parse reads, for a person. */
+#define SERVICE_DELIVERY_SYNTAX                                                                                        \
+	"in_flight=N, timeout=TIME, retry=FIRST..MOST, delay=TIME, and attempts=N with dead_letter=LOG, on one line; " \
+	"or default"
+
+/* Reads "in_flight=16 timeout=5m retry=10s..1h attempts=5 dead_letter=failed": each setting at most once, at least one,
+ * in any order; or "default", which names all. The value `none` lifts a time, and attempts with its dead_letter. The
+ * dead-letter log comes as a name, empty for none, and the caller sets its id. -EINVAL with a sentence.
+ *
+ * With `kept`, the text is a change (change.h): *kept gets the bits of the settings that it leaves out. If that is
+ * NULL, these have their defaults. */
+int service_delivery_parse(struct service_delivery *delivery, char dead_letter[SERVICE_LOG_NAME_SIZE], unsigned *kept,
+                           const char *text, struct clog_error *err);
+
+#define SERVICE_DURATION_TEXT_SIZE 24u /* bytes of the longest one below, its NUL included */
+/* Writes a time above 0 in the largest unit that is exact, such as "90s". Returns text. */
+const char *service_duration_print(uint64_t time_ns, char text[SERVICE_DURATION_TEXT_SIZE]);
+
+/* These write one line without its newline, and return its length. dead_letter is that log's name; empty if it is not
+ * to be shown. */
+
+/* The text that service_delivery_parse reads. It always has in_flight. A dead-letter log without a name is "?". */
+size_t service_delivery_print(const struct service_delivery *delivery, const char *dead_letter,
+                              char text[SERVICE_READER_TEXT_SIZE]);
+/* Only the settings with these bits, none of which but in_flight may have its default. */
+size_t service_delivery_print_some(const struct service_delivery *delivery, const char *dead_letter, unsigned settings,
+                                   char text[SERVICE_READER_TEXT_SIZE]);
+/* {"in_flight":16,"timeout_ms":300000,"retry_ms":10000,"retry_most_ms":3600000,"attempts":5,"dead_letter":"failed"} */
+size_t service_delivery_json(const struct service_delivery *delivery, const char *dead_letter,
+                             char text[SERVICE_READER_TEXT_SIZE]);
+/* {"name":"resize","offset":7,"lag":2,"keep":false,"skipped":0,"paused":false,"workers":4,"in_flight":1,"failing":1,
+ * "dead":0,"age_ms":5200}; a figure that is not known is null. */
+size_t service_reader_json(const struct service_log *log, const struct service_reader *reader,
+                           const struct service_activity *activity, char text[SERVICE_READER_TEXT_SIZE]);
+/* offset=7 attempt=1 member=n1 pid=4711 since=2026-12-18T09:00:00Z worker=user:1000; for a whole reader, reader=7
+ * attempt=0. */
+size_t service_holder_print(struct service *service, const struct service_holder *holder,
+                            char text[SERVICE_READER_TEXT_SIZE]);
+/* The same fields as an object, always with "offset". */
+size_t service_holder_json(struct service *service, const struct service_holder *holder,
+                           char text[SERVICE_READER_TEXT_SIZE]);
+/* offset=17 attempts=3 next=2027-01-04T09:00:40Z reason="503 from the \"shop\""; next=running while a worker has it. */
+size_t service_failing_print(const struct service_failing *failing, char text[SERVICE_READER_TEXT_SIZE]);
+/* The same fields as an object; "next" is null while a worker has it. */
+size_t service_failing_json(const struct service_failing *failing, char text[SERVICE_READER_TEXT_SIZE]);
+
+#endif

@@ -1,0 +1,274 @@
+/* when: points in time as people type them. */
+#include "service/readers/readers.h"
+
+#include "base/error/error.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <time.h>
+
+#define SECOND_NS UINT64_C(1000000000)
+#define SECONDS_MAX ((int64_t)(UINT64_MAX / SECOND_NS))
+#define DIGITS "0123456789"
+#define DAY_S 86400
+#define FORMS "a time is an age such as 1h, a date such as 2026-12-18T09:00Z, today, 09:00, or seconds since 1970"
+#define ZONES "a zone is Z, UTC, an offset such as +01:00, or the local zone's name"
+
+/* A time on some zone's clock, as it is read. */
+struct civil {
+	struct tm date;
+	int day_s; /* since midnight */
+	uint64_t fraction_ns;
+};
+
+/* Passes one of the characters, if it comes next. */
+static bool take(const char **at, const char *any)
+{
+	const bool found = **at != '\0' && strchr(any, **at) != NULL;
+	*at += found ? 1 : 0;
+	return found;
+}
+
+/* Reads exactly so many digits behind an optional separator; else nothing. */
+static bool take_field(const char **at, const char *separators, size_t count, int *field)
+{
+	const char *digit = *at;
+	take(&digit, separators);
+	if (strspn(digit, DIGITS) < count)
+		return false;
+	for (*at = digit + count, *field = 0; digit < *at; digit++)
+		*field = 10 * *field + (*digit - '0');
+	return true;
+}
+
+/* Reads a second's fraction, if one comes next, in ns. */
+static uint64_t take_fraction(const char **at)
+{
+	uint64_t fraction_ns = 0, unit_ns = SECOND_NS;
+	if (**at == '\0' || !isdigit((unsigned char)(*at)[1]) || !take(at, ".,"))
+		return 0;
+	for (; isdigit((unsigned char)**at); ++*at) {
+		unit_ns /= 10;
+		fraction_ns += unit_ns * (uint64_t)(**at - '0');
+	}
+	return fraction_ns;
+}
+
+/* Passes one of the words, in any letter case and with the blanks and commas after it. Returns its index, or -1. A word
+ * of the list may be typed with only its first three letters if `short_too`. */
+static int take_word(const char **at, const char *const words[], bool short_too)
+{
+	size_t size = 0;
+	while (isalpha((unsigned char)(*at)[size]))
+		size++;
+	for (int i = 0; words[i] != NULL; i++)
+		if ((size == strlen(words[i]) || (short_too && size == 3)) && strncasecmp(*at, words[i], size) == 0) {
+			*at += size + strspn(*at + size, " ,");
+			return i;
+		}
+	return -1;
+}
+
+/* The local zone at a time on its clock, which is given in seconds as if it were UTC. */
+static struct tm local_at(int64_t clock_s)
+{
+	struct tm local = {.tm_zone = ""};
+	for (int i = 0; i < 2; i++) /* the first guess may be on the other side of a change of the clocks */
+		localtime_r(&(time_t){(time_t)(clock_s - local.tm_gmtoff)}, &local);
+	return local;
+}
+
+/* Whether all of the text is a zone. Names other than the local zone's are ambiguous. */
+static bool parse_zone(const char *at, int64_t clock_s, long *east_s)
+{
+	int hours = 0, minutes = 0;
+	*east_s = 0;
+	if (strcasecmp(at, "Z") == 0 || strcasecmp(at, "UTC") == 0 || strcasecmp(at, "GMT") == 0)
+		return true;
+	const int sign = *at == '-' ? -1 : 1;
+	if (!take(&at, "+-")) {
+		/* Either name fits the hour that a clock repeats. */
+		for (int64_t near_s = clock_s - 3600; near_s <= clock_s + 3600; near_s += 3600) {
+			const struct tm local = local_at(near_s);
+			*east_s = local.tm_gmtoff;
+			if (strcasecmp(at, local.tm_zone) == 0)
+				return true;
+		}
+		return false;
+	}
+	if (!take_field(&at, "", 2, &hours))
+		return false;
+	take_field(&at, ":", 2, &minutes);
+	*east_s = (long)sign * (3600 * hours + 60 * minutes);
+	return *at == '\0' && hours < 24 && minutes < 60;
+}
+
+static int combine(int64_t seconds, uint64_t fraction_ns, uint64_t *time_ns, struct clog_error *err)
+{
+	if (seconds > 0 && (uint64_t)seconds > (UINT64_MAX - fraction_ns) / SECOND_NS)
+		return clog_error_set(err, -EINVAL, "the time is too far ahead: the last year is 2554");
+	*time_ns = seconds < 0 ? 0 : (uint64_t)seconds * SECOND_NS + fraction_ns;
+	return 0;
+}
+
+/* Reads what follows the hour of a time of day. */
+static void take_clock(const char **at, int hour, struct civil *civil)
+{
+	int minute = 0, second = 0;
+	if (take_field(at, ":", 2, &minute) && take_field(at, ":", 2, &second))
+		civil->fraction_ns = take_fraction(at);
+	civil->day_s = minute > 59 || second > 60 ? DAY_S + 1 : 3600 * hour + 60 * minute + second;
+}
+
+/* zone: "" for the local one. */
+static int convert(const struct civil *civil, const char *zone, uint64_t *time_ns, struct clog_error *err)
+{
+	struct tm date = civil->date;
+	const int64_t clock_s = timegm(&date) + civil->day_s;
+	long east_s = *zone == '\0' ? local_at(clock_s).tm_gmtoff : 0;
+	if (*zone != '\0' && !parse_zone(zone, clock_s, &east_s))
+		return clog_error_set(err, -EINVAL, ZONES);
+	if (date.tm_mon != civil->date.tm_mon || date.tm_mday != civil->date.tm_mday)
+		return clog_error_set(err, -EINVAL, "there is no such day");
+	if (civil->day_s > DAY_S)
+		return clog_error_set(err, -EINVAL, "there is no such time of day");
+	return combine(clock_s - east_s, civil->fraction_ns, time_ns, err);
+}
+
+static int parse_date(const char *at, uint64_t *time_ns, struct clog_error *err)
+{
+	int year = 0, month = 0, day = 0, hour = 0;
+	if (!take_field(&at, "", 4, &year) || !take_field(&at, "-", 2, &month) || !take_field(&at, "-", 2, &day) ||
+	    isdigit((unsigned char)*at))
+		return clog_error_set(err, -EINVAL, "a date is YYYY-MM-DD, such as 2026-12-18");
+	struct civil civil = {.date = {.tm_year = year - 1900, .tm_mon = month - 1, .tm_mday = day}};
+	if (take_field(&at, "Tt _", 2, &hour))
+		take_clock(&at, hour, &civil);
+	else if (*at == '-') /* in 2026-12-18-09 the 09 is more likely meant as the hour than as a zone */
+		return clog_error_set(err, -EINVAL, "a date may be followed by THH:MM:SS and a zone");
+	take(&at, " ");
+	return convert(&civil, *at == '\0' ? "Z" : at, time_ns, err);
+}
+
+/* Reads H:MM[:SS] [AM|PM], if that comes next. */
+static bool take_time_of_day(const char **at, struct civil *civil)
+{
+	static const char *const halves[] = {"AM", "PM", NULL};
+	const size_t digits = strspn(*at, DIGITS);
+	int hour = 0;
+	if (digits < 1 || digits > 2 || (*at)[digits] != ':' || strspn(*at + digits + 1, DIGITS) != 2)
+		return false;
+	take_field(at, "", digits, &hour);
+	take_clock(at, hour, civil);
+	*at += strspn(*at, " ");
+	const int half = take_word(at, halves, false);
+	if (half >= 0 && civil->day_s <= DAY_S)
+		civil->day_s = hour < 1 || hour > 12 ? DAY_S + 1 : civil->day_s % (DAY_S / 2) + half * (DAY_S / 2);
+	return true;
+}
+
+/* "yesterday", "09:00", "today 9:00 UTC": by the local clock, unless a zone follows. */
+static int parse_day(const char *at, uint64_t now_ns, uint64_t *time_ns, struct clog_error *err)
+{
+	static const char *const days[] = {"yesterday", "today", "tomorrow", NULL};
+	struct civil civil = {0};
+	struct tm now;
+	const int day = take_word(&at, days, false);
+	if (!take_time_of_day(&at, &civil) && day < 0)
+		return clog_error_set(err, -EINVAL, FORMS);
+	time_t clock_s = (time_t)(now_ns / SECOND_NS);
+	long east_s = localtime_r(&clock_s, &now)->tm_gmtoff;
+	if (*at != '\0' && !parse_zone(at, clock_s + east_s, &east_s))
+		east_s = now.tm_gmtoff; /* convert judges it by the day that is meant */
+	clock_s += east_s + (day < 0 ? 0 : (day - 1) * DAY_S);
+	gmtime_r(&clock_s, &civil.date);
+	civil.date.tm_hour = civil.date.tm_min = civil.date.tm_sec = 0;
+	return convert(&civil, at, time_ns, err);
+}
+
+/* What date(1) prints in English, after the day of the week. Locales differ in the order of the parts. */
+static int parse_printed(const char *at, uint64_t *time_ns, struct clog_error *err)
+{
+	static const char *const months[] = {"January", "February",  "March",   "April",    "May",      "June", "July",
+	                                     "August",  "September", "October", "November", "December", NULL};
+	struct civil civil = {.date.tm_mon = -1};
+	char zone[SERVICE_WHEN_SIZE_MAX + 1] = "";
+	int year = 0;
+	for (bool timed = false; *at != '\0'; at += strspn(at, " ,")) {
+		const size_t digits = strspn(at, DIGITS), size = strcspn(at, " ,");
+		if (civil.date.tm_mon < 0 && (civil.date.tm_mon = take_word(&at, months, true)) >= 0)
+			continue;
+		if (!timed && (timed = take_time_of_day(&at, &civil)))
+			continue;
+		if (digits == size && digits <= 2 && civil.date.tm_mday == 0)
+			take_field(&at, "", digits, &civil.date.tm_mday);
+		else if (digits == size && digits == 4 && year == 0)
+			take_field(&at, "", digits, &year);
+		else if (timed && zone[0] == '\0')
+			at += strlen(memcpy(zone, at, size));
+		else
+			return clog_error_set(err, -EINVAL, FORMS);
+	}
+	civil.date.tm_year = year - 1900;
+	return year == 0 || civil.date.tm_mon < 0 ? clog_error_set(err, -EINVAL, FORMS)
+	                                          : convert(&civil, zone, time_ns, err);
+}
+
+static int parse_seconds(const char *at, uint64_t *time_ns, struct clog_error *err)
+{
+	int64_t seconds = 0;
+	take(&at, "@");
+	const size_t digits = strspn(at, DIGITS);
+	const bool begins = digits > 0;
+	/* As seconds, these would lie past the last year. */
+	if ((digits == 13 || digits == 16 || digits == 19) && at[0] != '0' && at[digits] == '\0') {
+		*time_ns = strtoull(at, NULL, 10) * (digits == 13 ? 1000000 : digits == 16 ? 1000 : 1);
+		return 0;
+	}
+	for (; isdigit((unsigned char)*at); at++)
+		seconds = seconds > SECONDS_MAX ? seconds : 10 * seconds + (*at - '0');
+	const uint64_t fraction_ns = take_fraction(&at);
+	return begins && *at == '\0' ? combine(seconds, fraction_ns, time_ns, err)
+	                             : clog_error_set(err, -EINVAL, FORMS);
+}
+
+static int parse_age(const char *text, uint64_t now_ns, uint64_t *time_ns, struct clog_error *err)
+{
+	uint64_t age_ns = 0;
+	size_t size = strlen(text);
+	if (size > strlen(" ago") && strcasecmp(text + size - strlen(" ago"), " ago") == 0)
+		size -= strlen(" ago");
+	const int rc = strcasecmp(text, "now") == 0 ? 0 : service_parse_time(text, size, &age_ns, err);
+	if (rc == 0)
+		*time_ns = age_ns < now_ns ? now_ns - age_ns : 0;
+	return rc;
+}
+
+int service_parse_when(const char *text, size_t size, uint64_t now_ns, uint64_t *time_ns, struct clog_error *err)
+{
+	char copy[SERVICE_WHEN_SIZE_MAX + 1] = "";
+	while (size > 0 && isspace((unsigned char)text[size - 1]))
+		size--;
+	if (size == 0 || size > SERVICE_WHEN_SIZE_MAX || memchr(text, '\0', size) != NULL)
+		return clog_error_set(err, -EINVAL, FORMS);
+	memcpy(copy, text, size);
+	static const char *const weekdays[] = {"Monday", "Tuesday",  "Wednesday", "Thursday",
+	                                       "Friday", "Saturday", "Sunday",    NULL};
+	const char *at = copy + strspn(copy, " \t");
+	const bool printed = take_word(&at, weekdays, true) >= 0;
+	const size_t digits = strspn(at, DIGITS);
+	if ((digits > 0 && at[digits] == '-') ||
+	    (digits == 8 && (at[8] == '\0' || toupper((unsigned char)at[8]) == 'T')))
+		return parse_date(at, time_ns, err);
+	if (printed)
+		return parse_printed(at, time_ns, err);
+	if (at[0] == '-' && isdigit((unsigned char)at[1]))
+		return parse_age(at + 1, now_ns, time_ns, err);
+	if (strcasecmp(at, "now") == 0 || (digits > 0 && at[digits] != ':' && at[strspn(at, DIGITS ".,:/")] != '\0'))
+		return parse_age(at, now_ns, time_ns, err);
+	return isalpha((unsigned char)*at) || at[digits] == ':' ? parse_day(at, now_ns, time_ns, err)
+	                                                        : parse_seconds(at, time_ns, err);
+}

@@ -1,0 +1,99 @@
+/* Topics: the rule that makes one thing of several logs. This continues readers.h.
+ *
+ * The *partitions* of the topic NAME are the logs NAME, NAME@1, NAME@2 and so on, up to the first gap. A plain log is a
+ * topic with one partition. A log NAME@N beyond a gap is *detached*: it remains when a single partition is removed, or
+ * when a change of the topic is interrupted. A *group* is the readers of one name in a topic's partitions.
+ *
+ * All of this follows from names, so it needs no replicated state. service/topic_admin/ shows and changes topics. */
+#ifndef CLOG_SERVICE_TOPICS_TOPICS_H
+#define CLOG_SERVICE_TOPICS_TOPICS_H
+
+#include "service/readers/readers.h"
+
+#define SERVICE_TOPIC_SIZE_MAX 249u   /* bytes of a name, as in Kafka; a partition's number fits after them */
+#define SERVICE_PARTITIONS_MAX 10000u /* of a topic */
+
+/* Why no topic can have that name, as a static sentence; NULL: one can. */
+const char *service_topic_flaw(const char *topic);
+/* Writes the name of a partition's log, and returns it; NULL if there can be none. */
+const char *service_partition_name(const char *topic, int32_t partition, char name[SERVICE_LOG_NAME_SIZE]);
+/* The reverse, for a valid name of a log: writes its topic, and returns its partition. */
+int32_t service_topic_of(const char *name, char topic[SERVICE_LOG_NAME_SIZE]);
+/* Whether a log's name is the topic's, or that with a partition's number. Detached logs count, too. */
+bool service_topic_covers(const char *topic, const char *name);
+/* Gives a partition's log, as far as the service knows. -ENOENT. */
+int service_partition(struct service *service, const char *topic, int32_t partition, struct service_log *log);
+/* How many partitions a topic has; 0: it does not exist. */
+uint32_t service_topic_partitions(struct service *service, const char *topic);
+/* Whether a log is a partition of a topic that has, or had, further ones. Writes that topic's name. */
+bool service_is_partition(struct service *service, const char *name, char topic[SERVICE_LOG_NAME_SIZE]);
+/* Why the topic cannot be removed even when it is empty, as a static sentence; NULL: it can. Ask before trimming it. */
+const char *service_topic_obstacle(struct service *service, const char *topic);
+/* Gives the next command that makes a new partition like its topic's first one: each flag that it lacks, and then the
+ * retention, unless it has one. False: it needs no more. */
+bool service_partition_inherit(const struct service_log *first, const struct service_log *log,
+                               struct service_command *command);
+
+/* The sum of a topic's partitions. */
+struct service_topic {
+	uint32_t partitions;
+	uint64_t records;  /* that it has, with those that compaction has kept */
+	uint64_t appended; /* records, trimmed ones included */
+	uint64_t bytes;    /* of `records` */
+	uint64_t compacted, kept_count, kept_size; /* as in service_log */
+	struct service_retention retention; /* the highest limits: no partition keeps more */
+	bool mixed;                         /* the partitions differ in their retention */
+	bool compact, expire_keys;          /* in every partition */
+	bool mixed_flags;                   /* the partitions differ in these two */
+};
+
+/* Adds a log to a sum, which is all zero at first. */
+void service_topic_add(struct service_topic *topic, const struct service_log *log);
+/* Sums up a topic. It has no partitions if it does not exist. */
+struct service_topic service_topic(struct service *service, const char *topic);
+
+/* ---- Requests, as HTTP and gRPC take them ---- */
+
+/* The numbers are TopicRequest.Kind on the wire. */
+enum service_topic_kind {
+	SERVICE_TOPICS_LIST,  /* the topics whose names begin with `topic` */
+	SERVICE_TOPIC_SHOW,   /* one, with its logs and groups */
+	SERVICE_GROUPS_LIST,  /* the groups of the topic, or of all topics if its name is empty */
+	SERVICE_GROUP_SHOW,   /* one, with its members and offsets */
+	SERVICE_TOPIC_COUNT,  /* the topic's partitions as this member knows them; 0 if the caller has no right on it */
+	SERVICE_TOPIC_CREATE, /* or grows it. This and the following ones are changes */
+	SERVICE_TOPIC_REMOVE, /* with its detached logs. Without `force` all must be empty */
+	SERVICE_TOPIC_TRIM,   /* drops all records, unless it spares keys (logs.h) */
+	SERVICE_TOPIC_RETAIN, /* sets the retention */
+	SERVICE_TOPIC_FLAG,   /* sets a flag of the logs or, with a group, of its readers */
+	SERVICE_GROUP_MOVE,   /* creates the readers that it lacks */
+	SERVICE_GROUP_REMOVE, /* removes its readers */
+	SERVICE_TOPIC_KINDS
+};
+
+/* Where a group goes in each partition. The numbers are TopicRequest.Place on the wire. */
+enum service_place { SERVICE_AT_FIRST, SERVICE_AT_END, SERVICE_AT_TIME };
+
+struct service_topic_request {
+	enum service_topic_kind kind;
+	char topic[SERVICE_LOG_NAME_SIZE];
+	char group[SERVICE_LOG_NAME_SIZE]; /* the name of its readers */
+	/* The part of the answer's topics, logs, groups or offsets that is wanted. A limit of 0 is none. */
+	uint64_t from, limit;
+	uint64_t partitions;                /* CREATE; 0: one, unless it exists */
+	bool force;                         /* REMOVE */
+	struct service_retention retention; /* RETAIN */
+	unsigned kept;                      /* RETAIN, as in a command */
+	enum service_command_kind flag;     /* FLAG: the command that sets it */
+	bool on;                            /* FLAG */
+	enum service_place place;           /* MOVE */
+	uint64_t time_ns;                   /* MOVE to SERVICE_AT_TIME */
+};
+
+/* Whether a request changes anything. */
+static inline bool service_topic_changes(const struct service_topic_request *request)
+{
+	return request->kind >= SERVICE_TOPIC_CREATE;
+}
+
+#endif
