@@ -1,7 +1,7 @@
 /* The requests that are understood, and ApiVersions, which lists them. They are those of Kafka 2.8, and the newer
  * ones that pinned clients send without asking. Clients infer features from the oldest versions too, so some are listed
  * that no client uses. kafka-python takes ListOffsets 7 or JoinGroup 9 for a sign that all of Kafka 3 is there. */
-#include "net/kafka/coordinator.h"
+#include "net/kafka/groups/coordinator.h"
 
 const struct api *const apis[] = {
 	&produce_api, &fetch_api, &list_offsets_api, &metadata_api, &apis_versions, &produce_init_api,

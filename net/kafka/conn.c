@@ -3,7 +3,7 @@
 #include "net/kafka/private.h"
 
 #include "base/chain/chain.h"
-#include "net/kafka/gather.h"
+#include "net/kafka/records/gather.h"
 
 #include <stdlib.h>
 #include <string.h>

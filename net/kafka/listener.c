@@ -1,4 +1,4 @@
-#include "net/kafka/coordinator.h"
+#include "net/kafka/groups/coordinator.h"
 
 #include "base/error/error.h"
 

@@ -21,10 +21,10 @@
 
 #include "base/channel/channel.h"
 #include "base/observe/observe.h"
-#include "net/kafka/batch.h"
 #include "net/kafka/codes.h"
 #include "net/kafka/kafka.h"
-#include "net/kafka/rewind.h"
+#include "net/kafka/records/batch.h"
+#include "net/kafka/records/rewind.h"
 #include "net/kafka/schema.h"
 #include "service/gate/gate.h"
 

@@ -287,7 +287,7 @@ class Errors(unittest.TestCase):
     def test_the_codes_of_kafka(self):
         cases = re.findall(r"((?:\tcase E\w+:.*\n)+)\t\treturn KAFKA_(\w+);", text("net/kafka/codes.c"))
         codes = {errno: code for labels, code in cases for errno in re.findall(r"case (\w+)", labels)}
-        # A Fetch past the end and a login have codes of their own, and so have the requests of net/kafka/admin.c.
+        # A Fetch past the end and a login have codes of their own, and so have the requests of net/kafka/admin/admin.c.
         own = {"ENOENT": "OFFSET_OUT_OF_RANGE", "EKEYREJECTED": "SASL_AUTHENTICATION_FAILED",
                "EINVAL": "INVALID_REQUEST",
                **dict.fromkeys(("EPROTONOSUPPORT", "ENOTEMPTY", "EPERM"), "POLICY_VIOLATION")}

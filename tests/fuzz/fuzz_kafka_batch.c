@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "net/kafka/batch.h"
+#include "net/kafka/records/batch.h"
 #include "net/kafka/schema.h"
 
 #define FLAGS_AT (BATCH_CHECKSUM_AT + 4)

@@ -6,7 +6,7 @@
 #include <zstd.h>
 
 #include "cluster/machine/rosters.h"
-#include "net/kafka/group.h"
+#include "net/kafka/groups/group.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "net/kafka/batch.h"
+#include "net/kafka/records/batch.h"
 #include "net/kafka/schema.h"
 
 enum { AT_OFFSET = 0, AT_LAST_DELTA = 23, AT_COUNT = 57 };

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "net/kafka/admin.h"
+#include "net/kafka/admin/admin.h"
 
 enum { SHORT_NS = 1000, LONG_NS = 2000, COMMANDS_MAX = 3 };
 

@@ -10,7 +10,7 @@
 
 #include "base/state/state.h"
 #include "net/kafka/codes.h"
-#include "net/kafka/group.h"
+#include "net/kafka/groups/group.h"
 #include "tests/disk/dice.h"
 
 #define STEPS 200000

@@ -11,7 +11,7 @@
 #include <cmocka.h>
 
 #include "net/kafka/codes.h"
-#include "net/kafka/group.h"
+#include "net/kafka/groups/group.h"
 #include "service/readers/readers.h"
 #include "tests/disk/dice.h"
 

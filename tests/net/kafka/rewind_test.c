@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "net/kafka/rewind.h"
+#include "net/kafka/records/rewind.h"
 
 static struct rewind_table table;
 static uint64_t now_ms;

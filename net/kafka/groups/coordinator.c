@@ -1,0 +1,198 @@
+#include "net/kafka/groups/coordinator.h"
+
+#include "service/readers/rosters.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* ---- Its life ---- */
+
+static bool has_members(void *arg, const char *name)
+{
+	const struct coordinator *coordinator = arg;
+	return group_find(&coordinator->table, name) != NULL;
+}
+
+/* The table belongs to one term. Returns whether this member is the coordinator. */
+static bool follow_term(struct kafka *kafka)
+{
+	struct group_table *table = &kafka->coordinator->table;
+	struct service_state state;
+	service_state(kafka->service, &state);
+	const uint64_t term = listener_leads(kafka) && !listener_stopping(kafka) ? state.term : 0;
+	/* A listener that stops keeps its members, so that their readers stay held until the next one has them. */
+	if (term != table->term && !listener_stopping(kafka)) {
+		group_clear(table);
+		table->term = term;
+		coordinator_load(kafka);
+	}
+	return term != 0;
+}
+
+static bool create(struct kafka *kafka)
+{
+	struct service_state state;
+	kafka->coordinator = calloc(1, sizeof *kafka->coordinator);
+	if (kafka->coordinator == NULL)
+		return false;
+	/* A member that is alone may keep its term over a restart. */
+	service_state(kafka->service, &state);
+	kafka->coordinator->table.serial = state.start_ns;
+	kafka->coordinator->table.answer = membership_answer;
+	service_coordinate(kafka->service, has_members, kafka->coordinator);
+	return true;
+}
+
+bool coordinator_tick(struct kafka *kafka)
+{
+	const uint64_t now_ms = listener_now(kafka);
+	struct service_roster roster;
+	if (kafka->coordinator == NULL && (!service_roster(kafka->service, 0, &roster) || !create(kafka)))
+		return false;
+	struct coordinator *coordinator = kafka->coordinator;
+	if (follow_term(kafka) && now_ms >= coordinator->tick_ms) {
+		coordinator->tick_ms = now_ms + COORDINATOR_TICK_MS;
+		group_tick(&coordinator->table, now_ms);
+		coordinator_save(kafka);
+	}
+	return coordinator->table.count > 0;
+}
+
+void coordinator_finish(struct kafka *kafka)
+{
+	if (kafka->coordinator == NULL)
+		return;
+	service_coordinate(kafka->service, NULL, NULL);
+	coordinator_detach(kafka->coordinator);
+	group_clear(&kafka->coordinator->table);
+	free(kafka->coordinator);
+	kafka->coordinator = NULL;
+}
+
+/* ---- Checks ---- */
+
+int16_t coordinator_code(int status)
+{
+	switch (-status) {
+	case 0:
+		return KAFKA_OK;
+	case EACCES:
+	case EKEYREJECTED:
+		return KAFKA_GROUP_AUTHORIZATION_FAILED;
+	case EAGAIN:
+	case ENOMEM:
+		return KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+	case EHOSTUNREACH:
+	case ESHUTDOWN:
+	case ETIMEDOUT:
+	case ECONNABORTED:
+		return KAFKA_NOT_COORDINATOR;
+	default:
+		return KAFKA_UNKNOWN_SERVER_ERROR;
+	}
+}
+
+unsigned coordinator_action(const struct request *request)
+{
+	const struct api *api = request->api;
+	const bool shows = api == &coordinator_find_api || api == &offsets_fetch_api || api == &group_admin_list_api ||
+	                   api == &group_admin_describe_api;
+	return shows ? GATE_SEE_READERS : GATE_READERS;
+}
+
+static int16_t check_right(struct request *request)
+{
+	return coordinator_code(gate_check(&request->connection->caller, coordinator_action(request), NULL));
+}
+
+int16_t coordinator_check(struct request *request)
+{
+	const int16_t code = check_right(request);
+	if (code != KAFKA_OK)
+		return code;
+	if (request->kafka->coordinator == NULL && !create(request->kafka))
+		return KAFKA_COORDINATOR_NOT_AVAILABLE;
+	return follow_term(request->kafka) ? KAFKA_OK : KAFKA_NOT_COORDINATOR;
+}
+
+int16_t coordinator_check_group(struct request *request, const char *id, char name[SERVICE_LOG_NAME_SIZE])
+{
+	if (!group_name_encode(id, name))
+		return KAFKA_INVALID_GROUP_ID;
+	return coordinator_check(request);
+}
+
+int16_t coordinator_confirmed(struct request *request)
+{
+	if (!follow_term(request->kafka))
+		return KAFKA_NOT_COORDINATOR;
+	return request->confirmed ? KAFKA_OK : KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+}
+
+const char *coordinator_client(const struct request *request, char host[64])
+{
+	const char *address = request->connection->caller.address, *port = strrchr(address, ':');
+	snprintf(host, 64, "/%.*s", port != NULL ? (int)(port - address) : 0, address);
+	return request->client_id != NULL ? request->client_id : "";
+}
+
+/* ---- FindCoordinator ---- */
+
+enum { OF_GROUP, OF_TRANSACTION };
+
+#define ASKED(F, A, m)                                                                                                 \
+	F(m, STRING, key, 0)                                                                                           \
+	F(m, INT8, kind, 1)
+SCHEMA(asked, ASKED);
+
+#define ANSWER(F, A, m)                                                                                                \
+	F(m, INT32, throttle_ms, 1)                                                                                    \
+	F(m, INT16, error, 0)                                                                                          \
+	F(m, STRING, message, 1, .nullable = true)                                                                     \
+	F(m, INT32, id, 0)                                                                                             \
+	F(m, STRING, host, 0)                                                                                          \
+	F(m, INT32, port, 0)
+SCHEMA(answer, ANSWER);
+
+static struct answer refusal(int16_t code, const char *message)
+{
+	return (struct answer){.error = code, .message = message, .id = -1, .port = -1};
+}
+
+static struct answer find(struct request *request)
+{
+	const struct asked *asked = request->asked;
+	char name[SERVICE_LOG_NAME_SIZE];
+	struct service_state state;
+	struct broker broker;
+	/* librdkafka gives up only on this code and on TRANSACTIONAL_ID_AUTHORIZATION_FAILED, for which Java's client
+	 * hides the message. */
+	if (asked->kind == OF_TRANSACTION) {
+		const char *reason = "clog has no transactions: remove transactional.id from the producer's settings";
+		conn_tell(request->connection, NULL, reason);
+		return refusal(KAFKA_CLUSTER_AUTHORIZATION_FAILED, reason);
+	}
+	if (asked->kind != OF_GROUP)
+		return refusal(KAFKA_INVALID_REQUEST, "only consumer groups have a coordinator");
+	if (!group_name_encode(asked->key, name))
+		return refusal(KAFKA_INVALID_GROUP_ID,
+		               "a group's id has 1 to 255 bytes, of which all but A-Z a-z 0-9 . _ - "
+		               "count three times");
+	const int16_t code = check_right(request);
+	if (code == KAFKA_GROUP_AUTHORIZATION_FAILED)
+		return refusal(code, request->connection->caller.refusal);
+	service_state(request->kafka->service, &state);
+	if (code != KAFKA_OK || !metadata_broker(request, state.leader, &broker))
+		return refusal(KAFKA_COORDINATOR_NOT_AVAILABLE, "no leader that serves Kafka's protocol is known");
+	return (struct answer){.id = broker.id, .host = broker.host, .port = broker.port};
+}
+
+static void start(struct request *request)
+{
+	*(struct answer *)request->answer = find(request);
+	request_reply(request);
+}
+
+const struct api coordinator_find_api = {"FindCoordinator", 10, 0, 3, 3, &asked_schema, &answer_schema, 0, start};

@@ -1,0 +1,114 @@
+/* Consumer groups. The Raft leader is the coordinator of all of them.
+ *
+ *   coordinator.c    its life, FindCoordinator, and the checks that all requests about groups share
+ *   coordinator_store.c   keeps the groups' rosters in the cluster (service/readers/rosters.h)
+ *   group.c          members and rebalances, without I/O (group.h); group_table.c and group_code.c belong to it
+ *   membership.c     JoinGroup, SyncGroup, Heartbeat, LeaveGroup
+ *   coordinator_rejoin.c  what "latest" means to a member that joins again because the coordinator has changed
+ *   offsets.c        OffsetCommit, OffsetDelete: offsets are named readers (service/readers/readers.h)
+ *   offsets_fetch.c  OffsetFetch
+ *   group_admin.c    ListGroups, DescribeGroups, DeleteGroups */
+#ifndef CLOG_NET_KAFKA_GROUPS_COORDINATOR_H
+#define CLOG_NET_KAFKA_GROUPS_COORDINATOR_H
+
+#include "net/kafka/groups/group.h"
+#include "net/kafka/private.h"
+
+#define COORDINATOR_TICK_MS 100u /* how often the members' times are looked at */
+#define COORDINATOR_IDLE_MS 1000u  /* so that a new leader ends the sessions of groups whose members never come */
+#define COORDINATOR_AUDIT_MS 5000u /* how often groups without a stored roster are stored again */
+
+/* A request that waits until the rosters are stored. It is part of the request's state. */
+struct coordinator_wait {
+	struct coordinator_wait *next, **place;
+	struct request *request;
+	uint64_t save; /* the number of the one that it waits for */
+	uint64_t term;
+	void (*then)(struct request *request, int16_t code);
+};
+
+struct coordinator {
+	struct group_table table; /* its term is the one in which this member leads; 0: it does not */
+	uint64_t tick_ms;
+	/* coordinator_store.c */
+	struct coordinator_save *save; /* under way; NULL: none is */
+	uint64_t saves, saved;         /* the number of the last one that was begun, and that was committed */
+	uint64_t audit_ms;
+	struct coordinator_wait *waits;
+};
+
+extern const struct api coordinator_find_api, membership_join_api, membership_sync_api, membership_heartbeat_api,
+	membership_leave_api, offsets_commit_api, offsets_fetch_api, group_admin_list_api, group_admin_describe_api,
+	group_admin_delete_api, offsets_delete_api;
+#define COORDINATOR_APIS                                                                                               \
+	&coordinator_find_api, &membership_join_api, &membership_sync_api, &membership_heartbeat_api,                  \
+		&membership_leave_api, &offsets_commit_api, &offsets_fetch_api, &group_admin_list_api,                 \
+		&group_admin_describe_api, &group_admin_delete_api, &offsets_delete_api
+
+/* Returns whether groups have members, which need a tick every KAFKA_TICK_MS. Otherwise one in COORDINATOR_IDLE_MS will
+ * do. */
+bool coordinator_tick(struct kafka *kafka);
+/* Once no request is under way. */
+void coordinator_finish(struct kafka *kafka);
+
+/* The gate's action for a request about groups or their offsets. */
+unsigned coordinator_action(const struct request *request);
+/* Checks that action on some log, and that this member is the coordinator. Returns Kafka's code; with
+ * KAFKA_OK, kafka->coordinator exists. */
+int16_t coordinator_check(struct request *request);
+/* The same for one group; writes the name of its readers. */
+int16_t coordinator_check_group(struct request *request, const char *id, char name[SERVICE_LOG_NAME_SIZE]);
+/* After request_confirm: KAFKA_OK if this member is still the coordinator, and its readers are up to date. */
+int16_t coordinator_confirmed(struct request *request);
+/* The code for an error of the service or the gate that concerns a whole group. */
+int16_t coordinator_code(int status);
+/* Describes the request's client as a member. Returns its id. */
+const char *coordinator_client(const struct request *request, char host[64]);
+
+/* A member's instance as clients get it. */
+static inline const char *coordinator_instance(const struct group_member *member)
+{
+	return member->instance[0] != '\0' ? member->instance : NULL;
+}
+
+/* ---- offsets.c ---- */
+
+/* The state of a request about offsets begins with this. */
+struct offsets {
+	struct coordinator_wait wait;
+	char name[SERVICE_LOG_NAME_SIZE]; /* of the readers */
+};
+
+/* Prepares request->command, with room for so many rows. False without memory. */
+bool offsets_begin(struct request *request, size_t count);
+/* The code for all partitions of a topic, given that for the group. */
+int16_t offsets_check_topic(struct request *request, int16_t code, const char *topic);
+/* Adds a partition's row, with the log that it finds. Returns Kafka's code. */
+int16_t offsets_add(struct request *request, const char *topic, int32_t partition, struct service_commit row);
+/* Gives the command. SERVICE_PENDING: cb is called later. Otherwise its status is set. */
+int offsets_give(struct request *request, bool holds, service_command_cb cb);
+
+/* ---- coordinator_store.c ---- */
+
+/* The table has another term: fails the waits, and loads the groups if this member leads. */
+void coordinator_load(struct kafka *kafka);
+/* Stores what is unsaved, unless a save is under way. Not from within the table's calls. */
+void coordinator_save(struct kafka *kafka);
+/* A client must not learn of an assignment or of a member's end that the next coordinator might not know. So this calls
+ * then(), now or later, once the present rosters are committed; or with KAFKA_NOT_COORDINATOR. The request's state must
+ * begin with a struct coordinator_wait. coordinator_save has to follow. */
+void coordinator_await(struct request *request, void (*then)(struct request *request, int16_t code));
+/* Leaves a save that is under way to itself. */
+void coordinator_detach(struct coordinator *coordinator);
+
+/* ---- coordinator_rejoin.c ---- */
+
+/* A member is about to get its assignment by this request. */
+void coordinator_note_sync(struct request *request, const char *name, const struct group_member *member);
+/* Whether "latest" in a log is, for this request, the first record at or after a time. */
+bool coordinator_latest_since(const struct request *request, const struct service_log *log, uint64_t *time_ns);
+
+/* membership.c: the table's group_answer_cb. Its waiters are requests. */
+void membership_answer(void *waiter, int16_t code, const struct group *group, const struct group_member *member);
+
+#endif

@@ -1,0 +1,310 @@
+/* The table of groups and their members: finding, adding and removing them within the limits. */
+#include "net/kafka/groups/group_private.h"
+
+#include "net/kafka/codes.h"
+
+#include <assert.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* ---- Finding ---- */
+
+/* The index of a group, or where it would be. */
+static uint32_t search(const struct group_table *table, const char *name)
+{
+	uint32_t low = 0, high = table->count;
+	while (low < high) {
+		const uint32_t middle = low + (high - low) / 2;
+		if (strcmp(table->groups[middle]->name, name) < 0)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low;
+}
+
+struct group *group_find(const struct group_table *table, const char *name)
+{
+	const uint32_t i = search(table, name);
+	return i < table->count && strcmp(table->groups[i]->name, name) == 0 ? table->groups[i] : NULL;
+}
+
+struct group_member *group_find_member(const struct group *group, const char *id)
+{
+	for (uint32_t i = 0; group != NULL && i < group->count; i++)
+		if (strcmp(group->members[i]->id, id) == 0)
+			return group->members[i];
+	return NULL;
+}
+
+struct group_member *group_find_instance(const struct group *group, const char *instance)
+{
+	for (uint32_t i = 0; group != NULL && instance != NULL && instance[0] != '\0' && i < group->count; i++)
+		if (strcmp(group->members[i]->instance, instance) == 0)
+			return group->members[i];
+	return NULL;
+}
+
+/* When an id was given out: it ends in -TERM-SERIAL. Zeros if it is none of ours. */
+struct id_age {
+	unsigned long long term, serial;
+};
+
+static struct id_age age_of(const char *id)
+{
+	const char *const serial = strrchr(id, '-');
+	const char *const term = serial != NULL ? memrchr(id, '-', (size_t)(serial - id)) : NULL;
+	return term != NULL ? (struct id_age){strtoull(term + 1, NULL, 10), strtoull(serial + 1, NULL, 16)}
+	                    : (struct id_age){0};
+}
+
+int16_t group_identify(const struct group *group, const char *id, const char *instance, struct group_member **member)
+{
+	const struct group_member *const holder = group_find_instance(group, instance);
+	*member = group_find_member(group, id);
+	if (holder == NULL || holder == *member)
+		return *member != NULL ? KAFKA_OK : KAFKA_UNKNOWN_MEMBER_ID;
+	/* A newer id was given out by a coordinator that could not store it any more. Fencing would end that
+	 * process. */
+	const struct id_age own = age_of(id), other = age_of(holder->id);
+	const bool newer = *member == NULL &&
+	                   (own.term != other.term ? own.term > other.term : own.serial > other.serial);
+	*member = NULL;
+	return newer ? KAFKA_UNKNOWN_MEMBER_ID : KAFKA_FENCED_INSTANCE_ID;
+}
+
+/* How much of a client's id is kept within a limit: clients decode it as UTF-8, so no character is cut. */
+static int kept_size(const char *client_id, size_t limit)
+{
+	size_t size = strnlen(client_id, limit);
+	while (size > 0 && ((unsigned char)client_id[size] & 0xc0) == 0x80)
+		size--;
+	return (int)size;
+}
+
+bool group_has_client(const struct group *group, const char *client_id, const char *host)
+{
+	char kept[GROUP_TEXT_SIZE];
+	snprintf(kept, sizeof kept, "%.*s", kept_size(client_id, sizeof kept - 1), client_id);
+	for (uint32_t i = 0; i < group->count; i++)
+		if (strcmp(group->members[i]->client_id, kept) == 0 && strcmp(group->members[i]->host, host) == 0)
+			return true;
+	return false;
+}
+
+/* ---- Protocols ---- */
+
+static const struct group_item *find_protocol(const struct group_member *member, const char *name)
+{
+	for (uint32_t i = 0; i < member->protocol_count; i++)
+		if (strcmp(member->protocols[i].name, name) == 0)
+			return &member->protocols[i];
+	return NULL;
+}
+
+const struct group_item *group_metadata(const struct group *group, const struct group_member *member)
+{
+	return find_protocol(member, group->members[0]->protocols[group->protocol].name);
+}
+
+static bool all_offer(const struct group *group, const struct group_member *except, const char *name)
+{
+	for (uint32_t i = 0; i < group->count; i++)
+		if (group->members[i] != except && find_protocol(group->members[i], name) == NULL)
+			return false;
+	return true;
+}
+
+/* Each member votes for the first of its protocols that all offer. Joins see to it that there is one. */
+uint32_t group_choose_protocol(const struct group *group)
+{
+	const struct group_member *leader = group->members[0];
+	uint32_t votes[GROUP_PROTOCOLS_MAX] = {0}, best = 0;
+	bool common[GROUP_PROTOCOLS_MAX] = {false};
+	for (uint32_t i = 0; i < leader->protocol_count; i++)
+		common[i] = all_offer(group, NULL, leader->protocols[i].name);
+	for (uint32_t i = 0; i < group->count; i++) {
+		for (uint32_t k = 0; k < group->members[i]->protocol_count; k++) {
+			const struct group_item *own = find_protocol(leader, group->members[i]->protocols[k].name);
+			if (own != NULL && common[own - leader->protocols]) {
+				votes[own - leader->protocols]++;
+				break;
+			}
+		}
+	}
+	for (uint32_t i = 0; i < leader->protocol_count; i++)
+		best = votes[i] > votes[best] ? i : best;
+	return best;
+}
+
+static size_t protocols_size(const struct group_join *join)
+{
+	size_t size = 0;
+	for (uint32_t i = 0; i < join->protocol_count; i++)
+		size += sizeof join->protocols[i] + strlen(join->protocols[i].name) + 1 + join->protocols[i].data.size;
+	return size;
+}
+
+bool group_offers_the_same(const struct group_member *member, const struct group_join *join)
+{
+	if (member->protocol_count != join->protocol_count)
+		return false;
+	for (uint32_t i = 0; i < join->protocol_count; i++) {
+		const struct group_item *own = &member->protocols[i], *other = &join->protocols[i];
+		if (strcmp(own->name, other->name) != 0 || own->data.size != other->data.size ||
+		    (own->data.size > 0 && memcmp(own->data.data, other->data.data, own->data.size) != 0))
+			return false;
+	}
+	return true;
+}
+
+struct group_item *group_copy_protocols(const struct group_join *join)
+{
+	struct group_item *copy = malloc(protocols_size(join));
+	char *at = copy != NULL ? (char *)(copy + join->protocol_count) : NULL;
+	for (uint32_t i = 0; copy != NULL && i < join->protocol_count; i++) {
+		const struct group_item *from = &join->protocols[i];
+		copy[i].name = at;
+		at = stpcpy(at, from->name) + 1;
+		copy[i].data = (struct service_bytes){at, from->data.size};
+		if (from->data.size > 0)
+			at = mempcpy(at, from->data.data, from->data.size);
+	}
+	return copy;
+}
+
+void group_offer(struct group_table *table, struct group_member *member, const struct group_join *join,
+                 struct group_item *protocols)
+{
+	free(member->protocols);
+	table->data_size += protocols_size(join) - member->protocols_size;
+	member->protocols = protocols;
+	member->protocol_count = join->protocol_count;
+	member->protocols_size = protocols_size(join);
+	snprintf(member->instance, sizeof member->instance, "%s", join->instance != NULL ? join->instance : "");
+	member->session_ms = (uint32_t)join->session_ms;
+	member->rebalance_ms = (uint32_t)(join->rebalance_ms > 0 ? join->rebalance_ms : join->session_ms);
+}
+
+/* ---- Members ---- */
+
+void group_drop_assignment(struct group_table *table, struct group_member *member)
+{
+	table->data_size -= member->assignment.size;
+	free((void *)member->assignment.data);
+	member->assignment = (struct service_bytes){0};
+}
+
+int16_t group_assign(struct group_table *table, struct group_member *member, struct service_bytes from)
+{
+	group_drop_assignment(table, member);
+	if (from.size > GROUP_DATA_SIZE_MAX)
+		return KAFKA_MESSAGE_TOO_LARGE;
+	if (table->data_size + from.size > GROUP_ALL_DATA_SIZE)
+		return KAFKA_GROUP_MAX_SIZE_REACHED;
+	void *copy = malloc(from.size);
+	if (copy == NULL)
+		return KAFKA_COORDINATOR_NOT_AVAILABLE;
+	member->assignment = (struct service_bytes){memcpy(copy, from.data, from.size), from.size};
+	table->data_size += from.size;
+	return KAFKA_OK;
+}
+
+void group_rename_member(struct group_table *table, struct group_member *member, const struct group_join *join)
+{
+	snprintf(member->id, sizeof member->id, "%.*s-%" PRIu64 "-%016" PRIx64,
+	         kept_size(join->client_id, GROUP_TEXT_SIZE / 2), join->client_id, table->term, table->serial++);
+	snprintf(member->client_id, sizeof member->client_id, "%.*s", kept_size(join->client_id, GROUP_TEXT_SIZE - 1),
+	         join->client_id);
+	snprintf(member->host, sizeof member->host, "%s", join->host);
+}
+
+struct group_member *group_add_member(struct group_table *table, struct group *group, const struct group_join *join)
+{
+	struct group_member **members = realloc(group->members, (group->count + 1) * sizeof(struct group_member *));
+	struct group_member *member = members != NULL ? calloc(1, sizeof *member) : NULL;
+	group->members = members != NULL ? members : group->members;
+	if (member == NULL)
+		return NULL;
+	group_rename_member(table, member, join);
+	member->fresh = true;
+	table->member_count++;
+	return group->members[group->count++] = member;
+}
+
+void group_remove_member(struct group_table *table, struct group *group, struct group_member *member)
+{
+	assert(member->waiter == NULL);
+	uint32_t i = 0;
+	while (group->members[i] != member)
+		i++;
+	memmove(group->members + i, group->members + i + 1, (--group->count - i) * sizeof(struct group_member *));
+	group_drop_assignment(table, member);
+	table->data_size -= member->protocols_size;
+	table->member_count--;
+	free(member->protocols);
+	free(member);
+}
+
+/* ---- Groups ---- */
+
+int16_t group_judge_join(const struct group_table *table, const struct group *group, const struct group_member *member,
+                         const struct group_join *join)
+{
+	bool shares = group == NULL;
+	if (join->session_ms < GROUP_SESSION_MIN_MS || join->session_ms > GROUP_SESSION_MAX_MS)
+		return KAFKA_INVALID_SESSION_TIMEOUT;
+	if (join->instance != NULL && strlen(join->instance) >= GROUP_INSTANCE_SIZE)
+		return KAFKA_INVALID_REQUEST;
+	if (join->protocol_count == 0 || join->protocol_count > GROUP_PROTOCOLS_MAX || join->protocol_type[0] == '\0' ||
+	    strlen(join->protocol_type) >= GROUP_TEXT_SIZE)
+		return KAFKA_INCONSISTENT_GROUP_PROTOCOL;
+	for (uint32_t i = 0; !shares && i < join->protocol_count; i++)
+		shares = all_offer(group, member, join->protocols[i].name);
+	if (!shares || (group != NULL && strcmp(group->protocol_type, join->protocol_type) != 0))
+		return KAFKA_INCONSISTENT_GROUP_PROTOCOL;
+	const size_t size = protocols_size(join);
+	if (size > GROUP_DATA_SIZE_MAX)
+		return KAFKA_MESSAGE_TOO_LARGE;
+	if (table->data_size - (member != NULL ? member->protocols_size : 0) + size > GROUP_ALL_DATA_SIZE ||
+	    (member == NULL && table->member_count == GROUP_ALL_MEMBERS_MAX) ||
+	    (group == NULL ? table->count == GROUP_COUNT_MAX : member == NULL && group->count == GROUP_MEMBERS_MAX))
+		return KAFKA_GROUP_MAX_SIZE_REACHED;
+	return KAFKA_OK;
+}
+
+struct group *group_add(struct group_table *table, const struct group_join *join, uint64_t now_ms)
+{
+	struct group *group = calloc(1, sizeof *group);
+	const uint32_t i = search(table, join->name);
+	if (group == NULL)
+		return NULL;
+	snprintf(group->name, sizeof group->name, "%s", join->name);
+	snprintf(group->protocol_type, sizeof group->protocol_type, "%s", join->protocol_type);
+	group->since_ms = now_ms;
+	memmove(table->groups + i + 1, table->groups + i, (table->count++ - i) * sizeof(struct group *));
+	return table->groups[i] = group;
+}
+
+void group_remove(struct group_table *table, struct group *group)
+{
+	const uint32_t i = search(table, group->name);
+	while (group->count > 0)
+		group_remove_member(table, group, group->members[0]);
+	memmove(table->groups + i, table->groups + i + 1, (--table->count - i) * sizeof(struct group *));
+	free(group->members);
+	free(group);
+	assert(table->count > 0 || (table->member_count == 0 && table->data_size == 0));
+}
+
+void group_check(const struct group *group)
+{
+	const bool formed = group->state != GROUP_GATHERING;
+	assert(!formed || (group->count > 0 && group->generation > 0));
+	for (uint32_t i = 0; i < group->count; i++) {
+		assert(group->members[i]->waiter == NULL);
+		assert(!formed || (!group->members[i]->fresh && group_metadata(group, group->members[i]) != NULL));
+	}
+}

@@ -1,0 +1,349 @@
+/* OffsetCommit and OffsetDelete. A group's offset in a partition is the place of the reader with the group's name in
+ * that log. */
+#include "net/kafka/groups/coordinator.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+bool offsets_begin(struct request *request, size_t count)
+{
+	const struct offsets *offsets = request->state;
+	request->command = (struct service_command){
+		.kind = SERVICE_COMMIT,
+		.name = offsets->name,
+		.commit.rows = request_allocate(request, count * sizeof(struct service_commit))};
+	return request->command.commit.rows != NULL;
+}
+
+int16_t offsets_check_topic(struct request *request, int16_t code, const char *topic)
+{
+	if (code != KAFKA_OK)
+		return code;
+	return topic_check(request, coordinator_action(request), topic);
+}
+
+int16_t offsets_add(struct request *request, const char *topic, int32_t partition, struct service_commit row)
+{
+	struct service_command *command = &request->command;
+	struct service_log log;
+	if (topic_find(request->kafka, topic, partition, &log) != 0)
+		return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+	row.log = log.id;
+	command->commit.rows[command->commit.count++] = row;
+	return KAFKA_OK;
+}
+
+int offsets_give(struct request *request, bool holds, service_command_cb cb)
+{
+	struct service_command *command = &request->command;
+	int rc = SERVICE_DONE;
+	if (command->commit.count > 0) {
+		command->commit.holds = holds;
+		command->commit.term = request->kafka->coordinator->table.term;
+		gate_commit(&request->connection->caller, command);
+		rc = service_command(request->kafka->service, command, cb, request);
+	}
+	if (rc != SERVICE_PENDING)
+		command->status = rc < 0 ? rc : 0;
+	return rc;
+}
+
+/* ---- OffsetCommit ---- */
+
+#define COMMIT_PARTITION(F, A, m)                                                                                      \
+	F(m, INT32, index, 0)                                                                                          \
+	F(m, INT64, offset, 0)                                                                                         \
+	F(m, INT32, leader_epoch, 6)                                                                                   \
+	F(m, INT64, time_ms, 1, .before = 2)                                                                           \
+	F(m, STRING, metadata, 0, .nullable = true, .binary = true)
+SCHEMA(commit_partition, COMMIT_PARTITION);
+
+#define COMMIT_TOPIC(F, A, m)                                                                                          \
+	F(m, STRING, name, 0)                                                                                          \
+	A(m, commit_partition, partitions, 0)
+SCHEMA(commit_topic, COMMIT_TOPIC);
+
+#define COMMIT(F, A, m)                                                                                                \
+	F(m, STRING, group, 0)                                                                                         \
+	F(m, INT32, generation, 1, .absent = -1)                                                                       \
+	F(m, STRING, member, 1, .nullable = true)                                                                      \
+	F(m, STRING, instance, 7, .nullable = true)                                                                    \
+	F(m, INT64, retention_ms, 2, .before = 5)                                                                      \
+	A(m, commit_topic, topics, 0)
+SCHEMA(commit, COMMIT);
+
+#define COMMITTED_PARTITION(F, A, m)                                                                                   \
+	F(m, INT32, index, 0)                                                                                          \
+	F(m, INT16, error, 0)
+SCHEMA(committed_partition, COMMITTED_PARTITION);
+
+#define COMMITTED_TOPIC(F, A, m)                                                                                       \
+	F(m, STRING, name, 0)                                                                                          \
+	A(m, committed_partition, partitions, 0)
+SCHEMA(committed_topic, COMMITTED_TOPIC);
+
+#define COMMITTED(F, A, m)                                                                                             \
+	F(m, INT16, error, SCHEMA_NEVER) /* OffsetDelete has it */                                                     \
+	F(m, INT32, throttle_ms, 3)                                                                                    \
+	A(m, committed_topic, topics, 0)
+SCHEMA(committed, COMMITTED);
+
+static const char *refusal_of(int status)
+{
+	switch (-status) {
+	case ERANGE:
+		return "a group's offset lies past the end of the partition";
+	case EBUSY:
+		return "a group cannot commit while another process or workers hold its reader";
+	case ENOSPC:
+		return "a group's offset finds no room on the disk";
+	case EMLINK:
+		return "a group's offset needs a reader, and a cluster has at most 10,000";
+	case EINVAL:
+		return "a commit names a partition twice";
+	case EPROTONOSUPPORT:
+		return "a cluster's first committed offset needs every member running, and upgraded";
+	default:
+		return "damage on the disk keeps a group from committing";
+	}
+}
+
+/* The protocol has no room for a sentence, so an event gives it. */
+static int16_t code_of_row(struct request *request, const char *topic, int status)
+{
+	if (status == 0 || status == -EAGAIN)
+		return coordinator_code(status != 0 ? status : request->command.status);
+	if (status == -EMSGSIZE) {
+		conn_tell(request->connection, topic, "a commit's metadata has over 4,096 bytes, or finds no room");
+		return KAFKA_OFFSET_METADATA_TOO_LARGE;
+	}
+	if (status == -EIDRM || status == -EACCES || status == -EKEYREJECTED)
+		return codes_of(status);
+	conn_tell(request->connection, topic, refusal_of(status));
+	/* A full disk soon has room for commands again, so the client is to retry. */
+	return status == -ENOSPC ? KAFKA_COORDINATOR_LOAD_IN_PROGRESS : KAFKA_INVALID_COMMIT_OFFSET_SIZE;
+}
+
+static bool has_metadata(const struct commit *asked, const struct commit_partition *partition)
+{
+	/* franz-go sends its member's id, unless its user has something to say. That must not raise the level. */
+	return partition->metadata != NULL && partition->metadata[0] != '\0' &&
+	       (asked->member == NULL || strcmp(partition->metadata, asked->member) != 0);
+}
+
+static void on_committed(struct service_command *command, void *arg)
+{
+	struct request *request = arg;
+	const struct commit *asked = request->asked;
+	const struct committed *answer = request->answer;
+	const struct service_commit *row = command->commit.rows;
+	for (uint32_t i = 0; i < answer->topics.count; i++) {
+		const struct committed_topic *topic = &answer->topics.items[i];
+		for (uint32_t k = 0; k < topic->partitions.count; k++) {
+			int16_t *error = &topic->partitions.items[k].error;
+			if (*error != KAFKA_OK)
+				continue;
+			*error = code_of_row(request, topic->name, row->status);
+			const bool stored_bare = row++->metadata == NULL && *error == KAFKA_OK;
+			if (stored_bare && has_metadata(asked, &asked->topics.items[i].partitions.items[k]))
+				conn_tell(request->connection, topic->name,
+				          "a commit's metadata is dropped until every member is upgraded and running");
+		}
+	}
+	request_reply(request);
+}
+
+/* Clients reset a group by committing -1 for "latest" or -2 for "earliest". To them any negative offset is none. */
+static uint64_t offset_of(int64_t offset)
+{
+	if (offset >= 0)
+		return (uint64_t)offset;
+	return offset == -2 ? SERVICE_COMMIT_REWIND : SERVICE_COMMIT_RESET;
+}
+
+static int16_t add_commit(struct request *request, const char *topic, const struct commit_partition *partition)
+{
+	return offsets_add(request, topic, partition->index,
+	                   (struct service_commit){.offset = offset_of(partition->offset),
+	                                           .metadata = partition->metadata,
+	                                           .incidental = !has_metadata(request->asked, partition)});
+}
+
+typedef int16_t (*add_cb)(struct request *request, const char *topic, const struct commit_partition *partition);
+
+/* Gives each partition an error, or a row in the command. False without memory. */
+static bool plan_commit(struct request *request, int16_t code, add_cb add)
+{
+	const struct commit *asked = request->asked;
+	struct committed *answer = request->answer;
+	size_t count = 0;
+	for (uint32_t i = 0; i < asked->topics.count; i++)
+		count += asked->topics.items[i].partitions.count;
+	if (!offsets_begin(request, count) || !REQUEST_ARRAY(request, answer->topics, asked->topics.count))
+		return false;
+	for (uint32_t i = 0; i < asked->topics.count; i++) {
+		const struct commit_topic *from = &asked->topics.items[i];
+		struct committed_topic *topic = &answer->topics.items[i];
+		const int16_t error = offsets_check_topic(request, code, from->name);
+		topic->name = from->name;
+		if (!REQUEST_ARRAY(request, topic->partitions, from->partitions.count))
+			return false;
+		for (uint32_t k = 0; k < from->partitions.count; k++) {
+			const struct commit_partition *partition = &from->partitions.items[k];
+			topic->partitions.items[k] = (struct committed_partition){partition->index, error};
+			if (error == KAFKA_OK)
+				topic->partitions.items[k].error = add(request, from->name, partition);
+		}
+	}
+	return true;
+}
+
+static int16_t admit(struct request *request)
+{
+	const struct commit *asked = request->asked;
+	const struct offsets *offsets = request->state;
+	const struct group_claim claim = {offsets->name, asked->member != NULL ? asked->member : "", asked->generation,
+	                                  asked->instance};
+	return group_admit_commit(&request->kafka->coordinator->table, claim, listener_now(request->kafka));
+}
+
+static void change(struct request *request, int16_t code, add_cb add)
+{
+	if (!plan_commit(request, code, add))
+		request_reply(request);
+	else if (offsets_give(request, ((const struct commit *)request->asked)->generation >= 0, on_committed) !=
+	         SERVICE_PENDING)
+		on_committed(&request->command, request);
+}
+
+static void commit(struct request *request, int16_t code)
+{
+	change(request, code, add_commit);
+}
+
+static void on_saved(struct request *request, int16_t code)
+{
+	commit(request, (int16_t)(code != KAFKA_OK ? code : admit(request)));
+}
+
+static void start_commit(struct request *request)
+{
+	const struct commit *asked = request->asked;
+	struct offsets *offsets = request->state;
+	struct kafka *kafka = request->kafka;
+	int16_t code = coordinator_check_group(request, asked->group, offsets->name);
+	if (code == KAFKA_OK)
+		code = admit(request);
+	/* Either rests on a member's end. */
+	if (code == KAFKA_UNKNOWN_MEMBER_ID || (code == KAFKA_OK && asked->generation < 0)) {
+		coordinator_await(request, on_saved);
+		coordinator_save(kafka);
+	} else {
+		commit(request, code);
+	}
+}
+
+const struct api offsets_commit_api = {
+	"OffsetCommit", 8, 0, 8, 8, &commit_schema, &committed_schema, sizeof(struct offsets), start_commit};
+
+/* ---- OffsetDelete: a commit that takes offsets away ---- */
+
+#define DELETION_PARTITION(F, A, m) F(m, INT32, index, 0)
+SCHEMA_VIEW(deletion_partition, commit_partition, DELETION_PARTITION);
+
+#define DELETION_TOPIC(F, A, m)                                                                                        \
+	F(m, STRING, name, 0)                                                                                          \
+	A(m, deletion_partition, partitions, 0)
+SCHEMA_VIEW(deletion_topic, commit_topic, DELETION_TOPIC);
+
+#define DELETION(F, A, m)                                                                                              \
+	F(m, STRING, group, 0)                                                                                         \
+	F(m, INT32, generation, SCHEMA_NEVER, .absent = -1)                                                            \
+	A(m, deletion_topic, topics, 0)
+SCHEMA_VIEW(deletion, commit, DELETION);
+
+#define DELETED(F, A, m)                                                                                               \
+	F(m, INT16, error, 0)                                                                                          \
+	F(m, INT32, throttle_ms, 0)                                                                                    \
+	A(m, committed_topic, topics, 0)
+SCHEMA_VIEW(deleted, committed, DELETED);
+
+struct deleting {
+	struct offsets offsets;
+	const char *topic; /* that was looked at last, */
+	bool is_read;      /* and whether a member subscribes to it */
+};
+
+static int16_t add_deletion(struct request *request, const char *topic, const struct commit_partition *partition)
+{
+	struct deleting *deleting = request->state;
+	const char *const name = deleting->offsets.name;
+	struct service_reader reader;
+	struct service_log log;
+	if (topic_find(request->kafka, topic, partition->index, &log) != 0)
+		return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+	if (deleting->topic == NULL || strcmp(deleting->topic, topic) != 0)
+		deleting->is_read = group_reads(group_find(&request->kafka->coordinator->table, name), topic);
+	deleting->topic = topic;
+	if (deleting->is_read)
+		return KAFKA_GROUP_SUBSCRIBED_TO_TOPIC;
+	if (service_reader_find(request->kafka->service, log.id, name, &reader) == 0 &&
+	    !service_reader_resets(&reader)) {
+		conn_tell(request->connection, topic,
+		          "a user has created this group's reader, or given it settings: use clog group remove");
+		return KAFKA_POLICY_VIOLATION;
+	}
+	return offsets_add(request, topic, partition->index, (struct service_commit){.offset = SERVICE_COMMIT_RESET});
+}
+
+/* Whether the group has members, or offsets that the caller may see. */
+static bool is_known(struct request *request, const char *name)
+{
+	struct service_reader reader;
+	struct service_log log;
+	bool known = group_find(&request->kafka->coordinator->table, name) != NULL;
+	for (uint32_t slot = 0; !known && service_log_next(request->kafka->service, &slot, &log);)
+		known = service_reader_find(request->kafka->service, log.id, name, &reader) == 0 &&
+		        gate_has(&request->connection->caller, GATE_READERS, log.name);
+	return known;
+}
+
+/* The members' ends are stored, and the readers here are up to date. */
+static void delete_offsets(struct request *request, int16_t code)
+{
+	struct committed *answer = request->answer;
+	answer->error = code;
+	if (code == KAFKA_OK && !is_known(request, ((const struct offsets *)request->state)->name))
+		answer->error = KAFKA_GROUP_ID_NOT_FOUND;
+	if (answer->error == KAFKA_OK)
+		change(request, KAFKA_OK, add_deletion);
+	else
+		request_reply(request);
+}
+
+static void on_confirmed(struct request *request)
+{
+	struct kafka *kafka = request->kafka;
+	const int16_t code = coordinator_confirmed(request);
+	if (code != KAFKA_OK) {
+		delete_offsets(request, code);
+		return;
+	}
+	coordinator_await(request, delete_offsets);
+	coordinator_save(kafka);
+}
+
+static void start_deletion(struct request *request)
+{
+	const int16_t code = coordinator_check_group(request, ((const struct commit *)request->asked)->group,
+	                                             ((struct offsets *)request->state)->name);
+	if (code == KAFKA_OK)
+		request_confirm(request, on_confirmed);
+	else
+		delete_offsets(request, code);
+}
+
+const struct api offsets_delete_api = {
+	"OffsetDelete", 47, 0, 0, SCHEMA_NEVER,
+	&deletion_schema, &deleted_schema, sizeof(struct deleting), start_deletion};
