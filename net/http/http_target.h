@@ -2,7 +2,7 @@
 #ifndef CLOG_NET_HTTP_HTTP_TARGET_H
 #define CLOG_NET_HTTP_HTTP_TARGET_H
 
-#include "net/http/http_receipt.h"
+#include "net/http/readers/http_receipt.h"
 #include "service/readers/readers.h"
 
 #include <stdbool.h>

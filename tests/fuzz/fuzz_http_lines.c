@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "base/error/error.h"
-#include "net/http/http_gzip.h"
-#include "net/http/http_lines.h"
+#include "net/http/protocol/http_gzip.h"
+#include "net/http/records/http_lines.h"
 #include "service/service.h"
 
 #define PLAIN_SIZE_MAX 100000u

@@ -8,9 +8,9 @@
 #include <string.h>
 
 #include "base/error/error.h"
-#include "net/http/http_attributes.h"
-#include "net/http/http_parse.h"
 #include "net/http/http_target.h"
+#include "net/http/protocol/http_parse.h"
+#include "net/http/records/http_attributes.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,5 +1,5 @@
 /* Dates and conditions, as RFC 9110 has them. */
-#include "net/http/http_condition.h"
+#include "net/http/protocol/http_condition.h"
 
 #include <errno.h>
 #include <setjmp.h>

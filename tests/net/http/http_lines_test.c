@@ -1,8 +1,8 @@
 /* Bodies of lines: where records end, gzip, and the limits. */
-#include "net/http/http_lines.h"
+#include "net/http/records/http_lines.h"
 
 #include "base/error/error.h"
-#include "net/http/http_gzip.h"
+#include "net/http/protocol/http_gzip.h"
 #include "service/service.h"
 
 #include <errno.h>

@@ -1,5 +1,5 @@
 /* By which names clients may ask, and which web pages may. */
-#include "net/http/http_origin.h"
+#include "net/http/protocol/http_origin.h"
 
 #include "base/error/error.h"
 

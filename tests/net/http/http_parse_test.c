@@ -1,5 +1,5 @@
 /* The bytes of HTTP, taken apart, and what no two readers would take apart alike. */
-#include "net/http/http_parse.h"
+#include "net/http/protocol/http_parse.h"
 
 #include "base/error/error.h"
 

@@ -1,4 +1,4 @@
-#include "net/http/http_samples.h"
+#include "net/http/admin/http_samples.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

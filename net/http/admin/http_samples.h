@@ -2,8 +2,8 @@
  *
  * A sample has the differences between two readings. Its times come from a clock that only moves forward, so setting
  * the date changes nothing. It keeps only the logs that grew: 8 bytes for each. */
-#ifndef CLOG_NET_HTTP_HTTP_SAMPLES_H
-#define CLOG_NET_HTTP_HTTP_SAMPLES_H
+#ifndef CLOG_NET_HTTP_ADMIN_HTTP_SAMPLES_H
+#define CLOG_NET_HTTP_ADMIN_HTTP_SAMPLES_H
 
 #include "base/observe/durations.h"
 #include "service/service.h"

@@ -2,7 +2,7 @@
  * command asks, and watches the log, to answer as soon as the pass is over. */
 #include "net/http/private.h"
 
-#include "net/http/http_status.h"
+#include "net/http/protocol/http_status.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -2,7 +2,7 @@
 #include "net/http/http_target.h"
 
 #include "base/error/error.h"
-#include "net/http/http_parse.h"
+#include "net/http/protocol/http_parse.h"
 
 #include <errno.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-#include "net/http/http_attributes.h"
+#include "net/http/records/http_attributes.h"
 
 #include "base/error/error.h"
 #include "service/readers/readers.h"

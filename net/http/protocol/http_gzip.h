@@ -1,6 +1,6 @@
 /* http_gzip: compressed bodies. */
-#ifndef CLOG_NET_HTTP_HTTP_GZIP_H
-#define CLOG_NET_HTTP_HTTP_GZIP_H
+#ifndef CLOG_NET_HTTP_PROTOCOL_HTTP_GZIP_H
+#define CLOG_NET_HTTP_PROTOCOL_HTTP_GZIP_H
 
 #include <stddef.h>
 

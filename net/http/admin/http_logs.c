@@ -2,7 +2,7 @@
 #include "net/http/private.h"
 
 #include "base/observe/observe.h"
-#include "net/http/http_status.h"
+#include "net/http/protocol/http_status.h"
 #include "service/topic_admin/topic_admin.h"
 
 #include <errno.h>

@@ -2,9 +2,9 @@
 #include "net/http/private.h"
 
 #include "base/error/error.h"
-#include "net/http/http_gzip.h"
-#include "net/http/http_lines.h"
-#include "net/http/http_status.h"
+#include "net/http/protocol/http_gzip.h"
+#include "net/http/protocol/http_status.h"
+#include "net/http/records/http_lines.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -1,6 +1,6 @@
 /* http_receipt: what a consumer gets with its records, and brings back to acknowledge them. It grants no right. */
-#ifndef CLOG_NET_HTTP_HTTP_RECEIPT_H
-#define CLOG_NET_HTTP_HTTP_RECEIPT_H
+#ifndef CLOG_NET_HTTP_READERS_HTTP_RECEIPT_H
+#define CLOG_NET_HTTP_READERS_HTTP_RECEIPT_H
 
 #include <stdint.h>
 

@@ -1,4 +1,4 @@
-#include "net/http/http_origin.h"
+#include "net/http/protocol/http_origin.h"
 
 #include "base/error/error.h"
 

@@ -7,8 +7,8 @@
 #include "net/http/private.h"
 
 #include "base/error/error.h"
-#include "net/http/http_gzip.h"
-#include "net/http/http_status.h"
+#include "net/http/protocol/http_gzip.h"
+#include "net/http/protocol/http_status.h"
 #include "service/keys.h"
 #include "service/text/attribute_text.h"
 

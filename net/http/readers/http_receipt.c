@@ -1,4 +1,4 @@
-#include "net/http/http_receipt.h"
+#include "net/http/readers/http_receipt.h"
 
 #include <errno.h>
 #include <inttypes.h>

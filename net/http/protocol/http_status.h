@@ -1,6 +1,6 @@
 /* http_status: what a negative errno of the service is called over HTTP. */
-#ifndef CLOG_NET_HTTP_HTTP_STATUS_H
-#define CLOG_NET_HTTP_HTTP_STATUS_H
+#ifndef CLOG_NET_HTTP_PROTOCOL_HTTP_STATUS_H
+#define CLOG_NET_HTTP_PROTOCOL_HTTP_STATUS_H
 
 #include "service/errors.h"
 

@@ -2,7 +2,7 @@
 #include "net/http/private.h"
 
 #include "base/error/error.h"
-#include "net/http/http_status.h"
+#include "net/http/protocol/http_status.h"
 
 #include <errno.h>
 

@@ -1,4 +1,4 @@
-#include "net/http/http_parse.h"
+#include "net/http/protocol/http_parse.h"
 
 #include "base/error/error.h"
 

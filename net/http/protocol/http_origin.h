@@ -1,6 +1,6 @@
 /* http_origin: the names by which clients may ask, and which web pages may. */
-#ifndef CLOG_NET_HTTP_HTTP_ORIGIN_H
-#define CLOG_NET_HTTP_HTTP_ORIGIN_H
+#ifndef CLOG_NET_HTTP_PROTOCOL_HTTP_ORIGIN_H
+#define CLOG_NET_HTTP_PROTOCOL_HTTP_ORIGIN_H
 
 #include <stdbool.h>
 

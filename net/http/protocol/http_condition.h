@@ -1,6 +1,6 @@
 /* http_condition: dates, and requests that depend on what there is (RFC 9110, sections 5.6.7 and 13). */
-#ifndef CLOG_NET_HTTP_HTTP_CONDITION_H
-#define CLOG_NET_HTTP_HTTP_CONDITION_H
+#ifndef CLOG_NET_HTTP_PROTOCOL_HTTP_CONDITION_H
+#define CLOG_NET_HTTP_PROTOCOL_HTTP_CONDITION_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,7 +1,7 @@
-#include "net/http/http_lines.h"
+#include "net/http/records/http_lines.h"
 
 #include "base/error/error.h"
-#include "net/http/http_gzip.h"
+#include "net/http/protocol/http_gzip.h"
 #include "service/service.h"
 #include "service/text/printable.h"
 

@@ -1,9 +1,9 @@
 /* http_attributes: a record's key, headers, producer's time and flags as headers of HTTP, beside a body that is its
  * value. docs/reference/attributes.md has the syntax. */
-#ifndef CLOG_NET_HTTP_HTTP_ATTRIBUTES_H
-#define CLOG_NET_HTTP_HTTP_ATTRIBUTES_H
+#ifndef CLOG_NET_HTTP_RECORDS_HTTP_ATTRIBUTES_H
+#define CLOG_NET_HTTP_RECORDS_HTTP_ATTRIBUTES_H
 
-#include "net/http/http_parse.h"
+#include "net/http/protocol/http_parse.h"
 #include "service/attributes.h"
 
 /* Bytes of Clog-Key and Clog-Headers in an answer. With the other headers they fit into a proxy's usual 4 KiB. */

@@ -1,4 +1,4 @@
-#include "net/http/http_condition.h"
+#include "net/http/protocol/http_condition.h"
 
 #include <errno.h>
 #include <stddef.h>

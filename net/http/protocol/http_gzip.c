@@ -1,4 +1,4 @@
-#include "net/http/http_gzip.h"
+#include "net/http/protocol/http_gzip.h"
 
 #include "base/buffer/buffer.h"
 #include "base/error/error.h"

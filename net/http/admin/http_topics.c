@@ -1,7 +1,7 @@
 /* http_topics: topics and groups as units. service/topic_admin/ does the work. */
 #include "net/http/private.h"
 
-#include "net/http/http_status.h"
+#include "net/http/protocol/http_status.h"
 #include "service/topic_admin/topic_admin.h"
 
 #include <errno.h>

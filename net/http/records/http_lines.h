@@ -1,6 +1,6 @@
 /* http_lines: the body of POST /v1/lines as records. Each record is one line with its newline, as in the mount. */
-#ifndef CLOG_NET_HTTP_HTTP_LINES_H
-#define CLOG_NET_HTTP_HTTP_LINES_H
+#ifndef CLOG_NET_HTTP_RECORDS_HTTP_LINES_H
+#define CLOG_NET_HTTP_RECORDS_HTTP_LINES_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,7 +1,7 @@
 /* http_parse: the bytes of HTTP/1.1, taken apart (RFC 9112). What two readers might take for different things is refused: a
  * request that hides in another's body, or a body in a request's place. */
-#ifndef CLOG_NET_HTTP_HTTP_PARSE_H
-#define CLOG_NET_HTTP_HTTP_PARSE_H
+#ifndef CLOG_NET_HTTP_PROTOCOL_HTTP_PARSE_H
+#define CLOG_NET_HTTP_PROTOCOL_HTTP_PARSE_H
 
 #include <stdbool.h>
 #include <stddef.h>
