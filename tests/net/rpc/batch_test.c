@@ -1,7 +1,7 @@
 /* Produce with many values in a request, and under a session. */
 #include "tests/net/rpc/client.h"
 
-#include "net/rpc/batch.h"
+#include "net/rpc/methods/batch.h"
 #include "proto/log.pb-c.h"
 
 #include <errno.h>

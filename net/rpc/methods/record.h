@@ -1,6 +1,6 @@
 /* record: a record's attributes in the messages of log.v1. */
-#ifndef CLOG_NET_RPC_RECORD_H
-#define CLOG_NET_RPC_RECORD_H
+#ifndef CLOG_NET_RPC_METHODS_RECORD_H
+#define CLOG_NET_RPC_METHODS_RECORD_H
 
 #include "proto/log.pb-c.h"
 #include "service/service.h"

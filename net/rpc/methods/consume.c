@@ -1,8 +1,8 @@
 /* consume: Consume and ConsumeStream. Records are read one after the other, as fast as the client takes them. */
-#include "net/rpc/consume.h"
+#include "net/rpc/methods/consume.h"
 
 #include "base/error/error.h"
-#include "net/rpc/record.h"
+#include "net/rpc/methods/record.h"
 
 #include <errno.h>
 #include <stdlib.h>

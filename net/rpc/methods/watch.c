@@ -2,7 +2,7 @@
  * request's pace, all else with the door's tick; and nothing before the client has taken what it was told last. */
 #include "net/rpc/private.h"
 
-#include "net/rpc/changes.h"
+#include "net/rpc/methods/changes.h"
 #include "proto/clog.pb-c.h"
 
 #include <errno.h>

@@ -1,6 +1,6 @@
 /* list: logs as messages have them, a page at a time. */
-#ifndef CLOG_NET_RPC_LIST_H
-#define CLOG_NET_RPC_LIST_H
+#ifndef CLOG_NET_RPC_METHODS_LIST_H
+#define CLOG_NET_RPC_METHODS_LIST_H
 
 #include "proto/clog.pb-c.h"
 #include "service/gate/gate.h"

@@ -3,7 +3,7 @@
 #include "net/rpc/private.h"
 
 #include "base/observe/observe.h"
-#include "net/rpc/batch.h"
+#include "net/rpc/methods/batch.h"
 
 #include <errno.h>
 #include <stdlib.h>

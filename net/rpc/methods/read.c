@@ -1,7 +1,7 @@
 /* read: Read of clog.v1.Clog, which is service_read. */
-#include "net/rpc/read.h"
+#include "net/rpc/methods/read.h"
 
-#include "net/rpc/record.h"
+#include "net/rpc/methods/record.h"
 #include "proto/clog.pb-c.h"
 
 #include <errno.h>

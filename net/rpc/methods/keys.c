@@ -1,7 +1,7 @@
 /* keys: GetKey and ListKeys. */
 #include "service/keys.h"
-#include "net/rpc/read.h"
-#include "net/rpc/record.h"
+#include "net/rpc/methods/read.h"
+#include "net/rpc/methods/record.h"
 
 #include <errno.h>
 #include <stdlib.h>

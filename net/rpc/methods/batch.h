@@ -1,6 +1,6 @@
 /* batch: the records that a call gathers, to append them at once. */
-#ifndef CLOG_NET_RPC_BATCH_H
-#define CLOG_NET_RPC_BATCH_H
+#ifndef CLOG_NET_RPC_METHODS_BATCH_H
+#define CLOG_NET_RPC_METHODS_BATCH_H
 
 #include "proto/log.pb-c.h"
 #include "service/service.h"

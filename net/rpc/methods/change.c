@@ -1,4 +1,4 @@
-#include "net/rpc/change.h"
+#include "net/rpc/methods/change.h"
 
 #include "net/rpc/private.h"
 

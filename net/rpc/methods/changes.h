@@ -2,10 +2,10 @@
  *
  * Watches of all logs share one copy of the table, in which each row has the version of its last change. A watch goes
  * over it in passes, a page per message, and itself keeps only a bit per slot. */
-#ifndef CLOG_NET_RPC_CHANGES_H
-#define CLOG_NET_RPC_CHANGES_H
+#ifndef CLOG_NET_RPC_METHODS_CHANGES_H
+#define CLOG_NET_RPC_METHODS_CHANGES_H
 
-#include "net/rpc/list.h"
+#include "net/rpc/methods/list.h"
 #include "net/rpc/private.h"
 
 /* All zero: no log is watched. */

@@ -1,5 +1,5 @@
 /* list: ListLogs of clog.v1.Clog. */
-#include "net/rpc/list.h"
+#include "net/rpc/methods/list.h"
 
 #include "net/rpc/private.h"
 #include "service/readers/queue.h"

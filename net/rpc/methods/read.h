@@ -1,6 +1,6 @@
 /* read: one service_read for a client, within the answers' budget. Read, GetKey and ListKeys share it. */
-#ifndef CLOG_NET_RPC_READ_H
-#define CLOG_NET_RPC_READ_H
+#ifndef CLOG_NET_RPC_METHODS_READ_H
+#define CLOG_NET_RPC_METHODS_READ_H
 
 #include "net/rpc/private.h"
 

@@ -1,4 +1,4 @@
-#include "net/rpc/changes.h"
+#include "net/rpc/methods/changes.h"
 
 #include <errno.h>
 #include <stdlib.h>

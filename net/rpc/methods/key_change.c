@@ -2,7 +2,7 @@
 #include "net/rpc/private.h"
 
 #include "base/observe/observe.h"
-#include "net/rpc/record.h"
+#include "net/rpc/methods/record.h"
 #include "service/keys.h"
 
 #include <errno.h>

@@ -1,5 +1,5 @@
 /* subscribe: ConsumeReader. The call holds a named reader for one grant, as long as its client answers HTTP/2 pings. */
-#include "net/rpc/consume.h"
+#include "net/rpc/methods/consume.h"
 
 #include "proto/log.pb-c.h"
 

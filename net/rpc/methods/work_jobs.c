@@ -1,7 +1,7 @@
-#include "net/rpc/work.h"
+#include "net/rpc/methods/work.h"
 
 #include "base/chain/chain.h"
-#include "net/rpc/record.h"
+#include "net/rpc/methods/record.h"
 
 #include <errno.h>
 #include <search.h>

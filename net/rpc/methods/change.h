@@ -1,6 +1,6 @@
 /* change: a retention or a delivery in the messages of clog.v1.Clog. */
-#ifndef CLOG_NET_RPC_CHANGE_H
-#define CLOG_NET_RPC_CHANGE_H
+#ifndef CLOG_NET_RPC_METHODS_CHANGE_H
+#define CLOG_NET_RPC_METHODS_CHANGE_H
 
 #include "proto/clog.pb-c.h"
 

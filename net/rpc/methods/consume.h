@@ -1,6 +1,6 @@
 /* consume: sends a log's records to a client, for Consume, ConsumeStream and ConsumeReader. */
-#ifndef CLOG_NET_RPC_CONSUME_H
-#define CLOG_NET_RPC_CONSUME_H
+#ifndef CLOG_NET_RPC_METHODS_CONSUME_H
+#define CLOG_NET_RPC_METHODS_CONSUME_H
 
 #include "net/rpc/private.h"
 #include "service/cursor.h"

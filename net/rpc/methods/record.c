@@ -1,4 +1,4 @@
-#include "net/rpc/record.h"
+#include "net/rpc/methods/record.h"
 
 static ProtobufCBinaryData field_of(struct service_bytes bytes)
 {

@@ -1,6 +1,6 @@
 /* work: what the two files of Work share. work.c has the call and its messages, work_jobs.c the takes and answers. */
-#ifndef CLOG_NET_RPC_WORK_H
-#define CLOG_NET_RPC_WORK_H
+#ifndef CLOG_NET_RPC_METHODS_WORK_H
+#define CLOG_NET_RPC_METHODS_WORK_H
 
 #include "net/rpc/private.h"
 #include "proto/log.pb-c.h"

@@ -1,7 +1,7 @@
 /* work: Work of log.v1.Log, which is service_take. One call has any number of takes from one reader, as long as its
  * client answers HTTP/2 pings. When a call breaks, its records stay with their receipts for the rest of the lease, so
  * that another call can go on. If none does, they count as failed only if the client was the cause. */
-#include "net/rpc/work.h"
+#include "net/rpc/methods/work.h"
 
 #include <errno.h>
 #include <stdlib.h>

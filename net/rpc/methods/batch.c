@@ -1,6 +1,6 @@
-#include "net/rpc/batch.h"
+#include "net/rpc/methods/batch.h"
 
-#include "net/rpc/record.h"
+#include "net/rpc/methods/record.h"
 
 #include <errno.h>
 

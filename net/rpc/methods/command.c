@@ -2,8 +2,8 @@
 #include "net/rpc/private.h"
 
 #include "base/error/error.h"
-#include "net/rpc/change.h"
-#include "net/rpc/list.h"
+#include "net/rpc/methods/change.h"
+#include "net/rpc/methods/list.h"
 #include "proto/clog.pb-c.h"
 #include "service/readers/letters.h"
 #include "service/readers/queue.h"
