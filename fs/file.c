@@ -1,7 +1,7 @@
 /* file: passes an open or a read that is allowed to the code for its kind of file. */
-#include "fs/files/job.h"
 #include "fs/files/parts.h"
 #include "fs/files/readers.h"
+#include "fs/jobs/job.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,7 +1,7 @@
 #include "fs/inquiry.h"
 
 #include "base/observe/observe.h"
-#include "fs/files/job.h"
+#include "fs/jobs/job.h"
 #include "fs/keys/keys.h"
 #include "fs/mount/connection.h"
 

@@ -3,11 +3,11 @@
  * Nothing here is left out for the default to answer that would say ENOSYS, where the kernel takes that as said for all
  * files of the mount and for ever; but for those that mean what is true: no access (the kernel checks modes itself),
  * no lseek (there are no holes), no locks (the kernel's own, of this machine). */
-#include "fs/files/job.h"
 #include "fs/files/parts.h"
 #include "fs/files/readers.h"
 #include "fs/files/stream_inode.h"
 #include "fs/inotify/inotify.h"
+#include "fs/jobs/job.h"
 #include "fs/mount/connection.h"
 #include "fs/refuse.h"
 

@@ -1,10 +1,10 @@
 /* tree: names and attributes. */
 #include "fs/private.h"
 
-#include "fs/files/job.h"
 #include "fs/files/parts.h"
 #include "fs/files/readers.h"
 #include "fs/files/stream_inode.h"
+#include "fs/jobs/job.h"
 
 #include <errno.h>
 #include <limits.h>

@@ -1,6 +1,6 @@
 #include "fs/files/readers.h"
 
-#include "fs/files/job.h"
+#include "fs/jobs/job.h"
 
 #include <errno.h>
 #include <stdio.h>

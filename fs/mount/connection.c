@@ -2,8 +2,8 @@
 
 #include "base/error/error.h"
 #include "base/observe/observe.h"
-#include "fs/files/job.h"
 #include "fs/inquiry.h"
+#include "fs/jobs/job.h"
 #include "fs/keys/keys.h"
 #include "fs/mount/answers.h"
 #include "fs/mount/kernel.h"

@@ -7,11 +7,11 @@
 
 #include "base/error/error.h"
 #include "base/observe/observe.h"
-#include "fs/files/job.h"
 #include "fs/files/parts.h"
 #include "fs/files/stream_inode.h"
 #include "fs/inotify/inotify.h"
 #include "fs/inquiry.h"
+#include "fs/jobs/job.h"
 #include "fs/keys/keys.h"
 #include "fs/mount/answers.h"
 

@@ -4,7 +4,7 @@
  * raises the size until the next fstat(2). But storing waits for the lock of the byte's page, which a reader holds
  * while it waits for the loop. So a thread does it, and in a random page: a thread that waited there during a hand-over
  * or a SIGKILL would never end. It is not one of libuv's pool, which a hung disk can occupy. */
-#include "fs/files/job_source.h"
+#include "fs/jobs/job_source.h"
 
 #include <pthread.h>
 #include <signal.h>

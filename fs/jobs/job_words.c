@@ -1,6 +1,6 @@
 /* What a write to take or pending means. The first answer for a record stands: a script that says `ok` after its
  * handler has said `retry` must not acknowledge. */
-#include "fs/files/job_source.h"
+#include "fs/jobs/job_source.h"
 
 #include "base/error/error.h"
 #include "base/observe/observe.h"

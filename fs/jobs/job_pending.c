@@ -1,7 +1,7 @@
 /* The file is made of extents: runs of records that no worker has acknowledged, as pieces of the log's stream. They are
  * found again after a restart, from the committed place on. So they are aligned at the file's end, and what was
  * acknowledged before a restart cannot be read after it. */
-#include "fs/files/job_source.h"
+#include "fs/jobs/job_source.h"
 
 #include "fs/files/readers.h"
 

@@ -1,7 +1,7 @@
 /* The kernel says which thread makes a request, but not by which descriptor, and it reports an open file's end only
  * when the last process has closed it. This file finds out the rest from /proc. Where it cannot, a request waits and a
  * record stays with its file. It never acknowledges. */
-#include "fs/files/job_source.h"
+#include "fs/jobs/job_source.h"
 
 #include "base/observe/observe.h"
 #include "fs/files/readers.h"

@@ -1,8 +1,8 @@
 /* What the files of job.h share. */
-#ifndef CLOG_FS_FILES_JOB_SOURCE_H
-#define CLOG_FS_FILES_JOB_SOURCE_H
+#ifndef CLOG_FS_JOBS_JOB_SOURCE_H
+#define CLOG_FS_JOBS_JOB_SOURCE_H
 
-#include "fs/files/job.h"
+#include "fs/jobs/job.h"
 #include "service/readers/queue.h"
 
 #define JOB_SLOTS_MAX 16384u /* jobs of one mount; past it -ENFILE */

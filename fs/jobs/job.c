@@ -1,4 +1,4 @@
-#include "fs/files/job_source.h"
+#include "fs/jobs/job_source.h"
 
 #include "base/chain/chain.h"
 #include "fs/process.h"

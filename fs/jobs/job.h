@@ -14,8 +14,8 @@
  *     job_callers.c  what the processes around a job are doing
  *     job_take.c     the source of take: one record of a work queue
  *     job_pending.c  the source of pending: all unhandled records, under a hold */
-#ifndef CLOG_FS_FILES_JOB_H
-#define CLOG_FS_FILES_JOB_H
+#ifndef CLOG_FS_JOBS_JOB_H
+#define CLOG_FS_JOBS_JOB_H
 
 #include "fs/private.h"
 

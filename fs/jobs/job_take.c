@@ -1,4 +1,4 @@
-#include "fs/files/job_source.h"
+#include "fs/jobs/job_source.h"
 
 #include <errno.h>
 #include <stdlib.h>
