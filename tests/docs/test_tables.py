@@ -252,7 +252,7 @@ class Interfaces(unittest.TestCase):
         self.assertEqual(shown, declared)
 
     def test_kafka_has_the_requests_and_versions_of_its_page(self):
-        found = re.findall(r'struct api \w+ = \{\s*"(\w+)",\s*\d+,\s*(\d+),\s*(\d+)', sources("net/kafka/*.c"))
+        found = re.findall(r'struct api \w+ = \{\s*"(\w+)",\s*\d+,\s*(\d+),\s*(\d+)', sources("net/kafka/**/*.c"))
         served = {name: (int(oldest), int(newest)) for name, oldest, newest in found}
         served["Produce"] = (3, served["Produce"][1])  # the older ones are only advertised
         shown = {}
