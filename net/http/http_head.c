@@ -29,9 +29,15 @@ static bool needs_body(const struct http_request *request, const struct http_lin
 	struct http_target target;
 	if (request->method != HTTP_PUT && request->method != HTTP_POST)
 		return false;
-	return http_target_path(&target, lines->path, NULL) == -ENOENT ||
-	       http_target_sets_key(&target, request->method) ||
-	       (target.route < HTTP_TOPICS && !http_target_creates(&target, request->method));
+	if (http_target_path(&target, request->method, lines->path, NULL) == -ENOENT)
+		return true;
+	const struct http_route *const route = target.route;
+	if (http_route_serves(route, request->method))
+		return route->body != HTTP_BODY_NONE && route->body != HTTP_BODY_OPTIONAL;
+	/* The method is wrong, or a name is still percent-encoded and hides the rest of the path. */
+	if (route->scope == HTTP_SCOPE_LOG)
+		return route->short_path || route->path[0] == '\0';
+	return route->scope == HTTP_SCOPE_CLUSTER && route->handler != http_topics_run;
 }
 
 /* A body comes in chunks or has a length, told once, in digits, and never both, since then others might find its end
@@ -112,7 +118,7 @@ static int take_words(struct http_request *request, const struct http_lines *lin
 		(void)trace_parse(text, strlen(text), &request->trace);
 	rc = copy(lines, "last-event-id", text);
 	/* An EventSource that comes back asks for the same URL: what it has had counts for more than where it began. */
-	if (rc != -ENOENT && text[0] != '\0' && request->target.route == HTTP_TAIL) {
+	if (rc != -ENOENT && text[0] != '\0' && request->target.route->handler == http_tail_run) {
 		if (strcmp(text, HTTP_REMOVED) == 0)
 			return clog_error_set(err, -EIDRM, "the log was removed");
 		if (rc != 0 || http_number(text, &request->target.from) != 0 || request->target.from == INT64_MAX)
@@ -164,7 +170,7 @@ static int take_upgrade(struct http_request *request, const struct http_lines *l
 	    !http_parse_lists(lines, "upgrade", "websocket"))
 		return 0;
 	request->close = true; /* if it is refused */
-	if (request->target.route != HTTP_TAIL || request->method != HTTP_GET || !request->whole)
+	if (request->target.route->handler != http_tail_run || request->method != HTTP_GET || !request->whole)
 		return clog_error_set(err, -EINVAL, "the only upgrade is that of GET on a tail to a WebSocket");
 	if (http_parse_header(lines, "sec-websocket-version", &version) != 0 || strcmp(version, "13") != 0 ||
 	    http_parse_header(lines, "sec-websocket-key", &key) != 0 ||
@@ -222,8 +228,8 @@ void http_head_take(struct http_request *request, struct http_lines *lines)
 		return;
 	}
 	/* The book's clients say in the body what they want, and browsers have none. */
-	if (request->target.route == HTTP_BOOK && request->method != HTTP_POST && request->whole &&
+	if (request->target.route->handler == http_book_run && request->whole &&
 	    http_answer_wanted(request, "text/html"))
-		request->target.route = HTTP_PAGE;
+		(void)http_target_path(&request->target, request->method, "/ui", NULL);
 	http_request_begin(request, lines);
 }

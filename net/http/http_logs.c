@@ -98,7 +98,7 @@ static void describe(struct http_request *request, const struct service_log *log
 		http_answer_error(request, -ENOMEM, NULL);
 		return;
 	}
-	if (request->target.route == HTTP_LOGS)
+	if (request->target.route->lists)
 		print_list(file, request, logs, count);
 	else
 		topic_admin_print_log(file, &request->caller, logs);

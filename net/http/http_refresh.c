@@ -15,30 +15,18 @@ static bool is_here(const struct http_target *target, const struct service_log *
 static bool depends_on_end(const struct http_request *request)
 {
 	const struct http_target *target = &request->target;
+	const enum http_view view = target->route->view;
 	struct service_log log;
-	if (request->method != HTTP_GET && request->method != HTTP_HEAD)
+	if (view != HTTP_VIEW_LOGS && view != HTTP_VIEW_RANGE && view != HTTP_VIEW_TAIL)
 		return false;
-	if (http_target_is_topic(target))
+	if (!http_route_needs_log(target->route))
 		return true;
 	/* The leader is asked for an unknown name anyway. */
 	if (service_log_find(request->http->service, http_request_log(request), &log) != 0)
 		return false;
-	switch (target->route) {
-	case HTTP_RECORDS:
+	if (view == HTTP_VIEW_RANGE)
 		return !is_here(target, &log);
-	case HTTP_TAIL:
-		return !target->has_from;
-	case HTTP_LOGS:
-	case HTTP_ONE_LOG:
-	case HTTP_LEVEL:
-	case HTTP_COMPRESSION:
-	case HTTP_RETENTION:
-	case HTTP_ACL:
-	case HTTP_TOKENS:
-		return true;
-	default:
-		return false;
-	}
+	return view != HTTP_VIEW_TAIL || !target->has_from;
 }
 
 static void refreshed(void *arg)
@@ -67,10 +55,7 @@ void http_refresh(struct http_request *request, void (*resume)(struct http_reque
 
 const char *http_refresh_header(const struct http_request *request)
 {
-	const enum http_route route = request->target.route;
-	/* These must answer at once while the cluster is in trouble, so they never ask. */
-	const bool own_view = route == HTTP_STATUS || route == HTTP_MEMBERS || route == HTTP_METRICS ||
-	                      route == HTTP_HISTORY;
+	const bool own_view = request->target.route->view == HTTP_VIEW_UNCONFIRMED;
 	return own_view || request->freshness != SERVICE_CONFIRMED ||
 	                       request->read.refresh.freshness != SERVICE_CONFIRMED
 	               ? "Clog-Unconfirmed: true\r\n"

@@ -5,8 +5,8 @@ dashboard = custom_target('dashboard', output: 'dashboard.h', command: [find_pro
   'dashboard/retention.js', 'dashboard/overview.js', 'dashboard/readers.js', 'dashboard/tail.js', 'dashboard/history.js',
   'dashboard/reader.js', 'dashboard/record.js', 'dashboard/append.js', 'dashboard/keys.js', 'dashboard/start.js'))
 http_lib = static_library('http', dashboard,
-  'http.c', 'http_head.c', 'http_json.c', 'http_logs.c', 'http_refresh.c', 'http_request.c', 'http_saved.c',
-  'http_target.c', 'http_url.c',
+  'http.c', 'http_body.c', 'http_head.c', 'http_json.c', 'http_logs.c', 'http_query.c', 'http_refresh.c',
+  'http_request.c', 'http_route.c', 'http_saved.c', 'http_target.c', 'http_url.c',
   'admin/http_about.c', 'admin/http_admin.c', 'admin/http_compaction.c', 'admin/http_history.c', 'admin/http_page.c',
   'admin/http_samples.c', 'admin/http_tokens.c', 'admin/http_topics.c',
   'protocol/http_answer.c', 'protocol/http_condition.c', 'protocol/http_gzip.c', 'protocol/http_origin.c',

@@ -95,6 +95,8 @@ struct http_request;
 struct http_admin {
 	struct service_command command;
 	struct service_redrive redrive;
+	struct service_log log;       /* set by http_readers_find */
+	struct service_reader reader; /* likewise; all 0 if there is none */
 	char key[SERVICE_KEY_SIZE];
 	char value[AUTH_TOKEN_VALUE_SIZE]; /* of a token */
 	char *answer;                      /* JSON, once it is done; NULL without memory */
@@ -271,6 +273,15 @@ bool http_request_is_type(const struct http_request *request, const char *type);
 /* The name of the log that a request is judged on. */
 const char *http_request_log(const struct http_request *request);
 
+/* ---- http_body.c ---- */
+
+/* The most bytes that the body may have; 0 if the route does not take its content type. */
+size_t http_body_size_max(const struct http_request *request);
+/* A sentence that says which types the route takes. */
+const char *http_body_types(const struct http_request *request);
+/* The body without blanks around it. Those at its end are cut off. */
+const char *http_body_word(struct http_request *request);
+
 /* ---- http_answer.c ---- */
 
 /* Answers with a body, which is the answer's from here on and freed; NULL for none, and then size is what it would have. More headers each
@@ -311,13 +322,9 @@ void http_logs_find(struct http_request *request);
 bool http_logs_state(struct http_request *request, struct service_log *log);
 /* Answers that the log was created. */
 void http_logs_created(struct http_request *request, uint64_t id);
-void http_logs_list(struct http_request *request);
-void http_logs_run(struct http_request *request);
 
 /* ---- http_consumer.c ---- */
 
-/* Serves next and release. The log's state is no older than the request. */
-void http_consumer_run(struct http_request *request, const struct service_log *log, uint32_t reader);
 /* A request with a consumer has ended; the consumer may keep its reader for a while. */
 void http_consumer_detach(struct http_request *request);
 /* Ends the waits and leases that are over, and all of them once the door is closing. */
@@ -325,8 +332,6 @@ void http_consumer_look(struct http *http);
 
 /* ---- http_worker.c ---- */
 
-/* Serves take, ok, working and fail. */
-void http_worker_run(struct http_request *request, const struct service_reader *reader);
 /* A request with a worker has ended; the worker keeps a record that was delivered for its lease. */
 void http_worker_detach(struct http_request *request);
 /* As http_consumer_look. */
@@ -336,7 +341,6 @@ void http_worker_look(struct http *http);
 
 /* Checks the head of a request about keys, and copies the bytes that its target borrows. Errors have a sentence. */
 int http_keys_take(struct http_request *request, const struct http_lines *lines, struct clog_error *err);
-void http_keys_run(struct http_request *request);
 /* Answers with the outcome of request->read. */
 void http_keys_tell(struct http_request *request);
 
@@ -347,17 +351,12 @@ void http_pieces_start(struct http_request *request, uint64_t offset);
 /* Puts records until enough is ready or one has to be waited for. True when nothing was put, and nothing is waited for. */
 bool http_pieces_fill(struct http_request *request);
 
-void http_book_run(struct http_request *request);
-void http_append_run(struct http_request *request);
-void http_compaction_run(struct http_request *request);
-void http_record_run(struct http_request *request);
 /* Carries out request->read in the connection's turn in the budget, and answers. */
 void http_record_read(struct http_request *request);
 /* Answers with one record, as JSON or as its value, and with more headers. Else returns -ENOMEM or -EIO, and has not answered. */
 #define HTTP_RECORD_HEADERS_SIZE 512u /* bytes of those headers at most, their NUL included */
 int http_record_send(struct http_request *request, const struct service_record *record, const void *data,
                      const char *more_headers);
-void http_range_run(struct http_request *request);
 /* Answers with the records from the cursor to request->end, and with more headers. */
 void http_range_send(struct http_request *request, const char *more_headers);
 /* Refreshes if the answer depends on where logs end, and calls resume, now or later; or answers. */
@@ -366,30 +365,16 @@ void http_refresh(struct http_request *request, void (*resume)(struct http_reque
 const char *http_refresh_header(const struct http_request *request);
 /* Sets the target's from by its since, if it has one, and calls resume, now or later; else answers. */
 void http_since_find(struct http_request *request, void (*resume)(struct http_request *request));
-void http_topics_run(struct http_request *request);
-/* The action that a request about topics takes. */
-unsigned http_topics_action(const struct http_request *request);
-void http_readers_run(struct http_request *request);
-/* Serves HTTP_READER_REDRIVE, once http_readers.c has found the reader. */
-void http_redrive_run(struct http_request *request, const struct service_reader *reader);
-/* The command that a PUT or DELETE on one of its routes stands for. */
-enum service_command_kind http_readers_kind(const struct http_request *request);
-/* The body without blanks around it. */
-const char *http_readers_word(struct http_request *request);
-void http_tail_run(struct http_request *request);
+/* Brings the log's readers up to date, checks the request's conditions, and calls its handler; or answers. */
+void http_readers_find(struct http_request *request);
 /* The connection is a WebSocket from here on. */
 void http_tail_upgraded(struct http_request *request);
 /* A tail has been quiet for long: says that it lives. */
 void http_tail_beat(struct http_request *request);
 /* Ends a tail in order, after what was read for it. */
 void http_tail_stop(struct http_request *request);
-void http_about_run(struct http_request *request);
-void http_history_run(struct http_request *request);
 /* Takes a sample if one is due. */
 void http_history_look(struct http *http);
-void http_page_run(struct http_request *request);
-void http_admin_run(struct http_request *request);
-void http_tokens_run(struct http_request *request);
 /* Makes room for a command on the request's log. Answers, and gives NULL, without memory. */
 struct http_admin *http_admin_create(struct http_request *request, enum service_command_kind kind);
 /* Gives the command to the cluster; once it is done that is answered by text, which is freed. */

@@ -41,7 +41,7 @@ static const char *name_of(const struct service_member *member)
 	return member != NULL ? member->name : NULL;
 }
 
-static void tell_members(struct http_request *request)
+void http_about_members(struct http_request *request)
 {
 	struct service_member members[SERVICE_MEMBERS_MAX];
 	struct service_state state;
@@ -61,7 +61,7 @@ static void tell_members(struct http_request *request)
 	tell(request, json_pack("{s:o, s:s?, s:s?}", "members", all, "leader", leader, "self", self));
 }
 
-static void tell_status(struct http_request *request)
+void http_about_status(struct http_request *request)
 {
 	struct service_member members[SERVICE_MEMBERS_MAX];
 	struct service_state state;
@@ -86,7 +86,7 @@ static void tell_status(struct http_request *request)
 	               "level_text", service_level_outlook(request->http->service, outlook)));
 }
 
-static void tell_metrics(struct http_request *request)
+void http_about_metrics(struct http_request *request)
 {
 	struct service_figure *figures = malloc(SERVICE_FIGURES_MAX * sizeof *figures);
 	struct observe_gauge gauges[SERVICE_FIGURES_MAX];
@@ -103,7 +103,7 @@ static void tell_metrics(struct http_request *request)
 	free(figures);
 }
 
-static void tell_ready(struct http_request *request)
+void http_about_ready(struct http_request *request)
 {
 	struct service_state state;
 	struct service_health health;
@@ -117,22 +117,7 @@ static void tell_ready(struct http_request *request)
 		http_answer_text(request, health.ready ? 200 : 503, "text/plain", text);
 }
 
-void http_about_run(struct http_request *request)
+void http_about_alive(struct http_request *request)
 {
-	switch (request->target.route) {
-	case HTTP_MEMBERS:
-		tell_members(request);
-		break;
-	case HTTP_STATUS:
-		tell_status(request);
-		break;
-	case HTTP_METRICS:
-		tell_metrics(request);
-		break;
-	case HTTP_READYZ:
-		tell_ready(request);
-		break;
-	default:
-		http_answer_text(request, 200, "text/plain", "alive\n");
-	}
+	http_answer_text(request, 200, "text/plain", "alive\n");
 }

@@ -47,7 +47,8 @@ static void refuse(struct http_request *request, int status)
 		http_answer_advice(request, 409, NULL, status, reason, "use it, or choose another name");
 	else if (status == -EMLINK && command->kind == SERVICE_CREATE_READER)
 		http_answer_advice(request, 507, NULL, status, reason, "remove a reader, and ask again");
-	else if (status == -EBUSY && (command->kind == SERVICE_REMOVE_LOG || request->target.route >= HTTP_READERS))
+	else if (status == -EBUSY &&
+	         (command->kind == SERVICE_REMOVE_LOG || http_route_needs_readers(request->target.route)))
 		http_answer_advice(request, 409, NULL, status, reason, "ask again after that");
 	else if (status == -EPERM && command->kind == SERVICE_TRIM)
 		http_answer_advice(request, 403, NULL, status, reason, HTTP_TRIM_ADVICE);
@@ -224,9 +225,19 @@ static void tell_acl(struct http_request *request)
 	http_answer(request, 200, "text/plain; charset=utf-8", NULL, text, setting.size);
 }
 
-static void run_acl(struct http_request *request)
+/* False once it has answered. */
+static bool acl_conditions_hold(struct http_request *request)
+{
+	struct service_setting setting;
+	const ssize_t count = http_admin_settings(request, AUTH_ACL_KEY, &setting, 1);
+	return count >= 0 && http_answer_condition(request, &(struct http_state){.exists = count > 0}, NULL);
+}
+
+void http_admin_acl(struct http_request *request)
 {
 	struct clog_error err = {0};
+	if (request->conditional && !acl_conditions_hold(request))
+		return;
 	if (request->method != HTTP_PUT && request->method != HTTP_DELETE) {
 		tell_acl(request);
 		return;
@@ -253,7 +264,7 @@ static void run_acl(struct http_request *request)
 
 /* ---- The log's bounds ---- */
 
-static void run_trim(struct http_request *request)
+void http_admin_trim(struct http_request *request)
 {
 	if (!request->target.has_from) {
 		http_answer_error(request, -EINVAL, "?below=N says below which offset the records go");
@@ -266,7 +277,7 @@ static void run_trim(struct http_request *request)
 	http_admin_start(request, NULL);
 }
 
-static void run_retention(struct http_request *request)
+void http_admin_retention(struct http_request *request)
 {
 	struct service_log log;
 	struct clog_error err = {0};
@@ -290,14 +301,14 @@ static void run_retention(struct http_request *request)
 
 /* ---- The cluster's level ---- */
 
-static void run_level(struct http_request *request)
+void http_admin_level(struct http_request *request)
 {
 	struct service_state state;
 	uint64_t level;
 	service_state(request->http->service, &state);
 	if (request->method != HTTP_PUT) {
 		tell_level(request, state.level);
-	} else if (http_number(http_readers_word(request), &level) != 0) {
+	} else if (http_number(http_body_word(request), &level) != 0) {
 		http_answer_error(request, -EINVAL, "the body is a level, such as 3");
 	} else if (http_admin_create(request, SERVICE_RAISE) != NULL) {
 		request->admin->command.level = level;
@@ -307,14 +318,14 @@ static void run_level(struct http_request *request)
 
 /* ---- Compression ---- */
 
-static void run_compression(struct http_request *request)
+void http_admin_compression(struct http_request *request)
 {
 	struct service_state state;
 	char word[8] = "", text[16];
 	service_state(request->http->service, &state);
 	bool on = state.compresses;
 	/* The word may be in quotes, as the answer is. */
-	const char *const body = request->method == HTTP_PUT ? http_readers_word(request) : NULL;
+	const char *const body = request->method == HTTP_PUT ? http_body_word(request) : NULL;
 	const size_t size = body != NULL ? strlen(body) : 0;
 	const size_t quotes = size >= 2 && body[0] == '"' && body[size - 1] == '"';
 	if (body != NULL && size < sizeof word)
@@ -330,18 +341,4 @@ static void run_compression(struct http_request *request)
 		request->admin->command.on = on;
 		http_admin_start(request, strdup(text));
 	}
-}
-
-void http_admin_run(struct http_request *request)
-{
-	if (request->target.route == HTTP_ACL)
-		run_acl(request);
-	else if (request->target.route == HTTP_RETENTION)
-		run_retention(request);
-	else if (request->target.route == HTTP_LEVEL)
-		run_level(request);
-	else if (request->target.route == HTTP_COMPRESSION)
-		run_compression(request);
-	else
-		run_trim(request);
 }

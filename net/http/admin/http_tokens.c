@@ -33,7 +33,7 @@ static json_t *token_of(const struct auth_token *token)
 	return json;
 }
 
-static void tell_tokens(struct http_request *request)
+void http_tokens_list(struct http_request *request)
 {
 	static struct service_setting settings[SERVICE_SETTINGS_MAX]; /* the loop's thread has it */
 	json_t *tokens = json_array();
@@ -134,7 +134,7 @@ static void make(struct http_request *request, const struct auth_token *token)
 	http_admin_start(request, answer);
 }
 
-static void make_token(struct http_request *request)
+void http_tokens_create(struct http_request *request)
 {
 	struct clog_error err = {0};
 	struct auth_token token = {0};
@@ -149,7 +149,7 @@ static void make_token(struct http_request *request)
 	json_decref(json);
 }
 
-static void delete_token(struct http_request *request)
+void http_tokens_remove(struct http_request *request)
 {
 	struct http_admin *admin = http_admin_create(request, SERVICE_SET);
 	if (admin == NULL)
@@ -164,14 +164,4 @@ static void delete_token(struct http_request *request)
 	}
 	admin->command.set.key = admin->key;
 	http_admin_start(request, strdup("{}"));
-}
-
-void http_tokens_run(struct http_request *request)
-{
-	if (request->target.route == HTTP_TOKEN)
-		delete_token(request);
-	else if (request->method == HTTP_POST)
-		make_token(request);
-	else
-		tell_tokens(request);
 }

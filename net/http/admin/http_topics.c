@@ -7,43 +7,12 @@
 #include <errno.h>
 #include <string.h>
 
-static enum service_topic_kind kind_of(const struct http_request *request)
-{
-	const bool reads = request->method == HTTP_GET || request->method == HTTP_HEAD;
-	switch (request->target.route) {
-	case HTTP_TOPICS:
-		return SERVICE_TOPICS_LIST;
-	case HTTP_TOPIC:
-		return reads                         ? SERVICE_TOPIC_SHOW
-		       : request->method == HTTP_PUT ? SERVICE_TOPIC_CREATE
-		                                     : SERVICE_TOPIC_REMOVE;
-	case HTTP_TOPIC_RECORDS:
-		return SERVICE_TOPIC_TRIM;
-	case HTTP_TOPIC_RETENTION:
-		return SERVICE_TOPIC_RETAIN;
-	case HTTP_TOPIC_FLAG:
-		return SERVICE_TOPIC_FLAG;
-	case HTTP_GROUP:
-		return reads ? SERVICE_GROUP_SHOW : SERVICE_GROUP_REMOVE;
-	case HTTP_GROUP_OFFSET:
-		return SERVICE_GROUP_MOVE;
-	default:
-		return SERVICE_GROUPS_LIST;
-	}
-}
-
-unsigned http_topics_action(const struct http_request *request)
-{
-	return topic_admin_action(
-		&(struct service_topic_request){.kind = kind_of(request), .flag = request->target.flag});
-}
-
 static int take_body(struct http_request *request, struct service_topic_request *asked, struct clog_error *err)
 {
 	if (asked->kind == SERVICE_TOPIC_RETAIN)
 		return http_json_retention(request->body, request->body_size, &asked->retention,
 		                           request->method == HTTP_PATCH ? &asked->kept : NULL, err);
-	const char *const word = http_readers_word(request);
+	const char *const word = http_body_word(request);
 	if (asked->kind == SERVICE_TOPIC_FLAG) {
 		asked->on = strcmp(word, "true") == 0;
 		return asked->on || strcmp(word, "false") == 0
@@ -95,7 +64,7 @@ void http_topics_run(struct http_request *request)
 {
 	const struct http_target *target = &request->target;
 	struct topic_answer answer = {0};
-	struct service_topic_request asked = {.kind = kind_of(request),
+	struct service_topic_request asked = {.kind = target->route->topic,
 	                                      .from = target->from,
 	                                      .limit = target->limit,
 	                                      .partitions = target->partitions,
@@ -103,7 +72,7 @@ void http_topics_run(struct http_request *request)
 	                                      .flag = target->flag,
 	                                      .place = SERVICE_AT_TIME,
 	                                      .time_ns = target->since_ns};
-	memcpy(asked.topic, target->route == HTTP_TOPICS ? target->name : target->log, sizeof asked.topic);
+	memcpy(asked.topic, asked.kind == SERVICE_TOPICS_LIST ? target->name : target->log, sizeof asked.topic);
 	memcpy(asked.group, target->name, sizeof asked.group);
 	if (take_body(request, &asked, &answer.error) == 0) {
 		if (!service_topic_changes(&asked))

@@ -172,7 +172,7 @@ static void report_lines(const struct http_request *request, int status, const c
 	struct http *http = request->http;
 	const bool lasts = status == 400 || status == 404 || status == 410 || status == 413 || status == 415 ||
 	                   status == 507;
-	if (!lasts || request->target.route != HTTP_LINES || uv_now(http->loop) < http->lines_quiet_until_ms)
+	if (!lasts || request->target.route->body != HTTP_BODY_LINES || uv_now(http->loop) < http->lines_quiet_until_ms)
 		return;
 	http->lines_quiet_until_ms = uv_now(http->loop) + HTTP_WARNING_MS;
 	observe_event(OBSERVE_WARNING, "lines_refused", OBSERVE_TEXT("log", http_request_log(request)),

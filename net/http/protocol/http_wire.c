@@ -354,7 +354,7 @@ static void on_ended(void *arg)
 	const struct http_request *request = connection->request;
 	connection->ended = true;
 	if (request == NULL || !request->whole || request->websocket || request->watching ||
-	    ((request->consumer != NULL || request->target.route == HTTP_READER_TAKE) && !request->answered))
+	    ((request->consumer != NULL || request->target.route->step == HTTP_STEP_TAKE) && !request->answered))
 		connection->ending = true;
 	settle(connection);
 }

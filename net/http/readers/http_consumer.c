@@ -111,7 +111,7 @@ static void serve(struct http_consumer *consumer)
 		refuse(request, consumer->http->stopping ? -ESHUTDOWN : consumer->hold.status);
 		return;
 	}
-	const bool releases = request->target.route == HTTP_READER_RELEASE;
+	const bool releases = request->target.route->step == HTTP_STEP_RELEASE;
 	const uint64_t waited_ms = uv_now(consumer->http->loop) - consumer->since_ms;
 	const bool due = releases || waited_ms >= 1000 * request->target.wait_s;
 	uint64_t end, first = consumer->hold.offset > log.first_offset ? consumer->hold.offset : log.first_offset;
@@ -191,13 +191,15 @@ static int create(struct http_request *request, uint32_t reader)
 	return 0;
 }
 
-void http_consumer_run(struct http_request *request, const struct service_log *log, uint32_t reader)
+void http_consumer_run(struct http_request *request)
 {
+	const struct service_log *const log = &request->admin->log;
+	const uint32_t reader = request->admin->reader.id;
 	const struct http_receipt *receipt = &request->target.receipt;
 	int rc = 0;
 	if (request->body_size > 0)
 		http_answer_error(request, -EINVAL, "this request has no body: the receipt goes into ?ack=");
-	else if (receipt->token == 0 && request->target.route == HTTP_READER_RELEASE)
+	else if (receipt->token == 0 && request->target.route->step == HTTP_STEP_RELEASE)
 		http_answer_error(request, -EINVAL, "?ack= with the last receipt is missing");
 	else if (receipt->token != 0 && receipt->reader != reader)
 		http_answer_advice(request, 410, NULL, -EIDRM, "the receipt is for another reader, or a removed one",

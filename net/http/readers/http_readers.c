@@ -6,7 +6,6 @@
 #include "service/text/reader_text.h"
 #include "service/text/typed.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -15,6 +14,24 @@
 #include <sys/param.h>
 
 #define ROW_SIZE (SERVICE_READER_TEXT_SIZE + 1) /* of a reader or holder in JSON, and a comma */
+
+/* Makes the request's command one of that kind, on its log and reader. */
+static struct service_command *prepare(struct http_request *request, enum service_command_kind kind)
+{
+	struct http_admin *admin = request->admin;
+	admin->command = (struct service_command){
+		.kind = kind, .log = request->log, .reader = admin->reader.id, .name = request->target.name};
+	return &admin->command;
+}
+
+/* Gives the service the request's command, which only reads. */
+static void ask(struct http_request *request, service_command_cb done)
+{
+	const int rc = service_command(request->http->service, &request->admin->command, done, request);
+	request->pending = rc == SERVICE_PENDING;
+	if (rc < 0)
+		http_answer_error(request, rc, NULL);
+}
 
 /* ---- Describing ---- */
 
@@ -25,8 +42,9 @@ static size_t print_reader(struct http_request *request, const struct service_lo
 	return service_reader_json(log, reader, &activity, text);
 }
 
-static void list(struct http_request *request, const struct service_log *log)
+void http_readers_list(struct http_request *request)
 {
+	const struct service_log *const log = &request->admin->log;
 	struct service *service = request->http->service;
 	struct service_reader reader = {0};
 	size_t count = 0;
@@ -44,22 +62,44 @@ static void list(struct http_request *request, const struct service_log *log)
 	http_answer(request, 200, "application/json", NULL, text, (size_t)(end - text));
 }
 
-static void describe(struct http_request *request, const struct service_log *log, const struct service_reader *reader)
+void http_readers_show(struct http_request *request)
 {
-	const enum http_route route = request->target.route;
-	char text[ROW_SIZE], name[SERVICE_LOG_NAME_SIZE];
-	gate_dead_letter_name(&request->caller, &reader->delivery, name);
-	if (route == HTTP_READER)
-		memcpy(text + print_reader(request, log, reader, text), "\n", 2);
-	else if (route == HTTP_READER_DELIVERY)
-		memcpy(text + service_delivery_json(&reader->delivery, name, text), "\n", 2);
-	else if (route == HTTP_READER_OFFSET || route == HTTP_READER_SKIPPED)
-		snprintf(text, sizeof text, "%" PRIu64 "\n",
-		         route == HTTP_READER_OFFSET ? reader->offset : reader->skipped);
-	else
-		snprintf(text, sizeof text, "%s\n",
-		         service_flag_is_on(service_command_row(request->target.flag), log, reader) ? "true" : "false");
+	char text[ROW_SIZE];
+	memcpy(text + print_reader(request, &request->admin->log, &request->admin->reader, text), "\n", 2);
 	http_answer_text(request, 200, "application/json", text);
+}
+
+void http_readers_delivery(struct http_request *request)
+{
+	const struct service_delivery *const delivery = &request->admin->reader.delivery;
+	char text[ROW_SIZE], name[SERVICE_LOG_NAME_SIZE];
+	gate_dead_letter_name(&request->caller, delivery, name);
+	memcpy(text + service_delivery_json(delivery, name, text), "\n", 2);
+	http_answer_text(request, 200, "application/json", text);
+}
+
+static void tell_number(struct http_request *request, uint64_t number)
+{
+	char text[HTTP_DIGITS_SIZE + 1];
+	snprintf(text, sizeof text, "%" PRIu64 "\n", number);
+	http_answer_text(request, 200, "application/json", text);
+}
+
+void http_readers_offset(struct http_request *request)
+{
+	tell_number(request, request->admin->reader.offset);
+}
+
+void http_readers_skipped(struct http_request *request)
+{
+	tell_number(request, request->admin->reader.skipped);
+}
+
+void http_readers_flag(struct http_request *request)
+{
+	const struct http_admin *const admin = request->admin;
+	const bool on = service_flag_is_on(service_command_row(request->target.flag), &admin->log, &admin->reader);
+	http_answer_text(request, 200, "application/json", on ? "true\n" : "false\n");
 }
 
 static void rows_found(struct service_command *command, void *arg)
@@ -88,64 +128,69 @@ static void rows_found(struct service_command *command, void *arg)
 	http_answer(request, 200, "application/json", NULL, text, (size_t)(end - text));
 }
 
-/* Lists the reader's holders, or its failing records. */
-static void find_rows(struct http_request *request, const struct service_reader *reader)
+void http_readers_holders(struct http_request *request)
 {
-	struct service_command *command = &request->admin->command;
-	const bool holders = request->target.route == HTTP_READER_HOLDERS;
-	*command = (struct service_command){.kind = holders ? SERVICE_FIND_HOLDERS : SERVICE_FIND_FAILING,
-	                                    .log = request->log,
-	                                    .reader = reader->id};
-	if (holders)
-		command->holders = service_shared_rows()->holders;
-	else
-		command->failing = service_shared_rows()->failing;
-	const int rc = service_command(request->http->service, command, rows_found, request);
-	request->pending = rc == SERVICE_PENDING;
-	if (rc < 0)
-		http_answer_error(request, rc, NULL);
+	prepare(request, SERVICE_FIND_HOLDERS)->holders = service_shared_rows()->holders;
+	ask(request, rows_found);
+}
+
+void http_readers_failing(struct http_request *request)
+{
+	prepare(request, SERVICE_FIND_FAILING)->failing = service_shared_rows()->failing;
+	ask(request, rows_found);
 }
 
 /* ---- Changing ---- */
 
-const char *http_readers_word(struct http_request *request)
+/* Starts the request's command if its body is valid, and otherwise says what is expected. */
+static void change_if(struct http_request *request, bool valid, const char *expected)
 {
-	while (request->body_size > 0 && isspace((unsigned char)request->body[request->body_size - 1]))
-		request->body[--request->body_size] = '\0';
-	return strlen(request->body) == request->body_size ? request->body + strspn(request->body, " \t\r\n") : "";
+	if (valid)
+		http_admin_start(request, strdup("{}\n"));
+	else
+		http_answer_error(request, -EINVAL, expected);
 }
 
-enum service_command_kind http_readers_kind(const struct http_request *request)
+static void create_or_remove(struct http_request *request, enum service_command_kind kind)
 {
-	const enum http_route route = request->target.route;
-	if (route == HTTP_READER)
-		return request->method == HTTP_PUT ? SERVICE_CREATE_READER : SERVICE_REMOVE_READER;
-	if (route == HTTP_READER_DELIVERY)
-		return SERVICE_DELIVERY;
-	if (route == HTTP_READER_SKIP)
-		return SERVICE_SKIP;
-	return route == HTTP_READER_OFFSET ? SERVICE_MOVE_READER : request->target.flag;
+	prepare(request, kind)->offset = request->target.from;
+	(void)http_body_word(request); /* blanks count as no body */
+	change_if(request, request->body_size == 0, "this request has no body: ?from= or ?since= places a new reader");
 }
 
-/* Fills in the command that the request asks for. Gives what is wrong with its body, or NULL. */
-static const char *take_command(struct http_request *request, struct service_command *command)
+void http_readers_create(struct http_request *request)
 {
-	const struct http_target *target = &request->target;
-	const char *const word = http_readers_word(request);
-	if (target->route == HTTP_READER || target->route == HTTP_READER_OFFSET)
-		command->offset = target->from;
-	if (target->route == HTTP_READER)
-		return request->body_size == 0 ? NULL
-		                               : "this request has no body: ?from= or ?since= places a new reader";
-	if (target->route == HTTP_READER_OFFSET) {
-		const bool valid = target->has_from ? request->body_size == 0
-		                                    : http_number(word, &command->offset) == 0;
-		return valid ? NULL : "the body is an offset from 0 to 2^63 - 1, or empty with ?from= or ?since=";
-	}
-	if (target->route == HTTP_READER_SKIP)
-		return http_number(word, &command->offset) == 0 ? NULL : "the body is an offset from 0 to 2^63 - 1";
+	create_or_remove(request, SERVICE_CREATE_READER);
+}
+
+void http_readers_remove(struct http_request *request)
+{
+	create_or_remove(request, SERVICE_REMOVE_READER);
+}
+
+void http_readers_move(struct http_request *request)
+{
+	struct service_command *command = prepare(request, SERVICE_MOVE_READER);
+	const char *const word = http_body_word(request);
+	command->offset = request->target.from;
+	const bool valid = request->target.has_from ? request->body_size == 0
+	                                            : http_number(word, &command->offset) == 0;
+	change_if(request, valid, "the body is an offset from 0 to 2^63 - 1, or empty with ?from= or ?since=");
+}
+
+void http_readers_skip(struct http_request *request)
+{
+	struct service_command *command = prepare(request, SERVICE_SKIP);
+	change_if(request, http_number(http_body_word(request), &command->offset) == 0,
+	          "the body is an offset from 0 to 2^63 - 1");
+}
+
+void http_readers_set_flag(struct http_request *request)
+{
+	struct service_command *command = prepare(request, request->target.flag);
+	const char *const word = http_body_word(request);
 	command->on = strcmp(word, "true") == 0;
-	return command->on || strcmp(word, "false") == 0 ? NULL : "the body is true or false";
+	change_if(request, command->on || strcmp(word, "false") == 0, "the body is true or false");
 }
 
 /* False once it has refused the request. */
@@ -169,18 +214,9 @@ static bool take_delivery(struct http_request *request, struct service_command *
 	return http_allow_verdict(request, rc);
 }
 
-static void change(struct http_request *request, const struct service_reader *reader)
+void http_readers_set_delivery(struct http_request *request)
 {
-	struct http_admin *admin = request->admin;
-	admin->command = (struct service_command){.kind = http_readers_kind(request),
-	                                          .log = request->log,
-	                                          .reader = reader->id,
-	                                          .name = request->target.name};
-	const bool delivery = admin->command.kind == SERVICE_DELIVERY;
-	const char *const flaw = delivery ? NULL : take_command(request, &admin->command);
-	if (flaw != NULL)
-		http_answer_error(request, -EINVAL, flaw);
-	else if (!delivery || take_delivery(request, &admin->command))
+	if (take_delivery(request, prepare(request, SERVICE_DELIVERY)))
 		http_admin_start(request, strdup("{}\n"));
 }
 
@@ -188,34 +224,19 @@ static void change(struct http_request *request, const struct service_reader *re
 
 static void serve(struct http_request *request)
 {
-	const enum http_route route = request->target.route;
-	const char *const name = request->target.name;
-	struct service_reader reader = {0};
-	struct service_log log;
-	if (!http_logs_state(request, &log))
+	const struct http_target *const target = &request->target;
+	struct http_admin *admin = request->admin;
+	if (!http_logs_state(request, &admin->log))
 		return;
-	const bool exists = name[0] == '\0' || service_reader_find(request->http->service, log.id, name, &reader) == 0;
-	if (!exists && (route != HTTP_READER || request->method != HTTP_PUT)) {
+	const bool exists = target->route->scope != HTTP_SCOPE_READER ||
+	                    service_reader_find(request->http->service, request->log, target->name, &admin->reader) == 0;
+	if (!exists && !target->route->creates) {
 		http_answer_advice(request, 404, NULL, -ENOENT, "the log has no such reader",
 		                   "PUT /v1/logs/LOG/readers/NAME creates one");
 		return;
 	}
-	if (!http_answer_condition(request, &(struct http_state){.exists = exists}, NULL))
-		return;
-	if (route == HTTP_READERS)
-		list(request, &log);
-	else if (route == HTTP_READER_HOLDERS || route == HTTP_READER_FAILING)
-		find_rows(request, &reader);
-	else if (route == HTTP_READER_REDRIVE)
-		http_redrive_run(request, &reader);
-	else if (route >= HTTP_READER_TAKE)
-		http_worker_run(request, &reader);
-	else if (route >= HTTP_READER_NEXT)
-		http_consumer_run(request, &log, reader.id);
-	else if (request->method == HTTP_GET || request->method == HTTP_HEAD)
-		describe(request, &log, &reader);
-	else
-		change(request, &reader);
+	if (http_answer_condition(request, &(struct http_state){.exists = exists}, NULL))
+		target->route->handler(request);
 }
 
 static void refreshed(struct service_command *command, void *arg)
@@ -229,17 +250,13 @@ static void refreshed(struct service_command *command, void *arg)
 		http_answer_error(request, http_status_of_lookup(command->status), NULL);
 }
 
-void http_readers_run(struct http_request *request)
+void http_readers_find(struct http_request *request)
 {
 	/* The client's last request may have gone to another member, and rights depend on the reader's present
 	 * state. */
 	struct http_admin *admin = http_admin_create(request, SERVICE_FIND_READERS);
 	if (admin == NULL)
 		return;
-	admin->command.survey = (request->target.route == HTTP_READERS || request->target.route == HTTP_READER) &&
-	                        (request->method == HTTP_GET || request->method == HTTP_HEAD);
-	const int rc = service_command(request->http->service, &admin->command, refreshed, request);
-	request->pending = rc == SERVICE_PENDING;
-	if (rc < 0)
-		http_answer_error(request, rc, NULL);
+	admin->command.survey = request->target.route->view == HTTP_VIEW_ACTIVITY;
+	ask(request, refreshed);
 }

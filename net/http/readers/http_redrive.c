@@ -79,11 +79,11 @@ static bool take_body(struct http_request *request, struct service_redrive *redr
 	return http_allow_verdict(request, rc);
 }
 
-void http_redrive_run(struct http_request *request, const struct service_reader *reader)
+void http_redrive_run(struct http_request *request)
 {
 	struct http_admin *admin = request->admin;
 	admin->command = (struct service_command){
-		.kind = SERVICE_REDRIVE, .log = request->log, .reader = reader->id, .redrive = &admin->redrive};
+		.kind = SERVICE_REDRIVE, .log = request->log, .reader = admin->reader.id, .redrive = &admin->redrive};
 	if (take_body(request, &admin->redrive))
 		ask(request);
 }

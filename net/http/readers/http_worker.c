@@ -21,7 +21,7 @@ struct http_worker {
 	struct http_request *request; /* NULL once it has ended */
 	struct http_worker *next, **place;
 	struct service_take take;
-	enum http_route route;
+	enum http_step step;
 	struct service_word word;
 	bool says; /* the word is still to be passed on */
 	uint64_t lease_ms;
@@ -117,11 +117,11 @@ static void changed(struct service_take *take, void *arg)
 			return;
 	}
 	if (take->state == SERVICE_TAKE_OVER) {
-		const bool empty = worker->route == HTTP_READER_TAKE && status == -ECANCELED;
+		const bool empty = worker->step == HTTP_STEP_TAKE && status == -ECANCELED;
 		answer(destroy(worker, SERVICE_TAKE_UNSEEN), empty ? -ENODATA : status);
-	} else if (worker->route == HTTP_READER_FAIL) {
+	} else if (worker->step == HTTP_STEP_FAIL) {
 		answer(destroy(worker, SERVICE_TAKE_FAILED), 0);
-	} else if (worker->route == HTTP_READER_WORKING) {
+	} else if (worker->step == HTTP_STEP_WORKING) {
 		answer(request, 0); /* resuming has restarted the timeout */
 	} else if (!gate_has(&request->caller, AUTH_CONSUME, worker->log)) {
 		http_allow(destroy(worker, SERVICE_TAKE_UNSEEN), AUTH_CONSUME);
@@ -138,14 +138,14 @@ static void changed(struct service_take *take, void *arg)
  * and for a /fail without a body, which ends the take without waiting for a majority. */
 static int read_word(const struct http_request *request, struct service_word *word, struct clog_error *err)
 {
-	const enum http_route route = request->target.route;
-	*word = (struct service_word){.kind = route == HTTP_READER_OK       ? SERVICE_WORD_OK
-	                                      : route == HTTP_READER_UNSEEN ? SERVICE_WORD_RELEASE
-	                                      : route == HTTP_READER_RETRY  ? SERVICE_WORD_RETRY
-	                                                                    : SERVICE_WORD_FAIL};
+	const enum http_step step = request->target.route->step;
+	*word = (struct service_word){.kind = step == HTTP_STEP_OK        ? SERVICE_WORD_OK
+	                                      : step == HTTP_STEP_RELEASE ? SERVICE_WORD_RELEASE
+	                                      : step == HTTP_STEP_RETRY   ? SERVICE_WORD_RETRY
+	                                                                  : SERVICE_WORD_FAIL};
 	if (request->body_size == 0)
 		return word->kind != SERVICE_WORD_FAIL;
-	if (route != HTTP_READER_RETRY && route != HTTP_READER_FAIL)
+	if (step != HTTP_STEP_RETRY && step != HTTP_STEP_FAIL)
 		return clog_error_set(err, -EINVAL, "this request has no body");
 	const int rc = http_json_word(request->body, request->body_size, word, err);
 	return rc == 0 ? 1 : rc;
@@ -172,7 +172,7 @@ static int create(struct http_request *request, const struct service_reader *rea
 	*worker = (struct http_worker){.http = http,
 	                               .request = request,
 	                               .take = take,
-	                               .route = target->route,
+	                               .step = target->route->step,
 	                               .lease_ms = target->has_lease ? 1000 * target->lease_s
 	                                           : reader->delivery.timeout_ns != 0
 	                                                   ? reader->delivery.timeout_ns / 1000000
@@ -194,10 +194,11 @@ static int create(struct http_request *request, const struct service_reader *rea
 	return 0;
 }
 
-void http_worker_run(struct http_request *request, const struct service_reader *reader)
+void http_worker_run(struct http_request *request)
 {
+	const struct service_reader *const reader = &request->admin->reader;
 	const struct http_receipt *receipt = &request->target.receipt;
-	const bool takes = request->target.route == HTTP_READER_TAKE;
+	const bool takes = request->target.route->step == HTTP_STEP_TAKE;
 	struct clog_error err = {0};
 	struct service_word word;
 	const int words = read_word(request, &word, &err);
@@ -222,7 +223,7 @@ void http_worker_detach(struct http_request *request)
 	request->worker = NULL;
 	worker->until_ms = uv_now(request->http->loop) + worker->lease_ms;
 	worker->take.delayed = false;
-	if (worker->route == HTTP_READER_TAKE && (!request->answered || request->out_sent < request->out_size))
+	if (worker->step == HTTP_STEP_TAKE && (!request->answered || request->out_sent < request->out_size))
 		destroy(worker, SERVICE_TAKE_UNSEEN);
 }
 
@@ -230,7 +231,7 @@ static void look(struct http_worker *worker)
 {
 	const struct service_take *take = &worker->take;
 	const bool due = uv_now(worker->http->loop) >= worker->until_ms;
-	const bool waits = worker->route == HTTP_READER_TAKE && take->state == SERVICE_TAKE_WAITING;
+	const bool waits = worker->step == HTTP_STEP_TAKE && take->state == SERVICE_TAKE_WAITING;
 	const bool leased = worker->request == NULL && take->state == SERVICE_TAKE_IN_HAND;
 	if (worker->http->stopping && (worker->request == NULL || take->state == SERVICE_TAKE_WAITING))
 		answer(destroy(worker, waits ? SERVICE_TAKE_UNSEEN : SERVICE_TAKE_STAY), -ESHUTDOWN);

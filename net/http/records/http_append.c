@@ -32,7 +32,7 @@ static const char *path_of(const char *log, const char *ending, char path[PATH_S
 static void tell(struct http_request *request, const struct service_append *append)
 {
 	char path[PATH_SIZE], headers[PATH_SIZE + 128], text[96];
-	if (request->target.route == HTTP_BOOK) {
+	if (request->target.route->body == HTTP_BODY_BOOK) {
 		snprintf(text, sizeof text, "{\"offset\":%" PRIu64 "}\n", append->first_offset);
 		http_answer_text(request, 200, "application/json", text);
 		return;
@@ -53,8 +53,8 @@ static void tell(struct http_request *request, const struct service_append *appe
 static void end_span(const struct http_request *request, const struct service_append *append,
                      const struct trace_scope *scope, int status)
 {
-	const bool book = request->target.route == HTTP_BOOK;
-	const bool lines = request->target.route == HTTP_LINES, named = request->target.log[0] != '\0';
+	const bool book = request->target.route->body == HTTP_BODY_BOOK;
+	const bool lines = request->target.route->body == HTTP_BODY_LINES, named = request->target.log[0] != '\0';
 	const char *const name = book    ? "POST /"
 	                         : lines ? (named ? "POST /v1/logs/{log}/lines" : "POST /v1/lines")
 	                                 : (named ? "POST /v1/logs/{log}/records" : "POST /v1/records");
@@ -146,7 +146,7 @@ static int decode_records(const struct http_request *request, const char *body, 
 		return clog_error_set(err, -EINVAL,
 		                      "Clog-Key and the like go with application/octet-stream: in JSON each record has "
 		                      "its own key, headers and producer_time");
-	if (request->target.route == HTTP_BOOK)
+	if (request->target.route->body == HTTP_BODY_BOOK)
 		return http_json_produce(body, size, builder, err);
 	return (http_request_is_type(request, "application/json") ? http_json_list : http_json_lines)(body, size,
 	                                                                                              builder, err);
@@ -154,7 +154,7 @@ static int decode_records(const struct http_request *request, const char *body, 
 
 static void start_many(struct http_request *request, char *body, size_t size)
 {
-	const bool lines = request->target.route == HTTP_LINES;
+	const bool lines = request->target.route->body == HTTP_BODY_LINES;
 	struct service_builder builder = {0};
 	struct clog_error err = {0};
 	int rc = lines ? decode_lines(request, body, size, &builder, &err)
@@ -179,7 +179,8 @@ static void start_many(struct http_request *request, char *body, size_t size)
 
 static void start_body(struct http_request *request, char *body, size_t size)
 {
-	if (request->target.route == HTTP_RECORDS && http_request_is_type(request, "application/octet-stream"))
+	if (request->target.route->body == HTTP_BODY_RECORDS &&
+	    http_request_is_type(request, "application/octet-stream"))
 		start_one(request, body, (uint32_t)size);
 	else
 		start_many(request, body, size);

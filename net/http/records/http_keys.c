@@ -36,6 +36,11 @@ static bool reads(const struct http_request *request)
 	return request->method == HTTP_GET || request->method == HTTP_HEAD;
 }
 
+static bool lists(const struct http_request *request)
+{
+	return !http_route_has(request->target.route, "{key}");
+}
+
 static char *keep(struct service_bytes *bytes, char *room)
 {
 	if (bytes->data != NULL)
@@ -68,10 +73,10 @@ static int take_attributes(struct http_request *request, const struct http_lines
 int http_keys_take(struct http_request *request, const struct http_lines *lines, struct clog_error *err)
 {
 	struct http_target *target = &request->target;
-	if (request->method == HTTP_OPTIONS || !http_target_takes(target->route, request->method))
+	if (!http_route_serves(target->route, request->method))
 		return 0;
 	/* The empty key needs ?name=, so that an unset variable in a script changes nothing. */
-	if (target->route == HTTP_KEY && target->key.data == NULL)
+	if (!lists(request) && target->key.data == NULL)
 		return clog_error_set(err, -EINVAL,
 		                      "name a key after /keys/ or with ?name=; /keys without a slash lists them");
 	if (request->method == HTTP_POST && target->to.data == NULL)
@@ -199,7 +204,7 @@ void http_keys_tell(struct http_request *request)
 {
 	if (request->read.status != 0)
 		refuse(request, http_status_of_lookup(request->read.status));
-	else if (request->target.route == HTTP_KEYS)
+	else if (lists(request))
 		tell_list(request);
 	else
 		tell_value(request);
@@ -391,7 +396,7 @@ void http_keys_run(struct http_request *request)
 	}
 	if (target->stale)
 		request->freshness = SERVICE_UNCONFIRMED;
-	request->read = (struct service_read){.kind = target->route == HTTP_KEYS ? SERVICE_KEYS : SERVICE_KEY,
+	request->read = (struct service_read){.kind = lists(request) ? SERVICE_KEYS : SERVICE_KEY,
 	                                      .log = request->log,
 	                                      .key = target->key,
 	                                      .prefix = target->prefix,

@@ -72,7 +72,7 @@ static void tell(struct http_request *request)
 		http_keys_tell(request);
 	else if (request->read.status != 0)
 		http_answer_error(request, request->read.status, NULL);
-	else if (request->target.route == HTTP_BOOK)
+	else if (request->target.route->handler == http_book_run)
 		tell_book(request);
 	else
 		tell_record(request);
@@ -126,10 +126,6 @@ void http_book_run(struct http_request *request)
 {
 	struct clog_error err = {0};
 	uint64_t offset;
-	if (request->method == HTTP_POST) {
-		http_append_run(request);
-		return;
-	}
 	const int rc = http_json_consume(request->body, request->body_size, &offset, &err);
 	if (rc == 0)
 		start(request, offset);

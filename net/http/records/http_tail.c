@@ -103,7 +103,7 @@ static void follow(struct http_request *request)
 	service_watch_log(request->http->service, &request->watch, request->log, appended, request);
 }
 
-void http_tail_run(struct http_request *request)
+static void send_events(struct http_request *request)
 {
 	/* EventSource is told how soon to come back. */
 	static const char hello[] = "retry: 1000\n\n";
@@ -113,6 +113,11 @@ void http_tail_run(struct http_request *request)
 	                  more);
 	if (request->method != HTTP_HEAD && http_answer_put(request, hello, sizeof hello - 1) != 0)
 		http_answer_break(request);
+}
+
+void http_tail_run(struct http_request *request)
+{
+	http_since_find(request, send_events);
 }
 
 void http_tail_upgraded(struct http_request *request)

@@ -18,15 +18,15 @@ static void paths_lead_to_their_routes(void **state)
 {
 	struct http_target target;
 	(void)state;
-	assert_int_equal(http_target_path(&target, "/", NULL), 0);
-	assert_int_equal(target.route, HTTP_BOOK);
-	assert_int_equal(http_target_path(&target, "/v1/records", NULL), 0);
-	assert_int_equal(target.route, HTTP_RECORDS);
-	assert_int_equal(http_target_path(&target, "/v1/records/9223372036854775807", NULL), 0);
-	assert_int_equal(target.route, HTTP_RECORD);
+	assert_int_equal(http_target_path(&target, HTTP_GET, "/", NULL), 0);
+	assert_string_equal(target.route->path, "/");
+	assert_int_equal(http_target_path(&target, HTTP_GET, "/v1/records", NULL), 0);
+	assert_string_equal(target.route->path, "/records");
+	assert_int_equal(http_target_path(&target, HTTP_GET, "/v1/records/9223372036854775807", NULL), 0);
+	assert_string_equal(target.route->path, "/records/{offset}");
 	assert_int_equal(target.offset, INT64_MAX);
-	assert_int_equal(http_target_path(&target, "/ui", NULL), 0);
-	assert_int_equal(target.route, HTTP_PAGE);
+	assert_int_equal(http_target_path(&target, HTTP_GET, "/ui", NULL), 0);
+	assert_string_equal(target.route->path, "/ui");
 }
 
 static void other_paths_lead_nowhere(void **state)
@@ -49,19 +49,24 @@ static void other_paths_lead_nowhere(void **state)
 	char path[64];
 	(void)state;
 	for (size_t i = 0; i < sizeof nowhere / sizeof nowhere[0]; i++)
-		assert_int_equal(http_target_path(&target, nowhere[i], NULL), -ENOENT);
+		assert_int_equal(http_target_path(&target, HTTP_GET, nowhere[i], NULL), -ENOENT);
 	for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
 		snprintf(path, sizeof path, "/v1/records/%s", numbers[i]);
-		assert_int_equal(http_target_path(&target, path, NULL), -EINVAL);
+		assert_int_equal(http_target_path(&target, HTTP_GET, path, NULL), -EINVAL);
 	}
+}
+
+static int take_text(struct http_target *target, const char *text, struct clog_error *err)
+{
+	return http_query_take(target, (struct service_bytes){text, (uint32_t)strlen(text)}, err);
 }
 
 static int parameter_of(enum http_method method, const char *path, const char *first, const char *second)
 {
 	struct http_target target;
-	assert_int_equal(http_target_path(&target, path, NULL), 0);
-	const int rc = http_target_parameter(&target, method, first, NULL);
-	return rc != 0 || second == NULL ? rc : http_target_parameter(&target, method, second, NULL);
+	assert_int_equal(http_target_path(&target, method, path, NULL), 0);
+	const int rc = take_text(&target, first, NULL);
+	return rc != 0 || second == NULL ? rc : take_text(&target, second, NULL);
 }
 
 static int parameter(const char *path, const char *first, const char *second)
@@ -92,30 +97,43 @@ static void secrets_in_a_query_are_refused_by_name(void **state)
 {
 	static const char *const words[] = {"token=x", "access_token=x", "Authorization=x", "api_key=x",
 	                                    "jwt",     "PASSWORD=",      "client_secret=x"};
-	struct http_target target = {.route = HTTP_RECORDS};
+	struct http_target target;
 	(void)state;
+	assert_int_equal(http_target_path(&target, HTTP_GET, "/v1/records", NULL), 0);
 	for (size_t i = 0; i < sizeof words / sizeof words[0]; i++) {
 		struct clog_error err = {0};
-		assert_int_equal(http_target_parameter(&target, HTTP_GET, words[i], &err), -EINVAL);
+		assert_int_equal(take_text(&target, words[i], &err), -EINVAL);
 		assert_non_null(strstr(err.text, "secrets"));
 		assert_null(strstr(err.text, "=x"));
 	}
 }
 
+static const struct http_route *route_of(const char *path, enum http_method method)
+{
+	struct http_target target;
+	assert_int_equal(http_target_path(&target, method, path, NULL), 0);
+	return target.route;
+}
+
+static bool takes(const char *path, enum http_method method)
+{
+	return http_route_serves(route_of(path, method), method);
+}
+
 static void routes_know_their_methods(void **state)
 {
 	(void)state;
-	assert_true(http_target_takes(HTTP_RECORDS, HTTP_POST));
-	assert_true(http_target_takes(HTTP_RECORDS, HTTP_HEAD));
-	assert_false(http_target_takes(HTTP_RECORD, HTTP_POST));
-	assert_false(http_target_takes(HTTP_RECORDS, HTTP_OTHER));
-	assert_false(http_target_takes(HTTP_RECORD, HTTP_DELETE));
-	assert_true(http_target_takes(HTTP_TOKEN, HTTP_DELETE));
-	assert_false(http_target_takes(HTTP_TOKEN, HTTP_GET));
+	assert_true(takes("/v1/records", HTTP_POST));
+	assert_true(takes("/v1/records", HTTP_HEAD));
+	assert_false(takes("/v1/records/1", HTTP_POST));
+	assert_false(takes("/v1/records", HTTP_OTHER));
+	assert_false(takes("/v1/records/1", HTTP_DELETE));
+	assert_true(takes("/v1/tokens/a", HTTP_DELETE));
+	assert_false(takes("/v1/tokens/a", HTTP_GET));
 	assert_int_equal(http_method_of("PUT"), HTTP_PUT);
 	assert_int_equal(http_method_of("put"), HTTP_OTHER);
 	char allows[HTTP_ALLOWS_SIZE];
-	http_target_allows(HTTP_RECORDS, allows);
+	http_route_allows(route_of("/v1/records", HTTP_OPTIONS), allows);
 	assert_string_equal(allows, "GET, HEAD, POST, DELETE, OPTIONS");
 }
 
@@ -136,14 +154,14 @@ static void a_path_may_name_a_log(void **state)
 	                                      "/v1/logs/a/status", "/v1/logs/a/logs/b", "/v1/logs/a/tail/"};
 	struct http_target target;
 	(void)state;
-	assert_int_equal(http_target_path(&target, "/v1/logs/tail/records/7", NULL), 0);
-	assert_int_equal(target.route, HTTP_RECORD);
+	assert_int_equal(http_target_path(&target, HTTP_GET, "/v1/logs/tail/records/7", NULL), 0);
+	assert_string_equal(target.route->path, "/records/{offset}");
 	assert_int_equal(target.offset, 7);
 	assert_string_equal(target.log, "tail");
 	for (size_t i = 0; i < sizeof nowhere / sizeof nowhere[0]; i++)
-		assert_int_equal(http_target_path(&target, nowhere[i], NULL), -ENOENT);
-	assert_int_equal(http_target_path(&target, "/v1/logs//records", NULL), -EINVAL);
-	assert_int_equal(http_target_path(&target, "/v1/logs/../records", NULL), -EINVAL);
+		assert_int_equal(http_target_path(&target, HTTP_GET, nowhere[i], NULL), -ENOENT);
+	assert_int_equal(http_target_path(&target, HTTP_GET, "/v1/logs//records", NULL), -EINVAL);
+	assert_int_equal(http_target_path(&target, HTTP_GET, "/v1/logs/../records", NULL), -EINVAL);
 	assert_int_equal(parameter_of(HTTP_GET, "/v1/logs/a/tail", "id=1", "from=2"), 0);
 	assert_int_equal(parameter_of(HTTP_GET, "/v1/tail", "from=2", "id=1"), -EINVAL);
 	assert_int_equal(parameter_of(HTTP_PUT, "/v1/logs/a", "id=1", NULL), -EINVAL);
@@ -172,7 +190,7 @@ static void a_key_has_any_bytes(void **state)
 	struct http_target target;
 	(void)state;
 	assert_int_equal(take(&target, HTTP_GET, "/v1/logs/a/keys/x/%2F..%00%ff+%2541"), 0);
-	assert_int_equal(target.route, HTTP_KEY);
+	assert_string_equal(target.route->path, "/keys/{key}");
 	assert_bytes(target.key, "x//..\0\xff+%41");
 	assert_int_equal(take(&target, HTTP_GET, "/v1/logs/a/keys/%00"), 0);
 	assert_bytes(target.key, "\0");
@@ -183,7 +201,7 @@ static void a_key_has_any_bytes(void **state)
 	assert_bytes(target.to, "a b+\0=&");
 	assert_true(target.spares);
 	assert_int_equal(take(&target, HTTP_GET, "/v1/logs/a/keys?prefix=%00&after=token&limit=2&stale=true&id=1"), 0);
-	assert_int_equal(target.route, HTTP_KEYS);
+	assert_string_equal(target.route->path, "/keys");
 	assert_bytes(target.prefix, "\0");
 	assert_bytes(target.key, "token");
 	assert_true(target.stale);

@@ -1,0 +1,74 @@
+/* http_body: the sizes and content types of each kind of body that a route may take.
+ *
+ * Any web page can make a browser POST a form or plain text to another site. So no POST takes those types, except for
+ * lines that do not come from a browser. */
+#include "net/http/private.h"
+
+#include <ctype.h>
+#include <string.h>
+#include <strings.h>
+
+/* Shippers and curl label lines with the types that any web page may send unasked. An old browser does not name that
+ * page in Origin, so browsers have to use another type. */
+static bool is_type_of_lines(const struct http_request *request)
+{
+	static const char *const types[] = {
+		"application/x-ndjson",  "application/ndjson",      "application/json",        "application/jsonl",
+		"application/jsonlines", "application/x-jsonlines", "application/octet-stream"};
+	for (size_t i = 0; i < sizeof types / sizeof types[0]; i++)
+		if (http_request_is_type(request, types[i]))
+			return true;
+	return !request->browser &&
+	       (request->content_type[0] == '\0' || strncasecmp(request->content_type, "text/", strlen("text/")) == 0 ||
+	        http_request_is_type(request, "application/x-www-form-urlencoded"));
+}
+
+size_t http_body_size_max(const struct http_request *request)
+{
+	const bool json = http_request_is_type(request, "application/json"), untyped = request->content_type[0] == '\0';
+	switch (request->target.route->body) {
+	case HTTP_BODY_NONE:
+	case HTTP_BODY_TEXT:
+	case HTTP_BODY_OPTIONAL:
+		return request->method != HTTP_POST || json || untyped ? HTTP_ASK_SIZE_MAX : 0;
+	case HTTP_BODY_JSON:
+		return json ? HTTP_ASK_SIZE_MAX : 0;
+	case HTTP_BODY_ACL:
+		return AUTH_ACL_SIZE_MAX;
+	case HTTP_BODY_VALUE:
+		return SERVICE_RECORD_SIZE_MAX;
+	case HTTP_BODY_RECORDS:
+		if (http_request_is_type(request, "application/octet-stream"))
+			return SERVICE_RECORD_SIZE_MAX;
+		return json || http_request_is_type(request, "application/x-ndjson") ? HTTP_BODY_SIZE_MAX : 0;
+	case HTTP_BODY_LINES:
+		return is_type_of_lines(request) ? HTTP_BODY_SIZE_MAX : 0;
+	case HTTP_BODY_BOOK:
+		return json ? HTTP_ONE_SIZE_MAX : 0;
+	}
+	return 0;
+}
+
+const char *http_body_types(const struct http_request *request)
+{
+	const enum http_body body = request->target.route->body;
+	if (body == HTTP_BODY_NONE)
+		return "this request has no body, and no Content-Type";
+	if (body == HTTP_BODY_RECORDS)
+		return "the header Content-Type has to be application/octet-stream for one record, "
+		       "application/x-ndjson or application/json for many; "
+		       "plain lines go to /lines instead of /records";
+	if (body == HTTP_BODY_LINES && request->browser)
+		return "with a browser's User-Agent the header Content-Type has to be application/octet-stream, "
+		       "application/x-ndjson or application/json";
+	if (body == HTTP_BODY_LINES)
+		return "the header Content-Type has to be text/plain, application/x-ndjson or application/json";
+	return "the header Content-Type has to be application/json";
+}
+
+const char *http_body_word(struct http_request *request)
+{
+	while (request->body_size > 0 && isspace((unsigned char)request->body[request->body_size - 1]))
+		request->body[--request->body_size] = '\0';
+	return strlen(request->body) == request->body_size ? request->body + strspn(request->body, " \t\r\n") : "";
+}

@@ -1,0 +1,221 @@
+/* http_query: the parameters of a query. A route's row says which of them it takes. */
+#include "net/http/http_target.h"
+
+#include "base/error/error.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+#include <time.h>
+
+/* One NAME=VALUE. Each take_ function looks at it, and does nothing unless it has that name for the first time. */
+struct parameter {
+	struct http_target *target;
+	struct service_bytes text;
+	bool listed; /* the route takes its name */
+	bool taken;
+	int status;
+	struct clog_error *err;
+};
+
+/* Whether a list such as "to, replace=false" has the name that `text` begins with. */
+static bool is_listed(const char *list, const char *text)
+{
+	const size_t size = strcspn(text, "=");
+	for (; *list != '\0'; list += strspn(list, ", ")) {
+		if (strcspn(list, "=, ") == size && strncmp(list, text, size) == 0)
+			return true;
+		list += strcspn(list, ", ");
+	}
+	return false;
+}
+
+static bool takes_id(const struct http_target *target)
+{
+	return target->log[0] != '\0' && http_route_needs_log(target->route);
+}
+
+static bool route_takes(const struct http_target *target, const char *text)
+{
+	return is_listed(target->route->query, text) || is_listed("cluster", text) ||
+	       (takes_id(target) && is_listed("id", text)) ||
+	       (http_route_has(target->route, "{key}") && is_listed("name", text));
+}
+
+/* Returns its value and sets *given, or returns NULL. */
+static const char *take_value(struct parameter *parameter, const char *name, bool *given)
+{
+	const char *const text = parameter->text.data;
+	const size_t size = strlen(name);
+	if (*given || !parameter->listed || strncmp(text, name, size) != 0 || text[size] != '=')
+		return NULL;
+	*given = parameter->taken = true;
+	return text + size + 1;
+}
+
+#define REFUSE(parameter, ...) ((parameter)->status = clog_error_set((parameter)->err, -EINVAL, __VA_ARGS__))
+
+static void take_bytes(struct parameter *parameter, const char *name, struct service_bytes *bytes)
+{
+	const char *const value = take_value(parameter, name, &(bool){bytes->data != NULL});
+	if (value != NULL)
+		*bytes = (struct service_bytes){value, parameter->text.size - (uint32_t)strlen(name) - 1};
+}
+
+/* For a parameter with only one value. */
+static void take_switch(struct parameter *parameter, const char *text, bool *given)
+{
+	if (!*given && parameter->listed && strcmp(parameter->text.data, text) == 0)
+		*given = parameter->taken = true;
+}
+
+static void take_number(struct parameter *parameter, const char *name, unsigned least, bool *given, uint64_t *number)
+{
+	const char *const value = take_value(parameter, name, given);
+	if (value != NULL && (http_number(value, number) != 0 || *number < least))
+		REFUSE(parameter, "%s is a number from %u to 2^63 - 1", name, least);
+}
+
+static void take_seconds(struct parameter *parameter, const char *name, bool *given, uint64_t *seconds)
+{
+	if (!is_listed(name, parameter->text.data))
+		return;
+	take_number(parameter, name, 0, given, seconds);
+	const bool too_long = *seconds > HTTP_CONSUMER_S_MAX;
+	if ((too_long || parameter->status != 0) && route_takes(parameter->target, "lease"))
+		REFUSE(parameter, "wait and lease are seconds, from 0 to %u", HTTP_CONSUMER_S_MAX);
+	else if (too_long)
+		REFUSE(parameter, "%s is seconds, from 0 to %u", name, HTTP_CONSUMER_S_MAX);
+}
+
+static bool copy_name(struct http_target *target, const char *name)
+{
+	return snprintf(target->name, sizeof target->name, "%s", name) < (int)sizeof target->name;
+}
+
+/* The prefix of names of logs or topics. */
+static void take_prefix(struct parameter *parameter)
+{
+	const char *const value = take_value(parameter, "prefix", &parameter->target->has_prefix);
+	if (value != NULL && !copy_name(parameter->target, value))
+		REFUSE(parameter, "the prefix is longer than any log's name");
+}
+
+static void take_scope(struct parameter *parameter, const char *name, enum http_scope scope)
+{
+	const char *const value = take_value(parameter, name, &(bool){false});
+	if (value == NULL)
+		return;
+	if (parameter->target->scope != HTTP_OF_CLUSTER)
+		REFUSE(parameter, "give one log or one topic");
+	else if (!copy_name(parameter->target, value))
+		REFUSE(parameter, "the name is too long");
+	parameter->target->scope = scope;
+}
+
+static void take_since(struct parameter *parameter)
+{
+	const char *const value = take_value(parameter, "since", &parameter->target->has_since);
+	char text[SERVICE_WHEN_SIZE_MAX + 2];
+	struct timespec now;
+	if (value == NULL)
+		return;
+	snprintf(text, sizeof text, "%s", value);
+	/* Libraries send a blank as a plus, and people leave a zone's plus as it is. A zone follows a time of day. */
+	const char *const clock = text + strcspn(text, ":T");
+	for (char *plus = strchr(text, '+'); plus != NULL; plus = strchr(plus + 1, '+'))
+		if (plus < clock || !isdigit((unsigned char)plus[1]))
+			*plus = ' ';
+	clock_gettime(CLOCK_REALTIME, &now);
+	const uint64_t now_ns = (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
+	if (service_parse_when(text, strlen(text), now_ns, &parameter->target->since_ns, parameter->err) != 0)
+		parameter->status = -EINVAL;
+}
+
+/* A receipt is empty in a loop's first turn. Returns whether it took the parameter. */
+static bool take_receipt(struct parameter *parameter, const char *name)
+{
+	const char *const value = take_value(parameter, name, &parameter->target->has_ack);
+	if (value != NULL && *value != '\0' && http_receipt_decode(&parameter->target->receipt, value) != 0)
+		REFUSE(parameter, "%s is the header Clog-Receipt of the last answer", name);
+	return value != NULL;
+}
+
+/* Only these may have a NUL. */
+static void take_key(struct parameter *parameter)
+{
+	struct http_target *const target = parameter->target;
+	take_bytes(parameter, "name", &target->key);
+	take_bytes(parameter, "after", &target->key);
+	take_bytes(parameter, "prefix", &target->prefix);
+	take_bytes(parameter, "to", &target->to);
+}
+
+/* All other parameters. */
+static void take_text(struct parameter *parameter)
+{
+	struct http_target *const target = parameter->target;
+	take_number(parameter, "cluster", 1, &target->has_cluster, &target->cluster);
+	take_number(parameter, "id", 0, &target->has_id, &target->id);
+	take_number(parameter, "from", 0, &target->has_from, &target->from);
+	take_number(parameter, "below", 0, &target->has_from, &target->from);
+	take_number(parameter, "limit", 1, &target->has_limit, &target->limit);
+	take_number(parameter, "partitions", 1, &target->has_partitions, &target->partitions);
+	take_seconds(parameter, "wait", &target->has_wait, &target->wait_s);
+	take_seconds(parameter, "lease", &target->has_lease, &target->lease_s);
+	take_switch(parameter, "force=true", &target->force);
+	take_switch(parameter, "stale=true", &target->stale);
+	take_switch(parameter, "replace=false", &target->spares);
+	take_scope(parameter, "log", HTTP_OF_LOG);
+	take_scope(parameter, "topic", HTTP_OF_TOPIC);
+	take_since(parameter);
+	take_receipt(parameter, "ack");
+	if (take_receipt(parameter, "receipt"))
+		target->route = http_route_by_receipt(target->route);
+	if (!http_target_is_keys(target))
+		take_prefix(parameter);
+}
+
+static bool is_secret(const char *parameter)
+{
+	static const char *const words[] = {"token", "auth", "secret", "password", "key", "jwt", "bearer"};
+	const size_t size = strcspn(parameter, "=");
+	for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
+		for (size_t at = 0; at + strlen(words[i]) <= size; at++)
+			if (strncasecmp(parameter + at, words[i], strlen(words[i])) == 0)
+				return true;
+	return false;
+}
+
+static int refuse_unknown(const struct http_target *target, const char *text, struct clog_error *err)
+{
+	const char *const query = target->route->query;
+	/* A guess such as key=NAME deserves the list of parameters rather than an alarm. */
+	if (is_secret(text) && !(http_target_is_keys(target) && strncmp(text, "key", strlen("key")) == 0))
+		return clog_error_set(err, -EINVAL,
+		                      "secrets do not belong into URLs, which are kept in logs: this one "
+		                      "is not looked at, and should be replaced");
+	const char *more = takes_id(target) ? ", id" : "";
+	if (*query == '\0')
+		more = takes_id(target) ? "id" : "none";
+	return clog_error_set(err, -EINVAL,
+	                      "the query has a parameter that is not known here, or is given twice; known: %s%s%s",
+	                      query, more, http_route_has(target->route, "{key}") ? ", and name after /keys/" : "");
+}
+
+int http_query_take(struct http_target *target, struct service_bytes text, struct clog_error *err)
+{
+	struct parameter parameter = {target, text, .listed = route_takes(target, text.data), .err = err};
+	if (http_target_is_keys(target))
+		take_key(&parameter);
+	if (parameter.taken)
+		return 0;
+	if (strlen(text.data) != text.size)
+		return clog_error_set(err, -EINVAL, "the query is malformed");
+	take_text(&parameter);
+	if (target->has_from && target->has_since)
+		return clog_error_set(err, -EINVAL, "give either from or since");
+	return parameter.taken ? parameter.status : refuse_unknown(target, text.data, err);
+}

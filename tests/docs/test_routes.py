@@ -1,0 +1,103 @@
+"""docs/openapi.yaml agrees with the table of HTTP's routes, and an incomplete row does not compile.
+
+    test_routes.py CC...
+"""
+
+import collections
+import pathlib
+import re
+import subprocess
+import sys
+import tempfile
+import unittest
+
+import yaml
+
+from pages import ROOT, text
+
+CC = sys.argv[1:] or ["cc"]
+PREFIXES = {"CLUSTER": "", "LOG": "/v1/logs/{log}", "READER": "/v1/logs/{log}/readers/{reader}",
+            "TOPIC": "/v1/topics/{topic}", "GROUP": "/v1/topics/{topic}/groups/{reader}"}
+Row = collections.namedtuple("Row", "method scope path right body handler query options")
+DESCRIPTION = yaml.safe_load(text("docs/openapi.yaml"))
+
+
+def table():
+    """The rows for each (method, path) that is served."""
+    source = text("net/http/routes.def")
+    pattern = r'^ROUTE\((\w+), (\w+), "(.*?)", (\w+), (\w+), (\w+), "(.*?)"([^)]*)\)'.replace(" ", r"\s+")
+    rows = [Row(*found) for found in re.findall(pattern, source, re.M)]
+    assert len(rows) == source.count("\nROUTE")
+    of_logs, of_readers = (re.findall(r"^\tFLAG\(\w+, (\w+),", part, re.M)
+                           for part in text("service/flags.h").split("#define SERVICE_READER_FLAGS("))
+    routes = collections.defaultdict(list)
+    for row in rows:
+        flags = of_readers if row.scope in ("READER", "GROUP") else of_logs
+        for prefix in [PREFIXES[row.scope]] + ["/v1"] * (".short_path" in row.options):
+            for path in {row.path.replace("{flag}", flag) for flag in flags}:
+                routes[row.method.lower(), prefix + path].append(row)
+    return routes
+
+
+def query_of(method, path):
+    """The names of the described query parameters."""
+    item = DESCRIPTION["paths"][path]
+    shared = DESCRIPTION["components"]["parameters"]
+    parameters = [shared[one["$ref"].split("/")[-1]] if "$ref" in one else one
+                  for one in item.get("parameters", []) + item[method].get("parameters", [])]
+    return {one["name"] for one in parameters if one["in"] == "query"}
+
+
+class Described(unittest.TestCase):
+    maxDiff = None
+    routes = table()
+    operations = {(method, path): item[method] for path, item in DESCRIPTION["paths"].items()
+                  for method in item if method != "parameters"}
+
+    def test_paths_and_methods(self):
+        self.assertEqual(set(self.operations), set(self.routes))
+
+    def test_only_public_routes_need_no_credentials(self):
+        self.assertEqual({route for route, operation in self.operations.items() if operation.get("security") == []},
+                         {route for route, rows in self.routes.items() if any(row.right == "PUBLIC" for row in rows)})
+
+    def test_bodies(self):
+        for route, rows in self.routes.items():
+            if rows[0].body != "OPTIONAL":
+                with self.subTest(route):
+                    self.assertEqual("requestBody" in self.operations[route], rows[0].body != "NONE")
+
+    def test_query_parameters(self):
+        for (method, path), rows in self.routes.items():
+            names = {word.split("=")[0] for row in rows for word in re.split(", | or ", row.query) if word}
+            if rows[0].body == "RECORDS":
+                names -= {"from", "limit"}  # accepted for old clients, but without effect
+            if "{log}" in path and not (rows[0].scope == "LOG" and ".creates" in rows[0].options):
+                names.add("id")
+            with self.subTest((method, path)):
+                self.assertEqual(query_of(method, path), names)
+
+
+class Compiled(unittest.TestCase):
+    def compiles(self, row):
+        with tempfile.TemporaryDirectory() as folder:
+            rows = pathlib.Path(folder, "net/http/routes.def")
+            rows.parent.mkdir(parents=True)
+            rows.write_text(f"ROUTE({row})\n")
+            command = [*CC, "-fsyntax-only", "-D_GNU_SOURCE", "-I", folder, "-I.", "net/http/http_route.c"]
+            return subprocess.run(command, cwd=ROOT, capture_output=True).returncode == 0
+
+    def test_a_row_needs_every_column(self):
+        columns = ["GET", "LOG", '"/new"', "READ", "NONE", "http_new", '""', ".lists = true"]
+        self.assertTrue(self.compiles(", ".join(columns)))
+        for i, column in enumerate(columns[:-1]):
+            with self.subTest(without=column):
+                self.assertFalse(self.compiles(", ".join(columns[:i] + columns[i + 1:])))
+
+    def test_a_right_has_no_default(self):
+        for right in ("", "0", "NONE"):
+            self.assertFalse(self.compiles(f'GET, LOG, "/new", {right}, NONE, http_new, ""'), right)
+
+
+if __name__ == "__main__":
+    unittest.main(argv=sys.argv[:1])
