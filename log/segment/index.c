@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "log/bytes.h"
-#include "log/repair/salvage.h"
+#include "log/frame/salvage.h"
 
 struct log_index *index_create(uint32_t position)
 {

@@ -6,7 +6,7 @@
 #define CLOG_LOG_SEGMENT_INDEX_H
 
 #include "log/bytes.h"
-#include "log/segment/lazy.h"
+#include "log/reading/lazy.h"
 
 #define INDEX_RECORD_SIZE 8u /* bytes in the file, of a record's row */
 #define INDEX_FRAME_SIZE 4u  /* and of a frame's */

@@ -1,4 +1,4 @@
-#include "log/repair/salvage.h"
+#include "log/frame/salvage.h"
 
 #include "log/bytes.h"
 

@@ -1,4 +1,4 @@
-#include "log/segment/lazy.h"
+#include "log/reading/lazy.h"
 
 #include "log/reading/read.h"
 #include "log/reading/view.h"

@@ -4,8 +4,8 @@
  * may have meant them to. So nothing is taken for an item only because it looks like one. Places are known from the
  * front, where they follow from items that are whole; and from the end, which the header tells, as far as whole items
  * lead there in just one way. What is between is lost, unless all the sizes there lead from the one to the other. */
-#ifndef CLOG_LOG_REPAIR_SALVAGE_H
-#define CLOG_LOG_REPAIR_SALVAGE_H
+#ifndef CLOG_LOG_FRAME_SALVAGE_H
+#define CLOG_LOG_FRAME_SALVAGE_H
 
 #include "log/frame/frame.h"
 

@@ -4,8 +4,8 @@
  * One checksum covers all rows of records and frames, so these are hints: the frame's header and the item prove where
  * the read begins, and later items are checked against their serials as always. Each run has its own checksum. Whatever
  * goes wrong, the read falls back on the whole index. */
-#ifndef CLOG_LOG_SEGMENT_LAZY_H
-#define CLOG_LOG_SEGMENT_LAZY_H
+#ifndef CLOG_LOG_READING_LAZY_H
+#define CLOG_LOG_READING_LAZY_H
 
 #include "log/segment/runs.h"
 
