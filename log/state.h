@@ -1,5 +1,5 @@
-/* What the files of the log room share: the log itself. Its parts: log.c asks and appends, job.c writes, open.c opens,
- * read.c reads. */
+/* What the files of the log room share: the log itself. Its parts: log.c asks and appends, open.c opens, and
+ * the sub-folders do the rest. */
 #ifndef CLOG_LOG_STATE_H
 #define CLOG_LOG_STATE_H
 

@@ -17,6 +17,7 @@
 #include "service/levels.h"
 #include "service/logs.h"
 #include "service/read.h"
+#include "service/text/text.h"
 #include "service/times.h"
 
 #include <stdbool.h>
@@ -180,14 +181,6 @@ struct service_figure {
 	 9 * 3 * SERVICE_FIGURE_QUEUES_MAX)
 /* Gives the member's figures, which are too large for a stack; their count. */
 size_t service_figures(struct service *service, struct service_figure figures[SERVICE_FIGURES_MAX]);
-
-/* ---- Amounts ---- */
-
-/* Read an amount as people type it: "10GB", "1.5 GiB", "7 days", "1d 12h". Letter case and blanks do not matter, and a
- * fraction is rounded down. GB is 10^9 bytes, GiB and G are 2^30; a size without a unit is in bytes; a year has 365 days.
- * -EINVAL with a sentence that names what is wrong, also for more than 2^64 - 1 bytes or ns. */
-int service_parse_bytes(const char *text, size_t size, uint64_t *bytes, struct clog_error *err);
-int service_parse_time(const char *text, size_t size, uint64_t *time_ns, struct clog_error *err);
 
 /* ---- Implement ---- */
 

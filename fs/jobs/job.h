@@ -13,7 +13,9 @@
  *     job_size.c     the size that the kernel goes by after a write
  *     job_callers.c  what the processes around a job are doing
  *     job_take.c     the source of take: one record of a work queue
- *     job_pending.c  the source of pending: all unhandled records, under a hold */
+ *     job_pending.c  the source of pending: all unhandled records, under a hold
+ *
+ * May use: mount/, files/readers.c and files/xattr.c. */
 #ifndef CLOG_FS_JOBS_JOB_H
 #define CLOG_FS_JOBS_JOB_H
 

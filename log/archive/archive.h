@@ -1,4 +1,9 @@
-/* The archive: which pack has which records (archive.c), and the work on the packs' files (archive_file.c).
+/* log/archive/ keeps the live records of deleted segments in packs. pack.c has their format, and unpacked.c caches
+ * their decompressed blocks.
+ *
+ * May use: frame/, segment/ and reading/; and writing/job.c and writing/job_run.c, because its writes are jobs.
+ *
+ * The archive: which pack has which records (archive.c), and the work on the packs' files (archive_file.c).
  *
  * A pack never changes, and holds only records that are final, so two packs may have the same record: the one with the
  * higher number counts. A pack is deleted when none of its records counts. No step depends on another, and a crash

@@ -1,4 +1,9 @@
-/* The bytes of a frame (docs/internals/formats.md): a header of FRAME_HEADER_SIZE, session rows, the items, each with its size and
+/* log/frame/ has the format of one entry: building it (frame.c), encoding and checking it (frame_code.c), its records'
+ * attributes (notes.c), joining its records (join.c), and finding them in a damaged frame (salvage.c).
+ *
+ * May use: segment/runs.c, segment/segment.c and segment/window.c, to fetch a stored record's attributes.
+ *
+ * The bytes of a frame (docs/internals/formats.md): a header of FRAME_HEADER_SIZE, session rows, the items, each with its size and
  * checksum before it, from version 2 on runs, in version 3 attributes (notes.h), and zeros up to a multiple of FRAME_ALIGN. */
 #ifndef CLOG_LOG_FRAME_FRAME_H
 #define CLOG_LOG_FRAME_FRAME_H

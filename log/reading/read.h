@@ -1,4 +1,9 @@
-/* A read of the log: read.c begins and ends it, on the owner's thread; read_run.c does what may block. */
+/* log/reading/ serves reads: of entries and records (read.c, read_run.c), of one log among many (view.c), and without
+ * loading a whole index (lazy.c).
+ *
+ * May use: frame/, segment/ and archive/; and writing/states.c, which also reads the states that it stores.
+ *
+ * A read of the log: read.c begins and ends it, on the owner's thread; read_run.c does what may block. */
 #ifndef CLOG_LOG_READING_READ_H
 #define CLOG_LOG_READING_READ_H
 

@@ -1,4 +1,10 @@
-/* A segment: a store and its index, and what the log knows of them in memory. */
+/* log/segment/ has the files of one segment: its data (store.c, read through window.c), its index (index.c,
+ * index_file.c, runs.c), scanning it at a start (recover.c, settle.c), and the log's end (tail.c, end.c).
+ *
+ * May use: frame/; reading/lazy.c, which stands in for an index; and reading/read.c and writing/states.c, to check
+ * the log's end.
+ *
+ * A segment: a store and its index, and what the log knows of them in memory. */
 #ifndef CLOG_LOG_SEGMENT_SEGMENT_H
 #define CLOG_LOG_SEGMENT_SEGMENT_H
 

@@ -1,4 +1,10 @@
-/* The work of a log that blocks. A job holds all that it needs: while it runs it looks at nothing of the log's but
+/* log/writing/ has the jobs that change the disk: writing and syncing (job.c, job_run.c, cell_job.c), dropping the
+ * log's beginning (trim.c, base.c), its end (truncate.c) or all of it (install.c), storing the user's state (states.c),
+ * and the reserve for a full disk (reserve.c, reserve_disk.c).
+ *
+ * May use: frame/, segment/ and reading/read.c; and archive/ and repair/, whose jobs it runs.
+ *
+ * The work of a log that blocks. A job holds all that it needs: while it runs it looks at nothing of the log's but
  * what cannot change. */
 #ifndef CLOG_LOG_WRITING_JOB_H
 #define CLOG_LOG_WRITING_JOB_H

@@ -3,6 +3,10 @@
 
 #include "base/error/error.h"
 #include "base/observe/observe.h"
+#include "net/http/admin/admin.h"
+#include "net/http/protocol/protocol.h"
+#include "net/http/readers/readers.h"
+#include "net/http/records/records.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -3,6 +3,8 @@
 
 #include "base/error/error.h"
 #include "net/http/protocol/http_status.h"
+#include "net/http/protocol/protocol.h"
+#include "net/http/records/records.h"
 
 #include <errno.h>
 #include <string.h>

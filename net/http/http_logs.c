@@ -2,7 +2,9 @@
 #include "net/http/private.h"
 
 #include "base/observe/observe.h"
+#include "net/http/admin/admin.h"
 #include "net/http/protocol/http_status.h"
+#include "net/http/protocol/protocol.h"
 #include "service/topic_admin/topic_admin.h"
 
 #include <errno.h>

@@ -3,6 +3,8 @@
  * word says so. */
 #include "net/http/private.h"
 
+#include "net/http/protocol/protocol.h"
+
 #include <errno.h>
 
 /* Whether this member has all records of a range already. */

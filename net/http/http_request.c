@@ -2,7 +2,11 @@
 #include "net/http/private.h"
 
 #include "base/error/error.h"
+#include "net/http/admin/admin.h"
 #include "net/http/protocol/http_status.h"
+#include "net/http/protocol/protocol.h"
+#include "net/http/readers/readers.h"
+#include "net/http/records/records.h"
 
 #include <assert.h>
 #include <errno.h>

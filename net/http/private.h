@@ -1,5 +1,9 @@
 /* http: what the files of the HTTP door share: the door, its connections, their requests.
  *
+ * A request goes from protocol/ through http_head.c (its headers), http_url.c, http_target.c and http_query.c (its row
+ * of routes.def), http_request.c and http_body.c (its right and its body), http_refresh.c and http_logs.c (its log) to
+ * its handler in records/, readers/ or admin/.
+ *
  * A connection has at most one request at a time: what its client sends meanwhile waits. A request whose connection has gone
  * lives until the service has answered it. */
 #ifndef CLOG_NET_HTTP_PRIVATE_H
@@ -200,45 +204,6 @@ struct http_request {
 	struct http_admin *admin; /* what is asked of the cluster; NULL: nothing */
 };
 
-/* ---- http_wire.c ---- */
-
-extern const struct acceptor_protocol http_wire_protocol;
-/* There is more of the answer: it is written when the wire takes it. */
-void http_wire_wake(struct http_connection *connection);
-/* Tells the budget what waits for its client. */
-void http_wire_count(struct http_connection *connection);
-/* Gives bytes to the wire. */
-void http_wire_write(struct http_connection *connection, const void *data, size_t size);
-/* Ends a connection once what was written has gone. */
-void http_wire_leave(struct http_connection *connection);
-/* What the clock does to a connection, which may not be there any more afterwards. */
-void http_wire_look(struct http_connection *connection, uint64_t now_ms);
-
-/* ---- http_websocket.c ---- */
-
-/* Makes what answers a client's key. -EINVAL for what is none. */
-int http_websocket_key(const char *key, char answer[HTTP_WEBSOCKET_SIZE]);
-/* The connection is a WebSocket from here on. */
-void http_websocket_open(struct http_request *request);
-/* Why one is closed (RFC 6455, section 7.4.1). */
-enum http_close {
-	HTTP_CLOSE_GOING_AWAY = 1001,
-	HTTP_CLOSE_PROTOCOL = 1002,
-	HTTP_CLOSE_UNSUPPORTED = 1003,
-	HTTP_CLOSE_TEXT = 1007,
-	HTTP_CLOSE_POLICY = 1008,
-	HTTP_CLOSE_ERROR = 1011,
-	HTTP_CLOSE_REMOVED = 4410, /* private use; after HTTP's 410 */
-};
-/* Takes a frame; how many bytes that were, 0: it is not whole yet. */
-ssize_t http_websocket_take(struct http_request *request, const char *data, size_t size);
-/* Gives the wire a message. */
-void http_websocket_text(struct http_connection *connection, const void *data, size_t size);
-/* Gives it the pong or ping that is due, if it takes more. */
-void http_websocket_turn(struct http_request *request);
-/* Closes it in order, behind what was written: with a code, 0 for none. */
-void http_websocket_close(struct http_request *request, unsigned code);
-
 /* ---- http_head.c ---- */
 
 /* Takes the line and the headers of a request, who asks, and how long the body is; answers where they are refused. */
@@ -282,38 +247,6 @@ const char *http_body_types(const struct http_request *request);
 /* The body without blanks around it. Those at its end are cut off. */
 const char *http_body_word(struct http_request *request);
 
-/* ---- http_answer.c ---- */
-
-/* Answers with a body, which is the answer's from here on and freed; NULL for none, and then size is what it would have. More headers each
- * end with a line end; NULL for none. */
-void http_answer(struct http_request *request, int status, const char *type, const char *headers, char *body,
-                 size_t size);
-/* Says in an event, and in the answer if that is a success, that the input may have been misread. The sentence is
- * printable ASCII. */
-void http_answer_warn(struct http_request *request, const char *sentence);
-/* Answers with a copy of a text. */
-void http_answer_text(struct http_request *request, int status, const char *type, const char *text);
-/* Answers that it did not go well: a negative errno, and a sentence; NULL for the errno's own. */
-void http_answer_error(struct http_request *request, int code, const char *sentence);
-/* The same with another status than the errno's, and more headers. */
-void http_answer_refusal(struct http_request *request, int status, const char *headers, int code, const char *sentence);
-/* The same with advice that fits better than the errno's own. */
-void http_answer_advice(struct http_request *request, int status, const char *headers, int code, const char *sentence,
-                        const char *advice);
-/* Answers where a request's conditions say so, by 304 with more headers or by 412, and gives false then. */
-bool http_answer_condition(struct http_request *request, const struct http_state *state, const char *headers);
-/* Begins an answer of unknown length; more makes the rest. */
-void http_answer_begin(struct http_request *request, int status, const char *type, const char *headers,
-                       void (*more)(struct http_request *request));
-/* Puts a piece of it. -ENOMEM. */
-int http_answer_put(struct http_request *request, const void *data, size_t size);
-/* There is no more of it. */
-void http_answer_finish(struct http_request *request);
-/* The answer cannot be finished: its reader is shown that by the connection's end. */
-void http_answer_break(struct http_request *request);
-/* Whether the header Accept asks for a type. */
-bool http_answer_wanted(const struct http_request *request, const char *type);
-
 /* ---- http_logs.c ---- */
 
 /* Finds the log that the path names and calls http_request_serve, now or later; else answers. */
@@ -323,66 +256,11 @@ bool http_logs_state(struct http_request *request, struct service_log *log);
 /* Answers that the log was created. */
 void http_logs_created(struct http_request *request, uint64_t id);
 
-/* ---- http_consumer.c ---- */
+/* ---- http_refresh.c ---- */
 
-/* A request with a consumer has ended; the consumer may keep its reader for a while. */
-void http_consumer_detach(struct http_request *request);
-/* Ends the waits and leases that are over, and all of them once the door is closing. */
-void http_consumer_look(struct http *http);
-
-/* ---- http_worker.c ---- */
-
-/* A request with a worker has ended; the worker keeps a record that was delivered for its lease. */
-void http_worker_detach(struct http_request *request);
-/* As http_consumer_look. */
-void http_worker_look(struct http *http);
-
-/* ---- http_keys.c ---- */
-
-/* Checks the head of a request about keys, and copies the bytes that its target borrows. Errors have a sentence. */
-int http_keys_take(struct http_request *request, const struct http_lines *lines, struct clog_error *err);
-/* Answers with the outcome of request->read. */
-void http_keys_tell(struct http_request *request);
-
-/* ---- What the routes do ---- */
-
-/* Sets the cursor to the first record of the answer. */
-void http_pieces_start(struct http_request *request, uint64_t offset);
-/* Puts records until enough is ready or one has to be waited for. True when nothing was put, and nothing is waited for. */
-bool http_pieces_fill(struct http_request *request);
-
-/* Carries out request->read in the connection's turn in the budget, and answers. */
-void http_record_read(struct http_request *request);
-/* Answers with one record, as JSON or as its value, and with more headers. Else returns -ENOMEM or -EIO, and has not answered. */
-#define HTTP_RECORD_HEADERS_SIZE 512u /* bytes of those headers at most, their NUL included */
-int http_record_send(struct http_request *request, const struct service_record *record, const void *data,
-                     const char *more_headers);
-/* Answers with the records from the cursor to request->end, and with more headers. */
-void http_range_send(struct http_request *request, const char *more_headers);
 /* Refreshes if the answer depends on where logs end, and calls resume, now or later; or answers. */
 void http_refresh(struct http_request *request, void (*resume)(struct http_request *request));
 /* The header line which says that no leader has confirmed the answer, or "". */
 const char *http_refresh_header(const struct http_request *request);
-/* Sets the target's from by its since, if it has one, and calls resume, now or later; else answers. */
-void http_since_find(struct http_request *request, void (*resume)(struct http_request *request));
-/* Brings the log's readers up to date, checks the request's conditions, and calls its handler; or answers. */
-void http_readers_find(struct http_request *request);
-/* The connection is a WebSocket from here on. */
-void http_tail_upgraded(struct http_request *request);
-/* A tail has been quiet for long: says that it lives. */
-void http_tail_beat(struct http_request *request);
-/* Ends a tail in order, after what was read for it. */
-void http_tail_stop(struct http_request *request);
-/* Takes a sample if one is due. */
-void http_history_look(struct http *http);
-/* Makes room for a command on the request's log. Answers, and gives NULL, without memory. */
-struct http_admin *http_admin_create(struct http_request *request, enum service_command_kind kind);
-/* Gives the command to the cluster; once it is done that is answered by text, which is freed. */
-void http_admin_start(struct http_request *request, char *text);
-void http_admin_destroy(struct http_admin *admin);
-/* Gives the settings whose keys begin so, that are count at most; their count. Answers, and gives -EAGAIN, where they are not
- * known. */
-ssize_t http_admin_settings(struct http_request *request, const char *key, struct service_setting *settings,
-                            size_t capacity);
 
 #endif

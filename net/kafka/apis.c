@@ -3,6 +3,8 @@
  * that no client uses. kafka-python takes ListOffsets 7 or JoinGroup 9 for a sign that all of Kafka 3 is there. */
 #include "net/kafka/groups/coordinator.h"
 
+#include "net/kafka/records/records.h"
+
 const struct api *const apis[] = {
 	&produce_api, &fetch_api, &list_offsets_api, &metadata_api, &apis_versions, &produce_init_api,
 	&login_handshake_api, &login_authenticate_api, &admin_create_topics_api, &admin_delete_topics_api,

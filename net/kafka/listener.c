@@ -1,6 +1,7 @@
 #include "net/kafka/groups/coordinator.h"
 
 #include "base/error/error.h"
+#include "net/kafka/records/records.h"
 
 #include <errno.h>
 #include <stdlib.h>

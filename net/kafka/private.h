@@ -5,13 +5,12 @@
  *   request.c        a request from decoding to answering, and what it may wait for
  *   apis.c           the table of requests, and ApiVersions        lacking.c   refuses those that clog lacks
  *   schema.c         messages as tables        codes.c   error codes
- *   batch.c          record batches            codec.c   their compression
  *   topic.c          topics and partitions as logs
- *   metadata.c, produce.c, fetch.c, list_offsets.c, log_dirs.c    a request each, with its messages
- *   gather.c         the records of a Fetch
- *   rewind.c         lets a forgotten producer go on
- *   coordinator.h    consumer groups
- *   login.c          SASL                      admin*.c  creating, changing and deleting topics (admin.h)
+ *   metadata.c       Metadata and DescribeCluster                  advertise.c the address that clients are sent to
+ *   login.c          SASL
+ *   records/         producing and fetching (records.h)
+ *   groups/          consumer groups (coordinator.h)
+ *   admin/           creating, changing and deleting topics (admin.h)
  *
  * A connection works on one request at a time, as a Kafka broker does. Only Produce requests overlap, and they are
  * answered in order. A request always runs to its answer, even if its client has gone: so its connection outlives
@@ -236,8 +235,7 @@ void request_confirm(struct request *request, request_cb then);
 extern const struct api *const apis[];
 /* Also finds those of lacking.c. NULL if there is none. */
 const struct api *apis_find(int16_t key);
-extern const struct api apis_versions, metadata_api, metadata_cluster_api, produce_api, produce_init_api, fetch_api,
-	list_offsets_api, log_dirs_api;
+extern const struct api apis_versions, metadata_api, metadata_cluster_api, log_dirs_api;
 
 /* What the caller may do, as the bits of Kafka's operations; or the value for a client that has not asked. The name is
  * a topic's, and otherwise NULL. */
@@ -293,11 +291,6 @@ extern const struct api login_handshake_api, login_authenticate_api, admin_creat
 SCHEMA(broker, METADATA_BROKER);
 /* Describes a member; its host lives as long as the request. False if its address is not known, also for member 0. */
 bool metadata_broker(struct request *request, uint64_t member, struct broker *broker);
-
-/* ---- produce.c ---- */
-
-void produce_resume(struct kafka *kafka);
-void produce_finish(struct kafka *kafka);
 
 /* ---- advertise.c ---- */
 

@@ -1,5 +1,7 @@
 #include "net/kafka/private.h"
 
+#include "net/kafka/records/records.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

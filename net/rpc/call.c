@@ -1,6 +1,7 @@
 #include "net/rpc/private.h"
 
 #include "base/chain/chain.h"
+#include "net/rpc/methods/methods.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -5,6 +5,7 @@
 #include "base/chain/chain.h"
 #include "base/error/error.h"
 #include "base/observe/observe.h"
+#include "net/rpc/methods/methods.h"
 
 #include <stdlib.h>
 #include <string.h>

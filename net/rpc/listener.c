@@ -2,6 +2,7 @@
 
 #include "base/error/error.h"
 #include "base/observe/observe.h"
+#include "net/rpc/methods/methods.h"
 
 #include <errno.h>
 #include <stdlib.h>

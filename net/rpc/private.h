@@ -1,7 +1,7 @@
 /* private: what the files of rpc/ share.
  *
  * How a call goes: net/acceptor takes connections, connection.c moves their bytes, http2.c has what nghttp2 makes of
- * them, call.c has one request from its headers to its trailers, and the file of its method answers it.
+ * them, call.c has one request from its headers to its trailers, and its file in methods/ answers it.
  *
  * A stream may end at any time, while the service still owes an answer: the call lives until both are over. */
 #ifndef CLOG_NET_RPC_PRIVATE_H
@@ -338,47 +338,5 @@ bool lookup_current(struct call *call, const char *name);
 bool lookup_synced(struct call *call);
 /* Gives the reader of call->log with the id or, for id 0, with the name. False as for lookup_log. */
 bool lookup_reader(struct call *call, const char *name, uint32_t id, struct service_reader *reader);
-
-/* ---- methods.c and the files of the methods ---- */
-
-/* NULL: there is none. */
-const struct method *method_find(const char *path);
-
-extern const struct method produce_one, produce_to, produce_attributed, produce_by_key, produce_stream;
-/* Tries again what waits for room. */
-void produce_tick(struct rpc *rpc, uint64_t now_ms);
-extern const struct method consume_one, consume_stream;
-extern const struct method servers_list;
-extern const struct method read_one, read_from, read_compacted;
-extern const struct method keys_get, keys_list, key_change_put, key_change_delete, key_change_rename;
-/* Replies with the records of a read of SERVICE_RANGE. A client that knows no attributes gets no record that has any. */
-void range_reply(struct call *call, const struct service_read *read, bool attributes);
-extern const struct method watch_state;
-/* Tells those who watch of what has changed and nobody calls for. */
-void watch_tick(struct rpc *rpc);
-/* The same without looking at the members and the table of logs. table_only: just those who watch all logs. */
-void watch_tell(struct rpc *rpc, bool table_only);
-extern const struct method command_any, command_on, command_session, command_create, command_remove, command_find;
-extern const struct method command_parts, command_readers, command_create_reader, command_remove_reader,
-	command_move_reader, command_keep_reader, command_flag, command_delivery, command_holders, command_raise,
-	command_compression,
-	command_failing, command_skip, command_redrive;
-extern const struct method command_change_delivery, command_change_retention, command_compact;
-extern const struct method hold_reader, subscribe_reader;
-/* Answers the HoldReader calls that have waited long enough, and drops the holds that were not renewed; at UINT64_MAX all. */
-void hold_tick(struct rpc *rpc, uint64_t now_ms);
-/* The connection ends. */
-void hold_forget(const struct connection *connection);
-/* Ends the ConsumeReader calls whose clients do not answer pings. */
-void subscribe_tick(struct rpc *rpc, uint64_t now_ms);
-extern const struct method work_queue;
-/* The same for Work. */
-void work_tick(struct rpc *rpc, uint64_t now_ms);
-extern const struct method list_logs, topics_method;
-extern const struct method settings_list;
-extern const struct method reflect, reflect_alpha;
-extern const struct method health_check, health_watch;
-/* Tells those who watch of changes. */
-void health_tick(struct rpc *rpc);
 
 #endif

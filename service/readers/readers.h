@@ -1,4 +1,9 @@
-/* Readers that remember their place: the second part of the interface, after service.h.
+/* service/readers/ has what consumers use: readers and holds (here), work queues (queue.h) with their settings
+ * (delivery.h), answers (words.h) and dead letters (letters.h), groups' members (rosters.h), and figures (activity.h).
+ *
+ * May use: text/amount.c and text/printable.c, to read a worker's answer.
+ *
+ * Readers that remember their place: the second part of the interface, after service.h.
  *
  * A reader belongs to a log, and has a name and a replicated *place*: the offset of the first record that is not
  * handled yet. Commands create, move and remove it. One process at a time *holds* it, in the whole cluster: that one
@@ -185,14 +190,5 @@ enum service_right service_commit_right(struct service *service, const char *nam
 /* Sets the coordinator's function that says whether the group with a reader's name has members; NULL: no group has. It
  * must not call the service. */
 void service_coordinate(struct service *service, bool (*has_members)(void *arg, const char *name), void *arg);
-
-/* ---- Times ---- */
-
-#define SERVICE_WHEN_SIZE_MAX 64u /* bytes */
-/* Reads a point in time, for SERVICE_SEEK: an age ("1h", "-1h", "2 days ago", "now"), ISO 8601 ("2026-12-18",
- * "20261218", "2026-12-18 09:00:30.5+01:00"; UTC without a zone), a day and a time on this process's clock
- * ("yesterday", "09:00"), the output of date(1), or seconds since 1970 ("1797584400", "@1797584400.5"; with 13, 16 or
- * 19 digits ms, us or ns). Times before 1970 give 0. -EINVAL with a sentence. */
-int service_parse_when(const char *text, size_t size, uint64_t now_ns, uint64_t *time_ns, struct clog_error *err);
 
 #endif

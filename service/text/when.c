@@ -1,5 +1,5 @@
 /* when: points in time as people type them. */
-#include "service/readers/readers.h"
+#include "service/service.h"
 
 #include "base/error/error.h"
 

@@ -1,4 +1,9 @@
-/* Topics: the rule that makes one thing of several logs. This continues readers.h.
+/* service/topics/ has the parts of Kafka's model that all interfaces share: topics and groups (here), the settings that
+ * Kafka's clients store (configs.h), and warnings about brokers (brokers.c).
+ *
+ * May use: readers/.
+ *
+ * Topics: the rule that makes one thing of several logs. This continues readers.h.
  *
  * The *partitions* of the topic NAME are the logs NAME, NAME@1, NAME@2 and so on, up to the first gap. A plain log is a
  * topic with one partition. A log NAME@N beyond a gap is *detached*: it remains when a single partition is removed, or

@@ -72,6 +72,18 @@ LAYERS = {
     "cmd/consume": {"cmd/tool"},
     "cmd/commands": {"cmd/backup", "cmd/consume", "cmd/tool", "cmd/options", "cmd/lifecycle"},
 }
+# The main headers of sub-folders. Their paragraph "May use:" names the module's other sub-folders, or single files of
+# those, that the folder may include or call. The files at the top of a module may use, and be used by, all of them.
+MAIN_HEADERS = """
+    log/archive/archive.h log/frame/frame.h log/reading/read.h log/segment/segment.h log/writing/job.h
+    service/readers/readers.h service/text/text.h service/topics/topics.h
+    net/http/admin/admin.h net/http/protocol/protocol.h net/http/readers/readers.h net/http/records/records.h
+    net/kafka/admin/admin.h net/kafka/groups/coordinator.h net/kafka/records/records.h
+    net/rpc/methods/methods.h
+    fs/jobs/job.h
+""".split()
+# Other sub-folders of modules need a main header, unless LAYERS or CLUSTER_OWNERS has them.
+UNRESTRICTED = {"log/repair", "fs/files", "fs/inotify", "fs/keys", "fs/mount"}
 # The fields of struct cluster that a subfolder owns. The files at the top of cluster/ own all others.
 CLUSTER_OWNERS = {
     "appends": "cluster/append",
@@ -90,7 +102,7 @@ SECOND_DOORS = {
                    "read refresh times topics/configs topics/topics "
                    "readers/activity readers/delivery readers/letters readers/queue readers/readers readers/rosters "
                    "readers/words text/attribute_text text/key_name text/printable text/reader_text text/retention "
-                   "text/typed",
+                   "text/text text/typed",
     }.items()
     for part in parts.split()
 }
@@ -315,6 +327,51 @@ def folders(paths):
     for folder, count in collections.Counter(os.path.dirname(path) for path in paths if path.endswith(".c")).items():
         if count > FOLDER_SOURCES_MAX:
             yield f"{folder}/ has {count} C sources; {FOLDER_SOURCES_MAX} are the most"
+
+
+def _uses(source, homes):
+    """Yields (line, path) for what a file includes, and for the files that define the functions that it names."""
+    yield from ((line, target) for line, target in source.includes if target)
+    own = {function.name() for function in source.functions}
+    for match in re.finditer(r"(?<![\w.])(?<!->)(?<!struct )(?<!enum )\w+", source.code):
+        if match.group() in homes and match.group() not in own:
+            yield source.line(match.start()), homes[match.group()]
+
+
+def _sub_folder(header, sources):
+    """Yields the breaches of one main header's paragraph. sources are those of its module."""
+    folder, module = os.path.dirname(header.path), folder_of(room_of(header.path))
+    paragraph = re.search(r"\* May use: (.*?)(?:\n \*\n|\*/)", header.text, re.S)
+    if not paragraph:
+        yield f'{header.path}:1: the main header of a folder needs a paragraph "May use: ..."'
+        return
+    allowed = {f"{module}/{name}" for name in re.findall(r"\w+/\w*", paragraph[1])}  # a file stands for .c and .h
+    unused = set(allowed)
+    homes = {function.name(): source.path for source in sources for function in source.functions
+             if source.path.endswith(".h") or not function.text.startswith("static")}
+    for source in (source for source in sources if os.path.dirname(source.path) == folder):
+        for line, target in _uses(source, homes):
+            if room_of(target) != room_of(source.path) or os.path.dirname(target) in (folder, module):
+                continue
+            names = {os.path.dirname(target) + "/", os.path.splitext(target)[0]}
+            unused -= names
+            if allowed.isdisjoint(names):
+                yield f"{source.path}:{line}: {folder}/ may not use {target}: see {header.path}"
+    for name in sorted(unused):
+        yield f"{header.path}:{header.line(paragraph.start())}: {folder}/ does not use {name}"
+
+
+def sub_folders(sources):
+    """Yields a line for each breach. sources has all C files by their paths."""
+    headers = {os.path.dirname(path): path for path in MAIN_HEADERS}
+    exempt = {*map(folder_of, ROOMS), *LAYERS, *CLUSTER_OWNERS.values(), *UNRESTRICTED}
+    for folder in sorted({os.path.dirname(path) for path in sources} - exempt):
+        room = room_of(folder + "/")
+        if headers.get(folder) in sources:
+            module = [source for path, source in sources.items() if room_of(path) == room]
+            yield from _sub_folder(sources[headers[folder]], module)
+        elif ROOMS.get(room) is not None:
+            yield f"{folder}/ needs a main header that MAIN_HEADERS in tests/style/rules.py lists"
 
 
 # ---- every file ----

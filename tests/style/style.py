@@ -29,13 +29,13 @@ def tracked(root):
     return sorted(path for path in paths if os.path.isfile(os.path.join(root, path)))
 
 
-def check_file(path, data):
-    """Yields (line, sentence) for a file, given its path from the root and its bytes."""
+def check_file(path, data, sources):
+    """Yields (line, sentence) for a file, given its path from the root and its bytes. Adds C to sources."""
     yield from rules.file_name(path)
     yield from rules.hosts_and_paths(data)
     text = data.decode("utf-8", "replace")
     if path.endswith((".c", ".h")):
-        source = Source(path, text)
+        source = sources[path] = Source(path, text)
         for rule in rules.C_RULES:
             yield from rule(source)
     elif rules.room_of(path) == "tests":
@@ -48,11 +48,12 @@ def check_file(path, data):
 
 def check_tree(root):
     """Returns the breaches in the tree as lines of text, and the number of files that were looked at."""
-    found, paths = [], tracked(root)
+    found, sources, paths = [], {}, tracked(root)
     for path in paths:
         with open(os.path.join(root, path), "rb") as file:
-            found += [f"{path}:{line}: {sentence}" for line, sentence in sorted(check_file(path, file.read()))]
-    return found + list(rules.folders(paths)), len(paths)
+            breaches = sorted(check_file(path, file.read(), sources))
+        found += [f"{path}:{line}: {sentence}" for line, sentence in breaches]
+    return found + list(rules.folders(paths)) + list(rules.sub_folders(sources)), len(paths)
 
 
 def main():

@@ -333,6 +333,27 @@ class Rules(unittest.TestCase):
             self.assert_fine("dev/run", f"#!/bin/bash\n{code}\n")
         self.assert_fine("tests/system/a.sh", "# sleep 1\necho no_sleep asleep sleepless\n")
 
+    def test_a_sub_folder_uses_only_what_its_main_header_says(self):
+        def found(says, code):
+            main = f"/* Frames.\n *\n * {says} */\n" + header("log/frame/frame.h", "")
+            return self.breaches({"log/frame/frame.h": main, "log/frame/a.c": code, "log/log.c": function(4, "log_open"),
+                                  "log/repair/mend.c": function(4, "mend_all")})
+
+        refused = ["log/frame/a.c:1: log/frame/ may not use log/repair/mend.c: see log/frame/frame.h"]
+        self.assertEqual(found("May use: nothing.", "int a = log_open(b.mend_all); /* mend_all() */\n"), [])
+        self.assertEqual(found("May use: nothing.", "int a = mend_all(1);\n"), refused)
+        self.assertEqual(found("May use: nothing.\n *\n * repair/ calls it.", "void *a = mend_all;\n"), refused)
+        self.assertEqual(found("May use: repair/.", "int a = mend_all(1);\n"), [])
+        self.assertEqual(found("May use: repair/mend.c.", '#include "log/repair/mend.h"\n'), [])
+        self.assertEqual(found("May use: repair/mend.c.", '#include "log/repair/scrub.h"\n'),
+                         [refused[0].replace("mend.c", "scrub.h"),
+                          "log/frame/frame.h:3: log/frame/ does not use log/repair/mend"])
+        self.assertIn("needs a paragraph", found("", "")[0])
+
+    def test_a_new_sub_folder_needs_a_main_header(self):
+        for path in ("log/new/a.c", "log/frame/a.c"):
+            self.assertIn("needs a main header", self.breaches({path: "int a;\n"})[0])
+
     def test_hosts_and_paths(self):
         host, path = "deb.debian" ".org", "/wo" "rk/main"
         self.assert_breach("dev/deps", f"#!/bin/sh\necho http://{host}/debian\n", 2, host)

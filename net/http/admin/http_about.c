@@ -2,6 +2,7 @@
 #include "net/http/private.h"
 
 #include "base/observe/observe.h"
+#include "net/http/protocol/protocol.h"
 #include "service/text/attribute_text.h"
 
 #include <errno.h>

@@ -1,7 +1,8 @@
 /* http_admin: what changes the log for all: trimming, what is retained, the access list. */
-#include "net/http/private.h"
+#include "net/http/admin/admin.h"
 
 #include "base/error/error.h"
+#include "net/http/protocol/protocol.h"
 #include "service/topics/topics.h"
 
 #include <errno.h>

@@ -1,8 +1,9 @@
 /* http_compaction: runs a pass, and waits for it. The request repeats SERVICE_COMPACT_NOW at each sweep, as that
  * command asks, and watches the log, to answer as soon as the pass is over. */
-#include "net/http/private.h"
+#include "net/http/admin/admin.h"
 
 #include "net/http/protocol/http_status.h"
+#include "net/http/protocol/protocol.h"
 
 #include <errno.h>
 #include <inttypes.h>

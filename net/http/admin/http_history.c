@@ -1,6 +1,7 @@
 /* http_history: feeds the member's ring of samples, and serves it as /v1/history. */
-#include "net/http/private.h"
+#include "net/http/admin/admin.h"
 
+#include "net/http/protocol/protocol.h"
 #include "service/topics/topics.h"
 
 #include <errno.h>

@@ -2,6 +2,7 @@
 #include "net/http/private.h"
 
 #include "net/http/dashboard.h"
+#include "net/http/protocol/protocol.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,7 +1,8 @@
 /* http_tokens: what tokens there are; making one, whose text is told once; taking one away. */
-#include "net/http/private.h"
+#include "net/http/admin/admin.h"
 
 #include "base/error/error.h"
+#include "net/http/protocol/protocol.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -2,6 +2,7 @@
 #include "net/http/private.h"
 
 #include "net/http/protocol/http_status.h"
+#include "net/http/protocol/protocol.h"
 #include "service/topic_admin/topic_admin.h"
 
 #include <errno.h>

@@ -1,5 +1,5 @@
 /* http_answer: answers, made ready for the wire. */
-#include "net/http/private.h"
+#include "net/http/protocol/protocol.h"
 
 #include "base/observe/observe.h"
 #include "net/http/protocol/http_status.h"

@@ -1,5 +1,7 @@
 /* http_websocket: the frames of a WebSocket (RFC 6455) that a tail needs: it speaks, and its client listens. */
-#include "net/http/private.h"
+#include "net/http/protocol/protocol.h"
+
+#include "net/http/records/records.h"
 
 #include <errno.h>
 #include <stdio.h>

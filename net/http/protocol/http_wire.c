@@ -1,10 +1,11 @@
 /* http_wire: the connections: their bytes, from a channel to requests, and of answers back. A connection is destroyed by the
  * callbacks of its channel and by the timer, never in the midst of a request. */
-#include "net/http/private.h"
+#include "net/http/protocol/protocol.h"
 
 #include "base/chain/chain.h"
 #include "base/error/error.h"
 #include "base/observe/observe.h"
+#include "net/http/records/records.h"
 
 #include <assert.h>
 #include <errno.h>

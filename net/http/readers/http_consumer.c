@@ -3,9 +3,11 @@
  * Each answer has a receipt, and only a request that brings it back acknowledges: a lost answer is simply given again.
  * The receipt is all of a consumer's state, so its requests may go to any member. The member that answered last keeps
  * holding the reader while the client handles the records. */
-#include "net/http/private.h"
+#include "net/http/readers/readers.h"
 
 #include "base/chain/chain.h"
+#include "net/http/protocol/protocol.h"
+#include "net/http/records/records.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -1,8 +1,11 @@
 /* http_readers: lists, creates, changes and removes a log's named readers; and the flags of both. */
-#include "net/http/private.h"
+#include "net/http/readers/readers.h"
 
 #include "base/error/error.h"
+#include "net/http/admin/admin.h"
 #include "net/http/protocol/http_status.h"
+#include "net/http/protocol/protocol.h"
+#include "net/http/records/records.h"
 #include "service/text/reader_text.h"
 #include "service/text/typed.h"
 

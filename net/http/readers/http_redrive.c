@@ -3,6 +3,7 @@
 
 #include "base/error/error.h"
 #include "net/http/protocol/http_status.h"
+#include "net/http/protocol/protocol.h"
 
 #include <errno.h>
 

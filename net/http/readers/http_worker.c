@@ -2,10 +2,12 @@
  *
  * The receipt names the take, so a worker's requests may go to any member: each resumes the take, and the leader ends
  * it where it was before. Between requests the member that answered last keeps the record, until the lease ends. */
-#include "net/http/private.h"
+#include "net/http/readers/readers.h"
 
 #include "base/chain/chain.h"
 #include "base/error/error.h"
+#include "net/http/protocol/protocol.h"
+#include "net/http/records/records.h"
 #include "service/readers/queue.h"
 
 #include <errno.h>

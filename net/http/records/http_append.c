@@ -4,6 +4,7 @@
 #include "base/error/error.h"
 #include "net/http/protocol/http_gzip.h"
 #include "net/http/protocol/http_status.h"
+#include "net/http/protocol/protocol.h"
 #include "net/http/records/http_lines.h"
 
 #include <errno.h>

@@ -4,11 +4,12 @@
  * the key up, judges what it finds, and asks the service for a change of exactly that version. If another writer came
  * between, it begins again. The first lookup does not ask the leader, which checks every success; a refusal always
  * rests on a fresh one. */
-#include "net/http/private.h"
+#include "net/http/records/records.h"
 
 #include "base/error/error.h"
 #include "net/http/protocol/http_gzip.h"
 #include "net/http/protocol/http_status.h"
+#include "net/http/protocol/protocol.h"
 #include "service/keys.h"
 #include "service/text/attribute_text.h"
 

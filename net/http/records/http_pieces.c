@@ -1,5 +1,7 @@
 /* http_pieces: records one after the other, as an answer in pieces: a range, or a tail. */
-#include "net/http/private.h"
+#include "net/http/records/records.h"
+
+#include "net/http/protocol/protocol.h"
 
 #include <assert.h>
 

@@ -1,5 +1,7 @@
 /* http_range: GET /v1/records: records one after the other, each a line of JSON, or their bytes joined. */
-#include "net/http/private.h"
+#include "net/http/records/records.h"
+
+#include "net/http/protocol/protocol.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -1,7 +1,8 @@
 /* http_record: one record, by GET /v1/records/N, and by the book's GET /. */
-#include "net/http/private.h"
+#include "net/http/records/records.h"
 
 #include "base/error/error.h"
+#include "net/http/protocol/protocol.h"
 
 #include <errno.h>
 #include <inttypes.h>

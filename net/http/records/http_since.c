@@ -1,5 +1,7 @@
 /* http_since: turns ?since=WHEN into ?from=N. */
-#include "net/http/private.h"
+#include "net/http/records/records.h"
+
+#include "net/http/protocol/protocol.h"
 
 #include <errno.h>
 

@@ -1,7 +1,9 @@
 /* http_tail: GET /v1/tail: what is appended, as it comes, by server-sent events or a WebSocket.
  *
  * It goes at its client's pace: records are read when the ones before them have been given to the wire. */
-#include "net/http/private.h"
+#include "net/http/records/records.h"
+
+#include "net/http/protocol/protocol.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -7,7 +7,10 @@
  *   admin_configs.c  changing a topic's settings: AlterConfigs, IncrementalAlterConfigs
  *   admin_describe.c showing them: DescribeConfigs
  *   admin_settings.c reading them from a request, and storing them
- *   admin_cleanup.c  those settings as a log's flags and retention */
+ *   admin_cleanup.c  those settings as a log's flags and retention
+ *   log_dirs.c       DescribeLogDirs
+ *
+ * May use: groups/group.h, for the limits that it shows as a broker's settings. */
 #ifndef CLOG_NET_KAFKA_ADMIN_ADMIN_H
 #define CLOG_NET_KAFKA_ADMIN_ADMIN_H
 

@@ -7,7 +7,9 @@
  *   coordinator_rejoin.c  what "latest" means to a member that joins again because the coordinator has changed
  *   offsets.c        OffsetCommit, OffsetDelete: offsets are named readers (service/readers/readers.h)
  *   offsets_fetch.c  OffsetFetch
- *   group_admin.c    ListGroups, DescribeGroups, DeleteGroups */
+ *   group_admin.c    ListGroups, DescribeGroups, DeleteGroups
+ *
+ * May use: no other sub-folder. */
 #ifndef CLOG_NET_KAFKA_GROUPS_COORDINATOR_H
 #define CLOG_NET_KAFKA_GROUPS_COORDINATOR_H
 

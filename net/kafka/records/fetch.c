@@ -1,6 +1,6 @@
 /* Fetch: gathers records from the partitions, and waits for more if they are too few. There are no fetch sessions, so
  * every request names all its partitions. */
-#include "net/kafka/private.h"
+#include "net/kafka/records/records.h"
 
 #include "net/kafka/records/gather.h"
 

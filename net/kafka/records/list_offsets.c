@@ -4,6 +4,7 @@
  * in no order: a *scan* reads the records that the index (service/times.h) does not rule out. */
 #include "net/kafka/groups/coordinator.h"
 
+#include "net/kafka/records/records.h"
 #include "service/cursor.h"
 
 #include <sys/param.h>

@@ -1,5 +1,5 @@
 /* Produce: each partition's batch becomes one append. And InitProducerId. */
-#include "net/kafka/private.h"
+#include "net/kafka/records/records.h"
 
 #include <errno.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 #include "net/rpc/methods/change.h"
 
-#include "net/rpc/private.h"
+#include "net/rpc/methods/methods.h"
 
 #include <errno.h>
 

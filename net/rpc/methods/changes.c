@@ -1,5 +1,7 @@
 #include "net/rpc/methods/changes.h"
 
+#include "net/rpc/methods/methods.h"
+
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /* command: the methods of clog.v1.Clog that are service_command. */
-#include "net/rpc/private.h"
+#include "net/rpc/methods/methods.h"
 
 #include "base/error/error.h"
 #include "net/rpc/methods/change.h"

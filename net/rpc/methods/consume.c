@@ -2,6 +2,7 @@
 #include "net/rpc/methods/consume.h"
 
 #include "base/error/error.h"
+#include "net/rpc/methods/methods.h"
 #include "net/rpc/methods/record.h"
 
 #include <errno.h>

@@ -1,5 +1,5 @@
 /* health: grpc.health.v1. The member serves while it knows of a leader and its log has not failed. */
-#include "net/rpc/private.h"
+#include "net/rpc/methods/methods.h"
 
 #include "proto/health.pb-c.h"
 

@@ -1,6 +1,6 @@
 /* hold: HoldReader of clog.v1.Clog, which is service_hold. A hold outlives the short calls that renew it, so a client
  * can have more holds than a connection has streams. */
-#include "net/rpc/private.h"
+#include "net/rpc/methods/methods.h"
 
 #include "base/chain/chain.h"
 #include "proto/clog.pb-c.h"

@@ -1,5 +1,5 @@
 /* key_change: PutKey, DeleteKey and RenameKey, which are service_key_change. */
-#include "net/rpc/private.h"
+#include "net/rpc/methods/methods.h"
 
 #include "base/observe/observe.h"
 #include "net/rpc/methods/record.h"

@@ -1,7 +1,7 @@
 /* list: ListLogs of clog.v1.Clog. */
 #include "net/rpc/methods/list.h"
 
-#include "net/rpc/private.h"
+#include "net/rpc/methods/methods.h"
 #include "service/readers/queue.h"
 
 #include <errno.h>

@@ -1,4 +1,4 @@
-#include "net/rpc/private.h"
+#include "net/rpc/methods/methods.h"
 
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* produce: Produce and ProduceStream. The records that have come are appended as one batch; while it is on its way to disk
  * the next ones gather. They are acknowledged in their order. */
-#include "net/rpc/private.h"
+#include "net/rpc/methods/methods.h"
 
 #include "base/observe/observe.h"
 #include "net/rpc/methods/batch.h"

@@ -1,6 +1,6 @@
 /* range: the answer to Read with many records, by their entries. It is encoded here, straight into the call's output:
  * protobuf-c would need arrays that describe every record, and would go through them twice. */
-#include "net/rpc/private.h"
+#include "net/rpc/methods/methods.h"
 
 #include "service/readers/letters.h"
 

@@ -1,6 +1,7 @@
 /* read: Read of clog.v1.Clog, which is service_read. */
 #include "net/rpc/methods/read.h"
 
+#include "net/rpc/methods/methods.h"
 #include "net/rpc/methods/record.h"
 #include "proto/clog.pb-c.h"
 

@@ -1,5 +1,5 @@
 /* reflect: grpc.reflection: what is served here, as protoc described it when this was built. */
-#include "net/rpc/private.h"
+#include "net/rpc/methods/methods.h"
 
 #include "proto/reflection.pb-c.h"
 

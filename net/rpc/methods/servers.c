@@ -1,5 +1,5 @@
 /* servers: GetServers. */
-#include "net/rpc/private.h"
+#include "net/rpc/methods/methods.h"
 
 #include "proto/log.pb-c.h"
 

@@ -1,5 +1,5 @@
 /* settings: GetSettings of clog.v1.Clog. */
-#include "net/rpc/private.h"
+#include "net/rpc/methods/methods.h"
 
 #include "proto/clog.pb-c.h"
 

@@ -1,6 +1,7 @@
 /* subscribe: ConsumeReader. The call holds a named reader for one grant, as long as its client answers HTTP/2 pings. */
 #include "net/rpc/methods/consume.h"
 
+#include "net/rpc/methods/methods.h"
 #include "proto/log.pb-c.h"
 
 #include <errno.h>

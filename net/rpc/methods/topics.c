@@ -1,5 +1,5 @@
 /* topics: Topics of clog.v1.Clog. */
-#include "net/rpc/private.h"
+#include "net/rpc/methods/methods.h"
 
 #include "base/channel/framing.h"
 #include "proto/clog.pb-c.h"

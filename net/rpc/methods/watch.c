@@ -1,6 +1,6 @@
 /* watch: Watch of clog.v1.Clog: the state of the log and of the cluster. New records of the watched logs are told at the
  * request's pace, all else with the door's tick; and nothing before the client has taken what it was told last. */
-#include "net/rpc/private.h"
+#include "net/rpc/methods/methods.h"
 
 #include "net/rpc/methods/changes.h"
 #include "proto/clog.pb-c.h"

@@ -3,6 +3,8 @@
  * that another call can go on. If none does, they count as failed only if the client was the cause. */
 #include "net/rpc/methods/work.h"
 
+#include "net/rpc/methods/methods.h"
+
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,0 +1,29 @@
+/* net/http/readers/ has the handlers for named readers: their settings, and the flags of logs and readers
+ * (http_readers.c), holding one (http_consumer.c), work queues (http_worker.c, http_redrive.c), and receipts.
+ *
+ * May use: protocol/ and records/; and admin/admin.h and admin/http_admin.c, to give commands. */
+#ifndef CLOG_NET_HTTP_READERS_READERS_H
+#define CLOG_NET_HTTP_READERS_READERS_H
+
+#include "net/http/private.h"
+
+/* ---- http_readers.c ---- */
+
+/* Brings the log's readers up to date, checks the request's conditions, and calls its handler; or answers. */
+void http_readers_find(struct http_request *request);
+
+/* ---- http_consumer.c ---- */
+
+/* A request with a consumer has ended; the consumer may keep its reader for a while. */
+void http_consumer_detach(struct http_request *request);
+/* Ends the waits and leases that are over, and all of them once the door is closing. */
+void http_consumer_look(struct http *http);
+
+/* ---- http_worker.c ---- */
+
+/* A request with a worker has ended; the worker keeps a record that was delivered for its lease. */
+void http_worker_detach(struct http_request *request);
+/* As http_consumer_look. */
+void http_worker_look(struct http *http);
+
+#endif

@@ -1,0 +1,53 @@
+/* net/rpc/methods/ serves the calls. Each file defines a struct method for one call or a family of them, and methods.c
+ * lists them all. batch.c, change.c, range.c and record.c translate parts of messages.
+ *
+ * May use: no other sub-folder. A method sees its client through struct call. */
+#ifndef CLOG_NET_RPC_METHODS_METHODS_H
+#define CLOG_NET_RPC_METHODS_METHODS_H
+
+#include "net/rpc/private.h"
+
+
+/* NULL: there is none. */
+const struct method *method_find(const char *path);
+
+extern const struct method produce_one, produce_to, produce_attributed, produce_by_key, produce_stream;
+/* Tries again what waits for room. */
+void produce_tick(struct rpc *rpc, uint64_t now_ms);
+extern const struct method consume_one, consume_stream;
+extern const struct method servers_list;
+extern const struct method read_one, read_from, read_compacted;
+extern const struct method keys_get, keys_list, key_change_put, key_change_delete, key_change_rename;
+/* Replies with the records of a read of SERVICE_RANGE. A client that knows no attributes gets no record that has
+ * any. */
+void range_reply(struct call *call, const struct service_read *read, bool attributes);
+extern const struct method watch_state;
+/* Tells those who watch of what has changed and nobody calls for. */
+void watch_tick(struct rpc *rpc);
+/* The same without looking at the members and the table of logs. table_only: just those who watch all logs. */
+void watch_tell(struct rpc *rpc, bool table_only);
+extern const struct method command_any, command_on, command_session, command_create, command_remove, command_find;
+extern const struct method command_parts, command_readers, command_create_reader, command_remove_reader,
+	command_move_reader, command_keep_reader, command_flag, command_delivery, command_holders, command_raise,
+	command_compression,
+	command_failing, command_skip, command_redrive;
+extern const struct method command_change_delivery, command_change_retention, command_compact;
+extern const struct method hold_reader, subscribe_reader;
+/* Answers the HoldReader calls that have waited long enough, and drops the holds that were not renewed; at UINT64_MAX
+ * all. */
+void hold_tick(struct rpc *rpc, uint64_t now_ms);
+/* The connection ends. */
+void hold_forget(const struct connection *connection);
+/* Ends the ConsumeReader calls whose clients do not answer pings. */
+void subscribe_tick(struct rpc *rpc, uint64_t now_ms);
+extern const struct method work_queue;
+/* The same for Work. */
+void work_tick(struct rpc *rpc, uint64_t now_ms);
+extern const struct method list_logs, topics_method;
+extern const struct method settings_list;
+extern const struct method reflect, reflect_alpha;
+extern const struct method health_check, health_watch;
+/* Tells those who watch of changes. */
+void health_tick(struct rpc *rpc);
+
+#endif
