@@ -1,5 +1,5 @@
-/* topic_admin: shows and changes topics and groups as units (service/topics/topics.h), for HTTP and gRPC. It judges the caller
- * itself. Answers are the JSON documents of docs/openapi.yaml. All calls are made on a member's loop.
+/* topic_admin: shows and changes topics and groups as units (service/topics/topics.h), for HTTP and gRPC. It judges
+ * the caller itself. Answers are the JSON documents of docs/openapi.yaml. All calls are made on a member's loop.
  *
  *   check.c     names and rights, which all requests share
  *   listing.c   sums logs up into topics, and readers and rosters into groups

@@ -227,12 +227,13 @@ void http_readers_set_delivery(struct http_request *request)
 
 static void serve(struct http_request *request)
 {
+	struct service *service = request->http->service;
 	const struct http_target *const target = &request->target;
 	struct http_admin *admin = request->admin;
 	if (!http_logs_state(request, &admin->log))
 		return;
 	const bool exists = target->route->scope != HTTP_SCOPE_READER ||
-	                    service_reader_find(request->http->service, request->log, target->name, &admin->reader) == 0;
+	                    service_reader_find(service, request->log, target->name, &admin->reader) == 0;
 	if (!exists && !target->route->creates) {
 		http_answer_advice(request, 404, NULL, -ENOENT, "the log has no such reader",
 		                   "PUT /v1/logs/LOG/readers/NAME creates one");
