@@ -163,8 +163,7 @@ static void follow_command(struct cluster *cluster, const struct control *contro
 	dispatch_follow(cluster,
 	                control->type == CONTROL_PLACES ? readers_place_of(control, 0).reader : control->reader);
 	skipped_follow(cluster);
-	if (control->type >= CONTROL_CREATE_READER && control->type != CONTROL_PASS &&
-	    control->type != CONTROL_COMPRESS)
+	if (!control_row(control->type).wakes_log)
 		return;
 	trim_archive(cluster, &cluster->logs.served, control->log);
 	service_mark_log(&cluster->service, control->log);

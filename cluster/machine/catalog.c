@@ -234,19 +234,36 @@ static int apply_runs(struct catalog *table, const struct catalog_change *change
 
 /* ---- Commands ---- */
 
-static bool control_fits(const struct catalog *table, const struct log_header *header, const struct control *control)
+/* The level that a control's arguments need, which may be above that of its row. */
+static uint32_t arguments_level(const struct control *control)
+{
+	switch (control->type) {
+	case CONTROL_CREATE_LOG:
+	case CONTROL_CREATE_READER:
+		return service_name_level(control->key, control->key_size);
+	case CONTROL_RETAIN_LOG:
+		return control->cap != 0 ? SERVICE_CAP_LEVEL : 1;
+	case CONTROL_LOG_FLAG:
+		return catalog_flags_level(1U << control->flag);
+	case CONTROL_READER_FLAG:
+		return readers_flags_level(1U << control->flag);
+	case CONTROL_DELIVERY:
+		return service_delivery_level(&control->delivery);
+	default:
+		return 1;
+	}
+}
+
+static bool own_control_fits(const struct catalog *table, const struct log_header *header,
+                             const struct control *control)
 {
 	const struct catalog_row *row = catalog_shown(table, control->log);
-	if ((control->type == CONTROL_CREATE_LOG || control->type == CONTROL_CREATE_READER) &&
-	    !has_level(table, service_name_level(control->key, control->key_size)))
-		return false;
 	switch (control->type) {
 	case CONTROL_LEVEL:
 		return !catalog_active(table) && control->offset <= header->first_offset &&
 		       control->position <= header->stream_size;
 	case CONTROL_CREATE_LOG:
-		return catalog_active(table) && control->log >= table->next_id &&
-		       is_free(table, control->log, control->key, control->key_size);
+		return control->log >= table->next_id && is_free(table, control->log, control->key, control->key_size);
 	case CONTROL_REMOVE_LOG:
 		return row != NULL && control->log != SERVICE_DEFAULT_LOG &&
 		       (table->lost || row->log.first_offset == row->log.next_offset);
@@ -254,44 +271,39 @@ static bool control_fits(const struct catalog *table, const struct log_header *h
 		return row != NULL && (table->lost || (control->offset <= row->log.next_offset &&
 		                                       control->position <= row->log.stream_end));
 	case CONTROL_RETAIN_LOG:
-		return row != NULL && (control->cap == 0 || has_level(table, SERVICE_CAP_LEVEL));
 	case CONTROL_LOG_FLAG:
-		return row != NULL && has_level(table, catalog_flags_level(1U << control->flag));
+		return row != NULL;
 	case CONTROL_CONFIGS:
-		return row != NULL && has_level(table, SERVICE_CONFIGS_LEVEL) && control->kept == 0 &&
-		       configs_fit(table, row, control->value_size);
-	case CONTROL_COMPANION:
-	case CONTROL_PASS:
-		return has_level(table, SERVICE_KEYS_LEVEL) && kept_fits(table, control);
-	case CONTROL_TRIM:
-	case CONTROL_RETAIN:
-		return !catalog_active(table);
+		return row != NULL && control->kept == 0 && configs_fit(table, row, control->value_size);
 	case CONTROL_RAISE:
-		return catalog_active(table) && control->level > table->level && control->level <= CATALOG_LEVEL_MAX;
+		return control->level > table->level && control->level <= CATALOG_LEVEL_MAX;
 	case CONTROL_COMPRESS:
-		return has_level(table, SERVICE_COMPRESSION_LEVEL);
-	case CONTROL_READER_FLAG:
-		return has_level(table, readers_flags_level(1U << control->flag)) && readers_fits(table, control);
-	case CONTROL_OUTCOMES:
-	case CONTROL_SKIP:
-		return has_level(table, SERVICE_JOBS_LEVEL) && readers_fits(table, control);
-	case CONTROL_DELIVERY:
-		return has_level(table, MAX(service_delivery_level(&control->delivery), SERVICE_QUEUE_LEVEL)) &&
-		       readers_fits(table, control);
-	case CONTROL_MARKS:
-	case CONTROL_COMMITS:
-		return has_level(table, SERVICE_QUEUE_LEVEL) && readers_fits(table, control);
-	case CONTROL_PRODUCER:
-		return true; /* the machine checks it */
-	case CONTROL_HOLDERS:
-	case CONTROL_FAILING:
-	case CONTROL_CREWS:
-	case CONTROL_REDRIVE:
-	case CONTROL_COMPACT:
-		return false;
+		return true;
 	default:
-		return control->type < CONTROL_CREATE_READER || (catalog_active(table) && readers_fits(table, control));
+		return false;
 	}
+}
+
+static bool control_fits(const struct catalog *table, const struct log_header *header, const struct control *control)
+{
+	const struct control_row row = control_row(control->type);
+	/* The machine checks the levels of its own controls. */
+	const bool exempt = row.owner == CONTROL_OF_MACHINE || control->type == CONTROL_LEVEL;
+	if (!row.stored || !(exempt || has_level(table, row.level)) || !has_level(table, arguments_level(control)))
+		return false;
+	switch (row.owner) {
+	case CONTROL_OF_MACHINE:
+		return !catalog_active(table) || (control->type != CONTROL_TRIM && control->type != CONTROL_RETAIN);
+	case CONTROL_OF_CATALOG:
+		return own_control_fits(table, header, control);
+	case CONTROL_OF_READERS:
+		return readers_fits(table, control);
+	case CONTROL_OF_COMMITS:
+		return control->type == CONTROL_COMMITS && commits_fit(table, control);
+	case CONTROL_OF_KEPT:
+		return kept_fits(table, control);
+	}
+	return false;
 }
 
 /* The default log has all records so far. */
@@ -322,6 +334,16 @@ void catalog_raise(struct catalog *table, uint32_t level)
 	}
 }
 
+static void set_retention(struct catalog *table, struct catalog_row *row, const struct control *control)
+{
+	table->retained -= is_retained(row);
+	row->log.retain_bytes = control->retain_bytes;
+	row->log.retain_ns = control->retain_ns;
+	row->log.cap = service_cap_after(control->cap, row->log.cap);
+	row->look_ms = row->sized_end = 0;
+	table->retained += is_retained(row);
+}
+
 static int apply_control(struct catalog *table, const struct log_header *header, const struct control *control)
 {
 	struct catalog_row *row = catalog_row(table, control->log),
@@ -332,26 +354,36 @@ static int apply_control(struct catalog *table, const struct log_header *header,
 		memcpy(fresh.log.name, control->key, control->key_size);
 		return catalog_add(table, &fresh);
 	}
-	if (row == NULL)
+	if (row == NULL) /* a control of the whole cluster names the default log */
 		return -EBADMSG;
-	if (control->type == CONTROL_REMOVE_LOG) {
+	switch (control->type) {
+	case CONTROL_RAISE:
+		catalog_raise(table, control->level);
+		return 0;
+	case CONTROL_COMPRESS:
+		table->compresses = control->on;
+		return 0;
+	case CONTROL_REMOVE_LOG:
 		if (row->companion != 0)
 			remove_row(table, kept_companion(table, row));
 		remove_row(table, row);
-	} else if (control->type == CONTROL_TRIM_LOG) {
+		return 0;
+	case CONTROL_TRIM_LOG:
 		catalog_take_trim(table, row, control);
 		kept_trim(table, row, control->offset);
-	} else if (control->type == CONTROL_LOG_FLAG) {
+		return 0;
+	case CONTROL_LOG_FLAG:
 		service_log_set_flags(&row->log, 1u << control->flag, control->on ? ~0u : 0);
-	} else {
-		table->retained -= is_retained(row);
-		row->log.retain_bytes = control->retain_bytes;
-		row->log.retain_ns = control->retain_ns;
-		row->log.cap = service_cap_after(control->cap, row->log.cap);
-		row->look_ms = row->sized_end = 0;
-		table->retained += is_retained(row);
+		return 0;
+	case CONTROL_RETAIN_LOG:
+		set_retention(table, row, control);
+		return 0;
+	case CONTROL_CONFIGS: /* where damage hides the raise, the table's level has no bytes for them */
+		return configs_set(table, row, control->value,
+		                   table->level >= SERVICE_CONFIGS_LEVEL ? control->value_size : 0);
+	default:
+		return -EBADMSG;
 	}
-	return 0;
 }
 
 /* ---- Entries ---- */
@@ -399,26 +431,23 @@ int catalog_apply(struct catalog *table, const struct catalog_change *change)
 	if (change->header.type == LOG_RECORDS)
 		return apply_runs(table, change);
 	control_decode(change->data, change->size, &control);
-	if (control.type == CONTROL_PRODUCER)
+	switch (control_row(control.type).owner) {
+	case CONTROL_OF_MACHINE:
 		return 0;
-	/* Where damage hides the raise, the table's level has no bytes for them. */
-	if (control.type == CONTROL_CONFIGS)
-		return configs_set(table, catalog_known(table, control.log), control.value,
-		                   table->level >= SERVICE_CONFIGS_LEVEL ? control.value_size : 0);
-	if (control.type == CONTROL_RAISE)
-		catalog_raise(table, control.level);
-	else if (control.type == CONTROL_COMPRESS)
-		table->compresses = control.on;
-	else if (control.type == CONTROL_COMMITS)
-		return commits_apply(table, &control, change->header.entry);
-	else if (control.type == CONTROL_COMPANION || control.type == CONTROL_PASS)
-		rc = kept_apply(table, &control);
-	else if (control.type >= CONTROL_CREATE_READER)
+	case CONTROL_OF_READERS:
 		return readers_apply(table, &control);
-	else
+	case CONTROL_OF_COMMITS:
+		return commits_apply(table, &control, change->header.entry);
+	case CONTROL_OF_KEPT:
+		rc = kept_apply(table, &control);
+		break;
+	case CONTROL_OF_CATALOG:
 		rc = apply_control(table, &change->header, &control);
-	/* A pass's steps within the companion are no news to those who list logs. */
-	if (rc == 0 && (control.type != CONTROL_PASS || catalog_shown(table, control.log) != NULL))
+		break;
+	}
+	/* Configs, and a pass's steps within the companion, are no news to those who list logs. */
+	if (rc == 0 && control.type != CONTROL_CONFIGS &&
+	    (control.type != CONTROL_PASS || catalog_shown(table, control.log) != NULL))
 		table->changed = change->header.entry;
 	return rc;
 }

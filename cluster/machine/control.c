@@ -4,6 +4,9 @@
  * type does not need is zero. docs/internals/formats.md has the commands for the table of logs. */
 #include "cluster/machine/control.h"
 
+#include "cluster/machine/catalog.h"
+#include "cluster/machine/producers.h"
+#include "service/keys.h"
 #include "service/readers/queue.h"
 #include "service/topics/configs.h"
 
@@ -14,6 +17,19 @@
 
 #define VERSION 1u
 #define CATALOG_VERSION 2u /* of commands for the table of logs */
+
+/* With a switch, two rows with the same number do not compile. */
+struct control_row control_row(enum control_type type)
+{
+	switch (type) {
+#define CONTROL(name, number, owner, level, stored, has_payload, wakes_log)                                            \
+	case CONTROL_##name:                                                                                           \
+		return (struct control_row){CONTROL_OF_##owner, (level), (stored), (has_payload), (wakes_log)};
+#include "cluster/machine/controls.def"
+#undef CONTROL
+	}
+	return (struct control_row){0};
+}
 
 struct row {
 	uint32_t version;
@@ -167,10 +183,7 @@ size_t control_encode(const struct control *control, unsigned char *data)
 		memcpy(data + sizeof row, &rest, rest_size(delivery));
 		return sizeof row + rest_size(delivery);
 	}
-	if (control->type != CONTROL_SETTING && control->type != CONTROL_CREATE_LOG &&
-	    control->type != CONTROL_CREATE_READER && control->type != CONTROL_PLACES &&
-	    control->type != CONTROL_MARKS && control->type != CONTROL_COMMITS && control->type != CONTROL_OUTCOMES &&
-	    control->type != CONTROL_CONFIGS)
+	if (!control_row(control->type).has_payload)
 		return sizeof row;
 	if (control->key_size > 0)
 		memcpy(data + sizeof row, control->key, control->key_size);

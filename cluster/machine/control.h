@@ -1,51 +1,35 @@
-/* Control commands: entries of type LOG_CONTROL that change the machine. docs/internals/formats.md has the bytes. */
+/* Control commands: entries of type LOG_CONTROL that change the machine. controls.def has a row for each, and
+ * docs/internals/formats.md the bytes. */
 #ifndef CLOG_CLUSTER_MACHINE_CONTROL_H
 #define CLOG_CLUSTER_MACHINE_CONTROL_H
 
 #include "service/service.h"
 
 enum control_type {
-	CONTROL_SESSION = 1, /* opens a session, whose id is the entry's number */
-	CONTROL_TRIM = 2,    /* records below the offset go */
-	CONTROL_RETAIN = 3,  /* how much is kept */
-	CONTROL_SETTING = 4, /* another value under a key, or none any more */
-	CONTROL_RECOVER = 5, /* the log belongs to another cluster from here on; only `clog recover` appends it */
-	/* For the table of logs (machine/catalog.h), in frames of version 2. */
-	CONTROL_LEVEL =
-		6, /* there can be many logs from here on; has the default log's beginning, time and retention */
-	CONTROL_CREATE_LOG = 7, /* key is its name */
-	CONTROL_REMOVE_LOG = 8,
-	CONTROL_TRIM_LOG = 9, /* these two take the place of CONTROL_TRIM and CONTROL_RETAIN */
-	CONTROL_RETAIN_LOG = 10,
-	CONTROL_LOG_FLAG = 11,
-	/* For its readers (machine/readers.h). */
-	CONTROL_CREATE_READER = 12, /* key is its name */
-	CONTROL_REMOVE_READER = 13,
-	CONTROL_MOVE_READER = 14,
-	CONTROL_READER_FLAG = 15,
-	CONTROL_PLACES = 16, /* value has rows of CONTROL_PLACE_SIZE bytes */
-	CONTROL_RAISE = 17,  /* the cluster has the level from here on; for all levels above CATALOG_LEVEL */
-	/* For work queues (machine/marks.h). */
-	CONTROL_DELIVERY = 18,
-	CONTROL_MARKS = 19,   /* value has rows of CONTROL_MARK_SIZE bytes */
-	CONTROL_HOLDERS = 20, /* a question to the leader, and never an entry */
-	/* For consumer groups (machine/commits.h). */
-	CONTROL_COMMITS =
-		21, /* key is the name of new readers, or empty; value has rows of CONTROL_COMMIT_SIZE bytes */
-	CONTROL_PRODUCER = 24, /* issues a producer's id (machine/producers.h) */
-	/* For work queues at SERVICE_JOBS_LEVEL. */
-	CONTROL_OUTCOMES = 25, /* as CONTROL_MARKS, with pauses: rows of CONTROL_OUTCOME_SIZE bytes */
-	CONTROL_SKIP = 26,
-	CONTROL_FAILING = 27, /* a question to the leader, and never an entry */
-	CONTROL_REDRIVE = 28, /* a request to the leader, and never an entry; `on`: also unlabelled letters */
-	CONTROL_CREWS = 29,   /* a question about a log (queue/crews.h), and never an entry */
-	/* For compaction (machine/kept.h). */
-	CONTROL_COMPANION = 30, /* gives a log one */
-	CONTROL_PASS = 31,      /* trims a compacted log or its companion, and loses no current value */
-	CONTROL_COMPACT = 32,   /* a request to the leader, and never an entry */
-	CONTROL_COMPRESS = 33,  /* sets the cluster's switch for compression to `on` */
-	CONTROL_CONFIGS = 40,   /* value is the text of a log's configs (machine/configs.h) */
+#define CONTROL(name, number, owner, level, stored, has_payload, wakes_log) CONTROL_##name = (number),
+#include "cluster/machine/controls.def"
+#undef CONTROL
 };
+
+/* The part of the state that a control is about. The file of that name checks and applies its entries. */
+enum control_owner {
+	CONTROL_OF_MACHINE,
+	CONTROL_OF_CATALOG,
+	CONTROL_OF_READERS,
+	CONTROL_OF_COMMITS,
+	CONTROL_OF_KEPT,
+};
+
+struct control_row {
+	enum control_owner owner;
+	uint32_t level;   /* that the cluster needs for its entry; if it is not stored, that the leader must know */
+	bool stored;      /* it becomes an entry; otherwise it is only a message to the leader */
+	bool has_payload; /* key, value and texts follow its numbers */
+	bool wakes_log;   /* after it a member wakes the log's watchers, and looks for space to free */
+};
+
+/* All zeros for a number that is no type. */
+struct control_row control_row(enum control_type type);
 
 struct control {
 	enum control_type type;
@@ -77,9 +61,10 @@ struct control {
 	struct service_delivery delivery;
 };
 
+/* Whether it needs a frame of version 2 or later. */
 static inline bool control_is_extended(const struct control *control)
 {
-	return control->type >= CONTROL_LEVEL;
+	return control_row(control->type).level > 1;
 }
 
 #define CONTROL_PLACE_SIZE 32u

@@ -120,7 +120,7 @@ bool kept_fits(const struct catalog *table, const struct control *control)
 		return !row->is_companion && row->companion == 0 && control->companion >= table->next_id &&
 		       catalog_has_room(table, control->companion);
 	const struct catalog_row *const companion = kept_companion(table, owner_of(table, row));
-	return companion != NULL &&
+	return control->type == CONTROL_PASS && companion != NULL &&
 	       (table->lost || (control->offset <= row->log.next_offset && control->position <= row->log.stream_end &&
 	                        control->turn <= companion->log.next_offset));
 }

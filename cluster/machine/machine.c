@@ -212,9 +212,9 @@ static bool walk_on(struct walk *walk, const struct log_frame *frame)
 }
 
 /* Damage may hide the entry that raised the level. */
-static bool has_producers(const struct machine *machine)
+static bool has_level(const struct machine *machine, uint32_t level)
 {
-	return catalog_level(&machine->logs) >= PRODUCERS_LEVEL || machine->logs.lost;
+	return catalog_level(&machine->logs) >= level || machine->logs.lost;
 }
 
 /* Takes in the rows of sessions, and checks those of producers. Returns how many of these there are, or an error. */
@@ -224,7 +224,7 @@ static int apply_records(struct machine *machine, const struct log_frame *frame,
 	if (header->count > UINT64_MAX - header->first_offset)
 		return -EBADMSG;
 	for (struct walk walk = {0}; walk_on(&walk, frame); produced += walk.produced) {
-		if (walk.produced ? !walk.aligned || !has_producers(machine)
+		if (walk.produced ? !walk.aligned || !has_level(machine, PRODUCERS_LEVEL)
 		                  : apply_row(machine, header->entry, walk.offset, &walk.row) != 0) {
 			undo(machine, header->entry);
 			return -EBADMSG;
@@ -258,28 +258,52 @@ static bool can_recover(const struct machine *machine, const struct control *con
 	return origin_follows(control->cluster, machine->cluster) && machine->before.entry != 0;
 }
 
-static bool can_issue(const struct machine *machine, const struct control *control)
+static bool own_control_fits(const struct machine *machine, const struct log_header *header,
+                             const struct control *control)
 {
-	return has_producers(machine) && producers_can_issue(&machine->producers, control->producer);
+	switch (control->type) {
+	case CONTROL_SESSION:
+	case CONTROL_RETAIN:
+	case CONTROL_SETTING:
+		return true;
+	case CONTROL_TRIM:
+		return control->offset <= header->first_offset;
+	case CONTROL_RECOVER:
+		return can_recover(machine, control);
+	case CONTROL_PRODUCER:
+		return producers_can_issue(&machine->producers, control->producer);
+	default:
+		return false;
+	}
+}
+
+/* Decodes a frame's control, and checks it if the machine is its owner. -EBADMSG. */
+static int read_control(const struct machine *machine, const struct log_frame *frame, struct control *control)
+{
+	const struct log_header *header = log_frame_header(frame);
+	const void *data;
+	uint32_t size;
+	if (header->count != 1)
+		return -EBADMSG;
+	log_frame_item(frame, 0, &data, &size);
+	if (control_decode(data, size, control) != 0)
+		return -EBADMSG;
+	const struct control_row row = control_row(control->type);
+	if (row.owner != CONTROL_OF_MACHINE)
+		return 0;
+	return has_level(machine, row.level) && own_control_fits(machine, header, control) ? 0 : -EBADMSG;
 }
 
 static int apply_control(struct machine *machine, const struct log_frame *frame, const struct log_header *header)
 {
-	const void *data;
-	uint32_t size;
 	struct control control;
-	if (header->count != 1)
-		return -EBADMSG;
-	log_frame_item(frame, 0, &data, &size);
-	int rc = control_decode(data, size, &control);
+	const int rc = read_control(machine, frame, &control);
 	if (rc != 0)
 		return rc;
 	switch (control.type) {
 	case CONTROL_SESSION:
 		return machine_open_session(machine, header->entry, control.session_key);
 	case CONTROL_TRIM:
-		if (control.offset > header->first_offset)
-			return -EBADMSG;
 		if (control.offset > machine->first_offset)
 			machine->first_offset = control.offset;
 		return 0;
@@ -290,13 +314,9 @@ static int apply_control(struct machine *machine, const struct log_frame *frame,
 	case CONTROL_SETTING:
 		return apply_setting(machine, &control, header->entry);
 	case CONTROL_RECOVER:
-		if (!can_recover(machine, &control))
-			return -EBADMSG;
 		machine->cluster = control.cluster;
 		return 0;
 	case CONTROL_PRODUCER:
-		if (!can_issue(machine, &control))
-			return -EBADMSG;
 		producers_issue(&machine->producers, control.producer);
 		return 0;
 	case CONTROL_REMOVE_LOG:
@@ -387,20 +407,9 @@ int machine_apply(struct machine *machine, const struct log_frame *frame)
 
 static int check_control(const struct machine *machine, const struct log_frame *frame, const struct log_header *header)
 {
-	const void *data;
-	uint32_t size;
 	struct control control;
 	struct settings *settings;
-	if (header->count != 1)
-		return -EBADMSG;
-	log_frame_item(frame, 0, &data, &size);
-	int rc = control_decode(data, size, &control);
-	if (rc == 0 && control.type == CONTROL_TRIM && control.offset > header->first_offset)
-		rc = -EBADMSG;
-	if (rc == 0 && control.type == CONTROL_RECOVER && !can_recover(machine, &control))
-		rc = -EBADMSG;
-	if (rc == 0 && control.type == CONTROL_PRODUCER && !can_issue(machine, &control))
-		rc = -EBADMSG;
+	int rc = read_control(machine, frame, &control);
 	if (rc != 0 || control.type != CONTROL_SETTING)
 		return rc;
 	rc = settings_change(machine->settings, &control, header->entry, &settings);

@@ -1,7 +1,6 @@
 #include "cluster/machine/readers.h"
 
 #include "cluster/machine/catalog.h"
-#include "cluster/machine/commits.h"
 #include "cluster/machine/control.h"
 #include "cluster/machine/marks.h"
 
@@ -224,33 +223,44 @@ static struct readers_row created_by(const struct control *control)
 	return row;
 }
 
-bool readers_fits(const struct catalog *catalog, const struct control *control)
+static bool places_fit(const struct catalog *catalog, const struct control *control)
 {
-	const struct readers_row *row = readers_row(&catalog->readers, control->reader);
-	if (control->type == CONTROL_CREATE_READER) {
-		const struct readers_row fresh = created_by(control);
-		return control->reader > catalog->readers.last_id && readers_can_add(catalog, &fresh.reader);
-	}
-	if (control->type == CONTROL_MARKS || control->type == CONTROL_OUTCOMES)
-		return marks_fit(catalog, control);
-	if (control->type == CONTROL_COMMITS)
-		return commits_fit(catalog, control);
-	if (control->type == CONTROL_DELIVERY && service_delivery_flaw(&control->delivery, control->log) != NULL)
-		return false;
-	if (control->type == CONTROL_SKIP && !readers_has_record(catalog, control->reader, control->offset))
-		return false;
-	if (control->type != CONTROL_PLACES)
-		return row != NULL && row->reader.log == control->log &&
-		       (control->type != CONTROL_MOVE_READER ||
-		        readers_log_reaches(catalog, control->log, control->offset));
 	for (size_t i = 0; i < control->value_size / CONTROL_PLACE_SIZE; i++) {
 		const struct readers_place place = readers_place_of(control, i);
-		row = readers_row(&catalog->readers, place.reader);
+		const struct readers_row *row = readers_row(&catalog->readers, place.reader);
 		if (place.wish != READERS_SET ||
 		    (row == NULL ? !catalog->lost : !readers_log_reaches(catalog, row->reader.log, place.offset)))
 			return false;
 	}
 	return true;
+}
+
+bool readers_fits(const struct catalog *catalog, const struct control *control)
+{
+	const struct readers_row *row = readers_row(&catalog->readers, control->reader);
+	const bool exists = row != NULL && row->reader.log == control->log;
+	switch (control->type) {
+	case CONTROL_CREATE_READER: {
+		const struct readers_row fresh = created_by(control);
+		return control->reader > catalog->readers.last_id && readers_can_add(catalog, &fresh.reader);
+	}
+	case CONTROL_PLACES:
+		return places_fit(catalog, control);
+	case CONTROL_MARKS:
+	case CONTROL_OUTCOMES:
+		return marks_fit(catalog, control);
+	case CONTROL_REMOVE_READER:
+	case CONTROL_READER_FLAG:
+		return exists;
+	case CONTROL_MOVE_READER:
+		return exists && readers_log_reaches(catalog, control->log, control->offset);
+	case CONTROL_DELIVERY:
+		return exists && service_delivery_flaw(&control->delivery, control->log) == NULL;
+	case CONTROL_SKIP:
+		return exists && readers_has_record(catalog, control->reader, control->offset);
+	default:
+		return false;
+	}
 }
 
 static void set(struct readers *readers, struct readers_place place)
@@ -274,21 +284,30 @@ int readers_apply(struct catalog *catalog, const struct control *control)
 	}
 	if (control->type == CONTROL_MARKS || control->type == CONTROL_OUTCOMES)
 		return marks_apply(readers, control);
-	for (size_t i = 0; i < control->value_size / CONTROL_PLACE_SIZE; i++)
-		set(readers, readers_place_of(control, i));
-	if (row == NULL)
+	if (control->type == CONTROL_PLACES) {
+		for (size_t i = 0; i < control->value_size / CONTROL_PLACE_SIZE; i++)
+			set(readers, readers_place_of(control, i));
 		return 0;
-	if (control->type == CONTROL_SKIP)
-		return marks_skip(catalog, row, control->offset);
-	if (control->type == CONTROL_MOVE_READER)
-		marks_clear(readers, row);
-	if (control->type == CONTROL_DELIVERY)
-		row->reader.delivery = control->delivery;
-	else if (control->type == CONTROL_REMOVE_READER)
+	}
+	if (row == NULL)
+		return -EBADMSG;
+	switch (control->type) {
+	case CONTROL_REMOVE_READER:
 		readers_remove(readers, row);
-	else if (control->type == CONTROL_READER_FLAG)
+		return 0;
+	case CONTROL_READER_FLAG:
 		service_reader_set_flags(&row->reader, 1u << control->flag, control->on ? ~0u : 0);
-	else /* The holder keeps it, under a new grant. */
+		return 0;
+	case CONTROL_MOVE_READER: /* the holder keeps it, under a new grant */
+		marks_clear(readers, row);
 		set(readers, (struct readers_place){control->reader, READERS_SET, row->holder, 0, control->offset});
-	return 0;
+		return 0;
+	case CONTROL_DELIVERY:
+		row->reader.delivery = control->delivery;
+		return 0;
+	case CONTROL_SKIP:
+		return marks_skip(catalog, row, control->offset);
+	default:
+		return -EBADMSG;
+	}
 }

@@ -243,6 +243,41 @@ static void the_commands_of_compaction_have_exact_sizes(void **state)
 	}
 }
 
+static void numbers_and_levels_never_change(void **state)
+{
+	static const struct {
+		enum control_type type;
+		uint32_t number, level;
+		bool stored;
+	} all[] = {
+		{CONTROL_SESSION, 1, 1, true},        {CONTROL_TRIM, 2, 1, true},
+		{CONTROL_RETAIN, 3, 1, true},         {CONTROL_SETTING, 4, 1, true},
+		{CONTROL_RECOVER, 5, 1, true},        {CONTROL_LEVEL, 6, 2, true},
+		{CONTROL_CREATE_LOG, 7, 2, true},     {CONTROL_REMOVE_LOG, 8, 2, true},
+		{CONTROL_TRIM_LOG, 9, 2, true},       {CONTROL_RETAIN_LOG, 10, 2, true},
+		{CONTROL_LOG_FLAG, 11, 2, true},      {CONTROL_CREATE_READER, 12, 2, true},
+		{CONTROL_REMOVE_READER, 13, 2, true}, {CONTROL_MOVE_READER, 14, 2, true},
+		{CONTROL_READER_FLAG, 15, 2, true},   {CONTROL_PLACES, 16, 2, true},
+		{CONTROL_RAISE, 17, 2, true},         {CONTROL_DELIVERY, 18, 3, true},
+		{CONTROL_MARKS, 19, 3, true},         {CONTROL_HOLDERS, 20, 3, false},
+		{CONTROL_COMMITS, 21, 3, true},       {CONTROL_PRODUCER, 24, 3, true},
+		{CONTROL_OUTCOMES, 25, 4, true},      {CONTROL_SKIP, 26, 4, true},
+		{CONTROL_FAILING, 27, 4, false},      {CONTROL_REDRIVE, 28, 4, false},
+		{CONTROL_CREWS, 29, 4, false},        {CONTROL_COMPANION, 30, 4, true},
+		{CONTROL_PASS, 31, 4, true},          {CONTROL_COMPACT, 32, 4, false},
+		{CONTROL_COMPRESS, 33, 4, true},      {CONTROL_CONFIGS, 40, 5, true},
+	};
+	for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
+		unsigned char data[2 * CONTROL_SIZE];
+		control_encode(&(struct control){.type = all[i].type}, data);
+		assert_int_equal(data[0], all[i].level == 1 ? 1 : 2);
+		assert_int_equal(data[4], all[i].number);
+		assert_int_equal(control_row(all[i].type).level, all[i].level);
+		assert_int_equal(control_row(all[i].type).stored, all[i].stored);
+	}
+	assert_false(control_row(0).stored);
+}
+
 static void types_that_are_none_are_refused(void **state)
 {
 	const uint32_t bad[] = {0, CONTROL_RECOVER + 1, 0x100 + CONTROL_SESSION, UINT32_MAX};
@@ -293,6 +328,7 @@ int main(void)
 		cmocka_unit_test(a_delivery_is_longer_only_with_a_retry_or_a_delay),
 		cmocka_unit_test(outcomes_skips_and_questions_have_exact_sizes),
 		cmocka_unit_test(the_commands_of_compaction_have_exact_sizes),
+		cmocka_unit_test(numbers_and_levels_never_change),
 		cmocka_unit_test(types_that_are_none_are_refused),
 		cmocka_unit_test(bytes_at_random_decode_only_to_what_they_are),
 	};
