@@ -35,9 +35,9 @@ static const struct task_kind *kind_of(const struct service_read *read)
 		KIND("/clog.v1.Clog/ReadFrom", CLIENT_ONE_LOG, CLIENT_ANSWER_SIZE_MAX),
 		KIND("/clog.v1.Clog/ReadCompacted", CLIENT_NO_COMPACTION, FRAMING_SIZE_MAX),
 		KIND("/log.v1.Log/ListKeys", CLIENT_NO_COMPACTION, FRAMING_SIZE_MAX)};
-	if (read->kind >= SERVICE_KEY || read->kept)
+	if (service_read_is_by_key(read->kind) || read->kept)
 		return &kinds[read->kind == SERVICE_KEYS ? 3 : 2];
-	return &kinds[read->log != SERVICE_DEFAULT_LOG || read->kind > SERVICE_RANGE];
+	return &kinds[read->log != SERVICE_DEFAULT_LOG || !service_read_is_basic(read->kind)];
 }
 
 static size_t pack(const struct service_read *read, struct service_log *log, bool stale, unsigned char *body)
@@ -51,9 +51,9 @@ static size_t pack(const struct service_read *read, struct service_log *log, boo
 	request.attributes = read->kind == SERVICE_RANGE;
 	request.kept = read->kept;
 	request.stale = stale;
-	if (read->kind >= SERVICE_KEY)
+	if (service_read_is_by_key(read->kind))
 		request.key = (ProtobufCBinaryData){read->key.size, (uint8_t *)read->key.data};
-	request.least_offset = read->kind < SERVICE_KEY || stale ? log->next_offset : 0;
+	request.least_offset = !service_read_is_by_key(read->kind) || stale ? log->next_offset : 0;
 	request.log_id = log->id;
 	if (log->id != SERVICE_DEFAULT_LOG)
 		request.log = log->name;
@@ -135,9 +135,9 @@ static int take(struct reading *reading, uint64_t *reach)
 	service_record_show(&read->record,
 	                    (struct service_bytes){response->attributes.data, (uint32_t)response->attributes.len},
 	                    with_value);
-	*reach = read->kind >= SERVICE_KEY ? response->as_of : response->offset + (read->kind != SERVICE_SEEK);
+	*reach = service_read_is_by_key(read->kind) ? response->as_of : response->offset + (read->kind != SERVICE_SEEK);
 	read->as_of = response->as_of;
-	if (read->kind >= SERVICE_KEY && response->absent)
+	if (service_read_is_by_key(read->kind) && response->absent)
 		return -ENOENT;
 	read->record_position = response->position;
 	read->data = response->data.data;
@@ -179,7 +179,7 @@ int reading_read(struct service *service, struct service_read *read)
 	struct service_log log;
 	if (service_log(service, read->log, &log) != 0)
 		return -EIDRM;
-	const bool by_key = read->kind >= SERVICE_KEY;
+	const bool by_key = service_read_is_by_key(read->kind);
 	if (by_key && (read->key.size > SERVICE_ATTRIBUTES_SIZE_MAX || read->prefix.size > SERVICE_ATTRIBUTES_SIZE_MAX))
 		return -E2BIG;
 	const size_t keys_size = by_key ? read->key.size + read->prefix.size : 0;

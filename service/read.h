@@ -27,24 +27,44 @@ struct service_record {
 	bool newline;
 };
 
+/* The numbers are ReadRequest.kind on the wire. Their order means nothing: use the predicates below. */
 enum service_read_kind {
-	SERVICE_STAT,   /* the record at offset, without its value */
-	SERVICE_RECORD, /* the record at offset, with its value in data */
-	SERVICE_STREAM, /* at most size bytes of all records joined, from the position */
+	SERVICE_STAT = 0,   /* the record at offset, without its value */
+	SERVICE_RECORD = 1, /* the record at offset, with its value in data */
+	SERVICE_STREAM = 2, /* at most size bytes of all records joined, from the position */
 	/* records from the offset on, for service_read_next: about size bytes of them, and at least one */
-	SERVICE_RANGE,
-	SERVICE_POSITION, /* as STAT, with record_position */
-	SERVICE_LOCATE,   /* the same, of the record that has the byte at the position */
-	SERVICE_SEEK, /* record.offset and record_position of the first record from time_ns on, or of the log's end */
+	SERVICE_RANGE = 3,
+	SERVICE_POSITION = 4, /* as STAT, with record_position */
+	SERVICE_LOCATE = 5,   /* the same, of the record that has the byte at the position */
+	/* record.offset and record_position of the first record from time_ns on, or of the log's end */
+	SERVICE_SEEK = 6,
 	/* Reads by key (keys.h). They also fail with -EMEDIUMTYPE (the log is not compacted) and -ENOBUFS (it has too
 	 * many keys), and with -EIO if any of its records is damaged. The first one waits until the member has read the
 	 * log. */
-	SERVICE_KEY,      /* as RECORD, of the key's current value. The status is -ENOENT if it has none */
-	SERVICE_KEY_STAT, /* the same, but only the record's offset, time_ns and size */
+	SERVICE_KEY = 7,      /* as RECORD, of the key's current value. The status is -ENOENT if it has none */
+	SERVICE_KEY_STAT = 8, /* the same, but only the record's offset, time_ns and size */
 	/* The keys that begin with `prefix`, after `key`, or from the first if that is null, for service_keys_next:
 	 * about size bytes of them, and at least one if there is any. */
-	SERVICE_KEYS,
+	SERVICE_KEYS = 9,
 };
+
+/* Whether every version serves the kind. It needs neither a log's views nor its keys. */
+static inline bool service_read_is_basic(enum service_read_kind kind)
+{
+	return kind == SERVICE_STAT || kind == SERVICE_RECORD || kind == SERVICE_STREAM || kind == SERVICE_RANGE;
+}
+
+/* Whether the answer has record_position. */
+static inline bool service_read_finds_position(enum service_read_kind kind)
+{
+	return kind == SERVICE_POSITION || kind == SERVICE_LOCATE || kind == SERVICE_SEEK;
+}
+
+/* Whether the read goes by `key`, and its answer has as_of. */
+static inline bool service_read_is_by_key(enum service_read_kind kind)
+{
+	return kind == SERVICE_KEY || kind == SERVICE_KEY_STAT || kind == SERVICE_KEYS;
+}
 
 struct service_read;
 typedef void (*service_read_cb)(struct service_read *read, void *arg);

@@ -196,7 +196,7 @@ void service_tell_more(struct service *service)
 static bool finds_end(struct service *service, const struct service_read *read)
 {
 	struct service_log log;
-	if (read->kind >= SERVICE_KEY || service_log(service, read->log, &log) != 0)
+	if (service_read_is_by_key(read->kind) || service_log(service, read->log, &log) != 0)
 		return false;
 	if (read->kind == SERVICE_STREAM || read->kind == SERVICE_LOCATE)
 		return read->position >= log.stream_end;

@@ -87,7 +87,7 @@ static int bound(const struct cluster *cluster, struct record_read *whole)
 	read->offset = asked->offset;
 	read->position = asked->position;
 	read->size = asked->size > 0 ? asked->size : 1; /* a range has one record at least */
-	read->viewed = asked->kind >= SERVICE_POSITION || served_by_views(cluster);
+	read->viewed = !service_read_is_basic(asked->kind) || served_by_views(cluster);
 	read->attributes = true;
 	read->log = asked->log;
 	struct service_log log;
@@ -311,7 +311,7 @@ int read_op(struct service *service, struct service_read *asked)
 		return -EHOSTUNREACH;
 	if (row != NULL && row->is_companion)
 		return -EIDRM;
-	if (asked->kind >= SERVICE_KEY)
+	if (service_read_is_by_key(asked->kind))
 		return find_op(cluster, asked);
 	const bool has_gaps = asked->kept && (asked->kind == SERVICE_RANGE || asked->kind == SERVICE_SEEK);
 	return has_gaps ? gaps_op(cluster, asked) : read_by_offset(cluster, asked);
@@ -417,7 +417,7 @@ void reads_resume(struct cluster *cluster)
 
 void read_end_op(struct service *service, struct service_read *asked)
 {
-	if (asked->kind >= SERVICE_KEY)
+	if (service_read_is_by_key(asked->kind))
 		find_end(asked);
 	else if (asked->state != NULL)
 		give_back(of(service), asked->state);

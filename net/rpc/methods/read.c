@@ -78,7 +78,7 @@ static void give(struct call *call)
 		return;
 	}
 	const bool with_value = read->kind == SERVICE_RECORD || read->kind == SERVICE_KEY;
-	response.as_of = read->kind >= SERVICE_KEY ? read->as_of : 0;
+	response.as_of = service_read_is_by_key(read->kind) ? read->as_of : 0;
 	response.absent = read->status == -ENOENT;
 	if (read->kind != SERVICE_STREAM && !response.absent) {
 		service_record_store(&record, with_value);
@@ -90,7 +90,7 @@ static void give(struct call *call)
 		response.crc32c = record.crc32c;
 		response.attributes = (ProtobufCBinaryData){record.attributes.size, (uint8_t *)record.attributes.data};
 	}
-	if (read->kind >= SERVICE_POSITION && read->kind <= SERVICE_SEEK) {
+	if (service_read_finds_position(read->kind)) {
 		response.position = read->record_position;
 	} else if ((with_value || read->kind == SERVICE_STREAM) && !response.absent) {
 		response.data.data = (uint8_t *)read->data;
@@ -109,7 +109,7 @@ static bool take(struct call *call, int status)
 	struct read *read = call->state;
 	read->read.status = status;
 	call->unconfirmed = !read->read.fresh || read->read.refresh.freshness != SERVICE_CONFIRMED;
-	if (status != 0 && !(status == -ENOENT && read->read.kind >= SERVICE_KEY))
+	if (status != 0 && !(status == -ENOENT && service_read_is_by_key(read->read.kind)))
 		call_fail(call, status);
 	else if (kept)
 		read->give(call);
@@ -161,9 +161,12 @@ bool read_save_keys(struct call *call)
 	return !call->done && call_save(call, (struct service_bytes *[]){&read->key, &read->prefix}, 2);
 }
 
-static enum service_read_kind last_kind(const struct call *call)
+/* Whether the call's method serves that kind, which may be any number. */
+static bool serves(const struct call *call, enum service_read_kind kind)
 {
-	return call->method == &read_one ? SERVICE_RANGE : call->method == &read_from ? SERVICE_SEEK : SERVICE_KEY_STAT;
+	if (kind == SERVICE_KEY || kind == SERVICE_KEY_STAT)
+		return call->method == &read_compacted;
+	return service_read_is_basic(kind) || (service_read_finds_position(kind) && call->method != &read_one);
 }
 
 static bool message(struct call *call, const void *data, size_t size)
@@ -173,9 +176,10 @@ static bool message(struct call *call, const void *data, size_t size)
 	                                                    data, size);
 	if (request == NULL) {
 		call_refuse(call, -EINVAL, "this is no ReadRequest");
-	} else if (request->kind > last_kind(call)) {
+	} else if (!serves(call, request->kind)) {
 		call_refuse(call, -EINVAL, "there is no such kind of read");
-	} else if (request->kind >= SERVICE_STREAM && request->size > SERVICE_READ_SIZE_MAX) {
+	} else if (request->kind != SERVICE_STAT && request->kind != SERVICE_RECORD &&
+	           request->size > SERVICE_READ_SIZE_MAX) {
 		call_refuse(call, -EINVAL, "more is asked for than a read gives: 1048576 bytes");
 	} else if (!lookup_log(call, request->log, request->log_id)) {
 		return false;
@@ -186,14 +190,14 @@ static bool message(struct call *call, const void *data, size_t size)
 		read->read.position = request->position;
 		read->read.size = request->size;
 		read->read.time_ns = request->time_ns;
-		read->read.fresh = request->kind < SERVICE_KEY || !request->stale;
+		read->read.fresh = !service_read_is_by_key(request->kind) || !request->stale;
 		read->read.kept = request->kept && (request->kind == SERVICE_RANGE || request->kind == SERVICE_SEEK);
 		read->least_offset = request->least_offset;
 		read->attributes = request->attributes;
 		read->give = give;
-		if (request->kind >= SERVICE_KEY)
+		if (service_read_is_by_key(request->kind))
 			read->read.key = record_bytes(request->key, true);
-		if (request->kind < SERVICE_KEY || read_save_keys(call))
+		if (!service_read_is_by_key(request->kind) || read_save_keys(call))
 			read_serve(call);
 	}
 	return true;
