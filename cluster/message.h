@@ -43,11 +43,13 @@ enum message_type {
 	MESSAGE_TAKES,
 	MESSAGE_TAKES_RESULT,
 };
+_Static_assert(MESSAGE_TAKES_RESULT == 23, "other versions use these numbers: add new ones at the end");
 
 #define MESSAGE_TRACE_SIZE 24u /* bytes of a trace's id and a span's */
 #define MESSAGE_TRACES_MAX 16u /* appends of a batch that are recorded at the leader, too */
 
 enum message_change { CHANGE_VOTER, CHANGE_STANDBY, CHANGE_SPARE, CHANGE_REMOVE, CHANGE_TRANSFER };
+_Static_assert(CHANGE_TRANSFER == 4, "other versions use these numbers: add new ones at the end");
 
 struct message_vote {
 	uint64_t last_entry, last_term;

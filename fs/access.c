@@ -9,6 +9,10 @@
 #define GROUPS 64     /* that most users have fewer of */
 #define KNOWN_MS 1000 /* how long it is trusted that a process is in the group */
 
+/* Each of these lets a user see the nodes that are `common` (node.h). */
+static const enum auth_action common_actions[] = {AUTH_PRODUCE, AUTH_READ, AUTH_CONSUME, AUTH_OBSERVE};
+#define COMMON_ACTIONS (sizeof common_actions / sizeof common_actions[0])
+
 static bool contains(const gid_t *groups, int count, gid_t group)
 {
 	for (int i = 0; i < count; i++)
@@ -84,8 +88,8 @@ int access_named(const struct fs *fs, struct auth_principal principal, enum auth
 
 bool access_any(const struct fs *fs, struct auth_principal principal, const char *log)
 {
-	for (enum auth_action action = AUTH_PRODUCE; action <= AUTH_OBSERVE; action++)
-		if (auth_authorize(fs->auth, &principal, action, log) == 0)
+	for (size_t i = 0; i < COMMON_ACTIONS; i++)
+		if (auth_authorize(fs->auth, &principal, common_actions[i], log) == 0)
 			return true;
 	return false;
 }
@@ -145,8 +149,8 @@ mode_t access_mode(const struct fs *fs, enum node_kind kind)
 	mode_t readers = type->closed ? writers : auth_classes(fs->auth, type->action);
 	if (S_ISLNK(type->mode))
 		return type->mode;
-	for (enum auth_action action = AUTH_PRODUCE; type->common && action <= AUTH_OBSERVE; action++)
-		readers |= auth_classes(fs->auth, action);
+	for (size_t i = 0; type->common && i < COMMON_ACTIONS; i++)
+		readers |= auth_classes(fs->auth, common_actions[i]);
 	mode_t mode = (type->mode & S_IFMT) | readers << 2;
 	if (type->mode & 0222)
 		mode |= writers << 1;

@@ -84,6 +84,7 @@ enum node_kind {
 	NODE_COMPRESSION,
 	NODE_KIND_COUNT
 };
+_Static_assert(NODE_COMPRESSION == 56, "other versions use these numbers: add new ones at the end");
 
 #define NODE_KIND_BITS 6
 #define NODE_KIND_LIMIT (1u << NODE_KIND_BITS)

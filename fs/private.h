@@ -249,6 +249,7 @@ enum handle_kind {
 	HANDLE_KEY,
 	HANDLE_KEYS, /* the folder */
 };
+_Static_assert(HANDLE_KEYS == 14, "other versions use these numbers: add new ones at the end");
 
 struct handle_type;
 struct handle {

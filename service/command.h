@@ -23,6 +23,7 @@ struct service_roster;
 
 /* What a member is to the cluster: it votes; it has the log and does not vote; it has neither. */
 enum service_role { SERVICE_VOTER, SERVICE_STANDBY, SERVICE_SPARE };
+_Static_assert(SERVICE_SPARE == 2, "other versions use these numbers: add new ones at the end");
 
 struct service_command;
 typedef void (*service_command_cb)(struct service_command *command, void *arg);

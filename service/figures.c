@@ -199,8 +199,9 @@ static void add_reader(struct figures *figures, struct service *service, const s
 	uint64_t amounts[RANKINGS];
 	bool picked = false;
 	rank(service, log, reader, amounts);
-	for (enum ranking by = BY_LAG; by < BY_SKIPPED; by++)
-		picked = ((by == BY_LAG || amounts[by] > 0) && is_shown(shown[by], amounts[by])) || picked;
+	for (enum ranking by = BY_LAG; by < RANKINGS; by++)
+		if (by != BY_SKIPPED)
+			picked = ((by == BY_LAG || amounts[by] > 0) && is_shown(shown[by], amounts[by])) || picked;
 	const bool lost = reader->skipped > 0 && is_shown(shown[BY_SKIPPED], reader->skipped);
 	char text[sizeof figures->all->text];
 	if (picked || lost)

@@ -25,6 +25,7 @@ enum service_condition {
 	SERVICE_READ_HUNG,    /* a read or a background job does not return from its disk */
 	SERVICE_CONDITIONS
 };
+_Static_assert(SERVICE_READ_HUNG == 11, "other versions use these numbers: add new ones at the end");
 /* The condition with a number from the network. One of a later version counts as SERVICE_STALLED. */
 enum service_condition service_condition_of(uint32_t number);
 

@@ -38,6 +38,7 @@ enum update_kind {
 	UPDATE_HOLDER,
 	UPDATE_FAILING, /* in the answer to CONTROL_FAILING. since_ns is when the record may come again */
 };
+_Static_assert(UPDATE_FAILING == 11, "other versions use these numbers: add new ones at the end");
 
 struct update {
 	enum update_kind kind;

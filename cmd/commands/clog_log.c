@@ -421,7 +421,8 @@ static enum service_topic_kind find_topic_form(const struct words *words)
 	for (enum service_topic_kind kind = 0; words->count > 0 && kind < sizeof verbs / sizeof verbs[0]; kind++)
 		if (verbs[kind] != NULL && strcmp(words->rest[0], verbs[kind]) == 0 &&
 		    (words->count == 2 || (words->count == 1 && kind == SERVICE_TOPICS_LIST)) &&
-		    (!words->json || kind <= SERVICE_TOPIC_SHOW) && (!words->force || kind == SERVICE_TOPIC_REMOVE) &&
+		    (!words->json || kind == SERVICE_TOPICS_LIST || kind == SERVICE_TOPIC_SHOW) &&
+		    (!words->force || kind == SERVICE_TOPIC_REMOVE) &&
 		    (words->partitions == 0 || kind == SERVICE_TOPIC_CREATE) &&
 		    (kind == SERVICE_TOPIC_RETAIN || (!retains && words->all == (kind == SERVICE_TOPIC_TRIM))))
 			return kind;

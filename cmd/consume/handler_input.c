@@ -41,7 +41,7 @@ static void take_line(struct handler_words *words, const char *line, size_t size
 	words->decided = service_word_parse(&words->word, line, size, &err) == 0;
 	if (words->decided)
 		return;
-	words->decided = name_size(line, size, &kind) > 0 && kind >= SERVICE_WORD_RELEASE;
+	words->decided = name_size(line, size, &kind) > 0 && kind != SERVICE_WORD_OK && kind != SERVICE_WORD_WORKING;
 	words->stray |= !words->decided;
 	words->word = (struct service_word){.kind = SERVICE_WORD_RETRY};
 	snprintf(sentence, sizeof sentence, "invalid word: %s", err.text);

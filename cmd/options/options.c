@@ -421,7 +421,7 @@ int options_read(struct options *options, int argc, char *argv[], options_lookup
 	enum { ARGUMENTS, ENVIRONMENT, CONFIG_FILE, SOURCE_COUNT }; /* falling precedence */
 	struct source sources[SOURCE_COUNT] = {0};
 	int status = take_arguments(&sources[ARGUMENTS], options, argc, argv, err);
-	if (status < 0 || options->action > OPTIONS_CHECK)
+	if (status < 0 || (options->action != OPTIONS_RUN && options->action != OPTIONS_CHECK))
 		return status;
 	status = take_environment(&sources[ENVIRONMENT], lookup, arg, err);
 	if (status < 0)

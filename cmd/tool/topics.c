@@ -116,7 +116,8 @@ void topics_hint(struct remote *remote, const struct target *target, enum topics
 	if (target->log == NULL)
 		return;
 	const int32_t partition = service_topic_of(remote_log(remote).name, topic);
-	if (partition > 0 && use <= TOPICS_READERS)
+	if (partition > 0 &&
+	    (use == TOPICS_READ || use == TOPICS_STATUS || use == TOPICS_KEYED || use == TOPICS_READERS))
 		return;
 	const uint64_t count = ask_number(remote, topics_request(SERVICE_TOPIC_COUNT, topic, NULL), "partitions");
 	if (count > 1 && use == TOPICS_KEYED)

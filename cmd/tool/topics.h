@@ -23,7 +23,7 @@ enum topics_use {
 	TOPICS_READ,
 	TOPICS_STATUS,
 	TOPICS_KEYED,   /* it uses or compacts its keys, which no command does for a whole topic */
-	TOPICS_READERS, /* it shows them; the following ones change something */
+	TOPICS_READERS, /* it shows them */
 	TOPICS_CHANGE_READER,
 	TOPICS_TRIM,
 	TOPICS_RETAIN,

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* From READ on they need the value. XATTR is one of xattr_names; ATTRIBUTE is one of xattr.h. */
+/* XATTR is one of xattr_names; ATTRIBUTE is one of xattr.h. */
 enum purpose { LOOKUP, ATTR, LIST, ATTRIBUTE, READ, XATTR };
 
 /* The extended attributes of every record, as the kernel wants the list of them. */
@@ -116,7 +116,7 @@ static void ask(struct fs *fs, fuse_req_t req, const struct record_request *ques
 	*request = *question;
 	request->fs = fs;
 	request->req = req;
-	request->read.kind = request->purpose >= READ ? SERVICE_RECORD : SERVICE_STAT;
+	request->read.kind = request->purpose == READ || request->purpose == XATTR ? SERVICE_RECORD : SERVICE_STAT;
 	session_wait(fs);
 	int rc = service_read(fs->service, &request->read, read_answered, request);
 	if (rc == SERVICE_PENDING)

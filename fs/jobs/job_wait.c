@@ -25,7 +25,6 @@
 
 static const char take_names[] = XATTR_OFFSET "\0" XATTR_ATTEMPT;
 
-/* The writes come last. */
 enum purpose { READ, ATTR, OFFSET, ATTEMPT, ATTRIBUTE, LIST, OK, OK_LINES, WORKING, DECLINE };
 
 struct job_wait {
@@ -43,6 +42,11 @@ struct job_wait {
 	size_t request_size;
 	char request[]; /* as the kernel has sent it, unless it is a write */
 };
+
+static bool is_write(const struct job_wait *wait)
+{
+	return wait->purpose == OK || wait->purpose == OK_LINES || wait->purpose == WORKING || wait->purpose == DECLINE;
+}
 
 /* ---- Positions ----
  *
@@ -76,7 +80,7 @@ static fuse_req_t end(struct job_wait *wait)
 	while (*at != wait)
 		at = &(*at)->next;
 	*at = wait->next;
-	if (wait->purpose >= OK)
+	if (is_write(wait))
 		session_answered(job->handle.fs);
 	free(wait);
 	return req;
@@ -265,9 +269,9 @@ void job_changed(struct job *job)
 		job->source->prepare(job, false);
 	for (struct job_wait *wait = job->waits, *next; wait != NULL; wait = next) {
 		next = wait->next;
-		int rc = wait->purpose >= OK && error == -ESHUTDOWN ? 0 : error;
+		int rc = is_write(wait) && error == -ESHUTDOWN ? 0 : error;
 		if (rc == 0)
-			rc = wait->purpose >= OK ? answer_write(wait) : answer(wait);
+			rc = is_write(wait) ? answer_write(wait) : answer(wait);
 		if (rc < 0)
 			refuse(wait, rc);
 	}
@@ -295,7 +299,7 @@ static void gave_up(struct pending *pending)
 static void start(struct job *job, fuse_req_t req, const struct job_wait *asked)
 {
 	struct fs *fs = job->handle.fs;
-	const size_t size = asked->purpose < OK ? ((const struct fuse_in_header *)fs->at_hand)->len : 0;
+	const size_t size = !is_write(asked) ? ((const struct fuse_in_header *)fs->at_hand)->len : 0;
 	struct job_wait *wait = fs->draining ? NULL : calloc(1, sizeof *wait + FOLLOW_REQUEST_ROOM(size));
 	struct job_wait **last = &job->waits;
 	if (wait == NULL) {
@@ -304,22 +308,22 @@ static void start(struct job *job, fuse_req_t req, const struct job_wait *asked)
 	}
 	*wait = *asked;
 	wait->job = job;
-	if (wait->purpose == READ || wait->purpose >= OK)
+	if (wait->purpose == READ || is_write(wait))
 		job->callers.user = fuse_req_ctx(req)->pid;
 	wait->request_size = FOLLOW_REQUEST_ROOM(size);
 	if (wait->purpose == ATTRIBUTE)
 		wait->name = wait->request + sizeof(struct fuse_in_header) + sizeof(struct fuse_getxattr_in);
 	wait->since_ms = uv_now(fs->poll.loop);
-	wait->pending.any_signal = wait->purpose < OK;
+	wait->pending.any_signal = !is_write(wait);
 	wait->pending.gave_up = gave_up;
 	while (*last != NULL)
 		last = &(*last)->next;
 	*last = wait;
-	if (wait->purpose >= OK)
+	if (is_write(wait))
 		session_wait(fs);
 	else
 		memcpy(wait->request, fs->at_hand, size);
-	if (wait->purpose >= OK || fs->patience_ms != 0)
+	if (is_write(wait) || fs->patience_ms != 0)
 		session_look(fs);
 	pending_start(&wait->pending, fs, req);
 	job_changed(job);
@@ -441,13 +445,13 @@ bool job_expire(struct fs *fs, uint64_t now_ms)
 	for (struct job *job; (job = job_link_next(fs, &slot)) != NULL;) {
 		bool changed = fs->draining;
 		for (struct job_wait *wait = job->waits, *next; wait != NULL; wait = next) {
-			const uint64_t limit_ms = wait->purpose >= OK ? FS_DEADLINE_MS : fs->patience_ms;
+			const uint64_t limit_ms = is_write(wait) ? FS_DEADLINE_MS : fs->patience_ms;
 			const bool expired = limit_ms != 0 && now_ms >= wait->since_ms + limit_ms;
 			next = wait->next;
 			changed = changed || expired;
 			again = again || limit_ms != 0;
 			if (expired)
-				refuse(wait, wait->purpose >= OK ? -ETIMEDOUT : -EINTR);
+				refuse(wait, is_write(wait) ? -ETIMEDOUT : -EINTR);
 		}
 		if (changed)
 			job_changed(job);

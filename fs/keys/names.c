@@ -144,7 +144,7 @@ static void reply_version(struct fs *fs, fuse_req_t req, uint32_t log, const str
 		return;
 	}
 	found->state.stamp = stamp;
-	if (!listed && found->state.list <= KEY_NAMED)
+	if (!listed && (found->state.list == KEY_LISTED || found->state.list == KEY_NAMED))
 		nodes_move(fs, found, KEY_NAMED);
 	reply_node(fs, req, found, NULL);
 }

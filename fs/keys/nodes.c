@@ -134,7 +134,7 @@ static struct key_node *displaced_by(struct keys *keys, const struct key_node *n
 void nodes_move(struct fs *fs, struct key_node *node, enum key_list list)
 {
 	leave_list(fs->keys, node);
-	if (list <= KEY_NAMED && fs->keys->counts[list] >= KEYS_IDLE_MAX)
+	if ((list == KEY_LISTED || list == KEY_NAMED) && fs->keys->counts[list] >= KEYS_IDLE_MAX)
 		drop(fs, displaced_by(fs->keys, node, list));
 	join_list(fs->keys, node, list);
 }

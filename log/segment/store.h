@@ -19,6 +19,7 @@ enum store_end {
 	STORE_SHORTENED,  /* the end of a file that was longer */
 	STORE_UNREADABLE, /* a page that could not be read; or the mark's own was such a page */
 };
+_Static_assert(STORE_UNREADABLE == 3, "other versions use these numbers: add new ones at the end");
 
 /* What is known to be durable: the log up to an end, which is at a position of the store. */
 struct store_mark {

@@ -55,10 +55,31 @@ static bool is_present(const struct schema_field *field, int version)
 	return number >= field->since && (field->before == 0 || number < field->before);
 }
 
+static bool is_integer(enum schema_type type)
+{
+	return type == SCHEMA_INT8 || type == SCHEMA_INT16 || type == SCHEMA_INT32 || type == SCHEMA_INT64;
+}
+
 /* Bytes of an integer, or of the length or count that a field begins with. */
 static size_t head_size(enum schema_type type)
 {
-	return type <= SCHEMA_INT64 ? (size_t)1 << (type - SCHEMA_INT8) : type == SCHEMA_STRING ? 2 : 4;
+	switch (type) {
+	case SCHEMA_INT8:
+		return 1;
+	case SCHEMA_INT16:
+	case SCHEMA_STRING:
+		return 2;
+	case SCHEMA_INT32:
+	case SCHEMA_BYTES:
+	case SCHEMA_ARRAY:
+		return 4;
+	case SCHEMA_INT64:
+		return 8;
+	case SCHEMA_END:
+	case SCHEMA_UUID:
+		break;
+	}
+	return 0;
 }
 
 /* ---- Decoding ---- */
@@ -98,7 +119,7 @@ static bool take_varint(struct schema_input *input, uint64_t *value)
 static bool take_head(struct schema_input *input, enum schema_type type, int version, int64_t *head)
 {
 	uint64_t value = 0;
-	const bool varies = type > SCHEMA_INT64 && (version & SCHEMA_FLEXIBLE);
+	const bool varies = !is_integer(type) && (version & SCHEMA_FLEXIBLE);
 	if (varies ? !take_varint(input, &value) : !skip(input, head_size(type)))
 		return false;
 	*head = varies ? (int64_t)value - 1 : schema_load(input->at - head_size(type), head_size(type));
@@ -152,7 +173,7 @@ static int decode_field(struct schema_input *input, const struct schema_field *f
 	if (!take_head(input, field->type, version, &head))
 		return -EBADMSG;
 	set_integer(field->type, member, head);
-	if (field->type <= SCHEMA_INT64 || (head == -1 && field->nullable))
+	if (is_integer(field->type) || (head == -1 && field->nullable))
 		return 0;
 	if (head < 0 || head > input->end - input->at)
 		return -EBADMSG;
@@ -250,7 +271,7 @@ static void encode(struct output *output, const struct schema *schema, int versi
 static void encode_field(struct output *output, const struct schema_field *field, int version, const void *member)
 {
 	const size_t size = head_size(field->type);
-	if (field->type <= SCHEMA_INT64) {
+	if (is_integer(field->type)) {
 		put_integer(output, size, integer_of(field->type, member));
 		return;
 	}

@@ -94,7 +94,7 @@ enum service_letter_owner service_letter_owner(const struct service_attributes *
 	bool named[] = {[LOG] = false, [READER] = false};
 	for (uint32_t i = 0; i < attributes->header_count; i++) {
 		const enum label label = label_of(&attributes->headers[i]);
-		if (label > READER)
+		if (label != LOG && label != READER)
 			continue;
 		if (!equals(attributes->headers[i].value, own[label]))
 			return SERVICE_LETTER_FOREIGN;

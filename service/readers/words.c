@@ -65,7 +65,8 @@ int service_word_parse(struct service_word *word, const char *text, size_t size,
 		word->kind++;
 	if (!equals(name, names[word->kind]))
 		return clog_error_set(err, -EINVAL, "a worker writes " SERVICE_WORDS_SYNTAX);
-	if (word->kind < SERVICE_WORD_RETRY && size_of(take_word(&rest)) != 0)
+	const bool has_reason = word->kind == SERVICE_WORD_RETRY || word->kind == SERVICE_WORD_FAIL;
+	if (!has_reason && size_of(take_word(&rest)) != 0)
 		return clog_error_set(err, -EINVAL, "nothing may follow the word %s", names[word->kind]);
 	const int rc = word->kind == SERVICE_WORD_RETRY ? read_pause(take_word(&rest), &word->pause_ns, err) : 0;
 	service_failure_copy(word->reason, rest.at, size_of(rest));

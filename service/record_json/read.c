@@ -23,8 +23,11 @@
 
 /* ---- Fields ---- */
 
-/* A header has the fields up to TEXT, and a record has those from VALUE on. */
 enum field { NAME, NAME_BASE64, VALUE, TEXT, KEY, KEY_TEXT, HEADERS, PRODUCER_TIME, NEWLINE, OFFSET, TIME, FIELDS };
+
+/* The fields that each kind of object may have, as bits. */
+#define HEADER_FIELDS (1U << NAME | 1U << NAME_BASE64 | 1U << VALUE | 1U << TEXT)
+#define RECORD_FIELDS (~(1U << NAME | 1U << NAME_BASE64))
 
 static const char *const names[FIELDS] = {
 	"name",    "name_base64",   "value",   "text",   "key",  "key_text",
@@ -37,17 +40,17 @@ struct fields {
 };
 
 /* Anything but an object has no fields. */
-static struct fields find_fields(json_t *object, enum field first, enum field last)
+static struct fields find_fields(json_t *object, unsigned allowed)
 {
 	struct fields fields = {0};
 	const char *name;
 	json_t *value;
 	json_object_foreach(object, name, value)
 	{
-		enum field field = first;
-		while (field <= last && strcmp(name, names[field]) != 0)
+		enum field field = 0;
+		while (field < FIELDS && strcmp(name, names[field]) != 0)
 			field++;
-		if (field <= last)
+		if (field < FIELDS && (allowed & 1U << field) != 0)
 			fields.of[field] = value;
 		else
 			fields.unknown = name;
@@ -93,7 +96,7 @@ static int read_bytes(struct record_json_reader *reader, const struct fields *fi
 static int read_header(struct record_json_reader *reader, json_t *json, struct service_header *header,
                        struct clog_error *err)
 {
-	const struct fields fields = find_fields(json, NAME, TEXT);
+	const struct fields fields = find_fields(json, HEADER_FIELDS);
 	if (fields.unknown != NULL && reader->mode == RECORD_JSON_STRICT)
 		return clog_error_set(err, -EINVAL, "it has a field besides name and value");
 	const int rc = read_bytes(reader, &fields, NAME_BASE64, NAME, &header->name, err);
@@ -233,7 +236,7 @@ static void warn(const struct fields *fields, struct service_bytes value, const 
 {
 	const char *dropped = dropped_field(fields);
 	for (size_t i = 0; dropped == NULL && i < json_array_size(fields->of[HEADERS]); i++) {
-		const struct fields header = find_fields(json_array_get(fields->of[HEADERS], i), NAME, TEXT);
+		const struct fields header = find_fields(json_array_get(fields->of[HEADERS], i), HEADER_FIELDS);
 		dropped = dropped_field(&header);
 	}
 	const enum field plain = is_printed(fields)                               ? FIELDS
@@ -278,7 +281,7 @@ int record_json_read(struct record_json_reader *reader, json_t *json, struct ser
                      struct clog_error *err)
 {
 	const struct fields fields = json_is_string(json) ? (struct fields){.of[VALUE] = json}
-	                                                  : find_fields(json, VALUE, TIME);
+	                                                  : find_fields(json, RECORD_FIELDS);
 	const bool strict = reader->mode == RECORD_JSON_STRICT, has_offset = json_is_integer(fields.of[OFFSET]);
 	const bool may_be_own = !strict && !has_offset, own = may_be_own && has_own_fields(&fields);
 	struct service_attributes attributes;

@@ -66,7 +66,7 @@ enum service_topic_kind {
 	SERVICE_GROUPS_LIST,  /* the groups of the topic, or of all topics if its name is empty */
 	SERVICE_GROUP_SHOW,   /* one, with its members and offsets */
 	SERVICE_TOPIC_COUNT,  /* the topic's partitions as this member knows them; 0 if the caller has no right on it */
-	SERVICE_TOPIC_CREATE, /* or grows it. This and the following ones are changes */
+	SERVICE_TOPIC_CREATE, /* or grows it */
 	SERVICE_TOPIC_REMOVE, /* with its detached logs. Without `force` all must be empty */
 	SERVICE_TOPIC_TRIM,   /* drops all records, unless it spares keys (logs.h) */
 	SERVICE_TOPIC_RETAIN, /* sets the retention */
@@ -75,9 +75,11 @@ enum service_topic_kind {
 	SERVICE_GROUP_REMOVE, /* removes its readers */
 	SERVICE_TOPIC_KINDS
 };
+_Static_assert(SERVICE_GROUP_REMOVE == 11, "other versions use these numbers: add new ones at the end");
 
 /* Where a group goes in each partition. The numbers are TopicRequest.Place on the wire. */
 enum service_place { SERVICE_AT_FIRST, SERVICE_AT_END, SERVICE_AT_TIME };
+_Static_assert(SERVICE_AT_TIME == 2, "other versions use these numbers: add new ones at the end");
 
 struct service_topic_request {
 	enum service_topic_kind kind;
@@ -95,10 +97,12 @@ struct service_topic_request {
 	uint64_t time_ns;                   /* MOVE to SERVICE_AT_TIME */
 };
 
-/* Whether a request changes anything. */
+/* Whether a request changes anything. A kind that is not listed counts as a change, which takes more rights. */
 static inline bool service_topic_changes(const struct service_topic_request *request)
 {
-	return request->kind >= SERVICE_TOPIC_CREATE;
+	const enum service_topic_kind kind = request->kind;
+	return kind != SERVICE_TOPICS_LIST && kind != SERVICE_TOPIC_SHOW && kind != SERVICE_GROUPS_LIST &&
+	       kind != SERVICE_GROUP_SHOW && kind != SERVICE_TOPIC_COUNT;
 }
 
 #endif
