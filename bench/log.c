@@ -3,6 +3,7 @@
  *
  * bench_log FOLDER [--large]     FOLDER is made, and emptied at the end; --large also opens 100 million records
  * */
+#include "base/clock/clock.h"
 #include "base/error/error.h"
 #include "log/log.h"
 
@@ -14,7 +15,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
 #define TURNS 9
@@ -35,9 +35,7 @@ static void check(int rc, const char *what)
 
 static double now(void)
 {
-	struct timespec time;
-	clock_gettime(CLOCK_MONOTONIC, &time);
-	return (double)time.tv_sec + (double)time.tv_nsec / 1e9;
+	return (double)clock_ns(CLOCK_MONOTONIC) / 1e9;
 }
 
 /* A log in a folder of that name; emptied at the start. */

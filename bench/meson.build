@@ -7,7 +7,7 @@ executable('bench_append', 'append.c', 'load.c', 'times.c', include_directories:
 executable('bench_peer', 'peer.c', 'load.c', 'times.c', include_directories: root, dependencies: threads_dep)
 executable('bench_rpc', 'rpc.c', 'rpc_calls.c', 'rpc_kafka.c', 'rpc_text.c', 'times.c', include_directories: root,
   dependencies: [channel_dep, tls_dep, error_dep, nghttp2_dep, isal_dep, dependency('libuv')])
-executable('bench_records', 'records.c')
+executable('bench_records', 'records.c', include_directories: root)
 executable('bench_null_fs', 'null_fs.c', dependencies: fuse_dep)
 executable('bench_work', 'work.c', 'load.c', 'times.c', include_directories: root, dependencies: [client_dep, error_dep, threads_dep])
 executable('bench_delay', 'delay.c', 'times.c', include_directories: root)

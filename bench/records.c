@@ -4,20 +4,19 @@
  *
  * COUNT of the RANGE of records from FIRST on, every STEPth, around and around: with 1 in their order, with a number that
  * has no factor of RANGE all over the place. Prints records a second. */
+#include "base/clock/clock.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 static double now(void)
 {
-	struct timespec time;
-	clock_gettime(CLOCK_MONOTONIC, &time);
-	return (double)time.tv_sec + (double)time.tv_nsec / 1e9;
+	return (double)clock_ns(CLOCK_MONOTONIC) / 1e9;
 }
 
 static void read_record(const char *folder, uint64_t offset)

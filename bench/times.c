@@ -1,14 +1,13 @@
 #include "bench/times.h"
 
+#include "base/clock/clock.h"
+
 #include <stdio.h>
 #include <sys/param.h>
-#include <time.h>
 
 uint64_t times_now_ns(void)
 {
-	struct timespec time;
-	clock_gettime(CLOCK_MONOTONIC, &time);
-	return (uint64_t)time.tv_sec * 1000000000u + (uint64_t)time.tv_nsec;
+	return clock_ns(CLOCK_MONOTONIC);
 }
 
 static unsigned bin_of(uint64_t us)

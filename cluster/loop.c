@@ -1,4 +1,5 @@
 /* The host of a member on a libuv loop: a timer, a thread that writes, and the loop's pool for what else blocks. */
+#include "base/clock/clock.h"
 #include "base/observe/observe.h"
 #include "base/tls/tls.h"
 #include "cluster/data/heard.h"
@@ -15,7 +16,6 @@
 #include <string.h>
 #include <sys/eventfd.h>
 #include <sys/random.h>
-#include <time.h>
 #include <unistd.h>
 #include <uv.h>
 
@@ -63,13 +63,6 @@ struct work {
 static struct cluster_loop *of(struct cluster_host *host)
 {
 	return (struct cluster_loop *)host;
-}
-
-static uint64_t clock_ns(clockid_t clock)
-{
-	struct timespec time;
-	clock_gettime(clock, &time);
-	return (uint64_t)time.tv_sec * 1000000000u + (uint64_t)time.tv_nsec;
 }
 
 static uint64_t loop_now_ms(struct cluster_host *host)

@@ -1,5 +1,7 @@
 #include "base/observe/observe.h"
 
+#include "base/clock/clock.h"
+
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
@@ -29,10 +31,8 @@ const char *observe_certificate_due(void)
 
 static void tell(int64_t left_s)
 {
-	char end[32];
-	struct tm parts;
-	const time_t end_s = (time_t)certificate.end_s;
-	strftime(end, sizeof end, "%Y-%m-%dT%H:%M:%SZ", gmtime_r(&end_s, &parts));
+	char end[CLOCK_TEXT_SIZE];
+	clock_print_utc((time_t)certificate.end_s, end);
 	observe_event(left_s > 0 ? OBSERVE_WARNING : OBSERVE_ERROR, "certificate_ends",
 	              OBSERVE_TEXT("file", certificate.file), OBSERVE_TEXT("end", end),
 	              OBSERVE_NUMBER("days", left_s > 0 ? (uint64_t)(left_s / DAY_S) : 0));

@@ -1,5 +1,6 @@
 #include "base/observe/event.h"
 
+#include "base/clock/clock.h"
 #include "base/observe/metrics.h"
 #include "base/observe/writer.h"
 
@@ -9,7 +10,6 @@
 #include <stdbool.h>
 #include <string.h>
 #include <syslog.h>
-#include <time.h>
 
 #define CUT " cut=1"
 #define ESCAPE_SIZE_MAX 4 /* bytes of \xNN, and of the longest UTF-8 sequence */
@@ -214,11 +214,8 @@ void observe_event_fields(enum observe_level level, const char *event, const str
 	if ((int)level < atomic_load(&least_level))
 		return;
 	const int saved_errno = errno;
-	struct timespec now;
-	clock_gettime(CLOCK_REALTIME, &now);
 	char line[EVENT_LINE_SIZE_MAX];
-	const size_t size = event_format(line, (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec, level, event,
-	                                 fields, count);
+	const size_t size = event_format(line, clock_ns(CLOCK_REALTIME), level, event, fields, count);
 	FILE *stream = atomic_load(&output);
 	if (stream == NULL) {
 		writer_put(line, size);

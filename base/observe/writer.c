@@ -8,6 +8,7 @@
  * is a file, a sender gives the thread a moment. It gives up on a filesystem that hangs or is slow. */
 #include "base/observe/writer.h"
 
+#include "base/clock/clock.h"
 #include "base/observe/event.h"
 #include "base/observe/metrics.h"
 
@@ -82,10 +83,8 @@ static bool write_line(const char *line, size_t size)
 static bool write_loss(uint64_t count)
 {
 	char line[EVENT_LINE_SIZE_MAX];
-	struct timespec now;
-	clock_gettime(CLOCK_REALTIME, &now);
-	const size_t size = event_format(line, (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec,
-	                                 OBSERVE_WARNING, "events_lost", &OBSERVE_NUMBER("count", count), 1);
+	const size_t size = event_format(line, clock_ns(CLOCK_REALTIME), OBSERVE_WARNING, "events_lost",
+	                                 &OBSERVE_NUMBER("count", count), 1);
 	metrics_count_event("events_lost");
 	return write_line(line, size);
 }
@@ -131,9 +130,7 @@ static void *run(void *arg)
 
 static int64_t now_ns(void)
 {
-	struct timespec now;
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	return now.tv_sec * SECOND_NS + now.tv_nsec;
+	return (int64_t)clock_ns(CLOCK_MONOTONIC);
 }
 
 /* With the lock. Returns whether all lines were written by then. */

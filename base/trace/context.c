@@ -1,9 +1,10 @@
 #include "base/trace/private.h"
 
+#include "base/clock/clock.h"
+
 #include <errno.h>
 #include <string.h>
 #include <sys/random.h>
-#include <time.h>
 
 #define PARENT_LENGTH (TRACE_PARENT_SIZE - 1)
 #define SAMPLED 1u  /* among the flags */
@@ -115,7 +116,6 @@ struct trace_scope trace_enter(const struct trace_context *parent)
 {
 	static const struct trace_context none;
 	struct trace_scope scope = {.context = *parent};
-	struct timespec now;
 	if (!sampler.on)
 		return (struct trace_scope){0};
 	const bool root = memcmp(parent->trace, none.trace, TRACE_ID_SIZE) == 0;
@@ -125,8 +125,7 @@ struct trace_scope trace_enter(const struct trace_context *parent)
 		scope.context.sampled = is_in_share(&scope.context);
 	if (!scope.context.sampled)
 		return (struct trace_scope){0};
-	clock_gettime(CLOCK_REALTIME, &now);
-	scope.begun_ns = (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
+	scope.begun_ns = clock_ns(CLOCK_REALTIME);
 	memcpy(scope.parent, parent->span, TRACE_SPAN_SIZE);
 	draw(scope.context.span, TRACE_SPAN_SIZE);
 	return scope;

@@ -1,18 +1,12 @@
 #include "base/trace/private.h"
 
+#include "base/clock/clock.h"
+
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #define STATUS_ERROR 2u
-
-static uint64_t now_ns(void)
-{
-	struct timespec now;
-	clock_gettime(CLOCK_REALTIME, &now);
-	return (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
-}
 
 /* The parts of a span that its message points to. */
 struct parts {
@@ -82,7 +76,7 @@ void trace_add(const struct trace_span *span)
 	message.name = (char *)span->name;
 	message.kind = span->kind;
 	message.start_ns = scope->begun_ns;
-	message.end_ns = span->ended_ns != 0 ? span->ended_ns : now_ns();
+	message.end_ns = span->ended_ns != 0 ? span->ended_ns : clock_ns(CLOCK_REALTIME);
 	/* The clock was set back meanwhile. */
 	if (message.end_ns < message.start_ns)
 		message.end_ns = message.start_ns;

@@ -2,6 +2,7 @@
  * it. */
 #include "cmd/tool/clog.h"
 
+#include "base/clock/clock.h"
 #include "base/error/error.h"
 #include "cluster/cluster.h"
 #include "cmd/tool/json_line.h"
@@ -16,7 +17,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/random.h>
-#include <time.h>
 
 #define DOUBTS_MAX 5 /* as many as find_doubts can have */
 #define DOUBT_SIZE 256
@@ -27,18 +27,14 @@ struct doubts {
 	char text[DOUBTS_MAX][DOUBT_SIZE];
 };
 
-static const char *text_of_time(uint64_t seconds, char text[static 32])
+static const char *text_of_time(uint64_t seconds, char text[static CLOCK_TEXT_SIZE])
 {
-	const time_t time = (time_t)seconds;
-	struct tm parts;
-	if (seconds == 0 || gmtime_r(&time, &parts) == NULL || strftime(text, 32, "%Y-%m-%dT%H:%M:%SZ", &parts) == 0)
-		return "not known";
-	return text;
+	return seconds != 0 && clock_print_utc((time_t)seconds, text) ? text : "not known";
 }
 
 static int print_remains(const struct cluster_remains *remains, struct clog_error *err)
 {
-	char record[32], heard[32];
+	char record[CLOCK_TEXT_SIZE], heard[CLOCK_TEXT_SIZE];
 	int status = output_print(err, "member        %s\ncluster       %s\nmembers       ", remains->name,
 	                          remains->cluster);
 	for (size_t i = 0; i < remains->member_count && status == CLOG_OK; i++)
@@ -122,7 +118,7 @@ static int check(struct cluster_recovery *recovery, struct doubts *doubts, struc
 
 static json_t *json_of_time(uint64_t seconds)
 {
-	char text[32];
+	char text[CLOCK_TEXT_SIZE];
 	return text_of_time(seconds, text) == text ? json_string(text) : json_null();
 }
 
@@ -155,14 +151,12 @@ static int show_json(struct cluster_recovery *recovery, struct clog_error *err)
 static int finish(struct cluster_recovery *recovery, struct clog_error *err)
 {
 	const struct cluster_remains *remains = cluster_recovery_remains(recovery);
-	struct timespec now;
 	uint64_t random;
-	clock_gettime(CLOCK_REALTIME, &now);
 	if (getrandom(&random, sizeof random, 0) != (ssize_t)sizeof random) {
 		clog_error_set(err, -EIO, "the kernel gives no random numbers");
 		return CLOG_FAILED;
 	}
-	const uint64_t time_ns = (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
+	const uint64_t time_ns = clock_ns(CLOCK_REALTIME);
 	if (cluster_recovery_finish(recovery, time_ns, random, err) != 0)
 		return CLOG_FAILED;
 	if (remains->has_keys)

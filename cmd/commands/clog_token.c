@@ -1,5 +1,6 @@
 /* Tokens: who has one may do what it grants (docs/operate/access.md). */
 #include "base/auth/auth.h"
+#include "base/clock/clock.h"
 #include "base/error/error.h"
 #include "cmd/tool/clog.h"
 #include "cmd/tool/json_line.h"
@@ -207,11 +208,9 @@ static int create(const struct target *target, struct words *words, struct clog_
 
 /* ---- List, revoke ---- */
 
-static void write_time(uint64_t time_s, char text[32])
+static void write_time(uint64_t time_s, char text[CLOCK_TEXT_SIZE])
 {
-	const time_t seconds = (time_t)time_s;
-	struct tm parts;
-	if (time_s == 0 || gmtime_r(&seconds, &parts) == NULL || strftime(text, 32, "%Y-%m-%dT%H:%M:%SZ", &parts) == 0)
+	if (time_s == 0 || !clock_print_utc((time_t)time_s, text))
 		memcpy(text, "-", 2);
 }
 
@@ -219,7 +218,7 @@ static int print_token(const struct service_setting *setting, struct clog_error 
 {
 	const char *const name = setting->key + strlen(AUTH_TOKEN_KEY);
 	struct auth_token token;
-	char grants[64] = "", created[32], until[32];
+	char grants[64] = "", created[CLOCK_TEXT_SIZE], until[CLOCK_TEXT_SIZE];
 	if (auth_token_read(&token, name, setting->value, setting->size) != 0)
 		return output_print(err, "%-24s %-32s %-20s %s\n", name, "(damaged: it permits nothing)", "-", "-");
 	for (unsigned action = 0; action < AUTH_ACTION_COUNT; action++) {
@@ -237,7 +236,7 @@ static int print_token_json(const struct service_setting *setting, struct clog_e
 {
 	const char *const name = setting->key + strlen(AUTH_TOKEN_KEY);
 	struct auth_token token;
-	char created[32], until[32];
+	char created[CLOCK_TEXT_SIZE], until[CLOCK_TEXT_SIZE];
 	const bool damaged = auth_token_read(&token, name, setting->value, setting->size) != 0;
 	if (damaged)
 		token = (struct auth_token){0};

@@ -1,5 +1,6 @@
 #include "cmd/consume/consume.h"
 
+#include "base/clock/clock.h"
 #include "base/error/error.h"
 #include "client/client.h"
 #include "cmd/consume/handler.h"
@@ -16,7 +17,6 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 #define FLUSH_SIZE (48u << 10) /* bytes that are printed before they are acknowledged */
 #define ECHO_MS 250            /* a signal that comes again within this time was sent to clog and to its group */
@@ -27,9 +27,7 @@ static volatile sig_atomic_t stop_signal;
 static void note_signal(int number)
 {
 	static int64_t first_ms[NSIG];
-	struct timespec now;
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	const int64_t now_ms = (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+	const int64_t now_ms = (int64_t)(clock_ns(CLOCK_MONOTONIC) / 1000000);
 	stop_signal = number;
 	if (first_ms[number] == 0)
 		first_ms[number] = now_ms;

@@ -1,5 +1,6 @@
 #include "cmd/tool/numbers.h"
 
+#include "base/clock/clock.h"
 #include "base/error/error.h"
 #include "service/readers/readers.h"
 
@@ -78,9 +79,7 @@ static void warn(const char *option, const char *text, uint64_t time_ns, uint64_
 bool numbers_read_when(const char *option, const char *text, uint64_t *time_ns, struct clog_error *err)
 {
 	struct clog_error reason = {0};
-	struct timespec now;
-	clock_gettime(CLOCK_REALTIME, &now);
-	const uint64_t now_ns = (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
+	const uint64_t now_ns = clock_ns(CLOCK_REALTIME);
 	const int rc = service_parse_when(text, strlen(text), now_ns, time_ns, &reason);
 	if (rc != 0)
 		clog_error_set(err, rc, "%s: %s", option, reason.text);

@@ -1,13 +1,13 @@
 /* since: a name in since/ is a point in time, and stands for the stream from there on. */
 #include "fs/private.h"
 
+#include "base/clock/clock.h"
 #include "fs/inotify/inotify.h"
 #include "service/readers/readers.h"
 
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 struct seeking {
 	struct service_read read;
@@ -64,9 +64,7 @@ static void seek(struct fs *fs, fuse_req_t req, const struct settle *settle)
 void since_lookup(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name)
 {
 	struct settle settle = {.again = seek, .node = folder};
-	struct timespec now;
-	clock_gettime(CLOCK_REALTIME, &now);
-	const uint64_t now_ns = (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
+	const uint64_t now_ns = clock_ns(CLOCK_REALTIME);
 	/* Not EINVAL: programs look for .git and the like in every folder. */
 	if (service_parse_when(name, strlen(name), now_ns, &settle.time_ns, NULL) != 0) {
 		reply_error(req, -ENOENT);

@@ -1,16 +1,17 @@
 /* The records of a reader that have failed, as text and as JSON. */
 #include "service/text/reader_text.h"
 
+#include "base/clock/clock.h"
+
 #include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 #define SECOND_NS UINT64_C(1000000000)
 
 struct fields {
-	char next[24];                         /* empty while a worker has the record */
+	char next[CLOCK_TEXT_SIZE];            /* empty while a worker has the record */
 	char reason[2 * SERVICE_FAILURE_SIZE]; /* escaped for double quotes */
 };
 static_assert(sizeof(struct fields) + 80 <= SERVICE_READER_TEXT_SIZE, "the names and numbers take at most 80 bytes");
@@ -20,9 +21,8 @@ static struct fields fields_of(const struct service_failing *failing)
 	struct fields fields = {0};
 	const time_t next_s = (time_t)(failing->next_ns / SECOND_NS);
 	char reason[SERVICE_FAILURE_SIZE], *to = fields.reason;
-	struct tm next;
 	if (failing->next_ns != 0)
-		strftime(fields.next, sizeof fields.next, "%Y-%m-%dT%H:%M:%SZ", gmtime_r(&next_s, &next));
+		clock_print_utc(next_s, fields.next);
 	service_failure_copy(reason, failing->reason, strnlen(failing->reason, sizeof failing->reason));
 	for (const char *from = reason; *from != '\0'; from++) {
 		if (*from == '"' || *from == '\\')

@@ -1,9 +1,10 @@
 #include "service/text/reader_text.h"
 
+#include "base/clock/clock.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 #define SECOND_NS UINT64_C(1000000000)
 
@@ -37,7 +38,7 @@ size_t service_reader_json(const struct service_log *log, const struct service_r
 
 /* The words of a holder. */
 struct holder_words {
-	char member[SERVICE_NAME_SIZE], worker[SERVICE_NAME_SIZE], since[32];
+	char member[SERVICE_NAME_SIZE], worker[SERVICE_NAME_SIZE], since[CLOCK_TEXT_SIZE];
 };
 
 static struct holder_words words_of(struct service *service, const struct service_holder *holder)
@@ -45,7 +46,6 @@ static struct holder_words words_of(struct service *service, const struct servic
 	struct holder_words words = {0};
 	struct service_member members[SERVICE_MEMBERS_MAX];
 	const time_t since_s = (time_t)(holder->since_ns / SECOND_NS);
-	struct tm since;
 	const size_t count = service_members(service, members, SERVICE_MEMBERS_MAX);
 	snprintf(words.member, sizeof words.member, "%" PRIu64, holder->member);
 	for (size_t i = 0; i < count && i < SERVICE_MEMBERS_MAX; i++)
@@ -57,7 +57,7 @@ static struct holder_words words_of(struct service *service, const struct servic
 		words.worker[i] = (char)(letter > ' ' && letter <= '~' && letter != '"' && letter != '\\' ? letter
 		                                                                                          : '?');
 	}
-	strftime(words.since, sizeof words.since, "%Y-%m-%dT%H:%M:%SZ", gmtime_r(&since_s, &since));
+	clock_print_utc(since_s, words.since);
 	return words;
 }
 

@@ -1,6 +1,7 @@
 /* consume: Consume and ConsumeStream. Records are read one after the other, as fast as the client takes them. */
 #include "net/rpc/methods/consume.h"
 
+#include "base/clock/clock.h"
 #include "base/error/error.h"
 #include "net/rpc/methods/methods.h"
 #include "net/rpc/methods/record.h"
@@ -8,7 +9,6 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #define RANGE_SIZE (64u << 10) /* bytes that a stream reads at once */
 
@@ -172,9 +172,7 @@ static bool take_since(struct call *call, const Log__V1__ConsumeRequest *request
 {
 	struct consume *consume = call->state;
 	struct clog_error err = {0};
-	struct timespec now;
-	clock_gettime(CLOCK_REALTIME, &now);
-	const uint64_t now_ns = (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
+	const uint64_t now_ns = clock_ns(CLOCK_REALTIME);
 	if (request->offset != 0)
 		call_refuse(call, -EINVAL, "offset and since both say where to begin");
 	else if (service_parse_when(request->since, strlen(request->since), now_ns, &consume->cursor.since_ns, &err) !=
