@@ -1,5 +1,6 @@
 #include "client/outcome.h"
 
+#include "base/parse/parse.h"
 #include "service/errors.h"
 
 #include <string.h>
@@ -34,22 +35,8 @@ static bool is(const void *text, size_t size, const char *word)
 /* A number of at most four digits; -1: it is none. */
 static int number(const char *text, size_t size)
 {
-	int value = 0;
-	if (size == 0 || size > 4)
-		return -1;
-	for (size_t i = 0; i < size; i++) {
-		if (text[i] < '0' || text[i] > '9')
-			return -1;
-		value = 10 * value + (text[i] - '0');
-	}
-	return value;
-}
-
-static int digit(char byte)
-{
-	static const char digits[] = "0123456789abcdef";
-	const char *place = strchr(digits, byte >= 'A' && byte <= 'F' ? byte - 'A' + 'a' : byte);
-	return byte == '\0' || place == NULL ? -1 : (int)(place - digits);
+	uint64_t value;
+	return size <= 4 && parse_decimal(text, size, 9999, &value) ? (int)value : -1;
 }
 
 /* Percent-decodes a grpc-message; control bytes are not let through. */
@@ -57,11 +44,9 @@ static void take_message(struct outcome *outcome, const char *text, size_t size)
 {
 	size_t count = 0;
 	for (size_t i = 0; i < size && count < sizeof outcome->message - 1; i++) {
-		unsigned char byte = (unsigned char)text[i];
-		if (byte == '%' && i + 2 < size && digit(text[i + 1]) >= 0 && digit(text[i + 2]) >= 0) {
-			byte = (unsigned char)(digit(text[i + 1]) << 4 | digit(text[i + 2]));
-			i += 2;
-		}
+		const int escaped = parse_percent_escape(text + i, size - i);
+		const int byte = escaped >= 0 ? escaped : (unsigned char)text[i];
+		i += escaped >= 0 ? 2 : 0;
 		outcome->message[count++] = byte < ' ' || byte == 0x7f ? '?' : (char)byte;
 	}
 	outcome->message[count] = '\0';

@@ -1,4 +1,5 @@
 /* Finding and listing logs, and the rules for the names of logs and readers. */
+#include "base/parse/parse.h"
 #include "service/keys.h"
 #include "service/readers/letters.h"
 #include "service/readers/queue.h"
@@ -45,7 +46,7 @@ static bool is_word(const char *text, size_t size, bool escapes)
 	for (size_t i = 0; i < size; i++) {
 		const bool escape = escapes && text[i] == '%' && i + 2 < size && is_among(text[i + 1], hex) &&
 		                    is_among(text[i + 2], hex);
-		if (!escape && !is_among(text[i], "abcdefghijklmnopqrstuvwxyz0123456789._-ABCDEFGHIJKLMNOPQRSTUVWXYZ"))
+		if (!escape && !is_among(text[i], PARSE_NAME_BYTES))
 			return false;
 	}
 	return size > 0 && text[0] != '.';
@@ -53,10 +54,8 @@ static bool is_word(const char *text, size_t size, bool escapes)
 
 static bool is_partition(const char *digits, size_t size)
 {
-	for (size_t i = 0; i < size; i++)
-		if (digits[i] < '0' || digits[i] > '9')
-			return false;
-	return size > 0 && size <= 5 && digits[0] != '0';
+	uint64_t number;
+	return parse_canonical_decimal(digits, size, 99999, &number) && number > 0;
 }
 
 const char *service_log_name_flaw(const char *name, size_t size)

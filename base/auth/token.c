@@ -3,6 +3,7 @@
 
 #include "base/auth/base64url.h"
 #include "base/error/error.h"
+#include "base/parse/parse.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -21,9 +22,7 @@ static_assert(sizeof TOKEN_PREFIX + BASE64URL_SIZE(RANDOM_SIZE) == AUTH_TOKEN_SI
 
 static bool is_name(const char *name)
 {
-	static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._-";
-	const size_t size = strspn(name, letters);
-	return size > 0 && size < TOKEN_NAME_SIZE && name[size] == '\0' && name[0] != '.';
+	return parse_is_name(name, strlen(name), TOKEN_NAME_SIZE);
 }
 
 /* ---- Grants ---- */

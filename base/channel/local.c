@@ -2,6 +2,7 @@
 
 #include "base/channel/reach.h"
 #include "base/error/error.h"
+#include "base/parse/parse.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -119,10 +120,10 @@ const char *local_refusal(int status)
 
 static bool parse_number(const char *text, unsigned *number)
 {
-	const size_t digits = strspn(text, "0123456789");
-	if (digits == 0 || digits > 10 || text[digits] != '\0' || strtoull(text, NULL, 10) >= UINT32_MAX)
+	uint64_t value;
+	if (strlen(text) > 10 || !parse_decimal(text, strlen(text), UINT32_MAX - 1, &value))
 		return false;
-	*number = (unsigned)strtoull(text, NULL, 10);
+	*number = (unsigned)value;
 	return true;
 }
 

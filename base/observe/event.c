@@ -3,6 +3,7 @@
 #include "base/clock/clock.h"
 #include "base/observe/metrics.h"
 #include "base/observe/writer.h"
+#include "base/parse/parse.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -91,28 +92,9 @@ static void put_time(struct line *line, uint64_t time_ns)
  * it. */
 static size_t sequence_size(const unsigned char *text)
 {
-	const unsigned char first = text[0];
-	size_t size;
 	uint32_t point;
-	if (first >= 0xc2 && first <= 0xdf) {
-		size = 2;
-		point = first & 0x1fu;
-	} else if (first >= 0xe0 && first <= 0xef) {
-		size = 3;
-		point = first & 0x0fu;
-	} else if (first >= 0xf0 && first <= 0xf4) {
-		size = 4;
-		point = first & 0x07u;
-	} else {
-		return 0;
-	}
-	for (size_t i = 1; i < size; i++) {
-		if ((text[i] & 0xc0) != 0x80)
-			return 0;
-		point = point << 6 | (text[i] & 0x3fu);
-	}
-	if ((size == 3 && point < 0x800) || (size == 4 && point < 0x10000) || point > 0x10ffff ||
-	    (point >= 0xd800 && point <= 0xdfff))
+	const size_t size = parse_utf8(text, strnlen((const char *)text, 4), &point);
+	if (size == 0)
 		return 0;
 	/* Well-formed, but a terminal or a viewer obeys them: C1 controls, separators of lines, changes of
 	 * direction. */

@@ -1,5 +1,7 @@
 #include "base/tls/private.h"
 
+#include "base/parse/parse.h"
+
 #include <errno.h>
 #include <string.h>
 
@@ -8,20 +10,9 @@
 
 #define SCHEME "clog://"
 
-static bool is_name(const char *text, size_t size)
-{
-	static const char allowed[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._-";
-	if (size == 0 || size >= TLS_NAME_SIZE || text[0] == '.')
-		return false;
-	for (size_t i = 0; i < size; i++)
-		if (text[i] == '\0' || strchr(allowed, text[i]) == NULL)
-			return false;
-	return true;
-}
-
 bool tls_name_ok(const char *name)
 {
-	return is_name(name, strlen(name));
+	return parse_is_name(name, strlen(name), TLS_NAME_SIZE);
 }
 
 /* Takes a name up to the end or a slash; returns what follows, NULL when it is no name. */
@@ -30,7 +21,7 @@ static const char *take_name(const char *at, const char *end, char name[TLS_NAME
 	size_t size = 0;
 	while (at + size < end && at[size] != '/')
 		size++;
-	if (!is_name(at, size))
+	if (!parse_is_name(at, size, TLS_NAME_SIZE))
 		return NULL;
 	memcpy(name, at, size);
 	name[size] = '\0';

@@ -2,6 +2,7 @@
 #include "cmd/backup/digest.h"
 
 #include "base/error/error.h"
+#include "base/parse/parse.h"
 #include "cluster/cluster.h"
 
 #include <errno.h>
@@ -61,7 +62,7 @@ static bool is_name(const char *name)
 	if (!cluster_is_companion(name))
 		return service_log_name_flaw(name, size) == NULL;
 	return size < SERVICE_LOG_NAME_SIZE && service_log_name_flaw(name + stem + 1, size - stem - 1) == NULL &&
-	       strspn(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._-@") == stem;
+	       strspn(name, PARSE_NAME_BYTES "@") == stem;
 }
 
 static bool read_log_head(FILE *file, struct digest_log *log)

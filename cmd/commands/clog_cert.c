@@ -1,6 +1,7 @@
 #include "cmd/tool/clog.h"
 
 #include "base/error/error.h"
+#include "base/parse/parse.h"
 #include "base/tls/tls.h"
 #include "cmd/commands/cert_notes.h"
 #include "cmd/commands/client_files.h"
@@ -27,10 +28,8 @@ struct words {
 
 static int take_days(const char *text, unsigned *days, struct clog_error *err)
 {
-	char *end;
-	errno = 0;
-	const unsigned long number = strtoul(text, &end, 10);
-	if (errno != 0 || *end != '\0' || text[0] < '0' || text[0] > '9' || number == 0 || number > TLS_DAYS_MAX) {
+	uint64_t number;
+	if (!parse_decimal(text, strlen(text), TLS_DAYS_MAX, &number) || number == 0) {
 		clog_error_set(err, -EINVAL, "--days: '%s' is not 1 to %u", text, TLS_DAYS_MAX);
 		return CLOG_USAGE;
 	}

@@ -2,6 +2,7 @@
 #include "base/auth/auth.h"
 #include "base/clock/clock.h"
 #include "base/error/error.h"
+#include "base/parse/parse.h"
 #include "cmd/tool/clog.h"
 #include "cmd/tool/json_line.h"
 #include "cmd/tool/numbers.h"
@@ -83,16 +84,9 @@ static void set_key(char key[SERVICE_KEY_SIZE], const char *name)
 	snprintf(key, SERVICE_KEY_SIZE, "%s%s", AUTH_TOKEN_KEY, name);
 }
 
-static bool is_name(const char *name)
-{
-	const size_t size = strlen(name);
-	return size > 0 && size < 64 && name[0] != '.' &&
-	       strspn(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._-") == size;
-}
-
 static int check_name(const char *name, struct clog_error *err)
 {
-	if (is_name(name))
+	if (parse_is_name(name, strlen(name), 64))
 		return CLOG_OK;
 	return clog_refuse(err, "'%s' is no name for a token: 1 to 63 of A-Z a-z 0-9 . _ -, not beginning with a dot",
 	                   name);

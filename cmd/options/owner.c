@@ -1,6 +1,7 @@
 #include "cmd/options/owner.h"
 
 #include "base/error/error.h"
+#include "base/parse/parse.h"
 
 #include <errno.h>
 #include <grp.h>
@@ -17,13 +18,11 @@
 /* Reads an id. The last number there is means none to the system's calls. */
 static bool read_id(const char *text, uint32_t *id)
 {
-	char *end;
-	if (text[0] < '0' || text[0] > '9')
+	uint64_t value;
+	if (!parse_decimal(text, strlen(text), UINT32_MAX - 1, &value))
 		return false;
-	errno = 0;
-	const unsigned long value = strtoul(text, &end, 10);
 	*id = (uint32_t)value;
-	return *end == '\0' && errno == 0 && value < UINT32_MAX;
+	return true;
 }
 
 static int find_group(const char *name, const char *label, gid_t *group, struct clog_error *err)

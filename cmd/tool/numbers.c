@@ -2,6 +2,7 @@
 
 #include "base/clock/clock.h"
 #include "base/error/error.h"
+#include "base/parse/parse.h"
 #include "service/readers/readers.h"
 
 #include <errno.h>
@@ -17,14 +18,8 @@
 
 bool numbers_read(const char *text, uint64_t max, uint64_t *number)
 {
-	const char *at = text;
-	for (*number = 0; *at >= '0' && *at <= '9'; at++) {
-		const uint64_t digit = (uint64_t)(*at - '0');
-		if (digit > max || *number > (max - digit) / 10)
-			return false;
-		*number = 10 * *number + digit;
-	}
-	return at != text && *at == '\0';
+	*number = 0;
+	return parse_decimal(text, strlen(text), max, number);
 }
 
 bool numbers_read_span(const char *text, uint64_t *seconds, struct clog_error *err)

@@ -2,6 +2,7 @@
 #include "net/acceptor/acceptor.h"
 
 #include "base/error/error.h"
+#include "base/parse/parse.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -84,10 +85,11 @@ static const char *read_network(struct acceptor_network *network, const char *te
 		return expected;
 	if (bits == NULL)
 		return NULL;
-	if (bits[0] == '\0' || bits[strspn(bits, "0123456789")] != '\0' || strtoul(bits, NULL, 10) > network->bits)
+	uint64_t length;
+	if (!parse_decimal(bits, strlen(bits), network->bits, &length))
 		return six ? "needs a prefix length of at most 128 after the slash"
 		           : "needs a prefix length of at most 32 after the slash";
-	network->bits = (unsigned)strtoul(bits, NULL, 10);
+	network->bits = (unsigned)length;
 	return NULL;
 }
 

@@ -1,5 +1,7 @@
 #include "net/rpc/request.h"
 
+#include "base/parse/parse.h"
+
 #include <errno.h>
 #include <string.h>
 
@@ -34,13 +36,8 @@ int request_timeout(const char *text, size_t size, uint64_t *timeout_ms)
 	} units[] = {{'H', 3600000, 1}, {'M', 60000, 1}, {'S', 1000, 1},
 	             {'m', 1, 1},       {'u', 1, 1000},  {'n', 1, 1000000}};
 	uint64_t number = 0;
-	if (size < 2 || size > TIMEOUT_DIGITS_MAX + 1)
+	if (size < 2 || size > TIMEOUT_DIGITS_MAX + 1 || !parse_decimal(text, size - 1, UINT64_MAX, &number))
 		return -EINVAL;
-	for (size_t i = 0; i < size - 1; i++) {
-		if (text[i] < '0' || text[i] > '9')
-			return -EINVAL;
-		number = 10 * number + (uint64_t)(text[i] - '0');
-	}
 	for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
 		if (units[i].unit != text[size - 1])
 			continue;
@@ -53,12 +50,8 @@ int request_timeout(const char *text, size_t size, uint64_t *timeout_ms)
 /* A decimal id; 0 if it is malformed. */
 static uint64_t parse_cluster(const char *text, size_t size)
 {
-	uint64_t id = 0;
-	for (size_t i = 0; i < size; i++)
-		if (text[i] < '0' || text[i] > '9' || __builtin_mul_overflow(id, 10, &id) ||
-		    __builtin_add_overflow(id, text[i] - '0', &id))
-			return 0;
-	return id;
+	uint64_t id;
+	return parse_decimal(text, size, UINT64_MAX, &id) ? id : 0;
 }
 
 void request_header(struct request *request, const void *name, size_t name_size, const void *value, size_t value_size)

@@ -1,5 +1,6 @@
 #include "service/text/key_name.h"
 
+#include "base/parse/parse.h"
 #include "service/keys.h"
 #include "service/text/printable.h"
 
@@ -9,35 +10,15 @@
 #define EMPTY "@"      /* the name of the empty key */
 #define DIGITS_MAX 19U /* of a version: it stays below the conditions of keys.h */
 
-static int hex_value(char digit)
-{
-	if (digit >= '0' && digit <= '9')
-		return digit - '0';
-	const char lower = (char)(digit | 0x20);
-	return lower >= 'a' && lower <= 'f' ? lower - 'a' + 10 : -1;
-}
-
-/* The byte of the escape that a text begins with, or -1. */
-static int escaped(const char *text, size_t size)
-{
-	if (size < 3 || text[0] != '%' || hex_value(text[1]) < 0 || hex_value(text[2]) < 0)
-		return -1;
-	return hex_value(text[1]) * 16 + hex_value(text[2]);
-}
-
 /* The condition that a whole text is, with its @; else SERVICE_VERSION_ANY. */
 static uint64_t condition(const char *text, size_t size)
 {
 	uint64_t version = 0;
 	if (size == strlen("@none") && memcmp(text, "@none", size) == 0)
 		return SERVICE_VERSION_NONE;
-	if (size < 2 || size > 1 + DIGITS_MAX || text[0] != '@' || (text[1] == '0' && size > 2))
+	if (size < 2 || size > 1 + DIGITS_MAX || text[0] != '@' ||
+	    !parse_canonical_decimal(text + 1, size - 1, UINT64_MAX, &version))
 		return SERVICE_VERSION_ANY;
-	for (size_t i = 1; i < size; i++) {
-		if (text[i] < '0' || text[i] > '9')
-			return SERVICE_VERSION_ANY;
-		version = version * 10 + (uint64_t)(text[i] - '0');
-	}
 	return version;
 }
 
@@ -57,7 +38,7 @@ int service_key_name_parse(struct service_key_name *parsed, const char *name)
 		size = 0;
 	parsed->size = 0;
 	for (size_t at = 0; at < size;) {
-		const int byte = escaped(name + at, size - at);
+		const int byte = parse_percent_escape(name + at, size - at);
 		parsed->key[parsed->size++] = (char)(byte >= 0 ? byte : name[at]);
 		at += byte >= 0 ? 3 : 1;
 	}
@@ -72,7 +53,8 @@ static size_t plain_size(struct service_bytes key, size_t at)
 	const size_t left = key.size - at;
 	uint32_t character;
 	const bool reserved = (at == 0 && left <= 2 && memcmp(text, "..", left) == 0) || (left == 1 && *text == '@');
-	if (reserved || *text == '/' || escaped(text, left) >= 0 || condition(text, left) != SERVICE_VERSION_ANY)
+	if (reserved || *text == '/' || parse_percent_escape(text, left) >= 0 ||
+	    condition(text, left) != SERVICE_VERSION_ANY)
 		return 0;
 	const size_t size = service_character_decode((const unsigned char *)text, left, &character);
 	return size > 0 && service_character_is_printable(character) ? size : 0;

@@ -1,0 +1,83 @@
+/* parse: the small pieces of text that many modules read: numbers, %XX escapes, UTF-8 and names.
+ *
+ * A text is `size` bytes and needs no NUL. Nothing here depends on the locale. */
+#ifndef CLOG_BASE_PARSE_PARSE_H
+#define CLOG_BASE_PARSE_PARSE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <string.h>
+
+/* The bytes that names consist of: POSIX's portable filename characters. */
+#define PARSE_NAME_BYTES "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._-"
+
+/* Reads a number from 0 to `max`. The text must be one or more digits and nothing else: no sign and no blank.
+ * Otherwise returns false and leaves *number unchanged. */
+static inline bool parse_decimal(const char *text, size_t size, uint64_t max, uint64_t *number)
+{
+	uint64_t value = 0;
+	for (size_t i = 0; i < size; i++)
+		if (text[i] < '0' || text[i] > '9' || __builtin_mul_overflow(value, 10, &value) ||
+		    __builtin_add_overflow(value, text[i] - '0', &value))
+			return false;
+	if (size == 0 || value > max)
+		return false;
+	*number = value;
+	return true;
+}
+
+/* Like parse_decimal, but refuses leading zeros, so that each number has one spelling. */
+static inline bool parse_canonical_decimal(const char *text, size_t size, uint64_t max, uint64_t *number)
+{
+	return (size < 2 || text[0] != '0') && parse_decimal(text, size, max, number);
+}
+
+/* The value of a hexadecimal digit in either case, or -1. */
+static inline int parse_hex_digit(char digit)
+{
+	if (digit >= '0' && digit <= '9')
+		return digit - '0';
+	const int lower = digit | 0x20;
+	return lower >= 'a' && lower <= 'f' ? lower - 'a' + 10 : -1;
+}
+
+/* The byte of the %XX escape that the text begins with, or -1 if it begins with anything else. */
+static inline int parse_percent_escape(const char *text, size_t size)
+{
+	if (size < 3 || text[0] != '%')
+		return -1;
+	const int high = parse_hex_digit(text[1]), low = parse_hex_digit(text[2]);
+	return high < 0 || low < 0 ? -1 : high << 4 | low;
+}
+
+/* Returns the length of the UTF-8 sequence that the text begins with, and gives its character. 0 if the sequence is
+ * invalid or incomplete. `size` is at least 1. */
+static inline size_t parse_utf8(const void *text, size_t size, uint32_t *character)
+{
+	static const uint32_t least[] = {0, 0, 0x80, 0x800, 0x10000};
+	const unsigned char *const at = text;
+	const size_t length = *at < 0x80 ? 1 : *at < 0xc0 ? 0 : *at < 0xe0 ? 2 : *at < 0xf0 ? 3 : *at < 0xf8 ? 4 : 0;
+	if (length == 0 || length > size)
+		return 0;
+	*character = length == 1 ? *at : *at & (0x7fU >> length);
+	for (size_t i = 1; i < length; i++) {
+		if (at[i] >> 6 != 2)
+			return 0;
+		*character = *character << 6 | (at[i] & 0x3fU);
+	}
+	return *character < least[length] || *character > 0x10ffff || *character >> 11 == 0x1b ? 0 : length;
+}
+
+/* Whether the text can name a member, a cluster, a client or a token: it is not empty, has only PARSE_NAME_BYTES, does
+ * not begin with a dot, and fits into `capacity` bytes with a NUL. */
+static inline bool parse_is_name(const char *text, size_t size, size_t capacity)
+{
+	if (size == 0 || size >= capacity || text[0] == '.')
+		return false;
+	for (size_t i = 0; i < size; i++)
+		if (text[i] == '\0' || strchr(PARSE_NAME_BYTES, text[i]) == NULL)
+			return false;
+	return true;
+}
+
+#endif
