@@ -24,6 +24,13 @@ int client_refusal(const struct client *client)
 	return client->closing ? -ESHUTDOWN : client->binding.replaced ? -EREMCHG : 0;
 }
 
+int client_task_refusal(const struct client *client)
+{
+	if (client_refusal(client) != 0)
+		return client_refusal(client);
+	return client->task_count >= CLIENT_TASKS_MAX ? -EAGAIN : 0;
+}
+
 void client_say(struct client *client, const struct server *server, const char *sentence)
 {
 	if (server != NULL)

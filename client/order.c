@@ -342,10 +342,8 @@ static size_t lay_out(struct service *service, struct order *order, struct servi
 int order_command(struct service *service, struct service_command *command)
 {
 	struct client *client = client_of(service);
-	if (client_refusal(client) != 0)
-		return client_refusal(client);
-	if (client->task_count >= CLIENT_TASKS_MAX)
-		return -EAGAIN;
+	if (client_task_refusal(client) != 0)
+		return client_task_refusal(client);
 	struct service_log log = {0};
 	const int rc = find_subject(service, command, &log);
 	if (rc != 0)
@@ -413,10 +411,8 @@ int client_settings(struct client *client, client_settings_cb cb, void *arg)
 	                                      .leader = true,
 	                                      .reads = true,
 	                                      .done = on_settings};
-	if (client_refusal(client) != 0)
-		return client_refusal(client);
-	if (client->task_count >= CLIENT_TASKS_MAX)
-		return -EAGAIN;
+	if (client_task_refusal(client) != 0)
+		return client_task_refusal(client);
 	struct order *order = create(FRAMING_HEAD_SIZE);
 	if (order == NULL)
 		return -ENOMEM;
@@ -473,10 +469,8 @@ static int ask_for_logs(struct client *client, uint32_t page, bool with_readers,
 	                                      .reads = true,
 	                                      .done = on_logs};
 	Clog__V1__ListLogsRequest request = CLOG__V1__LIST_LOGS_REQUEST__INIT;
-	if (client_refusal(client) != 0)
-		return client_refusal(client);
-	if (client->task_count >= CLIENT_TASKS_MAX)
-		return -EAGAIN;
+	if (client_task_refusal(client) != 0)
+		return client_task_refusal(client);
 	struct order *order = create(FRAMING_HEAD_SIZE + REQUEST_SIZE);
 	if (order == NULL)
 		return -ENOMEM;

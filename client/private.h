@@ -475,6 +475,8 @@ struct client *client_of(struct service *service);
 uint64_t client_now(const struct client *client);
 /* The error with which every new call is refused: -ESHUTDOWN, -EREMCHG; or 0. */
 int client_refusal(const struct client *client);
+/* The same for a new read or command; also -EAGAIN if CLIENT_TASKS_MAX are not yet answered. */
+int client_task_refusal(const struct client *client);
 /* Has tasks and the like looked at, once the loop goes round. */
 void client_soon(struct client *client);
 /* What went wrong, at a server or, with NULL, here. */

@@ -63,10 +63,8 @@ int client_topics(struct client *client, const struct service_topic_request *req
 	const bool changes = service_topic_changes(request), counts = request->kind == SERVICE_TOPIC_COUNT;
 	const Clog__V1__TopicRequest message = lay_out(request);
 	const size_t size = protobuf_c_message_get_packed_size(&message.base);
-	if (client_refusal(client) != 0)
-		return client_refusal(client);
-	if (client->task_count >= CLIENT_TASKS_MAX)
-		return -EAGAIN;
+	if (client_task_refusal(client) != 0)
+		return client_task_refusal(client);
 	struct question *question = calloc(1, sizeof *question + FRAMING_HEAD_SIZE + size);
 	if (question == NULL)
 		return -ENOMEM;
