@@ -212,14 +212,9 @@ static void answer(struct client *client, struct batch *batch, int status, uint6
 
 static enum content content_of(const struct service_batch *records)
 {
-	const char *at = records->attributes;
-	bool null;
 	if (records->attribute_sizes == NULL)
 		return CONTENT_PLAIN;
-	for (uint32_t i = 0; i < records->count; at += records->attribute_sizes[i++])
-		if (service_attributes_key((struct service_bytes){at, records->attribute_sizes[i]}, &null).data == NULL)
-			return CONTENT_ATTRIBUTED;
-	return CONTENT_KEYED;
+	return service_batch_has_keys(records) ? CONTENT_KEYED : CONTENT_ATTRIBUTED;
 }
 
 /* The batch that is open, unless it has enough or cannot take that much more; else NULL. */

@@ -110,6 +110,8 @@ struct service_batch {
 	const void *attributes;
 	const uint32_t *attribute_sizes;
 };
+/* Whether each of its records has a key, as a compacted log requires. */
+bool service_batch_has_keys(const struct service_batch *batch);
 
 /* Gathers copies of records into a batch. All zeros is an empty one. */
 struct service_builder {

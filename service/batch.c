@@ -121,3 +121,14 @@ int service_append_to(struct service *service, struct service_append *append, co
 	const int rc = batch->attribute_sizes != NULL ? check_attributes(batch) : 0;
 	return rc != 0 ? rc : service->ops->append(service, append, batch);
 }
+
+bool service_batch_has_keys(const struct service_batch *batch)
+{
+	const char *at = batch->attributes;
+	bool null;
+	for (uint32_t i = 0; i < batch->count; at += batch->attribute_sizes[i++])
+		if (batch->attribute_sizes == NULL ||
+		    service_attributes_key((struct service_bytes){at, batch->attribute_sizes[i]}, &null).data == NULL)
+			return false;
+	return true;
+}
