@@ -1,4 +1,5 @@
 #include "cluster/data/birth.h"
+#include "cluster/data/origin.h"
 #include "cluster/inspect.h"
 #include "cluster/machine/configuration.h"
 #include "cluster/state.h"
@@ -185,20 +186,9 @@ static int append_first_configuration(struct cluster *cluster, struct clog_error
 	memcpy(self.address, cluster->members.address, sizeof self.address);
 	unsigned char data[CONFIGURATION_SIZE_MAX];
 	size_t size = configuration_encode(&self, 1, data);
-	struct log_frame *frame;
-	struct log_tail tail;
 	struct log_header header = {
 		.term = FIRST_TERM, .type = LOG_CONFIGURATION, .time_ns = cluster->host->time_ns(cluster->host)};
-	int rc = log_frame_create(&frame);
-	if (rc != 0)
-		return clog_error_set(err, rc, "no memory");
-	rc = log_frame_add(frame, data, size);
-	if (rc == 0) {
-		log_tail(cluster->log, &tail);
-		log_frame_close(frame, &tail, &header);
-		rc = log_append(cluster->log, frame, err);
-	}
-	log_frame_unref(frame);
+	const int rc = origin_append(cluster->log, &header, data, size, err);
 	return rc == 0 ? log_sync(cluster->log, err) : rc;
 }
 
