@@ -1,6 +1,8 @@
 /* Calls of gRPC: unary ones, each begun anew when it is answered, and the log's two streams. */
 #include "bench/rpc.h"
 
+#include "base/channel/framing.h"
+
 #include <nghttp2/nghttp2.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -49,19 +51,11 @@ struct calls {
 
 /* ---- Messages ---- */
 
-static unsigned char *put_number(unsigned char *at, uint64_t number)
-{
-	for (; number >= 0x80; number >>= 7)
-		*at++ = (unsigned char)(number | 0x80);
-	*at++ = (unsigned char)number;
-	return at;
-}
-
 /* Puts the head of a field of bytes. */
 static unsigned char *put_field(unsigned char *at, unsigned field, size_t size)
 {
 	*at++ = (unsigned char)(field << 3 | 2);
-	return put_number(at, size);
+	return framing_put_varint(at, size);
 }
 
 /* Ends the body, and writes its head. */
@@ -81,7 +75,7 @@ static void make_produce(struct slot *slot, uint64_t number)
 	const size_t size = slot->link->run->record_size;
 	if (slot->size > 0)
 		return; /* they are all alike */
-	const size_t record = 1 + (size_t)(put_number(length, size) - length) + size;
+	const size_t record = 1 + (size_t)(framing_put_varint(length, size) - length) + size;
 	unsigned char *at = put_field(slot->body + HEAD_SIZE, 1, record);
 	at = put_field(at, 1, size);
 	memset(at, 'x', size);
@@ -93,7 +87,7 @@ static void make_consume(struct slot *slot, uint64_t number)
 {
 	unsigned char *at = slot->body + HEAD_SIZE;
 	*at++ = 1 << 3;
-	end_body(slot, put_number(at, slot->link->run->protocol->call->gives ? 0 : number % READ_OFFSETS));
+	end_body(slot, framing_put_varint(at, slot->link->run->protocol->call->gives ? 0 : number % READ_OFFSETS));
 }
 
 static unsigned char *put_text(unsigned char *at, unsigned field, const char *text)

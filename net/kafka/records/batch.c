@@ -1,5 +1,6 @@
 #include "net/kafka/records/batch.h"
 
+#include "base/channel/framing.h"
 #include "net/kafka/codes.h"
 #include "net/kafka/records/codec.h"
 #include "net/kafka/schema.h"
@@ -27,7 +28,6 @@ enum {
 enum { MAGIC = 2, CODEC_MASK = 7, APPEND_TIME = 8, TRANSACTIONAL = 16, CONTROL = 32 };
 
 #define MS_NS 1000000u
-#define VARINT_SIZE_MAX 10u
 
 uint32_t batch_checksum(const unsigned char *batch, size_t size)
 {
@@ -45,13 +45,9 @@ struct input {
 
 static int64_t take_varint(struct input *input)
 {
-	uint64_t value = 0;
-	for (unsigned i = 0; !input->flawed && input->at < input->end && i < VARINT_SIZE_MAX; i++) {
-		const unsigned char digit = *input->at++;
-		value |= (uint64_t)(digit & 0x7f) << 7 * i;
-		if (digit < 0x80)
-			return (int64_t)(value >> 1 ^ -(value & 1));
-	}
+	uint64_t value;
+	if (!input->flawed && framing_take_varint(&input->at, input->end, &value))
+		return (int64_t)(value >> 1 ^ -(value & 1));
 	input->flawed = true;
 	return 0;
 }
@@ -223,11 +219,7 @@ static size_t bytes_size(struct service_bytes bytes)
 
 static unsigned char *put_varint(unsigned char *to, int64_t value)
 {
-	uint64_t rest = zigzag(value);
-	for (; rest >= 0x80; rest >>= 7)
-		*to++ = (unsigned char)(rest | 0x80);
-	*to++ = (unsigned char)rest;
-	return to;
+	return framing_put_varint(to, zigzag(value));
 }
 
 static unsigned char *put_bytes(unsigned char *to, struct service_bytes bytes)
