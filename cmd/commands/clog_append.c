@@ -78,7 +78,7 @@ static int take_words(struct words *words, int argc, char *argv[], struct clog_e
 			return status;
 	}
 	if (argc - optind > 1)
-		return clog_refuse(err, "'%s' is one word too many", argv[optind + 1]);
+		return clog_refuse_extra(argv[optind + 1], err);
 	words->path = optind < argc ? argv[optind] : NULL;
 	const int attributes_size = service_attributes_size(&words->attributes);
 	if (attributes_size < 0)

@@ -65,7 +65,7 @@ static int take_words(struct words *words, int argc, char *argv[], struct clog_e
 			                   optarg, most[found], reason.text[0] != '\0' ? ": " : "", reason.text);
 	}
 	if (optind < argc)
-		return clog_refuse(err, "'%s' is one word too many", argv[optind]);
+		return clog_refuse_extra(argv[optind], err);
 	if (words->read && words->numbers[OPTION_BENCH_SIZE] != 0)
 		return clog_refuse(err, "--size is of records to append, and --read appends none");
 	return CLOG_OK;

@@ -76,7 +76,7 @@ static int take_words(struct words *words, int argc, char *argv[], int least, in
 	if (words->other_count < least)
 		return clog_refuse(err, "%s", missing);
 	if (words->other_count > most)
-		return clog_refuse(err, "'%s' is one word too many", words->others[most]);
+		return clog_refuse_extra(words->others[most], err);
 	if (words->new_key && strcmp(argv[0], "renew") != 0)
 		return clog_refuse(err, "--new-key is for clog cert renew");
 	return CLOG_OK;

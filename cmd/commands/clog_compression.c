@@ -22,7 +22,7 @@ int clog_compression(const struct target *target, int argc, char *argv[], struct
 	if (found != -1)
 		return clog_refuse_option(found, argv, err);
 	if (argc - optind > 1)
-		return clog_refuse(err, "'%s' is one word too many", argv[optind + 1]);
+		return clog_refuse_extra(argv[optind + 1], err);
 	const bool sets = optind < argc;
 	if (sets && !service_compression_parse(argv[optind], &command.on))
 		return clog_refuse(err, "there is no compression '%s': give " SERVICE_COMPRESSION_WORDS, argv[optind]);

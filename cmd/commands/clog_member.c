@@ -44,7 +44,7 @@ static int take_words(struct words *words, const struct target *target, int argc
 	if (words->json && (command != COMMAND_MEMBER || argc - optind != 1))
 		return clog_refuse(err, "--json is for clog member list");
 	if (argc - optind > OTHERS_MAX)
-		return clog_refuse(err, "'%s' is one word too many", argv[optind + OTHERS_MAX]);
+		return clog_refuse_extra(argv[optind + OTHERS_MAX], err);
 	if (words->mount != NULL && target->told)
 		return clog_refuse(err, "it is either by --mount or by a server");
 	if (words->mount == NULL && !target->told && !target->servers_told &&

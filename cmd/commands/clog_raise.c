@@ -28,7 +28,7 @@ int clog_raise(const struct target *target, int argc, char *argv[], struct clog_
 	if (found != -1)
 		return clog_refuse_option(found, argv, err);
 	if (argc - optind > 1)
-		return clog_refuse(err, "'%s' is one word too many", argv[optind + 1]);
+		return clog_refuse_extra(argv[optind + 1], err);
 	if (optind < argc && (!numbers_read(argv[optind], SERVICE_LEVEL_MAX, &command.level) || command.level == 0))
 		return clog_refuse(err, "there is no level '%s': clog " CLOG_VERSION " has 1 to %u", argv[optind],
 		                   SERVICE_LEVEL_MAX);

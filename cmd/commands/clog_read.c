@@ -125,7 +125,7 @@ static int take_words(struct words *words, int argc, char *argv[], enum syntax_c
 			return status;
 	}
 	if (argc - optind > wanted)
-		return clog_refuse(err, "'%s' is one word too many", argv[optind + wanted]);
+		return clog_refuse_extra(argv[optind + wanted], err);
 	if (words->as_text && words->text != RECORD_TEXT_JSON)
 		return clog_refuse(err, "--text needs --json");
 	if (words->as_text)

@@ -21,11 +21,6 @@ static const char *name_of(const struct service_member *members, size_t count, u
 	return "-";
 }
 
-static json_t *name_or_null(const char *name)
-{
-	return strcmp(name, "-") == 0 ? json_null() : json_line_text(name, strlen(name));
-}
-
 /* The last line before the members. */
 static int print_level(unsigned level, const char *outlook, struct clog_error *err)
 {
@@ -75,8 +70,8 @@ static int print(struct remote *remote, bool json, struct clog_error *err)
 	if (json) {
 		json_t *const all = json_pack(
 			"{s:o, s:o, s:I, s:I, s:I, s:I, s:I, s:s, s:o, s:o, s:o, s:o}", "server",
-			name_or_null(name_of(members, count, state.self)), "leader",
-			name_or_null(name_of(members, count, state.leader)), "first", (json_int_t)log.first_offset,
+			json_line_optional(name_of(members, count, state.self)), "leader",
+			json_line_optional(name_of(members, count, state.leader)), "first", (json_int_t)log.first_offset,
 			"next", (json_int_t)log.next_offset, "bytes", (json_int_t)(log.stream_end - log.stream_begin),
 			"term", (json_int_t)state.term, "commit", (json_int_t)state.commit, "health", health.name,
 			"health_text", json_line_text(health.text, strlen(health.text)), "members",
@@ -109,7 +104,7 @@ int clog_status(const struct target *target, int argc, char *argv[], struct clog
 		if (found != OPTION_STATUS_JSON)
 			return clog_refuse_option(found, argv, err);
 	if (optind < argc)
-		return clog_refuse(err, "'%s' is one word too many", argv[optind]);
+		return clog_refuse_extra(argv[optind], err);
 	struct remote remote;
 	int status = remote_open(&remote, target, 1, err);
 	if (status != CLOG_OK)

@@ -20,7 +20,7 @@ static int run_version(const struct target *target, int argc, char *argv[], stru
 {
 	(void)target;
 	if (argc > 1 && argv[0][0] != '-')
-		return clog_refuse(err, "'%s' is one word too many", argv[1]);
+		return clog_refuse_extra(argv[1], err);
 	return output_print(err, "clog " CLOG_VERSION "\n") == CLOG_OK ? output_flush(err) : CLOG_FAILED;
 }
 

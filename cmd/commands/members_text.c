@@ -42,11 +42,6 @@ int members_text_print(struct remote *remote, struct clog_error *err)
 	return status;
 }
 
-static json_t *text_or_null(const char *text)
-{
-	return strcmp(text, "-") == 0 ? json_null() : json_line_text(text, strlen(text));
-}
-
 static json_t *number_or_null(const char *text)
 {
 	uint64_t number;
@@ -56,10 +51,10 @@ static json_t *number_or_null(const char *text)
 json_t *members_text_object(const char *const columns[MEMBERS_TEXT_COLUMNS])
 {
 	return json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "name", json_line_text(columns[0], strlen(columns[0])),
-	                 "address", text_or_null(columns[1]), "role", text_or_null(columns[2]), "state",
-	                 text_or_null(columns[3]), "match", number_or_null(columns[4]), "lag",
+	                 "address", json_line_optional(columns[1]), "role", json_line_optional(columns[2]), "state",
+	                 json_line_optional(columns[3]), "match", number_or_null(columns[4]), "lag",
 	                 number_or_null(columns[5]), "id", number_or_null(columns[6]), "version",
-	                 text_or_null(columns[7]));
+	                 json_line_optional(columns[7]));
 }
 
 json_t *members_text_json(struct remote *remote)

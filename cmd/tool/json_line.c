@@ -35,3 +35,8 @@ json_t *json_line_text(const char *text, size_t size)
 	free(copy);
 	return string;
 }
+
+json_t *json_line_optional(const char *text)
+{
+	return strcmp(text, "-") == 0 ? json_null() : json_line_text(text, strlen(text));
+}

@@ -12,5 +12,7 @@ struct clog_error;
 int json_line_write(json_t *value, struct clog_error *err);
 /* Makes a string of a text for people, such as a path. If it is not valid UTF-8, its bytes above 127 become '?'. */
 json_t *json_line_text(const char *text, size_t size);
+/* The same for a field of the text output, where "-" means that there is no value: that becomes null. */
+json_t *json_line_optional(const char *text);
 
 #endif

@@ -65,3 +65,8 @@ int clog_refuse_option(int found, char *const argv[], struct clog_error *err)
 		clog_refuse(err, "'%s' is not an option here", word);
 	return CLOG_USAGE;
 }
+
+int clog_refuse_extra(const char *word, struct clog_error *err)
+{
+	return clog_refuse(err, "'%s' is one word too many", word);
+}
