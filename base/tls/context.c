@@ -230,23 +230,13 @@ static int load(struct tls_context **context, const struct tls_source *source, c
 	return 0;
 }
 
-static int load_folder(struct tls_context **context, const char *folder, bool anonymous, struct clog_error *err)
+int tls_context_load(struct tls_context **context, const char *folder, struct clog_error *err)
 {
 	struct fileset files;
 	fileset_read(&files, folder, TLS_FILES);
-	const int rc = load(context, &(struct tls_source){folder, &files}, &(struct tls_parts){0}, anonymous, err);
+	const int rc = tls_context_parse(context, folder, &files, false, err);
 	fileset_finish(&files);
 	return rc;
-}
-
-int tls_context_load(struct tls_context **context, const char *folder, struct clog_error *err)
-{
-	return load_folder(context, folder, false, err);
-}
-
-int tls_context_load_authority(struct tls_context **context, const char *folder, struct clog_error *err)
-{
-	return load_folder(context, folder, true, err);
 }
 
 int tls_context_parse(struct tls_context **context, const char *folder, const struct fileset *files, bool optional,

@@ -43,13 +43,11 @@ struct tls_context;
  * or of a member that may not both connect and accept. A key with a password is refused; nobody is asked for one.
  * Blocks, but not on a file that has no end. */
 int tls_context_load(struct tls_context **context, const char *folder, struct clog_error *err);
-/* The same for one that only connects, and has no certificate: ca.pem alone is loaded from the folder. It trusts the members of
- * any cluster of that authority, and has no identity. What is let in so is told who it is by other means, such as a token. */
-int tls_context_load_authority(struct tls_context **context, const char *folder, struct clog_error *err);
 /* The files of a folder that count, for fileset_read. */
 #define TLS_FILES "ca.pem ca.crt cert.pem tls.crt key.pem tls.key"
 /* As tls_context_load, from copies of the folder's TLS_FILES, so it does not block. With `optional`, a folder without a
- * certificate is loaded as by tls_context_load_authority. */
+ * certificate gives a context from ca.pem alone. That only connects, trusts the members of any cluster of the
+ * authority, and has no identity: its user logs in by other means, such as a token. */
 int tls_context_parse(struct tls_context **context, const char *folder, const struct fileset *files, bool optional,
                       struct clog_error *err);
 /* The same in place of a context with a certificate, whose reference it drops. With files NULL it reads them, which

@@ -1,6 +1,7 @@
 #include "tests/base/tls/certificates.h"
 
 #include "base/error/error.h"
+#include "base/fileset/fileset.h"
 #include "base/tls/private.h"
 
 #include <stdio.h>
@@ -162,4 +163,13 @@ void certificates_append(const char *path, const char *from)
 	FILE *file = fopen(path, "a");
 	must(file != NULL && fwrite(text, 1, size, file) == size && fclose(file) == 0, path);
 	free(text);
+}
+
+int certificates_load_authority(struct tls_context **context, const char *folder, struct clog_error *err)
+{
+	struct fileset files;
+	fileset_read(&files, folder, "ca.pem ca.crt");
+	const int rc = tls_context_parse(context, folder, &files, true, err);
+	fileset_finish(&files);
+	return rc;
 }

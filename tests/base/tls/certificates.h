@@ -19,6 +19,8 @@ void certificates_issue(const char *authority, enum tls_kind kind, const char *n
 void certificates_odd(const struct odd *odd, const char *folder);
 /* Loads what tls_context_load must find right. */
 struct tls_context *certificates_load(const char *folder);
+/* Loads only a folder's authority, as a client without a certificate does. */
+int certificates_load_authority(struct tls_context **context, const char *folder, struct clog_error *err);
 /* A context of a folder whose certificate nobody looks at on this side, where all others are trusted; version is the newest
  * of TLS that it speaks. bare: it has no certificate. */
 struct tls_context *certificates_unchecked(const char *folder, int version, bool bare);

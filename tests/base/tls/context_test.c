@@ -273,7 +273,7 @@ static void what_ends_first_is_told(void **state)
 	context = certificates_load("t");
 	assert_string_equal(tls_context_expiry(context)->file, "t/cert.pem");
 	tls_context_unref(context);
-	assert_int_equal(tls_context_load_authority(&context, "ca", NULL), 0);
+	assert_int_equal(certificates_load_authority(&context, "ca", NULL), 0);
 	assert_string_equal(tls_context_expiry(context)->file, "ca/ca.pem");
 	tls_context_unref(context);
 }

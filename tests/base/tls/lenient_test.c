@@ -216,7 +216,7 @@ static void who_has_an_authority_alone_trusts_its_members(void **state)
 	struct tls_context *bare;
 	struct clog_error err = {0};
 	struct pair pair;
-	assert_int_equal(tls_context_load_authority(&bare, "ca", &err), 0);
+	assert_int_equal(certificates_load_authority(&bare, "ca", &err), 0);
 	assert_null(tls_context_identity(bare));
 	meet(&pair, bare, member, TLS_ACCEPT_ANYBODY);
 	assert_int_equal(pair.ends[TLS_CONNECT].rc, 0);
@@ -235,7 +235,7 @@ static void it_trusts_nobody_else(void **state)
 {
 	struct tls_context *bare;
 	struct pair pair;
-	assert_int_equal(tls_context_load_authority(&bare, "other", NULL), 0);
+	assert_int_equal(certificates_load_authority(&bare, "other", NULL), 0);
 	meet(&pair, bare, member, TLS_ACCEPT_ANYBODY);
 	assert_int_equal(pair.ends[TLS_CONNECT].rc, -EACCES);
 	assert_non_null(strstr(pair.ends[TLS_CONNECT].err.text, "is not trusted"));
@@ -244,7 +244,7 @@ static void it_trusts_nobody_else(void **state)
 	/* A client's certificate that may be shown by who accepts, as far as its purposes say. */
 	certificates_odd(&(struct odd){.uris = {"clog://prod/client/n1"}, .authority = "ca"}, "odd");
 	struct tls_context *client = certificates_unchecked("odd", TLS1_3_VERSION, false);
-	assert_int_equal(tls_context_load_authority(&bare, "ca", NULL), 0);
+	assert_int_equal(certificates_load_authority(&bare, "ca", NULL), 0);
 	meet(&pair, bare, client, TLS_ACCEPT_ANYBODY);
 	assert_int_equal(pair.ends[TLS_CONNECT].rc, -EACCES);
 	assert_string_equal(pair.ends[TLS_CONNECT].err.text, "its certificate is a client's, and not a member's");
@@ -257,11 +257,11 @@ static void an_authority_that_cannot_be_loaded_is_named(void **state)
 {
 	struct tls_context *bare;
 	struct clog_error err = {0};
-	assert_int_equal(tls_context_load_authority(&bare, "nowhere", &err), -ENOENT);
+	assert_int_equal(certificates_load_authority(&bare, "nowhere", &err), -ENOENT);
 	assert_non_null(strstr(err.text, "nowhere/ca.pem"));
 	certificates_odd(&(struct odd){.authority = "ca"}, "broken");
 	certificates_put("broken/ca.pem", "what?", 5);
-	assert_int_equal(tls_context_load_authority(&bare, "broken", &err), -EBADMSG);
+	assert_int_equal(certificates_load_authority(&bare, "broken", &err), -EBADMSG);
 	assert_non_null(strstr(err.text, "broken/ca.pem"));
 }
 

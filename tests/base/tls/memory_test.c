@@ -155,7 +155,7 @@ static int meet_right(struct clog_error *err)
 static int load_and_meet_anybody(struct clog_error *err)
 {
 	struct tls_context *fresh = NULL;
-	int rc = tls_context_load_authority(&fresh, "a", err);
+	int rc = certificates_load_authority(&fresh, "a", err);
 	if (rc != 0)
 		return rc;
 	accepting_side = TLS_ACCEPT_ANYBODY;
