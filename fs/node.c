@@ -145,11 +145,6 @@ static uint64_t ino_of(uint64_t id, uint32_t log, uint64_t number)
 	return (number & INO_NUMBER_MAX) << NODE_KIND_BITS | kind;
 }
 
-uint64_t node_ino(uint64_t id)
-{
-	return ino_of(id, SERVICE_DEFAULT_LOG, node_number(id));
-}
-
 uint64_t node_in(uint32_t log, enum node_kind kind, uint64_t count)
 {
 	if (log == SERVICE_DEFAULT_LOG)

@@ -37,15 +37,20 @@ static void an_id_of_no_kind_is_known_as_none(void **state)
 	assert_int_equal(node_kind(60), NODE_NONE);
 }
 
+static uint64_t plain_ino(enum node_kind kind, uint64_t number)
+{
+	return node_log_ino(&(struct keep){0}, node_id(kind, number));
+}
+
 static void nodes_of_append_share_an_inode_number_and_records_and_streams_do_not(void **state)
 {
 	(void)state;
-	assert_true(node_ino(node_id(NODE_APPEND, 1)) == node_ino(node_id(NODE_APPEND, 2)));
-	assert_true(node_ino(node_id(NODE_LINES, 1)) == node_ino(node_id(NODE_LINES, 9)));
-	assert_true(node_ino(node_id(NODE_STREAM, 0)) != node_ino(node_id(NODE_STREAM, 4096)));
-	assert_true(node_ino(node_id(NODE_APPEND, 1)) != node_ino(node_id(NODE_LINES, 1)));
-	assert_true(node_ino(node_id(NODE_RECORD, 1)) != node_ino(node_id(NODE_RECORD, 2)));
-	assert_true(node_ino(node_id(NODE_MEMBER_ID, 1)) != node_ino(node_id(NODE_MEMBER_ID, 2)));
+	assert_true(plain_ino(NODE_APPEND, 1) == plain_ino(NODE_APPEND, 2));
+	assert_true(plain_ino(NODE_LINES, 1) == plain_ino(NODE_LINES, 9));
+	assert_true(plain_ino(NODE_STREAM, 0) != plain_ino(NODE_STREAM, 4096));
+	assert_true(plain_ino(NODE_APPEND, 1) != plain_ino(NODE_LINES, 1));
+	assert_true(plain_ino(NODE_RECORD, 1) != plain_ino(NODE_RECORD, 2));
+	assert_true(plain_ino(NODE_MEMBER_ID, 1) != plain_ino(NODE_MEMBER_ID, 2));
 }
 
 static void every_kind_is_found_by_its_name_in_its_folder(void **state)
