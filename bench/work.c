@@ -110,7 +110,7 @@ static void on_take(struct service_take *take, void *arg)
 	check(service_read(worker->service, &read, on_read, NULL) == SERVICE_DONE && read.data_size > 0 ? 0 : -EPROTO,
 	      "a read");
 	service_read_end(worker->service, &read);
-	service_take_ok(worker->service, take);
+	service_take_say(worker->service, take, &(struct service_word){.kind = SERVICE_WORD_OK});
 }
 
 static void take_next(struct worker *worker)

@@ -34,12 +34,6 @@ int service_take_say(struct service *service, struct service_take *take, const s
 	return rc;
 }
 
-void service_take_ok(struct service *service, struct service_take *take)
-{
-	assert(take->state == SERVICE_TAKE_IN_HAND);
-	service_take_say(service, take, &(struct service_word){.kind = SERVICE_WORD_OK});
-}
-
 void service_take_working(struct service *service, struct service_take *take)
 {
 	assert(take->state == SERVICE_TAKE_IN_HAND);

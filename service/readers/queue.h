@@ -87,8 +87,7 @@ int service_take(struct service *service, struct service_take *take, void (*cb)(
  * it goes to the leader, and succeeds if no other worker has got the record meanwhile. Then also -EAGAIN, -ENOMEM and
  * the other errors of service_take. A refusal changes nothing. */
 int service_take_say(struct service *service, struct service_take *take, const struct service_word *word);
-/* The words `ok` and `working`, for a record IN_HAND. */
-void service_take_ok(struct service *service, struct service_take *take);
+/* The word `working`, for a record IN_HAND. */
 void service_take_working(struct service *service, struct service_take *take);
 
 /* What happens to a record that is still IN_HAND when its take ends. */

@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "tests/service/say_ok.h"
 #include "tests/sim/sim.h"
 
 #define FILLER "filler"     /* the name of the log, and of its reader */
@@ -80,7 +81,7 @@ static void work(void *arg, uint64_t token)
 		return;
 	if (state == SERVICE_TAKE_IN_HAND && worker->take.offset % space->poison != 0) {
 		check_worked(worker);
-		service_take_ok(worker->node->service, &worker->take);
+		say_ok(worker->node->service, &worker->take);
 		node_after(worker->node);
 	} else if (state == SERVICE_TAKE_IN_HAND || state == SERVICE_TAKE_OVER) {
 		end_take(worker, SERVICE_TAKE_FAILED);

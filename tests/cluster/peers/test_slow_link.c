@@ -11,6 +11,7 @@
 #include "base/channel/channel.h"
 #include "cluster/transport/transport.h"
 #include "tests/cluster/queue/jobs.h"
+#include "tests/service/say_ok.h"
 
 #define MEMBERS 3u
 #define WAITING_MAX 1024u
@@ -184,7 +185,7 @@ static void consume_beside(size_t at, size_t writer, unsigned slow_ways)
 		ways[i / MEMBERS][i % MEMBERS].rate = slow_ways & 1u << i ? SLOWEST : FAST;
 	send_large(writer, &sent);
 	pass(500);
-	service_take_ok(many_service(at), done);
+	say_ok(many_service(at), done);
 	pass(LARGE / SLOWEST + 5000);
 	member_expect_done(&sent, 1);
 	assert_in_range(forwarded, 0, LARGE + 1000);

@@ -1,4 +1,5 @@
 #include "tests/cluster/queue/jobs.h"
+#include "tests/service/say_ok.h"
 
 uint32_t jobs_log, jobs_reader, jobs_failed;
 
@@ -81,7 +82,7 @@ int jobs_outcome(struct service_take *take)
 int jobs_ok(size_t at, struct service_take *take)
 {
 	if (take->state == SERVICE_TAKE_IN_HAND)
-		service_take_ok(many_service(at), take);
+		say_ok(many_service(at), take);
 	return jobs_outcome(take);
 }
 

@@ -1,6 +1,7 @@
 /* Work queues over elections, restarts, lost messages, and disks that are full, stalled or damaged. */
 #include "tests/cluster/harm.h"
 #include "tests/cluster/queue/jobs.h"
+#include "tests/service/say_ok.h"
 
 #define WAITS(take) assert_int_equal((take)->state, SERVICE_TAKE_WAITING)
 
@@ -65,7 +66,7 @@ static void a_cut_off_leader_stops_before_the_next_one_begins(void **state)
 	several_isolate(&several, 0, true);
 	assert_int_equal(jobs_ok(1, jobs_take(1, 0, 1)), 0);
 	struct service_take *stale = jobs_ask(0);
-	service_take_ok(many_service(0), old);
+	say_ok(many_service(0), old);
 	jobs_take(2, 1, 1);
 	several_isolate(&several, 0, false);
 	assert_int_equal(jobs_outcome(old), -ECANCELED);
@@ -145,7 +146,7 @@ static void a_member_that_stops_commits_its_acknowledgements(void **state)
 {
 	jobs_found(1, 2);
 	struct service_take *take = jobs_take(0, 0, 1), *waiting = jobs_ask(0);
-	service_take_ok(many_service(0), take);
+	say_ok(many_service(0), take);
 	service_take_end(many_service(0), take, SERVICE_TAKE_FAILED);
 	several_close(&several, 0);
 	assert_int_equal(jobs_outcome(waiting), -ESHUTDOWN);

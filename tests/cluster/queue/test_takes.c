@@ -1,5 +1,6 @@
 /* Work queues while all members are well. */
 #include "tests/cluster/queue/jobs.h"
+#include "tests/service/say_ok.h"
 
 #define WAITS(take) assert_int_equal((take)->state, SERVICE_TAKE_WAITING)
 #define SECOND_NS 1000000000ull
@@ -78,7 +79,7 @@ static void in_order_a_record_waits_for_the_commit_of_the_one_before(void **stat
 	jobs_found(3, 3);
 	struct service_take *first = jobs_take(1, 0, 1), *second = jobs_ask(2), *third = jobs_ask(0);
 	several.stalled[1] = several.stalled[2] = true;
-	service_take_ok(many_service(1), first);
+	say_ok(many_service(1), first);
 	several_pass(&several, 200);
 	assert_int_equal(first->state, SERVICE_TAKE_CONFIRMING);
 	WAITS(second);
@@ -100,7 +101,7 @@ static void acknowledgements_share_an_entry_and_hold_nothing_up(void **state)
 	const uint64_t entry = last_entry(), messages = several.nodes[0].received[MESSAGE_TAKES];
 	several.stalled[0] = several.stalled[1] = several.stalled[2] = true;
 	for (size_t i = 0; i < 64; i++) {
-		service_take_ok(many_service(1), takes[i]);
+		say_ok(many_service(1), takes[i]);
 		takes[i] = jobs_start(1, (struct service_take){0});
 	}
 	several_settle(&several);
@@ -139,7 +140,7 @@ static void a_take_waits_for_an_append_unless_it_is_at_once(void **state)
 	many_fill(0, jobs_log, 2, 0);
 	jobs_expect(take, 0, 1);
 	assert_int_equal(jobs_outcome(jobs_start(1, (struct service_take){.at_once = true})), -ENODATA);
-	service_take_ok(many_service(2), take);
+	say_ok(many_service(2), take);
 	jobs_expect(jobs_start(2, (struct service_take){.at_once = true}), 1, 1);
 }
 

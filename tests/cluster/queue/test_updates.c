@@ -5,6 +5,7 @@
 #include "cluster/queue/ticket.h"
 #include "tests/cluster/queue/jobs.h"
 #include "tests/disk/dice.h"
+#include "tests/service/say_ok.h"
 
 #define MEMBERS 3u
 #define WORKERS 12u /* worker i is at member i % MEMBERS */
@@ -128,7 +129,7 @@ static void work(size_t i)
 		                              .at_once = dice_once_in(&dice, 4)};
 		busy[i] = service_take(service, take, changed, NULL) == 0;
 	} else if (take->state == SERVICE_TAKE_IN_HAND && dice_once_in(&dice, 2)) {
-		service_take_ok(service, take);
+		say_ok(service, take);
 	} else if (take->state == SERVICE_TAKE_IN_HAND || take->state == SERVICE_TAKE_OVER || dice_once_in(&dice, 4)) {
 		service_take_end(service, take, (enum service_take_end)below(SERVICE_TAKE_VANISHED + 1));
 		busy[i] = false;

@@ -3,6 +3,7 @@
 #include "log/space.h"
 #include "tests/cluster/many.h"
 #include "tests/disk/memory.h"
+#include "tests/service/say_ok.h"
 
 #define SEGMENT_SIZE (512u << 10) /* from this size on, an overflow store is an eighth of a segment */
 #define DISK_SIZE ((uint64_t)10 * SEGMENT_SIZE)
@@ -115,7 +116,7 @@ static void work(struct team *team)
 		struct service_take *take = &team->takes[i];
 		const bool in_hand = take->token != 0 && take->state == SERVICE_TAKE_IN_HAND;
 		if (in_hand && (team->poison == 0 || take->offset % team->poison != 0)) {
-			service_take_ok(service, take);
+			say_ok(service, take);
 		} else if (take->token == 0 || in_hand || take->state == SERVICE_TAKE_OVER) {
 			if (take->token != 0)
 				service_take_end(service, take, SERVICE_TAKE_FAILED);

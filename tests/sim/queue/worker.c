@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "tests/service/say_ok.h"
 #include "tests/sim/queue/jobs.h"
 #include "tests/sim/sim.h"
 
@@ -114,7 +115,7 @@ static void work(struct worker *worker)
 			move_past(node, &worker->take);
 	} else {
 		check_worked(worker);
-		service_take_ok(node->service, &worker->take);
+		say_ok(node->service, &worker->take);
 		node_after(node);
 	}
 }
