@@ -167,7 +167,7 @@ static const struct metrics_bounds durations = {SECOND_NS,
 static const struct metrics_bounds counts = {1, 11, {1, 4, 16, 64, 256, 1024, 4096, 16384, 65536, 262144, 1048576}};
 static const struct metrics_bounds sizes = {1, 9, {64, 256, 1024, 4096, 16384, 65536, 262144, 1048576, 4194304}};
 
-enum stage { QUEUE, DISK, QUORUM, LEADER, STAGE_COUNT };
+enum stage { QUEUE, DISK, QUORUM, LEADER };
 static struct metrics_histogram append_total[] = {{.bounds = &durations}};
 static struct metrics_histogram append_stages[] = {[QUEUE] = {.label = "queue", .bounds = &durations},
                                                    [DISK] = {.label = "disk", .bounds = &durations},

@@ -153,7 +153,6 @@ void transport_destroy(struct transport *transport)
 {
 	if (transport == NULL)
 		return;
-	transport->destroyed = true;
 	links_close(transport);
 	guests_close(transport);
 	resolver_destroy(transport->resolver);
@@ -169,7 +168,6 @@ int transport_create(struct transport **made, struct uv_loop_s *loop, const stru
 	struct transport *transport = calloc(1, sizeof *transport);
 	if (transport == NULL)
 		return clog_error_set(err, -ENOMEM, "no memory");
-	transport->loop = loop;
 	transport->ops = ops;
 	transport->arg = arg;
 	uv_random(NULL, NULL, &transport->run, sizeof transport->run, 0, NULL);

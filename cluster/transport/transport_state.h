@@ -64,7 +64,6 @@ struct notice {
 };
 
 struct transport {
-	uv_loop_t *loop;
 	const struct transport_ops *ops;
 	void *arg;
 	struct channels *channels;
@@ -90,7 +89,6 @@ struct transport {
 	struct twin twins[SERVICE_MEMBERS_MAX];
 	struct notice notices[NOTICES_MAX];
 	unsigned open_handles; /* whose close callback has not run */
-	bool destroyed;
 };
 
 uint64_t transport_now(const struct transport *transport);

@@ -13,8 +13,6 @@
 #include "log/segment/index.h"
 #include "log/segment/store.h"
 
-#define SEGMENT_NAME_SIZE 32u /* of "<20 digits>.store" or ".index", NUL included */
-
 struct log_segment {
 	struct log_tail base;    /* the log's end before it */
 	struct log_tail end;     /* and after its last frame; of the last segment, appended frames included */

@@ -17,7 +17,6 @@
 #define FAR_RESULTS_MAX 4096u
 #define FAR_HELD_MAX 4096u
 #define FAR_SERVERS_MAX 4u
-#define FAR_SETTINGS_MAX 4u
 
 struct far_result {
 	uint64_t sequence, offset;

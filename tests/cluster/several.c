@@ -123,14 +123,6 @@ static bool deliver(struct several *several)
 	return true;
 }
 
-size_t several_letters(const struct several *several)
-{
-	size_t count = 0;
-	for (const struct letter *letter = several->first; letter != NULL; letter = letter->next)
-		count++;
-	return count;
-}
-
 static bool lose(struct several *several, size_t from, size_t to, struct message *message)
 {
 	if (several->lost_count == 0 || message->type != several->lost_type || from != several->lost_from)
