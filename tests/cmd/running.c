@@ -114,3 +114,10 @@ struct outcome running_words(int (*command)(const struct target *target, int arg
 {
 	return running_run(command, words, words[0], strlen(words[0]));
 }
+
+void assert_failed(const struct outcome *outcome, int status, const char *part)
+{
+	assert_int_equal(outcome->status, status);
+	if (strstr(outcome->err.text, part) == NULL)
+		fail_msg("'%s' has no '%s'", outcome->err.text, part);
+}

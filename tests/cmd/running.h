@@ -29,5 +29,7 @@ struct outcome running_words(int (*command)(const struct target *target, int arg
 #define RUN(command, ...) running_words((command), (const char *const[]){__VA_ARGS__, NULL})
 /* The same with a pipe as stdin that gives the input in pieces of a byte. */
 void running_by_pieces(int yes);
+/* Asserts the status, and a part of the error message. */
+void assert_failed(const struct outcome *outcome, int status, const char *part);
 
 #endif

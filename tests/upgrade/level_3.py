@@ -88,15 +88,7 @@ class Level3(UpgradeTest):
         until(lambda: re.search("n4 runs a version of clogd that has no .*keys", late.told()), 30, "it is told why")
         late.kill()
         self.members.pop().close()
-        self.assertEqual(member.stop(), 0)
-        before = self.shell(f"cksum {member.data}/log/0*")
-        member.put(OLD)
-        member.launch()
-        self.assertEqual(member.ended(), 1)
-        self.assertIn("newer", member.told().splitlines()[-1])
-        self.assertEqual(self.shell(f"cksum {member.data}/log/0*"), before)
-        member.put(NEW)
-        member.launch()
+        self.assert_old_refuses_data(member)
         self.wait_for_voters(3)
 
     def test_only_the_first_key_or_producer_ends_the_way_back(self):

@@ -73,6 +73,18 @@ class UpgradeTest(WritingTest):
         self.assert_told(member, "event=mount_continued", continued + 1)
         self.settle()
 
+    def assert_old_refuses_data(self, member):
+        """The old version refuses the member's data folder and changes nothing. Then the new one starts again."""
+        self.assertEqual(member.stop(), 0)
+        before = self.shell(f"cksum {member.data}/log/0*")
+        member.put(OLD)
+        member.launch()
+        self.assertEqual(member.ended(), 1)
+        self.assertIn("newer", member.told().splitlines()[-1])
+        self.assertEqual(self.shell(f"cksum {member.data}/log/0*"), before)
+        member.put(NEW)
+        member.launch()
+
     def status_at(self, server, *options):
         """What today's clog status shows."""
         return json.loads(self.run_program([program(NEW), "--server", server, *options, "status", "--json"]))

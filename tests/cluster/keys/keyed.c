@@ -133,3 +133,30 @@ int64_t keyed_compact(size_t at)
 	}
 	return cut;
 }
+
+static uint64_t last_sent;
+
+static bool lose_later_entries(struct several *all, size_t from, size_t to, struct message *message)
+{
+	struct log_frame *frame;
+	if (message->type != MESSAGE_APPEND || message->append.count == 0)
+		return false;
+	assert_int_equal(log_frame_parse(&frame, message->data, message->size, &message->size), 0);
+	const bool lost = log_frame_header(frame)->entry > last_sent;
+	log_frame_unref(frame);
+	message->append.count = 1;
+	return lost;
+}
+
+void keyed_send_up_to(uint64_t entry)
+{
+	last_sent = entry;
+	several.filter = lose_later_entries;
+}
+
+uint32_t keyed_add_reader(const char *name, uint64_t offset)
+{
+	const int64_t id = MANY(0, CREATE_READER, .log = keyed_log, .name = name, .offset = offset);
+	assert_in_range(id, 1, UINT32_MAX);
+	return (uint32_t)id;
+}

@@ -34,5 +34,9 @@ void keyed_expect(size_t at, const char *key, const char *value);
 void keyed_expect_records(size_t at, const char *expected);
 /* Asks for a pass, and waits until it is over. Returns the cut, or the error. */
 int64_t keyed_compact(size_t at);
+/* Sets several.filter so that followers get entries one by one, and none after this one. */
+void keyed_send_up_to(uint64_t entry);
+/* Creates a reader of the log, and returns its id. */
+uint32_t keyed_add_reader(const char *name, uint64_t offset);
 
 #endif

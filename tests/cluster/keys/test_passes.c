@@ -20,13 +20,6 @@ static void skip_time(uint64_t seconds)
 	several_pass(&several, PLAN_LOOK_MS + 1000);
 }
 
-static uint32_t add_reader(const char *name, uint64_t offset)
-{
-	const int64_t id = MANY(0, CREATE_READER, .log = keyed_log, .name = name, .offset = offset);
-	assert_in_range(id, 1, UINT32_MAX);
-	return (uint32_t)id;
-}
-
 static void put_history(void)
 {
 	keyed_put(0, "a", "1");
@@ -164,7 +157,7 @@ static void a_tombstone_goes_a_day_after_the_last_older_value(void **state)
 static void history_stays_for_an_hour_and_for_named_readers(void **state)
 {
 	keyed_found(1);
-	const uint32_t reader = add_reader("slow", 0);
+	const uint32_t reader = keyed_add_reader("slow", 0);
 	for (unsigned i = 0; i < 30; i++)
 		keyed_put_many(0, 0, 10, 10000, 'a');
 	assert_int_equal(MANY(0, MOVE_READER, .log = keyed_log, .reader = reader, .offset = 150), 0);

@@ -13,13 +13,6 @@ static struct service_log log_now(void)
 	return many_log(several_lead(&several), keyed_log);
 }
 
-static uint32_t add_reader(const char *name, uint64_t offset)
-{
-	const int64_t id = MANY(0, CREATE_READER, .log = keyed_log, .name = name, .offset = offset);
-	assert_in_range(id, 1, UINT32_MAX);
-	return (uint32_t)id;
-}
-
 static uint64_t skipped(uint32_t id)
 {
 	struct service_reader reader;
@@ -55,7 +48,7 @@ static void a_command_spares_every_reader(void **state)
 {
 	keyed_found(1);
 	keyed_put_many(0, 0, 6, 1, 'j');
-	const uint32_t reader = add_reader("worker", 2);
+	const uint32_t reader = keyed_add_reader("worker", 2);
 	assert_int_equal(keyed_compact(0), 2);
 	assert_int_equal(skipped(reader), 0);
 }
@@ -115,7 +108,7 @@ static void at_the_cap_only_the_forgotten_reader_is_overtaken(void **state)
 {
 	keyed_found(3);
 	overwrite(100);
-	const uint32_t forgotten = add_reader("forgotten", 0), working = add_reader("working", 30);
+	const uint32_t forgotten = keyed_add_reader("forgotten", 0), working = keyed_add_reader("working", 30);
 	set_cap(100);
 	several_pass(&several, PLAN_GRACE_MS - 1000);
 	assert_int_equal(change(1, 0, 1), -EDQUOT);
@@ -129,7 +122,7 @@ static void a_reader_loses_no_more_than_frees_half_of_the_cap(void **state)
 {
 	keyed_found(1);
 	overwrite(100);
-	const uint32_t reader = add_reader("slow", 0);
+	const uint32_t reader = keyed_add_reader("slow", 0);
 	set_cap(100);
 	several_pass(&several, 2 * (uint64_t)SETTLED_MS);
 	assert_int_equal(skipped(reader), 51);
@@ -140,8 +133,8 @@ static void a_reader_that_lags_a_little_is_never_overtaken(void **state)
 	keyed_found(1);
 	keyed_put_many(0, 1, 90, VALUE_SIZE, 'j');
 	overwrite(10);
-	add_reader("forgotten", 0);
-	const uint32_t working = add_reader("working", 95);
+	keyed_add_reader("forgotten", 0);
+	const uint32_t working = keyed_add_reader("working", 95);
 	set_cap(100);
 	several_pass(&several, SETTLED_MS);
 	assert_int_equal(skipped(working), 0);
@@ -151,8 +144,8 @@ static void a_reader_with_keep_is_never_overtaken(void **state)
 {
 	keyed_found(1);
 	overwrite(100);
-	add_reader("plain", 0);
-	const uint32_t keeper = add_reader("keeper", 2);
+	keyed_add_reader("plain", 0);
+	const uint32_t keeper = keyed_add_reader("keeper", 2);
 	assert_int_equal(MANY(0, KEEP_READER, .log = keyed_log, .reader = keeper, .on = true), 0);
 	set_cap(100);
 	several_pass(&several, SETTLED_MS);
@@ -163,7 +156,7 @@ static void a_full_queue_keeps_its_jobs_and_frees_those_that_are_done(void **sta
 {
 	keyed_found(1);
 	keyed_put_many(0, 0, 100, VALUE_SIZE, 'j');
-	const uint32_t reader = add_reader("worker", 0);
+	const uint32_t reader = keyed_add_reader("worker", 0);
 	set_cap(100);
 	assert_int_equal(change(0, 80, 0), 0); /* which is not worth 80 jobs */
 	assert_int_equal(MANY(0, MOVE_READER, .log = keyed_log, .reader = reader, .offset = 20), 0);
@@ -188,7 +181,7 @@ static void a_limit_that_is_lifted_overtakes_nobody_any_more(void **state)
 {
 	keyed_found(1);
 	overwrite(10);
-	const uint32_t reader = add_reader("slow", 0);
+	const uint32_t reader = keyed_add_reader("slow", 0);
 	assert_int_equal(MANY(0, RETAIN, .log = keyed_log, .retain.bytes = 1), 0);
 	plan_offer(several_cluster(&several, 0), keyed_log, 9);
 	assert_int_equal(MANY(0, RETAIN, .log = keyed_log), 0);
@@ -204,7 +197,7 @@ static void fill(size_t count, size_t first, unsigned keys, uint32_t *reader)
 	several.options.segment_size = several.options.reserve_size = SEGMENT_SIZE;
 	keyed_found(count);
 	if (reader != NULL)
-		*reader = add_reader("forgotten", 0);
+		*reader = keyed_add_reader("forgotten", 0);
 	for (size_t i = first; i < count; i++)
 		memory_disk_set_capacity(several_member(&several, i)->memory, (uint64_t)10 * SEGMENT_SIZE);
 	unsigned number = 0;

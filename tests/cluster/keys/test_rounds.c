@@ -67,21 +67,6 @@ static void kept_records_are_not_scanned_in_every_round(void **state)
 	assert_in_range(last_scanned(), KEYS, 2 * KEYS);
 }
 
-static uint64_t last_sent;
-
-/* Followers get entries one by one, and none after last_sent. */
-static bool lose_later_entries(struct several *all, size_t from, size_t to, struct message *message)
-{
-	struct log_frame *frame;
-	if (message->type != MESSAGE_APPEND || message->append.count == 0)
-		return false;
-	assert_int_equal(log_frame_parse(&frame, message->data, message->size, &message->size), 0);
-	const bool lost = log_frame_header(frame)->entry > last_sent;
-	log_frame_unref(frame);
-	message->append.count = 1;
-	return lost;
-}
-
 /* A pass over 12 kept records and 8 new ones loses its leader after so many entries. */
 static void interrupt_a_pass(unsigned entries)
 {
@@ -89,8 +74,8 @@ static void interrupt_a_pass(unsigned entries)
 	keyed_put_many(0, 0, 12, 1, 'a');
 	compact_all(0);
 	keyed_put_many(0, 10, 8, 1, 'b');
-	last_sent = several_cluster(&several, 0)->machine.entry + entries;
-	several.filter = lose_later_entries;
+	const uint64_t last_sent = several_cluster(&several, 0)->machine.entry + entries;
+	keyed_send_up_to(last_sent);
 	assert_int_equal(MANY(0, COMPACT_NOW, .log = keyed_log, .offset = 20), 20);
 	several_pass(&several, 3000);
 	assert_int_equal(several_cluster(&several, 1)->machine.entry, last_sent);

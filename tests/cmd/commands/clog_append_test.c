@@ -30,13 +30,6 @@ static void assert_record(uint64_t offset, const char *text)
 	assert_memory_equal(fake.records[offset].data, text, strlen(text));
 }
 
-static void assert_failed(const struct outcome *outcome, int status, const char *part)
-{
-	assert_int_equal(outcome->status, status);
-	if (strstr(outcome->err.text, part) == NULL)
-		fail_msg("'%s' has no '%s'", outcome->err.text, part);
-}
-
 /* Copies a text, and gives its length. */
 static size_t put_text(char *at, const char *text)
 {

@@ -20,13 +20,6 @@ static int set_up(void **state)
 	return 0;
 }
 
-static void assert_failed(const struct outcome *outcome, int status, const char *part)
-{
-	assert_int_equal(outcome->status, status);
-	if (strstr(outcome->err.text, part) == NULL)
-		fail_msg("'%s' has no '%s'", outcome->err.text, part);
-}
-
 /* The number behind a word. */
 static double number_after(const char *text, const char *word)
 {

@@ -41,13 +41,6 @@ static int set_up(void **state)
 	return 0;
 }
 
-static void assert_failed(const struct outcome *outcome, int status, const char *part)
-{
-	assert_int_equal(outcome->status, status);
-	if (strstr(outcome->err.text, part) == NULL)
-		fail_msg("'%s' has no '%s'", outcome->err.text, part);
-}
-
 static void a_token_is_printed_once_and_the_cluster_has_not_got_it(void **state)
 {
 	(void)state;

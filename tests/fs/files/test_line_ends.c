@@ -1,5 +1,5 @@
 /* What ends a line besides its newline: the close of its writer, and a split. */
-#include "tests/fs/mounted.h"
+#include "tests/fs/files/lines_fixture.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -8,28 +8,6 @@
 #include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
-
-#define LINE_MAX_SIZE SERVICE_RECORD_SIZE_MAX
-
-static void put(int fd, const char *text)
-{
-	assert_int_equal(write(fd, text, strlen(text)), strlen(text));
-}
-
-static void assert_record(struct mounted *m, uint64_t offset, const char *text)
-{
-	assert_true(fake_has(m->fake, offset, text, strlen(text)));
-}
-
-/* A line of so many bytes, its newline counted. */
-static char *long_line(size_t size)
-{
-	char *line = malloc(size);
-	assert_non_null(line);
-	memset(line, 'x', size);
-	line[size - 1] = '\n';
-	return line;
-}
 
 static void the_close_of_a_child_that_wrote_nothing_ends_no_line(void **state)
 {
