@@ -71,12 +71,13 @@ static int print(struct remote *remote, bool json, struct clog_error *err)
 		json_t *const all = json_pack(
 			"{s:o, s:o, s:I, s:I, s:I, s:I, s:I, s:s, s:o, s:o, s:o, s:o}", "server",
 			json_line_optional(name_of(members, count, state.self)), "leader",
-			json_line_optional(name_of(members, count, state.leader)), "first", (json_int_t)log.first_offset,
-			"next", (json_int_t)log.next_offset, "bytes", (json_int_t)(log.stream_end - log.stream_begin),
-			"term", (json_int_t)state.term, "commit", (json_int_t)state.commit, "health", health.name,
-			"health_text", json_line_text(health.text, strlen(health.text)), "members",
-			members_text_json(remote), "level", state.level != 0 ? json_integer(state.level) : json_null(),
-			"level_text", outlook != NULL ? json_line_text(outlook, strlen(outlook)) : json_null());
+			json_line_optional(name_of(members, count, state.leader)), "first",
+			(json_int_t)log.first_offset, "next", (json_int_t)log.next_offset, "bytes",
+			(json_int_t)(log.stream_end - log.stream_begin), "term", (json_int_t)state.term, "commit",
+			(json_int_t)state.commit, "health", health.name, "health_text",
+			json_line_text(health.text, strlen(health.text)), "members", members_text_json(remote), "level",
+			state.level != 0 ? json_integer(state.level) : json_null(), "level_text",
+			outlook != NULL ? json_line_text(outlook, strlen(outlook)) : json_null());
 		return json_line_write(add_compaction(all, &log), err) == CLOG_OK ? output_flush(err) : CLOG_FAILED;
 	}
 	int status = output_print(err,
