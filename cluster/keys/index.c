@@ -1,5 +1,7 @@
 #include "cluster/state.h"
 
+#include "base/state/state.h"
+
 #include <assert.h>
 #include <errno.h>
 #include <sys/param.h>
@@ -30,6 +32,11 @@ static const struct catalog_row *row_of(const struct index *index)
 	return catalog_known(&index->cluster->logs.served, index->log);
 }
 
+static const struct kept *kept_of(const struct index *index)
+{
+	return &kept_companion(&index->cluster->logs.served, row_of(index))->kept;
+}
+
 static void want_turn(struct cluster *cluster)
 {
 	cluster->keys.indexes.due = true;
@@ -47,7 +54,47 @@ static bool covers(const struct index *index, struct service_bytes key)
 	return !is_narrow(index) || (key.data != NULL && table_find(&index->only, key, &place) != NULL);
 }
 
+/* ---- States ---- */
+
+static const uint32_t moves[INDEX_STATES] = {
+	[INDEX_FOLLOWING] = STATE(INDEX_READING) | STATE(INDEX_EVICTED),
+	[INDEX_READING] = STATE(INDEX_FOLLOWING) | STATE(INDEX_FAILED),
+	[INDEX_FAILED] = STATE(INDEX_FOLLOWING) | STATE(INDEX_EVICTED),
+	[INDEX_EVICTED] = STATE(INDEX_FOLLOWING),
+};
+
+/* Asserts nothing about the offsets of records, since those of kept ones come from the disk. */
+static void assert_invariants(const struct index *index)
+{
+	const enum index_state state = index->state;
+	assert((index->status != 0) == (state == INDEX_FAILED || state == INDEX_EVICTED));
+	assert(is_narrow(index) ? index->table.count <= index->only.count : !index->replaced);
+	if (state == INDEX_READING) {
+		assert(index->start == kept_of(index)->start && index->forgotten == kept_of(index)->forgotten);
+		assert(index->read.offset == index->offset && index->offset >= index->start);
+	}
+	if (state == INDEX_EVICTED)
+		assert(index->table.count == 0 && index->offset == 0 && !is_narrow(index));
+}
+
+static void move(struct index *index, enum index_state state, int status)
+{
+	STATE_MOVE(moves, index->state, state);
+	index->status = status;
+	assert_invariants(index);
+}
+
 /* ---- Memory ---- */
+
+static void assert_totals(const struct indexes *indexes)
+{
+	size_t count = 0, size = 0;
+	for (const struct index *index = LIST_FIRST(&indexes->all); index != NULL; index = LIST_NEXT(index, link)) {
+		count += is_narrow(index) ? 0 : index->table.count;
+		size += is_narrow(index) ? 0 : index->table.size;
+	}
+	assert(indexes->count == count && indexes->size == size);
+}
 
 /* Takes a table out of the totals before it changes, or puts it back. */
 static void count_table(const struct index *index, bool counts)
@@ -68,7 +115,7 @@ static void empty(struct index *index)
 
 static bool is_busy(const struct index *index)
 {
-	return index->reading || !TAILQ_EMPTY(&index->waits);
+	return index->state == INDEX_READING || !TAILQ_EMPTY(&index->waits);
 }
 
 static bool is_over_limit(const struct indexes *indexes)
@@ -89,7 +136,7 @@ static bool make_room(const struct index *needy)
 		if (oldest == NULL || cluster_now(cluster) < oldest->used_ms + INDEX_HOLD_MS)
 			return false;
 		empty(oldest);
-		oldest->status = -ECANCELED;
+		move(oldest, INDEX_EVICTED, -ECANCELED);
 	}
 	return true;
 }
@@ -99,7 +146,7 @@ static bool make_room(const struct index *needy)
 /* Takes in what trims and passes have done to the log. */
 static void follow_trims(struct index *index)
 {
-	const struct kept *const kept = &kept_companion(&index->cluster->logs.served, row_of(index))->kept;
+	const struct kept *const kept = kept_of(index);
 	if (kept->forgotten != index->forgotten && kept->forgotten > index->offset && !MUTANT(INDEX_MISSES_TOMBSTONES))
 		empty(index);
 	if (kept->start != index->start) {
@@ -156,21 +203,33 @@ static int take_range(struct index *index)
 	}
 	count_table(index, true);
 	index->moved_ms = cluster_now(index->cluster);
-	if (rc != 0 || is_narrow(index) || make_room(index))
-		return rc;
+	return rc;
+}
+
+/* Evicts other indexes, or else this one, if it has grown past the limits. */
+static void keep_limits(struct index *index)
+{
+	if (is_narrow(index) || make_room(index))
+		return;
 	empty(index);
 	index->refused_ms = cluster_now(index->cluster);
 	index->refused_first = row_of(index)->log.first_offset;
-	return -ENOBUFS;
+	move(index, INDEX_EVICTED, -ENOBUFS);
 }
 
 static void take(struct index *index, int status)
 {
-	/* A trim or a pass may have moved the index since the read began. */
-	if (obstacle(index->cluster, index->log) == 0) {
+	const bool usable = obstacle(index->cluster, index->log) == 0;
+	if (usable)
 		follow_trims(index);
-		if (index->offset == index->read.offset)
-			index->status = status == 0 ? take_range(index) : status;
+	/* A trim or a pass may have moved the index since the read began. */
+	if (!usable || index->offset != index->read.offset) {
+		move(index, INDEX_FOLLOWING, 0);
+	} else {
+		const int rc = status == 0 ? take_range(index) : status;
+		move(index, rc == 0 ? INDEX_FOLLOWING : INDEX_FAILED, rc);
+		if (rc == 0)
+			keep_limits(index);
 	}
 	service_read_end(&index->cluster->service, &index->read);
 }
@@ -178,14 +237,13 @@ static void take(struct index *index, int status)
 static void read_done(struct service_read *read, void *arg)
 {
 	struct index *const index = arg;
-	index->reading = false;
 	take(index, read->status);
 	want_turn(index->cluster);
 }
 
 static bool lags(const struct index *index)
 {
-	return index->status == 0 && !index->reading && index->offset < row_of(index)->log.next_offset;
+	return index->state == INDEX_FOLLOWING && index->offset < row_of(index)->log.next_offset;
 }
 
 /* Reads one range, if the log has more. */
@@ -196,9 +254,9 @@ static void advance(struct index *index)
 		return;
 	index->read = (struct service_read){
 		.kind = SERVICE_RANGE, .log = index->log, .offset = index->offset, .size = READ_SIZE, .kept = true};
+	move(index, INDEX_READING, 0);
 	const int rc = service_read(&index->cluster->service, &index->read, read_done, index);
-	index->reading = rc == SERVICE_PENDING;
-	if (!index->reading)
+	if (rc != SERVICE_PENDING)
 		take(index, rc < 0 ? rc : index->read.status);
 	if (lags(index))
 		want_turn(index->cluster);
@@ -269,9 +327,10 @@ const struct index *index_await(struct cluster *cluster, uint32_t log, struct in
 	/* If it has stood still for that long, any tombstone below `forgotten` may have gone. */
 	if (index->status != 0 && index->used_ms - index->moved_ms > PASS_TOMBSTONE_S * UINT64_C(1000) / 2)
 		index->forgotten = 0;
-	if (index->status != -ENOBUFS || index->used_ms >= index->refused_ms + INDEX_HOLD_MS ||
-	    index->refused_first != row_of(index)->log.first_offset)
-		index->status = 0;
+	const bool still_refused = index->status == -ENOBUFS && index->used_ms < index->refused_ms + INDEX_HOLD_MS &&
+	                           index->refused_first == row_of(index)->log.first_offset;
+	if (index->status != 0 && !still_refused)
+		move(index, INDEX_FOLLOWING, 0);
 	/* While others wait, the turns do the work. */
 	if (TAILQ_EMPTY(&index->waits))
 		advance(index);
@@ -330,6 +389,7 @@ void index_turn(struct cluster *cluster)
 		if (is_needless(index) && !is_busy(index))
 			destroy(index);
 	}
+	assert_totals(indexes);
 }
 
 void index_look(struct cluster *cluster)

@@ -34,6 +34,22 @@ struct index_wait {
 	TAILQ_ENTRY(index_wait) link;
 };
 
+enum index_state {
+	INDEX_FOLLOWING, /* It reads on whenever the log has more. */
+	INDEX_READING,   /* A read is under way. */
+	INDEX_FAILED,    /* A read or an allocation has failed. It keeps its table, and goes on at its next use. */
+	INDEX_EVICTED,   /* It was emptied to keep the limits. A later use builds it again. */
+	INDEX_STATES
+};
+
+/* Invariants, which index.c asserts at each move:
+ *
+ * - It has a status exactly if it is FAILED or EVICTED.
+ * - It makes one read at a time, at `offset`, and only after it has taken in the log's trims.
+ * - An eviction leaves no key, and sets `offset` back to 0. It hits no index that waits for a read.
+ * - A narrow index has no more keys than it was given, and is never evicted. No other index is `replaced`.
+ *
+ * And after each turn: the totals in struct indexes are the sums over the indexes that are not narrow. */
 struct index {
 	struct table table;
 	uint64_t offset; /* of the next record to take in */
@@ -45,7 +61,7 @@ struct index {
 	uint64_t right_offset;     /* from which on it is right again */
 	uint64_t start, forgotten; /* as it has last seen them (machine/kept.h) */
 	struct service_read read;
-	bool reading;
+	enum index_state state;
 	int status; /* why it has stopped; 0: it follows the log */
 	uint64_t used_ms, moved_ms;
 	uint64_t refused_ms, refused_first; /* with -ENOBUFS: the time, and the log's first offset */

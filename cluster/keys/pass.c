@@ -26,12 +26,31 @@ static uint64_t source_end(const struct pass *pass)
 	return pass->state == PASS_SCANNING ? pass->horizon : pass->cut;
 }
 
+/* Asserts nothing about the original offsets in copies, since those come from the disk. */
+static void assert_invariants(const struct pass *pass)
+{
+	const enum pass_state state = pass->state;
+	assert((pass->newest.slots == NULL) == (state == PASS_IDLE || state == PASS_STARTING));
+	assert(pass->frame == NULL || state == PASS_PROPOSING);
+	if (state == PASS_IDLE)
+		return;
+	const struct service_log *const source = pass->at.source == pass->log.id ? &pass->log : &pass->copies;
+	assert(!pass->reading);
+	assert(pass->forgotten <= pass->log.first_offset);
+	assert(pass->log.first_offset <= pass->cut && pass->cut <= pass->horizon);
+	assert(source->first_offset <= pass->at.offset && pass->at.offset <= source_end(pass));
+	assert(pass->at.number == pass->read_count || MUTANT(PASS_SKIPS_DAMAGE));
+	if (state == PASS_SCANNING)
+		assert(pass->newest.key_count == 0 && pass->newest.end == UINT64_MAX);
+	if (state == PASS_COPYING || state == PASS_PROPOSING)
+		assert(pass->round.number <= pass->at.number && pass->at.number <= pass->newest.end);
+}
+
 static void move(struct cluster *cluster, enum pass_state state)
 {
 	struct pass *const pass = &cluster->keys.pass;
 	STATE_MOVE(moves, pass->state, state);
-	assert(state == PASS_IDLE || (pass->at.offset <= source_end(pass) && pass->log.first_offset <= pass->cut));
-	assert(state == PASS_IDLE || state == PASS_PROPOSING || pass->frame == NULL);
+	assert_invariants(pass);
 	cluster->host->wake_soon(cluster->host);
 }
 
@@ -277,7 +296,9 @@ static struct pass_place spare_part(const struct cluster *cluster, struct pass_p
 static int trim_source(struct cluster *cluster, struct pass_place place)
 {
 	struct pass *const pass = &cluster->keys.pass;
+	const uint64_t first_needed = pass->frame != NULL ? pass->first_copy.offset : pass->at.offset;
 	place = spare_part(cluster, place);
+	assert(place.offset <= first_needed || MUTANT(PASS_TRIMS_FIRST));
 	if (place.offset == catalog_known(&cluster->machine.logs, pass->at.source)->log.first_offset &&
 	    pass->turn == companion_of(cluster)->kept.turn)
 		return 0;

@@ -45,6 +45,14 @@ struct pass_place {
 	uint64_t number; /* of the record in the input */
 };
 
+/* Invariants, which pass.c asserts at each move:
+ *
+ * - It has a table (`newest`) from the first scan until it ends. Each round begins with an empty one.
+ * - It has a frame only within a step. Only the move to IDLE may happen during a read.
+ * - forgotten <= log.first_offset <= cut <= horizon, and `at` is within the part of its source that the state reads.
+ * - The steps have judged each record before `at` exactly once, and none that the round's scan had no room for.
+ *
+ * And at each trim: it removes no record that is unjudged, or whose copy has not been proposed. */
 struct pass {
 	enum pass_state state;
 	bool reading; /* the read is under way, also that of a pass that was given up */

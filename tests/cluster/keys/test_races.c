@@ -78,7 +78,7 @@ static void a_rename_keeps_no_copy_of_the_value_while_it_waits(void **state)
 /* As if it waited for a slow disk. */
 static void hold_index(bool held)
 {
-	LIST_FIRST(&several_cluster(&several, 0)->keys.indexes.all)->reading = held;
+	LIST_FIRST(&several_cluster(&several, 0)->keys.indexes.all)->state = held ? INDEX_READING : INDEX_FOLLOWING;
 }
 
 static void an_index_that_has_missed_a_tombstone_forgets_the_key(void **state)

@@ -145,12 +145,12 @@ static void a_key_that_is_replaced_and_trimmed_while_the_index_is_built_never_se
 	read.log = keyed_log;
 	assert_int_equal(service_read(many_service(0), &read, count_answer, &answers), SERVICE_PENDING);
 	struct index *const index = LIST_FIRST(&several_cluster(&several, 0)->keys.indexes.all);
-	assert_false(index->reading);
-	index->reading = true; /* as if it waited for a slow disk */
+	assert_int_equal(index->state, INDEX_FOLLOWING);
+	index->state = INDEX_READING; /* as if it waited for a slow disk */
 	const uint64_t version = keyed_put(0, "a", "new");
 	assert_int_equal(MANY(0, TRIM, .log = keyed_log, .offset = 1), 0);
 	assert_int_equal(answers, 0);
-	index->reading = false;
+	index->state = INDEX_FOLLOWING;
 	several_pass(&several, 1000);
 	assert_int_equal(answers, 1);
 	assert_int_equal(read.status, 0);
