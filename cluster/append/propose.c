@@ -111,7 +111,15 @@ static bool decide(struct cluster *cluster, struct batch *batch, uint64_t next_o
 	return true;
 }
 
-/* The totals of the gathered batches, which go into one frame. */
+/* The totals of the gathered batches, which go into one frame: the draft of an entry. Its invariants:
+ *
+ * - Only a single batch may exceed the limits of `fits`.
+ * - Without runs, all records are for the default log.
+ * - The frame has exactly the batches' records. It has their runs if it is `viewed`, and all their session rows if
+ *   any batch has a session or producers.
+ * - A batch with an expected offset gets that offset, unless its condition is on keys or its log was removed.
+ *
+ * `add_batch` asserts the first two, and `assert_frame` the others before Raft gets the frame. */
 struct gathering {
 	size_t data_size, frame_size;
 	uint32_t count; /* records */
@@ -174,6 +182,23 @@ static uint64_t offset_for(struct cluster *cluster, const struct gathering *gath
 	return row->log.next_offset;
 }
 
+static void add_batch(struct gathering *gathering, const struct batch *batch, bool removes)
+{
+	gathering->removes = removes && (gathering->removes || gathering->batch_count == 0);
+	gathering->row_count += rows_of(batch);
+	gathering->batch_count++;
+	gathering->run_count += batch->run_count;
+	gathering->count += log_frame_count(batch->frame);
+	gathering->data_size += batch_payload(batch);
+	gathering->frame_size += log_frame_size(batch->frame);
+	assert(gathering->viewed || place_is_plain(batch));
+	if (gathering->batch_count == 1)
+		return;
+	assert(gathering->batch_count <= GATHERED_MAX);
+	assert(gathering->run_count <= LOG_RUNS_MAX && gathering->row_count <= LOG_SESSIONS_MAX);
+	assert(gathering->data_size <= CLUSTER_BATCH_SIZE && gathering->frame_size <= LOG_FRAME_SIZE_MAX / 2);
+}
+
 static void gather(struct cluster *cluster, struct gathering *gathering)
 {
 	*gathering = (struct gathering){.viewed = catalog_active(&cluster->machine.logs)};
@@ -212,13 +237,7 @@ static void gather(struct cluster *cluster, struct gathering *gathering)
 		else if (!produce_place(cluster, batch, gathering->batch_count == 0))
 			continue;
 		guard_note(cluster, batch);
-		gathering->removes = removes && (gathering->removes || gathering->batch_count == 0);
-		gathering->row_count += rows_of(batch);
-		gathering->batch_count++;
-		gathering->run_count += batch->run_count;
-		gathering->count += log_frame_count(batch->frame);
-		gathering->data_size += batch_payload(batch);
-		gathering->frame_size += log_frame_size(batch->frame);
+		add_batch(gathering, batch, removes);
 		batch_move(cluster, batch, BATCH_GATHERED, NULL);
 	}
 }
@@ -247,7 +266,23 @@ static int join_frames(const struct batch *first, bool viewed, struct log_frame 
 	return rc;
 }
 
-static int submit(struct cluster *cluster, struct log_frame *frame)
+static void assert_frame(const struct gathering *gathering, const struct batch *first, const struct log_frame *frame)
+{
+	const struct log_run *runs;
+	assert(log_frame_count(frame) == gathering->count);
+	assert(log_frame_runs(frame, &runs) == (gathering->viewed ? gathering->run_count : 0));
+	uint64_t plain_offset = log_frame_header(frame)->first_offset;
+	for (const struct batch *batch = first; batch != NULL; batch = batch->next) {
+		const uint64_t offset = gathering->viewed ? batch->runs[0].offset : plain_offset;
+		if (batch->session != 0 || batch->produced)
+			assert(log_frame_sessions(frame) == gathering->row_count);
+		if (batch->expected != SERVICE_ANYWHERE && !batch->by_key && !MUTANT(CONDITION_OF_COMMITTED))
+			assert(offset == batch->expected || offset == LOG_RUN_VOID);
+		plain_offset += log_frame_count(batch->frame);
+	}
+}
+
+static int submit(struct cluster *cluster, const struct gathering *gathering, struct log_frame *frame)
 {
 	struct log_tail tail;
 	log_tail(cluster->log, &tail);
@@ -257,6 +292,7 @@ static int submit(struct cluster *cluster, struct log_frame *frame)
 	                            .time_ns = clock_stamp(cluster, &tail),
 	                            .version = catalog_frame_version(&cluster->machine.logs)};
 	log_frame_close(frame, &tail, &header);
+	assert_frame(gathering, BATCH_FIRST(cluster, BATCH_GATHERED), frame);
 	if (BATCH_FIRST(cluster, BATCH_GATHERED)->frame == frame)
 		BATCH_FIRST(cluster, BATCH_GATHERED)->frame_closed = true;
 	return core_submit(cluster->core, cluster_now(cluster), frame);
@@ -284,7 +320,7 @@ static int propose(struct cluster *cluster, const struct gathering *gathering)
 	} else if (rc == 0) {
 		if (!gathering->removes)
 			room_note_records(cluster);
-		rc = submit(cluster, frame);
+		rc = submit(cluster, gathering, frame);
 	}
 	log_frame_unref(frame);
 	return rc;
