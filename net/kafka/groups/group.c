@@ -105,13 +105,13 @@ static void advance(struct group_table *table, struct group *group, uint64_t now
 		group_remove(table, group);
 		return;
 	}
-	if (group->state != GROUP_GATHERING ||
-	    (group->generation == 0 && now_ms < group->since_ms + GROUP_FIRST_GATHER_MS) ||
-	    !close_gathering(group, now_ms))
-		return;
-	group->generation = group->generation % INT32_MAX + 1;
-	group->protocol = group_choose_protocol(group);
-	move(table, group, GROUP_SYNCING, now_ms);
+	const bool too_early = group->generation == 0 && now_ms < group->since_ms + GROUP_FIRST_GATHER_MS;
+	if (group->state == GROUP_GATHERING && !too_early && close_gathering(group, now_ms)) {
+		group->generation = group->generation % INT32_MAX + 1;
+		group->protocol = group_choose_protocol(group);
+		move(table, group, GROUP_SYNCING, now_ms);
+	}
+	group_check_at_rest(group);
 }
 
 /* Only the end of its session removes a static member. */
@@ -134,6 +134,7 @@ void group_tick(struct group_table *table, uint64_t now_ms)
 {
 	for (uint32_t i = table->count; i > 0; i--)
 		expire(table, table->groups[i - 1], now_ms);
+	group_check_totals(table);
 }
 
 void group_clear(struct group_table *table)
@@ -323,6 +324,7 @@ void group_sync(struct group_table *table, struct group_claim claim, const struc
 		move(table, group, GROUP_STABLE, now_ms);
 	else if (GROUP_PHASE(group->state) == GROUP_STABLE)
 		answer(table, group, member, KAFKA_OK, now_ms);
+	group_check_at_rest(group);
 }
 
 int16_t group_heartbeat(struct group_table *table, struct group_claim claim, uint64_t now_ms)

@@ -75,6 +75,17 @@ struct group_member {
 	struct service_bytes assignment;
 };
 
+/* Invariants between two calls, which are asserted after each accepted join, sync or leave, and at each tick:
+ *
+ * - It has members, and each offers a protocol.
+ * - Members wait only while it gathers or syncs, and the leader only while it gathers.
+ * - A fresh member waits for its join, and the group gathers. Before the first generation all members are fresh.
+ * - `returned` is set only while it is REASSIGNING.
+ *
+ * And at each move: all waiters have their answers. Unless it gathers, it has a generation, and a protocol that all
+ * members offer. And at each tick: the table's `member_count` and `data_size` are the sums over its groups.
+ *
+ * A roster may have assignments in any state, so no invariant covers them. */
 struct group {
 	char name[SERVICE_LOG_NAME_SIZE], protocol_type[GROUP_TEXT_SIZE];
 	enum group_state state;

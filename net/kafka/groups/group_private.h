@@ -38,7 +38,11 @@ void group_drop_assignment(struct group_table *table, struct group_member *membe
 /* These free a member, and a group with all its members. No such member may have a waiter. */
 void group_remove_member(struct group_table *table, struct group *group, struct group_member *member);
 void group_remove(struct group_table *table, struct group *group);
-/* Asserts the invariants of a group that has just entered its state. */
+
+/* These assert the invariants in group.h: of a group that has just entered its state, of a group at the end of a call,
+ * and of the table. Each goes through the members once. */
 void group_check(const struct group *group);
+void group_check_at_rest(const struct group *group);
+void group_check_totals(const struct group_table *table);
 
 #endif

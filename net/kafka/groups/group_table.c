@@ -299,12 +299,40 @@ void group_remove(struct group_table *table, struct group *group)
 	assert(table->count > 0 || (table->member_count == 0 && table->data_size == 0));
 }
 
+/* ---- Invariants ---- */
+
 void group_check(const struct group *group)
 {
 	const bool formed = group->state != GROUP_GATHERING;
 	assert(!formed || (group->count > 0 && group->generation > 0));
+	assert(!formed || group->protocol < group->members[0]->protocol_count);
 	for (uint32_t i = 0; i < group->count; i++) {
 		assert(group->members[i]->waiter == NULL);
 		assert(!formed || (!group->members[i]->fresh && group_metadata(group, group->members[i]) != NULL));
 	}
+}
+
+void group_check_at_rest(const struct group *group)
+{
+	const bool gathers = group->state == GROUP_GATHERING;
+	assert(group->count > 0);
+	assert(!group->returned || group->state == GROUP_REASSIGNING);
+	for (uint32_t i = 0; i < group->count; i++) {
+		const struct group_member *const member = group->members[i];
+		assert(member->protocol_count > 0);
+		assert(member->waiter == NULL || gathers || (group->state == GROUP_SYNCING && i > 0));
+		assert(member->fresh ? gathers && member->waiter != NULL : group->generation > 0);
+	}
+}
+
+void group_check_totals(const struct group_table *table)
+{
+	size_t member_count = 0, data_size = 0;
+	for (uint32_t i = 0; i < table->count; i++) {
+		const struct group *const group = table->groups[i];
+		member_count += group->count;
+		for (uint32_t k = 0; k < group->count; k++)
+			data_size += group->members[k]->protocols_size + group->members[k]->assignment.size;
+	}
+	assert(table->member_count == member_count && table->data_size == data_size);
 }
