@@ -17,6 +17,7 @@
 #include "fs/files/writers.h"
 #include "fs/process.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -26,6 +27,10 @@
 	10000u /* how long a file is gone for a process that has deleted it, and it is known who has read it */
 #define FOREIGN_MS 1000u /* the same for processes that cannot be told apart */
 
+/* Invariants, which are asserted when a write begins to wait and when a close applies the text:
+ *
+ * - Only a text that is dirty (handle.kept) and not spoiled waits for its close. A delivery never does.
+ * - A close applies no text that is spoiled or lost. */
 struct draft {
 	struct handle handle;
 	char *shown; /* to its reader: the text as it was when the file was opened */
@@ -301,6 +306,7 @@ static void take_trim(struct command *command, fuse_req_t req, int status)
 
 static void answer_later(struct fs *fs, struct draft *draft, const struct write *write)
 {
+	assert(draft->handle.kept->dirty && !draft->spoiled && node_kind(write->node) != NODE_READER_DELIVERY);
 	struct writing *const writing = calloc(1, sizeof *writing);
 	if (writing == NULL) {
 		draft->spoiled = true;
@@ -402,6 +408,7 @@ void draft_end(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file,
 		reply_error(req, 0);
 		return;
 	}
+	assert(!draft->spoiled && !draft->lost);
 	draft->handle.kept->dirty = false;
 	if (node_kind(draft->handle.kept->node) == NODE_RETENTION) {
 		struct write whole = {.req = req, .node = draft->handle.kept->node, .file = *file};

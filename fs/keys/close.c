@@ -8,6 +8,7 @@
 
 #include "fs/probe.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 
@@ -98,6 +99,8 @@ static void committed(struct fs *fs, fuse_req_t req, struct key_change *change, 
 	struct key_file *const file = (struct key_file *)change->handle;
 	struct key_file_state *const state = &file->state;
 	(void)fs;
+	assert(file->commit == change);
+	assert(keys_is_consistent(file));
 	file->commit = NULL;
 	/* touch(1) has lost a race to create the key, which leaves what it wanted. */
 	if (status == -EEXIST && !state->exclusive && change->change.version == SERVICE_VERSION_NONE &&
@@ -119,6 +122,8 @@ static void committed(struct fs *fs, fuse_req_t req, struct key_change *change, 
 static void commit(struct fs *fs, fuse_req_t req, struct key_file *file, bool late)
 {
 	struct key_file_state *const state = &file->state;
+	assert(file->commit == NULL);
+	assert(state->error == 0 && !state->unlinked && file->node->state.list != KEY_TEMPORARY);
 	const struct buffer *const content = keys_content(file);
 	const bool appends = state->appends && !state->blind;
 	const size_t size = content->size - state->committed;
@@ -167,6 +172,7 @@ void close_key(struct fs *fs, fuse_req_t req, struct key_file *file, enum draft_
 		close_lost(fs, req, file);
 		return;
 	}
+	assert(keys_is_consistent(file));
 	if (end == DRAFT_CLOSED && file->handle.kept->dirty)
 		check_killed(file, keys_pid(req));
 	if (end != DRAFT_RELEASED && file->handle.kept->dirty && !file->state.unlinked)

@@ -7,6 +7,7 @@
 
 #include "fs/process.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
@@ -53,8 +54,9 @@ static int load(struct handle *handle, const char *bytes, size_t size)
 		return -EPROTO;
 	memcpy(&file->state, bytes, sizeof file->state);
 	attach(handle->fs, file, node);
-	return nodes_restore(handle->fs, &file->content, &file->charge, bytes + sizeof file->state,
-	                     size - sizeof file->state);
+	const int rc = nodes_restore(handle->fs, &file->content, &file->charge, bytes + sizeof file->state,
+	                             size - sizeof file->state);
+	return rc == 0 && !keys_is_consistent(file) ? -EPROTO : rc;
 }
 
 const struct handle_type handle_key = {
@@ -153,6 +155,7 @@ static void begin(struct fs *fs, fuse_req_t req, struct opening *opening)
 	}
 	const bool is_new = file->state.shared ? opening->creates : opening->stamp.version == SERVICE_VERSION_NONE;
 	file->handle.kept->dirty = file->state.writes && (truncates || is_new);
+	assert(keys_is_consistent(file));
 	reply_file(fs, req, file, opening);
 }
 
@@ -352,6 +355,7 @@ void open_write(struct fs *fs, struct key_file *file, const struct write *write)
 		memcpy((char *)content->data + position, write->data, write->size);
 	file->state.written = true;
 	file->state.writers.writer = process_of(keys_pid(write->req));
+	assert(keys_is_consistent(file));
 	reply_written(write->req, write->size);
 }
 
@@ -410,5 +414,6 @@ void open_truncate(struct fs *fs, fuse_req_t req, struct key_node *node, struct 
 		file->state.committed = 0;
 		file->state.expected = file->state.blind ? SERVICE_VERSION_ANY : file->state.stamp.version;
 	}
+	assert(file == NULL || keys_is_consistent(file));
 	names_reply_attr(fs, req, node, file);
 }

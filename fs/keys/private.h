@@ -82,7 +82,15 @@ struct key_file_state {
 	bool lost;     /* with the process that had it, and no close has said so yet */
 };
 
-/* An open file. kept->dirty: it has something to commit. */
+/* An open file. kept->dirty: it has something to commit.
+ *
+ * Its state is several flags, since it can be written during a commit. Invariants, which are asserted after each open,
+ * write and truncation, and at each close and commit:
+ *
+ * - After an error it has nothing to commit.
+ * - `committed` lies within its content if it appends, and is 0 otherwise.
+ * - If it shares its node's content, it has none of its own and does not append.
+ * - It has one commit under way at most. It begins none after an error or an unlink, or while it is temporary. */
 struct key_file {
 	struct handle handle;
 	struct key_file_state state;
@@ -132,6 +140,15 @@ static inline pid_t keys_pid(fuse_req_t req)
 static inline struct buffer *keys_content(struct key_file *file)
 {
 	return file->state.shared ? &file->node->content : &file->content;
+}
+
+/* Whether the first three invariants of struct key_file hold. */
+static inline bool keys_is_consistent(const struct key_file *file)
+{
+	const struct key_file_state *const state = &file->state;
+	return (state->error == 0 || !file->handle.kept->dirty) &&
+	       state->committed <= (state->appends ? file->content.size : 0) &&
+	       (!state->shared || (file->content.size == 0 && !state->appends));
 }
 
 /* ---- nodes.c ---- */
