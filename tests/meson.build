@@ -32,3 +32,12 @@ subdir('faults')
 subdir('package')
 subdir('deploy')
 subdir('fuzz')
+
+# The slips link programs from several of these folders again.
+slips = ['-B', files('mutants/slips.py')]
+slip_programs = [clogd, kafka_group_moves]
+foreach name, program : cluster_tests
+  slip_programs += program
+endforeach
+test('slips_apply', python, args: slips, suite: 'mutants')
+test('slips', python, args: [slips, meson.project_build_root()], depends: slip_programs, suite: ['mutants', 'slow'], timeout: 300)
