@@ -37,7 +37,7 @@ SLIPS = {
         "net/kafka/groups/group.c", "group->returned = false;", "",
         "tests/net/kafka/kafka_group_moves_test", "!group->returned"),
     "resumed_group_leaves_a_sync_waiting": Slip(
-        "net/kafka/groups/group.c", "else if (GROUP_PHASE(group->state) ==", "else if (group->state ==",
+        "net/kafka/groups/group.c", "else if (group_phase(group->state) ==", "else if (group->state ==",
         "tests/net/kafka/kafka_group_moves_test", "member->waiter == NULL || gathers"),
     "frame_counts_one_row_for_all_producers": Slip(
         "cluster/append/propose.c", "row_count += rows_of(batch)", "row_count++",

@@ -49,7 +49,7 @@ static void move(struct group_table *table, struct group *group, enum group_stat
 		[GROUP_REASSIGNING] = STATE(GROUP_GATHERING) | STATE(GROUP_STABLE),
 	};
 	const int16_t code = next == GROUP_GATHERING ? KAFKA_REBALANCE_IN_PROGRESS : KAFKA_OK;
-	if (GROUP_PHASE(next) != GROUP_PHASE(group->state))
+	if (group_phase(next) != group_phase(group->state))
 		note_change(table, group);
 	STATE_MOVE(moves, group->state, next);
 	group->since_ms = now_ms;
@@ -73,7 +73,7 @@ static bool is_overdue(const struct group *group, uint64_t now_ms)
 	for (uint32_t i = 0; i < group->count; i++)
 		if (now_ms < group->since_ms + group->members[i]->rebalance_ms)
 			return false;
-	return GROUP_PHASE(group->state) != GROUP_STABLE;
+	return group_phase(group->state) != GROUP_STABLE;
 }
 
 /* Whether a gathering group may go on. Once its time is up it does so without the static members that are away, and
@@ -177,7 +177,7 @@ static void enter(struct group_table *table, struct group *group, struct group_m
 static void replace(struct group_table *table, struct group *group, struct group_member *member,
                     const struct group_join *join, struct group_item *protocols, void *waiter, uint64_t now_ms)
 {
-	const bool resumes = GROUP_PHASE(group->state) == GROUP_STABLE && group_wants_the_same(member, join);
+	const bool resumes = group_phase(group->state) == GROUP_STABLE && group_wants_the_same(member, join);
 	const bool leads = resumes && member == group->members[0];
 	answer(table, group, member, KAFKA_FENCED_INSTANCE_ID, now_ms);
 	group_rename_member(table, member, join);
@@ -322,7 +322,7 @@ void group_sync(struct group_table *table, struct group_claim claim, const struc
 	member->waiter = waiter;
 	if (assigns)
 		move(table, group, GROUP_STABLE, now_ms);
-	else if (GROUP_PHASE(group->state) == GROUP_STABLE)
+	else if (group_phase(group->state) == GROUP_STABLE)
 		answer(table, group, member, KAFKA_OK, now_ms);
 	group_check_at_rest(group);
 }

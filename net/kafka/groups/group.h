@@ -60,7 +60,19 @@ enum group_state {
 };
 
 /* A state as clients and rosters know it. */
-#define GROUP_PHASE(state) ((state) < GROUP_STABLE ? (state) : GROUP_STABLE)
+static inline enum group_state group_phase(enum group_state state)
+{
+	switch (state) {
+	case GROUP_RESUMED:
+	case GROUP_REASSIGNING:
+		return GROUP_STABLE;
+	case GROUP_GATHERING:
+	case GROUP_SYNCING:
+	case GROUP_STABLE:
+		break;
+	}
+	return state;
+}
 
 struct group_member {
 	char id[GROUP_TEXT_SIZE], client_id[GROUP_TEXT_SIZE], host[64];

@@ -157,7 +157,7 @@ static void list(struct request *request)
 		answer->groups.count = 0;
 		for (uint32_t i = 0; i < table->count; i++)
 			add_listed(request, table->groups[i]->name, table->groups[i]->protocol_type,
-			           states[GROUP_PHASE(table->groups[i]->state)]);
+			           states[group_phase(table->groups[i]->state)]);
 		for (uint32_t i = 0; i < survey->count; i++)
 			if ((i == 0 || compare(&survey->stored[i - 1], &survey->stored[i]) != 0) &&
 			    group_find(table, survey->stored[i].name) == NULL)
@@ -207,8 +207,8 @@ SCHEMA(described, DESCRIBED);
 
 static void describe_members(struct request *request, const struct group *group, struct described_group *to)
 {
-	const bool stable = GROUP_PHASE(group->state) == GROUP_STABLE;
-	to->state = states[GROUP_PHASE(group->state)];
+	const bool stable = group_phase(group->state) == GROUP_STABLE;
+	to->state = states[group_phase(group->state)];
 	to->protocol_type = group->protocol_type;
 	to->protocol = stable ? group_metadata(group, group->members[0])->name : NULL;
 	if (!REQUEST_ARRAY(request, to->members, group->count))

@@ -63,7 +63,7 @@ static int pack(const struct roster *roster, struct service_bytes *packed)
 
 int group_encode(const struct group *group, struct service_bytes *packed)
 {
-	struct roster roster = {VERSION, (int8_t)GROUP_PHASE(group->state), group->generation,
+	struct roster roster = {VERSION, (int8_t)group_phase(group->state), group->generation,
 	                        (int64_t)group->reading_ns, group->protocol_type};
 	*packed = (struct service_bytes){0};
 	roster.members.items = calloc(group->count, sizeof *roster.members.items);
