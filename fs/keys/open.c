@@ -5,15 +5,13 @@
  * programs look at what close(2) returns. */
 #include "fs/keys/private.h"
 
+#include "base/clock/clock.h"
 #include "fs/process.h"
 
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
-#include <time.h>
-
-#define SECOND_NS UINT64_C(1000000000)
 
 /* ---- The handle ---- */
 
@@ -80,13 +78,6 @@ static bool writes(int flags)
 	return (flags & O_ACCMODE) != O_RDONLY || (flags & O_TRUNC);
 }
 
-static uint64_t now_ns(void)
-{
-	struct timespec now;
-	clock_gettime(CLOCK_REALTIME, &now);
-	return (uint64_t)now.tv_sec * SECOND_NS + (uint64_t)now.tv_nsec;
-}
-
 static struct key_file_state first_state(fuse_req_t req, const struct opening *opening)
 {
 	const int flags = opening->info.flags;
@@ -105,7 +96,7 @@ static struct key_file_state first_state(fuse_req_t req, const struct opening *o
 	if (!state.exclusive && !state.blind && !shared && !(flags & (O_APPEND | O_TRUNC)))
 		state.expected = opening->stamp.version; /* it writes in place */
 	if (state.stamp.version == SERVICE_VERSION_NONE && state.stamp.time_ns == 0)
-		state.stamp.time_ns = now_ns();
+		state.stamp.time_ns = clock_ns(CLOCK_REALTIME);
 	return state;
 }
 
@@ -259,7 +250,7 @@ static void reserved(struct fs *fs, fuse_req_t req, struct key_change *change, i
 {
 	const uint64_t version = change->change.offset;
 	struct opening opening = {.info = {.flags = (int)change->node},
-	                          .stamp = {version, now_ns(), 0},
+	                          .stamp = {version, clock_ns(CLOCK_REALTIME), 0},
 	                          .expected = version,
 	                          .creates = true};
 	if (status == 0 && req != NULL)
@@ -367,7 +358,8 @@ static void truncated(struct fs *fs, fuse_req_t req, struct key_change *change, 
 		return;
 	}
 	if (LIST_EMPTY(&node->files))
-		node->state.stamp = (struct key_stamp){change->change.offset, now_ns(), change->change.value.size};
+		node->state.stamp = (struct key_stamp){change->change.offset, clock_ns(CLOCK_REALTIME),
+		                                       change->change.value.size};
 	names_reply_attr(fs, req, node, NULL);
 }
 

@@ -1,6 +1,7 @@
 /* http_query: the parameters of a query. A route's row says which of them it takes. */
 #include "net/http/http_target.h"
 
+#include "base/clock/clock.h"
 #include "base/error/error.h"
 
 #include <ctype.h>
@@ -8,7 +9,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
-#include <time.h>
 
 /* One NAME=VALUE. Each take_ function looks at it, and does nothing unless it has that name for the first time. */
 struct parameter {
@@ -119,7 +119,6 @@ static void take_since(struct parameter *parameter)
 {
 	const char *const value = take_value(parameter, "since", &parameter->target->has_since);
 	char text[SERVICE_WHEN_SIZE_MAX + 2];
-	struct timespec now;
 	if (value == NULL)
 		return;
 	snprintf(text, sizeof text, "%s", value);
@@ -128,8 +127,7 @@ static void take_since(struct parameter *parameter)
 	for (char *plus = strchr(text, '+'); plus != NULL; plus = strchr(plus + 1, '+'))
 		if (plus < clock || !isdigit((unsigned char)plus[1]))
 			*plus = ' ';
-	clock_gettime(CLOCK_REALTIME, &now);
-	const uint64_t now_ns = (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
+	const uint64_t now_ns = clock_ns(CLOCK_REALTIME);
 	if (service_parse_when(text, strlen(text), now_ns, &parameter->target->since_ns, parameter->err) != 0)
 		parameter->status = -EINVAL;
 }

@@ -1,6 +1,7 @@
 /* read: a record from JSON that jansson has parsed. */
 #include "service/record_json/record_json.h"
 
+#include "base/clock/clock.h"
 #include "base/error/error.h"
 #include "service/readers/readers.h"
 #include "service/service.h"
@@ -10,7 +11,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include <jansson.h>
 #include <openssl/evp.h>
@@ -129,7 +129,6 @@ static int read_time(const struct record_json_reader *reader, const json_t *json
 	const char *text = json_string_value(json);
 	size_t size = json_string_length(json);
 	struct clog_error cause;
-	struct timespec now;
 	char number[24];
 	if (json == NULL || json_is_null(json))
 		return 0;
@@ -140,8 +139,7 @@ static int read_time(const struct record_json_reader *reader, const json_t *json
 	}
 	if (text == NULL)
 		return clog_error_set(err, -EINVAL, "its producer_time is neither a string nor a whole number");
-	clock_gettime(CLOCK_REALTIME, &now);
-	const uint64_t now_ns = (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
+	const uint64_t now_ns = clock_ns(CLOCK_REALTIME);
 	if (service_parse_when(text, size, now_ns, time_ns, &cause) != 0)
 		return clog_error_set(err, -EINVAL, "its producer_time: %s", cause.text);
 	if (strict && *time_ns == 0)

@@ -1,6 +1,7 @@
 /* http_history: feeds the member's ring of samples, and serves it as /v1/history. */
 #include "net/http/admin/admin.h"
 
+#include "base/clock/clock.h"
 #include "net/http/protocol/protocol.h"
 #include "service/topics/topics.h"
 
@@ -8,14 +9,11 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 
 /* Unlike the loop's clock, this one goes on while the machine is suspended. */
 static uint64_t now_ms(void)
 {
-	struct timespec now;
-	clock_gettime(CLOCK_BOOTTIME, &now);
-	return (uint64_t)now.tv_sec * 1000u + (uint64_t)now.tv_nsec / 1000000u;
+	return clock_ns(CLOCK_BOOTTIME) / 1000000;
 }
 
 /* Whether the member's logs grow as the cluster's do. */

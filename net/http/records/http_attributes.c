@@ -1,5 +1,6 @@
 #include "net/http/records/http_attributes.h"
 
+#include "base/clock/clock.h"
 #include "base/error/error.h"
 #include "service/readers/readers.h"
 #include "service/text/attribute_text.h"
@@ -9,7 +10,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
-#include <time.h>
 
 #define PREFIX "clog-"
 #define NULL_TEXT "%null" /* no percent-encoding of any bytes */
@@ -18,9 +18,7 @@
 
 static int parse_time(const char *text, uint64_t *time_ns, struct clog_error *err)
 {
-	struct timespec now;
-	clock_gettime(CLOCK_REALTIME, &now);
-	const uint64_t now_ns = (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
+	const uint64_t now_ns = clock_ns(CLOCK_REALTIME);
 	const int rc = service_parse_when(text, strlen(text), now_ns, time_ns, err);
 	return rc == 0 && *time_ns == 0 ? clog_error_set(err, -EINVAL, "it must be later than the start of 1970") : rc;
 }

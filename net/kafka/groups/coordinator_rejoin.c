@@ -7,11 +7,11 @@
  * A group that never commits would read everything again, so it goes back by a rebalance timeout at most. */
 #include "net/kafka/groups/coordinator.h"
 
+#include "base/clock/clock.h"
 #include "service/readers/readers.h"
 
 #include <stdio.h>
 #include <sys/param.h>
-#include <time.h>
 
 #define MS_NS UINT64_C(1000000)
 
@@ -20,7 +20,6 @@ void coordinator_note_sync(struct request *request, const char *name, const stru
 	struct group *group = group_find(&request->kafka->coordinator->table, name);
 	struct connection_rejoin *rejoin = &request->connection->rejoin;
 	const uint64_t now_ms = listener_now(request->kafka);
-	struct timespec now;
 	/* A client that has restarted meanwhile waits for its old session to end, and then for the other members. */
 	if (group->loaded_ms != 0 && group->reading_ns != 0 &&
 	    now_ms < group->loaded_ms + member->session_ms + member->rebalance_ms) {
@@ -31,8 +30,8 @@ void coordinator_note_sync(struct request *request, const char *name, const stru
 	}
 	rejoin->until_ms = 0;
 	/* The entry with these assignments follows, so no later record has an earlier time. */
-	if (group->unsaved && clock_gettime(CLOCK_REALTIME, &now) == 0)
-		group->reading_ns = (uint64_t)now.tv_sec * 1000 * MS_NS + (uint64_t)now.tv_nsec;
+	if (group->unsaved)
+		group->reading_ns = clock_ns(CLOCK_REALTIME);
 }
 
 bool coordinator_latest_since(const struct request *request, const struct service_log *log, uint64_t *time_ns)
