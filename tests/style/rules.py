@@ -10,13 +10,15 @@ FUNCTION_LINES_MAX = 60
 TOP_FOLDERS_MAX = 15
 FOLDER_SOURCES_MAX = 40
 
-BASICS = ("error", "buffer", "chain", "state")
+BASICS = ("error", "buffer", "chain", "state", "clock", "parse")
 # What a room may include, by doors; everyone may include those of BASICS. None: everything.
 ROOMS = {
     "error": set(),
     "buffer": set(),
     "chain": set(),
     "state": set(),
+    "clock": set(),
+    "parse": set(),
     "log": set(),
     "service": {"trace"},
     "errand": set(),
