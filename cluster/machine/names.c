@@ -1,5 +1,6 @@
 #include "cluster/machine/names.h"
 
+#include "base/parse/parse.h"
 #include "service/service.h"
 
 #include <string.h>
@@ -30,7 +31,5 @@ bool origin_follows(uint64_t cluster, uint64_t older)
 
 bool identity_name_ok(const char *name)
 {
-	size_t length = strlen(name);
-	return length > 0 && length < SERVICE_NAME_SIZE && name[0] != '.' &&
-	       strspn(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._-") == length;
+	return parse_is_name(name, strlen(name), SERVICE_NAME_SIZE);
 }

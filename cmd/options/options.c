@@ -1,6 +1,7 @@
 #include "cmd/options/options.h"
 
 #include "base/error/error.h"
+#include "base/parse/parse.h"
 #include "cmd/options/owner.h"
 #include "cmd/options/writing.h"
 #include "net/kafka/kafka.h"
@@ -104,13 +105,6 @@ struct source {
 
 static const char *const switch_words[] = {[CONFIG_UNSET] = NULL, [CONFIG_YES] = "yes", [CONFIG_NO] = "no"};
 
-static bool is_name(const char *text)
-{
-	const size_t size = strlen(text);
-	return size > 0 && size < CONFIG_NAME_SIZE && text[0] != '.' &&
-	       strspn(text, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._-") == size;
-}
-
 /* HOST:PORT or [V6]:PORT, as far as its form tells: names are looked up when it starts. */
 static bool is_address(const char *text, size_t size)
 {
@@ -118,16 +112,12 @@ static bool is_address(const char *text, size_t size)
 	while (port > 0 && text[port - 1] != ':')
 		port--;
 	const size_t digits = size - port;
-	if (port < 2 || digits == 0 || digits > 5 || size >= CONFIG_ADDRESS_SIZE)
+	uint64_t number;
+	if (port < 2 || digits > 5 || size >= CONFIG_ADDRESS_SIZE ||
+	    !parse_decimal(text + port, digits, UINT16_MAX, &number))
 		return false;
-	unsigned long number = 0;
-	for (size_t i = port; i < size; i++) {
-		if (text[i] < '0' || text[i] > '9')
-			return false;
-		number = 10 * number + (unsigned long)(text[i] - '0');
-	}
 	const bool bracketed = text[0] == '[' && text[port - 2] == ']';
-	return number <= 65535 && number > 0 && (bracketed || memchr(text, ':', port - 1) == NULL);
+	return number > 0 && (bracketed || memchr(text, ':', port - 1) == NULL);
 }
 
 static int check_join(const char *text, const char *label, struct clog_error *err)
@@ -150,8 +140,8 @@ static int check_join(const char *text, const char *label, struct clog_error *er
 /* 0 for a text that is no valid number of partitions. */
 static unsigned partitions_of(const char *text)
 {
-	const unsigned long number = text[strspn(text, "0123456789")] == '\0' ? strtoul(text, NULL, 10) : 0;
-	return number <= KAFKA_PARTITIONS_MAX ? (unsigned)number : 0;
+	uint64_t number;
+	return parse_decimal(text, strlen(text), KAFKA_PARTITIONS_MAX, &number) ? (unsigned)number : 0;
 }
 
 static int retention_of(const char *text, const char *label, struct service_retention *limits, struct clog_error *err)
@@ -175,7 +165,7 @@ static int check(enum key key, const char *text, const char *label, struct clog_
 		return clog_error_set(err, -EINVAL, "%s is yes or no, not '%s'", label, text);
 	if (key == TLS_MIN && strcmp(text, "1.2") != 0 && strcmp(text, "1.3") != 0)
 		return clog_error_set(err, -EINVAL, "%s is 1.2 or 1.3, not '%s'", label, text);
-	if (key == NAME && !is_name(text))
+	if (key == NAME && !parse_is_name(text, strlen(text), CONFIG_NAME_SIZE))
 		return clog_error_set(
 			err, -EINVAL,
 			"%s: '%s' is no name for a member: at most %d of A-Z, a-z, 0-9, '.', '_' and '-', "
@@ -469,7 +459,7 @@ int options_host_name(const char *host, char name[static CONFIG_NAME_SIZE], stru
 	if (size < CONFIG_NAME_SIZE) {
 		memcpy(name, host, size);
 		name[size] = '\0';
-		if (is_name(name))
+		if (parse_is_name(name, strlen(name), CONFIG_NAME_SIZE))
 			return 0;
 	}
 	return clog_error_set(err, -EINVAL, "the host's name, '%s', is no name for a member: give one by --name", host);

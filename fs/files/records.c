@@ -1,6 +1,7 @@
 /* records: a file for each record, immutable. */
 #include "fs/private.h"
 
+#include "base/parse/parse.h"
 #include "fs/files/xattr.h"
 
 #include <errno.h>
@@ -130,16 +131,7 @@ static void ask(struct fs *fs, fuse_req_t req, const struct record_request *ques
 /* Reads a canonical decimal: no sign, no leading zero, so that a record has one name. */
 bool records_offset(const char *name, uint64_t *offset)
 {
-	uint64_t value = 0;
-	if (name[0] == '\0' || (name[0] == '0' && name[1] != '\0'))
-		return false;
-	for (const char *digit = name; *digit != '\0'; digit++) {
-		if (*digit < '0' || *digit > '9' || value > NODE_NUMBER_MAX / 10)
-			return false;
-		value = value * 10 + (uint64_t)(*digit - '0');
-	}
-	*offset = value;
-	return value <= NODE_NUMBER_MAX;
+	return parse_canonical_decimal(name, strlen(name), NODE_NUMBER_MAX, offset);
 }
 
 void records_lookup(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name)

@@ -1,6 +1,7 @@
 #include "net/http/http_target.h"
 
 #include "base/error/error.h"
+#include "base/parse/parse.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -8,18 +9,7 @@
 
 int http_number(const char *text, uint64_t *number)
 {
-	uint64_t value = 0;
-	if (text[0] == '\0' || (text[0] == '0' && text[1] != '\0'))
-		return -EINVAL;
-	for (const char *digit = text; *digit != '\0'; digit++) {
-		if (*digit < '0' || *digit > '9' || value > INT64_MAX / 10)
-			return -EINVAL;
-		value = 10 * value + (uint64_t)(*digit - '0');
-	}
-	if (value > INT64_MAX)
-		return -EINVAL;
-	*number = value;
-	return 0;
+	return parse_canonical_decimal(text, strlen(text), INT64_MAX, number) ? 0 : -EINVAL;
 }
 
 const char *http_digits(uint64_t number, char room[HTTP_DIGITS_SIZE])

@@ -1,6 +1,7 @@
 #include "net/http/protocol/http_origin.h"
 
 #include "base/error/error.h"
+#include "base/parse/parse.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -26,13 +27,10 @@ static bool take_apart(const char *text, size_t size, struct authority *authorit
 	*authority = (struct authority){text, host_size < size ? host_size : size, 0};
 	if (host_size < size && text[host_size] != ':')
 		return false;
-	for (size_t i = host_size + 1; i < size; i++) {
-		if (text[i] < '0' || text[i] > '9')
-			return false;
-		authority->port = 10 * authority->port + (unsigned)(text[i] - '0');
-		if (authority->port > 65535)
-			return false;
-	}
+	uint64_t port = 0;
+	if (host_size + 1 < size && !parse_decimal(text + host_size + 1, size - host_size - 1, UINT16_MAX, &port))
+		return false;
+	authority->port = (unsigned)port;
 	if (authority->size > 1 && text[authority->size - 1] == '.')
 		authority->size--;
 	return true;

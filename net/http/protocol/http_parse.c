@@ -1,6 +1,7 @@
 #include "net/http/protocol/http_parse.h"
 
 #include "base/error/error.h"
+#include "base/parse/parse.h"
 
 #include <errno.h>
 #include <string.h>
@@ -182,20 +183,6 @@ bool http_parse_lists(const struct http_lines *lines, const char *name, const ch
 	return false;
 }
 
-static int digit_of(char byte)
-{
-	if (byte >= '0' && byte <= '9')
-		return byte - '0';
-	byte |= 0x20;
-	return byte >= 'a' && byte <= 'f' ? byte - 'a' + 10 : -1;
-}
-
-int http_parse_hex(const char *digits)
-{
-	const int high = digit_of(digits[0]), low = high < 0 ? -1 : digit_of(digits[1]);
-	return low < 0 ? -1 : high << 4 | low;
-}
-
 ssize_t http_parse_decode(char *text)
 {
 	char *const begin = text, *to = text;
@@ -204,7 +191,7 @@ ssize_t http_parse_decode(char *text)
 			*to++ = *text;
 			continue;
 		}
-		const int byte = http_parse_hex(text + 1);
+		const int byte = parse_percent_escape(text, strnlen(text, 3));
 		if (byte < 0)
 			return -EINVAL;
 		*to++ = (char)byte;
@@ -227,7 +214,7 @@ static int pass_over(struct http_chunks *chunks, struct clog_error *err)
 /* A byte of a chunk's size. Leading zeros do not count. */
 static int take_size(struct http_chunks *chunks, char byte, struct clog_error *err)
 {
-	const int digit = digit_of(byte);
+	const int digit = parse_hex_digit(byte);
 	if (digit >= 0 && chunks->left >> 4 * (CHUNK_DIGITS_MAX - 1) == 0) {
 		chunks->left = chunks->left << 4 | (uint32_t)digit;
 		return ++chunks->digits > CHUNK_DIGITS_MAX ? pass_over(chunks, err) : 0;

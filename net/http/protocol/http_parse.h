@@ -42,8 +42,6 @@ int http_parse_lines(struct http_lines *lines, char *text, size_t size, struct c
 int http_parse_header(const struct http_lines *lines, const char *name, const char **value);
 /* Whether a list, such as "keep-alive, Upgrade", in any header of the name has the word. */
 bool http_parse_lists(const struct http_lines *lines, const char *name, const char *word);
-/* The byte that two hexadecimal digits stand for, or -1. */
-int http_parse_hex(const char *digits);
 /* Decodes %41 and the like in place, and puts a NUL behind the bytes, which may contain others. Returns their number,
  * or -EINVAL. */
 ssize_t http_parse_decode(char *text);

@@ -1,5 +1,7 @@
 #include "net/http/readers/http_receipt.h"
 
+#include "base/parse/parse.h"
+
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -15,7 +17,7 @@ static uint64_t take(const char **text, size_t digits)
 {
 	uint64_t value = 0;
 	for (; digits > 0; digits--, ++*text)
-		value = value << 4 | (uint64_t)(**text <= '9' ? **text - '0' : **text - 'a' + 10);
+		value = value << 4 | (uint64_t)parse_hex_digit(**text);
 	return value;
 }
 

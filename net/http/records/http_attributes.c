@@ -2,6 +2,7 @@
 
 #include "base/clock/clock.h"
 #include "base/error/error.h"
+#include "base/parse/parse.h"
 #include "service/readers/readers.h"
 #include "service/text/attribute_text.h"
 
@@ -36,7 +37,7 @@ static bool unescape(const char *text, const char *end, char **room, struct serv
 		return true;
 	}
 	for (; text < end; text += *text == '%' ? 3 : 1) {
-		const int byte = *text != '%' ? (unsigned char)*text : end - text >= 3 ? http_parse_hex(text + 1) : -1;
+		const int byte = *text != '%' ? (unsigned char)*text : parse_percent_escape(text, (size_t)(end - text));
 		if (byte < 0)
 			return false;
 		*(*room)++ = (char)byte;

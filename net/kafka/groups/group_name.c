@@ -1,17 +1,17 @@
 /* A group's id as the name of its readers (group.h). */
 #include "net/kafka/groups/group.h"
 
+#include "base/parse/parse.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#define PLAIN "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._-"
 
 bool group_name_encode(const char *id, char name[SERVICE_LOG_NAME_SIZE])
 {
 	size_t size = 0;
 	for (const char *at = id; *at != '\0'; at++) {
-		const bool plain = strchr(PLAIN, *at) != NULL && (at != id || *at != '.');
+		const bool plain = strchr(PARSE_NAME_BYTES, *at) != NULL && (at != id || *at != '.');
 		if (size + (plain ? 1 : 3) >= SERVICE_LOG_NAME_SIZE)
 			return false;
 		if (plain)
