@@ -1,5 +1,6 @@
 #include "cmd/tool/escape.h"
 
+#include "base/parse/parse.h"
 #include "service/text/printable.h"
 
 #include <stdint.h>
@@ -21,7 +22,7 @@ size_t escape_text(const char *text, size_t size, bool last, char *to, size_t *u
 	size_t at = 0;
 	while (at < size) {
 		uint32_t character = 0;
-		const size_t left = size - at, length = service_character_decode(bytes + at, left, &character);
+		const size_t left = size - at, length = parse_utf8(bytes + at, left, &character);
 		if (!last && (length == 0 ? left < SERVICE_CHARACTER_SIZE_MAX : character == '\r' && left == 1))
 			break;
 		const bool layout = character == '\t' || character == '\n' ||

@@ -1,6 +1,7 @@
 #include "service/readers/words.h"
 
 #include "base/error/error.h"
+#include "base/parse/parse.h"
 #include "service/service.h"
 #include "service/text/printable.h"
 
@@ -80,7 +81,7 @@ void service_failure_copy(char reason[SERVICE_FAILURE_SIZE], const void *text, s
 	bool gap = false;
 	for (size_t at = 0, step; at < size; at += step) {
 		uint32_t character = 0;
-		const size_t valid = service_character_decode(bytes + at, size - at, &character);
+		const size_t valid = parse_utf8(bytes + at, size - at, &character);
 		step = valid == 0 ? 1 : valid;
 		if (valid != 0 && (character == ' ' || !service_character_is_printable(character))) {
 			gap = used > 0;

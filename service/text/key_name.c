@@ -56,7 +56,7 @@ static size_t plain_size(struct service_bytes key, size_t at)
 	if (reserved || *text == '/' || parse_percent_escape(text, left) >= 0 ||
 	    condition(text, left) != SERVICE_VERSION_ANY)
 		return 0;
-	const size_t size = service_character_decode((const unsigned char *)text, left, &character);
+	const size_t size = parse_utf8(text, left, &character);
 	return size > 0 && service_character_is_printable(character) ? size : 0;
 }
 

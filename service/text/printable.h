@@ -8,10 +8,6 @@
 
 #define SERVICE_CHARACTER_SIZE_MAX 4u /* bytes of UTF-8 */
 
-/* Returns the length of the UTF-8 sequence that `left` bytes begin with, and gives its character. 0 if the sequence is
- * invalid or incomplete. `left` is at least 1. */
-size_t service_character_decode(const unsigned char *at, size_t left, uint32_t *character);
-
 /* Where to cut a text that has more than `most` bytes: as late as possible, but not within a UTF-8 character. */
 size_t service_character_border(const char *text, size_t most);
 
