@@ -172,10 +172,8 @@ static void done(struct task *task, int status)
 int reading_read(struct service *service, struct service_read *read)
 {
 	struct client *client = client_of(service);
-	if (client_refusal(client) != 0)
-		return client_refusal(client);
-	if (client->task_count >= CLIENT_TASKS_MAX)
-		return -EAGAIN;
+	if (client_task_refusal(client) != 0)
+		return client_task_refusal(client);
 	struct service_log log;
 	if (service_log(service, read->log, &log) != 0)
 		return -EIDRM;
