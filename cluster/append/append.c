@@ -113,17 +113,6 @@ static struct batch *open_batch(struct cluster *cluster, const struct service_ap
 	return batch;
 }
 
-static bool has_keys(const struct service_batch *records)
-{
-	const char *encoded = records->attributes;
-	bool null;
-	for (uint32_t i = 0; i < records->count; encoded += records->attribute_sizes[i++])
-		if (records->attribute_sizes == NULL ||
-		    service_attributes_key((struct service_bytes){encoded, records->attribute_sizes[i]}, &null).data == NULL)
-			return false;
-	return true;
-}
-
 /* A batch has the conditions and the session of its first append. */
 static void begin_batch(const struct cluster *cluster, struct batch *batch, const struct service_append *append)
 {
@@ -153,7 +142,7 @@ int append_op(struct service *service, struct service_append *append, const stru
 	const struct catalog_row *row = catalog_shown(&cluster->logs.served, append->log);
 	if (append->log != SERVICE_DEFAULT_LOG && row == NULL)
 		return refused(served_absence(cluster, append->log));
-	if (row != NULL && row->log.compact && !has_keys(records))
+	if (row != NULL && row->log.compact && !service_batch_has_keys(records))
 		return refused(-ENODATA);
 	const struct load load = load_of(cluster, append, records);
 	/* An append that may be a repetition is for the leader to judge: the first one may have been appended. */
