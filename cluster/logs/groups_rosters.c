@@ -95,15 +95,6 @@ static bool lacks_life(const struct cluster *cluster)
 	       table->life != cluster->vote.cell.generation;
 }
 
-static bool is_voter(const struct cluster *cluster)
-{
-	const struct machine_members *members = &cluster->machine.members;
-	for (size_t i = 0; i < members->count; i++)
-		if (members->members[i].id == cluster->identity.id)
-			return members->members[i].role == SERVICE_VOTER;
-	return false;
-}
-
 void groups_rosters_init(struct cluster *cluster, bool wanted)
 {
 	cluster->logs.groups.rosters.wanted = wanted;
@@ -122,7 +113,7 @@ void groups_rosters_open(struct cluster *cluster)
 	rebuild(cluster);
 	log_keep_after(cluster->log, groups_rosters_kept(cluster));
 	rosters->sealed = rosters->changed; /* it is not known which segments have the notes */
-	if (lacks_life(cluster) && is_voter(cluster))
+	if (lacks_life(cluster) && machine_is_voter(&cluster->machine.members, cluster->identity.id))
 		rosters_clear(&rosters->table);
 }
 

@@ -347,6 +347,14 @@ size_t machine_voters(const struct machine_members *members)
 	return voters;
 }
 
+bool machine_is_voter(const struct machine_members *members, uint64_t id)
+{
+	for (size_t i = 0; i < members->count; i++)
+		if (members->members[i].id == id)
+			return members->members[i].role == SERVICE_VOTER;
+	return false;
+}
+
 bool machine_members_has(const struct machine_members *members, uint64_t id)
 {
 	for (size_t i = 0; i < members->count; i++)

@@ -4,12 +4,6 @@
 
 #include <errno.h>
 
-static bool is_voter(const struct cluster *cluster, uint64_t id)
-{
-	size_t i = member_index(cluster, id);
-	return i < cluster->machine.members.count && cluster->machine.members.members[i].role == SERVICE_VOTER;
-}
-
 static bool has_majority(const struct cluster *cluster)
 {
 	size_t voters = 0, yes = 0;
@@ -86,7 +80,7 @@ void echo_result(struct cluster *cluster, const struct message *message)
 {
 	struct echo *echo = &cluster->peers.echo;
 	if (!echo->out || message->round != echo->round || message->term != core_term(cluster->core) ||
-	    !cluster_leads(cluster) || !is_voter(cluster, message->from))
+	    !cluster_leads(cluster) || !machine_is_voter(&cluster->machine.members, message->from))
 		return;
 	for (size_t i = 0; i < echo->heard_count; i++)
 		if (echo->heard[i] == message->from)

@@ -62,14 +62,6 @@ static bool has_window(const struct peer *peer)
 
 /* ---- Sending ---- */
 
-static bool votes_in(const struct machine_members *members, uint64_t id)
-{
-	for (size_t i = 0; i < members->count; i++)
-		if (members->members[i].id == id)
-			return members->members[i].role == SERVICE_VOTER;
-	return false;
-}
-
 /* The last entry that the peer may get now. A voter that is to vote no more gets the entry that says so once it is
  * committed. With it in its log, and its leader gone, it could neither be elected nor elect another one, whose log is
  * shorter. */
@@ -78,7 +70,7 @@ static uint64_t last_allowed(const struct cluster *cluster, const struct peer *p
 	const struct machine *machine = &cluster->machine;
 	uint64_t change = machine->members.entry;
 	if (MUTANT(NO_WITHHOLD) || change <= cluster->commit || peer->flow.wanted < change ||
-	    !votes_in(&machine->before, peer->id) || votes_in(&machine->members, peer->id))
+	    !machine_is_voter(&machine->before, peer->id) || machine_is_voter(&machine->members, peer->id))
 		return peer->flow.wanted;
 	return change - 1;
 }
