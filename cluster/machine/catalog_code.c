@@ -7,6 +7,8 @@
  * (kept.h), and a log's by its cap and its configs, if it has any. */
 #include "cluster/machine/catalog.h"
 
+#include "cluster/machine/input.h"
+
 #include <assert.h>
 #include <endian.h>
 #include <errno.h>
@@ -160,26 +162,10 @@ size_t catalog_encode(const struct catalog *table, unsigned char *data)
 	return (size_t)(at - data);
 }
 
-struct input {
-	const unsigned char *at;
-	size_t left;
-	char last[SERVICE_LOG_NAME_SIZE]; /* the name before */
-};
-
-static bool take(struct input *input, void *to, size_t size)
-{
-	if (input->left < size)
-		return false;
-	memcpy(to, input->at, size);
-	input->at += size;
-	input->left -= size;
-	return true;
-}
-
 static bool take_cap(struct input *input, const struct catalog *table, struct catalog_row *to)
 {
 	uint64_t cap;
-	if (table->level < SERVICE_CAP_LEVEL || to->is_companion || !take(input, &cap, sizeof cap))
+	if (table->level < SERVICE_CAP_LEVEL || to->is_companion || !input_take(input, &cap, sizeof cap))
 		return false;
 	to->log.cap = le64toh(cap);
 	return service_cap_after(to->log.cap, 0) != 0;
@@ -189,16 +175,17 @@ static int take_configs(struct input *input, struct catalog *table, struct catal
 {
 	char text[SERVICE_CONFIGS_SIZE];
 	uint16_t size;
-	if (table->level < SERVICE_CONFIGS_LEVEL || to->is_companion || !take(input, &size, sizeof size) || size == 0 ||
-	    le16toh(size) >= sizeof text || !take(input, text, le16toh(size)))
+	if (table->level < SERVICE_CONFIGS_LEVEL || to->is_companion || !input_take(input, &size, sizeof size) ||
+	    size == 0 || le16toh(size) >= sizeof text || !input_take(input, text, le16toh(size)))
 		return -EBADMSG;
 	return configs_set(table, to, text, le16toh(size));
 }
 
-static int take_row(struct input *input, struct catalog *table)
+/* Rows are sorted by name: `last` is the name before, and gets this one. */
+static int take_row(struct input *input, struct catalog *table, char last[static SERVICE_LOG_NAME_SIZE])
 {
 	struct row row;
-	if (!take(input, &row, sizeof row))
+	if (!input_take(input, &row, sizeof row))
 		return -EBADMSG;
 	struct catalog_row to = {.log = {.id = le32toh(row.id),
 	                                 .first_offset = le64toh(row.first_offset),
@@ -216,15 +203,15 @@ static int take_row(struct input *input, struct catalog *table)
 	to.is_companion = (le16toh(row.flags) & COMPANION_FLAG) != 0;
 	service_log_set_flags(log, ~0u, flags);
 	if (service_log_flags(log) != flags || catalog_flags_level(flags) > table->level ||
-	    size >= SERVICE_LOG_NAME_SIZE || !take(input, log->name, size) || strlen(log->name) != size ||
+	    size >= SERVICE_LOG_NAME_SIZE || !input_take(input, log->name, size) || strlen(log->name) != size ||
 	    ((le16toh(row.flags) & CAP_FLAG) != 0 && !take_cap(input, table, &to)) ||
-	    strcmp(log->name, input->last) <= 0 || (to.is_companion && !take(input, &kept, sizeof kept)) ||
+	    strcmp(log->name, last) <= 0 || (to.is_companion && !input_take(input, &kept, sizeof kept)) ||
 	    log->first_offset > log->next_offset || log->stream_begin > log->stream_end ||
 	    log->next_offset >= LOG_RUN_VOID || log->stream_end >= LOG_RUN_VOID)
 		return -EBADMSG;
 	to.kept = (struct kept){le32toh(kept.owner), le64toh(kept.start), le64toh(kept.turn), le64toh(kept.forgotten)};
 	if (catalog_active(table))
-		memcpy(input->last, log->name, sizeof input->last);
+		memcpy(last, log->name, sizeof log->name);
 	const int rc = catalog_add(table, &to);
 	if (rc != 0 || (le16toh(row.flags) & CONFIGS_FLAG) == 0)
 		return rc;
@@ -234,7 +221,7 @@ static int take_row(struct input *input, struct catalog *table)
 static int take_reader(struct input *input, struct catalog *table)
 {
 	struct reader_row row;
-	if (!take(input, &row, sizeof row))
+	if (!input_take(input, &row, sizeof row))
 		return -EBADMSG;
 	struct readers_row to = {
 		.reader = {.id = le32toh(row.id), .log = le32toh(row.log), .offset = le64toh(row.offset)},
@@ -251,7 +238,7 @@ static int take_reader(struct input *input, struct catalog *table)
 	if (to.reader.of_group ? table->level < SERVICE_GROUP_LEVEL : to.idle_hours != 0)
 		return -EBADMSG;
 	if (service_reader_flags(&to.reader) != le16toh(row.flags) || size >= SERVICE_LOG_NAME_SIZE ||
-	    !take(input, to.reader.name, size) || strlen(to.reader.name) != size)
+	    !input_take(input, to.reader.name, size) || strlen(to.reader.name) != size)
 		return -EBADMSG;
 	const int rc = readers_add(table, &to);
 	return rc == 0 && table->readers.rows[table->readers.count - 1]->reader.id != to.reader.id ? -EBADMSG : rc;
@@ -264,7 +251,7 @@ static int take_delivery(struct input *input, struct catalog *table)
 	struct service_delivery *delivery = &to->reader.delivery;
 	struct delivery_row row = {0};
 	struct service_mark mark = {0};
-	if (!take(input, &row, delivery_size(table->level)))
+	if (!input_take(input, &row, delivery_size(table->level)))
 		return -EBADMSG;
 	*delivery = (struct service_delivery){
 		le32toh(row.in_flight), le32toh(row.attempts),      le32toh(row.dead_letter), le64toh(row.timeout_ns),
@@ -272,8 +259,8 @@ static int take_delivery(struct input *input, struct catalog *table)
 	to->reader.skipped = le64toh(row.skipped);
 	int rc = service_delivery_flaw(delivery, to->reader.log) == NULL ? 0 : -EBADMSG;
 	for (uint32_t i = 0; rc == 0 && i < le32toh(row.mark_count); i++)
-		rc = take(input, &mark, mark_size(table->level)) ? marks_add(&table->readers, to, swap_mark(mark))
-		                                                 : -EBADMSG;
+		rc = input_take(input, &mark, mark_size(table->level)) ? marks_add(&table->readers, to, swap_mark(mark))
+		                                                       : -EBADMSG;
 	mark = swap_mark(mark);
 	if (rc == 0 && to->mark_count > 0 && !readers_has_record(table, to->reader.id, mark.offset + mark.count - 1))
 		return -EBADMSG;
@@ -285,7 +272,8 @@ static int take_metadata(struct input *input, struct catalog *table)
 {
 	char text[SERVICE_METADATA_SIZE_MAX + 1];
 	uint16_t size;
-	if (!take(input, &size, sizeof size) || le16toh(size) >= sizeof text || !take(input, text, le16toh(size)))
+	if (!input_take(input, &size, sizeof size) || le16toh(size) >= sizeof text ||
+	    !input_take(input, text, le16toh(size)))
 		return -EBADMSG;
 	text[le16toh(size)] = '\0';
 	const int rc = readers_set_metadata(&table->readers, table->readers.rows[table->readers.count - 1], text);
@@ -299,7 +287,7 @@ static bool take_head(struct input *input, struct head *head, uint32_t *level, b
 	struct preamble preamble;
 	*level = CATALOG_LEVEL;
 	*compresses = false;
-	if (take(&behind, &preamble, sizeof preamble) && preamble.zero == 0) {
+	if (input_take(&behind, &preamble, sizeof preamble) && preamble.zero == 0) {
 		*input = behind;
 		*level = le16toh(preamble.level);
 		*compresses = preamble.compresses != 0;
@@ -307,12 +295,13 @@ static bool take_head(struct input *input, struct head *head, uint32_t *level, b
 		    le16toh(preamble.compresses) > (*level >= SERVICE_COMPRESSION_LEVEL))
 			return false;
 	}
-	return take(input, head, sizeof *head);
+	return input_take(input, head, sizeof *head);
 }
 
 int catalog_decode(struct catalog *table, const void *data, size_t size)
 {
 	struct input input = {.at = data, .left = size};
+	char last[SERVICE_LOG_NAME_SIZE] = "";
 	struct head head;
 	uint32_t level;
 	bool compresses;
@@ -324,7 +313,7 @@ int catalog_decode(struct catalog *table, const void *data, size_t size)
 	table->level = level;
 	table->compresses = compresses;
 	for (uint32_t i = 0; rc == 0 && i < le32toh(head.count); i++)
-		rc = take_row(&input, table);
+		rc = take_row(&input, table, last);
 	for (uint32_t i = 0; rc == 0 && i < le32toh(head.reader_count); i++) {
 		rc = take_reader(&input, table);
 		if (rc == 0 && level >= SERVICE_QUEUE_LEVEL)

@@ -3,6 +3,7 @@
  * settings, and no keys of sessions. Version 3 is written once the table of logs is active, which comes last. Version 4 has
  * the table of producers before that, and is written once there are any. */
 #include "cluster/machine/configuration.h"
+#include "cluster/machine/input.h"
 #include "cluster/machine/machine.h"
 #include "cluster/mutant.h"
 
@@ -147,23 +148,6 @@ size_t machine_encode(const struct machine *machine, unsigned char *data)
 
 /* ---- Decode ---- */
 
-/* What is left of the bytes. */
-struct input {
-	const unsigned char *at;
-	size_t left;
-	uint32_t version;
-};
-
-static int take(struct input *input, void *to, size_t size)
-{
-	if (input->left < size)
-		return -EBADMSG;
-	memcpy(to, input->at, size);
-	input->at += size;
-	input->left -= size;
-	return 0;
-}
-
 static int take_members(struct input *input, struct machine_members *members, uint64_t entry, size_t size)
 {
 	members->entry = entry;
@@ -202,21 +186,22 @@ static bool cluster_ok(const struct machine *machine)
 static int take_any_head(struct input *input, struct head *head)
 {
 	*head = (struct head){0};
-	if (take(input, head, FIRST_HEAD_SIZE) != 0 || memcmp(head->magic, magic, sizeof magic) != 0)
+	if (!input_take(input, head, FIRST_HEAD_SIZE) || memcmp(head->magic, magic, sizeof magic) != 0)
 		return -EBADMSG;
-	input->version = le32toh(head->version);
-	if (input->version == FIRST_VERSION)
+	const uint32_t version = le32toh(head->version);
+	if (version == FIRST_VERSION)
 		return 0;
-	return input->version >= VERSION && input->version <= PRODUCERS_VERSION
-	               ? take(input, &head->settings_entry, sizeof *head - FIRST_HEAD_SIZE)
-	               : -EBADMSG;
+	if (version < VERSION || version > PRODUCERS_VERSION)
+		return -EBADMSG;
+	return input_take(input, &head->settings_entry, sizeof *head - FIRST_HEAD_SIZE) ? 0 : -EBADMSG;
 }
 
-static int take_head(struct input *input, struct machine *machine, uint32_t *session_count)
+static int take_head(struct input *input, struct machine *machine, uint32_t *version, uint32_t *session_count)
 {
 	struct head head;
 	if (take_any_head(input, &head) != 0)
 		return -EBADMSG;
+	*version = le32toh(head.version);
 	*session_count = le32toh(head.session_count);
 	if (*session_count > MACHINE_SESSIONS_MAX)
 		return -EBADMSG;
@@ -241,7 +226,7 @@ static int take_head(struct input *input, struct machine *machine, uint32_t *ses
 static int take_result(struct input *input, struct machine_session *session)
 {
 	struct result_row row;
-	if (take(input, &row, sizeof row) != 0)
+	if (!input_take(input, &row, sizeof row))
 		return -EBADMSG;
 	struct machine_result *result = &session->results[session->count];
 	*result = (struct machine_result){.sequence = le64toh(row.sequence),
@@ -270,10 +255,10 @@ static bool used_ok(const struct machine_session *session)
 	return session->used == used || session->count == MACHINE_RESULTS_MAX;
 }
 
-static int take_session(struct input *input, struct machine *machine)
+static int take_session(struct input *input, struct machine *machine, uint32_t version)
 {
 	struct session_row row = {0};
-	if (take(input, &row, input->version == FIRST_VERSION ? FIRST_SESSION_ROW_SIZE : sizeof row) != 0)
+	if (!input_take(input, &row, version == FIRST_VERSION ? FIRST_SESSION_ROW_SIZE : sizeof row))
 		return -EBADMSG;
 	uint64_t id = le64toh(row.id), used = le64toh(row.used);
 	uint32_t count = le32toh(row.count);
@@ -305,17 +290,17 @@ static int take_producers(struct input *input, struct machine *machine)
 int machine_decode(struct machine *machine, const void *data, size_t size)
 {
 	struct input input = {.at = data, .left = size};
-	uint32_t session_count = 0;
-	int rc = take_head(&input, machine, &session_count);
+	uint32_t version = 0, session_count = 0;
+	int rc = take_head(&input, machine, &version, &session_count);
 	for (uint32_t i = 0; i < session_count && rc == 0; i++)
-		rc = take_session(&input, machine);
-	if (rc == 0 && input.version == PRODUCERS_VERSION)
+		rc = take_session(&input, machine, version);
+	if (rc == 0 && version == PRODUCERS_VERSION)
 		rc = take_producers(&input, machine);
-	if (rc == 0 && (input.left > 0) != (input.version >= CATALOG_VERSION))
+	if (rc == 0 && (input.left > 0) != (version >= CATALOG_VERSION))
 		rc = -EBADMSG;
 	if (rc == 0)
 		rc = catalog_decode(&machine->logs, input.at, input.left);
-	if (rc == 0 && input.version == PRODUCERS_VERSION && catalog_level(&machine->logs) < PRODUCERS_LEVEL)
+	if (rc == 0 && version == PRODUCERS_VERSION && catalog_level(&machine->logs) < PRODUCERS_LEVEL)
 		rc = -EBADMSG;
 	if (rc != 0)
 		machine_finish(machine);

@@ -2,6 +2,8 @@
  * table has a head, then the rows, least recently used first, each followed by its results. */
 #include "cluster/machine/producers.h"
 
+#include "cluster/machine/input.h"
+
 #include <assert.h>
 #include <endian.h>
 #include <errno.h>
@@ -63,26 +65,11 @@ size_t producers_encode(const struct producers *table, unsigned char *data)
 	return (size_t)(at - data);
 }
 
-struct input {
-	const unsigned char *at;
-	size_t left;
-};
-
-static bool take(struct input *input, void *to, size_t size)
-{
-	if (input->left < size)
-		return false;
-	memcpy(to, input->at, size);
-	input->at += size;
-	input->left -= size;
-	return true;
-}
-
 static bool take_results(struct input *input, struct producers_row *row, uint32_t sequence)
 {
 	for (struct producers_result *to = row->results; to < row->results + row->count; to++) {
 		struct result result;
-		if (!take(input, &result, sizeof result))
+		if (!input_take(input, &result, sizeof result))
 			return false;
 		*to = (struct producers_result){le64toh(result.offset), sequence, le32toh(result.count)};
 		if (to->offset >= LOG_RUN_VOID || to->count == 0 || to->count > SERVICE_BATCH_COUNT_MAX)
@@ -95,8 +82,8 @@ static bool take_results(struct input *input, struct producers_row *row, uint32_
 static bool take_row(struct input *input, struct producers *table)
 {
 	struct row row;
-	if (!take(input, &row, sizeof row) || le32toh(row.epoch) > INT16_MAX || le32toh(row.sequence) > INT32_MAX ||
-	    row.count == 0 || le32toh(row.count) > SERVICE_PRODUCER_BATCHES)
+	if (!input_take(input, &row, sizeof row) || le32toh(row.epoch) > INT16_MAX ||
+	    le32toh(row.sequence) > INT32_MAX || row.count == 0 || le32toh(row.count) > SERVICE_PRODUCER_BATCHES)
 		return false;
 	struct producers_row to = {.id = le64toh(row.id),
 	                           .log = le32toh(row.log),
@@ -114,7 +101,7 @@ int producers_decode(struct producers *table, const void *data, size_t size)
 {
 	struct input input = {data, size};
 	struct head head;
-	if (!take(&input, &head, sizeof head))
+	if (!input_take(&input, &head, sizeof head))
 		return -EBADMSG;
 	const uint64_t count = le64toh(head.count);
 	table->last_id = le64toh(head.last_id);
