@@ -21,11 +21,7 @@
 /* The length of the name of a word with which the text begins, or 0. */
 static size_t name_size(const char *text, size_t size, enum service_word_kind *kind)
 {
-	static const char *const names[] = {[SERVICE_WORD_OK] = "ok",
-	                                    [SERVICE_WORD_WORKING] = "working",
-	                                    [SERVICE_WORD_RELEASE] = "release",
-	                                    [SERVICE_WORD_RETRY] = "retry",
-	                                    [SERVICE_WORD_FAIL] = "fail"};
+	const char *const *const names = service_word_names;
 	for (*kind = SERVICE_WORD_OK; *kind <= SERVICE_WORD_FAIL; (*kind)++)
 		if (size >= strlen(names[*kind]) && memcmp(text, names[*kind], strlen(names[*kind])) == 0)
 			return strlen(names[*kind]);

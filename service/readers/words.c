@@ -52,13 +52,15 @@ static int read_pause(struct text time, uint64_t *pause_ns, struct clog_error *e
 	return 0;
 }
 
+const char *const service_word_names[] = {[SERVICE_WORD_OK] = "ok",
+                                          [SERVICE_WORD_WORKING] = "working",
+                                          [SERVICE_WORD_RELEASE] = "release",
+                                          [SERVICE_WORD_RETRY] = "retry",
+                                          [SERVICE_WORD_FAIL] = "fail"};
+
 int service_word_parse(struct service_word *word, const char *text, size_t size, struct clog_error *err)
 {
-	static const char *const names[] = {[SERVICE_WORD_OK] = "ok",
-	                                    [SERVICE_WORD_WORKING] = "working",
-	                                    [SERVICE_WORD_RELEASE] = "release",
-	                                    [SERVICE_WORD_RETRY] = "retry",
-	                                    [SERVICE_WORD_FAIL] = "fail"};
+	const char *const *const names = service_word_names;
 	struct text rest = {text, text + size};
 	const struct text name = take_word(&rest);
 	*word = (struct service_word){.kind = SERVICE_WORD_OK};

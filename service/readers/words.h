@@ -18,6 +18,8 @@ enum service_word_kind {
 	SERVICE_WORD_RETRY,   /* a failed attempt */
 	SERVICE_WORD_FAIL,    /* a failed attempt, and the last one if the reader has a dead-letter log */
 };
+/* The word of each kind. */
+extern const char *const service_word_names[];
 
 struct service_word {
 	enum service_word_kind kind;
