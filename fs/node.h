@@ -114,8 +114,6 @@ uint64_t node_id(enum node_kind kind, uint64_t number);
 enum node_kind node_kind(uint64_t id);
 /* The number of a plain node. */
 uint64_t node_number(uint64_t id);
-/* The st_ino of a plain node: the same for all nodes of append, and of lines. */
-uint64_t node_ino(uint64_t id);
 
 /* The id of a node of any log; number <= NODE_NUMBER_MAX. Fails as keep_window does. */
 int node_make(struct keep *keep, uint32_t log, enum node_kind kind, uint64_t number, uint64_t *id);
@@ -133,7 +131,8 @@ bool node_is_follow(uint64_t id);
 /* Whether it is what a reader's take or pending leads to. */
 bool node_is_job(uint64_t id);
 /* The log, the number and the st_ino of any node. A log's named files, records and parts have the same st_ino on every
- * mount. All but those of parts are below 2^53, so that JavaScript can tell them apart. */
+ * mount. All but those of parts are below 2^53, so that JavaScript can tell them apart. All nodes of a log's append
+ * share one st_ino, and so do those of its lines. */
 uint32_t node_log(const struct keep *keep, uint64_t id);
 uint64_t node_log_number(const struct keep *keep, uint64_t id);
 uint64_t node_log_ino(const struct keep *keep, uint64_t id);
