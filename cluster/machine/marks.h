@@ -21,7 +21,6 @@ struct marks_change {
 	uint64_t offset;
 	uint64_t pause_ns; /* as in struct service_mark */
 };
-#define MARKS_CHANGES_MAX (SERVICE_VALUE_SIZE_MAX / sizeof(struct marks_change))
 /* How many rows one of these two controls has, and row i. */
 size_t marks_change_count(const struct control *control);
 struct marks_change marks_change_of(const struct control *control, size_t i);
