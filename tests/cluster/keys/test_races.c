@@ -141,21 +141,6 @@ static void a_removed_member_reads_no_key(void **state)
 
 /* ---- Passes ---- */
 
-static uint64_t last_sent;
-
-/* Followers get entries one by one, and none after last_sent. */
-static bool lose_later_entries(struct several *all, size_t from, size_t to, struct message *message)
-{
-	struct log_frame *frame;
-	if (message->type != MESSAGE_APPEND || message->append.count == 0)
-		return false;
-	assert_int_equal(log_frame_parse(&frame, message->data, message->size, &message->size), 0);
-	const bool lost = log_frame_header(frame)->entry > last_sent;
-	log_frame_unref(frame);
-	message->append.count = 1;
-	return lost;
-}
-
 static void a_pass_that_loses_its_leader_after_any_entry_keeps_each_record_once(void **state)
 {
 	for (unsigned entries = 1; entries <= 5; entries++) {
@@ -163,8 +148,8 @@ static void a_pass_that_loses_its_leader_after_any_entry_keeps_each_record_once(
 		keyed_put_many(0, 0, 2, 1, 'x');
 		assert_int_equal(keyed_compact(0), 1);
 		keyed_put_many(0, 2, 2, 1, 'y');
-		last_sent = several_cluster(&several, 0)->machine.entry + entries;
-		several.filter = lose_later_entries;
+		const uint64_t last_sent = several_cluster(&several, 0)->machine.entry + entries;
+		keyed_send_up_to(last_sent);
 		assert_int_equal(MANY(0, COMPACT_NOW, .log = keyed_log, .offset = 3), 3);
 		several_pass(&several, 3000);
 		assert_int_equal(several_cluster(&several, 1)->machine.entry, last_sent);
