@@ -148,10 +148,10 @@ void flow_resume(struct cluster *cluster)
 void flow_loaded(struct cluster *cluster, struct peer *peer)
 {
 	struct flow *flow = &peer->flow;
-	struct peer_load *load = flow->load;
+	struct log_read *load = flow->load;
 	struct piece piece;
 	uint64_t last = last_allowed(cluster, peer);
-	uint64_t entry = load->read.entry;
+	uint64_t entry = load->entry;
 	bool wanted = flow->placed && !flow->waits && leads(cluster, flow) && entry == flow->sent + 1 && entry <= last;
 	flow->load = NULL;
 	if (piece_take(cluster, load, wanted ? (uint32_t)(last - flow->sent) : 1, &piece) != 0)

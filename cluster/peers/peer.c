@@ -242,12 +242,12 @@ static bool send_frames(struct cluster *cluster, struct peer *peer)
 static void send_loaded(struct cluster *cluster, struct peer *peer)
 {
 	struct piece piece;
-	struct peer_load *load = peer->load;
+	struct log_read *load = peer->load;
 	peer->load = NULL;
 	if (piece_take(cluster, load, peer->first == NULL ? 1 : frames_wanted(peer), &piece) != 0) {
 		if (peer->first != NULL)
 			take_first(peer);
-	} else if (peer->first != NULL && peer->first->message.fetch.first_entry == load->read.entry) {
+	} else if (peer->first != NULL && peer->first->message.fetch.first_entry == load->entry) {
 		send_piece(cluster, peer, &piece);
 	} else {
 		piece_finish(&piece);
@@ -259,8 +259,8 @@ void peer_load_done(void *arg, struct log_read *read)
 	struct cluster *cluster = arg;
 	for (size_t i = 0; i < cluster->peers.count; i++) {
 		struct peer *peer = &cluster->peers.all[i];
-		bool own = peer->load != NULL && &peer->load->read == read;
-		if (!own && (peer->flow.load == NULL || &peer->flow.load->read != read))
+		bool own = peer->load == read;
+		if (!own && peer->flow.load != read)
 			continue;
 		if (own)
 			send_loaded(cluster, peer);

@@ -42,19 +42,13 @@ struct cluster;
 
 struct outgoing;
 
-/* A read of frames for a peer; its place in the list of peers may change meanwhile. */
-struct peer_load {
-	struct log_read read; /* first: the host brings back its address */
-	uint64_t peer;
-};
-
 /* Whole frames that go together. */
 struct piece {
 	const void *data;
 	size_t size;
 	uint32_t count;
 	uint64_t term;          /* of the last one */
-	struct peer_load *load; /* that has the data; NULL: it is borrowed until the log changes */
+	struct log_read *load;  /* that has the data; NULL: it is borrowed until the log changes */
 };
 
 /* The leader's log on its way to a member. */
@@ -68,7 +62,7 @@ struct flow {
 	uint64_t announced;       /* the last commit that it was told */
 	uint64_t said_ms;         /* when an append was last sent */
 	uint64_t traced;          /* the last entry that the member has said to have on disk */
-	struct peer_load *load;   /* the read that the next piece waits for */
+	struct log_read *load;    /* the read that the next piece waits for */
 	struct pace_pause pause;
 	/* A ring: what was sent and is not known to be durable there; size: the bytes of all. */
 	struct flow_piece {
@@ -99,7 +93,7 @@ struct peer {
 	uint64_t fetch_entry;           /* the deleted entry that it asked for, while the answer is read; 0: none */
 	struct outgoing *first, **last; /* what waits to be sent, in order */
 	size_t outgoing_count, outgoing_size;
-	struct peer_load *load; /* the read that the first of these waits for */
+	struct log_read *load;  /* the read that the first of these waits for */
 	unsigned char *bytes;   /* for frames that go together */
 	size_t bytes_size;
 	struct flow flow;
@@ -197,10 +191,10 @@ void peers_finish(struct cluster *cluster);
 /* Finds frames from the entry on, at most so many and CLUSTER_PIECE_SIZE bytes, but one at least. VERDICT_WAIT: they
  * are read elsewhere, and *waits is set; peer_load_done comes then. -ESTALE: they are trimmed. Else they cannot be
  * read. */
-int piece_find(struct cluster *cluster, struct peer *peer, uint64_t entry, uint32_t count, struct peer_load **waits,
+int piece_find(struct cluster *cluster, struct peer *peer, uint64_t entry, uint32_t count, struct log_read **waits,
                struct piece *piece);
 /* Takes them from a read that is done, and frees it with the piece, or if there are none. */
-int piece_take(struct cluster *cluster, struct peer_load *load, uint32_t count, struct piece *piece);
+int piece_take(struct cluster *cluster, struct log_read *load, uint32_t count, struct piece *piece);
 void piece_finish(struct piece *piece);
 
 /* ---- flow.c ---- */

@@ -65,51 +65,50 @@ static void take_frames(const struct log_read *read, uint32_t count, struct piec
 	}
 }
 
-static struct peer_load *load_create(uint64_t peer, uint64_t entry)
+static struct log_read *load_create(uint64_t entry)
 {
-	struct peer_load *load = calloc(1, sizeof *load);
+	struct log_read *load = calloc(1, sizeof *load);
 	if (load == NULL)
 		return NULL;
-	load->peer = peer;
-	load->read.kind = LOG_READ_FRAMES;
-	load->read.entry = entry;
-	load->read.size = CLUSTER_PIECE_SIZE;
+	load->kind = LOG_READ_FRAMES;
+	load->entry = entry;
+	load->size = CLUSTER_PIECE_SIZE;
 	return load;
 }
 
-int piece_take(struct cluster *cluster, struct peer_load *load, uint32_t count, struct piece *piece)
+int piece_take(struct cluster *cluster, struct log_read *load, uint32_t count, struct piece *piece)
 {
-	int rc = log_read_end(cluster->log, &load->read);
+	int rc = log_read_end(cluster->log, load);
 	if (rc == -EBADMSG) {
 		/* It is asked for again with each heartbeat. */
-		if (!mend_knows(cluster, load->read.entry))
-			observe_event(OBSERVE_ERROR, "entry_damaged", OBSERVE_NUMBER("entry", load->read.entry));
-		mend_suspect(cluster, load->read.entry);
-		mend_needed(cluster, load->read.entry);
+		if (!mend_knows(cluster, load->entry))
+			observe_event(OBSERVE_ERROR, "entry_damaged", OBSERVE_NUMBER("entry", load->entry));
+		mend_suspect(cluster, load->entry);
+		mend_needed(cluster, load->entry);
 	}
 	*piece = (struct piece){.load = load};
 	if (rc == 0)
-		take_frames(&load->read, count, piece);
+		take_frames(load, count, piece);
 	if (piece->count > 0)
 		return 0;
 	piece_finish(piece);
 	return -EIO;
 }
 
-int piece_find(struct cluster *cluster, struct peer *peer, uint64_t entry, uint32_t count, struct peer_load **waits,
+int piece_find(struct cluster *cluster, struct peer *peer, uint64_t entry, uint32_t count, struct log_read **waits,
                struct piece *piece)
 {
 	*piece = (struct piece){0};
 	gather_pending(cluster, peer, entry, count, piece);
 	if (piece->count > 0)
 		return 0;
-	struct peer_load *load = load_create(peer->id, entry);
-	int rc = load == NULL ? -ENOMEM : log_read_begin(cluster->log, &load->read);
+	struct log_read *load = load_create(entry);
+	int rc = load == NULL ? -ENOMEM : log_read_begin(cluster->log, load);
 	if (rc != 0) {
 		free(load);
 		return rc;
 	}
-	if (reads_run(cluster, &load->read, peer_load_done))
+	if (reads_run(cluster, load, peer_load_done))
 		return piece_take(cluster, load, count, piece);
 	*waits = load;
 	return VERDICT_WAIT;
@@ -119,7 +118,7 @@ void piece_finish(struct piece *piece)
 {
 	if (piece->load == NULL)
 		return;
-	log_read_finish(&piece->load->read);
+	log_read_finish(piece->load);
 	free(piece->load);
 	piece->load = NULL;
 }
