@@ -24,7 +24,7 @@ def table(header, beginning, pattern):
 def settings(number):
     """A value for each file of settings. Different numbers give different deliveries."""
     delivery = {}
-    rows = table("delivery.h", "#define SERVICE_DELIVERY_FIELDS", r'FIELD\(\w+, "(\w+)", \d+, (\w+)')
+    rows = table("readers/delivery.h", "#define SERVICE_DELIVERY_FIELDS", r'FIELD\(\w+, "(\w+)", \d+, (\w+)')
     for value, (key, form) in enumerate(rows, number):
         delivery[key] = delivery.get(key, key + "=") + FORMS[form].format(value)
     limits = table("change.h", "struct service_retention {", r"(\w+)[,;]")
