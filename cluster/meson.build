@@ -21,7 +21,7 @@ cluster_sources = files(
   'machine/catalog.c', 'machine/catalog_code.c', 'machine/configuration.c', 'machine/control.c', 'machine/machine.c',
   'machine/machine_code.c', 'machine/marks.c', 'machine/names.c', 'machine/readers.c', 'machine/settings.c',
   'logs/groups_rosters.c', 'machine/rosters.c', 'logs/creation.c', 'machine/configs.c',
-  'machine/commits.c', 'machine/kept.c', 'machine/producers.c', 'machine/producers_code.c',
+  'machine/commits.c', 'machine/delivery_code.c', 'machine/kept.c', 'machine/producers.c', 'machine/producers_code.c',
   'members/ballot.c', 'members/bootstrap.c', 'members/join.c', 'members/members.c', 'members/presence.c',
   'members/broker.c', 'members/probation.c', 'members/progress.c', 'members/twin.c',
   'peers/echo.c', 'peers/flow.c', 'peers/mend.c', 'peers/pace.c', 'peers/peer.c', 'peers/piece.c', 'peers/receive.c',

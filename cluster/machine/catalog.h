@@ -7,6 +7,7 @@
 #define CLOG_CLUSTER_MACHINE_CATALOG_H
 
 #include "cluster/machine/configs.h"
+#include "cluster/machine/delivery_code.h"
 #include "cluster/machine/kept.h"
 #include "cluster/machine/marks.h"
 #include "log/views.h"
@@ -191,7 +192,7 @@ void catalog_finish(struct catalog *table);
 #define CATALOG_SIZE_MAX                                                                                               \
 	(32u + (SERVICE_LOGS_MAX + 1) * (100u + SERVICE_LOG_NAME_SIZE) + MARKS_SHARED_MAX * MARKS_SIZE +               \
 	 SERVICE_ALL_CONFIGS_SIZE + SERVICE_ALL_METADATA_SIZE +                                                        \
-	 SERVICE_READERS_MAX * (104u + SERVICE_LOG_NAME_SIZE + MARKS_SIZE))
+	 SERVICE_READERS_MAX * (80u + DELIVERY_CODE_SIZE_MAX + SERVICE_LOG_NAME_SIZE + MARKS_SIZE))
 
 /* Returns the size: 0 of an empty table. */
 size_t catalog_encode(const struct catalog *table, unsigned char *data);

@@ -35,6 +35,7 @@ struct row {
 #define COMPANION_FLAG 0x8000u
 #define CAP_FLAG 0x4000U
 #define CONFIGS_FLAG 0x2000U
+static_assert(SERVICE_LOG_FLAGS_ALL < CONFIGS_FLAG, "the flags of a log share 16 bits with these three");
 
 struct kept_row {
 	uint32_t owner;
@@ -47,12 +48,12 @@ struct reader_row {
 	uint64_t offset, token, holder, grant;
 };
 
+/* The settings of later levels follow it (delivery_code.h). */
 struct delivery_row {
 	uint32_t in_flight, attempts, dead_letter, mark_count;
 	uint64_t timeout_ns, skipped;
-	uint64_t retry_ns, retry_most_ns, delay_ns;
 };
-static_assert(sizeof(struct delivery_row) == 56 && sizeof(struct service_mark) == MARKS_SIZE, "no gaps");
+static_assert(sizeof(struct delivery_row) == 32 && sizeof(struct service_mark) == MARKS_SIZE, "no gaps");
 static_assert(sizeof(struct head) == 24 && sizeof(struct reader_row) == 48 && sizeof(struct row) == 72, "no gaps");
 
 static unsigned char *put_text(unsigned char *at, const char *text)
@@ -114,11 +115,6 @@ static struct service_mark swap_mark(struct service_mark mark)
 	                             htole64(mark.pause_ns)};
 }
 
-static size_t delivery_size(uint32_t level)
-{
-	return level < SERVICE_JOBS_LEVEL ? offsetof(struct delivery_row, retry_ns) : sizeof(struct delivery_row);
-}
-
 static size_t mark_size(uint32_t level)
 {
 	return level < SERVICE_JOBS_LEVEL ? offsetof(struct service_mark, pause_ns) : MARKS_SIZE;
@@ -129,10 +125,9 @@ static unsigned char *put_delivery(unsigned char *at, const struct readers_row *
 	const struct service_delivery *delivery = &from->reader.delivery;
 	const struct delivery_row row = {htole32(delivery->in_flight),   htole32(delivery->attempts),
 	                                 htole32(delivery->dead_letter), htole32(from->mark_count),
-	                                 htole64(delivery->timeout_ns),  htole64(from->reader.skipped),
-	                                 htole64(delivery->retry_ns),    htole64(delivery->retry_most_ns),
-	                                 htole64(delivery->delay_ns)};
-	at = mempcpy(at, &row, delivery_size(level));
+	                                 htole64(delivery->timeout_ns),  htole64(from->reader.skipped)};
+	at = mempcpy(at, &row, sizeof row);
+	at += delivery_code_encode(delivery, level, at);
 	for (uint32_t i = 0; i < from->mark_count; i++) {
 		const struct service_mark mark = swap_mark(from->marks[i]);
 		at = mempcpy(at, &mark, mark_size(level));
@@ -249,13 +244,17 @@ static int take_delivery(struct input *input, struct catalog *table)
 {
 	struct readers_row *to = table->readers.rows[table->readers.count - 1];
 	struct service_delivery *delivery = &to->reader.delivery;
-	struct delivery_row row = {0};
+	const size_t later_size = delivery_code_size(table->level);
+	unsigned char later[DELIVERY_CODE_SIZE_MAX];
+	struct delivery_row row;
 	struct service_mark mark = {0};
-	if (!input_take(input, &row, delivery_size(table->level)))
+	if (!input_take(input, &row, sizeof row) || !input_take(input, later, later_size) ||
+	    !delivery_code_decode(delivery, later, later_size))
 		return -EBADMSG;
-	*delivery = (struct service_delivery){
-		le32toh(row.in_flight), le32toh(row.attempts),      le32toh(row.dead_letter), le64toh(row.timeout_ns),
-		le64toh(row.retry_ns),  le64toh(row.retry_most_ns), le64toh(row.delay_ns)};
+	delivery->in_flight = le32toh(row.in_flight);
+	delivery->attempts = le32toh(row.attempts);
+	delivery->dead_letter = le32toh(row.dead_letter);
+	delivery->timeout_ns = le64toh(row.timeout_ns);
 	to->reader.skipped = le64toh(row.skipped);
 	int rc = service_delivery_flaw(delivery, to->reader.log) == NULL ? 0 : -EBADMSG;
 	for (uint32_t i = 0; rc == 0 && i < le32toh(row.mark_count); i++)

@@ -332,6 +332,24 @@ static void configs_need_level_5_and_go_with_their_log(void **state)
 	assert_int_equal(catalog.configs_size, 0);
 }
 
+/* The last reader's delivery ends the catalog. At level 4 the size of its metadata follows. */
+static void a_delivery_has_the_bytes_of_the_released_levels(void **state)
+{
+	static const unsigned char bytes[58] = {9, [4] = 2, [8] = 3, [16] = 4, [35] = 5, [43] = 6, [51] = 7};
+	struct service_delivery delivery = {.in_flight = 9, .attempts = 2, .dead_letter = 3, .timeout_ns = 4};
+	tear_down(state);
+	set_up(state);
+	assert_int_equal(COMMAND(RAISE, .level = 3), 0);
+	assert_int_equal(COMMAND(DELIVERY, .log = 1, .reader = 1, .delivery = delivery), 0);
+	assert_memory_equal(before + catalog_encode(&catalog, before) - 32, bytes, 32);
+	delivery.retry_ns = 5 << 24;
+	delivery.retry_most_ns = 6 << 24;
+	delivery.delay_ns = 7 << 24;
+	assert_int_equal(COMMAND(RAISE, .level = 4), 0);
+	assert_int_equal(COMMAND(DELIVERY, .log = 1, .reader = 1, .delivery = delivery), 0);
+	assert_memory_equal(before + catalog_encode(&catalog, before) - sizeof bytes, bytes, sizeof bytes);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -345,6 +363,7 @@ int main(void)
 		cmocka_unit_test(retries_delays_pauses_and_skips_need_level_4),
 		cmocka_unit_test(a_trim_ahead_of_the_entries_moves_no_reader_when_the_level_rises),
 		cmocka_unit_test(configs_need_level_5_and_go_with_their_log),
+		cmocka_unit_test(a_delivery_has_the_bytes_of_the_released_levels),
 	};
 	return cmocka_run_group_tests(tests, set_up, tear_down);
 }
