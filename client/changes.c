@@ -2,6 +2,8 @@
 
 #include "service/readers/queue.h"
 
+#include <sys/param.h>
+
 const char *changes_method(const struct service_command *command)
 {
 	if (command->kind == SERVICE_RETAIN && (command->kept != 0 || command->retain.cap != 0))
@@ -10,6 +12,19 @@ const char *changes_method(const struct service_command *command)
 	    (command->kept != 0 || service_delivery_level(&command->delivery) > SERVICE_QUEUE_LEVEL))
 		return "/clog.v1.Clog/ChangeDelivery";
 	return NULL;
+}
+
+/* The settings that a request may lift. A member refuses a key that it does not know, so one that is newer than
+ * ChangeDelivery is left out unless the cluster has its level. The reader may show that before Watch does. */
+static unsigned liftable(struct service *service, uint32_t id)
+{
+	struct service_reader reader;
+	struct service_state state;
+	service_state(service, &state);
+	const unsigned unknown = service_delivery_above(MAX(state.level, SERVICE_JOBS_LEVEL));
+	const unsigned set = service_reader(service, id, &reader) == 0 ? service_delivery_settings(&reader.delivery)
+	                                                               : 0;
+	return (SERVICE_DELIVERY_ALL & ~unknown) | set;
 }
 
 void changes_add_delivery(struct service *service, const struct service_command *command, struct changes_parts *parts,
@@ -33,7 +48,7 @@ void changes_add_delivery(struct service *service, const struct service_command 
 		return;
 	const unsigned set = service_delivery_settings(&given) | (names_log ? SERVICE_DELIVERY_DEAD_LETTER : 0) |
 	                     (given.in_flight != 0 ? SERVICE_DELIVERY_IN_FLIGHT : 0);
-	request->n_lift = service_change_keys(SERVICE_DELIVERY_ALL & ~command->kept & ~set, parts->lift);
+	request->n_lift = service_change_keys(liftable(service, command->reader) & ~command->kept & ~set, parts->lift);
 	request->lift = (char **)parts->lift;
 }
 

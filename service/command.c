@@ -110,7 +110,8 @@ enum service_right service_command_right(struct service *service, const struct s
 	    command->kind != SERVICE_SKIP)
 		return row->right;
 	service_state(service, &state);
-	if (service_command_level(command) == SERVICE_JOBS_LEVEL && state.level < SERVICE_JOBS_LEVEL)
+	const unsigned level = service_command_level(command);
+	if (level > SERVICE_QUEUE_LEVEL && level > state.level) /* it would raise the cluster */
 		return SERVICE_RIGHT_ADMIN;
 	if (command->kind != SERVICE_CREATE_READER)
 		return service_take_right(service);

@@ -66,7 +66,7 @@ int clog_reader_set_delivery(struct clog_log *log, const char *name, const struc
 		return status;
 	/* The struct has no room for these. A member of 0.3.0 has none either, and would refuse to keep them. */
 	if (service_delivery_level(&reader.delivery) > SERVICE_QUEUE_LEVEL)
-		command.kept = SERVICE_DELIVERY_RETRY | SERVICE_DELIVERY_DELAY;
+		command.kept = service_delivery_above(SERVICE_QUEUE_LEVEL);
 	return deliver(log, &reader, &command, delivery->dead_letter);
 }
 

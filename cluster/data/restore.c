@@ -179,7 +179,7 @@ static int add_logs(struct catalog *table, const struct cluster_saved *saved)
 	}
 	if (table->level < SERVICE_NAME_LEVEL && catalog_has_new_names(table))
 		catalog_raise(table, SERVICE_NAME_LEVEL);
-	unsigned level = table->companions > 0 ? SERVICE_KEYS_LEVEL : catalog_flags_level(flags);
+	unsigned level = MAX(catalog_flags_level(flags), table->companions > 0 ? SERVICE_KEYS_LEVEL : 0);
 	level = MAX(level, capped ? SERVICE_CAP_LEVEL : saved->compresses ? SERVICE_COMPRESSION_LEVEL : 0);
 	level = MAX(level, table->configs_size > 0 ? SERVICE_CONFIGS_LEVEL : 0);
 	table->compresses = saved->compresses;

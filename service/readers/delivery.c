@@ -52,6 +52,15 @@ unsigned service_delivery_settings(const struct service_delivery *delivery)
 	return settings;
 }
 
+unsigned service_delivery_above(unsigned level)
+{
+	unsigned settings = 0;
+	for (size_t i = 0; i < SERVICE_DELIVERY_ROWS; i++)
+		if (service_delivery_fields[i].level > level)
+			settings |= service_delivery_fields[i].mask;
+	return settings;
+}
+
 unsigned service_delivery_level(const struct service_delivery *delivery)
 {
 	const unsigned settings = service_delivery_settings(delivery);

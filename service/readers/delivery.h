@@ -1,8 +1,8 @@
 /* The table of a reader's delivery settings: a part of service.h.
  *
- * A row makes the setting's text (reader_text.h), its key in JSON and in events, its field in gRPC's Delivery, and its
- * bit in a change of single settings (change.h). Members send each other the bits: never reuse one. A new setting also
- * needs its bytes in the control, the catalog and backups (docs/internals/formats.md). */
+ * A row makes the setting's text (reader_text.h), its key in JSON and in events, its field in gRPC's Delivery, its bit
+ * in a change of single settings (change.h), and its stored bytes (cluster/machine/delivery_code.h). Members send each
+ * other the bits: never reuse one. The rows of a released level are a format: do not add to them or reorder them. */
 #ifndef CLOG_SERVICE_READERS_DELIVERY_H
 #define CLOG_SERVICE_READERS_DELIVERY_H
 
@@ -34,6 +34,14 @@ struct service_delivery {
 	FIELD(DELAY, "delay", 5, TIME, delay_ns, delay_ns, "delay_ms", 4)                                              \
 	FIELD(ATTEMPTS, "attempts", 2, COUNT, attempts, attempts, "attempts", 3)                                       \
 	FIELD(DEAD_LETTER, "dead_letter", 3, LOG, dead_letter, dead_letter_id, "dead_letter", 3)
+
+/* The keys in text and in JSON, for error messages. A test compares them with the table. */
+#define SERVICE_DELIVERY_SYNTAX                                                                                        \
+	"in_flight=N, timeout=TIME, retry=FIRST..MOST, delay=TIME, and attempts=N with dead_letter=LOG, on one line; " \
+	"or default"
+#define SERVICE_DELIVERY_JSON_KEYS                                                                                     \
+	"in_flight, timeout_ms, retry_ms, retry_most_ms (with retry_ms), delay_ms and attempts, which take numbers, "  \
+	"and dead_letter, which takes a log's name"
 
 /* How a field is written. */
 enum service_form {
@@ -80,6 +88,8 @@ bool service_delivery_number(const struct service_delivery *delivery, const stru
 
 /* The bits of the settings that differ from their defaults. */
 unsigned service_delivery_settings(const struct service_delivery *delivery);
+/* The bits of the settings that a cluster at that level cannot store. */
+unsigned service_delivery_above(unsigned level);
 /* The lowest level of a cluster that can store a delivery; 1 for the defaults. */
 unsigned service_delivery_level(const struct service_delivery *delivery);
 /* What is wrong with a delivery for a reader of that log, for a person; NULL: nothing. Static. */

@@ -6,10 +6,6 @@
 #include "service/readers/queue.h"
 
 #define SERVICE_READER_TEXT_SIZE 640u /* bytes of the longest text that is made here, its NUL included */
-/* What service_delivery_parse reads, for a person. */
-#define SERVICE_DELIVERY_SYNTAX                                                                                        \
-	"in_flight=N, timeout=TIME, retry=FIRST..MOST, delay=TIME, and attempts=N with dead_letter=LOG, on one line; " \
-	"or default"
 
 /* Reads "in_flight=16 timeout=5m retry=10s..1h attempts=5 dead_letter=failed": each setting at most once, at least one,
  * in any order; or "default", which names all. The value `none` lifts a time, and attempts with its dead_letter. The

@@ -139,6 +139,39 @@ static void attempts_and_dead_letter_cannot_be_added_alone(void **state)
 	}
 }
 
+static void error_messages_name_every_setting(void **state)
+{
+	for (size_t i = 0; i < SERVICE_DELIVERY_ROWS; i++) {
+		const struct service_delivery_field *field = &service_delivery_fields[i];
+		stpcpy(stpcpy(text, field->key), "=");
+		if (strstr(SERVICE_DELIVERY_SYNTAX, text) == NULL ||
+		    strstr(SERVICE_DELIVERY_JSON_KEYS, field->json) == NULL)
+			fail_msg("SERVICE_DELIVERY_SYNTAX or SERVICE_DELIVERY_JSON_KEYS lacks %s", field->key);
+	}
+}
+
+/* gRPC passes any number. The timeout was released without a bound. */
+static void every_time_is_bounded(void **state)
+{
+	for (size_t i = 0; i < SERVICE_DELIVERY_ROWS; i++) {
+		const struct service_delivery_field *field = &service_delivery_fields[i];
+		struct service_delivery delivery = {0};
+		service_delivery_set(&delivery, field, UINT64_MAX);
+		if (field->form == SERVICE_FORM_TIME && field->mask != SERVICE_DELIVERY_TIMEOUT &&
+		    service_delivery_flaw(&delivery, 0) == NULL)
+			fail_msg("service_delivery_flaw accepts any %s=", field->key);
+	}
+}
+
+static void released_levels_keep_their_settings(void **state)
+{
+	assert_string_equal(service_change_list(SERVICE_DELIVERY_ALL & ~service_delivery_above(3), "", text),
+	                    "in_flight,timeout,attempts,dead_letter");
+	assert_string_equal(service_change_list(service_delivery_above(3) & ~service_delivery_above(4), "", text),
+	                    "retry,delay");
+	assert_int_equal(service_delivery_above(SERVICE_LEVEL_MAX), 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -148,6 +181,9 @@ int main(void)
 		cmocka_unit_test(the_longest_settings_fit),
 		cmocka_unit_test(a_change_keeps_what_it_leaves_out_and_names_what_it_lifts),
 		cmocka_unit_test(attempts_and_dead_letter_cannot_be_added_alone),
+		cmocka_unit_test(error_messages_name_every_setting),
+		cmocka_unit_test(every_time_is_bounded),
+		cmocka_unit_test(released_levels_keep_their_settings),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
