@@ -47,6 +47,7 @@ backup_lib = static_library('backup', 'backup/backup.c', 'backup/backup_code.c',
 backup_dep = declare_dependency(link_with: backup_lib, dependencies: [clog_commands_dep, cluster_dep, log_dep, error_dep])
 
 help_texts = custom_target('help_texts', input: ['../docs/commands.py', 'tool/commands.def'], output: 'help_texts.c',
+  depend_files: '../service/flags.h',
   command: [find_program('python3'), '-B', '@INPUT0@', '--texts', '@OUTPUT@'])
 
 clog = executable('clog', help_texts, 'backup/backup_fetch.c', 'backup/backup_gap.c', 'backup/backup_kept.c', 'backup/backup_list.c', 'backup/backup_match.c',

@@ -76,6 +76,14 @@ def read(path: str) -> str:
         return file.read()
 
 
+def with_flags(text: str) -> str:
+    """Writes out the flags of a log where the table refers to all of them."""
+    macro = read("service/flags.h").split("#define SERVICE_LOG_FLAGS(")[1].split("#define")[0]
+    flags = re.findall(r'FLAG\((\w+), \w+, "([a-z-]+)"', macro)
+    text = text.replace("--FLAG", " | ".join(f"--{word}" for _, word in flags))
+    return text.replace("SERVICE_LOG_FLAGS(SHARED_FLAG)", "\n".join(f"SHARED(RETAIN_{kind})" for kind, _ in flags))
+
+
 def rows(text: str) -> Iterable[tuple[str, list[Any]]]:
     """Yields each macro with its arguments. C's strings are Python's, too, and its directives are comments."""
     for row in ast.parse(re.sub(r"/\*.*?\*/", "", text, flags=re.S)).body:
@@ -91,7 +99,7 @@ class Table:
         options: dict[str, Option] = {}
         above: list[Form] = []
         heading = subcommand = previous = ""
-        for macro, args in rows(text):
+        for macro, args in rows(with_flags(text)):
             if macro == "COMMON":
                 self.common[args[0]] = Option(["--" + args[1]], args[2], args[4], args[3])
             elif macro == "GROUP":
