@@ -208,6 +208,39 @@ class Limits(unittest.TestCase):
         self.assertIn(f"add up to {total + second_follower:,} MiB", " ".join(page("limits").split()))
 
 
+class Settings(unittest.TestCase):
+    """The places that a row of service/flags.h or service/readers/delivery.h does not reach by itself."""
+
+    def assert_has(self, path, words):
+        with self.subTest(path):
+            self.assertTrue(words in text(path), f"{path} lacks {words}")
+
+    def test_each_flag_of_a_log_is_everywhere(self):
+        flags = re.findall(r"\tFLAG\(\w+, (\w+),", text("service/flags.h").split("SERVICE_READER_FLAGS")[0])
+        self.assertIn("compact", flags)
+        for flag in flags:
+            self.assert_has("docs/openapi.yaml", f"/v1/logs/{{log}}/{flag}:")
+            self.assert_has("docs/openapi.yaml", f"/v1/topics/{{topic}}/{flag}:")
+            self.assert_has("docs/internals/formats.md", f"`{flag}`")
+            self.assert_has("tests/sim/features/table.h", f'"{flag}"')
+            if flag != "append_time":  # it concerns only Kafka's clients
+                self.assert_has("client/lib/libclog.map", f"clog_{flag};")
+                self.assert_has("client/lib/lib.c", f".{flag} = ")
+
+    def test_each_delivery_setting_is_everywhere(self):
+        fields = re.findall(r'\tFIELD\(\w+, "(\w+)".*"(\w+)"', text("service/readers/delivery.h"))
+        keys = {json for _, json in fields}
+        schemas = yaml.safe_load(text("docs/openapi.yaml"))["components"]["schemas"]
+        self.assertEqual(set(schemas["Delivery"]["properties"]), keys)
+        for event in "admin_done", "admin_failed":
+            row = text("base/observe/events.def").split(f'EVENT("{event}"')[1].split("EVENT(")[0]
+            self.assertEqual(keys - set(re.findall(r"\w+", row)), set(), f"{event} in events.def lacks these")
+        for key, _ in fields:
+            self.assert_has("docs/reference/readers.md", f"{key}=")
+            if key not in ("attempts", "dead_letter"):  # these are the feature dead_letters
+                self.assert_has("tests/sim/features/table.h", f'"{key}"')
+
+
 class Interfaces(unittest.TestCase):
     def test_the_mount_has_the_files_of_its_page(self):
         nodes = re.findall(r'\[NODE_\w+\] = \{"(\w+)", NODE_(\w+)', text("fs/node.c"))

@@ -4,6 +4,7 @@
 #include "net/rpc/methods/methods.h"
 #include "service/readers/queue.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -185,6 +186,15 @@ static int list_marks(const struct service_command *command, Clog__V1__CommandRe
 	}
 	return 0;
 }
+
+/* `clog backup` silently leaves out the settings that it does not know, and a request only says whether it knows those
+ * of level 4 (with_pauses). The first setting of a later level needs another such field, and a refusal below. */
+#define GUARDED(level) static_assert((level) <= SERVICE_JOBS_LEVEL, "an older client's backup would lose this setting");
+#define GUARDED_FLAG(kind, field, word, bit, level) GUARDED(level)
+#define GUARDED_FIELD(name, key, bit, form, field, wire, json, level) GUARDED(level)
+SERVICE_LOG_FLAGS(GUARDED_FLAG)
+SERVICE_READER_FLAGS(GUARDED_FLAG)
+SERVICE_DELIVERY_FIELDS(GUARDED_FIELD)
 
 const char *list_backup_loss(struct service *service, uint32_t id)
 {
