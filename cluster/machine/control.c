@@ -141,18 +141,12 @@ static void fill(const struct control *control, struct row *row)
 	}
 }
 
-/* What follows the numbers of a CONTROL_DELIVERY. The times are left out unless it needs SERVICE_JOBS_LEVEL. */
-struct delivery_rest {
-	uint32_t dead_letter;
-	uint64_t retry_ns, retry_most_ns, delay_ns;
-} __attribute__((packed));
-
-static_assert(sizeof(struct delivery_rest) == CONTROL_DELIVERY_SIZE_MAX, "no gaps");
-
-static size_t rest_size(const struct service_delivery *delivery)
+/* What follows the numbers of a CONTROL_DELIVERY: the dead-letter log, and the settings up to its own level. */
+static size_t put_delivery(const struct service_delivery *delivery, unsigned char *at)
 {
-	const bool timed = (delivery->retry_ns | delivery->retry_most_ns | delivery->delay_ns) != 0;
-	return timed ? sizeof(struct delivery_rest) : sizeof(uint32_t);
+	const uint32_t dead_letter = htole32(delivery->attempts == 0 ? 0 : delivery->dead_letter);
+	at = mempcpy(at, &dead_letter, sizeof dead_letter);
+	return sizeof dead_letter + delivery_code_encode(delivery, service_delivery_level(delivery), at);
 }
 
 size_t control_encode(const struct control *control, unsigned char *data)
@@ -175,14 +169,8 @@ size_t control_encode(const struct control *control, unsigned char *data)
 		memcpy(data + sizeof row, &number, sizeof number);
 		return sizeof row + sizeof number;
 	}
-	if (control->type == CONTROL_DELIVERY) {
-		const struct service_delivery *delivery = &control->delivery;
-		const struct delivery_rest rest = {htole32(delivery->attempts == 0 ? 0 : delivery->dead_letter),
-		                                   htole64(delivery->retry_ns), htole64(delivery->retry_most_ns),
-		                                   htole64(delivery->delay_ns)};
-		memcpy(data + sizeof row, &rest, rest_size(delivery));
-		return sizeof row + rest_size(delivery);
-	}
+	if (control->type == CONTROL_DELIVERY)
+		return sizeof row + put_delivery(&control->delivery, data + sizeof row);
 	if (!control_row(control->type).has_payload)
 		return sizeof row;
 	if (control->key_size > 0)
@@ -218,18 +206,18 @@ static bool take_rows(const char *at, size_t size, size_t row_size, struct contr
 
 static bool take_delivery(const char *at, size_t size, const struct row *row, struct service_delivery *delivery)
 {
-	struct delivery_rest rest = {0};
-	if (size > sizeof rest)
+	uint32_t dead_letter;
+	if (size < sizeof dead_letter)
 		return false;
-	memcpy(&rest, at, size);
+	memcpy(&dead_letter, at, sizeof dead_letter);
+	const size_t later_size = size - sizeof dead_letter;
 	*delivery = (struct service_delivery){.in_flight = (uint32_t)le64toh(row->second),
 	                                      .attempts = (uint32_t)(le64toh(row->second) >> 32),
-	                                      .dead_letter = le32toh(rest.dead_letter),
-	                                      .timeout_ns = le64toh(row->third),
-	                                      .retry_ns = le64toh(rest.retry_ns),
-	                                      .retry_most_ns = le64toh(rest.retry_most_ns),
-	                                      .delay_ns = le64toh(rest.delay_ns)};
-	return size == rest_size(delivery) && (delivery->attempts != 0 || delivery->dead_letter == 0);
+	                                      .dead_letter = le32toh(dead_letter),
+	                                      .timeout_ns = le64toh(row->third)};
+	return delivery_code_decode(delivery, at + sizeof dead_letter, later_size) &&
+	       later_size == delivery_code_size(service_delivery_level(delivery)) &&
+	       (delivery->attempts != 0 || delivery->dead_letter == 0);
 }
 
 static bool take_redrive(const char *at, size_t size, const struct row *row, struct control *control)

@@ -3,6 +3,7 @@
 #ifndef CLOG_CLUSTER_MACHINE_CONTROL_H
 #define CLOG_CLUSTER_MACHINE_CONTROL_H
 
+#include "cluster/machine/delivery_code.h"
 #include "service/service.h"
 
 enum control_type {
@@ -70,8 +71,8 @@ static inline bool control_is_extended(const struct control *control)
 #define CONTROL_PLACE_SIZE 32u
 #define CONTROL_MARK_SIZE 16u
 #define CONTROL_OUTCOME_SIZE 24u
-#define CONTROL_DELIVERY_SIZE_MAX 28u /* bytes that follow its numbers */
-#define CONTROL_PASS_SIZE 16u         /* likewise */
+#define CONTROL_DELIVERY_SIZE_MAX (4u + DELIVERY_CODE_SIZE_MAX) /* bytes that follow its numbers */
+#define CONTROL_PASS_SIZE 16u                                   /* likewise */
 #define CONTROL_COMMIT_SIZE 24u
 #define CONTROL_SIZE 32u /* bytes of a command, but for what follows its numbers */
 #define CONTROL_SIZE_MAX (CONTROL_SIZE + SERVICE_KEY_SIZE - 1 + SERVICE_VALUE_SIZE_MAX) /* a name and its rows take no more than a value */

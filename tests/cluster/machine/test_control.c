@@ -194,7 +194,7 @@ static void every_bit_flipped_is_refused_or_another_number(void **state)
 
 static void a_delivery_is_longer_only_with_a_retry_or_a_delay(void **state)
 {
-	static const unsigned char rest[CONTROL_DELIVERY_SIZE_MAX] = {3, [4] = 5, [12] = 6, [20] = 7};
+	static const unsigned char rest[28] = {3, [4] = 5, [12] = 6, [20] = 7};
 	unsigned char data[2 * CONTROL_SIZE];
 	struct control control = {.type = CONTROL_DELIVERY, .log = 1, .reader = 2, .delivery = {1, 2, 3, 4}}, found;
 	assert_int_equal(control_encode(&control, data), CONTROL_SIZE + 4);
