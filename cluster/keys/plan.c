@@ -446,20 +446,3 @@ int plan_take(struct cluster *cluster, const struct control *control, uint64_t *
 	want(plan, &row->log, *value);
 	return plan->status;
 }
-
-int plan_set_flag(struct cluster *cluster, const struct control *control, uint64_t *value)
-{
-	const struct catalog *const table = &cluster->machine.logs;
-	if (!control->on)
-		return table->level < SERVICE_KEYS_LEVEL ? 0 : command_propose(cluster, control);
-	const bool adds = control->flag == service_command_row(SERVICE_COMPACT)->bit &&
-	                  catalog_known(table, control->log)->companion == 0;
-	const struct control companion = {
-		.type = CONTROL_COMPANION, .log = control->log, .companion = adds ? catalog_free_id(table) : 0};
-	if (adds && companion.companion == 0)
-		return -EMLINK;
-	int rc = command_prepare(cluster, SERVICE_KEYS_LEVEL, value);
-	if (rc == 0 && adds)
-		rc = command_propose(cluster, &companion);
-	return rc == 0 ? command_propose(cluster, control) : rc;
-}

@@ -66,8 +66,7 @@ void plan_conclude(struct cluster *cluster, uint32_t log, int status, uint64_t f
 /* Sets `uncompacted` and its status. */
 void plan_report(const struct cluster *cluster, struct service_state *state);
 
-/* As leader: these decide CONTROL_COMPACT and the flags of compaction, as command_take does. */
+/* As leader: decides CONTROL_COMPACT, as command_take does. */
 int plan_take(struct cluster *cluster, const struct control *control, uint64_t *value);
-int plan_set_flag(struct cluster *cluster, const struct control *control, uint64_t *value);
 
 #endif

@@ -302,6 +302,25 @@ static int skip(struct cluster *cluster, const struct control *control, const st
 	return rc;
 }
 
+/* Turning a flag on raises the cluster to its level. `compact` also gives the log its companion. */
+static int set_log_flag(struct cluster *cluster, const struct control *control, uint64_t *value)
+{
+	const struct catalog *const table = &cluster->machine.logs;
+	const unsigned level = catalog_flags_level(1U << control->flag);
+	if (!control->on)
+		return catalog_level(table) < level ? 0 : command_propose(cluster, control);
+	const bool adds = control->flag == service_command_row(SERVICE_COMPACT)->bit &&
+	                  catalog_known(table, control->log)->companion == 0;
+	const struct control companion = {
+		.type = CONTROL_COMPANION, .log = control->log, .companion = adds ? catalog_free_id(table) : 0};
+	if (adds && companion.companion == 0)
+		return -EMLINK;
+	int rc = command_prepare(cluster, level, value);
+	if (rc == 0 && adds)
+		rc = command_propose(cluster, &companion);
+	return rc == 0 ? command_propose(cluster, control) : rc;
+}
+
 static int set_reader_flag(struct cluster *cluster, const struct control *control, const struct readers_row *row,
                            uint64_t *value)
 {
@@ -414,9 +433,7 @@ static int decide(struct cluster *cluster, struct control *control, uint64_t *va
 		control->type = CONTROL_RETAIN_LOG;
 		return command_propose(cluster, control);
 	case CONTROL_LOG_FLAG:
-		return catalog_flags_level(1U << control->flag) == SERVICE_KEYS_LEVEL
-		               ? plan_set_flag(cluster, control, value)
-		               : command_propose(cluster, control);
+		return set_log_flag(cluster, control, value);
 	case CONTROL_REMOVE_READER:
 	case CONTROL_MOVE_READER:
 	case CONTROL_READER_FLAG:
