@@ -37,13 +37,21 @@
 #define SINCE_KIND (NODE_KIND_LIMIT - 1)                     /* in the id of a stream in since/; no flag has it */
 static_assert((KEEP_WINDOWS_MAX * WINDOW_SIZE) << NODE_KIND_BITS == WINDOWED, "a window must fit its bits");
 
-/* A flag's kind follows from its bit, so it never changes. The compiler reports two rows that meet. */
+/* The kinds of the flags, named as in service/flags.h. They never change, like those in node.h. A new flag or file
+ * takes an unused number below SINCE_KIND: two rows with one number do not compile. */
+enum {
+	NODE_KEEP_READER = NODE_READER_KEEP,
+	NODE_APPEND_TIME = 57,
+	NODE_EXPIRE_KEYS = 59,
+	NODE_COMPACT = 61,
+	NODE_PAUSE_READER = 62,
+};
+#pragma GCC diagnostic error "-Woverride-init"
+
 #define FLAG(kind, folder, entry_s)                                                                                    \
 	folder, WRITABLE, AUTH_READ, AUTH_ADMIN, false, entry_s, 0, PAGE, .flag = SERVICE_##kind
-#define LOG_FLAG(kind, field, word, bit, level)                                                                        \
-	[(bit) == 0 ? NODE_WHOLE_PARTS : NODE_KIND_LIMIT - 1 - 2 * (bit)] = {#field, FLAG(kind, NODE_LOG, ALWAYS)},
-#define READER_FLAG(kind, field, word, bit, level)                                                                     \
-	[(bit) == 0 ? NODE_READER_KEEP : NODE_KIND_LIMIT - 2 * (bit)] = {#field, FLAG(kind, NODE_READER, 1)},
+#define LOG_FLAG(kind, field, ...) [NODE_##kind] = {#field, FLAG(kind, NODE_LOG, ALWAYS)},
+#define READER_FLAG(kind, field, ...) [NODE_##kind] = {#field, FLAG(kind, NODE_READER, 1)},
 
 static const struct node_type types[NODE_KIND_LIMIT] = {
 	[NODE_ROOT] = {"/", NODE_NONE, FOLDER, AUTH_OBSERVE, AUTH_ADMIN, true, ALWAYS, ALWAYS, PAGE},

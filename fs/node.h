@@ -66,7 +66,7 @@ enum node_kind {
 	NODE_READER_KEEP,
 	NODE_PARTS,
 	NODE_PART,        /* number: as of stream */
-	NODE_WHOLE_PARTS, /* further flags have kinds from the top down: see node.c */
+	NODE_WHOLE_PARTS, /* node.c has the kinds of further flags */
 	NODE_SINCE,       /* its files are streams */
 	NODE_READER_TAKE, /* links to jobs */
 	NODE_READER_PENDING,

@@ -68,6 +68,17 @@ static void every_kind_is_found_by_its_name_in_its_folder(void **state)
 	assert_int_equal(node_find(NODE_RECORDS, "0"), NODE_NONE);
 }
 
+static void flags_keep_their_released_kinds(void **state)
+{
+	(void)state;
+	assert_int_equal(node_find(NODE_READER, "keep"), 38);
+	assert_int_equal(node_find(NODE_LOG, "whole_parts"), 41);
+	assert_int_equal(node_find(NODE_LOG, "append_time"), 57);
+	assert_int_equal(node_find(NODE_LOG, "expire_keys"), 59);
+	assert_int_equal(node_find(NODE_LOG, "compact"), 61);
+	assert_int_equal(node_find(NODE_READER, "paused"), 62);
+}
+
 static void what_may_be_written_is_known(void **state)
 {
 	(void)state;
@@ -177,6 +188,7 @@ int main(void)
 		cmocka_unit_test(an_id_of_no_kind_is_known_as_none),
 		cmocka_unit_test(nodes_of_append_share_an_inode_number_and_records_and_streams_do_not),
 		cmocka_unit_test(every_kind_is_found_by_its_name_in_its_folder),
+		cmocka_unit_test(flags_keep_their_released_kinds),
 		cmocka_unit_test(what_may_be_written_is_known),
 		cmocka_unit_test(an_id_of_any_log_and_number_means_the_same_to_the_next_process),
 		cmocka_unit_test(inode_numbers_differ_and_fit_a_double),
