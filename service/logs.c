@@ -117,6 +117,8 @@ static struct novelty novelty_of(const struct service_command *command)
 		return (struct novelty){"cap", "no caps"};
 	if (command->kind == SERVICE_REDRIVE)
 		return (struct novelty){"redrive", "no redrive"};
+	if (service_command_level(command) > SERVICE_JOBS_LEVEL)
+		return (struct novelty){"use of this setting", "no such setting"};
 	if (service_command_row(command->kind)->level == SERVICE_JOBS_LEVEL ||
 	    service_command_level(command) == SERVICE_JOBS_LEVEL)
 		return (struct novelty){"retry=, delay=, pause or skip", "no retries, delays, pauses and skips"};

@@ -138,7 +138,7 @@ static bool needs_takes(const struct jobs_source *source)
 	const struct service_delivery *delivery = &source->reader.delivery;
 	return options->command != NULL &&
 	       (options->jobs != 0 || options->dead_letter != NULL || delivery->in_flight > 1 ||
-	        delivery->attempts != 0 || delivery->retry_ns != 0 || delivery->delay_ns != 0);
+	        delivery->attempts != 0 || service_delivery_level(delivery) > SERVICE_QUEUE_LEVEL);
 }
 
 static int consume(struct jobs_source *source)
