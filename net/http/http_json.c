@@ -251,10 +251,7 @@ int http_json_delivery(const char *text, size_t size, struct service_delivery *d
 		         add_field(json, &service_delivery_fields[i], settings + used, sizeof settings - used);
 	}
 	if (known != json_object_size(json))
-		rc = clog_error_set(err, -EINVAL,
-		                    "the keys are in_flight, timeout_ms, retry_ms, retry_most_ms (with retry_ms), "
-		                    "delay_ms and attempts, which take numbers, and dead_letter, which takes a log's "
-		                    "name");
+		rc = clog_error_set(err, -EINVAL, "the keys are " SERVICE_DELIVERY_JSON_KEYS);
 	json_decref(json);
 	if (rc == 0)
 		rc = service_delivery_parse(delivery, dead_letter, kept, known > 0 ? settings : "default", err);
