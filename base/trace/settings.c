@@ -3,10 +3,10 @@
 #include "base/trace/private.h"
 
 #include "base/error/error.h"
+#include "base/parse/parse.h"
 #include "base/observe/observe.h"
 
 #include <errno.h>
-#include <locale.h>
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -90,12 +90,6 @@ static int parse_endpoint(void *settings, const char *name, const char *text, st
 
 /* ---- Lists of names and values ---- */
 
-static int hex(char byte)
-{
-	const char *const digits = "0123456789abcdef", *const found = strchr(digits, byte | 0x20);
-	return byte != '\0' && found != NULL ? (int)(found - digits) : -1;
-}
-
 /* Copies a text without the blanks around it, and with what %XX stands for. Returns where it ends; NULL: there is a
  * control byte in it. */
 static char *decode(char *to, const char *from, size_t size)
@@ -105,8 +99,9 @@ static char *decode(char *to, const char *from, size_t size)
 	while (size > 0 && from[size - 1] == ' ')
 		size--;
 	for (size_t i = 0; i < size; i++) {
-		const bool coded = from[i] == '%' && i + 2 < size && hex(from[i + 1]) >= 0 && hex(from[i + 2]) >= 0;
-		const int byte = coded ? hex(from[i + 1]) << 4 | hex(from[i + 2]) : (unsigned char)from[i];
+		const int escaped = parse_percent_escape(from + i, size - i);
+		const bool coded = escaped >= 0;
+		const int byte = coded ? escaped : (unsigned char)from[i];
 		if (byte < ' ' || byte == 0x7f)
 			return NULL;
 		*to++ = (char)byte;
@@ -119,14 +114,13 @@ static char *decode(char *to, const char *from, size_t size)
 /* A collector refuses all spans that come with one text that is not UTF-8. */
 static bool is_utf8(const char *text)
 {
-	const locale_t locale = newlocale(LC_CTYPE_MASK, "C.UTF-8", NULL);
-	if (locale == NULL)
-		return false;
-	const locale_t before = uselocale(locale);
-	const bool valid = mbstowcs(NULL, text, 0) != (size_t)-1;
-	uselocale(before);
-	freelocale(locale);
-	return valid;
+	uint32_t character;
+	for (size_t size; *text != '\0'; text += size) {
+		size = parse_utf8(text, strnlen(text, 4), &character);
+		if (size == 0)
+			return false;
+	}
+	return true;
 }
 
 /* NAME=VALUE,NAME=VALUE */

@@ -137,6 +137,7 @@ static void lists_are_decoded(void **state)
 	/* A header cannot bring another one, and no text spoils those of others. */
 	ignore(WITH(COLLECTOR, "OTEL_EXPORTER_OTLP_HEADERS", "a=b%0d%0ac:d"), "OTLP_HEADERS is no list");
 	ignore(WITH(COLLECTOR, "OTEL_RESOURCE_ATTRIBUTES", "a=%ff"), "OTEL_RESOURCE_ATTRIBUTES is no list");
+	ignore(WITH(COLLECTOR, "OTEL_RESOURCE_ATTRIBUTES", "a=%\x14\x11"), "OTEL_RESOURCE_ATTRIBUTES is no list");
 	ignore(WITH(COLLECTOR, "OTEL_RESOURCE_ATTRIBUTES", "a"), "OTEL_RESOURCE_ATTRIBUTES is no list");
 	ignore(WITH(COLLECTOR, "OTEL_RESOURCE_ATTRIBUTES", "=a"), "OTEL_RESOURCE_ATTRIBUTES is no list");
 }
