@@ -4,6 +4,7 @@
  *
  * The input: a byte for the size of the pieces, a byte whose bits say at which frames the channel is busy, and the
  * client's bytes. This file stands in for the connection. */
+#include "net/http/protocol/protocol.h"
 #include "net/http/records/records.h"
 
 #include <assert.h>

@@ -3,7 +3,7 @@
 #ifndef CLOG_TESTS_NET_RPC_DOOR_H
 #define CLOG_TESTS_NET_RPC_DOOR_H
 
-#include "net/rpc/private.h"
+#include "net/rpc/methods/methods.h"
 #include "service/readers/queue.h"
 
 #define DOOR_RECORDS_MAX 4096u
