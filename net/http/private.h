@@ -100,7 +100,7 @@ struct http_admin {
 	struct service_command command;
 	struct service_redrive redrive;
 	struct service_log log;       /* set by http_readers_find */
-	struct service_reader reader; /* likewise; all 0 if there is none */
+	struct service_reader reader; /* also set there; zeroed unless the path names an existing reader */
 	char key[SERVICE_KEY_SIZE];
 	char value[AUTH_TOKEN_VALUE_SIZE]; /* of a token */
 	char *answer;                      /* JSON, once it is done; NULL without memory */

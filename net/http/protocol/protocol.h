@@ -18,12 +18,12 @@ void http_wire_count(struct http_connection *connection);
 void http_wire_write(struct http_connection *connection, const void *data, size_t size);
 /* Ends a connection once what was written has gone. */
 void http_wire_leave(struct http_connection *connection);
-/* What the clock does to a connection, which may not be there any more afterwards. */
+/* Applies the connection's timeouts. This may free it. */
 void http_wire_look(struct http_connection *connection, uint64_t now_ms);
 
 /* ---- http_websocket.c ---- */
 
-/* Makes what answers a client's key. -EINVAL for what is none. */
+/* Computes Sec-WebSocket-Accept from a client's key. -EINVAL if the key is malformed. */
 int http_websocket_key(const char *key, char answer[HTTP_WEBSOCKET_SIZE]);
 /* The connection is a WebSocket from here on. */
 void http_websocket_open(struct http_request *request);
@@ -37,7 +37,7 @@ enum http_close {
 	HTTP_CLOSE_ERROR = 1011,
 	HTTP_CLOSE_REMOVED = 4410, /* private use; after HTTP's 410 */
 };
-/* Takes a frame; how many bytes that were, 0: it is not whole yet. */
+/* Consumes one frame and returns its size, or 0 if it is incomplete. */
 ssize_t http_websocket_take(struct http_request *request, const char *data, size_t size);
 /* Gives the wire a message. */
 void http_websocket_text(struct http_connection *connection, const void *data, size_t size);
@@ -57,7 +57,7 @@ void http_answer(struct http_request *request, int status, const char *type, con
 void http_answer_warn(struct http_request *request, const char *sentence);
 /* Answers with a copy of a text. */
 void http_answer_text(struct http_request *request, int status, const char *type, const char *text);
-/* Answers that it did not go well: a negative errno, and a sentence; NULL for the errno's own. */
+/* Answers with an error: a negative errno, and a sentence or NULL for the errno's own. */
 void http_answer_error(struct http_request *request, int code, const char *sentence);
 /* The same with another status than the errno's, and more headers. */
 void http_answer_refusal(struct http_request *request, int status, const char *headers, int code, const char *sentence);
@@ -73,7 +73,7 @@ void http_answer_begin(struct http_request *request, int status, const char *typ
 int http_answer_put(struct http_request *request, const void *data, size_t size);
 /* There is no more of it. */
 void http_answer_finish(struct http_request *request);
-/* The answer cannot be finished: its reader is shown that by the connection's end. */
+/* Aborts the answer by closing the connection. */
 void http_answer_break(struct http_request *request);
 /* Whether the header Accept asks for a type. */
 bool http_answer_wanted(const struct http_request *request, const char *type);

@@ -8,7 +8,7 @@
 #include "net/rpc/private.h"
 
 
-/* NULL: there is none. */
+/* Returns NULL for an unknown path. */
 const struct method *method_find(const char *path);
 
 extern const struct method produce_one, produce_to, produce_attributed, produce_by_key, produce_stream;
@@ -22,7 +22,7 @@ extern const struct method keys_get, keys_list, key_change_put, key_change_delet
  * any. */
 void range_reply(struct call *call, const struct service_read *read, bool attributes);
 extern const struct method watch_state;
-/* Tells those who watch of what has changed and nobody calls for. */
+/* Sends watchers the changes that no callback reports. */
 void watch_tick(struct rpc *rpc);
 /* The same without looking at the members and the table of logs. table_only: just those who watch all logs. */
 void watch_tell(struct rpc *rpc, bool table_only);
