@@ -55,6 +55,7 @@
 #define RPC_SLOW_MS 10000u   /* a hold waits so much longer for its renewal over a slow link */
 #define RPC_UNHELD_MS 3000u  /* without a leader or a renewed lease: it had better try another member */
 #define RPC_TELL_MS 1000u    /* between two events rpc_crowded */
+#define RPC_BACKUP_WARNING_MS 60000u /* between two events backup_incomplete */
 /* The log on which rights to the cluster as a whole are judged. */
 #define RPC_LOG SERVICE_DEFAULT_LOG_NAME
 
@@ -99,6 +100,7 @@ struct rpc {
 	size_t input_size;
 	uint64_t refusals; /* of the last second or so */
 	uint64_t tell_ms;
+	uint64_t backup_quiet_until_ms;
 	bool awaits_room;  /* the service was asked to tell */
 	bool closed;       /* all handles are being closed */
 	/* Once it is being stopped. */

@@ -79,6 +79,27 @@ class Members(under_load.Serving):
         self.assert_all_show("status/level", b"5\n")
         self.assertIn(b"604800000", self.clog(last, "topic show t"))
 
+    def test_a_backup_that_lacks_the_settings_of_topics_succeeds_with_one_warning(self):
+        def warnings_after_backup(version, folder):
+            self.run_program([program(version), "--server", self.servers(8400, [self.member]), "backup", folder],
+                             quiet=False)
+            self.clog(self.member, f"log create {folder}")  # its event follows those of the backup
+            self.assert_told(self.member, f"log={folder}")
+            return "".join(one.told() for one in self.members).count("event=backup_incomplete")
+
+        for member in self.members:
+            self.hand_over(member, NEW)
+        self.let_lead(self.member)
+        for words in "log create t --compact", "log create u --compact", "cluster raise":
+            self.clog(self.member, words)
+        self.assertEqual(warnings_after_backup(OLD, "unset"), 0)
+        raw = Raw(f"{self.net}.1")
+        self.addCleanup(raw.close)
+        for topic in "t", "u":
+            self.assertEqual(raw.edit(topic, ("delete.retention.ms", 0, "604800000")), (0, None))
+        self.assertEqual(warnings_after_backup(NEW, "whole"), 0)
+        self.assertEqual(warnings_after_backup(OLD, "lacking"), 1)
+
 
 class Clients(from_040.From040):
     def setUp(self):

@@ -21,6 +21,7 @@ struct command {
 	bool only_asks; /* it changes nothing */
 	bool exist_ok;
 	bool old_backup; /* the client asks for marks, and knows no pauses */
+	bool drops_configs; /* it asks for marks, and does not save a topic's configs */
 	bool short_names; /* the client knows no others */
 	bool waits;     /* the service has it */
 };
@@ -129,6 +130,8 @@ static void on_answered(struct service_command *asked, void *arg)
 		asked->status = 0;
 		asked->next_offset = log.next_offset;
 	}
+	if (command->drops_configs && asked->status == 0)
+		list_warn_of_configs(call, asked->log);
 	const char *const loss = command->old_backup ? list_backup_loss(call->rpc->service, asked->log) : NULL;
 	if (!call->done && asked->status != 0 && !(asked->status == -EEXIST && command->exist_ok))
 		fail(call, asked->status);
@@ -416,6 +419,7 @@ static bool about_reader(struct call *call, const void *data, size_t size)
 		command->command.survey = request->with_activity;
 	if (command->command.kind == SERVICE_FIND_READERS && request->with_marks) {
 		command->old_backup = !request->with_pauses;
+		command->drops_configs = !request->with_configs;
 		command->command.marks = service_shared_rows()->marks;
 	}
 	ask(call);

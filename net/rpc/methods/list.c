@@ -1,6 +1,7 @@
 /* list: ListLogs of clog.v1.Clog. */
 #include "net/rpc/methods/list.h"
 
+#include "base/observe/observe.h"
 #include "net/rpc/methods/methods.h"
 #include "service/readers/queue.h"
 
@@ -187,8 +188,8 @@ static int list_marks(const struct service_command *command, Clog__V1__CommandRe
 	return 0;
 }
 
-/* `clog backup` silently leaves out the settings that it does not know, and a request only says whether it knows those
- * of level 4 (with_pauses). The first setting of a later level needs another such field, and a refusal below. */
+/* `clog backup` silently leaves out the settings that it does not know. A request says whether it knows those of level
+ * 4 (with_pauses) and 5 (with_configs). The first flag or delivery setting above level 4 needs a refusal below. */
 #define GUARDED(level) static_assert((level) <= SERVICE_JOBS_LEVEL, "an older client's backup would lose this setting");
 #define GUARDED_FLAG(kind, field, word, bit, level) GUARDED(level)
 #define GUARDED_FIELD(name, key, bit, form, field, wire, json, level) GUARDED(level)
@@ -205,6 +206,19 @@ const char *list_backup_loss(struct service *service, uint32_t id)
 		if (reader.paused || service_delivery_level(&reader.delivery) > SERVICE_QUEUE_LEVEL)
 			return "a reader has retry=, delay= or paused, which this client would lose: upgrade it";
 	return NULL;
+}
+
+void list_warn_of_configs(struct call *call, uint32_t id)
+{
+	struct rpc *const rpc = call->rpc;
+	struct service_log log;
+	if (rpc_now(rpc) < rpc->backup_quiet_until_ms || service_log(rpc->service, id, &log) != 0 ||
+	    log.configs == NULL)
+		return;
+	rpc->backup_quiet_until_ms = rpc_now(rpc) + RPC_BACKUP_WARNING_MS;
+	observe_event(OBSERVE_WARNING, "backup_incomplete", OBSERVE_TEXT("log", log.name),
+	              OBSERVE_TEXT("address", call->caller.address),
+	              OBSERVE_TEXT("advice", "this client does not back up topics' Kafka settings: upgrade it"));
 }
 
 int list_rows(const struct service_command *command, Clog__V1__CommandResponse *response)

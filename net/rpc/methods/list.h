@@ -5,6 +5,8 @@
 #include "proto/clog.pb-c.h"
 #include "service/gate/gate.h"
 
+struct call;
+
 #define LIST_PAGE_COUNT 256u /* logs that are looked at for one message */
 
 struct list_page {
@@ -26,5 +28,8 @@ int list_rows(const struct service_command *command, Clog__V1__CommandResponse *
 bool list_shows(const char *name, bool long_names);
 /* What a client of 0.3.0 would leave out of a backup of the log, as a static sentence; NULL: nothing. */
 const char *list_backup_loss(struct service *service, uint32_t id);
+/* Warns that a client's backup lacks the log's configs, if it has any. A refusal would stop backups that worked with
+ * 0.4.0, which accepted such settings without storing them. */
+void list_warn_of_configs(struct call *call, uint32_t id);
 
 #endif
