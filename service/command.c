@@ -80,6 +80,15 @@ bool service_flag_is_on(const struct service_command_row *row, const struct serv
 	return (row->subject == SERVICE_OF_LOG ? service_log_flags(log) : service_reader_flags(reader)) >> row->bit & 1;
 }
 
+unsigned service_flags_level(enum service_subject subject, unsigned flags)
+{
+	unsigned level = 1;
+	for (const struct service_command_row *row = rows; row < rows + SERVICE_COMMAND_KINDS; row++)
+		if (row->subject == subject && row->flag != NULL && (flags >> row->bit & 1) != 0 && row->level > level)
+			level = row->level;
+	return level;
+}
+
 unsigned service_command_level(const struct service_command *command)
 {
 	const struct service_command_row *row = service_command_row(command->kind);

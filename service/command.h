@@ -120,6 +120,8 @@ bool service_flag_find(enum service_subject subject, const char *name, enum serv
 /* Whether a row's flag is on in its subject: the log or the reader. */
 bool service_flag_is_on(const struct service_command_row *row, const struct service_log *log,
                         const struct service_reader *reader);
+/* The lowest level that can store these flags of a log or of a reader, given as bits; 1 if none is on. */
+unsigned service_flags_level(enum service_subject subject, unsigned flags);
 
 /* How far a member has come with a survey (cluster/logs/survey.h). */
 struct service_survey {

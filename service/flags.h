@@ -33,7 +33,6 @@
 #define SERVICE_FLAG_WRITE(kind, field, word, bit, level)                                                              \
 	if (mask >> (bit)&1)                                                                                           \
 		owner->field = bits >> (bit)&1;
-#define SERVICE_FLAG_LEVEL(kind, field, word, bit, level) [bit] = (level),
 
 /* The bits that have a row. */
 #define SERVICE_LOG_FLAGS_ALL (0 SERVICE_LOG_FLAGS(SERVICE_FLAG_MASK))

@@ -141,11 +141,7 @@ bool catalog_has_new_names(const struct catalog *table)
 
 unsigned catalog_flags_level(unsigned flags)
 {
-	static const unsigned levels[] = {SERVICE_LOG_FLAGS(SERVICE_FLAG_LEVEL)};
-	unsigned level = CATALOG_LEVEL;
-	for (size_t bit = 0; bit < sizeof levels / sizeof levels[0]; bit++)
-		level = flags >> bit & 1 ? MAX(level, levels[bit]) : level;
-	return level;
+	return MAX(CATALOG_LEVEL, service_flags_level(SERVICE_OF_LOG, flags));
 }
 
 void catalog_finish(struct catalog *table)

@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 struct readers_place readers_swap(struct readers_place place)
 {
@@ -104,12 +105,7 @@ bool readers_set_aside_to(const struct readers *readers, uint32_t log)
 
 unsigned readers_flags_level(unsigned flags)
 {
-	static const unsigned levels[] = {SERVICE_READER_FLAGS(SERVICE_FLAG_LEVEL)};
-	unsigned level = CATALOG_LEVEL;
-	for (size_t bit = 0; bit < sizeof levels / sizeof levels[0]; bit++)
-		if (flags >> bit & 1 && levels[bit] > level)
-			level = levels[bit];
-	return level;
+	return MAX(CATALOG_LEVEL, service_flags_level(SERVICE_OF_READER, flags));
 }
 
 /* ---- Changing ---- */
