@@ -274,7 +274,7 @@ static size_t lay_out_reader(struct service *service, struct order *order, struc
 	request.keep = request.on = moves ? command->only_forward : request.flag != NULL && command->on;
 	order->forward = moves && service_moves_forward(service, command);
 	request.with_marks = request.with_pauses = command->kind == SERVICE_FIND_READERS && command->marks != NULL;
-	request.with_configs = request.with_marks;
+	request.backup_level = request.with_marks ? SERVICE_LEVEL_MAX : 0;
 	request.with_activity = command->kind == SERVICE_FIND_READERS && command->survey;
 	request.exist_ok = request.long_names = true;
 	if (command->kind == SERVICE_REDRIVE)

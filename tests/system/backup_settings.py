@@ -6,8 +6,11 @@ import re
 import shutil
 import unittest
 
+import grpc
+
 from backup import BackupTest
 from member import main, read, soak
+from stubs import Client, clog_pb2
 
 LIMITS = {"bytes": "bytes=1GB", "time_ns": "age=30d", "cap": "cap=2GB"}
 FORMS = {"WIDTH": "{}", "COUNT": "{}", "TIME": "{}m", "MOST": "..{}h", "LOG": "failed"}
@@ -92,6 +95,24 @@ class Settings(BackupTest):
     @unittest.skipUnless(soak(), "it is a rarer case")
     def test_the_default_log(self):
         self.check({"log": settings(2)})
+
+    def test_a_client_gets_no_backup_without_a_setting_above_its_level(self):
+        client = Client(f"{self.net}.1:8400")
+        self.addCleanup(client.channel.close)
+
+        def ask(log, level):
+            request = clog_pb2.ReaderRequest(log=log, with_marks=True, with_pauses=True, backup_level=level)
+            return client.clog.ListReaders(request, timeout=60)
+
+        for log, (name, text) in enumerate({"append_time": 1, "readers/r/paused": 1,
+                                            "readers/r/delivery": "delay=1s"}.items()):
+            with self.subTest(name):
+                self.fill(log)
+                ask(str(log), 3)
+                self.set(log, {name: text})
+                with self.assertRaisesRegex(grpc.RpcError, "has a newer setting, which this client would lose"):
+                    ask(str(log), 3)
+                self.assertEqual([len(ask(str(log), level).readers) for level in (0, 4, 5)], [1, 1, 1])
 
     def test_a_later_backup_fills_the_dead_letter_log(self):
         self.fill("jobs")

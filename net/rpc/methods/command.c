@@ -21,7 +21,7 @@ struct command {
 	bool only_asks; /* it changes nothing */
 	bool exist_ok;
 	bool old_backup; /* the client asks for marks, and knows no pauses */
-	bool drops_configs; /* it asks for marks, and does not save a topic's configs */
+	unsigned backup_level; /* it asks for marks, and saves the settings up to this level; else 0 */
 	bool short_names; /* the client knows no others */
 	bool waits;     /* the service has it */
 };
@@ -130,9 +130,11 @@ static void on_answered(struct service_command *asked, void *arg)
 		asked->status = 0;
 		asked->next_offset = log.next_offset;
 	}
-	if (command->drops_configs && asked->status == 0)
-		list_warn_of_configs(call, asked->log);
-	const char *const loss = command->old_backup ? list_backup_loss(call->rpc->service, asked->log) : NULL;
+	const char *loss = NULL;
+	if (command->backup_level != 0)
+		loss = list_backup_loss(call->rpc->service, asked->log, command->backup_level, !command->old_backup);
+	if (command->backup_level != 0 && asked->status == 0 && loss == NULL)
+		list_warn_of_configs(call, asked->log, command->backup_level);
 	if (!call->done && asked->status != 0 && !(asked->status == -EEXIST && command->exist_ok))
 		fail(call, asked->status);
 	else if (loss != NULL) /* 0.3.0 takes -EPROTONOSUPPORT to mean that there are no readers */
@@ -419,7 +421,7 @@ static bool about_reader(struct call *call, const void *data, size_t size)
 		command->command.survey = request->with_activity;
 	if (command->command.kind == SERVICE_FIND_READERS && request->with_marks) {
 		command->old_backup = !request->with_pauses;
-		command->drops_configs = !request->with_configs;
+		command->backup_level = request->backup_level != 0 ? request->backup_level : SERVICE_JOBS_LEVEL;
 		command->command.marks = service_shared_rows()->marks;
 	}
 	ask(call);

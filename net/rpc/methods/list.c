@@ -4,8 +4,8 @@
 #include "base/observe/observe.h"
 #include "net/rpc/methods/methods.h"
 #include "service/readers/queue.h"
+#include "service/topics/configs.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -188,32 +188,32 @@ static int list_marks(const struct service_command *command, Clog__V1__CommandRe
 	return 0;
 }
 
-/* `clog backup` silently leaves out the settings that it does not know. A request says whether it knows those of level
- * 4 (with_pauses) and 5 (with_configs). The first flag or delivery setting above level 4 needs a refusal below. */
-#define GUARDED(level) static_assert((level) <= SERVICE_JOBS_LEVEL, "an older client's backup would lose this setting");
-#define GUARDED_FLAG(kind, field, word, bit, level) GUARDED(level)
-#define GUARDED_FIELD(name, key, bit, form, field, wire, json, level) GUARDED(level)
-SERVICE_LOG_FLAGS(GUARDED_FLAG)
-SERVICE_READER_FLAGS(GUARDED_FLAG)
-SERVICE_DELIVERY_FIELDS(GUARDED_FIELD)
-
-const char *list_backup_loss(struct service *service, uint32_t id)
+const char *list_backup_loss(struct service *service, uint32_t id, unsigned level, bool with_pauses)
 {
 	struct service_log log;
-	if (service_log(service, id, &log) == 0 && (log.compact || log.kept_count > 0))
+	if (service_log(service, id, &log) != 0)
+		return NULL;
+	if (!with_pauses && (log.compact || log.kept_count > 0))
 		return "the log is compacted, and this client would lose its kept records: upgrade it";
-	for (struct service_reader reader = {0}; service_reader_next(service, id, reader.name, &reader);)
-		if (reader.paused || service_delivery_level(&reader.delivery) > SERVICE_QUEUE_LEVEL)
+	if (service_flags_level(SERVICE_OF_LOG, service_log_flags(&log)) > level)
+		return "the log has a newer setting, which this client would lose: upgrade it";
+	for (struct service_reader reader = {0}; service_reader_next(service, id, reader.name, &reader);) {
+		const unsigned needed = MAX(service_flags_level(SERVICE_OF_READER, service_reader_flags(&reader)),
+		                            service_delivery_level(&reader.delivery));
+		if (needed > level)
+			return "a reader has a newer setting, which this client would lose: upgrade it";
+		if (!with_pauses && needed > SERVICE_QUEUE_LEVEL)
 			return "a reader has retry=, delay= or paused, which this client would lose: upgrade it";
+	}
 	return NULL;
 }
 
-void list_warn_of_configs(struct call *call, uint32_t id)
+void list_warn_of_configs(struct call *call, uint32_t id, unsigned level)
 {
 	struct rpc *const rpc = call->rpc;
 	struct service_log log;
-	if (rpc_now(rpc) < rpc->backup_quiet_until_ms || service_log(rpc->service, id, &log) != 0 ||
-	    log.configs == NULL)
+	if (level >= SERVICE_CONFIGS_LEVEL || rpc_now(rpc) < rpc->backup_quiet_until_ms ||
+	    service_log(rpc->service, id, &log) != 0 || log.configs == NULL)
 		return;
 	rpc->backup_quiet_until_ms = rpc_now(rpc) + RPC_BACKUP_WARNING_MS;
 	observe_event(OBSERVE_WARNING, "backup_incomplete", OBSERVE_TEXT("log", log.name),
