@@ -13,6 +13,11 @@ import itertools
 import os
 import pathlib
 import re
+import sys
+
+sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "system"))
+
+from service_tables import LOG_FLAGS  # noqa: E402
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 THREADS = 4
@@ -98,8 +103,7 @@ KINDS = {
     "READER_SKIP": File(IDLE + "/skip", "", **REFUSED),
     "READER_KEEP": File(IDLE + "/keep", "0\n", "0\n"),
     "PAUSE_READER": File(IDLE + "/paused", "0\n", "0\n"),
-    **{flag.upper(): File("{log}/" + flag, "0\n", "0\n")
-       for flag in ("whole_parts", "compact", "expire_keys", "append_time")},
+    **{flag.upper(): File("{log}/" + flag, "0\n", "0\n") for flag in LOG_FLAGS},
 }
 
 

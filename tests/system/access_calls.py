@@ -9,6 +9,7 @@ import collections
 from kafka.protocol import admin, commit, group
 
 from kafka_raw import batch, record
+from service_tables import LOG_FLAGS
 
 # events: the commands that its calls may report as admin_done. given: one of GIVEN; in RAISING the default log, or an
 # early one whose records have no keys. The calls are written as
@@ -16,7 +17,6 @@ from kafka_raw import batch, record
 #   grpc: (METHOD, FIELDS)      kafka: (a method of Raw or a kind of request, ARGUMENTS...)      clog: its arguments
 Row = collections.namedtuple("Row", "events given mount http grpc kafka clog", defaults=["", "plain"] + [()] * 5)
 GIVEN = ("plain", "empty", "compact", "keep", "paused", "dead_letter")
-LOG_FLAGS = ("whole_parts", "compact", "expire_keys", "append_time")
 END, TRIM, RETAIN, SET_ROLE, REMOVE, TRANSFER, SET = range(7)
 L, T = "/v1/logs/LOG", "/v1/topics/LOG"
 R, G, FOLDER = L + "/readers/r", T + "/groups/r", "LOG/readers/r/"

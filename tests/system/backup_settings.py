@@ -2,7 +2,6 @@
 settings there are."""
 
 import os
-import re
 import shutil
 import unittest
 
@@ -10,18 +9,11 @@ import grpc
 
 from backup import BackupTest
 from member import main, read, soak
+from service_tables import LOG_FLAGS, READER_FLAGS, table
 from stubs import Client, clog_pb2
 
 LIMITS = {"bytes": "bytes=1GB", "time_ns": "age=30d", "cap": "cap=2GB"}
 FORMS = {"WIDTH": "{}", "COUNT": "{}", "TIME": "{}m", "MOST": "..{}h", "LOG": "failed"}
-
-
-def table(header, beginning, pattern):
-    """What the pattern finds in a paragraph of a header."""
-    text = read(os.path.join(os.path.dirname(__file__), "../../service", header)).decode()
-    rows = re.findall(pattern, re.sub(r"(?s)/\*.*?\*/", "", text.split(beginning, 1)[1].split("\n\n")[0]))
-    assert rows, beginning
-    return rows
 
 
 def settings(number):
@@ -33,9 +25,7 @@ def settings(number):
     limits = table("change.h", "struct service_retention {", r"(\w+)[,;]")
     files = {"retention": " ".join(LIMITS[field] for field in limits),
              "readers/r/delivery": " ".join(delivery.values())}
-    for folder, name in (("", "LOG"), ("readers/r/", "READER")):
-        files |= {folder + flag: "1" for flag in table("flags.h", f"#define SERVICE_{name}_FLAGS", r"FLAG\(\w+, (\w+)")}
-    return files
+    return files | dict.fromkeys([*LOG_FLAGS, *("readers/r/" + flag for flag in READER_FLAGS)], "1")
 
 
 class Settings(BackupTest):

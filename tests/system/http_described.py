@@ -10,6 +10,7 @@ import yaml
 
 import member
 from http_client import Door, Events, encode
+from service_tables import LOG_FLAGS
 
 DESCRIPTION = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "docs", "openapi.yaml")
 METHODS = ("GET", "HEAD", "POST", "PUT", "DELETE", "PATCH")
@@ -153,6 +154,15 @@ class Described(member.MemberTest):
             self.assertEqual(answer.status, status, answer.body)
             self.judge("/v1/logs/{log}" + rest.partition("?")[0], method, answer)
             self.judge("/v1/logs", "GET", self.door.get("/v1/logs"))
+
+    def test_answers_about_flags_are_as_they_are_described(self):
+        self.door.ask("PUT", "/v1/logs/shop")
+        for flag in LOG_FLAGS:
+            for method, path, body in (("PUT", "/v1/logs/{log}/", "true"), ("GET", "/v1/logs/{log}/", None),
+                                       ("PUT", "/v1/topics/{topic}/", "false")):
+                answer = self.door.ask(method, path.format(log="shop", topic="shop") + flag, body)
+                self.assertEqual(answer.status, 200, (method, path, flag, answer.body))
+                self.judge(path + flag, method, answer)
 
     def test_answers_about_readers_are_as_they_are_described(self):
         self.door.post("/v1/logs/log/records", b"data")
