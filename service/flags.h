@@ -1,9 +1,9 @@
 /* The table of flags, which are the on/off settings of a log and of a reader.
  *
  * A row makes the field of struct service_log or service_reader, the command SERVICE_<KIND> that sets it to `on`, the
- * file of the mount and the path of HTTP (both named as the field), the word of `clog`, and the bit in gRPC's messages,
- * in checkpoints and in backups. Reading a flag takes read, and changing it admin. Bits are stored: never reuse
- * one. */
+ * file of the mount, the path of HTTP and the name in libclog (all named as the field), the word of `clog`, and the bit
+ * in gRPC's messages, in checkpoints and in backups. Reading a flag takes read, and changing it admin. Bits are stored:
+ * never reuse one. */
 #ifndef CLOG_SERVICE_FLAGS_H
 #define CLOG_SERVICE_FLAGS_H
 

@@ -152,6 +152,11 @@ int clog_whole_parts(struct clog_log *log, int on);
 int clog_compact(struct clog_log *log, int on);
 /* Sets whether the retention and trims of a compacted log drop current values, too. */
 int clog_expire_keys(struct clog_log *log, int on);
+/* Read or set any on/off setting by the name of its file in the mount, such as "append_time" or "paused": one of the log,
+ * or of its named reader unless `reader` is NULL. Reading needs the right to read or to admin. -EINVAL: there is no such
+ * flag; -ENOENT: there is no such reader. Setting can also fail as the flag's own call does. */
+int clog_flag(struct clog_log *log, const char *reader, const char *flag, int *on);
+int clog_set_flag(struct clog_log *log, const char *reader, const char *flag, int on);
 /* Compacts the log now, up to its last record or to its slowest reader. Waits until that is done, even past the deadline,
  * and gives the log's new first offset, unless that is NULL. -EMEDIUMTYPE: the log is not compacted; -EIO: a damaged record
  * stops it; -ENOSPC. It is safe to repeat. */

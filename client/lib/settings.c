@@ -38,6 +38,45 @@ static int refuse(struct clog_log *log, int status, const char *sentence)
 	return status;
 }
 
+#define FLAG_NAME(kind, field, ...) " " #field
+
+static int find_flag(struct clog_log *log, const char *reader, const char *flag, enum service_command_kind *kind)
+{
+	if (service_flag_find(reader != NULL ? SERVICE_OF_READER : SERVICE_OF_LOG, flag, kind))
+		return 0;
+	return refuse(log, -EINVAL,
+	              reader != NULL ? "there is no such flag; a reader has:" SERVICE_READER_FLAGS(FLAG_NAME)
+	                             : "there is no such flag; a log has:" SERVICE_LOG_FLAGS(FLAG_NAME));
+}
+
+int clog_flag(struct clog_log *log, const char *reader, const char *flag, int *on)
+{
+	/* Its answer also describes the log. */
+	struct service_command refresh = {.kind = SERVICE_FIND_READERS, .log = log->id};
+	struct service_reader found_reader = {0};
+	struct service_log found_log;
+	enum service_command_kind kind;
+	int status = find_flag(log, reader, flag, &kind);
+	if (status == 0)
+		status = reader != NULL ? lib_find_reader(log, reader, &found_reader) : lib_command(log, &refresh);
+	if (status == 0)
+		status = service_log(log->service, log->id, &found_log);
+	if (status == 0)
+		*on = service_flag_is_on(service_command_row(kind), &found_log, &found_reader);
+	return status;
+}
+
+int clog_set_flag(struct clog_log *log, const char *reader, const char *flag, int on)
+{
+	struct service_command command = {.log = log->id, .on = on != 0};
+	struct service_reader found = {0};
+	int status = find_flag(log, reader, flag, &command.kind);
+	if (status == 0 && reader != NULL)
+		status = lib_find_reader(log, reader, &found);
+	command.reader = found.id;
+	return status != 0 ? status : lib_command(log, &command);
+}
+
 /* Completes and gives a SERVICE_DELIVERY. dead_letter may be NULL. */
 static int deliver(struct clog_log *log, const struct service_reader *reader, struct service_command *command,
                    const char *dead_letter)

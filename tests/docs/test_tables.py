@@ -223,9 +223,6 @@ class Settings(unittest.TestCase):
             self.assert_has("docs/openapi.yaml", f"/v1/topics/{{topic}}/{flag}:")
             self.assert_has("docs/internals/formats.md", f"`{flag}`")
             self.assert_has("tests/sim/features/table.h", f'"{flag}"')
-            if flag != "append_time":  # it concerns only Kafka's clients
-                self.assert_has("client/lib/libclog.map", f"clog_{flag};")
-                self.assert_has("client/lib/lib.c", f".{flag} = ")
 
     def test_each_delivery_setting_is_everywhere(self):
         fields = re.findall(r'\tFIELD\(\w+, "(\w+)".*"(\w+)"', text("service/readers/delivery.h"))

@@ -5,6 +5,7 @@ import ctypes
 import errno
 import json
 import os
+import pathlib
 import subprocess
 import threading
 
@@ -12,7 +13,8 @@ import grpc
 
 from clog_client import ADDRESS, ClientTest
 from cluster import clog
-from member import MemberTest, main, mounts, read
+from member import MemberTest, main, mounts, read, sanitized
+from service_tables import LOG_FLAGS, READER_FLAGS
 from stubs import clog_pb2, clog_pb2_grpc, log_pb2_grpc
 from wait import until
 
@@ -152,6 +154,37 @@ class Current(LogsTest):
                          (0, 0, 0))
         self.assertEqual(lib.clog_append(log, b"x", U64(1), None), -errno.EIDRM)
         self.assertEqual(lib.clog_next(log, ref(offset), -1, ref(record)), -errno.EIDRM)
+
+    def test_the_library_reads_and_sets_each_flag_by_name(self):
+        if sanitized():
+            self.skipTest("Python cannot load a library with a sanitizer")
+        lib = ctypes.CDLL(os.path.join(os.path.dirname(clog()), "../client/lib/libclog.so.0.1.0"))
+        lib.clog_sentence.restype = ctypes.c_char_p
+        log, options = ctypes.c_void_p(), Options(ADDRESS.encode())
+        self.assertEqual(lib.clog_open_log(ctypes.byref(log), ctypes.byref(options), b"orders", None), 0)
+        self.addCleanup(lib.clog_close, log)
+        self.assertEqual(lib.clog_reader_create(log, b"r", U64(0)), 0)
+
+        def get(reader, flag):
+            on = ctypes.c_int(7)
+            return lib.clog_flag(log, reader, flag.encode(), ctypes.byref(on)) or on.value
+
+        flags = [(None, flag) for flag in LOG_FLAGS] + [(b"r", flag) for flag in READER_FLAGS]
+        for reader, flag in flags:
+            with self.subTest(flag):
+                path = pathlib.Path(self.member.path("orders", "readers/r" if reader else "", flag))
+                self.assertEqual(lib.clog_set_flag(log, reader, flag.encode(), 2), 0)
+                self.assertEqual(path.read_text(), "1\n")
+                self.assertEqual([get(*each) for each in flags], [each == (reader, flag) for each in flags])
+                for on in 0, 1:  # it sees the changes of others
+                    path.write_text(f"{on}\n")
+                    self.assertEqual(get(reader, flag), on)
+                self.assertEqual((lib.clog_set_flag(log, reader, flag.encode(), 0), path.read_text()), (0, "0\n"))
+        for reader, flag, status, sentence in ((None, "keep", errno.EINVAL, b"a log has: whole_parts compact"),
+                                               (b"r", "compact", errno.EINVAL, b"a reader has: keep paused"),
+                                               (b"none", "keep", errno.ENOENT, b"no such reader")):
+            self.assertEqual((get(reader, flag), lib.clog_set_flag(log, reader, flag.encode(), 1)), (-status, -status))
+            self.assertIn(sentence, lib.clog_sentence(log))
 
 
 class OldServer(clog_pb2_grpc.ClogServicer, log_pb2_grpc.LogServicer):
