@@ -46,7 +46,9 @@ def rows(name: str) -> list[tuple[str, list[str]]]:
 
 
 def events() -> list[Event]:
-    return [Event(macro == "WATCH", name, levels, fields.split(), meaning)
+    with open(os.path.join(ROOT, "service", "readers", "delivery.h"), encoding="utf-8") as file:
+        delivery = " ".join(re.findall(r'\tFIELD\(.*"(\w+)"', file.read()))
+    return [Event(macro == "WATCH", name, levels, fields.replace("DELIVERY", delivery).split(), meaning)
             for macro, (name, levels, fields, meaning) in rows("events.def")]
 
 

@@ -230,8 +230,8 @@ class Settings(unittest.TestCase):
         schemas = yaml.safe_load(text("docs/openapi.yaml"))["components"]["schemas"]
         self.assertEqual(set(schemas["Delivery"]["properties"]), keys)
         for event in "admin_done", "admin_failed":
-            row = text("base/observe/events.def").split(f'EVENT("{event}"')[1].split("EVENT(")[0]
-            self.assertEqual(keys - set(re.findall(r"\w+", row)), set(), f"{event} in events.def lacks these")
+            row = page("events").split(f"| `{event}` |")[1].split("\n")[0]
+            self.assertEqual(keys - set(re.findall(r"\w+", row)), set(), f"{event} lacks these: run docs/events.py")
         for key, _ in fields:
             self.assert_has("docs/reference/readers.md", f"{key}=")
             if key not in ("attempts", "dead_letter"):  # these are the feature dead_letters
