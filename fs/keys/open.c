@@ -320,7 +320,9 @@ void open_new_key(struct fs *fs, fuse_req_t req, uint32_t log, const struct serv
 static int resize(struct fs *fs, struct key_file *file, uint64_t size)
 {
 	struct quota_charge *const charge = file->state.shared ? &file->node->charge : &file->charge;
-	const int rc = file->state.error != 0 ? file->state.error : nodes_resize(fs, keys_content(file), charge, size);
+	/* EINTR stands for a killed writer. Another program that got it would repeat its call for ever. */
+	const int error = file->state.error == -EINTR ? -EIO : file->state.error;
+	const int rc = error != 0 ? error : nodes_resize(fs, keys_content(file), charge, size);
 	if (rc != 0)
 		close_spoil(file, rc, rc == -ENOMEM ? QUOTA_REASON : "a value has at most 1,044,480 bytes");
 	else

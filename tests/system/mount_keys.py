@@ -184,6 +184,16 @@ class AtAMember(member.MemberTest, Uses):
         self.assertGreaterEqual(metric(self.mount, b'clog_events_total{event="key_failed"}'), 6)
         self.assertNotIn("inotify_failed", self.member.told())
 
+    def test_writes_after_a_killed_writer_fail_for_good(self):
+        """Not with EINTR, after which most programs try again."""
+        self.shell("cd mnt; mkdir cfg; echo 1 > cfg/compact; echo old > cfg/keys/a")
+        path = self.mount + "/cfg/keys/a"
+        with open(path, "wb", buffering=0) as file:
+            subprocess.run(["sh", "-c", "echo half; kill -9 $$"], stdout=file, timeout=60, check=False)
+            self.assertEqual((LIBC.write(file.fileno(), b"more", 4), ctypes.get_errno()), (-1, errno.EIO))
+            self.assertEqual((LIBC.ftruncate(file.fileno(), ctypes.c_long(0)), ctypes.get_errno()), (-1, errno.EIO))
+        self.assertEqual(read(path), b"old\n")
+
     @root_only
     def test_all_uses_at_a_clog_mount(self):
         far = self.far()
