@@ -1,9 +1,9 @@
 /* keys: GetKey and ListKeys. */
+#include "net/rpc/methods/methods.h"
+
 #include "net/rpc/methods/read.h"
 #include "net/rpc/methods/record.h"
 #include "service/keys.h"
-
-#include "net/rpc/methods/methods.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -7,7 +7,6 @@
 
 #include "net/rpc/private.h"
 
-
 /* Returns NULL for an unknown path. */
 const struct method *method_find(const char *path);
 
