@@ -65,6 +65,8 @@ struct service_append {
 	uint64_t begun_ns;
 	uint64_t expected; /* SERVICE_ANYWHERE: none */
 	bool by_key;
+	/* Tokens of locks in that log (locks.h), or 0. Unless they are still held, the append fails with -ENOLCK. */
+	uint64_t locks[2];
 	uint64_t session;  /* 0: none of the caller's */
 	uint64_t session_key;
 	uint64_t sequence; /* of the first record */

@@ -45,6 +45,7 @@ static const struct service_command_row rows[SERVICE_COMMAND_KINDS] = {
 	ROW(COMMIT, "commit", NULL, CLUSTER, NOBODY, false, false, 3), /* gate_commit judges each of its rows */
 	ROW(ROSTERS, "rosters", NULL, CLUSTER, NOBODY, false, false, 1),
 	ROW(CONFIGURE, "configure", "", LOG, ADMIN, false, true, 5),
+	ROW(FIND_LOCKS, "find_locks", RPC "ListLocks", LOG, READ, true, true, 5),
 	SERVICE_LOG_FLAGS(LOG_FLAG) SERVICE_READER_FLAGS(READER_FLAG)};
 
 bool service_command_has_log(const struct service_command_row *row)

@@ -15,6 +15,7 @@ struct service_log;
 struct service_reader;
 struct service_holder;
 struct service_failing;
+struct service_lock_row;
 struct service_word;
 struct service_reader_mark;
 struct service_redrive;
@@ -74,6 +75,7 @@ enum service_command_kind {
 	/* Stores configs (configs.h) with the log, at a member. If that changes any it raises the level, with the
 	 * errors of RAISE. -EINVAL: they are malformed. -EOVERFLOW: SERVICE_ALL_CONFIGS_SIZE. -ENOSPC. */
 	SERVICE_CONFIGURE,
+	SERVICE_FIND_LOCKS, /* lists the locks on the log's keys (locks.h) */
 	SERVICE_COMMAND_KINDS
 };
 
@@ -197,6 +199,7 @@ struct service_command {
 		uint64_t session_key;             /* OPEN_SESSION: any number but 0, that nobody guesses */
 		struct service_holder *holders;   /* FIND_HOLDERS: the caller's room for SERVICE_HOLDERS_MAX */
 		struct service_failing *failing;  /* FIND_FAILING: likewise, for SERVICE_FAILING_MAX */
+		struct service_lock_row *locks;   /* FIND_LOCKS: likewise, for SERVICE_LOCK_ROWS_MAX */
 		struct service_redrive *redrive;  /* REDRIVE */
 		struct {
 			/* FIND_READERS: NULL, or the caller's room for SERVICE_ALL_MARKS_MAX. It gets the marks of the
@@ -224,6 +227,7 @@ struct service_command {
 		uint64_t setting_entry; /* SET */
 		uint64_t holder_count;  /* FIND_HOLDERS */
 		uint64_t failing_count; /* FIND_FAILING */
+		uint64_t lock_count;    /* FIND_LOCKS: of all, also those that had no room */
 		uint64_t cluster_level; /* RAISE */
 		uint64_t cut;           /* COMPACT_NOW */
 		uint64_t old_member;    /* with -EPROTONOSUPPORT: it runs an older version, or cannot be asked */

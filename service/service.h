@@ -37,6 +37,7 @@ struct service;
 struct service_activity;
 struct service_consumer;
 struct service_hold;
+struct service_lock;
 struct service_roster;
 struct service_take;
 
@@ -234,6 +235,9 @@ struct service_ops {
 	int (*take_answer)(struct service *service, struct service_take *take, const struct service_word *word);
 	void (*take_working)(struct service *service, struct service_take *take);
 	void (*take_end)(struct service *service, struct service_take *take, int how); /* enum service_take_end */
+	/* Locks (locks.h). Both NULL: there are none. */
+	int (*lock)(struct service *service, struct service_lock *lock);
+	void (*unlock)(struct service *service, struct service_lock *lock, bool stay);
 };
 
 #define SERVICE_WATCH_LISTS 2048u /* that the watches of single logs are spread over */

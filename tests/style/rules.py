@@ -100,7 +100,7 @@ SECOND_DOORS = {
         "base/observe": "durations",
         "client": "keeper",
         "log": "crc disk scrub space views",
-        "service": "append attributes budget change command compression cursor errors flags health keys levels logs "
+        "service": "append attributes budget change command compression cursor errors flags health keys levels locks logs "
                    "read refresh times topics/configs topics/topics "
                    "readers/activity readers/delivery readers/letters readers/queue readers/readers readers/rosters "
                    "readers/words text/attribute_text text/key_name text/printable text/reader_text text/retention "

@@ -1,0 +1,28 @@
+#include "service/locks.h"
+
+#include <assert.h>
+#include <errno.h>
+
+const char *service_lock_mode_name(enum service_lock_mode mode)
+{
+	return mode == SERVICE_LOCK_SHARED ? "shared" : mode == SERVICE_LOCK_EXCLUSIVE ? "exclusive" : "creation";
+}
+
+int service_lock(struct service *service, struct service_lock *lock, service_lock_cb cb, void *arg)
+{
+	assert(lock->token != 0);
+	if (lock->key.size > SERVICE_LOCK_KEY_MAX)
+		return -ENAMETOOLONG;
+	if (service->ops->lock == NULL)
+		return -EPROTONOSUPPORT;
+	lock->state = SERVICE_LOCK_WAITING;
+	lock->status = 0;
+	lock->cb = cb;
+	lock->arg = arg;
+	return service->ops->lock(service, lock);
+}
+
+void service_unlock(struct service *service, struct service_lock *lock, bool stay)
+{
+	service->ops->unlock(service, lock, stay);
+}
