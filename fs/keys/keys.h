@@ -15,6 +15,7 @@
  *     close.c        commits drafts
  *     move.c         unlink and rename
  *     temporary.c    recognises temporary files, and expires them
+ *     watched.c      what inotify/ needs from the table of nodes
  *     calls.c        reads and changes on their way through the service */
 #ifndef CLOG_FS_KEYS_KEYS_H
 #define CLOG_FS_KEYS_KEYS_H

@@ -1,0 +1,63 @@
+/* watched: what fs/inotify/ needs from the table of nodes. */
+#include "fs/keys/private.h"
+
+#include <string.h>
+
+static bool is_plain(const struct key_node *node)
+{
+	return node->state.condition == SERVICE_VERSION_ANY && node->state.list != KEY_TEMPORARY;
+}
+
+uint64_t keys_next_node(const struct fs *fs, uint32_t log, struct service_bytes key, uint64_t after)
+{
+	uint64_t lowest = 0;
+	for (const struct key_node *node = NULL; (node = nodes_next(fs, log, key, node)) != NULL;)
+		if (is_plain(node) && node->state.id > after && (lowest == 0 || node->state.id < lowest))
+			lowest = node->state.id;
+	return lowest;
+}
+
+bool keys_is_announced(const struct fs *fs, uint32_t log, struct service_bytes key, uint64_t told)
+{
+	for (const struct key_node *node = NULL; (node = nodes_next(fs, log, key, node)) != NULL;)
+		if (is_plain(node) && (node->state.announced || node->state.stamp.version < told))
+			return true;
+	return false;
+}
+
+void keys_announce(struct fs *fs, uint32_t log, struct service_bytes key, bool exists)
+{
+	for (struct key_node *node = NULL; (node = nodes_next(fs, log, key, node)) != NULL;) {
+		node->state.announced = exists;
+		if (!exists && LIST_EMPTY(&node->files))
+			node->state.stamp.version = SERVICE_VERSION_NONE;
+	}
+}
+
+uint64_t keys_some_node(struct fs *fs, uint32_t log, struct service_bytes key)
+{
+	struct service_key_name name = {.version = SERVICE_VERSION_ANY, .size = key.size};
+	const uint64_t id = keys_next_node(fs, log, key, 0);
+	if (id != 0 || key.size > SERVICE_KEY_NAME_MAX)
+		return id;
+	memcpy(name.key, key.data, key.size);
+	const struct key_node *const node = nodes_add(fs, log, &name);
+	return node != NULL ? node->state.id : 0;
+}
+
+bool keys_node_attr(const struct fs *fs, uint64_t id, struct stat *attr)
+{
+	const struct key_node *const node = nodes_find(fs, id);
+	if (node == NULL)
+		return false;
+	names_attr(fs, node, NULL, attr);
+	attr->st_uid = node->owner != 0 ? node->owner : attr->st_uid;
+	return true;
+}
+
+void keys_count_lookup(struct fs *fs, uint64_t id)
+{
+	struct key_node *const node = nodes_find(fs, id);
+	if (node != NULL)
+		node->state.lookups++;
+}
