@@ -4,7 +4,7 @@ service_lib = static_library('service',
   'readers/activity.c', 'readers/delivery.c', 'readers/letters.c', 'readers/queue.c', 'readers/readers.c',
   'readers/words.c',
   'text/amount.c', 'text/attribute_text.c', 'text/delivery_text.c', 'text/failing_text.c', 'text/key_name.c',
-  'text/printable.c', 'text/reader_text.c', 'text/retention.c', 'text/typed.c', 'text/when.c',
+  'text/lock_text.c', 'text/printable.c', 'text/reader_text.c', 'text/retention.c', 'text/typed.c', 'text/when.c',
   'topics/brokers.c', 'topics/configs.c', 'topics/configs_view.c', 'topics/topics.c',
   include_directories: root,
   dependencies: [error_dep, trace_dep])

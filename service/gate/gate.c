@@ -90,10 +90,12 @@ bool gate_token_has_ended(const struct gate_caller *caller)
 	                                       auth_authorize_any(caller->policy, &caller->principal, NULL) == -EACCES);
 }
 
-/* For an action that admin also allows, the other right that does. */
+/* For an action that either of two rights allows, the one that a refusal names. */
 static unsigned least_right(unsigned action)
 {
-	return action == GATE_READERS ? AUTH_CONSUME : action == GATE_SEE_READERS ? AUTH_READ : action;
+	return action == GATE_READERS || action == GATE_LOCK ? AUTH_CONSUME
+	       : action == GATE_SEE_READERS                  ? AUTH_READ
+	                                                     : action;
 }
 
 static int authorize(const struct gate_caller *caller, unsigned action, const char *log)
@@ -102,7 +104,8 @@ static int authorize(const struct gate_caller *caller, unsigned action, const ch
 		return caller->token_status;
 	if (action == GATE_ANY)
 		return auth_authorize_any(caller->policy, &caller->principal, log);
-	if (action != least_right(action) && auth_authorize(caller->policy, &caller->principal, AUTH_ADMIN, log) == 0)
+	const enum auth_action other = action == GATE_LOCK ? AUTH_PRODUCE : AUTH_ADMIN;
+	if (action != least_right(action) && auth_authorize(caller->policy, &caller->principal, other, log) == 0)
 		return 0;
 	return auth_authorize(caller->policy, &caller->principal, least_right(action), log);
 }

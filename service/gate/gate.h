@@ -12,6 +12,7 @@
 #define GATE_ANY AUTH_ACTION_COUNT           /* any right; it also shows a log, with its offsets and retention */
 #define GATE_READERS (AUTH_ACTION_COUNT + 1) /* consume or admin: which one a change takes depends on the reader */
 #define GATE_SEE_READERS (AUTH_ACTION_COUNT + 2) /* read or admin: lists readers and groups, with their settings */
+#define GATE_LOCK (AUTH_ACTION_COUNT + 3) /* consume or produce: takes a lock on a key (service/locks.h), and keeps it */
 
 /* The caller of one request. Must not be copied: the principal's name points into it. */
 struct gate_caller {
@@ -73,7 +74,7 @@ int gate_take(struct gate_caller *caller, const char *log);
 /* Judges the rows of a SERVICE_COMMIT, just before service_command. A row that is refused gets an error of gate_check,
  * or -EIDRM, as its status. */
 void gate_commit(struct gate_caller *caller, struct service_command *command);
-/* Describes the caller's process for a hold or a take. pid is 0 if it is not known. */
+/* Describes the caller's process for a hold, a take or a lock. pid is 0 if it is not known. */
 void gate_worker(const struct gate_caller *caller, uint32_t pid, struct service_worker *worker);
 
 /* How a command was written to a mount. */

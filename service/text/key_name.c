@@ -60,7 +60,7 @@ static size_t plain_size(struct service_bytes key, size_t at)
 	return size > 0 && service_character_is_printable(character) ? size : 0;
 }
 
-bool service_key_name_print(struct service_bytes key, char name[static SERVICE_KEY_NAME_MAX + 1])
+bool service_key_name_escape(struct service_bytes key, char *name, size_t capacity)
 {
 	static const char digits[] = "0123456789ABCDEF";
 	const unsigned char *const bytes = key.data;
@@ -70,7 +70,7 @@ bool service_key_name_print(struct service_bytes key, char name[static SERVICE_K
 		const size_t plain = plain_size(key, at);
 		const char escape[] = {'%', digits[bytes[at] >> 4], digits[bytes[at] & 15]};
 		const size_t added = plain > 0 ? plain : sizeof escape;
-		if (size + added > SERVICE_KEY_NAME_MAX)
+		if (size + added >= capacity)
 			return false;
 		memcpy(name + size, plain > 0 ? (const char *)bytes + at : escape, added);
 		size += added;
@@ -78,4 +78,9 @@ bool service_key_name_print(struct service_bytes key, char name[static SERVICE_K
 		at += plain > 0 ? plain : 1;
 	}
 	return true;
+}
+
+bool service_key_name_print(struct service_bytes key, char name[static SERVICE_KEY_NAME_MAX + 1])
+{
+	return service_key_name_escape(key, name, SERVICE_KEY_NAME_MAX + 1);
 }

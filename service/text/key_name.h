@@ -20,5 +20,7 @@ struct service_key_name {
 int service_key_name_parse(struct service_key_name *parsed, const char *name);
 /* Gives the name that listings show. False if it would be longer than SERVICE_KEY_NAME_MAX. */
 bool service_key_name_print(struct service_bytes key, char name[static SERVICE_KEY_NAME_MAX + 1]);
+/* The same for any length; false if the name and its NUL do not fit. Each byte of a key takes at most three. */
+bool service_key_name_escape(struct service_bytes key, char *name, size_t capacity);
 
 #endif

@@ -1,7 +1,5 @@
 #include "service/text/reader_text.h"
 
-#include "base/clock/clock.h"
-
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -36,14 +34,9 @@ size_t service_reader_json(const struct service_log *log, const struct service_r
 	return strlen(text);
 }
 
-/* The words of a holder. */
-struct holder_words {
-	char member[SERVICE_NAME_SIZE], worker[SERVICE_NAME_SIZE], since[CLOCK_TEXT_SIZE];
-};
-
-static struct holder_words words_of(struct service *service, const struct service_holder *holder)
+struct service_holder_words service_holder_words(struct service *service, const struct service_holder *holder)
 {
-	struct holder_words words = {0};
+	struct service_holder_words words = {0};
 	struct service_member members[SERVICE_MEMBERS_MAX];
 	const time_t since_s = (time_t)(holder->since_ns / SECOND_NS);
 	const size_t count = service_members(service, members, SERVICE_MEMBERS_MAX);
@@ -64,7 +57,7 @@ static struct holder_words words_of(struct service *service, const struct servic
 size_t service_holder_print(struct service *service, const struct service_holder *holder,
                             char text[SERVICE_READER_TEXT_SIZE])
 {
-	const struct holder_words words = words_of(service, holder);
+	const struct service_holder_words words = service_holder_words(service, holder);
 	return (size_t)snprintf(text, SERVICE_READER_TEXT_SIZE,
 	                        "%s=%" PRIu64 " attempt=%" PRIu32 " member=%s pid=%" PRIu32 " since=%s worker=%s",
 	                        holder->whole ? "reader" : "offset", holder->offset, holder->attempt, words.member,
@@ -74,7 +67,7 @@ size_t service_holder_print(struct service *service, const struct service_holder
 size_t service_holder_json(struct service *service, const struct service_holder *holder,
                            char text[SERVICE_READER_TEXT_SIZE])
 {
-	const struct holder_words words = words_of(service, holder);
+	const struct service_holder_words words = service_holder_words(service, holder);
 	return (size_t)snprintf(text, SERVICE_READER_TEXT_SIZE,
 	                        "{\"offset\":%" PRIu64 ",\"attempt\":%" PRIu32
 	                        ",\"member\":\"%s\",\"worker\":\"%s\",\"pid\":%" PRIu32 ",\"since\":\"%s\"}",

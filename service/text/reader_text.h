@@ -2,6 +2,7 @@
 #ifndef CLOG_SERVICE_TEXT_READER_TEXT_H
 #define CLOG_SERVICE_TEXT_READER_TEXT_H
 
+#include "base/clock/clock.h"
 #include "service/readers/activity.h"
 #include "service/readers/queue.h"
 
@@ -19,6 +20,12 @@ int service_delivery_parse(struct service_delivery *delivery, char dead_letter[S
 #define SERVICE_DURATION_TEXT_SIZE 24u /* bytes of the longest one below, its NUL included */
 /* Writes a time above 0 in the largest unit that is exact, such as "90s". Returns text. */
 const char *service_duration_print(uint64_t time_ns, char text[SERVICE_DURATION_TEXT_SIZE]);
+
+/* A holder's member, worker and time as words that need no quoting, in text or in JSON. */
+struct service_holder_words {
+	char member[SERVICE_NAME_SIZE], worker[SERVICE_NAME_SIZE], since[CLOCK_TEXT_SIZE];
+};
+struct service_holder_words service_holder_words(struct service *service, const struct service_holder *holder);
 
 /* These write one line without its newline, and return its length. dead_letter is that log's name; empty if it is not
  * to be shown. */

@@ -1,6 +1,7 @@
 /* service/text/ parses what people type and prints what they read, alike in every interface: amounts and times (here),
  * settings (typed.h, retention.h), readers and deliveries (reader_text.h), attributes (attribute_text.h), keys as file
- * names (key_name.h), and which characters are safe to print (printable.h). This header is a part of service.h.
+ * names (key_name.h), locks (lock_text.h), and which characters are safe to print (printable.h). This header is a part
+ * of service.h.
  *
  * May use: readers/, whose structs it parses and prints. */
 #ifndef CLOG_SERVICE_TEXT_TEXT_H

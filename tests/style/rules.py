@@ -104,7 +104,7 @@ SECOND_DOORS = {
                    "read refresh times topics/configs topics/topics "
                    "readers/activity readers/delivery readers/letters readers/queue readers/readers readers/rosters "
                    "readers/words text/attribute_text text/key_name text/printable text/reader_text text/retention "
-                   "text/text text/typed",
+                   "text/lock_text text/text text/typed",
     }.items()
     for part in parts.split()
 }
