@@ -1,5 +1,7 @@
 #include "fs/private.h"
 
+#include "fs/locks/locks.h"
+
 #include <errno.h>
 #include <stdlib.h>
 
@@ -97,6 +99,7 @@ void handle_destroy(struct handle *handle)
 	struct fs *const fs = handle->fs;
 	const uint32_t number = number_of(handle);
 	drop(handle);
+	locks_end_handle(fs, number + UINT64_C(1));
 	keep_give(&fs->keep, number);
 }
 

@@ -2,12 +2,13 @@
  *
  * Nothing here is left out for the default to answer that would say ENOSYS, where the kernel takes that as said for all
  * files of the mount and for ever; but for those that mean what is true: no access (the kernel checks modes itself),
- * no lseek (there are no holes), no locks (the kernel's own, of this machine). */
+ * no lseek (there are no holes), no POSIX locks (the kernel's own, of this machine). */
 #include "fs/files/parts.h"
 #include "fs/files/readers.h"
 #include "fs/files/stream_inode.h"
 #include "fs/inotify/inotify.h"
 #include "fs/jobs/job.h"
+#include "fs/locks/locks.h"
 #include "fs/mount/connection.h"
 #include "fs/refuse.h"
 
@@ -87,8 +88,8 @@ static void on_init(void *userdata, struct fuse_conn_info *connection)
 	connection->want &= ~(uint32_t)(FUSE_CAP_ASYNC_DIO | FUSE_CAP_WRITEBACK_CACHE | FUSE_CAP_READDIRPLUS |
 	                                FUSE_CAP_READDIRPLUS_AUTO | FUSE_CAP_SPLICE_READ | FUSE_CAP_SPLICE_WRITE |
 	                                FUSE_CAP_SPLICE_MOVE);
-	/* The link append rotates (alias.h). */
-	connection->want &= ~(uint32_t)FUSE_CAP_CACHE_SYMLINKS;
+	/* The link append rotates (alias.h), and mount/connection.c asks for flock(2) by itself. */
+	connection->want &= ~(uint32_t)(FUSE_CAP_CACHE_SYMLINKS | FUSE_CAP_FLOCK_LOCKS);
 }
 
 static void on_lookup(fuse_req_t req, fuse_ino_t folder, const char *name)
@@ -386,6 +387,7 @@ static void on_fsyncdir(fuse_req_t req, fuse_ino_t node, int data_only, struct f
 static void on_release(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *file)
 {
 	struct handle *const handle = handle_is_used_by(node_kind(node)) ? handle_of(fs_of(req), file) : NULL;
+	locks_release(fs_of(req), node, file);
 	if (node_kind(node) == NODE_STREAM)
 		stream_inode_close(fs_of(req), node, file->fh);
 	if (handle != NULL && draft_is(node_kind(node)))
@@ -454,6 +456,7 @@ const struct fuse_lowlevel_ops operations = {
 	.flush = on_flush,
 	.fsync = on_fsync,
 	.release = on_release,
+	.flock = locks_flock,
 	.listxattr = on_listxattr,
 	.create = on_create,
 	.mknod = on_mknod,

@@ -54,8 +54,8 @@ bool pending_look(struct fs *fs, uint64_t now_ms)
 {
 	const bool deaf = fs->stalled || fs->leaving;
 	uint32_t count = 0, looks = 0;
-	for (struct pending *pending = fs->pendings, *next; pending != NULL; pending = next) {
-		next = pending->next;
+	for (struct pending *pending = fs->pendings; pending != NULL; pending = fs->pending_next) {
+		fs->pending_next = pending->next; /* the end of one wait may end others, as of a lock */
 		if (pending->any_signal && !deaf)
 			continue;
 		count++;
@@ -109,6 +109,8 @@ fuse_req_t pending_end(struct pending *pending)
 {
 	fuse_req_t req = pending->req;
 	pending->req = NULL;
+	if (pending->place != NULL && pending->fs->pending_next == pending)
+		pending->fs->pending_next = pending->next;
 	CHAIN_LEAVE(pending, next, place);
 	return req;
 }

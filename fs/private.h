@@ -72,6 +72,7 @@ struct handle;
 struct inotify;
 struct job_slot;
 struct keys;
+struct locks;
 struct parts_table;
 struct pending;
 struct service_worker;
@@ -99,6 +100,7 @@ struct fs {
 	const void *at_hand;     /* the one that is being answered, as the kernel has sent it */
 	char *first_answer; /* where to put the answer to the kernel's first request; NULL: it goes to the kernel */
 	uint32_t first_answer_size;
+	uint64_t *withheld;     /* see connection_withhold */
 	struct answers *batch;  /* NULL: there is no io_uring */
 	bool answers_write;   /* what libfuse sends now may go into the batch */
 	struct fs_left *left; /* while it is taken over */
@@ -120,6 +122,7 @@ struct fs {
 	uint32_t handle_capacity;
 	struct follow_handle *follows;              /* open ones */
 	struct pending *pendings;                   /* all requests that wait */
+	struct pending *pending_next;               /* that pending_look comes to next */
 	uint32_t pending_count;                     /* of those that pending_look watched last time */
 	struct deferred *deferred, **deferred_last; /* writes that wait for room in the service's queue */
 	uint32_t deferred_count;
@@ -159,6 +162,7 @@ struct fs {
 	bool parts_resumed;         /* the request at hand has waited for a border */
 	struct inotify *inotify;    /* NULL: watchers get no events */
 	struct keys *keys;          /* of keys/ */
+	struct locks *locks;        /* of locks/ */
 	struct quota quota;
 
 	char *joined; /* where lines.c joins a carried line and a write; in use until the service has taken them */

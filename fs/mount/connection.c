@@ -5,6 +5,7 @@
 #include "fs/inquiry.h"
 #include "fs/jobs/job.h"
 #include "fs/keys/keys.h"
+#include "fs/locks/locks.h"
 #include "fs/mount/answers.h"
 #include "fs/mount/kernel.h"
 #include "fs/mount/mounts.h"
@@ -53,6 +54,10 @@ static ssize_t send_answer(int fd, struct iovec *pieces, int count, void *userda
 	/* A notice may come from another thread. */
 	if (((const struct fuse_out_header *)pieces[0].iov_base)->unique == 0 && fs->first_answer == NULL)
 		return writev(fd, pieces, count);
+	if (fs->withheld != NULL) {
+		*fs->withheld = ((const struct fuse_out_header *)pieces[0].iov_base)->unique;
+		return (ssize_t)pieces[0].iov_len;
+	}
 	if (fs->answers_write && answers_add(fs, pieces, count))
 		return (ssize_t)(pieces[0].iov_len + pieces[1].iov_len);
 	if (fs->first_answer == NULL)
@@ -92,17 +97,26 @@ static uint32_t answer_first(struct fs *fs, const struct fuse_buf *request, char
 	return raise_pages(answer, fs->first_answer_size) ? fs->first_answer_size : 0;
 }
 
-/* Lets several lookups into a folder at a time, which libfuse 3.14 never asks for. Otherwise those behind one that
- * waits cannot be killed. The kept answer stays without it, so that an older clogd can go on with the mount. */
+/* Gives the flags of an answer to the first request, after adding some. */
+static uint32_t add_flags(char answer[static KEEP_REQUEST_SIZE], uint32_t more)
+{
+	char *const place = answer + sizeof(struct fuse_out_header) + offsetof(struct fuse_init_out, flags);
+	uint32_t flags;
+	memcpy(&flags, place, sizeof flags);
+	flags |= more;
+	memcpy(place, &flags, sizeof flags);
+	return flags;
+}
+
+/* Asks for flock(2), and lets several lookups into a folder at a time, which libfuse 3.14 never asks for: otherwise those
+ * behind one that waits cannot be killed. The kept answer has neither, so that an older clogd can go on with the mount. */
 static bool send_first(const struct fs *fs)
 {
-	const struct keep_head *const head = fs->keep.head;
+	struct keep_head *const head = fs->keep.head;
 	char answer[KEEP_REQUEST_SIZE];
-	struct fuse_init_out init;
 	memcpy(answer, head->answer, sizeof answer);
-	memcpy(&init, answer + sizeof(struct fuse_out_header), sizeof init);
-	init.flags |= FUSE_PARALLEL_DIROPS;
-	memcpy(answer + sizeof(struct fuse_out_header), &init, sizeof init);
+	add_flags(answer, FUSE_PARALLEL_DIROPS | FUSE_FLOCK_LOCKS);
+	head->sends_flock = true;
 	return write(fuse_session_fd(fs->session), answer, head->answer_size) == (ssize_t)head->answer_size;
 }
 
@@ -113,7 +127,7 @@ static int begin(struct fs *fs, struct clog_error *err)
 	do
 		size = fuse_session_receive_buf(fs->session, &fs->request);
 	while (size == -EINTR);
-	if (size <= 0 || (size_t)size > KEEP_REQUEST_SIZE)
+	if (size <= 0 || (size_t)size > sizeof head->init)
 		return clog_error_set(err, -EPROTO, "/dev/fuse: the kernel has not begun the mount as it should");
 	memcpy(head->init, fs->request.mem, (size_t)size);
 	head->init_size = (uint32_t)size;
@@ -251,8 +265,8 @@ void connection_end(struct fs *fs)
 
 static int take_session(struct fs *fs, const struct fs_options *options)
 {
-	const struct keep_head *const head = fs->keep.head;
-	char request[KEEP_REQUEST_SIZE], answer[KEEP_REQUEST_SIZE];
+	struct keep_head *const head = fs->keep.head;
+	char request[KEEP_REQUEST_SIZE], answer[KEEP_REQUEST_SIZE] = {0};
 	int rc = new_session(fs, options);
 	if (rc == 0)
 		rc = use_descriptor(fs, options->left->device);
@@ -260,6 +274,7 @@ static int take_session(struct fs *fs, const struct fs_options *options)
 		return rc;
 	memcpy(request, head->init, head->init_size);
 	const uint32_t size = answer_first(fs, &(struct fuse_buf){.mem = request, .size = head->init_size}, answer);
+	add_flags(answer, add_flags(head->answer, 0) & FUSE_FLOCK_LOCKS);
 	/* What the kernel was told holds for the life of the mount: one with fewer pages is not continued. */
 	return size == head->answer_size && memcmp(answer, head->answer, size) == 0 ? 0 : -EPROTO;
 }
@@ -274,6 +289,7 @@ static int ask_again(int device)
 /* Frees all but the descriptors, which are the caller's. */
 static void give_back(struct fs *fs)
 {
+	locks_clear(fs);
 	handle_destroy_all(fs);
 	keys_table_clear(fs);
 	if (fs->session != NULL) {
@@ -296,6 +312,8 @@ int connection_take(struct fs *fs, const struct fs_options *options)
 	const struct keep_head *const head = fs->keep.head;
 	fs->left = left;
 	rc = head->flags == flags_of(options) ? take_session(fs, options) : -EPROTO;
+	if (rc == 0)
+		rc = locks_load(fs);
 	if (rc == 0)
 		rc = keys_load(fs);
 	if (rc == 0)
@@ -331,7 +349,11 @@ void connection_resume(struct fs *fs)
 {
 	const struct keep_head *const head = fs->keep.head;
 	char *requests = NULL;
+	locks_resume(fs);
 	job_resume(fs);
+	if (!head->sends_flock)
+		observe_event(OBSERVE_WARNING, "mount_without_flock", OBSERVE_TEXT("folder", fs->folder.path),
+		              OBSERVE_TEXT("advice", "flock protects no key until you stop this program and start it again"));
 	if (head->ended != 0 && keep_read(&fs->keep, head->waiting, head->waiting_size, &requests) == 0)
 		process_saved(fs, requests, head->waiting_size);
 	free(requests);
@@ -345,8 +367,8 @@ int connection_save(struct fs *fs, struct fs_left *left)
 	write_wake(fs); /* they poll again, and so the next process learns of them */
 	head->waiting = head->end;
 	int rc = follow_save(fs);
-	const int jobs_rc = job_save(fs);
-	rc = rc != 0 ? rc : jobs_rc;
+	const int jobs_rc = job_save(fs), locks_rc = locks_save(fs);
+	rc = rc != 0 ? rc : jobs_rc != 0 ? jobs_rc : locks_rc;
 	head->waiting_size = head->end - head->waiting;
 	if (rc == 0)
 		rc = handle_save_all(fs);
@@ -369,6 +391,10 @@ void connection_process(struct fs *fs, const struct fuse_buf *request)
 
 void connection_serve(struct fs *fs, const struct fuse_buf *request)
 {
+	const uint32_t opcode = ((const struct fuse_in_header *)request->mem)->opcode;
+	/* 0.4.0 would forget the locks, and fail every flock(2). From now on it makes a new mount instead. */
+	if (opcode == FUSE_SETLK || opcode == FUSE_SETLKW)
+		add_flags(fs->keep.head->answer, FUSE_FLOCK_LOCKS);
 	fs->at_hand = request->mem;
 	fuse_session_process_buf(fs->session, request);
 	fs->at_hand = NULL;
@@ -377,6 +403,15 @@ void connection_serve(struct fs *fs, const struct fuse_buf *request)
 uint64_t connection_request(const struct fs *fs)
 {
 	return ((const struct fuse_in_header *)fs->at_hand)->unique | RESENT;
+}
+
+uint64_t connection_withhold(struct fs *fs, fuse_req_t req)
+{
+	uint64_t number = 0;
+	fs->withheld = &number;
+	reply_error(req, 0);
+	fs->withheld = NULL;
+	return number;
 }
 
 uint64_t connection_poller(const struct fs *fs)

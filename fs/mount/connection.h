@@ -12,8 +12,8 @@ int connection_make(struct fs *fs, const struct fs_options *options, struct clog
 int connection_take(struct fs *fs, const struct fs_options *options);
 /* Answers the requests that waited in the process before this one. Once, when the service can be asked. */
 void connection_resume(struct fs *fs);
-/* Adds what the next process needs, and gives the descriptors for it. Nothing is under way any more but reads of
- * follow. An error: something is missing, and the next process will take it for a crash. */
+/* Adds what the next process needs, and gives the descriptors for it. Nothing is under way any more but requests
+ * that wait without a limit. An error: something is missing, and the next process will take it for a crash. */
 int connection_save(struct fs *fs, struct fs_left *left);
 /* Takes the mount off and ends the session. */
 void connection_end(struct fs *fs);
@@ -26,6 +26,8 @@ void connection_serve(struct fs *fs, const struct fuse_buf *request);
 bool connection_resent(const struct fs *fs);
 /* The number of the request at hand: never 0, and the same when it is sent again. */
 uint64_t connection_request(const struct fs *fs);
+/* Ends a request in this process, and leaves the kernel without an answer. Returns its number, as the kernel has it. */
+uint64_t connection_withhold(struct fs *fs, fuse_req_t req);
 /* Of the poll at hand: the kernel's number for the open file if somebody waits on it, else 0. Unlike libfuse's handle,
  * it is valid in the next process, too. */
 uint64_t connection_poller(const struct fs *fs);

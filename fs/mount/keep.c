@@ -46,9 +46,15 @@ int keep_create(struct keep *keep)
 static bool is_right(const struct keep_head *head)
 {
 	return memcmp(head->magic, magic, sizeof magic) == 0 && (head->version & ~KEEP_WINDOWED) == KEEP_VERSION &&
-	       head->file_end <= KEEP_FILES_MAX && head->end >= MAPPED_SIZE && head->init_size <= KEEP_REQUEST_SIZE &&
+	       head->file_end <= KEEP_FILES_MAX && head->end >= MAPPED_SIZE && head->init_size <= sizeof head->init &&
 	       head->answer_size <= KEEP_REQUEST_SIZE && memchr(head->asked, '\0', KEEP_PATH_SIZE) != NULL &&
 	       memchr(head->path, '\0', KEEP_PATH_SIZE) != NULL;
+}
+
+static bool is_free(const struct keep_file *file)
+{
+	return file->type == 0 && file->dirty != KEEP_WATCHED && file->dirty != KEEP_STREAM &&
+	       file->dirty != KEEP_KEYS && file->dirty != KEEP_LOCK && file->dirty != KEEP_LOCK_KEY;
 }
 
 int keep_open(struct keep *keep, int fd)
@@ -66,8 +72,7 @@ int keep_open(struct keep *keep, int fd)
 		return -EPROTO;
 	}
 	for (uint32_t number = keep->head->file_end; number > 0; number--)
-		if (keep->files[number - 1].type == 0 && keep->files[number - 1].dirty != KEEP_WATCHED &&
-		    keep->files[number - 1].dirty != KEEP_STREAM && keep->files[number - 1].dirty != KEEP_KEYS)
+		if (is_free(&keep->files[number - 1]))
 			keep_give(keep, number - 1);
 	return 0;
 }

@@ -31,6 +31,10 @@ struct clog_error;
 #define KEEP_STREAM 0x7374726du
 /* Likewise: its rest is the table of keys/nodes.c. */
 #define KEEP_KEYS 0x6b657973u
+/* Likewise: it is a lock, or a piece of a lock's key (locks/flock_keep.c). */
+#define KEEP_LOCK 0x6c6f636bu
+#define KEEP_LOCK_KEY 0x6c6b6579u
+#define KEEP_LOCK_PIECES 5u
 
 /* What a reader of append or lines gets: what was acknowledged last. */
 struct acknowledgement {
@@ -79,6 +83,24 @@ struct keep_stream {
 	uint32_t pid;
 };
 
+enum keep_lock_state {
+	KEEP_LOCK_OVER, /* it was still awaited, or its file was closed: the next process ends it */
+	KEEP_LOCK_HELD,
+	KEEP_LOCK_LOST,
+};
+
+/* A lock. Its keep_file has its node (0 for a key), its user as the opener, and its owner as the value. */
+struct keep_lock {
+	uint64_t token, grant, since_ns;   /* of its service_lock */
+	uint32_t pieces[KEEP_LOCK_PIECES]; /* the numbers of the keep_files with its key */
+	uint32_t log, pid;
+	uint8_t key_size;
+	uint8_t mode;  /* enum service_lock_mode */
+	uint8_t state; /* enum keep_lock_state */
+	bool local;
+};
+_Static_assert(sizeof(struct keep_lock) <= sizeof(struct acknowledgement), "a keep_file keeps its size");
+
 /* An open file. Its place among the others is the number that the kernel knows it by. */
 struct keep_file {
 	uint32_t type;  /* enum handle_kind; 0: the number is free */
@@ -106,6 +128,8 @@ struct keep_file {
 		struct keep_job job;
 		struct keep_shift shift;
 		struct keep_stream stream;
+		struct keep_lock lock;
+		char lock_key[sizeof(struct acknowledgement)];
 	};
 };
 
@@ -120,8 +144,9 @@ struct keep_head {
 	uint32_t flags;                 /* KEEP_ALLOW_OTHER, KEEP_READ_ONLY */
 	uint32_t made, guarded, placed; /* as in struct folder */
 	uint32_t init_size, answer_size;
-	char init[KEEP_REQUEST_SIZE];   /* the kernel's first request, in which it says what it can do, */
-	char answer[KEEP_REQUEST_SIZE]; /* and what it was answered: this holds for as long as the mount */
+	char init[KEEP_REQUEST_SIZE - sizeof(uint32_t)]; /* the kernel's first request, in which it says what it can do */
+	uint32_t sends_flock;           /* the kernel leaves flock(2) to the mount; 0 if 0.4.0 or older has made it */
+	char answer[KEEP_REQUEST_SIZE]; /* to the first request: this holds for as long as the mount */
 	char asked[KEEP_PATH_SIZE];     /* the mount's folder, as its options name it */
 	char path[KEEP_PATH_SIZE];      /* and its true path */
 };

@@ -13,6 +13,7 @@
 #include "fs/inquiry.h"
 #include "fs/jobs/job.h"
 #include "fs/keys/keys.h"
+#include "fs/locks/locks.h"
 #include "fs/mount/answers.h"
 
 #include <assert.h>
@@ -121,9 +122,10 @@ static void look(uv_timer_t *timer)
 	const bool reads_ahead = stream_expire(fs, uv_now(timer->loop));
 	const bool awaits_room = keys_retry(fs, uv_now(timer->loop));
 	const bool has_temporary = keys_expire(fs, uv_now(timer->loop));
+	const bool has_locks = locks_look(fs, uv_now(timer->loop));
 	const bool owes_wakeup = write_look(fs);
 	if (!awaits_logs && !awaits_jobs && !reads_ahead && !awaits_room && !has_temporary && !watches &&
-	    !owes_wakeup && TAILQ_EMPTY(&fs->inquiries) && fs->deferred == NULL &&
+	    !has_locks && !owes_wakeup && TAILQ_EMPTY(&fs->inquiries) && fs->deferred == NULL &&
 	    (fs->patience_ms == 0 || fs->follows == NULL))
 		uv_timer_stop(timer);
 }
@@ -136,7 +138,9 @@ void session_look(struct fs *fs)
 
 static void release(struct fs *fs)
 {
+	locks_clear(fs);
 	handle_destroy_all(fs);
+	locks_destroy(fs);
 	keys_table_destroy(fs);
 	keep_close(&fs->keep);
 	parts_finish(fs);
@@ -209,6 +213,7 @@ void fs_unmount(struct fs *fs, void (*done)(void *arg), void *arg)
 	submit_hurry(fs);
 	defer_retry(fs); /* to be refused */
 	follow_drain(fs);
+	locks_drain(fs);
 	job_expire(fs, uv_now(fs->timer.loop));
 	close_if_idle(fs);
 }
@@ -236,7 +241,9 @@ int fs_mount(struct fs **fs_out, struct uv_loop_s *loop, struct service *service
              void (*ended)(void *arg), void *arg, struct clog_error *err)
 {
 	struct fs *fs = calloc(1, sizeof *fs);
-	if (fs == NULL || keys_table_create(fs) != 0) {
+	if (fs == NULL || locks_create(fs) != 0 || keys_table_create(fs) != 0) {
+		if (fs != NULL)
+			locks_destroy(fs);
 		free(fs);
 		return clog_error_set(err, -ENOMEM, "out of memory");
 	}
@@ -258,6 +265,7 @@ int fs_mount(struct fs **fs_out, struct uv_loop_s *loop, struct service *service
 	int rc = goes_on ? 0 : connection_make(fs, options, err);
 	if (rc != 0) {
 		keys_table_destroy(fs);
+		locks_destroy(fs);
 		free(fs->request.mem);
 		free(fs);
 		return rc;
@@ -282,7 +290,7 @@ int fs_mount(struct fs **fs_out, struct uv_loop_s *loop, struct service *service
 	observe_event(OBSERVE_INFO, goes_on ? "mount_continued" : "mounted", OBSERVE_TEXT("folder", fs->folder.path));
 	if (goes_on) {
 		connection_resume(fs);
-		session_look(fs); /* for temporary files */
+		session_look(fs); /* for temporary files and locks */
 	}
 	*fs_out = fs;
 	return 0;

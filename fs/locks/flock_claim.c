@@ -1,0 +1,178 @@
+/* flock_claim: takes a key's lock in the cluster, once nothing in this mount is in its way.
+ *
+ * Each lock has a claim of its own, and none is passed on within the mount. So the next local waiter queues at the
+ * leader behind those of other members, and its request travels together with the unlock. */
+#include "fs/locks/private.h"
+
+#include "base/observe/observe.h"
+#include "service/gate/gate.h"
+#include "service/text/key_name.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define TELL_LOCAL_MS 60000U /* between two events */
+
+/* A lock's log and key, as events name them. */
+struct words {
+	struct service_log log;
+	char key[SERVICE_KEY_NAME_MAX + 1];
+};
+
+static void name_lock(const struct lock *lock, struct words *words)
+{
+	if (service_log(lock->fs->service, lock->claim.log, &words->log) != 0)
+		memcpy(words->log.name, "?", sizeof "?");
+	service_key_name_print(lock->claim.key, words->key); /* or its beginning */
+}
+
+static void tell_local(const struct lock *lock)
+{
+	struct locks *const locks = lock->fs->locks;
+	const uint64_t now_ms = uv_now(lock->fs->poll.loop);
+	struct words words;
+	if (lock->claim.mode == SERVICE_LOCK_CREATION || now_ms < locks->tell_local_ms)
+		return;
+	locks->tell_local_ms = now_ms + TELL_LOCAL_MS;
+	name_lock(lock, &words);
+	observe_event(OBSERVE_WARNING, "lock_local", OBSERVE_TEXT("log", words.log.name),
+	              OBSERVE_TEXT("key", words.key), OBSERVE_NUMBER("uid", lock->user.uid),
+	              OBSERVE_TEXT("advice", "upgrade all members, and run clog cluster raise"));
+}
+
+static void lose(struct lock *lock, int status)
+{
+	struct words words;
+	flock_claim_withdraw(lock, false);
+	lock->reach = LOCK_LOCAL;
+	flock_queue_move(lock, LOCK_LOST);
+	name_lock(lock, &words);
+	observe_event(OBSERVE_WARNING, "lock_lost", OBSERVE_TEXT("log", words.log.name), OBSERVE_TEXT("key", words.key),
+	              OBSERVE_NUMBER("uid", lock->user.uid), OBSERVE_NUMBER("pid", lock->claim.holder.pid),
+	              OBSERVE_TEXT("reason", status == -ENOLCK ? "its lease has run out" : strerror(-status)));
+}
+
+/* Without a leader, those behind the lock would only wait for the same answer, one after another. */
+static void refuse_followers(const struct lock *first)
+{
+	for (struct lock *lock = TAILQ_FIRST(&first->name->locks), *next; lock != NULL; lock = next) {
+		next = TAILQ_NEXT(lock, in_name);
+		if (lock->state == LOCK_QUEUED && lock->reach != LOCK_LOCAL && !lock->call->waits)
+			flock_queue_end(lock, -EHOSTUNREACH);
+	}
+}
+
+/* The cluster has not given an ASKED lock. */
+static void refuse(struct lock *lock, int status)
+{
+	if (status == -EPROTONOSUPPORT) {
+		tell_local(lock);
+		flock_queue_grant(lock);
+		flock_table_note_change(lock->fs, lock->name);
+		return;
+	}
+	if (status == -EHOSTUNREACH)
+		refuse_followers(lock);
+	flock_queue_end(lock, status == -EBUSY ? -EWOULDBLOCK : status == -EOVERFLOW ? -ENOLCK : status);
+}
+
+static void take_failure(struct lock *lock, int status)
+{
+	if (lock->state == LOCK_ASKED) {
+		refuse(lock, status);
+	} else if (lock->claim.grant != 0 || status == -ENOLCK) {
+		lose(lock, status);
+	} else { /* it was taken below the level, and stays as it was */
+		lock->reach = LOCK_LOCAL;
+		flock_keep_update(lock);
+	}
+}
+
+static void grant(struct lock *lock)
+{
+	/* Two processes may have asked by the same open file. */
+	struct lock *const own = flock_table_owned(lock->fs, 0, lock->owner, lock->claim.mode == SERVICE_LOCK_CREATION);
+	flock_table_note_change(lock->fs, lock->name);
+	if (own != NULL && own->name == lock->name)
+		flock_queue_end(lock, own->state == LOCK_LOST ? -ENOLCK : 0);
+	else
+		flock_queue_grant(lock);
+}
+
+static void changed(struct service_lock *claim, void *arg)
+{
+	struct lock *const lock = arg;
+	struct fs *const fs = lock->fs;
+	const int status = claim->status;
+	if (lock->call != NULL && lock->call->waits && fs->leaving)
+		return; /* the next process asks again */
+	if (claim->state == SERVICE_LOCK_OVER) {
+		flock_claim_withdraw(lock, false);
+		take_failure(lock, status);
+	} else if (claim->state == SERVICE_LOCK_HELD && lock->state == LOCK_ASKED) {
+		grant(lock);
+	} else {
+		flock_keep_update(lock);
+	}
+	flock_queue_settle(fs);
+}
+
+void flock_claim_ask(struct lock *lock)
+{
+	struct service_lock *const claim = &lock->claim;
+	while (claim->token == 0)
+		arc4random_buf(&claim->token, sizeof claim->token);
+	claim->waits = lock->call == NULL || lock->call->waits;
+	const int rc = lock->fs->draining ? -ESHUTDOWN : service_lock(lock->fs->service, claim, changed, lock);
+	if (rc == 0)
+		lock->reach = LOCK_OFFERED;
+	/* Just after a restart the member may not know the log or the level yet: flock_claim_review asks again. */
+	else if (lock->state == LOCK_ASKED || settle_done(lock->fs))
+		take_failure(lock, rc);
+}
+
+void flock_claim_withdraw(struct lock *lock, bool stay)
+{
+	if (lock->reach != LOCK_OFFERED)
+		return;
+	service_unlock(lock->fs->service, &lock->claim, stay && lock->kept->lock.grant != 0);
+	lock->reach = LOCK_WANTED;
+}
+
+int flock_claim_check(const struct fs *fs, struct auth_principal user, uint32_t log)
+{
+	struct gate_caller caller;
+	struct service_log known;
+	if (service_log(fs->service, log, &known) != 0)
+		return -EIDRM;
+	gate_init(&caller, "mount", fs->service, fs->auth, &user, NULL);
+	return gate_check(&caller, GATE_LOCK, known.name) != 0 ? -EACCES : 0;
+}
+
+/* A hand-over must not end a lock, so the rules and the user's name have to be known. */
+static bool is_revoked(const struct lock *lock, const struct service_state *state)
+{
+	const struct fs *const fs = lock->fs;
+	struct gate_caller caller;
+	struct service_log log;
+	if (!state->settings_known || service_log(fs->service, lock->claim.log, &log) != 0)
+		return false;
+	gate_init(&caller, "mount", fs->service, fs->auth, &lock->user, NULL);
+	return !gate_has(&caller, GATE_LOCK, log.name) && !auth_name_is_awaited(fs->auth, lock->user.uid);
+}
+
+void flock_claim_review(struct lock *lock)
+{
+	struct service_state state;
+	service_state(lock->fs->service, &state);
+	if (!is_revoked(lock, &state)) {
+		if (lock->state == LOCK_HELD && lock->reach == LOCK_WANTED &&
+		    (lock->claim.grant != 0 || state.level >= SERVICE_LOCKS_LEVEL))
+			flock_claim_ask(lock);
+	} else if (lock->call != NULL) {
+		flock_queue_end(lock, -EACCES);
+	} else {
+		lose(lock, -EACCES);
+	}
+}

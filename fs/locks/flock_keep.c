@@ -1,0 +1,180 @@
+/* flock_keep: takes locks and their waiters to the next process.
+ *
+ * Each lock is a keep_file marked KEEP_LOCK, and its key fills further ones. They are written as the lock changes, so it
+ * survives a crash. A waiter does not: the next process gets its request again, from this one or from the kernel. */
+#include "fs/locks/private.h"
+
+#include "fs/mount/connection.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/fuse.h>
+#include <stdatomic.h>
+#include <string.h>
+#include <sys/param.h>
+
+#define PIECE_SIZE sizeof(((struct keep_file *)NULL)->lock_key)
+
+_Static_assert(KEEP_LOCK_PIECES *PIECE_SIZE >= SERVICE_LOCK_KEY_MAX && SERVICE_LOCK_KEY_MAX <= UINT8_MAX,
+               "every key fits");
+
+static size_t piece_count(size_t key_size)
+{
+	return (key_size + PIECE_SIZE - 1) / PIECE_SIZE;
+}
+
+static void give_pieces(struct keep *keep, const struct keep_lock *lock, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		keep_give(keep, lock->pieces[i]);
+}
+
+int flock_keep_add(struct lock *lock)
+{
+	struct keep *const keep = &lock->fs->keep;
+	const struct lock_name *const name = lock->name;
+	struct keep_lock head = {.log = name->log,
+	                         .pid = lock->claim.holder.pid,
+	                         .key_size = (uint8_t)name->key_size,
+	                         .mode = (uint8_t)lock->claim.mode};
+	uint32_t number;
+	size_t count = 0;
+	for (; count < piece_count(name->key_size) && keep_take(keep, &head.pieces[count]) == 0; count++) {
+		struct keep_file *const piece = &keep->files[head.pieces[count]];
+		const size_t at = count * PIECE_SIZE;
+		piece->dirty = KEEP_LOCK_KEY;
+		memcpy(piece->lock_key, name->key + at, MIN(PIECE_SIZE, name->key_size - at));
+	}
+	if (count < piece_count(name->key_size) || keep_take(keep, &number) != 0) {
+		give_pieces(keep, &head, count);
+		return -ENFILE;
+	}
+	lock->kept = &keep->files[number];
+	*lock->kept = (struct keep_file){
+		.node = name->node, .opener = access_pack(lock->user), .value = lock->owner, .lock = head};
+	atomic_signal_fence(memory_order_seq_cst); /* the process may die between any two stores */
+	lock->kept->dirty = KEEP_LOCK;
+	return 0;
+}
+
+void flock_keep_update(const struct lock *lock)
+{
+	struct keep_lock *const kept = &lock->kept->lock;
+	kept->token = lock->claim.token;
+	kept->since_ns = lock->claim.since_ns;
+	kept->local = lock->reach == LOCK_LOCAL;
+	atomic_signal_fence(memory_order_seq_cst);
+	kept->grant = lock->claim.grant;
+	if (lock->call != NULL || lock->released)
+		kept->state = KEEP_LOCK_OVER;
+	else
+		kept->state = lock->state == LOCK_HELD ? KEEP_LOCK_HELD : KEEP_LOCK_LOST;
+}
+
+void flock_keep_remove(const struct lock *lock)
+{
+	struct keep *const keep = &lock->fs->keep;
+	if (lock->kept == NULL)
+		return;
+	const struct keep_lock head = lock->kept->lock;
+	lock->kept->dirty = 0;
+	atomic_signal_fence(memory_order_seq_cst);
+	keep_give(keep, (uint32_t)(lock->kept - keep->files));
+	give_pieces(keep, &head, piece_count(head.key_size));
+}
+
+static int load(struct fs *fs, struct keep_file *file)
+{
+	const struct keep_lock *const kept = &file->lock;
+	char key[KEEP_LOCK_PIECES * PIECE_SIZE];
+	struct lock *lock;
+	for (size_t i = 0; i < piece_count(kept->key_size); i++)
+		memcpy(key + i * PIECE_SIZE, fs->keep.files[kept->pieces[i]].lock_key, PIECE_SIZE);
+	const struct lock_plan plan = {.node = file->node,
+	                               .log = kept->log,
+	                               .key = {key, kept->key_size},
+	                               .owner = file->value,
+	                               .user = access_unpack(file->opener),
+	                               .pid = kept->pid,
+	                               .mode = (enum service_lock_mode)kept->mode,
+	                               .reach = kept->local ? LOCK_LOCAL : LOCK_WANTED};
+	const int rc = flock_table_add(fs, &plan, false, &lock);
+	if (rc != 0)
+		return rc;
+	lock->kept = file;
+	lock->state = kept->state == KEEP_LOCK_LOST ? LOCK_LOST : LOCK_HELD;
+	lock->claim.token = kept->token;
+	lock->claim.grant = kept->grant;
+	lock->claim.since_ns = kept->since_ns;
+	/* A crash has taken the draft that a creation was for. */
+	lock->released = kept->state == KEEP_LOCK_OVER ||
+	                 (plan.mode == SERVICE_LOCK_CREATION && fs->keep.head->ended == 0);
+	return 0;
+}
+
+int locks_load(struct fs *fs)
+{
+	int rc = 0;
+	for (struct keep_file *file = fs->keep.files; file < fs->keep.files + fs->keep.head->file_end && rc == 0;
+	     file++)
+		if (file->type == 0 && file->dirty == KEEP_LOCK)
+			rc = load(fs, file);
+	return rc;
+}
+
+void locks_resume(struct fs *fs)
+{
+	for (struct lock *lock = TAILQ_FIRST(&fs->locks->all), *next; lock != NULL; lock = next) {
+		next = TAILQ_NEXT(lock, in_all);
+		/* Also one that ends now: otherwise it would stay for its lease. */
+		if (lock->reach == LOCK_WANTED && lock->claim.grant != 0)
+			flock_claim_ask(lock);
+		if (lock->released)
+			flock_queue_end(lock, 0);
+	}
+	flock_queue_settle(fs);
+}
+
+/* Adds the request of a waiter as the kernel would send it, and leaves the kernel without an answer. */
+static int save_request(struct fs *fs, const struct lock *lock, bool adds)
+{
+	const struct handle *const handle = lock->call->handle;
+	fuse_req_t req = pending_end(&lock->call->pending);
+	const struct fuse_ctx caller = *fuse_req_ctx(req);
+	union {
+		struct {
+			struct fuse_in_header head;
+			struct fuse_lk_in in;
+		} sent;
+		char room[2 * FOLLOW_REQUEST_SIZE];
+	} request = {.room = {0}};
+	_Static_assert(sizeof request == FOLLOW_REQUEST_ROOM(sizeof request.sent), "as connection_resume reads it");
+	uint64_t place;
+	request.sent.head = (struct fuse_in_header){.len = sizeof request.sent,
+	                                            .opcode = FUSE_SETLKW,
+	                                            .unique = connection_withhold(fs, req),
+	                                            .nodeid = handle != NULL ? handle->kept->node : lock->name->node,
+	                                            .uid = caller.uid,
+	                                            .gid = caller.gid,
+	                                            .pid = (uint32_t)caller.pid};
+	request.sent.in = (struct fuse_lk_in){.fh = handle != NULL ? lock->owner : 0,
+	                                      .owner = lock->owner,
+	                                      .lk.type = lock->claim.mode == SERVICE_LOCK_SHARED ? F_RDLCK : F_WRLCK,
+	                                      .lk_flags = FUSE_LK_FLOCK};
+	return adds ? keep_add(&fs->keep, &request, sizeof request, &place) : 0;
+}
+
+int locks_save(struct fs *fs)
+{
+	int rc = 0;
+	for (struct lock *lock = TAILQ_FIRST(&fs->locks->all), *next; lock != NULL; lock = next) {
+		next = TAILQ_NEXT(lock, in_all);
+		if (lock->call == NULL)
+			continue;
+		const int saved = save_request(fs, lock, rc == 0);
+		rc = rc != 0 ? rc : saved;
+		flock_queue_end(lock, -EINTR);
+	}
+	flock_queue_settle(fs);
+	return rc;
+}

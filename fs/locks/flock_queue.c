@@ -1,0 +1,155 @@
+/* flock_queue: decides who gets a name next in this mount.
+ *
+ * A key's requests go strictly in order, so that shared locks cannot starve an exclusive one. On other files a request
+ * only has to get past the holders, as in the kernel, which served those locks in earlier versions.
+ *
+ * An answer runs the caller's code, which may take and end locks. So all decisions come first, and then the answers. */
+#include "fs/locks/private.h"
+
+#include "base/state/state.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+static const uint32_t moves[LOCK_STATES] = {
+	[LOCK_QUEUED] = STATE(LOCK_ASKED) | STATE(LOCK_HELD),
+	[LOCK_ASKED] = STATE(LOCK_HELD),
+	[LOCK_HELD] = STATE(LOCK_LOST),
+};
+
+/* The modes that a request may find in its way, as sets. */
+struct obstacles {
+	uint32_t lasting;
+	uint32_t passing; /* they are about to end, or to be decided: even a request that does not wait awaits that */
+};
+
+void flock_queue_move(struct lock *lock, enum lock_state state)
+{
+	STATE_MOVE(moves, lock->state, state);
+	assert((lock->call != NULL) == (state == LOCK_ASKED));
+	assert(state != LOCK_LOST || lock->reach == LOCK_LOCAL);
+	flock_keep_update(lock);
+}
+
+static void decide(struct lock *lock, int status)
+{
+	struct lock_call *const call = lock->call;
+	call->req = pending_end(&call->pending);
+	call->status = status;
+	call->lock = NULL;
+	lock->call = NULL;
+	STAILQ_INSERT_TAIL(&lock->fs->locks->answers, call, link);
+}
+
+void flock_queue_end(struct lock *lock, int status)
+{
+	if (lock->call != NULL)
+		decide(lock, status);
+	if (lock->pins > 0) {
+		lock->released = lock->ended = true;
+		flock_keep_update(lock);
+		return;
+	}
+	flock_claim_withdraw(lock, false);
+	flock_keep_remove(lock);
+	flock_table_remove(lock);
+}
+
+void flock_queue_grant(struct lock *lock)
+{
+	decide(lock, 0);
+	flock_queue_move(lock, LOCK_HELD);
+}
+
+static void note(struct obstacles *obstacles, const struct lock *lock)
+{
+	if (lock->released || (lock->call != NULL && !lock->call->waits))
+		obstacles->passing |= STATE(lock->claim.mode);
+	else
+		obstacles->lasting |= STATE(lock->claim.mode);
+}
+
+static bool conflicts(uint32_t modes, const struct lock *lock)
+{
+	for (enum service_lock_mode mode = SERVICE_LOCK_SHARED; mode <= SERVICE_LOCK_CREATION; mode++)
+		if (STATE_IN(mode, modes) && service_locks_conflict(mode, lock->claim.mode))
+			return true;
+	return false;
+}
+
+/* Lets a QUEUED lock go on, refuses it, or leaves it. Returns false if other locks may have ended. */
+static bool try_lock(struct lock *lock, struct obstacles *obstacles)
+{
+	const struct fs *const fs = lock->fs;
+	const bool waits = lock->call->waits, refused = conflicts(obstacles->lasting, lock);
+	/* Another process has locked the same open file meanwhile. */
+	struct lock *const own = flock_table_owned(fs, lock->name->node, lock->owner,
+	                                           lock->claim.mode == SERVICE_LOCK_CREATION);
+	if (own != NULL) {
+		const bool same = own->name == lock->name && own->claim.mode == lock->claim.mode;
+		flock_table_note_change(lock->fs, lock->name);
+		flock_queue_end(same ? lock : own, own->state == LOCK_LOST ? -ENOLCK : 0);
+		return false;
+	}
+	if (refused && (!waits || fs->draining)) {
+		flock_queue_end(lock, waits ? -ESHUTDOWN : -EWOULDBLOCK);
+		return true;
+	}
+	/* During a hand-over, the next process answers those that wait. */
+	if (refused || conflicts(obstacles->passing, lock) || (waits && fs->leaving)) {
+		if (lock->name->node == 0)
+			note(obstacles, lock);
+		return true;
+	}
+	if (lock->reach == LOCK_LOCAL) {
+		flock_queue_grant(lock);
+		note(obstacles, lock);
+		return true;
+	}
+	flock_queue_move(lock, LOCK_ASKED);
+	note(obstacles, lock);
+	const struct lock_name *const name = lock->name;
+	flock_claim_ask(lock);
+	return !name->changed;
+}
+
+static void advance(struct lock_name *name)
+{
+	struct obstacles obstacles = {0};
+	struct lock *lock, *next;
+	TAILQ_FOREACH(lock, &name->locks, in_name)
+	if (lock->state != LOCK_QUEUED)
+		note(&obstacles, lock);
+	for (lock = TAILQ_FIRST(&name->locks); lock != NULL; lock = next) {
+		next = TAILQ_NEXT(lock, in_name);
+		if (lock->state == LOCK_QUEUED && !try_lock(lock, &obstacles))
+			return; /* the name has changed, and gets another turn */
+	}
+}
+
+static void answer(struct fs *fs, struct lock_call *call)
+{
+	call->answered(fs, call->req, call->handle, call->status);
+	if (call->handle != NULL)
+		handle_destroy(call->handle);
+	if (!call->waits)
+		session_answered(fs);
+	free(call);
+}
+
+void flock_queue_settle(struct fs *fs)
+{
+	struct locks *const locks = fs->locks;
+	while (!STAILQ_EMPTY(&locks->changes)) {
+		struct lock_name *const name = STAILQ_FIRST(&locks->changes);
+		STAILQ_REMOVE_HEAD(&locks->changes, change);
+		name->changed = false;
+		advance(name);
+		flock_table_tidy(name);
+	}
+	while (!STAILQ_EMPTY(&locks->answers)) {
+		struct lock_call *const call = STAILQ_FIRST(&locks->answers);
+		STAILQ_REMOVE_HEAD(&locks->answers, link);
+		answer(fs, call);
+	}
+}

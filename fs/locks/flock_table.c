@@ -1,0 +1,151 @@
+/* flock_table: finds locks by name and by owner, and bounds their number. */
+#include "fs/locks/private.h"
+
+#include "service/gate/gate.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define GOLDEN UINT64_C(0x9e3779b97f4a7c15)
+
+static size_t bucket_of(uint64_t number, struct service_bytes key)
+{
+	for (uint32_t i = 0; i < key.size; i++)
+		number = (number ^ ((const unsigned char *)key.data)[i]) * GOLDEN;
+	return (number * GOLDEN >> 32) % LOCKS_BUCKETS;
+}
+
+struct lock_name *flock_table_name(const struct fs *fs, uint64_t node, uint32_t log, struct service_bytes key)
+{
+	struct lock_name *name = LIST_FIRST(&fs->locks->names[bucket_of(node + log, key)]);
+	while (name != NULL && (name->node != node || name->log != log || name->key_size != key.size ||
+	                        (key.size > 0 && memcmp(name->key, key.data, key.size) != 0)))
+		name = LIST_NEXT(name, link);
+	return name;
+}
+
+struct lock *flock_table_next(const struct fs *fs, uint64_t node, uint64_t owner, const struct lock *after)
+{
+	struct lock *lock = after != NULL ? LIST_NEXT(after, in_owner)
+	                                  : LIST_FIRST(&fs->locks->owners[owner % LOCKS_BUCKETS]);
+	while (lock != NULL && (lock->owner != owner || lock->name->node != node || lock->ended))
+		lock = LIST_NEXT(lock, in_owner);
+	return lock;
+}
+
+struct lock *flock_table_owned(const struct fs *fs, uint64_t node, uint64_t owner, bool creation)
+{
+	struct lock *lock = flock_table_next(fs, node, owner, NULL);
+	while (lock != NULL && (lock->call != NULL || (lock->claim.mode == SERVICE_LOCK_CREATION) != creation))
+		lock = flock_table_next(fs, node, owner, lock);
+	return lock;
+}
+
+static struct lock_name *name_for(struct fs *fs, const struct lock_plan *plan)
+{
+	struct lock_name *name = flock_table_name(fs, plan->node, plan->log, plan->key);
+	if (name != NULL)
+		return name;
+	name = malloc(sizeof *name + plan->key.size);
+	if (name == NULL)
+		return NULL;
+	*name = (struct lock_name){.node = plan->node, .log = plan->log, .key_size = plan->key.size};
+	if (plan->key.size > 0)
+		memcpy(name->key, plan->key.data, plan->key.size);
+	TAILQ_INIT(&name->locks);
+	LIST_INSERT_HEAD(&fs->locks->names[bucket_of(plan->node + plan->log, plan->key)], name, link);
+	return name;
+}
+
+/* A lock is charged as that part of a quota's pool. */
+static int charge(struct lock *lock, bool limited)
+{
+	const bool local = lock->reach == LOCK_LOCAL;
+	const size_t size = QUOTA_POOL_SIZE / (local ? LOCKS_LOCAL_MAX : LOCKS_KEYS_MAX);
+	lock->pool = local ? &lock->fs->locks->local_pool : &lock->fs->locks->key_pool;
+	lock->charge.uid = lock->user.uid;
+	if (!limited)
+		return quota_set(lock->pool, &lock->charge, size);
+	return quota_ask(lock->pool, &lock->charge, size) != 0 ? -ENOLCK : 0;
+}
+
+int flock_table_add(struct fs *fs, const struct lock_plan *plan, bool limited, struct lock **added)
+{
+	struct gate_caller caller;
+	struct lock *const lock = malloc(sizeof *lock);
+	if (lock == NULL)
+		return -ENOMEM;
+	*lock = (struct lock){.fs = fs, .owner = plan->owner, .user = plan->user, .reach = plan->reach};
+	const int rc = charge(lock, limited);
+	lock->name = rc == 0 ? name_for(fs, plan) : NULL;
+	if (lock->name == NULL) {
+		quota_set(lock->pool, &lock->charge, 0);
+		free(lock);
+		return rc != 0 ? rc : -ENOMEM;
+	}
+	lock->claim = (struct service_lock){
+		.log = plan->log, .key = {lock->name->key, plan->key.size}, .mode = plan->mode};
+	if (plan->node == 0) {
+		gate_init(&caller, "mount", fs->service, fs->auth, &plan->user, NULL);
+		gate_worker(&caller, plan->pid, &lock->claim.holder);
+	}
+	TAILQ_INSERT_TAIL(&lock->name->locks, lock, in_name);
+	TAILQ_INSERT_TAIL(&fs->locks->all, lock, in_all);
+	LIST_INSERT_HEAD(&fs->locks->owners[lock->owner % LOCKS_BUCKETS], lock, in_owner);
+	*added = lock;
+	return 0;
+}
+
+void flock_table_remove(struct lock *lock)
+{
+	flock_table_note_change(lock->fs, lock->name);
+	TAILQ_REMOVE(&lock->name->locks, lock, in_name);
+	TAILQ_REMOVE(&lock->fs->locks->all, lock, in_all);
+	LIST_REMOVE(lock, in_owner);
+	assert(lock->pins == 0);
+	quota_set(lock->pool, &lock->charge, 0);
+	free(lock);
+}
+
+void flock_table_note_change(struct fs *fs, struct lock_name *name)
+{
+	if (!name->changed)
+		STAILQ_INSERT_TAIL(&fs->locks->changes, name, change);
+	name->changed = true;
+}
+
+void flock_table_tidy(struct lock_name *name)
+{
+	if (name->changed || !TAILQ_EMPTY(&name->locks))
+		return;
+	LIST_REMOVE(name, link);
+	free(name);
+}
+
+int locks_create(struct fs *fs)
+{
+	fs->locks = calloc(1, sizeof *fs->locks);
+	if (fs->locks == NULL)
+		return -ENOMEM;
+	TAILQ_INIT(&fs->locks->all);
+	STAILQ_INIT(&fs->locks->changes);
+	STAILQ_INIT(&fs->locks->answers);
+	return 0;
+}
+
+void locks_clear(struct fs *fs)
+{
+	for (struct lock *lock = TAILQ_FIRST(&fs->locks->all), *next; lock != NULL; lock = next) {
+		next = TAILQ_NEXT(lock, in_all);
+		flock_claim_withdraw(lock, fs->leaving);
+		flock_table_remove(lock);
+	}
+	flock_queue_settle(fs); /* frees the names */
+}
+
+void locks_destroy(struct fs *fs)
+{
+	free(fs->locks);
+}

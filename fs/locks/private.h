@@ -1,0 +1,134 @@
+/* private: what the files of locks/ share. */
+#ifndef CLOG_FS_LOCKS_PRIVATE_H
+#define CLOG_FS_LOCKS_PRIVATE_H
+
+#include "fs/locks/locks.h"
+
+#define LOCKS_BUCKETS 1024U
+
+enum lock_state {
+	LOCK_QUEUED, /* it waits for others in this mount */
+	LOCK_ASKED,  /* it excludes others in this mount, and waits for the cluster */
+	LOCK_HELD,
+	LOCK_LOST,
+	LOCK_STATES,
+};
+
+enum lock_reach {
+	LOCK_LOCAL,   /* it covers only this mount */
+	LOCK_WANTED,  /* it is meant for the cluster, and the service does not have it */
+	LOCK_OFFERED, /* the service has it */
+};
+
+/* What is locked: a key, or the node of another file. It exists while it has locks, or has changed. */
+struct lock_name {
+	LIST_ENTRY(lock_name) link;
+	STAILQ_ENTRY(lock_name) change;
+	TAILQ_HEAD(, lock) locks; /* in the order of arrival */
+	bool changed;             /* it is in locks.changes */
+	uint64_t node;            /* 0: it is a key */
+	uint32_t log;
+	uint32_t key_size;
+	char key[];
+};
+
+/* A request that has no answer yet. */
+struct lock_call {
+	struct pending pending;
+	STAILQ_ENTRY(lock_call) link;
+	struct lock *lock;     /* NULL once it is decided */
+	struct handle *handle; /* NULL: not of a key */
+	void (*answered)(struct fs *fs, fuse_req_t req, struct handle *owner, int status);
+	bool waits;
+	fuse_req_t req; /* once it is decided */
+	int status;
+};
+
+struct lock {
+	struct service_lock claim; /* has its mode, whatever its reach */
+	struct fs *fs;
+	struct lock_name *name;
+	TAILQ_ENTRY(lock) in_name, in_all;
+	LIST_ENTRY(lock) in_owner, in_pinned;
+	uint64_t owner; /* of a key: the number of a handle. Otherwise the kernel's number for the open file */
+	struct auth_principal user;
+	enum lock_state state;
+	enum lock_reach reach;
+	bool released;          /* it is about to end */
+	bool ended;             /* it has no owner any more, and stays only for its pins */
+	uint32_t pins;          /* changes under way that carry its token */
+	struct lock_call *call; /* exactly while it is QUEUED or ASKED */
+	struct keep_file *kept;
+	struct quota *pool;
+	struct quota_charge charge;
+};
+
+struct locks {
+	LIST_HEAD(, lock_name) names[LOCKS_BUCKETS];
+	LIST_HEAD(, lock) owners[LOCKS_BUCKETS];
+	LIST_HEAD(, lock) pinned;
+	TAILQ_HEAD(, lock) all;            /* in the order of arrival */
+	STAILQ_HEAD(, lock_name) changes;  /* names whose queues have to be looked at */
+	STAILQ_HEAD(, lock_call) answers;  /* calls that are decided */
+	struct quota local_pool, key_pool; /* of LOCKS_LOCAL_MAX and LOCKS_KEYS_MAX */
+	uint64_t look_ms;                  /* when locks_look has work again, by the loop's clock */
+	uint64_t tell_local_ms;            /* when lock_local may next be reported */
+};
+
+/* ---- flock_table.c ---- */
+
+/* Describes a new lock. */
+struct lock_plan {
+	uint64_t node; /* 0: of a key */
+	uint32_t log;
+	struct service_bytes key;
+	uint64_t owner;
+	struct auth_principal user;
+	uint32_t pid;
+	enum service_lock_mode mode;
+	enum lock_reach reach;
+};
+
+struct lock_name *flock_table_name(const struct fs *fs, uint64_t node, uint32_t log, struct service_bytes key);
+/* Gives the owner's next lock after one, or its first. */
+struct lock *flock_table_next(const struct fs *fs, uint64_t node, uint64_t owner, const struct lock *after);
+/* Gives the owner's creation, or its lock of flock(2), if that is held or lost. */
+struct lock *flock_table_owned(const struct fs *fs, uint64_t node, uint64_t owner, bool creation);
+/* Adds a QUEUED lock at the end of its name's queue. With `limited`, -ENOLCK past its user's share. -ENOMEM. */
+int flock_table_add(struct fs *fs, const struct lock_plan *plan, bool limited, struct lock **added);
+/* Frees a lock, and leaves its name changed. */
+void flock_table_remove(struct lock *lock);
+void flock_table_note_change(struct fs *fs, struct lock_name *name);
+/* Frees the name if it has no more use. */
+void flock_table_tidy(struct lock_name *name);
+
+/* ---- flock_queue.c: nothing here answers a request but flock_queue_settle ---- */
+
+/* Ends a lock, which stays while it is pinned. If it has a call, that gets the status. */
+void flock_queue_end(struct lock *lock, int status);
+/* The lock is held, and its call succeeds. */
+void flock_queue_grant(struct lock *lock);
+void flock_queue_move(struct lock *lock, enum lock_state state);
+/* Follows every change: lets those go on that can, and answers the decided calls. Any lock may be gone afterwards. */
+void flock_queue_settle(struct fs *fs);
+
+/* ---- flock_claim.c: locks in the cluster ---- */
+
+/* Asks the cluster for a lock that is ASKED, or held and WANTED. May grant it, end it or lose it at once. */
+void flock_claim_ask(struct lock *lock);
+/* Takes it back from the service, if that has it. */
+void flock_claim_withdraw(struct lock *lock, bool stay);
+/* Asks for a held lock that the cluster can now take; ends one whose user has lost the right. */
+void flock_claim_review(struct lock *lock);
+/* Returns 0 if the user may lock the log's keys; or -EACCES, or -EIDRM. */
+int flock_claim_check(const struct fs *fs, struct auth_principal user, uint32_t log);
+
+/* ---- flock_keep.c ---- */
+
+/* Gives a new lock its place in the keep. -ENFILE. */
+int flock_keep_add(struct lock *lock);
+/* After a change of its state, its reach or its grant. */
+void flock_keep_update(const struct lock *lock);
+void flock_keep_remove(const struct lock *lock);
+
+#endif
