@@ -20,6 +20,7 @@ timeouts = {
   'mount_busy': 120,
   'mount_jobs': 120,
   'mount_keys': 180,
+  'key_requests': 120,
   'mount_parts': 120,
   'mount_pending': 180,
   'stream_inode': 120,
