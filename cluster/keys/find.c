@@ -11,6 +11,7 @@ struct find {
 	struct service_read *asked;
 	struct service_command end;
 	struct service_read value;
+	uint64_t copy; /* for gaps_read */
 	struct buffer listing;
 };
 
@@ -63,9 +64,9 @@ static int find_key(struct find *find, const struct index *index)
 	asked->record = (struct service_record){.offset = row->offset, .time_ns = row->time_ns, .size = row->size};
 	if (asked->kind == SERVICE_KEY_STAT)
 		return answer(find, 0);
-	find->value = (struct service_read){
-		.kind = SERVICE_RANGE, .log = asked->log, .offset = row->offset, .size = 1, .kept = true};
-	const int rc = service_read(&find->cluster->service, &find->value, value_read, find);
+	find->value = (struct service_read){.kind = SERVICE_RANGE, .log = asked->log, .offset = row->offset, .size = 1};
+	find->copy = index_copy(index, row);
+	const int rc = gaps_read(find->cluster, &find->value, &find->copy, value_read, find);
 	return rc == SERVICE_PENDING ? rc : take_value(find, rc < 0 ? rc : find->value.status);
 }
 

@@ -2,7 +2,9 @@
  *
  * A read looks for the first copy at or above its offset or time: by bisection in the companion's new part, then in its
  * old part, and else it goes to the log itself (machine/kept.h). It keeps to the state in which it began, and begins
- * again if a pass has trimmed what it wanted to read. That can also happen to a log that had no companion at first. */
+ * again if a pass has trimmed what it wanted to read. That can also happen to a log that had no companion at first.
+ *
+ * An index knows where the copy is, and its guess is tried first. */
 #include "cluster/state.h"
 
 #include <errno.h>
@@ -18,9 +20,10 @@ struct gaps_read {
 	LIST_ENTRY(gaps_read) link;
 	struct cluster *cluster;
 	struct service_read *asked, probe;
+	uint64_t *copy; /* of gaps_read, or NULL */
 	uint32_t companion;
 	struct bounds bounds;
-	enum { IN_NEW_PART, IN_OLD_PART, FETCHING_COPIES, IN_LOG, ANSWERED } stage;
+	enum { GUESSING, IN_NEW_PART, IN_OLD_PART, FETCHING_COPIES, IN_LOG, ANSWERED } stage;
 	uint64_t low, high, end; /* the copy lies from low to high, and does not exist if that is the part's end */
 	uint64_t found;          /* the original offset of the copy at high */
 };
@@ -36,6 +39,11 @@ static void find_bounds(struct gaps_read *read, struct bounds *bounds)
 	read->companion = companion->log.id;
 	*bounds = (struct bounds){companion->trimmed_offset, MAX(companion->kept.turn, companion->trimmed_offset),
 	                          companion->log.next_offset, companion->kept.start, row->trimmed_offset};
+}
+
+static bool searches(const struct gaps_read *read)
+{
+	return read->stage == IN_NEW_PART || read->stage == IN_OLD_PART;
 }
 
 static void answer(struct gaps_read *read, int status)
@@ -58,6 +66,17 @@ static void begin(struct gaps_read *read)
 		answer(read, -EIO);
 	else if (!seeks && asked->offset < bounds->start)
 		answer(read, -ESTALE);
+}
+
+/* Only a read that has just begun, and would have to search, takes a guess. */
+static void guess(struct gaps_read *read, uint64_t copy)
+{
+	const struct bounds *const bounds = &read->bounds;
+	if (read->stage != IN_NEW_PART || copy < bounds->first || copy >= bounds->next)
+		return;
+	read->stage = GUESSING;
+	read->low = read->high = copy;
+	read->end = copy < bounds->turn ? bounds->turn : bounds->next;
 }
 
 /* The bisection of a part has ended. */
@@ -108,7 +127,22 @@ static void pass_on(struct gaps_read *read)
 	asked->memory_size = probe->memory_size;
 	asked->state = probe->state;
 	probe->state = NULL;
+	if (read->copy != NULL)
+		*read->copy = read->stage == IN_LOG ? GAPS_NO_COPY : probe->offset;
 	answer(read, 0);
+}
+
+/* After any failure the search decides: a wrong guess may have hit damage that does not concern this read. */
+static void take_guess(struct gaps_read *read, int status)
+{
+	struct service_record record;
+	const void *data;
+	if (status == 0 && restore_originals(read, &read->probe) == 0 &&
+	    service_read_next(&read->probe, &(uint32_t){0}, &record, &data) && record.offset == read->asked->offset)
+		pass_on(read);
+	else
+		begin(read);
+	service_read_end(&read->cluster->service, &read->probe);
 }
 
 static int narrow(struct gaps_read *read)
@@ -153,15 +187,19 @@ static bool was_overtaken(const struct gaps_read *read)
 
 static void take(struct gaps_read *read, int status)
 {
-	const bool searches = read->stage == IN_NEW_PART || read->stage == IN_OLD_PART;
+	const bool searched = searches(read);
 	struct bounds now;
-	if (status == 0 && searches)
+	if (read->stage == GUESSING) {
+		take_guess(read, status);
+		return;
+	}
+	if (status == 0 && searched)
 		status = narrow(read);
 	if (status == 0 && read->stage == FETCHING_COPIES)
 		status = restore_originals(read, &read->probe);
 	if (status == 0 && read->probe.kind == SERVICE_SEEK && was_overtaken(read))
 		status = -ESTALE;
-	if (status == 0 && !searches)
+	if (status == 0 && !searched)
 		pass_on(read);
 	service_read_end(&read->cluster->service, &read->probe);
 	if (status == -ESTALE)
@@ -185,7 +223,7 @@ static int ask(struct gaps_read *read)
 	                               .offset = read->low + (read->high - read->low) / 2,
 	                               .size = asked->size,
 	                               .time_ns = asked->time_ns};
-	if (read->stage == FETCHING_COPIES || read->stage == IN_LOG)
+	if (!searches(read))
 		probe->kind = asked->kind;
 	if (read->stage == IN_LOG) {
 		probe->log = asked->log;
@@ -198,7 +236,7 @@ static int ask(struct gaps_read *read)
 static int go_on(struct gaps_read *read)
 {
 	while (read->stage != ANSWERED) {
-		if ((read->stage == IN_NEW_PART || read->stage == IN_OLD_PART) && read->low == read->high) {
+		if (searches(read) && read->low == read->high) {
 			conclude(read);
 			continue;
 		}
@@ -221,15 +259,25 @@ static void probed(struct service_read *probe, void *arg)
 		asked->cb(asked, asked->arg);
 }
 
-int gaps_op(struct cluster *cluster, struct service_read *asked)
+int gaps_read(struct cluster *cluster, struct service_read *asked, uint64_t *copy, service_read_cb cb, void *arg)
 {
 	struct gaps_read *const read = malloc(sizeof *read);
 	if (read == NULL)
 		return -ENOMEM;
 	*read = (struct gaps_read){.cluster = cluster, .asked = asked};
+	read->copy = copy;
+	asked->cb = cb;
+	asked->arg = arg;
 	LIST_INSERT_HEAD(&cluster->keys.gaps_reads, read, link);
 	begin(read);
+	if (copy != NULL)
+		guess(read, *copy);
 	return go_on(read);
+}
+
+int gaps_op(struct cluster *cluster, struct service_read *asked)
+{
+	return gaps_read(cluster, asked, NULL, asked->cb, asked->arg);
 }
 
 void gaps_finish(struct cluster *cluster)

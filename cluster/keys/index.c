@@ -32,9 +32,14 @@ static const struct catalog_row *row_of(const struct index *index)
 	return catalog_known(&index->cluster->logs.served, index->log);
 }
 
+static const struct catalog_row *companion_of(const struct index *index)
+{
+	return kept_companion(&index->cluster->logs.served, row_of(index));
+}
+
 static const struct kept *kept_of(const struct index *index)
 {
-	return &kept_companion(&index->cluster->logs.served, row_of(index))->kept;
+	return &companion_of(index)->kept;
 }
 
 static void want_turn(struct cluster *cluster)
@@ -57,8 +62,9 @@ static bool covers(const struct index *index, struct service_bytes key)
 /* ---- States ---- */
 
 static const uint32_t moves[INDEX_STATES] = {
-	[INDEX_FOLLOWING] = STATE(INDEX_READING) | STATE(INDEX_EVICTED),
+	[INDEX_FOLLOWING] = STATE(INDEX_READING) | STATE(INDEX_LOCATING) | STATE(INDEX_EVICTED),
 	[INDEX_READING] = STATE(INDEX_FOLLOWING) | STATE(INDEX_FAILED),
+	[INDEX_LOCATING] = STATE(INDEX_FOLLOWING),
 	[INDEX_FAILED] = STATE(INDEX_FOLLOWING) | STATE(INDEX_EVICTED),
 	[INDEX_EVICTED] = STATE(INDEX_FOLLOWING),
 };
@@ -73,6 +79,8 @@ static void assert_invariants(const struct index *index)
 		assert(index->start == kept_of(index)->start && index->forgotten == kept_of(index)->forgotten);
 		assert(index->read.offset == index->offset && index->offset >= index->start);
 	}
+	if (state == INDEX_LOCATING)
+		assert(index->read.offset == index->located && index->offset >= row_of(index)->log.next_offset);
 	if (state == INDEX_EVICTED)
 		assert(index->table.count == 0 && index->offset == 0 && !is_narrow(index));
 }
@@ -110,12 +118,12 @@ static void empty(struct index *index)
 {
 	count_table(index, false);
 	table_finish(&index->table);
-	index->offset = 0;
+	index->offset = index->located = 0;
 }
 
 static bool is_busy(const struct index *index)
 {
-	return index->state == INDEX_READING || !TAILQ_EMPTY(&index->waits);
+	return index->state == INDEX_READING || index->state == INDEX_LOCATING || !TAILQ_EMPTY(&index->waits);
 }
 
 static bool is_over_limit(const struct indexes *indexes)
@@ -159,6 +167,7 @@ static void follow_trims(struct index *index)
 	index->forgotten = kept->forgotten;
 	index->start = kept->start;
 	index->offset = MAX(index->offset, kept->start);
+	index->located = MAX(index->located, companion_of(index)->log.first_offset);
 }
 
 static int take_record(struct index *index, const struct service_record *record)
@@ -180,6 +189,7 @@ static int take_record(struct index *index, const struct service_record *record)
 	row->offset = record->offset;
 	row->time_ns = record->time_ns;
 	row->size = record->size;
+	row->copy = index->copy;
 	return 0;
 }
 
@@ -198,6 +208,10 @@ static int take_range(struct index *index)
 			index->right_offset = end;
 		rc = take_record(index, &record);
 		index->offset = record.offset + (rc == 0);
+		if (rc == 0 && index->copy != GAPS_NO_COPY) {
+			index->located += index->located == index->copy;
+			index->copy++;
+		}
 		if (index->offset == index->right_offset)
 			break;
 	}
@@ -246,19 +260,88 @@ static bool lags(const struct index *index)
 	return index->state == INDEX_FOLLOWING && index->offset < row_of(index)->log.next_offset;
 }
 
-/* Reads one range, if the log has more. */
+static void read_log(struct index *index)
+{
+	index->read = (struct service_read){
+		.kind = SERVICE_RANGE, .log = index->log, .offset = index->offset, .size = READ_SIZE};
+	index->copy = GAPS_NO_COPY;
+	move(index, INDEX_READING, 0);
+	const int rc = gaps_read(index->cluster, &index->read, &index->copy, read_done, index);
+	if (rc != SERVICE_PENDING)
+		take(index, rc < 0 ? rc : index->read.status);
+}
+
+/* ---- Following the companion ---- */
+
+static void note_copy(struct index *index, struct service_record *copy)
+{
+	struct kept_origin origin;
+	struct table_place place;
+	bool removes;
+	if (!kept_decode(&copy->attributes, &origin))
+		return;
+	const struct service_bytes key = service_attributes_key(copy->attributes, &removes);
+	struct table_row *const row = key.data != NULL ? table_find(&index->table, key, &place) : NULL;
+	if (row != NULL && row->offset == origin.offset)
+		row->copy = copy->offset;
+}
+
+static void take_copies(struct index *index, int status)
+{
+	struct service_record copy;
+	const void *data;
+	for (uint32_t position = 0; status == 0 && service_read_next(&index->read, &position, &copy, &data);) {
+		note_copy(index, &copy);
+		index->located = MAX(index->located, copy.offset + 1);
+	}
+	/* It does not try again. Reads of the keys that it has missed search for their copies, until the next pass. */
+	if (status != 0 && obstacle(index->cluster, index->log) == 0) {
+		const struct service_log *const copies = &companion_of(index)->log;
+		index->located = index->read.offset < copies->first_offset ? copies->first_offset : copies->next_offset;
+	}
+	move(index, INDEX_FOLLOWING, 0);
+	service_read_end(&index->cluster->service, &index->read);
+}
+
+static void copies_read(struct service_read *read, void *arg)
+{
+	struct index *const index = arg;
+	take_copies(index, read->status);
+	want_turn(index->cluster);
+}
+
+static bool lacks_copies(const struct index *index)
+{
+	return index->state == INDEX_FOLLOWING && index->located < companion_of(index)->log.next_offset;
+}
+
+static void read_companion(struct index *index)
+{
+	index->read = (struct service_read){
+		.kind = SERVICE_RANGE, .log = row_of(index)->companion, .offset = index->located, .size = READ_SIZE};
+	move(index, INDEX_LOCATING, 0);
+	const int rc = reads_own(index->cluster, &index->read, copies_read, index);
+	if (rc != SERVICE_PENDING)
+		take_copies(index, rc < 0 ? rc : index->read.status);
+}
+
+uint64_t index_copy(const struct index *index, const struct table_row *row)
+{
+	const uint64_t first = companion_of(index)->log.first_offset;
+	return first + ((uint64_t)row->copy - first) % (UINT64_C(1) << TABLE_COPY_BITS);
+}
+
+/* ---- Users ---- */
+
+/* Reads one range of the log, and one of the companion once the log has no more. */
 static void advance(struct index *index)
 {
 	follow_trims(index);
-	if (!lags(index))
-		return;
-	index->read = (struct service_read){
-		.kind = SERVICE_RANGE, .log = index->log, .offset = index->offset, .size = READ_SIZE, .kept = true};
-	move(index, INDEX_READING, 0);
-	const int rc = service_read(&index->cluster->service, &index->read, read_done, index);
-	if (rc != SERVICE_PENDING)
-		take(index, rc < 0 ? rc : index->read.status);
 	if (lags(index))
+		read_log(index);
+	if (!lags(index) && lacks_copies(index))
+		read_companion(index);
+	if (lags(index) || lacks_copies(index))
 		want_turn(index->cluster);
 }
 
@@ -266,8 +349,6 @@ static bool has_reached(const struct index *index, const struct index_wait *wait
 {
 	return index->offset >= wait->offset && index->offset >= index->right_offset;
 }
-
-/* ---- Users ---- */
 
 static struct index *create(struct cluster *cluster, uint32_t log)
 {

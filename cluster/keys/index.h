@@ -9,6 +9,10 @@
  * is right only once it has reached what was the log's end then. If a tombstone has gone ahead of it, it begins
  * again.
  *
+ * Each row also notes where the copy of its record is, so that a read of a kept value needs no search. Every pass moves
+ * the copies, so an index that has reached the log's end goes on to read the companion's new records. No answer waits
+ * for that, or depends on it: a note is only a guess for gaps_read.
+ *
  * A *narrow* index has only some given keys of a log, and does not count towards the limits. */
 #ifndef CLOG_CLUSTER_KEYS_INDEX_H
 #define CLOG_CLUSTER_KEYS_INDEX_H
@@ -37,6 +41,7 @@ struct index_wait {
 enum index_state {
 	INDEX_FOLLOWING, /* It reads on whenever the log has more. */
 	INDEX_READING,   /* A read is under way. */
+	INDEX_LOCATING,  /* A read of the companion is under way. */
 	INDEX_FAILED,    /* A read or an allocation has failed. It keeps its table, and goes on at its next use. */
 	INDEX_EVICTED,   /* It was emptied to keep the limits. A later use builds it again. */
 	INDEX_STATES
@@ -45,7 +50,7 @@ enum index_state {
 /* Invariants, which index.c asserts at each move:
  *
  * - It has a status exactly if it is FAILED or EVICTED.
- * - It makes one read at a time, at `offset`, and only after it has taken in the log's trims.
+ * - It makes one read at a time, at `offset` or `located`, and only after it has taken in the log's trims.
  * - An eviction leaves no key, and sets `offset` back to 0. It hits no index that waits for a read.
  * - A narrow index has no more keys than it was given, and is never evicted. No other index is `replaced`.
  *
@@ -60,7 +65,9 @@ struct index {
 	bool replaced;             /* by a newer narrow one */
 	uint64_t right_offset;     /* from which on it is right again */
 	uint64_t start, forgotten; /* as it has last seen them (machine/kept.h) */
+	uint64_t located;          /* in the companion: it has noted the copies below */
 	struct service_read read;
+	uint64_t copy; /* for gaps_read */
 	enum index_state state;
 	int status; /* why it has stopped; 0: it follows the log */
 	uint64_t used_ms, moved_ms;
@@ -79,6 +86,8 @@ struct indexes {
 /* Asks for a log's index. Returns it if it has reached the wait's offset. Otherwise it returns NULL and sets *status:
  * to an error of service/read.h, or to SERVICE_PENDING, and then the callback follows. */
 const struct index *index_await(struct cluster *cluster, uint32_t log, struct index_wait *wait, int *status);
+/* Where the copy of a row's record probably is, for gaps_read. */
+uint64_t index_copy(const struct index *index, const struct table_row *row);
 /* Makes a narrow index for these keys, at least one, and takes the table over unless it fails. It lasts until the log's
  * next one, or for INDEX_HOLD_MS after its last use. -ENOMEM. */
 int index_narrow(struct cluster *cluster, uint32_t log, const struct table *keys);

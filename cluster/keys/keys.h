@@ -67,6 +67,11 @@ void guard_finish(struct cluster *cluster);
 
 /* A RANGE or SEEK with `kept`, of a log that has a companion. As service_read. */
 int gaps_op(struct cluster *cluster, struct service_read *asked);
+#define GAPS_NO_COPY UINT64_MAX
+/* The same for the member's own reads. *copy is a guess, or GAPS_NO_COPY: the offset in the companion of the record
+ * that is asked for. A right guess saves the search. With the answer it is the offset of the first record's copy, which
+ * those of the others follow, or GAPS_NO_COPY if they came from the log itself. It is borrowed until then. */
+int gaps_read(struct cluster *cluster, struct service_read *asked, uint64_t *copy, service_read_cb cb, void *arg);
 void gaps_finish(struct cluster *cluster);
 
 /* ---- find.c ---- */

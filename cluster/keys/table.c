@@ -1,6 +1,11 @@
 #include "cluster/keys/table.h"
 
+#include "log/views.h"
+
+#include <assert.h>
 #include <sys/param.h>
+
+static_assert(LOG_RECORD_SIZE_MAX < 1U << 20 && LOG_ATTRIBUTES_SIZE_MAX < 1U << 17, "a row holds all sizes");
 
 #ifndef CLOG_SIMULATED
 #define LEAF_ROWS 255U

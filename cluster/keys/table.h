@@ -8,11 +8,15 @@
 #include "base/buffer/buffer.h"
 #include "service/attributes.h"
 
+#define TABLE_COPY_BITS 27
+
 struct table_row {
 	uint64_t offset; /* of the key's last record */
 	uint64_t time_ns;
-	uint32_t size; /* of the value */
-	uint32_t name_size;
+	/* These share a word, since eight more bytes would make half of all rows 16 bytes larger. */
+	uint64_t size : 20; /* of the value */
+	uint64_t name_size : 17;
+	uint64_t copy : TABLE_COPY_BITS; /* the low bits of the offset of that record's copy (index.h) */
 	char name[];
 };
 

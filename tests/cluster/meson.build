@@ -31,7 +31,7 @@ foreach place, more : {'several_allocation': [test_allocation_dep], 'members/joi
     'members/bootstrap': [], 'members/broker': [],
     'logs/logs': [], 'damage': [], 'unreadable': [], 'lost': [], 'retention/reclaim': [], 'retention/space': [], 'retention/drain': [], 'logs/readers': [],
     'logs/survey': [], 'retention/parts': [], 'keys/configs': [],
-    'keys/room': [], 'keys/letters': [], 'keys/newest': [], 'keys/rounds': [small_rounds_dep],
+    'keys/room': [], 'keys/costs': [], 'keys/letters': [], 'keys/newest': [], 'keys/rounds': [small_rounds_dep],
     'logs/change': [], 'logs/rosters': [], 'logs/undecided': [], 'logs/attributes': [], 'queue/takes': [], 'queue/attempts': [], 'queue/reclaims': [],
     'queue/retries': [], 'queue/redrive': [], 'queue/updates': [], 'keys/table': [], 'keys/values': [], 'keys/passes': [],
     'keys/races': [], 'logs/places': [], 'durability': [], 'outage': []}
