@@ -1,8 +1,8 @@
-"""Real programs at the mounts of a leader and of a follower: every row of docs/reference/programs.md, tried.
+"""Real programs at the mounts of a leader and of a follower: the generated rows of docs/reference/programs.md, tried.
 
 One cluster of three members with certificates serves all cases, several at a time. They go by phases: programs that
 append; programs that read, while nobody appends; programs that go on; programs that append bytes of any kind; a
-trim under those that read; programs that watch; and programs in keys/. Before the trim every record of the log is some
+trim under those that read; programs that watch; and programs in a drop folder. Before the trim every record of the log is some
 case's, once, and all members show the same.
 """
 

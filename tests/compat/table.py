@@ -67,8 +67,8 @@ def tables():
             "\n## Watchers\n\nThese follow a log by [inotify](mount.md#inotify) with their default settings, also from one "
             "part into the next.\n\n| program | use | result, and what it needs |\n| --- | --- | --- |\n" +
             "".join(rows(case for case in CASES if case.phase == WATCH)) +
-            "\n## Keys\n\nHere `keys` is the folder [`keys/`](keys.md) of a compacted log that has the key `a`, unless the "
-            "result names a drop folder.\n\n| program | use | result |\n| --- | --- | --- |\n" +
+            "\n## Drop folders\n\nHere `keys` is the [folder](keys.md#drop-folders) of a log that is not compacted. "
+            "[Keys](#keys) has the programs for a compacted one.\n\n| program | use | result |\n| --- | --- | --- |\n" +
             "".join(rows(case for case in CASES if case.phase == KEYS)) +
             "\n## What does not\n\n| program | use | why |\n| --- | --- | --- |\n" +
             "".join(rows(case for case in CASES if not case.works)))

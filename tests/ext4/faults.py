@@ -1,0 +1,46 @@
+"""Killed writers, lost locks and outages. ext4 has nothing to compare most of these with."""
+
+from cases import NEW, case, in_shells
+
+# Makes the timeout above the shell expire, once it waits for that.
+EXPIRE = "until grep -q ^State:.S /proc/$PPID/status; do :; done; kill -ALRM $PPID; while :; do :; done"
+# dd has opened keys/b with O_EXCL and written to it, and goes on until descriptor 3 is closed.
+CREATING = "mkfifo in; dd if=in of=keys/b conv=excl bs=64k & exec 3> in; cat big >&3"
+CREATE = "await dd of=other/b conv=excl <<< new"
+
+
+def killed(command):
+    in_shells(f"exec 2> /dev/null; {command} || echo failed; head -qn 1 keys/* other/*", [],
+              output="failed\nold\nold\n")
+
+
+def cut(script, output, records=()):
+    case(script, list(records), output=output, cut=True)
+
+
+case("sh -c 'echo half; kill $$' > keys/a & wait")
+killed("$SH -c 'echo half; cat pause; kill -9 $$' > keys/a")
+killed("$SH -c 'exec > keys/b; cat text pause; kill -9 $$'")
+killed("$SH -c '{ echo half; cat pause; kill -9 $$; } >> keys/a'")
+killed("$SH -c 'cat text pause; kill -9 $$' > keys/a")
+killed(f"/usr/bin/timeout 5m $SH -c 'cat text pause; {EXPIRE}' > keys/a")  # not busybox's own
+case("mkfifo in; tee keys/a keys/b < in > seen & exec 3> in; echo half >&3; await grep -qs half seen; echo more >&3; "
+     "await grep -q more seen; pause; kill $!; wait; ls keys", [], output="a\n")
+case(f"exec 2> /dev/null; {CREATING}; pause; kill $!; wait; {CREATE}", [("b", NEW)], output="")
+
+# An outage does not look like an empty folder, and nothing succeeds without effect.
+cut("cat keys/a; pause; ls keys; stat -c %s keys/a; pause", "old\na\n4\n")
+for command in "cat keys/a", "stat keys/b", "echo > keys/a", "rm -f keys/a", "mv keys/a keys/b", "flock keys/a true":
+    cut(f"pause; {{ {command}; }} 2>&1 | grep -o 'No route to host'; pause; cat keys/a", "No route to host\nold\n")
+cut("exec 3< keys/a; pause; echo new > other/a; cat <&3; pause; cat keys/a", "old\nnew\n", [("a", NEW)])
+cut("echo 'pid pid; events {} include keys/*.conf;' > conf; echo '# site' > keys/b.conf; "
+    "try() { nginx -p . -e errors -c conf -qt 2> /dev/null && echo accepted || echo refused; }; "
+    "try; pause; try; pause; try",
+    "accepted\nrefused\naccepted\n", [("b.conf", b"# site\n")])
+
+# The lock of a member that is cut off passes to a waiter. Its old holder can no longer change the key.
+cut("exec 9< keys/a; flock 9; pause; flock other/a tee other/a <<< new; pause; "
+    "echo late | tee keys/a &> /dev/null || echo refused; exec 9<&-; flock keys/a cat keys/a",
+    "new\nrefused\nnew\n", [("a", NEW)])
+cut(f"exec 2> /dev/null; {CREATING}; pause; {CREATE}; pause; exec 3>&-; wait $! || echo refused; cat keys/b",
+    "refused\nnew\n", [("b", NEW)])
