@@ -52,14 +52,14 @@ class Programs:
 
     def __init__(self, folder, renamed):
         self.path = f"{folder}:{PATH}"
-        self.threads = HERE + "/threads"
+        self.sources = HERE + "/programs"
         # busybox takes any name that does not begin so for one of its commands.
         self.names = {name: "busybox2" if name == "busybox" else "x" + codecs.encode(name, "rot13") for name in renamed}
         os.mkdir(folder)
         for name, other in self.names.items():
             shutil.copy(shutil.which(name, path=PATH), f"{folder}/{other}")
         os.symlink(shutil.which("node"), folder + "/node")
-        subprocess.run(["go", "build", "-o", folder + "/threads-go", self.threads + "/threads.go"], check=True,
+        subprocess.run(["go", "build", "-o", folder + "/threads-go", self.sources + "/threads.go"], check=True,
                        env=os.environ | {"GOCACHE": folder + "/cache", "GOPROXY": "off"})
 
     def named(self, script):
@@ -262,5 +262,6 @@ class CutOff(Comparison, apart.ApartTest):
 
 
 if __name__ == "__main__":
-    unit_user.open_device()  # for its mount namespace: the loop device is freed however the test ends
+    if not unit_user.WANTED:  # or main does it
+        unit_user.open_device()  # for its mount namespace, which frees the loop device however the test ends
     member.main()

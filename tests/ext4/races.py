@@ -1,8 +1,8 @@
-"""Locks, races between the two members, and programs with threads (threads/)."""
+"""Locks, races between the two members, and programs with threads (programs/)."""
 
 from cases import NEW, OLD, case, counts_to, in_shells, values
 
-PROGRAMS = ("threads-go", "node $THREADS/threads.js", "python3 -IS $THREADS/threads.py")
+PROGRAMS = ("threads-go", "node $PROGRAMS/threads.js", "python3 -IS $PROGRAMS/threads.py")
 GO, NODE, PYTHON = PROGRAMS
 TRY = "try() { flock -n $1 other/a true && echo free || echo held; }; "
 
@@ -54,7 +54,7 @@ for program in PROGRAMS:
     case(program + " write")
     case(f"echo 0 > keys/n; {program} lockfile", counts_to(20))
 for program in GO, PYTHON:  # Node has neither flock(2) nor extended attributes
-    case(f"echo 0 > keys/n; {program} flock", counts_to(20))
+    case(f"echo 0 > keys/n; {program} locked", counts_to(20))
     case(f"echo 0 > keys/n; {program} compare; cat other/n; rm keys/n",
          lambda records: counts_to(20)(records[:-1]), output="20\n")
 case(PYTHON + " read-renamed", are_whole)

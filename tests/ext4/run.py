@@ -41,7 +41,7 @@ class Run:
             os.mkfifo(self.folder / name)
         shell = self.programs.named(self.case.shell)
         environment = {"PATH": self.programs.path, "LC_ALL": "C", "TZ": "UTC", "HOME": str(self.folder), "SH": shell,
-                       "THREADS": self.programs.threads}
+                       "PROGRAMS": self.programs.sources}
         with open(self.folder / "output", "ab") as output:
             self.child = subprocess.Popen([*shell.split(), "-c", PRELUDE + self.programs.named(self.case.script)],
                                           cwd=self.folder, env=environment, stdin=subprocess.DEVNULL, stdout=output,

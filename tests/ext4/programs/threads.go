@@ -64,7 +64,7 @@ func following(value []byte, pauses bool) []byte {
 
 // Each of these tries to add one, and says whether it has.
 
-func flock(path string) bool {
+func locked(path string) bool {
 	file := must(os.OpenFile(path, os.O_RDWR, 0))
 	err := syscall.Flock(int(file.Fd()), syscall.LOCK_EX)
 	if err != syscall.EINTR {
@@ -107,7 +107,7 @@ func main() {
 		write()
 		return
 	}
-	add := map[string]func(string) bool{"flock": flock, "lockfile": lockfile, "compare": compare}[os.Args[1]]
+	add := map[string]func(string) bool{"locked": locked, "lockfile": lockfile, "compare": compare}[os.Args[1]]
 	together(func(i int) {
 		for done := 0; done < turns; {
 			if add([]string{"keys/n", "other/n"}[i%2]) {

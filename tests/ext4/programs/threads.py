@@ -53,7 +53,7 @@ def following(value):
     return b"%d\n" % (int(value) + 1)
 
 
-def flock():
+def locked():
     def add(path):
         with open(path, "r+b") as file:
             fcntl.flock(file, fcntl.LOCK_EX)
@@ -157,5 +157,5 @@ def copy(program):
             assert value == value_of(int(value.split()[0])), "the copy is a part of a value"
 
 
-{"write": write, "flock": flock, "lockfile": lockfile, "compare": compare, "copy": copy,
+{"write": write, "locked": locked, "lockfile": lockfile, "compare": compare, "copy": copy,
  "read-renamed": lambda: read(rename), "read-rewritten": lambda: read(rewrite)}[sys.argv[1]](*sys.argv[2:])
