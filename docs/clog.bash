@@ -13,7 +13,7 @@ _clog_words() {
     tail/*) words='-n --records --from -f --follow --offsets --json --text --server --tls --token-file' ;;
     key/) words='get list put remove rename --server --tls --token-file' ;;
     key/*) words='--stale --with-version --print-tag --json --text --long --null --append --if-version --if-absent --if-present --no-replace --server --tls --token-file' ;;
-    mount/*) words='--allow-other --owner --mode --guard --read-only --fsname --check --wait --append-timeout --long-lines --inotify --server --tls --token-file' ;;
+    mount/*) words='--allow-other --owner --mode --guard --read-only --fsname --check --wait --append-timeout --long-lines --inotify --stale-keys --server --tls --token-file' ;;
     bench/*) words='--records --seconds --size --outstanding --connections --rate --read --progress --json --server --tls --token-file' ;;
     log/) words='list create compact remove --server --tls --token-file' ;;
     log/*) words='--json --compact --expire-keys --force --server --tls --token-file' ;;
@@ -167,7 +167,7 @@ _clogd() {
   local word=${COMP_WORDS[COMP_CWORD]}
   mapfile -t COMPREPLY < <(compgen -W '--data --mount --name --peer --advertise --join --bootstrap --tls --tls-min --grpc --http --http-name
     --kafka --kafka-advertise --kafka-partitions --kafka-retention --kafka-auto-create --plaintext-from
-    --jwt-keys --jwt-issuer --jwt-audience --jwt-any-audience --trace --trace-sample --guard --allow-other --owner --mode --append-timeout --long-lines --inotify --config --check --reload --help --version' -- "$word")
+    --jwt-keys --jwt-issuer --jwt-audience --jwt-any-audience --trace --trace-sample --guard --allow-other --owner --mode --append-timeout --long-lines --inotify --stale-keys --config --check --reload --help --version' -- "$word")
   if [ ${#COMPREPLY[@]} = 0 ]; then mapfile -t COMPREPLY < <(compgen -f -- "$word"); fi
 }
 

@@ -51,6 +51,7 @@ struct fs_options {
 	 * fs_unmount or fs_leave on, writes have at most the usual time left. */
 	uint64_t append_timeout_ms;
 	bool split_long_lines; /* a line that is too long for a record becomes several */
+	bool stale_keys;       /* without a leader, keys can be opened to read their last known values */
 	/* A mount at the folder to go on with, or NULL. If that cannot be done, it is taken off, and a new one made. The descriptors
 	 * are fs's from here on. */
 	struct fs_left *left;

@@ -135,6 +135,7 @@ struct fs {
 	uint64_t appended_ms;             /* and when it last acknowledged one */
 	uint64_t explain_ms;              /* when an event may next explain a refused append */
 	bool split_long_lines;
+	bool stale_keys;
 
 	LIST_HEAD(, finding) findings; /* lookups that have asked the leader for a log */
 	STAILQ_HEAD(, parked) parked;  /* requests for logs that are not known yet */

@@ -53,12 +53,13 @@ void refuse_ioctl(fuse_req_t req, fuse_ino_t node, unsigned command, void *arg, 
 	reply_error(req, -ENOTTY);
 }
 
-/* Not EOPNOTSUPP: at that the C library writes a zero into each block by itself, and each would be a record. */
+/* At EOPNOTSUPP the C library writes a zero into each block by itself, and cp writes its holes out. That suits the draft
+ * of a key. Anywhere else each write would be a record. */
 void refuse_fallocate(fuse_req_t req, fuse_ino_t node, int mode, off_t position, off_t size,
                       struct fuse_file_info *file)
 {
-	(void)node, (void)mode, (void)position, (void)size, (void)file;
-	reply_error(req, -EPERM);
+	(void)mode, (void)position, (void)size, (void)file;
+	reply_error(req, node_kind(node) == NODE_KEY ? -EOPNOTSUPP : -EPERM);
 }
 
 /* From a file of the mount to another. Not EXDEV nor EOPNOTSUPP: at these the kernel copies by itself, in pieces of 64

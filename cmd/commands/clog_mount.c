@@ -69,6 +69,9 @@ static int take_option(struct mounted *mounted, int found, char *const argv[], s
 	case OPTION_MOUNT_READ_ONLY:
 		mounted->options.read_only = true;
 		break;
+	case OPTION_MOUNT_STALE_KEYS:
+		mounted->options.stale_keys = true;
+		break;
 	case OPTION_MOUNT_FSNAME:
 		mounted->options.source = optarg;
 		break;

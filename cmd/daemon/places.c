@@ -55,6 +55,7 @@ static int mount_at(struct places *places, size_t number, struct uv_loop_s *loop
 		.append_timeout_ms = told->append_timeout_ms,
 		.split_long_lines = told->split_long_lines,
 		.inotify = !told->without_inotify,
+		.stale_keys = told->stale_keys,
 		.left = handover_at(&places->handover, told->mounts[number]),
 	};
 	place->places = places;

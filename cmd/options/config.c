@@ -47,7 +47,7 @@ static const cyaml_schema_value_t mount_entry = {
 		TEXT("trace-sample", trace_sample), SWITCH("bootstrap", bootstrap), SWITCH("guard", guard),            \
 		SWITCH("allow-other", allow_other), TEXT("owner", owner), TEXT("mode", mode),                          \
 		TEXT("append-timeout", append_timeout), TEXT("long-lines", long_lines), SWITCH("inotify", inotify),    \
-		TEXT("kafka", kafka), TEXT("kafka-advertise", kafka_advertise),                                        \
+		SWITCH("stale-keys", stale_keys), TEXT("kafka", kafka), TEXT("kafka-advertise", kafka_advertise),      \
 		TEXT("kafka-partitions", kafka_partitions), SWITCH("kafka-auto-create", kafka_auto_create),            \
 		TEXT("kafka-retention", kafka_retention), TEXT("plaintext-from", plaintext_from), CYAML_FIELD_END
 static const cyaml_schema_field_t fields[] = {FIELDS(TEXT(MOUNTS_KEY, mount[0]))};

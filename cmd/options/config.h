@@ -49,6 +49,7 @@ struct config {
 	enum config_switch bootstrap;
 	enum config_switch guard;
 	enum config_switch inotify;
+	enum config_switch stale_keys;
 	enum config_switch allow_other;
 	char owner[CONFIG_OWNER_SIZE];
 	char mode[CONFIG_MODE_SIZE];

@@ -19,7 +19,8 @@
 /* clang-format off */
 enum key { DATA, MOUNT, NAME, PEER, ADVERTISE, JOIN, TLS, TLS_MIN, GRPC, HTTP, HTTP_NAME, JWT_KEYS, JWT_ISSUER, JWT_AUDIENCE,
 	JWT_ANY_AUDIENCE, TRACE, TRACE_SAMPLE, BOOTSTRAP, GUARD, ALLOW_OTHER, OWNER, MODE, APPEND_TIMEOUT, LONG_LINES, INOTIFY,
-	KAFKA, KAFKA_ADVERTISE, KAFKA_PARTITIONS, KAFKA_RETENTION, KAFKA_AUTO_CREATE, PLAINTEXT_FROM, CONFIG, KEY_COUNT };
+	STALE_KEYS, KAFKA, KAFKA_ADVERTISE, KAFKA_PARTITIONS, KAFKA_RETENTION, KAFKA_AUTO_CREATE, PLAINTEXT_FROM, CONFIG,
+	KEY_COUNT };
 /* clang-format on */
 enum { HELP = KEY_COUNT, VERSION, CHECK, RELOAD };
 
@@ -53,6 +54,7 @@ static const struct option long_options[] = {
 	{"append-timeout", required_argument, NULL, LONG + APPEND_TIMEOUT},
 	{"long-lines", required_argument, NULL, LONG + LONG_LINES},
 	{"inotify", required_argument, NULL, LONG + INOTIFY},
+	{"stale-keys", optional_argument, NULL, LONG + STALE_KEYS},
 	{"kafka", required_argument, NULL, LONG + KAFKA},
 	{"kafka-advertise", required_argument, NULL, LONG + KAFKA_ADVERTISE},
 	{"kafka-partitions", required_argument, NULL, LONG + KAFKA_PARTITIONS},
@@ -160,7 +162,7 @@ static int check(enum key key, const char *text, const char *label, struct clog_
 	if (text[0] == '\0')
 		return clog_error_set(err, -EINVAL, "%s is empty", label);
 	if ((key == GUARD || key == ALLOW_OTHER || key == JWT_ANY_AUDIENCE || key == BOOTSTRAP || key == INOTIFY ||
-	     key == KAFKA_AUTO_CREATE) &&
+	     key == STALE_KEYS || key == KAFKA_AUTO_CREATE) &&
 	    config_switch_of(text) == CONFIG_UNSET)
 		return clog_error_set(err, -EINVAL, "%s is yes or no, not '%s'", label, text);
 	if (key == TLS_MIN && strcmp(text, "1.2") != 0 && strcmp(text, "1.3") != 0)
@@ -317,6 +319,7 @@ static int take_file(struct source *source, struct config *config, const char *p
 	source->texts[BOOTSTRAP] = switch_words[config->bootstrap];
 	source->texts[GUARD] = switch_words[config->guard];
 	source->texts[INOTIFY] = switch_words[config->inotify];
+	source->texts[STALE_KEYS] = switch_words[config->stale_keys];
 	source->texts[KAFKA_AUTO_CREATE] = switch_words[config->kafka_auto_create];
 	source->texts[ALLOW_OTHER] = switch_words[config->allow_other];
 	/* clang-format off */
@@ -392,6 +395,7 @@ static void fill(struct options *options, const char *const texts[KEY_COUNT])
 	options->bootstrap = config_switch_of(texts[BOOTSTRAP]) == CONFIG_YES;
 	options->guard = config_switch_of(texts[GUARD]) == CONFIG_YES;
 	options->without_inotify = texts[INOTIFY] != NULL && config_switch_of(texts[INOTIFY]) == CONFIG_NO;
+	options->stale_keys = texts[STALE_KEYS] != NULL && config_switch_of(texts[STALE_KEYS]) == CONFIG_YES;
 	options->allow_other = config_switch_of(texts[ALLOW_OTHER]) == CONFIG_YES;
 	/* These were checked when they were taken. */
 	options->plaintext_from = texts[PLAINTEXT_FROM];

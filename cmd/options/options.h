@@ -60,6 +60,7 @@ struct options {
 	uint64_t append_timeout_ms;
 	bool split_long_lines;
 	bool without_inotify;
+	bool stale_keys;
 	struct config file;
 };
 

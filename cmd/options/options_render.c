@@ -87,6 +87,7 @@ char *options_render(const struct options *options)
 	write_text(stream, "append-timeout", options->append_timeout);
 	write_text(stream, "long-lines", options->split_long_lines ? "split" : NULL);
 	fputs(options->without_inotify ? "inotify: no\n" : "", stream);
+	fputs(options->stale_keys ? "stale-keys: yes\n" : "", stream);
 	const bool failed = ferror(stream);
 	if (fclose(stream) != 0 || failed) {
 		free(text);

@@ -18,6 +18,9 @@ mode: 660
 # Whether programs that watch stream or parts/ get inotify events.
 #inotify: yes
 
+# Whether programs can read the last known values in keys/ while there is no leader.
+#stale-keys: no
+
 # Where this member listens to the others, the address by which they reach it if that is another one, and members whose
 # cluster it joins. Without join, a new member founds a cluster.
 #peer: n1:7400

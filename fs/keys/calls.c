@@ -6,6 +6,7 @@
 
 #include "base/observe/observe.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -55,19 +56,52 @@ static void end_query(struct fs *fs, struct key_query *query, int status, bool h
 	session_answered(fs);
 }
 
+static void send_read(struct fs *fs, struct key_query *query);
+
+/* The last known state tells which keys there were, but not that there is no such key: that takes the leader. */
+static void take_read(struct fs *fs, struct key_query *query, int status, bool held)
+{
+	const bool stale = query->accepts_stale && !query->read.fresh;
+	const bool lacks = stale && status != 0 && !(status == -ENOENT && fs->stale_keys);
+	const bool leaderless = query->accepts_stale && !stale && (status == -EHOSTUNREACH || status == -ETIMEDOUT);
+	if (query->repeated || !(lacks || leaderless)) {
+		end_query(fs, query, lacks ? -EHOSTUNREACH : status, held);
+		return;
+	}
+	if (held)
+		service_read_end(fs->service, &query->read);
+	const struct service_read *const read = &query->read;
+	query->read = (struct service_read){
+		.kind = read->kind, .log = read->log, .size = read->size, .key = read->key, .fresh = stale};
+	query->repeated = true;
+	send_read(fs, query);
+}
+
 static void read_answered(struct service_read *read, void *arg)
 {
 	struct key_query *const query = arg;
-	end_query(query->pending.fs, query, read->status, true);
+	take_read(query->pending.fs, query, read->status, true);
 }
 
-static void go_on(struct fs *fs, struct key_query *query)
+static void send_read(struct fs *fs, struct key_query *query)
 {
 	int rc = -ESHUTDOWN;
 	if (query->reads && !fs->draining && query->pending.req != NULL)
 		rc = service_read(fs->service, &query->read, read_answered, query);
 	if (rc != SERVICE_PENDING)
-		end_query(fs, query, rc == SERVICE_DONE ? query->read.status : rc, rc == SERVICE_DONE);
+		take_read(fs, query, rc == SERVICE_DONE ? query->read.status : rc, rc == SERVICE_DONE);
+}
+
+static void go_on(struct fs *fs, struct key_query *query)
+{
+	struct service_refresh refresh;
+	/* This refresh waits for nothing, and counts the read as unconfirmed. */
+	if (query->accepts_stale && settle_leaderless(fs)) {
+		const int rc = service_refresh(fs->service, &refresh, query->read.log, NULL, NULL);
+		assert(rc == SERVICE_DONE);
+		query->read.fresh = rc != SERVICE_DONE;
+	}
+	send_read(fs, query);
 }
 
 static void begin_query(struct fs *fs, fuse_req_t req, const struct key_query *question, bool reads,
@@ -139,6 +173,22 @@ static void note_own(struct keys *keys, const struct service_key_change *change,
 	}
 }
 
+/* Whether the kernel has raised a commit's events on another node than the one that has the key's watchers. */
+static bool is_unseen(const struct fs *fs, const struct key_change *change)
+{
+	const struct key_file *const file = (const struct key_file *)change->handle;
+	const uint64_t watched = keys_next_node(fs, change->change.log, change->change.key, 0);
+	return file != NULL && watched != 0 && watched != file->node->state.id;
+}
+
+int calls_check_lock(struct fs *fs, uint32_t log, struct service_bytes key)
+{
+	uint64_t token = 0;
+	const int rc = locks_fence(fs, log, key, &token);
+	locks_unfence(fs, token);
+	return rc;
+}
+
 static void end_change(struct fs *fs, struct key_change *change, int status)
 {
 	TAILQ_REMOVE(&fs->keys->changes, change, link);
@@ -146,8 +196,10 @@ static void end_change(struct fs *fs, struct key_change *change, int status)
 	fs->submit_count--;
 	if (status == 0) {
 		fs->appended_ms = uv_now(fs->poll.loop);
-		note_own(fs->keys, &change->change, change->late);
+		note_own(fs->keys, &change->change, change->late || is_unseen(fs, change));
 	}
+	locks_unfence(fs, change->change.lock);
+	locks_unfence(fs, change->change.to_lock);
 	change->answered(fs, pending_end(&change->pending), change, status);
 	for (struct key_query *query; (query = STAILQ_FIRST(&change->waiting)) != NULL;) {
 		STAILQ_REMOVE_HEAD(&change->waiting, link);
@@ -227,5 +279,11 @@ void calls_change(struct fs *fs, fuse_req_t req, struct key_change *change)
 	change->pending.fs = fs;
 	if (req != NULL)
 		pending_start(&change->pending, fs, req);
-	send_change(fs, change);
+	int rc = locks_fence(fs, change->change.log, change->change.key, &change->change.lock);
+	if (rc == 0 && change->change.action == SERVICE_KEY_RENAME)
+		rc = locks_fence(fs, change->change.log, change->change.to, &change->change.to_lock);
+	if (rc == 0)
+		send_change(fs, change);
+	else
+		end_change(fs, change, rc);
 }

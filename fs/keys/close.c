@@ -26,6 +26,7 @@ void close_spoil(struct key_file *file, int error, const char *reason)
 		return;
 	file->state.error = error;
 	file->handle.kept->dirty = false;
+	locks_end_creation(&file->handle);
 	node->state.spoiled = file->state.shared;
 	calls_report(file->handle.fs, node->state.log, (struct service_bytes){node->key, node->key_size},
 	             file->handle.opener.uid, error, reason);
@@ -47,7 +48,7 @@ bool keys_close_asks(const struct handle *handle, struct probe_question *questio
 	const pid_t caller = question->caller;
 	if (file->node == NULL || !(handle->kept->dirty || file->commit != NULL))
 		return false;
-	question->inode = names_ino(file->node->hash);
+	question->inode = names_ino(file->node->hash, file->node->visits.generation);
 	if (!process_is_known(caller) || process_is_exiting(caller))
 		return true;
 	return process_of(caller) == file->state.writers.opener && (!file->state.written || close_is_shell(caller));
@@ -66,7 +67,7 @@ static enum process_answer is_still_open(pid_t caller, uint64_t command)
 static bool completes(const struct key_file *file, pid_t caller)
 {
 	const struct key_file_state *const state = &file->state;
-	if (!writers_done(&state->writers, caller))
+	if (file->handle.kept->value > 0 || !writers_done(&state->writers, caller))
 		return false;
 	const bool shell = close_is_shell(caller);
 	if (state->written && !shell)
@@ -102,9 +103,10 @@ static void committed(struct fs *fs, fuse_req_t req, struct key_change *change, 
 	assert(file->commit == change);
 	assert(keys_is_consistent(file));
 	file->commit = NULL;
-	/* touch(1) has lost a race to create the key, which leaves what it wanted. */
-	if (status == -EEXIST && !state->exclusive && change->change.version == SERVICE_VERSION_NONE &&
-	    change->change.value.size == 0) {
+	locks_end_creation(&file->handle);
+	/* The open has only created or truncated the key, and somebody has changed it since. That change comes last. */
+	if (status == -EEXIST && !state->exclusive && change->change.value.size == 0 &&
+	    (change->change.version == SERVICE_VERSION_NONE || state->expected == SERVICE_VERSION_ANY)) {
 		reply_error(req, 0);
 		return;
 	}
@@ -140,13 +142,24 @@ static void commit(struct fs *fs, fuse_req_t req, struct key_file *file, bool la
 	}
 	nodes_name(file->node, &change->name);
 	state->committed = state->appends ? content->size : 0;
-	change->change.version = state->expected;
+	const bool only_truncates = !state->written && size == 0 && !appends && !state->blind && !state->exclusive;
+	change->change.version = only_truncates && state->expected == SERVICE_VERSION_ANY ? state->stamp.version
+	                                                                                  : state->expected;
 	change->handle = &file->handle;
 	change->pending.closes = true;
 	change->late = late;
 	change->answered = committed;
 	file->commit = change;
 	calls_change(fs, req, change);
+}
+
+void close_commit(struct fs *fs, fuse_req_t req, struct key_file *file, bool late)
+{
+	file->handle.kept->dirty = false;
+	if (file->state.unlinked || file->node->state.list == KEY_TEMPORARY)
+		reply_error(req, 0);
+	else
+		commit(fs, req, file, late);
 }
 
 static void close_again(struct fs *fs, fuse_req_t req, struct key_query *query, int status)
@@ -192,12 +205,7 @@ void close_key(struct fs *fs, fuse_req_t req, struct key_file *file, enum draft_
 		reply_error(req, file->state.error == -EINTR ? 0 : file->state.error);
 		return;
 	}
-	file->handle.kept->dirty = false;
-	if (file->state.unlinked || file->node->state.list == KEY_TEMPORARY) {
-		reply_error(req, 0);
-		return;
-	}
 	if (end == DRAFT_RELEASED)
 		reply_error(req, 0);
-	commit(fs, end == DRAFT_RELEASED ? NULL : req, file, end == DRAFT_RELEASED);
+	close_commit(fs, end == DRAFT_RELEASED ? NULL : req, file, end == DRAFT_RELEASED);
 }

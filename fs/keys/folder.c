@@ -172,7 +172,7 @@ static size_t list_page(struct key_folder *folder, fuse_req_t req, size_t room, 
 	for (uint64_t number = folder->state.first; next_key(folder, &position, &key); number++) {
 		if (number < from)
 			continue;
-		const struct stat attr = {.st_ino = names_ino(keys_hash(log, key.name)), .st_mode = S_IFREG};
+		const struct stat attr = {.st_ino = names_ino(keys_hash(log, key.name), 0), .st_mode = S_IFREG};
 		if (!service_key_name_print(key.name, name))
 			tell_unnamed(folder, name);
 		else if (!add_entry(fs, req, &used, room, name, attr, number))
@@ -255,7 +255,8 @@ static void read_page(struct key_folder *folder, fuse_req_t req, size_t size, ui
 	                               .handle = &folder->handle,
 	                               .number = number,
 	                               .size = size,
-	                               .may_consume = names_may_consume(fs, folder->handle.opener, log)});
+	                               .may_consume = names_may_consume(fs, folder->handle.opener, log),
+	                               .accepts_stale = first});
 }
 
 static void list_from(struct key_folder *folder, fuse_req_t req, size_t size, uint64_t number)

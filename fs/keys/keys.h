@@ -1,8 +1,7 @@
 /* keys: the folder keys/ of every log, with a file for each key (service/keys.h).
  *
  * An open file has its own copy of the value. A reader's never changes. A writer's is a *draft*, which becomes one
- * record when it is synced or closed. The kernel keeps a size and a page cache for each node, so a lookup gives a node
- * that is open only to readers of the same version, and otherwise another node of that key.
+ * record when it is synced or closed. A key may have several nodes, each with readers of one version or with one draft.
  *
  * A *temporary file* (temporary.c) stays in this mount's memory until it is renamed. A caller is *blind* where it
  * cannot read keys, because the log is not compacted or the caller may only produce: it finds no key, and creates any.
@@ -10,8 +9,12 @@
  *     operations.c   takes the requests for these nodes, and checks rights
  *     nodes.c        the table of nodes
  *     names.c        lookups and attributes
+ *     visits.c       which node a lookup or an open gets (visits.h)
  *     folder.c       listings
- *     open.c         opens, reads, writes and truncates
+ *     open.c         opens
+ *     create.c       opens of new names, and O_EXCL
+ *     write.c        writes, truncates and renews
+ *     lock.c         flock(2)
  *     close.c        commits drafts
  *     move.c         unlink and rename
  *     temporary.c    recognises temporary files, and expires them

@@ -57,8 +57,10 @@ void move_unlink(struct fs *fs, fuse_req_t req, uint32_t log, const struct servi
 	}
 	struct key_file *const draft = names_draft(fs, req, log, name);
 	const bool conditional = name->version != SERVICE_VERSION_ANY;
-	if (draft != NULL)
+	if (draft != NULL) {
 		draft->state.unlinked = true;
+		locks_end_creation(&draft->handle);
+	}
 	/* A writer that cleans up after a failure must not remove the key that it could not change. */
 	if (conditional || (draft != NULL && draft->state.stamp.version == SERVICE_VERSION_NONE) ||
 	    only_hides(fs, req, log, name)) {
@@ -89,8 +91,11 @@ static int retarget(struct fs *fs, fuse_req_t req, struct key_node *node, const 
 	if (rc != 0)
 		return rc;
 	node->state.announced = true;
-	for (struct key_file *file = LIST_FIRST(&node->files); file != NULL; file = LIST_NEXT(file, link))
+	for (struct key_file *file = LIST_FIRST(&node->files); file != NULL; file = LIST_NEXT(file, link)) {
 		file->state.expected = expected;
+		file->state.exclusive = true;
+		locks_end_creation(&file->handle);
+	}
 	if (node->state.list != KEY_TEMPORARY)
 		return 0;
 	nodes_move(fs, node, KEY_OPEN);

@@ -1,6 +1,7 @@
 /* names: lookups in keys/, and the attributes of its files.
  *
- * The kernel caches neither. A lookup asks the leader, unless its caller is listing the folder (folder.c). */
+ * The kernel caches neither. A lookup asks the leader, unless its caller is listing the folder (folder.c). Without a
+ * leader it finds the last known keys, and fails for other names. */
 #include "fs/keys/private.h"
 
 #include "fs/process.h"
@@ -48,22 +49,40 @@ static bool is_inherited(const struct key_file *file, pid_t caller)
 	return file->state.writers.opener != 0 && process_child_towards(file->state.writers.opener, caller) != 0;
 }
 
-struct key_file *names_file(const struct key_node *node, fuse_req_t req)
+struct key_file *names_own_file(const struct key_node *node, fuse_req_t req)
 {
 	const pid_t process = LIST_EMPTY(&node->files) ? 0 : process_of(keys_pid(req));
-	for (struct key_file *file = LIST_FIRST(&node->files); file != NULL; file = LIST_NEXT(file, link))
-		if (file->state.writers.opener == process)
+	struct key_file *newest = NULL;
+	for (struct key_file *file = LIST_FIRST(&node->files); file != NULL; file = LIST_NEXT(file, link)) {
+		if (file->state.writers.opener == process && locks_is_owner(&file->handle))
 			return file;
-	for (struct key_file *file = LIST_FIRST(&node->files); file != NULL; file = LIST_NEXT(file, link))
+		if (file->state.writers.opener == process && newest == NULL)
+			newest = file;
+	}
+	for (struct key_file *file = LIST_FIRST(&node->files); file != NULL && newest == NULL;
+	     file = LIST_NEXT(file, link))
 		if (file->state.writes && is_inherited(file, keys_pid(req)))
 			return file;
-	return NULL;
+	return newest;
+}
+
+struct key_file *names_file(const struct key_node *node, fuse_req_t req)
+{
+	struct key_file *const first = LIST_FIRST(&node->files), *last = first;
+	bool mixed = false;
+	for (struct key_file *file = first; file != NULL; file = LIST_NEXT(file, link)) {
+		mixed = mixed || (file != first && (file->state.writes || first->state.writes ||
+		                                    file->state.stamp.version != first->state.stamp.version));
+		last = file;
+	}
+	struct key_file *const own = mixed ? names_own_file(node, req) : NULL;
+	return own != NULL ? own : last;
 }
 
 struct key_file *names_draft(const struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name)
 {
 	for (const struct key_node *node = NULL; (node = nodes_next(fs, log, keys_key(name), node)) != NULL;) {
-		struct key_file *const file = node->state.condition == name->version ? names_file(node, req) : NULL;
+		struct key_file *const file = node->state.condition == name->version ? names_own_file(node, req) : NULL;
 		if (file != NULL && file->state.writes && !file->state.unlinked)
 			return file;
 	}
@@ -79,10 +98,9 @@ struct key_stamp names_stamp(const struct service_read *read, int status)
 	return (struct key_stamp){read->record.offset, read->record.time_ns, read->record.size};
 }
 
-uint64_t names_ino(uint64_t hash)
+uint64_t names_ino(uint64_t hash, uint32_t generation)
 {
-	/* It follows the key, not the version: cp and vim give up if it changes between stat(2) and open(2). */
-	return (hash << NODE_KIND_BITS | NODE_KEY) & ((UINT64_C(1) << INO_BITS) - 1);
+	return ((hash + generation) << NODE_KIND_BITS | NODE_KEY) & ((UINT64_C(1) << INO_BITS) - 1);
 }
 
 void names_attr(const struct fs *fs, const struct key_node *node, struct key_file *file, struct stat *attr)
@@ -92,7 +110,7 @@ void names_attr(const struct fs *fs, const struct key_node *node, struct key_fil
 	if (file != NULL)
 		size = keys_content(file)->size;
 	tree_attr_begin(fs, node->state.id, stamp->time_ns, attr);
-	attr->st_ino = names_ino(node->hash);
+	attr->st_ino = names_ino(node->hash, node->visits.generation);
 	attr->st_size = (off_t)size;
 	attr->st_blocks = (blkcnt_t)((size + 511) / 512);
 }
@@ -112,41 +130,70 @@ void names_reply_attr(struct fs *fs, fuse_req_t req, struct key_node *node, stru
 	reply_attr(req, node->state.id, &attr);
 }
 
+static void stat_read(struct fs *fs, fuse_req_t req, struct key_query *query, int status)
+{
+	struct key_node *const node = nodes_find(fs, query->node);
+	const struct key_stamp stamp = names_stamp(&query->read, status);
+	if (node == NULL) {
+		reply_error(req, -ESTALE);
+		return;
+	}
+	if (LIST_EMPTY(&node->files)) {
+		node->visits.confirmed = status == 0 && query->read.fresh;
+		if (status == 0 || status == -ENOENT)
+			visits_follow(fs, node, &stamp);
+	}
+	names_reply_attr(fs, req, node, names_file(node, req));
+}
+
+void names_stat(struct fs *fs, fuse_req_t req, struct key_node *node, struct key_file *file)
+{
+	const uint32_t log = node->state.log;
+	if (visits_ask(fs, req, node) || file != NULL || node->state.list == KEY_TEMPORARY ||
+	    node->state.condition != SERVICE_VERSION_ANY || node->state.blind) {
+		names_reply_attr(fs, req, node, file);
+		return;
+	}
+	struct key_query question = {.read = {.kind = SERVICE_KEY_STAT, .log = log, .fresh = true},
+	                             .answered = stat_read,
+	                             .node = node->state.id,
+	                             .may_consume = names_may_consume(fs, access_caller(req), log),
+	                             .accepts_stale = true};
+	nodes_name(node, &question.name);
+	calls_ask(fs, req, &question);
+}
+
 /* ---- Lookups ---- */
 
 static void reply_node(struct fs *fs, fuse_req_t req, struct key_node *node, struct key_file *file)
 {
 	struct stat attr;
+	visits_look_up(fs, req, node);
 	names_own_attr(fs, req, node, file, &attr);
 	reply_entry(req, node->state.id, &attr);
 }
 
-/* Whether a lookup that has found this version may give the node. */
-static bool fits(const struct key_node *node, const struct service_key_name *name, uint64_t version)
+static void refuse(struct fs *fs, fuse_req_t req, int error)
 {
-	for (const struct key_file *file = LIST_FIRST(&node->files); file != NULL; file = LIST_NEXT(file, link))
-		if (file->state.writes || file->state.shared || file->state.stamp.version != version)
-			return false;
-	return node->state.condition == name->version && node->state.list != KEY_TEMPORARY;
+	visits_end(fs, req, NULL);
+	reply_error(req, error);
 }
 
+/* source: how the lookup has learnt the version, if not from the leader. */
+enum source { FROM_LEADER, FROM_LISTING, FROM_MEMORY };
+
 static void reply_version(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name,
-                          struct key_stamp stamp, bool listed)
+                          struct key_stamp stamp, enum source source)
 {
-	struct key_node *found = NULL;
-	/* The oldest, which is the one with watchers if any has some. */
-	for (struct key_node *node = NULL; (node = nodes_next(fs, log, keys_key(name), node)) != NULL;)
-		if (fits(node, name, stamp.version) && (found == NULL || node->state.id < found->state.id))
-			found = node;
-	found = found != NULL ? found : nodes_add(fs, log, name);
-	if (found == NULL) {
-		reply_error(req, -ENOMEM);
+	struct key_node *const node = visits_choose(fs, req, log, name, &stamp);
+	if (node == NULL) {
+		refuse(fs, req, -ENOMEM);
 		return;
 	}
-	found->state.stamp = stamp;
-	if (!listed && (found->state.list == KEY_LISTED || found->state.list == KEY_NAMED))
-		nodes_move(fs, found, KEY_NAMED);
-	reply_node(fs, req, found, NULL);
+	node->visits.confirmed = source == FROM_LEADER;
+	if (source != FROM_LISTING && (node->state.list == KEY_LISTED || node->state.list == KEY_NAMED))
+		nodes_move(fs, node, KEY_NAMED);
+	reply_node(fs, req, node, NULL);
 }
 
 /* Answers for a name that is no key, or whose key the caller cannot see. Its writer finds it all the same. */
@@ -154,29 +201,35 @@ static void reply_absent(struct fs *fs, fuse_req_t req, uint32_t log, const stru
 {
 	struct key_file *const draft = names_draft(fs, req, log, name);
 	const struct key_caller *const caller = names_caller(fs, keys_pid(req), false);
-	if (draft != NULL && (hidden || draft->handle.kept->dirty))
+	const bool drafted = draft != NULL && (hidden || draft->handle.kept->dirty);
+	if (drafted && visits_is_retry(fs, req))
+		reply_version(fs, req, log, name, (struct key_stamp){.version = SERVICE_VERSION_NONE}, FROM_MEMORY);
+	else if (drafted)
 		reply_node(fs, req, draft->node, draft);
 	else if (hidden && caller != NULL && caller->written == keys_hash_name(log, name))
-		reply_version(fs, req, log, name, (struct key_stamp){SERVICE_VERSION_NONE, 0, caller->size}, false);
+		reply_version(fs, req, log, name, (struct key_stamp){SERVICE_VERSION_NONE, 0, caller->size}, FROM_MEMORY);
 	else
-		reply_error(req, -ENOENT);
+		refuse(fs, req, -ENOENT);
 }
 
 static void looked_up(struct fs *fs, fuse_req_t req, struct key_query *query, int status)
 {
 	const uint32_t log = query->read.log;
 	if (status == 0) {
-		reply_version(fs, req, log, &query->name, names_stamp(&query->read, 0), query->number != KEY_UNLISTED);
-	} else if (!query->read.fresh) {
+		const enum source source = query->read.fresh ? FROM_LEADER : FROM_MEMORY;
+		reply_version(fs, req, log, &query->name, names_stamp(&query->read, 0),
+		              query->number != KEY_UNLISTED ? FROM_LISTING : source);
+	} else if (query->number == KEY_RECENT) {
 		calls_ask(fs, req,
 		           &(struct key_query){.read = {.kind = SERVICE_KEY_STAT, .log = log, .fresh = true},
 		                               .answered = looked_up,
 		                               .name = query->name,
-		                               .may_consume = query->may_consume});
+		                               .may_consume = query->may_consume,
+		                               .accepts_stale = true});
 	} else if (status == -ENOENT || keys_is_blind(status)) {
 		reply_absent(fs, req, log, &query->name, status != -ENOENT);
 	} else {
-		reply_error(req, status);
+		refuse(fs, req, status);
 	}
 }
 
@@ -198,7 +251,7 @@ void names_lookup(struct fs *fs, fuse_req_t req, uint32_t log, const struct serv
 	const enum key_listing listing = may_consume ? folder_keys_find(fs, req, log, keys_key(name), &stamp)
 	                                             : KEY_UNLISTED;
 	if (listing == KEY_FOUND)
-		reply_version(fs, req, log, name, stamp, true);
+		reply_version(fs, req, log, name, stamp, FROM_LISTING);
 	else
 		calls_ask(fs, req,
 		           &(struct key_query){
@@ -206,5 +259,6 @@ void names_lookup(struct fs *fs, fuse_req_t req, uint32_t log, const struct serv
 				   .answered = looked_up,
 				   .name = *name,
 				   .number = listing,
-				   .may_consume = may_consume});
+				   .may_consume = may_consume,
+				   .accepts_stale = listing != KEY_RECENT});
 }

@@ -211,7 +211,10 @@ int keys_table_create(struct fs *fs)
 	for (int list = 0; list < KEY_LIST_COUNT; list++)
 		TAILQ_INIT(&fs->keys->lists[list]);
 	TAILQ_INIT(&fs->keys->changes);
-	return 0;
+	const int rc = visits_create(fs);
+	if (rc != 0)
+		free(fs->keys);
+	return rc;
 }
 
 void keys_table_clear(struct fs *fs)
@@ -226,6 +229,7 @@ void keys_table_clear(struct fs *fs)
 void keys_table_destroy(struct fs *fs)
 {
 	keys_table_clear(fs);
+	visits_destroy(fs);
 	free(fs->keys);
 }
 
@@ -244,25 +248,29 @@ static int add_saved(struct buffer *all, const struct key_node *node)
 	return buffer_add(all, node->content.data, node->content.size);
 }
 
+int nodes_save_bytes(struct fs *fs, uint32_t mark, const struct buffer *bytes)
+{
+	uint32_t number;
+	uint64_t place;
+	int rc = keep_add(&fs->keep, bytes->data, bytes->size, &place);
+	rc = rc != 0 ? rc : keep_take(&fs->keep, &number);
+	if (rc == 0)
+		fs->keep.files[number] = (struct keep_file){.dirty = mark, .rest = place, .rest_size = bytes->size};
+	return rc;
+}
+
 int keys_save(struct fs *fs)
 {
 	struct buffer all = {0};
-	uint32_t number;
-	uint64_t place;
 	int rc = buffer_add(&all, fs->keys->callers, sizeof fs->keys->callers);
 	for (int list = 0; list < KEY_LIST_COUNT; list++)
 		for (const struct key_node *node = TAILQ_FIRST(&fs->keys->lists[list]); node != NULL && rc == 0;
 		     node = TAILQ_NEXT(node, link))
 			rc = add_saved(&all, node);
-	if (rc == 0 && all.size > sizeof fs->keys->callers) {
-		rc = keep_add(&fs->keep, all.data, all.size, &place);
-		rc = rc != 0 ? rc : keep_take(&fs->keep, &number);
-		if (rc == 0)
-			fs->keep.files[number] = (struct keep_file){
-				.dirty = KEEP_KEYS, .rest = place, .rest_size = all.size};
-	}
+	if (rc == 0 && all.size > sizeof fs->keys->callers)
+		rc = nodes_save_bytes(fs, KEEP_KEYS, &all);
 	buffer_finish(&all);
-	return rc;
+	return rc != 0 ? rc : visits_save(fs);
 }
 
 static int load_nodes(struct fs *fs, const char *bytes, size_t size)
@@ -290,20 +298,26 @@ static int load_nodes(struct fs *fs, const char *bytes, size_t size)
 	return at == size ? 0 : -EPROTO;
 }
 
-int keys_load(struct fs *fs)
+int nodes_load_bytes(struct fs *fs, uint32_t mark, int (*load)(struct fs *fs, const char *bytes, size_t size))
 {
 	int rc = 0;
 	for (uint32_t number = 0; number < fs->keep.head->file_end && rc == 0; number++) {
 		const struct keep_file *const file = &fs->keep.files[number];
 		char *bytes = NULL;
-		if (file->type != 0 || file->dirty != KEEP_KEYS)
+		if (file->type != 0 || file->dirty != mark)
 			continue;
 		if (fs->keep.head->ended != 0)
 			rc = keep_read(&fs->keep, file->rest, file->rest_size, &bytes);
 		if (bytes != NULL)
-			rc = load_nodes(fs, bytes, file->rest_size);
+			rc = load(fs, bytes, file->rest_size);
 		free(bytes);
 		keep_give(&fs->keep, number);
 	}
 	return rc;
+}
+
+int keys_load(struct fs *fs)
+{
+	const int rc = nodes_load_bytes(fs, KEEP_KEYS, load_nodes);
+	return rc != 0 ? rc : visits_load(fs);
 }

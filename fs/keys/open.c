@@ -1,4 +1,4 @@
-/* open: opens keys and temporary files, and writes to their drafts.
+/* open: opens keys and temporary files.
  *
  * Every open but one that truncates an existing key reads the key, after asking the leader. That gives the value, tells
  * whether the caller is blind, and fails early where a condition does not hold or no majority can be reached: few
@@ -62,17 +62,6 @@ const struct handle_type handle_key = {
 
 /* ---- Opening ---- */
 
-/* An open whose key has been read. */
-struct opening {
-	struct key_node *node;
-	struct fuse_file_info info;
-	struct key_stamp stamp;
-	const void *value; /* stamp.size bytes */
-	uint64_t expected;
-	bool creates; /* the request is a create, not an open */
-	bool blind;
-};
-
 static bool writes(int flags)
 {
 	return (flags & O_ACCMODE) != O_RDONLY || (flags & O_TRUNC);
@@ -80,7 +69,7 @@ static bool writes(int flags)
 
 static struct key_file_state first_state(fuse_req_t req, const struct opening *opening)
 {
-	const int flags = opening->info.flags;
+	const int flags = opening->flags;
 	const pid_t process = process_of(keys_pid(req));
 	const bool shared = opening->node->state.list == KEY_TEMPORARY;
 	struct key_file_state state = {.stamp = opening->stamp,
@@ -100,33 +89,30 @@ static struct key_file_state first_state(fuse_req_t req, const struct opening *o
 	return state;
 }
 
-static void reply_file(struct fs *fs, fuse_req_t req, struct key_file *file, struct opening *opening)
+void open_reply(struct fs *fs, fuse_req_t req, struct key_file *file, bool creates)
 {
+	struct fuse_file_info info = {.fh = handle_number(&file->handle), .direct_io = 1, .noflush = !file->state.writes};
 	struct stat attr;
-	opening->info.direct_io = 1;
-	opening->info.noflush = !file->state.writes;
-	if (!opening->creates) {
-		handle_open(req, &opening->info, &file->handle);
+	if (!creates) {
+		handle_open(req, &info, &file->handle);
 		return;
 	}
-	opening->info.fh = handle_number(&file->handle);
 	names_own_attr(fs, req, file->node, file, &attr);
 	file->node->state.announced = true;
-	if (reply_created(req, file->node->state.id, &attr, &opening->info))
+	if (reply_created(req, file->node->state.id, &attr, &info))
 		file->node->state.lookups++;
 	else
 		handle_destroy(&file->handle);
 }
 
-/* Makes the open file, and answers the request. */
-static void begin(struct fs *fs, fuse_req_t req, struct opening *opening)
+struct key_file *open_begin(struct fs *fs, fuse_req_t req, const struct opening *opening)
 {
 	struct key_node *const node = opening->node;
-	const bool truncates = (opening->info.flags & O_TRUNC) != 0;
+	const bool truncates = (opening->flags & O_TRUNC) != 0;
 	struct key_file *const file = handle_create(req, &handle_key, node->state.id, access_caller(req));
 	if (file == NULL) {
 		nodes_tidy(fs, node);
-		return;
+		return NULL;
 	}
 	file->state = first_state(req, opening);
 	if (LIST_EMPTY(&node->files))
@@ -142,16 +128,15 @@ static void begin(struct fs *fs, fuse_req_t req, struct opening *opening)
 		             fuse_req_ctx(req)->uid, -ENOMEM, QUOTA_REASON);
 		handle_destroy(&file->handle);
 		reply_error(req, -ENOMEM);
-		return;
+		return NULL;
 	}
 	const bool is_new = file->state.shared ? opening->creates : opening->stamp.version == SERVICE_VERSION_NONE;
 	file->handle.kept->dirty = file->state.writes && (truncates || is_new);
 	assert(keys_is_consistent(file));
-	reply_file(fs, req, file, opening);
+	return file;
 }
 
-/* Whether the key's state allows the open: 0, or the refusal. */
-static int check(const struct key_query *query, const struct opening *opening, int status)
+int open_check(const struct key_query *query, const struct opening *opening, int status)
 {
 	const int flags = query->file.flags;
 	if (status != 0 && status != -ENOENT && !keys_is_blind(status))
@@ -166,9 +151,9 @@ static int check(const struct key_query *query, const struct opening *opening, i
 	return service_key_judge(opening->expected, opening->stamp.version, opening->stamp.time_ns);
 }
 
-static struct opening opening_of(const struct key_query *query, int status, bool creates)
+struct opening open_of(const struct key_query *query, int status, bool creates)
 {
-	return (struct opening){.info = query->file,
+	return (struct opening){.flags = query->file.flags,
 	                        .stamp = names_stamp(&query->read, status),
 	                        .value = query->read.data,
 	                        .expected = query->name.version,
@@ -176,238 +161,108 @@ static struct opening opening_of(const struct key_query *query, int status, bool
 	                        .blind = keys_is_blind(status)};
 }
 
-static void ask(struct fs *fs, fuse_req_t req, uint32_t log, struct key_query *question)
+/* A writer that /proc hides might be killed halfway, unseen. */
+int open_check_writer(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name)
 {
-	const bool truncates = (question->file.flags & O_TRUNC) != 0;
+	const bool hidden = process_is_hidden(keys_pid(req));
+	const int rc = hidden ? -EPERM : calls_check_lock(fs, log, keys_key(name));
+	if (rc != 0)
+		calls_report(fs, log, keys_key(name), fuse_req_ctx(req)->uid, rc,
+		             hidden ? "/proc hides the program from clogd (hidepid)" : NULL);
+	return rc;
+}
+
+void open_ask(struct fs *fs, fuse_req_t req, uint32_t log, struct key_query *question)
+{
+	const int flags = question->file.flags;
 	question->read = (struct service_read){
-		.kind = truncates ? SERVICE_KEY_STAT : SERVICE_KEY, .log = log, .fresh = true};
+		.kind = flags & O_TRUNC ? SERVICE_KEY_STAT : SERVICE_KEY, .log = log, .fresh = true};
 	question->may_consume = names_may_consume(fs, access_caller(req), log);
+	question->accepts_stale = fs->stale_keys && !writes(flags) && !(flags & O_CREAT);
 	calls_ask(fs, req, question);
 }
 
-/* Refuses a writer that /proc hides: nothing would show that it was killed halfway. */
-static bool refuses_hidden(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name)
+/* ---- Opening a node ---- */
+
+static void refuse(struct fs *fs, fuse_req_t req, struct key_node *node, int error)
 {
-	if (!process_is_hidden(keys_pid(req)))
-		return false;
-	calls_report(fs, log, keys_key(name), fuse_req_ctx(req)->uid, -EPERM,
-	             "/proc hides the program from clogd (hidepid)");
-	reply_error(req, -EPERM);
-	return true;
+	if (error == -ESTALE)
+		visits_retry(fs, req);
+	else
+		visits_end(fs, req, node);
+	reply_error(req, error);
+}
+
+static void enter(struct fs *fs, fuse_req_t req, const struct opening *opening)
+{
+	struct key_node *const node = opening->node;
+	if (node->state.list != KEY_TEMPORARY &&
+	    !visits_admit(fs, req, node, writes(opening->flags), opening->stamp.version)) {
+		reply_error(req, -ESTALE);
+		return;
+	}
+	visits_end(fs, req, node);
+	struct key_file *const file = open_begin(fs, req, opening);
+	if (file != NULL)
+		open_reply(fs, req, file, false);
 }
 
 static void opened(struct fs *fs, fuse_req_t req, struct key_query *query, int status)
 {
-	struct opening opening = opening_of(query, status, false);
+	struct opening opening = open_of(query, status, false);
 	opening.node = nodes_find(fs, query->node);
-	const int rc = opening.node == NULL ? -ESTALE : check(query, &opening, status);
+	const int rc = opening.node == NULL ? -ESTALE : open_check(query, &opening, status);
 	if (rc == 0)
-		begin(fs, req, &opening);
+		enter(fs, req, &opening);
 	else
+		refuse(fs, req, opening.node, rc);
+}
+
+/* The draft that an open by /dev/stdout or /proc/PID/fd means, or NULL. Strangers come by a bind mount. */
+static struct key_file *reopened_draft(struct fs *fs, fuse_req_t req, const struct key_node *node, int flags)
+{
+	struct key_file *file = LIST_FIRST(&node->files);
+	if (file == NULL || node->state.list == KEY_TEMPORARY || !visits_is_direct(fs, req, node))
+		return NULL;
+	if (node->visits.bound || LIST_NEXT(file, link) != NULL || file->handle.opener.uid != fuse_req_ctx(req)->uid)
+		file = names_own_file(node, req);
+	return file != NULL && file->state.writes && (writes(flags) || file->handle.kept->dirty) ? file : NULL;
+}
+
+static void reopen(struct fs *fs, fuse_req_t req, struct key_file *file, int flags)
+{
+	const struct fuse_file_info info = {.fh = handle_number(&file->handle), .direct_io = 1, .noflush = !writes(flags)};
+	const int rc = flags & O_TRUNC ? write_resize(fs, file, 0) : 0;
+	visits_end(fs, req, file->node);
+	if (rc != 0)
 		reply_error(req, rc);
+	else if (reply_open(req, &info))
+		file->handle.kept->value++;
 }
 
 void open_key(struct fs *fs, fuse_req_t req, struct key_node *node, struct fuse_file_info *info)
 {
 	struct key_query question = {.answered = opened, .file = *info, .node = node->state.id};
 	nodes_name(node, &question.name);
-	if (writes(info->flags) && refuses_hidden(fs, req, node->state.log, &question.name))
-		return;
+	const int rc = writes(info->flags) ? open_check_writer(fs, req, node->state.log, &question.name) : 0;
+	struct key_file *const draft = reopened_draft(fs, req, node, info->flags);
 	if (!writes(info->flags) && writers_recreate(keys_pid(req)))
 		names_caller(fs, keys_pid(req), true)->has_read = true;
-	/* The lookup has just asked the leader. */
-	const bool replaces = (info->flags & O_TRUNC) && node->state.stamp.version != SERVICE_VERSION_NONE &&
+	/* The leader was asked a moment ago. */
+	const bool replaces = (info->flags & O_TRUNC) && node->visits.confirmed && LIST_EMPTY(&node->files) &&
+	                      node->state.stamp.version != SERVICE_VERSION_NONE &&
 	                      question.name.version == SERVICE_VERSION_ANY;
-	if (replaces || node->state.list == KEY_TEMPORARY)
-		begin(fs, req,
+	if (rc != 0)
+		refuse(fs, req, node, rc);
+	else if (draft != NULL)
+		reopen(fs, req, draft, info->flags);
+	else if (replaces || node->state.list == KEY_TEMPORARY)
+		enter(fs, req,
 		      &(struct opening){.node = node,
-		                        .info = *info,
+		                        .flags = info->flags,
 		                        .stamp = node->state.stamp,
 		                        .expected = SERVICE_VERSION_ANY,
 		                        .blind = !replaces && node->state.blind});
 	else
-		ask(fs, req, node->state.log, &question);
-}
-
-/* ---- Creating ---- */
-
-static void create_node(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name,
-                        struct opening *opening, enum temporary_kind kind)
-{
-	int rc = (opening->node = nodes_add(fs, log, name)) == NULL ? -ENOMEM : 0;
-	if (rc == 0 && kind != TEMPORARY_NO)
-		rc = temporary_begin(fs, opening->node, access_caller(req), opening->blind, kind);
-	if (rc == 0) {
-		begin(fs, req, opening);
-		return;
-	}
-	if (opening->node != NULL)
-		nodes_tidy(fs, opening->node);
-	reply_error(req, rc);
-}
-
-static void reserved(struct fs *fs, fuse_req_t req, struct key_change *change, int status)
-{
-	const uint64_t version = change->change.offset;
-	struct opening opening = {.info = {.flags = (int)change->node},
-	                          .stamp = {version, clock_ns(CLOCK_REALTIME), 0},
-	                          .expected = version,
-	                          .creates = true};
-	if (status == 0 && req != NULL)
-		create_node(fs, req, change->change.log, &change->name, &opening, TEMPORARY_NO);
-	else
-		reply_error(req, status);
-}
-
-/* A shell under `set -C` learns only from open(2) whether it has won. So its key is created at once, without a
- * value. */
-static void reserve(struct fs *fs, fuse_req_t req, const struct key_query *query)
-{
-	struct key_change *const change = calls_prepare(SERVICE_KEY_PUT, query->read.log, NULL, 0);
-	if (change == NULL) {
-		reply_error(req, -ENOMEM);
-		return;
-	}
-	change->change.version = SERVICE_VERSION_NONE;
-	change->name = query->name;
-	change->node = (unsigned)(query->file.flags & ~O_TRUNC);
-	change->answered = reserved;
-	calls_change(fs, req, change);
-}
-
-static void created(struct fs *fs, fuse_req_t req, struct key_query *query, int status)
-{
-	const uint32_t log = query->read.log;
-	const int flags = query->file.flags;
-	struct key_caller *const caller = names_caller(fs, keys_pid(req), false);
-	const bool replaces = caller != NULL && caller->deleted == keys_hash_name(log, &query->name);
-	struct opening opening = opening_of(query, status, true);
-	const enum temporary_kind kind = status == 0 ? TEMPORARY_NO
-	                                             : temporary_judge(keys_pid(req), &query->name, flags,
-	                                                               (mode_t)query->number, opening.blind);
-	const bool exclusive = (flags & O_EXCL) && query->name.version == SERVICE_VERSION_ANY && !replaces &&
-	                       kind == TEMPORARY_NO && status != -EMEDIUMTYPE;
-	if (replaces)
-		caller->deleted = 0;
-	if (exclusive && !opening.blind)
-		opening.expected = SERVICE_VERSION_NONE;
-	if (flags & O_EXCL)
-		opening.info.flags |= O_TRUNC; /* the file is new to its creator, even where the key has a value */
-	const int rc = kind == TEMPORARY_PROBE ? -EPERM : check(query, &opening, status);
-	if (rc == -EMEDIUMTYPE)
-		calls_report(fs, log, keys_key(&query->name), fuse_req_ctx(req)->uid, rc,
-		             "the name ends in a condition, and the log is not compacted: write @ as %40");
-	if (rc != 0)
-		reply_error(req, rc);
-	else if (!exclusive || !close_is_shell(keys_pid(req)))
-		create_node(fs, req, log, &query->name, &opening, kind);
-	else if (opening.blind)
-		reply_error(req, -EACCES);
-	else
-		reserve(fs, req, query);
-}
-
-void open_new_key(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name, mode_t mode,
-                 struct fuse_file_info *info)
-{
-	if (!refuses_hidden(fs, req, log, name))
-		ask(fs, req, log,
-		    &(struct key_query){.answered = created, .name = *name, .file = *info, .number = mode});
-}
-
-/* ---- Writing ---- */
-
-static int resize(struct fs *fs, struct key_file *file, uint64_t size)
-{
-	struct quota_charge *const charge = file->state.shared ? &file->node->charge : &file->charge;
-	/* EINTR stands for a killed writer. Another program that got it would repeat its call for ever. */
-	const int error = file->state.error == -EINTR ? -EIO : file->state.error;
-	const int rc = error != 0 ? error : nodes_resize(fs, keys_content(file), charge, size);
-	if (rc != 0)
-		close_spoil(file, rc, rc == -ENOMEM ? QUOTA_REASON : "a value has at most 1,044,480 bytes");
-	else
-		file->handle.kept->dirty = true;
-	return rc;
-}
-
-void open_write(struct fs *fs, struct key_file *file, const struct write *write)
-{
-	struct buffer *const content = keys_content(file);
-	/* The kernel's idea of the end is that of the node, which may be another file's. */
-	const bool at_end = file->state.appends || (write->file.flags & O_APPEND);
-	const uint64_t position = at_end ? content->size : (uint64_t)write->position;
-	const uint64_t end = position + write->size;
-	if (write_is_cut(write))
-		close_spoil(file, -EFBIG, "the program's limit on the size of files (ulimit -f) has cut a write");
-	const int rc = resize(fs, file, end > content->size ? end : content->size);
-	if (rc != 0) {
-		reply_error(write->req, rc);
-		return;
-	}
-	if (write->size > 0)
-		memcpy((char *)content->data + position, write->data, write->size);
-	file->state.written = true;
-	file->state.writers.writer = process_of(keys_pid(write->req));
-	assert(keys_is_consistent(file));
-	reply_written(write->req, write->size);
-}
-
-static void truncated(struct fs *fs, fuse_req_t req, struct key_change *change, int status)
-{
-	struct key_node *const node = nodes_find(fs, change->node);
-	if (status != 0 || node == NULL || req == NULL) {
-		reply_error(req, status != 0 ? status : -ESTALE);
-		return;
-	}
-	if (LIST_EMPTY(&node->files))
-		node->state.stamp = (struct key_stamp){change->change.offset, clock_ns(CLOCK_REALTIME),
-		                                       change->change.value.size};
-	names_reply_attr(fs, req, node, NULL);
-}
-
-static void truncate_value(struct fs *fs, fuse_req_t req, struct key_query *query, int status)
-{
-	struct buffer value = {0};
-	struct quota_charge charge = {.uid = fuse_req_ctx(req)->uid, .use = QUOTA_KEYS};
-	struct key_change *change = NULL;
-	int rc = status != 0 ? status : nodes_fill(fs, &value, &charge, query->read.data, query->read.record.size);
-	if (rc == 0)
-		rc = nodes_resize(fs, &value, &charge, query->number);
-	if (rc == 0)
-		change = calls_prepare(SERVICE_KEY_PUT, query->read.log, value.data, value.size);
-	buffer_finish(&value);
-	quota_set(&fs->quota, &charge, change != NULL ? query->number : 0);
-	if (change == NULL) {
-		reply_error(req, rc != 0 ? rc : -ENOMEM);
-		return;
-	}
-	change->change.version = query->read.record.offset;
-	change->name = query->name;
-	change->node = query->node;
-	change->charge = charge;
-	change->answered = truncated;
-	calls_change(fs, req, change);
-}
-
-void open_truncate(struct fs *fs, fuse_req_t req, struct key_node *node, struct key_file *file, uint64_t size)
-{
-	struct key_query question = {.answered = truncate_value, .node = node->state.id, .number = size};
-	if (file == NULL && node->state.list != KEY_TEMPORARY) {
-		nodes_name(node, &question.name);
-		ask(fs, req, node->state.log, &question);
-		return;
-	}
-	const int rc = file != NULL ? resize(fs, file, size) : nodes_resize(fs, &node->content, &node->charge, size);
-	if (rc != 0) {
-		reply_error(req, rc);
-		return;
-	}
-	/* Cutting the value that it started from makes it a write in place. */
-	if (file != NULL && file->state.appends && size < file->state.committed) {
-		file->state.appends = false;
-		file->state.committed = 0;
-		file->state.expected = file->state.blind ? SERVICE_VERSION_ANY : file->state.stamp.version;
-	}
-	assert(file == NULL || keys_is_consistent(file));
-	names_reply_attr(fs, req, node, file);
+		open_ask(fs, req, node->state.log, &question);
 }

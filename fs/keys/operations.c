@@ -115,7 +115,7 @@ static void on_create(fuse_req_t req, fuse_ino_t folder, const char *text, mode_
 	if (!is_folder(folder))
 		operations.create(req, folder, text, mode, info);
 	else if (is_first_time(req) && caller_may(req, folder, true) && parses(req, folder, text, &name))
-		open_new_key(fs_of(req), req, log_of(req, folder), &name, mode, info);
+		create_key(fs_of(req), req, log_of(req, folder), &name, mode, info);
 }
 
 static void on_unlink(fuse_req_t req, fuse_ino_t folder, const char *text)
@@ -151,13 +151,20 @@ static struct key_file *file_meant(fuse_req_t req, const struct key_node *node, 
 	return file != NULL && file->node == node ? file : names_file(node, req);
 }
 
+/* The draft that a change of attributes is for, or NULL. */
+static struct key_file *draft_meant(fuse_req_t req, const struct key_node *node, const struct fuse_file_info *info)
+{
+	struct key_file *const file = info != NULL ? file_meant(req, node, info) : names_own_file(node, req);
+	return file != NULL && file->state.writes ? file : NULL;
+}
+
 static void on_getattr(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
 {
 	struct key_node *node;
 	if (!is_key(id))
 		operations.getattr(req, id, info);
 	else if (!inotify_attr(req, id) && (node = node_of(req, id)) != NULL)
-		names_reply_attr(fs_of(req), req, node, file_meant(req, node, info));
+		names_stat(fs_of(req), req, node, file_meant(req, node, info));
 }
 
 /* Modes, owners, times and extended attributes are accepted, and not stored: programs that copy a file set them, and
@@ -179,12 +186,12 @@ static void on_setattr(fuse_req_t req, fuse_ino_t id, struct stat *attr, int set
 	struct key_node *const node = node_of(req, id);
 	if (node == NULL)
 		return;
-	struct key_file *const file = file_meant(req, node, info);
-	if (!(set & FUSE_SET_ATTR_SIZE))
-		names_reply_attr(fs_of(req), req, node, file);
+	if (!(set & (FUSE_SET_ATTR_SIZE | FUSE_SET_ATTR_MTIME_NOW)))
+		names_reply_attr(fs_of(req), req, node, file_meant(req, node, info));
+	else if (!(set & FUSE_SET_ATTR_SIZE))
+		write_touch(fs_of(req), req, node, draft_meant(req, node, info));
 	else if (is_first_time(req))
-		open_truncate(fs_of(req), req, node, file != NULL && file->state.writes ? file : NULL,
-		              (uint64_t)attr->st_size);
+		write_truncate(fs_of(req), req, node, draft_meant(req, node, info), (uint64_t)attr->st_size);
 }
 
 static void on_setxattr(fuse_req_t req, fuse_ino_t id, const char *name, const char *value, size_t size, int flags)
@@ -262,9 +269,12 @@ static void on_open(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
 		open_for_toucher(req, id, info);
 		return;
 	}
-	struct key_node *const node = node_of(req, id);
-	if (node == NULL)
+	struct key_node *const node = nodes_find(fs_of(req), id);
+	if (node == NULL) {
+		visits_retry(fs_of(req), req);
+		reply_error(req, -ESTALE);
 		return;
+	}
 	const bool temporary = node->state.list == KEY_TEMPORARY;
 	const bool change = (info->flags & O_ACCMODE) != O_RDONLY || (info->flags & O_TRUNC) || temporary;
 	if (passes(req, temporary && !temporary_is_visible(node, fuse_req_ctx(req)->uid) ? -EACCES : 0) &&
@@ -290,7 +300,7 @@ static void on_write(fuse_req_t req, fuse_ino_t id, const char *data, size_t siz
 	if (!is_key(id))
 		operations.write(req, id, data, size, position, info);
 	else if ((file = usable_file(req, id, info, true)) != NULL)
-		open_write(fs_of(req), file, &write);
+		write_key(fs_of(req), file, &write);
 }
 
 static void end_file(fuse_req_t req, const struct fuse_file_info *info, enum draft_end end)
@@ -325,8 +335,23 @@ static void on_release(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *inf
 	struct key_file *const file = open_handle(req, info);
 	if (file == NULL)
 		return;
+	if (file->handle.kept->value > 0) {
+		file->handle.kept->value--;
+		reply_error(req, 0);
+		return;
+	}
+	locks_note_released(&file->handle);
 	close_key(fs_of(req), req, file, DRAFT_RELEASED);
 	handle_destroy(&file->handle);
+}
+
+static void on_flock(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info, int operation)
+{
+	struct key_file *file;
+	if (!is_key(id))
+		operations.flock(req, id, info, operation);
+	else if ((file = open_handle(req, info)) != NULL)
+		lock_key(fs_of(req), req, file, operation);
 }
 
 /* ---- The folder ---- */
@@ -375,6 +400,7 @@ void keys_route(struct fuse_lowlevel_ops *table)
 	table->flush = on_flush;
 	table->fsync = on_fsync;
 	table->release = on_release;
+	table->flock = on_flock;
 	table->opendir = on_opendir;
 	table->readdir = on_readdir;
 	table->releasedir = on_releasedir;

@@ -4,8 +4,12 @@
 
 #include "fs/files/writers.h"
 #include "fs/keys/keys.h"
+#include "fs/keys/visits.h"
+#include "fs/locks/locks.h"
 #include "service/keys.h"
 #include "service/text/key_name.h"
+
+#include <errno.h>
 
 /* Nodes in each of the two lists of idle ones. The oldest is dropped: the kernel looks its name up again, and its
  * watchers get no more events. */
@@ -52,6 +56,7 @@ struct key_node_state {
 
 struct key_node {
 	struct key_node_state state;
+	struct visits_node visits;
 	uint64_t hash; /* of its log and key */
 	char *key;
 	uint32_t key_size;
@@ -74,7 +79,7 @@ struct key_file_state {
 	int32_t error;  /* of a refused write or a failed commit: nothing is committed any more */
 	bool writes;    /* it was opened to write */
 	bool appends;   /* O_APPEND, and not truncated */
-	bool exclusive; /* its condition was asked for, by O_EXCL or in its name */
+	bool exclusive; /* its condition was asked for, by O_EXCL, in its name or by a rename */
 	bool blind;
 	bool shared;   /* its content is the node's */
 	bool written;  /* since it was opened */
@@ -82,7 +87,8 @@ struct key_file_state {
 	bool lost;     /* with the process that had it, and no close has said so yet */
 };
 
-/* An open file. kept->dirty: it has something to commit.
+/* An open file. kept->dirty: it has something to commit. kept->value: how often it is reopened, as by /dev/stdout; the
+ * kernel releases each opening.
  *
  * Its state is several flags, since it can be written during a commit. Invariants, which are asserted after each open,
  * write and truncation, and at each close and commit:
@@ -98,6 +104,8 @@ struct key_file {
 	struct buffer content;
 	struct quota_charge charge;
 	struct key_change *commit; /* under way, or NULL */
+	bool awaits_lock;
+	bool is_made_at_open; /* see create.c */
 	LIST_ENTRY(key_file) link;
 };
 
@@ -117,6 +125,7 @@ struct keys {
 	uint32_t counts[KEY_LIST_COUNT];
 	uint32_t log_counts[SERVICE_LOG_SLOTS][KEY_LIST_COUNT];
 	LIST_HEAD(, key_folder) folders;
+	struct visits *visits;
 	TAILQ_HEAD(key_changes, key_change) changes; /* under way, oldest first */
 	uint64_t change_count;                       /* that have ended */
 	struct key_caller callers[KEYS_CALLERS];     /* by the process's id */
@@ -140,6 +149,18 @@ static inline pid_t keys_pid(fuse_req_t req)
 static inline struct buffer *keys_content(struct key_file *file)
 {
 	return file->state.shared ? &file->node->content : &file->content;
+}
+
+static inline bool keys_uses_lock(const struct key_file *file)
+{
+	return file->awaits_lock || locks_is_owner(&file->handle);
+}
+
+/* The error of a file's further calls, or 0. EINTR stands for a killed writer: a program would repeat its call for
+ * ever. */
+static inline int keys_error(const struct key_file *file)
+{
+	return file->state.error == -EINTR ? -EIO : file->state.error;
 }
 
 /* Whether the first three invariants of struct key_file hold. */
@@ -175,6 +196,10 @@ int nodes_fill(struct fs *fs, struct buffer *content, struct quota_charge *charg
 /* Fills an empty content with what the previous process had, whatever its user's share. */
 int nodes_restore(struct fs *fs, struct buffer *content, struct quota_charge *charge, const void *data, size_t size);
 void nodes_empty(struct fs *fs, struct buffer *content, struct quota_charge *charge);
+/* Leave bytes to the next process under a mark of keep.h; and pass those of the last process to load(), if there are
+ * any. */
+int nodes_save_bytes(struct fs *fs, uint32_t mark, const struct buffer *bytes);
+int nodes_load_bytes(struct fs *fs, uint32_t mark, int (*load)(struct fs *fs, const char *bytes, size_t size));
 
 /* ---- calls.c ---- */
 
@@ -191,8 +216,10 @@ struct key_query {
 	uint64_t number; /* for answered() */
 	size_t size;     /* likewise */
 	bool may_consume;
+	bool accepts_stale; /* without a leader, the last known state will do. read.fresh is then false in the answer */
 	/* Private. */
 	bool reads;
+	bool repeated; /* it is read a second time, the other way */
 	STAILQ_ENTRY(key_query) link;
 	char key[];
 };
@@ -223,12 +250,14 @@ static inline bool keys_is_blind(int status)
 
 /* Reads, with a copy of the question. answered() is called now or later, unless the caller dies. */
 void calls_ask(struct fs *fs, fuse_req_t req, const struct key_query *question);
-/* The same, but waits for a change instead. */
+/* The same, but waits for a change instead, unless that is NULL. */
 void calls_wait(struct fs *fs, fuse_req_t req, const struct key_query *question, struct key_change *change);
 /* Makes a change with a copy of the value, to fill in and start. NULL: no memory. */
 struct key_change *calls_prepare(enum service_key_action action, uint32_t log, const void *value, size_t size);
 /* answered() is called now or later. */
 void calls_change(struct fs *fs, fuse_req_t req, struct key_change *change);
+/* -ENOLCK if the mount has lost a lock on the key, and so cannot change it; else 0. */
+int calls_check_lock(struct fs *fs, uint32_t log, struct service_bytes key);
 /* Raises the event key_failed. reason may be NULL for that of the error. */
 void calls_report(const struct fs *fs, uint32_t log, struct service_bytes key, uid_t uid, int error,
                   const char *reason);
@@ -241,14 +270,16 @@ struct key_caller *names_caller(struct fs *fs, pid_t caller, bool update);
 void names_note_written(struct fs *fs, fuse_req_t req, const struct key_node *node, bool blind, size_t size);
 /* The caller's draft of a name, or one that an ancestor of it has opened; else NULL. */
 struct key_file *names_draft(const struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name);
-/* The open file of a node that the caller most likely means, or NULL: the kernel does not say. */
+/* The open file of a node that the caller's process has opened, or a draft that it has inherited; else NULL. */
+struct key_file *names_own_file(const struct key_node *node, fuse_req_t req);
+/* An open file that stands for the node; NULL if it is idle. It is a guess only if the node's files are mixed. */
 struct key_file *names_file(const struct key_node *node, fuse_req_t req);
 /* Whether the caller may read a log's keys. No event tells of a refusal. */
 bool names_may_consume(const struct fs *fs, struct auth_principal principal, uint32_t log);
 /* The version in the answer to a read of one key that ended with 0 or -ENOENT. */
 struct key_stamp names_stamp(const struct service_read *read, int status);
-/* The st_ino of a key with that keys_hash. */
-uint64_t names_ino(uint64_t hash);
+/* The st_ino of a key with that keys_hash, in a generation (visits.h). */
+uint64_t names_ino(uint64_t hash, uint32_t generation);
 void names_lookup(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name);
 /* Gives the attributes of a node, as seen through an open file, which may be NULL. */
 void names_attr(const struct fs *fs, const struct key_node *node, struct key_file *file, struct stat *attr);
@@ -257,6 +288,8 @@ void names_own_attr(const struct fs *fs, fuse_req_t req, struct key_node *node, 
                     struct stat *attr);
 /* Answers a question for them. */
 void names_reply_attr(struct fs *fs, fuse_req_t req, struct key_node *node, struct key_file *file);
+/* The same, but an idle node is first brought up to date, unless a lookup has just done that. */
+void names_stat(struct fs *fs, fuse_req_t req, struct key_node *node, struct key_file *file);
 
 /* ---- folder.c ---- */
 
@@ -273,12 +306,48 @@ enum key_listing folder_keys_find(struct fs *fs, fuse_req_t req, uint32_t log, s
 
 /* ---- open.c ---- */
 
+/* An open whose key has been read. */
+struct opening {
+	struct key_node *node;
+	int flags;
+	struct key_stamp stamp;
+	const void *value; /* stamp.size bytes */
+	uint64_t expected;
+	bool creates; /* the request is a create, not an open */
+	bool blind;
+};
+
 void open_key(struct fs *fs, fuse_req_t req, struct key_node *node, struct fuse_file_info *info);
-void open_new_key(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name, mode_t mode,
-                 struct fuse_file_info *info);
-void open_write(struct fs *fs, struct key_file *file, const struct write *write);
-/* Truncates through an open file, which may be NULL, and answers with the attributes. */
-void open_truncate(struct fs *fs, fuse_req_t req, struct key_node *node, struct key_file *file, uint64_t size);
+/* Whether the caller could commit the key: 0, or the refusal. */
+int open_check_writer(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name);
+/* Reads the key for an open with the question's flags. */
+void open_ask(struct fs *fs, fuse_req_t req, uint32_t log, struct key_query *question);
+struct opening open_of(const struct key_query *query, int status, bool creates);
+/* Whether the key's state allows the open: 0, or the refusal. */
+int open_check(const struct key_query *query, const struct opening *opening, int status);
+/* Makes the open file. NULL: the request is answered, and the node may be freed. */
+struct key_file *open_begin(struct fs *fs, fuse_req_t req, const struct opening *opening);
+/* Answers an open or a create with the file. The kernel takes over one use of its handle. */
+void open_reply(struct fs *fs, fuse_req_t req, struct key_file *file, bool creates);
+
+/* ---- create.c ---- */
+
+void create_key(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name, mode_t mode,
+                struct fuse_file_info *info);
+
+/* ---- write.c ---- */
+
+void write_key(struct fs *fs, struct key_file *file, const struct write *write);
+/* Sets the size of a draft. An error spoils it. */
+int write_resize(struct fs *fs, struct key_file *file, uint64_t size);
+/* These go through a draft, which may be NULL, and answer with the attributes. */
+void write_truncate(struct fs *fs, fuse_req_t req, struct key_node *node, struct key_file *file, uint64_t size);
+void write_touch(struct fs *fs, fuse_req_t req, struct key_node *node, struct key_file *file);
+
+/* ---- lock.c ---- */
+
+/* Answers flock(2). */
+void lock_key(struct fs *fs, fuse_req_t req, struct key_file *file, int operation);
 
 /* ---- close.c ---- */
 
@@ -286,6 +355,8 @@ void open_truncate(struct fs *fs, fuse_req_t req, struct key_node *node, struct 
 bool close_is_shell(pid_t caller);
 /* Commits a draft that is complete, and answers the request. */
 void close_key(struct fs *fs, fuse_req_t req, struct key_file *file, enum draft_end end);
+/* Commits a draft that has changes and no commit under way. req may be NULL. late: as in struct key_change. */
+void close_commit(struct fs *fs, fuse_req_t req, struct key_file *file, bool late);
 /* The file commits nothing any more, and its writes fail. Raises an event the first time. */
 void close_spoil(struct key_file *file, int error, const char *reason);
 

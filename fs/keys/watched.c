@@ -50,7 +50,7 @@ bool keys_node_attr(const struct fs *fs, uint64_t id, struct stat *attr)
 	const struct key_node *const node = nodes_find(fs, id);
 	if (node == NULL)
 		return false;
-	names_attr(fs, node, NULL, attr);
+	names_attr(fs, node, LIST_FIRST(&node->files), attr);
 	attr->st_uid = node->owner != 0 ? node->owner : attr->st_uid;
 	return true;
 }

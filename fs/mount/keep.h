@@ -31,6 +31,8 @@ struct clog_error;
 #define KEEP_STREAM 0x7374726du
 /* Likewise: its rest is the table of keys/nodes.c. */
 #define KEEP_KEYS 0x6b657973u
+/* Likewise: its rest belongs to keys/visits.c. */
+#define KEEP_VISITS 0x76697369u
 /* Likewise: it is a lock, or a piece of a lock's key (locks/flock_keep.c). */
 #define KEEP_LOCK 0x6c6f636bu
 #define KEEP_LOCK_KEY 0x6c6b6579u

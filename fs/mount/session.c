@@ -287,6 +287,7 @@ int fs_mount(struct fs **fs_out, struct uv_loop_s *loop, struct service *service
 	inotify_start(fs, options->inotify && !options->read_only);
 	submit_set_timeout(fs, options->append_timeout_ms);
 	fs->split_long_lines = options->split_long_lines;
+	fs->stale_keys = options->stale_keys;
 	observe_event(OBSERVE_INFO, goes_on ? "mount_continued" : "mounted", OBSERVE_TEXT("folder", fs->folder.path));
 	if (goes_on) {
 		connection_resume(fs);

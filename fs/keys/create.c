@@ -1,0 +1,183 @@
+/* create: opens names that a lookup has not found.
+ *
+ * A new key is a draft like any other, and nobody else sees it before its commit. O_EXCL must decide at the open all
+ * the same, so it holds the name by a lock until then, and looks the key up once more when it has that. Two callers get
+ * an empty value at once instead: a shell under `set -C`, which would not notice if its commit failed, and one that
+ * opens only to read, as flock(1) does. */
+#include "fs/keys/private.h"
+
+#include "base/clock/clock.h"
+
+#include <errno.h>
+#include <fcntl.h>
+
+/* While these steps wait, only the wait uses the file's handle. So the file goes if the caller dies. */
+static void succeed(struct fs *fs, fuse_req_t req, struct key_file *file)
+{
+	handle_keep(&file->handle);
+	open_reply(fs, req, file, true);
+}
+
+/* ---- An empty value at once ---- */
+
+static void made(struct fs *fs, fuse_req_t req, struct key_change *change, int status)
+{
+	struct key_file *const file = (struct key_file *)change->handle;
+	struct key_file_state *const state = &file->state;
+	locks_end_creation(&file->handle);
+	if (req != NULL && status == -EEXIST && !state->exclusive) {
+		create_key(fs, req, change->change.log, &change->name, 0, &(struct fuse_file_info){.flags = O_CREAT});
+	} else if (req == NULL || status != 0) {
+		reply_error(req, status);
+	} else {
+		state->stamp = (struct key_stamp){change->change.offset, clock_ns(CLOCK_REALTIME), 0};
+		state->expected = change->change.offset;
+		state->exclusive = state->exclusive && state->writes;
+		file->node->state.stamp = state->stamp;
+		succeed(fs, req, file);
+	}
+}
+
+static void make_empty(struct fs *fs, fuse_req_t req, struct key_file *file)
+{
+	struct key_change *const change = calls_prepare(SERVICE_KEY_PUT, file->node->state.log, NULL, 0);
+	if (change == NULL) {
+		reply_error(req, -ENOMEM);
+		return;
+	}
+	nodes_name(file->node, &change->name);
+	change->change.version = SERVICE_VERSION_NONE;
+	change->handle = &file->handle;
+	change->answered = made;
+	calls_change(fs, req, change);
+}
+
+/* ---- O_EXCL ---- */
+
+static void absence_checked(struct fs *fs, fuse_req_t req, struct key_query *query, int status)
+{
+	struct key_file *const file = (struct key_file *)query->handle;
+	if (status != -ENOENT && !keys_is_blind(status)) {
+		reply_error(req, status == 0 ? -EEXIST : status);
+		return;
+	}
+	file->handle.kept->dirty = true;
+	succeed(fs, req, file);
+}
+
+static void claimed(struct fs *fs, fuse_req_t req, struct handle *owner, int status)
+{
+	struct key_file *const file = (struct key_file *)owner;
+	struct key_query question = {.read = {.kind = SERVICE_KEY_STAT, .log = file->node->state.log, .fresh = true},
+	                             .answered = absence_checked,
+	                             .handle = owner,
+	                             .may_consume = !file->state.blind};
+	nodes_name(file->node, &question.name);
+	if (req == NULL || status != 0)
+		reply_error(req, status == -EWOULDBLOCK ? -EEXIST : status);
+	else if (file->is_made_at_open)
+		make_empty(fs, req, file);
+	else
+		calls_ask(fs, req, &question);
+}
+
+static void claim(struct fs *fs, fuse_req_t req, struct key_file *file)
+{
+	locks_take(fs, req,
+	           &(struct locks_request){.owner = &file->handle,
+	                                   .log = file->node->state.log,
+	                                   .key = {file->node->key, file->node->key_size},
+	                                   .mode = SERVICE_LOCK_CREATION,
+	                                   .answered = claimed});
+}
+
+/* ---- Creating ---- */
+
+/* NULL: the request is answered. */
+static struct key_file *new_file(struct fs *fs, fuse_req_t req, const struct key_query *query, struct opening *opening,
+                                 enum temporary_kind kind)
+{
+	int rc = (opening->node = nodes_add(fs, query->read.log, &query->name)) == NULL ? -ENOMEM : 0;
+	if (rc == 0 && kind != TEMPORARY_NO)
+		rc = temporary_begin(fs, opening->node, access_caller(req), opening->blind, kind);
+	if (rc == 0) {
+		visits_create_node(fs, opening->node, opening->stamp.version);
+		return open_begin(fs, req, opening);
+	}
+	if (opening->node != NULL)
+		nodes_tidy(fs, opening->node);
+	reply_error(req, rc);
+	return NULL;
+}
+
+/* A shell opens only to write, with the mode that the umask leaves. mkstemp(3) in a program that looks like one does not. */
+static bool is_noclobber(fuse_req_t req, const struct key_query *query)
+{
+	return (query->file.flags & O_ACCMODE) == O_WRONLY && query->number % 01000 == (0666 & ~fuse_req_ctx(req)->umask) &&
+	       close_is_shell(keys_pid(req));
+}
+
+static void begin(struct fs *fs, fuse_req_t req, const struct key_query *query, struct opening *opening,
+                  enum temporary_kind kind, bool exclusive)
+{
+	const bool is_new_key = opening->stamp.version == SERVICE_VERSION_NONE && !opening->blind &&
+	                        kind == TEMPORARY_NO && query->name.version == SERVICE_VERSION_ANY;
+	const bool only_reads = (query->file.flags & (O_ACCMODE | O_TRUNC)) == O_RDONLY;
+	struct key_file *const file = new_file(fs, req, query, opening, kind);
+	if (file == NULL)
+		return;
+	if (!is_new_key || !(exclusive || only_reads)) {
+		open_reply(fs, req, file, true);
+		return;
+	}
+	file->handle.kept->dirty = false;
+	file->state.writes = !only_reads;
+	file->is_made_at_open = only_reads || is_noclobber(req, query);
+	if (exclusive)
+		claim(fs, req, file);
+	else
+		make_empty(fs, req, file);
+	handle_destroy(&file->handle);
+}
+
+static void created(struct fs *fs, fuse_req_t req, struct key_query *query, int status)
+{
+	const uint32_t log = query->read.log;
+	const int flags = query->file.flags;
+	struct key_caller *const caller = names_caller(fs, keys_pid(req), false);
+	const bool replaces = caller != NULL && caller->deleted == keys_hash_name(log, &query->name);
+	struct opening opening = open_of(query, status, true);
+	const enum temporary_kind kind = status == 0 ? TEMPORARY_NO
+	                                             : temporary_judge(keys_pid(req), &query->name, flags,
+	                                                               (mode_t)query->number, opening.blind);
+	const bool exclusive = (flags & O_EXCL) && query->name.version == SERVICE_VERSION_ANY && !replaces &&
+	                       kind == TEMPORARY_NO && status != -EMEDIUMTYPE;
+	if (replaces)
+		caller->deleted = 0;
+	if (exclusive && !opening.blind)
+		opening.expected = SERVICE_VERSION_NONE;
+	if (flags & O_EXCL)
+		opening.flags |= O_TRUNC; /* the file is new to its creator, even where the key has a value */
+	int rc = kind == TEMPORARY_PROBE ? -EPERM : open_check(query, &opening, status);
+	if (rc == -EMEDIUMTYPE)
+		calls_report(fs, log, keys_key(&query->name), fuse_req_ctx(req)->uid, rc,
+		             "the name ends in a condition, and the log is not compacted: write @ as %40");
+	if (rc == 0 && exclusive && opening.blind && is_noclobber(req, query))
+		rc = -EACCES;
+	if (rc != 0)
+		reply_error(req, rc);
+	else
+		begin(fs, req, query, &opening, kind, exclusive);
+}
+
+void create_key(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name, mode_t mode,
+                struct fuse_file_info *info)
+{
+	struct key_query question = {.answered = created, .name = *name, .file = *info, .number = mode};
+	const int rc = open_check_writer(fs, req, log, name);
+	visits_end(fs, req, NULL);
+	if (rc != 0)
+		reply_error(req, rc);
+	else
+		open_ask(fs, req, log, &question);
+}

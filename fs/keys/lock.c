@@ -1,0 +1,114 @@
+/* lock: what flock(2) does to the open file of a key. fs/locks/ has the locks themselves.
+ *
+ * A program opens the file before it has the lock, and may unlock before it closes. So a file without changes of its own
+ * is brought to the current version when it gets the lock, and one with changes is committed before it gives it up. */
+#include "fs/keys/private.h"
+
+#include <errno.h>
+#include <sys/file.h>
+
+/* ---- Taking ---- */
+
+static bool reloads(const struct key_file *file)
+{
+	const struct key_file_state *const state = &file->state;
+	if (state->blind || state->shared || state->unlinked || state->error != 0 || file->commit != NULL ||
+	    file->node->state.condition != SERVICE_VERSION_ANY)
+		return false;
+	/* O_CREAT has found no key, and an earlier holder may have made one since. */
+	const bool only_creates = !state->written && !state->exclusive && file->content.size == 0 &&
+	                          state->stamp.version == SERVICE_VERSION_NONE &&
+	                          (state->appends || state->expected == SERVICE_VERSION_NONE);
+	return !file->handle.kept->dirty || only_creates;
+}
+
+static int reload(struct fs *fs, struct key_file *file, const struct service_read *read)
+{
+	struct key_file_state *const state = &file->state;
+	const int rc = nodes_fill(fs, &file->content, &file->charge, read->data, read->record.size);
+	if (rc != 0)
+		return rc;
+	state->stamp = names_stamp(read, 0);
+	state->committed = state->appends ? state->stamp.size : 0;
+	if (state->expected != SERVICE_VERSION_ANY)
+		state->expected = state->stamp.version;
+	file->handle.kept->dirty = false;
+	return 0;
+}
+
+static void value_read(struct fs *fs, fuse_req_t req, struct key_query *query, int status)
+{
+	struct key_file *const file = (struct key_file *)query->handle;
+	/* A file whose key was removed keeps its version, as a deleted file does. */
+	int rc = status == -ENOENT || keys_is_blind(status) ? 0 : status;
+	if (status == 0 && reloads(file))
+		rc = reload(fs, file, &query->read);
+	if (rc != 0)
+		locks_unlock(&file->handle);
+	reply_error(req, rc);
+}
+
+static void taken(struct fs *fs, fuse_req_t req, struct handle *owner, int status)
+{
+	struct key_file *const file = (struct key_file *)owner;
+	const uint32_t log = file->node->state.log;
+	file->awaits_lock = false;
+	if (req == NULL || status != 0 || !reloads(file)) {
+		reply_error(req, status);
+		return;
+	}
+	struct key_query question = {.read = {.kind = SERVICE_KEY, .log = log, .fresh = true},
+	                             .answered = value_read,
+	                             .handle = owner,
+	                             .may_consume = names_may_consume(fs, owner->opener, log)};
+	nodes_name(file->node, &question.name);
+	calls_ask(fs, req, &question);
+}
+
+static void take(struct fs *fs, fuse_req_t req, struct key_file *file, int operation)
+{
+	const struct key_node *const node = file->node;
+	file->awaits_lock = true;
+	locks_take(fs, req,
+	           &(struct locks_request){.owner = &file->handle,
+	                                   .log = node->state.log,
+	                                   .key = {node->key, node->key_size},
+	                                   .mode = operation & LOCK_EX ? SERVICE_LOCK_EXCLUSIVE : SERVICE_LOCK_SHARED,
+	                                   .waits = (operation & LOCK_NB) == 0,
+	                                   .local = node->state.list == KEY_TEMPORARY,
+	                                   .answered = taken});
+}
+
+/* ---- Giving up ---- */
+
+static void committed(struct fs *fs, fuse_req_t req, struct key_query *query, int status)
+{
+	struct key_file *const file = (struct key_file *)query->handle;
+	(void)status;
+	if (file->state.error == 0) {
+		lock_key(fs, req, file, (int)query->number);
+		return;
+	}
+	locks_unlock(&file->handle);
+	reply_error(req, keys_error(file));
+}
+
+void lock_key(struct fs *fs, fuse_req_t req, struct key_file *file, int operation)
+{
+	/* A file that was only truncated may be about to get its value. */
+	const bool has_changes = file->commit != NULL || (file->handle.kept->dirty && file->state.written);
+	if (file->node != NULL && has_changes && locks_is_owner(&file->handle)) {
+		if (file->commit == NULL)
+			close_commit(fs, NULL, file, false);
+		calls_wait(fs, req,
+		           &(struct key_query){.answered = committed, .handle = &file->handle, .number = (unsigned)operation},
+		           file->commit);
+	} else if (operation & LOCK_UN) {
+		locks_unlock(&file->handle);
+		reply_error(req, 0);
+	} else if (file->node == NULL) {
+		reply_error(req, -EIO);
+	} else {
+		take(fs, req, file, operation);
+	}
+}

@@ -1,0 +1,296 @@
+#include "fs/keys/private.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define VISITS_COUNT 8192U  /* that are remembered. Without its visit a request counts as direct */
+#define RETRIES_COUNT 1024U /* threads that retry an open. Past that an open may mix a node's files */
+#define CALL_MS 1000U       /* that the requests of one system call are taken to span */
+#define STAT_MS 10000U      /* between a stat(2) and the open that gets its generation */
+#define RETRY_MS 60000U     /* after which another thread may take a retry's place */
+#define GENERATIONS 64U     /* that are used again. Further ones follow the version */
+
+struct visit {
+	uint64_t hash; /* of the key */
+	uint64_t node;
+	uint64_t since_ms;
+	int32_t thread;
+	uint32_t shown;  /* the generation in the attributes that the thread has asked for, plus one; 0: it has not */
+	uint32_t wanted; /* likewise, of its visit before this one */
+};
+
+struct retry {
+	uint64_t until_ms;
+	int32_t thread;
+};
+
+struct visits {
+	struct visit visits[VISITS_COUNT];
+	struct retry retries[RETRIES_COUNT];
+};
+
+int visits_create(struct fs *fs)
+{
+	fs->keys->visits = calloc(1, sizeof *fs->keys->visits);
+	return fs->keys->visits == NULL ? -ENOMEM : 0;
+}
+
+void visits_destroy(struct fs *fs)
+{
+	free(fs->keys->visits);
+}
+
+static uint64_t now_of(const struct fs *fs)
+{
+	return uv_now(fs->poll.loop);
+}
+
+static struct visit *place_of(const struct fs *fs, fuse_req_t req, uint64_t hash)
+{
+	return &fs->keys->visits->visits[(hash + (uint64_t)keys_pid(req)) % VISITS_COUNT];
+}
+
+/* The caller's last visit of a key, unless an open has ended it; else NULL. */
+static struct visit *visit_of(const struct fs *fs, fuse_req_t req, uint64_t hash)
+{
+	struct visit *const visit = place_of(fs, req, hash);
+	return visit->node != 0 && visit->hash == hash && visit->thread == keys_pid(req) ? visit : NULL;
+}
+
+/* ---- Retries ---- */
+
+static struct retry *retry_of(const struct fs *fs, fuse_req_t req)
+{
+	return &fs->keys->visits->retries[(size_t)keys_pid(req) % RETRIES_COUNT];
+}
+
+bool visits_is_retry(const struct fs *fs, fuse_req_t req)
+{
+	return keys_pid(req) != 0 && retry_of(fs, req)->thread == keys_pid(req);
+}
+
+void visits_retry(struct fs *fs, fuse_req_t req)
+{
+	struct retry *const retry = retry_of(fs, req);
+	if (keys_pid(req) != 0 && now_of(fs) >= retry->until_ms)
+		*retry = (struct retry){.until_ms = now_of(fs) + RETRY_MS, .thread = keys_pid(req)};
+}
+
+/* ---- Generations ---- */
+
+static bool awaits_changes(const struct key_file *file)
+{
+	return !file->state.writes && !keys_uses_lock(file);
+}
+
+/* A generation that no reader of another version has: if possible, that of this version's readers. */
+static uint32_t generation_for(const struct fs *fs, uint32_t log, struct service_bytes key, uint64_t version)
+{
+	uint64_t same = 0, other = 0;
+	for (const struct key_node *node = NULL; (node = nodes_next(fs, log, key, node)) != NULL;) {
+		const uint64_t bit = node->visits.generation < GENERATIONS ? UINT64_C(1) << node->visits.generation : 0;
+		for (const struct key_file *file = LIST_FIRST(&node->files); file != NULL; file = LIST_NEXT(file, link)) {
+			same |= file->state.stamp.version == version ? bit : 0;
+			other |= file->state.stamp.version != version && awaits_changes(file) ? bit : 0;
+		}
+	}
+	const uint64_t choice = (same & ~other) != 0 ? same & ~other : ~other;
+	return choice != 0 ? (uint32_t)__builtin_ctzll(choice) : GENERATIONS + (uint32_t)(version % INT32_MAX);
+}
+
+/* The generation that the caller's stat(2) has just shown, plus one; or 0. */
+static uint32_t wanted_by(const struct fs *fs, fuse_req_t req, uint64_t hash)
+{
+	const struct visit *const visit = visit_of(fs, req, hash);
+	if (visit == NULL || now_of(fs) - visit->since_ms >= STAT_MS)
+		return 0;
+	/* A lookup that gives another node is repeated, and a refused open has asked for attributes, too. */
+	return visit->shown == 0 || visits_is_retry(fs, req) ? visit->wanted : visit->shown;
+}
+
+/* ---- Lookups and attributes ---- */
+
+void visits_follow(struct fs *fs, struct key_node *node, const struct key_stamp *stamp)
+{
+	if (node->state.lookups > 0 && node->state.stamp.size != stamp->size)
+		node->visits.changed_until_ms = now_of(fs) + CALL_MS;
+	node->state.stamp = *stamp;
+}
+
+/* Whether another reader of that version can join the node's files. A lock may bring its file to a later one. */
+static bool takes_reader(const struct key_node *node, uint64_t version)
+{
+	for (const struct key_file *file = LIST_FIRST(&node->files); file != NULL; file = LIST_NEXT(file, link))
+		if (!awaits_changes(file) || file->state.shared || file->state.stamp.version != version)
+			return false;
+	return true;
+}
+
+/* The oldest node that fits, which is the one with watchers if any has some. */
+static struct key_node *shared_node(const struct fs *fs, uint32_t log, const struct service_key_name *name,
+                                    uint64_t version, uint32_t generation)
+{
+	struct key_node *found = NULL;
+	for (struct key_node *node = NULL; (node = nodes_next(fs, log, keys_key(name), node)) != NULL;)
+		if (node->state.condition == name->version && node->state.list != KEY_TEMPORARY &&
+		    !node->visits.reserved && (LIST_EMPTY(&node->files) || node->visits.generation == generation) &&
+		    (found == NULL || node->state.id < found->state.id) && takes_reader(node, version))
+			found = node;
+	return found;
+}
+
+static struct key_node *reserved_node(const struct fs *fs, fuse_req_t req, uint64_t hash)
+{
+	const struct visit *const visit = visit_of(fs, req, hash);
+	struct key_node *const node = visit != NULL ? nodes_find(fs, visit->node) : NULL;
+	return node != NULL && node->visits.reserved && LIST_EMPTY(&node->files) ? node : NULL;
+}
+
+struct key_node *visits_choose(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name,
+                               const struct key_stamp *stamp)
+{
+	const uint64_t hash = keys_hash(log, keys_key(name));
+	const bool retries = visits_is_retry(fs, req);
+	const uint32_t wanted = retries ? wanted_by(fs, req, hash) : 0;
+	const uint32_t generation = wanted != 0 ? wanted - 1 : generation_for(fs, log, keys_key(name), stamp->version);
+	struct key_node *node = retries ? reserved_node(fs, req, hash)
+	                                : shared_node(fs, log, name, stamp->version, generation);
+	if (node == NULL || node->state.condition != name->version)
+		node = nodes_add(fs, log, name);
+	if (node == NULL)
+		return NULL;
+	node->visits.reserved = retries;
+	node->visits.generation = generation;
+	visits_follow(fs, node, stamp);
+	return node;
+}
+
+void visits_create_node(struct fs *fs, struct key_node *node, uint64_t version)
+{
+	node->visits.generation = generation_for(fs, node->state.log, (struct service_bytes){node->key, node->key_size},
+	                                         version);
+}
+
+static void note_visitor(const struct fs *fs, fuse_req_t req, struct visits_node *node)
+{
+	if (node->visitor != keys_pid(req) && now_of(fs) < node->visitor_until_ms) {
+		node->crowded_until_ms = now_of(fs) + CALL_MS;
+		return;
+	}
+	node->visitor = keys_pid(req);
+	node->visitor_until_ms = now_of(fs) + CALL_MS;
+}
+
+void visits_look_up(struct fs *fs, fuse_req_t req, struct key_node *node)
+{
+	*place_of(fs, req, node->hash) = (struct visit){.hash = node->hash,
+	                                                .node = node->state.id,
+	                                                .since_ms = now_of(fs),
+	                                                .thread = keys_pid(req),
+	                                                .wanted = wanted_by(fs, req, node->hash)};
+	note_visitor(fs, req, &node->visits);
+}
+
+bool visits_ask(struct fs *fs, fuse_req_t req, struct key_node *node)
+{
+	struct visit *const visit = visit_of(fs, req, node->hash);
+	if (visit == NULL || visit->node != node->state.id) {
+		node->visits.bound = node->visits.bound || (LIST_EMPTY(&node->files) && keys_pid(req) != 0);
+		return false;
+	}
+	const bool first = visit->shown == 0;
+	visit->shown = node->visits.generation + 1;
+	return first && now_of(fs) - visit->since_ms < CALL_MS;
+}
+
+/* ---- Opens ---- */
+
+bool visits_is_direct(struct fs *fs, fuse_req_t req, const struct key_node *node)
+{
+	const struct visit *const visit = visit_of(fs, req, node->hash);
+	if (visit == NULL || visit->node != node->state.id)
+		return keys_pid(req) != 0;
+	return visits_is_retry(fs, req) && !node->visits.reserved; /* the visit was an earlier call's */
+}
+
+static bool fits(const struct fs *fs, fuse_req_t req, const struct key_node *node, bool writes, uint64_t version)
+{
+	const struct visits_node *const visits = &node->visits;
+	const uint32_t wanted = visit_of(fs, req, node->hash)->wanted;
+	const uint64_t now_ms = now_of(fs);
+	if (visits->bound || (wanted != 0 && wanted != visits->generation + 1))
+		return false;
+	if (!LIST_EMPTY(&node->files))
+		return !writes && takes_reader(node, version);
+	const bool crowded = now_ms < visits->crowded_until_ms ||
+	                     (visits->visitor != keys_pid(req) && now_ms < visits->visitor_until_ms);
+	return !crowded || (!writes && node->state.stamp.version == version && now_ms >= visits->changed_until_ms);
+}
+
+bool visits_admit(struct fs *fs, fuse_req_t req, struct key_node *node, bool writes, uint64_t version)
+{
+	if (keys_pid(req) == 0 || visits_is_retry(fs, req) || visits_is_direct(fs, req, node) ||
+	    fits(fs, req, node, writes, version))
+		return true;
+	visits_retry(fs, req);
+	if (node->visits.visitor == keys_pid(req))
+		node->visits.visitor_until_ms = 0;
+	return !visits_is_retry(fs, req);
+}
+
+void visits_end(struct fs *fs, fuse_req_t req, struct key_node *node)
+{
+	if (visits_is_retry(fs, req))
+		*retry_of(fs, req) = (struct retry){0};
+	if (node == NULL)
+		return;
+	struct visit *const visit = visit_of(fs, req, node->hash);
+	if (visit != NULL)
+		*visit = (struct visit){0};
+	if (node->visits.visitor == keys_pid(req))
+		node->visits.visitor_until_ms = 0;
+	node->visits.reserved = false;
+}
+
+/* ---- From one process to the next: the table, and then each node's part ---- */
+
+struct saved {
+	uint64_t node;
+	struct visits_node visits;
+};
+
+int visits_save(struct fs *fs)
+{
+	struct buffer all = {0};
+	int rc = buffer_add(&all, fs->keys->visits, sizeof *fs->keys->visits);
+	for (int list = 0; list < KEY_LIST_COUNT; list++)
+		for (const struct key_node *node = TAILQ_FIRST(&fs->keys->lists[list]); node != NULL && rc == 0;
+		     node = TAILQ_NEXT(node, link))
+			rc = buffer_add(&all, &(struct saved){node->state.id, node->visits}, sizeof(struct saved));
+	if (rc == 0 && all.size > sizeof *fs->keys->visits)
+		rc = nodes_save_bytes(fs, KEEP_VISITS, &all);
+	buffer_finish(&all);
+	return rc;
+}
+
+static int load_visits(struct fs *fs, const char *bytes, size_t size)
+{
+	struct saved saved;
+	size_t at = sizeof *fs->keys->visits;
+	if (size < at || (size - at) % sizeof saved != 0)
+		return -EPROTO;
+	memcpy(fs->keys->visits, bytes, at);
+	for (; at < size; at += sizeof saved) {
+		memcpy(&saved, bytes + at, sizeof saved);
+		struct key_node *const node = nodes_find(fs, saved.node);
+		if (node != NULL)
+			node->visits = saved.visits;
+	}
+	return 0;
+}
+
+int visits_load(struct fs *fs)
+{
+	return nodes_load_bytes(fs, KEEP_VISITS, load_visits);
+}

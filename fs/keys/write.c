@@ -1,0 +1,159 @@
+/* write: writes to drafts, truncates keys, and renews those that expire. */
+#include "fs/keys/private.h"
+
+#include "base/clock/clock.h"
+#include "fs/process.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+
+int write_resize(struct fs *fs, struct key_file *file, uint64_t size)
+{
+	struct quota_charge *const charge = file->state.shared ? &file->node->charge : &file->charge;
+	const int rc = file->state.error != 0 ? keys_error(file) : nodes_resize(fs, keys_content(file), charge, size);
+	if (rc != 0) {
+		close_spoil(file, rc, rc == -ENOMEM ? QUOTA_REASON : "a value has at most 1,044,480 bytes");
+		return rc;
+	}
+	file->handle.kept->dirty = true;
+	/* Cutting the value that it started from makes it a write in place. */
+	if (file->state.appends && size < file->state.committed) {
+		file->state.appends = false;
+		file->state.committed = 0;
+		file->state.expected = file->state.blind ? SERVICE_VERSION_ANY : file->state.stamp.version;
+	}
+	assert(keys_is_consistent(file));
+	return 0;
+}
+
+void write_key(struct fs *fs, struct key_file *file, const struct write *write)
+{
+	struct buffer *const content = keys_content(file);
+	/* The kernel's idea of the end is that of the node, which may be another file's. */
+	const bool at_end = file->state.appends || (write->file.flags & O_APPEND);
+	const uint64_t position = at_end ? content->size : (uint64_t)write->position;
+	const uint64_t end = position + write->size;
+	if (write_is_cut(write))
+		close_spoil(file, -EFBIG, "the program's limit on the size of files (ulimit -f) has cut a write");
+	const int rc = write_resize(fs, file, end > content->size ? end : content->size);
+	if (rc != 0) {
+		reply_error(write->req, rc);
+		return;
+	}
+	if (write->size > 0)
+		memcpy((char *)content->data + position, write->data, write->size);
+	file->state.written = true;
+	file->state.writers.writer = process_of(keys_pid(write->req));
+	assert(keys_is_consistent(file));
+	reply_written(write->req, write->size);
+}
+
+/* ---- Truncating ---- */
+
+static void truncated(struct fs *fs, fuse_req_t req, struct key_change *change, int status)
+{
+	struct key_node *const node = nodes_find(fs, change->node);
+	if (status != 0 || node == NULL || req == NULL) {
+		reply_error(req, status != 0 ? status : -ESTALE);
+		return;
+	}
+	if (LIST_EMPTY(&node->files))
+		node->state.stamp = (struct key_stamp){change->change.offset, clock_ns(CLOCK_REALTIME),
+		                                       change->change.value.size};
+	names_reply_attr(fs, req, node, names_file(node, req));
+}
+
+static void truncate_value(struct fs *fs, fuse_req_t req, struct key_query *query, int status)
+{
+	struct buffer value = {0};
+	struct quota_charge charge = {.uid = fuse_req_ctx(req)->uid, .use = QUOTA_KEYS};
+	struct key_change *change = NULL;
+	int rc = status != 0 ? status : nodes_fill(fs, &value, &charge, query->read.data, query->read.record.size);
+	if (rc == 0)
+		rc = nodes_resize(fs, &value, &charge, query->number);
+	if (rc == 0)
+		change = calls_prepare(SERVICE_KEY_PUT, query->read.log, value.data, value.size);
+	buffer_finish(&value);
+	quota_set(&fs->quota, &charge, change != NULL ? query->number : 0);
+	if (change == NULL) {
+		reply_error(req, rc != 0 ? rc : -ENOMEM);
+		return;
+	}
+	change->change.version = query->read.record.offset;
+	change->name = query->name;
+	change->node = query->node;
+	change->charge = charge;
+	change->answered = truncated;
+	calls_change(fs, req, change);
+}
+
+void write_truncate(struct fs *fs, fuse_req_t req, struct key_node *node, struct key_file *file, uint64_t size)
+{
+	struct key_query question = {.answered = truncate_value, .node = node->state.id, .number = size, .file = {.flags = O_WRONLY}};
+	if (file == NULL && node->state.list != KEY_TEMPORARY) {
+		nodes_name(node, &question.name);
+		open_ask(fs, req, node->state.log, &question);
+		return;
+	}
+	const int rc = file != NULL ? write_resize(fs, file, size) : nodes_resize(fs, &node->content, &node->charge, size);
+	if (rc != 0)
+		reply_error(req, rc);
+	else
+		names_reply_attr(fs, req, node, file);
+}
+
+/* ---- Renewing ---- */
+
+static void renew(struct fs *fs, fuse_req_t req, struct key_node *node, struct key_file *file);
+
+static void renewed(struct fs *fs, fuse_req_t req, struct key_change *change, int status)
+{
+	struct key_file *const file = (struct key_file *)change->handle;
+	struct key_node *const node = nodes_find(fs, change->node);
+	if (status == 0 && file != NULL && file->state.stamp.version == change->change.version) {
+		file->state.stamp.version = change->change.offset;
+		file->state.stamp.time_ns = clock_ns(CLOCK_REALTIME);
+		if (file->state.expected == change->change.version)
+			file->state.expected = change->change.offset;
+	}
+	if (req == NULL)
+		return;
+	if (node != NULL && status == -EEXIST)
+		renew(fs, req, node, NULL);
+	else if (node == NULL || status != 0)
+		reply_error(req, status != 0 ? status : -ESTALE);
+	else
+		names_reply_attr(fs, req, node, names_file(node, req));
+}
+
+/* Appends the current value again. A draft that still has that value moves on with it, or its next write would fail. */
+static void renew(struct fs *fs, fuse_req_t req, struct key_node *node, struct key_file *file)
+{
+	struct key_change *const change = calls_prepare(SERVICE_KEY_APPEND, node->state.log, NULL, 0);
+	if (change == NULL) {
+		reply_error(req, -ENOMEM);
+		return;
+	}
+	nodes_name(node, &change->name);
+	change->change.version = file != NULL ? file->state.stamp.version : SERVICE_VERSION_SOME;
+	change->handle = file != NULL ? &file->handle : NULL;
+	change->node = node->state.id;
+	change->answered = renewed;
+	calls_change(fs, req, change);
+}
+
+void write_touch(struct fs *fs, fuse_req_t req, struct key_node *node, struct key_file *file)
+{
+	struct service_log log;
+	const bool expires = service_log(fs->service, node->state.log, &log) == 0 && log.compact && log.expire_keys;
+	/* A draft's own record will do. */
+	const bool commits = file != NULL && (file->handle.kept->dirty || file->commit != NULL || file->state.unlinked);
+	if (!expires || commits || node->state.list == KEY_TEMPORARY || node->state.condition != SERVICE_VERSION_ANY)
+		names_reply_attr(fs, req, node, names_file(node, req));
+	else if (!names_may_consume(fs, access_caller(req), log.id))
+		reply_error(req, -EACCES);
+	else
+		renew(fs, req, node, file != NULL && file->state.stamp.version != SERVICE_VERSION_NONE ? file : NULL);
+}
