@@ -313,6 +313,7 @@ struct table {
 	bool partial;                 /* the Watch is in the middle of a report */
 	bool unreported;              /* there may be logs that the current Watch has not reported */
 	bool news;                    /* for service_tell_more */
+	bool list_news;               /* for service_mark_list */
 	uint32_t count;               /* besides the default log, */
 	void *names;                  /* and tsearch's tree of those */
 	struct table_row first, *rows[SERVICE_LOG_SLOTS];

@@ -77,6 +77,7 @@ static void vacate(struct table *table, struct table_row *row, uint64_t entry)
 	row->log.id = 0;
 	raise_to(&row->entry, entry);
 	table->count--;
+	table->list_news = true;
 	note_change(table);
 }
 
@@ -132,6 +133,7 @@ static int insert(struct table *table, const struct service_log *log, uint64_t e
 		return -ENOMEM;
 	}
 	table->count++;
+	table->list_news = true;
 	table->unreported = true;
 	note_change(table);
 	return 0;

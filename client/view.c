@@ -149,7 +149,9 @@ void view_tell(struct client *client)
 	struct view *view = &client->view;
 	if (!view->known || (!client->table.news && view->state.settings_entry == view->told_settings))
 		return;
-	client->table.news = false;
+	if (client->table.list_news)
+		service_mark_list(&client->service);
+	client->table.news = client->table.list_news = false;
 	view->told_settings = view->state.settings_entry;
 	service_tell_more(&client->service);
 }

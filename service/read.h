@@ -131,6 +131,9 @@ void service_watch(struct service *service, struct service_watch *watch, void (*
  * log has grown, was trimmed or removed, and when the state is settled or the settings have changed. */
 void service_watch_log(struct service *service, struct service_watch *watch, uint32_t log, void (*cb)(void *arg),
                        void *arg);
+/* The same for the list of logs: cb is called at least when a log was created or removed. Unlike the other watches,
+ * this one lets an unused client slow down. */
+void service_watch_list(struct service *service, struct service_watch *watch, void (*cb)(void *arg), void *arg);
 void service_unwatch(struct service *service, struct service_watch *watch);
 
 #endif

@@ -158,6 +158,11 @@ void service_watch_log(struct service *service, struct service_watch *watch, uin
 	          arg);
 }
 
+void service_watch_list(struct service *service, struct service_watch *watch, void (*cb)(void *arg), void *arg)
+{
+	add_watch(&service->list_watches, watch, cb, arg);
+}
+
 void service_unwatch(struct service *service, struct service_watch *watch)
 {
 	CHAIN_LEAVE(watch, next, place);
@@ -173,6 +178,12 @@ void service_mark_log(struct service *service, uint32_t log)
 void service_mark_logs(struct service *service)
 {
 	memset(service->marked, 0xff, sizeof service->marked);
+	service_mark_list(service);
+}
+
+void service_mark_list(struct service *service)
+{
+	service->list_marked = true;
 }
 
 static void call_watches(struct service *service, struct service_watch *first)
@@ -186,6 +197,10 @@ static void call_watches(struct service *service, struct service_watch *first)
 void service_tell_more(struct service *service)
 {
 	call_watches(service, service->watches);
+	if (service->list_marked) {
+		service->list_marked = false;
+		call_watches(service, service->list_watches);
+	}
 	for (size_t i = 0; i < SERVICE_WATCH_LISTS / 64; i++) {
 		uint64_t marked = service->marked[i];
 		for (service->marked[i] = 0; marked != 0; marked &= marked - 1)

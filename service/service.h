@@ -256,6 +256,8 @@ struct service {
 	bool marks_logs; /* set by an implementation that calls service_mark_log: else all logs count as changed */
 	struct service_watch *log_watches[SERVICE_WATCH_LISTS]; /* by id modulo their number */
 	uint64_t marked[SERVICE_WATCH_LISTS / 64];
+	struct service_watch *list_watches;
+	bool list_marked;
 	uint64_t certificate_until_s, certificate_changes;
 	char certificate_refusal[SERVICE_HEALTH_SIZE];
 	unsigned voters, voters_away;
@@ -286,6 +288,8 @@ void service_tell_ready(struct service *service);
 /* A log has changed, or any may have: the next service_tell_more calls its watches, too. */
 void service_mark_log(struct service *service, uint32_t log);
 void service_mark_logs(struct service *service);
+/* Likewise for service_watch_list: a log was created or removed. service_mark_logs includes this. */
+void service_mark_list(struct service *service);
 /* There is more to read: tells who watches. Not from within another call of it. */
 void service_tell_more(struct service *service);
 

@@ -261,6 +261,18 @@ static int judge_user(struct auth_access *access, const struct auth_principal *p
 	return name[0] != '\0' && acl_permits(access->acl, AUTH_USER, name, action, log) ? 0 : -EACCES;
 }
 
+bool auth_all_users_see(const struct auth_policy *policy, const char *log)
+{
+	const struct auth_access *const access = policy->access;
+	if (policy->closed || access == NULL)
+		return true;
+	mode_t blind = (auth_classes(policy, AUTH_PRODUCE) | auth_classes(policy, AUTH_READ)) & 011;
+	for (enum auth_action action = 0; action < AUTH_ACTION_COUNT && access->known; action++)
+		if (access->acl == NULL || acl_permits(access->acl, AUTH_USER, "*", action, log))
+			blind &= ~auth_classes(policy, action);
+	return blind == 0;
+}
+
 static bool token_grants(const struct auth_access *access, const struct auth_principal *principal,
                          enum auth_action action)
 {

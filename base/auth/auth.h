@@ -84,6 +84,9 @@ int auth_authorize(const struct auth_policy *policy, const struct auth_principal
  * or to see a log in a listing. As above. */
 int auth_authorize_any(const struct auth_policy *policy, const struct auth_principal *principal, const char *log);
 
+/* Whether every local user whom the mode admits may see the log in a listing. False while that is not known. */
+bool auth_all_users_see(const struct auth_policy *policy, const char *log);
+
 /* The principal in words, as the access list has it: "user:1000", "cert:alice", "token:ci", "jwt:bob", "anonymous",
  * "nobody". Returns text. */
 #define AUTH_TEXT_SIZE (AUTH_NAME_SIZE + 8u)

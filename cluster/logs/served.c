@@ -167,6 +167,8 @@ static void follow_command(struct cluster *cluster, const struct control *contro
 		return;
 	trim_archive(cluster, &cluster->logs.served, control->log);
 	service_mark_log(&cluster->service, control->log);
+	if (control->type == CONTROL_CREATE_LOG || control->type == CONTROL_REMOVE_LOG)
+		service_mark_list(&cluster->service);
 	if (control->type == CONTROL_LEVEL)
 		refill_loaded(cluster);
 	reclaim_soon(cluster, CHECK_MS);

@@ -55,6 +55,27 @@ bool keys_node_attr(const struct fs *fs, uint64_t id, struct stat *attr)
 	return true;
 }
 
+bool keys_has_nodes(const struct fs *fs, uint32_t log)
+{
+	for (int list = 0; list < KEY_LIST_COUNT; list++)
+		if (fs->keys->log_counts[log % SERVICE_LOG_SLOTS][list] > 0)
+			return true;
+	return false;
+}
+
+void keys_each_seen(const struct fs *fs, uint32_t log, void (*cb)(void *arg, struct service_bytes key, uint64_t version),
+                    void *arg)
+{
+	for (int list = 0; list < KEY_LIST_COUNT; list++) {
+		if (fs->keys->log_counts[log % SERVICE_LOG_SLOTS][list] == 0)
+			continue;
+		for (const struct key_node *node = TAILQ_FIRST(&fs->keys->lists[list]); node != NULL;
+		     node = TAILQ_NEXT(node, link))
+			if (node->state.log == log && is_plain(node) && node->state.stamp.version != SERVICE_VERSION_NONE)
+				cb(arg, (struct service_bytes){node->key, node->key_size}, node->state.stamp.version);
+	}
+}
+
 void keys_count_lookup(struct fs *fs, uint64_t id)
 {
 	struct key_node *const node = nodes_find(fs, id);

@@ -37,6 +37,8 @@ struct clog_error;
 #define KEEP_LOCK 0x6c6f636bu
 #define KEEP_LOCK_KEY 0x6c6b6579u
 #define KEEP_LOCK_PIECES 5u
+/* Likewise: its rest has the names of fs/inotify/saved.c. */
+#define KEEP_ENTRIES 0x656e7472u
 
 /* What a reader of append or lines gets: what was acknowledged last. */
 struct acknowledgement {
