@@ -94,6 +94,7 @@ void cluster_fail(struct cluster *cluster, int status, const char *sentence)
 	reads_stop(cluster);
 	hold_look(cluster);
 	hold_advance(cluster);
+	lock_member_look(cluster);
 }
 
 int cluster_check(struct cluster *cluster, int status, const char *sentence)
@@ -128,8 +129,7 @@ static void wake_when_due(struct cluster *cluster)
 	cluster->host->wake_at(cluster->host, at);
 }
 
-/* Gives the disk something to do, if there is something and it is idle. A message that waits for it to be idle goes
- * first. */
+/* Gives an idle disk its next job. A message that waits for an idle disk goes first. */
 static void start_jobs(struct cluster *cluster, bool idle)
 {
 	writer_start(cluster, idle);
@@ -139,9 +139,8 @@ static void start_jobs(struct cluster *cluster, bool idle)
 
 static void tell_ready(struct cluster *cluster)
 {
-	bool room = cluster->appends.queue_count < CLUSTER_QUEUE_COUNT_MAX / 2 &&
-	            cluster->appends.queue_size < CLUSTER_QUEUE_SIZE_MAX / 2;
-	if (room && service_awaits_room(&cluster->service))
+	if (cluster->appends.queue_count < CLUSTER_QUEUE_COUNT_MAX / 2 &&
+	    cluster->appends.queue_size < CLUSTER_QUEUE_SIZE_MAX / 2 && service_awaits_room(&cluster->service))
 		service_tell_ready(&cluster->service);
 }
 
@@ -202,14 +201,13 @@ static void look_at_core(struct cluster *cluster)
 		observe_add(OBSERVE_ELECTIONS, 1);
 	if (leader != 0 && (term != cluster->term || leader != cluster->leader))
 		observe_add(OBSERVE_LEADER_CHANGES, 1);
-	bool lost = led && !stays;
 	bool changed = leader != cluster->leader || term != cluster->term;
 	cluster->role = role;
 	cluster->term = term;
 	cluster->leader = leader;
-	if (lost || (changed && !stays)) {
+	if ((led || changed) && !stays) {
 		/* First: the batches that were in doubt wait again, and are sorted out with the others. */
-		request_leader_changed(cluster, lost);
+		request_leader_changed(cluster, led);
 		append_leader_changed(cluster);
 	}
 	if (role == CORE_LEADER && !stays)
@@ -256,7 +254,8 @@ static bool has_checks(const struct cluster *cluster)
 	       cluster->retention.reclaim.due_ms != 0 || cluster->logs.holds.count > 0 || !progress_keeps_up(cluster) ||
 	       groups_has_checks(cluster) || cluster->chores.out || cluster->logs.reads_out > 0 ||
 	       cluster->writer.since_ms != 0 || cluster->logs.skipped_ms != 0 || cluster->service.rounds.running ||
-	       queues_busy(cluster) || cluster->logs.served.companions > 0 || !LIST_EMPTY(&cluster->keys.indexes.all);
+	       queues_busy(cluster) || locking_busy(cluster) || cluster->logs.served.companions > 0 ||
+	       !LIST_EMPTY(&cluster->keys.indexes.all);
 }
 
 void cluster_advance(struct cluster *cluster)
@@ -272,6 +271,7 @@ void cluster_advance(struct cluster *cluster)
 	append_apply(cluster);
 	spacing_note(cluster, &cluster->appends.lists[BATCH_DONE]);
 	take_advance(cluster);
+	locking_advance(cluster);
 	give_on(cluster);
 	append_answer(cluster);
 	reads_answer(cluster);
@@ -333,6 +333,7 @@ static void check(struct cluster *cluster, uint64_t now_ms)
 	keys_look(cluster);
 	queues_look(cluster);
 	hold_look(cluster);
+	locking_look(cluster);
 	groups_look(cluster, now_ms);
 	skipped_look(cluster, now_ms);
 	receive_held(cluster);

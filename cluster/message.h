@@ -42,8 +42,11 @@ enum message_type {
 	/* A member tells the leader what its takes do, and the leader answers (queue/updates.h has the data). */
 	MESSAGE_TAKES,
 	MESSAGE_TAKES_RESULT,
+	/* The same for its locks (locks/lock_rows.h). */
+	MESSAGE_LOCKS,
+	MESSAGE_LOCKS_RESULT,
 };
-_Static_assert(MESSAGE_TAKES_RESULT == 23, "other versions use these numbers: add new ones at the end");
+_Static_assert(MESSAGE_LOCKS_RESULT == 25, "other versions use these numbers: add new ones at the end");
 
 #define MESSAGE_TRACE_SIZE 24u /* bytes of a trace's id and a span's */
 #define MESSAGE_TRACES_MAX 16u /* appends of a batch that are recorded at the leader, too */
@@ -94,6 +97,7 @@ struct message_request {
 	uint64_t member;   /* CHANGE */
 	enum message_change change;
 	uint64_t key; /* FORWARD: of the session; 0: it is the sender's own */
+	uint64_t locks[2]; /* FORWARD: as in service_target */
 	/* FORWARD: the contexts of the spans under which appends of the batch are recorded. */
 	unsigned char traces[MESSAGE_TRACES_MAX * MESSAGE_TRACE_SIZE];
 	size_t traces_size; /* bytes */
@@ -149,7 +153,7 @@ struct message {
 		struct message_append_result append_result;
 		struct message_install install;
 		struct message_timeout_now timeout_now;
-		uint64_t round; /* ECHO, REFILL, TAKES and their results */
+		uint64_t round; /* ECHO, REFILL, TAKES, LOCKS and their results */
 		struct message_request request;
 		struct message_result result;
 		struct message_fetch fetch;

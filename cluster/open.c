@@ -40,7 +40,10 @@ static const struct service_ops service_ops = {.append = append_op,
                                                .commit_place = hold_commit_place_op,
                                                .hold_check = hold_check_op,
                                                .hold_busy = hold_busy_op,
-                                               .release = hold_release_op};
+                                               .release = hold_release_op,
+                                               .lock = lock_op,
+                                               .unlock = unlock_op,
+                                               .locks_lease_ms = lock_lease_op};
 
 /* What a folder holds. */
 struct contents {
@@ -396,6 +399,7 @@ int open_create(struct cluster **cluster, const struct cluster_options *options,
 	reclaim_init(made, options->segment_size);
 	groups_rosters_init(made, options->groups);
 	queues_init(made);
+	locking_init(made);
 	*cluster = made;
 	/* Mapped, so that only the pages that are used take memory and time, whatever the allocator does. */
 	void *code = mmap(NULL, MACHINE_SIZE_MAX, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
@@ -434,6 +438,7 @@ void cluster_close(struct cluster *cluster)
 	survey_finish(cluster);
 	queues_finish(cluster);
 	keys_finish(cluster);
+	locking_finish(cluster);
 	log_close(cluster->log);
 	reads_finish(cluster);
 	entries_finish(cluster);

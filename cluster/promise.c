@@ -100,6 +100,10 @@ static int take_control(struct cluster *cluster, const struct message *message, 
 		holders_answer(cluster, promised->origin, promised->number, &control);
 		return VERDICT_ANSWERED;
 	}
+	if (control.type == CONTROL_LOCKS) {
+		lock_list_answer(cluster, promised->origin, promised->number, control.log);
+		return VERDICT_ANSWERED;
+	}
 	if (control.type == CONTROL_CREWS) {
 		crews_answer(cluster, promised->origin, promised->number, control.log);
 		return VERDICT_ANSWERED;

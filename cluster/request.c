@@ -148,6 +148,13 @@ static enum message_change change_of(const struct service_command *command)
 	return command->kind == SERVICE_TRANSFER ? CHANGE_TRANSFER : changes[command->role];
 }
 
+/* Whether the leader answers it with rows from its memory. */
+static bool lists(const struct service_command *command)
+{
+	return command->kind == SERVICE_FIND_HOLDERS || command->kind == SERVICE_FIND_FAILING ||
+	       command->kind == SERVICE_FIND_LOCKS;
+}
+
 static void make_message(struct cluster *cluster, const struct service_command *command, bool again,
                          struct message *message, unsigned char code[CONTROL_SIZE_MAX])
 {
@@ -157,7 +164,7 @@ static void make_message(struct cluster *cluster, const struct service_command *
 	                            .from = cluster->identity.id};
 	message->request = (struct message_request){
 		.number = command->transit.number, .member = command->member, .expected = MESSAGE_ANYWHERE};
-	if (row->read_only && command->kind != SERVICE_FIND_HOLDERS && command->kind != SERVICE_FIND_FAILING) {
+	if (row->read_only && !lists(command)) {
 		message->type = MESSAGE_END;
 	} else if (row->subject == SERVICE_OF_MEMBER) {
 		message->type = MESSAGE_CHANGE;

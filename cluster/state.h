@@ -4,8 +4,8 @@
  *   replay.c     making the machine anew of the log       force.c   which settings are in force
  *   request.c    what is asked of the leader besides appends       promise.c   the leader's answers
  *   writer.c     the thread that writes       clock.c   the time of day
- * Each group (append/, peers/, members/, logs/, queue/, retention/, keys/) has a struct in it, and a header that lists its files. Everyone may
- * read every field; only the files of its owner change it. */
+ * Each group (append/, peers/, members/, logs/, queue/, retention/, keys/, locks/) has a struct in it, and a header that lists its
+ * files. Everyone may read every field; only the files of its owner change it. */
 #ifndef CLOG_CLUSTER_STATE_H
 #define CLOG_CLUSTER_STATE_H
 
@@ -15,6 +15,7 @@
 #include "cluster/cluster.h"
 #include "cluster/data/identity.h"
 #include "cluster/keys/keys.h"
+#include "cluster/locks/locks.h"
 #include "cluster/logs/logs.h"
 #include "cluster/machine/control.h"
 #include "cluster/machine/machine.h"
@@ -136,6 +137,7 @@ struct cluster {
 	struct queues queues;
 	struct retention retention;
 	struct keys keys;
+	struct locking locks;
 
 	uint64_t start;              /* a number that goes up with each start */
 	uint64_t start_ns, start_ms; /* when it was started: in time of day, and as cluster_now */

@@ -15,6 +15,7 @@ struct service;
 #define SERVICE_RECORD_SIZE_MAX 1044480u   /* bytes in a record: 255 pages */
 #define SERVICE_BATCH_COUNT_MAX (2u << 20) /* records in one append */
 #define SERVICE_BATCH_SIZE_MAX (16u << 20) /* no append has more bytes; each record's overhead counts, too */
+#define SERVICE_APPEND_LOCKS 2U            /* that an append can depend on */
 
 /* How long a caller's appends may take. It is the caller's, and stays in place until they are all answered. The caller
  * may shorten it at any time: appends under way then have at most that much left. */
@@ -46,7 +47,7 @@ struct service_append {
 	 * reach to that offset), -EKEYEXPIRED (under a session: it has ended, and these records were not sent under it
 	 * before), -EINVAL (under a session: it has another key, or other records have some of these numbers),
 	 * -EIDRM (the log was removed), -EUCLEAN (damage on the only member's disk hides where the logs end),
-	 * -EDQUOT (under a session, or of a producer: service_log_refuses),
+	 * -EDQUOT (under a session, or of a producer: service_log_refuses), -ENOLCK (a lock that it names is not held),
 	 * -EPROTONOSUPPORT (attributes and producers need level 3, and a member runs an older version or cannot be
 	 * asked). Of a producer: -EALREADY (older than the batches that are remembered), -EILSEQ (a gap before its
 	 * sequence), -EKEYREVOKED (a lower epoch), -ENOKEY (its earlier batches may be forgotten, or missing: see
@@ -65,8 +66,7 @@ struct service_append {
 	uint64_t begun_ns;
 	uint64_t expected; /* SERVICE_ANYWHERE: none */
 	bool by_key;
-	/* Tokens of locks in that log (locks.h), or 0. Unless they are still held, the append fails with -ENOLCK. */
-	uint64_t locks[2];
+	uint64_t locks[SERVICE_APPEND_LOCKS];
 	uint64_t session;  /* 0: none of the caller's */
 	uint64_t session_key;
 	uint64_t sequence; /* of the first record */
@@ -101,6 +101,9 @@ struct service_target {
 	 * -EEXIST then says that there may be one. The same append with the log's new end is refused only by newer
 	 * records. */
 	bool by_key;
+	/* Tokens of locks in that log (locks.h), or 0. Unless they are still held, the append fails with -ENOLCK. Excludes
+	 * a producer. */
+	uint64_t locks[SERVICE_APPEND_LOCKS];
 };
 /* The records of an append. */
 struct service_batch {

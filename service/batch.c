@@ -98,6 +98,7 @@ int service_append_to(struct service *service, struct service_append *append, co
 	*append = (struct service_append){.log = target->log, .expected = target->expected, .cb = cb, .arg = arg};
 	append->patience = target->patience;
 	append->by_key = target->by_key && target->expected != SERVICE_ANYWHERE;
+	memcpy(append->locks, target->locks, sizeof append->locks);
 	if (session != NULL) {
 		if (session->id == 0 || session->key == 0 || target->sequence == 0 ||
 		    target->sequence > UINT64_MAX - batch->count)
@@ -110,7 +111,7 @@ int service_append_to(struct service *service, struct service_append *append, co
 		append->producer = *target->producer;
 		if (session != NULL || target->expected != SERVICE_ANYWHERE || append->producer.id == 0 ||
 		    append->producer.id > INT64_MAX || append->producer.epoch > INT16_MAX ||
-		    append->producer.sequence > INT32_MAX)
+		    append->producer.sequence > INT32_MAX || (target->locks[0] | target->locks[1]) != 0)
 			return -EINVAL;
 	}
 	if (batch->count == 0 || batch->count > SERVICE_BATCH_COUNT_MAX)

@@ -123,6 +123,7 @@ static int send_records(struct service_key_change *change, const struct service_
 	const struct service_target target = {.log = change->log,
 	                                      .expected = conditional ? change->as_of : SERVICE_ANYWHERE,
 	                                      .by_key = conditional,
+	                                      .locks = {change->lock, change->to_lock},
 	                                      .patience = change->patience};
 	int rc = build(change, found);
 	if (rc == 0)
@@ -249,5 +250,7 @@ const char *service_key_reason(int status)
 {
 	if (status == -ENOENT)
 		return "there is no such key";
+	if (status == -ENOLCK)
+		return "the lock on the key is lost";
 	return status == -EEXIST ? "the key does not have the expected version" : NULL;
 }

@@ -26,3 +26,8 @@ void service_unlock(struct service *service, struct service_lock *lock, bool sta
 {
 	service->ops->unlock(service, lock, stay);
 }
+
+uint32_t service_locks_lease_ms(struct service *service)
+{
+	return service->ops->locks_lease_ms != NULL ? service->ops->locks_lease_ms(service) : 0;
+}

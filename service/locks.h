@@ -12,7 +12,7 @@
 #include "service/readers/readers.h"
 #include "service/service.h"
 
-#define SERVICE_LOCKS_LEVEL 5U
+#define SERVICE_LOCKS_LEVEL 5U    /* of a cluster with locks */
 #define SERVICE_LOCK_KEY_MAX 255U /* bytes of the key of a lock, as of a file's name; past that -ENAMETOOLONG */
 #define SERVICE_LOCKS_MAX 4096U   /* that are held or awaited at one member; past that -EOVERFLOW */
 #define SERVICE_LOCK_ROWS_MAX 1024U /* of an answer to SERVICE_FIND_LOCKS */
@@ -61,7 +61,8 @@ struct service_lock {
 	enum service_lock_state state;
 	/* Once it is OVER. -EBUSY: it does not wait, and there is a conflict. -ENOLCK: it was held, and is lost.
 	 * -EHOSTUNREACH: it does not wait, and no leader has answered in time. -EPROTONOSUPPORT: the cluster is below
-	 * SERVICE_LOCKS_LEVEL, or the server is too old. -EIDRM, -ESHUTDOWN, -EOVERFLOW, -ENOMEM, -EACCES (of a client). */
+	 * SERVICE_LOCKS_LEVEL, or the server is too old. -EIDRM, -ESHUTDOWN, -EOVERFLOW, -ENOMEM, -EACCES (of a client),
+	 * -EUCLEAN (damage at the leader). After -ESHUTDOWN a lock that was held can be resumed, as after `stay`. */
 	int status;
 	/* Private to the service. */
 	service_lock_cb cb;
@@ -71,11 +72,17 @@ struct service_lock {
 
 /* Asks for a lock. Returns 0, and calls cb later whenever the state or the grant has changed; cb may make any call. Or
  * refuses with one of the errors above. Waiters get the lock in the order in which the leader has heard of them. The
- * leader hears of one service's locks and unlocks in the order of these calls. */
+ * leader hears of one service's locks and unlocks in the order of these calls.
+ *
+ * A call with the token of a lock that is held or awaited, here or at another member, takes that lock over. Its former
+ * caller gets -ENOLCK. Never repeat the token of a lock that was HELD and then ended without `stay`. */
 int service_lock(struct service *service, struct service_lock *lock, service_lock_cb cb, void *arg);
 /* Ends a lock in any state; cb is not called any more. With `stay`, a held lock is left to its lease, for the next
  * process to resume. */
 void service_unlock(struct service *service, struct service_lock *lock, bool stay);
+/* For how many ms from now no leader gives away the locks that are HELD here, even if they are ended with `stay` now.
+ * 0 if the service does not know. */
+uint32_t service_locks_lease_ms(struct service *service);
 
 /* A lock that is held or awaited: a row of the answer to SERVICE_FIND_LOCKS. That command lists a log's locks at the
  * leader, by key, and for each key the holders before the waiters. */

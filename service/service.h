@@ -235,9 +235,10 @@ struct service_ops {
 	int (*take_answer)(struct service *service, struct service_take *take, const struct service_word *word);
 	void (*take_working)(struct service *service, struct service_take *take);
 	void (*take_end)(struct service *service, struct service_take *take, int how); /* enum service_take_end */
-	/* Locks (locks.h). Both NULL: there are none. */
+	/* Locks (locks.h). All NULL: there are none. */
 	int (*lock)(struct service *service, struct service_lock *lock);
 	void (*unlock)(struct service *service, struct service_lock *lock, bool stay);
+	uint32_t (*locks_lease_ms)(struct service *service);
 };
 
 #define SERVICE_WATCH_LISTS 2048u /* that the watches of single logs are spread over */

@@ -108,6 +108,7 @@ static enum reason reason_of(int status)
 	case -ESHUTDOWN:
 		return STOPPED;
 	case -EEXIST:
+	case -ENOLCK:
 	case -ENXIO:
 		return CONDITION;
 	case -EKEYEXPIRED:

@@ -21,7 +21,7 @@ static struct cluster *of(struct service *service)
 static bool is_open(const struct batch *batch)
 {
 	return batch->origin == 0 && batch->expected == SERVICE_ANYWHERE && !batch->exposed && !batch->frame_closed &&
-	       batch->session == 0;
+	       batch->session == 0 && !batch_is_fenced(batch);
 }
 
 /* What an append brings. */
@@ -99,7 +99,8 @@ static bool mixes_removals(const struct cluster *cluster, const struct batch *ba
 static struct batch *open_batch(struct cluster *cluster, const struct service_append *append, const struct load *load)
 {
 	struct batch *batch = last_alike(cluster, append);
-	bool plain = append->expected == SERVICE_ANYWHERE && append->session == 0;
+	bool plain = append->expected == SERVICE_ANYWHERE && append->session == 0 &&
+	             (append->locks[0] | append->locks[1]) == 0;
 	if (batch != NULL && is_open(batch) &&
 	    (batch->append_count == 0 ||
 	     (plain && batch->patience == append->patience && append->deadline < batch->deadline + JOINED_MS &&
@@ -121,6 +122,7 @@ static void begin_batch(const struct cluster *cluster, struct batch *batch, cons
 	batch->expected = append->expected;
 	/* An older leader gets the stricter condition. */
 	batch->by_key = append->by_key && !level_lacks(cluster, SERVICE_KEYS_LEVEL);
+	memcpy(batch->locks, append->locks, sizeof batch->locks);
 	batch->session = append->session;
 	batch->key = append->session_key;
 	batch->sequence = append->sequence;

@@ -69,6 +69,7 @@ struct batch {
 	uint32_t level;                          /* that the cluster must have before it leaves this member; 0: any */
 	uint64_t expected;                       /* offset of its first record, or SERVICE_ANYWHERE */
 	bool by_key;                             /* as in service_target */
+	uint64_t locks[SERVICE_APPEND_LOCKS];    /* likewise */
 	uint64_t deadline;                       /* ms */
 	uint64_t removed_deadline;               /* ms; also applies, but only while this member is removed */
 	const struct service_patience *patience; /* that all its appends have, or NULL */
@@ -100,6 +101,12 @@ struct batch_list {
 
 /* The first batch in a state, or NULL. */
 #define BATCH_FIRST(cluster, state) ((cluster)->appends.lists[state].first)
+
+/* Whether it depends on a lock. */
+static inline bool batch_is_fenced(const struct batch *batch)
+{
+	return (batch->locks[0] | batch->locks[1]) != 0;
+}
 
 /* Makes an empty batch in the state NONE; NULL without memory. */
 struct batch *batch_create(void);

@@ -137,7 +137,8 @@ static struct message header_of(const struct cluster *cluster, const struct batc
 	                                    .session = batch->session,
 	                                    .key = batch->key,
 	                                    .sequence = batch->sequence,
-	                                    .expected = condition_of(batch)}};
+	                                    .expected = condition_of(batch),
+	                                    .locks = {batch->locks[0], batch->locks[1]}}};
 }
 
 static int send_batch(struct cluster *cluster, struct batch *batch)
@@ -227,6 +228,13 @@ static bool send_any(struct cluster *cluster, struct batch *batch, struct sendin
 	return batch->key == 0 ? send_own(cluster, batch, sending) : send_callers(cluster, batch, sending);
 }
 
+/* An older leader would ignore the batch's locks. Its cluster has never had any. */
+static bool lacks_fence(const struct cluster *cluster, const struct batch *batch)
+{
+	const struct peer *leader = batch_is_fenced(batch) ? peer_known(cluster, cluster->leader) : NULL;
+	return leader != NULL && leader->heard_ms != 0 && leader->level < SERVICE_LOCKS_LEVEL;
+}
+
 void forward_send(struct cluster *cluster)
 {
 	struct sending sending;
@@ -239,6 +247,8 @@ void forward_send(struct cluster *cluster)
 		next = batch->next;
 		if (batch->append_count == 0)
 			batch_destroy(cluster, batch);
+		else if (lacks_fence(cluster, batch))
+			append_settle(cluster, batch, -ENOLCK, 0, 0);
 		else if (send_any(cluster, batch, &sending))
 			batch_move(cluster, batch, BATCH_FORWARDED, NULL);
 	}
@@ -371,6 +381,7 @@ void forward_receive(struct cluster *cluster, const struct message *message)
 	batch->session = request->session;
 	batch->key = request->key;
 	batch->sequence = request->sequence;
+	memcpy(batch->locks, request->locks, sizeof batch->locks);
 	batch->size = message->size;
 	if (trace_on())
 		batch->traced = spans_take(request, cluster->host->time_ns(cluster->host));

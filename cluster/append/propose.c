@@ -97,6 +97,11 @@ static bool decide(struct cluster *cluster, struct batch *batch, uint64_t next_o
 		append_settle(cluster, batch, batch->exposed || batch->origin != 0 ? -ETIMEDOUT : -EUCLEAN, 0, 0);
 		return true;
 	}
+	/* A newer leader may have the batch in its log, or know of its lock. */
+	if (locking_judge(cluster, batch) != 0) {
+		append_doubt(cluster, batch, -ENOLCK, tail.entry, 0);
+		return true;
+	}
 	if (meets_cap(cluster, batch)) {
 		append_settle(cluster, batch, -EDQUOT, tail.entry, 0);
 		return true;
@@ -199,12 +204,21 @@ static void add_batch(struct gathering *gathering, const struct batch *batch, bo
 	assert(gathering->data_size <= CLUSTER_BATCH_SIZE && gathering->frame_size <= LOG_FRAME_SIZE_MAX / 2);
 }
 
+/* A batch whose lock may yet be adopted holds up no others. */
+static struct batch *first_decidable(struct cluster *cluster)
+{
+	struct batch *batch = BATCH_FIRST(cluster, BATCH_WAITING);
+	while (batch != NULL && locking_judge(cluster, batch) == VERDICT_WAIT)
+		batch = batch->next;
+	return batch;
+}
+
 static void gather(struct cluster *cluster, struct gathering *gathering)
 {
 	*gathering = (struct gathering){.viewed = catalog_active(&cluster->machine.logs)};
 	assert(BATCH_FIRST(cluster, BATCH_GATHERED) == NULL);
 	producers_clear(&cluster->appends.gathered);
-	for (struct batch *batch; (batch = BATCH_FIRST(cluster, BATCH_WAITING)) != NULL;) {
+	for (struct batch *batch; (batch = first_decidable(cluster)) != NULL;) {
 		if (batch->origin == 0 && batch->append_count == 0) {
 			batch_destroy(cluster, batch);
 			continue;

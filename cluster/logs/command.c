@@ -21,6 +21,14 @@ static struct control setting_control(const struct service_command *command)
 	               .value = command->set.value, .value_size = command->set.size);
 }
 
+static struct control listing_control(const struct service_command *command)
+{
+	if (command->kind == SERVICE_FIND_LOCKS)
+		return CONTROL(LOCKS, .log = command->log);
+	return (struct control){command->kind == SERVICE_FIND_HOLDERS ? CONTROL_HOLDERS : CONTROL_FAILING,
+	                        .log = command->log, .reader = command->reader};
+}
+
 struct control command_control(const struct service_command *command)
 {
 	const struct service_command_row *row = service_command_row(command->kind);
@@ -54,10 +62,6 @@ struct control command_control(const struct service_command *command)
 		return CONTROL(MOVE_READER, .log = log, .reader = reader, .offset = command->offset);
 	case SERVICE_DELIVERY:
 		return CONTROL(DELIVERY, .log = log, .reader = reader, .delivery = command->delivery);
-	case SERVICE_FIND_HOLDERS:
-		return CONTROL(HOLDERS, .log = log, .reader = reader);
-	case SERVICE_FIND_FAILING:
-		return CONTROL(FAILING, .log = log, .reader = reader);
 	case SERVICE_SKIP:
 		return CONTROL(SKIP, .log = log, .reader = reader, .offset = command->offset);
 	case SERVICE_REDRIVE:
@@ -76,6 +80,8 @@ struct control command_control(const struct service_command *command)
 	case SERVICE_PLACES:
 		return CONTROL(PLACES, .value = command->places.rows, .value_size = command->places.size);
 	default:
+		if (row->read_only)
+			return listing_control(command);
 		assert(row->flag != NULL);
 		return (struct control){row->subject == SERVICE_OF_LOG ? CONTROL_LOG_FLAG : CONTROL_READER_FLAG,
 		                        .log = log, .reader = reader, .flag = row->bit, .on = command->on};

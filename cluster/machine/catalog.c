@@ -275,6 +275,8 @@ static bool own_control_fits(const struct catalog *table, const struct log_heade
 		return control->level > table->level && control->level <= CATALOG_LEVEL_MAX;
 	case CONTROL_COMPRESS:
 		return true;
+	case CONTROL_LOCK_FLOOR:
+		return control->offset < header->entry;
 	default:
 		return false;
 	}
@@ -359,6 +361,9 @@ static int apply_control(struct catalog *table, const struct log_header *header,
 	case CONTROL_COMPRESS:
 		table->compresses = control->on;
 		return 0;
+	case CONTROL_LOCK_FLOOR:
+		table->lock_floor = control->offset;
+		return 0;
 	case CONTROL_REMOVE_LOG:
 		if (row->companion != 0)
 			remove_row(table, kept_companion(table, row));
@@ -441,8 +446,8 @@ int catalog_apply(struct catalog *table, const struct catalog_change *change)
 		rc = apply_control(table, &change->header, &control);
 		break;
 	}
-	/* Configs, and a pass's steps within the companion, are no news to those who list logs. */
-	if (rc == 0 && control.type != CONTROL_CONFIGS &&
+	/* Configs, locks, and a pass's steps within the companion, are no news to those who list logs. */
+	if (rc == 0 && control.type != CONTROL_CONFIGS && control.type != CONTROL_LOCK_FLOOR &&
 	    (control.type != CONTROL_PASS || catalog_shown(table, control.log) != NULL))
 		table->changed = change->header.entry;
 	return rc;

@@ -85,6 +85,7 @@ struct catalog {
 	uint32_t next_id;           /* lower ones are given out */
 	uint32_t retained;          /* logs with a retention */
 	uint64_t changed;           /* the last entry with a command about a log */
+	uint64_t lock_floor;        /* locks/locks.h; 0: no lock exists */
 	size_t configs_size;        /* bytes of all logs' configs */
 	struct readers readers;
 	bool compresses;            /* the cluster's switch (service/compression.h) */
@@ -190,7 +191,7 @@ void catalog_finish(struct catalog *table);
 
 /* Bytes, encoded. */
 #define CATALOG_SIZE_MAX                                                                                               \
-	(32u + (SERVICE_LOGS_MAX + 1) * (100u + SERVICE_LOG_NAME_SIZE) + MARKS_SHARED_MAX * MARKS_SIZE +               \
+	(40u + (SERVICE_LOGS_MAX + 1) * (100u + SERVICE_LOG_NAME_SIZE) + MARKS_SHARED_MAX * MARKS_SIZE +               \
 	 SERVICE_ALL_CONFIGS_SIZE + SERVICE_ALL_METADATA_SIZE +                                                        \
 	 SERVICE_READERS_MAX * (80u + DELIVERY_CODE_SIZE_MAX + SERVICE_LOG_NAME_SIZE + MARKS_SIZE))
 

@@ -8,6 +8,7 @@
 #include "cluster/machine/catalog.h"
 
 #include "cluster/machine/input.h"
+#include "service/locks.h"
 
 #include <assert.h>
 #include <endian.h>
@@ -17,8 +18,11 @@
 struct preamble {
 	uint32_t zero;
 	uint16_t level;
-	uint16_t compresses; /* 0 or 1 */
+	uint16_t flags;
 };
+
+#define COMPRESSES_FLAG 1U
+#define LOCK_FLOOR_FLAG 2U /* the floor follows the preamble */
 
 struct head {
 	uint32_t count, next_id;
@@ -135,14 +139,22 @@ static unsigned char *put_delivery(unsigned char *at, const struct readers_row *
 	return at;
 }
 
+static unsigned char *put_preamble(unsigned char *at, const struct catalog *table)
+{
+	const uint64_t floor = htole64(table->level >= SERVICE_LOCKS_LEVEL ? table->lock_floor : 0);
+	const uint16_t flags = (table->compresses ? COMPRESSES_FLAG : 0) | (floor != 0 ? LOCK_FLOOR_FLAG : 0);
+	const struct preamble preamble = {0, htole16((uint16_t)table->level), htole16(flags)};
+	at = mempcpy(at, &preamble, sizeof preamble);
+	return floor != 0 ? mempcpy(at, &floor, sizeof floor) : at;
+}
+
 size_t catalog_encode(const struct catalog *table, unsigned char *data)
 {
 	const struct head head = {htole32(table->count), htole32(table->next_id), htole64(table->changed),
 	                          htole32(table->readers.count), htole32(table->readers.last_id)};
 	if (!catalog_active(table))
 		return 0;
-	const struct preamble preamble = {0, htole16((uint16_t)table->level), htole16(table->compresses)};
-	unsigned char *at = table->level > CATALOG_LEVEL ? mempcpy(data, &preamble, sizeof preamble) : data;
+	unsigned char *at = table->level > CATALOG_LEVEL ? put_preamble(data, table) : data;
 	at = put_row(mempcpy(at, &head, sizeof head), table->slots[SERVICE_DEFAULT_LOG]);
 	for (uint32_t i = 0; i < table->count; i++)
 		if (table->rows[i]->log.id != SERVICE_DEFAULT_LOG)
@@ -279,22 +291,25 @@ static int take_metadata(struct input *input, struct catalog *table)
 	return rc == -EMSGSIZE || strlen(text) != le16toh(size) ? -EBADMSG : rc;
 }
 
-/* Takes the preamble, if there is one, and the head. */
-static bool take_head(struct input *input, struct head *head, uint32_t *level, bool *compresses)
+/* Takes the preamble, if there is one. */
+static bool take_preamble(struct input *input, struct catalog *table)
 {
 	struct input behind = *input;
 	struct preamble preamble;
-	*level = CATALOG_LEVEL;
-	*compresses = false;
-	if (input_take(&behind, &preamble, sizeof preamble) && preamble.zero == 0) {
-		*input = behind;
-		*level = le16toh(preamble.level);
-		*compresses = preamble.compresses != 0;
-		if (*level <= CATALOG_LEVEL || *level > CATALOG_LEVEL_MAX ||
-		    le16toh(preamble.compresses) > (*level >= SERVICE_COMPRESSION_LEVEL))
-			return false;
-	}
-	return input_take(input, head, sizeof *head);
+	uint64_t floor = 0;
+	table->level = CATALOG_LEVEL;
+	if (!input_take(&behind, &preamble, sizeof preamble) || preamble.zero != 0)
+		return true;
+	*input = behind;
+	const unsigned level = le16toh(preamble.level), flags = le16toh(preamble.flags);
+	const unsigned known = (level >= SERVICE_COMPRESSION_LEVEL ? COMPRESSES_FLAG : 0) |
+	                       (level >= SERVICE_LOCKS_LEVEL ? LOCK_FLOOR_FLAG : 0);
+	if ((flags & LOCK_FLOOR_FLAG) != 0 && (!input_take(input, &floor, sizeof floor) || floor == 0))
+		return false;
+	table->level = level;
+	table->compresses = (flags & COMPRESSES_FLAG) != 0;
+	table->lock_floor = le64toh(floor);
+	return level > CATALOG_LEVEL && level <= CATALOG_LEVEL_MAX && (flags & ~known) == 0;
 }
 
 int catalog_decode(struct catalog *table, const void *data, size_t size)
@@ -302,15 +317,14 @@ int catalog_decode(struct catalog *table, const void *data, size_t size)
 	struct input input = {.at = data, .left = size};
 	char last[SERVICE_LOG_NAME_SIZE] = "";
 	struct head head;
-	uint32_t level;
-	bool compresses;
 	int rc = 0;
 	if (size == 0)
 		return 0;
-	if (!take_head(&input, &head, &level, &compresses))
+	if (!take_preamble(&input, table) || !input_take(&input, &head, sizeof head)) {
+		catalog_finish(table);
 		return -EBADMSG;
-	table->level = level;
-	table->compresses = compresses;
+	}
+	const uint32_t level = table->level;
 	for (uint32_t i = 0; rc == 0 && i < le32toh(head.count); i++)
 		rc = take_row(&input, table, last);
 	for (uint32_t i = 0; rc == 0 && i < le32toh(head.reader_count); i++) {

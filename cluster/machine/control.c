@@ -7,6 +7,7 @@
 #include "cluster/machine/catalog.h"
 #include "cluster/machine/producers.h"
 #include "service/keys.h"
+#include "service/locks.h"
 #include "service/readers/queue.h"
 #include "service/topics/configs.h"
 
@@ -80,6 +81,24 @@ static void fill_for_readers(const struct control *control, struct row *row)
 	}
 }
 
+static void fill_for_cluster(const struct control *control, struct row *row)
+{
+	switch (control->type) {
+	case CONTROL_PRODUCER:
+		set(row, 0, control->producer, 0);
+		break;
+	case CONTROL_RAISE:
+	case CONTROL_COMPRESS:
+		set(row, 0, control->type == CONTROL_RAISE ? control->level : control->on, 0);
+		break;
+	case CONTROL_LOCK_FLOOR:
+		set(row, 0, control->offset, 0);
+		break;
+	default:
+		fill_for_readers(control, row);
+	}
+}
+
 static void fill(const struct control *control, struct row *row)
 {
 	*row = (struct row){.version = htole32(control_is_extended(control) ? CATALOG_VERSION : VERSION),
@@ -110,6 +129,7 @@ static void fill(const struct control *control, struct row *row)
 		break;
 	case CONTROL_REMOVE_LOG:
 	case CONTROL_CREWS:
+	case CONTROL_LOCKS:
 		set(row, control->log, 0, 0);
 		break;
 	case CONTROL_TRIM_LOG:
@@ -129,15 +149,8 @@ static void fill(const struct control *control, struct row *row)
 	case CONTROL_CONFIGS:
 		set(row, control->log, control->kept, 0);
 		break;
-	case CONTROL_PRODUCER:
-		set(row, 0, control->producer, 0);
-		break;
-	case CONTROL_RAISE:
-	case CONTROL_COMPRESS:
-		set(row, 0, control->type == CONTROL_RAISE ? control->level : control->on, 0);
-		break;
 	default:
-		fill_for_readers(control, row);
+		fill_for_cluster(control, row);
 	}
 }
 
@@ -300,6 +313,7 @@ static bool take_newer(const char *at, size_t size, const struct row *row, struc
 		return take_rows(at, size, CONTROL_OUTCOME_SIZE, control);
 	case CONTROL_SKIP:
 	case CONTROL_COMPACT:
+	case CONTROL_LOCK_FLOOR:
 		control->offset = second;
 		return size == 0;
 	case CONTROL_COMPANION:
@@ -370,6 +384,7 @@ static bool take_extended(const char *at, size_t size, const struct row *row, st
 	case CONTROL_REMOVE_LOG:
 	case CONTROL_REMOVE_READER:
 	case CONTROL_CREWS:
+	case CONTROL_LOCKS:
 		return size == 0;
 	default:
 		return take_newer(at, size, row, control);

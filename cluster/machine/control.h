@@ -34,7 +34,7 @@ struct control_row control_row(enum control_type type);
 
 struct control {
 	enum control_type type;
-	uint64_t offset;       /* CONTROL_TRIM */
+	uint64_t offset;       /* CONTROL_TRIM; of a CONTROL_LOCK_FLOOR, an entry */
 	uint64_t retain_bytes; /* CONTROL_RETAIN; 0: all */
 	uint64_t retain_ns;    /* CONTROL_RETAIN; 0: for ever */
 	uint64_t cap;          /* CONTROL_RETAIN_LOG: as in struct service_retention */

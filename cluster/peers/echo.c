@@ -34,6 +34,7 @@ static void finish_round(struct cluster *cluster)
 	struct echo *echo = &cluster->peers.echo;
 	struct request *asking = echo->asking;
 	echo->out = false;
+	echo->won = echo->round;
 	echo->asking = NULL;
 	while (asking != NULL) {
 		request_promise(cluster, asking->origin, asking->number, UINT64_MAX, asking->entry);
@@ -45,9 +46,10 @@ static void finish_round(struct cluster *cluster)
 void echo_begin(struct cluster *cluster)
 {
 	struct echo *echo = &cluster->peers.echo;
-	while (!echo->out && (echo->next != NULL || BATCH_FIRST(cluster, BATCH_DOUBTFUL) != NULL)) {
+	while (!echo->out && (echo->wanted || echo->next != NULL || BATCH_FIRST(cluster, BATCH_DOUBTFUL) != NULL)) {
 		echo->round++;
 		echo->out = true;
+		echo->wanted = false;
 		echo->heard_count = 0;
 		echo->asking = echo->next;
 		echo->next = NULL;
@@ -59,6 +61,12 @@ void echo_begin(struct cluster *cluster)
 		else
 			ask_all(cluster);
 	}
+}
+
+uint64_t echo_want(struct cluster *cluster)
+{
+	cluster->peers.echo.wanted = true;
+	return cluster->peers.echo.round + 1;
 }
 
 void echo_ask(struct cluster *cluster, uint64_t origin, uint64_t number)
@@ -115,5 +123,5 @@ void echo_forget(struct cluster *cluster)
 	while (echo->next != NULL)
 		promise_drop(cluster, &echo->next);
 	append_doubts_forget(cluster);
-	echo->out = false;
+	echo->out = echo->wanted = false;
 }

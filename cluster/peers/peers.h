@@ -109,6 +109,8 @@ struct held {
 
 struct echo {
 	uint64_t round;                      /* the last one begun */
+	uint64_t won;                        /* the last one that has had a majority */
+	bool wanted;                         /* echo_want waits for the next one */
 	bool out;                            /* it has not a majority yet */
 	uint64_t heard[SERVICE_MEMBERS_MAX]; /* ids of those that said yes */
 	size_t heard_count;
@@ -272,7 +274,9 @@ bool spacing_allows(struct cluster *cluster);
 
 /* Answers the request with the log's end once a majority has confirmed the term. */
 void echo_ask(struct cluster *cluster, uint64_t origin, uint64_t number);
-/* Begins a round, if none is out and a request or a doubtful batch waits for one. */
+/* Returns the number of the next round, and has echo_begin begin it. */
+uint64_t echo_want(struct cluster *cluster);
+/* Begins a round, if none is out and anything waits for one. */
 void echo_begin(struct cluster *cluster);
 void echo_receive(struct cluster *cluster, const struct message *message);
 void echo_result(struct cluster *cluster, const struct message *message);

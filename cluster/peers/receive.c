@@ -267,6 +267,23 @@ static void note_clock(struct cluster *cluster, struct peer *peer)
 	peer->clock_ns = peer->alive.time_ns > up_ns ? peer->alive.time_ns - up_ns : 0;
 }
 
+static void receive_result(struct cluster *cluster, const struct message *message)
+{
+	if (!survey_result(cluster, message) && place_result(cluster, message) && holders_result(cluster, message) &&
+	    lock_list_result(cluster, message))
+		request_result(cluster, &message->result);
+}
+
+static void receive_alive(struct cluster *cluster, const struct message *message, struct peer *peer)
+{
+	peer->alive = message->alive;
+	peer->alive_start = message->start;
+	progress_heard(cluster, message);
+	probation_told(cluster, message);
+	twin_told(cluster, message->data, message->size);
+	note_clock(cluster, peer);
+}
+
 static void dispatch(struct cluster *cluster, const struct message *message, struct peer *peer)
 {
 	switch (message->type) {
@@ -299,6 +316,12 @@ static void dispatch(struct cluster *cluster, const struct message *message, str
 	case MESSAGE_TAKES_RESULT:
 		queues_receive(cluster, message);
 		break;
+	case MESSAGE_LOCKS:
+		lock_leader_receive(cluster, message);
+		break;
+	case MESSAGE_LOCKS_RESULT:
+		lock_member_receive(cluster, message);
+		break;
 	case MESSAGE_ECHO:
 		echo_receive(cluster, message);
 		break;
@@ -306,9 +329,7 @@ static void dispatch(struct cluster *cluster, const struct message *message, str
 		echo_result(cluster, message);
 		break;
 	case MESSAGE_RESULT:
-		if (!survey_result(cluster, message) && place_result(cluster, message) &&
-		    holders_result(cluster, message))
-			request_result(cluster, &message->result);
+		receive_result(cluster, message);
 		break;
 	case MESSAGE_LEADER:
 		join_pointed(cluster, message);
@@ -317,12 +338,7 @@ static void dispatch(struct cluster *cluster, const struct message *message, str
 		join_removed(cluster, message);
 		break;
 	case MESSAGE_ALIVE:
-		peer->alive = message->alive;
-		peer->alive_start = message->start;
-		progress_heard(cluster, message);
-		probation_told(cluster, message);
-		twin_told(cluster, message->data, message->size);
-		note_clock(cluster, peer);
+		receive_alive(cluster, message, peer);
 		break;
 	}
 }

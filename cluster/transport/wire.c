@@ -170,6 +170,8 @@ static const Peer__Header__BodyCase bodies[] = {
 	[MESSAGE_REFILL_RESULT] = PEER__HEADER__BODY_ROUND,
 	[MESSAGE_TAKES] = PEER__HEADER__BODY_ROUND,
 	[MESSAGE_TAKES_RESULT] = PEER__HEADER__BODY_ROUND,
+	[MESSAGE_LOCKS] = PEER__HEADER__BODY_ROUND,
+	[MESSAGE_LOCKS_RESULT] = PEER__HEADER__BODY_ROUND,
 };
 
 /* The bodies that a header may have, for encoding. */
@@ -261,7 +263,9 @@ static void fill_body(const struct message *message, Peer__Header *header, union
 		                                request->member,
 		                                (uint32_t)request->change,
 		                                request->key,
-		                                {request->traces_size, (uint8_t *)request->traces}};
+		                                {request->traces_size, (uint8_t *)request->traces},
+		                                request->locks[0],
+		                                request->locks[1]};
 		header->request = &body->request;
 		break;
 	case PEER__HEADER__BODY_RESULT:
@@ -372,6 +376,7 @@ static int take_request(const Peer__Request *from, struct message_request *to)
 	                               .member = from->member,
 	                               .change = (enum message_change)from->change,
 	                               .key = from->key,
+	                               .locks = {from->lock, from->second_lock},
 	                               .traces_size = size - size % MESSAGE_TRACE_SIZE};
 	if (to->traces_size > 0)
 		memcpy(to->traces, from->traces.data, to->traces_size);

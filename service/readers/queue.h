@@ -7,6 +7,7 @@
 #ifndef CLOG_SERVICE_READERS_QUEUE_H
 #define CLOG_SERVICE_READERS_QUEUE_H
 
+#include "service/locks.h"
 #include "service/readers/readers.h"
 #include "service/readers/words.h"
 
@@ -130,6 +131,7 @@ union service_rows {
 	struct service_holder holders[SERVICE_HOLDERS_MAX];
 	struct service_failing failing[SERVICE_FAILING_MAX];
 	struct service_reader_mark marks[SERVICE_ALL_MARKS_MAX];
+	struct service_lock_row locks[SERVICE_LOCK_ROWS_MAX];
 };
 /* A service writes a command's rows just before it calls the callback. So all commands on a server's loop share this
  * room, however many wait, and each uses its rows only in that callback. Not for libclog, which has several loops. */

@@ -90,7 +90,7 @@ UNRESTRICTED = {"log/repair", "fs/files", "fs/inotify", "fs/keys", "fs/mount"}
 CLUSTER_OWNERS = {
     "appends": "cluster/append",
     "queues": "cluster/queue",
-    **{group: "cluster/" + group for group in ("peers", "members", "logs", "retention", "keys")},
+    **{group: "cluster/" + group for group in ("peers", "members", "logs", "retention", "keys", "locks")},
 }
 # Public headers that continue another one.
 SECOND_DOORS = {

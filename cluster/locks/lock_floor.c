@@ -1,0 +1,161 @@
+/* The grace of a new leader, and rule 3 of locks.h.
+ *
+ * All holders have the same grant. To revoke it the leader needs a later committed entry, which becomes the next grant
+ * and then the floor. If the log has none, it proposes the present floor again to get one. */
+#include "cluster/locks/lock_table.h"
+
+#include <errno.h>
+
+#define SALT_FACTOR UINT64_C(0x9e3779b97f4a7c15)
+
+static uint64_t floor_of(const struct cluster *cluster)
+{
+	return cluster->machine.logs.lock_floor;
+}
+
+bool lock_floor_is_hidden(const struct cluster *cluster)
+{
+	return cluster->machine_broken || cluster->machine.logs.lost;
+}
+
+/* ---- Grants ---- */
+
+/* Entries' numbers recur after a restore or a recovery, but the cluster's id does not. No grant is 0. */
+static uint64_t salt(const struct cluster *cluster)
+{
+	return cluster->machine.cluster * SALT_FACTOR | UINT64_C(1) << 63;
+}
+
+uint64_t lock_floor_grant(const struct cluster *cluster)
+{
+	return cluster->locks.floor.grant ^ salt(cluster);
+}
+
+bool lock_floor_admits(const struct cluster *cluster, uint64_t grant)
+{
+	const uint64_t entry = grant ^ salt(cluster);
+	return cluster->locks.floor.grace && !lock_floor_is_hidden(cluster) && floor_of(cluster) != 0 &&
+	       (entry >= floor_of(cluster) || MUTANT(LOCK_FLOOR_IGNORED)) && entry <= cluster->machine.entry;
+}
+
+void lock_floor_revoke(struct cluster *cluster)
+{
+	struct lock_floor *floor = &cluster->locks.floor;
+	floor->revoked = floor->grant;
+}
+
+bool lock_floor_is_settled(const struct cluster *cluster)
+{
+	const struct lock_floor *floor = &cluster->locks.floor;
+	return floor->grant != 0 && !floor->grace && floor_of(cluster) > floor->revoked &&
+	       !lock_floor_is_hidden(cluster);
+}
+
+/* ---- The grace ---- */
+
+void lock_floor_begin(struct cluster *cluster)
+{
+	struct locking *locks = &cluster->locks;
+	locks->floor = (struct lock_floor){.grace = (floor_of(cluster) != 0 || lock_floor_is_hidden(cluster)) &&
+	                                            !MUTANT(LOCK_NO_GRACE),
+	                                   .since_ms = cluster_now(cluster)};
+}
+
+static bool is_complete(const struct locking *locks, const struct service_member *member)
+{
+	for (size_t i = 0; i < SERVICE_MEMBERS_MAX; i++)
+		if (locks->sessions[i].member == member->id)
+			return locks->sessions[i].complete || member->role == SERVICE_SPARE;
+	return member->role == SERVICE_SPARE;
+}
+
+/* Whether the locks of earlier leaders are all known, or their leases are over. */
+static bool knows_all(const struct cluster *cluster)
+{
+	const struct machine_members *members = &cluster->machine.members;
+	const uint64_t now_ms = cluster_now(cluster), election_ms = cluster->election_ms;
+	const uint64_t leaver_ms = cluster->queues.leaver_due_ms; /* that is the end of a shorter lease */
+	if (now_ms >= cluster->locks.floor.since_ms + LOCKS_LEASE_AT_LEADER * election_ms)
+		return true;
+	for (size_t i = 0; i < members->count; i++)
+		if (!is_complete(&cluster->locks, &members->members[i]))
+			return false;
+	return leaver_ms == 0 || now_ms >= leaver_ms + (LOCKS_LEASE_AT_LEADER - LEASE_AT_LEADER) * election_ms;
+}
+
+/* ---- Raising and clearing the floor ---- */
+
+static void regrant(struct cluster *cluster)
+{
+	struct locking *locks = &cluster->locks;
+	locks->floor.grant = cluster->applied.entry;
+	for (struct lock_item *item = TAILQ_FIRST(&locks->table.all); item != NULL; item = TAILQ_NEXT(item, link))
+		if (item->held)
+			lock_table_tell(cluster, item, LOCK_REGRANTED);
+}
+
+/* Whether the floor has to rise. Without any locks it goes to 0 instead. */
+static bool is_low(const struct cluster *cluster)
+{
+	const struct locking *locks = &cluster->locks;
+	return !locks->floor.grace && floor_of(cluster) <= locks->floor.revoked && !TAILQ_EMPTY(&locks->table.all) &&
+	       !lock_floor_is_hidden(cluster);
+}
+
+void lock_floor_advance(struct cluster *cluster)
+{
+	struct lock_floor *floor = &cluster->locks.floor;
+	if (floor->grant == 0) {
+		regrant(cluster);
+		/* The entry that cleared the floor is later than any grant. */
+		floor->revoked = floor->grace ? floor->grant : floor->grant - 1;
+	}
+	/* Once the damage is repaired, a new floor makes the table look at its waiters again. */
+	if (lock_floor_is_hidden(cluster))
+		lock_floor_revoke(cluster);
+	floor->grace = floor->grace && !knows_all(cluster);
+	if (!TAILQ_EMPTY(&cluster->locks.table.all))
+		floor->used_ms = cluster_now(cluster);
+	if (is_low(cluster) && floor->grant == floor->revoked && cluster->applied.entry > floor->grant)
+		regrant(cluster);
+}
+
+/* Returns whether it is an entry now. If not, a later turn tries again. */
+static bool propose(struct cluster *cluster, uint64_t entry)
+{
+	/* Any user may take locks, and must not use up the room of trims. */
+	int rc = room_admit(cluster, CONTROL_SIZE);
+	if (rc == 0)
+		rc = command_propose(cluster, &(struct control){.type = CONTROL_LOCK_FLOOR, .offset = entry});
+	if (rc == -ENOMEM || rc == -ENOTRECOVERABLE)
+		cluster_check(cluster, rc, "an entry could not be proposed");
+	return rc == 0;
+}
+
+/* A floor of 0 spares the next leader its grace, which matters most to the next process of this member. */
+static bool should_clear(const struct cluster *cluster)
+{
+	const struct lock_floor *floor = &cluster->locks.floor;
+	return floor_of(cluster) != 0 && !floor->grace && TAILQ_EMPTY(&cluster->locks.table.all) &&
+	       (floor_of(cluster) <= floor->revoked || cluster->stopping ||
+	        cluster_now(cluster) >= floor->used_ms + (uint64_t)LOCKS_IDLE * cluster->election_ms);
+}
+
+void lock_floor_propose(struct cluster *cluster)
+{
+	struct locking *locks = &cluster->locks;
+	if (lock_floor_is_hidden(cluster) || cluster->stopped)
+		return;
+	if (should_clear(cluster)) {
+		if (propose(cluster, 0))
+			lock_floor_revoke(cluster);
+	} else if (is_low(cluster) && locks->floor.grant == locks->floor.revoked) {
+		if (cluster->machine.entry == locks->floor.grant)
+			propose(cluster, floor_of(cluster));
+	} else if (is_low(cluster) && propose(cluster, locks->floor.grant)) {
+		for (struct lock_item *item = TAILQ_FIRST(&locks->table.all); item != NULL;
+		     item = TAILQ_NEXT(item, link))
+			lock_table_touch(&locks->table, item->queue);
+		cluster->host->wake_soon(cluster->host);
+	}
+}

@@ -1,0 +1,90 @@
+/* SERVICE_FIND_LOCKS: the leader answers from its table. */
+#include "cluster/locks/lock_table.h"
+
+#include <errno.h>
+#include <sys/param.h>
+
+static int compare(const void *one, const void *other)
+{
+	const struct lock_queue *a = *(const struct lock_queue *const *)one,
+				*b = *(const struct lock_queue *const *)other;
+	const int order = memcmp(a->key, b->key, MIN(a->key_size, b->key_size));
+	return order != 0 ? order : (int)a->key_size - (int)b->key_size;
+}
+
+static void add_items(const struct lock_queue *queue, bool held, struct lock_rows *rows, uint64_t *count)
+{
+	for (const struct lock_item *item = TAILQ_FIRST(&queue->items); item != NULL; item = TAILQ_NEXT(item, in_queue))
+		if (item->held == held && (*count)++ < SERVICE_LOCK_ROWS_MAX)
+			lock_rows_add(rows, &(struct lock_row){.kind = held ? LOCK_HOLDER : LOCK_WAITER,
+			                                       .mode = item->mode,
+			                                       .id = item->member,
+			                                       .since_ns = item->since_ns,
+			                                       .key = {queue->key, queue->key_size},
+			                                       .holder = item->holder});
+}
+
+/* -ENOMEM. */
+static int add_all(const struct lock_table *table, uint32_t log, struct lock_rows *rows, uint64_t *count)
+{
+	struct buffer sorted = {0};
+	const size_t size = sizeof(struct lock_queue *);
+	int rc = buffer_reserve(&sorted, 0);
+	for (const struct lock_item *item = TAILQ_FIRST(&table->all); rc == 0 && item != NULL;
+	     item = TAILQ_NEXT(item, link))
+		if (item->queue->log == log && item == TAILQ_FIRST(&item->queue->items))
+			rc = buffer_add(&sorted, (const void *)&item->queue, size);
+	if (rc == 0)
+		qsort(sorted.data, sorted.size / size, size, compare);
+	for (size_t i = 0; rc == 0 && i < sorted.size / size; i++) {
+		const struct lock_queue *queue = ((struct lock_queue **)sorted.data)[i];
+		add_items(queue, true, rows, count);
+		add_items(queue, false, rows, count);
+	}
+	buffer_finish(&sorted);
+	return rc;
+}
+
+void lock_list_answer(struct cluster *cluster, uint64_t origin, uint64_t number, uint32_t log)
+{
+	struct message message = {.result = {.number = number}};
+	struct lock_rows rows = {0};
+	if (log != SERVICE_DEFAULT_LOG && catalog_shown(&cluster->logs.served, log) == NULL)
+		message.result.status = served_absence(cluster, log);
+	else
+		message.result.status = add_all(&cluster->locks.table, log, &rows, &message.result.value);
+	message.size = lock_rows_close(&rows, &(struct lock_head){0});
+	message.data = rows.bytes.data;
+	if (message.size == 0)
+		message.result.status = -ENOMEM;
+	if (origin != 0)
+		request_send_result(cluster, origin, &message.result, message.data, message.size);
+	else if (lock_list_result(cluster, &message))
+		request_result(cluster, &message.result);
+	lock_rows_finish(&rows);
+}
+
+bool lock_list_result(struct cluster *cluster, const struct message *message)
+{
+	struct service_command *command = message->result.status == 0 ? request_find(cluster, message->result.number)
+	                                                              : NULL;
+	struct lock_head head;
+	struct lock_row row;
+	size_t count = 0, position = 0;
+	if (command == NULL || command->kind != SERVICE_FIND_LOCKS)
+		return true;
+	/* A result with an entry could wait for it, while others overwrite its rows (service_shared_rows). */
+	if (message->result.entry != 0 || lock_rows_open(message->data, message->size, &head) != 0)
+		return false;
+	while (count < SERVICE_LOCK_ROWS_MAX && lock_rows_next(message->data, message->size, &position, &row)) {
+		struct service_lock_row *to = &command->locks[count++];
+		*to = (struct service_lock_row){.key_size = row.key.size,
+		                                .mode = row.mode,
+		                                .held = row.kind == LOCK_HOLDER,
+		                                .member = row.id,
+		                                .since_ns = row.since_ns,
+		                                .holder = row.holder};
+		memcpy(to->key, row.key.data, row.key.size);
+	}
+	return count == MIN(message->result.value, SERVICE_LOCK_ROWS_MAX);
+}

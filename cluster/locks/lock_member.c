@@ -1,0 +1,348 @@
+/* This member's locks. It keeps a *claim* for each, whose state is the kind of row that describes it to the leader:
+ *
+ *   WANTS, TRIES, RESUMES --LOCK_GRANTED--> HAS          RESUMES --its caller leaves it with `stay`--> HAS
+ *
+ * Only an unlock by its caller ends a lock with LOCK_UNLOCKS. A claim that ends in another way may be resumed by
+ * somebody who has not heard of that. So the member begins a new epoch without it, and the leader revokes its grant. */
+#include "cluster/state.h"
+
+#include <errno.h>
+
+struct lock_claim {
+	TAILQ_ENTRY(lock_claim) link;
+	LIST_ENTRY(lock_claim) by_token;
+	struct service_lock *caller; /* NULL: it stays for somebody to resume it */
+	bool replaced;               /* a later claim has its token */
+	uint64_t due_ms;             /* when it ends if it stays, or is not granted; UINT64_MAX: never */
+	struct lock_row row;
+	char key[];
+};
+
+static uint64_t timeouts_ms(const struct cluster *cluster, unsigned count)
+{
+	return (uint64_t)count * cluster->election_ms;
+}
+
+static bool has_level(const struct cluster *cluster)
+{
+	return catalog_level(&cluster->logs.served) >= SERVICE_LOCKS_LEVEL;
+}
+
+/* Nobody can take a lock from the only member, so its lease is always new. */
+uint32_t lock_lease_op(struct service *service)
+{
+	const struct cluster *cluster = (struct cluster *)service;
+	const uint64_t now_ms = cluster_now(cluster);
+	const uint64_t renewed_ms = cluster_alone(cluster) ? now_ms : cluster->locks.member.renewed_ms;
+	const uint64_t end_ms = renewed_ms + timeouts_ms(cluster, LOCKS_LEASE_AT_MEMBER);
+	return renewed_ms != 0 && end_ms > now_ms ? (uint32_t)(end_ms - now_ms) : 0;
+}
+
+/* Whether the lease lasts until the next look. */
+static bool is_leased(struct cluster *cluster)
+{
+	return cluster_alone(cluster) || lock_lease_op(&cluster->service) > CHECK_MS;
+}
+
+/* ---- Claims ---- */
+
+static struct lock_claim *find(const struct lock_member *member, uint64_t token)
+{
+	struct lock_claim *claim = LIST_FIRST(&member->by_token[token % LOCKS_BUCKETS]);
+	while (claim != NULL && (claim->row.token != token || claim->replaced))
+		claim = LIST_NEXT(claim, by_token);
+	return claim;
+}
+
+static void destroy(struct lock_member *member, struct lock_claim *claim)
+{
+	if (member->next == claim)
+		member->next = TAILQ_NEXT(claim, link);
+	TAILQ_REMOVE(&member->all, claim, link);
+	LIST_REMOVE(claim, by_token);
+	member->count--;
+	free(claim);
+}
+
+/* Without an epoch there is nothing to add to: the next one describes all claims. */
+static void report(struct cluster *cluster, const struct lock_row *row)
+{
+	struct lock_member *member = &cluster->locks.member;
+	if (member->epoch != 0)
+		lock_rows_add(&member->rows, row);
+	cluster->host->wake_soon(cluster->host);
+}
+
+static void forget_epoch(struct cluster *cluster)
+{
+	struct lock_member *member = &cluster->locks.member;
+	member->epoch = 0;
+	cluster->host->wake_soon(cluster->host);
+}
+
+static void release(struct cluster *cluster, struct lock_claim *claim, bool stay)
+{
+	claim->caller = NULL;
+	if (stay && claim->row.grant != 0 && !claim->replaced) {
+		claim->row.kind = LOCK_HAS; /* it must not take the lock from a member that its holder goes to */
+		claim->due_ms = cluster_now(cluster) + timeouts_ms(cluster, LOCKS_LEASE_AT_LEADER);
+		return;
+	}
+	report(cluster, &(struct lock_row){.kind = LOCK_UNLOCKS, .id = claim->row.id, .token = claim->row.token});
+	destroy(&cluster->locks.member, claim);
+}
+
+static void tell_over(struct service_lock *caller, int status)
+{
+	if (caller == NULL)
+		return;
+	caller->inner = NULL;
+	caller->state = SERVICE_LOCK_OVER;
+	caller->status = status;
+	caller->cb(caller, caller->arg);
+}
+
+/* Ends a claim that the leader does not need to hear of. */
+static void drop(struct lock_member *member, struct lock_claim *claim, int status)
+{
+	struct service_lock *caller = claim->caller;
+	destroy(member, claim);
+	tell_over(caller, status);
+}
+
+/* 0, or why this member serves no locks in the log. */
+static int refusal(const struct cluster *cluster, uint32_t log)
+{
+	if (!cluster->started || cluster->stopping || cluster->failure != 0 || cluster->members.removed)
+		return -ESHUTDOWN;
+	if (cluster->members.spare)
+		return -EHOSTUNREACH;
+	const bool absent = log != SERVICE_DEFAULT_LOG && catalog_shown(&cluster->logs.served, log) == NULL;
+	return absent && served_absence(cluster, log) == -EIDRM ? -EIDRM : 0;
+}
+
+static void describe(const struct cluster *cluster, struct lock_claim *claim, const struct service_lock *caller)
+{
+	claim->row = (struct lock_row){.kind = LOCK_WANTS,
+	                               .mode = caller->mode,
+	                               .log = caller->log,
+	                               .token = caller->token,
+	                               .grant = caller->grant,
+	                               .since_ns = caller->since_ns,
+	                               .key = {claim->key, caller->key.size},
+	                               .holder = caller->holder};
+	if (caller->key.size > 0)
+		memcpy(claim->key, caller->key.data, caller->key.size);
+	claim->due_ms = UINT64_MAX;
+	if (caller->grant != 0) {
+		claim->row.kind = LOCK_RESUMES;
+		claim->due_ms = cluster_now(cluster) + timeouts_ms(cluster, LOCKS_LEASE_AT_MEMBER);
+	} else if (!caller->waits) {
+		claim->row.kind = LOCK_TRIES;
+		claim->due_ms = cluster_now(cluster) + cluster->deadline_ms;
+	}
+}
+
+int lock_op(struct service *service, struct service_lock *caller)
+{
+	struct cluster *cluster = (struct cluster *)service;
+	struct lock_member *member = &cluster->locks.member;
+	struct lock_claim *before = find(member, caller->token);
+	caller->inner = NULL;
+	const int rc = refusal(cluster, caller->log);
+	if (rc != 0)
+		return rc;
+	if (member->count >= SERVICE_LOCKS_MAX && before == NULL)
+		return -EOVERFLOW;
+	struct lock_claim *claim = calloc(1, sizeof *claim + caller->key.size);
+	if (claim == NULL)
+		return -ENOMEM;
+	describe(cluster, claim, caller);
+	if (before != NULL) {
+		/* It has followed the changes of the grant, which its holder may have missed. */
+		if (before->row.kind == LOCK_HAS && caller->grant != 0)
+			claim->row.grant = before->row.grant;
+		before->replaced = member->look_due = true;
+	}
+	claim->row.id = ++member->last_id;
+	claim->caller = caller;
+	caller->inner = claim;
+	TAILQ_INSERT_TAIL(&member->all, claim, link);
+	LIST_INSERT_HEAD(&member->by_token[caller->token % LOCKS_BUCKETS], claim, by_token);
+	member->count++;
+	report(cluster, &claim->row);
+	return 0;
+}
+
+void unlock_op(struct service *service, struct service_lock *caller, bool stay)
+{
+	struct lock_claim *claim = caller->inner;
+	caller->inner = NULL;
+	if (claim != NULL)
+		release((struct cluster *)service, claim, stay);
+}
+
+static void look_at(struct cluster *cluster, struct lock_claim *claim)
+{
+	struct lock_member *member = &cluster->locks.member;
+	struct service_lock *caller = claim->caller;
+	const int refused = refusal(cluster, claim->row.log);
+	const bool granted = claim->row.grant != 0, due = cluster_now(cluster) >= claim->due_ms;
+	if (claim->replaced) {
+		drop(member, claim, -ENOLCK);
+	} else if (cluster_detached(cluster)) {
+		drop(member, claim, granted ? -ENOLCK : refused);
+	} else if (refused == -EIDRM || (refused != 0 && caller != NULL) || (due && !granted)) {
+		release(cluster, claim, refused == -ESHUTDOWN);
+		tell_over(caller, refused != 0 ? refused : -EHOSTUNREACH);
+	} else if (!has_level(cluster) && claim->row.id <= member->refreshed_id) {
+		drop(member, claim, -EPROTONOSUPPORT);
+	} else if (due || (claim->row.kind == LOCK_HAS && caller != NULL && !is_leased(cluster))) {
+		forget_epoch(cluster);
+		drop(member, claim, -ENOLCK);
+	}
+}
+
+void lock_member_look(struct cluster *cluster)
+{
+	struct lock_member *member = &cluster->locks.member;
+	member->look_due = false;
+	member->next = TAILQ_FIRST(&member->all);
+	for (struct lock_claim *claim; (claim = member->next) != NULL;) {
+		member->next = TAILQ_NEXT(claim, link);
+		look_at(cluster, claim);
+	}
+}
+
+void lock_member_finish(struct cluster *cluster)
+{
+	struct lock_member *member = &cluster->locks.member;
+	for (struct lock_claim *claim = TAILQ_FIRST(&member->all), *next; claim != NULL; claim = next) {
+		next = TAILQ_NEXT(claim, link);
+		free(claim);
+	}
+	lock_rows_finish(&member->rows);
+}
+
+/* ---- What the leader says ---- */
+
+static void take_grant(struct cluster *cluster, struct lock_claim *claim, const struct lock_row *row)
+{
+	struct service_lock *caller = claim->caller;
+	if (row->kind == LOCK_GRANTED && claim->row.kind != LOCK_HAS) {
+		if (!is_leased(cluster)) { /* the message is so late that another may have the lock */
+			forget_epoch(cluster);
+			return;
+		}
+		claim->row.kind = LOCK_HAS;
+		claim->row.since_ns = row->since_ns;
+		claim->due_ms = UINT64_MAX;
+	} else if (claim->row.grant == 0 || claim->row.grant == row->grant) {
+		return;
+	}
+	claim->row.grant = row->grant;
+	if (caller == NULL || claim->row.kind != LOCK_HAS)
+		return;
+	caller->state = SERVICE_LOCK_HELD;
+	caller->grant = claim->row.grant;
+	caller->since_ns = claim->row.since_ns;
+	caller->cb(caller, caller->arg);
+}
+
+static void take_row(struct cluster *cluster, const struct lock_row *row)
+{
+	static const int statuses[LOCK_WAITER + 1] = {
+		[LOCK_BUSY] = -EBUSY, [LOCK_LOST] = -ENOLCK, [LOCK_NO_MEMORY] = -ENOMEM, [LOCK_DAMAGED] = -EUCLEAN};
+	struct lock_member *member = &cluster->locks.member;
+	struct lock_claim *claim = find(member, row->token);
+	if (claim == NULL || claim->row.id != row->id)
+		return;
+	if (row->kind == LOCK_GRANTED || row->kind == LOCK_REGRANTED)
+		take_grant(cluster, claim, row);
+	else if (statuses[row->kind] != 0)
+		drop(member, claim, claim->row.grant != 0 ? -ENOLCK : statuses[row->kind]);
+}
+
+void lock_member_receive(struct cluster *cluster, const struct message *message)
+{
+	struct lock_member *member = &cluster->locks.member;
+	struct lock_head head;
+	struct lock_row row;
+	if (member->epoch == 0 || message->round != member->epoch || message->term != member->term ||
+	    message->from != member->leader || lock_rows_open(message->data, message->size, &head) != 0)
+		return;
+	if (head.number != member->received + 1 || head.stamp_ms > cluster_now(cluster)) {
+		forget_epoch(cluster);
+		return;
+	}
+	member->received++;
+	if (head.stamp_ms > member->renewed_ms)
+		member->renewed_ms = head.stamp_ms;
+	for (size_t position = 0; lock_rows_next(message->data, message->size, &position, &row);)
+		take_row(cluster, &row);
+}
+
+/* ---- What this member says ---- */
+
+static void refreshed(struct service_command *command, void *arg)
+{
+	struct cluster *cluster = arg;
+	struct lock_member *member = &cluster->locks.member;
+	if (command->status == 0)
+		member->refreshed_id = member->refreshing_id;
+	member->refreshing_id = 0;
+	member->look_due = true;
+	cluster->host->wake_soon(cluster->host);
+}
+
+/* A member that has just started, or is behind, may not have applied the entry that raised the level. */
+static void refresh_level(struct cluster *cluster)
+{
+	struct lock_member *member = &cluster->locks.member;
+	if (member->count == 0 || member->refreshing_id != 0 || cluster->stopping)
+		return;
+	member->refreshing_id = member->last_id;
+	member->refresh = (struct service_command){.kind = SERVICE_END, .cb = refreshed, .arg = cluster};
+	request_add(cluster, &member->refresh, REFRESH_ELECTIONS * cluster->election_ms);
+}
+
+static void begin_epoch(struct cluster *cluster)
+{
+	struct lock_member *member = &cluster->locks.member;
+	member->epoch = request_number(cluster);
+	member->term = cluster->term;
+	member->leader = cluster->leader;
+	member->sent = member->received = 0;
+	lock_rows_finish(&member->rows);
+	for (struct lock_claim *claim = TAILQ_FIRST(&member->all); claim != NULL; claim = TAILQ_NEXT(claim, link))
+		if (!claim->replaced)
+			lock_rows_add(&member->rows, &claim->row);
+}
+
+void lock_member_advance(struct cluster *cluster)
+{
+	struct lock_member *member = &cluster->locks.member;
+	if (member->look_due || cluster->stopping)
+		lock_member_look(cluster);
+	if (member->term != cluster->term || member->leader != cluster->leader)
+		member->epoch = 0;
+	/* While there is a floor, a new leader waits to hear from members without locks, too. */
+	if (member->count == 0 && cluster->machine.logs.lock_floor == 0 &&
+	    (member->epoch == 0 || !lock_rows_pending(&member->rows)))
+		return;
+	if (!has_level(cluster)) {
+		refresh_level(cluster);
+		return;
+	}
+	if (cluster->leader == 0 || cluster_detached(cluster) || !writer_vote_saved(cluster))
+		return;
+	const uint64_t now_ms = cluster_now(cluster);
+	if (member->epoch == 0)
+		begin_epoch(cluster);
+	else if (!lock_rows_pending(&member->rows) && now_ms < member->sent_ms + cluster->election_ms)
+		return;
+	const bool complete = now_ms >= cluster->start_ms + timeouts_ms(cluster, LOCKS_LEASE_AT_LEADER);
+	member->sent_ms = now_ms;
+	locking_send(cluster, member->leader, &(struct message){.type = MESSAGE_LOCKS, .round = member->epoch},
+	             &member->rows, &(struct lock_head){++member->sent, now_ms, complete ? LOCK_COMPLETE : 0});
+}

@@ -1,0 +1,202 @@
+#include "cluster/locks/lock_table.h"
+
+#include "log/crc.h"
+
+/* ---- Items and queues ---- */
+
+void lock_table_init(struct lock_table *table)
+{
+	memset(table, 0, sizeof *table);
+	TAILQ_INIT(&table->all);
+	TAILQ_INIT(&table->untold);
+}
+
+void lock_table_finish(struct lock_table *table)
+{
+	for (struct lock_item *item = TAILQ_FIRST(&table->all), *next; item != NULL; item = next) {
+		next = TAILQ_NEXT(item, link);
+		lock_table_touch(table, item->queue);
+		free(item);
+	}
+	for (struct lock_queue *queue = LIST_FIRST(&table->touched), *next; queue != NULL; queue = next) {
+		next = LIST_NEXT(queue, touch);
+		free(queue);
+	}
+	lock_table_init(table);
+}
+
+struct lock_item *lock_table_find(const struct lock_table *table, uint64_t token)
+{
+	struct lock_item *item = LIST_FIRST(&table->by_token[token % LOCKS_BUCKETS]);
+	while (item != NULL && item->token != token)
+		item = LIST_NEXT(item, by_token);
+	return item;
+}
+
+static bool has_key(const struct lock_queue *queue, const struct lock_row *row)
+{
+	return queue->log == row->log && queue->key_size == row->key.size &&
+	       memcmp(queue->key, row->key.data, row->key.size) == 0;
+}
+
+bool lock_table_matches(const struct lock_item *item, const struct lock_row *row)
+{
+	return item->mode == row->mode && has_key(item->queue, row);
+}
+
+/* Finds or creates the queue of a row's key. NULL without memory. */
+static struct lock_queue *queue_of(struct lock_table *table, const struct lock_row *row)
+{
+	const uint32_t bucket = crc32c_more(row->log, row->key.data, row->key.size) % LOCKS_BUCKETS;
+	struct lock_queue *queue = LIST_FIRST(&table->by_key[bucket]);
+	while (queue != NULL && !has_key(queue, row))
+		queue = LIST_NEXT(queue, by_key);
+	if (queue != NULL)
+		return queue;
+	queue = calloc(1, sizeof *queue + row->key.size);
+	if (queue == NULL)
+		return NULL;
+	TAILQ_INIT(&queue->items);
+	queue->log = row->log;
+	queue->key_size = row->key.size;
+	memcpy(queue->key, row->key.data, row->key.size);
+	LIST_INSERT_HEAD(&table->by_key[bucket], queue, by_key);
+	return queue;
+}
+
+void lock_table_touch(struct lock_table *table, struct lock_queue *queue)
+{
+	if (!queue->touched)
+		LIST_INSERT_HEAD(&table->touched, queue, touch);
+	queue->touched = true;
+}
+
+struct lock_item *lock_table_add(struct lock_table *table, const struct lock_row *row)
+{
+	struct lock_item *item = malloc(sizeof *item);
+	struct lock_queue *queue = item != NULL ? queue_of(table, row) : NULL;
+	if (queue == NULL) {
+		free(item);
+		return NULL;
+	}
+	*item = (struct lock_item){.queue = queue, .token = row->token, .mode = row->mode, .since_ns = row->since_ns};
+	TAILQ_INSERT_TAIL(&table->all, item, link);
+	TAILQ_INSERT_TAIL(&queue->items, item, in_queue);
+	LIST_INSERT_HEAD(&table->by_token[row->token % LOCKS_BUCKETS], item, by_token);
+	lock_table_touch(table, queue);
+	return item;
+}
+
+void lock_table_attach(struct lock_item *item, struct lock_session *session)
+{
+	if (item->session != NULL)
+		item->session->count--;
+	if (session != NULL)
+		session->count++;
+	item->session = session;
+}
+
+static void leave_untold(struct lock_table *table, struct lock_item *item)
+{
+	if (item->untold)
+		TAILQ_REMOVE(&table->untold, item, in_untold);
+	item->untold = false;
+}
+
+void lock_table_remove(struct lock_table *table, struct lock_item *item)
+{
+	lock_table_attach(item, NULL);
+	lock_table_touch(table, item->queue);
+	leave_untold(table, item);
+	item->queue->holders[item->mode] -= item->held;
+	TAILQ_REMOVE(&table->all, item, link);
+	TAILQ_REMOVE(&item->queue->items, item, in_queue);
+	LIST_REMOVE(item, by_token);
+	free(item);
+}
+
+/* ---- Granting ---- */
+
+/* counts: of other locks on the key, by their modes. */
+static bool conflicts(const uint32_t counts[LOCK_MODES], enum service_lock_mode mode)
+{
+	for (enum service_lock_mode other = 0; other < LOCK_MODES; other++)
+		if (counts[other] > 0 && service_locks_conflict(mode, other))
+			return true;
+	return false;
+}
+
+bool lock_table_adopt(struct lock_item *item)
+{
+	assert(!item->held);
+	item->held = !conflicts(item->queue->holders, item->mode);
+	item->queue->holders[item->mode] += item->held;
+	return item->held;
+}
+
+void lock_table_tell(const struct cluster *cluster, const struct lock_item *item, enum lock_kind kind)
+{
+	if (item->session != NULL && item->session->open)
+		lock_rows_add(&item->session->rows, &(struct lock_row){.kind = kind,
+		                                                       .id = item->id,
+		                                                       .token = item->token,
+		                                                       .grant = lock_floor_grant(cluster),
+		                                                       .since_ns = item->since_ns});
+}
+
+void lock_table_confirm(struct cluster *cluster, struct lock_item *item)
+{
+	struct lock_table *table = &cluster->locks.table;
+	assert(item->held);
+	leave_untold(table, item);
+	item->untold = true;
+	item->entry = MUTANT(LOCK_GRANTED_EARLY) ? 0 : cluster->machine.entry;
+	item->echo = echo_want(cluster);
+	TAILQ_INSERT_TAIL(&table->untold, item, in_untold);
+}
+
+/* A waiter also gives way to the waiters before it, so that shared locks cannot starve an exclusive one. */
+static void serve(struct cluster *cluster, struct lock_queue *queue, bool grants)
+{
+	uint32_t ahead[LOCK_MODES];
+	memcpy(ahead, queue->holders, sizeof ahead);
+	for (struct lock_item *item = TAILQ_FIRST(&queue->items), *next; item != NULL; item = next) {
+		next = TAILQ_NEXT(item, in_queue);
+		if (item->held)
+			continue;
+		const bool blocked = conflicts(ahead, item->mode);
+		if (blocked && !item->waits) {
+			lock_table_tell(cluster, item, LOCK_BUSY);
+			lock_table_remove(&cluster->locks.table, item);
+			continue;
+		}
+		ahead[item->mode]++;
+		if (!blocked && grants && lock_table_adopt(item)) {
+			item->since_ns = cluster->host->time_ns(cluster->host);
+			lock_table_confirm(cluster, item);
+		}
+	}
+}
+
+void lock_table_advance(struct cluster *cluster)
+{
+	struct lock_table *table = &cluster->locks.table;
+	struct lock_queue *queue = LIST_FIRST(&table->touched);
+	LIST_INIT(&table->touched);
+	for (struct lock_queue *next; queue != NULL; queue = next) {
+		next = LIST_NEXT(queue, touch);
+		serve(cluster, queue, lock_floor_is_settled(cluster));
+		queue->touched = false;
+		if (TAILQ_EMPTY(&queue->items)) {
+			LIST_REMOVE(queue, by_key);
+			free(queue);
+		}
+	}
+	echo_begin(cluster);
+	for (struct lock_item *item; (item = TAILQ_FIRST(&table->untold)) != NULL;) {
+		if (item->entry > cluster->applied.entry || item->echo > cluster->peers.echo.won)
+			break;
+		leave_untold(table, item);
+		lock_table_tell(cluster, item, LOCK_GRANTED);
+	}
+}

@@ -1,0 +1,143 @@
+/* Locks on the names of keys (service/locks.h) in a member:
+ *   lock_member.c   this member's locks, and its reports to the leader
+ *   lock_rows.c     the data of those reports and of their answers (lock_rows.h)
+ *   lock_leader.c   as leader: its session with each member, leases, and the fence
+ *   lock_table.c    as leader: the holders and waiters of each key (lock_table.h)
+ *   lock_floor.c    as leader: which grants a later leader may adopt
+ *   lock_list.c     SERVICE_FIND_LOCKS
+ *
+ * Who holds what is only in the leader's memory. The catalog has one number, the *floor*, which is 0 while no lock
+ * exists. A leader that inherits another floor begins with a *grace*: it adopts the locks that members describe, and
+ * grants none until every member has described its own, or for a whole lease.
+ *
+ * The fence needs no clock, because of three rules:
+ *
+ * 1. The leader judges a fenced batch in the step that makes it an entry.
+ * 2. A holder hears of its lock only after the leader has applied all that it had proposed by then, and a majority has
+ *    confirmed its term since.
+ * 3. A grant is the number of a committed entry, and only one at or above the floor can be adopted. Whenever somebody
+ *    may still claim a lock that has ended or moved, the leader gives the other holders a higher grant, and raises the
+ *    floor to that. Until it has proposed this, it grants no lock and refuses no batch.
+ *
+ * Leases only decide when a holder hears that its lock is lost. A member's lease runs from the sending of a report, if
+ * a majority has confirmed the leader's term after its arrival. So it ends before the leader's, and before any later
+ * leader's grace. */
+#ifndef CLOG_CLUSTER_LOCKS_LOCKS_H
+#define CLOG_CLUSTER_LOCKS_LOCKS_H
+
+#include "cluster/locks/lock_rows.h"
+
+#include <sys/queue.h>
+
+struct batch;
+struct cluster;
+struct message;
+
+/* In election timeouts. A member renews its lease after one. */
+#define LOCKS_LEASE_AT_MEMBER 10U
+#define LOCKS_LEASE_AT_LEADER 12U
+#define LOCKS_IDLE 12U /* without any lock, after which the floor goes back to 0 */
+
+#define LOCKS_BUCKETS 512U /* of each hash table */
+
+TAILQ_HEAD(lock_claims, lock_claim);
+TAILQ_HEAD(lock_items, lock_item);
+
+/* This member's locks. */
+struct lock_member {
+	struct lock_claims all; /* in the order of the calls */
+	LIST_HEAD(, lock_claim) by_token[LOCKS_BUCKETS];
+	struct lock_claim *next; /* that the look under way comes to */
+	uint32_t count;
+	uint64_t last_id;
+	bool look_due; /* in this turn */
+	uint64_t term, leader;
+	uint64_t epoch;          /* 0: a new one is due */
+	uint64_t sent, received; /* the numbers of the last messages */
+	uint64_t sent_ms;
+	uint64_t renewed_ms; /* when the lease began; 0: never */
+	struct lock_rows rows;
+	struct service_command refresh; /* finds out whether the cluster is really below the level */
+	uint64_t refreshing_id;         /* the last claim when it began; 0: it is not under way */
+	uint64_t refreshed_id;          /* the same of the last one that has succeeded */
+};
+
+/* The leader's side of one member's epoch. */
+struct lock_session {
+	uint64_t member; /* 0: it is vacant */
+	uint64_t epoch;
+	bool open;     /* no message of the epoch was missed, and its lease has not run out */
+	bool complete; /* its last report had LOCK_COMPLETE */
+	uint64_t sent, received;
+	uint64_t heard_ms;
+	uint64_t stamp_ms;   /* of a report that is confirmed by */
+	uint64_t echo;       /* this round; 0: none waits */
+	uint64_t renewed_ms; /* the last stamp that is confirmed */
+	uint32_t count;      /* of its items */
+	struct lock_rows rows;
+};
+
+struct lock_table {
+	struct lock_items all;
+	struct lock_items untold; /* held, but rule 2 is not met yet; in the order in which it will be */
+	LIST_HEAD(, lock_item) by_token[LOCKS_BUCKETS];
+	LIST_HEAD(, lock_queue) by_key[LOCKS_BUCKETS];
+	LIST_HEAD(, lock_queue) touched; /* their waiters have to be looked at */
+};
+
+struct lock_floor {
+	bool grace;
+	uint64_t since_ms; /* when the term began */
+	uint64_t used_ms;  /* when the table last had an item */
+	uint64_t grant;    /* the entry that holders get as their grant; 0: the leader is not ready yet */
+	uint64_t revoked;  /* the floor has to rise above this entry */
+};
+
+struct locking {
+	struct lock_member member;
+	/* The leader's side. It is emptied when the term ends. */
+	uint64_t term; /* 0: this member does not lead */
+	struct lock_session sessions[SERVICE_MEMBERS_MAX];
+	struct lock_table table;
+	struct lock_floor floor;
+};
+
+/* ---- lock_member.c ---- */
+
+int lock_op(struct service *service, struct service_lock *caller);
+void unlock_op(struct service *service, struct service_lock *caller, bool stay);
+uint32_t lock_lease_op(struct service *service);
+/* Tells the leader what has changed. */
+void lock_member_advance(struct cluster *cluster);
+/* Ends the locks whose time is up or whose log is gone, and all of them if the member stops, fails or is removed. */
+void lock_member_look(struct cluster *cluster);
+/* Takes a MESSAGE_LOCKS_RESULT, also from this member itself. */
+void lock_member_receive(struct cluster *cluster, const struct message *message);
+void lock_member_finish(struct cluster *cluster);
+
+/* ---- lock_leader.c ---- */
+
+void locking_init(struct cluster *cluster);
+/* Reports this member's locks; as leader also grants locks, and answers. */
+void locking_advance(struct cluster *cluster);
+/* Applies the leases. */
+void locking_look(struct cluster *cluster);
+/* Whether locking_look has anything to watch. */
+bool locking_busy(const struct cluster *cluster);
+void locking_finish(struct cluster *cluster);
+/* Takes a MESSAGE_LOCKS, also from this member itself. */
+void lock_leader_receive(struct cluster *cluster, const struct message *message);
+/* Sends the rows to a member, which may be this one, and empties them. */
+void locking_send(struct cluster *cluster, uint64_t member, struct message *message, struct lock_rows *rows,
+                  const struct lock_head *head);
+/* As leader: judges the locks that a batch names. 0, -ENOLCK, or VERDICT_WAIT. */
+int locking_judge(struct cluster *cluster, const struct batch *batch);
+
+/* ---- lock_list.c ---- */
+
+/* As leader: answers a CONTROL_LOCKS; origin 0 is this member. */
+void lock_list_answer(struct cluster *cluster, uint64_t origin, uint64_t number, uint32_t log);
+/* Copies the rows of that answer, if the message is one. False when they are invalid. */
+bool lock_list_result(struct cluster *cluster, const struct message *message);
+
+#endif
